@@ -1014,8 +1014,9 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 
 *sieve.recipient_header*
 	A header field in which the MTA names the address that it has expanded, such
-	as "X-Original-To". The test *envelope "to"* then sees that address. The MTA
-	must add the field to every message, or a sender can. Default: none.
+	as "X-Original-To". The test *envelope "to"* then sees the field's first
+	address, if that has a domain. The MTA must add the field to every message, or
+	a sender can. Default: none.
 
 *sieve.restrict_from*
 	Scripts send mail only in their user's name. Another From of a reply or

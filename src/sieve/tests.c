@@ -8,6 +8,7 @@
 #include "sieve/text.h"
 
 #define TEST_WORK 20
+#define ADDRESS_WORK 40 /* for each byte that is parsed */
 #define DATE_WORK 1000
 #define MAILBOX_WORK 20000 /* the host looks it up in a table */
 
@@ -138,6 +139,20 @@ static void feed_part(struct sieve_matcher *matcher, struct slice local,
 		sieve_matcher_feed(matcher, part);
 }
 
+static void feed_address(struct sieve_matcher *matcher,
+			 const struct mail_address *address)
+{
+	struct buf *text = &matcher->run->text;
+
+	if (wants_whole(matcher->node)) {
+		buf_clear(text);
+		sieve_address_add(address, text);
+		sieve_matcher_feed(matcher, buf_slice(text));
+	} else {
+		feed_part(matcher, address->mailbox, address->host);
+	}
+}
+
 /*
  * A field without a valid address has no parts (RFC 5228 section 2.7.4). As in
  * Pigeonhole, :all then sees its text, and an empty field is "" in every part.
@@ -156,13 +171,7 @@ static void feed_addresses(struct sieve_matcher *matcher,
 		    !sieve_address_complete(a))
 			continue;
 		any = true;
-		if (whole) {
-			buf_clear(&run->text);
-			sieve_address_add(a, &run->text);
-			sieve_matcher_feed(matcher, buf_slice(&run->text));
-		} else {
-			feed_part(matcher, a->mailbox, a->host);
-		}
+		feed_address(matcher, a);
 	}
 	if (any || sieve_has(matcher->node, SIEVE_TAG_COUNT))
 		return;
@@ -189,23 +198,35 @@ static void feed_path(struct sieve_matcher *matcher, struct slice path)
 	feed_part(matcher, local, domain);
 }
 
-/* The MTA adds the field at the top, so the first one is its own. */
-static struct slice original_recipient(struct sieve_run *run)
+/*
+ * The MTA adds the field at the top, so the first one is its own. As in
+ * Dovecot, it counts only if it begins with a complete address. Otherwise NULL.
+ */
+static const struct mail_address *original_recipient(struct sieve_run *run)
 {
 	const struct sieve_message *message = run->message;
+	struct mail_address *list = NULL;
 	struct mail_header_field field;
-	struct slice address;
 
 	if (message->recipient_header.len == 0 ||
 	    !sieve_spend(run, message->header.len) ||
 	    !mail_header_find(message->header, message->recipient_header,
-			      &field))
-		return message->recipient;
-	address = slice_trim(field.value);
-	if (slice_has_prefix(address, SLICE_LIT("<")) &&
-	    slice_cut_end(&address, '>'))
-		address = slice_from(address, 1);
-	return address.len > 0 ? address : message->recipient;
+			      &field) ||
+	    !sieve_spend(run, ADDRESS_WORK * field.value.len) ||
+	    sieve_is_bare_words(field.value))
+		return NULL;
+	mail_address_parse(field.value, &run->scratch, &list);
+	return list != NULL && sieve_address_complete(list) ? list : NULL;
+}
+
+static void feed_recipient(struct sieve_matcher *matcher)
+{
+	const struct mail_address *address = original_recipient(matcher->run);
+
+	if (address != NULL)
+		feed_address(matcher, address);
+	else
+		feed_path(matcher, matcher->run->message->recipient);
 }
 
 static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
@@ -219,7 +240,7 @@ static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
 			feed_path(&matcher, run->message->sender);
 		} else if (slice_eq_nocase(parts.items[i], SLICE_LIT("to"))) {
 			run->result->read_recipient = true;
-			feed_path(&matcher, original_recipient(run));
+			feed_recipient(&matcher);
 		}
 	}
 	return sieve_matcher_result(&matcher);

@@ -77,5 +77,29 @@ def a_script_sees_the_address_that_the_mta_expanded() -> None:
         assert (numbers(node, "Sales"), numbers(node)) == ([1], [2, 3])
 
 
+@test
+def the_expanded_address_is_parsed() -> None:
+    sales = ("Sales <sales@a.b>", '"Doe, J" <sales@a.b> (x@y.z)', "<sales@a.b>",
+             "sales@a.b (the team)", "Sales\r\n\t<sales@a.b>", "\r\n sales@a.b",
+             '"sales"@a.b', "sales@a.b, x@y.z", "<@relay.example:sales@a.b>")
+    quoted = ('"a \\"b"@a.b', 'A <"a \\"b"@a.b>')
+    invalid = ("", "<>", "sales", "Team: sales@a.b;", "The sales@a.b", "(x)")
+    with new_node('sieve.recipient_header = "X-Original-To";') as node:
+        node.user("jane")
+        create(node, "jane", "Sales", "Quoted", "Own")
+        put(node, "jane", """
+            if allof(envelope "to" "sales@a.b", envelope :user "to" "sales",
+                     envelope :domain "to" "a.b") { fileinto "Sales"; }
+            if envelope :localpart "to" "a \\"b" { fileinto "Quoted"; }
+            if envelope "to" "jane@example.org" { fileinto "Own"; }
+            """)
+        for folder, values in dict(Sales=sales, Quoted=quoted,
+                                   Own=invalid).items():
+            for number, value in enumerate(values):
+                assert send(node, letter(
+                    number, header=f"X-Original-To: {value}\r\n")) == ["250"]
+            assert numbers(node, folder) == list(range(len(values))), folder
+
+
 if __name__ == "__main__":
     test.run()
