@@ -101,6 +101,7 @@ static void take_flags(struct sieve_store *store,
 {
 	store->flags = later->flags;
 	store->flag_count = later->flag_count;
+	store->left_out = later->left_out;
 }
 
 static void file_into(struct sieve_run *run, const struct sieve_node *node,

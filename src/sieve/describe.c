@@ -32,6 +32,9 @@ static void describe_store(const struct sieve_store *store, struct buf *out)
 		buf_add_str(out, i == 0 ? ", with flags " : " ");
 		buf_add_slice(out, store->flags[i]);
 	}
+	if (store->left_out.len > 0)
+		buf_printf(out, ", without keywords such as %.*s",
+			   SLICE_FMT(store->left_out));
 }
 
 static void describe_vacation(const struct sieve_vacation *vacation,

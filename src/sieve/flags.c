@@ -1,11 +1,23 @@
 /*
  * imap4flags (RFC 5232). A set of flags is a string of valid flags with one
  * space between them, each only once. Invalid flags are ignored.
+ *
+ * Tests see all flags. Only an action is cut down to SIEVE_FLAGS_MAX.
  */
+#include "base/slice_set.h"
 #include "sieve/run.h"
 #include "sieve/text.h"
 
-#define FLAG_WORK 40
+#define FLAG_WORK 40       /* for each byte that is looked up in a set */
+#define LEFT_OUT_SHOWN 100 /* bytes of sieve_store.left_out */
+
+struct flag_set {
+	size_t room; /* bytes for further keywords; system flags need none */
+	struct buf text;
+	struct slice_set known; /* in lower case; they are not added again */
+	struct buf key;
+	struct buf left_out; /* the first keyword without room */
+};
 
 /* Cuts the next word off `*rest`; false at the end. */
 static bool next_word(struct slice *rest, struct slice *word_r)
@@ -31,48 +43,76 @@ bool sieve_flag_normalize(struct slice *flag)
 	return true;
 }
 
-static bool has_word(struct sieve_run *run, struct slice words,
-		     struct slice wanted)
+static void set_fini(struct flag_set *set)
 {
-	struct slice word;
-
-	if (!sieve_spend(run, FLAG_WORK + 6 * words.len))
-		return false;
-	while (next_word(&words, &word)) {
-		if (slice_eq_nocase(word, wanted))
-			return true;
-	}
-	return false;
+	buf_fini(&set->text);
+	slice_set_fini(&set->known);
+	buf_fini(&set->key);
+	buf_fini(&set->left_out);
 }
 
-/* Adds the flags of `words` to the set, except those in the set `except`. */
-static void add_flags(struct sieve_run *run, struct buf *set,
-		      struct slice words, struct slice except)
+/* Valid until the next call. */
+static struct slice key_of(struct flag_set *set, struct slice flag)
+{
+	buf_clear(&set->key);
+	for (size_t i = 0; i < flag.len; i++)
+		buf_add_octet(&set->key, sieve_lower(flag.data[i]));
+	return buf_slice(&set->key);
+}
+
+static void add_word(struct buf *words, struct slice word)
+{
+	if (words->len > 0)
+		buf_add_octet(words, ' ');
+	buf_add_slice(words, word);
+}
+
+static void add_flags(struct flag_set *set, struct slice words)
 {
 	struct slice flag;
 
-	sieve_spend(run, 20 * words.len);
-	while (sieve_running(run) && next_word(&words, &flag)) {
-		if (!sieve_flag_normalize(&flag) ||
+	while (next_word(&words, &flag)) {
+		size_t size = flag.data[0] == '\\' ? 0 : flag.len + 1;
 
-		    has_word(run, buf_slice(set), flag) ||
-		    has_word(run, except, flag))
+		if (!sieve_flag_normalize(&flag) ||
+		    slice_set_has(&set->known, key_of(set, flag)))
 			continue;
-		if (set->len + 1 + flag.len > SIEVE_FLAGS_MAX)
-			sieve_fail(run, "the flags are longer than %d bytes",
-				   SIEVE_FLAGS_MAX);
-		if (set->len > 0)
-			buf_add_octet(set, ' ');
-		buf_add_slice(set, flag);
+		if (size <= set->room) {
+			set->room -= size;
+			(void)slice_set_add(&set->known, buf_slice(&set->key));
+			add_word(&set->text, flag);
+		} else if (set->left_out.len == 0) {
+			buf_add_slice(&set->left_out,
+				      slice_first(flag, LEFT_OUT_SHOWN));
+		}
 	}
 }
 
-static void add_list(struct sieve_run *run, struct buf *set,
+/* Returns `words`, or nothing if the run has halted. */
+static struct slice charged(struct sieve_run *run, struct slice words)
+{
+	return sieve_spend(run, FLAG_WORK * words.len) ? words : SLICE_NONE;
+}
+
+static void add_list(struct sieve_run *run, struct buf *words,
 		     const struct sieve_list *list)
 {
-	for (size_t i = 0; i < list->count; i++)
-		add_flags(run, set, sieve_expand(run, &list->items[i]),
-			  SLICE_NONE);
+	for (size_t i = 0; i < list->count && sieve_running(run); i++)
+		add_word(words,
+			 charged(run, sieve_expand(run, &list->items[i])));
+}
+
+/* Keeps those flags of `old` out of the set that are among `words`. */
+static void exclude(struct flag_set *set, struct slice old, struct slice words)
+{
+	struct flag_set present = { .room = SIZE_MAX };
+	struct slice flag;
+
+	add_flags(&present, old);
+	while (next_word(&words, &flag))
+		if (slice_set_has(&present.known, key_of(set, flag)))
+			(void)slice_set_add(&set->known, buf_slice(&set->key));
+	set_fini(&present);
 }
 
 /* The i-th variable that the node names, or the internal one. */
@@ -84,25 +124,55 @@ static struct buf *variable_of(struct sieve_run *run,
 	return run->frame->variables[node->args[0].items[i].variable];
 }
 
-void sieve_change_flags(struct sieve_run *run, const struct sieve_node *node)
+/*
+ * No script sees the text of the internal variable. Once that is long, it takes
+ * new words unchecked, so that each "addflag" does not pay for all before it.
+ */
+static bool only_appends(const struct sieve_run *run,
+			 const struct sieve_node *node, const struct buf *given)
+{
+	return node->op == SIEVE_OP_ADDFLAG && node->args[0].count == 0 &&
+	       run->flags.len > SIEVE_FLAGS_MAX &&
+	       run->flags.len + given->len < SIEVE_VALUE_MAX;
+}
+
+static void rebuild(struct sieve_run *run, const struct sieve_node *node,
+		    struct slice given)
 {
 	bool removes =
 		node->op == SIEVE_OP_REMOVEFLAG || node->op == SIEVE_OP_UNMARK;
 	struct buf *variable = variable_of(run, node, 0);
+	struct flag_set set = { .room = SIEVE_VALUE_MAX };
+
+	if (removes)
+		exclude(&set, charged(run, buf_slice(variable)), given);
+	if (node->op != SIEVE_OP_SETFLAG)
+		add_flags(&set, charged(run, buf_slice(variable)));
+	if (!removes)
+		add_flags(&set, given);
+	if (set.left_out.len > 0)
+		sieve_skip(run,
+			   "the flags are longer than %d bytes; keywords such "
+			   "as \"%s\" are left out",
+			   SIEVE_VALUE_MAX, buf_cstr(&set.left_out));
+	buf_fini(variable);
+	*variable = set.text;
+	set.text = (struct buf){ 0 };
+	set_fini(&set);
+}
+
+void sieve_change_flags(struct sieve_run *run, const struct sieve_node *node)
+{
 	struct buf given = { 0 };
-	struct buf set = { 0 };
 
 	if (node->op == SIEVE_OP_MARK || node->op == SIEVE_OP_UNMARK)
 		buf_add_str(&given, "\\Flagged");
 	add_list(run, &given, &node->args[1]);
-	if (node->op != SIEVE_OP_SETFLAG)
-		add_flags(run, &set, buf_slice(variable),
-			  removes ? buf_slice(&given) : SLICE_NONE);
-	if (!removes)
-		add_flags(run, &set, buf_slice(&given), SLICE_NONE);
+	if (only_appends(run, node, &given))
+		add_word(&run->flags, buf_slice(&given));
+	else
+		rebuild(run, node, buf_slice(&given));
 	buf_fini(&given);
-	buf_fini(variable);
-	*variable = set;
 }
 
 static struct sieve_slices split(struct slice words, struct arena *arena)
@@ -124,20 +194,26 @@ void sieve_store_flags(struct sieve_run *run, const struct sieve_node *node,
 {
 	const struct sieve_option *option =
 		node != NULL ? sieve_option(node, SIEVE_TAG_FLAGS) : NULL;
+	struct flag_set set = { .room = SIEVE_FLAGS_MAX };
+	struct sieve_slices flags = { NULL, 0 };
 	struct buf given = { 0 };
 
+	/* The last keep cannot fail, so this work is only counted. */
 	if (option != NULL)
 		add_list(run, &given, &option->list);
-
-	struct slice set = buf_slice(option != NULL ? &given : &run->flags);
-	struct sieve_slices flags = { NULL, 0 };
+	else
+		run->work.used += FLAG_WORK * run->flags.len;
+	add_flags(&set, buf_slice(option != NULL ? &given : &run->flags));
 
 	/* The result's memory is only freed at the end, so it is dear. */
-	run->work.used += 200 * set.len;
-	if (set.len > 0)
-		flags = split(sieve_retain(run, set), &run->result->arena);
+	run->work.used += 200 * (set.text.len + set.left_out.len);
+	if (set.text.len > 0)
+		flags = split(sieve_retain(run, buf_slice(&set.text)),
+			      &run->result->arena);
 	store->flags = flags.items;
 	store->flag_count = flags.count;
+	store->left_out = sieve_retain(run, buf_slice(&set.left_out));
+	set_fini(&set);
 	buf_fini(&given);
 }
 
@@ -161,20 +237,19 @@ bool sieve_test_hasflag(struct sieve_run *run, const struct sieve_node *node)
 {
 	struct sieve_matcher matcher = sieve_matcher(run, node, &node->args[1]);
 	size_t count = node->args[0].count > 0 ? node->args[0].count : 1;
-	struct buf set = { 0 };
 
 	if (!sieve_has(node, SIEVE_TAG_REGEX))
 		split_keys(&matcher);
 	for (size_t i = 0; i < count && sieve_matcher_open(&matcher); i++) {
+		struct flag_set set = { .room = SIZE_MAX };
 		struct slice flag;
 
-		buf_clear(&set);
-		add_flags(run, &set, buf_slice(variable_of(run, node, i)),
-			  SLICE_NONE);
-		for (struct slice rest = buf_slice(&set);
+		add_flags(&set,
+			  charged(run, buf_slice(variable_of(run, node, i))));
+		for (struct slice rest = buf_slice(&set.text);
 		     next_word(&rest, &flag);)
 			sieve_matcher_feed(&matcher, flag);
+		set_fini(&set);
 	}
-	buf_fini(&set);
 	return sieve_matcher_result(&matcher);
 }

@@ -46,12 +46,12 @@
 #define SIEVE_WORK_MAX 500000000 /* of each script; about a byte compared */
 
 #define SIEVE_VALUE_MAX (1024 * 1024)     /* bytes of a variable */
-#define SIEVE_FLAGS_MAX 4096              /* bytes of a set of flags */
 #define SIEVE_PART_MAX (16 * 1024 * 1024) /* bytes matched in one piece */
 #define SIEVE_FIELD_MAX (64 * 1024)       /* bytes of a value of addheader */
 
-/* Further notifications are left out. */
+/* Further notifications, and further keywords of an action, are left out. */
 #define SIEVE_NOTIFICATIONS_MAX 8
+#define SIEVE_FLAGS_MAX 4096 /* bytes, with a space after each keyword */
 
 /* Longer periods are shortened. */
 #define SIEVE_VACATION_SECONDS_MAX (90 * 86400)
@@ -239,6 +239,8 @@ struct sieve_store {
 	/* Valid IMAP flags, each once. System flags are spelled "\Seen". */
 	const struct slice *flags;
 	size_t flag_count;
+	/* The start of the first keyword beyond SIEVE_FLAGS_MAX; or empty. */
+	struct slice left_out;
 };
 
 struct sieve_redirect {

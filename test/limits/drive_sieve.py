@@ -106,13 +106,14 @@ def costly_scripts(site):
             site, "if false {%s}" % (matches(f"(a|{n}){{1000}}") * 400)), n)
     for name, script in {
             "SIEVE_COMPILED_MAX": matches("(a|b){1000}") * 3000,
-            "SIEVE_FLAGS_MAX": repeat('addflag "flag#";',
-                                      LIMIT["SIEVE_FLAGS_MAX"]),
             "SIEVE_REGEX_HEAP_MAX": large + matches("^((a)|b)*[bc]", "${a}"),
             "SIEVE_WORK_MAX": large + 'if string :contains "${a}" "aab" {}'
             * (LIMIT["SIEVE_WORK_MAX"] // size + 1)}.items():
         site.note(name)
         site.expect(not completes(site, script), name)
+    site.note("SIEVE_FLAGS_MAX")
+    site.expect(completes(site, repeat('addflag "flag#";',
+                                       LIMIT["SIEVE_FLAGS_MAX"])))
     site.edge("SIEVE_PART_MAX", lambda n: completes(
         site, 'if body :matches "*a*absent*" {}', message(1, n)), 1000)
 

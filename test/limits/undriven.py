@@ -34,6 +34,10 @@ REASONS = {
         store.fill_limit store.map_size store.space_min""",
     "Only a bug reaches it; sandbox.py and fatal_entries.py plant some.": """
         CALENDAR_RESULT_MAX SANDBOX_CPU_MS SANDBOX_MEMORY_MAX SKIPS_MAX""",
+    "It takes an outside account source, and bounds the questions to it.":
+        "AUTHORS_ASKED_MAX",
+    "It takes a client that wins a race each time, as in filtering.py.":
+        "FILING_CREATES_MAX",
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
     "An account has only one of them at a time.": "FOLDER_MOVES_MAX",
     "Beyond it a query waits for the index, as in the driver many_emails.":

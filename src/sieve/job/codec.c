@@ -152,6 +152,7 @@ static void code_store(struct sieve_coder *c, struct sieve_store *store)
 	store->special_use = text(c, store->special_use);
 	store->flags =
 		texts(c, store->flags, &store->flag_count, SIEVE_FLAGS_MAX);
+	store->left_out = text(c, store->left_out);
 }
 
 static void code_vacation(struct sieve_coder *c,

@@ -23,6 +23,9 @@ static bool may_store(const struct sieve_call *call,
 		    !slice_eq(flag, store->flags[i]))
 			return false;
 	}
+	if (store->left_out.len > 0 && (store->left_out.len > SIEVE_FLAGS_MAX ||
+					!sieve_atom_valid(store->left_out)))
+		return false;
 	if (store->keep)
 		return store->mailbox.len + store->special_use.len == 0;
 	return (call->powers & SIEVE_MAY_FILE) &&

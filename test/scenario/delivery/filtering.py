@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 """Sieve scripts file, redirect and answer mail, and a retry repeats nothing."""
 
+import concurrent.futures
+import itertools
+
 import murder
+from imap_client import Imap
 from login_client import events
 from sieve_site import (SENDER, Relay, create, deliver, drain, fetch, letter,
                         new_node, numbers, put, send)
@@ -99,6 +103,166 @@ def the_expanded_address_is_parsed() -> None:
                 assert send(node, letter(
                     number, header=f"X-Original-To: {value}\r\n")) == ["250"]
             assert numbers(node, folder) == list(range(len(values))), folder
+
+
+def keywords(count: int, size: int = 10) -> list[str]:
+    return [f"k{number}".ljust(size, "x") for number in range(count)]
+
+
+@test
+def too_many_flags_misfile_nothing() -> None:
+    many = keywords(3000)
+    words, last = " ".join(many), many[-1]
+    file = 'fileinto :create "Work";'
+    scripts = (
+        f'fileinto :create :flags "{words} \\\\Seen" "Work";',
+        f'setflag "{words}"; addflag "\\\\Seen";' + file,
+        "".join(f'addflag "{one}";' for one in [*many, "\\\\Seen"]) + file,
+        f'addflag "v" "{words} \\\\Seen"; if hasflag "v" "{last}"'
+        '{ fileinto :create :flags "${v}" "Work"; }',
+        f'addflag ["{"x" * 5000}", "\\\\Seen", "{many[0]}"];' + file)
+    with new_node() as node:
+        node.user("jane")
+        jane = Imap(node.imap_port, "jane")
+        for number, script in enumerate(scripts, 1):
+            put(node, "jane", script)
+            deliver(node, number)
+            assert not numbers(node), number
+            jane.ok("EXAMINE Work")
+            flags = jane.text(f"FETCH {number} FLAGS")
+            assert "\\Seen" in flags and many[0] in flags, number
+            assert node.log_text().count("without keywords such as '") == number
+
+        put(node, "jane", f'addflag "{words} last"; removeflag "{words}";'
+            + file)
+        deliver(node, 6)
+        assert "FLAGS (last)" in fetch(node, "jane", "Work", "FLAGS")
+
+        put(node, "jane", f'addflag "{words} \\\\Seen";')
+        deliver(node, 7)
+        assert "\\Seen" in fetch(node, "jane", "INBOX", "FLAGS")
+
+
+@test
+def keywords_that_fit_no_command_misfile_nothing() -> None:
+    with new_node() as node:
+        node.user("jane")
+        put(node, "jane", 'addflag "%s";' % " ".join(keywords(64, 63))
+            + "".join(f'fileinto :create "F{n}";' for n in range(32)))
+        deliver(node, 1)
+        assert (numbers(node), numbers(node, "F31")) == ([], [1])
+        assert "without keywords" in node.log_text()
+
+
+@test
+def a_full_folder_of_level_22_takes_mail_without_keywords() -> None:
+    if not murder.has_faults():
+        return
+    with new_node(env={"MURDER_TUNE": "feature_level=22"}) as node:
+        node.user("jane")
+        create(node, "jane", "Work")
+        Imap(node.imap_port, "jane").append("Work", letter(1),
+                                            " ".join(keywords(128)))
+        put(node, "jane", 'fileinto :flags "new \\\\Seen" "Work";')
+        deliver(node, 2)
+        assert (numbers(node), numbers(node, "Work")) == ([], [1, 2])
+        assert "FLAGS (\\Seen)" in fetch(node, "jane", "Work", "FLAGS")
+        assert "without keywords" in node.log_text()
+
+
+def deliver_during(node: murder.Node, commands: list[str], count: int,
+                   size: int = 0) -> None:
+    """While jane repeats the commands, in which # is a new number each time."""
+    jane, serial = Imap(node.imap_port, "jane"), itertools.count()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for number in range(count):
+            text = letter(number, size=size)
+            sending = pool.submit(send, node, text)
+            for command in commands * 40:
+                if not sending.done():
+                    jane.command(command.replace("#", str(next(serial))))
+            if (reply := sending.result()) != ["250"]:
+                assert reply[0].startswith("451"), reply
+                assert send(node, text) == ["250"]
+    assert not numbers(node), events(node, event="sieve_error")
+
+
+def numbers_in(node: murder.Node, pattern: str) -> list[int]:
+    with Imap(node.imap_port, "jane") as jane:
+        return sorted(number for line in jane.ok('LIST "" ' + pattern)
+                      for number in numbers(
+                          node, line.split('"/" ')[1].strip('"')))
+
+
+def two_groups() -> murder.Node:
+    return new_node("mail_groups = 2;")
+
+
+def add_users(node: murder.Node) -> None:
+    assert node.user("jane") != node.user("bob")
+    create(node, "bob", "Team")
+    node.ctl("mailbox", "acl", "user.bob.Team", "jane", "lrswipkxte")
+
+
+@test
+def a_folder_of_create_that_is_renamed_is_created_again() -> None:
+    for to in "Work#", '"Other Users/bob/Team/Work#"':
+        with two_groups() as node:
+            add_users(node)
+            put(node, "jane", 'fileinto :create "Work";')
+            deliver_during(node, ["RENAME Work " + to], 8)
+            assert numbers_in(node, "*Work*") == list(range(8))
+
+
+@test
+def a_folder_of_create_that_is_deleted_is_created_again() -> None:
+    with new_node() as node:
+        node.user("jane")
+        put(node, "jane", 'require "editheader"; addheader "X" "y";'
+            'fileinto :create "Work";')
+        deliver_during(node, ["DELETE Work", "CREATE Work"], 6, 2000000)
+
+
+@test
+def a_script_that_has_seen_the_old_name_runs_again() -> None:
+    with two_groups() as node:
+        add_users(node)
+        create(node, "jane", "WorkA")
+        put(node, "jane", """
+            if header :matches "subject" "*" { fileinto :create "Copy ${1}"; }
+            if mailboxexists "WorkA" { fileinto "WorkA"; }
+            else { fileinto "WorkB"; }""")
+        deliver_during(node, ["RENAME WorkA WorkB", "RENAME WorkB WorkA"], 24)
+        assert numbers_in(node, "Work*") == list(range(24))
+
+
+@test
+def a_folder_counts_if_it_exists_when_the_message_is_stored() -> None:
+    with new_node() as node:
+        node.user("jane")
+        put(node, "jane", 'fileinto "Work"; fileinto :create "Work/New";')
+        deliver(node, 1)
+        assert (numbers(node), numbers(node, "Work")) == ([], [1])
+        assert not events(node, event="sieve_error")
+
+
+@test
+def mail_does_not_follow_a_folder_to_another_owner() -> None:
+    for groups in 1, 2:
+        with new_node(f"mail_groups = {groups};") as node:
+            for user in "jane", "bob":
+                node.user(user)
+                create(node, user, "Team")
+            node.ctl("mailbox", "acl", "user.bob.Team", "jane", "lk")
+            with node.lmtp() as lmtp:
+                lmtp.expect(250, f"MAIL FROM:<{SENDER}>")
+                lmtp.expect(250, "RCPT TO:<jane+Team@example.org>")
+                Imap(node.imap_port, "jane").ok(
+                    'RENAME Team "Other Users/bob/Team/Old"')
+                lmtp.expect(354, "DATA")
+                lmtp.expect(451, letter(1).decode() + ".")
+            assert send(node, letter(1), "jane+Team@example.org") == ["250"]
+            assert numbers(node) == [1]
 
 
 if __name__ == "__main__":

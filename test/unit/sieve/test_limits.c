@@ -94,7 +94,4 @@ Test(limits, of_variables)
 	is_kept("if header :matches 'subject' '*' { set 'a' '${1}${1}'; } "
 		"discard;",
 		"a variable is larger");
-	given("Subject: ", "f", 5000, "\r\n\r\n");
-	is_kept("if header :matches 'subject' '*' { addflag '${1}'; } discard;",
-		"flags");
 }

@@ -14,7 +14,55 @@ static void add_problem(struct filing *filing, struct slice script,
 {
 	if (filing->problem_count < ARRAY_LEN(filing->problems))
 		filing->problems[filing->problem_count++] =
-			(struct filing_problem){ script, line, reason };
+			(struct filing_problem){ script, line, reason, false };
+}
+
+void filing_miss(struct filing *filing, size_t action, const char *why)
+{
+	const struct sieve_action *missed = &filing->run.result.actions[action];
+	size_t count = filing->problem_count;
+
+	add_problem(filing, missed->script, missed->line,
+		    arena_printf(&filing->step_arena, "the folder \"%.*s\" %s",
+				 SLICE_FMT(missed->store.mailbox), why));
+	if (filing->problem_count > count)
+		filing->problems[count].is_of_step = true;
+}
+
+void filing_forget_misses(struct filing *filing)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < filing->problem_count; i++)
+		if (!filing->problems[i].is_of_step)
+			filing->problems[kept++] = filing->problems[i];
+	filing->problem_count = kept;
+}
+
+static void note_lost_keywords(struct filing *filing, size_t action,
+			       struct slice example, const char *why)
+{
+	const struct sieve_action *store = &filing->run.result.actions[action];
+
+	add_problem(filing, store->script, store->line,
+		    arena_printf(&filing->arena,
+				 "the message is stored without keywords such "
+				 "as \"%.*s\": %s",
+				 SLICE_FMT(example), why));
+}
+
+/* False: that copy of the outcome has none. */
+static bool drop_keywords(struct filing *filing, size_t copy, const char *why)
+{
+	const struct mailgroup_keyword_list *keywords =
+		&filing->outcome.copies[copy].keywords;
+
+	if (keywords->count == 0)
+		return false;
+	filing->without_keywords |= 1ull << filing->copy_actions[copy];
+	note_lost_keywords(filing, filing->copy_actions[copy],
+			   keywords->names[0], why);
+	return true;
 }
 
 void filing_fail(struct filing *filing, size_t action, const char *fmt, ...)
@@ -51,15 +99,18 @@ static void only_keep(struct filing *filing, const char *reason)
 	filing->falls_back = true;
 }
 
+#define TOO_MUCH \
+	"the scripts have too many actions, flags or tests for one delivery"
+
 void filing_simplify(struct filing *filing)
 {
-	if (filing->failed == UINT64_MAX) {
+	for (size_t i = filing->outcome.copy_count; i-- > 0;)
+		if (drop_keywords(filing, i, TOO_MUCH))
+			return;
+	if (filing->failed == UINT64_MAX)
 		filing_end(filing, ERR_LIMIT);
-		return;
-	}
-	only_keep(filing,
-		  "the scripts have too many actions, flags or tests for one "
-		  "delivery");
+	else
+		only_keep(filing, TOO_MUCH);
 }
 
 void filing_fini(struct filing *filing)
@@ -283,6 +334,47 @@ static enum err defer_if_outvoted(struct filing *filing)
 	return ERR_UNAVAILABLE;
 }
 
+/* Bit n: action n files into a folder that exists. */
+static uint64_t find_folders(struct user_run *run)
+{
+	struct arena arena = { 0 };
+	const struct folders folders = { run->settings, run->txn, run->user,
+					 &arena, &run->uses_groups };
+	uint64_t found = 0;
+
+	for (size_t i = 0; i < run->result.action_count; i++) {
+		const struct sieve_action *action = &run->result.actions[i];
+		const struct sieve_store *store = &action->store;
+		struct folder folder;
+
+		if (action->kind == SIEVE_STORE && !store->keep &&
+		    (!folders_find_use(&folders, store->special_use, &folder) ||
+		     !folders_find(&folders, store->mailbox, &folder)))
+			found |= 1ull << i;
+	}
+	arena_fini(&arena);
+	return found;
+}
+
+static void note_long_flags(struct filing *filing)
+{
+	const struct sieve_result *result = &filing->run.result;
+
+	for (size_t i = 0; i < result->action_count; i++) {
+		const struct sieve_action *action = &result->actions[i];
+
+		if (action->kind != SIEVE_STORE ||
+		    action->store.left_out.len == 0)
+			continue;
+		note_lost_keywords(
+			filing, i, action->store.left_out,
+			arena_printf(&filing->arena,
+				     "the flags are longer than %d bytes",
+				     SIEVE_FLAGS_MAX));
+		return;
+	}
+}
+
 static enum err run_scripts(struct filing *filing)
 {
 	struct user_run *run = &filing->run;
@@ -295,6 +387,7 @@ static enum err run_scripts(struct filing *filing)
 		err = overrule(filing);
 	if (!err && has_final_action(run))
 		err = defer_if_outvoted(filing);
+	filing->seen = !err && run->tests_folders ? find_folders(run) : 0;
 	store_end(&run->txn);
 	return err;
 }
@@ -309,7 +402,9 @@ void filing_run(struct filing *filing)
 	filing->home_key = filing->key;
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
-	filing->failed = filing->stored = filing->sent = filing->created = 0;
+	filing->failed = filing->stored = filing->sent = 0;
+	filing->without_keywords = 0;
+	memset(filing->creates, 0, sizeof(filing->creates));
 	err = run_scripts(filing);
 	if (err == ERR_MISSING_BODY) {
 		filing->step = FILING_FETCH;
@@ -339,10 +434,11 @@ void filing_run(struct filing *filing)
 	if (err || result->action_count > FILING_ACTIONS_MAX ||
 	    result->duplicate_count > MAILGROUP_OUTCOME_IDS_MAX) {
 		run->result.action_count = 0;
-		filing_simplify(filing);
+		only_keep(filing, TOO_MUCH);
 	} else if (result->read_recipient && !only_keeps(result)) {
 		add_actions_to_key(filing);
 	}
+	note_long_flags(filing);
 }
 
 /* ---- the other steps ---- */
@@ -351,13 +447,23 @@ void filing_created(struct filing *filing, enum err refusal)
 {
 	size_t action = filing->create_action;
 
-	filing->created |= 1ull << action;
+	/* Another folder may just have got the special use: look once more. */
+	if (++filing->creates[action] == 1 && refusal == ERR_CANNOT &&
+	    filing->create_use != 0)
+		return;
 	if (refusal && refusal != ERR_EXISTS)
 		filing_fail(filing, action,
 			    "cannot create the folder \"%.*s\": %s",
 			    SLICE_FMT(filing->run.result.actions[action]
 					      .store.mailbox),
 			    err_text(refusal));
+}
+
+void filing_rerun(struct filing *filing)
+{
+	filing->step = FILING_RUN;
+	if (++filing->runs == FILING_RUNS_MAX)
+		filing_end(filing, ERR_BUSY);
 }
 
 static void run_again(struct filing *filing, uint64_t seen)
@@ -371,35 +477,35 @@ static void run_again(struct filing *filing, uint64_t seen)
 						       (seen >> i & 1) != 0 };
 	run->known = known;
 	run->known_count = run->assumed_count;
-	filing->step = FILING_RUN;
-	if (++filing->runs == FILING_RUNS_MAX)
-		filing_end(filing, ERR_BUSY);
+	filing_rerun(filing);
 }
 
 /*
  * The MTA tries again after a temporary failure, and if the user's quota has no
- * room for even one copy. After GONE its next RCPT finds another mailbox.
+ * room for even one copy.
  */
 static void copy_failed(struct filing *filing, size_t copy, enum err err)
 {
 	size_t action = filing->copy_actions[copy];
 	const struct sieve_store *store;
 
+	if (err == ERR_LIMIT &&
+	    drop_keywords(filing, copy, "the folder has too many keywords"))
+		return;
 	/* The kept copy is the last, and takes the room of an earlier one. */
 	if (action == FILING_FALLBACK && err == ERR_OVERQUOTA && copy > 0)
 		action = filing->copy_actions[copy - 1];
 	if (action == FILING_FALLBACK || err == ERR_INUSE ||
 	    ((err == ERR_FULL || (err == ERR_OVERQUOTA && copy == 0)) &&
 	     filing->step == FILING_HOME)) {
-		filing_end(filing, err == ERR_GONE ? ERR_BUSY : err);
+		filing_end(filing, err);
 		return;
 	}
 	store = &filing->run.result.actions[action].store;
 	filing_fail(
 		filing, action, "cannot store in \"%.*s\": %s",
 		SLICE_FMT(store->keep ? SLICE_LIT("INBOX") : store->mailbox),
-		err == ERR_LIMIT ? "the folder has too many keywords"
-				 : err_text(err));
+		err_text(err));
 }
 
 static void succeeded(struct filing *filing, bool retry)
@@ -420,7 +526,7 @@ static void succeeded(struct filing *filing, bool retry)
 bool filing_take(struct filing *filing,
 		 const struct mailgroup_outcome_result *result)
 {
-	if (result->err == ERR_MOVED)
+	if (result->err == ERR_MOVED || result->err == ERR_GONE)
 		return false;
 	switch (result->verdict) {
 	case MAILGROUP_OUTCOME_DONE:

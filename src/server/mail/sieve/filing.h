@@ -19,6 +19,9 @@
 /* Runs of the scripts for one message; each gets one more answer right. */
 #define FILING_RUNS_MAX (MAILGROUP_OUTCOME_IDS_MAX + 8)
 
+/* A folder that vanishes after this many CREATEs defers the message. */
+#define FILING_CREATES_MAX 4
+
 #define FILING_ACTIONS_MAX (MAILGROUP_OUTCOME_COPIES_MAX - 1)
 #define FILING_FALLBACK FILING_ACTIONS_MAX /* as the number of an action */
 
@@ -39,6 +42,7 @@ struct filing_problem {
 	struct slice script;
 	uint32_t line;
 	const char *reason;
+	bool is_of_step; /* the next filing_plan forgets it */
 };
 
 struct filing {
@@ -72,7 +76,7 @@ struct filing {
 	/* DONE */
 	enum err err;
 	const char *refusal; /* the text of a 550 for reject; or NULL */
-	struct filing_problem problems[FILING_ACTIONS_MAX + 2];
+	struct filing_problem problems[2 * FILING_ACTIONS_MAX + 2];
 	size_t problem_count;
 
 	/* private */
@@ -84,7 +88,9 @@ struct filing {
 	uint64_t failed;   /* bit n: action n */
 	uint64_t stored;
 	uint64_t sent; /* by a step of its own */
-	uint64_t created;
+	uint64_t seen; /* its folder existed while the scripts tested folders */
+	uint64_t without_keywords;
+	uint8_t creates[FILING_ACTIONS_MAX];
 	uint8_t create_action;
 	struct arena arena; /* of all steps */
 	struct arena step_arena;
@@ -98,14 +104,17 @@ void filing_run(struct filing *filing);
 /* Finds the next step, by the directory's transaction `txn`. */
 void filing_plan(struct filing *filing, struct store_txn *txn);
 
-/* After CHECK, SHARED or HOME. False: a mailbox is moving, so wait a moment. */
+/*
+ * After CHECK, SHARED or HOME. False: a mailbox is moving or was deleted, so
+ * wait a moment and read the newest directory.
+ */
 bool filing_take(struct filing *filing,
 		 const struct mailgroup_outcome_result *result);
 
 /* After CREATE, with the directory's refusal. */
 void filing_created(struct filing *filing, enum err refusal);
 
-/* The outcome fits no command: the message is only kept. */
+/* The outcome fits no command: it loses its keywords, or else is only kept. */
 void filing_simplify(struct filing *filing);
 
 /* A refusal in LMTP is the only action, so CHECK is the last step. */
@@ -122,6 +131,13 @@ void filing_end(struct filing *filing, enum err err);
 /* Gives up an action. The message is then kept, unless it was a reply. */
 printf_like(3, 4) void filing_fail(struct filing *filing, size_t action,
 				   const char *fmt, ...);
+
+/* Notes for this step alone that the action's folder cannot be used. */
+void filing_miss(struct filing *filing, size_t action, const char *why);
+void filing_forget_misses(struct filing *filing);
+
+/* Goes back to RUN, or defers the message after FILING_RUNS_MAX runs. */
+void filing_rerun(struct filing *filing);
 
 /* False: the action sends nothing. It has failed, or has set `refusal`. */
 bool filing_prepare_send(struct filing *filing, struct store_txn *txn,

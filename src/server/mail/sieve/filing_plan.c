@@ -26,7 +26,8 @@ struct planning {
 	size_t copy_count;
 	struct mailgroup_send *sends;
 	size_t send_count;
-	bool creates; /* a folder that later actions may find by its use */
+	bool misses;   /* a folder cannot be used, so the message is kept */
+	bool is_stale; /* the scripts have seen such a folder */
 
 	/* The first action that needs a step of its own. */
 	enum filing_step step; /* CREATE, SHARED; or HOME: none does */
@@ -177,6 +178,14 @@ static bool wants_create(const struct planning *p,
 		names_is_owner(folder->name, p->filing->run.user));
 }
 
+/* A hidden folder is not found, and yet takes the name. */
+static bool is_free(const struct planning *p, struct slice name)
+{
+	struct directory_mailbox hidden;
+
+	return !directory_mailbox_find(p->folders.txn, name, &hidden);
+}
+
 static void plan_fileinto(struct planning *p, size_t action,
 			  const struct sieve_store *store)
 {
@@ -189,21 +198,22 @@ static void plan_fileinto(struct planning *p, size_t action,
 	if (err && err != ERR_UNAVAILABLE)
 		err = folders_find(&p->folders, store->mailbox, &folder);
 	creates = err == ERR_NOTFOUND && wants_create(p, store, &folder) &&
-		  (filing->created >> action & 1) == 0;
+		  (filing->creates[action] == 0 || is_free(p, folder.name));
 	if (creates)
 		err = folders_may_create(&p->folders, &folder);
 	if (creates && !err) {
-		p->creates = true;
-		if (p->step == FILING_HOME)
+		if (filing->creates[action] == FILING_CREATES_MAX)
+			filing_end(filing, ERR_BUSY);
+		else if (p->step == FILING_HOME)
 			plan_create(p, action, &folder,
 				    use_is_free ? store->special_use
 						: SLICE_NONE);
 	} else if (err == ERR_UNAVAILABLE) {
 		filing_end(filing, err);
 	} else if (err) {
-		if (!p->creates)
-			filing_fail(filing, action, "the folder \"%.*s\" %s",
-				    SLICE_FMT(store->mailbox), folder.why);
+		filing_miss(filing, action, folder.why);
+		p->misses = true;
+		p->is_stale |= (filing->seen >> action & 1) != 0;
 	} else {
 		plan_copy(p, action, &folder);
 	}
@@ -262,7 +272,7 @@ static void plan_actions(struct planning *p)
 		else
 			plan_send(p, i);
 	}
-	if (filing->falls_back || !filing->has_scripts)
+	if (filing->falls_back || p->misses || !filing->has_scripts)
 		(void)own_copy(p, p->mailbox.id, FILING_FALLBACK);
 }
 
@@ -274,8 +284,13 @@ static void set_copies(struct planning *p, const struct copy *copies,
 	struct mailgroup_filed *filed =
 		arena_zalloc(p->folders.arena, count + 1, sizeof(*filed));
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
+		uint8_t action = p->filing->copy_actions[i];
+
 		filed[i] = copies[i].filed;
+		if ((p->filing->without_keywords >> action & 1) != 0)
+			filed[i].keywords.count = 0;
+	}
 	p->filing->outcome.copies = filed;
 	p->filing->outcome.copy_count = count;
 }
@@ -295,8 +310,8 @@ static void shared_outcome(struct planning *p)
 	};
 	sha256(buf_slice(&text), &outcome->key);
 	buf_fini(&text);
-	set_copies(p, &p->shared, 1);
 	filing->copy_actions[0] = (uint8_t)p->action;
+	set_copies(p, &p->shared, 1);
 	filing->group = p->shared.group;
 }
 
@@ -381,6 +396,7 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 		.header = home_header(&filing->run.result),
 	};
 
+	filing_forget_misses(filing);
 	arena_clear(&filing->step_arena);
 	filing->refusal = NULL;
 	filing->header = SLICE_NONE;
@@ -397,6 +413,11 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 		filing_end(filing, ERR_UNAVAILABLE);
 	if (filing->step == FILING_DONE)
 		return;
+	/* Another run could not take back what is stored or sent already. */
+	if (p.is_stale && (filing->stored | filing->sent) == 0) {
+		filing_rerun(filing);
+		return;
+	}
 	filing->step = p.step;
 	if (filing_only_refuses(filing) ||
 	    (p.step != FILING_HOME && !filing->checked)) {

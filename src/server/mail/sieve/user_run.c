@@ -81,6 +81,7 @@ static enum err special_use_exists(void *arg, struct slice mailbox,
 	struct folder folder;
 	enum err err;
 
+	((const struct running *)arg)->run->tests_folders = true;
 	folders.arena = &arena;
 	err = mailbox.len == 0 ? folders_find_use(&folders, use, &folder)
 			       : folders_find(&folders, mailbox, &folder);
@@ -143,6 +144,7 @@ static enum err metadata(void *arg, struct slice mailbox, struct slice name,
 		enum err err =
 			folders_find_annotated(&r->folders, mailbox, &id);
 
+		r->run->tests_folders = true;
 		if (err)
 			return err;
 	}
@@ -534,7 +536,7 @@ void user_run_fini(struct user_run *run)
 	sieve_result_fini(&run->result);
 	arena_fini(&run->arena);
 	run->result = (struct sieve_result){ 0 };
-	run->only_site = false;
+	run->only_site = run->tests_folders = false;
 	run->assumed = NULL;
 	run->assumed_count = 0;
 	run->broken = SLICE_NONE;

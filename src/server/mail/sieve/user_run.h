@@ -37,9 +37,10 @@ struct user_run {
 	const struct sieve_site *site;
 	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
 	size_t assumed_count;
-	bool is_junk;     /* rejected, discarded, or filed as junk or trash */
-	bool only_site;   /* the job has failed with the user's scripts */
-	bool uses_groups; /* as in struct folders */
+	bool is_junk;       /* rejected, discarded, or filed as junk or trash */
+	bool only_site;     /* the job has failed with the user's scripts */
+	bool uses_groups;   /* as in struct folders */
+	bool tests_folders; /* the actions may depend on which folders exist */
 	/* A script of the user does not compile, and was left out. Or empty. */
 	struct slice broken;
 	struct sieve_error broken_error;

@@ -259,6 +259,23 @@ static void answer(struct deliver *deliver, size_t i, enum err err)
 	deliver->ask->deliveries[i].stored = !err;
 }
 
+/* The MTA's retry finds where the address leads now. */
+static enum err defer_other_trees(struct flow *flow, struct store_txn *txn)
+{
+	struct deliver *deliver = flow->owner;
+	struct directory_mailbox mailbox;
+
+	for (size_t i = 0; i < deliver->ask->count; i++) {
+		const struct mailgroup_target *to = &target_at(deliver, i)->to;
+
+		if (!deliver->done[i] &&
+		    directory_mailbox_find_id(txn, to->mailbox, &mailbox) &&
+		    mailbox.root != to->root)
+			answer(deliver, i, ERR_BUSY);
+	}
+	return ERR_NONE;
+}
+
 static struct flow_next prepare(struct flow *flow)
 {
 	struct deliver *deliver = flow->owner;
@@ -275,6 +292,10 @@ static struct flow_next prepare(struct flow *flow)
 				     sizeof(*deliver->done));
 	for (size_t i = 0; i < ask->count; i++)
 		deliver->done[i] = ask->deliveries[i].skipped;
+	if (flow_read(flow, 0, defer_other_trees))
+		for (size_t i = 0; i < ask->count; i++)
+			if (!deliver->done[i])
+				answer(deliver, i, ERR_UNAVAILABLE);
 	return flow_go(flow, CHOOSE);
 }
 
@@ -427,7 +448,7 @@ static enum err find_groups(struct flow *flow, struct store_txn *txn)
 		else if (node_proposer(flow->node, mailbox.group))
 			target->group = mailbox.group;
 	}
-	return ERR_NONE;
+	return defer_other_trees(flow, txn);
 }
 
 static struct flow_next follow(struct flow *flow)

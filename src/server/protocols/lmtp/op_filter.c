@@ -296,7 +296,7 @@ static struct flow_next plan(struct flow *flow)
 	if (flow_read(flow, 0, plan_all))
 		for (size_t i = 0; i < op->active_count; i++)
 			filing_end(&op->active[i]->filing, ERR_UNAVAILABLE);
-	if (select_one(op, FILING_DONE))
+	if (select_one(op, FILING_DONE) || select_one(op, FILING_RUN))
 		return flow_go(flow, CHOOSE);
 	if (select_for_groups(op))
 		return flow_go(flow, GROUPS);
@@ -379,7 +379,8 @@ static struct flow_next create(struct flow *flow)
 static bool is_temporary(enum err err)
 {
 	return err == ERR_CANCELLED || err == ERR_FULL || err == ERR_BUSY ||
-	       err == ERR_UNAVAILABLE || err == ERR_NOT_LEADER;
+	       err == ERR_UNAVAILABLE || err == ERR_NOT_LEADER ||
+	       err == ERR_INUSE;
 }
 
 static struct flow_next subscribe(struct flow *flow)
@@ -482,7 +483,7 @@ static void note_result(const struct deliver *deliver,
 					 delivery->address, result->err);
 }
 
-/* Leaves in the batch the recipients whose mailboxes are moving. */
+/* Leaves in the batch the recipients whose mailboxes are moving or gone. */
 static void take_outcomes(struct filter_op *op,
 			  const struct mailgroup_filter_result *result)
 {
