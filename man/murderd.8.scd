@@ -495,7 +495,10 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 
 The filter _murder.conf_ is installed in _fail2ban/filter.d_ under the system
 configuration directory (configure's *--sysconfdir*). It matches lines as
-*murderd* writes them and as syslog or the journal stores them. Example jail:
+*murderd* writes them and as syslog or the journal stores them: wrong credentials
+in any protocol, throttled logins, and missing or wrong tokens of the REST API. It
+does not match *source_unavailable*. A ban closes the ports that the jail lists.
+Example jail:
 
 ```
 [murder]

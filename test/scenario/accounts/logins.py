@@ -2,6 +2,8 @@
 """Logins over IMAP and MUPDATE: passwords, guessing, users that change under
 their connections, a node without a majority, and what the log says."""
 
+import contextlib
+import http.client
 import os
 import re
 import select
@@ -10,9 +12,13 @@ import tempfile
 import time
 
 import cluster
+import dav_client
 import jmap_client
+import line_clients
 import murder
+import perimeter
 from login_client import WAYS, Client, await_events, events
+from mta_client import Auth
 from murder import PASSWORD
 from polling import until, within
 
@@ -160,14 +166,54 @@ def fail2ban_finds_the_guesser_and_no_forged_address():
     assert banned(ipv6) == ["2001:db8::3"] * len(WAYS)
 
 
+def guess_by_lines(node, ports):
+    """A wrong password in each protocol but HTTP, from 127.0.0.1."""
+    wrong = line_clients.plain("jane", "x")
+    for protocol in "imap", "mupdate":
+        assert attempt(node, "jane", "x", (protocol, "PLAIN")).startswith("NO")
+    assert line_clients.Pop3(ports["pop3"]).command(
+        "AUTH PLAIN " + wrong).startswith("-ERR")
+    sieve = line_clients.Sieve(ports["sieve"])
+    sieve.send('AUTHENTICATE "PLAIN" "%s"' % wrong)
+    assert sieve.line().startswith(b"NO")
+    with node.lmtp() as lmtp:
+        lmtp.expect(535, "AUTH PLAIN " + wrong)
+
+
 @test
-def fail2ban_finds_a_guesser_at_jmap():
-    with jmap_client.enable(murder.Node()) as node:
-        node.user("jane")
-        with jmap_client.Client(node.jmap_port, "jane", "x") as client:
-            assert client.http("GET", jmap_client.SESSION_PATH).status == 401
-        await_events(node, 1, event="login_failed", proto="jmap")
-        assert banned(lines_of(node)) == ["127.0.0.1"]
+def fail2ban_finds_a_guesser_in_each_protocol():
+    node = murder.Node(
+        login=LOGIN + " failures_per_user = 0;",
+        settings='account.page = true; proxy.trusted_networks = '
+        '[ "127.0.0.1", "10.0.0.5" ];')
+    perimeter.with_secret(node)
+    ports = {name: perimeter.listen(node, name) for name in (
+        "pop3", "sieve", "auth", "monitor", "dav", "jmap", "api")}
+    basic = dav_client.basic("jane", "x")
+    requests = (("dav", "/dav/", basic, None),
+                ("jmap", jmap_client.SESSION_PATH, basic, None),
+                ("monitor", "/", basic, None),
+                ("api", "/api/v1/status", "Bearer x", None),
+                ("dav", "/account/sign-in", "",
+                 '{"user": "jane", "password": "x"}'))
+    with node:
+        add(node, "jane")
+        guess_by_lines(node, ports)
+        guessers = ["127.0.0.1"] * 5 + ["192.0.2.7", "192.0.2.1"]
+        assert Auth(ports["auth"]).plain("jane", "x").startswith("FAIL")
+        perimeter.get(ports["monitor"], "/nginx/auth",
+                      perimeter.nginx_fields("jane", "x"))
+        for name, path, authorization, body in requests:
+            guessers.append("203.0.113.%d" % len(guessers))
+            with contextlib.closing(http.client.HTTPConnection(
+                    "127.0.0.1", ports[name], timeout=60)) as client:
+                client.request("POST" if body else "GET", path, body, {
+                    "Authorization": authorization,
+                    "Content-Type": "application/json",
+                    "X-Forwarded-For": f"192.0.2.9, {guessers[-1]}, 10.0.0.5",
+                    "X-Forwarded-Proto": "https"})
+                assert client.getresponse().status in (401, 403), path
+        assert banned(lines_of(node)) == guessers, banned(lines_of(node))
 
 
 def answered(clients):
