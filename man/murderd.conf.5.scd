@@ -770,12 +770,14 @@ or *oauth.userinfo_url* is set. See _docs/single-sign-on.md_.
 
 *oauth.require*
 	Up to 8 texts such as "groups=mail". Each claim must have that value, or be a
-	list that includes it. Default: none.
+	list that includes it. A dot leads into a nested claim, as in
+	"realm_access.roles=mail"; a claim whose own name has the dots takes precedence.
+	Default: none.
 
 *oauth.user_claim*
-	The claim with the user's name. Users must not be able to choose its value.
-	With "email", a token whose _email_verified_ is false is refused. Default:
-	"email".
+	The claim with the user's name, which may be nested as in *oauth.require*. Users
+	must not be able to choose its value. With "email", also a nested one, a token
+	whose _email_verified_ is false is refused. Default: "email".
 
 *oauth.scope*
 	A scope that the claim _scope_ or _scp_ must have. Default: none.

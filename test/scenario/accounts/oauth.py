@@ -130,6 +130,31 @@ def bad_tokens_are_refused_with_a_reason() -> None:
 
 
 @test
+def claims_may_be_nested() -> None:
+    url = "https://example.org/claims"
+    with site('user_claim = "profile.email"; require = [ '
+              '"realm_access.roles=mail", "resource_access.a.test.roles=imap", '
+              f'"{url}.level=2", "{url}/paid=true" ];') as (provider, node):
+        good = {"profile": {"email": JANE}, url: {"level": 2},
+                url + "/paid": True, "realm_access": {"roles": ["web", "mail"]},
+                "resource_access": {"a.test": {"roles": ["imap"]}}}
+        for changes, result in (
+                ({}, "OK"),
+                ({"realm_access": {"roles": ["web"]}}, WRONG),
+                ({"realm_access": "mail"}, WRONG),
+                ({"realm_access": [{"roles": "mail"}]}, WRONG),
+                ({"realm_access": None, "roles": "mail"}, WRONG),
+                ({"resource_access": {"a": {"roles": ["imap"]}}}, WRONG),
+                ({"realm_access.roles": ["web"]}, WRONG),
+                ({"realm_access.roles": ["mail"], "realm_access": {}}, "OK"),
+                ({"profile": {"email": JANE, "email_verified": False}}, WRONG),
+                ({"email_verified": False}, WRONG),
+                ({"profile.email": "john"}, "NO [AUTHORIZATIONFAILED]")):
+            token = provider.token("kim", **{**good, **changes})
+            assert login(node, token) == result, changes
+
+
+@test
 def a_token_is_good_for_its_own_user_only() -> None:
     with site() as (provider, node):
         node.user("john")
