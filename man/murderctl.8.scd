@@ -1946,7 +1946,7 @@ _troubles_
 	- _http_lookup_: a server with accounts gives no valid response
 	- _pam_: the PAM service cannot be loaded, or failed at the last login
 	- _oauth_keys_: the OAuth keys or the provider cannot be used
-	- _kerberos_: the keytab, the realm or the map file cannot be used
+	- _kerberos_: the keytab, the replay cache, the realm or the map file cannot be used
 	- _backend_: a foreign backend cannot be used
 	- _mupdate_master_: the outside MUPDATE master cannot be used
 	- _change_stalled_: a change of members or replicas has made no progress

@@ -789,7 +789,9 @@ See _docs/single-sign-on.md_.
 
 *kerberos.keytab*
 	The keys of the services _imap_, _pop_, _sieve_, _mupdate_ and _smtp_, for any
-	host names. It is read at each login. Default: none, which turns Kerberos off.
+	host names. Each protocol uses only the keys of its own service. Services that
+	share a key, as those of one account in Active Directory do, accept each other's
+	tickets. It is read at each login. Default: none, which turns Kerberos off.
 
 *kerberos.realm*
 	The realm in which _jane@REALM_ is the user _jane_. Default: _default_realm_

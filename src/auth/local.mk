@@ -17,4 +17,5 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/principal.c src/auth/principal.h \
 	src/auth/remember.c src/auth/remember.h \
 	src/auth/server.c src/auth/server.h \
-	src/auth/throttle.c src/auth/throttle.h
+	src/auth/throttle.c src/auth/throttle.h \
+	src/auth/ticket.c src/auth/ticket.h

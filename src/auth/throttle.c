@@ -42,6 +42,7 @@ struct throttle {
 	struct sha256 secret;
 	struct table failures;
 	struct table known; /* apart, so that failures cannot push these out */
+	struct table addresses; /* those of `known`, for any user */
 	struct buf notes;
 };
 
@@ -80,6 +81,7 @@ void throttle_free(struct throttle **throttlep)
 	for (size_t i = 0; i < TABLE_SETS; i++) {
 		mem_free(throttle->failures.sets[i]);
 		mem_free(throttle->known.sets[i]);
+		mem_free(throttle->addresses.sets[i]);
 	}
 	buf_fini(&throttle->notes);
 	mem_free(throttle);
@@ -274,6 +276,7 @@ static struct entry *make_known(struct throttle *throttle, uint64_t now_ms,
 	struct entry *entry = table_get(&throttle->known, keys->pair);
 
 	entry->end_ms = now_ms + THROTTLE_KNOWN_MS;
+	table_get(&throttle->addresses, keys->address)->end_ms = entry->end_ms;
 	return entry;
 }
 
@@ -315,6 +318,15 @@ void throttle_succeeded(struct throttle *throttle, uint64_t now_ms,
 		return;
 	entry->turn_ms = now_ms + THROTTLE_RENOTE_MS;
 	note(throttle, NOTE_KNOWN, &keys);
+}
+
+bool throttle_knows_address(struct throttle *throttle, uint64_t now_ms,
+			    struct slice address)
+{
+	const struct entry *entry = table_find(
+		&throttle->addresses, key_of(throttle, 'a', address, 0));
+
+	return entry && entry->end_ms > now_ms;
 }
 
 /* ---- other nodes ---- */

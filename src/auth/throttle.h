@@ -88,6 +88,10 @@ uint64_t throttle_failed(struct throttle *throttle, uint64_t now_ms,
 void throttle_succeeded(struct throttle *throttle, uint64_t now_ms,
 			const struct throttle_attempt *attempt);
 
+/* Whether any user has logged in from there within THROTTLE_KNOWN_MS. */
+bool throttle_knows_address(struct throttle *throttle, uint64_t now_ms,
+			    struct slice address);
+
 bool throttle_has_notes(const struct throttle *throttle);
 
 /* Hands over the notes. They have addresses, and digests of the names. */

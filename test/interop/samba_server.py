@@ -5,7 +5,7 @@
     with samba_server.Samba() as ldap:  like slapd_server.Slapd; one at a time
 
 Its ports are fixed, so the whole test runs in namespaces with no network but
-loopback. Only the LDAP service runs: there is no DNS, Kerberos or SMB.
+loopback. Only the LDAP service runs, unless a subclass adds to `services`.
 """
 
 import atexit
@@ -142,6 +142,8 @@ def as_list(values: Values) -> list[str]:
 
 
 class Samba(slapd_server.Slapd):
+    services = "ldap"
+
     def __init__(self) -> None:
         self.folder = new_domain().with_name("live")
         interop.run("cp", "-aT", new_domain(), self.folder)
@@ -162,6 +164,7 @@ class Samba(slapd_server.Slapd):
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
                 with_packages("/usr/sbin/samba", "--interactive",
+                              "--option=server services=" + self.services,
                               "--model=single", "-s", self.folder / "smb.conf"),
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.await_ports()

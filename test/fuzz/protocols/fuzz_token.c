@@ -1,10 +1,11 @@
 /*
  * A JWK set, a newline and an OAuth token. The seeds are tokens for jane that
  * their keys have signed, and no change of them logs in as another user.
- * The same input also serves as a provider's answer, and as a Kerberos
- * principal with a map file.
+ * The same input also serves as a provider's answer, as a Kerberos principal
+ * with a map file, and as a GSSAPI response.
  */
 #include "auth/principal.h"
+#include "auth/ticket.h"
 #include "base/panic.h"
 #include "server/accounts/external/token.h"
 
@@ -38,6 +39,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		MUST(name.len + 1 + realm.len == keys.len);
 	if (principal_map(token, keys, &name))
 		MUST(name.len == 0);
+	(void)token_is_plausible(&settings, token, NOW_S);
+	(void)token_key_is_missing(keys, slice_cut(&token, '.'));
+	name = ticket_find(slice_of(data, size));
+	MUST(name.len == 0 || name.data + name.len <= data + size);
 	buf_fini(&user);
 	return 0;
 }

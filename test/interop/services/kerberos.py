@@ -201,7 +201,10 @@ def the_mta_passes_tickets_on_and_bad_ones_are_refused():
     assert reply == "OK\t1\tuser=jane", reply
     assert smtp_auth("host")[0].startswith("FAIL")
     assert "not for smtp/" in last_error()
-    for bad, why in ((ticket, "replay"), (ticket[:200], "the ticket"),
+    assert Auth(ports["auth"]).ask("AUTH", "1", "GSSAPI", "service=smtp",
+                                   "resp=" + ticket).startswith("FAIL")
+    assert "replay" in last_error(), last_error()
+    for bad, why in ((ticket, "not for imap/"), (ticket[:200], "the ticket"),
                      (base64.b64encode(bytes(11000)).decode(), "the ticket"),
                      ("=", "out of order")):
         client = Client(node, source="127.0.0.9")

@@ -106,7 +106,8 @@ def bad_tokens_are_refused_with_a_reason() -> None:
                 (token(email_verified=False), "not verified"),
                 (token(email=None), "user name"),
                 (token(email="john*jane"), "user name"),
-                (token(key="next"), "key is not"),
+                (token(key="next", iss="other"), "key is not"),
+                (token(key="next", exp=now - 300), "key is not"),
                 (token(key="next", header={"kid": "rsa"}), "signature"),
                 (token(key="next", header={"jwk": provider.keys["next"]}),
                  "signature"),
@@ -190,7 +191,7 @@ def new_keys_count_at_once() -> None:
                     for key in ("rsa", "next"))
         provider.publish("next")
         assert [login(node, old, "jane"), login(node, new, "jane")] == [
-            WRONG, "OK"]
+            LATER, "OK"]
         provider.path.write_text("<html>Bad gateway</html>")
         assert login(node, new, "jane") == "NO [UNAVAILABLE]"
         provider.path.unlink()
@@ -303,6 +304,40 @@ def a_provider_that_fails_is_reported_and_holds_nothing_up() -> None:
         node.user("john")
         node.imap("john").logout()
         node.stop()
+
+
+@test
+def a_refused_secret_is_our_fault() -> None:
+    with online_site("probe_ms=100") as (server, node):
+        secret = server.ca.with_name("secret")
+        secret.write_text("old")
+        configure(node, server, client_id="imap", client_secret_file=secret,
+                  introspection_url=server.url + "/introspect")
+        for server.outage in (None, (400, {"error": "invalid_client"}),
+                              (403, {"error": "invalid_request"})):
+            assert login(node, "token") == LATER
+            assert "oauth.client_id" in last_outage(node), server.outage
+        assert "oauth.client_id" in await_trouble(node, "oauth_keys")["problem"]
+        assert not events(node, event="login_failed")
+
+
+@test
+def an_old_keys_file_is_our_fault() -> None:
+    with online_site("probe_ms=50") as (server, node):
+        provider = server.provider
+        configure(node, server, keys_file=provider.path)
+        old, new = (provider.token(JANE, key, iss=server.url)
+                    for key in ("rsa", "next"))
+        assert [login(node, old), login(node, new)] == ["OK", LATER]
+        assert str(provider.path) in await_trouble(node,
+                                                   "oauth_keys")["problem"]
+        stranger = Client(node, source="127.0.0.66")
+        stranger.authenticate("OAUTHBEARER", "n,,\1auth=Bearer %s\1\1" % (
+            provider.token(JANE, header={"kid": "forged"}, iss=server.url)))
+        assert stranger.verdict().startswith(LATER)
+        provider.publish("rsa", "next")
+        await_well(node)
+        assert not events(node, event="login_failed")
 
 
 @test

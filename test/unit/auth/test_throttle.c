@@ -50,6 +50,25 @@ static void log_in(struct throttle *throttle, uint64_t now_ms,
 	throttle_succeeded(throttle, now_ms, &attempt);
 }
 
+Test(throttle, a_login_on_any_node_makes_its_address_known)
+{
+	struct throttle *here = given(PER_USER, PER_ADDRESS);
+	struct throttle *there = given(PER_USER, PER_ADDRESS);
+	struct buf notes;
+
+	log_in(there, START_MS, "a", "jane");
+	guess(there, START_MS, "b", "jane");
+	notes = throttle_take_notes(there);
+	throttle_merge(here, START_MS, buf_slice(&notes));
+	cr_expect(throttle_knows_address(here, START_MS, SLICE_LIT("a")));
+	cr_expect_not(throttle_knows_address(here, START_MS, SLICE_LIT("b")));
+	cr_expect_not(throttle_knows_address(here, START_MS + THROTTLE_KNOWN_MS,
+					     SLICE_LIT("a")));
+	buf_fini(&notes);
+	throttle_free(&here);
+	throttle_free(&there);
+}
+
 Test(throttle, attempts_above_the_limit_take_turns_and_then_are_refused)
 {
 	struct throttle *throttle = given(PER_USER, PER_ADDRESS);

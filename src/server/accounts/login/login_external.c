@@ -19,11 +19,13 @@
 #include "server/accounts/login/login_account.h"
 #include "server/accounts/login/login_actor.h"
 #include "server/accounts/login/login_address.h"
+#include "server/accounts/login/login_guard.h"
 #include "server/accounts/login/login_hash.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/accounts/login/login_route.h"
 #include "server/accounts/sso/oauth_check.h"
 #include "server/accounts/login/source_watch.h"
+#include "server/core/conn/server.h"
 
 static struct login_external *external_of(struct task *task)
 {
@@ -48,11 +50,39 @@ void login_external_fini(struct login_external *external)
 
 /* ---- tokens ---- */
 
+/*
+ * A missing key cannot be told from a forgery, so a stranger's claim of one
+ * must not reach the health probes.
+ */
+static void keep_sample(const struct login_external *external, enum err err)
+{
+	const struct server_loop *loop = external->request->loop;
+	const struct client *client = &external->request->login->link->client;
+	struct login_guard *guard = loop->node->server->login_guard;
+	struct slice token = external->token;
+
+	if (err != ERR_STALE && err != ERR_IO)
+		return;
+	if (err == ERR_STALE &&
+	    login_guard_is_stranger(guard,
+				    clock_mono_ms(io_loop_clock(loop->io)),
+				    &client->addr))
+		return;
+	if (external->gssapi)
+		login_guard_keep_sample(guard, LOGIN_SAMPLE_KERBEROS,
+					client->protocol, token);
+	else
+		login_guard_keep_sample(guard, LOGIN_SAMPLE_OAUTH,
+					client->protocol,
+					slice_cut(&token, '.'));
+}
+
 /* `text` has the reason of an error. */
 static void take_verdict(struct login_external *external, enum err err,
 			 struct slice user)
 {
-	external->unavailable = err == ERR_UNAVAILABLE;
+	external->unavailable =
+		err == ERR_UNAVAILABLE || err == ERR_STALE || err == ERR_IO;
 	external->vouches = !err && user.len > 0;
 	external->why = err ? buf_cstr(&external->text) : NULL;
 	if (!external->vouches)
@@ -63,7 +93,10 @@ static void take_verdict(struct login_external *external, enum err err,
 
 static void ticket_done(struct task *task)
 {
-	go_on(external_of(task));
+	struct login_external *external = external_of(task);
+
+	keep_sample(external, external->ticket_err);
+	go_on(external);
 }
 
 /* On a worker. */
@@ -76,6 +109,7 @@ static void ticket_run(struct task *task)
 				     external->gssapi, &external->ticket,
 				     &external->text);
 
+	external->ticket_err = err;
 	take_verdict(external, err, external->ticket.account);
 	task_post(request->loop->executor, task, ticket_done);
 }
@@ -100,6 +134,7 @@ static void token_done(void *owner, enum err err, const char *text)
 
 	buf_add_str(&external->text, text);
 	take_verdict(external, err, slice_str(text));
+	keep_sample(external, err);
 	go_on(external);
 }
 

@@ -39,6 +39,7 @@ struct login_external {
 
 	/* private */
 	struct auth_gssapi *gssapi;
+	enum err ticket_err; /* of kerberos_step */
 	struct external_ask ask;
 	struct external_user token_user;
 	struct buf claim; /* the name to ask LDAP about, if it is fixed */

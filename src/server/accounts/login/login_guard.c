@@ -15,6 +15,7 @@
 #include "cluster/directory/directory.h"
 #include "server/core/conn/server.h"
 #include "server/accounts/login/client_login.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/restart/shown.h"
@@ -29,9 +30,16 @@
 #define IPV4_SIZE 4
 #define IPV6_NETWORK_SIZE 8 /* one host can use all addresses of its /64 */
 
+struct sample {
+	const char *protocol;
+	struct buf text;
+	uint64_t end_ms; /* of node_time_ms */
+};
+
 struct login_guard {
 	struct node *node;
-	pthread_mutex_t lock; /* of the next three */
+	pthread_mutex_t lock; /* of the next four */
+	struct sample samples[LOGIN_SAMPLE_KINDS];
 	struct throttle *throttle;
 	struct login_lanes lanes;
 	bool holds_notes; /* their sending is arranged, or the node stops */
@@ -245,6 +253,55 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 	return wait_ms;
 }
 
+/* ---- samples for the health probes ---- */
+
+bool login_guard_is_stranger(struct login_guard *guard, uint64_t now_ms,
+			     const struct io_addr *from)
+{
+	bool is_known;
+
+	if (from->kind == IO_ADDR_NONE) /* all such clients look alike */
+		return true;
+	if (settings_trusts(guard->node->settings, from))
+		return false;
+	lock(guard);
+	is_known = throttle_knows_address(guard->throttle, now_ms,
+					  address_of(from));
+	unlock(guard);
+	return !is_known;
+}
+
+void login_guard_keep_sample(struct login_guard *guard,
+			     enum login_sample_kind kind, const char *protocol,
+			     struct slice text)
+{
+	struct sample *sample = &guard->samples[kind];
+	uint64_t end_ms = node_time_ms(guard->node) + LOGIN_SAMPLE_MS;
+
+	lock(guard);
+	sample->protocol = protocol;
+	sample->end_ms = end_ms;
+	buf_clear(&sample->text);
+	buf_add_slice(&sample->text, text);
+	unlock(guard);
+}
+
+const char *login_guard_sample(struct login_guard *guard,
+			       enum login_sample_kind kind, struct buf *text)
+{
+	const struct sample *sample = &guard->samples[kind];
+	uint64_t now_ms = node_time_ms(guard->node);
+	const char *protocol = NULL;
+
+	lock(guard);
+	if (sample->end_ms > now_ms) {
+		protocol = sample->protocol;
+		buf_add_slice(text, buf_slice(&sample->text));
+	}
+	unlock(guard);
+	return protocol;
+}
+
 /* ---- without a majority ---- */
 
 bool login_guard_is_stale(const struct login_guard *guard)
@@ -356,6 +413,8 @@ void login_guard_free(struct login_guard **guardp)
 
 	*guardp = NULL;
 	throttle_free(&guard->throttle);
+	for (size_t i = 0; i < LOGIN_SAMPLE_KINDS; i++)
+		buf_fini(&guard->samples[i].text);
 	MUST(pthread_mutex_destroy(&guard->lock) == 0);
 	mem_free(guard);
 }

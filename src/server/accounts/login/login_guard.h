@@ -73,4 +73,30 @@ uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
 uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 			   struct login_attempt *attempt, bool right);
 
+/*
+ * The node keeps the last ticket, and the header of the last token, that it
+ * could not check. The health probes try them again, for this long.
+ */
+#define LOGIN_SAMPLE_MS (UINT64_C(15) * 60 * 1000)
+
+enum login_sample_kind {
+	LOGIN_SAMPLE_KERBEROS,
+	LOGIN_SAMPLE_OAUTH,
+	LOGIN_SAMPLE_KINDS
+};
+
+/* The address is not trusted, and no user has logged in from there lately. */
+bool login_guard_is_stranger(struct login_guard *guard, uint64_t now_ms,
+			     const struct io_addr *from);
+
+/* `protocol` is static. */
+void login_guard_keep_sample(struct login_guard *guard,
+			     enum login_sample_kind kind, const char *protocol,
+			     struct slice text);
+
+/* Appends the sample to `text` and returns its protocol. NULL: there is none.
+ */
+const char *login_guard_sample(struct login_guard *guard,
+			       enum login_sample_kind kind, struct buf *text);
+
 #endif

@@ -9,13 +9,14 @@
  */
 #include "server/accounts/sso/kerberos.h"
 
-#include <gssapi/gssapi_krb5.h>
+#include <errno.h>
 
 #include "auth/keys.h"
 #include "auth/principal.h"
 #include "base/text/base64.h"
 #include "base/mem.h"
 #include "server/accounts/external/external_job.h"
+#include "server/accounts/sso/keytab.h"
 
 #define LAYER_NONE 1
 #define LAYER_SIZE 4 /* bytes: the layers, and the size of their buffers */
@@ -90,29 +91,6 @@ static bool succeeded(OM_uint32 major, OM_uint32 minor, const char *object,
 	buf_printf(why, "%s: ", object);
 	take_buffer(&text, why);
 	return false;
-}
-
-/* Every host name in the keytab counts, so clients may use a shared name. */
-static bool open_keytab(const char *path, gss_cred_id_t *keys_r,
-			struct buf *why)
-{
-	gss_OID_set_desc only_kerberos = { 1, gss_mech_krb5 };
-	gss_key_value_element_desc keytab = { "keytab", path };
-	const gss_key_value_set_desc store = { 1, &keytab };
-	struct buf content = { 0 };
-	/* The library would call an unreadable keytab empty. */
-	int errnum = external_read_file(path, &content);
-	OM_uint32 major, minor;
-
-	secret_fini(&content);
-	if (errnum) {
-		buf_printf(why, "%s: %s", path, strerror(errnum));
-		return false;
-	}
-	major = gss_acquire_cred_from(&minor, GSS_C_NO_NAME, GSS_C_INDEFINITE,
-				      &only_kerberos, GSS_C_ACCEPT, &store,
-				      keys_r, NULL, NULL);
-	return succeeded(major, minor, path, why);
 }
 
 /* ---- names ---- */
@@ -214,28 +192,91 @@ static enum err identify(const struct settings_kerberos *settings,
 
 /* ---- the exchange ---- */
 
-/* The keytab may also have the keys of other services, such as host/. */
-static bool check_names(struct kerberos_context *context, const char *protocol,
-			struct buf *why)
+/* The keys are in memory, so the only file in use is the replay cache. */
+static bool is_cache_failure(OM_uint32 minor)
 {
-	const char *wanted = strcmp(protocol, "pop3") == 0 ? "pop" : protocol;
-	gss_name_t client = GSS_C_NO_NAME, server = GSS_C_NO_NAME;
-	struct buf service = { 0 };
-	struct slice rest;
-	OM_uint32 minor;
-	bool matches;
+	static const krb5_error_code codes[] = {
+		EACCES,
+		EDQUOT,
+		EFBIG,
+		EIO,
+		EISDIR,
+		ELOOP,
+		EMFILE,
+		ENFILE,
+		ENOENT,
+		ENOLCK,
+		ENOSPC,
+		ENOTDIR,
+		EOVERFLOW,
+		EPERM,
+		EROFS,
+		KRB5_RC_PARSE,
+		KRB5_RC_TYPE_NOTFOUND,
+	};
 
-	(void)gss_inquire_context(&minor, context->gss, &client, &server, NULL,
-				  NULL, NULL, NULL, NULL);
-	take_name(&client, &context->principal);
-	take_name(&server, &service);
-	rest = buf_slice(&service);
-	matches = slice_eq_nocase(slice_cut(&rest, '/'), slice_str(wanted));
-	if (!matches)
-		buf_printf(why, "the ticket is for %s, not for %s/",
-			   buf_cstr(&service), wanted);
-	buf_fini(&service);
-	return matches;
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+		if (minor == (OM_uint32)codes[i])
+			return true;
+	return false;
+}
+
+/* Either side may have the wrong clock, or the wrong encryption types. */
+static bool is_mismatch(OM_uint32 minor)
+{
+	return minor == (OM_uint32)KRB5KRB_AP_ERR_SKEW ||
+	       minor == (OM_uint32)KRB5KRB_AP_ERR_TKT_NYV ||
+	       minor == (OM_uint32)KRB5_NOPERM_ETYPE;
+}
+
+/* Whose fault it is that the library has refused `response`. */
+static enum err blame(const struct keytab *keytab, struct slice response,
+		      OM_uint32 major, OM_uint32 minor, struct buf *why)
+{
+	enum keytab_verdict verdict = keytab_judge(keytab, response, why);
+	bool is_genuine = verdict == KEYTAB_GENUINE;
+
+	if (verdict == KEYTAB_OUTDATED)
+		return ERR_STALE;
+	if (verdict == KEYTAB_FOREIGN)
+		return ERR_AUTH;
+	if (is_genuine && is_cache_failure(minor)) {
+		(void)succeeded(major, minor, "the replay cache", why);
+		return ERR_IO;
+	}
+	(void)succeeded(major, minor, "the ticket", why);
+	return is_genuine && is_mismatch(minor) ? ERR_UNAVAILABLE : ERR_AUTH;
+}
+
+static enum err accept_with(struct keytab *keytab, struct auth_gssapi *gssapi,
+			    struct buf *why)
+{
+	gss_OID_set_desc only_kerberos = { 1, gss_mech_krb5 };
+	gss_key_value_element_desc name = { "keytab", buf_cstr(&keytab->name) };
+	const gss_key_value_set_desc store = { 1, &name };
+	gss_buffer_desc in = { gssapi->response.len, gssapi->response.data };
+	gss_buffer_desc out = GSS_C_EMPTY_BUFFER;
+	struct slice response = buf_slice(&gssapi->response);
+	gss_name_t client = GSS_C_NO_NAME;
+	OM_uint32 major, minor, ignored;
+	gss_cred_id_t keys;
+
+	if (keytab->count == 0)
+		return blame(keytab, response, GSS_S_DEFECTIVE_TOKEN, 0, why);
+	major = gss_acquire_cred_from(&minor, GSS_C_NO_NAME, GSS_C_INDEFINITE,
+				      &only_kerberos, GSS_C_ACCEPT, &store,
+				      &keys, NULL, NULL);
+	if (!succeeded(major, minor, keytab->path, why))
+		return ERR_UNAVAILABLE;
+	major = gss_accept_sec_context(&minor, &gssapi->context->gss, keys, &in,
+				       GSS_C_NO_CHANNEL_BINDINGS, &client, NULL,
+				       &out, NULL, NULL, NULL);
+	(void)gss_release_cred(&ignored, &keys);
+	take_challenge(&out, gssapi);
+	take_name(&client, &gssapi->context->principal);
+	return major == GSS_S_COMPLETE
+		       ? ERR_NONE
+		       : blame(keytab, response, major, minor, why);
 }
 
 static enum err offer_layers(struct auth_gssapi *gssapi, struct buf *why)
@@ -253,28 +294,31 @@ static enum err offer_layers(struct auth_gssapi *gssapi, struct buf *why)
 	return succeeded(major, minor, "the ticket", why) ? ERR_NONE : ERR_AUTH;
 }
 
-static enum err accept_ticket(const char *keytab, const char *protocol,
+static bool open_keytab(struct keytab *keytab, const char *path,
+			const char *protocol, struct buf *why)
+{
+	if (!keytab_open(keytab, path, protocol, why))
+		return false;
+	if (!keytab->has_mail_keys)
+		buf_printf(why,
+			   "%s has no key for imap/, pop/, sieve/, mupdate/ or "
+			   "smtp/",
+			   path);
+	return keytab->has_mail_keys;
+}
+
+static enum err accept_ticket(const char *path, const char *protocol,
 			      struct auth_gssapi *gssapi, struct buf *why)
 {
-	struct kerberos_context *context = gssapi->context;
-	gss_buffer_desc in = { gssapi->response.len, gssapi->response.data };
-	gss_buffer_desc out = GSS_C_EMPTY_BUFFER;
-	OM_uint32 major, minor;
-	gss_cred_id_t keys;
-	bool accepted;
+	struct keytab keytab;
+	enum err err = open_keytab(&keytab, path, protocol, why)
+			       ? accept_with(&keytab, gssapi, why)
+			       : ERR_UNAVAILABLE;
 
-	if (!open_keytab(keytab, &keys, why))
-		return ERR_UNAVAILABLE;
-	major = gss_accept_sec_context(&minor, &context->gss, keys, &in,
-				       GSS_C_NO_CHANNEL_BINDINGS, NULL, NULL,
-				       &out, NULL, NULL, NULL);
-	accepted = succeeded(major, minor, "the ticket", why) &&
-		   check_names(context, protocol, why);
-	(void)gss_release_cred(&minor, &keys);
-	take_challenge(&out, gssapi);
-	if (!accepted)
-		return ERR_AUTH;
-	context->state = EXPECT_EMPTY;
+	keytab_close(&keytab);
+	if (err)
+		return err;
+	gssapi->context->state = EXPECT_EMPTY;
 	return gssapi->challenge.len > 0 ? ERR_NONE : offer_layers(gssapi, why);
 }
 
@@ -335,17 +379,34 @@ enum err kerberos_step(const struct settings_kerberos *settings,
 	return identify(settings, gssapi->context, identity_r, why);
 }
 
+/* The library tries the replay cache before it finds that a ticket is old. */
+enum err kerberos_probe_ticket(const struct settings_kerberos *settings,
+			       const char *protocol, struct slice response,
+			       struct buf *why)
+{
+	struct auth_gssapi gssapi = { 0 };
+	struct kerberos_identity identity;
+	enum err err;
+
+	buf_add_slice(&gssapi.response, response);
+	err = kerberos_step(settings, protocol, &gssapi, &identity, why);
+	if (gssapi.context)
+		context_free(gssapi.context);
+	buf_fini(&gssapi.response);
+	buf_fini(&gssapi.challenge);
+	return err == ERR_STALE || err == ERR_IO ? ERR_UNAVAILABLE : ERR_NONE;
+}
+
 enum err kerberos_probe(const struct settings_kerberos *settings,
 			struct buf *why)
 {
-	gss_cred_id_t keys = GSS_C_NO_CREDENTIAL;
+	struct keytab keytab;
 	struct buf unused = { 0 };
-	OM_uint32 minor;
-	bool usable = open_keytab(settings->keytab, &keys, why) &&
+	bool usable = open_keytab(&keytab, settings->keytab, "imap", why) &&
 		      find_realm(settings, &unused, why) &&
 		      map_by_file(settings->map_file, SLICE_NONE, &unused, why);
 
-	(void)gss_release_cred(&minor, &keys);
+	keytab_close(&keytab);
 	buf_fini(&unused);
 	return usable ? ERR_NONE : ERR_UNAVAILABLE;
 }

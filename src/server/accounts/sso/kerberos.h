@@ -20,7 +20,9 @@ struct kerberos_identity {
 /*
  * Takes the client's response, and sets either a challenge or the identity,
  * which borrows from `gssapi`. `protocol` is the name in the log, such as
- * "pop3". ERR_AUTH and ERR_UNAVAILABLE append their reason to `why`.
+ * "pop3". An error appends its reason to `why`. Only ERR_AUTH is the client's
+ * fault. ERR_STALE: the keytab lacks the key that the ticket names, which a
+ * forger can claim too. ERR_IO: the replay cache has failed. ERR_UNAVAILABLE.
  */
 must_use enum err kerberos_step(const struct settings_kerberos *settings,
 				const char *protocol,
@@ -31,5 +33,11 @@ must_use enum err kerberos_step(const struct settings_kerberos *settings,
 /* Checks that the keytab, the realm and the map file can be used. */
 must_use enum err kerberos_probe(const struct settings_kerberos *settings,
 				 struct buf *why);
+
+/* Checks that a response which got ERR_STALE or ERR_IO no longer does. */
+must_use enum err
+kerberos_probe_ticket(const struct settings_kerberos *settings,
+		      const char *protocol, struct slice response,
+		      struct buf *why);
 
 #endif

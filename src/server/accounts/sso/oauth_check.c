@@ -25,6 +25,8 @@ struct token_request {
 	uint64_t client; /* as for io_pool_post_login */
 	struct slice token;
 	bool is_probe;
+	struct buf header; /* of a probe: see oauth_probe */
+	bool lacks_key;    /* oauth.keys_file may be out of date */
 	const struct settings_oauth *settings;
 	bool is_local; /* its signature is checked here */
 	enum oauth_need need;
@@ -115,6 +117,21 @@ static struct flow_next take_documents(struct flow *flow)
 
 /* ---- by its signature ---- */
 
+/* Downloaded keys can be shown to be the newest, but those of a file cannot. */
+static bool file_lacks_key(const struct token_request *request)
+{
+	struct slice token = request->token;
+	struct slice keys = buf_slice(&request->keys);
+
+	if (!request->settings->keys_file)
+		return false;
+	if (request->is_probe)
+		return token_key_is_missing(keys, buf_slice(&request->header));
+	return token_key_is_missing(keys, slice_cut(&token, '.')) &&
+	       token_is_plausible(request->settings, request->token,
+				  request->now_s);
+}
+
 /* A keys file is read each time, so new keys need no reload. */
 static enum err check_signature(struct flow *flow)
 {
@@ -137,6 +154,12 @@ static enum err check_signature(struct flow *flow)
 				  &request->text, &why);
 	else if (!token_has_usable_key(buf_slice(&request->keys)))
 		err = ERR_UNAVAILABLE;
+	request->lacks_key = (request->is_probe ? !err : err == ERR_STALE) &&
+			     file_lacks_key(request);
+	if (request->lacks_key)
+		return fail(request, ERR_UNAVAILABLE, path,
+			    "lacks the key of a token; copy the provider's "
+			    "current keys");
 	if (err)
 		return fail(request, err,
 			    path ? path : "the downloaded key set", why);
@@ -156,6 +179,8 @@ static struct flow_next reconsider(struct flow *flow)
 {
 	struct token_request *request = flow->owner;
 
+	if (request->lacks_key)
+		return flow_end(flow, ERR_STALE);
 	if ((flow->err == ERR_STALE || flow->err == ERR_UNAVAILABLE) &&
 	    !request->settings->keys_file &&
 	    request->need != OAUTH_NEED_NEWEST) {
@@ -274,8 +299,12 @@ static enum err read_answer(struct flow *flow)
 	} else if (is_refusal && request->settings->userinfo_url) {
 		err = ERR_AUTH;
 		why = "the provider does not accept it";
-	} else if (response->status == 401) {
-		why = "HTTP status 401; check oauth.client_id and its secret";
+	} else if (is_refusal) {
+		buf_printf(&request->text,
+			   "%s: HTTP status %d; check oauth.client_id and its "
+			   "secret",
+			   buf_cstr(&request->url), (int)response->status);
+		return ERR_UNAVAILABLE;
 	}
 	if (!err || (err == ERR_AUTH && request->is_probe))
 		return ERR_NONE;
@@ -314,6 +343,7 @@ static void report(struct task *task)
 
 	request->done(request->owner, request->flow.err,
 		      buf_cstr(&request->text));
+	buf_fini(&request->header);
 	buf_fini(&request->keys);
 	buf_fini(&request->url);
 	secret_fini(&request->secret);
@@ -360,13 +390,15 @@ void oauth_check(struct node *node, uint64_t client, struct slice token,
 	task_post(request->flow.home, &request->task, begin);
 }
 
-void oauth_probe(struct node *node, oauth_done *done, void *owner)
+void oauth_probe(struct node *node, struct slice header, oauth_done *done,
+		 void *owner)
 {
 	struct token_request *request =
 		request_new(node, SLICE_LIT(PROBE_TOKEN), done, owner);
 
 	request->home = request->flow.home;
 	request->is_probe = true;
+	buf_add_slice(&request->header, header);
 	request->need = OAUTH_NEED_HEALTH;
 	begin(&request->task);
 }

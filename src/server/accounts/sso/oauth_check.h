@@ -13,6 +13,8 @@ struct node;
 /*
  * `text` is the user's name, or after an error its reason; it is borrowed for
  * the call. ERR_AUTH: the token is refused. ERR_UNAVAILABLE: nothing is known.
+ * ERR_STALE: oauth.keys_file lacks the key that the token names, which a forger
+ * can claim too.
  */
 typedef void oauth_done(void *owner, enum err err, const char *text);
 
@@ -20,7 +22,11 @@ typedef void oauth_done(void *owner, enum err err, const char *text);
 void oauth_check(struct node *node, uint64_t client, struct slice token,
 		 struct executor *home, oauth_done *done, void *owner);
 
-/* Finds out whether tokens can be checked. On the main loop. */
-void oauth_probe(struct node *node, oauth_done *done, void *owner);
+/*
+ * Finds out whether tokens can be checked. `header` is the first part of a
+ * token that got ERR_STALE, or empty. On the main loop.
+ */
+void oauth_probe(struct node *node, struct slice header, oauth_done *done,
+		 void *owner);
 
 #endif

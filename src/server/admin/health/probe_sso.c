@@ -4,8 +4,10 @@
 #include "cluster/directory/members/roles.h"
 #include "node/settings/sso_settings.h"
 #include "server/admin/health/outside_probe.h"
+#include "server/accounts/login/login_guard.h"
 #include "server/accounts/sso/kerberos.h"
 #include "server/accounts/sso/oauth_check.h"
+#include "server/core/conn/server.h"
 
 static bool wants_oauth(const struct node *node, struct store_txn *directory)
 {
@@ -22,7 +24,12 @@ static void oauth_probed(void *probe, enum err err, const char *text)
 
 static void probe_oauth(struct outside_probe *probe)
 {
-	oauth_probe(probe->node, oauth_probed, probe);
+	struct buf header = { 0 };
+
+	(void)login_guard_sample(probe->node->server->login_guard,
+				 LOGIN_SAMPLE_OAUTH, &header);
+	oauth_probe(probe->node, buf_slice(&header), oauth_probed, probe);
+	buf_fini(&header);
 }
 
 /* oauth_stop ends its requests. */
@@ -45,10 +52,18 @@ static bool wants_kerberos(const struct node *node,
 
 static void probe_kerberos(struct outside_probe *probe)
 {
+	const struct settings_kerberos *settings = &probe->settings->kerberos;
+	struct buf response = { 0 };
 	struct buf why = { 0 };
+	const char *protocol =
+		login_guard_sample(probe->node->server->login_guard,
+				   LOGIN_SAMPLE_KERBEROS, &response);
 
-	if (kerberos_probe(&probe->settings->kerberos, &why))
+	if (kerberos_probe(settings, &why) ||
+	    (protocol && kerberos_probe_ticket(settings, protocol,
+					       buf_slice(&response), &why)))
 		outside_probe_fail(probe, "%s", buf_cstr(&why));
+	buf_fini(&response);
 	buf_fini(&why);
 }
 
