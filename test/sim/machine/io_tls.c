@@ -50,7 +50,7 @@ static enum err write_file(const char *path, struct slice text)
 		err = disk->sync(disk, fd);
 	disk->close(disk, fd);
 	if (err) /* the real one writes a file whole or not at all */
-		(void)disk->unlink(disk, path);
+		(void)!disk->unlink(disk, path);
 	return err;
 }
 
