@@ -190,7 +190,8 @@ the process to its end, and its connections do not count for *limits.connections
 */health/ready*[?role=_role_]
 	200 if the node should get new clients. Otherwise 503, and the body begins
 	with the reason and a colon: *starting*, *stopping*, *no_majority*, *cut_off*,
-	*wrong_role*, *draining*, *disk_full*, *map_full*, *disk_stalled*, *disk_slow*,
+	*no_accounts*, *wrong_role*, *draining*, *disk_full*, *map_full*,
+	*disk_stalled*, *disk_slow*,
 	*disk_errors*, *connections* or *descriptors*. The _role_ is *frontend* (the default),
 	*backend* or *master*. With 200 the body is *ready*, or begins with *degraded*
 	if some users' mail is out of reach and no other node does better.

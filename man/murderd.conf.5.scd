@@ -618,7 +618,7 @@ fields, which are those of Dovecot.
 
 *sql.servers*
 	Up to 8 servers with the same data, each "host", "host:port" or the path of a
-	socket. The next one is tried when one fails. For MySQL, "localhost" without a
+	socket. The first that works is used. For MySQL, "localhost" without a
 	port is the default socket. Required, except with SQLite.
 
 *sql.database*

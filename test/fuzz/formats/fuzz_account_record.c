@@ -1,7 +1,9 @@
 /*
- * A line of a passwd-file: no field takes an earlier nologin back.
+ * A line of a passwd-file: no field takes an earlier nologin back. The
+ * input is also taken as an id.
  */
 #include "base/panic.h"
+#include "server/accounts/external/account_id.h"
 #include "server/accounts/external/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -10,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct io_addr addr = { .kind = IO_ADDR_IPV4 };
 	struct arena arena = { 0 };
+	struct buf id = { 0 };
 	struct record record = { .arena = &arena,
 				 .user = SLICE_LIT("jane@example.org") };
 
@@ -19,6 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(record.refusal);
 	MUST(slice_find(record.user, 0) == record.user.len);
 	MUST(record.hash.len <= RECORD_FIELD_MAX);
+	(void)account_id_respell(slice_of(data, size), 1, &id);
+	buf_fini(&id);
 	arena_fini(&arena);
 	return 0;
 }

@@ -5,6 +5,7 @@ in scenario/account_sources.py, TLS, timeouts and failover."""
 import signal
 import socket
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import dovecot_server
@@ -14,6 +15,7 @@ from interop import murder
 import databases  # of the benchmarks
 import source_site  # of the scenarios
 from accounts.pam import LATER, WRONG, login
+from polling import until
 from source_site import configure
 from commands.troubles import await_trouble
 
@@ -71,6 +73,49 @@ def check_failures(node, db, server, sleep):
     assert login(node, user) == "OK"
 
 
+def check_locked_table(node, db, lock, unlock, sessions):
+    """No query outlives its timeout. `sessions` counts those that wait."""
+    user = db.add("locked")
+    configure(node, db.settings(timeout="1s"))
+    assert login(node, user) == "OK"
+    with ThreadPoolExecutor(8) as pool:
+        holding = pool.submit(db.run, lock)
+        until(lambda: login(node, user) == LATER)
+        assert set(pool.map(lambda _: login(node, user), range(7))) == {LATER}
+        configure(node, "")
+        until(lambda: int(db.run(sessions)) == 0)
+        db.run(unlock())
+        holding.exception()
+    configure(node, db.settings())
+    assert login(node, user) == "OK"
+
+
+def check_wrong_certificate(node, db, server):
+    """MariaDB counts the handshakes that a host breaks off."""
+    def aborted():
+        return int(db.run("SHOW GLOBAL STATUS LIKE 'Aborted_connects'").split()[1])
+
+    user, before = db.add("wary"), aborted()
+    configure(node, db.settings(ca=server.ca))
+    assert {login(node, user) for _ in range(60)} == {LATER}
+    until(lambda: "less often" in await_trouble(node, "sql")["problem"])
+    assert 0 < aborted() - before < 20
+    configure(node, db.settings())
+    assert login(node, user) == "OK"
+
+
+def check_time_zone(node, db):
+    db.run("ALTER TABLE account ADD created timestamptz DEFAULT now()")
+    user = db.add("travelling")
+    for zone in "Asia/Kathmandu", "UTC", "America/St_Johns":
+        db.run(f"ALTER DATABASE mail SET timezone = '{zone}'")
+        configure(node, db.settings(user_query=(
+            "SELECT created AS account_id FROM account WHERE email = '%u'")))
+        assert login(node, user) == "OK", zone
+    db.set(user, "created = created + interval '1 hour'")
+    assert login(node, user) == "NO [CONTACTADMIN]"
+
+
 @test
 def mariadb():
     with databases.MariaDB(murder.free_port()) as server, \
@@ -79,6 +124,14 @@ def mariadb():
         source_site.check_database(node, db)
         check_connections(node, db, server, "socket")
         check_failures(node, db, server, "SLEEP")
+        check_locked_table(
+            node, db, "LOCK TABLES account WRITE; SELECT SLEEP(600)",
+            lambda: "KILL " + db.run(
+                "SELECT id FROM information_schema.processlist "
+                "WHERE info LIKE 'SELECT SLEEP(600)'"),
+            "SELECT COUNT(*) FROM information_schema.processlist "
+            "WHERE state LIKE 'Waiting for table%'")
+        check_wrong_certificate(node, db, server)
         db.run("ALTER TABLE account CONVERT TO CHARACTER SET latin1")
         assert login(node, "иван@example.org") == WRONG
         assert login(node, db.add("latin")) == "OK"
@@ -97,6 +150,12 @@ def postgresql():
         source_site.check_database(node, db)
         check_connections(node, db, server, f".s.PGSQL.{server.port}")
         check_failures(node, db, server, "pg_sleep")
+        check_locked_table(
+            node, db, "BEGIN; LOCK account; SELECT pg_sleep(600)",
+            lambda: "SELECT pg_terminate_backend(pid) FROM pg_locks "
+            "WHERE relation = 'account'::regclass AND granted",
+            "SELECT COUNT(*) FROM pg_locks WHERE NOT granted")
+        check_time_zone(node, db)
 
 
 # The same conditions: root, and the packages of Debian 12.

@@ -203,6 +203,8 @@ def a_proxy_cannot_pass_a_lock_in_ldap():
             assert client.response().startswith("* BYE")
             assert login(node, "lee*chief", PASSWORD % "chief") == "OK"
             del entry[key]
+        ldap.person("stays")  # or LDAP would have lost all its users
+        assert by_proxy("stays") == "OK"
         ldap.remove("lee")
         assert by_proxy("lee") == HELD
         assert login(node, "lee*chief", PASSWORD % "chief") == "OK"
@@ -461,8 +463,8 @@ def a_query_without_the_domain_admits_no_other_domain():
     db.set(user, "login = 'short'")
     configure(node, db.settings(user_query=None, password_query=(
         "SELECT password FROM account WHERE login = '%n'")))
-    assert login(node, "short@any.test", PASSWORD % user) == WRONG
     assert login(node, "short", PASSWORD % user) == "OK"
+    assert login(node, "short@any.test", PASSWORD % user) == WRONG
 
 
 @test

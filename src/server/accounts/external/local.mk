@@ -7,6 +7,14 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/external/external_job.h \
 	src/server/accounts/external/source.c \
 	src/server/accounts/external/source.h \
+	src/server/accounts/external/source_servers.c \
+	src/server/accounts/external/source_servers.h \
+	src/server/accounts/external/source_state.c \
+	src/server/accounts/external/source_state.h \
+	src/server/accounts/external/known_users.c \
+	src/server/accounts/external/known_users.h \
+	src/server/accounts/external/account_id.c \
+	src/server/accounts/external/account_id.h \
 	src/server/accounts/external/recipient_cache.c \
 	src/server/accounts/external/recipient_cache.h \
 	src/server/accounts/external/record.c \

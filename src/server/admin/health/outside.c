@@ -12,6 +12,7 @@
 
 #define TICK_MS 500
 #define REFUSED_INTERVALS 4 /* until the next probe, after a refused login */
+#define DOWN_MS 3000 /* the interval while a service is down, or seems so */
 
 #define OUTSIDE_SERVICES(X) \
 	X(ldap)             \
@@ -96,6 +97,8 @@ static void start(struct outside_probe *probe)
 	probe->is_due = false;
 	probe->login_refused = false;
 	probe->step = PROBE_WORKING;
+	if (probe->service->begin)
+		probe->service->begin(probe);
 	if (!probe->service->work) {
 		worked(&probe->task);
 		return;
@@ -117,10 +120,15 @@ static void start_if_due(struct outside_probe *probe, struct store_txn *txn)
 		return;
 	if (probe->login_refused)
 		wait_ms *= REFUSED_INTERVALS;
+	else if (wait_ms > DOWN_MS &&
+		 (probe->is_down || (probe->service->seems_down &&
+				     probe->service->seems_down(node))))
+		wait_ms = DOWN_MS;
 	if (wait_ms == 0 ||
 	    (probe->service->is_outbound && node->outbound_off) ||
 	    !probe->service->is_wanted(node, txn)) {
 		buf_clear(&probe->failures);
+		probe->is_down = false;
 		probe->is_due = true;
 	} else if (probe->is_due || now_ms - probe->ended_ms >= wait_ms) {
 		start(probe);
@@ -166,6 +174,18 @@ static void describe(const struct outside_probe *probe, struct buf *out)
 	}
 
 OUTSIDE_SERVICES(SERVICE_CHECK)
+
+#define SERVICE_KIND(name) #name,
+
+const char *outside_next_down(const struct outside *outside, size_t *at)
+{
+	static const char *const kinds[] = { OUTSIDE_SERVICES(SERVICE_KIND) };
+
+	for (; *at < SERVICE_COUNT; ++*at)
+		if (outside->probes[*at].is_down)
+			return kinds[(*at)++];
+	return NULL;
+}
 
 /* ---- the service ---- */
 

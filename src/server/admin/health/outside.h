@@ -15,6 +15,12 @@ void outside_stop(struct outside *outside);
 bool outside_is_busy(const struct outside *outside);
 void outside_free(struct outside **outsidep);
 
+/*
+ * The kind of trouble of the next account source that has no working server; or
+ * NULL. `*at` is 0 at first.
+ */
+const char *outside_next_down(const struct outside *outside, size_t *at);
+
 /* What the last probe of each service has found. */
 trouble_check_fn outside_check_ldap;
 trouble_check_fn outside_check_sql;

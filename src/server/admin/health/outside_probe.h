@@ -1,7 +1,8 @@
 /*
  * One probe of an outside service (outside.h):
  *
- *   is_wanted -> work, on the probe's own thread -> connect -> probe_end
+ *   is_wanted -> begin -> work, on the probe's own thread -> connect ->
+ * probe_end
  */
 #ifndef SERVER_HEALTH_OUTSIDE_PROBE_H
 #define SERVER_HEALTH_OUTSIDE_PROBE_H
@@ -15,6 +16,8 @@ struct outside_service {
 	bool (*is_wanted)(const struct node *node, struct store_txn *directory);
 	bool is_outbound; /* not probed while outbound connections are off */
 	/* Each of these may be NULL. */
+	bool (*seems_down)(const struct node *node); /* to its users */
+	void (*begin)(struct outside_probe *probe);
 	void (*work)(struct outside_probe *probe);    /* may block */
 	void (*connect)(struct outside_probe *probe); /* leads to the end */
 	void (*cancel)(struct outside_probe *probe);  /* hastens the end */
@@ -26,6 +29,7 @@ struct outside_probe {
 	void *state;                     /* the service's, during a run */
 	struct buf found;                /* failures of this run */
 	bool login_refused; /* wait longer, lest the account be locked */
+	bool is_down;       /* none of its servers worked at the last run */
 	atomic_bool stopped;
 
 	/* private */

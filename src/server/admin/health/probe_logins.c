@@ -1,14 +1,111 @@
 /*
- * Probes of LDAP and PAM (outside_probe.h). None tries a user's password.
+ * Probes of the account sources (outside_probe.h). None tries a user's
+ * password. Lookups use what they find, and so return to a server that works
+ * again.
  */
+#include "base/mem.h"
 #include "cluster/directory/members/roles.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/core/conn/server.h"
 #include "server/accounts/external/pam_lookup.h"
-#include "server/accounts/external/source.h"
+#include "server/accounts/external/source_state.h"
 
 /* The user who is looked up, and need not exist. */
 #define PROBE_USER "murder-health-check"
+
+/* One run at one source. HTTP has two of those. */
+struct visit {
+	const struct source_driver *driver; /* NULL: there is none */
+	struct known_users known;
+	unsigned count;
+	struct verdict {
+		bool was_asked;
+		enum source_result result;
+		struct buf why; /* of a failure; then it is not asked again */
+	} servers[SETTINGS_TEXTS_MAX];
+};
+
+struct visits {
+	struct visit users;
+	struct visit passwords;
+};
+
+static struct source_state *state_of(const struct node *node,
+				     const struct source_driver *source)
+{
+	return external_state(node->server->external, source);
+}
+
+static bool seems_down(const struct node *node,
+		       const struct source_driver *source)
+{
+	return source_servers_all_fail(&state_of(node, source)->servers, 1);
+}
+
+static void begin_visit(const struct node *node,
+			const struct source_driver *source, struct visit *visit)
+{
+	const struct source_state *state = state_of(node, source);
+	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
+
+	visit->driver = source;
+	visit->known = state->known;
+	visit->count = state->servers.count;
+	for (unsigned i = 0; i < visit->count; i++) {
+		const struct source_server *server = &state->servers.at[i];
+
+		if (source_server_is_paused(server, now_ms))
+			buf_printf(&visit->servers[i].why,
+				   "%.*s; it is tried ever less often, and at "
+				   "once after a reload",
+				   SLICE_FMT(buf_slice(&server->why)));
+	}
+}
+
+static void begin_visits(struct outside_probe *probe,
+			 const struct source_driver *users,
+			 const struct source_driver *passwords)
+{
+	struct visits *visits = mem_zalloc(1, sizeof(*visits));
+
+	begin_visit(probe->node, users, &visits->users);
+	if (passwords)
+		begin_visit(probe->node, passwords, &visits->passwords);
+	probe->state = visits;
+}
+
+/* True: no server has worked. */
+static bool end_visit(struct outside_probe *probe, struct visit *visit)
+{
+	unsigned failures = 0;
+
+	for (unsigned i = 0; i < visit->count; i++) {
+		struct verdict *verdict = &visit->servers[i];
+
+		if (verdict->was_asked &&
+		    probe->settings == probe->node->settings)
+			source_state_note(state_of(probe->node, visit->driver),
+					  probe->node, i, verdict->result,
+					  buf_cstr(&verdict->why));
+		if (verdict->why.len > 0) {
+			outside_probe_fail(probe, "%s",
+					   buf_cstr(&verdict->why));
+			failures++;
+		}
+		buf_fini(&verdict->why);
+	}
+	return failures > 0 && failures == visit->count;
+}
+
+static void end_visits(struct outside_probe *probe)
+{
+	struct visits *visits = probe->state;
+
+	probe->is_down = end_visit(probe, &visits->users);
+	probe->is_down |= end_visit(probe, &visits->passwords);
+	mem_free(visits);
+	outside_probe_end(probe);
+}
 
 static struct external_job job_for(const struct outside_probe *probe)
 {
@@ -38,22 +135,40 @@ static bool wants(const struct source_driver *source, const struct node *node,
 	return has_clients(node, directory);
 }
 
+/* Over a new connection. */
+static enum source_result ask_server(const struct visit *visit, unsigned server,
+				     struct external_job *job)
+{
+	const struct source_driver *source = visit->driver;
+	struct source_link link = { .state = NULL };
+	enum source_result result = source_lookup(source, &link, server, job);
+	struct known_user found;
+
+	if (job->answer.err == ERR_NOTFOUND &&
+	    job->question.password.len == 0 &&
+	    known_users_suffice(&visit->known, source, job->settings))
+		result = known_users_confirm(&visit->known, source, &link, job,
+					     &found);
+	source_link_close(source, &link);
+	return result;
+}
+
 /* Every server: a spare one that is down would be noticed too late. */
-static void probe_servers(struct outside_probe *probe,
-			  const struct source_driver *source,
+static void probe_servers(struct outside_probe *probe, struct visit *visit,
 			  struct external_job *job)
 {
-	const struct source_plan plan = source->plan(probe->settings);
-
-	if (source->accepts && !source->accepts(job))
+	if (visit->driver->accepts && !visit->driver->accepts(job))
 		return;
-	for (unsigned i = 0; i < plan.count && !probe->stopped; i++) {
-		enum source_result result =
-			source_probe(source, plan.servers[i], job);
+	for (unsigned i = 0; i < visit->count && !probe->stopped; i++) {
+		struct verdict *verdict = &visit->servers[i];
 
-		if (result != SOURCE_ANSWERED)
-			outside_probe_fail(probe, "%s", job->answer.why);
-		probe->login_refused |= result == SOURCE_REFUSED;
+		if (verdict->why.len > 0)
+			continue;
+		verdict->was_asked = true;
+		verdict->result = ask_server(visit, i, job);
+		if (verdict->result != SOURCE_ANSWERED)
+			buf_add_str(&verdict->why, job->answer.why);
+		probe->login_refused |= verdict->result == SOURCE_REFUSED;
 	}
 	arena_fini(&job->answer.arena);
 }
@@ -61,20 +176,22 @@ static void probe_servers(struct outside_probe *probe,
 /* ---- SQL, the passwd-file and HTTP ---- */
 
 /* A recipient and then a login, as each has its own query or URL. */
-static void probe_records(struct outside_probe *probe,
-			  const struct source_driver *users,
-			  const struct source_driver *passwords)
+static void probe_records(struct outside_probe *probe)
 {
+	struct visits *visits = probe->state;
 	struct external_job job = job_for(probe);
 
 	job.question.names[job.question.count++].text =
 		SLICE_LIT(PROBE_USER "@example.invalid");
 	job.question.is_mail = true;
-	probe_servers(probe, users, &job);
+	probe_servers(probe, &visits->users, &job);
 	job.question.is_mail = false;
 	job.question.password = SLICE_LIT(PROBE_USER);
-	if (passwords && probe->found.len == 0)
-		probe_servers(probe, passwords, &job);
+	if (!visits->users.driver->is_local)
+		probe_servers(probe,
+			      visits->passwords.driver ? &visits->passwords
+						       : &visits->users,
+			      &job);
 }
 
 static bool wants_sql(const struct node *node, struct store_txn *directory)
@@ -82,15 +199,23 @@ static bool wants_sql(const struct node *node, struct store_txn *directory)
 	return wants(&source_sql, node, directory);
 }
 
-static void probe_sql(struct outside_probe *probe)
+static bool sql_seems_down(const struct node *node)
 {
-	probe_records(probe, &source_sql, &source_sql);
+	return seems_down(node, &source_sql);
+}
+
+static void begin_sql(struct outside_probe *probe)
+{
+	begin_visits(probe, &source_sql, NULL);
 }
 
 const struct outside_service outside_sql = {
 	.problem = "an SQL database cannot be used",
 	.is_wanted = wants_sql,
-	.work = probe_sql,
+	.seems_down = sql_seems_down,
+	.begin = begin_sql,
+	.work = probe_records,
+	.connect = end_visits,
 };
 
 static bool wants_file(const struct node *node, struct store_txn *directory)
@@ -98,15 +223,23 @@ static bool wants_file(const struct node *node, struct store_txn *directory)
 	return wants(&source_passwd_file, node, directory);
 }
 
-static void probe_file(struct outside_probe *probe)
+static bool file_seems_down(const struct node *node)
 {
-	probe_records(probe, &source_passwd_file, NULL);
+	return seems_down(node, &source_passwd_file);
+}
+
+static void begin_file(struct outside_probe *probe)
+{
+	begin_visits(probe, &source_passwd_file, NULL);
 }
 
 const struct outside_service outside_passwd_file = {
 	.problem = "the passwd-file cannot be used",
 	.is_wanted = wants_file,
-	.work = probe_file,
+	.seems_down = file_seems_down,
+	.begin = begin_file,
+	.work = probe_records,
+	.connect = end_visits,
 };
 
 static bool wants_http(const struct node *node, struct store_txn *directory)
@@ -115,15 +248,24 @@ static bool wants_http(const struct node *node, struct store_txn *directory)
 	       wants(&source_http_password, node, directory);
 }
 
-static void probe_http(struct outside_probe *probe)
+static bool http_seems_down(const struct node *node)
 {
-	probe_records(probe, &source_http_user, &source_http_password);
+	return seems_down(node, &source_http_user) ||
+	       seems_down(node, &source_http_password);
+}
+
+static void begin_http(struct outside_probe *probe)
+{
+	begin_visits(probe, &source_http_user, &source_http_password);
 }
 
 const struct outside_service outside_http_lookup = {
 	.problem = "an HTTP server with accounts cannot be used",
 	.is_wanted = wants_http,
-	.work = probe_http,
+	.seems_down = http_seems_down,
+	.begin = begin_http,
+	.work = probe_records,
+	.connect = end_visits,
 };
 
 /* ---- LDAP ---- */
@@ -133,8 +275,19 @@ static bool wants_ldap(const struct node *node, struct store_txn *directory)
 	return wants(&source_ldap, node, directory);
 }
 
+static bool ldap_seems_down(const struct node *node)
+{
+	return seems_down(node, &source_ldap);
+}
+
+static void begin_ldap(struct outside_probe *probe)
+{
+	begin_visits(probe, &source_ldap, NULL);
+}
+
 static void probe_ldap(struct outside_probe *probe)
 {
+	struct visits *visits = probe->state;
 	struct external_job job = job_for(probe);
 
 	if (probe->settings->ldap.group_base) { /* that is searched too */
@@ -143,13 +296,16 @@ static void probe_ldap(struct outside_probe *probe)
 			(struct external_name){ SLICE_LIT(PROBE_USER),
 						EXTERNAL_ADDRESS };
 	}
-	probe_servers(probe, &source_ldap, &job);
+	probe_servers(probe, &visits->users, &job);
 }
 
 const struct outside_service outside_ldap = {
 	.problem = "an LDAP server cannot be used",
 	.is_wanted = wants_ldap,
+	.seems_down = ldap_seems_down,
+	.begin = begin_ldap,
 	.work = probe_ldap,
+	.connect = end_visits,
 };
 
 /* ---- PAM ---- */

@@ -249,6 +249,14 @@ static bool withholds(const struct reported *entry, uint64_t now)
 		       TROUBLES_BELIEVED_MS / 2;
 }
 
+bool troubles_are_known(struct troubles *troubles, uint32_t node)
+{
+	const struct reported *entry = entry_for(troubles, node);
+
+	return entry->node == node && entry->list.len > 0 &&
+	       now_ms(troubles) - entry->at_ms <= TROUBLES_BELIEVED_MS;
+}
+
 void troubles_get(struct troubles *troubles, uint32_t node,
 		  struct trouble_list *list_r)
 {
@@ -260,8 +268,7 @@ void troubles_get(struct troubles *troubles, uint32_t node,
 		run_checks(troubles, list_r);
 	else if (entry->node != node)
 		return;
-	else if (entry->list.len > 0 &&
-		 now - entry->at_ms <= TROUBLES_BELIEVED_MS)
+	else if (troubles_are_known(troubles, node))
 		MUST(trouble_list_decode(buf_slice(&entry->list), list_r) ==
 		     ERR_NONE);
 	else if (withholds(entry, now))

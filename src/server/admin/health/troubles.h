@@ -44,6 +44,9 @@ void troubles_note_running(struct troubles *troubles, uint32_t node);
 /* A report has arrived from `node`. */
 void troubles_take(struct troubles *troubles, uint32_t node, struct slice in);
 
+/* Has another node reported lately? Else its troubles are unknown. */
+bool troubles_are_known(struct troubles *troubles, uint32_t node);
+
 /*
  * The troubles of `node`: this node's as of now, another's as last reported.
  * The list is valid until the next call of any function here.

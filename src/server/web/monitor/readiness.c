@@ -8,9 +8,11 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/members/roles.h"
 #include "node/control/topology.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
+#include "server/admin/health/outside.h"
 #include "server/admin/health/troubles.h"
 #include "server/core/conn/server.h"
 
@@ -55,6 +57,12 @@ static const struct unready cut_off = {
 	.last_resort = true,
 };
 
+static const struct unready no_accounts = {
+	.reason = "no_accounts",
+	.text = "the node cannot use an account source that another one can",
+	.last_resort = true,
+};
+
 /* Kinds of troubles (trouble_checks.c) that other nodes may not have. */
 static const struct unready troubles[] = {
 	{ "disk_full", "the disk is full", true },
@@ -65,6 +73,59 @@ static const struct unready troubles[] = {
 	{ "connections", "the node is full (limits.connections)", false },
 	{ "descriptors", "the node is full (limit of open files)", false },
 };
+
+static bool has_kind(const struct trouble_list *list, const char *kind)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (slice_eq(list->items[i].kind, slice_str(kind)))
+			return true;
+	return false;
+}
+
+static const struct unready *find_unready(const struct trouble_list *list)
+{
+	for (size_t i = 0; i < list->count; i++)
+		for (size_t k = 0; k < ARRAY_LEN(troubles); k++)
+			if (slice_eq(list->items[i].kind,
+				     slice_str(troubles[k].reason)))
+				return &troubles[k];
+	return NULL;
+}
+
+/* Could a member with one of these roles take the clients, without `kind`? */
+static bool another_lacks(const struct node *node, struct store_txn *txn,
+			  unsigned roles, const char *kind)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	struct trouble_list list;
+	bool found = false;
+
+	directory_member_walk(&walk, txn);
+	while (!found && directory_member_next(&walk, &member)) {
+		if (!(roles_shown(member.roles) & roles) ||
+		    member.state != DIRECTORY_MEMBER_ACTIVE ||
+		    !troubles_are_known(node->server->troubles, member.node))
+			continue;
+		troubles_get(node->server->troubles, member.node, &list);
+		found = !has_kind(&list, kind) && !find_unready(&list);
+	}
+	directory_walk_end(&walk);
+	return found;
+}
+
+/* An outage for all nodes takes none out, as other users still log in. */
+static bool lacks_accounts(const struct node *node, struct store_txn *txn,
+			   unsigned roles)
+{
+	const char *kind;
+
+	for (size_t at = 0;
+	     (kind = outside_next_down(node->server->outside, &at));)
+		if (another_lacks(node, txn, roles, kind))
+			return true;
+	return false;
+}
 
 static const struct unready *check_member(const struct node *node,
 					  unsigned roles)
@@ -85,6 +146,8 @@ static const struct unready *check_member(const struct node *node,
 	else if ((member.roles & roles & MAIL_ROLES) && !node->is_witness &&
 		 topology_get_reach(node->topology) == TOPOLOGY_CUT_OFF)
 		unready = &cut_off;
+	else if (lacks_accounts(node, txn, member.roles & roles & MAIL_ROLES))
+		unready = &no_accounts;
 	store_end(&txn);
 	return unready;
 }
@@ -120,12 +183,7 @@ static const struct unready *find_trouble(const struct node *node)
 	struct trouble_list list;
 
 	troubles_get(node->server->troubles, node->identity.node, &list);
-	for (size_t i = 0; i < list.count; i++)
-		for (size_t k = 0; k < ARRAY_LEN(troubles); k++)
-			if (slice_eq(list.items[i].kind,
-				     slice_str(troubles[k].reason)))
-				return &troubles[k];
-	return NULL;
+	return find_unready(&list);
 }
 
 static void read_done(struct flow *flow)

@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""An account source that is broken, behind or changed gives no false verdict."""
+
+import contextlib
+import http.server
+import json
+import shutil
+import threading
+import urllib.parse
+from pathlib import Path
+
+import cluster
+import murder
+import perimeter
+import source_site
+from accounts.pam import LATER, WRONG, login
+from commands.troubles import await_trouble, await_well
+from ldap_server import Directory
+from murder import PASSWORD
+from polling import throughout, until
+from source_site import configure, deliver, hashed, section, session
+
+test = murder.Tests()
+
+JANE, KIM = "jane@example.org", "kim@example.org"
+HELD = "NO [CONTACTADMIN]"
+
+
+class Users(http.server.BaseHTTPRequestHandler):
+    """As web frameworks do, it answers an unknown path with 404 and JSON."""
+
+    def log_message(self, *_):
+        pass
+
+    def do_GET(self):
+        user = urllib.parse.unquote(self.path[1:])
+        known = user in self.server.users
+        self.send_response(503 if self.server.is_down else 200 if known else 404)
+        self.end_headers()
+        self.wfile.write(json.dumps(
+            {"password": hashed(PASSWORD % user)} if known else {}).encode())
+
+
+@contextlib.contextmanager
+def web_service(*users):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Users) as server:
+        server.users, server.is_down = set(users), False
+        server.url = f"http://127.0.0.1:{server.server_port}/%u"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+
+
+def asking(*servers):
+    return section("http_lookup", user_url=[one.url for one in servers],
+                   timeout="30s")
+
+
+@test
+def a_moved_route_bounces_no_mail():
+    with web_service(JANE) as server, source_site.new_node() as node:
+        configure(node, asking(server))
+        client = session(node, JANE)
+        assert (deliver(node, JANE), deliver(node, KIM)) == (250, 550)
+        server.users.clear()
+        assert (deliver(node, JANE), deliver(node, KIM)) == (451, 451)
+        assert login(node, JANE) == LATER
+        assert JANE in await_trouble(node, "http_lookup")["problem"]
+        client.ok("NOOP")
+
+        until(lambda: node.ctl("user", "show", JANE).get("last_login"))
+        node.stop()
+        node.start()
+        assert deliver(node, JANE) == 451
+
+        server.users.add(KIM)
+        assert (deliver(node, KIM), deliver(node, JANE)) == (250, 550)
+        await_well(node)
+
+
+def check_mass_disappearance(node, kind, users, remove, restore):
+    first, *others = users
+    for user in users:
+        assert deliver(node, user) == 250
+    remove(first)
+    assert login(node, first) == WRONG
+    for user in others:
+        remove(user)
+    assert login(node, others[0]) == LATER
+    assert deliver(node, "new" + first) == 451
+    assert "known users" in await_trouble(node, kind)["problem"]
+    restore(others[0])
+    assert (login(node, first), deliver(node, "new" + first)) == (WRONG, 550)
+    await_well(node)
+
+
+@test
+def a_source_that_has_lost_all_users_is_down():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        configure(node, db.settings())
+        check_mass_disappearance(
+            node, "sql", [db.add(name) for name in "abc"],
+            lambda user: db.set(user, "active = 0"),
+            lambda user: db.set(user, "active = 1"))
+    with source_site.new_node() as node, Directory() as ldap:
+        configure(node, ldap.preset())
+        for name in "abc":
+            ldap.person(name)
+        check_mass_disappearance(node, "ldap", list("abc"), ldap.remove,
+                                 ldap.person)
+
+
+@test
+def the_first_server_is_used_again():
+    with (web_service(JANE) as first, web_service(JANE) as behind,
+          source_site.new_node() as node):
+        configure(node, asking(first, behind))
+        first.is_down = True
+        assert login(node, JANE) == "OK"
+        first.users.add(KIM)
+        first.is_down = False
+        until(lambda: deliver(node, KIM) == 250)
+        first.users.clear()
+        assert (login(node, JANE), deliver(node, JANE)) == ("OK", 250)
+
+
+@test
+def a_switched_link_and_an_overwritten_file_are_noticed():
+    with source_site.new_node() as node:
+        link = Path(node.folder, "link.db")
+        old, new = (source_site.Sqlite(Path(node.folder, name))
+                    for name in ("old.db", "new.db"))
+        ann, bob = old.add("ann"), new.add("bob")
+        link.symlink_to(old.path)
+        configure(node, old.settings(database=str(link)))
+        assert (login(node, ann), login(node, bob)) == ("OK", WRONG)
+        Path(node.folder, "next").symlink_to(new.path)
+        Path(node.folder, "next").replace(link)
+        assert (login(node, ann), login(node, bob)) == (WRONG, "OK")
+        shutil.copyfile(old.path, new.path)  # with the same change counter
+        assert (login(node, ann), login(node, bob)) == ("OK", WRONG)
+
+
+@test
+def an_id_is_the_same_in_any_time_zone():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        configure(node, db.settings(user_query=db.user_query.replace(
+            "SELECT", "SELECT login AS account_id,")))
+        user = db.add("jane")
+        db.set(user, "login = '2024-01-01 00:08:09.25+01'")
+        client = session(node, user)
+        secret = node.ctl("app-password", "add", user, "phone")["password"]
+        for shown in "2023-12-31 23:08:09.25+00", "2024-01-01 04:53:09.25+05:45":
+            db.set(user, f"login = '{shown}'")
+            assert login(node, user) == login(node, user, secret) == "OK"
+            assert deliver(node, user) == 250
+        for _ in throughout(0.7):  # sessions are checked again
+            client.ok("NOOP")
+        db.set(user, "login = '2024-01-01 00:08:09.25+00'")
+        assert (login(node, user), deliver(node, user)) == (HELD, 451)
+
+
+@test
+def a_node_without_its_source_yields_to_one_that_has_it():
+    class Pair(cluster.Cluster):
+        def new_node(self):
+            node = super().new_node()
+            node.monitor_port = murder.free_port()
+            with open(node.config, "a") as config:
+                config.write(asking(servers[self.made - 1]) + section(
+                    "listen", monitor=f"127.0.0.1:{node.monitor_port}"))
+            return node
+
+    def await_answers(*words):
+        for node, word in zip(pair.nodes, words, strict=True):
+            perimeter.await_readiness(node.monitor_port, word)
+
+    with web_service(JANE) as one, web_service(JANE) as other:
+        servers = one, other
+        with Pair(2, "mail_groups = 1;",
+                  env={"MURDER_TUNE": "probe_ms=500"}) as pair:
+            await_answers("ready", "ready")
+            other.is_down = True
+            await_answers("ready", "no_accounts")
+            one.is_down = True
+            await_answers("ready", "ready")
+            other.is_down = False
+            await_answers("no_accounts", "ready")
+            one.is_down = False
+            await_answers("ready", "ready")
+
+
+test.run()
