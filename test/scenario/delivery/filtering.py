@@ -248,15 +248,18 @@ def a_folder_counts_if_it_exists_when_the_message_is_stored() -> None:
 
 @test
 def mail_does_not_follow_a_folder_to_another_owner() -> None:
-    for groups in 1, 2:
+    for groups, with_script in (1, False), (2, False), (2, True):
         with new_node(f"mail_groups = {groups};") as node:
             for user in "jane", "bob":
                 node.user(user)
                 create(node, user, "Team")
+            put(node, "bob", "keep;")
             node.ctl("mailbox", "acl", "user.bob.Team", "jane", "lk")
             with node.lmtp() as lmtp:
                 lmtp.expect(250, f"MAIL FROM:<{SENDER}>")
                 lmtp.expect(250, "RCPT TO:<jane+Team@example.org>")
+                if with_script:
+                    lmtp.expect(250, "RCPT TO:<bob@example.org>")
                 Imap(node.imap_port, "jane").ok(
                     'RENAME Team "Other Users/bob/Team/Old"')
                 lmtp.expect(354, "DATA")

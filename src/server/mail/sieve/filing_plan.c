@@ -358,7 +358,10 @@ static void home_outcome(struct planning *p)
 	set_copies(p, p->copies, p->copy_count);
 }
 
-/* False: the default mailbox was deleted, or its user renamed, since RCPT. */
+/*
+ * False: since RCPT, the default mailbox was deleted or has gone to another
+ * tree, or its user was renamed.
+ */
 static bool begin_outcome(struct planning *p)
 {
 	struct filing *filing = p->filing;
@@ -366,7 +369,8 @@ static bool begin_outcome(struct planning *p)
 	struct directory_mailbox inbox;
 
 	if (!directory_mailbox_find_id(p->folders.txn, filing->target.mailbox,
-				       &p->mailbox))
+				       &p->mailbox) ||
+	    p->mailbox.root != filing->target.root)
 		return false;
 	inbox = p->mailbox;
 	if (filing->has_scripts &&
