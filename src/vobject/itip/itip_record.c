@@ -35,12 +35,14 @@ void itip_record_forget(struct itip_record *record, struct itip_entry *entry)
 	}
 }
 
-/* Entries about the whole meeting go last. */
+/* Cancellations for a group go first, and those of the whole meeting last. */
 static struct itip_entry *least_needed(const struct itip_record *record)
 {
 	struct itip_entry *least = record->entries;
 
 	ITIP_EACH_ENTRY (record, entry) {
+		if (entry->group != 0 && entry->fact != ITIP_REQUESTED)
+			return entry;
 		if (least->key == ITIP_MASTER ||
 		    (entry->key != ITIP_MASTER && entry->key < least->key))
 			least = entry;

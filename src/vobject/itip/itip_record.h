@@ -67,8 +67,8 @@ struct itip_entry *itip_record_find(const struct itip_record *record,
 
 /*
  * Adds the entry, unless its sender has a newer or equal one of this fact and
- * key; cancellations for different groups count apart. A full record drops that
- * of its earliest instance. False: no change.
+ * key; cancellations for different groups count apart. A full record drops one
+ * of those, or else that of its earliest instance. False: no change.
  */
 bool itip_record_note(struct itip_record *record, struct itip_entry entry);
 

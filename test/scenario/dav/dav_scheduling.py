@@ -421,6 +421,18 @@ def the_removal_of_another_guest_cancels_nothing():
 
 
 @test
+def removals_of_many_guests_leave_room_for_a_cancellation():
+    quin, = users("quin")
+    take_invitations()
+    mail(GUEST, "quin", "CANCEL",
+         meeting("a", GUEST, *(f"g{n}@y.z" for n in range(600))))
+    mail(GUEST, "quin", "REQUEST", meeting("a", GUEST, "quin"))
+    assert "CANCELLED" not in until(lambda: quin.copy("a"))
+    mail(GUEST, "quin", "CANCEL", meeting("a", GUEST, "quin", more=["SEQUENCE:1"]))
+    until(lambda: "STATUS:CANCELLED" in quin.copy("a"))
+
+
+@test
 def a_full_record_is_logged():
     users("xia")
     take_invitations()
