@@ -203,8 +203,8 @@ def a_proxy_cannot_pass_a_lock_in_ldap():
             assert client.response().startswith("* BYE")
             assert login(node, "lee*chief", PASSWORD % "chief") == "OK"
             del entry[key]
-        ldap.person("stays")  # or LDAP would have lost all its users
-        assert by_proxy("stays") == "OK"
+        ldap.person("stays", "stays@ldap.test")  # or LDAP has lost all users
+        assert by_proxy("stays@ldap.test") == "OK"
         ldap.remove("lee")
         assert by_proxy("lee") == HELD
         assert login(node, "lee*chief", PASSWORD % "chief") == "OK"
