@@ -180,7 +180,7 @@ const char *directory_command_name(uint16_t kind);
 /* Another, from FEATURE_ACCOUNT_BOUNDS: tree_bounds.h may refuse it. */
 #define DIRECTORY_BOUNDED (1 << 5)
 
-/* Another, of RENAME, from FEATURE_FOLDER_MOVES: grants to "anyone" end. */
+/* Another, of RENAME, from FEATURE_FOLDER_MOVES: "anyone" keeps only p. */
 #define DIRECTORY_NO_ANYONE (1 << 6)
 
 /* Which new mailboxes inherit no ACL, so that only their owner has rights. */

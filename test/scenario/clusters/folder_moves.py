@@ -235,6 +235,30 @@ def anyone_means_no_more_users_in_the_new_tree():
 
 
 @test
+def anyone_means_no_more_users_under_a_new_user_name():
+    with site("", 1) as node:
+        node.ctl("domain", "add", "c.example")
+        for user in "own@c.example", "any@a.example":
+            node.user(user)
+        sessions = {"any": Imap(node.imap_port, "any@a.example")}
+        for word, rights in ("Kept", "lrp"), ("Gone", "lr"):
+            node.ctl("mailbox", "create", "c.example!user.own." + word)
+            node.ctl("mailbox", "acl", "c.example!user.own." + word, "anyone",
+                     rights)
+        with Imap(node.imap_port, "own@c.example") as own:
+            own.ok("DELETE Gone")
+        done = node.ctl("user", "rename", "own@c.example", "own@b.example")
+        assert "anyone" in done["warning"], done
+        node.ctl("mailbox", "undelete", "b.example!user.own.Gone")
+        assert not readers(sessions, "Kept") | readers(sessions, "Gone")
+        with Imap(node.imap_port, "own@b.example") as own:
+            assert " anyone p" in own.text("GETACL Kept")
+            own.ok("SETACL Kept anyone lr")
+        done = node.ctl("user", "rename", "own@b.example", "own@d.example")
+        assert readers(sessions, "Kept") and "anyone" not in done["warning"]
+
+
+@test
 def mail_that_arrives_during_a_rename_is_kept():
     with site() as node:
         fill(node)

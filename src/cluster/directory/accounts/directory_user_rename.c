@@ -76,8 +76,9 @@ static struct slice new_name(struct directory_apply *a,
  * the new name has already are merged.
  */
 static enum err new_acl(struct user_renaming *r, struct slice identifiers,
-			struct slice acl)
+			struct slice mailbox, struct slice acl)
 {
+	bool no_anyone = r->command.no_anyone && is_in_tree(r, mailbox);
 	struct buf merged = { 0 };
 	struct acl_entry entry;
 	enum err err = ERR_NONE;
@@ -86,6 +87,12 @@ static enum err new_acl(struct user_renaming *r, struct slice identifiers,
 	while (!err && acl_next(&acl, &entry)) {
 		if (people_list_has(identifiers, entry.identifier))
 			entry.identifier = r->command.to;
+		if (no_anyone && !entry.negative &&
+		    slice_eq(entry.identifier, SLICE_LIT("anyone"))) {
+			entry.rights &= RIGHT_POST;
+			if (entry.rights == 0)
+				continue;
+		}
 		if (!slice_eq(entry.identifier, r->command.to)) {
 			acl_add_entry(&entry, &r->acl);
 			continue;
@@ -110,7 +117,7 @@ static enum err add_mailbox(struct user_renaming *r,
 	    r->mailboxes.len == PEOPLE_RENAME_ROWS_MAX * sizeof(uint64_t))
 		return ERR_LIMIT;
 	buf_add(&r->mailboxes, &mailbox->id, sizeof(mailbox->id));
-	return new_acl(r, r->identifiers, mailbox->acl);
+	return new_acl(r, r->identifiers, mailbox->name, mailbox->acl);
 }
 
 static enum err collect_tree(struct directory_apply *a, struct user_renaming *r)
@@ -236,8 +243,10 @@ static bool may_deny_user(struct directory_apply *a,
  * so what they grant to the new name may have been another user's.
  */
 static enum err new_deleted_acl(struct directory_apply *a,
-				struct user_renaming *r, struct slice acl)
+				struct user_renaming *r,
+				const struct directory_intent *intent)
 {
+	struct slice acl = intent->acl;
 	struct slice renamed = r->identifiers;
 	struct buf kept = { 0 };
 	struct acl_entry entry;
@@ -256,7 +265,7 @@ static enum err new_deleted_acl(struct directory_apply *a,
 			acl_add_entry(&entry, &kept);
 		}
 	}
-	err = new_acl(r, renamed, buf_slice(&kept));
+	err = new_acl(r, renamed, intent->name, buf_slice(&kept));
 	buf_fini(&kept);
 	return err;
 }
@@ -276,7 +285,7 @@ static enum err check_intents(struct directory_apply *a,
 	while (!err && intent_search_next(&search, &intent)) {
 		if (is_deleted_in_lifetime(r, &intent))
 			err = name_fits(r, intent.name)
-				      ? new_deleted_acl(a, r, intent.acl)
+				      ? new_deleted_acl(a, r, &intent)
 				      : ERR_LIMIT;
 		else if (intent.kind == DIRECTORY_INTENT_MOVE &&
 			 directory_move_find(a->txn, intent.id, &move) &&
@@ -344,7 +353,8 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 		return;
 	directory_keep_mailbox(a, &mailbox);
 	own = is_in_tree(r, mailbox.name);
-	row_want(a->txn, new_acl(r, r->identifiers, mailbox.acl) == ERR_NONE);
+	row_want(a->txn, new_acl(r, r->identifiers, mailbox.name,
+				 mailbox.acl) == ERR_NONE);
 	if (!own) {
 		directory_mailbox_set_acl(a, &mailbox, buf_slice(&r->acl));
 		return;
@@ -428,7 +438,7 @@ static void write_intents(struct directory_apply *a, struct user_renaming *r)
 
 	while (intent_search_next(&search, &intent)) {
 		if (!is_deleted_in_lifetime(r, &intent) ||
-		    new_deleted_acl(a, r, intent.acl) != ERR_NONE ||
+		    new_deleted_acl(a, r, &intent) != ERR_NONE ||
 		    (!is_in_tree(r, intent.name) &&
 		     slice_eq(intent.acl, buf_slice(&r->acl))))
 			continue;

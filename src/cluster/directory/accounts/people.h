@@ -103,6 +103,7 @@ struct directory_user_rename {
 	struct slice to;
 	uint64_t id;
 	struct slice spellings; /* a list: other ACL identifiers of the user */
+	bool no_anyone; /* as DIRECTORY_NO_ANYONE, for the user's mailboxes */
 };
 
 #define PEOPLE_RENAME_ROWS_MAX 40000 /* twice DIRECTORY_TREE_MAX */

@@ -90,6 +90,8 @@ static void user_rename_fields(struct codec *codec,
 	name_field(codec, &command->to, names_check_user);
 	codec_var64(codec, &command->id);
 	list_field(codec, &command->spellings, acl_check_identifier);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0 : command->no_anyone)
+		codec_bool(codec, &command->no_anyone);
 }
 
 static void logins_note_fields(struct codec *codec,

@@ -177,11 +177,12 @@ static uint32_t renewals(struct directory_apply *a, const struct renaming *r)
 }
 
 static enum err change_acl(struct directory_apply *a, struct slice *acl,
-			   struct slice identifier, uint32_t rights)
+			   struct slice identifier, enum acl_change change,
+			   uint32_t rights)
 {
 	const struct acl_entry entry = { identifier, false, rights };
 	struct buf changed = { 0 };
-	enum err err = acl_set(*acl, &entry, ACL_REPLACE, &changed);
+	enum err err = acl_set(*acl, &entry, change, &changed);
 
 	if (err == ERR_NONE)
 		*acl = arena_slice(a->arena, buf_slice(&changed));
@@ -201,11 +202,13 @@ static enum err look_at_acl(struct directory_apply *a, struct renaming *r,
 	    !level_has(a->counters.feature_level, FEATURE_FOLDER_MOVES))
 		return ERR_NONE;
 	if (r->command.privacy & DIRECTORY_NO_ANYONE)
-		err = change_acl(a, acl, SLICE_LIT("anyone"), 0);
+		err = change_acl(a, acl, SLICE_LIT("anyone"), ACL_REMOVE,
+				 RIGHTS_ALL & ~(uint32_t)RIGHT_POST);
 	r->drops_anyone |= acl->len < len;
 	if (err == ERR_NONE && r->place.personal &&
 	    !(acl_rights(*acl, r->command.to, &owner) & RIGHT_READ))
-		err = change_acl(a, acl, SLICE_LIT("owner"), RIGHTS_ALL);
+		err = change_acl(a, acl, SLICE_LIT("owner"), ACL_REPLACE,
+				 RIGHTS_ALL);
 	return err;
 }
 

@@ -12,11 +12,13 @@
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/accounts/foreign/route.h"
 #include "server/accounts/login/login_bind.h"
+#include "server/mail/mailbox/ops/rename_trees.h"
 
 struct job {
 	struct directory_user_rename command;
 	struct buf *body;
 	struct buf *kept; /* the user's kept addresses: a list of people.h */
+	bool unshares;    /* a mailbox that "anyone" has rights in */
 	enum err err;
 };
 
@@ -63,6 +65,10 @@ static void done(struct admin_call *call)
 	const char *warning = admin_user_name_warning(
 		call->node, admin_text_or_none(call, "to"));
 
+	if (((const struct job *)call->state)->unshares)
+		warning = "the user's folders and calendars are no longer "
+			  "shared with anyone, as that would mean more users "
+			  "under the new name";
 	if (!warning)
 		warning = side_effect(call);
 	if (!warning && !admin_filled(call, "alias") && !keeps_address(call))
@@ -162,11 +168,47 @@ static void propose(struct admin_call *call)
 		      renamed);
 }
 
+static bool is_shared_with_anyone(struct slice acl)
+{
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (!entry.negative && (entry.rights & ~(uint32_t)RIGHT_POST) &&
+		    slice_eq(entry.identifier, SLICE_LIT("anyone")))
+			return true;
+	return false;
+}
+
+static bool shares_with_anyone(const struct node *node, struct slice user)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	struct store_txn *txn;
+	struct buf name = { 0 };
+	bool shares;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	names_add_inbox(user, &name);
+	shares = directory_mailbox_find(txn, buf_slice(&name), &mailbox) &&
+		 is_shared_with_anyone(mailbox.acl);
+	buf_add_octet(&name, '.');
+	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
+	while (!shares && directory_mailbox_next(&walk, &mailbox))
+		shares = is_shared_with_anyone(mailbox.acl);
+	directory_walk_end(&walk);
+	store_end(&txn);
+	buf_fini(&name);
+	return shares;
+}
+
 /* On a worker. */
 static void encode(struct admin_call *call)
 {
 	struct job *job = call->state;
 
+	job->unshares = job->command.no_anyone &&
+			shares_with_anyone(call->node, job->command.from);
 	job->err = user_rename_encode(
 		replica_env(node_directory(call->node)), &job->command,
 		user_names_default_domain(call->node->settings), job->body);
@@ -185,6 +227,8 @@ void admin_user_rename(struct admin_call *call)
 	job->command.id = call->user.id;
 	job->command.from = call->user.name;
 	job->command.to = admin_text_or_none(call, "to");
+	job->command.no_anyone =
+		rename_trees_user_widens(call->node, call->txn, &job->command);
 	job->body = admin_body(call);
 	job->kept = admin_buf(call);
 	kept_addresses_of(call->txn, job->command.from,

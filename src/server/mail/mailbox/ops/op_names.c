@@ -169,6 +169,9 @@ static enum err plan_user_change(struct flow *flow, struct store_txn *txn)
 						 op->target.name,
 						 &op->user_rename);
 	op->kind = out.kind;
+	if (!err && op->kind == DIRECTORY_USER_RENAME)
+		op->user_rename.no_anyone = rename_trees_user_widens(
+			flow->node, txn, &op->user_rename);
 	return err;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/text/letter_case.h"
 #include "cluster/access/domains.h"
+#include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/folder_move.h"
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_find.h"
@@ -138,6 +139,21 @@ uint8_t rename_trees_privacy(const struct node *node, struct store_txn *txn,
 			       widens_anyone(node->settings, txn, from, to)
 		       ? DIRECTORY_NO_ANYONE
 		       : 0;
+}
+
+bool rename_trees_user_widens(const struct node *node, struct store_txn *txn,
+			      const struct directory_user_rename *rename)
+{
+	struct buf from = { 0 }, to = { 0 };
+	bool widens;
+
+	names_add_inbox(rename->from, &from);
+	names_add_inbox(rename->to, &to);
+	widens = rename_trees_privacy(node, txn, buf_slice(&from),
+				      buf_slice(&to)) != 0;
+	buf_fini(&from);
+	buf_fini(&to);
+	return widens;
 }
 
 void rename_trees_find(struct rename_trees *trees, const struct node *node,

@@ -38,6 +38,11 @@ const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
 uint8_t rename_trees_privacy(const struct node *node, struct store_txn *txn,
 			     struct slice from, struct slice to);
 
+/* The same for a user's rename: its `no_anyone`. */
+struct directory_user_rename;
+bool rename_trees_user_widens(const struct node *node, struct store_txn *txn,
+			      const struct directory_user_rename *rename);
+
 /* How many mailboxes a RENAME of this name takes. */
 size_t rename_trees_count(struct store_txn *txn, struct slice top);
 
