@@ -251,7 +251,8 @@ def anyone_means_no_more_users_under_a_new_user_name():
         assert "anyone" in done["warning"], done
         node.ctl("mailbox", "undelete", "b.example!user.own.Gone")
         assert not readers(sessions, "Kept") | readers(sessions, "Gone")
-        with Imap(node.imap_port, "own@b.example") as own:
+        with Imap(node.imap_port, "own@b.example",
+                  murder.PASSWORD % "own@c.example") as own:
             assert " anyone p" in own.text("GETACL Kept")
             own.ok("SETACL Kept anyone lr")
         done = node.ctl("user", "rename", "own@b.example", "own@d.example")
