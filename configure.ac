@@ -72,7 +72,7 @@ MURDER_PKG([LDAP], [ldap >= 2.5], [libldap-dev])
 # pam.pc of Debian 13 requires audit.pc, which its package does not depend on.
 MURDER_LIB([PAM], [security/pam_appl.h], [pam], [pam_start_confdir],
 	[libpam0g-dev])
-MURDER_PKG([PQ], [libpq], [libpq-dev])
+MURDER_PKG([PQ], [libpq >= 14], [libpq-dev])
 MURDER_PKG([MARIADB], [libmariadb], [libmariadb-dev])
 MURDER_PKG([CURL], [libcurl >= 7.85], [libcurl4-openssl-dev])
 MURDER_PKG([GSSAPI], [krb5-gssapi krb5], [libkrb5-dev])

@@ -114,6 +114,49 @@ def a_source_that_has_lost_all_users_is_down():
 
 
 @test
+def a_healthy_source_never_counts_as_empty():
+    """Each of these users is found only by one kind of question."""
+    def check():
+        for _ in throughout(1.2):  # past KNOWN_USER_MS, and some probes
+            assert login(node, "nobody", "wrong") == WRONG
+            assert deliver(node, "nobody@sqlite.test") == 550
+        assert "known users" not in node.log_text()
+
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users = [db.add(name) for name in "abc"]
+        configure(node, db.settings(password_query=(
+            "SELECT password FROM account WHERE email = '%u' AND '%c' <> ''")))
+        for user in users:
+            node.ctl("user", "add", user, "--external")
+        check()
+        configure(node, db.settings(password_query=(
+            "SELECT email AS user, NULL AS password, 'Y' AS nopassword "
+            "FROM account WHERE login = '%u' AND '%w' = 'right'")))
+        for user in users:
+            db.set(user, f"login = 'web-{user[0]}'")
+            assert login(node, "web-" + user[0], "right") == "OK"
+        check()
+
+
+@test
+def users_can_move_to_a_later_source():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users, path = [db.add(name) for name in "abc"], Path(node.folder, "users")
+        path.write_text("".join(f"{user}:{hashed(PASSWORD % user)}\n"
+                                for user in users))
+        configure(node, db.settings() + section("passwd_file", path=str(path)))
+        assert {deliver(node, user) for user in users} == {250}
+        db.run("DELETE FROM account")
+        await_trouble(node, "sql")
+        assert (login(node, users[0]), deliver(node, users[1])) == ("OK", 250)
+        assert deliver(node, KIM) == 451
+        node.ctl("reload")
+        assert deliver(node, KIM) == 550
+
+
+@test
 def the_first_server_is_used_again():
     with (web_service(JANE) as first, web_service(JANE) as behind,
           source_site.new_node() as node):
@@ -160,6 +203,10 @@ def an_id_is_the_same_in_any_time_zone():
             assert deliver(node, user) == 250
         for _ in throughout(0.7):  # sessions are checked again
             client.ok("NOOP")
+        node.ctl("user", "rename", user, "new" + user, "--keep-address")
+        assert deliver(node, user) == 250 and user not in source_site.accounts(node)
+        node.ctl("alias", "remove", user)
+        node.ctl("user", "rename", "new" + user, user)
         db.set(user, "login = '2024-01-01 00:08:09.25+00'")
         assert (login(node, user), deliver(node, user)) == (HELD, 451)
 
@@ -192,6 +239,14 @@ def a_node_without_its_source_yields_to_one_that_has_it():
             await_answers("no_accounts", "ready")
             one.is_down = False
             await_answers("ready", "ready")
+
+            # The second has served no user, and still knows one.
+            assert login(pair[0], JANE) == "OK"
+            one.users.clear()
+            await_trouble(pair[0], "http_lookup")
+            await_answers("ready", "ready")
+            other.users.clear()
+            until(lambda: deliver(pair[1], JANE) == 451)
 
 
 test.run()

@@ -45,9 +45,10 @@ static bool seems_down(const struct node *node,
 static void begin_visit(const struct node *node,
 			const struct source_driver *source, struct visit *visit)
 {
-	const struct source_state *state = state_of(node, source);
+	struct source_state *state = state_of(node, source);
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
 
+	source_state_guess(state, node);
 	visit->driver = source;
 	visit->known = state->known;
 	visit->count = state->servers.count;
@@ -74,7 +75,21 @@ static void begin_visits(struct outside_probe *probe,
 	probe->state = visits;
 }
 
-/* True: no server has worked. */
+static void note_verdict(const struct node *node, const struct visit *visit,
+			 unsigned server, struct verdict *verdict)
+{
+	struct source_state *state = state_of(node, visit->driver);
+
+	if (verdict->result == SOURCE_ANSWERED)
+		source_server_end_pause(&state->servers.at[server]);
+	source_state_note(state, node, server, verdict->result,
+			  buf_cstr(&verdict->why));
+}
+
+/*
+ * True: no server has answered. One that is empty may be so for other nodes
+ * too, which only know fewer users.
+ */
 static bool end_visit(struct outside_probe *probe, struct visit *visit)
 {
 	unsigned failures = 0;
@@ -84,13 +99,11 @@ static bool end_visit(struct outside_probe *probe, struct visit *visit)
 
 		if (verdict->was_asked &&
 		    probe->settings == probe->node->settings)
-			source_state_note(state_of(probe->node, visit->driver),
-					  probe->node, i, verdict->result,
-					  buf_cstr(&verdict->why));
+			note_verdict(probe->node, visit, i, verdict);
 		if (verdict->why.len > 0) {
 			outside_probe_fail(probe, "%s",
 					   buf_cstr(&verdict->why));
-			failures++;
+			failures += verdict->result != SOURCE_EMPTY;
 		}
 		buf_fini(&verdict->why);
 	}

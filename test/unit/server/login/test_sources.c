@@ -22,8 +22,9 @@ static unsigned choose(unsigned tried)
 {
 	unsigned server;
 
-	return source_servers_choose(&servers, now_ms, &tried, &server) ? server
-									: NONE;
+	return source_servers_choose(&servers, now_ms, 0, &tried, &server)
+		       ? server
+		       : NONE;
 }
 
 static bool note(unsigned server, enum source_result result)
@@ -69,9 +70,12 @@ Test(sources, broken_handshakes_stay_few_for_twelve_hours)
 			tries++;
 			for (unsigned lane = 0; lane < 8; lane++)
 				(void)note(0, SOURCE_PENALISED);
+			(void)note(0, SOURCE_ANSWERED); /* an open connection */
 		}
 	cr_assert(tries > 48 && tries < 64, "%u", tries);
-	(void)note(0, SOURCE_ANSWERED);
+	cr_assert(source_servers_choose(&servers, now_ms, 1, &(unsigned){ 2 },
+					&tries));
+	source_server_end_pause(&servers.at[0]);
 	cr_assert_eq(choose(0), 0);
 }
 
