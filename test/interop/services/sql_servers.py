@@ -93,7 +93,8 @@ def check_locked_table(node, db, lock, unlock, sessions):
 def check_wrong_certificate(node, db, server):
     """MariaDB counts the handshakes that a host breaks off."""
     def aborted():
-        return int(db.run("SHOW GLOBAL STATUS LIKE 'Aborted_connects'").split()[1])
+        row = db.run("SHOW GLOBAL STATUS LIKE 'Aborted_connects'")
+        return int(row.split()[1])
 
     user, before = db.add("wary"), aborted()
     configure(node, db.settings(ca=server.ca))

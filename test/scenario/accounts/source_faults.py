@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An account source that is broken, behind or changed gives no false verdict."""
+"""A source of accounts that is broken or changed gives no false verdict."""
 
 import contextlib
 import http.server
@@ -35,7 +35,8 @@ class Users(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         user = urllib.parse.unquote(self.path[1:])
         known = user in self.server.users
-        self.send_response(503 if self.server.is_down else 200 if known else 404)
+        status = 200 if known else 404
+        self.send_response(503 if self.server.is_down else status)
         self.end_headers()
         self.wfile.write(json.dumps(
             {"password": hashed(PASSWORD % user)} if known else {}).encode())
@@ -143,7 +144,8 @@ def a_healthy_source_never_counts_as_empty():
 def users_can_move_to_a_later_source():
     with source_site.new_node() as node:
         db = source_site.Sqlite(Path(node.folder, "accounts.db"))
-        users, path = [db.add(name) for name in "abc"], Path(node.folder, "users")
+        users = [db.add(name) for name in "abc"]
+        path = Path(node.folder, "users")
         path.write_text("".join(f"{user}:{hashed(PASSWORD % user)}\n"
                                 for user in users))
         configure(node, db.settings() + section("passwd_file", path=str(path)))
@@ -197,14 +199,16 @@ def an_id_is_the_same_in_any_time_zone():
         db.set(user, "login = '2024-01-01 00:08:09.25+01'")
         client = session(node, user)
         secret = node.ctl("app-password", "add", user, "phone")["password"]
-        for shown in "2023-12-31 23:08:09.25+00", "2024-01-01 04:53:09.25+05:45":
+        for shown in ("2023-12-31 23:08:09.25+00",
+                      "2024-01-01 04:53:09.25+05:45"):
             db.set(user, f"login = '{shown}'")
             assert login(node, user) == login(node, user, secret) == "OK"
             assert deliver(node, user) == 250
         for _ in throughout(0.7):  # sessions are checked again
             client.ok("NOOP")
         node.ctl("user", "rename", user, "new" + user, "--keep-address")
-        assert deliver(node, user) == 250 and user not in source_site.accounts(node)
+        assert deliver(node, user) == 250
+        assert user not in source_site.accounts(node)
         node.ctl("alias", "remove", user)
         node.ctl("user", "rename", "new" + user, user)
         db.set(user, "login = '2024-01-01 00:08:09.25+00'")

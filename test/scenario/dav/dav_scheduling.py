@@ -428,7 +428,8 @@ def removals_of_many_guests_leave_room_for_a_cancellation():
          meeting("a", GUEST, *(f"g{n}@y.z" for n in range(600))))
     mail(GUEST, "quin", "REQUEST", meeting("a", GUEST, "quin"))
     assert "CANCELLED" not in until(lambda: quin.copy("a"))
-    mail(GUEST, "quin", "CANCEL", meeting("a", GUEST, "quin", more=["SEQUENCE:1"]))
+    mail(GUEST, "quin", "CANCEL",
+         meeting("a", GUEST, "quin", more=["SEQUENCE:1"]))
     until(lambda: "STATUS:CANCELLED" in quin.copy("a"))
 
 

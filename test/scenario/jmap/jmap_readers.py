@@ -225,7 +225,8 @@ def a_former_reader_inherits_nothing_of_later_mail():
         site.john.ok("DELETEACL B bob")
         hide_a_link(site, ann)
         site.john.ok("DELETEACL B ann")
-        same([len({reader.get("Email", id)["threadId"] for id in reader.query()})
+        same([len({reader.get("Email", id)["threadId"]
+                   for id in reader.query()})
               for reader in (ann, bob)], [1, 2])
 
 
