@@ -422,15 +422,15 @@ def the_removal_of_another_guest_cancels_nothing():
 
 @test
 def removals_of_many_guests_leave_room_for_a_cancellation():
-    quin, = users("quin")
+    odo, = users("odo")
     take_invitations()
-    mail(GUEST, "quin", "CANCEL",
+    mail(GUEST, "odo", "CANCEL",
          meeting("a", GUEST, *(f"g{n}@y.z" for n in range(600))))
-    mail(GUEST, "quin", "REQUEST", meeting("a", GUEST, "quin"))
-    assert "CANCELLED" not in until(lambda: quin.copy("a"))
-    mail(GUEST, "quin", "CANCEL",
-         meeting("a", GUEST, "quin", more=["SEQUENCE:1"]))
-    until(lambda: "STATUS:CANCELLED" in quin.copy("a"))
+    mail(GUEST, "odo", "REQUEST", meeting("a", GUEST, "odo"))
+    assert "CANCELLED" not in until(lambda: odo.copy("a"))
+    mail(GUEST, "odo", "CANCEL",
+         meeting("a", GUEST, "odo", more=["SEQUENCE:1"]))
+    until(lambda: "STATUS:CANCELLED" in odo.copy("a"))
 
 
 @test
