@@ -909,8 +909,8 @@ shared mailbox of that name exists.
 	destroys the messages instead.
 
 *mailbox rename* _name_ _new-name_
-	Rename a mailbox and all mailboxes below it. They keep their ACLs, also under
-	another owner.
+	Rename a mailbox and all mailboxes below it. They keep their ACLs. In another
+	tree, the entries for _owner_ and _anyone_ can change; see _docs/users.md_.
 
 *mailbox acl* _name_ [_identifier_ [_rights_]]
 	Show the access control list (ACL), or set the rights of _identifier_
