@@ -1,8 +1,7 @@
 /*
  * One probe of an outside service (outside.h):
  *
- *   is_wanted -> begin -> work, on the probe's own thread -> connect ->
- * probe_end
+ *   is_wanted -> begin -> work, on its own thread -> connect -> probe_end
  */
 #ifndef SERVER_HEALTH_OUTSIDE_PROBE_H
 #define SERVER_HEALTH_OUTSIDE_PROBE_H
