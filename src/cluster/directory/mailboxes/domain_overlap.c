@@ -29,7 +29,7 @@ static void add_top(uint16_t kind, struct slice body, struct buf *top)
 	/* Renaming an INBOX leaves its subfolders alone. */
 	if (kind == DIRECTORY_RENAME &&
 	    !directory_rename_decode(body, &folder) &&
-	    !(names_is_personal(folder.from) && names_is_root(folder.from)))
+	    !names_is_inbox(folder.from))
 		buf_add_slice(top, folder.from);
 }
 

@@ -89,6 +89,11 @@ static inline bool names_is_root(struct slice name)
 	return names_root(name).len == name.len;
 }
 
+static inline bool names_is_inbox(struct slice name)
+{
+	return names_is_personal(name) && names_is_root(name);
+}
+
 /* The name one level up; false for a root. */
 bool names_parent(struct slice name, struct slice *parent_r);
 

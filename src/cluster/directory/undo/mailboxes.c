@@ -40,11 +40,6 @@ enum undo_ownership undo_ownership_of(struct store_txn *txn,
 		       : UNDO_PROBABLY_NOT_OWNED;
 }
 
-static bool is_inbox(struct slice name)
-{
-	return names_is_personal(name) && names_is_root(name);
-}
-
 void undo_mailbox_deleted(struct directory_apply *a,
 			  const struct directory_mailbox *mailbox,
 			  struct directory_intent *intent)
@@ -54,7 +49,7 @@ void undo_mailbox_deleted(struct directory_apply *a,
 	tree_bounds_keep(a, mailbox);
 	intent->root = mailbox->root;
 	intent->acl = undo_rights_park_all(a, mailbox);
-	if (is_inbox(mailbox->name))
+	if (names_is_inbox(mailbox->name))
 		undo_row_put(a, undo_key(UNDO_UIDLS, mailbox->id),
 			     (struct undo_row){ .first = mailbox->uidvalidity,
 						.second = mailbox->root });
@@ -87,7 +82,7 @@ void undo_mailbox_undeleted(struct directory_apply *a, uint64_t deleted,
 	struct directory_mailbox inbox;
 	struct undo_row old;
 
-	if (is_inbox(restore->name) &&
+	if (names_is_inbox(restore->name) &&
 	    undo_row_find(a->txn, undo_key(UNDO_UIDLS, deleted), &old) &&
 	    old.second == restore->root &&
 	    old.first == uidls_uidvalidity(a->txn, restore->root) &&

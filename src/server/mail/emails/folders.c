@@ -135,7 +135,7 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 	shown->sort_order = sort_order_of(l, mailbox->id);
 	shown->is_subscribed =
 		directory_is_subscribed(l->txn, key->reader, entry.name);
-	if (names_is_personal(entry.name) && names_is_root(entry.name)) {
+	if (names_is_inbox(entry.name)) {
 		shown->role = JMAP_ROLE_INBOX;
 		shown->is_subscribed |= key->root == key->reader;
 	}

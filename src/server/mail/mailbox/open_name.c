@@ -6,11 +6,6 @@
 #include "cluster/directory/directory.h"
 #include "server/mail/mailbox/mail_access.h"
 
-static bool is_inbox(struct slice name)
-{
-	return names_is_personal(name) && names_is_root(name);
-}
-
 /* A new mailbox of the name is not reported to the watchers of this one. */
 static void names_changed(struct names_follower *follower)
 {
@@ -52,7 +47,8 @@ void open_name_compare(struct mail_handle *handle, struct store_txn *txn,
 		is_taken = directory_mailbox_find(txn, name, &holder);
 		open->differs = !is_taken || holder.id != mailbox->id;
 		if (open->differs &&
-		    (is_taken || (is_inbox(name) && !is_inbox(mailbox->name))))
+		    (is_taken ||
+		     (names_is_inbox(name) && !names_is_inbox(mailbox->name))))
 			open->is_lost = true;
 	}
 	if (open->differs && !open->is_lost)
@@ -70,7 +66,7 @@ void open_name_follow(struct mail_handle *handle, struct slice from,
 
 	if (name.len == 0 || handle->name.is_lost)
 		return;
-	if (!is_inbox(from) && slice_has_prefix(name, from) &&
+	if (!names_is_inbox(from) && slice_has_prefix(name, from) &&
 	    (name.len == from.len || name.data[from.len] == '.')) {
 		buf_add_slice(&renamed, to);
 		buf_add_slice(&renamed, slice_from(name, from.len));

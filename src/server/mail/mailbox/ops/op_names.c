@@ -57,11 +57,6 @@ static const char *limit_text(const struct names_op *op)
 			    DIRECTORY_TREE_MAX);
 }
 
-static bool is_inbox(struct slice name)
-{
-	return names_is_personal(name) && names_is_root(name);
-}
-
 /*
  * May a mailbox of this internal name be made? A name that the client may not
  * know of answers as if the right were missing above it.
@@ -75,7 +70,7 @@ static enum err may_create(struct mail_access *access, struct store_txn *txn,
 		return ERR_EXISTS;
 	if (!found->name.len)
 		return ERR_CANNOT; /* the prefix of a namespace */
-	if (access->user.administers && is_inbox(found->name) &&
+	if (access->user.administers && names_is_inbox(found->name) &&
 	    !administration_manages(access, txn, found->name))
 		return ERR_DENIED;
 	if (!(imap_parent_rights(access, txn, found->name) & RIGHT_CREATE))
@@ -150,7 +145,7 @@ static bool is_about_user(const struct names_op *op, struct store_txn *txn)
 {
 	return administration_manages(op->op.access, txn, op->found.name) &&
 	       (op->op.ask->kind != IMAP_ASK_RENAME ||
-		is_inbox(op->target.name));
+		names_is_inbox(op->target.name));
 }
 
 static enum err plan_user_change(struct flow *flow, struct store_txn *txn)
@@ -256,7 +251,7 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 			       : err;
 	if (is_about_user(op, txn))
 		return plan_user_change(flow, txn);
-	if (is_inbox(op->found.name))
+	if (names_is_inbox(op->found.name))
 		return ERR_CANNOT; /* RFC 9051 section 6.3.5 */
 	if (is_another(op))
 		return ERR_INUSE;
@@ -306,7 +301,7 @@ static enum err may_take_folders(struct names_op *op, struct store_txn *txn)
 	const char *why = NULL;
 
 	if (slice_eq(names_root(from), names_root(op->target.name)) ||
-	    !is_guest(op->op.access, txn, from) || is_inbox(from))
+	    !is_guest(op->op.access, txn, from) || names_is_inbox(from))
 		return ERR_NONE;
 	if (op->found.exists)
 		why = why_it_stays(op, op->found.rights);

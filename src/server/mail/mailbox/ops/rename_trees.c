@@ -59,11 +59,6 @@ static bool find_tree(struct store_txn *txn, struct slice name,
 	return tree_r->group != 0;
 }
 
-static bool is_inbox(struct slice name)
-{
-	return names_is_personal(name) && names_is_root(name);
-}
-
 const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
 				 struct slice from, struct slice to)
 {
@@ -71,17 +66,17 @@ const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
 	struct directory_mailbox top;
 	struct directory_mailbox tree;
 
-	if (is_inbox(from) && is_inbox(to))
+	if (names_is_inbox(from) && names_is_inbox(to))
 		return "an INBOX cannot become another user's; rename the user "
 		       "with `murderctl user rename`, or MOVE the messages";
-	if (is_inbox(from) && !same_tree)
+	if (names_is_inbox(from) && !same_tree)
 		return "INBOX can only be renamed to a folder of the same "
 		       "user; "
 		       "create the other folder and MOVE the messages there";
-	if (!is_inbox(from) && names_is_below(to, from))
+	if (!names_is_inbox(from) && names_is_below(to, from))
 		return "a folder cannot be moved below itself; rename it to a "
 		       "name outside it first";
-	if (is_inbox(to) && !directory_mailbox_find(txn, to, &top))
+	if (names_is_inbox(to) && !directory_mailbox_find(txn, to, &top))
 		return "a folder cannot become an INBOX; create the user with "
 		       "`murderctl user add`, and choose a name below it";
 	if (!node_has(node, FEATURE_FOLDER_MOVES) && !same_tree &&
@@ -166,9 +161,9 @@ void rename_trees_find(struct rename_trees *trees, const struct node *node,
 	trees->source = trees->target = 0;
 	buf_clear(&trees->ids);
 	if (!node_has(node, FEATURE_FOLDER_MOVES) ||
-	    slice_eq(names_root(from), names_root(to)) || is_inbox(from) ||
-	    !folder_move_top(txn, from, &top) || top.group == 0 ||
-	    !find_tree(txn, to, &tree))
+	    slice_eq(names_root(from), names_root(to)) ||
+	    names_is_inbox(from) || !folder_move_top(txn, from, &top) ||
+	    top.group == 0 || !find_tree(txn, to, &tree))
 		return;
 	trees->source = top.group;
 	trees->target = tree.group;
