@@ -1560,6 +1560,22 @@ use. The backend needs a proxy user, and is only read.
 	checksums which show later POP3 and ManageSieve changes. The JSON is that of
 	*migrate user*, with the outcomes _same_, _differs_, _absent_ and _failed_.
 
+*migrate late* _name_... | *--all* [*--from* _backend_] [*--jobs* _n_]
+	Fetch the mail that has reached the old server since these users or shared
+	folders were migrated, with its flags, keywords and dates. Each message is
+	stored once, also if the command is interrupted, repeated or run on several
+	nodes. The old server is not changed. Mail follows a folder or user that was
+	renamed here, and a missing folder is created. If _name_ is *-*, names are
+	read from standard input. This needs feature level 23.
+
+	*--user* _user_ reads shared folders as another user than in their
+	migration. *--passwords* works as above. An account whose INBOX has a new
+	UIDVALIDITY may be another person's, and is read only with *--merge*.
+
+	The exit status is 1 if any mail is left there, or a name was not migrated.
+	The JSON is that of *migrate user*, with the outcomes _fetched_, _failed_
+	and _unknown_; it counts what this run has stored.
+
 *migrate list*
 	List the migrations that are running or have left a partial copy.
 

@@ -50,7 +50,9 @@ struct run {
 	size_t absent; /* verify: users whom the old server lacks */
 	bool verifies;
 	bool assigns;
+	bool fetches; /* late mail */
 	size_t assigned;
+	uint64_t fetched; /* messages */
 	struct migrate_summary summary;
 	struct slice_set warnings; /* that warn_once has printed */
 	bool lost; /* murderd cannot be reached: start no more */
@@ -143,6 +145,17 @@ static void print_verified(const json_t *entry, const char *outcome)
 			"{#folders|folder|folders})\n");
 }
 
+/* Of many trees, only those that had late mail are listed. */
+static void print_fetched(const struct run *run, const json_t *entry)
+{
+	if (ctl_number(entry, "messages") > 0)
+		ctl_show(entry, "{name}: fetched {#messages|message|messages} "
+				"({size:bytes}) in {#folders|folder|folders} "
+				"from {from}\n");
+	else if (total_of(run) == 1 && !json_object_get(entry, "text"))
+		ctl_show(entry, "{name}: no late mail on {from}\n");
+}
+
 static void print_entry(struct run *run, const json_t *entry)
 {
 	const char *outcome = ctl_text(entry, "outcome");
@@ -160,17 +173,21 @@ static void print_entry(struct run *run, const json_t *entry)
 	if (json_object_get(entry, "may_hide_folders"))
 		warn_once(run, ctl_text(entry, "from"),
 			  FINDING_HIDDEN_TEXT ": " FINDING_HIDDEN_CURE);
+	if (run->fetches)
+		print_fetched(run, entry);
 	if (json_object_get(entry, "text") == NULL) {
 		if (run->verifies)
 			print_verified(entry, outcome);
-		else
+		else if (!run->fetches)
 			print_success(entry, outcome);
 		(void)fflush(stdout);
 		return;
 	}
 	(void)fputs("murderctl: ", stderr);
 	put(ctl_text(entry, "name"), stderr);
-	if (strcmp(outcome, "unknown") == 0)
+	if (run->fetches)
+		(void)fputs(": cannot fetch all late mail: ", stderr);
+	else if (strcmp(outcome, "unknown") == 0)
 		(void)fprintf(stderr,
 			      " may or may not be %s; run the command again: ",
 			      run->assigns ? "assigned" : "migrated");
@@ -233,6 +250,7 @@ static void count_entry(struct run *run, json_t *entry)
 		has_outcome(entry, "failed") || has_outcome(entry, "differs") ||
 		has_outcome(dav, "incomplete") || has_outcome(dav, "differs");
 	run->assigned += has_outcome(entry, "assigned");
+	run->fetched += ctl_number(entry, "messages");
 	run->absent += has_outcome(entry, "absent");
 	run->unknown +=
 		has_outcome(entry, "unknown") || has_outcome(dav, "unknown");
@@ -317,14 +335,19 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 	}
 	if (shared)
 		field_set(args, "shared", "yes");
-	if (shared && options[OPT_USER])
+	if ((shared || run->fetches) && options[OPT_USER])
 		field_set(args, "user", json_string(options[OPT_USER]));
+	if (run->fetches && options[OPT_USER] &&
+	    !migrate_password_of(run->passwords, name))
+		shared = true; /* NAME may be either */
 	add_source_args(run, shared ? options[OPT_USER] : name, args);
 	return args;
 }
 
 static const char *request_name(const struct run *run)
 {
+	if (run->fetches)
+		return "migrate.fetch";
 	if (run->assigns)
 		return "migrate.claim";
 	return run->verifies ? "migrate.compare" : "migrate.tree";
@@ -488,7 +511,8 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 	json_t *result;
 	enum ctl_status status = ctl_call(
 		run->ctl, "migrate.candidates",
-		json_pack("{s:s*, s:s*}", "from", from, "local",
+		json_pack("{s:s*, s:s*, s:s*}", "from", from, "copies",
+			  run->fetches ? "yes" : NULL, "local",
 			  only_users || has(run, OPT_DAV) ? "yes" : NULL),
 		&result);
 
@@ -531,7 +555,7 @@ static enum ctl_status read_source_options(struct run *run, bool shared)
 		return CTL_DONE;
 	run->passwords = migrate_passwords_read(line->options[OPT_PASSWORDS]);
 	for (void *it = json_object_iter(run->passwords);
-	     it && !shared && has(run, OPT_ALL);
+	     it && !shared && !run->fetches && has(run, OPT_ALL);
 	     it = json_object_iter_next(run->passwords, it))
 		(void)add_name(run, false,
 			       ctl_text(json_object_iter_value(it), "name"));
@@ -579,7 +603,13 @@ static void print_total(const struct run *run)
 {
 	size_t total = total_of(run);
 
-	if (run->verifies)
+	if (run->fetches && total != 1)
+		printf("fetched %llu late message%s; %zu of %zu users and "
+		       "shared folders are complete\n",
+		       (unsigned long long)run->fetched,
+		       run->fetched == 1 ? "" : "s",
+		       run->finished - run->failed - run->unknown, total);
+	else if (run->verifies)
 		printf("%zu of %zu are the same as on the old server\n",
 		       run->finished - run->failed - run->absent, total);
 	else if (run->assigns)
@@ -623,7 +653,8 @@ enum mode {
 	MODE_USERS,
 	MODE_SHARED,
 	MODE_ASSIGN,
-	MODE_VERIFY
+	MODE_VERIFY,
+	MODE_LATE
 };
 
 static enum ctl_status migrate(struct ctl *ctl,
@@ -635,6 +666,7 @@ static enum ctl_status migrate(struct ctl *ctl,
 		.line = line,
 		.verifies = mode == MODE_VERIFY,
 		.assigns = mode == MODE_ASSIGN,
+		.fetches = mode == MODE_LATE,
 		.users = json_object(),
 		.shared = json_object(),
 		.entries = json_array(),
@@ -683,6 +715,12 @@ enum ctl_status ctl_run_migrate_assign(struct ctl *ctl,
 				       const struct ctl_invocation *line)
 {
 	return migrate(ctl, line, MODE_ASSIGN, NULL);
+}
+
+enum ctl_status ctl_run_migrate_late(struct ctl *ctl,
+				     const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, MODE_LATE, NULL);
 }
 
 /* ---- migrate list ---- */

@@ -25,36 +25,43 @@ def assign(node, *users):
 
 
 @test
-def the_manual_fetches_late_mail():
-    with open(murder.ROOT + "/docs/migration.md") as page:
-        script = page.read().split("### Late mail")[1].split("```sh")[1]
+def late_mail_is_fetched():
     with dovecot_server.Dovecot() as old, murder.Node(settings=PREFIX) as node:
         old.user("jane")
         old.register(node, "old", "--default")
         assign(node, "jane")
         jane = old.imap("jane")
-        ok(jane.create("Lists"))
-        mail = [message(1), message(2), message(3, 300000), message(2)]
-        ok(jane.append("Lists", None, None, mail[0]))
+        for name in ("Lists", "Shared/News"):
+            ok(jane.create(name))
+            ok(jane.append(name, None, None, message(1)))
         node.ctl("migrate", "user", "jane")
-        for day, flags in enumerate((r"(\Seen \Answered $Forwarded work)", None,
-                                     r"(\Flagged \Draft \Deleted work)"), 1):
-            ok(jane.append("Lists", flags, f'"0{day}-Mar-2019 10:20:30 -0330"',
-                           mail[day]))
-        before = account.folder(jane, "Lists").messages
-        assert "from UID 2 on" in node.run_ctl("migrate", "user", "jane").stderr
-        (old.folder / "proxy.netrc").write_text(
-            f"default login master password {dovecot_server.MASTER_PASSWORD}\n")
-        interop.run(
-            "bash", "-c", f'murderctl() {{ "{murder.BUILD}/murderctl" '
-            f'--data "{node.data}" "$@"; }}' + script.split("```")[0].replace(
-                "=71", "=2").replace("old.example.org",
-                                     f"127.0.0.1:{old.imap_port}"),
-            cwd=old.folder, env={"CURL_CA_BUNDLE": old.ca, "no_proxy": "*"})
-        for server, kept in ((node, mail), (old, mail[:1])):
-            assert [text for _, text
-                    in interop.messages(server, "jane", "Lists")] == kept
-        assert account.folder(node.imap("jane"), "Lists").messages == before
+        node.ctl("migrate", "shared", "News", "--user", "jane")
+        here = node.imap("jane")
+        node.ctl("mailbox", "rename", "News", "Gazette")
+        names = {name: name for name in ("INBOX", "Lists", "New")} | {
+            "Shared/News": "Shared/Gazette",
+            "Shared/News/Sub": "Shared/Gazette/Sub"}
+        ok(jane.create("New"))
+        ok(jane.create("Shared/News/Sub"))
+        old.doveadm("save", "-u", "jane", input=message(2))
+        for name in names:
+            for day, flags in enumerate((r"(\Seen \Answered $Forwarded work)",
+                                         r"(\Flagged \Draft \Deleted)"), 1):
+                ok(jane.append(name, flags, f'"0{day}-Mar-2019 10:20:30 -0330"',
+                               message(3, 300000)))
+        before = {name: account.folder(jane, name) for name in names}
+        assert "migrate late" in node.run_ctl("backend", "remove", "old").stderr
+
+        for count in (11, 0):
+            assert f"fetched {count} late messages; 2 of 2" in node.ctl_text(
+                "migrate", "late", "--all")
+        for name, folder in before.items():
+            assert account.folder(jane, name) == folder
+            assert list(account.folder(here, names[name]).messages.values()) \
+                == list(folder.messages.values()), name
+        node.ctl("mailbox", "rename", "Gazette", "News")
+        node.ctl("migrate", "late", "News")
+        node.ctl("migrate", "verify", "jane")
         node.ctl("backend", "remove", "old")
 
 

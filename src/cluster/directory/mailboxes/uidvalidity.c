@@ -62,6 +62,14 @@ bool directory_uidvalidity_was_used(struct store_txn *txn, struct slice name,
 	return pair_find(txn, value, name, &other) && other != id;
 }
 
+uint64_t directory_uidvalidity_holder(struct store_txn *txn, struct slice name,
+				      uint32_t value)
+{
+	uint64_t id = 0;
+
+	return pair_find(txn, value, name, &id) ? id : 0;
+}
+
 void directory_uidvalidity_adopt(struct directory_apply *a,
 				 const struct directory_mailbox *mailbox)
 {

@@ -95,6 +95,10 @@ bool directory_tree_is_migrating(struct store_txn *txn, struct slice root);
 bool directory_uidvalidity_was_used(struct store_txn *txn, struct slice name,
 				    uint32_t value, uint64_t id);
 
+/* The id of the mailbox that had this name with this adopted value, or 0. */
+uint64_t directory_uidvalidity_holder(struct store_txn *txn, struct slice name,
+				      uint32_t value);
+
 /* All migrations by `top`, after `after`. End with directory_walk_end. */
 void directory_migration_walk(struct directory_walk *walk,
 			      struct store_txn *txn, struct slice after);

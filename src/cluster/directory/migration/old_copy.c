@@ -9,6 +9,9 @@
  */
 #include "cluster/directory/migration/old_copy.h"
 
+#include <stdlib.h>
+
+#include "base/pack.h"
 #include "cluster/directory/migration/backend_row.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/migration/migration_row.h"
@@ -192,6 +195,15 @@ void old_copy_walk(struct directory_walk *walk, struct store_txn *txn)
 	directory_walk_begin(walk, txn, TABLE, SLICE_LIT("C"), SLICE_LIT("C"));
 }
 
+void old_copy_walk_after(struct directory_walk *walk, struct store_txn *txn,
+			 uint64_t root)
+{
+	struct store_key from = number_key('C', root + 1);
+
+	directory_walk_begin(walk, txn, TABLE, SLICE_LIT("C"),
+			     store_key_slice(&from));
+}
+
 void old_copy_walk_inbox(struct directory_walk *walk, struct store_txn *txn,
 			 uint64_t inbox_id)
 {
@@ -240,6 +252,114 @@ struct slice old_copy_part(struct store_txn *txn, uint64_t root, uint32_t part)
 		       : SLICE_NONE;
 }
 
+static int order_marks(const void *left, const void *right)
+{
+	return memcmp(left, right, OLD_COPY_MARK_BYTES);
+}
+
+void old_copy_read_marks(struct store_txn *txn, const struct old_copy *copy,
+			 struct buf *marks)
+{
+	buf_clear(marks);
+	for (uint32_t part = 0; part < copy->parts; part++)
+		buf_add_slice(marks, old_copy_part(txn, copy->root, part));
+	if (marks->len > 0)
+		qsort(marks->data, marks->len / OLD_COPY_MARK_BYTES,
+		      OLD_COPY_MARK_BYTES, order_marks);
+}
+
+/* ---- adding ranges ---- */
+
+struct range {
+	uint64_t key;
+	uint32_t first;
+	uint32_t last;
+};
+
+static struct range take_range(struct unpack *in)
+{
+	struct range range;
+
+	range.key = unpack_u64(in);
+	range.first = unpack_u32(in);
+	range.last = unpack_u32(in);
+	return range;
+}
+
+static void put_range(struct buf *out, struct range range)
+{
+	pack_u64(out, range.key);
+	pack_u32(out, range.first);
+	pack_u32(out, range.last);
+}
+
+/* Copies `part` to `out`. True: a range there has been widened by `added`. */
+static bool widen(struct slice part, struct range added, struct buf *out)
+{
+	struct unpack in = unpack_of(part);
+	bool widened = false;
+
+	buf_clear(out);
+	while (in.rest.len >= OLD_COPY_MARK_BYTES) {
+		struct range range = take_range(&in);
+
+		if (range.key == added.key &&
+		    added.first <= (uint64_t)range.last + 1 &&
+		    range.first <= (uint64_t)added.last + 1) {
+			if (added.first < range.first)
+				range.first = added.first;
+			if (added.last > range.last)
+				range.last = added.last;
+			widened = true;
+		}
+		put_range(out, range);
+	}
+	return widened;
+}
+
+static void add_range(struct directory_apply *a, struct old_copy *copy,
+		      struct range added)
+{
+	struct buf marks = { 0 };
+	struct store_key key;
+	bool widened = false;
+	uint32_t parts = 0;
+
+	while (!widened && parts < copy->parts)
+		widened = widen(old_copy_part(a->txn, copy->root, parts++),
+				added, &marks);
+	if (!widened && (parts == 0 || marks.len >= OLD_COPY_PART_BYTES)) {
+		buf_clear(&marks);
+		copy->parts = ++parts;
+	}
+	if (!widened)
+		put_range(&marks, added);
+	key = pair_key('M', copy->root, parts - 1);
+	store_put(a->txn, TABLE, store_key_slice(&key), ROW_VERSION,
+		  buf_slice(&marks));
+	buf_fini(&marks);
+}
+
+static enum err add_ranges(struct directory_apply *a,
+			   const struct directory_old_copy_put *command)
+{
+	struct unpack in = unpack_of(command->marks);
+	struct old_copy copy;
+	uint32_t parts;
+
+	if (!record_find(a->txn, command->copy.root, &copy))
+		return ERR_NOTFOUND;
+	while (in.rest.len > 0)
+		add_range(a, &copy, take_range(&in));
+	/* The writes have ended the life of its slices. */
+	parts = copy.parts;
+	if (record_find(a->txn, copy.root, &copy) && copy.parts != parts) {
+		copy.parts = parts;
+		record_put(a, copy);
+	}
+	return ERR_NONE;
+}
+
 /* ---- OLD_COPY_PUT ---- */
 
 static void old_copy_put_fields(struct codec *codec,
@@ -253,6 +373,9 @@ static void old_copy_put_fields(struct codec *codec,
 	codec_bytes(codec, &command->marks, OLD_COPY_PART_BYTES);
 	if (command->marks.len % OLD_COPY_MARK_BYTES != 0)
 		codec_fail(codec, ERR_INVALID);
+	codec_added_flag(codec, &command->adds);
+	if (command->adds)
+		codec_var64(codec, &command->copy.root);
 }
 
 DIRECTORY_CODEC_DEFINE(old_copy_put)
@@ -319,6 +442,10 @@ void directory_apply_old_copy_put(struct directory_apply *a)
 	enum err err =
 		directory_old_copy_put_decode(a->command->body, &command);
 
+	if (!err && command.adds) {
+		directory_refuse(a, add_ranges(a, &command));
+		return;
+	}
 	if (!err)
 		err = find_root(a, &command);
 	directory_refuse(a, err ? err : put(a, &command));

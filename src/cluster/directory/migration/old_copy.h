@@ -11,9 +11,12 @@
 #include "cluster/directory/migration/migration.h"
 #include "raft/apply/findings.h"
 
-/* A mark is one folder's state. Only pull_late.c reads it. */
+/* A mark is a key and two 32-bit numbers. pull_late.c gives them a meaning. */
 #define OLD_COPY_MARK_BYTES 16
 #define OLD_COPY_PART_BYTES ((size_t)1024 * OLD_COPY_MARK_BYTES)
+
+/* The feature level of OLD_COPY_PUT with `adds`. */
+#define OLD_COPY_ADD_LEVEL 23
 
 struct directory_apply;
 
@@ -48,8 +51,13 @@ bool old_copy_find_top(struct store_txn *txn, struct slice backend,
 /* Whether a record from a walk is current. */
 bool old_copy_is_current(struct store_txn *txn, const struct old_copy *copy);
 
-/* All records, or those with one `inbox_id`. End with directory_walk_end. */
+/*
+ * All records, those after a root, or those with one `inbox_id`. End with
+ * directory_walk_end.
+ */
 void old_copy_walk(struct directory_walk *walk, struct store_txn *txn);
+void old_copy_walk_after(struct directory_walk *walk, struct store_txn *txn,
+			 uint64_t root);
 void old_copy_walk_inbox(struct directory_walk *walk, struct store_txn *txn,
 			 uint64_t inbox_id);
 bool old_copy_next(struct directory_walk *walk, struct old_copy *copy_r);
@@ -61,12 +69,20 @@ bool old_copy_find_twin(struct store_txn *txn, uint64_t inbox_id, uint64_t root,
 /* The marks of a part below `parts`. */
 struct slice old_copy_part(struct store_txn *txn, uint64_t root, uint32_t part);
 
+/* Replaces `marks` by those of all parts, sorted by key. */
+void old_copy_read_marks(struct store_txn *txn, const struct old_copy *copy,
+			 struct buf *marks);
+
 /*
  * OLD_COPY_PUT. Part 0 replaces the record, and each further one adds marks.
  * Token 0 restores a current record, of `user` or else of a shared tree.
  *
  * NOTFOUND, DENIED: as in migration.h, or no such user. STALE: not the next
  * part. EXISTS: it is to be `unique`, and old_copy_find_twin finds another.
+ *
+ * With `adds`, each mark is a range of numbers, which joins the ranges under
+ * its key in the record `copy.root`. Such commands can be repeated in any
+ * order. NOTFOUND: there is no such record.
  */
 struct directory_old_copy_put {
 	struct old_copy copy;
@@ -75,6 +91,7 @@ struct directory_old_copy_put {
 	bool unique;
 	uint32_t part;
 	struct slice marks;
+	bool adds;
 };
 
 DIRECTORY_CODEC(old_copy_put);

@@ -205,5 +205,7 @@ enum err describe_old_copy_put(struct slice body,
 	json_text(out, "top", command.copy.top);
 	json_text(out, "backend", command.copy.backend);
 	json_number(out, "part", command.part);
+	if (command.adds)
+		json_number(out, "adds_to", command.copy.root);
 	return ERR_NONE;
 }

@@ -531,6 +531,14 @@ static void removal_searched(struct left_behind *search)
 	if (search->stopped)
 		admin_fail(call, ERR_CANCELLED,
 			   "backend remove was interrupted");
+	else if (search->found_late)
+		admin_fail(
+			call, ERR_INUSE,
+			"backend \"%.*s\" has received mail after the switch, "
+			"such as that of \"%.*s\"; fetch it with `murderctl "
+			"migrate late --all`, or remove the backend anyway "
+			"with --yes",
+			SLICE_FMT(removal->name), SLICE_FMT(search->found));
 	else if (search->found.len > 0)
 		admin_fail(call, ERR_INUSE,
 			   "backend \"%.*s\" has mail that was not migrated, "

@@ -11,6 +11,7 @@
  */
 #include "base/text/printable.h"
 #include "cluster/directory/migration/backends.h"
+#include "cluster/directory/undo/undo.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
@@ -18,6 +19,7 @@
 #include "server/admin/health/stalls.h"
 #include "server/core/conn/server.h"
 #include "server/migration/migrate/compare/verifier.h"
+#include "server/migration/migrate/late_job.h"
 #include "server/migration/migrate/left_behind.h"
 #include "server/migration/migrate/migrator.h"
 
@@ -78,6 +80,7 @@ static void send_result(void *owner, const struct migrator_result *result)
 		[MIGRATOR_SAME] = "same",
 		[MIGRATOR_DIFFERS] = "differs",
 		[MIGRATOR_ABSENT] = "absent",
+		[MIGRATOR_FETCHED] = "fetched",
 	};
 	struct admin_call *call = owner;
 	json_t *summary = json_pack(
@@ -201,6 +204,36 @@ static void start_verifier(struct admin_call *call)
 void admin_migrate_compare(struct admin_call *call)
 {
 	admin_read_index(call, 0, start_verifier);
+}
+
+/* ---- migrate.fetch: one tree of `migrate late` ---- */
+
+static void stop_fetch(struct admin_call *call)
+{
+	late_job_stop(call->state);
+}
+
+static size_t watch_fetch(struct admin_call *call, struct slice in)
+{
+	if (admin_is_gone(call))
+		stop_fetch(call);
+	return in.len;
+}
+
+void admin_migrate_fetch(struct admin_call *call)
+{
+	const struct migrator_request request = {
+		.name = admin_name(call),
+		.shared = admin_is(call, "shared", "yes"),
+		.from = admin_text_or_none(call, "from"),
+		.reader = admin_text_or_none(call, "user"),
+		.password = admin_text_or_none(call, "password"),
+		.merge = admin_is(call, "merge", "yes"),
+	};
+
+	call->state = late_job_start(call->node, &request, &events, call);
+	call->stop = stop_fetch;
+	admin_set_raw(call, watch_fetch);
 }
 
 /* ---- migrate.candidates: what --all means ---- */
@@ -337,13 +370,43 @@ static void walk_candidates(struct admin_call *call, struct store_txn *txn,
 	}
 }
 
+/* For `migrate late`: users by their present names, and shared trees. */
+static void walk_old_copies(struct admin_call *call, struct store_txn *txn,
+			    struct admin_page *page)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+	struct old_copy copy;
+	uint64_t after = 0;
+	struct buf key = { 0 };
+
+	(void)slice_to_u64(page->after, UINT64_MAX, &after);
+	old_copy_walk_after(&walk, txn, after);
+	while (!page->is_full && old_copy_next(&walk, &copy)) {
+		buf_clear(&key);
+		buf_add_u64(&key, copy.root);
+		admin_page_visit(page, buf_slice(&key), 0);
+		if (!old_copy_is_current(txn, &copy))
+			continue;
+		if (!names_is_personal(copy.top))
+			add_candidate(call, page, copy.top, true, copy.backend);
+		else if (undo_user_find(txn, copy.root, &user))
+			add_candidate(call, page, user.name, false,
+				      copy.backend);
+	}
+	directory_walk_end(&walk);
+	buf_fini(&key);
+}
+
 void admin_migrate_candidates(struct admin_call *call)
 {
 	struct slice from = admin_text_or_none(call, "from");
 	struct directory_backend backend;
 
 	if (from.len == 0 || directory_backend_find(call->txn, from, &backend))
-		admin_list(call, "trees", walk_candidates);
+		admin_list(call, "trees",
+			   admin_is(call, "copies", "yes") ? walk_old_copies
+							   : walk_candidates);
 	else
 		admin_fail(call, ERR_NOTFOUND, "there is no backend \"%.*s\"",
 			   SLICE_FMT(from));

@@ -5,24 +5,24 @@
 #include "server/migration/migrate/late_mail.h"
 
 #include "base/mem.h"
-#include "server/migration/migrate/extras.h"
+#include "cluster/directory/undo/undo.h"
+#include "node/core/cluster_clock.h"
+#include "node/settings/user_names.h"
+#include "server/accounts/foreign/route.h"
+#include "server/migration/migrate/late_impl.h"
 #include "server/migration/migrate/old_account.h"
+
+/* Connections that may be lost over a message before the fetch gives up. */
+#define LOSSES_MAX 8
+
+#define OTHER_INBOX                                                         \
+	"the INBOX there is not the one that was migrated, so the account " \
+	"may be another person's by now; if it is not, use `murderctl "     \
+	"migrate late --merge`"
 
 #define UNWATCHED(protocol)                                                   \
 	"changes made over " protocol " under a second login name cannot be " \
 	"found, as the migration recorded no checksum"
-
-struct late_mail {
-	struct flow flow;
-	struct view_reader reader;
-	struct arena arena;
-	struct buf marks;
-	struct directory_backend backend;
-	struct extras_request
-		account; /* its login, and where its scripts are */
-	struct extras *extras;
-	struct late_mail_request request;
-};
 
 const char *late_mail_unwatched(const struct directory_backend *backend,
 				bool has_inbox_checksum,
@@ -38,33 +38,163 @@ const char *late_mail_unwatched(const struct directory_backend *backend,
 	return pop3 ? UNWATCHED("POP3") : NULL;
 }
 
+struct slice late_mail_other_login(const struct settings *settings,
+				   struct store_txn *txn,
+				   const struct old_copy *copy)
+{
+	struct directory_user namesake;
+	struct directory_user user;
+
+	if (!names_is_personal(copy->top) ||
+	    !undo_user_find(txn, copy->root, &user) ||
+	    foreign_route_migrated(settings, txn, copy->backend, user.name,
+				   &namesake))
+		return SLICE_NONE;
+	return slice_eq(user.name, copy->login) ? SLICE_NONE : user.name;
+}
+
+/* ---- the pull core ---- */
+
+static void pass_done(struct pull_port *port, const char *error)
+{
+	old_server_end(&late_mail_of(port)->server,
+		       error ? ERR_CANNOT : ERR_NONE, error);
+}
+
+static bool is_known(struct pull_port *port, struct slice name,
+		     struct buf *acl unused_arg)
+{
+	return view_knows_mailbox(late_mail_of(port)->flow.node, name);
+}
+
+static bool has_more_logins(const struct late_mail *search)
+{
+	return search->tried + 1 < search->login_count;
+}
+
+static void open_core(struct late_mail *search)
+{
+	const struct late_mail_fetch *fetch = search->request.fetch;
+	struct node *node = search->flow.node;
+	struct pull_config config = {
+		.top = search->copy.top,
+		.user = search->copy.login,
+		.cyrus = search->copy.located,
+		.all_domains = search->copy.all_domains,
+		.dry_run = true,
+		.has_more_keywords = node_has(node, FEATURE_MORE_KEYWORDS),
+		.message_max = node->settings->message_max,
+		.late = search->request.findings,
+		.marks = buf_slice(&search->marks),
+		.fetches_late = fetch != NULL,
+		.checks_inbox = has_more_logins(search) ||
+				(fetch && !fetch->any_inbox &&
+				 names_is_personal(search->copy.top)),
+		.respell = view_respell,
+		.respell_arg = node,
+	};
+
+	user_names_view(node->settings, config.user, &config.view);
+	search->port.pass_done = pass_done;
+	search->port.known_acl = is_known;
+	late_fetch_fill_port(&search->port);
+	search->pull = pull_new(&config, &search->port);
+	pull_connected(search->pull, buf_slice(&search->server.capabilities));
+}
+
 /* ---- the steps ---- */
 
 enum {
-	SEARCH_FOLDERS,
+	LOG_IN,
+	SURVEY,
+	JUDGE_PASS,
+	RESUME_PASS,
+	CLOSE,
 	READ_SCRIPTS,
 	COMPARE_SCRIPTS
 };
 
-static struct flow_next search_folders(struct flow *flow)
+static struct flow_next log_in(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
+	struct flow_next next;
 
-	return view_reader_await(
-		&search->reader, flow,
+	search->account.owner.name = search->logins[search->tried];
+	next = old_server_log_in(
+		&search->server, flow,
 		old_server_login_for(flow->node, &search->backend,
 				     search->account.owner.name,
 				     search->account.password),
-		READ_SCRIPTS);
+		SURVEY);
+	pull_free(&search->pull);
+	return next;
+}
+
+static struct flow_next survey(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+
+	if (search->server.refused && has_more_logins(search)) {
+		search->tried++;
+		return flow_go(flow, LOG_IN);
+	}
+	if (flow->err)
+		return flow_check(flow,
+				  search->server.refused ? ERR_AUTH : flow->err,
+				  CLOSE);
+	open_core(search);
+	pull_begin_pass(search->pull);
+	return old_server_run_pass(&search->server, search->pull, JUDGE_PASS);
+}
+
+static struct flow_next judge_pass(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+	const struct pull *pull = search->pull;
+
+	if (flow->err)
+		return flow_check(flow, flow->err, CLOSE);
+	if (pull->inbox_differs && has_more_logins(search)) {
+		search->tried++;
+		return flow_go(flow, LOG_IN);
+	}
+	if (pull->inbox_differs) {
+		search->why = OTHER_INBOX;
+		return flow_check(flow, ERR_CANNOT, CLOSE);
+	}
+	if (!pull->folder)
+		return flow_go(flow, CLOSE);
+	return flow_call(flow, &late_fetch_folder, RESUME_PASS);
+}
+
+/* Dovecot hangs up over a damaged message. The next login skips that one. */
+static struct flow_next resume_pass(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+
+	if (flow->err == ERR_CLOSED && ++search->losses <= LOSSES_MAX)
+		return flow_go(flow, LOG_IN);
+	if (flow->err)
+		return flow_check(flow, flow->err, CLOSE);
+	pull_late_resume(search->pull);
+	return old_server_run_pass(&search->server, search->pull, JUDGE_PASS);
+}
+
+static struct flow_next close_connection(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+
+	return old_server_close(&search->server, flow, READ_SCRIPTS);
 }
 
 static struct flow_next read_scripts(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
 
-	if (search->reader.server.stopped)
+	if (search->server.stopped)
 		return flow_end(flow, ERR_CANCELLED);
-	if (pull_marked_scripts(buf_slice(&search->marks)) == 0)
+	if (search->request.fetch ||
+	    pull_marked_scripts(buf_slice(&search->marks)) == 0)
 		return flow_end(flow, ERR_NONE);
 	return extras_await(&search->extras, flow, &search->account,
 			    COMPARE_SCRIPTS);
@@ -75,8 +205,10 @@ static struct flow_next compare_scripts(struct flow *flow)
 	struct late_mail *search = flow->owner;
 	uint32_t checksum = extras_script_checksum(search->extras);
 
-	if (checksum == 0)
+	if (checksum == 0) {
+		search->why = "the Sieve scripts cannot be read";
 		return flow_end(flow, ERR_CANNOT);
+	}
 	if (checksum != pull_marked_scripts(buf_slice(&search->marks)))
 		pull_report_change(search->request.findings, SLICE_NONE,
 				   "Sieve scripts were changed");
@@ -84,8 +216,17 @@ static struct flow_next compare_scripts(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[SEARCH_FOLDERS] = { "search the folders", search_folders,
-			     THEN(READ_SCRIPTS), WAITS_LONG },
+	[LOG_IN] = { "log in", log_in, THEN(SURVEY), WAITS_LONG },
+	[SURVEY] = { "search the folders", survey,
+		     THEN(LOG_IN, JUDGE_PASS, CLOSE), TAKES_ERRORS,
+		     WAITS_LONG },
+	[JUDGE_PASS] = { "fetch a folder's mail", judge_pass,
+			 THEN(LOG_IN, RESUME_PASS, CLOSE), TAKES_ERRORS },
+	[RESUME_PASS] = { "search the other folders", resume_pass,
+			  THEN(LOG_IN, JUDGE_PASS, CLOSE), TAKES_ERRORS,
+			  WAITS_LONG },
+	[CLOSE] = { "log out", close_connection, THEN(READ_SCRIPTS),
+		    TAKES_ERRORS, WAITS_LONG },
 	[READ_SCRIPTS] = { "read the scripts", read_scripts,
 			   THEN(COMPARE_SCRIPTS), WAITS_LONG },
 	[COMPARE_SCRIPTS] = { "compare the scripts", compare_scripts,
@@ -99,12 +240,17 @@ static const struct flow_table table =
 
 static const char *explain(struct late_mail *search, enum err err)
 {
-	const struct old_server *server = &search->reader.server;
+	const struct old_server *server = &search->server;
 
 	if (!err)
 		return "";
-	if (search->extras)
-		return "the Sieve scripts cannot be read";
+	if (search->why)
+		return search->why;
+	if (!server->err)
+		return arena_printf(&search->arena,
+				    "cannot store it here: %s; see `murderctl "
+				    "status`",
+				    err_text(err));
 	if (server->err == ERR_AUTH && search->account.password.len == 0)
 		return OLD_ACCOUNT_PROXY_REFUSED;
 	if (err != ERR_AUTH)
@@ -118,22 +264,36 @@ static void finish(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
 	const struct late_mail_request *request = &search->request;
-	struct view_reader *reader = &search->reader;
-	struct late_mail_limits limits = { .may_hide_folders =
-						   reader->view->dovecot };
+	const struct pull *pull = search->pull;
+	struct late_mail_limits limits = {
+		.may_hide_folders = pull && pull_is_dovecot(pull),
+	};
 
-	if (names_is_personal(reader->config.top))
+	if (names_is_personal(search->copy.top))
 		limits.unwatched = late_mail_unwatched(
-			&search->backend, reader->watches_top,
-			pull_marked_scripts(reader->config.marks) != 0);
+			&search->backend, pull && pull_watches_top(pull),
+			pull_marked_scripts(buf_slice(&search->marks)) != 0);
 	if (request->limits_r)
 		*request->limits_r = limits;
 	request->done(request->owner, flow->err, explain(search, flow->err));
+	late_fetch_fini(search);
 	extras_free(&search->extras);
-	view_reader_fini(reader);
+	pull_free(&search->pull);
+	old_server_fini(&search->server);
 	buf_fini(&search->marks);
 	arena_fini(&search->arena);
 	mem_free(search);
+}
+
+/* The recorded login comes last again, so that its failure is reported. */
+static void list_logins(struct late_mail *search, struct slice other)
+{
+	search->logins[search->login_count++] = search->copy.login;
+	if (other.len == 0)
+		return;
+	search->logins[search->login_count++] =
+		arena_slice(&search->arena, other);
+	search->logins[search->login_count++] = search->copy.login;
 }
 
 struct late_mail *late_mail_start(struct store_txn *txn,
@@ -141,29 +301,27 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 {
 	struct late_mail *search = mem_zalloc(1, sizeof(*search));
 	const struct old_copy *copy = request->copy;
+	struct arena *arena = &search->arena;
+	struct node *node = request->node;
 
 	search->request = *request;
+	search->began_ms = node_time_ms(node);
 	(void)directory_backend_find(txn, copy->backend, &search->backend);
-	directory_backend_keep(&search->backend, &search->arena);
+	directory_backend_keep(&search->backend, arena);
+	search->copy = *copy;
+	search->copy.top = arena_slice(arena, copy->top);
+	search->copy.backend = arena_slice(arena, copy->backend);
+	search->copy.address = arena_slice(arena, copy->address);
+	search->copy.login = arena_slice(arena, copy->login);
+	list_logins(search, late_mail_other_login(node->settings, txn, copy));
 	search->account = (struct extras_request){
 		.backend = &search->backend,
-		.owner = { arena_slice(&search->arena, copy->login),
-			   copy->root },
-		.password = arena_slice(&search->arena, request->password),
+		.owner.id = copy->root,
+		.password = arena_slice(arena, request->password),
 		.dry_run = true,
 	};
-	for (uint32_t part = 0; part < copy->parts; part++)
-		buf_add_slice(&search->marks,
-			      old_copy_part(txn, copy->root, part));
-	search->reader.view = old_view_new(copy->login);
-	search->reader.config = (struct pull_config){
-		.top = arena_slice(&search->arena, copy->top),
-		.cyrus = copy->located,
-		.all_domains = copy->all_domains,
-		.late = request->findings,
-		.marks = buf_slice(&search->marks),
-	};
-	flow_init(&search->flow, request->node, request->node->main, search);
+	old_copy_read_marks(txn, copy, &search->marks);
+	flow_init(&search->flow, node, node->main, search);
 	flow_start(&search->flow, &table, finish);
 	return search;
 }
@@ -172,6 +330,6 @@ void late_mail_stop(struct late_mail *search)
 {
 	if (!search)
 		return;
-	old_server_stop(&search->reader.server);
+	old_server_stop(&search->server);
 	extras_stop(search->extras);
 }

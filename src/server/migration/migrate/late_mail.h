@@ -1,6 +1,6 @@
 /*
  * Searches the old copy of a migrated tree for mail that has reached it after
- * the switch. On the main loop.
+ * the switch, and fetches it on request. On the main loop.
  */
 #ifndef SERVER_MIGRATE_LATE_MAIL_H
 #define SERVER_MIGRATE_LATE_MAIL_H
@@ -22,6 +22,17 @@ struct late_mail_limits {
 	bool may_hide_folders; /* FINDING_HIDDEN_TEXT applies */
 };
 
+/* For a search that brings the mail here. It looks for no other change. */
+struct late_mail_fetch {
+	bool any_inbox; /* even if the INBOX there is not the migrated one */
+	void (*progress)(void *owner); /* after each message */
+
+	/* Zero at first, and always current. */
+	struct pull_totals stored;
+	uint64_t listed;
+	uint64_t checked;
+};
+
 struct late_mail_request {
 	struct node *node;
 	const struct old_copy *copy; /* a current one */
@@ -33,6 +44,7 @@ struct late_mail_request {
 	 */
 	struct finding_set *findings;
 	struct late_mail_limits *limits_r; /* set before `done`; may be NULL */
+	struct late_mail_fetch *fetch; /* NULL: only report; else borrowed */
 	late_mail_done *done;
 	void *owner;
 };
@@ -43,6 +55,15 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 
 /* Makes `done` come soon. `search` may be NULL. */
 void late_mail_stop(struct late_mail *search);
+
+/*
+ * The user's present name, if that is not the recorded login: an account source
+ * that both servers read may have renamed the account there too. Otherwise
+ * empty. It borrows from `txn`.
+ */
+struct slice late_mail_other_login(const struct settings *settings,
+				   struct store_txn *txn,
+				   const struct old_copy *copy);
 
 /*
  * A static text about the relayed changes that cannot be found in a user's old

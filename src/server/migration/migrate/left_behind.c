@@ -136,8 +136,10 @@ static void checked(void *owner, const struct old_account_result *result)
 	enum old_account_state state = result->state;
 
 	job->check = NULL;
-	if (state == OLD_ACCOUNT_FULL || state == OLD_ACCOUNT_GROWN)
+	if (state == OLD_ACCOUNT_FULL || state == OLD_ACCOUNT_GROWN) {
 		search->found = job->user;
+		search->found_late = false;
+	}
 	if (state == OLD_ACCOUNT_ABSENT && result->refused &&
 	    search->refused++ == 0)
 		search->first_refused = job->user;
@@ -155,8 +157,10 @@ static void searched(void *owner, enum err err, const char *why)
 
 	job->late = NULL;
 	job->search->may_hide_folders |= job->limits.may_hide_folders;
-	if (job->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0)
+	if (job->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0) {
 		job->search->found = job->user;
+		job->search->found_late = true;
+	}
 	if (job->findings.counts[FINDING_MESSAGES][PULL_LOSS] > 0 &&
 	    job->search->changed++ == 0)
 		job->search->first_changed = job->user;

@@ -40,6 +40,7 @@ struct left_behind {
 	struct buf unconfirmed_names; /* the first ones, as printable text */
 	unsigned running;
 	struct slice found; /* a user with mail there; empty: none */
+	bool found_late;    /* that is late mail */
 	struct buf why;     /* of the first check that failed */
 	uint64_t refused;   /* unknown or disabled there, and never migrated */
 	struct slice first_refused;

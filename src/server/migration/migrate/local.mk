@@ -3,8 +3,14 @@
 src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migration/migrate/extras.c \
 	src/server/migration/migrate/extras.h \
+	src/server/migration/migrate/late_fetch.c \
+	src/server/migration/migrate/late_impl.h \
+	src/server/migration/migrate/late_job.c \
+	src/server/migration/migrate/late_job.h \
+	src/server/migration/migrate/late_known.c \
 	src/server/migration/migrate/late_mail.c \
 	src/server/migration/migrate/late_mail.h \
+	src/server/migration/migrate/late_target.c \
 	src/server/migration/migrate/left_behind.c \
 	src/server/migration/migrate/left_behind.h \
 	src/server/migration/migrate/old_account.c \
@@ -36,6 +42,7 @@ migrate_core = \
 	src/server/migration/migrate/pull_folder.c \
 	src/server/migration/migrate/pull_impl.h \
 	src/server/migration/migrate/pull_late.c \
+	src/server/migration/migrate/pull_late.h \
 	src/server/migration/migrate/pull_metadata.c \
 	src/server/migration/migrate/pull_omit.c \
 	src/server/migration/migrate/pull_report.c \

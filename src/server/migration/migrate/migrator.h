@@ -40,6 +40,8 @@ enum migrator_outcome {
 	MIGRATOR_SAME,
 	MIGRATOR_DIFFERS,
 	MIGRATOR_ABSENT, /* the old server does not have the user */
+
+	MIGRATOR_FETCHED, /* of late_job.h: all late mail is here */
 };
 
 struct migrator_result {

@@ -50,7 +50,7 @@ static void searched(void *owner, enum err err, const char *why)
 		migrator_fail(
 			migrator, ERR_CANNOT,
 			"it lives here, but has received mail on %.*s since it "
-			"was copied; see \"Late mail\" in migration.md",
+			"was copied; fetch it with `murderctl migrate late`",
 			SLICE_FMT(name));
 	migrator_resume(migrator, ERR_NONE, NULL);
 }

@@ -478,6 +478,7 @@ void pull_free(struct pull **pullp)
 	imap_reader_fini(&pull->reader);
 	message_list_fini(&pull->rows);
 	uidset_fini(&pull->uids);
+	uidset_fini(&pull->fetched);
 	arena_fini(&pull->spaces);
 	arena_fini(&pull->arena);
 	buf_fini(&pull->capabilities);

@@ -45,6 +45,8 @@ struct pull_config {
 	/* Not NULL: a pass only reports the mail that is newer than `marks`. */
 	struct finding_set *late;
 	struct slice marks;
+	bool fetches_late;  /* see pull_late.h */
+	bool checks_inbox;  /* likewise */
 	struct slice login; /* the user's name there, if it differs */
 
 	/* Gives a name of another tree its stored spelling. May be NULL. */

@@ -218,6 +218,15 @@ static void fetch_next(struct pull *pull)
 	pull_await(pull, take_message, fetched);
 }
 
+void pull_fetch_one(struct pull *pull, struct listed_message *message)
+{
+	message->state = MESSAGE_MISSING;
+	pull_command(pull, "UID FETCH ");
+	buf_add_u64(&pull->out, message->uid);
+	pull_send(pull, " (UID INTERNALDATE BODY.PEEK[])");
+	pull_await(pull, take_message, pull_end_pass);
+}
+
 static void fetched(struct pull *pull)
 {
 	pull->alone = pull->refused && pull->asked > 1;

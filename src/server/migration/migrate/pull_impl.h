@@ -184,7 +184,9 @@ struct pull {
 	struct metadata_outcome server_metadata;
 	struct old_view *old_view; /* compare/old_view_read.c */
 	uint32_t first_late;       /* pull_late.c: a UID */
+	struct uidset fetched;     /* the late UIDs that are here already */
 	size_t late_count;
+	bool inbox_differs;
 
 	/* The message under way. */
 	bool writing;
@@ -313,6 +315,9 @@ void pull_copy_metadata(struct pull *pull);
 
 /* After the sync of the current folder. */
 void pull_fetch_missing(struct pull *pull);
+
+/* Fetches only this message of the current folder, and ends the pass. */
+void pull_fetch_one(struct pull *pull, struct listed_message *message);
 
 /* After its messages were fetched. */
 void pull_compare_folder(struct pull *pull);

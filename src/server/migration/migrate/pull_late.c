@@ -9,7 +9,12 @@
  * A watched folder is always listed, and compared with a checksum. That is
  * stored as the UIDNEXT of a left-out mark, under the folder's name plus a NUL.
  * If all folders are watched, the empty name has one too: their number.
+ *
+ * `migrate late` adds marks that are ranges of numbers (enum late_set), under
+ * the folder's name plus a NUL, its UIDVALIDITY and the set.
  */
+#include "server/migration/migrate/pull_late.h"
+
 #include <stdlib.h>
 
 #include "base/digest.h"
@@ -126,26 +131,84 @@ void pull_make_marks(const struct pull *pull, enum pull_watch watch,
 		      OLD_COPY_MARK_BYTES, order_marks);
 }
 
-static bool find_mark(struct slice marks, uint64_t key, struct mark *mark_r)
+/* The marks from the first one with this key on; empty: there is none. */
+static struct unpack seek_mark(struct slice marks, uint64_t key)
 {
 	struct buf packed = { 0 };
-	const void *found;
-	struct unpack in;
+	const uint8_t *found = NULL;
 
-	if (marks.len == 0)
-		return false;
 	pack_u64(&packed, key);
-	found = bsearch(packed.data, marks.data,
-			marks.len / OLD_COPY_MARK_BYTES, OLD_COPY_MARK_BYTES,
-			order_marks);
+	if (marks.len > 0)
+		found = bsearch(packed.data, marks.data,
+				marks.len / OLD_COPY_MARK_BYTES,
+				OLD_COPY_MARK_BYTES, order_marks);
+	while (found && found > marks.data &&
+	       order_marks(found - OLD_COPY_MARK_BYTES, packed.data) == 0)
+		found -= OLD_COPY_MARK_BYTES;
 	buf_fini(&packed);
-	if (!found)
-		return false;
-	in = unpack_of(slice_of(found, OLD_COPY_MARK_BYTES));
-	(void)unpack_u64(&in);
-	mark_r->uidvalidity = unpack_u32(&in);
-	mark_r->uidnext = unpack_u32(&in);
-	return true;
+	return unpack_of(found ? slice_from(marks, (size_t)(found - marks.data))
+			       : SLICE_NONE);
+}
+
+static uint64_t take_mark(struct unpack *in, struct mark *mark_r)
+{
+	uint64_t key = unpack_u64(in);
+
+	mark_r->uidvalidity = unpack_u32(in);
+	mark_r->uidnext = unpack_u32(in);
+	return key;
+}
+
+static bool find_mark(struct slice marks, uint64_t key, struct mark *mark_r)
+{
+	struct unpack in = seek_mark(marks, key);
+
+	return in.rest.len > 0 && take_mark(&in, mark_r) == key;
+}
+
+uint32_t late_marked_uidvalidity(struct slice marks, struct slice raw)
+{
+	struct mark mark;
+
+	return find_mark(marks, xxh3(raw), &mark) ? mark.uidvalidity : 0;
+}
+
+static uint64_t set_key(struct late_source source, enum late_set set)
+{
+	struct buf name = { 0 };
+	uint64_t key;
+
+	buf_add_slice(&name, source.raw);
+	buf_add_octet(&name, 0);
+	pack_u32(&name, source.uidvalidity);
+	pack_u8(&name, (uint8_t)set);
+	key = xxh3(buf_slice(&name));
+	buf_fini(&name);
+	return key;
+}
+
+void late_set_add(struct buf *marks, struct late_source source,
+		  enum late_set set, uint32_t first, uint32_t last)
+{
+	add_mark(marks, set_key(source, set), first, last);
+	qsort(marks->data, marks->len / OLD_COPY_MARK_BYTES,
+	      OLD_COPY_MARK_BYTES, order_marks);
+}
+
+void late_set_get(struct slice marks, struct late_source source,
+		  enum late_set set, struct uidset *numbers)
+{
+	uint64_t key = set_key(source, set);
+	struct unpack in = seek_mark(marks, key);
+
+	uidset_clear(numbers);
+	while (in.rest.len > 0 && unpack_u64(&in) == key) {
+		uint32_t first = unpack_u32(&in);
+		uint32_t last = unpack_u32(&in);
+
+		if (first > 0 && first <= last)
+			uidset_add(numbers, first, last);
+	}
 }
 
 uint32_t pull_marked_scripts(struct slice marks)
@@ -159,7 +222,8 @@ static bool is_watched(const struct pull *pull, const struct folder *folder)
 {
 	struct mark mark;
 
-	return find_mark(pull->config.marks, checksum_key(folder), &mark);
+	return !pull->config.fetches_late &&
+	       find_mark(pull->config.marks, checksum_key(folder), &mark);
 }
 
 bool pull_watches_top(const struct pull *pull)
@@ -179,6 +243,49 @@ static uint32_t first_late_uid(const struct pull *pull, uint32_t uidvalidity)
 	if (mark.uidvalidity == 0)
 		return 0;
 	return mark.uidvalidity == uidvalidity ? mark.uidnext : 1;
+}
+
+static void load_fetched(struct pull *pull, uint32_t uidvalidity)
+{
+	const struct late_source source = { buf_slice(&pull->folder->raw),
+					    uidvalidity };
+
+	late_set_get(pull->config.marks, source, LATE_FETCHED, &pull->fetched);
+}
+
+/* The lowest UID from `uid` on that is not in `fetched`. */
+static uint32_t skip_fetched(const struct pull *pull, uint32_t uid)
+{
+	for (size_t i = 0; i < pull->fetched.count; i++) {
+		struct uid_range range = pull->fetched.ranges[i];
+
+		if (range.first <= uid && uid <= range.last &&
+		    range.last < UINT32_MAX)
+			uid = range.last + 1;
+	}
+	return uid;
+}
+
+static bool is_wanted(const struct pull *pull, uint32_t uid)
+{
+	return uid >= pull->first_late && !uidset_has(&pull->fetched, uid);
+}
+
+bool pull_late_may_repeat(const struct pull *pull)
+{
+	struct unpack in = unpack_of(pull->config.marks);
+	uint32_t uidvalidity = pull->examined.uidvalidity;
+	struct mark mark;
+
+	if (find_mark(pull->config.marks, folder_key(pull->folder), &mark))
+		return mark.uidvalidity != uidvalidity && mark.uidnext > 1;
+	while (in.rest.len > 0) {
+		(void)take_mark(&in, &mark);
+		if (mark.uidvalidity == uidvalidity && mark.uidnext > 1 &&
+		    mark.uidnext <= pull->examined.uidnext)
+			return true;
+	}
+	return false;
 }
 
 void pull_report_change(struct finding_set *findings, struct slice folder,
@@ -207,7 +314,7 @@ static void take_uid(struct pull *pull, const struct imap_response *response)
 	if (!imap_response_fetch(response, &pull->reader.arena, &fetched))
 		pull_malformed(pull, response);
 	else if (fetched.items & IMAP_FETCHED_UID &&
-		 fetched.uid >= pull->first_late)
+		 is_wanted(pull, fetched.uid))
 		pull->late_count++;
 }
 
@@ -220,15 +327,16 @@ static void report_folder(struct pull *pull)
 
 	if (pull->late_count > 0) {
 		finding.kind = FINDING_MAIL_LEFT;
-		finding.cure = "fetch it (\"Late mail\" in migration.md), and "
-			       "stop what delivers to the old server";
+		finding.cure = LATE_MAIL_CURE;
 		finding_set_add(pull->config.late, finding,
 				"%zu message%s reached the old server after "
 				"the switch, from UID %u on",
 				pull->late_count,
 				pull->late_count == 1 ? "" : "s",
-				pull->first_late);
+				skip_fetched(pull, pull->first_late));
 	} else if (pull->refused) {
+		finding.cure = "repair the folder there, or give its reader "
+			       "the right r; then run `murderctl migrate late`";
 		finding_set_add(
 			pull->config.late, finding,
 			"cannot look for newer mail on the old server: %s",
@@ -246,8 +354,8 @@ static void compare_watched(struct pull *pull)
 	struct mark sum;
 
 	(void)message_list_merge(list, &pull->rows, NULL);
-	pull->late_count =
-		list->count - message_list_rank(list, pull->first_late);
+	for (size_t i = 0; i < list->count; i++)
+		pull->late_count += is_wanted(pull, list->items[i].uid);
 	if (!pull->refused && !refilled &&
 	    find_mark(pull->config.marks, checksum_key(folder), &sum) &&
 	    sum.uidnext != checksum(folder, pull->first_late))
@@ -258,10 +366,39 @@ static void compare_watched(struct pull *pull)
 	report_folder(pull);
 }
 
+/* Pauses the pass if the folder has mail to fetch. */
+static void offer_messages(struct pull *pull)
+{
+	struct message_list *list = &pull->folder->messages;
+	bool has_some = false;
+
+	(void)message_list_merge(list, &pull->rows, NULL);
+	for (size_t i = 0; i < list->count; i++) {
+		bool wanted = is_wanted(pull, list->items[i].uid);
+
+		list->items[i].state =
+			wanted ? MESSAGE_UNKNOWN : MESSAGE_STORED;
+		has_some |= wanted;
+	}
+	if (has_some && !pull->refused) {
+		pull_end_pass(pull);
+		return;
+	}
+	message_list_fini(list);
+	report_folder(pull);
+}
+
+void pull_late_resume(struct pull *pull)
+{
+	message_list_fini(&pull->folder->messages);
+	next_folder(pull);
+}
+
 static void examined(struct pull *pull)
 {
 	pull->late_count = 0;
 	pull->first_late = first_late_uid(pull, pull->examined.uidvalidity);
+	load_fetched(pull, pull->examined.uidvalidity);
 	if (!pull->refused && is_watched(pull, pull->folder)) {
 		if (pull->examined.exists > 0) {
 			pull_command(pull, "UID FETCH 1:* ");
@@ -275,18 +412,26 @@ static void examined(struct pull *pull)
 		return;
 	}
 	pull_command(pull, "UID FETCH ");
+	pull->first_late = skip_fetched(pull, pull->first_late);
 	buf_add_u64(&pull->out, pull->first_late);
-	pull_send(pull, ":* (UID)");
-	pull_await(pull, take_uid, report_folder);
+	if (pull->config.fetches_late) {
+		pull_send(pull, ":* (UID FLAGS)");
+		pull_await(pull, pull_take_row, offer_messages);
+	} else {
+		pull_send(pull, ":* (UID)");
+		pull_await(pull, take_uid, report_folder);
+	}
 }
 
-static bool may_have_late_mail(const struct pull *pull)
+static bool may_have_late_mail(struct pull *pull)
 {
 	const struct folder_state *now = &pull->folder->status;
 	uint32_t first = first_late_uid(pull, now->uidvalidity);
 
+	load_fetched(pull, now->uidvalidity);
 	return first != 0 &&
-	       (now->uidnext == 0 || (now->uidnext > first && now->exists > 0));
+	       (now->uidnext == 0 ||
+		(now->uidnext > skip_fetched(pull, first) && now->exists > 0));
 }
 
 static void next_folder(struct pull *pull)
@@ -324,9 +469,25 @@ static void compare_folder_list(struct pull *pull)
 				   "folders were deleted or renamed");
 }
 
+static bool has_marked_inbox(const struct pull *pull)
+{
+	const struct folder *top = pull_folder_find(pull, pull->config.top);
+	struct mark mark;
+
+	return top && find_mark(pull->config.marks, folder_key(top), &mark) &&
+	       mark.uidvalidity == top->status.uidvalidity &&
+	       mark.uidnext <= top->status.uidnext;
+}
+
 void pull_find_late_mail(struct pull *pull)
 {
-	compare_folder_list(pull);
 	pull->folder = NULL;
+	if (pull->config.checks_inbox && !has_marked_inbox(pull)) {
+		pull->inbox_differs = true;
+		pull_end_pass(pull);
+		return;
+	}
+	if (!pull->config.fetches_late)
+		compare_folder_list(pull);
 	next_folder(pull);
 }

@@ -15,9 +15,9 @@
 	(RIGHT_LOOKUP | RIGHT_READ | RIGHT_INSERT | RIGHT_CREATE | \
 	 RIGHT_DELETE_MAILBOX | RIGHT_ADMIN)
 
-#define CURE_COPY_BY_CLIENT                                                   \
-	"copy it with a mail client, and make sure that nothing reaches the " \
-	"old server directly"
+#define CURE_NEVER_COPIED                                               \
+	"fetch late mail with `murderctl migrate late`; copy what the " \
+	"migration has left out with a mail client"
 
 /* Set the first fields, and end with differences_end. */
 struct differences {

@@ -16,7 +16,7 @@ static void report_missing(struct differences *diff,
 				diff->txn, old->name.text, old->uidvalidity, 0);
 
 	finding.cure = "";
-	if (was_here) {
+	if (was_here || (old->had_late_mail && old->exists == 0)) {
 		finding.kind = FINDING_NAMES;
 		finding_set_add(diff->findings, finding,
 				"was migrated, and has been renamed or deleted "
@@ -25,7 +25,7 @@ static void report_missing(struct differences *diff,
 		finding.severity = old->exists > 0 || old->unreadable
 					   ? PULL_LOSS
 					   : PULL_NOTE;
-		finding.cure = CURE_COPY_BY_CLIENT;
+		finding.cure = CURE_NEVER_COPIED;
 		finding_set_add(diff->findings, finding,
 				"is only on the old server, with %llu messages",
 				(unsigned long long)old->exists);
@@ -45,7 +45,15 @@ static void report_own(struct differences *diff, const struct old_folder *old)
 		differences_report_name(diff, old);
 	differences_report_use(diff, old, &mailbox);
 	differences_report_rights(diff, old, &mailbox, PULL_LOSS);
-	if (old->uidvalidity != 0 && old->uidvalidity != mailbox.uidvalidity)
+	if (old->had_late_mail && old->uidvalidity != mailbox.uidvalidity) {
+		if (old->exists > 0)
+			finding_set_add(diff->findings,
+					differences_finding(diff, FINDING_NAMES,
+							    mailbox.name),
+					"is another folder here; its messages "
+					"are not compared");
+	} else if (old->uidvalidity != 0 &&
+		   old->uidvalidity != mailbox.uidvalidity)
 		finding_set_add(diff->findings,
 				differences_finding(diff, FINDING_MESSAGES,
 						    mailbox.name),

@@ -11,6 +11,39 @@
 _Static_assert(16 + MESSAGE_QUERY_MAX * OLD_MESSAGE_BYTES <= QUERY_REQUEST_MAX,
 	       "a request must fit a frame");
 
+uint64_t message_fingerprint(const struct sha256 *hash, int64_t date_s)
+{
+	struct unpack in = unpack_of(sha256_slice(hash));
+
+	return unpack_u64(&in) ^ (uint64_t)date_s;
+}
+
+static enum err list_messages(struct query_run *run, uint64_t mailbox,
+			      struct unpack in)
+{
+	uint64_t before_ms = unpack_u64(&in);
+	uint32_t first = unpack_u32(&in);
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	uint32_t next = 0;
+
+	if (!unpack_ok(&in) || first == 0)
+		return ERR_SYNTAX;
+	if (mailgroup_is_absent(run->txn, mailbox))
+		return ERR_GONE;
+	mailgroup_walk_begin(&walk, run->txn, mailbox, 0, first, UINT32_MAX,
+			     MAILGROUP_FIXED);
+	for (unsigned n = 0; next == 0 && mailgroup_walk_next(&walk, &row); n++)
+		if (n == MESSAGE_QUERY_MAX)
+			next = row.uid;
+		else if (row.saved_ms < before_ms)
+			pack_u64(run->answer,
+				 message_fingerprint(&row.hash, row.date_s));
+	mailgroup_walk_end(&walk);
+	pack_u32(run->answer, next);
+	return ERR_NONE;
+}
+
 static enum err compare_messages(struct query_run *run)
 {
 	struct unpack in = unpack_of(run->request);
@@ -18,6 +51,8 @@ static enum err compare_messages(struct query_run *run)
 	uint64_t user = unpack_u64(&in);
 	struct mailgroup_status status;
 
+	if (mailbox == 0)
+		return list_messages(run, user, in);
 	if (!unpack_ok(&in) || in.rest.len % OLD_MESSAGE_BYTES != 0 ||
 	    in.rest.len / OLD_MESSAGE_BYTES > MESSAGE_QUERY_MAX)
 		return ERR_SYNTAX;
@@ -51,6 +86,6 @@ static enum err compare_messages(struct query_run *run)
 const struct query_handler message_query = {
 	.kind = QUERY_COMPARE,
 	.feature = FEATURE_COMPARISON,
-	.answer_max = MESSAGE_QUERY_MAX,
+	.answer_max = MESSAGE_QUERY_MAX * sizeof(uint64_t) + sizeof(uint32_t),
 	.run = compare_messages,
 };

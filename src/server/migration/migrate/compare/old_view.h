@@ -41,9 +41,10 @@ struct old_folder {
 		       */
 
 	bool subscribed;
-	bool denied;     /* an ACL hides it from its owner */
-	bool has_rights; /* the server has answered MYRIGHTS */
-	bool unreadable; /* it has refused to list the messages */
+	bool denied;        /* an ACL hides it from its owner */
+	bool has_rights;    /* the server has answered MYRIGHTS */
+	bool unreadable;    /* it has refused to list the messages */
+	bool had_late_mail; /* verify: that is here, and not in `messages` */
 	uint8_t special_use;
 	uint32_t rights;
 	uint32_t uidvalidity; /* 0: there is no STATUS */

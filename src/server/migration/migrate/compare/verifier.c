@@ -14,6 +14,7 @@
 #include "server/migration/migrate/compare/view_reader.h"
 #include "server/migration/migrate/extras.h"
 #include "server/migration/migrate/late_mail.h"
+#include "server/migration/migrate/pull_late.h"
 
 #define SHOWN_RANGES_MAX 20 /* of UIDs in a finding */
 
@@ -35,6 +36,8 @@ struct verifier {
 	uint64_t user_id;
 	bool adopted; /* the INBOX here came from another server */
 	bool accept_unchecked;
+	struct slice other_login; /* to try after a refusal; may be empty */
+	struct buf marks;         /* of the old copy */
 	struct view_reader reader;
 	struct extras *extras;
 	struct late_mail *search;
@@ -149,6 +152,11 @@ static void find_login(struct verifier *verifier, struct differences *diff)
 			arena_slice(&verifier->arena, copy.login);
 		verifier->reader.config.cyrus |= copy.located;
 		verifier->adopted = true;
+		verifier->other_login =
+			arena_slice(&verifier->arena,
+				    late_mail_other_login(diff->settings,
+							  diff->txn, &copy));
+		old_copy_read_marks(diff->txn, &copy, &verifier->marks);
 	}
 	find_backend(verifier, diff->txn);
 	if (!verifier->result.err &&
@@ -222,20 +230,26 @@ static struct flow_next start(struct flow *flow)
 	return flow_yield(flow, READ_VIEW);
 }
 
+static struct flow_next log_in(struct verifier *verifier)
+{
+	struct view_reader *reader = &verifier->reader;
+
+	return view_reader_await(
+		reader, &verifier->flow,
+		old_server_login_for(verifier->flow.node, &verifier->backend,
+				     reader->config.login, verifier->password),
+		COMPARE_FOLDERS);
+}
+
 static struct flow_next read_view(struct flow *flow)
 {
 	struct verifier *verifier = flow->owner;
-	struct view_reader *reader = &verifier->reader;
 
 	if (with_directory(verifier, find_user) ||
-	    reader->config.login.len == 0)
+	    verifier->reader.config.login.len == 0)
 		return flow_end(flow, verifier->result.err);
 	show_progress(verifier);
-	return view_reader_await(
-		reader, flow,
-		old_server_login_for(flow->node, &verifier->backend,
-				     reader->config.login, verifier->password),
-		COMPARE_FOLDERS);
+	return log_in(verifier);
 }
 
 /* ---- folders ---- */
@@ -271,11 +285,44 @@ static void warn_of_refusal(const struct verifier *verifier)
 	verifier->events->finding(verifier->owner, &finding);
 }
 
+/* Late mail has other UIDs here. The search of the old copy covers it. */
+static void drop_fetched(struct verifier *verifier, struct old_folder *old)
+{
+	const struct late_source source = { old->raw.text, old->uidvalidity };
+	struct uidset fetched = { 0 };
+	struct buf kept = { 0 };
+
+	late_set_get(buf_slice(&verifier->marks), source, LATE_FETCHED,
+		     &fetched);
+	old->had_late_mail = fetched.count > 0;
+	if (!old->had_late_mail)
+		return;
+	for (struct slice rest = buf_slice(&old->messages); rest.len > 0;
+	     rest = slice_from(rest, OLD_MESSAGE_BYTES)) {
+		struct unpack in = unpack_of(rest);
+
+		if (!uidset_has(&fetched, unpack_u32(&in)))
+			buf_add(&kept, rest.data, OLD_MESSAGE_BYTES);
+		else if (old->exists > 0)
+			old->exists--;
+	}
+	buf_fini(&old->messages);
+	old->messages = kept;
+	uidset_fini(&fetched);
+}
+
 static struct flow_next compare_folders(struct flow *flow)
 {
 	struct verifier *verifier = flow->owner;
 	const struct view_reader *reader = &verifier->reader;
 
+	if (flow->err == ERR_AUTH && verifier->other_login.len > 0) {
+		verifier->reader.config.login = verifier->other_login;
+		verifier->other_login = SLICE_NONE;
+		return log_in(verifier);
+	}
+	TREE_FOREACH (&reader->view->by_raw, it)
+		drop_fetched(verifier, old_folder_by_raw(it));
 	if (flow->err == ERR_AUTH && reader->server.err != ERR_AUTH &&
 	    !verifier->adopted && verifier->password.len == 0) {
 		if (!verifier->accept_unchecked &&
@@ -317,6 +364,9 @@ static void find_folder(struct verifier *verifier, struct differences *diff)
 		    !directory_is_served(&mailbox))
 			continue;
 		verifier->result.totals.folders++;
+		if (old->had_late_mail &&
+		    old->uidvalidity != mailbox.uidvalidity)
+			continue;
 		if (old->unreadable)
 			finding_set_add(diff->findings,
 					differences_finding(diff,
@@ -368,7 +418,7 @@ static void report_messages(struct verifier *verifier, enum message_match match)
 		.severity = match == MATCH_NEVER_HERE ? PULL_LOSS : PULL_NOTE,
 		.folder = verifier->folder->name.text,
 		.user = verifier->result.name,
-		.cure = match == MATCH_NEVER_HERE ? CURE_COPY_BY_CLIENT : NULL,
+		.cure = match == MATCH_NEVER_HERE ? CURE_NEVER_COPIED : NULL,
 	};
 	struct buf text = { 0 };
 
@@ -551,7 +601,8 @@ static const struct flow_step steps[] = {
 	[READ_VIEW] = { "read the old server", read_view, THEN(COMPARE_FOLDERS),
 			WAITS_LONG },
 	[COMPARE_FOLDERS] = { "compare the folders", compare_folders,
-			      THEN(NEXT_FOLDER), TAKES_ERRORS },
+			      THEN(COMPARE_FOLDERS, NEXT_FOLDER), TAKES_ERRORS,
+			      WAITS_LONG },
 	[NEXT_FOLDER] = { "choose a folder", next_folder,
 			  THEN(QUERY_MESSAGES, READ_SCRIPTS) },
 	[QUERY_MESSAGES] = { "look its messages up", query_messages,
@@ -591,6 +642,7 @@ static void finish(struct flow *flow)
 	view_reader_fini(&verifier->reader);
 	finding_set_fini(&verifier->findings);
 	buf_fini(&verifier->request);
+	buf_fini(&verifier->marks);
 	arena_fini(&verifier->arena);
 	mem_free(verifier);
 }

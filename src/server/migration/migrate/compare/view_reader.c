@@ -58,21 +58,25 @@ static void pass_done(struct pull_port *port, const char *error)
 		       error ? ERR_CANNOT : ERR_NONE, error);
 }
 
-/* A survey needs only to know whether the mailbox exists. */
-static bool is_known(struct pull_port *port, struct slice name,
-		     struct buf *acl unused_arg)
+bool view_knows_mailbox(struct node *node, struct slice name)
 {
-	struct view_reader *reader =
-		container_of(port, struct view_reader, port);
 	struct directory_mailbox mailbox;
 	struct store_txn *txn;
 	bool found;
 
-	if (!node_read_begin(reader->flow.node, 0, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return true;
 	found = directory_mailbox_find(txn, name, &mailbox);
 	store_end(&txn);
 	return found;
+}
+
+/* A survey needs only to know whether the mailbox exists. */
+static bool is_known(struct pull_port *port, struct slice name,
+		     struct buf *acl unused_arg)
+{
+	return view_knows_mailbox(
+		container_of(port, struct view_reader, port)->flow.node, name);
 }
 
 /* ---- the steps ---- */
@@ -98,7 +102,7 @@ static struct flow_next survey(struct flow *flow)
 
 	config.user = reader->view->source.user;
 	config.dry_run = true;
-	config.only_surveys = !config.late;
+	config.only_surveys = true;
 	config.respell = view_respell;
 	config.respell_arg = flow->node;
 	user_names_view(flow->node->settings, config.user, &config.view);
@@ -106,11 +110,10 @@ static struct flow_next survey(struct flow *flow)
 	reader->port.known_acl = is_known;
 	reader->pull = pull_new(&config, &reader->port);
 	pull_connected(reader->pull, buf_slice(&reader->server.capabilities));
-	if (!reader->surveys && !config.late)
+	if (!reader->surveys)
 		return flow_go(flow, READ_VIEW);
 	pull_begin_pass(reader->pull);
-	return old_server_run_pass(&reader->server, reader->pull,
-				   config.late ? CLOSE : READ_VIEW);
+	return old_server_run_pass(&reader->server, reader->pull, READ_VIEW);
 }
 
 static struct flow_next read_view(struct flow *flow)
@@ -127,16 +130,12 @@ static struct flow_next close_connection(struct flow *flow)
 {
 	struct view_reader *reader = flow->owner;
 
-	if (reader->config.late) {
-		reader->watches_top = pull_watches_top(reader->pull);
-		reader->view->dovecot = pull_is_dovecot(reader->pull);
-	}
 	return old_server_close(&reader->server, flow, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {
 	[LOG_IN] = { "log in", log_in, THEN(SURVEY), WAITS_LONG },
-	[SURVEY] = { "survey the folders", survey, THEN(READ_VIEW, CLOSE),
+	[SURVEY] = { "survey the folders", survey, THEN(READ_VIEW),
 		     WAITS_LONG },
 	[READ_VIEW] = { "read the view", read_view, THEN(CLOSE), TAKES_ERRORS,
 			WAITS_LONG },

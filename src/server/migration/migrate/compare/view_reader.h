@@ -1,6 +1,6 @@
 /*
- * Logs in at the old server and reads one user's view (old_view.h), or searches
- * an old copy. Everything happens on the main loop.
+ * Logs in at the old server and reads one user's view (old_view.h).
+ * Everything happens on the main loop.
  */
 #ifndef SERVER_MIGRATE_VIEW_READER_H
 #define SERVER_MIGRATE_VIEW_READER_H
@@ -11,13 +11,11 @@
 
 /* The owner zeroes it and sets the first fields. It may be used again. */
 struct view_reader {
-	struct pull_config
-		config; /* which tree; with `late`, no view is read */
+	struct pull_config config; /* which tree */
 	struct old_view *view;
 	bool surveys; /* first, to pass over what a migration leaves out */
 
 	struct old_server server; /* for `reason`, and to stop it */
-	bool watches_top;         /* with `late`: as pull_watches_top */
 
 	/* private */
 	struct flow flow;
@@ -35,6 +33,9 @@ must_use struct flow_next view_reader_await(struct view_reader *reader,
 
 /* Also frees the view. */
 void view_reader_fini(struct view_reader *reader);
+
+/* For `known_acl` of a survey's port: whether the mailbox may exist here. */
+bool view_knows_mailbox(struct node *node, struct slice name);
 
 /* The `respell` of struct pull_config; `node` is a struct node. */
 void view_respell(void *node, struct buf *name);
