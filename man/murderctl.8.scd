@@ -1583,6 +1583,56 @@ use. The backend needs a proxy user, and is only read.
 	Stop the migration of a user or shared folder and delete its partial copy.
 	_name_ may also be the mailbox of an unfinished import, as *status* shows it.
 
+*migrate back* _dir_ [_user_...] [_options_]
+	Write the users' mail below _dir_ as Maildirs that Dovecot serves, with UIDs,
+	flags, POP3 UIDLs, subscriptions, ACLs and Sieve scripts. Without _user_, write
+	all users and the public folders. The cluster keeps serving. A later run copies
+	only the changes. An account whose Maildir has other mail is refused. Whatever
+	cannot be carried is listed, and the exit status is then 1.
+
+	*--switch* _backend_
+		Then check that _backend_ serves each Maildir, stop the user's changes, copy
+		the rest, and assign the user to _backend_. Meanwhile the user's logins and
+		mail get a temporary error. If the command is killed, that lasts until it is
+		run again. Needs feature level 23.
+
+	*--home* _template_
+		A user's home below _dir_, with *%u* (user), *%n* (local part) and *%d*
+		(domain). The default is *%d/%n*.
+
+	*--homes* _file_
+		Take the homes and their owners from the output of *doveadm user -u*, or from
+		lines with a user and a home. Each home must be below _dir_.
+
+	*--home-root* _path_
+		The path that _dir_ has in that file, if it differs.
+
+	*--maildir* _path_, *--sieve-dir* _path_, *--sieve-active* _path_
+		The Maildir, the scripts and the link to the active script, within a home.
+		The defaults are _Maildir_, _sieve_ and _.dovecot.sieve_.
+
+	*--public* _path_
+		The Maildir of the public folders, below _dir_. The default is _public_.
+
+	*--owner* _user_
+		Who gets the files; also _uid_:_gid_. The default is the owner of _dir_.
+
+	*--accept-loss*
+		Succeed, and switch, even though something is listed as not carried. A
+		message or folder that cannot be copied is always an error.
+
+	*--accept-unchecked*
+		Also switch users for whom the proxy user cannot log in to _backend_.
+
+	With *--json*, the result has the number of *messages* that were written; of
+	users who are *here* and *away*; of accounts that are *closed* or were
+	*switched*; and the lists *failed*, *not_carried* and *set_up*.
+
+*migrate reopen* _folder_
+	Use the copy of a top-level public folder that *migrate back --switch* has
+	left in this cluster. _folder_ is its internal name. No mail is copied. For a
+	user, run *user set --local*.
+
 ## Acting as the master of a Cyrus murder
 
 Cyrus backends and frontends log in to MUPDATE as users of this cluster. Create

@@ -5,6 +5,8 @@ noinst_LIBRARIES += $(LIB_FORMATS)
 src_formats_libformats_a_SOURCES = \
 	src/formats/cyrus.c src/formats/cyrus.h \
 	src/formats/emlx.c src/formats/emlx.h \
+	src/formats/home_list.c src/formats/home_list.h \
+	src/formats/uidlist_extent.c src/formats/uidlist_extent.h \
 	src/formats/flags.c src/formats/flags.h \
 	src/formats/folder.c src/formats/folder.h \
 	src/formats/maildir.c src/formats/maildir.h \

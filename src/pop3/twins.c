@@ -37,6 +37,13 @@ static bool take_head(struct unpack *in)
 	return unpack_var(in, UINT32_MAX) == 0 && unpack_ok(in);
 }
 
+bool pop3_part_is_twins(struct slice part)
+{
+	struct unpack in = unpack_of(part);
+
+	return take_head(&in);
+}
+
 enum err pop3_twins_read(struct pop3_maildrop *maildrop, struct slice part)
 {
 	struct pop3_message twin = { .deleted = true };

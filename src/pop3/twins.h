@@ -11,6 +11,9 @@
 
 #include "pop3/maildrop.h"
 
+/* False: the part has runs (uidl.h). */
+bool pop3_part_is_twins(struct slice part);
+
 /* Sets `saved`, before pop3_maildrop_reserve. ERR_CORRUPT: it is damaged. */
 must_use enum err pop3_twins_read(struct pop3_maildrop *maildrop,
 				  struct slice part);

@@ -111,6 +111,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/migration/backend_row.h \
 	src/cluster/directory/migration/backends.c \
 	src/cluster/directory/migration/backends.h \
+	src/cluster/directory/migration/way_back.c \
+	src/cluster/directory/migration/way_back.h \
 	src/cluster/directory/migration/directory_backend.c \
 	src/cluster/directory/migration/directory_migration.c \
 	src/cluster/directory/migration/directory_switch.c \

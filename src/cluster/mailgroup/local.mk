@@ -92,6 +92,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/move/mailgroup_move.h \
 	src/cluster/mailgroup/move/mailgroup_move_command.c \
 	src/cluster/mailgroup/move/mailgroup_move_row.c \
+	src/cluster/mailgroup/move/mailgroup_way_back.h \
 	src/cluster/mailgroup/move/mailgroup_move_row.h \
 	src/cluster/mailgroup/move/mailgroup_move_rows.c \
 	src/cluster/mailgroup/move/mailgroup_move_step.c \

@@ -11,7 +11,8 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
-#include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_move_row.h"
+#include "cluster/mailgroup/move/mailgroup_way_back.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/schedule/duty.h"
 #include "raft/apply/meta.h"
@@ -45,12 +46,24 @@ enum err mailgroup_seal_mailbox(struct mailgroup_apply *a, uint64_t mailbox)
 	return ERR_NONE;
 }
 
+/* No move will ever thaw such a mailbox, and it must not outlive its user. */
+static void thaw_handed_over(struct mailgroup_apply *a, uint64_t mailbox)
+{
+	if (!mailgroup_is_handed_over(a->txn, mailbox))
+		return;
+	mailgroup_member_remove(
+		a->txn, mailgroup_marker_get(a->txn, mailbox).move, mailbox);
+	mailgroup_marker_put(a, mailbox, (struct mailgroup_marker){ 0 });
+}
+
 void mailgroup_apply_seal(struct mailgroup_apply *a)
 {
 	struct mailgroup_seal command;
 	enum err err =
 		mailgroup_seal_decode(a->command->body, a->arena, &command);
 
+	if (err == ERR_NONE)
+		thaw_handed_over(a, command.mailbox);
 	if (err == ERR_NONE && command.counts &&
 	    !mailgroup_is_blocked(a->txn, command.mailbox)) {
 		struct mailgroup_more_result result = {

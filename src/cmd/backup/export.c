@@ -14,18 +14,29 @@
 #include "cmd/ctl_command.h"
 #include "imap/utf7.h"
 
-struct export
-{
+/* The export of one folder. */
+struct reading {
 	struct body_sink sink; /* first */
 	struct ctl *ctl;
 	const struct export_format *format;
+	struct export_folder *folder;
+	struct progress *progress;
+	uint64_t id;
+	struct page page;
+	struct rows rows;
+	struct uidset kept; /* of those rows: the writer has them */
+};
+
+struct export
+{
+	struct ctl *ctl;
+	const struct export_format *format;
 	const json_t *tree;
+	const char *top;
+	struct export_dir root;
 	json_t *parents;    /* the folders with children, as keys */
 	json_t *subscribed; /* internal names, as keys */
 	struct buf subscriptions;
-	struct export_folder folder;
-	struct page page;
-	struct rows rows;
 	struct progress progress;
 	uint64_t mailboxes;
 	bool incomplete;
@@ -87,85 +98,128 @@ bool export_close(FILE **filep, const char *path)
 
 /* ---- messages ---- */
 
-static struct export *export_of(struct body_sink *sink)
+static struct reading *reading_of(struct body_sink *sink)
 {
-	return (struct export *)sink;
+	return (struct reading *)sink;
 }
 
-static bool body_wanted(struct body_sink *sink unused_arg,
-			const struct row *row unused_arg)
+static json_t *flags_of(const struct reading *reading, const struct row *row)
 {
-	return true;
+	return page_flags(&reading->page, row->uid,
+			  field_number(reading->folder->tree, "id"));
+}
+
+static bool body_wanted(struct body_sink *sink, const struct row *row)
+{
+	return !uidset_has(&reading_of(sink)->kept, row->uid);
 }
 
 static void body_begin(struct body_sink *sink, const struct row *row)
 {
-	struct export *export = export_of(sink);
-	json_t *flags = page_flags(&export->page, row->uid,
-				   field_number(export->tree, "id"));
+	struct reading *reading = reading_of(sink);
+	json_t *flags = flags_of(reading, row);
 
-	export->format->begin(&export->folder, row, flags);
+	reading->format->begin(reading->folder, row, flags);
 	json_decref(flags);
 }
 
 static void body_add(struct body_sink *sink, struct slice bytes)
 {
-	export_of(sink)->format->add(&export_of(sink)->folder, bytes);
+	reading_of(sink)->format->add(reading_of(sink)->folder, bytes);
 }
 
 static bool body_end(struct body_sink *sink, const struct row *row,
 		     enum body_end how)
 {
-	struct export *export = export_of(sink);
+	struct reading *reading = reading_of(sink);
+	struct export_folder *folder = reading->folder;
 
 	if (how == BODY_LOST)
-		export->incomplete =
+		folder->has_failed =
 			!tell("%s: no node could read the message with UID "
 			      "%" PRIu32,
-			      export->folder.name, row->uid);
-	progress_add(&export->progress, how == BODY_READ, export->folder.name);
-	return export->format->end(&export->folder, row, how == BODY_READ);
+			      folder->label, row->uid);
+	progress_add(reading->progress, how == BODY_READ, folder->label);
+	return reading->format->end(folder, row, how == BODY_READ);
+}
+
+static void find_kept(struct reading *reading)
+{
+	uidset_clear(&reading->kept);
+	for (size_t i = 0; reading->format->keep && i < reading->rows.count;
+	     i++) {
+		const struct row *row = &reading->rows.at[i];
+		json_t *flags = flags_of(reading, row);
+
+		if (reading->format->keep(reading->folder, row, flags))
+			uidset_add(&reading->kept, row->uid, row->uid);
+		json_decref(flags);
+	}
 }
 
 /* ---- folders ---- */
 
-typedef enum err page_visit(struct export *export, uint64_t id);
+typedef enum err page_visit(struct reading *reading);
 
-static enum err write_page(struct export *export, uint64_t id)
+static enum err write_page(struct reading *reading)
 {
-	struct uid_range range = { 1, page_last(&export->page) };
-	struct rows *rows = &export->rows;
+	struct uid_range range = { 1, page_last(&reading->page) };
+	struct rows *rows = &reading->rows;
 	enum err err = ERR_NONE;
 
 	if (range.last > 0)
-		range.first = export->page.uids.ranges[0].first;
+		range.first = reading->page.uids.ranges[0].first;
 	while (!err && range.first <= range.last) {
-		err = request_rows(export->ctl, id, range, rows);
+		err = request_rows(reading->ctl, reading->id, range, rows);
 		if (rows->count == 0)
 			break;
 		range.first = rows->at[rows->count - 1].uid + 1;
-		err = request_bodies(export->ctl, id, rows, &export->sink);
+		find_kept(reading);
+		err = request_bodies(reading->ctl, reading->id, rows,
+				     &reading->sink);
 	}
 	return err;
 }
 
-static enum err note_keywords(struct export *export, uint64_t id unused_arg)
+static void note_reader(json_t *readers, const struct page_set *set)
 {
-	for (size_t i = 0; i < export->page.flag_count; i++) {
-		const char *name =
-			json_string_value(export->page.flags[i].name);
+	struct id_key key = id_key_of((uint64_t)json_integer_value(set->name));
+	struct buf uids = { 0 };
+
+	buf_add_str(&uids, field_string(readers, key.text));
+	if (uids.len > 0)
+		buf_add_octet(&uids, ',');
+	uidset_format(&set->uids, &uids);
+	field_set(readers, key.text, buf_slice(&uids));
+	buf_fini(&uids);
+}
+
+static enum err survey_page(struct reading *reading)
+{
+	struct export_folder *folder = reading->folder;
+	const struct page *page = &reading->page;
+
+	for (size_t i = 0; i < page->flag_count; i++) {
+		const char *name = json_string_value(page->flags[i].name);
 
 		if (name && name[0] != '\\')
-			field_set(export->folder.keywords, name, json_true());
+			field_set(folder->keywords, name, json_true());
+	}
+	for (size_t i = 0; folder->readers && i < page->reader_count; i++) {
+		uint64_t id =
+			(uint64_t)json_integer_value(page->readers[i].name);
+
+		if (id != 0 && id != field_number(folder->tree, "id") &&
+		    id != field_number(folder->tree, "root"))
+			note_reader(folder->readers, &page->readers[i]);
 	}
 	return ERR_NONE;
 }
 
 /* The pages below the folder's UIDNEXT, which the first answer sets. */
-static enum err visit_pages(struct export *export, uint64_t id,
-			    page_visit *visit)
+static enum err visit_pages(struct reading *reading, page_visit *visit)
 {
-	struct export_folder *folder = &export->folder;
+	struct export_folder *folder = reading->folder;
 	struct uid_range range = { 1, 0 };
 	enum err err = ERR_NONE;
 
@@ -173,15 +227,18 @@ static enum err visit_pages(struct export *export, uint64_t id,
 		json_t *answer;
 
 		range.last = folder->uidnext - 1;
-		err = request_state(export->ctl, id, range, 0, &answer);
-		if (folder->uidnext == 0)
+		err = request_state(reading->ctl, reading->id, range, 0,
+				    &answer);
+		if (folder->uidnext == 0) {
 			folder->uidnext =
 				(uint32_t)field_number(answer, "uidnext");
-		if (!err && !page_decode(&export->page,
+			folder->modseq = field_number(answer, "modseq");
+		}
+		if (!err && !page_decode(&reading->page,
 					 json_object_get(answer, "page")))
 			err = request_malformed();
 		if (!err)
-			err = visit(export, id);
+			err = visit(reading);
 		range.first = (uint32_t)field_number(answer, "next");
 		json_decref(answer);
 	}
@@ -189,45 +246,70 @@ static enum err visit_pages(struct export *export, uint64_t id,
 }
 
 /* A folder that cannot be created is skipped. */
-static enum err export_mail(struct export *export, uint64_t id)
+enum err export_mail(struct ctl *ctl, const struct export_format *format,
+		     struct export_folder *folder, struct progress *progress)
 {
-	struct export_folder *folder = &export->folder;
+	struct reading *reading = mem_zalloc(1, sizeof(*reading));
 	enum err err;
 
-	folder->uidnext = 0;
+	reading->sink = (struct body_sink){ body_wanted, body_begin, body_add,
+					    body_end };
+	reading->ctl = ctl;
+	reading->format = format;
+	reading->folder = folder;
+	reading->progress = progress;
+	reading->id = field_number(folder->record, "id");
+	folder->uidvalidity =
+		(uint32_t)field_number(folder->record, "uidvalidity");
 	folder->keywords = json_object();
-	err = visit_pages(export, id, note_keywords);
+	err = visit_pages(reading, survey_page);
 	if (!err) {
-		if (export->format->open(folder)) {
-			export->mailboxes++;
-			err = visit_pages(export, id, write_page);
+		if (format->open(folder)) {
+			err = visit_pages(reading, write_page);
+			folder->is_complete = !err;
 		}
-		export->incomplete |= !export->format->close(folder);
+		folder->has_failed |= !format->close(folder);
 	}
 	json_decref(folder->keywords);
+	page_fini(&reading->page);
+	rows_fini(&reading->rows);
+	uidset_fini(&reading->kept);
+	mem_free(reading);
 	return err;
 }
 
 static enum err export_mailbox(struct export *export, const json_t *record)
 {
-	struct export_folder *folder = &export->folder;
+	const char *name = field_string(record, "folder");
+	struct export_folder folder = {
+		.root = &export->root,
+		.tree = export->tree,
+		.record = record,
+		.name = name,
+		.label = name,
+		.has_children = json_object_get(export->parents, name) != NULL,
+	};
 	enum err err;
 
-	folder->name = field_string(record, "folder");
-	folder->has_children = json_object_get(export->parents, folder->name);
-	folder->uidvalidity = (uint32_t)field_number(record, "uidvalidity");
-	if (!*folder->name || field_flag(record, "quarantined")) {
+	if (!*name || field_flag(record, "quarantined")) {
 		export->incomplete = !tell(
 			"%s was left out: %s", field_string(record, "name"),
-			*folder->name ? "it is in quarantine"
-				      : "clients have no name for it");
+			*name ? "it is in quarantine"
+			      : "clients have no name for it");
 		return ERR_NONE;
 	}
 	if (json_object_get(export->subscribed, field_string(record, "name"))) {
-		export->format->add_name(folder, &export->subscriptions);
+		export->format->add_name(&folder, &export->subscriptions);
 		buf_add_octet(&export->subscriptions, '\n');
 	}
-	err = export_mail(export, field_number(record, "id"));
+	err = export_mail(export->ctl, export->format, &folder,
+			  &export->progress);
+	export->mailboxes += folder.is_complete;
+	export->incomplete |= folder.has_failed;
+	if (folder.lost_keywords > 0)
+		(void)tell("warning: %s has more than %d keywords; a Maildir "
+			   "cannot keep the others",
+			   name, EXPORT_MAILDIR_KEYWORDS_MAX);
 	return err == ERR_GONE ? ERR_NONE : err;
 }
 
@@ -287,7 +369,7 @@ void export_report(const struct ctl *ctl, json_t *result)
 
 static bool finish(struct export *export)
 {
-	const char *top = export->folder.top;
+	const char *top = export->top;
 	struct buf path = { 0 };
 	bool good;
 
@@ -308,7 +390,7 @@ static void report(const struct export *export)
 
 static bool run(struct export *export)
 {
-	const char *top = export->folder.top;
+	const char *top = export->top;
 	const json_t *mailboxes = json_object_get(export->tree, "mailboxes");
 	const json_t *record;
 	enum err err = ERR_NONE;
@@ -316,7 +398,8 @@ static bool run(struct export *export)
 	if (json_array_size(mailboxes) == 0)
 		return tell("%s has no mailboxes in this cluster",
 			    field_string(export->tree, "user"));
-	if (!export_make_top(top))
+	if (!export_make_top(top) ||
+	    !export_dir_open(top, EXPORT_OWNER_SELF, &export->root))
 		return false;
 	survey(export);
 	FIELD_EACH (mailboxes, record)
@@ -358,15 +441,13 @@ enum ctl_status ctl_run_export(struct ctl *ctl,
 	if (request_document(ctl, "backup.directory", args, &page))
 		return CTL_NOT_DONE;
 	export = mem_zalloc(1, sizeof(*export));
-	export->sink = (struct body_sink){ body_wanted, body_begin, body_add,
-					   body_end };
 	export->ctl = ctl;
 	export->progress.ctl = ctl;
 	export->format = format;
 	export->tree = json_array_get(json_object_get(page, "trees"), 0);
-	export->folder.top = line->args[0];
+	export->top = line->args[0];
 	good = run(export);
-	page_fini(&export->page);
+	export_dir_close(&export->root);
 	buf_fini(&export->subscriptions);
 	json_decref(export->parents);
 	json_decref(export->subscribed);

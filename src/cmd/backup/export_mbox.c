@@ -60,12 +60,12 @@ static bool open_folder(struct export_folder *folder)
 	struct mbox_file *mbox = mem_zalloc(1, sizeof(*mbox));
 
 	folder->state = mbox;
-	buf_printf(&mbox->path, "%s/", folder->top);
+	buf_printf(&mbox->path, "%s/", folder->root->path);
 	if (strcmp(folder->name, "INBOX") == 0)
 		buf_add_str(&mbox->path, "inbox");
 	else
 		add_name(folder, &mbox->path);
-	if (make_parents(&mbox->path, strlen(folder->top) + 1))
+	if (make_parents(&mbox->path, strlen(folder->root->path) + 1))
 		mbox->file = export_create(buf_cstr(&mbox->path));
 	return mbox->file != NULL;
 }

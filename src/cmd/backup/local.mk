@@ -8,8 +8,10 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/cipher.c src/cmd/backup/cipher.h \
 	src/cmd/backup/dates.c src/cmd/backup/dates.h \
 	src/cmd/backup/export.c src/cmd/backup/export.h \
+	src/cmd/backup/export_dir.c src/cmd/backup/export_dir.h \
 	src/cmd/backup/export_maildir.c \
 	src/cmd/backup/export_mbox.c \
+	src/cmd/backup/export_uidls.c \
 	src/cmd/backup/files.c src/cmd/backup/files.h \
 	src/cmd/backup/heal.c src/cmd/backup/heal.h \
 	src/cmd/backup/inspect.c \
@@ -26,6 +28,13 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/stored.c src/cmd/backup/stored.h \
 	src/cmd/backup/tell.c src/cmd/backup/tell.h \
 	src/cmd/backup/tree_list.c src/cmd/backup/tree_list.h \
+	src/cmd/backup/back/back.c src/cmd/backup/back/back.h \
+	src/cmd/backup/back/back_folders.c \
+	src/cmd/backup/back/back_homes.c \
+	src/cmd/backup/back/back_losses.c \
+	src/cmd/backup/back/back_maildir.c \
+	src/cmd/backup/back/back_sieve.c \
+	src/cmd/backup/back/back_switch.c \
 	src/cmd/backup/restore/repair.c \
 	src/cmd/backup/restore/restore.c src/cmd/backup/restore/restore.h \
 	src/cmd/backup/restore/restore_account.c \

@@ -48,8 +48,12 @@ void progress_add(struct progress *progress, uint64_t messages,
 		return;
 	progress->drawn_ms = now_ms;
 	buf_printf(&text, "%" PRIu64 " messages; %s", progress->done, where);
-	ctl_draw_progress(progress->ctl, progress->done, progress->all,
-			  buf_cstr(&text));
+	if (progress->steps > 0)
+		ctl_draw_progress(progress->ctl, progress->step,
+				  progress->steps, buf_cstr(&text));
+	else
+		ctl_draw_progress(progress->ctl, progress->done, progress->all,
+				  buf_cstr(&text));
 	buf_fini(&text);
 }
 

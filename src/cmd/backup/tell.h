@@ -16,6 +16,8 @@ struct progress {
 	const struct ctl *ctl;
 	uint64_t done; /* messages */
 	uint64_t all;  /* 0: unknown */
+	uint64_t step; /* if there are `steps`, the bar shows these instead */
+	uint64_t steps;
 	uint64_t drawn_ms;
 };
 

@@ -46,6 +46,7 @@ struct writer {
 	struct buf label;   /* for messages */
 	struct buf top;
 	struct buf name;
+	struct export_dir root;
 	struct export_folder folder;
 };
 
@@ -89,7 +90,11 @@ bool salvage_folder_path(struct slice name, struct buf *path)
 
 static bool open_maildir(struct writer *writer, const char *name)
 {
-	writer->folder.top = buf_cstr(&writer->top);
+	export_dir_close(&writer->root);
+	if (!export_dir_open(buf_cstr(&writer->top), EXPORT_OWNER_SELF,
+			     &writer->root))
+		return false;
+	writer->folder.root = &writer->root;
 	writer->folder.name = name;
 	if (!export_maildir.open(&writer->folder)) {
 		(void)export_maildir.close(&writer->folder);
@@ -192,9 +197,11 @@ static void mailbox_end(struct writer *writer)
 {
 	struct salvage *salvage = writer->salvage;
 
+	writer->folder.is_complete = true;
 	if (writer->target == TARGET_MAILDIR &&
 	    !export_maildir.close(&writer->folder))
 		salvage->cannot_write = true;
+	export_dir_close(&writer->root);
 	if (json_object_size(writer->folder.keywords) > MAILDIR_KEYWORDS_MAX)
 		SALVAGE_PROBLEM(salvage, "%s: some keywords were left out",
 				buf_cstr(&writer->label));
@@ -310,7 +317,7 @@ static void write_message(struct writer *writer, const struct sha256 *hash,
 {
 	struct salvage *salvage = writer->salvage;
 	const char *label = buf_cstr(&writer->label);
-	struct row row = { .uid = uid };
+	struct row row = { .uid = uid, .hash = *hash };
 	bool has_body;
 
 	if (read_part(writer, MAILGROUP_FIXED, &row, flags) == ERR_NOTFOUND)

@@ -35,6 +35,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backends/admin_backend_check.c \
 	src/server/admin/backends/admin_pull.c \
 	src/server/admin/backends/admin_routes.c \
+	src/server/admin/backends/admin_way_back.c \
+	src/server/admin/backends/admin_way_back.h \
 	src/server/admin/copies/detacher.c src/server/admin/copies/detacher.h \
 	src/server/admin/copies/outbound.c src/server/admin/copies/outbound.h \
 	src/server/admin/dav/admin_dav.c src/server/admin/dav/admin_dav.h \

@@ -7,9 +7,11 @@
 #include "formats/cyrus.h"
 #include "formats/emlx.h"
 #include "formats/folder.h"
+#include "formats/home_list.h"
 #include "formats/maildir.h"
 #include "formats/mh.h"
 #include "formats/sniff.h"
+#include "formats/uidlist_extent.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -81,6 +83,21 @@ static void check_cyrus(struct slice text, struct format_flags *flags)
 	arena_fini(&arena);
 }
 
+static void check_way_back(struct slice text)
+{
+	struct uidlist_extent extent;
+	struct home_entry entry;
+	size_t left = text.len;
+
+	uidlist_extent_read(text, &extent);
+	MUST(extent.used_below <= (uint64_t)UINT32_MAX + 1);
+	while (home_list_next(&text, &entry) == ERR_NONE) {
+		MUST(entry.user.len > 0 && entry.home.len > 0);
+		MUST(text.len < left);
+		left = text.len;
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice text = slice_of(data, size);
@@ -90,6 +107,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_maildir(text, &flags);
 	check_cyrus(text, &flags);
 	check_emlx(text, &flags);
+	check_way_back(text);
 	mh_sequences(text, check_range, NULL);
 	MUST(flags.count <= FORMAT_KEYWORDS_MAX);
 	folder_subscriptions(text, FOLDER_LIST_DOVECOT, check_path, NULL);

@@ -5,6 +5,7 @@
 #include "cluster/directory/migration/backends.h"
 
 #include "cluster/directory/migration/migration.h"
+#include "cluster/directory/migration/way_back.h"
 
 const char *directory_backend_tls_name(enum directory_backend_tls tls)
 {
@@ -115,7 +116,9 @@ enum directory_home directory_user_home(struct store_txn *txn,
 
 	directory_account_get(txn, user, &account);
 	if (account.backend.len > 0)
-		return directory_backend_find(txn, account.backend, backend_r)
+		return directory_backend_find(txn, account.backend,
+					      backend_r) &&
+				       !way_back_user_is_closed(txn, user)
 			       ? DIRECTORY_HOME_ASSIGNED
 			       : DIRECTORY_HOME_UNREACHABLE;
 	home = inbox_home(txn, user, backend_r);

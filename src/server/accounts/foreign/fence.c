@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/migration/migration.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
@@ -190,9 +191,13 @@ static enum relay_verdict judge_inbox_id(struct fence *fence,
 static enum relay_verdict judge_root(struct fence *fence, struct store_txn *txn,
 				     struct buf *root, bool writes)
 {
-	if (has_old_copy(fence, txn, buf_slice(root)) ||
-	    (may_be_local(fence, txn, root) &&
-	     directory_tree_is_adopted(txn, buf_slice(root))))
+	bool is_copy = has_old_copy(fence, txn, buf_slice(root)) ||
+		       (may_be_local(fence, txn, root) &&
+			directory_tree_is_adopted(txn, buf_slice(root)));
+	enum way_back_state state =
+		way_back_state_of_tree(txn, buf_slice(root));
+
+	if (state == WAY_BACK_CLOSED || (is_copy && state != WAY_BACK_AWAY))
 		return RELAY_MOVED;
 	return !writes || enter(fence, txn, buf_slice(root)) ? RELAY_GO
 							     : RELAY_WAIT;

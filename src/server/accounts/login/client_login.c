@@ -12,6 +12,7 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/roles.h"
+#include "cluster/directory/migration/way_back.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "server/core/conn/dialog.h"
@@ -105,6 +106,14 @@ static const char *why_revoked(const struct node *node, struct store_txn *txn,
 	return NULL;
 }
 
+static bool is_assigned(struct store_txn *txn, const struct client *client)
+{
+	struct directory_account account;
+
+	directory_account_get(txn, buf_slice(&client->user), &account);
+	return account.backend.len > 0;
+}
+
 /* Why the login is no longer valid; NULL: it is, or the row is unreadable. */
 static const char *why_invalid(const struct node *node, struct store_txn *txn,
 			       const struct client *client)
@@ -128,6 +137,8 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 			       : "the user was removed";
 	if (!row.enabled)
 		return "the account was disabled";
+	if (client->is_local && is_assigned(txn, client))
+		return "the account has moved to another server";
 	if (row.no_login && !client->actor)
 		return "logins to the account were turned off";
 	if (row.keys.version != client->key_version && !client->by_backend)
@@ -168,6 +179,7 @@ bool client_login_make_local(struct server_link *link, struct store_txn *txn,
 	if (client->by_backend)
 		client->key_version = row.keys.version;
 	client->by_backend = false;
+	client->is_local = true;
 	*user_r = (struct login_user){
 		.name = buf_slice(&client->user),
 		.id = row.id,
@@ -345,17 +357,21 @@ static void note_login(const struct server_link *link, struct store_txn *txn)
 			 node_time_ms(link->loop->node));
 }
 
-static enum err check_now(const struct server_link *link)
+static enum err check_now(struct server_link *link)
 {
 	const struct node *node = link->loop->node;
+	struct slice user = buf_slice(&link->client.user);
+	struct directory_backend backend;
 	struct store_txn *txn;
 	enum err err;
 
 	if (login_guard_is_stale(node->server->login_guard) ||
 	    !node_read_begin(node, 0, &txn))
 		return ERR_UNAVAILABLE;
+	link->client.is_local = directory_user_home(txn, user, &backend) ==
+				DIRECTORY_HOME_LOCAL;
 	err = why_invalid(node, txn, &link->client) ? ERR_AUTH : ERR_NONE;
-	if (store_txn_error(txn))
+	if (way_back_user_is_closed(txn, user) || store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
 	if (!err)
 		note_login(link, txn);

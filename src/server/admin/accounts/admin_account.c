@@ -16,6 +16,7 @@
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/backends/admin_way_back.h"
 
 /* Would the request change the backend of a user who is being migrated? */
 static bool disturbs_migration(const struct admin_call *call,
@@ -78,6 +79,16 @@ static void done(struct admin_call *call)
 	admin_profile_set(call, "user set", bind_changed);
 }
 
+static void forget_switch(struct admin_call *call)
+{
+	admin_way_back_forget(call, done);
+}
+
+static void made_local(struct admin_call *call)
+{
+	admin_read(call, forget_switch);
+}
+
 static void propose(struct admin_call *call)
 {
 	struct directory_account_set command = {
@@ -122,12 +133,22 @@ static void propose(struct admin_call *call)
 	if (admin_given(call, "admin"))
 		command.fields |= DIRECTORY_ACCOUNT_ADMIN;
 	ADMIN_PROPOSE(call, ACCOUNT_SET, account_set, &command, "user set",
-		      done);
+		      admin_given(call, "local") ? made_local : done);
 }
 
 static void read_and_propose(struct admin_call *call)
 {
 	admin_read(call, propose);
+}
+
+static void find_and_propose(struct admin_call *call)
+{
+	admin_user_name_find(call, propose);
+}
+
+static void make_local(struct admin_call *call)
+{
+	admin_way_back_thaw(call, find_and_propose);
 }
 
 /* The count of messages should be current; without a majority, any will do. */
@@ -168,8 +189,10 @@ static void set_account(struct admin_call *call)
 {
 	if (admin_given(call, "backend"))
 		admin_read_directory(call, assign);
+	else if (admin_given(call, "local"))
+		admin_user_name_find(call, make_local);
 	else if (changes_account(call))
-		admin_user_name_find(call, propose);
+		find_and_propose(call);
 	else if (admin_profile_is_given(call))
 		admin_user_name_find(call, done);
 	else

@@ -9,6 +9,7 @@
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/backup/for_dovecot.h"
 #include "server/admin/backup/records.h"
 
 #define PAGE_RECORDS 1000 /* a page ends with the tree that reaches this */
@@ -181,6 +182,7 @@ static enum err read_one_user(struct catalog *catalog, struct slice typed)
 	namespace_init(&view, user.name);
 	catalog->mail_only = true;
 	add_user(catalog, &user, &view);
+	for_dovecot_add_uidls(catalog->txn, json_array_get(catalog->trees, 0));
 	return ERR_NONE;
 }
 
@@ -221,6 +223,8 @@ static enum err read_one_tree(struct catalog *catalog, const json_t *args)
 	tree = json_array_get(catalog->trees, 0);
 	if (tree)
 		field_set_number(tree, "root", common_root(catalog->txn, tree));
+	if (tree && field_flag(args, "for_dovecot"))
+		for_dovecot_add_all(catalog->settings, catalog->txn, tree);
 	return ERR_NONE;
 }
 
@@ -240,6 +244,9 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 		read_users(catalog, after);
 	} else if (strcmp(part, "mailboxes") == 0) {
 		read_mailboxes(catalog, after);
+	} else if (strcmp(part, "readers") == 0) {
+		for_dovecot_add_readers(catalog->settings, catalog->txn, args,
+					catalog->records);
 	} else if (strcmp(part, "cluster") == 0) {
 		records_of_cluster(catalog->txn, catalog->records);
 		set_next(catalog, "users", SLICE_NONE);

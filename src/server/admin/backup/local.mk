@@ -7,6 +7,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backup/cut.h \
 	src/server/admin/backup/fields.c \
 	src/server/admin/backup/fields.h \
+	src/server/admin/backup/for_dovecot.c \
+	src/server/admin/backup/for_dovecot.h \
 	src/server/admin/backup/mail_query.c \
 	src/server/admin/backup/mail_query.h \
 	src/server/admin/backup/mail_read.c \

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
-#include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/move/mailgroup_way_back.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/vacation.h"
@@ -40,6 +40,7 @@ static json_t *status_json(struct store_txn *txn, uint64_t mailbox,
 
 	if (mailgroup_moved_below(txn, mailbox, &moved_below))
 		field_set_number(object, "moved_below", moved_below);
+	field_mark(object, "frozen", mailgroup_is_handed_over(txn, mailbox));
 	field_set_number(object, "uidnext", status->uidnext);
 	field_set_number(object, "modseq", status->highestmodseq);
 	field_set_number(object, "messages", status->exists);

@@ -9,6 +9,7 @@
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/members/roles.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/memory_default.h"
@@ -72,6 +73,8 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
+		    !slice_has_prefix(name,
+				      SLICE_LIT(WAY_BACK_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CONFIG_REPORT_PREFIX)) &&
 		    !slice_has_prefix(name,
 				      SLICE_LIT(DISSOLVED_GROUP_SETTING)) &&

@@ -1,0 +1,66 @@
+/*
+ * Reads the state of a tree on its way back to a backend (way_back.h).
+ */
+#include "cluster/directory/migration/way_back.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration/backends.h"
+
+struct way_back_setting way_back_setting_of(uint64_t root)
+{
+	struct way_back_setting setting;
+
+	(void)snprintf(setting.name, sizeof(setting.name),
+		       WAY_BACK_SETTING_PREFIX "%" PRIu64, root);
+	return setting;
+}
+
+const char *way_back_state_name(enum way_back_state state)
+{
+	if (state == WAY_BACK_NONE)
+		return "";
+	return state == WAY_BACK_AWAY ? "away" : "closed";
+}
+
+enum way_back_state way_back_state_of(struct store_txn *txn, uint64_t root)
+{
+	struct way_back_setting setting = way_back_setting_of(root);
+	struct slice value;
+
+	if (!directory_setting_find(txn, slice_str(setting.name), &value))
+		return WAY_BACK_NONE;
+	return slice_eq(value, slice_str(way_back_state_name(WAY_BACK_AWAY)))
+		       ? WAY_BACK_AWAY
+		       : WAY_BACK_CLOSED;
+}
+
+uint64_t way_back_root_of(struct store_txn *txn, struct slice top)
+{
+	struct directory_mailbox first;
+
+	if (names_check_foreign(top) || !directory_tree_first(txn, top, &first))
+		return 0;
+	return first.group != 0 ? first.root : 0;
+}
+
+enum way_back_state way_back_state_of_tree(struct store_txn *txn,
+					   struct slice top)
+{
+	uint64_t root = way_back_root_of(txn, top);
+
+	return root != 0 ? way_back_state_of(txn, root) : WAY_BACK_NONE;
+}
+
+bool way_back_user_is_closed(struct store_txn *txn, struct slice user)
+{
+	struct directory_account account;
+	struct directory_user record;
+
+	directory_account_get(txn, user, &account);
+	return account.backend.len > 0 &&
+	       directory_user_find(txn, user, &record) &&
+	       way_back_state_of(txn, record.id) == WAY_BACK_CLOSED;
+}

@@ -1,0 +1,312 @@
+#!/usr/bin/env python3
+"""A site moves back to a real Dovecot, and its clients fetch nothing again."""
+
+import contextlib
+import imaplib
+import itertools
+import sys
+import threading
+
+import dovecot_server
+import interop
+import live_migration
+from interop import murder
+from murder import message, ok
+
+import account  # of the scenarios
+import backup_site as site
+import cluster
+from line_clients import Sieve, all_listening, listening, uidls
+from polling import until
+
+test = murder.Tests()
+ACCEPT = "--accept-loss"
+NAMESPACE = 'namespace = { shared = "Shared"; };'
+NEWS = "Shared/news"
+SCRIPT = 'require "fileinto";\r\nif size :over 100K { fileinto "Work"; }\r\n'
+
+DOVECOT = """
+protocols = imap lmtp pop3 sieve
+mail_plugins = $mail_plugins listescape
+protocol imap {
+  mail_plugins = $mail_plugins listescape
+}
+protocol lmtp {
+  mail_plugins = $mail_plugins sieve
+}
+plugin {
+  sieve = file:~/sieve;active=~/.dovecot.sieve
+}
+service pop3-login {
+  inet_listener pop3 {
+    port = %(pop3)d
+  }
+  inet_listener pop3s {
+    port = 0
+  }
+}
+service managesieve-login {
+  inet_listener sieve {
+    port = %(sieve)d
+  }
+}
+"""
+
+
+class Dovecot(dovecot_server.Dovecot):
+    def __init__(self, settings="", **options):
+        self.pop3_port, self.sieve_port = murder.free_port(), murder.free_port()
+        super().__init__(DOVECOT % {"pop3": self.pop3_port,
+                                    "sieve": self.sieve_port} + settings,
+                         **options)
+        self.mail = self.folder / "mail"
+
+    def serve(self, node, *users):
+        self.user(*users)
+        self.register(node, "old", "--pop3", f"127.0.0.1:{self.pop3_port}",
+                      "--sieve", f"127.0.0.1:{self.sieve_port}")
+
+    def back(self, *options):
+        return ("migrate", "back", self.mail, "--owner",
+                "%d:%d" % ((dovecot_server.peers.MAIL_UID,) * 2), ACCEPT,
+                *(options if "--homes" in options
+                  else ("--home", "%u", *options)))
+
+    def check_log(self):
+        assert "Error" not in self.log() and "Warning: Fixed" not in \
+            self.log(), self.log()
+
+
+def seen_by(server, user):
+    """What a client can see, without other readers' own \\Seen."""
+    client = server.imap(user)
+    folders = account.folders(client)
+    rights = {}
+    for name, folder in folders.items():
+        words = ok(client.myrights(f'"{name}"'))[0].decode().split()
+        rights[name] = set(words[-1].strip('"')) - set("cdn")
+        for one in folder.messages.values():
+            if name.startswith(("Other", "Shared")):
+                one.flags.discard("\\Seen")
+    subscribed = set(account.listed(ok(client.lsub())))
+    client.logout()
+    return {"folders": folders, "rights": rights, "subscribed": subscribed}
+
+
+def fill(node):
+    for user in ("jane", "john", "mary"):
+        node.user(user)
+    jane, john = node.imap("jane"), node.imap("john")
+    for folder in ("Work", "Work/2026", "Caf&AOk-", "v1.2", "Private"):
+        ok(jane.create(folder))
+        ok(jane.subscribe(folder))
+    flags = (None, r"(\Seen)", r"(\Answered \Flagged $Label1)", r"(\Draft)")
+    for number in range(8):
+        site.append(jane, "INBOX", number, flags=flags[number % 4])
+    site.append(jane, "INBOX", 0)  # a twin, whose UIDL has a number
+    site.expunge(jane, "INBOX", "5,8")
+    for number, folder in enumerate(("Work", "Work/2026", "Caf&AOk-", "v1.2")):
+        site.append(jane, folder, 10 + number, flags=r"(\Seen Done)")
+    ok(jane.setacl("INBOX", "john", "lrs"))
+    ok(jane.setacl("Work/2026", "john", "lrswite"))
+    ok(jane.setacl("Work", "anyone", "lrs"))
+    ok(jane.setacl("Work", "john", "i"))  # in addition to those
+    ok(jane.setacl("Work", "-mary", "lr"))
+    node.ctl("acl-group", "add", "guests", "mary")
+    for folder, reader in (("news", "anyone"), ("board", "jane")):
+        node.ctl("mailbox", "create", folder)
+        node.ctl("mailbox", "acl", folder, reader, "lrsi")
+    node.ctl("mailbox", "acl", "--", "news", "-group:guests", "i")
+    site.append(john, NEWS, 30)
+    for folder in (NEWS, "Other Users/jane/Work/2026", "Other Users/jane"):
+        ok(john.subscribe(f'"{folder}"'))
+    ok(john.select('"Other Users/jane/Work/2026"'))
+    ok(john.uid("STORE", "1", "+FLAGS", r"(\Seen)"))
+    sieve = Sieve(node.sieve_port, "jane")
+    sieve.ok('PUTSCRIPT "spare"', "keep;\r\n")
+    sieve.ok('PUTSCRIPT "main"', SCRIPT)
+    sieve.ok('SETACTIVE "main"')
+    jane.logout()
+    john.logout()
+
+
+@test
+def everything_works_in_dovecot():
+    users = ("jane", "john", "mary")
+    with Dovecot() as old, \
+            listening(murder.Node(settings=NAMESPACE)) as node:
+        fill(node)
+        old.serve(node, *users)
+        first = site.run(node, *old.back())
+        assert {one["what"].split(";")[0] for one in first["not_carried"]} == {
+            "the password that is stored here",
+            "other readers' \\Seen in Work/2026"}
+        seen_by(old, "jane")  # a trial leaves indexes, which must not matter
+
+        jane = node.imap("jane")
+        ok(jane.rename("v1.2", "v2.0"))
+        ok(jane.unsubscribe("v1.2"))
+        ok(jane.delete("Private"))
+        ok(jane.unsubscribe("Private"))
+        site.append(jane, "INBOX", 40)
+        site.expunge(jane, "INBOX", "2")
+        ok(jane.uid("STORE", "1", "+FLAGS", r"(\Flagged Later)"))
+        jane.logout()
+        mirror = live_migration.Mirror("mbsync", node, "jane")
+        known = uidls(node.pop3_port, "jane")
+        wanted = {user: seen_by(node, user) for user in users}
+
+        last = site.run(node, *old.back("--switch", "old"))
+        assert (last["messages"], last["away"], last["here"]) == (1, 3, 0)
+        for user in users:
+            found = seen_by(old, user)
+            for part, value in wanted[user].items():
+                assert found[part] == value, (user, found[part], value)
+        assert mirror.sync() == mirror.before
+        assert uidls(old.pop3_port, "jane") == known
+        assert uidls(node.pop3_port, "jane") == known
+        assert sorted(Sieve(old.sieve_port, "jane").ok("LISTSCRIPTS")) == [
+            '"main" ACTIVE', '"spare"']
+
+        # Through the cluster, the script runs and public folders take mail.
+        with node.lmtp() as lmtp:
+            assert lmtp.deliver("a@example.org", ["jane"],
+                                message(41, 200000))["jane"][0] == 250
+        assert list(account.folder(old.imap("jane"), "Work").messages) == [1, 2]
+        site.append(node.imap("john"), NEWS, 42)
+        assert len(account.folder(old.imap("john"), NEWS).messages) == 2
+        assert site.run(node, *old.back("--switch", "old"))["switched"] == 0
+        assert len(account.folder(old.imap("jane"), "Work").messages) == 2
+        old.check_log()
+
+
+@test
+def read_marks_are_set_by_doveadm():
+    private = """namespace others {
+      location = maildir:%%h/Maildir:INDEXPVT=~/private/%%u\n}"""
+    with Dovecot(private) as old, \
+            listening(murder.Node(settings=NAMESPACE)) as node:
+        fill(node)
+        jane = node.imap("jane")
+        site.append(jane, "Work/2026", 50, flags=r"(\Seen)")
+        old.serve(node, "jane", "john", "mary")
+        site.run(node, *old.back("--switch", "old"))
+        for path in old.mail.rglob("murder-read-marks"):
+            for line in path.read_text().splitlines():
+                user, folder, uids = line.split("\t")
+                old.doveadm("flags", "add", "-u", user, "\\Seen", "mailbox",
+                            folder, "uid", uids)
+        shared = account.folder(old.imap("john"), "Other Users/jane/Work/2026")
+        assert [uid for uid, one in shared.messages.items()
+                if "\\Seen" in one.flags] == [1]
+
+
+class Traffic:
+    """Delivers to jane, and looks at her INBOX, as an MTA and a client do."""
+
+    def __init__(self, node):
+        self.node = node
+        self.delivered = []
+        self.views = []
+        self.ends = threading.Event()
+        self.threads = [threading.Thread(target=one)
+                        for one in (self.deliver, self.poll)]
+
+    def deliver(self):
+        for number in itertools.count(100):
+            with self.node.lmtp() as lmtp:
+                code = lmtp.deliver("a@example.org", ["jane"],
+                                    message(number))["jane"][0]
+            self.delivered.append((number, code))
+            if self.ends.wait(0.01):
+                return
+
+    def poll(self):
+        while not self.ends.wait(0.05):
+            count = sum(code == 250 for _, code in self.delivered)
+            with contextlib.suppress(imaplib.IMAP4.error, OSError):
+                client = self.node.imap("jane")
+                self.views.append((count, account.folder(client, "INBOX")))
+                client.logout()
+
+    def await_more(self):
+        count = len(self.views)
+        until(lambda: len(self.views) > count + 2, "no login succeeds")
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *exception):
+        self.ends.set()
+        for thread in self.threads:
+            thread.join()
+
+
+@test
+def mail_arrives_throughout():
+    with Dovecot() as old, all_listening(cluster.Cluster(3)) as nodes:
+        nodes.user("jane")
+        old.serve(nodes[0], "jane")
+        with Traffic(nodes[1]) as traffic:
+            traffic.await_more()
+            site.run(nodes[2], *old.back())
+            traffic.await_more()
+            site.run(nodes[2], *old.back("--switch", "old"))
+            traffic.await_more()
+        final = account.folder(old.imap("jane"), "INBOX")
+        assert {code for _, code in traffic.delivered} <= {250, 451}
+        assert [live_migration.number_of(one.text)
+                for one in final.messages.values()] == [
+            number for number, code in traffic.delivered if code == 250]
+        for count, view in traffic.views:
+            assert view.uidvalidity == final.uidvalidity
+            assert len(view.messages) >= count
+            for uid, one in view.messages.items():
+                assert final.messages[uid].text == one.text
+        old.check_log()
+
+
+@test
+def homes_come_from_doveadm():
+    name = "ann@example.org"
+    with Dovecot() as old, listening(murder.Node()) as node:
+        node.user(name)
+        site.append(node.imap(name), "INBOX", 1)
+        old.users[name] = "%s:{PLAIN}%s::::/mnt/mail/a/n/ann-2024/::\n" % (
+            name, murder.PASSWORD % name)
+        old.serve(node)
+        homes = old.folder / "homes"
+        homes.write_bytes(old.doveadm("user", "-u", name))
+
+        # Dovecot would show an empty mailbox.
+        assert "does not serve" in site.fails(
+            node, *old.back("--switch", "old"))
+        assert not node.ctl("user", "show", name).get("backend")
+
+        site.run(node, "migrate", "back", old.mail, "--homes", homes,
+                 "--home-root", "/mnt/mail", "--switch", "old", ACCEPT)
+        assert list(account.folder(old.imap(name), "INBOX").messages) == [1]
+        old.check_log()
+
+
+@test
+def mail_that_dovecot_has_stored_stays():
+    with Dovecot() as old, listening(murder.Node()) as node:
+        node.user("jane")
+        site.append(node.imap("jane"), "INBOX", 1)
+        old.serve(node, "jane")
+        site.run(node, *old.back())
+        there = old.imap("jane")
+        site.append(there, "INBOX", 2, flags=r"(\Seen)")
+        assert "did not write" in site.fails(node, *old.back("--switch", "old"))
+        assert len(account.folder(there, "INBOX").messages) == 2
+        site.expunge(there, "INBOX", "2")
+        assert "has given out" in site.fails(node, *old.back("--switch", "old"))
+
+
+if reason := dovecot_server.missing() or live_migration.missing():
+    print("ok all # SKIP " + reason)
+    sys.exit()
+test.run()

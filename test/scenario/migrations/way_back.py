@@ -1,0 +1,235 @@
+#!/usr/bin/env python3
+"""murderctl migrate back: repeated passes, refusals, and the switch."""
+
+import contextlib
+import imaplib
+import json
+import os
+import re
+import socket
+
+import account
+import backup_site as site
+import murder
+from murder import message, ok
+from polling import until
+
+test = murder.Tests()
+ACCEPT = "--accept-loss"
+MOVED_WAIT_S = 30  # NODE_MOVED_WAIT_MS
+SWITCH = ("--switch", "old", "--accept-unchecked")
+
+
+def back(node, path, *words, **env):
+    return site.run(node, "migrate", "back", path, ACCEPT, *words, **env)
+
+
+def refused(node, path, *words, **options):
+    return site.fails(node, "migrate", "back", path, ACCEPT, *words, **options)
+
+
+def written(maildir):
+    """{directory: {UID: (letters of the flags, bytes)}}"""
+    found = {}
+    for uidlist in maildir.rglob("dovecot-uidlist"):
+        files = {one.name.split(":")[0]: one
+                 for one in (uidlist.parent / "cur").iterdir()}
+        lines = uidlist.read_text().splitlines()[1:]
+        assert len(lines) == len(files)
+        found[str(uidlist.parent.relative_to(maildir))] = {
+            int(line.split()[0]): (file.name.split(",")[-1], file.read_bytes())
+            for line in lines for file in [files[line.split(":")[1]]]}
+    return found
+
+
+def times(path):
+    return {one: one.stat().st_ctime_ns for one in path.rglob("*")}
+
+
+@contextlib.contextmanager
+def with_backend():
+    """The backend has no proxy user, and refuses connections."""
+    with site.directory() as path, murder.Node() as node, \
+            socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        node.ctl("backend", "add", "old", "--tls", "none", "--imap",
+                 "127.0.0.1:%d" % closed.getsockname()[1])
+        node.user("jane")
+        site.append(node.imap("jane"), "INBOX", 1)
+        yield path, node
+        node.verify()
+
+
+def delivery(node):
+    with node.lmtp() as lmtp:
+        return lmtp.deliver("a@example.org", ["jane"], message(9))["jane"][0]
+
+
+@test
+def a_second_pass_copies_the_changes_and_switches():
+    with with_backend() as (path, node):
+        jane = node.imap("jane")
+        for number, folder in enumerate(("A", "B", "Gone", "INBOX"), 2):
+            jane.create(folder)
+            site.append(jane, folder, number)
+        assert back(node, path)["messages"] == 5
+        before = times(path)
+        assert back(node, path)["messages"] == 0 and times(path) == before
+
+        for old, new in (("A", "C"), ("B", "A"), ("C", "B")):
+            ok(jane.rename(old, new))
+        ok(jane.delete("Gone"))
+        site.append(jane, "INBOX", 6)
+        site.expunge(jane, "INBOX", "1")
+        ok(jane.uid("STORE", "2", "+FLAGS", r"(\Seen Later)"))
+        assert back(node, path, *SWITCH)["messages"] == 1
+        found = written(path / "jane/Maildir")
+        assert {name: found[name] for name in found if found[name]} == {
+            ".": {2: ("Sa", message(5)), 3: ("", message(6))},
+            ".A": {1: ("", message(3))}, ".B": {1: ("", message(2))}}
+        assert ".Gone" not in found
+        with contextlib.suppress(imaplib.IMAP4.abort):
+            jane.noop()
+            raise AssertionError("the session still shows the old mailbox")
+
+        node.ctl("user", "set", "jane", "--local")
+        assert delivery(node) == 250
+        assert "Dovecot has served" in refused(node, path)
+
+
+@test
+def an_interrupted_switch_defers_and_resumes():
+    with with_backend() as (path, node), node.lmtp() as early:
+        early.expect(250, "MAIL FROM:<a@example.org>")
+        early.expect(250, "RCPT TO:<jane>")
+        refused(node, path, "jane", *SWITCH, status=site.CRASHED,
+                MURDER_CRASH_AT="way_back_closed:1")
+        early.expect(354, "DATA")
+        early.sock.sendall(message(2) + b".\r\n")
+        codes = early.reply()[0], delivery(node)
+        assert codes == (451, 451), codes
+        try:
+            node.imap("jane")
+            raise AssertionError("the login has succeeded")
+        except imaplib.IMAP4.error as error:
+            assert "UNAVAILABLE" in str(error), error
+        assert "unfinished" in refused(node, path, "jane")
+
+        assert back(node, path, "jane", *SWITCH)["switched"] == 1
+        assert written(path / "jane/Maildir")["."] == {1: ("", message(1))}
+
+
+@test
+def the_copy_here_is_frozen_until_it_is_removed():
+    with with_backend() as (path, node):
+        node.user("john")
+        ok(node.imap("jane").setacl("INBOX", "john", "lri"))
+        back(node, path, "jane", *SWITCH)
+        john = node.imap("john")
+        john.sock.settimeout(2 * MOVED_WAIT_S)
+        status, text = john.append(f'"{site.JANES}"', None, None, message(2))
+        assert status == "NO" and b"UNAVAILABLE" in text[0], text
+        assert len(account.folder(john, site.JANES).messages) == 1
+
+        node.ctl("user", "remove", "jane", "--yes")
+        node.ctl("mailbox", "undelete", "user.jane")
+        node.ctl("user", "set", "jane", "--local")
+        until(lambda: delivery(node) == 250, "jane gets no mail")
+        assert len(account.folder(node.imap("jane"), "INBOX").messages) == 2
+
+
+@test
+def a_failed_last_pass_leaves_the_user_here():
+    with with_backend() as (path, node):
+        node.ctl("mailbox", "create", "news")
+        node.ctl("mailbox", "acl", "news", "jane", "lri")
+        ok(node.imap("jane").setacl("INBOX", "anyone", "l"))
+        with site.paused(node, "way_back_closed:1", "migrate", "back", path,
+                         ACCEPT, *SWITCH) as process:
+            (path / "jane/Maildir/new/1.other").write_bytes(message(2))
+        assert "did not write" in process.communicate()[1]
+        assert process.returncode == 1 and delivery(node) == 250
+        node.ctl("migrate", "reopen", "news")
+        site.append(node.imap("jane"), "Shared Folders/news", 3)
+
+
+@test
+def damage_from_an_interruption_is_repaired():
+    with with_backend() as (path, node):
+        back(node, path)
+        maildir = path / "jane/Maildir"
+        state = json.loads((maildir / "murder-state").read_text())
+        (maildir / "murder-state").write_text(json.dumps(
+            {key: state[key] for key in ("cluster", "owner", "id")}))
+        (maildir / "dovecot-uidlist").write_text("")
+        (maildir / "dovecot-uidlist.lock").write_text("murderctl\n")
+        file, = (maildir / "cur").iterdir()
+        date = file.stat().st_mtime
+        file.write_bytes(bytes(len(message(1))))
+        os.utime(file, (date, date))
+        assert back(node, path)["messages"] == 1
+        assert written(maildir)["."] == {1: ("", message(1))}
+        assert not (maildir / "dovecot-uidlist.lock").exists()
+
+
+@test
+def nothing_else_is_written_or_replaced():
+    with with_backend() as (path, node):
+        old = path / "jane/Maildir/.Old/cur/1.host:2,S"
+        old.parent.mkdir(parents=True)
+        old.write_bytes(message(2))
+        before = times(path)
+        assert "did not write" in refused(node, path)
+        assert times(path) == before
+        old.unlink()
+
+        outside = path.parent / "outside"
+        outside.mkdir()
+        (path / "link").symlink_to(outside)
+        assert "symbolic links" in refused(node, path, "--home", "link/%u")
+        refused(node, path, "--home", "../%u", status=2)
+        homes = path.parent / "homes"
+        for home in (outside, path / "../outside", "../outside"):
+            homes.write_text(f"jane {home}\n")
+            assert "is not below" in refused(node, path, "--homes", homes)
+        node.user("jane@example.org")
+        assert "overlaps" in refused(node, path, "--home", "%n")
+        back(node, path, "--home", "%n", "jane")
+        assert "another account" in refused(node, path, "--home", "%n",
+                                            "jane@example.org")
+        ok(node.imap("jane").create("../../outside/x"))
+        back(node, path, "jane")
+        assert not list(outside.iterdir())
+
+        node.ctl("user", "set", "jane", "--backend", "old", "--yes")
+        assert "was not copied" in refused(node, path, "jane")
+
+
+@test
+def losses_are_listed_and_stop_the_switch():
+    with with_backend() as (path, node):
+        jane = node.imap("jane")
+        site.append(jane, "INBOX", 2,
+                    flags="(%s)" % " ".join(f"k{n}" for n in range(28)))
+        ok(jane.xatom("SETMETADATA", 'INBOX (/private/comment "x")'))
+        node.ctl("alias", "add", "sales@example.org", "jane")
+        node.ctl("app-password", "add", "jane", "phone")
+        node.ctl("domain", "add", "example.org")
+        node.user("ann@example.org")
+        ok(node.imap("ann@example.org").setacl("INBOX", "anyone", "lr"))
+        for _ in range(2):  # also if the folder is not read again
+            done = node.run_ctl("migrate", "back", str(path), *SWITCH)
+            assert done.returncode == 1 and "no user was" in done.stderr, done
+            assert set(re.findall("jane: not carried: (.*)", done.stdout)) == {
+                "the password that is stored here",
+                'the application password "phone"',
+                "the alias sales@example.org",
+                "the METADATA entry /private/comment of INBOX",
+                "2 of the keywords in INBOX, as a Maildir holds 26"}, done
+            assert 'the rights of "anyone" in INBOX' in done.stdout
+        assert not (path / "example.org/ann/Maildir/dovecot-acl").exists()
+        assert delivery(node) == 250
+
+
+if __name__ == "__main__":
+    test.run()
