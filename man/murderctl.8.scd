@@ -680,10 +680,31 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	subscriptions, rights, aliases and ACL groups stay with the user.
 	*--keep-address* makes the old name an alias, until an account source gives
 	that name to another person. A user who has mail on a foreign
-	backend, or is being moved, cannot be renamed. Needs feature level 7.
+	backend, or is being moved, cannot be renamed. The command also succeeds if the
+	cluster has already followed this rename in an account source. Needs feature level 7.
 
-*user list*
-	List the users, sorted by name.
+*user list* [*--gone*] [*--held*]
+	List the users, sorted by name. *--gone* lists only the accounts whose user is
+	in no account source, and *--held* those that wait for your decision.
+
+	In JSON, as in *user show*, such an account has *source_state* (_gone_,
+	_replaced_ or _renamed_), *source_since*, *shares_hidden*, and for _renamed_
+	the possible new name in *source_name*.
+
+*source users*
+	List the users of LDAP, *sql.iterate_query* and the passwd-file, with or without
+	an account. It fails if a source cannot list its users. A command that names
+	one of them creates the account, except for a dry run, *user remove* and
+	*user rename*.
+
+*source reconcile* [*--accept*]
+	Compare the accounts with their sources now: follow renames, and mark accounts
+	as gone or held. The cluster also does this by itself. If many users are missing
+	at once, it fails and marks none, unless you pass *--accept*. Needs feature
+	level 23.
+
+	JSON keys: *accounts*, *renamed*, *retired*, and the totals *gone* and *held*,
+	which *status* has in *accounts*.
 
 *user move* _name_ _group_ [*--no-wait*]
 	Move a user's mailboxes to another mail group, including the deleted ones
@@ -2024,6 +2045,8 @@ _troubles_
 	  nothing for a minute
 	- _cleanup_stalled_: the work after a delete, undelete, rename or MOVE
 	  keeps failing
+	- _account_held_: the user of an account has changed in its source
+	- _accounts_unreconciled_: the accounts cannot be compared with their sources
 	- _restore_unfinished_: a restore is running or was interrupted
 	- _node_returned_: a node that was given up as lost is back
 	- _deleted_mail_: a recipient's deleted folders make it defer mail

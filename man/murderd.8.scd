@@ -296,7 +296,8 @@ tokens are never logged.
 *event=account*, *event=account_failed*
 	The node has changed the account of *user*, or could not, for a *reason*.
 	*change* is _created_, _identity_, _reserved_, _quota_, _groups_,
-	_hash_upgraded_, or _address_released_ for the kept *alias*.
+	_hash_upgraded_, or _address_released_ for the kept *alias*. _gone_, _replaced_,
+	_renamed_ (*perhaps_to* a name) and _present_ say how it stands with its source.
 	*domain=not_hosted* marks a new account in an outside domain.
 
 *event=forward_queued*, *event=forward_failed*
@@ -329,7 +330,8 @@ tokens are never logged.
 	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
 	of their users gets no account, because an alias has the name, and
-	*settings_differ* that this node is outvoted on its sources. *ldap_members*
+	*settings_differ* that this node is outvoted on its sources. *maybe_renamed*
+	means that another account may be the user's. *ldap_members*
 	means that an LDAP address has no users, or too many.
 
 	A login on a foreign *backend* is refused with one of these reasons, and

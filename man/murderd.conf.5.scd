@@ -646,6 +646,11 @@ fields, which are those of Dovecot.
 	Returns a row for a user who has a mailbox, with the quota. Default: none;
 	deliveries run *sql.password_query*.
 
+*sql.iterate_query*
+	Lists all users, also inactive ones, in the column _user_, or _username_ and
+	_domain_. It lets the cluster follow renames, and *murderctl source users* work.
+	Default: none.
+
 *sql.scheme*
 	The scheme of a hash without "{SCHEME}". Default: "CRYPT".
 
@@ -697,6 +702,15 @@ fields, which are those of Dovecot.
 	*sources.recheck* also covers LDAP and PAM, and their locks stop proxies.
 	Default: true, but false in a cluster that was created below feature level 16,
 	unless the file sets *sources.recheck* to more than "0s".
+
+*sources.follow*
+	Rename an account when its source has renamed the user, or hold it if that is
+	in doubt. Hide the shares of accounts that are gone or held. Default: true, but
+	false in a cluster that was created below feature level 23.
+
+*sources.retire_after*
+	Remove an account whose user has been in no source for this long. With SQL it
+	needs *sql.iterate_query*. It implies *sources.follow*. From "0s" (never) to "3650d". Default: "0s".
 
 # PAM
 

@@ -27,6 +27,7 @@ enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 
 extern const struct ctl_listing ctl_listing_acl_groups;
 extern const struct ctl_listing ctl_listing_aliases;
+extern const struct ctl_listing ctl_listing_source_users;
 extern const struct ctl_listing ctl_listing_api_tokens;
 extern const struct ctl_listing ctl_listing_app_passwords;
 extern const struct ctl_listing ctl_listing_backends;

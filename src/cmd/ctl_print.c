@@ -30,6 +30,13 @@ static void add_user_state(const json_t *user, struct buf *out)
 			 out);
 	if (*ctl_text(user, "backend"))
 		buf_printf(out, " on backend %s", ctl_text(user, "backend"));
+	if (field_is(user, "source_state", "gone"))
+		buf_add_str(out, " gone from the source");
+	else if (field_is(user, "source_state", "replaced"))
+		buf_add_str(out, " held: the name has another id");
+	else if (field_is(user, "source_state", "renamed"))
+		buf_printf(out, " held: perhaps renamed to %s",
+			   ctl_text(user, "source_name"));
 }
 
 static const struct ctl_column user_columns[] = {

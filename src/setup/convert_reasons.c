@@ -127,7 +127,7 @@ const struct convert_reason convert_dovecot_reasons[] = {
 	{ CONVERT_UNKNOWN, "ssl_*", WHY_TLS },
 	{ CONVERT_NONE, "auth_cache*", "see login.remember" },
 	{ CONVERT_NONE, "*iterate_query",
-	  "the cluster lists the users who have logged in or got mail" },
+	  "it counts only beside the user_query that is converted" },
 	{ CONVERT_LOSS, "auth_master_user_separator",
 	  "the separator is always *" },
 	{ CONVERT_LOSS, "auth_username_format auth_username_translation",

@@ -335,6 +335,21 @@ static void set_query(bool is_passdb, const char *query, struct draft *draft)
 				  "field acl_groups is not read from SQL.");
 }
 
+static void convert_iterate_query(const struct conf_entry *top,
+				  struct conf_entry *db, struct draft *draft)
+{
+	const struct conf_entry *in_file = take_in_file(
+		top, find_file(top, db, "user_query"), "iterate_query");
+	const char *query = in_file ? in_file->value : NULL;
+
+	if (db)
+		query = conf_take(db, "iterate_query userdb_sql_iterate_query",
+				  conf_take(db->parent,
+					    "userdb_sql_iterate_query", query));
+	if (query)
+		draft_set(draft, "sql.iterate_query", slice_str(query));
+}
+
 void convert_sql_db(struct conf_entry *db, struct draft *draft)
 {
 	bool is_passdb = conf_is_section(db, "passdb");
@@ -360,6 +375,8 @@ void convert_sql_db(struct conf_entry *db, struct draft *draft)
 	else
 		db->reason = "its query is in another file; name that file as "
 			     "well";
+	if (query && !is_passdb)
+		convert_iterate_query(db->parent, db, draft);
 }
 
 void convert_sql_file(const struct conf_entry *top, struct draft *draft)
@@ -374,5 +391,7 @@ void convert_sql_file(const struct conf_entry *top, struct draft *draft)
 
 		if (query)
 			set_query(is_passdb[i], query, draft);
+		if (query && !is_passdb[i])
+			convert_iterate_query(top, NULL, draft);
 	}
 }

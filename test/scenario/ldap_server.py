@@ -136,7 +136,7 @@ class Session(socketserver.StreamRequestHandler):
 
     def handle(self) -> None:
         for _, message in read(self.rfile):
-            (_, self.number), (kind, body) = unpack(message)
+            (_, self.number), (kind, body), *_ = unpack(message)
             if kind == SEARCH and self.refer(unpack(body)):
                 continue
             if kind in (BIND, SEARCH):

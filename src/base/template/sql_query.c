@@ -202,6 +202,9 @@ const char *sql_query_bind(struct slice pattern, enum sql_dialect dialect,
 			take_word(&b);
 	}
 	secret_fini(&b.value);
+	if (!b.fault && query->lists_all)
+		return query->used ? "cannot have variables: it lists all users"
+				   : NULL;
 	if (!b.fault &&
 	    !(query->used & (VARIABLE_BIT(USER) | VARIABLE_BIT(LOCAL_PART))))
 		return "needs %u or %n, for the user's name";

@@ -21,6 +21,7 @@ enum sql_dialect {
 
 /* Zeroed before it is bound. */
 struct sql_query {
+	bool lists_all;  /* may be set before: it must then have no variable */
 	struct buf text; /* with "?", or "$1" for PostgreSQL */
 	struct buf parameters[SQL_PARAMETERS_MAX];
 	unsigned count;

@@ -12,6 +12,7 @@
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/spelling.h"
+#include "cluster/directory/accounts/standing.h"
 
 #define GROUP SLICE_LIT(ROSTER_GROUP_PREFIX)
 #define ANYONE SLICE_LIT("anyone")
@@ -162,6 +163,8 @@ uint32_t access_rights(const struct access *access,
 	rights = acl_user_rights(access->txn, &rewritten, &who,
 				 access->default_domain);
 	buf_fini(&acl);
+	if (rights && standing_hides(access->txn, mailbox->name, access->user))
+		return 0;
 	return rights;
 }
 

@@ -22,7 +22,7 @@ struct access {
 	struct slice default_domain;
 };
 
-/* The rights that the ACL and ownership give. */
+/* The rights that the ACL and ownership give, unless the owner is gone. */
 uint32_t access_rights(const struct access *access,
 		       const struct directory_mailbox *mailbox);
 

@@ -33,6 +33,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/accounts/people_command.c \
 	src/cluster/directory/accounts/people_row.c \
 	src/cluster/directory/accounts/people_row.h \
+	src/cluster/directory/accounts/standing.c \
+	src/cluster/directory/accounts/standing.h \
 	src/cluster/directory/accounts/profile.c \
 	src/cluster/directory/accounts/profile.h \
 	src/cluster/directory/accounts/quota.c \

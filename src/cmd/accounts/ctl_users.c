@@ -111,6 +111,30 @@ static const char *describe_password(const char *kind)
 	return strcmp(kind, "hash") == 0 ? "imported hash" : "none stored here";
 }
 
+static void print_source(const json_t *user)
+{
+	struct buf since = { 0 };
+
+	if (field_is(user, "source_state", "gone"))
+		printf("source:      gone");
+	else if (field_is(user, "source_state", "replaced"))
+		printf("source:      held, as the name has another id");
+	else if (field_is(user, "source_state", "renamed"))
+		ctl_show(user, "source:      held, as the user may now be "
+			       "{source_name}");
+	else if (field_is(user, "binding", "bound"))
+		puts("source:      bound to the user's id");
+	else if (field_is(user, "binding", "reserved"))
+		puts("source:      the user was gone; a later one is held");
+	if (!is_number(user, "source_since"))
+		return;
+	add_time(user, "source_since", "", &since);
+	printf(", since %s%s\n", buf_cstr(&since),
+	       field_flag(user, "shares_hidden") ? "; its shares are hidden"
+						 : "");
+	buf_fini(&since);
+}
+
 static void print_identity(const json_t *user)
 {
 	size_t apps = field_length(user, "app_passwords");
@@ -129,10 +153,7 @@ static void print_identity(const json_t *user)
 		printf("; %zu application password%s", apps,
 		       apps == 1 ? "" : "s");
 	printf("\n");
-	if (field_is(user, "binding", "bound"))
-		puts("source:      bound to the user's id");
-	else if (field_is(user, "binding", "reserved"))
-		puts("source:      the user was gone; a later one is held");
+	print_source(user);
 	printf("stored in:   ");
 	if (field_flag(user, "local"))
 		ctl_show(user, "mail group {#group} on {list:nodes}\n");
@@ -169,6 +190,25 @@ void ctl_print_user(const json_t *result)
 	add_time(result, "last_login", "none recorded", &time);
 	printf("last login:  %s\n", buf_cstr(&time));
 	buf_fini(&time);
+}
+
+/* ---- source ---- */
+
+static const struct ctl_column name_columns[] = {
+	{ .text = "{name}" },
+	{ 0 },
+};
+
+const struct ctl_listing ctl_listing_source_users = {
+	.key = "users",
+	.columns = name_columns,
+};
+
+void ctl_print_source_reconcile(const json_t *result)
+{
+	ctl_show(result, "compared {#accounts|account|accounts}: {#renamed} "
+			 "renamed, {#retired} retired; {#gone} gone, {#held} "
+			 "held\n");
 }
 
 /* ---- app-password ---- */

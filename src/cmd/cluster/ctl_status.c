@@ -177,6 +177,17 @@ static void print_copy(const json_t *result)
 		       "sent; see `murderctl outbound enable`\n");
 }
 
+static void print_accounts(const json_t *accounts)
+{
+	if (ctl_number(accounts, "gone"))
+		ctl_show(accounts,
+			 "{#gone|account has|accounts have} no user in the "
+			 "source: see `murderctl user list --gone`\n");
+	if (ctl_number(accounts, "held"))
+		ctl_show(accounts, "{#held|account is|accounts are} held: see "
+				   "`murderctl user list --held`\n");
+}
+
 static void print_status(const json_t *result)
 {
 	if (!field_flag(result, "initialised")) {
@@ -192,6 +203,7 @@ static void print_status(const json_t *result)
 	print_node(result);
 	print_reconcile(json_object_get(result, "reconcile"));
 	print_migrations(json_object_get(result, "migrations"));
+	print_accounts(json_object_get(result, "accounts"));
 }
 
 /* ---- the command ---- */

@@ -51,7 +51,8 @@ struct settings_sql {
 	char *ca;
 	char *password_query; /* base/template/sql_query.h */
 	char *user_query;
-	char *scheme; /* of a hash that names none; NULL: CRYPT */
+	char *iterate_query; /* lists the users; or NULL */
+	char *scheme;        /* of a hash that names none; NULL: CRYPT */
 	uint64_t timeout_ms;
 };
 
@@ -77,6 +78,8 @@ struct settings_sources {
 	uint64_t cache_ms;   /* of a recipient that was found */
 	uint64_t recheck_ms; /* of open sessions; 0: never */
 	bool recheck_all;    /* also in LDAP and PAM */
+	bool follow;         /* see source_settings_follow */
+	uint64_t retire_ms;  /* for which a user is gone; 0: never */
 };
 
 struct settings_pam {

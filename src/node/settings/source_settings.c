@@ -34,6 +34,7 @@ void source_settings_fini(struct settings_sources *sources)
 	mem_free(sources->sql.ca);
 	mem_free(sources->sql.password_query);
 	mem_free(sources->sql.user_query);
+	mem_free(sources->sql.iterate_query);
 	mem_free(sources->sql.scheme);
 	mem_free(sources->passwd_file.path);
 	mem_free(sources->passwd_file.scheme);
@@ -65,6 +66,22 @@ bool source_settings_find_users(const struct settings *settings)
 	return settings->sources.passwd_file.path ||
 	       settings->sources.http.user_urls.count > 0 ||
 	       source_settings_sql_finds_users(&settings->sources.sql);
+}
+
+bool source_settings_find_all_users(const struct settings *settings)
+{
+	const struct settings_sql *sql = &settings->sources.sql;
+
+	return !settings->pam.service &&
+	       (!sql->driver || source_settings_sql_finds_users(sql)) &&
+	       (!source_settings_are_on(settings) ||
+		source_settings_find_users(settings));
+}
+
+/* Otherwise a renamed user's account would be retired. */
+bool source_settings_follow(const struct settings *settings)
+{
+	return settings->sources.follow || settings->sources.retire_ms != 0;
 }
 
 /* libpq and libmariadb would read a comma as the start of another host. */
@@ -108,6 +125,19 @@ static void check_queries(const struct settings_sql *sql,
 		fault(arg, "sql.user_query", text);
 }
 
+static void check_iterate_query(const char *query, enum sql_dialect dialect,
+				settings_fault *fault, void *arg)
+{
+	const struct variables none = { 0 };
+	struct sql_query bound = { .lists_all = true };
+	const char *text =
+		sql_query_bind(slice_str(query), dialect, &none, &bound);
+
+	sql_query_fini(&bound);
+	if (text)
+		fault(arg, "sql.iterate_query", text);
+}
+
 static void check_sql(const struct settings_sql *sql, settings_fault *fault,
 		      void *arg)
 {
@@ -120,6 +150,8 @@ static void check_sql(const struct settings_sql *sql, settings_fault *fault,
 		return;
 	}
 	check_queries(sql, dialect, fault, arg);
+	if (sql->iterate_query)
+		check_iterate_query(sql->iterate_query, dialect, fault, arg);
 	if (!sql->database)
 		fault(arg, "sql.driver", "needs sql.database");
 	else if (dialect == SQL_SQLITE && sql->database[0] != '/')
@@ -214,6 +246,12 @@ void source_settings_check(const struct settings_sources *sources,
 		fault(arg, "sql.password_query", "needs sql.driver");
 	if (!sql->driver && sql->user_query)
 		fault(arg, "sql.user_query", "needs sql.driver");
+	if (!sql->driver && sql->iterate_query)
+		fault(arg, "sql.iterate_query", "needs sql.driver");
+	if (sources->retire_ms != 0 && sql->driver && !sql->iterate_query)
+		fault(arg, "sources.retire_after",
+		      "needs sql.iterate_query, so that inactive and renamed "
+		      "users keep their mail");
 	if (sources->passwd_file.scheme && !sources->passwd_file.path)
 		fault(arg, "passwd_file.scheme", "needs passwd_file.path");
 	check_http(&sources->http, fault, arg);

@@ -23,6 +23,12 @@ bool source_settings_find_users(const struct settings *settings);
 /* The same for SQL alone. */
 bool source_settings_sql_finds_users(const struct settings_sql *sql);
 
+/* PAM, and sources that need the password, have users that no lookup finds. */
+bool source_settings_find_all_users(const struct settings *settings);
+
+/* Are accounts renamed, and the shares of those who are gone hidden? */
+bool source_settings_follow(const struct settings *settings);
+
 /* Parses an item of sql.servers. The port is 0 if it has none. */
 must_use bool source_settings_place(const char *server,
 				    struct io_place *place_r);

@@ -71,6 +71,7 @@
 #include "server/mail/search/search_index.h"
 #include "server/mail/sieve/sender.h"
 #include "server/mail/mailbox/mail_service.h"
+#include "server/admin/sources/follower.h"
 #include "server/admin/users/binder.h"
 
 /*
@@ -141,6 +142,8 @@
 	  source_watch_is_busy, source_watch_free) \
 	X(daemon, binder, binder_new, binder_stop, binder_is_busy, \
 	  binder_free) \
+	X(server, follower, follower_new, follower_stop, follower_is_busy, \
+	  follower_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(server, proofs, authzid_proofs_new, no_stop, \
 	  never_busy, authzid_proofs_free) \

@@ -13,6 +13,7 @@ import interop
 from interop import murder
 
 import databases  # of the benchmarks
+import panel_site
 import source_site  # of the scenarios
 from accounts.pam import LATER, WRONG, login
 from polling import until
@@ -123,6 +124,7 @@ def mariadb():
             source_site.new_node() as node:
         db = Remote(node, server, "mysql", "`")
         source_site.check_database(node, db)
+        panel_site.check_story([node], db, seed=2, steps=40)
         check_connections(node, db, server, "socket")
         check_failures(node, db, server, "SLEEP")
         check_locked_table(
@@ -149,6 +151,7 @@ def postgresql():
             source_site.new_node() as node:
         db = Remote(node, server, "pgsql", '"')
         source_site.check_database(node, db)
+        panel_site.check_story([node], db, seed=2, steps=40)
         check_connections(node, db, server, f".s.PGSQL.{server.port}")
         check_failures(node, db, server, "pg_sleep")
         check_locked_table(

@@ -345,11 +345,13 @@ def a_locked_hash_stops_application_passwords():
 
 @test
 def each_source_can_give_the_id():
+    ids = iter((1, 22, 3, 44, 5, 66))
+
     def check(user, settings, set_id):
-        set_id(1)
+        set_id(next(ids))
         configure(node, settings)
         assert deliver(node, user) == 250 and login(node, user, "one") == "OK"
-        set_id(22)
+        set_id(next(ids))
         assert login(node, user, "one") == HELD
         configure(node, settings + "sources.check_identity = false;")
         assert login(node, user, "one") == "OK"

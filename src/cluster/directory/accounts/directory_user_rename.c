@@ -492,6 +492,7 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 	move_row(a, r, DIRECTORY_TABLE_ACCOUNT);
 	move_row(a, r, DIRECTORY_TABLE_GRANT);
 	undo_note_name(a, r->user.id, r->command.to);
+	standing_follow(a, &renamed);
 	/* The fill may have passed the new name, and not the old one. */
 	if (password_index_is_filling(a->txn))
 		password_index_add_user(a, &renamed);

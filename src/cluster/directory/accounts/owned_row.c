@@ -47,6 +47,7 @@ void directory_owned_drop(struct store_txn *txn, uint64_t user_id)
 	owned_rows_drop(txn, DIRECTORY_TABLE_SCRIPT, user_id,
 			store_key_slice(&key));
 	password_index_drop_user(txn, user_id);
+	(void)standing_drop(txn, user_id);
 	owned_rows_drop(txn, DIRECTORY_TABLE_PROFILE, user_id,
 			store_key_slice(&key));
 	owned_rows_drop(txn, DIRECTORY_TABLE_UIDLS, user_id,
@@ -66,7 +67,8 @@ void directory_verify_owned(struct store_txn *txn, struct findings *findings)
 		scripts += scripts_verify(txn, &user, findings);
 		parts += uidls_count(txn, user.id);
 		profiles += profile_count(txn, user.id) +
-			    password_index_verify(txn, &user, findings);
+			    password_index_verify(txn, &user, findings) +
+			    standing_verify(txn, &user, findings);
 	}
 	directory_walk_end(&walk);
 	FINDINGS_WANT(findings,

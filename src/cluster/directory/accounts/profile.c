@@ -1,9 +1,11 @@
 /*
  * The table PROFILE and its command. A key is a user id and a credential's id;
- * the profile itself has the id 0. The user id 0 has password_index.h.
+ * the profile itself has the id 0. The user id 0 has password_index.h, and
+ * standing.h has further rows.
  */
 #include "cluster/directory/accounts/profile.h"
 
+#include "base/feature/feature.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/accounts/user_events.h"
@@ -184,7 +186,7 @@ static void profile_edit_fields(struct codec *codec,
 
 	owner_fields(codec, &edit->owner);
 	codec_var64(codec, &edit->session);
-	codec_choice(codec, &action, PROFILE_SET, PROFILE_BIND);
+	codec_choice(codec, &action, PROFILE_SET, PROFILE_STANDING);
 	edit->action = (enum profile_action)action;
 	switch (edit->action) {
 	case PROFILE_SET:
@@ -197,6 +199,10 @@ static void profile_edit_fields(struct codec *codec,
 		break;
 	case PROFILE_BIND:
 		codec_var64(codec, &edit->identity);
+		break;
+	case PROFILE_STANDING:
+		codec_bool(codec, &edit->sets_identity);
+		standing_fields(codec, &edit->standing);
 		break;
 	case PROFILE_ADD:
 		credential_fields(codec, &edit->credential);
@@ -242,9 +248,11 @@ static enum err set_profile(struct directory_apply *a,
 	struct store_key key = key_of(edit->owner.id, 0);
 	struct codec codec = row_begin(a->scratch);
 	struct profile profile;
+	uint64_t identity;
 
 	if (!profile_find(a->txn, edit->owner.id, &profile))
 		profile = (struct profile){ .full_name = SLICE_NONE };
+	identity = profile.identity;
 	if (edit->action == PROFILE_SET) {
 		profile.is_set = true;
 		if (edit->sets_identity)
@@ -267,7 +275,33 @@ static enum err set_profile(struct directory_apply *a,
 	}
 	profile_fields(&codec, &profile);
 	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	if (profile.identity != identity)
+		standing_reset(a, edit->owner.id);
 	return ERR_NONE;
+}
+
+static enum err set_standing(struct directory_apply *a,
+			     const struct directory_user *user,
+			     const struct directory_profile_edit *edit)
+{
+	const struct directory_profile_edit bind = {
+		.owner = edit->owner,
+		.action = PROFILE_BIND,
+		.identity = edit->standing.identity,
+	};
+	struct profile profile;
+	enum err err = ERR_NONE;
+
+	(void)profile_find(a->txn, user->id, &profile);
+	if (!level_has(a->counters.feature_level, FEATURE_STANDINGS))
+		err = ERR_CANNOT;
+	else if (edit->sets_identity)
+		err = set_profile(a, &bind);
+	else if (profile.identity != bind.identity)
+		err = ERR_STALE;
+	if (!err)
+		standing_put(a, user, edit->standing);
+	return err;
 }
 
 static enum err add_credential(struct directory_apply *a,
@@ -323,6 +357,8 @@ static enum err edit_profile(struct directory_apply *a,
 	case PROFILE_RESTORE_END:
 	case PROFILE_BIND:
 		return set_profile(a, edit);
+	case PROFILE_STANDING:
+		return set_standing(a, &user, edit);
 	case PROFILE_ADD:
 		return add_credential(a, &user, &edit->credential);
 	case PROFILE_REVOKE:
@@ -361,7 +397,7 @@ void directory_apply_profile_edit(struct directory_apply *a)
 		err = edit_profile(a, &edit);
 	directory_refuse(a, err);
 	if (err || edit.action == PROFILE_NOTE_USE ||
-	    edit.action == PROFILE_BIND ||
+	    edit.action == PROFILE_BIND || edit.action == PROFILE_STANDING ||
 	    edit.action == PROFILE_RESTORE_BEGIN ||
 	    edit.action == PROFILE_RESTORE_END)
 		return;

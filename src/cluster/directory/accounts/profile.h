@@ -7,6 +7,7 @@
 #define CLUSTER_DIRECTORY_OWNED_PROFILE_H
 
 #include "cluster/directory/accounts/scripts.h"
+#include "cluster/directory/accounts/standing.h"
 
 #define PROFILE_FULL_NAME_MAX 256 /* bytes */
 #define CREDENTIAL_NAME_MAX 64    /* bytes */
@@ -91,6 +92,11 @@ enum profile_action {
 	PROFILE_RESTORE_BEGIN = 7, /* used_s. INUSE: another one runs */
 	PROFILE_RESTORE_END = 8,   /* used_s, as at its beginning */
 	PROFILE_BIND = 9,          /* identity. EXISTS: it has one */
+	/*
+	 * standing; with sets_identity it binds too, as PROFILE_BIND. STALE:
+	 * the account has another identity. From FEATURE_STANDINGS.
+	 */
+	PROFILE_STANDING = 10,
 };
 
 /* NONEXISTENT_PARENT: no such owner. DENIED: `session` has ended. */
@@ -110,6 +116,7 @@ struct directory_profile_edit {
 	uint64_t used_s;
 	struct directory_keys keys;
 	bool revokes_all;
+	struct standing standing;
 };
 
 DIRECTORY_CODEC(profile_edit);

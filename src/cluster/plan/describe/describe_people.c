@@ -65,6 +65,8 @@ enum err describe_profile_edit(struct slice body,
 		[PROFILE_REVOKE_ALL] = "revoke_all",
 		[PROFILE_RESTORE_BEGIN] = "restore_begin",
 		[PROFILE_RESTORE_END] = "restore_end",
+		[PROFILE_BIND] = "bind",
+		[PROFILE_STANDING] = "standing",
 	};
 	struct directory_profile_edit command;
 	enum err err = directory_profile_edit_decode(body, &command);

@@ -31,6 +31,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/external/ldap_attempt.h \
 	src/server/accounts/external/ldap_entry.c \
 	src/server/accounts/external/ldap_groups.c \
+	src/server/accounts/external/ldap_list.c \
 	src/server/accounts/external/ldap_names.c \
 	src/server/accounts/external/ldap_referral.c \
 	src/server/accounts/external/ldap_search.c \

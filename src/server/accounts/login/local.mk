@@ -3,6 +3,8 @@
 src_server_libserver_a_SOURCES += \
 	src/server/accounts/login/client_login.c \
 	src/server/accounts/login/client_login.h \
+	src/server/accounts/login/login_follower.c \
+	src/server/accounts/login/login_follower.h \
 	src/server/accounts/login/source_watch.c \
 	src/server/accounts/login/source_watch.h \
 	src/server/accounts/login/group_watch.c \

@@ -20,6 +20,7 @@
 #include "node/settings/user_names.h"
 #include "server/core/conn/client.h"
 #include "server/accounts/foreign/route.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_kept.h"
 #include "server/accounts/login/login_request.h"
@@ -51,6 +52,8 @@ struct update {
 	bool is_for_rights; /* without an account they would go by name */
 	bool refreshed;
 	size_t released; /* users whose names were tried as kept addresses */
+	size_t followed; /* users whose ids were compared with other accounts'
+			  */
 	const char **stale_r;
 	unsigned group_commands;
 	bool is_on_worker;
@@ -98,18 +101,26 @@ static const char *find_obstacle(const struct update *update,
 	return NULL;
 }
 
+static void log_refusal(const struct update *update,
+			const struct external_user *user, const char *reason)
+{
+	struct log_event event;
+
+	if (!update->loop)
+		return;
+	log_event_begin(&event, "refused");
+	log_event_str(&event, "reason", reason);
+	log_event_text(&event, "user", user->name);
+	client_log_refusal(update->loop, &event);
+}
+
 static bool may_create(const struct update *update, struct store_txn *txn,
 		       const struct external_user *user)
 {
 	const char *obstacle = find_obstacle(update, txn, user);
-	struct log_event event;
 
-	if (obstacle && update->loop) {
-		log_event_begin(&event, "refused");
-		log_event_str(&event, "reason", obstacle);
-		log_event_text(&event, "user", user->name);
-		client_log_refusal(update->loop, &event);
-	}
+	if (obstacle)
+		log_refusal(update, user, obstacle);
 	return !obstacle;
 }
 
@@ -150,6 +161,7 @@ static bool plan_identity(struct update *update, struct store_txn *txn,
 			  const struct external_user *user)
 {
 	update->kind = DIRECTORY_PROFILE_EDIT;
+	login_follower_notice(node_of(update), txn, user);
 	return login_identity_plan(node_of(update), txn, user,
 				   update->command) &&
 	       !login_identity_is_outvoted(node_of(update), txn);
@@ -274,6 +286,7 @@ enum {
 	PLAN,
 	PROPOSE,
 	RELEASED,
+	FOLLOWED,
 	CONFIRM,
 	REPORT
 };
@@ -294,6 +307,20 @@ static bool meets_kept_address(struct update *update, struct store_txn *txn)
 	       kept_address_find(txn, name, default_domain(update), &entry);
 }
 
+/* True once for a new user who may have had another name. */
+static bool meets_same_id(struct update *update, struct store_txn *txn)
+{
+	size_t user = update->position / CHANGE_COUNT;
+
+	if (update->position % CHANGE_COUNT != CHANGE_CREATE ||
+	    update->followed > user ||
+	    !login_follower_is_needed(node_of(update), txn,
+				      &update->users[user]))
+		return false;
+	update->followed = user + 1;
+	return true;
+}
+
 /* The later changes of a single user need no loop either. */
 static bool needs_worker(const struct update *update)
 {
@@ -304,7 +331,8 @@ static bool needs_worker(const struct update *update)
 
 /*
  * Moves to the next change that needs a command. ERR_END: there is none.
- * ERR_INUSE: the user's name is a kept address. ERR_BUSY: needs_worker.
+ * ERR_INUSE: the user's name is a kept address. ERR_EXISTS: meets_same_id.
+ * ERR_BUSY: needs_worker.
  */
 static enum err find_change(struct flow *flow, struct store_txn *txn)
 {
@@ -314,6 +342,8 @@ static enum err find_change(struct flow *flow, struct store_txn *txn)
 	     update->position++) {
 		if (meets_kept_address(update, txn))
 			return ERR_INUSE;
+		if (meets_same_id(update, txn))
+			return ERR_EXISTS;
 		if (needs_worker(update))
 			return ERR_BUSY;
 		update->command = flow_command(flow);
@@ -339,6 +369,10 @@ static struct flow_next plan(struct flow *flow)
 		return login_kept_release(
 			flow, update->users[update->released - 1].name, false,
 			RELEASED);
+	if (err == ERR_EXISTS)
+		return login_follower_await(
+			flow, update->users[update->followed - 1].name,
+			FOLLOWED);
 	if (err != ERR_BUSY)
 		return flow_check(flow, err, PROPOSE);
 	update->is_on_worker = true;
@@ -359,6 +393,20 @@ static struct flow_next propose(struct flow *flow)
 /* If the alias has stayed, plan_create refuses. */
 static struct flow_next released(struct flow *flow)
 {
+	return flow_go(flow, PLAN);
+}
+
+/* A second account would split the user's mail. */
+static struct flow_next followed(struct flow *flow)
+{
+	struct update *update = flow->owner;
+
+	if (flow->err) {
+		log_refusal(update, &update->users[update->followed - 1],
+			    flow->err == ERR_INUSE ? "maybe_renamed"
+						   : "source_unavailable");
+		update->position += CHANGE_COUNT;
+	}
 	return flow_go(flow, PLAN);
 }
 
@@ -385,9 +433,12 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[PLAN] = { "find the next change", plan, THEN(RELEASED, PROPOSE) },
+	[PLAN] = { "find the next change", plan,
+		   THEN(RELEASED, FOLLOWED, PROPOSE) },
 	[PROPOSE] = { "make the next change", propose, THEN(CONFIRM, REPORT) },
 	[RELEASED] = { "go on after a kept address", released, THEN(PLAN),
+		       TAKES_ERRORS },
+	[FOLLOWED] = { "go on after a possible rename", followed, THEN(PLAN),
 		       TAKES_ERRORS },
 	[CONFIRM] = { "check the majority", confirm, THEN(PLAN), TAKES_ERRORS },
 	[REPORT] = { "log the change", report, THEN(PLAN), TAKES_ERRORS },

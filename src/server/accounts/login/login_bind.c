@@ -45,17 +45,6 @@ struct bind {
 
 /* ---- may the account be reserved? ---- */
 
-/* PAM, and sources that need the password, have users that no lookup finds. */
-static bool finds_all_users(const struct settings *settings)
-{
-	const struct settings_sql *sql = &settings->sources.sql;
-
-	return !settings->pam.service &&
-	       (!sql->driver || source_settings_sql_finds_users(sql)) &&
-	       (!source_settings_are_on(settings) ||
-		source_settings_find_users(settings));
-}
-
 /* The user may be an inactive one of LDAP, whose ids the site ignores. */
 static bool ignores_ldap_ids(const struct settings *settings)
 {
@@ -190,7 +179,8 @@ static struct flow_next judge(struct flow *flow)
 	if (flow->err != ERR_NOTFOUND)
 		return flow_end(flow, flow->err);
 	bind->binding = BINDING_ABSENT;
-	if (!bind->has_data || !finds_all_users(flow->node->settings) ||
+	if (!bind->has_data ||
+	    !source_settings_find_all_users(flow->node->settings) ||
 	    ignores_ldap_ids(flow->node->settings) ||
 	    !node_has(flow->node, FEATURE_RESERVED_ACCOUNTS))
 		return flow_end(flow, ERR_NONE);

@@ -145,5 +145,11 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 	    identity_of(txn, row.id) != 0)
 		return false;
 	edit.owner = (struct script_owner){ row.name, row.id };
+	if (node_has(node, FEATURE_STANDINGS) &&
+	    user->identity != LOGIN_IDENTITY_NOBODY) {
+		edit.action = PROFILE_STANDING;
+		edit.sets_identity = edit.standing.was_shown = true;
+		edit.standing.identity = user->identity;
+	}
 	return !directory_profile_edit_encode(&edit, command);
 }

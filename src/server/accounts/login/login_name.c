@@ -4,13 +4,16 @@
  */
 #include "server/accounts/login/login_name.h"
 
+#include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/external/account_id.h"
 #include "server/accounts/external/external_job.h"
 #include "server/accounts/login/login_external.h"
+#include "server/accounts/login/login_identity.h"
 
 /* They are asked in this order, until one finds the user. */
 static const struct external_question questions[] = {
@@ -31,6 +34,7 @@ static const struct external_question questions[] = {
 
 /* The last one finds a user who only sends. A site's query need not suit it. */
 #define USUAL_QUESTIONS (ARRAY_LEN(questions) - 1)
+#define LOGIN_QUESTION 1 /* whose answer has the hash */
 
 struct search {
 	const struct node *node;
@@ -41,6 +45,8 @@ struct search {
 	struct login_name_found *found_r; /* may be NULL */
 	size_t asked;                     /* questions */
 	size_t asked_max;
+	bool wants_stamp;
+	bool is_found; /* only the stamp is missing */
 	struct external_ask ask;
 };
 
@@ -73,14 +79,53 @@ static enum err read_answer(const struct search *search)
 		       : ERR_NOTFOUND;
 }
 
-static void copy_user(const struct external_user *user,
+/* It is short, so that it is of little use for guessing the password. */
+static uint32_t stamp_of(const struct external_answer *answer)
+{
+	struct buf text = { 0 };
+	uint32_t stamp;
+
+	if (answer->password_version.len == 0)
+		return 0;
+	buf_add_slice(&text, answer->account_id);
+	buf_add_slice(&text, answer->password_version);
+	stamp = (uint32_t)(external_identity(buf_slice(&text)) >> 1);
+	secret_fini(&text);
+	return stamp;
+}
+
+static void copy_user(const struct external_answer *answer,
 		      struct login_name_found *found_r)
 {
+	const struct external_user *user = answer->users;
+
 	MUST(user->name.len <= sizeof(found_r->name));
 	memcpy(found_r->name, user->name.data, user->name.len);
 	found_r->user.name = slice_of(found_r->name, user->name.len);
 	found_r->user.identity = user->identity;
 	found_r->user.is_in_ldap = user->is_in_ldap;
+	found_r->has_unique_id =
+		user->is_in_ldap || account_id_is_uuid(answer->account_id);
+	found_r->stamp = found_r->has_unique_id ? 0 : stamp_of(answer);
+}
+
+static bool lacks_stamp(const struct search *search)
+{
+	const struct login_name_found *found = search->found_r;
+
+	return search->wants_stamp && search->asked <= LOGIN_QUESTION &&
+	       found->user.identity != 0 && !found->has_unique_id;
+}
+
+/* A user who cannot log in to IMAP has none. */
+static enum err take_stamp(const struct search *search, enum err err)
+{
+	const struct external_answer *answer = &search->ask.answer;
+
+	if (!err &&
+	    login_identity_shown(answer) == search->found_r->user.identity)
+		search->found_r->stamp = stamp_of(answer);
+	return external_is_outage(answer) ? ERR_UNAVAILABLE : ERR_NONE;
 }
 
 static void answered(struct task *task)
@@ -89,12 +134,17 @@ static void answered(struct task *task)
 	const struct external_answer *answer = &search->ask.answer;
 	enum err err = read_answer(search);
 
-	if (err == ERR_NOTFOUND && search->asked < search->asked_max) {
+	if (search->is_found) {
+		err = take_stamp(search, err);
+	} else if (!err && search->found_r && answer->count == 1) {
+		copy_user(answer, search->found_r);
+		search->is_found = true;
+	}
+	if ((err == ERR_NOTFOUND && search->asked < search->asked_max) ||
+	    (search->is_found && lacks_stamp(search))) {
 		ask_next(search);
 		return;
 	}
-	if (!err && search->found_r && answer->count == 1)
-		copy_user(answer->users, search->found_r);
 	search->done(search->owner, err);
 	arena_fini(&search->ask.answer.arena);
 	buf_fini(&search->other_name);
@@ -102,7 +152,7 @@ static void answered(struct task *task)
 }
 
 static void start(const struct node *node, struct executor *home,
-		  struct slice name, size_t asked_max,
+		  struct slice name, size_t asked_max, bool wants_stamp,
 		  struct login_name_found *found_r, login_name_done *done,
 		  void *owner)
 {
@@ -112,6 +162,7 @@ static void start(const struct node *node, struct executor *home,
 	search->node = node;
 	search->name = name;
 	search->asked_max = asked_max;
+	search->wants_stamp = wants_stamp;
 	search->done = done;
 	search->owner = owner;
 	search->found_r = found_r;
@@ -129,8 +180,8 @@ static void start(const struct node *node, struct executor *home,
 void login_name_find(const struct node *node, struct slice name,
 		     login_name_done *done, void *owner)
 {
-	start(node, io_loop_executor(node->main), name, USUAL_QUESTIONS, NULL,
-	      done, owner);
+	start(node, io_loop_executor(node->main), name, USUAL_QUESTIONS, false,
+	      NULL, done, owner);
 }
 
 static void resume(void *flow, enum err err)
@@ -139,11 +190,12 @@ static void resume(void *flow, enum err err)
 }
 
 static struct flow_next await(struct flow *flow, struct slice name,
-			      size_t asked_max,
+			      size_t asked_max, bool wants_stamp,
 			      struct login_name_found *found_r, unsigned next)
 {
-	found_r->user = (struct external_user){ .identity = 0 };
-	start(flow->node, flow->home, name, asked_max, found_r, resume, flow);
+	*found_r = (struct login_name_found){ .stamp = 0 };
+	start(flow->node, flow->home, name, asked_max, wants_stamp, found_r,
+	      resume, flow);
 	return flow_wait(next);
 }
 
@@ -151,12 +203,21 @@ struct flow_next login_name_await(struct flow *flow, struct slice name,
 				  struct login_name_found *found_r,
 				  unsigned next)
 {
-	return await(flow, name, USUAL_QUESTIONS, found_r, next);
+	return await(flow, name, USUAL_QUESTIONS, false, found_r, next);
 }
 
 struct flow_next login_name_await_any(struct flow *flow, struct slice name,
 				      struct login_name_found *found_r,
 				      unsigned next)
 {
-	return await(flow, name, ARRAY_LEN(questions), found_r, next);
+	return await(flow, name, ARRAY_LEN(questions), false, found_r, next);
+}
+
+struct flow_next login_name_await_stamp(struct flow *flow, struct slice name,
+					bool any,
+					struct login_name_found *found_r,
+					unsigned next)
+{
+	return await(flow, name, any ? ARRAY_LEN(questions) : USUAL_QUESTIONS,
+		     true, found_r, next);
 }

@@ -23,6 +23,8 @@ void login_name_find(const struct node *node, struct slice name,
 struct login_name_found {
 	struct external_user user; /* only its name and id; else zeroed */
 	uint8_t name[NAMES_USER_MAX];
+	bool has_unique_id; /* no other user can have it */
+	uint32_t stamp;     /* as in struct standing */
 };
 
 /* The same as a step's wait, on any loop. */
@@ -35,5 +37,10 @@ must_use struct flow_next login_name_await_any(struct flow *flow,
 					       struct slice name,
 					       struct login_name_found *found_r,
 					       unsigned next);
+
+/* Either of those. For an id that may not be unique, it asks for the stamp. */
+must_use struct flow_next
+login_name_await_stamp(struct flow *flow, struct slice name, bool any,
+		       struct login_name_found *found_r, unsigned next);
 
 #endif

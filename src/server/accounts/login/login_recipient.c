@@ -15,6 +15,7 @@
 #include "server/accounts/foreign/route.h"
 #include "server/accounts/login/login_account.h"
 #include "server/accounts/login/login_address.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_kept.h"
 #include "server/accounts/login/login_request.h"
@@ -256,8 +257,10 @@ static bool is_for_new_owner(struct lookup *lookup, struct store_txn *txn)
 	const struct external_answer *answer = &lookup->ask.answer;
 	struct log_event event;
 
-	if (answer->err || answer->is_group || answer->count != 1 ||
-	    !login_identity_differs(node_of(lookup), txn, answer->users))
+	if (answer->err || answer->is_group || answer->count != 1)
+		return false;
+	login_follower_notice(node_of(lookup), txn, answer->users);
+	if (!login_identity_differs(node_of(lookup), txn, answer->users))
 		return false;
 	note(lookup, LOGIN_IDENTITY_CHANGED, SLICE_NONE);
 	lookup->is_stuck = true;

@@ -17,6 +17,7 @@
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/sources/standings.h"
 #include "server/accounts/login/login_request.h"
 
 static void user_fini(struct admin_call *call)
@@ -211,7 +212,7 @@ static void removed(struct admin_call *call)
 		admin_ok(call, FIELDS("mailboxes", result.mailboxes));
 }
 
-void admin_user_remove(struct admin_call *call)
+static void remove_found(struct admin_call *call)
 {
 	struct directory_user_remove command = {
 		.name = call->user.name,
@@ -227,6 +228,11 @@ void admin_user_remove(struct admin_call *call)
 	}
 	ADMIN_PROPOSE(call, USER_REMOVE, user_remove, &command, "user remove",
 		      removed);
+}
+
+void admin_user_remove(struct admin_call *call)
+{
+	admin_user_name_find_account(call, remove_found);
 }
 
 /* ---- list ---- */
@@ -256,7 +262,24 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 		field_set(item, "backend", account.backend);
 	field_mark(item, "proxy", account.proxy);
 	field_mark(item, "admin", account.admin);
+	standings_add_user(item, txn, user->id);
 	return item;
+}
+
+static bool has_wanted_state(const struct admin_call *call,
+			     struct store_txn *txn, uint64_t user_id)
+{
+	bool gone = admin_is(call, "gone", "yes");
+	bool held = admin_is(call, "held", "yes");
+	struct standing standing;
+	enum standing_state state;
+
+	if (!gone && !held)
+		return true;
+	(void)standing_find(txn, user_id, &standing);
+	state = standing_state(txn, &standing);
+	return state == STANDING_GONE ? gone
+				      : held && state != STANDING_PRESENT;
 }
 
 static void list(struct admin_call *call, struct store_txn *txn,
@@ -268,7 +291,8 @@ static void list(struct admin_call *call, struct store_txn *txn,
 	directory_user_walk(&walk, txn, page->after);
 	while (!page->is_full && directory_user_next(&walk, &user)) {
 		admin_page_visit(page, user.name, 0);
-		if (!admin_list_selects(call, user.name))
+		if (!admin_list_selects(call, user.name) ||
+		    !has_wanted_state(call, txn, user.id))
 			continue;
 		field_append(page->items,
 			     with_account(user_json(&user), txn, &user));

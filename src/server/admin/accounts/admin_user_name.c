@@ -10,8 +10,13 @@
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/accounts/user_lookup.h"
+#include "cluster/directory/accounts/people.h"
 #include "node/core/node_read.h"
+#include "node/settings/login_settings.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/login/login_account.h"
+#include "server/accounts/login/login_name.h"
+#include "server/admin/admin_preview.h"
 
 static void begin(struct admin_call *call, admin_step *step, admin_step *next)
 {
@@ -23,6 +28,103 @@ static void begin(struct admin_call *call, admin_step *step, admin_step *next)
 	admin_read_directory(call, step);
 }
 
+/* ---- users of a source ---- */
+
+struct provision {
+	struct flow flow;
+	struct admin_call *call;
+	admin_step *next;
+	struct slice rest;
+	struct slice name;
+	struct login_name_found found;
+};
+
+enum {
+	ASK,
+	CREATE
+};
+
+static enum err find_missing(struct flow *flow, struct store_txn *txn)
+{
+	struct provision *provision = flow->owner;
+	struct directory_user user;
+
+	while (people_list_next(&provision->rest, &provision->name))
+		if (!user_names_resolve(flow->node->settings, txn,
+					provision->name, &user))
+			return ERR_NONE;
+	return ERR_END;
+}
+
+static struct flow_next ask(struct flow *flow)
+{
+	struct provision *provision = flow->owner;
+	enum err err = flow_read(flow, 0, find_missing);
+
+	if (err)
+		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	return login_name_await(flow, provision->name, &provision->found,
+				CREATE);
+}
+
+static void created(void *flow)
+{
+	flow_resume(flow, ERR_NONE);
+}
+
+static struct flow_next create(struct flow *flow)
+{
+	struct provision *provision = flow->owner;
+
+	if (flow->err == ERR_UNAVAILABLE)
+		return flow_end(flow, flow->err);
+	if (provision->found.user.name.len == 0)
+		return flow_go(flow, ASK);
+	login_account_create(flow->node, flow->loop, &provision->found.user,
+			     created, flow);
+	return flow_wait(ASK);
+}
+
+static const struct flow_step steps[] = {
+	[ASK] = { "ask the account sources", ask, THEN(CREATE), WAITS_LONG },
+	[CREATE] = { "create the account", create, THEN(ASK), TAKES_ERRORS },
+};
+
+static const struct flow_table table =
+	FLOW_TABLE("a command for a new user", steps);
+
+static void provided(struct flow *flow)
+{
+	const struct provision *provision = flow->owner;
+
+	if (flow->err)
+		admin_fail(provision->call, flow->err,
+			   "\"%.*s\" has no account, and an account source "
+			   "gave no answer; try again later",
+			   SLICE_FMT(provision->name));
+	else
+		admin_read(provision->call, provision->next);
+}
+
+void admin_user_name_provide(struct admin_call *call, struct slice names,
+			     admin_step *next)
+{
+	struct provision *provision = ARENA_NEW(&call->arena, struct provision);
+
+	if (!login_settings_are_external(call->node->settings) ||
+	    admin_is_preview(call)) {
+		next(call);
+		return;
+	}
+	if (!admin_read_end(call))
+		return;
+	provision->call = call;
+	provision->next = next;
+	provision->rest = arena_slice(&call->arena, names);
+	flow_init(&provision->flow, call->node, call->node->main, provision);
+	flow_start(&provision->flow, &table, provided);
+}
+
 /* ---- a user who exists ---- */
 
 static void find_user(struct admin_call *call)
@@ -31,11 +133,13 @@ static void find_user(struct admin_call *call)
 	struct buf *prepared = admin_buf(call);
 	struct slice typed = admin_name(call);
 	struct directory_user twin;
+	uint64_t id = field_number(call->args, "user_id");
 
 	if (!directory_user_find(call->txn, typed, user) &&
 	    !auth_user_prepare(typed, prepared))
 		typed = buf_slice(prepared);
-	if (!user_names_resolve(call->node->settings, call->txn, typed, user)) {
+	if (!user_names_resolve(call->node->settings, call->txn, typed, user) ||
+	    (id != 0 && id != user->id)) {
 		admin_fail(call, ERR_NOTFOUND, "user \"%.*s\" does not exist",
 			   SLICE_FMT(typed));
 	} else if (!slice_eq(user->name, typed) &&
@@ -52,7 +156,27 @@ static void find_user(struct admin_call *call)
 	}
 }
 
+static void find_or_provide(struct admin_call *call)
+{
+	struct slice name = admin_name(call);
+	struct buf *names = admin_buf(call);
+
+	if (slice_find(name, 0) < name.len ||
+	    user_names_resolve(call->node->settings, call->txn, name,
+			       &call->user)) {
+		find_user(call);
+		return;
+	}
+	people_list_add(names, name);
+	admin_user_name_provide(call, buf_slice(names), find_user);
+}
+
 void admin_user_name_find(struct admin_call *call, admin_step *next)
+{
+	begin(call, find_or_provide, next);
+}
+
+void admin_user_name_find_account(struct admin_call *call, admin_step *next)
 {
 	begin(call, find_user, next);
 }

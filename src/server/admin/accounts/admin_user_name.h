@@ -9,9 +9,20 @@
 /*
  * Replaces the argument by the stored spelling of that user, then continues at
  * `next` with call->user and call->txn. The call fails if there is no such
- * user, or if the name could mean either of two users.
+ * user, or if the name could mean either of two users. A user of an account
+ * source gets an account first, except in a preview.
  */
 void admin_user_name_find(struct admin_call *call, admin_step *next);
+
+/* The same without that. The argument "user_id", if given, must match too. */
+void admin_user_name_find_account(struct admin_call *call, admin_step *next);
+
+/*
+ * Creates the missing accounts of those `names`, a list of people.h, that are
+ * users of a source. Then continues at `next` with call->txn.
+ */
+void admin_user_name_provide(struct admin_call *call, struct slice names,
+			     admin_step *next);
 
 /*
  * Replaces the argument by its prepared form (SASLprep), then continues at

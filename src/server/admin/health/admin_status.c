@@ -25,6 +25,7 @@
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/admin/accounts/admin_user_move.h"
+#include "server/admin/sources/standings.h"
 #include "server/admin/health/troubles.h"
 #include "server/core/conn/meters.h"
 
@@ -278,6 +279,7 @@ static void add_moves(struct admin_call *call)
 {
 	field_set(call->state, "migrations", migrations_json(call->node));
 	field_set(call->state, "user_moves", admin_user_moves_json(call->node));
+	field_set(call->state, "accounts", standings_json(call->node));
 }
 
 static void add_cluster(struct admin_call *call)

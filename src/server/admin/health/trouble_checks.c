@@ -17,6 +17,8 @@
 #include "server/admin/health/crash_checks.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
+#include "server/admin/sources/follower.h"
+#include "server/admin/sources/standings.h"
 #include "server/core/conn/capacity.h"
 #include "node/control/damage_watch.h"
 #include "node/control/reports.h"
@@ -737,6 +739,14 @@ const struct trouble_check trouble_checks[] = {
 	{ "scheduling", check_scheduling,
 	  "bring back the attendees' mail groups, or let the outgoing queue "
 	  "drain; delivery then goes on by itself" },
+	{ "account_held", standings_check_held,
+	  "see `murderctl user list --held`; for the same person run "
+	  "`murderctl user rename OLD NEW`, or `user set --reset-identity` if "
+	  "the name is the same; for another person run `user add NEW "
+	  "--external`, or `user rename NAME NAME.old`" },
+	{ "accounts_unreconciled", follower_check_pass,
+	  "check the account source, and run `murderctl source reconcile` on "
+	  "that node; no account is retired meanwhile" },
 	{ "ldap", outside_check_ldap,
 	  "start the server, or correct the ldap settings and reload" },
 	{ "sql", outside_check_sql,

@@ -14,6 +14,7 @@
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_password.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
@@ -376,9 +377,25 @@ static void edit_members(struct admin_call *call)
 				sources_answered, call);
 }
 
+/* A member may be a user of a source who has no account yet. */
+static void add_members(struct admin_call *call)
+{
+	struct buf *names = admin_buf(call);
+	const json_t *member;
+
+	FIELD_EACH (json_object_get(call->args, "users"), member) {
+		struct slice name = field_slice(member);
+
+		if (name.len > 0 && name.data[0] != '@' &&
+		    !roster_exists(call->txn, ROSTER_ALIAS, name))
+			people_list_add(names, name);
+	}
+	admin_user_name_provide(call, buf_slice(names), edit_members);
+}
+
 void admin_alias_add(struct admin_call *call)
 {
-	begin(call, ROSTER_ALIAS, true, edit_members);
+	begin(call, ROSTER_ALIAS, true, add_members);
 }
 
 void admin_alias_remove(struct admin_call *call)
@@ -388,7 +405,7 @@ void admin_alias_remove(struct admin_call *call)
 
 void admin_acl_group_add(struct admin_call *call)
 {
-	begin(call, ROSTER_GROUP, true, edit_members);
+	begin(call, ROSTER_GROUP, true, add_members);
 }
 
 void admin_acl_group_remove(struct admin_call *call)
@@ -398,7 +415,7 @@ void admin_acl_group_remove(struct admin_call *call)
 
 void admin_domain_grant(struct admin_call *call)
 {
-	begin(call, ROSTER_DOMAIN, true, edit_members);
+	begin(call, ROSTER_DOMAIN, true, add_members);
 }
 
 void admin_domain_revoke(struct admin_call *call)

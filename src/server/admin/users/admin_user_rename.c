@@ -12,6 +12,8 @@
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/accounts/foreign/route.h"
 #include "server/accounts/login/login_bind.h"
+#include "server/accounts/login/login_follower.h"
+#include "server/accounts/login/login_owner.h"
 #include "server/mail/mailbox/ops/rename_trees.h"
 
 struct job {
@@ -83,7 +85,10 @@ static void done(struct admin_call *call)
 static void bound(void *owner, enum err err unused_arg,
 		  enum binding binding unused_arg)
 {
-	done(owner);
+	struct admin_call *call = owner;
+
+	login_follower_check(call->node, admin_text_or_none(call, "to"));
+	done(call);
 }
 
 /* After a failure, the account is bound when its source is back. */
@@ -214,7 +219,7 @@ static void encode(struct admin_call *call)
 		user_names_default_domain(call->node->settings), job->body);
 }
 
-void admin_user_rename(struct admin_call *call)
+static void rename_found(struct admin_call *call)
 {
 	struct job *job = admin_new_state(call, sizeof(*job), NULL);
 	struct buf *why = admin_buf(call);
@@ -235,4 +240,48 @@ void admin_user_rename(struct admin_call *call)
 			  user_names_default_domain(call->node->settings),
 			  job->kept);
 	admin_on_pool(call, encode, propose);
+}
+
+/* The cluster may follow a source's rename before the panel's script runs. */
+static bool has_followed(struct admin_call *call)
+{
+	const struct settings *settings = call->node->settings;
+	struct directory_history history;
+	struct directory_user user;
+
+	if (json_object_get(call->args, "user_id") ||
+	    user_names_resolve(settings, call->txn, admin_name(call), &user) ||
+	    !user_names_resolve(settings, call->txn,
+				admin_text_or_none(call, "to"), &user) ||
+	    !login_is_judged_by_source(call->node, call->txn, &user))
+		return false;
+	directory_history_get(call->txn, user.id, &history);
+	if (!user_names_are_alike(history.former_name, admin_name(call),
+				  user_names_default_domain(settings)))
+		return false;
+	field_set(call->args, "name", history.former_name);
+	field_set(call->args, "to", user.name);
+	return true;
+}
+
+void admin_user_rename(struct admin_call *call)
+{
+	struct buf *why = admin_buf(call);
+	struct job *job;
+	enum err err;
+
+	if (!has_followed(call)) {
+		admin_user_name_find_account(call, rename_found);
+		return;
+	}
+	job = admin_new_state(call, sizeof(*job), NULL);
+	job->kept = admin_buf(call);
+	kept_addresses_of(call->txn, admin_text_or_none(call, "to"),
+			  user_names_default_domain(call->node->settings),
+			  job->kept);
+	err = prepare_names(call, why);
+	if (err)
+		admin_fail(call, err, "%s", buf_cstr(why));
+	else if (admin_read_end(call))
+		renamed(call);
 }

@@ -11,6 +11,7 @@
 #include "server/admin/accounts/admin_profile.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/admin/admin_json.h"
+#include "server/admin/sources/standings.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
 			    struct slice name)
@@ -144,5 +145,6 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
 	add_profile(report, txn, user->id);
+	standings_add_user(report, txn, user->id);
 	return report;
 }

@@ -60,13 +60,15 @@ struct server {
 	struct group_watch *group_watch;
 	struct external *external;     /* the account sources */
 	struct source_watch *rechecks; /* of open sessions, in those */
-	struct oauth *oauth;           /* keys and introspection */
-	struct gate *gate;             /* in front of foreign servers */
-	struct authzid_proofs *proofs; /* of logins at foreign servers */
-	struct reconciler *reconciler; /* with the master of a murder */
-	struct troubles *troubles;     /* why nodes refuse work, for status */
-	struct outside *outside;       /* probes LDAP, the relay and others */
-	struct stalls *stalls;         /* changes that make no progress */
+	struct follower *follower;     /* keeps accounts in step with those */
+	struct follower_port *follower_port; /* the same, for lower folders */
+	struct oauth *oauth;                 /* keys and introspection */
+	struct gate *gate;                   /* in front of foreign servers */
+	struct authzid_proofs *proofs;       /* of logins at foreign servers */
+	struct reconciler *reconciler;       /* with the master of a murder */
+	struct troubles *troubles; /* why nodes refuse work, for status */
+	struct outside *outside;   /* probes LDAP, the relay and others */
+	struct stalls *stalls;     /* changes that make no progress */
 	struct placement *placement;
 	struct balancer *balancer;
 	struct detacher *detacher; /* finishes `copy detach` */

@@ -1,0 +1,247 @@
+/*
+ * The rows are in the table PROFILE. A standing's key is the user's id alone.
+ * Two indexes, whose rows have no value, are under ids that no user has:
+ *
+ *   BY_ID     identity, stamp, user id    if the account is bound
+ *   BY_STATE  state, user id              unless it is present
+ */
+#include "cluster/directory/accounts/standing.h"
+
+#include "cluster/directory/accounts/owned_row.h"
+#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/directory_codec.h"
+#include "cluster/directory/undo/undo_apply.h"
+
+#define TABLE DIRECTORY_TABLE_PROFILE
+#define BY_ID UINT64_MAX
+#define BY_STATE (UINT64_MAX - 1)
+#define INDEXES 2
+
+void standing_fields(struct codec *codec, struct standing *standing)
+{
+	unsigned peers = standing->peers;
+	unsigned state = standing->state;
+
+	codec_var64(codec, &standing->identity);
+	codec_var32(codec, &standing->stamp);
+	codec_choice(codec, &peers, STANDING_PEERS_UNKNOWN,
+		     STANDING_PEERS_SHARE_BOTH);
+	codec_choice(codec, &state, STANDING_PRESENT, STANDING_RENAMED);
+	codec_bool(codec, &standing->was_shown);
+	codec_bool(codec, &standing->hides_shares);
+	codec_var64(codec, &standing->since_s);
+	codec_bytes(codec, &standing->successor, NAMES_USER_MAX);
+	standing->peers = (enum standing_peers)peers;
+	standing->state = (enum standing_state)state;
+}
+
+bool standing_find(struct store_txn *txn, uint64_t user_id,
+		   struct standing *standing_r)
+{
+	struct store_key key = directory_number_key(user_id);
+	struct codec codec;
+
+	*standing_r = (struct standing){ .successor = SLICE_NONE };
+	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
+		return false;
+	standing_fields(&codec, standing_r);
+	return row_end(txn, &codec);
+}
+
+bool standing_is_same(const struct standing *a, const struct standing *b)
+{
+	return a->identity == b->identity && a->stamp == b->stamp &&
+	       a->peers == b->peers && a->state == b->state &&
+	       a->was_shown == b->was_shown &&
+	       a->hides_shares == b->hides_shares && a->since_s == b->since_s &&
+	       slice_eq(a->successor, b->successor);
+}
+
+enum standing_state standing_state(struct store_txn *txn,
+				   const struct standing *standing)
+{
+	struct directory_user successor;
+	struct profile profile;
+
+	if (standing->state == STANDING_RENAMED &&
+	    directory_user_find(txn, standing->successor, &successor) &&
+	    profile_find(txn, successor.id, &profile) &&
+	    profile.identity == standing->identity)
+		return STANDING_GONE;
+	return standing->state;
+}
+
+bool standing_hides(struct store_txn *txn, struct slice mailbox,
+		    struct slice reader)
+{
+	struct directory_user user;
+	struct standing standing;
+	struct buf owner = { 0 };
+	bool hides = !names_is_owner(mailbox, reader) &&
+		     names_add_owner(mailbox, &owner) &&
+		     directory_user_find(txn, buf_slice(&owner), &user) &&
+		     standing_find(txn, user.id, &standing) &&
+		     standing.hides_shares;
+
+	buf_fini(&owner);
+	return hides;
+}
+
+/* ---- the indexes ---- */
+
+static struct store_key prefix_of(uint64_t index, uint64_t value)
+{
+	struct store_key key = directory_number_key(index);
+
+	store_key_u64(&key, value);
+	return key;
+}
+
+/* Returns their number. */
+static size_t index_keys(uint64_t user_id, const struct standing *standing,
+			 struct store_key keys_r[INDEXES])
+{
+	size_t count = 0;
+
+	if (standing->identity != 0) {
+		keys_r[count] = prefix_of(BY_ID, standing->identity);
+		store_key_u64(&keys_r[count++], standing->stamp);
+	}
+	if (standing->state != STANDING_PRESENT)
+		keys_r[count++] = prefix_of(BY_STATE, standing->state);
+	for (size_t i = 0; i < count; i++)
+		store_key_u64(&keys_r[i], user_id);
+	return count;
+}
+
+static void walk_index(struct directory_walk *walk, struct store_txn *txn,
+		       struct store_key prefix)
+{
+	directory_walk_begin(walk, txn, TABLE, store_key_slice(&prefix),
+			     store_key_slice(&prefix));
+}
+
+void standing_walk(struct directory_walk *walk, struct store_txn *txn,
+		   enum standing_state state)
+{
+	walk_index(walk, txn, prefix_of(BY_STATE, state));
+}
+
+bool standing_next(struct directory_walk *walk, struct directory_user *user_r)
+{
+	uint64_t user_id = 0;
+	struct slice key;
+
+	if (!directory_walk_step(walk))
+		return false;
+	key = walk->cursor.key;
+	key = slice_from(key, key.len - sizeof(user_id));
+	return row_want(walk->txn,
+			store_key_take_u64(&key, &user_id) &&
+				undo_user_find(walk->txn, user_id, user_r));
+}
+
+unsigned standing_holders(struct store_txn *txn, uint64_t identity,
+			  uint32_t stamp, struct directory_user *first_r)
+{
+	struct store_key prefix = prefix_of(BY_ID, identity);
+	struct directory_walk walk;
+	unsigned count;
+
+	if (stamp != 0)
+		store_key_u64(&prefix, stamp);
+	walk_index(&walk, txn, prefix);
+	count = standing_next(&walk, first_r);
+	if (count > 0)
+		count += directory_walk_step(&walk);
+	directory_walk_end(&walk);
+	return count;
+}
+
+/* ---- changes ---- */
+
+bool standing_drop(struct store_txn *txn, uint64_t user_id)
+{
+	struct store_key key = directory_number_key(user_id);
+	struct store_key keys[INDEXES];
+	struct standing standing;
+
+	if (!standing_find(txn, user_id, &standing))
+		return false;
+	for (size_t i = index_keys(user_id, &standing, keys); i-- > 0;)
+		store_del(txn, TABLE, store_key_slice(&keys[i]));
+	store_del(txn, TABLE, store_key_slice(&key));
+	return standing.hides_shares;
+}
+
+/* The rights in all of the user's mailboxes have changed. */
+static void tell_readers(struct directory_apply *a)
+{
+	directory_event(a, DIRECTORY_EVENT_MANY, 0, SLICE_NONE);
+}
+
+void standing_reset(struct directory_apply *a, uint64_t user_id)
+{
+	if (standing_drop(a->txn, user_id))
+		tell_readers(a);
+}
+
+void standing_put(struct directory_apply *a, const struct directory_user *user,
+		  struct standing standing)
+{
+	struct store_key key = directory_number_key(user->id);
+	struct store_key keys[INDEXES];
+	struct codec codec;
+
+	if (standing_drop(a->txn, user->id) != standing.hides_shares)
+		tell_readers(a);
+	undo_note_name(a, user->id, user->name);
+	for (size_t i = index_keys(user->id, &standing, keys); i-- > 0;)
+		store_put(a->txn, TABLE, store_key_slice(&keys[i]), ROW_VERSION,
+			  SLICE_NONE);
+	codec = row_begin(a->scratch);
+	standing_fields(&codec, &standing);
+	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+}
+
+void standing_follow(struct directory_apply *a,
+		     const struct directory_user *renamed)
+{
+	struct standing old;
+
+	if (standing_find(a->txn, renamed->id, &old))
+		standing_put(a, renamed,
+			     (struct standing){
+				     .identity = old.identity,
+				     .stamp = old.stamp,
+				     .peers = old.peers,
+				     .was_shown = slice_eq(old.successor,
+							   renamed->name),
+			     });
+}
+
+uint64_t standing_verify(struct store_txn *txn,
+			 const struct directory_user *user,
+			 struct findings *findings)
+{
+	struct store_key keys[INDEXES];
+	struct directory_user named;
+	struct standing standing;
+	struct store_value value;
+	struct profile profile;
+	size_t found = 0;
+	size_t count;
+
+	if (!standing_find(txn, user->id, &standing))
+		return 0;
+	count = index_keys(user->id, &standing, keys);
+	for (size_t i = 0; i < count; i++)
+		found += store_get(txn, TABLE, store_key_slice(&keys[i]),
+				   &value);
+	(void)profile_find(txn, user->id, &profile);
+	FINDINGS_WANT(findings,
+		      found == count && profile.identity == standing.identity &&
+			      undo_user_find(txn, user->id, &named),
+		      "an account's standing with its source is not indexed");
+	return 1 + found;
+}

@@ -1,0 +1,110 @@
+/*
+ * Carries the requests of login_follower.h to the main loop, and back.
+ */
+#include "server/accounts/login/login_follower.h"
+
+#include "base/mem.h"
+#include "cluster/directory/accounts/standing.h"
+#include "node/core/node.h"
+#include "node/settings/source_settings.h"
+#include "server/accounts/login/login_identity.h"
+#include "server/accounts/login/login_owner.h"
+#include "server/accounts/login/login_request.h"
+#include "server/core/conn/server.h"
+
+struct request {
+	struct task task;
+	struct follower_port *port;
+	struct flow *caller; /* NULL: nothing waits */
+	enum err err;
+	struct buf name;
+};
+
+static void post(const struct node *node, struct slice name,
+		 struct flow *caller, task_run *run)
+{
+	struct request *request = mem_zalloc(1, sizeof(*request));
+
+	request->port = node->server->follower_port;
+	request->caller = caller;
+	buf_add_slice(&request->name, name);
+	task_post(io_loop_executor(node->main), &request->task, run);
+}
+
+static void finish(struct task *task)
+{
+	struct request *request = container_of(task, struct request, task);
+
+	if (request->caller)
+		flow_resume(request->caller, request->err);
+	buf_fini(&request->name);
+	mem_free(request);
+}
+
+static void check(struct task *task)
+{
+	struct request *request = container_of(task, struct request, task);
+
+	request->port->check(request->port, buf_slice(&request->name));
+	finish(task);
+}
+
+void login_follower_check(const struct node *node, struct slice account)
+{
+	post(node, account, NULL, check);
+}
+
+void login_follower_notice(const struct node *node, struct store_txn *txn,
+			   const struct external_user *user)
+{
+	struct directory_user row;
+	struct standing standing;
+	bool is_outdated;
+
+	if (!node_has(node, FEATURE_STANDINGS) ||
+	    !login_find_user(node, txn, user->name, &row))
+		return;
+	if (standing_find(txn, row.id, &standing))
+		is_outdated = login_identity_differs(node, txn, user)
+				      ? standing.state < STANDING_REPLACED
+				      : standing.state != STANDING_PRESENT ||
+						!standing.was_shown;
+	else
+		is_outdated = login_identity_bound(node, txn, row.name) != 0;
+	if (is_outdated && login_is_judged_by_source(node, txn, &row))
+		login_follower_check(node, row.name);
+}
+
+bool login_follower_is_needed(const struct node *node, struct store_txn *txn,
+			      const struct external_user *user)
+{
+	struct directory_user row;
+
+	return source_settings_follow(node->settings) &&
+	       login_identity_binds(node, user) &&
+	       !login_find_user(node, txn, user->name, &row) &&
+	       standing_holders(txn, user->identity, 0, &row) > 0;
+}
+
+static void followed(void *owner, enum err err)
+{
+	struct request *request = owner;
+
+	request->err = err;
+	task_post(request->caller->home, &request->task, finish);
+}
+
+static void follow(struct task *task)
+{
+	struct request *request = container_of(task, struct request, task);
+
+	request->port->follow(request->port, buf_slice(&request->name),
+			      followed, request);
+}
+
+struct flow_next login_follower_await(struct flow *flow, struct slice name,
+				      unsigned next)
+{
+	post(flow->node, name, flow, follow);
+	return flow_wait(next);
+}

@@ -1,0 +1,312 @@
+/*
+ * The flow of account_check.h.
+ */
+#include "server/admin/sources/account_check.h"
+
+#include "node/core/cluster_clock.h"
+#include "node/settings/source_settings.h"
+#include "server/accounts/login/login_identity.h"
+#include "server/core/settings/majority.h"
+
+/* ---- the census ---- */
+
+static struct slice pair_of(const uint64_t pair[2])
+{
+	return slice_of(pair, 2 * sizeof(*pair));
+}
+
+#define PAIR(first, second) pair_of((const uint64_t[]){ first, second })
+#define ANY_STAMP UINT64_MAX
+
+void census_add_user(struct census *census,
+		     const struct login_name_found *found)
+{
+	if (found->user.identity == 0 || found->has_unique_id)
+		return;
+	(void)slice_set_add(&census->ids,
+			    PAIR(found->user.identity, ANY_STAMP));
+	(void)slice_set_add(&census->ids,
+			    PAIR(found->user.identity, found->stamp));
+}
+
+void census_add_account(struct census *census, uint64_t user_id)
+{
+	(void)slice_set_add(&census->listed, PAIR(user_id, 0));
+}
+
+void census_fini(struct census *census)
+{
+	slice_set_fini(&census->ids);
+	slice_set_fini(&census->listed);
+}
+
+/* A user without a stamp may have any. */
+static enum standing_peers peers_of(const struct census *census,
+				    const struct standing *standing)
+{
+	uint64_t identity = standing->identity;
+
+	if (slice_set_has(&census->ids, PAIR(identity, standing->stamp)) ||
+	    slice_set_has(&census->ids, PAIR(identity, 0)))
+		return STANDING_PEERS_SHARE_BOTH;
+	return slice_set_has(&census->ids, PAIR(identity, ANY_STAMP))
+		       ? STANDING_PEERS_SHARE_ID
+		       : STANDING_PEERS_DIFFER;
+}
+
+/* ---- retiring ---- */
+
+static bool majority_retires(const struct node *node, struct store_txn *txn)
+{
+	const struct config_row *row = config_row_find("sources.retire_after");
+	const struct config_files no_files = { 0 };
+	struct electorate electorate;
+
+	electorate_read(&electorate, node, node->settings, txn);
+	return electorate_supports(
+		&electorate, row,
+		config_digest(node->settings, &no_files, row));
+}
+
+/* An account with the same id and stamp may be the user's second one. */
+static bool is_due(const struct account_check *check, struct store_txn *txn)
+{
+	const struct node *node = check->flow.node;
+	const struct standing *standing = &check->account.standing;
+	uint64_t retire_ms = node->settings->sources.retire_ms;
+	struct directory_user user;
+
+	return retire_ms != 0 && standing->state == STANDING_GONE &&
+	       standing->was_shown && !check->account.is_kept &&
+	       node_expiry_time_ms(node) >=
+		       (standing->since_s + 1) * 1000 + retire_ms &&
+	       standing_holders(txn, standing->identity, standing->stamp,
+				&user) < 2 &&
+	       majority_retires(node, txn);
+}
+
+/* ---- the flow ---- */
+
+enum {
+	ASK,
+	JUDGE,
+	FOLLOWED,
+	SUCCESSOR,
+	STORE,
+	RETIRED
+};
+
+/* ERR_END: no source has a say. */
+static enum err load(struct flow *flow, struct store_txn *txn)
+{
+	struct account_check *check = flow->owner;
+	struct directory_user user;
+
+	if (!directory_user_find(txn, check->name, &user) ||
+	    !account_edit_load(&check->account, flow->node, txn, &user))
+		return ERR_END;
+	check->may_retire = is_due(check, txn);
+	return ERR_NONE;
+}
+
+/* A query need not suit the question for users who only send mail. */
+static struct flow_next ask(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+	enum err err = flow_read(flow, 0, load);
+
+	if (err)
+		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	return login_name_await_stamp(
+		flow, check->name,
+		check->rules.any_time || check->rules.retires ||
+			check->account.standing.state == STANDING_PRESENT,
+		&check->found, JUDGE);
+}
+
+static enum standing_state state_of(const struct account_check *check,
+				    bool is_absent)
+{
+	const struct account_edit *account = &check->account;
+	uint64_t shown = check->found.user.identity;
+
+	if (!is_absent)
+		return shown != 0 && account->bound != 0 &&
+				       shown != account->bound
+			       ? STANDING_REPLACED
+			       : STANDING_PRESENT;
+	if (account->is_kept ||
+	    (account->bound == 0 &&
+	     !source_settings_find_all_users(check->flow.node->settings)))
+		return STANDING_PRESENT;
+	return STANDING_GONE;
+}
+
+static struct flow_next judge(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+	bool is_absent = flow->err == ERR_NOTFOUND;
+
+	if (flow->err && !is_absent)
+		return flow_end(flow, flow->err);
+	/* The name has several entries. */
+	if (!is_absent && check->found.user.name.len == 0)
+		return flow_end(flow, ERR_NONE);
+	check->is_judged = true;
+	check->state = state_of(check, is_absent);
+	check->is_found = !is_absent && check->state == STANDING_PRESENT;
+	if (check->state != STANDING_REPLACED)
+		return flow_go(flow, FOLLOWED);
+	/* The new user may have an account under another name. */
+	return succession_await(&check->succession, flow, check->name,
+				FOLLOWED);
+}
+
+static struct flow_next followed(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+	const struct standing *old = &check->account.standing;
+
+	if (flow->err && flow->err != ERR_INUSE)
+		return flow_end(flow, flow->err);
+	if (check->state == STANDING_PRESENT || old->state != STANDING_RENAMED)
+		return flow_go(flow, STORE);
+	return login_name_await_any(flow, old->successor, &check->successor,
+				    SUCCESSOR);
+}
+
+static struct flow_next successor(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+
+	if (flow->err && flow->err != ERR_NOTFOUND)
+		return flow_end(flow, flow->err);
+	if (check->successor.user.identity == check->account.standing.identity)
+		check->state = STANDING_RENAMED;
+	return flow_go(flow, STORE);
+}
+
+static void plan_found(struct account_check *check, struct standing *standing)
+{
+	const struct login_name_found *found = &check->found;
+
+	standing->was_shown = true;
+	if (standing->identity == 0 &&
+	    login_identity_binds(check->flow.node, &found->user))
+		standing->identity = found->user.identity;
+	if (standing->identity == 0 ||
+	    standing->identity != found->user.identity)
+		return;
+	if (standing->stamp != found->stamp)
+		standing->peers = STANDING_PEERS_UNKNOWN;
+	standing->stamp = found->stamp;
+	if (standing->stamp == 0 || standing->peers != STANDING_PEERS_UNKNOWN)
+		return;
+	if (check->rules.census)
+		standing->peers = peers_of(check->rules.census, standing);
+	check->is_deferred = check->rules.awaits_census;
+}
+
+/*
+ * ERR_STALE: a user whom this node's source lacks may be in another node's.
+ * ERR_END: the account has changed meanwhile.
+ */
+static enum err check_accord(struct flow *flow, struct store_txn *txn)
+{
+	const struct account_check *check = flow->owner;
+	struct standing standing;
+
+	if (standing_find(txn, check->account.id, &standing) &&
+	    standing_state(txn, &standing) != check->account.standing.state)
+		return ERR_END;
+	return login_identity_accord(flow->node, txn) == IDENTITY_ALIKE &&
+			       !node_time_has_jumped(flow->node)
+		       ? ERR_NONE
+		       : ERR_STALE;
+}
+
+static struct flow_next retire(struct account_check *check)
+{
+	const struct census *census = check->rules.census;
+
+	check->is_deferred = !check->rules.retires;
+	if (check->is_deferred ||
+	    (census &&
+	     slice_set_has(&census->listed, PAIR(check->account.id, 0))))
+		return flow_end(&check->flow, ERR_NONE);
+	return account_edit_remove(&check->account, &check->flow, RETIRED);
+}
+
+static struct flow_next store(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+	struct account_edit *account = &check->account;
+	const struct standing *old = &account->standing;
+	struct standing new =
+		account_edit_plan(account, flow->node, check->state);
+	bool is_same;
+	enum err err;
+
+	check->is_loss = old->state == STANDING_PRESENT && old->was_shown &&
+			 new.state != STANDING_PRESENT;
+	if (check->is_found)
+		plan_found(check, &new);
+	else if (new.state != STANDING_PRESENT &&new.state != old->state)
+		check->is_deferred = check->rules.any_time
+					     ? new.state == STANDING_GONE
+					     : !check->rules.marks;
+	is_same = account->has_standing && standing_is_same(&new, old);
+	check->may_retire &= is_same;
+	if (check->is_deferred || (is_same && !check->may_retire))
+		return flow_end(flow, ERR_NONE);
+	err = flow_read(flow, 0, check_accord);
+	if (err == ERR_STALE && check->is_found &&
+	    new.identity == old->identity)
+		err = ERR_NONE;
+	if (err)
+		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	return is_same ? retire(check)
+		       : account_edit_store(account, flow, &new, FLOW_DONE);
+}
+
+static struct flow_next retired(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+
+	check->is_retired = true;
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[ASK] = { "ask the account sources", ask, THEN(JUDGE), WAITS_LONG },
+	[JUDGE] = { "judge their answer", judge, THEN(FOLLOWED), TAKES_ERRORS,
+		    WAITS_LONG },
+	[FOLLOWED] = { "ask for the successor", followed,
+		       THEN(SUCCESSOR, STORE), TAKES_ERRORS, WAITS_LONG },
+	[SUCCESSOR] = { "compare its id", successor, THEN(STORE),
+			TAKES_ERRORS },
+	[STORE] = { "store the standing", store, THEN(RETIRED), WAITS_LONG },
+	[RETIRED] = { "note the removal", retired, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("checking an account", steps);
+
+static void finish(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+
+	account_edit_fini(&check->account);
+	flow_resume(check->caller, flow->err);
+}
+
+struct flow_next account_check_await(struct account_check *check,
+				     struct flow *flow, struct slice name,
+				     struct check_rules rules, unsigned next)
+{
+	*check = (struct account_check){ .caller = flow,
+					 .name = name,
+					 .rules = rules };
+	flow_init(&check->flow, flow->node, flow->loop, check);
+	flow_start(&check->flow, &table, finish);
+	return flow_wait(next);
+}

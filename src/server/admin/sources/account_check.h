@@ -1,0 +1,56 @@
+/*
+ * Compares one account with its source, and stores its standing.
+ */
+#ifndef SERVER_SOURCES_ACCOUNT_CHECK_H
+#define SERVER_SOURCES_ACCOUNT_CHECK_H
+
+#include "base/slice_set.h"
+#include "server/admin/sources/succession.h"
+
+/* What a listing has shown. Zeroed at first. */
+struct census {
+	struct slice_set ids; /* of users without an account, and with stamps */
+	struct slice_set listed; /* the ids of the accounts that it names */
+};
+
+void census_add_user(struct census *census,
+		     const struct login_name_found *found);
+void census_add_account(struct census *census, uint64_t user_id);
+void census_fini(struct census *census);
+
+/* What a check may do. Whatever else is due makes it `is_deferred`. */
+struct check_rules {
+	bool any_time; /* it follows a login or a delivery, not a pass */
+	bool marks;    /* accounts as gone or replaced */
+	bool retires;
+	bool awaits_census;
+	const struct census *census; /* or NULL */
+};
+
+/* Zeroed at first. It can be used again. */
+struct account_check {
+	bool is_judged; /* else the rest is not set */
+	enum standing_state state;
+	bool is_found; /* with the right id */
+	bool is_loss;  /* it was present, and is not */
+	bool is_deferred;
+	bool is_retired;
+
+	/* private */
+	struct flow flow;
+	struct flow *caller;
+	struct slice name;
+	struct check_rules rules;
+	struct account_edit account;
+	bool may_retire;
+	struct login_name_found found;
+	struct login_name_found successor;
+	struct succession succession;
+};
+
+/* A step's wait on the main loop, which borrows `name`. */
+must_use struct flow_next
+account_check_await(struct account_check *check, struct flow *flow,
+		    struct slice name, struct check_rules rules, unsigned next);
+
+#endif

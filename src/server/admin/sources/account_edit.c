@@ -1,0 +1,149 @@
+/*
+ * The commands of account_edit.h.
+ */
+#include "server/admin/sources/account_edit.h"
+
+#include "base/log_event.h"
+#include "cluster/access/access.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/profile.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node.h"
+#include "node/settings/source_settings.h"
+#include "server/accounts/login/login_identity.h"
+#include "server/accounts/login/login_owner.h"
+#include "server/admin/admin_json.h"
+
+const char *standing_name(enum standing_state state)
+{
+	static const char *const names[] = {
+		[STANDING_PRESENT] = "present",
+		[STANDING_GONE] = "gone",
+		[STANDING_REPLACED] = "replaced",
+		[STANDING_RENAMED] = "renamed",
+	};
+
+	return names[state];
+}
+
+bool account_edit_load(struct account_edit *edit, const struct node *node,
+		       struct store_txn *txn, const struct directory_user *user)
+{
+	struct standing *standing = &edit->standing;
+	struct directory_history history;
+	struct profile profile;
+
+	if (!login_is_judged_by_source(node, txn, user))
+		return false;
+	buf_clear(&edit->name);
+	buf_add_slice(&edit->name, user->name);
+	edit->id = user->id;
+	edit->bound = login_identity_bound(node, txn, user->name);
+	edit->is_kept = user->no_login || access_is_privileged(txn, user->name);
+	edit->has_standing = standing_find(txn, user->id, standing);
+	standing->state = standing_state(txn, standing);
+	buf_clear(&edit->successor);
+	buf_add_slice(&edit->successor, standing->successor);
+	standing->successor = buf_slice(&edit->successor);
+	if (edit->has_standing)
+		return true;
+	(void)profile_find(txn, user->id, &profile);
+	directory_history_get(txn, user->id, &history);
+	standing->identity = profile.identity;
+	/* An administrator who has renamed it may want to keep it. */
+	standing->was_shown = profile.identity != 0 &&
+			      profile.identity != LOGIN_IDENTITY_NOBODY &&
+			      history.former_name.len == 0;
+	return true;
+}
+
+void account_edit_fini(struct account_edit *edit)
+{
+	buf_fini(&edit->name);
+	buf_fini(&edit->successor);
+}
+
+struct standing account_edit_plan(const struct account_edit *edit,
+				  const struct node *node,
+				  enum standing_state state)
+{
+	struct standing standing = edit->standing;
+
+	if (state == STANDING_PRESENT)
+		standing.since_s = 0;
+	else if (state != standing.state)
+		standing.since_s = node_time_ms(node) / 1000;
+	if (state != STANDING_RENAMED)
+		standing.successor = SLICE_NONE;
+	standing.state = state;
+	standing.hides_shares = state != STANDING_PRESENT &&
+				standing.was_shown && !edit->is_kept &&
+				source_settings_follow(node->settings);
+	return standing;
+}
+
+static void log_state(const struct account_edit *edit,
+		      const struct standing *standing)
+{
+	struct log_event event;
+
+	log_event_begin(&event, "account");
+	log_event_str(&event, "change", standing_name(standing->state));
+	log_event_text(&event, "user", buf_slice(&edit->name));
+	if (standing->state == STANDING_RENAMED)
+		log_event_text(&event, "perhaps_to", standing->successor);
+	log_event_write(&event, LOG_LEVEL_INFO);
+}
+
+struct flow_next account_edit_store(struct account_edit *edit,
+				    struct flow *flow,
+				    const struct standing *standing,
+				    unsigned next)
+{
+	const struct directory_profile_edit command = {
+		.owner = { buf_slice(&edit->name), edit->id },
+		.action = PROFILE_STANDING,
+		.sets_identity = standing->identity != edit->standing.identity,
+		.standing = *standing,
+	};
+
+	if (standing->state != edit->standing.state)
+		log_state(edit, standing);
+	return flow_propose(
+		flow, 0, DIRECTORY_PROFILE_EDIT,
+		directory_profile_edit_encode(&command, flow_command(flow)),
+		next);
+}
+
+static void ran(struct admin_sink *sink, struct admin_reply *reply)
+{
+	flow_resume(container_of(sink, struct account_edit, sink)->flow,
+		    reply->err);
+}
+
+static struct flow_next run(struct account_edit *edit, struct flow *flow,
+			    const char *command, json_t *args, unsigned next)
+{
+	const struct admin_caller caller = { flow->node, "source", NULL };
+
+	field_set(args, "name", buf_slice(&edit->name));
+	field_set(args, "user_id", edit->id);
+	edit->flow = flow;
+	edit->sink = (struct admin_sink){ .end = ran };
+	admin_run(&caller, command, args, &edit->sink);
+	json_decref(args);
+	return flow_wait(next);
+}
+
+struct flow_next account_edit_rename(struct account_edit *edit,
+				     struct flow *flow, struct slice to,
+				     unsigned next)
+{
+	return run(edit, flow, "user.rename", FIELDS("to", to), next);
+}
+
+struct flow_next account_edit_remove(struct account_edit *edit,
+				     struct flow *flow, unsigned next)
+{
+	return run(edit, flow, "user.remove", json_object(), next);
+}

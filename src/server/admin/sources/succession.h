@@ -1,0 +1,44 @@
+/*
+ * Decides whether a user of a source is the owner of an account of another
+ * name, and follows that rename (docs/design/reconciling.md#renames).
+ */
+#ifndef SERVER_SOURCES_SUCCESSION_H
+#define SERVER_SOURCES_SUCCESSION_H
+
+#include "server/accounts/login/login_name.h"
+#include "server/admin/sources/account_edit.h"
+
+/* Zeroed at first. It can be used again. */
+struct succession {
+	struct login_name_found found; /* the user */
+	bool has_renamed;
+	bool is_accounted; /* an account that was present is renamed or held */
+
+	/* private */
+	struct flow flow;
+	void (*done)(void *owner, enum err err);
+	void *owner;
+	struct slice name;
+	struct account_edit holder;
+	struct login_name_found former;
+	bool is_certain;
+};
+
+/*
+ * On the main loop. `name` is borrowed until `done`, which gets:
+ *
+ *   ERR_NONE      the user has the right account now, or needs a new one
+ *   ERR_INUSE     an administrator must decide, as `status` says
+ *   ERR_NOTFOUND  no source has the user
+ *   any other     unknown
+ */
+void succession_start(struct succession *succession, struct node *node,
+		      struct slice name, void (*done)(void *, enum err),
+		      void *owner);
+
+/* The same as a step's wait. */
+must_use struct flow_next succession_await(struct succession *succession,
+					   struct flow *flow, struct slice name,
+					   unsigned next);
+
+#endif

@@ -1,0 +1,309 @@
+#!/usr/bin/env python3
+"""The cluster follows the users that a control panel renames and deletes."""
+
+import contextlib
+import json
+import uuid
+from pathlib import Path
+
+import cluster
+import murder
+import source_site
+from accounts.pam import LATER, login
+from commands.troubles import await_trouble, await_well
+from ldap_server import Directory
+from panel_site import Panel, check_story, salted, send, share, subjects
+from polling import outlast, until
+from source_site import accounts, configure, deliver, section, session
+from users_site import refused
+
+test = murder.Tests()
+
+RETIRE = 'sources.retire_after = "1s";\n'
+
+
+def database(node):
+    return source_site.Sqlite(Path(node.folder, "accounts.db"))
+
+
+@contextlib.contextmanager
+def site(*names, lists=True, settings="", pause_ms=3_600_000):
+    """Each of the users has a message with that name as its subject."""
+    node = source_site.new_node()
+    node.env["MURDER_TUNE"] += f",reconcile_pause_ms={pause_ms}"
+    with node:
+        until(lambda: node.status().get("feature_level", 0) >= 23)
+        panel = Panel(database(node), lists=lists)
+        configure(node, panel.settings + settings)
+        for name in names:
+            assert send(node, panel.add(name), name) == 250
+        yield node, panel
+
+
+def reconcile(node, *options):
+    return node.ctl("source", "reconcile", *options)
+
+
+def states(node):
+    return {user["name"]: user["source_state"] for user in
+            node.ctl("user", "list", "--gone", "--held")["users"]}
+
+
+def sees_shares(node, user):
+    return "Other Users" in session(node, user, "secret").text('LIST "" *')
+
+
+@test
+def a_rename_is_followed_by_whatever_comes_first():
+    with site("ann", "bob", "cay", "dan") as (node, panel):
+        reconcile(node)
+        for old in "ann", "bob", "cay", "dan":
+            panel.rename(old, old + "2")
+        assert send(node, "ann2", "after") == 250
+        assert subjects(node, "bob2") == ["bob"]
+        assert node.ctl("user", "show", "cay2")["former_name"] == "cay"
+        assert reconcile(node)["renamed"] == 1
+        assert accounts(node) == {"ann2", "bob2", "cay2", "dan2"}
+        assert subjects(node, "ann2") == ["ann", "after"]
+        assert send(node, "ann", "old") == 550
+        node.ctl("user", "rename", "ann", "ann2", "--keep-address")
+        assert send(node, "ann", "kept") == 250
+        assert subjects(node, "ann2")[-1] == "kept"
+        node.ctl("verify")
+
+
+@test
+def a_uuid_needs_no_listing():
+    with site("other", lists=False) as (node, panel):
+        assert send(node, panel.add("ann", uuid.uuid4()), "ann") == 250
+        panel.rename("ann", "bob")
+        panel.set("bob", f"password = '{salted('secret')}'")
+        panel.add("ann", uuid.uuid4())
+        assert subjects(node, "bob") == ["ann"]
+        assert subjects(node, "ann") == []
+        refused(node, "sql.iterate_query", "source", "users")
+
+
+@test
+def an_account_that_is_set_aside_stays_aside():
+    with site("other") as (node, panel):
+        assert send(node, panel.add("ann", uuid.uuid4()), "old") == 250
+        share(node, "ann", "other")
+        node.ctl("user", "rename", "ann", "archive")
+        reconcile(node)
+        assert subjects(node, "ann") == [] and sees_shares(node, "other")
+
+
+@test
+def a_doubtful_rename_waits_for_the_administrator():
+    with site("ann", "bob", "other", lists=False) as (node, panel):
+        panel.rename("ann", "ann2")
+        assert send(node, "ann2", "after") == 451
+        assert login(node, "ann2", "secret") == LATER
+        assert "ann2" in await_trouble(node, "account_held")["problem"]
+        assert "renamed to ann2" in node.ctl_text("user", "list", "--held")
+        assert reconcile(node)["held"] == 1
+        node.ctl("user", "rename", "ann", "ann2")
+        assert subjects(node, "ann2") == ["ann"]
+        panel.rename("bob", "stranger")
+        assert send(node, "stranger", "new") == 451
+        node.ctl("user", "add", "stranger", "--external")
+        assert subjects(node, "stranger") == []
+        assert states(node) == {"bob": "gone"}
+        await_well(node)
+
+
+@test
+def users_of_one_second_never_get_each_others_mail():
+    for stored in None, salted("secret"):
+        with site("other") as (node, panel):
+            for name in "ann", "bob":
+                panel.add(name, 1000, stored=stored)
+            assert send(node, "ann", "private") == 250
+            reconcile(node)
+            panel.delete("ann")
+            reconcile(node)
+            if stored:
+                assert send(node, "bob", "hello") == 451
+                node.ctl("user", "add", "bob", "--external")
+            assert subjects(node, "bob") == []
+
+
+@test
+def swapped_names_and_a_reused_name_are_held():
+    with site("ann", "bob", "cay", "other") as (node, panel):
+        reconcile(node)
+        panel.delete("cay")
+        panel.add("cay")
+        assert send(node, "cay", "new") == 451
+        assert "cay" in await_trouble(node, "account_held")["problem"]
+        panel.rename(panel.rename("ann", "swap"), "swap2")
+        panel.rename("bob", "ann")
+        panel.rename("swap2", "bob")
+        reconcile(node)
+        assert states(node) == {"ann": "renamed", "bob": "renamed",
+                                "cay": "replaced"}
+        assert node.status()["accounts"] == {"gone": 0, "held": 3}
+        for old, new in ("ann", "swap"), ("bob", "ann"), ("swap", "bob"):
+            node.ctl("user", "rename", old, new)
+        node.ctl("user", "rename", "cay", "cay.old")
+        assert [subjects(node, name) for name in ("ann", "bob", "cay")] == [
+            ["bob"], ["ann"], []]
+        await_well(node)
+
+
+@test
+def a_gone_users_shares_disappear_and_return():
+    with site("ann", "bob", pause_ms=200) as (node, panel):
+        share(node, "ann", "bob")
+        reader = session(node, "bob", "secret")
+        reader.ok('SELECT "Other Users/ann"')
+        panel.set("ann", "active = 0")
+        until(lambda: states(node) == {"ann": "gone"})
+        assert not sees_shares(node, "bob")
+        with contextlib.suppress(EOFError, OSError):
+            assert "shared" not in str(reader.command("FETCH 1:* BODY.PEEK[]"))
+        assert "shares are hidden" in node.ctl_text("user", "show", "ann")
+        assert "user list --gone" in node.ctl_text("status")
+        await_well(node)
+        panel.set("ann", "active = 1")
+        until(lambda: sees_shares(node, "bob"))
+        configure(node, panel.settings + "sources.follow = false;\n")
+        panel.delete("ann")
+        until(lambda: states(node) == {"ann": "gone"})
+        assert sees_shares(node, "bob")
+
+
+@test
+def an_upgraded_cluster_chooses_to_follow():
+    with site("other", settings="sources.follow = false;\n") as (node, panel):
+        assert send(node, panel.add("ann", uuid.uuid4()), "old") == 250
+        panel.rename("ann", "bob")
+        assert reconcile(node)["gone"] == 1
+        configure(node, panel.settings)
+        assert reconcile(node)["renamed"] == 1
+
+
+@test
+def only_deleted_users_are_retired():
+    spared = "inactive", "team", "archived", "renamed", "other"
+    with site("gone", *spared, settings=RETIRE) as (node, panel):
+        node.ctl("user", "add", "future", "--external")
+        node.ctl("user", "set", "team", "--no-login")
+        node.ctl("user", "rename", "archived", "archived.old")
+        for name in "gone", "team", "archived":
+            panel.delete(name)
+        panel.set("inactive", "active = 0")
+        panel.rename("renamed", "unsure")
+        assert reconcile(node)["retired"] == 0
+        until(lambda: reconcile(node)["retired"] == 1)
+        outlast(2)
+        assert reconcile(node)["retired"] == 0
+        assert accounts(node) == {"inactive", "team", "archived.old", "future",
+                                  "renamed", "other"}
+        node.ctl("mailbox", "undelete", "user.gone")
+        assert reconcile(node)["retired"] == 0
+        node.ctl("verify")
+
+
+@test
+def a_wrong_source_retires_nobody():
+    users = [f"u{number}" for number in range(9)]
+    with site(*users, settings=RETIRE) as (node, panel):
+        panel.delete("u0")
+        reconcile(node)
+        outlast(2)
+        with panel.down():
+            refused(node, "incomplete", "source", "reconcile")
+        panel.run("UPDATE mailbox SET active = 0;")
+        refused(node, "incomplete", "source", "reconcile")
+        panel.run("UPDATE mailbox SET active = 1 WHERE username > 'u6';")
+        until(lambda: "--accept" in node.run_ctl("source", "reconcile").stderr)
+        await_trouble(node, "accounts_unreconciled")
+        panel.run("UPDATE mailbox SET active = 1;")
+        for wrong, text in (("SELECT username FROM mailbox WHERE 0", "most"),
+                            ("SELECT created FROM mailbox", "no column"),
+                            ("SELECT username FROM lost", "no such table")):
+            configure(node, panel.settings.replace(
+                json.dumps("SELECT username FROM mailbox"), json.dumps(wrong))
+                + RETIRE)
+            refused(node, text, "source", "reconcile")
+        assert accounts(node) == set(users) and states(node) == {"u0": "gone"}
+        configure(node, panel.settings)
+        panel.run("DELETE FROM mailbox WHERE username < 'u7';")
+        assert reconcile(node, "--accept")["gone"] == 7
+        await_well(node)
+
+
+@test
+def commands_know_a_user_before_the_first_login():
+    with site("other") as (node, panel):
+        for name in "ann", "bob", "cay", "dan":
+            panel.add(name)
+        assert node.ctl_text("source", "users").split() == [
+            "other", "ann", "bob", "cay", "dan"]
+        node.ctl("vacation", "off", "ann")
+        node.ctl("alias", "add", "all", "bob", "cay")
+        refused(node, "does not exist", "user", "remove", "dan")
+        refused(node, "does not exist", "user", "show", "nobody")
+        with panel.down():
+            refused(node, "no answer", "user", "show", "dan")
+        assert accounts(node) == {"other", "ann", "bob", "cay"}
+
+
+@test
+def ldap_and_a_passwd_file_are_followed_too():
+    with Directory() as ldap, site() as (node, _):
+        path = Path(node.folder, "users")
+        path.write_text("".join(
+            f"{name}:{salted('secret')}::::::account_id={name}\n"
+            for name in ("kim", "lee", "max", "ned")))
+        configure(node, ldap.preset() + section("passwd_file", path=str(path)))
+        for name in "eve", "fay", "gus":
+            ldap.entries[ldap.person(name)]["objectguid"] = [name]
+        for name in "eve", "fay", "gus", "kim", "lee", "max", "ned":
+            assert deliver(node, name) == 250
+        reconcile(node)
+        for name in "eve", "fay":
+            ldap.remove(name)
+        ldap.entries[ldap.person("eva")]["objectguid"] = ["eve"]
+        path.write_text(path.read_text().replace("kim:", "kai:")
+                        .replace("lee:", "#lee:"))
+        assert reconcile(node)["renamed"] == 2
+        assert states(node) == {"fay": "gone", "lee": "gone"}
+        assert {"eva", "kai"} <= accounts(node)
+
+
+@test
+def another_node_takes_over_the_passes():
+    with cluster.Cluster(3, "mail_groups = 1;", env={
+            "MURDER_TUNE": "reconcile_pause_ms=200"}) as nodes:
+        panel = Panel(database(nodes[0]))
+        for node in nodes:
+            configure(node, panel.settings)
+        for name in "ann", "bob":
+            assert send(node, panel.add(name), name) == 250
+        nodes[0].stop()
+        panel.delete("ann")
+        until(lambda: states(nodes[2]) == {"ann": "gone"})
+
+
+@test
+def nobody_gets_another_persons_mail():
+    with source_site.new_node() as node:
+        check_story([node], database(node), seed=2, steps=60)
+
+
+@test
+def nor_in_long_stories_on_three_nodes():
+    for seed in range(3, 9):
+        with cluster.Cluster(3, "mail_groups = 2;", env={
+                "MURDER_TUNE": "reconcile_pause_ms=300,probe_ms=500"},
+                login='plain_without_tls = true; delay = "0s"; '
+                      "failures_per_user = 0; failures_per_address = 0;"
+                ) as nodes:
+            check_story(nodes.nodes, database(nodes[0]), seed, steps=200)
+            nodes[0].ctl("verify")
+
+
+test.run()
