@@ -462,9 +462,24 @@ def ldap_takes_over_when_a_user_leaves_the_backend() -> None:
             assert ok(imap.select("INBOX")) == [b"2"]
 
 
+def a_rename_is_found_in_a_listing_of_several_pages() -> None:
+    with site() as (ldap, node):
+        ldap.apply("\n".join(
+            f"dn: {slapd_server.dn_of(name)}\nchangetype: add\n"
+            f"objectClass: inetOrgPerson\nuid: {name}\ncn: a\nsn: a\n"
+            for name in map("u{}".format, range(600))))
+        assert len(node.ctl("source", "users")["users"]) == 601
+        assert deliver(node, "jane") == deliver(node, "u0") == 250
+        ldap.modify(slapd_server.dn_of("jane"), "changetype: modrdn\n"
+                    "newrdn: uid=janet\ndeleteoldrdn: 1\n")
+        assert node.ctl("source", "reconcile")["renamed"] == 1
+        assert set(users(node)) == {"janet", "u0"}
+
+
 if __name__ == "__main__":
     if REASON := slapd_server.missing():
         print("ok all # SKIP " + REASON)
     else:
+        test(a_rename_is_found_in_a_listing_of_several_pages)
         ldap_cases.add_cases(test, Slapd)
         test.run()

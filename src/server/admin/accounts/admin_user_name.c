@@ -7,6 +7,7 @@
 
 #include "auth/keys.h"
 #include "base/text/printable.h"
+#include "cluster/access/access.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/accounts/user_lookup.h"
@@ -49,6 +50,12 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 	struct provision *provision = flow->owner;
 	struct directory_user user;
 
+	/* A rename was followed. A token's scope was checked before that. */
+	if (provision->name.len > 0 &&
+	    user_names_resolve(flow->node->settings, txn, provision->name,
+			       &user) &&
+	    access_is_privileged(txn, user.name))
+		return ERR_INUSE;
 	while (people_list_next(&provision->rest, &provision->name))
 		if (!user_names_resolve(flow->node->settings, txn,
 					provision->name, &user))
@@ -97,7 +104,11 @@ static void provided(struct flow *flow)
 {
 	const struct provision *provision = flow->owner;
 
-	if (flow->err)
+	if (flow->err == ERR_INUSE)
+		admin_fail(provision->call, flow->err,
+			   "\"%.*s\" has just been renamed; repeat the command",
+			   SLICE_FMT(provision->name));
+	else if (flow->err)
 		admin_fail(provision->call, flow->err,
 			   "\"%.*s\" has no account, and an account source "
 			   "gave no answer; try again later",

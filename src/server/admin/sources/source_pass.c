@@ -251,7 +251,7 @@ static struct flow_next list(struct flow *flow)
 {
 	struct source_pass *pass = flow->owner;
 
-	if (pass->deferred.len == 0)
+	if (pass->deferred.len == 0 && !pass->always_lists)
 		return flow_end(flow, ERR_NONE);
 	if (!pass->rules.awaits_census)
 		return flow_go(flow, DEFERRED);

@@ -20,6 +20,7 @@
 struct source_pass {
 	/* set by the caller */
 	bool accepts; /* any number of missing users */
+	bool always_lists;
 	bool is_stopped;
 	void (*progress)(struct source_pass *pass, const char *step,
 			 uint64_t done, uint64_t of); /* or NULL */
