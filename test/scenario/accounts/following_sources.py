@@ -10,6 +10,7 @@ import cluster
 import murder
 import source_site
 from accounts.pam import LATER, login
+from api_client import Api, new_token, with_api
 from commands.troubles import await_trouble, await_well
 from ldap_server import Directory
 from panel_site import Panel, check_story, salted, send, share, subjects
@@ -249,6 +250,20 @@ def commands_know_a_user_before_the_first_login():
         with panel.down():
             refused(node, "no answer", "user", "show", "dan")
         assert accounts(node) == {"other", "ann", "bob", "cay"}
+
+
+@test
+def a_domains_token_sets_a_vacation_before_the_first_login():
+    with with_api(source_site.new_node()) as node:
+        panel = Panel(database(node))
+        configure(node, panel.settings + 'smtp.relay = "127.0.0.1:9";\n')
+        node.ctl("domain", "add", "a.test")
+        api = Api(node, new_token(node, "panel", "--domain", "a.test"))
+        away = {"subject": "Away", "text": "Back soon"}
+        for user, status in (panel.add("ann@a.test"), 200), (
+                panel.add("bob@b.test"), 403), ("nobody@a.test", 404):
+            assert api.send("PUT", f"/users/{user}/vacation", away)[0] == status
+        assert accounts(node) == {"ann@a.test"}
 
 
 @test
