@@ -1463,6 +1463,46 @@ are served through this cluster. These commands need feature level 6.
 These commands move mail from a foreign backend into this cluster while it is in
 use. The backend needs a proxy user, and is only read.
 
+*cutover* [_option_...]
+	Lead through the move from an old server. The steps run up to the first that
+	is not done. Their states are printed, with the lines for Dovecot and Postfix
+	and the next command. It can be run again at any time, on any node.
+
+	*--imap*, *--lmtp*, *--pop3*, *--sieve*, *--tls*, *--lmtp-tls*, *--ca* and
+	*--user* add the old server as the default backend _old_, or change it, as
+	in *backend add*.
+
+	*--users* _file_ lists the old server's users, one on each line; _-_ is
+	standard input. The default is those of the account source.
+
+	*--mta* _host_:_port_,... sends a probe by SMTP to one user of each domain,
+	and waits until the cluster has received it. _none_ skips this check.
+	*--probe-to* _address_,... chooses the users. Both are remembered.
+	*--probe-wait* _seconds_ replaces the limit of 30.
+
+	*--move* states that all clients connect to the cluster. The probes are
+	repeated, and all users and public folders are migrated. *--finish* also
+	fetches late mail, compares both sides, and removes all backends. It stops
+	while a user has not moved.
+
+	*--no-old-server* ends the deferral of logins and mail that
+	*migrate.old_server* causes. It is refused while there is a backend.
+
+	*--dry-run* changes nothing and sends no probe. With *--move* it reports what
+	would stop a user.
+
+	*--jobs*, *--exclude*, *--passwords*, *--no-password*, *--merge*,
+	*--shared-seen*, *--accept-unchecked*, *--accept-wider-rights* and
+	*--accept-loss* are as for *migrate user*. The last also accepts the errors
+	of the comparison, and does not apply to public folders.
+
+	The exit status is 1 if a step fails, or if the step that *--mta*, *--move*
+	or *--finish* asks for is not done. With *--json*, _finished_ says whether
+	the move is over. Each of the _steps_ has a _name_, a _text_ and a _state_:
+	_done_, _warning_, _to_do_, _failed_ or _later_. Each of the _instructions_
+	has a _text_ and _lines_, and _next_ is the next command. _migrations_ and
+	_kinds_ are as for *migrate user*, but only with failures and findings.
+
 *migrate user* _user_... | *--all* [_option_...]
 	Copy each user's folders with their UIDs, UIDVALIDITY, flags, keywords,
 	dates, subscriptions, special use, ACLs and quota. When little is left, the
@@ -2047,6 +2087,7 @@ _troubles_
 	  keeps failing
 	- _account_held_: the user of an account has changed in its source
 	- _accounts_unreconciled_: the accounts cannot be compared with their sources
+	- _old_server_: logins and mail are deferred until *cutover* has run
 	- _restore_unfinished_: a restore is running or was interrupted
 	- _node_returned_: a node that was given up as lost is back
 	- _deleted_mail_: a recipient's deleted folders make it defer mail

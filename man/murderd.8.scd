@@ -486,6 +486,10 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 *event=forward*
 	A foreign *backend* has accepted the message for *recipient*, with *reply*.
 
+*event=probe*
+	A probe of *murderctl cutover* has arrived, and is not stored. Fields:
+	*recipient*, *message_id*.
+
 *event=forward_lost*
 	The connection to a *backend* ended after the whole message was sent.
 	*event=delivery_unknown* follows.

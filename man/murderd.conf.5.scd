@@ -75,6 +75,7 @@ These settings are local, and may differ between nodes:
   *threads* and *search*
 - *data*, *admin_socket*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
   *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
+  *migrate.old_server*,
   *idle_timeout*, *idle_notify*, *jmap.url* and *autoconfig.servers*
 - *store.map_size*, *store.wal_segment*, *store.wal_keep*, *store.inline_max*,
   *store.fill_limit*, *store.space_min*, *store.bodies*, *store.scrub* and
@@ -1315,6 +1316,15 @@ Set these alike on all nodes.
 	*murderctl user import* refuses a line that it may have misread, such as one
 	with an unknown column that looks like a lock. With false it only warns.
 	Default: true, but false in a cluster that was created below feature level 12.
+
+*migrate.old_server*
+	_dovecot-2.3_, _dovecot-2.4_ or _cyrus_: the server from which the site moves.
+	*murderctl import-config* sets it. Logins and mail get a temporary error until
+	the old server is a backend, and so do those of users who were created here
+	until it was asked about them. *murderctl init* records the value for all
+	nodes. It has no effect after *murderctl cutover --finish* or
+	*--no-old-server*, or in a cluster that was created below feature level 23.
+	Default: _none_.
 
 *migrate.require_search*
 	If true, *murderctl backend remove* and *murderctl migrate user* fail when a

@@ -181,15 +181,25 @@ struct slice ctl_option_noun(int count, char *const *words)
 	return slice_str(count > 0 ? words[0] : "");
 }
 
+/* `cutover` runs the commands of two other nouns, with their options. */
+static bool belongs_to(const struct ctl_option *option, struct slice noun)
+{
+	if (!option->noun)
+		return false;
+	return slice_eq(slice_str(option->noun), noun) ||
+	       (slice_eq(noun, SLICE_LIT("cutover")) &&
+		(strcmp(option->noun, "backend") == 0 ||
+		 strcmp(option->noun, "migrate") == 0));
+}
+
 bool ctl_option_is_known(enum ctl_option_id id, struct slice noun)
 {
 	const struct ctl_option *option = &ctl_options[id];
 
 	if (option->noun)
-		return slice_eq(slice_str(option->noun), noun);
+		return belongs_to(option, noun);
 	for (int i = OPT_NONE + 1; i < OPT_COUNT; i++)
-		if (ctl_options[i].noun &&
-		    slice_eq(slice_str(ctl_options[i].noun), noun) &&
+		if (belongs_to(&ctl_options[i], noun) &&
 		    strcmp(ctl_options[i].name, option->name) == 0)
 			return false;
 	return true;

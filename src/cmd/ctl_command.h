@@ -16,7 +16,7 @@
 #define CTL_DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
 #define CTL_KEYS_MAX 4       /* arguments that go into a request */
-#define CTL_USES_MAX 20      /* options of one command */
+#define CTL_USES_MAX 28      /* options of one command */
 #define CTL_EXCLUDES_MAX 64  /* times that --exclude may be given */
 #define CTL_LETTERS_MAX 2    /* short spellings of one option */
 #define CTL_ARGS_ANY INT_MAX /* as `max`: no limit */

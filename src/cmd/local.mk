@@ -71,6 +71,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/setup/ctl_setup_ask.c
 
 include $(srcdir)/src/cmd/backup/local.mk
+include $(srcdir)/src/cmd/cutover/local.mk
 include $(srcdir)/src/cmd/dav/local.mk
 include $(srcdir)/src/cmd/migrate/local.mk
 include $(srcdir)/src/cmd/salvage/local.mk

@@ -180,6 +180,21 @@ static void report_section(const struct report *report,
 	}
 }
 
+/* Before conf_normalize. Dovecot 2.4 does not start without that setting. */
+static void convert_old_server(const struct conf *conf, struct draft *draft)
+{
+	const char *kind = "cyrus";
+
+	if (conf->server == CONF_DOVECOT)
+		kind = conf_find(&conf->top, "dovecot_config_version")
+			       ? "dovecot-2.4"
+			       : "dovecot-2.3";
+	draft_set(draft, "migrate.old_server", slice_str(kind));
+	draft_comment(draft, "migrate.old_server",
+		      "Logins and mail are deferred until `murderctl cutover` "
+		      "knows the old server.");
+}
+
 void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 	     void *arg)
 {
@@ -187,6 +202,7 @@ void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 				 CONVERT_LOSS };
 	struct buf name = { 0 };
 
+	convert_old_server(conf, draft);
 	if (conf->server == CONF_DOVECOT) {
 		report.reasons = convert_dovecot_reasons;
 		conf_normalize(conf);
@@ -204,8 +220,8 @@ void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 		convert_cyrus_sso(conf, draft);
 		convert_cyrus_sieve(conf, draft);
 	}
-	draft_step(draft, "Bring the mail over; see docs/migration.md or "
-			  "docs/importing.md.");
+	draft_step(draft, "Bring the mail over, as in docs/moving.md: "
+			  "murderctl cutover");
 	for (; report.effect <= CONVERT_NONE; report.effect++) {
 		buf_clear(&name);
 		report_section(&report, &conf->top, &name);

@@ -206,6 +206,10 @@ static void print_next_steps(struct setup *setup)
 		       "    murderctl setup --cluster join%s\n",
 		       setup->imports ? "copy the imported files and " : "",
 		       buf_cstr(&options));
+	if (setup->imports)
+		printf("Then move the mail; until then, logins and mail are "
+		       "deferred:\n    murderctl%s cutover\n",
+		       config);
 	buf_fini(&options);
 }
 

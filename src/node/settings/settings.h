@@ -47,6 +47,14 @@ enum settings_confirm {
 	SETTINGS_CONFIRM_AUTO,          /* only in the file: the default */
 };
 
+/* The server from which the site moves: migrate.old_server. */
+enum settings_old_server {
+	SETTINGS_OLD_NONE,
+	SETTINGS_OLD_DOVECOT_23,
+	SETTINGS_OLD_DOVECOT_24,
+	SETTINGS_OLD_CYRUS,
+};
+
 /* The lists of SASL mechanisms. */
 enum settings_sasl {
 	SETTINGS_SASL_DEFAULT, /* for a protocol without a list */
@@ -276,6 +284,7 @@ struct settings {
 	bool share_across_domains;     /* users may, with separate ones */
 	bool strict_user_import;       /* refuses lines that may be misread */
 	bool require_search; /* server/migration/migrate/left_behind.h */
+	unsigned old_server; /* enum settings_old_server */
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"

@@ -33,6 +33,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/accounts/admin_user_name.h \
 	src/server/admin/backends/admin_backend.c \
 	src/server/admin/backends/admin_backend_check.c \
+	src/server/admin/backends/admin_cutover.c \
+	src/server/admin/backends/admin_cutover.h \
 	src/server/admin/backends/admin_pull.c \
 	src/server/admin/backends/admin_routes.c \
 	src/server/admin/backends/admin_way_back.c \

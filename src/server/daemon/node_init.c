@@ -20,6 +20,7 @@
 #include "node/core/node_peers.h"
 #include "node/flow/flow.h"
 #include "raft/apply/slots.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/admin/health/troubles.h"
@@ -155,6 +156,11 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 	    !new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
 		return put_number(op, NEW_DEFAULTS_SETTING,
 				  member.feature_level);
+	if (move_guard_kind(op->node, txn) != SETTINGS_OLD_NONE &&
+	    !directory_setting_find(txn, SLICE_LIT(MOVE_SETTING_FROM), &value))
+		return put_text(
+			op, MOVE_SETTING_FROM,
+			move_guard_kind_name(move_guard_kind(op->node, txn)));
 	for (uint32_t number = 0; number < count; number++)
 		if (!directory_group_find(txn, number, &group))
 			return put_group(op, number);

@@ -219,14 +219,12 @@ def move(db, old, nodes, mta):
     assert "SQL: found " + JANE in node.ctl_text("user", "test", JANE)
     node.ctl("domain", "add", "example.org")
     old.register(node, "old", "--default")
-    node.ctl("backend", "check", "old")
+    node.ctl("cutover", "--mta", f"127.0.0.1:{mta.smtp_port}")
     send(mta, JANE)
     client = session(nodes[1], JANE)
     assert ok(client.select()) == [b"2"]
-    node.ctl("migrate", "user", "-",
-             stdin=db.run("SELECT username FROM mailbox WHERE active"))
-    node.ctl("migrate", "verify", "--all")
-    node.ctl("backend", "remove", "old")
+    node.ctl("cutover", "--finish", "--users", "-",
+             stdin=db.run("SELECT username FROM mailbox"))
     old.kill()
     assert ok(client.select()) == [b"2"]
     assert ok(session(nodes[2], JANE).select()) == [b"2"]

@@ -1,5 +1,5 @@
-"""The administrator's steps from docs/install.md and docs/migration.md. Only
-the errors about write-only folders are accepted."""
+"""The administrator's steps from docs/install.md and docs/moving.md. Only the
+errors about write-only folders are accepted."""
 
 import json
 import re
@@ -8,6 +8,8 @@ from pathlib import Path
 
 import interop
 from interop import murder
+
+from fake_mta import Mta  # of the scenarios
 
 from . import client, judge
 from .plan import PASSWORD
@@ -50,22 +52,27 @@ class Move:
             if command and (imports or "user import" not in step):
                 self.node.ctl(*shlex.split(command[1]), stdin=PASSWORD)
 
-    def migrate(self, *words, stdin=""):
-        status, answer = self.node.try_ctl("migrate", *words,
-                                           *self.old.options, stdin=stdin)
+    def findings_of(self, answer):
         assert "migrations" in answer, answer
-        found = [{**one, "tree": tree["name"]} for tree in answer["migrations"]
-                 for one in tree["findings"]]
-        if "--dry-run" not in words:
-            errors = [one["cure"] for one in found if one["loss"]]
-            if status and errors and UNCHECKED not in words and all(
-                    "doveadm acl debug" in cure for cure in errors):
-                self.findings += found
-                return self.migrate(*words, UNCHECKED, stdin=stdin)
-            assert status == 0, (words, [one for one in found if one["loss"]]
-                                 or answer)
-            self.findings += found
-        return found
+        return [{**one, "tree": tree["name"]} for tree in answer["migrations"]
+                for one in tree["findings"]]
+
+    def dry_run(self, *words, stdin=""):
+        return self.findings_of(self.node.try_ctl(
+            "migrate", *words, "--dry-run", *self.old.options, stdin=stdin)[1])
+
+    def cutover(self, *words):
+        status, answer = self.node.try_ctl(
+            "cutover", "--users", "-", *words, *self.old.options,
+            stdin="\n".join(self.plan.users))
+        found = self.findings_of(answer)
+        self.findings += found
+        errors = [one["cure"] for one in found if one["loss"]]
+        if status and errors and UNCHECKED not in words and all(
+                "doveadm acl debug" in cure for cure in errors):
+            return self.cutover(*words, UNCHECKED)
+        assert status == 0, (words, answer)
+        return answer
 
     def prepare(self):
         node, plan = self.node, self.plan
@@ -73,14 +80,14 @@ class Move:
         for domain in self.old.separate_domains:
             node.ctl("domain", "add", domain)
         self.old.go_behind(node)
+        self.cutover()
         for user in plan.users:
             if user not in plan.absent:
                 client.Session(self.service, user).logout()
         for group, members in plan.groups.items():
             node.ctl("acl-group", "add", group, *members)
-        cures = {one["cure"] for one in self.migrate(
-            "user", "-", "--dry-run", stdin="\n".join(plan.users))
-            if one["loss"]}
+        cures = {one["cure"] for one in self.dry_run(
+            "user", "-", stdin="\n".join(plan.users)) if one["loss"]}
         for cure in sorted(cures):
             if command := re.fullmatch(r"run `murderctl (.*)`", cure):
                 node.ctl(*shlex.split(command[1]))
@@ -92,7 +99,7 @@ class Move:
             tree = (("shared", key.path[0], "--user", keeper) if key.public
                     else ("user", keeper))
             with self.old.with_entry(key, identifier, rights) as name:
-                found = self.migrate(*tree, "--dry-run")
+                found = self.dry_run(*tree)
                 hidden = f"{keeper} {name}" in self.old.hidden_folders()
             reported = any(one["folder"] == judge.internal_name(key)
                            for one in found if one["loss"])
@@ -103,18 +110,13 @@ class Move:
     def run(self):
         plan = self.plan
         self.repair_lockouts()
-        self.migrate("user", *(user for user in plan.users
-                               if user not in plan.absent))
+        self.cutover("--move", "--mta", Mta(self.node).address, "--probe-to",
+                     plan.users[0] + ("" if "@" in plan.users[0]
+                                      else "@" + self.old.default_domain),
+                     *["--no-password"] * bool(plan.absent))
         for user in plan.absent:
-            self.migrate("user", user, "--no-password")
             self.node.ctl("user", "passwd", user, stdin=PASSWORD)
-        for owner, top in sorted({(key.owner, key.path[0])
-                                  for key in plan.folders if key.public}):
-            self.migrate("shared", top + owner, "--user", plan.keepers[owner])
-        _, answer = self.node.try_ctl("migrate", "verify", "--all")
-        assert not any(kind["errors"] for kind in answer["kinds"]), answer
         for user in plan.users:  # confirms the learned password
             client.Session(self.service, user).logout()
-        backend, = self.node.ctl("backend", "list")["backends"]
-        self.node.ctl("backend", "remove", backend["name"])
+        assert self.cutover("--finish")["finished"]
         self.old.stand_alone()

@@ -91,6 +91,7 @@ def quota_status_warnings_and_spam_training() -> None:
 def dovecot_2_3_with_its_ldap_file() -> None:
     result = convert(*sample("dovecot-2.3"))
     expect(result["config"], """
+        migrate.old_server = "dovecot-2.3";
         hostname = "mail.example.org"
         listen.imaps = [ "*:993", "192.0.2.1:10993 proxy_protocol", \
 "[2001:db8::1]:10993 proxy_protocol" ]
@@ -150,6 +151,7 @@ key = "/etc/ssl/b.key"; } )
 def dovecot_2_4_with_a_hidden_key() -> None:
     done = convert(*sample("dovecot-2.4"), options=())
     expect(done.stdout, """
+        migrate.old_server = "dovecot-2.4";
         listen.imap = [ "192.0.2.1:143" ]
         listen.imaps = [ "192.0.2.1:993" ]
         listen.sieve = [ "192.0.2.1:4190" ]
@@ -178,6 +180,7 @@ def dovecot_2_4_with_a_hidden_key() -> None:
 def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
     result = convert(*sample("cyrus"))
     expect(result["config"], """
+        migrate.old_server = "cyrus";
         hostname = "imap.example.org"
         listen.imap = [ "[::1]:143" ]
         listen.imaps = [ "*:993" ]
@@ -286,7 +289,8 @@ def losses(result: Any) -> list[str]:
 @test
 def both_versions_of_dovecot_give_the_same_behaviour() -> None:
     old, new = convert(*sample("habits-2.3")), convert(*sample("habits-2.4"))
-    assert settings_in(old["config"]) == settings_in(new["config"]), (old, new)
+    assert settings_in(old["config"].replace("-2.3", "-2.4")) == settings_in(
+        new["config"]), (old, new)
     expect_among(new["config"], """
         listen.imap = [ "*:143" ]
         login.plain_networks = [ "127.0.0.1", "::1", "2001:db8::/32", \

@@ -16,6 +16,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/sso_settings.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/core/conn/dialog.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/accounts/login/client_login.h"
@@ -283,6 +284,12 @@ static struct flow_next look(struct flow *flow)
 	}
 	if (flow_read(flow, 0, login_check_load))
 		return flow_end(flow, ERR_UNAVAILABLE);
+	if (check->awaits_backend && check->refreshed)
+		return unavailable(check, MOVE_GUARD_WHY);
+	if (check->awaits_backend) {
+		check->refreshed = true;
+		return flow_read_index(flow, 0, LOOK);
+	}
 	/* An attempt that must wait costs no hashing. */
 	wait_ms = login_guard_wait_ms(guard_of(check), now_ms(check),
 				      &check->attempt);
@@ -560,7 +567,8 @@ static struct flow_next decide(struct flow *flow)
 {
 	struct check *check = flow->owner;
 
-	if ((!check->right || !check->enabled || check->forbidden) &&
+	if ((!check->right || !check->enabled || check->forbidden ||
+	     check->is_guarded) &&
 	    !check->refreshed)
 		return flow_read_index(flow, 0, RECONSIDER);
 	if (!check->right)
@@ -574,6 +582,8 @@ static struct flow_next decide(struct flow *flow)
 				       check->why);
 		return flow_end(flow, check->forbidden);
 	}
+	if (check->is_guarded)
+		return unavailable(check, MOVE_GUARD_WHY);
 	if (check->user.credential != 0)
 		last_logins_note_use(flow->node->server->last_logins,
 				     &check->user);
@@ -816,7 +826,8 @@ static const struct flow_step steps[] = {
 	[RESOLVE] = { "resolve the name in LDAP", resolve,
 		      THEN(BEGIN, TAKE_PLACE) },
 	[BEGIN] = { "refresh a stale directory", begin, THEN(LOOK) },
-	[LOOK] = { "read the user", look, THEN(VERIFY, DELAY), TAKES_ERRORS },
+	[LOOK] = { "read the user", look, THEN(LOOK, VERIFY, DELAY),
+		   TAKES_ERRORS },
 	[RELOAD] = { "read the user again", reload, THEN(VERIFY) },
 	[VERIFY] = { "check the password", verify,
 		     THEN(RELOAD, TAKE_PLACE, REMEMBER, JUDGE) },

@@ -59,6 +59,10 @@ struct check {
 	bool lacks_identity;
 	bool target_is_bound; /* so its id is looked up too */
 
+	/* move_guard.h: before the password is checked, or after it */
+	bool awaits_backend;
+	bool is_guarded;
+
 	/* what the user may do here */
 	enum err forbidden;       /* ERR_NONE: the login is allowed */
 	const char *why;          /* of `forbidden`, for the log */

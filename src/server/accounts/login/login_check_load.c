@@ -8,6 +8,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_actor.h"
 #include "server/accounts/login/login_check_impl.h"
 #include "server/accounts/login/login_identity.h"
@@ -332,6 +333,33 @@ static void load_source_rules(struct check *check, struct store_txn *txn)
 	check_identity(check, txn);
 }
 
+/*
+ * Without a backend, the old server's passwords cannot be checked. `actor` is
+ * NULL if there is no such account.
+ */
+static void load_move_guard(struct check *check, struct store_txn *txn,
+			    const struct directory_user *actor)
+{
+	const struct login *login = check->request.login;
+	const struct node *node = node_of(check);
+	bool is_for_status_page = login->elsewhere && login->serves == 0;
+	struct directory_user target;
+
+	check->awaits_backend = check->is_guarded = false;
+	if (login->role == LOGIN_ROLE_SERVER ||
+	    login->role == LOGIN_ROLE_DELIVERY || is_for_status_page ||
+	    check->foreign.route.way != LOGIN_WAY_LOCAL ||
+	    move_guard_kind(node, txn) == SETTINGS_OLD_NONE)
+		return;
+	if (check->target.id == 0)
+		check->is_guarded =
+			actor && move_guard_defers(node, txn, actor);
+	else if (directory_user_find(txn, check->target.name, &target))
+		check->is_guarded = move_guard_defers(node, txn, &target);
+	check->awaits_backend = (!actor || check->is_guarded) &&
+				move_guard_awaits_backend(node, txn);
+}
+
 enum err login_check_load(struct flow *flow, struct store_txn *txn)
 {
 	struct check *check = flow->owner;
@@ -387,5 +415,6 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 		check->distrusts_backend && login_has_own_password(txn, &row);
 	load_profile(check, txn, has_credential ? &credential : NULL);
 	load_source_rules(check, txn);
+	load_move_guard(check, txn, found ? &row : NULL);
 	return ERR_NONE;
 }

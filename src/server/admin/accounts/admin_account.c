@@ -16,6 +16,7 @@
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/backends/admin_cutover.h"
 #include "server/admin/backends/admin_way_back.h"
 
 /* Would the request change the backend of a user who is being migrated? */
@@ -66,9 +67,16 @@ static bool may_hide(struct admin_call *call, const struct directory_user *user)
 	return true;
 }
 
+static void settle(struct admin_call *call)
+{
+	admin_cutover_settle_user(call, admin_done);
+}
+
 static void bind_changed(struct admin_call *call)
 {
-	if (admin_given(call, "reset_identity") || admin_given(call, "local"))
+	if (admin_given(call, "local"))
+		admin_bind_changed(call, settle);
+	else if (admin_given(call, "reset_identity"))
 		admin_bind_changed(call, admin_done);
 	else
 		admin_done(call);

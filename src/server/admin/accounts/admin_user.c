@@ -9,6 +9,7 @@
 #include "cluster/directory/mailboxes/rights.h"
 #include "node/settings/new_folders.h"
 #include "node/core/node_read.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_call.h"
@@ -69,6 +70,19 @@ static bool has_default_backend(const struct node *node)
 	return found;
 }
 
+static bool is_guarded(const struct admin_call *call)
+{
+	struct store_txn *txn;
+	bool guarded;
+
+	if (admin_is(call, "mailbox", "no") ||
+	    !node_read_begin(call->node, 0, &txn))
+		return false;
+	guarded = move_guard_kind(call->node, txn) != SETTINGS_OLD_NONE;
+	store_end(&txn);
+	return guarded;
+}
+
 static void report_added(struct admin_call *call)
 {
 	admin_ok(call, FIELDS("group", call->user.group));
@@ -89,6 +103,10 @@ static void added(struct admin_call *call)
 		warning = "the user lives in this cluster, and no longer sees "
 			  "any mail under this name on the default backend; to "
 			  "change that, use `user set --backend`";
+	if (is_guarded(call))
+		warning = "logins and mail are deferred until `murderctl "
+			  "cutover` has found the user on the old server; for "
+			  "a new user, run `murderctl user set USER --local`";
 	if (acl_is_word(admin_name(call)))
 		warning = "mailboxes cannot be shared with this user: in an "
 			  "access list the name means the owner of the mailbox";

@@ -16,6 +16,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/backends/admin_cutover.h"
 #include "server/migration/migrate/left_behind.h"
 #include "server/migration/migrate/source_names.h"
 
@@ -456,6 +457,11 @@ static void removed(struct admin_call *call)
 		 FIELDS("warning", text->len > 0 ? buf_cstr(text) + 2 : NULL));
 }
 
+static void dropped(struct admin_call *call)
+{
+	admin_cutover_backend_removed(call, removed);
+}
+
 static void removal_drop(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
@@ -472,7 +478,7 @@ static void removal_drop(struct admin_call *call)
 	if (removal->was_default)
 		admin_preview_note(call, "unknown users are then refused");
 	ADMIN_PROPOSE(call, BACKEND_DROP, backend_drop, &command,
-		      "backend remove", removed);
+		      "backend remove", dropped);
 }
 
 static void add_unconfirmed(const struct left_behind *search, struct buf *text)

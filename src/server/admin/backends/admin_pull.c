@@ -13,9 +13,11 @@
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/backends/admin_cutover.h"
 #include "server/admin/health/stalls.h"
 #include "server/core/conn/server.h"
 #include "server/migration/migrate/compare/verifier.h"
@@ -68,6 +70,25 @@ static void send_finding(void *owner, const struct finding *finding)
 			  finding->site_wide ? json_true() : NULL));
 }
 
+static void send_summary(struct admin_call *call)
+{
+	admin_ok(call, json_incref(call->state));
+}
+
+static size_t ignore_input(struct admin_call *call unused_arg, struct slice in)
+{
+	return in.len;
+}
+
+/* The old server was asked, and has no mail for the user. */
+static void settle_user(struct admin_call *call, json_t *summary)
+{
+	call->state = admin_keep(call, summary);
+	call->stop = NULL;
+	admin_set_raw(call, ignore_input);
+	admin_cutover_settle_user(call, send_summary);
+}
+
 static void send_result(void *owner, const struct migrator_result *result)
 {
 	static const char *const outcomes[] = {
@@ -98,6 +119,12 @@ static void send_result(void *owner, const struct migrator_result *result)
 	field_mark(summary, "skips_scripts", result->skips_scripts);
 	field_mark(summary, "may_hide_folders", result->may_hide_folders);
 	field_mark(summary, "skips_uidls", result->skips_uidls);
+	if (result->outcome == MIGRATOR_ALREADY_LOCAL &&
+	    !admin_is(call, "dry", "yes") && !admin_is(call, "shared", "yes") &&
+	    !move_guard_awaits_backend_now(call->node)) {
+		settle_user(call, summary);
+		return;
+	}
 	if (result->outcome != MIGRATOR_FAILED &&
 	    result->outcome != MIGRATOR_UNKNOWN) {
 		admin_ok(call, summary);

@@ -17,6 +17,7 @@
 #include "cluster/plan/upgrade.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/settings/new_defaults.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/core/settings/config_report.h"
 
 json_t *record_add(json_t *records, const char *kind, struct slice name)
@@ -72,6 +73,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
 		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
+		    !slice_has_prefix(name, SLICE_LIT(MOVE_SETTING_WORK)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
 		    !slice_has_prefix(name,
 				      SLICE_LIT(WAY_BACK_SETTING_PREFIX)) &&

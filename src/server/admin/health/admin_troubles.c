@@ -7,8 +7,10 @@
 
 #include "node/core/account_bounds.h"
 #include "node/core/node_read.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_json.h"
+#include "server/admin/backends/admin_cutover.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/troubles.h"
@@ -111,6 +113,7 @@ static void add_recorded(json_t *items, const struct node *node)
 		const char *remedy;
 	} kinds[] = {
 		{ RESTORES_TROUBLE, restores_describe, RESTORES_REMEDY },
+		{ CUTOVER_TROUBLE, move_guard_describe, CUTOVER_REMEDY },
 		{ RETURNED_TROUBLE, returned_nodes_describe, RETURNED_REMEDY },
 		{ KEPT_MAIL_TROUBLE, describe_kept_mail,
 		  "raise the quota with `murderctl quota domain`, or destroy "

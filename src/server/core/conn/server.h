@@ -92,6 +92,8 @@ struct server {
 	 */
 	unsigned hiding;
 
+	_Atomic uint64_t last_guarded_user; /* an id, for move_guard.c */
+
 	uint8_t fake_secret[SHA256_SIZE]; /* for the keys of unknown users */
 };
 

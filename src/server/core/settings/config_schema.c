@@ -392,6 +392,8 @@ const struct config_row config_schema[] = {
 	  LIVE(scheduling.max_attendees, WEB), "1", "1000" },
 	{ "dav.invitations_per_day", CONFIG_COUNT,
 	  LIVE(scheduling.per_day, WEB), "1", "100000000" },
+	{ "migrate.old_server", CONFIG_CHOICE, LIVE(old_server, LOCAL),
+	  "none dovecot-2.3 dovecot-2.4 cyrus", NULL },
 	{ "migrate.require_search", CONFIG_BOOL, LIVE(require_search, LOGINS),
 	  NULL, NULL },
 	{ "user_import.strict", CONFIG_BOOL, LIVE(strict_user_import, LOGINS),

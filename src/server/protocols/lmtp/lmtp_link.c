@@ -12,6 +12,7 @@
 #include "server/protocols/lmtp/alias_retry.h"
 #include "server/protocols/lmtp/forward.h"
 #include "server/protocols/lmtp/op_deliver.h"
+#include "server/protocols/lmtp/probe.h"
 #include "server/core/settings/majority.h"
 
 void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask)
@@ -167,9 +168,13 @@ static void port_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 
 	link->asked_with = link->loop->node->settings;
 	if (ask->kind == LMTP_ASK_DELIVER) {
+		struct lmtp_ask_deliver *deliver =
+			container_of(ask, struct lmtp_ask_deliver, ask);
+
 		link->began_us = io_clock_us();
-		alias_retry_skip(
-			link, container_of(ask, struct lmtp_ask_deliver, ask));
+		if (probe_take(link, deliver))
+			return;
+		alias_retry_skip(link, deliver);
 	}
 	forward_ask(port, ask);
 }

@@ -30,5 +30,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/lmtp/lmtp_service.h \
 	src/server/protocols/lmtp/op_deliver.c \
 	src/server/protocols/lmtp/op_deliver.h \
+	src/server/protocols/lmtp/probe.c src/server/protocols/lmtp/probe.h \
 	src/server/protocols/lmtp/op_filter.c \
 	src/server/protocols/lmtp/op_recipient.c

@@ -23,6 +23,7 @@
 #include "server/protocols/lmtp/contacts.h"
 #include "server/protocols/lmtp/forward.h"
 #include "server/protocols/lmtp/op_deliver.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_address.h"
 #include "server/accounts/login/login_recipient.h"
 #include "server/mail/mailbox/mail_find.h"
@@ -34,6 +35,7 @@
 
 #define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
 #define TOO_MUCH_KEPT "452 4.3.1 the domain keeps too much expunged mail"
+#define GUARDED "451 4.3.2 " MOVE_GUARD_WHY
 #define OUTVOTED "451 4.3.5 " MAJORITY_DIFFERS
 
 struct recipient_op {
@@ -317,6 +319,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 		return find_other_target(op, txn);
 	if (!user.enabled)
 		return ERR_DISABLED;
+	if (move_guard_defers(op->flow.node, txn, &user))
+		return ERR_LOCKED;
 	if (is_outvoted(op, txn, user.name))
 		return ERR_STALE;
 	if (!find_mailbox(settings, txn, user.name, detail, ask->ask.arena,
@@ -408,6 +412,8 @@ static const char *deferral_of(enum err err)
 {
 	if (err == ERR_STALE)
 		return OUTVOTED;
+	if (err == ERR_LOCKED)
+		return GUARDED;
 	if (err == ERR_FULL)
 		return TOO_MUCH_KEPT;
 	return err == ERR_LIMIT ? TOO_MANY_MEMBERS : NULL;
@@ -421,6 +427,9 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 	struct forward_route route;
 	struct recipient found;
 
+	if (move_guard_awaits_backend(flow->node, txn) &&
+	    !recipient_find(settings, txn, ask->address, &found))
+		return ERR_LOCKED;
 	op->asks_literal = !follow_alias_domain(op, txn);
 	op->needs_outside = op->asks_literal || must_ask_outside(op, txn);
 	if (op->needs_outside)

@@ -8,6 +8,7 @@
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/protocols/lmtp/forward_route.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_recipient.h"
 #include "server/protocols/mta/backend_probe.h"
 #include "server/protocols/mta/maps.h"
@@ -233,6 +234,10 @@ static void answer(struct flow *flow)
 	    !majority_agrees_now(flow->node, link->asked_with, effects)) {
 		link->request->err = ERR_UNAVAILABLE;
 		explain(link, ERR_UNAVAILABLE, MAJORITY_DIFFERS);
+	} else if (flow->err == ERR_NOTFOUND && effects == CONFIG_BOUNCES &&
+		   move_guard_awaits_backend_now(flow->node)) {
+		link->request->err = ERR_UNAVAILABLE;
+		explain(link, ERR_UNAVAILABLE, MOVE_GUARD_WHY);
 	}
 	link->flow = NULL;
 	mem_free(flow);

@@ -1,0 +1,25 @@
+/*
+ * What other commands tell the guard of a move (move_guard.h). Both functions
+ * go on at `next`, or fail the call.
+ */
+#ifndef SERVER_ADMIN_CUTOVER_H
+#define SERVER_ADMIN_CUTOVER_H
+
+#include "server/admin/admin_call.h"
+
+#define CUTOVER_TROUBLE "old_server"
+#define CUTOVER_REMEDY                                                        \
+	"run `murderctl cutover`; if no mail is to come from an old server, " \
+	"`murderctl cutover --no-old-server`, or for one user `murderctl "    \
+	"user set USER --local`"
+
+/* Names in one request cutover.locate. */
+#define CUTOVER_LOCATE_MAX 200
+
+/* During a move: records that the user "name" has no mail on the old server. */
+void admin_cutover_settle_user(struct admin_call *call, admin_step *next);
+
+/* After `backend remove`: ends a move that has brought users from it. */
+void admin_cutover_backend_removed(struct admin_call *call, admin_step *next);
+
+#endif

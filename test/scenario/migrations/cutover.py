@@ -1,0 +1,202 @@
+#!/usr/bin/env python3
+"""The guard against empty mailboxes, and `murderctl cutover`.
+
+The old server is another murderd. test/interop/migrations/guided_move.py has
+real programs.
+"""
+
+import contextlib
+import imaplib
+import poplib
+
+import cluster
+import murder
+import mta_client
+from fake_mta import Mta
+from murder import PASSWORD, message, ok
+from polling import until
+
+test = murder.Tests()
+GUARD = 'migrate.old_server = "dovecot-2.3";'
+JANE, JOHN, KIM = "jane@example.org", "john@example.org", "kim@example.net"
+
+
+@contextlib.contextmanager
+def old_server():
+    with murder.Node() as old:
+        old.ctl("user", "add", "proxy", "--no-mailbox", stdin="secret\n")
+        old.ctl("user", "set", "proxy", "--proxy")
+        for user in (JANE, JOHN, KIM):
+            old.user(user)
+            assert deliver(old, user, 1) == 250
+        old.options = ("--imap", f"127.0.0.1:{old.imap_port}", "--lmtp",
+                       f"127.0.0.1:{old.lmtp_port}", "--tls", "none", "--user",
+                       "proxy")
+        yield old
+
+
+def deliver(node, user, number):
+    with node.lmtp() as lmtp:
+        return lmtp.deliver("a@example.com", [user], message(number))[user][0]
+
+
+def count(node, user):
+    """The messages in INBOX, or None after a temporary error."""
+    try:
+        with node.imap(user) as client:
+            return int(ok(client.select())[0])
+    except imaplib.IMAP4.error as error:
+        assert "[UNAVAILABLE]" in str(error), error
+        return None
+
+
+def is_deferred(node, user):
+    return count(node, user) is None and deliver(node, user, 9) == 451
+
+
+def trouble(node):
+    return "".join(one["problem"] + one["remedy"]
+                   for one in node.status()["troubles"]
+                   if one["kind"] == "old_server")
+
+
+def cutover(node, *words, status=0, stdin=""):
+    """Gives the result, with the first step that is not done as "at"."""
+    found, answer = node.try_ctl("cutover", *words, stdin=stdin)
+    assert found == status, answer
+    answer["at"] = next(((step["name"], step["state"])
+                         for step in answer["steps"]
+                         if step["state"] not in ("done", "warning")), None)
+    return answer
+
+
+@test
+def a_site_moves_step_by_step():
+    users = "\n".join((JANE, JOHN, KIM))
+    with old_server() as old, murder.Node(settings=GUARD) as node:
+        mta = Mta(node, {"example.net": old})
+        for user in (JANE, JOHN, KIM):
+            node.user(user)
+        assert is_deferred(node, JANE) and is_deferred(node, "lee")
+        assert "murderctl cutover" in trouble(node)
+        assert cutover(node, "--finish", status=1)["at"] == (
+            "old_server", "to_do")
+
+        answer = cutover(node, *old.options, stdin="secret\n")
+        assert answer["at"] == ("mail", "to_do"), answer
+        assert count(node, JANE) == 1 and not trouble(node)
+        answer = cutover(node, "--mta", mta.address, "--probe-wait", "1",
+                         "--move", status=1)
+        assert answer["at"] == ("mail", "failed"), answer
+        assert KIM in answer["steps"][3]["text"], answer
+        mta.routes.clear()
+        assert cutover(node, "--mta", mta.address)["at"] == ("clients", "to_do")
+        assert [count(node, user) for user in (JANE, KIM)] == [1, 2]
+
+        assert cutover(node, "--finish", status=1)["at"] == ("users", "to_do")
+        answer = cutover(node, "--finish", "--users", "-", status=1,
+                         stdin=users + "\nlee")
+        assert answer["at"] == ("users", "failed"), answer
+        assert [one["name"] for one in answer["migrations"]
+                if "text" in one] == ["lee"]
+        assert cutover(node, "--finish", "--users", "-", status=1,
+                       stdin=users)["at"] == ("users", "failed")
+        node.ctl("user", "set", "lee", "--local")
+        assert deliver(old, JOHN, 2) == 250
+        answer = cutover(node, "--finish", "--users", "-", "--accept-unchecked",
+                         stdin=users)
+        assert answer["finished"] and not node.ctl("backend", "list")["backends"]
+        assert [count(node, user) for user in (JANE, JOHN, KIM)] == [1, 2, 2]
+        node.user("max")
+        assert count(node, "max") == 0 and deliver(node, "nobody", 1) == 550
+        assert cutover(node)["finished"] and not trouble(node)
+
+
+@test
+def no_order_of_the_manual_steps_shows_an_empty_mailbox():
+    with old_server() as old, murder.Node(settings=GUARD) as node:
+        node.user(JANE)
+        node.ctl("migrate", "assign", "--all")
+        assert is_deferred(node, JANE)
+        node.ctl("backend", "add", "typo", *old.options, stdin="secret\n")
+        assert is_deferred(node, JOHN)
+        node.ctl("backend", "remove", "typo", "--yes")
+        assert is_deferred(node, JANE)
+
+        node.ctl("backend", "add", "old", *old.options, "--default",
+                 stdin="secret\n")
+        assert count(node, JOHN) == 1
+        assert is_deferred(node, JANE) and JANE in trouble(node)
+        assert node.try_ctl("cutover", "--no-old-server")[0] == 1
+        node.ctl("migrate", "assign", "--all")
+        node.user(KIM)
+        assert count(node, JANE) == 1 and is_deferred(node, KIM)
+        node.ctl("migrate", "user", JANE, KIM)
+        for user, words in (("lee", ("user", "set", "lee", "--local")),
+                            ("max", ("migrate", "assign", "max",
+                                     "--accept-unchecked"))):
+            node.user(user)
+            assert is_deferred(node, user)
+            node.ctl(*words)
+            assert count(node, user) == 0
+        node.ctl("backend", "remove", "old", "--accept-unchecked")
+        node.user("ned")
+        assert count(node, "ned") == 0 and not trouble(node)
+
+
+@test
+def every_node_defers_until_there_is_no_old_server():
+    pop3, socketmap = murder.free_port(), murder.free_port()
+    nodes = cluster.Cluster(1, GUARD)
+    nodes.settings = ""
+    other = nodes.new_node()
+    with open(other.config) as file:
+        text = file.read()
+    with open(other.config, "w") as file:
+        file.write(text.replace("listen = {", f"""listen = {{
+            pop3 = "127.0.0.1:{pop3}"; socketmap = "127.0.0.1:{socketmap}";"""))
+    with nodes:
+        nodes.user(JANE)
+        assert is_deferred(other, JANE) and trouble(other)
+        client = poplib.POP3("127.0.0.1", pop3, 30)
+        client.user(JANE)
+        try:
+            raise AssertionError(client.pass_(PASSWORD % JANE))
+        except poplib.error_proto as error:
+            assert "SYS/TEMP" in str(error), error
+        maps = mta_client.Socketmap(socketmap)
+        assert maps.ask("recipients", JOHN).startswith("TEMP")
+        assert cutover(other, "--no-old-server")["finished"]
+        assert count(nodes[0], JANE) == 0 and deliver(other, JANE, 1) == 250
+        assert maps.ask("recipients", JOHN).startswith("NOTFOUND")
+
+
+@test
+def an_upgraded_cluster_is_not_guarded():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings=GUARD,
+                     env={"MURDER_TUNE": "feature_level=22"}) as node:
+        node.user(JANE)
+        node.stop()
+        node.start(env={"MURDER_TUNE": ""})
+        until(lambda: node.status()["feature_level"] > 22, node.diagnosis)
+        assert count(node, JANE) == 0 and not trouble(node)
+
+
+@test
+def bad_input_is_refused():
+    with murder.Node(settings=GUARD) as node:
+        for words, stdin, text in (
+                (("--users", "-"), "\n", "lists no user"),
+                (("--users", "-"), "jane\n\x01\n", "line 2"),
+                (("--users", "/no/such"), "", "No such file"),
+                (("--no-old-server", "--move"), "", "cannot be combined"),
+                (("--imap", "nowhere"), "", "--imap needs HOST:PORT"),
+                (("--imap", "127.0.0.1:1"), "", "lacks --lmtp")):
+            done = node.run_ctl("cutover", *words, stdin=stdin)
+            assert done.returncode and text in done.stdout + done.stderr, done
+
+
+if __name__ == "__main__":
+    test.run()
