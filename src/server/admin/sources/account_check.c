@@ -93,6 +93,7 @@ enum {
 	FOLLOWED,
 	SUCCESSOR,
 	STORE,
+	STORED,
 	RETIRED
 };
 
@@ -266,15 +267,27 @@ static struct flow_next store(struct flow *flow)
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
 	return is_same ? retire(check)
-		       : account_edit_store(account, flow, &new, FLOW_DONE);
+		       : account_edit_store(account, flow, &new, STORED);
+}
+
+/* It was bound, renamed or removed meanwhile. */
+static struct flow_next stored(struct flow *flow)
+{
+	struct account_check *check = flow->owner;
+
+	check->is_deferred = flow->err == ERR_EXISTS || flow->err == ERR_STALE;
+	return flow_end(
+		flow, check->is_deferred || flow->err == ERR_NONEXISTENT_PARENT
+			      ? ERR_NONE
+			      : flow->err);
 }
 
 static struct flow_next retired(struct flow *flow)
 {
 	struct account_check *check = flow->owner;
 
-	check->is_retired = true;
-	return flow_end(flow, ERR_NONE);
+	check->is_retired = !flow->err;
+	return flow_end(flow, flow->err == ERR_NOTFOUND ? ERR_NONE : flow->err);
 }
 
 static const struct flow_step steps[] = {
@@ -285,8 +298,11 @@ static const struct flow_step steps[] = {
 		       THEN(SUCCESSOR, STORE), TAKES_ERRORS, WAITS_LONG },
 	[SUCCESSOR] = { "compare its id", successor, THEN(STORE),
 			TAKES_ERRORS },
-	[STORE] = { "store the standing", store, THEN(RETIRED), WAITS_LONG },
-	[RETIRED] = { "note the removal", retired, THEN_END },
+	[STORE] = { "store the standing", store, THEN(STORED, RETIRED),
+		    WAITS_LONG },
+	[STORED] = { "see whether it still applied", stored, THEN_END,
+		     TAKES_ERRORS },
+	[RETIRED] = { "note the removal", retired, THEN_END, TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("checking an account", steps);

@@ -157,3 +157,72 @@ Test(profile, the_index_is_filled_in_steps_and_misses_no_renamed_user)
 	cr_assert_eq(count_indexed(), USERS);
 	cr_assert_eq(raise_again(), ERR_STALE);
 }
+
+/* ---- standing ---- */
+
+static enum err stand(bool binds, struct standing standing)
+{
+	return DIR_APPLY(&d, PROFILE_EDIT, profile_edit, .owner = jane,
+			 .action = PROFILE_STANDING, .sets_identity = binds,
+			 .standing = standing);
+}
+
+static unsigned holders(uint64_t identity, uint32_t stamp)
+{
+	struct directory_user user;
+
+	return standing_holders(machine_ask(&d.m), identity, stamp, &user);
+}
+
+static void rename_jane(const char *to)
+{
+	cr_assert_eq(DIR_APPLY(&d, USER_RENAME, user_rename, .from = jane.name,
+			       .to = slice_str(to), .id = jane.id),
+		     ERR_NONE);
+	jane.name = slice_str(to);
+	dir_verify(&d);
+}
+
+static bool was_shown(void)
+{
+	struct standing standing;
+
+	cr_assert(standing_find(machine_ask(&d.m), jane.id, &standing));
+	return standing.was_shown;
+}
+
+Test(profile, a_standing_needs_its_level_and_the_bound_id)
+{
+	const struct standing seven = { .identity = 7, .stamp = 1 };
+
+	cr_assert_eq(stand(true, seven), ERR_CANNOT);
+	dir_raise_level(&d, feature_level(FEATURE_STANDINGS));
+	cr_assert_eq(stand(false, seven), ERR_STALE);
+	cr_assert_eq(stand(true, seven), ERR_NONE);
+	cr_assert_eq(stand(true, (struct standing){ .identity = 9 }),
+		     ERR_EXISTS);
+	cr_assert(holders(7, 0) == 1 && holders(7, 1) == 1);
+	cr_assert(holders(7, 2) == 0 && holders(9, 0) == 0);
+	cr_assert_eq(DIR_APPLY(&d, PROFILE_EDIT, profile_edit, .owner = jane,
+			       .action = PROFILE_SET, .sets_identity = true),
+		     ERR_NONE);
+	cr_assert_eq(holders(7, 0), 0);
+	cr_assert_eq(stand(false, seven), ERR_STALE);
+}
+
+Test(profile, only_a_rename_to_the_successor_counts_as_shown)
+{
+	dir_raise_level(&d, feature_level(FEATURE_STANDINGS));
+	cr_assert_eq(stand(true,
+			   (struct standing){
+				   .identity = 7,
+				   .state = STANDING_RENAMED,
+				   .was_shown = true,
+				   .successor = SLICE_LIT("janet"),
+			   }),
+		     ERR_NONE);
+	rename_jane("janet");
+	cr_assert(was_shown());
+	rename_jane("aside");
+	cr_assert(!was_shown() && holders(7, 0) == 1);
+}
