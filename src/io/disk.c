@@ -278,11 +278,16 @@ static enum err disk_file_size(unused_arg struct disk *disk, int fd,
 static enum err disk_file_allocate(unused_arg struct disk *disk, int fd,
 				   uint64_t size)
 {
+	struct stat st;
 	int rc;
 
 	do
 		rc = posix_fallocate(fd, 0, (off_t)size);
 	while (rc == EINTR);
+	/* A full XFS refuses also the blocks that the file has. */
+	if (rc == ENOSPC && fstat(fd, &st) == 0 && st.st_size >= (off_t)size &&
+	    st.st_blocks * S_BLKSIZE >= st.st_size)
+		return ERR_NONE;
 	if (rc != 0)
 		return disk_failed_fd(fd, "allocate", rc);
 	return ERR_NONE;

@@ -6,6 +6,20 @@
 
 #include "base/buf.h"
 
+#define REST_FORMAT "%s/rest"
+#define REST_STEP ((uint64_t)4 * DISK_ALIGN)
+
+static enum err remove_rest(struct disk *disk, const char *directory)
+{
+	struct buf path = { 0 };
+	enum err err;
+
+	buf_printf(&path, REST_FORMAT, directory);
+	err = disk->unlink(disk, buf_cstr(&path));
+	buf_fini(&path);
+	return err;
+}
+
 static const char *file_path(struct buf *out, const char *directory,
 			     unsigned number)
 {
@@ -58,16 +72,43 @@ enum err reserve_fill(struct disk *disk, const char *directory, unsigned count)
 		if (!err)
 			err = disk->rename(disk, buf_cstr(&fresh),
 					   buf_cstr(&path));
+		if (!err)
+			(void)remove_rest(disk, directory);
 	}
 	buf_fini(&fresh);
 	buf_fini(&path);
 	return err;
 }
 
+void reserve_take_back(struct disk *disk, const char *directory)
+{
+	struct buf rest = { 0 };
+	struct buf path = { 0 };
+	uint64_t size = RESERVE_FILE_SIZE;
+	unsigned number = 0;
+	int fd;
+
+	buf_printf(&rest, REST_FORMAT, directory);
+	if (disk->open(disk, buf_cstr(&rest), DISK_CREATE, &fd)) {
+		size = 0;
+	} else {
+		while (size > 0 && disk->allocate(disk, fd, size))
+			size -= REST_STEP;
+		disk->close(disk, fd);
+	}
+	while (number < RESERVE_FILES_MAX &&
+	       is_complete(disk, file_path(&path, directory, number)))
+		number++;
+	if (size == RESERVE_FILE_SIZE && number < RESERVE_FILES_MAX)
+		(void)!disk->rename(disk, buf_cstr(&rest), buf_cstr(&path));
+	buf_fini(&rest);
+	buf_fini(&path);
+}
+
 bool reserve_release(struct disk *disk, const char *directory, unsigned keep)
 {
 	struct buf path = { 0 };
-	enum err err = ERR_NOTFOUND;
+	enum err err = remove_rest(disk, directory);
 
 	for (unsigned i = RESERVE_FILES_MAX; err == ERR_NOTFOUND && i > keep;
 	     i--)

@@ -21,6 +21,12 @@ bool reserve_lacks_inodes(struct disk *disk, const char *path);
 must_use enum err reserve_fill(struct disk *disk, const char *directory,
 			       unsigned count);
 
+/*
+ * After reserve_release on a full disk: allocates again what is left of that
+ * file's space. Less than a whole file is kept too, and is released first.
+ */
+void reserve_take_back(struct disk *disk, const char *directory);
+
 /* Deletes one file, but none of the first `keep`. False: there is none. */
 bool reserve_release(struct disk *disk, const char *directory, unsigned keep);
 

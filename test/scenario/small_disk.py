@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 
 import murder
@@ -17,6 +18,10 @@ mail_groups = 1;
 """
 TUNE = "body_segment=1000000,wal_space_ms=200,upkeep_ms=500"
 
+# The size in MiB, of which XFS needs 300, and options of mkfs. Root has no
+# blocks of its own, as the node of a test runs as root.
+IMAGES = {"xfs": (300,), "ext4": (128, "-b", "4096", "-m", "0", "-N", "1000")}
+
 
 def need_root():
     if os.getuid() != 0:
@@ -24,16 +29,33 @@ def need_root():
         sys.exit(77)
 
 
+def mount_image(kind, path):
+    """Raises OSError or CalledProcessError if this machine cannot."""
+    with tempfile.NamedTemporaryFile(prefix="disk.") as image:
+        mib, *options = IMAGES[kind]
+        image.truncate(mib << 20)
+        for words in (["mkfs." + kind, "-q", *options, image.name],
+                      ["mount", "-t", kind, "-o", "loop", image.name, path]):
+            subprocess.run(words, check=True, capture_output=True)
+
+
 class Disk:
-    """A tmpfs, shared with another program that can fill it."""
+    """A file system, shared with another program that can fill it."""
+
+    kind = "tmpfs"  # or one of IMAGES
 
     def __init__(self, path, size_mib=48):
         self.path = str(path)
         self.other = os.path.join(self.path, "elsewhere")
         os.makedirs(path, exist_ok=True)
-        subprocess.run(["mount", "-t", "tmpfs", "-o",
-                        f"size={size_mib}m,nr_inodes=1000", "murder-test",
-                        path], check=True)
+        if self.kind == "tmpfs":
+            subprocess.run(["mount", "-t", "tmpfs", "-o",
+                            f"size={size_mib}m,nr_inodes=1000", "murder-test",
+                            path], check=True)
+            return
+        mount_image(self.kind, self.path)
+        with open(os.path.join(self.path, "padding"), "wb") as out:
+            os.posix_fallocate(out.fileno(), 0, self.free() - (size_mib << 20))
 
     def close(self):
         subprocess.run(["umount", self.path], check=True)
@@ -44,12 +66,15 @@ class Disk:
     def fill(self, leave=0):
         os.makedirs(self.other, exist_ok=True)
         with open(os.path.join(self.other, "bytes"), "ab") as out:
-            while (more := self.free() - leave) > 0:
+            step = self.free()
+            # XFS and ext4 show a few blocks as free that no file can get.
+            while step > 0 and (more := self.free() - leave) > 0:
                 try:
                     os.posix_fallocate(out.fileno(), out.seek(0, os.SEEK_END),
-                                       more)
+                                       min(more, step))
                 except OSError as error:
                     assert error.errno == errno.ENOSPC, error
+                    step = min(more, step) // 2
 
     def use_up_inodes(self):
         os.makedirs(self.other, exist_ok=True)
@@ -79,6 +104,25 @@ class Disk:
 
     def make_room(self):
         shutil.rmtree(self.other)
+
+
+@contextlib.contextmanager
+def file_system(kind):
+    """Each Disk is of this kind meanwhile. False: this machine has none."""
+    with tempfile.TemporaryDirectory() as path:
+        try:
+            mount_image(kind, path)
+        except (OSError, subprocess.CalledProcessError) as error:
+            why = str(getattr(error, "stderr", error))
+            print(f"ok {kind} # SKIP cannot mount an image of {kind}: {why}")
+            yield False
+            return
+        subprocess.run(["umount", path], check=True)
+    Disk.kind = kind
+    try:
+        yield True
+    finally:
+        Disk.kind = "tmpfs"
 
 
 class SmallDisk(murder.Node):

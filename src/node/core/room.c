@@ -25,3 +25,12 @@ bool node_make_room(const struct node *node, enum err err)
 	buf_fini(&path);
 	return made;
 }
+
+void node_take_back_room(const struct node *node)
+{
+	struct buf path = { 0 };
+
+	buf_printf(&path, "%s/" NODE_RESERVE_NAME, node->settings->data);
+	reserve_take_back(io_disk(), buf_cstr(&path));
+	buf_fini(&path);
+}

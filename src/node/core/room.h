@@ -18,4 +18,7 @@ struct node;
  */
 bool node_make_room(const struct node *node, enum err err);
 
+/* After the retry: keeps other programs from taking what it has not used. */
+void node_take_back_room(const struct node *node);
+
 #endif

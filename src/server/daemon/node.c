@@ -229,15 +229,19 @@ static void reload_monitor(void *arg, const struct node_event *event)
 	buf_fini(&why);
 }
 
-/* The socket needs an inode. */
+/* The socket needs an inode. XFS also wants free blocks, which it leaves. */
 static enum err open_admin(struct node *node, struct buf *why)
 {
+	unsigned tries = 0;
 	enum err err;
 
 	do {
 		buf_clear(why);
 		err = admin_open(node, why);
+		tries++;
 	} while (node_make_room(node, err));
+	if (tries > 1)
+		node_take_back_room(node);
 	return err;
 }
 

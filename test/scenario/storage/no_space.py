@@ -2,6 +2,7 @@
 """A disk with nothing free blocks none of its remedies. Needs root."""
 
 import contextlib
+import os
 import pathlib
 import signal
 import socket
@@ -13,7 +14,7 @@ import murder
 from cluster import Cluster
 from murder import noise, ok
 from polling import until
-from small_disk import SETTINGS, Disk, SmallDisk, need_root
+from small_disk import SETTINGS, Disk, SmallDisk, file_system, need_root
 
 test = murder.Tests()
 
@@ -323,6 +324,49 @@ def prune_frees_a_backup_disk_with_nothing_free():
             site.run(node, "backup", "prune", top / "b", "--keep", "1")
             assert disk.free() - before > 3 * MIB
             assert site.run(node, "backup", "verify", top / "b")["ok"]
+
+
+def check_starts_keep_the_reserve():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 3, LARGE)
+        whole = size_of(node, "reserve/*")
+        for end in (node.stop, node.kill) * 4:
+            end()
+            node.disk.fill()
+            node.start()
+            assert size_of(node, "reserve/*") > whole - MIB // 2
+            expect(node, mail)
+        expect_recovery(node, mail)
+        until(lambda: sorted(os.listdir(node.data + "/reserve"))
+              == list("0123"), seconds=WAIT_S)
+
+
+def check_file_system(kind):
+    with file_system(kind) as exists:
+        if exists:
+            check_starts_keep_the_reserve()
+            a_node_restarts_and_frees_mail_on_a_disk_that_is_kept_full()
+            a_segment_that_is_larger_than_the_reserve_is_compacted()
+            the_log_reuses_its_files_when_it_gets_no_new_ones()
+            prune_frees_a_backup_disk_with_nothing_free()
+
+
+@test
+def starts_on_a_full_xfs_keep_the_reserve():
+    """XFS creates no file, and no socket, without free blocks."""
+    with file_system("xfs") as exists:
+        if exists:
+            check_starts_keep_the_reserve()
+
+
+@test
+def the_remedies_work_on_xfs():
+    check_file_system("xfs")
+
+
+@test
+def the_remedies_work_on_ext4():
+    check_file_system("ext4")
 
 
 need_root()
