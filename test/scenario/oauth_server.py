@@ -41,8 +41,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return 200 if given in server.tokens else 401, server.tokens.get(
                 given)
         client = base64.b64decode(given).decode().split(":")
-        if list(map(urllib.parse.unquote_plus, client)) != ["imap", SECRET]:
-            return 401, {}
+        if list(map(urllib.parse.unquote_plus, client)) != server.client:
+            return server.refusal
         return 200, server.tokens.get(form["token"], {"active": False})
 
     def do_GET(self) -> None:
@@ -71,6 +71,8 @@ class Server(http.server.ThreadingHTTPServer):
         self.discovery = {"issuer": self.url, "jwks_uri": self.url + "/keys",
                           "introspection_endpoint": self.url + "/introspect"}
         self.tokens: dict[str, Any] = {}  # the answer about each
+        self.client = ["imap", SECRET]
+        self.refusal: tuple[int, object] = 401, {}  # of another client
         self.outage: tuple[int, object] | None = None  # answers all requests
         self.paths: list[str] = []  # of the requests so far
         self.awake = threading.Event()

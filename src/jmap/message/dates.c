@@ -4,12 +4,9 @@
  */
 #include "jmap/message/dates.h"
 
-static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+#include <ctype.h>
 
-static bool is_digit(uint8_t byte)
-{
-	return byte >= '0' && byte <= '9';
-}
+static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
 
 /* A "0" in the pattern matches any digit. */
 static bool matches(struct slice text, const char *pattern)
@@ -17,7 +14,7 @@ static bool matches(struct slice text, const char *pattern)
 	if (text.len != strlen(pattern))
 		return false;
 	for (size_t i = 0; i < text.len; i++)
-		if (pattern[i] == '0' ? !is_digit(text.data[i])
+		if (pattern[i] == '0' ? !isdigit(text.data[i])
 				      : text.data[i] != (uint8_t)pattern[i])
 			return false;
 	return true;
@@ -29,7 +26,7 @@ static struct slice skip_fraction(struct slice text)
 		return text;
 	do
 		text = slice_from(text, 1);
-	while (text.len > 0 && is_digit(text.data[0]));
+	while (text.len > 0 && isdigit(text.data[0]));
 	return text;
 }
 

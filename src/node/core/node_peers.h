@@ -53,6 +53,7 @@ enum told_kind {
 	TOLD_FRONTEND = 41,        /* frontends.h */
 	TOLD_VERSION = 42,         /* reports.h */
 	TOLD_LOGINS = 45,          /* login_guard.h */
+	TOLD_ACCOUNT_WANTED = 46,  /* second_opinion.h */
 	TOLD_DISK = 48,            /* disk_score.h */
 	TOLD_LAST_COPY_ASKED = 49, /* last_copy.h */
 	TOLD_LAST_COPY_READ = 50,  /* likewise */

@@ -24,6 +24,7 @@ struct daemon {
 	struct reparse *reparse;
 	struct binder *binder; /* binds accounts to their users */
 	struct ref_indexer *ref_indexer;
+	struct second_opinions *second_opinions;
 	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct expirer *expirer;   /* expunges old mail */
 	struct fill_watch *fill;   /* closes groups that near their limit */

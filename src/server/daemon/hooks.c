@@ -17,6 +17,7 @@
 #include "node/jobs/witness.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"
+#include "server/admin/users/second_opinion.h"
 #include "server/core/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/accounts/login/login_guard.h"
@@ -74,6 +75,12 @@ static void on_bodies_read(struct node *node, uint32_t from,
 	witness_on_bodies_read(node, from, payload);
 }
 
+static void on_account_wanted(struct node *node, uint32_t from unused_arg,
+			      struct slice payload)
+{
+	second_opinions_take(daemon_of(node)->second_opinions, payload);
+}
+
 static void on_ask(struct node *node, struct peers_asked *asked)
 {
 	if (!clones_take_inquiry(node, asked))
@@ -84,6 +91,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
 	[TOLD_LOGINS] = login_guard_take_notes,
+	[TOLD_ACCOUNT_WANTED] = on_account_wanted,
 	[TOLD_DISK] = disk_health_take,
 	[TOLD_LAST_COPY_ASKED] = last_copy_on_request,
 	[TOLD_LAST_COPY_READ] = on_bodies_read,

@@ -41,6 +41,7 @@
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/balancer.h"
 #include "server/admin/placement/placement.h"
+#include "server/admin/users/second_opinion.h"
 #include "server/core/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/protocols/dav/schedule/scheduler.h"
@@ -147,6 +148,8 @@
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(server, proofs, authzid_proofs_new, no_stop, \
 	  never_busy, authzid_proofs_free) \
+	X(daemon, second_opinions, second_opinions_new, no_stop, \
+	  second_opinions_are_busy, second_opinions_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
 	X(node, clones, clones_new, clones_stop, clones_is_busy, clones_free) \

@@ -106,16 +106,35 @@ def check_wrong_certificate(node, db, server):
     assert login(node, user) == "OK"
 
 
-def check_time_zone(node, db):
-    db.run("ALTER TABLE account ADD created timestamptz DEFAULT now()")
-    user = db.add("travelling")
-    for zone in "Asia/Kathmandu", "UTC", "America/St_Johns":
-        db.run(f"ALTER DATABASE mail SET timezone = '{zone}'")
+def check_time_ids(node, db, name, column, sessions, printed):
+    """`sessions` change the server. `printed` is the text of earlier releases."""
+    def asking(value):
         configure(node, db.settings(user_query=(
-            "SELECT created AS account_id FROM account WHERE email = '%u'")))
-        assert login(node, user) == "OK", zone
-    db.set(user, "created = created + interval '1 hour'")
-    assert login(node, user) == "NO [CONTACTADMIN]"
+            f"SELECT {value} AS account_id FROM account WHERE email = '%u'")))
+
+    db.run(f"ALTER TABLE account ADD {name} {column}")
+    users = []
+    for number, session in enumerate(sessions):
+        db.run(session)
+        for value in printed % name, name:
+            users.append(db.add(f"{name}{number}{len(users)}"))
+            db.set(users[-1], f"{name} = '2024-05-16 07:08:09'")
+            asking(value)
+            assert login(node, users[-1]) == "OK"
+        assert {login(node, user) for user in users} == {"OK"}, session
+    db.set(users[-1], f"{name} = {name} + INTERVAL '24' HOUR")
+    assert login(node, users[-1]) == "NO [CONTACTADMIN]"
+
+
+def check_postgresql_ids(node, db):
+    sessions = [f"ALTER DATABASE mail SET timezone = '{zone}'; "
+                f"ALTER DATABASE mail SET datestyle = '{style}'"
+                for zone, style in (
+                    ("Asia/Kathmandu", "SQL, DMY"), ("Europe/Berlin", "German"),
+                    ("Asia/Kolkata", "Postgres, MDY"), ("UTC", "SQL, MDY"),
+                    ("America/St_Johns", "ISO, MDY"))]
+    for column in "timestamptz", "timestamp", "date":
+        check_time_ids(node, db, "a" + column, column, sessions, "%s::text")
 
 
 @test
@@ -135,6 +154,11 @@ def mariadb():
             "SELECT COUNT(*) FROM information_schema.processlist "
             "WHERE state LIKE 'Waiting for table%'")
         check_wrong_certificate(node, db, server)
+        for column in "TIMESTAMP", "DATETIME":
+            check_time_ids(
+                node, db, "a" + column.lower(), column + " NULL",
+                [f"SET GLOBAL time_zone = '{zone}'"
+                 for zone in ("+05:45", "-03:00", "SYSTEM")], "CONCAT(%s)")
         db.run("ALTER TABLE account CONVERT TO CHARACTER SET latin1")
         assert login(node, "иван@example.org") == WRONG
         assert login(node, db.add("latin")) == "OK"
@@ -159,7 +183,7 @@ def postgresql():
             lambda: "SELECT pg_terminate_backend(pid) FROM pg_locks "
             "WHERE relation = 'account'::regclass AND granted",
             "SELECT COUNT(*) FROM pg_locks WHERE NOT granted")
-        check_time_zone(node, db)
+        check_postgresql_ids(node, db)
 
 
 # The same conditions: root, and the packages of Debian 12.

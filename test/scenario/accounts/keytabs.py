@@ -104,6 +104,20 @@ def a_missing_key_is_our_fault() -> None:
 
 
 @test
+def a_key_with_a_wrong_salt_is_our_fault() -> None:
+    with site((IMAP, Key())) as (node, keytab):
+        assert login(node, IMAP, KEY, TRUSTED) == LATER
+        assert "salt" in problem(node)
+        assert not events(node, event="login_failed")
+        write_keytab(keytab, [(IMAP, KEY)])
+        await_well(node)
+        assert login(node, IMAP, KEY) == "OK"
+        assert login(node, IMAP, Key()) == WRONG
+        write_keytab(keytab, [(IMAP, Key())])
+        assert login(node, IMAP, KEY) == LATER
+
+
+@test
 def a_keytab_without_a_mail_service_is_reported_at_once() -> None:
     with site(("host/mail.example.org", KEY)) as (node, _):
         assert "imap/" in problem(node)
@@ -131,7 +145,9 @@ def a_ticket_from_the_future_is_no_wrong_password() -> None:
 def a_stranger_raises_no_trouble_and_stays_throttled() -> None:
     with site((IMAP, KEY)) as (node, keytab):
         node.user("jane")
-        assert login(node, IMAP, Key(version=3), TRUSTED) == LATER
+        assert login(node, IMAP, KEY, TRUSTED) == "OK"
+        newer = Key(version=3)
+        assert login(node, IMAP, newer, TRUSTED) == LATER
         assert "version 3" in problem(node)
         issue("jane", IMAP, KEY)
         whole = base64.b64decode(Initiator(IMAP).respond())
@@ -147,7 +163,7 @@ def a_stranger_raises_no_trouble_and_stays_throttled() -> None:
             assert login(node, IMAP, Key(version=4), STRANGER) == LATER
         await_events(node, 1, reason="throttled", ip=STRANGER)
         # This would not do if the stranger's ticket had been kept.
-        write_keytab(keytab, [(IMAP, KEY), (IMAP, Key(version=3))])
+        write_keytab(keytab, [(IMAP, KEY), (IMAP, newer)])
         await_well(node)
 
 

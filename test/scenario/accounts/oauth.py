@@ -288,6 +288,27 @@ def the_provider_judges_opaque_tokens() -> None:
 
 
 @test
+def not_active_may_be_meant_for_our_own_secret() -> None:
+    with online_site("probe_ms=100") as (server, node):
+        server.refusal = 200, {"active": False}
+        server.tokens = {token: {"active": True, "client_id": "imap",
+                                 "email": JANE} for token in "abc"}
+        secret = server.ca.with_name("secret")
+        secret.write_text(SECRET)
+        configure(node, server, client_id="imap", client_secret_file=secret)
+        assert [login(node, token) for token in "abcx"] == ["OK"] * 3 + [WRONG]
+        secret.write_text("mistyped")
+        assert login(node, "a") == LATER and "secret" in last_outage(node)
+        assert "secret" in await_trouble(node, "oauth_keys")["problem"]
+        secret.write_text(SECRET)
+        assert [login(node, token) for token in "abcx"] == ["OK"] * 3 + [WRONG]
+        await_well(node)
+        server.client = ["imap", "changed at the provider"]
+        assert [login(node, token) for token in "abc"] == [WRONG, WRONG, LATER]
+        await_trouble(node, "oauth_keys")
+
+
+@test
 def a_provider_that_fails_is_reported_and_holds_nothing_up() -> None:
     with online_site("probe_ms=100") as (server, node):
         server.outage = (503, {})

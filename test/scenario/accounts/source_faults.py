@@ -13,9 +13,11 @@ import cluster
 import murder
 import perimeter
 import source_site
+from accounts import pam
 from accounts.pam import LATER, WRONG, login
 from commands.troubles import await_trouble, await_well
 from ldap_server import Directory
+from login_client import events
 from murder import PASSWORD
 from polling import throughout, until
 from source_site import configure, deliver, hashed, section, session
@@ -32,26 +34,49 @@ class Users(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def do_GET(self):
-        user = urllib.parse.unquote(self.path[1:])
-        known = user in self.server.users
-        status = 200 if known else 404
+    def reply(self, status, value):
         self.send_response(503 if self.server.is_down else status)
         self.end_headers()
-        self.wfile.write(json.dumps(
-            {"password": hashed(PASSWORD % user)} if known else {}).encode())
+        self.wfile.write(json.dumps(value).encode())
+
+    def answer(self, user, verdict):
+        if self.server.has_moved or "/" in self.path[1:]:
+            self.reply(404, {"detail": "Not Found", "path": self.path})
+        elif user not in self.server.users:
+            self.reply(404, {"detail": self.server.unknown, "path": self.path})
+        else:
+            self.reply(200, verdict)
+
+    def do_GET(self):
+        user = urllib.parse.unquote(self.path[1:])
+        self.answer(user, {"password": hashed(PASSWORD % user)})
+
+    def do_POST(self):
+        asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        user = asked["username"]
+        right = asked["password"] == self.server.password % user
+        if user in self.server.users and not right and not self.server.has_moved:
+            self.server.wrong.append(user)
+        self.answer(user, {"success": right})
 
 
 @contextlib.contextmanager
 def web_service(*users):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Users) as server:
         server.users, server.is_down = set(users), False
+        server.has_moved, server.unknown = False, "Not Found"
+        server.password, server.wrong = PASSWORD, []
         server.url = f"http://127.0.0.1:{server.server_port}/%u"
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             yield server
         finally:
             server.shutdown()
+
+
+def checking(server):
+    return section("http_lookup", timeout="30s",
+                   password_url=server.url.replace("%u", "check"))
 
 
 def asking(*servers):
@@ -79,6 +104,156 @@ def a_moved_route_bounces_no_mail():
         server.users.add(KIM)
         assert (deliver(node, KIM), deliver(node, JANE)) == (250, 550)
         await_well(node)
+
+
+@test
+def the_only_known_user_can_be_deleted():
+    with web_service(JANE) as server, source_site.new_node() as node:
+        server.unknown = "no such user"
+        configure(node, asking(server))
+        assert deliver(node, JANE) == 250
+        server.has_moved = True
+        assert deliver(node, JANE) == 451
+        server.has_moved = False
+        server.users.clear()
+        assert (deliver(node, JANE), login(node, JANE)) == (550, WRONG)
+        await_well(node)
+
+        # With a 404 like that of a wrong path, another account shows it.
+        server.unknown, server.users = "Not Found", {KIM}
+        configure(node, "")
+        node.ctl("user", "add", KIM, "--external")
+        configure(node, asking(server))
+        server.users.add(JANE)
+        assert deliver(node, JANE) == 250
+        server.users.remove(JANE)
+        assert deliver(node, JANE) == 550
+
+
+@test
+def a_moved_password_url_is_no_wrong_password():
+    with web_service(JANE, KIM) as server, source_site.new_node() as node:
+        configure(node, checking(server))
+        assert login(node, JANE) == login(node, KIM) == "OK"
+        assert login(node, "nobody@example.org") == WRONG
+        server.users.remove(KIM)
+        assert {login(node, KIM) for _ in range(5)} == {WRONG}
+        assert server.wrong == [JANE]  # one check, however often KIM tries
+
+        failed = len(events(node, event="login_failed"))
+        server.has_moved = True
+        assert login(node, JANE) == login(node, "new@example.org") == LATER
+        assert JANE in await_trouble(node, "http_lookup")["problem"]
+        node.stop()
+        node.start()
+        assert login(node, JANE) == LATER
+        assert len(events(node, event="login_failed")) == failed
+        server.has_moved = False
+        await_well(node)
+        assert login(node, JANE) == "OK"
+
+
+def check_refusing_all(node, kind, users, spoil, mend):
+    """Two changed passwords are believed, and a guess is never excused."""
+    for user in users:
+        assert login(node, user) == "OK"
+    spoil()
+    assert [login(node, user) for user in users] == [WRONG, WRONG, LATER]
+    assert login(node, users[0]) == LATER
+    assert login(node, users[0], "guess") == WRONG
+    assert "accepted before" in await_trouble(node, kind)["problem"]
+    mend()
+    assert login(node, users[0]) == "OK"
+    await_well(node)
+
+
+@test
+def a_source_that_refuses_all_good_passwords_is_down():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users = [db.add(name) for name in "abc"]
+        for user in users:
+            db.set(user, f"password = '{PASSWORD % user}'")
+        configure(node, db.settings(user_query=None, password_query=(
+            "SELECT NULL AS password, 'Y' AS nopassword FROM account "
+            "WHERE email = '%u' AND password = '%w' AND active")))
+        check_refusing_all(node, "sql", users,
+                           lambda: db.run("UPDATE account SET active = 0"),
+                           lambda: db.run("UPDATE account SET active = 1"))
+        with web_service(*users) as server:
+            configure(node, checking(server))
+            check_refusing_all(
+                node, "http_lookup", users,
+                lambda: setattr(server, "password", "other %s"),
+                lambda: setattr(server, "password", PASSWORD))
+
+            # All three have new passwords, and one of them knows it.
+            assert {login(node, user) for user in users} == {"OK"}
+            server.password = "new %s"
+            assert [login(node, user) for user in users][-1] == LATER
+            assert login(node, users[0], "new " + users[0]) == "OK"
+            assert {login(node, user) for user in users} == {WRONG}
+
+
+@test
+def pam_without_its_users_is_down():
+    if not pam.has_namespaces():
+        return
+    with pam.site(pam.UNIX, "probe_ms=200") as (folder, node):
+        users = {"ann": (1000, ""), "bob": (1001, ""), "eve": (1002, "")}
+        pam.write_users(folder, root=(0, ""), kim=(1003, ""), **users)
+        passwd, shadow = folder / "passwd", folder / "shadow"
+        whole, hashes = passwd.read_text(), shadow.read_text()
+        node.program = ["unshare", "--mount", "sh", "-c", pam.ENTER,
+                        str(folder), *node.program]
+        with node:
+            check_refusing_all(
+                node, "pam", list(users),
+                lambda: shadow.write_text(hashes.replace("$6$", "$6$x")),
+                lambda: shadow.write_text(hashes))
+            assert deliver(node, "new@example.org") == 550
+            passwd.write_text(whole.splitlines(keepends=True)[0])
+            until(lambda: deliver(node, "kim@example.org") == 451)
+            assert "known users" in await_trouble(node, "pam")["problem"]
+            passwd.write_text(whole.replace("kim", "amy"))
+            assert deliver(node, "kim@example.org") == 550
+            await_well(node)
+
+
+@test
+def each_of_several_sources_knows_users_after_a_start():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users = [db.add(name) for name in "abc"]
+        path = Path(node.folder, "users")
+        path.write_text(f"{JANE}:{hashed(PASSWORD % JANE)}\n")
+        settings = db.settings() + section("passwd_file", path=str(path))
+        configure(node, settings)
+        assert {deliver(node, user) for user in [*users, JANE]} == {250}
+        configure(node, settings.replace("active = 1", "active = 2"))
+        assert (deliver(node, users[0]), deliver(node, JANE)) == (451, 250)
+        saved = Path(node.data, "known_users.sql")
+        until(lambda: saved.exists() and saved.read_text().count("@") == 3)
+        node.kill()
+        node.start()
+        assert (deliver(node, users[0]), login(node, users[1])) == (451, LATER)
+        node.ctl("user", "remove", users[0], "--yes")
+        node.ctl("reload")
+        assert deliver(node, users[0]) == 550
+
+
+@test
+def a_user_query_that_finds_no_user_makes_no_password_wrong():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users = [db.add(name) for name in "abc"]
+        configure(node, db.settings(
+            user_query="SELECT 1 FROM account WHERE email = '%u' AND quota = 0"))
+        assert {login(node, user) for user in users} == {"OK"}
+        db.set(users[0], "quota = 1")
+        assert login(node, users[0]) == WRONG
+        db.run("UPDATE account SET quota = 1")
+        assert login(node, users[1]) == LATER
 
 
 def check_mass_disappearance(node, kind, users, remove, restore):
@@ -251,6 +426,26 @@ def a_node_without_its_source_yields_to_one_that_has_it():
             await_answers("ready", "ready")
             other.users.clear()
             until(lambda: deliver(pair[1], JANE) == 451)
+
+
+@test
+def a_node_with_another_replica_has_the_others_create_accounts():
+    with cluster.Cluster(2, "mail_groups = 1;") as pair:
+        first, replica = (source_site.Sqlite(Path(node.folder, "accounts.db"))
+                          for node in pair.nodes)
+        ids = {"user_query":
+               "SELECT login AS account_id FROM account WHERE email = '%u'"}
+        for db in first, replica:
+            ann, bob, eve = (db.add(name) for name in ("ann", "bob", "eve"))
+            db.run("UPDATE account SET login = rowid")
+        replica.set(eve, "login = 'another person'")
+        for node in pair.nodes:
+            configure(node, first.settings(**ids))
+        until(lambda: deliver(pair[0], KIM) == deliver(pair[1], KIM) == 550)
+        configure(pair[1], replica.settings(**ids))
+        assert (login(pair[1], ann), deliver(pair[1], bob)) == ("OK", 250)
+        assert login(pair[1], eve) == LATER
+        assert source_site.accounts(pair[0]) == {ann, bob}
 
 
 test.run()

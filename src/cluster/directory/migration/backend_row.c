@@ -217,6 +217,17 @@ void directory_account_get(struct store_txn *txn, struct slice user,
 		(void)account_end(txn, &codec, user, account_r);
 }
 
+bool directory_has_own_password(struct store_txn *txn,
+				const struct directory_user *user)
+{
+	struct directory_account account;
+
+	if (user->keys.iterations == 0)
+		return user->keys.hash.len > 0;
+	directory_account_get(txn, user->name, &account);
+	return account.learned != user->keys.version;
+}
+
 void directory_account_row_put(struct store_txn *txn, struct buf *scratch,
 			       const struct directory_account *account)
 {

@@ -109,6 +109,10 @@ struct directory_account {
 void directory_account_get(struct store_txn *txn, struct slice user,
 			   struct directory_account *account_r);
 
+/* Has the user a password that was set here, and not learned from a backend? */
+bool directory_has_own_password(struct store_txn *txn,
+				const struct directory_user *user);
+
 /* The rows, sorted by user, after the user `after`. */
 void directory_account_walk(struct directory_walk *walk, struct store_txn *txn,
 			    struct slice after);

@@ -11,8 +11,12 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/external/source_servers.h \
 	src/server/accounts/external/source_state.c \
 	src/server/accounts/external/source_state.h \
+	src/server/accounts/external/found_accounts.c \
+	src/server/accounts/external/found_accounts.h \
 	src/server/accounts/external/known_users.c \
 	src/server/accounts/external/known_users.h \
+	src/server/accounts/external/accepted.c \
+	src/server/accounts/external/accepted.h \
 	src/server/accounts/external/account_id.c \
 	src/server/accounts/external/account_id.h \
 	src/server/accounts/external/recipient_cache.c \

@@ -7,6 +7,8 @@
  */
 #include "server/accounts/login/login_account.h"
 
+#include <inttypes.h>
+
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "cluster/access/group_sync.h"
@@ -17,6 +19,7 @@
 #include "cluster/directory/accounts/quota.h"
 #include "node/settings/new_folders.h"
 #include "node/core/node.h"
+#include "node/core/node_peers.h"
 #include "node/settings/user_names.h"
 #include "server/core/conn/client.h"
 #include "server/accounts/foreign/route.h"
@@ -32,6 +35,10 @@
 
 /* A longer list of groups is compared with the stored ones on a worker. */
 #define GROUPS_ON_LOOP_BYTES 2048
+
+/* For this long an outvoted node waits for the others to create accounts. */
+#define SECOND_OPINION_MS 2000
+#define SECOND_OPINION_STEP_MS 50
 
 enum change {
 	CHANGE_CREATE,
@@ -57,6 +64,7 @@ struct update {
 	const char **stale_r;
 	unsigned group_commands;
 	bool is_on_worker;
+	unsigned looks; /* for accounts that other nodes are to create */
 
 	struct { /* keys.iterations is 0 if there is none */
 		struct external_user user;
@@ -202,7 +210,7 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 bool login_account_has_ldap_groups(struct store_txn *txn,
 				   const struct directory_user *user)
 {
-	return !login_has_own_password(txn, user) ||
+	return !directory_has_own_password(txn, user) ||
 	       group_sync_has_any(txn, user->name);
 }
 
@@ -446,6 +454,67 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("an account update", steps);
 
+/* ---- an outvoted node asks the others (second_opinion.h) ---- */
+
+enum {
+	ASK_OTHERS,
+	UPDATE
+};
+
+/* ERR_END: no user waits for an account. */
+static enum err ask_for_accounts(struct flow *flow, struct store_txn *txn)
+{
+	struct update *update = flow->owner;
+	struct buf request = { 0 };
+	struct directory_user row;
+	enum err err = ERR_END;
+
+	for (size_t i = 0; i < update->count; i++) {
+		const struct external_user *user = &update->users[i];
+
+		if (!login_identity_binds(flow->node, user) ||
+		    login_find_user(flow->node, txn, user->name, &row))
+			continue;
+		if (err && !login_identity_is_outvoted(flow->node, txn))
+			break;
+		err = ERR_NONE;
+		buf_clear(&request);
+		people_list_add(&request, user->name);
+		buf_printf(&request, "%" PRIu64 "%c", user->identity, 0);
+		if (update->looks == 0)
+			node_peers_tell(flow->node, 0, TOLD_ACCOUNT_WANTED,
+					buf_slice(&request));
+	}
+	buf_fini(&request);
+	return err;
+}
+
+static struct flow_next ask_others(struct flow *flow)
+{
+	struct update *update = flow->owner;
+
+	if (update->is_for_rights || update->position != CHANGE_CREATE ||
+	    update->looks == SECOND_OPINION_MS / SECOND_OPINION_STEP_MS ||
+	    flow_read(flow, 0, ask_for_accounts))
+		return flow_go(flow, UPDATE);
+	update->looks++;
+	return flow_delay(flow, SECOND_OPINION_STEP_MS, ASK_OTHERS);
+}
+
+static struct flow_next update_accounts(struct flow *flow)
+{
+	return flow_call(flow, &table, FLOW_DONE);
+}
+
+static const struct flow_step provide_steps[] = {
+	[ASK_OTHERS] = { "wait for other nodes", ask_others,
+			 THEN(ASK_OTHERS, UPDATE) },
+	[UPDATE] = { "update the accounts", update_accounts, THEN_END },
+};
+
+static const struct flow_table provide_table =
+	FLOW_TABLE("providing accounts", provide_steps);
+
 static void finish(struct flow *flow)
 {
 	struct update *update = flow->owner;
@@ -486,7 +555,7 @@ static void start(struct update *update, const struct external_user *users,
 		*stale_r = users->has_groups
 				   ? "the user's groups cannot be stored now"
 				   : NULL;
-	flow_start(&update->flow, &table, finish);
+	flow_start(&update->flow, &provide_table, finish);
 }
 
 void login_accounts_provide(struct server_loop *loop,

@@ -75,7 +75,7 @@ static bool needs_records(const struct settings *settings,
 	if (!source_settings_find_users(settings))
 		return false;
 	return (found->alias.len == 0 &&
-		!login_has_own_password(txn, &found->user)) ||
+		!directory_has_own_password(txn, &found->user)) ||
 	       found->detail.len > 0 ||
 	       (domain.len > 0 && !has_domain(name_of(found)) &&
 		!letter_case_eq(domain, user_names_default_domain(settings)));
@@ -105,7 +105,7 @@ static bool must_be_found(const struct settings *settings,
 
 	return settings->ldap.servers.count == 0 && !settings->pam.service &&
 	       (!sql->driver || source_settings_sql_finds_users(sql)) &&
-	       !user->no_login && !login_has_own_password(txn, user) &&
+	       !user->no_login && !directory_has_own_password(txn, user) &&
 	       directory_user_home(txn, user->name, &backend) ==
 		       DIRECTORY_HOME_LOCAL;
 }
@@ -132,7 +132,7 @@ static bool may_mean_others(const struct settings *settings,
 	if (settings->ldap.servers.count == 0 || found->alias.len > 0 ||
 	    (domain.len == 0 && found->detail.len == 0))
 		return false;
-	if (login_has_own_password(txn, &found->user))
+	if (directory_has_own_password(txn, &found->user))
 		return ldap_settings_have_addresses(&settings->ldap) &&
 		       !has_domain(found->user.name) &&
 		       !name_wins(settings, domain);
@@ -151,7 +151,7 @@ static bool is_bound_in_ldap(const struct settings *settings,
 	       settings->check_identity &&
 	       profile_find(txn, found->user.id, &profile) &&
 	       profile.identity != 0 &&
-	       !login_has_own_password(txn, &found->user);
+	       !directory_has_own_password(txn, &found->user);
 }
 
 bool login_address_needs_ldap(const struct settings *settings,

@@ -411,8 +411,8 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 		found && check->foreign.route.home == DIRECTORY_HOME_LOCATED &&
 		check->target.id == 0 && access_is_privileged(txn, row.name) &&
 		roles_are_strict(txn);
-	check->has_own_password =
-		check->distrusts_backend && login_has_own_password(txn, &row);
+	check->has_own_password = check->distrusts_backend &&
+				  directory_has_own_password(txn, &row);
 	load_profile(check, txn, has_credential ? &credential : NULL);
 	load_source_rules(check, txn);
 	load_move_guard(check, txn, found ? &row : NULL);

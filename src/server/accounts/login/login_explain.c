@@ -46,7 +46,7 @@ static enum err check_account(struct login_explanation *e,
 		return note(
 			e, ERR_DISABLED,
 			"cluster: this account has --no-login: ", user->name);
-	if (login_has_own_password(txn, user))
+	if (directory_has_own_password(txn, user))
 		return note(e, ERR_NONE,
 			    "cluster: only its own password opens the account ",
 			    user->name);

@@ -104,10 +104,12 @@ static void ticket_run(struct task *task)
 {
 	struct login_external *external = external_of(task);
 	const struct login_request *request = external->request;
-	enum err err = kerberos_step(&request->loop->node->settings->kerberos,
-				     request->login->link->client.protocol,
-				     external->gssapi, &external->ticket,
-				     &external->text);
+	const struct node *node = request->loop->node;
+	enum err err = kerberos_step(
+		&node->settings->kerberos,
+		login_guard_kerberos_proofs(node->server->login_guard),
+		request->login->link->client.protocol, external->gssapi,
+		&external->ticket, &external->text);
 
 	external->ticket_err = err;
 	take_verdict(external, err, external->ticket.account);

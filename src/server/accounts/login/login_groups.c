@@ -64,7 +64,7 @@ static bool make_question(struct login_groups *groups, const struct node *node)
 		 login_account_has_ldap_groups(txn, &row);
 	/* A password in the cluster is the way in while LDAP is down. */
 	groups->needs_ldap = groups->user.has_groups && needed &&
-			     !login_has_own_password(txn, &row);
+			     !directory_has_own_password(txn, &row);
 	groups->had_groups = needed && group_sync_has_any(txn, row.name);
 	question->is_optional = !groups->needs_ldap || groups->for_sessions;
 	if (!node_read_end(&txn))

@@ -15,6 +15,7 @@
 #include "cluster/directory/directory.h"
 #include "server/core/conn/server.h"
 #include "server/accounts/login/client_login.h"
+#include "server/accounts/sso/kerberos.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
@@ -44,6 +45,7 @@ struct login_guard {
 	struct login_lanes lanes;
 	bool holds_notes; /* their sending is arranged, or the node stops */
 
+	struct kerberos_proofs kerberos_proofs;
 	struct task share_task;
 	atomic_bool is_posted;
 	atomic_int paused;
@@ -300,6 +302,11 @@ const char *login_guard_sample(struct login_guard *guard,
 	}
 	unlock(guard);
 	return protocol;
+}
+
+struct kerberos_proofs *login_guard_kerberos_proofs(struct login_guard *guard)
+{
+	return &guard->kerberos_proofs;
 }
 
 /* ---- without a majority ---- */

@@ -19,6 +19,7 @@
  */
 #define LOGIN_BACKLOG_MAX 100000
 
+struct kerberos_proofs;
 struct login_guard;
 struct node;
 
@@ -98,5 +99,7 @@ void login_guard_keep_sample(struct login_guard *guard,
  */
 const char *login_guard_sample(struct login_guard *guard,
 			       enum login_sample_kind kind, struct buf *text);
+
+struct kerberos_proofs *login_guard_kerberos_proofs(struct login_guard *guard);
 
 #endif

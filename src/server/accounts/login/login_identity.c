@@ -18,7 +18,7 @@ static bool find_account(const struct node *node, struct store_txn *txn,
 	return node->settings->check_identity &&
 	       login_settings_are_external(node->settings) &&
 	       login_find_user(node, txn, name, row_r) &&
-	       !login_has_own_password(txn, row_r);
+	       !directory_has_own_password(txn, row_r);
 }
 
 static uint64_t identity_of(struct store_txn *txn, uint64_t user_id)

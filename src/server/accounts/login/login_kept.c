@@ -61,7 +61,7 @@ static enum err read_keeper(struct flow *flow, struct store_txn *txn)
 		return ERR_END;
 	buf_add_slice(&release->alias, entry.name);
 	buf_add_slice(&release->keeper, user.name);
-	release->keeper_is_own = login_has_own_password(txn, &user);
+	release->keeper_is_own = directory_has_own_password(txn, &user);
 	release->keeper_identity =
 		login_identity_bound(flow->node, txn, user.name);
 	release->has_account =

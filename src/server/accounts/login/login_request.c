@@ -51,17 +51,6 @@ bool login_has_password(const struct node *node, struct store_txn *txn,
 		       DIRECTORY_HOME_LOCAL;
 }
 
-bool login_has_own_password(struct store_txn *txn,
-			    const struct directory_user *user)
-{
-	struct directory_account account;
-
-	if (user->keys.iterations == 0)
-		return user->keys.hash.len > 0;
-	directory_account_get(txn, user->name, &account);
-	return account.learned != user->keys.version;
-}
-
 struct directory_keys login_stored_keys(const struct auth_keys *keys)
 {
 	return (struct directory_keys){

@@ -48,8 +48,4 @@ must_use bool login_copy_keys(const struct directory_user *user,
 void login_fake_keys(const struct node *node, struct slice name,
 		     struct auth_keys *keys_r);
 
-/* Has the user a password that was not learned from a backend? */
-bool login_has_own_password(struct store_txn *txn,
-			    const struct directory_user *user);
-
 #endif

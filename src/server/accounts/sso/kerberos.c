@@ -274,9 +274,10 @@ static enum err accept_with(struct keytab *keytab, struct auth_gssapi *gssapi,
 	(void)gss_release_cred(&ignored, &keys);
 	take_challenge(&out, gssapi);
 	take_name(&client, &gssapi->context->principal);
-	return major == GSS_S_COMPLETE
-		       ? ERR_NONE
-		       : blame(keytab, response, major, minor, why);
+	if (major != GSS_S_COMPLETE)
+		return blame(keytab, response, major, minor, why);
+	keytab_note_accepted(keytab, response);
+	return ERR_NONE;
 }
 
 static enum err offer_layers(struct auth_gssapi *gssapi, struct buf *why)
@@ -307,14 +308,17 @@ static bool open_keytab(struct keytab *keytab, const char *path,
 	return keytab->has_mail_keys;
 }
 
-static enum err accept_ticket(const char *path, const char *protocol,
-			      struct auth_gssapi *gssapi, struct buf *why)
+static enum err accept_ticket(const char *path, struct kerberos_proofs *proofs,
+			      const char *protocol, struct auth_gssapi *gssapi,
+			      struct buf *why)
 {
 	struct keytab keytab;
-	enum err err = open_keytab(&keytab, path, protocol, why)
-			       ? accept_with(&keytab, gssapi, why)
-			       : ERR_UNAVAILABLE;
+	enum err err = ERR_UNAVAILABLE;
 
+	if (open_keytab(&keytab, path, protocol, why)) {
+		keytab.proofs = proofs;
+		err = accept_with(&keytab, gssapi, why);
+	}
 	keytab_close(&keytab);
 	if (err)
 		return err;
@@ -349,7 +353,8 @@ static bool read_choice(struct auth_gssapi *gssapi, struct buf *why)
 }
 
 enum err kerberos_step(const struct settings_kerberos *settings,
-		       const char *protocol, struct auth_gssapi *gssapi,
+		       struct kerberos_proofs *proofs, const char *protocol,
+		       struct auth_gssapi *gssapi,
 		       struct kerberos_identity *identity_r, struct buf *why)
 {
 	*identity_r = (struct kerberos_identity){ 0 };
@@ -368,7 +373,8 @@ enum err kerberos_step(const struct settings_kerberos *settings,
 	}
 	switch (gssapi->context->state) {
 	case EXPECT_TICKET:
-		return accept_ticket(settings->keytab, protocol, gssapi, why);
+		return accept_ticket(settings->keytab, proofs, protocol, gssapi,
+				     why);
 	case EXPECT_EMPTY:
 		return offer_layers(gssapi, why);
 	case EXPECT_CHOICE:
@@ -381,6 +387,7 @@ enum err kerberos_step(const struct settings_kerberos *settings,
 
 /* The library tries the replay cache before it finds that a ticket is old. */
 enum err kerberos_probe_ticket(const struct settings_kerberos *settings,
+			       struct kerberos_proofs *proofs,
 			       const char *protocol, struct slice response,
 			       struct buf *why)
 {
@@ -389,7 +396,8 @@ enum err kerberos_probe_ticket(const struct settings_kerberos *settings,
 	enum err err;
 
 	buf_add_slice(&gssapi.response, response);
-	err = kerberos_step(settings, protocol, &gssapi, &identity, why);
+	err = kerberos_step(settings, proofs, protocol, &gssapi, &identity,
+			    why);
 	if (gssapi.context)
 		context_free(gssapi.context);
 	buf_fini(&gssapi.response);

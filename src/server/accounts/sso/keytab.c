@@ -5,7 +5,9 @@
 
 #include "auth/keys.h"
 #include "auth/ticket.h"
+#include "base/digest.h"
 #include "server/accounts/external/external_job.h"
+#include "server/accounts/sso/kerberos.h"
 
 #define NAME_SHOWN_MAX 255 /* bytes of a name that a client has chosen */
 #define ENCTYPE_NAME_SIZE 64
@@ -136,27 +138,36 @@ static void add_key(const struct keytab *keytab, const krb5_ticket *ticket,
 		buf_add_str(out, type);
 }
 
-static bool has_named_key(const struct keytab *keytab,
-			  const krb5_ticket *ticket)
+/* A digest of the key that the ticket names. 0: the keytab lacks it. */
+static uint32_t find_named_key(const struct keytab *keytab,
+			       const krb5_ticket *ticket)
 {
 	krb5_context library = keytab->library;
 	krb5_keytab_entry entry;
 	krb5_kt_cursor cursor;
-	bool found = false;
+	uint32_t digest = 0;
 
 	if (krb5_kt_start_seq_get(library, keytab->copy, &cursor))
-		return false;
-	while (!found &&
+		return 0;
+	while (digest == 0 &&
 	       !krb5_kt_next_entry(library, keytab->copy, &entry, &cursor)) {
-		found = entry.vno == ticket->enc_part.kvno &&
-			entry.key.enctype == ticket->enc_part.enctype &&
-			krb5_principal_compare_flags(
-				library, entry.principal, ticket->server,
-				KRB5_PRINCIPAL_COMPARE_CASEFOLD);
+		if (entry.vno == ticket->enc_part.kvno &&
+		    entry.key.enctype == ticket->enc_part.enctype &&
+		    krb5_principal_compare_flags(
+			    library, entry.principal, ticket->server,
+			    KRB5_PRINCIPAL_COMPARE_CASEFOLD))
+			digest = (uint32_t)xxh3(slice_of(entry.key.contents,
+							 entry.key.length)) |
+				 UINT32_C(1) << 31;
 		(void)krb5_free_keytab_entry_contents(library, &entry);
 	}
 	(void)krb5_kt_end_seq_get(library, keytab->copy, &cursor);
-	return found;
+	return digest;
+}
+
+static _Atomic uint32_t *proof_of(const struct keytab *keytab, uint32_t key)
+{
+	return &keytab->proofs->keys[key % KERBEROS_PROOFS];
 }
 
 static enum keytab_verdict judge(const struct keytab *keytab,
@@ -164,19 +175,28 @@ static enum keytab_verdict judge(const struct keytab *keytab,
 {
 	krb5_error_code code = krb5_server_decrypt_ticket_keytab(
 		keytab->library, keytab->copy, ticket);
+	uint32_t key = find_named_key(keytab, ticket);
 
-	if (ticket->enc_part2)
+	if (ticket->enc_part2) {
+		if (key != 0)
+			*proof_of(keytab, key) = key;
 		return KEYTAB_GENUINE;
+	}
 	if (!is_of_service(ticket->server, keytab->service)) {
 		buf_add_str(why, "the ticket is for ");
 		add_name(keytab, ticket->server, why);
 		buf_printf(why, ", not for %s/", keytab->service);
 		return KEYTAB_FOREIGN;
 	}
-	if (!has_named_key(keytab, ticket))
+	if (key == 0)
 		buf_printf(why, "%s lacks the key of a ticket: ", keytab->path);
 	else if (code == KRB5_NOPERM_ETYPE)
 		buf_add_str(why, "krb5.conf forbids the key of a ticket: ");
+	else if (*proof_of(keytab, key) != key)
+		buf_printf(why,
+			   "%s has a key that opens no ticket, as with a wrong "
+			   "salt or password: ",
+			   keytab->path);
 	else
 		return KEYTAB_INVALID;
 	add_key(keytab, ticket, why);
@@ -199,4 +219,12 @@ enum keytab_verdict keytab_judge(const struct keytab *keytab,
 	krb5_free_ticket(keytab->library, ticket);
 	buf_fini(&copy);
 	return verdict;
+}
+
+void keytab_note_accepted(const struct keytab *keytab, struct slice response)
+{
+	struct buf unused = { 0 };
+
+	(void)keytab_judge(keytab, response, &unused);
+	buf_fini(&unused);
 }

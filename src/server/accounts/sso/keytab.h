@@ -13,12 +13,16 @@
 #include "base/attr.h"
 #include "base/buf.h"
 
+struct kerberos_proofs;
+
 struct keytab {
 	const char *path;
 	const char *service;
 	unsigned count;     /* of its keys */
 	bool has_mail_keys; /* the file has keys of any protocol's service */
 	struct buf name;    /* of the copy, for the library */
+
+	struct kerberos_proofs *proofs; /* set it to examine tickets */
 
 	/* private */
 	krb5_context library;
@@ -34,9 +38,10 @@ must_use bool keytab_open(struct keytab *keytab, const char *path,
 void keytab_close(struct keytab *keytab);
 
 enum keytab_verdict {
-	KEYTAB_INVALID,  /* no ticket, or the key that it names does not fit */
+	KEYTAB_INVALID,  /* no ticket, or it names a good key that does not fit
+			  */
 	KEYTAB_FOREIGN,  /* it names another service */
-	KEYTAB_OUTDATED, /* it names a key that is missing, or it is forged */
+	KEYTAB_OUTDATED, /* its key is missing or wrong here, or it is forged */
 	KEYTAB_GENUINE,  /* one of the keys has sealed it */
 };
 
@@ -46,5 +51,8 @@ enum keytab_verdict {
  */
 enum keytab_verdict keytab_judge(const struct keytab *keytab,
 				 struct slice response, struct buf *why);
+
+/* The library has accepted the ticket in this response, so its key is good. */
+void keytab_note_accepted(const struct keytab *keytab, struct slice response);
 
 #endif

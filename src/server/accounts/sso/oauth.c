@@ -17,6 +17,7 @@ struct oauth {
 	struct io_http *downloads; /* apart, lest tokens crowd them out */
 	struct io_http *questions;
 	bool stopped;
+	struct oauth_standing standing;
 
 	struct oauth_documents documents;
 	const struct settings_oauth *source; /* of `documents`; NULL: none */
@@ -307,6 +308,15 @@ oauth_documents(const struct oauth *oauth,
 	return &oauth->documents;
 }
 
+struct oauth_standing *oauth_standing(struct oauth *oauth, uint64_t client)
+{
+	if (oauth->standing.client != client) {
+		accepted_fini(&oauth->standing.tokens);
+		oauth->standing = (struct oauth_standing){ .client = client };
+	}
+	return &oauth->standing;
+}
+
 const char *oauth_failure(struct oauth *oauth)
 {
 	return buf_cstr(&oauth->failure);
@@ -354,6 +364,7 @@ void oauth_free(struct oauth **oauthp)
 	*oauthp = NULL;
 	io_http_free(&oauth->downloads);
 	io_http_free(&oauth->questions);
+	accepted_fini(&oauth->standing.tokens);
 	documents_fini(&oauth->documents);
 	buf_fini(&oauth->failure);
 	buf_fini(&oauth->url);

@@ -8,6 +8,7 @@
 #include "io/net/http_client.h"
 #include "node/settings/login_settings.h"
 #include "node/flow/flow.h"
+#include "server/accounts/external/accepted.h"
 
 #define OAUTH_CONNECTIONS 16   /* of a node, for introspection */
 #define OAUTH_WAITING_MAX 4096 /* logins that wait for a download */
@@ -23,6 +24,17 @@ struct oauth;
 struct oauth_documents {
 	struct buf keys; /* a JWK set */
 	struct buf introspection_url;
+};
+
+/* What shows that the provider accepts the node as a client. */
+struct oauth_standing {
+	uint64_t client; /* a digest of the endpoint, the id and the secret */
+	struct accepted tokens; /* that were active */
+	enum {
+		OAUTH_STRANGERS_UNKNOWN,
+		OAUTH_STRANGERS_REFUSED,  /* with an HTTP status */
+		OAUTH_STRANGERS_ANSWERED, /* that no token is active */
+	} strangers;
 };
 
 enum oauth_need {
@@ -49,6 +61,9 @@ must_use struct flow_next oauth_refresh(struct oauth *oauth,
 const struct oauth_documents *
 oauth_documents(const struct oauth *oauth,
 		const struct settings_oauth *settings);
+
+/* Borrowed for this step. It starts empty for each new `client`. */
+struct oauth_standing *oauth_standing(struct oauth *oauth, uint64_t client);
 
 /* Why the last download failed; or "". */
 const char *oauth_failure(struct oauth *oauth);

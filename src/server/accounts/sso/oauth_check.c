@@ -4,6 +4,7 @@
  */
 #include "server/accounts/sso/oauth_check.h"
 
+#include "base/digest.h"
 #include "base/mem.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
@@ -37,6 +38,8 @@ struct token_request {
 	struct buf secret; /* of the client, percent-encoded */
 	struct buf sent;   /* the form or header with the token */
 	struct io_http_call call;
+	bool is_active; /* as introspection has said */
+	bool is_inactive;
 	struct buf text; /* the result */
 };
 
@@ -47,7 +50,9 @@ enum {
 	RECONSIDER,
 	PREPARE,
 	ASK,
-	JUDGE
+	JUDGE,
+	WEIGH,
+	COMPARE
 };
 
 static struct oauth *oauth_of(const struct token_request *request)
@@ -282,12 +287,16 @@ static struct flow_next ask(struct flow *flow)
 	return flow_wait(JUDGE);
 }
 
+static bool is_refusal(const struct io_http_response *response)
+{
+	return response->status == 400 || response->status == 401 ||
+	       response->status == 403;
+}
+
 static enum err read_answer(struct flow *flow)
 {
 	struct token_request *request = flow->owner;
 	const struct io_http_response *response = &request->call.response;
-	bool is_refusal = response->status == 400 || response->status == 401 ||
-			  response->status == 403;
 	const char *why = response->why;
 	enum err err = ERR_UNAVAILABLE;
 
@@ -296,10 +305,14 @@ static enum err read_answer(struct flow *flow)
 		err = token_check_answer(request->settings,
 					 buf_slice(&response->body),
 					 request->now_s, &request->text, &why);
-	} else if (is_refusal && request->settings->userinfo_url) {
+		request->is_inactive =
+			token_answer_is_inactive(buf_slice(&response->body));
+		request->is_active =
+			err != ERR_UNAVAILABLE && !request->is_inactive;
+	} else if (is_refusal(response) && request->settings->userinfo_url) {
 		err = ERR_AUTH;
 		why = "the provider does not accept it";
-	} else if (is_refusal) {
+	} else if (is_refusal(response)) {
 		buf_printf(&request->text,
 			   "%s: HTTP status %d; check oauth.client_id and its "
 			   "secret",
@@ -315,8 +328,89 @@ static struct flow_next judge(struct flow *flow)
 {
 	const struct token_request *request = flow->owner;
 
-	return flow_on_login_worker(flow, request->client, read_answer,
-				    FLOW_DONE);
+	return flow_on_login_worker(flow, request->client, read_answer, WEIGH);
+}
+
+/* ---- "not active" may be meant for the node's own secret ---- */
+
+static struct oauth_standing *standing_of(const struct token_request *request)
+{
+	const struct slice client[] = {
+		buf_slice(&request->url),
+		slice_str(request->settings->client_id),
+		buf_slice(&request->secret),
+	};
+
+	return oauth_standing(oauth_of(request),
+			      xxh3_pieces(client, ARRAY_LEN(client)));
+}
+
+/* As a client that does not exist, so that none is locked. */
+static struct flow_next ask_as_stranger(struct token_request *request)
+{
+	struct io_http_request http =
+		oauth_request(request->settings, buf_cstr(&request->url));
+
+	http.user = http.password = PROBE_TOKEN;
+	http.content_type = "application/x-www-form-urlencoded";
+	http.body = SLICE_LIT("token=" PROBE_TOKEN);
+	http.body_max = TOKEN_DOCUMENT_MAX;
+	buf_fini(&request->call.response.body);
+	io_http_start(oauth_http(oauth_of(request)), &http, &request->call,
+		      request->flow.home, answered);
+	return flow_wait(COMPARE);
+}
+
+static struct flow_next conclude(struct token_request *request,
+				 const struct oauth_standing *standing)
+{
+	if (standing->strangers == OAUTH_STRANGERS_REFUSED)
+		return flow_end(&request->flow,
+				request->is_probe ? ERR_NONE : ERR_AUTH);
+	(void)fail(request, ERR_UNAVAILABLE, buf_cstr(&request->url),
+		   "no token is active, which it also tells unknown clients; "
+		   "check oauth.client_id and its secret");
+	return flow_end(&request->flow, ERR_STALE);
+}
+
+/* A probe's own token is never active, so it looks only after a real one. */
+static struct flow_next weigh(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	const struct settings_oauth *settings = request->settings;
+	struct oauth_standing *standing;
+
+	if (settings->userinfo_url || !settings->client_id)
+		return flow_end(flow, flow->err);
+	standing = standing_of(request);
+	if (request->is_active && !request->is_probe)
+		accepted_add(&standing->tokens, request->token, 0);
+	if (!request->is_inactive ||
+	    (request->is_probe && request->header.len == 0))
+		return flow_end(flow, flow->err);
+	(void)accepted_note_refusal(&standing->tokens, request->token, 0);
+	if (standing->tokens.slots && !accepted_all_fail(&standing->tokens))
+		return flow_end(flow, flow->err);
+	if (standing->strangers == OAUTH_STRANGERS_UNKNOWN)
+		return ask_as_stranger(request);
+	return conclude(request, standing);
+}
+
+static struct flow_next compare(struct flow *flow)
+{
+	struct token_request *request = flow->owner;
+	struct oauth_standing *standing = standing_of(request);
+	const struct io_http_response *response = &request->call.response;
+
+	if (response->err || response->status == 429 || response->status > 501)
+		return flow_end(flow,
+				fail(request, ERR_UNAVAILABLE,
+				     buf_cstr(&request->url), response->why));
+	if (response->status == 200)
+		standing->strangers = OAUTH_STRANGERS_ANSWERED;
+	else
+		standing->strangers = OAUTH_STRANGERS_REFUSED;
+	return conclude(request, standing);
 }
 
 /* ---- the request ---- */
@@ -331,7 +425,10 @@ static const struct flow_step steps[] = {
 			 TAKES_ERRORS },
 	[PREPARE] = { "read the client's secret", prepare, THEN(ASK) },
 	[ASK] = { "ask the provider", ask, THEN(JUDGE), WAITS_LONG },
-	[JUDGE] = { "read its answer", judge, THEN_END },
+	[JUDGE] = { "read its answer", judge, THEN(WEIGH) },
+	[WEIGH] = { "weigh a refusal", weigh, THEN(COMPARE), TAKES_ERRORS,
+		    WAITS_LONG },
+	[COMPARE] = { "read a stranger's answer", compare, THEN_END },
 };
 
 static const struct flow_table table = FLOW_TABLE("an OAuth token", steps);

@@ -13,8 +13,8 @@ struct node;
 /*
  * `text` is the user's name, or after an error its reason; it is borrowed for
  * the call. ERR_AUTH: the token is refused. ERR_UNAVAILABLE: nothing is known.
- * ERR_STALE: oauth.keys_file lacks the key that the token names, which a forger
- * can claim too.
+ * ERR_STALE: oauth.keys_file lacks the key that the token names, or the node's
+ * secret may be why it is "not active"; a forger can cause that too.
  */
 typedef void oauth_done(void *owner, enum err err, const char *text);
 

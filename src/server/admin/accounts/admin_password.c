@@ -101,7 +101,7 @@ void admin_password_warn(struct admin_call *call,
 
 	if (directory_user_home(call->txn, user->name, &backend) ==
 		    DIRECTORY_HOME_LOCATED &&
-	    !login_has_own_password(call->txn, user) &&
+	    !directory_has_own_password(call->txn, user) &&
 	    !slice_has_suffix(buf_slice(warning), slice_str(text)))
 		buf_printf(warning, "%s%s", warning->len > 0 ? "; " : "", text);
 }

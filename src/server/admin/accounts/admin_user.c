@@ -203,7 +203,7 @@ static void set_named(struct admin_call *call)
 {
 	if (!admin_given(call, "external") &&
 	    login_settings_are_external(call->node->settings) &&
-	    !login_has_own_password(call->txn, &call->user))
+	    !directory_has_own_password(call->txn, &call->user))
 		admin_warn(call, "account sources no longer control this user, "
 				 "whose application passwords are suspended "
 				 "until --external hands the account back");

@@ -1,7 +1,7 @@
 /*
  * Probes of the account sources (outside_probe.h). None tries a user's
- * password. Lookups use what they find, and so return to a server that works
- * again.
+ * password, except at a password_url that knows no user. Lookups use what they
+ * find, and so return to a server that works again.
  */
 #include "base/mem.h"
 #include "cluster/directory/members/roles.h"
@@ -10,15 +10,15 @@
 #include "server/accounts/external/pam_lookup.h"
 #include "server/accounts/external/source_state.h"
 
-/* The user who is looked up, and need not exist. */
-#define PROBE_USER "murder-health-check"
-
 /* One run at one source. HTTP has two of those. */
 struct visit {
 	const struct source_driver *driver; /* NULL: there is none */
 	struct known_users known;
+	bool saves; /* `found`, as the probe has a thread */
+	struct buf found;
 	unsigned count;
 	struct verdict {
+		bool was_empty;
 		bool was_asked;
 		enum source_result result;
 		struct buf why; /* of a failure; then it is not asked again */
@@ -39,7 +39,10 @@ static struct source_state *state_of(const struct node *node,
 static bool seems_down(const struct node *node,
 		       const struct source_driver *source)
 {
-	return source_servers_all_fail(&state_of(node, source)->servers, 1);
+	const struct source_state *state = state_of(node, source);
+
+	return source_servers_all_fail(&state->servers, 1) ||
+	       accepted_all_fail(&state->accepted);
 }
 
 static void begin_visit(const struct node *node,
@@ -51,10 +54,14 @@ static void begin_visit(const struct node *node,
 	source_state_guess(state, node);
 	visit->driver = source;
 	visit->known = state->known;
+	visit->saves = state->found.is_changed;
+	state->found.is_changed = false;
+	buf_add_slice(&visit->found, buf_slice(&state->found.names));
 	visit->count = state->servers.count;
 	for (unsigned i = 0; i < visit->count; i++) {
 		const struct source_server *server = &state->servers.at[i];
 
+		visit->servers[i].was_empty = server->is_empty;
 		if (source_server_is_paused(server, now_ms))
 			buf_printf(&visit->servers[i].why,
 				   "%.*s; it is tried ever less often, and at "
@@ -107,6 +114,11 @@ static bool end_visit(struct outside_probe *probe, struct visit *visit)
 		}
 		buf_fini(&verdict->why);
 	}
+	buf_fini(&visit->found);
+	if (visit->driver &&
+	    accepted_all_fail(&state_of(probe->node, visit->driver)->accepted))
+		outside_probe_fail(probe, "%s " SOURCE_REFUSES_ALL,
+				   visit->driver->name);
 	return failures > 0 && failures == visit->count;
 }
 
@@ -125,7 +137,7 @@ static struct external_job job_for(const struct outside_probe *probe)
 	return (struct external_job){
 		.settings = probe->settings,
 		.is_probe = true,
-		.question = { .names[0].text = SLICE_LIT(PROBE_USER),
+		.question = { .names[0].text = SLICE_LIT(SOURCE_PROBE_USER),
 			      .count = 1 },
 	};
 }
@@ -158,7 +170,8 @@ static enum source_result ask_server(const struct visit *visit, unsigned server,
 	struct known_user found;
 
 	if (job->answer.err == ERR_NOTFOUND &&
-	    job->question.password.len == 0 &&
+	    (source->needs_password ? visit->servers[server].was_empty
+				    : job->question.password.len == 0) &&
 	    known_users_suffice(&visit->known, source, job->settings))
 		result = known_users_confirm(&visit->known, source, &link, job,
 					     &found);
@@ -170,6 +183,10 @@ static enum source_result ask_server(const struct visit *visit, unsigned server,
 static void probe_servers(struct outside_probe *probe, struct visit *visit,
 			  struct external_job *job)
 {
+	if (visit->saves)
+		found_accounts_save(buf_slice(&visit->found),
+				    probe->settings->data, visit->driver);
+	visit->saves = false;
 	if (visit->driver->accepts && !visit->driver->accepts(job))
 		return;
 	for (unsigned i = 0; i < visit->count && !probe->stopped; i++) {
@@ -195,11 +212,11 @@ static void probe_records(struct outside_probe *probe)
 	struct external_job job = job_for(probe);
 
 	job.question.names[job.question.count++].text =
-		SLICE_LIT(PROBE_USER "@example.invalid");
+		SLICE_LIT(SOURCE_PROBE_USER "@example.invalid");
 	job.question.is_mail = true;
 	probe_servers(probe, &visits->users, &job);
 	job.question.is_mail = false;
-	job.question.password = SLICE_LIT(PROBE_USER);
+	job.question.password = SLICE_LIT(SOURCE_PROBE_USER);
 	if (!visits->users.driver->is_local)
 		probe_servers(probe,
 			      visits->passwords.driver ? &visits->passwords
@@ -306,7 +323,7 @@ static void probe_ldap(struct outside_probe *probe)
 	if (probe->settings->ldap.group_base) { /* that is searched too */
 		job.question.is_mail = true;
 		job.question.names[job.question.count++] =
-			(struct external_name){ SLICE_LIT(PROBE_USER),
+			(struct external_name){ SLICE_LIT(SOURCE_PROBE_USER),
 						EXTERNAL_ADDRESS };
 	}
 	probe_servers(probe, &visits->users, &job);
@@ -328,29 +345,44 @@ static bool wants_pam(const struct node *node, struct store_txn *directory)
 	return node->settings->pam.service && has_clients(node, directory);
 }
 
+static bool pam_seems_down(const struct node *node)
+{
+	return seems_down(node, &source_pam);
+}
+
+static void begin_pam(struct outside_probe *probe)
+{
+	begin_visits(probe, &source_pam, NULL);
+}
+
 static void probe_pam(struct outside_probe *probe)
 {
+	struct visits *visits = probe->state;
+	struct verdict *verdict = &visits->users.servers[0];
 	struct external_job job = job_for(probe);
 
 	pam_lookup_probe(&job);
 	if (job.answer.err == ERR_UNAVAILABLE)
-		outside_probe_fail(probe, "%s", job.answer.why);
-	arena_fini(&job.answer.arena);
+		buf_add_str(&verdict->why, job.answer.why);
+	probe_servers(probe, &visits->users, &job);
 }
 
 /* Only a login runs the modules. */
 static void add_last_login(struct outside_probe *probe)
 {
+	const struct visits *visits = probe->state;
 	const char *why = external_pam_failure(probe->node->server->external);
 
-	if (why && probe->found.len == 0)
+	if (why && visits->users.servers[0].why.len == 0)
 		outside_probe_fail(probe, "at the last login: %s", why);
-	outside_probe_end(probe);
+	end_visits(probe);
 }
 
 const struct outside_service outside_pam = {
 	.problem = "PAM cannot be used",
 	.is_wanted = wants_pam,
+	.seems_down = pam_seems_down,
+	.begin = begin_pam,
 	.work = probe_pam,
 	.connect = add_last_login,
 };

@@ -55,13 +55,14 @@ static void probe_kerberos(struct outside_probe *probe)
 	const struct settings_kerberos *settings = &probe->settings->kerberos;
 	struct buf response = { 0 };
 	struct buf why = { 0 };
+	struct login_guard *guard = probe->node->server->login_guard;
 	const char *protocol =
-		login_guard_sample(probe->node->server->login_guard,
-				   LOGIN_SAMPLE_KERBEROS, &response);
+		login_guard_sample(guard, LOGIN_SAMPLE_KERBEROS, &response);
 
 	if (kerberos_probe(settings, &why) ||
-	    (protocol && kerberos_probe_ticket(settings, protocol,
-					       buf_slice(&response), &why)))
+	    (protocol &&
+	     kerberos_probe_ticket(settings, login_guard_kerberos_proofs(guard),
+				   protocol, buf_slice(&response), &why)))
 		outside_probe_fail(probe, "%s", buf_cstr(&why));
 	buf_fini(&response);
 	buf_fini(&why);

@@ -1,6 +1,8 @@
 # Admin commands on users, aliases, ACL groups and domains.
 
 src_server_libserver_a_SOURCES += \
+	src/server/admin/users/second_opinion.c \
+	src/server/admin/users/second_opinion.h \
 	src/server/admin/users/admin_explain.c \
 	src/server/admin/users/admin_roster.c \
 	src/server/admin/users/admin_sieve.c \

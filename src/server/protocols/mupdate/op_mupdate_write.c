@@ -77,7 +77,7 @@ static bool is_only_a_login(struct store_txn *txn, struct slice inbox)
 		directory_account_get(txn, user.name, &account);
 	found = found && !account.proxy &&
 		!access_is_administrator(txn, user.name) &&
-		login_has_own_password(txn, &user);
+		directory_has_own_password(txn, &user);
 	buf_fini(&owner);
 	return found;
 }

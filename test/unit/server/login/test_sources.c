@@ -103,3 +103,17 @@ Test(sources, only_the_same_instant_is_the_same_id)
 	cr_assert_not(respells("2024-03-01 00:30:00+01 x", utc));
 	cr_assert_not(respells("", utc));
 }
+
+Test(sources, an_id_matches_what_another_session_has_printed)
+{
+	const char *id = "2024-05-06 07:08:09.25+00";
+
+	cr_assert(respells(id, "2024-05-06 09:08:09.25"));
+	cr_assert(respells(id, "06.05.2024 09:08:09.25 CEST"));
+	cr_assert(respells(id, "05/06/2024 12:53:09.25 +0545"));
+	cr_assert(respells(id, "Mon May 06 03:08:09.25 2024 EDT"));
+	cr_assert(respells("2024-05-06 07:08:09", "06/05/2024 07:08:09"));
+	cr_assert(respells("2024-05-06", "05-06-2024"));
+	cr_assert_not(respells(id, "06.05.2024 09:08:09.25 CET"));
+	cr_assert_not(respells("2024-05-06 07:08:09", "06.05.2024 08:08:09"));
+}
