@@ -216,6 +216,8 @@ def a_server_is_drained(pair: Pair, clients: Clients) -> None:
     second.kill()
     clients.go_on("only the drained server is left")
     pair.await_holder(first)
+    pair[2].kill()
+    until(lambda: not pair.holders(), first.diagnosis, WAIT_S)
 
 
 @test

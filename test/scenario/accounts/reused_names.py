@@ -343,6 +343,7 @@ def an_empty_source_reserves_no_account():
         for user in users:
             assert deliver(node, user) == 250
         panel.run("UPDATE account SET active = 0;")
+        configure(node, "")  # or the source would count as down
         configure(node, panel.with_ids)
         node.ctl(*imports(node, users[0])[0])
         assert {binding(node, user) for user in users} == {"none"}
