@@ -391,6 +391,23 @@ def an_id_is_the_same_in_any_time_zone():
 
 
 @test
+def a_renamed_user_is_recognised_in_another_time_zone():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        configure(node, db.settings(user_query=db.user_query.replace(
+            "SELECT", "SELECT login AS account_id,")))
+        for name, bound, shown in (
+                ("ann", "2024-01-01 09:00:00+01", "2024-01-01 08:00:00+00"),
+                ("bob", "2024-02-02 09:00:00", "2024-02-02 09:00:00+01")):
+            user = db.add(name)
+            db.set(user, f"login = '{bound}'")
+            assert deliver(node, user) == 250
+            db.set(user, f"login = '{shown}', email = 'new{user}'")
+            assert deliver(node, "new" + user) in (250, 451)
+            assert len({user, "new" + user} & source_site.accounts(node)) == 1
+
+
+@test
 def a_node_without_its_source_yields_to_one_that_has_it():
     class Pair(cluster.Cluster):
         def new_node(self):
