@@ -1682,6 +1682,9 @@ use. The backend needs a proxy user, and is only read.
 		Succeed, and switch, even though something is listed as not carried. A
 		message or folder that cannot be copied is always an error.
 
+	*--accept-wider-rights*
+		Switch the public folders even if _backend_ ignores their ACLs.
+
 	*--accept-unchecked*
 		Also switch users for whom the proxy user cannot log in to _backend_.
 
@@ -2088,6 +2091,7 @@ _troubles_
 	- _account_held_: the user of an account has changed in its source
 	- _accounts_unreconciled_: the accounts cannot be compared with their sources
 	- _old_server_: logins and mail are deferred until *cutover* has run
+	- _switch_unfinished_: *migrate back --switch* is running or was interrupted
 	- _restore_unfinished_: a restore is running or was interrupted
 	- _node_returned_: a node that was given up as lost is back
 	- _deleted_mail_: a recipient's deleted folders make it defer mail

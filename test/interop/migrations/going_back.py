@@ -292,6 +292,60 @@ def homes_come_from_doveadm():
 
 
 @test
+def dots_domains_and_a_frontend_without_mail():
+    """Courier's names, and the active script where iRedMail has it."""
+    ann, bob = "ann@example.org", "bob@example.org"
+    theirs = """
+    namespace inbox {\n separator = .\n prefix = INBOX.\n}
+    namespace others {\n disabled = yes\n separator = .\n prefix = o.%%u.\n}
+    namespace public {\n separator = .\n prefix = Shared.
+      location = maildir:/mnt/mail/public/%d\n subscriptions = yes\n}
+    plugin {\n sieve = file:~/sieve;active=~/sieve/dovecot.sieve\n}"""
+    ours = """namespace = { separator = "."; altnamespace = false;
+        always_prefixes = true; shared = "Shared"; };"""
+    with Dovecot(theirs) as old, \
+            all_listening(cluster.Cluster(1, settings=ours)) as nodes:
+        node = nodes[0]
+        for user in (ann, bob):
+            node.user(user)
+        node.ctl("mailbox", "create", "example.org!news")
+        node.ctl("mailbox", "acl", "example.org!news", ann, "lrsi")
+        client = node.imap(ann)
+        for number, name in enumerate(("INBOX.a^b.c", "INBOX.INBOX.x",
+                                       "INBOX.Shared")):
+            ok(client.create(name))
+            ok(client.subscribe(name))
+            site.append(client, name, number)
+        site.append(client, "Shared.news", 9)
+        sieve = Sieve(node.sieve_port, ann)
+        sieve.ok('PUTSCRIPT "dovecot"', "keep;\r\n")
+        sieve.ok('SETACTIVE "dovecot"')
+        wanted = {user: seen_by(node, user) for user in (ann, bob)}
+        old.serve(node, ann, bob)
+        site.run(nodes.add_frontend(), *old.back(
+            "--switch", "old", "--sieve-active", "sieve/dovecot.sieve"))
+        for user, view in wanted.items():
+            assert seen_by(old, user) == view
+        assert Sieve(old.sieve_port, ann).ok("LISTSCRIPTS") == [
+            '"renamed-1" ACTIVE']
+        old.check_log()
+
+
+@test
+def public_folders_need_the_acl_plugin():
+    without = "mail_plugins =\nprotocol imap {\n mail_plugins =\n}"
+    with Dovecot(without) as old, \
+            listening(murder.Node(settings=NAMESPACE)) as node:
+        node.user("jane")
+        node.ctl("mailbox", "create", "board")
+        old.serve(node, "jane")
+        assert "ignores their ACLs" in site.fails(
+            node, *old.back("--switch", "old"))
+        assert site.run(node, *old.back(
+            "--switch", "old", "--accept-wider-rights"))["switched"] == 2
+
+
+@test
 def mail_that_dovecot_has_stored_stays():
     with Dovecot() as old, listening(murder.Node()) as node:
         node.user("jane")

@@ -11,6 +11,7 @@ import socket
 import account
 import backup_site as site
 import murder
+from line_clients import listening, uidls, write_maildir
 from murder import message, ok
 from polling import until
 
@@ -75,6 +76,8 @@ def a_second_pass_copies_the_changes_and_switches():
         assert back(node, path)["messages"] == 5
         before = times(path)
         assert back(node, path)["messages"] == 0 and times(path) == before
+        assert "1 user is here, 0 are on a backend" in node.ctl_text(
+            "migrate", "back", str(path), ACCEPT)
 
         for old, new in (("A", "C"), ("B", "A"), ("C", "B")):
             ok(jane.rename(old, new))
@@ -114,9 +117,11 @@ def an_interrupted_switch_defers_and_resumes():
         except imaplib.IMAP4.error as error:
             assert "UNAVAILABLE" in str(error), error
         assert "unfinished" in refused(node, path, "jane")
+        assert "no server serves jane" in node.run_ctl("status").stdout
 
         assert back(node, path, "jane", *SWITCH)["switched"] == 1
         assert written(path / "jane/Maildir")["."] == {1: ("", message(1))}
+        assert "no server serves" not in node.run_ctl("status").stdout
 
 
 @test
@@ -151,6 +156,19 @@ def a_failed_last_pass_leaves_the_user_here():
         assert process.returncode == 1 and delivery(node) == 250
         node.ctl("migrate", "reopen", "news")
         site.append(node.imap("jane"), "Shared Folders/news", 3)
+
+
+@test
+def uidls_of_an_earlier_server_are_kept():
+    with site.directory() as path, listening(murder.Node()) as node:
+        node.user("jane")
+        write_maildir(path.parent / "old", 3)
+        node.ctl("import", "--user", "jane", str(path.parent / "old"))
+        assert delivery(node) == 250
+        back(node, path)
+        text = (path / "jane/Maildir/dovecot-uidlist").read_text()
+        known = uidls(node.pop3_port, "jane")
+        assert re.findall(r" P(\S+) :", text) == known and "saved" in known
 
 
 @test

@@ -24,7 +24,7 @@ struct way_back_setting {
 
 struct way_back_setting way_back_setting_of(uint64_t root);
 
-/* The value of the setting: "", "closed" or "away". */
+/* The value of the setting: "", "away", or "closed" and the top mailbox. */
 const char *way_back_state_name(enum way_back_state state);
 
 enum way_back_state way_back_state_of(struct store_txn *txn, uint64_t root);

@@ -183,8 +183,9 @@ static void print_text(const struct back *back, const json_t *result)
 		ctl_printable_put(field_slice(need), stdout);
 		putchar('\n');
 	}
-	ctl_show(result, "copied {#messages|message|messages}; the cluster "
-			 "serves {#here|user|users}, and a backend {away}\n");
+	ctl_show(result, "copied {#messages|message|messages}; "
+			 "{#here|user is|users are} here, {#away|is|are} on a "
+			 "backend\n");
 	if (back->switched > 0)
 		ctl_show(result, "switched {#switched|account|accounts} to "
 				 "{backend}\n");

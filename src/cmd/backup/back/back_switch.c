@@ -61,7 +61,7 @@ static json_t *ask_backend(struct back_pass *pass, const char *folder)
 			    &result))
 			return NULL;
 		tries++;
-		if (user == pass->account || field_flag(result, "listed"))
+		if (user == pass->account || field_number(result, "listed") > 0)
 			break;
 	}
 	return result ? result
@@ -82,40 +82,53 @@ static bool judge(const struct back_pass *pass, const json_t *result)
 		return tell("%s: cannot check what the backend %s serves: %s%s",
 			    label, backend, why,
 			    is_refused ? "; see --accept-unchecked" : "");
-	if (!field_flag(result, "listed"))
+	if (field_number(result, "listed") == 0)
 		return tell("%s: the backend %s does not serve %s; correct its "
 			    "mail location, or the options of this command",
 			    label, backend, pass->maildir.path);
+	if (field_number(result, "listed") > 1 &&
+	    !pass->back->line->options[OPT_ACCEPT_WIDER])
+		return tell("%s: the backend %s ignores their ACLs; enable its "
+			    "plugin acl, or use --accept-wider-rights",
+			    label, backend);
 	return !pass->account->user || field_flag(result, "subscribed") ||
 	       tell("%s: the backend %s keeps UIDs and subscriptions outside "
 		    "%s; remove CONTROL from its mail location",
 		    label, backend, pass->maildir.path);
 }
 
-/* The next pass removes what an interruption leaves of the probe. */
-static bool add_probe(struct back_pass *pass, const char *directory,
-		      struct slice subscriptions)
+/* The next pass removes what an interruption leaves of such a folder. */
+static bool add_folder(struct back_pass *pass, const char *directory,
+		       const char *acl)
 {
 	json_t *state = back_folder_new_state(pass, 0);
 	struct export_dir dir = { 0 };
-	struct buf text = { 0 };
 	bool good = back_folder_store(pass, directory, state) &&
-		    export_dir_remove(&pass->maildir, "dovecot-acl-list");
+		    export_dir_enter(&pass->maildir, slice_str(directory),
+				     EXPORT_CREATE, &dir) &&
+		    export_dir_put(&dir, "dovecot-acl", slice_str(acl), NULL);
 
+	export_dir_close(&dir);
+	json_decref(state);
+	return good;
+}
+
+/* A user subscribes to it. A public one has a sibling that its ACL hides. */
+static bool add_probe(struct back_pass *pass, const char *directory,
+		      const char *hidden, struct slice subscriptions)
+{
+	struct buf text = { 0 };
+	bool good = export_dir_remove(&pass->maildir, "dovecot-acl-list");
+
+	if (!pass->account->user)
+		return good && add_folder(pass, directory, "anyone l\n") &&
+		       add_folder(pass, hidden, "anyone\n");
 	buf_add_slice(&text, subscriptions);
 	buf_printf(&text, "%s\n", directory + 1);
-	if (pass->account->user)
-		good = good && export_dir_put(&pass->maildir, "subscriptions",
-					      buf_slice(&text), NULL);
-	else
-		good = good &&
-		       export_dir_enter(&pass->maildir, slice_str(directory),
-					EXPORT_CREATE, &dir) &&
-		       export_dir_put(&dir, "dovecot-acl",
-				      SLICE_LIT("anyone l\n"), NULL);
-	export_dir_close(&dir);
+	good = good && add_folder(pass, directory, "") &&
+	       export_dir_put(&pass->maildir, "subscriptions", buf_slice(&text),
+			      NULL);
 	buf_fini(&text);
-	json_decref(state);
 	return good;
 }
 
@@ -129,6 +142,7 @@ static bool probe(struct back *back, struct back_account *account)
 	json_t *result = NULL;
 	struct back_pass pass;
 	const char *directory;
+	const char *hidden;
 	bool good =
 		back_pass_load(&pass, back, account) &&
 		back_enter_home(&pass, EXPORT_CREATE) &&
@@ -136,10 +150,13 @@ static bool probe(struct back *back, struct back_account *account)
 
 	directory = arena_printf(&pass.arena, ".murder-probe-%" PRIx64,
 				 random_u64(random_secure()));
+	hidden = arena_printf(&pass.arena, ".hidden-%s", directory + 1);
 	if (good) {
-		if (add_probe(&pass, directory, buf_slice(&subscriptions)))
+		if (add_probe(&pass, directory, hidden,
+			      buf_slice(&subscriptions)))
 			result = ask_backend(&pass, directory + 1);
 		good = back_folder_remove(&pass, directory) &&
+		       back_folder_remove(&pass, hidden) &&
 		       export_dir_put(&pass.maildir, "subscriptions",
 				      buf_slice(&subscriptions), NULL) &&
 		       result && judge(&pass, result);

@@ -13,6 +13,7 @@
 #include "cluster/directory/migration/way_back.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/move/mailgroup_way_back.h"
+#include "node/core/node_read.h"
 #include "server/migration/migrate/old_server.h"
 
 /* The tree of the argument "name". It borrows from call->txn. */
@@ -81,9 +82,12 @@ static void put_state(struct admin_call *call, uint64_t root,
 		      enum way_back_state state, admin_step *next)
 {
 	struct way_back_setting setting = way_back_setting_of(root);
+	struct buf *value = admin_buf(call);
 
-	admin_put_setting(call, setting.name,
-			  slice_str(way_back_state_name(state)),
+	buf_add_str(value, way_back_state_name(state));
+	if (state == WAY_BACK_CLOSED)
+		buf_printf(value, " %.*s", SLICE_FMT(admin_name(call)));
+	admin_put_setting(call, setting.name, buf_slice(value),
 			  "record the state of the switch", next);
 }
 
@@ -284,13 +288,46 @@ void admin_way_back_forget(struct admin_call *call, admin_step *next)
 		next(call);
 }
 
+/* ---- status ---- */
+
+/* A tree that was removed while it was closed leaves its setting. */
+void admin_way_back_describe(const struct node *node, struct buf *out)
+{
+	struct directory_walk walk;
+	struct store_txn *txn;
+	struct buf first = { 0 };
+	unsigned count = 0;
+	struct slice name;
+	struct slice top;
+
+	if (!node_read_begin(node, 0, &txn))
+		return;
+	directory_setting_walk(&walk, txn);
+	while (directory_setting_next(&walk, &name, &top)) {
+		if (!slice_has_prefix(name, SLICE_LIT(WAY_BACK_SETTING_PREFIX)))
+			continue;
+		(void)slice_cut(&top, ' ');
+		if (way_back_state_of_tree(txn, top) == WAY_BACK_CLOSED &&
+		    count++ == 0 && !names_add_owner(top, &first))
+			buf_add_slice(&first, top);
+	}
+	directory_walk_end(&walk);
+	store_end(&txn);
+	if (count > 0)
+		buf_printf(out,
+			   "a switch back to Dovecot has not finished, so no "
+			   "server serves %s%s",
+			   buf_cstr(&first), count > 1 ? " and others" : "");
+	buf_fini(&first);
+}
+
 /* ---- migrate.probe: does the backend show the user a certain folder? ---- */
 
 struct probe {
 	struct directory_backend backend;
 	struct old_server server;
 	struct buf *why; /* it could not be checked */
-	bool is_listed;
+	unsigned listed; /* folders whose names end with that one */
 	bool is_subscribed;
 };
 
@@ -314,7 +351,7 @@ static const char *take_folder(struct flow *flow,
 	if (!(listed.attrs & (IMAP_ATTR_NOSELECT | IMAP_ATTR_NONEXISTENT)) &&
 	    slice_has_suffix(listed.mailbox.raw,
 			     admin_text_or_none(flow->owner, "folder"))) {
-		probe->is_listed = true;
+		probe->listed++;
 		probe->is_subscribed |=
 			(listed.attrs & IMAP_ATTR_SUBSCRIBED) != 0;
 	}
@@ -370,7 +407,7 @@ static void probed(struct admin_call *call)
 	struct probe *probe = call->state;
 
 	admin_ok(call,
-		 FIELDS("listed", probe->is_listed, "subscribed",
+		 FIELDS("listed", probe->listed, "subscribed",
 			probe->is_subscribed, "refused", probe->server.refused,
 			"why", buf_slice(probe->why)));
 }

@@ -1,13 +1,22 @@
 /*
- * What `user set --local` does for a user whom `migrate back` has handed over.
- * Both functions need call->txn and call->user, and then go on at `next`.
+ * What other admin commands know of the switch of `migrate back`.
  */
 #ifndef SERVER_ADMIN_WAY_BACK_H
 #define SERVER_ADMIN_WAY_BACK_H
 
 #include "server/admin/admin_call.h"
 
-/* Before the user is local again: the mailboxes take changes. */
+#define WAY_BACK_TROUBLE "switch_unfinished"
+#define WAY_BACK_REMEDY \
+	"wait for `murderctl migrate back --switch`, or repeat it"
+
+/* Appends the text of that trouble, if the cluster has it. */
+void admin_way_back_describe(const struct node *node, struct buf *out);
+
+/*
+ * For `user set --local`. Both need call->txn and call->user, and go on at
+ * `next`. Before the user is local again, the mailboxes are thawed.
+ */
 void admin_way_back_thaw(struct admin_call *call, admin_step *next);
 
 /* Afterwards: forgets an unfinished switch. */

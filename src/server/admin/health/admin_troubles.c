@@ -1,6 +1,7 @@
 /*
  * Troubles for `murderctl status` (admin_troubles.h).
  */
+#include "server/admin/backends/admin_way_back.h"
 #include "server/admin/health/admin_troubles.h"
 
 #include <string.h>
@@ -114,6 +115,7 @@ static void add_recorded(json_t *items, const struct node *node)
 	} kinds[] = {
 		{ RESTORES_TROUBLE, restores_describe, RESTORES_REMEDY },
 		{ CUTOVER_TROUBLE, move_guard_describe, CUTOVER_REMEDY },
+		{ WAY_BACK_TROUBLE, admin_way_back_describe, WAY_BACK_REMEDY },
 		{ RETURNED_TROUBLE, returned_nodes_describe, RETURNED_REMEDY },
 		{ KEPT_MAIL_TROUBLE, describe_kept_mail,
 		  "raise the quota with `murderctl quota domain`, or destroy "

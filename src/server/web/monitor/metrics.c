@@ -18,6 +18,7 @@
 #include "dav/session.h"
 #include "jmap/methods.h"
 #include "node/core/node.h"
+#include "server/admin/backends/admin_way_back.h"
 #include "server/admin/health/admin_troubles.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
@@ -315,6 +316,8 @@ static void add_troubles(struct exposition *text, const json_t *status)
 	}
 	exposition_label(text, "kind", RESTORES_TROUBLE);
 	exposition_number(text, has_trouble(status, RESTORES_TROUBLE));
+	exposition_label(text, "kind", WAY_BACK_TROUBLE);
+	exposition_number(text, has_trouble(status, WAY_BACK_TROUBLE));
 	exposition_label(text, "kind", RETURNED_TROUBLE);
 	exposition_number(text, has_trouble(status, RETURNED_TROUBLE));
 	exposition_label(text, "kind", KEPT_MAIL_TROUBLE);
