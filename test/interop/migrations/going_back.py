@@ -8,7 +8,6 @@ import sys
 import threading
 
 import dovecot_server
-import interop
 import live_migration
 from interop import murder
 from murder import message, ok

@@ -91,19 +91,20 @@ static void add_subscription(const struct translation *t,
 	struct slice name = slice_str(field_string(record, "name"));
 	struct buf shown = { 0 };
 	struct buf own = { 0 };
+	bool is_known = !names_check(name) &&
+			add_own_name(t->settings, name, &own) &&
+			namespace_to_client(view, name, &shown);
 
-	if (names_check(name) || !add_own_name(t->settings, name, &own) ||
-	    !namespace_to_client(view, name, &shown)) {
-		buf_clear(&own);
-	} else if (names_is_owner(name, t->owner)) {
+	if (is_known && names_is_owner(name, t->owner))
 		buf_clear(&shown);
-	} else if (names_is_inbox(name) && !view->layout.others_inbox) {
+	else if (is_known && names_is_inbox(name) && !view->layout.others_inbox)
 		buf_add_octet(&shown, (uint8_t)view->separator);
-	} else if (slice_has_suffix(buf_slice(&shown), buf_slice(&own))) {
+	else if (slice_has_suffix(buf_slice(&shown), buf_slice(&own)))
 		shown.len -= own.len;
-	} else {
+	else
+		is_known = false;
+	if (!is_known)
 		buf_clear(&own);
-	}
 	field_set_text(record, "prefix", buf_slice(&shown));
 	set_path(view, &own, record);
 	buf_fini(&shown);
