@@ -622,7 +622,8 @@ static bool remove_backend(struct cutover *run, const json_t *backend)
 	json_t *result = cutover_request(
 		run, "backend.remove",
 		FIELDS("name", ctl_text(backend, "name"), "accept-unchecked",
-		       cutover_option(run, OPT_ACCEPT_UNCHECKED)));
+		       cutover_option(run, OPT_ACCEPT_UNCHECKED), "all-moved",
+		       "yes"));
 
 	if (*ctl_text(result, "warning"))
 		cutover_warn(run, "%s: %s", ctl_text(backend, "name"),

@@ -8,6 +8,7 @@ real programs.
 import contextlib
 import imaplib
 import poplib
+from pathlib import Path
 
 import cluster
 import murder
@@ -105,7 +106,8 @@ def a_site_moves_step_by_step():
         assert deliver(old, JOHN, 2) == 250
         answer = cutover(node, "--finish", "--users", "-", "--accept-unchecked",
                          stdin=users)
-        assert answer["finished"] and not node.ctl("backend", "list")["backends"]
+        assert answer["finished"], answer
+        assert not node.ctl("backend", "list")["backends"]
         assert [count(node, user) for user in (JANE, JOHN, KIM)] == [1, 2, 2]
         node.user("max")
         assert count(node, "max") == 0 and deliver(node, "nobody", 1) == 550
@@ -142,6 +144,31 @@ def no_order_of_the_manual_steps_shows_an_empty_mailbox():
         node.ctl("backend", "remove", "old", "--accept-unchecked")
         node.user("ned")
         assert count(node, "ned") == 0 and not trouble(node)
+
+
+def passwd_file(old, *users):
+    path = Path(old.folder, "passwd")
+    path.write_text("".join(f"{user}:{{PLAIN}}{PASSWORD % user}\n"
+                            for user in users))
+    return f'passwd_file.path = "{path}";'
+
+
+@test
+def users_of_a_source_are_not_overlooked():
+    with old_server() as old, murder.Node(
+            settings=GUARD + passwd_file(old, JANE, JOHN, KIM)) as node:
+        node.ctl("vacation", "off", KIM)  # creates the account
+        assert is_deferred(node, JANE) and is_deferred(node, KIM)
+        node.ctl("backend", "add", "old", *old.options, "--default",
+                 stdin="secret\n")
+        node.ctl("migrate", "user", JANE, KIM)
+        assert "--no-old-server" in node.ctl("backend", "remove",
+                                             "old")["warning"]
+        assert count(node, JANE) == 1 and is_deferred(node, JOHN)
+        answer = cutover(node, *old.options, "--mta", "none", stdin="secret\n")
+        assert answer["next"] == "murderctl cutover --move", answer
+        assert cutover(node, "--finish", "--users", "-", stdin=JANE)["finished"]
+        assert [count(node, user) for user in (JANE, JOHN, KIM)] == [1, 1, 1]
 
 
 @test

@@ -13,6 +13,7 @@
 #include "io/net/addr.h"
 #include "io/tls/tls_ca.h"
 #include "node/core/node_read.h"
+#include "server/accounts/foreign/move_guard.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
@@ -428,7 +429,11 @@ static void removed(struct admin_call *call)
 	const struct left_behind *search = &removal->search;
 	struct buf *text = admin_buf(call);
 
-	if (removal->was_default)
+	if (move_guard_awaits_backend_now(call->node))
+		buf_add_str(text, "; users who have not moved are deferred; if "
+				  "there are none, run `murderctl cutover "
+				  "--no-old-server`");
+	else if (removal->was_default)
 		buf_add_str(text, "; this was the default backend: unknown "
 				  "users are refused from now on");
 	if (removal->usage.deleted > 0)

@@ -284,7 +284,10 @@ void admin_cutover_backend_removed(struct admin_call *call, admin_step *next)
 
 	if (node_read_begin(call->node, 0, &txn)) {
 		ends = is_under_way(call->node, txn) &&
-		       !directory_has_backends(txn) && has_old_copies(txn);
+		       !directory_has_backends(txn) &&
+		       (admin_given(call, "all-moved") ||
+			(!login_settings_are_external(call->node->settings) &&
+			 has_old_copies(txn)));
 		store_end(&txn);
 	}
 	if (ends)
