@@ -107,7 +107,7 @@ def check_wrong_certificate(node, db, server):
 
 
 def check_time_ids(node, db, name, column, sessions, printed):
-    """`sessions` change the server. `printed` is the text of earlier releases."""
+    """`printed` gives the text that earlier releases have bound."""
     def asking(value):
         configure(node, db.settings(user_query=(
             f"SELECT {value} AS account_id FROM account WHERE email = '%u'")))

@@ -55,7 +55,7 @@ class Users(http.server.BaseHTTPRequestHandler):
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         user = asked["username"]
         right = asked["password"] == self.server.password % user
-        if user in self.server.users and not right and not self.server.has_moved:
+        if not right and user in self.server.users:
             self.server.wrong.append(user)
         self.answer(user, {"success": right})
 
@@ -247,8 +247,8 @@ def a_user_query_that_finds_no_user_makes_no_password_wrong():
     with source_site.new_node() as node:
         db = source_site.Sqlite(Path(node.folder, "accounts.db"))
         users = [db.add(name) for name in "abc"]
-        configure(node, db.settings(
-            user_query="SELECT 1 FROM account WHERE email = '%u' AND quota = 0"))
+        configure(node, db.settings(user_query=(
+            "SELECT 1 FROM account WHERE email = '%u' AND quota = 0")))
         assert {login(node, user) for user in users} == {"OK"}
         db.set(users[0], "quota = 1")
         assert login(node, users[0]) == WRONG

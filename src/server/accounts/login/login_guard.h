@@ -100,6 +100,7 @@ void login_guard_keep_sample(struct login_guard *guard,
 const char *login_guard_sample(struct login_guard *guard,
 			       enum login_sample_kind kind, struct buf *text);
 
+/* They last as long as the node runs. */
 struct kerberos_proofs *login_guard_kerberos_proofs(struct login_guard *guard);
 
 #endif

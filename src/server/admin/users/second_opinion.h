@@ -12,6 +12,7 @@
 struct node;
 struct second_opinions;
 
+/* The service. It is freed when it is not busy. */
 struct second_opinions *second_opinions_new(struct node *node);
 bool second_opinions_are_busy(const struct second_opinions *opinions);
 void second_opinions_free(struct second_opinions **opinionsp);
