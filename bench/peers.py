@@ -19,7 +19,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd",
                         "dovecot-managesieved", "dovecot-pop3d",
-                        "dovecot-sieve"),
+                        "dovecot-sieve", "dovecot-sqlite"),
             "kerberos": ("gsasl", "krb5-admin-server", "krb5-kdc", "krb5-user",
                          "libev4", "libsasl2-modules-gssapi-mit",
                          "libverto-libev1", "libverto1"),

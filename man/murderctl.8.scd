@@ -1447,7 +1447,13 @@ are served through this cluster. These commands need feature level 6.
 	Connect from this node to IMAP and LMTP of one backend, or of all, and say
 	what is wrong. The proxy user logs in for _user_; the default is a user who
 	is known to live there, or else _murder-backend-check_, who need not exist.
-	POP3 and ManageSieve are tried up to the login. No mail is sent. The exit status is 1 if anything fails.
+	If _user_ is given, the proxy user also logs in to POP3 and ManageSieve, and
+	LMTP is asked whether it takes that user's mail. Otherwise those are tried up
+	to the login. No mail is sent. The exit status is 1 if anything fails.
+
+	If Dovecot refuses the user, the login is repeated as in a migration: under
+	the proxy user's name with _-migration_. If that fails too, the command prints
+	the settings that admit this name, which the JSON has as _dovecot_lines_.
 
 *backend remove* _name_ [*--yes*] [*--accept-unchecked*]
 	Remove a backend. This is refused while users are assigned to it, and,

@@ -268,6 +268,7 @@ static void take_response(struct backend_login *login, struct slice line)
 		bool ok = untagged && is_word(word, "OK");
 
 		take_status(login, ok ? text : line);
+		login->is_dovecot = line_has_text(text, "Dovecot");
 		if (ok)
 			next_step(login);
 		else
@@ -320,6 +321,33 @@ bool backend_login_was_refused(const struct backend_login *login)
 		return login->err == ERR_AUTH;
 	return login->state == BACKEND_LOGIN_FAILED &&
 	       login->step == STEP_LOGIN && login->text.len > 0;
+}
+
+/*
+ * If its userdb lacks the user, Dovecot reports an internal error or just hangs
+ * up. A site may have changed the greeting, but not these texts.
+ */
+enum backend_account backend_login_account(const struct backend_login *login)
+{
+	struct slice text = buf_slice(&login->text);
+	bool has_failed = login->state == BACKEND_LOGIN_FAILED;
+
+	if (!login->acts_for_other ||
+	    !(login->dialect == BACKEND_LOGIN_IMAP
+		      ? login->step == STEP_LOGIN
+		      : line_login_is_at_password(login)))
+		return BACKEND_ACCOUNT_UNJUDGED;
+	if (has_failed &&
+	    (line_has_text(text, "Authorization failed") ||
+	     line_has_text(text, "Login disabled for this user") ||
+	     (login->is_dovecot &&
+	      (login->err == ERR_DENIED ||
+	       is_word(buf_slice(&login->code), "CONTACTADMIN")))))
+		return BACKEND_ACCOUNT_REFUSED;
+	return (has_failed ? line_has_text(text, "Internal error occurred")
+			   : login->is_dovecot)
+		       ? BACKEND_ACCOUNT_FAILED
+		       : BACKEND_ACCOUNT_UNJUDGED;
 }
 
 /* ---- life ---- */

@@ -53,6 +53,14 @@ enum backend_login_state {
 	BACKEND_LOGIN_FAILED,
 };
 
+/* What Dovecot's failure says of the account for which a master user logs in.
+ */
+enum backend_account {
+	BACKEND_ACCOUNT_UNJUDGED, /* nothing, or it is another server */
+	BACKEND_ACCOUNT_REFUSED,  /* by its passdb; the password is right */
+	BACKEND_ACCOUNT_FAILED,   /* its userdb lacks it, or has an outage */
+};
+
 struct backend_login {
 	enum backend_login_state state;
 	struct buf out; /* for the server; the driver sends and wipes it */
@@ -78,6 +86,7 @@ struct backend_login {
 	bool skips_login;
 	bool logged_in;
 	bool acts_for_other;
+	bool is_dovecot; /* by its greeting */
 	struct buf id;
 	struct buf user;
 	struct buf target; /* whose session it is */
@@ -104,6 +113,9 @@ void backend_login_tls_up(struct backend_login *login);
 
 /* Whether it has failed with the server's answer to the password. */
 bool backend_login_was_refused(const struct backend_login *login);
+
+/* After a failure, or if the server has closed the connection. */
+enum backend_account backend_login_account(const struct backend_login *login);
 
 /* Whether a list that is separated by spaces has `word`, in any case. */
 bool backend_capabilities_have(struct slice capabilities, const char *word);

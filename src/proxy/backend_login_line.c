@@ -99,7 +99,12 @@ void line_login_tls_up(struct backend_login *login)
 
 /* ---- replies ---- */
 
-static bool has_text(struct slice line, const char *text)
+bool line_login_is_at_password(const struct backend_login *login)
+{
+	return login->step == STEP_LOGIN;
+}
+
+bool line_has_text(struct slice line, const char *text)
 {
 	for (; line.len > 0; line = slice_from(line, 1))
 		if (slice_has_prefix_nocase(line, slice_str(text)))
@@ -158,10 +163,12 @@ static void take_line(struct backend_login *login, struct slice text)
 	struct slice word = slice_cut(&text, ' ');
 	const char *yes = login->step == STEP_AUTH ? "+" : "+OK";
 
+	if (login->step == STEP_GREETING && line_has_text(text, "Dovecot"))
+		login->is_dovecot = true;
 	if (login->step == STEP_GREETING)
 		login->needs_id |= is_pop3(login)
-					   ? has_text(text, "[XCLIENT]")
-					   : has_text(word, "\"XCLIENT\"");
+					   ? line_has_text(text, "[XCLIENT]")
+					   : line_has_text(word, "\"XCLIENT\"");
 	if (slice_eq_nocase(word, slice_str(is_pop3(login) ? yes : "OK")))
 		accepted(login);
 	else if (is_pop3(login) || login->step != STEP_GREETING ||

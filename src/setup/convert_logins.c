@@ -443,10 +443,13 @@ static void note_restrictions(const struct conf_entry *passdb)
 }
 
 /* The passdb that docs/backends.md adds for the cluster's own logins. */
-static bool is_for_migration(const struct conf_entry *passdb)
+static bool is_for_migration(const struct conf_entry *db)
 {
-	return conf_is_true(conf_take(passdb, "master", "")) &&
-	       strcmp(conf_take(passdb, "name", passdb->value), "murder") == 0;
+	const char *name = conf_take(db, "name", db->value);
+
+	return strcmp(name, "murder-migration") == 0 ||
+	       (conf_is_true(conf_take(db, "master", "")) &&
+		strcmp(name, "murder") == 0);
 }
 
 static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
@@ -532,6 +535,11 @@ static void convert_userdb(struct conf_entry *userdb, struct draft *draft)
 	struct slice driver =
 		slice_str(conf_take(userdb, "driver", userdb->value));
 
+	if (is_for_migration(userdb)) {
+		userdb->reason = "it only lets Murder log in to Dovecot";
+		userdb->harmless = true;
+		return;
+	}
 	if (conf_is_one_of(driver, "sql")) {
 		convert_sql_db(userdb, draft);
 		if (draft_find(draft, "ldap.servers") ||

@@ -95,6 +95,13 @@ static void print_verdict(const json_t *backend, const char *key,
 	printf("\n");
 }
 
+static void print_lines(const json_t *lines)
+{
+	for (size_t i = 0; i < json_array_size(lines); i++)
+		printf("%s%s\n", i == 0 ? "\n" : "",
+		       json_string_value(json_array_get(lines, i)));
+}
+
 void ctl_print_backend_check(const json_t *result)
 {
 	const json_t *backends = json_object_get(result, "backends");
@@ -108,5 +115,6 @@ void ctl_print_backend_check(const json_t *result)
 		print_verdict(backend, "lmtp", "LMTP");
 		print_verdict(backend, "pop3", "POP3");
 		print_verdict(backend, "sieve", "ManageSieve");
+		print_lines(json_object_get(backend, "dovecot_lines"));
 	}
 }

@@ -408,8 +408,11 @@ static void add_unchecked(const struct left_behind *search, struct buf *text)
 		buf_printf(text,
 			   "; it refuses the login for %" PRIu64
 			   " of the users here, such as %.*s: an account that "
-			   "is only disabled there may still have mail",
-			   search->refused, SLICE_FMT(search->first_refused));
+			   "is only disabled there may still have mail; see "
+			   "`murderctl backend check %.*s %.*s`",
+			   search->refused, SLICE_FMT(search->first_refused),
+			   SLICE_FMT(search->backend.name),
+			   SLICE_FMT(search->first_refused));
 }
 
 static void add_changed(const struct left_behind *search, struct buf *text)

@@ -4,14 +4,16 @@
  *
  * IMAP logs in through the proxy user for a user of the backend. Servers give
  * one answer for a wrong password and for a missing privilege, so after a
- * refusal the proxy user tries to log in as itself. LMTP goes as far as MAIL.
- * POP3 and ManageSieve stop before the login, which could lock a maildrop.
+ * refusal the proxy user tries to log in as itself. Unless a user is named,
+ * LMTP stops before RCPT, and POP3 and ManageSieve before the login, which
+ * could lock a maildrop. Each login is made as in a migration
+ * (migration_dial.h).
  */
 #include "server/admin/admin_call.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/authzid_check.h"
-#include "server/core/outbound/imap_dial.h"
 #include "server/core/outbound/lmtp_dial.h"
+#include "server/migration/migrate/migration_dial.h"
 
 /* Whom the proxy user logs in for if the backend has no known user. */
 #define PROBE_USER "murder-backend-check"
@@ -25,7 +27,8 @@ struct verdict {
 /* Of POP3 or ManageSieve. Without an address its text stays empty. */
 struct greeting {
 	struct probe *probe;
-	struct imap_dial *dial;
+	enum backend_protocol protocol;
+	struct migration_dial *dial;
 	struct verdict verdict;
 };
 
@@ -33,7 +36,12 @@ struct probe {
 	struct admin_call *call;
 	struct directory_backend backend;
 	struct slice user; /* empty: none is known */
-	struct imap_dial *imap_dial;
+	bool is_named;     /* by the administrator */
+	bool needs_lines;  /* of migration_dial_add_lines */
+	bool is_bypassed;  /* its IMAP login */
+	bool sent_recipient;
+	bool refuses_recipient;
+	struct migration_dial *imap_dial;
 	struct lmtp_dial *lmtp_dial;
 	struct verdict imap;
 	struct verdict lmtp;
@@ -53,12 +61,12 @@ static void check_fini(struct admin_call *call)
 	for (size_t i = 0; i < check->count; i++) {
 		struct probe *probe = &check->probes[i];
 
-		imap_dial_cancel(&probe->imap_dial);
+		migration_dial_cancel(&probe->imap_dial);
 		lmtp_dial_close(&probe->lmtp_dial);
 		buf_fini(&probe->imap.text);
 		buf_fini(&probe->lmtp.text);
-		imap_dial_cancel(&probe->pop3.dial);
-		imap_dial_cancel(&probe->sieve.dial);
+		migration_dial_cancel(&probe->pop3.dial);
+		migration_dial_cancel(&probe->sieve.dial);
 		buf_fini(&probe->pop3.verdict.text);
 		buf_fini(&probe->sieve.verdict.text);
 	}
@@ -77,6 +85,21 @@ static json_t *greeting_json(const struct greeting *greeting)
 					      : NULL;
 }
 
+static json_t *lines_json(const struct probe *probe)
+{
+	struct buf lines = { 0 };
+	json_t *text;
+
+	if (!probe->needs_lines)
+		return NULL;
+	migration_dial_add_lines(probe->backend.user, &lines);
+	text = json_array();
+	for (struct slice rest = buf_slice(&lines); rest.len > 0;)
+		field_append(text, admin_string(slice_cut(&rest, '\n')));
+	buf_fini(&lines);
+	return text;
+}
+
 static void end_if_done(struct admin_call *call)
 {
 	const struct check *check = call->state;
@@ -90,17 +113,22 @@ static void end_if_done(struct admin_call *call)
 			return;
 	items = json_array();
 	for (size_t i = 0; i < check->count; i++) {
-		const struct probe *probe = &check->probes[i];
-		bool ok = probe->imap.ok && probe->lmtp.ok &&
-			  probe->pop3.verdict.ok && probe->sieve.verdict.ok;
+		struct probe *probe = &check->probes[i];
+		bool ok;
 
+		/* An inactive user gets no mail, and can still be migrated. */
+		probe->lmtp.ok |=
+			probe->refuses_recipient && probe->is_bypassed;
+		ok = probe->imap.ok && probe->lmtp.ok &&
+		     probe->pop3.verdict.ok && probe->sieve.verdict.ok;
 		failed += !ok;
 		field_append(items,
 			     FIELDS("name", probe->backend.name, "ok", ok,
 				    "imap", verdict_json(&probe->imap), "lmtp",
 				    verdict_json(&probe->lmtp), "pop3",
 				    greeting_json(&probe->pop3), "sieve",
-				    greeting_json(&probe->sieve)));
+				    greeting_json(&probe->sieve),
+				    "dovecot_lines", lines_json(probe)));
 	}
 	admin_ok(call, FIELDS("backends", items, "failed", failed));
 }
@@ -111,6 +139,35 @@ static void conclude(struct probe *probe, struct verdict *verdict, bool ok)
 	verdict->done = true;
 	verdict->ok = ok;
 	end_if_done(probe->call);
+}
+
+/* For a login that has succeeded, or that says something of the account. */
+static void describe_login(struct probe *probe,
+			   const struct imap_dial_result *result,
+			   struct buf *text)
+{
+	if (result->err) {
+		probe->needs_lines = true;
+		buf_printf(text,
+			   "the password of \"%.*s\" is right, but it may not "
+			   "act for \"%.*s\" (%s); " MIGRATION_DIAL_LIMITS "%s",
+			   SLICE_FMT(probe->backend.user),
+			   SLICE_FMT(probe->user), imap_dial_reason(result),
+			   result->account == BACKEND_ACCOUNT_FAILED
+				   ? "; or its userdb is down, which Dovecot's "
+				     "log shows"
+				   : "");
+		return;
+	}
+	buf_add_str(text, "logged in as \"");
+	if (result->account)
+		migration_dial_add_name(probe->backend.user, text);
+	else
+		buf_add_slice(text, probe->backend.user);
+	buf_printf(text, "\" for \"%.*s\"%s", SLICE_FMT(probe->user),
+		   result->account ? "; the server limits this user, whom only "
+				     "a migration can read"
+				   : "");
 }
 
 /* ---- IMAP ---- */
@@ -131,7 +188,7 @@ static void start_imap(struct probe *probe, struct slice user,
 		.owner = probe,
 	};
 
-	probe->imap_dial = imap_dial_start(node->main, &options);
+	probe->imap_dial = migration_dial_start(node->main, &options);
 }
 
 static void log_out(struct probe *probe, const struct imap_dial_result *result)
@@ -193,17 +250,17 @@ static void imap_done(void *owner, const struct imap_dial_result *result)
 	if (ok && probe->backend.user.len == 0) {
 		buf_add_str(text, "connected; there is no proxy user, so no "
 				  "login was tried");
-	} else if (probe->user.len == 0 && (ok || result->at_login)) {
+	} else if (probe->user.len == 0 &&
+		   (ok || result->at_login || result->account)) {
 		/* The probe user is not expected to exist. */
 		ok = true;
 		buf_printf(text,
 			   "the password of \"%.*s\" was not refused; "
 			   "name a user of the backend to test a whole login",
 			   SLICE_FMT(probe->backend.user));
-	} else if (ok) {
-		buf_printf(text, "logged in as \"%.*s\" for \"%.*s\"",
-			   SLICE_FMT(probe->backend.user),
-			   SLICE_FMT(probe->user));
+	} else if (ok || result->account) {
+		probe->is_bypassed = ok && result->account;
+		describe_login(probe, result, text);
 	} else if (result->err == ERR_DENIED) {
 		add_not_allowed(probe, result);
 	} else {
@@ -224,10 +281,21 @@ static void lmtp_event(void *owner, enum lmtp_dial_event event,
 		lmtp_dial_mail(probe->lmtp_dial, &(struct lmtp_envelope){ 0 });
 	if (event == LMTP_DIAL_READY || event == LMTP_DIAL_ROOM)
 		return;
+	if (ok && probe->is_named && !probe->sent_recipient) {
+		probe->sent_recipient = true;
+		lmtp_dial_rcpt(probe->lmtp_dial, probe->user);
+		return;
+	}
+	probe->refuses_recipient = probe->sent_recipient &&
+				   event == LMTP_DIAL_REPLY && text[0] == '5';
 	if (ok)
 		buf_add_str(&probe->lmtp.text, "ready to take mail");
 	else if (event == LMTP_DIAL_FAILED)
 		buf_add_str(&probe->lmtp.text, text);
+	else if (probe->sent_recipient)
+		buf_printf(&probe->lmtp.text,
+			   "it takes no mail for \"%.*s\": %s",
+			   SLICE_FMT(probe->user), text);
 	else
 		buf_printf(&probe->lmtp.text, "MAIL was refused: %s%s", text,
 			   strncmp(text + 1, "30", 2) == 0
@@ -260,36 +328,60 @@ static void start_lmtp(struct probe *probe)
 
 /* ---- POP3 and ManageSieve ---- */
 
+static bool logs_in(const struct probe *probe)
+{
+	return probe->is_named && probe->backend.user.len > 0;
+}
+
 static void greeted(void *owner, const struct imap_dial_result *result)
 {
 	struct greeting *greeting = owner;
+	struct probe *probe = greeting->probe;
+	struct buf *text = &greeting->verdict.text;
 
 	greeting->dial = NULL;
-	if (!result->err)
+	if (!result->err) {
+		io_stream_write(result->stream,
+				greeting->protocol == BACKEND_POP3
+					? SLICE_LIT("QUIT\r\n")
+					: SLICE_LIT("LOGOUT\r\n"));
 		io_stream_close(result->stream);
-	buf_add_str(&greeting->verdict.text, result->err
-						     ? imap_dial_reason(result)
-						     : "ready for a login");
-	conclude(greeting->probe, &greeting->verdict, !result->err);
+	}
+	if (result->err && !result->account)
+		buf_printf(text, "%s%s", imap_dial_reason(result),
+			   result->err == ERR_AUTH
+				   ? "; let the proxy user log in to this "
+				     "service for this user, or give the "
+				     "service the address `none`"
+				   : "");
+	else if (logs_in(probe))
+		describe_login(probe, result, text);
+	else
+		buf_add_str(text, "ready for a login");
+	conclude(probe, &greeting->verdict, !result->err);
 }
 
 static void start_greeting(struct probe *probe, struct greeting *greeting,
 			   enum backend_protocol protocol)
 {
+	const struct node *node = probe->call->node;
 	const struct imap_dial_options options = {
 		.backend = &probe->backend,
 		.protocol = protocol,
-		.login = IMAP_DIAL_NO_LOGIN,
+		.login = logs_in(probe) ? IMAP_DIAL_PROXY_USER
+					: IMAP_DIAL_NO_LOGIN,
+		.proofs = node->server->proofs,
+		.user = probe->user,
 		.done = greeted,
 		.ops = &imap_dial_discard,
 		.owner = greeting,
 	};
 
 	greeting->probe = probe;
+	greeting->protocol = protocol;
 	greeting->verdict.ok = true;
 	if (backend_address(&probe->backend, protocol).len > 0)
-		greeting->dial =
-			imap_dial_start(probe->call->node->main, &options);
+		greeting->dial = migration_dial_start(node->main, &options);
 }
 
 /* ---- the backends and their users; on a worker ---- */
@@ -335,6 +427,7 @@ static void add_probe(struct admin_call *call, struct store_txn *txn,
 	probe->backend = *backend;
 	directory_backend_keep(&probe->backend, &call->arena);
 	buf_add_slice(&user, admin_text_or_none(call, "user"));
+	probe->is_named = user.len > 0;
 	add_assigned_user(txn, backend->name, &user);
 	add_located_user(txn, backend->name, &user);
 	probe->user = arena_slice(&call->arena, buf_slice(&user));
@@ -401,6 +494,12 @@ static void start(struct admin_call *call)
 
 void admin_backend_check(struct admin_call *call)
 {
+	struct slice user = admin_text_or_none(call, "user");
+
+	if (user.len > 0 && names_check_user(user)) {
+		admin_fail(call, ERR_INVALID, "USER is not a valid user name");
+		return;
+	}
 	admin_new_state(call, sizeof(struct check), check_fini);
 	admin_read_on_pool(call, load, start);
 }

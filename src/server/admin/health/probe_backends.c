@@ -162,7 +162,10 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	attempt->dial = NULL;
 	if (result->err) {
 		attempt->probe->login_refused |= result->at_login;
-		conclude(attempt, imap_dial_reason(result));
+		/* That user may be inactive, or limited to other networks. */
+		conclude(attempt, result->account == BACKEND_ACCOUNT_REFUSED
+					  ? NULL
+					  : imap_dial_reason(result));
 		return;
 	}
 	if (is_imap)

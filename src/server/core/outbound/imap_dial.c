@@ -118,6 +118,8 @@ static void stream_closed(struct io_stream *stream, enum err err)
 	struct backend_login *login = &dial->login;
 	struct imap_dial_result result = { .err = ERR_UNAVAILABLE };
 
+	if (err != ERR_TIMEOUT)
+		result.account = backend_login_account(login);
 	if (login->state == BACKEND_LOGIN_FAILED) {
 		result.err = login->err;
 		result.at_login = backend_login_was_refused(login);

@@ -41,6 +41,7 @@ struct imap_dial_result {
 	struct slice
 		text;  /* and its text; both printable ASCII, may be empty */
 	bool at_login; /* the failure is the server's answer to the login */
+	enum backend_account account;
 
 	/* On success: */
 	struct io_stream *stream;  /* now has `ops` and `owner` */

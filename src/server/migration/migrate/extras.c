@@ -7,6 +7,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
+#include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/uidls.h"
 #include "managesieve/download.h"
 #include "node/core/cluster_clock.h"
@@ -27,6 +28,8 @@ struct extras {
 	struct finding_set findings;
 	const char *failure;
 	bool unavailable;
+	uint8_t refused;    /* enum protocol */
+	bool lacks_scripts; /* because of that */
 	bool stopped;
 	struct flow flow;
 	struct flow *caller;
@@ -74,14 +77,46 @@ static void fail(struct extras *extras, const char *why)
 			     sieve ? "Sieve scripts" : "POP3 UIDLs", why);
 	finding_set_add(
 		&extras->findings,
-		(struct finding){ .kind = sieve ? FINDING_SIEVE : FINDING_POP3,
-				  .severity = PULL_LOSS,
-				  .cure = "run `murderctl backend check`" },
+		(struct finding){
+			.kind = sieve ? FINDING_SIEVE : FINDING_POP3,
+			.severity = PULL_LOSS,
+			.cure = "run `murderctl backend check BACKEND USER`" },
 		"%s", extras->failure);
 	if (sieve)
 		extras->download.count = 0;
 	else
 		extras->listing.count = 0;
+}
+
+/* The user cannot use that service there, which must not stop the move. */
+static void note_refusal(struct extras *extras)
+{
+	const struct extras_request *request = &extras->request;
+	bool sieve = extras->protocol == BACKEND_SIEVE;
+	const struct finding finding = {
+		.kind = sieve ? FINDING_SIEVE : FINDING_POP3,
+		.cure = sieve ? "before the switch, add the lines that "
+				"`murderctl backend check BACKEND USER` "
+				"prints; "
+				"after it, use `doveadm sieve get` and "
+				"`murderctl sieve put`"
+			      : "before the switch, add the lines that "
+				"`murderctl backend check BACKEND USER` prints",
+	};
+
+	extras->lacks_scripts |= sieve;
+	if (request->pull)
+		finding_set_add(&extras->findings, finding,
+				"%.*s refuses %s for this user, so %s",
+				SLICE_FMT(request->backend->name),
+				sieve ? "ManageSieve" : "POP3",
+				sieve ? "any Sieve scripts there are not copied"
+				      : "the POP3 UIDLs are not copied");
+}
+
+uint8_t extras_refused_protocols(const struct extras *extras)
+{
+	return extras->refused;
 }
 
 const char *extras_failure(const struct extras *extras)
@@ -380,10 +415,19 @@ static struct flow_next log_in(struct flow *flow)
 static struct flow_next read_all(struct flow *flow)
 {
 	struct extras *extras = flow->owner;
+	const struct old_server *server = &extras->server;
 
 	if (flow->err == ERR_CANCELLED)
 		return flow_end(flow, ERR_NONE);
-	extras->unavailable |= flow->err == ERR_UNAVAILABLE;
+	if (server->bypassed || server->account == BACKEND_ACCOUNT_REFUSED)
+		extras->refused |= extras->protocol == BACKEND_SIEVE
+					   ? PROTOCOL_SIEVE
+					   : PROTOCOL_POP3;
+	if (flow->err && server->account == BACKEND_ACCOUNT_REFUSED) {
+		note_refusal(extras);
+		return flow_end(flow, ERR_NONE);
+	}
+	extras->unavailable |= flow->err == ERR_UNAVAILABLE && !server->account;
 	return old_server_run(&extras->server, feed,
 			      extras->protocol == BACKEND_SIEVE
 				      ? &extras->download.out
@@ -586,6 +630,8 @@ uint32_t extras_script_checksum(const struct extras *extras)
 	struct buf row = { 0 };
 	uint64_t sum = 0;
 
+	if (extras && extras->lacks_scripts)
+		return EXTRAS_SCRIPTS_REFUSED;
 	if (!extras || !extras->download.done || extras->download.error)
 		return 0;
 	for (size_t i = 0; i < extras->download.count; i++) {

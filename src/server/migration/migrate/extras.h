@@ -51,6 +51,9 @@ const char *extras_failure(const struct extras *extras);
 /* A service was down or busy, which is no loss to accept. */
 bool extras_were_unavailable(const struct extras *extras);
 
+/* The services that the old server denies the user: a set of enum protocol. */
+uint8_t extras_refused_protocols(const struct extras *extras);
+
 /* Returns the number of losses. `finding` may be NULL. */
 uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 		       void *arg);
@@ -58,7 +61,10 @@ uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 /* The old server's scripts. */
 const struct download *extras_scripts(const struct extras *extras);
 
-/* Of those scripts. 0: they were not read, or it is NULL. */
+/* In place of a checksum, which is odd: the user has no ManageSieve there. */
+#define EXTRAS_SCRIPTS_REFUSED 2
+
+/* Of those scripts. 0: they could not be read, or it is NULL. */
 uint32_t extras_script_checksum(const struct extras *extras);
 
 /* *extrasp may be NULL, and becomes NULL. */

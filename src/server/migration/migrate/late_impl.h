@@ -53,6 +53,7 @@ struct late_mail {
 	struct slice logins[LATE_LOGINS_MAX];
 	unsigned login_count;
 	unsigned tried;
+	bool was_refused;
 	unsigned losses; /* of the connection */
 	struct old_server server;
 	struct pull *pull;

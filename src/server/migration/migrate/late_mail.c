@@ -134,7 +134,9 @@ static struct flow_next survey(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
 
-	if (search->server.refused && has_more_logins(search)) {
+	search->was_refused |= search->server.refused || search->server.account;
+	if ((search->server.refused || (flow->err && search->server.account)) &&
+	    has_more_logins(search)) {
 		search->tried++;
 		return flow_go(flow, LOG_IN);
 	}
@@ -193,7 +195,7 @@ static struct flow_next read_scripts(struct flow *flow)
 
 	if (search->server.stopped)
 		return flow_end(flow, ERR_CANCELLED);
-	if (search->request.fetch ||
+	if (search->request.fetch || search->request.only_mail ||
 	    pull_marked_scripts(buf_slice(&search->marks)) == 0)
 		return flow_end(flow, ERR_NONE);
 	return extras_await(&search->extras, flow, &search->account,
@@ -204,12 +206,21 @@ static struct flow_next compare_scripts(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
 	uint32_t checksum = extras_script_checksum(search->extras);
+	uint32_t marked = pull_marked_scripts(buf_slice(&search->marks));
 
-	if (checksum == 0) {
-		search->why = "the Sieve scripts cannot be read";
+	if (checksum == marked)
+		return flow_end(flow, ERR_NONE);
+	if (checksum == 0 || checksum == EXTRAS_SCRIPTS_REFUSED) {
+		search->why = arena_printf(
+			&search->arena,
+			"the Sieve scripts cannot be read; run `murderctl "
+			"backend check %.*s %.*s`",
+			SLICE_FMT(search->backend.name),
+			SLICE_FMT(search->account.owner.name));
 		return flow_end(flow, ERR_CANNOT);
 	}
-	if (checksum != pull_marked_scripts(buf_slice(&search->marks)))
+	/* Scripts that the migration could not read are left to `verify`. */
+	if (marked != EXTRAS_SCRIPTS_REFUSED)
 		pull_report_change(search->request.findings, SLICE_NONE,
 				   "Sieve scripts were changed");
 	return flow_end(flow, ERR_NONE);
@@ -253,7 +264,7 @@ static const char *explain(struct late_mail *search, enum err err)
 				    err_text(err));
 	if (server->err == ERR_AUTH && search->account.password.len == 0)
 		return OLD_ACCOUNT_PROXY_REFUSED;
-	if (err != ERR_AUTH)
+	if (err != ERR_AUTH || server->account)
 		return server->reason;
 	return arena_printf(&search->arena,
 			    "the account may be disabled there: %s",
@@ -267,6 +278,7 @@ static void finish(struct flow *flow)
 	const struct pull *pull = search->pull;
 	struct late_mail_limits limits = {
 		.may_hide_folders = pull && pull_is_dovecot(pull),
+		.was_refused = search->was_refused,
 	};
 
 	if (names_is_personal(search->copy.top))

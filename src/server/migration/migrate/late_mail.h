@@ -20,6 +20,7 @@ typedef void late_mail_done(void *owner, enum err err, const char *why);
 struct late_mail_limits {
 	const char *unwatched; /* of late_mail_unwatched */
 	bool may_hide_folders; /* FINDING_HIDDEN_TEXT applies */
+	bool was_refused;      /* the server has logged a failed login */
 };
 
 /* For a search that brings the mail here. It looks for no other change. */
@@ -44,6 +45,7 @@ struct late_mail_request {
 	 */
 	struct finding_set *findings;
 	struct late_mail_limits *limits_r; /* set before `done`; may be NULL */
+	bool only_mail;                    /* do not read the Sieve scripts */
 	struct late_mail_fetch *fetch; /* NULL: only report; else borrowed */
 	late_mail_done *done;
 	void *owner;

@@ -17,6 +17,8 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migration/migrate/old_account.h \
 	src/server/migration/migrate/old_server.c \
 	src/server/migration/migrate/old_server.h \
+	src/server/migration/migrate/migration_dial.c \
+	src/server/migration/migrate/migration_dial.h \
 	src/server/migration/migrate/migrator.c \
 	src/server/migration/migrate/migrator.h \
 	src/server/migration/migrate/migrator_directory.c \
@@ -25,6 +27,7 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migration/migrate/migrator_claim.c \
 	src/server/migration/migrate/migrator_copy.c \
 	src/server/migration/migrate/migrator_steps.c \
+	src/server/migration/migrate/migrator_limits.c \
 	src/server/migration/migrate/migrator_login.c \
 	src/server/migration/migrate/migrator_old_copy.c \
 	src/server/migration/migrate/migrator_report.c \

@@ -323,6 +323,8 @@ static void finish(struct flow *flow)
 	finding_set_fini(&migrator->findings);
 	old_server_fini(&migrator->server);
 	adopt_op_fini(&migrator->op);
+	arena_fini(&migrator->limits.ask.answer.arena);
+	buf_fini(&migrator->limits.other_name);
 	buf_fini(&migrator->staging);
 	buf_fini(&migrator->old_copy.marks);
 	buf_fini(&migrator->reader_failure);

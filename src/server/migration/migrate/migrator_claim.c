@@ -119,7 +119,9 @@ static void stay_local(struct migrator *migrator)
 	if (migrator->claim.refuser.len > 0 &&
 	    migrator->claim.searched.len == 0)
 		report_unchecked(migrator, migrator->claim.refuser,
-				 "the account is unknown or disabled there");
+				 "the account is unknown or disabled there; "
+				 "`murderctl backend check BACKEND USER` shows "
+				 "how to read a disabled one");
 	if (strict &&
 	    migrator->findings.counts[FINDING_MESSAGES][PULL_LOSS] > 0)
 		migrator_fail(

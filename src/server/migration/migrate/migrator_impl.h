@@ -8,6 +8,7 @@
  *   migrator_copy.c           the passes of the tree, and those of its readers
  *   migrator_pass.c             one pass, and its connection
  *   migrator_login.c          passwords, there and here
+ *   migrator_limits.c         what the old server denies the user
  *   migrator_old_copy.c       the record of what stays there
  *
  * migrator_store.c is the port of the pull core, and migrator_directory.c has
@@ -21,6 +22,7 @@
 #include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
+#include "server/accounts/external/external.h"
 #include "server/migration/migrate/compare/comparison.h"
 #include "server/migration/migrate/extras.h"
 #include "server/migration/migrate/late_mail.h"
@@ -104,6 +106,15 @@ struct migrator {
 		struct authzid_check *check;
 		size_t proven; /* protocols */
 	} login;
+
+	struct {
+		uint8_t refused; /* enum protocol: on the old server */
+		uint8_t unasked; /* of those: the account source is still asked
+				  */
+		uint8_t unkept;  /* of those: the cluster must refuse them */
+		struct external_ask ask;
+		struct buf other_name;
+	} limits;
 
 	struct buf relayed_user; /* who is still on the backend; empty: none */
 
@@ -263,6 +274,11 @@ struct imap_dial_options migrator_login_for(const struct migrator *migrator,
 
 /* Does what need not keep the user waiting during a hold. */
 extern const struct flow_table migrator_prepare_logins;
+
+/* ---- migrator_limits.c ---- */
+
+/* After the extras: denies the user here what the old server denies. */
+extern const struct flow_table migrator_keep_limits;
 
 /* ---- migrator_store.c ---- */
 

@@ -3,6 +3,7 @@
  * starts again if the connection is lost, or if the writer refuses a sample.
  */
 #include "base/panic.h"
+#include "cluster/directory/accounts/profile.h"
 #include "server/migration/migrate/migrator_impl.h"
 
 #define LOSSES_MAX 5     /* of the connection, without progress in between */
@@ -48,7 +49,8 @@ static struct flow_next login_failed(struct migrator *migrator, enum err err)
 	    ++migrator->losses <= LOSSES_MAX)
 		return migrator_pause(migrator, MIGRATOR_PAUSE_MS, LOG_IN);
 	migrator_fail(migrator, err, "cannot log in at %.*s: %s%s",
-		      SLICE_FMT(migrator->backend.name), migrator->server.why,
+		      SLICE_FMT(migrator->backend.name),
+		      migrator->server.reason,
 		      as_proxy_user && err != ERR_UNAVAILABLE
 			      ? "; --user names a user who can read the folder"
 			      : "");
@@ -75,6 +77,8 @@ static void identify(struct migrator *migrator)
 {
 	struct slice capabilities = buf_slice(&migrator->server.capabilities);
 
+	migrator->limits.refused =
+		migrator->server.bypassed ? PROTOCOL_IMAP : 0;
 	migrator->old_copy.inbox_id = migrator->server.view.inbox_id;
 	migrator->old_copy.guesses =
 		migrator->old_copy.inbox_id == 0 &&

@@ -307,10 +307,11 @@ static struct flow_next judge_extras(struct flow *flow)
 		migrator_hold_failed(
 			migrator,
 			"ManageSieve or POP3 is unavailable; try again later, "
-			"or run `murderctl backend set` with `none` for it");
+			"see `murderctl backend check BACKEND USER`, or run "
+			"`murderctl backend set` with `none` for it");
 	else if ((migrator->request.accept_loss && !unavailable) ||
 		 extras_report(migrator->extras, NULL, NULL) == 0)
-		return migrator_go(migrator, COPY_QUOTA);
+		return flow_call(flow, &migrator_keep_limits, COPY_QUOTA);
 	else if (extras_failure(migrator->extras) && migrator->hold != 0)
 		migrator_hold_failed(migrator, MIGRATOR_NOT_ALL_COPIED);
 	else

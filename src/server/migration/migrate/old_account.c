@@ -24,6 +24,7 @@ struct old_account {
 	/* On the backend. */
 	struct old_server server;
 	struct imap_status_line status;
+	bool is_used;       /* its INBOX has had mail */
 	struct buf folders; /* quoted names, each ended by LF */
 
 	/* Here. */
@@ -179,6 +180,7 @@ static struct flow_next judge_inbox(struct flow *flow)
 	if (reply->status != IMAP_OK || account->status.uidvalidity == 0)
 		return give_up(account, slice_first(reply->args,
 						    BACKEND_LOGIN_TEXT_MAX));
+	account->is_used = account->status.uidnext > 1;
 	err = flow_read(flow, 0, find_mailboxes);
 	if (err == ERR_EXISTS)
 		return conclude(account, OLD_ACCOUNT_COPIED);
@@ -205,8 +207,12 @@ static struct flow_next count_folder(struct flow *flow)
 	if (old_server_reply(&account->server)->status != IMAP_OK ||
 	    account->status.messages > 0)
 		return conclude(account, OLD_ACCOUNT_FULL);
+	/* With a static userdb, the migration's name opens any account. */
 	if (name.len == 0)
-		return conclude(account, OLD_ACCOUNT_EMPTY);
+		return conclude(account,
+				account->server.bypassed && !account->is_used
+					? OLD_ACCOUNT_ABSENT
+					: OLD_ACCOUNT_EMPTY);
 	buf_add_str(&command, "STATUS ");
 	buf_add_slice(&command, name);
 	buf_add_str(&command, " (MESSAGES)");

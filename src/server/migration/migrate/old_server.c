@@ -39,7 +39,7 @@ static bool awaits_reply(const struct old_server *server)
 
 static void disconnect(struct old_server *server)
 {
-	imap_dial_cancel(&server->dial);
+	migration_dial_cancel(&server->dial);
 	if (server->stream && awaits_reply(server)) {
 		io_stream_abort(server->stream, ERR_CANCELLED);
 	} else if (server->stream) {
@@ -163,11 +163,19 @@ old_server_login_for(const struct node *node,
 static void dialled(void *owner, const struct imap_dial_result *result)
 {
 	struct old_server *server = owner;
+	struct buf why = { 0 };
 
 	MUST(server->wait == OLD_SERVER_LOGS_IN);
 	server->dial = NULL;
 	server->refused = imap_dial_was_refused(result);
-	old_server_end(server, result->err, result->why);
+	server->account = result->account;
+	server->bypassed = !result->err && result->account;
+	buf_add_str(&why, result->why);
+	if (result->account)
+		buf_add_str(&why, "; " MIGRATION_DIAL_LIMITS);
+	buf_add_slice(&why, buf_slice(&server->remedy));
+	old_server_end(server, result->err, buf_cstr(&why));
+	buf_fini(&why);
 	if (result->err) {
 		server->reason += imap_dial_reason(result) - result->why;
 		return;
@@ -190,12 +198,20 @@ struct flow_next old_server_log_in(struct old_server *server, struct flow *flow,
 
 	old_server_hang_up(server);
 	server->flow = flow;
-	server->refused = false;
+	server->refused = server->bypassed = false;
+	server->account = BACKEND_ACCOUNT_UNJUDGED;
 	server->err = ERR_NONE;
 	if (server->stopped) {
 		old_server_stop(server);
 		return flow_check(flow, ERR_CANCELLED, next);
 	}
+	buf_clear(&server->remedy);
+	if (login.login == IMAP_DIAL_PROXY_USER && login.user.len > 0 &&
+	    login.backend->user.len > 0)
+		buf_printf(&server->remedy,
+			   "; run `murderctl backend check %.*s %.*s`",
+			   SLICE_FMT(login.backend->name),
+			   SLICE_FMT(login.user));
 	buf_clear(&server->capabilities);
 	backend_view_fini(&server->view);
 	imap_reader_fini(&server->reader);
@@ -205,7 +221,7 @@ struct flow_next old_server_log_in(struct old_server *server, struct flow *flow,
 	login.ops = &ops;
 	login.owner = server;
 	server->wait = OLD_SERVER_LOGS_IN;
-	server->dial = imap_dial_start(flow->loop, &login);
+	server->dial = migration_dial_start(flow->loop, &login);
 	return flow_wait(next);
 }
 
@@ -305,4 +321,5 @@ void old_server_fini(struct old_server *server)
 	buf_fini(&server->capabilities);
 	buf_fini(&server->text);
 	buf_fini(&server->command);
+	buf_fini(&server->remedy);
 }

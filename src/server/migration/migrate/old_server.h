@@ -9,7 +9,7 @@
 #define SERVER_MIGRATE_OLD_SERVER_H
 
 #include "node/flow/flow.h"
-#include "server/core/outbound/imap_dial.h"
+#include "server/migration/migrate/migration_dial.h"
 
 #define OLD_SERVER_MALFORMED "it sent a malformed response"
 
@@ -30,8 +30,10 @@ struct old_server {
 
 	/* Of the last login. */
 	struct buf capabilities;
-	struct backend_view view; /* with `reads_view` */
-	bool refused;             /* as imap_dial_was_refused */
+	struct backend_view view;     /* with `reads_view` */
+	bool refused;                 /* as imap_dial_was_refused */
+	enum backend_account account; /* of the proxy user's own failure */
+	bool bypassed; /* it has succeeded under the migration's name */
 
 	/*
 	 * The first failure since then: as in struct imap_dial_result, or of
@@ -53,7 +55,8 @@ struct old_server {
 	enum err result;
 	struct task task;
 	enum backend_protocol protocol;
-	struct imap_dial *dial;
+	struct migration_dial *dial;
+	struct buf remedy; /* for a login that fails */
 	struct io_stream *stream;
 	unsigned streams; /* also those that are closing */
 	bool paused;

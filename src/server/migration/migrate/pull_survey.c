@@ -487,7 +487,8 @@ static void list_subscriptions(struct pull *pull)
 	}
 	if (personal && !pull_has_folder(pull, pull->config.top)) {
 		pull_fail(pull, "the server lists no INBOX; the proxy user "
-				"must have the rights of the user");
+				"must have the rights of the user (in Dovecot, "
+				"set acl_user)");
 		return;
 	}
 	if (tree_empty(&pull->listed)) {

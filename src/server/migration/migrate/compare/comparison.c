@@ -8,7 +8,9 @@
 #include "base/pack.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
+#include "server/accounts/login/login_request.h"
 #include "server/migration/migrate/compare/comparison_impl.h"
+#include "server/migration/migrate/left_behind.h"
 
 #define ROUNDS_MAX 20 /* of one migration */
 
@@ -154,6 +156,18 @@ static void report_unread(struct comparison *comparison, enum err err,
 	}
 }
 
+/* A reader who was added here can log in, whatever the old server says. */
+static bool is_namesake(const struct comparison *comparison,
+			struct store_txn *txn)
+{
+	struct slice name = comparison->users[comparison->users_done].name;
+	struct directory_user user;
+
+	return !is_owner(comparison) && left_behind_is_possible(txn, name) &&
+	       directory_user_find(txn, name, &user) &&
+	       login_has_own_password(txn, &user);
+}
+
 static struct flow_next check_view(struct flow *flow)
 {
 	struct migrator *migrator = flow->owner;
@@ -164,6 +178,10 @@ static struct flow_next check_view(struct flow *flow)
 	if (flow->err && !migrator->ending) {
 		report_unread(comparison, flow->err, reader->server.reason);
 	} else if (!flow->err && migrator_read(migrator, &txn)) {
+		if (reader->server.bypassed && is_namesake(comparison, txn))
+			comparison_check_refused(
+				comparison, txn,
+				"the old server refuses that user's logins");
 		comparison_check_view(comparison, txn);
 		(void)migrator_read_end(migrator, &txn);
 	}

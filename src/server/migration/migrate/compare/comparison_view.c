@@ -168,7 +168,8 @@ void comparison_check_refused(struct comparison *comparison,
 	    (user->named || !left_behind_is_possible(txn, user->name))) {
 		finding.kind = FINDING_WIDER;
 		finding.severity = PULL_LOSS;
-		finding.cure = "allow that login on the old server, run "
+		finding.cure = "allow that login on the old server (see "
+			       "`murderctl backend check BACKEND USER`), run "
 			       "`murderctl user set USER --no-login`, or use "
 			       "--accept-wider-rights";
 	}

@@ -35,6 +35,7 @@
 	X(FAILED, "failed", "Stopped for another reason", "")               \
 	X(NARROWER, "narrower-rights", "Users lose rights",                 \
 	  "grant the rights with SETACL after the switch")                  \
+	X(LIMITS, "limits", "Users keep their limits", "")                  \
 	X(SIEVE, "sieve", "Sieve scripts work differently", "")             \
 	X(SHARING, "sharing", "Shared folders are on the other server",     \
 	  "migrate users who share folders in one command")                 \

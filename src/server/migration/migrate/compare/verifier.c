@@ -18,10 +18,11 @@
 
 #define SHOWN_RANGES_MAX 20 /* of UIDs in a finding */
 
-#define NEVER_MIGRATED                                                        \
-	"the user was never migrated, and the old server refuses the login; " \
-	"enable the account there and migrate it, or, if there is none, use " \
-	"--all --accept-unchecked"
+#define NEVER_MIGRATED                                                         \
+	"the user was never migrated, and the old server refuses the login; "  \
+	"if there is no such account, use --all --accept-unchecked; "          \
+	"`murderctl backend check BACKEND USER` shows how to read a disabled " \
+	"one"
 
 struct verifier {
 	struct flow flow;
@@ -279,7 +280,8 @@ static void warn_of_refusal(const struct verifier *verifier)
 		.text = SLICE_LIT(
 			"the old server refuses the login; an account that is "
 			"only disabled there may still have mail"),
-		.cure = "if the account exists there, enable it and migrate it",
+		.cure = "if the account exists there, see `murderctl backend "
+			"check BACKEND USER`, and migrate it",
 	};
 
 	verifier->events->finding(verifier->owner, &finding);
@@ -316,7 +318,8 @@ static struct flow_next compare_folders(struct flow *flow)
 	struct verifier *verifier = flow->owner;
 	const struct view_reader *reader = &verifier->reader;
 
-	if (flow->err == ERR_AUTH && verifier->other_login.len > 0) {
+	if ((flow->err == ERR_AUTH || (flow->err && reader->server.account)) &&
+	    verifier->other_login.len > 0) {
 		verifier->reader.config.login = verifier->other_login;
 		verifier->other_login = SLICE_NONE;
 		return log_in(verifier);
@@ -518,6 +521,16 @@ static struct flow_next read_scripts(struct flow *flow)
 
 static void report_scripts(struct verifier *verifier, struct differences *diff)
 {
+	/* As a warning it is no difference. */
+	const struct finding unread = {
+		.kind = FINDING_UNCHECKED,
+		.text = SLICE_LIT("the old server refuses ManageSieve for this "
+				  "user, so the scripts are not compared"),
+		.cure = "run `murderctl backend check BACKEND USER`",
+	};
+
+	if (extras_script_checksum(verifier->extras) == EXTRAS_SCRIPTS_REFUSED)
+		verifier->events->finding(verifier->owner, &unread);
 	(void)extras_report(verifier->extras, keep_finding, diff->findings);
 	differences_report_scripts(diff, verifier->user_id,
 				   extras_scripts(verifier->extras));

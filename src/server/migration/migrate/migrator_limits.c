@@ -1,0 +1,192 @@
+/*
+ * A user whom the old server refuses must not gain access by the switch. For
+ * each refused protocol the account source is asked. If it refuses the user
+ * too, the limit stays the source's, and ends when the source lifts it.
+ * Otherwise the cluster's own account gets the limit.
+ */
+#include "cluster/directory/accounts/profile.h"
+#include "node/core/cluster_clock.h"
+#include "server/accounts/login/login_owner.h"
+#include "server/accounts/login/login_request.h"
+#include "server/migration/migrate/migrator_impl.h"
+
+enum {
+	BEGIN,
+	ASK_SOURCE,
+	JUDGE_ANSWER,
+	RESTRICT,
+	RESTRICTED
+};
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	uint8_t refused = (migrator->limits.refused & PROTOCOL_IMAP) |
+			  extras_refused_protocols(migrator->extras);
+	struct directory_user user;
+	struct store_txn *txn;
+	bool has_source;
+
+	if (refused == 0 || !migrator_read(migrator, &txn))
+		return migrator_go(migrator, FLOW_DONE);
+	has_source = login_settings_are_external(flow->node->settings) &&
+		     !(directory_user_find(txn, migrator->user, &user) &&
+		       login_has_own_password(txn, &user));
+	(void)migrator_read_end(migrator, &txn);
+	migrator->limits.refused = refused;
+	migrator->limits.unkept = refused;
+	migrator->limits.unasked = has_source ? refused : 0;
+	return migrator_go(migrator, ASK_SOURCE);
+}
+
+/* ---- the account source ---- */
+
+static uint8_t lowest(uint8_t protocols)
+{
+	return protocols & (uint8_t)-protocols;
+}
+
+static void answered(struct task *task)
+{
+	migrator_resume(container_of(task, struct migrator, limits.ask.task),
+			ERR_NONE, NULL);
+}
+
+/* The question has no client address, so any allow_nets refuses it. */
+static struct flow_next ask_source(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct external_ask *ask = &migrator->limits.ask;
+
+	if (migrator->limits.unasked == 0)
+		return flow_go(flow, RESTRICT);
+	ask->home = flow->home;
+	ask->done = answered;
+	ask->question = (struct external_question){
+		.origin.service =
+			protocol_name(lowest(migrator->limits.unasked)),
+		.origin.secured = "TLS",
+		.by_proxy = true,
+		.enabled_at_s = node_time_ms(flow->node) / 1000,
+	};
+	buf_clear(&migrator->limits.other_name);
+	login_owner_question(flow->node, migrator->user, 0,
+			     &migrator->limits.other_name, &ask->question);
+	external_ask(flow->node, ask);
+	return flow_wait(JUDGE_ANSWER);
+}
+
+static struct flow_next judge_answer(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	const struct external_answer *answer = &migrator->limits.ask.answer;
+	uint8_t protocol = lowest(migrator->limits.unasked);
+
+	if (answer->err == ERR_UNAVAILABLE)
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "an account source does not say whether it "
+			      "limits the user as the old server does; see "
+			      "`murderctl user test %.*s`",
+			      SLICE_FMT(migrator->user));
+	/* A PAM module may know a user whom no lookup finds. */
+	if ((answer->err == ERR_NOTFOUND &&
+	     !flow->node->settings->pam.service) ||
+	    (answer->err == ERR_AUTH && !answer->needs_hashing))
+		migrator->limits.unkept &= (uint8_t)~protocol;
+	migrator->limits.unasked &= (uint8_t)~protocol;
+	return migrator_go(migrator, ASK_SOURCE);
+}
+
+/* ---- the account here ---- */
+
+static uint8_t offered_protocols(const struct directory_backend *backend)
+{
+	uint8_t protocols = PROTOCOL_IMAP;
+
+	if (backend_address(backend, BACKEND_POP3).len > 0)
+		protocols |= PROTOCOL_POP3;
+	if (backend_address(backend, BACKEND_SIEVE).len > 0)
+		protocols |= PROTOCOL_SIEVE;
+	return protocols;
+}
+
+static void report(struct migrator *migrator, uint8_t protocols,
+		   const char *effect, const char *cure)
+{
+	struct buf names = { 0 };
+
+	for (; protocols != 0; protocols &= (uint8_t)~lowest(protocols))
+		buf_printf(&names, "%s%s", names.len > 0 ? ", " : "",
+			   protocol_name(lowest(protocols)));
+	if (names.len > 0)
+		finding_set_add(&migrator->findings,
+				(struct finding){ .kind = FINDING_LIMITS,
+						  .cure = cure },
+				"%.*s refuses this user's logins (%s); %s",
+				SLICE_FMT(migrator->backend.name),
+				buf_cstr(&names), effect);
+	buf_fini(&names);
+}
+
+/* A user who is refused everywhere is inactive, or limited to networks. */
+static struct flow_next restrict_user(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	uint8_t unkept = migrator->limits.unkept;
+	bool locks = unkept == offered_protocols(&migrator->backend);
+	const struct directory_user_set lock = {
+		.name = migrator->user,
+		.fields = DIRECTORY_USER_NO_LOGIN,
+		.no_login = true,
+	};
+	const struct directory_profile_edit edit = {
+		.owner = { migrator->user, migrator->begun.user },
+		.action = PROFILE_SET,
+		.disable = unkept,
+	};
+
+	report(migrator, migrator->limits.refused & (uint8_t)~unkept,
+	       "here the account source limits them", "");
+	if (locks)
+		report(migrator, unkept, "here the user is locked",
+		       "`murderctl user set USER --login` admits the user, "
+		       "from "
+		       "any network; only an account source can name networks");
+	else
+		report(migrator, unkept, "here they are switched off",
+		       "`murderctl user set USER --protocols` changes that");
+	if (unkept == 0 || migrator->request.dry_run)
+		return flow_end(flow, ERR_NONE);
+	if (locks)
+		return flow_propose(
+			flow, 0, DIRECTORY_USER_SET,
+			directory_user_set_encode(&lock, flow_command(flow)),
+			RESTRICTED);
+	return flow_propose(
+		flow, 0, DIRECTORY_PROFILE_EDIT,
+		directory_profile_edit_encode(&edit, flow_command(flow)),
+		RESTRICTED);
+}
+
+static struct flow_next restricted(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+
+	flow->unknown = ERR_NONE; /* another try repeats the command */
+	if (flow->err)
+		migrator_store_failed(migrator, flow->err,
+				      "cannot limit the user's logins");
+	return migrator_go(migrator, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[BEGIN] = { "list the refused protocols", begin, THEN(ASK_SOURCE) },
+	[ASK_SOURCE] = { "ask the account source", ask_source,
+			 THEN(JUDGE_ANSWER, RESTRICT), WAITS_LONG },
+	[JUDGE_ANSWER] = { "judge its answer", judge_answer, THEN(ASK_SOURCE) },
+	[RESTRICT] = { "limit the account", restrict_user, THEN(RESTRICTED) },
+	[RESTRICTED] = { "read the result", restricted, THEN_END,
+			 TAKES_ERRORS },
+};
+
+const struct flow_table migrator_keep_limits = FLOW_TABLE("a migration", steps);
