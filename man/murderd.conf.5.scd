@@ -647,6 +647,12 @@ fields, which are those of Dovecot.
 	Returns a row for a user who has a mailbox, with the quota. Default: none;
 	deliveries run *sql.password_query*.
 
+*sql.identity_query*
+	Returns the column _account_id_ for a user, also for an inactive one whom the
+	other queries do not find. It only binds an account that has mail, as after a
+	migration, so that the same person gets that mail when reactivated. It admits
+	no login and no delivery. Default: none.
+
 *sql.iterate_query*
 	Lists all users, also inactive ones, in the column _user_, or _username_ and
 	_domain_. It lets the cluster follow renames, and *murderctl source users* work.
@@ -1335,6 +1341,7 @@ Set these alike on all nodes.
 	If true, a relayed POP3 or ManageSieve change also fails
 	once migrations have begun, if the proxy user's IMAP login fails.
 	It still works if the backend refuses only the account, not the proxy password.
+	If true, the cluster also looks for late mail by itself, and reports _late_mail_.
 	Default: true, but false in a cluster that was created below feature level 12.
 
 # EXTERNAL MUPDATE MASTER

@@ -51,8 +51,9 @@ struct settings_sql {
 	char *ca;
 	char *password_query; /* base/template/sql_query.h */
 	char *user_query;
-	char *iterate_query; /* lists the users; or NULL */
-	char *scheme;        /* of a hash that names none; NULL: CRYPT */
+	char *identity_query; /* also finds inactive users; or NULL */
+	char *iterate_query;  /* lists the users; or NULL */
+	char *scheme;         /* of a hash that names none; NULL: CRYPT */
 	uint64_t timeout_ms;
 };
 

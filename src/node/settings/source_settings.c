@@ -34,6 +34,7 @@ void source_settings_fini(struct settings_sources *sources)
 	mem_free(sources->sql.ca);
 	mem_free(sources->sql.password_query);
 	mem_free(sources->sql.user_query);
+	mem_free(sources->sql.identity_query);
 	mem_free(sources->sql.iterate_query);
 	mem_free(sources->sql.scheme);
 	mem_free(sources->passwd_file.path);
@@ -125,6 +126,22 @@ static void check_queries(const struct settings_sql *sql,
 		fault(arg, "sql.user_query", text);
 }
 
+static void check_identity_query(const char *query, enum sql_dialect dialect,
+				 settings_fault *fault, void *arg)
+{
+	unsigned used;
+	const char *text = sql_query_fault(slice_str(query), dialect, &used);
+
+	if (!text && (used & VARIABLE_BIT(PASSWORD)))
+		text = "cannot have the password";
+	if (!text && used == 0)
+		text = "needs the user's name, such as '%u'";
+	if (!text && !strcasestr(query, "account_id"))
+		text = "must return the column account_id";
+	if (text)
+		fault(arg, "sql.identity_query", text);
+}
+
 static void check_iterate_query(const char *query, enum sql_dialect dialect,
 				settings_fault *fault, void *arg)
 {
@@ -150,6 +167,8 @@ static void check_sql(const struct settings_sql *sql, settings_fault *fault,
 		return;
 	}
 	check_queries(sql, dialect, fault, arg);
+	if (sql->identity_query)
+		check_identity_query(sql->identity_query, dialect, fault, arg);
 	if (sql->iterate_query)
 		check_iterate_query(sql->iterate_query, dialect, fault, arg);
 	if (!sql->database)
@@ -246,6 +265,8 @@ void source_settings_check(const struct settings_sources *sources,
 		fault(arg, "sql.password_query", "needs sql.driver");
 	if (!sql->driver && sql->user_query)
 		fault(arg, "sql.user_query", "needs sql.driver");
+	if (!sql->driver && sql->identity_query)
+		fault(arg, "sql.identity_query", "needs sql.driver");
 	if (!sql->driver && sql->iterate_query)
 		fault(arg, "sql.iterate_query", "needs sql.driver");
 	if (sources->retire_ms != 0 && sql->driver && !sql->iterate_query)

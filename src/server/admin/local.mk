@@ -67,6 +67,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_troubles.h \
 	src/server/admin/health/crash_checks.c \
 	src/server/admin/health/crash_checks.h \
+	src/server/admin/health/late_watch.c \
+	src/server/admin/health/late_watch.h \
 	src/server/admin/health/outside.c src/server/admin/health/outside.h \
 	src/server/admin/health/outside_probe.h \
 	src/server/admin/health/probe_backends.c \

@@ -36,6 +36,7 @@
 #include "node/mesh/loopback.h"
 #include "server/admin/copies/detacher.h"
 #include "server/admin/copies/outbound.h"
+#include "server/admin/health/late_watch.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/admin/health/troubles.h"
@@ -185,6 +186,8 @@
 	  jmap_pusher_is_busy, jmap_pusher_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
+	X(server, late_watch, late_watch_new, late_watch_stop, \
+	  late_watch_is_busy, late_watch_free) \
 	X(server, stalls, watch_stalls, stalls_stop, \
 	  stalls_is_busy, stalls_free) \
 	X(server, troubles, troubles_new, troubles_stop, \

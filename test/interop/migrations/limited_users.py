@@ -126,7 +126,8 @@ class Site(dovecot_server.Dovecot):
         return (f'sql = {{ driver = "sqlite"; database = '
                 f'"{self.folder}/panel.db"; password_query = "{LOGIN}'
                 f'{ROW}{ENABLED}"; user_query = "SELECT created AS '
-                f'account_id {ROW}{ENABLED}"; }}; sources.cache = "0s";')
+                f'account_id {ROW}{ENABLED}"; identity_query = "SELECT created '
+                f'AS account_id {ROW}true"; }}; sources.cache = "0s";')
 
     def serve(self, node):
         self.register(node, "old", "--default",
@@ -207,12 +208,24 @@ def limited_users_move_and_follow_the_panel():
         old.panel("UPDATE mailbox SET active = 1, enableimap = 1, "
                   "enablepop3 = 1, enablesieve = 1, allow_nets = NULL, "
                   "nologin = NULL")
-        node.ctl("user", "set", address("inactive"), "--reset-identity")
         for name in LIMITS:
             assert interop.messages(node, address(name), "INBOX")[0][1] == message(1)
             assert uidls(node.pop3_port, address(name)) == before[name]
             assert Sieve(node.sieve_port, address(name)).ok(
                 'GETSCRIPT "rules"') == [SCRIPT]
+
+
+@test
+def an_inactive_users_mail_goes_to_no_other_person():
+    with Site() as old, new_node(old.source()) as node:
+        old.fill("inactive")
+        old.serve(node)
+        old.follow(check(node, "inactive").stdout)
+        migrate(node, "inactive")
+        node.ctl("backend", "remove", "old")
+        old.panel("DELETE FROM mailbox")
+        old.add("inactive")
+        assert not admitted(node, "inactive")
 
 
 @test

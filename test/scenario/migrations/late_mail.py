@@ -11,6 +11,7 @@ import odd_server
 from migrations import pulling
 from migrations.pulling import migrate
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -63,6 +64,25 @@ def late_mail_arrives_once_with_flags_and_dates():
         node.ctl("migrate", "verify", "jane")
         assert "no user" in fetch(node, "nobody", status=1)["text"]
         node.ctl("backend", "remove", "old")
+
+
+@test
+def status_reports_late_mail():
+    def problems():
+        return [one["problem"] for one in node.try_ctl("status")[1]["troubles"]
+                if one["kind"] == "late_mail"]
+
+    if not murder.has_faults():
+        return
+    with pulling.site() as (old, node):
+        migrate(node)
+        node.stop()
+        node.start({"MURDER_TUNE": "late_round_ms=200"})
+        old.folder(b"Lists").add(message(1))
+        until(problems, "status reports no late mail")
+        assert "jane" in problems()[0]
+        fetch(node)
+        until(lambda: not problems(), "status still reports late mail")
 
 
 @test

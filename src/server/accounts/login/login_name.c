@@ -32,6 +32,15 @@ static const struct external_question questions[] = {
 	  .by_proxy = true },
 };
 
+static const struct external_question inactive_question = {
+	.names[0].match = EXTERNAL_ACCOUNT,
+	.skips = ~(unsigned)EXTERNAL_SQL,
+	.finds_inactive = true,
+};
+
+/* As `asked_max`: it is the only question. */
+#define INACTIVE_QUESTION 0
+
 /* The last one finds a user who only sends. A site's query need not suit it. */
 #define USUAL_QUESTIONS (ARRAY_LEN(questions) - 1)
 #define LOGIN_QUESTION 1 /* whose answer has the hash */
@@ -54,7 +63,10 @@ static void ask_next(struct search *search)
 {
 	struct external_question *question = &search->ask.question;
 
-	*question = questions[search->asked++];
+	*question = search->asked_max == INACTIVE_QUESTION
+			    ? inactive_question
+			    : questions[search->asked];
+	search->asked++;
 	question->skips_groups = true;
 	question->from_anywhere = true;
 	login_external_names(search->node->settings, search->name,
@@ -211,6 +223,13 @@ struct flow_next login_name_await_any(struct flow *flow, struct slice name,
 				      unsigned next)
 {
 	return await(flow, name, ARRAY_LEN(questions), false, found_r, next);
+}
+
+struct flow_next login_name_await_inactive(struct flow *flow, struct slice name,
+					   struct login_name_found *found_r,
+					   unsigned next)
+{
+	return await(flow, name, INACTIVE_QUESTION, false, found_r, next);
 }
 
 struct flow_next login_name_await_stamp(struct flow *flow, struct slice name,

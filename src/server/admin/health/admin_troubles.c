@@ -173,6 +173,7 @@ static bool is_consequence(const json_t *trouble)
 		"cleanup_stalled", "user_move_stalled", "migration_stalled",
 		"crashed",         "set_aside",         "job_failed",
 		"sandbox",         "deleted_mail",      KEPT_MAIL_TROUBLE,
+		"late_mail",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)

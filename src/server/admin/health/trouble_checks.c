@@ -15,6 +15,7 @@
 #include "node/jobs/witness.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/crash_checks.h"
+#include "server/admin/health/late_watch.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/admin/sources/follower.h"
@@ -779,6 +780,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "migration_stalled", stalls_check_migration,
 	  "check the old server and repeat the `murderctl migrate` or `import` "
 	  "command, or run `murderctl migrate abort`" },
+	{ "late_mail", late_watch_check,
+	  "run `murderctl migrate late --all`, and stop what delivers to the "
+	  "old server" },
 	{ "cleanup_stalled", stalls_check_cleanup,
 	  "check that the groups have a leader and space; the work then "
 	  "resumes by itself" },

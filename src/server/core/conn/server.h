@@ -66,9 +66,10 @@ struct server {
 	struct gate *gate;                   /* in front of foreign servers */
 	struct authzid_proofs *proofs;       /* of logins at foreign servers */
 	struct reconciler *reconciler;       /* with the master of a murder */
-	struct troubles *troubles; /* why nodes refuse work, for status */
-	struct outside *outside;   /* probes LDAP, the relay and others */
-	struct stalls *stalls;     /* changes that make no progress */
+	struct troubles *troubles;     /* why nodes refuse work, for status */
+	struct outside *outside;       /* probes LDAP, the relay and others */
+	struct late_watch *late_watch; /* looks for late mail */
+	struct stalls *stalls;         /* changes that make no progress */
 	struct placement *placement;
 	struct balancer *balancer;
 	struct detacher *detacher; /* finishes `copy detach` */

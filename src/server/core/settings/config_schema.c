@@ -230,6 +230,8 @@ const struct config_row config_schema[] = {
 	  LIVE(sources.sql.password_query, ACCOUNTS | QUERY), NULL, NULL },
 	{ "sql.user_query", CONFIG_TEXT,
 	  LIVE(sources.sql.user_query, ACCOUNTS | QUERY), NULL, NULL },
+	{ "sql.identity_query", CONFIG_TEXT,
+	  LIVE(sources.sql.identity_query, ACCOUNTS | QUERY), NULL, NULL },
 	{ "sql.iterate_query", CONFIG_TEXT,
 	  LIVE(sources.sql.iterate_query, LOGINS | QUERY), NULL, NULL },
 	{ "sql.scheme", CONFIG_TEXT,

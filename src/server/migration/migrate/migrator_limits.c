@@ -18,20 +18,31 @@ enum {
 	RESTRICTED
 };
 
+/* After the switch a source replaces a learned password, but no other. */
+static bool follows_source(const struct migrator *migrator,
+			   struct store_txn *txn)
+{
+	struct directory_account account;
+	struct directory_user user;
+
+	directory_account_get(txn, migrator->user, &account);
+	return login_settings_are_external(migrator->node->settings) &&
+	       (!directory_user_find(txn, migrator->user, &user) ||
+		!login_has_password(migrator->node, txn, &user) ||
+		(account.learned != 0 && account.learned == user.keys.version));
+}
+
 static struct flow_next begin(struct flow *flow)
 {
 	struct migrator *migrator = flow->owner;
 	uint8_t refused = (migrator->limits.refused & PROTOCOL_IMAP) |
 			  extras_refused_protocols(migrator->extras);
-	struct directory_user user;
 	struct store_txn *txn;
 	bool has_source;
 
 	if (refused == 0 || !migrator_read(migrator, &txn))
 		return migrator_go(migrator, FLOW_DONE);
-	has_source = login_settings_are_external(flow->node->settings) &&
-		     !(directory_user_find(txn, migrator->user, &user) &&
-		       login_has_own_password(txn, &user));
+	has_source = follows_source(migrator, txn);
 	(void)migrator_read_end(migrator, &txn);
 	migrator->limits.refused = refused;
 	migrator->limits.unkept = refused;

@@ -93,8 +93,11 @@ static void bound(void *owner, enum err err, enum binding binding)
 	if (err)
 		migrator_fail(migrator, err, LOGIN_BIND_FAILED);
 	else if (binding == BINDING_RESERVED)
-		migrator_finding(migrator, FINDING_OTHER, PULL_NOTE, SLICE_NONE,
-				 LOGIN_BIND_RESERVED);
+		migrator_finding(
+			migrator, FINDING_OTHER, PULL_NOTE, SLICE_NONE,
+			LOGIN_BIND_RESERVED
+			"; with sql.identity_query, inactive users need "
+			"no such step");
 	migrator_resume(migrator, ERR_NONE, NULL);
 }
 

@@ -165,7 +165,7 @@ static bool is_namesake(const struct comparison *comparison,
 
 	return !is_owner(comparison) && left_behind_is_possible(txn, name) &&
 	       directory_user_find(txn, name, &user) &&
-	       login_has_own_password(txn, &user);
+	       login_has_password(comparison->migrator->node, txn, &user);
 }
 
 static struct flow_next check_view(struct flow *flow)
