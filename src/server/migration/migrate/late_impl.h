@@ -97,6 +97,7 @@ extern const struct flow_table late_fetch_folder;
 /* Sets the functions for messages. */
 void late_fetch_fill_port(struct pull_port *port);
 
+/* Frees what the fetch has kept in `search`. */
 void late_fetch_fini(struct late_mail *search);
 
 /* ---- late_known.c ---- */
@@ -104,6 +105,7 @@ void late_fetch_fini(struct late_mail *search);
 /* Fills `known` from the tree of `target`. */
 extern const struct flow_table late_known_read;
 
+/* Whether it has one with the same bytes and date. */
 bool late_known_has(const struct late_mail *search,
 		    const struct mailgroup_message *message);
 
