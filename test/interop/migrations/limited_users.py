@@ -209,7 +209,8 @@ def limited_users_move_and_follow_the_panel():
                   "enablepop3 = 1, enablesieve = 1, allow_nets = NULL, "
                   "nologin = NULL")
         for name in LIMITS:
-            assert interop.messages(node, address(name), "INBOX")[0][1] == message(1)
+            (_, text), = interop.messages(node, address(name), "INBOX")
+            assert text == message(1)
             assert uidls(node.pop3_port, address(name)) == before[name]
             assert Sieve(node.sieve_port, address(name)).ok(
                 'GETSCRIPT "rules"') == [SCRIPT]
@@ -278,8 +279,8 @@ def late_mail_follows_a_rename_in_the_panel_and_no_namesake():
         old.fill("free")
         old.serve(node)
         migrate(node, "free")
-        old.change("free", "username = 'new@example.org', password = '{PLAIN}%s'"
-                   % (murder.PASSWORD % address("new")))
+        old.change("free", "username = '%s', password = '{PLAIN}%s'"
+                   % (address("new"), murder.PASSWORD % address("new")))
         node.ctl("user", "rename", address("free"), address("new"))
         ok(old.imap(address("new")).append("INBOX", None, None, message(2)))
         node.ctl("migrate", "late", "--all")
