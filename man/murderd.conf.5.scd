@@ -717,7 +717,8 @@ fields, which are those of Dovecot.
 
 *sources.retire_after*
 	Remove an account whose user has been in no source for this long. With SQL it
-	needs *sql.iterate_query*. It implies *sources.follow*. From "0s" (never) to "3650d". Default: "0s".
+	needs *sql.iterate_query*. It does not work with
+	*http_lookup.user_url* or PAM, and implies *sources.follow*. From "0s" (never) to "3650d". Default: "0s".
 
 # PAM
 

@@ -126,9 +126,9 @@ static void print_source(const json_t *user)
 		puts("source:      bound to the user's id");
 	else if (field_is(user, "binding", "reserved"))
 		puts("source:      the user was gone; a later one is held");
-	if (!is_number(user, "source_since"))
+	if (!*ctl_text(user, "source_state"))
 		return;
-	add_time(user, "source_since", "", &since);
+	add_time(user, "source_since", "its restore", &since);
 	printf(", since %s%s\n", buf_cstr(&since),
 	       field_flag(user, "shares_hidden") ? "; its shares are hidden"
 						 : "");

@@ -273,6 +273,10 @@ void source_settings_check(const struct settings_sources *sources,
 		fault(arg, "sources.retire_after",
 		      "needs sql.iterate_query, so that inactive and renamed "
 		      "users keep their mail");
+	if (sources->retire_ms != 0 && sources->http.user_urls.count > 0)
+		fault(arg, "sources.retire_after",
+		      "cannot be used with http_lookup.user_url, whose renamed "
+		      "users cannot be listed");
 	if (sources->passwd_file.scheme && !sources->passwd_file.path)
 		fault(arg, "passwd_file.scheme", "needs passwd_file.path");
 	check_http(&sources->http, fault, arg);

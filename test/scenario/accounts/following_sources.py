@@ -131,6 +131,80 @@ def users_of_one_second_never_get_each_others_mail():
 
 
 @test
+def a_later_twin_does_not_inherit_an_inactive_account():
+    for is_listed_first in True, False:
+        with site("other") as (node, panel):
+            first = salted("secret")
+            assert send(node, panel.add("ann", 1, stored=first), "ann") == 250
+            reconcile(node)
+            panel.add("bob", 1, stored=first)
+            if is_listed_first:
+                reconcile(node)
+                panel.delete("ann")
+            else:
+                panel.set("ann", "active = 0")
+            assert login(node, "bob", "secret") == LATER
+            reconcile(node)
+            assert "ann" in accounts(node)
+
+
+@test
+def a_rename_takes_no_aliases_mail():
+    with site("boss", "other") as (node, panel):
+        assert send(node, panel.add("ann", uuid.uuid4()), "ann") == 250
+        node.ctl("alias", "add", "hr", "boss")
+        panel.rename("ann", "hr")
+        assert reconcile(node)["held"] == 1
+        assert send(node, "hr", "for-hr") == 250
+        assert subjects(node, "boss") == ["boss", "for-hr"]
+
+
+@test
+def a_cached_id_binds_no_new_account():
+    with site("other") as (node, panel):
+        configure(node, panel.settings, cache="1h")
+        assert send(node, panel.add("ann", uuid.uuid4()), "first") == 250
+        panel.rename("ann", "bob")
+        assert subjects(node, "bob") == ["first"]
+        panel.add("ann", uuid.uuid4())
+        assert send(node, "ann", "second") == 451
+        assert subjects(node, "ann") == []
+
+
+@test
+def a_restore_and_an_undelete_keep_the_standing():
+    with site("other") as (node, panel), source_site.new_node() as new:
+        for name in "ann", "cay":
+            assert send(node, panel.add(name, uuid.uuid4()), name) == 250
+        share(node, "cay", "other")
+        panel.delete("cay")
+        reconcile(node)
+        node.ctl("backup", node.folder + "/backup")
+        node.ctl("user", "remove", "ann")
+        node.ctl("mailbox", "undelete", "user.ann")
+        panel.rename("ann", "bob")
+        configure(new, panel.settings)
+        new.ctl("restore", node.folder + "/backup")
+        for each in node, new:
+            assert subjects(each, "bob") == ["ann"]
+            assert not sees_shares(each, "other")
+            each.ctl("verify")
+
+
+@test
+def an_account_that_needs_no_source_is_not_gone():
+    with site("ann", "bob", "cay", "dan", pause_ms=500) as (node, panel):
+        for name in "ann", "bob", "cay":
+            panel.delete(name)
+        until(lambda: len(states(node)) == 3)
+        node.ctl("user", "passwd", "ann", stdin="secret\n")
+        node.ctl("user", "set", "bob", "--no-login")
+        until(lambda: states(node) == {"cay": "gone"})
+        configure(node, "")
+        until(lambda: not states(node))
+
+
+@test
 def swapped_names_and_a_reused_name_are_held():
     with site("ann", "bob", "cay", "other") as (node, panel):
         reconcile(node)
@@ -205,6 +279,33 @@ def only_deleted_users_are_retired():
         node.ctl("mailbox", "undelete", "user.gone")
         assert reconcile(node)["retired"] == 0
         node.ctl("verify")
+
+
+@test
+def retiring_waits_while_the_user_may_have_another_name():
+    with site("other", "leaver", settings=RETIRE) as (node, panel):
+        panel.add("unused", 1000)
+        assert send(node, panel.add("twin", 1000), "twin") == 250
+        reconcile(node)
+        panel.set("twin", f"username = 'b', password = '{salted('secret')}'")
+        panel.set("leaver", "username = 'left', active = 0")
+        until(lambda: "user left" in node.run_ctl("source", "reconcile").stderr)
+        node.ctl("user", "rename", "leaver", "left")
+        assert reconcile(node)["retired"] == 0
+        assert accounts(node) == {"other", "left", "twin"}
+
+
+@test
+def inactive_users_who_vanish_get_the_whole_period():
+    users = [f"u{number}" for number in range(9)]
+    with site(*users, settings=RETIRE) as (node, panel):
+        panel.run("UPDATE mailbox SET active = 0 WHERE username < 'u6';")
+        reconcile(node, "--accept")
+        outlast(2)
+        panel.run("DELETE FROM mailbox WHERE active = 0;")
+        refused(node, "--accept", "source", "reconcile")
+        assert reconcile(node, "--accept")["retired"] == 0
+        until(lambda: reconcile(node) and accounts(node) == set(users[6:]))
 
 
 @test

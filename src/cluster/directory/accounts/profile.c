@@ -276,7 +276,11 @@ static enum err set_profile(struct directory_apply *a,
 	profile_fields(&codec, &profile);
 	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
 	if (profile.identity != identity)
-		standing_reset(a, edit->owner.id);
+		standing_reset(
+			a,
+			&(struct directory_user){ .id = edit->owner.id,
+						  .name = edit->owner.name },
+			profile.identity);
 	return ERR_NONE;
 }
 

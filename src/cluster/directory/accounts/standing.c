@@ -7,6 +7,7 @@
  */
 #include "cluster/directory/accounts/standing.h"
 
+#include "base/feature/feature.h"
 #include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/directory_codec.h"
@@ -25,10 +26,11 @@ void standing_fields(struct codec *codec, struct standing *standing)
 	codec_var64(codec, &standing->identity);
 	codec_var32(codec, &standing->stamp);
 	codec_choice(codec, &peers, STANDING_PEERS_UNKNOWN,
-		     STANDING_PEERS_SHARE_BOTH);
+		     STANDING_ID_IS_SHARED);
 	codec_choice(codec, &state, STANDING_PRESENT, STANDING_RENAMED);
 	codec_bool(codec, &standing->was_shown);
 	codec_bool(codec, &standing->hides_shares);
+	codec_bool(codec, &standing->is_listed);
 	codec_var64(codec, &standing->since_s);
 	codec_bytes(codec, &standing->successor, NAMES_USER_MAX);
 	standing->peers = (enum standing_peers)peers;
@@ -52,7 +54,7 @@ bool standing_is_same(const struct standing *a, const struct standing *b)
 {
 	return a->identity == b->identity && a->stamp == b->stamp &&
 	       a->peers == b->peers && a->state == b->state &&
-	       a->was_shown == b->was_shown &&
+	       a->was_shown == b->was_shown && a->is_listed == b->is_listed &&
 	       a->hides_shares == b->hides_shares && a->since_s == b->since_s &&
 	       slice_eq(a->successor, b->successor);
 }
@@ -180,12 +182,6 @@ static void tell_readers(struct directory_apply *a)
 	directory_event(a, DIRECTORY_EVENT_MANY, 0, SLICE_NONE);
 }
 
-void standing_reset(struct directory_apply *a, uint64_t user_id)
-{
-	if (standing_drop(a->txn, user_id))
-		tell_readers(a);
-}
-
 void standing_put(struct directory_apply *a, const struct directory_user *user,
 		  struct standing standing)
 {
@@ -202,6 +198,26 @@ void standing_put(struct directory_apply *a, const struct directory_user *user,
 	codec = row_begin(a->scratch);
 	standing_fields(&codec, &standing);
 	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+}
+
+void standing_reset(struct directory_apply *a,
+		    const struct directory_user *user, uint64_t identity)
+{
+	if (!level_has(a->counters.feature_level, FEATURE_STANDINGS))
+		return;
+	standing_put(a, user, (struct standing){ .identity = identity });
+}
+
+void standing_return(struct directory_apply *a,
+		     const struct directory_user *user)
+{
+	struct standing standing;
+
+	if (!standing_find(a->txn, user->id, &standing))
+		return;
+	standing.successor = arena_slice(a->arena, standing.successor);
+	standing.since_s = 0;
+	standing_put(a, user, standing);
 }
 
 void standing_follow(struct directory_apply *a,

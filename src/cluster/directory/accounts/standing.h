@@ -1,7 +1,6 @@
 /*
- * How an account stands with its source (docs/design/reconciling.md). The row
- * is derived, so backups omit it. A new binding and an undelete drop it.
- * Slices are borrowed from the transaction.
+ * How an account stands with its source (docs/design/reconciling.md). Slices
+ * are borrowed from the transaction.
  */
 #ifndef CLUSTER_DIRECTORY_ACCOUNTS_STANDING_H
 #define CLUSTER_DIRECTORY_ACCOUNTS_STANDING_H
@@ -20,12 +19,11 @@ enum standing_state {
 	STANDING_RENAMED,  /* perhaps to `successor` */
 };
 
-/* What a listing has shown of the source's users who have no account. */
+/* Whether other users of the source have the id. SHARED stays for good. */
 enum standing_peers {
 	STANDING_PEERS_UNKNOWN,
-	STANDING_PEERS_DIFFER,   /* none has this id */
-	STANDING_PEERS_SHARE_ID, /* but none has this stamp too */
-	STANDING_PEERS_SHARE_BOTH,
+	STANDING_ID_IS_SOLE,
+	STANDING_ID_IS_SHARED,
 };
 
 struct standing {
@@ -35,7 +33,8 @@ struct standing {
 	enum standing_state state;
 	bool was_shown;    /* a source has had the user under this name */
 	bool hides_shares; /* other users have no rights in its mailboxes */
-	uint64_t since_s;  /* when it stopped being present */
+	bool is_listed;    /* it is gone, but only inactive */
+	uint64_t since_s;  /* of the state and `is_listed`; 0: unknown */
 	struct slice successor; /* also just before a rename is followed */
 };
 
@@ -75,8 +74,13 @@ void standing_put(struct directory_apply *a, const struct directory_user *user,
 /* Returns whether it has hidden shares. */
 bool standing_drop(struct store_txn *txn, uint64_t user_id);
 
-/* The same for an account that stays, whose readers are told. */
-void standing_reset(struct directory_apply *a, uint64_t user_id);
+/* The account has a new identity, or none. */
+void standing_reset(struct directory_apply *a,
+		    const struct directory_user *user, uint64_t identity);
+
+/* After an undelete has brought back the row: indexes it, with a new period. */
+void standing_return(struct directory_apply *a,
+		     const struct directory_user *user);
 
 /* After a rename, the account is present. Only its successor was shown. */
 void standing_follow(struct directory_apply *a,

@@ -301,7 +301,7 @@ static void undelete_write(struct directory_apply *a,
 	directory_homes_add(a, user.group, 1);
 	welcome_back(a, &user);
 	password_index_add_user(a, &user);
-	(void)standing_drop(a->txn, user.id);
+	standing_return(a, &user);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
 	user_event(a, EVENT_USER_ADDED, &user);
 }

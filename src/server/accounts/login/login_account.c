@@ -379,8 +379,7 @@ static struct flow_next plan(struct flow *flow)
 			RELEASED);
 	if (err == ERR_EXISTS)
 		return login_follower_await(
-			flow, update->users[update->followed - 1].name,
-			FOLLOWED);
+			flow, &update->users[update->followed - 1], FOLLOWED);
 	if (err != ERR_BUSY)
 		return flow_check(flow, err, PROPOSE);
 	update->is_on_worker = true;

@@ -17,16 +17,19 @@ struct request {
 	struct follower_port *port;
 	struct flow *caller; /* NULL: nothing waits */
 	enum err err;
-	struct buf name;
+	struct buf name;                  /* to check */
+	const struct external_user *user; /* to follow */
 };
 
 static void post(const struct node *node, struct slice name,
-		 struct flow *caller, task_run *run)
+		 const struct external_user *user, struct flow *caller,
+		 task_run *run)
 {
 	struct request *request = mem_zalloc(1, sizeof(*request));
 
 	request->port = node->server->follower_port;
 	request->caller = caller;
+	request->user = user;
 	buf_add_slice(&request->name, name);
 	task_post(io_loop_executor(node->main), &request->task, run);
 }
@@ -51,7 +54,7 @@ static void check(struct task *task)
 
 void login_follower_check(const struct node *node, struct slice account)
 {
-	post(node, account, NULL, check);
+	post(node, account, NULL, NULL, check);
 }
 
 void login_follower_notice(const struct node *node, struct store_txn *txn,
@@ -98,13 +101,13 @@ static void follow(struct task *task)
 {
 	struct request *request = container_of(task, struct request, task);
 
-	request->port->follow(request->port, buf_slice(&request->name),
-			      followed, request);
+	request->port->follow(request->port, request->user, followed, request);
 }
 
-struct flow_next login_follower_await(struct flow *flow, struct slice name,
+struct flow_next login_follower_await(struct flow *flow,
+				      const struct external_user *user,
 				      unsigned next)
 {
-	post(flow->node, name, flow, follow);
+	post(flow->node, SLICE_NONE, user, flow, follow);
 	return flow_wait(next);
 }

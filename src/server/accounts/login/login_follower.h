@@ -12,9 +12,10 @@ typedef void follower_done(void *owner, enum err err);
 
 /* What the follower offers to lower folders. On the main loop. */
 struct follower_port {
-	/* As login_follower_await. `name` is borrowed until `done`. */
-	void (*follow)(struct follower_port *port, struct slice name,
-		       follower_done *done, void *owner);
+	/* As login_follower_await. `user` is borrowed until `done`. */
+	void (*follow)(struct follower_port *port,
+		       const struct external_user *user, follower_done *done,
+		       void *owner);
 	/* Compares this account with its source soon. */
 	void (*check)(struct follower_port *port, struct slice account);
 };
@@ -32,9 +33,11 @@ bool login_follower_is_needed(const struct node *node, struct store_txn *txn,
 
 /*
  * A step's wait: renames that account if it is the user's. After an error, no
- * account may be created. ERR_INUSE: an administrator must decide.
+ * account may be created. ERR_INUSE: an administrator must decide. It borrows
+ * `user`.
  */
-must_use struct flow_next
-login_follower_await(struct flow *flow, struct slice name, unsigned next);
+must_use struct flow_next login_follower_await(struct flow *flow,
+					       const struct external_user *user,
+					       unsigned next);
 
 #endif

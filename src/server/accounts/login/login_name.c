@@ -44,6 +44,7 @@ static const struct external_question inactive_question = {
 /* The last one finds a user who only sends. A site's query need not suit it. */
 #define USUAL_QUESTIONS (ARRAY_LEN(questions) - 1)
 #define LOGIN_QUESTION 1 /* whose answer has the hash */
+#define HASH_MIN 13 /* bytes; a shorter value, such as "*", proves nothing */
 
 struct search {
 	const struct node *node;
@@ -97,7 +98,7 @@ static uint32_t stamp_of(const struct external_answer *answer)
 	struct buf text = { 0 };
 	uint32_t stamp;
 
-	if (answer->password_version.len == 0)
+	if (answer->password_version.len < HASH_MIN)
 		return 0;
 	buf_add_slice(&text, answer->account_id);
 	buf_add_slice(&text, answer->password_version);

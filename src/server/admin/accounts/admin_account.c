@@ -9,6 +9,7 @@
 #include "node/core/node_read.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_profile.h"
@@ -217,6 +218,13 @@ static bool changes_state(const struct admin_call *call)
 	return changes_enabled(call) || admin_given(call, "login");
 }
 
+/* --no-login keeps the account of a user who is gone. */
+static void state_is_set(struct admin_call *call)
+{
+	login_follower_check(call->node, admin_name(call));
+	set_account(call);
+}
+
 static void set_enabled(struct admin_call *call)
 {
 	const struct directory_user_set command = {
@@ -233,7 +241,7 @@ static void set_enabled(struct admin_call *call)
 	};
 
 	ADMIN_PROPOSE(call, USER_SET, user_set, &command, "user set",
-		      set_account);
+		      state_is_set);
 }
 
 static void set_all_but_quota(struct admin_call *call)

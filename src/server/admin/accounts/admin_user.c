@@ -19,6 +19,7 @@
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/sources/standings.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_request.h"
 
 static void user_fini(struct admin_call *call)
@@ -185,6 +186,12 @@ static void bind_changed(struct admin_call *call)
 	admin_bind_changed(call, done);
 }
 
+static void left_sources(struct admin_call *call)
+{
+	login_follower_check(call->node, admin_name(call));
+	admin_done(call);
+}
+
 static void set(struct admin_call *call)
 {
 	struct directory_user_set command = {
@@ -195,7 +202,7 @@ static void set(struct admin_call *call)
 	if (!take_keys(call, &command.keys))
 		return;
 	ADMIN_PROPOSE(call, USER_SET, user_set, &command, "user passwd",
-		      call->warning.len > 0 ? admin_done : bind_changed);
+		      call->warning.len > 0 ? left_sources : bind_changed);
 }
 
 /* A user who leaves the account sources gets this warning, and no binding. */

@@ -6,6 +6,20 @@
 #include "cluster/directory/accounts/profile.h"
 #include "server/admin/backup/records.h"
 
+/* The rest is found again by the next comparison with the source. */
+static void add_standing(json_t *record, struct store_txn *txn,
+			 uint64_t user_id)
+{
+	struct standing standing;
+
+	if (!standing_find(txn, user_id, &standing) || !standing.was_shown)
+		return;
+	field_set_number(record, "shown", 1);
+	field_set_number(record, "shared_id",
+			 standing.peers == STANDING_ID_IS_SHARED);
+	field_set_number(record, "hides_shares", standing.hides_shares);
+}
+
 void records_of_profile(struct store_txn *txn,
 			const struct directory_user *user, json_t *records)
 {
@@ -19,6 +33,7 @@ void records_of_profile(struct store_txn *txn,
 		field_set_text(record, "full_name", profile.full_name);
 		field_set_number(record, "disabled", profile.disabled);
 		field_set_number(record, "identity", profile.identity);
+		add_standing(record, txn, user->id);
 	}
 	credential_walk(&walk, txn, user->id);
 	while (credential_next(&walk, &row)) {
@@ -46,6 +61,36 @@ static enum err propose(struct record_step *step,
 	return RECORD_PROPOSE(step, PROFILE_EDIT, profile_edit, edit);
 }
 
+static enum err plan_standing(struct record_step *step,
+			      struct script_owner owner, uint64_t identity)
+{
+	const json_t *record = step->record;
+	bool hides = field_number(record, "hides_shares") != 0;
+	const struct directory_profile_edit edit = {
+		.owner = owner,
+		.action = PROFILE_STANDING,
+		.standing = {
+			.identity = identity,
+			.peers = field_number(record, "shared_id")
+					 ? STANDING_ID_IS_SHARED
+					 : STANDING_PEERS_UNKNOWN,
+			.state = hides ? STANDING_GONE : STANDING_PRESENT,
+			.was_shown = true,
+			.hides_shares = hides,
+		},
+	};
+	struct directory_counters counters;
+	struct standing now;
+
+	directory_counters_get(step->txn, &counters);
+	(void)standing_find(step->txn, owner.id, &now);
+	if (!level_has(counters.feature_level, FEATURE_STANDINGS) ||
+	    !field_number(record, "shown") || now.was_shown ||
+	    identity != field_number(record, "identity"))
+		return ERR_END;
+	return propose(step, &edit);
+}
+
 enum err record_plan_profile(struct record_step *step)
 {
 	struct directory_profile_edit edit = {
@@ -57,9 +102,10 @@ enum err record_plan_profile(struct record_step *step)
 	};
 	struct profile now;
 
-	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner) ||
-	    (profile_find(step->txn, edit.owner.id, &now) && now.is_set))
+	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner))
 		return ERR_END;
+	if (profile_find(step->txn, edit.owner.id, &now) && now.is_set)
+		return plan_standing(step, edit.owner, now.identity);
 	edit.sets_identity = edit.identity != 0;
 	return propose(step, &edit);
 }

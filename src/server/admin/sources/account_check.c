@@ -5,54 +5,9 @@
 
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
+#include "server/accounts/login/login_external.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/core/settings/majority.h"
-
-/* ---- the census ---- */
-
-static struct slice pair_of(const uint64_t pair[2])
-{
-	return slice_of(pair, 2 * sizeof(*pair));
-}
-
-#define PAIR(first, second) pair_of((const uint64_t[]){ first, second })
-#define ANY_STAMP UINT64_MAX
-
-void census_add_user(struct census *census,
-		     const struct login_name_found *found)
-{
-	if (found->user.identity == 0 || found->has_unique_id)
-		return;
-	(void)slice_set_add(&census->ids,
-			    PAIR(found->user.identity, ANY_STAMP));
-	(void)slice_set_add(&census->ids,
-			    PAIR(found->user.identity, found->stamp));
-}
-
-void census_add_account(struct census *census, uint64_t user_id)
-{
-	(void)slice_set_add(&census->listed, PAIR(user_id, 0));
-}
-
-void census_fini(struct census *census)
-{
-	slice_set_fini(&census->ids);
-	slice_set_fini(&census->listed);
-}
-
-/* A user without a stamp may have any. */
-static enum standing_peers peers_of(const struct census *census,
-				    const struct standing *standing)
-{
-	uint64_t identity = standing->identity;
-
-	if (slice_set_has(&census->ids, PAIR(identity, standing->stamp)) ||
-	    slice_set_has(&census->ids, PAIR(identity, 0)))
-		return STANDING_PEERS_SHARE_BOTH;
-	return slice_set_has(&census->ids, PAIR(identity, ANY_STAMP))
-		       ? STANDING_PEERS_SHARE_ID
-		       : STANDING_PEERS_DIFFER;
-}
 
 /* ---- retiring ---- */
 
@@ -68,20 +23,20 @@ static bool majority_retires(const struct node *node, struct store_txn *txn)
 		config_digest(node->settings, &no_files, row));
 }
 
-/* An account with the same id and stamp may be the user's second one. */
+/* Another user with the same id may be this one under a new name. */
 static bool is_due(const struct account_check *check, struct store_txn *txn)
 {
 	const struct node *node = check->flow.node;
 	const struct standing *standing = &check->account.standing;
 	uint64_t retire_ms = node->settings->sources.retire_ms;
-	struct directory_user user;
 
 	return retire_ms != 0 && standing->state == STANDING_GONE &&
-	       standing->was_shown && !check->account.is_kept &&
+	       standing->was_shown && !standing->is_listed &&
+	       !check->account.is_kept && !check->has_twin &&
+	       standing->peers != STANDING_ID_IS_SHARED &&
+	       standing->since_s != 0 &&
 	       node_expiry_time_ms(node) >=
 		       (standing->since_s + 1) * 1000 + retire_ms &&
-	       standing_holders(txn, standing->identity, standing->stamp,
-				&user) < 2 &&
 	       majority_retires(node, txn);
 }
 
@@ -97,16 +52,19 @@ enum {
 	RETIRED
 };
 
-/* ERR_END: no source has a say. */
+/* ERR_END: the account is no more. */
 static enum err load(struct flow *flow, struct store_txn *txn)
 {
 	struct account_check *check = flow->owner;
 	struct directory_user user;
 
-	if (!directory_user_find(txn, check->name, &user) ||
-	    !account_edit_load(&check->account, flow->node, txn, &user))
+	if (!directory_user_find(txn, check->name, &user))
 		return ERR_END;
-	check->may_retire = is_due(check, txn);
+	account_edit_load(&check->account, flow->node, txn, &user);
+	check->has_twin =
+		standing_holders(txn, check->account.standing.identity, 0,
+				 &user) > 1;
+	check->is_due = is_due(check, txn);
 	return ERR_NONE;
 }
 
@@ -118,6 +76,11 @@ static struct flow_next ask(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	if (!check->account.is_judged ||
+	    !login_external_finds_users(flow->node->settings))
+		return check->account.standing.state == STANDING_PRESENT
+			       ? flow_end(flow, ERR_NONE)
+			       : flow_go(flow, STORE);
 	return login_name_await_stamp(
 		flow, check->name,
 		check->rules.any_time || check->rules.retires ||
@@ -159,7 +122,7 @@ static struct flow_next judge(struct flow *flow)
 	if (check->state != STANDING_REPLACED)
 		return flow_go(flow, FOLLOWED);
 	/* The new user may have an account under another name. */
-	return succession_await(&check->succession, flow, check->name,
+	return succession_await(&check->succession, flow, check->name, NULL,
 				FOLLOWED);
 }
 
@@ -170,7 +133,7 @@ static struct flow_next followed(struct flow *flow)
 
 	if (flow->err && flow->err != ERR_INUSE)
 		return flow_end(flow, flow->err);
-	if (check->state == STANDING_PRESENT || old->state != STANDING_RENAMED)
+	if (check->is_found || old->state != STANDING_RENAMED)
 		return flow_go(flow, STORE);
 	return login_name_await_any(flow, old->successor, &check->successor,
 				    SUCCESSOR);
@@ -190,6 +153,7 @@ static struct flow_next successor(struct flow *flow)
 static void plan_found(struct account_check *check, struct standing *standing)
 {
 	const struct login_name_found *found = &check->found;
+	const struct census *census = check->rules.census;
 
 	standing->was_shown = true;
 	if (standing->identity == 0 &&
@@ -198,14 +162,34 @@ static void plan_found(struct account_check *check, struct standing *standing)
 	if (standing->identity == 0 ||
 	    standing->identity != found->user.identity)
 		return;
-	if (standing->stamp != found->stamp)
-		standing->peers = STANDING_PEERS_UNKNOWN;
 	standing->stamp = found->stamp;
-	if (standing->stamp == 0 || standing->peers != STANDING_PEERS_UNKNOWN)
+	if (found->has_unique_id || standing->peers == STANDING_ID_IS_SHARED)
 		return;
-	if (check->rules.census)
-		standing->peers = peers_of(check->rules.census, standing);
-	check->is_deferred = check->rules.awaits_census;
+	if (check->has_twin)
+		standing->peers = STANDING_ID_IS_SHARED;
+	else if (census && census_has(&census->bound, check->account.id))
+		standing->peers = STANDING_ID_IS_SOLE;
+}
+
+/* The period begins when the user is no longer listed either. */
+static void plan_missing(struct account_check *check, struct standing *standing)
+{
+	const struct standing *old = &check->account.standing;
+	const struct census *census = check->rules.census;
+
+	if (standing->state == STANDING_GONE && census)
+		standing->is_listed =
+			census_has(&census->accounts, check->account.id);
+	if (standing->is_listed != old->is_listed)
+		standing->since_s = node_time_ms(check->flow.node) / 1000;
+	check->is_loss =
+		old->was_shown && (old->state == STANDING_PRESENT ||
+				   (old->is_listed && !standing->is_listed));
+	if (standing->state != old->state ||
+	    standing->is_listed != old->is_listed)
+		check->is_deferred = check->rules.any_time
+					     ? standing->state == STANDING_GONE
+					     : !check->rules.marks;
 }
 
 /*
@@ -218,7 +202,8 @@ static enum err check_accord(struct flow *flow, struct store_txn *txn)
 	struct standing standing;
 
 	if (standing_find(txn, check->account.id, &standing) &&
-	    standing_state(txn, &standing) != check->account.standing.state)
+	    (standing_state(txn, &standing) != check->account.standing.state ||
+	     standing.peers != check->account.standing.peers))
 		return ERR_END;
 	return login_identity_accord(flow->node, txn) == IDENTITY_ALIKE &&
 			       !node_time_has_jumped(flow->node)
@@ -228,12 +213,8 @@ static enum err check_accord(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next retire(struct account_check *check)
 {
-	const struct census *census = check->rules.census;
-
 	check->is_deferred = !check->rules.retires;
-	if (check->is_deferred ||
-	    (census &&
-	     slice_set_has(&census->listed, PAIR(check->account.id, 0))))
+	if (check->is_deferred)
 		return flow_end(&check->flow, ERR_NONE);
 	return account_edit_remove(&check->account, &check->flow, RETIRED);
 }
@@ -243,31 +224,27 @@ static struct flow_next store(struct flow *flow)
 	struct account_check *check = flow->owner;
 	struct account_edit *account = &check->account;
 	const struct standing *old = &account->standing;
-	struct standing new =
+	struct standing plan =
 		account_edit_plan(account, flow->node, check->state);
 	bool is_same;
 	enum err err;
 
-	check->is_loss = old->state == STANDING_PRESENT && old->was_shown &&
-			 new.state != STANDING_PRESENT;
 	if (check->is_found)
-		plan_found(check, &new);
-	else if (new.state != STANDING_PRESENT &&new.state != old->state)
-		check->is_deferred = check->rules.any_time
-					     ? new.state == STANDING_GONE
-					     : !check->rules.marks;
-	is_same = account->has_standing && standing_is_same(&new, old);
-	check->may_retire &= is_same;
-	if (check->is_deferred || (is_same && !check->may_retire))
+		plan_found(check, &plan);
+	else if (plan.state != STANDING_PRESENT)
+		plan_missing(check, &plan);
+	is_same = account->has_standing && standing_is_same(&plan, old);
+	check->is_due &= is_same;
+	if (check->is_deferred || (is_same && !check->is_due))
 		return flow_end(flow, ERR_NONE);
 	err = flow_read(flow, 0, check_accord);
-	if (err == ERR_STALE && check->is_found &&
-	    new.identity == old->identity)
+	if (err == ERR_STALE && plan.state == STANDING_PRESENT &&
+	    plan.identity == old->identity)
 		err = ERR_NONE;
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
 	return is_same ? retire(check)
-		       : account_edit_store(account, flow, &new, STORED);
+		       : account_edit_store(account, flow, &plan, STORED);
 }
 
 /* It was bound, renamed or removed meanwhile. */
@@ -291,7 +268,8 @@ static struct flow_next retired(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[ASK] = { "ask the account sources", ask, THEN(JUDGE), WAITS_LONG },
+	[ASK] = { "ask the account sources", ask, THEN(JUDGE, STORE),
+		  WAITS_LONG },
 	[JUDGE] = { "judge their answer", judge, THEN(FOLLOWED), TAKES_ERRORS,
 		    WAITS_LONG },
 	[FOLLOWED] = { "ask for the successor", followed,

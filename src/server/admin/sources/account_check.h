@@ -4,26 +4,13 @@
 #ifndef SERVER_SOURCES_ACCOUNT_CHECK_H
 #define SERVER_SOURCES_ACCOUNT_CHECK_H
 
-#include "base/slice_set.h"
 #include "server/admin/sources/succession.h"
-
-/* What a listing has shown. Zeroed at first. */
-struct census {
-	struct slice_set ids; /* of users without an account, and with stamps */
-	struct slice_set listed; /* the ids of the accounts that it names */
-};
-
-void census_add_user(struct census *census,
-		     const struct login_name_found *found);
-void census_add_account(struct census *census, uint64_t user_id);
-void census_fini(struct census *census);
 
 /* What a check may do. Whatever else is due makes it `is_deferred`. */
 struct check_rules {
 	bool any_time; /* it follows a login or a delivery, not a pass */
 	bool marks;    /* accounts as gone or replaced */
 	bool retires;
-	bool awaits_census;
 	const struct census *census; /* or NULL */
 };
 
@@ -32,7 +19,8 @@ struct account_check {
 	bool is_judged; /* else the rest is not set */
 	enum standing_state state;
 	bool is_found; /* with the right id */
-	bool is_loss;  /* it was present, and is not */
+	bool is_loss;  /* it was present or listed, and is not */
+	bool is_due;   /* to be retired */
 	bool is_deferred;
 	bool is_retired;
 
@@ -42,7 +30,7 @@ struct account_check {
 	struct slice name;
 	struct check_rules rules;
 	struct account_edit account;
-	bool may_retire;
+	bool has_twin; /* another account has its id */
 	struct login_name_found found;
 	struct login_name_found successor;
 	struct succession succession;

@@ -26,27 +26,28 @@ const char *standing_name(enum standing_state state)
 	return names[state];
 }
 
-bool account_edit_load(struct account_edit *edit, const struct node *node,
+void account_edit_load(struct account_edit *edit, const struct node *node,
 		       struct store_txn *txn, const struct directory_user *user)
 {
 	struct standing *standing = &edit->standing;
 	struct directory_history history;
 	struct profile profile;
+	bool is_local_user = login_is_judged_by_source(node, txn, user);
 
-	if (!login_is_judged_by_source(node, txn, user))
-		return false;
 	buf_clear(&edit->name);
 	buf_add_slice(&edit->name, user->name);
 	edit->id = user->id;
 	edit->bound = login_identity_bound(node, txn, user->name);
-	edit->is_kept = user->no_login || access_is_privileged(txn, user->name);
+	edit->is_judged = is_local_user || edit->bound != 0;
+	edit->is_kept = !is_local_user || user->no_login ||
+			access_is_privileged(txn, user->name);
 	edit->has_standing = standing_find(txn, user->id, standing);
 	standing->state = standing_state(txn, standing);
 	buf_clear(&edit->successor);
 	buf_add_slice(&edit->successor, standing->successor);
 	standing->successor = buf_slice(&edit->successor);
 	if (edit->has_standing)
-		return true;
+		return;
 	(void)profile_find(txn, user->id, &profile);
 	directory_history_get(txn, user->id, &history);
 	standing->identity = profile.identity;
@@ -54,7 +55,6 @@ bool account_edit_load(struct account_edit *edit, const struct node *node,
 	standing->was_shown = profile.identity != 0 &&
 			      profile.identity != LOGIN_IDENTITY_NOBODY &&
 			      history.former_name.len == 0;
-	return true;
 }
 
 void account_edit_fini(struct account_edit *edit)
@@ -71,11 +71,12 @@ struct standing account_edit_plan(const struct account_edit *edit,
 
 	if (state == STANDING_PRESENT)
 		standing.since_s = 0;
-	else if (state != standing.state)
+	else if (state != standing.state || standing.since_s == 0)
 		standing.since_s = node_time_ms(node) / 1000;
 	if (state != STANDING_RENAMED)
 		standing.successor = SLICE_NONE;
 	standing.state = state;
+	standing.is_listed &= state == STANDING_GONE;
 	standing.hides_shares = state != STANDING_PRESENT &&
 				standing.was_shown && !edit->is_kept &&
 				source_settings_follow(node->settings);

@@ -14,6 +14,7 @@ struct account_edit {
 	struct buf name;
 	uint64_t id;
 	uint64_t bound; /* login_identity_bound */
+	bool is_judged; /* a source has a say in it */
 	bool is_kept;   /* it needs no user in a source */
 	bool has_standing;
 	struct standing standing; /* with its state as of standing_state */
@@ -24,10 +25,9 @@ struct account_edit {
 	struct flow *flow;
 };
 
-/* False: no source has a say in this account. */
-must_use bool account_edit_load(struct account_edit *edit,
-				const struct node *node, struct store_txn *txn,
-				const struct directory_user *user);
+void account_edit_load(struct account_edit *edit, const struct node *node,
+		       struct store_txn *txn,
+		       const struct directory_user *user);
 void account_edit_fini(struct account_edit *edit);
 
 /* Its standing in another state. */

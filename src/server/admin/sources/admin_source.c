@@ -163,7 +163,6 @@ void admin_source_reconcile(struct admin_call *call)
 	}
 	run->call = call;
 	run->pass.accepts = admin_is(call, "accept", "yes");
-	run->pass.always_lists = true;
 	run->pass.progress = progress;
 	run->pass.done = passed;
 	call->stop = run_stop;

@@ -13,6 +13,7 @@
 #include "server/accounts/login/login_follower.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/sources/source_pass.h"
+#include "server/admin/sources/standings.h"
 #include "server/core/conn/server.h"
 
 struct follower {
@@ -46,6 +47,7 @@ struct arrival {
 	struct follower *follower;
 	follower_done *done;
 	void *owner;
+	uint64_t identity; /* which may have come from a cache */
 	struct succession succession;
 };
 
@@ -53,12 +55,15 @@ static void decided(void *owner, enum err err)
 {
 	struct arrival *arrival = owner;
 
+	if (!err &&
+	    arrival->succession.found.user.identity != arrival->identity)
+		err = ERR_STALE;
 	arrival->follower->arrivals--;
 	arrival->done(arrival->owner, err);
 	mem_free(arrival);
 }
 
-static void follow(struct follower_port *port, struct slice name,
+static void follow(struct follower_port *port, const struct external_user *user,
 		   follower_done *done, void *owner)
 {
 	struct follower *follower = follower_of(port);
@@ -72,9 +77,10 @@ static void follow(struct follower_port *port, struct slice name,
 	arrival->follower = follower;
 	arrival->done = done;
 	arrival->owner = owner;
+	arrival->identity = user->identity;
 	follower->arrivals++;
-	succession_start(&arrival->succession, follower->node, name, decided,
-			 arrival);
+	succession_start(&arrival->succession, follower->node, user->name, NULL,
+			 decided, arrival);
 }
 
 /* ---- single accounts ---- */
@@ -131,7 +137,6 @@ static void check(struct follower_port *port, struct slice account)
 	struct follower *follower = follower_of(port);
 
 	if (node_has(follower->node, FEATURE_STANDINGS) &&
-	    login_external_finds_users(follower->node->settings) &&
 	    slice_set_count(&follower->queued) < FOLLOWER_QUEUE_MAX &&
 	    slice_set_add(&follower->queued, account))
 		people_list_add(&follower->queue, account);
@@ -182,7 +187,8 @@ static bool is_chosen(const struct node *node)
 	uint32_t chosen = 0;
 
 	if (!node->serving || !node_has(node, FEATURE_STANDINGS) ||
-	    !login_external_finds_users(node->settings))
+	    !(login_external_finds_users(node->settings) ||
+	      standings_have_marks(node)))
 		return false;
 	find_frontends(node, &frontends);
 	for (size_t at = 0; !chosen && at < frontends.len;
@@ -195,13 +201,13 @@ static bool is_chosen(const struct node *node)
 	return chosen == node->identity.node;
 }
 
-static void pause_for(struct follower *follower, uint64_t accounts)
+static void pause_for(struct follower *follower, uint64_t lookups)
 {
 	if (!follower->stopped)
 		timer_set(io_loop_timers(follower->node->main),
 			  &follower->timer,
 			  TUNED(reconcile_pause_ms, FOLLOWER_PAUSE_MS) +
-				  accounts * FOLLOWER_PAUSE_EACH_MS);
+				  lookups * FOLLOWER_PAUSE_EACH_MS);
 }
 
 void follower_note_pass(struct follower *follower,
@@ -220,7 +226,7 @@ static void passed(struct source_pass *pass)
 
 	follower->is_passing = false;
 	follower_note_pass(follower, pass);
-	pause_for(follower, pass->is_suspect ? 0 : pass->accounts);
+	pause_for(follower, pass->is_suspect ? 0 : pass->lookups);
 	source_pass_fini(pass);
 }
 

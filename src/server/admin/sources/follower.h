@@ -7,7 +7,7 @@
 
 #include "server/admin/health/trouble_checks.h"
 
-/* The pause between passes is the first, plus the second for each account. */
+/* The pause between passes is the first, plus the second for each name. */
 #define FOLLOWER_PAUSE_MS 60000
 #define FOLLOWER_PAUSE_EACH_MS 30
 

@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/sources/account_edit.c \
 	src/server/admin/sources/account_edit.h \
 	src/server/admin/sources/admin_source.c \
+	src/server/admin/sources/census.h \
 	src/server/admin/sources/follower.c \
 	src/server/admin/sources/follower.h \
 	src/server/admin/sources/source_listing.c \

@@ -1,11 +1,9 @@
 /*
  * A pass has three phases, each with a few lanes that take the next name:
  *
- *   ACCOUNTS   checks each account, but marks none as missing
  *   NEW_USERS  looks up the listed users who have no account
+ *   ACCOUNTS   checks each account, but marks none as missing
  *   DEFERRED   checks again each account for which something is due
- *
- * If nothing is due, it ends after the first.
  */
 #include "server/admin/sources/source_pass.h"
 
@@ -14,6 +12,7 @@
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/directory_row.h"
 #include "node/core/node.h"
+#include "node/settings/source_settings.h"
 #include "server/accounts/login/login_request.h"
 
 #define PROGRESS_NAMES 256 /* between two reports */
@@ -49,7 +48,7 @@ static struct flow_next pace(struct flow *flow)
 			    : flow_yield(flow, TAKE);
 }
 
-/* ERR_END: none is left. ERR_EXISTS: the listed user has an account. */
+/* ERR_END: none is left. */
 static enum err take_name(struct flow *flow, struct store_txn *txn)
 {
 	struct pass_lane *lane = flow->owner;
@@ -72,11 +71,7 @@ static enum err take_name(struct flow *flow, struct store_txn *txn)
 	buf_clear(&pass->after);
 	buf_add_slice(&pass->after, name);
 	buf_add_slice(&lane->name, name);
-	if (pass->phase != PASS_NEW_USERS ||
-	    !login_find_user(flow->node, txn, name, &user))
-		return ERR_NONE;
-	census_add_account(&pass->census, user.id);
-	return ERR_EXISTS;
+	return ERR_NONE;
 }
 
 static void report_progress(struct source_pass *pass)
@@ -99,14 +94,14 @@ static struct flow_next take(struct flow *flow)
 	struct source_pass *pass = lane->pass;
 	enum err err = is_over(pass) ? ERR_END : flow_read(flow, 0, take_name);
 
-	if (err == ERR_EXISTS)
-		return flow_yield(flow, TAKE);
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	pass->lookups++;
 	report_progress(pass);
 	if (pass->phase == PASS_NEW_USERS)
 		return succession_await(&lane->succession, flow,
-					buf_slice(&lane->name), FOLLOWED);
+					buf_slice(&lane->name), &pass->census,
+					FOLLOWED);
 	return account_check_await(&lane->check, flow, buf_slice(&lane->name),
 				   pass->rules, CHECKED);
 }
@@ -142,6 +137,7 @@ static struct flow_next checked(struct flow *flow)
 	pass->accounts += check->is_judged;
 	pass->found += check->is_found;
 	pass->missing += check->is_loss;
+	pass->due += check->is_due;
 	if (check->is_deferred)
 		people_list_add(&pass->deferred, buf_slice(&lane->name));
 	return flow_go(flow, PACE);
@@ -158,17 +154,16 @@ static struct flow_next followed(struct flow *flow)
 				   ? ERR_NONE
 				   : flow->err);
 	pass->renamed += succession->has_renamed;
-	pass->explained += succession->is_accounted;
+	if (flow->err == ERR_NOTFOUND && pass->unknown.len == 0)
+		buf_add_slice(&pass->unknown, buf_slice(&lane->name));
 	if (succession->has_renamed)
-		people_list_add(&pass->deferred, succession->found.user.name);
-	else
-		census_add_user(&pass->census, &succession->found);
+		census_add(&pass->census.accounts, succession->holder.id);
 	return flow_go(flow, PACE);
 }
 
 static const struct flow_step lane_steps[] = {
 	[PACE] = { "keep the pace", pace, THEN(TAKE) },
-	[TAKE] = { "check the next name", take, THEN(TAKE, CHECKED, FOLLOWED),
+	[TAKE] = { "check the next name", take, THEN(CHECKED, FOLLOWED),
 		   WAITS_LONG },
 	[CHECKED] = { "count the account", checked, THEN(PACE), TAKES_ERRORS },
 	[FOLLOWED] = { "count the user", followed, THEN(PACE), TAKES_ERRORS },
@@ -198,11 +193,11 @@ static struct flow_next run_phase(struct source_pass *pass,
 {
 	pass->phase = phase;
 	pass->rest = names;
+	buf_clear(&pass->after);
 	pass->began_ms = now_ms(pass);
 	pass->taken = 0;
 	pass->running = PASS_LANES;
-	if (phase != PASS_ACCOUNTS)
-		pass->total = 0;
+	pass->total = phase == PASS_ACCOUNTS ? pass->account_rows : 0;
 	for (size_t i = 0; i < names.len; i++)
 		pass->total += names.data[i] == 0;
 	for (size_t i = 0; i < PASS_LANES; i++) {
@@ -219,9 +214,10 @@ static struct flow_next run_phase(struct source_pass *pass,
 
 enum {
 	REFRESH,
-	ACCOUNTS,
 	LIST,
+	LISTED,
 	NEW_USERS,
+	ACCOUNTS,
 	DEFERRED
 };
 
@@ -229,56 +225,85 @@ static enum err count_accounts(struct flow *flow, struct store_txn *txn)
 {
 	struct source_pass *pass = flow->owner;
 
-	pass->total = store_count(txn, DIRECTORY_TABLE_USER);
+	pass->account_rows = store_count(txn, DIRECTORY_TABLE_USER);
 	return ERR_NONE;
 }
 
 static struct flow_next refresh(struct flow *flow)
 {
-	return flow_read_directory(flow, count_accounts, ACCOUNTS);
-}
-
-static struct flow_next accounts(struct flow *flow)
-{
-	struct source_pass *pass = flow->owner;
-
-	pass->rules.awaits_census =
-		!source_listing_obstacle(flow->node->settings);
-	return run_phase(pass, PASS_ACCOUNTS, SLICE_NONE, LIST);
+	return flow_read_directory(flow, count_accounts, LIST);
 }
 
 static struct flow_next list(struct flow *flow)
 {
 	struct source_pass *pass = flow->owner;
 
-	if (pass->deferred.len == 0 && !pass->always_lists)
-		return flow_end(flow, ERR_NONE);
-	if (!pass->rules.awaits_census)
-		return flow_go(flow, DEFERRED);
-	return source_listing_await(&pass->listing, flow, NEW_USERS);
+	return source_listing_obstacle(flow->node->settings)
+		       ? flow_go(flow, ACCOUNTS)
+		       : source_listing_await(&pass->listing, flow, LISTED);
+}
+
+static enum err sort_listed(struct flow *flow, struct store_txn *txn)
+{
+	struct source_pass *pass = flow->owner;
+	struct slice rest = buf_slice(&pass->listing.names);
+	bool follows = source_settings_follow(flow->node->settings);
+	struct standing standing;
+	struct directory_user user;
+	struct slice name;
+
+	while (people_list_next(&rest, &name)) {
+		if (!login_find_user(flow->node, txn, name, &user)) {
+			people_list_add(&pass->new_users, name);
+			continue;
+		}
+		census_add(&pass->census.accounts, user.id);
+		if (follows && standing_find(txn, user.id, &standing) &&
+		    standing.identity != 0)
+			census_add(&pass->census.bound, user.id);
+	}
+	return ERR_NONE;
+}
+
+static enum err sort_listed_work(struct flow *flow)
+{
+	return flow_read(flow, 0, sort_listed);
+}
+
+static struct flow_next listed(struct flow *flow)
+{
+	struct source_pass *pass = flow->owner;
+
+	if (flow->err) {
+		buf_printf(&pass->why, "the users cannot be listed: %s",
+			   buf_cstr(&pass->listing.why));
+		return flow_go(flow, ACCOUNTS);
+	}
+	pass->rules.census = &pass->census;
+	return flow_on_pool(flow, sort_listed_work, NEW_USERS);
 }
 
 static struct flow_next new_users(struct flow *flow)
 {
 	struct source_pass *pass = flow->owner;
 
-	if (!flow->err)
-		return run_phase(pass, PASS_NEW_USERS,
-				 buf_slice(&pass->listing.names), DEFERRED);
-	if (pass->why.len == 0)
-		buf_printf(&pass->why, "the users cannot be listed: %s",
-			   buf_cstr(&pass->listing.why));
-	return flow_go(flow, DEFERRED);
+	return run_phase(pass, PASS_NEW_USERS, buf_slice(&pass->new_users),
+			 ACCOUNTS);
+}
+
+static struct flow_next accounts(struct flow *flow)
+{
+	struct source_pass *pass = flow->owner;
+
+	if (pass->failed > 0)
+		pass->rules.census = NULL;
+	return run_phase(pass, PASS_ACCOUNTS, SLICE_NONE, DEFERRED);
 }
 
 static void judge_losses(struct source_pass *pass)
 {
-	uint64_t explained = pass->explained < pass->missing ? pass->explained
-							     : pass->missing;
 	uint64_t known = pass->found + pass->missing;
 
-	pass->found += pass->renamed;
-	pass->missing -= explained;
 	pass->is_suspect =
 		!pass->accepts && pass->missing > 0 &&
 		(pass->missing == known ||
@@ -295,39 +320,46 @@ static void judge_losses(struct source_pass *pass)
 }
 
 /* Half of the users who were just found show that a listing works. */
-static bool has_census(struct source_pass *pass)
+static void judge_census(struct source_pass *pass)
 {
-	if (pass->phase != PASS_NEW_USERS || pass->why.len > 0)
-		return false;
-	if (2 * slice_set_count(&pass->census.listed) >= pass->found)
-		return true;
-	buf_add_str(&pass->why, "most accounts are missing from `murderctl "
-				"source users`; check sql.iterate_query");
-	return false;
+	if (!pass->rules.census || pass->why.len > 0)
+		return;
+	if (2 * slice_set_count(&pass->census.accounts) < pass->found) {
+		buf_add_str(&pass->why,
+			    "most accounts are missing from `murderctl source "
+			    "users`; check sql.iterate_query");
+		pass->rules.census = NULL;
+	} else if (pass->due > 0 && pass->unknown.len > 0) {
+		buf_printf(&pass->why,
+			   "the inactive user %s has no account, and may own "
+			   "one that is due to be retired; rename that one, or "
+			   "run `murderctl user add --external` for this user",
+			   buf_cstr(&pass->unknown));
+	}
 }
 
 static struct flow_next deferred(struct flow *flow)
 {
 	struct source_pass *pass = flow->owner;
-	bool is_listed = has_census(pass);
 
+	judge_census(pass);
 	judge_losses(pass);
-	pass->rules = (struct check_rules){
-		.marks = !pass->is_suspect,
-		.retires = pass->why.len == 0 && pass->found > 0,
-		.census = is_listed ? &pass->census : NULL,
-	};
+	pass->rules.marks = !pass->is_suspect;
+	pass->rules.retires =
+		pass->rules.census && pass->why.len == 0 && pass->found > 0;
 	return run_phase(pass, PASS_DEFERRED, buf_slice(&pass->deferred),
 			 FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(ACCOUNTS) },
-	[ACCOUNTS] = { "check the accounts", accounts, THEN(LIST), WAITS_LONG },
-	[LIST] = { "list the users", list, THEN(NEW_USERS, DEFERRED),
-		   WAITS_LONG },
-	[NEW_USERS] = { "look for renames", new_users, THEN(DEFERRED),
-			TAKES_ERRORS, WAITS_LONG },
+	[REFRESH] = { "refresh the directory", refresh, THEN(LIST) },
+	[LIST] = { "list the users", list, THEN(LISTED, ACCOUNTS), WAITS_LONG },
+	[LISTED] = { "find their accounts", listed, THEN(NEW_USERS, ACCOUNTS),
+		     TAKES_ERRORS, WAITS_LONG },
+	[NEW_USERS] = { "look for renames", new_users, THEN(ACCOUNTS),
+			WAITS_LONG },
+	[ACCOUNTS] = { "check the accounts", accounts, THEN(DEFERRED),
+		       WAITS_LONG },
 	[DEFERRED] = { "store the changes", deferred, THEN_END, WAITS_LONG },
 };
 
@@ -360,5 +392,8 @@ void source_pass_fini(struct source_pass *pass)
 	buf_fini(&pass->after);
 	buf_fini(&pass->deferred);
 	source_listing_fini(&pass->listing);
-	census_fini(&pass->census);
+	buf_fini(&pass->new_users);
+	buf_fini(&pass->unknown);
+	slice_set_fini(&pass->census.accounts);
+	slice_set_fini(&pass->census.bound);
 }

@@ -20,7 +20,6 @@
 struct source_pass {
 	/* set by the caller */
 	bool accepts; /* any number of missing users */
-	bool always_lists;
 	bool is_stopped;
 	void (*progress)(struct source_pass *pass, const char *step,
 			 uint64_t done, uint64_t of); /* or NULL */
@@ -28,6 +27,7 @@ struct source_pass {
 
 	/* the result */
 	struct buf why; /* it is incomplete; or empty */
+	uint64_t lookups;
 	uint64_t accounts;
 	uint64_t found;
 	uint64_t missing; /* since the pass before */
@@ -40,8 +40,8 @@ struct source_pass {
 	/* private */
 	struct flow flow;
 	enum pass_phase {
-		PASS_ACCOUNTS,
 		PASS_NEW_USERS,
+		PASS_ACCOUNTS,
 		PASS_DEFERRED
 	} phase;
 	struct pass_lane {
@@ -58,8 +58,11 @@ struct source_pass {
 	uint64_t began_ms; /* the phase */
 	uint64_t taken;    /* names, in the phase */
 	uint64_t total;
-	unsigned failures;  /* in a row */
-	uint64_t explained; /* of those missing, by a rename */
+	uint64_t account_rows;
+	struct buf new_users; /* a list of people.h, as is `deferred` */
+	unsigned failures;    /* in a row */
+	uint64_t due;         /* accounts that are to be retired */
+	struct buf unknown;   /* a listed name that no lookup or account has */
 	struct buf deferred;
 	struct source_listing listing;
 	struct census census;

@@ -20,7 +20,8 @@ void standings_add_user(json_t *object, struct store_txn *txn, uint64_t user_id)
 		return;
 	state = standing_state(txn, &standing);
 	field_set(object, "source_state", standing_name(state));
-	field_set(object, "source_since", standing.since_s);
+	if (standing.since_s != 0)
+		field_set(object, "source_since", standing.since_s);
 	field_set(object, "shares_hidden", standing.hides_shares);
 	if (state == STANDING_RENAMED)
 		field_set(object, "source_name", standing.successor);
@@ -47,6 +48,25 @@ json_t *standings_json(const struct node *node)
 	store_end(&txn);
 	return FIELDS("gone", counts[STANDING_GONE], "held",
 		      counts[STANDING_REPLACED] + counts[STANDING_RENAMED]);
+}
+
+bool standings_have_marks(const struct node *node)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+	struct store_txn *txn;
+	bool found = false;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	for (unsigned state = STANDING_GONE; state <= STANDING_RENAMED;
+	     state++) {
+		standing_walk(&walk, txn, (enum standing_state)state);
+		found |= standing_next(&walk, &user);
+		directory_walk_end(&walk);
+	}
+	store_end(&txn);
+	return found;
 }
 
 static void describe(const struct directory_user *user,

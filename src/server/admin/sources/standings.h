@@ -17,6 +17,9 @@ void standings_add_user(json_t *object, struct store_txn *txn,
 /* The numbers of accounts, for `status`. Not on a loop. */
 json_t *standings_json(const struct node *node);
 
+/* Is any account gone or held? */
+bool standings_have_marks(const struct node *node);
+
 /* Names an account about which an administrator must decide. */
 trouble_check_fn standings_check_held;
 

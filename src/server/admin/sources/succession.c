@@ -1,11 +1,12 @@
 /*
  * An id such as a time of creation or a row's number can be that of two people,
  * and a wrong rename would give one the other's mail. So only a UUID is proof
- * alone. Any other id also needs the same password hash, and a listing that has
- * shown that nobody else has both.
+ * alone. Any other id also needs the same password hash, a listing that has
+ * shown that nobody else has the id, and a listing that lacks the former name.
  */
 #include "server/admin/sources/succession.h"
 
+#include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
@@ -18,6 +19,7 @@ enum {
 	ASK_NEW,
 	ASK_FORMER,
 	JUDGE,
+	LISTED,
 	RENAME,
 	RENAMED,
 	HOLD,
@@ -46,6 +48,18 @@ static bool is_set_aside(const struct succession *succession,
 					    succession->flow.node->settings));
 }
 
+static bool is_free(const struct succession *succession, struct store_txn *txn)
+{
+	const struct node *node = succession->flow.node;
+	struct slice name = succession->found.user.name;
+	struct directory_user user;
+
+	return !login_find_user(node, txn, name, &user) &&
+	       !roster_name_hides_alias(
+		       txn, name, user_names_default_domain(node->settings),
+		       buf_slice(&succession->holder.name));
+}
+
 /* ERR_END: no account can be the user's. */
 static enum err find_holder(struct flow *flow, struct store_txn *txn)
 {
@@ -54,28 +68,26 @@ static enum err find_holder(struct flow *flow, struct store_txn *txn)
 	const struct standing *standing = &succession->holder.standing;
 	uint64_t identity = found->user.identity;
 	struct directory_user user;
+	unsigned holders;
 	unsigned alike = 0;
-	bool is_proved;
 
 	if (!source_settings_follow(flow->node->settings) ||
 	    !login_identity_binds(flow->node, &found->user) ||
 	    login_identity_bound(flow->node, txn, found->user.name) == identity)
 		return ERR_END;
+	holders = standing_holders(txn, identity, 0, &user);
 	if (found->stamp != 0)
 		alike = standing_holders(txn, identity, found->stamp, &user);
-	if ((alike ? alike : standing_holders(txn, identity, 0, &user)) != 1 ||
-	    !account_edit_load(&succession->holder, flow->node, txn, &user) ||
-	    is_set_aside(succession, txn))
+	if ((alike ? alike : holders) != 1)
 		return ERR_END;
-	if (!alike && !found->has_unique_id &&
-	    standing->peers >= STANDING_PEERS_SHARE_ID)
+	account_edit_load(&succession->holder, flow->node, txn, &user);
+	if (!succession->holder.is_judged || is_set_aside(succession, txn) ||
+	    (!alike && standing->peers == STANDING_ID_IS_SHARED))
 		return ERR_END;
-	is_proved = found->has_unique_id ||
-		    (alike && (standing->peers == STANDING_PEERS_DIFFER ||
-			       standing->peers == STANDING_PEERS_SHARE_ID));
 	succession->is_certain =
-		is_proved && standing->was_shown &&
-		!login_find_user(flow->node, txn, found->user.name, &user);
+		(found->has_unique_id ||
+		 (alike && standing->peers == STANDING_ID_IS_SOLE)) &&
+		holders == 1 && standing->was_shown && is_free(succession, txn);
 	return login_identity_is_outvoted(flow->node, txn) ? ERR_UNAVAILABLE
 							   : ERR_NONE;
 }
@@ -91,23 +103,73 @@ static struct flow_next ask_former(struct flow *flow)
 				    &succession->former, JUDGE);
 }
 
+/* The two are different people. */
+static struct flow_next note_shared_id(struct succession *succession)
+{
+	struct standing standing = succession->holder.standing;
+
+	if (succession->found.has_unique_id ||
+	    standing.peers == STANDING_ID_IS_SHARED)
+		return flow_end(&succession->flow, ERR_NONE);
+	standing.peers = STANDING_ID_IS_SHARED;
+	return account_edit_store(&succession->holder, &succession->flow,
+				  &standing, FLOW_DONE);
+}
+
+static struct flow_next decide(struct succession *succession)
+{
+	struct standing standing = succession->holder.standing;
+
+	if (!succession->is_certain)
+		return flow_go(&succession->flow, HOLD);
+	standing.successor = succession->found.user.name;
+	return account_edit_store(&succession->holder, &succession->flow,
+				  &standing, RENAME);
+}
+
+/* Only a listing shows that the former name is inactive, and not gone. */
 static struct flow_next judge(struct flow *flow)
 {
 	struct succession *succession = flow->owner;
-	struct standing standing = succession->holder.standing;
+	const struct census *census = succession->census;
 	uint64_t shown = succession->former.user.identity;
 
 	if (flow->err && flow->err != ERR_NOTFOUND)
 		return flow_end(flow, flow->err);
-	if (!flow->err &&
-	    (shown == 0 || shown == succession->found.user.identity))
+	if (!flow->err && shown == 0)
 		return flow_end(flow, ERR_NONE);
-	succession->is_accounted =
-		succession->holder.standing.state == STANDING_PRESENT;
-	if (!succession->is_certain)
-		return flow_go(flow, HOLD);
-	standing.successor = succession->found.user.name;
-	return account_edit_store(&succession->holder, flow, &standing, RENAME);
+	if (!flow->err && shown == succession->found.user.identity)
+		return note_shared_id(succession);
+	if (!flow->err || succession->found.has_unique_id)
+		return decide(succession);
+	if (census)
+		succession->is_certain &=
+			!census_has(&census->accounts, succession->holder.id);
+	else if (succession->holder.standing.state == STANDING_RENAMED ||
+		 source_listing_obstacle(flow->node->settings))
+		succession->is_certain = false;
+	else if (succession->is_certain)
+		return source_listing_await(&succession->listing, flow, LISTED);
+	return decide(succession);
+}
+
+static struct flow_next listed(struct flow *flow)
+{
+	struct succession *succession = flow->owner;
+	struct slice domain = user_names_default_domain(flow->node->settings);
+	struct slice former = buf_slice(&succession->holder.name);
+	struct slice rest = buf_slice(&succession->listing.names);
+	bool has_former = false;
+	bool has_new = false;
+	struct slice name;
+
+	while (!flow->err && people_list_next(&rest, &name)) {
+		has_former |= user_names_are_alike(name, former, domain);
+		has_new |= user_names_are_alike(
+			name, succession->found.user.name, domain);
+	}
+	succession->is_certain = has_new && !has_former;
+	return decide(succession);
 }
 
 /* Another node may have been faster. */
@@ -166,8 +228,10 @@ static const struct flow_step steps[] = {
 		      WAITS_LONG },
 	[ASK_FORMER] = { "ask for the former name", ask_former, THEN(JUDGE),
 			 WAITS_LONG },
-	[JUDGE] = { "note the successor", judge, THEN(RENAME, HOLD),
-		    TAKES_ERRORS },
+	[JUDGE] = { "judge the answers", judge, THEN(LISTED, RENAME, HOLD),
+		    TAKES_ERRORS, WAITS_LONG },
+	[LISTED] = { "judge the listing", listed, THEN(RENAME, HOLD),
+		     TAKES_ERRORS },
 	[RENAME] = { "rename the account", rename_account, THEN(RENAMED, HOLD),
 		     TAKES_ERRORS },
 	[RENAMED] = { "check the name", renamed, THEN(HOLD), TAKES_ERRORS },
@@ -183,16 +247,17 @@ static void finish(struct flow *flow)
 	struct succession *succession = flow->owner;
 
 	account_edit_fini(&succession->holder);
+	source_listing_fini(&succession->listing);
 	succession->done(succession->owner, flow->err);
 }
 
 void succession_start(struct succession *succession, struct node *node,
-		      struct slice name, void (*done)(void *, enum err),
-		      void *owner)
+		      struct slice name, const struct census *census,
+		      void (*done)(void *, enum err), void *owner)
 {
-	*succession = (struct succession){ .name = name,
-					   .done = done,
-					   .owner = owner };
+	*succession = (struct succession){
+		.name = name, .census = census, .done = done, .owner = owner
+	};
 	flow_init(&succession->flow, node, node->main, succession);
 	flow_start(&succession->flow, &table, finish);
 }
@@ -204,8 +269,8 @@ static void resume(void *flow, enum err err)
 
 struct flow_next succession_await(struct succession *succession,
 				  struct flow *flow, struct slice name,
-				  unsigned next)
+				  const struct census *census, unsigned next)
 {
-	succession_start(succession, flow->node, name, resume, flow);
+	succession_start(succession, flow->node, name, census, resume, flow);
 	return flow_wait(next);
 }

@@ -7,25 +7,29 @@
 
 #include "server/accounts/login/login_name.h"
 #include "server/admin/sources/account_edit.h"
+#include "server/admin/sources/census.h"
+#include "server/admin/sources/source_listing.h"
 
 /* Zeroed at first. It can be used again. */
 struct succession {
 	struct login_name_found found; /* the user */
 	bool has_renamed;
-	bool is_accounted; /* an account that was present is renamed or held */
+	struct account_edit holder; /* afterwards, only its id is set */
 
 	/* private */
 	struct flow flow;
 	void (*done)(void *owner, enum err err);
 	void *owner;
 	struct slice name;
-	struct account_edit holder;
 	struct login_name_found former;
 	bool is_certain;
+	const struct census *census;
+	struct source_listing listing;
 };
 
 /*
- * On the main loop. `name` is borrowed until `done`, which gets:
+ * On the main loop. `name` and `census`, which may be NULL, are borrowed until
+ * `done`. That gets:
  *
  *   ERR_NONE      the user has the right account now, or needs a new one
  *   ERR_INUSE     an administrator must decide, as `status` says
@@ -33,12 +37,13 @@ struct succession {
  *   any other     unknown
  */
 void succession_start(struct succession *succession, struct node *node,
-		      struct slice name, void (*done)(void *, enum err),
-		      void *owner);
+		      struct slice name, const struct census *census,
+		      void (*done)(void *, enum err), void *owner);
 
 /* The same as a step's wait. */
 must_use struct flow_next succession_await(struct succession *succession,
 					   struct flow *flow, struct slice name,
+					   const struct census *census,
 					   unsigned next);
 
 #endif
