@@ -140,7 +140,16 @@ static void list_settings(struct back *back, const struct back_folder *folder)
 				  field_string(folder->record, "own_name"));
 	FIELD_EACH (json_object_get(folder->record, "groups"), group)
 		if (json_is_string(group))
-			back_need(back, "acl_groups for the members of %s",
+			back_need(back,
+				  "acl_groups = %s for that group's members "
+				  "here and for no other user, who would get "
+				  "its rights; see `murderctl acl-group list`",
+				  json_string_value(group));
+	FIELD_EACH (json_object_get(folder->record, "denied_groups"), group)
+		if (json_is_string(group))
+			back_need(back,
+				  "acl_groups = %s for that group's members; "
+				  "otherwise its denials miss new members",
 				  json_string_value(group));
 	if (strchr(folder->directory, '\\'))
 		back_need(back, "the plugin listescape, for folder names with "
@@ -166,6 +175,11 @@ static void list_folder(struct back_pass *pass,
 			  "the rights of \"anyone\" in %s, which Dovecot would "
 			  "give to all domains",
 			  name);
+	if (field_flag(folder->record, "hidden_shares"))
+		back_lose(back, label,
+			  "the shares of %s, which are hidden while the "
+			  "account source lacks this user",
+			  name);
 	if (field_number(folder->state, "lost_keywords") > 0)
 		back_lose(back, label,
 			  "%" PRIu64 " of the keywords in %s, as a Maildir "
@@ -186,6 +200,11 @@ void back_list_account(struct back_pass *pass)
 	const char *label = pass->account->label;
 	const json_t *record;
 
+	if (field_flag(tree, "gone"))
+		back_need(pass->back,
+			  "no new user may get the home of %s, whom the "
+			  "account source no longer has",
+			  label);
 	FIELD_EACH (json_object_get(tree, "records"), record)
 		list_record(pass->back, label, record);
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {

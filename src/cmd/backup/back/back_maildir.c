@@ -348,6 +348,12 @@ static bool write_account(struct back_pass *pass)
 {
 	bool good = true;
 
+	if (field_flag(json_array_get(pass->trees, 0), "held"))
+		return tell("%s is held: the account source has renamed the "
+			    "user or given the name to another, who would get "
+			    "this mail in Dovecot; see `murderctl user list "
+			    "--held`",
+			    pass->account->label);
 	if (!back_enter_home(pass, pass->count > 0 ? EXPORT_CREATE
 						   : EXPORT_IF_EXISTS))
 		return false;

@@ -8,7 +8,8 @@
 
 #include "base/text/letter_case.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/accounts/roster.h"
+#include "cluster/access/roster_name.h"
+#include "cluster/directory/accounts/standing.h"
 #include "cluster/directory/migration/migration_row.h"
 #include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/undo.h"
@@ -24,6 +25,7 @@ struct translation {
 	const struct settings *settings;
 	struct store_txn *txn;
 	struct slice owner; /* empty: the tree is public */
+	bool hides_shares;  /* the source no longer has the owner */
 	bool inbox_is_shared;
 	enum {
 		BORDER_UNKNOWN,
@@ -35,7 +37,8 @@ struct translation {
 	struct directory_mailbox mailbox;
 	struct buf text; /* of its dovecot-acl */
 	json_t *users;   /* who have a line, as keys */
-	json_t *groups;  /* likewise */
+	json_t *groups;  /* that get rights */
+	json_t *denied_groups;
 	json_t *dropped; /* identifiers */
 };
 
@@ -173,22 +176,39 @@ static void add_user(struct translation *t, struct slice typed)
 	add_line(t, "user=", access.user, access_rights(&access, &t->mailbox));
 }
 
-/* A denial must hold even if Dovecot does not know the group. */
-static void add_members(struct translation *t, struct slice group)
+/* Clears `name`. */
+static void add_members(struct translation *t, struct buf *name)
 {
 	struct directory_walk walk;
 	struct roster_entry entry;
-	struct buf name = { 0 };
 
-	letter_case_fold(group, &name);
-	if (name.len <= ROSTER_NAME_MAX) {
+	if (name->len > 0 && name->len <= ROSTER_NAME_MAX) {
 		roster_walk_members(&walk, t->txn, ROSTER_GROUP,
-				    buf_slice(&name));
+				    buf_slice(name));
 		while (roster_next(&walk, &entry))
 			add_user(t, entry.user);
 		directory_walk_end(&walk);
 	}
+	buf_clear(name);
+}
+
+/*
+ * A denial must hold even if Dovecot does not know the group. As in access.c,
+ * it holds for the similar forms of the name too.
+ */
+static void add_denied(struct translation *t, struct slice group)
+{
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+
+	letter_case_fold(group, &name);
+	add_members(t, &name);
+	if (!roster_name_prepare(ROSTER_GROUP, slice_trim(group), &name, &why))
+		add_members(t, &name);
+	roster_name_add_irregular(group, &name);
+	add_members(t, &name);
 	buf_fini(&name);
+	buf_fini(&why);
 }
 
 /* The rights of the entries for "anyone" that have this sign. */
@@ -215,12 +235,15 @@ static void add_group(struct translation *t, const struct acl_entry *entry,
 
 	if (entry->negative) {
 		add_line(t, "-group=", name, entry->rights);
-		add_members(t, name);
+		add_denied(t, name);
 	} else if (access_is_group(t->txn, entry->identifier)) {
 		add_line(t, "group=", name,
 			 (entry->rights | granted) & ~denied);
-		field_append(t->groups, field_of_text(name));
+	} else {
+		return;
 	}
+	field_append(entry->negative ? t->denied_groups : t->groups,
+		     field_of_text(name));
 }
 
 /* Appends the lines for all but the owner. */
@@ -248,8 +271,15 @@ static void add_acl(struct translation *t, json_t *record)
 	buf_clear(&t->text);
 	t->users = json_object();
 	t->groups = json_array();
+	t->denied_groups = json_array();
 	t->dropped = json_array();
 	add_others(t);
+	if (t->hides_shares && t->text.len > 0) {
+		field_mark(record, "hidden_shares", true);
+		buf_clear(&t->text);
+		json_array_clear(t->groups);
+		json_array_clear(t->denied_groups);
+	}
 	is_shared = t->text.len > 0;
 	t->inbox_is_shared |= is_shared && names_is_inbox(t->mailbox.name);
 	/* Otherwise the ACL of the public root or of INBOX might apply. */
@@ -267,6 +297,7 @@ static void add_acl(struct translation *t, json_t *record)
 	field_set_text(record, "dovecot_acl", buf_slice(&t->text));
 	field_mark(record, "shared", is_shared);
 	field_set(record, "groups", t->groups);
+	field_set(record, "denied_groups", t->denied_groups);
 	field_set(record, "dropped", t->dropped);
 	json_decref(t->users);
 }
@@ -281,6 +312,22 @@ void for_dovecot_add_uidls(struct store_txn *txn, json_t *tree)
 	if (inbox)
 		field_mark(inbox, "adopted",
 			   directory_uidvalidity_is_adopted(txn, uidvalidity));
+}
+
+/* Dovecot gives a Maildir to whoever has the name in the source now. */
+static void add_standing(struct translation *t, json_t *tree)
+{
+	struct standing standing;
+	enum standing_state state;
+
+	if (t->owner.len == 0 ||
+	    !standing_find(t->txn, field_number(tree, "id"), &standing))
+		return;
+	state = standing_state(t->txn, &standing);
+	t->hides_shares = standing.hides_shares;
+	field_mark(tree, "gone", state == STANDING_GONE);
+	field_mark(tree, "held",
+		   state == STANDING_REPLACED || state == STANDING_RENAMED);
 }
 
 void for_dovecot_add_all(const struct settings *settings, struct store_txn *txn,
@@ -298,6 +345,7 @@ void for_dovecot_add_all(const struct settings *settings, struct store_txn *txn,
 
 	user_names_view(settings, t.owner, &view);
 	for_dovecot_add_uidls(txn, tree);
+	add_standing(&t, tree);
 	field_set(tree, "way_back",
 		  way_back_state_name(way_back_state_of_tree(txn, top)));
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
