@@ -180,6 +180,47 @@ def everything_works_in_dovecot():
 
 
 @test
+def a_migrated_site_returns_to_its_server():
+    users = ("jane", "john")
+    with Dovecot() as old, \
+            listening(murder.Node(settings=NAMESPACE)) as node:
+        old.serve(node, *users)
+        there = old.imap("jane")
+        for number, folder in enumerate(("INBOX", "Work", NEWS)):
+            there.create(folder)
+            site.append(there, folder, number)
+        for folder in ("Work", NEWS):
+            ok(there.setacl(folder, "john", "lrsi"))
+        there.logout()
+        old.imap("john").select()
+        node.ctl("backend", "set", "old", "--default")
+        for user in users:
+            node.ctl("user", "set", user, "--backend", "old")
+            node.ctl("user", "passwd", user, stdin=murder.PASSWORD % user)
+        node.ctl("migrate", "user", *users)
+        node.ctl("migrate", "shared", "news", "--user", "jane")
+        site.append(node.imap("jane"), "INBOX", 5)
+        known = uidls(node.pop3_port, "jane")
+        wanted = {user: seen_by(node, user) for user in users}
+
+        assert "did not write" in site.fails(node, *old.back())
+        for name in (*users, "public"):
+            (old.mail / name).rename(old.folder / ("before-" + name))
+        site.run(node, *old.back("--switch", "old"))
+        for user in users:
+            assert seen_by(node, user) == seen_by(old, user) == wanted[user]
+        assert uidls(node.pop3_port, "jane") == known
+        for folder in ("Other Users/jane/Work", NEWS):
+            site.append(node.imap("john"), folder, 6)
+            assert len(account.folder(old.imap("john"), folder).messages) == 2
+        with node.lmtp() as lmtp:
+            assert lmtp.deliver("a@example.org", ["jane"],
+                                message(7))["jane"][0] == 250
+        assert len(account.folder(old.imap("jane"), "INBOX").messages) == 3
+        site.run(node, *old.back("--switch", "old"))
+
+
+@test
 def read_marks_are_set_by_doveadm():
     private = """namespace others {
       location = maildir:%%h/Maildir:INDEXPVT=~/private/%%u\n}"""
@@ -328,6 +369,37 @@ def dots_domains_and_a_frontend_without_mail():
         assert Sieve(old.sieve_port, ann).ok("LISTSCRIPTS") == [
             '"renamed-1" ACTIVE']
         old.check_log()
+
+
+@test
+def groups_get_the_same_rights():
+    """Dovecot knows only the group that grants, and odd names survive."""
+    users = ("jane", "john", "mary", "paul")
+    with Dovecot() as old, \
+            listening(murder.Node(settings=NAMESPACE)) as node:
+        for user in users:
+            node.user(user)
+        node.ctl("acl-group", "add", "staff", "john", "mary")
+        node.ctl("acl-group", "add", "caf\u00e9", "mary")
+        jane = node.imap("jane")
+        for number, name in enumerate(("a b", "~x", ".y", "cur", "A&-B", "n/new",
+                                       "&ZYdO9g-", "Case", "case")):
+            ok(jane.create(f'"{name}"'))
+            site.append(jane, name, number)
+        ok(jane.setacl('"a b"', "group:staff", "lrsi"))
+        node.ctl("mailbox", "acl", "--", "user.jane.a b", "-group:cafe\u0301",
+                 "i")
+        wanted = {user: seen_by(node, user) for user in users}
+        assert "i" not in wanted["mary"]["rights"]["Other Users/jane/a b"]
+        for user in ("john", "mary"):
+            old.users[user] = "%s:{PLAIN}%s::::::userdb_acl_groups=staff\n" % (
+                user, murder.PASSWORD % user)
+        old.serve(node, "jane", "paul")
+        site.run(node, *old.back("--switch", "old"))
+        for user in users:
+            found = seen_by(old, user)
+            for part, value in wanted[user].items():
+                assert found[part] == value, (user, found[part], value)
 
 
 @test

@@ -7,12 +7,15 @@ import json
 import os
 import re
 import socket
+import time
 
 import account
 import backup_site as site
 import murder
-from line_clients import listening, uidls, write_maildir
+import source_site
+from line_clients import Sieve, listening, uidls, write_maildir
 from murder import message, ok
+from panel_site import Panel, send, share
 from polling import until
 
 test = murder.Tests()
@@ -50,7 +53,7 @@ def times(path):
 @contextlib.contextmanager
 def with_backend():
     """The backend has no proxy user, and refuses connections."""
-    with site.directory() as path, murder.Node() as node, \
+    with site.directory() as path, listening(murder.Node()) as node, \
             socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         node.ctl("backend", "add", "old", "--tls", "none", "--imap",
@@ -131,7 +134,6 @@ def the_copy_here_is_frozen_until_it_is_removed():
         ok(node.imap("jane").setacl("INBOX", "john", "lri"))
         back(node, path, "jane", *SWITCH)
         john = node.imap("john")
-        john.sock.settimeout(2 * MOVED_WAIT_S)
         status, text = john.append(f'"{site.JANES}"', None, None, message(2))
         assert status == "NO" and b"UNAVAILABLE" in text[0], text
         assert len(account.folder(john, site.JANES).messages) == 1
@@ -141,6 +143,79 @@ def the_copy_here_is_frozen_until_it_is_removed():
         node.ctl("user", "set", "jane", "--local")
         until(lambda: delivery(node) == 250, "jane gets no mail")
         assert len(account.folder(node.imap("jane"), "INBOX").messages) == 2
+
+
+@test
+def other_users_cannot_change_a_tree_that_has_left():
+    """Such a change would be acknowledged, and never reach Dovecot."""
+    with with_backend() as (path, node):
+        node.user("john")
+        jane, john = node.imap("jane"), node.imap("john")
+        ok(jane.setacl("INBOX", "john", "lrswipkxtea"))
+        for client, folder in ((jane, "INBOX/Work"), (john, "Mine")):
+            ok(client.create(folder))
+            site.append(client, folder, 2)
+        top, work = f'"{site.JANES}"', f'"{site.JANES}/INBOX/Work"'
+        ok(john.select(work))
+        sieve = Sieve(node.sieve_port, "john")
+        sieve.ok('PUTSCRIPT "s"', f'require "fileinto"; fileinto {work};')
+        sieve.ok('SETACTIVE "s"')
+        back(node, path, "jane", *SWITCH)
+
+        began = time.monotonic()
+        new = f'"{site.JANES}/INBOX/Work/New"'
+        changes = {
+            "create": lambda: john.create(new),
+            "rename into": lambda: john.rename("Mine", new),
+            "rename out": lambda: john.rename(work, "Taken"),
+            "setacl": lambda: john.setacl(top, "anyone", "l"),
+            "delete": lambda: john.delete(work),
+            "append": lambda: john.append(top, None, None, message(3)),
+            "copy": lambda: john.copy("1", top),
+            "store": lambda: john.store("1", "+FLAGS", r"(\Flagged)"),
+            "move out": lambda: john.uid("MOVE", "1", "Mine"),
+        }
+        for name, change in changes.items():
+            status, text = change()
+            assert status == "NO" and re.match(rb"\[(INUSE|UNAVAILABLE)",
+                                               text[0]), (name, status, text)
+        assert send(node, "john", "filed") == 451
+        assert ok(john.fetch("1", "BODY[]"))[0][1] == message(2)
+        ok(john.copy("1", "Mine"))
+        assert time.monotonic() - began < MOVED_WAIT_S
+        assert "frozen copy" in node.run_ctl(
+            "mailbox", "acl", "user.jane", "john", "lrswipkxte").stderr
+
+        assert back(node, path, *SWITCH)["switched"] == 1
+        assert len(written(path / "john/Maildir")[".Mine"]) == 2
+        for user in ("jane", "john"):
+            node.ctl("user", "set", user, "--local")
+        ok(node.imap("john").create(new))
+
+
+@test
+def a_name_that_has_passed_on_gets_no_mail_and_no_shares():
+    with site.directory() as path, source_site.new_node() as node:
+        until(lambda: node.status().get("feature_level", 0) >= 23)
+        panel = Panel(source_site.Sqlite(path.parent / "accounts.db"))
+        source_site.configure(node, panel.settings)
+        for name in ("ann", "bob", "cay"):
+            assert send(node, panel.add(name), name) == 250
+        share(node, "bob", "anyone")
+        node.ctl("source", "reconcile")
+        panel.delete("ann")
+        panel.add("ann", password="another")
+        panel.delete("bob")
+        node.ctl("source", "reconcile")
+        assert "ann is held" in refused(node, path)
+        assert not (path / "ann").exists()
+        assert not (path / "bob/Maildir/dovecot-acl").exists()
+
+        node.ctl("user", "rename", "ann", "ann.old")
+        result = back(node, path)
+        assert "the shares of INBOX" in str(result["not_carried"])
+        assert "the home of bob" in str(result["set_up"])
+        assert len(written(path / "ann.old/Maildir")["."]) == 1
 
 
 @test
@@ -235,6 +310,9 @@ def losses_are_listed_and_stop_the_switch():
         node.ctl("domain", "add", "example.org")
         node.user("ann@example.org")
         ok(node.imap("ann@example.org").setacl("INBOX", "anyone", "lr"))
+        for group, sign in (("staff", ""), ("guests", "-")):
+            node.ctl("acl-group", "add", group, "ann@example.org")
+            ok(jane.setacl("INBOX", f"{sign}group:{group}", "lr"))
         for _ in range(2):  # also if the folder is not read again
             done = node.run_ctl("migrate", "back", str(path), *SWITCH)
             assert done.returncode == 1 and "no user was" in done.stderr, done
@@ -245,6 +323,8 @@ def losses_are_listed_and_stop_the_switch():
                 "the METADATA entry /private/comment of INBOX",
                 "2 of the keywords in INBOX, as a Maildir holds 26"}, done
             assert 'the rights of "anyone" in INBOX' in done.stdout
+            assert re.search("= staff .* no other user", done.stdout)
+            assert re.search("= guests .* denials", done.stdout)
         assert not (path / "example.org/ann/Maildir/dovecot-acl").exists()
         assert delivery(node) == 250
 

@@ -8,6 +8,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref.h"
 
@@ -52,7 +53,8 @@ static enum err create_look(struct directory_apply *a, struct creation *c)
 	if (directory_mailbox_find(a->txn, c->command.name, &other))
 		return ERR_EXISTS;
 	if (directory_parent_is_elsewhere(a, c->command.parent,
-					  c->command.name))
+					  c->command.name) ||
+	    way_back_has_left(a->txn, c->command.name))
 		return ERR_INUSE;
 	err = directory_place_find(a, c->command.name, &c->place);
 	if (err == ERR_NONE)

@@ -14,6 +14,7 @@
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration/migration_row.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/mailboxes/tree_renames.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -457,7 +458,9 @@ static enum err look(struct directory_apply *a, struct renaming *r)
 	if (names_collection_of(command->from) !=
 	    names_collection_of(command->to))
 		return ERR_CANNOT;
-	if (directory_parent_is_elsewhere(a, command->parent, command->to))
+	if (directory_parent_is_elsewhere(a, command->parent, command->to) ||
+	    way_back_has_left(a->txn, command->from) ||
+	    way_back_has_left(a->txn, command->to))
 		return ERR_INUSE;
 	err = is_inbox(r) ? inbox_look(a, r) : tree_look(a, r);
 	if (err == ERR_NONE && (command->privacy & DIRECTORY_BOUNDED))

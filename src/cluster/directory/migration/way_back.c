@@ -46,12 +46,34 @@ uint64_t way_back_root_of(struct store_txn *txn, struct slice top)
 	return first.group != 0 ? first.root : 0;
 }
 
+static bool has_unassigned_owner(struct store_txn *txn, struct slice top)
+{
+	struct directory_account account = { 0 };
+	struct buf owner = { 0 };
+	bool is_personal = names_add_owner(top, &owner);
+
+	if (is_personal)
+		directory_account_get(txn, buf_slice(&owner), &account);
+	buf_fini(&owner);
+	return is_personal && account.backend.len == 0;
+}
+
 enum way_back_state way_back_state_of_tree(struct store_txn *txn,
 					   struct slice top)
 {
 	uint64_t root = way_back_root_of(txn, top);
+	enum way_back_state state =
+		root != 0 ? way_back_state_of(txn, root) : WAY_BACK_NONE;
 
-	return root != 0 ? way_back_state_of(txn, root) : WAY_BACK_NONE;
+	return state == WAY_BACK_AWAY && has_unassigned_owner(txn, top)
+		       ? WAY_BACK_NONE
+		       : state;
+}
+
+bool way_back_has_left(struct store_txn *txn, struct slice name)
+{
+	return directory_has_backends(txn) &&
+	       way_back_state_of_tree(txn, names_root(name)) != WAY_BACK_NONE;
 }
 
 bool way_back_user_is_closed(struct store_txn *txn, struct slice user)

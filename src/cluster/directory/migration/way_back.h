@@ -2,8 +2,9 @@
  * The state of a tree that `migrate back` hands over to a backend
  * (docs/design/way-back.md). It is a setting row, named by the tree's root id.
  *
- *   NONE -> CLOSED -> AWAY, for a public tree
- *                  -> NONE, for a user, whose account now names the backend
+ *   NONE -> CLOSED -> AWAY
+ *
+ * A user is AWAY only while the account names a backend.
  */
 #ifndef CLUSTER_DIRECTORY_WAY_BACK_H
 #define CLUSTER_DIRECTORY_WAY_BACK_H
@@ -15,7 +16,7 @@
 enum way_back_state {
 	WAY_BACK_NONE,
 	WAY_BACK_CLOSED, /* neither side serves it: the last pass is running */
-	WAY_BACK_AWAY,   /* the backend serves this public tree */
+	WAY_BACK_AWAY,   /* the backend serves it */
 };
 
 struct way_back_setting {
@@ -32,6 +33,12 @@ enum way_back_state way_back_state_of(struct store_txn *txn, uint64_t root);
 /* The same by the name of a top mailbox, which need not exist. */
 enum way_back_state way_back_state_of_tree(struct store_txn *txn,
 					   struct slice top);
+
+/*
+ * Is this internal name, which need not exist, in a tree that is closed or
+ * away? A change there would never reach the backend.
+ */
+bool way_back_has_left(struct store_txn *txn, struct slice name);
 
 /* The root id of a tree with local mailboxes; 0: there is no such tree. */
 uint64_t way_back_root_of(struct store_txn *txn, struct slice top);

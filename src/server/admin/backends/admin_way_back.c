@@ -61,7 +61,7 @@ static bool find_tree(struct admin_call *call, struct leaving_tree *tree_r)
 		return admin_fail(call, ERR_NOTFOUND,
 				  "no top-level mailbox \"%.*s\"",
 				  SLICE_FMT(top));
-	tree_r->state = way_back_state_of(call->txn, tree_r->root);
+	tree_r->state = way_back_state_of_tree(call->txn, top);
 	if (directory_mailbox_find(call->txn, top, &mailbox))
 		add_mailbox(tree_r, &mailbox);
 	buf_printf(text, "%.*s.", SLICE_FMT(top));
@@ -224,18 +224,16 @@ static void close_again(struct admin_call *call)
 void admin_migrate_open(struct admin_call *call)
 {
 	struct leaving_tree tree;
-	bool is_user;
 
 	if (!find_tree(call, &tree))
 		return;
-	is_user = tree.owner.len > 0;
-	if (is_user ? tree.backend.len == 0 : tree.state == WAY_BACK_NONE)
+	if (tree.state == WAY_BACK_NONE ||
+	    (tree.owner.len > 0 && tree.backend.len == 0))
 		admin_fail(call, ERR_CANNOT,
 			   "the switch of %.*s was undone meanwhile",
 			   SLICE_FMT(admin_name(call)));
 	else
-		put_state(call, tree.root,
-			  is_user ? WAY_BACK_NONE : WAY_BACK_AWAY, admin_done);
+		put_state(call, tree.root, WAY_BACK_AWAY, admin_done);
 }
 
 /* ---- undoing a switch ---- */

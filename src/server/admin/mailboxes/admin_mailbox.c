@@ -8,6 +8,7 @@
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/migration/way_back.h"
 #include "node/settings/inheritance.h"
 #include "node/core/node_read.h"
 #include "node/flow/folder_move_wait.h"
@@ -395,6 +396,9 @@ static void change_acl(struct admin_call *call, struct slice name)
 	if (!take_entry(call, &state->typed.entry) ||
 	    !find_local(call, name, &mailbox))
 		return;
+	if (way_back_has_left(call->txn, mailbox.name))
+		admin_warn(call, "this changes only the frozen copy here; set "
+				 "the rights on the backend too");
 	state->typed.change = ACL_REPLACE;
 	state->typed.id = mailbox.id;
 	if (acl_edit_plan(call->txn, mailbox.acl, &state->typed,

@@ -6,6 +6,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "io/clock.h"
 #include "proxy/routes.h"
@@ -525,7 +526,9 @@ enum err imap_find_target(struct mail_access *access, struct store_txn *txn,
 		return err;
 	found_r->target =
 		mail_target(access->loop->node->settings, txn, &mailbox);
-	return mail_needs(found_r->rights, RIGHT_INSERT);
+	err = mail_needs(found_r->rights, RIGHT_INSERT);
+	return !err && way_back_has_left(txn, found_r->name) ? ERR_UNAVAILABLE
+							     : err;
 }
 
 enum err imap_find(struct mail_access *access, struct store_txn *txn,

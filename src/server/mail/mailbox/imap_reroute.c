@@ -7,6 +7,7 @@
 #include "server/mail/mailbox/imap_reroute.h"
 
 #include "base/fault.h"
+#include "cluster/directory/migration/way_back.h"
 #include "node/core/node.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/query/channel_route.h"
@@ -35,7 +36,10 @@ static enum err find_group(struct flow *flow, struct store_txn *txn)
 		return ERR_NOTFOUND;
 	mail_access_saw_mailbox(op->access, &mailbox);
 	op->group = mailbox.group;
-	return ERR_NONE;
+	/* No wait would thaw it. */
+	return !op->handle->moved && way_back_has_left(txn, mailbox.name)
+		       ? ERR_UNAVAILABLE
+		       : ERR_NONE;
 }
 
 /* The serving end of a channel takes the read index. */

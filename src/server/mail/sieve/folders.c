@@ -5,6 +5,7 @@
 
 #include "cluster/access/access.h"
 #include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/migration/way_back.h"
 #include "imap/utf7.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
@@ -48,6 +49,9 @@ static enum err check_access(const struct folders *folders,
 		return refuse(
 			folder, ERR_DENIED,
 			"does not give the user the right \"i\" or \"p\"");
+	if (way_back_has_left(folders->txn, mailbox->name))
+		return refuse(folder, ERR_UNAVAILABLE,
+			      "has moved to another server");
 	return ERR_NONE;
 }
 

@@ -26,6 +26,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration/backends.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
 #include "server/protocols/lmtp/deliver_imip.h"
@@ -260,7 +261,7 @@ static void answer(struct deliver *deliver, size_t i, enum err err)
 	deliver->ask->deliveries[i].stored = !err;
 }
 
-static bool owner_has_left(struct store_txn *txn, struct slice mailbox)
+static bool tree_has_left(struct store_txn *txn, struct slice mailbox)
 {
 	struct directory_account account = { 0 };
 	struct buf owner = { 0 };
@@ -268,7 +269,7 @@ static bool owner_has_left(struct store_txn *txn, struct slice mailbox)
 	if (directory_has_backends(txn) && names_add_owner(mailbox, &owner))
 		directory_account_get(txn, buf_slice(&owner), &account);
 	buf_fini(&owner);
-	return account.backend.len > 0;
+	return account.backend.len > 0 || way_back_has_left(txn, mailbox);
 }
 
 /* The MTA's retry finds where the address leads now. */
@@ -283,7 +284,7 @@ static enum err defer_other_trees(struct flow *flow, struct store_txn *txn)
 		if (!deliver->done[i] &&
 		    directory_mailbox_find_id(txn, to->mailbox, &mailbox) &&
 		    (mailbox.root != to->root ||
-		     owner_has_left(txn, mailbox.name)))
+		     tree_has_left(txn, mailbox.name)))
 			answer(deliver, i, ERR_BUSY);
 	}
 	return ERR_NONE;

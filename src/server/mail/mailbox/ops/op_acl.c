@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
+#include "cluster/directory/migration/way_back.h"
 #include "node/core/account_bounds.h"
 #include "server/accounts/login/login_bind.h"
 #include "server/mail/mailbox/administration.h"
@@ -187,6 +188,8 @@ static enum err find_and_plan(struct flow *flow, struct store_txn *txn)
 		container_of(op->op.ask, struct imap_ask_set_acl, ask);
 	enum err err = find(op, txn, ask->name, RIGHT_ADMIN);
 
+	if (!err && way_back_has_left(txn, op->found.name))
+		return ERR_UNAVAILABLE;
 	return err ? err : plan_edit(op, txn);
 }
 

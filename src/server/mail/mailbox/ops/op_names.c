@@ -10,6 +10,7 @@
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
+#include "cluster/directory/migration/way_back.h"
 #include "node/core/account_bounds.h"
 #include "node/settings/inheritance.h"
 #include "node/flow/folder_move_wait.h"
@@ -258,6 +259,8 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
 	if (err)
 		return err;
+	if (way_back_has_left(txn, op->found.name))
+		return ERR_UNAVAILABLE;
 	command.name = op->found.name;
 	command.id = op->found.id;
 	if (ask->was_empty && command.keep_ms < LATE_MAIL_KEEP_MS)
