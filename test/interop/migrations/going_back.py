@@ -218,6 +218,7 @@ def a_migrated_site_returns_to_its_server():
                                 message(7))["jane"][0] == 250
         assert len(account.folder(old.imap("jane"), "INBOX").messages) == 3
         site.run(node, *old.back("--switch", "old"))
+        node.ctl("migrate", "late", "--all")  # that mail is not late
 
 
 @test
