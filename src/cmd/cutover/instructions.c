@@ -80,21 +80,36 @@ static const char dovecot_23[] =
 	"  master = yes\n"
 	"  result_success = continue\n"
 	"}\n"
+	"passdb {\n"
+	"  name = murder-migration\n"
+	"  driver = passwd-file\n"
+	"  args = username_format=murder /etc/dovecot/masters\n"
+	"  username_filter = murder-migration murder-migration@*\n"
+	"  master = yes\n"
+	"}\n"
 	"plugin {\n"
 	"  acl_user = %u\n"
 	"}\n";
 
-static const char dovecot_24[] = "protocols {\n"
-				 "  lmtp = yes\n"
-				 "}\n"
-				 "passdb murder {\n"
-				 "  driver = passwd-file\n"
-				 "  passwd_file_path = /etc/dovecot/masters\n"
-				 "  auth_username_format = %{user | username}\n"
-				 "  master = yes\n"
-				 "  result_success = continue\n"
-				 "}\n"
-				 "acl_user = %{user}\n";
+static const char dovecot_24[] =
+	"protocols {\n"
+	"  lmtp = yes\n"
+	"}\n"
+	"passdb murder {\n"
+	"  driver = passwd-file\n"
+	"  passwd_file_path = /etc/dovecot/masters\n"
+	"  auth_username_format = %{user | username}\n"
+	"  master = yes\n"
+	"  result_success = continue\n"
+	"}\n"
+	"passdb murder-migration {\n"
+	"  driver = passwd-file\n"
+	"  passwd_file_path = /etc/dovecot/masters\n"
+	"  auth_username_format = murder\n"
+	"  username_filter = murder-migration murder-migration@*\n"
+	"  master = yes\n"
+	"}\n"
+	"acl_user = %{user}\n";
 
 /* Adds " ADDRESS" for each IP address of a node, unless `out` has it. */
 static void add_addresses(const json_t *node, struct buf *out)
@@ -171,6 +186,9 @@ static void instruct_dovecot(struct cutover *run, bool is_24)
 		add_listener(run, "pop3-login", "pop3", 10110, &next);
 	if (field_flag(settings, "sieve"))
 		add_listener(run, "managesieve-login", "sieve", 14190, &next);
+	cutover_instruct(run, "If Dovecot's user_query leaves out inactive "
+			      "users, as iRedMail's does, also add the userdb "
+			      "of \"Users with limits\" in docs/backends.md.");
 	cutover_instruct(run,
 			 "Of a replicated pair, use one server, and send all "
 			 "clients and mail to it first. HOST must be a name in "

@@ -38,9 +38,9 @@ USERS = ["ann@example.org", "bob@example.org", "cat@example.net",
          "dan@example.net"]
 ANN, BOB = USERS[:2]
 LIMITED = {"idle@example.org": "active = 0",
+           "office@example.org": "allow_nets = '192.0.2.0/24'",
            "nopop@example.org": "enablepop3 = 0, enablepop3secured = 0, "
                                 "enablepop3tls = 0"}
-LIMITED = {}
 OLD_HOST = "mail.example.org"  # the name in the certificate
 PROXY_PASSWORD = "secret-of-the-proxy"
 
@@ -208,7 +208,7 @@ def fill(db, pair):
         with site.imap(pair[0].address, user) as client:
             ok(client.append("INBOX", None, None, murder.message(1)))
             ok(client.create("Team"))
-            if user != BOB:
+            if user not in (BOB, "idle@example.org"):
                 ok(client.setacl("Team", BOB, "lr"))
         pair[0].doveadm("sync", "-d", "-u", user)
     for user, change in LIMITED.items():
@@ -223,11 +223,16 @@ def form_cluster(admin, pair, nodes, stack):
             dovecot.doveadm("config", "-nP"))
     (pair[0].folder / "masters").write_text(
         f"murder:{{PLAIN}}{PROXY_PASSWORD}\n")
-    pair[0].restart_with(block("Dovecot 2.3").replace("/etc/dovecot", "/mnt")
-                         .replace("192.0.2.", "10.0.0."))
+    rest = re.search(r"user_query = SELECT \.\.\. (.*?)```", PAGE, re.S)[1]
+    (pair[0].folder / "murder-sql.conf.ext").write_text(
+        site.SQL[:site.SQL.rindex("FROM")] + rest)
+    pair[0].restart_with(
+        (block("Dovecot 2.3") + block("Users with limits"))
+        .replace("/etc/dovecot", "/mnt").replace("192.0.2.", "10.0.0."))
     for dovecot in pair:
         dovecot.restart_with(block("Free the standard ports"))
-    for node, dovecot, kind in zip(nodes, pair, ("first", "join"), strict=False):
+    for node, dovecot, kind in zip(nodes, pair, ("first", "join"),
+                                   strict=False):
         node.set_up(kind, dovecot.folder / "dovecot.txt",
                     dovecot.folder / "dovecot-sql.conf.ext")
     nodes[2].set_up("witness")
@@ -236,18 +241,18 @@ def form_cluster(admin, pair, nodes, stack):
         node.leave_loopback()
         stack.enter_context(node)
     admin.run(nodes[0], "init", "n1")
-    for node, roles in zip(nodes[1:], ((), ("--roles", "witness")), strict=True):
+    for node, roles in ((nodes[1], ()), (nodes[2], ("--roles", "witness"))):
         token = admin.run(nodes[0], "token", "create", node.name, *roles)
         admin.run(node, "join", token["token"])
 
 
 def put_in_front(admin, nodes):
     """Step 3. The page has the lines that the command prints."""
-    answer = nodes[1].ctl("cutover", "--users", "/run/u")
-    assert set(lines_of(answer, "configuration")) <= set(
-        block("Dovecot 2.3").replace("192.0.2.", "10.0.0.").splitlines()), answer
+    answer = nodes[1].ctl("cutover")
+    page = block("Dovecot 2.3").replace("192.0.2.", "10.0.0.").splitlines()
+    assert set(lines_of(answer, "configuration")) == set(page[1:]), answer
     words = shlex.split(answer["next"].replace("HOST", OLD_HOST))[1:]
-    return admin.run(nodes[0], *words, "--users", "/run/u", stdin=PROXY_PASSWORD + "\n")
+    return admin.run(nodes[0], *words, stdin=PROXY_PASSWORD + "\n")
 
 
 def redirect_mail(admin, nodes, mtas, answer):
@@ -255,20 +260,20 @@ def redirect_mail(admin, nodes, mtas, answer):
     addresses = ",".join(f"127.0.0.1:{mta.smtp_port}" for mta in mtas)
     for line in lines_of(answer, "each Postfix", "Apply"):
         mtas[0].shell(line)
-    status, answer = nodes[0].try_ctl("cutover", "--users", "/run/u", "--move", "--mta", addresses,
+    status, answer = nodes[0].try_ctl("cutover", "--move", "--mta", addresses,
                                       "--probe-wait", "5")
     assert status == 1 and answer["steps"][3]["state"] == "failed", answer
-    for mta, printed in zip(mtas, (answer, nodes[1].ctl("cutover", "--users", "/run/u")),
+    for mta, printed in zip(mtas, (answer, nodes[1].ctl("cutover")),
                             strict=True):
         for line in lines_of(printed, "each Postfix", "transport_maps",
                              "master.cf", "Apply"):
             mta.shell(line)
-    answer = admin.run(nodes[1], "cutover", "--users", "/run/u", "--mta", addresses)
+    answer = admin.run(nodes[1], "cutover", "--mta", addresses)
     assert answer["next"].endswith("--move"), answer
 
 
 def move(db, pair, mtas, nodes, stack):
-    admin = Administrator(); Path("/run/u").write_text("\n".join([*USERS,*LIMITED]))
+    admin = Administrator()
     with Traffic(mtas) as traffic:
         traffic.await_round()
         form_cluster(admin, pair, nodes, stack)
@@ -279,15 +284,14 @@ def move(db, pair, mtas, nodes, stack):
         until(lambda: all(map(site.Dovecot.has_replicated, pair)),
               "replication", 120, interval=1)
         pair[1].halt()
-        admin.run(nodes[0], "cutover", "--users", "/run/u", "--move")
+        admin.run(nodes[0], "cutover", "--move")
         traffic.await_round()
         pair[0].doveadm("save", "-u", ANN, input=murder.message(2))
-        site.add_user(db, "new@example.net"); Path("/run/u").write_text("new@example.net")
+        site.add_user(db, "new@example.net")
         pair[0].doveadm("save", "-u", "new@example.net",
                         input=murder.message(1))
-        answer = admin.run(nodes[1], "cutover", "--users", "/run/u", "--finish")
+        answer = admin.run(nodes[1], "cutover", "--finish")
         assert answer["finished"], answer
-        print("#", answer["steps"], answer["warnings"])
         pair[0].halt()
         traffic.await_round()
     print("#", admin.commands, "murderctl commands")
@@ -304,15 +308,19 @@ def check(db, nodes, traffic):
             1, *[2] * (user == ANN), *traffic.sent[user]], user
     with site.imap(nodes[0].address, BOB) as client:
         assert ok(client.myrights(f"Shared/{ANN}/Team"))[0].endswith(b" lr")
-    db.run("UPDATE mailbox SET active = 1")
+    for user in ("idle@example.org", "office@example.org"):
+        with contextlib.suppress(imaplib.IMAP4.error):
+            site.imap(nodes[0].address, user)
+            raise AssertionError(user + " has lost the limit")
+    db.run("UPDATE mailbox SET active = 1, allow_nets = NULL")
     for user in (*LIMITED, "new@example.net"):
         assert numbers(nodes[0].address, user) == [1], user
 
 
 def move_back(db, dovecot, nodes, configuration):
     mail = dovecot.folder / "mail"
-    homes = db.run("SELECT username, CONCAT('/mnt/mail/', maildir) FROM mailbox")
-    Path("/run/homes").write_text(homes)
+    Path("/run/homes").write_text(db.run(
+        "SELECT username, CONCAT('/mnt/mail/', maildir) FROM mailbox"))
     for home in mail.glob("*-2020.*"):
         shutil.rmtree(home)
     dovecot.start()
@@ -320,9 +328,9 @@ def move_back(db, dovecot, nodes, configuration):
                  "--lmtp", OLD_HOST + ":10124", "--pop3", OLD_HOST + ":10110",
                  "--sieve", OLD_HOST + ":14190", "--user", "murder",
                  stdin=PROXY_PASSWORD)
-    nodes[0].ctl("migrate", "back", mail, "--homes", "/run/homes", "--home-root",
-                 "/mnt/mail", "--sieve-active", "active.sieve", "--switch",
-                 "old", "--accept-loss")
+    nodes[0].ctl("migrate", "back", mail, "--homes", "/run/homes",
+                 "--home-root", "/mnt/mail", "--sieve-active", "active.sieve",
+                 "--switch", "old", "--accept-loss")
     for node in reversed(nodes):
         node.stop()
     (dovecot.folder / "conf").write_text(configuration)
