@@ -7,7 +7,6 @@ import json
 import os
 import re
 import socket
-import time
 
 import account
 import backup_site as site
@@ -16,7 +15,7 @@ import source_site
 from line_clients import Sieve, listening, uidls, write_maildir
 from murder import message, ok
 from panel_site import Panel, send, share
-from polling import until
+from polling import until, within
 
 test = murder.Tests()
 ACCEPT = "--accept-loss"
@@ -162,7 +161,6 @@ def other_users_cannot_change_a_tree_that_has_left():
         sieve.ok('SETACTIVE "s"')
         back(node, path, "jane", *SWITCH)
 
-        began = time.monotonic()
         new = f'"{site.JANES}/INBOX/Work/New"'
         changes = {
             "create": lambda: john.create(new),
@@ -175,14 +173,14 @@ def other_users_cannot_change_a_tree_that_has_left():
             "store": lambda: john.store("1", "+FLAGS", r"(\Flagged)"),
             "move out": lambda: john.uid("MOVE", "1", "Mine"),
         }
-        for name, change in changes.items():
-            status, text = change()
-            assert status == "NO" and re.match(rb"\[(INUSE|UNAVAILABLE)",
-                                               text[0]), (name, status, text)
-        assert send(node, "john", "filed") == 451
+        with within(MOVED_WAIT_S, "a write waits for the end of a move"):
+            for name, change in changes.items():
+                status, text = change()
+                assert status == "NO" and re.match(
+                    rb"\[(INUSE|UNAVAILABLE)", text[0]), (name, status, text)
+            assert send(node, "john", "filed") == 451
         assert ok(john.fetch("1", "BODY[]"))[0][1] == message(2)
         ok(john.copy("1", "Mine"))
-        assert time.monotonic() - began < MOVED_WAIT_S
         assert "frozen copy" in node.run_ctl(
             "mailbox", "acl", "user.jane", "john", "lrswipkxte").stderr
 
