@@ -211,6 +211,7 @@ struct imap_fetched {
 	uint64_t modseq;
 	enum imap_fetched_body body;
 	struct slice quoted;
+	struct slice guid; /* Dovecot's X-GUID; empty: none */
 };
 
 /*

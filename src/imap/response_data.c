@@ -359,6 +359,8 @@ static bool scan_fetch_item(struct imap_scan *scan, struct slice name,
 	}
 	if (is(name, "INTERNALDATE"))
 		return scan_date(scan, fetched);
+	if (is(name, "X-GUID"))
+		return imap_scan_astring(scan, &fetched->guid);
 	return skip_value(scan);
 }
 

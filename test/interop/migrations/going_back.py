@@ -206,6 +206,8 @@ def a_migrated_site_returns_to_its_server():
         assert "did not write" in site.fails(node, *old.back())
         for name in (*users, "public"):
             (old.mail / name).rename(old.folder / ("before-" + name))
+        site.run(node, *old.back())
+        node.ctl("migrate", "late", "--all")  # the copy is no late mail
         site.run(node, *old.back("--switch", "old"))
         for user in users:
             assert seen_by(node, user) == seen_by(old, user) == wanted[user]
@@ -219,6 +221,18 @@ def a_migrated_site_returns_to_its_server():
         assert len(account.folder(old.imap("jane"), "INBOX").messages) == 3
         site.run(node, *old.back("--switch", "old"))
         node.ctl("migrate", "late", "--all")  # that mail is not late
+
+        for words in (("user", "jane"), ("shared", "news", "--user", "jane")):
+            assert "frozen copy" in node.run_ctl("migrate", *words).stderr
+        ok(old.imap("john").append("INBOX", None, None, message(8)))
+        node.ctl("user", "remove", "john", "--yes")
+        node.ctl("migrate", "user", "john", "--from", "old", "--no-password")
+        node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")
+        assert account.folder(node.imap("john"), "INBOX").messages == \
+            account.folder(old.imap("john"), "INBOX").messages
+        node.ctl("user", "set", "jane", "--local")
+        assert "fetched 2 late" in node.ctl_text("migrate", "late", "jane")
+        assert len(account.folder(node.imap("jane"), "INBOX").messages) == 3
 
 
 @test
@@ -383,8 +397,8 @@ def groups_get_the_same_rights():
         node.ctl("acl-group", "add", "staff", "john", "mary")
         node.ctl("acl-group", "add", "caf\u00e9", "mary")
         jane = node.imap("jane")
-        for number, name in enumerate(("a b", "~x", ".y", "cur", "A&-B", "n/new",
-                                       "&ZYdO9g-", "Case", "case")):
+        for number, name in enumerate(("a b", "~x", ".y", "cur", "A&-B",
+                                       "n/new", "&ZYdO9g-", "Case", "case")):
             ok(jane.create(f'"{name}"'))
             site.append(jane, name, number)
         ok(jane.setacl('"a b"', "group:staff", "lrsi"))

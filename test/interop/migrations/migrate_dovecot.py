@@ -5,7 +5,6 @@ import os
 import sys
 
 import dovecot_server
-import interop
 import live_migration
 from interop import murder
 from murder import message, ok
@@ -63,6 +62,25 @@ def late_mail_is_fetched():
         node.ctl("migrate", "late", "News")
         node.ctl("migrate", "verify", "jane")
         node.ctl("backend", "remove", "old")
+
+
+@test
+def a_damaged_dbox_file_holds_up_no_other_late_mail():
+    with dovecot_server.Dovecot("mail_location = sdbox:~/dbox") as old, \
+            murder.Node(settings=PREFIX) as node:
+        old.user("jane")
+        old.register(node, "old", "--default")
+        assign(node, "jane")
+        ok(old.imap("jane").append("INBOX", None, None, message(1)))
+        node.ctl("migrate", "user", "jane")
+        for number in (2, 3):
+            old.doveadm("save", "-u", "jane", input=message(number))
+        [damaged] = old.folder.glob("mail/jane/dbox/**/u.2")
+        damaged.write_bytes(b"damaged")
+        for cache in old.folder.glob("mail/jane/dbox/**/dovecot.index.cache"):
+            cache.unlink()
+        node.try_ctl("migrate", "late", "jane")
+        assert len(account.folder(node.imap("jane"), "INBOX").messages) == 2
 
 
 @test

@@ -15,6 +15,7 @@
 #include "cluster/directory/migration/backend_row.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/migration/migration_row.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 #define TABLE DIRECTORY_TABLE_OLD_COPY
@@ -151,10 +152,11 @@ bool old_copy_is_current(struct store_txn *txn, const struct old_copy *copy)
 	    number_get(txn, name_key('T', copy->backend, copy->top)) !=
 		    copy->root)
 		return false;
-	return !names_is_personal(copy->top) ||
-	       (undo_user_find(txn, copy->root, &user) &&
-		directory_user_home(txn, user.name, &home) ==
-			DIRECTORY_HOME_LOCAL);
+	if (!names_is_personal(copy->top))
+		return way_back_state_of(txn, copy->root) != WAY_BACK_AWAY;
+	return undo_user_find(txn, copy->root, &user) &&
+	       directory_user_home(txn, user.name, &home) ==
+		       DIRECTORY_HOME_LOCAL;
 }
 
 bool old_copy_find(struct store_txn *txn, uint64_t root,

@@ -38,7 +38,7 @@ struct old_copy {
 };
 
 /*
- * These find only current records: the tree was switched, its user lives here,
+ * These find only current records: the tree was switched, it is served here,
  * and the backend exists. False: there is none.
  */
 bool old_copy_find(struct store_txn *txn, uint64_t root,

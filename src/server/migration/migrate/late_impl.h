@@ -54,6 +54,7 @@ struct late_mail {
 	unsigned login_count;
 	unsigned tried;
 	bool was_refused;
+	bool guids_failed;
 	unsigned losses; /* of the connection */
 	struct old_server server;
 	struct pull *pull;

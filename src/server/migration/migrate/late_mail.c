@@ -90,6 +90,7 @@ static void open_core(struct late_mail *search)
 		.checks_inbox = has_more_logins(search) ||
 				(fetch && !fetch->any_inbox &&
 				 names_is_personal(search->copy.top)),
+		.reads_guids = !search->guids_failed,
 		.respell = view_respell,
 		.respell_arg = node,
 	};
@@ -154,6 +155,10 @@ static struct flow_next judge_pass(struct flow *flow)
 	struct late_mail *search = flow->owner;
 	const struct pull *pull = search->pull;
 
+	if (flow->err && pull->awaits_guids && !search->server.stopped) {
+		search->guids_failed = true;
+		return flow_go(flow, LOG_IN);
+	}
 	if (flow->err)
 		return flow_check(flow, flow->err, CLOSE);
 	if (pull->inbox_differs && has_more_logins(search)) {

@@ -5,6 +5,7 @@
 #include "auth/keys.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
+#include "cluster/directory/migration/way_back.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
@@ -176,6 +177,11 @@ static enum err choose_backend(struct migrator *migrator, struct store_txn *txn,
 		buf_printf(why, "there is no backend \"%.*s\"",
 			   SLICE_FMT(from));
 		return ERR_NOTFOUND;
+	}
+	if (way_back_has_left(txn, migrator->top)) {
+		buf_add_str(why, "`migrate back` has left a frozen copy here; "
+				 "see \"Moving again\" in going-back.md");
+		return ERR_CANNOT;
 	}
 	if (home == DIRECTORY_HOME_LOCAL)
 		return ERR_EXISTS;

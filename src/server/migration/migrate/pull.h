@@ -47,6 +47,7 @@ struct pull_config {
 	struct slice marks;
 	bool fetches_late;  /* see pull_late.h */
 	bool checks_inbox;  /* likewise */
+	bool reads_guids;   /* likewise */
 	struct slice login; /* the user's name there, if it differs */
 
 	/* Gives a name of another tree its stored spelling. May be NULL. */

@@ -187,6 +187,7 @@ struct pull {
 	struct uidset fetched;     /* the late UIDs that are here already */
 	size_t late_count;
 	bool inbox_differs;
+	bool awaits_guids;
 
 	/* The message under way. */
 	bool writing;

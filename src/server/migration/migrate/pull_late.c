@@ -394,11 +394,8 @@ void pull_late_resume(struct pull *pull)
 	next_folder(pull);
 }
 
-static void examined(struct pull *pull)
+static void list_messages(struct pull *pull)
 {
-	pull->late_count = 0;
-	pull->first_late = first_late_uid(pull, pull->examined.uidvalidity);
-	load_fetched(pull, pull->examined.uidvalidity);
 	if (!pull->refused && is_watched(pull, pull->folder)) {
 		if (pull->examined.exists > 0) {
 			pull_command(pull, "UID FETCH 1:* ");
@@ -421,6 +418,51 @@ static void examined(struct pull *pull)
 		pull_send(pull, ":* (UID)");
 		pull_await(pull, take_uid, report_folder);
 	}
+}
+
+/* The GUID is the file's name, which export_maildir.c builds from these. */
+static void take_guid(struct pull *pull, const struct imap_response *response)
+{
+	struct imap_fetched fetched;
+	struct buf place = { 0 };
+
+	if (!imap_response_is(response, "FETCH") ||
+	    !imap_response_fetch(response, &pull->reader.arena, &fetched) ||
+	    fetched.uid == 0 || fetched.guid.len == 0)
+		return;
+	buf_printf(&place, ".U%uV%uH", fetched.uid, pull->examined.uidvalidity);
+	if (memmem(fetched.guid.data, fetched.guid.len, place.data, place.len))
+		uidset_add(&pull->fetched, fetched.uid, fetched.uid);
+	buf_fini(&place);
+}
+
+static void guids_read(struct pull *pull)
+{
+	pull->awaits_guids = false;
+	pull->refused = false;
+	list_messages(pull);
+}
+
+static void examined(struct pull *pull)
+{
+	const struct folder_state *now = &pull->examined;
+	uint32_t first;
+
+	pull->late_count = 0;
+	pull->first_late = first_late_uid(pull, now->uidvalidity);
+	load_fetched(pull, now->uidvalidity);
+	first = skip_fetched(pull, pull->first_late);
+	if (pull->refused || now->exists == 0 || first == 0 ||
+	    first >= now->uidnext || !pull->config.reads_guids ||
+	    !pull_is_dovecot(pull)) {
+		list_messages(pull);
+		return;
+	}
+	pull_command(pull, "UID FETCH ");
+	buf_add_u64(&pull->out, first);
+	pull_send(pull, ":* (UID X-GUID)");
+	pull->awaits_guids = true;
+	pull_await(pull, take_guid, guids_read);
 }
 
 static bool may_have_late_mail(struct pull *pull)

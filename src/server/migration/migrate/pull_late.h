@@ -9,6 +9,10 @@
  *
  * With `checks_inbox`, a pass ends with `pull->inbox_differs` unless the INBOX
  * is the one of the marks.
+ *
+ * With `reads_guids`, the messages that `migrate back` has written are not
+ * late. Dovecot hangs up at a damaged dbox file while `pull->awaits_guids` is
+ * set.
  */
 #ifndef SERVER_MIGRATE_PULL_LATE_H
 #define SERVER_MIGRATE_PULL_LATE_H
