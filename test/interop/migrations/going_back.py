@@ -231,7 +231,8 @@ def a_migrated_site_returns_to_its_server():
         assert account.folder(node.imap("john"), "INBOX").messages == \
             account.folder(old.imap("john"), "INBOX").messages
         node.ctl("user", "set", "jane", "--local")
-        assert "fetched 2 late" in node.ctl_text("migrate", "late", "jane")
+        report = node.ctl_text("migrate", "late", "jane")
+        assert "fetched 2 messages" in report, report
         assert len(account.folder(node.imap("jane"), "INBOX").messages) == 3
 
 
