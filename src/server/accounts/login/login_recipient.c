@@ -296,6 +296,8 @@ static enum err take_answer(struct flow *flow, struct store_txn *txn)
 			add_user(lookup, txn, answer->users[i].name);
 		return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
 	}
+	if (err == ERR_NOTFOUND && lookup->provided && answer->count == 1)
+		people_list_add(&lookup->users, answer->users->name);
 	if (err != ERR_NOTFOUND || lookup->provided)
 		return err;
 	if (!directory_backend_default(txn, &backend))
@@ -487,7 +489,9 @@ static const struct flow_table table =
 static void finish(struct flow *flow)
 {
 	struct lookup *lookup = flow->owner;
-	struct slice users = flow->err ? SLICE_NONE : buf_slice(&lookup->users);
+	bool has_users =
+		!flow->err || (flow->err == ERR_NOTFOUND && lookup->provided);
+	struct slice users = has_users ? buf_slice(&lookup->users) : SLICE_NONE;
 
 	if (lookup->provided)
 		lookup->provided(

@@ -85,8 +85,8 @@ typedef void login_recipient_provided(void *owner, enum err err,
 /*
  * For an address that the directory does not settle: asks only LDAP and PAM,
  * and creates the accounts that are missing. ERR_NOTFOUND also means that the
- * users live on the default backend, or that the address stays with its
- * account. ERR_STALE: the answer depends on settings that a majority lacks.
+ * user in `users` lives on the default backend, or that the address stays with
+ * its account. ERR_STALE: the answer depends on settings that a majority lacks.
  */
 void login_recipient_provide(struct server_loop *loop, struct slice address,
 			     login_recipient_provided *done, void *owner);

@@ -5,6 +5,7 @@
  */
 #include "server/protocols/lmtp/forward_route.h"
 
+#include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
 #include "server/accounts/recipient/recipient.h"
 
@@ -161,9 +162,16 @@ static void find_default(struct lookup *lookup)
 		return;
 	route->home = DIRECTORY_HOME_DEFAULT;
 	route->owners[0] = arena_slice(lookup->arena, name);
-	if (lookup->domain.len > 0)
-		route->owners[1] =
-			join(lookup->arena, name, SLICE_NONE, lookup->domain);
+	if (lookup->domain.len == 0)
+		return;
+	route->owners[1] =
+		join(lookup->arena, name, SLICE_NONE, lookup->domain);
+	if (is_plain(lookup->local) &&
+	    slice_find(lookup->local, '@') == lookup->local.len)
+		route->bare = arena_slice(lookup->arena, lookup->local);
+	if (user_names_default_domain(lookup->settings).len > 0 &&
+	    recipient_is_main_domain(lookup->settings, lookup->domain))
+		route->stored = route->bare;
 }
 
 void forward_route_find(const struct settings *settings, struct store_txn *txn,

@@ -18,8 +18,12 @@ struct forward_route {
 	 */
 	struct slice owners[FORWARD_OWNERS_MAX];
 	bool shared;
-	/* The address with the user's stored name; empty for unknown users. */
+	/*
+	 * The address with the user's stored name, to try if the backend does
+	 * not know the one that was given. It may be empty.
+	 */
 	struct slice stored;
+	struct slice bare; /* of an unknown user: the address without domain */
 };
 
 /*

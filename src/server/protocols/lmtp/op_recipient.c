@@ -42,10 +42,11 @@ struct recipient_op {
 	struct lmtp_link *link;
 	struct lmtp_ask_recipient *ask;
 	struct flow flow;
-	bool forwarded;     /* the forwarder answers the request */
-	bool needs_outside; /* LDAP and PAM must be asked first */
-	bool asked_outside; /* LDAP and PAM do not know the address */
-	bool asks_literal;  /* for the address in its alias domain */
+	bool forwarded;          /* the forwarder answers the request */
+	bool needs_outside;      /* LDAP and PAM must be asked first */
+	bool asked_outside;      /* LDAP and PAM do not know the address */
+	bool asks_literal;       /* for the address in its alias domain */
+	struct slice unrecorded; /* their user, who is on the default backend */
 
 	/* their answer, borrowed during TAKE_OUTSIDE */
 	struct slice users;
@@ -439,6 +440,9 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 	    found.alias.len > 0)
 		return expand(op, txn, &found);
 	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	if (route.home == DIRECTORY_HOME_DEFAULT &&
+	    slice_eq_nocase(op->unrecorded, route.owners[0]))
+		route.stored = route.bare;
 	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
 	    recipient_find_catch_all(txn, ask->address, &found))
 		ask->deferral = deferral_of(expand(op, txn, &found));
@@ -470,8 +474,13 @@ static struct flow_next take_outside(struct flow *flow)
 	struct recipient_op *op = flow->owner;
 	enum err err = flow->err;
 
-	if (err == ERR_NOTFOUND)
+	if (err == ERR_NOTFOUND) {
+		struct slice user;
+
+		if (people_list_next(&op->users, &user))
+			op->unrecorded = arena_slice(op->ask->ask.arena, user);
 		return flow_go(flow, LOOK_UP);
+	}
 	if (err == ERR_LIMIT)
 		op->ask->reply = "550 5.5.3 the address has too many members";
 	if (err == ERR_STALE)
