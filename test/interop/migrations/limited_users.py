@@ -245,6 +245,20 @@ def limits_stay_without_an_account_source():
 
 
 @test
+def networks_that_admit_the_node_are_not_dropped():
+    with Site() as old, new_node() as node, new_node(old.source()) as other:
+        old.fill("free")
+        old.change("free", "allow_nets = '127.0.0.0/8'")
+        for one in (node, other):
+            old.serve(one)
+        node.user(address("free"))
+        done = node.run_ctl("migrate", "user", address("free"))
+        assert done.returncode == 1 and "some networks" in done.stderr, done
+        migrate(node, "free", "--accept-wider-rights")
+        assert "some networks" not in migrate(other, "free")
+
+
+@test
 def limits_of_the_userdb_look_like_errors():
     with Site(continues=False) as old, new_node(old.source()) as node:
         old.fill("free", "nopop3", "inactive")

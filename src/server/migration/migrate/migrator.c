@@ -58,6 +58,7 @@ void migrator_end(struct migrator *migrator, enum migrator_outcome outcome)
 	migrator->ending = true;
 	migrator->result.outcome = outcome;
 	old_server_stop(&migrator->server);
+	old_server_stop(&migrator->limits.outside);
 	extras_stop(migrator->extras);
 	comparison_stop(migrator->comparison);
 	late_mail_stop(migrator->claim.search);
@@ -322,6 +323,7 @@ static void finish(struct flow *flow)
 	comparison_free(&migrator->comparison);
 	finding_set_fini(&migrator->findings);
 	old_server_fini(&migrator->server);
+	old_server_fini(&migrator->limits.outside);
 	adopt_op_fini(&migrator->op);
 	arena_fini(&migrator->limits.ask.answer.arena);
 	buf_fini(&migrator->limits.other_name);

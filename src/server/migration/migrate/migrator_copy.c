@@ -174,6 +174,7 @@ bool migrator_may_switch(struct migrator *migrator)
 	(void)migrator_read_end(migrator, &txn);
 	totals.losses += finding_set_report(&migrator->findings, NULL, NULL);
 	totals.losses += comparison_report(migrator->comparison, NULL, NULL);
+	wider += migrator->findings.counts[FINDING_WIDER][PULL_LOSS];
 	unchecked += migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS];
 	if (totals.losses > wider + unchecked && !migrator->request.accept_loss)
 		migrator_fail(migrator, ERR_CANNOT, MIGRATOR_NOT_ALL_COPIED);

@@ -114,6 +114,8 @@ struct migrator {
 		uint8_t unkept;  /* of those: the cluster must refuse them */
 		struct external_ask ask;
 		struct buf other_name;
+		struct old_server outside; /* a login from another network */
+		bool has_tried_outside;
 	} limits;
 
 	struct buf relayed_user; /* who is still on the backend; empty: none */
@@ -276,6 +278,9 @@ struct imap_dial_options migrator_login_for(const struct migrator *migrator,
 extern const struct flow_table migrator_prepare_logins;
 
 /* ---- migrator_limits.c ---- */
+
+/* After a pass: reports a limit to networks that the switch would lift. */
+extern const struct flow_table migrator_check_networks;
 
 /* After the extras: denies the user here what the old server denies. */
 extern const struct flow_table migrator_keep_limits;

@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/accounts/profile.h"
 #include "node/core/cluster_clock.h"
+#include "node/settings/source_settings.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/accounts/login/login_request.h"
 #include "server/migration/migrate/migrator_impl.h"
@@ -201,3 +202,89 @@ static const struct flow_step steps[] = {
 };
 
 const struct flow_table migrator_keep_limits = FLOW_TABLE("a migration", steps);
+
+/* ---- networks that admit this node ---- */
+
+enum {
+	LOG_IN_OUTSIDE,
+	JUDGE_OUTSIDE,
+	LOGGED_OUT
+};
+
+/* LDAP and PAM have no allow_nets. */
+static bool source_has_networks(struct migrator *migrator)
+{
+	struct store_txn *txn;
+	bool follows;
+
+	if (!source_settings_find_users(migrator->node->settings) ||
+	    !migrator_read(migrator, &txn))
+		return false;
+	follows = follows_source(migrator, txn);
+	(void)migrator_read_end(migrator, &txn);
+	return follows;
+}
+
+/* Dovecot takes a trusted proxy's word for the address of the client. */
+static struct flow_next log_in_outside(struct flow *flow)
+{
+	static const struct io_addr nowhere = {
+		.kind = IO_ADDR_IPV4,
+		.ip = { 203, 0, 113, 1 }, /* RFC 5737 */
+		.port = 1,
+	};
+	struct migrator *migrator = flow->owner;
+	struct imap_dial_options login;
+
+	if (migrator->request.shared || migrator->limits.has_tried_outside ||
+	    (migrator->limits.refused & PROTOCOL_IMAP) ||
+	    !pull_is_dovecot(migrator->pull) || source_has_networks(migrator) ||
+	    migrator_is_halted(migrator))
+		return migrator_go(migrator, FLOW_DONE);
+	migrator->limits.has_tried_outside = true;
+	login = migrator_login_for(migrator, migrator->user);
+	login.client = &nowhere;
+	return old_server_log_in(&migrator->limits.outside, flow, login,
+				 JUDGE_OUTSIDE);
+}
+
+static struct flow_next judge_outside(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	struct old_server *server = &migrator->limits.outside;
+
+	if (server->account == BACKEND_ACCOUNT_REFUSED ||
+	    (server->refused && migrator->request.password.len > 0))
+		finding_set_add(
+			&migrator->findings,
+			(struct finding){
+				.kind = FINDING_WIDER,
+				.severity = PULL_LOSS,
+				.cure = "keep allow_nets in an account source "
+					"(SQL, passwd-file or HTTP), or use "
+					"--accept-wider-rights" },
+			"%.*s admits this user only from some networks; here "
+			"the user could log in from any",
+			SLICE_FMT(migrator->backend.name));
+	else if (flow->err == ERR_UNAVAILABLE && !server->refused)
+		migrator_fail(migrator, flow->err, "cannot log in at %.*s: %s",
+			      SLICE_FMT(migrator->backend.name),
+			      server->reason);
+	return old_server_close(server, flow, LOGGED_OUT);
+}
+
+static struct flow_next logged_out(struct flow *flow)
+{
+	return migrator_go(flow->owner, FLOW_DONE);
+}
+
+static const struct flow_step network_steps[] = {
+	[LOG_IN_OUTSIDE] = { "log in from another network", log_in_outside,
+			     THEN(JUDGE_OUTSIDE), WAITS_LONG },
+	[JUDGE_OUTSIDE] = { "judge the answer", judge_outside, THEN(LOGGED_OUT),
+			    TAKES_ERRORS, WAITS_LONG },
+	[LOGGED_OUT] = { "go on", logged_out, THEN_END, TAKES_ERRORS },
+};
+
+const struct flow_table migrator_check_networks =
+	FLOW_TABLE("a migration", network_steps);

@@ -26,6 +26,7 @@ enum {
 	RECORD_INBOX,
 	OPEN_STORE,
 	COPY,
+	CHECK_NETWORKS,
 	JUDGE_COPY,
 	TIME_READERS,
 	HOLD,
@@ -141,7 +142,12 @@ static struct flow_next copy(struct flow *flow)
 	struct migrator *migrator = flow->owner;
 
 	MUST(migrator->hold == 0);
-	return flow_call(flow, &migrator_passes, JUDGE_COPY);
+	return flow_call(flow, &migrator_passes, CHECK_NETWORKS);
+}
+
+static struct flow_next check_networks(struct flow *flow)
+{
+	return flow_call(flow, &migrator_check_networks, JUDGE_COPY);
 }
 
 static struct flow_next judge_copy(struct flow *flow)
@@ -428,7 +434,9 @@ static const struct flow_step steps[] = {
 	[RECORD_INBOX] = { "record the INBOX's id", record_inbox,
 			   THEN(OPEN_STORE) },
 	[OPEN_STORE] = { "find what is staged", open_store, THEN(COPY) },
-	[COPY] = { "copy the tree", copy, THEN(JUDGE_COPY) },
+	[COPY] = { "copy the tree", copy, THEN(CHECK_NETWORKS) },
+	[CHECK_NETWORKS] = { "look for a limit to networks", check_networks,
+			     THEN(JUDGE_COPY) },
 	[JUDGE_COPY] = { "judge the copy", judge_copy,
 			 THEN(TIME_READERS, HOLD, COPY_EXTRAS) },
 	[TIME_READERS] = { "time the readers", time_readers, THEN(COPY) },

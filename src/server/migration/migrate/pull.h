@@ -209,6 +209,9 @@ uint32_t pull_marked_scripts(struct slice marks);
 /* After a pass with `late`: whether the INBOX was compared with a checksum. */
 bool pull_watches_top(const struct pull *pull);
 
+/* Whether the old server's capabilities are Dovecot's. */
+bool pull_is_dovecot(const struct pull *pull);
+
 /* Adds the error that `what` has happened in the old copy. */
 void pull_report_change(struct finding_set *findings, struct slice folder,
 			const char *what);

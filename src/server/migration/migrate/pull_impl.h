@@ -204,9 +204,6 @@ bool pull_can(const struct pull *pull, const char *capability);
 
 /* By the configuration, or by a capability that only Cyrus announces. */
 bool pull_is_cyrus(const struct pull *pull);
-
-/* By its capabilities. */
-bool pull_is_dovecot(const struct pull *pull);
 bool pull_has_rfc4314_rights(const struct pull *pull);
 
 /* Like source_name_map, for any folder that the connection's user sees. */
