@@ -22,9 +22,10 @@ struct cutover {
 	const struct ctl_invocation *line;
 	struct arena arena;
 
-	json_t *state;    /* the result of cutover.state */
-	json_t *backends; /* as backend.list has them */
-	json_t *given;    /* the names of --users; or NULL */
+	json_t *state;          /* the result of cutover.state */
+	json_t *backends;       /* as backend.list has them */
+	json_t *given;          /* the names of --users; or NULL */
+	bool is_given_outdated; /* at the start of the run */
 	/* Each user's place by its name, as cutover.locate has them. */
 	json_t *users;
 	json_t *unrecorded;    /* the default backend, by the names it serves */
@@ -40,7 +41,8 @@ struct cutover {
 	json_t *migrations;   /* those that have failed or have findings */
 	json_t *reported;     /* keys: warnings that were printed */
 	struct migrate_summary summary;
-	bool has_unknown; /* the outcome of a command */
+	bool has_unknown;       /* the outcome of a command */
+	bool has_refused_users; /* who have moved, and cannot be checked */
 };
 
 typedef enum cutover_state cutover_step(struct cutover *run);

@@ -111,6 +111,20 @@ static const char dovecot_24[] =
 	"}\n"
 	"acl_user = %{user}\n";
 
+/* PAM cannot look a user up without the password, and would refuse all. */
+static void add_passdbs(struct cutover *run, const char *text)
+{
+	bool has_pam = field_flag(cutover_settings(run), "pam");
+
+	for (struct slice rest = slice_str(text); rest.len > 0;) {
+		struct slice line = slice_cut(&rest, '\n');
+
+		if (!has_pam ||
+		    !slice_has_prefix(line, SLICE_LIT("  result_success")))
+			cutover_add_line(run, "%.*s", SLICE_FMT(line));
+	}
+}
+
 /* Adds " ADDRESS" for each IP address of a node, unless `out` has it. */
 static void add_addresses(const json_t *node, struct buf *out)
 {
@@ -144,11 +158,15 @@ static void add_trusted_networks(struct cutover *run, bool is_24)
 	FIELD_EACH (nodes, node)
 		if (!field_flag(node, "witness"))
 			add_addresses(node, &addresses);
-	if (addresses.len > 0)
-		cutover_add_line(run, "login_trusted_networks =%s%s",
-				 is_24 ? " $SET:login_trusted_networks"
-				       : " $login_trusted_networks",
-				 buf_cstr(&addresses));
+	if (addresses.len == 0) { /* a single node has no address */
+		cutover_add_line(run, "# Add the address from which the node "
+				      "connects: Dovecot logs it as rip.");
+		buf_add_str(&addresses, " 127.0.0.1 ::1");
+	}
+	cutover_add_line(run, "login_trusted_networks =%s%s",
+			 is_24 ? " $SET:login_trusted_networks"
+			       : " $login_trusted_networks",
+			 buf_cstr(&addresses));
 	buf_fini(&addresses);
 }
 
@@ -178,7 +196,7 @@ static void instruct_dovecot(struct cutover *run, bool is_24)
 			 "%s, and restart it. Let only the nodes reach these "
 			 "ports: LMTP has no login.",
 			 is_24 ? "2.4" : "2.3");
-	add_lines(run, is_24 ? dovecot_24 : dovecot_23);
+	add_passdbs(run, is_24 ? dovecot_24 : dovecot_23);
 	add_trusted_networks(run, is_24);
 	add_listener(run, "imap-login", "imap", 10143, &next);
 	add_listener(run, "lmtp", "lmtp", 10124, &next);
@@ -260,8 +278,9 @@ static const char *lmtp_transport(struct cutover *run)
 
 /*
  * A table of domains comes after every entry for a whole address, so mailing
- * lists keep their transports. Without the service "dovecot", mail that is
- * still routed there stays in the queue.
+ * lists keep their transports. It would take a local domain past its aliases.
+ * Without the service "dovecot", mail that is still routed there stays in the
+ * queue.
  */
 void cutover_instruct_postfix(struct cutover *run, json_t *domains)
 {
@@ -273,13 +292,21 @@ void cutover_instruct_postfix(struct cutover *run, json_t *domains)
 			      "balancer, see docs/postfix.md.");
 	cutover_add_line(run, "postconf -e 'virtual_transport = %s'",
 			 transport);
+	cutover_instruct(run,
+			 "If the users' domain is in `postconf "
+			 "mydestination`, also run this. Aliases and "
+			 ".forward files still apply. If lmtp.domains is "
+			 "set here, first add all of mydestination to it.");
+	add_lines(run, "postconf -e 'mailbox_transport = $virtual_transport'");
 	FIELD_EACH_KEY (domains, it)
 		buf_printf(&table, " %s=$virtual_transport",
 			   json_object_iter_key(it));
 	if (table.len > 0) {
 		cutover_instruct(run, "If `postconf transport_maps` is not "
 				      "empty, as with iRedMail, its tables "
-				      "override that. Put the domains first:");
+				      "override that. Put the domains first. "
+				      "Leave out those of mydestination, or "
+				      "mail for their aliases bounces:");
 		cutover_add_line(run,
 				 "postconf -e 'transport_maps = inline:{%s } "
 				 "'\"$(postconf -h transport_maps)\"",
@@ -289,9 +316,6 @@ void cutover_instruct_postfix(struct cutover *run, json_t *domains)
 			      "dovecot-lda, remove it. Mail that a table still "
 			      "sends there then waits in the queue:");
 	add_lines(run, "postconf -MX dovecot/unix");
-	cutover_instruct(run, "If the users' domain is in mydestination, with "
-			      "dovecot-lda or Dovecot's LMTP for local mail:");
-	add_lines(run, "postconf -e 'mailbox_transport = $virtual_transport'");
 	cutover_instruct(run, "Apply the changes:");
 	add_lines(run, "postfix reload");
 	buf_fini(&table);

@@ -296,7 +296,9 @@ static enum cutover_state check_mail(struct probing *probing, const char *mtas)
 	if (json_object_size(probing->domains) == 0 && run->unlisted)
 		return cutover_ask_for_users(run);
 	cutover_instruct_postfix(run, probing->domains);
-	run->next = "--mta HOST:25";
+	run->next = json_object_size(probing->domains) > 0
+			    ? "--mta HOST:25"
+			    : "--mta HOST:25 --probe-to ADDRESS";
 	return cutover_say(run, CUTOVER_TO_DO,
 			   "no probe has shown that the MTA delivers here");
 }

@@ -4,6 +4,7 @@
  */
 #include "base/digest.h"
 #include "cmd/cutover/cutover.h"
+#include "server/migration/migrate/migration_dial.h"
 
 #define BATCH_USERS 1000 /* of one command */
 
@@ -127,6 +128,15 @@ static bool has_failed(const struct cutover *run, const json_t *entry)
 	       !cutover_option(run, OPT_ACCEPT_LOSS);
 }
 
+/* The old server answers, but not for this user, who may be deleted there. */
+static bool is_refused(const json_t *entry)
+{
+	return !field_flag(entry, "shared") && !has_errors(entry) &&
+	       (field_is(entry, "outcome", "absent") ||
+		field_is(entry, "error", "AUTH") ||
+		strstr(ctl_text(entry, "text"), MIGRATION_DIAL_LIMITS));
+}
+
 static bool take_entry(struct cutover *run, json_t *entry, const char *verb,
 		       size_t *failed)
 {
@@ -134,6 +144,11 @@ static bool take_entry(struct cutover *run, json_t *entry, const char *verb,
 	bool fails = has_failed(run, entry);
 	const char *why = ctl_text(entry, "text");
 
+	if (fails && is_refused(entry) &&
+	    (strcmp(verb, "late") == 0 || strcmp(verb, "verify") == 0)) {
+		fails = !cutover_option(run, OPT_ACCEPT_UNCHECKED);
+		run->has_refused_users |= fails;
+	}
 	if (field_is(entry, "outcome", "absent"))
 		why = "the old server refuses the login";
 	if (*why)
@@ -281,7 +296,9 @@ static enum cutover_state report_unmoved(struct cutover *run,
 					 const json_t *names)
 {
 	cutover_instruct(run, "Repair what is reported above. If a user has no "
-			      "mail on the old server, run:");
+			      "mail on the old server, run these; the first "
+			      "only if `murderctl migrate list` has the user:");
+	cutover_add_line(run, "murderctl migrate abort USER");
 	cutover_add_line(run, "murderctl user set USER --local");
 	run->next = options_of_this_run(run);
 	return cutover_say(run, CUTOVER_FAILED,
@@ -327,8 +344,9 @@ enum cutover_state cutover_move_users(struct cutover *run)
 		return cutover_fail(run);
 	if (run->unlisted) {
 		state = cutover_ask_for_users(run);
-		run->next = arena_printf(&run->arena, "%s %s",
-					 options_of_this_run(run), run->next);
+		run->next = arena_printf(&run->arena, "%s%s%s",
+					 options_of_this_run(run),
+					 *run->next ? " " : "", run->next);
 		return state;
 	}
 	names = cutover_names_at(run->users, "old", "unsettled");
@@ -534,6 +552,15 @@ enum cutover_state cutover_move_shared(struct cutover *run)
 
 /* ---- the end ---- */
 
+static void instruct_refused(struct cutover *run)
+{
+	if (run->has_refused_users)
+		cutover_instruct(run,
+				 "If the users whom the old server refuses "
+				 "were deleted there, add "
+				 "--accept-unchecked.");
+}
+
 enum cutover_state cutover_fetch_late_mail(struct cutover *run)
 {
 	const json_t *entries;
@@ -563,6 +590,7 @@ enum cutover_state cutover_fetch_late_mail(struct cutover *run)
 	json_decref(result);
 	if (!ok)
 		return cutover_fail(run);
+	instruct_refused(run);
 	if (failed > 0)
 		return cutover_say(run, CUTOVER_FAILED,
 				   "that of %zu users or folders cannot be "
@@ -596,6 +624,7 @@ enum cutover_state cutover_verify(struct cutover *run)
 	cutover_instruct(run, "Repair the errors above. If they are changes "
 			      "that were made here on purpose, add "
 			      "--accept-loss.");
+	instruct_refused(run);
 	return cutover_say(run, CUTOVER_FAILED,
 			   "%zu of %zu users differ or cannot be compared",
 			   failed, count);

@@ -7,6 +7,7 @@
 #include "server/accounts/foreign/move_guard.h"
 
 #define BACKEND_NAME "old"
+#define NOTE_SESSIONS "sessions" /* a login for a user has been checked */
 
 /* Users for whom a login is tried. The old server may refuse some. */
 #define CHECKED_USERS_MAX 5
@@ -132,6 +133,13 @@ static const char *missing_options(struct cutover *run, const json_t *backend)
 		has_login ? "" : " --user NAME");
 }
 
+/* Whether a login must also work as it does for a relayed session. */
+static bool needs_session(const struct cutover *run)
+{
+	return !cutover_option(run, OPT_ACCEPT_UNCHECKED) &&
+	       (changes_backend(run) || !*cutover_note(run, NOTE_SESSIONS));
+}
+
 /* Returns NULL, or what the check has found. */
 static const char *check_login(struct cutover *run, const char *name,
 			       const char *user)
@@ -152,6 +160,14 @@ static const char *check_login(struct cutover *run, const char *name,
 					     protocols[i], name,
 					     ctl_text(verdict, "text"));
 	}
+	if (!fault && field_flag(backend, "limited") && needs_session(run))
+		fault = arena_printf(
+			&run->arena,
+			"--imap %s: only a migration can log in for users such "
+			"as %s, so sessions would fail; with PAM or LDAP, "
+			"remove `result_success` from the proxy user's passdb; "
+			"if those users have limits, add --accept-unchecked",
+			name, user);
 	json_decref(result);
 	return fault;
 }
@@ -172,6 +188,9 @@ static const char *check_backend(struct cutover *run, const json_t *backend)
 				    json_string_value(json_array_get(
 					    users, i * count / tries)));
 	json_decref(users);
+	if (count > 0 &&
+	    !cutover_set_note(run, NOTE_SESSIONS, fault ? "" : "yes"))
+		return run->error;
 	return fault;
 }
 
@@ -260,6 +279,10 @@ enum cutover_state cutover_assign_users(struct cutover *run)
 	json_decref(names);
 	if (!ok)
 		return cutover_fail(run);
+	/* Nothing else shows that ann@example.org is the user ann there. */
+	if (!cutover_is_dry(run) &&
+	    !field_flag(cutover_settings(run), "has_source"))
+		cutover_record_users(run);
 	if (failed == 0)
 		return cutover_say(run, CUTOVER_DONE,
 				   "no account here hides mail on the old "

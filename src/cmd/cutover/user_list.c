@@ -3,13 +3,18 @@
  * account source, together with all whom the cluster knows to be unmoved.
  */
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 #include "cmd/cutover/cutover.h"
+#include "io/clock.h"
 #include "server/admin/backends/admin_cutover.h"
 
 #define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
+#define LIST_AGE_MAX_S 3600 /* of --users, if it alone decides on the end */
+#define LIST_SYSTEM_USERS \
+	"getent passwd | awk -F: '$3 >= 1000 && $3 != 65534 { print $1 }'"
 #define RECORDS_PER_PROGRESS 1000
 #define USER_NAME_MAX 255 /* bytes */
 
@@ -32,6 +37,15 @@ static size_t parse_names(struct slice text, json_t *names)
 	return 0;
 }
 
+static bool is_outdated(const char *path)
+{
+	int64_t now_s = (int64_t)(clock_wall_ms(io_clock()) / 1000);
+	struct stat status;
+
+	return strcmp(path, "-") != 0 && stat(path, &status) == 0 &&
+	       now_s - status.st_mtime > LIST_AGE_MAX_S;
+}
+
 bool cutover_read_users(struct cutover *run)
 {
 	const char *path = cutover_option(run, OPT_CUTOVER_USERS);
@@ -42,6 +56,7 @@ bool cutover_read_users(struct cutover *run)
 	if (!path)
 		return true;
 	run->given = json_array();
+	run->is_given_outdated = is_outdated(path);
 	why = ctl_read_user_file(path, &text);
 	bad_line = why ? 0 : parse_names(buf_slice(&text), run->given);
 	if (bad_line > 0)
@@ -155,13 +170,32 @@ static bool add_known_users(struct cutover *run, json_t *names)
 }
 
 /*
- * Without a default backend, the cluster knows where each user lives. With one,
- * the end of the move also asks the source, in case --users is out of date.
+ * Returns NULL, or why users may be missing. --users lacks those who were
+ * created later, so the end of the move also needs the source, or a new file.
  */
+static const char *add_default_users(struct cutover *run, json_t *names)
+{
+	if (!run->given) {
+		const char *why = add_source_users(run, names);
+
+		return !why && field_flag(cutover_settings(run),
+					  "omits_inactive")
+			       ? "sql.iterate_query leaves out inactive users"
+			       : why;
+	}
+	if (!cutover_option(run, OPT_CUTOVER_FINISH))
+		return NULL;
+	if (field_flag(cutover_settings(run), "lists_users"))
+		return add_source_users(run, names);
+	return run->is_given_outdated
+		       ? "the file of --users is more than an hour old"
+		       : NULL;
+}
+
+/* Without a default backend, the cluster knows where each user lives. */
 bool cutover_list_users(struct cutover *run)
 {
 	json_t *names;
-	const char *why = NULL;
 
 	if (run->has_listed_users)
 		return true;
@@ -170,17 +204,18 @@ bool cutover_list_users(struct cutover *run)
 	run->users = json_object();
 	run->located = json_array();
 	names = run->given ? json_copy(run->given) : json_array();
-	if (has_default_backend(run) &&
-	    (!run->given || cutover_option(run, OPT_CUTOVER_FINISH)))
-		why = add_source_users(run, names);
-	run->unlisted = run->given ? NULL : why;
+	run->unlisted =
+		has_default_backend(run) ? add_default_users(run, names) : NULL;
 	run->has_listed_users = add_known_users(run, names) &&
 				cutover_locate(run, names, false, run->users);
 	json_decref(names);
 	return run->has_listed_users;
 }
 
-/* A name that is refused here is reported by its migration. */
+/*
+ * A name that is refused here is reported by its migration. Another run may
+ * have moved a user since the list was made.
+ */
 void cutover_record_users(struct cutover *run)
 {
 	size_t count = json_object_size(run->unrecorded);
@@ -189,10 +224,11 @@ void cutover_record_users(struct cutover *run)
 	FIELD_EACH_KEY (run->unrecorded, it) {
 		const char *name = json_object_iter_key(it);
 
-		json_decref(cutover_request(
-			run, "user.set",
-			FIELDS("name", name, "backend",
-			       ctl_text(run->unrecorded, name))));
+		json_decref(
+			cutover_request(run, "user.set",
+					FIELDS("name", name, "backend",
+					       ctl_text(run->unrecorded, name),
+					       "only-unknown", "yes")));
 		if (++done % RECORDS_PER_PROGRESS == 0)
 			cutover_progress(run, "recorded %zu of %zu users", done,
 					 count);
@@ -202,10 +238,30 @@ void cutover_record_users(struct cutover *run)
 
 enum cutover_state cutover_ask_for_users(struct cutover *run)
 {
-	cutover_instruct(run, "List the old server's users, one on each line, "
-			      "and copy the file here. On Dovecot:");
-	cutover_add_line(run, "doveadm user '*' >users.txt");
-	run->next = "--users users.txt";
+	const json_t *settings = cutover_settings(run);
+
+	run->next = "";
+	if (run->given && field_flag(settings, "lists_users")) {
+		cutover_instruct(run, "Repair the account source, which may "
+				      "have users whom --users lacks. Check it "
+				      "with:");
+		cutover_add_line(run, "murderctl source users");
+	} else if (field_flag(settings, "omits_inactive")) {
+		cutover_instruct(run, "Remove the test of `active` from "
+				      "sql.iterate_query, so that inactive "
+				      "users move too. Then, on each node:");
+		cutover_add_line(run, "murderctl reload");
+	} else {
+		cutover_instruct(run, "List the old server's users, one on "
+				      "each line, and copy the file here. On "
+				      "Dovecot's machine:");
+		cutover_add_line(run, "%s >users.txt",
+				 field_flag(settings, "pam")
+					 ? LIST_SYSTEM_USERS
+					 : "doveadm user '*'");
+		if (!run->given)
+			run->next = "--users users.txt";
+	}
 	return cutover_say(run, CUTOVER_TO_DO, "the users are not known: %s",
 			   run->unlisted);
 }

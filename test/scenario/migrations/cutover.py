@@ -7,6 +7,7 @@ real programs.
 
 import contextlib
 import imaplib
+import os
 import poplib
 from pathlib import Path
 
@@ -16,6 +17,7 @@ import mta_client
 from fake_mta import Mta
 from murder import PASSWORD, message, ok
 from polling import until
+from source_site import Sqlite, section
 
 test = murder.Tests()
 GUARD = 'migrate.old_server = "dovecot-2.3";'
@@ -153,6 +155,12 @@ def passwd_file(old, *users):
     return f'passwd_file.path = "{path}";'
 
 
+def users_file(old, user):
+    path = Path(old.folder, "users.txt")
+    path.write_text(user)
+    return str(path)
+
+
 @test
 def users_of_a_source_are_not_overlooked():
     with old_server() as old, murder.Node(
@@ -169,6 +177,99 @@ def users_of_a_source_are_not_overlooked():
         assert answer["next"] == "murderctl cutover --move", answer
         assert cutover(node, "--finish", "--users", "-", stdin=JANE)["finished"]
         assert [count(node, user) for user in (JANE, JOHN, KIM)] == [1, 1, 1]
+
+
+@test
+def the_end_needs_a_current_list_of_users():
+    with old_server() as old:
+        users = users_file(old, JANE)
+        os.utime(users, (0, 0))
+        words = ("--finish", "--mta", "none", "--no-password", "--users", users)
+        with murder.Node(settings=GUARD) as node:
+            answer = cutover(node, *old.options, *words, stdin="secret\n",
+                             status=1)
+            assert "an hour old" in answer["steps"][5]["text"], answer
+            os.utime(users)
+            assert cutover(node, *words)["finished"]
+        with murder.Node(settings=GUARD + passwd_file(old, JANE, JOHN)) as node:
+            Path(old.folder, "passwd").write_text("")
+            assert cutover(node, *old.options, *words, stdin="secret\n",
+                           status=1)["at"] == ("users", "to_do")
+            passwd_file(old, JANE, JOHN)
+            until(lambda: node.try_ctl("cutover", *words)[0] == 0,
+                  node.diagnosis)
+            assert count(node, JOHN) == 1
+
+
+@test
+def a_list_without_inactive_users_is_not_taken():
+    """PostfixAdmin's manual has this iterate_query."""
+    with old_server() as old:
+        database = Sqlite(Path(old.folder, "panel.db"))
+        database.run("CREATE TABLE box (name, active); INSERT INTO box VALUES "
+                     f"('{JANE}', 1), ('{JOHN}', 0);")
+        row = " FROM box WHERE name = '%u'"
+        with murder.Node(settings=GUARD + section(
+                "sql", **database.connection,
+                user_query="SELECT 1 AS uid" + row,
+                password_query="SELECT '{PLAIN}x' AS password" + row,
+                iterate_query="SELECT name AS user FROM box WHERE active"
+        )) as node:
+            answer = cutover(node, *old.options, "--mta", "none", "--finish",
+                             stdin="secret\n", status=1)
+            assert "inactive" in answer["steps"][5]["text"], answer
+            config = Path(node.config)
+            config.write_text(config.read_text().replace(" WHERE active", ""))
+            node.ctl("reload")
+            answer = cutover(node, "--finish")
+            assert "all 2" in answer["steps"][5]["text"], answer
+
+
+@test
+def a_user_whom_another_run_has_moved_stays_here():
+    class Meanwhile(Mta):
+        def extend(self, mail):
+            node.ctl("migrate", "user", "lee")
+            super().extend(mail)
+
+    with old_server() as old, murder.Node(
+            settings=GUARD + passwd_file(old, JANE, "lee")) as node:
+        old.user("lee")
+        answer = cutover(node, *old.options, "--mta", Meanwhile(node).address,
+                         "--move", stdin="secret\n")
+        assert "UIDVALIDITY" not in str(answer), answer
+        assert deliver(node, "lee", 1) == 250
+        assert (count(node, "lee"), count(old, "lee")) == (1, 0)
+
+
+@test
+def a_user_who_was_deleted_there_does_not_block_the_end():
+    with old_server() as old, murder.Node(
+            settings=GUARD + passwd_file(old, JANE, JOHN)) as node:
+        cutover(node, *old.options, "--mta", "none", "--move", stdin="secret\n")
+        old.ctl("user", "remove", JOHN, "--yes")
+        assert deliver(old, JANE, 2) == 250
+        answer = cutover(node, "--finish", status=1)
+        assert "--accept-unchecked" in answer["instructions"][-1]["text"]
+        assert cutover(node, "--finish", "--accept-unchecked")["finished"]
+        assert [count(node, user) for user in (JANE, JOHN)] == [2, 1]
+
+
+@test
+def mail_reaches_old_users_whose_names_have_no_domain():
+    """Only default_domain, a source or a record shows who is meant."""
+    with old_server() as old:
+        old.user("lee")
+        old.ctl("domain", "add", "example.com")
+        for number, (settings, words) in enumerate((
+                ('default_domain = "example.com";', ()),
+                (passwd_file(old, "lee"), ()), ("", ("--users", users_file(
+                    old, "lee"))))):
+            with murder.Node(settings=GUARD + settings) as node:
+                cutover(node, *old.options, *words, stdin="secret\n")
+                assert deliver(node, "lee@example.com", number) == 250
+                assert deliver(node, "max@example.com", number) == 550
+        assert count(old, "lee") == 3
 
 
 @test

@@ -169,7 +169,10 @@ static void await_group(struct admin_call *call)
 		propose(call);
 }
 
-/* A user who exists only on the backend gets a record here. */
+/*
+ * A user who exists only on the backend gets a record here. With "only-unknown"
+ * other users stay where they are.
+ */
 static void assign(struct admin_call *call)
 {
 	struct slice name = admin_text_or_none(call, "backend");
@@ -181,11 +184,13 @@ static void assign(struct admin_call *call)
 			   "backend \"%.*s\" does not exist; see `murderctl "
 			   "backend list`",
 			   SLICE_FMT(name));
-	else if (user_names_resolve(call->node->settings, call->txn,
-				    admin_name(call), &user))
-		admin_user_name_find(call, await_group);
-	else
+	else if (!user_names_resolve(call->node->settings, call->txn,
+				     admin_name(call), &user))
 		admin_user_name_new(call, propose);
+	else if (admin_given(call, "only-unknown"))
+		admin_done(call);
+	else
+		admin_user_name_find(call, await_group);
 }
 
 static bool changes_account(const struct admin_call *call)

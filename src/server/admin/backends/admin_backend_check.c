@@ -127,8 +127,9 @@ static void end_if_done(struct admin_call *call)
 				    "imap", verdict_json(&probe->imap), "lmtp",
 				    verdict_json(&probe->lmtp), "pop3",
 				    greeting_json(&probe->pop3), "sieve",
-				    greeting_json(&probe->sieve),
-				    "dovecot_lines", lines_json(probe)));
+				    greeting_json(&probe->sieve), "limited",
+				    probe->is_bypassed, "dovecot_lines",
+				    lines_json(probe)));
 	}
 	admin_ok(call, FIELDS("backends", items, "failed", failed));
 }

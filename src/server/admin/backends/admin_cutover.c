@@ -11,6 +11,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/foreign/route.h"
+#include "server/admin/sources/source_listing.h"
 
 static bool has_setting(struct store_txn *txn, const char *name)
 {
@@ -75,6 +76,7 @@ static json_t *nodes_json(const struct node *node, struct store_txn *txn)
 static json_t *settings_json(const struct settings *settings)
 {
 	struct slice domain = user_names_default_domain(settings);
+	const char *query = settings->sources.sql.iterate_query;
 	json_t *lmtp = json_array();
 
 	for (unsigned i = 0; i < settings->lmtp.count; i++)
@@ -87,7 +89,11 @@ static json_t *settings_json(const struct settings *settings)
 		"pop3",
 		json_boolean(settings->pop3.count + settings->pop3s.count > 0),
 		"sieve", json_boolean(settings->managesieve.count > 0),
-		"has_source", login_settings_are_external(settings));
+		"has_source", login_settings_are_external(settings),
+		"lists_users", json_boolean(!source_listing_obstacle(settings)),
+		"omits_inactive",
+		json_boolean(query && strcasestr(query, "active")), "pam",
+		json_boolean(settings->pam.service != NULL));
 }
 
 void admin_cutover_state(struct admin_call *call)
