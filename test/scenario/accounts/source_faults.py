@@ -18,6 +18,7 @@ from accounts.pam import LATER, WRONG, login
 from commands.troubles import await_trouble, await_well
 from ldap_server import Directory
 from login_client import events
+from mta_client import Auth
 from murder import PASSWORD
 from polling import throughout, until
 from source_site import configure, deliver, hashed, section, session
@@ -254,6 +255,36 @@ def a_user_query_that_finds_no_user_makes_no_password_wrong():
         assert login(node, users[0]) == WRONG
         db.run("UPDATE account SET quota = 1")
         assert login(node, users[1]) == LATER
+
+
+@test
+def one_query_does_not_vouch_for_the_other():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users = [db.add(name) for name in "abc"]
+        configure(node, db.settings(
+            password_query=("SELECT password FROM account "
+                            "WHERE email = '%u' AND active"),
+            user_query=("SELECT 1 FROM account "
+                        "WHERE email = '%u' AND quota = 0")))
+        assert {deliver(node, user) for user in users} == {250}
+        db.run("UPDATE account SET quota = 1")
+        assert Auth(node.auth_port).plain(users[0]).startswith("OK")
+        assert deliver(node, users[1]) == 451
+        db.run("UPDATE account SET quota = 0")
+        assert {login(node, user) for user in users} == {"OK"}
+        await_well(node)
+
+        db.set(users[0], "active = 0")
+        assert login(node, users[0]) == WRONG
+        db.run("UPDATE account SET active = 0")
+        assert (deliver(node, users[1]), login(node, users[1])) == (250, LATER)
+        assert "known users" in await_trouble(node, "sql")["problem"]
+        db.run("UPDATE account SET active = 1")
+        await_well(node)
+        assert deliver(node, db.add("stays")) == 250
+        db.run("DELETE FROM account WHERE email NOT LIKE 'stays%'")
+        assert login(node, users[1]) == WRONG
 
 
 def check_mass_disappearance(node, kind, users, remove, restore):

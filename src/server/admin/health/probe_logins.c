@@ -167,11 +167,14 @@ static enum source_result ask_server(const struct visit *visit, unsigned server,
 	const struct source_driver *source = visit->driver;
 	struct source_link link = { .state = NULL };
 	enum source_result result = source_lookup(source, &link, server, job);
+	bool checks_logins =
+		source == &source_sql && known_users_have_logins(&visit->known);
 	struct known_user found;
 
 	if (job->answer.err == ERR_NOTFOUND &&
-	    (source->needs_password ? visit->servers[server].was_empty
-				    : job->question.password.len == 0) &&
+	    (source->needs_password
+		     ? visit->servers[server].was_empty
+		     : job->question.password.len == 0 || checks_logins) &&
 	    known_users_suffice(&visit->known, source, job->settings))
 		result = known_users_confirm(&visit->known, source, &link, job,
 					     &found);
