@@ -9,10 +9,11 @@ import itertools
 import random
 import re
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
 from accounts.pam import login
 from imap_client import literal
-from polling import until
+from polling import throughout, until
 from source_site import configure, section, session
 
 SCHEMA = """
@@ -206,6 +207,21 @@ class Story:
             if not person.active:
                 self.toggle(person)
         until(is_served, self.history)
+
+
+def check_stop(node, database, endless_query):
+    """A query that reached its timeout would be in the log."""
+    panel = Panel(database, lists=False)
+    configure(node, panel.settings.replace('"30s"', '"1m"')
+              + section("sql", iterate_query=endless_query))
+    with ThreadPoolExecutor(1) as pool:
+        listing = pool.submit(node.run_ctl, "source", "users")
+        for _ in throughout(2):
+            assert not listing.done(), listing.result()
+        node.stop()
+        assert listing.result().returncode
+    assert "sql.iterate_query:" not in node.log_text()
+    node.start()
 
 
 def check_story(nodes, database, seed, steps):

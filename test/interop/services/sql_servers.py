@@ -186,6 +186,15 @@ def postgresql():
         check_postgresql_ids(node, db)
 
 
+@test
+def a_stop_does_not_wait_for_a_listing():
+    for kind, driver, sleep in ((databases.MariaDB, "mysql", "SLEEP"),
+                                (databases.PostgreSQL, "pgsql", "pg_sleep")):
+        with kind(murder.free_port()) as server, source_site.new_node() as node:
+            panel_site.check_stop(node, Remote(node, server, driver, ""),
+                                  f"SELECT {sleep}(600) AS username")
+
+
 # The same conditions: root, and the packages of Debian 12.
 if reason := dovecot_server.missing():
     print("ok all # SKIP " + reason)
