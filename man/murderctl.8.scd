@@ -664,6 +664,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
 	*last_login* (seconds since 1970). What is unknown or not set is null.
+	*has_account* is false for a user of a source who has no account yet.
 
 *user test* _name_
 	Look a name or an address up as a login and as a recipient, and show each step:
@@ -693,7 +694,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *source users*
 	List the users of LDAP, *sql.iterate_query* and the passwd-file, with or without
-	an account. It fails if a source cannot list its users. A command that names
+	an account. It fails if a source cannot list its users. A command that changes
 	one of them creates the account, except for a dry run, *user remove* and
 	*user rename*.
 

@@ -159,6 +159,8 @@ static void print_identity(const json_t *user)
 		ctl_show(user, "mail group {#group} on {list:nodes}\n");
 	else if (*ctl_text(user, "backend"))
 		ctl_show(user, "backend {backend}\n");
+	else if (json_is_false(json_object_get(user, "has_account")))
+		puts("no account yet; a login or a message creates it");
 	else
 		puts("a server that is not in `murderctl backend list`");
 	show_if_set(user, "aliases:     {list:aliases}\n");

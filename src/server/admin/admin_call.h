@@ -93,6 +93,7 @@ struct admin_call {
 	/* Of admin_user_name_find. Its keys last as long as that transaction.
 	 */
 	struct directory_user user;
+	struct slice source_user; /* whom it has found without an account */
 	struct admin_view *view;
 	struct admin_hunt *hunt;
 	admin_step *fini; /* frees what the state points to; may be NULL */

@@ -10,13 +10,16 @@
 #include "cluster/access/access.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/mailboxes/name_rules.h"
+#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node_read.h"
 #include "node/settings/login_settings.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/login/login_account.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_name.h"
+#include "server/admin/admin_command.h"
 #include "server/admin/admin_preview.h"
 
 static void begin(struct admin_call *call, admin_step *step, admin_step *next)
@@ -42,7 +45,8 @@ struct provision {
 
 enum {
 	ASK,
-	CREATE
+	CREATE,
+	FOLLOWED
 };
 
 static enum err find_missing(struct flow *flow, struct store_txn *txn)
@@ -79,6 +83,37 @@ static void created(void *flow)
 	flow_resume(flow, ERR_NONE);
 }
 
+/* ERR_EXISTS: an account may be the user's under another name. */
+static enum err find_former(struct flow *flow, struct store_txn *txn)
+{
+	const struct provision *provision = flow->owner;
+
+	return login_follower_is_needed(flow->node, txn, &provision->found.user)
+		       ? ERR_EXISTS
+		       : ERR_NONE;
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	struct provision *provision = flow->owner;
+
+	if (flow_read(flow, 0, find_former) != ERR_EXISTS)
+		return flow_go(flow, FOLLOWED);
+	return login_follower_await(flow, &provision->found.user, FOLLOWED);
+}
+
+/* find_user shows a user without an account as a new account would be. */
+static struct flow_next followed(struct flow *flow)
+{
+	struct provision *provision = flow->owner;
+
+	if (flow->err && flow->err != ERR_INUSE)
+		return flow_end(flow, flow->err);
+	if (!flow->err)
+		provision->call->source_user = provision->found.user.name;
+	return flow_go(flow, ASK);
+}
+
 static struct flow_next create(struct flow *flow)
 {
 	struct provision *provision = flow->owner;
@@ -87,6 +122,8 @@ static struct flow_next create(struct flow *flow)
 		return flow_end(flow, flow->err);
 	if (provision->found.user.name.len == 0)
 		return flow_go(flow, ASK);
+	if (provision->call->command->flags & ADMIN_READS)
+		return follow(flow);
 	login_account_create(flow->node, flow->loop, &provision->found.user,
 			     created, flow);
 	return flow_wait(ASK);
@@ -94,7 +131,9 @@ static struct flow_next create(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[ASK] = { "ask the account sources", ask, THEN(CREATE), WAITS_LONG },
-	[CREATE] = { "create the account", create, THEN(ASK), TAKES_ERRORS },
+	[CREATE] = { "create the account", create, THEN(ASK, FOLLOWED),
+		     TAKES_ERRORS, WAITS_LONG },
+	[FOLLOWED] = { "go on without one", followed, THEN(ASK), TAKES_ERRORS },
 };
 
 static const struct flow_table table =
@@ -138,6 +177,18 @@ void admin_user_name_provide(struct admin_call *call, struct slice names,
 
 /* ---- a user who exists ---- */
 
+static bool stand_in(struct admin_call *call)
+{
+	struct directory_backend backend;
+
+	call->user = (struct directory_user){ .name = call->source_user,
+					      .id = ADMIN_NO_ACCOUNT,
+					      .enabled = true };
+	return call->source_user.len > 0 &&
+	       directory_user_home(call->txn, call->source_user, &backend) ==
+		       DIRECTORY_HOME_NONE;
+}
+
 static void find_user(struct admin_call *call)
 {
 	struct directory_user *user = &call->user;
@@ -149,7 +200,9 @@ static void find_user(struct admin_call *call)
 	if (!directory_user_find(call->txn, typed, user) &&
 	    !auth_user_prepare(typed, prepared))
 		typed = buf_slice(prepared);
-	if (!user_names_resolve(call->node->settings, call->txn, typed, user) ||
+	if ((!user_names_resolve(call->node->settings, call->txn, typed,
+				 user) &&
+	     !stand_in(call)) ||
 	    (id != 0 && id != user->id)) {
 		admin_fail(call, ERR_NOTFOUND, "user \"%.*s\" does not exist",
 			   SLICE_FMT(typed));

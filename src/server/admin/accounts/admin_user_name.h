@@ -6,11 +6,14 @@
 
 #include "server/admin/admin_call.h"
 
+#define ADMIN_NO_ACCOUNT ((uint64_t)INT64_MAX) /* no row has this user id */
+
 /*
  * Replaces the argument by the stored spelling of that user, then continues at
  * `next` with call->user and call->txn. The call fails if there is no such
  * user, or if the name could mean either of two users. A user of an account
- * source gets an account first, except in a preview.
+ * source gets an account first, except in a preview. For a command that only
+ * reads, that user has the id ADMIN_NO_ACCOUNT instead.
  */
 void admin_user_name_find(struct admin_call *call, admin_step *next);
 

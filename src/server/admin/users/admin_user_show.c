@@ -5,6 +5,7 @@
  */
 #include "node/core/usage_read.h"
 #include "server/admin/accounts/admin_quota.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/users/user_report.h"
 
@@ -45,5 +46,12 @@ void admin_user_show(struct admin_call *call)
 	struct show *show = admin_new_state(call, sizeof(*show), NULL);
 
 	show->report = admin_keep(call, user_report(call->txn, &call->user));
-	admin_read_usage(call, &show->read, &show->usage, usage_known);
+	field_set(show->report, "has_account",
+		  json_boolean(call->user.id != ADMIN_NO_ACCOUNT));
+	if (call->user.id != ADMIN_NO_ACCOUNT) {
+		admin_read_usage(call, &show->read, &show->usage, usage_known);
+		return;
+	}
+	show->read.owner = call;
+	usage_known(&show->read);
 }
