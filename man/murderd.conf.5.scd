@@ -649,9 +649,10 @@ fields, which are those of Dovecot.
 
 *sql.identity_query*
 	Returns the column _account_id_ for a user, also for an inactive one whom the
-	other queries do not find. It only binds an account that has mail, as after a
-	migration, so that the same person gets that mail when reactivated. It admits
-	no login and no delivery. Default: none.
+	other queries do not find. It binds an account that has mail, as after a
+	migration, so that the same person gets that mail when reactivated. It also
+	tells an inactive user from a deleted or renamed one. It admits no login and
+	no delivery. Default: none.
 
 *sql.iterate_query*
 	Lists all users, also inactive ones, in the column _user_, or _username_ and
@@ -717,7 +718,8 @@ fields, which are those of Dovecot.
 
 *sources.retire_after*
 	Remove an account whose user has been in no source for this long. With SQL it
-	needs *sql.iterate_query*. It does not work with
+	needs *sql.iterate_query*, and if that has a WHERE clause, *sql.identity_query*.
+	It does not work with
 	*http_lookup.user_url* or PAM, and implies *sources.follow*. From "0s" (never) to "3650d". Default: "0s".
 
 # PAM

@@ -273,6 +273,11 @@ void source_settings_check(const struct settings_sources *sources,
 		fault(arg, "sources.retire_after",
 		      "needs sql.iterate_query, so that inactive and renamed "
 		      "users keep their mail");
+	if (sources->retire_ms != 0 && sql->iterate_query &&
+	    !sql->identity_query && strcasestr(sql->iterate_query, "WHERE"))
+		fault(arg, "sources.retire_after",
+		      "would remove inactive users whom sql.iterate_query "
+		      "leaves out; drop its WHERE, or set sql.identity_query");
 	if (sources->retire_ms != 0 && sources->http.user_urls.count > 0)
 		fault(arg, "sources.retire_after",
 		      "cannot be used with http_lookup.user_url, whose renamed "

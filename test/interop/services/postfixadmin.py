@@ -131,6 +131,8 @@ def converted(old):
     text, count = re.subn(r'(?m)^sql.user_query = "SELECT ',
                           r"\g<0>created AS account_id, ", text)
     assert count == 1, text
+    text = re.sub(r"(?m)^sql.iterate_query = .*", "", text) + re.search(
+        r"```text\n(sql.iterate_query.*?)```", PAGE, re.S)[1]
     return re.sub(r"(?m)^((listen|tls)\.\w+|user|login\.delay) = .*", "", text)
 
 
@@ -258,6 +260,18 @@ def use(nodes, mta, rspamd, user):
     until(lambda: rcpt_of_large_message(mta, user) == 250, interval=1)
 
 
+def follow(db, node):
+    until(lambda: node.run_ctl("source", "reconcile").returncode == 0)
+    panel("mailbox", "delete", "kim@example.org")
+    db.run("UPDATE mailbox SET username = 'leo@example.org' "
+           "WHERE username = 'lee@example.org'")
+    node.ctl("source", "reconcile")
+    assert [user["name"] for user in node.ctl("user", "list", "--gone")[
+        "users"]] == [JANE, "kim@example.org"]
+    client = session(node, "leo@example.org", "changed-in-Roundcube")
+    assert ok(client.select()) == [b"1"]
+
+
 def contents(db):
     return db.run("CHECKSUM TABLE " + ",".join(db.run("SHOW TABLES").split()))
 
@@ -289,6 +303,7 @@ def the_site_moves_and_survives_the_death_of_a_node():
                 panel("mailbox", "update", JANE, "--active", "0")
                 assert client.readline().startswith(b"* BYE")
                 assert not session(nodes[1], JANE)
+                follow(db, nodes[1])
 
 
 if balancer.TOP not in os.environ and not dovecot_server.missing():

@@ -9,11 +9,12 @@ from pathlib import Path
 import cluster
 import murder
 import source_site
-from accounts.pam import LATER, login
+from accounts.pam import LATER, WRONG, login
 from api_client import Api, new_token, with_api
 from commands.troubles import await_trouble, await_well
 from ldap_server import Directory
-from panel_site import Panel, check_story, salted, send, share, subjects
+from panel_site import (Panel, check_stop, check_story, salted, send, share,
+                        subjects)
 from polling import outlast, until
 from source_site import accounts, configure, deliver, section, session
 from users_site import refused
@@ -21,6 +22,8 @@ from users_site import refused
 test = murder.Tests()
 
 RETIRE = 'sources.retire_after = "1s";\n'
+IDENTITY = section("sql", identity_query=(
+    "SELECT created AS account_id FROM mailbox WHERE username = '%u'"))
 
 
 def database(node):
@@ -39,6 +42,11 @@ def site(*names, lists=True, settings="", pause_ms=3_600_000):
         for name in names:
             assert send(node, panel.add(name), name) == 250
         yield node, panel
+
+
+def listing_only_active(panel):
+    """As the query of PostfixAdmin's manual does."""
+    return panel.settings.replace('mailbox"', 'mailbox WHERE active = 1"')
 
 
 def reconcile(node, *options):
@@ -146,6 +154,51 @@ def a_later_twin_does_not_inherit_an_inactive_account():
             assert login(node, "bob", "secret") == LATER
             reconcile(node)
             assert "ann" in accounts(node)
+
+
+@test
+def a_twin_who_comes_long_after_a_deletion_inherits_nothing():
+    for is_name_reused in False, True:
+        with site("other") as (node, panel):
+            first = salted("secret")
+            assert send(node, panel.add("ann", 1, stored=first), "ann") == 250
+            reconcile(node)
+            panel.delete("ann")
+            if is_name_reused:
+                panel.add("ann")
+            reconcile(node)
+            panel.add("bob", 1, stored=first)
+            assert login(node, "bob", "secret") == LATER
+            assert reconcile(node)["renamed"] == 0
+
+
+@test
+def the_identity_query_tells_an_inactive_twin_from_a_rename():
+    with site("other", settings=IDENTITY) as (node, panel):
+        first = salted("secret")
+        for name, created in ("ann", 1), ("cay", 2):
+            panel.add(name, created, stored=first)
+            assert send(node, name, name) == 250
+        panel.set(panel.add("bob", 1, stored=first), "active = 0")
+        reconcile(node)
+        panel.delete("ann")
+        panel.set("bob", "active = 1")
+        assert login(node, "bob", "secret") == LATER
+
+        configure(node, listing_only_active(panel) + IDENTITY)
+        panel.set("cay", "active = 0")
+        assert subjects(node, panel.add("dan", 2, stored=first)) == []
+
+
+@test
+def one_pass_follows_a_chain_of_renames():
+    with site("ann", "bob", "cay", "other") as (node, panel):
+        reconcile(node)
+        for old, new in ("cay", "dan"), ("bob", "cay"), ("ann", "bob"):
+            panel.rename(old, new)
+        assert reconcile(node)["renamed"] == 3 and not states(node)
+        assert [subjects(node, name) for name in ("bob", "cay", "dan")] == [
+            ["ann"], ["bob"], ["cay"]]
 
 
 @test
@@ -309,6 +362,68 @@ def inactive_users_who_vanish_get_the_whole_period():
 
 
 @test
+def a_listing_of_active_users_retires_no_inactive_one():
+    with site("inactive", "deleted", "other") as (node, panel):
+        source_site.write(node, listing_only_active(panel) + RETIRE)
+        refused(node, "sql.identity_query", "reload")
+        configure(node, listing_only_active(panel) + RETIRE + IDENTITY)
+        panel.set("inactive", "active = 0")
+        reconcile(node)
+        panel.delete("deleted")
+        until(lambda: reconcile(node) and "deleted" not in accounts(node))
+        assert accounts(node) == {"inactive", "other"}
+
+
+@test
+def an_inactive_user_without_an_account_stops_no_retirement():
+    with site("deleted", "other", settings=RETIRE + IDENTITY) as (node, panel):
+        assert send(node, panel.add("ann", uuid.uuid4()), "ann") == 250
+        panel.set("ann", "username = 'left', active = 0")
+        panel.set(panel.add("unused"), "active = 0")
+        panel.delete("deleted")
+        until(lambda: reconcile(node, "--accept")["retired"] == 1)
+        assert accounts(node) == {"left", "other"}
+
+
+@test
+def users_who_arrive_inactive_are_not_suddenly_missing():
+    users = [f"u{number}" for number in range(7)]
+    with site("other") as (node, panel):
+        configure(node, "")
+        for name in users:
+            panel.set(panel.add(name), "active = 0")
+            node.ctl("user", "add", name, "--external")
+            assert send(node, name, name) == 250
+        configure(node, panel.settings + IDENTITY)
+        until(lambda: all(node.ctl("user", "show", name)["binding"] == "bound"
+                          for name in users))
+        assert reconcile(node)["gone"] == len(users)
+        panel.set("u0", "active = 1")
+        assert subjects(node, "u0") == ["u0"]
+
+
+@test
+def passes_that_keep_failing_are_a_trouble():
+    with site("ann", "other", pause_ms=200) as (node, panel):
+        configure(node, panel.settings.replace(
+            "created AS account_id", "created AS account_id, CASE WHEN "
+            "username LIKE 'bad%%' THEN 'anyone' ELSE username END AS user"))
+        panel.run("INSERT INTO mailbox (username) VALUES "
+                  + ", ".join(f"('bad{number}')" for number in range(20)))
+        assert "bad" in await_trouble(node, "accounts_unreconciled")["problem"]
+        panel.run("DELETE FROM mailbox WHERE username LIKE 'bad%';")
+        await_well(node)
+
+
+@test
+def a_stop_does_not_wait_for_a_listing():
+    with source_site.new_node() as node:
+        check_stop(node, database(node), (
+            "WITH RECURSIVE endless (n) AS (SELECT 1 UNION ALL SELECT n "
+            "FROM endless) SELECT MAX(n) AS user FROM endless"))
+
+
+@test
 def a_wrong_source_retires_nobody():
     users = [f"u{number}" for number in range(9)]
     with site(*users, settings=RETIRE) as (node, panel):
@@ -323,7 +438,7 @@ def a_wrong_source_retires_nobody():
         until(lambda: "--accept" in node.run_ctl("source", "reconcile").stderr)
         await_trouble(node, "accounts_unreconciled")
         panel.run("UPDATE mailbox SET active = 1;")
-        for wrong, text in (("SELECT username FROM mailbox WHERE 0", "most"),
+        for wrong, text in (("SELECT username FROM mailbox LIMIT 0", "most"),
                             ("SELECT created FROM mailbox", "no column"),
                             ("SELECT username FROM lost", "no such table")):
             configure(node, panel.settings.replace(
@@ -368,6 +483,24 @@ def a_domains_token_sets_a_vacation_before_the_first_login():
 
 
 @test
+def reading_creates_no_account():
+    with with_api(source_site.new_node()) as node:
+        panel = Panel(database(node))
+        configure(node, panel.settings)
+        api = Api(node, new_token(node, "viewer", "--read-only"))
+        panel.add("ann")
+        for path, status in (("", 200), ("/vacation", 200), ("/scripts", 200),
+                             ("/app-passwords", 200), ("/active-script", 404)):
+            assert api.send("GET", "/users/ann" + path)[0] == status, path
+        assert api.send("GET", "/users/nobody")[0] == 404
+        assert node.ctl("user", "show", "ann")["messages"] == 0
+        assert "no account yet" in node.ctl_text("user", "show", "ann")
+        node.ctl("quota", "list", "ann")
+        node.ctl("sieve", "test", "ann", "-", stdin="Subject: a\n\ntext\n")
+        assert not accounts(node)
+
+
+@test
 def ldap_and_a_passwd_file_are_followed_too():
     with Directory() as ldap, site() as (node, _):
         path = Path(node.folder, "users")
@@ -402,6 +535,33 @@ def another_node_takes_over_the_passes():
         nodes[0].stop()
         panel.delete("ann")
         until(lambda: states(nodes[2]) == {"ann": "gone"})
+
+
+@test
+def nothing_stays_with_the_old_name_of_a_moving_user():
+    with cluster.Cluster(1, "mail_groups = 2;") as nodes:
+        node = nodes[0]
+        panel = Panel(database(node))
+        configure(node, panel.settings)
+        for name in "ann", "boss":
+            assert send(node, panel.add(name, uuid.uuid4()), name) == 250
+        share(node, "boss", "ann")
+        node.ctl("alias", "add", "team", "ann")
+        secret = node.ctl("app-password", "add", "ann", "phone")["password"]
+        client = session(node, "ann", "secret")
+        node.ctl("user", "move", "ann", "--no-wait",
+                 str(3 - node.ctl("user", "show", "ann")["group"]))
+        panel.rename("ann", "bob")
+        panel.add("ann", uuid.uuid4())
+        for name, subject in ("bob", "renamed"), ("ann", "new"):
+            assert until(lambda name=name, subject=subject: send(
+                node, name, subject), accept=lambda code: code != 451) == 250
+        assert send(node, "team", "team") == 250
+        assert client.response().startswith("* BYE")
+        assert subjects(node, "bob", secret) == ["ann", "renamed", "team"]
+        assert subjects(node, "ann") == ["new"]
+        assert login(node, "ann", secret) == WRONG
+        assert sees_shares(node, "bob") and not sees_shares(node, "ann")
 
 
 @test

@@ -37,7 +37,6 @@ struct bind {
 
 	struct buf name;
 	bool has_data;
-	bool asked_inactive;
 	enum binding binding;
 	struct login_name_found found;
 	struct buf probes;     /* a list of people.h */
@@ -173,19 +172,12 @@ static struct flow_next judge(struct flow *flow)
 {
 	struct bind *bind = flow->owner;
 
-	if (!flow->err &&
-	    (!bind->asked_inactive || bind->found.user.identity != 0)) {
+	if (!flow->err) {
 		bind->binding = BINDING_DONE;
 		return flow_go(flow, STORE);
 	}
-	if (flow->err && flow->err != ERR_NOTFOUND)
+	if (flow->err != ERR_NOTFOUND)
 		return flow_end(flow, flow->err);
-	if (bind->has_data && !bind->asked_inactive &&
-	    flow->node->settings->sources.sql.identity_query) {
-		bind->asked_inactive = true;
-		return login_name_await_inactive(flow, buf_slice(&bind->name),
-						 &bind->found, JUDGE);
-	}
 	bind->binding = BINDING_ABSENT;
 	if (!bind->has_data ||
 	    !source_settings_find_all_users(flow->node->settings) ||
@@ -270,7 +262,7 @@ static struct flow_next report(struct flow *flow)
 static const struct flow_step steps[] = {
 	[RELEASE] = { "remove a kept address of the name", release, THEN(ASK) },
 	[ASK] = { "ask the account sources", ask, THEN(JUDGE), WAITS_LONG },
-	[JUDGE] = { "judge their answer", judge, THEN(JUDGE, PROBE_NEXT, STORE),
+	[JUDGE] = { "judge their answer", judge, THEN(PROBE_NEXT, STORE),
 		    TAKES_ERRORS, WAITS_LONG },
 	[PROBE_NEXT] = { "ask for a bound account", probe_next,
 			 THEN(PROBED, STORE), WAITS_LONG },

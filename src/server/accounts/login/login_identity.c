@@ -4,6 +4,7 @@
 #include "server/accounts/login/login_identity.h"
 
 #include "cluster/directory/accounts/profile.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/settings/source_settings.h"
 #include "server/core/conn/server.h"
@@ -150,6 +151,12 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 		edit.action = PROFILE_STANDING;
 		edit.sets_identity = edit.standing.was_shown = true;
 		edit.standing.identity = user->identity;
+	}
+	/* A pass must not take it for a user who has suddenly vanished. */
+	if (user->is_inactive) {
+		edit.standing.state = STANDING_GONE;
+		edit.standing.is_listed = true;
+		edit.standing.since_s = node_time_ms(node) / 1000;
 	}
 	return !directory_profile_edit_encode(&edit, command);
 }

@@ -38,9 +38,6 @@ static const struct external_question inactive_question = {
 	.finds_inactive = true,
 };
 
-/* As `asked_max`: it is the only question. */
-#define INACTIVE_QUESTION 0
-
 /* The last one finds a user who only sends. A site's query need not suit it. */
 #define USUAL_QUESTIONS (ARRAY_LEN(questions) - 1)
 #define LOGIN_QUESTION 1 /* whose answer has the hash */
@@ -56,7 +53,8 @@ struct search {
 	size_t asked;                     /* questions */
 	size_t asked_max;
 	bool wants_stamp;
-	bool is_found; /* only the stamp is missing */
+	bool wants_inactive; /* after the other questions */
+	bool is_found;       /* only the stamp is missing */
 	struct external_ask ask;
 };
 
@@ -64,9 +62,8 @@ static void ask_next(struct search *search)
 {
 	struct external_question *question = &search->ask.question;
 
-	*question = search->asked_max == INACTIVE_QUESTION
-			    ? inactive_question
-			    : questions[search->asked];
+	*question = search->asked < search->asked_max ? questions[search->asked]
+						      : inactive_question;
 	search->asked++;
 	question->skips_groups = true;
 	question->from_anywhere = true;
@@ -81,13 +78,16 @@ static enum err read_answer(const struct search *search)
 {
 	const struct external_answer *answer = &search->ask.answer;
 	struct slice domain = user_names_default_domain(search->node->settings);
+	bool is_inactive = search->ask.question.finds_inactive;
 
 	if (answer->is_ambiguous ||
 	    (answer->count > 0 &&
 	     user_names_are_alike(answer->users->name, search->name, domain)))
-		return ERR_NONE;
+		return is_inactive && login_identity_shown(answer) == 0
+			       ? ERR_NOTFOUND
+			       : ERR_NONE;
 	return answer->err == ERR_UNAVAILABLE &&
-			       search->asked <= USUAL_QUESTIONS
+			       (is_inactive || search->asked <= USUAL_QUESTIONS)
 		       ? ERR_UNAVAILABLE
 		       : ERR_NOTFOUND;
 }
@@ -151,9 +151,12 @@ static void answered(struct task *task)
 		err = take_stamp(search, err);
 	} else if (!err && search->found_r && answer->count == 1) {
 		copy_user(answer, search->found_r);
+		search->found_r->user.is_inactive =
+			search->ask.question.finds_inactive;
 		search->is_found = true;
 	}
-	if ((err == ERR_NOTFOUND && search->asked < search->asked_max) ||
+	if ((err == ERR_NOTFOUND &&
+	     search->asked < search->asked_max + search->wants_inactive) ||
 	    (search->is_found && lacks_stamp(search))) {
 		ask_next(search);
 		return;
@@ -176,6 +179,8 @@ static void start(const struct node *node, struct executor *home,
 	search->name = name;
 	search->asked_max = asked_max;
 	search->wants_stamp = wants_stamp;
+	search->wants_inactive = node->settings->sources.sql.identity_query &&
+				 (wants_stamp || asked_max > USUAL_QUESTIONS);
 	search->done = done;
 	search->owner = owner;
 	search->found_r = found_r;
@@ -185,6 +190,7 @@ static void start(const struct node *node, struct executor *home,
 		ask_next(search);
 	} else {
 		search->asked = asked_max;
+		search->wants_inactive = false;
 		task_post(search->ask.home, &search->ask.task, answered);
 	}
 	buf_fini(&account);
@@ -224,13 +230,6 @@ struct flow_next login_name_await_any(struct flow *flow, struct slice name,
 				      unsigned next)
 {
 	return await(flow, name, ARRAY_LEN(questions), false, found_r, next);
-}
-
-struct flow_next login_name_await_inactive(struct flow *flow, struct slice name,
-					   struct login_name_found *found_r,
-					   unsigned next)
-{
-	return await(flow, name, INACTIVE_QUESTION, false, found_r, next);
 }
 
 struct flow_next login_name_await_stamp(struct flow *flow, struct slice name,

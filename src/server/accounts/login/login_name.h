@@ -32,19 +32,16 @@ must_use struct flow_next login_name_await(struct flow *flow, struct slice name,
 					   struct login_name_found *found_r,
 					   unsigned next);
 
-/* Also finds a user who may only send mail, with one more question. */
+/* Also finds a user who may only send mail, and one who `is_inactive`. */
 must_use struct flow_next login_name_await_any(struct flow *flow,
 					       struct slice name,
 					       struct login_name_found *found_r,
 					       unsigned next);
 
-/* Finds only a user of sql.identity_query, who may be inactive. */
-must_use struct flow_next
-login_name_await_inactive(struct flow *flow, struct slice name,
-			  struct login_name_found *found_r, unsigned next);
-
-/* Either of the first two. For an id that may not be unique, it asks for the
- * stamp. */
+/*
+ * The same, but a user who may only send needs `any`. For an id that may not be
+ * unique, it asks for the stamp.
+ */
 must_use struct flow_next
 login_name_await_stamp(struct flow *flow, struct slice name, bool any,
 		       struct login_name_found *found_r, unsigned next);

@@ -109,7 +109,8 @@ static enum standing_state state_of(const struct account_check *check,
 static struct flow_next judge(struct flow *flow)
 {
 	struct account_check *check = flow->owner;
-	bool is_absent = flow->err == ERR_NOTFOUND;
+	bool is_absent =
+		flow->err == ERR_NOTFOUND || check->found.user.is_inactive;
 
 	if (flow->err && !is_absent)
 		return flow_end(flow, flow->err);
@@ -171,15 +172,23 @@ static void plan_found(struct account_check *check, struct standing *standing)
 		standing->peers = STANDING_ID_IS_SOLE;
 }
 
-/* The period begins when the user is no longer listed either. */
+/*
+ * The period begins when the user is no longer listed either. The pass has then
+ * found no new name, so whoever has the id later may be another person.
+ */
 static void plan_missing(struct account_check *check, struct standing *standing)
 {
 	const struct standing *old = &check->account.standing;
 	const struct census *census = check->rules.census;
 
-	if (standing->state == STANDING_GONE && census)
+	if (check->found.user.is_inactive)
+		standing->is_listed = standing->state == STANDING_GONE;
+	else if (standing->state == STANDING_GONE && census)
 		standing->is_listed =
 			census_has(&census->accounts, check->account.id);
+	if (census && standing->state != STANDING_RENAMED &&
+	    !standing->is_listed && standing->peers == STANDING_ID_IS_SOLE)
+		standing->peers = STANDING_PEERS_UNKNOWN;
 	if (standing->is_listed != old->is_listed)
 		standing->since_s = node_time_ms(check->flow.node) / 1000;
 	check->is_loss =

@@ -24,6 +24,7 @@ struct follower {
 
 	struct timer timer;
 	bool is_passing;
+	bool was_cut_off; /* the pass before */
 	struct source_pass pass;
 	struct buf trouble;
 
@@ -210,11 +211,13 @@ static void pause_for(struct follower *follower, uint64_t lookups)
 				  lookups * FOLLOWER_PAUSE_EACH_MS);
 }
 
+/* An outage has its own trouble by the next pass, which then does not run. */
 void follower_note_pass(struct follower *follower,
 			const struct source_pass *pass)
 {
 	buf_clear(&follower->trouble);
-	if (pass->why.len > 0 && !pass->is_stopped && !pass->was_cut_off)
+	if (pass->why.len > 0 && !pass->is_stopped &&
+	    (!pass->was_cut_off || follower->was_cut_off))
 		buf_printf(&follower->trouble,
 			   "the accounts are not reconciled: %.*s",
 			   SLICE_FMT(buf_slice(&pass->why)));
@@ -226,6 +229,7 @@ static void passed(struct source_pass *pass)
 
 	follower->is_passing = false;
 	follower_note_pass(follower, pass);
+	follower->was_cut_off = pass->was_cut_off;
 	pause_for(follower, pass->is_suspect ? 0 : pass->lookups);
 	source_pass_fini(pass);
 }
@@ -235,6 +239,7 @@ static void begin_pass(struct timer *timer)
 	struct follower *follower = container_of(timer, struct follower, timer);
 
 	if (!is_chosen(follower->node)) {
+		follower->was_cut_off = false;
 		buf_clear(&follower->trouble);
 		pause_for(follower, 0);
 		return;

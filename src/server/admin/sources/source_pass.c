@@ -158,6 +158,8 @@ static struct flow_next followed(struct flow *flow)
 		buf_add_slice(&pass->unknown, buf_slice(&lane->name));
 	if (succession->has_renamed)
 		census_add(&pass->census.accounts, succession->holder.id);
+	if (succession->has_renamed && succession->former.user.name.len > 0)
+		people_list_add(&pass->new_users, succession->former.user.name);
 	return flow_go(flow, PACE);
 }
 
@@ -283,12 +285,18 @@ static struct flow_next listed(struct flow *flow)
 	return flow_on_pool(flow, sort_listed_work, NEW_USERS);
 }
 
+/* A rename leaves the next user of the former name without an account. */
 static struct flow_next new_users(struct flow *flow)
 {
 	struct source_pass *pass = flow->owner;
 
-	return run_phase(pass, PASS_NEW_USERS, buf_slice(&pass->new_users),
-			 ACCOUNTS);
+	buf_fini(&pass->round);
+	pass->round = pass->new_users;
+	pass->new_users = (struct buf){ 0 };
+	if (pass->round.len == 0)
+		return flow_go(flow, ACCOUNTS);
+	return run_phase(pass, PASS_NEW_USERS, buf_slice(&pass->round),
+			 NEW_USERS);
 }
 
 static struct flow_next accounts(struct flow *flow)
@@ -356,8 +364,8 @@ static const struct flow_step steps[] = {
 	[LIST] = { "list the users", list, THEN(LISTED, ACCOUNTS), WAITS_LONG },
 	[LISTED] = { "find their accounts", listed, THEN(NEW_USERS, ACCOUNTS),
 		     TAKES_ERRORS, WAITS_LONG },
-	[NEW_USERS] = { "look for renames", new_users, THEN(ACCOUNTS),
-			WAITS_LONG },
+	[NEW_USERS] = { "look for renames", new_users,
+			THEN(NEW_USERS, ACCOUNTS), WAITS_LONG },
 	[ACCOUNTS] = { "check the accounts", accounts, THEN(DEFERRED),
 		       WAITS_LONG },
 	[DEFERRED] = { "store the changes", deferred, THEN_END, WAITS_LONG },
@@ -393,6 +401,7 @@ void source_pass_fini(struct source_pass *pass)
 	buf_fini(&pass->deferred);
 	source_listing_fini(&pass->listing);
 	buf_fini(&pass->new_users);
+	buf_fini(&pass->round);
 	buf_fini(&pass->unknown);
 	slice_set_fini(&pass->census.accounts);
 	slice_set_fini(&pass->census.bound);

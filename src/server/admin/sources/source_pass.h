@@ -35,7 +35,7 @@ struct source_pass {
 	uint64_t retired;
 	uint64_t failed;
 	bool is_suspect;  /* too many are missing, so none was marked */
-	bool was_cut_off; /* by an outage, which other troubles report */
+	bool was_cut_off; /* perhaps by an outage */
 
 	/* private */
 	struct flow flow;
@@ -60,6 +60,7 @@ struct source_pass {
 	uint64_t total;
 	uint64_t account_rows;
 	struct buf new_users; /* a list of people.h, as is `deferred` */
+	struct buf round;     /* those that are being looked up */
 	unsigned failures;    /* in a row */
 	uint64_t due;         /* accounts that are to be retired */
 	struct buf unknown;   /* a listed name that no lookup or account has */

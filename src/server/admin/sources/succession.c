@@ -140,7 +140,8 @@ static struct flow_next judge(struct flow *flow)
 		return flow_end(flow, ERR_NONE);
 	if (!flow->err && shown == succession->found.user.identity)
 		return note_shared_id(succession);
-	if (!flow->err || succession->found.has_unique_id)
+	if ((!flow->err && !succession->former.user.is_inactive) ||
+	    succession->found.has_unique_id)
 		return decide(succession);
 	if (census)
 		succession->is_certain &=

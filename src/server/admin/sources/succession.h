@@ -12,7 +12,8 @@
 
 /* Zeroed at first. It can be used again. */
 struct succession {
-	struct login_name_found found; /* the user */
+	struct login_name_found found;  /* the user */
+	struct login_name_found former; /* who has the holder's name now */
 	bool has_renamed;
 	struct account_edit holder; /* afterwards, only its id is set */
 
@@ -21,7 +22,6 @@ struct succession {
 	void (*done)(void *owner, enum err err);
 	void *owner;
 	struct slice name;
-	struct login_name_found former;
 	bool is_certain;
 	const struct census *census;
 	struct source_listing listing;
