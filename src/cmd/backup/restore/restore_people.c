@@ -149,6 +149,7 @@ enum err restore_person(struct restore *restore, uint64_t id, json_t **person_r)
 	const struct tree_entry *entry = tree_list_find_id(&restore->trees, id);
 	const json_t *account;
 	const json_t *inbox;
+	const json_t *record;
 	json_t *tree;
 	json_t *args;
 
@@ -164,6 +165,10 @@ enum err restore_person(struct restore *restore, uint64_t id, json_t **person_r)
 		"{s:s, s:O*, s:O*}", "user", entry->user, "salt",
 		json_object_get(json_object_get(account, "scram"), "salt"),
 		"uidvalidity", json_object_get(inbox, "uidvalidity"));
+	FIELD_EACH (json_object_get(tree, "records"), record)
+		if (strcmp(field_string(record, "kind"), "profile") == 0)
+			field_set_number(args, "identity",
+					 field_number(record, "identity"));
 	json_decref(tree);
 	return ask(restore, id, args, person_r);
 }

@@ -1,7 +1,8 @@
 /*
  * restore.person: who a user of a snapshot is today.
  *
- *   {"cluster", "id", "user", "salt", "uidvalidity", "into", "mark"}
+ *   {"cluster", "id", "user", "salt", "uidvalidity", "identity", "into",
+ * "mark"}
  *
  * The answer has "name" and "inbox", and one of "exists", "taken" (by another
  * person) and "missing". With "into", it is about the user of that name.
@@ -9,6 +10,7 @@
  * "removed".
  * "unfinished" says that the setting "mark" names the user.
  */
+#include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
@@ -98,6 +100,17 @@ static bool was_restored(struct lookup *lookup,
 	return same || (salt.len > 0 && slice_eq(salt, user->keys.salt));
 }
 
+/* The account source has given the name to another person. */
+static bool has_other_identity(const struct lookup *lookup,
+			       const struct directory_user *user)
+{
+	uint64_t identity = field_number(lookup->args, "identity");
+	struct profile profile;
+
+	return identity != 0 && profile_find(lookup->txn, user->id, &profile) &&
+	       profile.identity != 0 && profile.identity != identity;
+}
+
 /* Returns the key of the answer, and may replace `*name`. */
 static const char *identify(struct lookup *lookup, struct slice *name)
 {
@@ -118,9 +131,12 @@ static const char *identify(struct lookup *lookup, struct slice *name)
 	}
 	if (!held)
 		return "missing";
-	/* The users of an unrelated cluster are known by name only. */
-	if (id == 0 && !lookup->source.has_ids)
-		return slice_eq(holder.name, *name) ? "exists" : "missing";
+	/* The users of an unrelated cluster are known by name and source. */
+	if (id == 0 && !lookup->source.has_ids) {
+		if (!slice_eq(holder.name, *name))
+			return "missing";
+		return has_other_identity(lookup, &holder) ? "taken" : "exists";
+	}
 	return !undo_user_is_removed(txn, id) && slice_eq(holder.name, *name) &&
 			       was_restored(lookup, &holder)
 		       ? "exists"
