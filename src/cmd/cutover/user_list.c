@@ -176,12 +176,15 @@ static bool add_known_users(struct cutover *run, json_t *names)
 static const char *add_default_users(struct cutover *run, json_t *names)
 {
 	if (!run->given) {
+		const json_t *settings = cutover_settings(run);
 		const char *why = add_source_users(run, names);
 
-		return !why && field_flag(cutover_settings(run),
-					  "omits_inactive")
-			       ? "sql.iterate_query leaves out inactive users"
-			       : why;
+		if (!why && field_flag(settings, "omits_inactive"))
+			return "sql.iterate_query leaves out inactive users";
+		if (!why && field_flag(settings, "filters_inactive"))
+			return "ldap.filter leaves out inactive users, and "
+			       "Dovecot's iterate_filter may do so too";
+		return why;
 	}
 	if (!cutover_option(run, OPT_CUTOVER_FINISH))
 		return NULL;
@@ -247,9 +250,10 @@ enum cutover_state cutover_ask_for_users(struct cutover *run)
 				      "with:");
 		cutover_add_line(run, "murderctl source users");
 	} else if (field_flag(settings, "omits_inactive")) {
-		cutover_instruct(run, "Remove the test of `active` from "
-				      "sql.iterate_query, so that inactive "
-				      "users move too. Then, on each node:");
+		cutover_instruct(run,
+				 "Remove the test of the user's state from "
+				 "sql.iterate_query, so that inactive "
+				 "users move too. Then, on each node:");
 		cutover_add_line(run, "murderctl reload");
 	} else {
 		cutover_instruct(run, "List the old server's users, one on "

@@ -15,6 +15,7 @@ import cluster
 import murder
 import mta_client
 from fake_mta import Mta
+from ldap_server import Directory
 from murder import PASSWORD, message, ok
 from polling import until
 from source_site import Sqlite, section
@@ -223,6 +224,19 @@ def a_list_without_inactive_users_is_not_taken():
             node.ctl("reload")
             answer = cutover(node, "--finish")
             assert "all 2" in answer["steps"][5]["text"], answer
+
+
+@test
+def nor_that_of_an_ldap_filter_for_active_users():
+    with old_server() as old, Directory() as ldap:
+        ldap.entries[ldap.person(JANE)].update(mail=[JANE],
+                                               accountstatus=["active"])
+        with murder.Node(settings=GUARD + ldap.preset(
+                filter="(&(mail=%u)(accountStatus=active))")) as node:
+            answer = cutover(node, *old.options, "--mta", "none", "--finish",
+                             stdin="secret\n", status=1)
+            assert "inactive" in answer["steps"][5]["text"], answer
+            assert "--users" in answer["next"], answer
 
 
 @test

@@ -72,11 +72,22 @@ static json_t *nodes_json(const struct node *node, struct store_txn *txn)
 	return nodes;
 }
 
+/* A guess, by the words of the usual columns and attributes. */
+static bool tests_state(const char *condition)
+{
+	static const char *const words[] = { "active", "enable", "disable",
+					     "AccountControl", "AccountLock" };
+
+	for (size_t i = 0; condition && i < ARRAY_LEN(words); i++)
+		if (strcasestr(condition, words[i]))
+			return true;
+	return false;
+}
+
 /* What the instructions need of this node's settings. */
 static json_t *settings_json(const struct settings *settings)
 {
 	struct slice domain = user_names_default_domain(settings);
-	const char *query = settings->sources.sql.iterate_query;
 	json_t *lmtp = json_array();
 
 	for (unsigned i = 0; i < settings->lmtp.count; i++)
@@ -92,7 +103,9 @@ static json_t *settings_json(const struct settings *settings)
 		"has_source", login_settings_are_external(settings),
 		"lists_users", json_boolean(!source_listing_obstacle(settings)),
 		"omits_inactive",
-		json_boolean(query && strcasestr(query, "active")), "pam",
+		json_boolean(tests_state(settings->sources.sql.iterate_query)),
+		"filters_inactive",
+		json_boolean(tests_state(settings->ldap.filter)), "pam",
 		json_boolean(settings->pam.service != NULL));
 }
 
