@@ -191,6 +191,20 @@ def the_identity_query_tells_an_inactive_twin_from_a_rename():
 
 
 @test
+def without_it_an_inactive_user_may_be_a_twin():
+    with site("other") as (node, panel):
+        first = salted("secret")
+        assert send(node, panel.add("ann", 1, stored=first), "ann") == 250
+        panel.set(panel.add("bob", 1, stored=first), "active = 0")
+        for _ in range(2):
+            reconcile(node)
+        panel.delete("ann")
+        panel.set("bob", "active = 1")
+        assert login(node, "bob", "secret") == LATER
+        assert reconcile(node)["renamed"] == 0
+
+
+@test
 def one_pass_follows_a_chain_of_renames():
     with site("ann", "bob", "cay", "other") as (node, panel):
         reconcile(node)
@@ -242,6 +256,21 @@ def a_restore_and_an_undelete_keep_the_standing():
             assert subjects(each, "bob") == ["ann"]
             assert not sees_shares(each, "other")
             each.ctl("verify")
+
+
+@test
+def another_cluster_restores_no_mail_to_a_namesake():
+    with site("ann", "bob") as (node, panel), source_site.new_node() as new:
+        backup = node.folder + "/backup"
+        node.ctl("backup", backup)
+        panel.delete("ann")
+        panel.add("ann")
+        configure(new, panel.settings)
+        assert subjects(new, "ann") == subjects(new, "bob") == []
+        assert "--into" in new.run_ctl("restore", backup, "--user",
+                                       "ann").stderr
+        new.ctl("restore", backup, "--user", "bob")
+        assert (subjects(new, "ann"), subjects(new, "bob")) == ([], ["bob"])
 
 
 @test
