@@ -51,15 +51,21 @@ bool source_settings_are_on(const struct settings *settings)
 	       source_settings_find_users(settings);
 }
 
-bool source_settings_sql_finds_users(const struct settings_sql *sql)
+bool source_settings_sql_tests_password(const struct settings_sql *sql)
 {
 	unsigned used;
 
+	return sql->driver && sql->password_query &&
+	       (sql_query_fault(slice_str(sql->password_query),
+				sql_dialect_find(sql->driver), &used) ||
+		(used & VARIABLE_BIT(PASSWORD)));
+}
+
+bool source_settings_sql_finds_users(const struct settings_sql *sql)
+{
 	return sql->driver &&
-	       (sql->user_query ||
-		(!sql_query_fault(slice_str(sql->password_query),
-				  sql_dialect_find(sql->driver), &used) &&
-		 !(used & VARIABLE_BIT(PASSWORD))));
+	       (sql->user_query || (sql->password_query &&
+				    !source_settings_sql_tests_password(sql)));
 }
 
 bool source_settings_find_users(const struct settings *settings)

@@ -23,6 +23,9 @@ bool source_settings_find_users(const struct settings *settings);
 /* The same for SQL alone. */
 bool source_settings_sql_finds_users(const struct settings_sql *sql);
 
+/* Whether sql.password_query has %w, and so finds no row for a wrong one. */
+bool source_settings_sql_tests_password(const struct settings_sql *sql);
+
 /* PAM, and sources that need the password, have users that no lookup finds. */
 bool source_settings_find_all_users(const struct settings *settings);
 

@@ -365,6 +365,29 @@ def users_can_move_to_a_later_source():
 
 
 @test
+def an_empty_source_allows_no_free_guesses_at_a_later_one():
+    with Directory() as ldap, source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        user = db.add("later")
+        db.set(user, f"password = '{PASSWORD % user}'")
+        people = [name + "@example.org" for name in "abc"]
+        for name in people:
+            ldap.person(name)
+        first = ldap.preset(preset=None, filter="(sAMAccountName=%u)",
+                            name_attribute="sAMAccountName")
+        configure(node, first + db.settings(
+            user_query=None, password_query=(
+                "SELECT NULL AS password, 'Y' AS nopassword FROM account "
+                "WHERE email = '%u' AND password = '%w'")))
+        assert {login(node, name) for name in (*people, user)} == {"OK"}
+        for name in people:
+            ldap.remove(name)
+        await_trouble(node, "ldap")
+        answers = login(node, user, "guess"), login(node, user)
+        assert answers == (LATER, LATER), answers
+
+
+@test
 def the_first_server_is_used_again():
     with (web_service(JANE) as first, web_service(JANE) as behind,
           source_site.new_node() as node):
