@@ -9,7 +9,7 @@
 #include "server/admin/sources/source_listing.h"
 
 #define PASS_LANES 3 /* lookups at once; logins have the others */
-#define PASS_NAMES_PER_S 800
+#define PASS_NAMES_PER_S 250
 #define PASS_FAILURES_MAX 8 /* in a row: the source is down */
 
 /* More missing users than both need an administrator's word. */
