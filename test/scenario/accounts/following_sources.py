@@ -4,6 +4,7 @@
 import contextlib
 import json
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster
@@ -79,6 +80,19 @@ def a_rename_is_followed_by_whatever_comes_first():
         assert send(node, "ann", "kept") == 250
         assert subjects(node, "ann2")[-1] == "kept"
         node.ctl("verify")
+
+
+@test
+def renamed_users_who_arrive_together_get_their_own_mail():
+    names = [f"user{n}" for n in range(8)]
+    with site(*names) as (node, panel), ThreadPoolExecutor(8) as pool:
+        reconcile(node)
+        for old in names:
+            panel.rename(old, "new" + old)
+        assert list(pool.map(lambda old: send(node, "new" + old, "after"),
+                             names)) == [250] * len(names)
+        for old in names:
+            assert subjects(node, "new" + old) == [old, "after"]
 
 
 @test

@@ -21,6 +21,7 @@ struct follower {
 	struct node *node;
 	bool stopped;
 	unsigned arrivals; /* that are being decided */
+	struct name_searcher searcher;
 
 	struct timer timer;
 	bool is_passing;
@@ -82,6 +83,11 @@ static void follow(struct follower_port *port, const struct external_user *user,
 	follower->arrivals++;
 	succession_start(&arrival->succession, follower->node, user->name, NULL,
 			 decided, arrival);
+}
+
+struct name_searcher *follower_searcher(struct follower *follower)
+{
+	return &follower->searcher;
 }
 
 /* ---- single accounts ---- */
@@ -269,6 +275,7 @@ struct follower *follower_new(struct node *node)
 	follower->node = node;
 	node->server->follower_port = &follower->port;
 	flow_init(&follower->flow, node, node->main, follower);
+	name_searcher_init(&follower->searcher, node);
 	timer_init(&follower->timer, begin_pass);
 	pause_for(follower, 0);
 	return follower;
@@ -283,7 +290,8 @@ void follower_stop(struct follower *follower)
 bool follower_is_busy(const struct follower *follower)
 {
 	return follower->is_passing || follower->arrivals > 0 ||
-	       flow_is_active(&follower->flow);
+	       flow_is_active(&follower->flow) ||
+	       flow_is_active(&follower->searcher.flow);
 }
 
 void follower_free(struct follower **followerp)

@@ -29,4 +29,6 @@ void follower_note_pass(struct follower *follower,
 /* Why this node's last pass was incomplete. */
 trouble_check_fn follower_check_pass;
 
+struct name_searcher *follower_searcher(struct follower *follower);
+
 #endif

@@ -9,6 +9,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/sources/census.h \
 	src/server/admin/sources/follower.c \
 	src/server/admin/sources/follower.h \
+	src/server/admin/sources/name_search.c \
+	src/server/admin/sources/name_search.h \
 	src/server/admin/sources/source_listing.c \
 	src/server/admin/sources/source_listing.h \
 	src/server/admin/sources/source_pass.c \

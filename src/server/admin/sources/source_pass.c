@@ -343,8 +343,10 @@ static void judge_census(struct source_pass *pass)
 	} else if (pass->due > 0 && pass->unknown.len > 0) {
 		buf_printf(&pass->why,
 			   "the inactive user %s has no account, and may own "
-			   "one that is due to be retired; rename that one, or "
-			   "run `murderctl user add --external` for this user",
+			   "one that is due to be retired; set "
+			   "sql.identity_query, "
+			   "rename that account, or run `murderctl user add "
+			   "--external` for this user",
 			   buf_cstr(&pass->unknown));
 	}
 }

@@ -14,6 +14,8 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_request.h"
+#include "server/admin/sources/follower.h"
+#include "server/core/conn/server.h"
 
 enum {
 	ASK_NEW,
@@ -24,6 +26,11 @@ enum {
 	RENAMED,
 	HOLD,
 	HELD
+};
+
+enum {
+	FORMER_NAME,
+	NEW_NAME
 };
 
 static struct flow_next ask_new(struct flow *flow)
@@ -127,6 +134,18 @@ static struct flow_next decide(struct succession *succession)
 				  &standing, RENAME);
 }
 
+static struct flow_next search_names(struct succession *succession)
+{
+	struct flow *flow = &succession->flow;
+
+	succession->search.names[FORMER_NAME].name =
+		buf_slice(&succession->holder.name);
+	succession->search.names[NEW_NAME].name = succession->found.user.name;
+	return name_search_await(
+		follower_searcher(flow->node->server->follower),
+		&succession->search, flow, LISTED);
+}
+
 /* Only a listing shows that the former name is inactive, and not gone. */
 static struct flow_next judge(struct flow *flow)
 {
@@ -150,26 +169,17 @@ static struct flow_next judge(struct flow *flow)
 		 source_listing_obstacle(flow->node->settings))
 		succession->is_certain = false;
 	else if (succession->is_certain)
-		return source_listing_await(&succession->listing, flow, LISTED);
+		return search_names(succession);
 	return decide(succession);
 }
 
 static struct flow_next listed(struct flow *flow)
 {
 	struct succession *succession = flow->owner;
-	struct slice domain = user_names_default_domain(flow->node->settings);
-	struct slice former = buf_slice(&succession->holder.name);
-	struct slice rest = buf_slice(&succession->listing.names);
-	bool has_former = false;
-	bool has_new = false;
-	struct slice name;
 
-	while (!flow->err && people_list_next(&rest, &name)) {
-		has_former |= user_names_are_alike(name, former, domain);
-		has_new |= user_names_are_alike(
-			name, succession->found.user.name, domain);
-	}
-	succession->is_certain = has_new && !has_former;
+	succession->is_certain =
+		succession->search.names[NEW_NAME].is_listed &&
+		!succession->search.names[FORMER_NAME].is_listed;
 	return decide(succession);
 }
 
@@ -248,7 +258,6 @@ static void finish(struct flow *flow)
 	struct succession *succession = flow->owner;
 
 	account_edit_fini(&succession->holder);
-	source_listing_fini(&succession->listing);
 	succession->done(succession->owner, flow->err);
 }
 

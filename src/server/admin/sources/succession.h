@@ -8,7 +8,7 @@
 #include "server/accounts/login/login_name.h"
 #include "server/admin/sources/account_edit.h"
 #include "server/admin/sources/census.h"
-#include "server/admin/sources/source_listing.h"
+#include "server/admin/sources/name_search.h"
 
 /* Zeroed at first. It can be used again. */
 struct succession {
@@ -24,7 +24,7 @@ struct succession {
 	struct slice name;
 	bool is_certain;
 	const struct census *census;
-	struct source_listing listing;
+	struct name_search search;
 };
 
 /*
