@@ -2096,6 +2096,7 @@ _troubles_
 	- _migration_stalled_: a migration or import is unfinished, and has copied
 	  nothing for a minute
 	- _late_mail_: mail has reached the old server after its user's migration
+	- _late_mail_unchecked_: the old server cannot be searched for such mail
 	- _cleanup_stalled_: the work after a delete, undelete, rename or MOVE
 	  keeps failing
 	- _account_held_: the user of an account has changed in its source

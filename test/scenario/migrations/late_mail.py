@@ -86,6 +86,25 @@ def status_reports_late_mail():
 
 
 @test
+def status_reports_that_the_searches_fail():
+    def kinds():
+        return [one["kind"] for one in node.try_ctl("status")[1]["troubles"]]
+
+    if not murder.has_faults():
+        return
+    with pulling.site() as (old, node):
+        migrate(node)
+        node.stop()
+        node.start({"MURDER_TUNE": "late_round_ms=200"})
+        for command in b"AUTHENTICATE", b"LIST":
+            old.refusal = lambda words, refused=command: (
+                b"NO refused" if words[0] == refused else None)
+            until(lambda: "late_mail_unchecked" in kinds(), "status is well")
+            old.refusal = lambda words: None
+            until(lambda: not kinds(), "the trouble stays")
+
+
+@test
 def late_mail_follows_folders_and_users():
     with pulling.site() as (old, node):
         for name in (b"Lists", b"Gone", b"Binned", b"Trash"):

@@ -4,7 +4,7 @@
  * The round stops at the first tree with late mail, and goes on from there when
  * its marks change, as `migrate late` has then run. Servers punish failed
  * logins, so any failure causes a long pause, and a refused user is not tried
- * again.
+ * again while others are accepted.
  */
 #include "server/admin/health/late_watch.h"
 
@@ -20,17 +20,22 @@
 #define ROUND_MS TUNED(late_round_ms, 10 * 60 * 1000) /* between two rounds */
 #define STEP_MS 1000                                  /* between two trees */
 #define VISITS_MAX 1000 /* records that one step passes over */
+#define FAILURES_MAX 3  /* in a row: more than a disabled user or a restart */
 
 struct late_watch {
 	struct node *node;
 	struct timer timer;
 	bool stopped;
 	struct slice_set refused; /* roots */
+	bool has_searched;        /* a tree, in this round */
+	unsigned failures;        /* in a row */
+	struct buf why;           /* of the last */
 
 	/* The old copy that is searched, or was last. */
 	uint64_t root;  /* 0: a round begins */
 	uint64_t marks; /* their hash when the search began */
 	struct buf name;
+	struct buf backend;
 	struct late_mail *search;
 	struct finding_set findings;
 	struct late_mail_limits limits;
@@ -74,7 +79,7 @@ static uint64_t hash_marks(struct store_txn *txn, const struct old_copy *copy)
 	return hash;
 }
 
-static void searched(void *owner, enum err err, const char *why unused_arg)
+static void searched(void *owner, enum err err, const char *why)
 {
 	struct late_watch *watch = owner;
 
@@ -83,6 +88,12 @@ static void searched(void *owner, enum err err, const char *why unused_arg)
 		watch->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0;
 	watch->found_ms = now_ms(watch);
 	finding_set_fini(&watch->findings);
+	watch->has_searched |= !err;
+	watch->failures = err ? watch->failures + 1 : 0;
+	buf_clear(&watch->why);
+	if (err)
+		printable_add(slice_str(why ? why : err_text(err)),
+			      &watch->why);
 	if (watch->limits.was_refused)
 		(void)slice_set_add(&watch->refused, key_of(&watch->root));
 	rest(watch, (err || watch->limits.was_refused) && !watch->has_late_mail
@@ -108,6 +119,8 @@ static void start_search(struct late_watch *watch, struct store_txn *txn,
 	printable_add(names_is_personal(copy->top) ? copy->login : copy->top,
 		      &watch->name);
 	buf_printf(&watch->name, " on %.*s", SLICE_FMT(copy->backend));
+	buf_clear(&watch->backend);
+	buf_add_slice(&watch->backend, copy->backend);
 	watch->search = late_mail_start(txn, &request);
 }
 
@@ -120,6 +133,13 @@ static bool can_search(const struct late_watch *watch, struct store_txn *txn,
 	       directory_backend_find(txn, copy->backend, &backend) &&
 	       backend.user.len > 0 &&
 	       !slice_set_has(&watch->refused, key_of(&copy->root));
+}
+
+static void end_round(struct late_watch *watch)
+{
+	if (!watch->has_searched)
+		slice_set_fini(&watch->refused);
+	watch->has_searched = false;
 }
 
 static void search_next(struct late_watch *watch, struct store_txn *txn)
@@ -137,6 +157,8 @@ static void search_next(struct late_watch *watch, struct store_txn *txn)
 			start_search(watch, txn, &copy);
 	}
 	directory_walk_end(&walk);
+	if (!more)
+		end_round(watch);
 }
 
 /* The mail may also have been expunged there, so it is checked now and then. */
@@ -164,6 +186,7 @@ static void timer_fired(struct timer *timer)
 		store_end(&txn);
 	} else {
 		watch->has_late_mail = false;
+		watch->failures = 0;
 		watch->root = 0;
 	}
 	if (!watch->search)
@@ -181,6 +204,37 @@ void late_watch_check(const struct node *node,
 			   "mail has reached the old server after the switch, "
 			   "such as that of %.*s",
 			   SLICE_FMT(buf_slice(&watch->name)));
+}
+
+/* Not once that backend is removed, or has no proxy user any more. */
+static bool is_blind(const struct late_watch *watch)
+{
+	struct directory_backend backend;
+	struct store_txn *txn;
+	bool is_watched;
+
+	if (watch->failures < FAILURES_MAX || !is_wanted(watch->node) ||
+	    !node_read_begin(watch->node, 0, &txn))
+		return false;
+	is_watched = directory_backend_find(txn, buf_slice(&watch->backend),
+					    &backend) &&
+		     backend.user.len > 0;
+	store_end(&txn);
+	return is_watched;
+}
+
+void late_watch_check_searches(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	const struct late_watch *watch = node->server->late_watch;
+
+	if (watch && is_blind(watch))
+		buf_printf(out,
+			   "the old server cannot be searched for late mail "
+			   "(%.*s: %.*s)",
+			   SLICE_FMT(buf_slice(&watch->name)),
+			   SLICE_FMT(buf_slice(&watch->why)));
 }
 
 struct late_watch *late_watch_new(struct node *node)
@@ -214,5 +268,7 @@ void late_watch_free(struct late_watch **watchp)
 		return;
 	slice_set_fini(&watch->refused);
 	buf_fini(&watch->name);
+	buf_fini(&watch->backend);
+	buf_fini(&watch->why);
 	mem_free(watch);
 }

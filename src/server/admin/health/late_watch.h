@@ -18,4 +18,7 @@ void late_watch_free(struct late_watch **watchp);
 /* Names the tree in which the last search has found late mail. */
 trouble_check_fn late_watch_check;
 
+/* Says why the last searches have all failed. */
+trouble_check_fn late_watch_check_searches;
+
 #endif

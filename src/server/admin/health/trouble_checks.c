@@ -783,6 +783,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "late_mail", late_watch_check,
 	  "run `murderctl migrate late --all`, and stop what delivers to the "
 	  "old server" },
+	{ "late_mail_unchecked", late_watch_check_searches,
+	  "check the old server with `murderctl backend check`; if it is no "
+	  "longer in use, run `murderctl backend remove`" },
 	{ "cleanup_stalled", stalls_check_cleanup,
 	  "check that the groups have a leader and space; the work then "
 	  "resumes by itself" },
