@@ -30,6 +30,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/body_space.c \
 	src/store/bodies/body_store.c \
 	src/store/bodies/body_stream.c src/store/bodies/body_stream.h \
+	src/store/bodies/body_transit.c src/store/bodies/body_transit.h \
 	src/store/bodies/body_survey.c \
 	src/store/bodies/body_sweep.c \
 	src/store/bodies/body_upload.c \

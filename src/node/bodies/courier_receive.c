@@ -12,6 +12,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "store/bodies/body_transit.h"
 
 struct receive {
 	struct courier *courier;
@@ -50,8 +51,7 @@ static void answer(struct receive *receive)
 
 	if (!receive->stream)
 		return;
-	courier_answer_encode(&receive->write.hash, receive->write.length,
-			      &octets);
+	courier_answer_encode(&receive->write.hash, receive->octets, &octets);
 	/* The first octets that this side says: there is room. */
 	MUST(peer_stream_write(receive->stream, buf_slice(&octets)) ==
 	     octets.len);
@@ -196,5 +196,7 @@ void courier_accept_body(void *arg, struct peer_stream *stream,
 	receive->write.owner = receive;
 	receive->write.hold = head.hold;
 	body_write_begin(courier->config.bodies, &receive->write, write_ready);
+	if (head.is_compressed)
+		body_write_expect_transit(&receive->write);
 	peer_stream_adopt(stream, &receive_ops, receive);
 }

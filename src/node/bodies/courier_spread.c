@@ -60,6 +60,7 @@ struct lane {
 struct spread {
 	struct courier *courier;
 	struct body_hold hold;
+	bool is_compressed;
 	uint64_t user;
 	struct executor *home;
 	_Atomic unsigned refs;
@@ -331,7 +332,8 @@ static void lane_open(struct lane *lane)
 {
 	struct spread *spread = lane->spread;
 	struct courier *courier = spread->courier;
-	struct courier_body_head head = { lane->target.raft_id, spread->hold };
+	struct courier_body_head head = { lane->target.raft_id, spread->hold,
+					  spread->is_compressed };
 	struct buf octets = { 0 };
 
 	if (atomic_load(&courier->stopped)) {
@@ -688,9 +690,9 @@ void spread_free(struct spread **spreadp)
 }
 
 struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
-			  uint64_t user, const struct courier_targets *targets,
-			  unsigned *live, struct executor *home,
-			  spread_event *event, void *arg)
+			  bool is_compressed, uint64_t user,
+			  const struct courier_targets *targets, unsigned *live,
+			  struct executor *home, spread_event *event, void *arg)
 {
 	struct spread *spread = mem_zalloc(
 		1, sizeof(*spread) + targets->count * sizeof(struct lane));
@@ -699,6 +701,7 @@ struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
 	__atomic_add_fetch(live, 1, __ATOMIC_SEQ_CST);
 	spread->courier = courier;
 	spread->hold = *hold;
+	spread->is_compressed = is_compressed;
 	spread->user = user;
 	spread->home = home;
 	spread->live = live;

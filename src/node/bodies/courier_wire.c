@@ -8,6 +8,7 @@
 #include "base/pack.h"
 
 #define WIRE_VERSION 1
+#define WIRE_VERSION_COMPRESSED 2
 
 static void pack_hold(struct buf *out, const struct body_hold *hold)
 {
@@ -52,7 +53,8 @@ static enum err head_begin(struct slice octets, struct unpack *in_r)
 void courier_body_head_encode(const struct courier_body_head *head,
 			      struct buf *out)
 {
-	pack_u8(out, WIRE_VERSION);
+	pack_u8(out,
+		head->is_compressed ? WIRE_VERSION_COMPRESSED : WIRE_VERSION);
 	pack_u64(out, head->to);
 	pack_hold(out, &head->hold);
 }
@@ -63,8 +65,11 @@ enum err courier_body_head_decode(struct slice in,
 	struct unpack unpack;
 	enum err err = head_begin(in, &unpack);
 
-	*head_r = (struct courier_body_head){ 0 };
-	if (err)
+	*head_r = (struct courier_body_head){
+		.is_compressed =
+			in.len > 0 && in.data[0] == WIRE_VERSION_COMPRESSED,
+	};
+	if (err && !head_r->is_compressed)
 		return err;
 	head_r->to = unpack_u64(&unpack);
 	head_r->hold = unpack_hold(&unpack);

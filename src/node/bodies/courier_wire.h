@@ -6,6 +6,9 @@
  *   HAVE   head {version, to, hold, source, count}; count hashes;
  *          answer: an octet for each, 1: it is here, the hold is durable
  *
+ * In version 2 of BODY the body has the form of body_transit.h. The length in
+ * the answer is always that of the bytes that were sent.
+ *
  * `to` is a raft id: a replica that was thrown away and built again on the
  * same node is another holder (twin holders_by_node of test/model/bodies.c).
  * Numbers as in base/pack.h. Pure.
@@ -30,6 +33,7 @@
 struct courier_body_head {
 	uint64_t to; /* raft id */
 	struct body_hold hold;
+	bool is_compressed; /* FEATURE_COMPRESSED_TRAVEL */
 };
 
 struct courier_fetch_head {

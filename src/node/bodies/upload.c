@@ -22,6 +22,7 @@
 #include "mail/structure.h"
 #include "io/crash/watchdog.h"
 #include "node/bodies/courier_spread.h"
+#include "store/bodies/body_transit.h"
 
 /*
  * Bytes that the MIME parser may hold while the client takes its time. The
@@ -31,6 +32,9 @@
 
 /* Bytes parsed between two checks of that: 5 bytes make a part of 250. */
 #define UPLOAD_PARSER_STEP 4096
+
+/* Bytes taken in one go, however little is left of them after compression. */
+#define UPLOAD_BURST_MAX ((size_t)2 * SPREAD_ROOM)
 
 /* A message has no hash yet, so all share one key. */
 static const struct in_hand splitting = {
@@ -67,6 +71,9 @@ struct upload {
 	struct spread *spread;    /* from upload_set_hold on */
 	bool elsewhere;           /* this node has no replica */
 	struct sha256_state *sha; /* then: what the others must say */
+	bool compresses; /* `waiting` and the streams get the transit form */
+	struct body_transit transit;
+	size_t burst; /* bytes since the replicas last moved */
 	uint64_t size;
 	uint64_t user;
 	bool decided;
@@ -110,6 +117,7 @@ static void destroy(struct upload *upload)
 	buf_fini(&upload->waiting);
 	buf_fini(&upload->structure);
 	mem_free(upload->targets);
+	body_transit_fini(&upload->transit);
 	mem_free(upload);
 }
 
@@ -138,6 +146,7 @@ static void spread_moved(void *arg)
 {
 	struct upload *upload = arg;
 
+	upload->burst = 0;
 	if (upload->last && !upload->decided) {
 		decide(upload);
 		if (upload->decided)
@@ -280,27 +289,66 @@ void upload_spread(struct upload *upload, struct courier *courier,
 		upload->elsewhere &= !targets->at[i].local;
 }
 
-static void spread_begin(struct upload *upload, const struct body_hold *hold)
+/* To the other replicas and this node's disk, or to wait for the hold. */
+static void pass_on(struct upload *upload, struct slice octets)
 {
-	upload->spread =
-		spread_new(upload->courier, hold, upload->user, upload->targets,
-			   upload->live, upload->home, spread_moved, upload);
-	if (upload->elsewhere)
-		upload->sha = sha256_new();
+	if (upload->spread)
+		spread_add(upload->spread, octets);
+	if (!upload->begun || (!upload->elsewhere && !upload->ending))
+		buf_add_slice(&upload->waiting, octets);
 }
 
-/* Octets that are not to wait for the hold any more, to the others. */
-static void spread_octets(struct upload *upload, struct slice octets)
+static void take(struct upload *upload, struct slice octets)
 {
+	struct buf compressed = { 0 };
+
 	if (upload->sha)
 		sha256_add(upload->sha, octets);
-	spread_add(upload->spread, octets);
+	if (upload->compresses) {
+		upload->burst += octets.len;
+		body_transit_add(&upload->transit, upload->bodies, octets,
+				 &compressed);
+		octets = buf_slice(&compressed);
+	}
+	pass_on(upload, octets);
+	buf_fini(&compressed);
 }
 
+static void spread_end(struct upload *upload)
+{
+	struct buf rest = { 0 };
+
+	if (upload->compresses)
+		body_transit_end(&upload->transit, upload->bodies, &rest);
+	pass_on(upload, buf_slice(&rest));
+	buf_fini(&rest);
+	spread_finish(upload->spread);
+}
+
+static void spread_begin(struct upload *upload, const struct body_hold *hold)
+{
+	struct buf early = upload->waiting;
+
+	upload->waiting = (struct buf){ 0 };
+	upload->compresses =
+		level_has(upload->level, FEATURE_COMPRESSED_TRAVEL);
+	upload->spread = spread_new(upload->courier, hold, upload->compresses,
+				    upload->user, upload->targets, upload->live,
+				    upload->home, spread_moved, upload);
+	if (upload->elsewhere)
+		upload->sha = sha256_new();
+	take(upload, buf_slice(&early));
+	buf_fini(&early);
+	if (upload->last)
+		spread_end(upload);
+}
+
+/* With any lag an event will come. */
 static bool is_starved(struct upload *upload)
 {
 	if (upload->spread)
-		return spread_lag(upload->spread) > SPREAD_ROOM;
+		return spread_lag(upload->spread) >
+		       (upload->burst > UPLOAD_BURST_MAX ? 0 : SPREAD_ROOM);
 	return upload->waiting.len > 0 && !upload_is_kept(upload);
 }
 
@@ -309,14 +357,9 @@ void upload_set_hold(struct upload *upload, const struct body_hold *hold)
 {
 	MUST(!upload->begun);
 	upload->begun = true;
-	if (upload->courier) {
+	if (upload->courier)
 		spread_begin(upload, hold);
-		spread_octets(upload, buf_slice(&upload->waiting));
-		if (upload->last)
-			spread_finish(upload->spread);
-	}
 	if (upload->elsewhere) {
-		buf_fini(&upload->waiting);
 		upload->starved = false;
 		return;
 	}
@@ -325,6 +368,8 @@ void upload_set_hold(struct upload *upload, const struct body_hold *hold)
 	upload->write.owner = upload;
 	upload->write.hold = *hold;
 	body_write_begin(upload->bodies, &upload->write, write_ready);
+	if (upload->compresses)
+		body_write_expect_transit(&upload->write);
 	pump(upload);
 	if (upload->spread)
 		tell_local(upload);
@@ -380,10 +425,7 @@ bool upload_add(struct upload *upload, struct slice octets)
 	MUST(!upload->last);
 	parser_feed(upload, octets);
 	upload->size += octets.len;
-	if (upload->spread)
-		spread_octets(upload, octets);
-	if (!upload->begun || (upload->writing && !upload->ending))
-		buf_add_slice(&upload->waiting, octets);
+	take(upload, octets);
 	pump(upload);
 	if (upload->spread)
 		tell_local(upload);
@@ -404,7 +446,7 @@ void upload_finish(struct upload *upload)
 	if (upload->mime)
 		parser_finish(upload);
 	if (upload->spread)
-		spread_finish(upload->spread);
+		spread_end(upload);
 	if (upload_is_kept(upload))
 		sha256(buf_slice(&upload->waiting), &upload->kept_hash);
 	pump(upload);

@@ -117,7 +117,7 @@ void upload_holders(struct upload *upload, struct courier_holders *holders_r);
 /* *uploadp becomes NULL; no event any more. */
 void upload_free(struct upload **uploadp);
 
-/* Before the end: the cluster's feature level, for the structure's format. */
+/* Before upload_set_hold: the cluster's feature level, for the formats. */
 void upload_set_level(struct upload *upload, uint32_t level);
 
 /* Before upload_set_hold: see peer_stream_set_user. */

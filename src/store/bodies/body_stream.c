@@ -49,31 +49,41 @@ static void data_note(struct body_stream *stream, struct slice data)
 	}
 }
 
+enum err body_stream_add_frame(struct body_stream *stream, struct disk *disk,
+			       int fd, struct slice frame, size_t length)
+{
+	struct body_record *record = &stream->record;
+	enum err err;
+
+	MUST(record->length % BODY_CHUNK == 0 && length > 0);
+	if (record->length + length + stream->table.len + TABLE_ENTRY >
+	    BODY_MAX)
+		return ERR_TOO_BIG;
+	if (body_codec_has_frames(record->codec))
+		pack_u64(&stream->table, record->stored + frame.len);
+	err = disk->write(disk, fd, BODY_HEADER_SIZE + record->stored, &frame,
+			  1);
+	data_note(stream, frame);
+	record->length += length;
+	return err;
+}
+
 enum err body_stream_add(struct body_stream *stream, struct body_codecs *codecs,
 			 struct disk *disk, int fd, struct slice chunk)
 {
-	struct body_record *record = &stream->record;
-	struct body_codec *codec = NULL;
-	struct slice data = chunk;
+	struct body_codec *codec;
 	enum err err;
 
-	MUST(record->length % BODY_CHUNK == 0 && chunk.len > 0);
-	if (record->length + chunk.len + stream->table.len + TABLE_ENTRY >
-	    BODY_MAX)
-		return ERR_TOO_BIG;
-	if (body_codec_has_frames(record->codec)) {
-		codec = body_codecs_take(codecs);
-		data = record->codec == BODY_CODEC_SPLIT
-			       ? body_split_encode(codec, chunk)
-			       : body_frame_encode(codec, chunk);
-		pack_u64(&stream->table, record->stored + data.len);
-	}
-	err = disk->write(disk, fd, BODY_HEADER_SIZE + record->stored, &data,
-			  1);
-	data_note(stream, data);
-	record->length += chunk.len;
-	if (codec)
-		body_codecs_give(codecs, &codec);
+	if (!body_codec_has_frames(stream->record.codec))
+		return body_stream_add_frame(stream, disk, fd, chunk,
+					     chunk.len);
+	codec = body_codecs_take(codecs);
+	err = body_stream_add_frame(stream, disk, fd,
+				    stream->record.codec == BODY_CODEC_SPLIT
+					    ? body_split_encode(codec, chunk)
+					    : body_frame_encode(codec, chunk),
+				    chunk.len);
+	body_codecs_give(codecs, &codec);
 	return err;
 }
 

@@ -35,6 +35,11 @@ must_use enum err body_stream_add(struct body_stream *stream,
 				  struct body_codecs *codecs, struct disk *disk,
 				  int fd, struct slice chunk);
 
+/* The same for `length` bytes that have the record's codec already. */
+must_use enum err body_stream_add_frame(struct body_stream *stream,
+					struct disk *disk, int fd,
+					struct slice frame, size_t length);
+
 /* Writes the rest, with record.hash in the trailer. Does not sync. */
 must_use enum err body_stream_end(struct body_stream *stream, struct disk *disk,
 				  int fd);

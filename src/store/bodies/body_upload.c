@@ -21,6 +21,7 @@
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_stream.h"
+#include "store/bodies/body_transit.h"
 
 struct body_upload {
 	struct body_store *store;
@@ -30,10 +31,13 @@ struct body_upload {
 
 	/* The caller's executor. */
 	struct buf fill;
-	bool flying;   /* the fields below are the pool's */
-	bool starved;  /* the caller waits for `ready` */
-	bool ending;   /* finish was called */
-	bool aborting; /* abort was called */
+	bool flying;    /* the fields below are the pool's */
+	bool starved;   /* the caller waits for `ready` */
+	bool ending;    /* finish was called */
+	bool aborting;  /* abort was called */
+	bool in_pieces; /* `fill` and `flight` are those of body_transit.h */
+	bool is_malformed;
+	size_t piece_size; /* of that in `fill`; 0: its header is incomplete */
 
 	/* The pool's while it flies. */
 	struct buf flight;
@@ -182,6 +186,32 @@ static enum err stream_open(struct body_upload *upload)
 	return ERR_NONE;
 }
 
+static enum err stream_write_piece(struct body_upload *upload)
+{
+	struct body_store *store = upload->store;
+	struct body_codec *codec = body_codecs_take(&store->codecs);
+	struct slice piece = buf_slice(&upload->flight);
+	struct slice frame = slice_from(piece, BODY_TRANSIT_HEADER);
+	uint8_t *raw = body_codec_raw_buffer(codec);
+	struct body_transit_header header;
+	enum err err = ERR_INVALID;
+
+	if (body_transit_header_decode(piece, &header) &&
+	    body_split_decode(codec, frame, raw, header.length) &&
+	    xxh3(slice_of(raw, header.length)) == header.checksum) {
+		sha256_add(upload->sha, slice_of(raw, header.length));
+		err = upload->stream.record.codec == BODY_CODEC_SPLIT
+			      ? body_stream_add_frame(&upload->stream,
+						      store->disk, upload->fd,
+						      frame, header.length)
+			      : body_stream_add(&upload->stream, &store->codecs,
+						store->disk, upload->fd,
+						slice_of(raw, header.length));
+	}
+	body_codecs_give(&store->codecs, &codec);
+	return err;
+}
+
 static enum err stream_write(struct body_upload *upload)
 {
 	struct body_store *store = upload->store;
@@ -219,7 +249,8 @@ static void flight_land(struct body_upload *upload)
 			err = ERR_UNAVAILABLE;
 	}
 	if (err == ERR_NONE && upload->flight.len > 0)
-		err = stream_write(upload);
+		err = upload->in_pieces ? stream_write_piece(upload)
+					: stream_write(upload);
 	if (err != upload->err)
 		upload->err = body_store_error(upload->store, err);
 	buf_clear(&upload->flight);
@@ -283,6 +314,8 @@ static void last_run(struct task *task)
 	struct body_upload *upload =
 		container_of(task, struct body_upload, task);
 
+	if (upload->is_malformed)
+		upload->err = ERR_INVALID;
 	flight_land(upload);
 	if (upload->err == ERR_NONE)
 		upload->err = upload_name(upload);
@@ -331,13 +364,24 @@ static void flight_start(struct body_upload *upload, task_run *run)
 	upload->flying = true;
 	upload->flight = upload->fill;
 	upload->fill = empty;
+	upload->piece_size = 0;
 	task_post(upload->store->pool, &upload->task, run);
 }
 
 /* A body is large once it has flown or its file exists. */
 static bool is_large(const struct body_upload *upload)
 {
-	return upload->flying || upload->open || upload->err != ERR_NONE;
+	return upload->flying || upload->open || upload->err != ERR_NONE ||
+	       upload->in_pieces;
+}
+
+/* How long `fill` is when it can fly, or its header can be read. */
+static size_t fill_size(const struct body_upload *upload)
+{
+	if (!upload->in_pieces)
+		return BODY_CHUNK;
+	return upload->piece_size > 0 ? upload->piece_size
+				      : BODY_TRANSIT_HEADER;
 }
 
 static void flight_landed(struct task *task)
@@ -350,12 +394,53 @@ static void flight_landed(struct task *task)
 		flight_start(upload, upload->aborting ? abort_run : last_run);
 		return;
 	}
-	if (upload->fill.len == BODY_CHUNK)
+	if (upload->fill.len == fill_size(upload))
 		flight_start(upload, flight_run);
 	if (!upload->starved)
 		return;
 	upload->starved = false;
 	upload->write->ready(upload->write);
+}
+
+/* ---- pieces ---- */
+
+static void piece_begin(struct body_upload *upload)
+{
+	struct body_write *write = upload->write;
+	struct body_transit_header header;
+
+	upload->is_malformed = !body_transit_header_decode(
+				       buf_slice(&upload->fill), &header) ||
+			       write->length % BODY_CHUNK != 0 ||
+			       (header.length == 0 && write->length > 0);
+	if (upload->is_malformed) {
+		buf_clear(&upload->fill);
+	} else if (header.length == 0) {
+		buf_clear(&upload->fill);
+		upload->in_pieces = false;
+	} else {
+		upload->piece_size = BODY_TRANSIT_HEADER + header.stored;
+		write->length += header.length;
+	}
+}
+
+static void piece_add(struct body_upload *upload, struct slice octets)
+{
+	if (upload->is_malformed)
+		return;
+	buf_add_slice(&upload->fill, octets);
+	if (upload->fill.len < fill_size(upload))
+		return;
+	if (upload->piece_size == 0)
+		piece_begin(upload);
+	else if (!upload->flying)
+		flight_start(upload, flight_run);
+}
+
+static bool pieces_are_whole(const struct body_upload *upload)
+{
+	return upload->fill.len == upload->piece_size &&
+	       upload->write->length > BODY_CHUNK;
 }
 
 /* ---- what the caller calls ---- */
@@ -375,21 +460,25 @@ void body_write_begin(struct body_store *store, struct body_write *write,
 	list_init(&write->link);
 }
 
+void body_write_expect_transit(struct body_write *write)
+{
+	MUST(write->length == 0);
+	write->upload->in_pieces = true;
+}
+
 size_t body_write_room(const struct body_write *write)
 {
 	const struct body_upload *upload = write->upload;
-	size_t room = BODY_CHUNK - upload->fill.len;
+	size_t room = fill_size(upload) - upload->fill.len;
 
-	return upload->flying ? room : room + BODY_CHUNK;
+	if (upload->is_malformed)
+		return BODY_CHUNK;
+	return upload->flying || upload->in_pieces ? room : room + BODY_CHUNK;
 }
 
-void body_write_add(struct body_write *write, struct slice octets)
+static void plain_add(struct body_upload *upload, struct slice octets)
 {
-	struct body_upload *upload = write->upload;
-
-	MUST(!upload->ending && !upload->aborting);
-	MUST(octets.len <= body_write_room(write));
-	write->length += octets.len;
+	upload->write->length += octets.len;
 	while (octets.len > 0) {
 		size_t room = BODY_CHUNK - upload->fill.len;
 		struct slice piece = slice_first(octets, room);
@@ -401,6 +490,18 @@ void body_write_add(struct body_write *write, struct slice octets)
 		buf_add_slice(&upload->fill, piece);
 		octets = slice_from(octets, piece.len);
 	}
+}
+
+void body_write_add(struct body_write *write, struct slice octets)
+{
+	struct body_upload *upload = write->upload;
+
+	MUST(!upload->ending && !upload->aborting);
+	MUST(octets.len <= body_write_room(write));
+	if (upload->in_pieces)
+		piece_add(upload, octets);
+	else
+		plain_add(upload, octets);
 	upload->starved = body_write_room(write) == 0;
 }
 
@@ -412,6 +513,8 @@ void body_write_finish(struct body_write *write, body_write_event *done)
 	MUST(!upload->ending && !upload->aborting);
 	upload->ending = true;
 	write->done = done;
+	if (upload->in_pieces && !pieces_are_whole(upload))
+		upload->is_malformed = true;
 	if (upload->flying)
 		return; /* flight_landed goes on */
 	if (is_large(upload)) {

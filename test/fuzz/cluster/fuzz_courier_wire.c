@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "node/bodies/batch_wire.h"
 #include "node/bodies/courier_wire.h"
+#include "store/bodies/body_transit.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -67,6 +68,16 @@ static void batch(struct slice bytes)
 			     frame.length <= BODY_CHUNK);
 }
 
+static void piece(struct slice in)
+{
+	struct body_transit_header header;
+
+	if (body_transit_header_decode(in, &header))
+		MUST(in.len >= BODY_TRANSIT_HEADER &&
+		     header.stored <= header.length &&
+		     header.length <= BODY_CHUNK);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice in = slice_of(data, size);
@@ -75,5 +86,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	fetch_head(in);
 	have_head(in);
 	batch(in);
+	piece(in);
 	return 0;
 }
