@@ -174,7 +174,9 @@ static void ask_upload(struct imap_session *session, bool finish,
 	session_ask_new(session, IMAP_ASK_UPLOAD);
 	session->ask.upload.upload = session->append->upload;
 	session->ask.upload.finish = finish;
-	session->ask.upload.more = session->append->queued != NULL;
+	session->ask.upload.more =
+		session->append->queued != NULL ||
+		(session->append->count > 0 && !session->append->shared);
 	append_ask(session, resume);
 }
 

@@ -23,11 +23,19 @@
 /* Structures that all saves together keep beyond what their commands carry. */
 #define LATE_BYTES_MAX (16 * LATE_STRUCTURES_MAX)
 
+/*
+ * Bodies that one save, and all together, have not waited for. They must not
+ * crowd out other clients' uploads at the replicas.
+ */
+#define AHEAD_MAX 100
+#define AHEAD_TOTAL_MAX 256
+
 struct save_body {
 	struct list link;
 	struct save *save;
 	struct upload *upload;
 	bool uploaded;
+	bool is_gathered; /* it stays in memory until save_flush */
 };
 
 enum save_state {
@@ -57,11 +65,13 @@ struct save {
 	struct proposal proposal;
 
 	struct list bodies;
-	struct upload *kept;       /* the only body, while it is in memory */
-	size_t pending;            /* bodies that are not uploaded */
-	size_t structure_bytes;    /* of the others */
-	atomic_size_t *late_total; /* of save_keep_structures; or NULL */
-	size_t late_bytes;         /* its share of that */
+	struct upload *kept;        /* the only body, while it is in memory */
+	size_t pending;             /* bodies that are not uploaded */
+	size_t structure_bytes;     /* of the others */
+	atomic_size_t *late_total;  /* of save_keep_structures; or NULL */
+	size_t late_bytes;          /* its share of that */
+	atomic_size_t *ahead_total; /* of save_runs_ahead; or NULL */
+	size_t ahead;               /* its share of that */
 	struct buf hashes;
 
 	struct offer offer;
@@ -112,6 +122,13 @@ static void destroy(struct save *save)
 	mem_free(save);
 }
 
+static void end_running_ahead(struct save *save)
+{
+	if (save->ahead > 0)
+		atomic_fetch_sub(save->ahead_total, save->ahead);
+	save->ahead = 0;
+}
+
 void save_free(struct save **savep)
 {
 	struct save *save = *savep;
@@ -122,6 +139,7 @@ void save_free(struct save **savep)
 	if (save->late_bytes > 0)
 		atomic_fetch_sub(save->late_total, save->late_bytes);
 	save->late_total = NULL;
+	end_running_ahead(save);
 	save->event = NULL;
 	save->freed =
 		save->state == SAVE_RESERVING || save->state == SAVE_COMMITTING;
@@ -253,7 +271,8 @@ static void reserved_for_uploads(struct proposal *proposal)
 		reserve_for_uploads(save, proposal->err);
 	else
 		LIST_FOREACH (&save->bodies, it)
-			start_upload(save, body_at(it));
+			if (!body_at(it)->is_gathered)
+				start_upload(save, body_at(it));
 	notify(save);
 }
 
@@ -280,7 +299,8 @@ static void upload_changed(struct upload *upload, void *arg)
 
 	if (!body->uploaded && upload_done(upload, &result)) {
 		body->uploaded = true;
-		save->pending--;
+		if (--save->pending == 0)
+			end_running_ahead(save);
 		if (!save->err)
 			save->err = as_refusal(result.err);
 		if (!admit_structure(save, result.structure.len))
@@ -318,16 +338,31 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 	if (max > 0 && size <= max) {
 		upload_keep(body->upload, max);
 		save->kept = body->upload;
-	} else if (needs_slot) {
-		reserve_for_uploads(save, ERR_UNAVAILABLE);
-	} else if (save->state == SAVE_RESERVED) {
-		start_upload(save, body);
+		return body;
 	}
+	body->is_gathered = save->ahead_total && size <= COMMAND_INLINE_MAX;
+	if (body->is_gathered)
+		upload_keep(body->upload, COMMAND_INLINE_MAX);
+	if (needs_slot)
+		reserve_for_uploads(save, ERR_UNAVAILABLE);
+	else if (save->state == SAVE_RESERVED && !body->is_gathered)
+		start_upload(save, body);
 	return body;
 }
 
-static void reserve_unless_kept(struct save *save)
+static void upload_gathered(struct save_body *body)
 {
+	body->is_gathered = false;
+	if (body->save->state == SAVE_RESERVED)
+		start_upload(body->save, body);
+}
+
+static void upload_unless_kept(struct save_body *body)
+{
+	struct save *save = body->save;
+
+	if (body->is_gathered && !upload_is_kept(body->upload))
+		upload_gathered(body);
 	if (save->kept && !upload_is_kept(save->kept))
 		reserve_for_uploads(save, ERR_UNAVAILABLE);
 }
@@ -336,7 +371,7 @@ bool save_add(struct save_body *body, struct slice bytes)
 {
 	bool room = !body->save->err && upload_add(body->upload, bytes);
 
-	reserve_unless_kept(body->save);
+	upload_unless_kept(body);
 	return room;
 }
 
@@ -357,7 +392,26 @@ void save_end(struct save_body *body)
 	if (body->save->err) /* it may lack bytes, so it is never stored */
 		return;
 	upload_finish(body->upload);
-	reserve_unless_kept(body->save);
+	upload_unless_kept(body);
+}
+
+bool save_runs_ahead(struct save *save, atomic_size_t *total)
+{
+	if (save->ahead >= AHEAD_MAX || atomic_load(total) >= AHEAD_TOTAL_MAX)
+		return false;
+	save->ahead_total = total;
+	save->ahead++;
+	atomic_fetch_add(total, 1);
+	return true;
+}
+
+void save_flush(struct save *save)
+{
+	if (!save->ahead_total)
+		return;
+	LIST_FOREACH (&save->bodies, it)
+		if (body_at(it)->is_gathered)
+			upload_gathered(body_at(it));
 }
 
 void save_drop(struct save_body *body)

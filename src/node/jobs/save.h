@@ -70,6 +70,16 @@ void save_add_some(struct save_body *body, struct slice *rest);
 
 void save_end(struct save_body *body);
 
+/*
+ * After save_end: may the next body begin before this one is durable? Small
+ * ones then stay in memory until save_flush, and share its syncs. `total`
+ * counts such bodies in all saves of the node, which is bounded.
+ */
+must_use bool save_runs_ahead(struct save *save, atomic_size_t *total);
+
+/* Before waiting for save_is_ready. */
+void save_flush(struct save *save);
+
 /* Frees a body, ended or not. */
 void save_drop(struct save_body *body);
 

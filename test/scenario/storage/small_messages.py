@@ -200,4 +200,5 @@ def they_are_replicated_compressed_from_level_10():
             nodes[2].verify()
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

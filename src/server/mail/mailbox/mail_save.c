@@ -41,6 +41,7 @@ struct flow_next mail_save_await_room(struct flow *flow, struct save *save,
 struct flow_next mail_save_await_ready(struct flow *flow, struct save *save,
 				       unsigned next)
 {
+	save_flush(save);
 	save_listen(save, resume_if_ready, flow);
 	resume_if_ready(save, flow);
 	return flow_wait(next);

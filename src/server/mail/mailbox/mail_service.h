@@ -17,6 +17,7 @@ struct mail_service {
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	atomic_uint watches;         /* users of the feeds */
 	atomic_size_t late_bytes;    /* for save_keep_structures */
+	atomic_size_t bodies_ahead;  /* for save_runs_ahead */
 	struct notify_feeds *feeds;
 	struct cold_reads *cold_reads;
 	struct recent_marks *recent;

@@ -21,12 +21,6 @@
 #include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/mail_log.h"
 
-/*
- * A session uploads several messages at once only while server->uploads is
- * below this, so that they do not crowd out other clients' at the replicas.
- */
-#define OVERLAPPING_UPLOADS_MAX 128
-
 /* A struct imap_upload is only the requests' name for a body of the save. */
 static struct save_body *body_of(struct imap_upload *upload)
 {
@@ -118,8 +112,8 @@ static struct flow_next await_upload(struct flow *flow)
 		return mail_save_await_room(flow, op->handle->save, FLOW_DONE);
 	save_end(body_of(ask->upload));
 	if (ask->more &&
-	    __atomic_load_n(&flow->node->server->uploads, __ATOMIC_SEQ_CST) <
-		    OVERLAPPING_UPLOADS_MAX)
+	    save_runs_ahead(op->handle->save,
+			    &flow->node->server->mail->bodies_ahead))
 		return flow_end(flow, save_err(op->handle->save));
 	return mail_save_await_ready(flow, op->handle->save, FLOW_DONE);
 }
@@ -175,6 +169,7 @@ static void append_fini(struct imap_op *op)
 
 enum {
 	REFRESH,
+	STORED,
 	FIND,
 	COMMIT,
 	REPORT,
@@ -201,12 +196,20 @@ static struct flow_next refresh(struct flow *flow)
 	MUST(op->op.handle->save);
 	end_uploading(op->op.access);
 	op->flow = flow;
+	save_flush(op->op.handle->save);
 	if (index_reuse_covers(&op->op.handle->indexes, flow->node, 0))
-		return flow_go(flow, FIND);
+		return flow_go(flow, STORED);
 	shared_reads_await(&op->op.access->loop->directory_reads,
 			   op->op.handle->save_began, &op->directory,
 			   directory_is_current);
-	return flow_wait(FIND);
+	return flow_wait(STORED);
+}
+
+static struct flow_next await_bodies(struct flow *flow)
+{
+	struct append_op *op = flow->owner;
+
+	return mail_save_await_ready(flow, op->op.handle->save, FIND);
 }
 
 /* REPLACE: is the selected mailbox in the group of the new message? */
@@ -377,7 +380,8 @@ static struct flow_next add_structures(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(FIND) },
+	[REFRESH] = { "refresh the directory", refresh, THEN(STORED) },
+	[STORED] = { "store the last bodies", await_bodies, THEN(FIND) },
 	[FIND] = { "find the mailbox", find, THEN(COMMIT) },
 	[COMMIT] = { "commit the messages", commit, THEN(REPORT) },
 	[REPORT] = { "report the UIDs", report, THEN(FIND, STRUCTURES),

@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""Uploads share their syncs, and large ones travel compressed."""
+
+import base64
+import random
+import re
+import subprocess
+from pathlib import Path
+
+import cluster
+import murder
+from imap_client import exchange, literal
+from murder import message, ok
+from polling import until
+from storage.small_messages import append_raw, mail_of
+
+test = murder.Tests()
+BLOCK = 4096
+
+
+def written_blocks(node):
+    """Each sync of the body writer begins a new one."""
+    data = b"".join(path.read_bytes() for path in
+                    Path(node.data, "bodies").glob("*.seg"))
+    return sum(any(data[at:at + BLOCK]) for at in range(0, len(data), BLOCK))
+
+
+def bytes_read(node):
+    """From its open TCP connections."""
+    text = subprocess.check_output(["ss", "-tinpO"], text=True)
+    return sum(map(int, re.findall(
+        rf"pid={node.process.pid},.* bytes_received:(\d+)", text)))
+
+
+def attachment(number, size):
+    return message(number) + base64.encodebytes(
+        random.Random(number).randbytes(size)).replace(b"\n", b"\r\n")
+
+
+@test
+def a_multiappend_shares_its_syncs():
+    texts = [message(n) for n in range(250)]
+    with murder.Node() as node:
+        node.user("john")
+        append_raw(node.imap("john"), *texts)
+        assert 0 < written_blocks(node) < len(texts) / 2, written_blocks(node)
+        node.kill()
+        node.start()
+        assert mail_of(node, "john") == texts
+
+
+@test
+def messages_of_all_sizes_mix_and_a_refusal_stores_none():
+    sizes = [0, 40_000, 0, 32_700, 300_000, 0, 65_400, 0] * 15
+    texts = [message(n, size) for n, size in enumerate(sizes)]
+    with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
+        nodes.user("john")
+        imap = nodes[1].imap("john")
+        for _ in range(3):  # more than a node lets run ahead
+            refused = exchange(imap, b"APPEND INBOX " + b" ".join(
+                map(literal, [*map(message, range(90)), b""])))
+            assert refused[-1].startswith(b"t NO"), refused
+        append_raw(imap, *texts)
+        for node in nodes:
+            assert mail_of(node, "john") == texts
+            node.verify()
+
+
+@test
+def large_messages_travel_compressed_from_level_24():
+    texts = [attachment(1, 3_000_000), message(2, 3_000_000)]
+    size = sum(map(len, texts))
+    ways = [({}, True)]
+    if murder.has_faults():
+        ways.append(({"MURDER_TUNE": "feature_level=23"}, False))
+    for env, compressed in ways:
+        with cluster.Cluster(3, settings="mail_groups = 1;", env=env) as nodes:
+            nodes.user("john")
+            until(lambda level=23 + compressed:
+                  nodes[0].status()["feature_level"] == level)
+            nodes[2].stop()  # so the upload waits for node 1
+            imap = nodes[0].imap("john")
+            before = bytes_read(nodes[1])
+            for text in texts:
+                ok(imap.append("INBOX", None, None, text))
+            received = bytes_read(nodes[1]) - before
+            assert (received < size * 0.7) == compressed, (received, size)
+            nodes[2].start()
+            for node in nodes:
+                assert mail_of(node, "john") == texts
+                node.verify()
+
+
+if __name__ == "__main__":
+    test.run()
