@@ -133,9 +133,6 @@ struct imap_search_run *imap_search_run_new(const struct imap_search *search,
 					    struct imap_search_reader *reader);
 void imap_search_run_free(struct imap_search_run **runp);
 
-/* Whether it has read a header because a cached structure had no id form. */
-bool imap_search_run_lacked_ids(const struct imap_search_run *run);
-
 /* The most bytes that a run takes for the text keys of `search`. */
 size_t imap_search_run_size_max(const struct imap_search *search);
 

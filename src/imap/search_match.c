@@ -16,6 +16,7 @@
 #include "imap/object_id.h"
 #include "imap/search_program.h"
 #include "mail/date.h"
+#include "mail/listed_fields.h"
 #include "mail/structure.h"
 #include "mail/text.h"
 
@@ -34,7 +35,6 @@ struct imap_search_run {
 	struct mail_needle **needles; /* by index; made at their first use */
 	uint32_t *keywords;           /* by index: bit of a row, or NO_BIT */
 	struct mail_text text;
-	bool lacked_ids;
 
 	/* of the message at hand */
 	const struct imap_row *row;
@@ -208,23 +208,13 @@ static enum err load_header(struct imap_search_run *run)
 /* Leaves at least the fields with this name in run->header. */
 static enum err load_fields(struct imap_search_run *run, struct slice name)
 {
-	const struct mail_envelope *env = run->root->envelope;
-
-	if (run->has_header)
+	if (run->has_header ||
+	    mail_listed_get(run->root, &name, 1, &run->header))
 		return ERR_NONE;
-	if (!slice_eq_nocase(name, SLICE_LIT("Message-ID")))
-		return load_header(run);
-	buf_clear(&run->header);
-	if (mail_envelope_id_header(env, &run->header))
+	if (slice_eq_nocase(name, SLICE_LIT("Message-ID")) &&
+	    mail_envelope_id_header(run->root->envelope, &run->header))
 		return ERR_NONE;
-	if (env->id_form == MAIL_ID_UNKNOWN && run->row->structure.len > 0)
-		run->lacked_ids = true;
 	return load_header(run);
-}
-
-bool imap_search_run_lacked_ids(const struct imap_search_run *run)
-{
-	return run->lacked_ids;
 }
 
 /* ---- keys of the row ---- */

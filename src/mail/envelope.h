@@ -46,6 +46,7 @@ struct mail_envelope {
 	struct slice in_reply_to;
 	struct slice message_id;
 	enum mail_id_form id_form;
+	struct slice listed_fields; /* of a decoded root: listed_fields.h */
 };
 
 /* From, Sender, Reply-To, To, Cc, Bcc. */

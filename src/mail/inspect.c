@@ -112,14 +112,9 @@ enum err inspect_parse(struct inspect_item *item, struct buf *out)
 		if (!err)
 			mime_parser_feed(parser, buf_slice(&piece));
 	}
-	if (!err) {
-		const struct mime_part *root = mime_parser_finish(parser);
-
-		err = mail_structure_encode(root, MAIL_STRUCTURE_MAX, out);
-		if (!err && slice_eq(item->detail, INSPECT_ID_FORM))
-			mail_structure_set_id_form(out,
-						   root->envelope->id_form);
-	}
+	if (!err)
+		err = mail_structure_encode(mime_parser_finish(parser),
+					    MAIL_STRUCTURE_MAX, out);
 	mime_parser_free(&parser);
 	arena_fini(&arena);
 	buf_fini(&piece);

@@ -17,9 +17,6 @@
 #define INSPECT_MESSAGES_MAX 256
 #define INSPECT_READ_MAX ((size_t)192 * 1024) /* bytes of one question */
 
-/* A detail: inspect_parse also calls mail_structure_set_id_form. */
-#define INSPECT_ID_FORM SLICE_LIT("id form")
-
 struct inspect_batch;
 
 struct inspect_item {

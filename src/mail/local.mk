@@ -13,6 +13,7 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/envelope.c src/mail/envelope.h \
 	src/mail/excerpt.c \
 	src/mail/excerpt.h \
+	src/mail/field_codec.c src/mail/field_codec.h \
 	src/mail/fold.c src/mail/fold.h \
 	src/mail/fuzzy.c src/mail/fuzzy.h \
 	src/mail/header.c src/mail/header.h \
@@ -22,6 +23,7 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/inspect.h \
 	src/mail/jis.c src/mail/jis.h \
 	src/mail/lex.c src/mail/lex.h \
+	src/mail/listed_fields.c src/mail/listed_fields.h \
 	src/mail/match.c src/mail/match.h \
 	src/mail/mime.c src/mail/mime.h \
 	src/mail/param.c src/mail/param.h \

@@ -21,6 +21,9 @@
  * Versions 17 to 24 have the same layout. They are 16 plus the root's
  * enum mail_id_form, so adding that to a stored row does not split its page.
  *
+ * Version 32 is followed by the listed fields (their length, then the bytes;
+ * none if they were too large), and by a structure of an earlier version.
+ *
  * Decoding checks all that mime.h promises; what does not hold is ERR_CORRUPT.
  */
 #include "mail/structure.h"
@@ -31,6 +34,10 @@
 
 #define STRUCTURE_VERSION 1
 #define STRUCTURE_VERSION_ID_FORM 16
+#define STRUCTURE_VERSION_FIELDS 32
+
+/* Bytes that version 32 adds to the fields, at most. */
+#define FIELDS_FRAMING 4
 
 /* Offsets stay far from where sums could wrap. */
 #define STRUCTURE_OFFSET_MAX (UINT64_C(1) << 60)
@@ -352,6 +359,27 @@ void mail_structure_set_id_form(struct buf *encoded, enum mail_id_form form)
 	encoded->data[0] = (uint8_t)(STRUCTURE_VERSION_ID_FORM + form);
 }
 
+bool mail_structure_lacks_fields(struct slice encoded)
+{
+	return encoded.len > 0 && encoded.data[0] < STRUCTURE_VERSION_FIELDS &&
+	       encoded.len + FIELDS_FRAMING <= MAIL_STRUCTURE_CACHED_MAX;
+}
+
+void mail_structure_set_fields(struct buf *encoded, struct slice fields)
+{
+	struct buf all = { 0 };
+
+	MUST(mail_structure_lacks_fields(buf_slice(encoded)));
+	if (encoded->len + FIELDS_FRAMING + fields.len >
+	    MAIL_STRUCTURE_CACHED_MAX)
+		fields = SLICE_NONE;
+	pack_u8(&all, STRUCTURE_VERSION_FIELDS);
+	pack_bytes(&all, fields);
+	buf_add_slice(&all, buf_slice(encoded));
+	buf_fini(encoded);
+	*encoded = all;
+}
+
 /* ---- decoding ---- */
 
 /* A part whose children are not all there. */
@@ -370,6 +398,7 @@ struct structure_reader {
 	unsigned depth;
 	unsigned parts;
 	enum mail_id_form id_form; /* of the root */
+	struct slice fields;       /* likewise */
 };
 
 /* Marks the input as damaged unless `cond` holds. */
@@ -466,8 +495,10 @@ static struct mail_envelope *decode_envelope(struct structure_reader *r)
 	struct mail_envelope *env = ARENA_NEW(r->arena, struct mail_envelope);
 	uint64_t bits = unpack_var(&r->in, ENVELOPE_BITS_MAX);
 
-	if (r->parts == 1)
+	if (r->parts == 1) {
 		env->id_form = r->id_form;
+		env->listed_fields = r->fields;
+	}
 	env->date = decode_optional(r, bits, ENVELOPE_DATE);
 	env->subject = decode_optional(r, bits, ENVELOPE_SUBJECT);
 	env->from = decode_list(r);
@@ -601,6 +632,10 @@ enum err mail_structure_decode(struct slice octets, struct arena *arena,
 	uint8_t version = unpack_u8(&r.in);
 
 	*root_r = NULL;
+	if (version == STRUCTURE_VERSION_FIELDS) {
+		r.fields = unpack_bytes(&r.in, MAIL_STRUCTURE_CACHED_MAX);
+		version = unpack_u8(&r.in);
+	}
 	if (!unpack_ok(&r.in))
 		return ERR_CORRUPT;
 	if (version > STRUCTURE_VERSION_ID_FORM &&

@@ -38,6 +38,18 @@ must_use enum err mail_structure_encode(const struct mime_part *root,
 void mail_structure_set_id_form(struct buf *encoded, enum mail_id_form form);
 
 /*
+ * Whether mail_listed_add (listed_fields.h) has yet to see this cached
+ * structure. False for any bytes that are no structure.
+ */
+bool mail_structure_lacks_fields(struct slice encoded);
+
+/*
+ * For mail_listed_add; the last change of a structure. `fields` are left out if
+ * it would exceed MAIL_STRUCTURE_CACHED_MAX.
+ */
+void mail_structure_set_fields(struct buf *encoded, struct slice fields);
+
+/*
  * A read-only view: parts in `arena`, strings borrowed from `octets`.
  *
  * What comes out holds whatever mime.h promises of parts (order and nesting of

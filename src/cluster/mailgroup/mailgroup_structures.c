@@ -7,7 +7,9 @@
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/resource/resource.h"
 
-#define FINISHED_KEY SLICE_LIT("structures") /* in the table TIME */
+/* Empty rows in the table TIME. */
+#define PARTS_KEY SLICE_LIT("structures")
+#define FIELDS_KEY SLICE_LIT("listed fields")
 
 static void item_fields(struct codec *codec, struct mailgroup_structure *item)
 {
@@ -23,16 +25,23 @@ static void structures_fields(struct codec *codec,
 	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_structure,
 			       command->items, command->count,
 			       MAILGROUP_STRUCTURES_MAX, item_fields);
-	codec_bool(codec, &command->finished);
+	codec_u8(codec, &command->reached);
+	if (command->reached > MAILGROUP_STRUCTURES_FIELDS)
+		codec_fail(codec, ERR_SYNTAX);
 }
 
 MAILGROUP_CODEC_DEFINE(structures)
 
-bool mailgroup_structures_are_current(struct store_txn *txn)
+enum mailgroup_structures_state
+mailgroup_structures_state(struct store_txn *txn)
 {
 	struct codec codec;
 
-	return row_find(txn, MAILGROUP_TABLE_TIME, FINISHED_KEY, &codec);
+	if (row_find(txn, MAILGROUP_TABLE_TIME, FIELDS_KEY, &codec))
+		return MAILGROUP_STRUCTURES_FIELDS;
+	return row_find(txn, MAILGROUP_TABLE_TIME, PARTS_KEY, &codec)
+		       ? MAILGROUP_STRUCTURES_PARTS
+		       : MAILGROUP_STRUCTURES_UNKNOWN;
 }
 
 bool mailgroup_structure_next(struct store_txn *txn,
@@ -90,9 +99,13 @@ void mailgroup_apply_structures(struct mailgroup_apply *a)
 	}
 	for (size_t i = 0; i < command.count; i++)
 		replace(a, &command.items[i]);
-	if (command.finished) {
+	if (command.reached != MAILGROUP_STRUCTURES_UNKNOWN) {
 		struct codec codec = row_begin(a->scratch);
 
-		row_put(a->txn, MAILGROUP_TABLE_TIME, FINISHED_KEY, &codec);
+		row_put(a->txn, MAILGROUP_TABLE_TIME,
+			command.reached == MAILGROUP_STRUCTURES_FIELDS
+				? FIELDS_KEY
+				: PARTS_KEY,
+			&codec);
 	}
 }

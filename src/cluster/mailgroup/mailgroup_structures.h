@@ -17,17 +17,25 @@ struct mailgroup_structure {
 	struct slice structure; /* empty: too large to be cached */
 };
 
+/* What all structures of a group have. Each includes the one before. */
+enum mailgroup_structures_state {
+	MAILGROUP_STRUCTURES_UNKNOWN,
+	MAILGROUP_STRUCTURES_PARTS,
+	MAILGROUP_STRUCTURES_FIELDS, /* needs FEATURE_LISTED_FIELDS */
+};
+
 /* A message that is gone or has another body is skipped. */
 struct mailgroup_structures {
 	const struct mailgroup_structure *items;
 	size_t count;
-	bool finished; /* the group has no old structure left */
+	uint8_t reached; /* enum mailgroup_structures_state */
 };
 
 MAILGROUP_CODEC(structures);
 
-/* Whether a command with `finished` was applied. */
-bool mailgroup_structures_are_current(struct store_txn *txn);
+/* The highest that a command has `reached`. */
+enum mailgroup_structures_state
+mailgroup_structures_state(struct store_txn *txn);
 
 /*
  * Moves `item` to the group's next message; zeroed, it is before the first. The

@@ -123,10 +123,7 @@ static enum err search_one(void *arg, struct inspect_item *item,
 	s->item = item;
 	err = imap_search_match_some(s->run, &row, s->keys, &s->verdicts,
 				     &is_hit);
-	pack_u8(result, (uint8_t)((is_hit ? SEARCH_JOB_HIT : 0) |
-				  (imap_search_run_lacked_ids(s->run)
-					   ? SEARCH_JOB_LACKED_IDS
-					   : 0)));
+	pack_u8(result, is_hit ? SEARCH_JOB_HIT : 0);
 	buf_add_slice(result, buf_slice(&s->verdicts));
 	return err == ERR_BUSY ? ERR_NONE : err;
 }

@@ -9,11 +9,10 @@
 #include "imap/search.h"
 
 /*
- * The result for a message is one byte of these. If more follow, it is
+ * The result for a message is one byte: this, or 0. If more follow, it is
  * undecided: append them to its detail, and run it again.
  */
 #define SEARCH_JOB_HIT 1U
-#define SEARCH_JOB_LACKED_IDS 2U /* imap_search_run_lacked_ids */
 
 extern const struct job_kind imap_search_job;
 

@@ -170,6 +170,10 @@ const struct mime_part *fetch_root(const struct session_fetch *fetch);
 bool fetch_item_is_filter(const struct imap_fetch_item *item);
 bool fetch_item_is_binary(const struct imap_fetch_item *item);
 
+/* The item is a HEADER.FIELDS that `root` answers. `root` may be NULL. */
+bool fetch_item_is_listed(const struct imap_fetch_item *item,
+			  const struct mime_part *root);
+
 /* For session_spend: finding it in a structure of `root_size` bytes. */
 size_t fetch_item_cost(const struct imap_fetch_item *item, size_t root_size);
 

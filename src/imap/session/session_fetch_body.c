@@ -10,6 +10,7 @@
  */
 #include "base/panic.h"
 #include "imap/session/session_fetch.h"
+#include "mail/listed_fields.h"
 
 /* For session_spend: a header of short lines, per byte; a name to sort. */
 #define FILTER_COST 4
@@ -138,6 +139,25 @@ static bool stage_filter(struct imap_session *session,
 	}
 }
 
+/* False: the header must be read. */
+static bool filter_listed(struct imap_session *session,
+			  const struct imap_fetch_item *item)
+{
+	struct session_fetch *fetch = session->fetch;
+	struct buf header = { 0 };
+	bool found = fetch_item_is_listed(item, fetch_root(fetch)) &&
+		     mail_listed_get(fetch_root(fetch), NULL, 0, &header);
+
+	if (found) {
+		session_spend(session,
+			      FILTER_COST * (header.len + fetch->root_size));
+		mail_header_filter_feed(&fetch->filter, buf_slice(&header),
+					&fetch->scratch);
+	}
+	buf_fini(&header);
+	return found;
+}
+
 static bool begin_filter(struct imap_session *session,
 			 const struct imap_fetch_item *item)
 {
@@ -152,6 +172,8 @@ static bool begin_filter(struct imap_session *session,
 		&fetch->filter, item->section.fields, item->section.field_count,
 		item->section.text == IMAP_SECTION_HEADER_FIELDS_NOT);
 	session_spend(session, FILTER_NAME_COST * item->section.field_count);
+	if (filter_listed(session, item))
+		fetch->offset = fetch->end;
 	fetch->stage = FETCH_FILTER;
 	return stage_filter(session, item);
 }

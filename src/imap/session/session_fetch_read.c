@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "imap/batch/batch.h"
 #include "imap/session/session_fetch.h"
+#include "mail/listed_fields.h"
 #include "mail/preview.h"
 
 /* For session_spend: decoding a structure, per byte of it. */
@@ -17,6 +18,9 @@
 
 /* The same for any item. */
 #define ITEM_COST 64
+
+/* The same for each name of HEADER.FIELDS. */
+#define NAME_COST 16
 
 /* Work that one plan may cost, in the units of session_spend. */
 #define PLAN_WORK_MAX (512 * 1024)
@@ -50,12 +54,24 @@ bool fetch_item_is_binary(const struct imap_fetch_item *item)
 	       item->kind == IMAP_FETCH_BINARY_SIZE;
 }
 
+bool fetch_item_is_listed(const struct imap_fetch_item *item,
+			  const struct mime_part *root)
+{
+	const struct imap_section *section = &item->section;
+
+	return root && item->kind == IMAP_FETCH_SECTION &&
+	       section->text == IMAP_SECTION_HEADER_FIELDS &&
+	       section->depth == 0 &&
+	       mail_listed_has(root, section->fields, section->field_count);
+}
+
 /* A part number is found by a walk over the parts before it. */
 size_t fetch_item_cost(const struct imap_fetch_item *item, size_t root_size)
 {
 	bool walks = item->section.depth || item->kind == IMAP_FETCH_PREVIEW;
 
-	return ITEM_COST + (walks ? root_size / 2 : 0);
+	return ITEM_COST + (walks ? root_size / 2 : 0) +
+	       NAME_COST * item->section.field_count;
 }
 
 /* What an item means, under whatever name. */
@@ -379,6 +395,7 @@ static bool plan_items(struct plan *plan, const struct imap_row *row,
 			return false;
 		plan->work += fetch_item_cost(what, root_size);
 		if (!imap_fetch_item_needs_body(what) ||
+		    fetch_item_is_listed(what, root) ||
 		    !range_of(row, root, what, &range) ||
 		    !is_planned(what, range))
 			continue;

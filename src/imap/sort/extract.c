@@ -8,6 +8,7 @@
 #include "base/text/unicode.h"
 #include "imap/sort/fields.h"
 #include "mail/date.h"
+#include "mail/listed_fields.h"
 #include "mail/inspect.h"
 #include "mail/word.h"
 
@@ -208,12 +209,14 @@ static int64_t sent_date(const struct mail_envelope *envelope)
 	return date.unix_s;
 }
 
+/* With a root, only References is needed. */
 static enum err read_header(const struct sort_row *row,
 			    const struct mime_part *root, struct buf *header)
 {
 	uint64_t len = root ? root->body_begin : row->size;
 
-	if (len == 0)
+	if (len == 0 || (root && mail_listed_get(root, &SLICE_LIT("References"),
+						 1, header)))
 		return ERR_NONE;
 	return row->read(row->arg,
 			 len < MIME_HEADER_MAX ? (size_t)len : MIME_HEADER_MAX,

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/crash/crashes.h"
+#include "mail/listed_fields.h"
 #include "mail/mime.h"
 #include "mail/structure.h"
 #include "io/crash/watchdog.h"
@@ -60,7 +61,9 @@ struct upload {
 	size_t given;       /* except for these, at most half of them */
 	struct arena arena;
 	struct mime_parser *mime; /* NULL: finished, or given up */
-	uint32_t level; /* the feature level that `structure` may use */
+	uint32_t level;   /* the feature level that `structure` may use */
+	struct buf start; /* of the message, for its listed fields */
+	bool has_header;  /* `start` has all that matters */
 	struct buf structure;
 	size_t keep_max;         /* 0: it is not kept */
 	struct sha256 kept_hash; /* from upload_finish on */
@@ -115,6 +118,7 @@ static void destroy(struct upload *upload)
 		sha256_free(&upload->sha);
 	arena_fini(&upload->arena);
 	buf_fini(&upload->waiting);
+	buf_fini(&upload->start);
 	buf_fini(&upload->structure);
 	mem_free(upload->targets);
 	body_transit_fini(&upload->transit);
@@ -382,6 +386,7 @@ static void parser_end(struct upload *upload)
 	if (upload->mime)
 		mime_parser_free(&upload->mime);
 	arena_fini(&upload->arena);
+	buf_fini(&upload->start);
 }
 
 static void parser_feed(struct upload *upload, struct slice octets)
@@ -393,7 +398,11 @@ static void parser_feed(struct upload *upload, struct slice octets)
 
 		watchdog_set();
 		mime_parser_feed(upload->mime, step);
-		if (mime_parser_memory(upload->mime) > UPLOAD_PARSER_MAX)
+		if (!upload->has_header)
+			upload->has_header =
+				mail_listed_collect(&upload->start, step);
+		if (mime_parser_memory(upload->mime) + upload->start.len >
+		    UPLOAD_PARSER_MAX)
 			parser_end(upload);
 		octets = slice_from(octets, step.len);
 	}
@@ -415,6 +424,10 @@ static void parser_finish(struct upload *upload)
 	else if (level_has(upload->level, FEATURE_ID_FORM))
 		mail_structure_set_id_form(&upload->structure,
 					   root->envelope->id_form);
+	if (level_has(upload->level, FEATURE_LISTED_FIELDS) &&
+	    mail_structure_lacks_fields(buf_slice(&upload->structure)))
+		mail_listed_add(&upload->structure, root,
+				buf_slice(&upload->start));
 	parser_end(upload);
 	watchdog_clear();
 	(void)in_hand_set(outer);
@@ -499,6 +512,11 @@ bool upload_done(const struct upload *upload, struct upload_result *result_r)
 		return false;
 	*result_r = result_of(upload);
 	return true;
+}
+
+size_t upload_structure_size(const struct upload *upload)
+{
+	return upload->structure.len;
 }
 
 void upload_drop_structure(struct upload *upload)

@@ -105,6 +105,9 @@ void upload_finish(struct upload *upload);
 /* True after the event that follows upload_finish. */
 bool upload_done(const struct upload *upload, struct upload_result *result_r);
 
+/* Bytes of the structure, from upload_finish on. */
+size_t upload_structure_size(const struct upload *upload);
+
 /* Frees the structure of a finished upload: the result has none any more. */
 void upload_drop_structure(struct upload *upload);
 

@@ -17,7 +17,8 @@
 #include "node/core/node.h"
 #include "node/jobs/save.h"
 
-#define ADOPT_BATCH_MESSAGES 100 /* their structures usually fit a command */
+#define ADOPT_BATCH_MESSAGES 100
+#define ADOPT_BATCH_STRUCTURE_OCTETS (COMMAND_MAX / 4 * 3) /* and keywords */
 #define ADOPT_BATCH_OCTETS (4u * 1024 * 1024)
 #define ADOPT_BATCH_KEYWORD_OCTETS (COMMAND_MAX / 4)
 #define ADOPT_BATCHES_MAX 4 /* closed, and not yet committed */
@@ -44,6 +45,7 @@ struct batch {
 	size_t count; /* of ended messages */
 	uint64_t octets;
 	size_t keyword_octets; /* with the records of resources */
+	size_t structure_octets;
 };
 
 struct adopt_writer {
@@ -319,7 +321,10 @@ void adopt_writer_end(struct adopt_writer *writer,
 	batch->keyword_octets += message->resource.len;
 	writer->current = NULL;
 	save_end(entry->body);
+	batch->structure_octets += save_structure_size(entry->body);
 	if (batch->count == ADOPT_BATCH_MESSAGES ||
+	    batch->structure_octets + batch->keyword_octets >=
+		    ADOPT_BATCH_STRUCTURE_OCTETS ||
 	    batch->octets >= ADOPT_BATCH_OCTETS ||
 	    batch->keyword_octets >= ADOPT_BATCH_KEYWORD_OCTETS)
 		adopt_writer_flush(writer);

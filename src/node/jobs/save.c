@@ -414,6 +414,11 @@ void save_flush(struct save *save)
 			upload_gathered(body_at(it));
 }
 
+size_t save_structure_size(const struct save_body *body)
+{
+	return upload_structure_size(body->upload);
+}
+
 void save_drop(struct save_body *body)
 {
 	struct save *save = body->save;

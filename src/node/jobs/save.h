@@ -80,6 +80,9 @@ must_use bool save_runs_ahead(struct save *save, atomic_size_t *total);
 /* Before waiting for save_is_ready. */
 void save_flush(struct save *save);
 
+/* Bytes of the MIME structure of an ended body. */
+size_t save_structure_size(const struct save_body *body);
+
 /* Frees a body, ended or not. */
 void save_drop(struct save_body *body);
 

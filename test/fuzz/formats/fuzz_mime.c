@@ -4,8 +4,10 @@
  *
  * The first octet says how the message is split.
  */
+#include "../../unit/mail/listed_check.h"
 #include "../../unit/mail/show.h"
 #include "base/panic.h"
+#include "mail/field_codec.h"
 #include "mail/structure.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -116,6 +118,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	root = mime_parse(text, &arena);
 	check_parts(root, text.len);
 	check_id_header(root, text);
+	(void)listed_check(text, data[0] + 1U);
+	/* Any bytes may stand for compressed fields. */
+	MUST(field_codec_unpack(root, text, &whole) || whole.len == 0);
+	buf_clear(&whole);
 	show_parts(root, &whole);
 	parse_in_pieces(text, data[0] + 1U, &pieces);
 	MUST(slice_eq(buf_slice(&whole), buf_slice(&pieces)));

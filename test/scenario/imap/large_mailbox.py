@@ -162,13 +162,13 @@ def assert_ids_are_cached(node):
 
 
 def upgrade_ids(node):
-    """Starts the stopped node, and has it update john's structures."""
+    """Starts the stopped node, and has it update its structures."""
     node.start()
     node.ctl("upgrade", "finish")
     node.stop()
     node.start(env={"MURDER_TUNE": "reparse_round_ms=100"})
     assert_ids_are_found(node)
-    node.await_log("cached the Message-IDs of mailbox")
+    node.await_log("all MIME structures are up to date")
 
 
 @test
@@ -209,21 +209,19 @@ def structures_that_do_not_fit_one_command_are_stored():
 
 
 @test
-def message_ids_of_older_mail_are_cached_where_they_are_searched():
+def message_ids_of_older_mail_are_cached():
     if not murder.has_faults():
         return
     with murder.Node(settings=ONE_GROUP,
                      env={"MURDER_TUNE": "feature_level=13"}) as node:
-        for user in "john", "jane":
-            node.user(user)
-            store_ids(node, user)
+        node.user("john")
+        store_ids(node)
         assert id_search_reads_bodies(node)
         assert_ids_are_found(node)
         node.stop()
         del node.env["MURDER_TUNE"]
         upgrade_ids(node)
         assert_ids_are_cached(node)
-        assert id_search_reads_bodies(node, "jane")
         node.verify()
 
 

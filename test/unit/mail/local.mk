@@ -1,5 +1,6 @@
 check_PROGRAMS += test/unit/mail/unit_mail
 test_unit_mail_unit_mail_SOURCES = \
+	test/unit/mail/listed_check.h \
 	test/unit/mail/message.c test/unit/mail/message.h \
 	test/unit/mail/show.c test/unit/mail/show.h \
 	test/unit/mail/test_address.c \
@@ -10,6 +11,7 @@ test_unit_mail_unit_mail_SOURCES = \
 	test/unit/mail/test_fold.c \
 	test/unit/mail/test_fuzzy.c \
 	test/unit/mail/test_header.c \
+	test/unit/mail/test_listed_fields.c \
 	test/unit/mail/test_match.c \
 	test/unit/mail/test_mime.c \
 	test/unit/mail/test_param.c \

@@ -4,6 +4,7 @@
 #include "server/mail/mailbox/mail_service.h"
 
 #include "base/mem.h"
+#include "mail/structure.h"
 #include "node/core/node.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/mailbox/cold_reads.h"
@@ -48,4 +49,12 @@ void mail_service_close(struct server *server)
 	foreign_shares_free(&server->mail->foreign_shares);
 	mem_free(server->mail);
 	server->mail = NULL;
+}
+
+void mail_service_note_structure(const struct node *node, uint64_t mailbox,
+				 struct slice structure)
+{
+	if (mail_structure_lacks_fields(structure))
+		node->server->mail->outdated[mailbox % MAIL_OUTDATED_MAX] =
+			mailbox;
 }

@@ -6,9 +6,10 @@
 
 #include <stdatomic.h>
 
+#include "base/slice.h"
 #include "server/core/conn/server.h"
 
-#define MAIL_LACKING_IDS_MAX 1021 /* a prime, as ids come in strides */
+#define MAIL_OUTDATED_MAX 1021 /* a prime, as ids come in strides */
 
 struct mail_service {
 	atomic_uint channels;        /* open ends of channels */
@@ -27,11 +28,11 @@ struct mail_service {
 	struct foreign_shares *foreign_shares;
 
 	/*
-	 * Mailboxes whose structures lacked id forms in a search (reparse.h),
+	 * Mailboxes in use whose structures lack the listed fields (reparse.h),
 	 * by id modulo the size; 0: none. One that is overwritten returns with
-	 * its next search.
+	 * its next use.
 	 */
-	_Atomic uint64_t lacking_ids[MAIL_LACKING_IDS_MAX];
+	_Atomic uint64_t outdated[MAIL_OUTDATED_MAX];
 };
 
 /* On the main loop. After a stop, close it once it is no longer busy. */
@@ -39,5 +40,9 @@ void mail_service_open(struct server *server);
 void mail_service_stop(struct server *server);
 bool mail_service_is_busy(const struct server *server);
 void mail_service_close(struct server *server);
+
+/* From any thread: a client uses this cached structure of the mailbox. */
+void mail_service_note_structure(const struct node *node, uint64_t mailbox,
+				 struct slice structure);
 
 #endif

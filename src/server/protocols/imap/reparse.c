@@ -3,8 +3,9 @@
  *
  *   rest -> find and parse on a worker -> propose a full batch -> rest ...
  *
- * Users may move a message behind a pass, so only a pass that finds nothing
- * marks the group as finished.
+ * Users may move a message behind a pass, so only a pass that finds no lacking
+ * parts marks the group as finished. Fields that it has missed are added when
+ * their mailbox is used.
  */
 #include "server/protocols/imap/reparse.h"
 
@@ -17,8 +18,8 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "io/clock.h"
-#include "mail/structure.h"
-#include "node/bodies/inspection.h"
+#include "io/crash/crashes.h"
+#include "mail/listed_fields.h"
 #include "node/settings/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
@@ -29,6 +30,7 @@
 #define RETRY_MS 3600000 /* the same after a failure */
 #define REST_FACTOR 3    /* times as long as the work before it */
 #define REST_MAX_MS 1000
+#define FILL_PERCENT_MAX 70           /* of the map; the rest is left to mail */
 #define BATCH_BYTES (COMMAND_MAX / 4) /* of structures; one more must fit */
 #define PROGRESS_MESSAGES 100000      /* between log lines */
 
@@ -36,7 +38,7 @@
 enum repair_kind {
 	REPAIR_NONE,
 	REPAIR_PARTS,
-	REPAIR_ID_FORM,
+	REPAIR_FIELDS,
 };
 
 struct pass {
@@ -44,10 +46,12 @@ struct pass {
 	struct mailgroup_structure at;
 	enum repair_kind repair; /* of `at` */
 	struct buf old;          /* its structure */
-	uint64_t mailbox; /* that gets id forms; 0: the group gets parts */
+	uint64_t mailbox;        /* 0: the whole group */
+	bool adds_fields;
 	bool ended;
-	bool failed; /* a row or a body could not be read */
-	uint64_t parsed;
+	bool failed; /* a row, or a body to parse, could not be read */
+	bool parsed; /* a structure may have lacked parts */
+	uint64_t updated;
 	uint64_t worked_ms; /* in the last slice */
 
 	struct mailgroup_structure batch[MAILGROUP_STRUCTURES_MAX];
@@ -63,10 +67,14 @@ struct reparse {
 	struct proposal proposal;
 	bool busy;
 	bool stopped;
-	bool failed;    /* in this round */
-	unsigned place; /* of the round's last group in node->groups */
-	unsigned slot;  /* the next one in mail_service.lacking_ids */
-	struct pass pass;
+	bool failed;           /* in this round */
+	unsigned place;        /* of the round's last group in node->groups */
+	unsigned slot;         /* the next one in mail_service.outdated */
+	uint64_t groups_at_ms; /* when the next round over them may begin */
+	uint64_t slots_at_ms;  /* likewise */
+	struct pass of_group;  /* waits for the other */
+	struct pass of_mailbox;
+	struct pass *pass; /* the one that is at work */
 };
 
 static bool read_begin(struct replica *replica, struct store_txn **txn_r)
@@ -92,9 +100,29 @@ static bool is_led_here(const struct node_group *group)
 	return status.leader;
 }
 
-/* Any replica may have served the search, so it need not lead. */
+/* Longer rows split their pages, which only a compaction fills again. */
+static bool has_room(const struct node_group *group)
+{
+	struct store_env *env =
+		is_whole(group) ? replica_env(group->replica) : NULL;
+	struct replica_status status;
+	uint64_t used;
+	uint64_t size;
+
+	if (!env)
+		return false;
+	replica_get_status(group->replica, &status);
+	store_env_fill(env, &used, &size);
+	return !status.full &&
+	       used <= size / 100 *
+			       TUNED(reparse_fill_percent, FILL_PERCENT_MAX);
+}
+
+/* Any replica may have served the client, so it need not lead. */
 static bool may_continue(const struct pass *pass)
 {
+	if (pass->adds_fields && !has_room(pass->group))
+		return false;
 	return pass->mailbox ? is_whole(pass->group) : is_led_here(pass->group);
 }
 
@@ -115,9 +143,9 @@ static enum repair_kind repair_of(const struct pass *pass)
 	if (!mail_structure_decode(pass->at.structure, &arena, &root)) {
 		if (mail_structure_may_lack_parts(root))
 			repair = REPAIR_PARTS;
-		else if (root->envelope->id_form == MAIL_ID_UNKNOWN &&
-			 pass->mailbox)
-			repair = REPAIR_ID_FORM;
+		else if (pass->adds_fields &&
+			 mail_structure_lacks_fields(pass->at.structure))
+			repair = REPAIR_FIELDS;
 	}
 	arena_fini(&arena);
 	return repair;
@@ -153,67 +181,71 @@ static void add_to_batch(struct pass *pass, struct slice structure)
 		item.structure = arena_slice(&pass->arena, structure);
 	pass->batch[pass->count++] = item;
 	pass->bytes += item.structure.len;
-	if (++pass->parsed % PROGRESS_MESSAGES == 0)
-		LOG_INFO("group %u: parsed %" PRIu64 " older messages so far",
-			 pass->group->number, pass->parsed);
+	if (++pass->updated % PROGRESS_MESSAGES == 0)
+		LOG_INFO("group %u: updated %" PRIu64 " older messages so far",
+			 pass->group->number, pass->updated);
+}
+
+/*
+ * Completes `structure`, which is that of `at`. False: the header cannot be
+ * read. This only cuts and copies, so it needs no sandbox, where another
+ * message could falsify the result.
+ */
+static bool read_fields(const struct pass *pass, struct body_store *bodies,
+			struct buf *structure)
+{
+	const struct in_hand work = {
+		.task = "listing header fields",
+		.subject = { .key = in_hand_key(&pass->at.hash),
+			     .mailbox = pass->at.mailbox,
+			     .uid = pass->at.uid },
+	};
+	struct in_hand outer = in_hand_set(work);
+	const struct mime_part *root;
+	struct arena arena = { 0 };
+	struct buf header = { 0 };
+	enum err err =
+		mail_structure_decode(buf_slice(structure), &arena, &root);
+
+	if (!err && root->body_begin > 0 &&
+	    root->body_begin <= MAIL_LISTED_HEADER_MAX &&
+	    !crashes_set_aside(&work)) {
+		size_t len = (size_t)root->body_begin;
+
+		err = body_read(bodies, &pass->at.hash, 0,
+				buf_reserve(&header, len), len, &header.len);
+	}
+	if (!err)
+		mail_listed_add(structure, root, buf_slice(&header));
+	buf_fini(&header);
+	arena_fini(&arena);
+	(void)in_hand_set(outer);
+	return !err;
 }
 
 static void parse(struct pass *pass, struct body_store *bodies)
 {
 	struct buf made = { 0 };
 
-	if (structure_make(bodies, &pass->at.hash, pass->at.mailbox,
-			   pass->at.uid, &made))
-		pass->failed = true;
-	else
-		add_to_batch(pass, buf_slice(&made));
+	pass->parsed = true;
 	pass->repair = REPAIR_NONE;
+	if (structure_make(bodies, &pass->at.hash, pass->at.mailbox,
+			   pass->at.uid, &made)) {
+		pass->failed = true;
+	} else {
+		if (pass->adds_fields &&
+		    mail_structure_lacks_fields(buf_slice(&made)))
+			(void)read_fields(pass, bodies, &made);
+		add_to_batch(pass, buf_slice(&made));
+	}
 	buf_fini(&made);
 }
 
-/* MAIL_ID_UNKNOWN: the header cannot be read. */
-static enum mail_id_form read_id_form(const struct pass *pass,
-				      struct body_store *bodies,
-				      struct arena *arena)
+static void add_fields(struct pass *pass, struct body_store *bodies)
 {
-	const struct inspection how = { .bodies = bodies };
-	struct inspected header = { .hash = pass->at.hash,
-				    .detail = INSPECT_ID_FORM,
-				    .mailbox = pass->at.mailbox,
-				    .uid = pass->at.uid };
-	const struct mime_part *root, *parsed;
-	struct buf made = { 0 };
-	enum err err;
-
-	if (mail_structure_decode(buf_slice(&pass->old), arena, &root))
-		return MAIL_ID_UNKNOWN;
-	if (root->body_begin == 0 || root->body_begin > MIME_HEADER_MAX)
-		return MAIL_ID_IRREGULAR;
-	header.size = root->body_begin;
-	err = inspection_parse(&how, &header, &made);
-	if (err)
-		return err == ERR_CANNOT ? MAIL_ID_IRREGULAR : MAIL_ID_UNKNOWN;
-	arena_adopt(arena, made.data, made.len);
-	return !mail_structure_decode(buf_slice(&made), arena, &parsed) &&
-			       slice_eq(parsed->envelope->message_id,
-					root->envelope->message_id)
-		       ? parsed->envelope->id_form
-		       : MAIL_ID_IRREGULAR;
-}
-
-static void add_id_form(struct pass *pass, struct body_store *bodies)
-{
-	struct arena arena = { 0 };
-	enum mail_id_form form = read_id_form(pass, bodies, &arena);
-
-	arena_fini(&arena);
 	pass->repair = REPAIR_NONE;
-	if (form == MAIL_ID_UNKNOWN) {
-		pass->failed = true;
-		return;
-	}
-	mail_structure_set_id_form(&pass->old, form);
-	add_to_batch(pass, buf_slice(&pass->old));
+	if (read_fields(pass, bodies, &pass->old))
+		add_to_batch(pass, buf_slice(&pass->old));
 }
 
 static void worked(struct task *task);
@@ -221,15 +253,15 @@ static void worked(struct task *task);
 static void work(struct task *task)
 {
 	struct reparse *reparse = container_of(task, struct reparse, task);
-	struct pass *pass = &reparse->pass;
+	struct pass *pass = reparse->pass;
 	uint64_t start_ms = clock_mono_ms(io_clock());
 	uint64_t end_ms = start_ms + WORKER_SLICE_MS;
 
 	do {
 		if (pass->repair == REPAIR_PARTS)
 			parse(pass, reparse->node->bodies);
-		else if (pass->repair == REPAIR_ID_FORM)
-			add_id_form(pass, reparse->node->bodies);
+		else if (pass->repair == REPAIR_FIELDS)
+			add_fields(pass, reparse->node->bodies);
 		else
 			find(pass, end_ms);
 		pass->worked_ms = clock_mono_ms(io_clock()) - start_ms;
@@ -241,7 +273,7 @@ static void work(struct task *task)
 
 static void rest(struct reparse *reparse)
 {
-	uint64_t ms = REST_FACTOR * reparse->pass.worked_ms;
+	uint64_t ms = REST_FACTOR * reparse->pass->worked_ms;
 
 	reparse->busy = false;
 	if (!reparse->stopped)
@@ -256,37 +288,52 @@ static void pass_end(struct pass *pass)
 	*pass = (struct pass){ .group = NULL };
 }
 
-static bool found_nothing(const struct pass *pass)
+static uint64_t now_ms(const struct reparse *reparse)
 {
-	return pass->ended && !pass->failed && !pass->mailbox &&
-	       pass->parsed == 0;
+	return clock_mono_ms(io_loop_clock(reparse->node->main));
+}
+
+static enum mailgroup_structures_state reached(const struct pass *pass)
+{
+	if (!pass->ended || pass->failed || pass->mailbox || pass->parsed)
+		return MAILGROUP_STRUCTURES_UNKNOWN;
+	return pass->adds_fields ? MAILGROUP_STRUCTURES_FIELDS
+				 : MAILGROUP_STRUCTURES_PARTS;
+}
+
+static void end_batch(struct reparse *reparse, enum err err)
+{
+	struct pass *pass = reparse->pass;
+
+	pass->failed |= err != ERR_NONE;
+	reparse->failed |= pass->failed && !pass->mailbox;
+	if (pass->mailbox && pass->ended && !pass->failed && pass->updated > 0)
+		LOG_INFO("group %u: cached the header fields of mailbox "
+			 "%" PRIu64,
+			 pass->group->number, pass->mailbox);
+	if (reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)
+		LOG_INFO("group %u: all MIME structures are up to date",
+			 pass->group->number);
+	if (err || pass->ended)
+		pass_end(pass);
+	rest(reparse);
 }
 
 static void proposed(struct proposal *proposal)
 {
+	enum err err = proposal->err;
 	struct reparse *reparse = proposal->owner;
-	struct pass *pass = &reparse->pass;
 
-	pass->failed |= proposal->err != ERR_NONE;
-	reparse->failed |= pass->failed && !pass->mailbox;
-	if (pass->mailbox && pass->ended && !pass->failed)
-		LOG_INFO("group %u: cached the Message-IDs of mailbox %" PRIu64,
-			 pass->group->number, pass->mailbox);
-	if (found_nothing(pass))
-		LOG_INFO("group %u: all MIME structures are up to date",
-			 pass->group->number);
-	if (proposal->err || pass->ended)
-		pass_end(pass);
 	proposal_fini(proposal);
-	rest(reparse);
+	end_batch(reparse, err);
 }
 
 static void propose(struct reparse *reparse)
 {
 	struct proposal *proposal = &reparse->proposal;
-	struct pass *pass = &reparse->pass;
+	struct pass *pass = reparse->pass;
 	const struct mailgroup_structures command = { pass->batch, pass->count,
-						      found_nothing(pass) };
+						      (uint8_t)reached(pass) };
 	enum err err;
 
 	proposal_init(proposal, io_loop_executor(reparse->node->main), reparse);
@@ -302,18 +349,22 @@ static void propose(struct reparse *reparse)
 static void worked(struct task *task)
 {
 	struct reparse *reparse = container_of(task, struct reparse, task);
+	struct pass *pass = reparse->pass;
 
-	if (reparse->stopped || !may_continue(&reparse->pass))
-		pass_end(&reparse->pass);
-	if (batch_is_ready(&reparse->pass))
+	if (reparse->stopped || !may_continue(pass))
+		pass_end(pass);
+	if (!batch_is_ready(pass))
+		rest(reparse);
+	else if (pass->count > 0 ||
+		 reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)
 		propose(reparse);
 	else
-		rest(reparse);
+		end_batch(reparse, ERR_NONE);
 }
 
-static bool is_upgraded(const struct node *node)
+/* Whether the cluster has this level, and was created below it. */
+static bool is_upgraded_to(const struct node *node, uint32_t level)
 {
-	uint32_t level = mailgroup_command_level(MAILGROUP_STRUCTURES);
 	struct store_txn *txn;
 	bool is_new;
 
@@ -323,26 +374,36 @@ static bool is_upgraded(const struct node *node)
 	return node_read_end(&txn) && !is_new;
 }
 
-/* NULL: this round has no further group. */
-static struct node_group *next_group(struct reparse *reparse)
+static void begin_next_group(struct reparse *reparse)
 {
-	while (++reparse->place < reparse->node->group_count) {
+	const struct node *node = reparse->node;
+	bool wants_parts = is_upgraded_to(
+		node, mailgroup_command_level(MAILGROUP_STRUCTURES));
+	bool wants_fields =
+		is_upgraded_to(node, feature_level(FEATURE_LISTED_FIELDS));
+	struct pass *pass = &reparse->of_group;
+
+	while ((wants_parts || wants_fields) && !pass->group &&
+	       ++reparse->place < node->group_count) {
 		struct node_group *group =
 			node_group(reparse->node, reparse->place);
+		enum mailgroup_structures_state state;
 		struct store_txn *txn;
-		bool is_current;
 
 		if (!is_led_here(group) || !read_begin(group->replica, &txn))
 			continue;
-		is_current = mailgroup_structures_are_current(txn);
+		state = mailgroup_structures_state(txn);
 		store_end(&txn);
-		if (!is_current)
-			return group;
+		pass->adds_fields = wants_fields &&
+				    state < MAILGROUP_STRUCTURES_FIELDS &&
+				    has_room(group);
+		if (pass->adds_fields ||
+		    (wants_parts && state < MAILGROUP_STRUCTURES_PARTS))
+			pass->group = group;
 	}
-	return NULL;
 }
 
-/* NULL: the mailbox is deleted, or has no replica here. */
+/* NULL: the mailbox is deleted, or has no replica with room here. */
 static struct node_group *group_of(struct node *node, uint64_t id)
 {
 	struct directory_mailbox mailbox;
@@ -354,29 +415,37 @@ static struct node_group *group_of(struct node *node, uint64_t id)
 	if (directory_mailbox_find_id(txn, id, &mailbox))
 		group = node_group_find(node, mailbox.group);
 	store_end(&txn);
-	return group && is_whole(group) ? group : NULL;
+	return group && has_room(group) ? group : NULL;
 }
 
+/* Each slot has its turn once a round, also during a long pass over a group. */
 static void begin_next_mailbox(struct reparse *reparse)
 {
 	struct mail_service *mail = reparse->node->server->mail;
-	struct pass *pass = &reparse->pass;
+	struct pass *pass = &reparse->of_mailbox;
 
-	while (!pass->group && reparse->slot < MAIL_LACKING_IDS_MAX) {
+	if (reparse->slot == MAIL_OUTDATED_MAX &&
+	    now_ms(reparse) >= reparse->slots_at_ms)
+		reparse->slot = 0;
+	if (reparse->slot == 0)
+		reparse->slots_at_ms =
+			now_ms(reparse) + TUNED(reparse_round_ms, ROUND_MS);
+	while (!pass->group && reparse->slot < MAIL_OUTDATED_MAX) {
 		uint64_t id =
-			atomic_exchange(&mail->lacking_ids[reparse->slot++], 0);
+			atomic_exchange(&mail->outdated[reparse->slot++], 0);
 
 		pass->group = id ? group_of(reparse->node, id) : NULL;
-		if (pass->group)
-			pass->mailbox = pass->at.mailbox = id;
+		pass->mailbox = pass->at.mailbox = id;
+		pass->adds_fields = true;
 	}
 }
 
 static void await_round(struct reparse *reparse)
 {
 	timer_set(io_loop_timers(reparse->node->main), &reparse->timer,
-		  reparse->failed ? RETRY_MS
-				  : TUNED(reparse_round_ms, ROUND_MS));
+		  TUNED(reparse_round_ms, ROUND_MS));
+	if (reparse->failed)
+		reparse->groups_at_ms = now_ms(reparse) + RETRY_MS;
 	reparse->place = 0; /* the directory */
 	reparse->slot = 0;
 	reparse->failed = false;
@@ -386,11 +455,15 @@ static void fired(struct timer *timer)
 {
 	struct reparse *reparse = container_of(timer, struct reparse, timer);
 
-	if (!reparse->pass.group && is_upgraded(reparse->node))
-		reparse->pass.group = next_group(reparse);
-	if (!reparse->pass.group && node_has(reparse->node, FEATURE_ID_FORM))
+	if (!reparse->of_mailbox.group &&
+	    node_has(reparse->node, FEATURE_LISTED_FIELDS))
 		begin_next_mailbox(reparse);
-	reparse->busy = reparse->pass.group != NULL;
+	if (!reparse->of_group.group &&
+	    now_ms(reparse) >= reparse->groups_at_ms)
+		begin_next_group(reparse);
+	reparse->pass = reparse->of_mailbox.group ? &reparse->of_mailbox
+						  : &reparse->of_group;
+	reparse->busy = reparse->pass->group != NULL;
 	if (reparse->busy)
 		task_post(io_pool_executor(reparse->node->pool), &reparse->task,
 			  work);
@@ -403,6 +476,7 @@ struct reparse *reparse_new(struct node *node)
 	struct reparse *reparse = mem_zalloc(1, sizeof(*reparse));
 
 	reparse->node = node;
+	reparse->groups_at_ms = TUNED(reparse_groups_at_ms, 0);
 	timer_init(&reparse->timer, fired);
 	await_round(reparse);
 	return reparse;
@@ -422,7 +496,8 @@ bool reparse_is_busy(const struct reparse *reparse)
 void reparse_free(struct reparse **reparsep)
 {
 	reparse_stop(*reparsep);
-	pass_end(&(*reparsep)->pass);
+	pass_end(&(*reparsep)->of_group);
+	pass_end(&(*reparsep)->of_mailbox);
 	mem_free(*reparsep);
 	*reparsep = NULL;
 }

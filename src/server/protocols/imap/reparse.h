@@ -3,8 +3,10 @@
  * the cached structures that may lack parts (mail/structure.h). Until then,
  * each reader of such a message parses its body.
  *
- * Structures from before level 14 lack the form of the Message-ID. A node adds
- * it to a mailbox after a search there had to read headers for that reason.
+ * Structures from before level 24 lack the listed fields
+ * (mail/listed_fields.h). The same pass adds them. Any node with a replica adds
+ * them sooner to a mailbox that clients use, and so also to old mail that
+ * reaches a finished group.
  */
 #ifndef SERVER_IMAP_REPARSE_H
 #define SERVER_IMAP_REPARSE_H

@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "server/mail/mailbox/cold_reads.h"
 #include "server/mail/mailbox/imap_op.h"
+#include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/mailbox_view.h"
 #include "node/core/node.h"
 
@@ -63,6 +64,8 @@ static bool fill_range(struct rows_op *op, struct store_txn *txn,
 		if (!(ask->want & IMAP_ROWS_STRUCTURE))
 			row.structure = SLICE_NONE;
 		op->octets += row.structure.len;
+		mail_service_note_structure(op->op.access->loop->node,
+					    ask->mailbox_id, row.structure);
 		mailbox_row_copy(&row, ask->ask.arena,
 				 &ask->rows[ask->count++]);
 	}

@@ -61,8 +61,7 @@ struct search_op {
 	size_t passes;
 	struct buf verdicts; /* of its last message, if that is undecided */
 	size_t jobs;         /* that have left it so */
-	bool lacked_ids;
-	struct timer watch; /* during a slice */
+	struct timer watch;  /* during a slice */
 	atomic_bool is_deserted;
 	struct memory_ticket share;
 	bool many_keys;   /* it keeps a share to its end */
@@ -126,7 +125,6 @@ static bool take_verdict(void *arg, size_t index, struct slice result)
 	else if (result.data[0] & SEARCH_JOB_HIT)
 		add_match(search_ask(&op->op), op->batch.messages[index].uid,
 			  modseqs[index]);
-	op->lacked_ids |= (result.data[0] & SEARCH_JOB_LACKED_IDS) != 0;
 	return true;
 }
 
@@ -198,6 +196,8 @@ static bool add_to_batch(struct search_op *op, const struct imap_row *row,
 	uint64_t work = search_job_work(search_ask(&op->op)->program, row->size,
 					structure);
 
+	mail_service_note_structure(op->op.access->loop->node, message.mailbox,
+				    structure);
 	buf_clear(&op->detail);
 	search_job_detail(row, (size_t)(BATCH_WORK / work) + 1, &op->detail);
 	message.detail = arena_slice(&op->arena, buf_slice(&op->detail));
@@ -355,19 +355,10 @@ static enum err slice_work(struct flow *flow)
 	return err;
 }
 
-static void note_lacking_ids(const struct imap_op *op)
-{
-	struct mail_service *mail = op->access->loop->node->server->mail;
-
-	mail->lacking_ids[op->mailbox % MAIL_LACKING_IDS_MAX] = op->mailbox;
-}
-
 static void search_fini(struct imap_op *base)
 {
 	struct search_op *op = (struct search_op *)base;
 
-	if (op->lacked_ids)
-		note_lacking_ids(base);
 	imap_search_run_free(&op->run);
 	narrowing_free(&op->narrowing);
 	imap_view_unref(&op->view);
