@@ -131,6 +131,10 @@ static inline void mailgroup_refuse(struct mailgroup_apply *a, enum err err)
 /* The mailbox is published after the commit (mailgroup_fsm.c). */
 void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox);
 
+/* The same for a change that only `reader` sees; 0: all users do. */
+void mailgroup_touched_for(struct mailgroup_apply *a, uint64_t mailbox,
+			   uint64_t reader);
+
 /* ---- keyword names (mailgroup_keyword.c) ---- */
 
 /*
@@ -201,6 +205,7 @@ struct mailgroup_box {
 	struct mailgroup_usage rootless; /* was counted to root 0 so far */
 	struct uidset displaced; /* resources to remove when it is closed */
 	uint64_t modseq; /* of this command; 0: it changed nothing yet */
+	uint64_t reader; /* who alone sees the changes; 0: all users */
 	bool sealed;     /* its usage is no root's any more */
 	bool is_trash;   /* `limits` are those of a copy to Trash */
 	bool adopting;   /* the command has a token (mailgroup_adopt.h) */
@@ -284,6 +289,13 @@ void mailgroup_box_change_at(struct mailgroup_box *box, uint32_t uid,
 			     const struct mailgroup_state *old,
 			     const struct mailgroup_state *now);
 
+/*
+ * A private change (mailgroup_row.h) of a message with this state. Call
+ * mailgroup_seen_add_private too.
+ */
+void mailgroup_box_change_private(struct mailgroup_box *box, uint32_t uid,
+				  const struct mailgroup_state *old);
+
 /* Removes messages without a MODSEQ or a record for QRESYNC. */
 void mailgroup_box_remove(struct mailgroup_box *box, const struct uidset *uids);
 
@@ -317,6 +329,10 @@ void mailgroup_box_forget_seen(struct mailgroup_box *box,
 /* Adds to what the user has seen of the mailbox. */
 void mailgroup_seen_add(struct mailgroup_apply *a, uint64_t mailbox,
 			uint64_t user, int64_t more);
+
+/* The same for a command that has made private changes with `modseq`. */
+void mailgroup_seen_add_private(struct mailgroup_apply *a, uint64_t mailbox,
+				uint64_t user, int64_t more, uint64_t modseq);
 
 /* A root's usage changes. */
 void mailgroup_usage_add(struct mailgroup_apply *a, uint64_t root,

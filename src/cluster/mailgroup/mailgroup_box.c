@@ -95,7 +95,7 @@ void mailgroup_box_close(struct mailgroup_box *box)
 		mailgroup_note_moved(a->txn, a->scratch, box->id,
 				     box->row.uidnext);
 	mailgroup_mailbox_put(a->txn, a->scratch, box->id, &box->row);
-	mailgroup_touched(a, box->id);
+	mailgroup_touched_for(a, box->id, box->reader);
 	if (!box->is_trash &&
 	    (box->limits.octets > 0 || box->limits.messages > 0))
 		mailgroup_event_usage(box);
@@ -317,6 +317,28 @@ void mailgroup_box_change(struct mailgroup_box *box, uint32_t uid,
 	mailgroup_box_change_at(box, uid, old, &state);
 }
 
+void mailgroup_box_change_private(struct mailgroup_box *box, uint32_t uid,
+				  const struct mailgroup_state *old)
+{
+	struct mailgroup_apply *a = box->apply;
+	struct store_key index =
+		mailgroup_modseq_key(box->id, old->modseq, uid);
+	struct mailgroup_state now = *old;
+	struct store_value value;
+	uint64_t span;
+
+	now.modseq = mailgroup_box_modseq(box);
+	span = now.modseq - old->modseq;
+	if (store_get(a->txn, MAILGROUP_TABLE_BY_MODSEQ,
+		      store_key_slice(&index), &value))
+		span += mailgroup_private_span(a->txn, &value);
+	unindex(box, uid, old->modseq);
+	index = mailgroup_modseq_key(box->id, now.modseq, uid);
+	row_put_number(a->txn, a->scratch, MAILGROUP_TABLE_BY_MODSEQ,
+		       store_key_slice(&index), span);
+	mailgroup_state_put(a->txn, a->scratch, box->id, uid, &now);
+}
+
 /* ---- messages go ---- */
 
 /* All rows of one message; gives its size, and its flags as they were. */
@@ -515,11 +537,24 @@ void mailgroup_box_forget_seen(struct mailgroup_box *box,
 void mailgroup_seen_add(struct mailgroup_apply *a, uint64_t mailbox,
 			uint64_t user, int64_t more)
 {
-	int64_t count = mailgroup_seen_count_get(a->txn, mailbox, user);
+	mailgroup_seen_add_private(a, mailbox, user, more, 0);
+}
 
-	if (row_want(a->txn, count + more >= 0 && count + more <= UINT32_MAX))
-		mailgroup_seen_count_put(a->txn, a->scratch, mailbox, user,
-					 (uint32_t)(count + more));
+void mailgroup_seen_add_private(struct mailgroup_apply *a, uint64_t mailbox,
+				uint64_t user, int64_t more, uint64_t modseq)
+{
+	struct mailgroup_seen_row row =
+		mailgroup_seen_row_get(a->txn, mailbox, user);
+	int64_t count = row.count + more;
+
+	if (!row_want(a->txn, count >= 0 && count <= UINT32_MAX))
+		return;
+	row.count = (uint32_t)count;
+	if (modseq != 0) {
+		row.changed_before = row.changed;
+		row.changed = modseq;
+	}
+	mailgroup_seen_row_put(a->txn, a->scratch, mailbox, user, row);
 }
 
 /* ---- quota ---- */

@@ -18,6 +18,14 @@ must_use bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
 				    struct uidset *uids_r);
 
 /*
+ * The same without those of which only other users have set or cleared their
+ * private \Seen. Some of these may remain.
+ */
+must_use bool mailgroup_try_changed_for(struct store_txn *txn, uint64_t mailbox,
+					uint64_t user, uint64_t since,
+					uint64_t limit, struct uidset *uids_r);
+
+/*
  * Adds the UIDs of messages with \Deleted. It reads the newest changes first,
  * until it has as many as the mailbox's counter says.
  */

@@ -15,20 +15,35 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "store/bodies/body_watch.h"
 
+struct change {
+	uint64_t mailbox;
+	uint64_t reader;
+};
+
+static int compare_changes(const void *left, const void *right)
+{
+	const struct change *a = left;
+	const struct change *b = right;
+	int order = compare_u64(&a->mailbox, &b->mailbox);
+
+	return order != 0 ? order : compare_u64(&a->reader, &b->reader);
+}
+
+void mailgroup_touched_for(struct mailgroup_apply *a, uint64_t mailbox,
+			   uint64_t reader)
+{
+	const struct change change = { mailbox, reader };
+	struct buf *changed = &a->fsm->changed;
+
+	if (a->fsm->publish &&
+	    !slice_has_suffix(buf_slice(changed),
+			      slice_of(&change, sizeof(change))))
+		buf_add(changed, &change, sizeof(change));
+}
+
 void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox)
 {
-	struct buf *changed = &a->fsm->changed;
-	uint64_t last;
-
-	if (!a->fsm->publish)
-		return;
-	if (changed->len >= sizeof(last)) {
-		memcpy(&last, changed->data + changed->len - sizeof(last),
-		       sizeof(last));
-		if (last == mailbox)
-			return;
-	}
-	buf_add(changed, &mailbox, sizeof(mailbox));
+	mailgroup_touched_for(a, mailbox, 0);
 }
 
 static void opened(struct replica_fsm *replica,
@@ -54,20 +69,27 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 {
 	struct mailgroup_fsm *fsm =
 		container_of(replica, struct mailgroup_fsm, fsm);
-	size_t count = fsm->changed.len / sizeof(uint64_t);
+	struct change *changes = (void *)fsm->changed.data;
+	size_t count = fsm->changed.len / sizeof(*changes);
 	uint64_t *ids;
+	uint64_t *readers;
 	size_t unique = 0;
 
 	body_watch_end(fsm->watch);
 	if (count == 0)
 		return;
 	ids = arena_zalloc(&fsm->arena, count, sizeof(*ids));
-	memcpy(ids, fsm->changed.data, count * sizeof(*ids));
-	qsort(ids, count, sizeof(*ids), compare_u64);
-	for (size_t i = 0; i < count; i++)
-		if (i == 0 || ids[i] != ids[unique - 1])
-			ids[unique++] = ids[i];
-	fsm->publish(fsm->arg, ids, unique, applied_index);
+	readers = arena_zalloc(&fsm->arena, count, sizeof(*readers));
+	qsort(changes, count, sizeof(*changes), compare_changes);
+	for (size_t i = 0; i < count; i++) {
+		if (unique > 0 && ids[unique - 1] == changes[i].mailbox &&
+		    (readers[unique - 1] == 0 ||
+		     readers[unique - 1] == changes[i].reader))
+			continue;
+		ids[unique] = changes[i].mailbox;
+		readers[unique++] = changes[i].reader;
+	}
+	fsm->publish(fsm->arg, ids, readers, unique, applied_index);
 	forget(replica);
 }
 

@@ -9,12 +9,16 @@
 #include "raft/apply/fsm.h"
 
 /*
- * The mailboxes that the entries since the last call changed, each once, by
- * rising id, after their commit, on the applier. It must not block: it copies
- * what it needs and posts.
+ * The mailboxes that the entries since the last call changed, by rising id,
+ * after their commit, on the applier. It must not block: it copies what it
+ * needs and posts.
+ *
+ * A mailbox is there once, with the reader 0. If only private \Seen flags have
+ * changed, it is there once for each of their users instead.
  */
 typedef void mailgroup_publish(void *arg, const uint64_t *mailboxes,
-			       size_t count, uint64_t applied_index);
+			       const uint64_t *readers, size_t count,
+			       uint64_t applied_index);
 
 struct mailgroup_fsm {
 	struct replica_fsm fsm;
@@ -33,7 +37,7 @@ struct mailgroup_fsm {
 	struct arena arena; /* of one apply */
 	struct buf scratch; /* of one row */
 	uint32_t local_uid; /* M23 only: what must not exist */
-	struct buf changed; /* u64 mailbox ids since the last commit */
+	struct buf changed; /* mailboxes and readers since the last commit */
 };
 
 /* `publish` and `arg` outlive the machine; no command may be under way. */

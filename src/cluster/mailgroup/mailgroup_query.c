@@ -292,18 +292,18 @@ static void add_ranges(struct buf *ranges, struct uidset *uids_r)
 
 /* The UID under a cursor of the MODSEQ index. False: it is outside `row`. */
 static bool indexed_uid(const struct store_cursor *cursor, uint64_t mailbox,
-			const struct mailgroup_mailbox *row, uint32_t *uid_r)
+			const struct mailgroup_mailbox *row, uint32_t *uid_r,
+			uint64_t *modseq_r)
 {
 	struct slice key = cursor->key;
 	uint64_t found = 0;
-	uint64_t modseq = 0;
 
 	return cursor->valid &&
 	       row_want(cursor->txn,
 			store_key_take_u64(&key, &found) &&
-				store_key_take_u64(&key, &modseq) &&
+				store_key_take_u64(&key, modseq_r) &&
 				store_key_take_u32(&key, uid_r)) &&
-	       found == mailbox && modseq <= row->highestmodseq;
+	       found == mailbox && *modseq_r <= row->highestmodseq;
 }
 
 static void collect_uid(struct buf *ranges, uint32_t uid)
@@ -313,9 +313,9 @@ static void collect_uid(struct buf *ranges, uint32_t uid)
 	buf_add(ranges, &range, sizeof(range));
 }
 
-bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
-			   uint64_t since, uint64_t limit,
-			   struct uidset *uids_r)
+/* Private changes count only in messages with a MODSEQ of `own` or more. */
+static bool try_changed(struct store_txn *txn, uint64_t mailbox, uint64_t since,
+			uint64_t own, uint64_t limit, struct uidset *uids_r)
 {
 	struct store_key prefix = mailgroup_number_key(mailbox);
 	struct store_key from = mailgroup_modseq_key(mailbox, since + 1, 0);
@@ -323,6 +323,7 @@ bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
 	struct store_cursor cursor;
 	struct buf ranges = { 0 };
 	uint64_t count = 0;
+	uint64_t modseq = 0;
 	uint32_t uid = 0;
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
@@ -331,8 +332,11 @@ bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_MODSEQ);
 	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	store_cursor_seek(&cursor, store_key_slice(&from));
-	while (indexed_uid(&cursor, mailbox, &row, &uid) && ++count <= limit) {
-		collect_uid(&ranges, uid);
+	while (indexed_uid(&cursor, mailbox, &row, &uid, &modseq) &&
+	       ++count <= limit) {
+		if (modseq >= own ||
+		    mailgroup_private_span(txn, &cursor.value) < modseq - since)
+			collect_uid(&ranges, uid);
 		store_cursor_next(&cursor);
 	}
 	store_cursor_fini(&cursor);
@@ -340,6 +344,26 @@ bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
 		add_ranges(&ranges, uids_r);
 	buf_fini(&ranges);
 	return count <= limit;
+}
+
+bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
+			   uint64_t since, uint64_t limit,
+			   struct uidset *uids_r)
+{
+	return try_changed(txn, mailbox, since, 0, limit, uids_r);
+}
+
+bool mailgroup_try_changed_for(struct store_txn *txn, uint64_t mailbox,
+			       uint64_t user, uint64_t since, uint64_t limit,
+			       struct uidset *uids_r)
+{
+	struct mailgroup_seen_row seen =
+		mailgroup_seen_row_get(txn, mailbox, user);
+	uint64_t own = UINT64_MAX; /* the user's first private change since */
+
+	if (seen.changed > since)
+		own = seen.changed_before > since ? 0 : seen.changed;
+	return try_changed(txn, mailbox, since, own, limit, uids_r);
 }
 
 void mailgroup_changed(struct store_txn *txn, uint64_t mailbox, uint64_t since,
@@ -359,6 +383,7 @@ bool mailgroup_try_deleted(struct store_txn *txn, uint64_t mailbox,
 	struct store_cursor cursor;
 	struct store_key end;
 	struct buf ranges = { 0 };
+	uint64_t modseq = 0;
 	uint32_t missing;
 	uint32_t uid = 0;
 
@@ -369,7 +394,8 @@ bool mailgroup_try_deleted(struct store_txn *txn, uint64_t mailbox,
 	end = mailgroup_modseq_key(mailbox, row.highestmodseq + 1, 0);
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_MODSEQ);
 	store_cursor_seek_before(&cursor, store_key_slice(&end));
-	for (; missing <= limit && indexed_uid(&cursor, mailbox, &row, &uid);
+	for (; missing <= limit &&
+	       indexed_uid(&cursor, mailbox, &row, &uid, &modseq);
 	     limit--) {
 		if (mailgroup_state_get(txn, mailbox, uid, &state) &&
 		    (state.flags & MAILGROUP_DELETED) != 0) {

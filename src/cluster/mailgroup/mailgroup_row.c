@@ -435,28 +435,56 @@ void mailgroup_fixed_put(struct store_txn *txn, struct buf *scratch,
 
 /* ---- counters ---- */
 
-uint32_t mailgroup_seen_count_get(struct store_txn *txn, uint64_t mailbox,
-				  uint64_t user)
+static void seen_row_fields(struct codec *codec, struct mailgroup_seen_row *row)
+{
+	codec_var32(codec, &row->count);
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : row->changed == 0)
+		return;
+	codec_var64(codec, &row->changed);
+	codec_var64(codec, &row->changed_before);
+}
+
+struct mailgroup_seen_row
+mailgroup_seen_row_get(struct store_txn *txn, uint64_t mailbox, uint64_t user)
 {
 	struct store_key key = mailgroup_seen_count_key(mailbox, user);
+	struct mailgroup_seen_row row = { 0 };
 	struct codec codec;
-	uint32_t count = 0;
 
 	if (!row_find(txn, MAILGROUP_TABLE_SEEN_COUNT, store_key_slice(&key),
 		      &codec))
-		return 0;
-	codec_var32(&codec, &count);
-	return row_end(txn, &codec) ? count : 0;
+		return row;
+	seen_row_fields(&codec, &row);
+	return row_end(txn, &codec) ? row : (struct mailgroup_seen_row){ 0 };
 }
 
-void mailgroup_seen_count_put(struct store_txn *txn, struct buf *scratch,
-			      uint64_t mailbox, uint64_t user, uint32_t count)
+uint32_t mailgroup_seen_count_get(struct store_txn *txn, uint64_t mailbox,
+				  uint64_t user)
+{
+	return mailgroup_seen_row_get(txn, mailbox, user).count;
+}
+
+void mailgroup_seen_row_put(struct store_txn *txn, struct buf *scratch,
+			    uint64_t mailbox, uint64_t user,
+			    struct mailgroup_seen_row row)
 {
 	struct store_key key = mailgroup_seen_count_key(mailbox, user);
 	struct codec codec = row_begin(scratch);
 
-	codec_var32(&codec, &count);
+	seen_row_fields(&codec, &row);
 	row_put(txn, MAILGROUP_TABLE_SEEN_COUNT, store_key_slice(&key), &codec);
+}
+
+uint64_t mailgroup_private_span(struct store_txn *txn,
+				const struct store_value *value)
+{
+	struct codec codec;
+	uint64_t span = 0;
+
+	if (value->fields.len == 0 || !row_of_value(txn, value, &codec))
+		return 0;
+	codec_var64(&codec, &span);
+	return row_end(txn, &codec) ? span : 0;
 }
 
 static void keywords_fields(struct codec *codec,

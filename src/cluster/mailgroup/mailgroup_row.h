@@ -210,8 +210,28 @@ bool mailgroup_fixed_of_value(struct store_txn *txn,
 /* How many messages the user has seen; 0 without a row. */
 uint32_t mailgroup_seen_count_get(struct store_txn *txn, uint64_t mailbox,
 				  uint64_t user);
-void mailgroup_seen_count_put(struct store_txn *txn, struct buf *scratch,
-			      uint64_t mailbox, uint64_t user, uint32_t count);
+
+/* The row of that count; all zeroes if there is none. */
+struct mailgroup_seen_row {
+	uint32_t count;
+	/* The MODSEQs of the user's last two private changes; 0: none. */
+	uint64_t changed;
+	uint64_t changed_before;
+};
+
+struct mailgroup_seen_row
+mailgroup_seen_row_get(struct store_txn *txn, uint64_t mailbox, uint64_t user);
+void mailgroup_seen_row_put(struct store_txn *txn, struct buf *scratch,
+			    uint64_t mailbox, uint64_t user,
+			    struct mailgroup_seen_row row);
+
+/*
+ * A private change sets or clears only one user's \Seen. After such changes, a
+ * message's row in BY_MODSEQ has the distance from its MODSEQ back to the last
+ * other change. An empty row stands for 0.
+ */
+uint64_t mailgroup_private_span(struct store_txn *txn,
+				const struct store_value *value);
 
 /* Names of keywords with their counts. */
 void mailgroup_keywords_put(struct store_txn *txn, struct buf *scratch,

@@ -5,10 +5,12 @@
  * conditional stores cannot both win (RFC 7162). Failures are refusals before
  * anything is written.
  */
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "raft/apply/meta.h"
 
 /* ---- STORE ---- */
 
@@ -18,6 +20,8 @@ struct storing {
 	struct mailgroup_bits seen;
 	struct mailgroup_keyword_bits keywords;
 	int64_t newly_seen;
+	bool has_private; /* it has made private changes */
+	bool has_common;  /* and others */
 	struct mailgroup_store_result result;
 };
 
@@ -134,6 +138,14 @@ static bool store_seen(struct storing *s, uint32_t uid, uint8_t flags)
 	return true;
 }
 
+static bool seen_is_private(const struct storing *s)
+{
+	return s->has_private ||
+	       (!s->box.row.shared_seen.on && s->command.user != 0 &&
+		level_has(meta_feature_level(s->box.apply->txn),
+			  FEATURE_PRIVATE_SEEN));
+}
+
 static void store_one(struct storing *s, uint32_t uid,
 		      const struct mailgroup_state *old)
 {
@@ -147,9 +159,15 @@ static void store_one(struct storing *s, uint32_t uid,
 	now.flags = (uint8_t)(flags & ~(unsigned)MAILGROUP_SEEN);
 	change_keywords(s, &now.keywords);
 	changed = store_seen(s, uid, flags);
-	if (changed || now.flags != old->flags ||
-	    !mailgroup_keywords_eq(&now.keywords, &old->keywords))
+	if (now.flags != old->flags ||
+	    !mailgroup_keywords_eq(&now.keywords, &old->keywords) ||
+	    (changed && !seen_is_private(s))) {
 		mailgroup_box_change(&s->box, uid, old, &now);
+		s->has_common = true;
+	} else if (changed) {
+		mailgroup_box_change_private(&s->box, uid, old);
+		s->has_private = true;
+	}
 }
 
 static void store_uid(struct storing *s, uint32_t uid)
@@ -176,8 +194,11 @@ static void store_write(struct mailgroup_apply *a, struct storing *s)
 			store_uid(s, (uint32_t)uid);
 	mailgroup_bits_flush(&s->seen);
 	if (s->newly_seen != 0)
-		mailgroup_seen_add(a, s->box.id, s->seen.of.user,
-				   s->newly_seen);
+		mailgroup_seen_add_private(a, s->box.id, s->seen.of.user,
+					   s->newly_seen,
+					   s->has_private ? s->box.modseq : 0);
+	if (!s->has_common)
+		s->box.reader = s->command.user;
 	if (s->box.modseq != 0)
 		mailgroup_box_close(&s->box);
 	s->result.modseq = s->box.modseq;

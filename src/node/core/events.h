@@ -72,6 +72,8 @@ struct node_event {
 		struct {
 			const uint64_t *ids;
 			size_t count;
+			/* As in mailgroup_publish; or NULL. */
+			const uint64_t *readers;
 		} mailboxes;
 		struct {
 			const struct directory_event *events;

@@ -190,7 +190,8 @@ static void hook_led(void *arg, struct replica *replica unused_arg, bool leader)
 
 /* ---- what the machines publish, on the appliers ---- */
 
-static void mail_published(void *arg, const uint64_t *mailboxes, size_t count,
+static void mail_published(void *arg, const uint64_t *mailboxes,
+			   const uint64_t *readers, size_t count,
 			   uint64_t applied_index unused_arg)
 {
 	struct node_group *group = arg;
@@ -198,7 +199,7 @@ static void mail_published(void *arg, const uint64_t *mailboxes, size_t count,
 	uint64_t missing = replica_missing(group->replica);
 	const struct node_event event = {
 		.kind = NODE_EVENT_MAIL_APPLIED,
-		.mailboxes = { mailboxes, count },
+		.mailboxes = { mailboxes, count, readers },
 	};
 
 	if (missing > group->missing)
@@ -228,7 +229,7 @@ static void names_published(const struct node *node,
 	if (all || told) {
 		const struct node_event event = {
 			.kind = NODE_EVENT_NAMES_CHANGED,
-			.mailboxes = { ids, all ? 0 : told },
+			.mailboxes = { ids, all ? 0 : told, NULL },
 		};
 
 		node_publish(&node->events, &event);

@@ -5,7 +5,8 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 
-static void published(void *arg, const uint64_t *mailboxes, size_t count,
+static void published(void *arg, const uint64_t *mailboxes,
+		      const uint64_t *readers, size_t count,
 		      uint64_t applied_index)
 {
 	struct group *g = arg;
@@ -13,6 +14,7 @@ static void published(void *arg, const uint64_t *mailboxes, size_t count,
 	cr_assert_leq(count, PUBLISHED_MAX);
 	cr_assert_eq(applied_index, g->m.index);
 	memcpy(g->published, mailboxes, count * sizeof(*mailboxes));
+	memcpy(g->readers, readers, count * sizeof(*readers));
 	g->published_count = count;
 }
 

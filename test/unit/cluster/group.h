@@ -16,6 +16,7 @@ struct group {
 
 	/* what was published, newest drain only */
 	uint64_t published[PUBLISHED_MAX];
+	uint64_t readers[PUBLISHED_MAX];
 	size_t published_count;
 };
 

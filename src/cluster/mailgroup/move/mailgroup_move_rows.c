@@ -173,8 +173,9 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 		put_bytes(r, MAILGROUP_TABLE_SEEN, &key, item->bytes);
 		break;
 	case MAILGROUP_ITEM_SEEN_COUNT:
-		mailgroup_seen_count_put(a->txn, a->scratch, r->mailbox,
-					 item->user, item->number);
+		mailgroup_seen_row_put(
+			a->txn, a->scratch, r->mailbox, item->user,
+			(struct mailgroup_seen_row){ .count = item->number });
 		break;
 	case MAILGROUP_ITEM_VANISHED:
 		key = mailgroup_vanished_key(r->mailbox, item->modseq);

@@ -178,12 +178,15 @@ struct publication {
 	struct server_loop *loop;
 	bool rights;
 	size_t count;
-	uint64_t ids[];
+	struct {
+		uint64_t id;
+		uint64_t reader;
+	} changes[];
 };
 
 /* A watcher that is told may leave, and others with it, or begin anew. */
 static void tell(struct server_loop *loop, struct watched_mailbox *mailbox,
-		 bool rights)
+		 uint64_t reader, bool rights)
 {
 	struct list waiting;
 	struct list *link;
@@ -198,7 +201,8 @@ static void tell(struct server_loop *loop, struct watched_mailbox *mailbox,
 		list_append(&mailbox->watchers, link);
 		if (rights)
 			watcher->rights(watcher);
-		else
+		else if (reader == 0 || watcher->user == 0 ||
+			 watcher->user == reader)
 			watcher->changed(watcher);
 	}
 	mailbox->telling = false;
@@ -221,7 +225,7 @@ static void tell_all(struct server_loop *loop, bool rights)
 	while (mailbox) {
 		uint64_t id = mailbox->id;
 
-		tell(loop, mailbox, rights);
+		tell(loop, mailbox, 0, rights);
 		mailbox = above(loop, id);
 	}
 }
@@ -236,47 +240,57 @@ static void published(struct task *task)
 		tell_all(loop, publication->rights);
 	for (size_t i = 0; i < publication->count; i++) {
 		struct watched_mailbox *mailbox =
-			find(loop, publication->ids[i]);
+			find(loop, publication->changes[i].id);
 
 		if (mailbox)
-			tell(loop, mailbox, publication->rights);
+			tell(loop, mailbox, publication->changes[i].reader,
+			     publication->rights);
 	}
 	mem_free(publication);
 }
 
-static void publish(struct server_loop *loop, const uint64_t *ids, size_t count,
-		    bool rights)
+static void publish(struct server_loop *loop, const uint64_t *ids,
+		    const uint64_t *readers, size_t count, bool rights)
 {
 	struct publication *publication;
 
 	/* Whoever begins to watch later takes his picture later too. */
 	if (__atomic_load_n(&loop->watched, __ATOMIC_SEQ_CST) == 0)
 		return;
-	publication = mem_alloc(sizeof(*publication) + count * sizeof(*ids));
+	publication = mem_alloc(sizeof(*publication) +
+				count * sizeof(*publication->changes));
 	publication->loop = loop;
 	publication->rights = rights;
 	publication->count = count;
-	if (count)
-		memcpy(publication->ids, ids, count * sizeof(*ids));
+	for (size_t i = 0; i < count; i++) {
+		publication->changes[i].id = ids[i];
+		publication->changes[i].reader = readers ? readers[i] : 0;
+	}
 	task_post(loop->executor, &publication->task, published);
 }
 
 void server_loop_publish(struct server_loop *loop, const uint64_t *ids,
 			 size_t count)
 {
+	server_loop_publish_for(loop, ids, NULL, count);
+}
+
+void server_loop_publish_for(struct server_loop *loop, const uint64_t *ids,
+			     const uint64_t *readers, size_t count)
+{
 	if (count)
-		publish(loop, ids, count, false);
+		publish(loop, ids, readers, count, false);
 }
 
 void server_loop_publish_all(struct server_loop *loop)
 {
-	publish(loop, NULL, 0, false);
+	publish(loop, NULL, NULL, 0, false);
 }
 
 void server_loop_publish_rights(struct server_loop *loop, const uint64_t *ids,
 				size_t count)
 {
-	publish(loop, ids, count, true);
+	publish(loop, ids, NULL, count, true);
 }
 
 /* ---- names ---- */

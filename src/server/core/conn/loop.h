@@ -116,6 +116,7 @@ struct watcher {
 	struct watched_mailbox *mailbox; /* NULL: watches nothing */
 	watcher_changed *changed; /* the mailbox changed in the local copy */
 	watcher_changed *rights;  /* its access list may have changed */
+	uint64_t user; /* no other's private \Seen is a change; 0: any is */
 };
 
 /* `watcher` watches one mailbox at a time. */
@@ -136,6 +137,13 @@ struct imap_view *server_loop_view(struct server_loop *loop,
  */
 void server_loop_publish(struct server_loop *loop, const uint64_t *ids,
 			 size_t count);
+
+/*
+ * The same, but of ids[i] only watchers for readers[i] are told, unless that is
+ * 0. `readers` may be NULL.
+ */
+void server_loop_publish_for(struct server_loop *loop, const uint64_t *ids,
+			     const uint64_t *readers, size_t count);
 
 /* The same for all mailboxes: copies of some may have gone. */
 void server_loop_publish_all(struct server_loop *loop);

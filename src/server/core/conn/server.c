@@ -15,8 +15,9 @@ static void on_mail_applied(void *arg, const struct node_event *event)
 	const struct server *server = arg;
 
 	for (unsigned i = 0; i < server->loop_count; i++)
-		server_loop_publish(server->loops[i], event->mailboxes.ids,
-				    event->mailboxes.count);
+		server_loop_publish_for(server->loops[i], event->mailboxes.ids,
+					event->mailboxes.readers,
+					event->mailboxes.count);
 }
 
 /* Sessions that idle on the replica must look for another one. */

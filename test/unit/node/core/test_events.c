@@ -21,7 +21,7 @@ Test(events, reach_the_subscribers_of_their_kind_in_order)
 	const uint64_t ids[] = { 7, 9 };
 	const struct node_event event = {
 		.kind = NODE_EVENT_MAIL_APPLIED,
-		.mailboxes = { ids, 2 },
+		.mailboxes = { ids, 2, NULL },
 	};
 	struct node_events events = { 0 };
 	struct buf calls = { 0 };

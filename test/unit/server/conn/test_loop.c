@@ -111,6 +111,24 @@ Test(loop, tells_those_who_watch_and_nobody_else)
 	bench_free(b);
 }
 
+Test(loop, a_private_change_wakes_no_other_user)
+{
+	const uint64_t ids[] = { 5, 5 };
+	const uint64_t readers[] = { 1, 3 };
+	struct bench *b = bench_new();
+
+	for (unsigned i = 0; i < 3; i++) {
+		b->listeners[i].watcher.user = i;
+		watch(b, i, 5);
+	}
+	server_loop_publish_for(b->loop, ids, readers, 2);
+	turn(b);
+	cr_assert_eq(b->listeners[0].changed, 2);
+	cr_assert_eq(b->listeners[1].changed, 1);
+	cr_assert_eq(b->listeners[2].changed, 0);
+	bench_free(b);
+}
+
 Test(loop, does_not_keep_news_for_nobody)
 {
 	const uint64_t id = 5;

@@ -238,6 +238,7 @@ static void seat_watch(struct channel_seat *seat)
 {
 	struct mail_handle *handle = &seat->handle;
 
+	handle->watcher.user = handle->access->user.id;
 	if (handle->watcher.mailbox &&
 	    handle->watcher.mailbox->id == seat->asked.mailbox)
 		return;

@@ -39,6 +39,7 @@ static void watch(struct imap_op *op)
 	open_ask(op)->mailbox_id = op->mailbox;
 	op->handle->group = op->group;
 	op->handle->read_only = open_ask(op)->read_only;
+	op->handle->watcher.user = op->access->user.id;
 	server_loop_watch(op->access->loop, &op->handle->watcher, op->mailbox);
 }
 

@@ -52,15 +52,15 @@ static void sync_fill(struct sync_op *op, struct store_txn *txn)
 	}
 }
 
-/* UIDs in both views whose MODSEQ has grown. */
+/* UIDs in both views whose flags may have changed for the user. */
 static void sync_changed(struct sync_op *op, struct store_txn *txn,
 			 uint64_t limit)
 {
 	const struct imap_ask_sync *ask = sync_ask(&op->op);
 
-	op->too_many =
-		!mailgroup_try_changed(txn, ask->view->mailbox_id,
-				       ask->view->modseq, limit, &op->changed);
+	op->too_many = !mailgroup_try_changed_for(
+		txn, ask->view->mailbox_id, op->op.access->user.id,
+		ask->view->modseq, limit, &op->changed);
 	uidset_intersect(&op->changed, &ask->view->uids);
 	uidset_intersect(&op->changed, &ask->now->uids);
 }

@@ -163,6 +163,7 @@ static void add_slot(struct notify_watch *watch, struct notify_mailbox *mailbox)
 
 	slot->watcher.changed = mailbox_changed;
 	slot->watcher.rights = rights_changed;
+	slot->watcher.user = watch->lister.user.id;
 	slot->mailbox = mailbox;
 	slot->group = group_of(watch, mailbox->listed.group);
 	slot->group->in_use = true;
