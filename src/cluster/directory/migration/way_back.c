@@ -46,16 +46,15 @@ uint64_t way_back_root_of(struct store_txn *txn, struct slice top)
 	return first.group != 0 ? first.root : 0;
 }
 
-static bool has_unassigned_owner(struct store_txn *txn, struct slice top)
+bool way_back_owner_is_assigned(struct store_txn *txn, struct slice name)
 {
 	struct directory_account account = { 0 };
 	struct buf owner = { 0 };
-	bool is_personal = names_add_owner(top, &owner);
 
-	if (is_personal)
+	if (names_add_owner(name, &owner))
 		directory_account_get(txn, buf_slice(&owner), &account);
 	buf_fini(&owner);
-	return is_personal && account.backend.len == 0;
+	return account.backend.len > 0;
 }
 
 enum way_back_state way_back_state_of_tree(struct store_txn *txn,
@@ -65,7 +64,8 @@ enum way_back_state way_back_state_of_tree(struct store_txn *txn,
 	enum way_back_state state =
 		root != 0 ? way_back_state_of(txn, root) : WAY_BACK_NONE;
 
-	return state == WAY_BACK_AWAY && has_unassigned_owner(txn, top)
+	return state == WAY_BACK_AWAY && names_is_personal(top) &&
+			       !way_back_owner_is_assigned(txn, top)
 		       ? WAY_BACK_NONE
 		       : state;
 }

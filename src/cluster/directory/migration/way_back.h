@@ -40,6 +40,9 @@ enum way_back_state way_back_state_of_tree(struct store_txn *txn,
  */
 bool way_back_has_left(struct store_txn *txn, struct slice name);
 
+/* Is this internal name in the tree of a user who is assigned to a backend? */
+bool way_back_owner_is_assigned(struct store_txn *txn, struct slice name);
+
 /* The root id of a tree with local mailboxes; 0: there is no such tree. */
 uint64_t way_back_root_of(struct store_txn *txn, struct slice top);
 

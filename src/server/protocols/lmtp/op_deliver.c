@@ -263,13 +263,9 @@ static void answer(struct deliver *deliver, size_t i, enum err err)
 
 static bool tree_has_left(struct store_txn *txn, struct slice mailbox)
 {
-	struct directory_account account = { 0 };
-	struct buf owner = { 0 };
-
-	if (directory_has_backends(txn) && names_add_owner(mailbox, &owner))
-		directory_account_get(txn, buf_slice(&owner), &account);
-	buf_fini(&owner);
-	return account.backend.len > 0 || way_back_has_left(txn, mailbox);
+	return directory_has_backends(txn) &&
+	       (way_back_owner_is_assigned(txn, mailbox) ||
+		way_back_has_left(txn, mailbox));
 }
 
 /* The MTA's retry finds where the address leads now. */
