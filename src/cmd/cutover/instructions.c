@@ -7,6 +7,7 @@
 
 #include "cmd/cutover/cutover.h"
 #include "io/net/addr.h"
+#include "server/migration/migrate/migration_dial.h"
 
 #define POSTFIX_QUEUE "/var/spool/postfix/"
 
@@ -79,50 +80,35 @@ static const char dovecot_23[] =
 	"  args = username_format=%n /etc/dovecot/masters\n"
 	"  master = yes\n"
 	"  result_success = continue\n"
-	"}\n"
-	"passdb {\n"
-	"  name = murder-migration\n"
-	"  driver = passwd-file\n"
-	"  args = username_format=murder /etc/dovecot/masters\n"
-	"  username_filter = murder-migration murder-migration@*\n"
-	"  master = yes\n"
-	"}\n"
-	"plugin {\n"
-	"  acl_user = %u\n"
 	"}\n";
 
-static const char dovecot_24[] =
-	"protocols {\n"
-	"  lmtp = yes\n"
-	"}\n"
-	"passdb murder {\n"
-	"  driver = passwd-file\n"
-	"  passwd_file_path = /etc/dovecot/masters\n"
-	"  auth_username_format = %{user | username}\n"
-	"  master = yes\n"
-	"  result_success = continue\n"
-	"}\n"
-	"passdb murder-migration {\n"
-	"  driver = passwd-file\n"
-	"  passwd_file_path = /etc/dovecot/masters\n"
-	"  auth_username_format = murder\n"
-	"  username_filter = murder-migration murder-migration@*\n"
-	"  master = yes\n"
-	"}\n"
-	"acl_user = %{user}\n";
+static const char dovecot_24[] = "protocols {\n"
+				 "  lmtp = yes\n"
+				 "}\n"
+				 "passdb murder {\n"
+				 "  driver = passwd-file\n"
+				 "  passwd_file_path = /etc/dovecot/masters\n"
+				 "  auth_username_format = %{user | username}\n"
+				 "  master = yes\n"
+				 "  result_success = continue\n"
+				 "}\n";
 
 /* PAM cannot look a user up without the password, and would refuse all. */
-static void add_passdbs(struct cutover *run, const char *text)
+static void add_passdbs(struct cutover *run, bool is_24)
 {
 	bool has_pam = field_flag(cutover_settings(run), "pam");
+	struct buf text = { 0 };
 
-	for (struct slice rest = slice_str(text); rest.len > 0;) {
+	buf_add_str(&text, is_24 ? dovecot_24 : dovecot_23);
+	migration_dial_add_passdb(SLICE_LIT("murder"), is_24, &text);
+	for (struct slice rest = buf_slice(&text); rest.len > 0;) {
 		struct slice line = slice_cut(&rest, '\n');
 
 		if (!has_pam ||
 		    !slice_has_prefix(line, SLICE_LIT("  result_success")))
 			cutover_add_line(run, "%.*s", SLICE_FMT(line));
 	}
+	buf_fini(&text);
 }
 
 /* Adds " ADDRESS" for each IP address of a node, unless `out` has it. */
@@ -196,7 +182,9 @@ static void instruct_dovecot(struct cutover *run, bool is_24)
 			 "%s, and restart it. Let only the nodes reach these "
 			 "ports: LMTP has no login.",
 			 is_24 ? "2.4" : "2.3");
-	add_passdbs(run, is_24 ? dovecot_24 : dovecot_23);
+	add_passdbs(run, is_24);
+	add_lines(run, is_24 ? "acl_user = %{user}\n"
+			     : "plugin {\n  acl_user = %u\n}\n");
 	add_trusted_networks(run, is_24);
 	add_listener(run, "imap-login", "imap", 10143, &next);
 	add_listener(run, "lmtp", "lmtp", 10124, &next);

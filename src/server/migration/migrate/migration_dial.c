@@ -121,17 +121,25 @@ void migration_dial_add_name(struct slice proxy_user, struct buf *out)
 }
 
 /* As in docs/backends.md. Each "~" is the proxy user without its domain. */
-static const char lines[] =
-	"To let migrations read such users, add this to the end of the\n"
-	"configuration of Dovecot 2.3, and reload it:\n"
-	"\n"
+static const char passdb_23[] =
 	"passdb {\n"
 	"  name = murder-migration\n"
 	"  driver = passwd-file\n"
 	"  args = username_format=~ /etc/dovecot/masters\n"
 	"  username_filter = ~-migration ~-migration@*\n"
 	"  master = yes\n"
-	"}\n"
+	"}\n";
+
+static const char passdb_24[] =
+	"passdb murder-migration {\n"
+	"  driver = passwd-file\n"
+	"  passwd_file_path = /etc/dovecot/masters\n"
+	"  auth_username_format = ~\n"
+	"  username_filter = ~-migration ~-migration@*\n"
+	"  master = yes\n"
+	"}\n";
+
+static const char userdb[] =
 	"\n"
 	"If user_query tests `active` or the protocol, also add:\n"
 	"\n"
@@ -149,9 +157,9 @@ static const char lines[] =
 	"\"Users with limits\" in docs/backends.md has the lines for Dovecot "
 	"2.4.\n";
 
-void migration_dial_add_lines(struct slice proxy_user, struct buf *out)
+static void add_text(const char *text, struct slice proxy_user, struct buf *out)
 {
-	struct slice rest = slice_str(lines);
+	struct slice rest = slice_str(text);
 	struct slice domain;
 	struct slice local;
 
@@ -161,4 +169,19 @@ void migration_dial_add_lines(struct slice proxy_user, struct buf *out)
 		buf_add_slice(out, local);
 		buf_add_slice(out, slice_cut(&rest, '~'));
 	}
+}
+
+void migration_dial_add_passdb(struct slice proxy_user, bool is_24,
+			       struct buf *out)
+{
+	add_text(is_24 ? passdb_24 : passdb_23, proxy_user, out);
+}
+
+void migration_dial_add_lines(struct slice proxy_user, struct buf *out)
+{
+	buf_add_str(out, "To let migrations read such users, add this to the "
+			 "end of the\nconfiguration of Dovecot 2.3, and reload "
+			 "it:\n\n");
+	migration_dial_add_passdb(proxy_user, false, out);
+	add_text(userdb, proxy_user, out);
 }

@@ -36,7 +36,11 @@ void migration_dial_cancel(struct migration_dial **dialp);
 /* Appends the migration's name. */
 void migration_dial_add_name(struct slice proxy_user, struct buf *out);
 
-/* Appends the settings that admit it to Dovecot, with instructions. */
+/* Appends the passdb that admits it to Dovecot 2.3 or 2.4. */
+void migration_dial_add_passdb(struct slice proxy_user, bool is_24,
+			       struct buf *out);
+
+/* Appends all settings that it needs in 2.3, with instructions. */
 void migration_dial_add_lines(struct slice proxy_user, struct buf *out);
 
 #endif
