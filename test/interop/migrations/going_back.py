@@ -4,6 +4,9 @@
 import contextlib
 import imaplib
 import itertools
+import select
+import socket
+import socketserver
 import sys
 import threading
 
@@ -233,6 +236,50 @@ def a_migrated_site_returns_to_its_server():
         node.ctl("user", "set", "jane", "--local")
         report = node.ctl_text("migrate", "late", "jane")
         assert "fetched 2 messages" in report, report
+        assert len(account.folder(node.imap("jane"), "INBOX").messages) == 3
+
+
+@contextlib.contextmanager
+def cutting(port, word):
+    """A port that leads to `port`. The first client that sends the word loses
+    its connection."""
+    cuts = []
+
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            with socket.create_connection(("127.0.0.1", port)) as server:
+                other = {self.request: server, server: self.request}
+                while data := (end := select.select(other, [], [])[0][0]) \
+                        .recv(65536):
+                    if word in data and not cuts:
+                        cuts.append(data)
+                        return
+                    other[end].sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as relay:
+        relay.daemon_threads = True
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        yield relay.server_address[1]
+        relay.shutdown()
+    assert cuts
+
+
+@test
+def a_lost_connection_makes_no_late_mail_of_the_copy():
+    with Dovecot() as old, murder.Node(settings=NAMESPACE) as node, \
+            cutting(old.imap_port, b":* (UID X-GUID)") as port:
+        old.user("jane")
+        old.register(node, "old", "--default", tls="none")
+        node.ctl("backend", "set", "old", "--imap", f"127.0.0.1:{port}")
+        node.user("jane")
+        with old.imap("jane") as client:
+            site.append(client, "INBOX", 1)
+        node.ctl("migrate", "user", "jane")
+        site.append(node.imap("jane"), "INBOX", 2)
+        (old.mail / "jane").rename(old.folder / "before")
+        site.run(node, *old.back())
+        old.doveadm("save", "-u", "jane", input=message(3))
+        node.ctl("migrate", "late", "jane")
         assert len(account.folder(node.imap("jane"), "INBOX").messages) == 3
 
 

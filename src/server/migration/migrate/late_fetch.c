@@ -268,6 +268,12 @@ static struct flow_next created(struct flow *flow)
 
 /* ---- the message there ---- */
 
+static bool may_be_here(const struct late_mail *search)
+{
+	return pull_late_may_repeat(search->pull) ||
+	       pull_late_may_be_copy(search->pull, message_of(search)->uid);
+}
+
 static struct flow_next prepare(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
@@ -276,7 +282,7 @@ static struct flow_next prepare(struct flow *flow)
 		return end_message(search);
 	if (search->target.mailbox == 0)
 		return create(search);
-	if (!search->known.is_read && pull_late_may_repeat(search->pull))
+	if (!search->known.is_read && may_be_here(search))
 		return flow_call(flow, &late_known_read, FIND_TARGET);
 	if (search->has_body)
 		return flow_go(flow, JUDGE_TWIN);
@@ -357,8 +363,7 @@ static struct flow_next judge_twin(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
 	const struct mailgroup_message message = stored_form(search);
-	bool known = pull_late_may_repeat(search->pull) &&
-		     late_known_has(search, &message);
+	bool known = may_be_here(search) && late_known_has(search, &message);
 
 	search->folder_known += known;
 	return flow_go(flow, known ? RECORD : STORE);

@@ -1,6 +1,6 @@
 /*
  * The fingerprints of the messages in a tree here. They are read only for an
- * old folder whose UIDs do not show which of its messages were migrated.
+ * old folder whose UIDs and GUIDs do not show which of its messages are late.
  */
 #include <stdlib.h>
 

@@ -188,6 +188,7 @@ struct pull {
 	size_t late_count;
 	bool inbox_differs;
 	bool awaits_guids;
+	uint32_t last_guid_uid; /* the late GUIDs are read up to this one */
 
 	/* The message under way. */
 	bool writing;

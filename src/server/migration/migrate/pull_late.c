@@ -288,6 +288,11 @@ bool pull_late_may_repeat(const struct pull *pull)
 	return false;
 }
 
+bool pull_late_may_be_copy(const struct pull *pull, uint32_t uid)
+{
+	return pull_is_dovecot(pull) && uid > pull->last_guid_uid;
+}
+
 void pull_report_change(struct finding_set *findings, struct slice folder,
 			const char *what)
 {
@@ -430,6 +435,8 @@ static void take_guid(struct pull *pull, const struct imap_response *response)
 	    !imap_response_fetch(response, &pull->reader.arena, &fetched) ||
 	    fetched.uid == 0 || fetched.guid.len == 0)
 		return;
+	if (fetched.uid > pull->last_guid_uid)
+		pull->last_guid_uid = fetched.uid;
 	buf_printf(&place, ".U%uV%uH", fetched.uid, pull->examined.uidvalidity);
 	if (memmem(fetched.guid.data, fetched.guid.len, place.data, place.len))
 		uidset_add(&pull->fetched, fetched.uid, fetched.uid);
@@ -439,6 +446,8 @@ static void take_guid(struct pull *pull, const struct imap_response *response)
 static void guids_read(struct pull *pull)
 {
 	pull->awaits_guids = false;
+	if (pull->refused)
+		pull->last_guid_uid = 0;
 	pull->refused = false;
 	list_messages(pull);
 }
@@ -449,6 +458,7 @@ static void examined(struct pull *pull)
 	uint32_t first;
 
 	pull->late_count = 0;
+	pull->last_guid_uid = 0;
 	pull->first_late = first_late_uid(pull, now->uidvalidity);
 	load_fetched(pull, now->uidvalidity);
 	first = skip_fetched(pull, pull->first_late);

@@ -52,6 +52,12 @@ uint32_t late_marked_uidvalidity(struct slice marks, struct slice raw);
  */
 bool pull_late_may_repeat(const struct pull *pull);
 
+/*
+ * In a pause: whether `migrate back` may have written this message, because its
+ * GUID has not been read.
+ */
+bool pull_late_may_be_copy(const struct pull *pull, uint32_t uid);
+
 /* Ends the pause. */
 void pull_late_resume(struct pull *pull);
 
