@@ -217,6 +217,31 @@ def a_name_that_has_passed_on_gets_no_mail_and_no_shares():
 
 
 @test
+def nor_the_rights_and_the_earlier_copy_of_its_former_user():
+    with site.directory() as path, source_site.new_node() as node:
+        until(lambda: node.status().get("feature_level", 0) >= 23)
+        panel = Panel(source_site.Sqlite(path.parent / "accounts.db"))
+        source_site.configure(node, panel.settings)
+        for name in ("ann", "bob", "cay"):
+            assert send(node, panel.add(name), name) == 250
+        share(node, "bob", "ann")
+        back(node, path)
+        acl = path / "bob/Maildir/dovecot-acl"
+        assert "user=ann lr\n" in acl.read_text()
+        panel.delete("ann")
+        panel.add("ann", password="another")
+        node.ctl("source", "reconcile")
+        assert "rights of ann" in str(back(node, path, "bob")["not_carried"])
+        assert "user=ann \n" in acl.read_text()
+
+        node.ctl("user", "rename", "ann", "ann.old")
+        assert "was written for ann" in refused(node, path)
+        (path / "ann").rename(path.parent / "ann")
+        back(node, path)
+        assert "user=ann.old lr\n" in acl.read_text()
+
+
+@test
 def a_failed_last_pass_leaves_the_user_here():
     with with_backend() as (path, node):
         node.ctl("mailbox", "create", "news")

@@ -152,7 +152,8 @@ static bool copy_all(struct back *back)
 		if (!is_connected(back))
 			return false;
 	}
-	return count_failed(back) == 0;
+	return count_failed(back) == 0 &&
+	       (back->line->count > 1 || back_check_old_homes(back));
 }
 
 static bool has_open_losses(const struct back *back)

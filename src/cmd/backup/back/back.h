@@ -10,6 +10,9 @@
 /* In a Maildir: Dovecot has served it, so it is never written again. */
 #define BACK_SERVED "murder-served"
 
+/* In each folder that this command has written. */
+#define BACK_STATE "murder-state"
+
 /* What becomes one Maildir: a user, or the public folders of one domain. */
 struct back_account {
 	const char *label;
@@ -80,6 +83,12 @@ must_use enum ctl_status back_open_target(struct back *back);
 
 /* Gives each account its home and owner, or the reason why it has none. */
 must_use bool back_assign_homes(struct back *back);
+
+/* Before mail is written: adds a user's home to the target's list of them. */
+must_use bool back_record_home(struct back_pass *pass);
+
+/* After a pass over all accounts: refuses listed copies that have no user. */
+must_use bool back_check_old_homes(struct back *back);
 
 /* Opens pass->home and pass->maildir. */
 must_use bool back_enter_home(struct back_pass *pass, enum export_enter how);

@@ -9,8 +9,6 @@
 
 #include "cmd/backup/back/back.h"
 
-#define STATE "murder-state"
-
 json_t *back_folder_new_state(const struct back_pass *pass, uint64_t id)
 {
 	return FIELDS("cluster", pass->back->cluster, "owner", pass->owner,
@@ -27,7 +25,7 @@ bool back_folder_store(struct back_pass *pass, const char *directory,
 	field_dump(state, &text);
 	good = export_dir_enter(&pass->maildir, slice_str(directory),
 				EXPORT_CREATE, &dir) &&
-	       export_dir_put(&dir, STATE, buf_slice(&text), NULL);
+	       export_dir_put(&dir, BACK_STATE, buf_slice(&text), NULL);
 	export_dir_close(&dir);
 	buf_fini(&text);
 	return good;
@@ -105,7 +103,7 @@ static bool survey_one(const struct back_pass *pass, const char *directory,
 	json_t *state = NULL;
 	bool good = export_dir_enter(&pass->maildir, slice_str(directory),
 				     EXPORT_IF_EXISTS, &dir) &&
-		    export_dir_read(&dir, STATE, &text);
+		    export_dir_read(&dir, BACK_STATE, &text);
 
 	if (good && text.len > 0)
 		state = field_parse(buf_slice(&text));

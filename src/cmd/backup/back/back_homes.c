@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <inttypes.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/digest.h"
 #include "base/text/letter_case.h"
 #include "cmd/backup/back/back.h"
 #include "formats/home_list.h"
@@ -408,5 +410,86 @@ bool back_enter_home(struct back_pass *pass, enum export_enter how)
 		       slice_str(account->user ? pass->back->maildir : ""), how,
 		       &pass->maildir);
 	export_dir_close(&parent);
+	return good;
+}
+
+/* ---- the homes of earlier runs ---- */
+
+/* In the target. It has a file for each home: the user, a tab and the path. */
+#define HOMES_DIR SLICE_LIT(".murder-homes")
+
+bool back_record_home(struct back_pass *pass)
+{
+	const struct back_account *account = pass->account;
+	const char *text = arena_printf(&pass->arena, "%s\t%s", account->user,
+					account->home);
+	const char *name = arena_printf(&pass->arena, "%016" PRIx64,
+					xxh3(slice_str(account->home)));
+	struct export_dir dir;
+	bool good = export_dir_enter(&pass->back->top, HOMES_DIR, EXPORT_CREATE,
+				     &dir) &&
+		    export_dir_put(&dir, name, slice_str(text), NULL);
+
+	export_dir_close(&dir);
+	return good;
+}
+
+static bool check_old_home(struct back *back, const char *user,
+			   const char *home)
+{
+	struct back_account account = { .user = user, .home = home };
+	struct back_pass pass = { .back = back, .account = &account };
+	bool good = back_enter_home(&pass, EXPORT_IF_EXISTS);
+
+	if (good && export_dir_has(&pass.maildir, BACK_STATE) &&
+	    !export_dir_has(&pass.maildir, BACK_SERVED))
+		good = tell("%s was written for %s, who has since been renamed "
+			    "or removed; Dovecot would give it to the next "
+			    "user of that name, so move it away",
+			    pass.home.path, user);
+	back_pass_fini(&pass);
+	return good;
+}
+
+/* The names of the users who have mailboxes, as keys. */
+static json_t *present_users(const struct back *back)
+{
+	json_t *users = json_object();
+
+	for (size_t i = 0; i < back->count; i++)
+		if (back->accounts[i].user &&
+		    back->accounts[i].place != BACK_NO_MAIL)
+			field_set(users, back->accounts[i].user, json_true());
+	return users;
+}
+
+bool back_check_old_homes(struct back *back)
+{
+	json_t *present = present_users(back);
+	struct buf text = { 0 };
+	struct export_dir dir;
+	json_t *names =
+		export_dir_enter(&back->top, HOMES_DIR, EXPORT_IF_EXISTS, &dir)
+			? export_dir_list(&dir)
+			: NULL;
+	bool good = names != NULL;
+
+	FIELD_EACH_KEY (names, it) {
+		const char *user;
+		const char *home;
+		struct slice rest;
+
+		buf_clear(&text);
+		good &= export_dir_read(&dir, json_object_iter_key(it), &text);
+		rest = buf_slice(&text);
+		user = keep(back, slice_cut(&rest, '\t'));
+		home = normalize(&back->arena, rest);
+		if (home && *home && !json_object_get(present, user))
+			good &= check_old_home(back, user, home);
+	}
+	export_dir_close(&dir);
+	buf_fini(&text);
+	json_decref(names);
+	json_decref(present);
 	return good;
 }

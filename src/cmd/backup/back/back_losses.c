@@ -175,6 +175,12 @@ static void list_folder(struct back_pass *pass,
 			  "the rights of \"anyone\" in %s, which Dovecot would "
 			  "give to all domains",
 			  name);
+	FIELD_EACH (json_object_get(folder->record, "held_users"), value)
+		if (json_is_string(value))
+			back_lose(back, label,
+				  "the rights of %s in %s, as that account is "
+				  "held",
+				  json_string_value(value), name);
 	if (field_flag(folder->record, "hidden_shares"))
 		back_lose(back, label,
 			  "the shares of %s, which are hidden while the "

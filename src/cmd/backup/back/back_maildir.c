@@ -363,7 +363,8 @@ static bool write_account(struct back_pass *pass)
 		       tell("Dovecot has served %s since an earlier switch, so "
 			    "it is left as it is; move it away",
 			    pass->maildir.path);
-	if (!back_folders_match(pass))
+	if (!back_folders_match(pass) ||
+	    (pass->account->user && !back_record_home(pass)))
 		return false;
 	for (size_t i = 0; i < pass->count; i++)
 		good &= write_folder(pass, &pass->folders[i]);

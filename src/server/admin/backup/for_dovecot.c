@@ -40,6 +40,7 @@ struct translation {
 	json_t *groups;  /* that get rights */
 	json_t *denied_groups;
 	json_t *dropped; /* identifiers */
+	json_t *held;    /* users whose rights are left out */
 };
 
 /* ---- names ---- */
@@ -160,12 +161,26 @@ static void add_line(struct translation *t, const char *type, struct slice name,
 	buf_add_octet(&t->text, '\n');
 }
 
+/* Dovecot knows only the name, which may be another person's by now. */
+static bool is_held(struct store_txn *txn, uint64_t user_id)
+{
+	struct standing standing;
+	enum standing_state state;
+
+	if (!standing_find(txn, user_id, &standing))
+		return false;
+	state = standing_state(txn, &standing);
+	return state == STANDING_REPLACED || state == STANDING_RENAMED;
+}
+
 static void add_user(struct translation *t, struct slice typed)
 {
 	struct access access = access_of(t, typed);
 	struct directory_user user;
+	bool exists = user_names_resolve(t->settings, t->txn, typed, &user);
+	uint32_t rights;
 
-	if (user_names_resolve(t->settings, t->txn, typed, &user))
+	if (exists)
 		access.user = user.name;
 	if (slice_eq(access.user, t->owner) ||
 	    json_object_getn(t->users, (const char *)access.user.data,
@@ -173,7 +188,12 @@ static void add_user(struct translation *t, struct slice typed)
 		return;
 	json_object_setn_new_nocheck(t->users, (const char *)access.user.data,
 				     access.user.len, json_true());
-	add_line(t, "user=", access.user, access_rights(&access, &t->mailbox));
+	rights = access_rights(&access, &t->mailbox);
+	if (rights != 0 && exists && is_held(t->txn, user.id)) {
+		field_append(t->held, field_of_text(user.name));
+		rights = 0;
+	}
+	add_line(t, "user=", access.user, rights);
 }
 
 /* Clears `name`. */
@@ -273,6 +293,7 @@ static void add_acl(struct translation *t, json_t *record)
 	t->groups = json_array();
 	t->denied_groups = json_array();
 	t->dropped = json_array();
+	t->held = json_array();
 	add_others(t);
 	if (t->hides_shares && t->text.len > 0) {
 		field_mark(record, "hidden_shares", true);
@@ -299,6 +320,7 @@ static void add_acl(struct translation *t, json_t *record)
 	field_set(record, "groups", t->groups);
 	field_set(record, "denied_groups", t->denied_groups);
 	field_set(record, "dropped", t->dropped);
+	field_set(record, "held_users", t->held);
 	json_decref(t->users);
 }
 
@@ -317,17 +339,15 @@ void for_dovecot_add_uidls(struct store_txn *txn, json_t *tree)
 /* Dovecot gives a Maildir to whoever has the name in the source now. */
 static void add_standing(struct translation *t, json_t *tree)
 {
+	uint64_t id = field_number(tree, "id");
 	struct standing standing;
-	enum standing_state state;
 
-	if (t->owner.len == 0 ||
-	    !standing_find(t->txn, field_number(tree, "id"), &standing))
+	if (t->owner.len == 0 || !standing_find(t->txn, id, &standing))
 		return;
-	state = standing_state(t->txn, &standing);
 	t->hides_shares = standing.hides_shares;
-	field_mark(tree, "gone", state == STANDING_GONE);
-	field_mark(tree, "held",
-		   state == STANDING_REPLACED || state == STANDING_RENAMED);
+	field_mark(tree, "gone",
+		   standing_state(t->txn, &standing) == STANDING_GONE);
+	field_mark(tree, "held", is_held(t->txn, id));
 }
 
 void for_dovecot_add_all(const struct settings *settings, struct store_txn *txn,
