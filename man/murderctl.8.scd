@@ -1481,8 +1481,8 @@ use. The backend needs a proxy user, and is only read.
 
 	*--users* _file_ lists the old server's users, one on each line; _-_ is
 	standard input. The default is those of the account source. With *--finish*,
-	a source that can list its users must do so too; otherwise _file_ may be an
-	hour old at most.
+	a source that can list its users must do so too. Unless it lists all, _file_
+	may be an hour old at most.
 
 	*--mta* _host_:_port_,... sends a probe by SMTP to one user of each domain,
 	and waits until the cluster has received it. _none_ skips this check.

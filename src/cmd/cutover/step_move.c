@@ -3,6 +3,7 @@
  * of the move. Only failures and findings are printed, not each user.
  */
 #include "base/digest.h"
+#include "base/fault.h"
 #include "cmd/cutover/cutover.h"
 #include "server/migration/migrate/migration_dial.h"
 
@@ -661,6 +662,33 @@ static bool remove_backend(struct cutover *run, const json_t *backend)
 	return result != NULL;
 }
 
+/* A removal searches each old copy, while new users' mail is still relayed. */
+static enum cutover_state check_no_user_was_added(struct cutover *run)
+{
+	const char *added = NULL;
+	json_t *known;
+	bool is_listed;
+
+	if (!field_flag(cutover_settings(run), "lists_users"))
+		return CUTOVER_DONE;
+	known = json_incref(run->users);
+	run->has_listed_users = false;
+	is_listed = cutover_list_users(run) && !run->unlisted;
+	FIELD_EACH_KEY (run->users, it)
+		if (!json_object_get(known, json_object_iter_key(it)))
+			added = json_object_iter_key(it);
+	json_decref(known);
+	if (is_listed && !added)
+		return CUTOVER_DONE;
+	cutover_instruct(run, "Keep the old server running, and give all of "
+			      "its options again, as in the first run.");
+	run->next = "--imap HOST:PORT ... --finish";
+	return cutover_say(run, CUTOVER_FAILED,
+			   "%s may have got mail on the old server while the "
+			   "backend was removed",
+			   added ? added : "a new user");
+}
+
 enum cutover_state cutover_remove_backends(struct cutover *run)
 {
 	enum cutover_state state = move_newest_users(run);
@@ -669,9 +697,13 @@ enum cutover_state cutover_remove_backends(struct cutover *run)
 
 	if (state != CUTOVER_DONE)
 		return cutover_say(run, state, "users: %s", run->text);
+	CRASH_POINT("cutover_removes");
 	FIELD_EACH (run->backends, backend)
 		if (!remove_backend(run, backend))
 			return cutover_fail(run);
+	state = check_no_user_was_added(run);
+	if (state != CUTOVER_DONE)
+		return state;
 	result = cutover_request(run, "cutover.end", NULL);
 	if (!result)
 		return cutover_fail(run);

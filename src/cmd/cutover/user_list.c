@@ -12,7 +12,7 @@
 #include "server/admin/backends/admin_cutover.h"
 
 #define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
-#define LIST_AGE_MAX_S 3600 /* of --users, if it alone decides on the end */
+#define LIST_AGE_MAX_S 3600 /* of --users, if no source lists all users */
 #define LIST_SYSTEM_USERS \
 	"getent passwd | awk -F: '$3 >= 1000 && $3 != 65534 { print $1 }'"
 #define RECORDS_PER_PROGRESS 1000
@@ -169,29 +169,51 @@ static bool add_known_users(struct cutover *run, json_t *names)
 	return result != NULL;
 }
 
+/* Returns NULL, or why the source's list lacks users. */
+static const char *why_partial(const json_t *settings)
+{
+	if (field_flag(settings, "omits_inactive"))
+		return "sql.iterate_query leaves out inactive users";
+	if (field_flag(settings, "filters_inactive"))
+		return "ldap.filter leaves out inactive users, and Dovecot's "
+		       "iterate_filter may do so too";
+	return NULL;
+}
+
+static bool needs_newer_file(const struct cutover *run)
+{
+	const json_t *settings = cutover_settings(run);
+
+	return run->is_given_outdated &&
+	       (!field_flag(settings, "lists_users") || why_partial(settings));
+}
+
 /*
  * Returns NULL, or why users may be missing. --users lacks those who were
  * created later, so the end of the move also needs the source, or a new file.
  */
 static const char *add_default_users(struct cutover *run, json_t *names)
 {
+	const json_t *settings = cutover_settings(run);
+
 	if (!run->given) {
-		const json_t *settings = cutover_settings(run);
 		const char *why = add_source_users(run, names);
 
-		if (!why && field_flag(settings, "omits_inactive"))
-			return "sql.iterate_query leaves out inactive users";
-		if (!why && field_flag(settings, "filters_inactive"))
-			return "ldap.filter leaves out inactive users, and "
-			       "Dovecot's iterate_filter may do so too";
+		why = why ? why : why_partial(settings);
+		if (!why && *ctl_text(settings, "selects"))
+			cutover_warn(run,
+				     "%s has a condition; if it leaves out "
+				     "users who have mail, name all users with "
+				     "--users",
+				     ctl_text(settings, "selects"));
 		return why;
 	}
 	if (!cutover_option(run, OPT_CUTOVER_FINISH))
 		return NULL;
-	if (field_flag(cutover_settings(run), "lists_users"))
-		return add_source_users(run, names);
-	return run->is_given_outdated
-		       ? "the file of --users is more than an hour old"
+	if (needs_newer_file(run))
+		return "the file of --users is more than an hour old";
+	return field_flag(settings, "lists_users")
+		       ? add_source_users(run, names)
 		       : NULL;
 }
 
@@ -244,7 +266,7 @@ enum cutover_state cutover_ask_for_users(struct cutover *run)
 	const json_t *settings = cutover_settings(run);
 
 	run->next = "";
-	if (run->given && field_flag(settings, "lists_users")) {
+	if (run->given && !needs_newer_file(run)) {
 		cutover_instruct(run, "Repair the account source, which may "
 				      "have users whom --users lacks. Check it "
 				      "with:");

@@ -11,6 +11,7 @@ import os
 import poplib
 from pathlib import Path
 
+import backup_site
 import cluster
 import murder
 import mta_client
@@ -237,6 +238,49 @@ def nor_that_of_an_ldap_filter_for_active_users():
                              stdin="secret\n", status=1)
             assert "inactive" in answer["steps"][5]["text"], answer
             assert "--users" in answer["next"], answer
+
+
+@test
+def other_conditions_of_a_list_are_noticed():
+    with old_server() as old:
+        database = Sqlite(Path(old.folder, "panel.db"))
+        database.run("CREATE TABLE box (name, suspended, kind); INSERT INTO "
+                     f"box VALUES ('{JANE}', 0, 1), ('{JOHN}', 1, 1);")
+        with murder.Node(settings=GUARD + section(
+                "sql", **database.connection,
+                password_query="SELECT '{PLAIN}x' AS password FROM box "
+                "WHERE name = '%u'",
+                iterate_query="SELECT name AS user FROM box WHERE NOT suspended"
+        )) as node:
+            answer = cutover(node, *old.options, "--mta", "none", "--finish",
+                             stdin="secret\n", status=1)
+            assert "inactive" in answer["steps"][5]["text"], answer
+            users = users_file(old, JANE)
+            os.utime(users, (0, 0))
+            answer = cutover(node, "--finish", "--users", users, status=1)
+            assert "an hour old" in answer["steps"][5]["text"], answer
+            config = Path(node.config)
+            config.write_text(config.read_text().replace("NOT suspended",
+                                                         "kind = 1"))
+            node.ctl("reload")
+            assert "has a condition" in str(cutover(node, "--finish"))
+
+
+@test
+def a_user_who_is_added_during_the_removal_is_reported():
+    with old_server() as old, murder.Node(
+            settings=GUARD + passwd_file(old, JANE)) as node:
+        cutover(node, *old.options, "--mta", "none", "--move", stdin="secret\n")
+        with backup_site.paused(node, "cutover_removes:1", "cutover",
+                                "--finish") as process:
+            passwd_file(old, JANE, JOHN)
+            until(lambda: JOHN in node.ctl_text("source", "users"))
+            assert deliver(node, JOHN, 2) == 250
+        assert f"{JOHN} may have got mail" in process.communicate()[0]
+        assert process.returncode == 1
+        assert cutover(node, *old.options, "--finish",
+                       stdin="secret\n")["finished"]
+        assert count(node, JOHN) == 2
 
 
 @test

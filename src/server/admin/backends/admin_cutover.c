@@ -75,13 +75,41 @@ static json_t *nodes_json(const struct node *node, struct store_txn *txn)
 /* A guess, by the words of the usual columns and attributes. */
 static bool tests_state(const char *condition)
 {
-	static const char *const words[] = { "active", "enable", "disable",
-					     "AccountControl", "AccountLock" };
+	static const char *const words[] = {
+		"active", "enable",  "disable", "AccountControl",
+		"lock",   "suspend", "expir",   "status",
+	};
 
 	for (size_t i = 0; condition && i < ARRAY_LEN(words); i++)
 		if (strcasestr(condition, words[i]))
 			return true;
 	return false;
+}
+
+/* Has it an item that tests neither the name nor the kind of the entry? */
+static bool filter_selects(const char *filter)
+{
+	struct slice rest = slice_str(filter ? filter : "");
+
+	while (rest.len > 0) {
+		struct slice item = slice_cut(&rest, '(');
+
+		if (slice_find(item, '=') < item.len &&
+		    slice_find(item, '%') == item.len &&
+		    !slice_has_prefix_nocase(item, SLICE_LIT("objectC")))
+			return true;
+	}
+	return false;
+}
+
+/* The setting with a condition that may leave users out; or NULL. */
+static const char *selecting_setting(const struct settings *settings)
+{
+	const char *query = settings->sources.sql.iterate_query;
+
+	if (query && (strcasestr(query, "where") || strcasestr(query, "join")))
+		return "sql.iterate_query";
+	return filter_selects(settings->ldap.filter) ? "ldap.filter" : NULL;
 }
 
 /* What the instructions need of this node's settings. */
@@ -105,7 +133,8 @@ static json_t *settings_json(const struct settings *settings)
 		"omits_inactive",
 		json_boolean(tests_state(settings->sources.sql.iterate_query)),
 		"filters_inactive",
-		json_boolean(tests_state(settings->ldap.filter)), "pam",
+		json_boolean(tests_state(settings->ldap.filter)), "selects",
+		selecting_setting(settings), "pam",
 		json_boolean(settings->pam.service != NULL));
 }
 
