@@ -273,6 +273,48 @@ def limits_of_the_userdb_look_like_errors():
             assert admitted(node, name) == LIMITS[name][1]
 
 
+def stops_at_networks(node, name):
+    done = node.run_ctl("migrate", "user", address(name))
+    return done.returncode == 1 and "some networks" in done.stderr
+
+
+@test
+def nor_by_a_source_that_lacks_them():
+    with Site() as old, new_node(old.source().replace("allow_nets, ", "")) \
+            as node:
+        old.fill("free")
+        old.change("free", "allow_nets = '127.0.0.0/8'")
+        old.serve(node)
+        assert stops_at_networks(node, "free")
+
+
+@test
+def nor_for_a_user_without_imap():
+    with Site() as old, new_node() as node:
+        old.fill("noimap")
+        old.change("noimap", "allow_nets = '127.0.0.0/8'")
+        old.serve(node)
+        old.follow(check(node, "noimap").stdout)
+        node.user(address("noimap"))
+        assert stops_at_networks(node, "noimap")
+        node.ctl("user", "set", address("noimap"), "--no-login")
+        assert "some networks" in migrate(node, "noimap")
+
+
+@test
+def a_source_that_needs_the_password_shows_no_limit():
+    source = ('sql = { driver = "sqlite"; database = "%s/panel.db"; '
+              'password_query = "SELECT NULL AS password, \'Y\' AS nopassword '
+              + ROW.replace("%", "%%")
+              + 'password = \'{PLAIN}\' || \'%%w\'"; };')
+    with Site() as old, new_node(source % old.folder) as node:
+        old.fill("nopop3")
+        old.change("nopop3", "allow_nets = '127.0.0.0/8'")
+        old.serve(node)
+        assert "some networks" in migrate(node, "nopop3")
+        assert admitted(node, "nopop3") == {"imap", "sieve"}
+
+
 @test
 def a_refused_service_does_not_stop_the_move():
     with Site() as old, new_node(old.source()) as node:

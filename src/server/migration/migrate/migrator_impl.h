@@ -114,7 +114,13 @@ struct migrator {
 		uint8_t unkept;  /* of those: the cluster must refuse them */
 		struct external_ask ask;
 		struct buf other_name;
-		struct old_server outside; /* a login from another network */
+
+		/* Of the search for a limit to networks. */
+		struct old_server outside;
+		uint8_t untried; /* enum protocol */
+		uint8_t tried;   /* the current one */
+		bool has_source;
+		bool is_locked; /* the account here */
 		bool has_tried_outside;
 	} limits;
 

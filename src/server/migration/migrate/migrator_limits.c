@@ -65,18 +65,16 @@ static void answered(struct task *task)
 }
 
 /* The question has no client address, so any allow_nets refuses it. */
-static struct flow_next ask_source(struct flow *flow)
+static struct flow_next await_source(struct migrator *migrator,
+				     uint8_t protocol, unsigned next)
 {
-	struct migrator *migrator = flow->owner;
 	struct external_ask *ask = &migrator->limits.ask;
+	struct flow *flow = &migrator->flow;
 
-	if (migrator->limits.unasked == 0)
-		return flow_go(flow, RESTRICT);
 	ask->home = flow->home;
 	ask->done = answered;
 	ask->question = (struct external_question){
-		.origin.service =
-			protocol_name(lowest(migrator->limits.unasked)),
+		.origin.service = protocol_name(protocol),
 		.origin.secured = "TLS",
 		.by_proxy = true,
 		.enabled_at_s = node_time_ms(flow->node) / 1000,
@@ -85,7 +83,26 @@ static struct flow_next ask_source(struct flow *flow)
 	login_owner_question(flow->node, migrator->user, 0,
 			     &migrator->limits.other_name, &ask->question);
 	external_ask(flow->node, ask);
-	return flow_wait(JUDGE_ANSWER);
+	return flow_wait(next);
+}
+
+/* PAM, or a source that needs the password, has users whom no lookup finds. */
+static bool source_refuses(const struct migrator *migrator)
+{
+	const struct external_answer *answer = &migrator->limits.ask.answer;
+
+	if (answer->err == ERR_NOTFOUND)
+		return source_settings_find_all_users(migrator->node->settings);
+	return answer->err == ERR_AUTH && !answer->needs_hashing;
+}
+
+static struct flow_next ask_source(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	uint8_t protocol = lowest(migrator->limits.unasked);
+
+	return protocol == 0 ? flow_go(flow, RESTRICT)
+			     : await_source(migrator, protocol, JUDGE_ANSWER);
 }
 
 static struct flow_next judge_answer(struct flow *flow)
@@ -100,10 +117,7 @@ static struct flow_next judge_answer(struct flow *flow)
 			      "limits the user as the old server does; see "
 			      "`murderctl user test %.*s`",
 			      SLICE_FMT(migrator->user));
-	/* A PAM module may know a user whom no lookup finds. */
-	if ((answer->err == ERR_NOTFOUND &&
-	     !flow->node->settings->pam.service) ||
-	    (answer->err == ERR_AUTH && !answer->needs_hashing))
+	if (source_refuses(migrator))
 		migrator->limits.unkept &= (uint8_t)~protocol;
 	migrator->limits.unasked &= (uint8_t)~protocol;
 	return migrator_go(migrator, ASK_SOURCE);
@@ -205,27 +219,81 @@ const struct flow_table migrator_keep_limits = FLOW_TABLE("a migration", steps);
 
 /* ---- networks that admit this node ---- */
 
+/* One protocol that admits this node and is open here shows the limit. */
 enum {
+	LIST_PROTOCOLS,
+	NEXT_PROTOCOL,
+	LOG_IN_INSIDE,
 	LOG_IN_OUTSIDE,
 	JUDGE_OUTSIDE,
 	LOGGED_OUT
 };
 
-/* LDAP and PAM have no allow_nets. */
-static bool source_has_networks(struct migrator *migrator)
+static struct flow_next list_protocols(struct flow *flow)
 {
+	struct migrator *migrator = flow->owner;
+	struct directory_user user;
 	struct store_txn *txn;
-	bool follows;
 
-	if (!source_settings_find_users(migrator->node->settings) ||
-	    !migrator_read(migrator, &txn))
-		return false;
-	follows = follows_source(migrator, txn);
+	if (migrator->request.shared || migrator->limits.has_tried_outside ||
+	    !pull_is_dovecot(migrator->pull) || !migrator_read(migrator, &txn))
+		return migrator_go(migrator, FLOW_DONE);
+	migrator->limits.has_source = follows_source(migrator, txn);
+	migrator->limits.is_locked =
+		directory_user_find(txn, migrator->user, &user) &&
+		!directory_user_may_log_in(&user);
 	(void)migrator_read_end(migrator, &txn);
-	return follows;
+	migrator->limits.untried = offered_protocols(&migrator->backend) &
+				   (uint8_t)~migrator->limits.refused;
+	return migrator_go(migrator, NEXT_PROTOCOL);
+}
+
+static struct flow_next next_protocol(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+	uint8_t protocol = lowest(migrator->limits.untried);
+
+	if (protocol == 0)
+		return old_server_close(&migrator->limits.outside, flow,
+					LOGGED_OUT);
+	migrator->limits.tried = protocol;
+	migrator->limits.untried &= (uint8_t)~protocol;
+	return migrator->limits.has_source
+		       ? await_source(migrator, protocol, LOG_IN_INSIDE)
+		       : flow_go(flow, LOG_IN_INSIDE);
 }
 
 /* Dovecot takes a trusted proxy's word for the address of the client. */
+static struct flow_next log_in_from(struct flow *flow,
+				    const struct io_addr *client, unsigned next)
+{
+	struct migrator *migrator = flow->owner;
+	struct imap_dial_options login =
+		migrator_login_for(migrator, migrator->user);
+
+	if (migrator->limits.tried != PROTOCOL_IMAP)
+		login.protocol = migrator->limits.tried == PROTOCOL_POP3
+					 ? BACKEND_POP3
+					 : BACKEND_SIEVE;
+	login.client = client;
+	return old_server_log_in(&migrator->limits.outside, flow, login, next);
+}
+
+/* The pass has done that for IMAP. */
+static struct flow_next log_in_inside(struct flow *flow)
+{
+	struct migrator *migrator = flow->owner;
+
+	if (flow->err)
+		return old_server_close(&migrator->limits.outside, flow,
+					LOGGED_OUT);
+	if (migrator->limits.has_source && source_refuses(migrator))
+		return flow_go(flow, NEXT_PROTOCOL);
+	return migrator->limits.tried == PROTOCOL_IMAP
+		       ? flow_go(flow, LOG_IN_OUTSIDE)
+		       : log_in_from(flow, NULL, LOG_IN_OUTSIDE);
+}
+
 static struct flow_next log_in_outside(struct flow *flow)
 {
 	static const struct io_addr nowhere = {
@@ -234,18 +302,47 @@ static struct flow_next log_in_outside(struct flow *flow)
 		.port = 1,
 	};
 	struct migrator *migrator = flow->owner;
-	struct imap_dial_options login;
 
-	if (migrator->request.shared || migrator->limits.has_tried_outside ||
-	    (migrator->limits.refused & PROTOCOL_IMAP) ||
-	    !pull_is_dovecot(migrator->pull) || source_has_networks(migrator) ||
-	    migrator_is_halted(migrator))
-		return migrator_go(migrator, FLOW_DONE);
-	migrator->limits.has_tried_outside = true;
-	login = migrator_login_for(migrator, migrator->user);
-	login.client = &nowhere;
-	return old_server_log_in(&migrator->limits.outside, flow, login,
-				 JUDGE_OUTSIDE);
+	if (migrator->limits.tried != PROTOCOL_IMAP &&
+	    (flow->err || migrator->limits.outside.bypassed))
+		return flow_go(flow, NEXT_PROTOCOL);
+	return log_in_from(flow, &nowhere, JUDGE_OUTSIDE);
+}
+
+/* No lookup shows what a source does when it gets the password. */
+static bool source_hides_limits(const struct migrator *migrator)
+{
+	const struct settings_sources *sources =
+		&migrator->node->settings->sources;
+
+	return migrator->limits.has_source &&
+	       (source_settings_sql_tests_password(&sources->sql) ||
+		sources->http.password_urls.count > 0);
+}
+
+static void report_networks(struct migrator *migrator)
+{
+	struct finding finding = {
+		.kind = FINDING_WIDER,
+		.cure = "let an account source (SQL, passwd-file or HTTP) "
+			"return allow_nets",
+	};
+	const char *here = "only the source's check of the password can keep "
+			   "that limit";
+
+	if (migrator->limits.is_locked) {
+		here = "the user is locked, but would not have that limit";
+	} else if (!source_hides_limits(migrator)) {
+		here = "the user could log in from any";
+		finding.severity = PULL_LOSS;
+		finding.cure = "let an account source (SQL, passwd-file or "
+			       "HTTP) return allow_nets, or use "
+			       "--accept-wider-rights";
+	}
+	finding_set_add(
+		&migrator->findings, finding,
+		"%.*s admits this user only from some networks; here %s",
+		SLICE_FMT(migrator->backend.name), here);
 }
 
 static struct flow_next judge_outside(struct flow *flow)
@@ -253,19 +350,9 @@ static struct flow_next judge_outside(struct flow *flow)
 	struct migrator *migrator = flow->owner;
 	struct old_server *server = &migrator->limits.outside;
 
-	if (server->account == BACKEND_ACCOUNT_REFUSED ||
+	if (server->account == BACKEND_ACCOUNT_REFUSED || server->bypassed ||
 	    (server->refused && migrator->request.password.len > 0))
-		finding_set_add(
-			&migrator->findings,
-			(struct finding){
-				.kind = FINDING_WIDER,
-				.severity = PULL_LOSS,
-				.cure = "keep allow_nets in an account source "
-					"(SQL, passwd-file or HTTP), or use "
-					"--accept-wider-rights" },
-			"%.*s admits this user only from some networks; here "
-			"the user could log in from any",
-			SLICE_FMT(migrator->backend.name));
+		report_networks(migrator);
 	else if (flow->err == ERR_UNAVAILABLE && !server->refused)
 		migrator_fail(migrator, flow->err, "cannot log in at %.*s: %s",
 			      SLICE_FMT(migrator->backend.name),
@@ -275,12 +362,23 @@ static struct flow_next judge_outside(struct flow *flow)
 
 static struct flow_next logged_out(struct flow *flow)
 {
-	return migrator_go(flow->owner, FLOW_DONE);
+	struct migrator *migrator = flow->owner;
+
+	migrator->limits.has_tried_outside = !migrator_is_halted(migrator);
+	return migrator_go(migrator, FLOW_DONE);
 }
 
 static const struct flow_step network_steps[] = {
+	[LIST_PROTOCOLS] = { "list the protocols", list_protocols,
+			     THEN(NEXT_PROTOCOL) },
+	[NEXT_PROTOCOL] = { "ask the account source", next_protocol,
+			    THEN(LOG_IN_INSIDE, LOGGED_OUT), WAITS_LONG },
+	[LOG_IN_INSIDE] = { "log in from this node", log_in_inside,
+			    THEN(NEXT_PROTOCOL, LOG_IN_OUTSIDE, LOGGED_OUT),
+			    TAKES_ERRORS, WAITS_LONG },
 	[LOG_IN_OUTSIDE] = { "log in from another network", log_in_outside,
-			     THEN(JUDGE_OUTSIDE), WAITS_LONG },
+			     THEN(NEXT_PROTOCOL, JUDGE_OUTSIDE), TAKES_ERRORS,
+			     WAITS_LONG },
 	[JUDGE_OUTSIDE] = { "judge the answer", judge_outside, THEN(LOGGED_OUT),
 			    TAKES_ERRORS, WAITS_LONG },
 	[LOGGED_OUT] = { "go on", logged_out, THEN_END, TAKES_ERRORS },
