@@ -1450,7 +1450,10 @@ are served through this cluster. These commands need feature level 6.
 	is known to live there, or else _murder-backend-check_, who need not exist.
 	If _user_ is given, the proxy user also logs in to POP3 and ManageSieve, and
 	LMTP is asked whether it takes that user's mail. Otherwise those are tried up
-	to the login. No mail is sent. The exit status is 1 if anything fails.
+	to the login. No mail is sent. The exit status is 1 if anything fails. It is
+	only a _warning_ if POP3 or ManageSieve is off for _user_, or refuses the
+	login and is not served by this node; if the maildrop is locked; or if LMTP
+	refuses _user_ for another reason than an unknown address with a domain.
 
 	If Dovecot refuses the user, the login is repeated as in a migration: under
 	the proxy user's name with _-migration_. If that fails too, the command prints

@@ -155,7 +155,8 @@ static const char *check_login(struct cutover *run, const char *name,
 	for (size_t i = 0; !fault && i < ARRAY_LEN(protocols); i++) {
 		const json_t *verdict = json_object_get(backend, protocols[i]);
 
-		if (verdict && !field_flag(verdict, "ok"))
+		if (verdict && (!field_flag(verdict, "ok") ||
+				field_flag(verdict, "warning")))
 			fault = arena_printf(&run->arena, "--%s %s: %s",
 					     protocols[i], name,
 					     ctl_text(verdict, "text"));

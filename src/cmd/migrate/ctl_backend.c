@@ -86,11 +86,12 @@ static void print_verdict(const json_t *backend, const char *key,
 			  const char *label)
 {
 	const json_t *verdict = json_object_get(backend, key);
+	const char *word = field_flag(verdict, "warning") ? "warning" : "ok";
 
 	if (!verdict)
 		return;
 	printf("  %s: %s: ", label,
-	       field_flag(verdict, "ok") ? "ok" : "FAILED");
+	       field_flag(verdict, "ok") ? word : "FAILED");
 	ctl_printable_put(slice_str(ctl_text(verdict, "text")), stdout);
 	printf("\n");
 }

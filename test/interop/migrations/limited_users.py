@@ -322,11 +322,24 @@ def a_refused_service_does_not_stop_the_move():
         old.serve(node)
         for name, service, lost in (("nopop3", "POP3", "UIDLs"),
                                     ("nosieve", "ManageSieve", "scripts")):
-            assert f"{service}: FAILED" in check(node, name).stdout
+            done = check(node, name)
+            assert done.returncode == 0, done
+            assert f"{service}: warning" in done.stdout, done
             assert re.search(f"{lost}.* are not copied", migrate(node, name))
             assert admitted(node, name) == LIMITS[name][1]
         node.ctl("migrate", "verify", "--all")
         node.ctl("backend", "remove", "old")
+
+
+@test
+def a_refused_recipient_fails_the_check_only_as_an_address():
+    with Site() as old, new_node() as node:
+        old.fill("free")
+        old.change("free", "enablelmtp = 0")
+        old.serve(node)
+        assert "LMTP: FAILED" in check(node, "free").stdout
+        assert "LMTP: warning" in node.ctl_text("backend", "check", "old",
+                                                "free")
 
 
 @test

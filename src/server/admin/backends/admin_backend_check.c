@@ -8,6 +8,9 @@
  * LMTP stops before RCPT, and POP3 and ManageSieve before the login, which
  * could lock a maildrop. Each login is made as in a migration
  * (migration_dial.h).
+ *
+ * What POP3, ManageSieve or LMTP refuses only this user, or only now, is a
+ * warning: the backend works.
  */
 #include "server/admin/admin_call.h"
 #include "server/core/conn/server.h"
@@ -21,6 +24,7 @@
 struct verdict {
 	bool done;
 	bool ok;
+	bool is_warning; /* it is ok although the named user was refused */
 	struct buf text;
 };
 
@@ -76,7 +80,8 @@ static void check_fini(struct admin_call *call)
 
 static json_t *verdict_json(const struct verdict *verdict)
 {
-	return FIELDS("ok", verdict->ok, "text", buf_slice(&verdict->text));
+	return FIELDS("ok", verdict->ok, "warning", verdict->is_warning, "text",
+		      buf_slice(&verdict->text));
 }
 
 static json_t *greeting_json(const struct greeting *greeting)
@@ -117,8 +122,10 @@ static void end_if_done(struct admin_call *call)
 		bool ok;
 
 		/* An inactive user gets no mail, and can still be migrated. */
-		probe->lmtp.ok |=
-			probe->refuses_recipient && probe->is_bypassed;
+		if (probe->refuses_recipient && probe->is_bypassed) {
+			probe->lmtp.ok = true;
+			probe->lmtp.is_warning = false;
+		}
 		ok = probe->imap.ok && probe->lmtp.ok &&
 		     probe->pop3.verdict.ok && probe->sieve.verdict.ok;
 		failed += !ok;
@@ -272,6 +279,13 @@ static void imap_done(void *owner, const struct imap_dial_result *result)
 
 /* ---- LMTP ---- */
 
+/* A name without a domain is not the address that the MTA would give. */
+static bool bounces_mail(const struct probe *probe, const char *reply)
+{
+	return lmtp_reply_is_unknown_user(reply) &&
+	       slice_find(probe->user, '@') < probe->user.len;
+}
+
 static void lmtp_event(void *owner, enum lmtp_dial_event event,
 		       const char *text)
 {
@@ -289,6 +303,9 @@ static void lmtp_event(void *owner, enum lmtp_dial_event event,
 	}
 	probe->refuses_recipient = probe->sent_recipient &&
 				   event == LMTP_DIAL_REPLY && text[0] == '5';
+	probe->lmtp.is_warning = !ok && probe->sent_recipient &&
+				 event == LMTP_DIAL_REPLY &&
+				 !bounces_mail(probe, text);
 	if (ok)
 		buf_add_str(&probe->lmtp.text, "ready to take mail");
 	else if (event == LMTP_DIAL_FAILED)
@@ -304,7 +321,7 @@ static void lmtp_event(void *owner, enum lmtp_dial_event event,
 				     "and must offer AUTH PLAIN"
 				   : "");
 	lmtp_dial_close(&probe->lmtp_dial);
-	conclude(probe, &probe->lmtp, ok);
+	conclude(probe, &probe->lmtp, ok || probe->lmtp.is_warning);
 }
 
 static void start_lmtp(struct probe *probe)
@@ -334,6 +351,27 @@ static bool logs_in(const struct probe *probe)
 	return probe->is_named && probe->backend.user.len > 0;
 }
 
+static bool is_served_here(const struct greeting *greeting)
+{
+	const struct settings *settings = greeting->probe->call->node->settings;
+
+	return greeting->protocol == BACKEND_POP3
+		       ? settings->pop3.count + settings->pop3s.count > 0
+		       : settings->managesieve.count > 0;
+}
+
+/* A refused proxy user would fail the sessions of all users. */
+static bool is_only_warning(const struct greeting *greeting,
+			    const struct imap_dial_result *result)
+{
+	if (!result->err || !logs_in(greeting->probe))
+		return false;
+	return result->account ||
+	       slice_has_prefix(result->text, SLICE_LIT("[IN-USE]")) ||
+	       slice_has_prefix(result->text, SLICE_LIT("[LOGIN-DELAY]")) ||
+	       (imap_dial_was_refused(result) && !is_served_here(greeting));
+}
+
 static void greeted(void *owner, const struct imap_dial_result *result)
 {
 	struct greeting *greeting = owner;
@@ -359,7 +397,9 @@ static void greeted(void *owner, const struct imap_dial_result *result)
 		describe_login(probe, result, text);
 	else
 		buf_add_str(text, "ready for a login");
-	conclude(probe, &greeting->verdict, !result->err);
+	greeting->verdict.is_warning = is_only_warning(greeting, result);
+	conclude(probe, &greeting->verdict,
+		 !result->err || greeting->verdict.is_warning);
 }
 
 static void start_greeting(struct probe *probe, struct greeting *greeting,
