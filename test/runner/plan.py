@@ -87,7 +87,7 @@ class Plan:
 
 def check_sample(number, job, *tests):
     """A sample that names no test of its scenario would pass unseen."""
-    if not job.startswith("scenario/") or not tests:
+    if not job.startswith(("scenario/", "interop/")) or not tests:
         raise ValueError("test/plan:%d: expected a scenario and its tests"
                          % number)
     source = "".join(read(os.path.join(ROOT, path)) for path in glob.glob(

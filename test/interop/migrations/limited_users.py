@@ -179,6 +179,21 @@ def check(node, name):
 
 
 @test
+def the_second_name_moves_users_with_their_limits():
+    """The short case, for the default run."""
+    with Site() as old, new_node() as node:
+        before = old.fill("noimap")
+        old.serve(node)
+        node.user(address("noimap"))
+        refusal = check(node, "noimap")
+        assert refusal.returncode == 1, refusal
+        old.follow(refusal.stdout)
+        assert "switched off" in migrate(node, "noimap")
+        assert admitted(node, "noimap") == {"pop3", "sieve"}
+        assert uidls(node.pop3_port, address("noimap")) == before["noimap"]
+
+
+@test
 def limited_users_move_and_follow_the_panel():
     with Site() as old, new_node(old.source()) as node:
         before = old.fill(*LIMITS)
@@ -258,21 +273,6 @@ def networks_that_admit_the_node_are_not_dropped():
         assert "some networks" not in migrate(other, "free")
 
 
-@test
-def limits_of_the_userdb_look_like_errors():
-    with Site(continues=False) as old, new_node(old.source()) as node:
-        old.fill("free", "nopop3", "inactive")
-        old.serve(node)
-        for name in ("nopop3", "inactive"):
-            done = node.run_ctl("migrate", "user", address(name))
-            assert done.returncode == 1 and "backend check old" in done.stderr
-            assert "userdb" in check(node, name).stdout
-        old.follow(check(node, "nopop3").stdout)
-        for name in ("nopop3", "inactive"):
-            assert "account source limits" in migrate(node, name)
-            assert admitted(node, name) == LIMITS[name][1]
-
-
 def stops_at_networks(node, name):
     done = node.run_ctl("migrate", "user", address(name))
     return done.returncode == 1 and "some networks" in done.stderr
@@ -313,6 +313,21 @@ def a_source_that_needs_the_password_shows_no_limit():
         old.serve(node)
         assert "some networks" in migrate(node, "nopop3")
         assert admitted(node, "nopop3") == {"imap", "sieve"}
+
+
+@test
+def limits_of_the_userdb_look_like_errors():
+    with Site(continues=False) as old, new_node(old.source()) as node:
+        old.fill("free", "nopop3", "inactive")
+        old.serve(node)
+        for name in ("nopop3", "inactive"):
+            done = node.run_ctl("migrate", "user", address(name))
+            assert done.returncode == 1 and "backend check old" in done.stderr
+            assert "userdb" in check(node, name).stdout
+        old.follow(check(node, "nopop3").stdout)
+        for name in ("nopop3", "inactive"):
+            assert "account source limits" in migrate(node, name)
+            assert admitted(node, name) == LIMITS[name][1]
 
 
 @test
