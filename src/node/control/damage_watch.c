@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
 #include "node/control/reports.h"
@@ -245,7 +246,7 @@ static void tick(struct timer *timer)
 		else if (is_rebuilding(group) && !has_source(group))
 			rebuild_post(group, replica_rebuild_cancel);
 	}
-	timer_set(io_loop_timers(node->main), timer, WATCH_MS);
+	timer_repeat(io_loop_timers(node->main), timer, WATCH_MS);
 }
 
 struct damage_watch *damage_watch_new(struct node *node)

@@ -16,6 +16,7 @@
 #include "base/arena.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/password_index.h"
 #include "cluster/plan/order.h"
@@ -102,7 +103,7 @@ static void schedule(struct manager *manager)
 	if (manager->stopped || manager->busy)
 		return;
 	if (!manager->hurried || gap > MANAGER_MS)
-		gap = MANAGER_MS;
+		gap = timer_repeat_ms(manager->ended_ms, MANAGER_MS);
 	timer_set(io_loop_timers(manager->node->main), &manager->timer,
 		  since < gap ? gap - since : 0);
 }

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
@@ -339,8 +340,8 @@ static void next_group(struct expiry *expiry)
 	}
 	expiry->busy = false;
 	if (!expiry->stopped)
-		timer_set(io_loop_timers(node->main), &expiry->timer,
-			  EXPIRY_SPACE_MS);
+		timer_repeat(io_loop_timers(node->main), &expiry->timer,
+			     EXPIRY_SPACE_MS);
 }
 
 static void fired(struct timer *timer)

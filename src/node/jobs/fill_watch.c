@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/node.h"
@@ -170,7 +171,8 @@ static void schedule(struct flow *flow)
 	struct fill_watch *watch = flow->owner;
 
 	if (!watch->stopped)
-		timer_set(io_loop_timers(flow->loop), &watch->timer, ROUND_MS);
+		timer_repeat(io_loop_timers(flow->loop), &watch->timer,
+			     ROUND_MS);
 }
 
 static void begin_round(struct timer *timer)

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/plan/report.h"
 #include "node/core/node.h"
@@ -293,7 +294,7 @@ static void tick(struct timer *timer)
 	pack_u64(&request, witness->nonce);
 	node_peers_tell(node, 0, TOLD_FRONTIERS_ASKED, buf_slice(&request));
 	buf_fini(&request);
-	timer_set(io_loop_timers(node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(node->main), timer, TICK_MS);
 }
 
 uint64_t witness_frontier(const struct witness *witness, uint32_t group)

@@ -12,6 +12,7 @@
 #include "raft/replica/replica_checkpoint.h"
 
 #include "base/fault.h"
+#include "base/timer_repeat.h"
 #include "raft/replica/replica_impl.h"
 #include "store/tables/checkpoint.h"
 
@@ -189,7 +190,8 @@ static void checkpoint_fire(struct timer *timer)
 		container_of(timer, struct replica, checkpoint_timer);
 	uint64_t age = replica_now(replica) - replica->checkpoint_begun_ms;
 
-	timer_set(replica->options.timers, timer, REPLICA_CHECKPOINT_TICK_MS);
+	timer_repeat(replica->options.timers, timer,
+		     REPLICA_CHECKPOINT_TICK_MS);
 	if (!replica->import.renews && store_checkpoint_due(replica->env, age))
 		checkpoint_ask(replica);
 	replica_checkpoint_kick(replica);

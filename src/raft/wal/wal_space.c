@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 
 /* Released files that stay on a full disk, to become the next ones. */
 #define KEPT_FOR_REUSE 2
@@ -174,10 +175,10 @@ static void file_done(struct task *task)
 	if (wal->cramped && !wal->writing)
 		wal_copy_kick(wal);
 	if (!wal->stopping && !wal->file_busy)
-		timer_set(wal->timers, &wal->space,
-			  retry       ? WAL_RETRY_MS
-			  : wal->full ? WAL_FULL_MS
-				      : TUNED(wal_space_ms, WAL_SPACE_MS));
+		timer_repeat(wal->timers, &wal->space,
+			     retry       ? WAL_RETRY_MS
+			     : wal->full ? WAL_FULL_MS
+					 : TUNED(wal_space_ms, WAL_SPACE_MS));
 	wal_space_kick(wal);
 	wal_maybe_stopped(wal);
 }

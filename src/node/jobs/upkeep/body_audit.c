@@ -19,6 +19,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/body_volume.h"
 #include "node/core/node.h"
 #include "node/jobs/upkeep/audit_file.h"
@@ -29,7 +30,7 @@
 #include "store/bodies/body_damage.h"
 #include "store/bodies/index_rebuild.h"
 
-#define TICK_MS 200
+#define TICK_MS 250
 #define PROBE_MS 5000
 
 /* Sets the tokens of this file apart from those of the planner. */
@@ -375,7 +376,7 @@ static void tick(struct timer *timer)
 		container_of(timer, struct body_audit, timer);
 
 	advance(audit);
-	timer_set(io_loop_timers(audit->node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(audit->node->main), timer, TICK_MS);
 }
 
 /* ---- for other services ---- */

@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/keeper.h"
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
@@ -78,8 +79,8 @@ struct upkeep {
 static void again(struct upkeep *upkeep)
 {
 	if (!upkeep->stopped)
-		timer_set(io_loop_timers(upkeep->node->main), &upkeep->timer,
-			  TUNED(upkeep_ms, UPKEEP_MS));
+		timer_repeat(io_loop_timers(upkeep->node->main), &upkeep->timer,
+			     TUNED(upkeep_ms, UPKEEP_MS));
 }
 
 /* ---- caught up ---- */

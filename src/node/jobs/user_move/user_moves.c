@@ -8,6 +8,7 @@
 #include "node/jobs/user_move/user_moves.h"
 
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "node/core/trust/trust.h"
 #include "node/jobs/user_move/user_move_run.h"
@@ -41,8 +42,8 @@ struct user_moves {
 static void look_later(struct user_moves *moves)
 {
 	if (!moves->stopped && !timer_is_set(&moves->timer))
-		timer_set(io_loop_timers(moves->node->main), &moves->timer,
-			  LOOK_MS);
+		timer_repeat(io_loop_timers(moves->node->main), &moves->timer,
+			     LOOK_MS);
 }
 
 static void run_ended(void *arg, uint64_t move)

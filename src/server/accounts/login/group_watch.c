@@ -10,6 +10,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/slice_set.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
 #include "server/core/conn/dialog.h"
@@ -193,7 +194,7 @@ static void tick(struct timer *timer)
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(watch->node->main));
 	struct round *round;
 
-	timer_set(io_loop_timers(watch->node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(watch->node->main), timer, TICK_MS);
 	if (watch->busy || !login_settings_have_groups(settings) ||
 	    now_ms - watch->began_ms <
 		    settings->ldap.group_refresh_ms / ROUNDS_PER_REFRESH)

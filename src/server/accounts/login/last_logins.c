@@ -9,6 +9,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/slice_set.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/cluster_clock.h"
@@ -151,7 +152,7 @@ static void tick(struct timer *timer)
 	struct last_logins *logins =
 		container_of(timer, struct last_logins, timer);
 
-	timer_set(io_loop_timers(logins->node->main), timer, PROPOSE_MS);
+	timer_repeat(io_loop_timers(logins->node->main), timer, PROPOSE_MS);
 	if (flow_is_active(&logins->flow))
 		return;
 	lock(logins);

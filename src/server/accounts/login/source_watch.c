@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "base/text/letter_case.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "base/tree.h"
 #include "cluster/directory/accounts/profile.h"
 #include "node/core/cluster_clock.h"
@@ -455,7 +456,7 @@ static void tick(struct timer *timer)
 	uint64_t interval_ms = settings->sources.recheck_ms;
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(watch->node->main));
 
-	timer_set(io_loop_timers(watch->node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(watch->node->main), timer, TICK_MS);
 	if (watch->busy || interval_ms == 0 ||
 	    !login_settings_are_external(settings) ||
 	    now_ms - watch->began_ms < interval_ms / SWEEPS_PER_RECHECK)

@@ -6,6 +6,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/node_read.h"
 #include "server/admin/health/outside_probe.h"
 #include "server/core/conn/server.h"
@@ -140,7 +141,7 @@ static void tick(struct timer *timer)
 	struct outside *outside = container_of(timer, struct outside, timer);
 	struct store_txn *txn;
 
-	timer_set(io_loop_timers(outside->node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(outside->node->main), timer, TICK_MS);
 	if (!node_read_begin(outside->node, 0, &txn))
 		return;
 	for (size_t i = 0; i < SERVICE_COUNT; i++)

@@ -11,6 +11,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/plan/progress_watch.h"
@@ -201,7 +202,7 @@ static void compare(struct task *task)
 	progress_watch_end_round(&stalls->watch, stalls->problems);
 	stalls->cluster = (struct plan_cluster){ 0 };
 	arena_clear(&stalls->arena);
-	timer_set(io_loop_timers(node->main), &stalls->timer, ROUND_MS);
+	timer_repeat(io_loop_timers(node->main), &stalls->timer, ROUND_MS);
 }
 
 static void begin_round(struct timer *timer)

@@ -6,6 +6,7 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "server/admin/admin.h"
 #include "server/admin/helpdesk/expire_rules.h"
@@ -67,7 +68,7 @@ static void tick(struct timer *timer)
 	uint64_t wait_ms = expire_rules_interval_ms(node);
 	json_t *args;
 
-	timer_set(io_loop_timers(node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(node->main), timer, TICK_MS);
 	if (expirer->sink.call || wait_ms == 0)
 		return;
 	if (!expirer->has_run && wait_ms > FIRST_PASS_MS)

@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_move.h"
@@ -362,9 +363,10 @@ static void schedule(struct flow *flow)
 		placement_set_progress(flow->node,
 				       (struct placement_progress){ 0 });
 	if (!b->stopped)
-		timer_set(io_loop_timers(flow->loop), &b->timer,
-			  (is_busy ? BUSY_ROUND_MS : ROUND_MS) +
-				  b->cluster.group_count);
+		timer_repeat(io_loop_timers(flow->loop), &b->timer,
+			     (is_busy ? BUSY_ROUND_MS : ROUND_MS) +
+				     b->cluster.group_count / BUSY_ROUND_MS *
+					     BUSY_ROUND_MS);
 }
 
 static void begin_round(struct timer *timer)

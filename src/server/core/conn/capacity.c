@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/migration/backends.h"
 #include "io/process.h"
 #include "io/usage.h"
@@ -165,7 +166,7 @@ static void update(struct timer *timer)
 			 limit, limits.connections, wanted);
 		capacity->allowed = limits.connections;
 	}
-	timer_set(io_loop_timers(capacity->node->main), timer, UPDATE_MS);
+	timer_repeat(io_loop_timers(capacity->node->main), timer, UPDATE_MS);
 }
 
 struct capacity *capacity_new(const struct node *node)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/plan/memory_default.h"
@@ -264,7 +265,7 @@ static void tick(struct timer *timer)
 	struct settings_watch *watch =
 		container_of(timer, struct settings_watch, timer);
 
-	timer_set(io_loop_timers(watch->node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(watch->node->main), timer, TICK_MS);
 	if (!watch->has_read || !watch->report.is_current)
 		settings_watch_refresh(watch);
 	else if (settings_report_polls(&watch->report))

@@ -10,6 +10,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_result.h"
@@ -416,8 +417,8 @@ static void await_round(struct emails_upkeep *upkeep)
 	if (upkeep->sweeps)
 		upkeep->sweep_at_ms =
 			now_ms(upkeep) + TUNED(emails_sweep_ms, SWEEP_MS);
-	timer_set(io_loop_timers(upkeep->flow.loop), &upkeep->timer,
-		  TUNED(emails_upkeep_ms, ROUND_MS));
+	timer_repeat(io_loop_timers(upkeep->flow.loop), &upkeep->timer,
+		     TUNED(emails_upkeep_ms, ROUND_MS));
 }
 
 static void pause_builds(struct emails_upkeep *upkeep)

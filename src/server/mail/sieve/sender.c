@@ -12,6 +12,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "node/core/cluster_clock.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/lmtp_dial.h"
@@ -563,7 +564,8 @@ static void fired(struct timer *timer)
 		 mailgroup_command_level(MAILGROUP_OUTBOX))
 		scan(sender);
 	if (!sender->stopped || sender_is_busy(sender))
-		timer_set(io_loop_timers(sender->node->main), timer, SCAN_MS);
+		timer_repeat(io_loop_timers(sender->node->main), timer,
+			     SCAN_MS);
 }
 
 /* ---- life ---- */

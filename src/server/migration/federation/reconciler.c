@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
 #include "io/disk.h"
 #include "node/core/admin_string.h"
@@ -270,7 +271,7 @@ static void look(struct timer *timer)
 	struct reconciler *reconciler =
 		container_of(timer, struct reconciler, timer);
 
-	timer_set(io_loop_timers(reconciler->node->main), timer, LOOK_MS);
+	timer_repeat(io_loop_timers(reconciler->node->main), timer, LOOK_MS);
 	if (reconciler->run || flow_is_active(&reconciler->start) ||
 	    !is_due(reconciler))
 		return;

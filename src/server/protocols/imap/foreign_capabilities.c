@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "imap/response.h"
 #include "node/core/node_read.h"
 #include "server/mail/mailbox/foreign_names.h"
@@ -84,7 +85,7 @@ static uint64_t now_ms(const struct foreign_capabilities *all)
 
 static void look_after(struct foreign_capabilities *all, uint64_t ms)
 {
-	timer_set(io_loop_timers(all->node->main), &all->timer, ms);
+	timer_repeat(io_loop_timers(all->node->main), &all->timer, ms);
 }
 
 /* ---- one backend ---- */

@@ -8,6 +8,7 @@
 #include "server/protocols/mupdate/mupdate_gate.h"
 
 #include "base/log.h"
+#include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "server/protocols/mupdate/mupdate_service.h"
 
@@ -39,7 +40,8 @@ static bool set_listeners(struct node *node, bool refuse)
 
 static void check_after(struct node *node, uint32_t delay_ms)
 {
-	timer_set(io_loop_timers(node->main), &gate_of(node)->timer, delay_ms);
+	timer_repeat(io_loop_timers(node->main), &gate_of(node)->timer,
+		     delay_ms);
 }
 
 static void log_closed(void)

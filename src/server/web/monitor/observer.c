@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "server/admin/admin.h"
 #include "server/core/conn/server.h"
@@ -80,7 +81,8 @@ static void on_timer(struct timer *timer)
 {
 	struct observer *observer = container_of(timer, struct observer, timer);
 
-	timer_set(io_loop_timers(observer->node->main), timer, HISTORY_STEP_MS);
+	timer_repeat(io_loop_timers(observer->node->main), timer,
+		     HISTORY_STEP_MS);
 	history_sample(&observer->history, observer->node->server,
 		       clock_mono_ms(clock_of(observer)));
 	if (!is_younger(observer, OBSERVER_IDLE_MS))

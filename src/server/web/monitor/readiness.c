@@ -7,6 +7,7 @@
 #include "server/web/monitor/readiness.h"
 
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/members/roles.h"
 #include "node/control/topology.h"
@@ -200,7 +201,7 @@ static void probe(struct timer *timer)
 		container_of(timer, struct readiness, timer);
 	struct node *node = readiness->node;
 
-	timer_set(io_loop_timers(node->main), timer, PROBE_MS);
+	timer_repeat(io_loop_timers(node->main), timer, PROBE_MS);
 	if (!node->server->listening)
 		return;
 	readiness->trouble = find_trouble(node);

@@ -7,6 +7,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/cluster_clock.h"
 #include "server/core/conn/server.h"
 #include "server/protocols/dav/schedule/job.h"
@@ -71,8 +72,8 @@ struct scheduler {
 static void scan_in(struct scheduler *scheduler, uint64_t ms)
 {
 	if (!scheduler->stopped)
-		timer_set(io_loop_timers(scheduler->node->main),
-			  &scheduler->timer, ms);
+		timer_repeat(io_loop_timers(scheduler->node->main),
+			     &scheduler->timer, ms);
 }
 
 /* ---- groups ---- */

@@ -6,6 +6,7 @@
 #include "server/protocols/jmap/push/pusher.h"
 
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_fsm.h"
 #include "node/core/node.h"
@@ -33,7 +34,7 @@ static struct timers *timers_of(const struct jmap_pusher *pusher)
 static void want_tick(struct jmap_pusher *pusher)
 {
 	if (is_on(pusher) && !timer_is_set(&pusher->tick))
-		timer_set(timers_of(pusher), &pusher->tick, TICK_MS);
+		timer_repeat(timers_of(pusher), &pusher->tick, TICK_MS);
 }
 
 /* ---- turns ---- */
