@@ -80,6 +80,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/judges/judge_level.c \
 	test/sim/judges/judge_log.c \
 	test/sim/judges/judge_member.c \
+	test/sim/judges/judge_quiet.c \
 	test/sim/judges/judge_reads.c \
 	test/sim/judges/ledger.c test/sim/judges/ledger.h \
 	test/sim/judges/filings.c test/sim/judges/filings.h \

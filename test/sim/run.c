@@ -204,6 +204,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 		if (sim_percent(SIM_FAULT, 50))
 			buf_printf(tune, ",%s=%" PRIu64, knobs[i].name,
 				   draw_size(knobs[i].min, knobs[i].max));
+	buf_printf(tune, ",quiet_after_ms=%" PRIu64, seed % 7 * 50);
 	if (seed % 5 == 4)
 		buf_add_str(tune, ",body_top_files=2");
 	/* Small messages: all uploaded, all inline, or whatever has room. */
@@ -354,6 +355,7 @@ static void judge(struct world *world, struct ledger *ledger,
 	features_judge(world);
 	world_settle(world, CALM_MS); /* the last bodies are on their way */
 	world_verify(world);          /* who reads a damaged body mends it */
+	judge_silence(world);
 }
 
 /* Before anything happens: a run that fails does not come back. */
@@ -473,6 +475,7 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 	mover_settle(CALM_MS);
 	features_heal(world);
 	judge(world, ledger, crowd);
+	judge_failover(world, seed / 2 % 2);
 	note_result(crowd, result_r);
 	result_r->faults = nemesis_count(nemesis);
 }

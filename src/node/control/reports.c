@@ -15,6 +15,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "base/version.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/report.h"
@@ -317,7 +318,11 @@ static void add_group(const struct reports *reports,
 	add_configuration(replica, out, arena);
 }
 
-static void send(struct reports *reports, const struct report *report)
+typedef void tell_peers(struct node *node, uint32_t to, enum told_kind kind,
+			struct slice octets);
+
+static void send(struct reports *reports, const struct report *report,
+		 tell_peers *tell)
 {
 	struct buf octets = { 0 };
 	size_t first = 0;
@@ -325,15 +330,14 @@ static void send(struct reports *reports, const struct report *report)
 	do {
 		size_t count = report_encode(report, first, &octets);
 
-		node_peers_tell(reports->node, 0, TOLD_REPORT,
-				buf_slice(&octets));
+		tell(reports->node, 0, TOLD_REPORT, buf_slice(&octets));
 		buf_clear(&octets);
 		first += count ? count : report->group_count;
 	} while (first < report->group_count);
 	buf_fini(&octets);
 }
 
-void reports_now(struct reports *reports)
+static void report_by(struct reports *reports, tell_peers *tell)
 {
 	struct node *node = reports->node;
 	unsigned count = atomic_load(&node->group_count);
@@ -347,10 +351,15 @@ void reports_now(struct reports *reports)
 	for (unsigned i = 0; i < count; i++)
 		add_group(reports, node_group(node, i), &report, &arena);
 	keep(reports, &report);
-	send(reports, &report);
+	send(reports, &report, tell);
 	reports_take_version(node, report.node, SLICE_LIT(PACKAGE_VERSION));
-	node_peers_tell(node, 0, TOLD_VERSION, SLICE_LIT(PACKAGE_VERSION));
+	tell(node, 0, TOLD_VERSION, SLICE_LIT(PACKAGE_VERSION));
 	arena_fini(&arena);
+}
+
+void reports_now(struct reports *reports)
+{
+	report_by(reports, node_peers_tell);
 }
 
 /* ---- asking ---- */
@@ -531,11 +540,12 @@ void reports_fill(const struct reports *reports, struct plan_cluster *cluster,
 static void fired(struct timer *timer)
 {
 	struct reports *reports = container_of(timer, struct reports, timer);
+	bool has_news = reports->hurried;
 
 	reports->hurried = false;
 	reports->sent_ms = now_ms(reports);
-	reports_now(reports);
-	timer_set(io_loop_timers(reports->node->main), timer, REPORTS_MS);
+	report_by(reports, has_news ? node_peers_tell : node_peers_tell_later);
+	timer_repeat(io_loop_timers(reports->node->main), timer, REPORTS_MS);
 }
 
 void reports_hurry(struct reports *reports)

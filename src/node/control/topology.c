@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/plan/wiring.h"
 #include "node/control/reports.h"
@@ -305,6 +306,7 @@ static void send_links(struct topology *topology)
 {
 	struct wiring_links links = { .count = 0 };
 	struct buf payload = { 0 };
+	bool is_same;
 
 	if (!node_has(topology->node, FEATURE_ROLES))
 		return;
@@ -312,15 +314,16 @@ static void send_links(struct topology *topology)
 		if (topology->neighbours[i].linked)
 			links.nodes[links.count++] =
 				topology->neighbours[i].wiring.node;
-	if (now_ms(topology) - topology->sent_ms < ROUND_MS &&
-	    memcmp(&links, &topology->sent, sizeof(links)) == 0)
+	is_same = memcmp(&links, &topology->sent, sizeof(links)) == 0;
+	if (is_same && now_ms(topology) - topology->sent_ms < ROUND_MS / 2)
 		return;
 	topology->sent = links;
 	topology->sent_ms = now_ms(topology);
 	wiring_links_encode(&links, &payload);
 	for (size_t i = 0; i < links.count; i++)
-		node_peers_tell(topology->node, links.nodes[i], TOLD_LINKS,
-				buf_slice(&payload));
+		(is_same ? node_peers_tell_later
+			 : node_peers_tell)(topology->node, links.nodes[i],
+					    TOLD_LINKS, buf_slice(&payload));
 	buf_fini(&payload);
 }
 
@@ -446,8 +449,8 @@ static void polled(struct peers_status *status)
 	topology_send_report(topology, topology_note_reach(topology));
 	yield_if_unknown(topology);
 	drop_mail(topology);
-	timer_set(io_loop_timers(topology->node->main), &topology->timer,
-		  topology->again ? 0 : ROUND_MS);
+	timer_repeat(io_loop_timers(topology->node->main), &topology->timer,
+		     topology->again ? 0 : ROUND_MS);
 }
 
 static void round_begin(struct timer *timer)

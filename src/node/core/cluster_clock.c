@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/file_time.h"
@@ -194,7 +195,12 @@ static void send_message(struct cluster_clock *clock, uint32_t peer,
 	struct buf out = { 0 };
 
 	time_message_encode(message, &out);
-	node_peers_tell(clock->node, peer, TOLD_CLOCK, buf_slice(&out));
+	/* The periodic request to all may wait; a reply has a reading. */
+	if (peer == 0)
+		node_peers_tell_later(clock->node, 0, TOLD_CLOCK,
+				      buf_slice(&out));
+	else
+		node_peers_tell(clock->node, peer, TOLD_CLOCK, buf_slice(&out));
 	buf_fini(&out);
 }
 
@@ -349,7 +355,7 @@ static void tick(struct timer *timer)
 
 	refresh(clock);
 	cluster_clock_ask(clock, 0);
-	timer_set(io_loop_timers(clock->node->main), timer, TICK_MS);
+	timer_repeat(io_loop_timers(clock->node->main), timer, TICK_MS);
 }
 
 struct cluster_clock *cluster_clock_new(struct node *node)

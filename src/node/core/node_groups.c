@@ -39,6 +39,7 @@
 #include "node/core/room.h"
 #include "node/core/restart/shown.h"
 #include "node/core/small_file.h"
+#include "raft/net/heartbeat.h"
 #include "raft/net/read_peers.h"
 #include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/replica_report.h"
@@ -53,6 +54,7 @@ struct node_storage {
 	struct sizes_budget log_budget; /* entries in memory */
 	struct replica_turns turns;     /* one checkpoint at a time */
 	struct replica_pace group_pace; /* elections and heartbeats */
+	struct heartbeats heartbeats;   /* of quiet groups */
 	struct read_peers read_peers;   /* which peer confirms reads */
 	struct thrift thrift;           /* in front of the log links */
 	struct io_crew *crew;           /* the WAL writer and the appliers */
@@ -433,6 +435,9 @@ static enum err groups_begin(struct node *node, struct buf *why)
 	replica_turns_init(&node->storage->turns);
 	replica_pace_init(&node->storage->group_pace,
 			  io_loop_timers(node->log));
+	heartbeats_init(&node->storage->heartbeats, io_loop_executor(node->log),
+			node_peers_send_heartbeat, node);
+	node->storage->group_pace.heartbeats = &node->storage->heartbeats;
 	replica_pace_set_minimum(&node->storage->group_pace,
 				 (unsigned)node->settings->election_timeout_ms);
 	for (unsigned i = 0; i < identity->replica_count; i++) {
@@ -682,6 +687,7 @@ void node_groups_close(struct node *node)
 	if (node->wal)
 		wal_close(&node->wal);
 	thrift_fini(&node->storage->thrift);
+	heartbeats_fini(&node->storage->heartbeats);
 	log_end_free(&node->log_end);
 	buf_fini(&node->storage->shown);
 	mem_free(node->storage);

@@ -24,7 +24,9 @@
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 #include "node/core/trust/trust.h"
+#include "node/mesh/peers_later.h"
 #include "raft/replica/frame.h"
+#include "raft/replica/replica_quiet.h"
 
 #define SOFTWARE "Murder " PACKAGE_VERSION
 
@@ -69,6 +71,38 @@ static void receive(void *arg, uint32_t group, uint64_t from, uint64_t to,
 		remotes_receive(remotes, group, from, to, frame);
 }
 
+/* ---- heartbeats ---- */
+
+_Static_assert(2 * HEARTBEAT_FULL <= PEER_NODE_MAX, "a heartbeat fits");
+
+void node_peers_send_heartbeat(void *arg, uint32_t to, struct slice items)
+{
+	const struct node *node = arg;
+	struct buf message = { 0 };
+
+	if (BUGGIFY(heartbeat_lost))
+		return;
+	buf_add_octet(&message, TOLD_HEARTBEAT);
+	buf_add_slice(&message, items);
+	peers_tell(node->peers, to, buf_slice(&message));
+	buf_fini(&message);
+}
+
+static void receive_heartbeat(const struct node *node, uint32_t from,
+			      struct slice items)
+{
+	struct heartbeat_item item;
+
+	while (!heartbeat_next(&items, from, node->identity.node, &item)) {
+		const struct node_group *found =
+			node_group_find(node, item.group);
+		struct replica *replica = node_replica(node, item.group);
+
+		if (found && replica && found->raft_id == item.to)
+			replica_quiet_receive(replica, &item);
+	}
+}
+
 /* ---- what nodes tell each other ---- */
 
 struct told {
@@ -76,27 +110,46 @@ struct told {
 	struct node *node;
 	uint32_t peer;     /* who tells it, or is told */
 	struct buf octets; /* the first is the kind */
+	bool may_wait;
 };
 
 static void tell_on_log(struct task *task)
 {
 	struct told *told = container_of(task, struct told, task);
 
-	peers_tell(told->node->peers, told->peer, buf_slice(&told->octets));
+	if (told->may_wait)
+		peers_tell_later(told->node->peers, told->peer,
+				 buf_slice(&told->octets));
+	else
+		peers_tell(told->node->peers, told->peer,
+			   buf_slice(&told->octets));
 	buf_fini(&told->octets);
 	mem_free(told);
 }
 
-void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
-		     struct slice octets)
+static void tell(struct node *node, uint32_t to, enum told_kind kind,
+		 struct slice octets, bool may_wait)
 {
 	struct told *told = mem_zalloc(1, sizeof(*told));
 
 	told->node = node;
 	told->peer = to;
+	told->may_wait = may_wait;
 	buf_add_octet(&told->octets, (uint8_t)kind);
 	buf_add_slice(&told->octets, octets);
 	task_post(io_loop_executor(node->log), &told->task, tell_on_log);
+}
+
+void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
+		     struct slice octets)
+{
+	tell(node, to, kind, octets, false);
+}
+
+void node_peers_tell_later(struct node *node, uint32_t to, enum told_kind kind,
+			   struct slice octets)
+{
+	tell(node, to, kind, octets, true);
 }
 
 static void hear(struct node *node, uint32_t from, unsigned kind,
@@ -125,6 +178,10 @@ static void hook_told(void *arg, uint32_t from, struct slice payload)
 	struct node *node = arg;
 	struct told *told;
 
+	if (payload.len > 0 && payload.data[0] == TOLD_HEARTBEAT) {
+		receive_heartbeat(node, from, slice_from(payload, 1));
+		return;
+	}
 	if (payload.len > 0 && payload.data[0] == TOLD_CLOCK) {
 		cluster_clock_take(node->clock, from, slice_from(payload, 1));
 		return;

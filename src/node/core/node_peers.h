@@ -62,6 +62,7 @@ enum told_kind {
 	TOLD_CLOCK = 56,     /* cluster_clock.h; handled on the log loop */
 	TOLD_PLACEMENT = 60, /* placement_report.h */
 	TOLD_ROLL_CALL = 72, /* clones.h */
+	TOLD_HEARTBEAT = 80, /* heartbeat.h; handled on the log loop */
 };
 
 /*
@@ -71,6 +72,13 @@ enum told_kind {
  */
 void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
 		     struct slice octets);
+
+/* The same for a routine message: it may wait for the next heartbeat. */
+void node_peers_tell_later(struct node *node, uint32_t to, enum told_kind kind,
+			   struct slice octets);
+
+/* A heartbeat_send; `arg` is the node. */
+void node_peers_send_heartbeat(void *arg, uint32_t to, struct slice items);
 
 /* Rows of members have changed. Any thread. */
 void node_peers_wake(struct node *node);

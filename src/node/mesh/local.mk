@@ -12,7 +12,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/mesh/peers_internal.h \
 	src/node/mesh/peers_join.c \
 	src/node/mesh/peers_key.c \
-	src/node/mesh/peers_log.c \
+	src/node/mesh/peers_later.h src/node/mesh/peers_log.c \
 	src/node/mesh/peers_path.c \
 	src/node/mesh/peers_route.c \
 	src/node/mesh/peers_side.c \

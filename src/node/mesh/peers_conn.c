@@ -455,6 +455,7 @@ static void conn_event(struct peers_conn *conn, enum peer_link_event event,
 static size_t conn_input(struct io_stream *stream, struct slice in)
 {
 	struct peers_conn *conn = io_stream_owner(stream);
+	uint64_t queued = conn->octets_out + conn->core.out.len;
 	size_t len = in.len;
 
 	conn->octets_in += len;
@@ -470,8 +471,10 @@ static size_t conn_input(struct io_stream *stream, struct slice in)
 		conn->octets_in -= in.len;
 		return len - in.len;
 	}
-	if (!conn->over && conn->core.out.len > 0)
-		peers_conn_flush(conn); /* a PONG */
+	/* A PONG. What peers_tell_later has queued before goes on waiting. */
+	if (!conn->over && conn->core.out.len > 0 &&
+	    conn->octets_out + conn->core.out.len != queued)
+		peers_conn_flush(conn);
 	if (conn->has_mux)
 		peers_distance_update(conn);
 	conn_note_probe(conn);

@@ -122,6 +122,7 @@ struct peers_side {
 	uint64_t conns_up; /* so far */
 	unsigned joins;    /* accepted ones */
 	struct timer tick;
+	struct timer flush; /* of what peers_tell_later has queued */
 	bool stopping;
 	bool ended; /* and nothing is left */
 	struct task start_task;

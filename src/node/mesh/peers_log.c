@@ -12,7 +12,10 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "node/mesh/peers_internal.h"
+#include "node/mesh/peers_later.h"
+#include "raft/net/heartbeat.h"
 
 _Static_assert(PEER_GROUP_MAX >= PEER_GROUP_HEAD + NET_FRAME_MAX,
 	       "a frame of a group fits into one of a link");
@@ -146,7 +149,8 @@ struct replica_net *peers_net(struct peers *peers)
 	return &peers->net;
 }
 
-void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
+static void tell(struct peers *peers, uint32_t node, struct slice payload,
+		 bool may_wait)
 {
 	struct peer_frame frame = { .type = PEER_NODE };
 	struct peer_frame forwarded = { .type = PEER_GROUP };
@@ -165,7 +169,36 @@ void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
 		if (!conn)
 			continue;
 		forwarded.group.to = (uint64_t)to << 32;
-		send_copy(conn, conn->core.peer == to ? &frame : &forwarded);
+		peer_link_send(&conn->core, peers_conn_now(conn),
+			       conn->core.peer == to ? &frame : &forwarded);
+		if (!may_wait)
+			peers_conn_flush(conn);
+		else if (!timer_is_set(&peers->log.flush))
+			timer_align(io_loop_timers(peers->log.loop),
+				    &peers->log.flush, HEARTBEAT_MS);
+	}
+}
+
+void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
+{
+	tell(peers, node, payload, false);
+}
+
+void peers_tell_later(struct peers *peers, uint32_t node, struct slice payload)
+{
+	tell(peers, node, payload, true);
+}
+
+static void flush_all(struct timer *timer)
+{
+	const struct peers_side *side =
+		container_of(timer, struct peers_side, flush);
+
+	for (unsigned i = 0; i < side->count; i++) {
+		struct peers_conn *conn = side->peer[i]->conn;
+
+		if (conn && conn->up && conn->core.out.len > 0)
+			peers_conn_flush(conn);
 	}
 }
 
@@ -229,6 +262,7 @@ void peers_log_frame(struct peers_conn *conn, const struct peer_frame *frame)
 void peers_log_init(struct peers *peers)
 {
 	peers->net.send = log_send;
+	timer_init(&peers->log.flush, flush_all);
 	peers->process = random_u64(peers->options.random);
 	list_init(&peers->sent);
 }

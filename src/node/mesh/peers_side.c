@@ -13,7 +13,9 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/mesh/peers_internal.h"
+#include "raft/net/heartbeat.h"
 
 static const char *side_name(const struct peers_side *side)
 {
@@ -328,6 +330,7 @@ void peers_side_set_members(struct peers_side *side,
 static void side_tick(struct timer *timer)
 {
 	struct peers_side *side = container_of(timer, struct peers_side, tick);
+	uint64_t now_ms = clock_mono_ms(io_loop_clock(side->loop));
 
 	LIST_FOREACH_SAFE (&side->conns, it) {
 		struct peers_conn *conn =
@@ -336,7 +339,10 @@ static void side_tick(struct timer *timer)
 		if (conn->begun && !conn->over)
 			peers_conn_tick(conn);
 	}
-	timer_set(io_loop_timers(side->loop), timer, PEER_BEAT_MS);
+	/* With the heartbeat that carries the messages of a full second. */
+	timer_set(io_loop_timers(side->loop), timer,
+		  timer_repeat_ms(now_ms + PEER_BEAT_MS - HEARTBEAT_MS,
+				  PEER_BEAT_MS));
 }
 
 void peers_side_start(struct peers_side *side)
@@ -349,6 +355,7 @@ void peers_side_stop(struct peers_side *side)
 {
 	side->stopping = true;
 	timer_stop(io_loop_timers(side->loop), &side->tick);
+	timer_stop(io_loop_timers(side->loop), &side->flush);
 	for (unsigned i = 0; i < side->count; i++)
 		peer_free(side->peer[i], "this node is stopping");
 	side->count = 0;

@@ -21,6 +21,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/replica_marker.c \
 	src/raft/replica/replica_member.c src/raft/replica/replica_member.h \
 	src/raft/replica/replica_propose.c \
+	src/raft/replica/replica_quiet.c src/raft/replica/replica_quiet.h \
 	src/raft/replica/replica_raft.c \
 	src/raft/replica/replica_read.c \
 	src/raft/replica/replica_recover.c src/raft/replica/replica_recover.h \

@@ -5,6 +5,7 @@
 
 #include "base/attr.h"
 #include "base/log.h"
+#include "base/panic.h"
 
 static void pace_set(struct replica_pace *pace, unsigned election_ms,
 		     unsigned heartbeat_ms)
@@ -47,7 +48,8 @@ static void pace_beat(struct timer *timer)
 		struct replica_beat *beat =
 			LIST_ENTRY(it, struct replica_beat, link);
 
-		beat->tick(beat);
+		if (!beat->paused)
+			beat->tick(beat);
 	}
 }
 
@@ -75,20 +77,39 @@ void replica_beat_init(struct replica_beat *beat, replica_beat_run *tick,
 	list_init(&beat->link);
 	beat->tick = tick;
 	beat->paced = paced;
+	beat->paused = true;
 }
 
 void replica_pace_join(struct replica_pace *pace, struct replica_beat *beat)
 {
-	if (pace->count++ == 0)
-		timer_set(pace->timers, &pace->timer, pace->heartbeat_ms);
+	pace->count++;
 	list_append(&pace->beats, &beat->link);
+	replica_pace_resume(pace, beat, pace->heartbeat_ms);
+}
+
+void replica_pace_pause(struct replica_pace *pace, struct replica_beat *beat)
+{
+	if (beat->paused)
+		return;
+	beat->paused = true;
+	if (--pace->running == 0)
+		timer_stop(pace->timers, &pace->timer);
+}
+
+void replica_pace_resume(struct replica_pace *pace, struct replica_beat *beat,
+			 unsigned first_ms)
+{
+	MUST(beat->paused && !list_empty(&beat->link));
+	beat->paused = false;
+	if (pace->running++ == 0)
+		timer_set(pace->timers, &pace->timer, first_ms);
 }
 
 void replica_pace_leave(struct replica_pace *pace, struct replica_beat *beat)
 {
 	if (list_empty(&beat->link))
 		return;
+	replica_pace_pause(pace, beat);
 	list_remove(&beat->link);
-	if (--pace->count == 0)
-		timer_stop(pace->timers, &pace->timer);
+	pace->count--;
 }

@@ -37,6 +37,7 @@
 #define REPLICA_ELECTION_MANY_MS 1000
 #define REPLICA_HEARTBEAT_MANY_MS 100
 
+struct heartbeats;
 struct replica_beat;
 
 typedef void replica_beat_run(struct replica_beat *beat);
@@ -46,14 +47,17 @@ struct replica_beat {
 	struct list link;
 	replica_beat_run *tick;
 	replica_beat_run *paced;
+	bool paused;
 };
 
 /* One a node. */
 struct replica_pace {
 	struct timers *timers;
-	struct timer timer; /* set while there are groups */
+	struct timer timer; /* set while a group is not paused */
 	struct list beats;
 	unsigned count;
+	unsigned running;              /* of them: not paused */
+	struct heartbeats *heartbeats; /* NULL: no group goes quiet */
 	unsigned election_min_ms;
 	unsigned election_ms;
 	unsigned heartbeat_ms;
@@ -77,6 +81,13 @@ void replica_beat_init(struct replica_beat *beat, replica_beat_run *tick,
 
 /* Takes part: from the next beat on, at the pace as it is now. */
 void replica_pace_join(struct replica_pace *pace, struct replica_beat *beat);
+
+/* A quiet group gets no ticks, but still counts towards the pace. */
+void replica_pace_pause(struct replica_pace *pace, struct replica_beat *beat);
+
+/* If no other group is running, the next beat is in `first_ms`. */
+void replica_pace_resume(struct replica_pace *pace, struct replica_beat *beat,
+			 unsigned first_ms);
 
 /* Nothing happens if it has left, or never joined. */
 void replica_pace_leave(struct replica_pace *pace, struct replica_beat *beat);

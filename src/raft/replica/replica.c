@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "raft/apply/missing_import.h"
 #include "raft/apply/tables.h"
 #include "raft/replica/replica_witness.h"
@@ -68,6 +69,7 @@ void replica_park(struct replica *replica, const char *why)
 		return;
 	LOG_ERROR("group %u: parked: %s", replica->options.group, why);
 	replica->park_why = why;
+	atomic_store(&replica->quiet.is_quiet, false);
 	atomic_store(&replica->published.settled, false);
 	atomic_store(&replica->published.leaderless, false);
 	atomic_store(&replica->published.parked_why, why);
@@ -196,6 +198,7 @@ void replica_after(struct replica *replica)
 	note_partial(replica);
 	watch_log(replica);
 	note_leader(replica, &view);
+	replica_quiet_after(replica, &view);
 	replica_propose_after(replica, &view);
 	replica_read_after(replica);
 }
@@ -243,13 +246,29 @@ static void drained(struct applier *applier)
 	replica_stop_step(replica);
 }
 
+/* All groups tick at the same instants, so they share one wake-up. */
+void replica_tick_soon(struct replica *replica)
+{
+	timer_align(replica->options.timers, &replica->tick, REPLICA_TICK_MS);
+}
+
+/* A read or a forwarded command does not wake the group, but needs ticks. */
+static bool has_deadlines(struct replica *replica)
+{
+	return reader_wants(&replica->reader) ||
+	       reader_waits(&replica->reader) || replica->round.ask_count > 0 ||
+	       !proposer_is_quiet(replica->proposer) ||
+	       replica->applier.rests > 0;
+}
+
 static void tick_fire(struct timer *timer)
 {
 	struct replica *replica = container_of(timer, struct replica, tick);
 
-	/* All groups tick at the same instants, so they share one wake-up. */
-	timer_set(replica->options.timers, timer,
-		  REPLICA_TICK_MS - replica_now(replica) % REPLICA_TICK_MS);
+	if (replica_is_quiet(replica) && !has_deadlines(replica))
+		timer_align(replica->options.timers, timer, HEARTBEAT_MS);
+	else
+		replica_tick_soon(replica);
 	if (replica->state == REPLICA_PARKED) {
 		divergence_tick(replica);
 		replica_report_tick(replica);
@@ -268,6 +287,7 @@ static void tick_fire(struct timer *timer)
 	replica_yield_tick(replica);
 	replica_rest_tick(replica);
 	replica_report_tick(replica);
+	replica_quiet_tick(replica);
 }
 
 static void receive(struct replica *replica, uint64_t from,
@@ -582,6 +602,7 @@ void replica_stop(struct replica *replica, replica_stopped *stopped, void *arg)
 {
 	MUST(replica->state < REPLICA_STOPPING);
 	replica->state = REPLICA_STOPPING;
+	atomic_store(&replica->quiet.is_quiet, false);
 	replica_propose_close(replica);
 	replica->stopped = stopped;
 	replica->stopped_arg = arg;

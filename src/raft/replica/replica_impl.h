@@ -25,11 +25,12 @@
 #include "raft/replica/replica.h"
 #include "raft/replica/replica_import.h"
 #include "raft/replica/replica_member.h"
+#include "raft/replica/replica_quiet.h"
 #include "raft/replica/replica_report.h"
 #include "raft/replica/skip/skip_impl.h"
 #include "raft/replica/turns.h"
 
-/* How often deadlines are looked at. */
+/* How often deadlines are looked at; in a quiet group, HEARTBEAT_MS. */
 #define REPLICA_TICK_MS 50
 
 /* How often it is asked whether a checkpoint is due. */
@@ -128,13 +129,31 @@ struct replica_rest {
 	struct task task;
 };
 
+/* replica_quiet.c */
+struct replica_quiet {
+	atomic_bool is_quiet;
+
+	/* The state in which it is quiet, or may go quiet. */
+	uint64_t leader; /* raft id */
+	uint64_t term;
+	uint64_t index;
+	unsigned skips;
+	uint64_t since_ms;
+
+	uint64_t heard_ms; /* at a follower: the leader's last item */
+	uint64_t sent_ms;
+	uint64_t ticked_ms;
+};
+
 /* What one replica has told its leader. */
 struct replica_heard {
 	uint64_t raft_id;
 	uint64_t at_ms;
 	uint64_t best; /* frontier */
 	uint64_t matched;
+	uint64_t followed_ms; /* its last item, while the group is quiet */
 	struct replica_report report;
+	uint32_t hash; /* of it */
 };
 
 /* A disk that is waited for, and giving way because of it. */
@@ -169,6 +188,8 @@ struct replica_reports {
 	unsigned count;
 	struct replica_report own;
 	bool sent;
+	struct replica_report last_sent;
+	uint32_t sent_hash;
 	uint64_t sent_ms;
 	uint64_t conf_index; /* when it was sent */
 	uint64_t leader;     /* who got it; 0: nobody */
@@ -290,6 +311,7 @@ struct replica {
 	struct replica_elect elect;
 	struct replica_member member;
 	struct replica_rest rest;
+	struct replica_quiet quiet;
 	struct loss loss;
 
 	/* divergence */
@@ -375,6 +397,9 @@ void replica_park(struct replica *replica, const char *why);
 /* The state of raft may have changed. */
 void replica_after(struct replica *replica);
 
+/* The next tick comes within REPLICA_TICK_MS. */
+void replica_tick_soon(struct replica *replica);
+
 /* Steps of stopping; each call may be the one that ends it. */
 void replica_stop_step(struct replica *replica);
 
@@ -440,6 +465,17 @@ void replica_loss_tick(struct replica *replica);
 
 void replica_rest_tick(struct replica *replica);
 
+/* ---- replica_quiet.c ---- */
+
+/* Before each tick of raft. True: the leader has gone quiet instead. */
+bool replica_quiet_try(struct replica *replica);
+
+/* These do nothing unless it is quiet. */
+void replica_quiet_wake(struct replica *replica);
+void replica_quiet_after(struct replica *replica,
+			 const struct compat_view *view);
+void replica_quiet_tick(struct replica *replica);
+
 /* ---- replica_report.c ---- */
 
 void replica_report_tick(struct replica *replica);
@@ -452,6 +488,10 @@ uint64_t replica_frontier(struct replica *replica);
 /* What this server has reported last; NULL: nothing. */
 struct replica_heard *replica_report_heard(struct replica *replica,
 					   uint64_t id);
+
+/* The report counts as new if it has this hash. False: it has not. */
+bool replica_report_renew(struct replica *replica, struct replica_heard *heard,
+			  uint32_t hash);
 
 /* The highest that this server ever reported; of ourselves as of now. */
 uint64_t replica_report_best(struct replica *replica, uint64_t id);

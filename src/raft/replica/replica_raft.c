@@ -156,8 +156,16 @@ static bool io_may_install(void *arg, struct raft_message *message)
 	return replica_import_may_install(arg, message);
 }
 
+static bool io_pauses(void *arg)
+{
+	return replica_quiet_try(arg);
+}
+
 static bool io_admits(void *arg, const struct raft_message *message)
 {
+	/* Replies to the last heartbeats may reach a leader that is quiet. */
+	if (message->type != RAFT_IO_APPEND_ENTRIES_RESULT)
+		replica_quiet_wake(arg);
 	return revert_admits(arg, message) && divergence_admits(arg, message) &&
 	       replica_loss_admits(arg, message);
 }
@@ -226,6 +234,7 @@ static void io_open(struct replica *replica)
 			.want_checkpoint = io_want_checkpoint,
 			.may_install = io_may_install,
 			.admits = io_admits,
+			.pauses = io_pauses,
 		},
 	};
 

@@ -13,6 +13,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "base/fault.h"
 #include "base/pack.h"
 #include "base/panic.h"
@@ -33,7 +34,7 @@ enum report_flag {
 	REPORT_WITNESS = 64,
 };
 
-void replica_report_encode(const struct replica_report *report, struct buf *out)
+static uint8_t flags_of(const struct replica_report *report)
 {
 	uint8_t flags = 0;
 
@@ -51,9 +52,14 @@ void replica_report_encode(const struct replica_report *report, struct buf *out)
 		flags |= REPORT_BACKLOGGED;
 	if (report->witness)
 		flags |= REPORT_WITNESS;
+	return flags;
+}
+
+void replica_report_encode(const struct replica_report *report, struct buf *out)
+{
 	frame_begin(out, FRAME_REPORT);
 	pack_u32(out, report->start_count);
-	pack_u8(out, flags);
+	pack_u8(out, flags_of(report));
 	pack_var(out, report->applied);
 	pack_var(out, report->frontier);
 	pack_var(out, report->missing);
@@ -82,6 +88,26 @@ enum err replica_report_decode(struct slice fields,
 	report_r->import_done = unpack_var(&in, UINT64_MAX);
 	report_r->import_total = unpack_var(&in, UINT64_MAX);
 	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}
+
+static uint32_t hash_of(const struct replica_report *report)
+{
+	struct buf frame = { 0 };
+	uint64_t hash;
+
+	replica_report_encode(report, &frame);
+	hash = xxh3(buf_slice(&frame));
+	buf_fini(&frame);
+	return (uint32_t)hash;
+}
+
+static bool is_same(const struct replica_report *a,
+		    const struct replica_report *b)
+{
+	return a->start_count == b->start_count && flags_of(a) == flags_of(b) &&
+	       a->applied == b->applied && a->frontier == b->frontier &&
+	       a->missing == b->missing && a->import_done == b->import_done &&
+	       a->import_total == b->import_total;
 }
 
 /* ---- damaged bodies ---- */
@@ -264,6 +290,7 @@ static void heard_put(struct replica *replica, uint64_t id,
 	replica_lock(replica);
 	heard = heard_get(replica, id);
 	heard->report = *report;
+	heard->hash = hash_of(report);
 	heard->at_ms = replica_now(replica);
 	if (report->frontier > heard->best || report->witness ||
 	    (report->frontier == 0 && !report->parked))
@@ -284,6 +311,17 @@ void replica_report_receive(struct replica *replica, uint64_t from,
 		return;
 	heard_put(replica, from, &report);
 	replica_member_heard(replica);
+}
+
+bool replica_report_renew(struct replica *replica, struct replica_heard *heard,
+			  uint32_t hash)
+{
+	if (heard->hash != hash && !MUTANT("quiet_old_report"))
+		return false;
+	replica_lock(replica);
+	heard->at_ms = replica_now(replica);
+	replica_unlock(replica);
+	return true;
 }
 
 uint64_t replica_report_best(struct replica *replica, uint64_t id)
@@ -361,17 +399,22 @@ void replica_report_tick(struct replica *replica)
 	uint64_t now = replica_now(replica);
 	struct replica_report report;
 	uint64_t leader = other_leader(replica);
-	/* A new leader's old report may say that a full disk has room. */
-	bool due = now - reports->sent_ms >= REPLICA_REPORT_MS ||
-		   leader != reports->leader;
+	bool due;
 	bool news;
 
 	replica_witness_tick(replica);
 	report_make(replica, &report);
+	due = replica_is_quiet(replica)
+		      ? !is_same(&reports->last_sent, &report)
+		      : now - reports->sent_ms >= REPLICA_REPORT_MS;
+	/* A new leader's old report may say that a full disk has room. */
+	due |= leader != reports->leader;
 	news = !reports->sent || reports->conf_index != replica->conf.index ||
 	       is_news(&reports->own, &report, replica->conf.index);
 	if (due || news) {
 		reports->sent = true;
+		reports->last_sent = report;
+		reports->sent_hash = hash_of(&report);
 		reports->sent_ms = now;
 		reports->conf_index = replica->conf.index;
 		reports->leader = leader;

@@ -2,7 +2,8 @@
  * What each replica of a group tells its leader about itself, twice a second
  * and when it changes: how far it is, what it has not got (F4), whether it is
  * being brought up or parked. The leader decides changes of the group by it,
- * and managers and people read it.
+ * and managers and people read it. In a quiet group, the heartbeat repeats only
+ * its hash.
  */
 #ifndef RAFT_REPLICA_REPORT_H
 #define RAFT_REPLICA_REPORT_H

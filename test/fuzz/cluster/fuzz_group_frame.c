@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "raft/apply/skips.h"
+#include "raft/net/heartbeat.h"
 #include "raft/replica/frame.h"
 
 static void skip(enum frame_kind kind, struct slice in, struct slice fields)
@@ -85,6 +86,14 @@ static void note(enum frame_kind kind, struct slice in, struct slice fields)
 	buf_fini(&out);
 }
 
+static void items(struct slice fields, struct buf *out)
+{
+	struct heartbeat_item item;
+
+	while (heartbeat_next(&fields, 1, 2, &item) == ERR_NONE)
+		heartbeat_encode(&item, out);
+}
+
 /* Encoding what was encoded changes nothing any more. */
 static void list(enum frame_kind kind, struct slice fields,
 		 void (*copy)(struct slice fields, struct buf *out))
@@ -107,6 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct slice fields;
 	enum frame_kind kind;
 
+	list(FRAME_RAFT, in, items); /* a heartbeat between nodes has no head */
 	if (frame_open(in, &kind, &fields) != ERR_NONE)
 		return 0;
 	switch (kind) {

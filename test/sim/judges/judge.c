@@ -98,6 +98,7 @@ void judge_step(struct world *world)
 			judge_log(world, i, replica, &status);
 			judge_bodies(world, i, replica, &status);
 			judge_reads(world, i, replica, &status);
+			judge_quiet(world, i, replica);
 			check_state(own, &status);
 			check_commit(own, replica, &status);
 		}

@@ -34,4 +34,10 @@ void judge_tell(struct world *world);
  */
 void judge_states(struct world *world);
 
+/* Without clients and faults, each group goes quiet. */
+void judge_silence(struct world *world);
+
+/* Ends a run: the quiet directory replaces a leader that is deaf or mute. */
+void judge_failover(struct world *world, bool is_deaf);
+
 #endif

@@ -16,6 +16,8 @@ void judge_bodies(struct world *world, unsigned node, struct replica *replica,
 void judge_reads(struct world *world, unsigned node, struct replica *replica,
 		 const struct replica_status *status);
 
+void judge_quiet(struct world *world, unsigned node, struct replica *replica);
+
 /* The group begins anew. */
 void judge_log_forget(uint32_t group);
 void judge_reads_forget(uint32_t group);

@@ -39,6 +39,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/replica/test_starts.c \
 	test/unit/raft/replica/test_thrift.c \
 	test/unit/raft/replica/test_vouch.c \
+	test/unit/raft/replica/test_quiet.c \
 	test/unit/raft/replica/test_yield.c \
 	test/unit/raft/replica_cluster.c test/unit/raft/replica_cluster.h \
 	test/unit/raft/replica_cluster_impl.h \

@@ -102,14 +102,16 @@ static void octets_free(struct rc_octets *octets)
 	mem_free(octets);
 }
 
+static bool is_dropped(struct rc *rc, const struct rc_link *link)
+{
+	return link->cut || (rc->loss_per_mille > 0 &&
+			     rc_draw(rc, 0, 999) < rc->loss_per_mille);
+}
+
 static bool is_lost(struct rc *rc, const struct rc_frame *frame)
 {
-	if (rc->watch != NULL && rc->watch(rc, frame))
-		return true;
-	if (rc->links[frame->from][frame->to].cut)
-		return true;
-	return rc->loss_per_mille > 0 &&
-	       rc_draw(rc, 0, 999) < rc->loss_per_mille;
+	return (rc->watch != NULL && rc->watch(rc, frame)) ||
+	       is_dropped(rc, &rc->links[frame->from][frame->to]);
 }
 
 /* A link keeps the order: what waits holds up what comes behind it. */
@@ -147,9 +149,40 @@ static void net_send(struct replica_net *net, struct net_send *send)
 	sent_post(node, send);
 }
 
-static void deliver(struct rc *rc, unsigned to, struct rc_octets *octets)
+/* It travels as a frame of group 0, which does not exist here. */
+static void heartbeat_out(void *arg, uint32_t to, struct slice items)
 {
-	struct rc_node *node = &rc->nodes[to];
+	struct rc_node *node = arg;
+	struct rc *rc = node->rc;
+	struct rc_link *link = &rc->links[node->index][to - 1];
+	struct rc_octets *octets;
+
+	rc->heartbeats++;
+	if (is_dropped(rc, link))
+		return;
+	octets = mem_zalloc(1, sizeof(*octets));
+	octets->from = node_id(node->index);
+	buf_add_slice(&octets->octets, items);
+	link_put(rc, link, octets);
+}
+
+static void heartbeat_in(struct rc_node *node, const struct rc_octets *octets)
+{
+	struct slice items = buf_slice(&octets->octets);
+	struct heartbeat_item item;
+
+	while (node->up &&
+	       heartbeat_next(&items, (uint32_t)octets->from,
+			      node_id(node->index), &item) == ERR_NONE) {
+		struct replica *replica = node->members[item.group - 1].replica;
+
+		if (replica != NULL && item.to == replica->options.raft_id)
+			replica_quiet_receive(replica, &item);
+	}
+}
+
+static void frame_in(struct rc_node *node, const struct rc_octets *octets)
+{
 	struct rc_member *member = &node->members[octets->group - 1];
 
 	if (node->up && member->replica != NULL &&
@@ -159,6 +192,14 @@ static void deliver(struct rc *rc, unsigned to, struct rc_octets *octets)
 	else if (node->up && member->remote != NULL)
 		remote_receive(member->remote, octets->from,
 			       buf_slice(&octets->octets));
+}
+
+static void deliver(struct rc *rc, unsigned to, struct rc_octets *octets)
+{
+	if (octets->group == 0)
+		heartbeat_in(&rc->nodes[to], octets);
+	else
+		frame_in(&rc->nodes[to], octets);
 	octets_free(octets);
 }
 
@@ -393,6 +434,10 @@ void rc_node_start(struct rc_node *node)
 	node->up = true;
 	replica_turns_init(&node->turns);
 	replica_pace_init(&node->pace, &node->timers);
+	heartbeats_init(&node->heartbeats, &node->queue.executor, heartbeat_out,
+			node);
+	if (rc->extras.quiet)
+		node->pace.heartbeats = &node->heartbeats;
 	thrift_init(&node->thrift, &node->net, &node->timers);
 	wal_begin(node);
 	for (unsigned i = 0; i < rc->options.groups; i++) {
@@ -428,6 +473,7 @@ static void node_end(struct rc_node *node)
 		member->leads = false;
 	}
 	thrift_fini(&node->thrift);
+	heartbeats_fini(&node->heartbeats);
 	if (node->wal != NULL)
 		wal_close(&node->wal);
 	for (;;) {

@@ -24,6 +24,7 @@
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
+#include "raft/net/heartbeat.h"
 #include "raft/net/net.h"
 #include "raft/replica/pace.h"
 #include "raft/net/read_peers.h"
@@ -65,6 +66,7 @@ struct rc_extras {
 	void *owner; /* the user's */
 
 	bool thrifty; /* replicas send through `thrift` */
+	bool quiet;   /* idle groups go quiet */
 };
 
 /* A node's part in one group. */
@@ -101,6 +103,7 @@ struct rc_node {
 	struct timers timers;
 	struct replica_turns turns;
 	struct replica_pace pace;
+	struct heartbeats heartbeats;
 	struct read_peers read_peers;
 	struct replica_net net;
 	struct thrift thrift;
@@ -144,6 +147,8 @@ struct rc {
 	/* What leaves; true: it is lost. May be NULL. */
 	bool (*watch)(struct rc *rc, const struct rc_frame *frame);
 	unsigned watched; /* the watcher's */
+
+	unsigned heartbeats; /* between nodes; the watcher does not see them */
 };
 
 /* All nodes started; nobody leads yet. */

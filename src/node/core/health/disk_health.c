@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "io/read_guard.h"
 #include "node/core/health/disk_probe.h"
@@ -16,6 +17,7 @@
 #include "node/core/health/file_watch.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "raft/replica/replica_quiet.h"
 #include "store/bodies/index_rebuild.h"
 
 #define REPORT_MS 500
@@ -203,6 +205,19 @@ static size_t peer_latencies(struct disk_health *health,
 
 /* ---- this node ---- */
 
+/* No group is written to, and the disk has given no cause for doubt. */
+static bool is_idle(const struct disk_health *health)
+{
+	for (unsigned i = 0; i < health->node->group_count; i++) {
+		const struct replica *replica =
+			atomic_load(&node_group(health->node, i)->replica);
+
+		if (replica && !replica_is_quiet(replica))
+			return false;
+	}
+	return !health->score.sick && health->latency_ms < DISK_SLOW_MS / 2;
+}
+
 static void measure(struct disk_health *health)
 {
 	uint64_t reading = io_read_guard_wait_ms(health->node->read_guard);
@@ -213,7 +228,7 @@ static void measure(struct disk_health *health)
 	health->stalled_steps =
 		ms >= DISK_STALL_MS ? health->stalled_steps + 1 : 0;
 	if (health->peer_count > 0)
-		disk_probe_poll(health->probe);
+		disk_probe_poll(health->probe, is_idle(health));
 }
 
 /* A disk that fails is judged like one that does not respond. */
@@ -323,13 +338,13 @@ static void report(struct disk_health *health)
 		health->own.latency_ms = health->latency_ms;
 		health->peak_at_ms = now;
 	}
-	if (now - health->reported_at_ms < REPORT_MS)
+	if (now / REPORT_MS == health->reported_at_ms / REPORT_MS)
 		return;
 	health->reported_at_ms = now;
 	body_store_get_stats(health->node->bodies, &stats);
 	health->own.full = stats.full || stats.parked;
 	disk_report_encode(&health->own, &out);
-	node_peers_tell(health->node, 0, TOLD_DISK, buf_slice(&out));
+	node_peers_tell_later(health->node, 0, TOLD_DISK, buf_slice(&out));
 	buf_fini(&out);
 }
 
@@ -344,7 +359,7 @@ static void step(struct timer *timer)
 	report(health);
 	update_avoided(health);
 	file_watch_poll(health->files);
-	timer_set(io_loop_timers(health->node->main), timer, DISK_STEP_MS);
+	timer_repeat(io_loop_timers(health->node->main), timer, DISK_STEP_MS);
 }
 
 /* ---- for status ---- */

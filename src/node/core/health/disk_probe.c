@@ -15,6 +15,7 @@
 #include "node/settings/settings.h"
 
 #define ROUND_MS 1000   /* between rounds, while the disk is fast */
+#define IDLE_MS 5000    /* the same on an idle node */
 #define RETRY_MS 5000   /* while errors last, as each one is logged */
 #define FAILING_AFTER 2 /* errors in a row */
 
@@ -38,7 +39,7 @@ struct disk_probe {
 	struct io_thread *thread;
 	struct task task;
 	bool busy;
-	uint64_t due_at_ms;
+	uint64_t round_ms; /* when the last round began; 0: one is due */
 
 	_Atomic uint64_t began_ms; /* of the current folder; 0: none */
 	_Atomic uint64_t latency_ms;
@@ -108,7 +109,7 @@ static void round_ended(struct task *task)
 
 	probe->busy = false;
 	if (atomic_load(&probe->latency_ms) >= DISK_SLOW_MS)
-		probe->due_at_ms = 0;
+		probe->round_ms = 0;
 }
 
 static void round_run(struct task *task)
@@ -129,14 +130,25 @@ static void round_run(struct task *task)
 	task_post(probe->home, task, round_ended);
 }
 
-void disk_probe_poll(struct disk_probe *probe)
+static bool has_errors(const struct disk_probe *probe)
+{
+	for (size_t n = 0; n < FOLDERS; n++)
+		if (atomic_load(&probe->files[n].errors) > 0)
+			return true;
+	return false;
+}
+
+void disk_probe_poll(struct disk_probe *probe, bool is_idle)
 {
 	uint64_t now_ms = clock_mono_ms(io_clock());
+	uint64_t gap_ms = is_idle && !has_errors(probe) ? IDLE_MS : ROUND_MS;
 
-	if (probe->busy || now_ms < probe->due_at_ms)
+	if (probe->busy ||
+	    (probe->round_ms != 0 &&
+	     now_ms + DISK_STEP_MS / 2 < probe->round_ms + gap_ms))
 		return;
 	probe->busy = true;
-	probe->due_at_ms = now_ms + ROUND_MS;
+	probe->round_ms = now_ms;
 	task_post(io_thread_executor(probe->thread), &probe->task, round_run);
 }
 

@@ -21,8 +21,8 @@ struct disk_probe *disk_probe_new(const struct settings *settings,
 				  struct executor *home);
 void disk_probe_free(struct disk_probe **probep);
 
-/* Starts a round if one is due. */
-void disk_probe_poll(struct disk_probe *probe);
+/* Starts a round if one is due. An idle node has fewer. */
+void disk_probe_poll(struct disk_probe *probe, bool is_idle);
 bool disk_probe_is_busy(const struct disk_probe *probe);
 
 /* The slowest folder of the last round, or the current one if it is slower. */

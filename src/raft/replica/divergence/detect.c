@@ -226,6 +226,21 @@ bool divergence_admits(struct replica *replica,
 	return false;
 }
 
+bool divergence_trusts(struct replica *replica, uint64_t id, uint64_t term)
+{
+	const struct divergence_check *check = &replica->check;
+	const struct divergence_leader leader = { .id = id, .term = term };
+
+	return is_same(&check->admitted, &leader) &&
+	       check->question.term == 0 &&
+	       !has_passed(replica, check->admitted.heard_ms, LEADER_SILENT);
+}
+
+void divergence_heard(struct replica *replica, uint64_t at_ms)
+{
+	replica->check.admitted.heard_ms = at_ms;
+}
+
 static void receive_raft(struct replica *replica, uint64_t from,
 			 struct slice fields)
 {

@@ -146,6 +146,12 @@ void divergence_receive(struct replica *replica, uint64_t from,
 bool divergence_admits(struct replica *replica,
 		       const struct raft_message *message);
 
+/* This leader's next message would be admitted without a question. */
+bool divergence_trusts(struct replica *replica, uint64_t id, uint64_t term);
+
+/* The admitted leader of a quiet group was still there at that time. */
+void divergence_heard(struct replica *replica, uint64_t at_ms);
+
 /* Sends FRAME_HISTORY_ASK or FRAME_HISTORY_REPLY. */
 void divergence_send(struct replica *replica, uint64_t to, enum frame_kind kind,
 		     const struct frame_history *fields);

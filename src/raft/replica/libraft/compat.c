@@ -202,6 +202,33 @@ void compat_election_extend(struct raft *raft)
 	raft->election_timer_start = raft->io->time(raft->io);
 }
 
+void compat_election_shorten(struct raft *raft, unsigned spent_ms)
+{
+	raft_time now = raft->io->time(raft->io);
+
+	raft->election_timer_start = now > spent_ms ? now - spent_ms : 0;
+}
+
+void compat_election_defer(struct raft *raft, unsigned ms)
+{
+	uint64_t least = raft->election_timeout;
+	raft_time now = raft->io->time(raft->io);
+	uint64_t drawn;
+
+	if (raft_state(raft) != RAFT_FOLLOWER)
+		return;
+	drawn = raft->follower_state.randomized_election_timeout;
+	if (drawn < 2 * least)
+		raft->election_timer_start += ms * (2 * least - drawn) / least;
+	if (raft->election_timer_start > now)
+		raft->election_timer_start = now;
+}
+
+bool compat_is_transferring(const struct raft *raft)
+{
+	return raft->transfer != NULL;
+}
+
 /* Ticks in which a follower that lives has answered, whatever was sent. */
 #define CONTACT_TICKS 2
 

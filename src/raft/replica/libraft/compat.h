@@ -127,6 +127,17 @@ void compat_election_due(struct raft *raft);
 /* A candidate or leader gets a whole election timeout to reach a majority. */
 void compat_election_extend(struct raft *raft);
 
+/* The same, less `spent_ms`. */
+void compat_election_shorten(struct raft *raft, unsigned spent_ms);
+
+/*
+ * A follower's earliest timeout comes `ms` later and its latest one stays. The
+ * time that it has drawn moves in proportion.
+ */
+void compat_election_defer(struct raft *raft, unsigned ms);
+
+bool compat_is_transferring(const struct raft *raft);
+
 /*
  * Around each tick of raft, with the time between two. A leader of 0.22 asks
  * every time who has answered since the last tick; to others entries go with

@@ -192,6 +192,8 @@ static void io_tick(void *arg)
 	struct raft *raft = io->options.raft;
 	uint64_t before = compat_tick_before(raft);
 
+	for (unsigned i = 0; i < io->peer_count; i++)
+		io->peers[i].replied = false;
 	io->tick_cb(&io->raft_io);
 	compat_tick_after(raft, before, io->options.pace->heartbeat_ms);
 }
@@ -206,7 +208,10 @@ static uint64_t io_now(void *arg)
 static void beat_tick(struct replica_beat *beat)
 {
 	struct replica_io *io = container_of(beat, struct replica_io, beat);
+	const struct replica_io_hooks *hooks = &io->options.hooks;
 
+	if (hooks->pauses != NULL && hooks->pauses(hooks->arg))
+		return;
 	/*
 	 * A candidate's requests leave only when its own vote is durable. If
 	 * that time counted, a node with a slow disk could never be elected.
@@ -215,6 +220,23 @@ static void beat_tick(struct replica_beat *beat)
 	    raft_state(io->rules.raft) == RAFT_CANDIDATE)
 		compat_election_extend(io->rules.raft);
 	rules_tick(&io->rules);
+}
+
+void replica_io_pause(struct replica_io *io)
+{
+	replica_pace_pause(io->options.pace, &io->beat);
+}
+
+/* Followers that wake together must not tick together, or they split votes. */
+void replica_io_resume(struct replica_io *io, uint64_t due_ms)
+{
+	struct replica_pace *pace = io->options.pace;
+	uint64_t now = io_now(io);
+
+	io->rules.last_tick_ms = due_ms < now ? due_ms : now; /* R7 */
+	replica_pace_resume(pace, &io->beat,
+			    (unsigned)random_range(io->options.random, 1,
+						   pace->heartbeat_ms));
 }
 
 static void beat_paced(struct replica_beat *beat)

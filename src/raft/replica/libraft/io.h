@@ -53,6 +53,9 @@ struct replica_io_hooks {
 
 	/* False: the message is dropped, as if lost. NULL admits all. */
 	bool (*admits)(void *arg, const struct raft_message *message);
+
+	/* Before a tick. True: it has called replica_io_pause. May be NULL. */
+	bool (*pauses)(void *arg);
 };
 
 struct replica_io_options {
@@ -80,6 +83,7 @@ struct replica_io_peer {
 	uint64_t term;
 	uint64_t acked; /* its log is ours up to here */
 	uint64_t told;  /* the commit index that it can know */
+	bool replied;   /* since raft's last tick */
 
 	uint64_t hurry_until_ms; /* it is told of commits at once */
 	uint64_t needs_until_ms; /* and is sent entries at once */
@@ -160,6 +164,16 @@ void replica_io_receive(struct replica_io *io, uint64_t from,
  * term; 0: none, or we do not lead. Ourselves: the last that is stored.
  */
 uint64_t replica_io_matched(const struct replica_io *io, uint64_t id);
+
+/*
+ * It has acknowledged something since raft's last tick. If a majority has,
+ * ticks may be paused: the next one finds a quorum, however late it comes.
+ */
+bool replica_io_has_replied(const struct replica_io *io, uint64_t id);
+
+/* Raft gets no ticks until _resume. After `due_ms`, the loop counts as late. */
+void replica_io_pause(struct replica_io *io);
+void replica_io_resume(struct replica_io *io, uint64_t due_ms);
 
 /*
  * This peer has sent a command or asked how far to read: somebody there waits

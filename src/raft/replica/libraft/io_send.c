@@ -402,6 +402,7 @@ static void note_acked(struct replica_io *io, uint64_t from,
 		peer->acked = min_of(peer->acked, result->last_log_index);
 		return;
 	}
+	peer->replied = true;
 	replica_io_note_speed(io, peer, result->last_log_index);
 	if (result->last_log_index > peer->acked)
 		peer->acked = result->last_log_index;
@@ -472,6 +473,14 @@ uint64_t replica_io_matched(const struct replica_io *io, uint64_t id)
 		if (io->peers[i].id == id && io->peers[i].term == view.term)
 			return min_of(io->peers[i].acked, view.last_index);
 	return 0;
+}
+
+bool replica_io_has_replied(const struct replica_io *io, uint64_t id)
+{
+	for (unsigned i = 0; i < io->peer_count; i++)
+		if (io->peers[i].id == id)
+			return io->peers[i].replied;
+	return false;
 }
 
 /* Else a marker would take an older configuration along (compat.h). */

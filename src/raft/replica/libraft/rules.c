@@ -533,6 +533,14 @@ bool rules_leader_gone(struct rules *rules, bool stand)
 	return true;
 }
 
+void rules_call_roll(struct rules *rules, unsigned spent_ms)
+{
+	compat_election_due(rules->raft);
+	rules_tick(rules);
+	if (view(rules).state == RAFT_LEADER)
+		compat_election_shorten(rules->raft, spent_ms);
+}
+
 void rules_enter_install(struct rules *rules)
 {
 	rules->context = RULES_IN_INSTALL;

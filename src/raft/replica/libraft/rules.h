@@ -123,6 +123,13 @@ void rules_tick(struct rules *rules);
  */
 must_use bool rules_leader_gone(struct rules *rules, bool stand);
 
+/*
+ * A leader whose ticks were paused has missed a majority. It sends heartbeats
+ * now, and steps down unless a majority replies within an election timeout less
+ * `spent_ms`. Replies from before the pause do not count for that.
+ */
+void rules_call_roll(struct rules *rules, unsigned spent_ms);
+
 /* Before and after any other call into raft (raft_start, a completion ..). */
 void rules_enter_install(struct rules *rules);
 void rules_after(struct rules *rules);

@@ -23,10 +23,12 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
+#include "raft/net/heartbeat.h"
 #include "raft/replica/requests/forward.h"
 #include "raft/replica/frame.h"
 
-/* How often deadlines are looked at. */
+/* How often deadlines are looked at; while nothing waits, HEARTBEAT_MS. */
 #define REMOTE_TICK_MS 50
 
 /* Who says nothing for so long is not asked any more. */
@@ -43,6 +45,7 @@ struct remote {
 	struct timer tick;
 	struct task kick_task;
 	bool kick_posted;
+	bool ticks_slowly;
 
 	uint64_t replicas[REMOTE_REPLICAS_MAX];
 	size_t replica_count;
@@ -81,6 +84,14 @@ static bool carries(const struct remote *remote)
 static bool has_next(const struct remote *remote)
 {
 	return carries(remote) && proposer_has_next(&remote->proposer);
+}
+
+/* All groups tick at the same instants, so they share one wake-up. */
+static void set_tick(struct remote *remote, bool slowly)
+{
+	remote->ticks_slowly = slowly;
+	timer_align(remote->options.timers, &remote->tick,
+		    slowly ? HEARTBEAT_MS : REMOTE_TICK_MS);
 }
 
 /* ---- does the target lead? ---- */
@@ -151,6 +162,8 @@ static void kick_run(struct task *task)
 	remote->kick_posted = false;
 	if (remote->target == 0 || remote->stopping)
 		return;
+	if (remote->ticks_slowly)
+		set_tick(remote, false);
 	if (proposer_is_quiet(&remote->proposer) &&
 	    !reader_waits(&remote->reader) && remote->lost_ms == 0)
 		remote->moved_ms = now_ms(remote); /* the first that it gets */
@@ -383,9 +396,7 @@ static void tick_fire(struct timer *timer)
 {
 	struct remote *remote = container_of(timer, struct remote, tick);
 
-	/* All groups tick at the same instants, so they share one wake-up. */
-	timer_set(remote->options.timers, timer,
-		  REMOTE_TICK_MS - now_ms(remote) % REMOTE_TICK_MS);
+	set_tick(remote, !waits(remote));
 	remote->was_hinted = false;
 	give_up(remote);
 	if (carries(remote))

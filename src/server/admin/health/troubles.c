@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "io/crash/oom.h"
 #include "io/sandbox/sandbox.h"
 #include "node/core/log_end.h"
@@ -116,7 +117,8 @@ static void report(struct troubles *troubles, const struct trouble_list *list)
 	if (!node_has(troubles->node, FEATURE_TROUBLES))
 		return;
 	MUST(trouble_list_encode(list, &out) == ERR_NONE);
-	node_peers_tell(troubles->node, 0, TOLD_TROUBLES, buf_slice(&out));
+	node_peers_tell_later(troubles->node, 0, TOLD_TROUBLES,
+			      buf_slice(&out));
 	buf_fini(&out);
 }
 
@@ -170,8 +172,8 @@ static void fired(struct timer *timer)
 	run_checks(troubles, &list);
 	log_changes(troubles);
 	report(troubles, &list);
-	timer_set(io_loop_timers(troubles->node->main), timer,
-		  TUNED(troubles_ms, TROUBLES_MS));
+	timer_repeat(io_loop_timers(troubles->node->main), timer,
+		     TUNED(troubles_ms, TROUBLES_MS));
 }
 
 void troubles_cannot_listen(struct troubles *troubles, const char *why)

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_rules.h"
@@ -264,7 +265,7 @@ static struct flow_next send_report(struct flow *flow)
 			placement->rows / MEASURED_ROWS_PER_MS;
 	keep(placement, flow->node->identity.node, &report);
 	placement_report_encode(&report, &out);
-	node_peers_tell(flow->node, 0, TOLD_PLACEMENT, buf_slice(&out));
+	node_peers_tell_later(flow->node, 0, TOLD_PLACEMENT, buf_slice(&out));
 	buf_fini(&out);
 	return flow_end(flow, ERR_NONE);
 }
@@ -283,8 +284,8 @@ static void schedule(struct flow *flow)
 	struct placement *placement = flow->owner;
 
 	if (!placement->stopped)
-		timer_set(io_loop_timers(flow->loop), &placement->timer,
-			  PLACEMENT_REPORT_MS);
+		timer_repeat(io_loop_timers(flow->loop), &placement->timer,
+			     PLACEMENT_REPORT_MS);
 }
 
 static void begin_round(struct timer *timer)

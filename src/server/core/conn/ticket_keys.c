@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "server/core/conn/server.h"
@@ -28,9 +29,10 @@ static void send_keys(struct timer *timer)
 	io_tls_export_tickets(node->server->tls, &keys);
 	if (keys.len > 0 && node->server->listening &&
 	    node_has(node, FEATURE_TICKET_KEYS))
-		node_peers_tell(node, 0, TOLD_TICKET_KEYS, buf_slice(&keys));
+		node_peers_tell_later(node, 0, TOLD_TICKET_KEYS,
+				      buf_slice(&keys));
 	secret_fini(&keys);
-	timer_set(io_loop_timers(node->main), timer, SEND_MS);
+	timer_repeat(io_loop_timers(node->main), timer, SEND_MS);
 }
 
 void ticket_keys_take(struct node *node, uint32_t from, struct slice payload)

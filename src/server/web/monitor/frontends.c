@@ -6,6 +6,7 @@
 #include "server/web/monitor/frontends.h"
 
 #include "base/mem.h"
+#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "io/net/network.h"
 #include "node/core/node.h"
@@ -56,7 +57,7 @@ static void report(struct frontends *frontends)
 		buf_printf(&all, "%s%s", i > 0 ? " " : "", text);
 	}
 	frontends->reported = ready;
-	node_peers_tell(node, 0, TOLD_FRONTEND, buf_slice(&all));
+	node_peers_tell_later(node, 0, TOLD_FRONTEND, buf_slice(&all));
 	buf_fini(&all);
 }
 
@@ -66,7 +67,7 @@ static void on_timer(struct timer *timer)
 		container_of(timer, struct frontends, timer);
 
 	report(frontends);
-	timer_set(io_loop_timers(frontends->node->main), timer, REPORT_MS);
+	timer_repeat(io_loop_timers(frontends->node->main), timer, REPORT_MS);
 }
 
 /* The node's entry, or else the one that expires first. */
