@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import functools
+import glob
 import json
 import os
 import socket
@@ -31,6 +32,7 @@ START_S = 30
 OFFERED, LOG_S = 20000, 4  # commands a second; seconds
 CALM_GROUPS, SYNC_MS, WATCH_S = 100, 10, 5
 IDLE_S = 5
+REST_S = 10  # until the work of a new cluster has ended
 
 
 class Place:
@@ -204,6 +206,40 @@ def idle(place):
         place.row(name + "memory", "MiB", [after["pss_kib"] / 1024 / 3])
         place.row(name + "frames received", "1/s",
                   [sum(frames) / len(frames)])
+
+
+def thread_totals(pids: list[int]) -> tuple[float, int]:
+    """CPU seconds and wake-ups. Clock ticks are too coarse for an idle node."""
+    nanoseconds = sleeps = 0
+    for pid in pids:
+        for thread in glob.glob("/proc/%d/task/*" % pid):
+            with open(thread + "/schedstat", encoding="ascii") as file:
+                nanoseconds += int(file.read().split()[0])
+            with open(thread + "/status", encoding="utf-8") as file:
+                sleeps += sum(int(line.split()[1]) for line in file
+                              if line.startswith("voluntary_ctxt_switches"))
+    return nanoseconds / 1e9, sleeps
+
+
+def resting(place: Place) -> None:
+    """whole clusters without clients, all nodes together"""
+    for count in (3, 9):
+        with new_cluster(count) as nodes:
+            add_user(nodes, "user1")
+            nodes.settle()
+            time.sleep(REST_S)
+            pids = [node.process.pid for node in nodes.nodes]
+            totals = [thread_totals(pids)]
+            for _ in range(place.rounds):
+                time.sleep(IDLE_S)
+                totals.append(thread_totals(pids))
+        rounds = list(zip(totals, totals[1:]))
+        name = "idle cluster of %d nodes: " % count
+        place.row(name + "CPU", "% of a core",
+                  [100 * (b[0] - a[0]) / IDLE_S for a, b in rounds],
+                  part="idle")
+        place.row(name + "wake-ups", "1/s",
+                  [(b[1] - a[1]) / IDLE_S for a, b in rounds], part="idle")
 
 
 # ---- mail ----
@@ -406,4 +442,4 @@ def imports(place):
 
 
 ALL = {function.__name__: function for function in (
-    log, writes, reads, followers, kills, calm, idle, imports)}
+    log, writes, reads, followers, kills, calm, idle, resting, imports)}

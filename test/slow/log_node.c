@@ -22,6 +22,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/feature/feature.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/pack.h"
@@ -33,6 +34,7 @@
 #include "io/thread.h"
 #include "raft/replica/pace.h"
 #include "raft/replica/replica.h"
+#include "raft/replica/replica_quiet.h"
 #include "raft/replica/turns.h"
 #include "raft/wal/wal.h"
 #include "node/mesh/peers.h"
@@ -78,6 +80,7 @@ static struct {
 	struct io_pool *pool;
 	struct replica_turns turns;
 	struct replica_pace pace;
+	struct heartbeats heartbeats;
 	struct wal *wal;
 	struct peers *peers;
 	struct io_listener *listener;
@@ -256,6 +259,28 @@ static void hook_receive(void *arg, uint32_t group, uint64_t from, uint64_t to,
 		replica_receive(node.groups[group - 1].replica, from, frame);
 }
 
+static uint32_t hook_level(void *arg unused_arg)
+{
+	return feature_level(FEATURE_QUIET_GROUPS);
+}
+
+static void send_heartbeat(void *arg unused_arg, uint32_t to,
+			   struct slice items)
+{
+	peers_tell(node.peers, to, items);
+}
+
+static void hook_told(void *arg unused_arg, uint32_t from, struct slice items)
+{
+	struct heartbeat_item item;
+
+	node.frames++;
+	while (heartbeat_next(&items, from, node.number, &item) == ERR_NONE)
+		if (item.group >= 1 && item.group <= node.group_count)
+			replica_quiet_receive(
+				node.groups[item.group - 1].replica, &item);
+}
+
 static void tell_frames(struct timer *timer)
 {
 	printf("frames %llu\n", (unsigned long long)node.frames);
@@ -343,7 +368,7 @@ static void open_links(void)
 		.software = "Murder log_node",
 		.log = node.log,
 		.random = random_secure(),
-		.hooks = { .receive = hook_receive },
+		.hooks = { .receive = hook_receive, .told = hook_told },
 	};
 
 	must_work(peers_new(&options, &why, &node.peers), &why);
@@ -396,7 +421,12 @@ static void set_options(struct group *group, struct replica_options *options)
 		.fsm = &group->fsm,
 		.turns = &node.turns,
 		.pace = &node.pace,
-		.hooks = { .arg = group, .raise = hook_raise, .led = hook_led },
+		.hooks = {
+			.arg = group,
+			.raise = hook_raise,
+			.led = hook_led,
+			.level = hook_level,
+		},
 	};
 }
 
@@ -441,6 +471,9 @@ static void run(void)
 	node.pool = io_pool_new("worker", 2);
 	replica_turns_init(&node.turns);
 	replica_pace_init(&node.pace, io_loop_timers(node.log));
+	heartbeats_init(&node.heartbeats, io_loop_executor(node.log),
+			send_heartbeat, NULL);
+	node.pace.heartbeats = &node.heartbeats;
 	open_links();
 	open_log();
 	for (unsigned i = 0; i < node.group_count; i++)
