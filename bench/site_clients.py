@@ -130,6 +130,12 @@ class Imap(Connection):
         return [int(uid) for uid in field(r"\* (?:SEARCH|SORT)(.*)",
                                           self.do(command)).split()]
 
+    def first_page(self, inbox: Messages) -> None:
+        self.do("SELECT INBOX")
+        uids = self.uids("UID SORT (REVERSE DATE) UTF-8 ALL")
+        expect("SORT", uids, sorted(inbox, reverse=True))
+        self.summaries(uids[:PAGE], inbox)
+
     def append(self, folder: str, uid: int, data: bytes) -> None:
         answer = self.do("APPEND %s (\\Seen) {%d+}\r\n" % (folder, len(data)),
                          data)
@@ -137,9 +143,13 @@ class Imap(Connection):
 
 
 class User:
-    """One user on one side: a phone, and a session that stays open."""
+    """One user on one side: a phone, webmail, and two sessions that stay open.
+
+    One of those waits in IDLE.
+    """
 
     session: Imap
+    idler: Imap
 
     def __init__(self, name: str, ports: dict[str, int],
                  idle_lmtp: list[Lmtp]) -> None:
@@ -148,6 +158,7 @@ class User:
         self.idle_lmtp = idle_lmtp
         self.has_news = False
         self.phone_flags: Flags = {}
+        self.is_owed_exists = False  # the session in IDLE
         self.phone_state = ""  # the argument of QRESYNC
 
     def fill(self, messages: list[bytes]) -> None:
@@ -160,7 +171,26 @@ class User:
 
     def connect(self, inbox: Messages) -> None:
         self.session = Imap(self.ports["imaps"], self.name)
-        self.listing(inbox)
+        self.session.first_page(inbox)
+        self.has_news = self.is_owed_exists = False
+        self.idler = Imap(self.ports["imaps"], self.name)
+        self.idler.do("SELECT INBOX")
+        self.idler.sock.sendall(b"a IDLE\r\n")
+        expect("IDLE", self.idler.line()[0], "+")
+
+    def check_idler(self) -> None:
+        """It must hear of new mail without asking."""
+        while self.is_owed_exists:
+            self.is_owed_exists = not self.idler.line().endswith(" EXISTS\r\n")
+
+    def disconnect(self) -> None:
+        self.session.close()
+        self.idler.close()
+
+    def click(self) -> contextlib.closing[Imap]:
+        """Webmail runs beside the server, and logs in for each request."""
+        return contextlib.closing(Imap(self.ports["imap"], self.name,
+                                       tls=False))
 
     def current(self) -> Imap:
         """The session, after it has learnt of new mail."""
@@ -176,7 +206,7 @@ class User:
             lmtp = Lmtp(self.ports["lmtp"])
         lmtp.deliver(self.name, data)
         self.idle_lmtp.append(lmtp)
-        self.has_news = True
+        self.has_news = self.is_owed_exists = True
 
     def resync(self, phone: Imap) -> None:
         if self.phone_state:
@@ -212,11 +242,15 @@ class User:
             phone.do("LOGOUT")
 
     def listing(self, inbox: Messages) -> None:
-        self.session.do("SELECT INBOX")
-        self.has_news = False
-        uids = self.session.uids("UID SORT (REVERSE DATE) UTF-8 ALL")
-        expect("SORT", uids, sorted(inbox, reverse=True))
-        self.session.summaries(uids[:PAGE], inbox)
+        with self.click() as client:
+            client.first_page(inbox)
+            client.do("LOGOUT")
+
+    def show(self, uid: int, message: Message) -> None:
+        with self.click() as client:
+            client.do("SELECT INBOX")
+            client.read(uid, message)
+            client.do("LOGOUT")
 
     def read(self, uid: int, message: Message) -> None:
         self.current().read(uid, message)
@@ -241,10 +275,12 @@ class User:
         expect("flags", flags_of(field(r"(.*UID %d\b.*)" % uid, answer)), flags)
 
     def move(self, uid: int) -> None:
+        self.is_owed_exists = False  # it may be the new message
         answer = self.current().do("UID MOVE %d Trash" % uid)
         expect("COPYUID", int(field(r"COPYUID \d+ (\d+)", answer)), uid)
 
     def expunge(self, uid: int) -> None:
+        self.is_owed_exists = False
         self.current().do("UID STORE %d +FLAGS.SILENT (\\Deleted)" % uid)
         answer = self.session.do("UID EXPUNGE %d" % uid)
         expect("expunged", len(re.findall(r"\* \d+ EXPUNGE", answer)), 1)

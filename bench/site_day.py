@@ -16,8 +16,8 @@ from site_clients import FOLDERS, Flags, Messages, User
 
 ONLINE, OFFLINE = 300, 9700  # users
 # Percent of the operations. bench/README.md describes them.
-MIX = {"deliver": 15, "phone": 15, "list": 15, "read": 22, "flag": 16,
-       "move": 5, "expunge": 5, "send": 3, "search-subject": 3.5,
+MIX = {"deliver": 15, "phone": 15, "list": 15, "show": 7, "read": 15,
+       "flag": 16, "move": 5, "expunge": 5, "send": 3, "search-subject": 3.5,
        "search-body": 0.5}
 WRITING = ("deliver", "flag", "move", "expunge", "send")
 INBOX_MEDIAN, INBOX_MIN = 33, 10  # log-normal, with a sigma of 1
@@ -107,6 +107,8 @@ class Day:
                     {name: len(folder) for name, folder in folders.items()})
             case "list":
                 return account.does(kind, User.listing, dict(inbox))
+            case "show":
+                return account.does(kind, User.show, uid, inbox[uid])
             case "read":
                 return account.does(kind, User.read, uid, inbox[uid])
             case "flag":

@@ -88,6 +88,7 @@ class Phases:
             latencies = site_load.paced(side, plan, self.args.rate)
             if job:
                 job.result()
+            side.check_idlers()
             cost = meter(side).plus(before, -1)
         for percent in (50, 99):
             self.results.add("p%d/%s" % (percent, name), side.name,

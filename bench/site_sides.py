@@ -17,8 +17,8 @@ from site_clients import Lmtp, User
 from site_day import Day, Operation
 
 TITLES = {"murder1": "Murder, 1 node", "murder3": "Murder, 3 nodes",
-          "dovecot": "Dovecot", "dovecot-zstd": "Dovecot, zstd",
-          "cyrus": "Cyrus"}
+          "dovecot": "Dovecot", "dovecot-default": "Dovecot, default sync",
+          "dovecot-zstd": "Dovecot, zstd", "cyrus": "Cyrus"}
 SERVICES = ("imap", "imaps", "lmtp")
 
 
@@ -46,6 +46,10 @@ class Side(abc.ABC):
                                                     operation.user))
             raise
 
+    def check_idlers(self) -> None:
+        for account in self.day.online:
+            self.run(account.does("idle", User.check_idler))
+
     def close_lmtp(self) -> None:
         for idle in self.idle_lmtp:
             while idle:
@@ -55,7 +59,7 @@ class Side(abc.ABC):
         self.close_lmtp()
         if self.connected:
             for account in self.day.online:
-                self.users[account.name].session.close()
+                self.users[account.name].disconnect()
         self.connected = False
 
     @abc.abstractmethod
@@ -165,8 +169,8 @@ def start(stack: contextlib.ExitStack, name: str, day: Day,
         stack.callback(server.stop)
         side = Cyrus(name, cost_sites.Peer(server), day)
     else:
-        zstd = peers.config(name) if name == "dovecot-zstd" else ""
+        variant = peers.config(name) if name != "dovecot" else ""
         side = Dovecot(name, stack.enter_context(cost_sites.dovecot(
-            peers.config("dovecot-site") + zstd + dovecot_settings)), day)
+            peers.config("dovecot-site") + variant + dovecot_settings)), day)
     stack.callback(side.disconnect)
     return side
