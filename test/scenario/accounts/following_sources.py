@@ -206,16 +206,20 @@ def the_identity_query_tells_an_inactive_twin_from_a_rename():
 
 @test
 def without_it_an_inactive_user_may_be_a_twin():
-    with site("other") as (node, panel):
-        first = salted("secret")
-        assert send(node, panel.add("ann", 1, stored=first), "ann") == 250
-        panel.set(panel.add("bob", 1, stored=first), "active = 0")
-        for _ in range(2):
-            reconcile(node)
-        panel.delete("ann")
-        panel.set("bob", "active = 1")
-        assert login(node, "bob", "secret") == LATER
-        assert reconcile(node)["renamed"] == 0
+    for earlier_passes, is_active in (0, 1), (2, 1), (2, 0):
+        with site("other") as (node, panel):
+            first = salted("secret")
+            assert send(node, panel.add("ann", 1, stored=first), "ann") == 250
+            for _ in range(earlier_passes):
+                reconcile(node)
+            panel.set("ann", f"active = {is_active}")
+            panel.set(panel.add("bob", 1, stored=first), "active = 0")
+            for _ in range(2):
+                reconcile(node)
+            panel.delete("ann")
+            panel.set("bob", "active = 1")
+            assert login(node, "bob", "secret") == LATER
+            assert reconcile(node)["renamed"] == 0
 
 
 @test

@@ -242,6 +242,8 @@ static struct flow_next store(struct flow *flow)
 		plan_found(check, &plan);
 	else if (plan.state != STANDING_PRESENT)
 		plan_missing(check, &plan);
+	if (check->rules.doubts_ids && plan.peers == STANDING_ID_IS_SOLE)
+		plan.peers = STANDING_PEERS_UNKNOWN;
 	is_same = account->has_standing && standing_is_same(&plan, old);
 	check->is_due &= is_same;
 	if (check->is_deferred || (is_same && !check->is_due))

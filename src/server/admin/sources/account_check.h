@@ -11,6 +11,7 @@ struct check_rules {
 	bool any_time; /* it follows a login or a delivery, not a pass */
 	bool marks;    /* accounts as gone or replaced */
 	bool retires;
+	bool doubts_ids; /* a listed user has an unknown id: it may be any */
 	const struct census *census; /* or NULL */
 };
 

@@ -305,9 +305,7 @@ static struct flow_next accounts(struct flow *flow)
 
 	if (pass->failed > 0)
 		pass->rules.census = NULL;
-	/* That user's id is not known, and may be any account's. */
-	if (pass->unknown.len > 0)
-		slice_set_fini(&pass->census.bound);
+	pass->rules.doubts_ids = pass->unknown.len > 0;
 	return run_phase(pass, PASS_ACCOUNTS, SLICE_NONE, DEFERRED);
 }
 
