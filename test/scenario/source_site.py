@@ -44,11 +44,11 @@ def section(name, **values):
                    for key, value in values.items() if value is not None)
 
 
-def new_node():
+def new_node(failures=0):
     node = line_clients.listening(murder.Node(
         settings="mail_groups = 1;", env={"MURDER_TUNE": "probe_ms=500"},
         login='plain_without_tls = true; delay = "0s"; '
-              "failures_per_user = 0; failures_per_address = 0;"))
+              f"failures_per_user = 0; failures_per_address = {failures};"))
     node.auth_port, node.map_port = murder.free_port(), murder.free_port()
     node.policy_port = murder.free_port()
     with open(node.config, "a") as config:

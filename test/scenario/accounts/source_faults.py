@@ -7,6 +7,7 @@ import json
 import shutil
 import threading
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster
@@ -385,6 +386,27 @@ def an_empty_source_allows_no_free_guesses_at_a_later_one():
         await_trouble(node, "ldap")
         answers = login(node, user, "guess"), login(node, user)
         assert answers == (LATER, LATER), answers
+
+
+@test
+def guesses_are_throttled_while_a_later_source_is_down():
+    with source_site.new_node(failures=3) as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        user = db.add("first")
+        db.set(user, f"password = '{PASSWORD % user}'")
+        path = Path(node.folder, "users")
+        path.write_text("later:{PLAIN}secret\n")
+        configure(node, section("passwd_file", path=str(path)) + db.settings(
+            user_query=None, password_query=(
+                "SELECT NULL AS password, 'Y' AS nopassword FROM account "
+                "WHERE email = '%u' AND password = '%w'")))
+        path.unlink()
+        await_trouble(node, "passwd_file")
+        with ThreadPoolExecutor(20) as pool:
+            answers = set(pool.map(lambda n: login(node, user, f"guess{n}"),
+                                   range(20)))
+        assert LATER in answers and WRONG not in answers, answers
+        assert "reason=throttled" in node.log_text()
 
 
 @test

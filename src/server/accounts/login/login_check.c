@@ -174,6 +174,27 @@ static struct flow_next unavailable(struct check *check, const char *why)
 	return flow_end(&check->request.flow, ERR_UNAVAILABLE);
 }
 
+static bool is_unanswered_guess(const struct check *check)
+{
+	return check->external.unavailable &&
+	       check->external.ask.answer.err == ERR_UNAVAILABLE &&
+	       check->external.ask.answer.was_guess;
+}
+
+/* The right password might have been accepted, so the throttle counts this. */
+static struct flow_next fail_guess(struct check *check)
+{
+	uint64_t wait_ms = login_guard_judge(guard_of(check), now_ms(check),
+					     &check->attempt, false);
+
+	if (wait_ms)
+		return hold_back(check, wait_ms);
+	client_login_unavailable(link_of(check), check->credentials.authcid,
+				 check->credentials.mechanism,
+				 check->external.why);
+	return wait_for(check, check->attempt.delay_ms, ERR_UNAVAILABLE);
+}
+
 /* Those before it may have failed, so the throttle is asked again. */
 static struct flow_next take_place(struct flow *flow)
 {
@@ -304,7 +325,7 @@ static struct flow_next reload(struct flow *flow)
 	check->has_new_keys = false;
 	if (check->external_identity.unavailable)
 		return unavailable(check, check->external_identity.why);
-	if (check->external.unavailable)
+	if (check->external.unavailable && !is_unanswered_guess(check))
 		return unavailable(check, check->external.why);
 	return flow_check(flow, flow_read(flow, 0, login_check_load), VERIFY);
 }
@@ -443,6 +464,8 @@ static struct flow_next verify(struct flow *flow)
 	struct flow_next wait;
 
 	check->upgrades = false;
+	if (is_unanswered_guess(check))
+		return fail_guess(check);
 	if (check->by_credential)
 		return verify_credential(flow);
 	if (must_ask(check)) {
@@ -830,7 +853,7 @@ static const struct flow_step steps[] = {
 		   TAKES_ERRORS },
 	[RELOAD] = { "read the user again", reload, THEN(VERIFY) },
 	[VERIFY] = { "check the password", verify,
-		     THEN(RELOAD, TAKE_PLACE, REMEMBER, JUDGE) },
+		     THEN(RELOAD, TAKE_PLACE, REMEMBER, JUDGE, DELAY) },
 	[TAKE_PLACE] = { "go on after other logins", take_place,
 			 THEN(TOKEN, RESOLVE, BEGIN) },
 	[REMEMBER] = { "cache the result", remember, THEN(JUDGE),
