@@ -205,9 +205,16 @@ static size_t peer_latencies(struct disk_health *health,
 
 /* ---- this node ---- */
 
-/* No group is written to, and the disk has given no cause for doubt. */
+/*
+ * No group is written to, and no disk has given cause for doubt. A slow peer
+ * must not be judged against an old measurement of this disk.
+ */
 static bool is_idle(const struct disk_health *health)
 {
+	for (unsigned i = 0; i < health->peer_count; i++)
+		if (is_fresh(health, &health->peers[i]) &&
+		    health->peers[i].report.latency_ms >= DISK_SLOW_MS / 2)
+			return false;
 	for (unsigned i = 0; i < health->node->group_count; i++) {
 		const struct replica *replica =
 			atomic_load(&node_group(health->node, i)->replica);
