@@ -284,6 +284,27 @@ def a_lost_connection_makes_no_late_mail_of_the_copy():
 
 
 @test
+def earlier_late_mail_hides_none_after_the_way_back():
+    with Dovecot() as old, murder.Node(settings=NAMESPACE) as node:
+        old.user("jane")
+        old.register(node, "old", "--default", tls="none")
+        node.user("jane")
+        with old.imap("jane") as client:
+            site.append(client, "INBOX", 1)
+        node.ctl("migrate", "user", "jane")
+        for number in 2, 3, 4:
+            old.doveadm("save", "-u", "jane", input=message(number))
+        old.doveadm("expunge", "-u", "jane", "mailbox", "INBOX", "uid", "2:3")
+        node.ctl("migrate", "late", "jane")
+        (old.mail / "jane").rename(old.folder / "before")
+        site.run(node, *old.back())
+        for number in 5, 6:
+            old.doveadm("save", "-u", "jane", input=message(number))
+        node.ctl("migrate", "late", "jane")
+        assert len(account.folder(node.imap("jane"), "INBOX").messages) == 4
+
+
+@test
 def read_marks_are_set_by_doveadm():
     private = """namespace others {
       location = maildir:%%h/Maildir:INDEXPVT=~/private/%%u\n}"""

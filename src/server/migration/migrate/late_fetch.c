@@ -10,11 +10,15 @@
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/pack.h"
+#include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
 #include "server/core/conn/server.h"
 #include "server/migration/migrate/late_impl.h"
 
 #define ID_KEEP_S (365 * 24 * 3600)
+
+/* A wild UID on the old server must not use up those of the mailbox here. */
+#define SKIPPED_UID_MAX (UINT32_MAX / 2)
 
 #define RUN_AGAIN "; then run `murderctl migrate late` again"
 
@@ -28,6 +32,7 @@ enum {
 	JUDGE_TWIN,
 	STORE,
 	STORED,
+	SKIP_UIDS,
 	RECORD,
 	RECORDED,
 	END_FOLDER
@@ -335,7 +340,7 @@ static struct flow_next judge_fetch(struct flow *flow)
 	if (message->state == MESSAGE_EMPTY) {
 		report(search, (struct finding){ .kind = FINDING_MESSAGES },
 		       "UID %u has no bytes, and is left out", message->uid);
-		return flow_go(flow, RECORD);
+		return flow_go(flow, SKIP_UIDS);
 	}
 	if (message->state == MESSAGE_TOO_LARGE)
 		report(search,
@@ -366,7 +371,7 @@ static struct flow_next judge_twin(struct flow *flow)
 	bool known = may_be_here(search) && late_known_has(search, &message);
 
 	search->folder_known += known;
-	return flow_go(flow, known ? RECORD : STORE);
+	return flow_go(flow, known ? SKIP_UIDS : STORE);
 }
 
 /* The same on every node and in every run. */
@@ -473,7 +478,30 @@ static struct flow_next stored(struct flow *flow)
 	if (result.outcomes[0].verdict == MAILGROUP_OUTCOME_DONE)
 		count_message(search);
 	CRASH_POINT("late_stored");
-	return flow_go(flow, RECORD);
+	return flow_go(flow, SKIP_UIDS);
+}
+
+/*
+ * After `migrate back` the old server goes on from this mailbox's UIDNEXT. New
+ * mail there must not get a UID that is recorded as fetched.
+ */
+static struct flow_next skip_uids(struct flow *flow)
+{
+	struct late_mail *search = flow->owner;
+	const struct late_target *target = &search->target;
+	uint32_t uid = message_of(search)->uid;
+	const struct mailgroup_adopt_mark command = {
+		.target = { .mailbox = target->mailbox, .root = target->root },
+		.uidnext = uid + 1,
+	};
+
+	if (target->uidvalidity != late_source_of(search->pull).uidvalidity ||
+	    uid > SKIPPED_UID_MAX)
+		return flow_go(flow, RECORD);
+	return flow_propose(
+		flow, target->group, MAILGROUP_ADOPT_MARK,
+		mailgroup_adopt_mark_encode(&command, flow_command(flow)),
+		RECORD);
 }
 
 /* The range includes the unused UIDs below, so that it joins the last one. */
@@ -486,6 +514,13 @@ static struct flow_next record(struct flow *flow)
 						  .adds = true };
 	uint32_t first = search->pull->first_late;
 
+	if (flow->err == ERR_MOVED || flow->err == ERR_GONE ||
+	    flow->err == ERR_INUSE) {
+		drop_save(search);
+		return flow_await_move(flow, FIND_TARGET);
+	}
+	if (flow->err)
+		return flow_end(flow, flow->err);
 	if (search->at > 0 && message[-1].uid >= first)
 		first = message[-1].uid + 1;
 	buf_clear(&search->scratch);
@@ -517,14 +552,17 @@ static const struct flow_step steps[] = {
 	[CREATED] = { "subscribe to the mailbox", created,
 		      THEN(FIND_TARGET, END_FOLDER), TAKES_ERRORS },
 	[JUDGE_FETCH] = { "store the body", judge_fetch,
-			  THEN(JUDGE_TWIN, RECORD, NEXT_MESSAGE),
+			  THEN(JUDGE_TWIN, SKIP_UIDS, NEXT_MESSAGE),
 			  TAKES_ERRORS },
-	[JUDGE_TWIN] = { "look for it here", judge_twin, THEN(STORE, RECORD) },
+	[JUDGE_TWIN] = { "look for it here", judge_twin,
+			 THEN(STORE, SKIP_UIDS) },
 	[STORE] = { "store the message", store, THEN(STORED),
 		    IF_MOVED(FIND_TARGET) },
 	[STORED] = { "read the result", stored,
-		     THEN(RECORD, FIND_TARGET, NEXT_MESSAGE) },
-	[RECORD] = { "record its UID", record, THEN(RECORDED) },
+		     THEN(SKIP_UIDS, FIND_TARGET, NEXT_MESSAGE) },
+	[SKIP_UIDS] = { "raise UIDNEXT", skip_uids, THEN(RECORD) },
+	[RECORD] = { "record its UID", record, THEN(RECORDED, FIND_TARGET),
+		     TAKES_ERRORS },
 	[RECORDED] = { "end the message", recorded, THEN(NEXT_MESSAGE) },
 	[END_FOLDER] = { "end the folder", end_folder, THEN_END },
 };
