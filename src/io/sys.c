@@ -56,14 +56,18 @@ void *sys_signal_stack_begin(void)
 struct thread_start {
 	sys_thread_main *run;
 	void *arg;
+	char name[SYS_THREAD_NAME_SIZE];
 };
 
 static void *thread_main(void *arg)
 {
 	struct thread_start *start = arg;
 	void *signal_stack = sys_signal_stack_begin();
-	void *result = start->run(start->arg);
+	void *result;
 
+	/* Naming another thread needs /proc, which a confined node lacks. */
+	(void)pthread_setname_np(pthread_self(), start->name);
+	result = start->run(start->arg);
 	if (signal_stack)
 		MUST(sigaltstack(&(stack_t){ .ss_flags = SS_DISABLE }, NULL) ==
 		     0);
@@ -79,11 +83,11 @@ void sys_thread_start(pthread_t *thread, const char *name,
 		      sys_thread_main *main, void *arg)
 {
 	struct thread_start *start = mem_alloc(sizeof(*start));
-	char short_name[SYS_THREAD_NAME_SIZE];
 	sigset_t all, before;
 	int rc;
 
-	*start = (struct thread_start){ main, arg };
+	*start = (struct thread_start){ .run = main, .arg = arg };
+	(void)snprintf(start->name, sizeof(start->name), "%s", name);
 	sigfillset(&all);
 	for (size_t i = 0; i < ARRAY_LEN(faults); i++)
 		sigdelset(&all, faults[i]);
@@ -92,8 +96,6 @@ void sys_thread_start(pthread_t *thread, const char *name,
 	MUST(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
 	if (rc != 0)
 		PANIC("thread %s: %s", name, sys_text(rc));
-	(void)snprintf(short_name, sizeof(short_name), "%s", name);
-	(void)pthread_setname_np(*thread, short_name);
 }
 
 void sys_thread_join(pthread_t thread)
