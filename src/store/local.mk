@@ -59,5 +59,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/tables/key.c \
 	src/store/tables/layout.c src/store/tables/layout.h \
 	src/store/tables/map_cursor.c src/store/tables/map_cursor.h \
+	src/store/tables/map_scan.h \
 	src/store/tables/merge.c src/store/tables/merge.h \
+	src/store/tables/read_ahead.c src/store/tables/read_ahead.h \
 	src/store/tables/txn.c

@@ -15,6 +15,9 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "store/tables/read_ahead.h"
+
+#define WALK_EXPECTS_FROM 8 /* UIDs; fewer share a leaf or two */
 
 /* ---- STATUS, SELECT ---- */
 
@@ -158,6 +161,22 @@ bool mailgroup_row_find(struct store_txn *txn, uint64_t mailbox, uint64_t user,
 	return found;
 }
 
+/* A walk without a last UID may end anywhere, so nothing is expected of it. */
+static void walk_seek(struct store_cursor *cursor, uint64_t mailbox,
+		      uint32_t first, uint32_t last)
+{
+	struct store_key from = mailgroup_message_key(mailbox, first);
+
+	if (last != UINT32_MAX && last > first &&
+	    last - first >= WALK_EXPECTS_FROM) {
+		struct store_key to = mailgroup_message_key(mailbox, last);
+
+		store_cursor_expect(cursor, store_key_slice(&from),
+				    store_key_slice(&to));
+	}
+	store_cursor_seek(cursor, store_key_slice(&from));
+}
+
 void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 			  uint64_t mailbox, uint64_t user, uint32_t first,
 			  uint32_t last, unsigned parts)
@@ -181,9 +200,9 @@ void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 	store_cursor_bound(&walk->state, prefix);
 	store_cursor_bound(&walk->fixed, prefix);
 	if ((parts & MAILGROUP_STATE) != 0)
-		store_cursor_seek(&walk->state, store_key_slice(&key));
+		walk_seek(&walk->state, mailbox, first, last);
 	if ((parts & MAILGROUP_FIXED) != 0)
-		store_cursor_seek(&walk->fixed, store_key_slice(&key));
+		walk_seek(&walk->fixed, mailbox, first, last);
 }
 
 void mailgroup_walk_end(struct mailgroup_walk *walk)

@@ -14,6 +14,7 @@
 #include "raft/apply/findings.h"
 #include "store/bodies/body_watch.h"
 #include "store/tables/check.h"
+#include "store/tables/read_ahead.h"
 
 #define FILL_KEY slice_str("by_body") /* in the table TIME */
 #define REF_KEY_SIZE (SHA256_SIZE + sizeof(uint64_t) + sizeof(uint32_t))
@@ -311,6 +312,7 @@ bool mailgroup_refs_walk(struct store_txn *txn, struct sha256 *from,
 	bool more = false;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_BODY);
+	store_cursor_expect(&cursor, store_key_slice(&key), SLICE_NONE);
 	while (store_cursor_seek(&cursor, store_key_slice(&key)) &&
 	       ref_at(&cursor, &ref)) {
 		*from = ref.hash;

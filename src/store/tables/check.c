@@ -43,8 +43,9 @@ static bool is_page_list(const MDB_val *key, const MDB_val *value,
 	if (key->mv_size != sizeof(count) || value->mv_size < sizeof(count))
 		return false;
 	memcpy(&count, words, sizeof(count));
-	if (count >= value->mv_size / sizeof(count))
+	if (count >= value->mv_size / sizeof(count) || count > last_page)
 		return false;
+	map_request_value(&(MDB_val){ count * sizeof(page), value->mv_data });
 	for (size_t i = 1; i <= count; i++) {
 		memcpy(&page, words + i * sizeof(page), sizeof(page));
 		if (page < META_PAGES || page > last_page)

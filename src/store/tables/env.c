@@ -236,8 +236,8 @@ static int map_open(const struct store_env *env, const char *path,
 	MUST(mdb_env_set_maxdbs(*mdb_r, env->table_max) == 0);
 	MUST(mdb_env_set_assert(*mdb_r, env_assert) == 0);
 	errno = 0;
-	return store_write_code(
-		mdb_env_open(*mdb_r, path, MDB_NOTLS | flags, 0600));
+	flags |= MDB_NOTLS | MDB_NORDAHEAD; /* see read_ahead.h */
+	return store_write_code(mdb_env_open(*mdb_r, path, flags, 0600));
 }
 
 int store_map_open(const struct store_env *env, const char *path,
@@ -359,10 +359,13 @@ enum err store_env_open(const struct store_env_options *options,
 static int env_find_tables(struct store_env *env)
 {
 	MDB_txn *txn;
+	MDB_stat stat;
 	int rc = mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &txn);
 
 	if (rc != 0)
 		return rc;
+	MUST(mdb_env_stat(env->mdb, &stat) == 0);
+	env->page_size = stat.ms_psize;
 	rc = store_check_own_table(txn, MAP_MAIN_TABLE, 0);
 	for (unsigned i = 0; rc == 0 && i < env->table_max; i++) {
 		env->tables[i] = MAP_NO_TABLE;
@@ -487,7 +490,9 @@ enum err store_env_copy(struct store_env *env, int fd)
 	store_env_unlock(env);
 	if (!mdb)
 		return ERR_UNAVAILABLE;
+	map_allow_read_ahead(env, mdb, true);
 	rc = mdb_env_copyfd2(mdb, fd, MDB_CP_COMPACT);
+	map_allow_read_ahead(env, mdb, false);
 	store_env_lock(env);
 	if (mdb == env->mdb)
 		env->copies--;

@@ -82,6 +82,8 @@ struct store_env {
 	_Atomic bool map_full;     /* a write found no page left in it */
 	_Atomic bool damaged;      /* store_env_is_damaged */
 	_Atomic bool disk_full;    /* the last flush found no disk space */
+	struct map_scan_memory scans[STORE_TABLES_MAX];
+	atomic_int probes_left; /* of store_read_around */
 
 	/*
 	 * The one lock of the store: snapshots are begun and ended on every

@@ -74,6 +74,7 @@ struct walk {
 	const atomic_bool *stop;
 	const struct range *range; /* NULL: the whole table */
 	size_t key_size;           /* of all keys, with `range` */
+	struct leaf_list *leaves;  /* to list; or to read ahead, or NULL */
 
 	const uint8_t *map;
 	size_t page_size;
@@ -236,6 +237,21 @@ static int check_path(struct walk *walk, const struct tree *tree,
 	return 0;
 }
 
+static void request_children(struct walk *walk, const struct page *page,
+			     size_t first)
+{
+	struct leaf_list *list = walk->leaves;
+
+	*list = (struct leaf_list){ .map = walk->map,
+				    .page_size = walk->page_size,
+				    .last_page = walk->last_page };
+	for (size_t n = first;
+	     n < row_count(page) && list->count < STORE_AHEAD_LEAVES_MAX; n++)
+		if (child_at(page, n) <= walk->last_page)
+			list->pages[list->count++] = child_at(page, n);
+	map_request_leaves(list);
+}
+
 static int check_subtree(struct walk *walk, uint64_t number, unsigned height)
 {
 	const struct page *page;
@@ -249,6 +265,9 @@ static int check_subtree(struct walk *walk, uint64_t number, unsigned height)
 	if (page == NULL)
 		return MDB_CORRUPTED;
 	for (size_t n = 0; rc == 0 && n < row_count(page); n++) {
+		if (height == 2 && walk->leaves != NULL &&
+		    n % STORE_AHEAD_LEAVES_MAX == 0)
+			request_children(walk, page, n);
 		if (height > 1)
 			rc = check_subtree(walk, child_at(page, n), height - 1);
 		else if (!value_fits(walk, page, n))
@@ -291,6 +310,40 @@ static bool range_fits(struct walk *walk, uint64_t number, unsigned height,
 		if (!is_before_end(child.from, walk->range))
 			break;
 		if (!range_fits(walk, child_at(page, n), height - 1, child))
+			return false;
+	}
+	return true;
+}
+
+static bool is_past_last(struct slice key, struct slice last)
+{
+	return last.len > 0 && slice_cmp(key, last) > 0 &&
+	       !slice_has_prefix(key, last);
+}
+
+/* False: the list has ended. */
+static bool list_subtree(struct walk *walk, uint64_t number, unsigned height)
+{
+	struct leaf_list *list = walk->leaves;
+	const struct page *page;
+	size_t n;
+
+	if (height == 1) {
+		if (number > walk->last_page)
+			return false;
+		list->pages[list->count++] = number;
+		return list->count < list->max;
+	}
+	page = page_at(walk, number, PAGE_BRANCH);
+	if (page == NULL || page->free_from <= sizeof(*page) ||
+	    page->free_from > walk->page_size || row_count(page) == 0)
+		return false;
+	for (n = search(page, list->from); n < row_count(page);
+	     n = list->backwards ? n - 1 : n + 1) {
+		if (n > 0 && list->count > 0 &&
+		    is_past_last(key_at(page, n), list->last))
+			return false;
+		if (!list_subtree(walk, child_at(page, n), height - 1))
 			return false;
 	}
 	return true;
@@ -400,6 +453,33 @@ static int run_table(void *arg)
 	return 0;
 }
 
+static int run_list(void *arg)
+{
+	struct walk *walk = arg;
+	struct tree tree = { 0 };
+
+	if (walk->env->tables[walk->table] == MAP_NO_TABLE ||
+	    !walk_begin(walk) || find_tree(walk, &tree) != 0)
+		return 0;
+	walk->leaves->map = walk->map;
+	walk->leaves->page_size = walk->page_size;
+	walk->leaves->last_page = walk->last_page;
+	if (tree.depth > 0 && tree.depth <= DEPTH_MAX)
+		(void)list_subtree(walk, tree.root, tree.depth);
+	return 0;
+}
+
+void store_layout_list_leaves(const struct store_env *env, MDB_txn *txn,
+			      unsigned table, struct leaf_list *list)
+{
+	struct walk walk = {
+		.env = env, .txn = txn, .table = table, .leaves = list
+	};
+
+	MUST(list->max > 0 && list->max <= ARRAY_LEN(list->pages));
+	(void)store_guard(run_list, &walk);
+}
+
 int store_layout_check_flush(const struct store_env *env)
 {
 	struct walk walk = { .env = env, .txn = env->counter };
@@ -410,11 +490,13 @@ int store_layout_check_flush(const struct store_env *env)
 int store_layout_check_table(const struct store_txn *txn,
 			     const atomic_bool *stop)
 {
+	struct leaf_list leaves;
 	struct walk walk = {
 		.env = txn->env,
 		.txn = txn->mdb,
 		.table = txn->table,
 		.stop = stop,
+		.leaves = &leaves,
 	};
 
 	return store_guard(run_table, &walk);

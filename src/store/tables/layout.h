@@ -14,7 +14,9 @@
 
 #include <stdatomic.h>
 
-#include "base/slice.h"
+#include <lmdb.h>
+
+#include "store/tables/read_ahead.h"
 
 struct store_env;
 struct store_txn;
@@ -29,5 +31,23 @@ int store_layout_check_table(const struct store_txn *txn,
 /* For store_check_range (check.h), in txn->table. */
 int store_layout_check_range(const struct store_txn *txn, size_t key_size,
 			     struct slice from, struct slice to);
+
+/* The leaf that has a key, and those that follow it. */
+struct leaf_list {
+	struct slice from;
+	struct slice last; /* the last key, or its prefix; empty: no limit */
+	bool backwards;    /* then `last` is empty */
+	size_t max;
+
+	const uint8_t *map; /* NULL until it is known */
+	size_t page_size;
+	uint64_t last_page;
+	size_t count;
+	uint64_t pages[1 + STORE_AHEAD_LEAVES_MAX];
+};
+
+/* Reads only branch pages. Damage shortens or falsifies the list. */
+void store_layout_list_leaves(const struct store_env *env, MDB_txn *txn,
+			      unsigned table, struct leaf_list *list);
 
 #endif

@@ -37,6 +37,7 @@ static int fetch(struct map_cursor *cursor, MDB_cursor_op op, struct slice to)
 	    value.mv_size < STORE_VALUE_HEAD ||
 	    value.mv_size > STORE_VALUE_HEAD + STORE_VALUE_MAX)
 		return MDB_CORRUPTED;
+	map_request_value(&value);
 	cursor->key = slice_of(key.mv_data, key.mv_size);
 	cursor->value = slice_of(value.mv_data, value.mv_size);
 	cursor->damaged = !store_value_is_whole(cursor->key, cursor->value);
@@ -143,10 +144,12 @@ static struct map_cursor cursor_of(const struct store_env *env, MDB_txn *txn,
 	};
 }
 
-int map_cursor_open(struct map_cursor *cursor, const struct store_env *env,
+int map_cursor_open(struct map_cursor *cursor, struct store_env *env,
 		    MDB_txn *txn, unsigned table)
 {
 	*cursor = cursor_of(env, txn, table);
+	cursor->scan =
+		(struct map_scan){ .env = env, .txn = txn, .table = table };
 	return cursor->table == MAP_NO_TABLE ? 0
 					     : store_guard(run_open, cursor);
 }
@@ -161,13 +164,19 @@ int map_cursor_move(struct map_cursor *cursor, enum map_move move,
 		    struct slice key)
 {
 	struct request request = { .cursor = cursor, .move = move, .key = key };
+	int rc;
 
 	if (cursor->table == MAP_NO_TABLE)
 		return MDB_NOTFOUND;
-	return store_guard(run_move, &request);
+	rc = store_guard(run_move, &request);
+	if (rc == 0 && (move == MAP_NEXT || move == MAP_PREV))
+		map_scan_stepped(&cursor->scan, cursor->key, move == MAP_PREV);
+	else if (rc == 0)
+		map_scan_jumped(&cursor->scan, cursor->key);
+	return rc;
 }
 
-int map_find(const struct store_env *env, MDB_txn *txn, unsigned table,
+int map_find(struct store_env *env, MDB_txn *txn, unsigned table,
 	     struct slice key, struct map_cursor *row_r)
 {
 	int rc = map_cursor_open(row_r, env, txn, table);
@@ -188,7 +197,7 @@ static bool has_same_answer(const struct map_finder *finder, struct slice key)
 	       (finder->rc == MDB_NOTFOUND || slice_cmp(key, cursor->key) <= 0);
 }
 
-int map_finder_seek(struct map_finder *finder, const struct store_env *env,
+int map_finder_seek(struct map_finder *finder, struct store_env *env,
 		    MDB_txn *txn, unsigned table, struct slice key)
 {
 	struct map_cursor *cursor = &finder->cursor;

@@ -16,6 +16,7 @@
 #include <lmdb.h>
 
 #include "base/slice.h"
+#include "store/tables/map_scan.h"
 
 /* The row `key` does not match its checksum. */
 #define MAP_BAD_ROW (-1)
@@ -51,6 +52,8 @@ struct map_cursor {
 
 	struct slice
 		below; /* after MAP_SEEK: the previous key, if it was read */
+
+	struct map_scan scan;
 };
 
 /*
@@ -65,7 +68,7 @@ struct map_finder {
 };
 
 /* The cursor may be closed even if opening has failed. */
-int map_cursor_open(struct map_cursor *cursor, const struct store_env *env,
+int map_cursor_open(struct map_cursor *cursor, struct store_env *env,
 		    MDB_txn *txn, unsigned table);
 void map_cursor_close(struct map_cursor *cursor);
 
@@ -74,11 +77,11 @@ int map_cursor_move(struct map_cursor *cursor, enum map_move move,
 		    struct slice key);
 
 /* One MAP_FIND. Leaves the row in `row_r`, which is closed. */
-int map_find(const struct store_env *env, MDB_txn *txn, unsigned table,
+int map_find(struct store_env *env, MDB_txn *txn, unsigned table,
 	     struct slice key, struct map_cursor *row_r);
 
 /* As MAP_SEEK. A finder of all zeroes is closed, and opens itself. */
-int map_finder_seek(struct map_finder *finder, const struct store_env *env,
+int map_finder_seek(struct map_finder *finder, struct store_env *env,
 		    MDB_txn *txn, unsigned table, struct slice key);
 void map_finder_close(struct map_finder *finder);
 

@@ -29,7 +29,7 @@ struct merge {
 	struct merge_row current;
 	uint64_t passed; /* deleted rows, since the last seek */
 
-	uint8_t bound_bytes[]; /* STORE_KEY_MAX */
+	uint8_t bound_bytes[]; /* STORE_KEY_MAX, and as many for scan.last */
 };
 
 static unsigned table_of(struct store_txn *txn, unsigned table)
@@ -172,7 +172,7 @@ struct merge *merge_open(struct store_txn *txn, unsigned table)
 
 	if (!store_txn_found(txn, rc, SLICE_NONE))
 		return NULL;
-	merge = mem_alloc(sizeof(*merge) + STORE_KEY_MAX);
+	merge = mem_alloc(sizeof(*merge) + (size_t)2 * STORE_KEY_MAX);
 	*merge = (struct merge){ .txn = txn, .table = table, .cursor = cursor };
 	return merge;
 }
@@ -194,6 +194,18 @@ void merge_bound(struct merge *merge, struct slice prefix)
 	if (prefix.len > 0)
 		memcpy(merge->bound_bytes, prefix.data, prefix.len);
 	merge->bound = slice_of(merge->bound_bytes, prefix.len);
+	merge->cursor.scan.last = merge->bound;
+}
+
+void merge_expect(struct merge *merge, struct slice from, struct slice last)
+{
+	uint8_t *bytes = merge->bound_bytes + STORE_KEY_MAX;
+
+	MUST(last.len <= STORE_KEY_MAX);
+	if (last.len > 0)
+		memcpy(bytes, last.data, last.len);
+	merge->cursor.scan.last = slice_of(bytes, last.len);
+	map_scan_expect(&merge->cursor.scan, from);
 }
 
 static bool is_beyond(const struct merge *merge, struct slice key)

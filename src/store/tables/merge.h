@@ -37,6 +37,9 @@ void merge_allow_damage(struct merge *merge);
 /* As store_cursor_bound. */
 void merge_bound(struct merge *merge, struct slice prefix);
 
+/* As store_cursor_expect. */
+void merge_expect(struct merge *merge, struct slice from, struct slice last);
+
 /* The first row with a key >= `key`; the last one below it. NULL: none. */
 const struct merge_row *merge_seek(struct merge *merge, struct slice key);
 const struct merge_row *merge_seek_before(struct merge *merge,
