@@ -281,6 +281,9 @@ These commands need no running daemon.
 	examine only what was expunged. On a node with 100 million messages, the
 	command leaves about one unused body in 10,000 to its next run.
 
+	It also puts the small messages of each mailbox side by side on the disk, if
+	they are scattered. One run copies at most 32 GiB for that.
+
 	The command then compacts each database file of this node that would shrink
 	by a tenth, and waits for that. A file that cannot be compacted, for example
 	because the disk has no room for its copy, gives a warning and stays as it

@@ -11,6 +11,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/compare.h \
 	src/base/digest.c src/base/digest.h \
 	src/base/disk.h \
+	src/base/disk_advice.h \
 	src/base/err.c src/base/err.h \
 	src/base/exhaustive.h \
 	src/base/fair.c src/base/fair.h \

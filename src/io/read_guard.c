@@ -7,6 +7,7 @@
  */
 #include "io/read_guard.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
 #include <sys/uio.h>
@@ -17,8 +18,15 @@
 #include "io/disk.h"
 #include "io/pool.h"
 
+/* The kernel cuts advice at the device's limit, which is rarely below this. */
+#define ADVICE_STEP ((uint64_t)128 * 1024)
+
+/* tidy: allow globals: one counter for each thread */
+static _Thread_local uint64_t waits;
+
 struct io_read_guard {
 	struct disk disk;
+	struct disk_advice advice;
 	struct io_pool *readers;
 	unsigned threads;
 	pthread_mutex_t lock;
@@ -40,6 +48,7 @@ struct guarded_read {
 	int fd;
 	uint64_t offset;
 	size_t len;
+	bool is_prefetch; /* `bytes` are its extents */
 	uint8_t bytes[];
 };
 
@@ -47,6 +56,20 @@ static void read_free(struct guarded_read *read)
 {
 	MUST(pthread_cond_destroy(&read->changed) == 0);
 	mem_free(read);
+}
+
+static void prefetch_run(const struct guarded_read *read)
+{
+	struct disk_extent extent;
+
+	for (size_t at = 0; at < read->len; at += sizeof(extent)) {
+		memcpy(&extent, read->bytes + at, sizeof(extent));
+		for (uint64_t done = 0; done < extent.len; done += ADVICE_STEP)
+			(void)posix_fadvise(extent.fd,
+					    (off_t)(extent.offset + done),
+					    (off_t)(extent.len - done),
+					    POSIX_FADV_WILLNEED);
+	}
 }
 
 static void read_run(struct task *task)
@@ -58,8 +81,12 @@ static void read_run(struct task *task)
 	MUST(pthread_mutex_lock(&guard->lock) == 0);
 	if (!read->abandoned) {
 		MUST(pthread_mutex_unlock(&guard->lock) == 0);
-		read->err = io_disk()->read(io_disk(), read->fd, read->offset,
-					    read->bytes, read->len);
+		if (read->is_prefetch)
+			prefetch_run(read);
+		else
+			read->err = io_disk()->read(io_disk(), read->fd,
+						    read->offset, read->bytes,
+						    read->len);
 		MUST(pthread_mutex_lock(&guard->lock) == 0);
 	}
 	list_remove(&read->link);
@@ -72,27 +99,37 @@ static void read_run(struct task *task)
 	MUST(pthread_mutex_unlock(&guard->lock) == 0);
 }
 
-/* Under the lock. Returns the finished read, or NULL if it was given up. */
-static struct guarded_read *read_and_wait(struct io_read_guard *guard, int fd,
-					  uint64_t offset, size_t len)
+static struct guarded_read *read_new(struct io_read_guard *guard, size_t len)
 {
 	struct guarded_read *read = mem_alloc(sizeof(*read) + len);
 
-	*read = (struct guarded_read){
-		.guard = guard,
-		.began_ms = clock_mono_ms(io_clock()),
-		.fd = fd,
-		.offset = offset,
-		.len = len,
-	};
+	*read = (struct guarded_read){ .guard = guard, .len = len };
 	MUST(pthread_cond_init(&read->changed, NULL) == 0);
+	return read;
+}
+
+/* False: it was given up, and is no longer the caller's. */
+static bool run_and_wait(struct guarded_read *read)
+{
+	struct io_read_guard *guard = read->guard;
+	bool finished;
+
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	if (guard->abandoned >= guard->threads) {
+		MUST(pthread_mutex_unlock(&guard->lock) == 0);
+		read_free(read);
+		return false;
+	}
+	read->began_ms = clock_mono_ms(io_clock());
 	list_append(&guard->reads, &read->link);
 	task_post(io_pool_executor(guard->readers), &read->task, read_run);
 	while (!read->finished && !read->expired)
 		MUST(pthread_cond_wait(&read->changed, &guard->lock) == 0);
-	read->abandoned = !read->finished;
+	finished = read->finished;
+	read->abandoned = !finished;
 	guard->abandoned += read->abandoned;
-	return read->finished ? read : NULL;
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	return finished;
 }
 
 static enum err guard_read(struct disk *disk, int fd, uint64_t offset,
@@ -101,22 +138,46 @@ static enum err guard_read(struct disk *disk, int fd, uint64_t offset,
 	struct io_read_guard *guard =
 		container_of(disk, struct io_read_guard, disk);
 	const struct iovec piece = { out, len };
-	struct guarded_read *read = NULL;
+	struct guarded_read *read;
 	enum err err;
 
 	if (preadv2(fd, &piece, 1, (off_t)offset, RWF_NOWAIT) == (ssize_t)len)
 		return ERR_NONE;
-	MUST(pthread_mutex_lock(&guard->lock) == 0);
-	if (guard->abandoned < guard->threads)
-		read = read_and_wait(guard, fd, offset, len);
-	MUST(pthread_mutex_unlock(&guard->lock) == 0);
-	if (!read)
+	read = read_new(guard, len);
+	read->fd = fd;
+	read->offset = offset;
+	if (!run_and_wait(read))
 		return ERR_BUSY;
 	err = read->err;
 	if (!err)
 		memcpy(out, read->bytes, len);
+	waits += !err; /* a failing disk is not given more work */
 	read_free(read);
 	return err;
+}
+
+static void guard_no_read_ahead(struct disk_advice *advice unused_arg, int fd)
+{
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+}
+
+/* It waits if the device's queue is full. */
+static void guard_prefetch(struct disk_advice *advice,
+			   const struct disk_extent *extents, size_t count)
+{
+	struct guarded_read *read =
+		read_new(container_of(advice, struct io_read_guard, advice),
+			 count * sizeof(*extents));
+
+	read->is_prefetch = true;
+	memcpy(read->bytes, extents, read->len);
+	if (run_and_wait(read))
+		read_free(read);
+}
+
+static uint64_t guard_waits(struct disk_advice *advice unused_arg)
+{
+	return waits;
 }
 
 /* These two behave by the table through which they are called. */
@@ -139,6 +200,8 @@ struct io_read_guard *io_read_guard_new(unsigned threads)
 	guard->disk.open = guard_open;
 	guard->disk.sync_dir = guard_sync_dir;
 	guard->disk.read = guard_read;
+	guard->advice = (struct disk_advice){ guard_no_read_ahead,
+					      guard_prefetch, guard_waits };
 	guard->threads = threads;
 	guard->readers = io_pool_new("reader", threads);
 	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
@@ -160,6 +223,11 @@ void io_read_guard_free(struct io_read_guard **guardp)
 struct disk *io_read_guard_disk(struct io_read_guard *guard)
 {
 	return &guard->disk;
+}
+
+struct disk_advice *io_read_guard_advice(struct io_read_guard *guard)
+{
+	return &guard->advice;
 }
 
 uint64_t io_read_guard_wait_ms(struct io_read_guard *guard)

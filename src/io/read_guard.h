@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/disk.h"
+#include "base/disk_advice.h"
 
 struct io_read_guard;
 
@@ -22,6 +23,9 @@ void io_read_guard_free(struct io_read_guard **guardp);
 
 /* Like io_disk_nowait(). A read that is given up returns ERR_BUSY. */
 struct disk *io_read_guard_disk(struct io_read_guard *guard);
+
+/* For that disk. A prefetch can wait too, and is given up like a read. */
+struct disk_advice *io_read_guard_advice(struct io_read_guard *guard);
 
 /* How long the oldest unfinished read has taken; 0: there is none. */
 uint64_t io_read_guard_wait_ms(struct io_read_guard *guard);

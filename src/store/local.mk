@@ -37,6 +37,16 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/body_verify.c \
 	src/store/bodies/body_watch.c src/store/bodies/body_watch.h \
 	src/store/bodies/body_writer.c \
+	src/store/bodies/cold/body_batch.c \
+	src/store/bodies/cold/body_batch.h \
+	src/store/bodies/cold/body_gather.c \
+	src/store/bodies/cold/body_gather.h \
+	src/store/bodies/cold/body_hints.c \
+	src/store/bodies/cold/body_hints.h \
+	src/store/bodies/cold/body_runs.c \
+	src/store/bodies/cold/body_runs.h \
+	src/store/bodies/cold/body_streak.c \
+	src/store/bodies/cold/body_streak.h \
 	src/store/bodies/fan_out.c src/store/bodies/fan_out.h \
 	src/store/bodies/index_rebuild.c src/store/bodies/index_rebuild.h \
 	src/store/bodies/segment_tree.c src/store/bodies/segment_tree.h \

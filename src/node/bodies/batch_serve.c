@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "node/bodies/batch_wire.h"
 #include "node/bodies/courier_impl.h"
+#include "store/bodies/cold/body_batch.h"
 
 #define STREAMS_MAX 256 /* from all nodes */
 
@@ -87,6 +88,13 @@ static void add_frame(struct body_store *bodies, const struct sha256 *hash,
 	batch_frame_encode(&frame, reply);
 }
 
+static struct body_want want_at(const void *hashes, size_t index)
+{
+	return (struct body_want){
+		.hash = ((const struct sha256 *)hashes)[index],
+	};
+}
+
 /* On a worker. */
 static void build_reply(struct task *task)
 {
@@ -94,14 +102,18 @@ static void build_reply(struct task *task)
 		container_of(task, struct served_batch, task);
 	const struct courier_config *config = &batch->courier->config;
 	const struct sha256 *hashes = (const void *)batch->hashes.data;
+	size_t count = batch->hashes.len / SHA256_SIZE;
+	struct body_batch reads =
+		body_batch_of(config->bodies, want_at, hashes, count);
 	struct buf scratch = { 0 };
 
-	for (size_t i = 0; i < batch->hashes.len / SHA256_SIZE; i++) {
+	for (size_t i = 0; i < count; i++) {
 		if (batch->operation == BATCH_LOCATE)
 			add_location(config->bodies, &hashes[i], &batch->reply);
 		else
 			add_frame(config->bodies, &hashes[i], &scratch,
 				  &batch->reply);
+		body_batch_note(&reads, i);
 	}
 	buf_fini(&scratch);
 	task_post(config->loop, task, send_reply);

@@ -6,6 +6,7 @@
 #include "base/pack.h"
 #include "io/sandbox/failures.h"
 #include "io/sandbox/sandbox.h"
+#include "store/bodies/cold/body_batch.h"
 
 #define FRAMING_MAX 10 /* bytes that pack_bytes adds */
 #define NS_PER_MS 1000000
@@ -17,6 +18,7 @@ struct round {
 	size_t count;
 	size_t unread; /* the lowest index whose read has failed; or `count` */
 	enum err read_err;
+	struct body_batch batch;
 };
 
 static struct in_hand work_on(const struct inspection *all, size_t index)
@@ -46,6 +48,17 @@ static enum err read_range(const struct inspection *all,
 	return !err && got != len ? ERR_CORRUPT : err;
 }
 
+/* What a job is likely to read first. */
+static struct body_want want_at(const void *arg, size_t index)
+{
+	const struct inspected *message = (const struct inspected *)arg + index;
+	bool is_large = message->size > BODY_CHUNK;
+
+	return (struct body_want){ message->hash, 0,
+				   is_large ? BODY_CHUNK : message->size,
+				   is_large };
+}
+
 static enum err answer(void *arg, struct slice question, struct buf *out)
 {
 	struct round *round = arg;
@@ -67,6 +80,7 @@ static enum err answer(void *arg, struct slice question, struct buf *out)
 		room -= len;
 		pack_var(out, len);
 		err = read_range(round->all, message, offset, len, out);
+		body_batch_note(&round->batch, index);
 		if (!err)
 			continue;
 		out->len = start;
@@ -127,7 +141,13 @@ static enum err run_round(struct inspection *all, size_t count,
 			  struct buf *structure)
 {
 	struct round round = {
-		all, structure, all->done, count, count, ERR_NONE
+		.all = all,
+		.structure = structure,
+		.first = all->done,
+		.count = count,
+		.unread = count,
+		.batch = body_batch_of(all->bodies, want_at,
+				       all->messages + all->done, count),
 	};
 	struct sandbox_call call = {
 		.kind = all->kind,

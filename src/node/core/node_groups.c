@@ -45,6 +45,7 @@
 #include "raft/replica/replica_report.h"
 #include "raft/replica/libraft/sizes.h"
 #include "store/reserve.h"
+#include "store/bodies/cold/body_batch.h"
 
 struct node_storage {
 	bool clean;       /* the last stop was a clean one */
@@ -178,6 +179,7 @@ static bool have_body(void *arg, const struct sha256 *hash)
 {
 	const struct node *node = arg;
 
+	body_index_read_around(node->bodies, hash); /* for a snapshot */
 	return body_keep(node->bodies, hash);
 }
 
@@ -399,6 +401,9 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 	buf_fini(&reserve);
 	if (err)
 		buf_printf(why, "%s: %s", buf_cstr(&path), open_err_text(err));
+	else
+		body_store_set_advice(node->bodies,
+				      io_read_guard_advice(node->read_guard));
 	buf_fini(&path);
 	return err;
 }

@@ -13,6 +13,8 @@
  * From feature level 9 on, copies are compressed. The conversion of old data
  * is the same work with other sources: those that have uncompressed records.
  *
+ * A fed round has no sources: FEED ... takes the place of CHOOSE and COPY.
+ *
  * When disk space is short, nearly every segment with dead bodies counts as
  * thin, and a round takes only as much as the free space can hold. Segments
  * without live bodies go first. If nothing is free, the target is a file of the
@@ -57,6 +59,7 @@ struct body_compact {
 	struct body_store *store;
 	enum body_compact_goal goal;
 	struct body_compact_scope scope;
+	body_compact_feed *feed; /* NULL once it has ended */
 	body_compact_done *done;
 	void *arg;
 	uint64_t taken;  /* live bytes of all sources so far */
@@ -699,6 +702,48 @@ static void sync_run(struct task *task)
 	compact_serial(compact, err == ERR_NONE ? move_run : choose_run);
 }
 
+/* ---- a fed round ---- */
+
+enum err body_compact_add(struct body_compact *compact,
+			  const struct sha256 *hash,
+			  const struct body_place *from, struct slice frame)
+{
+	struct body_record copy = { .kind = BODY_KIND_BODY,
+				    .codec = BODY_CODEC_PACKED,
+				    .length = from->length,
+				    .hash = *hash };
+	enum err err = target_add(compact, &copy, frame);
+	struct body_place to = body_place_of(&copy);
+
+	move_add(compact, hash, from, &to);
+	return err;
+}
+
+/* On the pool: the indexer does not wait for random reads. */
+static void feed_run(struct task *task)
+{
+	struct body_compact *compact =
+		container_of(task, struct body_compact, task);
+	bool more = false;
+
+	compact->err = compact->feed(compact->arg, compact, &more);
+	if (!more)
+		compact->feed = NULL;
+	compact_serial(compact, choose_run);
+}
+
+static void fed_round_step(struct body_compact *compact)
+{
+	if (compact->err != ERR_NONE)
+		compact_fail(compact, compact->err);
+	else if (compact->feed)
+		task_post(compact->store->pool, &compact->task, feed_run);
+	else if (compact->target.open)
+		task_post(compact->store->pool, &compact->task, sync_run);
+	else
+		compact_end(compact, ERR_NONE);
+}
+
 /* ---- choosing ---- */
 
 static enum err look_for_source(struct body_compact *compact, bool *found_r,
@@ -762,6 +807,10 @@ static void choose_run(struct task *task)
 	enum err err = compact->err;
 	bool found = false;
 
+	if (compact->goal == BODY_COMPACT_FED) {
+		fed_round_step(compact);
+		return;
+	}
 	compact->searching = false;
 	if (err == ERR_NONE)
 		err = choose(compact, &found);
@@ -808,13 +857,15 @@ static void compact_begin(struct body_compact *compact)
 
 static void compact_new(struct body_store *store, enum body_compact_goal goal,
 			const struct body_compact_scope *scope,
-			body_compact_done *done, void *arg)
+			body_compact_feed *feed, body_compact_done *done,
+			void *arg)
 {
 	struct body_compact *compact = mem_zalloc(1, sizeof(*compact));
 
 	compact->store = store;
 	compact->goal = goal;
 	compact->scope = *scope;
+	compact->feed = feed;
 	compact->done = done;
 	compact->arg = arg;
 	MUST(!store->next_compact);
@@ -829,12 +880,20 @@ void body_compact(struct body_store *store, enum body_compact_goal goal,
 {
 	const struct body_compact_scope all = { 0 };
 
-	compact_new(store, goal, &all, done, arg);
+	compact_new(store, goal, &all, NULL, done, arg);
 }
 
 void body_compact_within(struct body_store *store,
 			 const struct body_compact_scope *scope,
 			 body_compact_done *done, void *arg)
 {
-	compact_new(store, BODY_COMPACT_THIN, scope, done, arg);
+	compact_new(store, BODY_COMPACT_THIN, scope, NULL, done, arg);
+}
+
+void body_compact_fed(struct body_store *store, body_compact_feed *feed,
+		      body_compact_done *done, void *arg)
+{
+	const struct body_compact_scope none = { 0 };
+
+	compact_new(store, BODY_COMPACT_FED, &none, feed, done, arg);
 }

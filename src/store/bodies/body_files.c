@@ -44,6 +44,7 @@ void body_files_init(struct body_files *files, struct disk *disk,
 		     const char *dir, unsigned idle_max)
 {
 	files->disk = disk;
+	files->advice = NULL;
 	files->dir = dir;
 	files->idle_count = 0;
 	files->forgotten_count = 0;
@@ -102,6 +103,8 @@ static enum err file_open(struct body_files *files, uint64_t segment,
 
 	if (err != ERR_NONE)
 		return err;
+	if (files->advice)
+		files->advice->no_read_ahead(files->advice, fd);
 	*file_r = mem_zalloc(1, sizeof(**file_r));
 	(*file_r)->segment = segment;
 	(*file_r)->fd = fd;
@@ -169,6 +172,47 @@ void body_files_put(struct body_files *files, struct body_file *file)
 	files_unlock(files);
 	if (gone)
 		file_close(files, gone);
+}
+
+enum err body_files_read(struct body_files *files, struct body_file *file,
+			 uint64_t offset, void *out, size_t len)
+{
+	struct disk_advice *advice = files->advice;
+	struct disk_extent ahead = { .fd = file->fd };
+	uint64_t waits;
+	enum err err;
+
+	if (!advice)
+		return files->disk->read(files->disk, file->fd, offset, out,
+					 len);
+	files_lock(files);
+	ahead.len = body_streak_add(&file->streak, offset, len, &ahead.offset);
+	files_unlock(files);
+	if (ahead.len > 0)
+		advice->prefetch(advice, &ahead, 1);
+	waits = advice->waits(advice);
+	err = files->disk->read(files->disk, file->fd, offset, out, len);
+	if (err == ERR_END)
+		atomic_store(&file->size, 0);
+	if (advice->waits(advice) != waits) {
+		files_lock(files);
+		file->streak.is_cold = true;
+		files_unlock(files);
+	}
+	return err;
+}
+
+bool body_files_reaches(struct body_files *files, struct body_file *file,
+			uint64_t size)
+{
+	uint64_t now;
+
+	if (size <= atomic_load(&file->size))
+		return true;
+	if (files->disk->size(files->disk, file->fd, &now) != ERR_NONE)
+		return false;
+	atomic_store(&file->size, now);
+	return size <= now;
 }
 
 void body_files_forget(struct body_files *files, uint64_t segment)

@@ -11,8 +11,10 @@
 #include <stdatomic.h>
 
 #include "base/disk.h"
+#include "base/disk_advice.h"
 #include "base/list.h"
 #include "base/tree.h"
+#include "store/bodies/cold/body_streak.h"
 
 struct body_file {
 	struct tree_node node; /* first */
@@ -21,11 +23,14 @@ struct body_file {
 	int fd;
 	unsigned users;
 	bool forgotten; /* not in the tree: closed with its last user */
+	struct body_streak streak; /* under the lock */
+	_Atomic uint64_t size;     /* as it was seen last; 0: unknown */
 };
 
 struct body_files {
 	struct disk *disk;
-	const char *dir; /* borrowed for its life */
+	struct disk_advice *advice; /* may be NULL */
+	const char *dir;            /* borrowed for its life */
 	pthread_mutex_t lock;
 	struct tree open;
 	struct list idle; /* longest unused first */
@@ -46,6 +51,15 @@ void body_files_fini(struct body_files *files);
 must_use enum err body_files_get(struct body_files *files, uint64_t segment,
 				 struct body_file **file_r);
 void body_files_put(struct body_files *files, struct body_file *file);
+
+/* As disk->read, and reads ahead if the file is being read in order. */
+must_use enum err body_files_read(struct body_files *files,
+				  struct body_file *file, uint64_t offset,
+				  void *out, size_t len);
+
+/* The file has, or lately had, at least `size` bytes. */
+bool body_files_reaches(struct body_files *files, struct body_file *file,
+			uint64_t size);
 
 /* Before the segment's file is removed. */
 void body_files_forget(struct body_files *files, uint64_t segment);

@@ -7,6 +7,7 @@
  *   body_writer.c   group commit: appends, answers, "have it"
  *   body_put.c      the write-behind buffer of bodies from the log
  *   body_reader.c   checked reading
+ *   cold/           read-ahead; putting a mailbox's bodies side by side
  *   body_indexer.c  what is pending goes to the index; checkpoints
  *   body_sweep.c    who is dead; body_compact.c: room back to the disk
  *   body_convert.c  compressing what was stored before feature level 9
@@ -25,6 +26,7 @@
 #include "store/bodies/body_codec.h"
 #include "store/bodies/body_damage.h"
 #include "store/bodies/body_files.h"
+#include "store/bodies/cold/body_hints.h"
 #include "store/bodies/body_index.h"
 #include "store/bodies/body_pending.h"
 #include "store/bodies/body_segment.h"
@@ -126,6 +128,7 @@ struct body_store {
 	struct body_codecs codecs;
 	struct body_cache *cache;
 	_Atomic uint64_t cache_epoch;
+	struct body_hints *hints; /* NULL without files.advice */
 	struct body_puts puts;
 	struct body_totals totals_at_open;
 	uint64_t probe_next;          /* segment; body_damage_probe's */
@@ -448,9 +451,10 @@ typedef void body_compact_done(void *arg, enum err err, uint64_t octets);
 enum body_compact_goal {
 	BODY_COMPACT_THIN, /* gives the room of thin segments back */
 	BODY_COMPACT_OLD,  /* one step of the conversion */
+	BODY_COMPACT_FED,  /* one round with the caller's bodies */
 };
 
-/* On the serial executor, like `done`. At most one for each goal at a time. */
+/* On the serial executor, like `done`. Only one can wait for another. */
 void body_compact(struct body_store *store, enum body_compact_goal goal,
 		  body_compact_done *done, void *arg);
 
@@ -465,5 +469,19 @@ struct body_compact_scope {
 void body_compact_within(struct body_store *store,
 			 const struct body_compact_scope *scope,
 			 body_compact_done *done, void *arg);
+
+/* On the pool: adds the next few bodies. */
+typedef enum err body_compact_feed(void *arg, struct body_compact *compact,
+				   bool *more_r);
+
+/* Moves the bodies that `feed` adds to one new segment, in that order. */
+void body_compact_fed(struct body_store *store, body_compact_feed *feed,
+		      body_compact_done *done, void *arg);
+
+/* `from` is a packed record, and `frame` its checked data. */
+must_use enum err body_compact_add(struct body_compact *compact,
+				   const struct sha256 *hash,
+				   const struct body_place *from,
+				   struct slice frame);
 
 #endif

@@ -127,6 +127,27 @@ bool body_packed_size(struct slice header, size_t *size_r)
 	return valid;
 }
 
+bool body_packed_peek(struct slice header, uint64_t segment, uint64_t offset,
+		      struct body_record *record_r)
+{
+	struct unpack in = unpack_of(header);
+	struct head head;
+
+	if (header.len != BODY_PACKED_HEADER || !head_decode(&in, &head) ||
+	    head.type != TYPE_BODY)
+		return false;
+	*record_r = (struct body_record){
+		.kind = BODY_KIND_BODY,
+		.codec = BODY_CODEC_PACKED,
+		.segment = segment,
+		.offset = offset,
+		.stored = head.stored,
+		.length = head.length,
+	};
+	memcpy(record_r->hash.octets, header.data + CHECKED_FROM, SHA256_SIZE);
+	return true;
+}
+
 bool body_packed_decode(struct slice bytes, uint64_t segment, uint64_t offset,
 			struct body_record *record_r, struct slice *frame_r)
 {

@@ -35,6 +35,10 @@ void body_packed_encode(struct body_record *record, struct slice frame,
  */
 must_use bool body_packed_size(struct slice header, size_t *size_r);
 
+/* What a header says of a body, which no checksum confirms. False: no body. */
+must_use bool body_packed_peek(struct slice header, uint64_t segment,
+			       uint64_t offset, struct body_record *record_r);
+
 /* False: `bytes` are not exactly one intact record of this position. */
 must_use bool body_packed_decode(struct slice bytes, uint64_t segment,
 				 uint64_t offset, struct body_record *record_r,

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "store/bodies/cold/body_batch.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
 #include "store/bodies/body_stream.h"
@@ -44,6 +45,7 @@ struct reading {
 	const struct sha256 *hash;
 	uint64_t epoch; /* of the cache, before the body was located */
 	struct body_place place;
+	bool is_hinted; /* the index has not confirmed `place` */
 	struct body_file *file;
 	uint8_t *scratch;         /* SCRATCH_SIZE */
 	struct body_codec *codec; /* NULL until it is needed */
@@ -88,6 +90,34 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 	return ERR_CORRUPT;
 }
 
+static bool reading_open_hinted(struct reading *reading,
+				struct body_store *store,
+				const struct sha256 *hash, uint8_t *scratch)
+{
+	*reading = (struct reading){
+		.store = store,
+		.hash = hash,
+		.epoch = atomic_load(&store->cache_epoch),
+		.is_hinted = true,
+		.scratch = scratch,
+	};
+	if (!store->hints || !body_hints_get(store->hints, reading->epoch, hash,
+					     &reading->place))
+		return false;
+	if (!body_files_get(&store->files, reading->place.segment,
+			    &reading->file))
+		return true;
+	body_hints_drop(store->hints, hash);
+	return false;
+}
+
+static enum err read_in_order(struct reading *reading, uint64_t offset,
+			      size_t len)
+{
+	return body_files_read(&reading->store->files, reading->file, offset,
+			       reading->scratch, len);
+}
+
 static void reading_close(struct reading *reading)
 {
 	body_files_put(&reading->store->files, reading->file);
@@ -121,10 +151,13 @@ static enum err blocks_get(struct reading *reading, uint64_t block,
 	enum err err;
 
 	if (from + len == octets_at + place->stored && block == 0) {
-		err = disk->read(disk, fd, from, reading->scratch,
-				 (size_t)(len + tail_len));
+		err = read_in_order(reading, from, (size_t)(len + tail_len));
 	} else {
-		err = disk->read(disk, fd, from, reading->scratch, (size_t)len);
+		/* The table of frames is read out of turn. */
+		err = from + len == octets_at + place->stored
+			      ? disk->read(disk, fd, from, reading->scratch,
+					   (size_t)len)
+			      : read_in_order(reading, from, (size_t)len);
 		if (err == ERR_NONE)
 			err = disk->read(disk, fd, sums_at, sums,
 					 (size_t)tail_len);
@@ -242,18 +275,52 @@ static struct body_codec *reading_codec(struct reading *reading)
 	return reading->codec;
 }
 
+/*
+ * Is the next record's header read along, for a hint? A bad sector in it must
+ * not count against this body, so only a hinted read goes into another page.
+ */
+static bool may_peek(struct reading *reading)
+{
+	const struct body_place *place = &reading->place;
+	uint64_t last = place->offset + BODY_PACKED_HEADER + place->stored - 1;
+	uint64_t end =
+		place->offset + body_place_size(place) + BODY_PACKED_HEADER;
+
+	return reading->store->hints &&
+	       (reading->is_hinted ||
+		(end - 1) / DISK_ALIGN == last / DISK_ALIGN) &&
+	       body_files_reaches(&reading->store->files, reading->file, end);
+}
+
+static void note_next(struct reading *reading)
+{
+	const struct body_place *place = &reading->place;
+	uint64_t size = body_place_size(place);
+	struct body_record next;
+
+	if (body_packed_peek(
+		    slice_of(reading->scratch + size, BODY_PACKED_HEADER),
+		    place->segment, place->offset + size, &next))
+		body_hints_put(reading->store->hints, reading->epoch, &next);
+}
+
 static enum err packed_frame(struct reading *reading, struct slice *frame_r)
 {
 	const struct body_place *place = &reading->place;
-	struct disk *disk = reading->store->client_disk;
 	size_t size = BODY_PACKED_HEADER + (size_t)place->stored;
+	bool peeks = may_peek(reading);
 	struct body_record record;
 	enum err err;
 
 	if (place->stored > BODY_CHUNK)
 		return ERR_CORRUPT;
-	err = disk->read(disk, reading->file->fd, place->offset,
-			 reading->scratch, size);
+	err = read_in_order(reading, place->offset,
+			    peeks ? body_place_size(place) + BODY_PACKED_HEADER
+				  : size);
+	if (err == ERR_END && peeks) { /* the file was truncated */
+		peeks = false;
+		err = read_in_order(reading, place->offset, size);
+	}
 	if (err != ERR_NONE)
 		return err == ERR_END ? ERR_CORRUPT : err;
 	if (!body_packed_decode(slice_of(reading->scratch, size),
@@ -262,6 +329,8 @@ static enum err packed_frame(struct reading *reading, struct slice *frame_r)
 	    record.length != place->length ||
 	    !sha256_eq(&record.hash, reading->hash))
 		return ERR_CORRUPT;
+	if (peeks)
+		note_next(reading);
 	return ERR_NONE;
 }
 
@@ -333,6 +402,8 @@ static enum err reading_failed(struct reading *reading, enum err err)
 {
 	struct body_store *store = reading->store;
 
+	if (reading->is_hinted)
+		return err;
 	if (err == ERR_IO) {
 		atomic_fetch_add(&store->io_errors, 1);
 		body_suspect(store, reading->hash, &reading->place);
@@ -384,12 +455,38 @@ static size_t run_length(const struct body_piece *pieces, size_t count)
 	return n;
 }
 
+/*
+ * False: the index must be asked. Only a read checks the hint, so a piece that
+ * the hint's length shortens proves nothing.
+ */
+static bool run_read_hinted(struct body_store *store, struct body_piece *pieces,
+			    size_t count, uint8_t *scratch)
+{
+	struct reading reading;
+	bool ok = true;
+
+	if (!reading_open_hinted(&reading, store, &pieces[0].hash, scratch))
+		return false;
+	for (size_t i = 0; ok && i < count; i++) {
+		pieces[i].got = 0;
+		pieces[i].err = piece_read(&reading, &pieces[i]);
+		ok = !pieces[i].err && pieces[i].got == pieces[i].len;
+	}
+	reading_close(&reading);
+	if (!ok)
+		body_hints_drop(store->hints, &pieces[0].hash);
+	return ok;
+}
+
 static void run_read(struct body_store *store, struct body_piece *pieces,
 		     size_t count, uint8_t *scratch)
 {
 	struct reading reading;
-	enum err err = reading_open(&reading, store, &pieces[0].hash, scratch);
+	enum err err;
 
+	if (run_read_hinted(store, pieces, count, scratch))
+		return;
+	err = reading_open(&reading, store, &pieces[0].hash, scratch);
 	for (size_t i = 0; i < count; i++) {
 		pieces[i].got = 0;
 		pieces[i].err = err != ERR_NONE
@@ -402,18 +499,28 @@ static void run_read(struct body_store *store, struct body_piece *pieces,
 		reading_close(&reading);
 }
 
+static struct body_want piece_want(const void *arg, size_t index)
+{
+	const struct body_piece *piece = (const struct body_piece *)arg + index;
+
+	return (struct body_want){ piece->hash, piece->offset, piece->len,
+				   piece->offset + piece->len > BODY_CHUNK };
+}
+
 void body_read_many(struct body_store *store, struct body_piece *pieces,
 		    size_t count)
 {
 	uint8_t *scratch = mem_alloc(SCRATCH_SIZE);
+	struct body_batch batch =
+		body_batch_of(store, piece_want, pieces, count);
 
-	while (count > 0) {
-		size_t run = run_length(pieces, count);
+	for (size_t done = 0; done < count;) {
+		size_t run = run_length(pieces + done, count - done);
 
-		if (!body_puts_read(store, pieces, run))
-			run_read(store, pieces, run, scratch);
-		pieces += run;
-		count -= run;
+		if (!body_puts_read(store, pieces + done, run))
+			run_read(store, pieces + done, run, scratch);
+		done += run;
+		body_batch_note(&batch, done - 1);
 	}
 	mem_free(scratch);
 }
@@ -563,6 +670,7 @@ bool body_find_location(struct body_store *store, const struct sha256 *hash,
 {
 	struct body_place place = { .segment = UINT64_MAX };
 
+	body_index_read_around(store, hash);
 	if (body_puts_length(store, hash, &place.length))
 		place.stored = place.length;
 	else if (body_locate(store, hash, &place) != ERR_NONE)

@@ -343,6 +343,7 @@ static void store_free(struct body_store **storep)
 	body_puts_fini(&store->puts);
 	body_gaps_clear(store, true);
 	body_cache_free(&store->cache);
+	body_hints_free(&store->hints);
 	body_codecs_fini(&store->codecs);
 	body_files_fini(&store->files);
 	indexes_close(store);

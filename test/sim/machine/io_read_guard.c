@@ -29,6 +29,11 @@ struct disk *io_read_guard_disk(struct io_read_guard *guard)
 	return guard->disk;
 }
 
+struct disk_advice *io_read_guard_advice(struct io_read_guard *guard unused_arg)
+{
+	return NULL;
+}
+
 uint64_t io_read_guard_wait_ms(struct io_read_guard *guard unused_arg)
 {
 	return 0;

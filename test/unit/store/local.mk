@@ -14,6 +14,7 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_body_packed.c \
 	test/unit/store/test_body_put.c \
 	test/unit/store/test_body_record.c \
+	test/unit/store/test_body_runs.c \
 	test/unit/store/test_body_sweep.c \
 	test/unit/store/test_body_threads.c \
 	test/unit/store/test_body_transit.c \

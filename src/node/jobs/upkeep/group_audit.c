@@ -20,6 +20,7 @@
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_report.h"
 #include "raft/replica/replica_witness.h"
+#include "store/bodies/cold/body_batch.h"
 
 #define CANDIDATES_MAX 65536 /* of one walk; repair reports the rest again */
 #define STEP_ROWS 4096
@@ -188,8 +189,10 @@ static enum err note_absent(struct audit_walk *walk, const struct sha256 *hash)
 static enum err check_body(struct audit_walk *walk, const struct sha256 *hash)
 {
 	uint64_t length;
-	enum err err = body_length(walk->node->bodies, hash, &length);
+	enum err err;
 
+	body_index_read_around(walk->node->bodies, hash);
+	err = body_length(walk->node->bodies, hash, &length);
 	return err == ERR_MISSING_BODY ? note_absent(walk, hash) : err;
 }
 

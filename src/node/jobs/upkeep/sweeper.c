@@ -14,6 +14,7 @@
 #include "cluster/directory/members/directory_move.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
+#include "node/jobs/upkeep/gatherer.h"
 #include "node/jobs/upkeep/marks.h"
 #include "node/jobs/upkeep/unnamed.h"
 #include "node/jobs/witness.h"
@@ -55,6 +56,9 @@ struct sweeper {
 	uint64_t progress_at_ms;
 	struct known_moves moves;
 	struct body_sweep sweep;
+	bool is_awaited;           /* by the next sweep */
+	struct gatherer *gatherer; /* after the flow; or NULL */
+	struct upkeep_result result;
 };
 
 enum {
@@ -302,6 +306,17 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the sweep", steps);
 
+static void gathered(void *arg, bool has_more)
+{
+	struct sweeper *sweeper = arg;
+	const struct upkeep_result result = sweeper->result;
+
+	sweeper->gatherer = NULL;
+	if (has_more)
+		sweeper_want_full(sweeper);
+	sweeper->done(sweeper->arg, &result);
+}
+
 static void ended(struct flow *flow)
 {
 	struct sweeper *sweeper = flow->owner;
@@ -333,14 +348,28 @@ static void ended(struct flow *flow)
 			 result.bodies, result.octets,
 			 sweeper->sweep.partial ? "partial" : "full",
 			 status.read);
-	sweeper->done(sweeper->arg, &result);
+	sweeper->result = result;
+	if (result.err || sweeper->sweep.partial || sweeper->stopped ||
+	    sweeper->is_awaited || flow->node->is_witness)
+		sweeper->done(sweeper->arg, &result);
+	else
+		sweeper->gatherer =
+			gatherer_start(flow->node, gathered, sweeper);
 }
 
 /* ---- for upkeep.c ---- */
 
 void sweeper_start(struct sweeper *sweeper)
 {
+	sweeper->is_awaited = false;
 	flow_start(&sweeper->flow, &table, ended);
+}
+
+void sweeper_hurry(struct sweeper *sweeper)
+{
+	sweeper->is_awaited = true;
+	if (sweeper->gatherer)
+		gatherer_stop(sweeper->gatherer);
 }
 
 void sweeper_want_full(struct sweeper *sweeper)
@@ -384,11 +413,12 @@ void sweeper_stop(struct sweeper *sweeper)
 	if (!sweeper->stopped && sweeper_is_busy(sweeper)) /* ends DROP early */
 		body_store_caught_up(sweeper->node->bodies, false);
 	sweeper->stopped = true;
+	sweeper_hurry(sweeper);
 }
 
 bool sweeper_is_busy(const struct sweeper *sweeper)
 {
-	return flow_is_active(&sweeper->flow);
+	return flow_is_active(&sweeper->flow) || sweeper->gatherer;
 }
 
 void sweeper_free(struct sweeper **sweeperp)

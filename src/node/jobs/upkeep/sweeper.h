@@ -30,4 +30,7 @@ bool sweeper_has_backlog(struct sweeper *sweeper);
  */
 void sweeper_start(struct sweeper *sweeper);
 
+/* Another sweep is wanted: this one leaves the gathering to it. */
+void sweeper_hurry(struct sweeper *sweeper);
+
 #endif

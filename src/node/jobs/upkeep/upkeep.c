@@ -350,6 +350,7 @@ enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 			return ERR_BUSY;
 		upkeep->next_done = done;
 		upkeep->next_arg = arg;
+		sweeper_hurry(upkeep->sweeper);
 		return ERR_NONE;
 	}
 	if (some_is_parked(upkeep->node))
@@ -380,6 +381,7 @@ void upkeep_reclaim(struct upkeep *upkeep)
 	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
 
 	body_store_doubt_space(upkeep->node->bodies);
+	sweeper_hurry(upkeep->sweeper);
 	if (now >= upkeep->reclaim_at_ms &&
 	    count_changes(upkeep->node) != upkeep->swept_changes)
 		(void)!upkeep_sweep(upkeep, NULL, NULL);

@@ -13,6 +13,7 @@
 #include "cluster/mailgroup/resource/resource.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/vacation.h"
+#include "store/bodies/cold/body_batch.h"
 
 static uint32_t uid_field(const json_t *request, const char *key)
 {
@@ -260,29 +261,45 @@ enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 /* ---- bodies ---- */
 
 /* [hash, offset, length] */
+static bool piece_decode(const json_t *piece, struct body_want *want_r)
+{
+	*want_r = (struct body_want){
+		.offset =
+			(uint64_t)json_integer_value(json_array_get(piece, 1)),
+		.len = (uint64_t)json_integer_value(json_array_get(piece, 2)),
+	};
+	want_r->is_large = want_r->offset + want_r->len > BODY_CHUNK;
+	return field_to_hash(json_array_get(piece, 0), &want_r->hash);
+}
+
+static struct body_want want_at(const void *pieces, size_t index)
+{
+	struct body_want want;
+
+	(void)piece_decode(json_array_get(pieces, index), &want);
+	return want;
+}
+
 static enum err read_piece(struct query_run *run, const json_t *piece)
 {
 	struct buf *out = run->answer;
-	uint64_t offset =
-		(uint64_t)json_integer_value(json_array_get(piece, 1));
-	uint64_t len = (uint64_t)json_integer_value(json_array_get(piece, 2));
-	struct sha256 hash;
+	struct body_want want;
 	size_t got = 0;
 	uint8_t *at;
 	enum err err = ERR_NONE;
 
-	if (!field_to_hash(json_array_get(piece, 0), &hash))
+	if (!piece_decode(piece, &want))
 		return ERR_SYNTAX;
-	if (len > BACKUP_BODY_BYTES_MAX ||
-	    out->len + len > BACKUP_BODY_BYTES_MAX + BACKUP_PIECES_MAX)
+	if (want.len > BACKUP_BODY_BYTES_MAX ||
+	    out->len + want.len > BACKUP_BODY_BYTES_MAX + BACKUP_PIECES_MAX)
 		return ERR_LIMIT;
-	at = buf_reserve(out, 1 + (size_t)len);
-	if (len > 0)
-		err = body_read(run->node->bodies, &hash, offset, at + 1,
-				(size_t)len, &got);
+	at = buf_reserve(out, 1 + (size_t)want.len);
+	if (want.len > 0)
+		err = body_read(run->node->bodies, &want.hash, want.offset,
+				at + 1, (size_t)want.len, &got);
 	if (err)
-		query_note_read_error(run, &hash, err);
-	at[0] = !err && got == len;
+		query_note_read_error(run, &want.hash, err);
+	at[0] = !err && got == want.len;
 	out->len += 1 + (at[0] ? got : 0);
 	return ERR_NONE;
 }
@@ -290,15 +307,18 @@ static enum err read_piece(struct query_run *run, const json_t *piece)
 enum err mail_read_bodies(struct query_run *run, const json_t *request)
 {
 	const json_t *pieces = json_object_get(request, "pieces");
-	const json_t *piece;
+	size_t count = json_array_size(pieces);
+	struct body_batch batch =
+		body_batch_of(run->node->bodies, want_at, pieces, count);
 
-	if (json_array_size(pieces) > BACKUP_PIECES_MAX)
+	if (count > BACKUP_PIECES_MAX)
 		return ERR_LIMIT;
-	FIELD_EACH (pieces, piece) {
-		enum err err = read_piece(run, piece);
+	for (size_t i = 0; i < count; i++) {
+		enum err err = read_piece(run, json_array_get(pieces, i));
 
 		if (err)
 			return err;
+		body_batch_note(&batch, i);
 	}
 	return ERR_NONE;
 }

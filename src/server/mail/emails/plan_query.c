@@ -141,6 +141,7 @@ static void find_links(struct planning *p, uint64_t root)
 		.messages = (const struct inspected *)(void *)p->headers.data,
 		.count = p->new_emails,
 		.result_max = p->new_emails * JMAP_LINKS_BYTES_MAX,
+		.bodies = p->run->node->bodies, /* to read ahead */
 		.read = read_header,
 		.take = take_links,
 		.arg = p,

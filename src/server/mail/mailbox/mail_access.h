@@ -138,6 +138,7 @@ struct mail_handle {
 	struct open_name name;
 	bool closing;
 	bool has_deleted; /* it has stored \Deleted since its last EXPUNGE */
+	bool is_cold;     /* its last READ on a worker waited for the disk */
 
 	struct save *save;       /* uploads for the next APPEND */
 	uint64_t save_began;     /* a mark of loop->directory_reads */

@@ -7,36 +7,71 @@
 #include "server/mail/query/query_bodies.h"
 
 #include "base/pack.h"
+#include "node/core/node.h"
+#include "store/bodies/cold/body_batch.h"
 
 #define BATCH_PIECES_MAX 1024
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
 
 /* ---- the handler ---- */
 
-static enum err run_batch(struct query_run *run)
+static bool decode_wants(struct slice request, struct buf *wants)
 {
-	struct unpack in = unpack_of(run->request);
+	struct unpack in = unpack_of(request);
 	size_t room = BATCH_BYTES_MAX;
 
 	for (unsigned n = 0; in.rest.len > 0; n++) {
 		struct slice name = unpack_raw(&in, SHA256_SIZE);
-		uint64_t offset = unpack_var(&in, BODY_MAX);
-		size_t len = (size_t)unpack_var(&in, room);
+		struct body_want want;
+
+		want.offset = unpack_var(&in, BODY_MAX);
+		want.len = unpack_var(&in, room);
+		want.is_large = want.offset + want.len > BODY_CHUNK;
+		if (!unpack_ok(&in) || n == BATCH_PIECES_MAX)
+			return false;
+		room -= (size_t)want.len;
+		memcpy(&want.hash, name.data, SHA256_SIZE);
+		buf_add(wants, &want, sizeof(want));
+	}
+	return true;
+}
+
+static struct body_want want_at(const void *wants, size_t index)
+{
+	return ((const struct body_want *)wants)[index];
+}
+
+static enum err read_wants(struct query_run *run, const struct body_want *wants,
+			   size_t count)
+{
+	struct body_batch batch =
+		body_batch_of(run->node->bodies, want_at, wants, count);
+
+	for (size_t i = 0; i < count; i++) {
 		size_t at = run->answer->len;
-		struct sha256 hash;
 		enum err err;
 
-		if (!unpack_ok(&in) || n == BATCH_PIECES_MAX)
-			return ERR_SYNTAX;
-		room -= len;
-		memcpy(&hash, name.data, SHA256_SIZE);
 		pack_u8(run->answer, 0);
-		err = query_read_body(run, &hash, offset, len, run->answer);
+		err = query_read_body(run, &wants[i].hash, wants[i].offset,
+				      (size_t)wants[i].len, run->answer);
 		if (err == ERR_UNAVAILABLE)
 			return err;
 		run->answer->data[at] = (uint8_t)err;
+		body_batch_note(&batch, i);
 	}
 	return ERR_NONE;
+}
+
+static enum err run_batch(struct query_run *run)
+{
+	struct buf wants = { 0 };
+	enum err err = ERR_SYNTAX;
+
+	if (decode_wants(run->request, &wants))
+		err = read_wants(run, (const void *)wants.data,
+				 wants.len / sizeof(struct body_want));
+	buf_fini(&wants);
+	return err;
 }
 
 /* A body never changes. */

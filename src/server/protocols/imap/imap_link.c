@@ -373,9 +373,18 @@ static void port_structure_leave(struct imap_port *port)
 				     &link->structure);
 }
 
+/* One READ from a cold disk: about as many bodies as can be in flight. */
+#define COLD_WINDOW ((size_t)2 << 20)
+
+/* A READ may yet go to another node, which must know wide ones. */
 static size_t port_window(struct imap_port *port)
 {
-	return channels_window(&link_of(port)->handle);
+	const struct imap_link *link = link_of(port);
+
+	if (link->handle.is_cold && !link->handle.far &&
+	    node_has(link->loop->node, FEATURE_WINDOWS))
+		return COLD_WINDOW;
+	return channels_window(&link->handle);
 }
 
 static size_t port_reserve_read(struct imap_port *port, size_t bytes)

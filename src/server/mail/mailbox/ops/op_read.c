@@ -11,6 +11,7 @@
 #include "node/bodies/inspection.h"
 #include "server/mail/mailbox/imap_copy.h"
 #include "node/core/node.h"
+#include "store/bodies/cold/body_batch.h"
 
 /* ---- READ ---- */
 
@@ -20,6 +21,7 @@ struct read_op {
 	size_t cached; /* so many, from the first on, needed no worker */
 	struct courier_fetch *fetches; /* one a body; NULL: none were tried */
 	size_t fetching;
+	bool has_waited; /* for the disk */
 };
 
 static struct imap_ask_read *read_ask(struct imap_op *op)
@@ -47,8 +49,10 @@ static void read_range(struct read_op *op, size_t from, size_t to)
 static enum err read_work(struct flow *flow)
 {
 	struct read_op *op = flow->owner;
+	uint64_t waits = body_store_waits(flow->node->bodies);
 
 	read_range(op, op->cached, read_ask(&op->op)->count);
+	op->has_waited = body_store_waits(flow->node->bodies) != waits;
 	return ERR_NONE;
 }
 
@@ -139,6 +143,7 @@ static struct flow_next fetch_missing(struct flow *flow)
 	struct read_op *op = flow->owner;
 	struct imap_ask_read *ask = read_ask(&op->op);
 
+	op->op.handle->is_cold = op->has_waited;
 	for (size_t i = 0; i < ask->count; i++) {
 		if (!courier_can_fetch(ask->pieces[i].err) ||
 		    is_fetching(op, &ask->pieces[i].body))

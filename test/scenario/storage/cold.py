@@ -1,0 +1,226 @@
+#!/usr/bin/env python3
+"""Mail that is not in memory, and gathering it (docs/design/cold.md)."""
+
+import hashlib
+import os
+import re
+import shutil
+from pathlib import Path
+
+import murder
+from imap_client import Imap, literal
+from murder import noise
+from polling import exit_status, until_asleep
+
+test = murder.Tests()
+
+FOLDERS = ["INBOX"] + ["f%d" % n for n in range(1, 12)]
+WAVES = 40
+SIZE = 3000
+KIB = 1024
+CRASHED = 86
+
+
+def fill(node, waves=WAVES):
+    """Each folder gets one message of each wave."""
+    node.user("john")
+    mail = {folder: [noise(wave * 100 + n, SIZE) for wave in range(waves)]
+            for n, folder in enumerate(FOLDERS)}
+    with Imap(node.imap_port, "john") as imap:
+        for folder in FOLDERS[1:]:
+            imap.ok("CREATE " + folder)
+        for wave in range(waves):
+            for folder in FOLDERS:
+                imap.append(folder, mail[folder][wave])
+    return mail
+
+
+def download(imap, folder):
+    imap.ok("EXAMINE " + folder)
+    return [imap.body(uid) for uid in range(1, imap.count(folder) + 1)]
+
+
+def expect_mail(node, mail):
+    with Imap(node.imap_port, "john") as imap:
+        for folder, messages in mail.items():
+            assert download(imap, folder) == messages, folder
+    node.verify()
+
+
+def segments(node):
+    return {path: path.read_bytes()
+            for path in Path(node.data, "bodies").rglob("*.seg")}
+
+
+def places(node, messages):
+    """The file and offset of each message's hash, which its record has."""
+    files = segments(node)
+    found = [[(path, data.find(digest)) for path, data in files.items()
+              if digest in data]
+             for digest in (hashlib.sha256(text).digest() for text in messages)]
+    assert all(len(copies) == 1 for copies in found), found
+    return [copies[0] for copies in found]
+
+
+def runs(node, messages):
+    found = places(node, messages)
+    return 1 + sum(a[0] != b[0] or not 0 < b[1] - a[1] < 2 * SIZE
+                   for a, b in zip(found, found[1:]))
+
+
+def go_cold(node):
+    """False: its file system has no disk."""
+    def evict():
+        for path in filter(Path.is_file, Path(node.data).rglob("*")):
+            with open(path, "rb") as file:
+                os.fdatasync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+    node.stop()
+    evict()
+    node.start()
+    with Imap(node.imap_port, "john", mailbox="f1"):
+        until_asleep()
+    evict()
+    if not disk_bytes(node):
+        print("ok cold # SKIP the temporary directory is in memory")
+    return disk_bytes(node) > 0
+
+
+def disk_bytes(node, thread=""):
+    """What the threads with such a name have made the kernel read."""
+    return sum(int(re.search(r"read_bytes: (\d+)",
+                             (task / "io").read_text())[1])
+               for task in Path("/proc/%d/task" % node.process.pid).iterdir()
+               if (task / "comm").read_text().startswith(thread))
+
+
+def major_faults(node):
+    """Each is a read that had none beside it."""
+    return sum(int((task / "stat").read_text().rpartition(")")[2].split()[9])
+               for task in Path("/proc/%d/task" % node.process.pid).iterdir())
+
+
+@test
+def a_sweep_gathers_each_mailbox_once():
+    with murder.Node() as node:
+        mail = fill(node)
+        with Imap(node.imap_port, "john", mailbox="f1") as imap:
+            imap.ok("CREATE copies")
+            imap.ok("COPY 1:* copies")
+        mail["copies"] = mail["f1"]
+        node.sweep()
+        assert [runs(node, each) for each in mail.values()] == [1] * len(mail)
+        files = segments(node)
+        stored = sum(len(data.rstrip(b"\0")) for data in files.values())
+        assert stored < len(FOLDERS) * WAVES * SIZE * 1.1, stored
+        node.sweep()
+        assert segments(node) == files
+        expect_mail(node, mail)
+        node.stop()
+        shutil.rmtree(Path(node.data, "bodies/index"))
+        node.start()
+        expect_mail(node, mail)
+
+
+@test
+def a_crash_while_gathering_loses_nothing():
+    if not murder.has_faults():
+        return
+    with murder.Node() as node:
+        mail = fill(node)
+        # The second removal is that of the old segment.
+        for point in ("sync:1", "commit:1", "checkpoint:1", "remove:2"):
+            node.stop()
+            node.start({"MURDER_CRASH_AT": "compact_before_" + point})
+            node.try_ctl("sweep")
+            assert exit_status(node.process) == CRASHED, point
+            node.start()
+            expect_mail(node, mail)
+        node.sweep()
+        assert runs(node, mail["INBOX"]) == 1
+        expect_mail(node, mail)
+
+
+@test
+def damage_in_a_run_hurts_only_its_own_message():
+    with murder.Node() as node:
+        messages = fill(node)["INBOX"]
+        node.sweep()
+        node.stop()
+        path, hash_at = places(node, messages)[5]
+        with open(path, "r+b") as file:
+            file.seek(hash_at - 14)  # both lengths: a hint that looks right
+            file.write(b"\x01\0\0\x01\0\0")
+        node.start()
+        with Imap(node.imap_port, "john", mailbox="INBOX") as imap:
+            for uid, text in enumerate(messages, 1):
+                if uid == 6:
+                    imap.no("UID FETCH 6 BODY.PEEK[]<100.100>")
+                else:
+                    assert imap.body(uid) == text, uid
+
+
+@test
+def cold_bodies_are_read_alone_or_all_at_once():
+    with murder.Node() as node:
+        fill(node)
+        if not go_cold(node):
+            return
+        with Imap(node.imap_port, "john", mailbox="f2") as imap:
+            before = disk_bytes(node)
+            imap.body(20)
+            assert disk_bytes(node) - before <= 64 * KIB
+            # Requests ahead come from the readers, single ones from workers.
+            for folder, command in (("f4", "FETCH 1:* BODY.PEEK[]"),
+                                    ("f8", "SEARCH BODY nothing")):
+                imap.ok("EXAMINE " + folder)
+                before = disk_bytes(node, "reader")
+                imap.ok(command)
+                ahead = disk_bytes(node, "reader") - before
+                assert WAVES * SIZE / 2 < ahead < WAVES * 16 * KIB, ahead
+
+
+@test
+def a_large_body_is_read_ahead_only_in_order():
+    with murder.Node() as node:
+        fill(node, 1)
+        text = noise(7, 3000 * KIB)
+        with Imap(node.imap_port, "john") as imap:
+            imap.append("INBOX", text)
+        if not go_cold(node):
+            return
+        with Imap(node.imap_port, "john", mailbox="INBOX") as imap:
+            before = disk_bytes(node)
+            imap.ok("UID FETCH 2 BODY.PEEK[]<0.100>")
+            assert disk_bytes(node) - before <= 192 * KIB
+            before = disk_bytes(node, "reader")
+            assert imap.body(2) == text
+            assert disk_bytes(node, "reader") - before > len(text) * 0.8
+
+
+@test
+def scans_of_cold_tables_request_their_pages():
+    """Each row has most of a kilobyte, so the mailbox has 500 leaves."""
+    with murder.Node() as node:
+        fill(node, 1)
+        with Imap(node.imap_port, "john") as imap:
+            for first in range(0, 2000, 500):
+                imap.ok(b"APPEND INBOX" + b"".join(
+                    b" " + literal(b"Subject: %s\r\n\r\n" % b" ".join(
+                        hashlib.sha256(b"%d %d" % (n, k)).hexdigest().encode()
+                        for k in range(12))) for n in range(first, first + 500)))
+        for scan in (lambda imap: imap.ok("FETCH 1:* ENVELOPE"),
+                     lambda imap: imap.ok("SORT (SUBJECT) UTF-8 ALL"),
+                     lambda imap: node.sweep()):
+            if not go_cold(node):
+                return
+            with Imap(node.imap_port, "john", mailbox="INBOX") as imap:
+                size, faults = disk_bytes(node), major_faults(node)
+                scan(imap)
+                pages = (disk_bytes(node) - size) // 4096
+                faults = major_faults(node) - faults
+                assert pages > 300 and faults < pages / 5, (pages, faults)
+
+
+test.run()
