@@ -86,6 +86,8 @@ def config(name: str, **values: object) -> str:
 class Server:
     """A running server. Its files are on the same disk as Murder's."""
 
+    parent = ROOT  # of its folder
+
     def __init__(self, name: str, ports: dict[str, int], text: str,
                  command: Sequence[str]) -> None:
         self.name = name
@@ -97,7 +99,7 @@ class Server:
         self.command = command
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-        self.folder = Path(tempfile.mkdtemp(prefix="bench-", dir=ROOT))
+        self.folder = Path(tempfile.mkdtemp(prefix="bench-", dir=self.parent))
         self.prepare(text)
         self.start()
 
