@@ -9,6 +9,7 @@
  */
 #include "base/mem.h"
 #include "store/bodies/body_impl.h"
+#include "store/bodies/cold/body_batch.h"
 
 #define VERIFY_SLICE 16 /* bodies of one step */
 #define PROGRESS_OCTETS (64u * 1024 * 1024)
@@ -61,15 +62,26 @@ static enum err names_collect(struct body_verify_run *run)
 
 static void verify_look_in(struct task *task);
 
+static struct body_want want_at(const void *arg, size_t index)
+{
+	const struct body_verify_run *run = arg;
+
+	return (struct body_want){ .hash = run->hashes[index],
+				   .len = run->lengths[index] };
+}
+
 static void slice_run(struct task *task)
 {
 	struct body_verify_run *run =
 		container_of(task, struct body_verify_run, task);
 	enum err err = names_collect(run);
+	struct body_batch batch =
+		body_batch_of(run->store, want_at, run, run->count);
 
 	run->damaged = 0;
 	for (unsigned i = 0; err == ERR_NONE && i < run->count; i++) {
 		err = body_check(run->store, &run->hashes[i]);
+		body_batch_note(&batch, i);
 		if (err == ERR_CORRUPT)
 			run->hashes[run->damaged++] = run->hashes[i];
 		if (err == ERR_CORRUPT || err == ERR_MISSING_BODY ||

@@ -2,12 +2,14 @@
 """Mail that is not in memory, and gathering it (docs/design/cold.md)."""
 
 import hashlib
+import itertools
 import os
 import re
 import shutil
 from pathlib import Path
 
 import murder
+from connection import encode
 from imap_client import Imap, literal
 from murder import noise
 from polling import exit_status, until_asleep
@@ -65,7 +67,7 @@ def places(node, messages):
 def runs(node, messages):
     found = places(node, messages)
     return 1 + sum(a[0] != b[0] or not 0 < b[1] - a[1] < 2 * SIZE
-                   for a, b in zip(found, found[1:]))
+                   for a, b in itertools.pairwise(found))
 
 
 def go_cold(node):
@@ -119,6 +121,17 @@ def a_sweep_gathers_each_mailbox_once():
         expect_mail(node, mail)
         node.stop()
         shutil.rmtree(Path(node.data, "bodies/index"))
+        node.start()
+        expect_mail(node, mail)
+
+
+@test
+def uploaded_bodies_are_gathered_too():
+    with murder.Node(inline=False) as node:
+        mail = fill(node)
+        node.sweep()
+        assert runs(node, mail["f3"]) == 1
+        node.kill()
         node.start()
         expect_mail(node, mail)
 
@@ -200,6 +213,34 @@ def a_large_body_is_read_ahead_only_in_order():
 
 
 @test
+def a_cold_fetch_in_wide_reads_gives_the_same_bytes():
+    with murder.Node() as node:
+        fill(node, 1)
+        texts = [noise(n, (n % 9 + 1) * 12 * KIB) for n in range(60)]
+        with Imap(node.imap_port, "john") as imap:
+            imap.ok("CREATE wide")
+            for text in reversed(texts):
+                imap.append("f2", text)
+            imap.ok("SELECT f2")
+            for uid in range(len(texts) + 1, 1, -1):
+                imap.ok("UID COPY %d wide" % uid)
+        if not go_cold(node):
+            return
+        with Imap(node.imap_port, "john", mailbox="wide") as imap:
+            answers = imap.pipeline(["FETCH %s BODY.PEEK[]" % some for some
+                                     in ("1:20", "21", "22:30", "31:*")])
+        responses = [encode(each) for _, some in answers for each in some]
+        for text, response in zip(texts, responses, strict=True):
+            assert text in response
+
+
+def long_subject(number):
+    return b"Subject: %s\r\n\r\n" % b" ".join(
+        hashlib.sha256(b"%d %d" % (number, k)).hexdigest().encode()
+        for k in range(12))
+
+
+@test
 def scans_of_cold_tables_request_their_pages():
     """Each row has most of a kilobyte, so the mailbox has 500 leaves."""
     with murder.Node() as node:
@@ -207,9 +248,8 @@ def scans_of_cold_tables_request_their_pages():
         with Imap(node.imap_port, "john") as imap:
             for first in range(0, 2000, 500):
                 imap.ok(b"APPEND INBOX" + b"".join(
-                    b" " + literal(b"Subject: %s\r\n\r\n" % b" ".join(
-                        hashlib.sha256(b"%d %d" % (n, k)).hexdigest().encode()
-                        for k in range(12))) for n in range(first, first + 500)))
+                    b" " + literal(long_subject(first + n))
+                    for n in range(500)))
         for scan in (lambda imap: imap.ok("FETCH 1:* ENVELOPE"),
                      lambda imap: imap.ok("SORT (SUBJECT) UTF-8 ALL"),
                      lambda imap: node.sweep()):

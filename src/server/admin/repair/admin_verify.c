@@ -240,6 +240,8 @@ static void group_run(struct admin_call *call)
 {
 	struct verify *verify = call->state;
 	struct store_env *env = replica_env(verify->group->replica);
+	/* This scan goes first, and reads the pages for the lookups below. */
+	bool is_whole = env && !store_env_check(env, NULL);
 
 	if (!read_begin(verify, env))
 		return;
@@ -253,7 +255,7 @@ static void group_run(struct admin_call *call)
 	}
 	if (read_end(verify) && verify->group->number != 0)
 		check_messages(verify, env);
-	if (store_env_check(env, NULL))
+	if (!is_whole)
 		add_finding(verify,
 			    "the database file cannot be read completely");
 	if (verify->group->number == 0 && index_check(call->node->bodies))
