@@ -212,8 +212,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 		buf_add_str(tune, ",inline_max=0");
 	else if (seed % 3 == 1)
 		buf_printf(tune, ",offer_inline_max=%" PRIu64, seed % 7 * 200);
-	/* Sweeps in small steps; most of them partial, by the reference index.
-	 */
+	/* Sweeps in small steps; most are partial, by the reference index. */
 	buf_printf(tune, ",sweep_rows=%" PRIu64 ",choose_slice=2",
 		   5 + seed % 50);
 	if (seed % 4 != 0)
