@@ -186,14 +186,19 @@ static int method_truncate(struct raft_io *raft_io, raft_index index)
 
 /* ---- clock ---- */
 
+static void forget_replies(struct replica_io *io)
+{
+	for (unsigned i = 0; i < io->peer_count; i++)
+		io->peers[i].replied = false;
+}
+
 static void io_tick(void *arg)
 {
 	struct replica_io *io = arg;
 	struct raft *raft = io->options.raft;
 	uint64_t before = compat_tick_before(raft);
 
-	for (unsigned i = 0; i < io->peer_count; i++)
-		io->peers[i].replied = false;
+	forget_replies(io);
 	io->tick_cb(&io->raft_io);
 	compat_tick_after(raft, before, io->options.pace->heartbeat_ms);
 }
@@ -224,6 +229,9 @@ static void beat_tick(struct replica_beat *beat)
 
 void replica_io_pause(struct replica_io *io)
 {
+	/* Whatever wakes a leader, the next pause needs new replies. */
+	if (!MUTANT("quiet_again_unasked"))
+		forget_replies(io);
 	replica_pace_pause(io->options.pace, &io->beat);
 }
 

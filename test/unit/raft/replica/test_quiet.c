@@ -227,21 +227,28 @@ Test(quiet, it_stays_awake_while_a_follower_is_away)
 	rc_free(rc);
 }
 
-Test(quiet, a_follower_that_restarts_at_once_finds_its_leader)
+static bool restarted_follower_finds_leader(void)
 {
 	struct rc *rc = idle_cluster(1, 1, true);
 	unsigned follower = (leader_of(rc) + 1) % 3;
 	uint64_t term = term_of(rc);
+	bool finds;
 
 	rc_node_crash(&rc->nodes[follower], DISK_SIM_DROP);
 	rc_node_start(&rc->nodes[follower]);
 	rc_run(rc, REPLICA_ELECTION_MS);
-	cr_expect_eq(replica_at(rc, follower)->leader,
-		     rc_raft_id(leader_of(rc)));
+	finds = replica_at(rc, follower)->leader == rc_raft_id(leader_of(rc));
 	rc_run(rc, SETTLE_MS);
-	cr_expect_eq(quiet_count(rc), 3);
-	cr_expect_eq(term_of(rc), term);
+	finds &= quiet_count(rc) == 3 && term_of(rc) == term;
 	rc_free(rc);
+	return finds;
+}
+
+Test(quiet, a_follower_that_restarts_at_once_finds_its_leader)
+{
+	cr_expect(restarted_follower_finds_leader());
+	fault_set_tune("quiet_after_ms=0");
+	cr_expect(restarted_follower_finds_leader());
 }
 
 Test(quiet, a_sick_leader_gives_way)
@@ -283,6 +290,13 @@ Test(quiet, a_lost_report_is_sent_again)
 }
 
 #ifdef ENABLE_FAULTS
+Test(quiet, quiet_again_unasked__a_woken_leader_sends_heartbeats)
+{
+	fault_set_tune("quiet_after_ms=0");
+	fault_set_mutant("quiet_again_unasked");
+	cr_expect_not(restarted_follower_finds_leader());
+}
+
 Test(quiet, quiet_old_report__a_lost_report_is_sent_again)
 {
 	fault_set_mutant("quiet_old_report");
