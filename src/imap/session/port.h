@@ -67,7 +67,8 @@ struct imap_port {
 
 	/*
 	 * The bytes that one READ of the selected mailbox should return to fill
-	 * the link to its replica. 0: the replica is local. May be NULL.
+	 * the link to its replica, or the queue of a cold disk. 0: the replica
+	 * is local, and its mail in memory. May be NULL.
 	 */
 	size_t (*window)(struct imap_port *port);
 

@@ -143,6 +143,26 @@ Test(body_runs, imported_mailboxes_stay)
 	mem_free(site);
 }
 
+/* Uploads have segments of their own, with few mailboxes and long records. */
+Test(body_runs, a_few_larger_bodies_go_with_the_small_ones)
+{
+	struct body_runs *runs = body_runs_new();
+	struct body_runs_choice choice;
+
+	for (uint64_t m = 0; m < MAILBOXES; m++) {
+		body_runs_next_mailbox(runs);
+		for (uint64_t d = 0; d < 20; d++)
+			body_runs_add(runs, 0, (d * MAILBOXES + m) * 1000,
+				      1000);
+		for (uint64_t d = 0; m < 2 && d < 5; d++)
+			body_runs_add(runs, 1, (d * 2 + m) * 50000, 50000);
+	}
+	choice = body_runs_choose(runs, UINT64_MAX);
+	cr_assert_eq(choice.segments.len, 2 * sizeof(uint64_t));
+	buf_fini(&choice.segments);
+	body_runs_free(&runs);
+}
+
 /* Returns the number of requests. */
 static unsigned read_cold(uint64_t step, unsigned reads, bool is_cold)
 {

@@ -17,6 +17,7 @@ struct segment_runs {
 	struct tree_node node; /* first */
 	uint64_t segment;
 	uint64_t bytes;
+	uint64_t bodies;
 	uint64_t runs;
 	uint64_t mailbox; /* that has added to it last */
 	uint64_t end;     /* of that body */
@@ -113,6 +114,7 @@ void body_runs_add(struct body_runs *runs, uint64_t segment, uint64_t offset,
 	entry->mailbox = runs->mailbox;
 	entry->end = offset + size;
 	entry->bytes += size;
+	entry->bodies++;
 }
 
 /* ---- choosing ---- */
@@ -120,7 +122,8 @@ void body_runs_add(struct body_runs *runs, uint64_t segment, uint64_t offset,
 struct candidate {
 	uint64_t segment;
 	uint64_t bytes;
-	uint64_t mean; /* bytes of a run */
+	uint64_t bodies;
+	uint64_t mean; /* bodies of a run, rounded up */
 };
 
 /*
@@ -147,8 +150,8 @@ static size_t list_candidates(const struct body_runs *runs,
 
 		if (entry->bytes < entry->runs * BODY_RUN_ENOUGH)
 			list[count++] = (struct candidate){
-				entry->segment, entry->bytes,
-				entry->bytes / entry->runs
+				entry->segment, entry->bytes, entry->bodies,
+				(entry->bodies + entry->runs - 1) / entry->runs
 			};
 	}
 	qsort(list, count, sizeof(*list), candidate_order);
@@ -163,14 +166,16 @@ struct body_runs_choice body_runs_choose(const struct body_runs *runs,
 	size_t count = list_candidates(runs, list);
 	struct body_runs_choice choice = { 0 };
 	uint64_t longest = 0;
+	uint64_t bodies = 0;
 	uint64_t bytes = 0;
 	size_t chosen = 0;
 
 	for (size_t i = 0; i < count; i++) {
+		bodies += list[i].bodies;
 		bytes += list[i].bytes;
 		if (list[i].mean > longest)
 			longest = list[i].mean;
-		if (bytes / runs->scattered < BODY_RUN_GROWTH * longest)
+		if (bodies / runs->scattered < BODY_RUN_GROWTH * longest)
 			continue;
 		choice.is_cut = bytes > budget;
 		if (choice.is_cut)

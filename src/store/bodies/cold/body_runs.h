@@ -3,9 +3,9 @@
  *
  * A run is a stretch of one mailbox's bodies that lie side by side, and costs
  * one disk read. Gathering some segments leaves each mailbox one run for all of
- * them. Segments are chosen only if their mean run is short, and will be
- * BODY_RUN_GROWTH times as long. That bounds how often a byte is copied, and
- * needs no record of earlier choices.
+ * them. Segments are chosen only if their mean run is short, and will have
+ * BODY_RUN_GROWTH times as many bodies. That bounds how often a byte is copied,
+ * and needs no record of earlier choices.
  */
 #ifndef STORE_BODY_RUNS_H
 #define STORE_BODY_RUNS_H
