@@ -328,7 +328,11 @@ def a_copy_goes_on_where_its_link_broke():
             at, size = re.search(r"transfer at (\d+) of (\d+) bytes",
                                  log.read()).groups()
         assert int(at) > 1 << 20, at
-        assert int(size) < passed < int(size) + int(at) / 2, (
+        # On a detour around the broken link, the rest passes two ways.
+        detoured = any("its traffic goes through" in node.log_text()
+                       for node in nodes)
+        twice = int(size) - int(at) if detoured else 0
+        assert int(size) < passed < int(size) + twice + int(at) / 2, (
             at, size, passed)
         assert told == sorted(told), told
         john.logout()
