@@ -142,7 +142,8 @@ def a_lost_body_fails_the_commands_that_need_it():
         assert imap.search(None, "BODY", "line")[0] == "NO"
         assert imap.search(None, "NOT", "TEXT", "absent")[0] == "NO"
         assert imap.sort("(DATE)", "UTF-8", "BODY", "line")[0] == "NO"
-        assert imap.thread("REFERENCES", "UTF-8", "ALL")[0] == "NO"
+        assert imap.thread("REFERENCES", "UTF-8", "BODY", "line")[0] == "NO"
+        assert ok(imap.thread("REFERENCES", "UTF-8", "ALL")) == [b"(1)"]
         assert node.imap("ann").xatom(
             "ESEARCH", "IN (personal) BODY line")[0] == "NO"
         assert ok(imap.search(None, "SUBJECT", "message")) == [b"1"]

@@ -9,6 +9,7 @@
 #include "node/bodies/courier_impl.h"
 #include "node/mesh/peers.h"
 #include "node/mesh/streams.h"
+#include "store/bodies/body_transit.h"
 
 #define BODIES 64
 #define FRAMES                                                               \
@@ -37,6 +38,7 @@ struct talker {
 	struct other *other;
 	struct peer_stream *stream;
 	uint8_t kind;
+	bool is_compressed;
 	struct buf in;
 	struct buf out;
 };
@@ -107,6 +109,18 @@ static void far_room(struct peer_stream *stream)
 		far_say(talker);
 }
 
+/* These tests send no large bodies, so none is cut into pieces. */
+static struct slice body_of(const struct talker *talker)
+{
+	struct slice in = buf_slice(&talker->in);
+	struct body_transit_header header;
+
+	if (!talker->is_compressed)
+		return in;
+	MUST(body_transit_header_decode(in, &header) && header.length == 0);
+	return slice_from(in, BODY_TRANSIT_HEADER);
+}
+
 static void far_finished(struct peer_stream *stream)
 {
 	struct talker *talker = peer_stream_owner(stream);
@@ -116,8 +130,8 @@ static void far_finished(struct peer_stream *stream)
 	if (talker->kind == PEER_STREAM_FETCH)
 		return;
 	if (talker->kind == PEER_STREAM_BODY) {
-		keep(other, buf_slice(&talker->in));
-		sha256(buf_slice(&talker->in), &hash);
+		keep(other, body_of(talker));
+		sha256(body_of(talker), &hash);
 		courier_answer_encode(&hash, talker->in.len, &talker->out);
 	}
 	for (size_t at = 0;
@@ -171,7 +185,8 @@ static void accept_body(void *arg, struct peer_stream *stream,
 	if (atomic_load(&other->refuses))
 		peer_stream_close(stream, ERR_FULL, "full");
 	else
-		talker_new(other, stream, PEER_STREAM_BODY);
+		talker_new(other, stream, PEER_STREAM_BODY)->is_compressed =
+			head.is_compressed;
 }
 
 static void accept_have(void *arg, struct peer_stream *stream,
