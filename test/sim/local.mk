@@ -40,6 +40,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/regress/swept_during_a_user_move.script \
 	test/sim/regress/unsynced_certificate.script \
 	test/sim/regress/usage_at_a_sick_leader.script \
+	test/sim/regress/witness_gives_up_a_thaw.script \
 	test/sim/regress/witness_has_the_only_copy.script
 EXTRA_PROGRAMS += test/sim/murdersim
 CLEANFILES += test/sim/murdersim

@@ -118,9 +118,12 @@ static void thawed(struct proposal *proposal)
 	struct user_move_run *run = proposal->owner;
 	enum err err = proposal->err;
 
-	/* After STALE, or an unknown outcome, it is the next runner's job. */
-	run->thawing = err && err != ERR_STALE && !run->stopped &&
-		       err_outcome(err) == OUTCOME_NOT_DONE;
+	/*
+	 * After STALE or an unknown outcome it is the next runner's job, and
+	 * after DENIED: this node has become a witness.
+	 */
+	run->thawing = err && err != ERR_STALE && err != ERR_DENIED &&
+		       !run->stopped && err_outcome(err) == OUTCOME_NOT_DONE;
 	if (run->thawing)
 		timer_set(timers_of(run), &run->watchdog, RETRY_FIRST_MS);
 }
