@@ -407,6 +407,7 @@ def guesses_are_throttled_while_a_later_source_is_down():
                                    range(20)))
         assert LATER in answers and WRONG not in answers, answers
         assert "reason=throttled" in node.log_text()
+        assert "reason=credentials" in node.log_text()  # for fail2ban
 
 
 @test

@@ -181,7 +181,7 @@ static bool is_unanswered_guess(const struct check *check)
 	       check->external.ask.answer.was_guess;
 }
 
-/* The right password might have been accepted, so the throttle counts this. */
+/* The right password would have been accepted, so this is a failed login. */
 static struct flow_next fail_guess(struct check *check)
 {
 	uint64_t wait_ms = login_guard_judge(guard_of(check), now_ms(check),
@@ -189,10 +189,7 @@ static struct flow_next fail_guess(struct check *check)
 
 	if (wait_ms)
 		return hold_back(check, wait_ms);
-	client_login_unavailable(link_of(check), check->credentials.authcid,
-				 check->credentials.mechanism,
-				 check->external.why);
-	return wait_for(check, check->attempt.delay_ms, ERR_UNAVAILABLE);
+	return fail(check, ERR_UNAVAILABLE, "credentials");
 }
 
 /* Those before it may have failed, so the throttle is asked again. */
