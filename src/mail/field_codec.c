@@ -29,6 +29,7 @@
 #define PREDICTED_MAX ((size_t)24 * 1024) /* so that offsets have 16 bits */
 #define WINDOW_USUAL 4096
 #define LENGTH_MAX 255
+#define INITIAL 2 /* where a line's name begins */
 #define SHORT_MIN 3
 #define SHORT_LENGTHS 12
 #define SHORT_PAGES 4 /* of 256 distances */
@@ -330,20 +331,27 @@ struct packer {
 	struct choice best;
 };
 
+/* Reads four bytes, which is faster, and hashes three of them. */
 static unsigned hash_at(const uint8_t *data)
 {
-	uint32_t three = (uint32_t)(data[0] << 16 | data[1] << 8 | data[2]);
+	uint32_t four;
 
-	return three * UINT32_C(2654435761) >> (32 - HASH_BITS);
+	memcpy(&four, data, sizeof(four));
+	return (four << 8) * UINT32_C(2654435761) >> (32 - HASH_BITS);
 }
 
 /* Puts these places into the chains; each at most once. */
 static void index_places(struct packer *p, size_t from, size_t end)
 {
-	for (; from < end && from + SHORT_MIN <= p->all.len; from++) {
-		uint16_t *head = &p->heads[hash_at(p->all.data + from)];
+	const uint8_t *data = p->all.data;
+	uint16_t *chain = p->chain;
 
-		p->chain[from] = *head;
+	if (end > p->all.len - sizeof(uint32_t))
+		end = p->all.len - sizeof(uint32_t);
+	for (; from < end; from++) {
+		uint16_t *head = &p->heads[hash_at(data + from)];
+
+		chain[from] = *head;
 		*head = (uint16_t)from;
 	}
 }
@@ -391,13 +399,24 @@ static void offer_words(struct packer *p, uint8_t first)
 	}
 }
 
-static void offer_lines(struct packer *p)
+static void offer_names(struct packer *p, uint8_t initial)
+{
+	offer_word(p, names[0], CODE_NAME);
+	for (size_t i = 1; i < ARRAY_LEN(names); i++)
+		if (names[i].data[INITIAL] == initial)
+			offer_word(p, names[i], CODE_NAME + i);
+}
+
+static void offer_lines(struct packer *p, uint8_t initial)
 {
 	for (unsigned i = 0; i < LINES; i++) {
 		size_t from = p->window.lines[i];
 		size_t whole = line_length(&p->window, i);
-		size_t len = whole > 0 ? common_length(p, from, whole) : 0;
+		size_t len;
 
+		if (whole <= INITIAL || p->all.data[from + INITIAL] != initial)
+			continue;
+		len = common_length(p, from, whole);
 		if (len == whole)
 			offer(p, (struct choice){ { (uint8_t)(CODE_LINE + i) },
 						  1,
@@ -423,8 +442,10 @@ static void offer_resumes(struct packer *p)
 		if (from >= p->at || p->all.data[from] != p->all.data[p->at])
 			continue;
 		len = common_length(p, from, LENGTH_MAX);
-		item = item_length(&p->window, from);
-		if (skip < ITEM_SKIPS && item <= len)
+		item = skip < ITEM_SKIPS && len > 1
+			       ? item_length(&p->window, from)
+			       : SIZE_MAX;
+		if (item <= len)
 			offer(p,
 			      (struct choice){ { (uint8_t)(CODE_ITEM + skip) },
 					       1,
@@ -462,7 +483,7 @@ static void offer_copies(struct packer *p)
 {
 	size_t from;
 
-	if (p->end - p->at < SHORT_MIN)
+	if (p->end - p->at < SHORT_MIN || p->all.len - p->at < sizeof(uint32_t))
 		return;
 	if (!p->has_lines)
 		index_places(p, p->window.lines[0], p->window.lines[LINES]);
@@ -496,13 +517,16 @@ static void choose(struct packer *p)
 	else
 		p->best = (struct choice){ { CODE_ESCAPE, byte }, 2, 1, 0 };
 	if (p->at >= p->end) {
+		uint8_t initial = p->at + INITIAL < p->all.len
+					  ? p->all.data[p->at + INITIAL]
+					  : 0;
+
 		p->end = field_end(p->all, p->at);
-		offer_lines(p);
+		offer_lines(p, initial);
 		if (p->at + p->best.len == p->end && p->best.from > 0 &&
 		    p->best.cost == 1)
 			return;
-		for (size_t i = 0; i < ARRAY_LEN(names); i++)
-			offer_word(p, names[i], CODE_NAME + i);
+		offer_names(p, initial);
 	}
 	offer_words(p, byte);
 	offer_resumes(p);
@@ -541,7 +565,9 @@ void field_codec_pack(const struct mime_part *root, struct slice text,
 	p.at = p.window.lines[LINES];
 	while (p.at < bytes.len) {
 		choose(&p);
-		buf_add(out, p.best.bytes, p.best.cost);
+		memcpy(buf_reserve(out, sizeof(p.best.bytes)), p.best.bytes,
+		       sizeof(p.best.bytes));
+		out->len += p.best.cost;
 		advance(&p);
 	}
 	mem_free(p.chain);

@@ -10,6 +10,10 @@
 #include "base/pack.h"
 #include "mail/field_codec.h"
 
+/* Bytes that most messages need, so that buffers seldom grow. */
+#define TEXT_USUAL 2000
+#define PACKED_USUAL 250
+
 #define W(s)                                        \
 	{                                           \
 		(const uint8_t *)(s), sizeof(s) - 1 \
@@ -94,12 +98,12 @@ static const struct slice bulky[] = {
 static size_t find_name(const struct slice *table, size_t count,
 			struct slice name)
 {
-	size_t i = 0;
-
-	while (i < count &&
-	       (table[i].len != name.len || !slice_eq_nocase(table[i], name)))
-		i++;
-	return i;
+	for (size_t i = 0; i < count; i++)
+		if (table[i].len == name.len &&
+		    ((table[i].data[0] ^ name.data[0]) & ~('a' ^ 'A')) == 0 &&
+		    slice_eq_nocase(table[i], name))
+			return i;
+	return count;
 }
 
 static bool is_listed(struct slice name)
@@ -136,8 +140,11 @@ bool mail_listed_collect(struct buf *start, struct slice bytes)
 
 	buf_add_slice(start, slice_first(bytes, MAIL_LISTED_HEADER_MAX - at));
 	while (at < start->len) {
+		size_t line = at;
+
 		at += slice_find(slice_from(buf_slice(start), at), '\n') + 1;
-		if (empty_line(slice_first(buf_slice(start), at)).len > 0)
+		if (at - line <= strlen("\r\n") &&
+		    empty_line(slice_first(buf_slice(start), at)).len > 0)
 			return true;
 	}
 	return start->len == MAIL_LISTED_HEADER_MAX;
@@ -152,6 +159,8 @@ static void pack_fields(const struct mime_part *root, struct slice header,
 	struct buf text = { 0 };
 	unsigned present = 0;
 
+	(void)buf_reserve(&text, TEXT_USUAL);
+	(void)buf_reserve(out, PACKED_USUAL);
 	while (mail_header_next(&rest, &field))
 		if (is_listed(field.name))
 			buf_add_slice(&text, field.whole);
