@@ -19,6 +19,7 @@
 #include "node/core/node_courier.h"
 #include "node/core/trust/trust.h"
 #include "node/jobs/late_structures.h"
+#include "node/jobs/user_budget.h"
 
 /* Structures that all saves together keep beyond what their commands carry. */
 #define LATE_BYTES_MAX (16 * LATE_STRUCTURES_MAX)
@@ -29,6 +30,7 @@
  */
 #define AHEAD_MAX 100
 #define AHEAD_TOTAL_MAX 256
+#define GATHER_MS 1000 /* so that a slow client does not keep its places */
 
 struct save_body {
 	struct list link;
@@ -36,6 +38,7 @@ struct save_body {
 	struct upload *upload;
 	bool uploaded;
 	bool is_gathered; /* it stays in memory until save_flush */
+	bool is_ahead;    /* it has a place in `ahead_budget` */
 };
 
 enum save_state {
@@ -65,13 +68,14 @@ struct save {
 	struct proposal proposal;
 
 	struct list bodies;
-	struct upload *kept;        /* the only body, while it is in memory */
-	size_t pending;             /* bodies that are not uploaded */
-	size_t structure_bytes;     /* of the others */
-	atomic_size_t *late_total;  /* of save_keep_structures; or NULL */
-	size_t late_bytes;          /* its share of that */
-	atomic_size_t *ahead_total; /* of save_runs_ahead; or NULL */
-	size_t ahead;               /* its share of that */
+	struct upload *kept;    /* the only body, while it is in memory */
+	size_t pending;         /* bodies that are not uploaded */
+	size_t structure_bytes; /* of the others */
+	struct user_budget *late_budget;  /* or NULL */
+	size_t late_bytes;                /* its share of that */
+	struct user_budget *ahead_budget; /* or NULL */
+	size_t ahead;                     /* its share of that */
+	struct timer gathering; /* runs from the first gathered body */
 	struct buf hashes;
 
 	struct offer offer;
@@ -122,11 +126,21 @@ static void destroy(struct save *save)
 	mem_free(save);
 }
 
-static void end_running_ahead(struct save *save)
+static void end_running_ahead(struct save_body *body)
 {
-	if (save->ahead > 0)
-		atomic_fetch_sub(save->ahead_total, save->ahead);
-	save->ahead = 0;
+	struct save *save = body->save;
+
+	if (!body->is_ahead)
+		return;
+	body->is_ahead = false;
+	save->ahead--;
+	user_budget_give_back(save->ahead_budget, save->user, 1);
+}
+
+static void stop_gathering(struct save *save)
+{
+	if (timer_is_set(&save->gathering))
+		timer_stop(io_loop_timers(save->loop), &save->gathering);
 }
 
 void save_free(struct save **savep)
@@ -137,9 +151,12 @@ void save_free(struct save **savep)
 	if (!save)
 		return;
 	if (save->late_bytes > 0)
-		atomic_fetch_sub(save->late_total, save->late_bytes);
-	save->late_total = NULL;
-	end_running_ahead(save);
+		user_budget_give_back(save->late_budget, save->user,
+				      save->late_bytes);
+	save->late_budget = NULL;
+	LIST_FOREACH (&save->bodies, it)
+		end_running_ahead(body_at(it));
+	stop_gathering(save);
 	save->event = NULL;
 	save->freed =
 		save->state == SAVE_RESERVING || save->state == SAVE_COMMITTING;
@@ -283,10 +300,10 @@ static bool admit_structure(struct save *save, size_t bytes)
 	save->structure_bytes += bytes;
 	if (save->structure_bytes <= COMMAND_MAX)
 		return true;
-	if (!save->late_total || save->structure_bytes > LATE_STRUCTURES_MAX ||
-	    atomic_load(save->late_total) + bytes > LATE_BYTES_MAX)
+	if (!save->late_budget || save->structure_bytes > LATE_STRUCTURES_MAX ||
+	    !user_budget_take(save->late_budget, LATE_BYTES_MAX, save->user,
+			      bytes))
 		return false;
-	atomic_fetch_add(save->late_total, bytes);
 	save->late_bytes += bytes;
 	return true;
 }
@@ -299,8 +316,8 @@ static void upload_changed(struct upload *upload, void *arg)
 
 	if (!body->uploaded && upload_done(upload, &result)) {
 		body->uploaded = true;
-		if (--save->pending == 0)
-			end_running_ahead(save);
+		save->pending--;
+		end_running_ahead(body);
 		if (!save->err)
 			save->err = as_refusal(result.err);
 		if (!admit_structure(save, result.structure.len))
@@ -309,9 +326,9 @@ static void upload_changed(struct upload *upload, void *arg)
 	notify(save);
 }
 
-void save_keep_structures(struct save *save, atomic_size_t *total)
+void save_keep_structures(struct save *save, struct user_budget *budget)
 {
-	save->late_total = total;
+	save->late_budget = budget;
 }
 
 void save_set_user(struct save *save, uint64_t user)
@@ -340,7 +357,7 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 		save->kept = body->upload;
 		return body;
 	}
-	body->is_gathered = save->ahead_total && size <= COMMAND_INLINE_MAX;
+	body->is_gathered = save->ahead_budget && size <= COMMAND_INLINE_MAX;
 	if (body->is_gathered)
 		upload_keep(body->upload, COMMAND_INLINE_MAX);
 	if (needs_slot)
@@ -395,20 +412,38 @@ void save_end(struct save_body *body)
 	upload_unless_kept(body);
 }
 
-bool save_runs_ahead(struct save *save, atomic_size_t *total)
+static void gathering_ended(struct timer *timer)
 {
-	if (save->ahead >= AHEAD_MAX || atomic_load(total) >= AHEAD_TOTAL_MAX)
+	struct save *save = container_of(timer, struct save, gathering);
+
+	LIST_FOREACH (&save->bodies, it)
+		if (body_at(it)->is_gathered && body_at(it)->is_ahead)
+			upload_gathered(body_at(it));
+}
+
+bool save_runs_ahead(struct save_body *body, struct user_budget *budget)
+{
+	struct save *save = body->save;
+
+	if (save->ahead >= AHEAD_MAX ||
+	    !user_budget_take(budget, AHEAD_TOTAL_MAX, save->user, 1))
 		return false;
-	save->ahead_total = total;
+	save->ahead_budget = budget;
 	save->ahead++;
-	atomic_fetch_add(total, 1);
+	body->is_ahead = true;
+	if (body->is_gathered && !timer_is_set(&save->gathering)) {
+		timer_init(&save->gathering, gathering_ended);
+		timer_set(io_loop_timers(save->loop), &save->gathering,
+			  GATHER_MS);
+	}
 	return true;
 }
 
 void save_flush(struct save *save)
 {
-	if (!save->ahead_total)
+	if (!save->ahead_budget)
 		return;
+	stop_gathering(save);
 	LIST_FOREACH (&save->bodies, it)
 		if (body_at(it)->is_gathered)
 			upload_gathered(body_at(it));
@@ -428,6 +463,7 @@ void save_drop(struct save_body *body)
 		save->kept = NULL;
 	if (!body->uploaded)
 		save->pending--;
+	end_running_ahead(body);
 	list_remove(&body->link);
 	upload_free(&body->upload);
 	mem_free(body);

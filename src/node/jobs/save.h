@@ -23,6 +23,7 @@ struct node;
 struct proposal;
 struct save;
 struct save_body;
+struct user_budget;
 
 /*
  * `live` counts what is still being written, as for upload_new. It may be NULL
@@ -51,10 +52,10 @@ void save_add_group(struct save *save, uint32_t group);
 void save_set_user(struct save *save, uint64_t user);
 
 /*
- * Keeps more structures than a command carries, for late_structures.h. `total`
- * counts their bytes in all saves of the node, which is bounded.
+ * Keeps more structures than a command carries, for late_structures.h. `budget`
+ * counts their bytes in all saves of the node.
  */
-void save_keep_structures(struct save *save, atomic_size_t *total);
+void save_keep_structures(struct save *save, struct user_budget *budget);
 
 /* A `size` that keeps the body out of the command, for bulk work. */
 #define SAVE_UPLOAD UINT64_MAX
@@ -72,10 +73,11 @@ void save_end(struct save_body *body);
 
 /*
  * After save_end: may the next body begin before this one is durable? Small
- * ones then stay in memory until save_flush, and share its syncs. `total`
- * counts such bodies in all saves of the node, which is bounded.
+ * ones then stay in memory until save_flush, for a second at most, and share
+ * its syncs. `budget` counts such bodies in all saves of the node.
  */
-must_use bool save_runs_ahead(struct save *save, atomic_size_t *total);
+must_use bool save_runs_ahead(struct save_body *body,
+			      struct user_budget *budget);
 
 /* Before waiting for save_is_ready. */
 void save_flush(struct save *save);

@@ -50,6 +50,45 @@ def a_multiappend_shares_its_syncs():
 
 
 @test
+def slow_sessions_leave_others_their_shared_syncs():
+    users = ["slow%d" % n for n in range(3)]
+    counts = 101, 101, 57  # all but the first of each run ahead: 256
+    with murder.Node() as node:
+        for user in *users, "john":
+            node.user(user)
+        slow = [node.imap(user) for user in users]
+        for n, (imap, count) in enumerate(zip(slow, counts)):
+            imap.send(b"t APPEND INBOX " + b" ".join(
+                literal(message(1000 * (n + 1) + i)) for i in range(count))
+                + b" {100}\r\n")
+            assert imap.readline().startswith(b"+")
+        before = written_blocks(node)
+        texts = [message(n) for n in range(250)]
+        append_raw(node.imap("john"), *texts)
+        assert written_blocks(node) - before < len(texts) / 2
+        for imap in slow:
+            imap.send(b"x" * 100 + b"\r\n")
+            assert imap.readline().startswith(b"t OK")
+        for user, count in zip(users, counts):
+            assert len(mail_of(node, user)) == count + 1
+
+
+@test
+def a_pausing_client_keeps_no_messages_in_memory():
+    with murder.Node() as node:
+        node.user("john")
+        imap = node.imap("john")
+        imap.send(b"t APPEND INBOX " + b" ".join(
+            literal(murder.noise(n, 20_000)) for n in range(20))
+            + b" {100}\r\n")
+        assert imap.readline().startswith(b"+")
+        until(lambda: written_blocks(node) * BLOCK > 10 * 20_000)
+        imap.send(b"x" * 100 + b"\r\n")
+        assert imap.readline().startswith(b"t OK")
+        assert len(mail_of(node, "john")) == 21
+
+
+@test
 def messages_of_all_sizes_mix_and_a_refusal_stores_none():
     sizes = [0, 40_000, 0, 32_700, 300_000, 0, 65_400, 0] * 15
     texts = [message(n, size) for n, size in enumerate(sizes)]

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "base/slice.h"
+#include "node/jobs/user_budget.h"
 #include "server/core/conn/server.h"
 
 #define MAIL_OUTDATED_MAX 1021 /* a prime, as ids come in strides */
@@ -17,8 +18,10 @@ struct mail_service {
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	atomic_uint watches;         /* users of the feeds */
-	atomic_size_t late_bytes;    /* for save_keep_structures */
-	atomic_size_t bodies_ahead;  /* for save_runs_ahead */
+
+	struct user_budget late_bytes;   /* for save_keep_structures */
+	struct user_budget bodies_ahead; /* for save_runs_ahead */
+
 	struct notify_feeds *feeds;
 	struct cold_reads *cold_reads;
 	struct recent_marks *recent;
@@ -28,7 +31,7 @@ struct mail_service {
 	struct foreign_shares *foreign_shares;
 
 	/*
-	 * Mailboxes in use whose structures lack the listed fields (reparse.h),
+	 * Mailboxes in use whose structures need an update (reparse.h),
 	 * by id modulo the size; 0: none. One that is overwritten returns with
 	 * its next use.
 	 */

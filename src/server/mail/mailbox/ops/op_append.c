@@ -112,7 +112,7 @@ static struct flow_next await_upload(struct flow *flow)
 		return mail_save_await_room(flow, op->handle->save, FLOW_DONE);
 	save_end(body_of(ask->upload));
 	if (ask->more &&
-	    save_runs_ahead(op->handle->save,
+	    save_runs_ahead(body_of(ask->upload),
 			    &flow->node->server->mail->bodies_ahead))
 		return flow_end(flow, save_err(op->handle->save));
 	return mail_save_await_ready(flow, op->handle->save, FLOW_DONE);
@@ -196,7 +196,6 @@ static struct flow_next refresh(struct flow *flow)
 	MUST(op->op.handle->save);
 	end_uploading(op->op.access);
 	op->flow = flow;
-	save_flush(op->op.handle->save);
 	if (index_reuse_covers(&op->op.handle->indexes, flow->node, 0))
 		return flow_go(flow, STORED);
 	shared_reads_await(&op->op.access->loop->directory_reads,
