@@ -6,6 +6,7 @@ import random
 import re
 
 import cluster
+import damage
 import mail_corpus
 import murder
 from imap_client import Imap, literal
@@ -139,12 +140,16 @@ def lists_read_no_bodies_wherever_the_mail_goes():
         group = node.user("john")
         assert node.user("jane") != group
         store(node, "john")
+        load(Imap(node.imap_port, "john"), ODD_MAIL)
         assert not reads_bodies(node, "john", nodes.add_frontend())
         Imap(node.imap_port, "jane").ok("SETACL INBOX john lri")
         Imap(node.imap_port, "john", mailbox="INBOX").ok(
             'MOVE 1:* "Other Users/jane"')
         node.ctl("user", "move", "jane", str(group))
         assert not reads_bodies(node, "jane")
+        jane = Imap(node.imap_port, "jane", mailbox="INBOX")
+        jane.ok("COPY 1:* INBOX")
+        compare(jane)
 
 
 @test
@@ -152,10 +157,12 @@ def a_restore_makes_them_also_where_they_are_large():
     with murder.Node(settings=ONE_GROUP) as node:
         node.user("john")
         store(node, "john", 100, b"".join(murder.noise(1, 2000).split()))
+        load(Imap(node.imap_port, "john"), ODD_MAIL)
         node.ctl("backup", node.folder + "/backup")
         with murder.Node(settings=ONE_GROUP) as other:
             other.ctl("restore", node.folder + "/backup")
             assert not reads_bodies(other, "john", numbers="8,81:100")
+            compare(Imap(other.imap_port, "john"))
 
 
 def tune(node, text):
@@ -197,6 +204,29 @@ def stored_mail_gets_them_once():
         assert node.log_text().count(DONE) == 1
         assert node.log_text().count("cached the header fields") == 1
         node.verify()
+
+
+@test
+def a_message_that_cannot_be_read_is_reported_and_tried_again():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings=ONE_GROUP,
+                     env={"MURDER_TUNE": "feature_level=23"}) as node:
+        node.user("john")
+        store(node, "john")
+        tune(node, "reparse_groups_at_ms=%d" % 2**62)
+        node.ctl("upgrade", "finish")
+        node.stop()
+        damage.delete(node)
+        node.env["MURDER_TUNE"] = "reparse_round_ms=100"
+        node.start()
+        node.await_log("cannot update the MIME structures of")
+        assert DONE not in node.log_text()
+
+        store(node, "john")  # brings the bodies back
+        tune(node, "")
+        node.await_log(DONE)
+        assert not reads_bodies(node, "john")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@
  *
  * Users may move a message behind a pass, so only a pass that finds no lacking
  * parts marks the group as finished. Fields that it has missed are added when
- * their mailbox is used.
+ * their mailbox is used. A pass that cannot read a message is repeated later.
  */
 #include "server/protocols/imap/reparse.h"
 
@@ -27,8 +27,9 @@
 #include "server/mail/mailbox/ops/op_read.h"
 
 #define ROUND_MS 60000   /* between rounds over the groups */
-#define RETRY_MS 3600000 /* the same after a failure */
-#define REST_FACTOR 3    /* times as long as the work before it */
+#define RETRY_MS 3600000 /* the same after a failure; it doubles */
+#define RETRY_MAX_MS (24 * RETRY_MS)
+#define REST_FACTOR 3 /* times as long as the work before it */
 #define REST_MAX_MS 1000
 #define FILL_PERCENT_MAX 70           /* of the map; the rest is left to mail */
 #define BATCH_BYTES (COMMAND_MAX / 4) /* of structures; one more must fit */
@@ -38,7 +39,7 @@
 enum repair_kind {
 	REPAIR_NONE,
 	REPAIR_PARTS,
-	REPAIR_FIELDS,
+	REPAIR_FROM_HEADER, /* the listed fields, or else the id form */
 };
 
 struct pass {
@@ -49,7 +50,9 @@ struct pass {
 	uint64_t mailbox;        /* 0: the whole group */
 	bool adds_fields;
 	bool ended;
-	bool failed; /* a row, or a body to parse, could not be read */
+	enum err err;    /* the first failure */
+	uint64_t unread; /* messages that were skipped */
+	struct mailgroup_structure first_unread;
 	bool parsed; /* a structure may have lacked parts */
 	uint64_t updated;
 	uint64_t worked_ms; /* in the last slice */
@@ -72,7 +75,9 @@ struct reparse {
 	unsigned slot;         /* the next one in mail_service.outdated */
 	uint64_t groups_at_ms; /* when the next round over them may begin */
 	uint64_t slots_at_ms;  /* likewise */
-	struct pass of_group;  /* waits for the other */
+	uint64_t retry_ms;
+	uint64_t warns_at_ms; /* of the next mailbox that fails */
+	struct pass of_group; /* waits for the other */
 	struct pass of_mailbox;
 	struct pass *pass; /* the one that is at work */
 };
@@ -132,7 +137,20 @@ static bool batch_is_ready(const struct pass *pass)
 	       pass->bytes >= BATCH_BYTES;
 }
 
+static void note_failure(struct pass *pass, enum err err)
+{
+	if (!pass->err)
+		pass->err = err;
+}
+
 /* ---- on a worker ---- */
+
+static bool needs_header(const struct pass *pass, struct slice structure)
+{
+	if (pass->adds_fields)
+		return mail_structure_lacks_fields(structure);
+	return pass->mailbox && mail_structure_lacks_id_form(structure);
+}
 
 static enum repair_kind repair_of(const struct pass *pass)
 {
@@ -143,9 +161,8 @@ static enum repair_kind repair_of(const struct pass *pass)
 	if (!mail_structure_decode(pass->at.structure, &arena, &root)) {
 		if (mail_structure_may_lack_parts(root))
 			repair = REPAIR_PARTS;
-		else if (pass->adds_fields &&
-			 mail_structure_lacks_fields(pass->at.structure))
-			repair = REPAIR_FIELDS;
+		else if (needs_header(pass, pass->at.structure))
+			repair = REPAIR_FROM_HEADER;
 	}
 	arena_fini(&arena);
 	return repair;
@@ -156,7 +173,8 @@ static void find(struct pass *pass, uint64_t end_ms)
 	struct store_txn *txn;
 
 	if (!read_begin(pass->group->replica, &txn)) {
-		pass->ended = pass->failed = true;
+		pass->ended = true;
+		note_failure(pass, ERR_UNAVAILABLE);
 		return;
 	}
 	do {
@@ -169,7 +187,7 @@ static void find(struct pass *pass, uint64_t end_ms)
 	buf_clear(&pass->old);
 	buf_add_slice(&pass->old, pass->at.structure);
 	pass->at.structure = SLICE_NONE;
-	pass->failed |= store_txn_error(txn) != ERR_NONE;
+	note_failure(pass, store_txn_error(txn));
 	store_end(&txn);
 }
 
@@ -186,13 +204,37 @@ static void add_to_batch(struct pass *pass, struct slice structure)
 			 pass->group->number, pass->updated);
 }
 
+static void skip_message(struct pass *pass, enum err err)
+{
+	note_failure(pass, err);
+	if (pass->unread++ == 0)
+		pass->first_unread = pass->at;
+}
+
+/* Only the Message-ID is taken, as addresses would be parsed. */
+static enum mail_id_form id_form_of(const struct mime_part *root,
+				    struct slice header, struct arena *arena)
+{
+	struct mail_envelope_maker maker;
+	struct mail_header_field field;
+
+	if (header.len != root->body_begin)
+		return MAIL_ID_IRREGULAR;
+	mail_envelope_begin(&maker, arena);
+	while (mail_header_next(&header, &field))
+		if (slice_eq_nocase(field.name, SLICE_LIT("Message-ID")))
+			mail_envelope_add(&maker, &field);
+	return slice_eq(maker.env->message_id, root->envelope->message_id)
+		       ? maker.env->id_form
+		       : MAIL_ID_IRREGULAR;
+}
+
 /*
- * Completes `structure`, which is that of `at`. False: the header cannot be
- * read. This only cuts and copies, so it needs no sandbox, where another
- * message could falsify the result.
+ * Completes `structure`, which is that of `at`. This only cuts and copies, so
+ * it needs no sandbox, where another message could falsify the result.
  */
-static bool read_fields(const struct pass *pass, struct body_store *bodies,
-			struct buf *structure)
+static enum err complete(const struct pass *pass, struct body_store *bodies,
+			 struct buf *structure)
 {
 	const struct in_hand work = {
 		.task = "listing header fields",
@@ -215,37 +257,36 @@ static bool read_fields(const struct pass *pass, struct body_store *bodies,
 		err = body_read(bodies, &pass->at.hash, 0,
 				buf_reserve(&header, len), len, &header.len);
 	}
-	if (!err)
+	if (!err && pass->adds_fields)
 		mail_listed_add(structure, root, buf_slice(&header));
+	else if (!err)
+		mail_structure_set_id_form(
+			structure,
+			id_form_of(root, buf_slice(&header), &arena));
 	buf_fini(&header);
 	arena_fini(&arena);
 	(void)in_hand_set(outer);
-	return !err;
+	return err;
 }
 
-static void parse(struct pass *pass, struct body_store *bodies)
+/* The structure of `at` is in `old`. */
+static void repair_message(struct pass *pass, struct body_store *bodies)
 {
-	struct buf made = { 0 };
+	enum err err = ERR_NONE;
 
-	pass->parsed = true;
-	pass->repair = REPAIR_NONE;
-	if (structure_make(bodies, &pass->at.hash, pass->at.mailbox,
-			   pass->at.uid, &made)) {
-		pass->failed = true;
-	} else {
-		if (pass->adds_fields &&
-		    mail_structure_lacks_fields(buf_slice(&made)))
-			(void)read_fields(pass, bodies, &made);
-		add_to_batch(pass, buf_slice(&made));
+	if (pass->repair == REPAIR_PARTS) {
+		pass->parsed = true;
+		buf_clear(&pass->old);
+		err = structure_make(bodies, &pass->at.hash, pass->at.mailbox,
+				     pass->at.uid, &pass->old);
 	}
-	buf_fini(&made);
-}
-
-static void add_fields(struct pass *pass, struct body_store *bodies)
-{
-	pass->repair = REPAIR_NONE;
-	if (read_fields(pass, bodies, &pass->old))
+	if (!err && needs_header(pass, buf_slice(&pass->old)))
+		err = complete(pass, bodies, &pass->old);
+	if (err)
+		skip_message(pass, err);
+	else
 		add_to_batch(pass, buf_slice(&pass->old));
+	pass->repair = REPAIR_NONE;
 }
 
 static void worked(struct task *task);
@@ -258,10 +299,8 @@ static void work(struct task *task)
 	uint64_t end_ms = start_ms + WORKER_SLICE_MS;
 
 	do {
-		if (pass->repair == REPAIR_PARTS)
-			parse(pass, reparse->node->bodies);
-		else if (pass->repair == REPAIR_FIELDS)
-			add_fields(pass, reparse->node->bodies);
+		if (pass->repair != REPAIR_NONE)
+			repair_message(pass, reparse->node->bodies);
 		else
 			find(pass, end_ms);
 		pass->worked_ms = clock_mono_ms(io_clock()) - start_ms;
@@ -295,22 +334,46 @@ static uint64_t now_ms(const struct reparse *reparse)
 
 static enum mailgroup_structures_state reached(const struct pass *pass)
 {
-	if (!pass->ended || pass->failed || pass->mailbox || pass->parsed)
+	if (!pass->ended || pass->err || pass->mailbox || pass->parsed)
 		return MAILGROUP_STRUCTURES_UNKNOWN;
 	return pass->adds_fields ? MAILGROUP_STRUCTURES_FIELDS
 				 : MAILGROUP_STRUCTURES_PARTS;
+}
+
+/* A mailbox fails again after each use, so few of those are reported. */
+static void report_failure(struct reparse *reparse, const struct pass *pass)
+{
+	if (pass->mailbox && now_ms(reparse) < reparse->warns_at_ms)
+		return;
+	if (pass->mailbox)
+		reparse->warns_at_ms = now_ms(reparse) + RETRY_MS;
+	if (pass->unread > 0)
+		LOG_WARN("group %u: cannot update the MIME structures of "
+			 "%" PRIu64 " messages, such as UID %u of mailbox "
+			 "%" PRIu64 ": %s; the node tries again later. If this "
+			 "recurs, run `murderctl verify`",
+			 pass->group->number, pass->unread,
+			 pass->first_unread.uid, pass->first_unread.mailbox,
+			 err_text(pass->err));
+	else
+		LOG_INFO("group %u: the update of MIME structures is "
+			 "postponed: %s",
+			 pass->group->number, err_text(pass->err));
 }
 
 static void end_batch(struct reparse *reparse, enum err err)
 {
 	struct pass *pass = reparse->pass;
 
-	pass->failed |= err != ERR_NONE;
-	reparse->failed |= pass->failed && !pass->mailbox;
-	if (pass->mailbox && pass->ended && !pass->failed && pass->updated > 0)
-		LOG_INFO("group %u: cached the header fields of mailbox "
-			 "%" PRIu64,
-			 pass->group->number, pass->mailbox);
+	note_failure(pass, err);
+	reparse->failed |= pass->err && !pass->mailbox;
+	if (pass->err && (err || pass->ended))
+		report_failure(reparse, pass);
+	if (pass->mailbox && pass->ended && !pass->err && pass->updated > 0)
+		LOG_INFO("group %u: cached the %s of mailbox %" PRIu64,
+			 pass->group->number,
+			 pass->adds_fields ? "header fields" : "Message-IDs",
+			 pass->mailbox);
 	if (reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)
 		LOG_INFO("group %u: all MIME structures are up to date",
 			 pass->group->number);
@@ -436,7 +499,8 @@ static void begin_next_mailbox(struct reparse *reparse)
 
 		pass->group = id ? group_of(reparse->node, id) : NULL;
 		pass->mailbox = pass->at.mailbox = id;
-		pass->adds_fields = true;
+		pass->adds_fields =
+			node_has(reparse->node, FEATURE_LISTED_FIELDS);
 	}
 }
 
@@ -444,8 +508,12 @@ static void await_round(struct reparse *reparse)
 {
 	timer_set(io_loop_timers(reparse->node->main), &reparse->timer,
 		  TUNED(reparse_round_ms, ROUND_MS));
-	if (reparse->failed)
-		reparse->groups_at_ms = now_ms(reparse) + RETRY_MS;
+	if (reparse->failed) {
+		reparse->groups_at_ms = now_ms(reparse) + reparse->retry_ms;
+		reparse->retry_ms = reparse->retry_ms < RETRY_MAX_MS / 2
+					    ? 2 * reparse->retry_ms
+					    : RETRY_MAX_MS;
+	}
 	reparse->place = 0; /* the directory */
 	reparse->slot = 0;
 	reparse->failed = false;
@@ -456,7 +524,7 @@ static void fired(struct timer *timer)
 	struct reparse *reparse = container_of(timer, struct reparse, timer);
 
 	if (!reparse->of_mailbox.group &&
-	    node_has(reparse->node, FEATURE_LISTED_FIELDS))
+	    node_has(reparse->node, FEATURE_ID_FORM))
 		begin_next_mailbox(reparse);
 	if (!reparse->of_group.group &&
 	    now_ms(reparse) >= reparse->groups_at_ms)
@@ -477,6 +545,7 @@ struct reparse *reparse_new(struct node *node)
 
 	reparse->node = node;
 	reparse->groups_at_ms = TUNED(reparse_groups_at_ms, 0);
+	reparse->retry_ms = RETRY_MS;
 	timer_init(&reparse->timer, fired);
 	await_round(reparse);
 	return reparse;

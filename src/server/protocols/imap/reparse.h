@@ -6,7 +6,8 @@
  * Structures from before level 24 lack the listed fields
  * (mail/listed_fields.h). The same pass adds them. Any node with a replica adds
  * them sooner to a mailbox that clients use, and so also to old mail that
- * reaches a finished group.
+ * reaches a finished group. Below level 24, such a mailbox gets only the forms
+ * of its Message-IDs, which structures from before level 14 lack.
  */
 #ifndef SERVER_IMAP_REPARSE_H
 #define SERVER_IMAP_REPARSE_H
