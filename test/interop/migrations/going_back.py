@@ -283,8 +283,8 @@ def a_lost_connection_makes_no_late_mail_of_the_copy():
         assert len(account.folder(node.imap("jane"), "INBOX").messages) == 3
 
 
-@test
-def earlier_late_mail_hides_none_after_the_way_back():
+def earlier_late_mail_hides_none(next_uid):
+    """Returns what the first fetch prints."""
     with Dovecot() as old, murder.Node(settings=NAMESPACE) as node:
         old.user("jane")
         old.register(node, "old", "--default", tls="none")
@@ -292,16 +292,27 @@ def earlier_late_mail_hides_none_after_the_way_back():
         with old.imap("jane") as client:
             site.append(client, "INBOX", 1)
         node.ctl("migrate", "user", "jane")
-        for number in 2, 3, 4:
-            old.doveadm("save", "-u", "jane", input=message(number))
-        old.doveadm("expunge", "-u", "jane", "mailbox", "INBOX", "uid", "2:3")
-        node.ctl("migrate", "late", "jane")
+        old.doveadm("mailbox", "update", "-u", "jane", "--min-next-uid",
+                    str(next_uid), "INBOX")
+        old.doveadm("save", "-u", "jane", input=message(4))
+        result = node.ctl("migrate", "late", "jane")
         (old.mail / "jane").rename(old.folder / "before")
         site.run(node, *old.back())
         for number in 5, 6:
             old.doveadm("save", "-u", "jane", input=message(number))
         node.ctl("migrate", "late", "jane")
         assert len(account.folder(node.imap("jane"), "INBOX").messages) == 4
+        return str(result)
+
+
+@test
+def earlier_late_mail_hides_none_after_the_way_back():
+    assert "UIDNEXT" not in earlier_late_mail_hides_none(4)
+
+
+@test
+def nor_does_late_mail_with_a_huge_uid():
+    assert "UIDNEXT is not raised" in earlier_late_mail_hides_none(3 * 10**9)
 
 
 @test

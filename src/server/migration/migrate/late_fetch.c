@@ -481,6 +481,13 @@ static struct flow_next stored(struct flow *flow)
 	return flow_go(flow, SKIP_UIDS);
 }
 
+static bool is_wild(const struct late_mail *search)
+{
+	return search->target.uidvalidity ==
+		       late_source_of(search->pull).uidvalidity &&
+	       message_of(search)->uid > SKIPPED_UID_MAX;
+}
+
 /*
  * After `migrate back` the old server goes on from this mailbox's UIDNEXT. New
  * mail there must not get a UID that is recorded as fetched.
@@ -495,8 +502,13 @@ static struct flow_next skip_uids(struct flow *flow)
 		.uidnext = uid + 1,
 	};
 
+	if (is_wild(search))
+		report(search, (struct finding){ .kind = FINDING_MESSAGES },
+		       "has UIDs above %u on the old server; UIDNEXT is not "
+		       "raised to them here",
+		       SKIPPED_UID_MAX);
 	if (target->uidvalidity != late_source_of(search->pull).uidvalidity ||
-	    uid > SKIPPED_UID_MAX)
+	    is_wild(search))
 		return flow_go(flow, RECORD);
 	return flow_propose(
 		flow, target->group, MAILGROUP_ADOPT_MARK,
@@ -504,7 +516,10 @@ static struct flow_next skip_uids(struct flow *flow)
 		RECORD);
 }
 
-/* The range includes the unused UIDs below, so that it joins the last one. */
+/*
+ * The range includes the unused UIDs below, so that it joins the last one. It
+ * leaves out those that UIDNEXT has not skipped.
+ */
 static struct flow_next record(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
@@ -523,6 +538,8 @@ static struct flow_next record(struct flow *flow)
 		return flow_end(flow, flow->err);
 	if (search->at > 0 && message[-1].uid >= first)
 		first = message[-1].uid + 1;
+	if (is_wild(search) && first <= SKIPPED_UID_MAX)
+		first = message->uid;
 	buf_clear(&search->scratch);
 	late_set_add(&search->scratch, source, LATE_FETCHED, first,
 		     message->uid);
