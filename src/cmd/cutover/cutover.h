@@ -123,6 +123,9 @@ json_t *cutover_run_command(struct cutover *run, json_t *words,
 /* Reads the file of --users. False: the error was printed. */
 must_use bool cutover_read_users(struct cutover *run);
 
+/* Unknown users then live on the old server. */
+bool cutover_has_default_backend(const struct cutover *run);
+
 /* Sets `users`, `located` and `unlisted`, unless they are set. */
 must_use bool cutover_list_users(struct cutover *run);
 

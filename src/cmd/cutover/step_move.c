@@ -669,8 +669,15 @@ static enum cutover_state check_no_user_was_added(struct cutover *run)
 	json_t *known;
 	bool is_listed;
 
-	if (!field_flag(cutover_settings(run), "lists_users"))
+	if (!field_flag(cutover_settings(run), "lists_users")) {
+		if (cutover_has_default_backend(run))
+			cutover_warn(run,
+				     "no account source lists its users, so "
+				     "those added after --users was made "
+				     "were not looked for; list the old "
+				     "server's users again and compare");
 		return CUTOVER_DONE;
+	}
 	known = json_incref(run->users);
 	run->has_listed_users = false;
 	is_listed = cutover_list_users(run) && !run->unlisted;

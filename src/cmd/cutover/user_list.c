@@ -124,7 +124,7 @@ json_t *cutover_names_at(json_t *places, const char *one, const char *other)
 
 /* ---- the list ---- */
 
-static bool has_default_backend(const struct cutover *run)
+bool cutover_has_default_backend(const struct cutover *run)
 {
 	const json_t *backend;
 
@@ -229,8 +229,9 @@ bool cutover_list_users(struct cutover *run)
 	run->users = json_object();
 	run->located = json_array();
 	names = run->given ? json_copy(run->given) : json_array();
-	run->unlisted =
-		has_default_backend(run) ? add_default_users(run, names) : NULL;
+	run->unlisted = cutover_has_default_backend(run)
+				? add_default_users(run, names)
+				: NULL;
 	run->has_listed_users = add_known_users(run, names) &&
 				cutover_locate(run, names, false, run->users);
 	json_decref(names);

@@ -284,6 +284,15 @@ def a_user_who_is_added_during_the_removal_is_reported():
 
 
 @test
+def without_a_list_the_end_warns_of_newer_users():
+    with old_server() as old, murder.Node(settings=GUARD) as node:
+        node.user(JANE)
+        answer = cutover(node, *old.options, "--mta", "none", "--finish",
+                         "--users", users_file(old, JANE), stdin="secret\n")
+        assert answer["finished"] and "not looked for" in str(answer), answer
+
+
+@test
 def a_user_whom_another_run_has_moved_stays_here():
     class Meanwhile(Mta):
         def extend(self, mail):
