@@ -3,6 +3,8 @@
 src_server_libserver_a_SOURCES += \
 	src/server/accounts/external/external.c \
 	src/server/accounts/external/external.h \
+	src/server/accounts/external/id_spelling.c \
+	src/server/accounts/external/id_spelling.h \
 	src/server/accounts/external/external_job.c \
 	src/server/accounts/external/external_job.h \
 	src/server/accounts/external/source.c \

@@ -49,6 +49,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/login/login_check.c \
 	src/server/accounts/login/login_check_impl.h \
 	src/server/accounts/login/login_check_backend.c \
+	src/server/accounts/login/login_check_foreign.c \
 	src/server/accounts/login/login_check_load.c \
 	src/server/accounts/login/login_foreign.c \
 	src/server/accounts/login/login_foreign.h \

@@ -49,10 +49,6 @@ enum {
 	TAKE_TARGET,
 	DECIDE,
 	RECONSIDER,
-	ROUTE,
-	FIND_RECORD,
-	CONNECT,
-	HAND_OVER,
 	GROUPS,
 	ADMIT,
 	CHECK_GRANT,
@@ -607,7 +603,9 @@ static struct flow_next decide(struct flow *flow)
 	if (check->user.credential != 0)
 		last_logins_note_use(flow->node->server->last_logins,
 				     &check->user);
-	return flow_go(flow, check->credentials.early ? FLOW_DONE : ROUTE);
+	if (check->credentials.early)
+		return flow_go(flow, FLOW_DONE);
+	return flow_call(flow, &login_check_foreign, GROUPS);
 }
 
 static struct flow_next reconsider(struct flow *flow)
@@ -630,81 +628,6 @@ static struct flow_next reconsider(struct flow *flow)
 	return flow_go(flow, DECIDE);
 }
 
-/* ---- users of foreign backends ---- */
-
-static struct flow_next route(struct flow *flow)
-{
-	struct check *check = flow->owner;
-	struct login_foreign *foreign = &check->foreign;
-	bool learns = check->by_backend && !check->keys_match &&
-		      flow->node->settings->login_learn;
-
-	check->user.by_backend = check->by_backend;
-	if (foreign->route.way == LOGIN_WAY_LOCAL)
-		return flow_go(flow, GROUPS);
-	if (learns)
-		return login_foreign_record(
-			foreign, check->credentials.password, FIND_RECORD);
-	if (foreign->route.way == LOGIN_WAY_BY_COMMAND &&
-	    !foreign->route.recorded)
-		return login_foreign_record(foreign, SLICE_NONE, FIND_RECORD);
-	return flow_go(flow, CONNECT);
-}
-
-static enum err read_record(struct flow *flow, struct store_txn *txn)
-{
-	struct check *check = flow->owner;
-	struct login_route *route = &check->foreign.route;
-
-	login_route_find(flow->node, txn, route->user, route);
-	return route->recorded ? ERR_NONE : ERR_NOTFOUND;
-}
-
-/* A local session needs the record. A relay finds it by itself. */
-static struct flow_next find_record(struct flow *flow)
-{
-	struct check *check = flow->owner;
-	const struct login_route *route = &check->foreign.route;
-	struct login_user *user =
-		check->target.id ? &check->target : &check->user;
-
-	if (route->way == LOGIN_WAY_RELAY)
-		return flow_go(flow, CONNECT);
-	if (flow_read(flow, 0, read_record)) {
-		client_login_refused(link_of(check), user->name,
-				     check->credentials.mechanism, "no_record");
-		return flow_end(flow, ERR_UNAVAILABLE);
-	}
-	user->id = route->id;
-	user->group = route->group;
-	user->key_version = route->key_version;
-	user->name = route->user;
-	return flow_go(flow, CONNECT);
-}
-
-static struct flow_next connect_backend(struct flow *flow)
-{
-	struct check *check = flow->owner;
-
-	if (check->foreign.route.way != LOGIN_WAY_RELAY ||
-	    check->request.login->role != LOGIN_ROLE_USER)
-		return flow_go(flow, GROUPS);
-	if (check->foreign.backend)
-		return flow_go(flow, HAND_OVER);
-	return login_foreign_dial(&check->foreign, SLICE_NONE, HAND_OVER);
-}
-
-static struct flow_next hand_over(struct flow *flow)
-{
-	struct check *check = flow->owner;
-
-	if (!check->foreign.backend)
-		return flow_end(flow, ERR_UNAVAILABLE);
-	check->request.login->backend = check->foreign.backend;
-	check->foreign.backend = NULL;
-	return flow_go(flow, ADMIT);
-}
-
 /* ---- admission ---- */
 
 static struct flow_next refresh_groups(struct flow *flow)
@@ -715,7 +638,8 @@ static struct flow_next refresh_groups(struct flow *flow)
 	if (check->foreign.route.way != LOGIN_WAY_LOCAL)
 		check->external.has_groups = check->external_target.has_groups =
 			false;
-	if (check->request.login->role != LOGIN_ROLE_USER)
+	if (check->request.login->role != LOGIN_ROLE_USER ||
+	    check->foreign.route.way == LOGIN_WAY_RELAY)
 		return flow_go(flow, ADMIT);
 	if (check->target.id != 0)
 		return login_groups_refresh(&check->groups, check->target.name,
@@ -861,16 +785,9 @@ static const struct flow_step steps[] = {
 	[TAKE_TARGET] = { "create the target's account", take_target,
 			  THEN(RELOAD, UPDATE) },
 	[DECIDE] = { "reach a verdict", decide,
-		     THEN(RECONSIDER, ROUTE, DELAY) },
+		     THEN(RECONSIDER, GROUPS, DELAY) },
 	[RECONSIDER] = { "check a refusal", reconsider,
 			 THEN(VERIFY, DECIDE, DELAY), TAKES_ERRORS },
-	[ROUTE] = { "record a backend's user", route,
-		    THEN(FIND_RECORD, CONNECT, GROUPS) },
-	[FIND_RECORD] = { "read that record", find_record, THEN(CONNECT) },
-	[CONNECT] = { "log in at the backend", connect_backend,
-		      THEN(HAND_OVER, GROUPS) },
-	[HAND_OVER] = { "keep that connection", hand_over, THEN(ADMIT),
-			TAKES_ERRORS },
 	[GROUPS] = { "update the LDAP groups", refresh_groups, THEN(ADMIT) },
 	[ADMIT] = { "check the grant or limit", admit,
 		    THEN(CHECK_GRANT, BIND) },

@@ -103,4 +103,7 @@ flow_reader login_check_load;
 /* Lets a foreign backend overrule the stored keys, in `right`. */
 extern const struct flow_table login_check_backend;
 
+/* Records the user of a foreign backend, and connects to it for a relay. */
+extern const struct flow_table login_check_foreign;
+
 #endif
