@@ -503,8 +503,7 @@ static struct body_want piece_want(const void *arg, size_t index)
 {
 	const struct body_piece *piece = (const struct body_piece *)arg + index;
 
-	return (struct body_want){ piece->hash, piece->offset, piece->len,
-				   piece->offset + piece->len > BODY_CHUNK };
+	return body_want_range(&piece->hash, piece->offset, piece->len);
 }
 
 void body_read_many(struct body_store *store, struct body_piece *pieces,

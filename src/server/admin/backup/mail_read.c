@@ -263,13 +263,13 @@ enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 /* [hash, offset, length] */
 static bool piece_decode(const json_t *piece, struct body_want *want_r)
 {
-	*want_r = (struct body_want){
-		.offset =
-			(uint64_t)json_integer_value(json_array_get(piece, 1)),
-		.len = (uint64_t)json_integer_value(json_array_get(piece, 2)),
-	};
-	want_r->is_large = want_r->offset + want_r->len > BODY_CHUNK;
-	return field_to_hash(json_array_get(piece, 0), &want_r->hash);
+	json_int_t offset = json_integer_value(json_array_get(piece, 1));
+	json_int_t len = json_integer_value(json_array_get(piece, 2));
+	struct sha256 hash = { 0 };
+	bool is_valid = field_to_hash(json_array_get(piece, 0), &hash);
+
+	*want_r = body_want_range(&hash, (uint64_t)offset, (uint64_t)len);
+	return is_valid;
 }
 
 static struct body_want want_at(const void *pieces, size_t index)

@@ -22,15 +22,16 @@ static bool decode_wants(struct slice request, struct buf *wants)
 
 	for (unsigned n = 0; in.rest.len > 0; n++) {
 		struct slice name = unpack_raw(&in, SHA256_SIZE);
+		uint64_t offset = unpack_var(&in, BODY_MAX);
+		uint64_t len = unpack_var(&in, room);
 		struct body_want want;
+		struct sha256 hash;
 
-		want.offset = unpack_var(&in, BODY_MAX);
-		want.len = unpack_var(&in, room);
-		want.is_large = want.offset + want.len > BODY_CHUNK;
 		if (!unpack_ok(&in) || n == BATCH_PIECES_MAX)
 			return false;
-		room -= (size_t)want.len;
-		memcpy(&want.hash, name.data, SHA256_SIZE);
+		room -= (size_t)len;
+		memcpy(&hash, name.data, SHA256_SIZE);
+		want = body_want_range(&hash, offset, len);
 		buf_add(wants, &want, sizeof(want));
 	}
 	return true;

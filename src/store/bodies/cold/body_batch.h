@@ -36,6 +36,14 @@ struct body_want {
 	bool is_large; /* the body is known to be above BODY_CHUNK */
 };
 
+/* For a caller that knows only the range, and not the body's length. */
+static inline struct body_want body_want_range(const struct sha256 *hash,
+					       uint64_t offset, uint64_t len)
+{
+	return (struct body_want){ *hash, offset, len,
+				   offset + len > BODY_CHUNK };
+}
+
 typedef struct body_want body_want_at(const void *arg, size_t index);
 
 /* Used by one task, on one thread. */
