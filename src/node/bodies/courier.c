@@ -140,12 +140,19 @@ struct courier *courier_new(const struct courier_config *config)
 			     courier);
 		bulk->accept(bulk, PEER_STREAM_FETCH, courier_accept_fetch,
 			     courier);
+		bulk->accept(bulk, PEER_STREAM_FETCH_STORED,
+			     courier_accept_fetch_stored, courier);
 		bulk->accept(bulk, PEER_STREAM_BATCH, courier_accept_batch,
 			     courier);
 		bulk->accept(bulk, PEER_STREAM_HAVE, courier_accept_have,
 			     courier);
 	}
 	return courier;
+}
+
+void courier_use_transit(struct courier *courier, courier_has_transit *has)
+{
+	courier->has_transit = has;
 }
 
 static void stop_run(struct task *task)

@@ -18,6 +18,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "store/bodies/body_transit.h"
 
 enum fetch_state {
 	FETCH_QUEUE, /* for its turn */
@@ -50,10 +51,11 @@ struct fetch_run {
 	struct bucket_taker taker;
 
 	struct peer_stream *stream; /* NULL: none, or it is gone */
+	bool in_transit;            /* it answers in that form */
 	uint8_t head[COURIER_LENGTH_SIZE];
 	size_t head_len;
 	uint64_t length; /* as the source says */
-	uint64_t got;
+	uint64_t got;    /* from the stream */
 	struct body_write write;
 	bool writing;
 	uint64_t moved_at_ms;
@@ -215,6 +217,14 @@ static void write_begin(struct fetch_run *run)
 		.expect = &run->hash,
 	};
 	body_write_begin(run->courier->config.bodies, &run->write, write_ready);
+	if (run->in_transit)
+		body_write_expect_transit(&run->write);
+}
+
+static uint64_t size_max(const struct fetch_run *run)
+{
+	return run->in_transit ? body_transit_size_max(run->length)
+			       : run->length;
 }
 
 static size_t take_head(struct fetch_run *run, struct slice in)
@@ -251,7 +261,7 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 		return 0;
 	took = take_head(run, in);
 	if (run->writing && (run->length > BODY_MAX ||
-			     in.len - took > run->length - run->got)) {
+			     in.len - took > size_max(run) - run->got)) {
 		source_bad(run, ERR_SYNTAX);
 		return 0;
 	}
@@ -274,7 +284,7 @@ static void stream_finished(struct peer_stream *stream)
 {
 	struct fetch_run *run = peer_stream_owner(stream);
 
-	if (run->writing && run->got == run->length)
+	if (run->writing && run->write.length == run->length)
 		keep(run);
 	else
 		source_bad(run, ERR_SYNTAX);
@@ -304,10 +314,13 @@ static bool ask(struct fetch_run *run, uint32_t node)
 	struct buf octets = { 0 };
 
 	run->source = node;
+	run->in_transit = courier->has_transit &&
+			  courier->has_transit(courier->config.arg);
 	courier_fetch_head_encode(&head, &octets);
-	run->stream =
-		peer_stream_open(courier->config.bulk, node, PEER_STREAM_FETCH,
-				 buf_slice(&octets), &fetch_ops, run);
+	run->stream = peer_stream_open(
+		courier->config.bulk, node,
+		run->in_transit ? PEER_STREAM_FETCH_STORED : PEER_STREAM_FETCH,
+		buf_slice(&octets), &fetch_ops, run);
 	buf_fini(&octets);
 	if (!run->stream) {
 		doubt(run);

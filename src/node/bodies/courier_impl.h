@@ -19,6 +19,7 @@
 #include "base/panic.h"
 #include "base/tree.h"
 #include "node/bodies/courier.h"
+#include "node/bodies/courier_transit.h"
 #include "node/bodies/courier_wire.h"
 #include "node/mesh/streams.h"
 
@@ -45,7 +46,8 @@
 
 struct courier {
 	struct courier_config config;
-	_Atomic unsigned busy; /* things under way, anywhere */
+	courier_has_transit *has_transit; /* may be NULL */
+	_Atomic unsigned busy;            /* things under way, anywhere */
 	atomic_bool stopped;
 	_Atomic uint64_t inline_bytes; /* of offers that are under way */
 	atomic_size_t spread_budget;   /* spread_set_budget */
@@ -118,6 +120,7 @@ bool courier_avoids(const struct courier *courier, uint32_t node);
 /* Who takes streams of the kinds; `arg` is the courier. */
 peer_accept courier_accept_body;
 peer_accept courier_accept_fetch;
+peer_accept courier_accept_fetch_stored;
 peer_accept courier_accept_have;
 peer_accept courier_accept_batch;
 

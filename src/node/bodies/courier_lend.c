@@ -10,12 +10,15 @@
 #include "node/bodies/courier_impl.h"
 
 #include "base/mem.h"
+#include "store/bodies/body_stream.h"
+#include "store/bodies/body_transit.h"
 
 struct lend {
 	struct courier *courier;
 	struct peer_stream *stream; /* NULL: it is gone */
 	uint32_t peer;
 	bool allowed;
+	bool in_transit; /* it is sent in that form */
 	uint32_t group;
 	struct sha256 hash;
 	uint64_t length;
@@ -71,7 +74,7 @@ static void lend_was_read(struct task *task)
 }
 
 /* On a worker. */
-static enum err read_piece(struct lend *lend)
+static enum err read_plain(struct lend *lend)
 {
 	struct body_store *bodies = lend->courier->config.bodies;
 	size_t got;
@@ -88,6 +91,18 @@ static enum err read_piece(struct lend *lend)
 	return ERR_NONE;
 }
 
+/* On a worker. */
+static enum err read_piece(struct lend *lend)
+{
+	uint64_t offset = lend->offset;
+
+	if (!lend->in_transit)
+		return lend->length > 0 ? read_plain(lend) : ERR_NONE;
+	lend->offset += body_frame_length(lend->length, offset);
+	return body_transit_read(lend->courier->config.bodies, &lend->hash,
+				 lend->length, offset, &lend->out);
+}
+
 /* On a worker. A spilled body is small, so it is sent in one piece. */
 static bool read_spilled(struct lend *lend)
 {
@@ -100,7 +115,10 @@ static bool read_spilled(struct lend *lend)
 	if (body.len > 0) {
 		lend->offset = lend->length = body.len;
 		courier_length_encode(body.len, &lend->out);
-		buf_add_slice(&lend->out, buf_slice(&body));
+		if (lend->in_transit)
+			body_transit_add_plain(buf_slice(&body), &lend->out);
+		else
+			buf_add_slice(&lend->out, buf_slice(&body));
 	}
 	buf_fini(&body);
 	return lend->length > 0;
@@ -144,7 +162,7 @@ static void read_run(struct task *task)
 		lend->err = body_length(courier->config.bodies, &lend->hash,
 					&lend->length);
 		courier_length_encode(lend->length, &lend->out);
-		if (!lend->err && lend->length > 0)
+		if (!lend->err)
 			lend->err = read_piece(lend);
 	}
 	lend->began = true;
@@ -196,10 +214,9 @@ static const struct peer_stream_ops lend_ops = {
 	.closed = stream_closed,
 };
 
-void courier_accept_fetch(void *arg, struct peer_stream *stream,
-			  struct slice octets)
+static void lend_begin(struct courier *courier, struct peer_stream *stream,
+		       struct slice octets, bool in_transit)
 {
-	struct courier *courier = arg;
 	struct courier_fetch_head head;
 	enum err err = courier_fetch_head_decode(octets, &head);
 	struct lend *lend;
@@ -219,8 +236,21 @@ void courier_accept_fetch(void *arg, struct peer_stream *stream,
 	lend->courier = courier;
 	lend->stream = stream;
 	lend->peer = peer_stream_node(stream);
+	lend->in_transit = in_transit;
 	lend->group = head.group;
 	lend->hash = head.hash;
 	peer_stream_adopt(stream, &lend_ops, lend);
 	lend_read(lend);
+}
+
+void courier_accept_fetch(void *arg, struct peer_stream *stream,
+			  struct slice octets)
+{
+	lend_begin(arg, stream, octets, false);
+}
+
+void courier_accept_fetch_stored(void *arg, struct peer_stream *stream,
+				 struct slice octets)
+{
+	lend_begin(arg, stream, octets, true);
 }

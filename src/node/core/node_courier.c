@@ -19,6 +19,7 @@
 #include "raft/apply/missing.h"
 #include "node/bodies/batch_wire.h"
 #include "node/bodies/courier.h"
+#include "node/bodies/courier_transit.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "node/mesh/peers_distance.h"
@@ -444,6 +445,11 @@ static void on_reloaded(void *arg, const struct node_event *event unused_arg)
 			 __ATOMIC_RELAXED);
 }
 
+static bool has_transit(void *arg)
+{
+	return node_has(arg, FEATURE_COMPRESSED_TRAVEL);
+}
+
 struct courier *node_courier_new(struct node *node)
 {
 	struct io_loop *bulk = peers_bulk_loop(node->peers);
@@ -458,9 +464,12 @@ struct courier *node_courier_new(struct node *node)
 		.ops = &node_ops,
 		.arg = node,
 	};
+	struct courier *courier;
 
 	bucket_init(&node->import_bucket, io_loop_timers(bulk),
 		    node->settings->import_rate);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, node);
-	return courier_new(&config);
+	courier = courier_new(&config);
+	courier_use_transit(courier, has_transit);
+	return courier;
 }

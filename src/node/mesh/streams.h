@@ -16,6 +16,7 @@ enum server_stream {
 	PEER_STREAM_QUERY = 8,   /* a read of a mail group (query.h) */
 	PEER_STREAM_FEED = 9,    /* ids of mailboxes that change (feeds.h) */
 	PEER_STREAM_BATCH = 10,  /* many bodies at once (batch_wire.h) */
+	PEER_STREAM_FETCH_STORED = 11, /* FETCH, answered in body_transit.h */
 
 	PEER_STREAM_FORWARD = 20,   /* any of these, to a third node */
 	PEER_STREAM_FORWARDED = 21, /* the same, from a third node */

@@ -35,6 +35,14 @@ must_use enum err body_read_frame(struct body_store *store,
 				  size_t *length_r);
 
 /*
+ * Appends the stored frame of a body's bytes from `offset` on, a multiple of
+ * BODY_CHUNK. False: it is not stored in frames, or body_read would fail.
+ */
+must_use bool body_read_stored(struct body_store *store,
+			       const struct sha256 *hash, uint64_t offset,
+			       struct buf *out);
+
+/*
  * Stores bodies whose SHA-256 the caller has checked, with one write and one
  * sync. They have no hold, and cannot be found before they are durable.
  *

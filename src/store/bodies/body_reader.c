@@ -679,6 +679,40 @@ bool body_find_location(struct body_store *store, const struct sha256 *hash,
 	return true;
 }
 
+static enum err stored_frame_read(struct reading *reading, uint64_t offset,
+				  struct buf *out)
+{
+	const struct body_place *place = &reading->place;
+	struct body_frames frames = { place->stored, place->length,
+				      frames_data_read, reading };
+	struct slice frame;
+	enum err err;
+
+	if (offset >= place->length || place->codec == BODY_CODEC_NONE)
+		return ERR_CANNOT;
+	if (body_codec_has_frames(place->codec))
+		return body_frames_read_stored(&frames, offset, out);
+	err = packed_frame(reading, &frame);
+	if (err == ERR_NONE)
+		buf_add_slice(out, frame);
+	return err;
+}
+
+bool body_read_stored(struct body_store *store, const struct sha256 *hash,
+		      uint64_t offset, struct buf *out)
+{
+	uint8_t *scratch = mem_alloc(SCRATCH_SIZE);
+	struct reading reading;
+	enum err err = reading_open(&reading, store, hash, scratch);
+
+	if (err == ERR_NONE) {
+		err = stored_frame_read(&reading, offset, out);
+		reading_close(&reading);
+	}
+	mem_free(scratch);
+	return err == ERR_NONE;
+}
+
 enum err body_read_frame(struct body_store *store, const struct sha256 *hash,
 			 struct buf *out, size_t *length_r)
 {

@@ -130,24 +130,50 @@ static enum err frame_find(const struct body_frames *frames, uint64_t number,
 	return *start_r < *end_r && *end_r <= table ? ERR_NONE : ERR_CORRUPT;
 }
 
+/* The same for the frame of the body's bytes from `offset` on. */
+static enum err frame_locate(const struct body_frames *frames, uint64_t offset,
+			     uint64_t *start_r, size_t *len_r)
+{
+	uint64_t end = 0;
+	enum err err;
+
+	MUST(offset % BODY_CHUNK == 0 && offset < frames->length);
+	err = frame_find(frames, offset / BODY_CHUNK, start_r, &end);
+	if (err != ERR_NONE)
+		return err;
+	if (end - *start_r > body_frame_length(frames->length, offset))
+		return ERR_CORRUPT;
+	*len_r = (size_t)(end - *start_r);
+	return ERR_NONE;
+}
+
+enum err body_frames_read_stored(const struct body_frames *frames,
+				 uint64_t offset, struct buf *out)
+{
+	uint64_t start = 0;
+	size_t len = 0;
+	enum err err = frame_locate(frames, offset, &start, &len);
+
+	if (err == ERR_NONE)
+		err = frames->read(frames->arg, start, buf_reserve(out, len),
+				   len);
+	if (err == ERR_NONE)
+		out->len += len;
+	return err;
+}
+
 enum err body_frames_read(const struct body_frames *frames,
 			  struct body_codec *codec, uint64_t offset,
 			  uint8_t *out)
 {
 	size_t length = body_frame_length(frames->length, offset);
 	uint64_t start = 0;
-	uint64_t end = 0;
+	size_t len = 0;
 	uint8_t *stored;
-	size_t len;
-	enum err err;
+	enum err err = frame_locate(frames, offset, &start, &len);
 
-	MUST(offset % BODY_CHUNK == 0 && offset < frames->length);
-	err = frame_find(frames, offset / BODY_CHUNK, &start, &end);
 	if (err != ERR_NONE)
 		return err;
-	if (end - start > length)
-		return ERR_CORRUPT;
-	len = (size_t)(end - start);
 	if (len == length)
 		return frames->read(frames->arg, start, out, len);
 	stored = body_codec_stored_buffer(codec);

@@ -77,4 +77,8 @@ must_use enum err body_frames_read(const struct body_frames *frames,
 				   struct body_codec *codec, uint64_t offset,
 				   uint8_t *out);
 
+/* Appends that frame as it is stored. */
+must_use enum err body_frames_read_stored(const struct body_frames *frames,
+					  uint64_t offset, struct buf *out);
+
 #endif

@@ -192,21 +192,17 @@ static enum err stream_write_piece(struct body_upload *upload)
 	struct body_codec *codec = body_codecs_take(&store->codecs);
 	struct slice piece = buf_slice(&upload->flight);
 	struct slice frame = slice_from(piece, BODY_TRANSIT_HEADER);
-	uint8_t *raw = body_codec_raw_buffer(codec);
-	struct body_transit_header header;
+	struct slice raw;
 	enum err err = ERR_INVALID;
 
-	if (body_transit_header_decode(piece, &header) &&
-	    body_split_decode(codec, frame, raw, header.length) &&
-	    xxh3(slice_of(raw, header.length)) == header.checksum) {
-		sha256_add(upload->sha, slice_of(raw, header.length));
+	if (body_transit_piece_decode(codec, piece, &raw)) {
+		sha256_add(upload->sha, raw);
 		err = upload->stream.record.codec == BODY_CODEC_SPLIT
 			      ? body_stream_add_frame(&upload->stream,
 						      store->disk, upload->fd,
-						      frame, header.length)
+						      frame, raw.len)
 			      : body_stream_add(&upload->stream, &store->codecs,
-						store->disk, upload->fd,
-						slice_of(raw, header.length));
+						store->disk, upload->fd, raw);
 	}
 	body_codecs_give(&store->codecs, &codec);
 	return err;
@@ -424,6 +420,24 @@ static void piece_begin(struct body_upload *upload)
 	}
 }
 
+/* The only piece of a small body: it goes on as if it had come plain. */
+static void piece_unpack(struct body_upload *upload)
+{
+	struct body_codecs *codecs = &upload->store->codecs;
+	struct body_codec *codec = body_codecs_take(codecs);
+	struct slice raw;
+	bool ok = body_transit_piece_decode(codec, buf_slice(&upload->fill),
+					    &raw);
+
+	buf_clear(&upload->fill);
+	if (ok)
+		buf_add_slice(&upload->fill, raw);
+	upload->in_pieces = !ok;
+	upload->is_malformed = !ok;
+	upload->piece_size = 0;
+	body_codecs_give(codecs, &codec);
+}
+
 static void piece_add(struct body_upload *upload, struct slice octets)
 {
 	if (upload->is_malformed)
@@ -433,6 +447,8 @@ static void piece_add(struct body_upload *upload, struct slice octets)
 		return;
 	if (upload->piece_size == 0)
 		piece_begin(upload);
+	else if (upload->write->length < BODY_CHUNK)
+		piece_unpack(upload);
 	else if (!upload->flying)
 		flight_start(upload, flight_run);
 }

@@ -128,6 +128,8 @@ def large_messages_travel_compressed_from_level_24():
             for node in nodes:
                 assert mail_of(node, "john") == texts
                 node.verify()
+            fetched = bytes_read(nodes[2])
+            assert (fetched < size * 0.7) == compressed, (fetched, size)
 
 
 if __name__ == "__main__":

@@ -147,3 +147,33 @@ Test(body_transit, damaged_pieces_store_nothing)
 	buf_fini(&body);
 	body_world_fini(&world);
 }
+
+Test(body_transit, a_damaged_piece_of_a_small_body_stores_nothing)
+{
+	struct buf body = body_text(1, 5000);
+	struct body_world source;
+	struct body_world world;
+	struct buf wire = { 0 };
+	struct sha256 hash;
+
+	world_new(&source, true);
+	world_new(&world, true);
+	sha256(buf_slice(&body), &hash);
+	cr_assert_eq(body_world_put(&source, buf_slice(&body), NULL).err,
+		     ERR_NONE);
+	cr_assert_eq(body_transit_read(source.store, &hash, body.len, 0, &wire),
+		     ERR_NONE);
+	cr_assert_lt(wire.len, body.len);
+	for (size_t at = 0; at < BODY_TRANSIT_HEADER + 4; at++) {
+		wire.data[at] ^= 1;
+		check_refusal(&world, buf_slice(&wire));
+		wire.data[at] ^= 1;
+	}
+	check_refusal(&world, slice_first(buf_slice(&wire), wire.len - 1));
+	cr_assert_eq(receive(&world, buf_slice(&wire), 7), ERR_NONE);
+	cr_assert(body_world_is(&world, buf_slice(&body)));
+	buf_fini(&wire);
+	buf_fini(&body);
+	body_world_fini(&world);
+	body_world_fini(&source);
+}

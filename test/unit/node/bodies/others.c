@@ -212,7 +212,8 @@ static void accept_fetch(void *arg, struct peer_stream *stream,
 	}
 	talker = talker_new(other, stream, PEER_STREAM_FETCH);
 	courier_length_encode(kept->octets.len, &talker->out);
-	buf_add_slice(&talker->out, buf_slice(&kept->octets));
+	MUST(kept->octets.len <= BODY_CHUNK);
+	body_transit_add_plain(buf_slice(&kept->octets), &talker->out);
 	far_say(talker);
 }
 
@@ -331,8 +332,9 @@ static void other_init(struct others *others, struct other *other,
 	other->acceptors.by_kind[PEER_STREAM_BODY].arg = other;
 	other->acceptors.by_kind[PEER_STREAM_HAVE].accept = accept_have;
 	other->acceptors.by_kind[PEER_STREAM_HAVE].arg = other;
-	other->acceptors.by_kind[PEER_STREAM_FETCH].accept = accept_fetch;
-	other->acceptors.by_kind[PEER_STREAM_FETCH].arg = other;
+	other->acceptors.by_kind[PEER_STREAM_FETCH_STORED].accept =
+		accept_fetch;
+	other->acceptors.by_kind[PEER_STREAM_FETCH_STORED].arg = other;
 	peer_mux_init(&other->near, &config);
 	config.odd = false;
 	config.node = 1;

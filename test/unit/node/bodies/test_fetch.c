@@ -99,6 +99,66 @@ Test(fetch, brings_a_body_of_any_length)
 	}
 }
 
+enum form {
+	FORM_PLAIN,
+	FORM_PACKED,
+	FORM_SPLIT,
+	FORMS
+};
+
+static void allow(struct town_node *node, enum form form)
+{
+	if (form >= FORM_PACKED)
+		body_store_allow_packing(node->world.store);
+	if (form >= FORM_SPLIT)
+		body_store_allow_splitting(node->world.store);
+}
+
+/* Returns the bytes that have travelled. */
+static uint64_t fetch_text(size_t length, enum form from, enum form to,
+			   bool is_plain)
+{
+	struct buf text = body_text(1, length);
+	struct town *town = town_quiet(2);
+	uint64_t carried;
+
+	allow(&town->nodes[1], from);
+	allow(&town->nodes[0], to);
+	town->nodes[0].fetches_plain = is_plain;
+	given(town, 2, buf_slice(&text));
+	cr_assert_eq(fetch_at(town, 0, buf_slice(&text)), ERR_NONE);
+	cr_assert_eq(town_who_has(town, buf_slice(&text)), 3);
+	carried = town->carried;
+	town_free(&town);
+	buf_fini(&text);
+	return carried;
+}
+
+Test(fetch, travels_compressed_from_and_to_any_store)
+{
+	static const size_t sizes[] = { BODY_CHUNK / 4, BODY_CHUNK - 1,
+					BODY_CHUNK,     BODY_CHUNK + 1,
+					LARGE - 17,     LARGE };
+
+	for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+		size_t size = sizes[i];
+
+		cr_assert_gt(fetch_text(size, FORM_SPLIT, FORM_SPLIT, true),
+			     size);
+		for (unsigned n = 0; n < FORMS * FORMS; n++) {
+			enum form from = n / FORMS;
+			bool shrinks =
+				size > BODY_CHUNK ||
+				(size < BODY_CHUNK && from != FORM_PLAIN);
+			uint64_t sent =
+				fetch_text(size, from, n % FORMS, false);
+
+			cr_assert_eq(sent < size * 3 / 4, shrinks, "%zu, %u",
+				     size, n);
+		}
+	}
+}
+
 Test(fetch, asks_a_near_witness_last)
 {
 	struct town *town = town_quiet(3);

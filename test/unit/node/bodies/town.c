@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/bodies/courier_transit.h"
 #include "node/mesh/streams.h"
 
 #define FRAMES                                                               \
@@ -136,7 +137,8 @@ static struct peer_stream *bulk_open(struct peer_bulk *bulk, uint32_t to,
 		return NULL;
 	node->town->nodes[to - 1].asked++;
 	node->opened++;
-	node->fetched += kind == PEER_STREAM_FETCH;
+	node->fetched +=
+		kind == PEER_STREAM_FETCH || kind == PEER_STREAM_FETCH_STORED;
 	return peer_mux_open(&link->ends[node->number > to - 1].mux, kind, head,
 			     stream_ops, owner);
 }
@@ -231,6 +233,7 @@ static bool end_write(struct town *town, struct town_end *end,
 			    town->frame_ms ? before + 1 : WIRE_MAX);
 	if (other->wire.len == before)
 		return false;
+	town->carried += other->wire.len - before;
 	end->free_at_ms = now_ms + town->frame_ms;
 	return true;
 }
@@ -292,6 +295,13 @@ void town_pass(struct town *town, uint64_t ms)
 
 /* ---- life ---- */
 
+static bool has_transit(void *arg)
+{
+	const struct town_node *node = arg;
+
+	return !node->fetches_plain;
+}
+
 static void courier_make(struct town_node *node)
 {
 	struct courier_config config = {
@@ -307,6 +317,7 @@ static void courier_make(struct town_node *node)
 	};
 
 	node->courier = courier_new(&config);
+	courier_use_transit(node->courier, has_transit);
 }
 
 struct town *town_new(unsigned count)
