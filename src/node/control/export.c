@@ -10,7 +10,8 @@
  * Failures: the stream is closed with the error: NOTFOUND says that the entries
  * are gone, and the peer asks for a copy. A stream that ends while a worker
  * reads is let go of when the worker is back. If it was its link that has
- * ended, the copy is kept, for the peer to come back.
+ * ended, the copy is kept, for the peer to come back. The peer may come back
+ * before this node has noticed, so its request also ends the earlier export.
  */
 #include "node/control/export.h"
 
@@ -34,20 +35,25 @@ struct exports {
 	struct node *node;
 	unsigned count; /* atomic; the bulk loop's to change */
 	struct export_copies copies;
+	struct list running; /* struct export; of the bulk loop */
 	struct task stop;
 };
 
 struct export
 {
 	struct exports *exports;
+	struct list link;
 	struct peer_stream *stream; /* NULL: it has ended */
+	uint32_t peer;
 	uint32_t group;
 	uint64_t first;
+	uint64_t copy_id;    /* that it gives or waits for; 0: none */
+	struct export *heir; /* waits for its copy; or NULL */
 	struct replica *replica;
 	struct wal_reader *reader;
 	struct export_copy *copy; /* NULL: it gives entries */
 	bool broken;              /* its link has ended */
-	bool working;             /* on another executor */
+	bool working; /* on another executor, or an heir that waits */
 	struct task task;
 	enum err err;
 	struct buf piece;
@@ -59,8 +65,13 @@ static struct executor *bulk_of(const struct export *export)
 	return io_loop_executor(peers_bulk_loop(export->exports->node->peers));
 }
 
+static void inherit(struct task *task);
+
 static void export_free(struct export *export)
 {
+	list_remove(&export->link);
+	if (export->heir)
+		task_post(bulk_of(export), &export->heir->task, inherit);
 	if (export->reader)
 		wal_reader_close(&export->reader);
 	if (export->copy && export->broken)
@@ -166,6 +177,60 @@ static void open_reader(struct task *task)
 	task_post(bulk_of(export), task, opened);
 }
 
+static void take_copy(struct export *export)
+{
+	export->copy =
+		export_copy_take(&export->exports->copies, export->peer,
+				 export->group, export->copy_id, export->first);
+	export->copy_id = export->copy->id;
+	read_on(export);
+}
+
+static void inherit(struct task *task)
+{
+	struct export *export = container_of(task, struct export, task);
+
+	export->working = false;
+	if (export->stream)
+		take_copy(export);
+	else
+		export_free(export);
+}
+
+/* The export that still has the copy which `export` is asked for; or NULL. */
+static struct export *find_earlier(const struct export *export)
+{
+	LIST_FOREACH (&export->exports->running, it) {
+		struct export *other = LIST_ENTRY(it, struct export, link);
+
+		if (other != export && !other->heir && other->copy_id != 0 &&
+		    other->copy_id == export->copy_id &&
+		    other->peer == export->peer &&
+		    other->group == export->group)
+			return other;
+	}
+	return NULL;
+}
+
+static void open_copy(struct export *export)
+{
+	struct export *earlier = find_earlier(export);
+
+	if (!earlier) {
+		take_copy(export);
+		return;
+	}
+	export->working = true;
+	earlier->heir = export;
+	earlier->broken = true;
+	if (earlier->stream)
+		peer_stream_close(earlier->stream, ERR_UNAVAILABLE,
+				  "the transfer continues on another stream");
+	earlier->stream = NULL;
+	if (!earlier->working)
+		export_free(earlier);
+}
+
 /* ---- the stream ---- */
 
 static size_t take_nothing(struct peer_stream *stream unused_arg,
@@ -245,7 +310,9 @@ static void begin(struct exports *exports, struct peer_stream *stream,
 
 	__atomic_add_fetch(&exports->count, 1, __ATOMIC_SEQ_CST);
 	export->exports = exports;
+	list_append(&exports->running, &export->link);
 	export->stream = stream;
+	export->peer = peer_stream_node(stream);
 	export->group = head->group;
 	export->first = head->first;
 	export->replica = node_replica(node, head->group);
@@ -254,10 +321,8 @@ static void begin(struct exports *exports, struct peer_stream *stream,
 		 peer_stream_node(stream),
 		 copies ? "a snapshot" : "log entries");
 	if (copies) {
-		export->copy = export_copy_take(
-			&exports->copies, peer_stream_node(stream), head->group,
-			head->copy, head->first);
-		read_on(export);
+		export->copy_id = head->copy;
+		open_copy(export);
 		return;
 	}
 	export->working = true;
@@ -305,6 +370,7 @@ struct exports *exports_new(struct node *node)
 	struct peer_bulk *bulk = peers_bulk(node->peers);
 
 	exports->node = node;
+	list_init(&exports->running);
 	export_copies_init(
 		&exports->copies, io_loop_timers(peers_bulk_loop(node->peers)),
 		io_pool_executor(node->pool), node_start_count(node));

@@ -15,6 +15,7 @@ import murder
 from damage import await_whole, change, expect_mail, filled, find
 from murder import message, ok
 from polling import pace, until
+from storage.uploads import bytes_read
 
 test = murder.Tests()
 
@@ -241,8 +242,13 @@ def a_damaged_directory_is_made_anew_while_its_node_serves():
 class Way:
     """What others say to a node and hear from it passes here."""
 
-    def __init__(self, node):
-        """Before the node starts: the others will dial this port."""
+    def __init__(self, node, one_end=False):
+        """Before the node starts: the others will dial this port.
+
+        With `one_end`, a cut is noticed only by the receiver.
+        """
+        self.one_end = one_end
+        self.left_open = []
         self.port = node.cluster_port
         self.passed = 0
         self.cut_at = None
@@ -269,31 +275,35 @@ class Way:
                                  daemon=True).start()
 
     def carry(self, source, sink):
+        carried = 0
         try:
             while octets := source.recv(65536):
                 self.passed += len(octets)
-                if self.cut_at is not None and self.passed >= self.cut_at:
+                # Only the copy's connection carries that much.
+                if self.cut_at is not None and carried >= self.cut_at:
                     self.cut_at = None
+                    if self.one_end:
+                        self.left_open.append(source)
                     break
                 sink.sendall(octets)
                 # Below store.import_rate, so what has passed was also stored.
                 if self.cut_at is not None:
+                    carried += len(octets)
                     pace(len(octets) / 450000)
         except OSError:
             pass
-        for end in (source, sink):
+        for end in {source, sink}.difference(self.left_open):
             try:
                 end.shutdown(socket.SHUT_RDWR)
             except OSError:
                 pass
 
 
-@test
-def a_copy_goes_on_where_its_link_broke():
+def break_a_copy(one_end):
     """The octets that pass are those of one copy, not of two."""
     slow = 'mail_groups = 1; store = { import_rate = "512K"; };'
     nodes = cluster.Cluster(3, slow)
-    ways = [Way(node) for node in nodes.nodes]
+    ways = [Way(node, one_end) for node in nodes.nodes]
     with nodes:
         nodes.user("john")
         nodes.user("jane")
@@ -309,8 +319,9 @@ def a_copy_goes_on_where_its_link_broke():
         nodes.settle()
         damage_list(taker, b"lrs")
         before = sum(way.passed for way in ways)
+        read_before = bytes_read(leader) + bytes_read(near)
         for way in ways:
-            way.cut_at = way.passed + (2 << 20)
+            way.cut_at = 2 << 20
         ok(john.setacl("INBOX", "jane", "lr"))
         taker.await_log("resumes the snapshot transfer at")
         told = []
@@ -324,18 +335,26 @@ def a_copy_goes_on_where_its_link_broke():
 
         until(is_whole, "it does not end", interval=0.1)
         passed = sum(way.passed for way in ways) - before
+        # On a detour around the broken link, the rest passes two ways.
+        twice = bytes_read(leader) + bytes_read(near) - read_before
         with open(taker.log, errors="replace") as log:
             at, size = re.search(r"transfer at (\d+) of (\d+) bytes",
                                  log.read()).groups()
         assert int(at) > 1 << 20, at
-        # On a detour around the broken link, the rest passes two ways.
-        detoured = any("its traffic goes through" in node.log_text()
-                       for node in nodes)
-        twice = int(size) - int(at) if detoured else 0
         assert int(size) < passed < int(size) + twice + int(at) / 2, (
-            at, size, passed)
+            at, size, passed, twice)
         assert told == sorted(told), told
         john.logout()
+
+
+@test
+def a_copy_goes_on_where_its_link_broke():
+    break_a_copy(one_end=False)
+
+
+@test
+def a_copy_goes_on_before_its_source_has_noticed_the_break():
+    break_a_copy(one_end=True)
 
 
 @test
