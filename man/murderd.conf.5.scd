@@ -1452,7 +1452,8 @@ the start.
 
 *threads.sessions*
 	Event loops for client connections. Range: 0 (one fewer than there are
-	cores, at least one) to 256. Default: 0.
+	cores, at least one) to 256. Default: 0. With 4 or more, half as many further
+	threads (at most 8) encrypt and send the mail between nodes.
 
 *threads.workers*
 	Threads for searches, large reads and password hashing. Range: 0 (one per

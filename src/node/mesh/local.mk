@@ -13,9 +13,11 @@ src_node_libnode_a_SOURCES += \
 	src/node/mesh/peers_join.c \
 	src/node/mesh/peers_key.c \
 	src/node/mesh/peers_later.h src/node/mesh/peers_log.c \
+	src/node/mesh/peers_loops.h \
 	src/node/mesh/peers_path.c \
 	src/node/mesh/peers_route.c \
 	src/node/mesh/peers_side.c \
+	src/node/mesh/peers_socket.c \
 	src/node/mesh/peers_strangers.c \
 	src/node/mesh/peers_strangers.h \
 	src/node/mesh/streams.h

@@ -118,6 +118,8 @@ void peers_start(struct peers *peers)
 		  start_side);
 	task_post(io_loop_executor(peers->bulk.loop), &peers->bulk.start_task,
 		  start_side);
+	for (unsigned i = 0; i < peers->socket_loop_count; i++)
+		io_loop_start(peers->socket_loops[i]);
 	io_loop_start(peers->bulk_loop);
 }
 
@@ -174,6 +176,13 @@ void peers_free(struct peers **peersp)
 		MUST(peers->log.ended);
 		io_loop_stop(peers->bulk_loop);
 		io_loop_join(peers->bulk_loop);
+	}
+	for (unsigned i = 0; i < peers->socket_loop_count; i++) {
+		if (peers->started) {
+			io_loop_stop(peers->socket_loops[i]);
+			io_loop_join(peers->socket_loops[i]);
+		}
+		io_loop_free(&peers->socket_loops[i]);
 	}
 	io_loop_free(&peers->bulk_loop);
 	io_tls_unref(&peers->client_tls);

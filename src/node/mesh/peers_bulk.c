@@ -14,13 +14,6 @@
 /* Bytes taken from the mux at once: a stream's window leaves in one write. */
 #define PUMP_MAX PEER_WINDOW
 
-/* A whole window is read in one turn, so that its credit returns in one frame.
- */
-#define READS_PER_TURN (PEER_WINDOW / IO_STREAM_READ_MAX + 1)
-
-/* More waits in the mux, where a request can overtake another stream's data. */
-#define UNSENT_MAX (2 * PEER_WINDOW)
-
 static struct timers *bulk_timers(const struct peers_conn *conn)
 {
 	return io_loop_timers(conn->side->loop);
@@ -36,7 +29,7 @@ void peers_bulk_pump(struct peers_conn *conn)
 	bool more;
 
 	if (conn->over || conn->pumping ||
-	    io_stream_queued(conn->stream) >= IO_STREAM_HIGH)
+	    peers_socket_queued(conn) >= IO_STREAM_HIGH)
 		return;
 	peers_distance_measure(conn);
 	conn->pumping = true;
@@ -45,7 +38,7 @@ void peers_bulk_pump(struct peers_conn *conn)
 	if (out.len > 0 && !conn->over) {
 		conn->octets_out += out.len;
 		peer_link_said(&conn->core, peers_conn_now(conn));
-		io_stream_write_buf(conn->stream, &out);
+		peers_socket_write_buf(conn, &out);
 	}
 	buf_fini(&out);
 	if (more && !conn->over)
@@ -100,8 +93,6 @@ void peers_bulk_up(struct peers_conn *conn)
 	if (level_has(conn->core.own_feature_level, FEATURE_WINDOWS) &&
 	    level_has(conn->core.peer_feature_level, FEATURE_WINDOWS))
 		config.budget = &conn->side->peers->budget;
-	io_stream_limit_unsent(conn->stream, UNSENT_MAX);
-	io_stream_set_reads(conn->stream, READS_PER_TURN);
 	io_hook_init(&conn->pump_soon, pump_soon);
 	timer_init(&conn->pump_next, pump_next);
 	peer_mux_init(&conn->mux, &config);

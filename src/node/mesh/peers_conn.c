@@ -34,7 +34,7 @@ void peers_conn_flush(struct peers_conn *conn)
 	struct buf *out = &conn->core.out;
 
 	conn->octets_out += out->len;
-	io_stream_write(conn->stream, buf_slice(out));
+	peers_socket_write(conn, buf_slice(out));
 	buf_clear(out);
 }
 
@@ -70,7 +70,7 @@ void peers_conn_end(struct peers_conn *conn, const char *fmt, ...)
 	timer_stop(conn_timers(conn), &conn->deadline);
 	if (conn->begun)
 		peers_conn_flush(conn); /* REFUSE, if there is one */
-	io_stream_close(conn->stream);
+	peers_socket_close(conn);
 	conn->peer = NULL;
 	if (peer)
 		peers_side_lost(peer, conn);
@@ -85,10 +85,10 @@ void peers_conn_cancel(struct peers_peer *peer)
 	peer->conn = NULL;
 	conn->peer = NULL;
 	peers_conn_end(conn, "cancelled");
-	io_stream_abort(conn->stream, ERR_CANCELLED);
+	peers_socket_abort(conn, ERR_CANCELLED);
 }
 
-static void conn_free(struct peers_conn *conn)
+void peers_conn_free(struct peers_conn *conn)
 {
 	struct peers_side *side = conn->side;
 
@@ -105,10 +105,8 @@ static void conn_closed(struct io_stream *stream, enum err err)
 {
 	struct peers_conn *conn = io_stream_owner(stream);
 
-	peers_conn_end(conn, "%s",
-		       err == ERR_NONE ? "closed by the peer"
-				       : io_stream_why(stream));
-	conn_free(conn);
+	peers_conn_end(conn, "%s", peers_socket_why(stream, err));
+	peers_conn_free(conn);
 }
 
 static void conn_timeout(struct timer *timer)
@@ -122,7 +120,7 @@ static void conn_timeout(struct timer *timer)
 				     ? "TLS was established, but full-size "
 				       "packets get no reply"
 				     : "timed out establishing the link");
-	io_stream_abort(conn->stream, ERR_TIMEOUT);
+	peers_socket_abort(conn, ERR_TIMEOUT);
 }
 
 /* ---- up ---- */
@@ -158,13 +156,12 @@ static void conn_up(struct peers_conn *conn)
 	conn->up_ms = peers_conn_now(conn);
 	conn->number = ++conn->side->conns_up;
 	timer_stop(conn_timers(conn), &conn->deadline);
-	io_stream_set_dead(conn->stream, PEER_DEAD_MS);
-	io_stream_set_stall(conn->stream, 2 * PEER_DEAD_MS);
+	if (conn->stream)
+		peers_socket_prepare(conn->stream, conn->core.kind);
 	if (conn->core.kind == PEER_JOIN) {
 		peers_join_up(conn);
 		return;
 	}
-	io_stream_keep_buffers(conn->stream);
 	conn_status_up(conn);
 	if (conn->core.kind == PEER_BULK)
 		peers_bulk_up(conn);
@@ -196,7 +193,7 @@ static void conn_note_loss(struct peers_conn *conn)
 
 	if (!conn->up || !conn->peer || !peer_link_probes(&conn->core))
 		return;
-	segments = io_stream_segments(conn->stream);
+	segments = peers_socket_segments(conn);
 	conn->peer->status.losses += peer_probe_is_lossy(
 		&conn->core.probe, segments.sent, segments.resent);
 }
@@ -206,7 +203,7 @@ void peers_conn_tick(struct peers_conn *conn)
 	struct peers_route route = peers_route_to(conn->side, conn->core.peer);
 	struct peer_probe *probe = &conn->core.probe;
 	uint64_t moved = conn->octets_in + conn->octets_out;
-	uint64_t queued = io_stream_queued(conn->stream);
+	uint64_t queued = peers_socket_queued(conn);
 
 	probe->moved_bytes = moved > queued ? moved - queued : 0;
 	probe->suspect = route.suspect;
@@ -215,7 +212,7 @@ void peers_conn_tick(struct peers_conn *conn)
 	} else if (probe->stalled && route.suspect && route.via) {
 		/* Its streams end, and are opened again on the detour. */
 		peers_conn_end(conn, "probes get no reply in time");
-		io_stream_abort(conn->stream, ERR_TIMEOUT);
+		peers_socket_abort(conn, ERR_TIMEOUT);
 	} else {
 		if (conn->has_mux)
 			peers_distance_measure(conn);
@@ -318,6 +315,7 @@ static void conn_install(struct peers_conn *conn, struct peers_peer *peer)
 		peers_conn_cancel(peer);
 	peer->conn = conn;
 	conn->peer = peer;
+	peers_socket_move(conn);
 	conn_accept(conn);
 }
 
@@ -378,7 +376,7 @@ static void conn_arrive(struct peers_conn *conn)
 	timer_set(conn_timers(conn), &conn->deadline, PEERS_CONNECT_MS);
 	if (side->stopping) {
 		peers_conn_end(conn, "this node is stopping");
-		io_stream_abort(conn->stream, ERR_CANCELLED);
+		peers_socket_abort(conn, ERR_CANCELLED);
 	} else {
 		conn_judge(conn);
 		peers_strangers_trim(side);
@@ -431,8 +429,10 @@ static void conn_event(struct peers_conn *conn, enum peer_link_event event,
 		conn_hello(conn);
 		return;
 	case PEER_LINK_UP:
-		if (!conn->peer || peers_claims_admit(conn, conn->peer))
-			conn_up(conn);
+		if (conn->peer && !peers_claims_admit(conn, conn->peer))
+			return;
+		peers_socket_move(conn);
+		conn_up(conn);
 		return;
 	case PEER_LINK_FRAME:
 		conn_frame(conn, frame);
@@ -452,9 +452,8 @@ static void conn_event(struct peers_conn *conn, enum peer_link_event event,
 	PANIC("link event %d", (int)event);
 }
 
-static size_t conn_input(struct io_stream *stream, struct slice in)
+size_t peers_conn_input(struct peers_conn *conn, struct slice in)
 {
-	struct peers_conn *conn = io_stream_owner(stream);
 	uint64_t queued = conn->octets_out + conn->core.out.len;
 	size_t len = in.len;
 
@@ -479,6 +478,11 @@ static size_t conn_input(struct io_stream *stream, struct slice in)
 		peers_distance_update(conn);
 	conn_note_probe(conn);
 	return len;
+}
+
+static size_t conn_input(struct io_stream *stream, struct slice in)
+{
+	return peers_conn_input(io_stream_owner(stream), in);
 }
 
 static void conn_below(struct io_stream *stream)

@@ -4,6 +4,7 @@
  *   peers.c       life, members, status
  *   peers_side.c  the nodes of one loop: who is dialled and when
  *   peers_conn.c  one connection: TLS, HELLO, who is let in
+ *   peers_socket.c  its socket, which may be on another loop
  *   peers_claims.c  which of two processes of a member is let in
  *   peers_log.c   frames of groups
  *   peers_bulk.c  streams
@@ -32,9 +33,11 @@
 #include "peer/link.h"
 #include "node/mesh/peers.h"
 #include "node/mesh/peers_claims.h"
+#include "node/mesh/peers_loops.h"
 
 struct peers_side;
 struct peers_peer;
+struct peers_socket;
 
 /* Who this node is; a copy on each side. */
 struct peers_self {
@@ -46,8 +49,9 @@ struct peers_self {
 struct peers_conn {
 	struct list link; /* of the side */
 	struct peers_side *side;
-	struct peers_peer *peer; /* NULL: a stranger, or it was let go */
-	struct io_stream *stream;
+	struct peers_peer *peer;  /* NULL: a stranger, or it was let go */
+	struct io_stream *stream; /* NULL: `socket` has it */
+	struct peers_socket *socket;
 	struct peer_link core;
 	bool begun; /* TLS is up, `core` is there */
 	bool dials;
@@ -141,6 +145,8 @@ struct peers {
 	struct io_tls *client_tls;
 	struct io_tls *server_tls;
 	struct io_loop *bulk_loop;
+	struct io_loop *socket_loops[PEERS_SOCKET_LOOPS_MAX];
+	unsigned socket_loop_count;
 	struct peers_side log;
 	struct peers_side bulk;
 	bool started;
@@ -277,6 +283,36 @@ void peers_conn_tick(struct peers_conn *conn);
 
 /* Monotonic ms of its loop. */
 uint64_t peers_conn_now(const struct peers_conn *conn);
+
+/* Returns how much it has taken: all, unless it moves to the log side. */
+size_t peers_conn_input(struct peers_conn *conn, struct slice in);
+
+/* It has ended, and its socket is closed. */
+void peers_conn_free(struct peers_conn *conn);
+
+/* ---- peers_socket.c ---- */
+
+/*
+ * From the stream's `input`, when the link is about to come up: a bulk link's
+ * socket may go to a socket loop. From then on only these calls reach it.
+ */
+void peers_socket_move(struct peers_conn *conn);
+
+/* As the calls of io/net/stream.h. */
+void peers_socket_write(struct peers_conn *conn, struct slice bytes);
+void peers_socket_write_buf(struct peers_conn *conn, struct buf *buf);
+uint64_t peers_socket_queued(const struct peers_conn *conn);
+void peers_socket_close(struct peers_conn *conn);
+void peers_socket_abort(struct peers_conn *conn, enum err err);
+
+/* Of a socket on another loop: as of the previous call. */
+struct io_segments peers_socket_segments(struct peers_conn *conn);
+
+/* On the stream's loop: sets the options of a link that is up. */
+void peers_socket_prepare(struct io_stream *stream, enum peer_kind kind);
+
+/* Inside the stream's `closed`: the text for the status. */
+const char *peers_socket_why(const struct io_stream *stream, enum err err);
 
 /* ---- peers_claims.c ---- */
 

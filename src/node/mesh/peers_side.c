@@ -211,7 +211,7 @@ void peers_side_lost(struct peers_peer *peer, struct peers_conn *conn)
 		LOG_WARN("node %u: %s link %s: %s", peer->row.node,
 			 side_name(peer->side), conn->up ? "lost" : "failed",
 			 conn->why);
-	if (io_stream_was_refused(conn->stream))
+	if (conn->stream && io_stream_was_refused(conn->stream))
 		tell_gone(peer);
 	if (has_stood(conn))
 		peer_look(peer);
@@ -364,7 +364,7 @@ void peers_side_stop(struct peers_side *side)
 			LIST_ENTRY(it, struct peers_conn, link);
 
 		peers_conn_end(conn, "this node is stopping");
-		io_stream_abort(conn->stream, ERR_CANCELLED);
+		peers_socket_abort(conn, ERR_CANCELLED);
 	}
 	peers_side_check(side);
 }

@@ -62,7 +62,7 @@ void peers_strangers_trim(struct peers_side *side)
 	victim->cut = true;
 	peers_conn_end(victim,
 		       "too many connections that have not become links");
-	io_stream_abort(victim->stream, ERR_LIMIT);
+	peers_socket_abort(victim, ERR_LIMIT);
 }
 
 void peers_note_unknown_member(const struct peers_conn *conn)

@@ -21,6 +21,7 @@
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "node/core/room.h"
+#include "node/mesh/peers_loops.h"
 #include "server/admin/admin.h"
 #include "server/web/api/api.h"
 #include "server/core/conn/capacity.h"
@@ -127,6 +128,8 @@ enum err daemon_open_links(struct node *node, struct buf *why)
 
 	if (err)
 		return err;
+	peers_add_socket_loops(node->peers,
+			       peers_socket_loops(node->server->loop_count));
 	channel_seats_begin(node);
 	daemon_serve_queries(node);
 	return ERR_NONE;

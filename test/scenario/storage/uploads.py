@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Uploads share their syncs, and large ones travel compressed."""
+"""Uploads share their syncs, and large ones travel compressed, on many cores."""
 
 import base64
 import random
@@ -130,6 +130,29 @@ def large_messages_travel_compressed_from_level_24():
                 node.verify()
             fetched = bytes_read(nodes[2])
             assert (fetched < size * 0.7) == compressed, (fetched, size)
+
+
+def cpu_of(node, name):
+    """Of each thread with that name, in ns."""
+    return [int((task / "schedstat").read_text().split()[0])
+            for task in sorted(Path(f"/proc/{node.process.pid}/task").iterdir())
+            if (task / "comm").read_text().strip() == name]
+
+
+@test
+def a_large_machine_gives_each_bulk_link_its_own_thread():
+    texts = [murder.noise(number, 4_000_000) for number in range(5)]
+    with murder.Node(settings="threads.sessions = 3;") as small:
+        assert not cpu_of(small, "socket")
+    with cluster.Cluster(3, "mail_groups = 1; threads.sessions = 4;") as nodes:
+        nodes.user("john")
+        with nodes[0].imap("john") as imap:
+            for text in texts:
+                ok(imap.append("INBOX", None, None, text))
+        for node in nodes:
+            assert mail_of(node, "john") == texts
+        first, second = sorted(cpu_of(nodes[0], "socket"))
+        assert first > second / 10, (first, second)
 
 
 if __name__ == "__main__":

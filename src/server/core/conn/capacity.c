@@ -19,6 +19,7 @@
 #include "node/bodies/courier_spread.h"
 #include "node/core/node_read.h"
 #include "node/mesh/peers_distance.h"
+#include "node/mesh/peers_loops.h"
 #include "server/core/conn/server.h"
 
 #define UPDATE_MS 1000
@@ -68,10 +69,11 @@ static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 	const struct settings *settings = node->settings;
 	unsigned addresses = node->server->address_count;
 	unsigned loops = node->server->loop_count;
+	unsigned other_loops = OTHER_LOOPS + peers_socket_loops(loops);
 	unsigned workers = settings->workers ? settings->workers : loops;
 	unsigned groups = atomic_load(&node->group_count) + SPARE_GROUPS;
 	unsigned files = FILES_FIXED + FILES_LOG + FILES_ADMIN +
-			 FILES_PER_LOOP * (loops + OTHER_LOOPS) +
+			 FILES_PER_LOOP * (loops + other_loops) +
 			 FILES_PER_WORKER * workers + FILES_PER_GROUP * groups +
 			 FILES_PER_ADDRESS * addresses + capacity->read_files +
 			 capacity->upload_files + FILES_IN_TRANSIT;

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "node/mesh/peers_claims.h"
+#include "node/mesh/peers_loops.h"
 #include "../../../support/patience.h"
 
 #define GROUP 7
@@ -233,6 +234,7 @@ static void box_open(struct box *box)
 	options.log = box->log = io_loop_new("log");
 	cr_assert(!peers_new(&options, &why, &box->peers), "%s",
 		  buf_cstr(&why));
+	peers_add_socket_loops(box->peers, box->node % 2 ? 2 : 0);
 	peers_set_rulings(box->peers, &rulings);
 	box_listen(box);
 	io_loop_start(box->log);

@@ -1,6 +1,7 @@
 /*
  * Nodes that have nothing but links: each with its directory, its key, its log
  * loop and its `peers`, all in the test's process over sockets of 127.0.0.1.
+ * Those with odd numbers have socket loops.
  *
  * The test's own thread only asks and waits: nothing here sleeps, await looks
  * again until something has come about.

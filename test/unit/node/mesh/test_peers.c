@@ -2,6 +2,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -268,7 +269,7 @@ static void cut(void *arg)
 {
 	struct peers_side *side = arg;
 
-	io_stream_abort(side->peer[0]->conn->stream, ERR_IO);
+	peers_socket_abort(side->peer[0]->conn, ERR_IO);
 }
 
 Test(peers, links_that_were_cut_come_again)
@@ -593,7 +594,66 @@ Test(peers, a_slow_reader_holds_its_writer_back)
 	peers_rig_fini(&rig);
 }
 
-Test(peers, a_cut_link_ends_its_streams)
+#ifdef ENABLE_FAULTS
+struct blocker {
+	struct task task;
+	struct executor *loop;
+	bool blocks; /* atomic, as `ends` */
+	bool ends;
+};
+
+static void block_bulk(struct task *task)
+{
+	struct blocker *blocker = container_of(task, struct blocker, task);
+	char name[16] = "";
+
+	(void)prctl(PR_GET_NAME, name);
+	if (strcmp(name, "bulk") != 0) { /* a guest must go on reading */
+		task_post(blocker->loop, task, block_bulk);
+		return;
+	}
+	__atomic_store_n(&blocker->blocks, true, __ATOMIC_SEQ_CST);
+	while (!SEEN(blocker->ends))
+		sched_yield();
+}
+
+Test(peers, a_socket_loop_stops_reading_until_the_bulk_loop_goes_on)
+{
+	enum {
+		FLOWS = 24,
+		TOTAL = 2 * PEER_WINDOW
+	};
+	struct flow flows[FLOWS] = { { 0 } };
+	struct blocker blocker = { 0 };
+	struct peers_rig rig;
+	struct box *a, *b;
+
+	peers_rig_init(&rig);
+	a = box_start(&rig, 1);
+	b = box_start(&rig, 3);
+	peers_rig_introduce(&rig);
+	AWAIT(&rig, linked(a, b));
+	for (unsigned i = 0; i < FLOWS; i++)
+		flows[i] = (struct flow){ .from = a, .to = b, .total = TOTAL };
+	on_bulk(b, flow_listen, &flows[0]);
+	blocker.loop = io_loop_executor(peers_bulk_loop(b->peers));
+	task_post(blocker.loop, &blocker.task, block_bulk);
+	AWAIT(&rig, SEEN(blocker.blocks));
+	for (unsigned i = 0; i < FLOWS; i++)
+		on_bulk(a, flow_open, &flows[i]);
+	AWAIT(&rig,
+	      fault_probe_hits("links: a socket loop waits for the bulk loop"));
+	__atomic_store_n(&blocker.ends, true, __ATOMIC_SEQ_CST);
+	for (unsigned i = 0; i < FLOWS; i++) {
+		AWAIT(&rig, SEEN(flows[i].out_closed));
+		cr_assert_eq(flows[i].out_err, ERR_NONE);
+	}
+	cr_assert_eq(SEEN(flows[0].got), (uint64_t)FLOWS * TOTAL);
+	peers_rig_fini(&rig);
+}
+#endif
+
+static void cut_link_ends_streams(bool at_sender)
 {
 	struct flow flow = { .hold = true };
 	struct peers_rig rig;
@@ -603,11 +663,17 @@ Test(peers, a_cut_link_ends_its_streams)
 	flow_begin(&flow, a, b, 5 * 1000 * 1000);
 	AWAIT(&rig, SEEN(flow.sent) == PEER_WINDOW + PEER_ROOM);
 	AWAIT(&rig, SEEN(flow.in));
-	on_bulk(b, cut, &b->peers->bulk);
+	on_bulk(at_sender ? a : b, cut, &(at_sender ? a : b)->peers->bulk);
 	AWAIT(&rig, SEEN(flow.out_closed) && SEEN(flow.in_closed));
 	cr_assert(flow.out_err == ERR_UNAVAILABLE);
 	AWAIT(&rig, linked(a, b));
 	peers_rig_fini(&rig);
+}
+
+Test(peers, a_cut_link_ends_its_streams)
+{
+	cut_link_ends_streams(false);
+	cut_link_ends_streams(true);
 }
 
 Test(peers, it_stops_in_the_middle_of_everything)

@@ -88,7 +88,7 @@ static void cut(void *arg)
 {
 	struct peers_side *side = arg;
 
-	io_stream_abort(side->peer[0]->conn->stream, ERR_IO);
+	peers_socket_abort(side->peer[0]->conn, ERR_IO);
 }
 
 struct census {
