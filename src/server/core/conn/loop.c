@@ -111,6 +111,11 @@ static struct watched_mailbox *find(struct server_loop *loop, uint64_t id)
 	return node ? TREE_ENTRY(node, struct watched_mailbox, node) : NULL;
 }
 
+static atomic_uint *slot_of(struct server_loop *loop, uint64_t id)
+{
+	return &loop->watched_slots[id % WATCHED_SLOTS];
+}
+
 void server_loop_watch(struct server_loop *loop, struct watcher *watcher,
 		       uint64_t mailbox_id)
 {
@@ -124,6 +129,7 @@ void server_loop_watch(struct server_loop *loop, struct watcher *watcher,
 		list_init(&mailbox->watchers);
 		tree_insert(&loop->mailboxes, &mailbox->node);
 		__atomic_add_fetch(&loop->watched, 1, __ATOMIC_SEQ_CST);
+		atomic_fetch_add(slot_of(loop, mailbox_id), 1);
 	}
 	watcher->mailbox = mailbox;
 	list_append(&mailbox->watchers, &watcher->link);
@@ -137,6 +143,7 @@ static void release(struct server_loop *loop, struct watched_mailbox *mailbox)
 	if (mailbox->latest)
 		imap_view_unref(&mailbox->latest);
 	tree_remove(&loop->mailboxes, &mailbox->node);
+	atomic_fetch_sub(slot_of(loop, mailbox->id), 1);
 	mem_free(mailbox);
 	__atomic_sub_fetch(&loop->watched, 1, __ATOMIC_SEQ_CST);
 }
@@ -249,13 +256,24 @@ static void published(struct task *task)
 	mem_free(publication);
 }
 
+/* Count 0: any mailbox. */
+static bool may_be_watched(struct server_loop *loop, const uint64_t *ids,
+			   size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (atomic_load(slot_of(loop, ids[i])) > 0)
+			return true;
+	return count == 0 &&
+	       __atomic_load_n(&loop->watched, __ATOMIC_SEQ_CST) > 0;
+}
+
 static void publish(struct server_loop *loop, const uint64_t *ids,
 		    const uint64_t *readers, size_t count, bool rights)
 {
 	struct publication *publication;
 
 	/* Whoever begins to watch later takes his picture later too. */
-	if (__atomic_load_n(&loop->watched, __ATOMIC_SEQ_CST) == 0)
+	if (!may_be_watched(loop, ids, count))
 		return;
 	publication = mem_alloc(sizeof(*publication) +
 				count * sizeof(*publication->changes));

@@ -29,6 +29,7 @@ struct node;
 struct remember;
 
 #define USERS_BOOK_TAGS 64 /* domains whose ctag a loop keeps */
+#define WATCHED_SLOTS 8191 /* a prime */
 
 /* See server/protocols/dav/sharing/users_book.h. */
 struct users_book_slot {
@@ -55,6 +56,7 @@ struct server_loop {
 	atomic_uint logins; /* connections with a user; the applier reads it */
 	struct tree mailboxes; /* struct watched_mailbox by id */
 	unsigned watched;      /* how many; appliers look at it (atomic) */
+	atomic_uint watched_slots[WATCHED_SLOTS]; /* the same, by id */
 	struct {
 		struct list followers; /* struct names_follower */
 		atomic_uint count;     /* of them; the applier looks at it */
@@ -133,7 +135,8 @@ struct imap_view *server_loop_view(struct server_loop *loop,
 
 /*
  * From any thread (appliers): these mailboxes changed. Copies the ids; the
- * watchers are told in a later turn of their loop.
+ * watchers are told in a later turn of their loop. A loop that watches none of
+ * them is seldom woken.
  */
 void server_loop_publish(struct server_loop *loop, const uint64_t *ids,
 			 size_t count);

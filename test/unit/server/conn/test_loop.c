@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/random.h"
+#include "io/loop_uv.h"
 #include "server/core/conn/loop.h"
 #include "node/core/node.h"
 
@@ -108,6 +109,24 @@ Test(loop, tells_those_who_watch_and_nobody_else)
 	cr_assert_eq(b->listeners[1].changed, 1);
 	cr_assert_eq(b->listeners[2].changed, 0);
 	cr_assert_eq(b->listeners[0].rights, 0);
+	bench_free(b);
+}
+
+Test(loop, is_not_woken_for_a_mailbox_that_nobody_watches)
+{
+	const uint64_t ids[] = { 5, 5 + WATCHED_SLOTS, 6 };
+	struct bench *b = bench_new();
+
+	watch(b, 0, ids[0]);
+	watch(b, 1, ids[1]);
+	watch(b, 2, ids[2]);
+	server_loop_unwatch(b->loop, &b->listeners[1].watcher);
+	server_loop_unwatch(b->loop, &b->listeners[2].watcher);
+	server_loop_publish(b->loop, &ids[2], 1);
+	cr_assert(list_empty(&b->loop->io->posted));
+	server_loop_publish(b->loop, &ids[0], 1);
+	turn(b);
+	cr_assert_eq(b->listeners[0].changed, 1);
 	bench_free(b);
 }
 
