@@ -16,7 +16,8 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
-#include <time.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
 
 #include "base/attr.h"
 #include "base/mem.h"
@@ -52,8 +53,8 @@ struct io_crew {
 	struct io_sleeper sleeper;
 	char name[16];
 	pthread_t watcher;
-	pthread_mutex_t lock; /* of all below, of workers and of strands */
-	pthread_cond_t watch;
+	int watch_fd; /* a timer: setting it does not wake the watcher */
+	pthread_mutex_t lock;  /* of all below, of workers and of strands */
 	pthread_cond_t rested; /* a strand is no longer active */
 
 	struct list quick; /* ready strands */
@@ -69,8 +70,7 @@ struct io_crew {
 
 	struct handoff owed; /* wake-ups for quick tasks that have run */
 	uint64_t tick;
-	bool watching;
-	bool watch_wanted; /* since the last tick */
+	bool watching; /* the timer is set */
 	bool stopping;
 };
 
@@ -85,6 +85,13 @@ static void crew_lock(struct io_crew *crew)
 static void crew_unlock(struct io_crew *crew)
 {
 	MUST(pthread_mutex_unlock(&crew->lock) == 0);
+}
+
+static void watch_in(struct io_crew *crew, long ns)
+{
+	const struct itimerspec once = { .it_value.tv_nsec = ns };
+
+	MUST(timerfd_settime(crew->watch_fd, 0, &once, NULL) == 0);
 }
 
 /* ---- waking workers ---- */
@@ -106,14 +113,13 @@ static void dispatch_and_unlock(struct io_crew *crew, unsigned extra)
 	if (crew->attending > 0 && (quick || crew->owed.count > 0)) {
 		watch = !crew->watching;
 		crew->watching = true;
-		crew->watch_wanted = true;
 	}
 	crew_unlock(crew);
 	while ((link = list_take(&woken)))
 		MUST(sem_post(&LIST_ENTRY(link, struct worker, link)->woken) ==
 		     0);
 	if (watch)
-		MUST(pthread_cond_signal(&crew->watch) == 0);
+		watch_in(crew, CREW_WATCH_MS * 1000000L);
 }
 
 static void crew_wake(struct io_sleeper *sleeper)
@@ -278,8 +284,7 @@ static void watch_tick(struct io_crew *crew)
 		overdue += LIST_ENTRY(it, struct io_strand, link)->tick <
 			   crew->tick;
 	crew->tick++;
-	crew->watching = crew->watch_wanted;
-	crew->watch_wanted = false;
+	crew->watching = false;
 	dispatch_and_unlock(crew, overdue);
 	handoff_settle(&owed, false);
 	crew_lock(crew);
@@ -287,18 +292,14 @@ static void watch_tick(struct io_crew *crew)
 
 static void *watcher_main(void *arg)
 {
-	const struct timespec pause = { .tv_nsec = CREW_WATCH_MS * 1000000L };
 	struct io_crew *crew = arg;
+	uint64_t count;
 
 	crew_lock(crew);
 	while (!crew->stopping) {
-		if (!crew->watching) {
-			MUST(pthread_cond_wait(&crew->watch, &crew->lock) == 0);
-			continue;
-		}
 		crew_unlock(crew);
-		/* tidy: allow nanosleep: no event reports a slow task */
-		(void)nanosleep(&pause, NULL);
+		while (read(crew->watch_fd, &count, sizeof(count)) < 0)
+			MUST(errno == EINTR);
 		crew_lock(crew);
 		watch_tick(crew);
 	}
@@ -316,7 +317,8 @@ struct io_crew *io_crew_new(const char *name)
 	crew->sleeper.wake = crew_wake;
 	crew->sleeper.deferrable = true;
 	MUST(pthread_mutex_init(&crew->lock, NULL) == 0);
-	MUST(pthread_cond_init(&crew->watch, NULL) == 0);
+	crew->watch_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+	MUST(crew->watch_fd >= 0);
 	MUST(pthread_cond_init(&crew->rested, NULL) == 0);
 	list_init(&crew->quick);
 	list_init(&crew->blocking);
@@ -333,7 +335,7 @@ void io_crew_free(struct io_crew **crewp)
 	crew_lock(crew);
 	MUST(crew->strand_count == 0);
 	crew->stopping = true;
-	MUST(pthread_cond_signal(&crew->watch) == 0);
+	watch_in(crew, 1);
 	dispatch_and_unlock(crew, crew->worker_count);
 	sys_thread_join(crew->watcher);
 	for (struct worker *it = crew->workers; it; it = it->next)
@@ -348,7 +350,7 @@ void io_crew_free(struct io_crew **crewp)
 		mem_free(worker);
 	}
 	MUST(pthread_cond_destroy(&crew->rested) == 0);
-	MUST(pthread_cond_destroy(&crew->watch) == 0);
+	MUST(close(crew->watch_fd) == 0);
 	MUST(pthread_mutex_destroy(&crew->lock) == 0);
 	mem_free(crew);
 }
