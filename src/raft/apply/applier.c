@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/timer_repeat.h"
 #include "raft/apply/entry.h"
 #include "raft/apply/fatal_entry.h"
 #include "raft/apply/missing.h"
@@ -688,7 +689,7 @@ static void kick(struct applier *applier)
 	    applier->queued_octets >= APPLIER_LATE_OCTETS)
 		kick_now(applier);
 	else if (!list_empty(&applier->queue) && !timer_is_set(&applier->late))
-		timer_set(applier->timers, &applier->late, APPLIER_LATE_MS);
+		timer_align(applier->timers, &applier->late, applier->late_ms);
 }
 
 void applier_hurry(struct applier *applier)

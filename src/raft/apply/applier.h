@@ -35,10 +35,12 @@
 
 /*
  * Where nobody waits for them, entries wait for each other: a transaction of
- * many writes few pages more than that of one. Until the first one is so old,
- * or they are so many octets.
+ * many writes few pages more than that of one. Until the clock's next multiple
+ * of `late_ms`, so that all groups share a wake-up, or until they are so many
+ * octets.
  */
-#define APPLIER_LATE_MS 10
+#define APPLIER_LATE_MS 50
+#define APPLIER_LATE_DIRECTORY_MS 10
 #define APPLIER_LATE_OCTETS (256u * 1024)
 
 /* So long after a command or a read somebody waits. */
@@ -87,6 +89,7 @@ struct applier {
 	uint64_t holder; /* its raft id in lists of holders; 0: not compared */
 	unsigned fill_percent; /* of the map: above it `is_full` [F9] */
 	uint64_t map_extra;    /* bytes that missing_open_env has added */
+	unsigned late_ms;
 	applier_drained *drained;
 
 	/* the loop's */

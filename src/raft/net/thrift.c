@@ -48,15 +48,36 @@ static void release(struct thrift *thrift, struct thrift_peer *peer)
 	peer->held_bytes = 0;
 	peer->held_groups = 0;
 	if (--thrift->holding == 0)
-		timer_stop(thrift->timers, &thrift->late);
+		timer_stop(thrift->timers, &thrift->unhurried);
+}
+
+void thrift_release(struct thrift *thrift)
+{
+	for (unsigned i = 0; thrift->holding > 0 && i < thrift->peer_count; i++)
+		release(thrift, &thrift->peers[i]);
+}
+
+static void unhurried_fire(struct timer *timer)
+{
+	thrift_release(container_of(timer, struct thrift, unhurried));
 }
 
 static void late_fire(struct timer *timer)
 {
-	struct thrift *thrift = container_of(timer, struct thrift, late);
+	thrift_release(container_of(timer, struct thrift, late));
+}
 
-	for (unsigned i = 0; i < thrift->peer_count; i++)
-		release(thrift, &thrift->peers[i]);
+void thrift_hurry(struct thrift *thrift)
+{
+	thrift->hurrying++;
+	if (!timer_is_set(&thrift->late))
+		timer_set(thrift->timers, &thrift->late, THRIFT_LATE_MS);
+}
+
+void thrift_relent(struct thrift *thrift)
+{
+	if (--thrift->hurrying == 0)
+		timer_stop(thrift->timers, &thrift->late);
 }
 
 static uint64_t group_bit(const struct net_send *send)
@@ -87,6 +108,16 @@ void thrift_send_all(struct thrift *thrift, struct net_send *send)
 	send_after(thrift, send, UINT64_MAX);
 }
 
+static void release_within(struct thrift *thrift, unsigned ms)
+{
+	uint64_t at_ms = now_ms(thrift) + ms;
+
+	if (timer_is_set(&thrift->unhurried) && thrift->due_ms <= at_ms)
+		return;
+	thrift->due_ms = at_ms;
+	timer_set(thrift->timers, &thrift->unhurried, ms);
+}
+
 void thrift_send_late(struct thrift *thrift, struct net_send *send)
 {
 	struct thrift_peer *peer = thrift_peer(thrift, send->to);
@@ -97,11 +128,12 @@ void thrift_send_late(struct thrift *thrift, struct net_send *send)
 	} else {
 		peer->first = send;
 		if (thrift->holding++ == 0)
-			timer_set(thrift->timers, &thrift->late,
-				  THRIFT_LATE_MS);
+			release_within(thrift, THRIFT_UNHURRIED_MS);
 	}
 	peer->last = send;
 	peer->held_groups |= group_bit(send);
+	if (send->group == 0)
+		release_within(thrift, THRIFT_LATE_MS);
 	for (size_t i = 0; i < send->count; i++)
 		peer->held_bytes += send->pieces[i].len;
 	if (peer->held_bytes >= THRIFT_HELD_MAX)
@@ -114,8 +146,10 @@ bool thrift_take_race(struct thrift *thrift)
 {
 	uint64_t now = now_ms(thrift);
 
-	if (now < thrift->next_race_ms)
+	if (++thrift->unraced < THRIFT_RACE_ENTRIES ||
+	    now < thrift->next_race_ms)
 		return false;
+	thrift->unraced = 0;
 	thrift->next_race_ms = now + THRIFT_RACE_MS;
 	return true;
 }
@@ -143,12 +177,15 @@ void thrift_init(struct thrift *thrift, struct replica_net *links,
 		.links = links,
 		.timers = timers,
 	};
+	timer_init(&thrift->unhurried, unhurried_fire);
 	timer_init(&thrift->late, late_fire);
 }
 
 void thrift_fini(struct thrift *thrift)
 {
 	if (thrift->holding > 0)
+		timer_stop(thrift->timers, &thrift->unhurried);
+	if (thrift->hurrying > 0)
 		timer_stop(thrift->timers, &thrift->late);
 	mem_free(thrift->peers);
 	*thrift = (struct thrift){ 0 };

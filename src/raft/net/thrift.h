@@ -2,7 +2,7 @@
  * Thrifty replication: what the groups of a node share.
  *
  * A commit needs only a majority. The leader sends an entry at once to the
- * followers that complete one, and to the others up to THRIFT_LATE_MS later.
+ * followers that complete one, and to the others with its next heartbeats.
  * Those then read, sync and acknowledge many entries at a time. Frames are only
  * delayed, and each group keeps its order, so the protocol is unchanged. A
  * follower that fails delays a commit by no more than THRIFT_LATE_MS.
@@ -21,15 +21,23 @@
 #include "base/timer.h"
 #include "raft/net/net.h"
 
-/* The longest that a frame is held, and the most bytes held for one node. */
+/* The longest that frames are held if hurried, or if of the directory. */
 #define THRIFT_LATE_MS 10
-#define THRIFT_HELD_MAX (256u * 1024)
+
+/* The longest otherwise. It is longer than any interval of heartbeats. */
+#define THRIFT_UNHURRIED_MS 120
+
+#define THRIFT_HELD_MAX (256u * 1024) /* bytes, for one node */
 
 /* So long after a command or a read, a follower has a waiting client. */
 #define THRIFT_CLIENT_MS 100
 
-/* So often an entry goes to all followers at once, to compare their speed. */
+/*
+ * One entry goes to all followers at once, to compare their speed, when both
+ * this time and so many entries have passed.
+ */
 #define THRIFT_RACE_MS 50
+#define THRIFT_RACE_ENTRIES 16
 
 /* Races in a row that a spare follower must win to be preferred. */
 #define THRIFT_RACE_WINS 3
@@ -55,12 +63,16 @@ struct thrift {
 
 	struct replica_net *links;
 	struct timers *timers;
-	struct timer late; /* set only while a frame is held */
+	struct timer unhurried; /* set only while a frame is held */
+	uint64_t due_ms;        /* of that timer */
+	struct timer late;      /* set only while somebody hurries */
+	unsigned hurrying;
 	struct thrift_peer *peers;
 	unsigned peer_count;
 	unsigned holding; /* peers with held frames */
 	uint64_t top_rank;
 	uint64_t next_race_ms;
+	unsigned unraced; /* entries since the last race */
 };
 
 void thrift_init(struct thrift *thrift, struct replica_net *links,
@@ -75,10 +87,20 @@ void thrift_send_late(struct thrift *thrift, struct net_send *send);
 /* Like net.send, for a frame that costs its node a sync: all may share it. */
 void thrift_send_all(struct thrift *thrift, struct net_send *send);
 
+/* With the heartbeats: all held frames leave. */
+void thrift_release(struct thrift *thrift);
+
+/*
+ * The frames that are held now leave within THRIFT_LATE_MS, unless all callers
+ * have relented by then. Each call needs its thrift_relent.
+ */
+void thrift_hurry(struct thrift *thrift);
+void thrift_relent(struct thrift *thrift);
+
 /* Of the node of this raft id; valid until the next call of this file. */
 struct thrift_peer *thrift_peer(struct thrift *thrift, uint64_t raft_id);
 
-/* True once in THRIFT_RACE_MS: the next entry goes to all followers at once. */
+/* Once for each entry. True: it goes to all followers at once. */
 bool thrift_take_race(struct thrift *thrift);
 
 /* A spare follower was among the first to acknowledge an entry. */

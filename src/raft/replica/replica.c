@@ -392,6 +392,10 @@ static void replica_init(struct replica *replica)
 	replica->applier.have_arg = replica;
 	replica->applier.bodies.store = replica->options.bodies;
 	replica->applier.fill_percent = replica->options.fill_percent;
+	replica->applier.late_ms = replica->options.group == 0
+					   ? APPLIER_LATE_DIRECTORY_MS
+					   : APPLIER_LATE_MS;
+	replica->hint.fd = -1;
 	replica->applier.drained = drained;
 	replica->published.abstains =
 		replica->options.log_end != REPLICA_LOG_WHOLE;

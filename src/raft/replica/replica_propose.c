@@ -106,7 +106,9 @@ static bool build_foreign(struct replica *replica)
 {
 	struct foreign *foreign = &replica->foreign;
 	struct foreign_command *it;
+	struct compat_view view;
 
+	replica_view(replica, &view);
 	while ((it = foreign_next(foreign)) != NULL) {
 		enum err err =
 			replica_leader_check(replica, &it->command, true);
@@ -123,6 +125,7 @@ static bool build_foreign(struct replica *replica)
 		/* Others read the result from their own replica. */
 		if (has_no_replica(it->from) || replica->options.group == 0)
 			applier_hurry(&replica->applier);
+		replica_io_hurry(&replica->io, it->from, view.last_index + 1);
 		foreign_pass(foreign, it);
 	}
 	return true;
@@ -326,7 +329,7 @@ static void receive_commands(struct replica *replica, uint64_t from,
 	struct buf refusals = { 0 };
 	enum err err;
 
-	replica_io_hurry(&replica->io, from);
+	replica_io_hurry(&replica->io, from, 0);
 	frame_begin(&refusals, FRAME_REFUSED);
 	while (frame_next_command(&fields, &command) == ERR_NONE) {
 		struct frame_refused refused = { .op = command.op };

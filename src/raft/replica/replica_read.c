@@ -247,6 +247,7 @@ static void asks_answer(struct replica *replica, uint64_t seq, uint64_t index)
 
 		if (ask->ours == 0 || ask->ours > seq)
 			return; /* they are in order */
+		replica_io_hurry(&replica->io, ask->from, index);
 		replica_send_note(replica, ask->from, FRAME_READ_INDEX, &note);
 		list_remove(&ask->link);
 		mem_free(ask);
@@ -417,7 +418,7 @@ static void receive_ask(struct replica *replica, uint64_t from, uint64_t seq)
 		replica_tell_leader(replica, from);
 		return;
 	}
-	replica_io_hurry(&replica->io, from);
+	replica_io_hurry(&replica->io, from, 0);
 	if (round->ask_count == READ_ASKS_MAX)
 		return;
 	ask = mem_zalloc(1, sizeof(*ask));
@@ -476,7 +477,7 @@ static void receive_voter(struct replica *replica, uint64_t from,
 		receive_ask(replica, from, note->seq);
 		return;
 	}
-	replica_io_hurry(&replica->io, from);
+	replica_io_hurry(&replica->io, from, view.commit_index);
 	reply.index = view.commit_index;
 	replica_send_note(replica, from, FRAME_READ_INDEX, &reply);
 }

@@ -37,6 +37,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/replica/test_bystanders.c \
 	test/unit/raft/replica/test_rules.c \
 	test/unit/raft/replica/test_starts.c \
+	test/unit/raft/replica/test_commit_hint.c \
 	test/unit/raft/replica/test_thrift.c \
 	test/unit/raft/replica/test_vouch.c \
 	test/unit/raft/replica/test_quiet.c \

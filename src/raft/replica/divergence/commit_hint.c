@@ -6,6 +6,10 @@
  * pass for uncommitted, and a leader could replace them unnoticed. Nor could
  * they be shown without a majority. No client waits for its sync. One that is
  * old, torn or missing only claims less.
+ *
+ * A leader has one entry in flight, so the log itself proves that every entry
+ * is committed which has a successor in its term. The file therefore needs a
+ * sync only in a new term, and when no successor has come for a second.
  */
 #include "raft/replica/replica_impl.h"
 
@@ -47,6 +51,32 @@ void commit_hint_read(struct replica *replica)
 	disk->close(disk, fd);
 }
 
+void commit_hint_prove(struct replica *replica, const struct wal_state *log)
+{
+	struct history_term known = history_newest(&replica->applier.history);
+	uint64_t previous = 0;
+
+	replica->hint.proven = replica->hint.record;
+	if (known.last <= replica->hint.record.last)
+		known = replica->hint.record;
+	if (known.term == 0 || known.last + 1 < log->first)
+		return;
+	for (uint64_t index = known.last + 1; index <= log->last; index++) {
+		struct wal_entry entry;
+
+		wal_group_get_entry(replica->io.log, index, &entry);
+		if (entry.term != known.term)
+			return;
+		if (entry.type != RAFT_COMMAND)
+			continue;
+		if (previous != 0) {
+			known.last = previous;
+			replica->hint.proven = known;
+		}
+		previous = index;
+	}
+}
+
 void commit_hint_replay(struct replica *replica)
 {
 	for (uint64_t index = replica->applier.handed + 1;
@@ -78,7 +108,7 @@ static void sync_done(struct task *task)
 	replica->hint.stale |= sync->failed;
 	if (pause_ms > HINT_RETRY_MS || sync->failed)
 		pause_ms = HINT_RETRY_MS;
-	sync->due_ms = now_ms + HINT_SYNC_MS + pause_ms;
+	sync->due_ms = now_ms + pause_ms;
 	replica_turns_leave(replica->options.turns, &sync->turn);
 	replica_stop_step(replica);
 }
@@ -117,19 +147,31 @@ static void sync_if_due(struct replica *replica)
 {
 	const struct commit_hint *hint = &replica->hint;
 	struct commit_hint_sync *sync = &replica->hint.sync;
+	uint64_t now_ms = replica_now(replica);
+	bool is_due =
+		now_ms >= sync->due_ms &&
+		(now_ms >= hint->changed_ms + HINT_SYNC_MS || sync->failed);
 
 	if (hint->busy || hint->stale || sync->turn.asked ||
 	    !replica_is_live(replica) ||
 	    (hint->record.last == sync->record.last && !sync->failed) ||
-	    (hint->record.term == sync->record.term &&
-	     replica_now(replica) < sync->due_ms))
+	    (hint->record.term == sync->record.term && !is_due))
 		return;
 	sync->record = hint->record;
-	sync->asked_ms = replica_now(replica);
+	sync->asked_ms = now_ms;
 	replica_turns_ask(replica->options.turns, &sync->turn, sync_granted);
 }
 
 /* ---- writing ---- */
+
+void commit_hint_close(struct replica *replica)
+{
+	struct disk *disk = replica->options.env.disk;
+
+	if (replica->hint.fd >= 0)
+		disk->close(disk, replica->hint.fd);
+	replica->hint.fd = -1;
+}
 
 static void write_done(struct task *task)
 {
@@ -148,19 +190,21 @@ static void write_run(struct task *task)
 	struct disk *disk = replica->options.env.disk;
 	struct buf bytes = { 0 };
 	struct slice piece;
-	int fd;
-	enum err err = hint_open(replica, DISK_CREATE, &fd);
+	int fd = replica->hint.fd;
+	enum err err = fd < 0 ? hint_open(replica, DISK_CREATE, &fd) : ERR_NONE;
 
 	history_term_pack(&replica->hint.record, &bytes);
 	pack_u64(&bytes, xxh3(buf_slice(&bytes)));
 	piece = buf_slice(&bytes);
 	if (err == ERR_NONE) {
+		replica->hint.fd = fd;
 		err = disk->write(disk, fd, 0, &piece, 1);
-		disk->close(disk, fd);
 	}
 	replica->hint.write_failed = err != ERR_NONE;
-	if (err != ERR_NONE) /* the disk logs each failure */
+	if (err != ERR_NONE) { /* the disk logs each failure */
 		replica->hint.due_ms += HINT_RETRY_MS;
+		commit_hint_close(replica);
+	}
 	buf_fini(&bytes);
 	task_post(replica->options.log_loop, task, write_done);
 }
@@ -176,8 +220,10 @@ void commit_hint_update(struct replica *replica)
 	    !replica_is_live(replica) || replica->conf.count < 2 ||
 	    replica_now(replica) < hint->due_ms)
 		return;
-	if (newest.last > hint->record.last)
+	if (newest.last > hint->record.last) {
 		hint->record = newest;
+		hint->changed_ms = replica_now(replica);
+	}
 	hint->stale = false;
 	hint->due_ms = replica_now(replica) + HINT_EVERY_MS;
 	hint->busy = true;

@@ -47,7 +47,9 @@ void divergence_begin(struct replica *replica, const struct wal_state *log)
 	if (entry.term != hint->term)
 		*hint = (struct history_term){ 0 };
 	divergence_note(replica, meta->applied_index, meta->applied_term);
-	divergence_note(replica, hint->last, hint->term);
+	commit_hint_prove(replica, log);
+	divergence_note(replica, replica->hint.proven.last,
+			replica->hint.proven.term);
 	divergence_note(replica, log->marker.index, log->marker.term);
 }
 
@@ -76,11 +78,14 @@ void divergence_send(struct replica *replica, uint64_t to, enum frame_kind kind,
 
 static struct history_term own_newest(const struct replica *replica)
 {
+	const struct commit_hint *hint = &replica->hint;
 	const struct history_term applied =
 		history_newest(&replica->applier.history);
+	const struct history_term noted = hint->record.last >= hint->proven.last
+						  ? hint->record
+						  : hint->proven;
 
-	return applied.last >= replica->hint.record.last ? applied
-							 : replica->hint.record;
+	return applied.last >= noted.last ? applied : noted;
 }
 
 /* ---- a leader that lacks our entries ---- */

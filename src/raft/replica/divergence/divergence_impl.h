@@ -72,7 +72,10 @@ struct commit_hint_sync {
 /* The file `committed`: the newest record of the history. */
 struct commit_hint {
 	struct history_term record; /* constant while `busy` */
+	struct history_term proven; /* by the log, at the start */
+	uint64_t changed_ms;        /* of `record` */
 	uint64_t due_ms;
+	int fd; /* -1: closed; the applier's while `busy` */
 	bool busy;
 	bool stale; /* the file may lack `record`, so it is written again */
 	struct task task;
@@ -170,11 +173,16 @@ void vouch_heard(struct replica *replica, uint64_t from);
 /* Reads the file. Blocks. */
 void commit_hint_read(struct replica *replica);
 
+/* At the start: sets `proven`, which is at least as new as `record`. */
+void commit_hint_prove(struct replica *replica, const struct wal_state *log);
+
 /* Before raft starts: applies the entries that it proves to be committed. */
 void commit_hint_replay(struct replica *replica);
 
 /* Writes and syncs it if the history has moved on. */
 void commit_hint_update(struct replica *replica);
+
+void commit_hint_close(struct replica *replica);
 
 /* ---- save.c ---- */
 

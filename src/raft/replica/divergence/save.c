@@ -199,6 +199,7 @@ bool divergence_is_busy(const struct replica *replica)
 void divergence_fini(struct replica *replica)
 {
 	replica_turns_leave(replica->options.turns, &replica->hint.sync.turn);
+	commit_hint_close(replica);
 	if (replica->save.log != NULL)
 		wal_reader_close(&replica->save.log);
 	buf_fini(&replica->save.entries);

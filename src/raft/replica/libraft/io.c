@@ -225,6 +225,7 @@ static void beat_tick(struct replica_beat *beat)
 	    raft_state(io->rules.raft) == RAFT_CANDIDATE)
 		compat_election_extend(io->rules.raft);
 	rules_tick(&io->rules);
+	replica_io_beat(io);
 }
 
 void replica_io_pause(struct replica_io *io)
@@ -518,6 +519,7 @@ static void method_close(struct raft_io *raft_io, raft_io_close_cb cb)
 	io->close_cb = cb;
 	replica_pace_leave(io->options.pace, &io->beat);
 	timer_stop(io->options.timers, &io->push_late);
+	replica_io_note_commit(io);
 	cancel_waiting(io);
 	close_maybe(io);
 }
@@ -572,6 +574,7 @@ static void io_after(void *arg)
 {
 	struct replica_io *io = arg;
 
+	replica_io_note_commit(io);
 	io->options.hooks.after(io->options.hooks.arg);
 }
 

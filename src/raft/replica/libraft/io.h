@@ -85,9 +85,10 @@ struct replica_io_peer {
 	uint64_t told;  /* the commit index that it can know */
 	bool replied;   /* since raft's last tick */
 
-	uint64_t hurry_until_ms; /* it is told of commits at once */
-	uint64_t needs_until_ms; /* and is sent entries at once */
-	bool spare;              /* not needed to commit the entry of `pick` */
+	/* Nothing is delayed for it up to this index, and until this time. */
+	uint64_t awaited;
+	uint64_t needs_until_ms;
+	bool spare; /* not needed to commit the entry of `pick` */
 };
 
 /* The newest entry for which followers were picked (io_thrift.c). */
@@ -123,10 +124,11 @@ struct replica_io {
 	uint64_t silent_term;  /* as its leader we say nothing; 0: none */
 	struct task push_task; /* of the commit index */
 	bool push_posted;
-	struct timer push_late; /* to those that have time */
+	struct timer push_late; /* of the directory */
 
 	/* messages that may leave late */
 	struct replica_io_pick pick;
+	uint64_t hurried_index;  /* of thrift_hurry; 0: it has relented */
 	uint64_t level_until_ms; /* no entry does */
 	bool in_notice;          /* raft is handling a commit notice */
 	uint64_t replied_term;   /* of the last result that left at once */
@@ -177,9 +179,10 @@ void replica_io_resume(struct replica_io *io, uint64_t due_ms);
 
 /*
  * This peer has sent a command or asked how far to read: somebody there waits
- * for what is committed, and is not left to wait for the next entry.
+ * for what is committed, at least up to `index`, and is not left to wait for
+ * the next entry or heartbeat.
  */
-void replica_io_hurry(struct replica_io *io, uint64_t id);
+void replica_io_hurry(struct replica_io *io, uint64_t id, uint64_t index);
 
 /*
  * Leadership is to be transferred, which needs a follower that has every entry:

@@ -104,8 +104,11 @@ void replica_io_send_end(struct replica_io_request *request, int status);
 /* The commit index of a leader may have risen: followers are told soon. */
 void replica_io_push(struct replica_io *io);
 
-/* The timer of those that are told later. */
+/* The directory's timer for those that are told later. */
 void replica_io_push_late(struct timer *timer);
+
+/* After Raft's heartbeats: all that was delayed leaves with them. */
+void replica_io_beat(struct replica_io *io);
 
 /* A term or vote became durable: what came behind it may leave. */
 void replica_io_gate_open(struct replica_io *io);
@@ -116,6 +119,13 @@ void replica_io_gate_open(struct replica_io *io);
 bool replica_io_may_wait(struct replica_io *io,
 			 const struct raft_message *message,
 			 const struct replica_io_peer *peer);
+
+/* A client there may be waiting for the entry at `index`. */
+bool replica_io_peer_waits(const struct replica_io *io,
+			   const struct replica_io_peer *peer, uint64_t index);
+
+/* Raft's state may have changed, or it is closing. */
+void replica_io_note_commit(struct replica_io *io);
 
 /* Before `peer->acked` rises to `acked`. */
 void replica_io_note_speed(struct replica_io *io, struct replica_io_peer *peer,

@@ -242,11 +242,8 @@ static int send_refuse(struct replica_io *io, struct raft_io_send *req,
 
 /* ---- pushing the commit index ---- */
 
-/* Behind the last commit, to a follower at which nobody waits for it. */
+/* Behind the directory's last commit, to a follower at which nobody waits. */
 #define PUSH_LATE_MS 2
-
-/* So long after a follower's last command or read somebody waits there. */
-#define PUSH_HURRY_MS 1000
 
 /* What was known of it in an earlier term may be of another log. */
 static struct replica_io_peer *peer_of_term(struct replica_io *io, uint64_t id,
@@ -258,6 +255,7 @@ static struct replica_io_peer *peer_of_term(struct replica_io *io, uint64_t id,
 		peer->term = term;
 		peer->acked = 0;
 		peer->told = 0;
+		peer->awaited = 0;
 	}
 	return peer;
 }
@@ -311,18 +309,17 @@ static void push_one(struct replica_io *io, struct replica_io_peer *peer,
 	message.append_entries.prev_log_index = peer->acked;
 	message.append_entries.prev_log_term = v->term;
 	message.append_entries.leader_commit = commit;
+	request->late = io->options.net != NULL &&
+			io->options.net->thrift != NULL &&
+			!replica_io_peer_waits(io, peer, peer->told + 1);
 	peer->told = commit;
-	request->late =
-		io->options.net != NULL && io->options.net->thrift != NULL &&
-		clock_mono_ms(io->options.clock) >= peer->hurry_until_ms;
 	send_encode(request, &message);
 	send_queue(request);
 }
 
-/* Tells all, or only those where somebody waits; the others soon. */
+/* Tells all, or only those where somebody waits. */
 static void push(struct replica_io *io, bool all)
 {
-	uint64_t now = clock_mono_ms(io->options.clock);
 	struct compat_view v;
 
 	compat_view(io->options.raft, &v);
@@ -334,9 +331,9 @@ static void push(struct replica_io *io, bool all)
 
 		if (!has_to_be_told(io, peer, &v))
 			continue;
-		if (all || now < peer->hurry_until_ms)
+		if (all || replica_io_peer_waits(io, peer, peer->told + 1))
 			push_one(io, peer, &v);
-		else
+		else if (io->options.group == 0)
 			timer_set(io->options.timers, &io->push_late,
 				  PUSH_LATE_MS);
 	}
@@ -356,15 +353,29 @@ void replica_io_push_late(struct timer *timer)
 	push(container_of(timer, struct replica_io, push_late), true);
 }
 
-void replica_io_hurry(struct replica_io *io, uint64_t id)
+void replica_io_beat(struct replica_io *io)
+{
+	push(io, true);
+	if (io->options.net != NULL && io->options.net->thrift != NULL)
+		thrift_release(io->options.net->thrift);
+}
+
+void replica_io_hurry(struct replica_io *io, uint64_t id, uint64_t index)
 {
 	uint64_t now = clock_mono_ms(io->options.clock);
+	struct compat_view v;
 
 	for (unsigned i = 0; i < io->peer_count; i++) {
-		if (io->peers[i].id != id)
+		struct replica_io_peer *peer = &io->peers[i];
+
+		if (peer->id != id)
 			continue;
-		io->peers[i].hurry_until_ms = now + PUSH_HURRY_MS;
-		io->peers[i].needs_until_ms = now + THRIFT_CLIENT_MS;
+		peer->needs_until_ms = now + THRIFT_CLIENT_MS;
+		if (index > peer->awaited)
+			peer->awaited = index;
+		compat_view(io->options.raft, &v);
+		if (has_to_be_told(io, peer, &v))
+			replica_io_push(io);
 	}
 }
 

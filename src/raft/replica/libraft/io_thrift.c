@@ -51,6 +51,12 @@ static struct replica_io_peer *best_spare(struct replica_io *io)
 	return best;
 }
 
+bool replica_io_peer_waits(const struct replica_io *io,
+			   const struct replica_io_peer *peer, uint64_t index)
+{
+	return index <= peer->awaited || now_ms(io) < peer->needs_until_ms;
+}
+
 static void pick(struct replica_io *io, uint64_t term, uint64_t index)
 {
 	struct thrift *thrift = thrift_of(io);
@@ -68,7 +74,7 @@ static void pick(struct replica_io *io, uint64_t term, uint64_t index)
 	};
 	for (unsigned i = 0; i < io->peer_count; i++) {
 		peer = &io->peers[i];
-		peer->spare = now >= peer->needs_until_ms;
+		peer->spare = !replica_io_peer_waits(io, peer, index);
 		picked += !peer->spare && is_voter(io, peer->id);
 	}
 	while ((peer = best_spare(io)) != NULL &&
@@ -77,6 +83,31 @@ static void pick(struct replica_io *io, uint64_t term, uint64_t index)
 		peer->spare = false;
 		picked++;
 	}
+}
+
+/* Until the entry is committed, a spare follower may yet be needed. */
+static void hurry_until_commit(struct replica_io *io, uint64_t index)
+{
+	if (io->hurried_index != 0)
+		thrift_relent(thrift_of(io));
+	thrift_hurry(thrift_of(io));
+	io->hurried_index = index;
+}
+
+void replica_io_note_commit(struct replica_io *io)
+{
+	struct compat_view view;
+
+	if (io->hurried_index == 0)
+		return;
+	if (!io->closing) {
+		compat_view(io->options.raft, &view);
+		if (view.state == RAFT_LEADER &&
+		    view.commit_index < io->hurried_index)
+			return;
+	}
+	io->hurried_index = 0;
+	thrift_relent(thrift_of(io));
 }
 
 /* Only the newest entry of a settled leader: catching up is never delayed. */
@@ -94,7 +125,10 @@ static bool entry_may_wait(struct replica_io *io,
 		return false;
 	if (io->pick.term != view.term || io->pick.index != index)
 		pick(io, view.term, index);
-	return peer->spare && !io->pick.race;
+	if (!peer->spare || io->pick.race)
+		return false;
+	hurry_until_commit(io, index);
+	return true;
 }
 
 /* The reply to a commit notice tells the leader nothing new. */

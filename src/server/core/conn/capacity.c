@@ -30,7 +30,7 @@
 #define FILES_ADMIN 24      /* murderctl, and its links to other servers */
 #define FILES_PER_LOOP 6    /* epoll, wake-ups, signals */
 #define FILES_PER_WORKER 4  /* a file, its directory, and a sandbox */
-#define FILES_PER_GROUP 5   /* LMDB has three; two count crashes */
+#define FILES_PER_GROUP 6   /* LMDB's three, `committed`, crash counts */
 #define FILES_PER_ADDRESS 2 /* of a listener: IPv4 and IPv6 */
 #define FILES_IN_TRANSIT 48 /* clients being admitted, refused or evicted */
 

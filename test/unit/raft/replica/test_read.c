@@ -100,6 +100,7 @@ Test(read, takes_one_round_trip_to_either_peer_at_any_node)
 
 	trio_init(&trio, 1, NULL);
 	write_at(&trio, trio.leader);
+	rc_run(trio.rc, 2 * REPLICA_HEARTBEAT_MS); /* all know of the commit */
 	for (unsigned i = 0; i < 6; i++) {
 		unsigned node = i / 2;
 

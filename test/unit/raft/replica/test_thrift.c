@@ -1,12 +1,18 @@
 /*
  * A follower that no commit needs gets its entries in batches (thrift.h).
  */
+#include <inttypes.h>
+
 #include <criterion/criterion.h>
 
 #include "../replica_cluster.h"
+#include "raft/apply/applier.h"
 #include "raft/replica/replica_member.h"
 
 #define WRITES 200
+
+/* A spare follower gets the entry, then the commit, and then applies. */
+#define LEVEL_MS (2 * REPLICA_HEARTBEAT_MS + APPLIER_LATE_MS)
 
 struct bench {
 	struct rc *rc;
@@ -80,7 +86,7 @@ static void load(struct bench *b, unsigned node)
 	b->took_ms = now(rc) - begun;
 	for (unsigned i = 0; i < rc->options.nodes; i++)
 		b->syncs[i] = syncs_of(&rc->nodes[i]) - b->syncs[i];
-	rc_run(rc, 50);
+	rc_run(rc, LEVEL_MS);
 }
 
 /* Nodes that synced for nearly every write. */
@@ -115,6 +121,61 @@ Test(thrift, only_a_majority_syncs_each_entry_and_all_get_it)
 				     replica_applied(replica_at(&b, b.leader)));
 		rc_free(b.rc);
 	}
+}
+
+Test(thrift, slow_writes_share_the_syncs_of_the_spare_follower)
+{
+	struct bench b = bench_of(3);
+	const struct rc_node *one = &b.rc->nodes[(b.leader + 1) % 3];
+	const struct rc_node *other = &b.rc->nodes[(b.leader + 2) % 3];
+	uint64_t syncs = syncs_of(one) + syncs_of(other);
+
+	for (unsigned i = 0; i < WRITES; i++) {
+		write_at(&b, b.leader, NULL);
+		rc_run(b.rc, THRIFT_LATE_MS / 2);
+	}
+	syncs = syncs_of(one) + syncs_of(other) - syncs;
+	cr_expect_lt(syncs, WRITES + WRITES / 2, "%" PRIu64 " syncs", syncs);
+	rc_free(b.rc);
+}
+
+/* The clock moves only while a frame is held, or an entry waits for apply. */
+Test(thrift, a_client_of_a_follower_waits_for_no_heartbeat)
+{
+	struct bench b = bench_of(3);
+	uint64_t floors[RC_KEYS] = { 0 };
+
+	for (unsigned i = 0; i < 18; i++) {
+		struct rc_op read;
+		uint64_t begun;
+
+		rc_run(b.rc, THRIFT_CLIENT_MS + 7);
+		begun = now(b.rc);
+		write_at(&b, i % 3, floors);
+		rc_read(&read, b.rc, i / 3 % 3, 0, 0, floors);
+		finish(b.rc, &read);
+		cr_expect_eq(read.version, floors[0]);
+		cr_expect_eq(now(b.rc), begun);
+	}
+	rc_free(b.rc);
+}
+
+Test(thrift, a_commit_that_outlasts_the_clients_time_is_told_at_once)
+{
+	struct bench b = bench_of(3);
+	struct rc_op op;
+	uint64_t begun;
+
+	for (unsigned i = 0; i < 3; i++)
+		b.rc->nodes[i].writer_stalls = true;
+	rc_write(&op, b.rc, (b.leader + 1) % 3, 0, 0, NULL);
+	rc_run(b.rc, THRIFT_CLIENT_MS + 7);
+	for (unsigned i = 0; i < 3; i++)
+		b.rc->nodes[i].writer_stalls = false;
+	begun = now(b.rc);
+	finish(b.rc, &op);
+	cr_expect_eq(now(b.rc), begun);
+	rc_free(b.rc);
 }
 
 Test(thrift, the_follower_that_proposes_is_the_one_that_is_picked)
