@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 
+import nodes_flag
 import peers
 import sides
 from sides import BUILD, USERS, conns
@@ -321,6 +322,31 @@ def followers(place):
               "STORE", at_leader["store"], less=True)
 
 
+def flag(place: Place) -> None:
+    """a flag change, beside a program that only does its TLS and syncs"""
+    nodes = place.nodes().nodes
+    ports = [murder.free_port() for _ in nodes]
+    with (nodes_flag.bare_nodes(ports) as bare_pids,
+          nodes_flag.clients_of(ports) as bare,
+          nodes_flag.clients_of([node.imaps_port for node in nodes]) as ours):
+        for number, client in enumerate(ours, 1):
+            client.select("user%d" % number)
+        turns = ((ours, [node.process.pid for node in nodes]),
+                 (bare, bare_pids))
+        costs: list[list[list[float]]] = [[], []]
+        for _ in range(place.rounds):
+            for side, (clients, pids) in zip(costs, turns):
+                before = thread_totals(pids)
+                nodes_flag.load(clients)
+                side.append([(b - a) / nodes_flag.CHANGES for a, b
+                             in zip(before, thread_totals(pids))])
+    for at, name, unit, factor in ((0, "CPU", "ms", 1000),
+                                   (1, "wake-ups", "", 1)):
+        one, other = ([cost[at] * factor for cost in side] for side in costs)
+        place.row("a flag change on three nodes: " + name, unit, one,
+                  "bare program", other, less=True)
+
+
 # ---- failures ----
 
 KILLS_S = 240  # then those that were must do
@@ -442,4 +468,4 @@ def imports(place):
 
 
 ALL = {function.__name__: function for function in (
-    log, writes, reads, followers, kills, calm, idle, resting, imports)}
+    log, flag, writes, reads, followers, kills, calm, idle, resting, imports)}

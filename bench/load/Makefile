@@ -3,7 +3,7 @@
 OUT = ../../build-bench/load
 CFLAGS = -O2 -g
 FLAGS = -std=gnu11 -D_GNU_SOURCE -pthread -Wall -Wextra -Wshadow
-PROGRAMS = imap_load mupdate_load disk_limit tcp_rtt tls_limit
+PROGRAMS = imap_load mupdate_load disk_limit tcp_rtt tls_limit bare_store
 
 .PHONY: all
 all: $(addprefix $(OUT)/,$(PROGRAMS))
