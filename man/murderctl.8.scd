@@ -289,6 +289,7 @@ These commands need no running daemon.
 	because the disk has no room for its copy, gives a warning and stays as it
 	is. Files are also compacted automatically: within an hour if half of the
 	file is unused, and those of groups within a day if they would shrink by 30%.
+	In both ways, a group is also compacted if its mailboxes are scattered in its file.
 	Compaction needs feature level 9. With *--json*, *octets* is the space of the
 	bodies, and *compacted_bytes* that of the *compacted_files*. *holds* counts
 	the released protections of finished uploads.

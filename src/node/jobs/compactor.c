@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "node/core/node.h"
 #include "raft/replica/replica_checkpoint.h"
 #include "store/tables/compaction.h"
@@ -391,6 +392,7 @@ static void next_file(struct compactor *compactor)
 {
 	struct store_compaction_options options = {
 		.reserve = compactor->node->settings->space_min,
+		.scanned_table = MAILGROUP_TABLE_FIXED,
 	};
 
 	/* An automatic pass makes way for a client's. */
@@ -403,6 +405,7 @@ static void next_file(struct compactor *compactor)
 		if (!choose(compactor, file))
 			continue;
 		options.kind = kind_for(compactor);
+		options.has_scanned_table = file != 0 && file != BODY_INDEX;
 		compactor->compaction =
 			store_compaction_new(compactor->env, &options);
 		compactor->status = (struct store_compaction_status){ 0 };
@@ -444,11 +447,13 @@ enum err compactor_run(struct compactor *compactor,
 struct compactor *compactor_new(struct node *node)
 {
 	struct compactor *compactor = mem_zalloc(1, sizeof(*compactor));
+	uint64_t turn = node->identity.node % COMPACTOR_TURNS;
 
 	compactor->node = node;
 	compactor->read_at_ms =
 		now_ms(compactor) +
-		TUNED(compaction_read_ms, COMPACTOR_READ_FIRST_MS);
+		TUNED(compaction_read_ms,
+		      COMPACTOR_READ_FIRST_MS + turn * COMPACTOR_TURN_MS);
 	timer_init(&compactor->look, look);
 	timer_init(&compactor->wait, waited);
 	look_later(compactor);

@@ -18,6 +18,10 @@
 #define COMPACTOR_READ_MS (24u * 3600 * 1000)
 #define COMPACTOR_READ_FIRST_MS (2u * 3600 * 1000)
 
+/* Nodes that have started together take turns: each has one of these hours. */
+#define COMPACTOR_TURNS 8
+#define COMPACTOR_TURN_MS (3600u * 1000)
+
 /* Between automatic compactions of one file, since a busy one grows again. */
 #define COMPACTOR_PAUSE_MS (3600u * 1000)
 

@@ -2,7 +2,7 @@
  * The steps of a compaction (compaction.h):
  *
  *   NEW        a thorough one asks for a checkpoint, which flushes all rows
- *   JUDGING    do the free pages alone make it worthwhile?
+ *   JUDGING    do the free pages, or scattered leaves, make it worthwhile?
  *   MEASURING  if not, the size of the copy is worked out, unless it is quick
  *   COPYING    slices of rows, and those that have changed since
  *   READY      the next checkpoint swaps the files (compaction_swap.c), by way
@@ -20,6 +20,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "store/tables/layout.h"
 
 /* Pages of a copy that hold no rows: metas, the list of tables, free ones. */
 #define PAGES_OWN 16
@@ -102,6 +103,27 @@ static bool gains_enough(const struct store_compaction *compaction,
 	       gain >= size / 100 * least[kind].percent;
 }
 
+/*
+ * Each leaf that has left its place was written once, so the copy costs a
+ * bounded multiple of those writes. It frees little, and never takes the last
+ * space.
+ */
+static bool is_worth_ordering(const struct store_compaction *compaction)
+{
+	const struct store_compaction_options *options = &compaction->options;
+	struct store_env *env = compaction->env;
+	struct leaf_pairs pairs;
+	MDB_txn *txn;
+
+	if (!options->has_scanned_table ||
+	    disk_free(env) < options->reserve + 2 * compaction->status.total ||
+	    mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &txn) != 0)
+		return false;
+	pairs = store_layout_sample_pairs(env, txn, options->scanned_table);
+	mdb_txn_abort(txn);
+	return pairs.apart * COMPACTION_SCATTERED_SHARE > pairs.count;
+}
+
 static enum err begin_copying(struct store_compaction *compaction)
 {
 	struct store_env *env = compaction->env;
@@ -162,7 +184,7 @@ static enum err step_judging(struct store_compaction *compaction)
 	err = open_deaths(compaction);
 	if (err != ERR_NONE)
 		return err;
-	if (worthwhile)
+	if (worthwhile || is_worth_ordering(compaction))
 		return begin_copying(compaction);
 	compaction->status.total = own;
 	compaction->state = COMPACTION_MEASURING;

@@ -22,6 +22,9 @@
 #define COMPACTION_THOROUGH_PERCENT 10
 #define COMPACTION_THOROUGH_MIN (128u * 1024)
 
+/* Or: one pair of neighbouring leaves in so many is apart in the file. */
+#define COMPACTION_SCATTERED_SHARE 8
+
 /* Bytes of rows that one step reads. */
 #define COMPACTION_SLICE (1024u * 1024)
 
@@ -59,6 +62,13 @@ struct store_compaction_options {
 	 * has fewer already.
 	 */
 	uint64_t reserve;
+
+	/*
+	 * A table that clients scan. Unless the compaction is a quick one, it
+	 * also makes the file worth copying if its leaves are scattered.
+	 */
+	bool has_scanned_table;
+	unsigned scanned_table;
 };
 
 /* What the caller does before the next step. */

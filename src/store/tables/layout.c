@@ -20,6 +20,12 @@
 #define DEPTH_MAX 32
 #define RECENT_PAGES 128 /* that one walk does not check again */
 
+#define SAMPLES 256  /* branch pages whose leaves are compared */
+#define NEAR_PAGES 5 /* leaves at this distance are read together */
+
+/* Large values lie between the leaves. So many times their mean is no gap. */
+#define NEAR_OVERFLOW_FACTOR 32
+
 enum {
 	PAGE_BRANCH = 0x01,
 	PAGE_LEAF = 0x02,
@@ -57,7 +63,10 @@ struct tree {
 	uint32_t unused;
 	uint16_t flags;
 	uint16_t depth;
-	uint64_t counts[4];
+	uint64_t branch_pages;
+	uint64_t leaf_pages;
+	uint64_t overflow_pages;
+	uint64_t rows;
 	uint64_t root;
 };
 
@@ -75,6 +84,7 @@ struct walk {
 	const struct range *range; /* NULL: the whole table */
 	size_t key_size;           /* of all keys, with `range` */
 	struct leaf_list *leaves;  /* to list; or to read ahead, or NULL */
+	struct leaf_pairs pairs;
 
 	const uint8_t *map;
 	size_t page_size;
@@ -349,6 +359,46 @@ static bool list_subtree(struct walk *walk, uint64_t number, unsigned height)
 	return true;
 }
 
+/* The branch page above the leaves at `place` / 2^32 of the tree, or NULL. */
+static const struct page *lowest_branch(const struct walk *walk,
+					const struct tree *tree, uint32_t place)
+{
+	uint64_t number = tree->root;
+
+	for (unsigned height = tree->depth;; height--) {
+		const struct page *page = page_at(walk, number, PAGE_BRANCH);
+		uint64_t scaled;
+
+		if (page == NULL || !rows_fit(walk, page))
+			return NULL;
+		if (height == 2)
+			return page;
+		scaled = (uint64_t)place * row_count(page);
+		number = child_at(page, scaled >> 32);
+		place = (uint32_t)scaled;
+	}
+}
+
+static void sample_pairs(struct walk *walk, const struct tree *tree)
+{
+	uint64_t near = NEAR_PAGES + NEAR_OVERFLOW_FACTOR *
+					     tree->overflow_pages /
+					     tree->leaf_pages;
+
+	for (uint32_t i = 0; i < SAMPLES; i++) {
+		const struct page *page =
+			lowest_branch(walk, tree, i * (UINT32_MAX / SAMPLES));
+
+		for (size_t n = 1; page != NULL && n < row_count(page); n++) {
+			uint64_t a = child_at(page, n - 1);
+			uint64_t b = child_at(page, n);
+
+			walk->pairs.count++;
+			walk->pairs.apart += (a < b ? b - a : a - b) > near;
+		}
+	}
+}
+
 /* Also finds the map, from the page on which the table is listed. */
 static int find_tree(struct walk *walk, struct tree *tree_r)
 {
@@ -467,6 +517,27 @@ static int run_list(void *arg)
 	if (tree.depth > 0 && tree.depth <= DEPTH_MAX)
 		(void)list_subtree(walk, tree.root, tree.depth);
 	return 0;
+}
+
+static int run_sample(void *arg)
+{
+	struct walk *walk = arg;
+	struct tree tree = { 0 };
+
+	if (walk->env->tables[walk->table] != MAP_NO_TABLE &&
+	    walk_begin(walk) && find_tree(walk, &tree) == 0 &&
+	    tree.depth >= 2 && tree.depth <= DEPTH_MAX && tree.leaf_pages > 0)
+		sample_pairs(walk, &tree);
+	return 0;
+}
+
+struct leaf_pairs store_layout_sample_pairs(const struct store_env *env,
+					    MDB_txn *txn, unsigned table)
+{
+	struct walk walk = { .env = env, .txn = txn, .table = table };
+
+	(void)store_guard(run_sample, &walk);
+	return walk.pairs;
 }
 
 void store_layout_list_leaves(const struct store_env *env, MDB_txn *txn,

@@ -50,4 +50,14 @@ struct leaf_list {
 void store_layout_list_leaves(const struct store_env *env, MDB_txn *txn,
 			      unsigned table, struct leaf_list *list);
 
+/* Leaves that follow each other in a table, from an even sample. */
+struct leaf_pairs {
+	uint64_t count;
+	uint64_t apart; /* in the file: a scan needs another disk read */
+};
+
+/* Reads a few hundred branch pages. Damage shrinks or falsifies the sample. */
+struct leaf_pairs store_layout_sample_pairs(const struct store_env *env,
+					    MDB_txn *txn, unsigned table);
+
 #endif

@@ -10,6 +10,7 @@ import os
 import ledger
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -76,6 +77,31 @@ def a_file_that_is_mostly_free_shrinks_by_itself():
         node.await_log("compacted group")
         assert usage(node) < before - 2 * MIB, (before, usage(node))
         check_mail(node.imap("john"))
+
+
+@test
+def a_file_whose_mailboxes_are_scattered_is_compacted_by_itself():
+    """It grows by too little for the space to matter."""
+    folders = ["f%d" % n for n in range(200)]
+    with murder.Node() as node:
+        node.user("john")
+        with node.imap("john") as imap:
+            for n in range(100):
+                ok(imap.append("INBOX", None, None, message(n)))
+            ok(imap.select("INBOX"))
+            for folder in folders:
+                ok(imap.create(folder))
+                ok(imap.copy("1:*", folder))
+            node.sweep()
+            for folder in folders:
+                ok(imap.copy("1:8", folder))
+        node.stop()
+        before = node.log_text().count("compacted group")
+        node.start(env={"MURDER_TUNE": "compaction_look_ms=100,"
+                                       "compaction_read_ms=0"})
+        until(lambda: node.log_text().count("compacted group") > before,
+              node.diagnosis)
+        assert node.verify()["messages"] == 100 + 108 * len(folders)
 
 
 @test

@@ -770,4 +770,66 @@ Test(compaction, stops_after_three_crashes_unless_it_is_thorough)
 	fix_fini(&f);
 }
 
+#define PLAIN_ROWS 16000 /* after the model's, and four to a leaf */
+
+/* Rows of the same size take no more room, but their leaves move. */
+static void write_plain(struct fix *f, uint32_t step)
+{
+	static const char fields[900];
+	struct store_txn *txn;
+
+	cr_assert_eq(store_write_begin(f->env, &txn), ERR_NONE);
+	for (uint32_t row = ROWS; row < ROWS + PLAIN_ROWS; row += step) {
+		struct store_key key = key_of(row);
+
+		store_put(txn, 0, store_key_slice(&key), 1,
+			  slice_of(fields, sizeof(fields)));
+	}
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	cr_assert_eq(checkpoint(f), ERR_NONE);
+}
+
+/* The daily kind, for a file whose first table is scanned. */
+static void begin_ordering(struct fix *f, uint64_t reserve)
+{
+	const struct store_compaction_options options = {
+		.kind = COMPACTION_CAREFUL,
+		.reserve = reserve,
+		.has_scanned_table = true,
+	};
+
+	if (f->compaction)
+		store_compaction_free(&f->compaction);
+	f->compaction = store_compaction_new(f->env, &options);
+}
+
+static bool gets_ordered(struct fix *f, uint64_t reserve)
+{
+	begin_ordering(f, reserve);
+	cr_assert_eq(run_to_end(f, false), ERR_NONE);
+	return f->status.swapped;
+}
+
+Test(compaction, scattered_leaves_are_put_in_order)
+{
+	struct fix f;
+
+	fix_init(&f, 10);
+	write_plain(&f, 1);
+	fault_set_tune("compaction_always=1");
+	(void)gets_ordered(&f, 0);
+	fault_set_tune(NULL);
+	cr_assert(!gets_ordered(&f, 0));
+	write_plain(&f, 400);
+	cr_assert(!gets_ordered(&f, 0));
+	write_plain(&f, 36);
+	begin(&f, COMPACTION_CAREFUL);
+	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
+	cr_assert(!f.status.swapped);
+	cr_assert(!gets_ordered(&f, UINT64_MAX / 2));
+	cr_assert(gets_ordered(&f, 0));
+	cr_assert(!gets_ordered(&f, 0));
+	fix_fini(&f);
+}
+
 #endif
