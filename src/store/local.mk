@@ -43,6 +43,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/cold/body_gather.h \
 	src/store/bodies/cold/body_hints.c \
 	src/store/bodies/cold/body_hints.h \
+	src/store/bodies/cold/body_list.c \
+	src/store/bodies/cold/body_list.h \
 	src/store/bodies/cold/body_runs.c \
 	src/store/bodies/cold/body_runs.h \
 	src/store/bodies/cold/body_streak.c \

@@ -19,6 +19,7 @@ REASONS = {
         OLD_VIEW_FOLDERS_MAX PULL_MESSAGES_MAX UIDLS_PARTS_MAX UIDLS_PART_MAX
         UIDL_MAX""",
     "It bounds the cluster's layout, or upkeep that no client can start.": """
+        BODY_GATHER_MAX
         BALANCE_MOVES_MAX COMPACTION_BACKLOG_MAX COMPACTION_BUFFER_MAX
         DIRECTORY_GROUPS_MAX DIRECTORY_NODE_NAME_MAX IDENTITY_GROUPS_MAX_HERE
         PEERS_MAX store.import_rate store.wal_keep""",

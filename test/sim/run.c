@@ -194,7 +194,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 	/* Within the minute that a cluster has to recover. */
 	buf_add_str(tune, "repair_first_ms=1000,repair_retry_ms=3000,"
 			  "repair_again_ms=5000,sweep_missed_ms=8000,"
-			  "scrub_look_ms=500,scrub_first_ms=1000,"
+			  "scrub_look_ms=500,scrub_first_ms=1000,gather_week=3,"
 			  "scrub_every_ms=5000,gather_min=1,gather_near=0,"
 			  "compaction_look_ms=1500,compaction_pause_ms=0,"
 			  "compaction_slice=500,compaction_read_ms=5000,"

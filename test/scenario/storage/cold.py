@@ -8,11 +8,12 @@ import re
 import shutil
 from pathlib import Path
 
+import ledger
 import murder
 from connection import encode
 from imap_client import Imap, literal
 from murder import noise
-from polling import exit_status, until_asleep
+from polling import exit_status, until, until_asleep
 
 test = murder.Tests()
 
@@ -21,20 +22,31 @@ WAVES = 40
 SIZE = 3000
 KIB = 1024
 CRASHED = 86
+INDEXED = "ref_index_from=1,ref_index_ms=50,upkeep_ms=50,"
+# Each expunge starts a partial sweep.
+PARTIAL = INDEXED + "sweep_backlog=1,gather_min=1,body_list_buffer=4000,"
+GATHERED = r"gathered (\d+) bodies by mailbox, \d+ bytes \((\d+) rows read"
 
 
 def fill(node, waves=WAVES):
     """Each folder gets one message of each wave."""
     node.user("john")
-    mail = {folder: [noise(wave * 100 + n, SIZE) for wave in range(waves)]
-            for n, folder in enumerate(FOLDERS)}
+    mail = {folder: [] for folder in FOLDERS}
     with Imap(node.imap_port, "john") as imap:
         for folder in FOLDERS[1:]:
             imap.ok("CREATE " + folder)
-        for wave in range(waves):
-            for folder in FOLDERS:
-                imap.append(folder, mail[folder][wave])
+    deliver(node, mail, waves)
     return mail
+
+
+def deliver(node, mail, waves, folders=FOLDERS):
+    with Imap(node.imap_port, "john") as imap:
+        for _ in range(waves):
+            for folder in folders:
+                text = noise(len(mail[folder]) * 100 + FOLDERS.index(folder),
+                             SIZE)
+                imap.append(folder, text)
+                mail[folder].append(text)
 
 
 def download(imap, folder):
@@ -153,6 +165,133 @@ def a_crash_while_gathering_loses_nothing():
         node.sweep()
         assert runs(node, mail["INBOX"]) == 1
         expect_mail(node, mail)
+
+
+def gatherings(node):
+    """The bodies that each has copied, and the rows that it has read."""
+    return [tuple(map(int, found))
+            for found in re.findall(GATHERED, node.log_text())]
+
+
+def await_index(node):
+    node.await_log("the reference index is complete")
+    node.sweep()
+
+
+def sweep_partially(node):
+    """Returns the figures of its gathering."""
+    before = len(gatherings(node))
+    with Imap(node.imap_port, "john") as imap:
+        imap.ok("CREATE trigger%d" % before)
+        imap.append("trigger%d" % before, murder.message(before))
+        imap.ok("SELECT trigger%d" % before)
+        imap.ok(r"STORE 1 +FLAGS (\Deleted)")
+        imap.ok("EXPUNGE")
+    until(lambda: len(gatherings(node)) > before, node.diagnosis)
+    return gatherings(node)[before]
+
+
+@test
+def partial_sweeps_gather_the_new_mail_and_later_join_its_runs():
+    if not murder.has_faults():
+        return
+    busy = FOLDERS[2:10]
+    with murder.Node(env={"MURDER_TUNE": PARTIAL + "gather_week=5"}) as node:
+        mail = fill(node, 20)
+        await_index(node)
+        old = segments(node)
+        with Imap(node.imap_port, "john", mailbox="f1") as imap:
+            imap.ok("CREATE copies")
+            imap.ok("COPY 1,8,15 copies")
+        mail["copies"] = mail["f1"][::7]
+        for day in range(1, 5):
+            deliver(node, mail, 5, busy)
+            bodies, rows = sweep_partially(node)
+            assert bodies == 5 * len(busy) and rows <= bodies + 4, rows
+            assert runs(node, mail["f2"]) == 1 + day
+        deliver(node, mail, 5, busy)
+        bodies, rows = sweep_partially(node)
+        assert bodies >= 5 * len(busy) and rows <= 25 * len(busy) + 8, rows
+        assert [runs(node, mail[folder]) for folder in busy] == [2] * len(busy)
+        assert old.items() <= segments(node).items()
+        assert "(full, " not in node.log_text()
+        expect_mail(node, mail)
+
+
+@test
+def a_backlog_is_gathered_without_another_walk():
+    if not murder.has_faults():
+        return
+    tune = PARTIAL + "gather_max=600000,gather_week=99"
+    batch = 12 * len(FOLDERS)  # bodies: one segment
+    with murder.Node(env={"MURDER_TUNE": tune}) as node:
+        mail = fill(node, 0)
+        for _ in range(3):
+            deliver(node, mail, 12)
+            node.stop()
+            node.start()
+        await_index(node)
+        assert gatherings(node) == [(batch, 3 * batch)]
+        with Imap(node.imap_port, "john", mailbox="f11") as imap:
+            imap.ok("CREATE moved")
+            imap.ok("MOVE 1:* moved")  # also starts a sweep
+        mail["moved"] = mail.pop("f11")
+        until(lambda: len(gatherings(node)) == 2, node.diagnosis)
+        sweep_partially(node)
+        for bodies, rows in gatherings(node)[1:]:
+            assert bodies == batch and rows <= 36 + 1, gatherings(node)
+        assert [runs(node, each) for each in mail.values()] == [3] * len(mail)
+        assert "(full, " not in node.log_text()
+        expect_mail(node, mail)
+
+
+@test
+def a_power_cut_while_gathering_loses_nothing():
+    """Each gathering has several rounds, and meets what the last has left."""
+    if not murder.has_faults():
+        return
+    points = ("compact_before_sync:2", "compact_before_commit:2",
+              "compact_before_checkpoint:2", "gather_copied:2",
+              "gather_reclaimed:1")
+    tune = "body_segment=262144,gather_min=1"
+    with murder.Node(env={"MURDER_TUNE": tune}, shim=True) as node:
+        mail = fill(node, 0)
+        for point, mode in zip(points * 2, itertools.cycle(("lose", "tear"))):
+            deliver(node, mail, 10)
+            node.stop()
+            node.start({"MURDER_CRASH_AT": point})
+            node.try_ctl("sweep")
+            assert exit_status(node.process) == CRASHED, point
+            node.power_cut(mode, ledger.seed())
+            if mode == "tear" and point.startswith("gather"):
+                shutil.rmtree(Path(node.data, "bodies/index"))
+            node.start()
+            assert node.verify()["bodies"] == sum(map(len, mail.values()))
+        node.sweep()
+        expect_mail(node, mail)
+        stored = sum(len(data.rstrip(b"\0"))
+                     for data in segments(node).values())
+        assert stored < 2 * sum(map(len, mail.values())) * SIZE, stored
+
+
+@test
+def mail_is_expunged_and_moved_while_it_is_gathered():
+    if not murder.has_faults():
+        return
+    tune = INDEXED + ("sweep_first_ms=50,sweep_ms=300,gather_min=1,"
+                      "gather_near=0,gather_week=3,body_segment=262144")
+    for mode in "lose", "tear":
+        load = ledger.Load(appenders=4, deliverers=2, tidiers=2, watchers=1)
+        with murder.Node(env={"MURDER_TUNE": tune}, shim=True) as node:
+            load.add_users(node)
+            load.start(node)
+            until(lambda: len(gatherings(node)) >= 3, node.diagnosis)
+            node.kill()
+            load.join()
+            node.power_cut(mode, ledger.seed())
+            node.start()
+            load.judge(node)
+            node.verify()
 
 
 @test

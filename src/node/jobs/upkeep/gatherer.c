@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "node/jobs/upkeep/body_order.h"
@@ -17,28 +18,40 @@
 #define PROGRESS_MS 60000
 #define PAUSE_STEP_MS 100 /* a stop waits no longer */
 
+/* One gathering of so many joins the runs that the others have made. */
+#define WEEK_GATHERINGS 7
+
+/* The mail that a gathering covers. A node sweeps about once a day. */
+enum scope {
+	SCOPE_DAY,
+	SCOPE_WEEK,
+	SCOPE_ALL,
+};
+
 struct gatherer {
 	struct flow flow;
 	gatherer_done *done;
 	void *arg;
+
+	/* from one gathering to the next */
+	bool wants_all;
+	unsigned days;               /* gatherings since `week` was taken */
+	struct buf day;              /* see body_order_uidnexts */
+	struct buf week;             /* likewise */
+	struct body_gather *backlog; /* has more to copy; or NULL */
+
+	/* this gathering */
+	enum scope scope;
 	bool stopped;
-	struct body_gather *gather;
 	struct body_order *order;
-	bool more; /* in `order` */
-	bool has_chosen;
+	struct body_gather *gather;
+	bool more; /* in `order`, or to list in `gather` */
+	uint64_t rows;
+	uint64_t bodies;
+	uint64_t bytes;
 	uint64_t copy_began_ms;
 	uint64_t pause_until_ms;
 	uint64_t progress_at_ms;
-};
-
-enum {
-	SURVEY,
-	SURVEYED,
-	LIST,
-	COPY,
-	COPIED,
-	PAUSE,
-	RECLAIM
 };
 
 static uint64_t now_ms(const struct flow *flow)
@@ -46,65 +59,29 @@ static uint64_t now_ms(const struct flow *flow)
 	return clock_mono_ms(io_loop_clock(flow->node->main));
 }
 
-static void survey_body(void *arg, const struct sha256 *hash,
-			bool starts_mailbox)
-{
-	body_gather_survey(arg, hash, starts_mailbox);
-}
+/* ---- one batch: copies the segments that `gather` has chosen ---- */
 
-static enum err survey_some(struct flow *flow)
-{
-	struct gatherer *gatherer = flow->owner;
-	enum err err;
-
-	if (!gatherer->order && !body_gather_may_begin(flow->node->bodies))
-		return ERR_NONE;
-	if (!gatherer->order)
-		gatherer->order = body_order_new(flow->node);
-	err = body_order_step(gatherer->order, survey_body, gatherer->gather,
-			      &gatherer->more);
-	if (err || gatherer->more)
-		return err;
-	body_order_free(&gatherer->order);
-	gatherer->has_chosen = body_gather_choose(gatherer->gather);
-	if (gatherer->has_chosen)
-		gatherer->order = body_order_new(flow->node);
-	return ERR_NONE;
-}
-
-static struct flow_next survey(struct flow *flow)
-{
-	return flow_on_pool(flow, survey_some, SURVEYED);
-}
-
-static struct flow_next surveyed(struct flow *flow)
-{
-	const struct gatherer *gatherer = flow->owner;
-
-	if (gatherer->stopped)
-		return flow_end(flow, ERR_CANCELLED);
-	if (gatherer->more)
-		return flow_go(flow, SURVEY);
-	return gatherer->has_chosen ? flow_go(flow, LIST)
-				    : flow_end(flow, ERR_NONE);
-}
-
-static void add_body(void *arg, const struct sha256 *hash,
-		     bool starts_mailbox unused_arg)
-{
-	body_gather_add(arg, hash);
-}
+enum {
+	LIST,
+	COPY,
+	COPIED,
+	PAUSE,
+	RECLAIM
+};
 
 static enum err list_some(struct flow *flow)
 {
 	struct gatherer *gatherer = flow->owner;
 
-	return body_order_step(gatherer->order, add_body, gatherer->gather,
-			       &gatherer->more);
+	return body_gather_list(gatherer->gather, &gatherer->more);
 }
 
 static struct flow_next list(struct flow *flow)
 {
+	const struct gatherer *gatherer = flow->owner;
+
+	if (!body_gather_status(gatherer->gather).has_sources)
+		return flow_end(flow, ERR_NONE);
 	return flow_on_pool(flow, list_some, COPY);
 }
 
@@ -128,10 +105,12 @@ static struct flow_next copied(struct flow *flow)
 	uint64_t now = now_ms(flow);
 
 	PROBE("gather: bodies were copied");
+	CRASH_POINT("gather_copied");
 	if (now >= gatherer->progress_at_ms) {
 		gatherer->progress_at_ms = now + PROGRESS_MS;
 		LOG_INFO("sweep: gathered %" PRIu64 " bytes so far",
-			 body_gather_status(gatherer->gather).bytes);
+			 gatherer->bytes +
+				 body_gather_status(gatherer->gather).bytes);
 	}
 	gatherer->pause_until_ms = now + (now - gatherer->copy_began_ms);
 	return flow_go(flow, gatherer->more ? PAUSE : RECLAIM);
@@ -149,19 +128,22 @@ static struct flow_next pause_copying(struct flow *flow)
 static struct flow_next reclaim(struct flow *flow)
 {
 	struct gatherer *gatherer = flow->owner;
+	struct body_gather_status status = body_gather_status(gatherer->gather);
 
-	if (!body_gather_status(gatherer->gather).has_sources)
+	if (!status.has_sources) {
+		CRASH_POINT("gather_reclaimed");
+		gatherer->bodies += status.bodies;
+		gatherer->bytes += status.bytes;
 		return flow_end(flow, ERR_NONE);
+	}
 	if (gatherer->stopped)
 		return flow_end(flow, ERR_CANCELLED);
 	body_gather_reclaim(gatherer->gather);
 	return flow_wait(RECLAIM);
 }
 
-static const struct flow_step steps[] = {
-	[SURVEY] = { "count the runs", survey, THEN(SURVEYED), WAITS_LONG },
-	[SURVEYED] = { "choose segments", surveyed, THEN(SURVEY, LIST) },
-	[LIST] = { "list their bodies", list, THEN(COPY), WAITS_LONG },
+static const struct flow_step batch_steps[] = {
+	[LIST] = { "list the bodies", list, THEN(COPY), WAITS_LONG },
 	[COPY] = { "copy them", copy, THEN(LIST, COPIED), WAITS_LONG },
 	[COPIED] = { "report progress", copied, THEN(PAUSE, RECLAIM) },
 	[PAUSE] = { "pause", pause_copying, THEN(PAUSE, LIST) },
@@ -169,48 +151,253 @@ static const struct flow_step steps[] = {
 		      WAITS_LONG },
 };
 
-static const struct flow_table table = FLOW_TABLE("gathering bodies", steps);
+static const struct flow_table batch_table =
+	FLOW_TABLE("gathering bodies", batch_steps);
+
+/* ---- one gathering: a batch of its own mail, and one of the backlog ---- */
+
+enum {
+	BEGIN,
+	SURVEY,
+	GATHER,
+	RESUME,
+	GATHER_BACKLOG
+};
 
 static void step_done(void *arg, enum err err)
 {
 	flow_resume(arg, err);
 }
 
-static void ended(struct flow *flow)
+static enum err begin_walk(struct flow *flow)
 {
 	struct gatherer *gatherer = flow->owner;
-	struct body_gather_status status = body_gather_status(gatherer->gather);
-	bool has_more = status.bodies > 0 && (status.is_cut || flow->err);
-	gatherer_done *done = gatherer->done;
-	void *arg = gatherer->arg;
+	struct body_store *store = flow->node->bodies;
+	const struct buf *since[] = { [SCOPE_DAY] = &gatherer->day,
+				      [SCOPE_WEEK] = &gatherer->week,
+				      [SCOPE_ALL] = NULL };
 
-	if (flow->err && flow->err != ERR_CANCELLED && gatherer->has_chosen)
-		LOG_WARN("sweep: cannot gather bodies by mailbox: %s",
-			 err_text(flow->err));
-	else if (status.bodies > 0)
-		LOG_INFO("sweep: gathered %" PRIu64
-			 " bodies by mailbox, %" PRIu64 " bytes",
-			 status.bodies, status.bytes);
-	body_order_free(&gatherer->order);
-	body_gather_free(&gatherer->gather);
-	mem_free(gatherer);
-	done(arg, has_more);
+	if (!body_gather_may_begin(store))
+		return ERR_CANCELLED;
+	if (gatherer->scope == SCOPE_ALL)
+		body_gather_free(&gatherer->backlog);
+	gatherer->order = body_order_new(flow->node, since[gatherer->scope]);
+	gatherer->gather = body_gather_new(store, gatherer->scope == SCOPE_ALL,
+					   flow->home, step_done, flow);
+	gatherer->more = true;
+	return ERR_NONE;
 }
 
-struct gatherer *gatherer_start(struct node *node, gatherer_done *done,
-				void *arg)
+static struct flow_next begin(struct flow *flow)
+{
+	return flow_on_pool(flow, begin_walk, SURVEY);
+}
+
+/* Mail that was too little to gather today is surveyed again tomorrow. */
+static void note_surveyed(struct gatherer *gatherer)
+{
+	gatherer->wants_all = false;
+	gatherer->days++;
+	if (gatherer->scope == SCOPE_DAY &&
+	    !body_gather_status(gatherer->gather).has_sources)
+		return;
+	body_order_uidnexts(gatherer->order, &gatherer->day);
+	if (gatherer->scope == SCOPE_DAY)
+		return;
+	gatherer->days = 0;
+	buf_clear(&gatherer->week);
+	buf_add_slice(&gatherer->week, buf_slice(&gatherer->day));
+}
+
+static void survey_body(void *arg, const struct sha256 *hash,
+			bool starts_mailbox)
+{
+	body_gather_survey(arg, hash, starts_mailbox);
+}
+
+static enum err survey_some(struct flow *flow)
+{
+	struct gatherer *gatherer = flow->owner;
+	enum err err = body_order_step(gatherer->order, survey_body,
+				       gatherer->gather, &gatherer->more);
+
+	if (err || gatherer->more)
+		return err;
+	gatherer->rows = body_order_rows(gatherer->order);
+	body_gather_choose(gatherer->gather);
+	note_surveyed(gatherer);
+	body_order_free(&gatherer->order);
+	return ERR_NONE;
+}
+
+static struct flow_next survey(struct flow *flow)
+{
+	const struct gatherer *gatherer = flow->owner;
+
+	if (gatherer->stopped)
+		return flow_end(flow, ERR_CANCELLED);
+	return gatherer->more ? flow_on_pool(flow, survey_some, SURVEY)
+			      : flow_go(flow, GATHER);
+}
+
+static struct flow_next gather(struct flow *flow)
+{
+	return flow_call(flow, &batch_table, RESUME);
+}
+
+static enum err choose_from_backlog(struct flow *flow)
+{
+	struct gatherer *gatherer = flow->owner;
+
+	PROBE("gather: the backlog is resumed");
+	body_gather_free(&gatherer->gather);
+	gatherer->gather = gatherer->backlog;
+	gatherer->backlog = NULL;
+	body_gather_choose(gatherer->gather);
+	return ERR_NONE;
+}
+
+static struct flow_next resume(struct flow *flow)
+{
+	const struct gatherer *gatherer = flow->owner;
+
+	if (!gatherer->backlog)
+		return flow_end(flow, ERR_NONE);
+	return flow_on_pool(flow, choose_from_backlog, GATHER_BACKLOG);
+}
+
+static struct flow_next gather_backlog(struct flow *flow)
+{
+	return flow_call(flow, &batch_table, FLOW_DONE);
+}
+
+static const struct flow_step gathering_steps[] = {
+	[BEGIN] = { "begin the walk", begin, THEN(SURVEY), WAITS_LONG },
+	[SURVEY] = { "count the runs", survey, THEN(SURVEY, GATHER),
+		     WAITS_LONG },
+	[GATHER] = { "gather the bodies", gather, THEN(RESUME), WAITS_LONG },
+	[RESUME] = { "choose from the backlog", resume, THEN(GATHER_BACKLOG),
+		     WAITS_LONG },
+	[GATHER_BACKLOG] = { "gather the backlog", gather_backlog, THEN_END,
+			     WAITS_LONG },
+};
+
+static const struct flow_table gathering_table =
+	FLOW_TABLE("gathering bodies", gathering_steps);
+
+/* ---- around it: closing a large temporary file blocks ---- */
+
+enum {
+	RUN,
+	FINISH
+};
+
+static struct flow_next run(struct flow *flow)
+{
+	return flow_call(flow, &gathering_table, FINISH);
+}
+
+static enum err release(struct flow *flow)
+{
+	struct gatherer *gatherer = flow->owner;
+
+	body_order_free(&gatherer->order);
+	body_gather_free(&gatherer->gather);
+	return ERR_NONE;
+}
+
+static enum err release_with_backlog(struct flow *flow)
+{
+	struct gatherer *gatherer = flow->owner;
+
+	body_gather_free(&gatherer->backlog);
+	return release(flow);
+}
+
+static struct flow_next finish(struct flow *flow)
+{
+	struct gatherer *gatherer = flow->owner;
+
+	if (gatherer->bodies > 0)
+		LOG_INFO("sweep: gathered %" PRIu64
+			 " bodies by mailbox, %" PRIu64 " bytes (%" PRIu64
+			 " rows read)",
+			 gatherer->bodies, gatherer->bytes, gatherer->rows);
+	if (flow->err && flow->err != ERR_CANCELLED && !gatherer->order)
+		LOG_WARN("sweep: cannot gather bodies by mailbox: %s",
+			 err_text(flow->err));
+	if (flow->err)
+		return flow_on_pool(flow, release_with_backlog, FLOW_DONE);
+	if (body_gather_status(gatherer->gather).has_more) {
+		gatherer->backlog = gatherer->gather;
+		gatherer->gather = NULL;
+	}
+	return flow_on_pool(flow, release, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[RUN] = { "gather", run, THEN(FINISH), WAITS_LONG },
+	[FINISH] = { "free the lists", finish, THEN_END, TAKES_ERRORS,
+		     WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("gathering bodies", steps);
+
+static void ended(struct flow *flow)
+{
+	const struct gatherer *gatherer = flow->owner;
+
+	gatherer->done(gatherer->arg);
+}
+
+/* ---- for the sweeper ---- */
+
+struct gatherer *gatherer_new(struct node *node, gatherer_done *done, void *arg)
 {
 	struct gatherer *gatherer = mem_zalloc(1, sizeof(*gatherer));
-	struct flow *flow = &gatherer->flow;
 
-	flow_init(flow, node, node->main, gatherer);
+	flow_init(&gatherer->flow, node, node->main, gatherer);
 	gatherer->done = done;
 	gatherer->arg = arg;
-	gatherer->gather =
-		body_gather_new(node->bodies, flow->home, step_done, flow);
-	gatherer->progress_at_ms = now_ms(flow) + PROGRESS_MS;
-	flow_start(flow, &table, ended);
+	gatherer->wants_all = true;
 	return gatherer;
+}
+
+void gatherer_free(struct gatherer **gathererp)
+{
+	struct gatherer *gatherer = *gathererp;
+
+	*gathererp = NULL;
+	body_gather_free(&gatherer->backlog);
+	buf_fini(&gatherer->day);
+	buf_fini(&gatherer->week);
+	mem_free(gatherer);
+}
+
+void gatherer_want_all(struct gatherer *gatherer)
+{
+	MUST(!gatherer_is_busy(gatherer));
+	gatherer->wants_all = true;
+}
+
+void gatherer_start(struct gatherer *gatherer)
+{
+	if (gatherer->wants_all)
+		gatherer->scope = SCOPE_ALL;
+	else if (gatherer->days + 1 >= TUNED(gather_week, WEEK_GATHERINGS))
+		gatherer->scope = SCOPE_WEEK;
+	else
+		gatherer->scope = SCOPE_DAY;
+	gatherer->stopped = false;
+	gatherer->bodies = 0;
+	gatherer->bytes = 0;
+	gatherer->progress_at_ms = now_ms(&gatherer->flow) + PROGRESS_MS;
+	flow_start(&gatherer->flow, &table, ended);
+}
+
+bool gatherer_is_busy(const struct gatherer *gatherer)
+{
+	return flow_is_active(&gatherer->flow);
 }
 
 void gatherer_stop(struct gatherer *gatherer)

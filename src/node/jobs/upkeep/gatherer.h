@@ -1,6 +1,7 @@
 /*
- * The last part of a full sweep: puts the small bodies of each mailbox side by
- * side. See docs/design/cold.md. All calls are made on the main loop.
+ * The last part of a sweep: puts the small bodies of each mailbox side by side.
+ * It remembers which mail it has seen, and what is left to copy. See
+ * docs/design/cold.md. All calls are made on the main loop.
  */
 #ifndef NODE_JOBS_GATHERER_H
 #define NODE_JOBS_GATHERER_H
@@ -10,14 +11,20 @@
 struct gatherer;
 struct node;
 
-/* `has_more`: it has made progress, and another one would make more. */
-typedef void gatherer_done(void *arg, bool has_more);
+typedef void gatherer_done(void *arg);
 
-/* `done` runs later. The gatherer is freed before that. */
-struct gatherer *gatherer_start(struct node *node, gatherer_done *done,
-				void *arg);
+/* `done` runs after each gathering, and never inside gatherer_start. */
+struct gatherer *gatherer_new(struct node *node, gatherer_done *done,
+			      void *arg);
+void gatherer_free(struct gatherer **gathererp);
 
-/* Ends it after the current step. A later one finds what is left. */
+/* Makes the next gathering cover all mail instead of the recent mail. */
+void gatherer_want_all(struct gatherer *gatherer);
+
+void gatherer_start(struct gatherer *gatherer);
+bool gatherer_is_busy(const struct gatherer *gatherer);
+
+/* Ends the current gathering after its step, and forgets what is left. */
 void gatherer_stop(struct gatherer *gatherer);
 
 #endif

@@ -24,7 +24,7 @@
 #define FULL_MS (30ull * 24 * 3600 * 1000) /* at most between full sweeps */
 #define PROGRESS_MS 60000
 #define CONFIRM_POLL_MS 100
-#define BACKLOG (BODY_WATCH_QUEUE_MAX / 2)
+#define BACKLOG TUNED(sweep_backlog, BODY_WATCH_QUEUE_MAX / 2)
 
 /* The user moves, as of an index of the directory. */
 struct known_moves {
@@ -46,6 +46,7 @@ struct sweeper {
 	uint64_t new_segments;
 	uint64_t holds_left;
 	struct body_watch *deferred; /* only its queue is used */
+	struct gatherer *gatherer;   /* runs after the flow */
 
 	/* this sweep */
 	struct flow flow;
@@ -56,8 +57,7 @@ struct sweeper {
 	uint64_t progress_at_ms;
 	struct known_moves moves;
 	struct body_sweep sweep;
-	bool is_awaited;           /* by the next sweep */
-	struct gatherer *gatherer; /* after the flow; or NULL */
+	bool is_awaited; /* by the next sweep */
 	struct upkeep_result result;
 };
 
@@ -206,6 +206,7 @@ static struct flow_next choose(struct flow *flow)
 		buf_fini(&sweeper->candidates);
 		options.expected = stats_of(sweeper).bodies;
 		sweeper->full_at_ms = now + FULL_MS;
+		gatherer_want_all(sweeper->gatherer);
 	}
 	sweeper->marks = marks_new(flow->node, &options);
 	sweeper->progress_at_ms = now + PROGRESS_MS;
@@ -306,14 +307,11 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the sweep", steps);
 
-static void gathered(void *arg, bool has_more)
+static void gathered(void *arg)
 {
 	struct sweeper *sweeper = arg;
 	const struct upkeep_result result = sweeper->result;
 
-	sweeper->gatherer = NULL;
-	if (has_more)
-		sweeper_want_full(sweeper);
 	sweeper->done(sweeper->arg, &result);
 }
 
@@ -349,12 +347,13 @@ static void ended(struct flow *flow)
 			 sweeper->sweep.partial ? "partial" : "full",
 			 status.read);
 	sweeper->result = result;
-	if (result.err || sweeper->sweep.partial || sweeper->stopped ||
-	    sweeper->is_awaited || flow->node->is_witness)
+	if (result.err || sweeper->stopped || flow->node->is_witness) {
 		sweeper->done(sweeper->arg, &result);
-	else
-		sweeper->gatherer =
-			gatherer_start(flow->node, gathered, sweeper);
+		return;
+	}
+	gatherer_start(sweeper->gatherer);
+	if (sweeper->is_awaited) /* it only frees its temporary file */
+		gatherer_stop(sweeper->gatherer);
 }
 
 /* ---- for upkeep.c ---- */
@@ -368,8 +367,7 @@ void sweeper_start(struct sweeper *sweeper)
 void sweeper_hurry(struct sweeper *sweeper)
 {
 	sweeper->is_awaited = true;
-	if (sweeper->gatherer)
-		gatherer_stop(sweeper->gatherer);
+	gatherer_stop(sweeper->gatherer);
 }
 
 void sweeper_want_full(struct sweeper *sweeper)
@@ -404,6 +402,7 @@ struct sweeper *sweeper_new(struct node *node, upkeep_done *done, void *arg)
 	sweeper->done = done;
 	sweeper->arg = arg;
 	sweeper->deferred = body_watch_new();
+	sweeper->gatherer = gatherer_new(node, gathered, sweeper);
 	flow_init(&sweeper->flow, node, node->main, sweeper);
 	return sweeper;
 }
@@ -418,12 +417,14 @@ void sweeper_stop(struct sweeper *sweeper)
 
 bool sweeper_is_busy(const struct sweeper *sweeper)
 {
-	return flow_is_active(&sweeper->flow) || sweeper->gatherer;
+	return flow_is_active(&sweeper->flow) ||
+	       gatherer_is_busy(sweeper->gatherer);
 }
 
 void sweeper_free(struct sweeper **sweeperp)
 {
 	body_watch_free(&(*sweeperp)->deferred);
+	gatherer_free(&(*sweeperp)->gatherer);
 	mem_free(*sweeperp);
 	*sweeperp = NULL;
 }

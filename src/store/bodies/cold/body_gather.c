@@ -13,9 +13,11 @@
 #include "store/bodies/cold/body_batch.h"
 #include "store/bodies/body_bulk.h"
 #include "store/bodies/body_impl.h"
+#include "store/bodies/cold/body_list.h"
 #include "store/bodies/cold/body_runs.h"
 
 #define ROUND_BODIES 65536
+#define LIST_SLICE 512   /* surveyed bodies of one task */
 #define COPY_SLICE 64    /* bodies of one task, and reads in flight */
 #define RECLAIM_SLICE 16 /* segments */
 
@@ -29,9 +31,14 @@ struct body_gather {
 	struct executor *home;
 	body_gather_done *done;
 	void *arg;
-	struct body_runs *runs; /* until the choice */
-	struct body_runs_choice choice;
+	bool is_wide;
+	struct body_runs *runs;
+	struct body_list *surveyed;
 	bool has_sealed;
+
+	/* This batch. */
+	struct body_runs_choice choice;
+	uint64_t passed;  /* of the surveyed bodies */
 	size_t reclaimed; /* of the chosen segments */
 	uint64_t bodies;
 	uint64_t bytes;
@@ -54,7 +61,7 @@ static size_t source_count(const struct body_gather *gather)
 	return gather->choice.segments.len / sizeof(uint64_t);
 }
 
-struct body_gather *body_gather_new(struct body_store *store,
+struct body_gather *body_gather_new(struct body_store *store, bool is_wide,
 				    struct executor *home,
 				    body_gather_done *done, void *arg)
 {
@@ -64,7 +71,9 @@ struct body_gather *body_gather_new(struct body_store *store,
 	gather->home = home;
 	gather->done = done;
 	gather->arg = arg;
+	gather->is_wide = is_wide;
 	gather->runs = body_runs_new();
+	gather->surveyed = body_list_new(store->index_path);
 	return gather;
 }
 
@@ -73,6 +82,9 @@ void body_gather_free(struct body_gather **gatherp)
 	struct body_gather *gather = *gatherp;
 
 	*gatherp = NULL;
+	if (!gather)
+		return;
+	body_list_free(&gather->surveyed);
 	body_runs_free(&gather->runs);
 	buf_fini(&gather->choice.segments);
 	buf_fini(&gather->list);
@@ -84,7 +96,7 @@ struct body_gather_status body_gather_status(const struct body_gather *gather)
 	return (struct body_gather_status){
 		.bodies = gather->bodies,
 		.bytes = gather->bytes,
-		.is_cut = gather->choice.is_cut,
+		.has_more = gather->choice.is_cut && source_count(gather) > 0,
 		.is_full =
 			listed_count(gather) >= ROUND_BODIES ||
 			gather->listed_bytes >= gather->store->segment_size / 2,
@@ -105,15 +117,18 @@ bool body_gather_may_begin(struct body_store *store)
 
 	body_store_get_stats(store, &stats);
 	return body_packs(store) && stats.live_octets >= least_bytes() &&
-	       !body_space_is_short(store);
+	       !body_space_is_short(store) &&
+	       stats.bodies * sizeof(struct body_list_entry) <
+		       body_space_room(store) / 2;
 }
 
 /* A large body has a file of its own, and an old record is converted first. */
-static bool locate_packed(struct body_store *store, const struct sha256 *hash,
-			  struct body_place *place_r)
+static bool locate_packed(const struct body_gather *gather,
+			  const struct sha256 *hash, struct body_place *place_r)
 {
-	body_index_read_around(store, hash);
-	return body_locate(store, hash, place_r) == ERR_NONE &&
+	if (gather->is_wide)
+		body_index_read_around(gather->store, hash);
+	return body_locate(gather->store, hash, place_r) == ERR_NONE &&
 	       place_r->codec == BODY_CODEC_PACKED;
 }
 
@@ -124,35 +139,84 @@ void body_gather_survey(struct body_gather *gather, const struct sha256 *hash,
 
 	if (starts_mailbox)
 		body_runs_next_mailbox(gather->runs);
-	if (locate_packed(gather->store, hash, &place))
-		body_runs_add(gather->runs, place.segment, place.offset,
-			      body_place_size(&place));
+	if (!locate_packed(gather, hash, &place))
+		return;
+	body_runs_add(gather->runs, place.segment, place.offset,
+		      body_place_size(&place));
+	body_list_add(gather->surveyed,
+		      &(struct body_list_entry){ *hash, place.segment });
 }
 
-bool body_gather_choose(struct body_gather *gather)
+static bool is_chosen(const struct body_gather *gather, uint64_t segment)
+{
+	return source_count(gather) > 0 &&
+	       bsearch(&segment, gather->choice.segments.data,
+		       source_count(gather), sizeof(segment), compare_u64);
+}
+
+/*
+ * The copy must leave the segment thin, or its space would not be freed. This
+ * spares an old segment from which a user has moved a few messages.
+ */
+static bool is_candidate(void *arg, uint64_t segment, uint64_t bytes)
+{
+	const struct body_gather *gather = arg;
+	struct body_segment_row row;
+	struct store_txn *txn;
+	bool found;
+
+	if (is_chosen(gather, segment) || /* by the last batch */
+	    atomic_load(&gather->store->index_absent) ||
+	    store_read_begin(gather->store->index, &txn) != ERR_NONE)
+		return false;
+	found = body_index_segment(txn, segment, &row);
+	store_end(&txn);
+	return found && bytes * 2 > row.live;
+}
+
+void body_gather_choose(struct body_gather *gather)
 {
 	uint64_t budget = body_space_room(gather->store) / 2;
 
 	if (budget > TUNED(gather_max, BODY_GATHER_MAX))
 		budget = TUNED(gather_max, BODY_GATHER_MAX);
+	body_runs_filter(gather->runs, is_candidate, gather);
+	buf_fini(&gather->choice.segments);
 	gather->choice = body_runs_choose(gather->runs, budget);
-	body_runs_free(&gather->runs);
 	if (gather->choice.bytes < least_bytes())
 		buf_clear(&gather->choice.segments);
-	return source_count(gather) > 0;
+	gather->passed = 0;
+	gather->reclaimed = 0;
+	gather->bodies = 0;
+	gather->bytes = 0;
 }
 
-void body_gather_add(struct body_gather *gather, const struct sha256 *hash)
+/* The body may have moved or gone since the survey. */
+static void list_body(struct body_gather *gather,
+		      const struct body_list_entry *entry)
 {
-	struct listed_body body = { .hash = *hash };
+	struct listed_body body = { .hash = entry->hash };
 
-	if (source_count(gather) == 0 ||
-	    !locate_packed(gather->store, hash, &body.place) ||
-	    !bsearch(&body.place.segment, gather->choice.segments.data,
-		     source_count(gather), sizeof(uint64_t), compare_u64))
+	if (!is_chosen(gather, entry->segment) ||
+	    !locate_packed(gather, &entry->hash, &body.place) ||
+	    body.place.segment != entry->segment)
 		return;
 	buf_add(&gather->list, &body, sizeof(body));
 	gather->listed_bytes += body_place_size(&body.place);
+}
+
+enum err body_gather_list(struct body_gather *gather, bool *more_r)
+{
+	struct body_list_entry entries[LIST_SLICE];
+	size_t count;
+	enum err err = body_list_read(gather->surveyed, gather->passed, entries,
+				      LIST_SLICE, &count);
+
+	for (size_t i = 0; i < count && !body_gather_status(gather).is_full;
+	     i++, gather->passed++)
+		list_body(gather, &entries[i]);
+	*more_r = count > 0;
+	return err;
 }
 
 /* ---- steps in the background ---- */

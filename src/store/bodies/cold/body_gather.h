@@ -1,18 +1,21 @@
 /*
  * Puts small bodies side by side in the caller's order, which has each body
- * once and each mailbox's bodies together. The caller lists them twice:
+ * once and each mailbox's bodies together.
  *
- *   survey ... -> choose -> (add ... -> copy) ... -> reclaim ...
+ *   survey ... -> (choose -> (list ... -> copy) ... -> reclaim ...) ...
  *
- * It may stop anywhere between two calls. A list that is incomplete or has
- * changed costs only efficiency. One call at a time, and not during a sweep.
+ * Each choice begins a batch. The survey is kept for further batches, which may
+ * come days later.
+ *
+ * It may stop anywhere between two calls. A survey that is incomplete or
+ * outdated costs only efficiency. One call at a time; no batch during a sweep.
  */
 #ifndef STORE_BODY_GATHER_H
 #define STORE_BODY_GATHER_H
 
 #include "store/bodies/body.h"
 
-/* Bytes that one gathering copies. They are stored twice until its end. */
+/* Bytes that one batch copies. They are stored twice until its end. */
 #define BODY_GATHER_MIN ((uint64_t)1 << 20)
 #define BODY_GATHER_MAX ((uint64_t)32 << 30)
 
@@ -20,22 +23,28 @@ struct body_gather;
 
 typedef void body_gather_done(void *arg, enum err err);
 
+/* Of the current batch. */
 struct body_gather_status {
 	uint64_t bodies; /* copied */
 	uint64_t bytes;
-	bool is_cut;      /* the survey has found more than it may copy */
+	bool has_more;    /* another batch would make progress */
 	bool is_full;     /* it is time for body_gather_copy */
 	bool has_sources; /* body_gather_reclaim has work left */
 };
 
-/* `done` runs on `home` after each copy and each reclaim. */
-struct body_gather *body_gather_new(struct body_store *store,
+/*
+ * `is_wide`: the survey will cover most of the store. `done` runs on `home`
+ * after each copy and each reclaim.
+ */
+struct body_gather *body_gather_new(struct body_store *store, bool is_wide,
 				    struct executor *home,
 				    body_gather_done *done, void *arg);
-void body_gather_free(struct body_gather **gatherp);
 struct body_gather_status body_gather_status(const struct body_gather *gather);
 
 /* ---- blocking ---- */
+
+/* `*gatherp` may be NULL, and its store closed. */
+void body_gather_free(struct body_gather **gatherp);
 
 /* False: the store is too small, or short of disk space. */
 bool body_gather_may_begin(struct body_store *store);
@@ -43,11 +52,11 @@ bool body_gather_may_begin(struct body_store *store);
 void body_gather_survey(struct body_gather *gather, const struct sha256 *hash,
 			bool starts_mailbox);
 
-/* False: nothing is worth copying. */
-bool body_gather_choose(struct body_gather *gather);
+/* It leaves no sources if nothing is worth copying. */
+void body_gather_choose(struct body_gather *gather);
 
-/* Ignores a body that is not in a chosen segment. */
-void body_gather_add(struct body_gather *gather, const struct sha256 *hash);
+/* Adds the next few bodies of the chosen segments. ERR_FULL, ERR_IO. */
+must_use enum err body_gather_list(struct body_gather *gather, bool *more_r);
 
 /* ---- on `home` ---- */
 

@@ -119,6 +119,24 @@ void body_runs_add(struct body_runs *runs, uint64_t segment, uint64_t offset,
 
 /* ---- choosing ---- */
 
+static bool has_short_runs(const struct segment_runs *entry)
+{
+	return entry->bytes < entry->runs * BODY_RUN_ENOUGH;
+}
+
+void body_runs_filter(struct body_runs *runs, body_runs_keep *keep, void *arg)
+{
+	for (struct tree_node *node = tree_first(&runs->segments); node;
+	     node = tree_next(node)) {
+		struct segment_runs *entry =
+			TREE_ENTRY(node, struct segment_runs, node);
+
+		if (has_short_runs(entry) &&
+		    !keep(arg, entry->segment, entry->bytes))
+			entry->runs = 0;
+	}
+}
+
 struct candidate {
 	uint64_t segment;
 	uint64_t bytes;
@@ -148,7 +166,7 @@ static size_t list_candidates(const struct body_runs *runs,
 	     node = tree_next(node)) {
 		const struct segment_runs *entry = entry_of(node);
 
-		if (entry->bytes < entry->runs * BODY_RUN_ENOUGH)
+		if (has_short_runs(entry))
 			list[count++] = (struct candidate){
 				entry->segment, entry->bytes, entry->bodies,
 				(entry->bodies + entry->runs - 1) / entry->runs

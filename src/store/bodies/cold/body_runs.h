@@ -30,6 +30,12 @@ void body_runs_next_mailbox(struct body_runs *runs);
 void body_runs_add(struct body_runs *runs, uint64_t segment, uint64_t offset,
 		   uint64_t size);
 
+/* `bytes` are those of the bodies that were added for the segment. */
+typedef bool body_runs_keep(void *arg, uint64_t segment, uint64_t bytes);
+
+/* After the last body: takes candidates out of all later choices. */
+void body_runs_filter(struct body_runs *runs, body_runs_keep *keep, void *arg);
+
 struct body_runs_choice {
 	struct buf segments; /* uint64_t, ascending; the caller frees it */
 	uint64_t bytes;
