@@ -19,6 +19,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # With programs that are already built, nothing is built and nothing recorded.
 PREBUILT = os.environ.get("BENCH_BUILD")
 BUILD = os.path.abspath(PREBUILT or os.path.join(ROOT, "build-bench"))
+TEST_BUILD = False
 PAGE = os.path.join(ROOT, "docs/performance.md")
 # The part of a report that is for developers, and its page.
 INTERNALS = "internals"
@@ -135,6 +136,14 @@ def add_arguments(parser):
                         help="rows that begin so; several with commas")
 
 
+def use_test_build():
+    """For a bench that only counts. Before any other module reads BUILD."""
+    global BUILD, TEST_BUILD
+    TEST_BUILD = True
+    if not PREBUILT:
+        BUILD = os.path.join(ROOT, "build-bench-faults")
+
+
 def build(*programs):
     """In build-bench, optimised as the Debian package is."""
     if PREBUILT:
@@ -142,9 +151,11 @@ def build(*programs):
     if not os.path.exists(os.path.join(BUILD, "config.status")):
         run(os.path.join(ROOT, "autogen.sh"), cwd=ROOT)
         os.makedirs(BUILD, exist_ok=True)
-        run(os.path.join(ROOT, "configure"), "--quiet", cwd=BUILD)
+        run(os.path.join(ROOT, "configure"), "--quiet",
+            *["--enable-faults"] * TEST_BUILD, cwd=BUILD)
     print("Building; after a change this takes about four minutes", flush=True)
-    run("make", "-C", BUILD, "-j2", "--silent", "pgo")
+    if not TEST_BUILD:
+        run("make", "-C", BUILD, "-j2", "--silent", "pgo")
     run("make", "-C", BUILD, "-j2", "--silent", *programs)
 
 
