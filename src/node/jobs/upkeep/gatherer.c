@@ -18,8 +18,11 @@
 #define PROGRESS_MS 60000
 #define PAUSE_STEP_MS 100 /* a stop waits no longer */
 
-/* One gathering of so many joins the runs that the others have made. */
+/* Of the gatherings that copy, one in so many joins the others' runs. */
 #define WEEK_GATHERINGS 7
+
+/* So many gatherings survey mail that is too little to copy. */
+#define SURVEYS_MAX 7
 
 /* The mail that a gathering covers. A node sweeps about once a day. */
 enum scope {
@@ -35,7 +38,8 @@ struct gatherer {
 
 	/* from one gathering to the next */
 	bool wants_all;
-	unsigned days;               /* gatherings since `week` was taken */
+	unsigned surveys;            /* since `day` was taken */
+	unsigned days;               /* with copies, since `week` was taken */
 	struct buf day;              /* see body_order_uidnexts */
 	struct buf week;             /* likewise */
 	struct body_gather *backlog; /* has more to copy; or NULL */
@@ -196,12 +200,15 @@ static struct flow_next begin(struct flow *flow)
 /* Mail that was too little to gather today is surveyed again tomorrow. */
 static void note_surveyed(struct gatherer *gatherer)
 {
+	bool copies = body_gather_status(gatherer->gather).has_sources;
+
 	gatherer->wants_all = false;
-	gatherer->days++;
-	if (gatherer->scope == SCOPE_DAY &&
-	    !body_gather_status(gatherer->gather).has_sources)
+	if (gatherer->scope == SCOPE_DAY && !copies &&
+	    ++gatherer->surveys < SURVEYS_MAX)
 		return;
 	body_order_uidnexts(gatherer->order, &gatherer->day);
+	gatherer->surveys = 0;
+	gatherer->days += copies;
 	if (gatherer->scope == SCOPE_DAY)
 		return;
 	gatherer->days = 0;
