@@ -1,9 +1,11 @@
 /*
  * It counts the ticks of a timer rather than the time: the pause of a virtual
- * machine may be charged to a thread, but is only one tick.
+ * machine may be charged to a thread, but is only one tick. The timer runs on
+ * until a tick finds nothing to watch, so most calls need no system call.
  */
 #include "io/crash/watchdog.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <time.h>
 #include <unistd.h>
@@ -22,14 +24,30 @@ static int ticks_max;
 static _Thread_local struct {
 	timer_t timer;
 	bool has_timer;
-	bool is_set;
+	volatile sig_atomic_t is_set;
+	volatile sig_atomic_t is_watching;
 	volatile sig_atomic_t ticks;
 } watchdog;
 
+static void turn(bool on)
+{
+	const struct timespec tick = { .tv_nsec = on ? TICK_NS : 0 };
+
+	if (watchdog.has_timer && watchdog.is_set != on &&
+	    !timer_settime(watchdog.timer, 0,
+			   &(struct itimerspec){ tick, tick }, NULL))
+		watchdog.is_set = on;
+}
+
 static void on_tick(int number unused_arg)
 {
-	if (++watchdog.ticks > ticks_max)
+	int saved = errno;
+
+	if (!watchdog.is_watching)
+		turn(false);
+	else if (++watchdog.ticks > ticks_max)
 		(void)raise(SIGXCPU);
+	errno = saved;
 }
 
 void watchdog_install(void)
@@ -55,25 +73,16 @@ static bool make_timer(void)
 	return !timer_create(CLOCK_THREAD_CPUTIME_ID, &event, &watchdog.timer);
 }
 
-static void turn(bool on)
-{
-	const struct timespec tick = { .tv_nsec = on ? TICK_NS : 0 };
-
-	if (watchdog.has_timer && watchdog.is_set != on &&
-	    !timer_settime(watchdog.timer, 0,
-			   &(struct itimerspec){ tick, tick }, NULL))
-		watchdog.is_set = on;
-}
-
 void watchdog_set(void)
 {
 	if (ticks_max > 0 && !watchdog.has_timer)
 		watchdog.has_timer = make_timer();
 	watchdog.ticks = 0;
+	watchdog.is_watching = true;
 	turn(true);
 }
 
 void watchdog_clear(void)
 {
-	turn(false);
+	watchdog.is_watching = false;
 }

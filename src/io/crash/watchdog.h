@@ -1,6 +1,7 @@
 /*
  * Turns an endless loop into a crash, which is recorded and can be set aside.
- * For code that makes no system call: the thread gets signals meanwhile.
+ * For loops, which do not block: the thread gets signals meanwhile, and one
+ * afterwards.
  */
 #ifndef IO_CRASH_WATCHDOG_H
 #define IO_CRASH_WATCHDOG_H
