@@ -118,6 +118,12 @@ static void release_within(struct thrift *thrift, unsigned ms)
 	timer_set(thrift->timers, &thrift->unhurried, ms);
 }
 
+void thrift_release_soon(struct thrift *thrift)
+{
+	if (thrift->holding > 0)
+		release_within(thrift, THRIFT_LATE_MS);
+}
+
 void thrift_send_late(struct thrift *thrift, struct net_send *send)
 {
 	struct thrift_peer *peer = thrift_peer(thrift, send->to);
@@ -132,8 +138,6 @@ void thrift_send_late(struct thrift *thrift, struct net_send *send)
 	}
 	peer->last = send;
 	peer->held_groups |= group_bit(send);
-	if (send->group == 0)
-		release_within(thrift, THRIFT_LATE_MS);
 	for (size_t i = 0; i < send->count; i++)
 		peer->held_bytes += send->pieces[i].len;
 	if (peer->held_bytes >= THRIFT_HELD_MAX)

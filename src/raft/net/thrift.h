@@ -21,7 +21,7 @@
 #include "base/timer.h"
 #include "raft/net/net.h"
 
-/* The longest that frames are held if hurried, or if of the directory. */
+/* The longest that frames are held if they are hurried. */
 #define THRIFT_LATE_MS 10
 
 /* The longest otherwise. It is longer than any interval of heartbeats. */
@@ -90,9 +90,12 @@ void thrift_send_all(struct thrift *thrift, struct net_send *send);
 /* With the heartbeats: all held frames leave. */
 void thrift_release(struct thrift *thrift);
 
+/* The frames that are held now leave within THRIFT_LATE_MS. */
+void thrift_release_soon(struct thrift *thrift);
+
 /*
- * The frames that are held now leave within THRIFT_LATE_MS, unless all callers
- * have relented by then. Each call needs its thrift_relent.
+ * The same, unless all callers have relented by then. Each call needs its
+ * thrift_relent.
  */
 void thrift_hurry(struct thrift *thrift);
 void thrift_relent(struct thrift *thrift);

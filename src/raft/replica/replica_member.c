@@ -314,6 +314,7 @@ static void change_step(struct replica *replica, struct replica_change *change)
 	} else if (replica_now(replica) < change->deadline_at_ms) {
 		PROBE("member: a promoted replica is not quite level");
 		member->waiting = change;
+		replica_io_release(&replica->io);
 	} else {
 		change_answer(change, ERR_BUSY, "it lags behind the leader");
 	}

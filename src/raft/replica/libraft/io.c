@@ -520,6 +520,7 @@ static void method_close(struct raft_io *raft_io, raft_io_close_cb cb)
 	replica_pace_leave(io->options.pace, &io->beat);
 	timer_stop(io->options.timers, &io->push_late);
 	replica_io_note_commit(io);
+	replica_io_release(io);
 	cancel_waiting(io);
 	close_maybe(io);
 }

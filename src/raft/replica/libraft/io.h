@@ -184,6 +184,9 @@ void replica_io_resume(struct replica_io *io, uint64_t due_ms);
  */
 void replica_io_hurry(struct replica_io *io, uint64_t id, uint64_t index);
 
+/* Sends the entries and notices that are held for spare followers. */
+void replica_io_release(struct replica_io *io);
+
 /*
  * Leadership is to be transferred, which needs a follower that has every entry:
  * for some seconds all followers get them at once.

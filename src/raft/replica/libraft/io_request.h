@@ -120,6 +120,9 @@ bool replica_io_may_wait(struct replica_io *io,
 			 const struct raft_message *message,
 			 const struct replica_io_peer *peer);
 
+/* Holds the frame of a message that may wait. */
+void replica_io_send_late(struct replica_io *io, struct net_send *send);
+
 /* A client there may be waiting for the entry at `index`. */
 bool replica_io_peer_waits(const struct replica_io *io,
 			   const struct replica_io_peer *peer, uint64_t index);

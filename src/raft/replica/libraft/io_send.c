@@ -95,7 +95,7 @@ static void send_leave(struct replica_io_request *request)
 	if (net == NULL)
 		task_post(io->options.loop, &request->task, send_nowhere);
 	else if (request->late)
-		thrift_send_late(net->thrift, &request->net);
+		replica_io_send_late(io, &request->net);
 	else if (net->thrift != NULL && request->octets > 0)
 		thrift_send_all(net->thrift, &request->net);
 	else
@@ -356,8 +356,7 @@ void replica_io_push_late(struct timer *timer)
 void replica_io_beat(struct replica_io *io)
 {
 	push(io, true);
-	if (io->options.net != NULL && io->options.net->thrift != NULL)
-		thrift_release(io->options.net->thrift);
+	replica_io_release(io);
 }
 
 void replica_io_hurry(struct replica_io *io, uint64_t id, uint64_t index)

@@ -181,7 +181,25 @@ void replica_io_note_speed(struct replica_io *io, struct replica_io_peer *peer,
 	}
 }
 
+/*
+ * The cluster's own steps follow the directory. And the standby of a sole voter
+ * has the only other copy of a write.
+ */
+void replica_io_send_late(struct replica_io *io, struct net_send *send)
+{
+	thrift_send_late(thrift_of(io), send);
+	if (io->options.group == 0 || compat_voter_count(io->options.raft) == 1)
+		thrift_release_soon(thrift_of(io));
+}
+
+void replica_io_release(struct replica_io *io)
+{
+	if (thrift_of(io) != NULL)
+		thrift_release(thrift_of(io));
+}
+
 void replica_io_keep_level(struct replica_io *io)
 {
+	replica_io_release(io);
 	io->level_until_ms = now_ms(io) + LEVEL_MS;
 }

@@ -258,6 +258,24 @@ Test(thrift, leadership_moves_to_the_spare_follower_under_load)
 	rc_free(b.rc);
 }
 
+Test(thrift, a_transfer_does_not_wait_for_the_heartbeat)
+{
+	struct bench b = bench_of(3);
+	struct thrift *thrift = &b.rc->nodes[b.leader].thrift;
+	unsigned spare;
+
+	load(&b, b.leader);
+	spare = a_follower(&b, false);
+	for (unsigned i = 0; i < 10; i++)
+		write_at(&b, b.leader, NULL);
+	cr_assert_gt(thrift->holding, 0);
+	cr_expect_eq(
+		replica_transfer(replica_at(&b, b.leader), rc_raft_id(spare)),
+		ERR_BUSY);
+	cr_expect_eq(thrift->holding, 0);
+	rc_free(b.rc);
+}
+
 Test(thrift, held_frames_die_with_the_leader_and_no_write_does)
 {
 	struct bench b = bench_of(3);
