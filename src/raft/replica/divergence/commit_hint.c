@@ -59,9 +59,11 @@ void commit_hint_prove(struct replica *replica, const struct wal_state *log)
 	replica->hint.proven = replica->hint.record;
 	if (known.last <= replica->hint.record.last)
 		known = replica->hint.record;
-	if (known.term == 0 || known.last + 1 < log->first)
+	if (known.term == 0)
 		return;
-	for (uint64_t index = known.last + 1; index <= log->last; index++) {
+	for (uint64_t index = known.last < log->first ? log->first
+						      : known.last + 1;
+	     index <= log->last; index++) {
 		struct wal_entry entry;
 
 		wal_group_get_entry(replica->io.log, index, &entry);
@@ -130,7 +132,7 @@ static void sync_run(struct task *task)
 	if (err == ERR_NONE && !sync->has_name)
 		err = disk->sync_dir(disk, replica->path);
 	sync->failed = err != ERR_NONE;
-	sync->has_name |= !sync->failed;
+	sync->has_name = !sync->failed;
 	task_post(replica->options.log_loop, task, sync_done);
 }
 
@@ -190,9 +192,14 @@ static void write_run(struct task *task)
 	struct disk *disk = replica->options.env.disk;
 	struct buf bytes = { 0 };
 	struct slice piece;
-	int fd = replica->hint.fd;
-	enum err err = fd < 0 ? hint_open(replica, DISK_CREATE, &fd) : ERR_NONE;
+	enum err err = ERR_NONE;
+	int fd;
 
+	if (replica->hint.reopens)
+		commit_hint_close(replica);
+	fd = replica->hint.fd;
+	if (fd < 0)
+		err = hint_open(replica, DISK_CREATE, &fd);
 	history_term_pack(&replica->hint.record, &bytes);
 	pack_u64(&bytes, xxh3(buf_slice(&bytes)));
 	piece = buf_slice(&bytes);
@@ -224,6 +231,7 @@ void commit_hint_update(struct replica *replica)
 		hint->record = newest;
 		hint->changed_ms = replica_now(replica);
 	}
+	hint->reopens = hint->stale; /* the file may have been deleted */
 	hint->stale = false;
 	hint->due_ms = replica_now(replica) + HINT_EVERY_MS;
 	hint->busy = true;

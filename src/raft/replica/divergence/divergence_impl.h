@@ -75,7 +75,8 @@ struct commit_hint {
 	struct history_term proven; /* by the log, at the start */
 	uint64_t changed_ms;        /* of `record` */
 	uint64_t due_ms;
-	int fd; /* -1: closed; the applier's while `busy` */
+	int fd;       /* -1: closed; the applier's while `busy` */
+	bool reopens; /* constant while `busy` */
 	bool busy;
 	bool stale; /* the file may lack `record`, so it is written again */
 	struct task task;

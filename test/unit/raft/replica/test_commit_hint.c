@@ -2,6 +2,7 @@
  * The file `committed` is seldom synced, and the log makes up for that.
  */
 #include <stdio.h>
+#include <unistd.h>
 
 #include <criterion/criterion.h>
 
@@ -78,6 +79,16 @@ Test(commit_hint, is_synced_only_when_no_entry_follows)
 	cr_expect_eq(hint->sync.record.last, b.synced);
 	rc_run(b.rc, SYNCED_MS);
 	cr_expect_eq(hint->sync.record.last, b.synced + WRITES);
+	end(&b);
+}
+
+Test(commit_hint, a_deleted_file_comes_back)
+{
+	struct bench b = busy();
+
+	cr_assert_eq(unlink(buf_cstr(&b.path)), 0);
+	rc_run(b.rc, SYNCED_MS);
+	cr_expect_eq(access(buf_cstr(&b.path), F_OK), 0);
 	end(&b);
 }
 
