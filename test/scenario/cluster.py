@@ -150,6 +150,25 @@ class Cluster:
 
         until(self.unsettled, diagnosis, seconds,
               accept=lambda why: why is None, interval=0.1)
+        self.await_commits(seconds)
+
+    def await_commits(self, seconds):
+        """Reports can be older than an entry that a spare follower lacks."""
+        def commits():
+            return [(group["group"], group["commit_index"])
+                    for status in map(murder.Node.try_status, self.living())
+                    for group in (status or {}).get("groups", [])
+                    if not group["parked"]]
+
+        first = commits()
+        wanted = dict(sorted(first))
+
+        def are_level(indexes):
+            return all(index >= wanted.get(group, 0) for group, index in indexes)
+
+        if not are_level(first):
+            until(commits, lambda: "wanted: %r" % wanted, seconds,
+                  accept=are_level)
 
     def leader(self, group):
         """The node that leads the group; None: nobody is known to."""
