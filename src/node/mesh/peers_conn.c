@@ -193,7 +193,7 @@ static void conn_note_loss(struct peers_conn *conn)
 
 	if (!conn->up || !conn->peer || !peer_link_probes(&conn->core))
 		return;
-	segments = peers_socket_segments(conn);
+	segments = peers_socket_segments(conn, &conn->core.probe.moved_bytes);
 	conn->peer->status.losses += peer_probe_is_lossy(
 		&conn->core.probe, segments.sent, segments.resent);
 }

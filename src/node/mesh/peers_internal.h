@@ -305,8 +305,12 @@ uint64_t peers_socket_queued(const struct peers_conn *conn);
 void peers_socket_close(struct peers_conn *conn);
 void peers_socket_abort(struct peers_conn *conn, enum err err);
 
-/* Of a socket on another loop: as of the previous call. */
-struct io_segments peers_socket_segments(struct peers_conn *conn);
+/*
+ * Of a socket on another loop: as of the previous call. `moved`, the bytes so
+ * far, then becomes that call's too.
+ */
+struct io_segments peers_socket_segments(struct peers_conn *conn,
+					 uint64_t *moved);
 
 /* On the stream's loop: sets the options of a link that is up. */
 void peers_socket_prepare(struct io_stream *stream, enum peer_kind kind);

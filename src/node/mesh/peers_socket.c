@@ -42,6 +42,7 @@ struct peers_socket {
 
 	/* the bulk loop's */
 	struct peers_conn *conn;
+	uint64_t measured_at; /* bytes moved before the last MEASURE */
 	bool is_closed;
 
 	/* the socket loop's */
@@ -363,12 +364,16 @@ uint64_t peers_socket_queued(const struct peers_conn *conn)
 			    : io_stream_queued(conn->stream);
 }
 
-struct io_segments peers_socket_segments(struct peers_conn *conn)
+struct io_segments peers_socket_segments(struct peers_conn *conn,
+					 uint64_t *moved)
 {
+	uint64_t now_moved = *moved;
 	uint64_t both;
 
 	if (!conn->socket)
 		return io_stream_segments(conn->stream);
+	*moved = conn->socket->measured_at;
+	conn->socket->measured_at = now_moved;
 	both = atomic_load(&conn->socket->segments);
 	post_request(note_new(conn->socket), REQUEST_MEASURE);
 	return (struct io_segments){ (uint32_t)(both >> 32), (uint32_t)both };
