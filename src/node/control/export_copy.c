@@ -100,16 +100,21 @@ bool export_copies_are_busy(const struct export_copies *copies)
 /* ---- giving ---- */
 
 static struct export_copy *find(struct export_copies *copies, uint32_t node,
-				uint32_t group)
+				uint32_t group, uint64_t id)
 {
+	struct export_copy *other = NULL;
+
 	LIST_FOREACH (&copies->kept, it) {
 		struct export_copy *copy =
 			LIST_ENTRY(it, struct export_copy, link);
 
-		if (copy->node == node && copy->group == group)
+		if (copy->node != node || copy->group != group)
+			continue;
+		if (copy->id == id)
 			return copy;
+		other = copy;
 	}
-	return NULL;
+	return other;
 }
 
 static struct export_copy *copy_new(struct export_copies *copies, uint32_t node,
@@ -131,7 +136,7 @@ struct export_copy *export_copy_take(struct export_copies *copies,
 				     uint32_t node, uint32_t group, uint64_t id,
 				     uint64_t offset)
 {
-	struct export_copy *copy = find(copies, node, group);
+	struct export_copy *copy = find(copies, node, group, id);
 
 	if (!copy)
 		return copy_new(copies, node, group);
