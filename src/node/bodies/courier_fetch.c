@@ -274,6 +274,10 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 		body_write_add(&run->write, piece);
 		took += piece.len;
 		run->got += piece.len;
+		if (run->write.length > run->length) {
+			source_bad(run, ERR_SYNTAX);
+			return 0;
+		}
 	}
 	if (run->patient)
 		bucket_took(&run->taker, took);
