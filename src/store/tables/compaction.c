@@ -121,7 +121,9 @@ static bool is_worth_ordering(const struct store_compaction *compaction)
 		return false;
 	pairs = store_layout_sample_pairs(env, txn, options->scanned_table);
 	mdb_txn_abort(txn);
-	return pairs.apart * COMPACTION_SCATTERED_SHARE > pairs.count;
+	return pairs.apart * COMPACTION_SCATTERED_SHARE > pairs.count &&
+	       pairs.bytes * COMPACTION_SCANNED_SHARE >
+		       compaction->status.total;
 }
 
 static enum err begin_copying(struct store_compaction *compaction)

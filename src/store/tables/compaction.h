@@ -25,6 +25,9 @@
 /* Or: one pair of neighbouring leaves in so many is apart in the file. */
 #define COMPACTION_SCATTERED_SHARE 8
 
+/* A table that is a smaller part of its file is not worth a copy of it. */
+#define COMPACTION_SCANNED_SHARE 64
+
 /* Bytes of rows that one step reads. */
 #define COMPACTION_SLICE (1024u * 1024)
 

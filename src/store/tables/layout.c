@@ -385,6 +385,7 @@ static void sample_pairs(struct walk *walk, const struct tree *tree)
 					     tree->overflow_pages /
 					     tree->leaf_pages;
 
+	walk->pairs.bytes = tree->leaf_pages * walk->page_size;
 	for (uint32_t i = 0; i < SAMPLES; i++) {
 		const struct page *page =
 			lowest_branch(walk, tree, i * (UINT32_MAX / SAMPLES));

@@ -54,6 +54,7 @@ void store_layout_list_leaves(const struct store_env *env, MDB_txn *txn,
 struct leaf_pairs {
 	uint64_t count;
 	uint64_t apart; /* in the file: a scan needs another disk read */
+	uint64_t bytes; /* of all leaves of the table */
 };
 
 /* Reads a few hundred branch pages. Damage shrinks or falsifies the sample. */
