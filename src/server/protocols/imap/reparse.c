@@ -28,7 +28,7 @@
 
 #define ROUND_MS 60000   /* between rounds over the groups */
 #define RETRY_MS 3600000 /* the same after a failure; it doubles */
-#define RETRY_MAX_MS (24 * RETRY_MS)
+#define RETRY_MAX_MS (UINT64_C(30) * 24 * RETRY_MS)
 #define REST_FACTOR 3 /* times as long as the work before it */
 #define REST_MAX_MS 1000
 #define FILL_PERCENT_MAX 70           /* of the map; the rest is left to mail */
@@ -374,9 +374,11 @@ static void end_batch(struct reparse *reparse, enum err err)
 			 pass->group->number,
 			 pass->adds_fields ? "header fields" : "Message-IDs",
 			 pass->mailbox);
-	if (reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)
+	if (reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN) {
 		LOG_INFO("group %u: all MIME structures are up to date",
 			 pass->group->number);
+		reparse->retry_ms = RETRY_MS;
+	}
 	if (err || pass->ended)
 		pass_end(pass);
 	rest(reparse);
