@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Uploads share their syncs, and large ones travel compressed, on many cores."""
+"""Uploads share their syncs; large ones travel compressed, on many cores."""
 
 import base64
 import random
@@ -57,7 +57,7 @@ def slow_sessions_leave_others_their_shared_syncs():
         for user in *users, "john":
             node.user(user)
         slow = [node.imap(user) for user in users]
-        for n, (imap, count) in enumerate(zip(slow, counts)):
+        for n, (imap, count) in enumerate(zip(slow, counts, strict=True)):
             imap.send(b"t APPEND INBOX " + b" ".join(
                 literal(message(1000 * (n + 1) + i)) for i in range(count))
                 + b" {100}\r\n")
@@ -69,7 +69,7 @@ def slow_sessions_leave_others_their_shared_syncs():
         for imap in slow:
             imap.send(b"x" * 100 + b"\r\n")
             assert imap.readline().startswith(b"t OK")
-        for user, count in zip(users, counts):
+        for user, count in zip(users, counts, strict=True):
             assert len(mail_of(node, user)) == count + 1
 
 
