@@ -17,7 +17,7 @@
 
 /* Bytes that one batch copies. They are stored twice until its end. */
 #define BODY_GATHER_MIN ((uint64_t)1 << 20)
-#define BODY_GATHER_MAX ((uint64_t)32 << 30)
+#define BODY_GATHER_MAX (32ull << 30)
 
 struct body_gather;
 
