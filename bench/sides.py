@@ -153,7 +153,7 @@ def build(*programs):
         os.makedirs(BUILD, exist_ok=True)
         run(os.path.join(ROOT, "configure"), "--quiet",
             *["--enable-faults"] * TEST_BUILD, cwd=BUILD)
-    print("Building; after a change this takes about four minutes", flush=True)
+    print("Building; after a change this takes about 15 minutes", flush=True)
     if not TEST_BUILD:
         run("make", "-C", BUILD, "-j2", "--silent", "pgo")
     run("make", "-C", BUILD, "-j2", "--silent", *programs)

@@ -183,6 +183,15 @@ class User:
         while self.is_owed_exists:
             self.is_owed_exists = not self.idler.line().endswith(" EXISTS\r\n")
 
+    def renew_idle(self) -> None:
+        """A server may close a session after 30 minutes in IDLE."""
+        self.idler.sock.sendall(b"DONE\r\n")
+        while not self.idler.line().startswith("a "):
+            pass
+        self.idler.sock.sendall(b"a IDLE\r\n")
+        while not self.idler.line().startswith("+"):
+            pass
+
     def disconnect(self) -> None:
         self.session.close()
         self.idler.close()

@@ -45,7 +45,9 @@ def percentile(values: list[float], percent: int) -> float:
 
 def begin_turn(side: Side, connecting: list[Operation]) -> None:
     side.site.resume()
-    if not side.connected:
+    if side.connected:
+        side.renew_idlers()
+    else:
         site_load.in_bulk([side], connecting)
         side.connected = True
 

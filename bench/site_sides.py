@@ -50,6 +50,10 @@ class Side(abc.ABC):
         for account in self.day.online:
             self.run(account.does("idle", User.check_idler))
 
+    def renew_idlers(self) -> None:
+        for account in self.day.online:
+            self.run(account.does("idle", User.renew_idle))
+
     def close_lmtp(self) -> None:
         for idle in self.idle_lmtp:
             while idle:
