@@ -84,6 +84,7 @@ struct replica_io_peer {
 	uint64_t acked; /* its log is ours up to here */
 	uint64_t told;  /* the commit index that it can know */
 	bool replied;   /* since raft's last tick */
+	bool has_rejected;
 
 	/* Nothing is delayed for it up to this index, and until this time. */
 	uint64_t awaited;

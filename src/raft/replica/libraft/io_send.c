@@ -256,6 +256,7 @@ static struct replica_io_peer *peer_of_term(struct replica_io *io, uint64_t id,
 		peer->acked = 0;
 		peer->told = 0;
 		peer->awaited = 0;
+		peer->has_rejected = false;
 	}
 	return peer;
 }
@@ -538,14 +539,51 @@ static void recv_entries(struct replica_io *io, struct raft_message *message)
 	place_conf(io);
 }
 
+static bool is_first_rejection(struct replica_io *io,
+			       const struct raft_message *message)
+{
+	const struct raft_append_entries_result *result =
+		&message->append_entries_result;
+	struct replica_io_peer *peer;
+	struct compat_view v;
+	bool is_first;
+
+	if (result->rejected == 0)
+		return false;
+	compat_view(io->options.raft, &v);
+	if (v.state != RAFT_LEADER || result->term != v.term ||
+	    compat_server(io->options.raft, message->server_id) == NULL)
+		return false;
+	peer = peer_of_term(io, message->server_id, v.term);
+	is_first = !peer->has_rejected;
+	peer->has_rejected = true;
+	return is_first;
+}
+
+/*
+ * After a rejection, Raft tries earlier entries only with its next heartbeat.
+ * A new leader whose follower was spare would commit nothing until then.
+ */
+static void recv_result(struct replica_io *io, struct raft_message *message)
+{
+	bool hastens = is_first_rejection(io, message);
+
+	note_acked(io, message->server_id, &message->append_entries_result);
+	if (hastens)
+		raft_set_heartbeat_timeout(io->options.raft, 0);
+	io->recv_cb(&io->raft_io, message);
+	if (hastens)
+		raft_set_heartbeat_timeout(io->options.raft,
+					   io->rules.heartbeat_ms);
+}
+
 void replica_io_recv(void *arg, struct raft_message *message)
 {
 	struct replica_io *io = arg;
 
 	if (message->type == RAFT_IO_APPEND_ENTRIES_RESULT)
-		note_acked(io, message->server_id,
-			   &message->append_entries_result);
-	if (message->type == RAFT_IO_APPEND_ENTRIES)
+		recv_result(io, message);
+	else if (message->type == RAFT_IO_APPEND_ENTRIES)
 		recv_entries(io, message);
 	else
 		io->recv_cb(&io->raft_io, message);

@@ -7,6 +7,7 @@
 
 #include "../replica_cluster.h"
 #include "raft/apply/applier.h"
+#include "raft/replica/replica_impl.h"
 #include "raft/replica/replica_member.h"
 
 #define WRITES 200
@@ -288,11 +289,44 @@ Test(thrift, held_frames_die_with_the_leader_and_no_write_does)
 	for (unsigned i = 0; i < 10; i++)
 		write_at(&b, b.leader, floors);
 	cr_assert_gt(b.rc->nodes[b.leader].thrift.holding, 0);
+	rc_isolate(b.rc, b.leader); /* closing would send the held frames */
 	rc_node_crash(&b.rc->nodes[b.leader], DISK_SIM_DROP);
 	rc_tell_gone(b.rc, b.leader);
 	cr_assert_geq(rc_leader(b.rc, 0, REPLICA_ELECTION_MS), 0);
 	rc_read(&read, b.rc, spare, 0, 0, floors);
 	finish(b.rc, &read);
 	cr_expect_eq(read.version, floors[0]);
+	rc_free(b.rc);
+}
+
+static uint64_t last_index_at(const struct bench *b, unsigned node)
+{
+	return atomic_load(&replica_at(b, node)->published.last_index);
+}
+
+Test(thrift, a_new_leader_fills_the_spare_follower_without_a_heartbeat)
+{
+	struct bench b = bench_of(3);
+	unsigned one = (b.leader + 1) % 3;
+	unsigned other = (b.leader + 2) % 3;
+	unsigned picked;
+	uint64_t elected = 0;
+
+	for (unsigned i = 0; i < 10; i++)
+		write_at(&b, b.leader, NULL);
+	cr_assert_neq(last_index_at(&b, one), last_index_at(&b, other));
+	picked =
+		last_index_at(&b, one) > last_index_at(&b, other) ? one : other;
+	rc_isolate(b.rc, b.leader); /* closing would send the held frames */
+	rc_node_crash(&b.rc->nodes[b.leader], DISK_SIM_DROP);
+	rc_tell_gone(b.rc, b.leader);
+	for (uint64_t end = now(b.rc) + 1000; !elected && now(b.rc) < end;) {
+		rc_step(b.rc);
+		if (replica_is_raft_leader(replica_at(&b, picked)))
+			elected = now(b.rc);
+	}
+	cr_assert_neq(elected, 0);
+	write_at(&b, picked, NULL);
+	cr_expect_lt(now(b.rc) - elected, REPLICA_HEARTBEAT_MS / 2);
 	rc_free(b.rc);
 }
