@@ -154,9 +154,13 @@ class Cluster:
 
     def await_commits(self, seconds):
         """Reports can be older than an entry that a spare follower lacks."""
+        heard = {member["name"] for member in self.status()["members"]
+                 if member.get("heard_ms", 9999) < 3000}
+        members = [node for node in self.living() if node.name in heard]
+
         def commits():
             return [(group["group"], group["commit_index"])
-                    for status in map(murder.Node.try_status, self.living())
+                    for status in map(murder.Node.try_status, members)
                     for group in (status or {}).get("groups", [])
                     if not group["parked"]]
 
@@ -164,7 +168,8 @@ class Cluster:
         wanted = dict(sorted(first))
 
         def are_level(indexes):
-            return all(index >= wanted.get(group, 0) for group, index in indexes)
+            return all(index >= wanted.get(group, 0)
+                       for group, index in indexes)
 
         if not are_level(first):
             until(commits, lambda: "wanted: %r" % wanted, seconds,
