@@ -395,9 +395,9 @@ void replica_io_push(struct replica_io *io)
 
 /*
  * What raft is about to learn of a follower, as it will not tell. What the
- * rules hold back comes by here later.
+ * rules hold back comes by here later. True: its first rejection in this term.
  */
-static void note_acked(struct replica_io *io, uint64_t from,
+static bool note_acked(struct replica_io *io, uint64_t from,
 		       const struct raft_append_entries_result *result)
 {
 	struct replica_io_peer *peer;
@@ -406,18 +406,22 @@ static void note_acked(struct replica_io *io, uint64_t from,
 	compat_view(io->options.raft, &v);
 	if (v.state != RAFT_LEADER || result->term != v.term ||
 	    compat_server(io->options.raft, from) == NULL)
-		return;
+		return false;
 	peer = peer_of_term(io, from, v.term);
 	if (result->rejected != 0) {
+		bool is_first = !peer->has_rejected;
+
+		peer->has_rejected = true;
 		/* Less than it has acknowledged: it has lost entries. */
 		peer->acked = min_of(peer->acked, result->last_log_index);
-		return;
+		return is_first;
 	}
 	peer->replied = true;
 	replica_io_note_speed(io, peer, result->last_log_index);
 	if (result->last_log_index > peer->acked)
 		peer->acked = result->last_log_index;
 	replica_io_push(io);
+	return false;
 }
 
 /* The rules' inner send. */
@@ -539,36 +543,15 @@ static void recv_entries(struct replica_io *io, struct raft_message *message)
 	place_conf(io);
 }
 
-static bool is_first_rejection(struct replica_io *io,
-			       const struct raft_message *message)
-{
-	const struct raft_append_entries_result *result =
-		&message->append_entries_result;
-	struct replica_io_peer *peer;
-	struct compat_view v;
-	bool is_first;
-
-	if (result->rejected == 0)
-		return false;
-	compat_view(io->options.raft, &v);
-	if (v.state != RAFT_LEADER || result->term != v.term ||
-	    compat_server(io->options.raft, message->server_id) == NULL)
-		return false;
-	peer = peer_of_term(io, message->server_id, v.term);
-	is_first = !peer->has_rejected;
-	peer->has_rejected = true;
-	return is_first;
-}
-
 /*
  * After a rejection, Raft tries earlier entries only with its next heartbeat.
  * A new leader whose follower was spare would commit nothing until then.
  */
 static void recv_result(struct replica_io *io, struct raft_message *message)
 {
-	bool hastens = is_first_rejection(io, message);
+	bool hastens = note_acked(io, message->server_id,
+				  &message->append_entries_result);
 
-	note_acked(io, message->server_id, &message->append_entries_result);
 	if (hastens)
 		raft_set_heartbeat_timeout(io->options.raft, 0);
 	io->recv_cb(&io->raft_io, message);
