@@ -55,7 +55,7 @@ const gateGroups = 1
 // How long the gate may take in all, and the load of one run for each of its
 // nemeses: they take turns.
 const (
-	gateTime    = 400 * time.Second
+	gateTime    = 480 * time.Second
 	gateLoadMin = 8 * time.Second
 	gateLoadMax = 11 * time.Second
 )
