@@ -122,7 +122,8 @@ enum err fake_sync(struct fake_port *port, struct imap_ask_sync *ask)
 	for (size_t i = 0; i < mailbox->count; i++) {
 		const struct fake_message *message = &mailbox->messages[i];
 
-		if (message->modseq > ask->view->modseq &&
+		if (fake_message_has_changed(message, port->user,
+					     ask->view->modseq) &&
 		    uidset_has(&ask->view->uids, message->uid))
 			fake_row(message, port->user, 0,
 				 &ask->changed[ask->changed_count++]);

@@ -437,14 +437,31 @@ bool fake_message_change(struct fake_mailbox *mailbox,
 	if (flags & IMAP_FLAG_SEEN)
 		message->seen |= seen;
 	change_keywords(mailbox, message, change);
-	if (message->flags == old.flags && message->seen == old.seen &&
+	if (message->flags == old.flags &&
 	    message->keywords[0] == old.keywords[0] &&
-	    message->keywords[1] == old.keywords[1])
-		return false;
+	    message->keywords[1] == old.keywords[1]) {
+		if (message->seen == old.seen)
+			return false;
+		if (message->only_seen.last != old.modseq) {
+			message->only_seen.before = old.modseq;
+			message->only_seen.by = 0;
+		}
+		message->only_seen.last = modseq;
+		message->only_seen.by |= seen;
+	}
 	message->modseq = modseq;
 	if (modseq > mailbox->modseq)
 		mailbox->modseq = modseq;
 	return true;
+}
+
+bool fake_message_has_changed(const struct fake_message *message,
+			      const struct fake_user *user, uint64_t since)
+{
+	if (message->only_seen.last == message->modseq &&
+	    !(message->only_seen.by >> user->index & 1))
+		return message->only_seen.before > since;
+	return message->modseq > since;
 }
 
 void fake_message_expunge(struct fake_mailbox *mailbox, uint32_t uid,

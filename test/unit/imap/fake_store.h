@@ -58,6 +58,12 @@ struct fake_message {
 	uint32_t seen;  /* bit n: by user n */
 	uint64_t keywords[2];
 	uint64_t modseq;
+	/* The last changes in a row that were only of somebody's \Seen. */
+	struct {
+		uint64_t before; /* the MODSEQ before the first */
+		uint64_t last;
+		uint32_t by; /* bit n: by user n */
+	} only_seen;
 	int64_t date_s;
 	int32_t zone_min;
 	struct fake_body *body;
@@ -171,6 +177,10 @@ void fake_mailbox_uids(const struct fake_mailbox *mailbox, struct uidset *uids);
 /* NULL: no such body. */
 struct fake_body *fake_body_find(struct fake_store *store,
 				 const struct sha256 *hash);
+
+/* Another user's \Seen is no change for this one. */
+bool fake_message_has_changed(const struct fake_message *message,
+			      const struct fake_user *user, uint64_t since);
 
 /* As the user sees it; strings are borrowed from the store. */
 void fake_row(const struct fake_message *message, const struct fake_user *user,

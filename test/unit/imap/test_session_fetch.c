@@ -483,7 +483,6 @@ Test(session_fetch, seen_is_one_users)
 	"S: a OK FETCH completed\n"
 	"2C: b FETCH 1 FLAGS\n"
 	"2S: * 1 FETCH (FLAGS ())\n"
-	"2S: * 1 FETCH (UID 1 FLAGS ())\n"
 	"2S: b OK FETCH completed\n");
 }
 
