@@ -138,6 +138,26 @@ def a_sweep_gathers_each_mailbox_once():
 
 
 @test
+def a_node_short_of_space_says_that_it_does_not_gather():
+    with murder.Node() as node:
+        mail = fill(node)
+        node.stop()
+        config = Path(node.config)
+        roomy = config.read_text(encoding="utf-8")
+        short = roomy.replace("store = {", 'store = { space_min = "16T";')
+        config.write_text(short, encoding="utf-8")
+        node.start()
+        node.sweep()
+        node.await_log("cannot gather bodies by mailbox: no space left")
+        assert runs(node, mail["f3"]) > 1
+        node.stop()
+        config.write_text(roomy, encoding="utf-8")
+        node.start()
+        node.sweep()
+        assert runs(node, mail["f3"]) == 1
+
+
+@test
 def uploaded_bodies_are_gathered_too():
     with murder.Node(inline=False) as node:
         mail = fill(node)

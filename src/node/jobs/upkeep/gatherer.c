@@ -180,9 +180,10 @@ static enum err begin_walk(struct flow *flow)
 	const struct buf *since[] = { [SCOPE_DAY] = &gatherer->day,
 				      [SCOPE_WEEK] = &gatherer->week,
 				      [SCOPE_ALL] = NULL };
+	enum err err = body_gather_check(store);
 
-	if (!body_gather_may_begin(store))
-		return ERR_CANCELLED;
+	if (err)
+		return err;
 	if (gatherer->scope == SCOPE_ALL)
 		body_gather_free(&gatherer->backlog);
 	gatherer->order = body_order_new(flow->node, since[gatherer->scope]);

@@ -111,15 +111,18 @@ static uint64_t least_bytes(void)
 	return TUNED(gather_min, BODY_GATHER_MIN);
 }
 
-bool body_gather_may_begin(struct body_store *store)
+enum err body_gather_check(struct body_store *store)
 {
 	struct body_stats stats;
 
 	body_store_get_stats(store, &stats);
-	return body_packs(store) && stats.live_octets >= least_bytes() &&
-	       !body_space_is_short(store) &&
-	       stats.bodies * sizeof(struct body_list_entry) <
-		       body_space_room(store) / 2;
+	if (!body_packs(store) || stats.live_octets < least_bytes())
+		return ERR_CANCELLED;
+	if (body_space_is_short(store) ||
+	    stats.bodies * sizeof(struct body_list_entry) >=
+		    body_space_room(store) / 2)
+		return ERR_FULL;
+	return ERR_NONE;
 }
 
 /* A large body has a file of its own, and an old record is converted first. */

@@ -46,8 +46,8 @@ struct body_gather_status body_gather_status(const struct body_gather *gather);
 /* `*gatherp` may be NULL, and its store closed. */
 void body_gather_free(struct body_gather **gatherp);
 
-/* False: the store is too small, or short of disk space. */
-bool body_gather_may_begin(struct body_store *store);
+/* ERR_CANCELLED: the store is too small. ERR_FULL: disk space is short. */
+must_use enum err body_gather_check(struct body_store *store);
 
 void body_gather_survey(struct body_gather *gather, const struct sha256 *hash,
 			bool starts_mailbox);
