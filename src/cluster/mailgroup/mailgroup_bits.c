@@ -7,6 +7,8 @@
  */
 #include "cluster/mailgroup/mailgroup_bits.h"
 
+#include <string.h>
+
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
@@ -127,10 +129,14 @@ struct collection {
 /* Bits from `at` on that are equal to `bit`, up to `end`. */
 static uint32_t run_end(struct slice bits, uint32_t at, uint32_t end, bool bit)
 {
-	uint8_t full = bit ? 0xff : 0;
+	uint64_t full = bit ? UINT64_MAX : 0;
 
 	while (at < end) {
-		if (at % 8 == 0 && at + 8 <= end && bits.data[at / 8] == full)
+		if (at % 64 == 0 && at + 64 <= end &&
+		    memcmp(bits.data + at / 8, &full, sizeof(full)) == 0)
+			at += 64;
+		else if (at % 8 == 0 && at + 8 <= end &&
+			 bits.data[at / 8] == (uint8_t)full)
 			at += 8;
 		else if (mailgroup_bit(bits, at) == bit)
 			at++;
