@@ -8,6 +8,7 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "node/core/node.h"
 #include "store/bodies/body_filter.h"
@@ -204,9 +205,11 @@ static void add_row(void *arg, const struct sha256 *hash, uint64_t mailbox,
 static void read_messages(struct body_order *order, struct store_txn *txn)
 {
 	struct range *range = current_range(order);
-	const uint32_t group = range->group;
 	unsigned left = STEP_ROWS;
+	uint32_t group;
 
+	MUST(range);
+	group = range->group;
 	while (range && range->group == group && left > 0) {
 		struct mailgroup_body_position *next = &range->next;
 		unsigned rows = left;
