@@ -138,7 +138,7 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 	if (!row.enabled)
 		return "the account was disabled";
 	if (client->is_local && is_assigned(txn, client))
-		return "the account has moved to another server";
+		return "the mailbox has moved, connect again";
 	if (row.no_login && !client->actor)
 		return "logins to the account were turned off";
 	if (row.keys.version != client->key_version && !client->by_backend)
