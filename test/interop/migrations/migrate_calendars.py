@@ -117,6 +117,7 @@ def a_synchronized_client_finds_nothing_changed():
     jane, john = dav.Client(NODE, "jane"), dav.Client(NODE, "john")
     assert john.sync(john.calendar)[0] == {}
     assert "notices of invitations" in migrate("user", "--all")
+    john.close()  # the node has ended it, as john was assigned to Cyrus
     assert len(john.sync(john.calendar)[0]) == 1
     assert shares("jane", "Work").items() >= {
         ("john", "write"), ("ann", "read")}
