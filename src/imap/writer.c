@@ -183,11 +183,15 @@ void imap_write_row_flags(struct buf *out, const struct imap_row *row,
 	bool first = true;
 
 	buf_add_octet(out, '(');
-	write_system_flags(out, row->flags, &first);
+	/*
+	 * A Cyrus frontend that copies to another server cuts \Recent out of
+	 * the list. At its end that leaves a space, which Cyrus then refuses.
+	 */
 	if (is_recent) {
 		begin_item(out, &first);
 		buf_add_str(out, "\\Recent");
 	}
+	write_system_flags(out, row->flags, &first);
 	for (unsigned n = 0; imap_row_next_keyword(row, &n) && n < count; n++) {
 		if (keywords[n].len == 0)
 			continue;

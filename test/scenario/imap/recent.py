@@ -41,7 +41,7 @@ def the_first_session_that_may_write_takes_it():
         assert "3 RECENT" in first.data("SELECT INBOX")
         assert "0 RECENT" in second.data("SELECT INBOX")
         assert first.data(r"STORE 1 +FLAGS (\Seen)") == [
-            r"1 FETCH (UID 1 FLAGS (\Seen \Recent))"]
+            r"1 FETCH (UID 1 FLAGS (\Recent \Seen))"]
         deliver(node, 3)
         assert {"4 EXISTS", "1 RECENT"} <= set(second.data("NOOP"))
         first.ok("NOOP")

@@ -328,12 +328,12 @@ static void expect_told(const char *command, const char *what)
 Test(channels, a_store_tells_its_flags_when_there_is_a_link_again)
 {
 	expect_told("t STORE 1 +FLAGS (\\Flagged)\r\n",
-		    "* 1 FETCH (UID 1 FLAGS (\\Flagged \\Deleted \\Recent))");
+		    "* 1 FETCH (UID 1 FLAGS (\\Recent \\Flagged \\Deleted))");
 	expect_told("t UID STORE 1 -FLAGS (\\Deleted)\r\n",
 		    "* 1 FETCH (UID 1 FLAGS (\\Recent))");
 	/* It has it already. */
 	expect_told("t STORE 1 +FLAGS (\\Deleted)\r\n",
-		    "* 1 FETCH (UID 1 FLAGS (\\Deleted \\Recent))");
+		    "* 1 FETCH (UID 1 FLAGS (\\Recent \\Deleted))");
 }
 
 Test(channels, an_expunge_tells_its_numbers_when_there_is_a_link_again)
