@@ -35,7 +35,8 @@ STAGES = {
 }
 
 THREADED = ("io", "node", "server")  # their code runs in several threads
-RACING = ("reused_names", "ldap_groups")  # scenarios that also run under TSan
+# These scenarios also run under TSan.
+RACING = ("reused_names", "ldap_groups", "replicated", "uploads")
 LIMITS_SAMPLE = ("handshakes", "long_logins+names_and_keywords")
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60

@@ -150,13 +150,14 @@ static void sync_if_due(struct replica *replica)
 	const struct commit_hint *hint = &replica->hint;
 	struct commit_hint_sync *sync = &replica->hint.sync;
 	uint64_t now_ms = replica_now(replica);
-	bool is_due =
-		now_ms >= sync->due_ms &&
-		(now_ms >= hint->changed_ms + HINT_SYNC_MS || sync->failed);
+	bool is_due;
 
 	if (hint->busy || hint->stale || sync->turn.asked ||
-	    !replica_is_live(replica) ||
-	    (hint->record.last == sync->record.last && !sync->failed) ||
+	    !replica_is_live(replica))
+		return;
+	is_due = now_ms >= sync->due_ms &&
+		 (now_ms >= hint->changed_ms + HINT_SYNC_MS || sync->failed);
+	if ((hint->record.last == sync->record.last && !sync->failed) ||
 	    (hint->record.term == sync->record.term && !is_due))
 		return;
 	sync->record = hint->record;

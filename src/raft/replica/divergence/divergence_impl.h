@@ -63,7 +63,7 @@ struct commit_hint_sync {
 	struct history_term record; /* that the last sync covered */
 	uint64_t asked_ms;
 	uint64_t due_ms;
-	bool failed;
+	bool failed;   /* the worker's while `turn` is asked for */
 	bool has_name; /* the directory was synced too */
 	struct replica_turn turn;
 	struct task task;
