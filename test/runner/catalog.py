@@ -36,7 +36,7 @@ STAGES = {
 
 THREADED = ("io", "node", "server")  # their code runs in several threads
 # These scenarios also run under TSan.
-RACING = ("reused_names", "ldap_groups", "replicated", "uploads")
+RACING = ("reused_names", "ldap_groups", "failover", "uploads")
 LIMITS_SAMPLE = ("handshakes", "long_logins+names_and_keywords")
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60

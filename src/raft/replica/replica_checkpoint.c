@@ -43,6 +43,7 @@ static void checkpoint_done(struct task *task)
 	struct store_position position;
 
 	replica->checkpointing = false;
+	replica->checkpoint_was_full = replica->checkpoint_err == ERR_FULL;
 	if (replica_is_live(replica))
 		applier_checkpointed(&replica->applier);
 	if (replica->checkpoint_is_requested)
@@ -117,6 +118,7 @@ static void checkpoint_ask(struct replica *replica)
 	    replica->import.state == IMPORT_SWAPPING)
 		return; /* asked again when the other state is there */
 	replica->checkpointing = true;
+	replica->checkpoint_was_full = false;
 	replica_turns_ask(replica->options.turns, &replica->turn,
 			  checkpoint_granted);
 }
@@ -166,7 +168,7 @@ void replica_checkpoint_kick(struct replica *replica)
 
 	if (replica->env == NULL || replica->import.renews)
 		return;
-	if (!replica->checkpointing && replica->checkpoint_err == ERR_FULL &&
+	if (replica->checkpoint_was_full &&
 	    replica_now(replica) - replica->checkpoint_begun_ms <
 		    REPLICA_CHECKPOINT_TICK_MS / 2)
 		return;

@@ -333,8 +333,9 @@ struct replica {
 	/* checkpoints */
 	struct replica_turn turn;
 	struct task checkpoint_task;
-	enum err checkpoint_err;
+	enum err checkpoint_err; /* belongs to whoever has checkpoint_task */
 	bool checkpointing;
+	bool checkpoint_was_full;   /* and none has begun since */
 	uint64_t checkpoint_wanted; /* index */
 	uint64_t checkpoint_begun_ms;
 	struct timer checkpoint_timer;

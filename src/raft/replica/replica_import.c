@@ -111,7 +111,7 @@ static bool marker_must_wait(struct replica *replica)
 	PROBE("import: a marker waits for inline bodies");
 	if (replica->checkpoint_wanted < replica->applier.done)
 		replica->checkpoint_wanted = replica->applier.done;
-	if (replica->checkpoint_err != ERR_FULL) /* else at the next tick */
+	if (!replica->checkpoint_was_full) /* else at the next tick */
 		replica_checkpoint_kick(replica);
 	return true;
 }
