@@ -148,7 +148,10 @@ def a_node_short_of_space_says_that_it_does_not_gather():
         config.write_text(short, encoding="utf-8")
         node.start()
         node.sweep()
-        node.await_log("cannot gather bodies by mailbox: no space left")
+        warning = "cannot gather bodies by mailbox: no space left"
+        node.await_log(warning)
+        node.sweep()
+        assert node.log_text().count(warning) == 1
         assert runs(node, mail["f3"]) > 1
         node.stop()
         config.write_text(roomy, encoding="utf-8")

@@ -38,10 +38,11 @@ struct gatherer {
 
 	/* from one gathering to the next */
 	bool wants_all;
-	unsigned surveys;            /* since `day` was taken */
-	unsigned days;               /* with copies, since `week` was taken */
-	struct buf day;              /* see body_order_uidnexts */
-	struct buf week;             /* likewise */
+	bool lacked_space; /* a full disk sweeps often, but warns once */
+	unsigned surveys;  /* since `day` was taken */
+	unsigned days;     /* with copies, since `week` was taken */
+	struct buf day;    /* see body_order_uidnexts */
+	struct buf week;   /* likewise */
 	struct body_gather *backlog; /* has more to copy; or NULL */
 
 	/* this gathering */
@@ -331,9 +332,11 @@ static struct flow_next finish(struct flow *flow)
 			 " bodies by mailbox, %" PRIu64 " bytes (%" PRIu64
 			 " rows read)",
 			 gatherer->bodies, gatherer->bytes, gatherer->rows);
-	if (flow->err && flow->err != ERR_CANCELLED && !gatherer->order)
+	if (flow->err && flow->err != ERR_CANCELLED && !gatherer->order &&
+	    !(flow->err == ERR_FULL && gatherer->lacked_space))
 		LOG_WARN("sweep: cannot gather bodies by mailbox: %s",
 			 err_text(flow->err));
+	gatherer->lacked_space = flow->err == ERR_FULL;
 	if (flow->err)
 		return flow_on_pool(flow, release_with_backlog, FLOW_DONE);
 	if (body_gather_status(gatherer->gather).has_more) {
