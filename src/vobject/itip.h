@@ -126,7 +126,7 @@ struct itip_plan {
 	bool has_forgotten; /* the record was full, and has dropped an entry */
 };
 
-/* A quick test without parsing. False: the text has no ORGANIZER. */
+/* False: the text has no ORGANIZER. It reads every byte, so not on a loop. */
 bool itip_may_schedule(struct slice text);
 
 /*

@@ -61,6 +61,7 @@ struct dav_op {
 
 	/* of schedule/op_schedule.h */
 	bool schedules;
+	bool may_be_meeting;  /* itip_may_schedule of a PUT's data */
 	bool is_altered;      /* what is stored differs from what was sent */
 	struct slice written; /* the result of the command */
 

@@ -219,6 +219,7 @@ static enum err check_data(struct flow *flow)
 	dav_record_summary(&summary, &write->put.record);
 	write->put.record.name = ask->name;
 	write->put.record.busy = dav_busy_of(op, ask->data);
+	op->may_be_meeting = itip_may_schedule(ask->data);
 	return ERR_NONE;
 }
 

@@ -283,12 +283,10 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 	    !slice_eq(r->put->record.uid, item->copy.resource.record.uid))
 		r->change.before = SLICE_NONE;
 	if (r->op->schedules && !is_duplicate(r, &item->copy) &&
-	    (itip_may_schedule(r->change.before) ||
-	     itip_may_schedule(r->change.after)))
+	    (r->op->may_be_meeting || itip_may_schedule(r->change.before)))
 		plan = edit_interpret(edit, &request, r->change.after,
 				      r->change.before);
-	else if (is_pinned(r) &&
-		 !(r->op->schedules && itip_may_schedule(r->change.after)))
+	else if (is_pinned(r) && !(r->op->schedules && r->op->may_be_meeting))
 		return ERR_END;
 	if (address_owners_are_open(&edit->owners))
 		return ERR_STALE;
@@ -341,7 +339,7 @@ static struct edit *new_edit(struct request *r)
 	edit->share = op->caller->user_id;
 	edit->skips_copies = destroys;
 	edit->is_current = true;
-	edit->reads_record = r->put && itip_may_schedule(r->change.after);
+	edit->reads_record = op->may_be_meeting;
 	if (r->put)
 		edit->event = r->put->record;
 	edit_add(edit, owner)->request =
@@ -464,8 +462,8 @@ struct flow_next dav_schedule_write(struct dav_op *op,
 	/* Events keep their tags when scheduling is turned off. */
 	if (r.change.merge && node_has(op->node, FEATURE_SCHEDULING))
 		return start(&r, next);
-	if (!op->schedules || (condition->none_match.any && is_pinned(&r) &&
-			       !itip_may_schedule(r.change.after)))
+	if (!op->schedules ||
+	    (condition->none_match.any && is_pinned(&r) && !op->may_be_meeting))
 		return flow_check(&op->flow, ERR_END, next);
 	return start(&r, next);
 }
