@@ -2,6 +2,7 @@
  * Streams the resources of a collection as a 207 response, a page at a time
  * (request.h).
  */
+#include "base/panic.h"
 #include "dav/request.h"
 
 #define TOO_MANY "D:number-of-matches-within-limits"
@@ -30,6 +31,38 @@ void dav_add_truncation(struct dav_request *request)
 	add_bare_response(request, &request->url, SLICE_NONE, 507);
 }
 
+/* The caller must finish it with pause_in_data. */
+static void begin_response(struct dav_request *request,
+			   struct dav_subject subject, struct slice href)
+{
+	struct buf *out = &request->body;
+	struct dav_gap gap = { 0 };
+
+	subject.gap = &gap;
+	dav_add_response(&request->selection, &subject, href, out);
+	if (gap.text.len == 0)
+		return;
+	request->unwritten = gap.text;
+	buf_add_slice(&request->after_data, slice_from(buf_slice(out), gap.at));
+	out->len = gap.at;
+}
+
+/*
+ * Escapes the data a chunk at a time, since a large event would block the loop.
+ * True: it has paused, like dav_pause.
+ */
+static bool pause_in_data(struct dav_request *request, dav_step *again)
+{
+	xml_add_some_text(&request->unwritten, DAV_CHUNK, &request->body);
+	if (request->unwritten.len > 0) {
+		MUST(dav_pause(request, again));
+		return true;
+	}
+	buf_add_slice(&request->body, buf_slice(&request->after_data));
+	buf_clear(&request->after_data);
+	return false;
+}
+
 static void add_resource(struct dav_request *request,
 			 const struct dav_resource *resource)
 {
@@ -44,8 +77,7 @@ static void add_resource(struct dav_request *request,
 	if (resource->missing)
 		add_bare_response(request, &subject.url, SLICE_NONE, 404);
 	else
-		dav_add_response(&request->selection, &subject, SLICE_NONE,
-				 &request->body);
+		begin_response(request, subject, SLICE_NONE);
 }
 
 /*
@@ -77,7 +109,8 @@ static void write_list(struct dav_request *request)
 	const struct dav_ask_list *ask = &request->ask.list;
 
 	for (; request->index < ask->page.count; request->index++) {
-		if (dav_pause(request, write_list))
+		if (pause_in_data(request, write_list) ||
+		    dav_pause(request, write_list))
 			return;
 		if (request->room-- == 0) {
 			dav_add_truncation(request);
@@ -86,6 +119,8 @@ static void write_list(struct dav_request *request)
 		}
 		add_resource(request, &ask->page.resources[request->index]);
 	}
+	if (pause_in_data(request, write_list))
+		return;
 	if (ask->page.more)
 		ask_list(request, ask->cursor);
 	else
@@ -108,6 +143,12 @@ static void ask_list(struct dav_request *request, struct slice cursor)
 	dav_ask_page(request, DAV_ASK_LIST, &request->url.place, listed);
 }
 
+static void end_one(struct dav_request *request)
+{
+	if (!pause_in_data(request, end_one))
+		dav_multistatus_end(request);
+}
+
 static void got_one(struct dav_request *request)
 {
 	const struct dav_page *page = &request->ask.get.page;
@@ -120,7 +161,7 @@ static void got_one(struct dav_request *request)
 	}
 	if (!page->resources->missing)
 		add_resource(request, page->resources);
-	dav_multistatus_end(request);
+	end_one(request);
 }
 
 void dav_list_resources(struct dav_request *request)
@@ -148,11 +189,14 @@ static void write_changes(struct dav_request *request)
 	const struct dav_ask_changes *ask = &request->ask.changes;
 
 	for (; request->index < ask->page.count; request->index++) {
-		if (dav_pause(request, write_changes))
+		if (pause_in_data(request, write_changes) ||
+		    dav_pause(request, write_changes))
 			return;
 		request->room -= request->room > 0;
 		add_resource(request, &ask->page.resources[request->index]);
 	}
+	if (pause_in_data(request, write_changes))
+		return;
 	if (ask->page.more && request->room > 0) {
 		ask_changes(request, ask->since, ask->cursor);
 		return;
@@ -215,7 +259,7 @@ static void add_found(struct dav_request *request, struct dav_subject *subject,
 	if (subject->url.place.kind == DAV_ADDRESSBOOK &&
 	    dav_is_thunderbird(request))
 		href = SLICE_NONE;
-	dav_add_response(&request->selection, subject, href, &request->body);
+	begin_response(request, *subject, href);
 }
 
 static void write_batch(struct dav_request *request)
@@ -230,7 +274,8 @@ static void write_batch(struct dav_request *request)
 	for (; request->index < count; request->index++, batch->done++) {
 		struct slice href = batch->hrefs[batch->done];
 
-		if (dav_pause(request, write_batch))
+		if (pause_in_data(request, write_batch) ||
+		    dav_pause(request, write_batch))
 			return;
 		if (!ask->ask.err)
 			subject.resource = &ask->page.resources[request->index];
@@ -241,7 +286,8 @@ static void write_batch(struct dav_request *request)
 					  ask->ask.err == ERR_DENIED ? 403
 								     : 404);
 	}
-	next_batch(request);
+	if (!pause_in_data(request, write_batch))
+		next_batch(request);
 }
 
 static void got_batch(struct dav_request *request)

@@ -389,7 +389,8 @@ static unsigned data(const struct dav_value *value)
 
 	if (resource->data_err)
 		return resource->data_err == ERR_LIMIT ? 507 : 503;
-	xml_add_text(resource->data, value->out);
+	*value->subject->gap =
+		(struct dav_gap){ value->out->len, resource->data };
 	return 200;
 }
 

@@ -14,12 +14,19 @@
 
 #define DAV_TIMEZONE "{" NS_CALDAV "}calendar-timezone"
 
+/* A resource's data that a response has left out, for its caller to add. */
+struct dav_gap {
+	size_t at; /* in the output */
+	struct slice text;
+};
+
 /* What a response element is about. Any pointer may be NULL. */
 struct dav_subject {
 	struct dav_url url;
 	const struct dav_principal *principal;
 	const struct dav_collection *collection; /* also of a resource */
 	const struct dav_resource *resource;
+	struct dav_gap *gap; /* required with `resource` */
 };
 
 struct dav_selection;

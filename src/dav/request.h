@@ -81,9 +81,11 @@ struct dav_request {
 	struct dav_page wanted;
 	const struct vobject_filter *filter;
 	struct buf cursor;
-	size_t index;  /* of the next item in the answer */
-	uint64_t room; /* items that the client still accepts */
-	void *state;   /* the method's own, in `arena` */
+	struct slice unwritten; /* the rest of a resource's data */
+	struct buf after_data;  /* and the XML that follows it */
+	size_t index;           /* of the next item in the answer */
+	uint64_t room;          /* items that the client still accepts */
+	void *state;            /* the method's own, in `arena` */
 };
 
 /* ---- request.c ---- */

@@ -62,6 +62,7 @@ static void free_request(struct dav_session *session)
 	buf_fini(&request->data);
 	buf_fini(&request->body);
 	buf_fini(&request->cursor);
+	buf_fini(&request->after_data);
 	mem_free(request);
 }
 

@@ -70,6 +70,18 @@ void xml_add_text(struct slice text, struct buf *out)
 	add_escaped(text, PLAIN_IN_TEXT, out);
 }
 
+void xml_add_some_text(struct slice *rest, size_t max, struct buf *out)
+{
+	size_t len = max;
+
+	/* A character has up to three continuation bytes. */
+	while (len < rest->len && len < max + 3 &&
+	       (rest->data[len] & 0xc0) == 0x80)
+		len++;
+	xml_add_text(slice_first(*rest, len), out);
+	*rest = slice_from(*rest, len);
+}
+
 void xml_unescape(struct slice escaped, struct buf *out)
 {
 	while (escaped.len > 0) {

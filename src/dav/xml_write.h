@@ -21,6 +21,9 @@
 /* Appends escaped text. What XML cannot carry becomes U+FFFD. */
 void xml_add_text(struct slice text, struct buf *out);
 
+/* The same for about `max` bytes, which it takes off `rest`. */
+void xml_add_some_text(struct slice *rest, size_t max, struct buf *out);
+
 /* Appends a start tag without its ">", and an end tag. */
 void xml_add_start(const char *ns, const char *name, struct buf *out);
 void xml_add_end(const char *ns, const char *name, struct buf *out);

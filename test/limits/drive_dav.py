@@ -24,8 +24,8 @@ def hour(number):
     return time.strftime("%Y%m%dT%H%M%SZ")
 
 
-def padding(size):
-    return "DESCRIPTION:" + "x" * size
+def padding(size, letter="x"):
+    return "DESCRIPTION:" + letter * size
 
 
 def attendees(names):
@@ -162,7 +162,7 @@ def dav_requests(site):
         "VOBJECT_ZONES_MAX VOBJECT_OBSERVANCES_MAX VOBJECT_JOIN_ZONES_BYTES")
 def large_events(site):
     cal, zones = Calendar(site), LIMIT["VOBJECT_ZONES_MAX"]
-    site.edge("DAV_RESOURCE_MAX", lambda n: cal.add(1, padding(n)), 500)
+    site.edge("DAV_RESOURCE_MAX", lambda n: cal.add(1, padding(n, "<")), 500)
     site.edge("VOBJECT_UID_MAX", lambda n: cal.put(str(n), event("u" * n)))
     site.edge("VOBJECT_LINES_MAX", lambda n: cal.add(2, *["X-A:b"] * n), 20)
     site.edge("VOBJECT_DEPTH_MAX", lambda n: cal.add(

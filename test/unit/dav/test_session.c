@@ -152,6 +152,36 @@ Test(session, streams_a_large_listing_in_little_memory)
 	cr_assert_not(is_closing());
 }
 
+Test(session, streams_the_data_of_a_large_resource_in_chunks)
+{
+	static const char *const requests[][2] = {
+		{ "REPORT " CALENDAR, ROOT("C:calendar-query", DATA) },
+		{ "REPORT " CALENDAR, ROOT("D:sync-collection", DATA) },
+		{ "REPORT " CALENDAR,
+		  ROOT("C:calendar-multiget",
+		       DATA "<D:href>0</D:href><D:href>1</D:href>") },
+		{ "PROPFIND " CALENDAR "0", ROOT("D:propfind", DATA) },
+	};
+	/* Five bytes, so that a chunk ends at each place in the character. */
+	const char *unit = "<\xf0\x9f\x93\x85";
+	const size_t units = 200000;
+	struct buf data = { 0 };
+
+	for (size_t i = 0; i < units; i++)
+		buf_add_str(&data, unit);
+	fake.count = 2;
+	fake.bytes = buf_slice(&data);
+	for (size_t i = 0; i < ARRAY_LEN(requests); i++) {
+		size_t resources = i < 3 ? 2 : 1;
+
+		cr_assert_eq(ask(requests[i][0], "", requests[i][1]), 207);
+		cr_assert_eq(count("&lt;\xf0\x9f\x93\x85"), resources * units);
+		cr_assert_eq(count("\x85</C:calendar-data>"), resources);
+		cr_assert_lt(fake.most_memory, data.len);
+	}
+	buf_fini(&data);
+}
+
 Test(session, streams_to_http_1_0_without_chunks)
 {
 	fake.count = 1000;
