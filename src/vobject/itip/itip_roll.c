@@ -103,7 +103,7 @@ static enum history add_former(const struct itip_attendee *team,
 	struct roll *roll = find_roll(rolls, name_of(team));
 	struct slice present = roll ? itip_roll_of(team) : ITIP_NO_ROLL;
 
-	if (slice_eq(present, ITIP_NO_ROLL))
+	if (roll == NULL || slice_eq(present, ITIP_NO_ROLL))
 		return WAS_OWN;
 	while (roll->rest.len > 0 && ++*words <= WORDS_MAX) {
 		struct slice number = slice_cut(&roll->rest, ' ');
