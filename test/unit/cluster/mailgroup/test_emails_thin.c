@@ -162,6 +162,7 @@ Test(emails_thin, an_edit_has_the_rights_of_its_reader)
 	cr_assert_eq(destroy(ANN, 1), ERR_NONE);
 }
 
+#ifdef ENABLE_FAULTS
 Test(emails_thin, an_edit_that_is_too_big_reads_no_copy)
 {
 	uint64_t ids[EMAILS_BOUNDED_COPIES_MAX / 2 - 2]; /* two leave room */
@@ -189,6 +190,7 @@ Test(emails_thin, an_edit_that_is_too_big_reads_no_copy)
 	cr_assert_eq(rig.result.outcomes[2].err, ERR_TOO_BIG);
 	cr_assert_eq(hits[1], hits[0]);
 }
+#endif
 
 static unsigned count_filled(void)
 {
