@@ -373,7 +373,7 @@ size_t dav_session_memory(const struct dav_session *session)
 		bytes += xml_parser_pending(request->parser);
 	return bytes + arena_used(&request->arena) +
 	       arena_used(&request->page) + arena_used(&request->names) +
-	       request->data.cap + request->body.cap;
+	       request->data.cap + request->body.cap + request->after_data.cap;
 }
 
 void dav_session_end(struct dav_session *session)
