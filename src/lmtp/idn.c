@@ -99,7 +99,7 @@ static bool normalize(struct slice domain, struct buf *out)
 	return valid;
 }
 
-bool idn_add_other_form(struct slice domain, struct buf *out)
+static bool convert(struct slice domain, struct buf *out)
 {
 	struct buf normal = { 0 };
 	size_t start = out->len;
@@ -122,4 +122,21 @@ bool idn_add_other_form(struct slice domain, struct buf *out)
 		out->len = start;
 	buf_fini(&normal);
 	return converted;
+}
+
+/* ASCII, and no label has the prefix. */
+static bool is_plain(struct slice domain)
+{
+	if (!ascii_only(domain))
+		return false;
+	while (domain.len > 0)
+		if (slice_has_prefix_nocase(slice_cut(&domain, '.'),
+					    SLICE_LIT(ACE_PREFIX)))
+			return false;
+	return true;
+}
+
+bool idn_add_other_form(struct slice domain, struct buf *out)
+{
+	return !is_plain(domain) && convert(domain, out);
 }
