@@ -29,8 +29,13 @@ struct inspect_batch {
 static struct mail_range widen(const struct inspect_item *item, uint64_t offset,
 			       uint64_t len)
 {
-	if (len < item->batch->ahead)
-		len = item->batch->ahead;
+	uint64_t ahead = item->batch->ahead;
+
+	/* A second read for a short rest would decompress its frame again. */
+	if (item->size - offset <= 2 * ahead)
+		ahead *= 2;
+	if (len < ahead)
+		len = ahead;
 	if (len > INSPECT_READ_MAX)
 		len = INSPECT_READ_MAX;
 	if (len > item->size - offset)
