@@ -3,6 +3,7 @@
 their connections, a node without a majority, and what the log says."""
 
 import contextlib
+import hashlib
 import http.client
 import os
 import re
@@ -21,6 +22,7 @@ from login_client import WAYS, Client, await_events, events
 from mta_client import Auth
 from murder import PASSWORD
 from polling import until, within
+from starvation import read_stat
 
 test = murder.Tests()
 
@@ -276,6 +278,24 @@ def a_user_that_is_added_again_is_another_user():
             assert client.verdict().startswith("NO")
         assert attempt(node, "jane", JANE).startswith("NO")
         assert attempt(node, "jane", "new").startswith("OK")
+
+
+@test
+def a_password_is_hashed_once_for_all_session_loops():
+    rounds = 500000
+    digest = hashlib.pbkdf2_hmac("sha1", JANE.encode(), b"salt", rounds).hex()
+    with tempfile.NamedTemporaryFile("w") as users:
+        print(f"jane:{{PBKDF2}}$1$salt${rounds}${digest}", file=users,
+              flush=True)
+        with murder.Node(settings="threads.sessions = 4; "
+                         f'passwd_file.path = "{users.name}";') as node:
+            clients, costs = [], []
+            for _ in range(4):  # each goes to the loop with the fewest
+                before = read_stat(str(node.process.pid)).cpu_s
+                clients.append(logged_in(node, "jane", JANE))
+                costs.append(read_stat(str(node.process.pid)).cpu_s - before)
+            assert sum(costs[1:]) < costs[0], costs
+            assert attempt(node, "jane", "wrong").startswith("NO")
 
 
 def connections(nodes, user, password):

@@ -9,7 +9,6 @@
  * before a user is refused it is brought up to date. An unknown user costs the
  * same time as a wrong password.
  */
-#include "auth/remember.h"
 #include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "io/pool.h"
@@ -19,6 +18,7 @@
 #include "server/accounts/foreign/move_guard.h"
 #include "server/core/conn/dialog.h"
 #include "server/core/conn/dialog_limits.h"
+#include "server/core/conn/password_cache.h"
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/last_logins.h"
 #include "server/accounts/login/login_account.h"
@@ -473,10 +473,10 @@ static struct flow_next verify(struct flow *flow)
 		check->right = true;
 	else if (has_password)
 		check->right = check->has_password &&
-			       remember_has(check->request.loop->remember,
-					    now_ms(check), remember_key(check),
-					    check->user.key_version,
-					    credentials->password);
+			       password_cache_has(check->request.loop,
+						  remember_key(check),
+						  check->user.key_version,
+						  credentials->password);
 	else
 		check->right = is_proved(check);
 	if (check->right || !has_password)
@@ -497,9 +497,9 @@ static struct flow_next remember(struct flow *flow)
 		return unavailable(check,
 				   "the imported hash cannot be computed");
 	if (check->right)
-		remember_add(check->request.loop->remember, now_ms(check),
-			     remember_key(check), check->user.key_version,
-			     check->credentials.password);
+		password_cache_add(check->request.loop, remember_key(check),
+				   check->user.key_version,
+				   check->credentials.password);
 	return ask_backend(check);
 }
 

@@ -4,7 +4,6 @@
  */
 #include "server/accounts/login/login_external.h"
 
-#include "auth/remember.h"
 #include "base/template/ldap_filter.h"
 #include "base/text/letter_case.h"
 #include "cluster/directory/accounts/people.h"
@@ -25,6 +24,7 @@
 #include "server/accounts/login/login_route.h"
 #include "server/accounts/sso/oauth_check.h"
 #include "server/accounts/login/source_watch.h"
+#include "server/core/conn/password_cache.h"
 #include "server/core/conn/server.h"
 
 static struct login_external *external_of(struct task *task)
@@ -184,9 +184,8 @@ static void hashed(struct task *task)
 	if (answer->err == ERR_UNAVAILABLE)
 		answer->why = "the user's hash cannot be computed";
 	if (!answer->err)
-		remember_add(loop->remember,
-			     clock_mono_ms(io_loop_clock(loop->io)),
-			     answer->hash, 0, external->ask.question.password);
+		password_cache_add(loop, answer->hash, 0,
+				   external->ask.question.password);
 	take_answer(external);
 }
 
@@ -208,10 +207,8 @@ static void answered(struct task *task)
 	const struct server_loop *loop = external->request->loop;
 
 	if (answer->needs_hashing) {
-		if (!remember_has(loop->remember,
-				  clock_mono_ms(io_loop_clock(loop->io)),
-				  answer->hash, 0,
-				  external->ask.question.password)) {
+		if (!password_cache_has(loop, answer->hash, 0,
+					external->ask.question.password)) {
 			io_pool_post_login(loop->node->pool,
 					   external->request->client, task,
 					   hash_run);

@@ -13,6 +13,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/core/conn/memory_shares.h \
 	src/server/core/conn/meters.c src/server/core/conn/meters.h \
 	src/server/core/conn/pacer.c src/server/core/conn/pacer.h \
+	src/server/core/conn/password_cache.c \
+	src/server/core/conn/password_cache.h \
 	src/server/core/conn/proxies.c src/server/core/conn/proxies.h \
 	src/server/core/conn/server.c src/server/core/conn/server.h \
 	src/server/core/conn/shared_reads.c \

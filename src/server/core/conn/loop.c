@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "auth/remember.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -52,8 +51,6 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	if (node->settings->threads_poll)
 		io_loop_allow_spin(loop->io, SPIN_BRIEFLY);
 	loop->executor = io_loop_executor(loop->io);
-	loop->remember =
-		remember_new(node->random, node->settings->login_remember_ms);
 	pacer_init(&loop->pacer, loop->io);
 	loop->directory_reads = (struct shared_reads){
 		.home = loop->executor,
@@ -78,7 +75,6 @@ void server_loop_free(struct server_loop **loopp)
 	MUST(list_empty(&loop->links));
 	MUST(tree_empty(&loop->mailboxes));
 	MUST(list_empty(&loop->names.followers));
-	remember_free(&loop->remember);
 	pacer_fini(&loop->pacer);
 	io_loop_free(&loop->io);
 	mem_free(loop->meters);

@@ -26,7 +26,6 @@ struct io_stream;
 struct loop_stop;
 struct meters;
 struct node;
-struct remember;
 
 #define USERS_BOOK_TAGS 64 /* domains whose ctag a loop keeps */
 #define WATCHED_SLOTS 8191 /* a prime */
@@ -67,9 +66,8 @@ struct server_loop {
 		uint64_t since_ms;
 		unsigned lines;
 		unsigned left_out;
-	} told;                    /* about MUPDATE clients, in the log */
-	struct remember *remember; /* verified passwords */
-	struct loop_stop *stop;    /* node_stop.c; NULL: not stopping */
+	} told;                 /* about MUPDATE clients, in the log */
+	struct loop_stop *stop; /* node_stop.c; NULL: not stopping */
 	struct users_book_slot users_books[USERS_BOOK_TAGS];
 	/* Called when a connection has gone; may be NULL. */
 	void (*link_left)(struct server_loop *loop);

@@ -3,12 +3,12 @@
  */
 #include "server/core/conn/server.h"
 
-#include "auth/remember.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/loop.h"
+#include "server/core/conn/password_cache.h"
 
 static void on_mail_applied(void *arg, const struct node_event *event)
 {
@@ -47,9 +47,7 @@ static void on_reloaded(void *arg, const struct node_event *event unused_arg)
 	const struct server *server = arg;
 
 	capacity_reload(server->capacity);
-	for (unsigned i = 0; i < server->loop_count; i++)
-		remember_set_keep(server->loops[i]->remember,
-				  server->node->settings->login_remember_ms);
+	password_cache_reload(server->node);
 }
 
 void server_init(struct server *server, struct node *node, unsigned loop_count)
@@ -65,6 +63,7 @@ void server_init(struct server *server, struct node *node, unsigned loop_count)
 	server->listeners =
 		mem_zalloc(server->address_count, sizeof(struct io_listener *));
 	server->capacity = capacity_new(node);
+	server->passwords = password_cache_new(node);
 	for (unsigned i = 0; i < loop_count; i++) {
 		server->loops[i] = server_loop_new(node, i);
 		server->io_loops[i] = server->loops[i]->io;
@@ -84,6 +83,7 @@ void server_fini(struct server *server)
 {
 	for (unsigned i = 0; i < server->loop_count; i++)
 		server_loop_free(&server->loops[i]);
+	password_cache_free(&server->passwords);
 	capacity_free(&server->capacity);
 	arena_fini(&server->configs);
 	mem_free(server->listeners);

@@ -21,6 +21,7 @@ struct node;
 struct server {
 	struct node *node;
 	struct capacity *capacity;
+	struct password_cache *passwords;
 
 	struct server_loop *loops[SERVER_LOOPS_MAX];
 	struct io_loop *io_loops[SERVER_LOOPS_MAX];
