@@ -211,8 +211,12 @@ class Dovecot(databases.DovecotWithMySQL):
         self.start()
 
     def has_replicated(self):
-        return not re.search(r"(Queued|Waiting 'failed').* [1-9]\d*\s*$",
-                             self.doveadm("replicator", "status"), re.M)
+        """Dovecot repeats a sync that a restart broke only after 5 minutes."""
+        status = self.doveadm("replicator", "status")
+        if re.search(r"Waiting 'failed' requests +[1-9]", status):
+            self.doveadm("replicator", "replicate", "*")
+            return False
+        return not re.search(r"Queued .* [1-9]\d*\s*$", status, re.M)
 
 
 class Postfix(postfix_server.Postfix):

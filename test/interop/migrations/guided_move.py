@@ -210,7 +210,8 @@ def fill(db, pair):
             ok(client.create("Team"))
             if user not in (BOB, "idle@example.org"):
                 ok(client.setacl("Team", BOB, "lr"))
-        pair[0].doveadm("sync", "-d", "-u", user)
+        # Without the user's lock, this can deadlock with the replicator.
+        pair[0].doveadm("sync", "-d", "-l", "30", "-u", user)
     for user, change in LIMITED.items():
         db.run(f"UPDATE mailbox SET {change} WHERE username = '{user}'")
 
