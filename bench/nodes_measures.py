@@ -435,22 +435,23 @@ def write_speed(mib):
         return mib / (time.monotonic() - began)
 
 
-def octets_of(node):
-    return node.ctl("status").get("bodies", {"octets": 0})["octets"]
+def stored(node, key):
+    return node.ctl("status").get("bodies", {key: 0})[key]
 
 
 def import_speed(nodes):
     """MiB/s from a new node's first body to its last."""
-    wanted = octets_of(nodes[0])
+    wanted = stored(nodes[0], "bodies")  # their octets shrink when written
     node = nodes.new_node()
     nodes.join(node)
-    while octets_of(node) == 0:
+    while stored(node, "bodies") == 0:
         time.sleep(0.05)
     began = time.monotonic()
-    while octets_of(node) < wanted:
+    while stored(node, "bodies") < wanted:
         assert time.monotonic() - began < IMPORT_S, "the import does not end"
         time.sleep(0.05)
-    return wanted / MIB / (time.monotonic() - began)
+    seconds = time.monotonic() - began
+    return stored(node, "octets") / MIB / seconds
 
 
 def imports(place):
