@@ -116,7 +116,7 @@ def large_messages_travel_compressed_from_level_24():
         with cluster.Cluster(3, settings="mail_groups = 1;", env=env) as nodes:
             nodes.user("john")
             until(lambda level=23 + compressed:
-                  nodes[0].status()["feature_level"] == level)
+                  nodes[0].status()["feature_level"] >= level)
             nodes[2].stop()  # so the upload waits for node 1
             imap = nodes[0].imap("john")
             before = bytes_read(nodes[1])
