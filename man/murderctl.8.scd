@@ -83,7 +83,7 @@ unfinished.
 	Print the version.
 
 A command that does not have *--address*, *--all*, *--dry-run*, *--folder*, *--id*,
-*--interactive*, *--list* or *--owner* refuses the option and does nothing. Any
+*--if-missing*, *--interactive*, *--list* or *--owner* refuses the option and does nothing. Any
 other option that it does not have gets a warning; *mailbox purge* refuses those
 too.
 
@@ -132,6 +132,35 @@ The cluster
 With *--json*, a command whose entry below describes no dry run prints *dry_run*,
 *final* (whether it could not be undone), *actions*, up to 1,000 *objects* and the
 number of *unlisted* ones.
+
+# REPEATING A COMMAND
+
+A command that creates something fails if it exists. With *--if-missing* it succeeds
+instead, changes nothing, and says so on standard error. With *--json*, the key
+*changed* tells the two cases apart. Several nodes may run the same command at once.
+
+Only the name is compared: an existing user keeps its password and quota, and an
+existing API token its rights. No token or password is printed again. If a run fails
+halfway, its error names the step that is left, such as a new user's protocols. Do that
+step yourself, because a second run does not.
+
+The option belongs to *user add*, *app-password add*, *domain add*, *api-token create*,
+*mailbox create*, *calendar create*, *addressbook create*, *backend add* and these:
+
+*init*
+	Does nothing on a member of a cluster. It fails if a _name_ is given and the node
+	has another.
+
+*token create*
+	Does nothing if the node is a member, even one that is down. Until it has joined,
+	each call prints a new token.
+
+*join*
+	Does nothing on a member of the token's cluster that has the token's name. It fails
+	on a member of another cluster. It may also fail once the token has expired and the
+	member that it names has left or has a new key.
+
+*alias add*, *acl-group add* and *domain grant* can be repeated without the option.
 
 # COMMANDS
 
@@ -223,7 +252,7 @@ These commands need no running daemon.
 	Print the SRV and CNAME records by which mail clients find the servers of
 	_domain_, as lines of a zone file. They follow this node's *autoconfig.servers*.
 
-*api-token create* _name_ [*--domain* _domain_] [*--read-only*]
+*api-token create* _name_ [*--domain* _domain_] [*--read-only*] [*--if-missing*]
 	Print a new Bearer token for the REST API on *listen.api* and *listen.apis*.
 	Only its hash is stored, so it cannot be shown again. _name_ has up to 48
 	letters, digits, dots, hyphens and underscores. *--read-only* allows only GET.
@@ -239,7 +268,7 @@ These commands need no running daemon.
 
 ## Status and maintenance
 
-*init* [_name_] [*--replicas* _n_]
+*init* [_name_] [*--replicas* _n_] [*--if-missing*]
 	Create a new cluster with this node as its first member, and create the first
 	groups. The default _name_ is n1. *--replicas* works as in *group set all*.
 	The command is refused on a node that is already a member. A new node serves
@@ -351,7 +380,7 @@ Run these commands on a master (see *node enforce-roles*). Any node can drain it
 leave, or rotate its key. Where _name_ is optional, the default is
 the local node.
 
-*token create* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_] [*--life* _time_]
+*token create* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_] [*--life* _time_] [*--if-missing*]
 	Print the *murderctl join* command for a new node. The token works once. It
 	expires after _time_: by default 1h, at most 7d. _name_ has 1 to 63 letters,
 	digits and hyphens. The local node must have *listen.cluster* set. The name of
@@ -373,7 +402,7 @@ the local node.
 *token list*
 	List the tokens and the nodes that used them.
 
-*join* [_address_] _token_
+*join* [_address_] _token_ [*--if-missing*]
 	Join a cluster. Run this on a new node, without *init*. _address_ overrides
 	the member's address that the token contains. The node serves clients
 	immediately and receives its share of the mail in the background.
@@ -568,7 +597,7 @@ exact spelling selects that user. Any other spelling selects the lower-case name
 or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user remove* require the exact spelling.
 
-*user add* _name_ [*--hash* [*--scheme* _name_] | *--external*] [*--no-mailbox*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
+*user add* _name_ [*--hash* [*--scheme* _name_] | *--external*] [*--no-mailbox*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_] [*--if-missing*]
 	Create a user with a password, an INBOX and the *default_folders* of
 	*murderd.conf*(5). The options for the full name, protocols and quota are those of *user set*.
 
@@ -726,7 +755,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Remove a user with all mailboxes and close the user's connections. The mail
 	stays on disk for *store.keep_deleted*; see *mailbox deleted*.
 
-*app-password add* _user_ _label_ [*--protocols* _list_]
+*app-password add* _user_ _label_ [*--protocols* _list_] [*--if-missing*]
 	Create an application password and print it. It cannot be shown again. It works
 	with PLAIN and LOGIN for _imap_, _pop3_, _smtp_, _sieve_ and _dav_, or for those
 	listed. Needs feature level 16. JSON keys: *label*, *protocols*, *password*.
@@ -807,7 +836,7 @@ group exists while it has users.
 *acl-group list* [_group_]
 	List the groups with their members.
 
-*domain add* _domain_
+*domain add* _domain_ [*--if-missing*]
 	Separate a domain from the others. Rights of _anyone_ no longer cross its
 	border. Its mail no longer goes to users without a domain, unless it is the
 	*default_domain* or is in *lmtp.domains*.
@@ -856,7 +885,7 @@ shared mailbox of that name exists.
 	Show the number of messages in each folder, and their size. _folder_ is like
 	*--mailbox* of *message search*.
 
-*mailbox create* _name_
+*mailbox create* _name_ [*--if-missing*]
 	Create a mailbox. All users can read a new top-level shared mailbox
 	(_anyone lrs_); change that with *mailbox acl*. The same holds for the first
 	mailbox of a new shared tree. Its parents are created with an empty ACL,
@@ -1097,8 +1126,8 @@ named _Default_. _docs/calendars.md_ has examples.
 *addressbook list* _user_
 	List the user's own collections: name, title, and who has access.
 
-*calendar create* [*--title* _text_] [*--color* _#rrggbb_] _user_ _name_++
-*addressbook create* [*--title* _text_] _user_ _name_
+*calendar create* [*--title* _text_] [*--color* _#rrggbb_] _user_ _name_ [*--if-missing*]++
+*addressbook create* [*--title* _text_] _user_ _name_ [*--if-missing*]
 	Create one. _name_ becomes part of its URL and cannot contain */* or *~*.
 
 *calendar delete* _user_ _name_++
@@ -1415,7 +1444,7 @@ _docs/staging.md_ has the details.
 A foreign backend is another IMAP server, such as Dovecot or Cyrus, whose users
 are served through this cluster. These commands need feature level 6.
 
-*backend add* _name_ *--imap* _host_:_port_ [_option_...]
+*backend add* _name_ *--imap* _host_:_port_ [_option_...] [*--if-missing*]
 	Record a backend. For a backend of a Cyrus murder, _name_ or _host_ must be
 	its _servername_.
 

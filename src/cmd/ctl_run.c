@@ -140,6 +140,7 @@ static enum ctl_status call_and_print(struct ctl *ctl,
 				      const struct ctl_command *command,
 				      json_t *args, json_t **result_r)
 {
+	bool may_exist = json_object_get(args, "if-missing") != NULL;
 	enum ctl_status status;
 
 	if (command->listing)
@@ -150,6 +151,10 @@ static enum ctl_status call_and_print(struct ctl *ctl,
 		return status;
 	if (ctl->json) {
 		ctl_print_json(*result_r);
+	} else if (may_exist &&
+		   json_is_false(json_object_get(*result_r, "changed"))) {
+		fputs("murderctl: it exists already; nothing was changed\n",
+		      stderr);
 	} else {
 		ctl_print_warning(*result_r);
 		command->print(*result_r);

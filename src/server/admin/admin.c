@@ -14,6 +14,7 @@
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
+#include "server/admin/admin_existing.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/admin_socket.h"
 #include "server/admin/mailboxes/admin_folder.h"
@@ -81,6 +82,9 @@ static void dispatch(struct admin_call *call)
 	const struct admin_command *command = call->command;
 	uint16_t feature = (uint16_t)(command->flags >> ADMIN_FEATURE_SHIFT);
 	uint16_t kind = (uint16_t)(command->flags >> ADMIN_KIND_SHIFT);
+	admin_step *handler = admin_accepts_existing(call)
+				      ? admin_unless_existing
+				      : command->handler;
 	struct slice name;
 
 	if ((feature && !admin_has(call, (enum feature)(feature - 1))) ||
@@ -88,13 +92,13 @@ static void dispatch(struct admin_call *call)
 	    ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name)))
 		return;
 	if (command->flags & ADMIN_MAILBOX_NAMES)
-		admin_folder_resolve(call, command->handler);
+		admin_folder_resolve(call, handler);
 	else if (command->flags & ADMIN_USER)
-		admin_user_name_find(call, command->handler);
+		admin_user_name_find(call, handler);
 	else if (command->flags & ADMIN_DIRECTORY)
-		admin_read_directory(call, command->handler);
+		admin_read_directory(call, handler);
 	else
-		command->handler(call);
+		handler(call);
 }
 
 static void start(const struct admin_caller *caller,
@@ -267,6 +271,8 @@ void admin_ok(struct admin_call *call, json_t *result)
 	if (call->warning.len > 0 && !call->preview &&
 	    !json_object_get(result, "warning"))
 		field_set(reply.result, "warning", buf_slice(&call->warning));
+	if (admin_accepts_existing(call) && !json_object_get(result, "changed"))
+		field_set(reply.result, "changed", json_true());
 	end(call, &reply);
 }
 
@@ -308,7 +314,8 @@ bool admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 		buf_printf(&text, "; %s", advice);
 	reply.text = buf_slice(&text);
 	(void)admin_end_txn(call);
-	end(call, &reply);
+	if (err != ERR_EXISTS || !admin_test_existing_again(call, reply.text))
+		end(call, &reply);
 	buf_fini(&text);
 	return false;
 }

@@ -117,7 +117,8 @@ struct admin_call {
 	bool unknown;
 	struct flow_table table;
 	admin_step *done;
-	struct buf why; /* of admin_refuse */
+	struct buf why;       /* of admin_refuse */
+	struct buf *conflict; /* of admin_test_existing_again */
 	uint32_t group;
 	struct executor *worker;
 	struct task task;

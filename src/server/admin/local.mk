@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_call.c src/server/admin/admin_call.h \
 	src/server/admin/admin_command.h \
 	src/server/admin/admin_commands.def \
+	src/server/admin/admin_existing.c src/server/admin/admin_existing.h \
 	src/server/admin/admin_input.c \
 	src/server/admin/admin_json.c src/server/admin/admin_json.h \
 	src/server/admin/admin_list.c src/server/admin/admin_list.h \

@@ -366,6 +366,11 @@ static enum err check(const struct node *node, struct slice name,
 		buf_add_str(why, "init is in progress");
 		return ERR_INUSE;
 	}
+	if (node->join || daemon_of(node)->join_failed) {
+		buf_add_str(why, "a join has not ended; if it has failed, "
+				 "restart murderd");
+		return ERR_INUSE;
+	}
 	if (node->identity.ready) {
 		buf_add_str(why, "this node is already initialised");
 		return ERR_EXISTS;
