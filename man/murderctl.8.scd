@@ -272,7 +272,9 @@ These commands need no running daemon.
 	Create a new cluster with this node as its first member, and create the first
 	groups. The default _name_ is n1. *--replicas* works as in *group set all*.
 	The command is refused on a node that is already a member. A new node serves
-	no clients until *init* or *join* has been run.
+	no clients until *init* or *join* has been run. A node with the setting
+	*bootstrap* needs neither and refuses *init*. Until it is a member, *status* says
+	what it waits for; with *--json*, in _bootstrap_.
 
 *status* [*--watch* | *--check*]
 	Show the state of the cluster; see *STATUS OUTPUT*. *--watch* refreshes it

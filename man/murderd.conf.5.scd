@@ -54,7 +54,7 @@ These settings need a restart, and a reload names those that differ: *data*,
 *admin_socket*, *user*, *confine*, *hostname*, *cluster_address*, *default_domain*,
 *election_timeout*, *mail_groups*, *nginx.imap_address*, *nginx.pop3_address*,
 *pam.threads*, *proxy.trusted_networks*,
-*proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
+*proxy.timeout*, *tls.client_ca*, the sections *bootstrap*, *listen*, *namespace* and
 *threads*, the section *master* except *tls* and *imap_port*, and the section
 *store* except *keep_deleted*, *keep_expunged*, *keep_removed*, *import_rate* and
 *inline_max*.
@@ -71,7 +71,7 @@ and every file whose path is new.
 
 These settings are local, and may differ between nodes:
 
-- the sections *listen*, *tls*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
+- the sections *bootstrap*, *listen*, *tls*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
   *threads* and *search*
 - *data*, *admin_socket*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
   *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
@@ -278,6 +278,51 @@ A service without an address is disabled. If none of *listen.imap*,
 	ten times the round-trip time on every node. A node with more than 50 groups
 	uses at least 1s. Above 1s, clients may get temporary errors while a failed
 	leader is replaced. Range: 300ms to 10s. Default: 300ms.
+
+# BOOTSTRAP
+
+With this section, a node that has an empty data directory creates or joins its
+cluster by itself, and *murderctl init* is refused. If it was a member before, it
+replaces that member, unless mail would be lost.
+
+*bootstrap.members*
+	Up to 8 addresses, as "host:port". Use the same list, in the same order, on
+	all nodes. The first node creates the cluster once every listed node runs and
+	none is in a cluster. A node that is not listed joins once two listed nodes
+	are members. Default: none.
+
+	With this setting, *listen.cluster* defaults to all addresses, on the port of
+	*cluster_address* or else of the first member. *cluster_address* defaults to
+	the listed address whose host is *hostname* or begins with it and a dot, or
+	else to the one at which the node reached itself when it joined. Set both before
+	you remove this section from a member.
+
+*bootstrap.secret_file*
+	A file with the same secret on all nodes: at least 32 random characters, such
+	as the output of *openssl rand -hex 32*. White space is ignored. The file is
+	read at each use. A member runs without it, but then admits no node. Anyone
+	with the secret can join the cluster. Required with *bootstrap.members*.
+
+*bootstrap.create*
+	Whether this node may create a cluster. Set it to false once the cluster
+	exists: nodes that all start without their data then wait, instead of forming
+	an empty cluster. Default: true.
+
+*bootstrap.name*
+	The name with which this node joins. It replaces a silent member of that name;
+	without this setting, one at its address. Default: the first label of the host
+	in its address, like n1. For an IP address, or a label that another listed host
+	has too, the whole address, like 192-0-2-1.
+
+*bootstrap.roles*
+	The roles with which it joins: a list of "master", "frontend" and "backend", or
+	"witness" alone. The first listed node needs master and backend. Default: the
+	roles that it last had as a member, or else all three.
+
+*bootstrap.zone*
+	The zone with which it joins. Default: the zone that it last had, or none.
+
+The last three have no effect on a member; use *murderctl node set*.
 
 # AUTOMATIC CLIENT SETUP
 

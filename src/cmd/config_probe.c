@@ -16,6 +16,7 @@
 #include "node/settings/jmap_settings.h"
 #include "io/root_files.h"
 #include "io/tls/tls.h"
+#include "server/daemon/bootstrap/bootstrap.h"
 #include "server/web/monitor/nginx_auth.h"
 #include "server/mail/sieve/site.h"
 
@@ -147,6 +148,27 @@ static void probe_nginx(struct probe *probe)
 	if (path && probe_file(probe, "nginx.secret_file", path) &&
 	    nginx_secret_read(path, &probe->why, &hash))
 		report(probe, "nginx.secret_file");
+}
+
+/* Only a blank node needs the secret to start. */
+static void probe_bootstrap(struct probe *probe)
+{
+	static const char key[] = "bootstrap.secret_file";
+	const char *path = probe->settings->bootstrap.secret_file;
+	struct buf identity = { 0 };
+	struct sha256 secret;
+
+	if (!path)
+		return;
+	buf_printf(&identity, "%s/node", probe->settings->data);
+	if (access(buf_cstr(&identity), F_OK) == 0) {
+		if (bootstrap_secret_read(path, &probe->why, &secret))
+			warn_of(probe, key, "this node will admit no other");
+	} else if (probe_file(probe, key, path) &&
+		   bootstrap_secret_read(path, &probe->why, &secret)) {
+		report(probe, key);
+	}
+	buf_fini(&identity);
 }
 
 static void probe_sieve(struct probe *probe)
@@ -334,6 +356,7 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 		probe_data(&probe);
 	probe_tls(&probe);
 	probe_nginx(&probe);
+	probe_bootstrap(&probe);
 	probe_sieve(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);

@@ -178,9 +178,10 @@ static const char *hello_fault(const struct peer_link *link,
 			       hello->node, (unsigned)hello->kind,
 			       link->own_node);
 	else if (hello->kind == PEER_JOIN)
-		return link->own_node ? NULL
-				      : "this node is not a cluster member: "
-					"contact one that is";
+		return link->own_node || link->bootstraps
+			       ? NULL
+			       : "this node is not a cluster member: "
+				 "contact one that is";
 	else if (strcmp(link->peer_cluster, link->own_cluster) != 0)
 		(void)snprintf(text, size,
 			       "node %u belongs to cluster %s, node %u to "
@@ -257,6 +258,7 @@ void peer_link_init(struct peer_link *link,
 		.dials = config->dials,
 		.kind = config->kind,
 		.own_node = config->node,
+		.bootstraps = config->bootstraps,
 		.own_start = config->start,
 		.own_where = config->where,
 		.own_feature_level = config->feature_level,

@@ -33,7 +33,8 @@ struct peer_link_config {
 	enum peer_kind kind; /* the dialer's wish; acceptors take any */
 	uint32_t peer;       /* who is dialled; 0: whoever (JOIN) */
 	/* this node; texts are copied */
-	uint32_t node; /* 0: no member yet */
+	uint32_t node;   /* 0: no member yet */
+	bool bootstraps; /* it accepts JOIN links even then */
 	uint32_t start;
 	uint32_t feature_level;
 	struct slice cluster;
@@ -57,6 +58,7 @@ struct peer_link {
 	bool dials;
 	enum peer_kind kind; /* of an acceptor: known from HELLO on */
 	uint32_t own_node;
+	bool bootstraps;
 	uint32_t own_start;
 	uint32_t own_feature_level;
 	char own_cluster[PEER_CLUSTER_MAX + 1];

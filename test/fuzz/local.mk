@@ -434,6 +434,11 @@ test_fuzz_cluster_fuzz_cluster_command_SOURCES = test/fuzz/cluster/fuzz_cluster_
 test_fuzz_cluster_fuzz_cluster_command_LDADD = $(CLUSTER_STACK)
 test_fuzz_cluster_fuzz_cluster_command_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/cluster/fuzz_bootstrap
+test_fuzz_cluster_fuzz_bootstrap_SOURCES = test/fuzz/cluster/fuzz_bootstrap.c
+test_fuzz_cluster_fuzz_bootstrap_LDADD = $(CLUSTER_STACK)
+test_fuzz_cluster_fuzz_bootstrap_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/cluster/fuzz_cluster_apply
 test_fuzz_cluster_fuzz_cluster_apply_SOURCES = test/fuzz/cluster/fuzz_cluster_apply.c \
 	test/unit/store/host_disk.c test/unit/store/host_disk.h

@@ -34,6 +34,10 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/balance/placement_settings.h \
 	src/cluster/plan/balance/rebalance.c \
 	src/cluster/plan/balance/rebalance.h \
+	src/cluster/plan/bootstrap/decide.c \
+	src/cluster/plan/bootstrap/decide.h \
+	src/cluster/plan/bootstrap/wire.c \
+	src/cluster/plan/bootstrap/wire.h \
 	src/cluster/plan/describe/describe.c \
 	src/cluster/plan/describe/describe.h \
 	src/cluster/plan/describe/describe_adopt.c \

@@ -190,6 +190,11 @@ static void print_accounts(const json_t *accounts)
 
 static void print_status(const json_t *result)
 {
+	if (json_object_get(result, "bootstrap")) {
+		ctl_show(result, "murderd {version}: not a member of a cluster "
+				 "yet: {bootstrap}\n");
+		return;
+	}
 	if (!field_flag(result, "initialised")) {
 		ctl_show(result,
 			 "murderd {version}: not a member of a cluster yet: "

@@ -31,6 +31,7 @@ struct stream_connect {
 	bool tried_local;
 	struct io_tls *tls; /* or NULL */
 	bool has_pin;
+	bool any_key;
 	struct sha256 pin;
 	struct sha256 pin2;
 	char *name; /* or NULL */
@@ -153,6 +154,7 @@ static void connect_done(struct io_stream *stream)
 		.pin = connect->has_pin ? &connect->pin : NULL,
 		.pin2 = &connect->pin2,
 		.name = connect->name,
+		.any_key = connect->any_key,
 	};
 
 	stream->connect = NULL;
@@ -238,6 +240,7 @@ io_stream_connect(struct io_loop *loop, const struct io_place *place,
 	if (tls) {
 		connect->tls = io_tls_ref(tls);
 		connect->has_pin = peer->pin != NULL;
+		connect->any_key = peer->any_key;
 		if (peer->pin)
 			connect->pin = connect->pin2 = *peer->pin;
 		if (peer->pin2)

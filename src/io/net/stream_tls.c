@@ -185,16 +185,19 @@ static void tls_expect_name(SSL *ssl, const char *name)
 
 static void tls_expect(struct io_stream *stream, const struct io_tls_peer *peer)
 {
-	MUST(peer->pin || peer->name);
+	MUST(peer->pin || peer->name || peer->any_key);
 	tls_send_name(stream->ssl, peer->name);
-	if (!peer->pin) {
+	if (!peer->pin && !peer->any_key) {
 		tls_expect_name(stream->ssl, peer->name);
 		return;
 	}
 	mem_free(stream->pins);
-	stream->pins = mem_alloc(sizeof(*stream->pins));
-	stream->pins->hash[0] = *peer->pin;
-	stream->pins->hash[1] = peer->pin2 ? *peer->pin2 : *peer->pin;
+	stream->pins = mem_zalloc(1, sizeof(*stream->pins));
+	stream->pins->any = !peer->pin;
+	if (peer->pin) {
+		stream->pins->hash[0] = *peer->pin;
+		stream->pins->hash[1] = peer->pin2 ? *peer->pin2 : *peer->pin;
+	}
 	tls_ssl_pin(stream->ssl, stream->pins);
 }
 

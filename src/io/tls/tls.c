@@ -393,7 +393,7 @@ static int tls_check_server(X509_STORE_CTX *store, unused_arg void *arg)
 	if (!pins)
 		return X509_verify_cert(store);
 	tls_x509_key_hash(X509_STORE_CTX_get0_cert(store), &hash);
-	if (sha256_eq(&pins->hash[0], &hash) ||
+	if (pins->any || sha256_eq(&pins->hash[0], &hash) ||
 	    sha256_eq(&pins->hash[1], &hash))
 		return 1;
 	X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);

@@ -109,6 +109,7 @@ struct io_tls_peer {
 	const struct sha256 *pin;  /* NULL: CAs and name */
 	const struct sha256 *pin2; /* or this, while keys change; or NULL */
 	const char *name;          /* also sent as SNI; NULL only with a pin */
+	bool any_key; /* instead of all these: the caller checks the key */
 };
 
 /* Another reference to the same; from any thread. */

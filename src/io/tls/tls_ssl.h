@@ -28,6 +28,7 @@ bool tls_set_names_clients(const struct tls_set *set);
 /* Hashes one of which the server's key must have. */
 struct tls_pins {
 	struct sha256 hash[2];
+	bool any; /* every key will do */
 };
 
 /* `pins` are borrowed for the SSL's life. */

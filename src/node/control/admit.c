@@ -214,9 +214,8 @@ static void joined(struct proposal *proposal)
 	look(admit);
 }
 
-static void join(struct admit *admit)
+static void join(struct admit *admit, const struct welcome_ask *ask)
 {
-	const struct welcome_ask *ask = &admit->ask;
 	struct directory_join command = {
 		.secret = ask->secret,
 		.name = ask->name,
@@ -251,15 +250,35 @@ static void begin(struct task *task)
 		refuse(admit,
 		       "the join request is from an incompatible release");
 	else
-		join(admit);
+		join(admit, &admit->ask);
 }
 
-void admit_ask(struct node *node, struct peers_asked *asked)
+static struct admit *admit_new(struct node *node, struct peers_asked *asked)
 {
 	struct admit *admit = mem_zalloc(1, sizeof(*admit));
 
 	admit->node = node;
 	admit->asked = asked;
 	proposal_init(&admit->proposal, io_loop_executor(node->main), admit);
-	task_post(io_loop_executor(node->main), &admit->task, begin);
+	return admit;
+}
+
+void admit_ask(struct node *node, struct peers_asked *asked)
+{
+	task_post(io_loop_executor(node->main), &admit_new(node, asked)->task,
+		  begin);
+}
+
+void admit_join(struct node *node, struct peers_asked *asked,
+		const struct welcome_ask *ask)
+{
+	join(admit_new(node, asked), ask);
+}
+
+void admit_again(struct node *node, struct peers_asked *asked, uint32_t joiner)
+{
+	struct admit *admit = admit_new(node, asked);
+
+	admit->joiner = joiner;
+	look(admit);
 }

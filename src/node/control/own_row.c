@@ -136,10 +136,13 @@ static void set(struct own_row *own, const struct directory_member *row,
 	replica_propose(node_directory(node), &own->proposal, was_set);
 }
 
+/* An address that `bootstrap` has found beats a default cluster_address. */
 void own_row_look(struct own_row *own, const struct directory_member *row,
 		  uint32_t cluster_level)
 {
-	if (has_address(row, slice_str(own->node->settings->cluster_address)))
+	if (has_address(row, slice_str(own->node->settings->cluster_address)) ||
+	    (own->node->settings->bootstrap.finds_address &&
+	     row->address_count > 0))
 		own->address_was_set = true;
 	if (own->busy || own->stopped)
 		return;

@@ -25,6 +25,7 @@
 #include "node/core/roster.h"
 #include "node/core/trust/trust.h"
 #include "node/mesh/peers_later.h"
+#include "node/settings/bootstrap_settings.h"
 #include "raft/replica/frame.h"
 #include "raft/replica/replica_quiet.h"
 
@@ -535,6 +536,7 @@ enum err node_peers_open(struct node *node, struct buf *why)
 		.cluster = node->identity.cluster,
 		.node = node->identity.node,
 		.start_count = node->identity.start,
+		.bootstraps = bootstrap_is_set(node->settings),
 		.feature_level = own_feature_level(),
 		.software = SOFTWARE,
 		.log = node->log,

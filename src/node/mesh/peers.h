@@ -19,6 +19,7 @@
 #ifndef SERVER_PEERS_H
 #define SERVER_PEERS_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -78,7 +79,8 @@ struct peers_claim;
 struct peers_asked {
 	struct sha256 key_hash; /* the joiner's, from TLS */
 	struct io_addr addr;
-	struct slice ask; /* borrowed until peers_answer */
+	struct slice ask;    /* borrowed until peers_answer */
+	atomic_bool is_gone; /* its connection has ended */
 };
 
 /* The joiner's question. Storage of the caller's until `done` has run. */
@@ -88,9 +90,17 @@ struct peers_join {
 	struct slice ask;         /* at most PEER_ASK_MAX octets; borrowed */
 	struct executor *home;    /* where `done` runs */
 	void *owner;
+	/*
+	 * Instead of `pin` and `ask`: any key is accepted, and this sets `ask`
+	 * once `key` is known. On the bulk loop.
+	 */
+	void (*compose)(struct peers_join *join);
+	uint32_t reply_ms; /* 0: PEERS_JOIN_MS */
 	/* results */
-	enum err err;                  /* UNAVAILABLE: see `text`; TIMEOUT */
-	struct buf answer;             /* the caller's to free */
+	enum err err;      /* UNAVAILABLE: see `text`; TIMEOUT */
+	bool has_key;      /* TLS was established, also if `err` is set */
+	struct sha256 key; /* the server's */
+	struct buf answer; /* the caller's to free */
 	char text[PEERS_TEXT_MAX + 1]; /* why it failed */
 	/* private */
 	void (*done)(struct peers_join *join);
@@ -138,6 +148,7 @@ struct peers_options {
 	const char *cluster;  /* id of the cluster; "": no member yet */
 	uint32_t node;        /* 0: no member yet: only peers_join works */
 	uint32_t start_count; /* of this start */
+	bool bootstraps;      /* the hook `ask` runs even without `node` */
 	uint32_t feature_level;
 	const char *software; /* "Murder 1.0" */
 	struct io_loop *log;
@@ -168,6 +179,11 @@ must_use enum err peers_make_key(const char *data, const char *name,
 must_use enum err peers_next_key(const char *data, const char *name,
 				 struct buf *why, struct sha256 *hash_r);
 must_use enum err peers_take_next_key(const char *data);
+
+/* For a node that is no member, before peers_new: replaces whatever key it has.
+ */
+must_use enum err peers_renew_key(const char *data, const char *name,
+				  struct buf *why);
 
 /* Runs the bulk loop; the log loop runs, or will soon. */
 void peers_start(struct peers *peers);

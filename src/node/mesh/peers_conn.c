@@ -504,6 +504,7 @@ static void conn_begin(struct peers_conn *conn)
 		.kind = conn->join ? PEER_JOIN : side->kind,
 		.peer = conn->peer ? conn->peer->row.node : 0,
 		.node = side->self.node,
+		.bootstraps = peers->options.bootstraps,
 		.start = side->self.start,
 		.feature_level = peers->options.feature_level,
 		.cluster = slice_str(side->self.cluster),
@@ -532,6 +533,10 @@ static void conn_stream_up(struct io_stream *stream)
 		return;
 	}
 	conn->key = info.peer_key;
+	if (conn->join) {
+		conn->join->has_key = true;
+		conn->join->key = conn->key;
+	}
 	/* It was pinned, but the row may have changed since. */
 	if (conn->peer && !peers_row_has_key(&conn->peer->row, &conn->key))
 		peers_conn_end(
@@ -584,6 +589,7 @@ struct peers_conn *peers_conn_dial(struct peers_side *side,
 		       sizeof(conn->address));
 	} else {
 		want.pin = join->pin;
+		want.any_key = join->compose != NULL;
 	}
 	conn->stream =
 		io_stream_connect(side->loop, &place, side->peers->client_tls,

@@ -54,6 +54,7 @@ void peers_join(struct peers *peers, struct peers_join *join,
 	join->peers = peers;
 	join->done = done;
 	join->err = ERR_NONE;
+	join->has_key = false;
 	join->answer = (struct buf){ 0 };
 	join->text[0] = '\0';
 	task_post(io_loop_executor(peers->bulk_loop), &join->task, join_begin);
@@ -63,6 +64,8 @@ static void join_ask(struct peers_conn *conn)
 {
 	struct peer_frame frame = { .type = PEER_ASK };
 
+	if (conn->join->compose)
+		conn->join->compose(conn->join);
 	frame.payload = conn->join->ask;
 	peer_link_send(&conn->core, peers_conn_now(conn), &frame);
 	peers_conn_flush(conn);
@@ -162,8 +165,10 @@ void peers_refuse(struct peers *peers, struct peers_asked *asked,
 
 void peers_join_up(struct peers_conn *conn)
 {
+	uint32_t reply_ms = conn->join ? conn->join->reply_ms : 0;
+
 	timer_set(io_loop_timers(conn->side->loop), &conn->deadline,
-		  PEERS_JOIN_MS);
+		  reply_ms ? reply_ms : PEERS_JOIN_MS);
 	if (conn->join)
 		join_ask(conn);
 }
@@ -183,8 +188,10 @@ void peers_join_down(struct peers_conn *conn)
 	struct peers_join *join = conn->join;
 
 	conn->join = NULL;
-	if (conn->asked)
+	if (conn->asked) {
 		conn->asked->conn = NULL;
+		atomic_store(&conn->asked->asked.is_gone, true);
+	}
 	conn->asked = NULL;
 	if (!conn->dials && conn->up)
 		conn->side->joins--;

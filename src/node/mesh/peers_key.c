@@ -131,3 +131,21 @@ enum err peers_take_next_key(const char *data)
 	pair_fini(&pair);
 	return err;
 }
+
+enum err peers_renew_key(const char *data, const char *name, struct buf *why)
+{
+	struct pair next = pair_of(data, ".next");
+	struct pair made = pair_of(data, ".new");
+	enum err err = pair_make(&made, name, why);
+
+	if (!err)
+		err = pair_rename(&made, &next, data);
+	if (!err)
+		err = peers_take_next_key(data);
+	if (err && why->len == 0)
+		buf_printf(why, "%s: cannot replace key.pem: %s", data,
+			   err_text(err));
+	pair_fini(&next);
+	pair_fini(&made);
+	return err;
+}

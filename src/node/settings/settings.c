@@ -21,6 +21,7 @@
 #include "io/net/network.h"
 #include "io/tls/tls.h"
 #include "node/settings/autoconfig_settings.h"
+#include "node/settings/bootstrap_settings.h"
 #include "node/settings/jmap_settings.h"
 #include "node/settings/expire_settings.h"
 #include "node/settings/new_folders.h"
@@ -67,6 +68,7 @@ void settings_init(struct settings *settings)
 		/* some NAT devices forget a connection after four minutes */
 		.idle_notify_ms = 2 * MINUTE_MS,
 		.check_identity = true,
+		.bootstrap.create = true,
 		.login_delay_ms = 2000,
 		.calendar_links = true,
 		.account_password_min = 10,
@@ -132,7 +134,7 @@ static void listen_fini(struct settings_listen *listen)
 	listen->count = 0;
 }
 
-void settings_fini(struct settings *settings)
+static void listeners_fini(struct settings *settings)
 {
 	listen_fini(&settings->imap);
 	listen_fini(&settings->imaps);
@@ -152,6 +154,11 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->auth);
 	listen_fini(&settings->socketmap);
 	listen_fini(&settings->policy);
+}
+
+void settings_fini(struct settings *settings)
+{
+	listeners_fini(settings);
 	mem_free(settings->mta_networks.at);
 	mem_free(settings->plain_networks.at);
 	mem_free(settings->proxy.trusted.at);
@@ -172,6 +179,7 @@ void settings_fini(struct settings *settings)
 	login_settings_fini(settings);
 	sieve_settings_fini(settings);
 	autoconfig_settings_fini(settings);
+	bootstrap_settings_fini(settings);
 	event_settings_fini(settings);
 	jmap_settings_fini(settings);
 	mem_free(settings->default_domain);
@@ -254,6 +262,7 @@ void settings_complete(struct settings *settings)
 	default_path(&settings->tls_certificate, settings->data,
 		     OWN_CERTIFICATE);
 	default_path(&settings->tls_key, settings->data, "tls/key.pem");
+	bootstrap_settings_complete(settings);
 	default_cluster_address(settings);
 }
 
@@ -518,6 +527,7 @@ void settings_check(const struct settings *settings,
 	    strlen(settings->hostname))
 		fault(arg, "hostname", "contains a control character");
 	check_cluster(settings, fault, arg);
+	bootstrap_settings_check(settings, fault, arg);
 	check_proxies(settings, fault, arg);
 	autoconfig_settings_check(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);

@@ -129,6 +129,18 @@ struct settings_expire {
 	uint64_t interval_ms;              /* between two passes */
 };
 
+/* bootstrap_settings.h */
+struct settings_bootstrap {
+	struct settings_texts members; /* "host:port"; none: it is off */
+	char *secret_file;
+	bool create;
+	char *name; /* this and the next two may be absent */
+	struct settings_texts roles;
+	char *zone;
+	bool finds_address; /* cluster_address is a guess; the list may be right
+			     */
+};
+
 /* What clients may take of one node. */
 struct settings_limits {
 	unsigned connections; /* IMAP and MUPDATE; fewer if descriptors are */
@@ -172,6 +184,8 @@ struct settings {
 	struct settings_listen socketmap;      /* Postfix's table lookups */
 	struct settings_listen policy;         /* Postfix's policy protocol */
 	struct settings_networks mta_networks; /* for all; none: loopback */
+
+	struct settings_bootstrap bootstrap;
 
 	struct settings_proxy proxy;
 	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */

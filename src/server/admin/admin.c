@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/trust/trust.h"
+#include "node/settings/bootstrap_settings.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
@@ -141,6 +142,11 @@ void admin_run(const struct admin_caller *caller, const char *name,
 		       "unknown command; murderd may be older than murderctl");
 	else if (node->server->admin->stopped)
 		refuse(sink, ERR_UNAVAILABLE, "this node is stopping");
+	else if (!(command->flags & ADMIN_BEFORE_INIT) &&
+		 !node->identity.ready && bootstrap_is_set(node->settings))
+		refuse(sink, ERR_UNAVAILABLE,
+		       "this node is not in its cluster yet: `murderctl "
+		       "status` shows what it waits for");
 	else if (!(command->flags & ADMIN_BEFORE_INIT) && !node->identity.ready)
 		refuse(sink, ERR_UNAVAILABLE,
 		       "this node is not initialised: run `murderctl init` or "

@@ -16,6 +16,10 @@ struct daemon {
 	bool join_failed;       /* halfway: the node must be restarted */
 	struct node_stop *stop; /* NULL: not stopping */
 
+	bool listens_for_nodes;
+	struct seeker *seeker; /* of a node that started blank; or NULL */
+	uint64_t greeter_quiet_until_ms; /* no refusal is logged before */
+
 	/* Services that only events and the table in services.c reach */
 	struct intents *intents; /* work that follows a directory change */
 	struct holds *holds;     /* frees the users of dead migrators */
@@ -55,6 +59,25 @@ void daemon_init(struct node *node, struct slice name, node_done *done,
 void daemon_join(struct node *node, struct slice address, struct slice token,
 		 node_done *done, void *arg);
 void daemon_stop(struct node *node);
+
+/* daemon_init for the node that `bootstrap` has chosen. */
+void daemon_create(struct node *node, struct slice name, node_done *done,
+		   void *arg);
+
+/* A request to join that proves the bootstrap secret, in place of a token. */
+struct sealed_join {
+	struct slice name;   /* of this node */
+	const char *address; /* of the member */
+	const struct sha256 *key;
+	struct slice request;
+};
+
+/* daemon_join with such a request, which is copied. */
+void daemon_join_sealed(struct node *node, const struct sealed_join *join,
+			node_done *done, void *arg);
+
+/* Must a stop wait for the join that is under way, if there is one? */
+bool daemon_join_holds_stop(const struct node *node);
 
 /* Opens the links to other nodes, and accepts channels on them. */
 must_use enum err daemon_open_links(struct node *node, struct buf *why);

@@ -19,6 +19,7 @@
 #include "server/admin/placement/placement.h"
 #include "server/admin/users/second_opinion.h"
 #include "server/core/conn/ticket_keys.h"
+#include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/accounts/login/login_guard.h"
 #include "server/web/monitor/frontends.h"
@@ -83,7 +84,7 @@ static void on_account_wanted(struct node *node, uint32_t from unused_arg,
 
 static void on_ask(struct node *node, struct peers_asked *asked)
 {
-	if (!clones_take_inquiry(node, asked))
+	if (!greeter_take(node, asked) && !clones_take_inquiry(node, asked))
 		admit_ask(node, asked);
 }
 

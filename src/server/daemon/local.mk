@@ -1,6 +1,10 @@
 # Start and stop of a node, its services and its listeners.
 
 src_server_libserver_a_SOURCES += \
+	src/server/daemon/bootstrap/bootstrap.h \
+	src/server/daemon/bootstrap/greeter.c \
+	src/server/daemon/bootstrap/secret.c \
+	src/server/daemon/bootstrap/seeker.c \
 	src/server/daemon/daemon.h \
 	src/server/daemon/daemon_impl.h \
 	src/server/daemon/http_services.c \

@@ -22,9 +22,11 @@
 #include "node/core/node_peers.h"
 #include "node/core/room.h"
 #include "node/mesh/peers_loops.h"
+#include "node/settings/bootstrap_settings.h"
 #include "server/admin/admin.h"
 #include "server/web/api/api.h"
 #include "server/core/conn/capacity.h"
+#include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/mail/mailbox/channel/channel_seat.h"
@@ -248,6 +250,29 @@ static enum err open_admin(struct node *node, struct buf *why)
 	return err;
 }
 
+static void run_member(struct node *node)
+{
+	if (node->identity.copy_of[0] && bootstrap_is_set(node->settings))
+		LOG_WARN("this copy has the setting bootstrap: give it its own "
+			 "members and secret, or it will join the original "
+			 "cluster if it loses its data directory");
+	services_start(node);
+	run_threads(node);
+	node_peers_start(node);
+	node_groups_start(node);
+	if (!node->identity.ready)
+		node_init_resume(node);
+}
+
+static void run_blank(struct node *node)
+{
+	run_threads(node);
+	if (bootstrap_is_set(node->settings))
+		daemon_of(node)->seeker = seeker_new(node);
+	else
+		LOG_INFO("not initialised: run `murderctl init`");
+}
+
 enum err node_start(struct node *node, const struct settings *settings,
 		    struct io_loop *main_loop, struct buf *why)
 {
@@ -293,21 +318,16 @@ enum err node_start(struct node *node, const struct settings *settings,
 		err = api_open(node, why);
 	if (!err && node->serving && node->identity.ready)
 		err = node_listen(node, why);
+	if (!err && !node->serving && bootstrap_is_set(settings))
+		err = seeker_prepare(node, why);
 	if (err) {
 		start_failed(node);
 		return err;
 	}
 	if (node->serving)
-		services_start(node);
-	run_threads(node);
-	if (node->serving) {
-		node_peers_start(node);
-		node_groups_start(node);
-	}
-	if (node->serving && !node->identity.ready)
-		node_init_resume(node);
-	if (!node->serving)
-		LOG_INFO("not initialised: run `murderctl init`");
+		run_member(node);
+	else
+		run_blank(node);
 	return ERR_NONE;
 }
 
@@ -338,6 +358,7 @@ void node_fini(struct node *node)
 		monitor_free(&server->monitor);
 	if (server->api)
 		api_free(&server->api);
+	seeker_free(&daemon->seeker);
 	node_peers_free(node);
 	node_unlisten_free(node);
 	services_free(node);

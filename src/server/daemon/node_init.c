@@ -14,6 +14,7 @@
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
+#include "node/settings/bootstrap_settings.h"
 #include "node/settings/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
@@ -53,6 +54,19 @@ static struct buf *body_of(struct init_op *op, uint16_t kind)
 	return flow_command(&op->flow);
 }
 
+/* Only the first listed node creates the cluster. */
+static void follow_bootstrap(const struct settings *settings,
+			     struct directory_member *member)
+{
+	if (bootstrap_roles(settings))
+		member->roles = bootstrap_roles(settings);
+	if (settings->bootstrap.zone)
+		member->zone = slice_str(settings->bootstrap.zone);
+	if (settings->bootstrap.finds_address)
+		member->addresses[0] =
+			slice_str(settings->bootstrap.members.at[0]);
+}
+
 static enum err put_member(struct init_op *op)
 {
 	const struct sha256 *hash = &op->node->key_hash;
@@ -71,6 +85,7 @@ static enum err put_member(struct init_op *op)
 		},
 	};
 
+	follow_bootstrap(op->node->settings, &command.member);
 	command.member.key_hash = slice_of(hash->octets, SHA256_SIZE);
 	return directory_member_add_encode(&command,
 					   body_of(op, DIRECTORY_MEMBER_ADD));
@@ -397,14 +412,22 @@ static struct init_op *init_begin(struct node *node)
 	return op;
 }
 
-void daemon_init(struct node *node, struct slice name, node_done *done,
-		 void *arg)
+static void start(struct node *node, struct slice name, bool is_command,
+		  node_done *done, void *arg)
 {
 	struct init_op *op = init_begin(node);
 
 	op->done = done;
 	op->arg = arg;
 	op->err = check(node, name, &op->why);
+	if (!op->err && is_command && node->identity.node == 0 &&
+	    bootstrap_is_set(node->settings)) {
+		buf_add_str(&op->why,
+			    "this node finds its cluster by the setting "
+			    "bootstrap, and init could make a second one: see "
+			    "`murderctl status`, or remove that setting");
+		op->err = ERR_CANNOT;
+	}
 	if (!op->err) {
 		node->init = op;
 		/* With an identity, this completes an init that has failed. */
@@ -413,6 +436,18 @@ void daemon_init(struct node *node, struct slice name, node_done *done,
 	if (op->is_new)
 		fill_identity(node, name);
 	flow_start(&op->flow, &table, finish);
+}
+
+void daemon_init(struct node *node, struct slice name, node_done *done,
+		 void *arg)
+{
+	start(node, name, true, done, arg);
+}
+
+void daemon_create(struct node *node, struct slice name, node_done *done,
+		   void *arg)
+{
+	start(node, name, false, done, arg);
 }
 
 void node_init_resume(struct node *node)

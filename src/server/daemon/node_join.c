@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/welcome.h"
 #include "node/core/node_read.h"
@@ -38,6 +39,8 @@ struct join_op {
 	struct welcome_token token;
 	struct buf address;
 	struct buf ask;
+	bool is_sealed; /* `ask` proves the bootstrap secret; no token */
+	bool is_answered;
 	struct peers_join join;
 	struct welcome welcome;
 	struct arena arena;
@@ -54,7 +57,7 @@ static void finish(struct join_op *op, enum err err)
 	if (node->join == op)
 		node->join = NULL;
 	timer_stop(io_loop_timers(node->main), &op->look);
-	if (err)
+	if (err && !op->is_sealed) /* which is repeated, and logs for itself */
 		LOG_ERROR("join: %s",
 			  op->why.len ? buf_cstr(&op->why) : err_text(err));
 	op->done(op->arg, err, buf_cstr(&op->why));
@@ -132,6 +135,12 @@ static void opened(struct task *task)
 		fail_halfway(op, op->err);
 		return;
 	}
+	if (op->is_sealed) {
+		buf_clear(&node->server->bootstrap_wait);
+		buf_add_str(&node->server->bootstrap_wait,
+			    "admitted; waiting for the directory from the "
+			    "other nodes");
+	}
 	node->serving = true;
 	services_start(node);
 	node_peers_raised(node);
@@ -200,8 +209,9 @@ static void answered(struct peers_join *join)
 {
 	struct join_op *op = join->owner;
 	struct node *node = op->node;
-	enum err err = join->err;
+	enum err err = node->stopping ? ERR_CLOSED : join->err;
 
+	op->is_answered = true;
 	if (err) {
 		buf_add_str(&op->why, join->text);
 		finish(op, err);
@@ -241,7 +251,8 @@ static void ask(struct join_op *op)
 		.address_count = 1,
 		.feature_level = own_feature_level(),
 	};
-	enum err err = welcome_ask_encode(&ask, &op->ask);
+	enum err err =
+		op->is_sealed ? ERR_NONE : welcome_ask_encode(&ask, &op->ask);
 
 	if (!err)
 		err = links(op);
@@ -294,14 +305,15 @@ static void begin(struct task *task)
 {
 	struct join_op *op = container_of(task, struct join_op, task);
 
+	if (!op->err && op->node->stopping)
+		op->err = ERR_CLOSED;
 	if (op->err)
 		finish(op, op->err);
 	else
 		ask(op);
 }
 
-void daemon_join(struct node *node, struct slice address, struct slice token,
-		 node_done *done, void *arg)
+static struct join_op *join_new(struct node *node, node_done *done, void *arg)
 {
 	struct join_op *op = mem_zalloc(1, sizeof(*op));
 
@@ -309,6 +321,14 @@ void daemon_join(struct node *node, struct slice address, struct slice token,
 	op->done = done;
 	op->arg = arg;
 	timer_init(&op->look, look);
+	return op;
+}
+
+void daemon_join(struct node *node, struct slice address, struct slice token,
+		 node_done *done, void *arg)
+{
+	struct join_op *op = join_new(node, done, arg);
+
 	op->err = check(op, token);
 	if (address.len)
 		buf_add_slice(&op->address, address);
@@ -317,4 +337,27 @@ void daemon_join(struct node *node, struct slice address, struct slice token,
 	if (!op->err)
 		node->join = op;
 	task_post(io_loop_executor(node->main), &op->task, begin);
+}
+
+void daemon_join_sealed(struct node *node, const struct sealed_join *join,
+			node_done *done, void *arg)
+{
+	struct join_op *op = join_new(node, done, arg);
+
+	MUST(!node->init && !node->join && node->identity.node == 0);
+	MUST(join->name.len < sizeof(op->token.name));
+	op->is_sealed = true;
+	memcpy(op->token.name, join->name.data, join->name.len);
+	op->token.key_hash = *join->key;
+	buf_add_str(&op->address, join->address);
+	buf_add_slice(&op->ask, join->request);
+	node->join = op;
+	task_post(io_loop_executor(node->main), &op->task, begin);
+}
+
+/* The member may take long to replace this node; the next start asks again. */
+bool daemon_join_holds_stop(const struct node *node)
+{
+	return node->join &&
+	       (!node->join->is_sealed || node->join->is_answered);
 }

@@ -226,10 +226,14 @@ enum err node_listen_nodes(struct node *node, struct buf *why)
 		.loops = loops,
 		.loop_count = 1,
 	};
-	enum err err = listen_all(node, &service, why);
+	enum err err;
 
+	if (daemon_of(node)->listens_for_nodes) /* since its bootstrap began */
+		return ERR_NONE;
+	err = listen_all(node, &service, why);
 	if (err)
 		node_unlisten(node);
+	daemon_of(node)->listens_for_nodes = !err;
 	return err;
 }
 

@@ -15,6 +15,7 @@
 #include "server/admin/admin.h"
 #include "server/web/api/api.h"
 #include "server/core/conn/loop.h"
+#include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/mail/mailbox/mail_service.h"
@@ -27,6 +28,9 @@ struct node_stop {
 	unsigned loops_left;
 	atomic_bool gives_up;
 	struct task give_up_task;
+	unsigned links_waited_ms;
+	struct task joins_task;
+	bool links_are_cut; /* the log loop's */
 	unsigned waited_ms; /* for copies of mailboxes */
 	struct timer drain;
 	struct timer log_watch;
@@ -58,6 +62,7 @@ static void drain_admin(struct timer *timer)
 	    __atomic_load_n(&node->server->uploads, __ATOMIC_SEQ_CST) > 0 ||
 	    mail_service_is_busy(node->server) || services_are_busy(node) ||
 	    reloader_is_busy(node->server->reloader) ||
+	    seeker_is_busy(daemon_of(node)->seeker) ||
 	    !api_drain(node->server->api) ||
 	    !monitor_drain(node->server->monitor)) {
 		timer_set(io_loop_timers(node->main), timer, DRAIN_MS);
@@ -87,6 +92,7 @@ static void groups_stopped(struct node *node)
 
 static void links_are_cut(struct node *node)
 {
+	daemon_of(node)->stop->links_are_cut = true;
 	if (node->serving)
 		node_groups_stop(node, retire_wait, groups_stopped);
 	else
@@ -213,6 +219,21 @@ static void stop_loop(struct task *task)
 }
 
 /*
+ * On the log loop. The links end only when each joining node has its answer,
+ * which may wait for a command that has no majority.
+ */
+static void give_up_joins(struct task *task)
+{
+	struct node_stop *stop =
+		container_of(task, struct node_stop, joins_task);
+	struct node *node = stop->loops[0].node;
+
+	if (!stop->links_are_cut && node_directory(node))
+		proposer_end(replica_proposer(node_directory(node)),
+			     ERR_CLOSED);
+}
+
+/*
  * Writes that wait for disk space would hold up the stop for ever. None of them
  * is acknowledged, so the node may end without them.
  */
@@ -228,6 +249,11 @@ static void watch_log(struct timer *timer)
 			 "replay the log");
 		exit_at_once();
 	}
+	if (stop->loops_left == 0 && node->serving &&
+	    node->server->hiding == 0 &&
+	    (stop->links_waited_ms += STOP_HANGUP_MS) == STOP_ANSWER_MS)
+		task_post(io_loop_executor(node->log), &stop->joins_task,
+			  give_up_joins);
 	timer_set(io_loop_timers(node->main), timer, STOP_HANGUP_MS);
 }
 
@@ -235,7 +261,7 @@ void daemon_stop(struct node *node)
 {
 	struct node_stop *stop;
 
-	if (node->init || node->join || node->recover) {
+	if (node->init || daemon_join_holds_stop(node) || node->recover) {
 		node->stop_asked = true;
 		return;
 	}
@@ -251,6 +277,7 @@ void daemon_stop(struct node *node)
 	timer_set(io_loop_timers(node->main), &stop->log_watch, STOP_HANGUP_MS);
 	node_unlisten(node);
 	admin_stop(node->server->admin);
+	seeker_stop(daemon_of(node)->seeker);
 	mail_service_stop(node->server);
 	services_stop(node);
 	for (unsigned i = 0; i < node->server->loop_count; i++) {

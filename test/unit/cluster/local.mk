@@ -55,6 +55,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/plan/plan_world.c \
 	test/unit/cluster/plan/plan_world.h \
 	test/unit/cluster/plan/test_balance.c \
+	test/unit/cluster/plan/test_bootstrap.c \
 	test/unit/cluster/plan/test_cluster_time.c \
 	test/unit/cluster/plan/test_describe.c \
 	test/unit/cluster/plan/test_links.c \

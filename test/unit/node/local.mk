@@ -15,6 +15,7 @@ test_unit_node_unit_node_SOURCES = \
 	test/unit/node/control/test_export_copy.c \
 	test/unit/node/control/test_orders.c \
 	test/unit/node/control/test_survey.c \
+	test/unit/node/core/test_bootstrap_settings.c \
 	test/unit/node/core/test_disk_score.c \
 	test/unit/node/core/test_events.c \
 	test/unit/node/core/test_id_set.c \

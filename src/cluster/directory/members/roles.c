@@ -5,6 +5,46 @@
 
 #include "base/mem.h"
 
+static const struct {
+	const char *name;
+	enum directory_role role;
+} role_names[] = {
+	{ "master", DIRECTORY_ROLE_MASTER },
+	{ "frontend", DIRECTORY_ROLE_FRONTEND },
+	{ "backend", DIRECTORY_ROLE_BACKEND },
+	{ "witness", DIRECTORY_ROLE_WITNESS },
+};
+
+const char *roles_name(unsigned role)
+{
+	for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
+		if (role_names[i].role == role)
+			return role_names[i].name;
+	return "";
+}
+
+bool roles_of_text(struct slice text, uint8_t *roles_r)
+{
+	*roles_r = 0;
+	while (text.len) {
+		size_t len = slice_find(text, ',');
+		struct slice word = slice_trim(slice_first(text, len));
+		uint8_t role = 0;
+
+		for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
+			if (slice_eq(word, slice_str(role_names[i].name)))
+				role = (uint8_t)role_names[i].role;
+		if (!role)
+			return false;
+		*roles_r |= role;
+		text = slice_from(text, len < text.len ? len + 1 : len);
+	}
+	if (*roles_r != DIRECTORY_ROLE_WITNESS)
+		return *roles_r != 0 && !(*roles_r & DIRECTORY_ROLE_WITNESS);
+	*roles_r = ROLES_WITNESS;
+	return true;
+}
+
 bool roles_is_witness(struct store_txn *txn, uint32_t node)
 {
 	struct directory_member member;

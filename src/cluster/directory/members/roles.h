@@ -31,6 +31,12 @@ static inline uint8_t roles_shown(uint8_t roles)
 	return roles & DIRECTORY_ROLE_WITNESS ? DIRECTORY_ROLE_WITNESS : roles;
 }
 
+/* The name of one enum directory_role. */
+const char *roles_name(unsigned role);
+
+/* "master,backend" or "witness". False: an unknown word, or none. */
+must_use bool roles_of_text(struct slice text, uint8_t *roles_r);
+
 bool roles_is_witness(struct store_txn *txn, uint32_t node);
 
 /* As directory_group_place, but passes over witnesses. */

@@ -306,6 +306,10 @@ void admin_status(struct admin_call *call)
 			 "seats", atomic_load(&node->server->mail->seats)));
 	field_set(result, "certificate_expires_ms",
 		  io_tls_expires_ms(node->server->tls));
+	if ((!node->identity.ready || node->join) &&
+	    node->server->bootstrap_wait.len > 0)
+		field_set(result, "bootstrap",
+			  buf_slice(&node->server->bootstrap_wait));
 	if (!node->serving) {
 		admin_ok(call, result);
 		return;

@@ -29,46 +29,13 @@
 /* So often a change begins anew before it is given up. */
 #define CHANGE_TRIES 10
 
-static const struct {
-	const char *name;
-	enum directory_role role;
-} role_names[] = {
-	{ "master", DIRECTORY_ROLE_MASTER },
-	{ "frontend", DIRECTORY_ROLE_FRONTEND },
-	{ "backend", DIRECTORY_ROLE_BACKEND },
-	{ "witness", DIRECTORY_ROLE_WITNESS },
-};
-
-/* "master,backend"; false: an unknown word, or none. */
-static bool roles_of_text(struct slice text, uint8_t *roles_r)
-{
-	*roles_r = 0;
-	while (text.len) {
-		size_t len = slice_find(text, ',');
-		struct slice word = slice_trim(slice_first(text, len));
-		uint8_t role = 0;
-
-		for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
-			if (slice_eq(word, slice_str(role_names[i].name)))
-				role = (uint8_t)role_names[i].role;
-		if (!role)
-			return false;
-		*roles_r |= role;
-		text = slice_from(text, len < text.len ? len + 1 : len);
-	}
-	if (*roles_r != DIRECTORY_ROLE_WITNESS)
-		return *roles_r != 0 && !(*roles_r & DIRECTORY_ROLE_WITNESS);
-	*roles_r = ROLES_WITNESS;
-	return true;
-}
-
 json_t *admin_roles_json(uint8_t roles)
 {
 	json_t *names = json_array();
 
-	for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
-		if (roles_shown(roles) & role_names[i].role)
-			field_append(names, role_names[i].name);
+	for (unsigned role = 1; role <= DIRECTORY_ROLE_WITNESS; role <<= 1)
+		if (roles_shown(roles) & role)
+			field_append(names, roles_name(role));
 	return names;
 }
 

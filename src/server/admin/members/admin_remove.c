@@ -25,6 +25,7 @@
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/removal.h"
 #include "node/core/trust/trust.h"
+#include "server/admin/admin_json.h"
 #include "server/admin/repair/admin_loss.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
@@ -488,6 +489,8 @@ static void begin(struct admin_call *call, bool only_look)
 	state = admin_new_state(call, sizeof(*state), remove_fini);
 	state->call = call;
 	state->only_look = only_look;
+	/* A caller that knows the member's id is safe from a namesake. */
+	state->node = (uint32_t)field_number(call->args, "node");
 	state->began_ms = admin_now_ms(call);
 	state->elsewhere = admin_keep(call, json_array());
 	admin_loss_init(&state->loss);

@@ -67,10 +67,23 @@ bool token_target_find(struct admin_call *call,
 {
 	const struct node *node = call->node;
 	struct directory_member namesake;
+	struct directory_member own;
 	bool in_use;
 
+	if (node->settings->bootstrap.members.count == 1 &&
+	    node->settings->bootstrap.create)
+		return admin_fail(
+			call, ERR_CANNOT,
+			"token create: bootstrap.members has one node, which "
+			"would create a second cluster if it lost its disk: "
+			"list the new nodes, or set bootstrap.create = false");
 	(void)snprintf(token_r->address, sizeof(token_r->address), "%s",
 		       node->settings->cluster_address);
+	if (node->settings->bootstrap.finds_address &&
+	    directory_member_find(call->txn, node->identity.node, &own) &&
+	    own.address_count > 0)
+		(void)snprintf(token_r->address, sizeof(token_r->address),
+			       "%.*s", SLICE_FMT(own.addresses[0]));
 	token_r->key_hash = node->key_hash;
 	if (!connects_here(node, call->txn, wanted->roles))
 		name_master(node, call->txn, token_r);

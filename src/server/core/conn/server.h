@@ -36,6 +36,9 @@ struct server {
 	unsigned address_count; /* configured: the size of `listeners` */
 	bool listening;         /* for clients */
 
+	/* For `status`: what a blank node with `bootstrap` waits for */
+	struct buf bootstrap_wait;
+
 	/* Each belongs to the folder of its protocol */
 	struct mail_service *mail;
 	struct imap_service *imap;

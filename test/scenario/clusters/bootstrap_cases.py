@@ -1,0 +1,333 @@
+#!/usr/bin/env python3
+"""The setting `bootstrap` with mistakes, crashes, and later nodes."""
+
+import itertools
+import os
+import re
+import secrets
+import signal
+import subprocess
+
+import cluster
+import murder
+from bootstrap_site import (WAIT_S, Site, await_waiting, deliver, expect_mail,
+                            start, wipe)
+from polling import exit_status, throughout, until
+
+test = murder.Tests()
+
+
+def names(site):
+    return sorted(row["name"] for row in site.status()["members"])
+
+
+@test
+def every_order_of_starting_gives_one_cluster():
+    for order in itertools.permutations(range(3)):
+        with Site() as site:
+            for index in order[:2]:
+                start(site[index])
+                until(site[index].status, site[index].diagnosis,
+                      accept=lambda got: "waiting for" in got["bootstrap"])
+            start(site[order[2]])
+            site.await_formed()
+            assert names(site) == ["n1", "n2", "n3"]
+
+
+@test
+def nodes_find_their_addresses_and_names_in_the_list():
+    with Site() as site:
+        for node in site.nodes:
+            site.plain[node] = re.sub(
+                'cluster_address = ".*?";', "", site.plain[node]).replace(
+                    '"localhost"', '"127.0.0.2"')
+            site.configure(node)
+        start(*site.nodes)
+        site.await_formed()
+        wanted = sorted(re.sub("[.:]", "-", one) for one in site.members)
+        assert names(site) == wanted
+        site[0].stop()
+        start(site[0])
+        wipe(site[1])
+        start(site[1])
+        site.await_formed()
+        assert names(site) == wanted
+        assert "127.0.0.2" not in site[0].ctl_text("node", "list")
+
+
+@test
+def a_single_node_grows_only_with_its_list():
+    with Site(2, listed=1, host="localhost") as site:
+        first, second = site.nodes
+        start(first)
+        site.await_formed()
+        assert "second cluster" in first.run_ctl("token", "create", "n").stderr
+        start(second)
+        await_waiting(second, "has only one node")
+        second.stop()
+        site.members.append("localhost:%d" % second.cluster_port)
+        site.configure(second)
+        start(second)
+        await_waiting(second, "has a different bootstrap.members")
+        first.stop()
+        site.configure(first)
+        start(first)
+        site.await_formed()
+
+
+@test
+def without_create_an_empty_node_waits():
+    with Site(1, listed=1) as site:
+        site.configure(site[0], "bootstrap.create = false;")
+        start(site[0])
+        await_waiting(site[0], "bootstrap.create is false")
+
+
+@test
+def a_node_that_had_the_only_replica_is_not_replaced():
+    with Site() as site:
+        start(*site.nodes)
+        site.await_formed()
+        site[0].ctl("group", "set", "all", "--replicas", "1", "--yes")
+        site.settle()
+        number = site[0].user("john")
+        deliver(site[0], 1)
+        group = next(row for row in site.status()["cluster_groups"]
+                     if row["group"] == number)
+        holder = next(node for node in site.nodes
+                      if node.status()["node"] == group["replicas"][0]["node"])
+        holder.stop()
+        os.rename(holder.data, holder.data + ".aside")
+        start(holder)
+        await_waiting(holder, "only %s has the mail" % holder.name)
+        wipe(holder)
+        os.rename(holder.data + ".aside", holder.data)
+        start(holder)
+        site.await_formed()
+        expect_mail(holder, 1)
+
+
+@test
+def a_replacement_goes_on_after_a_crash_of_the_master():
+    if not murder.has_faults():
+        return
+    with Site() as site:
+        first, _, third = site.nodes
+        start(*site.nodes)
+        site.await_formed()
+        site.user("john")
+        deliver(first, 1)
+        for node in site.nodes[:2]:
+            node.stop()
+            start(node, env={"MURDER_CRASH_AT": "bootstrap_admit:1"})
+            site.settle()
+        wipe(third)
+        start(third)
+        while not third.status()["initialised"]:
+            until(lambda: third.status()["initialised"] or any(
+                node.process.poll() for node in site.nodes), third.diagnosis)
+            start(*(node for node in site.nodes if node.process.poll()))
+        site.await_formed()
+        expect_mail(third, 1)
+
+
+@test
+def later_nodes_join_with_their_roles_and_keep_them():
+    with Site(4, host="localhost") as site:
+        later = site[3]
+        site.configure(later, 'bootstrap.name = "n4"; bootstrap.zone = "z";'
+                       'bootstrap.roles = ["frontend"];')
+        start(*reversed(site.nodes))
+        site.await_formed()
+        site.user("john")
+        deliver(site[0], 1)
+        expect_mail(later, 1)
+        site[0].ctl("node", "set", "n4", "--weight", "3")
+        wipe(later)
+        site.configure(later, 'bootstrap.name = "n4";')
+        start(later)
+        site.await_formed()
+        row = site.member("n4")
+        assert (row["roles"], row["zone"], row["weight"], row["node"]) == (
+            ["frontend"], "z", 3, 5), row
+
+
+@test
+def a_wiped_first_node_that_is_cut_off_creates_nothing():
+    with Site() as site:
+        first, *others = site.nodes
+        start(*site.nodes)
+        formed = site.await_formed()
+        site.user("john")
+        deliver(first, 1)
+        wipe(first)
+        for node in others:
+            node.process.send_signal(signal.SIGSTOP)
+        try:
+            start(first)
+            await_waiting(first, "waiting for " + site.members[1])
+            for _ in throughout(7):
+                assert not first.status()["cluster"]
+            first.stop()
+            start(first)
+        finally:
+            for node in others:
+                node.process.send_signal(signal.SIGCONT)
+        assert site.await_formed() == formed
+        expect_mail(first, 1)
+
+
+@test
+def two_wiped_nodes_wait_for_recover():
+    with Site() as site:
+        start(*site.nodes)
+        formed = site.await_formed()
+        site.user("john")
+        deliver(site[2], 1)
+        site.settle()
+        wipe(site[0])
+        wipe(site[1])
+        start(site[0], site[1])
+        await_waiting(site[0], "murderctl recover")
+        until(lambda: site[2].run_ctl("recover", "--yes").returncode == 0,
+              site[2].diagnosis, WAIT_S, interval=1)
+        assert site.await_formed() == formed
+        expect_mail(site[0], 1)
+
+
+@test
+def a_wrong_secret_and_a_wrong_list_are_named():
+    with Site() as site:
+        first, second, third = site.nodes
+        site.write_secret(second, secrets.token_hex(32))
+        site.configure(third, 'bootstrap.name = "n3";',
+                       [site.members[i] for i in (2, 1, 0)])
+        start(*site.nodes)
+        await_waiting(first, site.members[2] + " has a different bootstrap.m")
+        for node in site.nodes:
+            await_waiting(node, "different secrets")
+        site.write_secret(second, site.secret)
+        await_waiting(second, "has a different bootstrap.members")
+        third.stop()
+        site.configure(third, 'bootstrap.name = "n3";')
+        start(third)
+        site.await_formed()
+
+        wipe(third)
+        site.write_secret(third, secrets.token_hex(32))
+        start(third)
+        await_waiting(third, "different secrets")
+        assert site.member("n3")["node"] <= 3
+
+
+@test
+def a_namesake_replaces_a_member_only_if_it_has_not_seen_it_run():
+    with Site(4) as site:
+        second, twin = site[1], site[3]
+        start(*site.nodes[:3], env={"MURDER_TUNE": "stranger_silence_ms=5000"})
+        site.await_formed()
+        number = site.member("n2")["node"]
+        site.configure(twin, 'bootstrap.name = "n2";')
+        start(twin)
+        await_waiting(twin, "gave up joining")
+        second.stop()
+        for _ in throughout(9):
+            assert site.member("n2")["node"] == number
+        twin.stop()
+        start(twin)
+        site.await_formed()
+        assert site.member("n2")["node"] == 4
+
+
+@test
+def a_removed_node_stays_out_until_it_is_wiped():
+    with Site() as site:
+        start(*site.nodes)
+        site.await_formed()
+        gone = site[2]
+        site.leave(gone)
+        assert not gone.try_start(init=False)
+        gone.process = None
+        assert names(site) == ["n1", "n2"]
+        wipe(gone)
+        start(gone)
+        site.await_formed()
+
+
+@test
+def a_cluster_that_was_made_by_tokens_can_take_the_setting():
+    with Site() as site:
+        for node in site.nodes:
+            with open(node.config, "w") as out:
+                out.write(site.plain[node])
+        cluster.Cluster.__enter__(site)
+        wipe(site[0])
+        site.configure(site[0], 'bootstrap.name = "n1";')
+        start(site[0])
+        await_waiting(site[0], "it has no bootstrap settings")
+        site[1].stop()
+        site.configure(site[1])
+        start(site[1])
+        site.await_formed()
+        assert names(site) == ["n1", "n2", "n3"]
+
+
+@test
+def a_crash_at_any_step_of_forming_is_survived():
+    if not murder.has_faults():
+        return
+    for index, point in ((0, "bootstrap_create"), (0, "bootstrap_admit"),
+                         (1, "join_welcome"), (2, "join_identity")):
+        with Site() as site:
+            victim = site[index]
+            start(victim, env={"MURDER_CRASH_AT": point + ":1"})
+            start(*(node for node in site.nodes if node is not victim))
+            assert exit_status(victim.process, WAIT_S) == 86, point
+            start(victim)
+            site.await_formed()
+            assert names(site) == ["n1", "n2", "n3"]
+
+
+@test
+def all_nodes_are_killed_as_soon_as_the_cluster_exists():
+    with Site() as site:
+        start(*site.nodes)
+        until(lambda: site[0].status()["cluster"], site[0].diagnosis, WAIT_S,
+              interval=0.005)
+        for node in site.nodes:
+            node.kill()
+        start(*site.nodes)
+        site.await_formed()
+
+
+def check(node):
+    done = subprocess.run([*node.program, "--config", node.config, "--check"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 1, done
+    return done.stderr
+
+
+@test
+def mistakes_in_the_settings_are_refused():
+    with Site(1, listed=1) as site:
+        node = site[0]
+        for more, members, text in (
+                ("", ["127.0.0.1"], "item 1 is not that"),
+                ("", site.members * 2, "twice"),
+                ('bootstrap.name = "a b";', None, "bootstrap.name needs"),
+                ('bootstrap.roles = "boss";', None, "bootstrap.roles needs"),
+                ('bootstrap.zone = "a,b";', None, "bootstrap.zone needs")):
+            site.configure(node, more, members)
+            assert text in check(node), text
+        site.configure(node)
+        site.write_secret(node, "secret\n")
+        assert "too weak" in check(node)
+        assert not node.try_start(init=False)
+        node.process = None
+        assert "too weak" in node.log_text()
+        os.unlink(os.path.join(node.folder, "secret"))
+        assert "bootstrap.secret_file: cannot read" in check(node)
+
+
+if __name__ == "__main__":
+    test.run()
