@@ -161,7 +161,8 @@ def computing_tests():
     units = unit_programs()
     for name, path in units.items():
         yield Unit("unit/" + name, "asan", path, ["build/unit-" + name])
-    for part in ("regress", "known", "twice", "new", "links", "all_links"):
+    for part in ("regress", "known", "twice", "new", "links", "all_links",
+                 "bootstrap", "all_orders"):
         yield Script("sim/" + part, ["test/sim/run", "--only", part],
                      ["build/sim"], slots=CORES)
     yield Script("replay", ["test/fuzz/replay"], ["build/replay"])

@@ -66,6 +66,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/fail.c test/sim/fail.h \
 	test/sim/feature.c test/sim/feature.h \
 	test/sim/clients/folder.c test/sim/clients/folder.h \
+	test/sim/forming.c test/sim/forming.h \
 	test/sim/found.c \
 	test/sim/machine/io_crew.c \
 	test/sim/machine/io_listener.c \

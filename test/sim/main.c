@@ -10,6 +10,7 @@
  *     murdersim --shape pair 7  in this cluster: pair, sites or zones
  *     murdersim --with sieve 7  with this feature (feature.h)
  *     murdersim --links 1-256   patterns of broken links (links.h)
+ *     murdersim --bootstrap 7   a cluster that forms itself (forming.h)
  *     murdersim --here 7        in this process, for a debugger
  *     murdersim --probes 1-1000 where they have been, and how many of them
  *
@@ -350,6 +351,7 @@ static bool read_script(const char *path)
 static bool read_options(int argc, char **argv)
 {
 	static const struct option known[] = {
+		{ "bootstrap", no_argument, NULL, 'B' },
 		{ "commit", required_argument, NULL, 'c' },
 		{ "here", no_argument, NULL, 'h' },
 		{ "jobs", required_argument, NULL, 'j' },
@@ -383,6 +385,8 @@ static bool read_options(int argc, char **argv)
 			continue;
 		else if (option == 'L')
 			run_force_links();
+		else if (option == 'B')
+			run_force_bootstrap();
 		else if (option == 'h')
 			options.here = true;
 		else if (option == 'l')
@@ -454,7 +458,8 @@ int main(int argc, char **argv)
 	fix_addresses(argv);
 	if (!read_options(argc, argv)) {
 		fprintf(stderr, "usage: murdersim [--jobs N] [--log] [--stop] "
-				"[--twice] [--links] [--with NAME] "
+				"[--twice] [--links] [--bootstrap] "
+				"[--with NAME] "
 				"[--probes] [--here] [--shape NAME] "
 				"[--seconds N] [--shrink] [--script FILE] "
 				"SEED[-SEED]\n");

@@ -11,14 +11,17 @@
 #include "run.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 
 #include "base/fault.h"
 #include "base/mem.h"
 #include "clients/client.h"
+#include "clients/folder.h"
 #include "machine/disk.h"
 #include "fail.h"
 #include "feature.h"
+#include "forming.h"
 #include "judges/judge.h"
 #include "links.h"
 #include "mover.h"
@@ -32,10 +35,11 @@
 #define STOP_MS 30000
 #define CALM_MS 60000
 #define READ_MS 10000
-#define NOTICE_MS 5000  /* until all know that a node is gone */
-#define LESS_PERCENT 20 /* of seeds go on without one */
-#define JOIN_MS 120000  /* replicas are copied, and some have to wait */
-#define PROOFS 16       /* operations behind all faults */
+#define NOTICE_MS 5000   /* until all know that a node is gone */
+#define LESS_PERCENT 20  /* of seeds go on without one */
+#define JOIN_MS 120000   /* replicas are copied, and some have to wait */
+#define PROOFS 16        /* operations behind all faults */
+#define REPLACE_MS 15000 /* clients work while a node replaces itself */
 #define IMPATIENT_PERCENT 25
 #define SWEPT_PERCENT 30
 
@@ -70,6 +74,7 @@ static const struct world_shape shapes[RUN_SHAPES] = {
 
 static unsigned forced_shape; /* 0: none */
 static bool tries_links;
+static bool bootstraps;
 
 bool run_force_shape(const char *name)
 {
@@ -86,6 +91,11 @@ void run_force_links(void)
 	tries_links = true;
 }
 
+void run_force_bootstrap(void)
+{
+	bootstraps = true;
+}
+
 unsigned run_shape(uint64_t seed, struct slice script)
 {
 	static const unsigned of_links[] = {
@@ -96,6 +106,8 @@ unsigned run_shape(uint64_t seed, struct slice script)
 	};
 	unsigned digit = (unsigned)(seed % 10);
 
+	if (bootstraps) /* four nodes, or three */
+		return digit % 2;
 	if (tries_links)
 		return of_links[links_shape_of(seed)];
 	if (!features_choose(seed, script))
@@ -113,10 +125,27 @@ unsigned run_shape(uint64_t seed, struct slice script)
 	return digit % 2 + (digit == 4 || digit == 5 ? 2 : 0);
 }
 
+static void make_empty_disks(const char *dir, unsigned count)
+{
+	struct buf path = { 0 };
+
+	for (unsigned i = 1; i <= count; i++) {
+		buf_clear(&path);
+		buf_printf(&path, "%s/n%u", dir, i);
+		folder_make(buf_cstr(&path));
+	}
+	buf_fini(&path);
+}
+
 void run_found(const char *dir, unsigned shape)
 {
-	struct world *world = mem_zalloc(1, sizeof(*world));
+	struct world *world;
 
+	if (bootstraps) {
+		make_empty_disks(dir, shapes[shape].nodes);
+		return;
+	}
+	world = mem_zalloc(1, sizeof(*world));
 	sim_begin(FOUND_SEED);
 	world_begin(world, dir, &shapes[shape], FOUND_DELAY_US);
 	world_found(world);
@@ -415,6 +444,38 @@ static void run_links(uint64_t seed, const char *dir,
 	result_r->faults = 1;
 }
 
+/* The cluster forms itself. Then a disk is lost, with the clients at work. */
+static void run_bootstrap(uint64_t seed, const char *dir,
+			  struct run_result *result_r)
+{
+	struct world *world = mem_zalloc(1, sizeof(*world));
+	struct ledger *ledger = mem_zalloc(1, sizeof(*ledger));
+	struct crowd *crowd;
+
+	sim_begin(seed);
+	json_object_seed(1); /* it would ask the kernel for chance */
+	fault_set_tune("iterations=1,body_segment=262144");
+	world_begin(world, dir, &shapes[run_shape(seed, SLICE_NONE)],
+		    draw_delay());
+	world->is_forming = true;
+	draw_disks(world);
+	result_r->faults = forming_run(world, seed) + 1;
+	world->is_forming = false;
+	crowd_found(world);
+	world_settle(world, CALM_MS);
+	crowd = crowd_begin(world, ledger, REPLACE_MS);
+	forming_lose_disk(world);
+	crowd_go_on(crowd, 0);
+	if (!world_await(world, CALM_MS, is_done, crowd))
+		crowd_blame(crowd);
+	world_settle(world, CALM_MS);
+	prove_life(world, crowd);
+	judge_states(world);
+	judge_mail(world, ledger, crowd_outcomes(crowd, OUTCOME_UNKNOWN));
+	forming_lose_all_but_one(world);
+	note_result(crowd, result_r);
+}
+
 static void run_storm(uint64_t seed, const char *dir, struct slice script,
 		      struct run_result *result_r)
 {
@@ -484,6 +545,8 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 {
 	if (tries_links)
 		run_links(seed, dir, result_r);
+	else if (bootstraps)
+		run_bootstrap(seed, dir, result_r);
 	else
 		run_storm(seed, dir, script, result_r);
 }

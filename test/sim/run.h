@@ -35,6 +35,9 @@ bool run_force_shape(const char *name);
 /* All seeds are patterns of broken links (links.h). */
 void run_force_links(void);
 
+/* All seeds are clusters that form themselves (forming.h). */
+void run_force_bootstrap(void);
+
 /* Which of them. Also chooses the seed's features (feature.h). */
 unsigned run_shape(uint64_t seed, struct slice script);
 

@@ -341,7 +341,8 @@ bool world_await(struct world *world, uint64_t ms, world_is *is, void *arg)
 		if (sim_now_us() >= end_us)
 			return false;
 		sim_pass(STEP_MS * SIM_MS);
-		judge_step(world);
+		if (!world->is_forming)
+			judge_step(world);
 		features_step(world);
 	}
 	return true;

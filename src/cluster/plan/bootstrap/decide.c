@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "base/fault.h"
 #include "base/panic.h"
 
 /*
@@ -224,7 +225,8 @@ static void add_obstacle(const struct bootstrap_survey *survey, unsigned i,
 	const char *obstacle;
 
 	if (finding->failure) {
-		add_failure(finding, why);
+		if (!MUTANT("silent_is_blank"))
+			add_failure(finding, why);
 		return;
 	}
 	if (!has_same_list(survey, finding))
