@@ -123,10 +123,12 @@ enum mailgroup_cause {
 
 #define MAILGROUP_CAUSES (MAILGROUP_BY_ADMIN + 1)
 
-/* Zero in every message but those that EXPUNGE_BY has kept. */
+/* Zero in every message that is not kept. Only EXPUNGE_BY sets the first two.
+ */
 struct mailgroup_removal {
 	enum mailgroup_cause cause;
 	uint64_t keep_ms;
+	struct slice deleter; /* mailgroup_kept.h; borrowed like a structure */
 };
 
 struct mailgroup_row {

@@ -288,6 +288,7 @@ static void expunge_keep_fields(struct codec *codec,
 {
 	codec_var64(codec, &command->keep_ms);
 	expunge_fields(codec, &command->expunge);
+	mailgroup_deleter_field(codec, &command->deleter);
 	if (mailgroup_is_kept_id(command->expunge.mailbox))
 		codec_fail(codec, ERR_INVALID);
 }

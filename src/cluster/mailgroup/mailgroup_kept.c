@@ -29,6 +29,41 @@ const char *mailgroup_cause_name(enum mailgroup_cause cause)
 	return names[cause];
 }
 
+void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
+			      struct buf *out)
+{
+	size_t start = out->len;
+
+	buf_printf(out, "%.*s\n%.*s\n%.*s\n%.*s", SLICE_FMT(deleter->via),
+		   SLICE_FMT(deleter->ip), SLICE_FMT(deleter->name),
+		   SLICE_FMT(deleter->actor));
+	if (out->len - start > MAILGROUP_DELETER_MAX)
+		out->len = start;
+}
+
+struct mailgroup_deleter mailgroup_deleter_parse(struct slice text)
+{
+	struct mailgroup_deleter deleter;
+
+	deleter.via = slice_cut(&text, '\n');
+	deleter.ip = slice_cut(&text, '\n');
+	deleter.name = slice_cut(&text, '\n');
+	deleter.actor = slice_cut(&text, '\n');
+	return deleter;
+}
+
+/* An empty text takes no bytes, and any other at least two. */
+void mailgroup_deleter_field(struct codec *codec, struct slice *text)
+{
+	if (codec_decodes(codec))
+		*text = SLICE_NONE;
+	if (codec_decodes(codec) ? codec->in.rest.len < 2 : text->len == 0)
+		return;
+	codec_bytes(codec, text, MAILGROUP_DELETER_MAX);
+	if (text->len == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 uint64_t mailgroup_kept_period(struct store_txn *txn)
 {
 	return row_number(txn, MAILGROUP_TABLE_TIME, PERIOD_KEY);

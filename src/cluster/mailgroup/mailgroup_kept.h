@@ -12,6 +12,7 @@
 
 #include "cluster/mailgroup/mailgroup_command.h"
 
+struct codec;
 struct mailgroup_apply;
 
 /* Set in the id of a kept mailbox. The directory's ids stay far below it. */
@@ -40,6 +41,30 @@ bool mailgroup_kept_exists(struct store_txn *txn, uint64_t mailbox);
 uint64_t mailgroup_kept_period(struct store_txn *txn);
 
 /*
+ * Who has expunged a message. From FEATURE_DELETERS, commands and kept rows
+ * carry it as one text, which apply only copies. Any part may be empty.
+ */
+struct mailgroup_deleter {
+	struct slice
+		via; /* a protocol, or the kind of an admin call's caller */
+	struct slice ip;
+	struct slice name;
+	struct slice actor; /* who had logged in for that user */
+};
+
+#define MAILGROUP_DELETER_MAX 1024 /* bytes of that text */
+
+/* Appends that text, or nothing if it would be too long. */
+void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
+			      struct buf *out);
+
+/* The parts borrow from `text`. */
+struct mailgroup_deleter mailgroup_deleter_parse(struct slice text);
+
+/* That text at the end of a command, where at most one more byte may follow. */
+void mailgroup_deleter_field(struct codec *codec, struct slice *text);
+
+/*
  * EXPUNGE_KEEP: an EXPUNGE, with the same refusals and result, that keeps the
  * messages. If the kept mailbox has no room for their keywords, they are kept
  * without; if it cannot take them at all, they are only expunged.
@@ -47,6 +72,7 @@ uint64_t mailgroup_kept_period(struct store_txn *txn);
 struct mailgroup_expunge_keep {
 	uint64_t keep_ms;
 	struct mailgroup_expunge expunge;
+	struct slice deleter;
 };
 
 MAILGROUP_CODEC(expunge_keep);

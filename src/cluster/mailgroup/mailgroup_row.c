@@ -8,6 +8,7 @@
  */
 #include "cluster/mailgroup/mailgroup_row.h"
 
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
@@ -365,16 +366,31 @@ void mailgroup_state_put(struct store_txn *txn, struct buf *scratch,
 /* In place of the time: a removal follows, and then the time. */
 #define HAS_REMOVAL UINT64_MAX
 
+/* Likewise: a deleter follows, and then the time or HAS_REMOVAL. */
+#define HAS_DELETER (UINT64_MAX - 1)
+
 void mailgroup_saved_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 {
 	unsigned cause = fixed->removal.cause;
-	uint64_t first =
+	uint64_t plain =
 		cause == MAILGROUP_BY_CLIENT ? fixed->saved_ms : HAS_REMOVAL;
+	uint64_t first = fixed->removal.deleter.len > 0 ? HAS_DELETER : plain;
+	struct slice deleter = SLICE_NONE;
 
 	codec_var64(codec, &first);
+	if (first == HAS_DELETER) {
+		deleter = fixed->removal.deleter;
+		codec_bytes(codec, &deleter, MAILGROUP_DELETER_MAX);
+		first = plain;
+		codec_var64(codec, &first);
+		if (deleter.len == 0 || first == HAS_DELETER)
+			codec_fail(codec, ERR_SYNTAX);
+	}
+	fixed->removal.deleter = deleter;
 	if (first != HAS_REMOVAL) {
 		fixed->saved_ms = first;
-		fixed->removal = (struct mailgroup_removal){ 0 };
+		fixed->removal =
+			(struct mailgroup_removal){ .deleter = deleter };
 		return;
 	}
 	codec_choice(codec, &cause, MAILGROUP_BY_EXPIRY, MAILGROUP_BY_ADMIN);

@@ -270,8 +270,9 @@ static enum err keep(struct mailgroup_apply *a, uint64_t mailbox,
 		return ERR_NONE;
 	if (removal.cause != MAILGROUP_BY_CLIENT)
 		return mailgroup_keep_copies(a, mailbox, uids, removal);
-	(void)mailgroup_keep_copies(a, mailbox, uids,
-				    (struct mailgroup_removal){ 0 });
+	(void)mailgroup_keep_copies(
+		a, mailbox, uids,
+		(struct mailgroup_removal){ .deleter = removal.deleter });
 	mailgroup_kept_period_put(a, removal.keep_ms);
 	return ERR_NONE;
 }
@@ -333,7 +334,8 @@ void mailgroup_apply_expunge_keep(struct mailgroup_apply *a)
 						     &command);
 
 	expunge(a, err, &command.expunge,
-		(struct mailgroup_removal){ .keep_ms = command.keep_ms });
+		(struct mailgroup_removal){ .keep_ms = command.keep_ms,
+					    .deleter = command.deleter });
 }
 
 void mailgroup_apply_expunge_by(struct mailgroup_apply *a)
@@ -343,6 +345,6 @@ void mailgroup_apply_expunge_by(struct mailgroup_apply *a)
 						   &command);
 
 	expunge(a, err, &command.keep.expunge,
-		(struct mailgroup_removal){ command.cause,
-					    command.keep.keep_ms });
+		(struct mailgroup_removal){ command.cause, command.keep.keep_ms,
+					    command.keep.deleter });
 }

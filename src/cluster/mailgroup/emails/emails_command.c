@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/emails/emails_keywords.h"
 #include "cluster/mailgroup/emails/emails_thin.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 
 /* ---- INDEX_EMAILS ---- */
@@ -173,6 +174,7 @@ static void edit_emails_fields(struct codec *codec,
 			       command->count, EMAILS_EDITS_MAX, edit_fields);
 	if (!codec->err && creates(command))
 		mailgroup_holders_fields(codec, &command->holders);
+	mailgroup_deleter_field(codec, &command->deleter);
 	codec_added_flag(codec, &command->bounded);
 }
 

@@ -135,7 +135,8 @@ struct mailgroup_edit_emails {
 	struct mailgroup_holders holders;
 	const struct emails_edit *edits;
 	size_t count;
-	bool bounded; /* from FEATURE_ACCOUNT_BOUNDS */
+	struct slice deleter; /* as of EXPUNGE_KEEP */
+	bool bounded;         /* from FEATURE_ACCOUNT_BOUNDS */
 };
 
 struct emails_outcome {

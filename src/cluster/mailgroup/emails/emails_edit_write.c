@@ -255,6 +255,7 @@ static void expunge(struct editing *e, const struct emails_copy *copy)
 		.keep_ms = e->command->keep_ms,
 		.expunge = { .mailbox = copy->mailbox,
 			     .uids = { .ranges = &range, .count = 1 } },
+		.deleter = e->command->deleter,
 	};
 	bool keeps = command.keep_ms > 0;
 	struct inner inner = {

@@ -14,6 +14,22 @@
 
 /* ---- kept messages ---- */
 
+static void set_part(json_t *item, const char *key, struct slice text)
+{
+	if (text.len > 0)
+		field_set(item, key, text);
+}
+
+static void add_deleter(json_t *item, struct slice text)
+{
+	struct mailgroup_deleter deleter = mailgroup_deleter_parse(text);
+
+	set_part(item, "deleted_via", deleter.via);
+	set_part(item, "deleted_from", deleter.ip);
+	set_part(item, "deleted_by", deleter.name);
+	set_part(item, "deleted_actor", deleter.actor);
+}
+
 /* Returns the UID up to which it has looked. */
 static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 			     const json_t *request, json_t *messages)
@@ -39,6 +55,7 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 			field_set(item, "kept_until_ms",
 				  (json_int_t)row.saved_ms +
 					  (json_int_t)row.removal.keep_ms);
+		add_deleter(item, row.removal.deleter);
 		if (envelopes)
 			admin_envelopes_add(
 				&subjects,

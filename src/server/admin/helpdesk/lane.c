@@ -591,6 +591,8 @@ struct lane *lane_new(struct server_loop *loop, struct lane_command *command)
 	lane->access.cause = command->action == LANE_EXPIRE
 				     ? MAILGROUP_BY_EXPIRY
 				     : MAILGROUP_BY_ADMIN;
+	if (command->action == LANE_EXPUNGE)
+		lane->access.caller = command->caller;
 	mail_handle_init(&lane->handle, &lane->access);
 	flow_init(&lane->flow, loop->node, loop->io, lane);
 	task_post(loop->executor, &lane->enter, enter_loop);

@@ -109,6 +109,7 @@ struct mail_access {
 	bool takes_old;      /* if so: that node accepts a stale replica */
 	bool keeps_nothing;  /* its expunges ignore store.keep_* */
 	enum mailgroup_cause cause; /* of its expunges */
+	const char *caller; /* of the help desk's expunges: "unix:0"; or NULL */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
 	/* Found without a majority. The owner clears it after each command. */
 	struct {

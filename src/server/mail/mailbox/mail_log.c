@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
@@ -128,6 +129,31 @@ void mail_log_expunge(struct mail_access *access, uint64_t mailbox,
 	if (uids->count > 0 &&
 	    begin_messages(access, "expunge", mailbox, err, &event))
 		write_lines(&event, uids, 0, err);
+}
+
+void mail_log_deleter(const struct mail_access *access, struct buf *out)
+{
+	const struct client *client = access->client;
+	const struct node *node = access->loop->node;
+	struct mailgroup_deleter deleter = { 0 };
+	char host[IO_ADDR_TEXT_MAX] = "";
+
+	if (!node_has(node, FEATURE_DELETERS))
+		return;
+	if (access->caller) {
+		deleter.name = slice_str(access->caller);
+		deleter.via = slice_cut(&deleter.name, ':');
+	} else if (client && node->settings->log_mail_changes) {
+		if (client->addr.kind != IO_ADDR_NONE)
+			io_addr_host(&client->addr, host);
+		deleter.via = slice_str(client->protocol);
+		deleter.ip = slice_str(host);
+		deleter.name = buf_slice(&client->user);
+		(void)client_login_actor(client, &deleter.actor);
+	} else {
+		return;
+	}
+	mailgroup_deleter_format(&deleter, out);
 }
 
 void mail_log_move(struct mail_access *access, uint64_t mailbox,

@@ -14,6 +14,12 @@
 void mail_log_expunge(struct mail_access *access, uint64_t mailbox,
 		      const struct uidset *uids, enum err err);
 
+/*
+ * Appends the deleter for kept messages (mailgroup_kept.h). That is nothing if
+ * the log would not name it either, or if not all nodes can store it.
+ */
+void mail_log_deleter(const struct mail_access *access, struct buf *out);
+
 /* The messages got the UIDs from `first_uid` on; 0: that is not known. */
 void mail_log_move(struct mail_access *access, uint64_t mailbox,
 		   const struct uidset *uids, struct slice to,

@@ -167,6 +167,30 @@ static struct emails_edit edit_of(const struct jmap_edit *from)
 	return edit;
 }
 
+static bool may_expunge(const struct emails_edit *edit)
+{
+	return edit->kind == EMAILS_DESTROY ||
+	       (edit->kind == EMAILS_UPDATE &&
+		(edit->replaces_mailboxes || edit->remove.count > 0));
+}
+
+static struct slice deleter_of(struct jmap_request *request,
+			       const struct mailgroup_edit_emails *command)
+{
+	struct buf text = { 0 };
+	struct slice deleter;
+	bool expunges = false;
+
+	for (size_t i = 0; i < command->count; i++)
+		expunges |= may_expunge(&command->edits[i]);
+	if (!expunges || command->keep_ms == 0)
+		return SLICE_NONE;
+	mail_log_deleter(&request->link->access, &text);
+	deleter = arena_slice(&request->scratch, buf_slice(&text));
+	buf_fini(&text);
+	return deleter;
+}
+
 static enum err encode_edits(void *owner, struct save_command *out)
 {
 	struct jmap_request *request = owner;
@@ -174,7 +198,7 @@ static enum err encode_edits(void *owner, struct save_command *out)
 	const struct opened *opened = opened_of(ask->open);
 	struct emails_edit *edits =
 		arena_zalloc(&request->scratch, ask->count, sizeof(*edits));
-	const struct mailgroup_edit_emails command = {
+	struct mailgroup_edit_emails command = {
 		.key = key_of(request, ask->open),
 		.epoch = opened->header.epoch,
 		.conditional = ask->conditional,
@@ -190,6 +214,7 @@ static enum err encode_edits(void *owner, struct save_command *out)
 
 	for (size_t i = 0; i < ask->count; i++)
 		edits[i] = edit_of(&ask->edits[i]);
+	command.deleter = deleter_of(request, &command);
 	out->kind = MAILGROUP_ADD_EMAILS;
 	return mailgroup_edit_emails_encode(&command, out->out);
 }

@@ -80,7 +80,8 @@ Test(kept, a_removal_is_stored_with_the_message_and_not_with_the_group)
 {
 	struct mailgroup_expunge_by command = {
 		.cause = MAILGROUP_BY_ADMIN,
-		.keep = { 9000, { BOX, false, group_uids("1") } },
+		.keep = { .keep_ms = 9000,
+			  .expunge = { BOX, false, group_uids("1") } },
 	};
 	struct mailgroup_row row;
 	enum err err;
@@ -101,6 +102,34 @@ Test(kept, a_removal_is_stored_with_the_message_and_not_with_the_group)
 	row = group_row(&g, KEPT, 1, 2);
 	cr_assert_eq(row.removal.cause, MAILGROUP_BY_CLIENT);
 	cr_assert_eq(row.removal.keep_ms, 0);
+}
+
+Test(kept, the_deleter_stays_with_a_kept_message)
+{
+	struct mailgroup_expunge_keep command = {
+		.keep_ms = 9000,
+		.expunge = { BOX, false, group_uids("1") },
+		.deleter = SLICE_LIT("pop3\n192.0.2.7\njane\n"),
+	};
+	struct mailgroup_deleter deleter;
+	struct mailgroup_row row;
+	enum err err;
+
+	group_append(&g, BOX, 2, MAILGROUP_DELETED);
+	g.m.now_ms = 123456;
+	err = mailgroup_expunge_keep_encode(&command, &g.m.body);
+	cr_assert_eq(group_apply(&g, err, MAILGROUP_EXPUNGE_KEEP), ERR_NONE);
+	uidset_fini(&command.expunge.uids);
+	row = group_row(&g, KEPT, 1, 1);
+	deleter = mailgroup_deleter_parse(row.removal.deleter);
+	cr_assert_eq(row.saved_ms, 123456);
+	cr_assert_eq(row.removal.cause, MAILGROUP_BY_CLIENT);
+	cr_assert(slice_eq(deleter.via, SLICE_LIT("pop3")));
+	cr_assert(slice_eq(deleter.name, SLICE_LIT("jane")));
+	cr_assert_eq(deleter.actor.len, 0);
+
+	expunge_keep("2");
+	cr_assert_eq(group_row(&g, KEPT, 1, 2).removal.deleter.len, 0);
 }
 
 Test(kept, a_message_is_kept_even_if_its_keyword_does_not_fit)

@@ -200,8 +200,8 @@ static enum err encode_store(struct store_op *op, struct buf *out,
 
 /* ---- EXPUNGE ---- */
 
-static enum err encode_expunge(struct store_op *op, struct buf *out,
-			       uint16_t *kind_r)
+static enum err encode_expunge_of(struct store_op *op, struct slice deleter,
+				  struct buf *out, uint16_t *kind_r)
 {
 	const struct imap_ask_expunge *ask =
 		container_of(op->op.ask, struct imap_ask_expunge, ask);
@@ -211,6 +211,7 @@ static enum err encode_expunge(struct store_op *op, struct buf *out,
 		.expunge = { .mailbox = ask->mailbox_id,
 			     .only_deleted = !ask->unflagged,
 			     .uids = op->chunk },
+		.deleter = deleter,
 	};
 	struct mailgroup_expunge_by by = { op->op.access->cause, command };
 	bool keeps = command.keep_ms > 0 && !op->op.access->keeps_nothing &&
@@ -228,6 +229,18 @@ static enum err encode_expunge(struct store_op *op, struct buf *out,
 	*kind_r = keeps ? MAILGROUP_EXPUNGE_KEEP : MAILGROUP_EXPUNGE;
 	return keeps ? mailgroup_expunge_keep_encode(&command, out)
 		     : mailgroup_expunge_encode(&command.expunge, out);
+}
+
+static enum err encode_expunge(struct store_op *op, struct buf *out,
+			       uint16_t *kind_r)
+{
+	struct buf deleter = { 0 };
+	enum err err;
+
+	mail_log_deleter(op->op.access, &deleter);
+	err = encode_expunge_of(op, buf_slice(&deleter), out, kind_r);
+	buf_fini(&deleter);
+	return err;
 }
 
 static enum err take_expunge_result(struct store_op *op, struct slice payload)
