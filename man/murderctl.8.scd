@@ -252,13 +252,17 @@ These commands need no running daemon.
 	Print the SRV and CNAME records by which mail clients find the servers of
 	_domain_, as lines of a zone file. They follow this node's *autoconfig.servers*.
 
-*api-token create* _name_ [*--domain* _domain_] [*--read-only*] [*--if-missing*]
+*api-token create* _name_ [*--domain* _domain_] [*--read-only*] [*--allow* _what_,...] [*--if-missing*]
 	Print a new Bearer token for the REST API on *listen.api* and *listen.apis*.
 	Only its hash is stored, so it cannot be shown again. _name_ has up to 48
 	letters, digits, dots, hyphens and underscores. *--read-only* allows only GET.
 	*--domain* limits the token to the names in a domain that was added, other
 	than the *default_domain*; *domain remove* deletes such a token. Needs feature
 	level 16.
+
+	*--allow helpdesk* also lets the token find, expunge and restore mail.
+	*--allow operations* lets it add, change and drain nodes, rebalance, and manage
+	the queue; it excludes *--domain*. Both need feature level 25.
 
 *api-token list*
 	List the API tokens with their limits.

@@ -270,7 +270,7 @@ tokens are never logged.
 	- *not_frontend*: the node admits only proxies and administrators
 	- *address_of_another*: LDAP gives the requested address to another user
 	- *not_proxy*: only proxies and administrators may log in to LMTP
-	- *not_admin*: only administrators may see the status page
+	- *not_admin*: only administrators may see the status page or log in to the API
 	- *no_grant*: the user may not use MUPDATE; see *murderctl mupdate allow*
 	- *no_majority*: the node's copy of the password may be out of date
 
@@ -325,7 +325,8 @@ tokens are never logged.
 	*left_out* counts the suppressed lines.
 
 	The REST API logs *api_token* for a missing or wrong token, and *api_denied*
-	for a *command* that the *caller* may not run.
+	for a *command* that the *caller* may not run. *api_login* is the token of an
+	administrator's login that is wrong or has ended.
 
 	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
@@ -372,6 +373,8 @@ tokens are never logged.
 	*caller*, *command*,
 	*result* and the command's arguments. The caller is _unix:_ and a user id,
 	or _api:_ and the name of a token for a request to the REST API.
+	After an administrator's login to the API it is _admin:_ and the user. A request
+	that is limited to a domain has *within*.
 	For the account page it is _account:_ and the user.
 	The result is _ok_, the name of an error, or
 	_failed_ for a command that did not succeed in full.

@@ -73,7 +73,7 @@ These settings are local, and may differ between nodes:
 
 - the sections *bootstrap*, *listen*, *tls*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
   *threads* and *search*
-- *data*, *admin_socket*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
+- *data*, *admin_socket*, *admin_page*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
   *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
   *migrate.old_server*,
   *idle_timeout*, *idle_notify*, *jmap.url* and *autoconfig.servers*
@@ -151,7 +151,8 @@ supports it. See _docs/configuration.md_.
 
 *log_mail_changes*
 	Log each expunge and move of a client. Those of *murderctl* and of expiry are
-	always logged. Default: true.
+	always logged. If it is off, kept messages do not name the client that has
+	expunged them either. Default: true.
 
 # LISTENERS
 
@@ -892,6 +893,12 @@ See _docs/single-sign-on.md_.
 
 	Every TCP connection also gets keepalive probes after three minutes without
 	traffic.
+
+*admin_page*
+	Let administrators log in to the REST API with their passwords, and serve their
+	page at _/admin_ on *listen.api* and *listen.apis*. *account.session_lifetime*,
+	*account.ldap* and *account.pam_service* apply to these logins too. Default: true,
+	but false in clusters that were created before feature level 25.
 
 *account.page*
 	Serve the account page at _/account_ on *listen.dav* and *listen.davs*. Users

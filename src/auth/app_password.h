@@ -12,6 +12,9 @@
 /* Appends a new one. */
 void app_password_make(struct random *random, struct buf *out);
 
+/* Appends the one that belongs to a random secret, which it does not reveal. */
+void app_password_derive(struct slice secret, struct buf *out);
+
 /* Could app_password_make have made it? */
 bool app_password_has_form(struct slice text);
 

@@ -28,6 +28,7 @@ class Api:
         self.node = node
         self.token = token
         self.tls = tls
+        self.fields: dict[str, str] = {}  # of every request
 
     def connect(self) -> http.client.HTTPConnection:
         if self.tls:
@@ -40,7 +41,8 @@ class Api:
     def send(self, method: str, path: str, body: object = None,
              fields: dict[str, str] | None = None) -> tuple[int, Any]:
         """A body of bytes is sent as it is, any other as JSON."""
-        headers = {"Content-Type": "application/json", **(fields or {})}
+        headers = {"Content-Type": "application/json", **self.fields,
+                   **(fields or {})}
         if self.token:
             headers["Authorization"] = "Bearer " + self.token
         data = (body if body is None or isinstance(body, bytes)
@@ -65,3 +67,9 @@ class Api:
                 return items
             assert len(page["items"]) == query.get("limit", 100), page
             query["after"] = page["next"]
+
+
+def log_in(node: murder.Node, user: str) -> Api:
+    """As an administrator with the usual password."""
+    return Api(node, Api(node, None).ok("POST", "/login", {
+        "user": user, "password": murder.PASSWORD % user})["token"])

@@ -26,8 +26,11 @@ static uint32_t extra_form(uint32_t lower)
  */
 static uint32_t fold(uint32_t c)
 {
-	uint32_t lower = uc_tolower(uc_toupper(c));
+	uint32_t lower;
 
+	if (c < 0x80) /* searches fold the names of all users */
+		return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+	lower = uc_tolower(uc_toupper(c));
 	if (c == uc_toupper(lower) || c == uc_totitle(lower) ||
 	    c == extra_form(lower))
 		return lower;
@@ -72,6 +75,27 @@ bool letter_case_eq(struct slice a, struct slice b)
 		if (fold(take(&a)) != fold(take(&b)))
 			return false;
 	return a.len == b.len;
+}
+
+static bool begins_with(struct slice text, struct slice part)
+{
+	while (text.len > 0 && part.len > 0)
+		if (fold(take(&text)) != fold(take(&part)))
+			return false;
+	return part.len == 0;
+}
+
+bool letter_case_contains(struct slice text, struct slice part)
+{
+	uint32_t first;
+
+	if (part.len == 0)
+		return true;
+	first = fold(take(&part));
+	while (text.len > 0)
+		if (fold(take(&text)) == first && begins_with(text, part))
+			return true;
+	return false;
 }
 
 void letter_case_fold(struct slice text, struct buf *out)

@@ -15,7 +15,8 @@ static const struct ctl_column api_tokens_columns[] = {
 	{ "name", -24, .text = "{name}" },
 	{ "access", -10, .text = "{?read_only|read-only|read-write}" },
 	{ "created", -16, .text = "{minute:created_ms}" },
-	{ "domain", .text = "{domain}", .if_none = "(all)" },
+	{ "domain", -24, .text = "{domain}", .if_none = "(all)" },
+	{ "allow", .text = "{allow}", .if_none = "-" },
 	{ 0 },
 };
 

@@ -243,6 +243,8 @@ struct settings {
 	bool users_addressbook;
 	bool hide_private_events;
 
+	bool admin_page; /* /admin, and logins, on the API's listeners */
+
 	bool account_page;             /* /account on the DAV listeners */
 	unsigned account_password_min; /* characters */
 	uint64_t account_session_ms;

@@ -24,7 +24,7 @@ static const char *const public_args[] = {
 	"protocols", "place",          "domain",  "read-only",  "login",
 	"quota",     "quota-messages", "target",  "query",      "no-keep",
 	"index",     "force",          "purge",   "cause",      "since_ms",
-	"until_ms",
+	"until_ms",  "list",           "within",  "allow",      "dry",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,
@@ -42,6 +42,8 @@ static bool only_reads(const struct admin_command *command, const json_t *args)
 {
 	if (command->flags & ADMIN_READS)
 		return true;
+	if (json_object_get(args, "audit")) /* a dry run that searches mail */
+		return false;
 	if (command->flags & ADMIN_READS_WITHOUT_QUOTA)
 		return !json_object_get(args, "quota") &&
 		       !json_object_get(args, "quota-messages");

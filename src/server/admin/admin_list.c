@@ -58,13 +58,32 @@ size_t admin_list_limit(const struct admin_call *call)
 	return limit > 0 ? (size_t)limit : SIZE_MAX;
 }
 
-bool admin_list_selects(const struct admin_call *call, struct slice name)
+static bool is_in_domain(struct slice name, struct slice wanted)
 {
-	struct slice wanted = admin_text_or_none(call, "domain");
 	struct slice domain;
 
 	names_split_user(name, &name, &domain);
 	return wanted.len == 0 || letter_case_eq(domain, wanted);
+}
+
+bool admin_list_selects(const struct admin_call *call, struct slice name)
+{
+	return is_in_domain(name, admin_text_or_none(call, "domain"));
+}
+
+bool admin_list_matches(const struct admin_call *call, struct slice text)
+{
+	return letter_case_contains(text, admin_text_or_none(call, "search"));
+}
+
+struct slice admin_within(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "within");
+}
+
+bool admin_is_within(const struct admin_call *call, struct slice name)
+{
+	return is_in_domain(name, admin_within(call));
 }
 
 /* ---- listings of the directory ---- */
@@ -90,6 +109,12 @@ void admin_page_visit(struct admin_page *page, struct slice key, size_t bytes)
 	page->is_full = true;
 	buf_clear(&page->last);
 	buf_add_slice(&page->last, key);
+}
+
+void admin_page_skip(struct admin_page *page, struct slice key)
+{
+	if (++page->skipped % ADMIN_PAGE_ROW_SKIPS == 0)
+		admin_page_visit(page, key, 0);
 }
 
 static enum err walk_rows(struct admin_call *call, struct store_txn *txn)

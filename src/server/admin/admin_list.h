@@ -12,6 +12,7 @@
 
 #define ADMIN_PAGE_ROWS 500
 #define ADMIN_PAGE_ROW_BYTES 256 /* a longer row counts as several */
+#define ADMIN_PAGE_ROW_SKIPS 32  /* so many skipped rows count as one */
 
 /*
  * Sends the items and empties the array. If the caller's sink takes only whole
@@ -41,6 +42,18 @@ size_t admin_list_limit(const struct admin_call *call); /* or SIZE_MAX */
 /* Is this name of a user, an alias or a group in that domain, if any? */
 bool admin_list_selects(const struct admin_call *call, struct slice name);
 
+/* Does the text contain the argument "search", if any, in any letter case? */
+bool admin_list_matches(const struct admin_call *call, struct slice text);
+
+/*
+ * The argument "within": the only domain that the caller may see, or empty.
+ * Commands that reach further than the names in their arguments obey it.
+ */
+struct slice admin_within(const struct admin_call *call);
+
+/* Is this name of a user, an alias or a group within it, if there is one? */
+bool admin_is_within(const struct admin_call *call, struct slice name);
+
 /* ---- listings of the directory ---- */
 
 /* What is read in one transaction. */
@@ -52,11 +65,15 @@ struct admin_page {
 
 	/* private */
 	size_t rows;
+	size_t skipped;
 	struct buf last;
 };
 
 /* Counts a row, listed or not. `bytes`: of its long fields, if it has any. */
 void admin_page_visit(struct admin_page *page, struct slice key, size_t bytes);
+
+/* Instead of that, for a row that is passed over because of its name. */
+void admin_page_skip(struct admin_page *page, struct slice key);
 
 /*
  * Adds an object for each row after `page->after`, until the page is full. The

@@ -23,7 +23,9 @@ static void remove_listed(const struct api_route *route, json_t *args)
 			json_object_get(args, api_field_key(field));
 
 		MUST(value || inputs.at[i].where != API_IN_PATH);
-		if (value && json_array_size(value) == 0)
+		if (value && (field->flags & API_INTEGER))
+			MUST(json_is_integer(value));
+		else if (value && json_array_size(value) == 0)
 			check_string(value);
 		for (size_t n = 0; n < json_array_size(value); n++)
 			check_string(json_array_get(value, n));

@@ -55,7 +55,7 @@ def schemathesis(config, token_options, *options):
             "--header", "Authorization: Bearer " + api.token, "--checks", "all",
             "--max-examples", "15", "--generation-deterministic", "--no-shrink",
             "--suppress-health-check", "too_slow", "--request-timeout", "120",
-            "--warnings", "off", *options,
+            "--warnings", "off", "--exclude-path", "/login", *options,
             cwd=node.folder, timeout=900).decode()[-1500:])
         session.shutdown()
         node.verify()

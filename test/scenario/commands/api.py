@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""The REST API: every route with every kind of token, paging, bad input."""
+"""The REST API: every route with every kind of token, paging, bad input.
+
+api_admin.py has logins, and the routes that need --allow.
+"""
 
 import contextlib
 import json
@@ -87,7 +90,8 @@ WITH_DRY_RUN = {"deleteUser", "deleteAppPassword", "setVacation", "putScript",
 def requests():
     paths = Api(NODE, None).ok("GET", "/openapi.json")["paths"]
     routes = {operation["operationId"]: (method.upper(), path)
-              for path in paths for method, operation in paths[path].items()}
+              for path in paths for method, operation in paths[path].items()
+              if "x-allow" not in operation and path != "/login"}
     assert sorted(routes) == sorted(sample[0] for sample in SAMPLES)
 
     def request(name, body=None, variables=None):

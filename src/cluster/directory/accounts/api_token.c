@@ -21,12 +21,48 @@ bool api_token_name_is_valid(struct slice name)
 	return name.len > 0 && name.len <= API_TOKEN_NAME_MAX;
 }
 
+const char *api_grant_name(unsigned grant)
+{
+	return grant == API_GRANT_HELPDESK ? "helpdesk" : "operations";
+}
+
+bool api_grants_parse(struct slice list, uint8_t *grants_r)
+{
+	*grants_r = 0;
+	while (list.len > 0) {
+		struct slice word = slice_cut(&list, ',');
+		uint8_t grant = 1;
+
+		while ((grant & API_GRANTS_ALL) &&
+		       !slice_eq(word, slice_str(api_grant_name(grant))))
+			grant = (uint8_t)(grant << 1);
+		if (!(grant & API_GRANTS_ALL))
+			return false;
+		*grants_r |= grant;
+	}
+	return true;
+}
+
+void api_grants_format(uint8_t grants, struct buf *out)
+{
+	for (unsigned grant = 1; grant & API_GRANTS_ALL; grant <<= 1)
+		if (grants & grant)
+			buf_printf(out, "%s%s", grants & (grant - 1) ? "," : "",
+				   api_grant_name(grant));
+}
+
 static void token_fields(struct codec *codec, struct api_token *token)
 {
 	codec_hash(codec, &token->hash);
 	codec_bytes(codec, &token->domain, ROSTER_NAME_MAX);
 	codec_bool(codec, &token->read_only);
 	codec_var64(codec, &token->created_ms);
+	/* A token without grants has the bytes that older releases read. */
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : token->grants == 0)
+		return;
+	codec_bits(codec, &token->grants, API_GRANTS_ALL);
+	if (token->grants == 0)
+		codec_fail(codec, ERR_SYNTAX);
 }
 
 static bool decode(struct slice name, struct slice value,
@@ -148,7 +184,9 @@ enum err api_token_check_put(const struct directory_apply *a,
 		return put->value.len > 0 ? ERR_EXISTS : ERR_NONE;
 	if (put->value.len == 0)
 		return ERR_NOTFOUND;
-	if (!decode(name, put->value, &token))
+	if (!decode(name, put->value, &token) ||
+	    (token.grants != 0 &&
+	     !level_has(a->counters.feature_level, FEATURE_API_GRANTS)))
 		return ERR_INVALID;
 	if (token.domain.len > 0 &&
 	    !directory_domain_is_added(a->txn, token.domain))

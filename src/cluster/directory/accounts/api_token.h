@@ -13,13 +13,31 @@
 
 struct directory_apply;
 
+/* What a token may do beyond managing accounts. Stored in rows and logs. */
+enum api_grant {
+	API_GRANT_HELPDESK = 1 << 0,   /* find, expunge and restore mail */
+	API_GRANT_OPERATIONS = 1 << 1, /* nodes, placement, the queue */
+};
+
+#define API_GRANTS_ALL 0x03
+
 struct api_token {
 	struct slice name;
 	struct sha256 hash;  /* of the text that clients send */
 	struct slice domain; /* an added one; empty: the whole cluster */
 	bool read_only;
 	uint64_t created_ms;
+	uint8_t grants; /* enum api_grant; from FEATURE_API_GRANTS */
 };
+
+/* "helpdesk" or "operations". */
+const char *api_grant_name(unsigned grant);
+
+/* Of a list such as "helpdesk,operations". False: a word is unknown. */
+must_use bool api_grants_parse(struct slice list, uint8_t *grants_r);
+
+/* Appends that list. */
+void api_grants_format(uint8_t grants, struct buf *out);
 
 /* Letters, digits, '.', '-' and '_'. */
 bool api_token_name_is_valid(struct slice name);

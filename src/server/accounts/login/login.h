@@ -44,6 +44,14 @@ enum login_role {
 	LOGIN_ROLE_SUBMISSION,
 };
 
+/* Whose password was right. Its owner zeroes it, and frees `name`. */
+struct login_proof {
+	struct buf name; /* as stored */
+	uint64_t user_id;
+	uint32_t key_version;
+	uint64_t source_state; /* login_source_state for a session */
+};
+
 /* The login state of one connection. */
 struct login {
 	struct server_link *link;
@@ -57,6 +65,7 @@ struct login {
 		uint64_t user_id;
 		uint32_t key_version;
 	} scram;
+	struct login_proof *proof; /* an `early` success fills it; or NULL */
 	/*
 	 * After the login of a user whose session is to be relayed: the
 	 * connection to the backend (login_backend.h), until the driver takes

@@ -579,6 +579,16 @@ static struct flow_next take_target(struct flow *flow)
 
 /* ---- the verdict ---- */
 
+static void fill_proof(const struct check *check, struct login_proof *proof)
+{
+	buf_add_slice(&proof->name, check->user.name);
+	proof->user_id = check->user.id;
+	proof->key_version = check->user.key_version;
+	if (check->external.asked && !check->has_password)
+		proof->source_state =
+			login_source_state(&check->external.ask.answer, true);
+}
+
 static struct flow_next decide(struct flow *flow)
 {
 	struct check *check = flow->owner;
@@ -603,9 +613,11 @@ static struct flow_next decide(struct flow *flow)
 	if (check->user.credential != 0)
 		last_logins_note_use(flow->node->server->last_logins,
 				     &check->user);
-	if (check->credentials.early)
-		return flow_go(flow, FLOW_DONE);
-	return flow_call(flow, &login_check_foreign, GROUPS);
+	if (!check->credentials.early)
+		return flow_call(flow, &login_check_foreign, GROUPS);
+	if (check->request.login->proof)
+		fill_proof(check, check->request.login->proof);
+	return flow_go(flow, FLOW_DONE);
 }
 
 static struct flow_next reconsider(struct flow *flow)

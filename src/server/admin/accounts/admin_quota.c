@@ -320,7 +320,8 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	directory_user_walk(&walk, txn, buf_slice(&listing->after));
 	while (!is_full && directory_user_next(&walk, &user)) {
 		if (user.mailboxes > 0 &&
-		    admin_list_selects(flow->owner, user.name))
+		    admin_list_selects(flow->owner, user.name) &&
+		    admin_list_matches(flow->owner, user.name))
 			add_row(listing, txn, &user);
 		is_full = ++visited == BATCH_USERS_MAX ||
 			  (listing->over_percent == 0 &&

@@ -315,9 +315,13 @@ static void list(struct admin_call *call, struct store_txn *txn,
 
 	directory_user_walk(&walk, txn, page->after);
 	while (!page->is_full && directory_user_next(&walk, &user)) {
-		admin_page_visit(page, user.name, 0);
 		if (!admin_list_selects(call, user.name) ||
-		    !has_wanted_state(call, txn, user.id))
+		    !admin_list_matches(call, user.name)) {
+			admin_page_skip(page, user.name);
+			continue;
+		}
+		admin_page_visit(page, user.name, 0);
+		if (!has_wanted_state(call, txn, user.id))
 			continue;
 		field_append(page->items,
 			     with_account(user_json(&user), txn, &user));

@@ -19,6 +19,8 @@ void records_of_api_tokens(struct store_txn *txn, json_t *records)
 		field_set_number(record, "created_ms", token.created_ms);
 		json_object_set_new(record, "read_only",
 				    json_boolean(token.read_only));
+		if (token.grants != 0)
+			field_set_number(record, "grants", token.grants);
 	}
 	directory_walk_end(&walk);
 }
@@ -32,6 +34,8 @@ enum err record_plan_api_token(struct record_step *step)
 		.domain = record_text(step, "domain"),
 		.read_only = field_flag(step->record, "read_only"),
 		.created_ms = field_number(step->record, "created_ms"),
+		.grants = (uint8_t)(field_number(step->record, "grants") &
+				    API_GRANTS_ALL),
 	};
 	struct directory_counters counters;
 	struct api_token now;
@@ -41,7 +45,9 @@ enum err record_plan_api_token(struct record_step *step)
 	    !record_restores_credential(step, token.name, "the API token"))
 		return ERR_END;
 	directory_counters_get(step->txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_API_TOKENS))
+	if (!level_has(counters.feature_level, FEATURE_API_TOKENS) ||
+	    (token.grants != 0 &&
+	     !level_has(counters.feature_level, FEATURE_API_GRANTS)))
 		return ERR_VERSION;
 	if (hash.len != SHA256_SIZE)
 		return ERR_INVALID;

@@ -26,6 +26,7 @@ struct part {
 
 struct listing {
 	json_t *unsent;
+	size_t listed;    /* in all pages */
 	json_t *items;    /* of this page */
 	uint64_t after;   /* the last intent of the page before */
 	uint64_t last;    /* of this page; 0: no page follows */
@@ -84,6 +85,22 @@ static bool describe_owner(struct admin_call *call, struct store_txn *txn,
 	return !admin_filled(call, "user");
 }
 
+static bool is_searched_for(const struct admin_call *call, struct slice name,
+			    const json_t *item)
+{
+	const json_t *folder = json_object_get(item, "folder");
+	struct buf owner = { 0 };
+	bool matches;
+
+	if (folder)
+		return admin_list_matches(call, field_slice(folder));
+	matches = admin_list_matches(call, name) ||
+		  (names_add_owner(name, &owner) &&
+		   admin_list_matches(call, buf_slice(&owner)));
+	buf_fini(&owner);
+	return matches;
+}
+
 static void add_item(struct listing *listing, struct directory_intent intent,
 		     json_t *item)
 {
@@ -124,6 +141,7 @@ static enum err read_items(struct flow *flow, struct store_txn *txn)
 			continue;
 		item = deleted_json(&intent);
 		if (admin_folder_describe(call, intent.name, item) &&
+		    is_searched_for(call, intent.name, item) &&
 		    describe_owner(call, txn, &intent, item))
 			add_item(listing, intent, item);
 		json_decref(item);
@@ -243,7 +261,8 @@ static struct flow_next send_page(struct flow *flow)
 
 	json_array_extend(listing->unsent, listing->items);
 	listing->lacks_sizes |= listing->page_lacks_sizes;
-	if (!listing->last)
+	listing->listed += json_array_size(listing->items);
+	if (!listing->last || listing->listed >= admin_list_limit(flow->owner))
 		return flow_end(flow, ERR_NONE);
 	listing->after = listing->last;
 	flow_forget_move(flow);

@@ -43,7 +43,10 @@ struct job {
 	uint64_t ended;
 	bool awaits_page;
 	uint8_t group_failures[DIRECTORY_GROUPS_MAX];
-	enum err err; /* why it was cancelled */
+	enum err err;      /* why it was cancelled */
+	uint64_t began_ms; /* later mail may have been missed */
+	size_t listed;
+	bool has_enough; /* for the argument "limit"; the rest is cancelled */
 
 	json_t *items;
 	json_t *failures;
@@ -61,7 +64,7 @@ static void add_failure(struct job *job, const struct selected *selected,
 {
 	json_t *item;
 
-	if (job->incomplete++ >= FAILURES_LISTED_MAX)
+	if (job->has_enough || job->incomplete++ >= FAILURES_LISTED_MAX)
 		return;
 	item = helpdesk_mailbox_item(selected);
 	field_set(item, "error", why);
@@ -209,12 +212,18 @@ static struct flow_next collect(struct flow *flow)
 	job->awaits_page = !page;
 	if (!page)
 		return flow_wait(COLLECT);
+	job->listed += json_array_size(page->items);
 	json_array_extend(job->items, page->items);
 	json_array_clear(page->items);
 	if (page->is_last)
 		end_mailbox(job, slot, page);
 	else
 		lane_continue(slot->lane);
+	if (!job->err && job->command.action == LANE_SEARCH &&
+	    job->listed >= admin_list_limit(job->call)) {
+		job->has_enough = true;
+		job->err = ERR_CANCELLED;
+	}
 	if (admin_put_items(job->call, job->key, job->items) || job->err)
 		return flow_go(flow, DEAL);
 	return admin_await_event(flow, DEAL);
@@ -234,18 +243,36 @@ static bool earlier_may_be_kept(const struct admin_call *call)
 	return settings->keep_expunged_ms > 0 || settings->keep_removed_ms > 0;
 }
 
+/* How long an administrator can bring back what this call expunges. */
+static uint64_t kept_ms(const struct job *job)
+{
+	const struct settings *settings = job->call->node->settings;
+
+	if (job->command.keeps_nothing)
+		return 0;
+	return node_has(job->call->node, FEATURE_KEPT_BY_CAUSE) &&
+			       settings->keep_removed_ms >
+				       settings->keep_expunged_ms
+		       ? settings->keep_removed_ms
+		       : settings->keep_expunged_ms;
+}
+
 static void report(struct admin_call *call, const struct job *job)
 {
 	const struct selection *selection = &job->selection;
-	json_t *result = FIELDS(
-		job->key, json_incref(job->items), "count", job->messages,
-		"folders", job->folders, "incomplete", job->incomplete,
-		"unknown", job->unknown, "failures", json_incref(job->failures),
-		"time_ms", node_time_ms(call->node));
+	json_t *result =
+		FIELDS(job->key, json_incref(job->items), "count",
+		       job->messages, "folders", job->folders, "incomplete",
+		       job->incomplete, "unknown", job->unknown, "failures",
+		       json_incref(job->failures), "time_ms", job->began_ms);
 	struct buf *warning = &call->warning;
 
 	if (job->command.action == LANE_SIZES)
 		field_set(result, "bytes", job->bytes);
+	if (job->command.action == LANE_EXPUNGE)
+		field_set(result, "kept_ms", kept_ms(job));
+	if (selection->within.len > 0)
+		field_set(result, "excluded", selection->excluded);
 	if (selection->all && selection->has_backends)
 		buf_add_str(warning,
 			    "mail on foreign backends is not included");
@@ -271,7 +298,7 @@ static void finish(struct admin_call *call)
 
 	if (job->unknown > 0)
 		admin_outcome_unknown(call);
-	if (job->err)
+	if (job->err && !job->has_enough)
 		admin_fail(call, job->err,
 			   "stopped after %" PRIu64 " messages: %s",
 			   job->messages,
@@ -386,6 +413,7 @@ static const char *take_selection(const struct admin_call *call,
 	selection->user = admin_text_or_none(call, "user");
 	selection->mailbox = admin_text_or_none(call, "mailbox");
 	selection->all = admin_is(call, "all", "yes");
+	selection->within = admin_within(call);
 	if (selection->all && selection->user.len > 0)
 		return "give either --user or --all, not both";
 	if (has(call, "mailbox") && selection->mailbox.len == 0)
@@ -442,6 +470,7 @@ static void start(struct admin_call *call, enum lane_action action,
 	command->caller = call->caller.name;
 	command->page_ready = page_ready;
 	job->call = call;
+	job->began_ms = node_time_ms(call->node);
 	job->key = command->only_counts ? "mailboxes" : key;
 	job->is_background = has(call, "background");
 	job->width = job->is_background ? BACKGROUND_LANES : LANES_MAX;

@@ -9,6 +9,7 @@
 
 #include "base/text/units.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/admin/helpdesk/kept_boxes.h"
@@ -239,6 +240,65 @@ static bool is_selected(const struct job *job, const json_t *message)
 		uidset_has(&job->ids, uid_in(message, "id")));
 }
 
+/* Only a list has subjects and senders. */
+static bool is_searched_for(const struct admin_call *call,
+			    const json_t *message)
+{
+	const struct job *job = call->state;
+
+	return !job->listed ||
+	       admin_list_matches(call, field_slice(json_object_get(
+						message, "subject"))) ||
+	       admin_list_matches(
+		       call, field_slice(json_object_get(message, "from")));
+}
+
+/* A domain cannot undo what the cluster's administrators have expunged. */
+static bool is_for_caller(const struct admin_call *call, const json_t *message)
+{
+	struct slice by = field_slice(json_object_get(message, "deleted_by"));
+	struct slice caller = slice_str(call->caller.name);
+
+	if (cause_of(message) != MAILGROUP_BY_ADMIN ||
+	    admin_is_within(call, by))
+		return true;
+	return slice_eq(slice_cut(&caller, ':'),
+			field_slice(json_object_get(message, "deleted_via"))) &&
+	       slice_eq(caller, by);
+}
+
+/* With the argument "limit", the newest are listed, and they come first. */
+static void list_message(const struct admin_call *call, json_t *item)
+{
+	const struct job *job = call->state;
+	size_t limit = admin_list_limit(call);
+	size_t at = 0;
+
+	if (limit == SIZE_MAX) {
+		field_append(job->listed, item);
+		return;
+	}
+	while (field_number(json_array_get(job->listed, at), "expunged_ms") >
+	       field_number(item, "expunged_ms"))
+		at++;
+	json_array_insert_new(job->listed, at, item);
+	json_array_remove(job->listed, limit);
+}
+
+/* A domain sees no other's users, nor where they or their helpers were. */
+static void hide_outsiders(const struct admin_call *call, json_t *item)
+{
+	const json_t *actor = json_object_get(item, "deleted_actor");
+
+	if (admin_is_within(call,
+			    field_slice(json_object_get(item, "deleted_by"))) &&
+	    (!actor || admin_is_within(call, field_slice(actor))))
+		return;
+	json_object_del(item, "deleted_by");
+	json_object_del(item, "deleted_actor");
+	json_object_del(item, "deleted_from");
+}
+
 static void take_message(struct admin_call *call, json_t *message)
 {
 	struct job *job = call->state;
@@ -263,7 +323,8 @@ static void take_message(struct admin_call *call, json_t *message)
 		return;
 	item = kept_box_json(&job->boxes, box);
 	json_object_update(item, message);
-	field_append(job->listed, item);
+	hide_outsiders(call, item);
+	list_message(call, item);
 }
 
 static struct flow_next choose(struct flow *flow)
@@ -281,7 +342,9 @@ static struct flow_next choose(struct flow *flow)
 
 		if (uid_in(message, "id") == 0)
 			return flow_end(flow, ERR_SYNTAX);
-		if (is_selected(job, message))
+		if (is_selected(job, message) &&
+		    is_for_caller(flow->owner, message) &&
+		    is_searched_for(flow->owner, message))
 			take_message(flow->owner, message);
 	}
 	return flow_go(flow, job->batch.count > 0 ? PROPOSE : ADVANCE);
@@ -668,6 +731,12 @@ static const char *take_arguments(const struct admin_call *call,
 	if (field_flag(call->args, "as_owner")) {
 		job->boxes.owner = admin_text_or_none(call, "user");
 		job->causes &= ~(1u << MAILGROUP_BY_ADMIN);
+	}
+	/* A domain gets only the user's own mail, and within its quotas. */
+	if (admin_within(call).len > 0) {
+		job->boxes.owner = admin_text_or_none(call, "user");
+		if (job->boxes.owner.len == 0)
+			return "give the user whose mail it is";
 	}
 	job->boxes.found = all ? &job->search : NULL;
 	job->action = lists    ? ACTION_LIST

@@ -4,7 +4,9 @@
 #include "server/admin/helpdesk/selection.h"
 
 #include "base/mem.h"
+#include "base/text/letter_case.h"
 #include "base/text/unicode.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "imap/list_match.h"
@@ -95,9 +97,17 @@ static void consider(struct page *page, const struct directory_mailbox *mailbox)
 	int64_t cutoff_s = 0;
 	uint64_t target = 0;
 
+	if (selection->within.len > 0 &&
+	    !letter_case_eq(names_domain(mailbox->name), selection->within))
+		return;
 	name_mailbox(page, mailbox->name);
 	if (mailbox->is_collection || !matches(page, mailbox))
 		return;
+	if (selection->within.len > 0 && page->user.len > 0 &&
+	    access_is_privileged(page->txn, buf_slice(&page->user))) {
+		selection->excluded++;
+		return;
+	}
 	selection->found = true;
 	if (selection->expiry_ms != 0) {
 		cutoff_s = expire_rules_cutoff_s(&page->rules, mailbox,
@@ -150,6 +160,22 @@ static void begin(struct page *page)
 	buf_fini(&pattern);
 }
 
+/*
+ * Sets `after` past all names of another domain. The wanted one has no single
+ * prefix, as it may be stored in any letter case.
+ */
+static bool skip_domain(struct selection *selection, struct slice name)
+{
+	struct slice domain = names_domain(name);
+
+	if (!selection->all || selection->within.len == 0 || domain.len == 0 ||
+	    letter_case_eq(domain, selection->within))
+		return false;
+	buf_clear(&selection->after);
+	buf_printf(&selection->after, "%.*s!\xff", SLICE_FMT(domain));
+	return true;
+}
+
 static void walk_page(struct page *page)
 {
 	struct selection *selection = page->selection;
@@ -177,6 +203,11 @@ static void walk_page(struct page *page)
 		consider(page, &mailbox);
 		buf_clear(&selection->after);
 		buf_add_slice(&selection->after, mailbox.name);
+		if (skip_domain(selection, mailbox.name)) {
+			directory_walk_end(&walk);
+			directory_mailbox_walk(&walk, page->txn, SLICE_NONE,
+					       buf_slice(&selection->after));
+		}
 	}
 	directory_walk_end(&walk);
 	buf_fini(&prefix);

@@ -37,11 +37,14 @@ struct selection {
 	uint64_t expiry_ms; /* not 0: only those with mail that may have expired
 			     */
 	bool is_background; /* the expiry is a node's own pass */
+	/* Only this domain, without its administrators and service accounts. */
+	struct slice within;
 
 	bool ended;
 	bool is_outvoted;  /* a rule of this node lacks a majority */
 	bool found;        /* some mailbox has matched */
 	bool has_backends; /* they have mail that the directory does not list */
+	uint64_t excluded; /* matching folders of those accounts */
 
 	/* private */
 	struct buf after;

@@ -12,6 +12,7 @@
 #include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
+#include "server/admin/admin_list.h"
 
 /* The view that the user's IMAP sessions have. */
 static struct namespace_view view_of(const struct admin_call *call,
@@ -39,6 +40,12 @@ static enum err translate(struct admin_call *call, struct store_txn *txn,
 	if (!folder.len)
 		return ERR_NONE;
 	err = user_names_folder(&view, txn, folder, &name, &reason);
+	if (admin_within(call).len > 0 && name.len > 0 &&
+	    !names_is_owner(buf_slice(&name), user)) {
+		buf_clear(&reason);
+		buf_add_str(&reason, "names no folder that the user owns");
+		err = ERR_INVALID;
+	}
 	if (err)
 		buf_printf(why, "the folder name \"%.*s\" %s",
 			   SLICE_FMT(folder), buf_cstr(&reason));

@@ -124,6 +124,15 @@ static void check_members(struct admin_call *call)
 	finish_if_complete(survey);
 }
 
+static bool is_selected(const struct admin_call *call, const json_t *row)
+{
+	struct slice user = field_slice(json_object_get(row, "user"));
+	struct slice ip = field_slice(json_object_get(row, "ip"));
+
+	return admin_list_selects(call, user) &&
+	       (admin_list_matches(call, user) || admin_list_matches(call, ip));
+}
+
 static void take_page(struct survey *survey, struct asked *member,
 		      struct unpack *in)
 {
@@ -138,11 +147,8 @@ static void take_page(struct survey *survey, struct asked *member,
 		return;
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		json_t *row = json_array_get(rows, i);
-		const char *user =
-			json_string_value(json_object_get(row, "user"));
 
-		if (!admin_list_selects(survey->call,
-					slice_str(user ? user : "")))
+		if (!is_selected(survey->call, row))
 			continue;
 		if (survey->listed == SESSIONS_LISTED_MAX) {
 			survey->truncated = true;

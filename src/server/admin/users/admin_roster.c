@@ -486,11 +486,14 @@ void admin_domain_remove(struct admin_call *call)
 
 /* ---- lists ---- */
 
-/* Adds to "aliases" of the last item. */
-static void list_link(json_t *items, struct slice target)
+static json_t *roster_json(struct slice name, bool counts)
 {
-	json_t *item = json_array_get(items, json_array_size(items) - 1);
+	return FIELDS("name", name, "users", json_array(), "member_count",
+		      counts ? json_integer(0) : NULL);
+}
 
+static void list_link(json_t *item, struct slice target)
+{
 	if (!json_object_get(item, "aliases"))
 		field_set(item, "aliases", json_array());
 	field_append(json_object_get(item, "aliases"), target);
@@ -521,15 +524,38 @@ static void walk_rosters(const struct admin_call *call, struct store_txn *txn,
 	buf_fini(&name);
 }
 
+/* With the argument "members", at most so many are listed, and all counted. */
+static void list_member(const struct admin_call *call, json_t *items,
+			struct slice member)
+{
+	json_t *item = json_array_get(items, json_array_size(items) - 1);
+	json_t *count = json_object_get(item, "member_count");
+	struct slice target = alias_link_target(member);
+
+	if (!admin_is_within(call, target.len > 0 ? target : member))
+		return;
+	if (count) {
+		json_integer_set(count, json_integer_value(count) + 1);
+		if ((uint64_t)json_integer_value(count) >
+		    field_number(call->args, "members"))
+			return;
+	}
+	if (target.len > 0)
+		list_link(item, target);
+	else
+		field_append(json_object_get(item, "users"), member);
+}
+
 /* A page ends between two rosters. */
 static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			 enum roster_kind kind, struct admin_page *page)
 {
+	bool counts = json_object_get(call->args, "members") != NULL;
 	struct slice only = admin_name(call);
 	struct slice name = SLICE_NONE;
 	struct directory_walk walk;
 	struct roster_entry entry;
-	json_t *users = NULL;
+	bool matches = false;
 
 	if (only.len > 0)
 		roster_walk_members(&walk, txn, kind, only);
@@ -542,16 +568,18 @@ static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 		if (!slice_eq(entry.name, name)) {
 			if (page->is_full)
 				break;
-			users = json_array();
-			field_append(page->items, FIELDS("name", entry.name,
-							 "users", users));
+			matches = admin_list_matches(call, entry.name);
+			if (matches)
+				field_append(page->items,
+					     roster_json(entry.name, counts));
 		}
 		name = entry.name;
+		if (!matches) {
+			admin_page_skip(page, name);
+			continue;
+		}
 		admin_page_visit(page, name, 0);
-		if (alias_link_target(entry.user).len > 0)
-			list_link(page->items, alias_link_target(entry.user));
-		else
-			field_append(users, entry.user);
+		list_member(call, page->items, entry.user);
 	}
 	directory_walk_end(&walk);
 }
@@ -577,9 +605,12 @@ static void list_domains(struct admin_call *call, struct store_txn *txn,
 
 	directory_domain_walk(&domains, txn, page->after);
 	while (!page->is_full && directory_domain_next(&domains, &name)) {
-		admin_page_visit(page, name, 0);
-		if (only.len > 0 && !letter_case_eq(name, only))
+		if ((only.len > 0 && !letter_case_eq(name, only)) ||
+		    !admin_list_matches(call, name)) {
+			admin_page_skip(page, name);
 			continue;
+		}
+		admin_page_visit(page, name, 0);
 		field_append(
 			page->items,
 			FIELDS("name", name, "administrators",

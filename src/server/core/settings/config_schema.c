@@ -331,6 +331,7 @@ const struct config_row config_schema[] = {
 	  "1h" },
 	{ "pop3.mark_seen", CONFIG_BOOL, LIVE(pop3_mark_seen, LOGINS), NULL,
 	  NULL },
+	{ "admin_page", CONFIG_BOOL, LIVE(admin_page, LOCAL), NULL, NULL },
 	{ "account.page", CONFIG_BOOL, LIVE(account_page, WEB), NULL, NULL },
 	{ "account.password_min", CONFIG_COUNT, LIVE(account_password_min, WEB),
 	  "1", "128" },

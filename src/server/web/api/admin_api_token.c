@@ -51,6 +51,24 @@ static bool prepare_domain(struct admin_call *call, struct slice *domain_r)
 	       admin_fail(call, ERR_CANNOT, API_SCOPE_DEFAULT_TEXT);
 }
 
+/* False: the call has failed. */
+static bool prepare_grants(struct admin_call *call, struct api_token *token)
+{
+	if (!admin_given(call, "allow"))
+		return true;
+	if (!api_grants_parse(admin_text_or_none(call, "allow"),
+			      &token->grants) ||
+	    token->grants == 0)
+		return admin_fail(call, ERR_INVALID,
+				  "--allow takes helpdesk, operations, or both "
+				  "with a comma");
+	if (token->domain.len > 0 && (token->grants & API_GRANT_OPERATIONS))
+		return admin_fail(call, ERR_INVALID,
+				  "operations concern the whole cluster; leave "
+				  "out --domain");
+	return admin_has(call, FEATURE_API_GRANTS);
+}
+
 void admin_api_token_create(struct admin_call *call)
 {
 	struct buf *secret =
@@ -62,7 +80,8 @@ void admin_api_token_create(struct admin_call *call)
 	};
 
 	call->explain = explain_refusal;
-	if (!prepare_domain(call, &token.domain))
+	if (!prepare_domain(call, &token.domain) ||
+	    !prepare_grants(call, &token))
 		return;
 	api_secret_make(token.name, call->node->random, secret);
 	sha256(buf_slice(secret), &token.hash);
@@ -100,12 +119,18 @@ void admin_api_token_revoke(struct admin_call *call)
 
 static json_t *token_json(const struct api_token *token)
 {
-	return json_pack("{s:o, s:o?, s:b, s:I}", "name",
-			 admin_string(token->name), "domain",
-			 token->domain.len > 0 ? admin_string(token->domain)
-					       : NULL,
-			 "read_only", (int)token->read_only, "created_ms",
-			 (json_int_t)token->created_ms);
+	struct buf grants = { 0 };
+	json_t *item;
+
+	api_grants_format(token->grants, &grants);
+	item = FIELDS("name", token->name, "domain",
+		      token->domain.len > 0 ? admin_string(token->domain)
+					    : json_null(),
+		      "read_only", token->read_only, "created_ms",
+		      token->created_ms, "allow",
+		      grants.len > 0 ? buf_cstr(&grants) : NULL);
+	buf_fini(&grants);
+	return item;
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,

@@ -21,8 +21,11 @@ static void check_routes(void)
 		unsigned reads = ADMIN_READS |
 				 (route->in ? 0 : ADMIN_READS_WITHOUT_QUOTA);
 
+		if (route->login)
+			continue;
 		MUST(command);
-		MUST(api_route_only_reads(route) ==
+		MUST((api_route_only_reads(route) &&
+		      !(route->flags & API_AUDITED)) ==
 		     ((command->flags & reads) != 0));
 	}
 }
@@ -30,7 +33,8 @@ static void check_routes(void)
 static const struct http_service_ops ops = { .http = &api_call_ops,
 					     .open = monitor_link_of };
 static const struct http_service calls = { .ops = &ops };
-static const struct http_service *const services[] = { &calls, NULL };
+static const struct http_service *const services[] = { &calls,
+						       NULL };
 
 enum err api_open(struct node *node, struct buf *why)
 {

@@ -10,13 +10,12 @@
 #include "node/core/account_bounds.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
-#include "node/flow/flow.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_command.h"
-#include "server/web/api/api.h"
+#include "server/admin/admin_json.h"
+#include "server/web/api/api_call_impl.h"
 #include "server/web/api/api_openapi.h"
 #include "server/web/api/api_parse.h"
-#include "server/web/api/api_result.h"
 #include "server/web/api/api_scope.h"
 #include "server/web/api/api_secret.h"
 #include "server/core/conn/server.h"
@@ -24,30 +23,9 @@
 
 #define JSON_TYPE "application/json"
 
-struct api_call {
-	struct list entry; /* in api->calls */
-	struct api *api;
-	struct flow flow;
-	struct client client;
-
-	struct monitor_link *link; /* NULL: it has its response, or is closed */
-	const struct http_request *request; /* valid while there is a link */
-	const struct api_route *route;
-	struct buf allow; /* without a route: the methods of the path */
-	struct buf name; /* "api:" and the token's name, once that is checked */
-	struct buf domain;
-	bool awaits_body;
-	struct buf body;
-	json_t *args;
-
-	struct admin_caller caller;
-	struct admin_sink sink;
-	struct api_result result;
-	struct buf why;
-};
-
 enum {
 	ROUTE,
+	CONFIRM,
 	READ_BODY,
 	AUTHORIZE,
 	BOUND,
@@ -102,12 +80,20 @@ static void respond_json(struct api_call *call, unsigned status, json_t *body)
 	secret_fini(&text);
 }
 
-static void log_refusal(struct api_call *call, const char *reason)
+/* fail2ban counts "api_token". Logins end by themselves, which is no attack. */
+static const char *reason_of(const struct api_call *call, unsigned status)
+{
+	if (status == 403)
+		return "api_denied";
+	return call->login.is_offered ? "api_login" : "api_token";
+}
+
+static void log_refusal(struct api_call *call, unsigned status)
 {
 	struct log_event event;
 
 	client_event(&call->client, "refused", &event);
-	log_event_str(&event, "reason", reason);
+	log_event_str(&event, "reason", reason_of(call, status));
 	if (call->name.len > 0)
 		log_event_text(&event, "caller", buf_slice(&call->name));
 	log_event_str(&event, "command", call->route->command);
@@ -121,7 +107,7 @@ static enum err refuse(struct api_call *call, unsigned status, enum err err,
 		       const char *text)
 {
 	if (status == 401 || status == 403)
-		log_refusal(call, status == 401 ? "api_token" : "api_denied");
+		log_refusal(call, status);
 	buf_add_str(&call->why, text);
 	respond_json(call, status,
 		     json_pack("{s:s, s:o}", "error", err_name(err), "text",
@@ -159,6 +145,18 @@ static unsigned status_of(const struct api_call *call,
 	return 503;
 }
 
+/* The command has left something out. Its result says what. */
+static enum err respond_incomplete(struct api_call *call, const json_t *result,
+				   json_t *body)
+{
+	bool is_unknown = field_number(result, "unknown") > 0;
+
+	respond_json(call, is_unknown ? 504 : 503,
+		     FIELDS("error", err_name(ERR_UNAVAILABLE), "text",
+			    call->route->failure, "result", body));
+	return ERR_UNAVAILABLE;
+}
+
 static enum err respond_with_reply(struct api_call *call,
 				   const struct admin_reply *reply)
 {
@@ -169,15 +167,13 @@ static enum err respond_with_reply(struct api_call *call,
 		buf_add_slice(&call->why, reply->text);
 		return refuse(call, status_of(call, reply), reply->err, "");
 	}
-	if (route->fails_if && json_integer_value(json_object_get(
-				       reply->result, route->fails_if)) > 0)
-		return refuse(call, 503, ERR_UNAVAILABLE,
-			      "some nodes did not answer; the others have "
-			      "carried out the request");
 	body = api_result_finish(&call->result, reply->result);
 	if (!body)
 		return refuse(call, 404, ERR_NOTFOUND,
 			      "the name does not exist");
+	if (route->fails_if && !json_object_get(call->args, "dry") &&
+	    field_number(reply->result, route->fails_if) > 0)
+		return respond_incomplete(call, reply->result, body);
 	respond_json(call, route->flags & API_CREATES ? 201 : 200, body);
 	return ERR_NONE;
 }
@@ -187,22 +183,31 @@ static enum err respond_with_reply(struct api_call *call,
 static enum err check_token(struct api_call *call, struct store_txn *txn,
 			    struct api_scope *scope_r)
 {
+	enum err err = ERR_NONE;
+
 	*scope_r = (struct api_scope){
 		.settings = call->flow.node->settings,
 		.txn = txn,
+		.is_login = call->login.is_offered,
 		.route = call->route,
 		.why = &call->why,
 	};
 	if (!call->link)
 		return ERR_CLOSED;
-	if (!api_secret_verify(txn, api_secret_of(call->request),
-			       &scope_r->token))
-		return ERR_AUTH;
-	if (call->name.len == 0) {
-		buf_printf(&call->name, "api:%.*s",
-			   SLICE_FMT(scope_r->token.name));
-		buf_add_slice(&call->domain, scope_r->token.domain);
-	}
+	if (call->login.is_offered)
+		err = api_login_verify(call, txn, &scope_r->token);
+	else if (!api_secret_verify(txn, api_secret_of(call->request),
+				    &scope_r->token))
+		err = ERR_AUTH;
+	if (err)
+		return err;
+	buf_clear(&call->name);
+	buf_printf(&call->name, "%s:%.*s",
+		   call->login.is_offered ? "admin" : "api",
+		   SLICE_FMT(scope_r->token.name));
+	/* An administrator's rights may have changed since the first check. */
+	buf_clear(&call->domain);
+	buf_add_slice(&call->domain, scope_r->token.domain);
 	return api_scope_allows_route(scope_r) ? ERR_NONE : ERR_DENIED;
 }
 
@@ -239,8 +244,14 @@ static unsigned calls_of_token(const struct api_call *call)
 
 /* ---- the steps ---- */
 
-static struct flow_next fail(struct api_call *call, unsigned status,
-			     enum err err, const char *text)
+struct flow_next api_call_succeed(struct api_call *call, json_t *body)
+{
+	respond_json(call, 200, body);
+	return flow_end(&call->flow, ERR_NONE);
+}
+
+struct flow_next api_call_fail(struct api_call *call, unsigned status,
+			       enum err err, const char *text)
 {
 	return flow_end(&call->flow, refuse(call, status, err, text));
 }
@@ -252,12 +263,29 @@ static struct flow_next send_openapi(struct api_call *call)
 	buf_add_str(&call->allow, "GET, HEAD");
 	if (!slice_eq(method, SLICE_LIT("GET")) &&
 	    !slice_eq(method, SLICE_LIT("HEAD")))
-		return fail(call, 405, ERR_CANNOT,
-			    "the path does not have this method");
+		return api_call_fail(call, 405, ERR_CANNOT,
+				     "the path does not have this method");
 	if (call->api->openapi.len == 0)
 		dump(api_openapi(), &call->api->openapi);
 	respond(call, 200, buf_slice(&call->api->openapi));
 	return flow_end(&call->flow, ERR_NONE);
+}
+
+static bool opens_login(const struct api_call *call)
+{
+	return call->route->login == API_LOGIN_OPEN;
+}
+
+/*
+ * A second defence. A browser adds no token by itself, and sends no JSON to
+ * another site without a preflight request, which is refused.
+ */
+static bool is_from_another_site(const struct http_request *request)
+{
+	struct slice site;
+
+	return http_request_field(request, "Sec-Fetch-Site", &site) &&
+	       !slice_eq(site, SLICE_LIT("same-origin"));
 }
 
 static struct flow_next find_route(struct flow *flow)
@@ -271,23 +299,43 @@ static struct flow_next find_route(struct flow *flow)
 	call->route =
 		api_route_find(request->method, request->path, &call->allow);
 	if (!call->route && call->allow.len > 0)
-		return fail(call, 405, ERR_CANNOT,
-			    "the path does not have this method");
+		return api_call_fail(call, 405, ERR_CANNOT,
+				     "the path does not have this method");
 	if (!call->route)
-		return fail(call, 404, ERR_NOTFOUND,
-			    "unknown path; see " API_PREFIX "/openapi.json");
+		return api_call_fail(call, 404, ERR_NOTFOUND,
+				     "unknown path; see " API_PREFIX
+				     "/openapi.json");
 	if (!access_takes_secrets(call->link, request, &call->client.addr))
-		return fail(call, 403, ERR_DENIED,
-			    "the connection is not encrypted; use listen.apis");
-	if (api_secret_of(request).len == 0)
+		return api_call_fail(
+			call, 403, ERR_DENIED,
+			"the connection is not encrypted; use listen.apis");
+	api_login_read(call);
+	if ((opens_login(call) || call->login.is_offered) &&
+	    is_from_another_site(request))
+		return api_call_fail(call, 403, ERR_DENIED,
+				     "another site's page cannot use a login");
+	if (api_secret_of(request).len == 0 && !opens_login(call))
 		return flow_end(flow, ERR_AUTH);
 	if (!node->serving || !node->identity.ready || node->stopping)
-		return fail(call, 503, ERR_UNAVAILABLE,
-			    "this node is not initialised, or is stopping");
+		return api_call_fail(
+			call, 503, ERR_UNAVAILABLE,
+			"this node is not initialised, or is stopping");
 	if (call->api->call_count > API_CALLS_MAX)
-		return fail(call, 503, ERR_BUSY,
-			    "this node has too many requests in progress");
-	return flow_read_directory(flow, check_route, READ_BODY);
+		return api_call_fail(
+			call, 503, ERR_BUSY,
+			"this node has too many requests in progress");
+	if (opens_login(call))
+		return api_login_admit(call, READ_BODY);
+	return flow_read_directory(flow, check_route, CONFIRM);
+}
+
+static struct flow_next confirm(struct flow *flow)
+{
+	const struct api_call *call = flow->owner;
+
+	return call->login.needs_source
+		       ? flow_call(flow, &api_login_confirm, READ_BODY)
+		       : flow_go(flow, READ_BODY);
 }
 
 static bool is_json(const struct http_request *request)
@@ -297,6 +345,11 @@ static bool is_json(const struct http_request *request)
 	return http_request_field(request, "Content-Type", &type) &&
 	       slice_eq_nocase(slice_trim(slice_cut(&type, ';')),
 			       SLICE_LIT(JSON_TYPE));
+}
+
+static unsigned body_max(const struct api_call *call)
+{
+	return opens_login(call) ? API_LOGIN_BODY_MAX : API_BODY_MAX;
 }
 
 static struct flow_next read_body(struct flow *flow)
@@ -309,15 +362,15 @@ static struct flow_next read_body(struct flow *flow)
 		buf_printf(&call->why,
 			   "a token may have %d requests in progress on a node",
 			   API_CALLS_PER_TOKEN_MAX);
-		return fail(call, 429, ERR_BUSY, "");
+		return api_call_fail(call, 429, ERR_BUSY, "");
 	}
 	if (!call->request->has_body)
 		return flow_go(flow, AUTHORIZE);
 	if (api_route_has_body(call->route) && !is_json(call->request))
-		return fail(call, 415, ERR_SYNTAX,
-			    "the Content-Type must be " JSON_TYPE);
+		return api_call_fail(call, 415, ERR_SYNTAX,
+				     "the Content-Type must be " JSON_TYPE);
 	call->awaits_body = true;
-	monitor_link_read(call->link, API_BODY_MAX);
+	monitor_link_read(call->link, body_max(call));
 	return flow_wait(AUTHORIZE);
 }
 
@@ -332,7 +385,10 @@ static struct flow_next authorize(struct flow *flow)
 			call->args, &call->why);
 	secret_fini(&call->body);
 	if (err)
-		return fail(call, err == ERR_SYNTAX ? 400 : 422, err, "");
+		return api_call_fail(call, err == ERR_SYNTAX ? 400 : 422, err,
+				     "");
+	if (opens_login(call))
+		return flow_go(flow, RUN);
 	if (call->request->has_body)
 		return flow_read_directory(flow, check_args, BOUND);
 	return flow_check(flow, flow_read(flow, 0, check_args), BOUND);
@@ -377,12 +433,25 @@ static enum err check_removal(struct flow *flow, struct store_txn *txn)
 	return ERR_DENIED;
 }
 
+/* Folders return whole, whatever the quota. */
+static enum err check_room(struct flow *flow, struct store_txn *txn)
+{
+	struct api_call *call = flow->owner;
+
+	if (!domain_quota_refuses(txn, buf_slice(&call->domain)))
+		return ERR_NONE;
+	buf_add_str(&call->why, "the domain's quota is used up");
+	return ERR_DENIED;
+}
+
 static struct flow_next bound(struct flow *flow)
 {
 	const struct api_call *call = flow->owner;
 
 	if (call->domain.len > 0 && (call->route->flags & API_REMOVES_USER))
 		return flow_check(flow, flow_read(flow, 0, check_removal), RUN);
+	if (call->domain.len > 0 && (call->route->flags & API_RESTORES))
+		return flow_check(flow, flow_read(flow, 0, check_room), RUN);
 	if (call->domain.len > 0 && account_bounds_apply(flow->node) &&
 	    (call->route->flags &
 	     (API_ADDS_USER | API_ADDS_MEMBERS | API_RENAMES_USER)))
@@ -408,10 +477,15 @@ static void on_reply(struct admin_sink *sink, struct admin_reply *reply)
 static struct flow_next run_command(struct flow *flow)
 {
 	struct api_call *call = flow->owner;
+	bool previews = (call->route->flags & API_DRY_RUN) &&
+			json_object_get(call->args, "dry");
 	struct buf name = { 0 };
 
 	if (!call->link)
 		return flow_end(flow, ERR_CLOSED);
+	if (call->route->login)
+		return flow_call(flow, api_login_table(call->route->login),
+				 FLOW_DONE);
 	call->caller = (struct admin_caller){
 		.node = flow->node,
 		.name = buf_cstr(&call->name),
@@ -421,8 +495,7 @@ static struct flow_next run_command(struct flow *flow)
 	api_result_init(&call->result, call->route, buf_slice(&call->domain),
 			call->args);
 	buf_printf(&name, "%s%s", call->route->command,
-		   json_object_get(call->args, "dry") ? ADMIN_PREVIEW_SUFFIX
-						      : "");
+		   previews ? ADMIN_PREVIEW_SUFFIX : "");
 	admin_run(&call->caller, buf_cstr(&name), call->args, &call->sink);
 	buf_fini(&name);
 	return flow_wait(FLOW_DONE);
@@ -430,10 +503,11 @@ static struct flow_next run_command(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[ROUTE] = { "find the route and the token", find_route,
-		    THEN(READ_BODY) },
+		    THEN(CONFIRM, READ_BODY) },
+	[CONFIRM] = { "confirm a login", confirm, THEN(READ_BODY), WAITS_LONG },
 	[READ_BODY] = { "read the body", read_body, THEN(AUTHORIZE),
 			WAITS_LONG },
-	[AUTHORIZE] = { "check the arguments", authorize, THEN(BOUND) },
+	[AUTHORIZE] = { "check the arguments", authorize, THEN(BOUND, RUN) },
 	[BOUND] = { "check the domain's bounds", bound, THEN(RUN) },
 	[RUN] = { "run the command", run_command, THEN_END, WAITS_LONG },
 };
@@ -445,7 +519,10 @@ static void refuse_token(struct api_call *call, enum err err)
 {
 	if (err != ERR_DENIED)
 		buf_clear(&call->why);
-	if (err == ERR_AUTH)
+	if (err == ERR_AUTH && call->login.is_offered)
+		(void)refuse(call, 401, err,
+			     "the login has ended; log in again");
+	else if (err == ERR_AUTH)
 		(void)refuse(call, 401, err,
 			     "the Bearer token is missing, wrong or revoked; "
 			     "see `murderctl api-token`");
@@ -466,6 +543,7 @@ static void ended(struct flow *flow)
 	list_remove(&call->entry);
 	call->api->call_count--;
 	api_result_fini(&call->result);
+	api_login_fini(&call->login);
 	json_decref(call->args);
 	secret_fini(&call->body);
 	buf_fini(&call->allow);
@@ -495,7 +573,10 @@ static void on_closed(void *arg)
 	call->link = NULL;
 	if (call->awaits_body)
 		body_ended(call, ERR_CLOSED);
-	else if (call->sink.call)
+	else if (call->login.attempt)
+		api_login_abandon(&call->login);
+	else if (call->sink.call && (!(call->route->flags & API_OUTLIVES) ||
+				     json_object_get(call->args, "dry")))
 		admin_hang_up(call->sink.call);
 }
 
@@ -536,7 +617,7 @@ static void on_failed(void *owner, unsigned status)
 
 	if (status == 413)
 		buf_printf(&call->why, "the body is larger than %u bytes",
-			   API_BODY_MAX);
+			   body_max(call));
 	else
 		buf_add_str(&call->why, "the body is malformed or incomplete");
 	body_ended(call, refuse(call, status,

@@ -7,6 +7,7 @@
 #include "http/exchange.h"
 
 #define API_BODY_MAX (1u << 20)    /* bytes */
+#define API_LOGIN_BODY_MAX 16384   /* bytes; any client may send that one */
 #define API_CALLS_MAX 2048         /* in progress on a node */
 #define API_CALLS_PER_TOKEN_MAX 32 /* likewise */
 

@@ -4,6 +4,7 @@
 #include "server/web/api/api_openapi.h"
 
 #include "base/text/letter_case.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "node/core/admin_string.h"
 #include "server/web/api/api_route.h"
 
@@ -38,6 +39,13 @@ static const struct api_field next_field = {
 	API_TEXT,
 	API_REQUIRED | API_NULL,
 	.help = "Pass it as `after` to get the next page; null on the last.",
+};
+
+static const struct api_field truncated_field = {
+	"truncated",
+	API_BOOL,
+	API_REQUIRED,
+	.help = "There are more items than `limit`; select fewer.",
 };
 
 /* ---- schemas ---- */
@@ -158,11 +166,13 @@ static json_t *result_schema(const struct api_route *route)
 	};
 	json_t *object = object_schema(route->flags & API_SINGLE ? route->item
 								 : route->out);
+	const struct api_field *end =
+		api_route_is_paged(route) ? &next_field : &truncated_field;
 
-	if (api_route_is_paged(route)) {
+	if (api_route_is_list(route)) {
 		add_property(object, &items,
 			     array_of(object_schema(route->item)));
-		add_property(object, &next_field, output_schema(&next_field));
+		add_property(object, end, output_schema(end));
 	}
 	if (route->flags & API_DRY_RUN)
 		return json_pack("{s:[o, o]}", "anyOf", object,
@@ -254,13 +264,24 @@ static json_t *parameters(const struct api_route *route)
 		if (inputs.at[i].where == API_IN_BODY)
 			continue;
 		json_array_append_new(
-			all,
-			json_pack("{s:s, s:s, s:b, s:s, s:o}", "name",
-				  field->name, "in", in_path ? "path" : "query",
-				  "required", (int)in_path, "description",
-				  field->help, "schema", input_schema(field)));
+			all, json_pack("{s:s, s:s, s:b, s:s, s:o}", "name",
+				       field->name, "in",
+				       in_path ? "path" : "query", "required",
+				       (int)(in_path ||
+					     (field->flags & API_REQUIRED)),
+				       "description", field->help, "schema",
+				       input_schema(field)));
 	}
 	return all;
+}
+
+static const char *grant_of(const struct api_route *route)
+{
+	if (route->flags & API_HELPDESK)
+		return api_grant_name(API_GRANT_HELPDESK);
+	return route->flags & API_OPERATIONS
+		       ? api_grant_name(API_GRANT_OPERATIONS)
+		       : NULL;
 }
 
 static json_t *operation(const struct api_route *route)
@@ -272,12 +293,16 @@ static json_t *operation(const struct api_route *route)
 		body = json_pack("{s:b, s:o}", "required", 1, "content",
 				 content(body_schema(route->in)));
 	return json_pack(
-		"{s:s, s:[o], s:s, s:s*, s:s, s:o, s:o*, s:o}", "operationId",
-		route->id, "tags", admin_string(slice_cut(&path, '/')),
-		"summary", route->summary, "description",
+		"{s:s, s:[o], s:s, s:s*, s:s*, s:s*, s:o*, s:o, s:o*, s:o}",
+		"operationId", route->id, "tags",
+		admin_string(slice_cut(&path, '/')), "summary", route->summary,
+		"description",
 		route->flags & API_FOR_DOMAINS ? NULL : NOT_FOR_DOMAINS,
-		"x-command", route->command, "parameters", parameters(route),
-		"requestBody", body, "responses", responses(route));
+		"x-command", route->login ? NULL : route->command, "x-allow",
+		grant_of(route), "security",
+		route->login == API_LOGIN_OPEN ? json_array() : NULL,
+		"parameters", parameters(route), "requestBody", body,
+		"responses", responses(route));
 }
 
 static json_t *paths(void)
@@ -317,6 +342,8 @@ json_t *api_openapi(void)
 		json_pack("{s:s, s:s, s:s}", "title", "Murder", "version", "1",
 			  "description",
 			  "Create a token with `murderctl api-token create`. "
+			  "An operation with x-allow needs that word in the "
+			  "token's --allow. "
 			  "The limits of strings count bytes of UTF-8.");
 
 	return json_pack("{s:s, s:o, s:[{s:s}], s:[{s:[]}], s:o, s:o}",

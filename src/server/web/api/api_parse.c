@@ -193,6 +193,8 @@ static json_t *take_number(struct parser *p, const struct api_field *field,
 		refuse(p, ERR_SYNTAX, "\"%s\" must be an integer", field->name);
 	if (p->err)
 		return NULL;
+	if (field->flags & API_INTEGER)
+		return json_integer((json_int_t)number);
 	return json_sprintf("%" PRIu64 "%s", (uint64_t)number,
 			    field->type == API_QUOTA_BYTES ? "B" : "");
 }

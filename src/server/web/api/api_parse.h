@@ -12,9 +12,9 @@
 #include "server/web/api/api_route.h"
 
 /*
- * Fills the object `args` with strings and arrays of strings. After an error a
- * sentence is appended to `why`. ERR_SYNTAX: the request does not have the
- * route's form. ERR_INVALID: a value is out of range.
+ * Fills the object `args` with strings, arrays of strings and API_INTEGERs.
+ * After an error a sentence is appended to `why`. ERR_SYNTAX: the request does
+ * not have the route's form. ERR_INVALID: a value is out of range.
  */
 must_use enum err api_parse(const struct api_route *route,
 			    const struct http_request *request,

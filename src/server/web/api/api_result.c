@@ -8,6 +8,19 @@
 #include "server/web/api/api_parse.h"
 #include "server/web/api/api_scope.h"
 
+static void add_fixed(const struct api_route *route, json_t *args)
+{
+	struct slice rest = slice_str(route->fixed ? route->fixed : "");
+
+	while (rest.len > 0) {
+		struct slice value = slice_cut(&rest, ' ');
+		struct slice key = slice_cut(&value, '=');
+
+		json_object_setn_new(args, (const char *)key.data, key.len,
+				     admin_string(value));
+	}
+}
+
 void api_result_init(struct api_result *result, const struct api_route *route,
 		     struct slice domain, json_t *args)
 {
@@ -23,11 +36,14 @@ void api_result_init(struct api_result *result, const struct api_route *route,
 		.limit = (size_t)limit,
 		.items = json_array(),
 	};
-	if (api_route_is_paged(route) && !(route->flags & API_UNSORTED))
+	if (api_route_is_list(route) && !(route->flags & API_UNSORTED))
 		json_object_set_new(args, "limit",
 				    json_integer((json_int_t)limit + 1));
 	if ((route->flags & API_BY_DOMAIN) && domain.len > 0)
 		json_object_set_new(args, "domain", admin_string(domain));
+	if (domain.len > 0)
+		json_object_set_new(args, "within", admin_string(domain));
+	add_fixed(route, args);
 }
 
 void api_result_fini(struct api_result *result)
@@ -145,6 +161,7 @@ json_t *api_result_finish(struct api_result *result, const json_t *from)
 	const struct api_route *route = result->route;
 	json_t *next = json_null();
 	json_t *body;
+	bool has_more;
 
 	if (json_object_get(from, "dry_run"))
 		return copy_object(result->domain, api_preview_fields, from);
@@ -155,10 +172,14 @@ json_t *api_result_finish(struct api_result *result, const json_t *from)
 	body = copy_object(result->domain, route->out, from);
 	if (!route->list)
 		return body;
-	if (json_array_remove(result->items, result->limit) == 0)
+	has_more = json_array_remove(result->items, result->limit) == 0;
+	if (has_more)
 		next = cursor_of(result, json_array_get(result->items,
 							result->limit - 1));
 	json_object_set(body, "items", result->items);
-	json_object_set(body, "next", next);
+	if (route->flags & API_CAPPED)
+		json_object_set(body, "truncated", json_boolean(has_more));
+	else
+		json_object_set(body, "next", next);
 	return body;
 }

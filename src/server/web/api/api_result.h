@@ -17,7 +17,10 @@ struct api_result {
 	json_t *items; /* one more than the limit, if another page follows */
 };
 
-/* Also gives a list's `args` the limit and the domain for admin_list.h. */
+/*
+ * Also gives `args` what no client can: the route's fixed arguments, and the
+ * limit and the domain for admin_list.h.
+ */
 void api_result_init(struct api_result *result, const struct api_route *route,
 		     struct slice domain, json_t *args);
 

@@ -29,6 +29,14 @@ static const struct api_field domain_field = {
 	.help = "List only names with this domain.",
 };
 
+static const struct api_field search_field = {
+	"search",
+	API_TEXT,
+	API_EMPTY,
+	.max = NAMES_USER_MAX,
+	.help = "List only items that contain this text, in any letter case.",
+};
+
 static const struct api_field dry_run_field = {
 	"dry_run",
 	API_FLAG,
@@ -82,15 +90,18 @@ struct api_inputs api_route_inputs(const struct api_route *route)
 	if (route->flags & API_BY_DOMAIN)
 		add_input(&inputs,
 			  (struct api_input){ &domain_field, API_IN_QUERY });
-	if (route->flags & API_DRY_RUN)
+	if (route->flags & API_SEARCH)
+		add_input(&inputs,
+			  (struct api_input){ &search_field, API_IN_QUERY });
+	if (route->flags & (API_DRY_RUN | API_OWN_DRY_RUN))
 		add_input(&inputs,
 			  (struct api_input){ &dry_run_field, API_IN_QUERY });
-	if (api_route_is_paged(route)) {
+	if (api_route_is_list(route))
 		add_input(&inputs,
 			  (struct api_input){ &limit_field, API_IN_QUERY });
+	if (api_route_is_paged(route))
 		add_input(&inputs,
 			  (struct api_input){ &after_field, API_IN_QUERY });
-	}
 	return inputs;
 }
 

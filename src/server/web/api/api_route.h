@@ -26,6 +26,7 @@ enum api_type {
 	API_DOMAIN,
 	API_NAME,    /* of a user, an alias or a group */
 	API_ACCOUNT, /* of the user on whom the command acts */
+	API_MAILBOX, /* an internal name; only in results */
 
 	API_BOOL, /* the argument is "yes" or "no" */
 	API_FLAG, /* true gives the argument `key`, false `opposite` or none */
@@ -43,6 +44,7 @@ enum api_field_flag {
 	API_CLUSTER = 1 << 4, /* not for the token of a domain */
 	API_EMPTY = 1 << 5,   /* it may be "" or 0 */
 	API_JOINED = 1 << 6,  /* the argument has an array with commas */
+	API_INTEGER = 1 << 7, /* the argument is a JSON number, not its text */
 };
 
 /* A list of fields ends with a zeroed one. */
@@ -73,6 +75,25 @@ enum api_route_flag {
 	API_ADDS_MEMBERS = 1 << 8,
 	API_RENAMES_USER = 1 << 9,
 	API_REMOVES_USER = 1 << 10,
+	API_RESTORES = 1 << 11, /* it is refused while the domain is full */
+	API_SEARCH = 1 << 12,   /* a list that takes the parameter "search" */
+	/* A list without pages: the first items, and whether there are more. */
+	API_CAPPED = 1 << 13,
+	/* Its "dry_run" is the command's own, and has the usual result. */
+	API_OWN_DRY_RUN = 1 << 14,
+	API_AUDITED = 1 << 15,  /* a GET that is logged, as it reads mail */
+	API_OUTLIVES = 1 << 16, /* the command goes on if the client leaves */
+	/* A token needs that enum api_grant. */
+	API_HELPDESK = 1 << 17,
+	API_OPERATIONS = 1 << 18,
+};
+
+/* The routes that run no command, but belong to api_login.h. */
+enum api_login_action {
+	API_LOGIN_NONE,
+	API_LOGIN_OPEN, /* it alone needs no token */
+	API_LOGIN_SHOW,
+	API_LOGIN_CLOSE,
 };
 
 struct api_route {
@@ -87,7 +108,10 @@ struct api_route {
 	const char *list;            /* the key of the result's long array */
 	/* Its items. The first field is the cursor. */
 	const struct api_field *item;
-	const char *fails_if; /* a count of unreachable nodes in the result */
+	const char *fails_if; /* a count in the result of what was left out */
+	const char *failure;  /* the error's text then */
+	const char *fixed; /* arguments that are always given: "a=yes b=no" */
+	enum api_login_action login; /* `command` then only names it */
 };
 
 /* The last row has no id. */
@@ -132,7 +156,7 @@ static inline const char *api_field_key(const struct api_field *field)
 static inline bool api_field_has_domain(const struct api_field *field)
 {
 	return field->type == API_DOMAIN || field->type == API_NAME ||
-	       field->type == API_ACCOUNT;
+	       field->type == API_ACCOUNT || field->type == API_MAILBOX;
 }
 
 static inline bool api_field_is_numeric(const struct api_field *field)
@@ -151,9 +175,14 @@ static inline bool api_route_has_body(const struct api_route *route)
 	return route->in && !api_route_only_reads(route);
 }
 
-static inline bool api_route_is_paged(const struct api_route *route)
+static inline bool api_route_is_list(const struct api_route *route)
 {
 	return route->list && !(route->flags & API_SINGLE);
+}
+
+static inline bool api_route_is_paged(const struct api_route *route)
+{
+	return api_route_is_list(route) && !(route->flags & API_CAPPED);
 }
 
 #endif

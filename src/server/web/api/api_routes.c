@@ -3,7 +3,8 @@
  *
  * List no argument that names a file or a host. Give each name its type, as
  * that keeps the token of a domain inside it. test/scenario/commands/api.py
- * fails until it has a sample request for a new route.
+ * fails until it has a sample request for a new route, unless that needs a
+ * grant. api_admin.py tries every route with callers who may not use it.
  */
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/scripts.h"
@@ -21,6 +22,7 @@
 
 const struct api_field api_path_fields[] = {
 	FIELD("user", ACCOUNT, 0, "The user's name.", .key = "name"),
+	FIELD("owner", ACCOUNT, 0, "The user whose mail it is.", .key = "user"),
 	FIELD("alias", NAME, 0, "The alias.", .key = "name"),
 	FIELD("group", NAME, 0, "The group's name.", .key = "name"),
 	FIELD("domain", DOMAIN, 0, "The domain.", .key = "name"),
@@ -30,6 +32,9 @@ const struct api_field api_path_fields[] = {
 	FIELD("script", TEXT, 0, "The script's name.", .max = SCRIPT_NAME_MAX),
 	FIELD("place", TEXT, 0, "When it runs, relative to the user's script.",
 		.choices = "before after"),
+	FIELD("node", TEXT, 0, "The node's name.", .key = "name",
+		.max = DIRECTORY_NODE_NAME_MAX),
+	FIELD("id", TEXT, 0, "The message's id in the queue."),
 	{ 0 },
 };
 
@@ -58,11 +63,46 @@ const struct api_field api_path_fields[] = {
 #define SCRIPT_INPUT \
 	FIELD("text", SCRIPT, API_REQUIRED, "The script. It must compile.")
 
+#define MEMBERS_INPUT \
+	FIELD("members", NUMBER, API_EMPTY | API_INTEGER, \
+		"List at most so many members of each, and count them all.")
+
+#define QUERY_INPUTS \
+	FIELD("query", TEXT, API_REQUIRED, \
+		"An IMAP search, such as FROM example.net."), \
+	FIELD("folder", TEXT, 0, "Only this folder of each user, a pattern, " \
+		"or a special use such as \\Junk.", .key = "mailbox")
+
+#define EXPUNGE_INPUTS \
+	QUERY_INPUTS, \
+	FIELD("confirmed_ms", NUMBER, API_INTEGER, "The `time_ms` of a dry " \
+		"run. Mail that has arrived since then is left alone.")
+
+#define KEPT_INPUTS \
+	FIELD("folder", TEXT, 0, "Only this folder."), \
+	FIELD("since_ms", NUMBER, API_EMPTY | API_INTEGER, \
+		"Only what was expunged since then, in ms since 1970."), \
+	FIELD("cause", TEXT, 0, "Only what was expunged by this.", \
+		.choices = "client expiry admin")
+
+#define NODE_INPUTS \
+	FIELD("roles", TEXT, API_ARRAY | API_JOINED, \
+		"Its roles. A witness has no other.", \
+		.choices = "master frontend backend witness"), \
+	FIELD("zone", TEXT, API_EMPTY, "Its zone.", \
+		.max = DIRECTORY_ZONE_MAX), \
+	FIELD("weight", NUMBER, API_EMPTY, "Its share of the replicas.", \
+		.max = 1000000)
+
 /* ---- results ---- */
 
 /* Free text can name objects in other domains. */
 #define WARNING \
 	FIELD("warning", TEXT, API_CLUSTER, "A possibly unwanted side effect.")
+
+/* Those of the commands for messages name none. */
+#define MAIL_WARNING \
+	FIELD("warning", TEXT, 0, "What is left out, or a side effect.")
 
 #define LIMITS \
 	FIELD("limit_bytes", NUMBER, API_REQUIRED | API_NULL, \
@@ -93,6 +133,34 @@ const struct api_field api_path_fields[] = {
 	FIELD("name", TEXT, API_REQUIRED, "The script's name."), \
 	FIELD("bytes", NUMBER, API_REQUIRED, "Its size."), \
 	FIELD("active", BOOL, API_REQUIRED, "It runs at delivery.")
+
+#define MEMBER_COUNT \
+	FIELD("member_count", NUMBER, 0, "With the parameter `members`.")
+
+#define MAILBOX \
+	FIELD("mailbox", MAILBOX, API_REQUIRED, "The folder's internal name.", \
+		.key = "name"), \
+	FIELD("folder", TEXT, 0, "Its name as its owner sees it.")
+
+#define OWNER FIELD("user", NAME, 0, "The owner; none for a shared folder.")
+
+#define ENVELOPE \
+	FIELD("from", TEXT, 0, "The sender's address."), \
+	FIELD("subject", TEXT, 0, "The subject."), \
+	FIELD("message_id", TEXT, 0, "The Message-ID."), \
+	FIELD("bytes", NUMBER, API_REQUIRED, "The size.")
+
+#define LEFT_OUT \
+	FIELD("incomplete", NUMBER, API_REQUIRED, \
+		"The number of folders that could not be done."), \
+	FIELD("failures", ANY, 0, "The first of them, each with its error."), \
+	FIELD("excluded", NUMBER, 0, "For a domain: the number of folders " \
+		"that are left out because administrators own them."), \
+	MAIL_WARNING
+
+#define NOT_ALL_FOLDERS \
+	.fails_if = "incomplete", \
+	.failure = "not all folders are known to be done; search again"
 
 const struct api_field api_preview_fields[] = {
 	FIELD("dry_run", BOOL, API_REQUIRED, "True: nothing was changed."),
@@ -126,12 +194,14 @@ static const struct api_field alias[] = {
 	FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Its users."),
 	FIELD("aliases", NAME, API_REQUIRED | API_ARRAY,
 		"The aliases or the @DOMAIN that it leads to."),
+	MEMBER_COUNT,
 	{ 0 },
 };
 
 static const struct api_field group[] = {
 	FIELD("name", NAME, API_REQUIRED, "The name as it is stored."),
 	FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Its members."),
+	MEMBER_COUNT,
 	{ 0 },
 };
 
@@ -176,7 +246,83 @@ static const struct api_field session_list[] = {
 	{ 0 },
 };
 
+static const struct api_field message[] = {
+	MAILBOX, OWNER, ENVELOPE,
+	FIELD("uid", NUMBER, API_REQUIRED, "The UID."),
+	FIELD("received_ms", NUMBER, API_REQUIRED, "In ms since 1970."),
+	FIELD("flags", TEXT, API_REQUIRED | API_ARRAY, "Flags and keywords."),
+	{ 0 },
+};
+
+static const struct api_field found[] = { LEFT_OUT, { 0 } };
+
+static const struct api_field folder_count[] = {
+	MAILBOX, OWNER,
+	FIELD("messages", NUMBER, API_REQUIRED, "The number of messages."),
+	{ 0 },
+};
+
+static const struct api_field expunged[] = {
+	FIELD("count", NUMBER, API_REQUIRED, "The number of messages."),
+	FIELD("folders", NUMBER, API_REQUIRED, "The number of their folders."),
+	FIELD("unknown", NUMBER, API_REQUIRED,
+		"The number of folders in which the outcome is unknown."),
+	FIELD("time_ms", NUMBER, API_REQUIRED, "For `confirmed_ms`."),
+	FIELD("kept_ms", NUMBER, API_REQUIRED,
+		"How long the messages can be brought back; 0: not at all."),
+	LEFT_OUT,
+	{ 0 },
+};
+
+static const struct api_field deleted_folder[] = {
+	MAILBOX,
+	FIELD("id", NUMBER, API_REQUIRED, "Names it in a restore."),
+	FIELD("deleted_ms", NUMBER, API_REQUIRED, "In ms since 1970."),
+	FIELD("expires_ms", NUMBER, API_REQUIRED, "When it is destroyed."),
+	FIELD("messages", NUMBER, 0, "The number of its messages, if known."),
+	FIELD("bytes", NUMBER, 0, "Their size.", .key = "octets"),
+	{ 0 },
+};
+
+static const struct api_field undeleted[] = {
+	FIELD("incomplete", NUMBER, API_REQUIRED, "Not 0: a part is missing, "
+		"or is still being restored in the background."),
+	FIELD("not_restored", ANY, API_CLUSTER, "What is missing, in English."),
+	FIELD("user_added", TEXT, API_CLUSTER, "A removed user who is back."),
+	FIELD("account", ANY, API_CLUSTER, "Whether that user is enabled, has "
+		"a password, and is an administrator."),
+	WARNING,
+	{ 0 },
+};
+
 const struct api_route api_routes[] = {
+
+/* ---- an administrator's login ---- */
+
+ROUTE("logIn", POST, "/login", "login", API_FOR_DOMAINS,
+	"Get a token for an administrator's name and password",
+	.login = API_LOGIN_OPEN,
+	.in = FIELDS(
+		FIELD("user", TEXT, API_REQUIRED, "The administrator.",
+			.max = NAMES_USER_MAX),
+		FIELD("password", TEXT, API_REQUIRED, "The password.")),
+	.out = FIELDS(
+		FIELD("token", TEXT, API_REQUIRED, "A Bearer token."),
+		FIELD("lifetime_ms", NUMBER, API_REQUIRED,
+			"How long it is valid."))),
+
+ROUTE("getLogin", GET, "/login", "login.show", API_FOR_DOMAINS,
+	"Show what the administrator who has logged in may manage",
+	.login = API_LOGIN_SHOW,
+	.out = FIELDS(
+		FIELD("user", TEXT, API_REQUIRED, "The administrator."),
+		FIELD("cluster", BOOL, API_REQUIRED, "The whole cluster."),
+		FIELD("domains", TEXT, API_REQUIRED | API_ARRAY, "Otherwise "
+			"one of these: the first, or the one in the header "
+			"field Murder-Domain."))),
+
+ROUTE("logOut", DELETE, "/login", "logout", API_FOR_DOMAINS,
+	"End the login whose token is sent", .login = API_LOGIN_CLOSE),
 
 ROUTE("getStatus", GET, "/status", "status", 0,
 	"Show the state of the cluster, as `murderctl status --json` does",
@@ -186,12 +332,17 @@ ROUTE("getStatus", GET, "/status", "status", 0,
 		FIELD("members", ANY, 0, "The nodes."),
 		FIELD("cluster_groups", ANY, 0, "The Raft groups."),
 		FIELD("placement", ANY, 0, "Moves of replicas."),
-		FIELD("troubles", ANY, 0, "What needs attention."))),
+		FIELD("troubles", ANY, 0, "What needs attention."),
+		FIELD("managers", ANY, 0, "Changes that are under way."),
+		FIELD("name", TEXT, 0, "The node that has answered."),
+		FIELD("last_backup_ms", NUMBER, 0,
+			"When the last complete backup began."))),
 
 /* ---- users ---- */
 
 ROUTE("listUsers", GET, "/users", "user.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN, "List the users",
+	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	"List the users",
 	.list = "users", .item = FIELDS(USER_SUMMARY)),
 
 ROUTE("createUser", POST, "/users", "user.add",
@@ -289,7 +440,7 @@ ROUTE("endVacation", POST, "/users/{user}/vacation/off", "vacation.off",
 /* ---- sessions ---- */
 
 ROUTE("listSessions", GET, "/sessions", "sessions",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_UNSORTED,
+	API_FOR_DOMAINS | API_BY_DOMAIN | API_UNSORTED | API_SEARCH,
 	"List the logged-in connections of all nodes",
 	.list = "sessions", .item = session, .out = session_list),
 
@@ -300,6 +451,8 @@ ROUTE("listUserSessions", GET, "/users/{user}/sessions", "sessions",
 ROUTE("closeUserSessions", POST, "/users/{user}/kick", "kick",
 	API_FOR_DOMAINS, "Close a user's connections on all nodes",
 	.fails_if = "missing_count",
+	.failure = "some nodes did not answer; the others have carried out "
+		"the request",
 	.out = FIELDS(FIELD("count", NUMBER, API_REQUIRED,
 		"The number of closed connections."))),
 
@@ -347,7 +500,8 @@ ROUTE("detachScript", DELETE, "/users/{user}/attached-scripts/{place}",
 /* ---- quotas ---- */
 
 ROUTE("listQuotas", GET, "/quotas", "quota.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN, "List the usage and quotas of users",
+	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	"List the usage and quotas of users",
 	.in = FIELDS(FIELD("over", NUMBER, API_EMPTY,
 		"List only users who have used this percentage of a limit.",
 		.max = 1000)),
@@ -385,7 +539,8 @@ ROUTE("updateSharedQuota", PATCH, "/quotas/shared/{folder}", "quota.shared",
 /* ---- aliases ---- */
 
 ROUTE("listAliases", GET, "/aliases", "alias.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN, "List the aliases",
+	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	"List the aliases", .in = FIELDS(MEMBERS_INPUT),
 	.list = "aliases", .item = alias),
 
 ROUTE("addAlias", POST, "/aliases", "alias.add",
@@ -414,7 +569,8 @@ ROUTE("deleteAliasMember", DELETE, "/aliases/{alias}/users/{member}",
 /* ---- ACL groups ---- */
 
 ROUTE("listGroups", GET, "/groups", "acl-group.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN, "List the ACL groups",
+	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	"List the ACL groups", .in = FIELDS(MEMBERS_INPUT),
 	.list = "groups", .item = group),
 
 ROUTE("addGroup", POST, "/groups", "acl-group.add",
@@ -437,7 +593,8 @@ ROUTE("deleteGroupMember", DELETE, "/groups/{group}/users/{member}",
 /* ---- domains ---- */
 
 ROUTE("listDomains", GET, "/domains", "domain.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN, "List the added domains",
+	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	"List the added domains",
 	.list = "domains",
 	.item = FIELDS(
 		FIELD("name", DOMAIN, API_REQUIRED, "The domain."),
@@ -460,6 +617,180 @@ ROUTE("addDomainAdministrator", PUT,
 ROUTE("deleteDomainAdministrator", DELETE,
 	"/domains/{domain}/administrators/{member}", "domain.revoke", 0,
 	"Revoke a user's right to administer a domain"),
+
+/* ---- the help desk ---- */
+
+#define DESK (API_FOR_DOMAINS | API_HELPDESK)
+
+ROUTE("findMessages", GET, "/messages", "search",
+	DESK | API_AUDITED | API_CAPPED, "Search the mail of all users",
+	.fixed = "all=yes", .in = FIELDS(QUERY_INPUTS),
+	.list = "messages", .item = message, .out = found),
+
+ROUTE("findUserMessages", GET, "/users/{owner}/messages", "search",
+	DESK | API_AUDITED | API_CAPPED, "Search a user's mail",
+	.in = FIELDS(QUERY_INPUTS),
+	.list = "messages", .item = message, .out = found),
+
+ROUTE("expungeMessages", POST, "/messages/expunge", "expunge",
+	DESK | API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
+	"Expunge what a search finds from the folders of all users",
+	.fixed = "all=yes audit=yes", .in = FIELDS(EXPUNGE_INPUTS),
+	NOT_ALL_FOLDERS,
+	.list = "mailboxes", .item = folder_count, .out = expunged),
+
+ROUTE("expungeUserMessages", POST, "/users/{owner}/messages/expunge", "expunge",
+	DESK | API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
+	"Expunge what a search finds from a user's folders",
+	.fixed = "audit=yes", .in = FIELDS(EXPUNGE_INPUTS), NOT_ALL_FOLDERS,
+	.list = "mailboxes", .item = folder_count, .out = expunged),
+
+ROUTE("listDeletedMessages", GET, "/users/{owner}/deleted-messages",
+	"unexpunge.select", DESK | API_AUDITED | API_CAPPED | API_SEARCH,
+	"List a user's expunged messages that are still kept, newest first",
+	.fixed = "list=yes", .in = FIELDS(KEPT_INPUTS),
+	.list = "messages", .out = FIELDS(MAIL_WARNING),
+	.item = FIELDS(MAILBOX, ENVELOPE,
+		FIELD("id", NUMBER, API_REQUIRED, "Unique within the folder."),
+		FIELD("expunged_ms", NUMBER, API_REQUIRED, "In ms since 1970."),
+		FIELD("cause", TEXT, 0, "client, expiry or admin."),
+		FIELD("deleted_via", TEXT, 0, "If it was recorded: imap, pop3 "
+			"or jmap; or admin, api or unix for the help desk."),
+		FIELD("deleted_by", NAME, 0, "The user, token or Unix user."),
+		FIELD("deleted_actor", NAME, 0,
+			"The account that had logged in for that user."),
+		FIELD("deleted_from", TEXT, 0, "The client's address."))),
+
+ROUTE("restoreMessages", POST, "/users/{owner}/deleted-messages/restore",
+	"unexpunge.select", DESK | API_DRY_RUN,
+	"Bring expunged messages back into their folders",
+	.in = FIELDS(KEPT_INPUTS,
+		FIELD("ids", TEXT, 0, "Only these of the folder, such as 7 or "
+			"3,10:20.", .key = "id")),
+	.out = FIELDS(
+		FIELD("count", NUMBER, API_REQUIRED, "The number of messages."),
+		MAIL_WARNING)),
+
+ROUTE("listUserDeletedFolders", GET, "/users/{owner}/deleted-folders",
+	"mailbox.deleted", DESK | API_CAPPED | API_SEARCH,
+	"List a user's deleted folders that are still kept",
+	.list = "mailboxes", .item = deleted_folder),
+
+ROUTE("restoreUserFolder", POST, "/users/{owner}/deleted-folders/restore",
+	"mailbox.undelete", DESK | API_RESTORES,
+	"Bring back a user's deleted folder",
+	.in = FIELDS(
+		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
+		FIELD("to", TEXT, 0, "A new name, if the old one is in use.")),
+	.out = undeleted),
+
+ROUTE("listDeletedFolders", GET, "/deleted-folders", "mailbox.deleted",
+	API_HELPDESK | API_CAPPED | API_SEARCH,
+	"List all deleted folders, also shared ones and those of removed users",
+	.list = "mailboxes", .item = deleted_folder),
+
+ROUTE("restoreFolder", POST, "/deleted-folders/restore", "mailbox.undelete",
+	API_HELPDESK, "Bring back a folder; an INBOX brings back its user",
+	.in = FIELDS(
+		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
+		FIELD("no_password", FLAG, 0, "That user returns without the "
+			"old password.", .key = "no-password")),
+	.out = undeleted),
+
+/* ---- nodes and placement ---- */
+
+ROUTE("createJoinToken", POST, "/join-tokens", "token.create", API_OPERATIONS,
+	"Let a new node join, once and within an hour",
+	.in = FIELDS(
+		FIELD("name", TEXT, API_REQUIRED, "The new node's name.",
+			.max = DIRECTORY_NODE_NAME_MAX),
+		NODE_INPUTS),
+	.out = FIELDS(
+		FIELD("token", TEXT, API_REQUIRED, "For `murderctl join`."),
+		FIELD("expires", NUMBER, API_REQUIRED, "Seconds since 1970."),
+		FIELD("name_taken", BOOL, API_REQUIRED,
+			"A member has this name already."))),
+
+ROUTE("updateNode", PATCH, "/nodes/{node}", "node.set", API_OPERATIONS,
+	"Change the given settings of a node", .in = FIELDS(NODE_INPUTS)),
+
+ROUTE("drainNode", POST, "/nodes/{node}/drain", "drain", API_OPERATIONS,
+	"Begin to move a node's mail to other nodes", .fixed = "wait=no"),
+
+ROUTE("undrainNode", POST, "/nodes/{node}/undrain", "undrain", API_OPERATIONS,
+	"Let a node store mail again"),
+
+ROUTE("rebalance", POST, "/rebalance", "rebalance",
+	API_OPERATIONS | API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
+	"Even out the mail over groups and nodes; answers when that is done",
+	.list = "moves",
+	.item = FIELDS(
+		FIELD("name", TEXT, API_REQUIRED, "A user or shared folder."),
+		FIELD("from", NUMBER, API_REQUIRED, "Its old mail group."),
+		FIELD("to", NUMBER, API_REQUIRED, "Its new one."),
+		FIELD("bytes", NUMBER, API_REQUIRED, "Its size.")),
+	.out = FIELDS(
+		FIELD("bytes", NUMBER, API_REQUIRED, "The size of all those."),
+		FIELD("replica_moves", ANY, 0, "In a dry run: moves of "
+			"replicas between nodes."),
+		FIELD("replica_bytes", NUMBER, 0, "Their size."))),
+
+ROUTE("pausePlacement", POST, "/placement/pause", "placement.pause",
+	API_OPERATIONS, "Begin no more moves of a rebalance"),
+
+ROUTE("resumePlacement", POST, "/placement/resume", "placement.resume",
+	API_OPERATIONS, "Go on with them"),
+
+/* ---- the queue of outgoing mail ---- */
+
+ROUTE("listQueue", GET, "/queue", "queue.list", API_OPERATIONS | API_UNSORTED,
+	"List the messages that wait for the relay",
+	.list = "messages",
+	.item = FIELDS(
+		FIELD("id", TEXT, API_REQUIRED, "Its id."),
+		FIELD("kind", TEXT, API_REQUIRED, "Such as redirect."),
+		FIELD("user", TEXT, API_REQUIRED, "Whose message it is."),
+		FIELD("to", TEXT, API_REQUIRED, "The recipient."),
+		FIELD("bytes", NUMBER, API_REQUIRED, "Its size."),
+		FIELD("queued_ms", NUMBER, API_REQUIRED, "In ms since 1970."),
+		FIELD("attempts", NUMBER, API_REQUIRED, "To send it."),
+		FIELD("error", TEXT, API_REQUIRED, "Of the last one.")),
+	.out = FIELDS(
+		FIELD("total", NUMBER, API_REQUIRED, "The number of messages. "
+			"Only the first 1000 of each mail group are listed."),
+		FIELD("failed", NUMBER, API_REQUIRED,
+			"Mail groups whose queue could not be read."))),
+
+ROUTE("flushQueue", POST, "/queue/flush", "queue.flush", API_OPERATIONS,
+	"Try to send all of them now", .fails_if = "failed",
+	.failure = "some mail groups are unavailable; the others are done",
+	.out = FIELDS(FIELD("total", NUMBER, API_REQUIRED,
+		"The number of messages."))),
+
+ROUTE("deleteQueuedMessage", DELETE, "/queue/messages/{id}", "queue.remove",
+	API_OPERATIONS | API_DRY_RUN, "Delete an unsent message"),
+
+/* ---- migrations ---- */
+
+ROUTE("listBackends", GET, "/backends", "backend.list",
+	API_OPERATIONS | API_UNSORTED, "List the foreign backends",
+	.list = "backends",
+	.item = FIELDS(
+		FIELD("name", TEXT, API_REQUIRED, "Its name."),
+		FIELD("default", BOOL, API_REQUIRED,
+			"It also has all users who have no account here."),
+		FIELD("users", NUMBER, API_REQUIRED,
+			"The users who are still assigned to it."))),
+
+ROUTE("listMigrations", GET, "/migrations", "migrate.list",
+	API_OPERATIONS | API_CAPPED, "List the unfinished migrations",
+	.list = "migrations",
+	.item = FIELDS(
+		FIELD("name", TEXT, API_REQUIRED, "A user or shared folder."),
+		FIELD("state", TEXT, API_REQUIRED, "copying, or held while "
+			"the last changes are copied."),
+		FIELD("from", TEXT, API_REQUIRED, "The backend."),
+		FIELD("node", TEXT, API_REQUIRED, "The node that copies."))),
 
 { 0 },
 };

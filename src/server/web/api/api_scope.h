@@ -21,13 +21,18 @@ struct settings;
 struct api_scope {
 	const struct settings *settings;
 	struct store_txn *txn; /* of the directory */
-	struct api_token token;
+	struct api_token
+		token; /* or what an administrator's login amounts to */
+	bool is_login;
 	const struct api_route *route;
 	struct buf *why; /* gets a sentence for a refusal */
 };
 
 /* Is this the default domain? Its tokens are refused. */
 bool api_scope_is_default(const struct settings *settings, struct slice domain);
+
+/* Does this user, by the stored spelling, administer the whole cluster? */
+bool api_scope_is_administrator(struct store_txn *txn, struct slice user);
 
 /* May the token use the route at all? */
 must_use bool api_scope_allows_route(const struct api_scope *scope);

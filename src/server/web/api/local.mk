@@ -6,6 +6,9 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/api/api.h \
 	src/server/web/api/api_call.c \
 	src/server/web/api/api_call.h \
+	src/server/web/api/api_call_impl.h \
+	src/server/web/api/api_login.c \
+	src/server/web/api/api_login.h \
 	src/server/web/api/api_openapi.c \
 	src/server/web/api/api_openapi.h \
 	src/server/web/api/api_parse.c \

@@ -94,6 +94,12 @@ bool access_takes_secrets(const struct monitor_link *link,
 	return takes_secrets(settings_of(link), &origin);
 }
 
+struct io_proxied access_proxied(const struct monitor_link *link,
+				 const struct http_request *request)
+{
+	return origin_of(link, request).proxied;
+}
+
 static bool needs_login(const struct settings *settings,
 			const struct origin *origin,
 			enum access_resource resource)

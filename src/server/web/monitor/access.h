@@ -25,4 +25,8 @@ bool access_takes_secrets(const struct monitor_link *link,
 			  const struct http_request *request,
 			  struct io_addr *client_r);
 
+/* What a login needs to know about the client's proxy and encryption. */
+struct io_proxied access_proxied(const struct monitor_link *link,
+				 const struct http_request *request);
+
 #endif

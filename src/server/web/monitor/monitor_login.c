@@ -5,9 +5,11 @@
 #include "server/web/monitor/monitor_login.h"
 
 #include "base/mem.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
+#include "node/flow/flow.h"
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/login_actor.h"
 #include "server/accounts/login/login_profile.h"
@@ -17,6 +19,7 @@ void monitor_login_free(struct monitor_login *attempt)
 {
 	buf_fini(&attempt->typed_user);
 	buf_fini(&attempt->user);
+	buf_fini(&attempt->proof.name);
 	secret_fini(&attempt->password);
 	mem_free(attempt);
 }
@@ -27,6 +30,10 @@ static void answer(struct task *task)
 		container_of(task, struct monitor_login, task);
 
 	attempt->monitor->logins--;
+	if (attempt->waiter) {
+		flow_resume(attempt->waiter, attempt->err);
+		return;
+	}
 	if (attempt->link)
 		attempt->done(attempt->link, attempt, attempt->err);
 	monitor_login_free(attempt);
@@ -66,11 +73,31 @@ static enum err check_admin(const struct monitor_login *attempt)
 	return ERR_DENIED;
 }
 
+/* The user whose password was checked must administer at least a domain. */
+static enum err check_opener(const struct monitor_login *attempt)
+{
+	struct slice user = buf_slice(&attempt->proof.name);
+	struct store_txn *txn;
+	bool administers;
+
+	if (!node_read_begin(attempt->head.loop->node, 0, &txn))
+		return ERR_UNAVAILABLE;
+	administers = access_is_administrator(txn, user);
+	if (!node_read_end(&txn))
+		return ERR_UNAVAILABLE;
+	if (administers)
+		return ERR_NONE;
+	client_login_failed(&attempt->head, user, AUTH_PLAIN, "not_admin");
+	return ERR_DENIED;
+}
+
 static void check_done(void *owner, enum err err,
 		       const struct login_user *user unused_arg)
 {
 	struct monitor_login *attempt = owner;
 
+	if (!err && attempt->kind == MONITOR_LOGIN_OPEN)
+		err = check_opener(attempt);
 	attempt->err =
 		!err && attempt->needs_admin ? check_admin(attempt) : err;
 	server_link_leave(&attempt->head);
@@ -93,7 +120,11 @@ static void check_begin(struct task *task)
 	head->client.proxied = attempt->proxied;
 	login_init(&attempt->login, head, LOGIN_ROLE_USER);
 	attempt->login.elsewhere = true;
-	if (!attempt->needs_admin)
+	attempt->login.proof = &attempt->proof;
+	attempt->login.resumes = attempt->kind == MONITOR_LOGIN_RESUME;
+	if (attempt->kind != MONITOR_LOGIN_PLAIN)
+		attempt->login.serves = PROTOCOL_ACCOUNT;
+	else if (!attempt->needs_admin)
 		attempt->login.serves =
 			attempt->pop3 ? PROTOCOL_POP3 : PROTOCOL_IMAP;
 	login_check(&attempt->login, &attempt->credentials, check_done,
@@ -118,36 +149,52 @@ static void fill_credentials(struct monitor_login *attempt)
 	credentials->early = true; /* no connection is bound to the user */
 }
 
-static void abandon(void *arg)
+void monitor_login_abandon(struct monitor_login *attempt)
 {
-	struct monitor_login *attempt = arg;
-
 	attempt->link = NULL;
 	atomic_store(&attempt->head.awaited, false);
+}
+
+static void abandon(void *attempt)
+{
+	monitor_login_abandon(attempt);
+}
+
+static bool depart(struct monitor *monitor, struct monitor_login *attempt)
+{
+	const struct server *server = monitor->node->server;
+
+	if (!server->listening ||
+	    monitor->logins >= atomic_load(&monitor->gate.max))
+		return false;
+	fill_credentials(attempt);
+	attempt->monitor = monitor;
+	attempt->head.loop =
+		server->loops[monitor->next_loop++ % server->loop_count];
+	atomic_store(&attempt->head.awaited, true);
+	monitor->logins++;
+	task_post(attempt->head.loop->executor, &attempt->task, check_begin);
+	return true;
 }
 
 bool monitor_login_start(struct monitor_link *link,
 			 struct monitor_login *attempt,
 			 monitor_login_done *done)
 {
-	struct monitor *monitor = link->monitor;
-	const struct server *server = monitor->node->server;
-
-	if (!server->listening ||
-	    monitor->logins >= atomic_load(&monitor->gate.max)) {
+	attempt->link = link;
+	attempt->done = done;
+	if (!depart(link->monitor, attempt)) {
 		monitor_login_free(attempt);
 		return false;
 	}
-	fill_credentials(attempt);
-	attempt->monitor = monitor;
-	attempt->link = link;
-	attempt->done = done;
-	attempt->head.loop =
-		server->loops[monitor->next_loop++ % server->loop_count];
-	atomic_store(&attempt->head.awaited, true);
 	link->abandon = abandon;
 	link->abandon_arg = attempt;
-	monitor->logins++;
-	task_post(attempt->head.loop->executor, &attempt->task, check_begin);
 	return true;
+}
+
+bool monitor_login_await(struct monitor *monitor, struct monitor_login *attempt,
+			 struct flow *waiter)
+{
+	attempt->waiter = waiter;
+	return depart(monitor, attempt);
 }
