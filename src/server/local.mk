@@ -6,11 +6,11 @@ src_server_libserver_a_SOURCES =
 nodist_src_server_libserver_a_SOURCES =
 
 # A recipe that turns the files of a web page into the arrays that $name.h
-# declares.
+# declares. They are named by their suffix, and those in modules/ by their stem.
 embed_files = $(MKDIR_P) $(@D) && { \
 	printf '\043include "%s.h"\n' "$(@D:src/%=%)/$$name"; \
 	for file in $^; do \
-		suffix=$$(echo "$$file" | sed 's/.*[.]//'); \
+		suffix=$$(echo "$$file" | sed 's,.*/modules/\(.*\)[.]js,\1,; s/.*[.]//'); \
 		echo "const unsigned char $${name}_file_$${suffix}[] = {"; \
 		od -An -v -tu1 "$$file" | sed 's/[0-9][0-9]*/&,/g'; \
 		echo '0 };'; \
@@ -50,6 +50,7 @@ include $(srcdir)/src/server/admin/users/local.mk
 include $(srcdir)/src/server/admin/sources/local.mk
 include $(srcdir)/src/server/web/account/local.mk
 include $(srcdir)/src/server/web/monitor/local.mk
+include $(srcdir)/src/server/web/admin/local.mk
 include $(srcdir)/src/server/web/api/local.mk
 include $(srcdir)/src/server/web/autoconfig/local.mk
 include $(srcdir)/src/server/mail/emails/local.mk

@@ -23,7 +23,7 @@ test = murder.Tests()
 NODES = ("n1", "n2", "n3", "f1", "f2")
 OTHERS = {"replicated": 6, "discrete": 7, "pair": 3}  # and their nodes
 PORTS = ("IMAP", "IMAPS", "POP3", "POP3S", "SIEVE", "DAVS", "LMTP",
-         "MUPDATE", "CLUSTER", "MONITOR")
+         "MUPDATE", "CLUSTER", "MONITOR", "API")
 SAMPLE = os.path.join(murder.ROOT, "share/sample/plain.eml")
 
 
@@ -120,6 +120,12 @@ def a_clone_becomes_a_cluster_in_one_command():
         assert b"<title>Murder" in tree.shell("curl --noproxy '*' -f " + page)
         page = told(text, "account page").split()[0]
         assert b"Sign in" in tree.shell("curl --noproxy '*' -kf " + page)
+        page = told(text, "admin page").split()[0]
+        assert b"Log in" in tree.shell("curl --noproxy '*' -f " + page)
+        assert b'"token"' in tree.shell(
+            "curl --noproxy '*' -f --json "
+            """'{"user": "admin", "password": "letmein"}' """
+            + page.replace("/admin", "/api/v1/login"))
         first = tree.daemons()
         assert len(first) == len(NODES), first
 

@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "server/admin/admin_command.h"
+#include "server/web/admin/admin_site.h"
 #include "server/web/api/api_call.h"
 #include "server/web/api/api_route.h"
 #include "server/core/conn/server.h"
@@ -33,7 +34,7 @@ static void check_routes(void)
 static const struct http_service_ops ops = { .http = &api_call_ops,
 					     .open = monitor_link_of };
 static const struct http_service calls = { .ops = &ops };
-static const struct http_service *const services[] = { &calls,
+static const struct http_service *const services[] = { &admin_site, &calls,
 						       NULL };
 
 enum err api_open(struct node *node, struct buf *why)

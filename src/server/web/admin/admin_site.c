@@ -1,0 +1,110 @@
+/*
+ * Serves the files of the administrator's page (admin_site.h).
+ */
+#include "server/web/admin/admin_site.h"
+
+#include "node/core/node.h"
+#include "server/web/monitor/access.h"
+
+#define ROOT "/admin"
+
+#define POLICY                                                      \
+	"default-src 'none'; script-src 'self'; style-src 'self'; " \
+	"connect-src 'self'; img-src data:; base-uri 'none'; "      \
+	"form-action 'none'; frame-ancestors 'none'; "              \
+	"require-trusted-types-for 'script'"
+
+#define HTML "text/html; charset=utf-8"
+#define SCRIPT "text/javascript; charset=utf-8"
+
+static const struct file {
+	const char *path;
+	const char *type;
+	const unsigned char *text;
+} files[] = {
+	{ ROOT, HTML, admin_site_file_html },
+	{ ROOT "/", HTML, admin_site_file_html },
+	{ ROOT "/admin.css", "text/css; charset=utf-8", admin_site_file_css },
+	{ ROOT "/admin.js", SCRIPT, admin_site_file_js },
+	{ ROOT "/modules/accounts.js", SCRIPT, admin_site_file_accounts },
+	{ ROOT "/modules/api.js", SCRIPT, admin_site_file_api },
+	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
+	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },
+	{ ROOT "/modules/ui.js", SCRIPT, admin_site_file_ui },
+	{ ROOT "/modules/users.js", SCRIPT, admin_site_file_users },
+	{ ROOT "/modules/words.js", SCRIPT, admin_site_file_words },
+};
+
+static const struct file *find_file(struct slice path)
+{
+	for (size_t i = 0; i < ARRAY_LEN(files); i++)
+		if (slice_eq(path, slice_str(files[i].path)))
+			return &files[i];
+	return NULL;
+}
+
+static void send_file(struct monitor_link *link, const struct file *file)
+{
+	const struct http_field fields[] = {
+		{ SLICE_LIT("Content-Security-Policy"), SLICE_LIT(POLICY) },
+		{ SLICE_LIT("X-Content-Type-Options"), SLICE_LIT("nosniff") },
+		{ SLICE_LIT("Referrer-Policy"), SLICE_LIT("no-referrer") },
+		{ SLICE_LIT("Cross-Origin-Opener-Policy"),
+		  SLICE_LIT("same-origin") },
+	};
+	const struct http_response response = {
+		.status = 200,
+		.fields = fields,
+		.field_count = ARRAY_LEN(fields),
+		.type = file->type,
+		.body = slice_str((const char *)file->text),
+	};
+
+	monitor_link_respond(link, &response);
+}
+
+static void refuse_method(struct monitor_link *link)
+{
+	const struct http_field allow = { SLICE_LIT("Allow"),
+					  SLICE_LIT("GET, HEAD") };
+	const struct http_response response = { .status = 405,
+						.fields = &allow,
+						.field_count = 1 };
+
+	monitor_link_respond(link, &response);
+}
+
+/* Without encryption there is no form, so that no password is typed. */
+static void on_head(void *owner, const struct http_request *request)
+{
+	struct monitor_link *link = owner;
+	struct io_addr client;
+
+	if (!slice_eq(request->method, SLICE_LIT("GET")) &&
+	    !slice_eq(request->method, SLICE_LIT("HEAD")))
+		refuse_method(link);
+	else if (!link->monitor->node->settings->admin_page)
+		monitor_link_respond_text(
+			link, 404,
+			"This page is turned off. Set "
+			"admin_page = true in murderd.conf.\n");
+	else if (!access_takes_secrets(link, request, &client))
+		monitor_link_respond_text(
+			link, 403,
+			"This page needs a login, and the connection is not "
+			"encrypted. Use listen.apis, or open it as "
+			"http://localhost through an SSH tunnel.\n");
+	else
+		send_file(link, find_file(request->path));
+}
+
+static bool has_path(struct http_host *host unused_arg, struct slice path)
+{
+	return find_file(path) != NULL;
+}
+
+static const struct http_exchange_ops requests = { .head = on_head };
+static const struct http_service_ops ops = { .http = &requests,
+					     .open = monitor_link_of };
+
+const struct http_service admin_site = { .ops = &ops, .has = has_path };

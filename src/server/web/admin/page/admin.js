@@ -1,0 +1,124 @@
+// The administrator's page: the login, the menu, and the choice of a view by the
+// fragment of the URL. A view is a function that returns its elements.
+
+import { aliases, domains, groups } from "./modules/accounts.js";
+import { api, session } from "./modules/api.js";
+import { health, migration, nodes, queue } from "./modules/cluster.js";
+import { deletedMail, findMail } from "./modules/helpdesk.js";
+import { $, button, h, heading, notify, onSubmit, problem, select, views }
+  from "./modules/ui.js";
+import { quotas, sessions, users } from "./modules/users.js";
+import { sentence } from "./modules/words.js";
+
+const MENU = [
+  { title: "Cluster", needsCluster: true, entries: [
+    ["health", "Health", health], ["nodes", "Nodes", nodes],
+    ["queue", "Queue", queue], ["migration", "Migration", migration]] },
+  { title: "Accounts", entries: [
+    ["users", "Users", users], ["aliases", "Aliases", aliases],
+    ["groups", "Groups", groups], ["domains", "Domains", domains],
+    ["quotas", "Quotas", quotas], ["sessions", "Sessions", sessions]] },
+  { title: "Help desk", entries: [
+    ["find", "Find mail", findMail], ["deleted", "Deleted mail", deletedMail]] },
+];
+
+let turn = 0; // of the latest view; an earlier one may take longer to load
+
+const menu = () => MENU.filter((part) => session.cluster || !part.needsCluster);
+
+// ---- views ----
+
+function decoded(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+async function showView() {
+  const entries = menu().flatMap((part) => part.entries);
+  const [name, argument = ""] = location.hash.slice(2).split("/");
+  const [id, title, view] = entries.find(([one]) => one === name) ?? entries[0];
+  const mine = ++turn;
+  $("#view").ariaBusy = "true";
+  const elements = await Promise.resolve(decoded(argument)).then(view)
+    .catch((error) => [heading(title), problem(error)]);
+  if (mine !== turn) return;
+  for (const link of document.querySelectorAll("nav a"))
+    link.ariaCurrent = link.hash === `#/${id}` ? "page" : null;
+  document.title = `${title} · Murder`;
+  $("#menu").ariaExpanded = "false";
+  $("#view").replaceChildren(...elements.filter(Boolean));
+  $("#view").ariaBusy = "false";
+  if (!$("dialog")) $("#view h1").focus();
+}
+
+function domainChoice() {
+  if (session.cluster) return null;
+  if (session.domains.length === 1) return h("small", {}, session.domain);
+  const choice = select("domain", "Domain",
+    session.domains.map((name) => [name, name]), session.domain);
+  choice.addEventListener("change", ({ target }) => {
+    session.choose(target.value);
+    history.replaceState(null, "", location.hash.split("/", 2).join("/") || "#");
+    showView();
+  });
+  return choice;
+}
+
+// ---- logging in and out ----
+
+async function enter() {
+  await session.describe();
+  $("nav").replaceChildren(...menu().flatMap(({ title, entries }) => [
+    h("h2", {}, title),
+    h("ul", {}, entries.map(([id, name]) =>
+      h("li", {}, h("a", { href: `#/${id}` }, name)))),
+  ]));
+  $("#who").replaceChildren(
+    h("div", {}, h("bdi", {}, session.user), domainChoice()),
+    button("Log out", logOut));
+  $("#welcome").hidden = true;
+  $("#app").hidden = false;
+  await showView();
+}
+
+// Nothing of the administrator's stays in the document.
+function leave(why = "") {
+  turn++;
+  session.forget();
+  for (const part of ["#view", "nav", "#who"]) $(part).replaceChildren();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.remove();
+  notify("");
+  document.title = "Murder administration";
+  $("#app").hidden = true;
+  $("#welcome").hidden = false;
+  $("#welcome [role=alert]").textContent = sentence(why);
+  $("#welcome [name=user]").focus();
+}
+
+async function logOut() {
+  session.choose(undefined); // the domain may no longer be the user's
+  leave(await api("DELETE", "/login").then(() => "", () =>
+    "this tab has forgotten the login, but the server has not confirmed its end"));
+}
+
+onSubmit($("#welcome form"), async (values, form) => {
+  form.elements.password.value = "";
+  await session.open(values.user.trim(), values.password);
+  await enter();
+});
+
+$("#menu").addEventListener("click", ({ target }) => {
+  target.ariaExpanded = String(target.ariaExpanded !== "true");
+});
+$("nav").addEventListener("click", ({ target }) => {
+  if (target.hash === location.hash) showView();
+});
+addEventListener("hashchange", () => session.user && showView());
+views.reload = () => session.user && showView();
+session.onEnd = () => leave("your login has ended; log in again");
+
+if (session.resume()) enter().catch((error) => leave(error.message));
+else leave();

@@ -1,0 +1,180 @@
+// Aliases, groups and domains: names that have a list of users.
+
+import { api, get, path, session } from "./api.js";
+import { ask, askWithPreview, button, card, danger, done, empty, facts, field, h, heading,
+  hint, lines, link, list, primary, text, usage } from "./ui.js";
+import { askQuota, example, qualified } from "./users.js";
+import { names, number } from "./words.js";
+
+const MEMBERS_IN_A_ROW = 4;
+const MEMBERS_SHOWN = 100;
+
+const ALIASES = {
+  view: "aliases", title: "Aliases", noun: "alias", sample: "info", members: "Delivers to",
+  about: "Further addresses for one or more users.",
+  nameHint: "@example.org gets all mail for the unknown addresses of that domain.",
+  memberHint: "Users or other aliases, one on each line.",
+};
+
+const GROUPS = {
+  view: "groups", title: "Groups", noun: "group", sample: "staff", members: "Members",
+  about: "Folders can be shared with a group as group:NAME.",
+  memberHint: "Users, one on each line.",
+};
+
+const goTo = (view) => () => { location.hash = `/${view}`; };
+
+// ---- aliases and groups ----
+
+const membersOf = (one) => [
+  ...one.users.map((name) => ["users", name]),
+  ...(one.aliases ?? []).map((name) => [name.startsWith("@") ? null : "aliases", name]),
+];
+
+const memberLink = ([view, name]) => (view ? link(view, name) : text(name));
+
+function askMembers(kind, name) {
+  ask({ title: name ? `Add to ${name}` : `Add ${kind === ALIASES ? "an" : "a"} ${kind.noun}`,
+        verb: "Add",
+        async work(values) {
+          const body = { name: name ?? qualified(values.name),
+                         users: names(values.users).map(qualified) };
+          await done(`saved ${body.name}`, await api("POST", `/${kind.view}`, { body }));
+        } },
+    !name && field("name", "Name",
+      { required: true, placeholder: example(kind.sample), about: kind.nameHint }),
+    field("users", kind.members,
+      { tag: "textarea", rows: 4, required: true, about: kind.memberHint }));
+}
+
+const askRemove = (kind, name) => askWithPreview({
+  title: `Remove ${name}?`, verb: `Remove ${kind.noun}`, route: path`/${kind.view}/${name}`,
+  after: (answer) => done(`removed ${name}`, answer, goTo(kind.view)),
+});
+
+function askRemoveMember(kind, name, member, isLast) {
+  ask({ title: `Remove ${member}?`, verb: "Remove", destroys: true,
+        work: async () => done(`removed ${member}`,
+          await api("DELETE", path`/${kind.view}/${name}/users/${member}`),
+          isLast ? goTo(kind.view) : undefined) },
+    h("p", {}, text(`This takes ${member} out of the ${kind.noun} ${name}.`)),
+    isLast && hint(`The ${kind.noun} ends with its last member.`));
+}
+
+async function oneRoster(kind, name) {
+  const one = await get(path`/${kind.view}/${name}`);
+  const all = membersOf(one);
+  const input = h("input", { type: "search", placeholder: "Search", ariaLabel: "Search" });
+  const shown = h("div", {});
+  const show = () => {
+    const wanted = input.value.trim().toLowerCase();
+    const found = all.filter(([, member]) => member.toLowerCase().includes(wanted));
+    shown.replaceChildren(
+      lines(found.slice(0, MEMBERS_SHOWN).map((member) => [
+        memberLink(member),
+        danger("Remove", () => askRemoveMember(kind, one.name, member[1], all.length === 1),
+          member[1]),
+      ])) || empty("There are none."),
+      found.length > MEMBERS_SHOWN
+        ? hint(`And ${number(found.length - MEMBERS_SHOWN)} more; narrow the search.`) : "");
+  };
+  input.addEventListener("input", show);
+  show();
+  return [
+    heading(one.name, null, danger(`Remove ${kind.noun}`, () => askRemove(kind, one.name))),
+    card(kind.members, button("Add", () => askMembers(kind, one.name)),
+      all.length > MEMBERS_SHOWN && input, shown),
+  ];
+}
+
+function someMembers(one) {
+  const some = membersOf(one);
+  return [
+    some.map((member, i) => [i > 0 && ", ", memberLink(member)]),
+    one.member_count > some.length && ` and ${number(one.member_count - some.length)} more`,
+  ];
+}
+
+const rosters = (kind) => async (name) => (name ? oneRoster(kind, name) : [
+  heading(kind.title, kind.about, primary(`Add ${kind.noun}`, () => askMembers(kind))),
+  await list({
+    route: `/${kind.view}`, search: `Search ${kind.view}`,
+    none: `There are no ${kind.view} yet.`, query: () => ({ members: MEMBERS_IN_A_ROW }),
+    columns: [["Name", (one) => link(kind.view, one.name)], [kind.members, someMembers]],
+  }),
+]);
+
+export const aliases = rosters(ALIASES);
+export const groups = rosters(GROUPS);
+
+// ---- domains ----
+
+function askNewDomain() {
+  ask({ title: "Add a domain", verb: "Add domain",
+        async work(values) {
+          const body = { name: values.name.trim() };
+          await done(`added ${body.name}`, await api("POST", "/domains", { body }));
+        } },
+    field("name", "Domain", { required: true, placeholder: "example.org" }),
+    hint("Its users are kept apart from those of other domains. It can have its own " +
+      "quota and administrators."));
+}
+
+const administratorRoute = (domain, user) => path`/domains/${domain}/administrators/${user}`;
+
+function askGrant(domain) {
+  ask({ title: `New administrator of ${domain}`, verb: "Add",
+        work: async ({ user }) => done(`added ${user}`,
+          await api("PUT", administratorRoute(domain, user.trim()))) },
+    field("user", "User", { required: true, placeholder: `boss@${domain}` }),
+    hint("The user can then log in here, and manage the domain's accounts and mail."));
+}
+
+function askRevoke(domain, user) {
+  ask({ title: `Remove ${user}?`, verb: "Remove", destroys: true,
+        work: async () => done(`removed ${user}`,
+          await api("DELETE", administratorRoute(domain, user))) },
+    h("p", {}, text(`The user no longer administers ${domain}. The account stays.`)));
+}
+
+const askRemoveDomain = (name) => askWithPreview({
+  title: `Remove ${name}?`, verb: "Remove domain", route: path`/domains/${name}`,
+  after: (answer) => done(`removed ${name}`, answer, goTo("domains")),
+});
+
+async function oneDomain(typed) {
+  const [domain] = (await get("/domains", { domain: typed })).items;
+  if (!domain) throw new Error(`the domain “${typed}” has not been added`);
+  const { name, administrators } = domain;
+  const route = path`/quotas/domains/${name}`;
+  const quota = await get(route);
+  const { cluster } = session;
+  return [
+    heading(name, null, cluster && danger("Remove domain", () => askRemoveDomain(name))),
+    h("div", { className: "columns" },
+      card("Mail of all its users",
+        cluster && button("Set quota", () => askQuota(`Quota of ${name}`, route, quota)),
+        facts([["Storage", usage(quota.bytes, quota.limit_bytes)],
+               ["Messages", usage(quota.messages, quota.limit_messages, number)]])),
+      card("Administrators", cluster && button("Add", () => askGrant(name)),
+        lines(administrators.map((user) => [
+          link("users", user), cluster && danger("Remove", () => askRevoke(name, user), user),
+        ])) || empty("It has none of its own."))),
+  ];
+}
+
+export async function domains(name) {
+  if (name || !session.cluster) return oneDomain(name || session.domain);
+  return [
+    heading("Domains", "Those that are kept apart from the others.",
+      primary("Add domain", askNewDomain)),
+    await list({
+      route: "/domains", search: "Search domains", none: "No domain has been added yet.",
+      columns: [
+        ["Domain", (one) => link("domains", one.name)],
+        ["Administrators", (one) =>
+          one.administrators.map((user, i) => [i > 0 && ", ", link("users", user)])],
+      ],
+    }),
+  ];
+}

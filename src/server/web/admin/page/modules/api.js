@@ -1,0 +1,94 @@
+// Requests to the REST API, and the login that they use. Its token is kept for
+// the tab, and is no cookie: another site cannot make the browser send it.
+
+const STORAGE_KEY = "murder-admin";
+
+let login = null; // {token, ends_ms, domain}
+let timer = 0;
+
+function keep(value) {
+  login = value;
+  clearTimeout(timer);
+  if (!login) return sessionStorage.removeItem(STORAGE_KEY);
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify(login));
+  timer = setTimeout(() => session.onEnd(), login.ends_ms - Date.now());
+}
+
+export const session = {
+  user: null,
+  cluster: false, // otherwise the user administers `domains`
+  domains: [],
+  onEnd: null,
+
+  get domain() {
+    return login?.domain;
+  },
+
+  async open(user, password) {
+    const answer = await api("POST", "/login", { body: { user, password } });
+    keep({ token: answer.token, ends_ms: Date.now() + answer.lifetime_ms });
+  },
+
+  // After a reload of the page. False: there is no login.
+  resume() {
+    const kept = JSON.parse(sessionStorage.getItem(STORAGE_KEY));
+    keep(kept?.ends_ms > Date.now() ? kept : null);
+    return Boolean(login);
+  },
+
+  async describe() {
+    const before = login.domain;
+    this.choose(undefined);
+    Object.assign(this, await api("GET", "/login"));
+    if (!this.cluster)
+      this.choose(this.domains.includes(before) ? before : this.domains[0]);
+  },
+
+  choose(domain) {
+    keep({ ...login, domain });
+  },
+
+  forget() {
+    keep(null);
+    Object.assign(this, { user: null, cluster: false, domains: [] });
+  },
+};
+
+// path`/users/${name}` encodes the names. Browsers would resolve "." and "..".
+export function path(parts, ...names) {
+  if (names.some((name) => name === "." || name === ".."))
+    throw new Error("a URL cannot hold this name; use `murderctl`");
+  return String.raw({ raw: parts }, ...names.map(encodeURIComponent));
+}
+
+// Leaves out the fields that are undefined or empty.
+export const filled = (fields) => Object.fromEntries(
+  Object.entries(fields).filter(([, value]) => (value ?? "") !== ""));
+
+// Throws an Error with the API's text, its `status`, and any partial `result`.
+export async function api(method, route, { query = {}, body } = {}) {
+  const token = login?.token;
+  const parameters = String(new URLSearchParams(filled(query)));
+  const response = await fetch(`/api/v1${route}${parameters && "?"}${parameters}`, {
+    method,
+    cache: "no-store",
+    body: body && JSON.stringify(body),
+    headers: filled({
+      "Authorization": token && `Bearer ${token}`,
+      "Content-Type": body && "application/json",
+      "Murder-Domain": login?.domain && encodeURIComponent(login.domain),
+    }),
+  }).catch(() => null);
+  const answer = await response?.json().catch(() => null);
+  if (token && token === login?.token && response?.status === 401) session.onEnd();
+  if (token !== login?.token)
+    throw Object.assign(new Error("your login has ended; log in again"), { status: 401 });
+  if (response?.ok && answer) return answer;
+  const isUnknown = method !== "GET" && token && (!answer || response.status === 504);
+  const text = (answer?.text ?? "the server does not answer") +
+    (isUnknown ? "; check whether the change was made" : "");
+  throw Object.assign(new Error(text),
+    { status: response?.status, result: answer?.result });
+}
+
+export const get = (route, query) => api("GET", route, { query });

@@ -1,0 +1,250 @@
+// The help desk: finding and removing mail, and bringing back what was deleted.
+
+import { api, filled, get, path, session } from "./api.js";
+import { ask, askWithPreview, button, card, checkbox, danger, done, empty, field, h, heading,
+  hint, lines, link, list, note, notify, onSubmit, row, select, table, text, twoLines, views }
+  from "./ui.js";
+import { example, qualified } from "./users.js";
+import { DAY_MS, count, duration, number, size, time } from "./words.js";
+
+const MESSAGES_SHOWN = 200;
+// The search is for a substring, and the sender chooses the text.
+const WHOLE_ID = /^<[^<>]+@[^<>]+>$/;
+const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
+
+const subjectOf = (message) => message.subject || "(no subject)";
+const envelope = (message) => twoLines(subjectOf(message), message.from);
+const folderOf = (item) => item.folder ?? item.mailbox;
+const placeOf = (item) => (item.user ? `${item.user}: ${item.folder}` : item.mailbox ?? item.name);
+
+// ---- finding mail ----
+
+const quoted = (value) => `"${value.trim().replace(/["\\]/g, "\\$&")}"`;
+
+function imapDate(value) {
+  const [year, month, day] = value.split("-");
+  return `${day}-${MONTHS[month - 1]}-${year}`;
+}
+
+// The form's values as an IMAP search.
+function queryOf(values) {
+  const keys = [
+    ["FROM", values.from], ["SUBJECT", values.subject], ["BODY", values.body],
+    ["HEADER Message-ID", values.message_id],
+  ].filter(([, value]) => value.trim()).map(([key, value]) => `${key} ${quoted(value)}`);
+  if (values.since) keys.push(`SINCE ${imapDate(values.since)}`);
+  if (keys.length === 0) throw new Error("fill in at least one field besides the user");
+  return keys.join(" ");
+}
+
+const leftOut = (answer) => [
+  answer.incomplete > 0 && [
+    note(`${count(answer.incomplete, "folder")} could not be searched`),
+    lines(answer.failures.map((one) =>
+      [text(placeOf(one)), h("span", { className: "hint" }, one.error)])),
+  ],
+  answer.excluded > 0 && hint("The folders of administrators are not included."),
+  answer.warning && note(answer.warning),
+];
+
+async function expunge(route, body, refresh) {
+  try {
+    const answer = await api("POST", route, { body });
+    await done(`removed ${count(answer.count, "message")}`, answer, refresh);
+  } catch (error) {
+    if (!error.result) throw error;
+    const { count: removed, incomplete, unknown, failures: [first] } = error.result;
+    notify(`removed ${count(removed, "message")}, but ` + (unknown > 0
+      ? `the outcome in ${count(unknown, "folder")} is unknown; search again`
+      : `${count(incomplete, "folder")} could not be done. ${placeOf(first)}: ${first.error}`),
+    "warning");
+    await refresh();
+  }
+}
+
+// What arrives while the question is open is left alone.
+async function askExpunge(search, refresh) {
+  const route = `${search.route}/expunge`;
+  const { query } = search;
+  const preview = await api("POST", route, { query: { dry_run: true }, body: { query } });
+  const messages = count(preview.count, "message");
+  ask({ title: `Remove ${messages}?`, verb: `Remove ${messages}`, destroys: true,
+        work: () => expunge(route, { query, confirmed_ms: preview.time_ms }, refresh) },
+    h("p", {}, "This removes all mail that matches ", h("code", {}, query),
+      ` from ${count(preview.folders, "folder")}.`),
+    lines(preview.items.map((one) =>
+      [text(placeOf(one)), h("span", { className: "hint" }, count(one.messages, "message"))])),
+    preview.truncated && hint(`And ${number(preview.folders - preview.items.length)} more.`),
+    leftOut(preview),
+    preview.kept_ms > 0
+      ? hint(`The mail is kept for ${duration(preview.kept_ms)}. Single messages of users ` +
+        "can be restored here. To restore all at once, or a shared folder's, the cluster's " +
+        "administrator needs a shell.")
+      : note("this cannot be undone", "bad"));
+}
+
+function foundCard(search, found, refresh, findCopies) {
+  const total = count(found.items.length, "message");
+  return card(found.truncated ? `The first ${total}` : total,
+    found.items.length > 0 && danger(search.user ? "Remove these" : "Remove from all mailboxes",
+      () => askExpunge(search, refresh)),
+    leftOut(found),
+    found.items.length === 0 ? empty("No message matches.") : table([
+      ["Message", envelope],
+      ["Where", (one) => (one.user
+        ? [link("users", one.user), h("small", {}, text(one.folder))] : text(one.mailbox))],
+      ["Received", (one) => time(one.received_ms), "tight"],
+      ["Read", (one) => (one.flags.includes("\\Seen") ? "Yes" : "No")],
+      ["Size", (one) => size(one.bytes), "figure"],
+      ["", (one) => WHOLE_ID.test(one.message_id) &&
+        button("All copies", () => findCopies(one.message_id), { about: subjectOf(one) }), "actions"],
+    ], found.items));
+}
+
+export function findMail(user) {
+  const results = h("div", { ariaLive: "polite" });
+  const form = h("form", { method: "post", className: "card" },
+    h("div", { className: "fields" },
+      field("from", "Sender"), field("subject", "Subject"), field("body", "Text"),
+      field("message_id", "Message-ID"), field("since", "Received since", { type: "date" }),
+      field("user", "User", { value: user, placeholder: "all users" })),
+    h("p", { role: "alert" }),
+    row(h("button", { className: "primary" }, "Search")));
+
+  function findCopies(id) {
+    for (const input of form.querySelectorAll("input")) input.value = "";
+    form.elements.message_id.value = id;
+    form.requestSubmit();
+  }
+
+  async function show(search) {
+    const found = await get(search.route, { query: search.query, limit: MESSAGES_SHOWN });
+    results.replaceChildren(foundCard(search, found, () => show(search), findCopies));
+  }
+
+  onSubmit(form, (values) => {
+    const owner = values.user.trim() && qualified(values.user);
+    results.replaceChildren();
+    return show({ user: owner, query: queryOf(values),
+                  route: owner ? path`/users/${owner}/messages` : "/messages" });
+  });
+  return [
+    heading("Find mail", "All fields must match. Searches are logged, and mark nothing as read."),
+    form, results,
+  ];
+}
+
+// ---- deleted messages ----
+
+const HELP_DESK = { admin: "on this page", api: "with an API token", unix: "with murderctl" };
+
+function deleterOf(message) {
+  const { cause, deleted_via: via, deleted_by: name, deleted_from: ip } = message;
+  if (cause === "expiry") return "A rule of expiry";
+  if (HELP_DESK[via])
+    return twoLines((via !== "unix" && name) || "An administrator", HELP_DESK[via]);
+  if (!via) return cause === "admin" ? "An administrator" : "A mail program";
+  return twoLines(name ?? "An account of another domain", [
+    via.toUpperCase(), ip && `from ${ip}`, message.deleted_actor && `by ${message.deleted_actor}`,
+  ].filter(Boolean).join(" "));
+}
+
+async function deletedMessages(user) {
+  const route = path`/users/${user}/deleted-messages`;
+  const period = select("period", "", [["", "All that is kept"], [DAY_MS / 24, "The last hour"],
+                                       [DAY_MS, "The last day"], [3 * DAY_MS, "The last 3 days"]]);
+  const choice = period.firstChild;
+  choice.ariaLabel = "Period";
+  const since = () => (choice.value ? Date.now() - choice.value : 0);
+  const restored = (answer) =>
+    done(`restored ${count(answer.count, "message")}`, answer, element.load);
+
+  async function restoreOne({ folder, id }) {
+    await restored(await api("POST", `${route}/restore`, { body: { folder, ids: String(id) } }));
+    if (document.activeElement === document.body) element.querySelector("button").focus();
+  }
+
+  // What an administrator has removed may be dangerous, so it returns only singly.
+  const restoreAll = () => askWithPreview({
+    title: "Restore all that mail programs have deleted in this period?", verb: "Restore",
+    method: "POST", route: `${route}/restore`, body: { since_ms: since(), cause: "client" },
+    after: restored,
+  });
+
+  const element = await list({
+    title: "Messages", buttons: button("Restore all", restoreAll), route,
+    search: "Search subjects or senders", none: "No deleted messages are kept.",
+    filters: [period], query: () => ({ since_ms: since(), limit: MESSAGES_SHOWN }),
+    remarks: (page) => page.warning && note(page.warning, "info"),
+    columns: [
+      ["Message", envelope],
+      ["Folder", (one) => text(folderOf(one))],
+      ["Deleted", (one) => time(one.expunged_ms), "tight"],
+      ["By", deleterOf],
+      ["", (one) => button("Restore", () => restoreOne(one), { about: subjectOf(one) }),
+       "actions"],
+    ],
+  });
+  return element;
+}
+
+// ---- deleted folders ----
+
+const returned = ({ user_added: user, account }) => (!user ? "the folder is back"
+  : `the user ${user} is back, ${account?.password ? "with the old" : "without a"} password` +
+    (account?.administrator ? ", and is an administrator again" : ""));
+
+// In the list of one user, a folder may get another name. In that of all, an
+// INBOX brings back its removed user.
+function askRestoreFolder(route, folder, isOfUser) {
+  ask({ title: `Restore ${folderOf(folder)}?`, verb: "Restore",
+        async work({ to, locked }) {
+          const body = filled({ id: folder.id, to: to?.trim(), no_password: locked && true });
+          const answer = await api("POST", `${route}/restore`, { body });
+          const more = [answer.warning, ...(answer.not_restored ?? [])].filter(Boolean);
+          if (answer.incomplete && !answer.warning) more.push("a part is still missing");
+          notify([returned(answer), ...more].join("; "),
+            more.length > 0 || answer.user_added ? "warning" : "good");
+          await views.reload();
+        } },
+    isOfUser ? field("to", "New name", { about: "Needed only if the old name is in use." }) : [
+      h("p", {}, "The INBOX of a removed user brings back the account and all its folders."),
+      checkbox("locked", "Do not bring back that user's password", true),
+    ]);
+}
+
+const deletedFolders = (title, route, isOfUser) => list({
+  title, route, search: "Search folders", none: "No deleted folders are kept.",
+  query: () => ({ limit: MESSAGES_SHOWN }),
+  columns: [
+    ["Folder", (one) => text(folderOf(one))],
+    ["Deleted", (one) => time(one.deleted_ms), "tight"],
+    ["Kept until", (one) => time(one.expires_ms), "tight"],
+    ["Messages", (one) => (one.messages === undefined ? "Unknown" : number(one.messages)),
+     "figure"],
+    ["", (one) => button("Restore", () => askRestoreFolder(route, one, isOfUser),
+      { about: folderOf(one) }), "actions"],
+  ],
+});
+
+export async function deletedMail(user) {
+  const form = h("form", { method: "post", className: "card" },
+    h("div", { className: "inline" },
+      field("user", "User", { value: user, required: true, placeholder: example("jane") }),
+      h("button", { className: "primary" }, "Show")),
+    h("p", { role: "alert" }));
+  onSubmit(form, async (values) => {
+    const { name } = await get(path`/users/${qualified(values.user)}`);
+    if (name === user) await views.reload();
+    else location.hash = path`/deleted/${name}`;
+  });
+  const lists = user
+    ? [deletedMessages(user),
+       deletedFolders("Folders", path`/users/${user}/deleted-folders`, true)]
+    : [session.cluster &&
+       deletedFolders("All deleted folders and removed users", "/deleted-folders")];
+  return [
+    heading("Deleted mail", "See who has deleted it, and bring it back."),
+    form, ...await Promise.all(lists),
+  ];
+}

@@ -1,0 +1,290 @@
+// The elements that the views are made of. Data enters the document only as
+// text nodes and properties, never as markup.
+
+import { api, get } from "./api.js";
+import { capital, count, number, sentence, size } from "./words.js";
+
+const PAGE_SIZE = 50;
+const TYPING_MS = 250; // a pause in typing starts the search
+const NOTICE_MS = 6000;
+const POLL_MS = 3000;
+
+export const views = { reload: null }; // admin.js draws the current view again
+
+let noticeTimer = 0;
+
+// ---- elements ----
+
+export const $ = (selector) => document.querySelector(selector);
+
+// Children may be nested arrays. False, null and undefined are left out.
+export function h(tag, properties, ...children) {
+  const element = Object.assign(document.createElement(tag), properties);
+  element.append(...children.flat(Infinity).filter((one) => one || one === 0));
+  return element;
+}
+
+// The server puts commands between backticks.
+export const prose = (text) => sentence(text).split("`")
+  .map((part, i) => (i % 2 ? h("code", {}, part) : part));
+
+export const text = (value) => h("bdi", {}, value);
+export const hint = (...children) => h("p", { className: "hint" }, children);
+export const row = (...children) => h("div", { className: "row" }, children);
+export const badge = (word, tone = "") => h("span", { className: `badge ${tone}` }, word);
+export const note = (words, tone = "warning") =>
+  h("p", { className: `note ${tone}` }, prose(words));
+export const problem = (error) => h("p", { role: "alert" }, prose(error.message));
+export const empty = (words) => h("p", { className: "empty" }, words);
+
+export const link = (view, name, label = name) =>
+  h("a", { href: `#/${view}/${encodeURIComponent(name)}` }, text(label));
+
+export const twoLines = (first, second) =>
+  h("div", {}, text(first), second && h("small", {}, text(second)));
+
+export const heading = (title, about, ...buttons) =>
+  h("div", { className: "row head" },
+    h("div", {}, h("h1", { tabIndex: -1 }, text(title)), about && hint(about)),
+    row(buttons));
+
+export const card = (title, buttons, ...children) =>
+  h("section", { className: "card" },
+    title && h("div", { className: "row head" }, h("h2", {}, title), row(buttons)),
+    children);
+
+export const facts = (pairs) => h("dl", { className: "facts" },
+  pairs.filter(Boolean).map(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]));
+
+// Each item is the children of one line.
+export const lines = (items) => items.length > 0 &&
+  h("ul", { className: "lines" }, items.map((item) => h("li", {}, item)));
+
+export function usage(used, limit, format = size) {
+  if (used === null) return "Unknown";
+  if (limit === null) return [format(used), h("span", { className: "hint" }, " · no limit")];
+  const share = Math.min(used / (limit || 1), 1);
+  const tone = share >= 1 ? "bad" : share >= 0.9 ? "warning" : "";
+  const bar = h("div", {});
+  bar.style.width = `${100 * share}%`;
+  return [`${format(used)} of ${format(limit)}`, h("div", { className: `bar ${tone}` }, bar)];
+}
+
+// A column is [title, cell, class]. `cell` makes the content from an item.
+export function table(columns, items) {
+  const cell = (item) => ([title, make, className = ""], i) => {
+    const content = h("div", {}, make(item));
+    const element = h("td", { className }, content.hasChildNodes() && content);
+    if (i > 0 && className !== "actions") element.dataset.label = title;
+    return element;
+  };
+  return h("table", {},
+    h("thead", {}, h("tr", {}, columns.map(([title, , className = ""]) =>
+      h("th", { scope: "col", className }, title)))),
+    h("tbody", {}, items.map((item) => h("tr", {}, columns.map(cell(item))))));
+}
+
+// ---- actions ----
+
+// All but good news stays until the next action.
+export function notify(words, tone = "good") {
+  clearTimeout(noticeTimer);
+  $("#notice").className = tone;
+  $("#notice").replaceChildren(...(words ? prose(words) : []));
+  if (words && tone === "good") noticeTimer = setTimeout(notify, NOTICE_MS, "");
+}
+
+// Reports a change with the warning of its `answer`, and shows its effect.
+export function done(words, answer, refresh = views.reload) {
+  if (answer?.warning) notify(`${words}. ${capital(answer.warning)}`, "warning");
+  else notify(words);
+  return refresh();
+}
+
+// `about` tells the buttons of a table apart for screen readers.
+export function button(label, action, { className = "", about } = {}) {
+  const element = h("button", { type: "button", className }, label);
+  if (about) element.ariaLabel = `${label}: ${about}`;
+  element.addEventListener("click", async () => {
+    if (element.ariaBusy) return;
+    element.ariaBusy = "true";
+    notify("");
+    try {
+      await action();
+    } catch (error) {
+      if (error.status !== 401) notify(error.message, "bad");
+    }
+    element.ariaBusy = null;
+  });
+  return element;
+}
+
+export const primary = (label, action) => button(label, action, { className: "primary" });
+export const danger = (label, action, about) =>
+  button(label, action, { className: "danger", about });
+
+// ---- forms ----
+
+export const field = (name, label, { about, tag = "input", ...properties } = {}) =>
+  h("label", {}, label,
+    h(tag, { name, autocomplete: "off", autocapitalize: "none", spellcheck: false,
+             ...properties }),
+    about && h("small", {}, about));
+
+// Each option is [value, label].
+export const select = (name, label, options, chosen) =>
+  h("label", {}, label, h("select", { name }, options.map(([value, words]) =>
+    h("option", { value, selected: value === chosen }, words))));
+
+export const checkbox = (name, label, checked, value = "on") =>
+  h("label", { className: "choice" },
+    h("input", { type: "checkbox", name, value, checked }), label);
+
+export const checkboxes = (name, label, options, chosen) =>
+  h("fieldset", {}, h("legend", {}, label), options.map(([value, words]) =>
+    checkbox(name, words, chosen.includes(value), value)));
+
+export const checked = (form, name) => new FormData(form).getAll(name);
+
+// The form's element with the role "alert" shows what `work` throws.
+export function onSubmit(form, work) {
+  form.addEventListener("submit", async (event) => {
+    const alert = form.querySelector("[role=alert]");
+    event.preventDefault();
+    if (form.ariaBusy) return;
+    form.ariaBusy = "true";
+    alert.replaceChildren();
+    try {
+      await work(Object.fromEntries(new FormData(form)), form);
+    } catch (error) {
+      if (form.isConnected) alert.replaceChildren(...prose(error.message));
+      else if (error.status !== 401) notify(error.message, "bad");
+    }
+    form.ariaBusy = null;
+  });
+  return form;
+}
+
+// A dialog that closes when `work` has succeeded. Without `verb` it only informs.
+// One that destroys starts on "Cancel", so that a second Enter does no harm.
+export function ask({ title, verb, destroys, work }, ...content) {
+  const cancel = h("button", { type: "button", autofocus: Boolean(destroys) },
+    verb ? "Cancel" : "Close");
+  const form = h("form", { method: "post" },
+    h("h2", {}, text(title)), content, h("p", { role: "alert" }),
+    h("div", { className: "row end" }, cancel,
+      verb && h("button", { className: destroys ? "primary danger" : "primary" }, verb)));
+  const dialog = h("dialog", { ariaLabel: title }, form);
+  onSubmit(form, async (values) => {
+    cancel.disabled = true; // the request cannot be taken back
+    try {
+      await work(values, form);
+    } finally {
+      cancel.disabled = false;
+    }
+    dialog.close();
+  });
+  dialog.addEventListener("cancel", (event) => cancel.disabled && event.preventDefault());
+  cancel.addEventListener("click", () => dialog.close());
+  dialog.addEventListener("close", () => {
+    dialog.remove();
+    if (document.activeElement === document.body) $("#view h1")?.focus();
+  });
+  document.body.append(dialog);
+  dialog.showModal();
+}
+
+// Shows the dry run of a request, and sends the real one after a yes.
+export async function askWithPreview({ title, verb, method = "DELETE", route, body, after }) {
+  const preview = await api(method, route, { query: { dry_run: true }, body });
+  const objects = (preview.objects ?? []).map((one) => [
+    text(one.name),
+    h("span", { className: "hint" },
+      one.messages === undefined ? one.text : count(one.messages, "message")),
+  ]);
+  ask({ title, verb, destroys: method === "DELETE",
+        work: async () => after(await api(method, route, { body })) },
+    preview.actions.map((action) => h("p", {}, text(`This will ${action}.`))),
+    lines(objects),
+    preview.unlisted > 0 && hint(`And ${number(preview.unlisted)} more.`),
+    preview.note && hint(prose(preview.note)),
+    preview.final && note("this cannot be undone", "bad"));
+}
+
+// ---- lists ----
+
+// A card with a route's list, a page at a time. Its `load()` reads the page again.
+//   search   the label of the search field, if the route has one
+//   filters  further controls; `query()` turns them into parameters
+//   remarks  makes elements from the answer, for above the table
+export async function list({ route, columns, none, title, buttons, search, typed = "",
+                             filters = [], query = () => ({}), remarks = () => null }) {
+  const cursors = [undefined];
+  const input = search &&
+    h("input", { type: "search", placeholder: search, ariaLabel: search, value: typed });
+  const content = h("div", { className: "stack" });
+  const position = h("span", { className: "hint", role: "status" });
+  const back = button("Previous", () => turnTo(cursors.slice(0, -1)));
+  const forward = button("Next", () => turnTo([...cursors, next]));
+  const pager = h("div", { className: "row end" }, position, back, forward);
+  let next = null;
+  let turn = 0;
+  let timer = 0;
+
+  async function load() {
+    const mine = ++turn;
+    const wanted = input?.value.trim();
+    const page = await get(route,
+      { limit: PAGE_SIZE, ...query(), search: wanted, after: cursors.at(-1) });
+    if (mine !== turn) return;
+    next = page.next ?? null;
+    content.replaceChildren(...h("div", {}, remarks(page),
+      page.items.length ? table(columns, page.items)
+        : empty(wanted ? "Nothing matches the search." : none),
+      page.truncated && note(
+        `only the first ${number(page.items.length)} are shown; narrow the search`),
+    ).childNodes);
+    position.textContent = `Page ${cursors.length}`;
+    back.disabled = cursors.length === 1;
+    forward.disabled = next === null;
+    pager.hidden = back.disabled && forward.disabled;
+  }
+
+  async function turnTo(wanted) {
+    cursors.splice(0, Infinity, ...wanted);
+    await load().catch((error) => content.replaceChildren(problem(error)));
+  }
+
+  const controls = (input || filters.length > 0) && row(input, filters);
+  if (controls) controls.addEventListener("input", () => {
+    clearTimeout(timer);
+    timer = setTimeout(turnTo, TYPING_MS, [undefined]);
+  });
+  await load();
+  return Object.assign(card(title, buttons, controls, content, pager), { load });
+}
+
+// Draws again every few seconds while it is in the document. Unchanged content
+// stays, and the focus returns to the button with the same label.
+export async function live(draw) {
+  const fresh = async () => h("div", { className: "stack" }, await draw());
+  const box = await fresh();
+  const labelOf = (element) => element.ariaLabel ?? element.textContent;
+
+  async function again() {
+    if (!box.isConnected) return;
+    if (!document.hidden && !$("dialog") && !box.querySelector("[aria-busy]")) {
+      const drawn = await fresh().catch((error) =>
+        h("div", { className: "stack" }, problem(error)));
+      const focus = box.contains(document.activeElement) && labelOf(document.activeElement);
+      if (!drawn.isEqualNode(box)) {
+        box.replaceChildren(...drawn.childNodes);
+        [...box.querySelectorAll("button, a")].find((one) => labelOf(one) === focus)?.focus();
+      }
+    }
+    setTimeout(again, POLL_MS);
+  }
+
+  setTimeout(again, POLL_MS);
+  return box;
+}

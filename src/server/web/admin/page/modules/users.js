@@ -1,0 +1,272 @@
+// Users, their quotas and their sessions.
+
+import { api, filled, get, path, session } from "./api.js";
+import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, danger,
+  done, facts, field, h, heading, hint, link, list, note, primary, select, text, usage }
+  from "./ui.js";
+import { count, duration, number, parseLimit, size, time } from "./words.js";
+
+const PROTOCOLS = [
+  ["imap", "IMAP and JMAP"], ["pop3", "POP3"], ["smtp", "Sending mail"],
+  ["sieve", "Filters"], ["dav", "Calendars, contacts"], ["account", "Web pages"],
+];
+
+const STATES = [
+  ["active", "Active"],
+  ["no_login", "Gets mail, but cannot log in"],
+  ["disabled", "Disabled: no logins, and mail bounces"],
+];
+
+const stateOf = (user) =>
+  !user.enabled ? "disabled" : user.no_login ? "no_login" : "active";
+
+const badges = (user) => [
+  { active: badge("Active", "good"), no_login: badge("No login", "warning"),
+    disabled: badge("Disabled", "bad") }[stateOf(user)],
+  user.admin && badge("Administrator", "info"),
+  user.proxy && badge("Proxy", "info"),
+  user.backend && badge(`On ${user.backend}`),
+];
+
+const goTo = (hash) => () => { location.hash = hash; };
+
+// A domain's administrator may leave out the domain.
+export const qualified = (typed) => {
+  const name = typed.trim();
+  return session.domain && !name.includes("@") ? `${name}@${session.domain}` : name;
+};
+
+export const example = (local) => `${local}@${session.domain ?? "example.org"}`;
+
+// ---- quotas ----
+
+const limitText = (limit, format) => (limit === null ? "none" : format(limit));
+
+// `now` has the present limits. Only users can go back to the default.
+export function askQuota(title, route, now, hasDefault) {
+  const words = hasDefault ? "“none” or “default”" : "or “none”";
+  ask({ title, verb: "Save",
+        async work(values) {
+          const body = filled({ limit_bytes: parseLimit(values.bytes, true),
+                                limit_messages: parseLimit(values.messages, false) });
+          if (Object.keys(body).length > 0)
+            await done("the quota is set", await api("PATCH", route, { body }));
+        } },
+    field("bytes", "Storage", { placeholder: limitText(now.limit_bytes, size),
+                                about: `Such as 5 GB, ${words}.` }),
+    field("messages", "Messages", { placeholder: limitText(now.limit_messages, number),
+                                    about: `A number, ${words}.` }),
+    hint("An empty field stays as it is. A lower quota deletes no mail."));
+}
+
+const askUserQuota = (user) =>
+  askQuota(`Quota of ${user.name}`, path`/users/${user.name}`, user, true);
+
+export async function quotas() {
+  const over = select("over", "", [["", "All users"], ["90", "90% full or more"],
+                                   ["100", "Full"]]);
+  over.firstChild.ariaLabel = "Usage";
+  const standard = session.cluster && await get("/quotas/default");
+  return [
+    heading("Quotas",
+      standard && (standard.limit_bytes === null ? "By default, storage has no limit."
+        : `By default, a user may store ${size(standard.limit_bytes)}.`),
+      standard && button("Change the default", () =>
+        askQuota("Default quota", "/quotas/default", standard))),
+    await list({
+      route: "/quotas", search: "Search users", none: "There are no such users.",
+      filters: [over], query: () => ({ over: over.firstChild.value }),
+      columns: [
+        ["User", (user) => link("users", user.name)],
+        ["Storage", (user) => usage(user.bytes, user.limit_bytes)],
+        ["Messages", (user) => usage(user.messages, user.limit_messages, number)],
+        ["", (user) => button("Set quota", () => askUserQuota(user), { about: user.name }),
+         "actions"],
+      ],
+    }),
+  ];
+}
+
+// ---- sessions ----
+
+function askDisconnect(name) {
+  ask({ title: `Disconnect ${name}?`, verb: "Disconnect", destroys: true,
+        async work() {
+          const answer = await api("POST", path`/users/${name}/kick`);
+          await done(`closed ${count(answer.count, "connection")}`);
+        } },
+    h("p", {}, "This closes all of the user's connections. Mail programs connect " +
+      "again unless you also change the password or disable the account."));
+}
+
+const SESSION_COLUMNS = [
+  ["Protocol", (one) => [one.protocol.toUpperCase(), " ", !one.tls && badge("No TLS", "warning")]],
+  ["From", (one) => [one.ip, one.by && h("small", {}, "by ", text(one.by))]],
+  ["Open for", (one) => duration(1000 * one.seconds), "tight"],
+];
+
+const sessionRemarks = (page) => page.missing_count > 0 &&
+  note(`the sessions of ${count(page.missing_count, "silent node")} are missing`);
+
+export async function sessions() {
+  return [
+    heading("Sessions", "The connections that are logged in, on all nodes."),
+    await list({
+      route: "/sessions", search: "Search users or addresses",
+      none: "No user is connected.", remarks: sessionRemarks,
+      columns: [
+        ["User", (one) => link("users", one.user)], ...SESSION_COLUMNS,
+        ...(session.cluster ? [["Node", (one) => one.node]] : []),
+        ["", (one) => danger("Disconnect", () => askDisconnect(one.user), one.user), "actions"],
+      ],
+    }),
+  ];
+}
+
+// ---- one user ----
+
+const passwordField = () => field("password", "Password",
+  { type: "password", autocomplete: "new-password", required: true });
+
+function askPassword({ name }) {
+  ask({ title: `New password for ${name}`, verb: "Set password",
+        work: async ({ password }) => done("the password is set",
+          await api("PUT", path`/users/${name}/password`, { body: { password } })) },
+    passwordField(),
+    hint("The user's connections are closed. Application passwords stay valid."));
+}
+
+// Only what was changed is sent, so another administrator's change stays.
+function changes(user, values, protocols) {
+  const body = {};
+  if (values.full_name !== (user.full_name ?? "")) body.full_name = values.full_name;
+  if (String(protocols.toSorted()) !== String(user.protocols.toSorted()))
+    body.protocols = protocols.length ? protocols : ["none"];
+  if (values.state !== stateOf(user)) body.enabled = values.state !== "disabled";
+  if (body.enabled) body.login = values.state === "active";
+  return body;
+}
+
+function askEdit(user) {
+  ask({ title: `Edit ${user.name}`, verb: "Save",
+        async work(values, form) {
+          const body = changes(user, values, checked(form, "protocols"));
+          if (Object.keys(body).length > 0)
+            await done("the user is saved",
+              await api("PATCH", path`/users/${user.name}`, { body }));
+        } },
+    field("full_name", "Full name", { value: user.full_name ?? "" }),
+    select("state", "State", STATES, stateOf(user)),
+    checkboxes("protocols", "May use", PROTOCOLS, user.protocols));
+}
+
+function askRename({ name }) {
+  ask({ title: `Rename ${name}`, verb: "Rename",
+        async work(values) {
+          const body = { to: qualified(values.to), keep_address: "keep" in values };
+          const answer = await api("POST", path`/users/${name}/rename`, { body });
+          done("the user is renamed", answer, goTo(path`/users/${answer.name ?? body.to}`));
+        } },
+    field("to", "New name", { value: name, required: true }),
+    checkbox("keep", "Keep the old address as an alias", true),
+    hint("The user's connections are closed, and mail programs need the new name."));
+}
+
+const askRemove = ({ name }) => askWithPreview({
+  title: `Remove ${name}?`, verb: "Remove user", route: path`/users/${name}`,
+  after: (answer) => done(`removed ${name}`, answer, goTo("/users")),
+});
+
+function appPasswords({ name }) {
+  const revoke = ({ label }) => danger("Revoke", () => askWithPreview({
+    title: `Revoke “${label}”?`, verb: "Revoke",
+    route: path`/users/${name}/app-passwords/${label}`,
+    after: () => done("the application password is revoked"),
+  }), label);
+  return list({
+    title: "Application passwords", route: path`/users/${name}/app-passwords`,
+    none: "The user has none.",
+    columns: [
+      ["Label", (one) => text(one.label)],
+      ["Last used", (one) => (one.last_used ? time(1000 * one.last_used) : "Never")],
+      ["", revoke, "actions"],
+    ],
+  });
+}
+
+const links = (view, all) =>
+  all.length ? all.map((name, i) => [i > 0 && ", ", link(view, name)]) : "None";
+
+const accountCard = (user) => card("Account", button("Edit", () => askEdit(user)), facts([
+  ["State", badges(user)],
+  ["May use", user.protocols.length === PROTOCOLS.length ? "Everything"
+    : PROTOCOLS.filter(([id]) => user.protocols.includes(id))
+      .map(([, name]) => name).join(" · ") || "Nothing"],
+  ["Last login", user.last_login ? time(1000 * user.last_login) : "Never"],
+  ["Aliases", links("aliases", user.aliases)],
+  ["Groups", links("groups", user.acl_groups)],
+  user.admin_of.length > 0 && ["Administers", links("domains", user.admin_of)],
+]));
+
+const mailCard = (user) => card("Mail", button("Set quota", () => askUserQuota(user)), facts([
+  ["Storage", usage(user.bytes, user.limit_bytes)],
+  ["Messages", usage(user.messages, user.limit_messages, number)],
+  ["Folders", number(user.mailboxes)],
+  ["Help desk", [link("find", user.name, "Find mail"), " · ",
+                 link("deleted", user.name, "Deleted mail")]],
+]));
+
+async function oneUser(name) {
+  const user = await get(path`/users/${name}`);
+  // A user of an account source has neither before the first login.
+  const lists = await Promise.allSettled([
+    list({
+      title: "Sessions", route: path`/users/${user.name}/sessions`,
+      buttons: danger("Disconnect", () => askDisconnect(user.name)),
+      none: "The user is not connected.", columns: SESSION_COLUMNS, remarks: sessionRemarks,
+    }),
+    appPasswords(user),
+  ]);
+  return [
+    heading(user.name, user.full_name && text(user.full_name),
+      button("Set password", () => askPassword(user)),
+      button("Rename", () => askRename(user)),
+      danger("Remove", () => askRemove(user))),
+    h("div", { className: "columns" }, accountCard(user), mailCard(user),
+      lists.map((one) => one.value ?? card(null, null, note(one.reason.message)))),
+  ];
+}
+
+// ---- all users ----
+
+function askNewUser() {
+  ask({ title: "Add a user", verb: "Add user",
+        async work(values) {
+          const body = filled({
+            name: qualified(values.name), password: values.password,
+            full_name: values.full_name, limit_bytes: parseLimit(values.bytes, true),
+          });
+          done(`added ${body.name}`, await api("POST", "/users", { body }),
+            goTo(path`/users/${body.name}`));
+        } },
+    field("name", "Name", { required: true, placeholder: example("jane"), inputMode: "email" }),
+    passwordField(),
+    field("full_name", "Full name", { autocapitalize: "words" }),
+    field("bytes", "Quota", { placeholder: "default", about: "Such as 5 GB, or “none”." }));
+}
+
+export async function users(name) {
+  if (name) return oneUser(name);
+  return [
+    heading("Users", null, primary("Add user", askNewUser)),
+    await list({
+      route: "/users", search: "Search names or domains", none: "There are no users yet.",
+      columns: [
+        ["Name", (user) => link("users", user.name)],
+        ["Full name", (user) => user.full_name && text(user.full_name)],
+        ["State", badges],
+        ["Folders", (user) => number(user.mailboxes), "figure"],
+      ],
+    }),
+  ];
+}

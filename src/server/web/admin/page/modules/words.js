@@ -1,0 +1,47 @@
+// Numbers, sizes and times as text, and back.
+
+const UNITS = ["bytes", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const MINUTE_MS = 60 * 1000;
+export const DAY_MS = 24 * 60 * MINUTE_MS;
+
+export const number = (value) => value.toLocaleString("en");
+
+export const count = (value, noun, plural = `${noun}s`) =>
+  `${number(value)} ${value === 1 ? noun : plural}`;
+
+export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+// A first word with other signs than letters is a name, and keeps its case.
+export const sentence = (text) => text.trim()
+  .replace(/^[a-z]+[ :,]/, capital).replace(/[^.?]$/, "$&.");
+
+export function size(bytes) {
+  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), UNITS.length - 1);
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${UNITS[power]}`;
+}
+
+export function duration(ms) {
+  const [length, unit] = [[DAY_MS, "day"], [60 * MINUTE_MS, "hour"], [MINUTE_MS, "minute"]]
+    .find(([one]) => ms >= 2 * one) ?? [1000, "second"];
+  return count(Math.max(Math.floor(ms / length), 0), unit);
+}
+
+export const time = (ms) =>
+  new Date(ms).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+
+// Names that were typed with commas, spaces or line breaks between them.
+export const names = (text) => text.split(/[\s,]+/).filter(Boolean);
+
+// "5 GB", "1.5G" or "none" as the API takes it; undefined for an empty text.
+export function parseLimit(typed, hasUnit) {
+  const text = typed.trim().toLowerCase();
+  if (!text) return undefined;
+  if (text === "none" || text === "default") return text;
+  if (!hasUnit && /^\d+$/.test(text)) return Number(text);
+  const [, amount, unit] = text.match(/^(\d+(?:\.\d+)?) *([kmgt])(?:i?b)?$/) ?? [];
+  if (hasUnit && unit)
+    return Math.round(amount * 1024 ** ("kmgt".indexOf(unit) + 1));
+  throw new Error(hasUnit
+    ? `“${typed}” is not a size with a unit, such as 5 GB`
+    : `“${typed}” is not a number of messages`);
+}

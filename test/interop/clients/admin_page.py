@@ -1,0 +1,298 @@
+#!/usr/bin/env python3
+"""The administrator's page in Chromium.
+
+$MURDER_SCREENSHOTS names a folder for pictures of what the test sees.
+"""
+
+import os
+
+import browser
+import cluster
+import sieve_site
+from account_client import SETTINGS, delete_mail
+from api_client import with_api
+from imap_client import Imap
+from interop import murder
+from murder import PASSWORD
+from polling import until
+
+test = murder.Tests()
+
+JANE = "jane@example.org"
+BOSS = "boss@example.org"
+MARKUP = "<img src=x onerror=alert(1)>&amp;"
+TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"
+PEOPLE = ("Ada Brook", "Ben Okafor", "Carla Ruiz", "Dev Patel", "Emma Lind")
+PHISHING = (b"From: billing@evil.example\r\n"
+            b"Subject: Your invoice is overdue\r\n"
+            b"Message-ID: <1@evil.example>\r\n\r\nPay here.\r\n")
+
+
+def press(page, keys):
+    """Types into whatever has the focus."""
+    page.call("POST", "/actions", {"actions": [{
+        "type": "key", "id": "keyboard",
+        "actions": [{"type": kind, "value": key} for key in keys
+                    for kind in ("keyDown", "keyUp")]}]})
+
+
+def choose(page, label, within="#app"):
+    """When the page rests, presses Enter on a link or button."""
+    page.wait_for(label, lambda: page.run(
+        "const [within, label] = arguments;"
+        "if (document.querySelector('[aria-busy=true]')) return false;"
+        "const found = [...document.querySelectorAll("
+        "`${within} :is(a, button)`)]"
+        ".find(one => (one.ariaLabel ?? one.textContent) === label);"
+        "found?.focus(); return found === document.activeElement",
+        within, label))
+    press(page, ENTER)
+
+
+def go(page, title):
+    choose(page, title, "nav")
+    page.await_text("#view h1", title)
+
+
+def fill(page, opener, keys, notice):
+    choose(page, opener, "#view")
+    page.find("dialog[open]")
+    press(page, keys + ENTER)
+    await_notice(page, notice)
+
+
+def await_notice(page, words):
+    page.await_text("#notice", words)
+    page.wait_for("the dialog to close", lambda: not page.texts("dialog"))
+
+
+def look(page, name):
+    """Checks the layout on a phone and on a desktop."""
+    folder = os.environ.get("MURDER_SCREENSHOTS")
+    for width, dark in ((360, True), (1200, False)):
+        page.emulate(width, 720, dark, phone=width < 500)
+        full_width, height = page.run(
+            "const root = document.documentElement;"
+            "return [root.scrollWidth, root.scrollHeight]")
+        assert full_width == width, (name, width, full_width)
+        if folder:
+            page.emulate(width, min(height, 1400), dark, phone=width < 500)
+            page.screenshot(f"{folder}/admin-{name}-{width}.png")
+    assert not page.texts("img")
+    assert page.run("return [...document.querySelectorAll("
+                    "'input, select, textarea')].every(field =>"
+                    "field.ariaLabel || field.labels[0].textContent)"), name
+
+
+def log_in(page, user, password=None):
+    page.type("#welcome [name=user]", user)
+    press(page, TAB + (password or PASSWORD % user) + ENTER)
+
+
+def add_domain_and_user(page, node):
+    go(page, "Domains")
+    fill(page, "Add domain", "example.org", "Added example.org")
+    page.await_text("td", "example.org")
+    go(page, "Users")
+    choose(page, "Add user")
+    page.find("dialog[open]")
+    press(page, JANE + TAB + PASSWORD % JANE + TAB + "Jane <i>Doe" + TAB + "5")
+    press(page, ENTER)
+    page.await_text("dialog [role=alert]", "not a size")
+    look(page, "new-user")
+    press(page, " GB" + ENTER)
+    page.await_text("#view h1", JANE)
+    await_notice(page, "Added " + JANE)
+    fill(page, "Set quota", "1 MB", "quota is set")
+    page.await_text("dd", "of 1 MiB")
+    assert node.ctl("user", "show", JANE)["limit_bytes"] == 1 << 20
+
+
+def browse_accounts(page, node):
+    go(page, "Aliases")
+    fill(page, "Add alias", f"info@example.org{TAB}{JANE} ada@example.org"
+         + 2 * TAB, "Saved info@example.org")
+    page.await_text("td", "ada@example.org")
+    look(page, "aliases")
+    node.ctl("acl-group", "add", "staff@example.org", JANE)
+    go(page, "Groups")
+    choose(page, "staff@example.org")
+    page.await_text("li", JANE)
+    choose(page, "Remove group")
+    page.await_text("dialog", "cannot be undone")
+    look(page, "remove-group")
+    press(page, ENTER)  # on "Cancel"
+    page.wait_for("the dialog to close", lambda: not page.texts("dialog"))
+    assert node.ctl("acl-group", "list")["groups"]
+    go(page, "Users")
+    look(page, "users")
+    choose(page, "Next")
+    page.await_text("#view", "Page 2")
+    page.type("[type=search]", "JAN")
+    page.wait_for("one row", lambda: len(page.texts("tbody tr")) == 1)
+    choose(page, JANE)
+    page.await_text("#view", "IMAP")
+    look(page, "user")
+    for title, words in ("Quotas", "no limit"), ("Sessions", JANE):
+        go(page, title)
+        page.await_text("td", words)
+        look(page, title.lower())
+
+
+def confirm(page, opener, shown, verb, notice):
+    choose(page, opener, "#view")
+    page.await_text("dialog", shown)
+    choose(page, verb, "dialog")
+    await_notice(page, notice)
+
+
+def change_user(page, node):
+    name = "benjamin@example.org"
+    node.ctl("app-password", "add", "ben@example.org", "phone")
+    go(page, "Users")
+    choose(page, "ben@example.org")
+    confirm(page, "Revoke: phone", "cannot be undone", "Revoke", "is revoked")
+    fill(page, "Edit", 2 * TAB + " ", "is saved")
+    user = node.ctl("user", "show", "ben@example.org")
+    assert "imap" not in user["protocols"] and "pop3" in user["protocols"], user
+    fill(page, "Set password", "a new one", "password is set")
+    choose(page, "Rename")
+    page.type("dialog [name=to]", name + ENTER)
+    page.await_text("#view h1", name)
+    confirm(page, "Remove", "remove user " + name, "Remove user", "Removed")
+    go(page, "Deleted mail")
+    confirm(page, "Restore: example.org!user.benjamin", "removed user",
+            "Restore", "without a password")
+
+
+def restore_mail(page, imap):
+    go(page, "Deleted mail")
+    page.type("#view [name=user]", JANE + ENTER)
+    assert JANE in page.await_text("tr", MARKUP)  # as the deleter
+    look(page, "deleted")
+    choose(page, "Restore: " + MARKUP)
+    await_notice(page, "Restored 1 message")
+    fill(page, "Restore: <b>Plans", "", "folder is back")
+    assert [imap.count(), imap.count("<b>Plans")] == [2, 1]
+    confirm(page, "Restore all", "bring back 2", "Restore", "Restored 2")
+
+
+def pull_mail(page, node, imap):
+    with Imap(node.imap_port, "ada@example.org") as ada:
+        for client in (imap, ada):
+            client.append("INBOX", PHISHING)
+        go(page, "Find mail")
+        page.type("[name=from]", "evil.example" + ENTER)
+        page.await_text("h2", "2 messages")
+        look(page, "find")
+        choose(page, "All copies: Your invoice is overdue")
+        page.await_text("h2", "2 messages")
+        choose(page, "Remove from all mailboxes")
+        page.await_text("dialog", "from 2 folders")
+        look(page, "pull")
+        choose(page, "Remove 2 messages", "dialog")
+        await_notice(page, "Removed 2 messages")
+        assert [imap.count(), ada.count()] == [4, 0]
+
+
+def manage_cluster(page, site):
+    node = site[0]
+    node.user("joe")
+    node.ctl("sieve", "put", "joe", "main", "-", "--activate",
+             stdin='redirect "away@example.net";')
+    sieve_site.send(node, sieve_site.letter(1), "joe")
+    for title, words in ("Queue", "away@"), ("Migration", "No migration"):
+        go(page, title)
+        page.await_text("#view", words)
+        look(page, title.lower())
+    go(page, "Queue")
+    confirm(page, "Delete: away@example.net", "unsent", "Delete", "is deleted")
+    go(page, "Nodes")
+    choose(page, "Add node")
+    page.find("dialog[open]")
+    look(page, "new-node")
+    press(page, "n4" + ENTER)
+    words = page.await_text("dialog pre", "murderctl join").split()
+    look(page, "join")
+    press(page, ESCAPE)
+    site.new_node().start(init=False)
+    site[3].ctl(*words[1:])
+    page.await_text("td", "n4")
+    confirm(page, "Drain: n2", "Its mail moves", "Drain", "Draining n2")
+    page.await_text("td", "Drained")
+    fill(page, "Edit: n1", 4 * TAB + "east", "Saved n1")
+    page.await_text("td", "east")
+    look(page, "nodes")
+    choose(page, "Rebalance")
+    page.await_text("dialog, #notice", "move")  # or that nothing needs to
+    press(page, ESCAPE)
+    until(lambda: "caller=admin:root command=drain result=ok name=n2"
+          in node.log_text())
+
+
+def administer_domain(page, node):
+    node.user(BOSS)
+    go(page, "Domains")
+    choose(page, "example.org")
+    page.await_text("#view h1", "example.org")
+    fill(page, "Add", BOSS, "Added " + BOSS)
+    page.await_text("li", BOSS)
+    look(page, "domain")
+    choose(page, "Log out")
+    page.wait_for("the login", lambda: not page.texts("#view *"))
+    assert page.run("return sessionStorage.length") == 0
+    log_in(page, BOSS)
+    go(page, "Users")
+    page.await_text("td", JANE)
+    assert not {"Nodes", "Health"} & set(page.texts("nav a"))
+    assert "example.net" not in page.texts("body")[0]
+    node.ctl("domain", "revoke", "example.org", BOSS)
+    choose(page, "Aliases", "nav")
+    page.await_text("#welcome [role=alert]", "has ended")
+
+
+def add_users(node):
+    for person in PEOPLE:
+        name = person.split()[0].lower() + "@example.org"
+        node.ctl("user", "add", name, "--full-name", person,
+                 stdin=PASSWORD % name)
+    node.ctl("user", "set", "dev@example.org", "--disable")
+    node.ctl("user", "import", "--format", "passwd-file", "-", stdin="".join(
+        f"user{number}@example.net:{{PLAIN-MD5}}{'0' * 32}\n"
+        for number in range(60)))
+
+
+@test
+def an_administrator_needs_no_shell():
+    site = cluster.Cluster(3, SETTINGS + sieve_site.Relay(False).setting)
+    node = with_api(site[0])
+    with site, browser.Browser() as page:
+        node.ctl("user", "add", "--no-mailbox", "root", stdin=PASSWORD % "root")
+        node.ctl("user", "set", "root", "--admin")
+        url = f"https://127.0.0.1:{node.apis_port}/admin"
+        page.open(url)
+        log_in(page, "root", "wrong")
+        page.await_text("[role=alert]", "password is wrong")
+        look(page, "login")
+        page.errors()
+        log_in(page, "root")
+        page.await_text("#view", "There is no backup yet")
+        page.open(url + "/")  # the login lasts
+        page.await_text("#view", "3 of 3")
+        look(page, "health")
+
+        add_domain_and_user(page, node)
+        add_users(node)
+        with delete_mail(node, JANE, "<b>Plans",
+                         ("Lunch on Friday?", "W" * 70, MARKUP)) as imap:
+            imap.append("INBOX", murder.message(1, 400_000))
+            browse_accounts(page, node)
+            change_user(page, node)
+            restore_mail(page, imap)
+            pull_mail(page, node, imap)
+        manage_cluster(page, site)
+        assert page.errors() == []
+        administer_domain(page, node)
+
+
+test.run()
