@@ -121,7 +121,7 @@ Accounts and access
 
 The cluster
 	*leave*, *node leave*, *node replace*, *node remove*,
-	*key rotate*, *upgrade finish*, *events drop*,
+	*key rotate*, *certificate remove*, *upgrade finish*, *events drop*,
 	*copy detach*, *outbound enable*,
 	*backend remove*, *backup prune*, *forget-restores*, *node forget-returned*,
 	and *migrate from-mupdate*
@@ -290,8 +290,8 @@ These commands need no running daemon.
 	- 1, WARNING: the state is _trouble_; or this node has found damaged data, has
 	  a stuck MOVE, or has a certificate that expires within 14 days.
 	- 2, CRITICAL: the state is _stopped_; or this node does not answer within 8
-	  seconds, is in no cluster, has a trouble other than _links_ and
-	  _map_filling_, or has an expired certificate.
+	  seconds, is in no cluster, has a trouble other than _links_,
+	  _map_filling_ and those of the cluster's certificate, or has an expired certificate.
 	- 3, UNKNOWN: the check cannot be made, as without access to the socket.
 
 *verify*
@@ -576,6 +576,43 @@ the local node.
 *placement leaders* _zone_
 	Let a voter in _zone_ lead each group and the directory, whenever one is
 	healthy. _""_ ends the preference.
+
+## The cluster's certificate
+
+These commands need feature level 25. See _docs/certificates.md_.
+
+*certificate install* _chain_ _key_
+	Give a TLS certificate to all nodes but witnesses, without disconnecting a
+	client. Both files are in PEM format, and may be the same. A key that does not
+	match, and a certificate that is not valid now, are refused. A node with
+	*tls.certificate* keeps serving its own files. The command may be repeated.
+
+	It waits up to 10 seconds for the running nodes, and then prints the same as
+	*certificate show*. The exit status is 1 if one of them has not switched. Nodes
+	that are down follow when they return.
+
+*certificate show*
+	Print the certificate's names, issuer, expiry and fingerprint, and what each
+	node serves. With *--json*, _certificate_ is null or has _names_, _issuer_,
+	_starts_ms_, _expires_ms_, _sha256_ and _source_ (_installed_ or _acme_).
+	Each item of _nodes_ has a _name_ and a
+	_state_: _serving_, _own_files_, _self_signed_, _missing_, _not_deleted_,
+	_unreachable_ or _witness_. The other commands add _changed_, and
+	_problem_count_ for the running nodes that have not switched.
+
+	On a node with *tls.acme.directory*, _acme_ has the _state_ (_waiting_, _ordering_
+	or _off_), _next_order_ms_, the _node_ of the last attempt, and its _problem_
+	if it has failed.
+
+*certificate renew*
+	Order a certificate now, as *tls.acme.directory* says, and wait for the result.
+	This ends the cluster's own back-off, but not a wait that the authority has asked
+	for. Each order counts against the authority's rate limits.
+
+*certificate remove*
+	Delete the certificate and its key on all nodes. Those without
+	*tls.certificate* serve their self-signed certificates again. While roles are
+	strict, this and *certificate renew* need a master.
 
 ## Users
 
@@ -2093,6 +2130,10 @@ _troubles_
 	- _links_: the link to a running node is cut, unreliable, or loses large packets
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
 	- _map_filling_: a database is above 75% of the size at which it is full
+	- _certificate_expiring_: the cluster's certificate has less than 21 days and
+	  less than a quarter of its lifetime left
+	- _certificate_missing_: the node lacks the cluster's certificate
+	- _acme_: an order of that certificate has failed, or none begins
 	- _disk_slow_: the disk is much slower than those of the node's peers
 	- _disk_errors_: a test block could not be written and read back
 	- _writes_held_: writes to a group wait until a damaged replica is rebuilt

@@ -587,6 +587,7 @@ _/var/lib/murder_
 	- _quarantine/_: the databases of discarded replicas
 	- _reserve/_, _\*.spare_: space that the node needs on a full disk
 	- _tls/_: the default certificate and key for clients
+	- _certificate/_: the cluster's certificate and its key
 	- _admin.sock_: the default admin socket
 
 # STANDARDS

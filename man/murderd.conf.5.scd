@@ -71,8 +71,10 @@ and every file whose path is new.
 
 These settings are local, and may differ between nodes:
 
-- the sections *bootstrap*, *listen*, *tls*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
+- the sections *bootstrap*, *listen*, *proxy*, *nginx*, *mta*, *monitor*, *limits*,
   *threads* and *search*
+- *tls.certificate*, *tls.key*, *tls.certificates*, *tls.client_ca*,
+  *tls.acme.agree_to_terms*, *tls.acme.email* and *tls.acme.ca*
 - *data*, *admin_socket*, *admin_page*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
   *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
   *migrate.old_server*,
@@ -248,6 +250,10 @@ A service without an address is disabled. If none of *listen.imap*,
 	list users, and try passwords under any address that it names. Default:
 	loopback only.
 
+*listen.acme*
+	HTTP, only for the challenges of *tls.acme.directory*. The authority connects to
+	port 80. *listen.dav* and *listen.davs* answer them too. Default: none.
+
 *listen.api*
 	The REST API over HTTP; see *api-token* in *murderctl*(8).
 	Without TLS, tokens are accepted only where *listen.monitor* would accept a
@@ -398,6 +404,10 @@ Only *mta.trusted_networks* then goes by the proxy's address, for health checks.
 A reload reads the certificates and keys again. If one of them cannot be used,
 all certificates stay as they were. Setting *tls.client_ca* needs a restart.
 
+A node that sets neither *tls.certificate* nor *tls.certificates* serves the
+cluster's certificate, if there is one; see *certificate install* in
+*murderctl*(8).
+
 *tls.certificate*
 	Certificate chain in PEM format. Default: _tls/cert.pem_ in the data
 	directory. If that file is missing, the first start creates a self-signed
@@ -427,6 +437,25 @@ tls.certificates = (
 	certificate is signed by one of these CAs can log in with SASL EXTERNAL
 	instead of a password. Its user name is the common name of the certificate.
 	Default: none; client certificates are not requested.
+
+*tls.acme.directory*
+	The HTTPS URL of an ACME authority's directory (RFC 8555). The cluster then gets
+	and renews its certificate by itself, with HTTP-01 on *listen.acme*. Set it on
+	all nodes but witnesses: the directory's leader orders. It needs feature level
+	25. See _docs/certificates.md_. Default: none.
+
+*tls.acme.names*
+	Up to 32 host names for the certificate, in ASCII and without wildcards.
+
+*tls.acme.agree_to_terms*
+	Must be true: you accept the authority's terms of service. Default: false.
+
+*tls.acme.email*
+	An address at which the authority can reach you. Default: none.
+
+*tls.acme.ca*
+	Absolute path of a PEM file with the CAs of the authority's own HTTPS server.
+	Default: the system's.
 
 # LOGINS
 

@@ -119,6 +119,7 @@ static void probe_tls(struct probe *probe)
 	bool readable = probe_file(probe, "tls.client_ca", ca);
 	struct io_tls *tls;
 
+	(void)probe_file(probe, "tls.acme.ca", settings->tls_acme.ca);
 	/* The first start makes this pair. */
 	if (settings_has_own_certificate(settings) &&
 	    access(settings->tls_certificate, F_OK) != 0)
@@ -295,6 +296,7 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.davs", &settings->davs);
 	probe_service(probe, "listen.jmap", &settings->jmap);
 	probe_service(probe, "listen.jmaps", &settings->jmaps);
+	probe_service(probe, "listen.acme", &settings->acme);
 	probe_service(probe, "listen.lmtp", &settings->lmtp);
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);

@@ -62,6 +62,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/scripts/ctl_sieve.c src/cmd/scripts/ctl_sieve.h \
 	src/cmd/scripts/script_files.c src/cmd/scripts/script_files.h \
 	src/cmd/scripts/sieve_import.c \
+	src/cmd/services/ctl_certificate.c \
 	src/cmd/services/ctl_dns.c \
 	src/cmd/services/ctl_events.c \
 	src/cmd/services/ctl_index.c \

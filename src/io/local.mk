@@ -59,6 +59,9 @@ src_io_libio_a_SOURCES = \
 	src/io/tls/tls.c src/io/tls/tls.h \
 	src/io/tls/tls_ca.c src/io/tls/tls_ca.h \
 	src/io/tls/tls_file.c src/io/tls/tls_file.h \
+	src/io/tls/tls_bundle.c src/io/tls/tls_bundle.h \
+	src/io/tls/tls_key.c src/io/tls/tls_key.h \
+	src/io/tls/tls_seal.c src/io/tls/tls_seal.h \
 	src/io/tls/tls_make.c \
 	src/io/tls/tls_ssl.h \
 	src/io/tls/tls_ticket.c

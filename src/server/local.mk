@@ -42,6 +42,7 @@ include $(srcdir)/src/server/protocols/mupdate/local.mk
 include $(srcdir)/src/server/migration/federation/local.mk
 include $(srcdir)/src/server/migration/migrate/local.mk
 include $(srcdir)/src/server/migration/migrate/compare/local.mk
+include $(srcdir)/src/server/certificate/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/admin/backup/local.mk
 include $(srcdir)/src/server/admin/helpdesk/local.mk

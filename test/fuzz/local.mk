@@ -47,6 +47,16 @@ test_fuzz_formats_fuzz_calendar_result_SOURCES = test/fuzz/formats/fuzz_calendar
 test_fuzz_formats_fuzz_calendar_result_LDADD = $(SERVER_STACK)
 test_fuzz_formats_fuzz_calendar_result_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/formats/fuzz_pem_bundle
+test_fuzz_formats_fuzz_pem_bundle_SOURCES = test/fuzz/formats/fuzz_pem_bundle.c
+test_fuzz_formats_fuzz_pem_bundle_LDADD = $(IO_STACK)
+test_fuzz_formats_fuzz_pem_bundle_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/protocols/fuzz_acme
+test_fuzz_protocols_fuzz_acme_SOURCES = test/fuzz/protocols/fuzz_acme.c
+test_fuzz_protocols_fuzz_acme_LDADD = $(SERVER_STACK)
+test_fuzz_protocols_fuzz_acme_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/formats/fuzz_base64
 test_fuzz_formats_fuzz_base64_SOURCES = test/fuzz/formats/fuzz_base64.c
 test_fuzz_formats_fuzz_base64_LDADD = $(BASE_STACK)

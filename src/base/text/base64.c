@@ -37,6 +37,17 @@ void base64_encode(struct slice octets, struct buf *out)
 	}
 }
 
+void base64url_encode(struct slice octets, struct buf *out)
+{
+	size_t at = out->len;
+
+	base64_encode(octets, out);
+	for (; at < out->len && out->data[at] != '='; at++)
+		if (out->data[at] == '+' || out->data[at] == '/')
+			out->data[at] = out->data[at] == '+' ? '-' : '_';
+	out->len = at;
+}
+
 /* The value of a character, or 64. */
 static uint32_t digit_value(uint8_t c)
 {

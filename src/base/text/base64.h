@@ -13,6 +13,9 @@
 /* Appends the text, padded, without line breaks. */
 void base64_encode(struct slice octets, struct buf *out);
 
+/* The same in the alphabet for URLs (section 5), without padding. */
+void base64url_encode(struct slice octets, struct buf *out);
+
 /* Appends the octets. ERR_SYNTAX: anything but the one canonical form. */
 must_use enum err base64_decode(struct slice text, struct buf *out);
 

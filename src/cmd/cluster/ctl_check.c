@@ -78,6 +78,18 @@ static void judge_health(struct check *check, const json_t *health)
 	note(check, level, "%s", *verdict ? verdict : state);
 }
 
+static bool only_warns(const char *kind)
+{
+	static const char *const kinds[] = { "links", "map_filling",
+					     "certificate_expiring",
+					     "certificate_missing", "acme" };
+
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (strcmp(kind, kinds[i]) == 0)
+			return true;
+	return false;
+}
+
 /* The verdict has named it: this node's troubles come first. */
 static void judge_troubles(struct check *check, const json_t *status)
 {
@@ -87,8 +99,7 @@ static void judge_troubles(struct check *check, const json_t *status)
 		const json_t *trouble = json_array_get(troubles, i);
 
 		if (ctl_number(trouble, "node") == ctl_number(status, "node") &&
-		    strcmp(ctl_text(trouble, "kind"), "links") != 0 &&
-		    strcmp(ctl_text(trouble, "kind"), "map_filling") != 0)
+		    !only_warns(ctl_text(trouble, "kind")))
 			check->level = LEVEL_CRITICAL;
 	}
 }

@@ -10,6 +10,7 @@
 #include <semaphore.h>
 #include <stdio.h>
 #include <strings.h>
+#include <time.h>
 #include <uv.h>
 
 #include "base/mem.h"
@@ -44,6 +45,7 @@ struct transfer {
 	task_run *done;
 	CURL *easy;
 	struct curl_slist *headers;
+	const char *reads[IO_HTTP_READS_MAX];
 	uint64_t deadline_ms;
 	size_t head_size;
 	size_t body_max;
@@ -228,6 +230,7 @@ static void prepare(struct transfer *transfer,
 	CURL *easy = easy_new(transfer);
 
 	transfer->easy = easy;
+	memcpy(transfer->reads, request->reads, sizeof(transfer->reads));
 	SET(easy, URL, request->url);
 	SET(easy, CUSTOMREQUEST, request->method);
 	SET(easy, UNIX_SOCKET_PATH, request->socket_path);
@@ -284,6 +287,45 @@ static void take_location(struct transfer *transfer)
 		memcpy(transfer->call->response.location, url, strlen(url) + 1);
 }
 
+/* "" if the response lacks it. */
+static const char *header_value(CURL *easy, const char *name)
+{
+	struct curl_header *header;
+
+	return name && curl_easy_header(easy, name, 0, CURLH_HEADER, -1,
+					&header) == CURLHE_OK
+		       ? header->value
+		       : "";
+}
+
+/* Seconds or a date. Newer releases of libcurl would cut it to six hours. */
+static uint32_t retry_after_s(const char *value)
+{
+	uint64_t seconds = 0;
+
+	if (*value && !slice_to_u64(slice_str(value), UINT64_MAX, &seconds)) {
+		time_t date = curl_getdate(value, NULL), now = time(NULL);
+
+		seconds = date > now ? (uint64_t)(date - now) : 0;
+	}
+	return seconds < UINT32_MAX ? (uint32_t)seconds : UINT32_MAX;
+}
+
+static void take_headers(struct transfer *transfer)
+{
+	struct io_http_response *response = &transfer->call->response;
+
+	for (size_t i = 0; i < IO_HTTP_READS_MAX; i++) {
+		const char *value =
+			header_value(transfer->easy, transfer->reads[i]);
+
+		if (strlen(value) < IO_HTTP_VALUE_SIZE)
+			memcpy(response->headers[i], value, strlen(value) + 1);
+	}
+	response->retry_after_s =
+		retry_after_s(header_value(transfer->easy, "Retry-After"));
+}
+
 static void report(struct transfer *transfer, CURLcode code)
 {
 	long status = 0;
@@ -302,6 +344,7 @@ static void report(struct transfer *transfer, CURLcode code)
 					&status);
 		transfer->call->response.status = (unsigned)status;
 		take_location(transfer);
+		take_headers(transfer);
 		(void)snprintf(text, sizeof(text), "HTTP status %ld", status);
 		finish(transfer, ERR_NONE, text);
 	}

@@ -25,6 +25,8 @@
 #define IO_HTTP_BODY_MAX (1u << 20)  /* the default of `body_max` */
 #define IO_HTTP_WHY_SIZE 256
 #define IO_HTTP_LOCATION_SIZE 256 /* a longer one is left empty */
+#define IO_HTTP_READS_MAX 2
+#define IO_HTTP_VALUE_SIZE 512 /* of a header in `reads`; likewise */
 
 struct io_http;
 
@@ -39,6 +41,7 @@ struct io_http_request {
 		const char *name;
 		const char *value; /* NULL or empty: the header is not sent */
 	} headers[IO_HTTP_HEADERS_MAX];
+	const char *reads[IO_HTTP_READS_MAX]; /* static names of headers */
 	const char *user; /* for Basic authentication; or NULL */
 	const char *password;
 	const char *ca; /* a PEM file, trusted instead of the system's CAs */
@@ -60,6 +63,8 @@ struct io_http_response {
 	unsigned status;
 	struct buf body; /* empty after an error; the caller frees it */
 	char location[IO_HTTP_LOCATION_SIZE]; /* the whole URL of a redirect */
+	char headers[IO_HTTP_READS_MAX][IO_HTTP_VALUE_SIZE]; /* of `reads` */
+	uint32_t retry_after_s; /* from now; 0: the response has none */
 	/* One line for the log: the error, or "HTTP status 404". No secrets. */
 	char why[IO_HTTP_WHY_SIZE];
 };

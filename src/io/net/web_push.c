@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "base/text/base64.h"
+#include "io/tls/tls_ssl.h"
 
 #define CURVE "P-256"
 #define TAG_SIZE 16
@@ -176,17 +177,6 @@ enum err web_push_encrypt(struct slice key, struct slice auth,
 
 /* ---- VAPID ---- */
 
-static void add_base64url(struct slice octets, struct buf *out)
-{
-	size_t at = out->len;
-
-	base64_encode(octets, out);
-	for (; at < out->len && out->data[at] != '='; at++)
-		if (out->data[at] == '+' || out->data[at] == '/')
-			out->data[at] = out->data[at] == '+' ? '-' : '_';
-	out->len = at;
-}
-
 static void add_number(const BIGNUM *number, struct buf *out)
 {
 	MUST(BN_bn2binpad(number, buf_reserve(out, NUMBER_SIZE), NUMBER_SIZE) >
@@ -209,27 +199,7 @@ void web_push_make_identity(struct buf *out)
 
 void web_push_add_public_key(struct slice identity, struct buf *out)
 {
-	add_base64url(slice_from(identity, NUMBER_SIZE), out);
-}
-
-/* ES256 has the two numbers side by side, where OpenSSL gives DER. */
-static void add_signature(EVP_PKEY *key, struct slice text, struct buf *out)
-{
-	EVP_MD_CTX *context = EVP_MD_CTX_new();
-	uint8_t der[3 * NUMBER_SIZE];
-	const uint8_t *at = der;
-	size_t len = sizeof(der);
-	ECDSA_SIG *signature;
-
-	MUST(context &&
-	     EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, key) > 0 &&
-	     EVP_DigestSign(context, der, &len, text.data, text.len) > 0);
-	signature = d2i_ECDSA_SIG(NULL, &at, (long)len);
-	MUST(signature);
-	add_number(ECDSA_SIG_get0_r(signature), out);
-	add_number(ECDSA_SIG_get0_s(signature), out);
-	ECDSA_SIG_free(signature);
-	EVP_MD_CTX_free(context);
+	base64url_encode(slice_from(identity, NUMBER_SIZE), out);
 }
 
 enum err web_push_authorize(struct slice identity, struct slice claims,
@@ -244,12 +214,12 @@ enum err web_push_authorize(struct slice identity, struct slice claims,
 		return ERR_INVALID;
 	buf_add_str(out, "vapid t=");
 	start = out->len;
-	add_base64url(SLICE_LIT("{\"typ\":\"JWT\",\"alg\":\"ES256\"}"), out);
+	base64url_encode(SLICE_LIT("{\"typ\":\"JWT\",\"alg\":\"ES256\"}"), out);
 	buf_add_octet(out, '.');
-	add_base64url(claims, out);
-	add_signature(key, slice_from(buf_slice(out), start), &signature);
+	base64url_encode(claims, out);
+	tls_sign_es256(key, slice_from(buf_slice(out), start), &signature);
 	buf_add_octet(out, '.');
-	add_base64url(buf_slice(&signature), out);
+	base64url_encode(buf_slice(&signature), out);
 	buf_add_str(out, ", k=");
 	web_push_add_public_key(identity, out);
 	buf_fini(&signature);

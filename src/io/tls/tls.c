@@ -17,13 +17,13 @@
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <time.h>
 
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/sys.h"
+#include "io/tls/tls_bundle.h"
 #include "io/tls/tls_file.h"
 #include "io/tls/tls_ssl.h"
 
@@ -64,31 +64,21 @@ struct io_tls {
 	enum io_tls_ask ask;
 	char *alpn;      /* or NULL */
 	char *client_ca; /* or NULL */
+	struct tls_tickets *tickets;
+
+	/* Held while files are read, and so never by a handshake. */
+	pthread_mutex_t reloading;
 	size_t count;
 	char *cert_path[IO_TLS_PAIRS_MAX];
 	char *key_path[IO_TLS_PAIRS_MAX];
-	struct tls_tickets *tickets;
+	struct buf substitute; /* PEM, in place of the pair of this path: */
+	struct buf substituted;
+
 	pthread_mutex_t lock;
 	struct tls_set *set; /* under `lock` */
 };
 
 /* ---- errors ---- */
-
-void tls_error_text(struct buf *out)
-{
-	unsigned long code = ERR_get_error();
-	const char *reason = ERR_reason_error_string(code);
-	char number[32];
-
-	if (ERR_SYSTEM_ERROR(code))
-		reason = sys_text(ERR_GET_REASON(code));
-	if (code != 0 && !reason) {
-		ERR_error_string_n(code, number, sizeof(number));
-		reason = number;
-	}
-	buf_add_str(out, reason ? reason : "unknown TLS error");
-	ERR_clear_error();
-}
 
 static enum err tls_file_failed(const char *what, const char *path,
 				struct buf *why)
@@ -359,6 +349,25 @@ static void tls_set_add(struct tls_set *set, SSL_CTX *ctx)
 		ERR_clear_error(); /* it has one of this kind */
 }
 
+static bool tls_is_substituted(const struct io_tls *tls, size_t pair)
+{
+	return slice_eq(slice_str(tls->cert_path[pair]),
+			buf_slice(&tls->substituted));
+}
+
+static enum err tls_pair_load(const struct io_tls *tls, size_t pair,
+			      SSL_CTX *ctx, struct buf *why)
+{
+	if (tls->substitute.len == 0 || !tls_is_substituted(tls, pair))
+		return tls_ctx_load(ctx, tls->cert_path[pair],
+				    tls->key_path[pair], why);
+	ERR_clear_error();
+	if (!tls_file_use_text(ctx, buf_slice(&tls->substitute)))
+		return tls_file_failed("the certificate in place of",
+				       tls->cert_path[pair], why);
+	return ERR_NONE;
+}
+
 static enum err tls_server_read(const struct io_tls *tls, struct buf *why,
 				struct tls_set **set_r)
 {
@@ -366,8 +375,7 @@ static enum err tls_server_read(const struct io_tls *tls, struct buf *why,
 
 	for (size_t i = 0; i < tls->count; i++) {
 		SSL_CTX *ctx = tls_server_ctx(tls, set);
-		enum err err = tls_ctx_load(ctx, tls->cert_path[i],
-					    tls->key_path[i], why);
+		enum err err = tls_pair_load(tls, i, ctx, why);
 
 		if (err == ERR_NONE && tls->client_ca)
 			err = tls_clients_load(ctx, tls->client_ca, why);
@@ -450,6 +458,7 @@ static struct io_tls *tls_new(bool server, const struct io_tls_pair *pairs,
 	tls_set_paths(tls, pairs, count);
 	tls->tickets = tls_tickets_new();
 	MUST(pthread_mutex_init(&tls->lock, NULL) == 0);
+	MUST(pthread_mutex_init(&tls->reloading, NULL) == 0);
 	return tls;
 }
 
@@ -471,11 +480,15 @@ void io_tls_unref(struct io_tls **tlsp)
 	tls_set_paths(tls, NULL, 0);
 	mem_free(tls->alpn);
 	mem_free(tls->client_ca);
+	secret_fini(&tls->substitute);
+	buf_fini(&tls->substituted);
+	MUST(pthread_mutex_destroy(&tls->reloading) == 0);
 	MUST(pthread_mutex_destroy(&tls->lock) == 0);
 	mem_free(tls);
 }
 
-enum err io_tls_reload(struct io_tls *tls, struct buf *why)
+/* Under `reloading`. */
+static enum err tls_reload(struct io_tls *tls, struct buf *why)
 {
 	struct tls_set *set = NULL, *old;
 	enum err err = tls->server ? tls_server_read(tls, why, &set)
@@ -491,16 +504,14 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 	return ERR_NONE;
 }
 
-/* A date that is malformed or before 1970 has passed. */
-static uint64_t tls_x509_expires_ms(const X509 *cert)
+enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 {
-	struct tm utc;
-	time_t seconds;
+	enum err err;
 
-	if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &utc) != 1)
-		return 1;
-	seconds = timegm(&utc);
-	return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
+	MUST(pthread_mutex_lock(&tls->reloading) == 0);
+	err = tls_reload(tls, why);
+	MUST(pthread_mutex_unlock(&tls->reloading) == 0);
+	return err;
 }
 
 uint64_t io_tls_expires_ms(struct io_tls *tls)
@@ -510,7 +521,8 @@ uint64_t io_tls_expires_ms(struct io_tls *tls)
 	MUST(tls->server);
 	MUST(pthread_mutex_lock(&tls->lock) == 0);
 	for (size_t i = 0; i < tls->set->count; i++) {
-		uint64_t ms = tls_x509_expires_ms(tls->set->identities[i].cert);
+		uint64_t ms = tls_time_ms(
+			X509_get0_notAfter(tls->set->identities[i].cert));
 
 		if (ms < first_ms)
 			first_ms = ms;
@@ -523,8 +535,33 @@ enum err io_tls_reload_pairs(struct io_tls *tls,
 			     const struct io_tls_pair *pairs, size_t count,
 			     struct buf *why)
 {
+	enum err err;
+
+	MUST(pthread_mutex_lock(&tls->reloading) == 0);
 	tls_set_paths(tls, pairs, count);
-	return io_tls_reload(tls, why);
+	err = tls_reload(tls, why);
+	MUST(pthread_mutex_unlock(&tls->reloading) == 0);
+	return err;
+}
+
+enum err io_tls_substitute(struct io_tls *tls, const char *cert_path,
+			   struct slice pem, struct buf *why)
+{
+	enum err err = ERR_NONE;
+	bool is_used = false;
+
+	MUST(tls->server);
+	MUST(pthread_mutex_lock(&tls->reloading) == 0);
+	secret_fini(&tls->substitute);
+	buf_add_slice(&tls->substitute, pem);
+	buf_clear(&tls->substituted);
+	buf_add_str(&tls->substituted, cert_path);
+	for (size_t i = 0; i < tls->count; i++)
+		is_used |= tls_is_substituted(tls, i);
+	if (is_used)
+		err = tls_reload(tls, why);
+	MUST(pthread_mutex_unlock(&tls->reloading) == 0);
+	return err;
 }
 
 void io_tls_export_tickets(struct io_tls *tls, struct buf *out)

@@ -70,7 +70,7 @@ must_use enum err io_tls_server_new(const struct io_tls_server_config *config,
  */
 must_use enum err io_tls_reload(struct io_tls *tls, struct buf *why);
 
-/* The same with other files. Only one thread at a time may reload `tls`. */
+/* The same with other files. */
 must_use enum err io_tls_reload_pairs(struct io_tls *tls,
 				      const struct io_tls_pair *pairs,
 				      size_t count, struct buf *why);

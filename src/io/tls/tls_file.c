@@ -6,9 +6,12 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <time.h>
 
 #include "base/panic.h"
 #include "io/root_files.h"
+#include "io/sys.h"
+#include "io/tls/tls_ssl.h"
 
 static BIO *open_pem(const char *path)
 {
@@ -50,9 +53,9 @@ static bool use_intermediates(SSL_CTX *ctx, BIO *bio)
 	return true;
 }
 
-bool tls_file_use_chain(SSL_CTX *ctx, const char *path)
+/* Frees `bio`, which may be NULL. */
+static bool use_chain(SSL_CTX *ctx, BIO *bio)
 {
-	BIO *bio = open_pem(path);
 	X509 *cert;
 	bool ok;
 
@@ -67,9 +70,9 @@ bool tls_file_use_chain(SSL_CTX *ctx, const char *path)
 	return ok;
 }
 
-bool tls_file_use_key(SSL_CTX *ctx, const char *path)
+/* Likewise. */
+static bool use_key(SSL_CTX *ctx, BIO *bio)
 {
-	BIO *bio = open_pem(path);
 	EVP_PKEY *key;
 	bool ok;
 
@@ -81,4 +84,46 @@ bool tls_file_use_key(SSL_CTX *ctx, const char *path)
 	EVP_PKEY_free(key);
 	BIO_free(bio);
 	return ok;
+}
+
+bool tls_file_use_chain(SSL_CTX *ctx, const char *path)
+{
+	return use_chain(ctx, open_pem(path));
+}
+
+bool tls_file_use_key(SSL_CTX *ctx, const char *path)
+{
+	return use_key(ctx, open_pem(path));
+}
+
+bool tls_file_use_text(SSL_CTX *ctx, struct slice pem)
+{
+	return use_chain(ctx, tls_bio_of(pem)) && use_key(ctx, tls_bio_of(pem));
+}
+
+void tls_error_text(struct buf *out)
+{
+	unsigned long code = ERR_get_error();
+	const char *reason = ERR_reason_error_string(code);
+	char number[32];
+
+	if (ERR_SYSTEM_ERROR(code))
+		reason = sys_text(ERR_GET_REASON(code));
+	if (code != 0 && !reason) {
+		ERR_error_string_n(code, number, sizeof(number));
+		reason = number;
+	}
+	buf_add_str(out, reason ? reason : "unknown TLS error");
+	ERR_clear_error();
+}
+
+uint64_t tls_time_ms(const ASN1_TIME *date)
+{
+	struct tm utc;
+	time_t seconds;
+
+	if (ASN1_TIME_to_tm(date, &utc) != 1)
+		return 1;
+	seconds = timegm(&utc);
+	return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
 }

@@ -10,10 +10,15 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 
+#include "base/slice.h"
+
 /* Like SSL_CTX_use_certificate_chain_file. */
 bool tls_file_use_chain(SSL_CTX *ctx, const char *path);
 
 /* Like SSL_CTX_use_PrivateKey_file, for PEM. */
 bool tls_file_use_key(SSL_CTX *ctx, const char *path);
+
+/* Both, from one text in memory. */
+bool tls_file_use_text(SSL_CTX *ctx, struct slice pem);
 
 #endif

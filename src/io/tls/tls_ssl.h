@@ -1,5 +1,5 @@
 /*
- * The TLS contexts as OpenSSL sees them, for this folder only.
+ * The TLS contexts as OpenSSL sees them, for io/ only.
  */
 #ifndef IO_TLS_SSL_H
 #define IO_TLS_SSL_H
@@ -42,6 +42,26 @@ void tls_error_text(struct buf *out);
 
 /* SHA-256 of the certificate's SubjectPublicKeyInfo. */
 void tls_x509_key_hash(const X509 *cert, struct sha256 *hash_r);
+
+/* Milliseconds since 1970; 1 for a date that is malformed or earlier. */
+uint64_t tls_time_ms(const ASN1_TIME *date);
+
+/* ---- PEM in memory (tls_bundle.c) ---- */
+
+/* For reading `text`, which it borrows. */
+BIO *tls_bio_of(struct slice text);
+
+/* Appends what was written to a BIO in memory, and frees that. */
+void tls_bio_take(BIO *bio, struct buf *out);
+
+/* The first private key in the text, or NULL. */
+EVP_PKEY *tls_key_of(struct slice pem);
+
+/* A damaged key can still have the right public half. */
+bool tls_key_can_sign(EVP_PKEY *key);
+
+/* tls_key.c: io_tls_key_sign with a parsed key. */
+void tls_sign_es256(EVP_PKEY *key, struct slice text, struct buf *out);
 
 /* ---- tickets (tls_ticket.c) ---- */
 

@@ -30,6 +30,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/health/file_watch.c src/node/core/health/file_watch.h \
 	src/node/core/restart/removed.c src/node/core/restart/removed.h \
 	src/node/core/restart/shown.c src/node/core/restart/shown.h \
+	src/node/core/trust/certificate_settings.h \
 	src/node/core/trust/copy_settings.h \
 	src/node/core/trust/proposals.c \
 	src/node/core/trust/trust.c src/node/core/trust/trust.h

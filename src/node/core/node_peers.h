@@ -52,6 +52,7 @@ enum told_kind {
 	TOLD_TICKET_KEYS = 40,     /* ticket_keys.h */
 	TOLD_FRONTEND = 41,        /* frontends.h */
 	TOLD_VERSION = 42,         /* reports.h */
+	TOLD_CERTIFICATE = 44,     /* certificate/exchange.c */
 	TOLD_LOGINS = 45,          /* login_guard.h */
 	TOLD_ACCOUNT_WANTED = 46,  /* second_opinion.h */
 	TOLD_DISK = 48,            /* disk_score.h */

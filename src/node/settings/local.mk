@@ -1,6 +1,7 @@
 # The settings of a node, their checks, and what they mean for names.
 
 src_node_libnode_a_SOURCES += \
+	src/node/settings/acme_settings.c src/node/settings/acme_settings.h \
 	src/node/settings/autoconfig_settings.c \
 	src/node/settings/autoconfig_settings.h \
 	src/node/settings/bootstrap_settings.c \

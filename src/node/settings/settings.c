@@ -20,6 +20,7 @@
 #include "io/net/addr.h"
 #include "io/net/network.h"
 #include "io/tls/tls.h"
+#include "node/settings/acme_settings.h"
 #include "node/settings/autoconfig_settings.h"
 #include "node/settings/bootstrap_settings.h"
 #include "node/settings/jmap_settings.h"
@@ -31,8 +32,6 @@
 #define MINUTE_MS (60u * 1000u)
 #define MIB (1024ull * 1024ull)
 #define GIB (1024ull * MIB)
-
-#define OWN_CERTIFICATE "tls/cert.pem" /* in the data directory */
 
 static char *text_dup(const char *text)
 {
@@ -145,6 +144,7 @@ static void listeners_fini(struct settings *settings)
 	listen_fini(&settings->davs);
 	listen_fini(&settings->jmap);
 	listen_fini(&settings->jmaps);
+	listen_fini(&settings->acme);
 	listen_fini(&settings->lmtp);
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
@@ -178,6 +178,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->lmtp_domains.at);
 	login_settings_fini(settings);
 	sieve_settings_fini(settings);
+	acme_settings_fini(settings);
 	autoconfig_settings_fini(settings);
 	bootstrap_settings_fini(settings);
 	event_settings_fini(settings);
@@ -260,8 +261,8 @@ void settings_complete(struct settings *settings)
 		settings->data = text_dup("/var/lib/murder");
 	default_path(&settings->admin_socket, settings->data, "admin.sock");
 	default_path(&settings->tls_certificate, settings->data,
-		     OWN_CERTIFICATE);
-	default_path(&settings->tls_key, settings->data, "tls/key.pem");
+		     SETTINGS_OWN_CERTIFICATE);
+	default_path(&settings->tls_key, settings->data, SETTINGS_OWN_KEY);
 	bootstrap_settings_complete(settings);
 	default_cluster_address(settings);
 }
@@ -324,8 +325,8 @@ bool settings_has_own_certificate(const struct settings *settings)
 	size_t len = strlen(settings->data);
 
 	return strncmp(settings->tls_certificate, settings->data, len) == 0 &&
-	       strcmp(settings->tls_certificate + len, "/" OWN_CERTIFICATE) ==
-		       0;
+	       strcmp(settings->tls_certificate + len,
+		      "/" SETTINGS_OWN_CERTIFICATE) == 0;
 }
 
 bool settings_trusts(const struct settings *settings,
@@ -460,6 +461,7 @@ static void check_proxies(const struct settings *settings,
 	check_proxied(settings, "listen.davs", &settings->davs, fault, arg);
 	check_proxied(settings, "listen.jmap", &settings->jmap, fault, arg);
 	check_proxied(settings, "listen.jmaps", &settings->jmaps, fault, arg);
+	check_proxied(settings, "listen.acme", &settings->acme, fault, arg);
 	check_proxied(settings, "listen.api", &settings->api, fault, arg);
 	check_proxied(settings, "listen.apis", &settings->apis, fault, arg);
 	check_proxied(settings, "listen.lmtp", &settings->lmtp, fault, arg);
@@ -529,6 +531,7 @@ void settings_check(const struct settings *settings,
 	check_cluster(settings, fault, arg);
 	bootstrap_settings_check(settings, fault, arg);
 	check_proxies(settings, fault, arg);
+	acme_settings_check(settings, fault, arg);
 	autoconfig_settings_check(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);
 	check_domains(settings, fault, arg);

@@ -22,6 +22,10 @@
 #define SETTINGS_ROWS_MAX 320 /* of config_schema */
 #define SETTINGS_NO_LIMIT UINT64_MAX
 
+/* The self-signed pair, in the data directory */
+#define SETTINGS_OWN_CERTIFICATE "tls/cert.pem"
+#define SETTINGS_OWN_KEY "tls/key.pem"
+
 /* Why a setting has its value. */
 enum settings_origin {
 	SETTINGS_FROM_DEFAULT,
@@ -121,6 +125,14 @@ struct settings_domains {
 	unsigned count;
 };
 
+struct settings_acme {
+	char *directory; /* the authority's URL; NULL: no orders */
+	struct settings_domains names;
+	char *email; /* or NULL */
+	char *ca;    /* PEM, for the authority's own server; or NULL */
+	bool agrees_to_terms;
+};
+
 /* Automatic expiry of old mail. Ages of 0 mean never. */
 struct settings_expire {
 	uint64_t use_ms[SETTINGS_FOLDERS]; /* in the order of default_folders */
@@ -173,6 +185,7 @@ struct settings {
 	struct settings_listen davs;        /* HTTPS */
 	struct settings_listen jmap;        /* HTTP, behind a proxy */
 	struct settings_listen jmaps;       /* HTTPS */
+	struct settings_listen acme;        /* HTTP, for challenges */
 	struct settings_listen lmtp;        /* STARTTLS offered on TCP */
 	struct settings_listen mupdate;     /* STARTTLS offered */
 	struct settings_listen cluster;     /* other nodes (peers.h) */
@@ -212,6 +225,7 @@ struct settings {
 	char *tls_key;         /* PEM; default <data>/tls/key.pem */
 	char *tls_client_ca;   /* PEM; who may use EXTERNAL; NULL: nobody */
 	struct settings_certificates tls_more; /* chosen by SNI or key type */
+	struct settings_acme tls_acme;
 
 	uint64_t message_max;   /* octets of one message: APPENDLIMIT, SIZE */
 	bool plain_without_tls; /* passwords in the clear from anywhere */

@@ -141,6 +141,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/repair/admin_verify.c \
 	src/server/admin/repair/message_name.c \
 	src/server/admin/repair/message_name.h \
+	src/server/admin/services/admin_certificate.c \
 	src/server/admin/services/admin_events.c \
 	src/server/admin/services/admin_events.h \
 	src/server/admin/services/admin_index.c \

@@ -18,6 +18,7 @@
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"
 #include "server/admin/users/second_opinion.h"
+#include "server/certificate/holder.h"
 #include "server/core/conn/ticket_keys.h"
 #include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
@@ -90,6 +91,7 @@ static void on_ask(struct node *node, struct peers_asked *asked)
 
 static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
+	[TOLD_CERTIFICATE] = certificate_take_message,
 	[TOLD_FRONTEND] = frontends_take,
 	[TOLD_LOGINS] = login_guard_take_notes,
 	[TOLD_ACCOUNT_WANTED] = on_account_wanted,

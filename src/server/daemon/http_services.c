@@ -4,6 +4,7 @@
  */
 #include "server/daemon/http_services.h"
 
+#include "server/certificate/challenge.h"
 #include "server/core/conn/server.h"
 #include "server/protocols/dav/dav_link.h"
 #include "server/protocols/jmap/jmap_link.h"
@@ -29,6 +30,16 @@
 		http_link_accept(server, loop, accepted, server->tls, name); \
 	}
 
-LISTENER(dav, PAGES, &dav_service)
+LISTENER(dav, PAGES, &acme_challenge_page.service, &dav_service)
 LISTENER(jmap, &jmap_service)
-LISTENER(dav_jmap, &jmap_service, PAGES, &dav_service)
+LISTENER(dav_jmap, &jmap_service, PAGES, &acme_challenge_page.service,
+	 &dav_service)
+
+void acme_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
+{
+	static const struct http_service *const services[] = {
+		&acme_challenge_page.service, NULL
+	};
+
+	http_link_accept(arg, loop, accepted, NULL, services);
+}

@@ -98,6 +98,11 @@ static const struct protocol protocols[] = {
 		.accept = jmap_accept_tls,
 	},
 	{
+		.name = "acme",
+		.setting = offsetof(struct settings, acme),
+		.accept = acme_accept,
+	},
+	{
 		.name = "lmtp",
 		.setting = offsetof(struct settings, lmtp),
 		.accept = lmtp_service_accept,

@@ -43,6 +43,8 @@
 #include "server/admin/placement/balancer.h"
 #include "server/admin/placement/placement.h"
 #include "server/admin/users/second_opinion.h"
+#include "server/certificate/holder.h"
+#include "server/certificate/orderer.h"
 #include "server/core/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/protocols/dav/schedule/scheduler.h"
@@ -184,6 +186,11 @@
 	  domain_watch_is_busy, domain_watch_free) \
 	X(server, jmap_pusher, jmap_pusher_new, jmap_pusher_stop, \
 	  jmap_pusher_is_busy, jmap_pusher_free) \
+	X(server, certificate, certificate_holder_new, \
+	  certificate_holder_stop, certificate_holder_is_busy, \
+	  certificate_holder_free) \
+	X(server, acme, acme_orderer_new, acme_orderer_stop, \
+	  acme_orderer_is_busy, acme_orderer_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
 	X(server, late_watch, late_watch_new, late_watch_stop, \

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
+#include "io/tls/tls_bundle.h"
 #include "io/tls/tls_ca.h"
 
 #define KEY_SIZE 16 /* random octets */
@@ -145,6 +146,15 @@ enum err io_tls_reload_pairs(struct io_tls *tls,
 			     size_t count unused_arg, struct buf *why)
 {
 	return io_tls_reload(tls, why);
+}
+
+/* A simulated cluster has no certificate. */
+enum err io_tls_substitute(struct io_tls *tls unused_arg,
+			   const char *cert_path unused_arg, struct slice pem,
+			   struct buf *why unused_arg)
+{
+	MUST(pem.len == 0);
+	return ERR_NONE;
 }
 
 uint64_t io_tls_expires_ms(struct io_tls *tls unused_arg)

@@ -23,5 +23,6 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_stream_zip.c \
 	test/unit/io/test_thread.c \
 	test/unit/io/test_tickets.c \
+	test/unit/io/test_tls_seal.c \
 	test/unit/io/test_tls.c
 test_unit_io_unit_io_LDADD = $(LIB_SUPPORT) $(IO_STACK) $(CRITERION_LIBS)

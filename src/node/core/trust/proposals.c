@@ -19,6 +19,7 @@
 #include "cluster/plan/upgrade.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/certificate_settings.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/core/trust/trust.h"
 
@@ -97,6 +98,10 @@ static bool may_put_setting(const struct proposed *p)
 		return false;
 	if (slice_has_prefix(put.name, SLICE_LIT(DIRECTORY_REPORT_PREFIX)))
 		return may_report(p, put.name);
+	/* An ACME client's hook runs where port 80 is, so on a frontend. */
+	if (slice_has_prefix(put.name, SLICE_LIT(CERTIFICATE_PREFIX)))
+		return p->trust != TRUST_WITNESS && put.value.len > 0 &&
+		       slice_eq(put.name, SLICE_LIT(CERTIFICATE_SETTING));
 	for (size_t i = 0; i < ARRAY_LEN(of_masters); i++)
 		if (slice_has_prefix(put.name, slice_str(of_masters[i])))
 			return false;

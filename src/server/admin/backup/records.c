@@ -15,6 +15,7 @@
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
+#include "node/core/trust/certificate_settings.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/settings/new_defaults.h"
 #include "server/accounts/foreign/move_guard.h"
@@ -72,6 +73,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 	while (directory_setting_next(&walk, &name, &value))
 		if (!slice_has_prefix(name, SLICE_LIT("backup.")) &&
 		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
+		    !slice_has_prefix(name, SLICE_LIT(CERTIFICATE_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(MOVE_SETTING_WORK)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&

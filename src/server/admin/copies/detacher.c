@@ -16,6 +16,7 @@
 #include "node/clones/detach.h"
 #include "node/control/recover.h"
 #include "node/core/admin_string.h"
+#include "node/core/trust/certificate_settings.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
@@ -120,6 +121,8 @@ static bool change_settings(struct detacher *detacher, struct store_txn *txn)
 			    COPY_OUTBOUND_OFF) ||
 		put_setting(detacher, txn, COPY_SETTING_OF,
 			    identity->copy_of) ||
+		put_setting(detacher, txn, CERTIFICATE_SETTING, "") ||
+		put_setting(detacher, txn, CERTIFICATE_SETTING_ACME, "") ||
 		put_setting(detacher, txn, COPY_SETTING_DETACHED,
 			    identity->cluster));
 }

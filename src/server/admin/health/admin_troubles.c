@@ -15,6 +15,7 @@
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/troubles.h"
+#include "server/certificate/record.h"
 #include "server/core/conn/server.h"
 
 static void add(json_t *items, uint32_t node, struct slice name,
@@ -117,6 +118,9 @@ static void add_recorded(json_t *items, const struct node *node)
 		{ CUTOVER_TROUBLE, move_guard_describe, CUTOVER_REMEDY },
 		{ WAY_BACK_TROUBLE, admin_way_back_describe, WAY_BACK_REMEDY },
 		{ RETURNED_TROUBLE, returned_nodes_describe, RETURNED_REMEDY },
+		{ "certificate_expiring", certificate_describe_expiry,
+		  "renew it and run `murderctl certificate install`; with "
+		  "tls.acme, see `murderctl certificate show`" },
 		{ KEPT_MAIL_TROUBLE, describe_kept_mail,
 		  "raise the quota with `murderctl quota domain`, or destroy "
 		  "that mail with `murderctl message unexpunge --user USER "
@@ -168,12 +172,25 @@ json_t *admin_troubles_json(struct node *node,
 static bool is_consequence(const json_t *trouble)
 {
 	static const char *const kinds[] = {
-		"witness_filling", "writes_held",       "slots",
-		"scheduling",      "change_stalled",    "catch_up_stalled",
-		"cleanup_stalled", "user_move_stalled", "migration_stalled",
-		"crashed",         "set_aside",         "job_failed",
-		"sandbox",         "deleted_mail",      KEPT_MAIL_TROUBLE,
+		"witness_filling",
+		"writes_held",
+		"slots",
+		"scheduling",
+		"change_stalled",
+		"catch_up_stalled",
+		"cleanup_stalled",
+		"user_move_stalled",
+		"migration_stalled",
+		"crashed",
+		"set_aside",
+		"job_failed",
+		"sandbox",
+		"deleted_mail",
+		KEPT_MAIL_TROUBLE,
 		"late_mail",
+		"certificate_expiring",
+		"certificate_missing",
+		"acme",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)

@@ -20,6 +20,8 @@
 #include "server/admin/health/stalls.h"
 #include "server/admin/sources/follower.h"
 #include "server/admin/sources/standings.h"
+#include "server/certificate/holder.h"
+#include "server/certificate/orderer.h"
 #include "server/core/conn/capacity.h"
 #include "node/control/damage_watch.h"
 #include "node/control/reports.h"
@@ -629,6 +631,20 @@ static void check_deleted_mail(const struct node *node,
 	lmtp_service_describe_deferral(node, out);
 }
 
+static void check_certificate(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	certificate_describe_lack(node->server->certificate, out);
+}
+
+static void check_acme(const struct node *node,
+		       const struct trouble_facts *facts unused_arg,
+		       struct buf *out)
+{
+	acme_describe_trouble(node->server->acme, out);
+}
+
 const struct trouble_check trouble_checks[] = {
 	{ "listeners", check_listeners,
 	  "free the address or correct the listen settings, then restart "
@@ -793,6 +809,12 @@ const struct trouble_check trouble_checks[] = {
 	  "raise store.map_size and restart murderd, or move users with "
 	  "`murderctl user move`; until then such a mail group takes no new "
 	  "users, unless no other group can" },
+	{ "certificate_missing", check_certificate,
+	  "start a node that has it (`murderctl certificate show`), or run "
+	  "`murderctl certificate install` again" },
+	{ "acme", check_acme,
+	  "check tls.acme on all masters, and that port 80 of each name leads "
+	  "to listen.acme; `murderctl certificate renew` tries again at once" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
 	{ "deleted_mail", check_deleted_mail,
 	  "raise the quota, or destroy the folders with `murderctl mailbox "

@@ -87,6 +87,8 @@ struct server {
 	struct domain_watch *domain_watch; /* of the quotas of domains */
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;
+	struct certificate_holder *certificate; /* the cluster's */
+	struct acme_orderer *acme;              /* renews it */
 	struct loopback *loopback; /* tests: channels lead to this node */
 
 	/* Work for which a stopping node waits */

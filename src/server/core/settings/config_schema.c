@@ -49,6 +49,7 @@ enum {
 	REPLIES = CONFIG_REPLIES,
 	HOSTS = CONFIG_HOSTS,
 	RELAYS = CONFIG_RELAYS,
+	ORDERS = MASTERS | CONFIG_ORDERS,
 	MARKS = CONFIG_MARKS,
 	SPACE = STORAGE | CONFIG_FILLS,
 	RECIPIENTS = LMTP | LOOKUPS | CONFIG_BOUNCES,
@@ -74,6 +75,7 @@ const struct config_row config_schema[] = {
 	{ "listen.davs", CONFIG_LISTEN, RESTART(davs, LOCAL), NULL, NULL },
 	{ "listen.jmap", CONFIG_LISTEN, RESTART(jmap, LOCAL), NULL, NULL },
 	{ "listen.jmaps", CONFIG_LISTEN, RESTART(jmaps, LOCAL), NULL, NULL },
+	{ "listen.acme", CONFIG_LISTEN, RESTART(acme, LOCAL), NULL, NULL },
 	{ "listen.lmtp", CONFIG_LISTEN, RESTART(lmtp, LOCAL), NULL, NULL },
 	{ "listen.mupdate", CONFIG_LISTEN, RESTART(mupdate, LOCAL), NULL,
 	  NULL },
@@ -142,6 +144,15 @@ const struct config_row config_schema[] = {
 	{ "tls.certificates", CONFIG_PAIRS, LIVE(tls_more, LOCAL), NULL, NULL },
 	{ "tls.client_ca", CONFIG_PATH, RESTART(tls_client_ca, LOCAL), NULL,
 	  NULL },
+	{ "tls.acme.directory", CONFIG_TEXT,
+	  LIVE(tls_acme.directory, ORDERS | URL), NULL, NULL },
+	{ "tls.acme.names", CONFIG_DOMAINS,
+	  LIVE(tls_acme.names, ORDERS | AS_SET | ANY_CASE), NULL, NULL },
+	{ "tls.acme.agree_to_terms", CONFIG_BOOL,
+	  LIVE(tls_acme.agrees_to_terms, LOCAL), NULL, NULL },
+	{ "tls.acme.email", CONFIG_TEXT, LIVE(tls_acme.email, LOCAL), NULL,
+	  NULL },
+	{ "tls.acme.ca", CONFIG_PATH, LIVE(tls_acme.ca, LOCAL), NULL, NULL },
 	{ "message_max", CONFIG_SIZE,
 	  LIVE(message_max, LOGINS | LMTP | MORE_IS_SAFER), "1K", "1G" },
 	{ "login.plain_without_tls", CONFIG_BOOL,
@@ -608,7 +619,8 @@ bool config_row_is_named(const struct config_row *row, struct slice name)
 {
 	struct slice key = slice_str(row->key);
 
-	return slice_eq(key, name) || slice_eq(slice_cut(&key, '.'), name);
+	return slice_has_prefix(key, name) &&
+	       (key.len == name.len || key.data[name.len] == '.');
 }
 
 uint64_t config_number(const struct settings *settings,

@@ -78,6 +78,8 @@ enum config_scope {
 	/* What an account source writes into the directory, for all nodes. */
 	CONFIG_IDENTIFIES = 1 << 26, /* decides which person has a name */
 	CONFIG_GROUPS = 1 << 27,     /* decides who is in which group */
+
+	CONFIG_ORDERS = 1 << 28, /* decides which certificate all nodes get */
 };
 
 struct config_row {

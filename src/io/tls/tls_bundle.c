@@ -1,0 +1,314 @@
+/*
+ * From PEM files as people save them to a bundle (tls_bundle.h).
+ */
+#include "io/tls/tls_bundle.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include "base/attr.h"
+#include "base/panic.h"
+#include "io/tls/tls_file.h"
+#include "io/tls/tls_ssl.h"
+
+#define BEGIN "-----BEGIN "
+
+/* ---- reading ---- */
+
+/* OpenSSL wants each BEGIN and END at the start of a line, in ASCII. */
+static void tidy(struct slice text, struct buf *out)
+{
+	bool in_margin = true;
+
+	/* A buffer that grows would leave copies of a key behind. */
+	(void)buf_reserve(out, 2 * text.len + 1);
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t byte = text.data[i] == '\r' ? '\n' : text.data[i];
+
+		if (byte == 0 || byte > '~' || (in_margin && byte <= ' '))
+			continue;
+		if (!in_margin &&
+		    slice_has_prefix(slice_from(text, i), SLICE_LIT(BEGIN)))
+			buf_add_octet(out, '\n');
+		buf_add_octet(out, byte);
+		in_margin = byte == '\n';
+	}
+	buf_add_octet(out, '\n');
+}
+
+BIO *tls_bio_of(struct slice text)
+{
+	BIO *bio;
+
+	MUST(text.len <= INT_MAX);
+	bio = BIO_new_mem_buf(text.len ? (const char *)text.data : "",
+			      (int)text.len);
+	MUST(bio);
+	return bio;
+}
+
+void tls_bio_take(BIO *bio, struct buf *out)
+{
+	char *text;
+	long len = BIO_get_mem_data(bio, &text);
+
+	buf_add(out, text, (size_t)len);
+	BIO_free(bio);
+}
+
+static int refuse_passphrase(unused_arg char *out, unused_arg int size,
+			     unused_arg int writing, unused_arg void *arg)
+{
+	return -1;
+}
+
+EVP_PKEY *tls_key_of(struct slice pem)
+{
+	BIO *bio = tls_bio_of(pem);
+	EVP_PKEY *key =
+		PEM_read_bio_PrivateKey(bio, NULL, refuse_passphrase, NULL);
+
+	BIO_free(bio);
+	ERR_clear_error();
+	return key;
+}
+
+bool tls_key_can_sign(EVP_PKEY *key)
+{
+	static const uint8_t text[] = "test";
+	EVP_MD_CTX *signer = EVP_MD_CTX_new(), *checker = EVP_MD_CTX_new();
+	size_t len = (size_t)EVP_PKEY_get_size(key);
+	struct buf room = { 0 };
+	uint8_t *signature = buf_reserve(&room, len + 1);
+	bool ok;
+
+	MUST(signer && checker);
+	ok = EVP_DigestSignInit(signer, NULL, NULL, NULL, key) > 0 &&
+	     EVP_DigestSign(signer, signature, &len, text, sizeof(text)) > 0 &&
+	     EVP_DigestVerifyInit(checker, NULL, NULL, NULL, key) > 0 &&
+	     EVP_DigestVerify(checker, signature, len, text, sizeof(text)) > 0;
+	EVP_MD_CTX_free(signer);
+	EVP_MD_CTX_free(checker);
+	buf_fini(&room);
+	return ok;
+}
+
+static EVP_PKEY *read_key(const struct io_tls_text *file, struct buf *why)
+{
+	const char *fault = NULL;
+	struct buf text = { 0 };
+	EVP_PKEY *key;
+
+	tidy(file->text, &text);
+	key = tls_key_of(buf_slice(&text));
+	if (!key && !strstr(buf_cstr(&text), "PRIVATE KEY-----"))
+		fault = "the file has no private key in PEM format";
+	else if (!key && strstr(buf_cstr(&text), "ENCRYPTED"))
+		fault = "the key has a passphrase; remove it with `openssl "
+			"pkey`";
+	else if (!key || !tls_key_can_sign(key))
+		fault = "the key is damaged, or of an unknown kind";
+	secret_fini(&text);
+	if (!fault)
+		return key;
+	buf_printf(why, "%s: %s", file->name, fault);
+	EVP_PKEY_free(key);
+	return NULL;
+}
+
+static bool read_certificates(const struct io_tls_text *file, struct buf *why,
+			      STACK_OF(X509) * all)
+{
+	struct buf text = { 0 };
+	bool is_whole;
+	X509 *cert;
+	BIO *bio;
+
+	tidy(file->text, &text);
+	bio = tls_bio_of(buf_slice(&text));
+	ERR_clear_error();
+	while ((cert = PEM_read_bio_X509_AUX(bio, NULL, refuse_passphrase,
+					     NULL)))
+		MUST(sk_X509_push(all, cert) > 0);
+	is_whole = ERR_GET_LIB(ERR_peek_last_error()) == ERR_LIB_PEM &&
+		   ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+	BIO_free(bio);
+	secret_fini(&text);
+	if (!is_whole)
+		buf_printf(why, "%s: certificate %d is damaged or cut off",
+			   file->name, sk_X509_num(all) + 1);
+	else if (sk_X509_num(all) == 0)
+		buf_printf(why, "%s: the file has no certificate in PEM format",
+			   file->name);
+	return is_whole && sk_X509_num(all) > 0;
+}
+
+/* ---- the order of the chain ---- */
+
+static void move_to(STACK_OF(X509) * all, int from, int to)
+{
+	MUST(sk_X509_insert(all, sk_X509_delete(all, from), to) > 0);
+}
+
+static bool put_owner_first(STACK_OF(X509) * all, EVP_PKEY *key)
+{
+	for (int i = 0; i < sk_X509_num(all); i++) {
+		if (X509_check_private_key(sk_X509_value(all, i), key) == 1) {
+			move_to(all, i, 0);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Each certificate is followed by its issuer. Repeated ones are dropped. */
+static void sort_chain(STACK_OF(X509) * all)
+{
+	for (int at = 0; at < sk_X509_num(all); at++) {
+		X509 *cert = sk_X509_value(all, at);
+
+		for (int i = sk_X509_num(all) - 1; i > at; i--)
+			if (X509_cmp(sk_X509_value(all, i), cert) == 0)
+				X509_free(sk_X509_delete(all, i));
+		for (int i = at + 1; i < sk_X509_num(all); i++) {
+			if (X509_check_issued(sk_X509_value(all, i), cert) ==
+			    X509_V_OK) {
+				move_to(all, i, at + 1);
+				break;
+			}
+		}
+	}
+}
+
+/* ---- the bundle ---- */
+
+static void add_name(const ASN1_STRING *name, struct buf *out)
+{
+	const uint8_t *text = ASN1_STRING_get0_data(name);
+
+	if (out->len > 0)
+		buf_add_octet(out, ' ');
+	for (int i = 0; i < ASN1_STRING_length(name); i++)
+		buf_add_octet(out,
+			      text[i] > ' ' && text[i] <= '~' ? text[i] : '?');
+}
+
+/* The common name counts only without other names (RFC 6125 section 6.4.4). */
+static void add_names(X509 *cert, struct buf *out)
+{
+	GENERAL_NAMES *names =
+		X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+	const X509_NAME *subject = X509_get_subject_name(cert);
+	int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+
+	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+
+		if (name->type == GEN_DNS)
+			add_name(name->d.dNSName, out);
+	}
+	GENERAL_NAMES_free(names);
+	if (out->len == 0 && at >= 0)
+		add_name(X509_NAME_ENTRY_get_data(
+				 X509_NAME_get_entry(subject, at)),
+			 out);
+}
+
+static void describe(STACK_OF(X509) * all, struct io_tls_bundle *bundle)
+{
+	X509 *cert = sk_X509_value(all, 0);
+	BIO *issuer = BIO_new(BIO_s_mem());
+
+	MUST(issuer);
+	MUST(X509_digest(cert, EVP_sha256(), bundle->fingerprint.octets, NULL));
+	bundle->starts_ms = tls_time_ms(X509_get0_notBefore(cert));
+	bundle->expires_ms = tls_time_ms(X509_get0_notAfter(cert));
+	add_names(cert, &bundle->names);
+	(void)X509_NAME_print_ex(issuer, X509_get_issuer_name(cert), 0,
+				 XN_FLAG_RFC2253);
+	tls_bio_take(issuer, &bundle->issuer);
+	bundle->lacks_issuer =
+		sk_X509_num(all) == 1 && X509_self_signed(cert, 0) != 1;
+}
+
+static bool write_pem(STACK_OF(X509) * all, EVP_PKEY *key,
+		      struct io_tls_bundle *bundle)
+{
+	BIO *bio = BIO_new(BIO_s_secmem());
+	bool ok = true;
+	char *text;
+	long len;
+
+	MUST(bio);
+	for (int i = 0; ok && i < sk_X509_num(all); i++)
+		ok = PEM_write_bio_X509(bio, sk_X509_value(all, i)) > 0;
+	len = BIO_get_mem_data(bio, &text);
+	sha256(slice_of(text, (size_t)len), &bundle->digest);
+	ok = ok &&
+	     PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) > 0;
+	tls_bio_take(bio, &bundle->pem);
+	return ok;
+}
+
+static enum err assemble(STACK_OF(X509) * all, EVP_PKEY *key, const char *name,
+			 struct buf *why, struct io_tls_bundle *bundle)
+{
+	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
+	bool is_usable;
+
+	MUST(ctx);
+	sort_chain(all);
+	describe(all, bundle);
+	ERR_clear_error();
+	/* The system's security level may refuse a weak key or signature. */
+	is_usable = write_pem(all, key, bundle) &&
+		    tls_file_use_text(ctx, buf_slice(&bundle->pem));
+	SSL_CTX_free(ctx);
+	if (!is_usable) {
+		buf_printf(why, "%s: TLS cannot use the certificate: ", name);
+		tls_error_text(why);
+		return ERR_INVALID;
+	}
+	if (bundle->pem.len > IO_TLS_BUNDLE_MAX) {
+		buf_printf(why,
+			   "%s: the chain and its key exceed %d KiB; leave out "
+			   "the certificates of other authorities",
+			   name, IO_TLS_BUNDLE_MAX >> 10);
+		return ERR_LIMIT;
+	}
+	return ERR_NONE;
+}
+
+enum err io_tls_bundle_make(const struct io_tls_text *chain,
+			    const struct io_tls_text *key_text, struct buf *why,
+			    struct io_tls_bundle *bundle_r)
+{
+	STACK_OF(X509) *all = sk_X509_new_null();
+	enum err err = ERR_INVALID;
+	EVP_PKEY *key = NULL;
+
+	MUST(all);
+	*bundle_r = (struct io_tls_bundle){ 0 };
+	if (read_certificates(chain, why, all))
+		key = read_key(key_text, why);
+	if (key && put_owner_first(all, key))
+		err = assemble(all, key, chain->name, why, bundle_r);
+	else if (key)
+		buf_printf(why, "%s: the key belongs to no certificate in %s",
+			   key_text->name, chain->name);
+	if (err)
+		io_tls_bundle_fini(bundle_r);
+	EVP_PKEY_free(key);
+	sk_X509_pop_free(all, X509_free);
+	ERR_clear_error();
+	return err;
+}
+
+void io_tls_bundle_fini(struct io_tls_bundle *bundle)
+{
+	secret_fini(&bundle->pem);
+	buf_fini(&bundle->names);
+	buf_fini(&bundle->issuer);
+	*bundle = (struct io_tls_bundle){ 0 };
+}

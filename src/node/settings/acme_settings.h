@@ -1,0 +1,16 @@
+/*
+ * The settings tls.acme (docs/certificates.md).
+ */
+#ifndef NODE_SETTINGS_ACME_SETTINGS_H
+#define NODE_SETTINGS_ACME_SETTINGS_H
+
+#include "node/settings/settings.h"
+
+#define ACME_NAMES_MAX 32 /* they are validated one by one */
+
+/* Parts of settings_fini and settings_check. */
+void acme_settings_fini(struct settings *settings);
+void acme_settings_check(const struct settings *settings, settings_fault *fault,
+			 void *arg);
+
+#endif

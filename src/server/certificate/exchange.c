@@ -1,0 +1,211 @@
+/*
+ * The messages about the cluster's certificate. Each begins with its type:
+ *
+ *   SURVEY                             -> REPORT
+ *   REPORT   flags, digest
+ *   REQUEST  digest, a member's key    -> OFFER, from each node that has it
+ *   OFFER    the sealed bundle
+ *
+ * A witness may forward any of them, and a forwarding node can read and forge.
+ * So a bundle is sealed to a key that the directory lists for the requester,
+ * and is used only if it has the directory's digest. Lost ones are repeated.
+ */
+#include "base/mem.h"
+#include "base/pack.h"
+#include "cluster/directory/directory.h"
+#include "io/tls/tls_seal.h"
+#include "node/core/node_peers.h"
+#include "node/core/node_read.h"
+#include "peer/frame.h"
+#include "server/certificate/holder_impl.h"
+#include "server/core/conn/server.h"
+
+_Static_assert(2 * IO_TLS_BUNDLE_MAX <= PEER_NODE_MAX, "an offer fits");
+
+enum {
+	SURVEY = 1,
+	REPORT = 2,
+	REQUEST = 3,
+	OFFER = 4
+};
+
+enum {
+	HOLDS = 1 << 0,
+	HAS_OWN_FILES = 1 << 1
+};
+
+/* Frees `message`. */
+static void send_to(const struct certificate_holder *holder, uint32_t to,
+		    struct buf *message)
+{
+	node_peers_tell(holder->node, to, TOLD_CERTIFICATE, buf_slice(message));
+	buf_fini(message);
+}
+
+static struct sha256 unpack_digest(struct unpack *in)
+{
+	struct slice bytes = unpack_raw(in, SHA256_SIZE);
+	struct sha256 digest = { { 0 } };
+
+	if (unpack_ok(in))
+		memcpy(digest.octets, bytes.data, SHA256_SIZE);
+	return digest;
+}
+
+/* ---- who has what ---- */
+
+void certificate_survey(struct certificate_holder *holder)
+{
+	struct buf message = { 0 };
+
+	certificate_look(holder);
+	pack_u8(&message, SURVEY);
+	send_to(holder, 0, &message);
+}
+
+static struct certificate_holding
+own_holding(const struct certificate_holder *holder)
+{
+	return (struct certificate_holding){
+		.node = holder->node->identity.node,
+		.at_ms = certificate_now_ms(holder),
+		.holds = holder->held.pem.len > 0,
+		.digest = holder->held.digest,
+		.has_own_files =
+			!settings_has_own_certificate(holder->node->settings),
+	};
+}
+
+void certificate_report(struct certificate_holder *holder, uint32_t to)
+{
+	struct certificate_holding own = own_holding(holder);
+	struct buf message = { 0 };
+
+	pack_u8(&message, REPORT);
+	pack_u8(&message, (uint8_t)((own.holds ? HOLDS : 0) |
+				    (own.has_own_files ? HAS_OWN_FILES : 0)));
+	buf_add_slice(&message, sha256_slice(&own.digest));
+	send_to(holder, to, &message);
+}
+
+/* It replaces the node's last report, or else the oldest. */
+static void take_report(struct certificate_holder *holder, uint32_t from,
+			struct unpack *in)
+{
+	struct certificate_holding *place = &holder->others[0];
+	uint8_t flags = unpack_u8(in);
+	struct sha256 digest = unpack_digest(in);
+
+	if (!unpack_ok(in))
+		return;
+	for (size_t i = 1; i < PEERS_MAX && place->node != from; i++)
+		if (holder->others[i].node == from ||
+		    holder->others[i].at_ms < place->at_ms)
+			place = &holder->others[i];
+	*place = (struct certificate_holding){
+		.node = from,
+		.at_ms = certificate_now_ms(holder),
+		.holds = (flags & HOLDS) != 0,
+		.digest = digest,
+		.has_own_files = (flags & HAS_OWN_FILES) != 0,
+	};
+	if (place->holds && !certificate_is_held(holder, &digest))
+		certificate_look(holder);
+}
+
+bool certificate_find_holding(const struct certificate_holder *holder,
+			      uint32_t node,
+			      struct certificate_holding *holding_r)
+{
+	*holding_r = own_holding(holder);
+	for (size_t i = 0; i < PEERS_MAX && holding_r->node != node; i++)
+		*holding_r = holder->others[i];
+	return holding_r->node == node;
+}
+
+/* ---- the transfer ---- */
+
+void certificate_request(struct certificate_holder *holder,
+			 const struct sha256 *digest, struct slice public_key)
+{
+	struct buf message = { 0 };
+
+	pack_u8(&message, REQUEST);
+	buf_add_slice(&message, sha256_slice(digest));
+	pack_bytes(&message, public_key);
+	send_to(holder, 0, &message);
+}
+
+/*
+ * A directory that names the certificate also has the roles that members had
+ * when it was installed, so no read index is needed.
+ */
+static bool may_have(const struct node *node, uint32_t member,
+		     const struct sha256 *digest, struct slice public_key)
+{
+	struct certificate_record record;
+	struct directory_member row;
+	struct store_txn *txn;
+	struct sha256 key_hash;
+	bool may;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	sha256(public_key, &key_hash);
+	may = certificate_record_read(txn, &record) == ERR_NONE &&
+	      sha256_eq(&record.digest, digest) &&
+	      directory_member_find(txn, member, &row) &&
+	      row.state != DIRECTORY_MEMBER_REMOVED &&
+	      !(row.roles & DIRECTORY_ROLE_WITNESS) &&
+	      directory_member_has_key(&row, sha256_slice(&key_hash));
+	return node_read_end(&txn) && may;
+}
+
+static void take_request(struct certificate_holder *holder, uint32_t from,
+			 struct unpack *in)
+{
+	struct sha256 digest = unpack_digest(in);
+	struct slice public_key = unpack_bytes(in, IO_TLS_PUBLIC_KEY_MAX);
+	struct buf message = { 0 };
+
+	if (!unpack_ok(in) || !certificate_is_held(holder, &digest) ||
+	    !may_have(holder->node, from, &digest, public_key))
+		return;
+	pack_u8(&message, OFFER);
+	if (io_tls_seal(public_key, buf_slice(&holder->held.pem), &message))
+		buf_fini(&message);
+	else
+		send_to(holder, from, &message);
+}
+
+static void take_offer(struct certificate_holder *holder, struct slice sealed)
+{
+	buf_clear(&holder->sealed);
+	buf_add_slice(&holder->sealed, sealed);
+	certificate_look(holder);
+}
+
+void certificate_take_message(struct node *node, uint32_t from,
+			      struct slice payload)
+{
+	struct certificate_holder *holder = node->server->certificate;
+	struct unpack in = unpack_of(payload);
+
+	switch (unpack_u8(&in)) {
+	case SURVEY:
+		certificate_look(holder);
+		certificate_report(holder, from);
+		break;
+	case REPORT:
+		take_report(holder, from, &in);
+		break;
+	case REQUEST:
+		take_request(holder, from, &in);
+		break;
+	case OFFER:
+		take_offer(holder, in.rest);
+		break;
+	default: /* of a later release */
+		break;
+	}
+}
