@@ -37,6 +37,8 @@ void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
 	buf_printf(out, "%.*s\n%.*s\n%.*s\n%.*s", SLICE_FMT(deleter->via),
 		   SLICE_FMT(deleter->ip), SLICE_FMT(deleter->name),
 		   SLICE_FMT(deleter->actor));
+	if (deleter->domain.len > 0)
+		buf_printf(out, "\n%.*s", SLICE_FMT(deleter->domain));
 	if (out->len - start > MAILGROUP_DELETER_MAX)
 		out->len = start;
 }
@@ -49,6 +51,7 @@ struct mailgroup_deleter mailgroup_deleter_parse(struct slice text)
 	deleter.ip = slice_cut(&text, '\n');
 	deleter.name = slice_cut(&text, '\n');
 	deleter.actor = slice_cut(&text, '\n');
+	deleter.domain = slice_cut(&text, '\n');
 	return deleter;
 }
 

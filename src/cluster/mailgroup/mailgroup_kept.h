@@ -45,11 +45,11 @@ uint64_t mailgroup_kept_period(struct store_txn *txn);
  * carry it as one text, which apply only copies. Any part may be empty.
  */
 struct mailgroup_deleter {
-	struct slice
-		via; /* a protocol, or the kind of an admin call's caller */
+	struct slice via; /* a protocol, or the kind of an admin caller */
 	struct slice ip;
 	struct slice name;
-	struct slice actor; /* who had logged in for that user */
+	struct slice actor;  /* who had logged in for that user */
+	struct slice domain; /* to which an admin call was limited */
 };
 
 #define MAILGROUP_DELETER_MAX 1024 /* bytes of that text */

@@ -153,7 +153,9 @@ def no_route_shows_or_changes_another_domain():
                 assert status == 200, (name, result)
                 assert not re.search(r"(?i)a\.test|private|\bn[123]\b",
                                      json.dumps(result)), (name, result)
-    assert ROOT.ok("GET", "/users/" + KIM) == before
+    after = ROOT.ok("GET", "/users/" + KIM)
+    before["last_login"] = after["last_login"]  # stored in the background
+    assert after == before, (before, after)
     assert B.send("GET", "/users", None, {"Murder-Domain": "a.test"})[0] == 403
 
 
@@ -292,10 +294,18 @@ def a_message_is_found_pulled_and_brought_back():
                                "helpdesk"))
     assert desk.ok("POST", "/messages/expunge",
                    {"query": "SUBJECT harmless"})["count"] == 1
-    for api, own in (B, 0), (desk, 1):
+    for api, own in (B, 1), (desk, 0):
         assert api.ok("POST", f"/users/{BOB}/deleted-messages/restore",
                       {"since_ms": 0})["count"] == own
     assert [count(user) for user in (LEE, ANN, BOB)] == [2, 2, 1]
+
+    # The caller's rights count, and not the domain in its name.
+    operator = new_administrator("operator@a.test")
+    append(LEE, "malware")
+    assert operator.ok("POST", "/messages/expunge",
+                       {"query": "SUBJECT malware"})["count"] == 1
+    assert A.ok("POST", path + "/restore", {"since_ms": 0})["count"] == 0
+    SITE[0].ctl("user", "remove", "operator@a.test")
 
 
 @test
@@ -339,7 +349,11 @@ def folder_names_and_ids_lead_into_no_other_domain():
     A.ok("DELETE", "/users/" + user)
     removed = ROOT.ok("GET", "/deleted-folders?search=" + user)["items"]
     inbox = next(one for one in removed if one["mailbox"].endswith("eve"))
-    back = ROOT.ok("POST", "/deleted-folders/restore",
+    desk = Api(NODE, new_token(SITE[0], "revive", "--allow", "helpdesk"))
+    for choice in {}, {"no_password": False}:
+        assert desk.send("POST", "/deleted-folders/restore",
+                         {"id": inbox["id"], **choice})[0] == 403
+    back = desk.ok("POST", "/deleted-folders/restore",
                    {"id": inbox["id"], "no_password": True})
     assert (back["user_added"], back["account"]["password"]) == (user, False)
     assert ROOT.ok("GET", "/users/" + user)["messages"] == 2

@@ -28,6 +28,7 @@ static void add_deleter(json_t *item, struct slice text)
 	set_part(item, "deleted_from", deleter.ip);
 	set_part(item, "deleted_by", deleter.name);
 	set_part(item, "deleted_actor", deleter.actor);
+	set_part(item, "deleted_within", deleter.domain);
 }
 
 /* Returns the UID up to which it has looked. */

@@ -468,6 +468,7 @@ static void start(struct admin_call *call, enum lane_action action,
 			       1000;
 	command->keeps_nothing = has(call, "no-keep");
 	command->caller = call->caller.name;
+	command->caller_domain = admin_within(call);
 	command->page_ready = page_ready;
 	job->call = call;
 	job->began_ms = node_time_ms(call->node);

@@ -256,15 +256,11 @@ static bool is_searched_for(const struct admin_call *call,
 /* A domain cannot undo what the cluster's administrators have expunged. */
 static bool is_for_caller(const struct admin_call *call, const json_t *message)
 {
-	struct slice by = field_slice(json_object_get(message, "deleted_by"));
-	struct slice caller = slice_str(call->caller.name);
+	struct slice domain = admin_within(call);
 
-	if (cause_of(message) != MAILGROUP_BY_ADMIN ||
-	    admin_is_within(call, by))
-		return true;
-	return slice_eq(slice_cut(&caller, ':'),
-			field_slice(json_object_get(message, "deleted_via"))) &&
-	       slice_eq(caller, by);
+	return domain.len == 0 || cause_of(message) != MAILGROUP_BY_ADMIN ||
+	       slice_eq(domain, field_slice(json_object_get(message,
+							    "deleted_within")));
 }
 
 /* With the argument "limit", the newest are listed, and they come first. */

@@ -593,6 +593,7 @@ struct lane *lane_new(struct server_loop *loop, struct lane_command *command)
 				     : MAILGROUP_BY_ADMIN;
 	if (command->action == LANE_EXPUNGE)
 		lane->access.caller = command->caller;
+	lane->access.caller_domain = command->caller_domain;
 	mail_handle_init(&lane->handle, &lane->access);
 	flow_init(&lane->flow, loop->node, loop->io, lane);
 	task_post(loop->executor, &lane->enter, enter_loop);

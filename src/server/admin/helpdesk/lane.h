@@ -34,6 +34,7 @@ struct lane_command {
 	int64_t now_s;
 	int64_t confirmed_s; /* not 0: mail saved after this is left alone */
 	const char *caller;  /* for the log */
+	struct slice caller_domain;
 	atomic_bool cancelled;
 	void (*page_ready)(struct lane_command *command);
 };

@@ -143,6 +143,7 @@ void mail_log_deleter(const struct mail_access *access, struct buf *out)
 	if (access->caller) {
 		deleter.name = slice_str(access->caller);
 		deleter.via = slice_cut(&deleter.name, ':');
+		deleter.domain = access->caller_domain;
 	} else if (client && node->settings->log_mail_changes) {
 		if (client->addr.kind != IO_ADDR_NONE)
 			io_addr_host(&client->addr, host);

@@ -86,6 +86,8 @@ enum api_route_flag {
 	/* A token needs that enum api_grant. */
 	API_HELPDESK = 1 << 17,
 	API_OPERATIONS = 1 << 18,
+	/* It can bring back a removed administrator, with the password. */
+	API_REVIVES = 1 << 19,
 };
 
 /* The routes that run no command, but belong to api_login.h. */

@@ -690,7 +690,8 @@ ROUTE("listDeletedFolders", GET, "/deleted-folders", "mailbox.deleted",
 	.list = "mailboxes", .item = deleted_folder),
 
 ROUTE("restoreFolder", POST, "/deleted-folders/restore", "mailbox.undelete",
-	API_HELPDESK, "Bring back a folder; an INBOX brings back its user",
+	API_HELPDESK | API_REVIVES,
+	"Bring back a folder; an INBOX brings back its user",
 	.in = FIELDS(
 		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
 		FIELD("no_password", FLAG, 0, "That user returns without the "

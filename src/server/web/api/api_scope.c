@@ -204,6 +204,15 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 {
 	struct api_inputs inputs = api_route_inputs(scope->route);
 
+	if ((scope->route->flags & API_REVIVES) &&
+	    !(scope->token.grants & API_GRANT_OPERATIONS) &&
+	    api_string(json_object_get(args, "no-password")).len == 0) {
+		buf_add_str(scope->why,
+			    "an old password may be an administrator's: give "
+			    "\"no_password\": true, or use a token that was "
+			    "created with --allow operations");
+		return false;
+	}
 	if (scope->token.domain.len == 0 && !guards_administrators(scope))
 		return true;
 	for (size_t i = 0; i < inputs.count; i++)
