@@ -1,14 +1,32 @@
 """Nodes that have the same section `bootstrap`, and get no command."""
 
+import functools
 import os
+import re
 import secrets
 import shutil
+import subprocess
+import sys
+import tempfile
 
 import cluster
 import murder
 from polling import until
 
 WAIT_S = 90
+INSIDE = "MURDER_OWN_NETWORK"  # in the environment
+UNSHARE = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
+           "--mount-proc")
+ENTER = """
+ip link set lo up
+cd "$MURDER_OWN_NETWORK"
+: >hosts
+echo 'hosts: files dns' >nsswitch.conf
+printf 'nameserver 127.0.0.1\\noptions timeout:30 attempts:1\\n' >resolv.conf
+for file in *; do mount --bind $file /etc/$file; done
+cd - >/dev/null
+"$@"
+"""
 
 
 class Site(cluster.Cluster):
@@ -39,7 +57,7 @@ class Site(cluster.Cluster):
     def write_secret(self, node, text):
         """As Kubernetes mounts it: a link to a file that is replaced."""
         path = os.path.join(node.folder, "secret")
-        with open(path + ".new", "w", newline="") as out:
+        with open(path + ".new", "w", encoding="utf-8", newline="") as out:
             out.write(text)
         os.rename(path + ".new", path + ".data")
         if not os.path.islink(path):
@@ -61,6 +79,50 @@ class Site(cluster.Cluster):
     def member(self, name):
         return next(row for row in self.status()["members"]
                     if row["name"] == name)
+
+
+class NamedSite(Site):
+    """Lists n1:2005 to n3:2005. No node is told which of them it is."""
+
+    def __init__(self):
+        super().__init__()
+        self.members = [node.name + ":2005" for node in self.nodes]
+        for number, node in enumerate(self.nodes, 1):
+            self.plain[node] = re.sub('cluster_address = ".*?";', "",
+                                      self.plain[node])
+            self.listen(node, number)
+
+    def listen(self, node, number):
+        self.plain[node] = re.sub(r"cluster = \[.*?\]",
+                                  'cluster = ["127.0.1.%d:2005"]' % number,
+                                  self.plain[node])
+        self.configure(node)
+
+    def resolve(self, **numbers):
+        """Rewrites the /etc/hosts of in_own_network, never empty meanwhile."""
+        text = "".join("127.0.1.%d %s\n" % (number, name)
+                       for name, number in numbers.items())
+        with open(os.path.join(os.environ[INSIDE], "hosts"), "r+") as out:
+            out.write("127.0.0.1 localhost\n%s\n" % text.ljust(100))
+
+
+def in_own_network(test):
+    """Runs a test with its own /etc/hosts, and 127.0.0.1 as its DNS server."""
+    @functools.wraps(test)
+    def enter():
+        if INSIDE in os.environ:
+            test()
+        elif subprocess.run([*UNSHARE, "true"], capture_output=True,
+                            check=False).returncode != 0:
+            print("# skipped: needs root, for a private network")
+        else:
+            with tempfile.TemporaryDirectory(prefix="murder-") as folder:
+                subprocess.run(
+                    [*UNSHARE, "sh", "-ec", ENTER, "sh", sys.executable,
+                     sys.argv[0], test.__name__], stdout=subprocess.DEVNULL,
+                    env={**os.environ, INSIDE: folder}, check=True)
+
+    return enter
 
 
 def start(*nodes, env=None):

@@ -6,15 +6,21 @@ import os
 import re
 import secrets
 import signal
+import socket
 import subprocess
 
 import cluster
 import murder
-from bootstrap_site import (WAIT_S, Site, await_waiting, deliver, expect_mail,
-                            start, wipe)
+from bootstrap_site import (WAIT_S, NamedSite, Site, await_waiting, deliver,
+                            expect_mail, in_own_network, start, wipe)
 from polling import exit_status, throughout, until
 
 test = murder.Tests()
+
+
+def await_serving(node, seconds):
+    until(lambda: node.status().get("health", {}).get("verdict", "").startswith(
+        "all is served"), node.diagnosis, seconds, interval=0.2)
 
 
 def names(site):
@@ -298,6 +304,32 @@ def all_nodes_are_killed_as_soon_as_the_cluster_exists():
             node.kill()
         start(*site.nodes)
         site.await_formed()
+
+
+@test
+@in_own_network
+def a_name_without_an_answer_from_dns_does_not_hold_up_the_others():
+    with NamedSite() as site, socket.socket(type=socket.SOCK_DGRAM) as dns:
+        dns.bind(("127.0.0.1", 53))
+        dns.settimeout(WAIT_S)
+        site.resolve(n1=1, n2=2, n3=3)
+        start(*site.nodes)
+        site.await_formed()
+        site.user("john")
+        site[2].kill()
+        site.resolve(n1=1, n2=2)
+        askers = set()
+        while len(askers) < 4:  # two links of two nodes
+            askers.add(dns.recvfrom(512)[1])
+        site[1].kill()
+        site.listen(site[1], 4)
+        site.resolve(n1=1, n2=4)
+        site[1].start()
+        await_serving(site[1], 20)  # before the resolver gives up
+        deliver(site[0], 1)
+        expect_mail(site[1], 1)
+        site[0].kill()  # a stop would wait for the resolver
+        site[1].kill()
 
 
 def check(node):
