@@ -332,6 +332,35 @@ def a_name_without_an_answer_from_dns_does_not_hold_up_the_others():
         site[1].kill()
 
 
+@test
+@in_own_network
+def a_node_that_stale_dns_took_for_another_joins_when_dns_is_right():
+    with NamedSite() as site:
+        first, second, _ = site.nodes
+        site.resolve(n1=1, n2=2, n3=3)
+        start(*site.nodes)
+        site.await_formed()
+        site.user("john")
+        deliver(first, 1)
+        site.settle()
+        number = site.member("n2")["node"]
+        wipe(first)
+        second.stop()
+        site.listen(first, 2)
+        site.listen(second, 1)
+        site.resolve(n1=1, n2=1, n3=3)
+        second.start()
+        await_serving(second, WAIT_S)
+        site.resolve(n1=1, n2=2, n3=3)
+        start(first)
+        await_waiting(first, "another node is running as n2): give")
+        site.resolve(n1=2, n2=1, n3=3)
+        site.await_formed()
+        assert names(site) == ["n1", "n2", "n3"]
+        assert site.member("n2")["node"] == number
+        expect_mail(first, 1)
+
+
 def check(node):
     done = subprocess.run([*node.program, "--config", node.config, "--check"],
                           capture_output=True, text=True, check=False)

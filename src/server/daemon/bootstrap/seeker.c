@@ -48,7 +48,9 @@ struct seeker {
 	struct bootstrap_survey before;
 	struct bootstrap_decision decision; /* the last one */
 	unsigned joins;                     /* attempts so far */
-	unsigned twins; /* refusals in a row for a running namesake */
+	unsigned twins;         /* refusals in a row for a running namesake */
+	const char *asked_with; /* this node's address in the last attempt */
+	struct buf gave_up;     /* why, after TWIN_REFUSALS */
 
 	struct buf why;    /* the round has not made a member of this node */
 	struct buf logged; /* the last such text in the log */
@@ -146,17 +148,36 @@ static void create(struct seeker *seeker, struct slice name)
 	daemon_create(seeker->node, name, created, seeker);
 }
 
+/* DNS alone has told this node which one it is, and DNS can be stale. */
+static bool is_named_by_dns(const struct seeker *seeker)
+{
+	return seeker->survey.finds_address &&
+	       !seeker->node->settings->bootstrap.name;
+}
+
+static void give_up(struct seeker *seeker, const char *why)
+{
+	buf_clear(&seeker->gave_up);
+	buf_printf(&seeker->gave_up,
+		   "gave up joining (%s): give this node its own "
+		   "bootstrap.name and address, or stop the other for good; "
+		   "then restart murderd",
+		   why);
+	if (is_named_by_dns(seeker))
+		buf_printf(&seeker->gave_up,
+			   "; if %s leads here by mistake, just correct DNS",
+			   seeker->asked_with);
+	buf_add_slice(&seeker->why, buf_slice(&seeker->gave_up));
+	seeker->quiet_until_ms = 0;
+}
+
 static void joined(void *arg, enum err err, const char *why)
 {
 	struct seeker *seeker = arg;
 
 	seeker->twins = strstr(why, BOOTSTRAP_TWIN) ? seeker->twins + 1 : 0;
 	if (seeker->twins == TWIN_REFUSALS)
-		buf_printf(&seeker->why,
-			   "gave up joining (%s): give this node its own "
-			   "bootstrap.name and address, or stop the other for "
-			   "good; then restart murderd",
-			   why);
+		give_up(seeker, why);
 	else if (err)
 		buf_printf(&seeker->why, "cannot join through %s yet: %s",
 			   seeker->decision.member->address,
@@ -184,6 +205,7 @@ static void join(struct seeker *seeker, struct slice name)
 	struct buf sealed = { 0 };
 	enum err err = bootstrap_request_encode(&request, &payload);
 
+	seeker->asked_with = seeker->decision.address;
 	if (seeker->joins++ == 0)
 		LOG_INFO("bootstrap: joining the cluster of %s as %.*s",
 			 member->address, SLICE_FMT(name));
@@ -260,6 +282,13 @@ static struct flow_next decide(struct flow *flow)
 				     seeker->joins, &seeker->why);
 	if (decision->action == BOOTSTRAP_WAIT)
 		return flow_end(flow, ERR_NONE);
+	if (seeker->twins > 0 &&
+	    strcmp(decision->address, seeker->asked_with) != 0)
+		seeker->twins = 0;
+	if (seeker->twins == TWIN_REFUSALS) {
+		buf_add_slice(&seeker->why, buf_slice(&seeker->gave_up));
+		return flow_end(flow, ERR_NONE);
+	}
 	if (decision->action == BOOTSTRAP_CONFIRM) {
 		seeker->before = seeker->survey;
 		return flow_go(flow, SURVEY);
@@ -282,11 +311,14 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("bootstrap", steps);
 
-/* A twin that kept asking would replace the member at its next restart. */
+/*
+ * A twin that kept asking would replace the member at its next restart. One
+ * that may turn out to be another node goes on with surveys alone.
+ */
 static bool goes_on(const struct seeker *seeker)
 {
 	return seeker->node->identity.node == 0 &&
-	       seeker->twins < TWIN_REFUSALS;
+	       (seeker->twins < TWIN_REFUSALS || is_named_by_dns(seeker));
 }
 
 static void report(struct seeker *seeker)
@@ -298,7 +330,7 @@ static void report(struct seeker *seeker)
 	buf_clear(shown);
 	buf_add_slice(shown, buf_slice(&seeker->why));
 	if (slice_eq(buf_slice(shown), buf_slice(&seeker->logged)) ||
-	    (now_ms < seeker->quiet_until_ms && goes_on(seeker)))
+	    now_ms < seeker->quiet_until_ms)
 		return;
 	LOG_WARN("bootstrap: %s", buf_cstr(shown));
 	buf_clear(&seeker->logged);
@@ -315,6 +347,8 @@ static void round_ended(struct flow *flow)
 	seeker->decision.action = BOOTSTRAP_WAIT;
 	if (seeker->stopped)
 		return;
+	if (!goes_on(seeker))
+		seeker->quiet_until_ms = 0;
 	if (seeker->why.len > 0)
 		report(seeker);
 	if (goes_on(seeker))
@@ -408,5 +442,6 @@ void seeker_free(struct seeker **seekerp)
 	buf_fini(&seeker->node->server->bootstrap_wait);
 	buf_fini(&seeker->why);
 	buf_fini(&seeker->logged);
+	buf_fini(&seeker->gave_up);
 	mem_free(seeker);
 }
