@@ -306,9 +306,10 @@ replaces that member, unless mail would be lost.
 
 *bootstrap.secret_file*
 	A file with the same secret on all nodes: at least 32 random characters, such
-	as the output of *openssl rand -hex 32*. White space is ignored. The file is
-	read at each use. A member runs without it, but then admits no node. Anyone
-	with the secret can join the cluster. Required with *bootstrap.members*.
+	as the output of *openssl rand -hex 32*. White space and a UTF-8 byte order
+	mark are ignored. The file is read at each use. A member runs without it, but
+	then admits no node. Anyone with the secret can join the cluster. Required with
+	*bootstrap.members*.
 
 *bootstrap.create*
 	Whether this node may create a cluster. Set it to false once the cluster

@@ -202,6 +202,15 @@ def two_wiped_nodes_wait_for_recover():
 
 
 @test
+def a_secret_that_was_saved_on_windows_is_the_same_secret():
+    with Site() as site:
+        site.write_secret(site[1], site.secret + "\r\n")
+        site.write_secret(site[2], "\ufeff" + site.secret + "\r\n")
+        start(*site.nodes)
+        site.await_formed()
+
+
+@test
 def a_wrong_secret_and_a_wrong_list_are_named():
     with Site() as site:
         first, second, third = site.nodes

@@ -11,6 +11,14 @@
 
 #define SECRET_FILE_MAX 4096 /* bytes */
 
+/* Some editors begin a file with a byte order mark, and do not show it. */
+static struct slice skip_bom(struct slice text)
+{
+	struct slice bom = SLICE_LIT("\xef\xbb\xbf");
+
+	return slice_has_prefix(text, bom) ? slice_from(text, bom.len) : text;
+}
+
 enum err bootstrap_secret_read(const char *path, struct buf *why,
 			       struct sha256 *key_r)
 {
@@ -28,7 +36,7 @@ enum err bootstrap_secret_read(const char *path, struct buf *why,
 	} else if (err) {
 		buf_printf(why, "cannot read the secret %s: %s", path,
 			   err_text(err));
-	} else if (!bootstrap_secret_parse(buf_slice(&file), key_r)) {
+	} else if (!bootstrap_secret_parse(skip_bom(buf_slice(&file)), key_r)) {
 		buf_printf(why,
 			   "the secret %s is too weak: it needs at least %d "
 			   "random characters; make one with `openssl rand "
