@@ -35,7 +35,7 @@ static char *copy_of(const char *text)
 	return mem_dup(text, strlen(text));
 }
 
-/* Odd nodes know which of the list they are; even ones must find out. */
+/* Odd nodes know their address in the list; even ones only their name. */
 static void configure(struct world *world)
 {
 	struct buf path = { 0 };
@@ -55,6 +55,8 @@ static void configure(struct world *world)
 						 LISTED };
 		bootstrap->secret_file = copy_of(buf_cstr(&path));
 		bootstrap->finds_address = i % 2 == 0;
+		if (bootstrap->finds_address)
+			bootstrap->name = copy_of(settings->hostname);
 	}
 	buf_fini(&path);
 }

@@ -343,7 +343,7 @@ def a_name_without_an_answer_from_dns_does_not_hold_up_the_others():
 
 @test
 @in_own_network
-def a_node_that_stale_dns_took_for_another_joins_when_dns_is_right():
+def a_node_that_only_dns_names_replaces_no_member():
     with NamedSite() as site:
         first, second, _ = site.nodes
         site.resolve(n1=1, n2=2, n3=3)
@@ -364,6 +364,10 @@ def a_node_that_stale_dns_took_for_another_joins_when_dns_is_right():
         start(first)
         await_waiting(first, "another node is running as n2): give")
         site.resolve(n1=2, n2=1, n3=3)
+        # It cannot know that DNS is right now, or that n1 has lost its data.
+        await_waiting(first, "only DNS says that this node is n1")
+        assert site.member("n1")["node"] == 1
+        second.ctl("node", "remove", "n1")
         site.await_formed()
         assert names(site) == ["n1", "n2", "n3"]
         assert site.member("n2")["node"] == number

@@ -123,6 +123,7 @@ static void request_fields(struct codec *codec,
 		   DIRECTORY_ROLES_ALL | DIRECTORY_ROLE_WITNESS);
 	codec_bytes(codec, &request->zone, DIRECTORY_ZONE_MAX);
 	codec_var32(codec, &request->feature_level);
+	codec_bool(codec, &request->is_guessed);
 	want(codec, directory_node_name_ok(request->name));
 	want(codec, request->address.len > 0);
 	want(codec, printable_span(request->address) == request->address.len);

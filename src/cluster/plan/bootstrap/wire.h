@@ -62,7 +62,8 @@ must_use bool bootstrap_unseal(const struct bootstrap_channel *channel,
 struct bootstrap_request {
 	bool joins; /* the reply is a welcome (welcome.h) */
 	struct slice name;
-	bool is_named; /* by bootstrap.name, not after its address */
+	bool is_named;   /* by bootstrap.name, not after its address */
+	bool is_guessed; /* only DNS has told the node its address */
 	struct slice address;
 	uint8_t roles;     /* 0: not set */
 	struct slice zone; /* empty: not set */

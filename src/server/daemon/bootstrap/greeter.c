@@ -198,6 +198,14 @@ static enum err check_silence(struct greeting *greeting,
 	if (former->node == node->identity.node || age_ms < RUNNING_MS)
 		return refuse(greeting, BOOTSTRAP_TWIN " %.*s",
 			      SLICE_FMT(former->name));
+	if (request->is_guessed &&
+	    !(request->is_named &&
+	      slice_eq_nocase(former->name, request->name)))
+		return refuse(greeting,
+			      "only DNS says that this node is %.*s, and a "
+			      "stale record would replace the wrong member: "
+			      "set its hostname or cluster_address",
+			      SLICE_FMT(former->name));
 	if ((has_address(former, request->address) &&
 	     slice_eq_nocase(former->name, request->name)) ||
 	    (age_ms >= needed_ms &&

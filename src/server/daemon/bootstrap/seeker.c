@@ -155,6 +155,13 @@ static bool is_named_by_dns(const struct seeker *seeker)
 	       !seeker->node->settings->bootstrap.name;
 }
 
+/* Of "HOST:PORT". No host name begins with a bracket or has only digits. */
+static bool is_numeric(const char *address)
+{
+	return address[0] == '[' ||
+	       address[strspn(address, "0123456789.")] == ':';
+}
+
 static void give_up(struct seeker *seeker, const char *why)
 {
 	buf_clear(&seeker->gave_up);
@@ -196,6 +203,8 @@ static void join(struct seeker *seeker, struct slice name)
 		.joins = true,
 		.name = name,
 		.is_named = bootstrap->name != NULL,
+		.is_guessed = seeker->survey.finds_address &&
+			      !is_numeric(seeker->decision.address),
 		.address = slice_str(seeker->decision.address),
 		.roles = bootstrap_roles(node->settings),
 		.zone = slice_str(bootstrap->zone ? bootstrap->zone : ""),
