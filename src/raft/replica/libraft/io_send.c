@@ -460,6 +460,22 @@ static bool is_for_nobody(const struct replica_io *io,
 		message->append_entries.term == io->silent_term);
 }
 
+/*
+ * If a marker is written while 0.22 loads the one before, it sends the new
+ * index with the old term. It calls `send` from the callback of that load.
+ */
+static int send_marker(struct replica_io *io, struct raft_io_send *req,
+		       const struct raft_message *message, raft_io_send_cb cb)
+{
+	struct raft_message mended = *message;
+	struct wal_state state;
+
+	wal_group_get_state(io->log, &state);
+	if (mended.install_snapshot.last_index == state.marker.index)
+		mended.install_snapshot.last_term = state.marker.term;
+	return rules_send(&io->rules, req, &mended, cb);
+}
+
 int replica_io_method_send(struct raft_io *raft_io, struct raft_io_send *req,
 			   const struct raft_message *message,
 			   raft_io_send_cb cb)
@@ -470,6 +486,8 @@ int replica_io_method_send(struct raft_io *raft_io, struct raft_io_send *req,
 		replica_io_send_dropped(io, req, cb);
 		return 0;
 	}
+	if (COMPAT_COWSQL && message->type == RAFT_IO_INSTALL_SNAPSHOT)
+		return send_marker(io, req, message, cb);
 	return rules_send(&io->rules, req, message, cb);
 }
 
