@@ -110,7 +110,7 @@ static void check_vote(struct world *world, unsigned node, uint32_t group,
 	    replica->io.gate_durable != replica->io.gate_queued)
 		return;
 	replica_view(replica, &view);
-	if (view.state == RAFT_UNAVAILABLE)
+	if (view.state == RAFT_UNAVAILABLE || replica->import.at_start)
 		return; /* it has not read its log yet */
 	*vote = (struct vote){ raft_id, view.term, view.voted_for };
 	if (was.raft_id != raft_id || was.term < view.term ||
