@@ -36,6 +36,8 @@ src_io_libio_a_SOURCES = \
 	src/io/net/listener.c src/io/net/listener.h \
 	src/io/net/listener_proxy.c \
 	src/io/net/listener_uv.h \
+	src/io/net/lookup.c \
+	src/io/net/lookup.h \
 	src/io/net/network.c src/io/net/network.h \
 	src/io/net/outq.c src/io/net/outq.h \
 	src/io/net/proxy_header.c src/io/net/proxy_header.h \

@@ -6,8 +6,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -16,19 +14,8 @@
 #include "base/panic.h"
 #include "io/sys.h"
 
-/*
- * libuv resolves names on half of its threads, by default on two. A lookup that
- * gets no reply cannot be cancelled, so the two links to one dead node would
- * hold up every other connection.
- */
-#define RESOLVER_THREADS 32
-
 void io_process_init(void)
 {
-	char threads[8];
-
-	(void)snprintf(threads, sizeof(threads), "%d", RESOLVER_THREADS);
-	MUST(setenv("UV_THREADPOOL_SIZE", threads, 0) == 0);
 	MUST(signal(SIGPIPE, SIG_IGN) != SIG_ERR);
 }
 

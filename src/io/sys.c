@@ -79,8 +79,8 @@ static void *thread_main(void *arg)
 /* A fault of the thread itself, if blocked, kills without a last word. */
 static const int faults[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGSYS };
 
-void sys_thread_start(pthread_t *thread, const char *name,
-		      sys_thread_main *main, void *arg)
+static int create_thread(pthread_t *thread, const char *name,
+			 sys_thread_main *main, void *arg)
 {
 	struct thread_start *start = mem_alloc(sizeof(*start));
 	sigset_t all, before;
@@ -95,7 +95,27 @@ void sys_thread_start(pthread_t *thread, const char *name,
 	rc = pthread_create(thread, NULL, thread_main, start);
 	MUST(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
 	if (rc != 0)
+		mem_free(start);
+	return rc;
+}
+
+void sys_thread_start(pthread_t *thread, const char *name,
+		      sys_thread_main *main, void *arg)
+{
+	int rc = create_thread(thread, name, main, arg);
+
+	if (rc != 0)
 		PANIC("thread %s: %s", name, sys_text(rc));
+}
+
+bool sys_thread_detach(const char *name, sys_thread_main *main, void *arg)
+{
+	pthread_t thread;
+
+	if (create_thread(&thread, name, main, arg) != 0)
+		return false;
+	MUST(pthread_detach(thread) == 0);
+	return true;
 }
 
 void sys_thread_join(pthread_t thread)

@@ -5,6 +5,7 @@
 #define IO_SYS_H
 
 #include <pthread.h>
+#include <stdbool.h>
 
 #include "base/err.h"
 
@@ -23,6 +24,9 @@ typedef void *sys_thread_main(void *arg);
  */
 void sys_thread_start(pthread_t *thread, const char *name,
 		      sys_thread_main *main, void *arg);
+
+/* Likewise, but nothing waits for its end. False: there is no thread. */
+bool sys_thread_detach(const char *name, sys_thread_main *main, void *arg);
 
 /* Waits for its end. */
 void sys_thread_join(pthread_t thread);

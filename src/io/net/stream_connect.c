@@ -1,32 +1,29 @@
 /*
- * Outgoing connections: the name is resolved on a thread of libuv, then its
+ * Outgoing connections: the name is resolved (lookup.h), then its
  * addresses are tried in the order of the resolver, one at a time.
  *
  * Happy path: resolve, attempt, writable without error, TLS if wanted, open.
  * Failures: the next address, after libuv has let go of the socket before; when
- * none is left the stream ends with the error of the last. An abort while the
- * resolver runs waits for it: it writes into our memory.
+ * none is left the stream ends with the error of the last.
  */
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/net/lookup.h"
 #include "io/net/sockaddr.h"
 #include "io/net/stream_uv.h"
 #include "io/sys.h"
 
 struct stream_connect {
-	uv_getaddrinfo_t resolver;
+	struct lookup lookup;
 	bool resolving;
 	struct io_stream *stream;
 	struct io_place place;
-	struct addrinfo *list; /* of the resolver */
 	const struct addrinfo *next;
 	bool tried_local;
 	struct io_tls *tls; /* or NULL */
@@ -39,7 +36,7 @@ struct stream_connect {
 
 static void connect_free(struct stream_connect *connect)
 {
-	uv_freeaddrinfo(connect->list);
+	lookup_fini(&connect->lookup);
 	io_tls_unref(&connect->tls);
 	mem_free(connect->name);
 	mem_free(connect);
@@ -51,11 +48,8 @@ bool stream_connect_fini(struct io_stream *stream)
 
 	if (!connect)
 		return true;
-	if (connect->resolving) {
-		/* Works only before it has begun; its callback comes anyway. */
-		(void)uv_cancel((uv_req_t *)&connect->resolver);
+	if (connect->resolving && !lookup_cancel(&connect->lookup))
 		return false;
-	}
 	stream->connect = NULL;
 	connect_free(connect);
 	return true;
@@ -184,44 +178,22 @@ void stream_connect_event(struct io_stream *stream)
 
 /* ---- the resolver ---- */
 
-static void connect_resolved(uv_getaddrinfo_t *resolver, int status,
-			     struct addrinfo *list)
+static void connect_resolved(struct task *task)
 {
 	struct stream_connect *connect =
-		container_of(resolver, struct stream_connect, resolver);
+		container_of(task, struct stream_connect, lookup.task);
 	struct io_stream *stream = connect->stream;
 
 	connect->resolving = false;
-	connect->list = list;
-	connect->next = list;
+	connect->next = connect->lookup.list;
 	if (stream->state == STREAM_CLOSED) {
 		(void)stream_connect_fini(stream);
 		stream_gone(stream);
 		return;
 	}
-	if (status < 0)
-		stream->why = uv_strerror(status);
+	if (connect->lookup.why)
+		stream->why = connect->lookup.why;
 	connect_attempt(stream);
-}
-
-static void connect_resolve(struct io_stream *stream)
-{
-	struct stream_connect *connect = stream->connect;
-	const struct addrinfo hints = {
-		.ai_flags = AI_NUMERICSERV,
-		.ai_socktype = SOCK_STREAM,
-	};
-	char port[8];
-	int rc;
-
-	(void)snprintf(port, sizeof(port), "%u", connect->place.port);
-	rc = uv_getaddrinfo(&stream->loop->uv, &connect->resolver,
-			    connect_resolved, connect->place.host, port,
-			    &hints);
-	if (rc < 0)
-		stream_finish(stream, ERR_UNAVAILABLE, uv_strerror(rc));
-	else
-		connect->resolving = true;
 }
 
 struct io_stream *
@@ -248,9 +220,11 @@ io_stream_connect(struct io_loop *loop, const struct io_place *place,
 		if (peer->name)
 			connect->name = mem_dup(peer->name, strlen(peer->name));
 	}
+	connect->resolving = !place->local;
 	if (place->local)
 		connect_attempt(stream);
 	else
-		connect_resolve(stream);
+		lookup_start(&connect->lookup, place, io_loop_executor(loop),
+			     connect_resolved);
 	return stream;
 }
