@@ -59,6 +59,12 @@ void buf_add_str(struct buf *buf, const char *s)
 	buf_add(buf, s, strlen(s));
 }
 
+int buf_add_piece(const char *piece, size_t len, void *buf)
+{
+	buf_add(buf, piece, len);
+	return 0;
+}
+
 void buf_add_octet(struct buf *buf, uint8_t octet)
 {
 	*buf_reserve(buf, 1) = octet;

@@ -37,6 +37,9 @@ void buf_printf(struct buf *buf, const char *fmt, ...) printf_like(2, 3);
 void buf_vprintf(struct buf *buf, const char *fmt, va_list args)
 	printf_like(2, 0);
 
+/* buf_add as the callback of a writer, such as jansson's. Returns 0. */
+int buf_add_piece(const char *piece, size_t len, void *buf);
+
 /* Decimal digits, without the cost of printf. */
 void buf_add_u64(struct buf *buf, uint64_t value);
 

@@ -77,18 +77,12 @@ void ctl_printable_put(struct slice text, FILE *to)
 	buf_fini(&shown);
 }
 
-static int add_piece(const char *piece, size_t len, void *text)
-{
-	buf_add(text, piece, len);
-	return 0;
-}
-
 bool ctl_printable_json(const json_t *value, FILE *to)
 {
 	struct buf text = { 0 };
 	struct buf line = { 0 };
-	bool good =
-		json_dump_callback(value, add_piece, &text, JSON_COMPACT) == 0;
+	bool good = json_dump_callback(value, buf_add_piece, &text,
+				       JSON_COMPACT) == 0;
 
 	printable_add_json(buf_slice(&text), &line);
 	buf_add_octet(&line, '\n');

@@ -185,15 +185,9 @@ void jmap_add_field(struct jmap_job *job, const char *name, struct slice value)
 		(struct http_field){ slice_str(name), value };
 }
 
-static int add_bytes(const char *bytes, size_t len, void *out)
-{
-	buf_add(out, bytes, len);
-	return 0;
-}
-
 void jmap_add_json(const json_t *value, struct buf *out)
 {
-	MUST(json_dump_callback(value, add_bytes, out,
+	MUST(json_dump_callback(value, buf_add_piece, out,
 				JSON_COMPACT | JSON_ENCODE_ANY) == 0);
 }
 

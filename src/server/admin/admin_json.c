@@ -27,15 +27,9 @@ json_t *field_parse(struct slice text)
 			  JSON_REJECT_DUPLICATES, NULL);
 }
 
-static int dump_piece(const char *text, size_t len, void *out)
-{
-	buf_add(out, text, len);
-	return 0;
-}
-
 void field_dump(const json_t *value, struct buf *out)
 {
-	MUST(json_dump_callback(value, dump_piece, out, JSON_COMPACT) == 0);
+	MUST(json_dump_callback(value, buf_add_piece, out, JSON_COMPACT) == 0);
 }
 
 void field_mark(json_t *object, const char *key, bool flag)

@@ -48,16 +48,10 @@ static bool has_status(const json_t *object, const char *status)
 	return strcmp(text_of(object, "status"), status) == 0;
 }
 
-static int add_text(const char *text, size_t len, void *out)
-{
-	buf_add(out, text, len);
-	return 0;
-}
-
 /* In the form that a thumbprint needs (RFC 7638 section 3). */
 static void add_json(const json_t *value, struct buf *out)
 {
-	MUST(json_dump_callback(value, add_text, out,
+	MUST(json_dump_callback(value, buf_add_piece, out,
 				JSON_COMPACT | JSON_SORT_KEYS) == 0);
 }
 

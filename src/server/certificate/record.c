@@ -109,12 +109,6 @@ bool certificate_record_peek(const struct node *node,
 	return node_read_end(&txn) && !err;
 }
 
-static int add_text(const char *text, size_t len, void *out)
-{
-	buf_add(out, text, len);
-	return 0;
-}
-
 struct flow_next certificate_setting_propose(struct flow *flow,
 					     const char *name, json_t *object,
 					     unsigned next)
@@ -123,7 +117,8 @@ struct flow_next certificate_setting_propose(struct flow *flow,
 	struct buf value = { 0 };
 	enum err err;
 
-	MUST(json_dump_callback(object, add_text, &value, JSON_COMPACT) == 0);
+	MUST(json_dump_callback(object, buf_add_piece, &value, JSON_COMPACT) ==
+	     0);
 	put.value = buf_slice(&value);
 	err = directory_setting_put_encode(&put, flow_command(flow));
 	json_decref(object);

@@ -57,16 +57,10 @@ static void respond(struct api_call *call, unsigned status, struct slice body)
 	call->link = NULL;
 }
 
-static int append(const char *text, size_t len, void *out)
-{
-	buf_add(out, text, len);
-	return 0;
-}
-
 /* Takes `value` over. */
 static void dump(json_t *value, struct buf *out)
 {
-	(void)json_dump_callback(value, append, out, JSON_COMPACT);
+	(void)json_dump_callback(value, buf_add_piece, out, JSON_COMPACT);
 	buf_add_octet(out, '\n');
 	json_decref(value);
 }

@@ -54,12 +54,6 @@ void status_page_js(void *owner, const struct http_request *request unused_arg)
 		slice_str((const char *)status_page_file_js));
 }
 
-static int append(const char *text, size_t len, void *arg)
-{
-	buf_add(arg, text, len);
-	return 0;
-}
-
 static void respond_data(struct monitor_link *link)
 {
 	const struct observer *observer = link->monitor->observer;
@@ -72,7 +66,7 @@ static void respond_data(struct monitor_link *link)
 		history_json(&observer->history, clock_mono_ms(clock)));
 	struct buf text = { 0 };
 
-	(void)json_dump_callback(data, append, &text, JSON_COMPACT);
+	(void)json_dump_callback(data, buf_add_piece, &text, JSON_COMPACT);
 	respond(link, "application/json", buf_slice(&text));
 	buf_fini(&text);
 	json_decref(data);
