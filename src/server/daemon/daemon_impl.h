@@ -25,6 +25,7 @@ struct daemon {
 	struct holds *holds;     /* frees the users of dead migrators */
 	struct copies *copies;   /* drops abandoned mailbox copies */
 	struct lost_calls *lost_calls;
+	struct reminder *reminder;
 	struct reparse *reparse;
 	struct binder *binder; /* binds accounts to their users */
 	struct ref_indexer *ref_indexer;

@@ -2,7 +2,9 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/daemon/bootstrap/bootstrap.h \
+	src/server/daemon/bootstrap/call.c \
 	src/server/daemon/bootstrap/greeter.c \
+	src/server/daemon/bootstrap/reminder.c \
 	src/server/daemon/bootstrap/secret.c \
 	src/server/daemon/bootstrap/seeker.c \
 	src/server/daemon/daemon.h \

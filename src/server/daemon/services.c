@@ -46,6 +46,7 @@
 #include "server/certificate/holder.h"
 #include "server/certificate/orderer.h"
 #include "server/core/conn/ticket_keys.h"
+#include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/protocols/dav/schedule/scheduler.h"
 #include "server/mail/emails/upkeep.h"
@@ -164,6 +165,8 @@
 	  manager_is_busy, manager_free) \
 	X(daemon, lost_calls, lost_calls_new, lost_calls_stop, \
 	  never_busy, lost_calls_free) \
+	X(daemon, reminder, reminder_new, reminder_stop, \
+	  reminder_is_busy, reminder_free) \
 	X(daemon, imports, imports_new, no_stop, \
 	  imports_are_busy, imports_free) \
 	X(daemon, exports, exports_new, exports_stop, \

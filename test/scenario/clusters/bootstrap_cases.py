@@ -184,6 +184,34 @@ def a_wiped_first_node_that_is_cut_off_creates_nothing():
 
 
 @test
+def a_member_outside_the_list_prevents_an_empty_cluster():
+    with Site(3, listed=2) as site:
+        first, second, later = site.nodes
+        start(*site.nodes)
+        formed = site.await_formed()
+        site.user("john")
+        deliver(first, 1)
+        site.settle()
+        wipe(first)
+        wipe(second)
+        start(first, second)
+        await_waiting(first, "n3 is in a cluster that no listed node remembers")
+        later.stop()
+        for _ in throughout(5):
+            assert not first.status()["cluster"]
+        first.stop()
+        second.stop()
+        site.members.append("127.0.0.1:%d" % later.cluster_port)
+        for node in site.nodes:
+            site.configure(node, 'bootstrap.name = "%s";' % node.name)
+        start(*site.nodes)
+        until(lambda: later.run_ctl("recover", "--yes").returncode == 0,
+              later.diagnosis, WAIT_S, interval=1)
+        assert site.await_formed() == formed
+        expect_mail(first, 1)
+
+
+@test
 def two_wiped_nodes_wait_for_recover():
     with Site() as site:
         start(*site.nodes)
@@ -337,8 +365,11 @@ def a_name_without_an_answer_from_dns_does_not_hold_up_the_others():
         await_serving(site[1], 20)  # before the resolver gives up
         deliver(site[0], 1)
         expect_mail(site[1], 1)
-        site[0].kill()  # a stop would wait for the resolver
-        site[1].kill()
+        dns.recvfrom(512)
+        site[0].process.terminate()
+        until(lambda: site[0].process.poll() is not None, site[0].diagnosis,
+              20)  # likewise
+        assert site[0].process.returncode == 0
 
 
 @test

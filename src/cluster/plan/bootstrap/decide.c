@@ -267,7 +267,14 @@ static void consider_creating(const struct bootstrap_survey *survey,
 			add_obstacle(survey, i, why);
 	if (why->len > 0)
 		return;
-	if (!survey->may_create)
+	if (survey->survivor)
+		buf_printf(why,
+			   "%s is in a cluster that no listed node remembers: "
+			   "to keep it, put that node in bootstrap.members and "
+			   "run `murderctl recover` there; for a new, empty "
+			   "cluster, stop it and restart this node",
+			   survey->survivor);
+	else if (!survey->may_create)
 		buf_add_str(why, "no listed node is in a cluster, and "
 				 "bootstrap.create is false: bring back the "
 				 "data directories, or set it to true for a "

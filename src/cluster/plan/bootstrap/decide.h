@@ -24,6 +24,7 @@ struct bootstrap_survey {
 	bool can_create;    /* it has the roles master and backend */
 	bool may_create;    /* bootstrap.create */
 	bool finds_address; /* it prefers a listed address to its default one */
+	const char *survivor; /* a member that has sent a reminder; or NULL */
 
 	/* The list, and then cluster_address unless that is in the list. */
 	struct bootstrap_finding at[BOOTSTRAP_MEMBERS_MAX + 1];

@@ -115,8 +115,13 @@ static void request_fields(struct codec *codec,
 	version_fields(codec);
 	codec_bool(codec, &request->joins);
 	if (!request->joins)
+		codec_bool(codec, &request->reminds);
+	if (!request->joins && !request->reminds)
 		return;
 	codec_bytes(codec, &request->name, DIRECTORY_NODE_NAME_MAX);
+	want(codec, directory_node_name_ok(request->name));
+	if (!request->joins)
+		return;
 	codec_bool(codec, &request->is_named);
 	codec_bytes(codec, &request->address, DIRECTORY_ADDRESS_MAX);
 	codec_bits(codec, &request->roles,
@@ -124,7 +129,6 @@ static void request_fields(struct codec *codec,
 	codec_bytes(codec, &request->zone, DIRECTORY_ZONE_MAX);
 	codec_var32(codec, &request->feature_level);
 	codec_bool(codec, &request->is_guessed);
-	want(codec, directory_node_name_ok(request->name));
 	want(codec, request->address.len > 0);
 	want(codec, printable_span(request->address) == request->address.len);
 	want(codec, directory_zone_ok(request->zone));

@@ -58,9 +58,13 @@ must_use bool bootstrap_unseal(const struct bootstrap_channel *channel,
 /* In a refusal: the member that the node would replace is reporting. */
 #define BOOTSTRAP_TWIN "another node is running as"
 
-/* Without `joins` it asks for the server's state, and has no other field. */
+/*
+ * Without `joins` it asks for the server's state, and has no other field but
+ * `reminds`, with `name`.
+ */
 struct bootstrap_request {
-	bool joins; /* the reply is a welcome (welcome.h) */
+	bool joins;   /* the reply is a welcome (welcome.h) */
+	bool reminds; /* it is from a member outside the list */
 	struct slice name;
 	bool is_named;   /* by bootstrap.name, not after its address */
 	bool is_guessed; /* only DNS has told the node its address */

@@ -335,6 +335,9 @@ static struct flow_next verify(struct flow *flow)
 	else if (greeting->request.joins &&
 		 phase_of(flow->node) != BOOTSTRAP_ADMITS)
 		err = refuse(greeting, "it is not ready to admit a node");
+	else if (greeting->request.reminds)
+		seeker_remind(daemon_of(flow->node)->seeker,
+			      greeting->request.name);
 	if (err || !greeting->request.joins)
 		return flow_end(flow, err);
 	return flow_read_directory(flow, read_members, CHOOSE);

@@ -21,19 +21,14 @@
 
 #define ROUND_PAUSE_MS 500
 #define JOIN_PAUSE_MS 2000 /* after a refusal, which costs the member more */
-#define REPLY_MS 5000      /* for a node's state */
 #define LOG_PAUSE_MS 5000  /* between two lines about the wait */
 #define LOG_AFTER_MS 2000  /* nodes that start together log no wait */
 
 /* So many refusals in a row are no late report of this node's former life. */
 #define TWIN_REFUSALS 3
 
-struct probe {
-	struct seeker *seeker;
-	struct peers_join call;
-	struct bootstrap_channel channel;
-	struct buf request;
-};
+/* Between the two surveys that allow a new cluster. */
+#define REMINDERS_WAIT_MS (3 * BOOTSTRAP_REMINDER_MS)
 
 struct seeker {
 	struct node *node;
@@ -42,7 +37,7 @@ struct seeker {
 	bool stopped;
 
 	struct sha256 secret;
-	struct probe probes[BOOTSTRAP_MEMBERS_MAX + 1];
+	struct bootstrap_call probes[BOOTSTRAP_MEMBERS_MAX + 1];
 	unsigned running; /* probes */
 	struct bootstrap_survey survey;
 	struct bootstrap_survey before;
@@ -51,6 +46,7 @@ struct seeker {
 	unsigned twins;         /* refusals in a row for a running namesake */
 	const char *asked_with; /* this node's address in the last attempt */
 	struct buf gave_up;     /* why, after TWIN_REFUSALS */
+	struct buf survivor;    /* the last member that has sent a reminder */
 
 	struct buf why;    /* the round has not made a member of this node */
 	struct buf logged; /* the last such text in the log */
@@ -59,30 +55,15 @@ struct seeker {
 
 /* ---- the survey ---- */
 
-/* On the bulk loop. */
-static void compose(struct peers_join *call)
-{
-	const struct bootstrap_request request = { .joins = false };
-	struct probe *probe = call->owner;
-	struct buf payload = { 0 };
-
-	MUST(bootstrap_request_encode(&request, &payload) == ERR_NONE);
-	probe->channel.server = call->key;
-	bootstrap_seal(&probe->channel, BOOTSTRAP_TO_SERVER,
-		       buf_slice(&payload), &probe->request);
-	call->ask = buf_slice(&probe->request);
-	buf_fini(&payload);
-}
-
-static const char *read_reply(const struct probe *probe,
+static const char *read_reply(const struct bootstrap_call *probe,
 			      struct bootstrap_state *state_r)
 {
 	struct slice payload;
 
-	if (probe->call.err)
-		return probe->call.text;
+	if (probe->join.err)
+		return probe->join.text;
 	if (!bootstrap_unseal(&probe->channel, BOOTSTRAP_TO_CLIENT,
-			      buf_slice(&probe->call.answer), &payload))
+			      buf_slice(&probe->join.answer), &payload))
 		return "its reply does not prove that it has the secret";
 	if (bootstrap_state_decode(payload, state_r))
 		return "its reply is from an incompatible release";
@@ -91,8 +72,9 @@ static const char *read_reply(const struct probe *probe,
 
 static void probed(struct peers_join *call)
 {
-	struct probe *probe = call->owner;
-	struct seeker *seeker = probe->seeker;
+	struct bootstrap_call *probe =
+		container_of(call, struct bootstrap_call, join);
+	struct seeker *seeker = call->owner;
 	struct bootstrap_finding *finding =
 		&seeker->survey.at[probe - seeker->probes];
 
@@ -102,29 +84,19 @@ static void probed(struct peers_join *call)
 		.key = call->key,
 	};
 	finding->failure = read_reply(probe, &finding->state);
-	secret_wipe(&probe->channel, sizeof(probe->channel));
-	buf_fini(&call->answer);
-	buf_fini(&probe->request);
+	bootstrap_call_fini(probe);
 	if (--seeker->running == 0)
 		flow_resume(&seeker->flow, ERR_NONE);
 }
 
 static void start_probe(struct seeker *seeker, const char *address)
 {
-	struct probe *probe = &seeker->probes[seeker->running++];
-	struct node *node = seeker->node;
+	const struct bootstrap_request request = { .joins = false };
+	struct bootstrap_call *probe = &seeker->probes[seeker->running++];
 
-	*probe = (struct probe){
-		.seeker = seeker,
-		.channel = { .secret = seeker->secret,
-			     .client = node->key_hash },
-		.call = { .address = address,
-			  .compose = compose,
-			  .reply_ms = REPLY_MS,
-			  .home = io_loop_executor(node->main),
-			  .owner = probe },
-	};
-	peers_join(node->peers, &probe->call, probed);
+	probe->channel.secret = seeker->secret;
+	probe->join.owner = seeker;
+	bootstrap_call(probe, seeker->node, address, &request, probed);
 }
 
 /* ---- acting on it ---- */
@@ -277,6 +249,19 @@ static struct flow_next survey(struct flow *flow)
 	return flow_wait(DECIDE);
 }
 
+/* A list of one node admits no others, so none can have survived. */
+static struct flow_next await_reminders(struct seeker *seeker)
+{
+	struct buf *shown = &seeker->node->server->bootstrap_wait;
+
+	if (seeker->survey.listed == 1)
+		return flow_go(&seeker->flow, SURVEY);
+	buf_clear(shown);
+	buf_add_str(shown, "all listed nodes are empty; about to create the "
+			   "cluster");
+	return flow_delay(&seeker->flow, REMINDERS_WAIT_MS, SURVEY);
+}
+
 static struct flow_next decide(struct flow *flow)
 {
 	struct seeker *seeker = flow->owner;
@@ -300,7 +285,7 @@ static struct flow_next decide(struct flow *flow)
 	}
 	if (decision->action == BOOTSTRAP_CONFIRM) {
 		seeker->before = seeker->survey;
-		return flow_go(flow, SURVEY);
+		return await_reminders(seeker);
 	}
 	bootstrap_name(flow->node->settings, decision->address, &name);
 	if (decision->action == BOOTSTRAP_CREATE)
@@ -428,6 +413,15 @@ unsigned seeker_position(const struct seeker *seeker)
 	return seeker ? seeker->decision.position : 0;
 }
 
+void seeker_remind(struct seeker *seeker, struct slice member)
+{
+	if (!seeker)
+		return;
+	buf_clear(&seeker->survivor);
+	buf_add_slice(&seeker->survivor, member);
+	seeker->survey.survivor = buf_cstr(&seeker->survivor);
+}
+
 void seeker_stop(struct seeker *seeker)
 {
 	if (!seeker)
@@ -452,5 +446,6 @@ void seeker_free(struct seeker **seekerp)
 	buf_fini(&seeker->why);
 	buf_fini(&seeker->logged);
 	buf_fini(&seeker->gave_up);
+	buf_fini(&seeker->survivor);
 	mem_free(seeker);
 }

@@ -75,6 +75,16 @@ static void expect_wait(const struct bootstrap_survey *survey, const char *text)
 	buf_fini(&why);
 }
 
+Test(bootstrap, a_reminder_prevents_only_a_new_cluster)
+{
+	struct bootstrap_survey survey = survey_by(1);
+
+	survey.survivor = "d";
+	expect_wait(&survey, "d is in a cluster that no listed node remembers");
+	make_member(&survey.at[1], "x");
+	expect(&survey, NULL, 0, BOOTSTRAP_JOIN);
+}
+
 Test(bootstrap, the_first_node_creates_after_two_equal_surveys)
 {
 	struct bootstrap_survey before = survey_by(1);

@@ -1,0 +1,43 @@
+/*
+ * A request to a node whose key is not known yet (bootstrap.h). It is sealed
+ * once TLS has shown that key.
+ */
+#include "base/panic.h"
+#include "server/daemon/bootstrap/bootstrap.h"
+
+#define REPLY_MS 5000
+
+/* On the bulk loop. */
+static void compose(struct peers_join *join)
+{
+	struct bootstrap_call *call =
+		container_of(join, struct bootstrap_call, join);
+
+	call->channel.server = join->key;
+	bootstrap_seal(&call->channel, BOOTSTRAP_TO_SERVER,
+		       buf_slice(&call->payload), &call->sealed);
+	join->ask = buf_slice(&call->sealed);
+}
+
+void bootstrap_call(struct bootstrap_call *call, struct node *node,
+		    const char *address,
+		    const struct bootstrap_request *request,
+		    peers_join_done *done)
+{
+	MUST(bootstrap_request_encode(request, &call->payload) == ERR_NONE);
+	call->channel.client = node->key_hash;
+	call->join.address = address;
+	call->join.compose = compose;
+	call->join.reply_ms = REPLY_MS;
+	call->join.home = io_loop_executor(node->main);
+	peers_join(node->peers, &call->join, done);
+}
+
+void bootstrap_call_fini(struct bootstrap_call *call)
+{
+	buf_fini(&call->join.answer);
+	buf_fini(&call->payload);
+	buf_fini(&call->sealed);
+	call->join = (struct peers_join){ 0 };
+	secret_wipe(&call->channel, sizeof(call->channel));
+}
