@@ -384,6 +384,14 @@ uint64_t certificate_unoffered_ms(const struct certificate_holder *holder)
 	return holder->why.len == 0 ? lacked_ms(holder) : 0;
 }
 
+bool certificate_is_coming(struct certificate_holder *holder)
+{
+	certificate_look(holder);
+	return holder->held.pem.len == 0 && holder->lacks_since_ms != 0 &&
+	       settings_has_own_certificate(holder->node->settings) &&
+	       lacked_ms(holder) <= TUNED(certificate_lack_ms, LACK_MS);
+}
+
 void certificate_describe_lack(const struct certificate_holder *holder,
 			       struct buf *out)
 {

@@ -39,6 +39,12 @@ must_use bool certificate_publish(struct certificate_holder *holder,
 /* How long this node has lacked it, if only because no node offers it; or 0. */
 uint64_t certificate_unoffered_ms(const struct certificate_holder *holder);
 
+/*
+ * True while this node has none, and can expect the cluster's within seconds.
+ * Call it after a read index.
+ */
+bool certificate_is_coming(struct certificate_holder *holder);
+
 /* Appends a sentence if this node has lacked it for too long. */
 void certificate_describe_lack(const struct certificate_holder *holder,
 			       struct buf *out);

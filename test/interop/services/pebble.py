@@ -10,6 +10,7 @@ import http.client
 import http.server
 import json
 import os
+import shlex
 import shutil
 import socket
 import ssl
@@ -50,10 +51,10 @@ def enter_namespace():
                {**os.environ, stock.INSIDE: "1"})
 
 
-def get(port, path, method="GET"):
+def get(port, path, method="GET", host=NAME):
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port,
                                                        30)) as link:
-        link.request(method, path)
+        link.request(method, path, headers={"Host": host})
         response = link.getresponse()
         return response.status, response.read()
 
@@ -69,7 +70,8 @@ class Balancer(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.was_asked.set()
         self.server.is_open.wait()
-        status, body = get(self.server.target, self.path)
+        status, body = get(self.server.target, self.path,
+                           host=self.headers["Host"])
         self.server.answers.append((self.path, status))
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
@@ -92,8 +94,8 @@ def running(port, log, *words, **env):
 
 
 @contextlib.contextmanager
-def authority(lifetime_s):
-    """It refuses a fifth of all nonces, and validates each order anew."""
+def authority(lifetime_s, refused_nonces=20):
+    """It refuses that percentage of nonces, and validates each order anew."""
     with (tempfile.TemporaryDirectory() as folder,
           open(folder + "/log", "wb") as log,
           http.server.ThreadingHTTPServer(("127.0.0.1", 80),
@@ -121,7 +123,7 @@ def authority(lifetime_s):
                           "-config", folder + "/pebble.json",
                           "-dnsserver", f"127.0.0.1:{DNS}",
                           PEBBLE_VA_NOSLEEP="1", PEBBLE_AUTHZREUSE="0",
-                          PEBBLE_WFE_NONCEREJECT="20")):
+                          PEBBLE_WFE_NONCEREJECT=str(refused_nonces))):
                 yield front
         finally:
             front.is_open.set()
@@ -264,6 +266,36 @@ def a_failed_validation_is_a_trouble_until_an_order_succeeds():
             assert "will order a new" in node.ctl("certificate",
                                                   "remove")["warning"]
             assert not any("current" in name for name in key_files(node))
+
+
+@test
+def certbot_and_lego_install_what_they_get():
+    with (authority(90 * 86400, refused_nonces=0) as pebble,
+          murder.Node(settings=FEW) as node,
+          tempfile.TemporaryDirectory() as folder):
+        pebble.target = 8080
+        ctl = shlex.join([f"{murder.BUILD}/murderctl", "--socket",
+                          f"{node.data}/admin.sock"]) + " certificate install "
+        script = Path(folder, "hook")
+        script.write_text(
+            f'#!/bin/sh\n{ctl}"$LEGO_CERT_PATH" "$LEGO_CERT_KEY_PATH"\n')
+        script.chmod(0o755)
+        for words in (
+                ["certbot", "certonly", "--standalone", "-d", NAME,
+                 "--server", pebble.url, "--http-01-port", "8080", "-n",
+                 "--agree-tos", "--register-unsafely-without-email",
+                 "--config-dir", folder, "--work-dir", folder,
+                 "--logs-dir", folder, "--deploy-hook",
+                 ctl + '"$RENEWED_LINEAGE/fullchain.pem" '
+                 '"$RENEWED_LINEAGE/privkey.pem"'],
+                ["lego", "--server", pebble.url, "--path", folder, "-a",
+                 "-m", "admin@example.test", "-d", NAME, "--http",
+                 "--http.port", ":8080", "run", "--run-hook", str(script)]):
+            before = served(node)
+            subprocess.run(words, check=True, stdout=sys.stderr, env={
+                **os.environ, "REQUESTS_CA_BUNDLE": pebble.ca,
+                "LEGO_CA_CERTIFICATES": pebble.ca})
+            assert served(node, root_of(pebble)) != before
 
 
 enter_namespace()

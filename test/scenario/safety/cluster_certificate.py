@@ -3,6 +3,7 @@
 
 import base64
 import hashlib
+import shutil
 from pathlib import Path
 
 from cryptography.hazmat.primitives import serialization
@@ -76,6 +77,21 @@ def all_servers_switch_and_the_witness_gets_no_key():
         b.start()
         await_served(b, second.der)
         assert copies_of_key(first, a.data, b.data) == []
+
+
+@test
+def a_node_without_it_is_ready_only_when_it_has_arrived():
+    issued = Issued()
+    nodes = cluster.Cluster(3, FEW)
+    port = perimeter.listen(nodes[2], "monitor")
+    with nodes:
+        install(nodes[0], issued)
+        nodes[2].stop()
+        shutil.rmtree(Path(nodes[2].data, "certificate"))
+        nodes[2].start({"MURDER_TUNE": "certificate_lack_ms=300000"})
+        until(lambda: perimeter.get(port, "/health/ready")[0] == 200,
+              nodes[2].diagnosis, interval=0.001)
+        assert served(nodes[2]) == issued.der
 
 
 @test

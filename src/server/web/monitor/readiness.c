@@ -15,6 +15,7 @@
 #include "node/flow/flow.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/troubles.h"
+#include "server/certificate/holder.h"
 #include "server/core/conn/server.h"
 
 #define PROBE_MS 500
@@ -191,7 +192,11 @@ static void read_done(struct flow *flow)
 {
 	struct readiness *readiness = flow->owner;
 
-	readiness->probed = true;
+	/* A new node would show clients its self-signed certificate. */
+	if (!readiness->probed)
+		readiness->probed =
+			flow->err ||
+			!certificate_is_coming(flow->node->server->certificate);
 	readiness->has_majority = flow->err == ERR_NONE;
 }
 
