@@ -6,9 +6,11 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <uv.h>
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/text/unicode.h"
 #include "io/clock.h"
 #include "io/sys.h"
 
@@ -26,6 +28,25 @@ struct lookup_query {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list running = LIST_INIT(running); /* the oldest first */
 
+/* libuv converts the name to Punycode. Without a callback, it blocks. */
+static int ask_unicode(struct lookup_query *query, const char *port,
+		       const struct addrinfo *hints)
+{
+	uv_getaddrinfo_t request = { 0 };
+	uv_loop_t loop;
+	int rc;
+
+	if (uv_loop_init(&loop) < 0)
+		return EAI_SYSTEM;
+	rc = uv_getaddrinfo(&loop, &request, NULL, query->place.host, port,
+			    hints);
+	MUST(uv_loop_close(&loop) == 0);
+	query->list = request.addrinfo;
+	if (rc == UV_EAI_NONAME)
+		return EAI_NONAME;
+	return rc < 0 ? EAI_FAIL : 0;
+}
+
 static int ask(struct lookup_query *query, int flags)
 {
 	const struct addrinfo hints = {
@@ -35,6 +56,9 @@ static int ask(struct lookup_query *query, int flags)
 	char port[8];
 
 	(void)snprintf(port, sizeof(port), "%u", query->place.port);
+	if (!(flags & AI_NUMERICHOST) &&
+	    !ascii_only(slice_str(query->place.host)))
+		return ask_unicode(query, port, &hints);
 	return getaddrinfo(query->place.host, port, &hints, &query->list);
 }
 

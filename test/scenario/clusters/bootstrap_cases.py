@@ -11,8 +11,8 @@ import subprocess
 
 import cluster
 import murder
-from bootstrap_site import (WAIT_S, NamedSite, Site, await_waiting, deliver,
-                            expect_mail, in_own_network, start, wipe)
+from bootstrap_site import (INSIDE, WAIT_S, NamedSite, Site, await_waiting,
+                            deliver, expect_mail, in_own_network, start, wipe)
 from polling import exit_status, throughout, until
 
 test = murder.Tests()
@@ -370,6 +370,20 @@ def a_name_without_an_answer_from_dns_does_not_hold_up_the_others():
         until(lambda: site[0].process.poll() is not None, site[0].diagnosis,
               20)  # likewise
         assert site[0].process.returncode == 0
+
+
+@test
+@in_own_network
+def a_backend_may_have_a_host_name_in_unicode():
+    with open(os.path.join(os.environ[INSIDE], "hosts"), "w") as out:
+        out.write("127.0.0.1 localhost xn--bcher-kva.test\n")
+    with murder.Node() as node, socket.create_server(("127.0.0.1", 143)) as old:
+        old.settimeout(WAIT_S)
+        node.ctl("backend", "add", "old", "--imap", "b\u00fccher.test:143")
+        node.ctl("user", "set", "john", "--backend", "old")
+        with socket.create_connection(("127.0.0.1", node.imap_port)) as client:
+            client.sendall(b"a LOGIN john secret\r\n")
+            old.accept()[0].close()
 
 
 @test

@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/flow/flow.h"
 #include "node/settings/bootstrap_settings.h"
 #include "server/daemon/bootstrap/bootstrap.h"
@@ -27,7 +28,10 @@ static enum err read_own_row(struct flow *flow, struct store_txn *txn)
 	const struct settings *settings = flow->node->settings;
 	struct reminder *reminder = flow->owner;
 	struct directory_member own;
+	struct slice original;
 
+	if (directory_setting_find(txn, SLICE_LIT(COPY_SETTING_OF), &original))
+		return ERR_CANNOT;
 	if (!directory_member_find(txn, flow->node->identity.node, &own))
 		return ERR_NOTFOUND;
 	for (unsigned i = 0; i < own.address_count; i++)
@@ -142,7 +146,8 @@ static void look(struct timer *timer)
 	struct reminder *reminder = container_of(timer, struct reminder, pause);
 	struct node *node = reminder->node;
 
-	if (reminder->first == node->identity.node ||
+	if (atomic_load(&node->outbound_off) ||
+	    reminder->first == node->identity.node ||
 	    (reminder->first && peers_may_reach(node->peers, reminder->first)))
 		pause_again(reminder);
 	else

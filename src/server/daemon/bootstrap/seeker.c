@@ -27,8 +27,8 @@
 /* So many refusals in a row are no late report of this node's former life. */
 #define TWIN_REFUSALS 3
 
-/* Between the two surveys that allow a new cluster. */
-#define REMINDERS_WAIT_MS (3 * BOOTSTRAP_REMINDER_MS)
+/* Before a new cluster. A member may just have dialled a former address. */
+#define REMINDERS_WAIT_MS (PEERS_CONNECT_MS + 2 * BOOTSTRAP_REMINDER_MS)
 
 struct seeker {
 	struct node *node;
@@ -249,19 +249,6 @@ static struct flow_next survey(struct flow *flow)
 	return flow_wait(DECIDE);
 }
 
-/* A list of one node admits no others, so none can have survived. */
-static struct flow_next await_reminders(struct seeker *seeker)
-{
-	struct buf *shown = &seeker->node->server->bootstrap_wait;
-
-	if (seeker->survey.listed == 1)
-		return flow_go(&seeker->flow, SURVEY);
-	buf_clear(shown);
-	buf_add_str(shown, "all listed nodes are empty; about to create the "
-			   "cluster");
-	return flow_delay(&seeker->flow, REMINDERS_WAIT_MS, SURVEY);
-}
-
 static struct flow_next decide(struct flow *flow)
 {
 	struct seeker *seeker = flow->owner;
@@ -285,7 +272,7 @@ static struct flow_next decide(struct flow *flow)
 	}
 	if (decision->action == BOOTSTRAP_CONFIRM) {
 		seeker->before = seeker->survey;
-		return await_reminders(seeker);
+		return flow_end(flow, ERR_NONE);
 	}
 	bootstrap_name(flow->node->settings, decision->address, &name);
 	if (decision->action == BOOTSTRAP_CREATE)
@@ -299,7 +286,7 @@ static struct flow_next decide(struct flow *flow)
 static const struct flow_step steps[] = {
 	[READ] = { "read the secret", read_secret, THEN(SURVEY) },
 	[SURVEY] = { "ask the listed nodes", survey, THEN(DECIDE), WAITS_LONG },
-	[DECIDE] = { "create or join the cluster", decide, THEN(SURVEY),
+	[DECIDE] = { "create or join the cluster", decide, THEN_END,
 		     WAITS_LONG },
 };
 
@@ -332,15 +319,31 @@ static void report(struct seeker *seeker)
 	seeker->quiet_until_ms = now_ms + LOG_PAUSE_MS;
 }
 
+/* A list of one node admits no others, so none can have survived. */
+static void await_reminders(struct seeker *seeker)
+{
+	struct node *node = seeker->node;
+
+	buf_clear(&node->server->bootstrap_wait);
+	buf_add_str(&node->server->bootstrap_wait,
+		    "all listed nodes are empty; about to create the cluster");
+	timer_set(io_loop_timers(node->main), &seeker->pause,
+		  seeker->survey.listed > 1 ? REMINDERS_WAIT_MS : 0);
+}
+
 static void round_ended(struct flow *flow)
 {
 	struct seeker *seeker = flow->owner;
 	bool was_refused = seeker->decision.action == BOOTSTRAP_JOIN;
 
 	secret_wipe(&seeker->secret, sizeof(seeker->secret));
-	seeker->decision.action = BOOTSTRAP_WAIT;
 	if (seeker->stopped)
 		return;
+	if (!flow->err && seeker->decision.action == BOOTSTRAP_CONFIRM) {
+		await_reminders(seeker);
+		return;
+	}
+	seeker->decision.action = BOOTSTRAP_WAIT;
 	if (!goes_on(seeker))
 		seeker->quiet_until_ms = 0;
 	if (seeker->why.len > 0)

@@ -28,6 +28,7 @@ struct readiness {
 	struct flow flow;
 	bool probed; /* a read index has ended since the start */
 	bool has_majority;
+	bool has_started; /* it does not wait for the cluster's certificate */
 	const struct unready *trouble; /* at the last probe; or NULL */
 };
 
@@ -168,6 +169,8 @@ const struct unready *readiness_check(const struct node *node, unsigned roles)
 	    replica_is_leaderless(node_directory(node)) ||
 	    !replica_is_whole(node_directory(node)))
 		return &no_majority;
+	if (!readiness->has_started)
+		return &starting;
 	unready = check_member(node, roles);
 	return unready ? unready : readiness->trouble;
 }
@@ -192,10 +195,9 @@ static void read_done(struct flow *flow)
 {
 	struct readiness *readiness = flow->owner;
 
-	/* A new node would show clients its self-signed certificate. */
-	if (!readiness->probed)
-		readiness->probed =
-			flow->err ||
+	readiness->probed = true;
+	if (!flow->err && !readiness->has_started)
+		readiness->has_started =
 			!certificate_is_coming(flow->node->server->certificate);
 	readiness->has_majority = flow->err == ERR_NONE;
 }
