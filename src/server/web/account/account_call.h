@@ -111,6 +111,11 @@ json_t *account_fields(const struct account_call *call);
 /* A last step: the answer of account_admin becomes the result. */
 struct flow_next account_report_answer(struct flow *flow);
 
+/* ---- account_setup.c ---- */
+
+/* A new object: the servers and the login name for the user's mail programs. */
+json_t *account_setup(const struct settings *settings, struct slice user);
+
 /* ---- account_sharing.c ---- */
 
 bool account_has_calendars(const struct account_call *call,

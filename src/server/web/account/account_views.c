@@ -36,11 +36,13 @@ static enum err add_abilities(struct flow *flow, struct store_txn *txn)
 	field_set_number(call->result, "password_min",
 			 settings->account_password_min);
 	json_object_set_new(call->result, "can_reply",
-			    json_boolean(settings->smtp.relay));
+			    json_boolean(settings->smtp.relay &&
+					 node_has(flow->node, FEATURE_AWAY)));
 	json_object_set_new(call->result, "has_calendars",
 			    json_boolean(account_has_calendars(call, txn)));
 	json_object_set_new(call->result, "can_publish",
 			    json_boolean(settings->calendar_links));
+	field_set(call->result, "setup", account_setup(settings, user.name));
 	field_set_number(call->result, "keep_messages_ms",
 			 settings->keep_expunged_ms);
 	field_set_number(

@@ -7,6 +7,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/account/account_deleted.c \
 	src/server/web/account/account_password.c \
 	src/server/web/account/account_session.c \
+	src/server/web/account/account_setup.c \
 	src/server/web/account/account_sharing.c \
 	src/server/web/account/account_site.c \
 	src/server/web/account/account_site.h \

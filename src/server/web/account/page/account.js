@@ -19,6 +19,12 @@ const PROTOCOLS = {
   pop3: "POP3",
   account: "Account page",
 };
+const SERVERS = {
+  imap: "Incoming mail (IMAP)",
+  smtp: "Outgoing mail (SMTP)",
+  pop3: "Download (POP3)",
+  sieve: "Filters (ManageSieve)",
+};
 const KINDS = { calendar: "Calendar", addressbook: "Address book" };
 const ACCESS = {
   read: "Can read",
@@ -136,6 +142,96 @@ function on(element, type, work) {
   return element;
 }
 
+// ---- views ----
+
+const viewOf = (link) => $(`[data-view=${link.hash.slice(2)}]`);
+
+// Shows the view that the URL's fragment names, or else the first. Returns it.
+function showView() {
+  const links = [...document.querySelectorAll("nav a")];
+  for (const link of links) {
+    link.hidden = !viewOf(link).querySelector("section:not([hidden])");
+  }
+  const chosen =
+    links.find((link) => link.hash === location.hash && !link.hidden) ?? links[0];
+  for (const link of links) {
+    link.ariaCurrent = link === chosen ? "page" : null;
+    viewOf(link).hidden = link !== chosen;
+  }
+  $("nav").hidden = false;
+  document.title = `${chosen.textContent} · Mail account`;
+  return viewOf(chosen);
+}
+
+function followLink() {
+  if (!login || $("nav").hidden) return;
+  const view = showView();
+  const title = view.querySelector("section:not([hidden]) h2");
+  title.tabIndex = -1;
+  title.focus({ preventScroll: true });
+  scrollTo(0, 0);
+  if (view.contains($("#setup"))) { // two-factor login may be on by now
+    run($("#setup"), async () => showSetup(await call("overview")));
+  }
+}
+
+// ---- setting up a mail program ----
+
+// The protocols that the site offers, and that the user may use.
+const usable = (user) =>
+  user.setup.protocols.filter((name) => user.protocols.includes(name));
+
+const fact = (name, ...values) =>
+  make("div", {}, make("dt", {}, name), ...values.map((value) => make("dd", {}, ...value)));
+
+const literal = (text) => make("code", {}, text);
+
+function serverFacts(user) {
+  return Object.entries(SERVERS).flatMap(([protocol, name]) => {
+    const servers = user.setup.servers.filter((one) => one.protocol === protocol);
+    if (!servers.length || !usable(user).includes(protocol)) return [];
+    return fact(name, ...servers.map(({ host, port, starttls }, i) =>
+      [i ? "or " : "", literal(host), `, port ${port}, ${starttls ? "STARTTLS" : "SSL/TLS"}`]));
+  });
+}
+
+// Calendars are served where this page is, unless the site names a server.
+function addressFacts(user) {
+  const { servers, jmap } = user.setup;
+  const web = servers.find(({ protocol }) => protocol === "dav");
+  const url = new URL(web ? `https://${web.host}:${web.port}` : location.origin);
+  const facts = [];
+  if (usable(user).includes("dav")) {
+    facts.push(fact("Calendars and contacts (CalDAV, CardDAV)", [literal(url.href)]));
+  }
+  if (jmap && usable(user).includes("imap")) {
+    if (jmap.port) Object.assign(url, { protocol: "https:", port: jmap.port });
+    facts.push(fact("JMAP", [literal(`${jmap.url ?? url.origin}/.well-known/jmap`)]));
+  }
+  return facts;
+}
+
+function showSetup(user) {
+  const { servers, address, login: name } = user.setup;
+  const isAutomatic = servers.length > 0 && usable(user).includes("imap");
+  $("#setup").hidden = !usable(user).length;
+  $("#setup .hint").textContent = servers.length ?
+    "Many programs need only your address and the password. If yours asks " +
+      "for more, enter these." :
+    "Your administrator can tell you the names of the mail servers.";
+  $("#needs-app").hidden = !user.two_factor;
+  $("#setup dl").replaceChildren(
+    ...address && address !== name ? [fact("Address", [literal(address)])] : [],
+    fact("User name", [literal(name)]),
+    fact("Password", [user.two_factor ? "An application password" :
+      "Your own, or an application password",
+    make("p", { className: "hint" }, "As the method, choose “Normal password”.")]),
+    ...serverFacts(user), ...addressFacts(user));
+  $("#apple").hidden = !isAutomatic;
+  $("#apple a").href = "/mail.mobileconfig" +
+    (address ? `?emailaddress=${encodeURIComponent(address)}` : "");
+}
+
 // ---- storage, and what the account can do ----
 
 function gauge(text, used, limit) {
@@ -159,6 +255,7 @@ function showUsage({ bytes, limit_bytes, messages, limit_messages }) {
 
 function showAbilities(user) {
   const kept = (ms) => ms ? `are kept for ${period(ms)}` : "are not kept";
+  $("#password").hidden = !user.can_change_password && !user.password_url;
   $("#password form").hidden = !user.can_change_password;
   $("#password [name=user]").defaultValue = user.name;
   $("#apps [name=user]").defaultValue = user.name;
@@ -168,14 +265,17 @@ function showAbilities(user) {
   if (user.password_url) {
     Object.assign($("#password a"), { href: user.password_url, hidden: false });
   }
-  $("#no-relay").hidden = user.can_reply;
+  $("#apps").hidden = !usable(user).length;
+  $("#vacation").hidden = !user.can_reply;
+  $("#deleted").hidden =
+    !(user.keep_messages_ms || user.keep_expired_ms || user.keep_folders_ms);
   $("#retention").textContent = "Look in your Trash folder first. Messages " +
     `that are no longer there ${kept(user.keep_messages_ms)}. ` +
     (user.keep_expired_ms > user.keep_messages_ms ?
       `Messages that expire ${kept(user.keep_expired_ms)}. ` : "") +
     `Deleted folders ${kept(user.keep_folders_ms)}.`;
   for (const [value, text] of Object.entries(PERMISSIONS)) {
-    if (!user.protocols.includes(value)) continue;
+    if (!usable(user).includes(value)) continue;
     const box = make("input", { type: "checkbox", name: "protocols", value,
       defaultChecked: value === "imap" || value === "smtp" });
     $("#apps fieldset").append(make("label", { className: "choice" }, box, text));
@@ -186,11 +286,12 @@ async function loadAccount() {
   const user = await call("overview");
   $("#who h1").textContent = user.full_name ?? "Mail account";
   showAbilities(user);
+  showSetup(user);
   if (user.can_reply) {
     run($("#vacation"), async () => showVacation(await call("vacation")));
   }
   run($("#apps"), loadApps);
-  run($("#deleted"), loadDeleted);
+  if (!$("#deleted").hidden) run($("#deleted"), loadDeleted);
   run($("#connections"), loadConnections);
   if (user.has_calendars) run($("#sharing"), () => startSharing(user));
   showUsage(user);
@@ -576,7 +677,7 @@ function enter(newLogin) {
   on($("#copy"), "click", copySecret);
   on($("#deleted select"), "change", loadDeleted);
   on($("#connections button"), "click", loadConnections);
-  run($("#storage"), loadAccount);
+  run($("#storage"), loadAccount).then(() => login === newLogin && showView());
 }
 
 function leave(text, failed) {
@@ -585,6 +686,7 @@ function leave(text, failed) {
   clearTimeout(loginTimer);
   $("#account").replaceChildren();
   $("#account").hidden = true;
+  document.title = "Mail account";
   $("#welcome").hidden = false;
   $("#sign-in [name=user]").focus();
   report($("#sign-in"), text, failed);
@@ -605,6 +707,7 @@ async function signOut() {
 }
 
 on($("#sign-in form"), "submit", signIn);
+addEventListener("hashchange", followLink);
 const saved = withStorage((storage) => JSON.parse(storage.getItem(STORAGE_KEY)));
 if (saved) enter(saved);
 else leave("", false);
