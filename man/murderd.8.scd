@@ -377,7 +377,10 @@ tokens are never logged.
 	that is limited to a domain has *within*.
 	For the account page it is _account:_ and the user.
 	The result is _ok_, the name of an error, or
-	_failed_ for a command that did not succeed in full.
+	_failed_ for a command that did not succeed in full. A count then says what
+	was left out: *incomplete*, *failed*, *skipped*, *refused*, *pending*,
+	*not_restored*, *missing_count* or *problem_count*. With *outcome=unknown*, the
+	part that failed may have taken effect.
 
 *event=user_add*, *event=user_rename*, *event=user_remove*
 	An administrator has changed a user over IMAP. Fields: *user*, *by*, and *to*

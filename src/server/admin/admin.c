@@ -230,8 +230,7 @@ static void end(struct admin_call *call, struct admin_reply *reply)
 	struct admin_sink *sink = call->sink;
 
 	MUST(!flow_is_active(&call->flow));
-	admin_audit(&call->caller, call->command, call->args, reply->result,
-		    reply->err);
+	admin_audit(&call->caller, call->command, call->args, reply);
 	list_remove(&call->link);
 	timer_stop(io_loop_timers(call->node->main), &call->timer);
 	if (call->fini)

@@ -86,22 +86,48 @@ static void add_arg(struct log_event *event, const char *key,
 	log_event_text(event, key, text);
 }
 
-/* `reload` and `kick` report failures in their result; see `fails_if`. */
-static const char *outcome_of(const json_t *result, enum err err)
+/*
+ * A command that has left something out still has a result. These are the keys
+ * under which results count or list that; see also `fails_if`.
+ */
+static const char *const shortfalls[] = {
+	"incomplete", "failed",        "skipped",       "refused",
+	"pending",    "missing_count", "problem_count", "not_restored",
+};
+
+static uint64_t count_of(const json_t *result, const char *key)
 {
-	if (err)
-		return err_name(err);
-	if (json_integer_value(json_object_get(result, "problem_count")) > 0 ||
-	    json_integer_value(json_object_get(result, "missing_count")) > 0)
-		return "failed";
-	return "ok";
+	const json_t *value = json_object_get(result, key);
+
+	return (uint64_t)json_integer_value(value) + json_array_size(value) +
+	       json_object_size(value);
+}
+
+static void add_outcome(struct log_event *event,
+			const struct admin_reply *reply)
+{
+	const char *word = reply->err ? err_name(reply->err) : "ok";
+
+	for (size_t i = 0; !reply->err && i < ARRAY_LEN(shortfalls); i++)
+		if (count_of(reply->result, shortfalls[i]) > 0)
+			word = "failed";
+	log_event_str(event, "result", word);
+	for (size_t i = 0; i < ARRAY_LEN(shortfalls); i++)
+		if (count_of(reply->result, shortfalls[i]) > 0)
+			log_event_number(
+				event, shortfalls[i],
+				count_of(reply->result, shortfalls[i]));
+	if (reply->unknown || err_outcome(reply->err) == OUTCOME_UNKNOWN ||
+	    (count_of(reply->result, "incomplete") > 0 &&
+	     count_of(reply->result, "unknown") > 0))
+		log_event_str(event, "outcome", "unknown");
 }
 
 void admin_audit(const struct admin_caller *caller,
 		 const struct admin_command *command, const json_t *args,
-		 const json_t *result, enum err err)
+		 const struct admin_reply *reply)
 {
-	bool hidden = err && (command->flags & ADMIN_HIDE_FAILED_ARGS);
+	bool hidden = reply->err && (command->flags & ADMIN_HIDE_FAILED_ARGS);
 	struct log_event event;
 
 	if (only_reads(command, args))
@@ -112,7 +138,7 @@ void admin_audit(const struct admin_caller *caller,
 		log_event_begin(&event, "admin");
 	log_event_str(&event, "caller", caller->name);
 	log_event_str(&event, "command", command->name);
-	log_event_str(&event, "result", outcome_of(result, err));
+	add_outcome(&event, reply);
 	/* `join` with its two arguments swapped has the token as address. */
 	for (size_t i = 0; i < ARRAY_LEN(public_args) && !hidden; i++)
 		add_arg(&event, public_args[i],

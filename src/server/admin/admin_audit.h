@@ -19,10 +19,10 @@ void admin_audit_init(struct client *client, const struct node *node,
 
 /*
  * Logs the request unless it only reads. Of `args` only those are logged that
- * are known to hold no secret. `result` is NULL after an error.
+ * are known to hold no secret.
  */
 void admin_audit(const struct admin_caller *caller,
 		 const struct admin_command *command, const json_t *args,
-		 const json_t *result, enum err err);
+		 const struct admin_reply *reply);
 
 #endif

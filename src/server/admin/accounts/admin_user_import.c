@@ -79,6 +79,7 @@ static void row_ended(struct admin_call *call)
 {
 	struct batch *batch = call->state;
 	json_t *results;
+	size_t failed = 0;
 
 	if (--batch->pending > 0)
 		return;
@@ -91,9 +92,11 @@ static void row_ended(struct admin_call *call)
 		return;
 	}
 	results = json_array();
-	for (size_t i = 0; i < batch->count; i++)
+	for (size_t i = 0; i < batch->count; i++) {
 		field_append(results, result_of(&batch->rows[i]));
-	admin_ok(call, FIELDS("users", results));
+		failed += batch->rows[i].error.len > 0;
+	}
+	admin_ok(call, FIELDS("users", results, "failed", failed));
 }
 
 /* ---- the commands ---- */

@@ -61,6 +61,7 @@ static void answer_batch(struct admin_call *call)
 {
 	struct batch *batch = call->state;
 	json_t *results, *names;
+	size_t refused = 0;
 
 	if (batch->failure != NULL && admin_dav_failed(call, batch->failure))
 		return;
@@ -80,8 +81,10 @@ static void answer_batch(struct admin_call *call)
 				? json_string(put->created ? "new" : "updated")
 			: is_present(&put->ask) ? json_string("present")
 						: FIELDS("refused", why));
+		refused += put->ask.err != ERR_NONE && !is_present(&put->ask);
 	}
-	admin_ok(call, FIELDS("results", results, "names", names));
+	admin_ok(call, FIELDS("results", results, "names", names, "refused",
+			      refused));
 }
 
 static void put_done(void *owner);
