@@ -3,6 +3,8 @@
  */
 #include "cluster/mailgroup/mailgroup_kept.h"
 
+#include <string.h>
+
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 
@@ -29,18 +31,38 @@ const char *mailgroup_cause_name(enum mailgroup_cause cause)
 	return names[cause];
 }
 
+/* A part has room for the longest name of a user. */
+#define DELETER_PARTS 5
+#define DELETER_PART_MAX (MAILGROUP_DELETER_MAX / DELETER_PARTS - 1)
+#define CUT_MARK "..."
+
+static void add_deleter_part(struct slice part, struct buf *out)
+{
+	size_t len = DELETER_PART_MAX - strlen(CUT_MARK);
+
+	if (part.len <= DELETER_PART_MAX) {
+		buf_add_slice(out, part);
+		return;
+	}
+	while (len > 0 && (part.data[len] & 0xc0) == 0x80) /* in a character */
+		len--;
+	buf_printf(out, "%.*s" CUT_MARK, SLICE_FMT(slice_first(part, len)));
+}
+
 void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
 			      struct buf *out)
 {
-	size_t start = out->len;
+	const struct slice parts[DELETER_PARTS] = { deleter->via, deleter->ip,
+						    deleter->name,
+						    deleter->actor,
+						    deleter->domain };
+	size_t count = DELETER_PARTS - (deleter->domain.len == 0);
 
-	buf_printf(out, "%.*s\n%.*s\n%.*s\n%.*s", SLICE_FMT(deleter->via),
-		   SLICE_FMT(deleter->ip), SLICE_FMT(deleter->name),
-		   SLICE_FMT(deleter->actor));
-	if (deleter->domain.len > 0)
-		buf_printf(out, "\n%.*s", SLICE_FMT(deleter->domain));
-	if (out->len - start > MAILGROUP_DELETER_MAX)
-		out->len = start;
+	for (size_t i = 0; i < count; i++) {
+		if (i > 0)
+			buf_add_octet(out, '\n');
+		add_deleter_part(parts[i], out);
+	}
 }
 
 struct mailgroup_deleter mailgroup_deleter_parse(struct slice text)

@@ -54,7 +54,7 @@ struct mailgroup_deleter {
 
 #define MAILGROUP_DELETER_MAX 1024 /* bytes of that text */
 
-/* Appends that text, or nothing if it would be too long. */
+/* Appends that text. A part that is too long is cut, and ends with "...". */
 void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
 			      struct buf *out);
 

@@ -104,6 +104,27 @@ Test(kept, a_removal_is_stored_with_the_message_and_not_with_the_group)
 	cr_assert_eq(row.removal.keep_ms, 0);
 }
 
+Test(kept, a_long_deleter_is_cut_and_not_dropped)
+{
+	struct buf part = { 0 };
+	struct buf text = { 0 };
+	struct mailgroup_deleter deleter;
+
+	buf_add_str(&part, "x");
+	while (part.len < MAILGROUP_DELETER_MAX)
+		buf_add_str(&part, "\xc3\xa4");
+	deleter.via = deleter.ip = deleter.name = deleter.actor =
+		buf_slice(&part);
+	deleter.domain = SLICE_LIT("example.org");
+	mailgroup_deleter_format(&deleter, &text);
+	cr_assert_leq(text.len, MAILGROUP_DELETER_MAX);
+	deleter = mailgroup_deleter_parse(buf_slice(&text));
+	cr_assert(slice_has_suffix(deleter.name, SLICE_LIT("\xc3\xa4...")));
+	cr_assert(slice_eq(deleter.domain, SLICE_LIT("example.org")));
+	buf_fini(&part);
+	buf_fini(&text);
+}
+
 Test(kept, the_deleter_stays_with_a_kept_message)
 {
 	struct mailgroup_expunge_keep command = {
