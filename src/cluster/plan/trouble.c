@@ -1,12 +1,51 @@
 /*
- * The wire format of a node's troubles (trouble.h).
+ * The weights and the wire format of a node's troubles (trouble.h).
  */
 #include "cluster/plan/trouble.h"
+
+#include <string.h>
 
 #include "base/text/printable.h"
 #include "raft/apply/codec.h"
 
 #define TROUBLE_VERSION 1
+
+static const struct {
+	const char *kind;
+	struct trouble_weight weight;
+} weights[] = {
+	{ "links", { .only_warns = true } },
+	{ "map_filling", { .only_warns = true } },
+	{ "certificate_expiring",
+	  { .only_warns = true, .is_consequence = true } },
+	{ "certificate_missing",
+	  { .only_warns = true, .is_consequence = true } },
+	{ "acme", { .only_warns = true, .is_consequence = true } },
+	{ "witness_filling", { .is_consequence = true } },
+	{ "writes_held", { .is_consequence = true } },
+	{ "slots", { .is_consequence = true } },
+	{ "scheduling", { .is_consequence = true } },
+	{ "change_stalled", { .is_consequence = true } },
+	{ "catch_up_stalled", { .is_consequence = true } },
+	{ "cleanup_stalled", { .is_consequence = true } },
+	{ "user_move_stalled", { .is_consequence = true } },
+	{ "migration_stalled", { .is_consequence = true } },
+	{ "crashed", { .is_consequence = true } },
+	{ "set_aside", { .is_consequence = true } },
+	{ "job_failed", { .is_consequence = true } },
+	{ "sandbox", { .is_consequence = true } },
+	{ "deleted_mail", { .is_consequence = true } },
+	{ "kept_mail", { .is_consequence = true } },
+	{ "late_mail", { .is_consequence = true } },
+};
+
+struct trouble_weight trouble_weight(const char *kind)
+{
+	for (size_t i = 0; i < ARRAY_LEN(weights); i++)
+		if (strcmp(kind, weights[i].kind) == 0)
+			return weights[i].weight;
+	return (struct trouble_weight){ 0 };
+}
 
 static void text_codec(struct codec *codec, struct slice *text, size_t max)
 {

@@ -28,6 +28,21 @@ struct trouble_list {
 	uint64_t count;
 };
 
+struct trouble_weight {
+	/* `murderctl check` does not call it critical on the node that has it.
+	 */
+	bool only_warns;
+	/*
+	 * It mostly follows from another trouble, from an unreachable node or
+	 * from a fault that is over, or it affects few users. The verdict names
+	 * other troubles first.
+	 */
+	bool is_consequence;
+};
+
+/* Most kinds are neither, and so is one of a later release. */
+struct trouble_weight trouble_weight(const char *kind);
+
 /* Appends to `out`. ERR_LIMIT, ERR_INVALID: nothing was appended. */
 must_use enum err trouble_list_encode(const struct trouble_list *list,
 				      struct buf *out);

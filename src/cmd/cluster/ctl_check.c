@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/plan/trouble.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_printable.h"
 #include "io/clock.h"
@@ -78,18 +79,6 @@ static void judge_health(struct check *check, const json_t *health)
 	note(check, level, "%s", *verdict ? verdict : state);
 }
 
-static bool only_warns(const char *kind)
-{
-	static const char *const kinds[] = { "links", "map_filling",
-					     "certificate_expiring",
-					     "certificate_missing", "acme" };
-
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-		if (strcmp(kind, kinds[i]) == 0)
-			return true;
-	return false;
-}
-
 /* The verdict has named it: this node's troubles come first. */
 static void judge_troubles(struct check *check, const json_t *status)
 {
@@ -99,7 +88,7 @@ static void judge_troubles(struct check *check, const json_t *status)
 		const json_t *trouble = json_array_get(troubles, i);
 
 		if (ctl_number(trouble, "node") == ctl_number(status, "node") &&
-		    !only_warns(ctl_text(trouble, "kind")))
+		    !trouble_weight(ctl_text(trouble, "kind")).only_warns)
 			check->level = LEVEL_CRITICAL;
 	}
 }

@@ -81,6 +81,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/returned_nodes.c \
 	src/server/admin/health/returned_nodes.h \
 	src/server/admin/health/stalls.c src/server/admin/health/stalls.h \
+	src/server/admin/health/storage_checks.c \
+	src/server/admin/health/storage_checks.h \
 	src/server/admin/health/trouble_checks.c \
 	src/server/admin/health/trouble_checks.h \
 	src/server/admin/health/troubles.c src/server/admin/health/troubles.h \

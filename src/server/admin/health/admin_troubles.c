@@ -165,38 +165,9 @@ json_t *admin_troubles_json(struct node *node,
 	return items;
 }
 
-/*
- * These mostly follow from another trouble, from an unreachable node, or from
- * a fault that is over, or they affect few users.
- */
 static bool is_consequence(const json_t *trouble)
 {
-	static const char *const kinds[] = {
-		"witness_filling",
-		"writes_held",
-		"slots",
-		"scheduling",
-		"change_stalled",
-		"catch_up_stalled",
-		"cleanup_stalled",
-		"user_move_stalled",
-		"migration_stalled",
-		"crashed",
-		"set_aside",
-		"job_failed",
-		"sandbox",
-		"deleted_mail",
-		KEPT_MAIL_TROUBLE,
-		"late_mail",
-		"certificate_expiring",
-		"certificate_missing",
-		"acme",
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-		if (field_is(trouble, "kind", kinds[i]))
-			return true;
-	return false;
+	return trouble_weight(field_string(trouble, "kind")).is_consequence;
 }
 
 static const json_t *first_cause(const json_t *troubles)

@@ -35,10 +35,4 @@ struct trouble_check {
 extern const struct trouble_check trouble_checks[];
 extern const size_t trouble_check_count;
 
-/* Does a replica wait to catch up after a loss at the end of the log? */
-bool trouble_some_abstain(const struct node *node);
-
-/* Does the node refuse new mail for lack of disk space? */
-bool trouble_disk_is_full(const struct node *node);
-
 #endif

@@ -19,7 +19,7 @@
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "server/admin/health/trouble_checks.h"
+#include "server/admin/health/storage_checks.h"
 #include "node/jobs/upkeep/upkeep.h"
 
 #define TROUBLES_MS 500           /* between two rounds of checks */
