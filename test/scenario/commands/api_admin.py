@@ -181,6 +181,14 @@ def a_token_gets_new_powers_only_by_allow():
     for api, status in (plain, 403), (allowed["operations"], 200):
         assert Api(SITE[0], api.token).send("PUT", "/users/Chief/password", {
             "password": "taken-over"})[0] == status
+    new_administrator("deputy@b.test", "b.test")
+    appoint = "/domains/b.test/administrators/deputy@b.test"
+    for api, status in (plain, 403), *((one, 200) for one in allowed.values()):
+        master = Api(SITE[0], api.token)
+        assert master.send("PUT", "/users/Deputy@b.test/password", {
+            "password": "taken-over"})[0] == status
+        assert master.send("PUT", appoint)[0] == status
+    SITE[0].ctl("user", "remove", "deputy@b.test")
     assert re.search("reader .* helpdesk,operations",
                      NODE.ctl_text("api-token", "list"))
     for words in (["--allow", "all"], ["--allow", ""],
@@ -274,6 +282,7 @@ def a_message_is_found_pulled_and_brought_back():
     status, early = A.send("POST", "/messages/expunge", {
         "query": query, "confirmed_ms": preview["time_ms"] - 3600 * 1000})
     assert (status, early["result"]["count"], count(LEE)) == (503, 0, 2), early
+    await_event(NODE, "command=expunge result=failed incomplete=1 ")
     A.ok("POST", "/messages/expunge",
          {"query": query, "confirmed_ms": preview["time_ms"]})
     assert [count(user) for user in (LEE, ANN, BOB)] == [1, 2, 2]

@@ -88,6 +88,8 @@ enum api_route_flag {
 	API_OPERATIONS = 1 << 18,
 	/* It can bring back a removed administrator, with the password. */
 	API_REVIVES = 1 << 19,
+	/* It makes a user an administrator, who can then log in. */
+	API_APPOINTS = 1 << 20,
 };
 
 /* The routes that run no command, but belong to api_login.h. */

@@ -611,8 +611,8 @@ ROUTE("deleteDomain", DELETE, "/domains/{domain}", "domain.remove",
 	.out = warning),
 
 ROUTE("addDomainAdministrator", PUT,
-	"/domains/{domain}/administrators/{member}", "domain.grant", 0,
-	"Make a user an administrator of a domain"),
+	"/domains/{domain}/administrators/{member}", "domain.grant",
+	API_APPOINTS, "Make a user an administrator of a domain"),
 
 ROUTE("deleteDomainAdministrator", DELETE,
 	"/domains/{domain}/administrators/{member}", "domain.revoke", 0,
