@@ -58,8 +58,8 @@ unsigned letter_cases(uint32_t c, uint32_t cases_r[LETTER_CASES_MAX])
 /* Takes one character off `text`, which is not empty. */
 static uint32_t take(struct slice *text)
 {
-	uint32_t c;
-	size_t len = utf8_decode(*text, &c);
+	uint32_t c = text->data[0];
+	size_t len = c < 0x80 ? 1 : utf8_decode(*text, &c);
 
 	if (len == 0) {
 		c = STRAY_BYTE + text->data[0];

@@ -498,6 +498,12 @@ void directory_user_walk(struct directory_walk *walk, struct store_txn *txn,
 bool directory_user_next(struct directory_walk *walk,
 			 struct directory_user *user_r);
 
+/* The same in two steps, for a search: most rows then need no decoding. */
+bool directory_user_next_name(struct directory_walk *walk,
+			      struct slice *name_r);
+bool directory_user_at(struct directory_walk *walk,
+		       struct directory_user *user_r);
+
 /* A user's subscriptions in the order of names, behind `after`. */
 void directory_subscription_walk(struct directory_walk *walk,
 				 struct store_txn *txn, uint64_t user_id,

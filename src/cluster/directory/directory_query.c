@@ -166,8 +166,19 @@ void directory_user_walk(struct directory_walk *walk, struct store_txn *txn,
 bool directory_user_next(struct directory_walk *walk,
 			 struct directory_user *user_r)
 {
+	return walk_next(walk) && directory_user_at(walk, user_r);
+}
+
+bool directory_user_next_name(struct directory_walk *walk, struct slice *name_r)
+{
 	return walk_next(walk) &&
-	       directory_user_of_row(walk->txn, &walk->cursor, user_r);
+	       directory_name_of_row(walk->txn, &walk->cursor, name_r);
+}
+
+bool directory_user_at(struct directory_walk *walk,
+		       struct directory_user *user_r)
+{
+	return directory_user_of_row(walk->txn, &walk->cursor, user_r);
 }
 
 bool directory_is_subscribed(struct store_txn *txn, uint64_t user_id,

@@ -278,6 +278,13 @@ static bool user_end(struct store_txn *txn, struct codec *codec,
 	return row_end(txn, codec);
 }
 
+bool directory_name_of_row(struct store_txn *txn,
+			   const struct store_cursor *cursor,
+			   struct slice *name_r)
+{
+	return take_name(txn, cursor->key, name_r);
+}
+
 bool directory_user_of_row(struct store_txn *txn,
 			   const struct store_cursor *cursor,
 			   struct directory_user *user_r)

@@ -120,6 +120,9 @@ bool directory_mailbox_of_row(struct store_txn *txn,
 bool directory_mailbox_name_of(struct store_txn *txn, uint64_t id,
 			       struct slice *name_r);
 
+bool directory_name_of_row(struct store_txn *txn,
+			   const struct store_cursor *cursor,
+			   struct slice *name_r);
 bool directory_user_of_row(struct store_txn *txn,
 			   const struct store_cursor *cursor,
 			   struct directory_user *user_r);

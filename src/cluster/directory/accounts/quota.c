@@ -36,8 +36,12 @@ static uint64_t limit_of(uint64_t stored, uint64_t otherwise)
 struct quota_limits quota_of_user(struct store_txn *txn,
 				  const struct directory_user *user)
 {
-	struct quota_limits defaults = quota_defaults(txn);
+	return quota_or_defaults(user, quota_defaults(txn));
+}
 
+struct quota_limits quota_or_defaults(const struct directory_user *user,
+				      struct quota_limits defaults)
+{
 	return (struct quota_limits){
 		.bytes = limit_of(user->quota_octets, defaults.bytes),
 		.messages = limit_of(user->quota_messages, defaults.messages),

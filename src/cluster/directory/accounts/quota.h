@@ -37,6 +37,10 @@ struct quota_limits quota_defaults(struct store_txn *txn);
 struct quota_limits quota_of_user(struct store_txn *txn,
 				  const struct directory_user *user);
 
+/* The same for many users, with the result of quota_defaults. */
+struct quota_limits quota_or_defaults(const struct directory_user *user,
+				      struct quota_limits defaults);
+
 /* The limits in the form of struct mailgroup_target, where 0 is no limit. */
 void quota_for_command(struct quota_limits limits, uint64_t *bytes_r,
 		       uint64_t *messages_r);

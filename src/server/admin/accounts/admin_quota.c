@@ -4,7 +4,7 @@
  */
 #include "server/admin/accounts/admin_quota.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/text/units.h"
@@ -223,19 +223,29 @@ void admin_quota_default(struct admin_call *call)
 /* Users in memory at once. Many, so that each request to a group has many. */
 #define BATCH_USERS_MAX 16384
 
+/* Requests that share a round trip. Their lookups share a turn of the loop. */
+#define READS_AT_ONCE 12
+
 enum {
 	COLLECT,
 	PROBE,
 	READ,
-	NOTE,
 	FORMAT,
 	SEND
 };
 
+/* Reads the usage of some users of one group. */
+struct request {
+	struct request *next;
+	uint64_t roots[MAILGROUP_USAGE_ROOTS_MAX];
+	struct mailgroup_usage usages[MAILGROUP_USAGE_ROOTS_MAX];
+	struct usage_read read;
+};
+
 struct row {
 	struct slice name;
-	uint64_t root;
-	uint32_t group;
+	const struct request *request;
+	size_t slot; /* in that request */
 	struct quota_limits limits;
 	bool by_default; /* the limit on bytes is not the user's own */
 	bool known;      /* the usage could be read */
@@ -248,13 +258,12 @@ struct listing {
 	struct row *rows;
 	size_t count;
 	struct buf after; /* the batch's last user; empty: no batch follows */
-	size_t at;        /* the first row of the next request */
+	struct request *unsent;
+	unsigned pending; /* requests under way */
 	size_t formatted;
 	size_t listed; /* in all batches */
 	struct group_probe probe;
-	uint64_t roots[MAILGROUP_USAGE_ROOTS_MAX];
-	struct mailgroup_usage usages[MAILGROUP_USAGE_ROOTS_MAX];
-	struct usage_read read;
+	struct request *latest[DIRECTORY_GROUPS_MAX + 1]; /* of each group */
 	json_t *users;
 	json_int_t unknown;
 };
@@ -269,9 +278,28 @@ static void listing_fini(struct admin_call *call)
 	mem_free(listing->rows);
 }
 
-static void add_row(struct listing *listing, struct store_txn *txn,
-		    const struct directory_user *user)
+static struct request *request_for(struct listing *listing, uint32_t group)
 {
+	struct request **latest =
+		&listing->latest[group % ARRAY_LEN(listing->latest)];
+	struct request *request = *latest;
+
+	if (request && request->read.group == group &&
+	    request->read.count < MAILGROUP_USAGE_ROOTS_MAX)
+		return request;
+	request = arena_alloc(&listing->arena, sizeof(*request));
+	request->read = (struct usage_read){ .group = group,
+					     .roots = request->roots,
+					     .usages = request->usages };
+	request->next = listing->unsent;
+	listing->unsent = *latest = request;
+	return request;
+}
+
+static void add_row(struct listing *listing, const struct directory_user *user,
+		    struct quota_limits defaults)
+{
+	struct request *request = request_for(listing, user->group);
 	size_t count = listing->count;
 
 	if ((count & (count - 1)) == 0) /* 0, or a power of two */
@@ -279,33 +307,23 @@ static void add_row(struct listing *listing, struct store_txn *txn,
 			listing->rows, (2 * count + 1) * sizeof(struct row));
 	listing->rows[listing->count++] = (struct row){
 		.name = arena_slice(&listing->arena, user->name),
-		.root = user->id,
-		.group = user->group,
-		.limits = quota_of_user(txn, user),
+		.request = request,
+		.slot = request->read.count,
+		.limits = quota_or_defaults(user, defaults),
 		.by_default = user->quota_octets == QUOTA_DEFAULT,
 	};
-}
-
-static int by_group(const void *a, const void *b)
-{
-	const struct row *left = a;
-	const struct row *right = b;
-
-	return (left->group > right->group) - (left->group < right->group);
-}
-
-static int by_name(const void *a, const void *b)
-{
-	const struct row *left = a;
-	const struct row *right = b;
-
-	return slice_cmp(left->name, right->name);
+	request->roots[request->read.count++] = user->id;
 }
 
 /* Users without mailboxes here have no quota to show. */
 static enum err read_users(struct flow *flow, struct store_txn *txn)
 {
 	struct listing *listing = admin_state(flow);
+	struct admin_filter filter = admin_list_filter(flow->owner);
+	struct quota_limits defaults = quota_defaults(txn);
+	size_t enough = listing->over_percent == 0
+				? admin_list_limit(flow->owner)
+				: SIZE_MAX;
 	struct slice name = admin_name(flow->owner);
 	struct directory_walk walk;
 	struct directory_user user;
@@ -314,22 +332,20 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 
 	if (name.data) {
 		if (directory_user_find(txn, name, &user))
-			add_row(listing, txn, &user);
+			add_row(listing, &user, defaults);
 		return ERR_NONE;
 	}
 	directory_user_walk(&walk, txn, buf_slice(&listing->after));
-	while (!is_full && directory_user_next(&walk, &user)) {
-		if (user.mailboxes > 0 &&
-		    admin_list_selects(flow->owner, user.name) &&
-		    admin_list_matches(flow->owner, user.name))
-			add_row(listing, txn, &user);
+	while (!is_full && directory_user_next_name(&walk, &name)) {
+		if (admin_filter_passes(&filter, name) &&
+		    directory_user_at(&walk, &user) && user.mailboxes > 0)
+			add_row(listing, &user, defaults);
 		is_full = ++visited == BATCH_USERS_MAX ||
-			  (listing->over_percent == 0 &&
-			   listing->count == admin_list_limit(flow->owner));
+			  listing->count == enough;
 	}
 	buf_clear(&listing->after);
 	if (is_full)
-		buf_add_slice(&listing->after, user.name);
+		buf_add_slice(&listing->after, name);
 	directory_walk_end(&walk);
 	return ERR_NONE;
 }
@@ -337,18 +353,13 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 static enum err collect_users(struct flow *flow)
 {
 	struct listing *listing = admin_state(flow);
-	enum err err;
 
 	arena_fini(&listing->arena);
 	listing->arena = (struct arena){ 0 };
 	listing->count = 0;
-	listing->at = 0;
 	listing->formatted = 0;
-	err = flow_read(flow, 0, read_users);
-	if (listing->count > 0)
-		qsort(listing->rows, listing->count, sizeof(struct row),
-		      by_group);
-	return err;
+	memset(listing->latest, 0, sizeof(listing->latest));
+	return flow_read(flow, 0, read_users);
 }
 
 static struct flow_next collect(struct flow *flow)
@@ -360,58 +371,44 @@ static struct flow_next probe(struct flow *flow)
 {
 	struct listing *listing = admin_state(flow);
 
-	for (size_t i = 0; listing->count > 1 && i < listing->count; i++)
-		group_probe_ask(flow, &listing->probe, listing->rows[i].group);
+	for (struct request *it = listing->unsent; listing->count > 1 && it;
+	     it = it->next)
+		group_probe_ask(flow, &listing->probe, it->read.group);
 	return group_probe_await(flow, &listing->probe, READ);
 }
 
 static void usage_arrived(struct usage_read *read)
 {
-	flow_resume(read->owner, read->err);
+	struct flow *flow = read->owner;
+	struct listing *listing = admin_state(flow);
+
+	if (read->err)
+		id_set_add(&listing->probe.unavailable, read->group);
+	if (--listing->pending == 0)
+		flow_resume(flow, ERR_NONE);
 }
 
 static struct flow_next read_usage(struct flow *flow)
 {
 	struct listing *listing = admin_state(flow);
-	struct usage_read *read = &listing->read;
-	uint32_t group;
 
 	if (flow->node->stopping)
 		return flow_end(flow, ERR_UNAVAILABLE);
-	if (listing->at == listing->count)
+	if (!listing->unsent)
 		return flow_go(flow, FORMAT);
-	group = listing->rows[listing->at].group;
-	*read = (struct usage_read){
-		.node = flow->node,
-		.home = flow->home,
-		.owner = flow,
-		.group = group,
-		.roots = listing->roots,
-		.usages = listing->usages,
-		.stale = id_set_has(&listing->probe.unavailable, group),
-	};
-	for (size_t i = listing->at;
-	     i < listing->count && listing->rows[i].group == group &&
-	     read->count < MAILGROUP_USAGE_ROOTS_MAX;
-	     i++)
-		listing->roots[read->count++] = listing->rows[i].root;
-	usage_read_start(read, usage_arrived);
-	return flow_wait(NOTE);
-}
+	while (listing->unsent && listing->pending < READS_AT_ONCE) {
+		struct usage_read *read = &listing->unsent->read;
 
-static struct flow_next note_usage(struct flow *flow)
-{
-	struct listing *listing = admin_state(flow);
-	struct row *rows = &listing->rows[listing->at];
-
-	for (size_t i = 0; !flow->err && i < listing->read.count; i++) {
-		rows[i].usage = listing->usages[i];
-		rows[i].known = true;
+		listing->unsent = listing->unsent->next;
+		listing->pending++;
+		read->node = flow->node;
+		read->home = flow->home;
+		read->owner = flow;
+		read->stale =
+			id_set_has(&listing->probe.unavailable, read->group);
+		usage_read_start(read, usage_arrived);
 	}
-	if (flow->err)
-		id_set_add(&listing->probe.unavailable, rows->group);
-	listing->at += listing->read.count;
-	return flow_go(flow, READ);
+	return flow_wait(READ);
 }
 
 static json_t *known_json(const struct row *row, uint64_t value)
@@ -448,15 +445,17 @@ json_t *admin_quota_row(struct slice name, struct quota_limits limits,
 static enum err format_rows(struct flow *flow)
 {
 	struct listing *listing = admin_state(flow);
+	size_t enough = listing->listed + ADMIN_PAGE_ROWS;
 
-	if (listing->formatted == 0 && listing->count > 0)
-		qsort(listing->rows, listing->count, sizeof(struct row),
-		      by_name);
-	for (unsigned i = 0;
-	     i < ADMIN_PAGE_ROWS && listing->formatted < listing->count; i++) {
-		const struct row *row = &listing->rows[listing->formatted++];
-		uint64_t percent = percent_used(row->usage, row->limits);
+	while (listing->listed < enough &&
+	       listing->formatted < listing->count) {
+		struct row *row = &listing->rows[listing->formatted++];
+		uint64_t percent;
 
+		row->known = row->request->read.err == ERR_NONE;
+		if (row->known)
+			row->usage = row->request->usages[row->slot];
+		percent = percent_used(row->usage, row->limits);
 		listing->unknown += !row->known;
 		if (row->known && percent < listing->over_percent)
 			continue;
@@ -486,8 +485,7 @@ static struct flow_next send_page(struct flow *flow)
 static const struct flow_step list_steps[] = {
 	[COLLECT] = { "read a batch of users", collect, THEN(PROBE) },
 	[PROBE] = { "probe their groups", probe, THEN(READ) },
-	[READ] = { "read their usage", read_usage, THEN(NOTE, FORMAT) },
-	[NOTE] = { "note it", note_usage, THEN(READ), TAKES_ERRORS },
+	[READ] = { "read their usage", read_usage, THEN(READ, FORMAT) },
 	[FORMAT] = { "format a page", format_page, THEN(SEND) },
 	[SEND] = { "send it", send_page, THEN(COLLECT, FORMAT), WAITS_LONG },
 };

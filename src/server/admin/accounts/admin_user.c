@@ -310,18 +310,20 @@ static bool has_wanted_state(const struct admin_call *call,
 static void list(struct admin_call *call, struct store_txn *txn,
 		 struct admin_page *page)
 {
+	struct admin_filter filter = admin_list_filter(call);
 	struct directory_walk walk;
 	struct directory_user user;
+	struct slice name;
 
 	directory_user_walk(&walk, txn, page->after);
-	while (!page->is_full && directory_user_next(&walk, &user)) {
-		if (!admin_list_selects(call, user.name) ||
-		    !admin_list_matches(call, user.name)) {
-			admin_page_skip(page, user.name);
+	while (!page->is_full && directory_user_next_name(&walk, &name)) {
+		if (!admin_filter_passes(&filter, name)) {
+			admin_page_skip(page, name);
 			continue;
 		}
-		admin_page_visit(page, user.name, 0);
-		if (!has_wanted_state(call, txn, user.id))
+		admin_page_visit(page, name, 0);
+		if (!directory_user_at(&walk, &user) ||
+		    !has_wanted_state(call, txn, user.id))
 			continue;
 		field_append(page->items,
 			     with_account(user_json(&user), txn, &user));
