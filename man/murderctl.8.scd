@@ -2211,6 +2211,9 @@ _disk_
 	*store.space_min*. With *store.bodies*, _free_ is the lower of _data_free_ and
 	_bodies_free_.
 
+_bootstrap_members_
+	This node's *bootstrap.members*, if it has that setting.
+
 _certificate_expires_ms_, _last_backup_ms_
 	When the first certificate for clients expires, and when the last complete
 	backup began, in milliseconds since 1970. The second is missing if there was

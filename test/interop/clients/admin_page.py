@@ -6,11 +6,13 @@ $MURDER_SCREENSHOTS names a folder for pictures of what the test sees.
 
 import os
 
-import browser
+import browser  # first: it makes the modules of test/scenario importable
+import bootstrap_site
 import cluster
 import sieve_site
 from account_client import SETTINGS, delete_mail
 from api_client import with_api
+from certificate_site import NAME, Issued
 from imap_client import Imap
 from interop import murder
 from murder import PASSWORD
@@ -220,6 +222,7 @@ def manage_cluster(page, site):
     page.await_text("td", "n4")
     confirm(page, "Drain: n2", "Its mail moves", "Drain", "Draining n2")
     page.await_text("td", "Drained")
+    page.await_text("#view", "take n2 out")
     fill(page, "Edit: n1", 4 * TAB + "east", "Saved n1")
     page.await_text("td", "east")
     look(page, "nodes")
@@ -238,6 +241,8 @@ def administer_domain(page, node):
     fill(page, "Add", BOSS, "Added " + BOSS)
     page.await_text("li", BOSS)
     look(page, "domain")
+    choose(page, "List its users")
+    assert "example.net" not in page.await_text("tbody", JANE)
     choose(page, "Log out")
     page.wait_for("the login", lambda: not page.texts("#view *"))
     assert page.run("return sessionStorage.length") == 0
@@ -262,14 +267,66 @@ def add_users(node):
         for number in range(60)))
 
 
+def add_root(node):
+    """Returns the page's URL."""
+    node.ctl("user", "add", "--no-mailbox", "root", stdin=PASSWORD % "root")
+    node.ctl("user", "set", "root", "--admin")
+    return f"https://127.0.0.1:{node.apis_port}/admin"
+
+
+def watch_migration(page, node):
+    with murder.Node(name="old") as old:
+        for name in "amy", "bob", "proxy":
+            old.user(name)
+        old.ctl("user", "set", "proxy", "--proxy")
+        node.ctl("backend", "add", "old", "--imap", f"127.0.0.1:{old.imap_port}",
+                 "--lmtp", f"127.0.0.1:{old.lmtp_port}", "--tls", "none",
+                 "--user", "proxy", stdin=PASSWORD % "proxy")
+        for name in "amy", "bob":
+            node.ctl("user", "add", name, "--no-mailbox", stdin=PASSWORD % name)
+            node.ctl("user", "set", name, "--backend", "old")
+        go(page, "Migration")
+        page.await_text("td", "0 of 2")
+        node.ctl("migrate", "user", "amy")
+        page.await_text("td", "1 of 2")
+        look(page, "migrating")
+
+
+@test
+def every_section_opens():
+    site = bootstrap_site.Site(1)
+    node = with_api(site[0])
+    with site, browser.Browser() as page:
+        node.start(init=False)
+        site.await_formed()
+        page.open(add_root(node))
+        log_in(page, "root")
+        add_domain_and_user(page, node)
+        for title in page.texts("nav a"):
+            go(page, title)
+            assert not any(page.texts("#view [role=alert]")), title
+        go(page, "Certificate")
+        page.await_text("#view", "has no certificate")
+        node.ctl("certificate", "install", *Issued().files(node))
+        choose(page, "Refresh")
+        page.await_text("dd", NAME)
+        page.await_text("td", "The cluster's certificate")
+        look(page, "certificate")
+        go(page, "Nodes")
+        choose(page, "Add node")
+        page.await_text("dialog pre", site.members[0])
+        look(page, "bootstrap")
+        choose(page, "Use a join command instead", "dialog")
+        page.find("dialog [name=name]:focus")
+        assert page.errors() == []
+
+
 @test
 def an_administrator_needs_no_shell():
     site = cluster.Cluster(3, SETTINGS + sieve_site.Relay(False).setting)
     node = with_api(site[0])
     with site, browser.Browser() as page:
-        node.ctl("user", "add", "--no-mailbox", "root", stdin=PASSWORD % "root")
-        node.ctl("user", "set", "root", "--admin")
-        url = f"https://127.0.0.1:{node.apis_port}/admin"
+        url = add_root(node)
         page.open(url)
         log_in(page, "root", "wrong")
         page.await_text("[role=alert]", "password is wrong")
@@ -291,6 +348,7 @@ def an_administrator_needs_no_shell():
             restore_mail(page, imap)
             pull_mail(page, node, imap)
         manage_cluster(page, site)
+        watch_migration(page, node)
         assert page.errors() == []
         administer_domain(page, node)
 

@@ -461,7 +461,7 @@ def a_domain_has_a_number_of_users_and_members():
         node.user("other@b.test")
         root = Api(node, new_token(node, "root"))
         api = Api(node, new_token(node, "a", "--domain", "a.test"))
-        root.ok("PUT", "/domains/a.test/administrators/boss@a.test")
+        node.ctl("domain", "grant", "a.test", "boss@a.test")
 
         def add(name, caller=api):
             return caller.send("POST", "/users",

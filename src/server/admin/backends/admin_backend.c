@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text/printable.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/migration/old_copy.h"
 #include "io/net/addr.h"
 #include "io/tls/tls_ca.h"
 #include "node/core/node_read.h"
@@ -343,15 +344,35 @@ static json_t *backend_json(struct store_txn *txn,
 		      "default", backend->is_default, "users", usage.users);
 }
 
-static void list(struct admin_call *call unused_arg, struct store_txn *txn,
+static uint64_t count_migrated(struct store_txn *txn, struct slice name)
+{
+	struct directory_walk walk;
+	struct old_copy copy;
+	uint64_t count = 0;
+
+	old_copy_walk(&walk, txn);
+	while (old_copy_next(&walk, &copy))
+		count += copy.switched != 0 && names_is_personal(copy.top) &&
+			 slice_eq_nocase(copy.backend, name);
+	directory_walk_end(&walk);
+	return count;
+}
+
+static void list(struct admin_call *call, struct store_txn *txn,
 		 struct admin_page *page)
 {
 	struct directory_backend backend;
 	struct directory_walk walk;
 
 	directory_backend_walk(&walk, txn);
-	while (directory_backend_next(&walk, &backend))
-		field_append(page->items, backend_json(txn, &backend));
+	while (directory_backend_next(&walk, &backend)) {
+		json_t *item = backend_json(txn, &backend);
+
+		if (admin_is(call, "progress", "yes"))
+			field_set(item, "migrated",
+				  count_migrated(txn, backend.name));
+		field_append(page->items, item);
+	}
 	directory_walk_end(&walk);
 }
 

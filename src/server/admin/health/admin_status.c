@@ -275,6 +275,20 @@ static void add_witness(json_t *result, const struct node *node)
 	field_set(result, "witness", item);
 }
 
+static void add_bootstrap_members(json_t *result, const struct node *node)
+{
+	const struct settings_texts *members =
+		&node->settings->bootstrap.members;
+	json_t *items;
+
+	if (members->count == 0)
+		return;
+	items = json_array();
+	for (unsigned i = 0; i < members->count; i++)
+		field_append(items, slice_str(members->at[i]));
+	field_set(result, "bootstrap_members", items);
+}
+
 static void add_moves(struct admin_call *call)
 {
 	field_set(call->state, "migrations", migrations_json(call->node));
@@ -322,6 +336,7 @@ void admin_status(struct admin_call *call)
 	field_set(result, "clock", admin_clock_json(node));
 	field_set(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
+	add_bootstrap_members(result, node);
 	field_set(result, "refused_copies", clones_json(node->clones));
 	detacher_add_status(node->server->detacher, result);
 	field_set(result, "reconcile",

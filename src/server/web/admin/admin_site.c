@@ -28,6 +28,7 @@ static const struct file {
 	{ ROOT "/admin.js", SCRIPT, admin_site_file_js },
 	{ ROOT "/modules/accounts.js", SCRIPT, admin_site_file_accounts },
 	{ ROOT "/modules/api.js", SCRIPT, admin_site_file_api },
+	{ ROOT "/modules/certificate.js", SCRIPT, admin_site_file_certificate },
 	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
 	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },
 	{ ROOT "/modules/ui.js", SCRIPT, admin_site_file_ui },

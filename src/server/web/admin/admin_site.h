@@ -16,6 +16,7 @@ extern const unsigned char admin_site_file_css[];
 extern const unsigned char admin_site_file_js[];
 extern const unsigned char admin_site_file_accounts[];
 extern const unsigned char admin_site_file_api[];
+extern const unsigned char admin_site_file_certificate[];
 extern const unsigned char admin_site_file_cluster[];
 extern const unsigned char admin_site_file_helpdesk[];
 extern const unsigned char admin_site_file_ui[];

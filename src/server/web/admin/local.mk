@@ -9,6 +9,7 @@ admin_site_files = src/server/web/admin/page/admin.html \
 	src/server/web/admin/page/admin.js \
 	src/server/web/admin/page/modules/accounts.js \
 	src/server/web/admin/page/modules/api.js \
+	src/server/web/admin/page/modules/certificate.js \
 	src/server/web/admin/page/modules/cluster.js \
 	src/server/web/admin/page/modules/helpdesk.js \
 	src/server/web/admin/page/modules/ui.js \

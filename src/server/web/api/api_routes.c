@@ -334,7 +334,10 @@ ROUTE("getStatus", GET, "/status", "status", 0,
 		FIELD("placement", ANY, 0, "Moves of replicas."),
 		FIELD("troubles", ANY, 0, "What needs attention."),
 		FIELD("managers", ANY, 0, "Changes that are under way."),
+		FIELD("user_moves", ANY, 0, "Moves between mail groups."),
 		FIELD("name", TEXT, 0, "The node that has answered."),
+		FIELD("bootstrap_members", ANY, 0,
+			"Its setting bootstrap.members, if it has that."),
 		FIELD("last_backup_ms", NUMBER, 0,
 			"When the last complete backup began."))),
 
@@ -742,6 +745,15 @@ ROUTE("pausePlacement", POST, "/placement/pause", "placement.pause",
 ROUTE("resumePlacement", POST, "/placement/resume", "placement.resume",
 	API_OPERATIONS, "Go on with them"),
 
+ROUTE("getCertificate", GET, "/certificate", "certificate.show", API_OPERATIONS,
+	"Show the cluster's TLS certificate, as `murderctl certificate show "
+	"--json` does",
+	.out = FIELDS(
+		FIELD("certificate", ANY, API_NULL,
+			"Its names, issuer and expiry; null: there is none."),
+		FIELD("acme", ANY, 0, "The state of automatic renewal."),
+		FIELD("nodes", ANY, 0, "What each node serves."))),
+
 /* ---- the queue of outgoing mail ---- */
 
 ROUTE("listQueue", GET, "/queue", "queue.list", API_OPERATIONS | API_UNSORTED,
@@ -775,13 +787,15 @@ ROUTE("deleteQueuedMessage", DELETE, "/queue/messages/{id}", "queue.remove",
 
 ROUTE("listBackends", GET, "/backends", "backend.list",
 	API_OPERATIONS | API_UNSORTED, "List the foreign backends",
-	.list = "backends",
+	.fixed = "progress=yes", .list = "backends",
 	.item = FIELDS(
 		FIELD("name", TEXT, API_REQUIRED, "Its name."),
 		FIELD("default", BOOL, API_REQUIRED,
 			"It also has all users who have no account here."),
 		FIELD("users", NUMBER, API_REQUIRED,
-			"The users who are still assigned to it."))),
+			"The users who are still assigned to it."),
+		FIELD("migrated", NUMBER, API_REQUIRED,
+			"The users who have been migrated from it."))),
 
 ROUTE("listMigrations", GET, "/migrations", "migrate.list",
 	API_OPERATIONS | API_CAPPED, "List the unfinished migrations",

@@ -3,6 +3,7 @@
 
 import { aliases, domains, groups } from "./modules/accounts.js";
 import { api, session } from "./modules/api.js";
+import { certificate } from "./modules/certificate.js";
 import { health, migration, nodes, queue } from "./modules/cluster.js";
 import { deletedMail, findMail } from "./modules/helpdesk.js";
 import { $, button, h, heading, notify, onSubmit, problem, select, views }
@@ -13,6 +14,7 @@ import { sentence } from "./modules/words.js";
 const MENU = [
   { title: "Cluster", needsCluster: true, entries: [
     ["health", "Health", health], ["nodes", "Nodes", nodes],
+    ["certificate", "Certificate", certificate],
     ["queue", "Queue", queue], ["migration", "Migration", migration]] },
   { title: "Accounts", entries: [
     ["users", "Users", users], ["aliases", "Aliases", aliases],

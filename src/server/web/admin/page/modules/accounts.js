@@ -155,7 +155,8 @@ async function oneDomain(typed) {
       card("Mail of all its users",
         cluster && button("Set quota", () => askQuota(`Quota of ${name}`, route, quota)),
         facts([["Storage", usage(quota.bytes, quota.limit_bytes)],
-               ["Messages", usage(quota.messages, quota.limit_messages, number)]])),
+               ["Messages", usage(quota.messages, quota.limit_messages, number)],
+               ["Accounts", link("users", `@${name}`, "List its users")]])),
       card("Administrators", cluster && button("Add", () => askGrant(name)),
         lines(administrators.map((user) => [
           link("users", user), cluster && danger("Remove", () => askRevoke(name, user), user),

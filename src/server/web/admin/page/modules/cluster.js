@@ -3,7 +3,7 @@
 import { api, get, path } from "./api.js";
 import { ask, askWithPreview, badge, button, card, checkboxes, checked, danger, done, empty,
   field, h, heading, hint, lines, link, list, live, note, notify, primary, prose, table, text,
-  twoLines, views } from "./ui.js";
+  twoLines, usage, views } from "./ui.js";
 import { DAY_MS, capital, count, duration, number, size, time } from "./words.js";
 
 const TONES = { well: "good", changing: "info", trouble: "warning", stopped: "bad" };
@@ -70,16 +70,21 @@ function workOf(status) {
     groupsByReason.set(why, (groupsByReason.get(why) ?? 0) + 1);
   return [
     ...[...groupsByReason].map(([why, groups]) => (groups > 1 ? `${why} (${groups} groups)` : why)),
+    ...status.user_moves.map((one) =>
+      `moving ${one.name} to mail group ${one.to}: ${one.text}`),
     status.placement.text && `placement: ${status.placement.text}`,
   ].filter(Boolean);
 }
 
+const isDrained = (status, member) =>
+  member.state === "draining" && replicasOn(status, member) === 0;
+
 function stateOf(status, member) {
   const hasTrouble = status.troubles.some(({ node }) => node === member.node);
-  const isDrained = member.state === "draining" && replicasOn(status, member) === 0;
+  const word = isDrained(status, member) ? "Drained" : capital(member.state);
   return [
     !member.reachable && badge("Unreachable", "bad"),
-    member.state !== "active" ? badge(isDrained ? "Drained" : capital(member.state), "info")
+    member.state !== "active" ? badge(word, "info")
       : member.reachable && badge("Active", "good"),
     hasTrouble && h("a", { href: "#/health" }, badge("Trouble", "warning")),
   ];
@@ -139,7 +144,7 @@ function showJoinCommand(name, answer) {
       "a member can read all mail."));
 }
 
-function askNewNode() {
+function askJoinToken() {
   ask({ title: "Add a node", verb: "Show the join command",
         async work(values, form) {
           const body = { name: values.name.trim(), ...nodeSettings(values, form) };
@@ -147,6 +152,20 @@ function askNewNode() {
         } },
     field("name", "Name", { required: true }),
     nodeFields({ roles: ["master", "frontend", "backend"], zone: "", weight: 1 }));
+}
+
+// A cluster that has formed itself needs no token.
+async function askNewNode() {
+  const { bootstrap_members: members } = await get("/status");
+  if (!members) return askJoinToken();
+  ask({ title: "Add a node", verb: "Use a join command instead", work: askJoinToken },
+    h("p", {}, prose("give the new machine the secret file and the `bootstrap` section of " +
+      "the other nodes, set its `cluster_address`, and start it. It joins by itself")),
+    h("pre", { tabIndex: 0 },
+      `bootstrap.members = [${members.map((one) => JSON.stringify(one)).join(", ")}];`),
+    hint(prose("`bootstrap.name`, `bootstrap.roles` and `bootstrap.zone` are optional")),
+    members.length === 1 &&
+      note("first add the new nodes to this list on the listed node too, and restart it"));
 }
 
 // Only what was changed is sent, so another administrator's change stays.
@@ -230,7 +249,9 @@ export async function nodes() {
     const status = await get("/status");
     return [
       card(null, null,
-        table([...nodeColumns(status), ["", nodeActions(status), "actions"]], status.members)),
+        table([...nodeColumns(status), ["", nodeActions(status), "actions"]], status.members),
+        status.members.filter((member) => isDrained(status, member)).map(({ name }) =>
+          hint(prose(`to take ${name} out of the cluster, run \`murderctl leave\` there`)))),
       workCard(status), zonesCard(status), placementCard(status),
     ];
   })];
@@ -272,12 +293,18 @@ export async function queue() {
 
 // ---- migration ----
 
+// The users of a default backend have no accounts here, so their number is unknown.
+const progress = ({ default: isDefault, migrated, users }) => (isDefault
+  ? number(migrated) : usage(migrated, migrated + users, number, "good"));
+
 const backendsCard = ({ items }) => card("Old servers", null, items.length === 0
   ? empty(["There are none. ", h("code", {}, "murderctl cutover"), " guides a move."])
   : table([
     ["Server", (one) => [text(one.name), one.default &&
       h("small", {}, "It also has every user who has no account here.")]],
-    ["Users left", (one) => number(one.users), "figure"],
+    ["Users moved", progress],
+    ["Users left", (one) => (one.default ? `At least ${number(one.users)}` : number(one.users)),
+     "figure"],
   ], items));
 
 const copiesCard = ({ items, truncated }) => card("Being copied", null,

@@ -60,14 +60,15 @@ export const facts = (pairs) => h("dl", { className: "facts" },
 export const lines = (items) => items.length > 0 &&
   h("ul", { className: "lines" }, items.map((item) => h("li", {}, item)));
 
-export function usage(used, limit, format = size) {
+// Without `tone`, a full bar is bad.
+export function usage(used, limit, format = size, tone = null) {
   if (used === null) return "Unknown";
   if (limit === null) return [format(used), h("span", { className: "hint" }, " · no limit")];
   const share = Math.min(used / (limit || 1), 1);
-  const tone = share >= 1 ? "bad" : share >= 0.9 ? "warning" : "";
+  const className = `bar ${tone ?? (share >= 1 ? "bad" : share >= 0.9 ? "warning" : "")}`;
   const bar = h("div", {});
   bar.style.width = `${100 * share}%`;
-  return [`${format(used)} of ${format(limit)}`, h("div", { className: `bar ${tone}` }, bar)];
+  return [`${format(used)} of ${format(limit)}`, h("div", { className }, bar)];
 }
 
 // A column is [title, cell, class]. `cell` makes the content from an item.

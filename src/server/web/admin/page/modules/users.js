@@ -255,12 +255,14 @@ function askNewUser() {
     field("bytes", "Quota", { placeholder: "default", about: "Such as 5 GB, or “none”." }));
 }
 
+// "@example.org" lists the users of that domain.
 export async function users(name) {
-  if (name) return oneUser(name);
+  if (name && !name.startsWith("@")) return oneUser(name);
   return [
     heading("Users", null, primary("Add user", askNewUser)),
     await list({
-      route: "/users", search: "Search names or domains", none: "There are no users yet.",
+      route: "/users", search: "Search names or domains", typed: name,
+      none: "There are no users yet.",
       columns: [
         ["Name", (user) => link("users", user.name)],
         ["Full name", (user) => user.full_name && text(user.full_name)],
