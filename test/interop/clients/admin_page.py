@@ -240,6 +240,7 @@ def administer_domain(page, node):
     page.await_text("#view h1", "example.org")
     fill(page, "Add", BOSS, "Added " + BOSS)
     page.await_text("li", BOSS)
+    page.await_text("dd", "no limit")
     look(page, "domain")
     choose(page, "List its users")
     assert "example.net" not in page.await_text("tbody", JANE)

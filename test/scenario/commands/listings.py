@@ -60,6 +60,12 @@ def pages_join_without_gaps_or_repeats():
         quotas = node.ctl("quota", "list")
         assert names_in(quotas, "users") == users and quotas["unknown"] == 0
         assert node.ctl_text("quota", "list", "--over", "1") == "no users\n"
+        full = [*users[::331], users[-1]]
+        with node.lmtp() as lmtp:
+            lmtp.deliver("a@example.net", full, murder.message(1))
+        node.ctl("quota", "default", "--messages", "1")
+        assert names_in(node.ctl("quota", "list", "--over", "100"),
+                        "users") == full
         assert names_in(node.ctl("mailbox", "list", "user.u01"),
                         "mailboxes")[-1].startswith("user.u01999")
         trees = admin.ask("migrate.candidates", local="yes")["result"]

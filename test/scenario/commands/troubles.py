@@ -210,6 +210,9 @@ def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
         assert child.wait(60) == 3
         while b"is unknown" not in shown:
             shown += os.read(terminal, 4096)
+        [line] = [line for line in leader.log_text().splitlines()
+                  if "command=mailbox.create" in line]
+        assert "outcome=unknown" in line, line
 
 
 def stop_during_import(text, *words):

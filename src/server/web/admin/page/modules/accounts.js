@@ -2,7 +2,7 @@
 
 import { api, get, path, session } from "./api.js";
 import { ask, askWithPreview, button, card, danger, done, empty, facts, field, h, heading,
-  hint, lines, link, list, primary, text, usage } from "./ui.js";
+  hint, lines, link, list, primary, problem, text, usage } from "./ui.js";
 import { askQuota, example, qualified } from "./users.js";
 import { names, number } from "./words.js";
 
@@ -142,21 +142,32 @@ const askRemoveDomain = (name) => askWithPreview({
   after: (answer) => done(`removed ${name}`, answer, goTo("domains")),
 });
 
+// The sum reads every user's usage, so the view does not wait for it.
+function domainMailCard(name) {
+  const title = "Mail of all its users";
+  const route = path`/quotas/domains/${name}`;
+  const waiting = Object.assign(card(title, null, empty("Counting…")), { ariaBusy: "true" });
+  get(route).then((quota) => card(title,
+    session.cluster && button("Set quota", () => askQuota(`Quota of ${name}`, route, quota)),
+    facts([["Storage", usage(quota.bytes, quota.limit_bytes)],
+           ["Messages", usage(quota.messages, quota.limit_messages, number)]])),
+  (error) => card(title, null, problem(error))).then((counted) => {
+    waiting.replaceChildren(...counted.childNodes);
+    waiting.ariaBusy = null;
+  });
+  return waiting;
+}
+
 async function oneDomain(typed) {
   const [domain] = (await get("/domains", { domain: typed })).items;
   if (!domain) throw new Error(`the domain “${typed}” has not been added`);
   const { name, administrators } = domain;
-  const route = path`/quotas/domains/${name}`;
-  const quota = await get(route);
   const { cluster } = session;
   return [
-    heading(name, null, cluster && danger("Remove domain", () => askRemoveDomain(name))),
+    heading(name, link("users", `@${name}`, "List its users"),
+      cluster && danger("Remove domain", () => askRemoveDomain(name))),
     h("div", { className: "columns" },
-      card("Mail of all its users",
-        cluster && button("Set quota", () => askQuota(`Quota of ${name}`, route, quota)),
-        facts([["Storage", usage(quota.bytes, quota.limit_bytes)],
-               ["Messages", usage(quota.messages, quota.limit_messages, number)],
-               ["Accounts", link("users", `@${name}`, "List its users")]])),
+      domainMailCard(name),
       card("Administrators", cluster && button("Add", () => askGrant(name)),
         lines(administrators.map((user) => [
           link("users", user), cluster && danger("Remove", () => askRevoke(name, user), user),
