@@ -417,6 +417,12 @@ the local node.
 	List the members with their state, roles, zone, weight, version and address.
 	With *--json*, _members_ is as in *status*.
 
+*node may-stop* [_name_] [*--wait*]
+	Exit with 0 if the cluster can lose the node now: each group in which it votes
+	keeps a majority of voters that are healthy and have caught up. The default is
+	this node. *--wait* waits until that is so, and fails if one of those groups has
+	no majority for 20 seconds. The command reserves nothing, so stop one node at a time.
+
 *node drain* [_name_] [*--no-wait*]
 	Move the node's mail to other nodes. The node keeps serving clients, and keeps
 	the replicas that cannot be placed elsewhere. The command waits until the move

@@ -196,6 +196,12 @@ the process to its end, and its connections do not count for *limits.connections
 	*backend* or *master*. With 200 the body is *ready*, or begins with *degraded*
 	if some users' mail is out of reach and no other node does better.
 
+*/health/settled*
+	Readiness of a frontend for an orchestrator. Like */health/ready*, but 503
+	with the reason *catching_up* until the node has caught up once since its
+	start. A node that can still serve gets 200 if no other frontend does better,
+	as when all disks are full. With 200 the body is *settled*.
+
 */nginx/auth*
 	The server for *auth_http* of NGINX's mail proxy. It needs
 	*nginx.secret_file*. The status is 200 for a right or wrong password, and 503

@@ -25,6 +25,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/upgrade.c src/cluster/plan/upgrade.h \
 	src/cluster/plan/welcome.c src/cluster/plan/welcome.h \
 	src/cluster/plan/wiring.c src/cluster/plan/wiring.h \
+	src/cluster/plan/node_safety.c src/cluster/plan/node_safety.h \
 	src/cluster/plan/zone_safety.c src/cluster/plan/zone_safety.h \
 	src/cluster/plan/balance/balance.c src/cluster/plan/balance/balance.h \
 	src/cluster/plan/balance/layout.c src/cluster/plan/balance/layout.h \

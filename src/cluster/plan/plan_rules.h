@@ -80,6 +80,15 @@ const struct plan_replica *plan_witness_of(const struct plan_work *work);
 bool plan_is_recorded_voter(const struct plan_replica *replica);
 bool plan_is_serving(const struct plan_replica *replica);
 
+/* It votes, is about to, or may still vote for replicas that are behind. */
+static inline bool plan_may_vote(const struct plan_group *group,
+				 const struct plan_replica *replica)
+{
+	return replica->vote == PLAN_VOTE_VOTER ||
+	       plan_is_recorded_voter(replica) ||
+	       (!group->config_committed && replica->vote != PLAN_VOTE_NONE);
+}
+
 /* Its node is heard and has it, and it is not parked. */
 bool plan_is_healthy(const struct plan_cluster *cluster,
 		     const struct plan_replica *replica);

@@ -14,15 +14,6 @@ enum obstacle {
 	OBSTACLE_NONE,
 };
 
-/* It votes, is about to, or may still vote for replicas that are behind. */
-static bool may_vote(const struct plan_group *group,
-		     const struct plan_replica *replica)
-{
-	return replica->vote == PLAN_VOTE_VOTER ||
-	       plan_is_recorded_voter(replica) ||
-	       (!group->config_committed && replica->vote != PLAN_VOTE_NONE);
-}
-
 static enum obstacle obstacle_of(const struct plan_cluster *cluster,
 				 const struct plan_group *group,
 				 struct slice zone)
@@ -36,7 +27,7 @@ static enum obstacle obstacle_of(const struct plan_cluster *cluster,
 		const struct plan_replica *replica = &group->replicas[i];
 
 		if (slice_eq(plan_zone_of(cluster, replica), zone)) {
-			inside += may_vote(group, replica);
+			inside += plan_may_vote(group, replica);
 		} else if (replica->vote == PLAN_VOTE_VOTER) {
 			outside++;
 			if (replica->full ||

@@ -54,6 +54,11 @@ void ctl_print_joined(const json_t *result)
 	ctl_show(result, "joined as node {#node} ({name})\n");
 }
 
+void ctl_print_may_stop(const json_t *result)
+{
+	ctl_show(result, "{name} may stop\n");
+}
+
 /* Of drain, leave and replace; nothing, if nobody has waited. */
 void ctl_print_emptied(const json_t *result)
 {

@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "cluster/plan/node_safety.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_rules.h"
 #include "cluster/plan/sameness.h"
@@ -88,6 +89,7 @@ static json_t *member_json(const struct node *node,
 
 	field_set(item, "address", member->address);
 	field_set(item, "reachable", plan_is_heard(cluster, member->node));
+	field_set(item, "caught_up", node_safety_is_caught_up(cluster, member));
 	if (member->version.len > 0)
 		field_set(item, "version", member->version);
 	if (member->supported_level > 0)

@@ -18,6 +18,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/monitor/readiness.c src/server/web/monitor/readiness.h \
 	src/server/web/monitor/recent_events.c \
 	src/server/web/monitor/recent_events.h \
+	src/server/web/monitor/settled.c src/server/web/monitor/settled.h \
 	src/server/web/monitor/routes.c src/server/web/monitor/routes.h \
 	src/server/web/monitor/status_page.c \
 	src/server/web/monitor/status_page.h \

@@ -42,6 +42,10 @@ struct monitor {
 	unsigned logins; /* that session loops are checking */
 	unsigned next_loop;
 
+	/* settled.c */
+	bool has_caught_up;         /* once since the start */
+	uint64_t last_resort_at_ms; /* monotonic; 0: another node has */
+
 	/* nginx_auth.c */
 	struct sha256 secret_hash; /* if nginx.secret_file is set */
 	uint64_t quiet_until_ms;   /* no warning is logged before */

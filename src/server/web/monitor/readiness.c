@@ -177,6 +177,20 @@ bool readiness_is_partial(const struct node *node, unsigned roles)
 	       topology_get_reach(node->topology) != TOPOLOGY_REACHES_ALL;
 }
 
+bool readiness_is_last_resort(const struct node *node,
+			      const struct unready *unready)
+{
+	struct store_txn *txn;
+	bool is_last;
+
+	if (!unready->last_resort || !node_read_begin(node, 0, &txn))
+		return false;
+	is_last = !another_lacks(node, txn, DIRECTORY_ROLE_FRONTEND,
+				 unready->reason);
+	store_end(&txn);
+	return is_last;
+}
+
 /* ---- the service ---- */
 
 static const struct unready *find_trouble(const struct node *node)

@@ -29,6 +29,10 @@ const struct unready *readiness_check(const struct node *node, unsigned roles);
  */
 bool readiness_is_partial(const struct node *node, unsigned roles);
 
+/* The node can still serve, and no other frontend is in a better state. */
+bool readiness_is_last_resort(const struct node *node,
+			      const struct unready *unready);
+
 /* The service that looks for a majority, if a load balancer may ask. */
 struct readiness *readiness_new(struct node *node);
 void readiness_stop(struct readiness *readiness);

@@ -8,6 +8,7 @@
 #include "server/web/monitor/monitor_link.h"
 #include "server/web/monitor/nginx_auth.h"
 #include "server/web/monitor/readiness.h"
+#include "server/web/monitor/settled.h"
 #include "server/web/monitor/status_page.h"
 
 static void health_live(void *owner,
@@ -67,6 +68,7 @@ const struct http_route monitor_routes[] = {
 	{ "GET", "/metrics", metrics_get },
 	{ "GET", "/health/live", health_live },
 	{ "GET", "/health/ready", health_ready },
+	{ "GET", "/health/settled", health_settled },
 	{ "GET", "/nginx/auth", nginx_auth },
 	{ 0 },
 };

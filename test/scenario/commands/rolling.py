@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""/health/settled and `node may-stop`, which pace a rolling restart."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import cluster
+import murder
+from perimeter import await_readiness, configure, get, listen
+from polling import exit_status, until
+
+test = murder.Tests()
+
+
+def with_monitors(murders):
+    for node in murders.nodes:
+        node.monitor_port = listen(node, "monitor")
+    return murders
+
+
+def await_settled(node, word="settled"):
+    def says():
+        status, _, text = get(node.monitor_port, "/health/settled")
+        assert status == (200 if text == "settled\n" else 503), (status, text)
+        return text.startswith(word)
+    until(says, "/health/settled to say " + word)
+
+
+def await_refusal(node, why):
+    def refuses():
+        run = node.run_ctl("node", "may-stop")
+        return run.returncode == 1 and why in run.stderr
+    until(refuses, why)
+
+
+def start_waiting(node):
+    return subprocess.Popen(
+        [os.path.join(murder.BUILD, "murderctl"), "--socket",
+         os.path.join(node.data, "admin.sock"), "node", "may-stop", "--wait"],
+        stdout=subprocess.DEVNULL)
+
+
+@test
+def a_node_may_stop_only_while_the_others_can_do_without_it():
+    with with_monitors(cluster.Cluster(3)) as murders:
+        n1, n2, n3 = murders.nodes
+        for node in murders.nodes:
+            await_settled(node)
+        assert n1.ctl_text("node", "may-stop", "--wait") == "n1 may stop\n"
+        assert "no member" in n1.run_ctl("node", "may-stop", "n9").stderr
+
+        n3.stop()
+        assert n1.run_ctl("node", "may-stop").returncode == 1
+        await_refusal(n1, "n1 must not stop: the directory has too few")
+        assert n1.ctl("node", "may-stop", "n3", "--wait")["name"] == "n3"
+        with start_waiting(n1) as waiting:
+            await_refusal(n2, "n2 must not stop")
+            await_settled(n1)
+            assert waiting.poll() is None
+            n3.start()
+            assert exit_status(waiting) == 0
+
+        for node in murders.nodes:
+            node.stop()
+        n1.start()
+        n2.start()
+        await_settled(n1)  # without n3, or no node would get clients
+        await_settled(n2)
+
+
+@test
+def a_node_is_not_settled_while_it_copies_the_mail():
+    with with_monitors(cluster.Cluster(1)) as murders:
+        n1 = murders[0]
+        murders.user("john")
+        with n1.lmtp() as lmtp:
+            for number in range(8):
+                lmtp.deliver("a@example.org", ["john"],
+                             murder.noise(number, 1 << 20))
+        n2 = murders.new_node()
+        n2.monitor_port = listen(n2, "monitor")
+        configure(n2, 'store.import_rate = "64K";')
+        murders.join(n2)
+        await_readiness(n2.monitor_port, "ready")
+        assert get(n2.monitor_port, "/health/settled")[2].startswith(
+            "catching_up: ")
+        await_settled(n1)
+        assert [member["caught_up"] for member in n2.status()["members"]] == [
+            True, False]
+        config = Path(n2.config)
+        config.write_text(config.read_text().replace('"64K"', '"0"'))
+        n2.ctl("reload")
+        await_settled(n2)
+
+
+@test
+def a_full_node_stays_in_only_if_all_are_full():
+    with with_monitors(cluster.Cluster(3)) as murders:
+        for node in murders.nodes:
+            node.stop()
+            configure(node, 'store.space_min = "16T";')
+            node.start()
+            await_readiness(node.monitor_port, "disk_full: ")
+            if node is murders[0]:
+                await_settled(node, "disk_full: ")
+        for node in murders.nodes:
+            await_settled(node)
+
+
+@test
+def the_wait_ends_without_a_majority():
+    with with_monitors(cluster.Cluster(3)) as murders:
+        murders[1].kill()
+        murders[2].kill()
+        await_refusal(murders[0], "has no majority")
+        await_settled(murders[0], "no_majority: ")
+        run = murders[0].run_ctl("node", "may-stop", "--wait")
+        assert run.returncode == 1 and "has no majority" in run.stderr
+
+
+test.run()
