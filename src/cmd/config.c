@@ -15,11 +15,13 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "auth/hash.h"
 #include "base/slice.h"
 #include "node/settings/ldap_preset.h"
 #include "server/core/outbound/master_link.h"
+#include "cmd/settings/config_env.h"
 #include "cmd/settings/config_value.h"
 #include "cmd/settings/config_text.h"
 #include "cmd/edit_distance.h"
@@ -245,25 +247,39 @@ static void read_settings(struct config_reader *reader, struct slice text)
 	buf_fini(&rewritten);
 }
 
-enum err config_string_read(const char *name, struct slice text,
-			    struct settings *settings, struct buf *problems)
+static enum err read_all(const char *name, struct slice text,
+			 char *const *variables, struct settings *settings,
+			 struct buf *problems)
 {
 	const config_setting_t *found[SETTINGS_ROWS_MAX] = { 0 };
 	struct config_reader reader = { name, settings, problems, found, NULL };
+	struct config_env env = { 0 };
 
+	config_env_read(&env, &reader, variables);
 	read_settings(&reader, text);
+	config_env_fini(&env);
 	return problems->len ? ERR_INVALID : ERR_NONE;
 }
 
-enum err config_file_read(const char *path, struct settings *settings,
-			  struct buf *problems)
+enum err config_string_read(const char *name, struct slice text,
+			    struct settings *settings, struct buf *problems)
+{
+	return read_all(name, text, NULL, settings, problems);
+}
+
+enum err config_file_read(const char *path, bool is_optional,
+			  struct settings *settings, struct buf *problems)
 {
 	struct buf text = { 0 };
 	enum err err = read_text_file(path, &text, problems);
 
+	if (err == ERR_NOTFOUND && is_optional) {
+		buf_clear(problems);
+		err = ERR_NONE;
+	}
 	if (!err)
-		err = config_string_read(path, buf_slice(&text), settings,
-					 problems);
+		err = read_all(path, buf_slice(&text), environ, settings,
+			       problems);
 	buf_fini(&text);
 	return err;
 }

@@ -12,13 +12,15 @@
 #include "node/settings/settings.h"
 
 /*
- * Reads `path` into initialised settings. ERR_INVALID: `problems` holds one
- * line each; ERR_NOTFOUND, ERR_IO with one line.
+ * Reads `path`, and over it the environment (config_env.h), into initialised
+ * settings. ERR_INVALID: `problems` holds one line each; ERR_NOTFOUND, ERR_IO
+ * with one line.
  */
-must_use enum err config_file_read(const char *path, struct settings *settings,
+must_use enum err config_file_read(const char *path, bool is_optional,
+				   struct settings *settings,
 				   struct buf *problems);
 
-/* The same for text without NUL bytes; `name` stands for the file. */
+/* The same for only a text without NUL bytes; `name` stands for the file. */
 must_use enum err config_string_read(const char *name, struct slice text,
 				     struct settings *settings,
 				     struct buf *problems);

@@ -218,10 +218,8 @@ static bool load(const struct ctl_invocation *line, struct settings *settings)
 	const char *data = line->options[OPT_DATA];
 	const char *path = config ? config : CTL_DEFAULT_CONFIG;
 	struct buf problems = { 0 };
-	enum err err = config_file_read(path, settings, &problems);
+	enum err err = config_file_read(path, !config, settings, &problems);
 
-	if (err == ERR_NOTFOUND && !config)
-		err = ERR_NONE;
 	if (err && !line->command->local)
 		fputs(buf_cstr(&problems), stderr);
 	buf_fini(&problems);

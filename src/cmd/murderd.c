@@ -136,13 +136,9 @@ static enum err read_settings(const void *arg, struct settings *settings,
 			      struct buf *problems)
 {
 	const struct options *options = arg;
-	enum err err =
-		config_file_read(config_path(options), settings, problems);
+	enum err err = config_file_read(config_path(options),
+					!options->has_file, settings, problems);
 
-	if (err == ERR_NOTFOUND && !options->has_file) {
-		buf_clear(problems);
-		err = ERR_NONE;
-	}
 	if (options->data) {
 		mem_free(settings->data);
 		settings->data = mem_dup(options->data, strlen(options->data));

@@ -33,6 +33,7 @@ src_io_libio_a_SOURCES = \
 	src/io/crash/watchdog.c src/io/crash/watchdog.h \
 	src/io/net/addr.c src/io/net/addr.h \
 	src/io/net/http_client.c src/io/net/http_client.h \
+	src/io/net/interfaces.c src/io/net/interfaces.h \
 	src/io/net/listener.c src/io/net/listener.h \
 	src/io/net/listener_proxy.c \
 	src/io/net/listener_uv.h \

@@ -14,17 +14,32 @@
 #include "base/text/units.h"
 #include "cmd/settings/config_text.h"
 #include "cmd/settings/config_listen.h"
-#include "io/net/network.h"
+#include "io/net/interfaces.h"
 #include "io/tls/tls.h"
+
+/* The variable that `at` is from, or NULL. Its root has a hook. */
+static const char *variable_of(const config_setting_t *at)
+{
+	const char *name = NULL;
+
+	for (; !config_setting_is_root(at); at = config_setting_parent(at))
+		name = config_setting_name(at);
+	return config_setting_get_hook(at) ? name : NULL;
+}
 
 void config_problem(const struct config_reader *reader,
 		    const config_setting_t *at, const char *fmt, ...)
 {
 	const char *file = config_setting_source_file(at);
+	const char *variable = variable_of(at);
 	va_list args;
 
-	buf_printf(reader->problems, "%s:%u: ", file ? file : reader->path,
-		   (unsigned)config_setting_source_line(at));
+	if (variable)
+		buf_printf(reader->problems, "%s: ", variable);
+	else
+		buf_printf(reader->problems,
+			   "%s:%u: ", file ? file : reader->path,
+			   (unsigned)config_setting_source_line(at));
 	va_start(args, fmt);
 	buf_vprintf(reader->problems, fmt, args);
 	va_end(args);
@@ -214,6 +229,15 @@ static void read_listen(const struct config_reader *reader,
 			     config_setting_get_string_elem(at, i), listen);
 }
 
+static void add_network(void *arg, const struct io_network *network)
+{
+	struct settings_networks *networks = arg;
+
+	networks->at = mem_realloc(networks->at,
+				   (networks->count + 1) * sizeof(*network));
+	networks->at[networks->count++] = *network;
+}
+
 static void read_network(const struct config_reader *reader,
 			 const config_setting_t *at,
 			 struct settings_networks *networks)
@@ -223,7 +247,13 @@ static void read_network(const struct config_reader *reader,
 	enum err err =
 		text ? io_network_parse(slice_str(text), &network) : ERR_SYNTAX;
 
-	if (err == ERR_INVALID) {
+	if (text && strcmp(text, "samenet") == 0) {
+		if (io_networks_attached(add_network, networks))
+			config_problem(reader, at,
+				       "%s: cannot list this machine's "
+				       "networks for \"samenet\"",
+				       reader->key);
+	} else if (err == ERR_INVALID) {
 		config_problem(
 			reader, at,
 			"network \"%s\" has address bits set after its prefix",
@@ -233,9 +263,7 @@ static void read_network(const struct config_reader *reader,
 		      "a network like \"192.0.2.0/24\" or "
 		      "\"2001:db8::/32\" in quotes");
 	} else {
-		networks->at = mem_realloc(
-			networks->at, (networks->count + 1) * sizeof(network));
-		networks->at[networks->count++] = network;
+		add_network(networks, &network);
 	}
 }
 
@@ -533,6 +561,8 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 	void *to = (char *)reader->settings + row->offset;
 	const config_setting_t **found = &reader->found[row - config_schema];
 
+	if (*found && variable_of(*found))
+		return; /* the environment overrides the file */
 	if (*found) {
 		config_problem(reader, at, "%s is already set in line %u",
 			       row->key,

@@ -21,7 +21,7 @@ struct config_reader {
 	const char *key; /* of the setting that is being read */
 };
 
-/* Adds a problem, with the file and line of `at`. */
+/* Adds a problem, with the file and line, or the variable, of `at`. */
 void config_problem(const struct config_reader *reader,
 		    const config_setting_t *at, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));

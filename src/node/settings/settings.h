@@ -30,6 +30,7 @@
 enum settings_origin {
 	SETTINGS_FROM_DEFAULT,
 	SETTINGS_FROM_FILE,
+	SETTINGS_FROM_ENVIRONMENT,
 	SETTINGS_FROM_OPTION,   /* of the command line */
 	SETTINGS_FROM_LEVEL,    /* an old default: see defaults.def */
 	SETTINGS_FROM_MAJORITY, /* it does not support the file's value */

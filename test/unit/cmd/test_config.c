@@ -27,8 +27,8 @@ static void file_read(struct file *file, const char *text)
 	fputs(text, out);
 	cr_assert_eq(fclose(out), 0);
 	settings_init(&file->settings);
-	file->err =
-		config_file_read(file->path, &file->settings, &file->problems);
+	file->err = config_file_read(file->path, false, &file->settings,
+				     &file->problems);
 }
 
 static void file_done(struct file *file)
@@ -125,7 +125,8 @@ Test(config, a_file_that_is_not_there_says_so)
 	struct buf problems = { 0 };
 
 	settings_init(&settings);
-	cr_assert_eq(config_file_read("/nowhere/x.conf", &settings, &problems),
+	cr_assert_eq(config_file_read("/nowhere/x.conf", false, &settings,
+				      &problems),
 		     ERR_NOTFOUND);
 	cr_assert_str_eq(buf_cstr(&problems),
 			 "/nowhere/x.conf: No such file or directory\n");

@@ -19,6 +19,7 @@ struct show {
 static const char *const origins[] = {
 	[SETTINGS_FROM_DEFAULT] = "default",
 	[SETTINGS_FROM_FILE] = "file",
+	[SETTINGS_FROM_ENVIRONMENT] = "environment",
 	[SETTINGS_FROM_OPTION] = "option",
 	[SETTINGS_FROM_LEVEL] = "created_level",
 	[SETTINGS_FROM_MAJORITY] = "majority",

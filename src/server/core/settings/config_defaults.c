@@ -19,7 +19,7 @@ static const struct config_row *row_of(const char *key)
 
 static bool is_unset(const struct settings *settings, const char *key)
 {
-	return config_origin(settings, row_of(key)) != SETTINGS_FROM_FILE;
+	return !config_is_chosen(settings, row_of(key));
 }
 
 static void set_origin(struct settings *settings, const char *key,

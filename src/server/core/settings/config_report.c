@@ -201,8 +201,7 @@ uint8_t config_listeners(const struct settings *s)
 	if (s->lmtp.count > 0)
 		listeners |= LISTENS_LMTP;
 	if (s->lmtp.count > 0 &&
-	    config_origin(s, config_row_find("listen.lmtp")) ==
-		    SETTINGS_FROM_FILE)
+	    config_is_chosen(s, config_row_find("listen.lmtp")))
 		listeners |= LISTENS_CHOSEN_LMTP;
 	if (s->socketmap.count + s->policy.count > 0)
 		listeners |= LISTENS_LOOKUPS;

@@ -125,7 +125,15 @@ config_origin(const struct settings *settings, const struct config_row *row)
 	return (enum settings_origin)settings->origins[row - config_schema];
 }
 
-/* Records that. */
+/* The operator has set the row. */
+static inline bool config_is_chosen(const struct settings *settings,
+				    const struct config_row *row)
+{
+	return config_origin(settings, row) == SETTINGS_FROM_FILE ||
+	       config_origin(settings, row) == SETTINGS_FROM_ENVIRONMENT;
+}
+
+/* Records the origin. */
 static inline void config_set_origin(struct settings *settings,
 				     const struct config_row *row,
 				     enum settings_origin origin)
