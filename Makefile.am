@@ -29,7 +29,7 @@ EXTRA_DIST = LICENSE README.md ARCHITECTURE.md SECURITY.md CHANGELOG.md \
 	test/MUTANTS.md \
 	test/corpus test/fuzz test/interop test/limits test/model test/mutants \
 	test/scenario share/sample share/calendar CONTRIBUTING.md test/tables \
-	test/version
+	test/version Containerfile .dockerignore deploy test/deploy
 
 dist_doc_DATA = etc/murderd.conf
 

@@ -28,6 +28,7 @@ STAGES = {
     "interop": "real clients, stock Cyrus and Dovecot",
     "docs": "the manual: links resolve, commands work as written",
     "package": "the Debian package, on machines that run systemd",
+    "deploy": "the container image, and the files that deploy Murder",
     "upgrade": "from earlier releases: data, commands, settings",
     "model": "the models of the protocols hold, and broken variants fail",
     "sim": "the whole cluster in one process, with faults",
@@ -180,6 +181,11 @@ def computing_tests():
                      ["build/configure-dist"], LONG_S, lock="dist")
     yield Script("package", ["test/package/run", "--make", folder("dist")],
                  ["build/configure-dist"], PACKAGE_S, lock="dist", slots=CORES)
+    for path in find("test/deploy/*.py"):
+        if os.access(os.path.join(ROOT, path), os.X_OK):
+            yield Script("deploy/" + stem(path), ["test/deploy/run", stem(path)],
+                         ["build/shipped"], PACKAGE_S, kind="shipped",
+                         slots=CORES)
     for name in THREADED:
         yield Unit("tsan/" + name, "tsan", units[name], ["build/tsan"])
     for name in RACING:
