@@ -103,6 +103,24 @@ static bool awaits_replica(const struct plan_cluster *cluster,
 	       recorded < group->wanted;
 }
 
+/* A standby that has copied all is promoted a moment later. */
+static bool awaits_vote(const struct plan_cluster *cluster,
+			const struct plan_group *group,
+			const struct plan_replica *own)
+{
+	const struct plan_work work = { .cluster = cluster, .group = group };
+	unsigned candidates = 0;
+
+	if (plan_is_recorded_voter(own))
+		return own->vote != PLAN_VOTE_VOTER;
+	for (unsigned i = 0; i < group->replica_count; i++)
+		candidates +=
+			group->replicas[i].recorded &&
+			plan_fitness(&work, &group->replicas[i]) == PLAN_FINE;
+	return plan_fitness(&work, own) == PLAN_FINE && candidates >= 3 &&
+	       plan_count_recorded(group, DIRECTORY_REPLICA_VOTER) < 3;
+}
+
 static bool is_caught_up_in(const struct plan_cluster *cluster,
 			    const struct plan_group *group,
 			    const struct plan_member *member)
@@ -112,7 +130,7 @@ static bool is_caught_up_in(const struct plan_cluster *cluster,
 	if (!own)
 		return !awaits_replica(cluster, group, member);
 	return plan_is_serving(own) && is_current(cluster, group, own) &&
-	       (own->vote == PLAN_VOTE_VOTER || !plan_is_recorded_voter(own));
+	       !awaits_vote(cluster, group, own);
 }
 
 bool node_safety_is_caught_up(const struct plan_cluster *cluster,

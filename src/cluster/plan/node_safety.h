@@ -21,7 +21,8 @@ enum node_safety node_safety_of(const struct plan_cluster *cluster,
 
 /*
  * It has every replica that it should have, and each could stand in for one
- * that fails. The state of other nodes counts only if a group has no leader.
+ * that fails. That does not depend on other nodes, while its groups have a
+ * leader and their voters.
  */
 bool node_safety_is_caught_up(const struct plan_cluster *cluster,
 			      const struct plan_member *member);

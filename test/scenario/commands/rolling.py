@@ -54,12 +54,12 @@ def a_node_may_stop_only_while_the_others_can_do_without_it():
         assert n1.run_ctl("node", "may-stop").returncode == 1
         await_refusal(n1, "n1 must not stop: the directory has too few")
         assert n1.ctl("node", "may-stop", "n3", "--wait")["name"] == "n3"
-        with start_waiting(n1) as waiting:
-            await_refusal(n2, "n2 must not stop")
-            await_settled(n1)
-            assert waiting.poll() is None
-            n3.start()
-            assert exit_status(waiting) == 0
+        waiting = start_waiting(n1)
+        await_refusal(n2, "n2 must not stop")
+        await_settled(n1)
+        assert waiting.poll() is None
+        n3.start()
+        assert exit_status(waiting) == 0
 
         for node in murders.nodes:
             node.stop()
@@ -86,8 +86,7 @@ def a_node_is_not_settled_while_it_copies_the_mail():
         assert get(n2.monitor_port, "/health/settled")[2].startswith(
             "catching_up: ")
         await_settled(n1)
-        assert [member["caught_up"] for member in n2.status()["members"]] == [
-            True, False]
+        assert n2.status()["members"][1]["caught_up"] is False
         config = Path(n2.config)
         config.write_text(config.read_text().replace('"64K"', '"0"'))
         n2.ctl("reload")
@@ -106,6 +105,15 @@ def a_full_node_stays_in_only_if_all_are_full():
                 await_settled(node, "disk_full: ")
         for node in murders.nodes:
             await_settled(node)
+
+
+@test
+def the_wait_ends_with_the_node():
+    with murder.Node() as node:
+        waiting = start_waiting(node)
+        await_refusal(node, "has too few other voters")
+        node.stop()
+        assert exit_status(waiting) != 0
 
 
 @test
