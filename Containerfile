@@ -67,6 +67,7 @@ COPY --chmod=644 deploy/image/murderd.conf /etc/murder/
 COPY --chmod=755 deploy/image/murder-entrypoint deploy/image/murder-health \
     deploy/image/murder-compose /usr/local/bin/
 USER 10143:10143
+ENV TMPDIR=/tmp
 VOLUME /var/lib/murder
 EXPOSE 1143 1993 8444
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["murder-health"]

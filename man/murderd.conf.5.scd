@@ -41,8 +41,32 @@ Durations
 	A whole number with the unit *ms*, *s*, *m*, *h* or *d*: "30s". The unit may
 	be a word, as in "30 minutes", and 0 needs none.
 
+Networks
+	An address, a network such as "192.0.2.0/24", or *samenet*: the subnets
+	that the node's interfaces have when it reads the setting. That is meant for
+	the private network of containers.
+
 _@include "file"_ reads another file. An included file must use the strict syntax
 of libconfig: sections in braces and strings in quotes.
+
+# ENVIRONMENT
+
+A variable overrides the file. Its name is *MURDER_CONF\_* and the setting in
+capitals, with an underscore for each dot:
+
+```
+MURDER_CONF_MESSAGE_MAX=100M
+MURDER_CONF_LISTEN_IMAPS=10.0.0.11:993,10.0.0.11:10993 proxy_protocol
+```
+
+The value is literal text, without quotes. A list is split at commas, unless it
+is written in brackets as in the file; *[]* is the empty list. An empty variable
+is ignored, and an unknown one with that prefix is an error. *murderctl*(8) reads
+the variables too.
+
+A setting that ends in *secret_file*, *password_file* or *token_file* also takes
+the secret itself, in the variable without *\_FILE*, such as
+*MURDER_CONF_SQL_PASSWORD*. That needs _/proc_.
 
 # RELOADING
 

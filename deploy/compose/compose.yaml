@@ -17,7 +17,7 @@ services:
     env_file: [nodes.env]
     environment:
       MAIL_DOMAIN: ${MAIL_DOMAIN:?set MAIL_DOMAIN to your mail domain}
-      MAIL_HOST: ${MAIL_HOST:-}
+      MAIL_HOST: ${MAIL_HOST:-mail}
       MURDER_CONF_BOOTSTRAP_MEMBERS: n1:2005,n2:2005,n3:2005
     healthcheck:
       test: murder-health
@@ -80,7 +80,7 @@ services:
     env_file: [postfix.env]
     environment:
       MAIL_DOMAIN: ${MAIL_DOMAIN:?set MAIL_DOMAIN to your mail domain}
-      MAIL_HOST: ${MAIL_HOST:-}
+      MAIL_HOST: ${MAIL_HOST:-mail}
     volumes:
       - queue:/var/spool/postfix
       - tls:/var/lib/murder-tls:ro

@@ -1,0 +1,114 @@
+#!/usr/bin/env python3
+"""Settings and secrets from MURDER_CONF_* variables."""
+
+import os
+import socket
+import subprocess
+from pathlib import Path
+
+import murder
+from polling import until
+
+test = murder.Tests()
+SECRET = "5e1f0c9a7b3d4862a0f1e2d3c4b5a697"
+
+
+def variables(**settings):
+    return {"MURDER_CONF_" + name: text for name, text in settings.items()}
+
+
+def shown(node, name):
+    [setting] = node.ctl("config", "show", name)["settings"]
+    assert "pending" not in setting, setting
+    return setting["value"], setting["source"]
+
+
+def problems(**settings):
+    done = subprocess.run(
+        [os.path.join(murder.BUILD, "murderd"), "--config", "/dev/null", "--check"],
+        env=dict(os.environ, **variables(**settings)), capture_output=True,
+        text=True, check=False)
+    assert done.returncode == 1, done
+    return done.stderr
+
+
+@test
+def variables_override_the_file_and_text_stays_text():
+    name = '[a], "b"; data = \\n # ü'
+    env = variables(MESSAGE_MAX="3 MiB", IDLE_TIMEOUT="", AUTOCONFIG_NAME=name,
+                    AUTOCONFIG_SERVERS="imaps://a.example,submissions://a.example",
+                    LMTP_DOMAINS=" a.example, b.example,", LISTEN_MUPDATE="[]",
+                    SPECIAL_USE_SENT='[ "Sent, old", "Out" ]',
+                    LIMITS_TRUSTED_NETWORKS="[2001:db8::1],192.0.2.0/24",
+                    DAV_SCHEDULING="off")
+    with murder.Node(env, 'message_max = "2M"; idle_timeout = "40m";'
+                          'lmtp.domains = [ "c.example" ];') as node:
+        node.ctl("reload")
+        assert node.ctl_text("config", "show", "message_max") == (
+            'message_max = "3M"  # environment; cluster-wide\n')
+        assert shown(node, "idle_timeout") == ("40m", "file")
+        assert shown(node, "autoconfig.name")[0] == name
+        assert shown(node, "lmtp.domains")[0] == ["a.example", "b.example"]
+        assert shown(node, "listen.mupdate")[0] == []
+        assert shown(node, "special_use.sent")[0] == ["Sent, old", "Out"]
+        assert len(shown(node, "limits.trusted_networks")[0]) == 2
+        # A default that depends on the cluster's level yields too.
+        assert shown(node, "dav.scheduling") == (False, "environment")
+
+
+@test
+def each_problem_names_its_variable():
+    text = problems(MESSAGE_MAX="big", LISTEN_IMAPP="*:143", SMTP_USER="a",
+                    LMTP_DOMAINS='["a"]; data = "/x"', LISTEN_POP3="*:110,oops",
+                    SQL_PASSWORD=SECRET, SQL_PASSWORD_FILE="/a")
+    for line in ("MURDER_CONF_MESSAGE_MAX: message_max needs a size",
+                 "IMAPP: unknown setting; did you mean MURDER_CONF_LISTEN_IMAP?",
+                 "MURDER_CONF_SMTP_USER: smtp.user needs smtp.password_file",
+                 "MURDER_CONF_LMTP_DOMAINS: expected a list",
+                 "MURDER_CONF_LISTEN_POP3: listen.pop3 needs",
+                 "set either the secret or its file"):
+        assert line in text, (line, text)
+    assert SECRET not in text
+
+
+@test
+def a_secret_in_a_variable_equals_one_in_a_file():
+    first, second = (murder.Node(init=False, cluster=True, name=name)
+                     for name in ("n1", "n2"))
+    file = Path(second.folder, "secret")
+    file.write_text(SECRET + "\n")
+    members = ",".join(f"127.0.0.1:{node.cluster_port}" for node in (first, second))
+    first.env.update(variables(BOOTSTRAP_MEMBERS=members, BOOTSTRAP_NAME="n1",
+                               BOOTSTRAP_SECRET=SECRET))
+    second.env.update(variables(BOOTSTRAP_MEMBERS=members, BOOTSTRAP_NAME="n2",
+                                BOOTSTRAP_SECRET_FILE=str(file)))
+    with first, second:
+        until(lambda: second.status()["initialised"], second.log_text)
+        first.ctl("reload")
+        assert shown(first, "bootstrap.secret_file")[1] == "environment"
+        assert SECRET not in first.ctl_text("config", "show") + first.log_text()
+
+
+@test
+def murderctl_finds_the_socket_by_a_variable():
+    with murder.Node() as node:
+        subprocess.run([os.path.join(murder.BUILD, "murderctl"), "--config",
+                        "/dev/null", "status"], check=True, capture_output=True,
+                       env=dict(os.environ, **variables(DATA=node.data)))
+
+
+@test
+def samenet_is_the_subnets_of_the_interfaces():
+    port = murder.free_port()
+    env = variables(MTA_TRUSTED_NETWORKS="samenet",
+                    LISTEN_SOCKETMAP=f"127.0.0.1:{port}")
+    with murder.Node(env) as node:
+        networks = shown(node, "mta.trusted_networks")[0]
+        assert "127.0.0.0/8" in networks and "0.0.0.0/0" not in networks, networks
+        with socket.create_connection(("127.0.0.1", port), 60,
+                                      ("127.0.0.9", 0)) as client:
+            client.sendall(b"17:domains a.example,")
+            assert b"NOTFOUND" in client.makefile("rb").read(12)
+
+
+test.run()
