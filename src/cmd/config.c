@@ -21,7 +21,7 @@
 #include "base/slice.h"
 #include "node/settings/ldap_preset.h"
 #include "server/core/outbound/master_link.h"
-#include "cmd/settings/config_env.h"
+#include "cmd/config_env.h"
 #include "cmd/settings/config_value.h"
 #include "cmd/settings/config_text.h"
 #include "cmd/edit_distance.h"
@@ -277,9 +277,11 @@ enum err config_file_read(const char *path, bool is_optional,
 		buf_clear(problems);
 		err = ERR_NONE;
 	}
-	if (!err)
+	if (!err) {
+		config_env_take_secrets(problems);
 		err = read_all(path, buf_slice(&text), environ, settings,
 			       problems);
+	}
 	buf_fini(&text);
 	return err;
 }

@@ -5,6 +5,7 @@ noinst_LIBRARIES += $(LIB_CMD)
 src_cmd_libcmd_a_SOURCES = \
 	src/cmd/admin_client.c src/cmd/admin_client.h \
 	src/cmd/config.c src/cmd/config.h \
+	src/cmd/config_env.c src/cmd/config_env.h \
 	src/cmd/config_probe.c src/cmd/config_probe.h \
 	src/cmd/ctl.h \
 	src/cmd/ctl_call.c \

@@ -39,6 +39,7 @@ site = Site("compose.yaml", *NODES)
 
 @functools.cache
 def start() -> None:
+    site.add_setting("postfix.env", "POSTFIX_smtpd_banner=$myhostname is 'up'")
     began = time.monotonic()
     site.up()
     site.await_health(60)
@@ -89,6 +90,8 @@ def three_healthy_nodes_take_mail_and_serve_it() -> None:
     for node in NODES:
         podman("healthcheck", "run", container(node))
     site.carries_mail()
+    assert execute("postfix", "postconf", "-xh", "smtpd_banner") == (
+        "mail.example.org is 'up'\n")
     assert f"[{CLIENT}]" in site.read(), "Received lacks the client's address"
     await_log(rf"event=login .* proto=imap ip={HOST} ")
 

@@ -65,6 +65,10 @@ class Site:
             f"ADMIN_ADDRESS={HOST}\n")
         containers.run("ip", "address", "replace", CLIENT, "dev", "lo")
 
+    def add_setting(self, file: str, line: str) -> None:
+        with open(self.folder / file, "a", encoding="utf-8") as settings:
+            print(line, file=settings)
+
     def compose(self, *words: str) -> str:
         return containers.run("podman-compose", "-f", self.file, *words,
                               cwd=self.folder)

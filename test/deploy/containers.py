@@ -13,6 +13,7 @@ import fcntl
 import hashlib
 import os
 import platform
+import re
 import shutil
 import socket
 import subprocess
@@ -209,6 +210,21 @@ def deny_all_names(server: socket.socket) -> None:
         server.sendto(query[:2] + b"\x81\x83" + query[4:], client)
 
 
+def pin_bridges() -> None:
+    """Gives each new bridge a fixed MAC address, as udev and later releases of
+    netavark do. Otherwise it changes as containers come and go, and the others
+    lose their gateway for half a minute."""
+    pinned = set()
+    with subprocess.Popen(["ip", "-oneline", "monitor", "link"], text=True,
+                          stdout=subprocess.PIPE) as monitor:
+        for line in monitor.stdout or ():
+            bridge = re.match(r"(\d+): (podman\d+):", line)
+            if bridge and bridge[1] not in pinned:
+                pinned.add(bridge[1])
+                run("ip", "link", "set", bridge[2], "address", "02:00:00:00:00:01",
+                    check=False)
+
+
 def remove_containers() -> None:
     """Their control groups are not in the test's namespaces."""
     podman("pod", "rm", "--all", "--force", "--time=0", check=False)
@@ -223,6 +239,7 @@ def enter(*targets: str) -> None:
         server.bind((HOST, 53))
         threading.Thread(target=deny_all_names, args=(server,),
                          daemon=True).start()
+        threading.Thread(target=pin_bridges, daemon=True).start()
         atexit.register(remove_containers)
         return
     prepare()

@@ -53,9 +53,7 @@ def a_lost_volume_bounces_no_mail_and_is_restored_from_the_backup() -> None:
               interval=1)
         assert not site.try_to_send("Subject: early\r\n\r\n")
         site.compose("down")
-        settings = site.folder / "nodes.env"
-        settings.write_text(settings.read_text()
-                            + "MURDER_CONF_BOOTSTRAP_CREATE=true\n")
+        site.add_setting("nodes.env", "MURDER_CONF_BOOTSTRAP_CREATE=true")
         site.up("n1")
         site.await_health()
         execute("n1", "murderctl", "restore", "/var/backups/murder")

@@ -1,7 +1,6 @@
 # Reading the values of murderd.conf, and what a reload makes of them.
 
 src_cmd_libcmd_a_SOURCES += \
-	src/cmd/settings/config_env.c src/cmd/settings/config_env.h \
 	src/cmd/settings/config_listen.c src/cmd/settings/config_listen.h \
 	src/cmd/settings/config_reload.c src/cmd/settings/config_reload.h \
 	src/cmd/settings/config_text.c src/cmd/settings/config_text.h \

@@ -2,10 +2,11 @@
  * Turns each variable into a value of libconfig, so that the readers of the
  * file check and store it.
  */
-#include "cmd/settings/config_env.h"
+#include "cmd/config_env.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -24,7 +25,6 @@ struct variable {
 	char *name;
 	const char *value;
 	const struct config_row *row;
-	bool is_secret; /* the value is the content of the row's file */
 };
 
 static void name_of(const struct config_row *row, struct buf *name)
@@ -40,6 +40,54 @@ static bool names_a_secret(const struct config_row *row)
 	return strstr(row->key, "secret_file") ||
 	       strstr(row->key, "password_file") ||
 	       strstr(row->key, "token_file");
+}
+
+/* The secret reaches no disk, no child process and no `config show`. */
+static const char *take_secret(const char *name, const char *file_name)
+{
+	const char *secret = getenv(name);
+	const char *file = getenv(file_name);
+	struct buf path = { 0 };
+	int fd;
+
+	if (!secret || !*secret)
+		return NULL;
+	if (file && *file)
+		return "set either the secret or its file, not both";
+	fd = memfd_create("secret", MFD_CLOEXEC);
+	if (fd < 0)
+		return strerror(errno);
+	if (write(fd, secret, strlen(secret)) != (ssize_t)strlen(secret)) {
+		(void)close(fd);
+		return "cannot keep the secret in memory";
+	}
+	buf_printf(&path, "/proc/self/fd/%d", fd);
+	MUST(setenv(file_name, buf_cstr(&path), 1) == 0);
+	buf_fini(&path);
+	return NULL;
+}
+
+void config_env_take_secrets(struct buf *problems)
+{
+	struct buf file_name = { 0 };
+
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const char *why;
+		char *name;
+
+		if (!names_a_secret(&config_schema[i]))
+			continue;
+		name_of(&config_schema[i], &file_name);
+		name = mem_dup(file_name.data,
+			       file_name.len - strlen(FILE_SUFFIX));
+		why = take_secret(name, buf_cstr(&file_name));
+		if (why)
+			buf_printf(problems, "%s: %s\n", name, why);
+		if (getenv(name))
+			MUST(unsetenv(name) == 0);
+		mem_free(name);
+	}
+	buf_fini(&file_name);
 }
 
 /* Sets the variable's row, or adds a problem. */
@@ -58,12 +106,7 @@ static bool find_row(const struct config_reader *reader,
 
 		name_of(row, &name);
 		known = buf_slice(&name);
-		variable->is_secret =
-			names_a_secret(row) &&
-			slice_eq(typed,
-				 slice_of(known.data,
-					  known.len - strlen(FILE_SUFFIX)));
-		if (variable->is_secret || slice_eq(typed, known)) {
+		if (slice_eq(typed, known)) {
 			variable->row = row;
 			buf_fini(&name);
 			return true;
@@ -164,38 +207,11 @@ static const char *parse_list(config_t *value, const struct variable *variable)
 	return is_read ? NULL : "expected a list like a,b or [ \"a\", \"b\" ]";
 }
 
-/* The file is in memory, so the secret reaches no disk and no `config show`. */
-static const char *keep_secret(config_t *value, const struct variable *variable)
-{
-	static int files[SETTINGS_ROWS_MAX]; /* descriptor + 1; 0: none yet */
-	int *kept = &files[variable->row - config_schema];
-	size_t len = strlen(variable->value);
-	struct buf path = { 0 };
-
-	if (*kept == 0) {
-		int fd = memfd_create("secret", MFD_CLOEXEC);
-
-		if (fd < 0)
-			return strerror(errno);
-		if (write(fd, variable->value, len) != (ssize_t)len) {
-			(void)close(fd);
-			return "cannot keep the secret in memory";
-		}
-		*kept = fd + 1;
-	}
-	buf_printf(&path, "/proc/self/fd/%d", *kept - 1);
-	add_text(config_root_setting(value), variable->name, buf_slice(&path));
-	buf_fini(&path);
-	return NULL;
-}
-
 /* Gives `value` one setting, named after the variable, or says why not. */
 static const char *make_value(config_t *value, const struct variable *variable)
 {
 	struct slice text = slice_str(variable->value);
 
-	if (variable->is_secret)
-		return keep_secret(value, variable);
 	if (!takes_a_list(variable->row))
 		add_text(config_root_setting(value), variable->name, text);
 	else if (is_written_list(text))
@@ -209,7 +225,7 @@ static void read_variable(struct config_env *env, struct config_reader *reader,
 			  const struct variable *variable)
 {
 	config_t **value = &env->values[variable->row - config_schema];
-	const char *why = "set either the secret or its file, not both";
+	const char *why = "it is set twice";
 	config_setting_t *root;
 
 	if (!*value) {

@@ -21,9 +21,13 @@ struct config_env {
 };
 
 /*
- * Stores the settings of `variables`, an array like environ, or adds problems.
- * A process keeps each secret as it first read it, and must do that first
- * reading before it has threads.
+ * Moves each secret of this process's environment into a file in memory, and
+ * sets its variable with _FILE to that. The first call must come before any
+ * thread; later ones find no secret.
+ */
+void config_env_take_secrets(struct buf *problems);
+
+/* Stores the settings of `variables`, an array like environ, or adds problems.
  */
 void config_env_read(struct config_env *env, struct config_reader *reader,
 		     char *const *variables);
