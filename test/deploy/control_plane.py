@@ -1,5 +1,5 @@
 """Kubernetes' own API server, controllers and scheduler, on the loopback of the
-test's namespace. The machines and volumes are made up; kubelet.py runs the pods.
+test's namespace. Machines and volumes are made up; kubelet.py runs the pods.
 """
 
 import json
@@ -36,11 +36,11 @@ def install() -> None:
     if done.exists():
         return
     if not shutil.which("micromamba"):
-        print("it needs micromamba, to get Helm and Kubernetes from conda-forge")
+        print("it needs micromamba, for Helm and Kubernetes from conda-forge")
         sys.exit(77)
     shutil.rmtree(TOOLS, ignore_errors=True)
-    containers.run("micromamba", "create", "--yes", "--quiet", "--prefix", TOOLS,
-                   "--override-channels", "--channel", "conda-forge", *PACKAGES)
+    containers.run("micromamba", "create", "--yes", f"--prefix={TOOLS}",
+                   "--override-channels", "--channel=conda-forge", *PACKAGES)
     done.touch()
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The Helm chart, under Kubernetes' control plane and a stand-in for the kubelet."""
+"""The Helm chart, under Kubernetes' control plane and a stand-in kubelet."""
 
 import base64
 import contextlib
@@ -49,7 +49,8 @@ EVERYTHING = {
     "initial": {"admin": ""},
     "settings": {"autoconfig.name": ODD, "quota": {"warn_at": [80, 95]},
                  "limits.connections": 1000000, "account.page": True,
-                 "default_folders.junk": "Spam", "default_folders.archive": None,
+                 "default_folders.junk": "Spam",
+                 "default_folders.archive": None,
                  "events.endpoints": [{
                      "name": "panel", "url": "https://127.0.0.1:1/",
                      "secret_file": "/run/secrets/own/secret"}]},
@@ -121,7 +122,8 @@ def await_rollout(name="murder"):
     def is_done():
         found = api("GET", in_group("apps", f"statefulsets/{name}"))
         status, count = found["status"], found["spec"]["replicas"]
-        return (status.get("observedGeneration") == found["metadata"]["generation"]
+        generation = found["metadata"]["generation"]
+        return (status.get("observedGeneration") == generation
                 and count == status["replicas"] == status.get("readyReplicas")
                 == status.get("updatedReplicas") == len(endpoints(name)))
 
@@ -158,8 +160,8 @@ def kubernetes():
 def install():
     kubernetes()
     renew_certificate()
-    upgrade()
-    await_rollout()
+    succeed("install", "murder", CHART, "--create-namespace", "--wait",
+            "--timeout=20m", values=values)
     wait(lambda: "created the administrator" in pods["murder-0"].log(),
          "the administrator")
     ctl("murder-0", "user", "add", JANE, stdin=PASSWORD + "\n")
@@ -173,8 +175,8 @@ def cluster():
 
 
 def deliver():
-    """Through the internal Service, to each pod in turn. On a loaded machine the
-    pause in preStop may be too short for the Service or for a delivery."""
+    """Through the internal Service, to each pod in turn. On a loaded machine
+    the pause in preStop may be too short for the Service or a delivery."""
     number = next(numbers)
     with kubelet.no_stops:
         choice = [one for one in endpoints("murder-internal")
@@ -209,7 +211,8 @@ def deliveries():
 
 
 def imap(endpoint):
-    return imaplib.IMAP4_SSL(endpoint["addresses"][0], endpoint["ports"]["imaps"],
+    return imaplib.IMAP4_SSL(endpoint["addresses"][0],
+                             endpoint["ports"]["imaps"],
                              ssl_context=UNVERIFIED, timeout=120)
 
 
@@ -235,9 +238,8 @@ def evict(pod):
 
 def uninstall(name):
     succeed("uninstall", name)
-    wait(lambda: not api(
-        "GET", f"pods?labelSelector=app.kubernetes.io/instance={name}")["items"],
-         "the end of the pods")
+    path = f"pods?labelSelector=app.kubernetes.io/instance={name}"
+    wait(lambda: not api("GET", path)["items"], "the end of the pods")
 
 
 @test
@@ -257,12 +259,13 @@ def wrong_values_are_named():
             ({"fullnameOverride": "m" * 53}, "up to 52 characters"),
             ({"protocols": {"imap": False, "imaps": False}}, "at least one"),
             ({"tls": {"secretName": "a", "acme": acme}}, "not both"),
-            ({"tls": {"acme": {**acme, "agreeToTerms": False}}}, "agreeToTerms"),
+            ({"tls": {"acme": {**acme, "agreeToTerms": False}}},
+             "the authority's terms"),
             ({"initial": {"admin": "--help"}}, "/initial/admin"),
             ({"settings": {"bootstrap": {"members": []}}}, "cannot be changed"),
             ({"settings": {"a = 1; b": 2}}, "not the name of a setting")):
         done = helm("template", CHART, values={**IMAGE, **wrong})
-        assert done.returncode == 1 and words in done.stderr, (wrong, done.stderr)
+        assert done.returncode == 1 and words in done.stderr, (wrong, done)
 
 
 @test
@@ -270,13 +273,14 @@ def the_pods_form_a_cluster_and_take_mail():
     cluster()
     members = ctl("murder-1", "status")["members"]
     assert {one["name"]: one["zone"] for one in members} == {
-        name: control_plane.ZONES[pods[name].spec["nodeName"]] for name in THREE}
+        name: control_plane.ZONES[pods[name].spec["nodeName"]]
+        for name in THREE}
     assert {one["zone"] for one in members} == {"a", "b", "c"}
     for _ in THREE:
         deliver()
     expect_mail()
     assert set(endpoints("murder")[0]["ports"]) == {"imap", "imaps"}
-    assert "example.org" in pods["murder-2"].execute("murderctl", "domain", "list")
+    assert "example.org" in str(ctl("murder-2", "domain", "list"))
     inside = endpoints("murder-internal")[0]
     with contextlib.closing(http.client.HTTPSConnection(
             inside["addresses"][0], inside["ports"]["admin"],
@@ -363,9 +367,10 @@ def a_pod_that_loses_its_volume_is_replaced():
         assert pods["murder-0"].volumes["data"] != old.volumes["data"]
         assert ctl("murder-0", "status")["health"]["may_fail"] == 1
     await_rollout()
-    wait((pods["murder-0"].volumes["data"] / "helper-finished").exists, "the helper")
-    assert [user["name"] for user in ctl("murder-0", "user", "list")["users"]] == [
-        JANE, "operator"]
+    wait((pods["murder-0"].volumes["data"] / "helper-finished").exists,
+         "the helper")
+    users = ctl("murder-0", "user", "list")["users"]
+    assert [user["name"] for user in users] == [JANE, "operator"]
     expect_mail()
 
 
@@ -392,7 +397,8 @@ def a_fourth_pod_joins_and_leaves_without_restarts():
 def a_new_volume_size_needs_a_new_statefulset_and_no_restart():
     cluster()
     larger = {"size": "30Gi"}
-    refusal = helm("upgrade", "murder", CHART, values={**values, "storage": larger})
+    refusal = helm("upgrade", "murder", CHART,
+                   values={**values, "storage": larger})
     assert "Forbidden" in refusal.stderr, refusal
     path = in_group("apps", "statefulsets/murder")
     api("DELETE", path + "?propagationPolicy=Orphan")
@@ -443,11 +449,13 @@ def one_pod_with_every_option_grows_to_three():
     assert not shown["default_folders.archive"]
     assert not ctl("all-murder-0", "user", "list")["users"]
 
-    policy = api("GET", in_group("networking.k8s.io", "networkpolicies/all-murder"))
+    policy = api("GET", in_group("networking.k8s.io",
+                                 "networkpolicies/all-murder"))
     rules = {port["port"]: "from" in rule for rule in policy["spec"]["ingress"]
              for port in rule["ports"]}
     public = endpoints("all-murder")[0]["ports"]
-    assert set(public) == {"imap", "imaps", "pop3", "pop3s", "sieve", "https", "acme"}
+    assert set(public) == {"imap", "imaps", "pop3", "pop3s", "sieve", "https",
+                           "acme"}
     assert rules == {**dict.fromkeys(public.values(), False),
                      2005: True, 8080: True, 8444: True}, rules
 

@@ -1,6 +1,6 @@
 """A stand-in for the kubelet and for the cluster's DNS.
 
-It runs each scheduled pod with podman, as the pod's specification says: volumes,
+It runs each scheduled pod with podman, as its specification says: volumes,
 fsGroup, variables, the startup and readiness probes, restarts and preStop. It
 kills no container for its liveness probe, and enforces no NetworkPolicy.
 """
@@ -28,7 +28,7 @@ SYNC_S = 0.5
 pods: dict[str, "Pod"] = {}  # the latest of each name
 stops: list[tuple[str, set[str]]] = []  # a pod, and the others that were ready
 errors: list[str] = []
-no_stops = threading.Lock()  # held by a client that is in the middle of its work
+no_stops = threading.Lock()  # held by a client during its work
 addresses = (f"10.88.0.{number}" for number in itertools.count(10))
 versions = itertools.count()
 
@@ -112,8 +112,9 @@ class Pod:
         request = self.main[probe]["httpGet"]
         [port] = (one["containerPort"] for one in self.main["ports"]
                   if one["name"] == request["port"])
-        with contextlib.closing(http.client.HTTPConnection(
-                self.address, port, self.main[probe]["timeoutSeconds"])) as link:
+        link = http.client.HTTPConnection(self.address, port,
+                                          self.main[probe]["timeoutSeconds"])
+        with contextlib.closing(link):
             try:
                 link.request("GET", request["path"])
                 return link.getresponse().status < 400
@@ -257,7 +258,8 @@ def publish_names() -> None:
         name = service["metadata"]["name"]
         if service["spec"]["clusterIP"] == "None":
             lines += (f"{one['addresses'][0]} {one['hostname']}.{name}."
-                      f"{NAMESPACE}.svc.cluster.local" for one in endpoints(name))
+                      f"{NAMESPACE}.svc.cluster.local"
+                      for one in endpoints(name))
     with open(containers.folder() / "hosts", "r+b", buffering=0) as hosts:
         hosts.write("\n".join(lines).ljust(HOSTS_BYTES).encode() + b"\n")
 
