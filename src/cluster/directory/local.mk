@@ -37,6 +37,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/accounts/standing.h \
 	src/cluster/directory/accounts/profile.c \
 	src/cluster/directory/accounts/profile.h \
+	src/cluster/directory/accounts/two_factor.c \
+	src/cluster/directory/accounts/two_factor.h \
 	src/cluster/directory/accounts/quota.c \
 	src/cluster/directory/accounts/quota.h \
 	src/cluster/directory/accounts/receipt.c \

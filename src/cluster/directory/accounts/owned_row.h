@@ -26,6 +26,15 @@ void directory_owned_drop(struct store_txn *txn, uint64_t user_id);
 /* Deletes a user's application passwords and sessions. */
 void credentials_drop(struct store_txn *txn, uint64_t user_id);
 
+/* Deletes a user's sessions, but for the one with the id `kept`. */
+void sessions_drop(struct store_txn *txn, uint64_t user_id, uint64_t kept);
+
+/* As PROFILE_ADD, whatever the user's second factor. */
+struct credential;
+must_use enum err credential_add(struct directory_apply *a,
+				 const struct directory_user *user,
+				 const struct credential *added);
+
 /* The UIDVALIDITY that the user's UIDLs are for; 0: there are none. */
 uint32_t uidls_uidvalidity(struct store_txn *txn, uint64_t user_id);
 

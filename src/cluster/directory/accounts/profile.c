@@ -1,7 +1,7 @@
 /*
  * The table PROFILE and its command. A key is a user id and a credential's id;
  * the profile itself has the id 0. The user id 0 has password_index.h, and
- * standing.h has further rows.
+ * standing.h and two_factor.h have further rows.
  */
 #include "cluster/directory/accounts/profile.h"
 
@@ -162,13 +162,32 @@ void credentials_drop(struct store_txn *txn, uint64_t user_id)
 	owned_rows_drop(txn, TABLE, user_id, store_key_slice(&from));
 }
 
+void sessions_drop(struct store_txn *txn, uint64_t user_id, uint64_t kept)
+{
+	uint64_t ids[PAGE_SESSIONS_MAX];
+	struct directory_walk walk;
+	struct credential row;
+	size_t count = 0;
+
+	credential_walk(&walk, txn, user_id);
+	while (count < ARRAY_LEN(ids) && credential_next(&walk, &row))
+		if (credential_is_session(&row) &&
+		    credential_id(&row.hash) != kept)
+			ids[count++] = credential_id(&row.hash);
+	directory_walk_end(&walk);
+	while (count > 0)
+		credential_drop(txn, user_id, ids[--count]);
+}
+
 uint64_t profile_count(struct store_txn *txn, uint64_t user_id)
 {
 	struct directory_walk walk;
 	struct credential row;
 	struct profile profile;
+	struct two_factor factor;
 	uint64_t count = profile_find(txn, user_id, &profile);
 
+	count += two_factor_find(txn, user_id, &factor);
 	credential_walk(&walk, txn, user_id);
 	while (credential_next(&walk, &row))
 		count += credential_find(txn, user_id, credential_id(&row.hash),
@@ -186,7 +205,7 @@ static void profile_edit_fields(struct codec *codec,
 
 	owner_fields(codec, &edit->owner);
 	codec_var64(codec, &edit->session);
-	codec_choice(codec, &action, PROFILE_SET, PROFILE_STANDING);
+	codec_choice(codec, &action, PROFILE_SET, PROFILE_FACTOR_OFF);
 	edit->action = (enum profile_action)action;
 	switch (edit->action) {
 	case PROFILE_SET:
@@ -225,6 +244,18 @@ static void profile_edit_fields(struct codec *codec,
 			codec_fail(codec, ERR_INVALID);
 		break;
 	case PROFILE_REVOKE_ALL:
+		break;
+	case PROFILE_FACTOR_LOGIN:
+		credential_fields(codec, &edit->credential);
+		if (!credential_is_session(&edit->credential))
+			codec_fail(codec, ERR_INVALID);
+		two_factor_edit_fields(codec, edit);
+		break;
+	case PROFILE_FACTOR_ON:
+	case PROFILE_FACTOR_RESET:
+	case PROFILE_FACTOR_RENEW:
+	case PROFILE_FACTOR_OFF:
+		two_factor_edit_fields(codec, edit);
 		break;
 	}
 }
@@ -308,9 +339,9 @@ static enum err set_standing(struct directory_apply *a,
 	return err;
 }
 
-static enum err add_credential(struct directory_apply *a,
-			       const struct directory_user *user,
-			       const struct credential *added)
+enum err credential_add(struct directory_apply *a,
+			const struct directory_user *user,
+			const struct credential *added)
 {
 	bool is_session = credential_is_session(added);
 	uint64_t user_id = user->id;
@@ -364,7 +395,16 @@ static enum err edit_profile(struct directory_apply *a,
 	case PROFILE_STANDING:
 		return set_standing(a, &user, edit);
 	case PROFILE_ADD:
-		return add_credential(a, &user, &edit->credential);
+		if (credential_is_session(&edit->credential) &&
+		    two_factor_is_on(a->txn, user.id))
+			return ERR_STALE;
+		return credential_add(a, &user, &edit->credential);
+	case PROFILE_FACTOR_ON:
+	case PROFILE_FACTOR_RESET:
+	case PROFILE_FACTOR_LOGIN:
+	case PROFILE_FACTOR_RENEW:
+	case PROFILE_FACTOR_OFF:
+		return two_factor_edit(a, &user, edit);
 	case PROFILE_REVOKE:
 		if (!credential_find(a->txn, user.id, edit->id, &row))
 			return ERR_NOTFOUND;
@@ -403,7 +443,8 @@ void directory_apply_profile_edit(struct directory_apply *a)
 	if (err || edit.action == PROFILE_NOTE_USE ||
 	    edit.action == PROFILE_BIND || edit.action == PROFILE_STANDING ||
 	    edit.action == PROFILE_RESTORE_BEGIN ||
-	    edit.action == PROFILE_RESTORE_END)
+	    edit.action == PROFILE_RESTORE_END ||
+	    profile_edit_counts_failure(&edit))
 		return;
 	/* The user's sessions check their login again. */
 	directory_event(a, DIRECTORY_EVENT_USER, edit.owner.id,

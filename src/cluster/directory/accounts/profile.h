@@ -8,6 +8,7 @@
 
 #include "cluster/directory/accounts/scripts.h"
 #include "cluster/directory/accounts/standing.h"
+#include "cluster/directory/accounts/two_factor.h"
 
 #define PROFILE_FULL_NAME_MAX 256 /* bytes */
 #define CREDENTIAL_NAME_MAX 64    /* bytes */
@@ -97,9 +98,24 @@ enum profile_action {
 	 * the account has another identity. From FEATURE_STANDINGS.
 	 */
 	PROFILE_STANDING = 10,
+
+	/*
+	 * From FEATURE_TWO_FACTOR. The first two end all sessions but
+	 * `session`. The last three check `code`; a wrong one is only counted,
+	 * which is no refusal. NOTFOUND: it is off. LOCKED: too many wrong
+	 * codes. INUSE: the code was used. STALE: it is for another secret.
+	 */
+	PROFILE_FACTOR_ON = 11,    /* factor. EXISTS: it is on */
+	PROFILE_FACTOR_RESET = 12, /* turns it off without a code */
+	PROFILE_FACTOR_LOGIN = 13, /* credential: a new session */
+	PROFILE_FACTOR_RENEW = 14, /* factor.recovery */
+	PROFILE_FACTOR_OFF = 15,
 };
 
-/* NONEXISTENT_PARENT: no such owner. DENIED: `session` has ended. */
+/*
+ * NONEXISTENT_PARENT: no such owner. DENIED: `session` has ended. STALE:
+ * PROFILE_ADD has a session for a user with a second factor.
+ */
 struct directory_profile_edit {
 	struct script_owner owner;
 	uint64_t session; /* the id of the session that asks for it; or 0 */
@@ -117,8 +133,20 @@ struct directory_profile_edit {
 	struct directory_keys keys;
 	bool revokes_all;
 	struct standing standing;
+	struct two_factor factor;
+	struct two_factor_code code;
 };
 
 DIRECTORY_CODEC(profile_edit);
+
+/* It has a wrong code, so it does nothing but count that. */
+static inline bool
+profile_edit_counts_failure(const struct directory_profile_edit *edit)
+{
+	return (edit->action == PROFILE_FACTOR_LOGIN ||
+		edit->action == PROFILE_FACTOR_RENEW ||
+		edit->action == PROFILE_FACTOR_OFF) &&
+	       edit->code.verdict == TWO_FACTOR_WRONG;
+}
 
 #endif

@@ -67,6 +67,11 @@ enum err describe_profile_edit(struct slice body,
 		[PROFILE_RESTORE_END] = "restore_end",
 		[PROFILE_BIND] = "bind",
 		[PROFILE_STANDING] = "standing",
+		[PROFILE_FACTOR_ON] = "two_factor_on",
+		[PROFILE_FACTOR_RESET] = "two_factor_reset",
+		[PROFILE_FACTOR_LOGIN] = "two_factor_login",
+		[PROFILE_FACTOR_RENEW] = "two_factor_renew",
+		[PROFILE_FACTOR_OFF] = "two_factor_off",
 	};
 	struct directory_profile_edit command;
 	enum err err = directory_profile_edit_decode(body, &command);

@@ -166,7 +166,11 @@ static bool changes_logins(const struct directory_profile_edit *edit)
 		return edit->sets_identity || edit->enable || edit->disable;
 	if (edit->action == PROFILE_ADD)
 		return !credential_is_session(&edit->credential);
-	return edit->action == PROFILE_PASSWORD;
+	return edit->action == PROFILE_PASSWORD ||
+	       edit->action == PROFILE_FACTOR_ON ||
+	       edit->action == PROFILE_FACTOR_RESET ||
+	       edit->action == PROFILE_FACTOR_RENEW ||
+	       edit->action == PROFILE_FACTOR_OFF;
 }
 
 /* With a session, the user acts on the account page. Apply checks that. */
