@@ -115,7 +115,7 @@ Users' data
 
 Accounts and access
 	*user import* with *--update*, *user set* with *--reset-identity*,
-	*app-password remove*, *api-token revoke*, *calendar publish*,
+	*app-password remove*, *two-factor reset*, *api-token revoke*, *calendar publish*,
 	*calendar unpublish*, *domain remove*, and *alias remove* and *acl-group remove*
 	without users.
 
@@ -734,6 +734,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	are recorded at most once an hour.
 
 	JSON keys: *name*, *full_name*, *protocols*, *disabled_protocols*, *app_passwords*,
+	*two_factor*, *recovery_codes* (the number of unused ones),
 	*former_name*, *enabled*, *no_login*, *proxy*, *admin*, *admin_of*,
 	*password* (_keys_, _learned_, _hash_ or _none_),
 	*binding* to an id in an account source (_bound_, _reserved_ or _none_),
@@ -810,6 +811,12 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *app-password remove* _user_ [_label_] [*--all*]
 	Revoke one, and close its connections on all nodes. *--all* revokes all, and
 	signs the user out of the account page.
+
+*two-factor reset* _user_
+	Turn off two-factor login for a user who has lost the device and the recovery
+	codes. The password alone then opens the account. The user's sessions of the
+	account page and the administrator's page end; application passwords stay. Needs
+	feature level 25.
 
 *vacation set* _user_ _text_ [*--subject* _text_] [*--first-day* _date_] [*--last-day* _date_]
 	Turn on the vacation reply of the account page. The user's Sieve scripts stay as
@@ -1406,8 +1413,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	*--drill* makes the new cluster a test copy: outbound connections are off, and it
 	does not write to _dir_.
 
-	API tokens and application passwords may have been revoked since the snapshot.
-	They are left out, with exit status 1, unless *--with-credentials* is given.
+	API tokens, application passwords and recovery codes may have been revoked since
+	the snapshot. They are left out, with exit status 1, unless *--with-credentials* is given.
 
 	In both forms, *--dry-run* lists the users and mail that would be added, and
 	changes nothing.

@@ -258,7 +258,9 @@ tokens are never logged.
 *event=login_failed*
 	A failed login, at level "warn". The *reason* is one of:
 
-	- *credentials*: wrong user name or password
+	- *credentials*: wrong user name or password, or the own password of a user
+	  with two-factor login outside the pages
+	- *second_factor*: the password is right, but the code is wrong or used
 	- *disabled*: the account is disabled
 	- *protocol_disabled*: this protocol is turned off for the user
 	- *app_password_protocol*: the application password is for other protocols
@@ -328,6 +330,9 @@ tokens are never logged.
 	for a *command* that the *caller* may not run. *api_login* is the token of an
 	administrator's login that is wrong or has ended.
 
+	*needs_code* means that a user with two-factor login has given the right password
+	and no code yet, and *too_many_codes* that the user must wait after wrong ones.
+
 	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
 	of their users gets no account, because an alias has the name, and
@@ -367,6 +372,10 @@ tokens are never logged.
 
 *event=password_change*
 	A user has set a new password on the account page. Fields: *result*, *user*.
+
+*event=two_factor*
+	A user has used or changed two-factor login. Fields: *action* (_login_, _on_,
+	_new_recovery_codes_ or _off_), *result*, *user*, and *recovery_code* if one was used.
 
 *event=admin*
 	A *murderctl* command that changes something or reads mail. Fields:

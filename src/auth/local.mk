@@ -18,4 +18,5 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/remember.c src/auth/remember.h \
 	src/auth/server.c src/auth/server.h \
 	src/auth/throttle.c src/auth/throttle.h \
-	src/auth/ticket.c src/auth/ticket.h
+	src/auth/ticket.c src/auth/ticket.h \
+	src/auth/totp.c src/auth/totp.h

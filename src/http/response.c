@@ -35,6 +35,7 @@ const char *http_phrase(unsigned status)
 		{ 417, "Expectation Failed" },
 		{ 422, "Unprocessable Content" },
 		{ 424, "Failed Dependency" },
+		{ 428, "Precondition Required" },
 		{ 429, "Too Many Requests" },
 		{ 431, "Request Header Fields Too Large" },
 		{ 500, "Internal Server Error" },

@@ -153,6 +153,9 @@ static void print_identity(const json_t *user)
 		printf("; %zu application password%s", apps,
 		       apps == 1 ? "" : "s");
 	printf("\n");
+	if (field_flag(user, "two_factor"))
+		ctl_show(user, "two-factor:  on; {#recovery_codes|recovery "
+			       "code|recovery codes} left\n");
 	print_source(user);
 	printf("stored in:   ");
 	if (field_flag(user, "local"))

@@ -223,8 +223,9 @@ static void import_tree(struct run *run, char *path)
  */
 static bool add_account(const struct merge *merge)
 {
-	static const char *const kinds[] = { "profile", "subscription",
-					     "script", "attached_script" };
+	static const char *const kinds[] = { "two_factor", "profile",
+					     "subscription", "script",
+					     "attached_script" };
 	json_t *records = records_of(merge, "user");
 	json_t *account = json_array_get(records, 0);
 

@@ -344,6 +344,7 @@ static const struct {
 	{ "profile", "the full name or the protocols", false },
 	{ "memberships", "aliases, groups or administered domains", false },
 	{ "grant", "the MUPDATE grant", false },
+	{ "two_factor", "two-factor login or its recovery codes", false },
 	{ "app_password", "the application password", true },
 	{ "script", "the Sieve script", true },
 	{ "attached_script", "the attached Sieve script", true },

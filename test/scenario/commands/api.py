@@ -91,7 +91,7 @@ def requests():
     paths = Api(NODE, None).ok("GET", "/openapi.json")["paths"]
     routes = {operation["operationId"]: (method.upper(), path)
               for path in paths for method, operation in paths[path].items()
-              if "x-allow" not in operation and path != "/login"}
+              if "x-allow" not in operation and not path.startswith("/login")}
     assert sorted(routes) == sorted(sample[0] for sample in SAMPLES)
 
     def request(name, body=None, variables=None):

@@ -37,7 +37,7 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "domain": "a.test", "folder": "INBOX", "label": "phone", "node": "n2",
           "script": "main", "place": "before", "text": "keep;", "id": 1,
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
-          "roles": ["frontend"], **SEARCH}
+          "roles": ["frontend"], "secret": "A", "code": "1", **SEARCH}
 
 
 def operations():
@@ -204,7 +204,8 @@ def a_login_follows_the_rights_of_the_moment():
     both = new_administrator("both", "a.test", "b.test")
     await_event(NODE, "event=login .*proto=api .*user=both")
     assert Api(SITE[1], both.token).ok("GET", "/login") == {
-        "user": "both", "cluster": False, "domains": ["a.test", "b.test"]}
+        "user": "both", "cluster": False, "domains": ["a.test", "b.test"],
+        "two_factor": False, "recovery_codes": 0}
     assert both.send("GET", "/users/" + BOB)[0] == 403
     both.fields["Murder-Domain"] = "B.test"
     both.ok("GET", "/users/" + BOB)

@@ -6,5 +6,6 @@ test_unit_auth_unit_auth_SOURCES = \
 	test/unit/auth/test_keys.c \
 	test/unit/auth/test_remember.c \
 	test/unit/auth/test_throttle.c \
+	test/unit/auth/test_totp.c \
 	test/unit/auth/test_server.c
 test_unit_auth_unit_auth_LDADD = $(LIB_SUPPORT) $(AUTH_STACK) $(CRITERION_LIBS)

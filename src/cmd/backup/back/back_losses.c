@@ -108,6 +108,10 @@ static void list_record(struct back *back, const char *user,
 		list_login(back, user, record);
 	else if (field_is(record, "kind", "app_password"))
 		back_lose(back, user, "the application password \"%s\"", name);
+	else if (field_is(record, "kind", "two_factor"))
+		back_lose(back, user,
+			  "two-factor login; logins through the cluster fail "
+			  "until `murderctl two-factor reset`");
 	else if (field_is(record, "kind", "attached_script"))
 		back_lose(back, user, "the attached Sieve script \"%s\"", name);
 	else if (field_is(record, "kind", "memberships") &&

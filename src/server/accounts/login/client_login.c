@@ -99,6 +99,12 @@ static const char *why_revoked(const struct node *node, struct store_txn *txn,
 		return client->login_protocol == PROTOCOL_ACCOUNT
 			       ? "signed out"
 			       : "the application password was revoked";
+	/* On the account page, only a session gives any rights. */
+	if (client->credential == 0 && !client->by_oauth &&
+	    client->login_protocol != PROTOCOL_ACCOUNT &&
+	    two_factor_is_on(txn, client->actor ? client->actor->id
+						: client->user_id))
+		return "two-factor login was turned on";
 	(void)client_login_actor(client, &actor);
 	if (login_protocol_is_off(node, txn, client->login_protocol,
 				  buf_slice(&client->user), actor))
@@ -398,6 +404,7 @@ enum err client_login_begin(const struct login *login,
 	client->credential = user->credential;
 	client->login_protocol = login_protocol(login);
 	client->by_backend = user->by_backend;
+	client->by_oauth = auth_mechanism_has_token(mechanism);
 	client->groups_read_ms = clock_mono_ms(io_loop_clock(link->loop->io));
 	client->groups_tried_ms = client->groups_read_ms;
 	client->needs_grant = login->role == LOGIN_ROLE_SERVER;

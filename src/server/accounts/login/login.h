@@ -50,6 +50,7 @@ struct login_proof {
 	uint64_t user_id;
 	uint32_t key_version;
 	uint64_t source_state; /* login_source_state for a session */
+	bool needs_code;       /* the user has a second factor */
 };
 
 /* The login state of one connection. */
@@ -65,7 +66,11 @@ struct login {
 		uint64_t user_id;
 		uint32_t key_version;
 	} scram;
-	struct login_proof *proof; /* an `early` success fills it; or NULL */
+	/*
+	 * An `early` success fills it; or NULL. A page needs one: its login is
+	 * early if the user has a second factor.
+	 */
+	struct login_proof *proof;
 	/*
 	 * After the login of a user whose session is to be relayed: the
 	 * connection to the backend (login_backend.h), until the driver takes

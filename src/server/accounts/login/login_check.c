@@ -34,6 +34,8 @@
 #define WAIT_STEPS_PER_MS 4
 #define WAIT_STEP_MAX_MS 4000
 
+#define WHY_BARRED "two-factor login is on; use an application password"
+
 enum {
 	TOKEN,
 	TAKE_TOKEN,
@@ -127,6 +129,8 @@ static void leave_place(struct check *check)
 static struct flow_next ask_backend(struct check *check)
 {
 	leave_place(check);
+	if (check->is_barred)
+		return flow_go(&check->request.flow, JUDGE);
 	return flow_call(&check->request.flow, &login_check_backend, JUDGE);
 }
 
@@ -158,7 +162,8 @@ static struct flow_next fail(struct check *check, enum err err,
 {
 	client_login_failed_by(link_of(check), check->attempt.user,
 			       check->credentials.mechanism, reason,
-			       check->external.why);
+			       check->is_barred ? WHY_BARRED
+						: check->external.why);
 	return wait_for(check, check->attempt.delay_ms, err);
 }
 
@@ -390,7 +395,7 @@ static enum err hash_password(struct flow *flow)
 				       flow->node->random, &check->keys);
 	else
 		err = auth_keys_check(&check->keys, password);
-	check->right = !err && check->has_password;
+	check->right = !err && check->has_password && !check->is_barred;
 	check->upgrades = check->hash.len > 0 && check->keys.iterations > 0;
 	return err;
 }
@@ -448,6 +453,29 @@ static bool needs_no_source(const struct check *check)
 		 !source_settings_find_users(node_of(check)->settings)));
 }
 
+/*
+ * A barred password is not passed on, as a source answers right ones faster. So
+ * the account behind a name that has none is looked up first.
+ */
+static struct flow_next ask_source(struct check *check)
+{
+	struct flow_next wait;
+
+	if (!has_place(check, LOGIN_LANE_SOURCE, &wait))
+		return wait;
+	if (check->may_be_alias && !check->external_alias.asked &&
+	    !has_token(check))
+		return login_external_ask(&check->external_alias,
+					  buf_slice(&check->actor), SLICE_NONE,
+					  RELOAD);
+	check->external.is_optional = needs_no_source(check);
+	check->withholds |= check->is_barred;
+	return login_external_ask(
+		&check->external, buf_slice(&check->actor),
+		check->is_barred ? SLICE_NONE : check->credentials.password,
+		RELOAD);
+}
+
 static struct flow_next verify(struct flow *flow)
 {
 	struct check *check = flow->owner;
@@ -461,15 +489,15 @@ static struct flow_next verify(struct flow *flow)
 		return fail_guess(check);
 	if (check->by_credential)
 		return verify_credential(flow);
-	if (must_ask(check)) {
-		if (!has_place(check, LOGIN_LANE_SOURCE, &wait))
-			return wait;
-		check->external.is_optional = needs_no_source(check);
-		return login_external_ask(&check->external,
-					  buf_slice(&check->actor),
-					  credentials->password, RELOAD);
-	}
-	if (is_vouched_for(check))
+	/* The source has vouched for the user, but not for the password. */
+	if (check->withholds && !check->is_barred)
+		return unavailable(check,
+				   "two-factor login was just turned off");
+	if (must_ask(check))
+		return ask_source(check);
+	if (check->is_barred)
+		check->right = false;
+	else if (is_vouched_for(check))
 		check->right = true;
 	else if (has_password)
 		check->right = check->has_password &&
@@ -584,6 +612,7 @@ static void fill_proof(const struct check *check, struct login_proof *proof)
 	buf_add_slice(&proof->name, check->user.name);
 	proof->user_id = check->user.id;
 	proof->key_version = check->user.key_version;
+	proof->needs_code = check->needs_code;
 	if (check->external.asked && !check->has_password)
 		proof->source_state =
 			login_source_state(&check->external.ask.answer, true);
@@ -613,6 +642,7 @@ static struct flow_next decide(struct flow *flow)
 	if (check->user.credential != 0)
 		last_logins_note_use(flow->node->server->last_logins,
 				     &check->user);
+	check->credentials.early |= check->needs_code;
 	if (!check->credentials.early)
 		return flow_call(flow, &login_check_foreign, GROUPS);
 	if (check->request.login->proof)
@@ -627,6 +657,7 @@ static struct flow_next reconsider(struct flow *flow)
 	uint64_t credential = check->user.credential;
 	uint32_t key_version = check->user.key_version;
 	enum login_way way = check->foreign.route.way;
+	bool was_barred = check->is_barred;
 
 	check->refreshed = true;
 	if (flow->err)
@@ -635,7 +666,7 @@ static struct flow_next reconsider(struct flow *flow)
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (check->user.id != id || check->user.key_version != key_version ||
 	    check->user.credential != credential ||
-	    check->foreign.route.way != way)
+	    check->foreign.route.way != way || check->is_barred != was_barred)
 		return flow_go(flow, VERIFY);
 	return flow_go(flow, DECIDE);
 }
@@ -824,6 +855,7 @@ static void finish(struct flow *flow)
 	login_external_fini(&check->external);
 	login_external_fini(&check->external_target);
 	login_external_fini(&check->external_identity);
+	login_external_fini(&check->external_alias);
 	login_groups_fini(&check->groups);
 	secret_fini(&check->hash);
 	buf_fini(&check->actor);
@@ -844,6 +876,7 @@ void login_check(struct login *login, const struct auth_login *credentials,
 	check->external.request = &check->request;
 	check->external_target.request = &check->request;
 	check->external_identity.request = &check->request;
+	check->external_alias.request = &check->request;
 	check->done = done;
 	check->owner = owner;
 	check->attempt.from = &login->link->client.addr;

@@ -51,6 +51,15 @@ struct check {
 	bool by_credential;
 	uint64_t stamp; /* as that credential has stored it */
 
+	/* The user has a second factor, and offers only the first. */
+	bool needs_code; /* on a page, which then asks for the code */
+	bool is_barred;  /* elsewhere: it fails as a wrong password does */
+	bool withholds;  /* so the source was asked without it; never cleared */
+
+	/* The name has no account, but may lead to such a user's. */
+	bool may_be_alias;
+	struct login_external external_alias; /* that lookup */
+
 	struct login_external external;
 	struct buf actor; /* the name that LDAP or PAM is asked about */
 

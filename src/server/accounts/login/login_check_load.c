@@ -229,6 +229,34 @@ static void load_profile(struct check *check, struct store_txn *txn,
 	}
 }
 
+/*
+ * Every way in comes here. A Kerberos ticket is had for the password alone,
+ * while an OAuth provider can ask for a second factor itself.
+ */
+static void load_second_factor(struct check *check, struct store_txn *txn,
+			       uint64_t account_id)
+{
+	const struct login *login = check->request.login;
+	const struct node *node = node_of(check);
+	bool is_page = login->proof && login->serves == PROTOCOL_ACCOUNT;
+	bool is_first_factor =
+		!check->by_credential &&
+		!auth_mechanism_has_token(check->credentials.mechanism);
+	struct directory_user meant;
+	bool lacks_code;
+
+	check->may_be_alias = is_first_factor && !is_page && account_id == 0 &&
+			      login_external_finds_users(node->settings) &&
+			      two_factor_is_known(txn);
+	if (check->may_be_alias && check->external_alias.user.len > 0 &&
+	    login_find_user(node, txn, check->external_alias.user, &meant))
+		account_id = meant.id;
+	lacks_code = is_first_factor && (two_factor_is_on(txn, account_id) ||
+					 two_factor_is_on(txn, check->user.id));
+	check->needs_code = lacks_code && is_page;
+	check->is_barred = lacks_code && !is_page;
+}
+
 static void check_identity(struct check *check, struct store_txn *txn)
 {
 	uint64_t bound =
@@ -414,6 +442,7 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	check->has_own_password = check->distrusts_backend &&
 				  directory_has_own_password(txn, &row);
 	load_profile(check, txn, has_credential ? &credential : NULL);
+	load_second_factor(check, txn, found ? row.id : 0);
 	load_source_rules(check, txn);
 	load_move_guard(check, txn, found ? &row : NULL);
 	return ERR_NONE;

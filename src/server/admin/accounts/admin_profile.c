@@ -112,6 +112,16 @@ json_t *admin_protocols_json(unsigned protocols)
 	return names;
 }
 
+void admin_add_two_factor(json_t *object, struct store_txn *txn,
+			  uint64_t user_id)
+{
+	struct two_factor factor;
+
+	(void)two_factor_find(txn, user_id, &factor);
+	field_set(object, "two_factor", json_boolean(factor.secret.len > 0));
+	field_set(object, "recovery_codes", two_factor_recovery_count(&factor));
+}
+
 json_t *admin_app_passwords_json(struct store_txn *txn, uint64_t user_id)
 {
 	json_t *list = json_array();

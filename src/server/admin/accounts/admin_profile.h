@@ -31,6 +31,10 @@ must_use bool admin_printable(struct admin_call *call, const char *key,
 /* ["imap", ...] */
 json_t *admin_protocols_json(unsigned protocols);
 
+/* Sets "two_factor" and "recovery_codes", which is their number. */
+void admin_add_two_factor(json_t *object, struct store_txn *txn,
+			  uint64_t user_id);
+
 /* An object for each of the user's application passwords, the oldest first. */
 json_t *admin_app_passwords_json(struct store_txn *txn, uint64_t user_id);
 

@@ -209,6 +209,7 @@ static const struct {
 	{ "user", record_plan_user },
 	{ "profile", record_plan_profile },
 	{ "app_password", record_plan_app_password },
+	{ "two_factor", record_plan_two_factor },
 	{ "alias_link", record_plan_alias_link },
 	{ "memberships", record_plan_memberships },
 	{ "rights", record_plan_rights },

@@ -127,6 +127,7 @@ void records_of_profile(struct store_txn *txn,
 
 record_plan record_plan_profile;
 record_plan record_plan_app_password;
+record_plan record_plan_two_factor;
 
 /* ---- records_roster.c ---- */
 

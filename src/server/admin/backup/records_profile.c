@@ -1,8 +1,9 @@
 /*
- * The records of a user's profile and application passwords. Sessions of the
- * account page are left out.
+ * The records of a user's second factor, profile and application passwords.
+ * Sessions of the account page are left out.
  */
 #include "base/feature/feature.h"
+#include "base/text/base64.h"
 #include "cluster/directory/accounts/profile.h"
 #include "server/admin/backup/records.h"
 
@@ -20,6 +21,29 @@ static void add_standing(json_t *record, struct store_txn *txn,
 	field_set_number(record, "hides_shares", standing.hides_shares);
 }
 
+static void set_hex(json_t *record, const char *key, struct slice bytes)
+{
+	struct buf text = { 0 };
+
+	hex_encode(bytes, &text);
+	field_set_text(record, key, buf_slice(&text));
+	secret_fini(&text);
+}
+
+/* It follows the "user" record, as the password alone works in between. */
+static void add_two_factor(struct store_txn *txn,
+			   const struct directory_user *user, json_t *records)
+{
+	struct two_factor factor;
+	json_t *record;
+
+	if (!two_factor_find(txn, user->id, &factor) || factor.secret.len == 0)
+		return;
+	record = record_add(records, "two_factor", user->name);
+	set_hex(record, "secret", factor.secret);
+	set_hex(record, "recovery", factor.recovery);
+}
+
 void records_of_profile(struct store_txn *txn,
 			const struct directory_user *user, json_t *records)
 {
@@ -28,6 +52,7 @@ void records_of_profile(struct store_txn *txn,
 	struct credential row;
 	json_t *record;
 
+	add_two_factor(txn, user, records);
 	if (profile_find(txn, user->id, &profile)) {
 		record = record_add(records, "profile", user->name);
 		field_set_text(record, "full_name", profile.full_name);
@@ -131,4 +156,35 @@ enum err record_plan_app_password(struct record_step *step)
 					"the application passwords"))
 		return ERR_END;
 	return propose(step, &edit);
+}
+
+/* It returns whenever the password does. Recovery codes may have been used. */
+enum err record_plan_two_factor(struct record_step *step)
+{
+	struct directory_profile_edit edit = { .action = PROFILE_FACTOR_ON };
+	struct directory_counters counters;
+	struct buf recovery = { 0 };
+	struct buf secret = { 0 };
+	struct two_factor now;
+	enum err err;
+
+	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner) ||
+	    two_factor_find(step->txn, edit.owner.id, &now))
+		return ERR_END;
+	directory_counters_get(step->txn, &counters);
+	if (!level_has(counters.feature_level, FEATURE_TWO_FACTOR))
+		return ERR_VERSION;
+	err = hex_decode(record_text(step, "secret"), &secret);
+	if (!err)
+		err = hex_decode(record_text(step, "recovery"), &recovery);
+	edit.factor.secret = buf_slice(&secret);
+	if (recovery.len > 0 &&
+	    record_restores_credential(step, edit.owner.name,
+				       "the recovery codes"))
+		edit.factor.recovery = buf_slice(&recovery);
+	if (!err)
+		err = propose(step, &edit);
+	secret_fini(&secret);
+	buf_fini(&recovery);
+	return err;
 }

@@ -114,6 +114,7 @@ static void add_profile(json_t *report, struct store_txn *txn, uint64_t id)
 	field_set(report, "disabled_protocols",
 		  admin_protocols_json(profile.disabled));
 	field_set(report, "app_passwords", admin_app_passwords_json(txn, id));
+	admin_add_two_factor(report, txn, id);
 }
 
 static const char *password_kind(const struct directory_user *user,

@@ -53,6 +53,7 @@ struct client {
 	uint64_t credential;    /* its id; 0: the user's own password */
 	uint8_t login_protocol; /* enum protocol; 0: none of those */
 	bool by_backend;  /* it has checked the password: the keys are free */
+	bool by_oauth;    /* a token of OAuth has logged in */
 	bool is_local;    /* the login ends if the user goes to a backend */
 	bool needs_grant; /* the login ends when its grant is revoked */
 	bool needs_proxy; /* likewise, when its proxy right is */

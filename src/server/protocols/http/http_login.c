@@ -273,6 +273,7 @@ static struct flow_next ask_service(struct flow *flow, bool may_wait)
 	}
 	gate->login.serves = gate->serves;
 	gate->login.resumes = gate->page.resumes;
+	gate->login.proof = gate->page.proof;
 	login_check(&gate->login, &credentials, checked, flow);
 	return flow_wait(CONCLUDE);
 }
@@ -309,7 +310,7 @@ static struct flow_next conclude(struct flow *flow)
 
 	/* The session is not relayed: storage will say where the user lives. */
 	login_backend_drop(&gate->login.backend);
-	if (err) {
+	if (err || (gate->page.proof && gate->page.proof->needs_code)) {
 		log_out(gate);
 	} else {
 		secret_fini(&gate->accepted);

@@ -26,7 +26,8 @@
 struct http_page_login {
 	struct slice user;
 	struct slice secret;
-	bool resumes; /* as in struct login */
+	bool resumes;              /* as in struct login */
+	struct login_proof *proof; /* likewise */
 	struct flow
 		*waiter; /* is resumed with the error of struct http_login */
 };

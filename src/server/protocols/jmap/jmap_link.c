@@ -263,6 +263,7 @@ static void set_context(struct jmap_request *request)
 	request->credential = client->credential;
 	request->key_version = client->key_version;
 	request->has_actor = client->actor != NULL;
+	request->by_oauth = client->by_oauth;
 	request->context = (struct jmap_context){
 		.user = arena_slice(arena, buf_slice(&client->user)),
 		.user_id = client->user_id,

@@ -58,6 +58,7 @@ struct jmap_request {
 	struct jmap_context context;
 	uint64_t credential; /* of the login, as in struct client */
 	bool has_actor;      /* another user has logged in for this one */
+	bool by_oauth;
 	uint32_t key_version;
 	struct jmap_job *job;
 	size_t memory;  /* of the job, after its last step */

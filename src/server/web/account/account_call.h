@@ -10,6 +10,7 @@
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "server/protocols/http/http_page.h"
+#include "server/web/factor/factor_request.h"
 
 #define ACCOUNT_FIELDS_MAX 4
 
@@ -36,6 +37,8 @@ struct account_call {
 	uint64_t session; /* the id of its credential */
 
 	struct http_login login;
+	struct login_proof proof; /* of a user with a second factor */
+	struct factor_request factor;
 	struct auth_keys keys; /* of a new password */
 	json_t *answer;        /* of the last account_admin */
 	json_t *chosen;        /* a part of an earlier answer */
@@ -93,6 +96,17 @@ must_use struct flow_next account_check_password(struct flow *flow,
 extern const struct flow_table account_with_session;
 extern const struct flow_table account_sign_in;
 extern const struct flow_table account_sign_out;
+
+/* ---- account_factor.c ---- */
+
+/* Runs the task for the user. `next` is account_report_factor. */
+must_use struct flow_next
+account_await_factor(struct flow *flow, enum factor_task task, unsigned next);
+
+/* A last step, which takes errors. */
+struct flow_next account_report_factor(struct flow *flow);
+
+extern const struct flow_table account_factor;
 
 /* ---- account_password.c ---- */
 

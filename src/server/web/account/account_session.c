@@ -19,6 +19,7 @@ static struct flow_next log_in(struct flow *flow, bool resumes, unsigned next)
 		.user = account_text(call, "user"),
 		.secret = account_text(call, resumes ? "session" : "password"),
 		.resumes = resumes,
+		.proof = &call->proof,
 		.waiter = flow,
 	};
 
@@ -42,7 +43,8 @@ static void take_user(struct account_call *call)
 
 enum {
 	CHECK,
-	OPEN
+	OPEN,
+	OPENED
 };
 
 static struct flow_next check(struct flow *flow)
@@ -60,14 +62,26 @@ static enum err check_home(struct flow *flow, struct store_txn *txn)
 	return home == DIRECTORY_HOME_LOCAL ? ERR_NONE : ERR_CANNOT;
 }
 
+/* Without a second factor, the password has bound the connection instead. */
+static void take_proof(struct account_call *call)
+{
+	const struct client *client = client_of(call);
+	struct login_proof *proof = &call->proof;
+
+	if (!proof->needs_code) {
+		buf_add_slice(&proof->name, buf_slice(&client->user));
+		proof->user_id = client->user_id;
+		proof->key_version = client->key_version;
+		proof->source_state = source_watch_state(client);
+	}
+	buf_add_slice(&call->user, buf_slice(&proof->name));
+	call->user_id = proof->user_id;
+}
+
 static struct flow_next open_session(struct flow *flow)
 {
 	struct account_call *call = flow->owner;
-	struct directory_profile_edit edit = {
-		.action = PROFILE_ADD,
-		.credential.protocols = PROTOCOL_ACCOUNT,
-		.credential.key_version = client_of(call)->key_version,
-	};
+	struct credential *session = &call->factor.credential;
 	struct buf secret = { 0 };
 
 	if (flow->err == ERR_AUTH)
@@ -76,25 +90,29 @@ static struct flow_next open_session(struct flow *flow)
 				      "account may not use this page.");
 	if (flow->err)
 		return flow_end(flow, flow->err);
-	take_user(call);
+	take_proof(call);
 	if (flow_read(flow, 0, check_home) == ERR_CANNOT)
 		return account_refuse(flow, 403,
 				      "Your mail is on another server, which "
 				      "this page cannot manage.");
-	login_make_credential(flow->node, &edit.credential, &secret);
-	edit.credential.stamp = login_credential_stamp(
-		source_watch_state(client_of(call)), buf_slice(&secret));
+	login_make_credential(flow->node, session, &secret);
+	session->protocols = PROTOCOL_ACCOUNT;
+	session->key_version = call->proof.key_version;
+	session->stamp = login_credential_stamp(call->proof.source_state,
+						buf_slice(&secret));
 	call->result = json_pack(
 		"{s:o, s:o, s:I}", "user", admin_string(buf_slice(&call->user)),
 		"session", admin_string(buf_slice(&secret)), "lifetime_ms",
 		(json_int_t)flow->node->settings->account_session_ms);
 	secret_fini(&secret);
-	return account_propose(flow, edit, FLOW_DONE);
+	return account_await_factor(flow, FACTOR_LOG_IN, OPENED);
 }
 
 static const struct flow_step sign_in_steps[] = {
 	[CHECK] = { "check the password", check, THEN(OPEN), WAITS_LONG },
-	[OPEN] = { "open a session", open_session, THEN_END, TAKES_ERRORS },
+	[OPEN] = { "open a session", open_session, THEN(OPENED), TAKES_ERRORS },
+	[OPENED] = { "report that", account_report_factor, THEN_END,
+		     TAKES_ERRORS },
 };
 
 const struct flow_table account_sign_in =

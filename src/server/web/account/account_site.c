@@ -1,5 +1,5 @@
 /*
- * The paths of the account page: three constant files, and its actions.
+ * The paths of the account page: constant files, and its actions.
  *
  * Credentials travel only in the body of an action. A browser adds none by
  * itself, so another site cannot act for the user.
@@ -27,6 +27,8 @@ static const struct {
 	{ "account.css", "text/css; charset=utf-8", account_site_file_css },
 	{ "account.js", "text/javascript; charset=utf-8",
 	  account_site_file_js },
+	{ "two-factor.js", "text/javascript; charset=utf-8",
+	  factor_request_file_two_factor },
 };
 
 /* clang-format off */
@@ -36,6 +38,10 @@ static const struct account_action actions[] = {
 	{ "overview", .table = &account_overview },
 	{ "connections", .table = &account_connections },
 	{ "password", .table = &account_change_password },
+	{ "two-factor-setup", .table = &account_factor },
+	{ "two-factor-on", .table = &account_factor },
+	{ "two-factor-renew", .table = &account_factor },
+	{ "two-factor-off", .table = &account_factor },
 	{ "deleted", .table = &account_deleted },
 	{ "restore-messages", .table = &account_restore_messages },
 	{ "restore-folder", .table = &account_restore_folder },
@@ -166,6 +172,8 @@ static void finish(struct flow *flow)
 	wipe(call->result);
 	json_decref(call->answer);
 	json_decref(call->chosen);
+	factor_request_fini(&call->factor);
+	buf_fini(&call->proof.name);
 	buf_fini(&call->user);
 	buf_fini(&call->why);
 	secret_wipe(&call->keys, sizeof(call->keys));

@@ -59,7 +59,8 @@ static struct flow_next report_user(struct flow *flow)
 	static const char *const keys[] = { "name",           "full_name",
 					    "protocols",      "bytes",
 					    "limit_bytes",    "messages",
-					    "limit_messages", NULL };
+					    "limit_messages", "two_factor",
+					    "recovery_codes", NULL };
 	struct account_call *call = flow->owner;
 
 	call->result = account_pick(call->answer, keys);

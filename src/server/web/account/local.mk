@@ -5,6 +5,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/account/account_call.c \
 	src/server/web/account/account_call.h \
 	src/server/web/account/account_deleted.c \
+	src/server/web/account/account_factor.c \
 	src/server/web/account/account_password.c \
 	src/server/web/account/account_session.c \
 	src/server/web/account/account_sharing.c \

@@ -4,6 +4,7 @@
 #include "server/web/admin/admin_site.h"
 
 #include "node/core/node.h"
+#include "server/web/factor/factor_request.h"
 #include "server/web/monitor/access.h"
 
 #define ROOT "/admin"
@@ -30,6 +31,9 @@ static const struct file {
 	{ ROOT "/modules/api.js", SCRIPT, admin_site_file_api },
 	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
 	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },
+	{ ROOT "/modules/own_login.js", SCRIPT, admin_site_file_own_login },
+	{ ROOT "/modules/two_factor.js", SCRIPT,
+	  factor_request_file_two_factor },
 	{ ROOT "/modules/ui.js", SCRIPT, admin_site_file_ui },
 	{ ROOT "/modules/users.js", SCRIPT, admin_site_file_users },
 	{ ROOT "/modules/words.js", SCRIPT, admin_site_file_words },

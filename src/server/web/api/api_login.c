@@ -20,6 +20,7 @@
 #include "node/core/node.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/login_request.h"
+#include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_json.h"
 #include "server/web/api/api_call_impl.h"
 #include "server/web/api/api_scope.h"
@@ -217,6 +218,91 @@ static const struct flow_step confirm_steps[] = {
 const struct flow_table api_login_confirm =
 	FLOW_TABLE("a login to the API", confirm_steps);
 
+/* ---- the second factor ---- */
+
+static struct flow_next await_factor(struct api_call *call,
+				     enum factor_task task, unsigned next)
+{
+	struct api_login *login = &call->login;
+	struct factor_request *request = &login->factor;
+
+	request->task = task;
+	request->owner.name = buf_slice(&login->user);
+	request->owner.id = login->user_id;
+	request->session = login->credential;
+	request->input = call->args;
+	request->client = &call->client;
+	return factor_request_await(request, &call->flow, next);
+}
+
+static struct flow_next fail_factor(struct api_call *call)
+{
+	struct factor_request *request = &call->login.factor;
+
+	return api_call_fail(call, request->status, call->flow.err,
+			     buf_cstr(&request->why));
+}
+
+enum {
+	CONFIRM_PASSWORD,
+	CHANGE,
+	CHANGED
+};
+
+static struct flow_next confirm_password(struct flow *flow)
+{
+	struct api_call *call = flow->owner;
+
+	return ask_service(
+		call, MONITOR_LOGIN_OPEN, buf_slice(&call->login.user),
+		field_slice(json_object_get(call->args, "password")), CHANGE);
+}
+
+static struct flow_next change_factor(struct flow *flow)
+{
+	static const enum factor_task tasks[] = {
+		[API_LOGIN_FACTOR_SET_UP] = FACTOR_SET_UP,
+		[API_LOGIN_FACTOR_TURN_ON] = FACTOR_TURN_ON,
+		[API_LOGIN_FACTOR_RENEW] = FACTOR_RENEW,
+		[API_LOGIN_FACTOR_TURN_OFF] = FACTOR_TURN_OFF,
+	};
+	struct api_call *call = flow->owner;
+
+	if (is_refusal(flow->err) ||
+	    (!flow->err &&
+	     call->login.attempt->proof.user_id != call->login.user_id))
+		return api_call_fail(call, 403, ERR_AUTH,
+				     "the password is wrong");
+	if (flow->err)
+		return fail_unchecked(call, flow->err);
+	return await_factor(call, tasks[call->route->login], CHANGED);
+}
+
+static struct flow_next factor_changed(struct flow *flow)
+{
+	struct api_call *call = flow->owner;
+
+	if (!flow->err)
+		return api_call_succeed(call,
+					json_incref(call->login.factor.result));
+	if (call->login.factor.status)
+		return fail_factor(call);
+	if (flow->unknown)
+		return api_call_fail(call, 504, flow->unknown,
+				     "the change may have been made");
+	if (flow->err == ERR_DENIED || flow->err == ERR_NONEXISTENT_PARENT)
+		return flow_end(flow, ERR_AUTH);
+	return fail_unchecked(call, ERR_UNAVAILABLE);
+}
+
+static const struct flow_step factor_steps[] = {
+	[CONFIRM_PASSWORD] = { "check the password", confirm_password,
+			       THEN(CHANGE), WAITS_LONG },
+	[CHANGE] = { "change the second factor", change_factor, THEN(CHANGED),
+		     TAKES_ERRORS },
+	[CHANGED] = { "report that", factor_changed, THEN_END, TAKES_ERRORS },
+};
+
 /* ---- opening one ---- */
 
 /* The name gives each address its own share of the requests in progress. */
@@ -266,7 +352,6 @@ static enum err check_home(struct flow *flow, struct store_txn *txn)
 	return home == DIRECTORY_HOME_LOCAL ? ERR_NONE : ERR_CANNOT;
 }
 
-/* Every login passes from here to STORE, so a second factor goes between. */
 static struct flow_next judge(struct flow *flow)
 {
 	struct api_call *call = flow->owner;
@@ -291,22 +376,19 @@ static struct flow_next store(struct flow *flow)
 	struct api_call *call = flow->owner;
 	struct api_login *login = &call->login;
 	const struct login_proof *proof = &login->attempt->proof;
-	struct directory_profile_edit edit = {
-		.owner = { .name = buf_slice(&login->user),
-			   .id = proof->user_id },
-		.action = PROFILE_ADD,
-		.credential = { .protocols = PROTOCOL_ACCOUNT,
-				.key_version = proof->key_version,
-				.created_s = node_time_ms(flow->node) / 1000 },
-	};
-	enum err err;
+	struct credential *session = &login->factor.credential;
 
 	make_token(login, flow->node->random);
-	sha256(buf_slice(&login->secret), &edit.credential.hash);
-	edit.credential.stamp = login_credential_stamp(
-		proof->source_state, buf_slice(&login->secret));
-	err = directory_profile_edit_encode(&edit, flow_command(flow));
-	return flow_propose(flow, 0, DIRECTORY_PROFILE_EDIT, err, HAND_OUT);
+	login->user_id = proof->user_id;
+	*session = (struct credential){
+		.protocols = PROTOCOL_ACCOUNT,
+		.key_version = proof->key_version,
+		.stamp = login_credential_stamp(proof->source_state,
+						buf_slice(&login->secret)),
+		.created_s = node_time_ms(flow->node) / 1000,
+	};
+	sha256(buf_slice(&login->secret), &session->hash);
+	return await_factor(call, FACTOR_LOG_IN, HAND_OUT);
 }
 
 static void log_login(const struct api_call *call)
@@ -326,6 +408,8 @@ static struct flow_next hand_out(struct flow *flow)
 {
 	struct api_call *call = flow->owner;
 
+	if (call->login.factor.status)
+		return fail_factor(call);
 	if (flow->err)
 		return fail_unchecked(call, ERR_UNAVAILABLE);
 	log_login(call);
@@ -339,7 +423,8 @@ static const struct flow_step open_steps[] = {
 	[CHECK_PASSWORD] = { "check the password", check_password, THEN(JUDGE),
 			     WAITS_LONG },
 	[JUDGE] = { "judge the login", judge, THEN(STORE), TAKES_ERRORS },
-	[STORE] = { "store its session", store, THEN(HAND_OUT) },
+	[STORE] = { "check the code and store the session", store,
+		    THEN(HAND_OUT) },
 	[HAND_OUT] = { "hand out the token", hand_out, THEN_END, TAKES_ERRORS },
 };
 
@@ -360,6 +445,7 @@ static enum err describe(struct flow *flow, struct store_txn *txn)
 	call->login.answer = FIELDS("user", user, "cluster",
 				    api_scope_is_administrator(txn, user),
 				    "domains", domains);
+	admin_add_two_factor(call->login.answer, txn, call->login.user_id);
 	return ERR_NONE;
 }
 
@@ -422,9 +508,11 @@ const struct flow_table *api_login_table(enum api_login_action action)
 		[API_LOGIN_SHOW] = FLOW_TABLE("a login to the API", show_steps),
 		[API_LOGIN_CLOSE] = FLOW_TABLE("a logout", close_steps),
 	};
+	static const struct flow_table factor_table =
+		FLOW_TABLE("a change of the second factor", factor_steps);
 
 	MUST(action != API_LOGIN_NONE);
-	return &tables[action];
+	return action < ARRAY_LEN(tables) ? &tables[action] : &factor_table;
 }
 
 void api_login_fini(struct api_login *login)
@@ -434,5 +522,6 @@ void api_login_fini(struct api_login *login)
 	buf_fini(&login->domain);
 	secret_fini(&login->secret);
 	secret_fini(&login->token);
+	factor_request_fini(&login->factor);
 	json_decref(login->answer);
 }

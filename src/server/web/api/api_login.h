@@ -11,6 +11,7 @@
 #include "cluster/directory/accounts/api_token.h"
 #include "node/flow/flow.h"
 #include "server/web/api/api_route.h"
+#include "server/web/factor/factor_request.h"
 
 /* An administrator of several domains chooses one with this header field. */
 #define API_DOMAIN_FIELD "Murder-Domain"
@@ -32,6 +33,7 @@ struct api_login {
 
 	struct buf token;              /* a new one */
 	struct monitor_login *attempt; /* with the login service; or NULL */
+	struct factor_request factor;
 	json_t *answer;
 };
 

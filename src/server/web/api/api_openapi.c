@@ -249,6 +249,11 @@ static json_t *responses(const struct api_route *route)
 	json_object_set_new(
 		all, "414",
 		json_pack("{s:s}", "description", "The URL is too long."));
+	if (route->login == API_LOGIN_OPEN)
+		json_object_set_new(
+			all, "428",
+			response("The password is right; send a code too.",
+				 reference("schemas", "Error")));
 	return all;
 }
 

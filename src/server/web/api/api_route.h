@@ -88,6 +88,11 @@ enum api_route_flag {
 	API_OPERATIONS = 1 << 18,
 	/* It can bring back a removed administrator, with the password. */
 	API_REVIVES = 1 << 19,
+	/*
+	 * It takes a second factor away. Its grant is asked of tokens only, and
+	 * no administrator can use it on the own account.
+	 */
+	API_RESETS_FACTOR = 1 << 21,
 };
 
 /* The routes that run no command, but belong to api_login.h. */
@@ -96,6 +101,11 @@ enum api_login_action {
 	API_LOGIN_OPEN, /* it alone needs no token */
 	API_LOGIN_SHOW,
 	API_LOGIN_CLOSE,
+	/* The administrator's own second factor: enum factor_task. */
+	API_LOGIN_FACTOR_SET_UP,
+	API_LOGIN_FACTOR_TURN_ON,
+	API_LOGIN_FACTOR_RENEW,
+	API_LOGIN_FACTOR_TURN_OFF,
 };
 
 struct api_route {

@@ -60,6 +60,13 @@ const struct api_field api_path_fields[] = {
 		"What the user may log in to.", \
 		.choices = "imap pop3 smtp sieve dav account all none")
 
+#define OWN_PASSWORD_INPUT \
+	FIELD("password", TEXT, API_REQUIRED, "The administrator's password.")
+
+#define CODE_INPUT(flags) \
+	FIELD("code", TEXT, flags, "With two-factor login: a code of the " \
+		"authenticator app, or a recovery code.")
+
 #define SCRIPT_INPUT \
 	FIELD("text", SCRIPT, API_REQUIRED, "The script. It must compile.")
 
@@ -129,6 +136,15 @@ const struct api_field api_path_fields[] = {
 	FIELD("backend", TEXT, API_CLUSTER | API_NULL, \
 		"The foreign backend that has the user's mail.")
 
+#define TWO_FACTOR \
+	FIELD("two_factor", BOOL, API_REQUIRED, "Two-factor login is on."), \
+	FIELD("recovery_codes", NUMBER, API_REQUIRED, \
+		"The number of its unused recovery codes.")
+
+#define RECOVERY_CODES \
+	FIELD("recovery_codes", TEXT, API_REQUIRED | API_ARRAY, \
+		"Each stands in for a code once. Shown only once.")
+
 #define SCRIPT_SUMMARY \
 	FIELD("name", TEXT, API_REQUIRED, "The script's name."), \
 	FIELD("bytes", NUMBER, API_REQUIRED, "Its size."), \
@@ -176,7 +192,7 @@ const struct api_field api_preview_fields[] = {
 static const struct api_field warning[] = { WARNING, { 0 } };
 
 static const struct api_field user[] = {
-	USER_SUMMARY, USAGE, LIMITS,
+	USER_SUMMARY, USAGE, LIMITS, TWO_FACTOR,
 	FIELD("protocols", TEXT, API_REQUIRED | API_ARRAY,
 		"What the user may log in to."),
 	FIELD("aliases", NAME, API_REQUIRED | API_ARRAY, "The user's aliases."),
@@ -305,7 +321,8 @@ ROUTE("logIn", POST, "/login", "login", API_FOR_DOMAINS,
 	.in = FIELDS(
 		FIELD("user", TEXT, API_REQUIRED, "The administrator.",
 			.max = NAMES_USER_MAX),
-		FIELD("password", TEXT, API_REQUIRED, "The password.")),
+		FIELD("password", TEXT, API_REQUIRED, "The password."),
+		CODE_INPUT(0)),
 	.out = FIELDS(
 		FIELD("token", TEXT, API_REQUIRED, "A Bearer token."),
 		FIELD("lifetime_ms", NUMBER, API_REQUIRED,
@@ -319,10 +336,40 @@ ROUTE("getLogin", GET, "/login", "login.show", API_FOR_DOMAINS,
 		FIELD("cluster", BOOL, API_REQUIRED, "The whole cluster."),
 		FIELD("domains", TEXT, API_REQUIRED | API_ARRAY, "Otherwise "
 			"one of these: the first, or the one in the header "
-			"field Murder-Domain."))),
+			"field Murder-Domain."),
+		TWO_FACTOR)),
 
 ROUTE("logOut", DELETE, "/login", "logout", API_FOR_DOMAINS,
 	"End the login whose token is sent", .login = API_LOGIN_CLOSE),
+
+ROUTE("setUpTwoFactor", POST, "/login/two-factor/setup", "two-factor.setup",
+	API_FOR_DOMAINS, "Get a secret for the own two-factor login",
+	.login = API_LOGIN_FACTOR_SET_UP, .in = FIELDS(OWN_PASSWORD_INPUT),
+	.out = FIELDS(
+		FIELD("secret", TEXT, API_REQUIRED, "In base 32. It is new, "
+			"and is stored only when it is sent back."),
+		FIELD("uri", TEXT, API_REQUIRED, "It as an otpauth URI."),
+		FIELD("qr", TEXT, API_REQUIRED | API_ARRAY,
+			"The rows of that URI's QR code; 1 is dark."))),
+
+ROUTE("turnOnTwoFactor", POST, "/login/two-factor/on", "two-factor.on",
+	API_FOR_DOMAINS, "Turn on the own two-factor login",
+	.login = API_LOGIN_FACTOR_TURN_ON,
+	.in = FIELDS(OWN_PASSWORD_INPUT,
+		FIELD("secret", TEXT, API_REQUIRED, "That of the set-up."),
+		FIELD("code", TEXT, API_REQUIRED, "Its current code.")),
+	.out = FIELDS(RECOVERY_CODES)),
+
+ROUTE("renewRecoveryCodes", POST, "/login/two-factor/renew",
+	"two-factor.renew", API_FOR_DOMAINS, "Replace the own recovery codes",
+	.login = API_LOGIN_FACTOR_RENEW,
+	.in = FIELDS(OWN_PASSWORD_INPUT, CODE_INPUT(API_REQUIRED)),
+	.out = FIELDS(RECOVERY_CODES)),
+
+ROUTE("turnOffTwoFactor", POST, "/login/two-factor/off", "two-factor.off",
+	API_FOR_DOMAINS, "Turn off the own two-factor login",
+	.login = API_LOGIN_FACTOR_TURN_OFF,
+	.in = FIELDS(OWN_PASSWORD_INPUT, CODE_INPUT(API_REQUIRED))),
 
 ROUTE("getStatus", GET, "/status", "status", 0,
 	"Show the state of the cluster, as `murderctl status --json` does",
@@ -376,6 +423,10 @@ ROUTE("setPassword", PUT, "/users/{user}/password", "user.passwd",
 	API_FOR_DOMAINS | API_CLAIMS_NAME,
 	"Set a password; application passwords stay valid",
 	.in = FIELDS(PASSWORD_INPUTS), .out = warning),
+
+ROUTE("resetTwoFactor", DELETE, "/users/{user}/two-factor", "two-factor.reset",
+	API_FOR_DOMAINS | API_DRY_RUN | API_OPERATIONS | API_RESETS_FACTOR,
+	"Turn off the two-factor login of a user who has lost the device"),
 
 ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
 	API_FOR_DOMAINS | API_CLAIMS_NAME | API_RENAMES_USER, "Rename a user",

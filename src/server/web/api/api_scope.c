@@ -55,6 +55,8 @@ static unsigned missing_grant(const struct api_scope *scope)
 	unsigned needed = (flags & API_HELPDESK ? API_GRANT_HELPDESK : 0) |
 			  (flags & API_OPERATIONS ? API_GRANT_OPERATIONS : 0);
 
+	if (scope->is_login && (flags & API_RESETS_FACTOR))
+		return 0;
 	return needed & ~(unsigned)scope->token.grants;
 }
 
@@ -151,11 +153,27 @@ static bool allows_in_domain(const struct api_scope *scope,
 	return false;
 }
 
+/* A stolen login must not do without the password and a code. */
+static bool allows_reset(const struct api_scope *scope, struct slice name)
+{
+	struct directory_user user;
+
+	if (!scope->is_login ||
+	    !user_names_resolve(scope->settings, scope->txn, name, &user) ||
+	    !slice_eq(user.name, scope->token.name))
+		return true;
+	buf_add_str(scope->why, "turning off your own two-factor login needs "
+				"your password and a code");
+	return false;
+}
+
 static bool allows_spelling(const struct api_scope *scope,
 			    const struct api_field *field, struct slice name)
 {
-	return scope->token.domain.len > 0
-		       ? allows_in_domain(scope, field, name)
+	if (scope->token.domain.len > 0)
+		return allows_in_domain(scope, field, name);
+	return scope->route->flags & API_RESETS_FACTOR
+		       ? allows_reset(scope, name)
 		       : allows_in_cluster(scope, field, name);
 }
 
@@ -213,7 +231,8 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 			    "created with --allow operations");
 		return false;
 	}
-	if (scope->token.domain.len == 0 && !guards_administrators(scope))
+	if (scope->token.domain.len == 0 && !guards_administrators(scope) &&
+	    !(scope->route->flags & API_RESETS_FACTOR))
 		return true;
 	for (size_t i = 0; i < inputs.count; i++)
 		if (!allows_field(scope, inputs.at[i].field, args))

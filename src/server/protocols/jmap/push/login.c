@@ -3,6 +3,8 @@
  *
  * They are written as the id of the application password or 0, a space, and a
  * digest of the cluster, the user's id and the version of the password.
+ * While the user has a second factor, the 0 stands for OAuth only, and the
+ * digest says so: subscriptions that the password has made then end.
  */
 #include <inttypes.h>
 
@@ -14,12 +16,14 @@
 
 static void add_login(const struct node *node,
 		      const struct directory_user *user, uint64_t credential,
-		      struct buf *out)
+		      bool only_oauth, struct buf *out)
 {
 	struct sha256 hash;
 
 	buf_printf(out, "%s %" PRIu64 " %" PRIu32, node->identity.cluster,
 		   user->id, user->keys.version);
+	if (only_oauth)
+		buf_add_str(out, " oauth");
 	sha256(buf_slice(out), &hash);
 	buf_clear(out);
 	buf_printf(out, "%" PRIu64 " ", credential);
@@ -39,7 +43,8 @@ bool push_login_is_valid(const struct node *node, struct store_txn *txn,
 	if (!slice_to_u64(slice_first(login, slice_find(login, ' ')),
 			  UINT64_MAX, &id))
 		return false;
-	add_login(node, user, id, &expected);
+	add_login(node, user, id, id == 0 && two_factor_is_on(txn, user->id),
+		  &expected);
 	is_same = slice_eq(login, buf_slice(&expected));
 	buf_fini(&expected);
 	return is_same && directory_user_may_log_in(user) &&
@@ -48,7 +53,7 @@ bool push_login_is_valid(const struct node *node, struct store_txn *txn,
 	       (id == 0 || credential_find(txn, user->id, id, &credential));
 }
 
-enum err jmap_port_push(struct flow *flow, struct store_txn *txn unused_arg)
+enum err jmap_port_push(struct flow *flow, struct store_txn *txn)
 {
 	const struct jmap_request *request = flow->owner;
 	const struct settings_texts *allowed =
@@ -60,7 +65,9 @@ enum err jmap_port_push(struct flow *flow, struct store_txn *txn unused_arg)
 	struct buf login = { 0 };
 
 	if (!request->has_actor)
-		add_login(flow->node, &user, request->credential, &login);
+		add_login(flow->node, &user, request->credential,
+			  request->by_oauth && two_factor_is_on(txn, user.id),
+			  &login);
 	ask->login = arena_slice(ask->arena, buf_slice(&login));
 	ask->hosts =
 		arena_zalloc(ask->arena, allowed->count + 1, sizeof(char *));

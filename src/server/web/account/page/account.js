@@ -95,7 +95,7 @@ async function call(action, input = {}) {
   if (caller !== login) throw new Error(ENDED);
   if (response?.ok && text) return JSON.parse(text);
   if (text && response.headers.get("Content-Type")?.startsWith("text/plain")) {
-    throw new Error(text);
+    throw Object.assign(new Error(text), { status: response.status });
   }
   throw new Error("The server did not answer. If you made a change, " +
     "check whether it was saved.");
@@ -190,6 +190,7 @@ async function loadAccount() {
     run($("#vacation"), async () => showVacation(await call("vacation")));
   }
   run($("#apps"), loadApps);
+  run($("#two-factor"), () => startTwoFactor(user));
   run($("#deleted"), loadDeleted);
   run($("#connections"), loadConnections);
   if (user.has_calendars) run($("#sharing"), () => startSharing(user));
@@ -239,6 +240,12 @@ async function changePassword(form) {
   if (new_password !== repeated) throw new Error("The new passwords differ.");
   await call("password", { password, new_password, revoke: Boolean(revoke) });
   leave("Your password was changed. Sign in with the new one.", false);
+}
+
+async function startTwoFactor(user) {
+  const { twoFactorSettings } = await import("/account/two-factor.js");
+  $("#two-factor .content").prepend(
+    twoFactorSettings(user, (task, input) => call(`two-factor-${task}`, input)));
 }
 
 async function loadApps() {
@@ -592,7 +599,10 @@ function leave(text, failed) {
 
 async function signIn(form) {
   const { user, password } = valuesOf(form);
-  const result = await call("sign-in", { user: user.trim(), password });
+  const { withCode } = await import("/account/two-factor.js");
+  const result = await withCode(form,
+    (code) => call("sign-in", { user: user.trim(), password, code }));
+  if (!result) return;
   form.reset();
   enter({ user: result.user, session: result.session,
     ends_ms: Date.now() + result.lifetime_ms });

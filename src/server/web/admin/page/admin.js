@@ -5,6 +5,8 @@ import { aliases, domains, groups } from "./modules/accounts.js";
 import { api, session } from "./modules/api.js";
 import { health, migration, nodes, queue } from "./modules/cluster.js";
 import { deletedMail, findMail } from "./modules/helpdesk.js";
+import { ownLogin } from "./modules/own_login.js";
+import { withCode } from "./modules/two_factor.js";
 import { $, button, h, heading, notify, onSubmit, problem, select, views }
   from "./modules/ui.js";
 import { quotas, sessions, users } from "./modules/users.js";
@@ -20,6 +22,7 @@ const MENU = [
     ["quotas", "Quotas", quotas], ["sessions", "Sessions", sessions]] },
   { title: "Help desk", entries: [
     ["find", "Find mail", findMail], ["deleted", "Deleted mail", deletedMail]] },
+  { title: "Your account", entries: [["two-factor", "Two-factor login", ownLogin]] },
 ];
 
 let turn = 0; // of the latest view; an earlier one may take longer to load
@@ -105,8 +108,13 @@ async function logOut() {
 }
 
 onSubmit($("#welcome form"), async (values, form) => {
+  const open = (code) => session.open(values.user.trim(), values.password, code);
+  const opened = await withCode(form, open).catch((error) => {
+    if (!form.elements.code) form.elements.password.value = "";
+    throw error;
+  });
+  if (!opened) return;
   form.elements.password.value = "";
-  await session.open(values.user.trim(), values.password);
   await enter();
 });
 

@@ -24,8 +24,8 @@ export const session = {
     return login?.domain;
   },
 
-  async open(user, password) {
-    const answer = await api("POST", "/login", { body: { user, password } });
+  async open(user, password, code) {
+    const answer = await api("POST", "/login", { body: { user, password, code } });
     keep({ token: answer.token, ends_ms: Date.now() + answer.lifetime_ms });
   },
 

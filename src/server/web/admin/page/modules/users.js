@@ -1,6 +1,7 @@
 // Users, their quotas and their sessions.
 
 import { api, filled, get, path, session } from "./api.js";
+import { twoFactorFact } from "./own_login.js";
 import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, danger,
   done, facts, field, h, heading, hint, link, list, note, primary, select, text, usage }
   from "./ui.js";
@@ -203,6 +204,7 @@ const accountCard = (user) => card("Account", button("Edit", () => askEdit(user)
     : PROTOCOLS.filter(([id]) => user.protocols.includes(id))
       .map(([, name]) => name).join(" · ") || "Nothing"],
   ["Last login", user.last_login ? time(1000 * user.last_login) : "Never"],
+  twoFactorFact(user),
   ["Aliases", links("aliases", user.aliases)],
   ["Groups", links("groups", user.acl_groups)],
   user.admin_of.length > 0 && ["Administers", links("domains", user.admin_of)],
