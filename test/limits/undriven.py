@@ -40,6 +40,8 @@ REASONS = {
         "AUTHORS_ASKED_MAX",
     "It takes a client that wins a race each time, as in filtering.py.":
         "FILING_CREATES_MAX",
+    "It takes an authenticator app, as in two_factor.py.":
+        "TWO_FACTOR_FREE_FAILURES",
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
     "An account has only one of them at a time.": "FOLDER_MOVES_MAX",
     "Beyond it a query waits for the index, as in the driver many_emails.":
