@@ -2,8 +2,29 @@
 #
 #     MAIL_DOMAIN=example.org podman-compose up -d
 
+x-node: &node
+  image: localhost/murder:${MURDER_TAG:-latest}
+  command: [murder-compose]
+  env_file: [nodes.env]
+  environment:
+    MAIL_DOMAIN: ${MAIL_DOMAIN:?set MAIL_DOMAIN to your mail domain}
+    MAIL_HOST: ${MAIL_HOST:-mail}
+    MURDER_CONF_BOOTSTRAP_MEMBERS: n1:2005,n2:2005,n3:2005
+  healthcheck:
+    test: murder-health
+    interval: 10s
+    timeout: 10s
+    start_period: 60s
+  restart: always
+  stop_grace_period: 60s
+  read_only: true
+  tmpfs: ["/tmp:mode=1777"]
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges]
+
 services:
-  n1: &node
+  n1:
+    <<: *node
     container_name: murder-n1
     hostname: n1
     volumes:
@@ -11,25 +32,7 @@ services:
       - setup:/var/lib/murder-setup
       - tls:/var/lib/murder-tls
       - backups:/var/backups/murder
-    image: localhost/murder:${MURDER_TAG:-latest}
     build: {context: ../.., dockerfile: Containerfile, target: murder}
-    command: [murder-compose]
-    env_file: [nodes.env]
-    environment:
-      MAIL_DOMAIN: ${MAIL_DOMAIN:?set MAIL_DOMAIN to your mail domain}
-      MAIL_HOST: ${MAIL_HOST:-mail}
-      MURDER_CONF_BOOTSTRAP_MEMBERS: n1:2005,n2:2005,n3:2005
-    healthcheck:
-      test: murder-health
-      interval: 10s
-      timeout: 10s
-      start_period: 60s
-    restart: always
-    stop_grace_period: 60s
-    read_only: true
-    tmpfs: ["/tmp:mode=1777"]
-    cap_drop: [ALL]
-    security_opt: [no-new-privileges]
 
   n2:
     <<: *node

@@ -7,7 +7,6 @@ import json
 import re
 import smtplib
 import socket
-import ssl
 import time
 from collections.abc import Callable
 
@@ -21,6 +20,7 @@ from compose_site import (
     POSTMASTER,
     Site,
     address,
+    certificate,
     container,
     execute,
     inspect,
@@ -76,13 +76,6 @@ def web(port: int, path: str, body: object = None, source: str = CLIENT,
                    {name.replace("_", "-"): text for name, text in fields.items()})
     reply = client.getresponse()
     return reply.status, reply.read()
-
-
-def certificate(port: int) -> str:
-    try:
-        return ssl.get_server_certificate((HOST, port), timeout=CLIENT_S)
-    except OSError as error:
-        return f"{port}: {error}"
 
 
 @test

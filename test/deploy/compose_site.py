@@ -51,6 +51,13 @@ def smtp(port: int = 25, source: str = CLIENT) -> smtplib.SMTP:
     return smtplib.SMTP(HOST, port, "client.example.net", CLIENT_S, (source, 0))
 
 
+def certificate(port: int) -> str:
+    try:
+        return ssl.get_server_certificate((HOST, port), timeout=CLIENT_S)
+    except OSError as error:
+        return f"{port}: {error}"
+
+
 class Site:
     def __init__(self, file: str, *nodes: str) -> None:
         self.file, self.nodes = file, nodes

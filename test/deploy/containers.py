@@ -33,7 +33,8 @@ TAG = hashlib.sha256(bytes(ROOT)).hexdigest()[:12]
 HOST = "192.0.2.1"  # the namespace's own address
 INSIDE = "MURDER_CONTAINERS"  # the variable that names the test's folder
 PROGRAMS = ("murderd", "murderctl")
-TOOLS = ("podman", "runc", "mmdebstrap", "catatonit", "iptables")
+BUILD_OPTIONS = ("--layers", "--network=host", "--pull=never",
+                 "--ulimit=nofile=4096:4096", "--ulimit=nproc=1024:1024")
 UNSHARE = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
            "--mount-proc")
 
@@ -138,8 +139,7 @@ def prepare() -> None:
             or subprocess.run([*UNSHARE, "true"], check=False).returncode):
         print("it needs Debian, and root for namespaces and control groups")
         sys.exit(77)
-    if not all(map(shutil.which, TOOLS)):
-        run(ROOT / "tools/install", "test-deploy")
+    run(ROOT / "tools/install", "test-deploy")
     use_storage(CACHE)
     with open(CACHE / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -149,9 +149,8 @@ def prepare() -> None:
 
 
 def build(name: str, context: Path, *options: str) -> None:
-    podman("build", "--format=docker", "--layers", "--network=host",
-           "--pull=never", "--ulimit=nofile=4096:4096",
-           "--ulimit=nproc=1024:1024", "--tag", name, *options, context)
+    podman("build", "--format=docker", *BUILD_OPTIONS, "--tag", name, *options,
+           context)
 
 
 def build_text(target: str, text: str) -> None:

@@ -1,27 +1,37 @@
 #!/usr/bin/env python3
-"""The Containerfile compiles the tree if it is given no package."""
+"""podman-compose builds the images from the tree, with no ready package."""
 
 import containers
 import murder
-from containers import podman
-from polling import until
+from compose_site import Site, execute
 
-IMAGE = containers.image("compiled")
+TAG = containers.TAG + "-source"
 if not containers.is_inside():
     containers.prepare()
-    containers.build(IMAGE, containers.ROOT, f"--build-arg=BASE={containers.BASE}",
-                     "--build-arg=DEB_BUILD_OPTIONS=noopt")
+    # podman-compose ignores a failed build, so no earlier image may be left.
+    for name in ("murder", "murder-haproxy", "murder-postfix"):
+        containers.podman("untag", *[f"localhost/{name}:{TAG}"] * 2, check=False)
+    LOG = containers.run(
+        "sh", "-c", 'exec "$@" 2>&1', "sh", "env", "MAIL_DOMAIN=example.org",
+        "MURDER_TAG=" + TAG, "podman-compose",
+        "--podman-build-args=" + " ".join(containers.BUILD_OPTIONS), "build",
+        "--build-arg=BASE=" + containers.BASE, "--build-arg=DEB_BUILD_OPTIONS=noopt",
+        cwd=containers.ROOT / "deploy/compose")
+    assert containers.podman("images", "-q", "localhost/murder:" + TAG), LOG[-8000:]
 containers.enter()
 test = murder.Tests()
 
 
 @test
-def the_compiled_image_starts_a_cluster_and_has_no_compiler() -> None:
-    podman("run", "--detach", "--name=n1", "--read-only", "--cap-drop=all", IMAGE)
-    podman("exec", "n1", "murderctl", "init")
-    until(lambda: podman("exec", "n1", "murder-health", check=False),
-          accept="well\n".__eq__, interval=1)
-    assert not podman("exec", "n1", "sh", "-c", "command -v gcc", check=False)
+def the_site_carries_mail_and_has_no_compiler() -> None:
+    site = Site("compose.yaml", "n1", "n2", "n3")
+    site.add_setting(".env", "MURDER_TAG=" + TAG)
+    with site.showing_logs():
+        site.up()
+        site.await_health(60)
+        site.await_setup()
+        site.carries_mail()
+    assert not execute("n1", "sh", "-c", "command -v gcc", check=False)
 
 
 test.run()
