@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""deploy/compose/compose.yaml under podman-compose. The tests share one site."""
+"""deploy/compose/compose.yaml under podman-compose; the tests share a site."""
 
 import functools
 import http.client
@@ -73,7 +73,8 @@ def web(port: int, path: str, body: object = None, source: str = CLIENT,
         context=ANY_CERTIFICATE)
     client.request("GET" if body is None else "POST", path,
                    None if body is None else json.dumps(body),
-                   {name.replace("_", "-"): text for name, text in fields.items()})
+                   {name.replace("_", "-"): text
+                    for name, text in fields.items()})
     reply = client.getresponse()
     return reply.status, reply.read()
 
@@ -173,8 +174,8 @@ def postfix_and_the_nodes_share_the_clusters_certificate() -> None:
     first = certificate(993)
     until(lambda: certificate(465), accept=first.__eq__, interval=1)
     pem = containers.run(
-        "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-days", "90",
-        "-subj", "/CN=mail." + DOMAIN, "-keyout", "-")
+        "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc",
+        "-days", "90", "-subj", "/CN=mail." + DOMAIN, "-keyout", "-")
     execute("n2", "sh", "-c", "cat >/tmp/new.pem && murderctl certificate "
             "install /tmp/new.pem /tmp/new.pem && rm /tmp/new.pem", stdin=pem)
     until(lambda: execute("postfix", "cat", "/var/lib/murder-tls/current.pem"),
@@ -195,7 +196,8 @@ def mail_flows_after_any_container_is_killed() -> None:
         podman("kill", container(service))
         if service in NODES:
             site.carries_mail()
-        podman("healthcheck", "run", container("n2" if service == "n1" else "n1"))
+        survivor = "n2" if service == "n1" else "n1"
+        podman("healthcheck", "run", container(survivor))
         podman("start", container(service))
         site.await_health()
         site.carries_mail()

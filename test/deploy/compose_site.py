@@ -143,8 +143,8 @@ class Site:
             return repr(error)
 
     def await_all_mail(self) -> None:
-        until(self.read, self.subjects, 120, interval=1, accept=lambda text: all(
-            subject in text for subject in self.subjects))
+        until(self.read, self.subjects, 120, interval=1,
+              accept=lambda text: all(one in text for one in self.subjects))
 
     def carries_mail(self) -> None:
         self.send()

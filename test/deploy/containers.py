@@ -145,7 +145,7 @@ def prepare() -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not podman("images", "--quiet", BASE):
             make_base()
-        podman("image", "prune", "--force", "--filter", "until=24h", check=False)
+        podman("image", "prune", "--force", "--filter=until=24h", check=False)
 
 
 def build(name: str, context: Path, *options: str) -> None:
@@ -220,8 +220,8 @@ def pin_bridges() -> None:
             bridge = re.match(r"(\d+): (podman\d+):", line)
             if bridge and bridge[1] not in pinned:
                 pinned.add(bridge[1])
-                run("ip", "link", "set", bridge[2], "address", "02:00:00:00:00:01",
-                    check=False)
+                run("ip", "link", "set", bridge[2], "address",
+                    "02:00:00:00:00:01", check=False)
 
 
 def remove_containers() -> None:

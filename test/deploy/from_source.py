@@ -10,14 +10,17 @@ if not containers.is_inside():
     containers.prepare()
     # podman-compose ignores a failed build, so no earlier image may be left.
     for name in ("murder", "murder-haproxy", "murder-postfix"):
-        containers.podman("untag", *[f"localhost/{name}:{TAG}"] * 2, check=False)
+        image = f"localhost/{name}:{TAG}"
+        containers.podman("untag", image, image, check=False)
     LOG = containers.run(
         "sh", "-c", 'exec "$@" 2>&1', "sh", "env", "MAIL_DOMAIN=example.org",
         "MURDER_TAG=" + TAG, "podman-compose",
         "--podman-build-args=" + " ".join(containers.BUILD_OPTIONS), "build",
-        "--build-arg=BASE=" + containers.BASE, "--build-arg=DEB_BUILD_OPTIONS=noopt",
+        "--build-arg=BASE=" + containers.BASE,
+        "--build-arg=DEB_BUILD_OPTIONS=noopt",
         cwd=containers.ROOT / "deploy/compose")
-    assert containers.podman("images", "-q", "localhost/murder:" + TAG), LOG[-8000:]
+    BUILT = containers.podman("images", "--quiet", "localhost/murder:" + TAG)
+    assert BUILT, LOG[-8000:]
 containers.enter()
 test = murder.Tests()
 

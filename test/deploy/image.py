@@ -27,7 +27,8 @@ MESSAGE = ("Subject: hello\r\nContent-Type: text/html; charset=koi8-r\r\n\r\n"
 
 
 def execute(*words: str, stdin: str = "", check: bool = True) -> str:
-    return podman("exec", "--interactive", "n1", *words, stdin=stdin, check=check)
+    return podman("exec", "--interactive", "n1", *words, stdin=stdin,
+                  check=check)
 
 
 def is_healthy() -> bool:
@@ -82,7 +83,8 @@ def threads(name: str) -> int:
 def metric(name: str) -> float:
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
             f"http://{HOST}:8080/metrics", timeout=CLIENT_S) as reply:
-        return float(re.findall(rf"^{name} (.*)", reply.read().decode(), re.M)[0])
+        text = reply.read().decode()
+    return float(re.findall(rf"^{name} (.*)", text, re.M)[0])
 
 
 @test
@@ -131,7 +133,8 @@ def a_mounted_file_and_secrets_as_kubernetes_mounts_them() -> None:
             "/CN=mounted", "-keyout", "-"),
         "murderd.conf": """
             listen = { imaps = "*:1993"; lmtp = "*:2024"; cluster = "*:2005"; };
-            tls = { certificate = /etc/murder/tls.pem; key = /etc/murder/tls.pem; };
+            tls.certificate = "/etc/murder/tls.pem";
+            tls.key = "/etc/murder/tls.pem";
             bootstrap.secret_file = "/etc/murder/secret";"""}
     for name, text in files.items():
         (folder / "..2027" / name).write_text(text)
@@ -139,7 +142,8 @@ def a_mounted_file_and_secrets_as_kubernetes_mounts_them() -> None:
         (folder / name).symlink_to("..data/" + name)
     with node(*BOOTSTRAP, f"--volume={folder}:/etc/murder:ro", "--group-add=0"):
         serves_mail()
-        shown = json.loads(execute("murderctl", "-j", "config", "show", "tls.key"))
+        shown = json.loads(
+            execute("murderctl", "-j", "config", "show", "tls.key"))
         assert shown["settings"][0]["source"] == "file", shown
 
 
@@ -147,7 +151,8 @@ def a_mounted_file_and_secrets_as_kubernetes_mounts_them() -> None:
 def a_wrong_variable_stops_it_with_the_reason() -> None:
     done = subprocess.run(
         ["podman", "run", "--rm", "--env=MURDER_CONF_MESSAGE_MAX=big",
-         containers.image("murder")], capture_output=True, text=True, check=False)
+         containers.image("murder")], capture_output=True, text=True,
+        check=False)
     assert done.returncode == 1, done
     assert done.stdout.startswith("MURDER_CONF_MESSAGE_MAX: "), done
 

@@ -100,11 +100,18 @@ def issuer(port: int) -> str:
 def acme_gives_the_node_and_postfix_a_certificate() -> None:
     with authority() as own, single_site() as site:
         execute("n1", "tee", "/var/lib/murder-setup/ca.pem", stdin=own)
-        for line in (f"DIRECTORY=https://{HOST}:4000/dir", "NAMES=mail.example.org",
-                     "AGREE_TO_TERMS=true", "CA=/var/lib/murder-setup/ca.pem"):
+        for line in (f"DIRECTORY=https://{HOST}:4000/dir",
+                     "NAMES=mail.example.org", "AGREE_TO_TERMS=true",
+                     "CA=/var/lib/murder-setup/ca.pem"):
             site.add_setting("nodes.env", "MURDER_CONF_TLS_ACME_" + line)
         site.up("--force-recreate", "n1")
-        until(lambda: "Pebble" in issuer(993), "IMAP's certificate", 120, interval=1)
+        site.carries_mail()
+        # The first order may have come before HAProxy had found the node.
+        until(lambda: log("n1"), interval=1, accept=lambda text:
+              "has failed" in text or "stored the cluster's cert" in text)
+        execute("n1", "murderctl", "certificate", "renew")
+        until(lambda: "Pebble" in issuer(993), "IMAP's certificate", 120,
+              interval=1)
 
         def postfix_has_it() -> bool:
             execute("postfix", "postfix", "reload")

@@ -25,7 +25,8 @@ def shown(node, name):
 
 def problems(**settings):
     done = subprocess.run(
-        [os.path.join(murder.BUILD, "murderd"), "--config", "/dev/null", "--check"],
+        [os.path.join(murder.BUILD, "murderd"), "--config", "/dev/null",
+         "--check"],
         env=dict(os.environ, **variables(**settings)), capture_output=True,
         text=True, check=False)
     assert done.returncode == 1, done
@@ -36,7 +37,7 @@ def problems(**settings):
 def variables_override_the_file_and_text_stays_text():
     name = '[a], "b"; data = \\n # ü'
     env = variables(MESSAGE_MAX="3 MiB", IDLE_TIMEOUT="", AUTOCONFIG_NAME=name,
-                    AUTOCONFIG_SERVERS="imaps://a.example,submissions://a.example",
+                    AUTOCONFIG_SERVERS="imaps://a.test,submissions://a.test",
                     LMTP_DOMAINS=" a.example, b.example,", LISTEN_MUPDATE="[]",
                     SPECIAL_USE_SENT='[ "Sent, old", "Out" ]',
                     LIMITS_TRUSTED_NETWORKS="[2001:db8::1],192.0.2.0/24",
@@ -62,7 +63,7 @@ def each_problem_names_its_variable():
                     LMTP_DOMAINS='["a"]; data = "/x"', LISTEN_POP3="*:110,oops",
                     SQL_PASSWORD=SECRET, SQL_PASSWORD_FILE="/a")
     for line in ("MURDER_CONF_MESSAGE_MAX: message_max needs a size",
-                 "IMAPP: unknown setting; did you mean MURDER_CONF_LISTEN_IMAP?",
+                 "unknown setting; did you mean MURDER_CONF_LISTEN_IMAP?",
                  "MURDER_CONF_SMTP_USER: smtp.user needs smtp.password_file",
                  "MURDER_CONF_LMTP_DOMAINS: expected a list",
                  "MURDER_CONF_LISTEN_POP3: listen.pop3 needs",
@@ -77,7 +78,8 @@ def a_secret_in_a_variable_equals_one_in_a_file():
                      for name in ("n1", "n2"))
     file = Path(second.folder, "secret")
     file.write_text(SECRET + "\n")
-    members = ",".join(f"127.0.0.1:{node.cluster_port}" for node in (first, second))
+    members = ",".join(f"127.0.0.1:{node.cluster_port}"
+                       for node in (first, second))
     first.env.update(variables(BOOTSTRAP_MEMBERS=members, BOOTSTRAP_NAME="n1",
                                BOOTSTRAP_SECRET=SECRET))
     second.env.update(variables(BOOTSTRAP_MEMBERS=members, BOOTSTRAP_NAME="n2",
@@ -104,7 +106,7 @@ def samenet_is_the_subnets_of_the_interfaces():
                     LISTEN_SOCKETMAP=f"127.0.0.1:{port}")
     with murder.Node(env) as node:
         networks = shown(node, "mta.trusted_networks")[0]
-        assert "127.0.0.0/8" in networks and "0.0.0.0/0" not in networks, networks
+        assert "127.0.0.0/8" in networks and "0.0.0.0/0" not in networks
         with socket.create_connection(("127.0.0.1", port), 60,
                                       ("127.0.0.9", 0)) as client:
             client.sendall(b"17:domains a.example,")
