@@ -5,7 +5,7 @@
 # With --build-context package=DIR, it installs the murder_*.deb of that folder
 # and compiles nothing. The targets haproxy and postfix are for deploy/compose.
 
-# Debian 12 or later, or Ubuntu 24.04 or later.
+# A ready package must have been built for the same release.
 ARG BASE=debian:12-slim
 
 FROM ${BASE} AS compile

@@ -370,7 +370,8 @@ These commands need no running daemon.
 	URLs and queries are written as _\*\*\*_. With *--json*, each item of _settings_
 	has _name_, _value_, _scope_, _source_ and _weaker_. The scope is _local_, _cluster_,
 	or _all_or_none_ if the value may differ but must be set on all nodes or none. The
-	source is _file_, _option_, _default_, _created_level_ for the default of an older
+	source is _file_, _environment_, _option_, _default_,
+	_created_level_ for the default of an older
 	release, or _majority_ where too few nodes support this node's stricter value.
 	_weaker_ marks an old default that is less safe than a new cluster's. If the
 	file has changed since, _pending_ has its _value_, and _needs_ is _reload_ or

@@ -56,6 +56,7 @@ def a_lost_volume_bounces_no_mail_and_is_restored_from_the_backup() -> None:
               interval=1)
         assert not site.try_to_send("Subject: early\r\n\r\n")
         site.compose("down")
+        podman("volume", "rm", "murder-setup", "murder-tls")  # a new machine
         site.add_setting("nodes.env", "MURDER_CONF_BOOTSTRAP_CREATE=true")
         site.up("n1")
         until(lambda: execute("n1", "murder-health", check=False), interval=1,
