@@ -24,13 +24,13 @@ FROM ${BASE} AS common
 ARG DEBIAN_FRONTEND=noninteractive
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates tini \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb
+    && apt-get clean && rm -rf /var/lib/apt/lists/*
 
 FROM common AS haproxy
 ARG DEBIAN_FRONTEND=noninteractive
 RUN apt-get update \
     && apt-get install -y --no-install-recommends haproxy iproute2 \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb
+    && apt-get clean && rm -rf /var/lib/apt/lists/*
 COPY --chmod=755 deploy/image/murder-haproxy /usr/local/bin/
 USER 10143:10143
 ENTRYPOINT ["tini", "--"]
@@ -43,7 +43,7 @@ RUN echo 'postfix postfix/main_mailer_type select No configuration' \
         | debconf-set-selections \
     && apt-get update \
     && apt-get install -y --no-install-recommends iproute2 postfix \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
+    && apt-get clean && rm -rf /var/lib/apt/lists/* \
         /etc/ssl/private/* /etc/ssl/certs/ssl-cert-snakeoil.pem \
     && install -d -o 10143 -g root -m 770 /var/lib/murder-tls
 COPY --chmod=644 deploy/image/main.cf deploy/image/master.cf /etc/postfix/
@@ -58,7 +58,7 @@ COPY --from=package /murder_*.deb /tmp/
 # The group root may write too: a container with any other uid has that group.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends /tmp/murder_*.deb \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb /tmp/*.deb \
+    && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/*.deb \
     && groupmod --gid 10143 murder \
     && usermod --uid 10143 murder \
     && install -d -o murder -g root -m 770 /var/lib/murder \
