@@ -51,6 +51,13 @@ def smtp(port: int = 25, source: str = CLIENT) -> smtplib.SMTP:
     return smtplib.SMTP(HOST, port, "client.example.net", CLIENT_S, (source, 0))
 
 
+def certificate(port: int) -> str:
+    try:
+        return ssl.get_server_certificate((HOST, port), timeout=CLIENT_S)
+    except OSError as error:
+        return f"{port}: {error}"
+
+
 class Site:
     def __init__(self, file: str, *nodes: str) -> None:
         self.file, self.nodes = file, nodes
@@ -136,8 +143,8 @@ class Site:
             return repr(error)
 
     def await_all_mail(self) -> None:
-        until(self.read, self.subjects, 120, interval=1, accept=lambda text: all(
-            subject in text for subject in self.subjects))
+        until(self.read, self.subjects, 120, interval=1,
+              accept=lambda text: all(one in text for one in self.subjects))
 
     def carries_mail(self) -> None:
         self.send()
