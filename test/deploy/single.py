@@ -107,10 +107,6 @@ def acme_gives_the_node_and_postfix_a_certificate() -> None:
             site.add_setting("nodes.env", "MURDER_CONF_TLS_ACME_" + line)
         site.up("--force-recreate", "n1")
         site.carries_mail()
-        # The first order may have come before HAProxy had found the node.
-        until(lambda: log("n1"), interval=1, accept=lambda text:
-              "has failed" in text or "stored the cluster's cert" in text)
-        execute("n1", "murderctl", "certificate", "renew")
         until(lambda: "Pebble" in issuer(993), "IMAP's certificate", 120,
               interval=1)
 

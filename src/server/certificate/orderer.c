@@ -29,6 +29,9 @@
 #define AGAIN_MS 1000    /* after a failure of the directory */
 #define OVERDUE_MS 60000 /* until an order that does not begin is a trouble */
 
+/* A load balancer must find a node that has started, or the order fails. */
+#define START_MS 10000
+
 _Static_assert(ACME_ORDER_MS + REQUEST_MS < ACME_RETRY_MS,
 	       "orders do not overlap");
 
@@ -51,6 +54,7 @@ struct acme_orderer {
 	struct node *node;
 	struct timer timer;
 	bool stopped;
+	uint64_t started_ms; /* monotonic */
 
 	/* As of the last look */
 	bool is_active; /* tls.acme is set, and `seen` is valid */
@@ -450,6 +454,13 @@ static bool peek(const struct node *node, const struct settings_acme *settings,
 	return node_read_end(&txn) && !err;
 }
 
+static bool is_too_early(const struct acme_orderer *orderer)
+{
+	return !orderer->seen.attempt.is_requested &&
+	       now_ms(orderer) - orderer->started_ms <
+		       TUNED(acme_start_ms, START_MS);
+}
+
 static void look(struct timer *timer)
 {
 	struct acme_orderer *orderer =
@@ -459,7 +470,8 @@ static void look(struct timer *timer)
 
 	timer_repeat(io_loop_timers(node->main), timer, LOOK_MS);
 	orderer->is_active = peek(node, settings, &orderer->seen);
-	if (!orderer->is_active || !wants_order(node, &orderer->seen)) {
+	if (!orderer->is_active || !wants_order(node, &orderer->seen) ||
+	    is_too_early(orderer)) {
 		orderer->overdue_since_ms = 0;
 		return;
 	}
@@ -517,6 +529,7 @@ struct acme_orderer *acme_orderer_new(struct node *node)
 	struct acme_orderer *orderer = mem_zalloc(1, sizeof(*orderer));
 
 	orderer->node = node;
+	orderer->started_ms = now_ms(orderer);
 	flow_init(&orderer->flow, node, node->main, orderer);
 	timer_init(&orderer->pause, pause_ended);
 	timer_init(&orderer->timer, look);

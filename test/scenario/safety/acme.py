@@ -25,7 +25,7 @@ from polling import throughout, until
 test = murder.Tests()
 
 FEW = "mail_groups = 1;"
-EAGER = "acme_retry_ms=100"
+EAGER = "acme_retry_ms=100,acme_start_ms=0"
 
 
 class Refusal(http.server.BaseHTTPRequestHandler):
