@@ -197,6 +197,7 @@ static void import_tree(struct run *run, char *path)
 	bool dav = false;
 
 	if (load_tree(merge) || !is_certain(merge, path) ||
+	    merge_send(merge, records_of(merge, "two_factor"), false) ||
 	    load_hashes(merge, &known.hashes) ||
 	    merge_place(merge, known.folders, &dav)) {
 		note(run, CTL_NOT_DONE);

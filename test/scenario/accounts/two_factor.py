@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+import backup_site
 import cluster
 import dav_client
 import jmap_client
@@ -367,6 +368,19 @@ def it_follows_the_user_and_no_namesake() -> None:
             assert done.returncode == 1 and "ann: the recovery" in done.stderr
             check(other, 0)
             sign_in(other, "ann", app.code(), password=password)
+        with new_node() as other:
+            other.user("bob")
+            words = ("restore", path + "/backup", "--user", "ann")
+            backup_site.fails(other, *words, status=backup_site.CRASHED,
+                              MURDER_CRASH_AT="restore_account_added:1")
+            assert login(other, "ann", password) != "OK"
+            other.ctl(*words, "--with-credentials")
+            check(other, 10)
+        with new_node() as other:
+            other.ctl("user", "add", "ann", stdin=password)
+            done = other.run_ctl("restore", path + "/backup", "--merge")
+            assert "ann: the recovery" in done.stderr, done
+            check(other, 0)
         node.ctl("user", "remove", "ann")
         node.ctl("mailbox", "undelete", "user.ann")
         check(node, 10)

@@ -193,7 +193,7 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 
 /* ---- the account ---- */
 
-/* Adds the Sieve scripts that a user lacks. None becomes active. */
+/* Adds the second factor and the Sieve scripts, inactive, that a user lacks. */
 static enum err complete_account(struct restore *restore, const json_t *tree)
 {
 	json_t *records = json_array();
@@ -207,6 +207,7 @@ static enum err complete_account(struct restore *restore, const json_t *tree)
 		if (strcmp(kind, "script") == 0 ||
 		    (strcmp(kind, "app_password") == 0 &&
 		     restore->with_credentials && !restore->into) ||
+		    (strcmp(kind, "two_factor") == 0 && !restore->into) ||
 		    (strcmp(kind, "user") == 0 && !restore->into))
 			json_array_append(records, record);
 	}

@@ -30,7 +30,6 @@ static void set_hex(json_t *record, const char *key, struct slice bytes)
 	secret_fini(&text);
 }
 
-/* It follows the "user" record, as the password alone works in between. */
 static void add_two_factor(struct store_txn *txn,
 			   const struct directory_user *user, json_t *records)
 {
@@ -40,6 +39,7 @@ static void add_two_factor(struct store_txn *txn,
 	if (!two_factor_find(txn, user->id, &factor) || factor.secret.len == 0)
 		return;
 	record = record_add(records, "two_factor", user->name);
+	field_mark(record, "no_login", user->no_login);
 	set_hex(record, "secret", factor.secret);
 	set_hex(record, "recovery", factor.recovery);
 }
@@ -158,7 +158,24 @@ enum err record_plan_app_password(struct record_step *step)
 	return propose(step, &edit);
 }
 
-/* It returns whenever the password does. Recovery codes may have been used. */
+/* The user was added without logins, as the password alone would have worked.
+ */
+static enum err plan_logins(struct record_step *step, struct slice name)
+{
+	struct directory_user_set set = { .name = name,
+					  .fields = DIRECTORY_USER_NO_LOGIN };
+	struct directory_user user;
+
+	if (!step->overwrite || field_flag(step->record, "no_login") ||
+	    !directory_user_find(step->txn, name, &user) || !user.no_login)
+		return ERR_END;
+	return RECORD_PROPOSE(step, USER_SET, user_set, &set);
+}
+
+/*
+ * It returns whenever the mail does: also to a user who exists, as a delivery
+ * may have added one, unless that user has ever had it in this cluster.
+ */
 enum err record_plan_two_factor(struct record_step *step)
 {
 	struct directory_profile_edit edit = { .action = PROFILE_FACTOR_ON };
@@ -168,9 +185,10 @@ enum err record_plan_two_factor(struct record_step *step)
 	struct two_factor now;
 	enum err err;
 
-	if (!step->overwrite || !record_find_owner(step, "name", &edit.owner) ||
-	    two_factor_find(step->txn, edit.owner.id, &now))
+	if (!record_find_owner(step, "name", &edit.owner))
 		return ERR_END;
+	if (two_factor_find(step->txn, edit.owner.id, &now))
+		return plan_logins(step, edit.owner.name);
 	directory_counters_get(step->txn, &counters);
 	if (!level_has(counters.feature_level, FEATURE_TWO_FACTOR))
 		return ERR_VERSION;
@@ -178,10 +196,16 @@ enum err record_plan_two_factor(struct record_step *step)
 	if (!err)
 		err = hex_decode(record_text(step, "recovery"), &recovery);
 	edit.factor.secret = buf_slice(&secret);
-	if (recovery.len > 0 &&
-	    record_restores_credential(step, edit.owner.name,
-				       "the recovery codes"))
+	if (step->with_credentials)
 		edit.factor.recovery = buf_slice(&recovery);
+	else if (recovery.len > 0)
+		field_set(step->losses,
+			  arena_printf(step->arena,
+				       "%.*s: the recovery codes, which may "
+				       "have been used; the user can get new "
+				       "ones",
+				       SLICE_FMT(edit.owner.name)),
+			  json_true());
 	if (!err)
 		err = propose(step, &edit);
 	secret_fini(&secret);

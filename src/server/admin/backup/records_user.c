@@ -3,6 +3,7 @@
  */
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/guest.h"
+#include "cluster/directory/accounts/profile.h"
 #include "server/admin/backup/records.h"
 
 /* ---- the account ---- */
@@ -46,10 +47,14 @@ static void add_account(struct store_txn *txn,
 {
 	json_t *record = record_add(records, "user", user->name);
 	struct directory_account account;
+	struct two_factor factor;
 
 	directory_account_get(txn, user->name, &account);
 	field_set(record, "enabled", user->enabled);
 	field_mark(record, "no_login", user->no_login);
+	field_mark(record, "two_factor",
+		   two_factor_find(txn, user->id, &factor) &&
+			   factor.secret.len > 0);
 	field_set(record, "inbox", has_local_inbox(txn, user->name));
 	if (user->keys.iterations > 0)
 		field_set(record, "scram",
@@ -121,7 +126,9 @@ static enum err plan_user_add(struct record_step *step)
 	struct directory_user_add add = {
 		.name = record_text(step, "name"),
 		.enabled = field_flag(step->record, "enabled"),
-		.no_login = field_flag(step->record, "no_login"),
+		/* until record_plan_two_factor has added the second factor */
+		.no_login = field_flag(step->record, "no_login") ||
+			    field_flag(step->record, "two_factor"),
 		.quota_octets = field_number(step->record, "quota_bytes"),
 		.quota_messages = field_number(step->record, "quota_messages"),
 	};
@@ -130,6 +137,9 @@ static enum err plan_user_add(struct record_step *step)
 	directory_counters_get(step->txn, &counters);
 	if (add.no_login &&
 	    !level_has(counters.feature_level, FEATURE_NO_LOGIN))
+		return ERR_VERSION;
+	if (field_flag(step->record, "two_factor") &&
+	    !level_has(counters.feature_level, FEATURE_TWO_FACTOR))
 		return ERR_VERSION;
 	if (!keys_were_learned(step))
 		add.keys = keys_of(step);
