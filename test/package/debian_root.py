@@ -8,10 +8,11 @@ import platform
 import shutil
 import subprocess
 
-# What the site of the test needs besides Murder.
+# What the site of the test needs besides Murder. The last line is for Ansible.
 PACKAGES = """systemd systemd-sysv dbus ca-certificates curl iproute2 jq man-db
     openssl swaks libnet-ssleay-perl slapd ldap-utils postfix haproxy php-cli
-    php-sqlite3 roundcube-sqlite3 roundcube-core""".split()
+    php-sqlite3 roundcube-sqlite3 roundcube-core
+    openssh-server sudo python3 python3-apt""".split()
 
 # The test configures these programs itself.
 DEBCONF = """\
@@ -85,6 +86,6 @@ def prepare(root: str, depends: str) -> None:
         apt-get update
         apt-get satisfy --yes --no-install-recommends '{wanted}'
         apt-get clean
-        systemctl disable slapd postfix haproxy
+        systemctl disable slapd postfix haproxy ssh
         rm /usr/sbin/policy-rc.d /etc/resolv.conf""")
     write(stamp, wanted)

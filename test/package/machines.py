@@ -9,13 +9,17 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 
 from polling import until
 
 # As in docs/postfix.md
 ADDRESSES = {"mx": "10.0.0.1", "n1": "10.0.0.11", "n2": "10.0.0.12",
              "n3": "10.0.0.13", "solo": "10.0.0.20",
-             "old10": "10.0.0.21", "old20": "10.0.0.22"}
+             "old10": "10.0.0.21", "old20": "10.0.0.22",
+             "a1": "10.0.0.31", "a2": "10.0.0.32", "a3": "10.0.0.33",
+             "a4": "10.0.0.34", "h1": "10.0.0.41", "h2": "10.0.0.42",
+             "h3": "10.0.0.43", "site": "10.0.0.50"}
 COMMAND_S = 300
 UNSHARE = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
            "--mount-proc")
@@ -103,9 +107,9 @@ class Machine:
     def __init__(self, network: Network, name: str) -> None:
         self.name = name
         self.address = ADDRESSES[name]
-        folder = f"{network.folder}/{name}"
-        cgroup = f"{network.cgroup}/{name}"
-        os.mkdir(folder)
+        # A machine may be installed again under its name.
+        folder = tempfile.mkdtemp(prefix=name, dir=network.folder)
+        cgroup = f"{network.cgroup}/{os.path.basename(folder)}"
         os.mkdir(cgroup)
         self.parent = subprocess.Popen(
             ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup,
@@ -152,7 +156,7 @@ class Machine:
 
     def pull_plug(self) -> None:
         """The machine vanishes without closing its connections."""
-        shell(f"ip link set {self.name} down")
+        shell(f"ip link delete {self.name}")
         self.parent.kill()
         self.parent.wait()
         os.kill(self.pid, signal.SIGKILL)

@@ -1,0 +1,7 @@
+---
+- name: Murder
+  hosts: murder
+  become: true
+  gather_facts: false
+  roles:
+    - murder
