@@ -14,3 +14,11 @@ deb: distdir
 		dpkg-buildpackage --build=binary --no-sign --no-pre-clean
 	rm -rf deb/$(distdir)
 	@ls $(abs_builddir)/deb/murder_*.deb
+
+# `make release` adds the tarball, an apt repository and the image; see
+# docs/deploy/releases.md.
+EXTRA_DIST += tools/release tools/repository deploy/ansible
+
+.PHONY: release
+release:
+	@MAKE='$(MAKE)' $(srcdir)/tools/release $(VERSION)

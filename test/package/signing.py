@@ -1,4 +1,4 @@
-"""A key of gpg that lasts for one test, and a web server for a repository."""
+"""For tests of releases: a key of gpg, a clean tree and a web server."""
 
 import contextlib
 import functools
@@ -27,6 +27,13 @@ def throw_away_key() -> Iterator[str]:
             yield KEY
         finally:
             run("gpgconf", "--kill", "gpg-agent")
+
+
+def commit(tree: Path) -> None:
+    """Makes the folder a git repository without changes."""
+    for words in (["init"], ["add", "."], ["commit", "--message=test"]):
+        run("env", "GIT_CONFIG_GLOBAL=/dev/null", "git", "-C", str(tree), "-c",
+            "user.name=test", "-c", "user.email=" + KEY, *words)
 
 
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
