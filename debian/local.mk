@@ -17,7 +17,7 @@ deb: distdir
 
 # `make release` adds the tarball, an apt repository and the image; see
 # docs/deploy/releases.md.
-EXTRA_DIST += tools/release tools/repository deploy/ansible
+EXTRA_DIST += tools/release tools/repository
 
 .PHONY: release
 release:

@@ -13,6 +13,7 @@ from pathlib import Path
 from runpy import run_path
 
 import murder
+from cluster import Cluster
 from polling import until
 
 sys.path.append(murder.ROOT + "/test/package")
@@ -44,9 +45,9 @@ def murderd_reads_the_settings_as_they_were_given():
     with murder.Node() as node:
         with open(node.config, "a", encoding="utf-8") as file:
             file.write(FILTERS["render"](settings))
-        node.ask("reload")
+        node.ctl("reload")
         values = {each["name"]: each["value"]
-                  for each in node.ask("config", "show")["settings"]}
+                  for each in node.ctl("config", "show")["settings"]}
     assert values["autoconfig.name"] == text
     assert values["lmtp.domains"] == ["a.org", "b.org"]
     assert values["login.learn"] is True and "expire.junk" not in settings
@@ -77,10 +78,10 @@ def only_a_whole_and_empty_inventory_creates_a_cluster():
 @test
 def no_node_is_spared_while_another_is_down():
     def obstacle():
-        return HOST["obstacle"](cluster.nodes[0].ask("status"), "spare", set(),
+        return HOST["obstacle"](cluster.nodes[0].status(), "spare", set(),
                                 False)
 
-    with murder.Cluster(3) as cluster:
+    with Cluster(3) as cluster:
         until(obstacle, accept=lambda why: not why)
         cluster.nodes[2].stop()
         until(obstacle, accept=lambda why: why == "n3 is unreachable")
@@ -109,6 +110,11 @@ def a_release_is_refused_early_and_a_failure_leaves_no_folder():
         assert "`false dist` has failed" in release(RELEASE_KEY=key)
         (tree / "stray").touch()
         assert "?? stray" in release(RELEASE_KEY=key)
+        (tree / ".git/info").mkdir(exist_ok=True)
+        (tree / ".git/info/exclude").write_text("stray\n")
+        assert "a fresh clone: stray\n" in release(
+            RELEASE_KEY=key,
+            MAKE="sh -c 'tar -cJf murder-1.0.tar.xz tree/stray'")
 
 
 test.run()
