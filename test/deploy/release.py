@@ -77,7 +77,8 @@ def the_signed_checksums_cover_every_file() -> None:
     keyring = containers.folder() / "murder.gpg"
     run("gpg", "--homedir", containers.folder(), "--output", keyring,
         "--dearmor", FOLDER / "murder.asc")
-    run("gpgv", "--keyring", keyring, "SHA256SUMS.asc", "SHA256SUMS", cwd=FOLDER)
+    run("gpgv", "--keyring", keyring, "SHA256SUMS.asc", "SHA256SUMS",
+        cwd=FOLDER)
     checked = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=FOLDER)
     files = {str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*")
              if path.is_file() and not path.name.startswith("SHA256SUMS")}

@@ -29,10 +29,14 @@ def deliver(machine: Machine, number: int) -> None:
                       murder.message(number))
 
 
+def connect(machine: Machine) -> imaplib.IMAP4_SSL:
+    return imaplib.IMAP4_SSL(machine.address, timeout=COMMAND_S,
+                             ssl_context=ssl._create_unverified_context())
+
+
 def stored(machine: Machine) -> set[int]:
     """The numbers of jane's messages."""
-    with imaplib.IMAP4_SSL(machine.address, timeout=COMMAND_S,
-                           ssl_context=ssl._create_unverified_context()) as imap:
+    with connect(machine) as imap:
         imap.login("jane", "letmein")
         murder.ok(imap.select("INBOX"))
         parts = murder.ok(imap.fetch("1:*", "BODY[HEADER.FIELDS (SUBJECT)]"))
@@ -98,17 +102,22 @@ def restarting_each_once(site: Site) -> Iterator[None]:
     print(f"# {len(taken)} messages were delivered during the restarts")
 
 
-def form(site: Site) -> None:
-    for name, zone in (("a2", "b"), ("a3", "c"), ("a4", "d")):
-        site.boot(name, murder_zone=zone)
+def make_certificate(site: Site) -> None:
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
         "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=imap.example.org",
         "-keyout", f"{site.folder}/key.pem", "-out", f"{site.folder}/chain.pem")
+
+
+def form(site: Site) -> None:
+    for name, zone in (("a2", "b"), ("a3", "c"), ("a4", "d")):
+        site.boot(name, murder_zone=zone)
+    make_certificate(site)
     site.variables.update(
         murder_certificate="chain.pem", murder_certificate_key="key.pem",
         murder_domains=["Example.NET"], murder_admin="boss",
         murder_admin_password=PASSWORD,
-        murder_files=[{"name": "nginx.secret", "content": "f" * 40}])
+        murder_files=[{"name": "nginx.secret", "content": "f" * 40},
+                      {"name": "key.pem", "src": "key.pem"}])
     site.refuses("murder_create=true")
     site.refuses("needs all hosts", "--limit", "a2*", murder_create=True)
     site.play("--check", murder_create=True)
@@ -132,9 +141,7 @@ def forms_a_cluster(site: Site) -> None:
         assert not machine.succeeds(
             "runuser -u deploy cat /etc/murder/bootstrap.secret")
     assert site.ask("a3", "user show boss")["admin"]
-    with imaplib.IMAP4_SSL(
-            site.machines["a3"].address, timeout=COMMAND_S,
-            ssl_context=ssl._create_unverified_context()) as imap:
+    with connect(site.machines["a3"]) as imap:
         imap.login("boss", PASSWORD)
         assert imap.socket().getpeercert(True) == ssl.PEM_cert_to_DER_cert(
             (site.folder / "chain.pem").read_text())
@@ -146,7 +153,6 @@ def forms_a_cluster(site: Site) -> None:
 def checks_settings_and_reloads_them(site: Site) -> None:
     before = site.pids()
     site.refuses("mesage_max", murder_host_settings={"mesage_max": "1M"})
-    site.settings["namespace.shared"] = None
     site.settings["default_folders"]["archive"] = "Old mail"
     site.settings["autoconfig"] = {"name": AWKWARD}
     assert "Old mail" in site.play("--check", "--diff")
@@ -267,6 +273,25 @@ def adopts_a_node_and_makes_it_a_pair(site: Site) -> None:
     assert not before.items() & site.pids().items()
 
 
+def separates_the_roles(site: Site) -> None:
+    site.boot("h1", murder_roles=["master", "frontend"])
+    site.boot("h2", murder_roles=["backend"])
+    site.play(murder_create=True)
+    assert site.members("h2")["h1"]["roles"] == ["master", "frontend"]
+    site.changes_nothing()
+
+    make_certificate(site)
+    run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt",
+        "ec_paramgen_curve:P-256", "-out", f"{site.folder}/other.pem")
+    site.refuses("the key", murder_certificate="chain.pem",
+                 murder_certificate_key="other.pem")
+    site.refuses("Could not find or access 'gone'",
+                 murder_files=[{"name": "keytab", "src": "gone"}])
+    site.machines["h1"].run("echo letmein | murderctl user add jane")
+    site.refuses("is no administrator", murder_admin="jane",
+                 murder_admin_password=PASSWORD)
+
+
 def add_tests(test: murder.Tests, network: Network, package: str) -> None:
     sites: list[Site] = []
 
@@ -290,8 +315,9 @@ def add_tests(test: murder.Tests, network: Network, package: str) -> None:
 
     @test
     def ansible_lint_finds_nothing() -> None:
-        status, output = new_site().call("ansible-lint", "--offline", "--strict",
-                                         "--nocolor", "site.yml", "roles")
+        status, output = new_site().call(
+            "ansible-lint", "--offline", "--strict", "--nocolor", "site.yml",
+            "roles")
         assert status == 0, output
 
     for case in (forms_a_cluster, checks_settings_and_reloads_them,
@@ -300,4 +326,5 @@ def add_tests(test: murder.Tests, network: Network, package: str) -> None:
                  grows_by_a_host_that_sorts_first, upgrades_from_a_repository,
                  replaces_a_wiped_host, creates_no_empty_cluster):
         add(case, formed)
-    add(adopts_a_node_and_makes_it_a_pair, new_site)
+    for case in (adopts_a_node_and_makes_it_a_pair, separates_the_roles):
+        add(case, new_site)

@@ -53,7 +53,8 @@ class Site:
         self.settings = self.variables["murder_settings"]
         self.settings["listen"]["lmtp"] = "*:24"
         self.variables.update(
-            ansible_user="deploy", ansible_python_interpreter="/usr/bin/python3",
+            ansible_user="deploy",
+            ansible_python_interpreter="/usr/bin/python3",
             ansible_ssh_private_key_file=f"{self.folder}/id",
             ansible_ssh_common_args="-F none -o UserKnownHostsFile=/dev/null "
                                     "-o StrictHostKeyChecking=no")
@@ -117,7 +118,8 @@ class Site:
             for name, machine in self.machines.items()}
 
     def ask(self, name: str, command: str = "status") -> Any:
-        return json.loads(self.machines[name].run("murderctl --json " + command))
+        return json.loads(
+            self.machines[name].run("murderctl --json " + command))
 
     def members(self, name: str) -> dict[str, Any]:
         return {member["name"]: member for member in self.ask(name)["members"]
@@ -127,5 +129,5 @@ class Site:
         return self.ask(name, "config show " + setting)["settings"][0]["value"]
 
     def versions(self) -> set[str]:
-        return {machine.run("dpkg-query --show --showformat='${Version}' murder")
+        return {machine.run("dpkg-query --show murder").split()[1]
                 for machine in self.machines.values()}

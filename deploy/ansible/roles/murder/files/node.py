@@ -87,7 +87,8 @@ def refuse_to_adopt(args: argparse.Namespace, status: Json) -> None:
                  "`-e murder_adopt=true`")
     if not status:
         sys.exit(f"the role has not written {CONFIG}, and cannot tell where "
-                 "the mail is; start murderd, or delete that file on a new host")
+                 "the mail is; start murderd, or on a new host delete that "
+                 "file")
     if not main_pid():
         sys.exit("murderd runs outside the systemd unit murderd; stop it and "
                  "start that unit")
@@ -152,9 +153,9 @@ def reload(_: argparse.Namespace) -> Json:
     result = ask("reload")
     # The file has passed `murderd --check`. If a reload fails, a start can
     # still use it, because root then opens the files that it names.
+    has_failed = not result or result["refused"] or result["problems"]
     return {"applied": result.get("applied", []),
-            "restart": not result or bool(result["refused"] or result["problems"]
-                                          or pending(ask("status")))}
+            "restart": bool(has_failed or pending(ask("status")))}
 
 
 # ---- wait ----
@@ -195,7 +196,9 @@ def obstacle(status: Json, goal: str, ignored: set[str],
     # The copying of mail to a new node can take hours, and needs no watching.
     if goal == "healthy":
         return ""
-    return health["verdict"] if health["state"] == "changing" else lagging(status)
+    if health["state"] == "changing":
+        return str(health["verdict"])
+    return lagging(status)
 
 
 def wait(args: argparse.Namespace) -> Json:
@@ -219,8 +222,9 @@ def wait(args: argparse.Namespace) -> Json:
 def objects(args: argparse.Namespace) -> Json:
     user = ask("user", "show", "--", args.admin) if args.admin else {}
     if user.get("has_account") and not user["admin"]:
-        sys.exit(f"the user {args.admin} exists and is no administrator; choose "
-                 "another murder_admin, or run `murderctl user set --admin`")
+        sys.exit(f"the user {args.admin} exists and is no administrator; "
+                 "choose another murder_admin, or run `murderctl user set "
+                 "--admin`")
     certificate = ask("certificate", "show").get("certificate") or {}
     return {
         "lacks_admin": bool(args.admin) and not user.get("admin"),
@@ -236,7 +240,7 @@ def main() -> None:
     parser.add_argument("command", choices=commands)
     parser.add_argument("goal", nargs="?",
                         choices=("spare", "caught-up", "member", "healthy"))
-    for name in ("name", "address", "data", "deb", "version", "ignore", "admin"):
+    for name in "name address data deb version ignore admin".split():
         parser.add_argument("--" + name, default="")
     for name in ("adopt", "dry-run", "allow-outage"):
         parser.add_argument("--" + name, action="store_true")

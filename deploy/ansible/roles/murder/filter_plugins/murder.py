@@ -65,8 +65,9 @@ def literal(name: str, value: Any) -> str:
         return "{ " + render(by_name(value)).replace("\n", " ") + "}"
     if isinstance(value, (list, tuple)):
         has_groups = any(isinstance(item, Mapping) for item in value)
-        items = ", ".join(literal(name, item if has_groups else text(name, item))
-                          for item in value)
+        items = ", ".join(
+            literal(name, item if has_groups else text(name, item))
+            for item in value)
         return f"( {items} )" if has_groups else f"[ {items} ]"
     escaped = re.sub(r'["\\]', r"\\\g<0>", text(name, value))
     return '"' + re.sub(r"[\x01-\x1f\x7f]",
@@ -213,7 +214,9 @@ def domain_commands(wanted: list[str], present: list[str]) -> list[list[str]]:
 def fingerprint(chain: str) -> str:
     """The SHA-256 of the first certificate."""
     found = re.search(r"BEGIN CERTIFICATE-----([^-]*)", chain)
-    return hashlib.sha256(base64.b64decode(found[1])).hexdigest() if found else ""
+    if not found:
+        raise ValueError("murder_certificate has no certificate in PEM format")
+    return hashlib.sha256(base64.b64decode(found[1])).hexdigest()
 
 
 class FilterModule:

@@ -76,8 +76,8 @@
       has_data: "{{ murder_found.has_data }}"
       troubled: "{{ murder_found.troubled }}"
       takes_turn: >-
-        {{ murder_found.serves and [murder_due, murder_key, murder_sources, murder_private,
-           murder_config] | select('changed') | list | length > 0 }}
+        {{ murder_found.serves and [murder_due, murder_key, murder_sources, murder_texts,
+           murder_copies, murder_config] | select('changed') | list | length > 0 }}
 
 - name: Plan the run
   ansible.builtin.set_fact:

@@ -6,9 +6,6 @@ murder_found: "{{ murder_survey.stdout | from_json }}"
 murder_is_founder: "{{ murder_founder == inventory_hostname and murder_founder_is_done is undefined }}"
 murder_cached_deb: /var/cache/murder.deb
 
-murder_private_files: >-
-  {{ [{'name': 'bootstrap.secret', 'content': murder_secret ~ '\n'}] + murder_files }}
-
 murder_rules:
   - rule: The host must be in the group {{ murder_group }}, which murder_group names.
     holds: "{{ murder_group in group_names }}"
