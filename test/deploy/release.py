@@ -21,6 +21,7 @@ RESULT = "MURDER_RELEASE"  # the variable that names the release's folder
 # As in docs/deploy/releases.md. The image has all that the package needs.
 INSTALL = """
 dpkg --purge murder
+userdel murder
 rm /etc/apt/sources.list
 cp -r /release/apt /srv/apt
 cd /srv/apt

@@ -257,6 +257,7 @@ def adopts_a_node_and_makes_it_a_pair(site: Site) -> None:
     site.refuses("has the name old", murder_adopt=True)
     host["murder_name"] = "old"
 
+    assert "-# Written by `murderctl setup`" in site.play("--check", "--diff")
     site.boot("h2")
     site.boot("h3", murder_roles=["witness"])
     site.play(murder_adopt=True, murder_create=True)

@@ -99,7 +99,8 @@ class Network:
             print(ADDRESSES["mx"], "mail.example.org", file=hosts)
             for name, address in ADDRESSES.items():
                 print(address, name + ".example.org", name, file=hosts)
-        shell("ip link set lo up; ip link add lan up type bridge; "
+        shell("ip link set lo up; "
+              "ip link add lan address 2:0:0:0:0:fe up type bridge; "
               "ip address add 10.0.0.254/24 dev lan")
 
 
@@ -121,7 +122,9 @@ class Machine:
         assert self.parent.stdout.readline() == b"ready\n", name
         self.pid = int(subprocess.check_output(
             ["pgrep", "--parent", str(self.parent.pid)]))
+        # Its neighbours remember the MAC address of an earlier installation.
         shell(f"ip link add {name} up master lan type veth peer name eth0 "
+              f"address 2:0:0:0:1:{self.address.split('.')[3]} "
               f"netns {self.pid}")
         until(lambda: self.succeeds("systemctl is-active basic.target"),
               name + " to boot", COMMAND_S, interval=0.3)

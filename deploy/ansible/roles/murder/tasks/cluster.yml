@@ -15,7 +15,7 @@
     murder_commands: >-
       {{ murder_members | murder_node_commands(murder_nodes, ansible_play_batch)
          + murder_domains | murder_domain_commands(murder_present.domains) }}
-    murder_chain: "{{ lookup('ansible.builtin.file', murder_certificate) }}"
+    murder_chain: "{{ lookup('ansible.builtin.file', murder_certificate) if murder_certificate else '' }}"
   block:
     - name: Read the domains, the administrator and the certificate
       ansible.builtin.script:
