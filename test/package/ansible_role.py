@@ -115,8 +115,9 @@ def form(site: Site) -> None:
     site.variables.update(
         murder_certificate="chain.pem", murder_certificate_key="key.pem",
         murder_domains=["Example.NET"], murder_admin="boss",
-        murder_admin_password=PASSWORD,
-        murder_files=[{"name": "nginx.secret", "content": "f" * 40},
+        murder_admin_password=site.encrypt("password", PASSWORD),
+        murder_files=[{"name": "a", "content": site.encrypt("a", "f" * 40)},
+                      {"name": "b", "content": '{"kept":"as it is"}'},
                       {"name": "key.pem", "src": "key.pem"}])
     site.refuses("murder_create=true")
     site.refuses("needs all hosts", "--limit", "a2*", murder_create=True)
@@ -140,6 +141,8 @@ def forms_a_cluster(site: Site) -> None:
         machine.run(f"grep -x 'bootstrap.create = false;' {lifecycle.CONFIG}")
         assert not machine.succeeds(
             "runuser -u deploy cat /etc/murder/bootstrap.secret")
+        assert machine.run("cat /etc/murder/a /etc/murder/b") == (
+            "f" * 40 + '{"kept":"as it is"}')
     assert site.ask("a3", "user show boss")["admin"]
     with connect(site.machines["a3"]) as imap:
         imap.login("boss", PASSWORD)
@@ -284,7 +287,7 @@ def separates_the_roles(site: Site) -> None:
     make_certificate(site)
     run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt",
         "ec_paramgen_curve:P-256", "-out", f"{site.folder}/other.pem")
-    site.refuses("the key", murder_certificate="chain.pem",
+    site.refuses("does not belong", murder_certificate="chain.pem",
                  murder_certificate_key="other.pem")
     site.refuses("Could not find or access 'gone'",
                  murder_files=[{"name": "keytab", "src": "gone"}])

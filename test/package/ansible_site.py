@@ -42,7 +42,8 @@ class Site:
         shutil.copytree(murder.ROOT + "/deploy/ansible", self.folder)
         shutil.copy(package, self.folder / "murder.deb")
         self.secret = run("openssl", "rand", "-hex", "32").strip()
-        (self.folder / "secret").write_text(self.secret + "\n")
+        (self.folder / "vault").write_text("the password of the vault")
+        self.encrypt("secret", self.secret + "\n")
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f",
             f"{self.folder}/id")
         self.machines: dict[str, Machine] = {}
@@ -58,6 +59,13 @@ class Site:
             ansible_ssh_private_key_file=f"{self.folder}/id",
             ansible_ssh_common_args="-F none -o UserKnownHostsFile=/dev/null "
                                     "-o StrictHostKeyChecking=no")
+
+    def encrypt(self, name: str, text: str) -> dict[str, str]:
+        """Writes the file, and gives the same as the value of a variable."""
+        (self.folder / name).write_text(text)
+        status, output = self.call("ansible-vault", "encrypt", name)
+        assert status == 0, output
+        return {"__ansible_vault": (self.folder / name).read_text()}
 
     def boot(self, name: str, **variables: Any) -> Machine:
         machine = self.machines[name] = Machine(self.network, name)
@@ -83,6 +91,7 @@ class Site:
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
             env={"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8",
                  "HOME": str(self.folder),
+                 "ANSIBLE_VAULT_PASSWORD_FILE": f"{self.folder}/vault",
                  "ANSIBLE_SSH_CONTROL_PATH": f"{self.folder}/%%h"})
         return done.returncode, done.stdout
 

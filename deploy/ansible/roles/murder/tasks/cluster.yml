@@ -51,7 +51,7 @@
         cmd: >-
           /usr/sbin/murderctl user add --no-mailbox -- {{ murder_admin | quote }} &&
           /usr/sbin/murderctl user set --admin -- {{ murder_admin | quote }}
-        stdin: "{{ murder_admin_password }}"
+        stdin: "{{ murder_admin_password | string }}"
       delegate_to: "{{ murder_master }}"
       register: murder_added
       changed_when: murder_added.rc | default(1) == 0
@@ -87,5 +87,7 @@
 
         - name: Report why the certificate was not installed
           ansible.builtin.fail:
-            msg: "{{ murder_installed.stderr | default('') or 'see `murderctl certificate show`' }}"
+            msg: >-
+              murderctl certificate install has failed:
+              {{ murder_installed.stdout | default('') }} {{ murder_installed.stderr | default('') }}
           when: murder_installed.rc | default(1) != 0

@@ -1,7 +1,7 @@
 ---
 - name: The secret, and murder_files with content
   ansible.builtin.copy:
-    content: "{{ item.content }}"
+    content: "{{ item.content | string }}"
     dest: /etc/murder/{{ item.name }}
     owner: root
     group: murder
