@@ -47,9 +47,9 @@ argument_specs:
             required: true
           src:
             description: A file on the controller.
+          # With no_log here, Ansible 2.14 refuses a value from the vault.
           content:
             description: The text, instead of src.
-            no_log: true
       murder_certificate:
         description: The cluster's certificate chain, as a file on the controller.
       murder_certificate_key:

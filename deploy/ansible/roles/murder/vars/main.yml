@@ -21,6 +21,8 @@ murder_rules:
     holds: >-
       {{ murder_files | rejectattr('name', 'match', '(?!(murderd.conf|bootstrap.secret)$)\w[\w.-]*$')
          | list | length == 0 }}
+  - rule: Each of murder_files needs src or content.
+    holds: "{{ murder_files | rejectattr('src', 'defined') | rejectattr('content', 'defined') | list | length == 0 }}"
   - rule: Set both murder_certificate and murder_certificate_key, or neither.
     holds: "{{ (murder_certificate == '') == (murder_certificate_key == '') }}"
   - rule: murder_certificate and murder_certificate_key must be PEM files on the controller.
