@@ -287,7 +287,7 @@ def separates_the_roles(site: Site) -> None:
     make_certificate(site)
     run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt",
         "ec_paramgen_curve:P-256", "-out", f"{site.folder}/other.pem")
-    site.refuses("does not belong", murder_certificate="chain.pem",
+    site.refuses("belongs to no certificate", murder_certificate="chain.pem",
                  murder_certificate_key="other.pem")
     site.refuses("Could not find or access 'gone'",
                  murder_files=[{"name": "keytab", "src": "gone"}])

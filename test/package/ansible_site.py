@@ -49,8 +49,9 @@ class Site:
         self.machines: dict[str, Machine] = {}
         self.hosts: dict[str, dict[str, Any]] = {}
         # Those of the example, and more. JSON is YAML.
-        self.variables = json.loads(self.call(
-            "ansible-inventory", "--list", "--export")[1])["murder"]["vars"]
+        self.call("ansible-inventory", "--list", "--export", "--output=example")
+        self.variables = json.loads(
+            (self.folder / "example").read_text())["murder"]["vars"]
         self.settings = self.variables["murder_settings"]
         self.settings["listen"]["lmtp"] = "*:24"
         self.variables.update(

@@ -1,4 +1,6 @@
 ---
+# No option has no_log, with which Ansible 2.14 refuses values from the vault.
+# The validation prints none of the secrets.
 argument_specs:
   main:
     short_description: Form, grow, configure and upgrade a Murder cluster
@@ -9,7 +11,6 @@ argument_specs:
       murder_secret:
         description: At least 32 random characters, the same on all hosts.
         required: true
-        no_log: true
       murder_name:
         description: The node's name; by default the first label of the host.
       murder_address:
@@ -47,7 +48,6 @@ argument_specs:
             required: true
           src:
             description: A file on the controller.
-          # With no_log here, Ansible 2.14 refuses a value from the vault.
           content:
             description: The text, instead of src.
       murder_certificate:
@@ -62,7 +62,6 @@ argument_specs:
         description: The name of the first administrator.
       murder_admin_password:
         description: The password with which that user is created.
-        no_log: true
       murder_create:
         description: Create a cluster if no host has one. Give it for one run only.
         type: bool
