@@ -13,6 +13,7 @@ import fcntl
 import hashlib
 import os
 import platform
+import re
 import shutil
 import socket
 import subprocess
@@ -32,7 +33,8 @@ TAG = hashlib.sha256(bytes(ROOT)).hexdigest()[:12]
 HOST = "192.0.2.1"  # the namespace's own address
 INSIDE = "MURDER_CONTAINERS"  # the variable that names the test's folder
 PROGRAMS = ("murderd", "murderctl")
-TOOLS = ("podman", "runc", "mmdebstrap", "catatonit", "iptables")
+BUILD_OPTIONS = ("--layers", "--network=host", "--pull=never",
+                 "--ulimit=nofile=4096:4096", "--ulimit=nproc=1024:1024")
 UNSHARE = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
            "--mount-proc")
 
@@ -137,20 +139,18 @@ def prepare() -> None:
             or subprocess.run([*UNSHARE, "true"], check=False).returncode):
         print("it needs Debian, and root for namespaces and control groups")
         sys.exit(77)
-    if not all(map(shutil.which, TOOLS)):
-        run(ROOT / "tools/install", "test-deploy")
+    run(ROOT / "tools/install", "test-deploy")
     use_storage(CACHE)
     with open(CACHE / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not podman("images", "--quiet", BASE):
             make_base()
-        podman("image", "prune", "--force", "--filter", "until=24h", check=False)
+        podman("image", "prune", "--force", "--filter=until=24h", check=False)
 
 
 def build(name: str, context: Path, *options: str) -> None:
-    podman("build", "--format=docker", "--layers", "--network=host",
-           "--pull=never", "--ulimit=nofile=4096:4096",
-           "--ulimit=nproc=1024:1024", "--tag", name, *options, context)
+    podman("build", "--format=docker", *BUILD_OPTIONS, "--tag", name, *options,
+           context)
 
 
 def build_text(target: str, text: str) -> None:
@@ -209,6 +209,21 @@ def deny_all_names(server: socket.socket) -> None:
         server.sendto(query[:2] + b"\x81\x83" + query[4:], client)
 
 
+def pin_bridges() -> None:
+    """Gives each new bridge a fixed MAC address, as udev and later releases of
+    netavark do. Otherwise it changes as containers come and go, and the others
+    lose their gateway for half a minute."""
+    pinned = set()
+    with subprocess.Popen(["ip", "-oneline", "monitor", "link"], text=True,
+                          stdout=subprocess.PIPE) as monitor:
+        for line in monitor.stdout or ():
+            bridge = re.match(r"(\d+): (podman\d+):", line)
+            if bridge and bridge[1] not in pinned:
+                pinned.add(bridge[1])
+                run("ip", "link", "set", bridge[2], "address",
+                    "02:00:00:00:00:01", check=False)
+
+
 def remove_containers() -> None:
     """Their control groups are not in the test's namespaces."""
     podman("pod", "rm", "--all", "--force", "--time=0", check=False)
@@ -223,6 +238,7 @@ def enter(*targets: str) -> None:
         server.bind((HOST, 53))
         threading.Thread(target=deny_all_names, args=(server,),
                          daemon=True).start()
+        threading.Thread(target=pin_bridges, daemon=True).start()
         atexit.register(remove_containers)
         return
     prepare()
