@@ -417,6 +417,9 @@ def a_wrong_setting_stops_the_update_at_the_first_pod():
         wait(lambda: pods["murder-2"] is not old
              and "no_such_setting" in pods["murder-2"].log(), "the error")
         assert kubelet.ready() == {"murder-0", "murder-1"}
+        pods["murder-0"].update_volumes()
+        assert "no_such_setting" not in (
+            pods["murder-0"].volumes["settings"] / "murderd.conf").read_text()
         upgrade(settings=good)
         await_rollout()
     assert [name for name, _ in kubelet.stops] == ["murder-2"]

@@ -55,18 +55,18 @@ def project(where: Path, files: dict[str, bytes]) -> None:
             (where / name).symlink_to(f"..data/{name}")
 
 
-def files_of(volume: dict[str, Any]) -> dict[str, bytes]:
-    """Of a ConfigMap or Secret. One that is deleted has none."""
-    if source := volume.get("configMap"):
-        status, found = call("GET", "configmaps/" + source["name"])
-        decode = str.encode
-    else:
-        source = volume["secret"]
-        status, found = call("GET", "secrets/" + source["secretName"])
-        decode = base64.b64decode
+def files_of(volume: dict[str, Any], meta: dict[str, Any]) -> dict[str, bytes]:
+    """Of a pod's annotations or a Secret. One that is deleted has none."""
+    if source := volume.get("downwardAPI"):
+        return {item["path"]: meta["annotations"][
+                    item["fieldRef"]["fieldPath"].split("'")[1]].encode()
+                for item in source["items"]}
+    source = volume["secret"]
+    status, found = call("GET", "secrets/" + source["secretName"])
     data = found["data"] if status == 200 else {}
     items = source.get("items") or [{"key": key, "path": key} for key in data]
-    return {item["path"]: decode(data[item["key"]]) for item in items if data}
+    return {item["path"]: base64.b64decode(data[item["key"]])
+            for item in items if data}
 
 
 def give_to_group(where: Path, group: int) -> None:
@@ -133,8 +133,8 @@ class Pod:
 
     def update_volumes(self) -> None:
         for volume in self.spec["volumes"]:
-            if ("configMap" in volume or "secret" in volume) and (
-                    files := files_of(volume)):
+            if ("downwardAPI" in volume or "secret" in volume) and (
+                    files := files_of(volume, self.meta)):
                 project(self.volumes[volume["name"]], files)
 
     def variables(self, container: dict[str, Any]) -> dict[str, str]:

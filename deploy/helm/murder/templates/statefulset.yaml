@@ -39,7 +39,9 @@ spec:
       labels:
         {{- merge (include "murder.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        checksum/settings: {{ include "murder.settings" . | sha256sum | quote }}
+        # Not in a ConfigMap: a wrong setting must not reach the pods that an update has yet to replace.
+        murderd.conf: |
+          {{- include "murder.settings" . | trim | nindent 10 }}
         kubectl.kubernetes.io/default-container: murderd
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
@@ -184,8 +186,11 @@ spec:
         - name: tmp
           emptyDir: {}
         - name: settings
-          configMap:
-            name: {{ quote $name }}
+          downwardAPI:
+            items:
+              - path: murderd.conf
+                fieldRef:
+                  fieldPath: metadata.annotations['murderd.conf']
         - name: bootstrap
           secret:
             secretName: {{ .Values.bootstrap.existingSecret | default (print $name "-bootstrap") | quote }}
