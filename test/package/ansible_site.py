@@ -18,6 +18,8 @@ PREPARE = """
 rm /etc/apt/sources.list /etc/apt/apt.conf.d/proxy /var/lib/apt/lists/*_*
 useradd --create-home deploy
 echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy
+# sudo warns of it, as of a host name that does not resolve.
+echo 'Defaults no_such_option' >>/etc/sudoers.d/deploy
 install -D -m 644 /dev/stdin ~deploy/.ssh/authorized_keys
 systemctl start systemd-user-sessions ssh
 """

@@ -11,7 +11,7 @@
   vars:
     murder_members: "{{ (murder_status.stdout | from_json).members }}"
     murder_master: "{{ murder_members | murder_pick_master(murder_nodes, ansible_play_batch) }}"
-    murder_present: "{{ murder_objects.stdout | from_json }}"
+    murder_present: "{{ murder_objects.stdout_lines | last | from_json }}"
     murder_commands: >-
       {{ murder_members | murder_node_commands(murder_nodes, ansible_play_batch)
          + murder_domains | murder_domain_commands(murder_present.domains) }}

@@ -38,20 +38,20 @@
     executable: python3
     cmd: node.py reload
   register: murder_reload
-  changed_when: (murder_reload.stdout | from_json).applied | length > 0
+  changed_when: (murder_reload.stdout_lines | last | from_json).applied | length > 0
   failed_when: murder_reload.rc != 0
 
 - name: Wait before the restart
   ansible.builtin.import_tasks: wait.yml
   vars:
     murder_goal: spare
-  when: (murder_reload.stdout | from_json).restart
+  when: (murder_reload.stdout_lines | last | from_json).restart
 
 - name: Start or restart murderd
   ansible.builtin.systemd:
     name: murderd
     enabled: true
-    state: "{{ 'restarted' if (murder_reload.stdout | from_json).restart else 'started' }}"
+    state: "{{ 'restarted' if (murder_reload.stdout_lines | last | from_json).restart else 'started' }}"
 
 - name: Wait after the change
   ansible.builtin.import_tasks: wait.yml

@@ -2,7 +2,7 @@
 murder_own: "{{ murder_nodes | selectattr('host', 'eq', inventory_hostname) | first }}"
 murder_wanted: "{{ murder_settings | murder_merge(murder_host_settings, murder_own) }}"
 murder_data: "{{ murder_wanted.data | default('/var/lib/murder') }}"
-murder_found: "{{ murder_survey.stdout | from_json }}"
+murder_found: "{{ murder_survey.stdout_lines | last | from_json }}"
 murder_is_founder: "{{ murder_founder == inventory_hostname and murder_founder_is_done is undefined }}"
 murder_cached_deb: /var/cache/murder.deb
 
