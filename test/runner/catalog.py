@@ -183,7 +183,8 @@ def computing_tests():
                  ["build/configure-dist"], PACKAGE_S, lock="dist", slots=CORES)
     for path in find("test/deploy/*.py"):
         if os.access(os.path.join(ROOT, path), os.X_OK):
-            yield Script("deploy/" + stem(path), ["test/deploy/run", stem(path)],
+            yield Script("deploy/" + stem(path),
+                         ["test/deploy/run", stem(path)],
                          ["build/shipped"], PACKAGE_S, kind="shipped",
                          slots=CORES)
     for name in THREADED:
