@@ -43,8 +43,9 @@ Durations
 
 Networks
 	An address, a network such as "192.0.2.0/24", or *samenet*: the subnets
-	that the node's interfaces have when it reads the setting. That is meant for
-	the private network of containers.
+	that the node's interfaces have when it reads the setting, without its default
+	gateways and without fe80::/10. That is meant for the private network of
+	containers, whose gateway is the host.
 
 _@include "file"_ reads another file. An included file must use the strict syntax
 of libconfig: sections in braces and strings in quotes.

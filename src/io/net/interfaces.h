@@ -8,7 +8,12 @@
 
 typedef void io_network_cb(void *arg, const struct io_network *network);
 
-/* Calls `each` for every subnet of an interface that is up, loopback too. */
+/*
+ * Calls `each` with networks that cover the subnets of the interfaces that are
+ * up, loopback too. The default gateways are left out, as they may pass on
+ * anyone's connection as their own, and so is fe80::/10, where they have a
+ * further address.
+ */
 must_use enum err io_networks_attached(io_network_cb *each, void *arg);
 
 #endif

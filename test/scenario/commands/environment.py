@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """Settings and secrets from MURDER_CONF_* variables."""
 
+import ipaddress
 import os
 import socket
 import subprocess
+import sys
+import textwrap
 from pathlib import Path
 
 import murder
@@ -113,4 +116,43 @@ def samenet_is_the_subnets_of_the_interfaces():
             assert b"NOTFOUND" in client.makefile("rb").read(12)
 
 
+def samenet_has_no_default_gateway():
+    routed = ("unshare", "--net", "sh", "-ec", """
+        ip link set lo up
+        ip link add eth0 type veth peer name eth1
+        ip link set eth0 up
+        ip link set eth1 up
+        ip address add 192.0.2.2/24 dev eth0
+        ip address add 2001:db8::2/120 dev eth0 nodad
+        ip address add fe80::2/64 dev eth0 nodad
+        ip route add default via 192.0.2.1
+        ip route add default metric 9 nexthop via 192.0.2.77 \\
+            nexthop via 192.0.2.254
+        ip route add 198.51.100.0/24 via 192.0.2.9
+        ip route add default via 2001:db8::1
+        exec "$@"
+        """, "sh")
+    program = textwrap.dedent("""
+        import murder
+        with murder.Node() as node:
+            result = node.ctl("config", "show", "mta.trusted_networks")
+            print(*result["settings"][0]["value"])
+        """)
+    output = subprocess.check_output(
+        [*routed, sys.executable, "-B", "-c", program], text=True,
+        env=dict(os.environ, PYTHONPATH=os.pathsep.join(sys.path),
+                 **variables(MTA_TRUSTED_NETWORKS="samenet")))
+    networks = [ipaddress.ip_network(text) for text in output.split()]
+    missing = [str(host) for subnet in ("192.0.2.0/24", "2001:db8::/120")
+               for host in ipaddress.ip_network(subnet)
+               if not any(host in network for network in networks)]
+    assert missing == ["192.0.2.1", "192.0.2.77", "192.0.2.254", "2001:db8::1"]
+    assert sum(network.num_addresses for network in networks
+               if not network.is_loopback) == 512 - len(missing), networks
+
+
+if subprocess.run(["unshare", "--net", "true"], check=False).returncode == 0:
+    test(samenet_has_no_default_gateway)
+else:
+    print("ok samenet_has_no_default_gateway # SKIP no network namespace")
 test.run()
