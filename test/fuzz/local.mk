@@ -147,7 +147,7 @@ test_fuzz_formats_fuzz_config_report_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/formats/fuzz_config_text
 test_fuzz_formats_fuzz_config_text_SOURCES = test/fuzz/formats/fuzz_config_text.c
-test_fuzz_formats_fuzz_config_text_LDADD = $(LIB_CMD) $(LIB_NODE) $(BASE_STACK)
+test_fuzz_formats_fuzz_config_text_LDADD = $(MURDER_LIBS)
 test_fuzz_formats_fuzz_config_text_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/formats/fuzz_convert_config
