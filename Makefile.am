@@ -40,6 +40,8 @@ dist-hook:
 	chmod -R u+w $(distdir)
 	find $(distdir) \( -name node_modules -o -name __pycache__ -o -name .deps \
 		-o -name .dirstamp -o -name '*.o' \) -prune -exec rm -rf {} +
+	find $(distdir)/deploy \( -name .env -o -name secret -o -name '*.key' \
+		-o -name '*.pem' \) -prune -exec rm -rf {} +
 
 monitoringdir = $(pkgdatadir)/monitoring
 dist_monitoring_DATA = share/monitoring/alerts.yml \
