@@ -31,6 +31,7 @@ ARG DEBIAN_FRONTEND=noninteractive
 RUN apt-get update \
     && apt-get install -y --no-install-recommends haproxy iproute2 \
     && apt-get clean && rm -rf /var/lib/apt/lists/*
+RUN install -d -o 10143 -g root -m 770 /var/lib/murder-sockets
 COPY --chmod=755 deploy/image/murder-haproxy /usr/local/bin/
 USER 10143:10143
 ENTRYPOINT ["tini", "--"]
@@ -46,6 +47,7 @@ RUN echo 'postfix postfix/main_mailer_type select No configuration' \
     && apt-get clean && rm -rf /var/lib/apt/lists/* \
         /etc/ssl/private/* /etc/ssl/certs/ssl-cert-snakeoil.pem \
     && install -d -o 10143 -g root -m 770 /var/lib/murder-tls
+RUN install -d -o 10143 -g postfix -m 770 /var/lib/murder-sockets
 COPY --chmod=644 deploy/image/main.cf deploy/image/master.cf /etc/postfix/
 COPY --chmod=755 deploy/image/murder-postfix /usr/local/bin/
 ENV MAIL_CONFIG=/run/postfix

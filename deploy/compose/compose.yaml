@@ -70,11 +70,14 @@ services:
       - "80:8081"  # the challenges of ACME
       - "443:8443"  # /account, CalDAV, CardDAV, JMAP
       - "${ADMIN_ADDRESS:-127.0.0.1}:8444:8444"  # /admin, the REST API
+    volumes:
+      - sockets:/var/lib/murder-sockets
     restart: always
     read_only: true
     tmpfs: ["/tmp:mode=1777"]
     cap_drop: [ALL]
-    security_opt: [no-new-privileges]
+    # SELinux lets containers share sockets only if they have the same level.
+    security_opt: [no-new-privileges, "label=level:s0:c143,c993"]
 
   postfix:
     container_name: murder-postfix
@@ -87,13 +90,14 @@ services:
     volumes:
       - queue:/var/spool/postfix
       - tls:/var/lib/murder-tls:ro
+      - sockets:/var/lib/murder-sockets
     restart: always
     read_only: true
     tmpfs: ["/run:mode=755", "/tmp:mode=1777"]
     # Postfix's master process must be root.
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
-    security_opt: [no-new-privileges]
+    security_opt: [no-new-privileges, "label=level:s0:c143,c993"]
 
 volumes:
   n1: {name: murder-n1}
@@ -101,5 +105,6 @@ volumes:
   n3: {name: murder-n3}
   setup: {name: murder-setup}  # the cluster's secret and the first passwords
   tls: {name: murder-tls}  # the certificate, for Postfix
+  sockets: {name: murder-sockets}  # between HAProxy and Postfix
   queue: {name: murder-queue}
   backups: {name: murder-backups}

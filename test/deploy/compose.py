@@ -145,6 +145,7 @@ def users_send_with_their_password_and_their_own_address() -> None:
     with smtp(587) as client:
         client.starttls(context=ANY_CERTIFICATE)
         client.ehlo()
+        assert client.esmtp_features["auth"].split() == ["PLAIN", "LOGIN"]
         assert client.docmd("AUTH", "PLAIN AGFkbWluAHdyb25n")[0] == 535
         client.login(POSTMASTER, site.password("postmaster"))
         client.sendmail(POSTMASTER, POSTMASTER, site.new_message())
@@ -229,6 +230,18 @@ def containers_get_new_addresses_while_the_others_run() -> None:
         assert address(service) != old
         site.await_health()
         site.carries_mail()
+
+
+@test
+def the_manuals_upgrade_recreates_all_and_keeps_the_mail() -> None:
+    manual = (containers.ROOT / "docs/deploy/containers.md").read_text()
+    steps = manual.partition("\npodman-compose build\n")[2].partition("```")[0]
+    site.carries_mail()
+    old = {inspect(service, "{{.Id}}") for service in SERVICES}
+    containers.run("sh", "-ec", steps, cwd=site.folder)
+    assert not old & {inspect(service, "{{.Id}}") for service in SERVICES}
+    site.await_health()
+    site.carries_mail()
 
 
 @test

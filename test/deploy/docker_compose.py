@@ -8,10 +8,12 @@ import json
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import containers
 import murder
 
+FILES = containers.ROOT / "deploy/compose"
 PREFIX = containers.CACHE / "docker-compose"
 PROGRAM = PREFIX / "bin/docker-compose"
 if not PROGRAM.exists():
@@ -24,10 +26,11 @@ if not PROGRAM.exists():
 test = murder.Tests()
 
 
-def config(file: str, domain: str) -> subprocess.CompletedProcess[str]:
+def config(file: str, domain: str,
+           folder: Path = FILES) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [PROGRAM, "--env-file=/dev/null", "--file", file, "config",
-         "--format=json"], cwd=containers.ROOT / "deploy/compose",
+         "--format=json"], cwd=folder,
         env={"MAIL_DOMAIN": domain}, capture_output=True, text=True,
         check=False)
 
@@ -45,6 +48,19 @@ def it_reads_both_files_without_a_warning_and_they_agree() -> None:
         del services["haproxy"]["environment"]["NODES"]
         sites.append([services[name] for name in ("n1", "haproxy", "postfix")])
     assert sites[0] == sites[1]
+
+
+@test
+def single_quotes_keep_a_value_as_the_env_files_say() -> None:
+    with containers.scratch() as folder:
+        shutil.copytree(FILES, folder, dirs_exist_ok=True)
+        (folder / "postfix.env").write_text(
+            "BARE=$myhostname is #1\nQUOTED='\"$myhostname\" is #1'\n")
+        done = config("compose.yaml", "example.org", folder)
+    # Its output has $$ for $.
+    settings = json.loads(done.stdout)["services"]["postfix"]["environment"]
+    assert settings["BARE"].strip() == "is", settings
+    assert settings["QUOTED"] == '"$$myhostname" is #1', settings
 
 
 @test
