@@ -44,10 +44,12 @@ def single_site() -> Iterator[Site]:
 
 
 @test
-def it_survives_a_kill_and_grows_to_three_nodes() -> None:
+def it_survives_a_kill_and_an_upgrade_and_grows_to_three_nodes() -> None:
     with single_site() as site:
         podman("kill", container("n1"))
         podman("start", container("n1"))
+        site.carries_mail()
+        site.up("--force-recreate")
         site.carries_mail()
         site.compose("down")
         site.file, site.nodes = "compose.yaml", ("n1", "n2", "n3")
