@@ -14,6 +14,8 @@ murder:
     murder_settings:
       default_domain: example.org
       lmtp.domains: [example.org]
+      # Clients such as mbsync prefer SCRAM, which takes no application password.
+      login.mechanisms: [PLAIN, LOGIN]
       listen:
         imap: "*:143"
         imaps: "*:993"

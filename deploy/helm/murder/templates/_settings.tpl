@@ -59,6 +59,9 @@
 {{- $_ := set $all (print "default_folders." .) (title .) -}}
 {{- end -}}
 
+{{- /* Clients such as mbsync prefer SCRAM, which takes no application password. */ -}}
+{{- $_ := set $all "login.mechanisms" (list "PLAIN" "LOGIN" "OAUTHBEARER" "XOAUTH2" "GSSAPI") -}}
+
 {{- $own := dict -}}
 {{- include "murder.flatten" (list $own "" .Values.settings) -}}
 {{- range $name, $value := $own -}}
