@@ -392,8 +392,8 @@ tokens are never logged.
 	that is limited to a domain has *within*.
 	For the account page it is _account:_ and the user.
 	The result is _ok_, the name of an error, or
-	_failed_ for a command that did not succeed in full. A count then says what
-	was left out: *incomplete*, *failed*, *skipped*, *refused*, *pending*,
+	_failed_ for a command that did not succeed in full. A count after the arguments
+	says what was left out: *incomplete*, *failed*, *skipped*, *refused*, *pending*,
 	*not_restored*, *missing_count* or *problem_count*. With *outcome=unknown*, the
 	part that failed may have taken effect.
 

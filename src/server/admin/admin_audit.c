@@ -103,15 +103,24 @@ static uint64_t count_of(const json_t *result, const char *key)
 	       json_object_size(value);
 }
 
-static void add_outcome(struct log_event *event,
-			const struct admin_reply *reply)
+/* An undelete also lists what it has left out rightly, and is then complete. */
+static const char *outcome_of(const struct admin_reply *reply)
 {
-	const char *word = reply->err ? err_name(reply->err) : "ok";
-
-	for (size_t i = 0; !reply->err && i < ARRAY_LEN(shortfalls); i++)
+	if (reply->err)
+		return err_name(reply->err);
+	if (json_object_get(reply->result, "not_restored") &&
+	    json_object_get(reply->result, "incomplete"))
+		return count_of(reply->result, "incomplete") ? "failed" : "ok";
+	for (size_t i = 0; i < ARRAY_LEN(shortfalls); i++)
 		if (count_of(reply->result, shortfalls[i]) > 0)
-			word = "failed";
-	log_event_str(event, "result", word);
+			return "failed";
+	return "ok";
+}
+
+/* These end the line, as patterns expect the arguments after the result. */
+static void add_shortfalls(struct log_event *event,
+			   const struct admin_reply *reply)
+{
 	for (size_t i = 0; i < ARRAY_LEN(shortfalls); i++)
 		if (count_of(reply->result, shortfalls[i]) > 0)
 			log_event_number(
@@ -138,10 +147,11 @@ void admin_audit(const struct admin_caller *caller,
 		log_event_begin(&event, "admin");
 	log_event_str(&event, "caller", caller->name);
 	log_event_str(&event, "command", command->name);
-	add_outcome(&event, reply);
+	log_event_str(&event, "result", outcome_of(reply));
 	/* `join` with its two arguments swapped has the token as address. */
 	for (size_t i = 0; i < ARRAY_LEN(public_args) && !hidden; i++)
 		add_arg(&event, public_args[i],
 			json_object_get(args, public_args[i]));
+	add_shortfalls(&event, reply);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }

@@ -283,7 +283,7 @@ def a_message_is_found_pulled_and_brought_back():
     status, early = A.send("POST", "/messages/expunge", {
         "query": query, "confirmed_ms": preview["time_ms"] - 3600 * 1000})
     assert (status, early["result"]["count"], count(LEE)) == (503, 0, 2), early
-    await_event(NODE, "command=expunge result=failed incomplete=1 ")
+    await_event(NODE, "command=expunge result=failed query=.* incomplete=1")
     A.ok("POST", "/messages/expunge",
          {"query": query, "confirmed_ms": preview["time_ms"]})
     assert [count(user) for user in (LEE, ANN, BOB)] == [1, 2, 2]

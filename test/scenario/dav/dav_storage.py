@@ -11,6 +11,7 @@ import dav_client
 import murder
 from dav_client import Client, card, element, event, prop
 from dav_user import DOMAIN, meeting
+from login_client import events
 from murder import message, ok
 from polling import until
 
@@ -429,6 +430,7 @@ def an_undeleted_calendar_makes_no_second_meeting():
             jane.put(home + uid, meeting(uid, "jane")).expect(201)
         done = node.ctl("mailbox", "undelete", "user.jane.#calendars/Work")
         assert len(done["not_restored"]) == len(again), done
+        assert events(node, command="mailbox.undelete")[-1]["result"] == "ok"
         assert names(jane, work) == sorted(set(uids) - set(again))
         assert node.ctl("calendar", "deleted", "jane", "Work")["count"] == 3
         jane.delete(home + "m31").expect(204)
