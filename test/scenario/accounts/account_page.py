@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import re
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -24,10 +25,8 @@ test = murder.Tests()
 
 JANE, BOB = "jane@example.org", "bob@example.org"
 NEW = "a new pässword"
-ACTIONS = ("sign-out", "overview", "connections", "password", "deleted",
-           "restore-messages", "restore-folder", "app-passwords",
-           "app-password-add", "app-password-remove", "vacation",
-           "vacation-set", "vacation-off")
+TABLE = Path(murder.ROOT, "src/server/web/account/account_site.c").read_text()
+ACTIONS = re.findall(r'^\t{ "([a-z-]+)", (?:.table = )?&', TABLE, re.MULTILINE)
 
 
 def new_node(more="", **options):
@@ -46,6 +45,10 @@ def check_requests(node, page):
             (413, "POST", " " * 40000, JSON)):
         Page(node).send(method, "/account/overview", text,
                         fields).expect(status)
+    assert {"sign-in", "two-factor-off", "dav-leave"} <= set(ACTIONS)
+    for action in ACTIONS:
+        Page(node).send("POST", "/account/" + action, body, {
+            **JSON, "Sec-Fetch-Site": "cross-site"}).expect(403)
     until(lambda: events(node, event="refused", status="413"), "a log line")
     for user in (BOB, "", "x" * 9000, 7):
         page.call("overview", 401, user=user)
@@ -72,7 +75,8 @@ def only_the_users_own_password_opens_the_page():
                   {"Authorization": basic(JANE, secret)}).expect(401)
         page.send("OPTIONS", "/dav/", None,
                   {"Authorization": basic(JANE, app)}).expect(200)
-        for action, wrong in itertools.product(ACTIONS, (app, "", None)):
+        for action, wrong in itertools.product(set(ACTIONS) - {"sign-in"},
+                                               (app, "", None)):
             page.call(action, 401, session=wrong)
         for user, wrong in ((JANE, app), (JANE, secret), (JANE, ""), ("", ""),
                             (JANE + "*root", PASSWORD % "root")):

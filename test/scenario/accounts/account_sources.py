@@ -16,6 +16,7 @@ import murder
 import source_site
 from account_client import Page
 from api_client import Api, new_token, with_api
+from authenticator import enrol
 from ldap_server import Directory
 from login_client import Client
 from mta_client import Auth, Policy, Socketmap
@@ -727,6 +728,28 @@ def a_panels_application_password_opens_only_its_protocol():
         page.call("overview")
         db.set(user, "quota = 1")
         Page(node).call("overview", 401, **page.login)
+
+
+@test
+def two_factor_login_bars_a_password_that_a_panel_accepts():
+    user, other = "coded@web.test", "other-name@web.test"
+    password = PASSWORD % user
+    fields = {"user": user, "password": hashed(password)}
+    with panel({user: fields, other: fields}) as server:
+        finds = section("http_lookup", user_url=server.url + "%u")
+        checks = section("http_lookup", password_url=server.url)
+        configure(node, PAGE + server.settings + finds)
+        assert login(node, other, password) == "OK"
+        enrol(Page(node, user))
+        # The last one names the account only after it has seen the password.
+        right = 200, {"success": True, **fields}
+        for settings, server.fixed in ((finds, None), (finds + checks, right),
+                                       (checks, right)):
+            configure(node, PAGE + server.settings + settings)
+            for name in user, other:
+                assert login(node, name, password) == WRONG, (settings, name)
+        node.ctl("two-factor", "reset", user)
+        assert login(node, other, password) == "OK"
 
 
 with dav_client.listening(with_api(source_site.new_node())) as node:

@@ -11,6 +11,7 @@ from pathlib import Path
 import dav_client
 import murder
 from account_client import Page
+from authenticator import enrol
 from ldap_server import Directory
 from login_client import Client, events
 from murder import PASSWORD, message
@@ -152,6 +153,33 @@ def system_users_log_in_and_get_mail() -> None:
             assert login(node, "jane", phone) == WRONG
             write_users(folder, root=(0, ""))
             assert login(node, "jane") == WRONG
+
+
+@test
+def two_factor_login_bars_the_password_of_a_system_user() -> None:
+    if not has_namespaces():
+        return
+    with site(UNIX) as (folder, node):
+        write_users(folder, root=(0, ""), jane=(1000, ""))
+        node.program = ["unshare", "--mount", "sh", "-c", ENTER, str(folder),
+                        *node.program]
+        with open(node.config, "a") as config:
+            config.write('account.pam_service = "mail";\n')
+        with dav_client.listening(node):
+            password, client = PASSWORD % "jane", session(node, "jane")
+            page = Page(node, "jane")
+            app = enrol(page)
+            assert client.response().startswith("* BYE")
+            phone = page.call("app-password-add", label="phone",
+                              protocols="imap", password=password)["password"]
+            assert login(node, "jane", phone) == "OK"
+            for name in "jane", "Jane", "jane@example.org":
+                assert login(node, name, password) == WRONG, name
+            Page(node).call("sign-in", 428, user="Jane", password=password)
+            Page(node).call("sign-in", 403, user="jane", password="wrong",
+                            code=app.recovery[0])
+            Page(node).call("sign-in", user="jane", password=password,
+                            code=app.recovery[0])
 
 
 @test

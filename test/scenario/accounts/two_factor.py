@@ -19,6 +19,7 @@ import murder
 import perimeter
 import source_site
 from account_client import SETTINGS, Page
+from accounts.logins import banned, lines_of
 from api_client import Api, log_in, new_token, with_api
 from authenticator import Authenticator, enrol
 from jmap import jmap_push
@@ -28,6 +29,7 @@ from login_client import WAYS, Client, await_events
 from mta_client import Auth
 from murder import PASSWORD
 from oauth_provider import Provider
+from panel_site import Panel
 from polling import until
 from scrape import basic
 from users_site import WAIT_S, Session, add_administrator, add_users, refused
@@ -198,6 +200,11 @@ def changes_need_the_password_and_a_code() -> None:
         old = page.call("two-factor-on", **good)["recovery_codes"]
         page.call("two-factor-on", 409, **good)
         assert "already used" in sign_in(node, JANE, good["code"], 403)
+        sign_in(node, JANE, None, NEEDS_CODE)
+        sign_in(node, JANE, app.wrong_code(), 403)
+        await_events(node, 2, event="login_failed", reason="second_factor")
+        assert banned(lines_of(node)) == ["127.0.0.1"] * node.log_text().count(
+            "event=login_failed")
 
         for action in "two-factor-renew", "two-factor-off":
             page.call(action, 403, password="bad", code=old[0])
@@ -264,6 +271,27 @@ def with_stale_max_a_frontend_that_has_missed_it_takes_no_password() -> None:
         assert login(front, JANE) == LATER
         nodes[0].start(init=False)
         until(lambda: login(front, JANE) == WRONG)
+
+
+@test
+def without_a_majority_only_application_passwords_work() -> None:
+    nodes = cluster.Cluster(3, SETTINGS + "mail_groups = 1;", login=LOGIN)
+    last = serving(nodes[2])
+    with nodes:
+        add_users(last, JANE)
+        phone = last.ctl("app-password", "add", JANE, "phone")["password"]
+        app = enrol(Page(last, JANE))
+        nodes[0].kill()
+        nodes[1].kill()
+        with ThreadPoolExecutor() as pool:  # each waits for a majority
+            right, wrong = (pool.submit(login, last, JANE, password)
+                            for password in (PASSWORD % JANE, "bad"))
+            sign_in(last, JANE, app.recovery[0], 503)
+        assert right.result() == wrong.result() == LATER
+        assert login(last, JANE, phone) == "OK"
+        nodes[0].start(init=False)
+        until(lambda: login(last, JANE) == WRONG)
+        sign_in(last, JANE, app.recovery[1])
 
 
 def enrol_at_api(api: Api, user: str) -> Authenticator:
@@ -408,7 +436,39 @@ def a_salvaged_account_keeps_it() -> None:
         old.ctl_text("salvage", old.data, old.folder + "/out")
         new.run_ctl("import-salvaged", old.folder + "/out")
         assert login(new, JANE) == WRONG
-        sign_in(new, JANE, app.code())
+        code = app.code()
+        sign_in(new, JANE, code)
+        new.run_ctl("import-salvaged", old.folder + "/out")
+        assert login(new, JANE) == WRONG
+        sign_in(new, JANE, code, 403)  # it stays used
+        new.ctl("two-factor", "reset", JANE)
+        new.run_ctl("import-salvaged", old.folder + "/out")
+        assert login(new, JANE) == "OK"
+
+
+@test
+def an_older_cluster_takes_neither_the_account_nor_its_mail() -> None:
+    if not murder.has_faults():
+        return
+    with (new_node() as node,
+          new_node(env={"MURDER_TUNE": "feature_level=24"}) as older):
+        add_users(node, JANE, BOB)
+        Session(node, JANE).append("INBOX", murder.message(1))
+        enrol(Page(node, JANE))
+        backup, salvaged = node.folder + "/backup", node.folder + "/out"
+        node.ctl("backup", backup)
+        node.stop()
+        node.ctl_text("salvage", node.data, salvaged)
+        attempts = (["restore", backup], ["restore", backup, "--user", JANE],
+                    ["restore", backup, "--merge"],
+                    ["import-salvaged", salvaged])
+        for words in attempts:
+            refused(older, "two-factor login", *words)
+            assert older.try_ctl("user", "show", JANE)[0] != 0, words
+        older.user(JANE)
+        for words in attempts[1:]:
+            refused(older, "two-factor login", *words)
+            assert older.ctl("user", "show", JANE)["messages"] == 0, words
 
 
 @test
@@ -459,6 +519,23 @@ def a_password_of_a_passwd_file_or_of_sql_is_barred() -> None:
             db.set(other, "login = 'web2'")
             assert login(node, "web2", "bad") == WRONG
             assert login(node, "web2", PASSWORD % other) == "OK"
+
+
+@test
+def a_rename_in_the_source_is_no_way_around_it() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        panel = Panel(source_site.Sqlite(Path(folder, "accounts.db")))
+        user, password = panel.add("kim"), "secret"
+        with new_node(panel.settings) as node:
+            app = enrol(Page(node, user, password), password)
+            node.ctl("source", "reconcile")
+            for name, page_is_first in ("lee", False), ("max", True):
+                user = panel.rename(user, name)
+                if page_is_first:
+                    sign_in(node, user, None, NEEDS_CODE, password)
+                assert login(node, user, password) == WRONG
+                assert source_site.accounts(node) == {user}
+            sign_in(node, user, app.code(), password=password)
 
 
 @test

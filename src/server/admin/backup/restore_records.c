@@ -125,6 +125,13 @@ static void bind_next(void *owner, enum err err,
 	admin_ok(call, FIELDS("not_restored", json_incref(step->losses)));
 }
 
+static bool lacks_two_factor(struct node *node, const json_t *record)
+{
+	return !node_has(node, FEATURE_TWO_FACTOR) &&
+	       (field_is(record, "kind", "two_factor") ||
+		field_flag(record, "two_factor"));
+}
+
 static void advance(struct admin_call *call);
 
 static void propose_next(struct admin_call *call)
@@ -142,6 +149,12 @@ static void propose_next(struct admin_call *call)
 	(void)admin_end_txn(call);
 	if (err == ERR_END) {
 		bind_next(call, ERR_NONE, BINDING_NEEDLESS);
+		return;
+	}
+	if (err == ERR_VERSION && lacks_two_factor(call->node, step->record)) {
+		admin_fail(call, err, "cannot restore the user \"%s\": %s",
+			   field_string(step->record, "name"),
+			   feature_refusal(FEATURE_TWO_FACTOR));
 		return;
 	}
 	step->done++;
