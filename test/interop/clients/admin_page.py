@@ -313,6 +313,8 @@ def every_section_opens():
         page.await_text("dd", NAME)
         page.await_text("td", "The cluster's certificate")
         look(page, "certificate")
+        assert page.run("const side = document.querySelector('#app > header');"
+                        "return side.scrollHeight <= side.clientHeight")
         go(page, "Nodes")
         choose(page, "Add node")
         page.await_text("dialog pre", site.members[0])

@@ -67,6 +67,8 @@ def turn_on(page: Any, name: str, within: str, user: str) -> Authenticator:
     assert unquote(uri.path).endswith(":" + user), uri
     app = Authenticator(parse_qs(uri.query)["secret"][0])
     assert page.texts(f"{within} code")[0].replace(" ", "") == app.secret
+    assert page.run("return document.querySelector('[href^=otpauth]').href"
+                    ) == uri.geturl()
     look(page, name + "-scan")
     page.type(f"{within} [name=code]", app.code() + ENTER)
     page.find(".recovery-codes")
@@ -153,7 +155,7 @@ def an_administrator_without_a_mailbox_uses_it_and_resets_a_user() -> None:
         page.await_text("dialog[open]", "turn off the two-factor login of")
         assert login(node, JANE) == WRONG
         page.click("dialog .primary")
-        page.await_text("#notice", "Two-factor login is off")
+        page.await_text("#notice", "Two-factor login is off for " + JANE)
         assert login(node, JANE) == "OK"
 
 

@@ -34,7 +34,8 @@
 #define WAIT_STEPS_PER_MS 4
 #define WAIT_STEP_MAX_MS 4000
 
-#define WHY_BARRED "two-factor login is on; use an application password"
+#define WHY_BARRED \
+	"two-factor login is on; use an application password, without SCRAM"
 
 enum {
 	TOKEN,

@@ -26,7 +26,10 @@ void admin_two_factor_reset(struct admin_call *call)
 	}
 	admin_would(call, ADMIN_FINAL, "turn off the two-factor login of %.*s",
 		    SLICE_FMT(call->user.name));
-	admin_preview_note(call, "the password alone then opens the account");
+	admin_preview_note(call,
+			   "the password alone then opens the account, and "
+			   "application passwords stay valid; revoke those "
+			   "of a lost device");
 	call->explain = explain_refusal;
 	ADMIN_PROPOSE(call, PROFILE_EDIT, profile_edit, &edit,
 		      "two-factor reset", admin_done);

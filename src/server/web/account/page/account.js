@@ -225,7 +225,8 @@ function showSetup(user) {
     fact("User name", [literal(name)]),
     fact("Password", [user.two_factor ? "An application password" :
       "Your own, or an application password",
-    make("p", { className: "hint" }, "As the method, choose “Normal password”.")]),
+    make("p", { className: "hint" }, "As the method, choose “Normal password” or PLAIN. " +
+      "Application passwords do not work with SCRAM.")]),
     ...serverFacts(user), ...addressFacts(user));
   $("#apple").hidden = !isAutomatic;
   $("#apple a").href = "/mail.mobileconfig" +

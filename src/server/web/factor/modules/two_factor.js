@@ -112,12 +112,13 @@ class Settings {
       this.askFirstCode(password, await this.send("setup", { password })), passwordField());
   }
 
-  askFirstCode(password, { secret, qr }) {
+  askFirstCode(password, { secret, uri, qr }) {
     this.ask("Turn on", async ({ code }) =>
       this.showCodes(await this.send("on", { password, secret, code })),
     words("Scan this with an authenticator app, or type the key into it."),
     qrCode(qr),
     make("p", {}, make("code", {}, secret.match(/.{4}/g).join(" "))),
+    make("p", {}, make("a", { href: uri }, "Open in an app on this device")),
     codeField("Code from the app", "numeric"),
     hint("This signs you out everywhere else. Mail programs that use your password " +
       "stop working until each has an application password."));
@@ -178,7 +179,9 @@ export async function withCode(loginForm, logIn) {
   }
   if (!code) {
     const field = codeField("Code from your authenticator app, or a recovery code", "text");
-    password.closest("label").after(field);
+    const label = password.closest("label");
+    field.append(hint("If you have neither, ask an administrator for a reset."));
+    (label.nextElementSibling.matches(".hint") ? label.nextElementSibling : label).after(field);
     loginForm.elements.user.addEventListener("input", () => field.remove(), { once: true });
   }
   loginForm.elements.code.focus();

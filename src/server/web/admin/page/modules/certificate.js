@@ -1,7 +1,7 @@
 // The cluster's TLS certificate, its renewal, and what each node serves.
 
 import { get } from "./api.js";
-import { badge, button, card, facts, h, heading, note, prose, table, text, views }
+import { badge, button, card, facts, h, heading, hint, note, prose, table, text, views }
   from "./ui.js";
 import { duration, time } from "./words.js";
 
@@ -18,6 +18,9 @@ const STATES = {
 
 const NONE = "the cluster has no certificate; run `murderctl certificate install CHAIN KEY`, " +
   "or set `tls.acme` to get one automatically";
+
+const REMEDY = "check `tls.acme` on all masters, and that port 80 of each name leads to " +
+  "`listen.acme`; `murderctl certificate renew` tries again at once";
 
 function expiry(ms) {
   const left = ms - Date.now();
@@ -38,14 +41,15 @@ export async function certificate() {
     heading("Certificate", "What mail programs and browsers see.",
       button("Refresh", views.reload)),
     card(null, null,
-      !shared && !acme && h("p", {}, prose(NONE)),
+      !shared && h("p", {}, prose(acme ? "the cluster has no certificate yet" : NONE)),
       (shared || acme) && facts([
         shared && ["Names", text(shared.names.join(", "))],
         shared && ["Issuer", text(shared.issuer)],
         shared && ["Expires", expiry(shared.expires_ms)],
-        ["Renewal", renewal(shared, acme)],
+        [shared ? "Renewal" : "Order", renewal(shared, acme)],
       ]),
-      acme?.problem && note(`the last order has failed: ${acme.problem}`, "bad")),
+      acme?.problem &&
+        [note(`the last order has failed: ${acme.problem}`, "bad"), hint(prose(REMEDY))]),
     card("Nodes", null, table([
       ["Node", (node) => text(node.name)],
       ["Serves", ({ state }) => badge(...STATES[state] ?? [state])],

@@ -70,8 +70,7 @@ function workOf(status) {
     groupsByReason.set(why, (groupsByReason.get(why) ?? 0) + 1);
   return [
     ...[...groupsByReason].map(([why, groups]) => (groups > 1 ? `${why} (${groups} groups)` : why)),
-    ...status.user_moves.map((one) =>
-      `moving ${one.name} to mail group ${one.to}: ${one.text}`),
+    ...status.user_moves.map((one) => `moving ${one.text}`),
     status.placement.text && `placement: ${status.placement.text}`,
   ].filter(Boolean);
 }

@@ -18,7 +18,7 @@ export function twoFactorFact({ name, two_factor }) {
   const reset = () => askWithPreview({
     title: `Reset the two-factor login of ${name}?`, verb: "Reset",
     route: path`/users/${name}/two-factor`,
-    after: () => done("Two-factor login is off"),
+    after: () => done(`Two-factor login is off for ${name}`),
   });
   return ["Two-factor login", two_factor
     ? row("On", name !== session.user && danger("Reset", reset, "two-factor login")) : "Off"];
