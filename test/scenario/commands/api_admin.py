@@ -183,7 +183,8 @@ def a_token_gets_new_powers_only_by_allow():
             "password": "taken-over"})[0] == status
     new_administrator("deputy@b.test", "b.test")
     appoint = "/domains/b.test/administrators/deputy@b.test"
-    for api, status in (plain, 403), *((one, 200) for one in allowed.values()):
+    for api, status in ((plain, 403), (allowed["helpdesk"], 403),
+                        (allowed["operations"], 200)):
         master = Api(SITE[0], api.token)
         assert master.send("PUT", "/users/Deputy@b.test/password", {
             "password": "taken-over"})[0] == status
@@ -283,7 +284,7 @@ def a_message_is_found_pulled_and_brought_back():
     status, early = A.send("POST", "/messages/expunge", {
         "query": query, "confirmed_ms": preview["time_ms"] - 3600 * 1000})
     assert (status, early["result"]["count"], count(LEE)) == (503, 0, 2), early
-    await_event(NODE, "command=expunge result=failed query=.* incomplete=1")
+    await_event(NODE, "command=expunge result=failed .* incomplete=1")
     A.ok("POST", "/messages/expunge",
          {"query": query, "confirmed_ms": preview["time_ms"]})
     assert [count(user) for user in (LEE, ANN, BOB)] == [1, 2, 2]

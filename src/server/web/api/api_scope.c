@@ -60,11 +60,14 @@ static unsigned missing_grant(const struct api_scope *scope)
 	return needed & ~(unsigned)scope->token.grants;
 }
 
-/* Could the token gain this grant by logging in as an administrator? */
-static bool would_gain(const struct api_scope *scope, unsigned grant)
+/*
+ * Could the token gain rights by logging in as an administrator? Even that of a
+ * domain resets second factors.
+ */
+static bool would_gain(const struct api_scope *scope)
 {
 	return scope->settings->admin_page &&
-	       !(scope->token.grants & (grant | API_GRANT_OPERATIONS));
+	       !(scope->token.grants & API_GRANT_OPERATIONS);
 }
 
 bool api_scope_allows_route(const struct api_scope *scope)
@@ -87,12 +90,11 @@ bool api_scope_allows_route(const struct api_scope *scope)
 			   "this request needs a token that was created with "
 			   "--allow %s",
 			   api_grant_name(missing_grant(scope)));
-	else if ((scope->route->flags & API_APPOINTS) &&
-		 would_gain(scope, API_GRANT_HELPDESK))
+	else if ((scope->route->flags & API_APPOINTS) && would_gain(scope))
 		buf_add_str(scope->why,
-			    "the administrator of a domain has its help desk, "
-			    "so this needs a token that was created with "
-			    "--allow helpdesk");
+			    "the administrator of a domain can log in to the "
+			    "administrator's page, so this needs a token that "
+			    "was created with --allow operations");
 	else if (token->domain.len > 0 &&
 		 (scope->route->flags & API_CLAIMS_NAME) &&
 		 login_settings_are_external(scope->settings))
@@ -113,29 +115,22 @@ bool api_scope_allows_route(const struct api_scope *scope)
  */
 static bool guards_administrators(const struct api_scope *scope)
 {
-	return (scope->route->flags & API_CLAIMS_NAME) &&
-	       would_gain(scope, API_GRANT_OPERATIONS);
+	return (scope->route->flags & API_CLAIMS_NAME) && would_gain(scope);
 }
 
 static bool allows_in_cluster(const struct api_scope *scope,
 			      const struct api_field *field, struct slice name)
 {
 	struct directory_user user;
-	unsigned grant;
 
 	if (field->type != API_ACCOUNT ||
 	    !user_names_resolve(scope->settings, scope->txn, name, &user) ||
 	    !access_is_administrator(scope->txn, user.name))
 		return true;
-	grant = api_scope_is_administrator(scope->txn, user.name)
-			? API_GRANT_OPERATIONS
-			: API_GRANT_HELPDESK;
-	if (!would_gain(scope, grant))
-		return true;
 	buf_printf(scope->why,
 		   "\"%.*s\" can log in to the administrator's page, so this "
-		   "needs a token that was created with --allow %s",
-		   SLICE_FMT(name), api_grant_name(grant));
+		   "needs a token that was created with --allow operations",
+		   SLICE_FMT(name));
 	return false;
 }
 
