@@ -280,7 +280,8 @@ def watch_migration(page, node):
         for name in "amy", "bob", "proxy":
             old.user(name)
         old.ctl("user", "set", "proxy", "--proxy")
-        node.ctl("backend", "add", "old", "--imap", f"127.0.0.1:{old.imap_port}",
+        node.ctl("backend", "add", "old",
+                 "--imap", f"127.0.0.1:{old.imap_port}",
                  "--lmtp", f"127.0.0.1:{old.lmtp_port}", "--tls", "none",
                  "--user", "proxy", stdin=PASSWORD % "proxy")
         for name in "amy", "bob":
