@@ -141,7 +141,12 @@ class Browser:
             self.find(selector)[ELEMENT], action), body)
 
     def click(self, selector):
-        self.on_element(selector, "click", {})
+        """The driver does not scroll to what lies under a sticky menu."""
+        element = self.find(selector)
+        self.call("POST", "/execute/sync", {
+            "script": "arguments[0].scrollIntoView({block: 'nearest'})",
+            "args": [element]})
+        self.call("POST", "/element/%s/click" % element[ELEMENT], {})
 
     def type(self, selector, text):
         self.on_element(selector, "clear", {})
