@@ -34,7 +34,7 @@ void bootstrap_call(struct bootstrap_call *call, struct node *node,
 		    const struct bootstrap_request *request,
 		    peers_join_done *done);
 
-/* Leaves it zeroed. */
+/* join.text stays valid until the next call. */
 void bootstrap_call_fini(struct bootstrap_call *call);
 
 /* Any thread; it blocks. `why` names the file and what is wrong with it. */

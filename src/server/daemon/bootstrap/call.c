@@ -26,10 +26,13 @@ void bootstrap_call(struct bootstrap_call *call, struct node *node,
 {
 	MUST(bootstrap_request_encode(request, &call->payload) == ERR_NONE);
 	call->channel.client = node->key_hash;
-	call->join.address = address;
-	call->join.compose = compose;
-	call->join.reply_ms = REPLY_MS;
-	call->join.home = io_loop_executor(node->main);
+	call->join = (struct peers_join){
+		.address = address,
+		.compose = compose,
+		.reply_ms = REPLY_MS,
+		.home = io_loop_executor(node->main),
+		.owner = call->join.owner,
+	};
 	peers_join(node->peers, &call->join, done);
 }
 
@@ -38,6 +41,5 @@ void bootstrap_call_fini(struct bootstrap_call *call)
 	buf_fini(&call->join.answer);
 	buf_fini(&call->payload);
 	buf_fini(&call->sealed);
-	call->join = (struct peers_join){ 0 };
 	secret_wipe(&call->channel, sizeof(call->channel));
 }
