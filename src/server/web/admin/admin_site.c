@@ -83,9 +83,12 @@ static void refuse_method(struct monitor_link *link)
 static void on_head(void *owner, const struct http_request *request)
 {
 	struct monitor_link *link = owner;
+	const struct file *file = find_file(request->path);
 	struct io_addr client;
 
-	if (!slice_eq(request->method, SLICE_LIT("GET")) &&
+	if (!file)
+		monitor_link_respond_text(link, 404, "Not found.\n");
+	else if (!slice_eq(request->method, SLICE_LIT("GET")) &&
 	    !slice_eq(request->method, SLICE_LIT("HEAD")))
 		refuse_method(link);
 	else if (!link->monitor->node->settings->admin_page)
@@ -100,7 +103,7 @@ static void on_head(void *owner, const struct http_request *request)
 			"encrypted. Use listen.apis, or open it as "
 			"http://localhost through an SSH tunnel.\n");
 	else
-		send_file(link, find_file(request->path));
+		send_file(link, file);
 }
 
 static bool has_path(struct http_host *host unused_arg, struct slice path)
