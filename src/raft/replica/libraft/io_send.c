@@ -542,7 +542,6 @@ static void place_conf(struct replica_io *io)
 static void recv_entries(struct replica_io *io, struct raft_message *message)
 {
 	struct raft_append_entries *append = &message->append_entries;
-	const struct conf_item *last;
 	uint64_t hidden = compat_conf_hide(io->options.raft);
 	struct compat_view v;
 
@@ -555,8 +554,8 @@ static void recv_entries(struct replica_io *io, struct raft_message *message)
 	io->recv_cb(&io->raft_io, message);
 	io->in_notice = false;
 	io->conf_hidden = 0;
-	last = confs_last(&io->confs);
-	if (hidden != 0 && last != NULL && last->index == hidden)
+	/* A later one may be in the log, but raft takes it only once stored. */
+	if (hidden != 0 && confs_find(&io->confs, hidden) != NULL)
 		compat_conf_show(io->options.raft, hidden);
 	place_conf(io);
 }

@@ -6,7 +6,7 @@
 #include "raft/replica/frame.h"
 #include "raft/replica/libraft/message.h"
 #include "raft/replica/replica_impl.h"
-#include "../replica_cluster.h"
+#include "../member_cluster.h"
 
 static struct rc *cluster_of(uint64_t seed)
 {
@@ -55,6 +55,59 @@ Test(marker, a_configuration_that_is_not_of_the_log_parks)
 		write_one(rc, leader);
 	rc_run(rc, 1000);
 	expect_parked(rc, node, "its configuration does not match its log");
+}
+
+/* The node `watched` learns of commits only with entries. */
+static bool lose_notices(struct rc *rc, const struct rc_frame *frame)
+{
+	struct raft_message message;
+	enum frame_kind kind;
+	struct slice fields;
+	bool is_notice;
+
+	if (frame->to != rc->watched ||
+	    frame_open(frame->octets, &kind, &fields) || kind != FRAME_RAFT ||
+	    message_decode(fields, &message))
+		return false;
+	is_notice = message.type == RAFT_IO_APPEND_ENTRIES &&
+		    message.append_entries.n_entries == 0;
+	message_fini(&message);
+	return is_notice;
+}
+
+/* A follower has one uncommitted change, and is writing the next. */
+Test(marker, two_changes_in_a_row_park_no_slow_follower)
+{
+	struct compat_view view;
+	struct replica *replica;
+	unsigned slow;
+	struct mc mc;
+	int leader;
+
+	mc_init(&mc, 1, 5, 3);
+	cr_assert(mc_settle(&mc, 60000));
+	mc.frozen = true;
+	leader = rc_leader(mc.rc, 0, 5000);
+	slow = (unsigned)(leader + 1) % 3;
+	replica = mc_member(&mc, slow)->replica;
+	mc.rc->watch = lose_notices;
+	mc.rc->watched = slow;
+	(void)mc_begin(&mc, REPLICA_ADD, 3, REPLICA_SPARE);
+	do {
+		mc_step(&mc);
+		replica_view(replica, &view);
+	} while (view.conf_uncommitted_index == 0);
+	mc.rc->nodes[slow].writer_stalls = true;
+	while (mc.under_way || !list_empty(&mc.open))
+		mc_step(&mc);
+	cr_assert_eq(mc_do(&mc, REPLICA_ADD, 4, REPLICA_SPARE), ERR_NONE);
+	mc_run(&mc, 20);
+	replica_view(replica, &view);
+	cr_assert_gt(confs_last(&replica->io.confs)->index, view.last_stored);
+	cr_assert(COMPAT_COWSQL || view.last_applied < view.last_stored);
+	cr_expect(replica_marker_may_be_put(replica, &view));
+	mc.rc->nodes[slow].writer_stalls = false;
+	mc_fini(&mc);
 }
 
 /* The leader's newest marker, as raft would send it. */
