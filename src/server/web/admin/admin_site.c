@@ -89,7 +89,7 @@ static void on_head(void *owner, const struct http_request *request)
 	if (!file)
 		monitor_link_respond_text(link, 404, "Not found.\n");
 	else if (!slice_eq(request->method, SLICE_LIT("GET")) &&
-	    !slice_eq(request->method, SLICE_LIT("HEAD")))
+		 !slice_eq(request->method, SLICE_LIT("HEAD")))
 		refuse_method(link);
 	else if (!link->monitor->node->settings->admin_page)
 		monitor_link_respond_text(
