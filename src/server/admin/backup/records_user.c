@@ -3,7 +3,7 @@
  */
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/guest.h"
-#include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/two_factor.h"
 #include "server/admin/backup/records.h"
 
 /* ---- the account ---- */
@@ -47,14 +47,11 @@ static void add_account(struct store_txn *txn,
 {
 	json_t *record = record_add(records, "user", user->name);
 	struct directory_account account;
-	struct two_factor factor;
 
 	directory_account_get(txn, user->name, &account);
 	field_set(record, "enabled", user->enabled);
 	field_mark(record, "no_login", user->no_login);
-	field_mark(record, "two_factor",
-		   two_factor_find(txn, user->id, &factor) &&
-			   factor.secret.len > 0);
+	field_mark(record, "two_factor", two_factor_is_on(txn, user->id));
 	field_set(record, "inbox", has_local_inbox(txn, user->name));
 	if (user->keys.iterations > 0)
 		field_set(record, "scram",
