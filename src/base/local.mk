@@ -33,6 +33,8 @@ src_base_libbase_a_SOURCES = \
 	src/base/tree.c src/base/tree.h \
 	src/base/uidset.c src/base/uidset.h \
 	src/base/version.h \
+	src/base/cipher/cipher.c src/base/cipher/cipher.h \
+	src/base/cipher/key_ring.c src/base/cipher/key_ring.h \
 	src/base/crash/blame.c src/base/crash/blame.h \
 	src/base/crash/in_hand.c src/base/crash/in_hand.h \
 	src/base/crash/record.c src/base/crash/record.h \

@@ -9,6 +9,7 @@ src_io_libio_a_SOURCES = \
 	src/io/file_time.c src/io/file_time.h \
 	src/io/handoff.c src/io/handoff.h \
 	src/io/input.c src/io/input.h \
+	src/io/key_file.c src/io/key_file.h \
 	src/io/lock.c src/io/lock.h \
 	src/io/loop.c src/io/loop.h \
 	src/io/loop_uv.h \
@@ -53,6 +54,7 @@ src_io_libio_a_SOURCES = \
 	src/io/net/stream_uv.h \
 	src/io/net/stream_zip.c \
 	src/io/net/web_push.c src/io/net/web_push.h \
+	src/io/s3/s3.h \
 	src/io/sandbox/failures.c src/io/sandbox/failures.h \
 	src/io/sandbox/jail.c src/io/sandbox/jail.h \
 	src/io/sandbox/sandbox.c src/io/sandbox/sandbox.h \

@@ -16,6 +16,7 @@
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
 #include "io/clock.h"
+#include "io/key_file.h"
 #include "server/admin/backup/fields.h"
 
 #define FORMAT_PREFIX "Murder backup, format "
@@ -402,12 +403,23 @@ static bool load(struct archive *archive, enum archive_use use)
 	return good;
 }
 
+static struct cipher *read_key(const char *path)
+{
+	struct buf why = { 0 };
+	struct cipher *cipher = key_file_read_one(CIPHER_BACKUP, path, &why);
+
+	if (!cipher)
+		tell("%s", buf_cstr(&why));
+	buf_fini(&why);
+	return cipher;
+}
+
 bool archive_open(struct archive *archive, const char *path,
 		  const char *key_file, enum archive_use use)
 {
 	*archive =
 		(struct archive){ .path = path, .complete = true, .lock = -1 };
-	archive->cipher = key_file ? cipher_new(key_file) : NULL;
+	archive->cipher = key_file ? read_key(key_file) : NULL;
 	if (key_file && !archive->cipher)
 		return false;
 	if (use == ARCHIVE_ADD ? !open_to_add(archive)

@@ -12,7 +12,7 @@
 #include <zstd.h>
 
 #include "base/err.h"
-#include "cmd/backup/cipher.h"
+#include "base/cipher/cipher.h"
 #include "cmd/backup/pack_index.h"
 #include "cmd/backup/spill.h"
 

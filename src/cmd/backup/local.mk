@@ -5,7 +5,6 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/blobs.c src/cmd/backup/blobs.h \
 	src/cmd/backup/blobs_write.c \
 	src/cmd/backup/check.c src/cmd/backup/check.h \
-	src/cmd/backup/cipher.c src/cmd/backup/cipher.h \
 	src/cmd/backup/dates.c src/cmd/backup/dates.h \
 	src/cmd/backup/export.c src/cmd/backup/export.h \
 	src/cmd/backup/export_dir.c src/cmd/backup/export_dir.h \
