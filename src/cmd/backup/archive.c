@@ -15,6 +15,7 @@
 #include "cmd/backup/lookup.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
+#include "cmd/ctl_command.h"
 #include "io/clock.h"
 #include "io/key_file.h"
 #include "server/admin/backup/fields.h"
@@ -415,8 +416,10 @@ static struct cipher *read_key(const char *path)
 }
 
 bool archive_open(struct archive *archive, const char *path,
-		  const char *key_file, enum archive_use use)
+		  const struct ctl_invocation *line, enum archive_use use)
 {
+	const char *key_file = line->options[OPT_KEY_FILE];
+
 	*archive =
 		(struct archive){ .path = path, .complete = true, .lock = -1 };
 	archive->cipher = key_file ? read_key(key_file) : NULL;
@@ -437,6 +440,28 @@ void archive_close(struct archive *archive)
 	arena_fini(&archive->paths);
 	if (archive->lock >= 0)
 		close(archive->lock);
+}
+
+void archive_rest(struct archive *archive)
+{
+	struct flock range = { .l_type = F_UNLCK,
+			       .l_whence = SEEK_SET,
+			       .l_start = LOCK_ALL,
+			       .l_len = 1 };
+
+	(void)fcntl(archive->lock, F_SETLK, &range);
+}
+
+bool archive_resume(struct archive *archive, bool *same_r)
+{
+	*same_r = false;
+	if (!lock_byte(archive, LOCK_ALL, false, "`backup prune`"))
+		return false;
+	blobs_close(&archive->blobs);
+	archive->blobs = (struct blobs){ 0 };
+	json_decref(archive->snapshots);
+	archive->complete = true;
+	return load(archive, ARCHIVE_ADD);
 }
 
 /* ---- snapshots ---- */

@@ -33,13 +33,26 @@ struct archive {
 	int lock;
 };
 
+struct ctl_invocation;
+
 /*
- * Close it after a failure too. Missing files are named. `key_file` is for an
- * encrypted backup, and else NULL.
+ * Close it after a failure too. Missing files are named. `line` has the options
+ * for the key and for a bucket.
  */
 must_use bool archive_open(struct archive *archive, const char *path,
-			   const char *key_file, enum archive_use use);
+			   const struct ctl_invocation *line,
+			   enum archive_use use);
 void archive_close(struct archive *archive);
+
+/* For a writer that stays open, after each attempt: lets `prune` run. */
+void archive_rest(struct archive *archive);
+
+/*
+ * Before its next attempt; may be repeated after a failure. *same_r: the last
+ * attempt has added a snapshot, which is still the newest, and whole. If not,
+ * the caller must start as after archive_open.
+ */
+must_use bool archive_resume(struct archive *archive, bool *same_r);
 
 /* Excludes all other commands from now on. False: one is running. */
 must_use bool archive_lock_alone(struct archive *archive);

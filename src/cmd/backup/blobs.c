@@ -445,6 +445,14 @@ bool blob_read(struct blobs *blobs, const struct blob *blob, blob_sink *sink,
 	return at == end && sha256_eq(&hash, &blob->entry.hash);
 }
 
+size_t blobs_expect(struct blobs *blobs, const struct sha256 *hashes,
+		    size_t count)
+{
+	(void)blobs;
+	(void)hashes;
+	return count;
+}
+
 static void collect(void *text, struct slice bytes)
 {
 	buf_add_slice(text, bytes);

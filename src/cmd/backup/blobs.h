@@ -107,6 +107,13 @@ must_use bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
 must_use bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 			struct blob *blob_r);
 
+/*
+ * These blobs will be read next: a bucket gets the requests for them together.
+ * Returns for how many of them there was room, which is at least one.
+ */
+size_t blobs_expect(struct blobs *blobs, const struct sha256 *hashes,
+		    size_t count);
+
 /* A byte for the caller's own use, 0 at first. Not of blobs being written. */
 uint8_t *blob_marks(const struct blob *blob);
 

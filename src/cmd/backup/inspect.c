@@ -51,8 +51,7 @@ enum ctl_status ctl_run_backup_list(struct ctl *ctl,
 				    const struct ctl_invocation *line)
 {
 	struct archive archive;
-	bool good = archive_open(&archive, line->args[0],
-				 line->options[OPT_KEY_FILE], ARCHIVE_LIST);
+	bool good = archive_open(&archive, line->args[0], line, ARCHIVE_LIST);
 	json_t *ousted = owner_ousted(&archive, NULL);
 	json_t *items = json_array();
 	json_t *result = json_pack("{s:o}", "snapshots", items);
@@ -185,8 +184,7 @@ enum ctl_status ctl_run_backup_verify(struct ctl *ctl,
 				      const struct ctl_invocation *line)
 {
 	struct archive archive;
-	bool good = archive_open(&archive, line->args[0],
-				 line->options[OPT_KEY_FILE], ARCHIVE_READ) &&
+	bool good = archive_open(&archive, line->args[0], line, ARCHIVE_READ) &&
 		    verify(ctl, &archive);
 
 	archive_close(&archive);

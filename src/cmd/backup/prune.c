@@ -458,8 +458,7 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	if (!read_options(&prune, line))
 		return CTL_USAGE;
 	prune.packs = json_object();
-	good = archive_open(&prune.archive, line->args[0],
-			    line->options[OPT_KEY_FILE],
+	good = archive_open(&prune.archive, line->args[0], line,
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
 	       archive_choose(&prune.archive, NULL, NULL) &&
 	       may_prune(&prune) && choose_dropped(&prune);

@@ -768,8 +768,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	}
 	restore.losses = json_array();
 	restore.plan = json_array();
-	good = archive_open(&restore.archive, line->args[0],
-			    line->options[OPT_KEY_FILE],
+	good = archive_open(&restore.archive, line->args[0], line,
 			    use_of(&choice, restore.dry)) &&
 	       run(&restore, &choice, at);
 	archive_close(&restore.archive);

@@ -786,8 +786,8 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		backup.departures = json_object();
 		backup.whole = json_object();
 		lanes_init(&backup.taker.lanes, ctl);
-		good = archive_open(&backup.archive, line->args[0],
-				    line->options[OPT_KEY_FILE], ARCHIVE_ADD) &&
+		good = archive_open(&backup.archive, line->args[0], line,
+				    ARCHIVE_ADD) &&
 		       run(&backup, info);
 		lanes_fini(&backup.taker.lanes);
 		if (good)
