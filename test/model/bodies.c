@@ -68,6 +68,16 @@
  *       removal, or the release by a former full replica, waits until one of
  *       the other voters has done so
  *
+ * With the option `objects`, the body may move to an object store, which keeps
+ * it (objects.pml). With `recalls`, op 1 is a RECALL:
+ *
+ *   B27 PLACE is appended at any time after a row has existed. It places a body
+ *       that has rows, and the place outlives them
+ *   B28 rows do not name a placed body: B6, B7, B12 and B23 pass over it. A
+ *       copy in the cache of reads is no answer to B1
+ *   B29 an append ends the place. So does a RECALL, which has holders and is
+ *       marked like an append, but adds no row
+ *
  * The adversary rolls uncommitted entries back, kills a replica, which comes
  * back with an older state, gives proposers up, and burns replicas: of the
  * committed configuration's n voters at most (n - 1) / 2.
@@ -128,6 +138,12 @@ static const char *const twin_names[TWINS] = {
 	"witness_unchecked",
 	"release_unread",
 	"remove_unread",
+	"drop_uncommitted",
+	"place_keeps_missing",
+	"recall_unheld",
+	"recall_unmarked",
+	"recall_unlisted",
+	"cache_holds",
 };
 
 /* What must be reached, or the model shows nothing. */
@@ -178,8 +194,10 @@ static void steps_of_op(struct explore *explore, const struct state *state,
 	if (room && !in_log(state, LOG_APPEND, op) &&
 	    has_holders(state, op, newest)) {
 		append(&next, LOG_APPEND, op);
-		STEP("B2   op %u is appended at %u: holders %s of voters %s%s",
-		     op, next.len, names_of(state, state->answered[op]).text,
+		STEP("B2   op %u%s is appended at %u: holders %s of voters "
+		     "%s%s",
+		     op, is_recall(op) ? ", a RECALL," : "", next.len,
+		     names_of(state, state->answered[op]).text,
 		     names_of(state, newest->voters).text,
 		     run.twin == TWIN_HOLDERS_BY_NODE
 			     ? ", and D is on the node of A"
@@ -213,6 +231,12 @@ static void commit_reaches(const struct state *state,
 	bool open = !(committed->resolved & bit(OF(entry)));
 
 	reached("an_append_is_acknowledged", KIND(entry) == LOG_APPEND && open);
+	if (KIND(entry) == LOG_APPEND && open && committed->placed) {
+		reached("a_recall_ends_a_place", is_recall(OF(entry)));
+		reached("an_append_ends_a_place", !is_recall(OF(entry)));
+	}
+	reached("a_place_comes_too_late",
+		KIND(entry) == LOG_PLACE && !committed->has_rows);
 	reached("a_cancel_commits", KIND(entry) == LOG_CANCEL && open);
 	reached("a_late_append_has_no_effect",
 		KIND(entry) == LOG_APPEND && !open);
@@ -248,7 +272,12 @@ static void steps_of_log(struct explore *explore, const struct state *state,
 	if (state->len == run.log)
 		return;
 	next = *state;
-	if (committed->named) {
+	if (run.objects && committed->effect != 0) {
+		append(&next, LOG_PLACE, 0);
+		STEP("B27  PLACE is appended at %u", next.len);
+	}
+	next = *state;
+	if (committed->has_rows) {
 		append(&next, LOG_EXPUNGE, 0);
 		STEP("     EXPUNGE of the rows is appended at %u", next.len);
 		next = *state;
@@ -328,6 +357,8 @@ static void mark_applied(struct state *next, unsigned r)
 
 	if (added || !view.named)
 		next->ahead &= (uint8_t)~bit(r);
+	if (run.twin == TWIN_RECALL_UNMARKED && view.recalled)
+		return;
 	if (added && (run.twin != TWIN_COPY_UNMARKED ||
 		      KIND(next->log[index - 1]) != LOG_RENEW))
 		keep_until_next_sweep(next, r);
@@ -359,6 +390,8 @@ static void steps_of_sweep(struct explore *explore, const struct state *state,
 	if (!dead)
 		return;
 	reached("a_body_is_dropped", true);
+	reached("a_placed_body_is_dropped",
+		view_of(state, state->applied[r]).has_rows);
 	next.body &= (uint8_t)~bit(r);
 	next.loose &= (uint8_t)~bit(r);
 	next.rotten &= (uint8_t)~bit(r);
@@ -381,6 +414,13 @@ static void steps_of_body(struct explore *explore, const struct state *state,
 		if (((committed->resolved | state->given_up) & of) ||
 		    (state->answered[op] & bit(r)))
 			continue;
+		if (is_recall(op) && !in_log(state, LOG_PLACE, 0))
+			continue;
+		next = *state;
+		next.answered[op] |= bit(r);
+		if (run.twin == TWIN_CACHE_HOLDS && own.placed)
+			STEP("B1   %c has the body in its cache, for op %u",
+			     NAME(r), op);
 		reached("have_it", state->body & bit(r));
 		next = *state;
 		next.body |= bit(r);
@@ -642,6 +682,8 @@ static void option(const char *name, const char *value)
 		{ "witnesses", &run.witnesses },
 		{ "conversions", &run.conversions },
 		{ "rots", &run.rots },
+		{ "objects", &run.objects },
+		{ "recalls", &run.recalls },
 		{ "states", &run.states },
 		{ "promotions", &run.promotions },
 		{ "removals", &run.removals },

@@ -23,6 +23,7 @@ enum kind {
 	LOG_FENCE,  /* of: op, whose proposer is fenced */
 	LOG_EXPUNGE,
 	LOG_RENEW,   /* COPY, then EXPUNGE of the old row: the index is new */
+	LOG_PLACE,   /* the body is in an object */
 	LOG_STANDBY, /* of: replica */
 	LOG_PROMOTE,
 	LOG_REMOVE,
@@ -78,7 +79,10 @@ struct view {
 	uint8_t since[REPLICAS]; /* standby since this index */
 	uint8_t resolved;        /* ops */
 	uint8_t effect;          /* ops whose append took effect */
-	bool named;
+	bool has_rows;
+	bool placed;
+	bool named;    /* it has rows and no place: replicas must have it */
+	bool recalled; /* `first` is a RECALL */
 	uint8_t first; /* index that named the body first, since it is named */
 	uint8_t row;   /* index of the newest row */
 	uint8_t lost;  /* rows up to it hold no frontier back */
@@ -109,6 +113,12 @@ enum twin {
 	TWIN_WITNESS_UNCHECKED,
 	TWIN_RELEASE_UNREAD,
 	TWIN_REMOVE_UNREAD,
+	TWIN_DROP_UNCOMMITTED,
+	TWIN_PLACE_KEEPS_MISSING,
+	TWIN_RECALL_UNHELD,
+	TWIN_RECALL_UNMARKED,
+	TWIN_RECALL_UNLISTED,
+	TWIN_CACHE_HOLDS,
 	TWINS,
 };
 
@@ -127,6 +137,8 @@ struct run {
 	unsigned witnesses; /* at the start, as a set: 4 votes, 8 stands by */
 	unsigned conversions;
 	unsigned rots;
+	unsigned objects;    /* 1: PLACE */
+	unsigned recalls;    /* 1: op 1 is a RECALL */
 	unsigned promotions; /* 0: none */
 	unsigned removals;   /* 0: none */
 	unsigned cover;      /* 1: say what was reached */
@@ -148,6 +160,11 @@ static inline unsigned size_of(unsigned set)
 static inline bool is_majority(unsigned some, unsigned voters)
 {
 	return 2 * size_of(some & voters) > size_of(voters);
+}
+
+static inline bool is_recall(unsigned op)
+{
+	return run.recalls && op == 1;
 }
 
 /* What the first `upto` entries of the log say. */

@@ -8,11 +8,16 @@
 
 /* ---- what a log says ---- */
 
-static void view_row(struct view *view, uint8_t index)
+/* B29: an append or a RECALL. Only the former adds a row. */
+static void view_bring(struct view *view, unsigned op, uint8_t index)
 {
-	if (!view->named)
+	view->placed = false;
+	view->has_rows |= !is_recall(op);
+	if (!view->named) {
 		view->first = index;
-	view->named = true;
+		view->recalled = is_recall(op);
+	}
+	view->named = view->has_rows;
 	view->row = index;
 }
 
@@ -26,13 +31,17 @@ static void view_entry(struct view *view, uint8_t entry, uint8_t index)
 			return;
 		view->effect |= of;
 		view->resolved |= of;
-		view_row(view, index);
+		view_bring(view, OF(entry), index);
 		return;
 	case LOG_CANCEL:
 	case LOG_FENCE:
 		view->resolved |= of;
 		return;
 	case LOG_EXPUNGE:
+		view->named = view->has_rows = false;
+		return;
+	case LOG_PLACE: /* B27 */
+		view->placed |= view->has_rows;
 		view->named = false;
 		return;
 	case LOG_RENEW:
@@ -111,6 +120,11 @@ static uint8_t frontier(const struct state *state, unsigned replica)
 	/* Entries that a peer has sent are in no log here. */
 	if (run.twin != TWIN_FRONTIER_UNSYNCED && !(state->cut & bit(replica)))
 		have &= ~(unsigned)state->loose | state->logged;
+	if (run.twin == TWIN_PLACE_KEEPS_MISSING && view.has_rows &&
+	    !(have & bit(replica)) && state->reported[replica] < view.first)
+		return view.first - 1;
+	if (run.twin == TWIN_RECALL_UNLISTED && view.recalled)
+		return applied;
 	if (!view.named || view.first <= view.lost || (have & bit(replica)))
 		return applied;
 	if (run.twin == TWIN_FRONTIER_OF_ROWS)
@@ -200,6 +214,8 @@ bool has_holders(const struct state *state, unsigned op,
 
 	if (run.inlines && op == 0)
 		return true; /* B14 */
+	if (run.twin == TWIN_RECALL_UNHELD && is_recall(op))
+		return holders != 0;
 	/* Replica 3 was rebuilt on the node of replica 0. */
 	if (run.twin == TWIN_HOLDERS_BY_NODE && (holders & bit(0)))
 		holders |= bit(3);
@@ -298,6 +314,8 @@ bool is_dead(const struct state *state, unsigned r)
 	for (unsigned op = 0; op < OPS; op++)
 		if (state->hold[op] & bit(r))
 			return false;
+	if (run.twin == TWIN_DROP_UNCOMMITTED && in_log(state, LOG_PLACE, 0))
+		return true;
 	if (run.marks)
 		return state->unmarked & ~state->ahead & bit(r);
 	return !view.named;
