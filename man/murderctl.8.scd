@@ -1361,13 +1361,19 @@ commands work on any node.
 
 murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
-*backup* [*--key-file* _file_] [*--take-over*] _dir_
+*backup* [*--key-file* _file_] [*--every* _time_] [*--take-over*] _dir_
 	Add a snapshot of the running cluster to _dir_, which is created if
 	necessary. It works on any node, and writes only what _dir_ lacks. The
 	backup is compressed. If a message cannot be read, the
 	snapshot is written without it and the exit status is 1. It is also 1 if
 	a message that kept being moved may have been missed. Monitoring counts
 	neither snapshot.
+
+	With *--every*, it keeps running and adds a snapshot each _time_, from 1s to 1d.
+	It prints a line for each, and tries again after a failure. The exit status is 0
+	after SIGTERM or SIGINT, and 1 if _dir_ cannot be used at the start. With *--json*,
+	each round prints an object with *complete*, and a long one also prints objects with
+	*progress*. Monitoring learns of one snapshot an hour.
 
 	Expunged messages, deleted mailboxes and removed users are not backed up,
 	even while the cluster still keeps them.

@@ -49,7 +49,7 @@ void lanes_send(struct lanes *lanes, json_t *args, lane_done *done, void *arg)
 	lanes->next = (lanes->next + 1) % LANES_MAX;
 	lane->done = done;
 	lane->arg = arg;
-	if ((client->fd < 0 && ctl_reconnect(&lane->ctl)) ||
+	if (requests_stopped || (client->fd < 0 && ctl_reconnect(&lane->ctl)) ||
 	    admin_client_request(client, "backup.read", json_incref(args)))
 		admin_client_close(client);
 	json_decref(args);

@@ -47,6 +47,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/restore_twins.c \
 	src/cmd/backup/take/take.c src/cmd/backup/take/take.h \
 	src/cmd/backup/take/take_ahead.c src/cmd/backup/take/take_ahead.h \
+	src/cmd/backup/take/take_command.c src/cmd/backup/take/take_pass.h \
 	src/cmd/backup/take/take_cut.c src/cmd/backup/take/take_cut.h \
 	src/cmd/backup/take/take_departures.c \
 	src/cmd/backup/take/take_departures.h \

@@ -12,6 +12,8 @@
 
 #define PAUSE_MS 100
 
+volatile sig_atomic_t requests_stopped;
+
 /* ---- one request ---- */
 
 static enum err err_named(const char *name)
@@ -36,8 +38,10 @@ enum err request_answer(struct ctl *ctl, json_t **answer_r)
 		*answer_r = NULL;
 		return ERR_CLOSED;
 	}
-	if (field_flag(*answer_r, "ok"))
+	if (field_flag(*answer_r, "ok")) {
+		tell_beat();
 		return ERR_NONE;
+	}
 	/* The daemon closes the connection. The next request finds out. */
 	if (ctl_reconnect(ctl))
 		admin_client_close(&ctl->client);
@@ -82,6 +86,10 @@ enum err request(struct ctl *ctl, const char *command, json_t *args,
 	do {
 		json_decref(answer);
 		answer = NULL;
+		if (requests_stopped) {
+			err = ERR_CANCELLED;
+			break;
+		}
 		err = admin_client_request(&ctl->client, command,
 					   json_incref(args));
 		if (!err)

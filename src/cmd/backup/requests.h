@@ -8,10 +8,15 @@
 #ifndef CMD_BACKUP_REQUESTS_H
 #define CMD_BACKUP_REQUESTS_H
 
+#include <signal.h>
+
 #include "cmd/backup/pages.h"
 #include "cmd/ctl.h"
 
 #define REQUEST_PATIENCE_MS 60000
+
+/* Once it is set, requests fail with ERR_CANCELLED, which is not printed. */
+extern volatile sig_atomic_t requests_stopped;
 
 /* Takes over `args`. `result_r` may be NULL; *result_r is after a failure. */
 must_use enum err request(struct ctl *ctl, const char *command, json_t *args,

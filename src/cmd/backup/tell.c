@@ -10,6 +10,7 @@
 #include "cmd/ctl_printable.h"
 #include "io/clock.h"
 
+#define BEAT_MS 2000
 #define DRAW_MS 200
 
 bool tell(const char *fmt, ...)
@@ -34,6 +35,22 @@ bool tell_errno(const char *verb, const char *path)
 	return tell("cannot %s %s: %s", verb, path, strerror(errno));
 }
 
+static uint64_t next_beat_ms; /* 0: none are printed */
+
+void tell_start_beats(void)
+{
+	next_beat_ms = clock_mono_ms(io_clock()) + BEAT_MS;
+}
+
+void tell_beat(void)
+{
+	if (next_beat_ms == 0 || clock_mono_ms(io_clock()) < next_beat_ms)
+		return;
+	puts("{\"progress\":true}");
+	fflush(stdout);
+	tell_start_beats();
+}
+
 void progress_add(struct progress *progress, uint64_t messages,
 		  const char *where)
 {
@@ -41,6 +58,7 @@ void progress_add(struct progress *progress, uint64_t messages,
 	uint64_t now_ms;
 
 	progress->done += messages;
+	tell_beat();
 	if (!progress->ctl->terminal)
 		return;
 	now_ms = clock_mono_ms(io_clock());

@@ -12,6 +12,15 @@ bool tell(const char *fmt, ...) printf_like(1, 2);
 /* The same for a failed call: "cannot VERB PATH: " and the text of errno. */
 bool tell_errno(const char *verb, const char *path);
 
+/* From now on tell_beat prints. */
+void tell_start_beats(void);
+
+/*
+ * Call it when work has advanced. It prints a line of JSON every few seconds,
+ * by which the daemon tells a slow backup from one that hangs.
+ */
+void tell_beat(void);
+
 struct progress {
 	const struct ctl *ctl;
 	uint64_t done; /* messages */

@@ -1,68 +1,18 @@
 /*
- * `murderctl backup DIR`: adds a snapshot of the running cluster.
+ * Reads the running cluster for one snapshot (take_pass.h).
  *
  * Mailboxes are read one after another, so a message can move from one that is
  * still to be read into one that was. Further passes therefore add what has
  * arrived since, until one of them has missed no arrival, or has made up for
  * that with a cut. See "Consistency" in docs/design/backup.md.
  */
-#include "cmd/backup/take/take.h"
-
-#include <inttypes.h>
+#include "cmd/backup/take/take_pass.h"
 
 #include "base/fault.h"
-#include "base/feature/feature.h"
 #include "base/mem.h"
-#include "cmd/backup/archive.h"
-#include "cmd/backup/dates.h"
-#include "cmd/backup/heal.h"
-#include "cmd/backup/moment.h"
-#include "cmd/backup/owner.h"
 #include "cmd/backup/take/take_ahead.h"
 #include "cmd/backup/take/take_cut.h"
-#include "cmd/backup/take/take_departures.h"
 #include "cmd/backup/take/take_listing.h"
-#include "cmd/ctl_command.h"
-#include "node/core/trust/copy_settings.h"
-
-#define PASSES_MAX 10
-
-struct backup {
-	struct taker taker;
-	struct archive archive;
-	bool takes_over;
-	json_t *owner;       /* the keys of owner_admit */
-	unsigned passes;     /* that have ended */
-	bool counts_renames; /* the directory does: from feature level 12 */
-
-	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
-			     */
-
-	json_t *busy; /* as keys: trees in which a pass may have missed mail */
-
-	/* of the pass before; at first, of a snapshot that can be built on */
-	struct tree_list last_trees;
-	uint64_t last_mailboxes;
-
-	/* of this pass */
-	struct tree_list trees;
-	json_t *before; /* hashes of the records that precede the trees */
-	json_t *after;
-	json_t *kinds;      /* as keys */
-	json_t *departures; /* by group, at the start */
-	json_t *whole;      /* busy trees that were cut at the start, by name */
-	struct coverage coverage;
-	uint64_t users;
-	uint64_t mailboxes;
-	uint64_t found_again; /* mailboxes of the pass before */
-	uint64_t messages;
-	uint64_t lost;
-	uint64_t unread;    /* mailboxes in halted groups */
-	bool missed;        /* a message came and went */
-	bool tree_missed;   /* the same, in the current tree */
-	bool follows_users; /* trees are matched by the user's id, not by name
-			     */
-};
 
 /* A tree of the current page of the directory. */
 struct visit {
@@ -540,7 +490,8 @@ static void build_on_last_pass(struct backup *backup)
 
 	*last = backup->trees;
 	backup->trees = (struct tree_list){ 0 };
-	backup->follows_users = backup->counts_renames && may_cut(backup);
+	backup->follows_users = backup->passes == 0 ||
+				(backup->counts_renames && may_cut(backup));
 	backup->last_mailboxes = backup->mailboxes;
 	for (size_t i = 0; backup->follows_users && i < last->count; i++)
 		if (last->at[i].id != 0 &&
@@ -554,8 +505,7 @@ static enum err take_pass(struct backup *backup)
 	json_t *hashes = backup->before;
 	enum err err = ERR_NONE;
 
-	if (backup->passes > 0)
-		build_on_last_pass(backup);
+	build_on_last_pass(backup);
 	json_array_clear(backup->before);
 	json_array_clear(backup->after);
 	backup->users = backup->mailboxes = backup->found_again = 0;
@@ -587,45 +537,83 @@ static enum err take_pass(struct backup *backup)
 	return err;
 }
 
-/* ---- the snapshot ---- */
+/* ---- a snapshot ---- */
 
-/*
- * Finds what the new snapshot can build on. A copy
- * that was made during a backup can have the last snapshot without all its
- * packs; its inventory then has neither.
- */
-static void read_last(struct backup *backup, const json_t *info)
+void backup_init(struct backup *backup, struct ctl *ctl)
 {
-	struct archive *archive = &backup->archive;
-	size_t count = json_array_size(archive->snapshots);
-	json_t *summary;
-	json_t *root;
-
-	if (count == 0)
-		return;
-	summary = archive_peek(archive, archive_name(archive, count - 1));
-	root = archive_root(archive, archive_name(archive, count - 1),
-			    &backup->last_trees);
-	if (!archive->complete)
-		(void)tell("warning: the backup is incomplete; this run stores "
-			   "again what the cluster still has");
-	if (!archive->complete || !archive->last_listed ||
-	    !json_equal(json_object_get(root, "cluster"),
-			json_object_get(info, "cluster")) ||
-	    field_number(summary, "era") != field_number(info, "era"))
-		tree_list_fini(&backup->last_trees);
-	json_decref(summary);
-	json_decref(root);
+	*backup = (struct backup){
+		.taker = { .ctl = ctl,
+			   .blobs = &backup->archive.blobs,
+			   .progress.ctl = ctl },
+		.before = json_array(),
+		.after = json_array(),
+		.kinds = json_object(),
+		.busy = json_object(),
+		.departures = json_object(),
+		.whole = json_object(),
+	};
 }
 
-static json_t *summary_of(struct backup *backup, const json_t *info)
+void backup_forget(struct backup *backup)
+{
+	tree_list_fini(&backup->trees);
+	json_object_clear(backup->kinds);
+}
+
+void backup_fini(struct backup *backup)
+{
+	backup_forget(backup);
+	json_decref(backup->before);
+	json_decref(backup->after);
+	json_decref(backup->kinds);
+	json_decref(backup->busy);
+	json_decref(backup->departures);
+	json_decref(backup->whole);
+}
+
+static void begin_snapshot(struct backup *backup, const json_t *info)
+{
+	const json_t *group;
+
+	json_object_clear(backup->busy);
+	json_object_clear(backup->departures);
+	/* Mail can also pass through a group that has no mailbox yet. */
+	FIELD_EACH (json_object_get(info, "groups"), group) {
+		struct id_key key =
+			id_key_of((uint64_t)json_integer_value(group));
+
+		field_set_number(backup->departures, key.text, 0);
+	}
+	backup->passes = 0;
+	backup->moves_unknown = false;
+	backup->counts_renames = json_object_get(info, "groups") != NULL;
+	backup->taker.halted = json_object_get(info, "halted");
+	backup->taker.waited_in_vain = false;
+	backup->taker.progress.done = 0;
+}
+
+enum err backup_take(struct backup *backup, const json_t *info)
+{
+	enum err err;
+
+	begin_snapshot(backup, info);
+	lanes_init(&backup->taker.lanes, backup->taker.ctl);
+	do
+		err = take_pass(backup);
+	while (!err && backup->missed &&
+	       backup->passes < TUNED(backup_passes, BACKUP_PASSES_MAX));
+	lanes_fini(&backup->taker.lanes);
+	return err;
+}
+
+json_t *backup_store_root(struct backup *backup, const json_t *info)
 {
 	json_t *root =
 		json_pack("{s:s, s:O, s:O, s:O}", "cluster",
 			  field_string(info, "cluster"), "kinds", backup->kinds,
 			  "before", backup->before, "after", backup->after);
 	struct buf text = { 0 };
-	json_t *summary;
+	json_t *hash;
 
 	tree_list_encode(&backup->trees, root, field_flag(info, "hints"),
 			 &text);
@@ -634,175 +622,8 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 		buf_clear(&text);
 		tree_list_encode(&backup->trees, root, false, &text);
 	}
-	summary = json_pack(
-		"{s:o}", "root",
-		blobs_put_text(backup->taker.blobs, buf_slice(&text)));
+	hash = blobs_put_text(backup->taker.blobs, buf_slice(&text));
 	buf_fini(&text);
 	json_decref(root);
-	json_object_set(summary, "index", json_object_get(info, "index"));
-	json_object_update(summary, backup->owner);
-	field_set_number(summary, "users", backup->users);
-	field_set_number(summary, "mailboxes", backup->mailboxes);
-	field_set_number(summary, "messages", backup->messages);
-	field_set_number(summary, "lost", backup->lost);
-	field_set(summary, "settled",
-		  json_boolean(!backup->missed && backup->unread == 0));
-	if (backup->unread > 0)
-		field_set_number(summary, "unread", backup->unread);
-	if (blobs_seal(backup->taker.blobs))
-		field_set_number(summary, "written",
-				 backup->taker.blobs->written);
-	return summary;
-}
-
-static void report(const struct ctl *ctl, const char *name, json_t *summary)
-{
-	ctl_end_progress(ctl);
-	field_set(summary, "snapshot", json_string(name));
-	json_object_del(summary, "root");
-	json_object_del(summary, "index");
-	if (ctl->json) {
-		ctl_print_json(summary);
-		return;
-	}
-	printf("snapshot %s: ", name);
-	tell_counts(summary);
-	ctl_print_size("; wrote ", field_number(summary, "written"), "\n");
-}
-
-/* A drill that takes the backups over has become the real cluster. */
-static bool end_drill(const struct backup *backup, const json_t *info)
-{
-	return !backup->takes_over || !json_object_get(info, "copy_of") ||
-	       !request(backup->taker.ctl, "restore.records",
-			json_pack("{s:[{s:s, s:s, s:s}], s:b}", "records",
-				  "kind", "setting", "name", COPY_SETTING_OF,
-				  "value", "", "overwrite", 1),
-			NULL);
-}
-
-static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
-{
-	json_t *summary = summary_of(backup, info);
-	struct buf name = { 0 };
-	bool good;
-
-	moment_name(dates_of_new(&backup->archive, info, began_ms, summary),
-		    &name);
-	good = archive_add(&backup->archive, buf_cstr(&name), summary);
-	if (good) {
-		archive_update_lookup(&backup->archive,
-				      field_flag(info, "hints"));
-		report(backup->taker.ctl, buf_cstr(&name), summary);
-	}
-	json_decref(summary);
-	buf_fini(&name);
-	good = good && end_drill(backup, info);
-	if (good && backup->unread > 0)
-		return tell(
-			"the snapshot is incomplete: %" PRIu64 " mailbox(es) "
-			"are in a group whose replicas are parked, and have "
-			"at most the mail of the last snapshot; see "
-			"`murderctl status`",
-			backup->unread);
-	if (good && backup->lost > 0)
-		return tell("the snapshot lacks %" PRIu64 " unreadable "
-			    "message(s); see `murderctl status`",
-			    backup->lost);
-	if (good && backup->missed)
-		return tell(
-			"the snapshot may be incomplete: messages were being "
-			"moved all the time, and one that was moved during "
-			"each of %d passes is missing; run the backup again",
-			PASSES_MAX);
-	if (good && request(backup->taker.ctl, "backup.done",
-			    FIELDS("time", began_ms / 1000), NULL))
-		(void)tell("warning: the snapshot is complete, but monitoring "
-			   "does not know of it");
-	return good;
-}
-
-static bool run(struct backup *backup, const json_t *info)
-{
-	uint64_t began_ms = dates_now_ms(info);
-	const json_t *group;
-	bool is_sealed;
-	enum err err;
-
-	/* Mail can also pass through a group that has no mailbox yet. */
-	FIELD_EACH (json_object_get(info, "groups"), group) {
-		struct id_key key =
-			id_key_of((uint64_t)json_integer_value(group));
-
-		field_set_number(backup->departures, key.text, 0);
-	}
-	backup->counts_renames = json_object_get(info, "groups") != NULL;
-	backup->taker.halted = json_object_get(info, "halted");
-	backup->follows_users = true;
-	backup->archive.lists_documents = field_flag(info, "hints");
-	if (!owner_admit(&backup->archive, info, backup->takes_over,
-			 &backup->owner))
-		return false;
-	heal_begin(backup->taker.ctl, &backup->archive);
-	read_last(backup, info);
-	do
-		err = take_pass(backup);
-	while (!err && backup->missed &&
-	       backup->passes < TUNED(backup_passes, PASSES_MAX));
-	if (!err)
-		return finish(backup, info, began_ms);
-	is_sealed = blobs_seal(backup->taker.blobs);
-	if (err == ERR_DENIED) /* as on a witness; the refusal has the advice */
-		return tell("no snapshot was made");
-	return tell("the backup is incomplete; run it again to %s",
-		    is_sealed ? "continue"
-			      : "continue, once the files can be written");
-}
-
-enum ctl_status ctl_run_backup(struct ctl *ctl,
-			       const struct ctl_invocation *line)
-{
-	struct backup backup = {
-		.taker = { .ctl = ctl,
-			   .blobs = &backup.archive.blobs,
-			   .progress.ctl = ctl },
-		.takes_over = line->options[OPT_TAKE_OVER] != NULL,
-	};
-	json_t *info;
-	bool good = !request(ctl, "backup.info", json_object(), &info);
-
-	if (good && json_object_get(info, "restoring"))
-		good = tell("the restore of snapshot %s has not finished; run "
-			    "`murderctl restore` again first",
-			    field_string(info, "restoring"));
-	if (good && line->options[OPT_KEY_FILE] &&
-	    !field_flag(info, "can_encrypt"))
-		good = tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
-	if (good) {
-		backup.before = json_array();
-		backup.after = json_array();
-		backup.kinds = json_object();
-		backup.busy = json_object();
-		backup.departures = json_object();
-		backup.whole = json_object();
-		lanes_init(&backup.taker.lanes, ctl);
-		good = archive_open(&backup.archive, line->args[0], line,
-				    ARCHIVE_ADD) &&
-		       run(&backup, info);
-		lanes_fini(&backup.taker.lanes);
-		if (good)
-			heal_finish(ctl, &backup.archive);
-		archive_close(&backup.archive);
-	}
-	json_decref(backup.owner);
-	json_decref(backup.before);
-	json_decref(backup.after);
-	json_decref(backup.kinds);
-	json_decref(backup.busy);
-	json_decref(backup.departures);
-	json_decref(backup.whole);
-	tree_list_fini(&backup.trees);
-	tree_list_fini(&backup.last_trees);
-	json_decref(info);
-	return good ? CTL_DONE : CTL_NOT_DONE;
+	return hash;
 }

@@ -1,0 +1,422 @@
+/*
+ * `murderctl backup`: adds a snapshot of the running cluster. A round is
+ *
+ *   ask the cluster -> open the archive -> passes -> add the snapshot
+ *
+ * With --every the rounds repeat until a signal ends them. The archive stays
+ * open in between.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "base/fault.h"
+#include "base/feature/feature.h"
+#include "base/text/units.h"
+#include "cmd/backup/dates.h"
+#include "cmd/backup/heal.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/owner.h"
+#include "cmd/backup/take/take_pass.h"
+#include "cmd/ctl_command.h"
+#include "io/clock.h"
+#include "node/core/trust/copy_settings.h"
+
+#define HOUR_MS (UINT64_C(3600) * 1000)
+#define PERIOD_MIN_MS 1000
+#define PERIOD_MAX_MS (24 * HOUR_MS)
+#define RETRY_MAX_MS 60000 /* after a round without a snapshot */
+#define DONE_MS HOUR_MS    /* "backup.done" goes into the audit log */
+#define STOP_GRACE_S 10    /* for a request that hangs */
+#define SLEEP_SLICE_MS 500 /* a signal may come just before poll */
+
+struct command {
+	struct backup backup;
+	struct ctl *ctl;
+	const struct ctl_invocation *line;
+	uint64_t period_ms; /* 0: one round */
+	bool json;
+	bool takes_over; /* until the first snapshot */
+	bool is_refused; /* the archive cannot be opened, or is not ours */
+	bool is_open;
+	uint64_t done_ms;  /* by the monotonic clock: "backup.done" is due */
+	json_t *last_info; /* of the snapshot that backup.trees stand for */
+
+	/* of this round */
+	bool is_in_use;     /* the archive */
+	bool continues;     /* it builds on what the last round has in memory */
+	bool was_not_added; /* the archive has refused the snapshot */
+	json_t *info;
+	json_t *owner; /* the keys of owner_admit */
+	uint64_t began_ms;
+	json_t *summary; /* NULL: no snapshot was added */
+};
+
+static uint64_t now_ms(void)
+{
+	return clock_mono_ms(io_clock());
+}
+
+/* ---- the archive ---- */
+
+/*
+ * Finds what the new snapshot can build on. A copy that was made during a
+ * backup can have the last snapshot without all its packs; its inventory then
+ * has neither.
+ */
+static void read_last(struct backup *backup, const json_t *info)
+{
+	struct archive *archive = &backup->archive;
+	size_t count = json_array_size(archive->snapshots);
+	json_t *summary;
+	json_t *root;
+
+	backup_forget(backup);
+	if (count == 0)
+		return;
+	summary = archive_peek(archive, archive_name(archive, count - 1));
+	root = archive_root(archive, archive_name(archive, count - 1),
+			    &backup->trees);
+	if (!archive->complete)
+		(void)tell("warning: the backup is incomplete; this run stores "
+			   "again what the cluster still has");
+	if (!archive->complete || !archive->last_listed ||
+	    !json_equal(json_object_get(root, "cluster"),
+			json_object_get(info, "cluster")) ||
+	    field_number(summary, "era") != field_number(info, "era"))
+		backup_forget(backup);
+	json_decref(summary);
+	json_decref(root);
+}
+
+/* `info` may be NULL. */
+static bool is_same_cluster(const json_t *info, const json_t *other)
+{
+	return json_equal(json_object_get(info, "cluster"),
+			  json_object_get(other, "cluster")) &&
+	       field_number(info, "era") == field_number(other, "era");
+}
+
+static bool use_archive(struct command *command)
+{
+	struct archive *archive = &command->backup.archive;
+	const struct ctl_invocation *line = command->line;
+	bool same = false;
+
+	if (!command->is_open) {
+		command->is_open =
+			archive_open(archive, line->args[0], line, ARCHIVE_ADD);
+		if (!command->is_open) {
+			archive_close(archive);
+			return false;
+		}
+	} else if (!archive_resume(archive, &same)) {
+		return false;
+	}
+	command->is_in_use = true;
+	command->continues =
+		same && is_same_cluster(command->last_info, command->info);
+	json_decref(command->last_info);
+	command->last_info = NULL;
+	archive->lists_documents = field_flag(command->info, "hints");
+	if (!owner_admit(archive, command->info, command->takes_over,
+			 &command->owner))
+		return false;
+	if (!command->continues) {
+		heal_begin(command->ctl, archive);
+		read_last(&command->backup, command->info);
+	}
+	return true;
+}
+
+static json_t *summary_of(struct command *command)
+{
+	struct backup *backup = &command->backup;
+	struct blobs *blobs = backup->taker.blobs;
+	json_t *summary = json_pack("{s:o}", "root",
+				    backup_store_root(backup, command->info));
+
+	json_object_set(summary, "index",
+			json_object_get(command->info, "index"));
+	json_object_update(summary, command->owner);
+	field_set_number(summary, "users", backup->users);
+	field_set_number(summary, "mailboxes", backup->mailboxes);
+	field_set_number(summary, "messages", backup->messages);
+	field_set_number(summary, "lost", backup->lost);
+	field_set(summary, "settled",
+		  json_boolean(!backup->missed && backup->unread == 0));
+	if (backup->unread > 0)
+		field_set_number(summary, "unread", backup->unread);
+	if (blobs_seal(blobs))
+		field_set_number(summary, "written", blobs->written);
+	return summary;
+}
+
+static bool add_snapshot(struct command *command)
+{
+	struct archive *archive = &command->backup.archive;
+	json_t *summary = summary_of(command);
+	struct buf name = { 0 };
+	bool good;
+
+	moment_name(dates_of_new(archive, command->info, command->began_ms,
+				 summary),
+		    &name);
+	good = archive_add(archive, buf_cstr(&name), summary);
+	/* The file is only a hint, and has an entry for every blob. */
+	if (good && !command->continues)
+		archive_update_lookup(archive,
+				      field_flag(command->info, "hints"));
+	if (good) {
+		command->summary = json_copy(summary);
+		command->last_info = json_incref(command->info);
+		field_set(command->summary, "snapshot", buf_cstr(&name));
+		json_object_del(command->summary, "root");
+		json_object_del(command->summary, "index");
+	}
+	command->was_not_added = !good;
+	json_decref(summary);
+	buf_fini(&name);
+	return good;
+}
+
+/* ---- a round ---- */
+
+static bool ask_cluster(struct command *command)
+{
+	if (request(command->ctl, "backup.info", json_object(), &command->info))
+		return false;
+	command->began_ms = dates_now_ms(command->info);
+	if (json_object_get(command->info, "restoring"))
+		return tell("the restore of snapshot %s has not finished; run "
+			    "`murderctl restore` again first",
+			    field_string(command->info, "restoring"));
+	if (command->line->options[OPT_KEY_FILE] &&
+	    !field_flag(command->info, "can_encrypt"))
+		return tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
+	return true;
+}
+
+static bool read_cluster(struct command *command)
+{
+	enum err err = backup_take(&command->backup, command->info);
+	bool is_sealed;
+
+	if (!err)
+		return true;
+	is_sealed = blobs_seal(command->backup.taker.blobs);
+	if (requests_stopped)
+		return false;
+	/* A refusal, as on a witness, has the advice. */
+	if (err == ERR_DENIED || command->period_ms > 0)
+		return tell("no snapshot was made");
+	return tell("the backup is incomplete; run it again to %s",
+		    is_sealed ? "continue"
+			      : "continue, once the files can be written");
+}
+
+/* A drill that takes the backups over has become the real cluster. */
+static bool end_drill(struct command *command)
+{
+	if (command->takes_over && json_object_get(command->info, "copy_of") &&
+	    request(command->ctl, "restore.records",
+		    json_pack("{s:[{s:s, s:s, s:s}], s:b}", "records", "kind",
+			      "setting", "name", COPY_SETTING_OF, "value", "",
+			      "overwrite", 1),
+		    NULL))
+		return false;
+	command->takes_over = false;
+	return true;
+}
+
+static bool is_complete(const struct backup *backup)
+{
+	if (backup->unread > 0)
+		return tell(
+			"the snapshot is incomplete: %" PRIu64 " mailbox(es) "
+			"are in a group whose replicas are parked, and have "
+			"at most the mail of the last snapshot; see "
+			"`murderctl status`",
+			backup->unread);
+	if (backup->lost > 0)
+		return tell("the snapshot lacks %" PRIu64 " unreadable "
+			    "message(s); see `murderctl status`",
+			    backup->lost);
+	if (backup->missed)
+		return tell(
+			"the snapshot may be incomplete: messages were being "
+			"moved all the time, and one that was moved during "
+			"each of %d passes is missing; run the backup again",
+			BACKUP_PASSES_MAX);
+	return true;
+}
+
+static void note_done(struct command *command)
+{
+	if (now_ms() < command->done_ms)
+		return;
+	if (request(command->ctl, "backup.done",
+		    FIELDS("time", command->began_ms / 1000), NULL))
+		(void)tell("warning: the snapshot is complete, but monitoring "
+			   "does not know of it");
+	else
+		command->done_ms = now_ms() + DONE_MS;
+}
+
+static void report(const struct command *command, const json_t *summary)
+{
+	ctl_end_progress(command->ctl);
+	if (command->json) {
+		ctl_print_json(summary);
+	} else if (json_object_get(summary, "snapshot")) {
+		printf("snapshot %s: ", field_string(summary, "snapshot"));
+		tell_counts(summary);
+		ctl_print_size("; wrote ", field_number(summary, "written"),
+			       "\n");
+	}
+}
+
+/* True: it has added a complete snapshot. */
+static bool take_round(struct command *command)
+{
+	if (!ask_cluster(command))
+		return false;
+	command->is_refused = !use_archive(command);
+	if (command->is_refused || !read_cluster(command) ||
+	    !add_snapshot(command))
+		return false;
+	if (command->period_ms == 0)
+		report(command, command->summary);
+	if (!end_drill(command) || !is_complete(&command->backup))
+		return false;
+	note_done(command);
+	return true;
+}
+
+static void end_round(struct command *command, bool complete)
+{
+	struct archive *archive = &command->backup.archive;
+
+	if (complete && !command->continues)
+		heal_finish(command->ctl, archive);
+	if (command->is_in_use && command->period_ms > 0)
+		archive_rest(archive);
+	command->is_in_use = command->was_not_added = false;
+	json_decref(command->info);
+	json_decref(command->owner);
+	json_decref(command->summary);
+	command->info = command->owner = command->summary = NULL;
+	command->began_ms = 0;
+}
+
+/* ---- --every ---- */
+
+static void on_signal(int number unused_arg)
+{
+	requests_stopped = 1;
+	alarm(STOP_GRACE_S);
+}
+
+static void catch_signals(void)
+{
+	const struct sigaction action = { .sa_handler = on_signal,
+					  .sa_flags = SA_RESTART };
+
+	(void)sigaction(SIGTERM, &action, NULL);
+	(void)sigaction(SIGINT, &action, NULL);
+}
+
+static void sleep_until(uint64_t due_ms)
+{
+	for (uint64_t at_ms = now_ms(); !requests_stopped && at_ms < due_ms;
+	     at_ms = now_ms())
+		(void)poll(NULL, 0,
+			   due_ms - at_ms < SLEEP_SLICE_MS
+				   ? (int)(due_ms - at_ms)
+				   : SLEEP_SLICE_MS);
+}
+
+static void report_round(const struct command *command, bool complete)
+{
+	json_t *line = FIELDS("complete", complete);
+
+	field_set_number(line, "began_ms", command->began_ms);
+	json_object_update(line, command->summary);
+	report(command, line);
+	json_decref(line);
+}
+
+/* An archive that cannot be used in the first round is a wrong argument. */
+static bool repeat_rounds(struct command *command)
+{
+	uint64_t pause_before_ms = command->period_ms;
+
+	catch_signals();
+	command->ctl->json = false; /* failures go to standard error */
+	if (command->json)
+		tell_start_beats();
+	for (bool first = true; !requests_stopped; first = false) {
+		uint64_t start_ms = now_ms();
+		uint64_t pause_ms = command->period_ms;
+		bool complete = take_round(command);
+
+		if (!command->summary && pause_ms > RETRY_MAX_MS)
+			pause_ms = RETRY_MAX_MS;
+		/* A prune may have interfered. */
+		if (command->was_not_added && pause_before_ms > 0)
+			pause_ms = 0;
+		pause_before_ms = pause_ms;
+		if (command->summary || !requests_stopped)
+			report_round(command, complete);
+		(void)fflush(stdout);
+		end_round(command, complete);
+		if (first && command->is_refused)
+			return false;
+		sleep_until(start_ms + pause_ms);
+		/* The daemon may have restarted. The next request finds out. */
+		if (ctl_reconnect(command->ctl))
+			admin_client_close(&command->ctl->client);
+	}
+	return true;
+}
+
+static bool read_period(struct command *command)
+{
+	const char *text = command->line->options[OPT_EVERY];
+
+	if (text &&
+	    (units_duration(slice_str(text), &command->period_ms) ||
+	     command->period_ms < TUNED(backup_period_min_ms, PERIOD_MIN_MS) ||
+	     command->period_ms > PERIOD_MAX_MS))
+		return tell("--every \"%s\": give a time from 1s to 1d, such "
+			    "as 60s",
+			    text);
+	return true;
+}
+
+enum ctl_status ctl_run_backup(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	struct command command = {
+		.ctl = ctl,
+		.line = line,
+		.json = ctl->json,
+		.takes_over = line->options[OPT_TAKE_OVER] != NULL,
+	};
+	bool good;
+
+	if (!read_period(&command))
+		return CTL_USAGE;
+	backup_init(&command.backup, ctl);
+	if (command.period_ms > 0) {
+		good = repeat_rounds(&command);
+	} else {
+		good = take_round(&command);
+		end_round(&command, good);
+	}
+	if (command.is_open)
+		archive_close(&command.backup.archive);
+	backup_fini(&command.backup);
+	json_decref(command.last_info);
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}

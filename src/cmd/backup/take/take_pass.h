@@ -1,0 +1,64 @@
+/*
+ * The passes that read the cluster for a snapshot. What they have read is the
+ * base of the next snapshot.
+ */
+#ifndef CMD_BACKUP_TAKE_PASS_H
+#define CMD_BACKUP_TAKE_PASS_H
+
+#include "cmd/backup/archive.h"
+#include "cmd/backup/take/take_departures.h"
+
+#define BACKUP_PASSES_MAX 10
+
+struct backup {
+	struct taker taker;
+	struct archive archive;
+	unsigned passes;     /* that have ended */
+	bool counts_renames; /* the directory does: from feature level 12 */
+
+	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
+			     */
+
+	json_t *busy; /* as keys: trees in which a pass may have missed mail */
+
+	/* of the pass before */
+	struct tree_list last_trees;
+	uint64_t last_mailboxes;
+
+	/* of this pass */
+	struct tree_list trees; /* at first, of a snapshot to build on */
+	json_t *before; /* hashes of the records that precede the trees */
+	json_t *after;
+	json_t *kinds;      /* as keys */
+	json_t *departures; /* by group, at the start */
+	json_t *whole;      /* busy trees that were cut at the start, by name */
+	struct coverage coverage;
+	uint64_t users;
+	uint64_t mailboxes;
+	uint64_t found_again; /* mailboxes of the pass before */
+	uint64_t messages;
+	uint64_t lost;
+	uint64_t unread;    /* mailboxes in halted groups */
+	bool missed;        /* a message came and went */
+	bool tree_missed;   /* the same, in the current tree */
+	bool follows_users; /* trees are matched by the user's id, not by name
+			     */
+};
+
+/* The caller opens and closes the archive. */
+void backup_init(struct backup *backup, struct ctl *ctl);
+void backup_fini(struct backup *backup);
+
+/* Nothing that was read so far is built on. */
+void backup_forget(struct backup *backup);
+
+/*
+ * Stores all blobs of a snapshot but its root. `info` is the result of
+ * "backup.info". Call backup_forget after a failure.
+ */
+must_use enum err backup_take(struct backup *backup, const json_t *info);
+
+/* After backup_take. Returns the hash. */
+json_t *backup_store_root(struct backup *backup, const json_t *info);
+
+#endif
