@@ -96,6 +96,13 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/move/mailgroup_move_row.h \
 	src/cluster/mailgroup/move/mailgroup_move_rows.c \
 	src/cluster/mailgroup/move/mailgroup_move_step.c \
+	src/cluster/mailgroup/objects/mailgroup_objects.h \
+	src/cluster/mailgroup/objects/objects_apply.c \
+	src/cluster/mailgroup/objects/objects_command.c \
+	src/cluster/mailgroup/objects/objects_command.h \
+	src/cluster/mailgroup/objects/objects_row.c \
+	src/cluster/mailgroup/objects/objects_row.h \
+	src/cluster/mailgroup/objects/objects_verify.c \
 	src/cluster/mailgroup/resource/resource.h \
 	src/cluster/mailgroup/resource/resource_apply.c \
 	src/cluster/mailgroup/resource/resource_command.c \

@@ -91,6 +91,11 @@ void mailgroup_apply_add_emails(struct mailgroup_apply *a);
 void mailgroup_apply_upload(struct mailgroup_apply *a);
 void mailgroup_apply_submit(struct mailgroup_apply *a);
 void mailgroup_apply_emails_step(struct mailgroup_apply *a);
+void mailgroup_apply_object_prepare(struct mailgroup_apply *a);
+void mailgroup_apply_object_reserve(struct mailgroup_apply *a);
+void mailgroup_apply_object_place(struct mailgroup_apply *a);
+void mailgroup_apply_object_forget(struct mailgroup_apply *a);
+void mailgroup_apply_object_recall(struct mailgroup_apply *a);
 
 /* What SEAL does. MOVED: nothing was written. */
 enum err mailgroup_seal_mailbox(struct mailgroup_apply *a, uint64_t mailbox);
@@ -116,7 +121,8 @@ bool mailgroup_is_retry(struct mailgroup_apply *a, const struct sha256 *key,
 
 #define MAILGROUP_RECOVER_UIDS (1u << 20) /* of each mailbox */
 #define MAILGROUP_RECOVER_MODSEQS (1ull << 32)
-#define MAILGROUP_RECOVER_TURNS (1ull << 20) /* of each slot for claims */
+#define MAILGROUP_RECOVER_TURNS (1ull << 20)   /* of each slot for claims */
+#define MAILGROUP_RECOVER_FORGETS (1ull << 32) /* of objects */
 
 /* All of it; and the parts that concern claims and email indexes. */
 void mailgroup_recover(struct mailgroup_apply *a);

@@ -27,6 +27,7 @@
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
+#include "cluster/mailgroup/objects/objects_command.h"
 
 /* ---- fields that several have ---- */
 
@@ -666,6 +667,11 @@ CHECK_DEFINE(index_emails)
 CHECK_DEFINE_BODIES(upload)
 CHECK_DEFINE_BODIES(submit)
 CHECK_DEFINE(emails_step)
+CHECK_DEFINE(object_prepare)
+CHECK_DEFINE(object_reserve)
+CHECK_DEFINE(object_place)
+CHECK_DEFINE(object_forget)
+CHECK_DEFINE_BODIES(object_recall)
 #define add_emails_check emails_add_check
 #define edit_emails_check emails_edit_check
 #define filter_check mailgroup_filter_check

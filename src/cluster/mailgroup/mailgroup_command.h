@@ -109,7 +109,15 @@ enum mailgroup_space {
 	X(EMAILS_STEP, 173, 19, FREES, emails_step, emails_step, no_bodies)  \
 	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)  \
 	X(EXPUNGE_BY, 175, 21, FREES, expunge_by, expunge_by, no_bodies)  \
-	X(RECENT, 176, 23, KEEPS, recent, no_fields, no_bodies)
+	X(RECENT, 176, 23, KEEPS, recent, no_fields, no_bodies)              \
+	X(OBJECT_PREPARE, 177, 26, RESERVE,                                  \
+	  object_prepare, no_fields, no_bodies)                              \
+	X(OBJECT_RESERVE, 178, 26, RESERVE,                                  \
+	  object_reserve, no_fields, no_bodies)                              \
+	X(OBJECT_PLACE, 179, 26, RESERVE, object_place, no_fields, no_bodies) \
+	X(OBJECT_FORGET, 180, 26, FREES, object_forget, no_fields, no_bodies) \
+	X(OBJECT_RECALL, 181, 26, KEEPS,                                     \
+	  object_recall, no_fields, mailgroup_object_recall_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

@@ -13,6 +13,7 @@
 #include "base/feature/feature.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/objects/objects_row.h"
 #include "store/bodies/body_watch.h"
 
 struct change {
@@ -134,6 +135,8 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		return;
 	}
 	parts[command->kind - MAILGROUP_APPEND].apply(&a);
+	if (!result_r->refusal)
+		objects_recall_brought(&a);
 	arena_clear(&fsm->arena);
 }
 
@@ -283,12 +286,19 @@ static bool named(struct replica_fsm *fsm, struct store_txn *txn,
 	struct mailgroup_body_position position = { place->a,
 						    (uint32_t)place->b };
 	struct named to = { each, arg };
-	bool more = mailgroup_bodies(txn, &position, rows, named_row, &to);
+	bool more =
+		mailgroup_local_bodies(txn, &position, rows, named_row, &to);
 
 	(void)fsm;
 	place->a = position.mailbox;
 	place->b = position.uid;
 	return more;
+}
+
+static bool is_placed(struct replica_fsm *fsm unused_arg, struct store_txn *txn,
+		      const struct sha256 *hash)
+{
+	return mailgroup_is_placed(txn, hash);
 }
 
 void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
@@ -309,6 +319,7 @@ void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
 			.may_use_reserve = may_use_reserve,
 			.bodies = bodies,
 			.named = named,
+			.is_placed = is_placed,
 		},
 		.watch = body_watch_new(),
 		.publish = publish,

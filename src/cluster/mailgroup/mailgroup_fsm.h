@@ -4,6 +4,8 @@
 #ifndef CLUSTER_MAILGROUP_FSM_H
 #define CLUSTER_MAILGROUP_FSM_H
 
+#include <stdatomic.h>
+
 #include "base/arena.h"
 #include "base/buf.h"
 #include "raft/apply/fsm.h"
@@ -30,6 +32,8 @@ struct mailgroup_fsm {
 	uint32_t (*cluster_level)(void *arg);
 
 	struct body_watch *watch; /* of its references to bodies */
+	/* Stored bytes that PLACE has released; the sweep resets it. A hint. */
+	_Atomic uint64_t placed_bytes;
 
 	/* own */
 	mailgroup_publish *publish; /* may be NULL */

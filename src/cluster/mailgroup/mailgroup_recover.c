@@ -15,6 +15,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/objects/objects_row.h"
 
 /* At the end of a range half of what is left is passed by. */
 static uint64_t passed_by(uint64_t from, uint64_t end, uint64_t wanted)
@@ -94,6 +95,7 @@ void mailgroup_recover(struct mailgroup_apply *a)
 	mailgroup_recover_claims(a);
 	recover_mailboxes(a);
 	mailgroup_recover_emails(a);
+	object_row_count_forgets(a, MAILGROUP_RECOVER_FORGETS);
 	first.uidnext = next_uid(first.uidnext);
 	first.highestmodseq = next_modseq(first.highestmodseq);
 	mailgroup_first_put(a->txn, a->scratch, &first);

@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/objects/objects_row.h"
 #include "raft/apply/findings.h"
 #include "store/bodies/body_watch.h"
 #include "store/tables/check.h"
@@ -136,6 +137,7 @@ void mailgroup_ref_add(struct mailgroup_apply *a, uint64_t mailbox,
 	struct fill fill;
 
 	body_watch_add(a->fsm->watch, &fixed->hash); /* model step B20 */
+	objects_before_ref_add(a, &fixed->hash);
 	mailgroup_fixed_put(a->txn, a->scratch, mailbox, uid, fixed);
 	if (fill_get(a->txn, &fill))
 		index_row(a, &fixed->hash, mailbox, uid);
@@ -149,8 +151,10 @@ void mailgroup_ref_delete_known(struct mailgroup_apply *a, uint64_t mailbox,
 	body_watch_release(a->fsm->watch, hash);
 	store_del(a->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
 	key = ref_key(hash, mailbox, uid);
-	if (store_del(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)))
-		update_sum(a, &key);
+	if (!store_del(a->txn, MAILGROUP_TABLE_BY_BODY, store_key_slice(&key)))
+		return;
+	update_sum(a, &key);
+	objects_after_ref_delete(a, hash);
 }
 
 void mailgroup_ref_delete(struct mailgroup_apply *a, uint64_t mailbox,
@@ -172,25 +176,30 @@ static void index_bodies_fields(struct codec *codec,
 
 MAILGROUP_CODEC_DEFINE(index_bodies)
 
-void mailgroup_apply_index_bodies(struct mailgroup_apply *a)
+bool mailgroup_refs_fill(struct mailgroup_apply *a, unsigned rows)
 {
-	struct mailgroup_index_bodies command;
 	struct codec codec;
 	struct fill fill;
-	enum err err = mailgroup_index_bodies_decode(a->command->body, a->arena,
-						     &command);
 
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
 	if (fill_get(a->txn, &fill) && fill.done)
-		return;
-	fill.done = !mailgroup_bodies(a->txn, &fill.next, command.rows,
-				      index_row, a);
+		return false;
+	fill.done = !mailgroup_bodies(a->txn, &fill.next, rows, index_row, a);
 	codec = row_begin(a->scratch);
 	fill_fields(&codec, &fill);
 	row_put(a->txn, MAILGROUP_TABLE_TIME, FILL_KEY, &codec);
+	return !fill.done;
+}
+
+void mailgroup_apply_index_bodies(struct mailgroup_apply *a)
+{
+	struct mailgroup_index_bodies command;
+	enum err err = mailgroup_index_bodies_decode(a->command->body, a->arena,
+						     &command);
+
+	if (err)
+		mailgroup_refuse(a, err);
+	else
+		(void)mailgroup_refs_fill(a, command.rows);
 }
 
 /* ---- reading ---- */
@@ -209,18 +218,70 @@ struct mailgroup_refs_status mailgroup_refs_status(struct store_txn *txn)
 	return status;
 }
 
+/* Must the sweep keep the body of a reference? */
+static bool needs_copy(struct store_txn *txn, const struct sha256 *hash)
+{
+	if (MUTANT("drop_when_reserved") &&
+	    mailgroup_object_totals(txn).objects > 0)
+		return false;
+	return !mailgroup_is_placed(txn, hash);
+}
+
+/* The key that follows all messages with this body. */
+static struct store_key after_body(const struct sha256 *hash)
+{
+	struct store_key key = ref_key(hash, UINT64_MAX, UINT32_MAX);
+
+	store_key_u8(&key, 0);
+	return key;
+}
+
+size_t mailgroup_body_messages(struct store_txn *txn, const struct sha256 *hash,
+			       size_t max, mailgroup_body *each, void *arg)
+{
+	const struct store_key key = mailgroup_hash_key(hash);
+	const struct slice prefix = store_key_slice(&key);
+	struct store_cursor cursor;
+	struct ref ref;
+	size_t count = 0;
+
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_BODY);
+	store_cursor_bound(&cursor, prefix);
+	store_cursor_seek(&cursor, prefix);
+	while (count < max && store_cursor_in(&cursor, prefix) &&
+	       ref_at(&cursor, &ref)) {
+		if (each)
+			each(arg, &ref.hash, ref.mailbox, ref.uid);
+		if (++count < max)
+			store_cursor_next(&cursor);
+	}
+	store_cursor_fini(&cursor);
+	return count;
+}
+
+bool mailgroup_body_is_live(struct store_txn *txn, const struct sha256 *hash)
+{
+	return mailgroup_body_messages(txn, hash, 1, NULL, NULL) > 0;
+}
+
 bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix)
 {
 	struct store_key key = mailgroup_number_key(prefix);
 	struct store_key end = mailgroup_number_key(prefix + 1);
 	struct store_cursor cursor;
 	uint64_t rows = 0;
-	bool found;
+	struct store_key from = key;
+	struct ref ref;
+	bool found = false;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_BODY);
 	store_cursor_bound(&cursor, store_key_slice(&key));
-	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
-		store_cursor_in(&cursor, store_key_slice(&key));
+	while (!found && store_cursor_seek(&cursor, store_key_slice(&from)) &&
+	       store_cursor_in(&cursor, store_key_slice(&key)) &&
+	       ref_at(&cursor, &ref)) {
+		found = needs_copy(txn, &ref.hash);
+		from = after_body(&ref.hash);
+	}
 	store_cursor_fini(&cursor);
 	if (found)
 		return true;
@@ -276,7 +337,8 @@ static void scan_row(void *arg, const struct sha256 *hash, uint64_t mailbox,
 	check_gap(scan, store_key_slice(&key));
 	if (store_cursor_in(&scan->state, store_key_slice(&key)))
 		store_cursor_next(&scan->state);
-	scan->each(scan->arg, hash, mailbox, uid);
+	if (needs_copy(scan->state.txn, hash))
+		scan->each(scan->arg, hash, mailbox, uid);
 }
 
 bool mailgroup_refs_scan(struct store_txn *txn,
@@ -320,9 +382,7 @@ bool mailgroup_refs_walk(struct store_txn *txn, struct sha256 *from,
 		if (more)
 			break;
 		each(arg, &ref.hash, ref.mailbox, ref.uid);
-		/* After all messages with this body. */
-		key = ref_key(&ref.hash, UINT64_MAX, UINT32_MAX);
-		store_key_u8(&key, 0);
+		key = after_body(&ref.hash);
 	}
 	store_cursor_fini(&cursor);
 	store_check_range(txn, MAILGROUP_TABLE_BY_BODY, REF_KEY_SIZE,

@@ -21,6 +21,9 @@ struct mailgroup_index_bodies {
 
 MAILGROUP_CODEC(index_bodies);
 
+/* What INDEX_BODIES does. True: messages are left. */
+bool mailgroup_refs_fill(struct mailgroup_apply *a, unsigned rows);
+
 /* Adds a row of FIXED. There must be none with this key. */
 void mailgroup_ref_add(struct mailgroup_apply *a, uint64_t mailbox,
 		       uint32_t uid, const struct mailgroup_fixed *fixed);
@@ -45,13 +48,13 @@ struct mailgroup_refs_status mailgroup_refs_status(struct store_txn *txn);
 
 /*
  * The next three fail the transaction if a damaged page may have hidden a
- * reference. This one is otherwise like mailgroup_bodies.
+ * reference. This one is otherwise like mailgroup_local_bodies.
  */
 bool mailgroup_refs_scan(struct store_txn *txn,
 			 struct mailgroup_body_position *at, unsigned rows,
 			 mailgroup_body *each, void *arg);
 
-/* Does the index have a body with this body_prefix? */
+/* Does the index have a body with this body_prefix that is not placed? */
 bool mailgroup_refs_has(struct store_txn *txn, uint64_t prefix);
 
 /*

@@ -19,7 +19,8 @@ const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
 	"vanished",   "uids",      "seen",           "unseen",   "keyword",
 	"quota",      "delivered", "delivered_time", "time",     "claim",
 	"annotation", "record",    "outbox",         "resource", "by_body",
-	"body_sum",   "event",     "emails",
+	"body_sum",   "event",     "emails",         "object",   "object_dead",
+	"place",      "packed",
 };
 
 /* ---- keys ---- */

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "cluster/events/event_queue.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
+#include "cluster/mailgroup/objects/objects_row.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/findings.h"
 #include "cluster/mailgroup/emails/emails.h"
@@ -559,6 +560,7 @@ uint64_t mailgroup_verify(struct store_txn *txn, mailgroup_finding *finding,
 	duty_verify(&v->findings);
 	event_queues_verify(&v->findings, MAILGROUP_TABLE_EVENT);
 	mailgroup_refs_verify(&v->findings);
+	objects_verify(&v->findings);
 	emails_verify(&v->findings);
 	FINDINGS_WANT(&v->findings,
 		      store_count(txn, MAILGROUP_TABLE_STATE) == v->rows,

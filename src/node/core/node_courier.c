@@ -14,6 +14,7 @@
 #include "cluster/directory/members/roles.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/trust/trust.h"
 #include "raft/apply/missing.h"
@@ -305,8 +306,8 @@ static bool group_names(struct replica *replica, struct repair_place *place,
 
 	if (!env || store_read_begin(env, &txn))
 		return false;
-	more = mailgroup_bodies(txn, &position, max - names->count, add_name,
-				names);
+	more = mailgroup_local_bodies(txn, &position, max - names->count,
+				      add_name, names);
 	more &= store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	place->mailbox = position.mailbox;

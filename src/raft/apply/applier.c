@@ -205,14 +205,22 @@ static void name_body(void *arg, const struct sha256 *hash)
 		missing_damaged(naming->txn, hash, naming->index);
 }
 
-/* Some may have been fetched since they were found. */
+static bool is_placed(struct applier *applier, struct store_txn *txn,
+		      const struct sha256 *hash)
+{
+	return applier->fsm->is_placed &&
+	       applier->fsm->is_placed(applier->fsm, txn, hash);
+}
+
+/* Some may have been fetched or placed since they were found. */
 static void record_damage(struct applier *applier, struct store_txn *txn,
 			  const struct apply_item *item, uint64_t index)
 {
 	const struct sha256 *hashes = (const void *)item->octets.data;
 
 	for (size_t i = 0; i < item->octets.len / sizeof(*hashes); i++)
-		if (!applier->have(applier->have_arg, &hashes[i]))
+		if (!applier->have(applier->have_arg, &hashes[i]) &&
+		    !is_placed(applier, txn, &hashes[i]))
 			missing_damaged(txn, &hashes[i], index);
 }
 
@@ -222,7 +230,8 @@ static void name_if_found(const struct naming *naming)
 	struct missing_lost_command lost;
 
 	if (missing_lost_decode(naming->command->body, &lost) != ERR_NONE ||
-	    lost.index != MISSING_FOUND)
+	    lost.index != MISSING_FOUND ||
+	    is_placed(applier, naming->txn, &lost.hash))
 		return;
 	if (applier->have != NULL &&
 	    applier->have(applier->have_arg, &lost.hash))

@@ -110,13 +110,17 @@ struct replica_fsm {
 		       replica_fsm_body *each, void *arg);
 
 	/*
-	 * All bodies that rows name, some of them twice, up to `rows` rows of
-	 * it; moves `place`. False: that was all. On a worker, in a state that
-	 * nobody changes.
+	 * All bodies that rows name and that are not placed, some of them
+	 * twice, up to `rows` rows of it; moves `place`. False: that was all.
+	 * On a worker, in a state that nobody changes.
 	 */
 	bool (*named)(struct replica_fsm *fsm, struct store_txn *txn,
 		      struct replica_fsm_place *place, unsigned rows,
 		      replica_fsm_body *each, void *arg);
+
+	/* Is the body in an object, so no replica needs it? May be NULL. */
+	bool (*is_placed)(struct replica_fsm *fsm, struct store_txn *txn,
+			  const struct sha256 *hash);
 };
 
 #endif

@@ -235,6 +235,12 @@ void missing_lost(struct store_txn *txn, const struct sha256 *hash,
 		missing_unnamed(txn, hash, index);
 }
 
+void missing_placed(struct store_txn *txn, const struct sha256 *hash)
+{
+	meta_del_lost(txn, hash);
+	missing_came(txn, hash);
+}
+
 bool missing_clear(struct store_txn *txn, unsigned rows)
 {
 	struct store_cursor cursor;

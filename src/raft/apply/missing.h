@@ -82,6 +82,9 @@ void missing_unnamed(struct store_txn *txn, const struct sha256 *hash,
 void missing_lost(struct store_txn *txn, const struct sha256 *hash,
 		  uint64_t index);
 
+/* It is stored in an object now, so it is neither missing nor lost. */
+void missing_placed(struct store_txn *txn, const struct sha256 *hash);
+
 /* Forgets all rows: the table came from another replica. In slices. */
 bool missing_clear(struct store_txn *txn, unsigned rows);
 

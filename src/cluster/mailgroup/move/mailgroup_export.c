@@ -286,6 +286,25 @@ static bool stage_start(struct reading *r)
 	return true;
 }
 
+/* A placed body stays in its object. */
+static void add_with_body(struct reading *r, struct mailgroup_item *item)
+{
+	const struct sha256 *hash = &item->fixed.hash;
+
+	r->batch->messages++;
+	if (!mailgroup_is_placed(r->txn, hash)) {
+		add(r, MAILGROUP_ITEM_MESSAGE, item);
+		buf_add_slice(&r->batch->hashes, sha256_slice(hash));
+		r->batch->body_bytes += item->fixed.size;
+	} else if (row_want(r->txn,
+			    mailgroup_place_find(r->txn, hash, &item->place) &&
+				    mailgroup_object_find(r->txn,
+							  &item->place.object,
+							  &item->object))) {
+		add(r, MAILGROUP_ITEM_PLACED, item);
+	}
+}
+
 static void add_message(struct reading *r, uint32_t uid)
 {
 	struct mailgroup_item item = { .uid = uid };
@@ -298,10 +317,7 @@ static void add_message(struct reading *r, uint32_t uid)
 		add(r, MAILGROUP_ITEM_STATE, &item);
 	} else if (row_want(r->txn, mailgroup_fixed_get(r->txn, r->box->id, uid,
 							&item.fixed))) {
-		add(r, MAILGROUP_ITEM_MESSAGE, &item);
-		buf_add_slice(&r->batch->hashes,
-			      sha256_slice(&item.fixed.hash));
-		r->batch->body_bytes += item.fixed.size;
+		add_with_body(r, &item);
 	}
 }
 
@@ -600,6 +616,7 @@ void mailgroup_export_read(struct mailgroup_export *export,
 	buf_clear(&batch->hashes);
 	batch->count = 0;
 	batch->body_bytes = 0;
+	batch->messages = 0;
 	export->next = export->now;
 	read_mailboxes(&r);
 	batch->last = export->next.box == export->count &&

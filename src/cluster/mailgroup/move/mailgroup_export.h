@@ -22,7 +22,8 @@ struct mailgroup_export;
 struct mailgroup_batch {
 	struct buf items;
 	unsigned count;
-	struct buf hashes; /* of the bodies, SHA256_SIZE bytes each */
+	unsigned messages; /* new ones, placed or not */
+	struct buf hashes; /* of the bodies to bring, SHA256_SIZE bytes each */
 	uint64_t body_bytes;
 	bool last; /* of the pass */
 };

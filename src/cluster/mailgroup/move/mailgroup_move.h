@@ -11,6 +11,7 @@
 
 #include "cluster/mailgroup/mailgroup_record.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 
 #define MAILGROUP_MOVE_MAILBOXES_MAX 25000 /* of a move, deleted ones too */
 #define MAILGROUP_MOVE_RESET_MAX 400       /* mailboxes of one RESET */
@@ -75,6 +76,12 @@ uint64_t mailgroup_move_arrivals(struct store_txn *txn);
 bool mailgroup_move_is_open(struct store_txn *txn, uint64_t move,
 			    uint32_t attempt);
 
+/*
+ * Whether a move may still carry one of this group's objects to its target:
+ * from OPEN until CLEAN. It reads a row for each move that the group has seen.
+ */
+bool mailgroup_has_unfinished_move(struct store_txn *txn);
+
 /* ---- MOVE_STEP ---- */
 
 /* Stored in logs. */
@@ -138,6 +145,8 @@ enum mailgroup_item_kind {
 	/* From level 23: */
 	MAILGROUP_ITEM_HEADER_RECENT = 12, /* with row.recent too */
 	MAILGROUP_ITEM_MORE_KEYWORDS = 13, /* number: the page, bytes */
+	/* From level 26. Its body is not brought: */
+	MAILGROUP_ITEM_PLACED = 14, /* MESSAGE with object and place */
 };
 
 /* One row for the target. `bytes` are a row's fields as the source has them. */
@@ -147,6 +156,8 @@ struct mailgroup_item {
 	uint32_t uid;
 	struct mailgroup_state state;
 	struct mailgroup_fixed fixed;
+	struct mailgroup_object object; /* id, key and size */
+	struct mailgroup_place place;
 	uint64_t user;
 	uint32_t number;
 	uint64_t modseq;
@@ -171,6 +182,7 @@ bool mailgroup_item_next(struct slice *items, struct mailgroup_item *item_r);
  * reset. Its result is a mailgroup_more_result, in which `more` means that a
  * copy does not have the messages that its exact header counts. An older
  * attempt gets ERR_DENIED, because an offer repeats itself after ERR_STALE.
+ * ERR_END: an item is PLACED, and the group needs OBJECT_PREPARE first.
  */
 struct mailgroup_move_rows {
 	uint64_t move;

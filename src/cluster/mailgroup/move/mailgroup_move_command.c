@@ -5,6 +5,7 @@
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/objects/objects_command.h"
 
 #define ITEM_BYTES_MAX (32 * 1024) /* a row of keywords or of expunged UIDs */
 
@@ -117,6 +118,25 @@ static void fixed_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 	codec_bytes(codec, &fixed->structure, MAILGROUP_STRUCTURE_MAX);
 }
 
+static void message_fields(struct codec *codec, struct mailgroup_item *item)
+{
+	struct mailgroup_object *object = &item->object;
+
+	uid_field(codec, &item->uid);
+	state_fields(codec, &item->state);
+	fixed_fields(codec, &item->fixed);
+	if (item->kind != MAILGROUP_ITEM_PLACED)
+		return;
+	object_id_fields(codec, &object->id);
+	want(codec, !object_id_is_none(&object->id));
+	codec_u64(codec, &object->key);
+	codec_var(codec, &object->size, MAILGROUP_OBJECT_SIZE_MAX);
+	object_range_fields(codec, &item->place.offset, &item->place.length,
+			    object->size);
+	item->place.hash = item->fixed.hash;
+	item->place.object = object->id;
+}
+
 static void header_fields(struct codec *codec, struct mailgroup_item *item)
 {
 	struct mailgroup_mailbox *row = &item->row;
@@ -148,7 +168,7 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 	unsigned kind = item->kind;
 
 	codec_choice(codec, &kind, MAILGROUP_ITEM_MESSAGE,
-		     MAILGROUP_ITEM_MORE_KEYWORDS);
+		     MAILGROUP_ITEM_PLACED);
 	item->kind = (enum mailgroup_item_kind)kind;
 	codec_var64(codec, &item->mailbox);
 	want(codec, item->mailbox > 0);
@@ -156,9 +176,8 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 		return;
 	switch (item->kind) {
 	case MAILGROUP_ITEM_MESSAGE:
-		uid_field(codec, &item->uid);
-		state_fields(codec, &item->state);
-		fixed_fields(codec, &item->fixed);
+	case MAILGROUP_ITEM_PLACED:
+		message_fields(codec, item);
 		break;
 	case MAILGROUP_ITEM_STATE:
 		uid_field(codec, &item->uid);

@@ -102,6 +102,43 @@ bool mailgroup_move_is_open(struct store_txn *txn, uint64_t move,
 	return !row.ended && attempt > 0 && row.attempt == attempt;
 }
 
+void mailgroup_move_set_unclean(struct store_txn *txn, uint64_t move,
+				bool unclean)
+{
+	struct store_key key = move_key('C', move);
+
+	if (unclean)
+		mailgroup_mark(txn, TABLE, &key);
+	else
+		store_del(txn, TABLE, store_key_slice(&key));
+}
+
+bool mailgroup_has_unfinished_move(struct store_txn *txn)
+{
+	const struct store_key unclean = tagged_key(0, 'C');
+	const struct store_key moves = tagged_key(0, 'M');
+	struct store_cursor cursor;
+	bool found;
+
+	store_cursor_init(&cursor, txn, TABLE);
+	store_cursor_seek(&cursor, store_key_slice(&unclean));
+	found = store_cursor_in(&cursor, store_key_slice(&unclean));
+	store_cursor_bound(&cursor, store_key_slice(&moves));
+	for (store_cursor_seek(&cursor, store_key_slice(&moves));
+	     !found && store_cursor_in(&cursor, store_key_slice(&moves));
+	     store_cursor_next(&cursor)) {
+		struct mailgroup_move_row row = { 0 };
+		struct codec codec;
+
+		if (!row_of_value(txn, &cursor.value, &codec))
+			break;
+		move_fields(&codec, &row);
+		found = row_end(txn, &codec) && !row.ended;
+	}
+	store_cursor_fini(&cursor);
+	return found;
+}
+
 /* ---- the mailboxes of a move ---- */
 
 static struct store_key member_key(uint64_t move, uint64_t mailbox)

@@ -7,6 +7,7 @@
  *   mailbox, 'm'            its marker
  *   0, 'M', move            the newest attempt, and whether the move has ended
  *   0, 'N', move, mailbox   the move has marked the mailbox
+ *   0, 'C', move            it has ended, and objects wait for its CLEAN
  *   0, 'A'                  mailgroup_move_arrivals
  */
 #ifndef CLUSTER_MAILGROUP_MOVE_ROW_H
@@ -25,6 +26,10 @@ struct mailgroup_move_row mailgroup_move_row_get(struct store_txn *txn,
 						 uint64_t move);
 void mailgroup_move_row_put(struct mailgroup_apply *a, uint64_t move,
 			    struct mailgroup_move_row row);
+
+/* Adds or deletes the row 'C'. */
+void mailgroup_move_set_unclean(struct store_txn *txn, uint64_t move,
+				bool unclean);
 
 /* MAILGROUP_MARKER_NONE deletes it. */
 void mailgroup_marker_put(struct mailgroup_apply *a, uint64_t mailbox,

@@ -7,6 +7,7 @@
 #include "cluster/mailgroup/move/mailgroup_move_row.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
+#include "cluster/mailgroup/objects/objects_row.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 
 /* The mailbox that the current run of items belongs to. */
@@ -23,6 +24,7 @@ static enum err check_items(struct mailgroup_apply *a,
 {
 	struct slice rest = command->items;
 	struct mailgroup_item item;
+	bool has_places = false;
 
 	if (!mailgroup_move_is_open(a->txn, command->move, command->attempt))
 		return ERR_DENIED;
@@ -34,8 +36,10 @@ static enum err check_items(struct mailgroup_apply *a,
 		    marker.move != command->move ||
 		    marker.attempt != command->attempt)
 			return ERR_NOTFOUND;
+		has_places |= item.kind == MAILGROUP_ITEM_PLACED;
 	}
-	return ERR_NONE;
+	return has_places && !mailgroup_refs_status(a->txn).filled ? ERR_END
+								   : ERR_NONE;
 }
 
 static void select_mailbox(struct receiving *r, uint64_t mailbox)
@@ -80,7 +84,9 @@ static void put_message(struct receiving *r, const struct mailgroup_item *item)
 		r->differs = true;
 		return;
 	}
-	if (item->kind == MAILGROUP_ITEM_MESSAGE) {
+	if (item->kind != MAILGROUP_ITEM_STATE) {
+		if (item->kind == MAILGROUP_ITEM_PLACED)
+			objects_adopt_place(a, &item->object, &item->place);
 		mailgroup_ref_delete(a, r->mailbox, item->uid);
 		mailgroup_ref_add(a, r->mailbox, item->uid, &item->fixed);
 		resource_index_add(a, r->mailbox, item->uid);
@@ -161,6 +167,7 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 		r->marker.state = MAILGROUP_MARKER_INCOMING;
 	switch (item->kind) {
 	case MAILGROUP_ITEM_MESSAGE:
+	case MAILGROUP_ITEM_PLACED:
 	case MAILGROUP_ITEM_STATE:
 		put_message(r, item);
 		break;
@@ -223,7 +230,8 @@ void mailgroup_apply_move_rows(struct mailgroup_apply *a)
 	while (mailgroup_item_next(&command.items, &item)) {
 		select_mailbox(&r, item.mailbox);
 		put_item(&r, &item);
-		has_bodies |= item.kind == MAILGROUP_ITEM_MESSAGE;
+		has_bodies |= item.kind == MAILGROUP_ITEM_MESSAGE ||
+			      item.kind == MAILGROUP_ITEM_PLACED;
 	}
 	select_mailbox(&r, 0);
 	if (has_bodies)

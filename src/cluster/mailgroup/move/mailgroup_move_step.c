@@ -75,8 +75,11 @@ static void thaw(struct stepping *s)
 			mark(s, *id, MAILGROUP_MARKER_NONE);
 }
 
+/* The target may take rows until its own CANCEL, which precedes CLEAN. */
 static void end_move(struct stepping *s)
 {
+	if (!s->row.ended && store_count(s->txn, MAILGROUP_TABLE_OBJECT) > 0)
+		mailgroup_move_set_unclean(s->txn, s->command.move, true);
 	s->row.ended = true;
 	mailgroup_move_row_put(s->apply, s->command.move, s->row);
 }
@@ -281,6 +284,8 @@ static enum err step_clean(struct stepping *s)
 			break;
 		mailgroup_member_remove(s->txn, s->command.move, id);
 	}
+	if (!s->result.more)
+		mailgroup_move_set_unclean(s->txn, s->command.move, false);
 	return ERR_NONE;
 }
 

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/node.h"
 #include "store/bodies/body_filter.h"
 
@@ -218,7 +219,7 @@ static void read_messages(struct body_order *order, struct store_txn *txn)
 			rows = range->end_uid - next->uid;
 		left -= rows;
 		order->range = *range;
-		if (mailgroup_bodies(txn, next, rows, add_row, order) &&
+		if (mailgroup_local_bodies(txn, next, rows, add_row, order) &&
 		    range_reaches(&order->range, next->mailbox, next->uid))
 			continue;
 		order->ranges_done++;

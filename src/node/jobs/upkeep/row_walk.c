@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/node.h"
 #include "raft/apply/meta.h"
 
@@ -109,12 +110,14 @@ enum err row_walk_step(struct row_walk *walk, unsigned rows,
 {
 	struct store_env *env = replica_env(walk->seen.group->replica);
 	struct store_txn *txn;
+	struct mailgroup_local_filter local = { .each = each, .arg = arg };
 	struct meta meta;
 	enum err err;
 
 	if (!env || (walk->env && walk->env != env) ||
 	    store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
+	local.txn = txn;
 	meta_get(txn, &meta);
 	if (!walk->env) {
 		walk->env = env;
@@ -125,14 +128,14 @@ enum err row_walk_step(struct row_walk *walk, unsigned rows,
 		walk->seen.applied = meta.applied_index;
 	}
 	if (walk->by_hash)
-		*more_r = mailgroup_refs_walk(txn, &walk->next_hash, rows, each,
-					      arg);
+		*more_r = mailgroup_refs_walk(txn, &walk->next_hash, rows,
+					      mailgroup_if_local, &local);
 	else
-		*more_r =
-			mailgroup_bodies(txn, &walk->position, rows, each, arg);
+		*more_r = mailgroup_local_bodies(txn, &walk->position, rows,
+						 each, arg);
 	if (!*more_r && !walk->by_hash &&
 	    meta.applied_index != walk->seen.applied)
-		look(&walk->seen, txn, each, arg);
+		look(&walk->seen, txn, mailgroup_if_local, &local);
 	err = store_txn_error(txn);
 	store_end(&txn);
 	return err;

@@ -3,6 +3,7 @@
  *
  * It gives every body that the group refers to from the first step to the last,
  * even if its message is moved. It may give others, and some more than once.
+ * It passes over placed bodies.
  */
 #ifndef NODE_JOBS_ROW_WALK_H
 #define NODE_JOBS_ROW_WALK_H

@@ -34,6 +34,11 @@
 #define UPKEEP_WAIT_MS 30000
 #define UPKEEP_ASK_MS 250
 
+/* Placed bodies are swept at so many bytes, or when no more have come. */
+#define UPKEEP_PLACED_BYTES (1ull << 30)
+#define UPKEEP_PLACED_QUIET_MS 15000
+#define UPKEEP_PLACED_REST_FACTOR 4 /* such sweeps take a fifth of the time */
+
 #define UPKEEP_ATTEMPTS 3 /* of a sweep during which the groups change */
 
 struct upkeep {
@@ -74,6 +79,10 @@ struct upkeep {
 	uint64_t began_ms;      /* of the last sweep */
 	uint64_t swept_changes; /* count_changes() then; 0 if work is left */
 	uint64_t reclaim_at_ms; /* on a full disk, not before */
+
+	uint64_t placed_bytes; /* since the last sweep began */
+	uint64_t placed_at_ms; /* when that last grew */
+	uint64_t rested_at_ms; /* no sweep for them before */
 };
 
 static void again(struct upkeep *upkeep)
@@ -285,12 +294,35 @@ static void wait_end(struct upkeep *upkeep)
 	timer_stop(io_loop_timers(upkeep->node->main), &upkeep->patience);
 }
 
+static void count_placed(struct upkeep *upkeep, uint64_t now)
+{
+	for (unsigned i = 1; i < upkeep->node->group_count; i++) {
+		uint64_t bytes = atomic_exchange(
+			&node_group(upkeep->node, i)->fsm.mail.placed_bytes, 0);
+
+		upkeep->placed_bytes += bytes;
+		if (bytes > 0)
+			upkeep->placed_at_ms = now;
+	}
+}
+
+static bool placed_are_due(struct upkeep *upkeep, uint64_t now)
+{
+	count_placed(upkeep, now);
+	return upkeep->placed_bytes > 0 && now >= upkeep->rested_at_ms &&
+	       (upkeep->placed_bytes >= UPKEEP_PLACED_BYTES ||
+		now - upkeep->placed_at_ms >=
+			TUNED(sweep_placed_ms, UPKEEP_PLACED_QUIET_MS));
+}
+
 static void sweep_begin(struct upkeep *upkeep)
 {
 	struct node *node = upkeep->node;
 	uint64_t now = clock_mono_ms(io_loop_clock(node->main));
 
 	wait_end(upkeep);
+	count_placed(upkeep, now);
+	upkeep->placed_bytes = 0;
 	upkeep->began_ms = now;
 	upkeep->swept_changes = count_changes(node);
 	upkeep->sweep_at_ms = now + TUNED(sweep_ms, UPKEEP_SWEEP_MS);
@@ -325,6 +357,8 @@ static void swept(void *arg, const struct upkeep_result *result)
 
 	upkeep->missed_at_ms = now + (now - upkeep->began_ms) +
 			       TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
+	upkeep->rested_at_ms =
+		now + UPKEEP_PLACED_REST_FACTOR * (now - upkeep->began_ms);
 	if (sweeper_left_uploads(upkeep->sweeper))
 		upkeep->swept_changes = 0;
 	upkeep->result.bodies += result->bodies;
@@ -421,7 +455,7 @@ static void sweep_if_due(struct upkeep *upkeep)
 		return;
 	if (now >= upkeep->missed_at_ms && misses_in_vain(upkeep))
 		upkeep_sweep_soon(upkeep);
-	if (now >= upkeep->sweep_at_ms ||
+	if (now >= upkeep->sweep_at_ms || placed_are_due(upkeep, now) ||
 	    sweeper_has_backlog(upkeep->sweeper) ||
 	    witness_wants_sweep(upkeep->node->witness))
 		(void)!upkeep_sweep(upkeep, NULL, NULL);

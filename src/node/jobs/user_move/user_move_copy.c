@@ -16,6 +16,7 @@
 #include "base/panic.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/objects/objects_command.h"
 #include "node/jobs/save.h"
 #include "node/jobs/user_move/user_move_runner.h"
 
@@ -25,8 +26,9 @@
  */
 #define USER_MOVE_WITH_KEPT_MAX 14000
 
-#define QUIET_BATCHES 2 /* a pass this short is followed by the freeze */
-#define PASSES_MAX 8    /* then the freeze is tried anyway */
+#define QUIET_BATCHES 2  /* a pass this short is followed by the freeze */
+#define PASSES_MAX 8     /* then the freeze is tried anyway */
+#define PREPARE_ROWS 256 /* each may cost the applier a page from the disk */
 
 enum {
 	OPEN_SOURCE,
@@ -40,6 +42,8 @@ enum {
 	READ,
 	SEND,
 	SENT,
+	PREPARE,
+	PREPARED,
 	END_BATCH,
 	END_PASS,
 	FREEZE,
@@ -323,6 +327,8 @@ static struct flow_next sent(struct flow *flow)
 						  : &flow->proposal,
 					&differs);
 	save_free(&run->save);
+	if (err == ERR_END)
+		return flow_go(flow, PREPARE);
 	if (err || differs)
 		return flow_end(flow, err ? err : ERR_EXISTS);
 	CRASH_POINT("user_move_rows");
@@ -335,12 +341,34 @@ static struct flow_next sent(struct flow *flow)
 	return flow_go(flow, END_BATCH);
 }
 
+/* The target needs its reference index before it takes placed bodies. */
+static struct flow_next prepare(struct flow *flow)
+{
+	struct user_move_run *run = flow->owner;
+	const struct mailgroup_object_prepare command = { PREPARE_ROWS };
+
+	if (run->stopped)
+		return flow_end(flow, ERR_STALE);
+	return flow_propose(
+		flow, run->move.target, MAILGROUP_OBJECT_PREPARE,
+		mailgroup_object_prepare_encode(&command, flow_command(flow)),
+		PREPARED);
+}
+
+static struct flow_next prepared(struct flow *flow)
+{
+	bool more = false;
+	enum err err = move_run_has_more(&flow->proposal, &more);
+
+	return flow_check(flow, err, more ? PREPARE : READ);
+}
+
 static struct flow_next end_batch(struct flow *flow)
 {
 	struct user_move_run *run = flow->owner;
 
 	mailgroup_export_commit(run->export);
-	run->move.done += run->batch.hashes.len / SHA256_SIZE;
+	run->move.done += run->batch.messages;
 	if (run->move.total < run->move.done)
 		run->move.total = run->move.done;
 	if (run->batch.last)
@@ -453,7 +481,10 @@ static const struct flow_step steps[] = {
 	[BEGIN_PASS] = { "begin a pass", begin_pass, THEN(READ) },
 	[READ] = { "read rows", read_batch, THEN(SEND) },
 	[SEND] = { "send rows", send_batch, THEN(SENT, END_BATCH), WAITS_LONG },
-	[SENT] = { "read the result", sent, THEN(END_BATCH), TAKES_ERRORS },
+	[SENT] = { "read the result", sent, THEN(END_BATCH, PREPARE),
+		   TAKES_ERRORS },
+	[PREPARE] = { "index the target's bodies", prepare, THEN(PREPARED) },
+	[PREPARED] = { "read the result", prepared, THEN(PREPARE, READ) },
 	[END_BATCH] = { "count the rows", end_batch, THEN(READ, END_PASS) },
 	[END_PASS] = { "judge the pass", end_pass,
 		       THEN(CATCH_UP, FREEZE, SWITCH) },

@@ -3,7 +3,7 @@
  */
 #include "server/admin/backup/absent.h"
 
-#include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/admin_string.h"
 #include "raft/apply/missing.h"
 #include "server/admin/repair/message_name.h"
@@ -54,8 +54,8 @@ enum err absent_list(struct query_run *run, const json_t *request)
 		json_decref(answer);
 		return ERR_UNAVAILABLE;
 	}
-	if (mailgroup_bodies(run->txn, &at, ABSENT_ROWS, add_if_absent,
-			     &listing))
+	if (mailgroup_local_bodies(run->txn, &at, ABSENT_ROWS, add_if_absent,
+				   &listing))
 		field_set(answer, "next",
 			  FIELDS("mailbox", at.mailbox, "uid", at.uid));
 	field_dump(answer, run->answer);

@@ -4,8 +4,9 @@
  *
  * The request has "hash", "size", and "group" or "mailbox". It is followed by
  * `size` bytes. Bodies are stored by their own hash, so wrong bytes replace
- * nothing.
+ * nothing. A body that was placed in an object is local again afterwards.
  */
+#include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/node_courier.h"
 #include "raft/apply/missing.h"
 #include "server/admin/backup/admin_backup.h"
@@ -83,6 +84,36 @@ static enum err encode_found(void *arg, struct save_command *command)
 	return ERR_NONE;
 }
 
+static enum err encode_recall(void *arg, struct save_command *command)
+{
+	const struct admin_call *call = arg;
+	const struct body_restore *restore = call->state;
+	const struct mailgroup_object_recall recall = {
+		.holders = command->holders,
+		.hashes = &restore->hash,
+		.count = 1,
+	};
+
+	command->kind = MAILGROUP_OBJECT_RECALL;
+	return mailgroup_object_recall_encode(&recall, command->out);
+}
+
+static enum err want_local(struct flow *flow, struct store_txn *txn)
+{
+	const struct body_restore *restore = admin_state(flow);
+
+	return mailgroup_is_placed(txn, &restore->hash) ? ERR_EXISTS : ERR_NONE;
+}
+
+/* RECALL restores any body, so it also serves if this node cannot tell. */
+static bool may_be_placed(struct flow *flow)
+{
+	const struct body_restore *restore = admin_state(flow);
+
+	return node_has(flow->node, FEATURE_OBJECTS) &&
+	       flow_read(flow, restore->group, want_local) != ERR_NONE;
+}
+
 static struct flow_next commit(struct flow *flow)
 {
 	struct body_restore *restore = admin_state(flow);
@@ -97,8 +128,9 @@ static struct flow_next commit(struct flow *flow)
 		node_run_repair(flow->node);
 		return flow_end(flow, ERR_NONE);
 	}
-	return mail_save_commit(flow, restore->save, restore->group,
-				encode_found, FLOW_DONE);
+	return mail_save_commit(
+		flow, restore->save, restore->group,
+		may_be_placed(flow) ? encode_recall : encode_found, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {

@@ -13,6 +13,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/mailboxes/names_verify.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/control/reports.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/health/file_watch.h"
@@ -179,12 +180,15 @@ static void check_message(void *arg, const struct sha256 *hash,
 {
 	struct verify *verify = arg;
 	const struct node *node = verify->call->node;
-	bool damaged = was_damaged(verify, hash);
+	bool damaged;
 	struct buf text = { 0 };
 	uint64_t length;
 	json_t *item;
 
 	verify->messages++;
+	if (mailgroup_is_placed(verify->txn, hash))
+		return;
+	damaged = was_damaged(verify, hash);
 	if (!damaged) {
 		if (replica_is_witness(verify->group->replica) ||
 		    body_length(node->bodies, hash, &length) == ERR_NONE)
