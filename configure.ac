@@ -76,7 +76,7 @@ MURDER_LIB([PAM], [security/pam_appl.h], [pam], [pam_start_confdir],
 	[libpam0g-dev])
 MURDER_PKG([PQ], [libpq >= 14], [libpq-dev])
 MURDER_PKG([MARIADB], [libmariadb], [libmariadb-dev])
-MURDER_PKG([CURL], [libcurl >= 7.85], [libcurl4-openssl-dev])
+MURDER_PKG([CURL], [libcurl >= 7.87], [libcurl4-openssl-dev])
 MURDER_PKG([GSSAPI], [krb5-gssapi krb5], [libkrb5-dev])
 MURDER_PKG([SODIUM], [libsodium], [libsodium-dev])
 MURDER_PKG([SECCOMP], [libseccomp >= 2.5], [libseccomp-dev])

@@ -54,7 +54,13 @@ src_io_libio_a_SOURCES = \
 	src/io/net/stream_uv.h \
 	src/io/net/stream_zip.c \
 	src/io/net/web_push.c src/io/net/web_push.h \
-	src/io/s3/s3.h \
+	src/io/s3/address.c src/io/s3/address.h \
+	src/io/s3/credentials.c src/io/s3/credentials.h \
+	src/io/s3/payload.c src/io/s3/payload.h \
+	src/io/s3/reply.c src/io/s3/reply.h \
+	src/io/s3/s3.c src/io/s3/s3.h \
+	src/io/s3/s3_wait.c \
+	src/io/s3/xml.c src/io/s3/xml.h \
 	src/io/sandbox/failures.c src/io/sandbox/failures.h \
 	src/io/sandbox/jail.c src/io/sandbox/jail.h \
 	src/io/sandbox/sandbox.c src/io/sandbox/sandbox.h \

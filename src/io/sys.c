@@ -122,3 +122,26 @@ void sys_thread_join(pthread_t thread)
 {
 	MUST(pthread_join(thread, NULL) == 0);
 }
+
+static void waiter_post(struct executor *executor, struct task *task)
+{
+	struct sys_waiter *waiter =
+		container_of(executor, struct sys_waiter, executor);
+
+	(void)task;
+	MUST(sem_post(&waiter->posted) == 0);
+}
+
+void sys_waiter_init(struct sys_waiter *waiter)
+{
+	waiter->executor.post = waiter_post;
+	MUST(sem_init(&waiter->posted, 0, 0) == 0);
+}
+
+void sys_waiter_finish(struct sys_waiter *waiter, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		while (sem_wait(&waiter->posted) != 0)
+			MUST(errno == EINTR);
+	MUST(sem_destroy(&waiter->posted) == 0);
+}

@@ -5,9 +5,11 @@
 #define IO_SYS_H
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "base/task.h"
 
 /* ERR_FULL, ERR_NOTFOUND, ERR_EXISTS, ERR_DENIED, ERR_INUSE or ERR_IO. */
 enum err sys_err(int errnum);
@@ -30,6 +32,17 @@ bool sys_thread_detach(const char *name, sys_thread_main *main, void *arg);
 
 /* Waits for its end. */
 void sys_thread_join(pthread_t thread);
+
+/* Stands in for the executor of a thread that blocks. It runs no task. */
+struct sys_waiter {
+	struct executor executor;
+	sem_t posted;
+};
+
+void sys_waiter_init(struct sys_waiter *waiter);
+
+/* Blocks until `count` tasks were posted, and ends the waiter. */
+void sys_waiter_finish(struct sys_waiter *waiter, size_t count);
 
 #define SYS_THREAD_NAME_SIZE 16 /* with the 0: the kernel's TASK_COMM_LEN */
 

@@ -13,3 +13,10 @@ test_support_libsupport_a_SOURCES = \
 	test/support/disk_sim_data.c test/support/disk_sim_data.h \
 	test/support/excerpts_here.h \
 	test/support/disk_sim_names.c test/support/disk_sim_names.h
+
+# The S3 client as a program, for scenarios.
+S3_DRIVER = test/support/s3_driver
+EXTRA_PROGRAMS += $(S3_DRIVER)
+CLEANFILES += $(S3_DRIVER)
+test_support_s3_driver_SOURCES = test/support/s3_driver.c
+test_support_s3_driver_LDADD = $(IO_STACK)

@@ -7,10 +7,10 @@
 #include <arpa/inet.h>
 #include <curl/curl.h>
 #include <errno.h>
-#include <semaphore.h>
 #include <stdio.h>
 #include <strings.h>
 #include <time.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "base/mem.h"
@@ -46,7 +46,10 @@ struct transfer {
 	CURL *easy;
 	struct curl_slist *headers;
 	const char *reads[IO_HTTP_READS_MAX];
+	const struct io_http_upload *upload;
+	uint64_t uploaded;
 	uint64_t deadline_ms;
+	bool while_moving;
 	size_t head_size;
 	size_t body_max;
 	char limit[64]; /* the one that the response has exceeded */
@@ -170,6 +173,52 @@ static size_t on_body(const char *data, size_t size, size_t count, void *arg)
 	return size * count;
 }
 
+bool io_http_upload_read(const struct io_http_upload *upload, uint64_t at,
+			 void *out, size_t len)
+{
+	MUST(at <= upload->length && len <= upload->length - at);
+	at += upload->offset;
+	if (upload->data) {
+		memcpy(out, upload->data + at, len);
+		return true;
+	}
+	for (size_t done = 0; done < len;) {
+		ssize_t got = pread(upload->fd, (uint8_t *)out + done,
+				    len - done, (off_t)(at + done));
+
+		if (got == 0)
+			errno = ENODATA;
+		if (got <= 0)
+			return false;
+		done += (size_t)got;
+	}
+	return true;
+}
+
+static size_t on_upload(char *out, size_t size, size_t count, void *arg)
+{
+	struct transfer *transfer = arg;
+	uint64_t left = transfer->upload->length - transfer->uploaded;
+	size_t len = left < size * count ? (size_t)left : size * count;
+
+	if (!io_http_upload_read(transfer->upload, transfer->uploaded, out,
+				 len))
+		return CURL_READFUNC_ABORT;
+	transfer->uploaded += len;
+	return len;
+}
+
+/* libcurl starts again if a connection that it reused had been closed. */
+static int on_rewind(void *arg, curl_off_t offset, int origin)
+{
+	struct transfer *transfer = arg;
+
+	if (origin != SEEK_SET || offset != 0)
+		return CURL_SEEKFUNC_FAIL;
+	transfer->uploaded = 0;
+	return CURL_SEEKFUNC_OK;
+}
+
 static const char *request_fault(const struct io_http_request *request)
 {
 	bool is_bad = has_control(request->content_type);
@@ -217,11 +266,31 @@ static CURL *easy_new(struct transfer *transfer)
 	SET(easy, HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	SET(easy, SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	SET(easy, USERAGENT, "Murder/" PACKAGE_VERSION);
-#if CURL_AT_LEAST_VERSION(7, 87, 0)
 	/* After a timeout, do not wait for the thread that asks DNS. */
 	SET(easy, QUICK_EXIT, 1L);
-#endif
 	return easy;
+}
+
+static void prepare_upload(struct transfer *transfer,
+			   const struct io_http_upload *upload)
+{
+	CURL *easy = transfer->easy;
+
+	transfer->upload = upload;
+	SET(easy, UPLOAD, 1L);
+	SET(easy, INFILESIZE_LARGE, (curl_off_t)upload->length);
+	SET(easy, READFUNCTION, on_upload);
+	SET(easy, READDATA, transfer);
+	SET(easy, SEEKFUNCTION, on_rewind);
+	SET(easy, SEEKDATA, transfer);
+}
+
+static void limit_stalls(struct transfer *transfer, uint64_t timeout_ms)
+{
+	transfer->while_moving = true;
+	SET(transfer->easy, CONNECTTIMEOUT_MS, (long)timeout_ms);
+	SET(transfer->easy, LOW_SPEED_LIMIT, (long)IO_HTTP_SPEED_MIN);
+	SET(transfer->easy, LOW_SPEED_TIME, (long)((timeout_ms + 999) / 1000));
 }
 
 static void prepare(struct transfer *transfer,
@@ -237,15 +306,19 @@ static void prepare(struct transfer *transfer,
 	if (request->ca) {
 		SET(easy, CAINFO, request->ca);
 		SET(easy, CAPATH, (char *)NULL);
-#if CURL_AT_LEAST_VERSION(7, 87, 0)
 		/* A new connection sees a changed file. */
 		SET(easy, CA_CACHE_TIMEOUT, 0L);
-#endif
 	}
 	if (request->user) {
 		SET(easy, USERNAME, request->user);
 		SET(easy, PASSWORD, request->password);
 	}
+	if (request->sigv4)
+		SET(easy, AWS_SIGV4, request->sigv4);
+	if (request->upload)
+		prepare_upload(transfer, request->upload);
+	if (request->while_moving)
+		limit_stalls(transfer, request->timeout_ms);
 	if (request->content_type) {
 		SET(easy, POSTFIELDSIZE_LARGE, (curl_off_t)request->body.len);
 		SET(easy, POSTFIELDS,
@@ -314,7 +387,9 @@ static uint32_t retry_after_s(const char *value)
 static void take_headers(struct transfer *transfer)
 {
 	struct io_http_response *response = &transfer->call->response;
+	time_t date = curl_getdate(header_value(transfer->easy, "Date"), NULL);
 
+	response->date_s = date > 0 ? date : 0;
 	for (size_t i = 0; i < IO_HTTP_READS_MAX; i++) {
 		const char *value =
 			header_value(transfer->easy, transfer->reads[i]);
@@ -383,7 +458,8 @@ static int admit(struct io_http *http)
 		if (left_ms <= 0)
 			continue;
 		http->running_count++;
-		SET(next->easy, TIMEOUT_MS, (long)left_ms);
+		if (!next->while_moving)
+			SET(next->easy, TIMEOUT_MS, (long)left_ms);
 		MUST(curl_multi_add_handle(http->multi, next->easy) ==
 		     CURLM_OK);
 	}
@@ -539,34 +615,17 @@ void io_http_start(struct io_http *http, const struct io_http_request *request,
 	enqueue(http, transfer);
 }
 
-/* Stands in for the executor of a thread that blocks. */
-struct waiter {
-	struct executor executor;
-	sem_t ended;
-};
-
-static void wake(struct executor *executor, struct task *task)
-{
-	struct waiter *waiter = container_of(executor, struct waiter, executor);
-
-	(void)task;
-	MUST(sem_post(&waiter->ended) == 0);
-}
-
 void io_http_wait_all(struct io_http *http,
 		      const struct io_http_request *requests, size_t count,
 		      struct io_http_call *calls)
 {
-	struct waiter waiter = { .executor.post = wake };
+	struct sys_waiter waiter;
 
-	MUST(sem_init(&waiter.ended, 0, 0) == 0);
+	sys_waiter_init(&waiter);
 	for (size_t i = 0; i < count; i++)
 		io_http_start(http, &requests[i], &calls[i], &waiter.executor,
 			      NULL);
-	for (size_t i = 0; i < count; i++)
-		while (sem_wait(&waiter.ended) != 0)
-			MUST(errno == EINTR);
-	MUST(sem_destroy(&waiter.ended) == 0);
+	sys_waiter_finish(&waiter, count);
 }
 
 void io_http_wait(struct io_http *http, const struct io_http_request *request,

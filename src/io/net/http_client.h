@@ -25,18 +25,33 @@
 #define IO_HTTP_BODY_MAX (1u << 20)  /* the default of `body_max` */
 #define IO_HTTP_WHY_SIZE 256
 #define IO_HTTP_LOCATION_SIZE 256 /* a longer one is left empty */
-#define IO_HTTP_READS_MAX 2
+#define IO_HTTP_SPEED_MIN 256     /* bytes a second; less is a stall */
+#define IO_HTTP_READS_MAX 4
 #define IO_HTTP_VALUE_SIZE 512 /* of a header in `reads`; likewise */
 
 struct io_http;
 
-/* Only `body` is borrowed until the request ends; the rest is copied. */
+/* Bytes in memory, or a range of a file. */
+struct io_http_upload {
+	const uint8_t *data; /* NULL: `fd` */
+	int fd;
+	uint64_t offset;
+	uint64_t length;
+};
+
+/* Copies `len` bytes, from `at` on. False: errno; ENODATA for a short file. */
+must_use bool io_http_upload_read(const struct io_http_upload *upload,
+				  uint64_t at, void *out, size_t len);
+
+/* `body` and `upload` are borrowed until the request ends; the rest is copied.
+ */
 struct io_http_request {
 	const char *url;
 	const char *socket_path;  /* a Unix socket in place of the host */
 	const char *content_type; /* set: POST `body`; NULL: GET */
 	const char *method;       /* in place of those two; or NULL */
 	struct slice body;
+	const struct io_http_upload *upload; /* set: PUT it */
 	struct io_http_header {
 		const char *name;
 		const char *value; /* NULL or empty: the header is not sent */
@@ -44,9 +59,13 @@ struct io_http_request {
 	const char *reads[IO_HTTP_READS_MAX]; /* static names of headers */
 	const char *user; /* for Basic authentication; or NULL */
 	const char *password;
+	/* "aws:amz:REGION:SERVICE": sign with those two instead; or NULL */
+	const char *sigv4;
 	const char *ca; /* a PEM file, trusted instead of the system's CAs */
 	uint64_t timeout_ms; /* above 0; includes the wait for a connection */
-	size_t body_max;     /* of the response; 0: IO_HTTP_BODY_MAX */
+	/* The timeout limits each wait and stall, not the whole transfer. */
+	bool while_moving;
+	size_t body_max; /* of the response; 0: IO_HTTP_BODY_MAX */
 };
 
 struct io_http_response {
@@ -64,6 +83,7 @@ struct io_http_response {
 	struct buf body; /* empty after an error; the caller frees it */
 	char location[IO_HTTP_LOCATION_SIZE]; /* the whole URL of a redirect */
 	char headers[IO_HTTP_READS_MAX][IO_HTTP_VALUE_SIZE]; /* of `reads` */
+	int64_t date_s;         /* its Date as Unix time; 0: it has none */
 	uint32_t retry_after_s; /* from now; 0: the response has none */
 	/* One line for the log: the error, or "HTTP status 404". No secrets. */
 	char why[IO_HTTP_WHY_SIZE];

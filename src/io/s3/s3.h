@@ -3,7 +3,7 @@
  *
  * It has threads and connections of its own, so give each purpose a client. It
  * repeats a request after a temporary failure. Credentials come from the named
- * file only, which is read again when it changes.
+ * file only, which is read for each request.
  *
  * The simulator replaces s3.c, which has the first four functions below. The
  * others are built on them, or are pure.
@@ -36,10 +36,7 @@ struct s3_config {
 	const char *ca_file; /* NULL: the system's CAs */
 	unsigned parallel;   /* requests that run at once; above 0 */
 	unsigned tries;      /* of a request; 0: S3_TRIES */
-	/*
-	 * A try fails if it has waited so long for a free connection, or has
-	 * moved almost nothing for so long. 0: S3_STALL_MS.
-	 */
+	/* A try fails if it moves almost nothing for so long. 0: S3_STALL_MS */
 	uint32_t stall_ms;
 };
 
@@ -109,7 +106,10 @@ struct s3_result {
 	struct buf body;      /* GET */
 	uint64_t object_size; /* GET: of the whole object */
 
-	/* LIST: in the order of the keys. A page may be short, even empty. */
+	/*
+	 * LIST. A page may be short, even empty. The order is the store's;
+	 * s3_list_all sorts.
+	 */
 	struct s3_entry *entries;
 	size_t count;
 	char *next; /* NULL: this was the last page */
@@ -138,6 +138,9 @@ void s3_close(struct s3 **s3p);
 /*
  * From any thread; does not block. `done` is posted to `home` with
  * `&call->task`, exactly once. The caller then owes s3_result_fini.
+ *
+ * Requests above `parallel` wait their turn, for as long as the store answers.
+ * The caller bounds their number.
  */
 void s3_start(struct s3 *s3, const struct s3_request *request,
 	      struct s3_call *call, struct executor *home, task_run *done);

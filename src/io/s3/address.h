@@ -1,0 +1,36 @@
+/*
+ * A bucket's address, and the URLs of requests. Pure.
+ */
+#ifndef IO_S3_ADDRESS_H
+#define IO_S3_ADDRESS_H
+
+#include "io/s3/s3.h"
+
+#define S3_PREFIX_MAX 512 /* bytes; leaves room for keys */
+
+/* The first byte of a result's `next`; the rest is a key or a token. */
+#define S3_PAGE_AFTER 'k'
+#define S3_PAGE_TOKEN 't'
+
+/* Parts of a URL, which they borrow. */
+struct s3_address {
+	struct slice base;   /* https://host:port/bucket */
+	struct slice prefix; /* without a slash at either end; may be empty */
+	struct slice region; /* if the host is Amazon's, and names one */
+};
+
+/* Returns what is wrong, as s3_url_fault does, or NULL. */
+const char *s3_address_parse(const char *url, struct s3_address *address_r);
+
+/* Appends the name that `key` has in the bucket. */
+void s3_address_add_key(const struct s3_address *address, const char *key,
+			struct buf *out);
+
+/* Appends the request's URL, in the canonical form that is signed. */
+void s3_address_add_url(const struct s3_address *address,
+			const struct s3_request *request, struct buf *out);
+
+/* Whether `text` has only letters, digits and the characters of `others`. */
+bool s3_is_plain(struct slice text, const char *others);
+
+#endif

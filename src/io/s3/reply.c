@@ -1,0 +1,304 @@
+/*
+ * Callers delete mail after a success, and report it lost after "not found".
+ * So each needs positive evidence that S3 said so, and not a proxy before it.
+ * Whatever is in doubt is a temporary failure.
+ */
+#include "io/s3/reply.h"
+
+#include <time.h>
+
+#include "base/mem.h"
+#include "io/s3/xml.h"
+
+#define QUOTE_MAX 160 /* bytes of one text of the store */
+
+/* Codes whose status alone would mislead. */
+static const struct {
+	const char *code;
+	enum err err;
+	const char *advice;
+} codes[] = {
+	{ "AuthorizationHeaderMalformed", ERR_INVALID,
+	  "check `region` in the credentials file" },
+	{ "BadDigest", ERR_IO, NULL },
+	{ "ConditionalRequestConflict", ERR_IO, NULL },
+	{ "ExpiredToken", ERR_DENIED, "renew the credentials file" },
+	{ "IncompleteBody", ERR_IO, NULL },
+	{ "InvalidAccessKeyId", ERR_DENIED, "check the credentials file" },
+	{ "InvalidObjectState", ERR_INVALID,
+	  "the bucket must not move objects to an archive class" },
+	{ "InvalidToken", ERR_DENIED, "check the credentials file" },
+	{ "NoSuchBucket", ERR_INVALID, "check the URL, or create the bucket" },
+	{ "OperationAborted", ERR_IO, NULL },
+	{ "PermanentRedirect", ERR_INVALID,
+	  "use the host of the bucket's region" },
+	{ "RequestTimeTooSkewed", ERR_INVALID,
+	  "check the clocks of this machine and of the store" },
+	{ "RequestTimeout", ERR_IO, NULL },
+	{ "SignatureDoesNotMatch", ERR_DENIED, "check the credentials file" },
+	{ "XAmzContentSHA256Mismatch", ERR_IO, NULL },
+};
+
+static enum err garbled(struct buf *why, const char *what)
+{
+	buf_printf(why, "the store's reply %s", what);
+	return ERR_IO;
+}
+
+/* ---- errors ---- */
+
+static void quote(struct slice error, const char *name, const char *lead,
+		  struct buf *why)
+{
+	struct buf text = { 0 };
+
+	if (s3_xml_text(s3_xml_find(error, name), &text) && text.len > 0) {
+		struct slice shown = slice_first(buf_slice(&text), QUOTE_MAX);
+
+		(void)slice_cut_end(&shown, '.');
+		buf_printf(why, "%s%.*s", lead, SLICE_FMT(shown));
+	}
+	buf_fini(&text);
+}
+
+static enum err err_of_status(unsigned status)
+{
+	if (status == 401 || status == 403)
+		return ERR_DENIED;
+	if (status < 300 || status == 307 || status == 408 || status == 429 ||
+	    (status >= 500 && status != 501))
+		return ERR_IO;
+	return ERR_INVALID;
+}
+
+static enum err read_error(const struct s3_request *request,
+			   const struct io_http_response *response,
+			   struct buf *why)
+{
+	struct slice error = s3_xml_find(buf_slice(&response->body), "Error");
+	struct slice code = s3_xml_find(error, "Code");
+	bool is_absent = response->status == 404 &&
+			 slice_eq(code, SLICE_LIT("NoSuchKey"));
+
+	if (is_absent && request->method == S3_DELETE)
+		return ERR_NONE;
+	buf_printf(why, "HTTP status %u", response->status);
+	if (response->status < 300 && code.len == 0)
+		buf_add_str(why, ", but not the reply of an S3 store");
+	quote(error, "Code", ", ", why);
+	quote(error, "Message", ": ", why);
+	quote(error, "Region", "; the bucket's region is ", why);
+	quote(error, "Endpoint", "; the bucket's host is ", why);
+	if (is_absent && request->method == S3_GET)
+		return ERR_NOTFOUND;
+	if (response->status == 416 && request->method == S3_GET &&
+	    request->length > 0 && slice_eq(code, SLICE_LIT("InvalidRange")))
+		return ERR_CORRUPT;
+	if (response->status == 412 && request->if_absent)
+		return ERR_EXISTS;
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++) {
+		if (!slice_eq(code, slice_str(codes[i].code)))
+			continue;
+		if (codes[i].advice)
+			buf_printf(why, "; %s", codes[i].advice);
+		return response->status < 300 ? ERR_IO : codes[i].err;
+	}
+	return err_of_status(response->status);
+}
+
+/* ---- objects ---- */
+
+/* "bytes 0-9/100": true if it describes `len` bytes from `offset` on. */
+static bool read_range(struct slice text, uint64_t offset, size_t len,
+		       uint64_t *size_r)
+{
+	uint64_t first, last;
+
+	return slice_eq(slice_cut(&text, ' '), SLICE_LIT("bytes")) &&
+	       slice_to_u64(slice_cut(&text, '-'), INT64_MAX, &first) &&
+	       slice_to_u64(slice_cut(&text, '/'), INT64_MAX, &last) &&
+	       slice_to_u64(text, INT64_MAX, size_r) && first == offset &&
+	       last + 1 == first + len && last < *size_r;
+}
+
+static enum err read_object(const struct s3_request *request,
+			    struct io_http_response *response,
+			    struct s3_result *result, struct buf *why)
+{
+	struct buf *body = &response->body;
+	uint64_t size = body->len;
+
+	if (response->status == 206) {
+		if (request->length == 0 ||
+		    !read_range(slice_str(response->headers[S3_CONTENT_RANGE]),
+				request->offset, body->len, &size))
+			return garbled(why, "has another range");
+	} else if (!response->headers[S3_CONTENT_LENGTH][0] &&
+		   !response->headers[S3_TRANSFER_ENCODING][0]) {
+		return garbled(why, "has no length, so it may be cut short");
+	} else if (request->length > 0 && request->offset > 0 && size > 0) {
+		return garbled(why, "ignores the range");
+	}
+	if (request->length > 0 && request->offset + request->length > size) {
+		buf_printf(why, "the object has only %llu bytes",
+			   (unsigned long long)size);
+		return ERR_CORRUPT;
+	}
+	if (request->length > 0 && body->len != request->length)
+		return garbled(why, "has another range");
+	result->object_size = size;
+	result->body = *body;
+	*body = (struct buf){ 0 };
+	return ERR_NONE;
+}
+
+/* ---- listings ---- */
+
+/* 2006-02-03T16:45:09.000Z */
+static bool read_time(struct slice content, int64_t *seconds_r)
+{
+	char *text = mem_dup(content.len ? content.data : (const void *)"",
+			     content.len);
+	struct tm fields = { 0 };
+	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &fields);
+	bool good =
+		rest && strcmp(rest + strspn(rest, ".0123456789"), "Z") == 0;
+
+	*seconds_r = good ? timegm(&fields) : 0;
+	mem_free(text);
+	return good;
+}
+
+/* `wanted` is the prefix in the bucket, and ends with the request's key. */
+static bool add_entry(struct slice content, struct slice wanted,
+		      const struct s3_request *request,
+		      struct s3_result *result)
+{
+	size_t skip = wanted.len - strlen(request->key);
+	struct s3_entry entry = { 0 };
+	struct buf key = { 0 };
+	bool good = result->count < S3_PAGE_MAX &&
+		    s3_xml_text(s3_xml_find(content, "Key"), &key) &&
+		    key.len > 0 && slice_has_prefix(buf_slice(&key), wanted) &&
+		    slice_to_u64(s3_xml_find(content, "Size"), INT64_MAX,
+				 &entry.size) &&
+		    read_time(s3_xml_find(content, "LastModified"),
+			      &entry.modified_s);
+
+	/* Consoles show a folder by an empty object whose key ends in '/'. */
+	if (good && (entry.size > 0 || key.data[key.len - 1] != '/')) {
+		entry.key = mem_dup(key.data + skip, key.len - skip);
+		result->entries[result->count++] = entry;
+	}
+	buf_fini(&key);
+	return good;
+}
+
+/*
+ * The last key where there is one: Amazon's tokens may contain '+', which some
+ * releases of libcurl sign wrongly.
+ */
+static bool set_next(struct slice list, const struct s3_request *request,
+		     struct s3_result *result)
+{
+	struct buf next = { 0 };
+	bool good = true;
+
+	if (result->count > 0) {
+		buf_printf(&next, "%c%s", S3_PAGE_AFTER,
+			   result->entries[result->count - 1].key);
+	} else {
+		buf_add_octet(&next, S3_PAGE_TOKEN);
+		good = s3_xml_text(s3_xml_find(list, "NextContinuationToken"),
+				   &next);
+	}
+	result->next = mem_dup(next.data, next.len);
+	buf_fini(&next);
+	return good && result->next[1] &&
+	       (!request->page || strcmp(request->page, result->next) != 0);
+}
+
+static enum err read_list(const struct s3_address *address,
+			  const struct s3_request *request, struct slice list,
+			  struct s3_result *result, struct buf *why)
+{
+	struct slice rest = list, truncated = s3_xml_find(list, "IsTruncated");
+	struct s3_element element;
+	struct buf wanted = { 0 };
+	bool good = true;
+
+	s3_address_add_key(address, request->key, &wanted);
+	result->entries = mem_zalloc(S3_PAGE_MAX, sizeof(*result->entries));
+	while (good && s3_xml_next(&rest, &element))
+		if (slice_eq(element.name, SLICE_LIT("Contents")))
+			good = add_entry(element.content, buf_slice(&wanted),
+					 request, result);
+	buf_fini(&wanted);
+	if (good && rest.len == 0 &&
+	    (slice_eq(truncated, SLICE_LIT("false")) ||
+	     (slice_eq(truncated, SLICE_LIT("true")) &&
+	      set_next(list, request, result))))
+		return ERR_NONE;
+	s3_result_fini(result);
+	return garbled(why, "is not a valid listing");
+}
+
+/* ---- any reply ---- */
+
+static enum err read_failure(const struct s3_request *request,
+			     const struct io_http_response *response,
+			     struct buf *why)
+{
+	buf_add_str(why, response->why);
+	if (response->too_large && request->method == S3_GET &&
+	    request->length == 0)
+		return ERR_LIMIT;
+	return response->err == ERR_CLOSED || response->err == ERR_INVALID
+		       ? response->err
+		       : ERR_IO;
+}
+
+enum err s3_reply_read(const struct s3_address *address,
+		       const struct s3_request *request,
+		       struct io_http_response *response,
+		       struct s3_result *result, struct buf *why)
+{
+	struct slice body = buf_slice(&response->body);
+	bool has_etag = response->headers[S3_ETAG][0] != 0;
+	unsigned status = response->status;
+
+	if (response->err)
+		return read_failure(request, response, why);
+	switch (request->method) {
+	case S3_GET:
+		if (status == 206 || (status == 200 && has_etag))
+			return read_object(request, response, result, why);
+		break;
+	case S3_PUT:
+		if (status == 200 && has_etag && slice_trim(body).len == 0)
+			return ERR_NONE;
+		break;
+	case S3_LIST:
+		body = s3_xml_find(body, "ListBucketResult");
+		if (status == 200 && body.len > 0)
+			return read_list(address, request, body, result, why);
+		break;
+	case S3_DELETE:
+		if (status == 204 || (status == 200 && body.len == 0))
+			return ERR_NONE;
+		break;
+	}
+	return read_error(request, response, why);
+}
+
+void s3_result_fini(struct s3_result *result)
+{
+	for (size_t i = 0; i < result->count; i++)
+		mem_free(result->entries[i].key);
+	mem_free(result->entries);
+	mem_free(result->next);
+	buf_fini(&result->body);
+	result->entries = NULL;
+	result->count = 0;
+	result->next = NULL;
+}

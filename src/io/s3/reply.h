@@ -1,0 +1,30 @@
+/*
+ * What a store's reply means. Pure.
+ */
+#ifndef IO_S3_REPLY_H
+#define IO_S3_REPLY_H
+
+#include "io/net/http_client.h"
+#include "io/s3/address.h"
+
+#define S3_REPLY_MAX (8u << 20) /* bytes of a listing or an error */
+
+/* The response headers that it needs: their places in `reads`. */
+enum s3_header {
+	S3_CONTENT_LENGTH,
+	S3_CONTENT_RANGE,
+	S3_ETAG,
+	S3_TRANSFER_ENCODING,
+};
+
+/*
+ * Returns the error of s3_result; ERR_IO is worth another try. After success it
+ * fills the empty `result`, and may take the response's body. After a failure
+ * it appends the reason, which may quote the store, to `why`.
+ */
+enum err s3_reply_read(const struct s3_address *address,
+		       const struct s3_request *request,
+		       struct io_http_response *response,
+		       struct s3_result *result, struct buf *why);
+
+#endif

@@ -1,0 +1,479 @@
+/*
+ * A client has a loop of its own, which queues requests, digests uploads,
+ * reads the credentials and waits between tries. io_http does the transfers.
+ *
+ *   waiting -> digest -> send -> answered -> finish
+ *                         ^         |
+ *                         '- pause -'
+ *
+ * A request keeps its turn while it pauses, so a store that throttles gets
+ * fewer requests.
+ */
+#include "io/s3/s3.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "base/random.h"
+#include "io/loop.h"
+#include "io/s3/credentials.h"
+#include "io/s3/payload.h"
+#include "io/s3/reply.h"
+#include "io/sys.h"
+
+#define PAUSE_MS 200       /* at most, after the first try; then it doubles */
+#define PAUSE_MAX_MS 10000 /* also if Retry-After asks for more */
+#define DEFAULT_REGION SLICE_LIT("us-east-1")
+
+struct s3 {
+	struct s3_config config; /* owns its strings, but for `name` */
+	struct s3_address address;
+	struct io_loop *loop;
+
+	pthread_mutex_t lock;
+	bool started;
+	bool stop_asked;
+	struct task stop_task;
+
+	/* of its loop */
+	struct io_http *http; /* NULL: stopped */
+	struct list waiting;
+	struct list running;
+	unsigned running_count;
+	uint64_t answers; /* results other than ERR_IO, so far */
+};
+
+struct job {
+	struct s3 *s3;
+	struct s3_request request; /* owns its strings */
+	struct s3_call *call;
+	struct executor *home;
+	task_run *done;
+
+	struct list link;
+	struct task task;
+	struct timer pause;
+	struct s3_payload payload;
+	struct io_http_call http;
+	uint64_t answers_before;
+	bool may_have_written; /* in an earlier try */
+	struct buf why;
+};
+
+static const char *const method_names[] = {
+	[S3_GET] = "GET",
+	[S3_PUT] = "PUT",
+	[S3_LIST] = "LIST",
+	[S3_DELETE] = "DELETE",
+};
+
+static const char *copy_text(const char *text)
+{
+	return text ? mem_dup(text, strlen(text)) : NULL;
+}
+
+static void free_text(const char *text)
+{
+	union {
+		const char *shown;
+		char *owned;
+	} copy = { text };
+
+	mem_free(copy.owned);
+}
+
+/* ---- the end of a request ---- */
+
+static void explain(struct job *job)
+{
+	struct s3_result *result = &job->call->result;
+
+	(void)snprintf(result->why, sizeof(result->why), "%s %.150s: %s",
+		       method_names[job->request.method],
+		       job->request.key[0] ? job->request.key : "/",
+		       buf_cstr(&job->why));
+	for (char *at = result->why; *at; at++)
+		if ((uint8_t)*at < ' ' || (uint8_t)*at > '~')
+			*at = '?';
+}
+
+/* Frees a job that is in no list. */
+static void report(struct job *job, enum err err)
+{
+	job->call->result.err = err;
+	if (err)
+		explain(job);
+	task_post(job->home, &job->call->task, job->done);
+	s3_payload_fini(&job->payload);
+	buf_fini(&job->why);
+	free_text(job->request.key);
+	free_text(job->request.after);
+	free_text(job->request.page);
+	mem_free(job);
+}
+
+static void refuse(struct job *job, enum err err, const char *why)
+{
+	buf_add_str(&job->why, why);
+	report(job, err);
+}
+
+static void refuse_waiting(struct s3 *s3, enum err err, const char *why)
+{
+	struct list *link;
+
+	while ((link = list_take(&s3->waiting)))
+		refuse(LIST_ENTRY(link, struct job, link), err, why);
+}
+
+static void admit(struct s3 *s3);
+
+/* Ends a job that is running. */
+static void finish(struct job *job, enum err err)
+{
+	struct s3 *s3 = job->s3;
+
+	/* The store is down. Each in its turn, they would wait for hours. */
+	if (err == ERR_IO && job->answers_before == s3->answers)
+		refuse_waiting(s3, err, buf_cstr(&job->why));
+	s3->answers += err != ERR_IO;
+	if (job->may_have_written && err != ERR_EXISTS &&
+	    err_outcome(err) == OUTCOME_NOT_DONE)
+		err = ERR_IO;
+	list_remove(&job->link);
+	s3->running_count--;
+	report(job, err);
+	admit(s3);
+}
+
+static void finish_stopped(struct job *job)
+{
+	buf_clear(&job->why);
+	buf_add_str(&job->why, "shutting down");
+	finish(job, ERR_CLOSED);
+}
+
+/* ---- tries ---- */
+
+static void retry_or_finish(struct job *job, enum err err, uint32_t asked_s)
+{
+	struct s3 *s3 = job->s3;
+	unsigned tries = job->call->result.tries;
+	uint64_t ms = TUNED(s3_pause_ms, PAUSE_MS)
+		      << (tries < 16 ? tries - 1 : 15);
+
+	if (tries >= s3->config.tries) {
+		finish(job, err);
+		return;
+	}
+	if (!s3->http) {
+		finish_stopped(job);
+		return;
+	}
+	ms = random_range(random_secure(), ms / 2, ms);
+	if (ms < asked_s * 1000ull)
+		ms = asked_s * 1000ull;
+	timer_set(io_loop_timers(s3->loop), &job->pause,
+		  ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS);
+}
+
+static void answered(struct task *task)
+{
+	struct job *job = container_of(task, struct job, http.task);
+	struct io_http_response *response = &job->http.response;
+	struct s3_result *result = &job->call->result;
+	enum err err = s3_reply_read(&job->s3->address, &job->request, response,
+				     result, &job->why);
+
+	result->now_s = response->date_s;
+	buf_fini(&response->body);
+	if (err != ERR_IO) {
+		finish(job, err);
+		return;
+	}
+	job->may_have_written = job->request.method == S3_PUT ||
+				job->request.method == S3_DELETE;
+	retry_or_finish(job, err, response->retry_after_s);
+}
+
+static size_t reply_max(const struct s3_request *request)
+{
+	if (request->method != S3_GET)
+		return S3_REPLY_MAX;
+	if (request->length == 0)
+		return S3_GET_MAX;
+	return request->length > S3_REPLY_MAX ? (size_t)request->length
+					      : S3_REPLY_MAX;
+}
+
+static struct slice region_of(const struct s3 *s3,
+			      const struct s3_credentials *credentials)
+{
+	if (s3->address.region.len > 0)
+		return s3->address.region;
+	return credentials->region.len > 0 ? buf_slice(&credentials->region)
+					   : DEFAULT_REGION;
+}
+
+static const char *or_null(struct buf *text)
+{
+	return text->len > 0 ? buf_cstr(text) : NULL;
+}
+
+/* No header may be empty: libcurl 7.88 would sign it, and not send it. */
+static void start_transfer(struct job *job, struct s3_credentials *credentials)
+{
+	const struct s3_request *request = &job->request;
+	struct s3 *s3 = job->s3;
+	struct buf url = { 0 }, sigv4 = { 0 }, range = { 0 };
+	bool is_put = request->method == S3_PUT;
+
+	s3_address_add_url(&s3->address, request, &url);
+	buf_printf(&sigv4, "aws:amz:%.*s:s3",
+		   SLICE_FMT(region_of(s3, credentials)));
+	if (request->method == S3_GET && request->length > 0)
+		buf_printf(&range, "bytes=%" PRIu64 "-%" PRIu64,
+			   request->offset,
+			   request->offset + request->length - 1);
+
+	const struct io_http_request http = {
+		.url = buf_cstr(&url),
+		.method = request->method == S3_DELETE ? "DELETE" : NULL,
+		.upload = is_put ? &job->payload.upload : NULL,
+		.headers = {
+			{ "x-amz-content-sha256", or_null(&job->payload.sha256) },
+			{ "x-amz-security-token", or_null(&credentials->token) },
+			{ "Content-MD5", is_put ? or_null(&job->payload.md5) : NULL },
+			{ "If-None-Match", is_put && request->if_absent ? "*" : NULL },
+			{ "Range", or_null(&range) },
+		},
+		.reads = {
+			[S3_CONTENT_LENGTH] = "Content-Length",
+			[S3_CONTENT_RANGE] = "Content-Range",
+			[S3_ETAG] = "ETag",
+			[S3_TRANSFER_ENCODING] = "Transfer-Encoding",
+		},
+		.user = buf_cstr(&credentials->key_id),
+		.password = buf_cstr(&credentials->secret),
+		.sigv4 = buf_cstr(&sigv4),
+		.ca = s3->config.ca_file,
+		.timeout_ms = s3->config.stall_ms,
+		.while_moving = true,
+		.body_max = reply_max(request),
+	};
+
+	io_http_start(s3->http, &http, &job->http, io_loop_executor(s3->loop),
+		      answered);
+	buf_fini(&url);
+	buf_fini(&sigv4);
+	buf_fini(&range);
+}
+
+/* A file that is being rewritten gets another try. */
+static void send_try(struct job *job)
+{
+	struct s3_credentials credentials = { 0 };
+
+	job->call->result.tries++;
+	buf_clear(&job->why);
+	if (s3_credentials_read(&credentials, job->s3->config.credentials_file,
+				&job->why))
+		start_transfer(job, &credentials);
+	else
+		retry_or_finish(job, ERR_DENIED, 0);
+	s3_credentials_fini(&credentials);
+}
+
+static void paused(struct timer *timer)
+{
+	send_try(container_of(timer, struct job, pause));
+}
+
+static void digest(struct task *task)
+{
+	struct job *job = container_of(task, struct job, task);
+
+	if (!job->s3->http) {
+		finish_stopped(job);
+	} else if (!s3_payload_step(&job->payload)) {
+		buf_printf(&job->why, "cannot read the file to upload: %s",
+			   sys_text(errno));
+		finish(job, ERR_INVALID);
+	} else if (job->payload.is_ready) {
+		send_try(job);
+	} else {
+		task_post(io_loop_executor(job->s3->loop), task, digest);
+	}
+}
+
+/* ---- the queue ---- */
+
+static void admit(struct s3 *s3)
+{
+	while (s3->running_count < s3->config.parallel &&
+	       !list_empty(&s3->waiting)) {
+		struct job *job =
+			LIST_ENTRY(list_take(&s3->waiting), struct job, link);
+
+		list_append(&s3->running, &job->link);
+		s3->running_count++;
+		job->answers_before = s3->answers;
+		task_post(io_loop_executor(s3->loop), &job->task, digest);
+	}
+}
+
+static void arrived(struct task *task)
+{
+	struct job *job = container_of(task, struct job, task);
+
+	list_append(&job->s3->waiting, &job->link);
+	admit(job->s3);
+}
+
+/* No job arrives after this. Those in a transfer end in `answered`. */
+static void stop(struct task *task)
+{
+	struct s3 *s3 = container_of(task, struct s3, stop_task);
+
+	io_http_free(&s3->http);
+	refuse_waiting(s3, ERR_CLOSED, "shutting down");
+	LIST_FOREACH_SAFE (&s3->running, it) {
+		struct job *job = LIST_ENTRY(it, struct job, link);
+
+		if (timer_is_set(&job->pause)) {
+			timer_stop(io_loop_timers(s3->loop), &job->pause);
+			finish_stopped(job);
+		}
+	}
+}
+
+/* ---- the client ---- */
+
+struct s3 *s3_open(const struct s3_config *config)
+{
+	struct s3 *s3 = mem_zalloc(1, sizeof(*s3));
+
+	s3->config = *config;
+	s3->config.url = copy_text(config->url);
+	s3->config.credentials_file = copy_text(config->credentials_file);
+	s3->config.ca_file = copy_text(config->ca_file);
+	if (!config->tries)
+		s3->config.tries = S3_TRIES;
+	if (!config->stall_ms)
+		s3->config.stall_ms = (uint32_t)TUNED(s3_stall_ms, S3_STALL_MS);
+	MUST(config->credentials_file);
+	MUST(!s3_address_parse(s3->config.url, &s3->address));
+	MUST(pthread_mutex_init(&s3->lock, NULL) == 0);
+	s3->loop = io_loop_new(config->name);
+	s3->http = io_http_new(config->name, config->parallel);
+	list_init(&s3->waiting);
+	list_init(&s3->running);
+	return s3;
+}
+
+void s3_stop(struct s3 *s3)
+{
+	MUST(pthread_mutex_lock(&s3->lock) == 0);
+	if (s3->started && !s3->stop_asked)
+		task_post(io_loop_executor(s3->loop), &s3->stop_task, stop);
+	s3->stop_asked = true;
+	MUST(pthread_mutex_unlock(&s3->lock) == 0);
+}
+
+void s3_close(struct s3 **s3p)
+{
+	struct s3 *s3 = *s3p;
+
+	if (!s3)
+		return;
+	s3_stop(s3);
+	if (s3->started) {
+		io_loop_stop(s3->loop);
+		io_loop_join(s3->loop);
+	}
+	MUST(s3->running_count == 0);
+	io_http_free(&s3->http);
+	io_loop_free(&s3->loop);
+	MUST(pthread_mutex_destroy(&s3->lock) == 0);
+	free_text(s3->config.url);
+	free_text(s3->config.credentials_file);
+	free_text(s3->config.ca_file);
+	mem_free(s3);
+	*s3p = NULL;
+}
+
+static struct job *job_new(struct s3 *s3, const struct s3_request *request)
+{
+	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct io_http_upload *upload = &job->payload.upload;
+
+	job->s3 = s3;
+	job->request = *request;
+	job->request.key = copy_text(request->key);
+	job->request.after = copy_text(request->after);
+	job->request.page = copy_text(request->page);
+	timer_init(&job->pause, paused);
+	if (request->method == S3_PUT && request->from_file) {
+		upload->fd = request->fd;
+		upload->offset = request->offset;
+		upload->length = request->length;
+	} else if (request->method == S3_PUT) {
+		upload->data = request->body.data;
+		upload->length = request->body.len;
+	}
+	return job;
+}
+
+static const char *limit_exceeded(const struct job *job)
+{
+	const struct s3_request *request = &job->request;
+	size_t prefix = job->s3->address.prefix.len;
+
+	if (prefix + (prefix > 0) + strlen(request->key) > S3_KEY_MAX)
+		return "the key is longer than 1,024 bytes";
+	if (job->payload.upload.length > S3_OBJECT_MAX)
+		return "the object is larger than 5 GiB";
+	if (request->method == S3_GET &&
+	    (request->length > S3_GET_MAX || request->offset > INT64_MAX))
+		return "the range is larger than 256 MiB";
+	return NULL;
+}
+
+/* False: it has stopped. */
+static bool enqueue(struct s3 *s3, struct job *job)
+{
+	bool is_open;
+
+	MUST(pthread_mutex_lock(&s3->lock) == 0);
+	is_open = !s3->stop_asked;
+	if (is_open && !s3->started) {
+		io_loop_start(s3->loop);
+		s3->started = true;
+	}
+	if (is_open)
+		task_post(io_loop_executor(s3->loop), &job->task, arrived);
+	MUST(pthread_mutex_unlock(&s3->lock) == 0);
+	return is_open;
+}
+
+void s3_start(struct s3 *s3, const struct s3_request *request,
+	      struct s3_call *call, struct executor *home, task_run *done)
+{
+	struct job *job = job_new(s3, request);
+
+	call->result = (struct s3_result){ 0 };
+	job->call = call;
+	job->home = home;
+	job->done = done;
+	/* Without a key, a PUT or DELETE would be of the bucket itself. */
+	if (request->method != S3_LIST && !job->request.key[0])
+		refuse(job, ERR_INVALID, "the key is empty");
+	else if (limit_exceeded(job))
+		refuse(job, ERR_LIMIT, limit_exceeded(job));
+	else if (!enqueue(s3, job))
+		refuse(job, ERR_CLOSED, "shutting down");
+}
