@@ -25,11 +25,15 @@ from typing import Any
 from urllib.parse import parse_qsl, unquote
 
 import polling
-from s3_backends import (ADD_ONLY, FULL, KEYS, READ_ONLY, REGION, WRONG, Memory,
-                         RealStore, Reply, Request, error)
+from s3_double import backends
+from s3_double.backends import (KEYS, REGION, Memory, RealStore, Reply, Request,
+                                error)
 
-__all__ = ["ADD_ONLY", "FULL", "READ_ONLY", "WRONG"]
+# Credentials.
+FULL, ADD_ONLY = backends.FULL, backends.ADD_ONLY
+READ_ONLY, WRONG = backends.READ_ONLY, backends.WRONG
 
+# Faults.
 DOWN = "down"  # the connection is closed, and nothing is done
 HANG = "hang"  # the request waits until heal(), and is then carried out
 THROTTLE = "throttle"  # 503 SlowDown
