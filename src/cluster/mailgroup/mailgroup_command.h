@@ -113,11 +113,12 @@ enum mailgroup_space {
 	X(OBJECT_PREPARE, 177, 26, RESERVE,                                  \
 	  object_prepare, no_fields, no_bodies)                              \
 	X(OBJECT_RESERVE, 178, 26, RESERVE,                                  \
-	  object_reserve, no_fields, no_bodies)                              \
-	X(OBJECT_PLACE, 179, 26, RESERVE, object_place, no_fields, no_bodies) \
+	  object_reserve, describe_object_reserve, no_bodies)                \
+	X(OBJECT_PLACE, 179, 26, RESERVE,                                    \
+	  object_place, describe_object_place, no_bodies)                    \
 	X(OBJECT_FORGET, 180, 26, FREES, object_forget, no_fields, no_bodies) \
-	X(OBJECT_RECALL, 181, 26, KEEPS,                                     \
-	  object_recall, no_fields, mailgroup_object_recall_bodies)
+	X(OBJECT_RECALL, 181, 26, KEEPS, object_recall,                      \
+	  describe_object_recall, mailgroup_object_recall_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

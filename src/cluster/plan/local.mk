@@ -52,6 +52,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/describe/describe_filter.c \
 	src/cluster/plan/describe/describe_filter.h \
 	src/cluster/plan/describe/describe_mailgroup.c \
+	src/cluster/plan/describe/describe_objects.c \
+	src/cluster/plan/describe/describe_objects.h \
 	src/cluster/plan/describe/describe_people.c \
 	src/cluster/plan/describe/describe_people.h \
 	src/cluster/plan/describe/describe_scripts.c \

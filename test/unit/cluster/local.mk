@@ -51,6 +51,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/test_resource.c \
 	test/unit/cluster/mailgroup/test_private_seen.c \
 	test/unit/cluster/mailgroup/test_replace.c \
+	test/unit/cluster/mailgroup/test_objects.c \
 	test/unit/cluster/mailgroup/test_user_move.c \
 	test/unit/cluster/move.c test/unit/cluster/move.h \
 	test/unit/cluster/plan/plan_world.c \

@@ -1,6 +1,8 @@
 /*
  * Applies the commands about objects (objects_command.h), and keeps the live
  * bytes of each object exact while other commands add and delete messages.
+ *
+ * "Model step" is a step of test/model/objects.pml.
  */
 #include "cluster/mailgroup/objects/objects_row.h"
 
@@ -107,6 +109,7 @@ static void recall_body(void *apply, const struct sha256 *hash)
 	remove_place(a, &place);
 }
 
+/* Model step O8. */
 void objects_recall_brought(struct mailgroup_apply *a)
 {
 	if (store_count(a->txn, MAILGROUP_TABLE_PLACE) > 0)
@@ -115,7 +118,7 @@ void objects_recall_brought(struct mailgroup_apply *a)
 					      a) == ERR_NONE);
 }
 
-/* A body that the group has already stays where it is: it may be new mail. */
+/* Model step O7. A body that the group has stays put: it may be new mail. */
 void objects_adopt_place(struct mailgroup_apply *a,
 			 const struct mailgroup_object *object,
 			 const struct mailgroup_place *place)
@@ -132,12 +135,15 @@ void objects_adopt_place(struct mailgroup_apply *a,
 		remove_place(a, &old);
 	if (!mailgroup_object_find(a->txn, &object->id, &listed)) {
 		listed.key = object->key;
-		listed.size = object->size;
 		listed.dead_since_ms = a->command->proposed_at_ms;
+	}
+	if (listed.size < object->size) {
+		listed.size = object->size;
 		object_row_put(a, &listed);
 	}
 	PROBE("objects: a move carries a place");
-	add_place(a, place);
+	if (!is_taken(a->txn, place))
+		add_place(a, place);
 }
 
 /* ---- commands ---- */
@@ -177,7 +183,7 @@ void mailgroup_apply_object_reserve(struct mailgroup_apply *a)
 	object_row_put(a, &object);
 }
 
-/* False: it is skipped. */
+/* Model step O4. False: it is skipped. */
 static bool place_body(struct mailgroup_apply *a, const struct object_id *id,
 		       const struct mailgroup_placing *body)
 {
@@ -254,6 +260,7 @@ static void forget_one_row(struct mailgroup_apply *a,
 	}
 }
 
+/* Model steps O5 and O6. */
 void mailgroup_apply_object_forget(struct mailgroup_apply *a)
 {
 	struct mailgroup_object_forget_result result = { 0 };

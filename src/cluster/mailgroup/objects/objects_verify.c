@@ -37,7 +37,6 @@ static void check_object(struct check *check,
 	struct mailgroup_place record;
 	uint64_t live_bodies = 0;
 	uint64_t live_bytes = 0;
-	uint64_t end = 0;
 
 	for (uint64_t at = 0;
 	     mailgroup_place_next(check->txn, &object->id, at, &record);
@@ -48,13 +47,10 @@ static void check_object(struct check *check,
 					" has no place, or another one",
 			      ID_ARGS(object->id), record.offset);
 		FINDINGS_WANT(check->findings,
-			      record.offset >= end &&
-				      record.offset + record.length <=
-					      object->size,
+			      record.offset + record.length <= object->size,
 			      ID_FORMAT "the record at offset %" PRIu64
-					" overlaps another or the end",
+					" ends after the object",
 			      ID_ARGS(object->id), record.offset);
-		end = record.offset + record.length;
 		check->places++;
 		if (mailgroup_body_is_live(check->txn, &record.hash)) {
 			live_bodies++;

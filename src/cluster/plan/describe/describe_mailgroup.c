@@ -13,6 +13,7 @@
 #include "cluster/plan/describe/describe_dav.h"
 #include "cluster/plan/describe/describe_fields.h"
 #include "cluster/plan/describe/describe_filter.h"
+#include "cluster/plan/describe/describe_objects.h"
 
 /* ---- values ---- */
 
