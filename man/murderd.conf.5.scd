@@ -80,7 +80,8 @@ These settings need a restart, and a reload names those that differ: *data*,
 *election_timeout*, *mail_groups*, *nginx.imap_address*, *nginx.pop3_address*,
 *pam.threads*, *proxy.trusted_networks*,
 *proxy.timeout*, *tls.client_ca*, the sections *bootstrap*, *listen*, *namespace* and
-*threads*, the section *master* except *tls* and *imap_port*, and the section
+*threads*, the section *master* except *tls* and *imap_port*, the section
+*objects* except *after*, and the section
 *store* except *keep_deleted*, *keep_expunged*, *keep_removed*, *import_rate* and
 *inline_max*.
 
@@ -112,6 +113,8 @@ These settings are local, and may differ between nodes:
   *login.auth_mechanisms*, *login.timeout*, *login.delay*, *login.remember*,
   *login.failures_per_connection*, *login.failures_per_user* and
   *login.failures_per_address*
+- *objects.credentials_file*, *objects.key_file*, *objects.ca_file* and
+  *objects.cache*
 - files with secrets: *ldap.bind_password_file*, *sql.password_file*,
   *http_lookup.token_file*, *oauth.client_secret_file*, *rspamd.password_file*,
   *smtp.password_file* and *master.password_file*
@@ -1663,6 +1666,35 @@ the start.
 	responsive to clients. Data that a client is waiting for does not count, and
 	*murderctl import* is not affected. Range: "0" (no limit) to "16T". Default:
 	"64M".
+
+# OBJECT STORAGE
+
+Backends move the bodies of old messages to an S3 bucket. See
+_docs/buckets/objects.md_. Needs feature level 26.
+
+*objects.url*
+	The bucket, as "https://host[:port]/bucket[/prefix]". The host may differ
+	between nodes. Default: none; all mail stays on local disks.
+
+*objects.credentials_file*
+	The access key, in the format of AWS's credentials file. It is read again
+	when it changes.
+
+*objects.key_file*
+	One or more keys, each on a line, as made by *openssl rand -hex 32*. The
+	first encrypts, and all decrypt. A reload reads the file again. Every backend
+	needs the same keys. *Losing a key loses the mail that it has encrypted.*
+
+*objects.ca_file*
+	A PEM file with the CAs of the object store. Default: those of the system.
+
+*objects.after*
+	The age at which a message moves to the bucket. Range: "0s" to "36500d".
+	Default: "30d".
+
+*objects.cache*
+	Disk space for bodies that were read from the bucket. The cache is empty
+	after a restart. Range: "64M" to "64G". Default: "1G".
 
 # SEARCH
 

@@ -12,9 +12,11 @@
 #include "base/buf.h"
 #include "cmd/admin_client.h"
 #include "cmd/privileges.h"
+#include "io/key_file.h"
 #include "io/net/listener.h"
 #include "node/settings/jmap_settings.h"
 #include "io/root_files.h"
+#include "io/s3/s3.h"
 #include "io/tls/tls.h"
 #include "server/daemon/bootstrap/bootstrap.h"
 #include "server/web/monitor/nginx_auth.h"
@@ -181,6 +183,26 @@ static void probe_sieve(struct probe *probe)
 	sieve_site_free(&site);
 	probe_file(probe, "smtp.ca", settings->smtp.ca);
 	probe_file(probe, "smtp.password_file", settings->smtp.password_file);
+}
+
+static void probe_objects(struct probe *probe)
+{
+	const struct settings_bucket *bucket = &probe->settings->objects.bucket;
+	struct key_ring ring = { 0 };
+	char why[S3_WHY_SIZE];
+
+	if (!bucket->url || !bucket->credentials_file || !bucket->key_file)
+		return;
+	(void)probe_file(probe, "objects.ca_file", bucket->ca_file);
+	if (probe_file(probe, "objects.credentials_file",
+		       bucket->credentials_file) &&
+	    !s3_credentials_check(bucket->credentials_file, why))
+		probe->fault(probe->arg, "objects.credentials_file", why);
+	if (probe_file(probe, "objects.key_file", bucket->key_file) &&
+	    !key_file_read(&ring, CIPHER_OBJECTS, bucket->key_file,
+			   &probe->why))
+		report(probe, "objects.key_file");
+	key_ring_fini(&ring);
 }
 
 static bool overlap(const struct io_place *a, const struct io_place *b)
@@ -360,6 +382,7 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 	probe_nginx(&probe);
 	probe_bootstrap(&probe);
 	probe_sieve(&probe);
+	probe_objects(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
 	probe_sources(&probe);

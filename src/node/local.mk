@@ -10,5 +10,6 @@ include $(srcdir)/src/node/settings/local.mk
 include $(srcdir)/src/node/core/local.mk
 include $(srcdir)/src/node/flow/local.mk
 include $(srcdir)/src/node/jobs/local.mk
+include $(srcdir)/src/node/objects/local.mk
 include $(srcdir)/src/node/control/local.mk
 include $(srcdir)/src/node/clones/local.mk

@@ -15,6 +15,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/body_convert.c \
 	src/store/bodies/body_damage.c src/store/bodies/body_damage.h \
 	src/store/bodies/body_dictionary.c \
+	src/store/bodies/body_fallback.h \
 	src/store/bodies/body_files.c src/store/bodies/body_files.h \
 	src/store/bodies/body_filter.c src/store/bodies/body_filter.h \
 	src/store/bodies/body_impl.h \
@@ -53,6 +54,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/index_rebuild.c src/store/bodies/index_rebuild.h \
 	src/store/bodies/segment_tree.c src/store/bodies/segment_tree.h \
 	src/store/bodies/sorter.c src/store/bodies/sorter.h \
+	src/store/objects/object_cache.c src/store/objects/object_cache.h \
+	src/store/objects/object_record.c src/store/objects/object_record.h \
 	src/store/tables/buffer.c src/store/tables/buffer.h \
 	src/store/tables/check.c src/store/tables/check.h \
 	src/store/tables/checkpoint.c src/store/tables/checkpoint.h \

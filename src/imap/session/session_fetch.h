@@ -105,6 +105,7 @@ struct session_fetch {
 	struct buf scratch;
 
 	enum err err; /* of what could not be shown: told in the tagged NO */
+	bool is_unavailable; /* the item cannot be read for now */
 };
 
 /*
@@ -115,7 +116,7 @@ struct session_fetch {
 must_use bool fetch_write_body_item(struct imap_session *session,
 				    const struct imap_fetch_item *item);
 
-/* The item's name and a space; the same with NIL, which returns true. */
+/* The item's name and a space; or what stands for a failed item (true). */
 void fetch_write_name(struct imap_session *session,
 		      const struct imap_fetch_item *item);
 bool fetch_write_nil(struct imap_session *session,

@@ -25,9 +25,22 @@ void fetch_write_name(struct imap_session *session,
 	buf_add_octet(&session->out, ' ');
 }
 
+/*
+ * A client may keep NIL as an empty message, so an item that is only
+ * unavailable is left out. The response has begun, and needs some item in its
+ * place.
+ */
 bool fetch_write_nil(struct imap_session *session,
 		     const struct imap_fetch_item *item)
 {
+	struct session_fetch *fetch = session->fetch;
+
+	if (fetch->is_unavailable) {
+		fetch->is_unavailable = false;
+		buf_add_str(&session->out, "UID ");
+		buf_add_u64(&session->out, fetch->rows[fetch->row].uid);
+		return true;
+	}
 	fetch_write_name(session, item);
 	buf_add_str(&session->out,
 		    item->kind == IMAP_FETCH_BINARY_SIZE ? "0" : "NIL");

@@ -568,6 +568,7 @@ static enum fetch_supply look(struct imap_session *session, uint64_t read_max,
 	if (!piece->err)
 		return FETCH_SUPPLY_OCTETS;
 	failed(fetch, piece->err);
+	fetch->is_unavailable = piece->err == ERR_UNAVAILABLE;
 	return FETCH_SUPPLY_FAILED;
 }
 

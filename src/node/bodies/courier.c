@@ -73,6 +73,19 @@ bool courier_awaits_links(struct courier *courier)
 	       config->ops->awaits_links(config->arg);
 }
 
+enum placement courier_placement(struct courier *courier, uint32_t group,
+				 const struct sha256 *hash)
+{
+	struct courier_objects *objects = courier->objects;
+
+	return objects ? objects->look(objects, group, hash) : PLACEMENT_NEVER;
+}
+
+bool courier_objects_fail(struct courier *courier)
+{
+	return courier->objects_fail;
+}
+
 /* ---- bodies that came ---- */
 
 void courier_came(struct courier *courier, const struct sha256 *hash)
@@ -153,6 +166,12 @@ struct courier *courier_new(const struct courier_config *config)
 void courier_use_transit(struct courier *courier, courier_has_transit *has)
 {
 	courier->has_transit = has;
+}
+
+void courier_use_objects(struct courier *courier,
+			 struct courier_objects *objects)
+{
+	courier->objects = objects;
 }
 
 static void stop_run(struct task *task)

@@ -175,9 +175,15 @@ struct courier_fetch {
 			       * the courier, and the deadline is for the time
 			       * before it comes */
 	bool quiet;           /* the caller will call courier_tell_came */
+	bool to_read; /* a placed body is only cached, and the deadline for it
+		       * is at least COURIER_FETCH_MS */
+	/* On the courier's loop: it waits for an object now. May be NULL. */
+	courier_fetch_done *on_placed;
 
 	/* valid in `done` */
 	enum err err;
+	bool is_placed;    /* it is stored in an object */
+	bool store_failed; /* so another replica would fail too */
 
 	/* the courier's own */
 	struct courier *courier;
@@ -189,11 +195,12 @@ struct courier_fetch {
 
 /*
  * However many want a body, it is fetched once. It is stored without a hold:
- * a row names it.
+ * a row names it. A body that is placed in an object comes from there if no
+ * replica has it, or at once with `to_read`.
  *
  * ERR_NONE: it is here; ERR_MISSING_BODY: nobody has it, but the node that is
  * given up perhaps; ERR_UNAVAILABLE: somebody could not be asked; ERR_FULL,
- * ERR_IO of the own disk.
+ * ERR_IO of the own disk; ERR_CORRUPT: its object is altered.
  */
 void courier_fetch(struct courier *courier, struct courier_fetch *fetch,
 		   courier_fetch_done *done);
@@ -203,6 +210,23 @@ static inline bool courier_can_fetch(enum err err)
 {
 	return err == ERR_MISSING_BODY || err == ERR_CORRUPT;
 }
+
+/*
+ * What a failed read means after a fetch `to_read` has ended. A body that has
+ * left the cache again is not lost.
+ */
+static inline enum err courier_reread_err(const struct courier_fetch *fetch,
+					  enum err err)
+{
+	if (!courier_can_fetch(err))
+		return err;
+	if (fetch->err)
+		return courier_can_fetch(fetch->err) ? err : ERR_UNAVAILABLE;
+	return fetch->is_placed ? ERR_UNAVAILABLE : err;
+}
+
+/* The last fetch from an object has failed for a temporary reason. */
+bool courier_objects_fail(struct courier *courier);
 
 /* ---- give ---- */
 

@@ -59,6 +59,14 @@ static void watch_hold(struct timer *timer)
 	timer_set(bring->courier->config.timers, timer, COURIER_TICK_MS);
 }
 
+static void item_is_placed(struct courier_fetch *fetch)
+{
+	struct bring *bring = ((struct bring_item *)fetch->owner)->bring;
+
+	if (bring->may_wait && !bring->may_wait(bring))
+		fetch->deadline_at_ms = 0;
+}
+
 static void item_fetch(struct bring_item *item)
 {
 	struct bring *bring = item->bring;
@@ -71,6 +79,7 @@ static void item_fetch(struct bring_item *item)
 			bring->from_holders ? bring->hold.group : bring->source,
 		.hint = bring->hint,
 		.deadline_ms = bring->deadline_ms,
+		.on_placed = item_is_placed,
 	};
 	courier_fetch(bring->courier, &item->fetch, item_fetched);
 }
@@ -193,6 +202,7 @@ struct have_stream {
 	struct bring bring;
 	bool bringing;
 	bool over;
+	bool is_placed; /* it counts in `bringing_placed` instead */
 };
 
 static void have_free_if_over(struct have_stream *have)
@@ -201,7 +211,10 @@ static void have_free_if_over(struct have_stream *have)
 
 	if (have->stream || (have->bringing && !have->over))
 		return;
-	courier->bringing--;
+	if (have->is_placed)
+		courier->bringing_placed--;
+	else
+		courier->bringing--;
 	if (have->bringing)
 		bring_fini(&have->bring);
 	buf_fini(&have->hashes);
@@ -237,6 +250,20 @@ static void have_brought(struct bring *bring)
 	peer_stream_finish(have->stream);
 }
 
+/* A slow object store must not take the streams that new mail needs. */
+static bool have_may_wait(struct bring *bring)
+{
+	struct have_stream *have = bring->owner;
+	struct courier *courier = have->courier;
+
+	if (!have->is_placed && courier->bringing_placed < COURIER_BRING_MAX) {
+		have->is_placed = true;
+		courier->bringing_placed++;
+		courier->bringing--;
+	}
+	return have->is_placed;
+}
+
 static size_t have_octets(struct peer_stream *stream, struct slice in)
 {
 	struct have_stream *have = peer_stream_owner(stream);
@@ -270,6 +297,7 @@ static void have_finished(struct peer_stream *stream)
 		.hint = peer_stream_node(stream),
 		.hashes = have->list,
 		.count = have->head.count,
+		.may_wait = have_may_wait,
 	};
 	bring_start(have->courier, &have->bring, have_brought);
 }

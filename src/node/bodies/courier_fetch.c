@@ -10,6 +10,12 @@
  * waits. Who has given up the only one that did not answer has heard enough,
  * and so has who asks only once.
  *
+ * A placed body is read from its OBJECT into the cache: at once for readers,
+ * and otherwise if no source has it, since new mail must not depend on the
+ * object store. Unless all waiters only read it, a COPY to the body store
+ * follows. A run that waits for an object, here or at a source, gives up its
+ * turn.
+ *
  * Model step B6: a body that the state names is fetched.
  */
 #include "node/bodies/courier_impl.h"
@@ -18,15 +24,23 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/bodies/cache_copy.h"
+#include "store/bodies/body_fallback.h"
 #include "store/bodies/body_transit.h"
 
+/* The first wait for a source that reads an object. It doubles. */
+#define POLL_MS 16
+
 enum fetch_state {
-	FETCH_QUEUE, /* for its turn */
-	FETCH_LOOK,  /* a worker looks into the own store */
-	FETCH_ASK,   /* a source's octets come */
-	FETCH_ABORT, /* the write of a source that failed ends */
-	FETCH_KEEP,  /* the store makes it durable */
-	FETCH_PAUSE, /* before the sources are asked again */
+	FETCH_QUEUE,  /* for its turn */
+	FETCH_LOOK,   /* a worker looks into the own store */
+	FETCH_ASK,    /* a source's octets come */
+	FETCH_ABORT,  /* the write of a source that failed ends */
+	FETCH_KEEP,   /* the store makes it durable */
+	FETCH_PAUSE,  /* before the sources are asked again */
+	FETCH_OBJECT, /* it is read from its object */
+	FETCH_COPY,   /* from the cache to the store */
+	FETCH_POLL,   /* a source reads it from its object */
 };
 
 struct fetch_run {
@@ -38,6 +52,7 @@ struct fetch_run {
 	uint32_t hint;
 	struct list waiters; /* struct courier_fetch */
 	enum fetch_state state;
+	bool has_turn; /* it counts in courier->fetching */
 
 	struct courier_targets targets;
 	uint32_t sources[COMMAND_HOLDERS_MAX + 1]; /* not yet asked, in order */
@@ -48,7 +63,17 @@ struct fetch_run {
 	bool stopping;
 	bool patient; /* all who wait are */
 	bool quiet;   /* likewise */
+	bool to_read; /* likewise */
 	struct bucket_taker taker;
+
+	enum placement placement;
+	bool is_placed;      /* here or at a source, at some time */
+	bool has_refreshed;  /* `placement` is from after a read index */
+	enum err object_err; /* not ERR_NONE: the object was tried */
+	struct placed_read read;
+	struct cache_copy copy;
+	struct timer poll;
+	uint32_t poll_ms;
 
 	struct peer_stream *stream; /* NULL: none, or it is gone */
 	bool in_transit;            /* it answers in that form */
@@ -61,6 +86,7 @@ struct fetch_run {
 	uint64_t moved_at_ms;
 
 	bool here; /* LOOK: it is */
+	bool is_cached;
 	struct task task;
 };
 
@@ -99,6 +125,7 @@ static void answer_run(struct task *task)
 
 static void answer(struct courier_fetch *fetch, enum err err)
 {
+	fetch->store_failed &= err == ERR_UNAVAILABLE;
 	fetch->err = err;
 	task_post(fetch->home, &fetch->task, answer_run);
 }
@@ -119,15 +146,146 @@ static void run_end(struct fetch_run *run, enum err err)
 
 	MUST(!run->stream && !run->writing);
 	timer_stop(courier->config.timers, &run->taker.timer);
-	while ((link = list_take(&run->waiters)))
-		answer(LIST_ENTRY(link, struct courier_fetch, link), err);
+	timer_stop(courier->config.timers, &run->poll);
+	while ((link = list_take(&run->waiters))) {
+		struct courier_fetch *fetch =
+			LIST_ENTRY(link, struct courier_fetch, link);
+
+		fetch->store_failed = run->object_err == ERR_IO;
+		answer(fetch, err);
+	}
 	tree_remove(&courier->fetches, &run->node);
 	list_remove(&run->link);
-	if (run->state != FETCH_QUEUE)
+	if (run->has_turn)
 		courier->fetching--;
 	mem_free(run);
 	start_waiting(courier);
 	courier_end(courier);
+}
+
+/* ---- OBJECT, COPY and POLL ---- */
+
+static void give_up_turn(struct fetch_run *run)
+{
+	if (!run->has_turn)
+		return;
+	run->has_turn = false;
+	run->courier->fetching--;
+	start_waiting(run->courier);
+}
+
+/* Without a turn: back to LOOK, if anybody still waits. */
+static void requeue(struct fetch_run *run)
+{
+	if (run->stopping || list_empty(&run->waiters)) {
+		run_end(run, ERR_UNAVAILABLE);
+		return;
+	}
+	run->state = FETCH_QUEUE;
+	list_append(&run->courier->waiting, &run->link);
+	start_waiting(run->courier);
+}
+
+/* A brief deadline leads to another replica, which would be no faster. */
+static void tell_placed(struct courier_fetch *fetch)
+{
+	if (fetch->is_placed)
+		return;
+	fetch->is_placed = true;
+	if (fetch->to_read)
+		fetch->deadline_at_ms =
+			courier_now(fetch->courier) + COURIER_FETCH_MS;
+	if (fetch->on_placed)
+		fetch->on_placed(fetch);
+}
+
+static void note_placed(struct fetch_run *run)
+{
+	run->is_placed = true;
+	LIST_FOREACH (&run->waiters, it)
+		tell_placed(LIST_ENTRY(it, struct courier_fetch, link));
+}
+
+static void object_was_read(struct placed_read *read)
+{
+	struct fetch_run *run = read->owner;
+	enum err err = read->err;
+
+	if (err == ERR_NOTFOUND) {
+		run->has_refreshed = read->refresh;
+		requeue(run);
+		return;
+	}
+	if (err != ERR_UNAVAILABLE)
+		note_placed(run);
+	run->courier->objects_fail = err == ERR_IO || err == ERR_UNAVAILABLE;
+	/* If LOOK does not find it in the cache, it has been dropped. */
+	run->object_err = err ? err : ERR_UNAVAILABLE;
+	if (err && !courier_can_fetch(err))
+		run_end(run, ERR_UNAVAILABLE);
+	else if (!err && run->to_read)
+		run_end(run, ERR_NONE);
+	else
+		requeue(run); /* for COPY, or for a copy that is not swept yet
+			       */
+}
+
+static void read_object(struct fetch_run *run)
+{
+	struct courier_objects *objects = run->courier->objects;
+
+	run->state = FETCH_OBJECT;
+	run->read = (struct placed_read){
+		.owner = run,
+		.group = run->group,
+		.hash = run->hash,
+		.refresh = run->placement != PLACEMENT_PLACED,
+	};
+	if (!run->read.refresh)
+		note_placed(run);
+	give_up_turn(run);
+	objects->read(objects, &run->read, object_was_read);
+}
+
+static void copied(struct cache_copy *copy)
+{
+	struct fetch_run *run = container_of(copy, struct fetch_run, copy);
+
+	if (!copy->err && !run->quiet)
+		courier_came(run->courier, &run->hash);
+	run_end(run, copy->err);
+}
+
+static void use_cached(struct fetch_run *run)
+{
+	if (run->to_read) {
+		note_placed(run);
+		run_end(run, ERR_NONE);
+		return;
+	}
+	run->state = FETCH_COPY;
+	run->copy = (struct cache_copy){
+		.config = &run->courier->config,
+		.hash = run->hash,
+		.length = run->length,
+	};
+	cache_copy_start(&run->copy, copied);
+}
+
+static void poll_is_due(struct timer *timer)
+{
+	requeue(container_of(timer, struct fetch_run, poll));
+}
+
+static void poll_source(struct fetch_run *run)
+{
+	run->state = FETCH_POLL;
+	run->hint = run->source;
+	note_placed(run);
+	give_up_turn(run);
+	timer_set(run->courier->config.timers, &run->poll, run->poll_ms);
+	if (run->poll_ms < COURIER_TICK_MS)
+		run->poll_ms *= 2;
 }
 
 /* ---- KEEP ---- */
@@ -300,6 +458,10 @@ static void stream_closed(struct peer_stream *stream, enum err err,
 	struct fetch_run *run = peer_stream_owner(stream);
 
 	run->stream = NULL;
+	if (err == ERR_MOVED && !run->writing && !run->stopping) {
+		poll_source(run);
+		return;
+	}
 	if (!courier_can_fetch(err))
 		doubt(run);
 	source_failed(run);
@@ -356,6 +518,18 @@ static void answer_some(struct fetch_run *run)
 /* All were asked. */
 static void round_end(struct fetch_run *run)
 {
+	if (run->object_err) {
+		run_end(run, run->object_err);
+		return;
+	}
+	if (!run->stopping && (run->placement == PLACEMENT_PLACED ||
+			       (run->placement == PLACEMENT_NOT_YET &&
+				!run->unsure && !run->has_refreshed))) {
+		read_object(run);
+		return;
+	}
+	if (run->is_placed)
+		give_up_turn(run);
 	if (run->unsure && !run->stopping)
 		answer_some(run);
 	if (!run->unsure)
@@ -444,12 +618,18 @@ static void looked(struct task *task)
 		run_end(run, ERR_NONE);
 		return;
 	}
-	if (!run->courier->config.bulk) {
-		run_end(run, ERR_MISSING_BODY);
-		return;
+	if (run->is_cached) {
+		use_cached(run);
+	} else if (run->placement == PLACEMENT_PLACED && run->to_read &&
+		   !run->object_err && !run->stopping) {
+		read_object(run);
+	} else if (!run->courier->config.bulk) {
+		run->unsure = false;
+		round_end(run);
+	} else {
+		list_sources(run);
+		next_source(run);
 	}
-	list_sources(run);
-	next_source(run);
 }
 
 static void look_run(struct task *task)
@@ -460,6 +640,11 @@ static void look_run(struct task *task)
 	enum err err = body_length(courier->config.bodies, &run->hash, &length);
 
 	run->here = !err;
+	run->is_cached = err && !body_readable_length(courier->config.bodies,
+						      &run->hash, &run->length);
+	if (err && !run->is_cached)
+		run->placement =
+			courier_placement(courier, run->group, &run->hash);
 	/* A store without its index may have the only copy. */
 	run->unsure = err == ERR_UNAVAILABLE ||
 		      (err && courier_find_targets(courier, run->group,
@@ -473,6 +658,7 @@ static void look_run(struct task *task)
 static void run_start(struct fetch_run *run)
 {
 	run->courier->fetching++;
+	run->has_turn = true;
 	run->state = FETCH_LOOK;
 	task_post(run->courier->config.pool, &run->task, look_run);
 }
@@ -491,6 +677,9 @@ static struct fetch_run *run_new(struct courier *courier,
 	run->hint = fetch->hint;
 	run->patient = true;
 	run->quiet = true;
+	run->to_read = true;
+	run->poll_ms = POLL_MS;
+	timer_init(&run->poll, poll_is_due);
 	timer_init(&run->taker.timer, paused);
 	list_init(&run->waiters);
 	list_init(&run->link);
@@ -530,6 +719,9 @@ static void join_run(struct task *task)
 	if (!fetch->patient)
 		hurry(run);
 	run->quiet &= fetch->quiet;
+	run->to_read &= fetch->to_read;
+	if (run->is_placed)
+		tell_placed(fetch);
 	list_append(&run->waiters, &fetch->link);
 	start_waiting(courier);
 }
@@ -540,8 +732,17 @@ void courier_fetch(struct courier *courier, struct courier_fetch *fetch,
 	courier_begin(courier);
 	fetch->courier = courier;
 	fetch->done = done;
+	fetch->is_placed = false;
+	fetch->store_failed = false;
 	list_init(&fetch->link);
 	task_post(courier->config.loop, &fetch->task, join_run);
+}
+
+bool courier_is_fetching(struct courier *courier, const struct sha256 *hash)
+{
+	struct tree_node *node = tree_find(&courier->fetches, hash, fetch_seek);
+
+	return node && run_of(node)->state == FETCH_OBJECT;
 }
 
 /* ---- the tick ---- */
@@ -556,6 +757,7 @@ static void end_late_waiters(struct fetch_run *run, uint64_t now_ms)
 		    (fetch->patient && (run->stream || run->writing)))
 			continue;
 		list_remove(it);
+		fetch->store_failed = fetch->is_placed;
 		answer(fetch, ERR_UNAVAILABLE);
 	}
 }
@@ -564,6 +766,10 @@ static void end_late_waiters(struct fetch_run *run, uint64_t now_ms)
 static bool run_tick(struct fetch_run *run, uint64_t now_ms)
 {
 	end_late_waiters(run, now_ms);
+	if (run->state == FETCH_PAUSE && !run->has_turn) {
+		requeue(run);
+		return true;
+	}
 	if (run->state == FETCH_PAUSE) {
 		run->courier->fetching--;
 		run_start(run);
@@ -613,7 +819,8 @@ void courier_fetch_stop(struct courier *courier)
 		struct sha256 hash = run->hash;
 
 		run->stopping = true;
-		if (run->state == FETCH_PAUSE || run->state == FETCH_QUEUE)
+		if (run->state == FETCH_PAUSE || run->state == FETCH_QUEUE ||
+		    run->state == FETCH_POLL)
 			run_end(run, ERR_UNAVAILABLE);
 		else if (run->state == FETCH_ASK && run->stream)
 			source_bad(run, ERR_UNAVAILABLE);

@@ -19,6 +19,7 @@
 #include "base/panic.h"
 #include "base/tree.h"
 #include "node/bodies/courier.h"
+#include "node/bodies/courier_objects.h"
 #include "node/bodies/courier_transit.h"
 #include "node/bodies/courier_wire.h"
 #include "node/mesh/streams.h"
@@ -33,21 +34,33 @@
 /* Bodies that are being read for peers; each occupies a worker at times. */
 #define COURIER_LEND_MAX 128
 
-/* Bodies being fetched; the others wait. */
+/* Bodies being fetched, not counting those from objects; the others wait. */
 #define COURIER_FETCHES_MAX 48
 
-/* HAVE streams being answered. */
+/* HAVE streams being answered; as many again may wait for objects. */
 #define COURIER_BRING_MAX 64
+
+/* Placed bodies that are being read into the cache for peers. */
+#define COURIER_PREPARE_MAX 4096
 
 #define COURIER_TICK_MS 500
 
 /* Nothing moved for so long: the other side is given up. */
 #define COURIER_STALL_MS 10000
 
+/* A placed body that could not be read for a peer, which will ask again. */
+struct lend_failure {
+	struct sha256 hash;
+	enum err err;
+	uint64_t until_ms;
+};
+
 struct courier {
 	struct courier_config config;
-	courier_has_transit *has_transit; /* may be NULL */
-	_Atomic unsigned busy;            /* things under way, anywhere */
+	courier_has_transit *has_transit;        /* may be NULL */
+	struct courier_objects *_Atomic objects; /* may be NULL */
+	atomic_bool objects_fail;
+	_Atomic unsigned busy; /* things under way, anywhere */
 	atomic_bool stopped;
 	_Atomic uint64_t inline_bytes; /* of offers that are under way */
 	atomic_size_t spread_budget;   /* spread_set_budget */
@@ -64,7 +77,11 @@ struct courier {
 	struct list receives; /* incomplete ones, longest without input first */
 	unsigned receiving;
 	unsigned lending;
+	unsigned preparing;
+	struct lend_failure
+		lend_failures[UINT8_MAX + 1]; /* by the first byte */
 	unsigned bringing;
+	unsigned bringing_placed;
 	struct list batch_requests; /* struct batch_request */
 	struct list batch_queue;    /* struct served_batch, to be read */
 	struct served_batch *batch_reading;
@@ -117,6 +134,10 @@ bool courier_awaits(const struct courier *courier,
 /* The node's disk is sick, so other nodes should be asked. */
 bool courier_avoids(const struct courier *courier, uint32_t node);
 
+/* On a worker. */
+enum placement courier_placement(struct courier *courier, uint32_t group,
+				 const struct sha256 *hash);
+
 /* Who takes streams of the kinds; `arg` is the courier. */
 peer_accept courier_accept_body;
 peer_accept courier_accept_fetch;
@@ -139,6 +160,9 @@ void courier_give_without_witness(struct courier *courier,
 void courier_fetch_stop(struct courier *courier);
 void courier_spread_stop(struct courier *courier);
 
+/* On the loop: the body is on its way from an object. */
+bool courier_is_fetching(struct courier *courier, const struct sha256 *hash);
+
 int courier_fetch_order(const struct tree_node *a, const struct tree_node *b);
 
 /* ---- courier_bring.c ---- */
@@ -159,6 +183,8 @@ struct bring {
 	uint32_t deadline_ms;        /* of each fetch */
 	const struct sha256 *hashes; /* borrowed */
 	size_t count;
+	/* A body must come from an object. False: give up. May be NULL. */
+	bool (*may_wait)(struct bring *bring);
 
 	/* valid in `done`, for each: ERR_NONE, or why not */
 	enum err *errs;

@@ -6,12 +6,21 @@
  *
  * Each piece is read checked (body_read): a flipped bit closes the stream with
  * ERR_CORRUPT, and this node's store has forgotten the body by then.
+ *
+ * A placed body is lent from the cache, to a peer that cannot look up its
+ * place. If it is not there yet, the stream closes with ERR_MOVED, the body is
+ * read meanwhile, and the peer asks again. No stream thus waits for the object
+ * store.
  */
 #include "node/bodies/courier_impl.h"
 
 #include "base/mem.h"
+#include "store/bodies/body_fallback.h"
 #include "store/bodies/body_stream.h"
 #include "store/bodies/body_transit.h"
+
+/* Long enough for the peer to ask all replicas. */
+#define FAILURE_KEPT_MS 3000
 
 struct lend {
 	struct courier *courier;
@@ -25,8 +34,9 @@ struct lend {
 	uint64_t offset; /* of what is read next */
 	bool began;      /* the length is known */
 	bool reading;    /* `out` is a worker's */
-	bool said;       /* all */
-	struct buf out;  /* to be said */
+	bool is_cached;
+	bool said;      /* all */
+	struct buf out; /* to be said */
 	enum err err;
 	struct task task;
 };
@@ -40,6 +50,80 @@ static void lend_free(struct lend *lend)
 	mem_free(lend);
 	courier_end(courier);
 }
+
+/* ---- placed bodies ---- */
+
+static void prepared(struct courier_fetch *fetch)
+{
+	struct courier *courier = fetch->owner;
+
+	if (fetch->err)
+		courier->lend_failures[fetch->hash.octets[0]] =
+			(struct lend_failure){ fetch->hash, fetch->err,
+					       courier_now(courier) +
+						       FAILURE_KEPT_MS };
+	courier->preparing--;
+	mem_free(fetch);
+}
+
+/* Has the body read into the cache. Returns the answer for the peer. */
+static enum err prepare(const struct lend *lend)
+{
+	struct courier *courier = lend->courier;
+	const struct lend_failure *failure =
+		&courier->lend_failures[lend->hash.octets[0]];
+	struct courier_fetch *fetch;
+
+	if (sha256_eq(&failure->hash, &lend->hash) &&
+	    courier_now(courier) < failure->until_ms)
+		return failure->err;
+	if (courier->preparing == COURIER_PREPARE_MAX ||
+	    courier_is_fetching(courier, &lend->hash))
+		return ERR_MOVED;
+	courier->preparing++;
+	fetch = mem_alloc(sizeof(*fetch));
+	*fetch = (struct courier_fetch){
+		.home = courier->config.loop,
+		.owner = courier,
+		.hash = lend->hash,
+		.group = lend->group,
+		.to_read = true,
+	};
+	courier_fetch(courier, fetch, prepared);
+	return ERR_MOVED;
+}
+
+/* On a worker. A full replica of the group reads the object itself. */
+static bool lends_placed(const struct lend *lend)
+{
+	struct courier_targets targets;
+
+	if (courier_placement(lend->courier, lend->group, &lend->hash) !=
+	    PLACEMENT_PLACED)
+		return false;
+	if (courier_find_targets(lend->courier, lend->group, &targets))
+		return true;
+	for (unsigned i = 0; i < targets.count; i++)
+		if (targets.at[i].node == lend->peer)
+			return targets.at[i].witness;
+	return true;
+}
+
+/* On a worker. ERR_MOVED: see `prepare`. */
+static enum err find_length(struct lend *lend)
+{
+	struct body_store *bodies = lend->courier->config.bodies;
+	enum err err = body_length(bodies, &lend->hash, &lend->length);
+
+	if (err != ERR_MISSING_BODY || !lends_placed(lend))
+		return err;
+	lend->is_cached = true;
+	return body_readable_length(bodies, &lend->hash, &lend->length)
+		       ? ERR_MOVED
+		       : ERR_NONE;
+}
+
+/* ---- pieces ---- */
 
 static void lend_read(struct lend *lend);
 
@@ -65,6 +149,8 @@ static void lend_was_read(struct task *task)
 		lend_free(lend);
 		return;
 	}
+	if (lend->is_cached && lend->err) /* not yet, or no longer */
+		lend->err = prepare(lend);
 	if (lend->err) {
 		peer_stream_close(stream, lend->err, err_text(lend->err));
 		lend_free(lend);
@@ -159,8 +245,7 @@ static void read_run(struct task *task)
 	} else if (!is_allowed(lend)) {
 		lend->err = ERR_DENIED; /* the peer must not take it for lost */
 	} else if (!read_spilled(lend)) {
-		lend->err = body_length(courier->config.bodies, &lend->hash,
-					&lend->length);
+		lend->err = find_length(lend);
 		courier_length_encode(lend->length, &lend->out);
 		if (!lend->err)
 			lend->err = read_piece(lend);

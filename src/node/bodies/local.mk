@@ -6,12 +6,14 @@ src_node_libnode_a_SOURCES += \
 	src/node/bodies/batch_serve.c \
 	src/node/bodies/batch_wire.c src/node/bodies/batch_wire.h \
 	src/node/bodies/bulk_fetch.c src/node/bodies/bulk_fetch.h \
+	src/node/bodies/cache_copy.c src/node/bodies/cache_copy.h \
 	src/node/bodies/courier.c src/node/bodies/courier.h \
 	src/node/bodies/courier_bring.c \
 	src/node/bodies/courier_fetch.c \
 	src/node/bodies/courier_give.c \
 	src/node/bodies/courier_impl.h \
 	src/node/bodies/courier_lend.c \
+	src/node/bodies/courier_objects.h \
 	src/node/bodies/courier_receive.c \
 	src/node/bodies/courier_spread.c src/node/bodies/courier_spread.h \
 	src/node/bodies/courier_targets.c \

@@ -173,6 +173,8 @@ struct node {
 	struct upkeep *upkeep;   /* sweeps and checkpoints of bodies */
 	struct claims *claims;   /* those left open are carried out */
 
+	struct objects *objects; /* old bodies; NULL without the setting */
+
 	struct witness *witness;     /* acts on the role witness */
 	struct body_audit *audit;    /* records damaged bodies */
 	struct compactor *compactor; /* shrinks the LMDB files */

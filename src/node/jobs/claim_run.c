@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "raft/apply/slots.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/node.h"
 #include "node/bodies/upload.h"
 #include "node/jobs/late_structures.h"
@@ -204,6 +205,9 @@ static void held(struct courier_give *give)
 			  "node has its body; it stays in the source mailbox",
 			  run->source_group, run->group);
 		cancel(run);
+	} else if (give->err && run->has_placed &&
+		   courier_objects_fail(run->node->courier)) {
+		cancel(run); /* else the messages stay claimed for the outage */
 	} else if (give->err) {
 		finish(run, ERR_UNAVAILABLE);
 	} else {
@@ -256,6 +260,9 @@ static void read_claim(struct claim_run *run, struct store_txn *txn)
 	if (run->open && !run->cancel)
 		run->messages = mailgroup_claim_messages(
 			txn, &run->claim, &run->arena, &run->count);
+	for (size_t i = 0; i < run->count && !run->has_placed; i++)
+		run->has_placed =
+			mailgroup_is_placed(txn, &run->messages[i].hash);
 }
 
 /* On a worker. */

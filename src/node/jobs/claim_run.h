@@ -54,6 +54,7 @@ struct claim_run {
 	bool open;
 	struct mailgroup_message *messages;
 	size_t count;
+	bool has_placed;       /* some bodies are stored in objects */
 	bool omits_structures; /* from the append; they follow the END */
 	uint32_t first_uid;    /* at the target; 0: it has refused them */
 	struct courier_give give;

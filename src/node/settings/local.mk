@@ -6,6 +6,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/settings/autoconfig_settings.h \
 	src/node/settings/bootstrap_settings.c \
 	src/node/settings/bootstrap_settings.h \
+	src/node/settings/bucket_settings.c \
+	src/node/settings/bucket_settings.h \
 	src/node/settings/defaults.def \
 	src/node/settings/event_settings.c src/node/settings/event_settings.h \
 	src/node/settings/expire_settings.c \

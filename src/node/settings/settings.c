@@ -55,6 +55,13 @@ static void set_new_defaults(struct settings *settings)
 #undef DEFAULT
 }
 
+static void init_parts(struct settings *settings)
+{
+	event_settings_init(settings);
+	settings->objects.after_ms = 30ULL * 24 * 3600 * 1000;
+	settings->objects.cache = 1ULL << 30;
+}
+
 void settings_init(struct settings *settings)
 {
 	*settings = (struct settings){
@@ -118,7 +125,7 @@ void settings_init(struct settings *settings)
 	};
 	login_settings_init(settings);
 	sieve_settings_init(settings);
-	event_settings_init(settings);
+	init_parts(settings);
 	jmap_settings_init(settings);
 	set_new_defaults(settings);
 	settings->hostname = own_hostname();
@@ -182,6 +189,7 @@ void settings_fini(struct settings *settings)
 	autoconfig_settings_fini(settings);
 	bootstrap_settings_fini(settings);
 	event_settings_fini(settings);
+	bucket_settings_fini(&settings->objects.bucket);
 	jmap_settings_fini(settings);
 	mem_free(settings->default_domain);
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
@@ -539,6 +547,7 @@ void settings_check(const struct settings *settings,
 	login_settings_check(settings, fault, arg);
 	sieve_settings_check(settings, fault, arg);
 	event_settings_check(settings, fault, arg);
+	bucket_settings_check(&settings->objects.bucket, "objects", fault, arg);
 	jmap_settings_check(settings, fault, arg);
 	new_folders_check(settings, fault, arg);
 	special_use_check(settings, fault, arg);

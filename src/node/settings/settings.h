@@ -11,6 +11,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "node/settings/bucket_settings.h"
 #include "node/settings/event_settings.h"
 #include "node/settings/login_settings.h"
 #include "node/settings/sieve_settings.h"
@@ -303,6 +304,8 @@ struct settings {
 	struct settings_sieve sieve;
 	struct settings_smtp smtp;
 	struct settings_events events;
+	struct settings_objects objects;
+	struct settings_backup backup;
 	struct settings_quota quota;
 
 	/* Sent, Drafts, Trash, Junk and Archive of new users; NULL: none. */

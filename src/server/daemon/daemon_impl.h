@@ -23,7 +23,8 @@ struct daemon {
 	/* Services that only events and the table in services.c reach */
 	struct intents *intents; /* work that follows a directory change */
 	struct holds *holds;     /* frees the users of dead migrators */
-	struct copies *copies;   /* drops abandoned mailbox copies */
+	struct object_reads *object_reads;
+	struct copies *copies; /* drops abandoned mailbox copies */
 	struct lost_calls *lost_calls;
 	struct reminder *reminder;
 	struct reparse *reparse;

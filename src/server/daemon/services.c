@@ -34,6 +34,8 @@
 #include "node/jobs/user_move/user_moves.h"
 #include "node/jobs/witness.h"
 #include "node/mesh/loopback.h"
+#include "node/objects/object_reads.h"
+#include "node/objects/objects.h"
 #include "server/admin/copies/detacher.h"
 #include "server/admin/copies/outbound.h"
 #include "server/admin/health/late_watch.h"
@@ -103,6 +105,9 @@
 	  removed_is_busy, removed_free) \
 	X(node, courier, node_courier_new, no_stop, \
 	  courier_is_busy, courier_free) \
+	X(node, objects, objects_new, objects_stop, never_busy, objects_free) \
+	X(daemon, object_reads, object_reads_new, object_reads_stop, \
+	  object_reads_are_busy, object_reads_free) \
 	X(node, repair, node_repair_new, repair_stop, \
 	  repair_is_busy, repair_free) \
 	X(node, witness, witness_new, witness_stop, never_busy, witness_free) \

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/bodies/cold/body_batch.h"
+#include "store/bodies/body_fallback.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
 #include "store/bodies/body_stream.h"
@@ -509,6 +510,7 @@ static struct body_want piece_want(const void *arg, size_t index)
 void body_read_many(struct body_store *store, struct body_piece *pieces,
 		    size_t count)
 {
+	struct body_fallback *fallback = store->fallback;
 	uint8_t *scratch = mem_alloc(SCRATCH_SIZE);
 	struct body_batch batch =
 		body_batch_of(store, piece_want, pieces, count);
@@ -516,7 +518,8 @@ void body_read_many(struct body_store *store, struct body_piece *pieces,
 	for (size_t done = 0; done < count;) {
 		size_t run = run_length(pieces + done, count - done);
 
-		if (!body_puts_read(store, pieces + done, run))
+		if (!body_puts_read(store, pieces + done, run) &&
+		    !(fallback && fallback->read(fallback, pieces + done, run)))
 			run_read(store, pieces + done, run, scratch);
 		done += run;
 		body_batch_note(&batch, done - 1);
@@ -585,6 +588,22 @@ enum err body_length(struct body_store *store, const struct sha256 *hash,
 	err = body_locate(store, hash, &place);
 	*length_r = err == ERR_NONE ? place.length : 0;
 	return err;
+}
+
+void body_store_set_fallback(struct body_store *store,
+			     struct body_fallback *fallback)
+{
+	store->fallback = fallback;
+}
+
+enum err body_readable_length(struct body_store *store,
+			      const struct sha256 *hash, uint64_t *length_r)
+{
+	struct body_fallback *fallback = store->fallback;
+
+	if (fallback && fallback->length(fallback, hash, length_r))
+		return ERR_NONE;
+	return body_length(store, hash, length_r);
 }
 
 static enum err whole_check(struct reading *reading)

@@ -559,7 +559,7 @@ Test(session_fetch, rows_and_octets_cannot_be_read_for_now)
 	"S: a NO [UNAVAILABLE] service unavailable\n"
 	"# fail READ UNAVAILABLE\n"
 	"C: b FETCH 3 BODY.PEEK[TEXT]\n"
-	"S: * 3 FETCH (BODY[TEXT] NIL)\n"
+	"S: * 3 FETCH (UID 3)\n"
 	"S: b NO [UNAVAILABLE] service unavailable\n"
 	"C: c FETCH 3 BODY.PEEK[TEXT]\n"
 	"S: * 3 FETCH (BODY[TEXT] {3}\n"

@@ -10,6 +10,7 @@
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/move/mailgroup_way_back.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/vacation.h"
@@ -280,9 +281,24 @@ static struct body_want want_at(const void *pieces, size_t index)
 	return want;
 }
 
+/* While the object store fails, the request fails: the message is not lost. */
+static enum err read_placed(struct query_run *run, const struct body_want *want)
+{
+	struct buf *out = run->answer;
+	size_t at = out->len;
+	enum err err;
+
+	buf_add_octet(out, 0);
+	err = query_read_body(run, &want->hash, want->offset, (size_t)want->len,
+			      out);
+	out->data[at] = !err;
+	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
+}
+
 static enum err read_piece(struct query_run *run, const json_t *piece)
 {
 	struct buf *out = run->answer;
+	struct mailgroup_place place;
 	struct body_want want;
 	size_t got = 0;
 	uint8_t *at;
@@ -297,6 +313,8 @@ static enum err read_piece(struct query_run *run, const json_t *piece)
 	if (want.len > 0)
 		err = body_read(run->node->bodies, &want.hash, want.offset,
 				at + 1, (size_t)want.len, &got);
+	if (err && mailgroup_place_find(run->txn, &want.hash, &place))
+		return read_placed(run, &want);
 	if (err)
 		query_note_read_error(run, &want.hash, err);
 	at[0] = !err && got == want.len;

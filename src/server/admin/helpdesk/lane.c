@@ -340,9 +340,12 @@ static struct flow_next add_piece(struct flow *flow)
 	const struct imap_row *row = &work->rows.rows[work->row];
 
 	if (work->piece.err) {
-		note_failure(
-			lane, work->piece.err,
-			"cannot read all messages; run `murderctl repair`");
+		note_failure(lane, work->piece.err,
+			     work->piece.err == ERR_UNAVAILABLE
+				     ? "cannot read all messages now; see "
+				       "`murderctl status`"
+				     : "cannot read all messages; run "
+				       "`murderctl repair`");
 	} else {
 		json_array_append_new(
 			lane->page.items,

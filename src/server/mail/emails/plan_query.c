@@ -12,8 +12,10 @@
 #include "base/log.h"
 #include "cluster/mailgroup/emails/emails_plan.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "jmap/limits.h"
 #include "jmap/links.h"
+#include "mail/listed_fields.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"
 #include "node/core/node.h"
@@ -29,11 +31,13 @@ _Static_assert(JMAP_NEWEST_MAX == EMAILS_NEWEST_MAX, "an early query has them");
 struct planning {
 	struct query_run *run;
 	struct buf headers;  /* struct inspected */
+	struct buf listed;   /* for each of those, a slice: see listed_header */
 	struct slice *links; /* for each of those */
 	size_t linked;       /* how many are known */
 	size_t used;
 	bool is_unread; /* a read has failed */
 	struct arena arena;
+	struct arena listed_arena;
 	unsigned new_emails;
 	enum err err;
 };
@@ -88,6 +92,22 @@ void emails_plan_answer_fields(struct codec *codec,
 	codec_var64(codec, &answer->join.replaces);
 }
 
+/* The listed fields have all that links are made of. Empty: read the body. */
+static struct slice listed_header(struct planning *p,
+				  const struct mailgroup_row *row,
+				  const struct mime_part *root)
+{
+	struct slice kept = SLICE_NONE;
+	struct mailgroup_place place;
+	struct buf header = { 0 };
+
+	if (mailgroup_place_find(p->run->txn, &row->hash, &place) &&
+	    mail_listed_get(root, NULL, 0, &header))
+		kept = arena_slice(&p->listed_arena, buf_slice(&header));
+	buf_fini(&header);
+	return kept;
+}
+
 static void list_header(struct emails_plan *plan,
 			const struct mailgroup_row *row,
 			struct buf *out unused_arg)
@@ -97,13 +117,19 @@ static void list_header(struct emails_plan *plan,
 				    .mailbox = plan->mailbox,
 				    .uid = row->uid };
 	struct planning *p = plan->owner;
+	struct slice listed = SLICE_NONE;
 	const struct mime_part *root;
 
 	p->new_emails++;
 	arena_clear(&p->arena);
-	if (!mail_structure_decode(row->structure, &p->arena, &root) &&
-	    root->body_begin < header.size)
-		header.size = root->body_begin;
+	if (!mail_structure_decode(row->structure, &p->arena, &root)) {
+		listed = listed_header(p, row, root);
+		if (listed.len > 0)
+			header.size = listed.len;
+		else if (root->body_begin < header.size)
+			header.size = root->body_begin;
+	}
+	buf_add(&p->listed, &listed, sizeof(listed));
 	if (header.size > JMAP_LINKS_HEADER_MAX)
 		header.size = JMAP_LINKS_HEADER_MAX;
 	buf_add(&p->headers, &header, sizeof(header));
@@ -113,9 +139,16 @@ static enum err read_header(void *arg, const struct inspected *message,
 			    uint64_t offset, size_t len, struct buf *out)
 {
 	struct planning *p = arg;
-	enum err err =
-		query_read_body(p->run, &message->hash, offset, len, out);
+	const struct inspected *headers = (const void *)p->headers.data;
+	const struct slice *all_listed = (const void *)p->listed.data;
+	struct slice listed = all_listed[message - headers];
+	enum err err;
 
+	if (listed.len > 0) {
+		buf_add(out, listed.data + offset, len);
+		return ERR_NONE;
+	}
+	err = query_read_body(p->run, &message->hash, offset, len, out);
 	p->is_unread |= err != ERR_NONE;
 	return err;
 }
@@ -381,6 +414,8 @@ static enum err run_plan(struct query_run *run)
 	buf_fini(&plan.newest);
 	buf_fini(&plan.chosen);
 	buf_fini(&planning.headers);
+	buf_fini(&planning.listed);
+	arena_fini(&planning.listed_arena);
 	arena_fini(&planning.arena);
 	return err;
 }

@@ -220,6 +220,7 @@ void imap_op_fetch_body(struct flow *flow, struct courier_fetch *fetch,
 	fetch->home = flow->home;
 	fetch->owner = flow;
 	fetch->group = op->group;
+	fetch->to_read = true;
 	fetch->deadline_ms =
 		may_detour(op->handle) ? COURIER_FETCH_BRIEF_MS : 0;
 	courier_fetch(flow->node->courier, fetch, done);
@@ -230,8 +231,12 @@ static void body_fetched(struct courier_fetch *fetch)
 	struct flow *flow = fetch->owner;
 	bool failed = fetch->err && !courier_can_fetch(fetch->err);
 
-	flow_resume(flow, failed ? imap_op_unread(flow->owner, fetch->err)
-				 : ERR_NONE);
+	if (fetch->store_failed)
+		flow_resume(flow, fetch->err);
+	else
+		flow_resume(flow,
+			    failed ? imap_op_unread(flow->owner, fetch->err)
+				   : ERR_NONE);
 }
 
 struct flow_next imap_op_await_body(struct flow *flow,

@@ -39,6 +39,7 @@ bool query_fetch_body(struct query_run *run, const struct sha256 *hash)
 		.owner = query,
 		.hash = *hash,
 		.group = query->group,
+		.to_read = true,
 		.deadline_ms = query->impatient ? COURIER_FETCH_BRIEF_MS : 0
 	};
 	return true;
@@ -49,8 +50,7 @@ void query_note_read_error(struct query_run *run, const struct sha256 *hash,
 {
 	const struct courier_fetch *fetch = fetch_find(run->query, hash);
 
-	if (!courier_can_fetch(err) ||
-	    (fetch && fetch->err && !courier_can_fetch(fetch->err)))
+	if (!courier_can_fetch(fetch ? courier_reread_err(fetch, err) : err))
 		run->query->unreadable = true;
 }
 
@@ -74,9 +74,7 @@ enum err query_read_body(struct query_run *run, const struct sha256 *hash,
 	if (!courier_can_fetch(err) || query_fetch_body(run, hash))
 		return err;
 	fetch = fetch_find(run->query, hash);
-	if (!fetch || (fetch->err && !courier_can_fetch(fetch->err)))
-		return ERR_UNAVAILABLE;
-	return err;
+	return fetch ? courier_reread_err(fetch, err) : ERR_UNAVAILABLE;
 }
 
 /* ---- running the handler ---- */

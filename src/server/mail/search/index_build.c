@@ -3,9 +3,14 @@
  * the trigrams of each message, and repeats until the segment is full.
  *
  * A message whose body cannot be read, or whose job fails, is not covered, so
- * searches scan it.
+ * searches scan it. A placed body is read from its object; otherwise every
+ * search would have to.
  */
+#include <semaphore.h>
+
 #include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "imap/jobs/index_job.h"
 #include "io/clock.h"
 #include "node/bodies/inspection.h"
@@ -24,11 +29,52 @@ struct build {
 
 	struct mailgroup_row rows[BATCH_ROWS];
 	struct inspected messages[BATCH_ROWS];
+	bool may_fetch[BATCH_ROWS]; /* it is placed, and was not fetched yet */
 	size_t row_count;
+	uint32_t group;
 	struct arena batch; /* their structures */
 	struct buf trigrams;
 	enum err err; /* of the table */
 };
+
+/* ---- placed bodies ---- */
+
+/* Lets the indexer's own thread wait for a task. */
+struct waiter {
+	struct executor executor;
+	struct task *task;
+	sem_t posted;
+};
+
+static void wake(struct executor *executor, struct task *task)
+{
+	struct waiter *waiter = container_of(executor, struct waiter, executor);
+
+	waiter->task = task;
+	MUST(sem_post(&waiter->posted) == 0);
+}
+
+static void fetched(struct courier_fetch *fetch unused_arg)
+{
+}
+
+/* Blocks. False: the body cannot be had for now. */
+static bool fetch_body(const struct build *build, const struct sha256 *hash)
+{
+	struct waiter waiter = { .executor = { wake } };
+	struct courier_fetch fetch = { .home = &waiter.executor,
+				       .hash = *hash,
+				       .group = build->group,
+				       .to_read = true };
+
+	MUST(sem_init(&waiter.posted, 0, 0) == 0);
+	courier_fetch(build->index->node->courier, &fetch, fetched);
+	while (sem_wait(&waiter.posted) != 0)
+		continue;
+	waiter.task->run(waiter.task);
+	MUST(sem_destroy(&waiter.posted) == 0);
+	return !fetch.err || courier_can_fetch(fetch.err);
+}
 
 /* ---- one batch ---- */
 
@@ -75,7 +121,7 @@ static enum err add_batch(struct build *build)
 		.arg = build,
 	};
 
-	for (;; batch.done++) {
+	for (;;) {
 		enum err err = is_interrupted(build) ? ERR_CANCELLED
 						     : inspection_run(&batch);
 
@@ -83,7 +129,13 @@ static enum err add_batch(struct build *build)
 			return build->err;
 		if (err == ERR_CANCELLED)
 			return err;
-		build->info->range.last = build->rows[batch.done].uid;
+		if (courier_can_fetch(err) && build->may_fetch[batch.done]) {
+			build->may_fetch[batch.done] = false;
+			if (!fetch_body(build, &build->rows[batch.done].hash))
+				return ERR_UNAVAILABLE;
+			continue;
+		}
+		build->info->range.last = build->rows[batch.done++].uid;
 		build->index->pass_done++;
 		if (err != ERR_CANNOT)
 			build->index->pass_wanted = true;
@@ -111,6 +163,8 @@ static enum err read_batch(struct build *build, uint32_t group,
 		struct mailgroup_row *row = &build->rows[build->row_count];
 
 		row->structure = arena_slice(&build->batch, row->structure);
+		build->may_fetch[build->row_count] =
+			mailgroup_is_placed(txn, &row->hash);
 		build->messages[build->row_count++] = (struct inspected){
 			.hash = row->hash,
 			.size = row->size,
@@ -155,6 +209,7 @@ enum err index_build(struct search_index *index,
 
 	build->index = index;
 	build->info = info;
+	build->group = group;
 	info->range = (struct uid_range){ first, first - 1 };
 	info->built_ms = clock_wall_ms(io_clock());
 	if (!err)

@@ -17,6 +17,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "io/clock.h"
 #include "io/crash/crashes.h"
 #include "mail/listed_fields.h"
@@ -48,6 +49,8 @@ struct pass {
 	enum repair_kind repair; /* of `at` */
 	struct buf old;          /* its structure */
 	uint64_t mailbox;        /* 0: the whole group */
+	bool may_fetch; /* its body is placed, and was not fetched yet */
+	bool must_fetch;
 	bool adds_fields;
 	bool ended;
 	enum err err;    /* the first failure */
@@ -68,6 +71,7 @@ struct reparse {
 	struct timer timer;
 	struct task task;
 	struct proposal proposal;
+	struct courier_fetch fetch;
 	bool busy;
 	bool stopped;
 	bool failed;           /* in this round */
@@ -184,6 +188,8 @@ static void find(struct pass *pass, uint64_t end_ms)
 		pass->repair = pass->ended ? REPAIR_NONE : repair_of(pass);
 	} while (!pass->ended && pass->repair == REPAIR_NONE &&
 		 clock_mono_ms(io_clock()) < end_ms);
+	pass->may_fetch = pass->repair != REPAIR_NONE &&
+			  mailgroup_is_placed(txn, &pass->at.hash);
 	buf_clear(&pass->old);
 	buf_add_slice(&pass->old, pass->at.structure);
 	pass->at.structure = SLICE_NONE;
@@ -282,6 +288,9 @@ static void repair_message(struct pass *pass, struct body_store *bodies)
 	}
 	if (!err && needs_header(pass, buf_slice(&pass->old)))
 		err = complete(pass, bodies, &pass->old);
+	pass->must_fetch = pass->may_fetch && courier_can_fetch(err);
+	if (pass->must_fetch)
+		return;
 	if (err)
 		skip_message(pass, err);
 	else
@@ -304,7 +313,8 @@ static void work(struct task *task)
 		else
 			find(pass, end_ms);
 		pass->worked_ms = clock_mono_ms(io_clock()) - start_ms;
-	} while (!batch_is_ready(pass) && pass->worked_ms < WORKER_SLICE_MS);
+	} while (!batch_is_ready(pass) && !pass->must_fetch &&
+		 pass->worked_ms < WORKER_SLICE_MS);
 	task_post(io_loop_executor(reparse->node->main), task, worked);
 }
 
@@ -411,6 +421,32 @@ static void propose(struct reparse *reparse)
 	replica_propose(pass->group->replica, proposal, proposed);
 }
 
+/* During an outage, each further message would only wait and fail too. */
+static void fetched(struct courier_fetch *fetch)
+{
+	struct reparse *reparse = fetch->owner;
+	struct pass *pass = reparse->pass;
+
+	pass->may_fetch = pass->must_fetch = false;
+	if (fetch->err && !courier_can_fetch(fetch->err)) {
+		note_failure(pass, fetch->err);
+		pass->ended = true;
+	}
+	worked(&reparse->task);
+}
+
+static void fetch_body(struct reparse *reparse)
+{
+	reparse->fetch = (struct courier_fetch){
+		.home = io_loop_executor(reparse->node->main),
+		.owner = reparse,
+		.hash = reparse->pass->at.hash,
+		.group = reparse->pass->group->number,
+		.to_read = true,
+	};
+	courier_fetch(reparse->node->courier, &reparse->fetch, fetched);
+}
+
 static void worked(struct task *task)
 {
 	struct reparse *reparse = container_of(task, struct reparse, task);
@@ -418,7 +454,9 @@ static void worked(struct task *task)
 
 	if (reparse->stopped || !may_continue(pass))
 		pass_end(pass);
-	if (!batch_is_ready(pass))
+	if (pass->must_fetch)
+		fetch_body(reparse);
+	else if (!batch_is_ready(pass))
 		rest(reparse);
 	else if (pass->count > 0 ||
 		 reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)

@@ -4,13 +4,15 @@
  * Both read the disk only on a worker. A body that is not on this node, or
  * is damaged here, is fetched from another replica first (courier.h); what
  * nobody has stays ERR_MISSING_BODY. If this node cannot read or store a body,
- * another replica answers the request (imap_op_detour).
+ * another replica answers the request (imap_op_detour), unless the object store
+ * has failed.
  */
 #include "server/mail/mailbox/ops/op_read.h"
 
 #include "node/bodies/inspection.h"
 #include "server/mail/mailbox/imap_copy.h"
 #include "node/core/node.h"
+#include "store/bodies/body_fallback.h"
 #include "store/bodies/cold/body_batch.h"
 
 /* ---- READ ---- */
@@ -20,7 +22,8 @@ struct read_op {
 	struct body_piece *pieces; /* one for each of the request */
 	size_t cached; /* so many, from the first on, needed no worker */
 	struct courier_fetch *fetches; /* one a body; NULL: none were tried */
-	size_t fetching;
+	size_t fetch_count;
+	size_t fetching; /* of those */
 	bool has_waited; /* for the disk */
 };
 
@@ -76,25 +79,13 @@ static enum err read_again_work(struct flow *flow)
 	return ERR_NONE;
 }
 
-/* What could not be fetched now is another thing than what is lost. */
-static void note_failure(struct imap_op *op, const struct courier_fetch *fetch)
+static const struct courier_fetch *fetch_of(const struct read_op *op,
+					    const struct sha256 *hash)
 {
-	struct imap_ask_read *ask = read_ask(op);
-
-	if (!fetch->err || courier_can_fetch(fetch->err))
-		return;
-	for (size_t i = 0; i < ask->count; i++)
-		if (courier_can_fetch(ask->pieces[i].err) &&
-		    sha256_eq(&ask->pieces[i].body, &fetch->hash))
-			ask->pieces[i].err = ERR_UNAVAILABLE;
-}
-
-static bool is_fetching(const struct read_op *op, const struct sha256 *hash)
-{
-	for (size_t i = 0; i < op->fetching; i++)
+	for (size_t i = 0; i < op->fetch_count; i++)
 		if (sha256_eq(&op->fetches[i].hash, hash))
-			return true;
-	return false;
+			return &op->fetches[i];
+	return NULL;
 }
 
 static void read_fetched(struct courier_fetch *fetch)
@@ -102,7 +93,6 @@ static void read_fetched(struct courier_fetch *fetch)
 	struct flow *flow = fetch->owner;
 	struct read_op *op = flow->owner;
 
-	note_failure(&op->op, fetch);
 	if (--op->fetching == 0)
 		flow_resume(flow, ERR_NONE);
 }
@@ -137,7 +127,6 @@ static struct flow_next read_pieces(struct flow *flow)
 	return imap_op_on_worker(flow, read_work, FETCH);
 }
 
-/* Answers come in later turns, so `fetching` only grows here. */
 static struct flow_next fetch_missing(struct flow *flow)
 {
 	struct read_op *op = flow->owner;
@@ -146,14 +135,15 @@ static struct flow_next fetch_missing(struct flow *flow)
 	op->op.handle->is_cold = op->has_waited;
 	for (size_t i = 0; i < ask->count; i++) {
 		if (!courier_can_fetch(ask->pieces[i].err) ||
-		    is_fetching(op, &ask->pieces[i].body))
+		    fetch_of(op, &ask->pieces[i].body))
 			continue;
 		if (!op->fetches)
 			op->fetches = arena_zalloc(ask->ask.arena, ask->count,
 						   sizeof(*op->fetches));
-		op->fetches[op->fetching++].hash = ask->pieces[i].body;
+		op->fetches[op->fetch_count++].hash = ask->pieces[i].body;
 	}
-	for (size_t i = 0; i < op->fetching; i++)
+	op->fetching = op->fetch_count;
+	for (size_t i = 0; i < op->fetch_count; i++)
 		imap_op_fetch_body(flow, &op->fetches[i], read_fetched);
 	return op->fetches ? flow_wait(REREAD) : flow_go(flow, CHECK);
 }
@@ -169,10 +159,17 @@ static struct flow_next check(struct flow *flow)
 	struct read_op *op = flow->owner;
 	struct imap_ask_read *ask = read_ask(&op->op);
 
-	for (size_t i = 0; i < ask->count; i++)
-		if (ask->pieces[i].err &&
-		    !courier_can_fetch(ask->pieces[i].err))
+	for (size_t i = 0; i < ask->count; i++) {
+		struct imap_read_piece *piece = &ask->pieces[i];
+		const struct courier_fetch *fetch =
+			piece->err ? fetch_of(op, &piece->body) : NULL;
+
+		if (fetch)
+			piece->err = courier_reread_err(fetch, piece->err);
+		if (piece->err && !courier_can_fetch(piece->err) &&
+		    !(fetch && fetch->store_failed))
 			op->op.unreadable = true;
+	}
 	return flow_end(flow, ERR_NONE);
 }
 
@@ -202,7 +199,7 @@ enum err structure_make(struct body_store *bodies, const struct sha256 *hash,
 	struct inspected message = { .hash = *hash,
 				     .mailbox = mailbox,
 				     .uid = uid };
-	enum err err = body_length(bodies, hash, &message.size);
+	enum err err = body_readable_length(bodies, hash, &message.size);
 
 	return err ? err : inspection_parse(&how, &message, out);
 }
@@ -244,7 +241,8 @@ static struct flow_next continue_parsing(struct flow *flow)
 	struct structure_op *op = flow->owner;
 	struct imap_ask_structure *ask =
 		container_of(op->op.ask, struct imap_ask_structure, ask);
-	enum err err = flow->err;
+	enum err err = op->fetched ? courier_reread_err(&op->fetch, flow->err)
+				   : flow->err;
 
 	if (op->fetched || !courier_can_fetch(err)) {
 		op->op.unreadable = err == ERR_IO || err == ERR_BUSY ||

@@ -179,7 +179,7 @@ static enum err run_batch(struct search_op *op)
 	op->missing = courier_can_fetch(err) &&
 		      !(op->tried && sha256_eq(&op->fetch.hash, &failed->hash));
 	op->fetch.hash = failed->hash;
-	return op->missing ? ERR_NONE : err;
+	return op->missing ? ERR_NONE : courier_reread_err(&op->fetch, err);
 }
 
 /* False: the batch is full. */

@@ -222,7 +222,7 @@ static void give_rows(struct sort_op *op, struct store_txn *txn)
 	if (!courier_can_fetch(err) ||
 	    (op->tried &&
 	     sha256_eq(&op->fetch.hash, &batch.messages[run.done].hash))) {
-		op->err = err;
+		op->err = courier_reread_err(&op->fetch, err);
 	} else {
 		op->missing = true;
 		op->fetch.hash = batch.messages[run.done].hash;

@@ -1,0 +1,7 @@
+# Old bodies in an object store.
+
+src_node_libnode_a_SOURCES += \
+	src/node/objects/object_decode.c src/node/objects/object_plan.c \
+	src/node/objects/object_range.h \
+	src/node/objects/object_reads.c src/node/objects/object_reads.h \
+	src/node/objects/objects.c src/node/objects/objects.h

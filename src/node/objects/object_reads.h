@@ -1,0 +1,20 @@
+/*
+ * Reads placed bodies into the cache, for the courier (courier_objects.h).
+ *
+ * The service exists without the setting `objects` too: a body that is placed
+ * is then unavailable, but not missing.
+ */
+#ifndef NODE_OBJECT_READS_H
+#define NODE_OBJECT_READS_H
+
+#include "node/core/node.h"
+
+struct object_reads;
+
+/* On the main loop, after node->courier and node->objects. */
+struct object_reads *object_reads_new(struct node *node);
+void object_reads_stop(struct object_reads *reads);
+bool object_reads_are_busy(const struct object_reads *reads);
+void object_reads_free(struct object_reads **readsp);
+
+#endif

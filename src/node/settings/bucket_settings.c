@@ -1,0 +1,57 @@
+/*
+ * Checks of the settings in bucket_settings.h.
+ */
+#include "node/settings/bucket_settings.h"
+
+#include "base/mem.h"
+#include "io/s3/s3.h"
+#include "node/settings/settings.h"
+
+struct check {
+	const char *section;
+	settings_fault *fault;
+	void *arg;
+};
+
+void bucket_settings_fini(struct settings_bucket *bucket)
+{
+	mem_free(bucket->url);
+	mem_free(bucket->credentials_file);
+	mem_free(bucket->key_file);
+	mem_free(bucket->ca_file);
+}
+
+static void report(const struct check *check, const char *name,
+		   const char *text)
+{
+	struct buf key = { 0 };
+
+	buf_printf(&key, "%s.%s", check->section, name);
+	check->fault(check->arg, buf_cstr(&key), text);
+	buf_fini(&key);
+}
+
+void bucket_settings_check(const struct settings_bucket *bucket,
+			   const char *section, settings_fault *fault,
+			   void *arg)
+{
+	const struct check check = { section, fault, arg };
+
+	if (!bucket->url) {
+		if (bucket->credentials_file || bucket->key_file)
+			report(&check, "url",
+			       "needs the address of a bucket, like "
+			       "\"https://s3.example.org/mail\"");
+		return;
+	}
+	if (s3_url_fault(bucket->url))
+		report(&check, "url", s3_url_fault(bucket->url));
+	if (!bucket->credentials_file)
+		report(&check, "credentials_file",
+		       "needs a file with the bucket's aws_access_key_id and "
+		       "aws_secret_access_key");
+	if (!bucket->key_file)
+		report(&check, "key_file",
+		       "needs a file with a key, as made by `openssl rand -hex "
+		       "32`");
+}
