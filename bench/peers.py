@@ -17,7 +17,17 @@ from collections.abc import Sequence
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd",
+PACKAGES = {"ceph": ("radosgw", "ceph-base", "ceph-common", "ceph-mon",
+                     "ceph-osd", "librados2", "librgw2", "python3-rados",
+                     "python3-ceph-argparse", "python3-prettytable",
+                     "python3-wcwidth", "libaio1", "libboost-context1.74.0",
+                     "libboost-filesystem1.74.0", "libboost-iostreams1.74.0",
+                     "libboost-thread1.74.0", "libdaxctl1", "libfmt9",
+                     "libfuse2", "libgoogle-perftools4", "libibverbs1",
+                     "libleveldb1d", "liblua5.3-0", "libndctl6", "libnl-3-200",
+                     "libnl-route-3-200", "libpmem1", "librabbitmq4",
+                     "librdmacm1", "libsnappy1v5", "libtcmalloc-minimal4"),
+            "dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd",
                         "dovecot-managesieved", "dovecot-pop3d",
                         "dovecot-sieve", "dovecot-sqlite"),
             "kerberos": ("gsasl", "krb5-admin-server", "krb5-kdc", "krb5-user",

@@ -22,8 +22,8 @@ bool key_file_read_text(const char *path, struct buf *text_r, struct buf *why)
 	if (ferror(file))
 		buf_printf(why, "cannot read %s: %s", path, strerror(errno));
 	else if (text_r->len > KEY_FILE_MAX)
-		buf_printf(why, "%s is not a key: it has more than %u bytes",
-			   path, KEY_FILE_MAX);
+		buf_printf(why, "%s is larger than %u bytes", path,
+			   KEY_FILE_MAX);
 	else
 		good = true;
 	(void)fclose(file);

@@ -534,6 +534,16 @@ test_fuzz_protocols_fuzz_proxy_header_SOURCES = test/fuzz/protocols/fuzz_proxy_h
 test_fuzz_protocols_fuzz_proxy_header_LDADD = $(IO_STACK)
 test_fuzz_protocols_fuzz_proxy_header_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/protocols/fuzz_s3_reply
+test_fuzz_protocols_fuzz_s3_reply_SOURCES = test/fuzz/protocols/fuzz_s3_reply.c
+test_fuzz_protocols_fuzz_s3_reply_LDADD = $(IO_STACK)
+test_fuzz_protocols_fuzz_s3_reply_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/formats/fuzz_bucket_settings
+test_fuzz_formats_fuzz_bucket_settings_SOURCES = test/fuzz/formats/fuzz_bucket_settings.c
+test_fuzz_formats_fuzz_bucket_settings_LDADD = $(IO_STACK)
+test_fuzz_formats_fuzz_bucket_settings_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # http
 
 fuzz_programs += test/fuzz/protocols/fuzz_http_session

@@ -26,6 +26,7 @@ STAGES = {
     "shim": "the simulated power cut gives each allowed state and no other",
     "corpus": "the MIME parser against GMime, over a corpus",
     "interop": "real clients, stock Cyrus and Dovecot",
+    "stores": "the scenarios of buckets, with SeaweedFS and with Ceph",
     "docs": "the manual: links resolve, commands work as written",
     "package": "the Debian package, on machines that run systemd",
     "deploy": "the container image, and the files that deploy Murder",
@@ -76,8 +77,8 @@ def first_builds():
     yield Build("build/linters", ["test/lint", "--install"])
     yield Build("build/jepsen", ["jepsen/run", "--build"])
     yield Make("build/asan", "asan", ["all"])
-    yield Make("build/shim", "asan", [UNOPTIMIZED, "test/shim/faultshim.so"],
-               "build/asan")
+    yield Make("build/shim", "asan", [UNOPTIMIZED, "test/shim/faultshim.so",
+                                      "test/support/s3_driver"], "build/asan")
 
 
 def later_builds():
@@ -158,6 +159,19 @@ def daemon_tests():
                      DAEMON + (["build/unit-imap"] if scenes else []), **limits)
 
 
+def store_tests():
+    for store in ("seaweedfs", "ceph"):
+        for name in map(stem, filter(uses_a_bucket, scripts("test/scenario"))):
+            yield Script("stores/%s-%s" % (store, name),
+                         ["test/interop/s3_stores.py", store, name], DAEMON,
+                         2 * LONG_S)
+
+
+def uses_a_bucket(path):
+    return (path.startswith("test/scenario/buckets/")
+            or "s3_double" in read(os.path.join(ROOT, path)))
+
+
 def computing_tests():
     units = unit_programs()
     for name, path in units.items():
@@ -201,4 +215,4 @@ def all_jobs():
     for build in later:
         build.yields = True
     return [*first_builds(), *later, *source_tests(), *jepsen_tests(),
-            *daemon_tests(), *computing_tests()]
+            *daemon_tests(), *store_tests(), *computing_tests()]

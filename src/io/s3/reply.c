@@ -230,7 +230,9 @@ static enum err read_list(const struct s3_address *address,
 	s3_address_add_key(address, request->key, &wanted);
 	result->entries = mem_zalloc(S3_PAGE_MAX, sizeof(*result->entries));
 	while (good && s3_xml_next(&rest, &element))
-		if (slice_eq(element.name, SLICE_LIT("Contents")))
+		if (slice_eq(element.name, SLICE_LIT("Error")))
+			good = false;
+		else if (slice_eq(element.name, SLICE_LIT("Contents")))
 			good = add_entry(element.content, buf_slice(&wanted),
 					 request, result);
 	buf_fini(&wanted);

@@ -230,7 +230,11 @@ static void start_transfer(struct job *job, struct s3_credentials *credentials)
 	const struct s3_request *request = &job->request;
 	struct s3 *s3 = job->s3;
 	struct buf url = { 0 }, sigv4 = { 0 }, range = { 0 };
+	struct s3_payload *payload = &job->payload;
 	bool is_put = request->method == S3_PUT;
+	bool is_conditional = is_put && request->if_absent;
+	const char *md5 = is_put ? or_null(&payload->md5) : NULL;
+	const char *token = or_null(&credentials->token);
 
 	s3_address_add_url(&s3->address, request, &url);
 	buf_printf(&sigv4, "aws:amz:%.*s:s3",
@@ -243,12 +247,12 @@ static void start_transfer(struct job *job, struct s3_credentials *credentials)
 	const struct io_http_request http = {
 		.url = buf_cstr(&url),
 		.method = request->method == S3_DELETE ? "DELETE" : NULL,
-		.upload = is_put ? &job->payload.upload : NULL,
+		.upload = is_put ? &payload->upload : NULL,
 		.headers = {
-			{ "x-amz-content-sha256", or_null(&job->payload.sha256) },
-			{ "x-amz-security-token", or_null(&credentials->token) },
-			{ "Content-MD5", is_put ? or_null(&job->payload.md5) : NULL },
-			{ "If-None-Match", is_put && request->if_absent ? "*" : NULL },
+			{ "x-amz-content-sha256", or_null(&payload->sha256) },
+			{ "x-amz-security-token", token },
+			{ "Content-MD5", md5 },
+			{ "If-None-Match", is_conditional ? "*" : NULL },
 			{ "Range", or_null(&range) },
 		},
 		.reads = {

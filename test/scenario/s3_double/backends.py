@@ -269,17 +269,33 @@ class RealStore:
         assert reply.status < 300, (method, target, reply)
         return reply.body
 
-    def create(self, bucket: str, more: dict[str, str] | None = None) -> None:
-        self.call("PUT", "/" + bucket, more=more)
+    def create(self, bucket: str) -> None:
+        self.call("PUT", "/" + bucket)
         self.call("PUT", "/%s?policy=" % bucket, json.dumps({
             "Version": "2012-10-17",
             "Statement": [{
                 "Effect": "Allow",
-                "Principal": {"AWS": ["arn:aws:iam:::user/" + who]},
+                "Principal": self._principal(who),
                 "Action": actions,
                 "Resource": ["arn:aws:s3:::" + bucket,
                              "arn:aws:s3:::%s/*" % bucket],
             } for who, actions in ACTIONS.items()]}).encode())
+
+    def _principal(self, who: str) -> object:
+        if self.path.endswith("/seaweedfs"):  # it refuses Amazon's form
+            return "arn:aws:iam::000000000000:user/" + who
+        return {"AWS": "arn:aws:iam:::user/" + who}
+
+    def lock(self, bucket: str) -> None:
+        """Creates it with versions, each of which is locked for a day."""
+        rule = (b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled"
+                b"</ObjectLockEnabled><Rule><DefaultRetention><Mode>COMPLIANCE"
+                b"</Mode><Days>1</Days></DefaultRetention></Rule>"
+                b"</ObjectLockConfiguration>")
+        self.call("PUT", "/" + bucket,
+                  more={"x-amz-bucket-object-lock-enabled": "true"})
+        self.call("PUT", "/%s?object-lock=" % bucket, rule,
+                  {"content-md5": md5_of(rule)})
 
     def sizes(self, bucket: str, prefix: str) -> dict[str, int]:
         sizes: dict[str, int] = {}

@@ -4,6 +4,7 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_base64.c \
 	test/unit/base/test_bucket.c \
 	test/unit/base/test_buf.c \
+	test/unit/base/test_cipher.c \
 	test/unit/base/test_clock.c \
 	test/unit/base/test_digest.c \
 	test/unit/base/test_histogram.c \

@@ -17,6 +17,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_process.c \
 	test/unit/io/test_usage.c \
 	test/unit/io/test_proxy_header.c \
+	test/unit/io/test_s3.c \
 	test/unit/io/test_spin.c \
 	test/unit/io/test_stream.c \
 	test/unit/io/test_stream_tls.c \
