@@ -184,6 +184,11 @@ test_fuzz_cluster_fuzz_segment_SOURCES = test/fuzz/cluster/fuzz_segment.c
 test_fuzz_cluster_fuzz_segment_LDADD = $(LIB_SUPPORT) $(STORE_STACK)
 test_fuzz_cluster_fuzz_segment_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/cluster/fuzz_object_record
+test_fuzz_cluster_fuzz_object_record_SOURCES = test/fuzz/cluster/fuzz_object_record.c
+test_fuzz_cluster_fuzz_object_record_LDADD = $(STORE_STACK)
+test_fuzz_cluster_fuzz_object_record_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/cluster/fuzz_store_key
 test_fuzz_cluster_fuzz_store_key_SOURCES = test/fuzz/cluster/fuzz_store_key.c
 test_fuzz_cluster_fuzz_store_key_LDADD = $(STORE_STACK)

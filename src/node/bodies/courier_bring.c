@@ -43,7 +43,8 @@ static void item_fetched(struct courier_fetch *fetch)
 
 	item->fetched = true;
 	if (fetch->err)
-		item_end(item, fetch->err);
+		item_end(item, courier_can_fetch(fetch->err) ? ERR_MISSING_BODY
+							     : fetch->err);
 	else
 		item_have(item);
 }

@@ -218,7 +218,7 @@ static void object_was_read(struct placed_read *read)
 	}
 	if (err != ERR_UNAVAILABLE)
 		note_placed(run);
-	run->courier->objects_fail = err == ERR_IO || err == ERR_UNAVAILABLE;
+	run->courier->objects_fail = err != ERR_NONE;
 	/* If LOOK does not find it in the cache, it has been dropped. */
 	run->object_err = err ? err : ERR_UNAVAILABLE;
 	if (err && !courier_can_fetch(err))
@@ -520,6 +520,10 @@ static void round_end(struct fetch_run *run)
 {
 	if (run->object_err) {
 		run_end(run, run->object_err);
+		return;
+	}
+	if (run->placement == PLACEMENT_PLACED && run->patient) {
+		run_end(run, ERR_UNAVAILABLE); /* a repair that is outdated */
 		return;
 	}
 	if (!run->stopping && (run->placement == PLACEMENT_PLACED ||

@@ -5,9 +5,6 @@
 
 #include "base/mem.h"
 
-/* Read-ahead may fill 1/n of the cache, however well its bodies compress. */
-#define CACHE_SHARE 16
-
 static void end_record(struct object_range *range)
 {
 	object_cache_abort(range->cache, &range->body);
@@ -19,9 +16,8 @@ static void end_record(struct object_range *range)
 static enum err begin_body(struct object_range *range)
 {
 	const struct object_reader *reader = &range->reader;
-	uint64_t bytes_max = range->node->settings->objects.cache / CACHE_SHARE;
 
-	if (range->cached + reader->length > bytes_max &&
+	if (range->cached + reader->length > range->ahead_max &&
 	    !sha256_eq(&reader->hash, &range->wanted))
 		return ERR_CANCELLED;
 	range->cached += reader->length;

@@ -120,5 +120,5 @@ enum err object_range_plan(struct object_range *range)
 		range->offset = range->records[0].place.offset;
 	range->cipher =
 		key_ring_find(objects_keys(range->node->objects), object.key);
-	return range->cipher ? ERR_NONE : ERR_UNAVAILABLE;
+	return range->cipher ? ERR_NONE : ERR_DENIED;
 }

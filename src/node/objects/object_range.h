@@ -39,6 +39,7 @@ struct object_range {
 	/* set by the caller; the rest is zero */
 	struct node *node;
 	struct object_cache *cache;
+	uint64_t ahead_max; /* bytes of bodies, except for `wanted` */
 	struct object_window window;
 	bool is_single;       /* one record, and no read-ahead */
 	struct sha256 wanted; /* a reader waits for it; zeroes: none */
@@ -61,8 +62,8 @@ struct object_range {
 
 /*
  * Lists the records that are not in the cache, which may be none. ERR_NOTFOUND:
- * the group does not list the object. ERR_UNAVAILABLE: the replica or the key
- * is missing.
+ * the group does not list the object. ERR_DENIED: this node lacks its key.
+ * ERR_UNAVAILABLE.
  */
 must_use enum err object_range_plan(struct object_range *range);
 

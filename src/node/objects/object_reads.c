@@ -12,12 +12,13 @@
  * window of read-ahead marks one of its bodies; reading that starts the next
  * window.
  *
- * A record is lost only if it was read alone, and a read index that is taken
- * afterwards still shows the same place: a repack may have moved it.
+ * A record is lost only if two reads fail, and a read index after each still
+ * shows the same place: a reply may be garbled, and a repack may have moved it.
  */
 #include "node/objects/object_reads.h"
 
 #include "base/fault.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
@@ -35,6 +36,9 @@
 /* Windows that are planned, queued or read. Beyond it, nothing reads ahead. */
 #define WINDOWS_MAX 32
 
+/* A window may fill 1/n of the cache, however well its bodies compress. */
+#define CACHE_SHARE 16
+
 /* Wants that wait for the store. */
 #define WANTS_MAX 16384
 
@@ -50,8 +54,12 @@
 #define FAILURES_MAX 3
 #define PAUSE_MS TUNED(object_pause_ms, 1000)
 
-/* Places that one want tries, while repacks keep moving its body. */
-#define PLACES_MAX 4
+#define LOSSES_MAX 2
+
+/* Of one want, while repacks keep moving its body. */
+#define TRIES_MAX 6
+
+#define WARN_MS 60000 /* between log lines about the configuration */
 
 struct streak {
 	struct object_window window; /* that was last read */
@@ -81,6 +89,7 @@ struct object_reads {
 	unsigned decoders;
 	unsigned failures;
 	uint64_t paused_until_ms;
+	uint64_t warns_at_ms;
 	struct streak streaks[STREAKS_MAX];
 };
 
@@ -91,10 +100,11 @@ struct want {
 	placed_read_done *done;
 	struct mailgroup_place place;
 	enum err err;
-	enum err loss; /* what `place` has turned out to be; or ERR_NONE */
+	enum err loss;   /* what `place` has turned out to be */
+	unsigned losses; /* reads that have said so */
 	bool has_moved;
 	bool reads_alone;
-	unsigned places;
+	unsigned tries;
 	struct read_index index;
 	struct task task;
 };
@@ -114,9 +124,22 @@ struct transfer {
 	struct task task;
 };
 
+static uint64_t cache_size(const struct node *node)
+{
+	return TUNED(object_cache, node->settings->objects.cache);
+}
+
 static uint64_t now_ms(const struct object_reads *reads)
 {
 	return clock_mono_ms(reads->clock);
+}
+
+static void warn(struct object_reads *reads, const char *why)
+{
+	if (now_ms(reads) < reads->warns_at_ms)
+		return;
+	reads->warns_at_ms = now_ms(reads) + WARN_MS;
+	LOG_ERROR("cannot read old mail: %s", why);
 }
 
 static void want_join(struct want *want);
@@ -153,6 +176,8 @@ static void want_take(struct want *want, const struct transfer *transfer,
 		want_refresh(want);
 	} else if (courier_can_fetch(err)) {
 		want->loss = err;
+		want->losses++;
+		want->reads_alone = true;
 		want_refresh(want);
 	} else {
 		want_end(want, err);
@@ -363,6 +388,10 @@ static void planned(struct task *task)
 	struct object_reads *reads = transfer->reads;
 
 	reads->busy++;
+	if (transfer->err == ERR_DENIED) {
+		warn(reads, "objects.key_file lacks the key of an object");
+		transfer->err = ERR_UNAVAILABLE;
+	}
 	if (transfer->err || transfer->range.count == 0)
 		transfer_end(transfer,
 			     transfer->err ? transfer->err : ERR_CANCELLED);
@@ -391,6 +420,7 @@ static void transfer_start(struct object_reads *reads,
 	transfer->range = (struct object_range){
 		.node = reads->node,
 		.cache = reads->cache,
+		.ahead_max = cache_size(reads->node) / CACHE_SHARE,
 		.window = *window,
 		.is_single = want && window->to - window->from == 1,
 	};
@@ -553,22 +583,26 @@ static void want_found(struct task *task)
 	struct object_reads *reads = want->reads;
 	struct objects *objects = reads->node->objects;
 
+	if (want->has_moved)
+		want->losses = 0;
 	if (want->err) {
 		want_end(want, want->err);
-	} else if (want->loss && !want->has_moved) {
+	} else if (want->losses == LOSSES_MAX) {
 		objects_note_lost(objects,
 				  &(const struct objects_lost){
 					  want->read->group, want->place.object,
 					  want->loss });
 		want_end(want, want->loss);
-	} else if (!objects || ++want->places > PLACES_MAX) {
+	} else if (!objects) {
+		warn(reads, "the setting objects.url is missing");
+		want_end(want, ERR_UNAVAILABLE);
+	} else if (++want->tries > TRIES_MAX) {
 		want_end(want, ERR_UNAVAILABLE);
 	} else if (object_cache_has(reads->cache, &want->place.hash)) {
 		want_end(want, ERR_NONE);
 	} else if (reads->wants > WANTS_MAX) {
 		want_end(want, ERR_IO);
 	} else {
-		want->loss = ERR_NONE;
 		want_join(want);
 	}
 }
@@ -669,7 +703,7 @@ struct object_reads *object_reads_new(struct node *node)
 	const struct object_cache_options options = {
 		.disk = io_disk_nowait(),
 		.directory = node->settings->data,
-		.bytes_max = TUNED(object_cache, node->settings->objects.cache),
+		.bytes_max = cache_size(node),
 		.min_free = 2 * node->settings->space_min,
 		.reached = on_mark_reached,
 		.arg = reads,

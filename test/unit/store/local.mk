@@ -25,5 +25,7 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_deaths.c \
 	test/unit/store/test_env.c \
 	test/unit/store/test_key.c \
+	test/unit/store/test_object_cache.c \
+	test/unit/store/test_object_record.c \
 	test/unit/store/test_sorter.c
 test_unit_store_unit_store_LDADD = $(LIB_SUPPORT) $(STORE_STACK) $(CRITERION_LIBS)
