@@ -1,5 +1,5 @@
 /*
- * A backup directory (archive.h).
+ * A backup in a directory or a bucket (archive.h).
  */
 #include "cmd/backup/archive.h"
 
@@ -10,23 +10,32 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cmd/backup/bucket/ledger.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/files.h"
+#include "cmd/backup/heal.h"
 #include "cmd/backup/lookup.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
 #include "cmd/ctl_command.h"
 #include "io/clock.h"
 #include "io/key_file.h"
+#include "io/s3/s3.h"
 #include "server/admin/backup/fields.h"
 
 #define FORMAT_PREFIX "Murder backup, format "
 #define FORMAT_TEXT FORMAT_PREFIX "1\n"
 #define FORMAT_ENCRYPTED FORMAT_PREFIX "1, encrypted\n"
+#define FORMAT_BUCKET FORMAT_PREFIX "2, encrypted, for a bucket\n"
+#define INVENTORY_FILE "inventory.json"
 #define SNAPSHOT_SUFFIX ".json"
 #define LOOKUP_FILE "lookup"
-#define SMALL_FILE_MAX (64u << 20)
 #define INVENTORY_SLACK (64u << 10) /* free bytes beside a second inventory */
+
+#define RELIST_ATTEMPTS 60 /* a writer that stays open looks for losses */
+#define GONE_PACKS_MAX \
+	4096 /* it forgets them if they also outnumber the rest */
+#define MISDATED_MS (3600ULL * 1000)
 
 /* Bytes of the file `lock`. */
 enum {
@@ -40,43 +49,70 @@ static const char *path_of(struct archive *archive, const char *name)
 	return arena_printf(&archive->paths, "%s/%s", archive->path, name);
 }
 
-static const char *snapshot_path(struct archive *archive, const char *name)
-{
-	return arena_printf(&archive->paths, "%s/snapshots/%s" SNAPSHOT_SUFFIX,
-			    archive->path, name);
-}
-
 /* The cipher binds a file to its name, so no snapshot can pose as another. */
-static const char *label_of(const char *path)
+static const char *label_of(const char *file)
 {
-	return strrchr(path, '/') + 1;
+	return strrchr(file, '/') ? strrchr(file, '/') + 1 : file;
 }
 
-static json_t *read_json(const char *path, const struct cipher *cipher)
+static const char *snapshot_file(const char *name, struct buf *out)
+{
+	buf_clear(out);
+	buf_printf(out, "snapshots/%s" SNAPSHOT_SUFFIX, name);
+	return buf_cstr(out);
+}
+
+static json_t *read_json(struct archive *archive, const char *file,
+			 const struct cipher *cipher)
 {
 	struct buf text = { 0 };
 	json_t *value = NULL;
 
-	if (file_read(path, SMALL_FILE_MAX, &text) &&
-	    cipher_decrypt(cipher, label_of(path), &text))
+	if (!storage_load(archive->storage, file, &text) &&
+	    cipher_decrypt(cipher, label_of(file), &text))
 		value = field_parse(buf_slice(&text));
 	buf_fini(&text);
 	return value;
 }
 
-static bool write_json(const char *path, const struct cipher *cipher,
-		       const json_t *value, bool in_place)
+static bool write_json(struct archive *archive, const char *file,
+		       const struct cipher *cipher, const json_t *value,
+		       bool in_place)
 {
 	struct buf text = { 0 };
 	bool good;
 
 	field_dump(value, &text);
 	buf_add_octet(&text, '\n');
-	cipher_encrypt(cipher, label_of(path), &text);
-	good = in_place ? file_overwrite(path, buf_slice(&text))
-			: file_replace(path, buf_slice(&text));
+	cipher_encrypt(cipher, label_of(file), &text);
+	good = in_place ? file_overwrite(path_of(archive, file),
+					 buf_slice(&text))
+			: storage_write(archive->storage, file,
+					buf_slice(&text));
 	buf_fini(&text);
 	return good;
+}
+
+static bool snapshot_exists(struct archive *archive, const char *name)
+{
+	struct buf path = { 0 };
+	bool exists;
+
+	if (archive->ledger)
+		return json_object_get(archive->ledger->snapshots, name) !=
+		       NULL;
+	buf_printf(&path, "%s/snapshots/%s" SNAPSHOT_SUFFIX, archive->path,
+		   name);
+	exists = access(buf_cstr(&path), F_OK) == 0;
+	buf_fini(&path);
+	return exists;
+}
+
+static bool tell_snapshot(const struct archive *archive, const char *name,
+			  const char *state)
+{
+	return tell("%s/snapshots/%s" SNAPSHOT_SUFFIX " is %s", archive->path,
+		    name, state);
 }
 
 /* ---- the format and the lock ---- */
@@ -102,7 +138,7 @@ static bool check_format(struct archive *archive)
 	struct buf text = { 0 };
 	bool good = false;
 
-	if (!file_read(path, SMALL_FILE_MAX, &text))
+	if (!file_read(path, STORAGE_FILE_MAX, &text))
 		(void)tell("%s is not a backup, or an incomplete copy of one: "
 			   "%s: %s",
 			   archive->path, path, strerror(errno));
@@ -175,13 +211,6 @@ static bool lock(struct archive *archive, enum archive_use use)
 	       lock_byte(archive, LOCK_RESTORE, true, "another restore");
 }
 
-/* An interrupted start leaves the lock and a part of `format`. */
-static bool is_unused(struct archive *archive)
-{
-	(void)unlink(path_of(archive, "format" FILE_PARTIAL));
-	return directory_is_empty(archive->path, "lock");
-}
-
 static bool open_to_add(struct archive *archive)
 {
 	const char *format = path_of(archive, "format");
@@ -192,7 +221,7 @@ static bool open_to_add(struct archive *archive)
 	is_new = access(format, F_OK) != 0;
 	if (is_new && errno != ENOENT)
 		return tell_errno("use", archive->path);
-	if (is_new && !is_unused(archive))
+	if (is_new && !storage_is_empty(archive->storage))
 		return tell("%s is neither empty nor a backup; choose another "
 			    "directory",
 			    archive->path);
@@ -203,6 +232,75 @@ static bool open_to_add(struct archive *archive)
 	       directory_make(path_of(archive, "packs")) &&
 	       directory_make(path_of(archive, "snapshots")) &&
 	       directory_sync(archive->path);
+}
+
+/* ---- the format of a bucket ---- */
+
+static void add_bucket_format(const struct archive *archive, struct buf *out)
+{
+	buf_add_str(out, FORMAT_BUCKET);
+	cipher_add_fingerprint(archive->cipher, out);
+	buf_add_octet(out, '\n');
+}
+
+static bool check_bucket_format(struct archive *archive, struct slice text)
+{
+	struct buf own = { 0 };
+	bool good;
+
+	if (archive->cipher)
+		add_bucket_format(archive, &own);
+	good = archive->cipher && slice_eq(text, buf_slice(&own));
+	buf_fini(&own);
+	if (good)
+		return true;
+	if (slice_has_prefix(text, SLICE_LIT(FORMAT_BUCKET)))
+		return tell("%s is encrypted%s; give its key with --key-file",
+			    archive->path,
+			    archive->cipher ? " with another key" : "");
+	return tell("%s has a copy of a backup directory, or a format that "
+		    "this release does not know; download it, or use a newer "
+		    "release",
+		    archive->path);
+}
+
+static bool create_bucket_format(struct archive *archive)
+{
+	struct buf text = { 0 };
+	bool good = storage_is_empty(archive->storage);
+
+	if (!good && !archive->storage->failed)
+		(void)tell("%s is neither empty nor a backup; choose another "
+			   "prefix",
+			   archive->path);
+	add_bucket_format(archive, &text);
+	good = good && storage_write(archive->storage, STORAGE_FORMAT,
+				     buf_slice(&text));
+	buf_fini(&text);
+	return good;
+}
+
+static bool open_bucket(struct archive *archive, enum archive_use use)
+{
+	struct buf text = { 0 };
+	enum err err = storage_load(archive->storage, STORAGE_FORMAT, &text);
+	bool good = false;
+
+	if (err == ERR_NOTFOUND && use == ARCHIVE_ADD)
+		good = create_bucket_format(archive);
+	else if (!err)
+		good = check_bucket_format(archive, buf_slice(&text));
+	else if (!archive->storage->failed)
+		(void)tell("%s is not a backup: it has no file \"format\"",
+			   archive->path);
+	buf_fini(&text);
+	return good;
+}
+
+static bool is_copy_of_bucket(struct archive *archive, struct buf *format_r)
+{
+	return !storage_load(archive->storage, STORAGE_FORMAT, format_r) &&
+	       slice_has_prefix(buf_slice(format_r), SLICE_LIT(FORMAT_BUCKET));
 }
 
 /* ---- the inventory ---- */
@@ -228,12 +326,18 @@ static json_t *sorted_keys(json_t *set)
 	return names;
 }
 
+bool archive_is_snapshot(const char *name)
+{
+	uint64_t time_ms;
+
+	return moment_of_name(name, &time_ms);
+}
+
 /* Adds `text` to the set if it is a snapshot's name. */
 static bool add_snapshot(json_t *set, struct slice text)
 {
 	char *name = mem_dup(text.data, text.len);
-	uint64_t time_ms;
-	bool good = moment_of_name(name, &time_ms);
+	bool good = archive_is_snapshot(name);
 
 	if (good)
 		field_set(set, name, json_true());
@@ -241,29 +345,39 @@ static bool add_snapshot(json_t *set, struct slice text)
 	return good;
 }
 
+/* Takes over the set. */
+static void set_snapshots(struct archive *archive, json_t *set)
+{
+	json_decref(archive->snapshots);
+	archive->snapshots = sorted_keys(set);
+	dates_sort(archive);
+	json_decref(set);
+}
+
 static bool list_snapshots(struct archive *archive, const json_t *inventory)
 {
-	json_t *files =
-		directory_list(path_of(archive, "snapshots"), SNAPSHOT_SUFFIX);
+	const struct storage_query query = { .folder = "snapshots/",
+					     .suffix = SNAPSHOT_SUFFIX };
+	json_t *files = storage_list(archive->storage, &query);
 	json_t *set = json_object();
 	const json_t *item;
 
-	FIELD_EACH (files, item)
-		(void)add_snapshot(set,
-				   slice_of(json_string_value(item),
-					    json_string_length(item) -
-						    strlen(SNAPSHOT_SUFFIX)));
+	FIELD_EACH_KEY (files, it) {
+		const char *file = json_object_iter_key(it);
+
+		(void)add_snapshot(
+			set,
+			slice_of(file, strlen(file) - strlen(SNAPSHOT_SUFFIX)));
+	}
 	FIELD_EACH (json_object_get(inventory, "snapshots"), item) {
 		const char *name = json_string_value(item);
 
 		if (name && !json_object_get(set, name) &&
 		    add_snapshot(set, slice_str(name)))
-			archive->complete = tell("%s is missing",
-						 snapshot_path(archive, name));
+			archive->complete =
+				tell_snapshot(archive, name, "missing");
 	}
-	archive->snapshots = sorted_keys(set);
-	dates_sort(archive);
-	json_decref(set);
+	set_snapshots(archive, set);
 	json_decref(files);
 	return files != NULL;
 }
@@ -341,8 +455,7 @@ static bool write_inventory(struct archive *archive, size_t first,
 	FIELD_EACH_KEY (dropped, it)
 		json_object_del(packs, json_object_iter_key(it));
 	for (size_t i = first; i < json_array_size(archive->snapshots); i++)
-		if (!access(snapshot_path(archive, archive_name(archive, i)),
-			    F_OK))
+		if (snapshot_exists(archive, archive_name(archive, i)))
 			json_array_append(
 				snapshots,
 				json_array_get(archive->snapshots, i));
@@ -354,7 +467,7 @@ static bool write_inventory(struct archive *archive, size_t first,
 	/* A torn inventory loses nothing, and the next prune or backup rewrites
 	 * it. */
 	good = write_json(
-		path_of(archive, "inventory.json"), NULL, inventory,
+		archive, INVENTORY_FILE, NULL, inventory,
 		dropped && directory_lacks_room(
 				   archive->path,
 				   INVENTORY_SLACK +
@@ -379,12 +492,12 @@ static bool lists_last(const struct archive *archive, const json_t *inventory)
 }
 
 /* In this order, a backup that runs meanwhile leaves nothing missing. */
-static bool load(struct archive *archive, enum archive_use use)
+static bool load_directory(struct archive *archive, enum archive_use use)
 {
 	bool with_blobs = use != ARCHIVE_LIST;
 	struct lookup *lookup = NULL;
-	const char *path = path_of(archive, "inventory.json");
-	json_t *inventory = read_json(path, NULL);
+	const char *path = path_of(archive, INVENTORY_FILE);
+	json_t *inventory = read_json(archive, INVENTORY_FILE, NULL);
 	bool good = list_snapshots(archive, inventory);
 
 	archive->last_listed = lists_last(archive, inventory);
@@ -394,7 +507,7 @@ static bool load(struct archive *archive, enum archive_use use)
 	if (good && use == ARCHIVE_PICK)
 		lookup = lookup_open(path_of(archive, LOOKUP_FILE));
 	if (good && with_blobs)
-		good = blobs_open(&archive->blobs, path_of(archive, "packs"),
+		good = blobs_open(&archive->blobs, archive->storage,
 				  archive->cipher, lookup);
 	if (good && with_blobs && !lookup) {
 		check_packs(archive, inventory);
@@ -402,6 +515,99 @@ static bool load(struct archive *archive, enum archive_use use)
 	}
 	json_decref(inventory);
 	return good;
+}
+
+bool archive_survey(struct archive *archive)
+{
+	struct ledger *ledger = archive->ledger;
+	json_t *set;
+
+	if (!ledger_survey(ledger))
+		return false;
+	set = json_object();
+	FIELD_EACH_KEY (ledger->snapshots, it)
+		(void)add_snapshot(set, slice_str(json_object_iter_key(it)));
+	set_snapshots(archive, set);
+	archive->surveys = ledger->surveys;
+	archive->complete = archive->last_listed = true;
+	FIELD_EACH_KEY (ledger->missing, it)
+		archive->complete =
+			tell("%s/" BLOBS_FOLDER "%s is missing or damaged",
+			     archive->path, json_object_iter_key(it));
+	return true;
+}
+
+static void open_ledger(struct archive *archive, enum archive_use use)
+{
+	struct blobs *blobs = use == ARCHIVE_LIST ? NULL : &archive->blobs;
+
+	if (blobs) {
+		blobs_open_remote(blobs, archive->storage, archive->cipher);
+		blobs->ctl = archive->ctl;
+		blobs->adds = use == ARCHIVE_ADD;
+		blobs->expects_losses = blobs->adds || use == ARCHIVE_PRUNE;
+	}
+	archive->ledger = ledger_new(archive->storage, archive->cipher, blobs,
+				     use == ARCHIVE_PRUNE);
+}
+
+/* A prune that cannot delete should not download all indexes first. */
+static bool load_bucket(struct archive *archive, enum archive_use use)
+{
+	struct storage *storage = archive->storage;
+
+	open_ledger(archive, use);
+	storage->handles_failure = use == ARCHIVE_ADD || use == ARCHIVE_PRUNE;
+	if (use == ARCHIVE_PRUNE && !ledger_may_delete(archive->ledger)) {
+		archive->may_not_delete = storage->denied;
+		return false;
+	}
+	storage->handles_failure = use == ARCHIVE_ADD;
+	return archive_survey(archive);
+}
+
+static bool open_directory(struct archive *archive, enum archive_use use)
+{
+	struct buf format = { 0 };
+	bool good;
+
+	if (!is_copy_of_bucket(archive, &format))
+		good = (use == ARCHIVE_ADD ? open_to_add(archive)
+					   : check_format(archive) &&
+						     lock(archive, use)) &&
+		       load_directory(archive, use);
+	else if (use == ARCHIVE_ADD || use == ARCHIVE_PRUNE)
+		good = tell("%s is a copy of a bucket, and can only be read",
+			    archive->path);
+	else
+		good = check_bucket_format(archive, buf_slice(&format)) &&
+		       load_bucket(archive, use);
+	buf_fini(&format);
+	return good;
+}
+
+static struct storage *open_storage(const char *path,
+				    const struct ctl_invocation *line)
+{
+	const char *credentials = line->options[OPT_CREDENTIALS];
+	const char *ca = line->options[OPT_CA_FILE];
+	struct storage *storage;
+
+	if (!s3_is_url(path) && !credentials && !ca)
+		return storage_open_directory(path);
+	if (!s3_is_url(path)) {
+		(void)tell("%s is a directory, but --credentials and --ca-file "
+			   "are for an address such as https://host/bucket",
+			   path);
+		return NULL;
+	}
+	storage = storage_open_bucket(path, credentials, ca);
+	if (storage && !line->options[OPT_KEY_FILE]) {
+		(void)tell("a backup in a bucket is always encrypted; give its "
+			   "key with --key-file");
+		storage_close(&storage);
+	}
+	return storage;
 }
 
 static struct cipher *read_key(const char *path)
@@ -415,25 +621,32 @@ static struct cipher *read_key(const char *path)
 	return cipher;
 }
 
-bool archive_open(struct archive *archive, const char *path,
-		  const struct ctl_invocation *line, enum archive_use use)
+bool archive_open(struct archive *archive, const struct ctl *ctl,
+		  const char *path, const struct ctl_invocation *line,
+		  enum archive_use use)
 {
 	const char *key_file = line->options[OPT_KEY_FILE];
 
-	*archive =
-		(struct archive){ .path = path, .complete = true, .lock = -1 };
+	*archive = (struct archive){
+		.ctl = ctl, .path = path, .complete = true, .lock = -1
+	};
 	archive->cipher = key_file ? read_key(key_file) : NULL;
 	if (key_file && !archive->cipher)
 		return false;
-	if (use == ARCHIVE_ADD ? !open_to_add(archive)
-			       : !check_format(archive) || !lock(archive, use))
+	archive->storage = open_storage(path, line);
+	if (!archive->storage)
 		return false;
-	return load(archive, use);
+	if (!archive->storage->is_bucket)
+		return open_directory(archive, use);
+	archive->storage->handles_failure = true;
+	return open_bucket(archive, use) && load_bucket(archive, use);
 }
 
 void archive_close(struct archive *archive)
 {
+	ledger_free(&archive->ledger);
 	blobs_close(&archive->blobs);
+	storage_close(&archive->storage);
 	cipher_free(&archive->cipher);
 	json_decref(archive->snapshots);
 	json_decref(archive->damaged);
@@ -442,6 +655,8 @@ void archive_close(struct archive *archive)
 		close(archive->lock);
 }
 
+/* ---- a writer that stays open ---- */
+
 void archive_rest(struct archive *archive)
 {
 	struct flock range = { .l_type = F_UNLCK,
@@ -449,19 +664,105 @@ void archive_rest(struct archive *archive)
 			       .l_start = LOCK_ALL,
 			       .l_len = 1 };
 
-	(void)fcntl(archive->lock, F_SETLK, &range);
+	/* Open files would keep the space that a prune frees. */
+	if (!archive->ledger) {
+		blobs_close_files(&archive->blobs);
+		(void)fcntl(archive->lock, F_SETLK, &range);
+	}
+}
+
+/* NULL: there is none. */
+static const char *last_name(const struct archive *archive)
+{
+	return archive_name(archive, json_array_size(archive->snapshots) - 1);
+}
+
+/* Every prune writes it before it deletes anything. */
+static bool has_same_inventory(struct archive *archive)
+{
+	const struct stat *old = &archive->inventory;
+	struct stat now;
+
+	return stat(path_of(archive, INVENTORY_FILE), &now) == 0 &&
+	       now.st_ino == old->st_ino && now.st_size == old->st_size &&
+	       now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
+	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
+}
+
+static bool is_current(struct archive *archive)
+{
+	if (!archive->has_added ||
+	    ++archive->attempts >= TUNED(backup_relist, RELIST_ATTEMPTS))
+		return false;
+	if (!archive->ledger)
+		return has_same_inventory(archive);
+	return archive->surveys == archive->ledger->surveys &&
+	       ledger_is_current(archive->ledger, last_name(archive));
+}
+
+static bool reload(struct archive *archive)
+{
+	struct blobs *blobs = &archive->blobs;
+	uint32_t gone = blobs_count_gone(blobs);
+
+	archive->attempts = 0;
+	if (archive->ledger && (gone <= TUNED(backup_gone, GONE_PACKS_MAX) ||
+				gone <= blobs->pack_count / 2))
+		return open_bucket(archive, ARCHIVE_READ) &&
+		       archive_survey(archive);
+	blobs_close(blobs);
+	*blobs = (struct blobs){ 0 };
+	archive->complete = true;
+	/* Without the hidden blobs, heal_begin must run again. */
+	archive->has_added &= json_object_size(archive->damaged) == 0;
+	if (!archive->ledger)
+		return load_directory(archive, ARCHIVE_ADD);
+	ledger_free(&archive->ledger);
+	open_ledger(archive, ARCHIVE_ADD);
+	return open_bucket(archive, ARCHIVE_READ) && archive_survey(archive);
+}
+
+/* `verify` has found more damage. */
+static bool has_new_marks(struct archive *archive)
+{
+	json_t *marked = heal_marked(archive);
+	bool found = false;
+
+	FIELD_EACH_KEY (marked, it)
+		found |= !json_object_get(archive->damaged,
+					  json_object_iter_key(it));
+	json_decref(marked);
+	return found;
 }
 
 bool archive_resume(struct archive *archive, bool *same_r)
 {
+	json_t *last;
+	bool good = true;
+
 	*same_r = false;
-	if (!lock_byte(archive, LOCK_ALL, false, "`backup prune`"))
+	if (!archive->ledger &&
+	    !lock_byte(archive, LOCK_ALL, false, "`backup prune`"))
 		return false;
-	blobs_close(&archive->blobs);
-	archive->blobs = (struct blobs){ 0 };
-	json_decref(archive->snapshots);
-	archive->complete = true;
-	return load(archive, ARCHIVE_ADD);
+	arena_fini(&archive->paths);
+	archive->paths = (struct arena){ 0 };
+	archive->storage->failed = false;
+	archive->blobs.written = 0;
+	if (archive->ledger)
+		blobs_restart(&archive->blobs);
+	last = json_string(archive->has_added ? last_name(archive) : "");
+	*same_r = is_current(archive);
+	if (!*same_r) {
+		good = reload(archive);
+		*same_r =
+			good && archive->has_added && archive->complete &&
+			last_name(archive) &&
+			!strcmp(json_string_value(last), last_name(archive)) &&
+			!has_new_marks(archive);
+	}
+	json_decref(last);
+	archive->has_added = false;
+	return good && !archive->storage->failed;
 }
 
 /* ---- snapshots ---- */
@@ -469,6 +770,24 @@ bool archive_resume(struct archive *archive, bool *same_r)
 const char *archive_name(const struct archive *archive, size_t n)
 {
 	return json_string_value(json_array_get(archive->snapshots, n));
+}
+
+uint64_t archive_stored_ms(const struct archive *archive, const char *name)
+{
+	if (!archive->storage->is_bucket)
+		return 0;
+	return storage_stored_ms(
+		json_object_get(archive->ledger->snapshots, name));
+}
+
+bool archive_is_misdated(const struct archive *archive, const char *name)
+{
+	uint64_t stored_ms = archive_stored_ms(archive, name);
+	uint64_t named_ms;
+
+	return stored_ms != 0 && moment_of_name(name, &named_ms) &&
+	       (stored_ms > named_ms + MISDATED_MS ||
+		named_ms > stored_ms + MISDATED_MS);
 }
 
 const char *archive_choose(const struct archive *archive, const char *at,
@@ -500,19 +819,26 @@ const char *archive_choose(const struct archive *archive, const char *at,
 
 json_t *archive_peek(struct archive *archive, const char *name)
 {
-	return read_json(snapshot_path(archive, name), archive->cipher);
+	struct buf file = { 0 };
+	json_t *summary;
+
+	if (archive->ledger)
+		return ledger_summary(archive->ledger, name);
+	summary =
+		read_json(archive, snapshot_file(name, &file), archive->cipher);
+	buf_fini(&file);
+	return summary;
 }
 
 json_t *archive_summary(struct archive *archive, const char *name)
 {
-	const char *path = snapshot_path(archive, name);
-	json_t *summary = read_json(path, archive->cipher);
+	json_t *summary = archive_peek(archive, name);
 
 	if (json_is_string(json_object_get(summary, "root")))
 		return summary;
 	json_decref(summary);
-	if (access(path, F_OK) == 0)
-		(void)tell("%s is damaged", path);
+	if (snapshot_exists(archive, name))
+		(void)tell_snapshot(archive, name, "damaged");
 	return NULL;
 }
 
@@ -555,19 +881,41 @@ void archive_update_lookup(struct archive *archive, bool create)
 {
 	const char *path = path_of(archive, LOOKUP_FILE);
 
-	if (!archive->blobs.failed && (create || access(path, F_OK) == 0))
+	if (!archive->ledger && !archive->blobs.failed &&
+	    (create || access(path, F_OK) == 0))
 		lookup_write(&archive->blobs, path);
+}
+
+static bool add_to_directory(struct archive *archive, const char *name,
+			     const json_t *summary)
+{
+	struct buf file = { 0 };
+	bool good = write_json(archive, snapshot_file(name, &file),
+			       archive->cipher, summary, false);
+
+	buf_fini(&file);
+	if (good)
+		field_append(archive->snapshots, json_string(name));
+	good = good && write_inventory(archive, 0, NULL);
+	if (stat(path_of(archive, INVENTORY_FILE), &archive->inventory) != 0)
+		archive->inventory = (struct stat){ 0 };
+	return good;
 }
 
 bool archive_add(struct archive *archive, const char *name,
 		 const json_t *summary)
 {
-	if (!blobs_seal(&archive->blobs) ||
-	    !write_json(snapshot_path(archive, name), archive->cipher, summary,
-			false))
-		return false;
-	field_append(archive->snapshots, json_string(name));
-	return write_inventory(archive, 0, NULL);
+	bool good = blobs_seal(&archive->blobs);
+
+	if (good && !archive->ledger)
+		good = add_to_directory(archive, name, summary);
+	else if (good)
+		good = ledger_add(archive->ledger, name, summary,
+				  last_name(archive));
+	if (good && archive->ledger)
+		field_append(archive->snapshots, json_string(name));
+	archive->has_added = good;
+	return good;
 }
 
 static bool delete_file(const char *path)
@@ -585,17 +933,15 @@ bool archive_drop_partial(struct archive *archive)
 bool archive_drop(struct archive *archive, size_t oldest, json_t *packs)
 {
 	bool good = write_inventory(archive, oldest, packs);
+	struct buf file = { 0 };
 
 	CRASH_POINT("prune_inventory_written");
 	blobs_close_files(&archive->blobs);
 	for (size_t i = 0; good && i < oldest; i++)
-		good = delete_file(
-			snapshot_path(archive, archive_name(archive, i)));
-	good = good && directory_sync(path_of(archive, "snapshots"));
-	for (void *it = json_object_iter(packs); good && it;
-	     it = json_object_iter_next(packs, it))
-		good = delete_file(arena_printf(&archive->paths, "%s/packs/%s",
-						archive->path,
-						json_object_iter_key(it)));
-	return good;
+		good = storage_remove_one(
+			archive->storage, "",
+			snapshot_file(archive_name(archive, i), &file));
+	buf_fini(&file);
+	return good && directory_sync(path_of(archive, "snapshots")) &&
+	       storage_remove(archive->storage, BLOBS_FOLDER, packs);
 }

@@ -1,9 +1,12 @@
 /*
- * A backup directory: its lock, its snapshots and its inventory
- * (docs/design/backup.md). Failures are printed.
+ * A backup: its snapshots, and in a directory its lock and its inventory
+ * (docs/design/backup.md). A bucket has a ledger in their place, and no use
+ * excludes another. Failures are printed.
  */
 #ifndef CMD_BACKUP_ARCHIVE_H
 #define CMD_BACKUP_ARCHIVE_H
+
+#include <sys/stat.h>
 
 #include "base/arena.h"
 #include "cmd/backup/blobs.h"
@@ -18,19 +21,31 @@ enum archive_use {
 	ARCHIVE_PRUNE,   /* excludes all others */
 };
 
+struct ctl;
+
 struct archive {
-	const char *path;
+	const char *path; /* or the bucket's address */
+	struct storage *storage;
+	struct ledger *ledger; /* NULL: it has the format of a directory */
 	struct blobs blobs;
 	json_t *snapshots;    /* their names, oldest first; missing ones too */
 	bool complete;        /* all files of the inventory are there */
 	bool last_listed;     /* the inventory has the newest snapshot */
 	bool lists_documents; /* the inventory names the packs that have them */
 	json_t *damaged;      /* packs, as keys; set by heal_begin */
+	bool may_not_delete;  /* why ARCHIVE_PRUNE has failed for a bucket */
 
 	/* private */
+	const struct ctl *ctl;
 	struct arena paths;
 	struct cipher *cipher; /* NULL: not encrypted */
 	int lock;
+
+	/* for archive_resume */
+	bool has_added;        /* the last attempt has succeeded */
+	unsigned attempts;     /* since all files were listed */
+	unsigned surveys;      /* of the ledger, when `snapshots` was made */
+	struct stat inventory; /* as archive_add has left it */
 };
 
 struct ctl_invocation;
@@ -39,10 +54,13 @@ struct ctl_invocation;
  * Close it after a failure too. Missing files are named. `line` has the options
  * for the key and for a bucket.
  */
-must_use bool archive_open(struct archive *archive, const char *path,
-			   const struct ctl_invocation *line,
+must_use bool archive_open(struct archive *archive, const struct ctl *ctl,
+			   const char *path, const struct ctl_invocation *line,
 			   enum archive_use use);
 void archive_close(struct archive *archive);
+
+/* Of a bucket: takes note of what has been added and deleted since. */
+must_use bool archive_survey(struct archive *archive);
 
 /* For a writer that stays open, after each attempt: lets `prune` run. */
 void archive_rest(struct archive *archive);
@@ -56,6 +74,16 @@ must_use bool archive_resume(struct archive *archive, bool *same_r);
 
 /* Excludes all other commands from now on. False: one is running. */
 must_use bool archive_lock_alone(struct archive *archive);
+
+/* Is it the name of a snapshot? */
+bool archive_is_snapshot(const char *name);
+
+/* When the snapshot was stored, by a bucket's clock. 0: it is in a directory.
+ */
+uint64_t archive_stored_ms(const struct archive *archive, const char *name);
+
+/* Its name is far from that time: a long backup, a wrong clock or a forgery. */
+bool archive_is_misdated(const struct archive *archive, const char *name);
 
 /* The name of snapshot `n`. */
 const char *archive_name(const struct archive *archive, size_t n);
@@ -92,6 +120,8 @@ void archive_update_lookup(struct archive *archive, bool create);
 /* Seals the packs, and then writes the snapshot's file and the inventory. */
 must_use bool archive_add(struct archive *archive, const char *name,
 			  const json_t *summary);
+
+/* ---- only for a directory ---- */
 
 /* Deletes the unfinished packs of a command that was killed. */
 must_use bool archive_drop_partial(struct archive *archive);

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "cmd/backup/bucket/remote.h"
 #include "cmd/backup/files.h"
 #include "cmd/backup/lookup.h"
 #include "cmd/backup/tell.h"
@@ -25,6 +26,23 @@
 #define OPEN_FILES_MAX 256
 
 /* ---- files ---- */
+
+bool blobs_have_room(struct blobs *blobs, uint32_t count)
+{
+	return blobs->pack_count + count < 1u << SLOT_PACK_BITS ||
+	       storage_fail(blobs->storage,
+			    "it has too many packs; `murderctl backup prune "
+			    "--thin` merges small ones");
+}
+
+uint32_t blobs_count_gone(const struct blobs *blobs)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++)
+		count += blobs->packs[i]->gone;
+	return count;
+}
 
 struct pack *blobs_new_pack(struct blobs *blobs, const char *name)
 {
@@ -40,12 +58,12 @@ struct pack *blobs_new_pack(struct blobs *blobs, const char *name)
 	return pack;
 }
 
-static void pack_free(struct pack *pack)
+static void pack_free(const struct blobs *blobs, struct pack *pack)
 {
-	if (pack->writer) {
+	if (pack->writer && !blobs->remote)
 		(void)unlink(buf_cstr(&pack->path));
+	if (pack->writer)
 		pack_writer_free(pack);
-	}
 	if (pack->fd >= 0)
 		close(pack->fd);
 	buf_fini(&pack->path);
@@ -85,6 +103,8 @@ static bool pack_open(struct blobs *blobs, struct pack *pack)
 static bool pack_read(struct blobs *blobs, struct pack *pack, uint64_t offset,
 		      size_t len, struct buf *out)
 {
+	if (blobs->remote)
+		return remote_range(blobs, pack, offset, len, out);
 	buf_clear(out);
 	if (!pack_open(blobs, pack) ||
 	    !file_read_at(pack->fd, offset, buf_reserve(out, len + 1), len))
@@ -93,21 +113,45 @@ static bool pack_read(struct blobs *blobs, struct pack *pack, uint64_t offset,
 	return true;
 }
 
+uint64_t pack_frame_start(const struct pack *pack, uint64_t number)
+{
+	uint64_t start = 0;
+
+	if (number > 0)
+		memcpy(&start, pack->ends.data + (number - 1) * sizeof(start),
+		       sizeof(start));
+	return start;
+}
+
+/* Into blobs->frame, as it is stored. */
+static bool read_frame(struct blobs *blobs, struct pack *pack, uint64_t number)
+{
+	uint64_t start = pack_frame_start(pack, number);
+
+	if (blobs->remote)
+		return remote_frame(blobs, pack, number, &blobs->frame);
+	return pack_read(blobs, pack, start,
+			 (size_t)(pack_frame_start(pack, number + 1) - start),
+			 &blobs->frame);
+}
+
 bool pack_is_intact(struct blobs *blobs, struct pack *pack)
 {
 	struct sha256_state *state = sha256_new();
 	struct buf name = { 0 };
 	struct sha256 hash;
+	uint64_t frames = pack->ends.len / sizeof(uint64_t);
+	uint64_t index_at = pack_frame_start(pack, frames);
 	bool good = true;
 
-	for (uint64_t at = 0; good && at < pack->size; at += PACK_BLOCK) {
-		uint64_t left = pack->size - at;
-
-		good = pack_read(blobs, pack, at,
-				 left < PACK_BLOCK ? (size_t)left : PACK_BLOCK,
-				 &blobs->frame);
+	for (uint64_t n = 0; good && n < frames; n++) {
+		good = read_frame(blobs, pack, n);
 		sha256_add(state, buf_slice(&blobs->frame));
 	}
+	good = good &&
+	       pack_read(blobs, pack, index_at, (size_t)(pack->size - index_at),
+			 &blobs->frame);
+	sha256_add(state, buf_slice(&blobs->frame));
 	sha256_finish(&state, &hash);
 	hex_encode(sha256_slice(&hash), &name);
 	buf_add_str(&name, BLOBS_SUFFIX);
@@ -170,6 +214,8 @@ bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
 
 	if (pack->writer)
 		memcpy(bytes, pack->writer->entries.data + at, sizeof(bytes));
+	else if (blobs->remote)
+		memcpy(bytes, pack->entries + at, sizeof(bytes));
 	else if (!pack_open(blobs, pack) ||
 		 !file_read_at(pack->fd, pack->entries_at + at, bytes,
 			       sizeof(bytes)))
@@ -178,32 +224,74 @@ bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
 	return true;
 }
 
-static bool find_loaded(struct blobs *blobs, const struct sha256 *hash,
-			struct blob *blob_r)
+/* A search for all copies of a blob. No pack may be loaded meanwhile. */
+struct copies {
+	struct sha256 id;
+	uint64_t tag;
+	size_t at;
+};
+
+static struct copies copies_of(const struct blobs *blobs,
+			       const struct sha256 *id)
 {
-	size_t mask = blobs->slot_count - 1;
-	uint64_t tag = slot_tag_of(hash);
+	uint64_t tag = slot_tag_of(id);
+
+	return (struct copies){ *id, tag,
+				(size_t)slot_home(tag, blobs->slot_count) };
+}
+
+static bool next_copy(struct blobs *blobs, struct copies *copies,
+		      struct blob *copy_r)
+{
+	while (blobs->slots[copies->at] != 0) {
+		uint64_t slot = blobs->slots[copies->at];
+
+		copies->at = (copies->at + 1) & (blobs->slot_count - 1);
+		if (slot >> SLOT_PLACE_BITS == copies->tag &&
+		    blob_at(blobs, blobs->packs[slot_pack(slot) - 1],
+			    (uint32_t)(slot % PACK_BLOBS_MAX), copy_r) &&
+		    sha256_eq(&copy_r->entry.hash, &copies->id) &&
+		    !(copy_r->pack->hidden &&
+		      (*blob_marks(copy_r) & copy_r->pack->hidden)))
+			return true;
+	}
+	return false;
+}
+
+static bool read_copy(struct blobs *blobs, const struct blob *blob,
+		      blob_sink *sink, void *arg, bool may_switch);
+
+static bool find_loaded(struct blobs *blobs, const struct sha256 *id,
+			bool skips_condemned, struct blob *blob_r)
+{
+	struct copies copies = copies_of(blobs, id);
 	bool found = false;
 	struct blob copy;
 
-	for (size_t at = (size_t)slot_home(tag, blobs->slot_count);
-	     blobs->slots[at] != 0; at = (at + 1) & mask) {
-		uint64_t slot = blobs->slots[at];
-		uint64_t pack = slot_pack(slot);
-
-		if (slot >> SLOT_PLACE_BITS != tag ||
-		    !blob_at(blobs, blobs->packs[pack - 1],
-			     (uint32_t)(slot % PACK_BLOBS_MAX), &copy) ||
-		    !sha256_eq(&copy.entry.hash, hash) ||
-		    (copy.pack->hidden &&
-		     (*blob_marks(&copy) & copy.pack->hidden)))
+	while (next_copy(blobs, &copies, &copy)) {
+		if (copy.pack->gone ||
+		    (skips_condemned && copy.pack->condemned))
 			continue;
-		if (found && blob_read(blobs, blob_r, NULL, NULL))
+		if (found && read_copy(blobs, blob_r, NULL, NULL, false))
 			break;
 		*blob_r = copy;
 		found = true;
 	}
 	return found;
+}
+
+/* An index proves nothing: anybody who may add files can forge one. */
+bool blob_has_safe_copy(struct blobs *blobs, const struct blob *blob)
+{
+	struct copies copies = copies_of(blobs, &blob->entry.hash);
+	struct blob copy;
+
+	while (next_copy(blobs, &copies, &copy))
+		if (!copy.pack->gone && !copy.pack->condemned &&
+		    (copy.pack->own ||
+		     read_copy(blobs, &copy, NULL, NULL, false)))
+			return true;
+	return false;
 }
 
 uint8_t *blob_marks(const struct blob *blob)
@@ -238,10 +326,11 @@ static bool read_index(struct blobs *blobs, struct pack *pack,
 }
 
 void pack_make_tables(struct blobs *blobs, struct pack *pack,
-		      struct slice frames)
+		      const struct pack_index *index)
 {
-	struct unpack sizes = unpack_of(frames);
-	size_t count = frames.len / sizeof(uint32_t);
+	struct unpack sizes = unpack_of(index->frames);
+	size_t count = index->frames.len / sizeof(uint32_t);
+	uint8_t *entries;
 	uint64_t *ends =
 		spill_alloc(&blobs->pack_memory, count * sizeof(*ends));
 
@@ -249,10 +338,18 @@ void pack_make_tables(struct blobs *blobs, struct pack *pack,
 		ends[i] = (i > 0 ? ends[i - 1] : 0) + unpack_u32(&sizes);
 	pack->ends = slice_of(ends, count * sizeof(*ends));
 	pack->marks = spill_alloc(&blobs->pack_memory, pack->count);
+	if (!blobs->remote)
+		return;
+	entries = spill_alloc(&blobs->pack_memory, index->entries.len);
+	if (index->entries.len > 0)
+		memcpy(entries, index->entries.data, index->entries.len);
+	pack->entries = entries;
+	pack->cached =
+		spill_alloc(&blobs->pack_memory, count * sizeof(*pack->cached));
 }
 
-static void take_index(struct blobs *blobs, struct pack *pack,
-		       const struct pack_index *index)
+void blobs_take_index(struct blobs *blobs, struct pack *pack,
+		      const struct pack_index *index)
 {
 	pack->content = index->content;
 	pack->entries_at = pack->size - PACK_FOOTER_SIZE - index->entries.len;
@@ -263,7 +360,7 @@ static void take_index(struct blobs *blobs, struct pack *pack,
 
 		blobs_index(blobs, &blob);
 	}
-	pack_make_tables(blobs, pack, index->frames);
+	pack_make_tables(blobs, pack, index);
 }
 
 static void load_pack(struct blobs *blobs, const char *name, struct buf *bytes)
@@ -272,7 +369,7 @@ static void load_pack(struct blobs *blobs, const char *name, struct buf *bytes)
 	struct pack_index index;
 
 	if (read_index(blobs, pack, bytes, &index)) {
-		take_index(blobs, pack, &index);
+		blobs_take_index(blobs, pack, &index);
 		return;
 	}
 	if (errno == 0)
@@ -282,7 +379,7 @@ static void load_pack(struct blobs *blobs, const char *name, struct buf *bytes)
 		(void)tell_errno("read", buf_cstr(&pack->path));
 	blobs->unreadable++;
 	blobs->pack_count--;
-	pack_free(pack);
+	pack_free(blobs, pack);
 }
 
 /* Takes over the array of file names. */
@@ -299,6 +396,7 @@ static void load_packs(struct blobs *blobs, json_t *names)
 		if (blobs->lookup)
 			json_object_set_new(blobs->tried, name, json_true());
 		load_pack(blobs, name, &bytes);
+		tell_beat();
 	}
 	buf_fini(&bytes);
 	json_decref(names);
@@ -315,17 +413,49 @@ static bool load_all_packs(struct blobs *blobs)
 	return true;
 }
 
-bool blobs_open(struct blobs *blobs, const char *path,
-		const struct cipher *cipher, struct lookup *lookup)
+static void init(struct blobs *blobs, struct storage *storage,
+		 const struct cipher *cipher)
 {
-	*blobs = (struct blobs){ .lookup = lookup,
+	*blobs = (struct blobs){ .storage = storage,
 				 .cipher = cipher,
 				 .tried = json_object(),
 				 .decompressor = ZSTD_createDCtx() };
 	MUST(blobs->decompressor);
-	buf_add_str(&blobs->path, path);
+	buf_printf(&blobs->path, "%s/packs", storage->address);
 	slots_grow(blobs);
+}
+
+bool blobs_open(struct blobs *blobs, struct storage *storage,
+		const struct cipher *cipher, struct lookup *lookup)
+{
+	init(blobs, storage, cipher);
+	blobs->lookup = lookup;
 	return lookup || load_all_packs(blobs);
+}
+
+void blobs_open_remote(struct blobs *blobs, struct storage *storage,
+		       const struct cipher *cipher)
+{
+	init(blobs, storage, cipher);
+	blobs->remote = remote_new();
+}
+
+static bool find_remote(struct blobs *blobs, const struct sha256 *id,
+			struct blob *blob_r)
+{
+	struct copies copies;
+
+	if (find_loaded(blobs, id, blobs->adds, blob_r)) {
+		if (blobs->adds && !blob_r->pack->writer) {
+			*blob_marks(blob_r) |= BLOB_NEEDED;
+			blob_r->pack->has_needed = true;
+		}
+		return true;
+	}
+	/* Reading a copy that is gone looks for another, or ends the command.
+	 */
+	copies = copies_of(blobs, id);
+	return !blobs->expects_losses && next_copy(blobs, &copies, blob_r);
 }
 
 /* The lookup counts only if it leads to an intact copy. */
@@ -334,24 +464,27 @@ bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 {
 	const struct sha256 id = cipher_blob_id(blobs->cipher, hash);
 
+	if (blobs->remote)
+		return find_remote(blobs, &id, blob_r);
 	if (blobs->lookup) {
 		load_packs(blobs, lookup_packs(blobs->lookup, &id));
-		if (find_loaded(blobs, &id, blob_r) &&
+		if (find_loaded(blobs, &id, false, blob_r) &&
 		    blob_read(blobs, blob_r, NULL, NULL))
 			return true;
 		(void)load_all_packs(blobs);
 	}
-	return find_loaded(blobs, &id, blob_r);
+	return find_loaded(blobs, &id, false, blob_r);
 }
 
 void blobs_close(struct blobs *blobs)
 {
 	for (uint32_t i = 0; i < blobs->pack_count; i++)
-		pack_free(blobs->packs[i]);
+		pack_free(blobs, blobs->packs[i]);
 	for (size_t i = 0; i < BLOBS_CACHED; i++)
 		buf_fini(&blobs->cache[i].bytes);
 	mem_free(blobs->packs);
 	lookup_close(&blobs->lookup);
+	remote_free(&blobs->remote);
 	json_decref(blobs->tried);
 	spill_fini(&blobs->pack_memory);
 	spill_fini(&blobs->slot_memory);
@@ -363,27 +496,14 @@ void blobs_close(struct blobs *blobs)
 
 /* ---- reading ---- */
 
-static uint64_t frame_start(const struct pack *pack, uint64_t number)
-{
-	uint64_t start = 0;
-
-	if (number > 0)
-		memcpy(&start, pack->ends.data + (number - 1) * sizeof(start),
-		       sizeof(start));
-	return start;
-}
-
 /* A damaged block comes out empty. */
 static void decompress(struct blobs *blobs, struct pack *pack, uint64_t number,
 		       struct buf *out)
 {
-	uint64_t start = frame_start(pack, number);
 	size_t size;
 
 	buf_clear(out);
-	if (!pack_read(blobs, pack, start,
-		       (size_t)(frame_start(pack, number + 1) - start),
-		       &blobs->frame) ||
+	if (!read_frame(blobs, pack, number) ||
 	    !cipher_decrypt(blobs->cipher, BLOBS_FRAME_LABEL, &blobs->frame))
 		return;
 	size = ZSTD_decompressDCtx(blobs->decompressor,
@@ -419,38 +539,90 @@ static struct slice block_of(struct blobs *blobs, struct pack *pack,
 	return buf_slice(&block->bytes);
 }
 
-bool blob_read(struct blobs *blobs, const struct blob *blob, blob_sink *sink,
-	       void *arg)
+/* A prune has deleted the blob's pack, and has copied what is still needed. */
+static bool switch_copy(struct blobs *blobs, struct blob *blob)
+{
+	const struct blob old = *blob;
+	bool found = find_loaded(blobs, &old.entry.hash, false, blob) ||
+		     (remote_update(blobs) &&
+		      find_loaded(blobs, &old.entry.hash, false, blob));
+
+	blobs->failed |= blobs->storage->failed;
+	if (found && blob->pack != old.pack &&
+	    blob->entry.size == old.entry.size)
+		return true;
+	*blob = old;
+	blob->pack->gone = true;
+	return false;
+}
+
+static bool read_copy(struct blobs *blobs, const struct blob *blob,
+		      blob_sink *sink, void *arg, bool may_switch)
 {
 	struct sha256_state *state = sha256_new();
-	uint64_t end = blob->entry.offset + blob->entry.size;
-	uint64_t at = blob->entry.offset;
+	struct blob copy = *blob;
 	struct sha256 hash;
+	uint64_t done = 0;
 
-	while (at < end) {
+	while (done < copy.entry.size) {
+		uint64_t at = copy.entry.offset + done;
 		struct slice bytes =
-			block_of(blobs, blob->pack, at / PACK_BLOCK);
+			block_of(blobs, copy.pack, at / PACK_BLOCK);
 
-		if (bytes.len <= at % PACK_BLOCK)
+		if (bytes.len <= at % PACK_BLOCK) {
+			if (may_switch && copy.pack->gone &&
+			    switch_copy(blobs, &copy))
+				continue;
 			break;
+		}
 		bytes = slice_first(slice_from(bytes, at % PACK_BLOCK),
-				    (size_t)(end - at));
+				    (size_t)(copy.entry.size - done));
 		sha256_add(state, bytes);
 		if (sink)
 			sink(arg, bytes);
-		at += bytes.len;
+		done += bytes.len;
 	}
 	sha256_finish(&state, &hash);
 	hash = cipher_blob_id(blobs->cipher, &hash);
-	return at == end && sha256_eq(&hash, &blob->entry.hash);
+	return done == copy.entry.size && sha256_eq(&hash, &copy.entry.hash);
+}
+
+/* A restore checks first, and would then pass over what it cannot read. */
+bool blob_read(struct blobs *blobs, const struct blob *blob, blob_sink *sink,
+	       void *arg)
+{
+	bool good = read_copy(blobs, blob, sink, arg, true);
+
+	if (!blobs->remote || blobs->expects_losses)
+		return good;
+	if (good)
+		*blob_marks(blob) |= BLOB_WAS_READ;
+	else if (blob->pack->gone || (*blob_marks(blob) & BLOB_WAS_READ))
+		(void)storage_fail(blobs->storage,
+				   "a pack was deleted or changed during the "
+				   "command; `backup prune` may have dropped "
+				   "the snapshot");
+	return good;
 }
 
 size_t blobs_expect(struct blobs *blobs, const struct sha256 *hashes,
 		    size_t count)
 {
-	(void)blobs;
-	(void)hashes;
-	return count;
+	bool has_room = true;
+	size_t n = 0;
+
+	if (!blobs->remote)
+		return count;
+	for (; has_room && n < count; n++) {
+		struct sha256 id = cipher_blob_id(blobs->cipher, &hashes[n]);
+		struct copies copies = copies_of(blobs, &id);
+		struct blob copy;
+
+		while (has_room && next_copy(blobs, &copies, &copy))
+			has_room = remote_want(blobs, &copy);
+	}
+	remote_fetch(blobs);
+	return n;
 }
 
 static void collect(void *text, struct slice bytes)

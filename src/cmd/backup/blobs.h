@@ -2,7 +2,8 @@
  * The blobs of a backup: bytes named by their SHA-256, in compressed pack files
  * that never change (docs/design/backup.md).
  *
- * Memory: a few blocks, and 12 to 22 bytes for each blob in a spill. A failed
+ * Memory: a few blocks, and 12 to 22 bytes for each blob in a spill. Remote
+ * packs take 48 more, a cache, and the packs that are being written. A failed
  * write is printed and sets `failed`; later writes do nothing.
  */
 #ifndef CMD_BACKUP_BLOBS_H
@@ -15,10 +16,19 @@
 #include "base/cipher/cipher.h"
 #include "cmd/backup/pack_index.h"
 #include "cmd/backup/spill.h"
+#include "cmd/backup/storage/storage.h"
 
+#define BLOBS_FOLDER "packs/"
 #define BLOBS_SUFFIX ".pack"
 #define BLOBS_FRAME_LABEL "frame" /* for the cipher */
 #define BLOBS_CACHED 8            /* blocks */
+
+/* A pack ends with the blob that reaches this size. */
+#define BLOBS_PACK_BYTES (64u << 20)
+
+/* Bits of blob_marks that blobs.c sets in remote packs. */
+#define BLOB_WAS_READ (1 << 6)
+#define BLOB_NEEDED (1 << 7) /* found or written since blobs_restart */
 
 /* Documents have packs of their own: they are read and dropped together. */
 enum blob_kind {
@@ -40,6 +50,15 @@ struct pack {
 	uint8_t hidden;    /* blob_find skips blobs with these marks */
 	bool only_bodies;  /* false: documents, or unknown */
 	struct pack_writer *writer; /* NULL: the file is complete */
+
+	/* of a remote pack */
+	const uint8_t *entries;
+	uint16_t *cached; /* one for each frame; see remote.c */
+	bool gone;        /* it has been deleted, or was never finished */
+	bool condemned;   /* a prune has announced that it deletes it */
+	bool listed;      /* by a notice or a snapshot (ledger.h) */
+	bool own;         /* this process has written it */
+	bool has_needed;  /* blobs with BLOB_NEEDED */
 };
 
 struct blob {
@@ -56,7 +75,15 @@ struct blobs {
 	uint64_t written;    /* bytes */
 	bool failed;
 
+	/* with remote packs */
+	struct remote *remote; /* NULL: the packs are local files */
+	const struct ctl *ctl; /* for progress; may be NULL */
+	bool adds; /* blob_find skips condemned packs, and sets BLOB_NEEDED */
+	/* If not, the storage fails when a blob vanishes during the command. */
+	bool expects_losses;
+
 	/* private */
+	struct storage *storage;
 	const struct cipher *cipher; /* NULL: not encrypted */
 	struct lookup *lookup;       /* NULL: all packs are loaded */
 	json_t *tried;               /* the packs that it has led to, as keys */
@@ -85,8 +112,14 @@ struct blobs {
  * Reads the index of each pack in the directory, and names damaged ones. With a
  * `lookup`, which it takes over, that is left to blob_find; do not write then.
  */
-must_use bool blobs_open(struct blobs *blobs, const char *path,
+must_use bool blobs_open(struct blobs *blobs, struct storage *storage,
 			 const struct cipher *cipher, struct lookup *lookup);
+
+/* For packs that are read by ranges. remote_update loads them. */
+void blobs_open_remote(struct blobs *blobs, struct storage *storage,
+		       const struct cipher *cipher);
+
+uint32_t blobs_count_gone(const struct blobs *blobs);
 
 /* Also of a zeroed one. Unfinished packs are deleted. */
 void blobs_close(struct blobs *blobs);
@@ -106,6 +139,9 @@ must_use bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
 /* Of several copies, an intact one: `prune` deletes the others. */
 must_use bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 			struct blob *blob_r);
+
+/* Of a remote blob: it has an intact copy in a pack that is not condemned. */
+bool blob_has_safe_copy(struct blobs *blobs, const struct blob *blob);
 
 /*
  * These blobs will be read next: a bucket gets the requests for them together.
@@ -157,7 +193,13 @@ json_t *blobs_put_text(struct blobs *blobs, struct slice text);
 /* Completes the unfinished packs. True: all that was written is durable. */
 must_use bool blobs_seal(struct blobs *blobs);
 
-/* ---- between these two files and lookup.c ---- */
+/*
+ * Of remote packs, before another snapshot: forgets a failure, the unfinished
+ * packs and BLOB_NEEDED.
+ */
+void blobs_restart(struct blobs *blobs);
+
+/* ---- between these two files, lookup.c and remote.c ---- */
 
 /* A slot of the index has a tag, a pack's number plus 1, and a blob's number.
  */
@@ -179,6 +221,7 @@ static inline uint64_t slot_pack(uint64_t slot)
 
 struct pack_writer {
 	struct buf block; /* content that is not in a frame yet */
+	struct buf file;  /* of a remote pack */
 	struct buf frames;
 	struct buf ends;
 	struct buf entries;
@@ -186,12 +229,22 @@ struct pack_writer {
 	uint64_t begun;            /* offset of the current blob */
 };
 
+/* False: there cannot be `count` more packs. The storage has then failed. */
+bool blobs_have_room(struct blobs *blobs, uint32_t count);
+
 struct pack *blobs_new_pack(struct blobs *blobs, const char *name);
 void blobs_index(struct blobs *blobs, const struct blob *blob);
 
-/* Gives a complete pack its ends and marks. `frames` are those of its index. */
+/* For a new pack that has its size. */
+void blobs_take_index(struct blobs *blobs, struct pack *pack,
+		      const struct pack_index *index);
+
+/* Gives a complete pack its ends and marks, and a remote one its entries. */
 void pack_make_tables(struct blobs *blobs, struct pack *pack,
-		      struct slice frames);
+		      const struct pack_index *index);
+
+/* Where a frame starts in the file, or the last one ends. */
+uint64_t pack_frame_start(const struct pack *pack, uint64_t number);
 void pack_writer_free(struct pack *pack);
 
 #endif

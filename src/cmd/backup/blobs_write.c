@@ -10,12 +10,11 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cmd/backup/blobs.h"
+#include "cmd/backup/bucket/remote.h"
 #include "cmd/backup/files.h"
 #include "cmd/backup/tell.h"
 #include "server/admin/backup/fields.h"
 
-/* A pack ends with the blob that reaches this size. */
-#define PACK_BYTES (64u << 20)
 #define COMPRESSION_LEVEL 3
 
 void pack_writer_free(struct pack *pack)
@@ -23,6 +22,7 @@ void pack_writer_free(struct pack *pack)
 	struct pack_writer *writer = pack->writer;
 
 	buf_fini(&writer->block);
+	buf_fini(&writer->file);
 	buf_fini(&writer->frames);
 	buf_fini(&writer->ends);
 	buf_fini(&writer->entries);
@@ -35,7 +35,9 @@ void pack_writer_free(struct pack *pack)
 static void write_bytes(struct blobs *blobs, struct pack *pack,
 			struct slice bytes)
 {
-	if (!blobs->failed)
+	if (blobs->remote)
+		buf_add_slice(&pack->writer->file, bytes);
+	else if (!blobs->failed)
 		blobs->failed =
 			!file_write(pack->fd, bytes, buf_cstr(&pack->path));
 	sha256_add(pack->writer->hash, bytes);
@@ -67,17 +69,49 @@ static void write_frame(struct blobs *blobs, struct pack *pack)
 	buf_clear(&writer->block);
 }
 
+static struct pack_index index_of(const struct pack *pack)
+{
+	return (struct pack_index){ pack->content,
+				    buf_slice(&pack->writer->frames),
+				    buf_slice(&pack->writer->entries) };
+}
+
 static void write_index(struct blobs *blobs, struct pack *pack)
 {
-	struct pack_writer *writer = pack->writer;
-	struct pack_index index = { pack->content, buf_slice(&writer->frames),
-				    buf_slice(&writer->entries) };
+	struct pack_index index = index_of(pack);
 	struct buf bytes = { 0 };
 
 	pack_index_encode(&index, &bytes);
 	write_bytes(blobs, pack, buf_slice(&bytes));
 	buf_fini(&bytes);
 	pack->entries_at = pack->size - PACK_FOOTER_SIZE - index.entries.len;
+}
+
+/* Takes over the pack's final path, which it gets only once it is durable. */
+static bool commit(struct blobs *blobs, struct pack *pack, struct buf path)
+{
+	struct buf partial = pack->path;
+	bool good;
+
+	pack->path = path;
+	good = blobs->remote ? remote_upload(blobs, pack)
+			     : file_commit(pack->fd, buf_cstr(&partial),
+					   buf_cstr(&pack->path));
+	pack->fd = -1;
+	buf_fini(good ? &partial : &pack->path);
+	if (!good)
+		pack->path = partial;
+	return good;
+}
+
+static void end_writing(struct blobs *blobs, enum blob_kind kind)
+{
+	struct pack *pack = blobs->writing[kind];
+	struct pack_index index = index_of(pack);
+
+	pack_make_tables(blobs, pack, &index);
+	pack_writer_free(pack);
+	blobs->writing[kind] = NULL;
 }
 
 static void seal(struct blobs *blobs, enum blob_kind kind)
@@ -97,18 +131,13 @@ static void seal(struct blobs *blobs, enum blob_kind kind)
 	buf_printf(&path, "%s/", buf_cstr(&blobs->path));
 	hex_encode(sha256_slice(&hash), &path);
 	buf_add_str(&path, BLOBS_SUFFIX);
-	blobs->failed =
-		!file_commit(pack->fd, buf_cstr(&pack->path), buf_cstr(&path));
-	pack->fd = -1;
-	if (blobs->failed) {
-		buf_fini(&path);
+	blobs->failed = !commit(blobs, pack, path);
+	if (blobs->failed)
 		return;
-	}
-	buf_fini(&pack->path);
-	pack->path = path;
-	pack_make_tables(blobs, pack, buf_slice(&pack->writer->frames));
-	pack_writer_free(pack);
-	blobs->writing[kind] = NULL;
+	end_writing(blobs, kind);
+	pack->has_needed = blobs->adds && pack->count > 0;
+	if (pack->has_needed)
+		memset(pack->marks, BLOB_NEEDED, pack->count);
 	CRASH_POINT("backup_pack_sealed");
 }
 
@@ -122,16 +151,21 @@ static void pack_begin(struct blobs *blobs, enum blob_kind kind)
 	pack->only_bodies = kind == BLOB_BODY;
 	pack->writer = mem_zalloc(1, sizeof(*pack->writer));
 	pack->writer->hash = sha256_new();
+	pack->own = true;
+	blobs->writing[kind] = pack;
+	if (blobs->remote)
+		return;
 	pack->fd =
 		open(path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
 		     0600);
 	if (pack->fd < 0)
 		blobs->failed = !tell_errno("create", path);
-	blobs->writing[kind] = pack;
 }
 
 void blobs_begin(struct blobs *blobs, enum blob_kind kind)
 {
+	if (!blobs->failed && !blobs->writing[kind])
+		blobs->failed = !blobs_have_room(blobs, 1);
 	if (blobs->failed)
 		return;
 	if (!blobs->writing[kind])
@@ -168,7 +202,7 @@ static void end_blob(struct blobs *blobs, enum blob_kind kind, struct sha256 id)
 	pack_entry_encode(&blob.entry, &pack->writer->entries);
 	blobs_index(blobs, &blob);
 	if (pack->count == PACK_BLOBS_MAX ||
-	    pack->size >= TUNED(pack_bytes, PACK_BYTES) ||
+	    pack->size >= TUNED(pack_bytes, BLOBS_PACK_BYTES) ||
 	    pack->writer->frames.len / 4 >= PACK_FRAMES_MAX / 2)
 		seal(blobs, kind);
 }
@@ -226,4 +260,25 @@ bool blobs_seal(struct blobs *blobs)
 	seal(blobs, BLOB_BODY);
 	seal(blobs, BLOB_DOCUMENT);
 	return !blobs->failed;
+}
+
+void blobs_restart(struct blobs *blobs)
+{
+	for (enum blob_kind kind = 0; kind < BLOB_KINDS; kind++) {
+		if (!blobs->writing[kind])
+			continue;
+		blobs->writing[kind]->gone = true;
+		end_writing(blobs, kind);
+	}
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		struct pack *pack = blobs->packs[i];
+
+		for (uint32_t n = 0; pack->has_needed && n < pack->count; n++)
+			pack->marks[n] &= (uint8_t)~BLOB_NEEDED;
+		pack->has_needed = false;
+	}
+	/* A block that could not be fetched is cached as an empty one. */
+	for (size_t i = 0; i < BLOBS_CACHED; i++)
+		blobs->cache[i].pack = NULL;
+	blobs->failed = false;
 }

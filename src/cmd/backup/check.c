@@ -74,6 +74,7 @@ static uint64_t count_messages(struct check *check, const json_t *record)
 	uint64_t count = 0;
 	struct blob blob;
 
+	stored->reads_bodies = check->reads;
 	while ((row = stored_next(stored))) {
 		count += check->reads ? check_body(blobs, row, &blob)
 				      : find_body(blobs, row, &blob);
@@ -109,6 +110,36 @@ json_t *check_get_tree(struct check *check, const struct tree_entry *entry)
 	return tree;
 }
 
+static void add_hashes(const json_t *items, struct buf *hashes)
+{
+	struct sha256 hash;
+	const json_t *item;
+
+	FIELD_EACH (items, item)
+		if (field_to_hash(json_is_object(item)
+					  ? json_object_get(item, "blob")
+					  : item,
+				  &hash))
+			buf_add(hashes, &hash, sizeof(hash));
+}
+
+/* The pages and rows of a tree lie in the packs of many snapshots. */
+static void expect_documents(struct blobs *blobs, const json_t *tree)
+{
+	struct buf hashes = { 0 };
+	const json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		const json_t *mail = json_object_get(record, "mail");
+
+		add_hashes(json_object_get(mail, "pages"), &hashes);
+		add_hashes(json_object_get(mail, "rows"), &hashes);
+	}
+	(void)blobs_expect(blobs, (const void *)hashes.data,
+			   hashes.len / sizeof(struct sha256));
+	buf_fini(&hashes);
+}
+
 bool check_tree(struct check *check, const struct tree_entry *entry)
 {
 	uint8_t *marks = mark_document(check, &entry->blob);
@@ -120,6 +151,7 @@ bool check_tree(struct check *check, const struct tree_entry *entry)
 		return true;
 	tree = check_get_tree(check, entry);
 	good = tree != NULL;
+	expect_documents(&check->archive->blobs, tree);
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
 		if (!check_mailbox(check, record))
 			good = false;

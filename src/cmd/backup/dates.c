@@ -134,3 +134,12 @@ size_t dates_count_older(struct archive *archive, size_t max, uint64_t age_ms)
 		   by_clock - certain);
 	return certain;
 }
+
+uint64_t dates_certain_ms(struct archive *archive)
+{
+	size_t newest = json_array_size(archive->snapshots) - 1;
+	uint64_t reached_ms = noted_ms(archive, newest, "reached_ms");
+	uint64_t local_ms = clock_wall_ms(io_clock());
+
+	return local_ms <= reached_ms + LOCAL_CLOCK_MS ? local_ms : reached_ms;
+}

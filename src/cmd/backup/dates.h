@@ -23,4 +23,7 @@ uint64_t dates_of_new(struct archive *archive, const json_t *info,
 /* How many of the first `max` snapshots are certainly older than `age_ms`. */
 size_t dates_count_older(struct archive *archive, size_t max, uint64_t age_ms);
 
+/* The time by which --thin ages snapshots. There must be one. */
+uint64_t dates_certain_ms(struct archive *archive);
+
 #endif

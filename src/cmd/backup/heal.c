@@ -3,34 +3,54 @@
  */
 #include "cmd/backup/heal.h"
 
-#include <unistd.h>
-
-#include "cmd/backup/files.h"
+#include "base/mem.h"
+#include "cmd/backup/bucket/remote.h"
 #include "server/admin/backup/fields.h"
 
 #define MARK_SUFFIX ".damaged"
 
-static const char *mark_path(struct archive *archive, const char *pack)
+/* In a bucket, the marks can be listed without all the packs. */
+static const char *marks_folder(const struct archive *archive)
 {
-	return arena_printf(&archive->paths, "%s/%s" MARK_SUFFIX,
-			    buf_cstr(&archive->blobs.path), pack);
+	return archive->blobs.remote ? "damaged/" : BLOBS_FOLDER;
 }
 
-/* Their file names, as keys. */
-static json_t *marked_packs(struct archive *archive)
+/* A failure is printed, and must not end the command. */
+static bool set_mark(struct archive *archive, const char *pack, bool damaged)
 {
-	json_t *marks = directory_list(buf_cstr(&archive->blobs.path),
-				       BLOBS_SUFFIX MARK_SUFFIX);
+	struct storage *storage = archive->storage;
+	const struct storage before = *storage;
+	struct buf name = { 0 };
+	bool good;
+
+	buf_printf(&name, "%s%s" MARK_SUFFIX, marks_folder(archive), pack);
+	storage->handles_failure = true;
+	good = damaged ? storage_write(storage, buf_cstr(&name), SLICE_LIT(""))
+		       : storage_remove_one(storage, "", buf_cstr(&name));
+	*storage = before;
+	buf_fini(&name);
+	return good;
+}
+
+void heal_unmark(struct archive *archive, const char *pack)
+{
+	(void)set_mark(archive, pack, false);
+}
+
+json_t *heal_marked(struct archive *archive)
+{
+	const struct storage_query query = { .folder = marks_folder(archive),
+					     .suffix =
+						     BLOBS_SUFFIX MARK_SUFFIX };
+	json_t *marks = storage_list(archive->storage, &query);
 	json_t *packs = json_object();
-	const json_t *mark;
 
-	FIELD_EACH (marks, mark) {
-		int len = (int)(json_string_length(mark) - strlen(MARK_SUFFIX));
+	FIELD_EACH_KEY (marks, it) {
+		const char *mark = json_object_iter_key(it);
+		char *name = mem_dup(mark, strlen(mark) - strlen(MARK_SUFFIX));
 
-		json_object_set_new(packs,
-				    arena_printf(&archive->paths, "%.*s", len,
-						 json_string_value(mark)),
-				    json_true());
+		json_object_set_new(packs, name, json_true());
+		mem_free(name);
 	}
 	json_decref(marks);
 	return packs;
@@ -38,7 +58,7 @@ static json_t *marked_packs(struct archive *archive)
 
 bool heal_any_marked(struct archive *archive)
 {
-	json_t *marked = marked_packs(archive);
+	json_t *marked = heal_marked(archive);
 	bool any = json_object_size(marked) > 0;
 
 	json_decref(marked);
@@ -47,21 +67,27 @@ bool heal_any_marked(struct archive *archive)
 
 void heal_mark(struct archive *archive, const json_t *intact)
 {
-	json_t *files =
-		directory_list(buf_cstr(&archive->blobs.path), BLOBS_SUFFIX);
-	const json_t *file;
+	const struct storage_query query = { .folder = BLOBS_FOLDER,
+					     .suffix = BLOBS_SUFFIX };
+	json_t *files = storage_list(archive->storage, &query);
+	json_t *marked = heal_marked(archive);
 
-	FIELD_EACH (files, file) {
-		const char *name = json_string_value(file);
-		const char *path = mark_path(archive, name);
+	FIELD_EACH_KEY (files, it) {
+		const char *name = json_object_iter_key(it);
+		bool is_marked = json_object_get(marked, name) != NULL;
 
-		if (json_object_get(intact, name))
-			(void)unlink(path);
-		else if (!file_replace(path, SLICE_LIT("")))
+		if (archive->ledger && !remote_has_seen(&archive->blobs, name))
+			continue;
+		if (json_object_get(intact, name)) {
+			if (is_marked)
+				heal_unmark(archive, name);
+		} else if (!is_marked && !set_mark(archive, name, true)) {
 			(void)tell("warning: the next backup will not know of "
 				   "this damage; verify again with permission "
 				   "to write");
+		}
 	}
+	json_decref(marked);
 	json_decref(files);
 }
 
@@ -100,22 +126,24 @@ static void verify_documents(struct archive *archive, struct pack *pack,
 		   buf_cstr(&pack->path));
 	json_object_set_new(marked, pack_name(pack), json_true());
 	/* For prune. A failure is printed, and this backup needs no file. */
-	(void)!file_replace(mark_path(archive, pack_name(pack)), SLICE_LIT(""));
+	(void)set_mark(archive, pack_name(pack), true);
 }
 
 void heal_begin(const struct ctl *ctl, struct archive *archive)
 {
 	struct blobs *blobs = &archive->blobs;
-	json_t *marked = marked_packs(archive);
+	json_t *marked = heal_marked(archive);
 	struct blob blob;
 
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
 
 		ctl_draw_progress(ctl, i, blobs->pack_count, "checking packs");
-		if (!json_object_get(marked, pack_name(pack)))
+		tell_beat();
+		/* It would download all documents at every start. */
+		if (!blobs->remote && !json_object_get(marked, pack_name(pack)))
 			verify_documents(archive, pack, marked);
-		if (!json_object_get(marked, pack_name(pack)))
+		if (pack->gone || !json_object_get(marked, pack_name(pack)))
 			continue;
 		pack->hidden = CHECK_BAD;
 		for (uint32_t n = 0; n < pack->count; n++)
@@ -124,6 +152,7 @@ void heal_begin(const struct ctl *ctl, struct archive *archive)
 				archive->complete = false;
 	}
 	ctl_end_progress(ctl);
+	json_decref(archive->damaged);
 	archive->damaged = marked;
 }
 
@@ -169,7 +198,7 @@ static void unmark_intact(struct archive *archive, json_t *marked)
 		if (json_object_get(marked, pack_name(pack)) &&
 		    (!pack->hidden || pack_is_intact(&archive->blobs, pack))) {
 			json_object_del(marked, pack_name(pack));
-			(void)unlink(mark_path(archive, pack_name(pack)));
+			heal_unmark(archive, pack_name(pack));
 		}
 	}
 }
@@ -184,7 +213,7 @@ static bool drop_marked(const struct ctl *ctl, struct archive *archive,
 	if (!archive_drop(archive, 0, marked))
 		return false;
 	FIELD_EACH_KEY (marked, it)
-		(void)unlink(mark_path(archive, json_object_iter_key(it)));
+		heal_unmark(archive, json_object_iter_key(it));
 	return true;
 }
 
@@ -192,8 +221,10 @@ void heal_finish(const struct ctl *ctl, struct archive *archive)
 {
 	json_t *marked = archive->damaged;
 
-	unmark_intact(archive, marked);
-	if (json_object_size(marked) > 0 && !drop_marked(ctl, archive, marked))
+	if (!archive->ledger)
+		unmark_intact(archive, marked);
+	if (json_object_size(marked) > 0 &&
+	    (archive->ledger || !drop_marked(ctl, archive, marked)))
 		(void)tell("warning: the new snapshot is whole, but damaged "
 			   "files remain in %s; see `murderctl backup verify`",
 			   archive->path);

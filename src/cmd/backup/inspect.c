@@ -21,6 +21,10 @@ static json_t *describe(struct archive *archive, const char *name)
 	json_object_del(item, "index");
 	field_set(item, "snapshot", json_string(name));
 	field_set_number(item, "time", time_ms / 1000);
+	if (archive_stored_ms(archive, name) != 0)
+		field_set_number(item, "stored",
+				 archive_stored_ms(archive, name) / 1000);
+	field_mark(item, "misdated", archive_is_misdated(archive, name));
 	return item;
 }
 
@@ -30,6 +34,10 @@ static void print_item(const json_t *item)
 
 	moment_format(field_number(item, "time") * 1000, &time);
 	printf("%s  %s  ", field_string(item, "snapshot"), buf_cstr(&time));
+	buf_clear(&time);
+	moment_format(field_number(item, "stored") * 1000, &time);
+	if (field_flag(item, "misdated"))
+		printf("(stored at %s) ", buf_cstr(&time));
 	buf_fini(&time);
 	if (field_flag(item, "damaged")) {
 		puts("damaged");
@@ -51,7 +59,8 @@ enum ctl_status ctl_run_backup_list(struct ctl *ctl,
 				    const struct ctl_invocation *line)
 {
 	struct archive archive;
-	bool good = archive_open(&archive, line->args[0], line, ARCHIVE_LIST);
+	bool good =
+		archive_open(&archive, ctl, line->args[0], line, ARCHIVE_LIST);
 	json_t *ousted = owner_ousted(&archive, NULL);
 	json_t *items = json_array();
 	json_t *result = json_pack("{s:o}", "snapshots", items);
@@ -88,7 +97,8 @@ static bool verify_pack(struct blobs *blobs, struct pack *pack)
 		if (!blob_at(blobs, pack, i, &blob) ||
 		    !check_blob(blobs, &blob))
 			good = false;
-	return good || tell("%s is damaged", buf_cstr(&pack->path));
+	return good || pack->gone ||
+	       tell("%s is damaged", buf_cstr(&pack->path));
 }
 
 static bool verify_packs(const struct ctl *ctl, struct archive *archive,
@@ -101,7 +111,8 @@ static bool verify_packs(const struct ctl *ctl, struct archive *archive,
 
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		ctl_draw_progress(ctl, i, blobs->pack_count, "reading packs");
-		if (verify_pack(blobs, blobs->packs[i]))
+		if (blobs->packs[i]->gone ||
+		    verify_pack(blobs, blobs->packs[i]))
 			field_set(intact, pack_name(blobs->packs[i]),
 				  json_true());
 		else
@@ -169,10 +180,15 @@ static bool verify(const struct ctl *ctl, struct archive *archive)
 			       .reads = true,
 			       .progress.ctl = ctl };
 	json_t *result = json_object();
-	bool packs = verify_packs(ctl, archive, result);
-	bool good = verify_snapshots(&check, result) && packs &&
-		    archive->complete && archive_choose(archive, NULL, NULL);
+	bool good;
 
+	archive->blobs.expects_losses = true;
+	good = verify_packs(ctl, archive, result);
+	/* A prune may have dropped snapshots and moved blobs meanwhile. */
+	if (archive->ledger && !archive_survey(archive))
+		good = false;
+	good = verify_snapshots(&check, result) && good && archive->complete &&
+	       archive_choose(archive, NULL, NULL);
 	field_set(result, "ok", good);
 	ctl_end_progress(ctl);
 	ctl_print_result(ctl, result, print_verdict);
@@ -184,7 +200,8 @@ enum ctl_status ctl_run_backup_verify(struct ctl *ctl,
 				      const struct ctl_invocation *line)
 {
 	struct archive archive;
-	bool good = archive_open(&archive, line->args[0], line, ARCHIVE_READ) &&
+	bool good = archive_open(&archive, ctl, line->args[0], line,
+				 ARCHIVE_READ) &&
 		    verify(ctl, &archive);
 
 	archive_close(&archive);

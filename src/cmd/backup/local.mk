@@ -26,6 +26,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/spill.c src/cmd/backup/spill.h \
 	src/cmd/backup/stored.c src/cmd/backup/stored.h \
 	src/cmd/backup/tell.c src/cmd/backup/tell.h \
+	src/cmd/backup/thin.c src/cmd/backup/thin.h \
 	src/cmd/backup/tree_list.c src/cmd/backup/tree_list.h \
 	src/cmd/backup/back/back.c src/cmd/backup/back/back.h \
 	src/cmd/backup/back/back_folders.c \
@@ -34,6 +35,10 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/back/back_maildir.c \
 	src/cmd/backup/back/back_sieve.c \
 	src/cmd/backup/back/back_switch.c \
+	src/cmd/backup/bucket/ledger.c src/cmd/backup/bucket/ledger.h \
+	src/cmd/backup/bucket/remote.c src/cmd/backup/bucket/remote.h \
+	src/cmd/backup/bucket/rescue.c src/cmd/backup/bucket/rescue.h \
+	src/cmd/backup/bucket/sweep.c src/cmd/backup/bucket/sweep.h \
 	src/cmd/backup/restore/repair.c \
 	src/cmd/backup/restore/restore.c src/cmd/backup/restore/restore.h \
 	src/cmd/backup/restore/restore_account.c \
@@ -45,6 +50,9 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/restore_rosters.c \
 	src/cmd/backup/restore/restore_target.c \
 	src/cmd/backup/restore/restore_twins.c \
+	src/cmd/backup/storage/storage.c src/cmd/backup/storage/storage.h \
+	src/cmd/backup/storage/storage_bucket.c \
+	src/cmd/backup/storage/storage_directory.c \
 	src/cmd/backup/take/take.c src/cmd/backup/take/take.h \
 	src/cmd/backup/take/take_ahead.c src/cmd/backup/take/take_ahead.h \
 	src/cmd/backup/take/take_command.c src/cmd/backup/take/take_pass.h \

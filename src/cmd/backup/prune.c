@@ -7,21 +7,31 @@
  *
  * The first deletion needs no free space, and each later step uses what the
  * earlier ones have freed. No pack is deleted before its copies are durable, so
- * the command can be interrupted.
+ * the command can be interrupted. A bucket has other steps: bucket/sweep.h.
  */
 #include <stdlib.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/text/units.h"
+#include "cmd/backup/bucket/sweep.h"
 #include "cmd/backup/check.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"
+#include "cmd/backup/moment.h"
 #include "cmd/backup/owner.h"
+#include "cmd/backup/thin.h"
 #include "cmd/confirm/ctl_confirm.h"
 #include "cmd/ctl_command.h"
+#include "io/clock.h"
+#include "io/s3/s3.h"
 
 /* A pack is written anew if more than this share of it is unused. */
 #define WASTE_PERCENT 20
+
+/* Packs below this share of a full one are merged, if there are so many. */
+#define SMALL_SHARE 8
+#define SMALL_PACKS_MIN 8
 
 #define DAEMON_MS 10000 /* for its answer */
 
@@ -35,6 +45,7 @@ struct prune {
 	struct archive archive;
 	uint64_t keep;    /* snapshots */
 	uint64_t keep_ms; /* and all that are younger */
+	uint64_t thin_ms; /* and some that are younger; 0: no --thin */
 	bool compact;
 	bool dry;
 	bool takes_over;
@@ -44,37 +55,54 @@ struct prune {
 	uint64_t freed;            /* bytes, estimated */
 	struct wasteful *wasteful; /* the packs to rewrite */
 	uint32_t wasteful_count;
+	bool merges;        /* small packs */
+	json_t *marked;     /* of a bucket: damaged packs, as keys */
 	uint32_t old_count; /* packs before any was written */
 };
+
+static bool read_age(const char *option, const char *text, uint64_t *ms_r)
+{
+	if (text && units_duration(slice_str(text), ms_r))
+		return tell("%s \"%s\": give a time such as 36h or 30d", option,
+			    text);
+	if (text && slice_has_suffix(slice_str(text), SLICE_LIT("m")))
+		return tell(
+			"%s \"%s\" could mean minutes or months; give hours "
+			"or days, such as 36h or 180d",
+			option, text);
+	return true;
+}
 
 static bool read_options(struct prune *prune, const struct ctl_invocation *line)
 {
 	const char *count = line->options[OPT_KEEP];
 	const char *age = line->options[OPT_KEEP_WITHIN];
+	const char *thin = line->options[OPT_THIN];
 
 	prune->compact = line->options[OPT_COMPACT] != NULL;
 	prune->dry = line->options[OPT_DRY_RUN] != NULL;
 	prune->takes_over = line->options[OPT_TAKE_OVER] != NULL;
 	prune->keep = 1;
-	if (!count && !age)
+	if (!count && !age && !thin)
 		return tell("say what to keep, such as --keep 7 or "
-			    "--keep-within 30d");
+			    "--keep-within 30d or --thin 90d");
+	if (!age && !thin && s3_is_url(line->args[0]))
+		return tell("a bucket needs --thin or --keep-within: with "
+			    "--keep alone, whoever can add snapshots could "
+			    "push out all the others");
 	if (count &&
 	    (!slice_to_u64(slice_str(count), UINT32_MAX, &prune->keep) ||
 	     prune->keep == 0))
 		return tell("--keep \"%s\": give a number of snapshots, at "
 			    "least 1",
 			    count);
-	if (age && units_duration(slice_str(age), &prune->keep_ms))
-		return tell("--keep-within \"%s\": give a time such as 36h or "
-			    "30d",
-			    age);
-	if (age && slice_has_suffix(slice_str(age), SLICE_LIT("m")))
-		return tell(
-			"--keep-within \"%s\" could mean minutes or months; "
-			"give hours or days, such as 36h or 180d",
-			age);
-	return true;
+	if (!read_age("--keep-within", age, &prune->keep_ms) ||
+	    !read_age("--thin", thin, &prune->thin_ms))
+		return false;
+	return !thin || prune->thin_ms > 0 ||
+	       tell("--thin \"%s\": give the age of the oldest snapshot to "
+		    "keep, such as 90d",
+		    thin);
 }
 
 static size_t count_dropped(struct prune *prune)
@@ -87,6 +115,43 @@ static size_t count_dropped(struct prune *prune)
 		return count - prune->keep;
 	return dates_count_older(&prune->archive, count - prune->keep,
 				 prune->keep_ms);
+}
+
+static struct thin_snapshot *list_for_thinning(struct archive *archive)
+{
+	size_t count = json_array_size(archive->snapshots);
+	struct thin_snapshot *all = mem_zalloc(count + 1, sizeof(*all));
+
+	for (size_t n = 0; n < count; n++) {
+		const char *name = archive_name(archive, n);
+
+		(void)moment_of_name(name, &all[n].named_ms);
+		all[n].stored_ms = archive_stored_ms(archive, name);
+		all[n].complete = archive_is_complete(archive, name);
+	}
+	return all;
+}
+
+/* Takes those that the schedule keeps out of the dropped ones. */
+static void keep_scheduled(struct prune *prune)
+{
+	struct archive *archive = &prune->archive;
+	size_t count = json_array_size(archive->snapshots);
+	struct thin_snapshot *all = list_for_thinning(archive);
+	json_t *dropped = json_array();
+	json_t *kept = json_array();
+
+	thin_choose(all, count, dates_certain_ms(archive), prune->thin_ms);
+	for (size_t n = 0; n < count; n++)
+		json_array_append(n >= prune->dropped || all[n].stays ? kept
+								      : dropped,
+				  json_array_get(archive->snapshots, n));
+	prune->dropped = json_array_size(dropped);
+	json_array_extend(dropped, kept);
+	json_decref(archive->snapshots);
+	archive->snapshots = dropped;
+	json_decref(kept);
+	mem_free(all);
 }
 
 /* Reads all its bodies, and leaves no blob marked as used. */
@@ -194,6 +259,17 @@ static json_t *set_aside(struct archive *archive, json_t *set)
 	return aside;
 }
 
+/* In a bucket, forged snapshots could make real ones look like a copy's. */
+static bool is_too_young(const struct prune *prune, const char *name)
+{
+	uint64_t age_ms = prune->thin_ms > prune->keep_ms ? prune->thin_ms
+							  : prune->keep_ms;
+	uint64_t time_ms;
+
+	return prune->archive.ledger && moment_of_name(name, &time_ms) &&
+	       time_ms + age_ms > clock_wall_ms(io_clock());
+}
+
 /* A test copy's snapshot goes once a later one of the owner goes. */
 static void put_back_ousted(struct prune *prune, const json_t *ousted)
 {
@@ -204,7 +280,8 @@ static void put_back_ousted(struct prune *prune, const json_t *ousted)
 	json_t *name;
 
 	FIELD_EACH (ousted, name)
-		if (strcmp(json_string_value(name), last) < 0)
+		if (strcmp(json_string_value(name), last) < 0 &&
+		    !is_too_young(prune, json_string_value(name)))
 			json_array_insert(snapshots, prune->dropped++, name);
 		else
 			json_array_append(snapshots, name);
@@ -237,6 +314,8 @@ static bool choose_dropped(struct prune *prune)
 
 	prune->dropped = count_dropped(prune);
 	good = prune->dropped == 0 || keep_best(prune);
+	if (good && prune->dropped > 0 && prune->thin_ms > 0)
+		keep_scheduled(prune);
 	put_back_ousted(prune, ousted);
 	if (json_array_size(reserved) > 0)
 		(void)tell(
@@ -313,21 +392,50 @@ static void condemn(struct prune *prune, struct pack *pack, uint64_t stays)
 	prune->freed += pack->size - stays;
 }
 
+static bool is_small(const struct pack *pack)
+{
+	return pack->size < TUNED(pack_bytes, BLOBS_PACK_BYTES) / SMALL_SHARE &&
+	       pack->count < PACK_BLOBS_MAX / SMALL_SHARE;
+}
+
+/* A snapshot a minute leaves thousands a day. */
+static bool has_many_small(const struct blobs *blobs)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++)
+		count += is_small(blobs->packs[i]);
+	return count >= SMALL_PACKS_MIN;
+}
+
+static bool must_go(const struct prune *prune, struct pack *pack,
+		    uint64_t waste)
+{
+	if (pack->condemned || (prune->merges && is_small(pack)) ||
+	    json_object_get(prune->marked, pack_name(pack)))
+		return true;
+	return waste > 0 &&
+	       (prune->compact || waste * 100 > pack->content * WASTE_PERCENT);
+}
+
 static bool plan_pack(struct prune *prune, struct pack *pack)
 {
 	uint64_t stays;
 	uint64_t used;
-	uint64_t waste;
 
+	/* A backup that is still running may have written it. */
+	if (prune->archive.ledger && !prune->compact && !pack->listed &&
+	    !pack->condemned && !any_is_used(pack))
+		return true;
+	pack->listed = true;
 	if (!visit_used(prune, pack, NULL, &used))
 		return false;
-	waste = pack->content - used;
-	if (waste == 0 ||
-	    (!prune->compact && waste * 100 <= pack->content * WASTE_PERCENT))
+	if (pack->gone || !must_go(prune, pack, pack->content - used))
 		return true;
-	stays = (uint64_t)((double)pack->size * (double)used /
-			   (double)pack->content);
-	if (prune->dry || !any_is_used(pack)) {
+	stays = used == 0 ? 0
+			  : (uint64_t)((double)pack->size * (double)used /
+				       (double)pack->content);
+	if (prune->dry || prune->archive.ledger || !any_is_used(pack)) {
 		condemn(prune, pack, stays);
 		return true;
 	}
@@ -349,6 +457,10 @@ static bool plan_packs(struct prune *prune)
 	const struct blobs *blobs = &prune->archive.blobs;
 
 	prune->old_count = blobs->pack_count;
+	prune->merges = (prune->thin_ms > 0 || prune->archive.ledger) &&
+			has_many_small(blobs);
+	if (prune->archive.ledger)
+		prune->marked = heal_marked(&prune->archive);
 	prune->wasteful =
 		mem_zalloc(prune->old_count + 1, sizeof(*prune->wasteful));
 	for (uint32_t i = 0; i < prune->old_count; i++) {
@@ -374,7 +486,10 @@ static bool delete_condemned(struct prune *prune)
 	return archive_drop(&prune->archive, prune->dropped, prune->packs);
 }
 
-/* Rewrites one pack, and further ones that fit into half of what is freed. */
+/*
+ * Rewrites one pack, and further ones that fit into half of what is freed, or
+ * that are merged with it.
+ */
 static bool rewrite_some(struct prune *prune, uint32_t *next)
 {
 	uint64_t room = prune->freed / 2;
@@ -391,12 +506,17 @@ static bool rewrite_some(struct prune *prune, uint32_t *next)
 		condemn(prune, one->pack, one->stays);
 		copied += one->stays;
 	} while (++*next < prune->wasteful_count &&
-		 copied + prune->wasteful[*next].stays <= room);
+		 (copied + prune->wasteful[*next].stays <= room ||
+		  (prune->merges && copied < BLOBS_PACK_BYTES &&
+		   is_small(prune->wasteful[*next].pack))));
 	return delete_condemned(prune);
 }
 
 static bool prune_packs(struct prune *prune)
 {
+	if (prune->archive.ledger)
+		return sweep_bucket(prune->ctl, &prune->archive, prune->dropped,
+				    prune->packs);
 	if (!archive_drop_partial(&prune->archive) || !delete_condemned(prune))
 		return false;
 	for (uint32_t next = 0; next < prune->wasteful_count;) {
@@ -449,6 +569,17 @@ static void report(const struct prune *prune)
 	json_decref(result);
 }
 
+static void report_denial(const struct prune *prune)
+{
+	json_t *result = FIELDS("denied", json_true());
+
+	(void)tell("these credentials cannot delete, so nothing was changed. "
+		   "Run prune on another machine, with credentials that can");
+	if (prune->ctl->json)
+		ctl_print_json(result);
+	json_decref(result);
+}
+
 enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 				     const struct ctl_invocation *line)
 {
@@ -458,7 +589,7 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	if (!read_options(&prune, line))
 		return CTL_USAGE;
 	prune.packs = json_object();
-	good = archive_open(&prune.archive, line->args[0], line,
+	good = archive_open(&prune.archive, ctl, line->args[0], line,
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
 	       archive_choose(&prune.archive, NULL, NULL) &&
 	       may_prune(&prune) && choose_dropped(&prune);
@@ -466,12 +597,15 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	       (prune.dry || prune_packs(&prune));
 	if (good)
 		report(&prune);
+	if (prune.archive.may_not_delete)
+		report_denial(&prune);
 	if (good && prune.dropped > 0)
 		ctl_would(ctl, "delete %zu snapshot%s", prune.dropped,
 			  prune.dropped == 1 ? "" : "s");
 	else if (good)
 		ctl_would_keep_all(ctl);
 	json_decref(prune.packs);
+	json_decref(prune.marked);
 	mem_free(prune.wasteful);
 	archive_close(&prune.archive);
 	return good ? CTL_DONE : CTL_NOT_DONE;

@@ -46,11 +46,27 @@ static bool next_list(struct stored *stored)
 	if (!list)
 		return false;
 	stored->lists_read++;
-	stored->at = 0;
+	stored->at = stored->expected = 0;
 	document = blobs_get(stored->blobs, json_object_get(list, "blob"));
 	stored->damaged |= !rows_decode(&stored->rows, document);
 	json_decref(document);
 	return true;
+}
+
+/* From the current row on. Rows of expunged messages may have no body. */
+static void expect_bodies(struct stored *stored)
+{
+	size_t first = stored->at - 1;
+	size_t count = stored->rows.count - first;
+	struct sha256 *hashes;
+
+	if (!stored->reads_bodies || first < stored->expected)
+		return;
+	hashes = mem_zalloc(count, sizeof(*hashes));
+	for (size_t i = 0; i < count; i++)
+		hashes[i] = stored->rows.at[first + i].hash;
+	stored->expected = first + blobs_expect(stored->blobs, hashes, count);
+	mem_free(hashes);
 }
 
 const struct row *stored_next(struct stored *stored)
@@ -65,7 +81,9 @@ const struct row *stored_next(struct stored *stored)
 		while (page_last(&stored->page) < row->uid)
 			if (!next_page(stored))
 				return NULL;
-		if (uidset_has(&stored->page.uids, row->uid))
+		if (uidset_has(&stored->page.uids, row->uid)) {
+			expect_bodies(stored);
 			return row;
+		}
 	}
 }

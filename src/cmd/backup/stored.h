@@ -10,7 +10,8 @@
 struct stored {
 	struct page page; /* that has the current message */
 	size_t pages_read;
-	bool damaged; /* a document was skipped with its messages */
+	bool damaged;      /* a document was skipped with its messages */
+	bool reads_bodies; /* set by the caller: a bucket is read ahead */
 
 	/* private */
 	struct blobs *blobs;
@@ -18,6 +19,7 @@ struct stored {
 	struct rows rows;
 	size_t lists_read;
 	size_t at;
+	size_t expected; /* the rows before it were passed to blobs_expect */
 };
 
 /* `mail` is that of a mailbox's record; it is borrowed. */

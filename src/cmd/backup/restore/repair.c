@@ -194,7 +194,7 @@ enum ctl_status ctl_run_repair(struct ctl *ctl,
 				  .blobs = path ? &archive.blobs : NULL,
 				  .listed = json_array() };
 
-	if (!path || archive_open(&archive, path, line, ARCHIVE_READ))
+	if (!path || archive_open(&archive, ctl, path, line, ARCHIVE_READ))
 		status = run(&job);
 	if (path)
 		archive_close(&archive);

@@ -655,6 +655,10 @@ static bool choose_snapshot(struct restore *restore, const char *at)
 	if (!restore->snapshot)
 		return false;
 	restore->summary = archive_peek(&restore->archive, restore->snapshot);
+	if (archive_is_misdated(&restore->archive, restore->snapshot))
+		(void)tell("warning: snapshot %s was stored at another time "
+			   "than its name says; see `murderctl backup list`",
+			   restore->snapshot);
 	if (restore->whole && json_object_get(restore->summary, "follows"))
 		(void)tell(
 			"warning: snapshot %s is of a cluster that was itself "
@@ -768,7 +772,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	}
 	restore.losses = json_array();
 	restore.plan = json_array();
-	good = archive_open(&restore.archive, line->args[0], line,
+	good = archive_open(&restore.archive, ctl, line->args[0], line,
 			    use_of(&choice, restore.dry)) &&
 	       run(&restore, &choice, at);
 	archive_close(&restore.archive);

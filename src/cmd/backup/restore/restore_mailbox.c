@@ -337,6 +337,7 @@ static bool send_messages(struct job *job)
 	size_t page = 0;
 	bool good = true;
 
+	stored->reads_bodies = true;
 	while (good && !job->err && (row = next_row(job, stored))) {
 		if (page != stored->pages_read)
 			begin_page(job, &stored->page);

@@ -105,7 +105,8 @@ static bool use_archive(struct command *command)
 
 	if (!command->is_open) {
 		command->is_open =
-			archive_open(archive, line->args[0], line, ARCHIVE_ADD);
+			archive_open(archive, command->ctl, line->args[0], line,
+				     ARCHIVE_ADD);
 		if (!command->is_open) {
 			archive_close(archive);
 			return false;

@@ -1,0 +1,602 @@
+/*
+ * The state of a backup in a bucket (ledger.h).
+ *
+ *   pending/NAME.RANDOM.json   the snapshot's file, in advance
+ *   notices/TIME.RANDOM.json   {"condemned":[PACK...], "packs":[PACK...]}
+ *   snapshots/NAME.json        has "ledger": {"notices":[FILE...],
+ *                              "packs":[PACK...], "lost":[PACK...]}
+ *
+ * A notice lists the packs that stay. Each snapshot that has seen it lists the
+ * packs that were added since the one before, and those that have gone missing.
+ */
+#include "cmd/backup/bucket/ledger.h"
+
+#include <inttypes.h>
+
+#include "base/arena.h"
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cmd/backup/bucket/remote.h"
+#include "cmd/backup/bucket/rescue.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/tell.h"
+#include "io/clock.h"
+#include "server/admin/backup/fields.h"
+
+#define NOTICES "notices/"
+#define PENDING "pending/"
+#define DAY_MS (UINT64_C(24) * 3600 * 1000)
+
+/* A snapshot follows its announcement within the first; prune waits longer. */
+#define ANNOUNCED_MS DAY_MS
+#define ABANDONED_MS (7 * DAY_MS)
+
+#define SURVEYS_MAX 8 /* in a row, each overtaken by a prune */
+
+#define LAGS                                                               \
+	"it does not list a file that it has just stored; backups need a " \
+	"store whose listings are strongly consistent"
+
+struct ledger *ledger_new(struct storage *storage, const struct cipher *cipher,
+			  struct blobs *blobs, bool prunes)
+{
+	struct ledger *ledger = mem_alloc(sizeof(*ledger));
+
+	*ledger = (struct ledger){ .snapshots = json_object(),
+				   .missing = json_object(),
+				   .pending = prunes ? json_object() : NULL,
+				   .storage = storage,
+				   .cipher = cipher,
+				   .blobs = blobs,
+				   .texts = json_object(),
+				   .notices = json_object() };
+	return ledger;
+}
+
+void ledger_free(struct ledger **ledgerp)
+{
+	struct ledger *ledger = *ledgerp;
+
+	if (!ledger)
+		return;
+	json_decref(ledger->snapshots);
+	json_decref(ledger->missing);
+	json_decref(ledger->pending);
+	json_decref(ledger->texts);
+	json_decref(ledger->notices);
+	json_decref(ledger->old_notices);
+	mem_free(ledger);
+	*ledgerp = NULL;
+}
+
+/* ---- sets of names ---- */
+
+static void replace(json_t **place, json_t *value)
+{
+	json_decref(*place);
+	*place = value;
+}
+
+static bool has_all(const json_t *set, json_t *keys)
+{
+	FIELD_EACH_KEY (keys, it)
+		if (!json_object_get(set, json_object_iter_key(it)))
+			return false;
+	return true;
+}
+
+static void add_all(json_t *set, const json_t *names)
+{
+	const json_t *name;
+
+	FIELD_EACH (names, name)
+		json_object_set_new(set, json_string_value(name), json_true());
+}
+
+static json_t *keys_of(json_t *set)
+{
+	json_t *names = json_array();
+
+	FIELD_EACH_KEY (set, it)
+		field_append(names, json_object_iter_key(it));
+	return names;
+}
+
+/* ---- files ---- */
+
+/* Storage entries by name, without LEDGER_SUFFIX. NULL after a failure. */
+static json_t *list(struct ledger *ledger, struct storage_query query)
+{
+	json_t *files;
+	json_t *names;
+
+	query.suffix = LEDGER_SUFFIX;
+	files = storage_list(ledger->storage, &query);
+	names = files ? json_object() : NULL;
+	FIELD_EACH_KEY (files, it) {
+		const char *file = json_object_iter_key(it);
+		char *name =
+			mem_dup(file, strlen(file) - strlen(LEDGER_SUFFIX));
+
+		json_object_set(names, name, json_object_iter_value(it));
+		mem_free(name);
+	}
+	json_decref(files);
+	return names;
+}
+
+static json_t *list_folder(struct ledger *ledger, const char *folder)
+{
+	return list(ledger, (struct storage_query){ .folder = folder });
+}
+
+/* A snapshot's file is the same as in a directory. */
+static const char *label_of(const char *key)
+{
+	return slice_has_prefix(slice_str(key), SLICE_LIT(LEDGER_SNAPSHOTS))
+		       ? key + strlen(LEDGER_SNAPSHOTS)
+		       : key;
+}
+
+static json_t *text_of(const struct ledger *ledger, struct storage_read *read)
+{
+	if (read->err ||
+	    !cipher_decrypt(ledger->cipher, label_of(read->name), &read->bytes))
+		return json_null();
+	return json_stringn_nocheck(buf_cstr(&read->bytes), read->bytes.len);
+}
+
+/*
+ * Gives `texts` the files of `names` that it lacks; null for a damaged one.
+ * False: one has been deleted since the listing.
+ */
+static bool load(struct ledger *ledger, const char *folder, json_t *names,
+		 json_t *texts)
+{
+	void *it = json_object_iter(names);
+	bool all = true;
+
+	while (it && !ledger->storage->failed) {
+		struct storage_read reads[STORAGE_PARALLEL] = { 0 };
+		const char *wanted[STORAGE_PARALLEL];
+		struct arena keys = { 0 };
+		size_t count = 0;
+
+		for (; it && count < STORAGE_PARALLEL;
+		     it = json_object_iter_next(names, it)) {
+			wanted[count] = json_object_iter_key(it);
+			if (json_object_get(texts, wanted[count]))
+				continue;
+			reads[count].name =
+				arena_printf(&keys, "%s%s" LEDGER_SUFFIX,
+					     folder, wanted[count]);
+			count++;
+		}
+		storage_read(ledger->storage, reads, count);
+		for (size_t i = 0; i < count; i++) {
+			all &= reads[i].err != ERR_NOTFOUND;
+			if (!reads[i].err || reads[i].err == ERR_CORRUPT)
+				json_object_set_new(texts, wanted[i],
+						    text_of(ledger, &reads[i]));
+			buf_fini(&reads[i].bytes);
+		}
+		arena_fini(&keys);
+	}
+	return all;
+}
+
+/* Also gives the text to `texts`, which may be NULL. */
+static bool store(struct ledger *ledger, const char *folder, const char *name,
+		  const json_t *value, json_t *texts)
+{
+	struct buf text = { 0 };
+	struct buf key = { 0 };
+	json_t *plain;
+	bool good;
+
+	buf_printf(&key, "%s%s" LEDGER_SUFFIX, folder, name);
+	field_dump(value, &text);
+	buf_add_octet(&text, '\n');
+	plain = json_stringn_nocheck(buf_cstr(&text), text.len);
+	cipher_encrypt(ledger->cipher, label_of(buf_cstr(&key)), &text);
+	good = storage_write(ledger->storage, buf_cstr(&key), buf_slice(&text));
+	if (good && texts)
+		json_object_set(texts, name, plain);
+	json_decref(plain);
+	buf_fini(&text);
+	buf_fini(&key);
+	return good;
+}
+
+static bool remove_all(struct ledger *ledger, const char *folder, json_t *names)
+{
+	json_t *files = json_object();
+	struct buf file = { 0 };
+	bool good;
+
+	FIELD_EACH_KEY (names, it) {
+		buf_clear(&file);
+		buf_printf(&file, "%s" LEDGER_SUFFIX, json_object_iter_key(it));
+		field_set(files, buf_cstr(&file), json_true());
+	}
+	good = storage_remove(ledger->storage, folder, files);
+	json_decref(files);
+	buf_fini(&file);
+	return good;
+}
+
+static void add_random(struct buf *name)
+{
+	buf_printf(name, ".%016" PRIx64, random_u64(random_secure()));
+}
+
+static json_t *parse(const json_t *texts, const char *name)
+{
+	const json_t *text = json_object_get(texts, name);
+
+	return json_is_string(text) ? field_parse(field_slice(text)) : NULL;
+}
+
+json_t *ledger_summary(const struct ledger *ledger, const char *name)
+{
+	json_t *summary = parse(ledger->texts, name);
+
+	json_object_del(summary, "ledger");
+	return summary;
+}
+
+/* ---- the survey ---- */
+
+static void forget_others(json_t *texts, const json_t *names)
+{
+	void *it = json_object_iter(texts);
+
+	while (it) {
+		const char *name = json_object_iter_key(it);
+
+		it = json_object_iter_next(texts, it);
+		if (!json_object_get(names, name))
+			json_object_del(texts, name);
+	}
+}
+
+/* False also after a failure. */
+static bool knows_notices(struct ledger *ledger)
+{
+	json_t *names = list_folder(ledger, NOTICES);
+	bool knows = names && has_all(ledger->notices, names) &&
+		     (json_object_size(names) > 0 ||
+		      json_object_size(ledger->notices) == 0);
+
+	json_decref(names);
+	return knows;
+}
+
+static bool read_notices(struct ledger *ledger)
+{
+	json_t *names = list_folder(ledger, NOTICES);
+	bool all;
+
+	if (!names)
+		return false;
+	forget_others(ledger->notices, names);
+	all = load(ledger, NOTICES, names, ledger->notices);
+	json_decref(names);
+	return all;
+}
+
+static bool read_snapshots(struct ledger *ledger)
+{
+	json_t *names = list_folder(ledger, LEDGER_SNAPSHOTS);
+
+	if (!names)
+		return false;
+	replace(&ledger->snapshots, names);
+	forget_others(ledger->texts, names);
+	return load(ledger, LEDGER_SNAPSHOTS, names, ledger->texts);
+}
+
+/* The snapshot of this announcement has been stored. */
+static bool is_fulfilled(const struct ledger *ledger, const char *pending)
+{
+	const char *dot = strrchr(pending, '.');
+	char *name = mem_dup(pending, dot ? (size_t)(dot - pending) : 0);
+	bool stored = json_object_get(ledger->snapshots, name) != NULL;
+
+	mem_free(name);
+	return stored;
+}
+
+/* An announcement is deleted after its snapshot is there: so it comes first. */
+static bool read_with_pending(struct ledger *ledger)
+{
+	json_t *names = list_folder(ledger, PENDING);
+	bool all = names && read_snapshots(ledger);
+
+	json_object_clear(ledger->pending);
+	FIELD_EACH_KEY (names, it)
+		if (!is_fulfilled(ledger, json_object_iter_key(it)))
+			json_object_set(ledger->pending,
+					json_object_iter_key(it),
+					json_object_iter_value(it));
+	json_decref(names);
+	return all && load(ledger, PENDING, ledger->pending, ledger->texts);
+}
+
+/* What a snapshot from before a notice lists may have been pruned since. */
+static void add_listed_by(struct ledger *ledger, const char *snapshot,
+			  json_t *listed, json_t *lost)
+{
+	json_t *summary = parse(ledger->texts, snapshot);
+	const json_t *part = json_object_get(summary, "ledger");
+	json_t *seen = json_object();
+
+	add_all(seen, json_object_get(part, "notices"));
+	if (has_all(seen, ledger->notices)) {
+		add_all(listed, json_object_get(part, "packs"));
+		add_all(lost, json_object_get(part, "lost"));
+	}
+	json_decref(seen);
+	json_decref(summary);
+}
+
+static void set_flags(struct ledger *ledger)
+{
+	struct blobs *blobs = ledger->blobs;
+	json_t *condemned = json_object();
+	json_t *listed = json_object();
+	json_t *lost = json_object();
+
+	FIELD_EACH_KEY (ledger->notices, it) {
+		json_t *notice =
+			parse(ledger->notices, json_object_iter_key(it));
+
+		add_all(condemned, json_object_get(notice, "condemned"));
+		add_all(listed, json_object_get(notice, "packs"));
+		json_decref(notice);
+	}
+	FIELD_EACH_KEY (ledger->snapshots, it)
+		add_listed_by(ledger, json_object_iter_key(it), listed, lost);
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		struct pack *pack = blobs->packs[i];
+
+		pack->condemned = json_object_get(condemned, pack_name(pack));
+		pack->listed = json_object_get(listed, pack_name(pack));
+	}
+	json_object_clear(ledger->missing);
+	FIELD_EACH_KEY (listed, it) {
+		const char *name = json_object_iter_key(it);
+		const struct pack *pack = remote_pack(blobs, name);
+
+		if ((!pack || pack->gone) && !json_object_get(lost, name) &&
+		    !json_object_get(condemned, name))
+			field_set(ledger->missing, name, json_true());
+	}
+	json_decref(condemned);
+	json_decref(listed);
+	json_decref(lost);
+}
+
+static bool survey_once(struct ledger *ledger)
+{
+	if (!ledger->blobs)
+		return read_snapshots(ledger);
+	return read_notices(ledger) &&
+	       (ledger->pending ? read_with_pending(ledger)
+				: read_snapshots(ledger)) &&
+	       remote_update(ledger->blobs) && knows_notices(ledger);
+}
+
+bool ledger_survey(struct ledger *ledger)
+{
+	ledger->surveys++;
+	for (unsigned n = 0; n < SURVEYS_MAX; n++) {
+		bool settled = survey_once(ledger);
+
+		if (ledger->storage->failed)
+			return false;
+		if (settled && ledger->blobs)
+			set_flags(ledger);
+		if (settled)
+			return true;
+	}
+	return storage_fail(ledger->storage,
+			    "it keeps listing files that it does not have");
+}
+
+/* ---- adding a snapshot ---- */
+
+bool ledger_is_current(struct ledger *ledger, const char *last)
+{
+	json_t *names =
+		list(ledger, (struct storage_query){ .folder = LEDGER_SNAPSHOTS,
+						     .from = last });
+	bool current = json_object_get(names, last) &&
+		       has_all(ledger->snapshots, names) &&
+		       knows_notices(ledger);
+
+	json_decref(names);
+	return current;
+}
+
+/* Of two backups that chose the same name, at least one gives way. */
+static bool announce(struct ledger *ledger, const char *name,
+		     const json_t *summary)
+{
+	struct buf own = { 0 };
+	json_t *names = NULL;
+	bool good;
+
+	buf_add_str(&own, name);
+	add_random(&own);
+	if (store(ledger, PENDING, buf_cstr(&own), summary, NULL))
+		names = list(ledger, (struct storage_query){ .folder = PENDING,
+							     .prefix = name });
+	good = names && (json_object_get(names, buf_cstr(&own)) ||
+			 storage_fail(ledger->storage, LAGS));
+	if (good && json_object_size(names) > 1)
+		good = tell("another backup is adding the snapshot %s to %s; "
+			    "run this one again",
+			    name, ledger->storage->address);
+	json_decref(names);
+	buf_fini(&own);
+	return good;
+}
+
+/* Ends when no notice that is listed after the last copy condemns a blob. */
+static bool secure_blobs(struct ledger *ledger, const char *base)
+{
+	json_t *missed = json_copy(ledger->missing);
+	bool good = true;
+
+	for (unsigned n = 0; good; n++) {
+		good = n < SURVEYS_MAX && has_all(missed, ledger->missing) &&
+		       (!base || json_object_get(ledger->snapshots, base)) &&
+		       rescue_blobs(ledger->blobs, BLOB_NEEDED);
+		if (good && knows_notices(ledger))
+			break;
+		good = good && ledger_survey(ledger);
+	}
+	json_decref(missed);
+	if (good || ledger->storage->failed)
+		return good;
+	return tell("files that the snapshot needs were deleted from %s while "
+		    "it was taken, probably by `backup prune`; run the backup "
+		    "again",
+		    ledger->storage->address);
+}
+
+static bool is_new(const struct pack *pack)
+{
+	return !pack->listed && !pack->gone && !pack->condemned;
+}
+
+static bool store_snapshot(struct ledger *ledger, const char *name,
+			   const json_t *summary)
+{
+	struct blobs *blobs = ledger->blobs;
+	json_t *file = json_deep_copy(summary);
+	json_t *packs = json_array();
+	bool good;
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++)
+		if (is_new(blobs->packs[i]))
+			field_append(packs, pack_name(blobs->packs[i]));
+	field_set(file, "ledger",
+		  FIELDS("notices", keys_of(ledger->notices), "packs", packs,
+			 "lost", keys_of(ledger->missing)));
+	good = store(ledger, LEDGER_SNAPSHOTS, name, file, ledger->texts);
+	json_decref(file);
+	if (!good)
+		return false;
+	for (uint32_t i = 0; i < blobs->pack_count; i++)
+		blobs->packs[i]->listed |= is_new(blobs->packs[i]);
+	json_object_clear(ledger->missing);
+	field_set(ledger->snapshots, name,
+		  storage_entry(0, clock_wall_ms(io_clock())));
+	return true;
+}
+
+bool ledger_add(struct ledger *ledger, const char *name, const json_t *summary,
+		const char *base)
+{
+	uint64_t began_ms = clock_wall_ms(io_clock());
+
+	CRASH_POINT("backup_before_announcing");
+	if (!announce(ledger, name, summary) || !secure_blobs(ledger, base))
+		return false;
+	CRASH_POINT("backup_announced");
+	if (clock_wall_ms(io_clock()) > began_ms + ANNOUNCED_MS)
+		return tell("the backup was held up for more than a day; run "
+			    "it again");
+	return store_snapshot(ledger, name, summary);
+}
+
+/* ---- pruning ---- */
+
+bool ledger_may_delete(struct ledger *ledger)
+{
+	return storage_remove_one(ledger->storage, PENDING, "probe");
+}
+
+/* By the store's clock. */
+static uint64_t last_stored_ms(const struct ledger *ledger)
+{
+	uint64_t last_ms = 0;
+
+	FIELD_EACH_KEY (ledger->snapshots, it)
+		if (storage_stored_ms(json_object_iter_value(it)) > last_ms)
+			last_ms = storage_stored_ms(json_object_iter_value(it));
+	return last_ms;
+}
+
+bool ledger_drop(struct ledger *ledger, json_t *names)
+{
+	uint64_t now_ms = last_stored_ms(ledger);
+	json_t *pending = list_folder(ledger, PENDING);
+	json_t *ended = json_object();
+	bool good;
+
+	FIELD_EACH_KEY (pending, it) {
+		const char *name = json_object_iter_key(it);
+		uint64_t made_ms =
+			storage_stored_ms(json_object_iter_value(it));
+
+		if (is_fulfilled(ledger, name) ||
+		    made_ms + ABANDONED_MS < now_ms)
+			field_set(ended, name, json_true());
+	}
+	good = pending && remove_all(ledger, PENDING, ended) &&
+	       remove_all(ledger, LEDGER_SNAPSHOTS, names);
+	json_decref(pending);
+	json_decref(ended);
+	return good;
+}
+
+bool ledger_publish(struct ledger *ledger)
+{
+	struct blobs *blobs = ledger->blobs;
+	json_t *condemned = json_array();
+	json_t *packs = json_array();
+	json_t *notice = FIELDS("condemned", condemned, "packs", packs);
+	struct buf name = { 0 };
+	bool good;
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		struct pack *pack = blobs->packs[i];
+
+		if (!pack->gone && (pack->condemned || pack->listed))
+			field_append(pack->condemned ? condemned : packs,
+				     pack_name(pack));
+	}
+	replace(&ledger->old_notices, json_copy(ledger->notices));
+	moment_name(clock_wall_ms(io_clock()), &name);
+	add_random(&name);
+	good = store(ledger, NOTICES, buf_cstr(&name), notice, NULL);
+	CRASH_POINT("prune_published");
+	good = good && ledger_survey(ledger);
+	if (good &&
+	    !json_is_string(json_object_get(ledger->notices, buf_cstr(&name))))
+		good = storage_fail(
+			ledger->storage,
+			"another prune has overtaken this one, or " LAGS);
+	json_decref(notice);
+	buf_fini(&name);
+	return good;
+}
+
+/* The oldest first: a later one explains why packs of an earlier are gone. */
+bool ledger_drop_old_notices(struct ledger *ledger)
+{
+	struct buf file = { 0 };
+	bool good = true;
+
+	FIELD_EACH_KEY (ledger->old_notices, it) {
+		buf_clear(&file);
+		buf_printf(&file, "%s" LEDGER_SUFFIX, json_object_iter_key(it));
+		good = good && storage_remove_one(ledger->storage, NOTICES,
+						  buf_cstr(&file));
+	}
+	buf_fini(&file);
+	return good;
+}

@@ -1,0 +1,73 @@
+/*
+ * The state of a backup in a bucket, where nothing is locked or overwritten
+ * (docs/design/buckets/backups.md). It takes the place of a directory's lock
+ * and inventory. Failures are printed.
+ *
+ *   a backup:  announce the snapshot -> list the notices -> store the snapshot
+ *   a prune:   publish a notice -> list the snapshots, also the announced ones
+ *              -> delete the packs that the notice condemns
+ *
+ * Each writes before it lists, so at least one of them sees the other. That one
+ * copies what the snapshot needs out of the condemned packs.
+ */
+#ifndef CMD_BACKUP_LEDGER_H
+#define CMD_BACKUP_LEDGER_H
+
+#include "cmd/backup/blobs.h"
+
+#define LEDGER_SNAPSHOTS "snapshots/"
+#define LEDGER_SUFFIX ".json"
+
+struct ledger {
+	json_t *snapshots; /* storage entries, by name */
+	json_t *missing;   /* as keys: packs that should be there */
+	json_t *pending;   /* for prune: storage entries of announcements */
+	unsigned surveys;  /* so far */
+
+	/* private */
+	struct storage *storage;
+	const struct cipher *cipher;
+	struct blobs *blobs; /* NULL: only the snapshots are read */
+	json_t *texts;       /* of snapshots and announcements, by name */
+	json_t *notices;     /* by file name */
+	json_t *old_notices; /* as keys: those before this prune's own */
+};
+
+/* `blobs` must be open. Set `prunes` to see announcements too. */
+struct ledger *ledger_new(struct storage *storage, const struct cipher *cipher,
+			  struct blobs *blobs, bool prunes);
+void ledger_free(struct ledger **ledgerp);
+
+/* Lists all, reads what is new, and sets the flags of the packs. */
+must_use bool ledger_survey(struct ledger *ledger);
+
+/* Of a snapshot or an announcement. NULL: it is unknown or damaged. */
+json_t *ledger_summary(const struct ledger *ledger, const char *name);
+
+/* ---- for a backup ---- */
+
+/* Two requests: is `last` still the newest snapshot, with no prune since? */
+bool ledger_is_current(struct ledger *ledger, const char *last);
+
+/*
+ * Adds a snapshot. All its blobs are sealed, and are marked BLOB_NEEDED or
+ * belong to the snapshot `base`, which may be NULL.
+ */
+must_use bool ledger_add(struct ledger *ledger, const char *name,
+			 const json_t *summary, const char *base);
+
+/* ---- for prune, in this order ---- */
+
+/* Tries it on a file that does not exist. */
+must_use bool ledger_may_delete(struct ledger *ledger);
+
+/* The snapshots that are keys of `names`. */
+must_use bool ledger_drop(struct ledger *ledger, json_t *names);
+
+/* Publishes which packs are `condemned` and which `listed`, and surveys. */
+must_use bool ledger_publish(struct ledger *ledger);
+
+/* Once the condemned packs are deleted. */
+must_use bool ledger_drop_old_notices(struct ledger *ledger);
+
+#endif

@@ -1,0 +1,401 @@
+/*
+ * Packs that are read by ranges (remote.h).
+ */
+#include "cmd/backup/bucket/remote.h"
+
+#include <stdlib.h>
+
+#include "base/arena.h"
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cmd/backup/tell.h"
+#include "server/admin/backup/fields.h"
+
+#define RANGE_BYTES (2u << 20) /* a request for adjacent frames ends here */
+#define RUN_FRAMES_MAX 128     /* read ahead in a pack that is read in order */
+#define WANTED_MAX (REMOTE_CACHE_FRAMES / 4)
+
+/* The first request for an index; enough for blobs of 3 KiB. */
+#define TAIL_BYTES(size) (4096 + (size) / 64)
+
+struct frame_name {
+	struct pack *pack;
+	uint64_t number;
+};
+
+struct remote {
+	json_t *numbers; /* of the packs, by name; null: the index is damaged */
+
+	/* The oldest frame goes first. pack->cached has the place plus 1. */
+	struct cached_frame {
+		struct frame_name name;
+		struct buf bytes;
+	} cache[REMOTE_CACHE_FRAMES];
+	size_t oldest;
+	size_t count;
+	size_t bytes;
+
+	struct frame_name wanted[WANTED_MAX];
+	size_t wanted_count;
+	uint64_t wanted_bytes;
+};
+
+struct remote *remote_new(void)
+{
+	struct remote *remote = mem_zalloc(1, sizeof(*remote));
+
+	remote->numbers = json_object();
+	return remote;
+}
+
+void remote_free(struct remote **remotep)
+{
+	struct remote *remote = *remotep;
+
+	if (!remote)
+		return;
+	for (size_t i = 0; i < REMOTE_CACHE_FRAMES; i++)
+		buf_fini(&remote->cache[i].bytes);
+	json_decref(remote->numbers);
+	mem_free(remote);
+	*remotep = NULL;
+}
+
+/* "packs/NAME" */
+static const char *key_of(const struct blobs *blobs, struct pack *pack)
+{
+	return buf_cstr(&pack->path) + strlen(blobs->storage->address) + 1;
+}
+
+struct pack *remote_pack(const struct blobs *blobs, const char *name)
+{
+	const json_t *number = json_object_get(blobs->remote->numbers, name);
+
+	return json_is_integer(number)
+		       ? blobs->packs[json_integer_value(number)]
+		       : NULL;
+}
+
+bool remote_has_seen(const struct blobs *blobs, const char *name)
+{
+	return json_object_get(blobs->remote->numbers, name) != NULL;
+}
+
+/* ---- indexes ---- */
+
+static struct storage_read tail_of(const char *key, uint64_t size, uint64_t len)
+{
+	len = len < size ? len : size;
+	return (struct storage_read){ key, size - len, len, { 0 }, ERR_NONE };
+}
+
+/* The size of the index that the read ends with; 0: it is damaged. */
+static uint64_t index_size(const struct storage_read *tail)
+{
+	struct slice bytes = buf_slice(&tail->bytes);
+	uint64_t size;
+
+	if (tail->err || bytes.len < PACK_FOOTER_SIZE)
+		return 0;
+	size = pack_index_size(slice_from(bytes, bytes.len - PACK_FOOTER_SIZE));
+	return size <= tail->offset + tail->length ? size : 0;
+}
+
+static void take_tail(struct blobs *blobs, const struct storage_read *tail)
+{
+	const char *name = tail->name + strlen(BLOBS_FOLDER);
+	uint64_t file_size = tail->offset + tail->length;
+	uint64_t size = index_size(tail);
+	struct pack_index index;
+	struct pack *pack;
+
+	if (tail->err == ERR_NOTFOUND) /* a prune was faster */
+		return;
+	if (size == 0 || size > tail->bytes.len ||
+	    !pack_index_decode(slice_from(buf_slice(&tail->bytes),
+					  tail->bytes.len - (size_t)size),
+			       file_size - size, &index)) {
+		(void)tell("%s/%s is damaged or incomplete",
+			   blobs->storage->address, tail->name);
+		json_object_set_new(blobs->remote->numbers, name, json_null());
+		blobs->unreadable++;
+		return;
+	}
+	pack = blobs_new_pack(blobs, name);
+	pack->size = file_size;
+	blobs_take_index(blobs, pack, &index);
+	field_set(blobs->remote->numbers, name, pack->number);
+}
+
+static void load_indexes(struct blobs *blobs, struct storage_read *tails,
+			 size_t count)
+{
+	struct storage_read longer[STORAGE_PARALLEL];
+	size_t again = 0;
+
+	storage_read(blobs->storage, tails, count);
+	for (size_t i = 0; i < count; i++) {
+		struct storage_read *tail = &tails[i];
+
+		if (index_size(tail) > tail->length)
+			longer[again++] =
+				tail_of(tail->name, tail->offset + tail->length,
+					index_size(tail));
+		else if (!blobs->storage->failed)
+			take_tail(blobs, tail);
+		buf_fini(&tail->bytes);
+	}
+	storage_read(blobs->storage, longer, again);
+	for (size_t i = 0; i < again; i++) {
+		if (!blobs->storage->failed)
+			take_tail(blobs, &longer[i]);
+		buf_fini(&longer[i].bytes);
+	}
+}
+
+static void load_new(struct blobs *blobs, json_t *files)
+{
+	struct storage_read tails[STORAGE_PARALLEL];
+	void *it = json_object_iter(files);
+	size_t done = 0;
+
+	while (it && blobs_have_room(blobs, STORAGE_PARALLEL) &&
+	       !blobs->storage->failed) {
+		struct arena keys = { 0 };
+		size_t count = 0;
+
+		for (; it && count < STORAGE_PARALLEL;
+		     it = json_object_iter_next(files, it), done++) {
+			const char *name = json_object_iter_key(it);
+			uint64_t size =
+				storage_size(json_object_iter_value(it));
+
+			if (!json_object_get(blobs->remote->numbers, name))
+				tails[count++] = tail_of(
+					arena_printf(&keys, BLOBS_FOLDER "%s",
+						     name),
+					size, TAIL_BYTES(size));
+		}
+		load_indexes(blobs, tails, count);
+		arena_fini(&keys);
+		if (blobs->ctl)
+			ctl_draw_progress(blobs->ctl, done,
+					  json_object_size(files),
+					  "reading indexes");
+	}
+	if (blobs->ctl)
+		ctl_end_progress(blobs->ctl);
+}
+
+bool remote_update(struct blobs *blobs)
+{
+	json_t *files =
+		storage_list(blobs->storage,
+			     &(struct storage_query){ .folder = BLOBS_FOLDER,
+						      .suffix = BLOBS_SUFFIX });
+
+	if (!files)
+		return false;
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		struct pack *pack = blobs->packs[i];
+
+		if (!pack->writer)
+			pack->gone = !json_object_get(files, pack_name(pack));
+	}
+	load_new(blobs, files);
+	json_decref(files);
+	return !blobs->storage->failed;
+}
+
+bool remote_upload(struct blobs *blobs, struct pack *pack)
+{
+	if (!storage_write(blobs->storage, key_of(blobs, pack),
+			   buf_slice(&pack->writer->file)))
+		return false;
+	field_set(blobs->remote->numbers, pack_name(pack), pack->number);
+	return true;
+}
+
+/* ---- frames ---- */
+
+static uint64_t frame_size(struct frame_name frame)
+{
+	return pack_frame_start(frame.pack, frame.number + 1) -
+	       pack_frame_start(frame.pack, frame.number);
+}
+
+static void cache_add(struct remote *remote, struct frame_name name,
+		      struct slice bytes)
+{
+	size_t at;
+
+	while (remote->count == REMOTE_CACHE_FRAMES ||
+	       remote->bytes > TUNED(backup_cache, REMOTE_CACHE_BYTES)) {
+		struct cached_frame *old = &remote->cache[remote->oldest];
+
+		old->name.pack->cached[old->name.number] = 0;
+		remote->bytes -= old->bytes.len;
+		buf_fini(&old->bytes);
+		remote->oldest = (remote->oldest + 1) % REMOTE_CACHE_FRAMES;
+		remote->count--;
+	}
+	at = (remote->oldest + remote->count++) % REMOTE_CACHE_FRAMES;
+	remote->cache[at] = (struct cached_frame){ .name = name };
+	buf_add_slice(&remote->cache[at].bytes, bytes);
+	remote->bytes += bytes.len;
+	name.pack->cached[name.number] = (uint16_t)(at + 1);
+}
+
+static bool want_frame(struct remote *remote, struct frame_name frame)
+{
+	const struct frame_name *last =
+		remote->wanted_count ? &remote->wanted[remote->wanted_count - 1]
+				     : NULL;
+
+	if (frame.pack->cached[frame.number] || frame_size(frame) == 0 ||
+	    (last && last->pack == frame.pack && last->number == frame.number))
+		return true;
+	if (remote->wanted_count == WANTED_MAX ||
+	    remote->wanted_bytes >= REMOTE_AHEAD_BYTES)
+		return false;
+	remote->wanted[remote->wanted_count++] = frame;
+	remote->wanted_bytes += frame_size(frame);
+	return true;
+}
+
+bool remote_want(struct blobs *blobs, const struct blob *blob)
+{
+	uint64_t end = blob->entry.offset + blob->entry.size;
+	struct frame_name frame = { blob->pack,
+				    blob->entry.offset / PACK_BLOCK };
+
+	if (blob->pack->writer || blob->pack->gone)
+		return true;
+	for (; frame.number * PACK_BLOCK < end; frame.number++)
+		if (!want_frame(blobs->remote, frame))
+			return false;
+	return true;
+}
+
+static int by_place(const void *a, const void *b)
+{
+	const struct frame_name *left = a;
+	const struct frame_name *right = b;
+
+	if (left->pack != right->pack)
+		return left->pack->number < right->pack->number ? -1 : 1;
+	return (left->number > right->number) - (left->number < right->number);
+}
+
+/* Makes one read of each run of frames, and leaves their first in `wanted`. */
+static size_t join_wanted(struct blobs *blobs, struct storage_read *reads)
+{
+	struct remote *remote = blobs->remote;
+	struct frame_name last = { 0 };
+	size_t count = 0;
+
+	qsort(remote->wanted, remote->wanted_count, sizeof(last), by_place);
+	for (size_t i = 0; i < remote->wanted_count; i++) {
+		struct frame_name frame = remote->wanted[i];
+
+		if (frame.pack == last.pack && frame.number == last.number)
+			continue;
+		if (count == 0 || frame.pack != last.pack ||
+		    frame.number != last.number + 1 ||
+		    reads[count - 1].length >= RANGE_BYTES) {
+			remote->wanted[count] = frame;
+			reads[count].name = key_of(blobs, frame.pack);
+			reads[count++].offset =
+				pack_frame_start(frame.pack, frame.number);
+		}
+		reads[count - 1].length += frame_size(frame);
+		last = frame;
+	}
+	return count;
+}
+
+static bool has_arrived(struct blobs *blobs, struct pack *pack, enum err err)
+{
+	pack->gone |= err == ERR_NOTFOUND;
+	blobs->failed |= blobs->storage->failed;
+	return !err;
+}
+
+void remote_fetch(struct blobs *blobs)
+{
+	struct remote *remote = blobs->remote;
+	struct storage_read *reads =
+		mem_zalloc(remote->wanted_count + 1, sizeof(*reads));
+	size_t count = join_wanted(blobs, reads);
+
+	storage_read(blobs->storage, reads, count);
+	for (size_t i = 0; i < count; i++) {
+		struct frame_name frame = remote->wanted[i];
+		struct slice rest = buf_slice(&reads[i].bytes);
+
+		if (!has_arrived(blobs, frame.pack, reads[i].err))
+			rest = SLICE_NONE;
+		for (; rest.len > 0; frame.number++) {
+			size_t size = (size_t)frame_size(frame);
+
+			cache_add(remote, frame, slice_first(rest, size));
+			rest = slice_from(rest, size);
+		}
+		buf_fini(&reads[i].bytes);
+	}
+	remote->wanted_count = 0;
+	remote->wanted_bytes = 0;
+	mem_free(reads);
+}
+
+/* Also as many frames after it as there are cached ones right before it. */
+static void fetch_from(struct blobs *blobs, struct pack *pack, uint64_t number)
+{
+	uint64_t frames = pack->ends.len / sizeof(uint64_t);
+	uint64_t run = 0;
+
+	while (run < number && run < RUN_FRAMES_MAX &&
+	       pack->cached[number - run - 1])
+		run++;
+	for (uint64_t n = number; n < frames && n <= number + run; n++)
+		(void)want_frame(blobs->remote, (struct frame_name){ pack, n });
+	remote_fetch(blobs);
+}
+
+bool remote_range(struct blobs *blobs, struct pack *pack, uint64_t offset,
+		  size_t len, struct buf *out)
+{
+	struct storage_read read = { .offset = offset, .length = len };
+
+	buf_clear(out);
+	if (pack->writer) {
+		buf_add(out, pack->writer->file.data + offset, len);
+		return true;
+	}
+	if (pack->gone)
+		return false;
+	read.name = key_of(blobs, pack);
+	storage_read(blobs->storage, &read, 1);
+	buf_fini(out);
+	*out = read.bytes;
+	return has_arrived(blobs, pack, read.err);
+}
+
+bool remote_frame(struct blobs *blobs, struct pack *pack, uint64_t number,
+		  struct buf *out)
+{
+	size_t size = (size_t)frame_size((struct frame_name){ pack, number });
+
+	if (!pack->writer && !pack->gone && !pack->cached[number])
+		fetch_from(blobs, pack, number);
+	if (pack->writer || !pack->cached[number])
+		return size > 0 &&
+		       remote_range(blobs, pack, pack_frame_start(pack, number),
+				    size, out);
+	buf_clear(out);
+	buf_add_slice(
+		out,
+		buf_slice(
+			&blobs->remote->cache[pack->cached[number] - 1].bytes));
+	return true;
+}

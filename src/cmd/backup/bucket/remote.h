@@ -1,0 +1,44 @@
+/*
+ * Packs that are read by ranges, for blobs.c. Their indexes are kept in memory,
+ * and their frames pass through a cache that is filled by parallel requests.
+ */
+#ifndef CMD_BACKUP_REMOTE_H
+#define CMD_BACKUP_REMOTE_H
+
+#include "cmd/backup/blobs.h"
+
+#define REMOTE_CACHE_BYTES (128u << 20) /* two packs */
+#define REMOTE_CACHE_FRAMES 8192
+#define REMOTE_AHEAD_BYTES (32u << 20) /* of one blobs_expect */
+
+struct remote *remote_new(void);
+void remote_free(struct remote **remotep);
+
+/*
+ * Lists the packs, reads the indexes of new ones, and marks those that are no
+ * longer there as gone.
+ */
+must_use bool remote_update(struct blobs *blobs);
+
+/* NULL: it is unknown, or its index is damaged. It may be gone. */
+struct pack *remote_pack(const struct blobs *blobs, const char *name);
+
+/* Its index has been read, also if that was damaged. */
+bool remote_has_seen(const struct blobs *blobs, const char *name);
+
+/* Stores a pack that has its name, and whose writer has all its bytes. */
+must_use bool remote_upload(struct blobs *blobs, struct pack *pack);
+
+/* Replaces `out` with a frame as it is stored. A missing pack becomes gone. */
+must_use bool remote_frame(struct blobs *blobs, struct pack *pack,
+			   uint64_t number, struct buf *out);
+
+/* The same for any range, and without the cache. */
+must_use bool remote_range(struct blobs *blobs, struct pack *pack,
+			   uint64_t offset, size_t len, struct buf *out);
+
+/* Notes the blob's frames for remote_fetch. False: enough are noted. */
+bool remote_want(struct blobs *blobs, const struct blob *blob);
+void remote_fetch(struct blobs *blobs);
+
+#endif

@@ -1,0 +1,390 @@
+#!/usr/bin/env python3
+"""Backups in a bucket: prune beside a backup, faults, forgeries, thinning."""
+
+import datetime
+import shutil
+
+import account
+import backup_site as site
+import murder
+import s3_double
+from backup_bucket import FEW, QUICK, place_and_node, writer
+from backup_site import append, expunge, fails, finish, paused, run
+from murder import message, noise, ok
+from polling import outlast, until
+
+test = murder.Tests()
+needs_faults = test if murder.has_faults() else (lambda function: function)
+
+
+def texts(seen, folder="INBOX"):
+    return sorted(one.text for one in seen["jane"]["mail"][folder][1].values())
+
+
+def inbox(place):
+    return texts(place.restored(users=["jane"]))
+
+
+def with_dead_body(place, node):
+    """Only the older of two snapshots has message 1, which then returns."""
+    node.user("jane")
+    jane = node.imap("jane")
+    append(jane, "INBOX", 1)
+    run(node, "backup", *place.add)
+    expunge(jane, "INBOX", "1")
+    append(jane, "INBOX", 2)
+    run(node, "backup", *place.add)
+    append(jane, "INBOX", 1)
+    return jane
+
+
+def time_of(name):
+    return datetime.datetime.strptime(name, "%Y%m%dT%H%M%S.%f%z")
+
+
+# ---- restore --at ----
+
+@test
+def a_wrong_expunge_is_undone_for_a_folder_a_user_and_the_site():
+    with place_and_node() as (place, node):
+        site.fill(node)
+        append(node.imap("john"), "INBOX", 50)
+        good = run(node, "backup", *place.add)["snapshot"]
+        before = site.everything(node)
+        outlast(1)
+        node.ctl("message", "expunge", "--all", "--yes", "FROM", "john")
+        run(node, "backup", *place.add)
+        restore = "restore", *place.add, "--at", time_of(good).strftime(
+            "%Y-%m-%d %H:%M:%SZ")
+        assert texts(site.everything(node)) == []
+        assert run(node, "restore", *place.add, "--merge")["messages"] == 0
+
+        run(node, *restore, "--user", "jane", "--mailbox", "Work")
+        now = site.everything(node)
+        assert texts(now, "Work") == texts(before, "Work") and not texts(now)
+        run(node, *restore, "--user", "jane")
+        assert texts(site.everything(node)) == texts(before)
+        run(node, *restore, "--merge")
+
+        def without_uids(seen):
+            return {(user, name): list(messages.values()) for user in seen
+                    for name, (_, messages) in seen[user]["mail"].items()}
+        assert without_uids(site.everything(node)) == without_uids(before)
+        assert place.restored("--at", good) == before
+
+
+@test
+def scattered_mail_is_fetched_in_parallel_and_once():
+    with place_and_node() as (place, node):
+        node.user("jane")
+        jane = node.imap("jane")
+        for number in range(40):
+            ok(jane.append("INBOX", None, None, noise(number, 30000)))
+        run(node, "backup", *place.add, MURDER_TUNE="pack_bytes=1")
+        for command in ("backup", "verify"), ("restore", "--user", "jane"):
+            expunge(jane, "INBOX", "1:*")
+            place.store.reset_counts()
+            run(node, *command, *place.add)
+            assert place.store.bytes_sent() < 1.5 * place.bucket.size()
+            assert place.store.count("GET") < 4 * len(place.keys("packs")) + 4
+        assert len(account.folder(jane, "INBOX").messages) == 40
+        assert len(texts(place.restored(
+            users=["jane"], MURDER_TUNE="backup_cache=1"))) == 40
+
+
+# ---- prune beside other commands ----
+
+@needs_faults
+def prune_spares_what_an_announced_snapshot_needs():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        with paused(node, "backup_announced:1", "backup", *place.add) as job:
+            for _ in range(2):
+                run(node, *place.keep_newest("--compact"))
+        finish(job)
+        place.verify(node)
+        assert inbox(place) == [message(1), message(2)]
+
+
+@needs_faults
+def a_backup_that_a_whole_prune_overtakes_adds_no_snapshot():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        with paused(node, "backup_before_announcing:1", "backup",
+                    *place.add) as job:
+            run(node, *place.keep_newest())
+        assert "run the backup again" in job.communicate()[1]
+        assert job.returncode == 1 and len(place.names(node)) == 1
+        run(node, *place.keep_newest())
+        run(node, "backup", *place.add)
+        place.verify(node)
+        assert inbox(place) == [message(1), message(2)]
+
+
+@needs_faults
+def a_backup_copies_what_a_running_prune_has_condemned():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        with paused(node, "backup_before_announcing:1", "backup",
+                    *place.add) as job:
+            other = paused(node, "prune_rescued:1", *place.keep_newest())
+            prune = other.__enter__()
+        try:
+            finish(job)
+        finally:
+            other.__exit__(None, None, None)
+        finish(prune)
+        place.verify(node)
+        assert inbox(place) == [message(1), message(2)]
+
+
+@needs_faults
+def prune_is_overtaken_by_backups_and_prunes_or_killed():
+    for point in "prune_copied:1", "prune_published:1", "prune_rescued:1":
+        with place_and_node() as (place, node):
+            jane = with_dead_body(place, node)
+            prune = place.keep_newest("--compact")
+            with paused(node, point, *prune) as job:
+                run(node, "backup", *place.add)
+            finish(job)
+            place.verify(node)
+            expunge(jane, "INBOX", "2")
+            run(node, "backup", *place.add)
+            with paused(node, point, *prune) as job:
+                run(node, *prune)
+            job.communicate()
+            place.verify(node)
+            fails(node, *prune, status=site.CRASHED, MURDER_CRASH_AT=point)
+            run(node, "backup", *place.add)
+            run(node, *prune)
+            place.verify(node)
+            assert len(place.keys("notices")) == 1 and not place.keys("pending")
+            assert inbox(place) == [message(1)]
+
+
+@needs_faults
+def a_restore_follows_the_blobs_that_a_prune_moves():
+    with place_and_node() as (place, node):
+        node.user("jane")
+        jane = node.imap("jane")
+        for number in range(10):
+            append(jane, "INBOX", number)
+            run(node, "backup", *place.add)
+        expunge(jane, "INBOX", "1:*")
+        old = set(place.keys("packs"))
+        with paused(node, "restore_message_sent:1", "restore", *place.add,
+                    "--user", "jane", MURDER_TUNE="backup_cache=1") as job:
+            run(node, "backup", "prune", *place.full, "--thin", "30d")
+            assert len(place.keys("packs")) == 2
+            assert old.isdisjoint(place.keys("packs"))
+        assert finish(job)["messages"] == 10
+
+
+def catch_up(next_round, messages):
+    until(lambda: next_round().get("messages") == messages, "no snapshot")
+
+
+def is_restorable(place, node):
+    job = site.start(node, "restore", *place.add, "--merge", "--dry-run")
+    job.communicate()
+    return job.returncode == 0
+
+
+@needs_faults
+def a_writer_goes_on_through_prunes_outages_and_losses():
+    with place_and_node() as (place, node):
+        site.fill(node)
+        jane = node.imap("jane")
+        count = run(node, "backup", *place.add)["messages"]
+        with writer(node, *place.add, tune="backup_gone=0,backup_relist=5"
+                    ) as next_round:
+            for number in range(100, 106):
+                append(jane, "INBOX", number)
+                catch_up(next_round, count := count + 1)
+                run(node, *place.keep_newest("--compact"))
+            for method, key in ((None, ""), ("PUT", "packs"), ("LIST", "pend"),
+                                ("PUT", "snapshots")):
+                place.store.inject(s3_double.DOWN, method, key=key)
+                append(jane, "INBOX", count + 200)
+                until(lambda: not next_round()["complete"], "no failure")
+                place.store.heal()
+                catch_up(next_round, count := count + 1)
+            place.verify(node)
+            for key in place.keys("packs"):
+                place.bucket.forget(key)
+            until(lambda: next_round()["complete"]
+                  and is_restorable(place, node))
+        assert place.restored() == site.everything(node)
+
+
+@needs_faults
+def a_writer_lets_prune_into_its_directory():
+    with site.directory() as path, murder.Node(settings=FEW) as node:
+        node.user("jane")
+        jane = node.imap("jane")
+        with writer(node, path) as next_round:
+            for number in range(10):
+                append(jane, "INBOX", number)
+                catch_up(next_round, number + 1)
+
+            def pruned():
+                job = site.start(node, "backup", "prune", path, "--thin", "1d")
+                errors = job.communicate()[1]
+                assert job.returncode == 0 or "is using" in errors, errors
+                return job.returncode == 0
+            old = set(path.glob("packs/*.pack"))
+            until(pruned, "prune never had its turn")
+            assert len(old & set(path.glob("packs/*.pack"))) <= 2
+            append(jane, "INBOX", 10)
+            catch_up(next_round, 11)
+        assert run(node, "backup", "verify", path)["ok"]
+
+
+# ---- faults ----
+
+@test
+def an_outage_is_never_taken_for_damage():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        before = place.bucket.contents()
+        for kind in s3_double.DOWN, s3_double.DENY, s3_double.THROTTLE:
+            for key in "packs/", "snapshots/":
+                place.store.inject(kind, "GET", key=key)
+                for words in (("backup", "verify", *place.full),
+                              ("backup", *place.add), place.keep_newest(),
+                              ("restore", *place.add, "--merge",
+                               "--skip-damaged")):
+                    text = fails(node, *words, MURDER_TUNE=QUICK)
+                    assert "cannot use" in text, text
+                    assert "damaged" not in text and "missing" not in text, text
+                place.store.heal()
+        assert place.bucket.contents() == before
+        for key in "packs", "pending", "snapshots":
+            place.store.inject(s3_double.LOST_REPLY, "PUT", key=key, times=1)
+        run(node, "backup", *place.add)
+        assert len(place.verify(node)["intact"]) == 3
+
+
+@test
+def lost_and_damaged_packs_are_noticed_and_stored_again():
+    for harm in "forget", "corrupt":
+        with place_and_node() as (place, node):
+            node.user("jane")
+            ok(node.imap("jane").append("INBOX", None, None, noise(1, 50000)))
+            run(node, "backup", *place.add)
+            run(node, *place.keep_newest())
+            sizes = place.bucket.sizes("site/packs/")
+            victim = max(sizes, key=sizes.get)
+            getattr(place.bucket, harm)(victim)
+            assert victim in fails(node, "backup", "verify", *place.add)
+            assert run(node, "backup", *place.add)["written"] > 40000
+            run(node, *place.keep_newest())
+            place.verify(node)
+            assert not place.keys("damaged")
+            assert inbox(place) == [noise(1, 50000)]
+
+
+@test
+def a_store_whose_listing_lags_is_refused():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        packs = set(place.keys("packs"))
+        place.store.inject(s3_double.UNLISTED)
+        for words in ("backup", *place.add), place.keep_newest():
+            assert "strongly consistent" in fails(node, *words)
+        assert packs <= set(place.keys("packs"))
+
+
+@test
+def junk_makes_prune_delete_nothing_that_is_needed():
+    with place_and_node() as (place, node):
+        node.user("jane")
+        ok(node.imap("jane").append("INBOX", None, None, noise(1, 50000)))
+        run(node, "backup", *place.add)
+        sizes = place.bucket.sizes("site/packs/")
+        real = place.bucket.get(max(sizes, key=sizes.get))
+        for digit in "0f":  # their indexes claim the body
+            place.bucket.put("site/packs/%s.pack" % (digit * 64),
+                             s3_double.flipped(real))
+        place.bucket.put("site/notices/junk.json", b"junk")
+        run(node, *place.keep_newest("--compact"))
+        place.verify(node)
+        place.bucket.put("site/snapshots/20991231T000000.000Z.json", b"junk")
+        before = place.bucket.contents()
+        assert "nothing was deleted" in fails(node, *place.keep_newest())
+        assert place.bucket.contents() == before
+
+
+@test
+def a_downloaded_bucket_can_be_restored():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        run(node, "backup", *place.add)
+        for key, data in place.bucket.contents().items():
+            (place.path / key).parent.mkdir(parents=True, exist_ok=True)
+            (place.path / key).write_bytes(data)
+        copy = place.path / "site", *place.key
+        assert run(node, "backup", "verify", *copy)["ok"]
+        assert "can only be read" in fails(node, "backup", *copy)
+        with murder.Node(settings=FEW) as new:
+            assert run(new, "restore", *copy)["messages"] == 2
+
+
+@test
+def mistakes_are_explained():
+    with place_and_node() as (place, node):
+        node.user("jane")
+        run(node, "backup", *place.add)
+        options = place.add[1:]
+        wrong = place.store.credentials(place.path.parent, s3_double.WRONG)
+        other = place.path.with_name("other")
+        other.write_text("2e" * 32)
+        for words, status, text in (
+                ((place.url, *place.key), 1, "--credentials"),
+                ((place.url, *options[2:]), 1, "always encrypted"),
+                ((place.url, *options[2:], "--key-file", other), 1, "another"),
+                ((place.url, *place.key, "--credentials", wrong), 1, "cannot"),
+                ((place.bucket.url, *options), 1, "neither empty nor"),
+                ((place.bucket.url + "x", *options), 1, "cannot use"),
+                ((place.path, *options), 1, "is a directory"),
+                (("list", place.url + "2", *options), 1, "not a backup"),
+                (("prune", *place.full, "--keep", 7), 2, "push out"),
+                (("prune", *place.full, "--thin", "6m"), 2, "months")):
+            assert text in fails(node, "backup", *words, status=status), words
+        with murder.Node(settings=FEW) as new:
+            assert "another cluster" in fails(new, "backup", *place.add)
+
+
+# ---- thinning ----
+
+@test
+def thinning_keeps_one_for_each_hour_day_and_week():
+    with site.directory() as path, murder.Node(settings=FEW) as node:
+        node.user("jane")
+        newest = run(node, "backup", path)["snapshot"]
+        now = time_of(newest)
+        hour = datetime.timedelta(hours=1)
+        times = [now - n * hour / 2 for n in range(1, 24 * 2 * 60)]
+        names = {time: time.strftime("%Y%m%dT%H%M%S.%f")[:-3] + "Z"
+                 for time in times}
+        for name in names.values():
+            shutil.copy(path / "snapshots" / (newest + ".json"),
+                        path / "snapshots" / (name + ".json"))
+        run(node, "backup", "prune", path, "--thin", "50d")
+        kept = {file.stem for file in path.glob("snapshots/*")}
+        assert newest in kept
+
+        def between(young, old):
+            return sum(name in kept for time, name in names.items()
+                       if young * hour < now - time <= old * hour)
+        assert between(0, 23) == 46
+        assert between(25, 145) == 120
+        assert between(8 * 24, 28 * 24) == 20
+        assert between(31 * 24, 45 * 24) == 2
+        assert between(50 * 24, 99 * 24) == 0
+        assert run(node, "backup", "prune", path, "--thin", "50d"
+                   )["kept"] >= len(kept) - 4
+        assert run(node, "backup", "verify", path)["ok"]
+
+
+test.run()
