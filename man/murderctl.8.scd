@@ -290,7 +290,7 @@ These commands need no running daemon.
 	- 1, WARNING: the state is _trouble_; or this node has found damaged data, has
 	  a stuck MOVE, or has a certificate that expires within 14 days.
 	- 2, CRITICAL: the state is _stopped_; or this node does not answer within 8
-	  seconds, is in no cluster, has a trouble other than _links_,
+	  seconds, is in no cluster, has a trouble other than _links_, _backup_late_,
 	  _map_filling_ and those of the cluster's certificate, or has an expired certificate.
 	- 3, UNKNOWN: the check cannot be made, as without access to the socket.
 
@@ -2150,6 +2150,7 @@ _troubles_
 	- _links_: the link to a running node is cut, unreliable, or loses large packets
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
 	- _map_filling_: a database is above 75% of the size at which it is full
+	- _backup_late_: the off-site backup has no recent complete snapshot
 	- _certificate_expiring_: the cluster's certificate has less than 21 days and
 	  less than a quarter of its lifetime left
 	- _certificate_missing_: the node lacks the cluster's certificate
@@ -2233,6 +2234,14 @@ _disk_
 
 _bootstrap_members_
 	This node's *bootstrap.members*, if it has that setting.
+
+_offsite_
+	The continuous backup, if a backend has the setting *backup*. _last_ms_ is when
+	its last complete snapshot began, and _at_risk_ms_ how long ago that is; both are
+	missing before the first. It also has _every_ms_, _late_ and then a _reason_,
+	the _node_ that runs it, its _state_, and _pruning_ ("untried", "works", "denied"
+	or "fails"). _nodes_ has each backend's _name_, _problem_ and _state_: "running",
+	"starting", "standby", "failing", "blocked" or "copy".
 
 _certificate_expires_ms_, _last_backup_ms_
 	When the first certificate for clients expires, and when the last complete

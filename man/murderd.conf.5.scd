@@ -115,6 +115,7 @@ These settings are local, and may differ between nodes:
   *login.failures_per_address*
 - *objects.credentials_file*, *objects.key_file*, *objects.ca_file* and
   *objects.cache*
+- *backup.credentials_file* and *backup.ca_file*
 - files with secrets: *ldap.bind_password_file*, *sql.password_file*,
   *http_lookup.token_file*, *oauth.client_secret_file*, *rspamd.password_file*,
   *smtp.password_file* and *master.password_file*
@@ -1695,6 +1696,34 @@ _docs/buckets/objects.md_. Needs feature level 26.
 *objects.cache*
 	Disk space for bodies that were read from the bucket. The cache is empty
 	after a restart. Range: "64M" to "64G". Default: "1G".
+
+# CONTINUOUS BACKUP
+
+One of the backends that have these settings adds snapshots to an S3 bucket. See
+_docs/buckets/off-site.md_. Needs feature level 26. The user of *murderd* must be
+able to read the files.
+
+*backup.url*
+	The bucket, as "https://host[:port]/bucket[/prefix]". It must not overlap
+	with *objects.url*. The host may differ between nodes. Default: none.
+
+*backup.credentials_file*
+	The access key, in the format of AWS's credentials file. It need not be
+	allowed to delete.
+
+*backup.key_file*
+	One key, as made by *openssl rand -hex 32*. Its content must be the same on
+	all backends. *Nothing can be restored without it.*
+
+*backup.ca_file*
+	A PEM file with the CAs of the object store. Default: those of the system.
+
+*backup.every*
+	The time between snapshots. Range: "1s" to "1d". Default: "1m".
+
+*backup.keep*
+	Older snapshots are deleted, and younger ones are thinned, if the credentials
+	may delete. Range: "1h" to "36500d". Default: "30d".
 
 # SEARCH
 

@@ -60,6 +60,14 @@ groups:
           summary: No backup was completed in the last two days.
           description: Run `murderctl backup`, and check the job that should.
 
+      - alert: MurderOffsiteBackupLate
+        expr: max by (job) (murder_offsite_backup_late) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The off-site backup is late.
+          description: "`murderctl status` shows why, and what would be lost."
+
   - name: murder-node
     rules:
       - alert: MurderScrapeFailed

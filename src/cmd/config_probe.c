@@ -185,24 +185,59 @@ static void probe_sieve(struct probe *probe)
 	probe_file(probe, "smtp.password_file", settings->smtp.password_file);
 }
 
-static void probe_objects(struct probe *probe)
+/* The names of a bucket's settings. */
+struct bucket_keys {
+	const char *ca;
+	const char *credentials;
+	const char *key;
+};
+
+/* True: the key file can be opened. */
+static bool probe_bucket(struct probe *probe,
+			 const struct settings_bucket *bucket,
+			 const struct bucket_keys *keys)
 {
-	const struct settings_bucket *bucket = &probe->settings->objects.bucket;
-	struct key_ring ring = { 0 };
 	char why[S3_WHY_SIZE];
 
 	if (!bucket->url || !bucket->credentials_file || !bucket->key_file)
-		return;
-	(void)probe_file(probe, "objects.ca_file", bucket->ca_file);
-	if (probe_file(probe, "objects.credentials_file",
-		       bucket->credentials_file) &&
+		return false;
+	(void)probe_file(probe, keys->ca, bucket->ca_file);
+	if (probe_file(probe, keys->credentials, bucket->credentials_file) &&
 	    !s3_credentials_check(bucket->credentials_file, why))
-		probe->fault(probe->arg, "objects.credentials_file", why);
-	if (probe_file(probe, "objects.key_file", bucket->key_file) &&
+		probe->fault(probe->arg, keys->credentials, why);
+	return probe_file(probe, keys->key, bucket->key_file);
+}
+
+static void probe_objects(struct probe *probe)
+{
+	const struct settings_bucket *bucket = &probe->settings->objects.bucket;
+	const struct bucket_keys keys = { "objects.ca_file",
+					  "objects.credentials_file",
+					  "objects.key_file" };
+	struct key_ring ring = { 0 };
+
+	if (probe_bucket(probe, bucket, &keys) &&
 	    !key_file_read(&ring, CIPHER_OBJECTS, bucket->key_file,
 			   &probe->why))
-		report(probe, "objects.key_file");
+		report(probe, keys.key);
 	key_ring_fini(&ring);
+}
+
+static void probe_backup(struct probe *probe)
+{
+	const struct settings_bucket *bucket = &probe->settings->backup.bucket;
+	const struct bucket_keys keys = { "backup.ca_file",
+					  "backup.credentials_file",
+					  "backup.key_file" };
+	struct cipher *cipher;
+
+	if (!probe_bucket(probe, bucket, &keys))
+		return;
+	cipher =
+		key_file_read_one(CIPHER_BACKUP, bucket->key_file, &probe->why);
+	if (!cipher)
+		report(probe, keys.key);
+	cipher_free(&cipher);
 }
 
 static bool overlap(const struct io_place *a, const struct io_place *b)
@@ -383,6 +418,7 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 	probe_bootstrap(&probe);
 	probe_sieve(&probe);
 	probe_objects(&probe);
+	probe_backup(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
 	probe_sources(&probe);

@@ -16,6 +16,7 @@
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_help.h"
 #include "cmd/ctl_suggest.h"
+#include "io/child.h"
 
 /* For a daemon that is starting; scripts run init and join right after it. */
 #define WAIT_MS 1000
@@ -323,6 +324,8 @@ int main(int argc, char **argv)
 	struct ctl_words words;
 	int status;
 
+	if (!io_child_follow_parent())
+		return CTL_NOT_DONE;
 	if (argc > 0 && is_called(argv[0], "ctl_mboxlist")) {
 		if (!ctl_mboxlist_words(argc, argv, &words))
 			return CTL_USAGE;

@@ -3,6 +3,7 @@
 LIB_IO = src/io/libio.a
 noinst_LIBRARIES += $(LIB_IO)
 src_io_libio_a_SOURCES = \
+	src/io/child.c src/io/child.h \
 	src/io/clock.c src/io/clock.h \
 	src/io/crew.c src/io/crew.h \
 	src/io/disk.c src/io/disk.h \

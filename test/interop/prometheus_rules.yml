@@ -89,6 +89,7 @@ tests:
       - {series: 'murder_cluster_state{job="murder",instance="a",state="stopped"}', values: 1x70}
       - {series: 'murder_cluster_state{job="murder2",instance="b",state="trouble"}', values: 1x70}
       - {series: 'murder_trouble{job="murder",instance="a",kind="parked"}', values: 1x70}
+      - {series: 'murder_offsite_backup_late{job="murder",instance="a"}', values: 1x70}
       - {series: 'murder_recent_crashes{job="murder",instance="a"}', values: 0x62 3 stale}
       - {series: 'murder_raft_elections_total{job="murder",instance="a",group="1"}', values: 0+1x70}
       - {series: 'murder_raft_lag_entries{job="murder",instance="a",group="1"}', values: 5000x70}
@@ -118,4 +119,5 @@ tests:
           - {labels: '{alertname="MurderCertificateExpiring"}', value: 1}
           - {labels: '{alertname="MurderDeliveriesDeferred"}', value: 1}
           - {labels: '{alertname="MurderOutgoingMailFailed"}', value: 1}
+          - {labels: '{alertname="MurderOffsiteBackupLate"}', value: 1}
           - {labels: '{alertname="MurderSlowCommands"}', value: 1}

@@ -21,6 +21,7 @@ static const struct {
 	{ "certificate_missing",
 	  { .only_warns = true, .is_consequence = true } },
 	{ "acme", { .only_warns = true, .is_consequence = true } },
+	{ "backup_late", { .only_warns = true, .is_consequence = true } },
 	{ "witness_filling", { .is_consequence = true } },
 	{ "writes_held", { .is_consequence = true } },
 	{ "slots", { .is_consequence = true } },

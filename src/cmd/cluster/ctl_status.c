@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text/units.h"
 #include "cmd/ctl_command.h"
 
 #define WATCH_S 1 /* between two pages */
@@ -188,6 +189,32 @@ static void print_accounts(const json_t *accounts)
 				   "`murderctl user list --held`\n");
 }
 
+static void print_offsite(const json_t *offsite)
+{
+	struct buf age = { 0 };
+
+	if (!offsite)
+		return;
+	units_format_duration(ctl_number(offsite, "at_risk_ms"), &age);
+	printf("off-site backup: ");
+	if (field_is(offsite, "state", "copy"))
+		printf("off, as this is a test copy");
+	else if (json_object_get(offsite, "last_ms"))
+		printf("the last %s would be lost now", buf_cstr(&age));
+	else
+		printf("no complete snapshot of this cluster yet");
+	if (json_object_get(offsite, "node"))
+		ctl_show(offsite, "; runs on {node}");
+	printf("\n");
+	if (field_is(offsite, "pruning", "denied"))
+		printf("  its credentials cannot delete, so run `murderctl "
+		       "backup prune` elsewhere\n");
+	if (field_is(offsite, "pruning", "fails"))
+		printf("  old snapshots could not be pruned: see that node's "
+		       "log\n");
+	buf_fini(&age);
+}
+
 static void print_status(const json_t *result)
 {
 	if (json_object_get(result, "bootstrap")) {
@@ -206,6 +233,7 @@ static void print_status(const json_t *result)
 	print_refused_copies(json_object_get(result, "refused_copies"));
 	print_user_moves(json_object_get(result, "user_moves"));
 	print_node(result);
+	print_offsite(json_object_get(result, "offsite"));
 	print_reconcile(json_object_get(result, "reconcile"));
 	print_migrations(json_object_get(result, "migrations"));
 	print_accounts(json_object_get(result, "accounts"));

@@ -62,6 +62,7 @@ enum told_kind {
 	TOLD_FRONTIERS = 52,       /* likewise */
 	TOLD_CLOCK = 56,     /* cluster_clock.h; handled on the log loop */
 	TOLD_PLACEMENT = 60, /* placement_report.h */
+	TOLD_OFFSITE = 68,   /* offsite.h */
 	TOLD_ROLL_CALL = 72, /* clones.h */
 	TOLD_HEARTBEAT = 80, /* heartbeat.h; handled on the log loop */
 };

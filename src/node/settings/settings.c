@@ -22,6 +22,7 @@
 #include "io/tls/tls.h"
 #include "node/settings/acme_settings.h"
 #include "node/settings/autoconfig_settings.h"
+#include "node/settings/backup_settings.h"
 #include "node/settings/bootstrap_settings.h"
 #include "node/settings/jmap_settings.h"
 #include "node/settings/expire_settings.h"
@@ -55,11 +56,18 @@ static void set_new_defaults(struct settings *settings)
 #undef DEFAULT
 }
 
+static void set_bucket_defaults(struct settings *settings)
+{
+	settings->objects.after_ms = 30ULL * 24 * 3600 * 1000;
+	settings->objects.cache = 1ULL << 30;
+	settings->backup.every_ms = 60ULL * 1000;
+	settings->backup.keep_ms = 30ULL * 24 * 3600 * 1000;
+}
+
 static void init_parts(struct settings *settings)
 {
 	event_settings_init(settings);
-	settings->objects.after_ms = 30ULL * 24 * 3600 * 1000;
-	settings->objects.cache = 1ULL << 30;
+	set_bucket_defaults(settings);
 }
 
 void settings_init(struct settings *settings)
@@ -190,6 +198,7 @@ void settings_fini(struct settings *settings)
 	bootstrap_settings_fini(settings);
 	event_settings_fini(settings);
 	bucket_settings_fini(&settings->objects.bucket);
+	bucket_settings_fini(&settings->backup.bucket);
 	jmap_settings_fini(settings);
 	mem_free(settings->default_domain);
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
@@ -548,6 +557,7 @@ void settings_check(const struct settings *settings,
 	sieve_settings_check(settings, fault, arg);
 	event_settings_check(settings, fault, arg);
 	bucket_settings_check(&settings->objects.bucket, "objects", fault, arg);
+	backup_settings_check(settings, fault, arg);
 	jmap_settings_check(settings, fault, arg);
 	new_folders_check(settings, fault, arg);
 	special_use_check(settings, fault, arg);

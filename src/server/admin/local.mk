@@ -15,6 +15,11 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_socket.c src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
 	src/server/admin/group_probe.c src/server/admin/group_probe.h \
+	src/server/admin/offsite/job.c src/server/admin/offsite/job.h \
+	src/server/admin/offsite/offsite.c \
+	src/server/admin/offsite/offsite.h \
+	src/server/admin/offsite/offsite_impl.h \
+	src/server/admin/offsite/reports.c \
 	src/server/admin/accounts/admin_account.c \
 	src/server/admin/accounts/admin_app_password.c \
 	src/server/admin/accounts/admin_bind.c \

@@ -15,6 +15,7 @@
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "node/jobs/witness.h"
+#include "server/admin/offsite/offsite.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"
 #include "server/admin/users/second_opinion.h"
@@ -93,6 +94,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_CERTIFICATE] = certificate_take_message,
 	[TOLD_FRONTEND] = frontends_take,
+	[TOLD_OFFSITE] = offsite_take_report,
 	[TOLD_LOGINS] = login_guard_take_notes,
 	[TOLD_ACCOUNT_WANTED] = on_account_wanted,
 	[TOLD_DISK] = disk_health_take,

@@ -42,6 +42,7 @@
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/admin/health/troubles.h"
+#include "server/admin/offsite/offsite.h"
 #include "server/admin/placement/balancer.h"
 #include "server/admin/placement/placement.h"
 #include "server/admin/users/second_opinion.h"
@@ -199,6 +200,8 @@
 	  certificate_holder_free) \
 	X(server, acme, acme_orderer_new, acme_orderer_stop, \
 	  acme_orderer_is_busy, acme_orderer_free) \
+	X(server, offsite, offsite_new, offsite_stop, \
+	  offsite_is_busy, offsite_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
 	X(server, late_watch, late_watch_new, late_watch_stop, \

@@ -16,6 +16,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/copies/detacher.h"
 #include "server/admin/health/admin_clock.h"
+#include "server/admin/offsite/offsite.h"
 #include "server/admin/services/admin_index.h"
 #include "server/admin/services/admin_queue.h"
 #include "node/jobs/claims.h"
@@ -336,6 +337,7 @@ void admin_status(struct admin_call *call)
 	field_set(result, "clock", admin_clock_json(node));
 	field_set(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
+	offsite_add_status(node->server->offsite, result);
 	add_bootstrap_members(result, node);
 	field_set(result, "refused_copies", clones_json(node->clones));
 	detacher_add_status(node->server->detacher, result);

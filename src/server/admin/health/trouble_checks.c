@@ -17,6 +17,7 @@
 #include "server/admin/health/storage_checks.h"
 #include "server/admin/sources/follower.h"
 #include "server/admin/sources/standings.h"
+#include "server/admin/offsite/offsite.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/orderer.h"
 #include "server/core/conn/capacity.h"
@@ -172,6 +173,13 @@ static void check_acme(const struct node *node,
 		       struct buf *out)
 {
 	acme_describe_trouble(node->server->acme, out);
+}
+
+static void check_offsite(const struct node *node,
+			  const struct trouble_facts *facts unused_arg,
+			  struct buf *out)
+{
+	offsite_describe_trouble(node->server->offsite, out);
 }
 
 const struct trouble_check trouble_checks[] = {
@@ -344,6 +352,8 @@ const struct trouble_check trouble_checks[] = {
 	{ "acme", check_acme,
 	  "check tls.acme on all masters, and that port 80 of each name leads "
 	  "to listen.acme; `murderctl certificate renew` tries again at once" },
+	{ "backup_late", check_offsite,
+	  "remove the cause; the backups then go on by themselves" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
 	{ "deleted_mail", check_deleted_mail,
 	  "raise the quota, or destroy the folders with `murderctl mailbox "

@@ -89,6 +89,7 @@ struct server {
 	struct ticket_keys *ticket_keys;
 	struct certificate_holder *certificate; /* the cluster's */
 	struct acme_orderer *acme;              /* renews it */
+	struct offsite *offsite;                /* the continuous backup */
 	struct loopback *loopback; /* tests: channels lead to this node */
 
 	/* Work for which a stopping node waits */

@@ -51,6 +51,7 @@ static const char *const file_keys[CONFIG_FILES] = {
 	[CONFIG_PASSWD_FILE] = "passwd_file.path",
 	[CONFIG_WARNING_FILE] = "quota.warning_file",
 	[CONFIG_KERBEROS_MAP] = "kerberos.map_file",
+	[CONFIG_BACKUP_KEY] = "backup.key_file",
 };
 
 const struct config_row *config_file_row(enum config_file file)
@@ -69,10 +70,21 @@ static uint64_t folded_digest(struct slice text)
 	return digest;
 }
 
+/* Every member can read a report, so this must reveal nothing of the key. */
+static uint64_t key_digest(struct slice text)
+{
+	struct sha256 mac;
+
+	hmac_sha256(slice_trim(text), SLICE_LIT("backup.key_file"), &mac);
+	return xxh3(sha256_slice(&mac));
+}
+
 uint64_t config_file_digest(enum config_file file, struct slice text)
 {
 	uint64_t sum = 1;
 
+	if (file == CONFIG_BACKUP_KEY)
+		return key_digest(text);
 	if (file != CONFIG_PASSWD_FILE)
 		return xxh3(text);
 	while (text.len > 0) {

@@ -27,6 +27,7 @@ enum config_file {
 	CONFIG_PASSWD_FILE, /* from here on, they are read at each use */
 	CONFIG_WARNING_FILE,
 	CONFIG_KERBEROS_MAP,
+	CONFIG_BACKUP_KEY,
 	CONFIG_FILES
 };
 

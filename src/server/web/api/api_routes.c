@@ -385,6 +385,7 @@ ROUTE("getStatus", GET, "/status", "status", 0,
 		FIELD("name", TEXT, 0, "The node that has answered."),
 		FIELD("bootstrap_members", ANY, 0,
 			"Its setting bootstrap.members, if it has that."),
+		FIELD("offsite", ANY, 0, "The continuous backup, if it is on."),
 		FIELD("last_backup_ms", NUMBER, 0,
 			"When the last complete backup began."))),
 

@@ -497,10 +497,22 @@ static void add_search_index(struct exposition *text, const json_t *status)
 
 static void add_backup(struct exposition *text, const json_t *status)
 {
+	const json_t *offsite = json_object_get(status, "offsite");
+
 	exposition_gauge(text, "murder_backup_last_success_timestamp_seconds",
 			 "When the last complete backup began, in Unix time; 0 "
 			 "if there was none.",
 			 status_number(status, "last_backup_ms") / 1000);
+	if (!offsite)
+		return;
+	exposition_gauge(text, "murder_offsite_backup_late",
+			 "1 if the continuous backup is late.",
+			 json_is_true(json_object_get(offsite, "late")));
+	if (json_object_get(offsite, "last_ms"))
+		exposition_gauge(text, "murder_offsite_backup_at_risk_seconds",
+				 "The age of the last complete off-site "
+				 "snapshot: what a lost site would lose.",
+				 status_number(offsite, "at_risk_ms") / 1000);
 }
 
 static void add_clock(struct exposition *text, const json_t *status)

@@ -142,7 +142,7 @@ function backupFact(status, now) {
   const age = now - status.last_backup_ms;
   return status.last_backup_ms
     ? ["backup", "Last backup", `${duration(age)} ago`,
-       age > 2 * DAY_MS && "warning"]
+       (status.offsite?.late || age > 2 * DAY_MS) && "warning"]
     : ["backup", "Last backup", "Never", "warning"];
 }
 

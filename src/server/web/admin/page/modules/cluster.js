@@ -40,7 +40,7 @@ function tiles(status) {
     share("Mail groups up", mailGroups(status), (group) => group.leader, "bad"),
     ["Zones", new Set(status.members.map(({ zone }) => zone).filter(Boolean)).size || "None"],
     ["Last backup", status.last_backup_ms ? `${duration(age)} ago` : "Never",
-     !(age < BACKUP_AGE_MAX_MS) && "warning"],
+     (status.offsite?.late || !(age < BACKUP_AGE_MAX_MS)) && "warning"],
   ];
   return h("dl", { className: "tiles" }, all.map(([label, value, tone]) =>
     h("div", { className: "card" }, h("dt", {}, label), h("dd", { className: tone || "" }, value))));
