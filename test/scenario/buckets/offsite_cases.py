@@ -1,0 +1,249 @@
+#!/usr/bin/env python3
+"""The setting `backup`: takeovers, outages, pruning, copies and disasters."""
+
+import os
+import signal
+import subprocess
+import time
+
+import backup_site
+import cloning
+import murder
+from buckets.offsite_site import (QUICK, Site, await_late, await_offsite,
+                                  await_runner, await_snapshot, bodies,
+                                  children, destroy_under_load, edit, has_ended,
+                                  now_ms, offsite, restore_by_the_manual)
+from murder import message, ok
+from polling import outlast, throughout, until
+from s3_double import ADD_ONLY, DENY, HANG
+
+test = murder.Tests()
+
+
+def append(node, user, *numbers):
+    with node.imap(user) as client:
+        for number in numbers:
+            ok(client.append("INBOX", None, None, message(number)))
+
+
+def others(nodes, node):
+    return [other for other in nodes.living() if other is not node]
+
+
+@test
+def another_node_takes_over_from_one_that_is_dead_or_silent():
+    with Site() as site, site.cluster() as nodes:
+        first = await_runner(nodes.nodes)
+        cloning.pause(first)
+        await_runner(others(nodes, first))
+        cloning.resume(first)
+        runner = await_runner(nodes.nodes)
+        child, = children(runner)
+        runner.kill()
+        until(lambda: has_ended(child), "the child has outlived its node")
+        await_runner(nodes.living())
+        nodes.living()[0].ctl("backup", "verify", *site.words())
+
+
+@test
+def another_node_takes_over_from_one_that_cannot_use_the_store():
+    with Site(tune=QUICK + "offsite_stall_ms=8000") as site:
+        nodes = site.cluster()
+        doors = site.add_doors(nodes)
+        with nodes:
+            nodes.user("jane")
+            for number, fault in enumerate((DENY, HANG)):
+                first = await_runner(nodes.nodes)
+                doors[first.name].inject(fault)
+                append(first, "jane", number)
+                until(lambda: await_runner(nodes.nodes) is not first)
+                doors[first.name].heal()
+            assert not nodes[0].status()["troubles"]
+
+
+@test
+def a_child_that_crashes_or_hangs_is_replaced():
+    with Site(tune=QUICK + "offsite_hang_ms=8000") as site, site.node() as node:
+        for number in (signal.SIGKILL, signal.SIGSTOP):
+            await_runner([node])
+            child, = children(node)
+            os.kill(child, number)
+            until(lambda: has_ended(child), node.diagnosis)
+        await_runner([node])
+        assert "was ended by signal 9" in node.log_text()
+        assert "murderctl hangs" in node.log_text()
+
+
+@test
+def an_outage_is_reported_and_floods_no_log():
+    with Site() as site, site.node() as node:
+        node.user("jane")
+        await_snapshot(node)
+        quiet = node.log_text()
+        for _ in range(4):
+            await_snapshot(node)
+        assert "backup" not in node.log_text()[len(quiet):]
+
+        fault = site.store.inject(DENY)
+        append(node, "jane", 1)
+        assert "lacks the last" in await_late(node, "AccessDenied")
+        seen = offsite(node)
+        assert seen["late"] and seen["at_risk_ms"] > 2 * seen["every_ms"]
+        assert node.run_ctl("status", "--check").returncode == 1
+        assert fault.hits > 5 > node.log_text().count("off-site backup: ")
+
+        site.store.heal()
+        assert not await_snapshot(node)["late"]
+        assert not node.status()["troubles"]
+        node.stop()
+        site.store.inject(DENY)
+        node.start()
+        assert await_offsite(node, bool)["last_ms"] > seen["last_ms"]
+
+
+@test
+def the_cluster_prunes_only_if_its_credentials_may_delete():
+    tune = QUICK + "offsite_prune_ms=2000"
+    with Site(tune=tune) as site, site.node() as node:
+        await_offsite(node, lambda seen: seen.get("pruning") == "works")
+    with Site(who=ADD_ONLY, tune=tune) as site, site.node() as node:
+        await_offsite(node, lambda seen: seen.get("pruning") == "denied")
+        assert "cannot delete" in node.ctl_text("status")
+        node.ctl(*site.manual("Old snapshots"))
+        assert not await_snapshot(node)["late"]
+        assert not node.status()["troubles"]
+        node.ctl("backup", "verify", *site.words())
+
+
+@test
+def a_wrong_expunge_is_undone_by_restore_at():
+    with Site() as site, site.node() as node:
+        node.user("jane")
+        append(node, "jane", 1, 2, 3)
+        mail = bodies(node, "jane")
+        await_snapshot(node)
+        outlast(1)
+        before = time.strftime("%Y-%m-%d %H:%M:%S")
+        outlast(1)
+        await_snapshot(node)
+        assert node.ctl("expunge", "--all", "--yes", "ALL")["count"] == 3
+        await_snapshot(node)
+        words = site.manual("Undo a mistake")
+        words[words.index("--at") + 1] = before
+        node.ctl(*words)
+        assert bodies(node, "jane") == mail
+
+
+@test
+def neither_a_drill_nor_an_unfinished_restore_writes_to_the_bucket():
+    with Site() as site:
+        with site.node() as node:
+            node.user("jane")
+            append(node, "jane", 1)
+            await_snapshot(node)
+        site.store.reset_counts()
+        with site.node() as drill:
+            drill.ctl("restore", *site.words(), "--drill")
+            drill.ctl("outbound", "enable", "--yes")
+            await_offsite(drill, lambda seen: seen.get("state") == "copy")
+            until(lambda: not children(drill))
+            for _ in throughout(3):
+                assert not children(drill)
+            assert not drill.status()["troubles"]
+        with site.node() as new:
+            backup_site.fails(new, "restore", *site.words(),
+                              status=backup_site.CRASHED,
+                              MURDER_CRASH_AT="restore_account_added")
+            await_late(new, "has not finished")
+            assert site.store.count("PUT") == site.store.count("DELETE") == 0
+            new.ctl("restore", *site.words())
+            await_snapshot(new)
+
+
+@test
+def a_reload_turns_it_on_moves_it_and_turns_it_off():
+    with Site() as site, murder.Node(settings="# here\n") as node:
+        assert "offsite" not in node.status()
+        edit(node, "# here\n", site.settings())
+        node.ctl("reload")
+        await_snapshot(node)
+
+        other = site.store.bucket()
+        site.store.inject(DENY)
+        edit(node, site.bucket.url, other.url)
+        node.ctl("reload")
+        await_late(node, "no complete snapshot")
+        site.store.heal()
+        await_snapshot(node)
+        assert other.keys("snapshots/")
+
+        edit(node, site.settings(other.url), "")
+        node.ctl("reload")
+        until(lambda: not children(node) and not offsite(node))
+
+
+@test
+def a_key_that_differs_is_reported():
+    with Site() as site:
+        nodes = site.cluster(2)
+        edit(nodes[1], site.key, site.new_key())
+        with nodes:
+            until(lambda: "backup.key_file" in nodes[0].ctl_text("status"),
+                  nodes[0].diagnosis)
+
+
+@test
+def the_check_of_the_settings_names_each_mistake():
+    def check(settings):
+        with open(path := os.path.join(site.folder, "murderd.conf"), "w") as out:
+            out.write('data = "%s/data"; listen = { imap = "127.0.0.1:%d"; '
+                      'imaps = []; lmtp = []; mupdate = []; };\n%s'
+                      % (site.folder, murder.free_port(), settings))
+        done = subprocess.run(
+            [os.path.join(murder.BUILD, "murderd"), "--check", "--config", path],
+            capture_output=True, text=True, timeout=120)
+        return done.stderr if done.returncode else ""
+
+    with Site() as site:
+        url = site.add_objects().url
+        assert check(site.settings()) == check(site.settings(url + "2")) == ""
+        for inside in (url, url + "/", url + "/backup"):
+            assert "overlap" in check(site.settings(inside))
+        assert "backup.url" in check(site.settings("ftp://127.0.0.1/mail"))
+        assert "backup.key_file" in check(site.settings(key=site.credentials))
+        assert "backup.credentials_file" in check(
+            'backup.url = "%s";' % site.bucket.url)
+
+
+@test
+def a_destroyed_site_is_restored_without_its_objects():
+    def before_the_end(nodes):
+        nodes[0].ctl("objects", "flush")
+        assert objects.keys()
+        return await_snapshot(nodes[1])
+
+    with Site(every="2s") as site:
+        objects = site.add_objects()
+        loads, _, last = destroy_under_load(site, before_the_end)
+        for key in objects.keys():
+            objects.forget(key)
+        restore_by_the_manual(site, loads, last["last_ms"], 3)
+
+
+@test
+def with_the_defaults_a_destroyed_site_loses_at_most_two_minutes():
+    def before_the_end(nodes):
+        """The worst time: the child dies just before its next snapshot."""
+        last = await_snapshot(nodes[0], 180)
+        outlast(max(0, last["last_ms"] + 58_000 - now_ms()) / 1000)
+        for node in nodes:
+            for child in children(node):
+                os.kill(child, signal.SIGSTOP)
+        outlast(65)
+
+    with Site(every="1m", tune="") as site:
+        loads, end_ms, _ = destroy_under_load(site, before_the_end)
+        restore_by_the_manual(site, loads, end_ms - 120_000, 3)
+
+
+test.run()
