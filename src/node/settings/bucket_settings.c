@@ -37,21 +37,24 @@ void bucket_settings_check(const struct settings_bucket *bucket,
 {
 	const struct check check = { section, fault, arg };
 
+	/* A fault is shown only at a setting that the file has. */
 	if (!bucket->url) {
 		if (bucket->credentials_file || bucket->key_file)
-			report(&check, "url",
-			       "needs the address of a bucket, like "
+			report(&check,
+			       bucket->key_file ? "key_file"
+						: "credentials_file",
+			       "needs a url beside it, like "
 			       "\"https://s3.example.org/mail\"");
 		return;
 	}
 	if (s3_url_fault(bucket->url))
 		report(&check, "url", s3_url_fault(bucket->url));
 	if (!bucket->credentials_file)
-		report(&check, "credentials_file",
-		       "needs a file with the bucket's aws_access_key_id and "
-		       "aws_secret_access_key");
+		report(&check, "url",
+		       "needs a credentials_file beside it, with "
+		       "aws_access_key_id and aws_secret_access_key");
 	if (!bucket->key_file)
-		report(&check, "key_file",
-		       "needs a file with a key, as made by `openssl rand -hex "
-		       "32`");
+		report(&check, "url",
+		       "needs a key_file beside it, as made by `openssl rand "
+		       "-hex 32`");
 }

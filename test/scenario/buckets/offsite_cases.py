@@ -211,8 +211,8 @@ def the_check_of_the_settings_names_each_mistake():
             assert "overlap" in check(site.settings(inside))
         assert "backup.url" in check(site.settings("ftp://127.0.0.1/mail"))
         assert "backup.key_file" in check(site.settings(key=site.credentials))
-        assert "backup.credentials_file" in check(
-            'backup.url = "%s";' % site.bucket.url)
+        assert "needs a key_file" in check('backup.url = "%s";' % url)
+        assert "needs a url" in check('backup.key_file = "%s";' % site.key)
 
 
 @test
