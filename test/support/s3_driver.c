@@ -6,7 +6,8 @@
  * It prints a line for each of `copies` requests: the error, the tries, the
  * object's size, the store's time, the next page and the reason, separated by
  * tabs. The body or the entries of the first result follow. With `stop`, it
- * stops the client when its standard input ends.
+ * stops the client when its standard input ends. With `read_first`, a GET of
+ * the key comes before all that.
  */
 #include <fcntl.h>
 #include <inttypes.h>
@@ -100,6 +101,12 @@ int main(int argc, char **argv)
 	MUST(argc > 1);
 	request = request_of(argv + 1);
 	s3 = s3_open(&config);
+	if (text(argv, "read_first")) {
+		const struct s3_request get = { .key = request.key };
+
+		MUST(!s3_wait(s3, &get, &calls->result));
+		s3_result_fini(&calls->result);
+	}
 	if (strcmp(argv[1], "ALL") == 0) {
 		(void)s3_list_all(s3, request.key, request.after,
 				  &calls->result);

@@ -26,7 +26,7 @@
 #define IO_HTTP_WHY_SIZE 256
 #define IO_HTTP_LOCATION_SIZE 256 /* a longer one is left empty */
 #define IO_HTTP_SPEED_MIN 256     /* bytes a second; less is a stall */
-#define IO_HTTP_READS_MAX 4
+#define IO_HTTP_READS_MAX 6
 #define IO_HTTP_VALUE_SIZE 512 /* of a header in `reads`; likewise */
 
 struct io_http;

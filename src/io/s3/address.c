@@ -152,7 +152,8 @@ static void add_query(const struct s3_address *address,
 	buf_printf(out, "list-type=2&max-keys=%u",
 		   count > 0 && count < S3_PAGE_MAX ? count : S3_PAGE_MAX);
 	add_parameter(address, "prefix", request->key, out);
-	if (after && *after)
+	/* Given a key before the prefix, SeaweedFS lists keys outside it. */
+	if (after && *after && strcmp(after, request->key) >= 0)
 		add_parameter(address, "start-after", after, out);
 }
 

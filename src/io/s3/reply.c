@@ -169,6 +169,21 @@ static bool read_time(struct slice content, int64_t *seconds_r)
 	return good;
 }
 
+/*
+ * Consoles show a folder by an empty object whose key ends in '/'. In a
+ * versioned bucket, SeaweedFS may list the key that it was to start after.
+ */
+static bool is_wanted(const struct s3_request *request, const char *key,
+		      uint64_t size)
+{
+	if (size == 0 && (!*key || key[strlen(key) - 1] == '/'))
+		return false;
+	if (request->page && *request->page == S3_PAGE_AFTER &&
+	    strcmp(key, request->page + 1) == 0)
+		return false;
+	return !request->after || strcmp(key, request->after) > 0;
+}
+
 /* `wanted` is the prefix in the bucket, and ends with the request's key. */
 static bool add_entry(struct slice content, struct slice wanted,
 		      const struct s3_request *request,
@@ -185,8 +200,7 @@ static bool add_entry(struct slice content, struct slice wanted,
 		    read_time(s3_xml_find(content, "LastModified"),
 			      &entry.modified_s);
 
-	/* Consoles show a folder by an empty object whose key ends in '/'. */
-	if (good && (entry.size > 0 || key.data[key.len - 1] != '/')) {
+	if (good && is_wanted(request, buf_cstr(&key) + skip, entry.size)) {
 		entry.key = mem_dup(key.data + skip, key.len - skip);
 		result->entries[result->count++] = entry;
 	}
@@ -195,26 +209,27 @@ static bool add_entry(struct slice content, struct slice wanted,
 }
 
 /*
- * The last key where there is one: Amazon's tokens may contain '+', which some
- * releases of libcurl sign wrongly.
+ * Amazon's tokens may contain '+', which some releases of libcurl sign wrongly.
+ * The last key then serves instead.
  */
 static bool set_next(struct slice list, const struct s3_request *request,
 		     struct s3_result *result)
 {
 	struct buf next = { 0 };
-	bool good = true;
+	bool good;
 
-	if (result->count > 0) {
+	buf_add_octet(&next, S3_PAGE_TOKEN);
+	good = s3_xml_text(s3_xml_find(list, "NextContinuationToken"), &next) &&
+	       next.len > 1;
+	if (result->count > 0 && (!good || strchr(buf_cstr(&next), '+'))) {
+		buf_clear(&next);
 		buf_printf(&next, "%c%s", S3_PAGE_AFTER,
 			   result->entries[result->count - 1].key);
-	} else {
-		buf_add_octet(&next, S3_PAGE_TOKEN);
-		good = s3_xml_text(s3_xml_find(list, "NextContinuationToken"),
-				   &next);
+		good = true;
 	}
 	result->next = mem_dup(next.data, next.len);
 	buf_fini(&next);
-	return good && result->next[1] &&
+	return good &&
 	       (!request->page || strcmp(request->page, result->next) != 0);
 }
 
@@ -291,6 +306,22 @@ enum err s3_reply_read(const struct s3_address *address,
 		break;
 	}
 	return read_error(request, response, why);
+}
+
+bool s3_reply_forbids_deleting(const struct io_http_response *response)
+{
+	/* "SeaweedFS 30GB 4.18" */
+	struct slice server = slice_str(response->headers[S3_SERVER]);
+	const char *version_id = response->headers[S3_VERSION_ID];
+	uint64_t major, minor;
+
+	if (!*version_id || strcmp(version_id, "null") == 0 ||
+	    !slice_eq(slice_cut(&server, ' '), SLICE_LIT("SeaweedFS")))
+		return false;
+	(void)slice_cut(&server, ' ');
+	return slice_to_u64(slice_cut(&server, '.'), UINT16_MAX, &major) &&
+	       slice_to_u64(slice_cut(&server, ' '), UINT16_MAX, &minor) &&
+	       (major < 4 || (major == 4 && minor < 39));
 }
 
 void s3_result_fini(struct s3_result *result)

@@ -14,7 +14,9 @@ enum s3_header {
 	S3_CONTENT_LENGTH,
 	S3_CONTENT_RANGE,
 	S3_ETAG,
+	S3_SERVER,
 	S3_TRANSFER_ENCODING,
+	S3_VERSION_ID,
 };
 
 /*
@@ -26,5 +28,12 @@ enum err s3_reply_read(const struct s3_address *address,
 		       const struct s3_request *request,
 		       struct io_http_response *response,
 		       struct s3_result *result, struct buf *why);
+
+/*
+ * Whether the response shows a versioned bucket of SeaweedFS before 4.39. There
+ * each deleted object uses up a place in a listing, which then ends early and
+ * claims to be complete.
+ */
+bool s3_reply_forbids_deleting(const struct io_http_response *response);
 
 #endif

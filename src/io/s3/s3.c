@@ -45,6 +45,7 @@ struct s3 {
 	struct list running;
 	unsigned running_count;
 	uint64_t answers; /* results other than ERR_IO, so far */
+	bool must_not_delete;
 };
 
 struct job {
@@ -189,6 +190,7 @@ static void answered(struct task *task)
 	enum err err = s3_reply_read(&job->s3->address, &job->request, response,
 				     result, &job->why);
 
+	job->s3->must_not_delete |= s3_reply_forbids_deleting(response);
 	result->now_s = response->date_s;
 	buf_fini(&response->body);
 	if (err != ERR_IO) {
@@ -259,7 +261,9 @@ static void start_transfer(struct job *job, struct s3_credentials *credentials)
 			[S3_CONTENT_LENGTH] = "Content-Length",
 			[S3_CONTENT_RANGE] = "Content-Range",
 			[S3_ETAG] = "ETag",
+			[S3_SERVER] = "Server",
 			[S3_TRANSFER_ENCODING] = "Transfer-Encoding",
+			[S3_VERSION_ID] = "x-amz-version-id",
 		},
 		.user = buf_cstr(&credentials->key_id),
 		.password = buf_cstr(&credentials->secret),
@@ -303,6 +307,13 @@ static void digest(struct task *task)
 
 	if (!job->s3->http) {
 		finish_stopped(job);
+	} else if (job->request.method == S3_DELETE &&
+		   job->s3->must_not_delete) {
+		buf_add_str(&job->why,
+			    "not sent: after deletions in a versioned bucket, "
+			    "this SeaweedFS leaves objects out of listings; "
+			    "upgrade it to 4.39 or later");
+		finish(job, ERR_INVALID);
 	} else if (!s3_payload_step(&job->payload)) {
 		buf_printf(&job->why, "cannot read the file to upload: %s",
 			   sys_text(errno));

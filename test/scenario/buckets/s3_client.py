@@ -22,6 +22,7 @@ from polling import until
 test = murder.Tests()
 
 DRIVER = os.path.join(murder.BUILD, "test/support/s3_driver")
+IS_SEAWEEDFS = os.environ.get("MURDER_S3_STORE", "").endswith("/seaweedfs")
 MIB = 1 << 20
 
 
@@ -164,11 +165,16 @@ def pages_miss_no_key_in_folders_or_among_deleted_versions():
             for key in keys:
                 client("PUT", key, body="text")
             for key in ("a/2", "a/3", "a/4", "g/1"):
-                client("DELETE", key)
-                keys.remove(key)
+                if is_locked and IS_SEAWEEDFS:
+                    why = client("DELETE", key, "INVALID", read_first=1).why
+                    assert "4.39" in why, why
+                else:
+                    client("DELETE", key, read_first=1)
+                    keys.remove(key)
             for prefix, after in (("", ""), ("a/", ""), ("a/1", ""), ("b/", ""),
                                   ("a/", "a/1"), ("a/", "a/2"), ("", "a/5"),
-                                  ("b/", "b/c/1"), ("b/", "a/1")):
+                                  ("b/", "b/c/1"), ("b/", "a/1"), ("b/", "b/"),
+                                  ("a/", "a/0"), ("", "b/c/")):
                 for count in (1, 2, 1000):
                     found = client.pages(prefix, after=after, count_max=count)
                     assert found == sorted(

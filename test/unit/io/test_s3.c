@@ -246,3 +246,37 @@ Test(s3_reply, an_empty_page_continues_by_a_new_token)
 	again.page = "tx";
 	cr_assert_eq(err_of(&again, 200, page), ERR_IO);
 }
+
+Test(s3_reply, a_token_with_a_plus_is_avoided)
+{
+	const struct io_http_response ok = { .status = 200 };
+	struct s3_result result = read_reply(
+		&list, ok,
+		SLICE_LIT(PAGE("true",
+			       ENTRY("p/a") "<NextContinuationToken>x+y"
+					    "</NextContinuationToken>")));
+
+	cr_assert_str_eq(result.next, "ka");
+	s3_result_fini(&result);
+}
+
+static bool forbids(const char *server, const char *version_id)
+{
+	struct io_http_response response = { 0 };
+
+	(void)snprintf(response.headers[S3_SERVER], IO_HTTP_VALUE_SIZE, "%s",
+		       server);
+	(void)snprintf(response.headers[S3_VERSION_ID], IO_HTTP_VALUE_SIZE,
+		       "%s", version_id);
+	return s3_reply_forbids_deleting(&response);
+}
+
+Test(s3_reply, only_old_versioned_seaweedfs_forbids_deleting)
+{
+	cr_assert(forbids("SeaweedFS 30GB 4.38", "1"));
+	cr_assert(forbids("SeaweedFS 8000GB 3.99", "1"));
+	cr_assert_not(forbids("SeaweedFS 30GB 4.39", "1"));
+	cr_assert_not(forbids("SeaweedFS 30GB 5.00", "1"));
+	cr_assert_not(forbids("SeaweedFS 30GB 4.18", ""));
+	cr_assert_not(forbids("AmazonS3", "1"));
+}
