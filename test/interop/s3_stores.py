@@ -189,6 +189,9 @@ def start_ceph() -> None:
     start("radosgw", "-f")
 
 
+STORES = {"seaweedfs": start_seaweedfs, "ceph": start_ceph}
+
+
 def pump(source: socket.socket, sink: socket.socket) -> None:
     with contextlib.suppress(OSError):
         while data := source.recv(1 << 18):
@@ -217,7 +220,7 @@ def serve(kind: str, programs: str) -> None:
     stock.raise_loopback()
     call("mount", "--bind", programs, "/mnt")
     call("mount", "-t", "tmpfs", "tmpfs", "/tmp")
-    {"seaweedfs": start_seaweedfs, "ceph": start_ceph}[kind]()
+    STORES[kind]()
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(kind)
         listener.listen(256)
@@ -227,7 +230,7 @@ def serve(kind: str, programs: str) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3 or sys.argv[1] not in ("ceph", "seaweedfs", "--inside"):
+    if len(sys.argv) < 3 or sys.argv[1] not in (*STORES, "--inside"):
         sys.exit(__doc__)
     if sys.argv[1] == "--inside":
         serve(*sys.argv[2:])

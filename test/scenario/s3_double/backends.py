@@ -114,9 +114,9 @@ class Memory:
         return self.buckets[bucket][key].data
 
     def put(self, bucket: str, key: str, data: bytes) -> None:
-        stored = Stored(data, time.time(), '"%s"' % hashlib.md5(data).hexdigest())
+        etag = '"%s"' % hashlib.md5(data).hexdigest()
         with self._lock:
-            self.buckets[bucket][key] = stored
+            self.buckets[bucket][key] = Stored(data, time.time(), etag)
 
     def delete(self, bucket: str, key: str) -> None:
         with self._lock:
