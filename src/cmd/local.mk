@@ -67,6 +67,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/services/ctl_dns.c \
 	src/cmd/services/ctl_events.c \
 	src/cmd/services/ctl_index.c \
+	src/cmd/services/ctl_objects.c \
 	src/cmd/services/ctl_queue.c \
 	src/cmd/setup/ctl_import_config.c src/cmd/setup/ctl_import_config.h \
 	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \

@@ -48,6 +48,7 @@ include $(srcdir)/src/server/admin/backup/local.mk
 include $(srcdir)/src/server/admin/helpdesk/local.mk
 include $(srcdir)/src/server/admin/runtime/local.mk
 include $(srcdir)/src/server/admin/users/local.mk
+include $(srcdir)/src/server/admin/objects/local.mk
 include $(srcdir)/src/server/admin/sources/local.mk
 include $(srcdir)/src/server/web/account/local.mk
 include $(srcdir)/src/server/web/monitor/local.mk

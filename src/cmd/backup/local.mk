@@ -42,6 +42,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/repair.c \
 	src/cmd/backup/restore/restore.c src/cmd/backup/restore/restore.h \
 	src/cmd/backup/restore/restore_account.c \
+	src/cmd/backup/restore/lost_objects.c \
+	src/cmd/backup/restore/lost_objects.h \
 	src/cmd/backup/restore/restore_bodies.c \
 	src/cmd/backup/restore/restore_bodies.h \
 	src/cmd/backup/restore/restore_mailbox.c \

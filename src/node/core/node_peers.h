@@ -60,11 +60,13 @@ enum told_kind {
 	TOLD_LAST_COPY_READ = 50,  /* likewise */
 	TOLD_FRONTIERS_ASKED = 51, /* peer_frontiers.h */
 	TOLD_FRONTIERS = 52,       /* likewise */
-	TOLD_CLOCK = 56,     /* cluster_clock.h; handled on the log loop */
-	TOLD_PLACEMENT = 60, /* placement_report.h */
-	TOLD_OFFSITE = 68,   /* offsite.h */
-	TOLD_ROLL_CALL = 72, /* clones.h */
-	TOLD_HEARTBEAT = 80, /* heartbeat.h; handled on the log loop */
+	TOLD_CLOCK = 56,          /* cluster_clock.h; handled on the log loop */
+	TOLD_PLACEMENT = 60,      /* placement_report.h */
+	TOLD_OFFSITE = 68,        /* offsite.h */
+	TOLD_ROLL_CALL = 72,      /* clones.h */
+	TOLD_OBJECTS_ORDER = 76,  /* admin/objects/mover.h */
+	TOLD_OBJECTS_ANSWER = 77, /* likewise */
+	TOLD_HEARTBEAT = 80,      /* heartbeat.h; handled on the log loop */
 };
 
 /*

@@ -26,6 +26,7 @@
 #include "server/accounts/login/login_guard.h"
 #include "server/web/monitor/frontends.h"
 #include "server/accounts/foreign/gate.h"
+#include "server/admin/objects/orders.h"
 #include "server/admin/runtime/sessions.h"
 
 static void on_report(struct node *node, uint32_t from, struct slice payload)
@@ -115,6 +116,8 @@ static node_message_handler *const messages[] = {
 	[TOLD_LINK_REPORT] = topology_take_report,
 	[TOLD_SESSIONS_ASKED] = sessions_on_question,
 	[TOLD_SESSIONS_ANSWER] = sessions_on_answer,
+	[TOLD_OBJECTS_ORDER] = mover_on_order,
+	[TOLD_OBJECTS_ANSWER] = orders_on_answer,
 	[TOLD_GATE_ASKED] = gate_on_question,
 	[TOLD_GATE_ANSWER] = gate_on_answer,
 	[TOLD_ROLL_CALL] = clones_take_roll_call,

@@ -5,6 +5,7 @@
 #include "server/admin/services/admin_events.h"
 #include "server/admin/services/admin_queue.h"
 #include "server/admin/backup/mail_query.h"
+#include "server/admin/objects/object_query.h"
 #include "server/core/conn/server.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/protocols/dav/busy_query.h"
@@ -31,6 +32,7 @@ static const struct query_handler *const handlers[] = {
 	&admin_query,         &deleted_query,    &usage_query,
 	&events_query,        &copy_query,       &duty_query,
 	&emails_plan_query,   &jmap_index_query, &thread_ids_query,
+	&objects_query,
 };
 
 static bool is_closed(const struct node *node)

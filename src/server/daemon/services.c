@@ -75,6 +75,8 @@
 #include "server/web/monitor/readiness.h"
 #include "server/core/outbound/authzid_check.h"
 #include "server/mail/quota/domain_watch.h"
+#include "server/admin/objects/bucket_watch.h"
+#include "server/admin/objects/mover.h"
 #include "server/admin/runtime/sessions.h"
 #include "server/mail/search/search_index.h"
 #include "server/mail/sieve/sender.h"
@@ -208,6 +210,9 @@
 	  late_watch_is_busy, late_watch_free) \
 	X(server, stalls, watch_stalls, stalls_stop, \
 	  stalls_is_busy, stalls_free) \
+	X(server, mover, mover_new, mover_stop, mover_is_busy, mover_free) \
+	X(server, bucket_watch, bucket_watch_new, bucket_watch_stop, \
+	  bucket_watch_is_busy, bucket_watch_free) \
 	X(server, troubles, troubles_new, troubles_stop, \
 	  troubles_is_busy, troubles_free) \
 	X(server, detacher, detacher_new, detacher_stop, \

@@ -2,12 +2,13 @@
  * `murderctl repair`: makes damaged messages readable again.
  *
  *   verify this node -> fetch from other replicas -> list what each group still
- *   lacks, and take it from the backup -> wait until no node reports damage
+ *   lacks, and take it from the backup -> the same for lost objects -> wait
+ *   until no node reports damage
  */
 #include <inttypes.h>
 #include <poll.h>
 
-#include "cmd/backup/restore/restore_bodies.h"
+#include "cmd/backup/restore/lost_objects.h"
 #include "cmd/ctl_command.h"
 
 #define LISTED_MAX 1000 /* messages in the JSON result */
@@ -98,6 +99,20 @@ static void repair_groups(struct repair_job *job)
 	json_decref(status);
 }
 
+/* It reads the whole bucket, which is of no use without a backup. */
+static void repair_objects(struct repair_job *job)
+{
+	struct objects_checked checked;
+	enum err err;
+
+	if (!job->blobs || job->err == ERR_CORRUPT || job->err == ERR_CLOSED ||
+	    objects_live_bytes(job->ctl) == 0)
+		return;
+	err = lost_objects_each(job->ctl, repair_message, job, &checked);
+	if (!checked.is_complete)
+		job->err = err ? err : ERR_UNAVAILABLE;
+}
+
 static json_t *damaged_nodes(struct repair_job *job)
 {
 	json_t *found = json_array();
@@ -106,7 +121,8 @@ static json_t *damaged_nodes(struct repair_job *job)
 
 	job->err = request(job->ctl, "status", json_object(), &status);
 	FIELD_EACH (json_object_get(status, "troubles"), trouble)
-		if (!strcmp(field_string(trouble, "kind"), "bodies_damaged"))
+		if (field_is(trouble, "kind", "bodies_damaged") ||
+		    field_is(trouble, "kind", "objects_lost"))
 			json_array_append(found, trouble);
 	json_decref(status);
 	return found;
@@ -131,9 +147,11 @@ static bool await_nodes(struct repair_job *job)
 	}
 	ctl_end_progress(job->ctl);
 	FIELD_EACH (last, trouble)
-		good = tell("%s: %s; run `murderctl repair` on that node",
-			    field_string(trouble, "name"),
-			    field_string(trouble, "problem"));
+		good = tell("%s: %s; %s", field_string(trouble, "name"),
+			    field_string(trouble, "problem"),
+			    field_is(trouble, "kind", "objects_lost")
+				    ? field_string(trouble, "remedy")
+				    : "run `murderctl repair` on that node");
 	json_decref(last);
 	return good && !job->err;
 }
@@ -164,6 +182,7 @@ static enum ctl_status run(struct repair_job *job)
 	if (status != CTL_DONE)
 		return status;
 	repair_groups(job);
+	repair_objects(job);
 	ctl_end_progress(job->ctl);
 	if (job->err)
 		good = tell("the repair is incomplete; run it again");

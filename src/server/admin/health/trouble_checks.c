@@ -23,6 +23,7 @@
 #include "server/core/conn/capacity.h"
 #include "node/control/topology.h"
 #include "node/core/node.h"
+#include "server/admin/objects/bucket_watch.h"
 #include "server/core/conn/server.h"
 #include "server/protocols/dav/schedule/scheduler.h"
 #include "server/mail/events/event_sender.h"
@@ -282,6 +283,18 @@ const struct trouble_check trouble_checks[] = {
 	  "as a majority supports it, and a node that is down counts with its "
 	  "last settings; list an intended difference in local_settings on all "
 	  "nodes" },
+	{ "objects_keys", check_objects_keys,
+	  "give this node the same setting `objects` and the same key file as "
+	  "the others; see `murderctl objects status`" },
+	{ "objects_store", check_objects_store,
+	  "check the store, objects.url and the credentials; new mail does not "
+	  "depend on the store" },
+	{ "objects_lost", check_objects_lost,
+	  "check objects.url; `murderctl objects verify` lists the messages, "
+	  "and `murderctl repair --from BACKUP` restores them" },
+	{ "objects_stalled", check_objects_uploads,
+	  "see `murderctl objects status`; `murderctl objects flush` tries "
+	  "again at once; the mail stays on local disks meanwhile" },
 	{ "smtp_relay", check_relay,
 	  "start the relay, or correct the smtp settings and reload; "
 	  "`murderctl queue list` shows the messages" },

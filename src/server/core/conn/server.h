@@ -74,6 +74,8 @@ struct server {
 	struct outside *outside;       /* probes LDAP, the relay and others */
 	struct late_watch *late_watch; /* looks for late mail */
 	struct stalls *stalls;         /* changes that make no progress */
+	struct mover *mover;           /* of old mail, to the bucket */
+	struct bucket_watch *bucket_watch;
 	struct placement *placement;
 	struct balancer *balancer;
 	struct detacher *detacher; /* finishes `copy detach` */

@@ -41,6 +41,7 @@ enum query_kind {
 	QUERY_EMAILS_PLAN = 28,
 	QUERY_JMAP = 29,
 	QUERY_THREAD_IDS = 30,
+	QUERY_OBJECTS = 36,
 };
 
 /* What a handler works with. */

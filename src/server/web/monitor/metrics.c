@@ -23,6 +23,8 @@
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
 #include "server/admin/health/trouble_checks.h"
+#include "server/admin/objects/bucket_watch.h"
+#include "server/admin/objects/mover.h"
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/meters.h"
 #include "server/protocols/dav/schedule/scheduler.h"
@@ -495,6 +497,37 @@ static void add_search_index(struct exposition *text, const json_t *status)
 	}
 }
 
+static void add_counter(struct exposition *text, const char *name,
+			const char *help, uint64_t value)
+{
+	exposition_family(text, name, "counter", help);
+	exposition_number(text, value);
+}
+
+static void add_objects(struct exposition *text, const struct node *node)
+{
+	static const struct objects_counters none;
+	const struct objects_counters *reads =
+		node->objects ? &node->objects->counters : &none;
+	const struct bucket_report jobs = mover_totals(node->server->mover);
+
+	exposition_family(text, "murder_objects_live_bytes", "gauge",
+			  "Mail of this node's groups that is in the bucket.");
+	exposition_number(text,
+			  bucket_watch_usage(node->server->bucket_watch).bytes);
+	add_counter(text, "murder_objects_reads_total",
+		    "Requests to the bucket for old mail.", reads->requests);
+	add_counter(text, "murder_objects_read_failures_total",
+		    "Such requests that failed.", reads->failures);
+	add_counter(text, "murder_objects_read_bytes_total",
+		    "Bytes that such requests returned.", reads->bytes);
+	add_counter(text, "murder_objects_written_bytes_total",
+		    "Bytes of the objects that this node has written.",
+		    jobs.bytes);
+	add_counter(text, "murder_objects_deleted_total",
+		    "Unused objects that this node has deleted.", jobs.deleted);
+}
+
 static void add_backup(struct exposition *text, const json_t *status)
 {
 	const json_t *offsite = json_object_get(status, "offsite");
@@ -621,6 +654,7 @@ static void respond(struct monitor_link *link)
 		add_lag(&text, status);
 		add_storage(&text, status, observer->node->settings);
 		add_search_index(&text, status);
+		add_objects(&text, observer->node);
 	}
 	monitor_link_respond(link, &(struct http_response){
 					   .status = 200,

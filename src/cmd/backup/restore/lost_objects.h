@@ -1,0 +1,27 @@
+/*
+ * Has the daemon read every object of the bucket for old mail, for `murderctl
+ * objects verify` and `repair`. Failures are printed.
+ */
+#ifndef CMD_BACKUP_LOST_OBJECTS_H
+#define CMD_BACKUP_LOST_OBJECTS_H
+
+#include "cmd/backup/restore/restore_bodies.h"
+
+struct objects_checked {
+	uint64_t objects;
+	uint64_t bodies;
+	uint64_t bytes;
+	uint64_t lost_objects; /* missing or altered */
+	uint64_t lost_bodies;
+	bool is_complete; /* every object was read, or is lost */
+};
+
+/* Of all objects. 0 also if the daemon cannot tell; nothing is printed. */
+uint64_t objects_live_bytes(struct ctl *ctl);
+
+/* Visits the messages whose bodies are lost. */
+must_use enum err lost_objects_each(struct ctl *ctl, absent_visit *visit,
+				    void *arg,
+				    struct objects_checked *checked_r);
+
+#endif

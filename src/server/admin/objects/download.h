@@ -1,0 +1,42 @@
+/*
+ * Reads records of one object from the store, never from a cache, and compares
+ * each with its body's hash.
+ */
+#ifndef SERVER_ADMIN_OBJECTS_DOWNLOAD_H
+#define SERVER_ADMIN_OBJECTS_DOWNLOAD_H
+
+#include "server/admin/objects/draft.h"
+#include "server/admin/objects/job.h"
+
+#define DOWNLOAD_RANGE_MAX (8u << 20) /* bytes of one request */
+
+/* Zero it, and set the first members before each run. */
+struct object_download {
+	struct object_id id;
+	uint64_t key;
+	const struct mailgroup_place *records; /* by offset */
+	size_t count;
+	struct object_draft *copy; /* gets the intact records; may be NULL */
+
+	struct buf lost; /* the hashes of the others */
+	enum err loss;   /* for those: ERR_MISSING_BODY or ERR_CORRUPT */
+	struct bucket_job job;
+
+	/* private */
+	const struct cipher *cipher;
+	struct body_codec *codec;
+	struct object_reader reader;
+	size_t at;      /* in `records` */
+	uint64_t taken; /* bytes of that record; 0: no reader is open */
+	size_t range_end;
+	size_t range_max; /* records */
+};
+
+/* Lost records are no error. After an error, some records were not read. */
+must_use struct flow_next object_download_run(struct flow *parent,
+					      struct object_download *download,
+					      unsigned next);
+
+void object_download_fini(struct object_download *download);
+
+#endif

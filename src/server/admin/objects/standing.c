@@ -1,0 +1,163 @@
+/*
+ * Reads the settings of standing.h.
+ */
+#include "server/admin/objects/standing.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "node/clones/clones.h"
+#include "node/core/node.h"
+#include "store/bodies/body_filter.h"
+
+#define HEX_DIGITS 16
+
+bool standing_list_has(const struct standing_list *list, uint64_t value)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (list->at[i] == value)
+			return true;
+	return false;
+}
+
+void standing_list_add(struct standing_list *list, uint64_t value)
+{
+	if (list->count < STANDING_LIST_MAX && !standing_list_has(list, value))
+		list->at[list->count++] = value;
+}
+
+void standing_list_encode(const struct standing_list *list, struct buf *out)
+{
+	for (size_t i = 0; i < list->count; i++)
+		buf_printf(out, "%s%016" PRIx64, i ? " " : "", list->at[i]);
+}
+
+static struct slice setting(struct store_txn *directory, const char *name)
+{
+	struct slice value;
+
+	return directory_setting_find(directory, slice_str(name), &value)
+		       ? value
+		       : SLICE_NONE;
+}
+
+static void read_list(struct store_txn *directory, const char *name,
+		      struct standing_list *list_r)
+{
+	struct slice text = setting(directory, name);
+
+	list_r->count = 0;
+	while (text.len > 0) {
+		struct slice word =
+			slice_first(slice_cut(&text, ' '), HEX_DIGITS);
+		char digits[HEX_DIGITS + 1] = "";
+
+		memcpy(digits, word.data, word.len);
+		standing_list_add(list_r, strtoull(digits, NULL, 16));
+	}
+}
+
+/* A node that has begun an era knows it before the directory does. */
+static uint64_t own_prefix(const struct node *node, struct store_txn *directory)
+{
+	uint64_t era = clones_era(node->clones);
+	uint64_t stored;
+	struct buf text = { 0 };
+	struct sha256 digest;
+
+	if (slice_to_u64(setting(directory, COPY_SETTING_ERA), INT64_MAX,
+			 &stored) &&
+	    stored > era)
+		era = stored;
+	buf_printf(&text, "%s %" PRIu64, node->identity.cluster, era);
+	sha256(buf_slice(&text), &digest);
+	buf_fini(&text);
+	return body_prefix(&digest);
+}
+
+void standing_read(const struct node *node, struct store_txn *directory,
+		   struct standing *standing_r)
+{
+	struct standing_list reclaimer;
+
+	standing_r->prefix = own_prefix(node, directory);
+	read_list(directory, STANDING_PREFIXES, &standing_r->prefixes);
+	standing_r->is_muted =
+		node->outbound_off || node->identity.copy_of[0] ||
+		setting(directory, COPY_SETTING_OUTBOUND).len > 0;
+	standing_r->is_detached = setting(directory, COPY_SETTING_OF).len > 0;
+	standing_r->is_recalled = setting(directory, STANDING_RECALLED).len > 0;
+	read_list(directory, STANDING_RECLAIMS, &reclaimer);
+	standing_r->reclaims =
+		standing_list_has(&reclaimer, standing_r->prefix);
+}
+
+const char *standing_refusal(const struct standing *standing)
+{
+	if (standing->is_muted)
+		return "outbound connections are off, as in a staging copy, so "
+		       "nothing is written to the bucket or deleted there";
+	if (standing_is_in_doubt(standing))
+		return "the cluster was moved or copied, so nothing is written "
+		       "to the bucket or deleted there until `murderctl "
+		       "objects resume`";
+	return NULL;
+}
+
+void standing_encode_prefixes(const struct standing *standing, struct buf *out)
+{
+	struct standing_list list = { { standing->prefix }, 1 };
+
+	for (size_t i = 0; i < standing->prefixes.count; i++)
+		standing_list_add(&list, standing->prefixes.at[i]);
+	standing_list_encode(&list, out);
+}
+
+/* ---- keys ---- */
+
+void standing_keys_name(uint32_t node, struct buf *out)
+{
+	buf_printf(out, DIRECTORY_REPORT_PREFIX "object_keys.%u", node);
+}
+
+void standing_keys(struct store_txn *directory, uint32_t node,
+		   struct standing_list *keys_r)
+{
+	struct buf name = { 0 };
+
+	standing_keys_name(node, &name);
+	read_list(directory, buf_cstr(&name), keys_r);
+	buf_fini(&name);
+}
+
+bool standing_needs_keys(const struct directory_member *member)
+{
+	return member->state != DIRECTORY_MEMBER_REMOVED &&
+	       (member->roles & DIRECTORY_ROLE_BACKEND) &&
+	       !(member->roles & DIRECTORY_ROLE_WITNESS);
+}
+
+bool standing_check_key(struct store_txn *directory, uint64_t key,
+			struct buf *lacking)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	struct standing_list keys;
+	const char *separator = "";
+	bool is_first = true;
+
+	directory_member_walk(&walk, directory);
+	while (directory_member_next(&walk, &member)) {
+		if (!standing_needs_keys(&member))
+			continue;
+		standing_keys(directory, member.node, &keys);
+		is_first &= keys.count > 0 && keys.at[0] == key;
+		if (standing_list_has(&keys, key))
+			continue;
+		buf_printf(lacking, "%s%.*s", separator,
+			   SLICE_FMT(member.name));
+		separator = ", ";
+	}
+	directory_walk_end(&walk);
+	return is_first;
+}

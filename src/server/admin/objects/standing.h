@@ -1,0 +1,81 @@
+/*
+ * What the directory says about this cluster's use of the bucket: under which
+ * prefix it writes, and whether it may write or delete at all.
+ */
+#ifndef SERVER_ADMIN_OBJECTS_STANDING_H
+#define SERVER_ADMIN_OBJECTS_STANDING_H
+
+#include "base/buf.h"
+#include "cluster/directory/directory.h"
+#include "node/core/trust/copy_settings.h"
+
+/* None of these is backed up: a restored cluster has no objects. */
+#define STANDING_PREFIXES COPY_SETTING_PREFIX "objects.prefixes"
+#define STANDING_RECLAIMS COPY_SETTING_PREFIX "objects.reclaims"
+#define STANDING_RECALLED COPY_SETTING_PREFIX "objects.recalled"
+
+#define STANDING_LIST_MAX 64 /* prefixes, or keys of one node */
+
+struct node;
+struct store_txn;
+
+/* Prefixes or fingerprints. A setting has them in hexadecimal. */
+struct standing_list {
+	uint64_t at[STANDING_LIST_MAX];
+	size_t count;
+};
+
+bool standing_list_has(const struct standing_list *list, uint64_t value);
+
+/* Does nothing if the list has the value, or is full. */
+void standing_list_add(struct standing_list *list, uint64_t value);
+
+void standing_list_encode(const struct standing_list *list, struct buf *out);
+
+struct standing {
+	uint64_t prefix; /* of this cluster and era */
+	/* Under which it or its origin has written, the newest first. */
+	struct standing_list prefixes;
+	bool is_muted;    /* it connects to no other server */
+	bool is_detached; /* it began as a copy of another cluster */
+	bool is_recalled;
+	bool reclaims; /* it may delete under the former prefixes too */
+};
+
+/* On the main loop. */
+void standing_read(const struct node *node, struct store_txn *directory,
+		   struct standing *standing_r);
+
+/* The prefix has changed, so this may be a copy of the cluster that wrote. */
+static inline bool standing_is_in_doubt(const struct standing *standing)
+{
+	return standing->prefixes.count > 0 &&
+	       standing->prefixes.at[0] != standing->prefix;
+}
+
+/* Why the cluster may neither write nor delete, as static text; or NULL. */
+const char *standing_refusal(const struct standing *standing);
+
+/* The value of STANDING_PREFIXES that puts the own prefix first. */
+void standing_encode_prefixes(const struct standing *standing, struct buf *out);
+
+/* ---- keys ---- */
+
+/* The name of the setting in which a node reports its keys. */
+void standing_keys_name(uint32_t node, struct buf *out);
+
+/* That report. The first key is the one with which the node would encrypt. */
+void standing_keys(struct store_txn *directory, uint32_t node,
+		   struct standing_list *keys_r);
+
+/* Does this member keep message bodies, and so need the keys? */
+bool standing_needs_keys(const struct directory_member *member);
+
+/*
+ * Appends the names of such members that lack `key`: "n2, n3". True: each of
+ * them has it as its first key.
+ */
+bool standing_check_key(struct store_txn *directory, uint64_t key,
+			struct buf *lacking);
+
+#endif

@@ -1,0 +1,371 @@
+#!/usr/bin/env python3
+"""`murderctl objects`: old mail moves to the bucket, is checked, and returns."""
+
+import hashlib
+import os
+
+import murder
+from bucket_site import (BucketSite, await_no_trouble, await_trouble,
+                         local_bodies, new_key, troubles)
+from cloning import ELSEWHERE, IMPATIENT, Copies
+from murder import ok
+from polling import until
+from s3_double import CORRUPT, DENY, DOWN, FORGET
+
+test = murder.Tests()
+
+TWO_GROUPS = "mail_groups = 2;"
+NO_KEEPING = ('mail_groups = 1; store = { wal_segment = "1M"; '
+              'keep_expunged = "0s"; };')
+NO_GRACE = "object_grace_ms=0"
+
+
+def failure(node, *words):
+    status, answer = node.try_ctl("objects", *words)
+    assert status == 1, answer
+    return answer
+
+
+def expunge(site, user, uids):
+    imap = site[0].imap(user)
+    ok(imap.select("INBOX"))
+    ok(imap.uid("STORE", uids, "+FLAGS", r"(\Deleted)"))
+    ok(imap.expunge())
+    imap.logout()
+
+
+def restart(site, node, **setting):
+    node.stop()
+    site.configure(node, **setting)
+    node.start()
+
+
+def await_bucket(site, count):
+    """The store's clock counts seconds, so a deletion may take two flushes."""
+    until(lambda: site.flush() and len(site.bucket.keys()) == count,
+          site.bucket.keys)
+
+
+@test
+def old_mail_leaves_all_disks_and_comes_back():
+    with BucketSite(3, TWO_GROUPS) as site:
+        mail = {}
+        for first, user in ((0, "john"), (10, "jane")):
+            site.user(user)
+            mail[user] = (site.fill(user, range(first, first + 5))
+                          + site.fill(user, [first + 5], 200000)
+                          + site.fill(user, [first + 6], date=None))
+        moved = site[1].ctl("objects", "flush")
+        assert (moved["bodies"], moved["objects"]) == (12, 2), moved
+        assert [local_bodies(node) for node in site.nodes] == [2, 2, 2]
+        assert all(site.texts(site[2], user) == mail[user] for user in mail)
+        assert site.flush()["objects"] == 0
+
+        status = site.objects("status")
+        assert (status["state"], status["bodies"]) == ("on", 12), status
+        assert status["bytes"] == site.bucket.size(), status
+        assert "12 bodies" in site[0].ctl_text("objects", "status")
+        assert site.objects("verify")["bodies"] == 12
+
+        stored = b"".join(key.encode() + data
+                          for key, data in site.bucket.contents().items())
+        digests = [hashlib.sha256(text) for text in mail["john"]]
+        for secret in (b"Subject", b"message 1", b"example.org", b"john",
+                       b"INBOX", *(one.digest()[:8] for one in digests),
+                       *(one.hexdigest()[:16].encode() for one in digests)):
+            assert secret not in stored, secret
+
+        assert site[2].ctl("objects", "recall")["bodies"] == 12
+        assert site.objects("status")["state"] == "recalled"
+        site.store.inject(DOWN)
+        for node in site.nodes:
+            assert all(site.texts(node, user) == mail[user] for user in mail)
+
+
+@test
+def a_body_stays_while_any_of_its_messages_is_new():
+    with BucketSite() as site:
+        site.user("john")
+        site.fill("john", [1, 2])
+        site.fill("john", [1], folder="Again", date=None)
+        assert site.flush()["bodies"] == 1
+        assert local_bodies(site[0]) == 1
+
+
+@test
+def regular_rounds_move_mail_until_a_recall():
+    with BucketSite(tune="objects_ms=100", after="2s") as site:
+        def placed():
+            return site.objects("status")["bodies"]
+
+        site.user("john")
+        texts = site.fill("john", [1], date=None) + site.fill("john", [2])
+        until(lambda: placed() == 2, site[0].diagnosis)
+        texts += site.fill("john", [3], date=None)
+        until(lambda: placed() == 3, site[0].diagnosis)
+        site.objects("recall")
+        texts += site.fill("john", [4])
+        restart(site, site[0])
+        assert placed() == 0
+        site.objects("resume")
+        until(lambda: placed() == 4, site[0].diagnosis)
+        assert site.texts(site[0], "john") == texts
+
+
+@test
+def a_large_body_passes_through_a_file():
+    with BucketSite(tune="object_memory=300000,object_size=100000") as site:
+        site.user("john")
+        texts = (site.fill("john", [1]) + site.fill("john", [2], 10 << 20)
+                 + site.fill("john", [3]))
+        assert site.flush()["objects"] == 2
+        assert site.texts(site[0], "john") == texts
+        assert site.objects("verify")["bodies"] == 3
+        assert "object.tmp" not in os.listdir(site[0].data)
+
+
+@test
+def a_bad_upload_costs_no_copy_and_stops_no_other():
+    with BucketSite(tune="object_size=1," + NO_GRACE) as site:
+        site.user("john")
+        texts = site.fill("john", range(6))
+        site.store.inject(DENY)
+        assert failure(site[0], "flush")["bodies"] == 0
+        assert "AccessDenied" in await_trouble(site[0], "objects_stalled")
+        site.store.heal()
+        site.store.inject(FORGET, "PUT", times=1)
+        site.store.inject(CORRUPT, "PUT", times=1)
+        result = failure(site[0], "flush")
+        assert (result["bodies"], result["problem_count"]) == (4, 2), result
+        assert local_bodies(site[0]) == 2
+        assert "command=objects.flush result=failed" in site[0].log_text()
+        assert site.flush()["bodies"] == 2
+        assert "objects_stalled" not in troubles(site[0])
+        await_bucket(site, 6)
+        assert site.texts(site[0], "john") == texts
+
+
+@test
+def an_outage_is_reported_and_is_no_loss():
+    with BucketSite() as site:
+        site.user("john")
+        site.fill("john", range(3))
+        site.flush()
+        site.store.inject(DOWN)
+        result = failure(site[0], "verify")
+        assert not result["complete"] and not result["lost_objects"], result
+        await_trouble(site[0], "objects_store")
+        assert "objects_lost" not in troubles(site[0])
+        site.store.heal()
+        await_no_trouble(site[0], "objects_store")
+
+
+@test
+def lost_objects_are_named_and_repaired_from_a_backup():
+    with BucketSite() as site:
+        site.user("john")
+        keys, mail = [], {}
+        for first, folder in ((0, "Gone"), (10, "Bad"), (20, "Cut")):
+            mail[folder] = site.fill("john", range(first, first + 3),
+                                     folder=folder)
+            site.flush()
+            keys += set(site.bucket.keys()) - set(keys)
+        backup = os.path.join(site.folder, "backup")
+        site[0].ctl("backup", backup)
+        site.bucket.forget(keys[0])
+        site.bucket.corrupt(keys[1])
+        site.bucket.truncate(keys[2], len(site.bucket.get(keys[2])) - 1)
+
+        result = failure(site[0], "verify")
+        assert sorted((m["user"], m["folder"], m["uid"], m["loss"])
+                      for m in result["messages"]) == [
+            ("john", "Bad", 2, "altered"), ("john", "Cut", 3, "altered"),
+            *(("john", "Gone", uid, "missing") for uid in (1, 2, 3))], result
+        text = site[0].run_ctl("objects", "verify").stdout
+        assert 'user john, folder "Bad", UID 2' in text, text
+        await_trouble(site[0], "objects_lost")
+
+        assert site[0].ctl("repair", "--from", backup)["restored"] == 5
+        assert "objects_lost" not in troubles(site[0])
+        assert site.flush()["bodies"] == 5
+        assert site.objects("verify")["bodies"] == 9
+        assert {name: site.texts(site[0], "john", name)
+                for name in mail} == mail
+
+
+@test
+def a_recall_passes_over_what_is_lost():
+    with BucketSite() as site:
+        site.user("john")
+        site.fill("john", range(3))
+        site.flush()
+        site.bucket.corrupt(site.bucket.keys()[0])
+        result = failure(site[0], "recall")
+        assert (result["bodies"], result["incomplete"]) == (2, 1), result
+        assert [m["uid"] for m in result["messages"]] == [2], result
+
+
+@test
+def dead_objects_are_repacked_and_strays_collected():
+    with BucketSite(1, NO_KEEPING, NO_GRACE) as site:
+        site.user("john")
+        texts = site.fill("john", range(10))
+        site.flush()
+        [old] = site.bucket.keys()
+        foreign = [old[:17] + "notes", "0" * 16 + old[16:]]
+        for key in (*foreign, old[:17] + "0" * 32):
+            site.bucket.put(key, b"stray")
+        expunge(site, "john", "1:8")
+        assert site.flush()["repacked"] == 2
+        await_bucket(site, 3)
+        assert old not in site.bucket.keys()
+        assert set(foreign) < set(site.bucket.keys())
+        assert site.texts(site[0], "john") == texts[8:]
+
+
+@test
+def an_object_outlives_its_mail_by_the_grace_period():
+    with BucketSite(1, NO_KEEPING) as site:
+        site.user("john")
+        site.fill("john", range(2))
+        site.flush()
+        expunge(site, "john", "1:*")
+        assert site.flush()["deleted"] == 0
+        assert site.objects("status")["dead_objects"] == 1
+        assert len(site.bucket.keys()) == 1
+
+
+@test
+def groups_that_share_an_object_neither_repack_nor_delete_it():
+    with BucketSite(1, TWO_GROUPS, NO_GRACE) as site:
+        site.user("john")
+        site.user("jane")
+        site[0].ctl("user", "move", "john", "1")
+        site[0].ctl("user", "move", "jane", "1")
+        texts = site.fill("john", range(2))
+        site.fill("jane", range(10, 18))
+        site.flush()
+        keys = site.bucket.keys()
+        for user in ("john", "jane"):
+            site[0].ctl("user", "move", user, "2")
+            assert site.flush()["objects"] == 0
+            assert site.bucket.keys() == keys
+        assert site.texts(site[0], "john") == texts
+
+
+@test
+def a_key_is_used_only_when_all_nodes_have_it():
+    with BucketSite(2) as site:
+        def keys():
+            return [(key["objects"], key["needed"])
+                    for key in site.objects("status")["keys"]]
+
+        site.user("john")
+        texts = site.fill("john", range(3))
+        site.flush()
+        new = new_key()
+        site.write_keys(site[0], new, site.key)
+        assert "lacks the key" in await_trouble(site[0], "objects_keys")
+        assert site.objects("status")["state"] == "key_missing"
+        site.write_keys(site[1], new, site.key)
+        await_no_trouble(site[0], "objects_keys")
+        until(lambda: site.flush()["repacked"] == 3, keys)
+        assert sorted(keys()) == [(0, False), (1, True)]
+        for node in site.nodes:
+            site.write_keys(node, new)
+        assert site.texts(site[1], "john") == texts
+        site.write_keys(site[1], site.key)
+        until(lambda: "cannot read some old mail" in str(site[1].status()),
+              site[1].diagnosis)
+        assert "lacks the key" in failure(site[1], "verify")["stderr"]
+
+
+@test
+def another_bucket_or_none_is_noticed():
+    with BucketSite(tune=NO_GRACE) as site:
+        site.user("john")
+        texts = site.fill("john", range(3))
+        site.flush()
+        texts += site.fill("john", [3])
+        other = site.store.bucket("other")
+        restart(site, site[0], url=other.url)
+        assert "has none of" in await_trouble(site[0], "objects_store")
+        assert "has none of" in failure(site[0], "flush")["problems"][0]
+        assert other.keys() == []
+        restart(site, site[0], on=False)
+        assert "is absent" in await_trouble(site[0], "objects_keys")
+        assert "lacks the setting" in failure(site[0], "flush")["problems"][0]
+        restart(site, site[0])
+        assert site.flush()["bodies"] == 1
+        assert site.texts(site[0], "john") == texts
+
+
+@test
+def a_copy_neither_writes_nor_deletes():
+    with BucketSite(1, NO_KEEPING, NO_GRACE) as site:
+        site.user("john")
+        texts = site.fill("john", range(3))
+        site.flush()
+        with Copies(site[0], settings=NO_KEEPING, tune=site.tune) as (copy,):
+            site.fill("john", [3])
+            site.flush()
+            keys = site.bucket.keys()
+            site.configure(copy)
+            copy.ctl("copy", "detach", copy.data)
+            copy.start()
+            until(lambda: "detaching" not in copy.status(), copy.diagnosis)
+            assert site.texts(copy, "john") == texts
+            assert "staging copy" in failure(copy, "flush")["text"]
+            copy.ctl("objects", "recall")
+            copy.ctl("outbound", "enable", "--yes")
+            assert "moved or copied" in failure(copy, "flush")["text"]
+            copy.ctl("objects", "resume")
+            assert copy.ctl("objects", "flush")["bodies"] == 3
+            assert "detached" in failure(copy, "reclaim", "--yes")["text"]
+            assert set(keys) < set(site.bucket.keys())
+
+
+@test
+def a_moved_cluster_waits_for_the_operator():
+    with BucketSite(1, NO_KEEPING, NO_GRACE) as site:
+        site.user("john")
+        texts = site.fill("john", range(3))
+        site.flush()
+        [old] = site.bucket.keys()
+        site[0].stop()
+        with Copies(site[0], settings=NO_KEEPING,
+                    tune=ELSEWHERE + IMPATIENT + site.tune) as (moved,):
+            site.configure(moved)
+            moved.start()
+            assert "moved or" in await_trouble(moved, "objects_stalled")
+            assert "moved or copied" in failure(moved, "flush")["text"]
+            moved.ctl("objects", "recall")
+            moved.ctl("objects", "resume")
+            assert moved.ctl("objects", "flush")["bodies"] == 3
+            assert old in site.bucket.keys()
+            moved.ctl("objects", "reclaim", "--yes")
+            until(lambda: moved.ctl("objects", "flush")["deleted"], old)
+            assert old not in site.bucket.keys()
+            assert site.texts(moved, "john") == texts
+
+
+@test
+def a_pair_with_a_witness_flushes_from_a_frontend():
+    with BucketSite(2) as site:
+        for role in ("witness", "frontend"):
+            node = site.new_node()
+            site.configure(node, on=False)
+            token = site[0].ctl("token", "create", node.name, "--roles", role)
+            node.start(init=False)
+            node.ctl("join", token["token"])
+        site.settle()
+        site.user("john")
+        texts = site.fill("john", range(3), 100000)
+        assert site[3].ctl("objects", "flush")["bodies"] == 3
+        assert local_bodies(site[0]) == local_bodies(site[1]) == 0
+        assert site.texts(site[3], "john") == texts
+        assert "objects_keys" not in troubles(site[0])
+        assert site.objects("recall")["bodies"] == 3
+
+
+test.run()
