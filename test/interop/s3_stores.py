@@ -39,7 +39,6 @@ CONDA = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
              "murder", SEAWEEDFS.replace("=", "-"))
 PORT = 8333
 START_S = 300
-USERS = (FULL, *ACTIONS)
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/tmp",
        "CEPH_CONF": "/tmp/ceph.conf"}
 
@@ -159,7 +158,7 @@ def start_seaweedfs() -> None:
         "name": who,
         "credentials": [{"accessKey": KEYS[who][0], "secretKey": KEYS[who][1]}],
         "actions": ["Admin"] if who == FULL else [],
-    } for who in USERS]}))
+    } for who in ACTIONS]}))
     os.mkdir("/tmp/data")
     start("/mnt/bin/weed", "server", "-ip=127.0.0.1", "-dir=/tmp/data",
           "-master.telemetry=false", "-master.telemetry.url=",
@@ -183,7 +182,7 @@ def start_ceph() -> None:
     call("ceph", "osd", "new", osd)
     call("ceph-osd", "-i", "0", "--mkfs", "--osd-uuid", osd)
     start("ceph-osd", "-i", "0", "-f")
-    for who in USERS:
+    for who in ACTIONS:
         call("radosgw-admin", "user", "create", "--uid", who, "--display-name",
              who, "--access-key", KEYS[who][0], "--secret", KEYS[who][1])
     start("radosgw", "-f")

@@ -236,6 +236,7 @@ def credentials_that_cannot_delete_can_add():
         client("GET", "none", "NOTFOUND")
         assert client("GET", "k").body == b"kept"
         assert client("ALL", "").keys() == ["k"]
+        assert client("GET", "k", **client.as_user(s3.FULL)).body == b"kept"
         client("PUT", "new", "DENIED", **client.as_user(s3.READ_ONLY))
 
 

@@ -24,6 +24,7 @@ KEYS = {  # the id and the secret
     WRONG: ("MURDERTESTFULL", "wrong/secret+of+the+tests"),
 }
 ACTIONS = {
+    FULL: ["s3:ListBucket", "s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
     ADD_ONLY: ["s3:ListBucket", "s3:GetObject", "s3:PutObject"],
     READ_ONLY: ["s3:ListBucket", "s3:GetObject"],
 }
