@@ -1382,6 +1382,11 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	as *openssl rand -hex 32* prints them. All *backup* commands, *restore* and
 	*repair --from* then need this option.
 
+	For all these commands, _dir_ can be an S3 bucket: _https://host/bucket/prefix_. It needs
+	*--key-file*, and *--credentials* _file_ with the access key in AWS's format.
+	*--ca-file* _file_ replaces the system's CAs. Only *backup prune* needs the right to
+	delete, and no command excludes another.
+
 	The directory of another cluster is refused, unless this one was restored or
 	copied from it, is no test copy, and the other has taken no backup since. For 8
 	days the other can then take it back. *--take-over* makes this cluster the owner
@@ -1395,7 +1400,7 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	if anything is. The next backup stores that data again. Snapshots whose
 	backup was incomplete are named too, but do not change the exit status.
 
-*backup prune* [*--key-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--take-over*] [*--dry-run*] _dir_
+*backup prune* [*--key-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--thin* _age_] [*--compact*] [*--take-over*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
 	complete one in which *backup verify* has found no damage. If it has found
@@ -1403,6 +1408,12 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	more than a fifth of it is unused; with *--compact*, if any of it is.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
 	wrong clock deletes nothing.
+
+	With *--thin*, these also stay up to _age_: all of the last day, one an hour for 7
+	days, one a day for 30 days, and then one a week. Small files are merged.
+
+	A bucket needs *--thin* or *--keep-within*. If the credentials cannot delete,
+	nothing is changed, the exit status is 1, and *--json* prints *denied*.
 
 	Only the snapshots of the directory's owner count. Those of a cluster that can
 	still take it back stay. The command is refused if the murderd on this machine

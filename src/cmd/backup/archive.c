@@ -520,20 +520,26 @@ static bool load_directory(struct archive *archive, enum archive_use use)
 bool archive_survey(struct archive *archive)
 {
 	struct ledger *ledger = archive->ledger;
+	json_t *named = json_copy(ledger->missing);
+	bool good = ledger_survey(ledger);
 	json_t *set;
 
-	if (!ledger_survey(ledger))
+	FIELD_EACH_KEY (ledger->missing, it)
+		if (!json_object_get(named, json_object_iter_key(it)))
+			(void)tell("%s/" BLOBS_FOLDER
+				   "%s is missing or damaged",
+				   archive->path, json_object_iter_key(it));
+	json_decref(named);
+	if (!good)
 		return false;
 	set = json_object();
 	FIELD_EACH_KEY (ledger->snapshots, it)
 		(void)add_snapshot(set, slice_str(json_object_iter_key(it)));
 	set_snapshots(archive, set);
 	archive->surveys = ledger->surveys;
-	archive->complete = archive->last_listed = true;
-	FIELD_EACH_KEY (ledger->missing, it)
-		archive->complete =
-			tell("%s/" BLOBS_FOLDER "%s is missing or damaged",
-			     archive->path, json_object_iter_key(it));
+	archive->gone = blobs_count_gone(&archive->blobs);
+	archive->complete = json_object_size(ledger->missing) == 0;
+	archive->last_listed = true;
 	return true;
 }
 
@@ -697,6 +703,7 @@ static bool is_current(struct archive *archive)
 	if (!archive->ledger)
 		return has_same_inventory(archive);
 	return archive->surveys == archive->ledger->surveys &&
+	       archive->gone == blobs_count_gone(&archive->blobs) &&
 	       ledger_is_current(archive->ledger, last_name(archive));
 }
 

@@ -45,6 +45,7 @@ struct archive {
 	bool has_added;        /* the last attempt has succeeded */
 	unsigned attempts;     /* since all files were listed */
 	unsigned surveys;      /* of the ledger, when `snapshots` was made */
+	uint32_t gone;         /* packs, at that time */
 	struct stat inventory; /* as archive_add has left it */
 };
 

@@ -445,13 +445,16 @@ static bool find_remote(struct blobs *blobs, const struct sha256 *id,
 {
 	struct copies copies;
 
-	if (find_loaded(blobs, id, blobs->adds, blob_r)) {
+	if (find_loaded(blobs, id, blobs->adds, blob_r) ||
+	    (remote_is_outdated(blobs) && remote_update(blobs) &&
+	     find_loaded(blobs, id, blobs->adds, blob_r))) {
 		if (blobs->adds && !blob_r->pack->writer) {
 			*blob_marks(blob_r) |= BLOB_NEEDED;
 			blob_r->pack->has_needed = true;
 		}
 		return true;
 	}
+	blobs->failed |= blobs->storage->failed;
 	/* Reading a copy that is gone looks for another, or ends the command.
 	 */
 	copies = copies_of(blobs, id);

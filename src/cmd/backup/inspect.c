@@ -1,6 +1,7 @@
 /*
  * `murderctl backup list` and `backup verify`. Neither needs a daemon.
  */
+#include "cmd/backup/bucket/ledger.h"
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/owner.h"
@@ -129,6 +130,25 @@ static bool verify_packs(const struct ctl *ctl, struct archive *archive,
 	return damaged == 0;
 }
 
+/* A bucket has no lock against prune. */
+static void forget_pruned(struct archive *archive, json_t *names)
+{
+	if (!archive->ledger || json_array_size(names) == 0 ||
+	    !archive_survey(archive))
+		return;
+	for (size_t n = json_array_size(names); n-- > 0;) {
+		const char *name = json_string_value(json_array_get(names, n));
+
+		if (json_object_get(archive->ledger->snapshots, name))
+			continue;
+		(void)tell(
+			"warning: snapshot %s was pruned meanwhile, which is "
+			"no damage",
+			name);
+		json_array_remove(names, n);
+	}
+}
+
 static bool verify_snapshots(struct check *check, json_t *result)
 {
 	json_t *good = json_array();
@@ -144,6 +164,7 @@ static bool verify_snapshots(struct check *check, json_t *result)
 		if (intact && !archive_is_complete(check->archive, text))
 			json_array_append(incomplete, name);
 	}
+	forget_pruned(check->archive, bad);
 	field_set(result, "incomplete", incomplete);
 	field_set(result, "intact", good);
 	field_set(result, "damaged", bad);

@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 
-#include "base/fault.h"
 #include "base/mem.h"
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
@@ -22,7 +21,8 @@ struct candidate {
 	uint64_t period; /* counted from 1970 */
 };
 
-uint64_t thin_time_ms(const struct thin_snapshot *snapshot)
+/* No snapshot begins after it was stored. */
+static uint64_t time_of(const struct thin_snapshot *snapshot)
 {
 	/* The store's times are whole seconds. */
 	uint64_t stored_ms = snapshot->stored_ms + 1000;
@@ -35,11 +35,9 @@ uint64_t thin_time_ms(const struct thin_snapshot *snapshot)
 /* 0: all of that age stay. */
 static uint64_t period_at(uint64_t age_ms)
 {
-	uint64_t hour_ms = TUNED(thin_hour_ms, HOUR_MS);
-
 	for (size_t i = 0; i < sizeof(tiers) / sizeof(tiers[0]); i++)
-		if (age_ms > tiers[i].from_hours * hour_ms)
-			return tiers[i].period_hours * hour_ms;
+		if (age_ms > tiers[i].from_hours * HOUR_MS)
+			return tiers[i].period_hours * HOUR_MS;
 	return 0;
 }
 
@@ -77,7 +75,7 @@ void thin_choose(struct thin_snapshot *snapshots, size_t count, uint64_t now_ms,
 	size_t used = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		uint64_t time_ms = thin_time_ms(&snapshots[i]);
+		uint64_t time_ms = time_of(&snapshots[i]);
 		uint64_t its_age_ms = now_ms > time_ms ? now_ms - time_ms : 0;
 		uint64_t period_ms = period_at(its_age_ms);
 

@@ -17,9 +17,6 @@ struct thin_snapshot {
 	bool stays; /* the result */
 };
 
-/* The time by which it is aged: no snapshot begins after it was stored. */
-uint64_t thin_time_ms(const struct thin_snapshot *snapshot);
-
 /*
  * Of each period, the first complete snapshot to be stored stays, or else the
  * first of all. So nothing that is added later can push out a complete one.

@@ -165,6 +165,9 @@ static bool load(struct ledger *ledger, const char *folder, json_t *names,
 		for (; it && count < STORAGE_PARALLEL;
 		     it = json_object_iter_next(names, it)) {
 			wanted[count] = json_object_iter_key(it);
+			if (storage_size(json_object_iter_value(it)) >
+			    STORAGE_FILE_MAX)
+				field_set(texts, wanted[count], json_null());
 			if (json_object_get(texts, wanted[count]))
 				continue;
 			reads[count].name =

@@ -25,6 +25,7 @@ struct frame_name {
 
 struct remote {
 	json_t *numbers; /* of the packs, by name; null: the index is damaged */
+	bool is_outdated;
 
 	/* The oldest frame goes first. pack->cached has the place plus 1. */
 	struct cached_frame {
@@ -202,9 +203,15 @@ bool remote_update(struct blobs *blobs)
 		if (!pack->writer)
 			pack->gone = !json_object_get(files, pack_name(pack));
 	}
+	blobs->remote->is_outdated = false;
 	load_new(blobs, files);
 	json_decref(files);
 	return !blobs->storage->failed;
+}
+
+bool remote_is_outdated(const struct blobs *blobs)
+{
+	return blobs->remote->is_outdated;
 }
 
 bool remote_upload(struct blobs *blobs, struct pack *pack)
@@ -316,7 +323,8 @@ static size_t join_wanted(struct blobs *blobs, struct storage_read *reads)
 
 static bool has_arrived(struct blobs *blobs, struct pack *pack, enum err err)
 {
-	pack->gone |= err == ERR_NOTFOUND;
+	if (err == ERR_NOTFOUND)
+		pack->gone = blobs->remote->is_outdated = true;
 	blobs->failed |= blobs->storage->failed;
 	return !err;
 }

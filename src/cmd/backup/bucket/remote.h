@@ -20,6 +20,9 @@ void remote_free(struct remote **remotep);
  */
 must_use bool remote_update(struct blobs *blobs);
 
+/* A read has found a pack deleted since that. */
+bool remote_is_outdated(const struct blobs *blobs);
+
 /* NULL: it is unknown, or its index is damaged. It may be gone. */
 struct pack *remote_pack(const struct blobs *blobs, const char *name);
 

@@ -16,7 +16,7 @@
 
 #define BEAT_MS 1000
 
-/* About a minute: a restore of many hours should outlast a hiccup. */
+/* Up to half a minute: a restore of many hours should outlast a hiccup. */
 #define TRIES 8
 
 struct bucket {
