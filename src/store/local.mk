@@ -71,6 +71,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/tables/env_impl.h \
 	src/store/tables/flush.c src/store/tables/flush.h \
 	src/store/tables/guard.c src/store/tables/guard.h \
+	src/store/tables/journal.c src/store/tables/journal.h \
+	src/store/tables/journal_impl.h \
 	src/store/tables/key.c \
 	src/store/tables/layout.c src/store/tables/layout.h \
 	src/store/tables/map_cursor.c src/store/tables/map_cursor.h \

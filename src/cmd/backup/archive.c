@@ -17,6 +17,7 @@
 #include "cmd/backup/lookup.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
+#include "cmd/backup/tree_layers.h"
 #include "cmd/ctl_command.h"
 #include "io/clock.h"
 #include "io/key_file.h"
@@ -24,8 +25,7 @@
 #include "server/admin/backup/fields.h"
 
 #define FORMAT_PREFIX "Murder backup, format "
-#define FORMAT_TEXT FORMAT_PREFIX "1\n"
-#define FORMAT_ENCRYPTED FORMAT_PREFIX "1, encrypted\n"
+#define FORMAT_ENCRYPTED ", encrypted\n"
 #define FORMAT_BUCKET FORMAT_PREFIX "2, encrypted, for a bucket\n"
 #define INVENTORY_FILE "inventory.json"
 #define SNAPSHOT_SUFFIX ".json"
@@ -117,14 +117,21 @@ static bool tell_snapshot(const struct archive *archive, const char *name,
 
 /* ---- the format and the lock ---- */
 
+/* The first line of `format`, which has `end` after the number. */
+static struct slice format_line(struct archive *archive, const char *end)
+{
+	return slice_str(arena_printf(&archive->paths, FORMAT_PREFIX "%d%s",
+				      archive->is_layered ? 2 : 1, end));
+}
+
 static struct slice format_text(struct archive *archive)
 {
 	struct buf text = { 0 };
 	struct slice kept;
 
 	if (!archive->cipher)
-		return SLICE_LIT(FORMAT_TEXT);
-	buf_add_str(&text, FORMAT_ENCRYPTED);
+		return format_line(archive, "\n");
+	buf_add_slice(&text, format_line(archive, FORMAT_ENCRYPTED));
 	cipher_add_fingerprint(archive->cipher, &text);
 	buf_add_octet(&text, '\n');
 	kept = arena_slice(&archive->paths, buf_slice(&text));
@@ -136,20 +143,23 @@ static bool check_format(struct archive *archive)
 {
 	const char *path = path_of(archive, "format");
 	struct buf text = { 0 };
+	bool is_read = file_read(path, STORAGE_FILE_MAX, &text);
 	bool good = false;
 
-	if (!file_read(path, STORAGE_FILE_MAX, &text))
+	archive->is_layered = slice_has_prefix(buf_slice(&text),
+					       SLICE_LIT(FORMAT_PREFIX "2"));
+	if (!is_read)
 		(void)tell("%s is not a backup, or an incomplete copy of one: "
 			   "%s: %s",
 			   archive->path, path, strerror(errno));
 	else if (slice_eq(buf_slice(&text), format_text(archive)))
 		good = true;
-	else if (slice_eq(buf_slice(&text), SLICE_LIT(FORMAT_TEXT)))
+	else if (slice_eq(buf_slice(&text), format_line(archive, "\n")))
 		(void)tell("%s is not encrypted; leave out --key-file, or "
 			   "start an encrypted backup in a new directory",
 			   archive->path);
 	else if (slice_has_prefix(buf_slice(&text),
-				  SLICE_LIT(FORMAT_ENCRYPTED)))
+				  format_line(archive, FORMAT_ENCRYPTED)))
 		(void)tell("%s is encrypted%s; give its key with --key-file",
 			   archive->path,
 			   archive->cipher ? " with another key" : "");
@@ -562,6 +572,7 @@ static bool load_bucket(struct archive *archive, enum archive_use use)
 {
 	struct storage *storage = archive->storage;
 
+	archive->is_layered = true;
 	open_ledger(archive, use);
 	storage->handles_failure = use == ARCHIVE_ADD || use == ARCHIVE_PRUNE;
 	if (use == ARCHIVE_PRUNE && !ledger_may_delete(archive->ledger)) {
@@ -636,6 +647,8 @@ bool archive_open(struct archive *archive, const struct ctl *ctl,
 	*archive = (struct archive){
 		.ctl = ctl, .path = path, .complete = true, .lock = -1
 	};
+	/* This counts for a new directory. */
+	archive->is_layered = line->options[OPT_EVERY] != NULL;
 	archive->cipher = key_file ? read_key(key_file) : NULL;
 	if (key_file && !archive->cipher)
 		return false;
@@ -859,8 +872,14 @@ bool archive_is_complete(struct archive *archive, const char *name)
 	return complete;
 }
 
-json_t *archive_root(struct archive *archive, const char *name,
-		     struct tree_list *trees)
+static void tell_no_contents(const char *name)
+{
+	(void)tell("snapshot %s: its list of contents is missing or damaged",
+		   name);
+}
+
+json_t *archive_bare_root(struct archive *archive, const char *name,
+			  struct tree_list *trees)
 {
 	json_t *summary = archive_summary(archive, name);
 	struct buf text = { 0 };
@@ -872,11 +891,28 @@ json_t *archive_root(struct archive *archive, const char *name,
 		root = tree_list_decode(trees, buf_slice(&text));
 	buf_fini(&text);
 	if (summary && !root)
-		(void)tell("snapshot %s: its list of contents is missing or "
-			   "damaged",
-			   name);
+		tell_no_contents(name);
 	json_decref(summary);
 	return root;
+}
+
+json_t *archive_root(struct archive *archive, const char *name,
+		     struct tree_list *trees)
+{
+	json_t *root = archive_bare_root(archive, name, trees);
+	const json_t *layers = json_object_get(root, "layers");
+	json_t *removed;
+
+	if (!layers)
+		return root;
+	removed = tree_layers_load(&archive->blobs, layers, 0, trees);
+	if (removed) {
+		field_set(root, "removed", removed);
+		return root;
+	}
+	tell_no_contents(name);
+	json_decref(root);
+	return NULL;
 }
 
 json_t *archive_tree(struct archive *archive, const struct tree_entry *entry)

@@ -29,6 +29,7 @@ struct archive {
 	struct ledger *ledger; /* NULL: it has the format of a directory */
 	struct blobs blobs;
 	json_t *snapshots;    /* their names, oldest first; missing ones too */
+	bool is_layered;      /* format 2: roots have tree_layers.h */
 	bool complete;        /* all files of the inventory are there */
 	bool last_listed;     /* the inventory has the newest snapshot */
 	bool lists_documents; /* the inventory names the packs that have them */
@@ -107,10 +108,15 @@ bool archive_is_complete(struct archive *archive, const char *name);
 
 /*
  * The root document that the file names; NULL if it is missing or damaged. Its
- * "trees" go into the empty list instead.
+ * "trees" go into the empty list instead. If it has "layers", it gets the
+ * result of tree_layers_load as "removed".
  */
 json_t *archive_root(struct archive *archive, const char *name,
 		     struct tree_list *trees);
+
+/* The same, but the list stays empty if the root has "layers". */
+json_t *archive_bare_root(struct archive *archive, const char *name,
+			  struct tree_list *trees);
 
 /* The tree of an entry, which may be NULL. NULL: it is missing or damaged. */
 json_t *archive_tree(struct archive *archive, const struct tree_entry *entry);

@@ -161,10 +161,41 @@ bool check_tree(struct check *check, const struct tree_entry *entry)
 	return good;
 }
 
+/* The root. Trees that have passed in the last snapshot may be left out. */
+static json_t *read_root(struct check *check, const char *name,
+			 struct tree_list *trees)
+{
+	json_t *root = archive_bare_root(check->archive, name, trees);
+	const json_t *layers = json_object_get(root, "layers");
+	json_t *passed = json_array();
+
+	for (size_t i = 0; i < check->layer_count; i++)
+		field_append(passed, field_of_hash(&check->layers[i]));
+	check->layer_count = 0;
+	if (layers && !tree_layers_differ(&check->archive->blobs, passed,
+					  layers, trees)) {
+		json_decref(root);
+		root = archive_root(check->archive, name, trees);
+	}
+	json_decref(passed);
+	return root;
+}
+
+static void note_passed(struct check *check, const json_t *layers)
+{
+	const json_t *hash;
+
+	FIELD_EACH (layers, hash)
+		if (!field_to_hash(hash, &check->layers[hash_at]))
+			return;
+	check->layer_count = json_array_size(layers);
+}
+
 bool check_snapshot(struct check *check, const char *name)
 {
 	struct tree_list trees = { 0 };
-	json_t *root = archive_root(check->archive, name, &trees);
+	json_t *root = read_root(check, name, &trees);
+	const json_t *layers = json_object_get(root, "layers");
 	json_t *summary;
 	bool good;
 
@@ -175,6 +206,7 @@ bool check_snapshot(struct check *check, const char *name)
 	check->progress.done = 0;
 	check->progress.all = field_number(summary, "messages");
 	good = check_document(check, json_object_get(summary, "root")) &&
+	       (!layers || check_documents(check, layers)) &&
 	       check_documents(check, json_object_get(root, "before")) &&
 	       check_documents(check, json_object_get(root, "after"));
 	if (!good)
@@ -184,6 +216,8 @@ bool check_snapshot(struct check *check, const char *name)
 	for (size_t i = 0; i < trees.count; i++)
 		if (!check_tree(check, &trees.at[i]))
 			good = false;
+	if (good)
+		note_passed(check, layers);
 	tree_list_fini(&trees);
 	json_decref(summary);
 	json_decref(root);

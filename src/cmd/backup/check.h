@@ -8,6 +8,7 @@
 #include "cmd/backup/archive.h"
 #include "cmd/backup/pages.h"
 #include "cmd/backup/tell.h"
+#include "cmd/backup/tree_layers.h"
 
 /* Bits of blob_marks. */
 enum check_mark {
@@ -23,6 +24,10 @@ struct check {
 	const char *snapshot; /* for messages */
 	bool reads;           /* bodies too; else they only have to be there */
 	struct progress progress;
+
+	/* private: the layers of the last snapshot, if it has passed */
+	struct sha256 layers[TREE_LAYERS_MAX];
+	size_t layer_count;
 };
 
 /* Reads the blob unless that was done before. */

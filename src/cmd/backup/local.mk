@@ -27,6 +27,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/stored.c src/cmd/backup/stored.h \
 	src/cmd/backup/tell.c src/cmd/backup/tell.h \
 	src/cmd/backup/thin.c src/cmd/backup/thin.h \
+	src/cmd/backup/tree_layers.c src/cmd/backup/tree_layers.h \
 	src/cmd/backup/tree_list.c src/cmd/backup/tree_list.h \
 	src/cmd/backup/back/back.c src/cmd/backup/back/back.h \
 	src/cmd/backup/back/back_folders.c \
@@ -61,5 +62,6 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/take/take_cut.c src/cmd/backup/take/take_cut.h \
 	src/cmd/backup/take/take_departures.c \
 	src/cmd/backup/take/take_departures.h \
+	src/cmd/backup/take/take_feed.c src/cmd/backup/take/take_feed.h \
 	src/cmd/backup/take/take_listing.c src/cmd/backup/take/take_listing.h \
 	src/cmd/backup/take/take_mail.c

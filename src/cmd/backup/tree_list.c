@@ -12,10 +12,17 @@
 #include "base/panic.h"
 #include "cmd/backup/json_split.h"
 
+static void forget_orders(struct tree_list *list)
+{
+	for (size_t i = 0; i < TREE_ORDERS; i++) {
+		mem_free(list->sorted[i]);
+		list->sorted[i] = NULL;
+	}
+}
+
 void tree_list_fini(struct tree_list *list)
 {
-	for (size_t i = 0; i < TREE_ORDERS; i++)
-		mem_free(list->sorted[i]);
+	forget_orders(list);
 	mem_free(list->at);
 	arena_fini(&list->names);
 	*list = (struct tree_list){ 0 };
@@ -35,6 +42,80 @@ void tree_list_add(struct tree_list *list, const struct tree_entry *entry)
 	*copy = *entry;
 	copy->name = arena_printf(&list->names, "%s", entry->name);
 	copy->user = arena_printf(&list->names, "%s", entry->user);
+	if (entry->watch.len > 0)
+		copy->watch = arena_slice(&list->names, entry->watch);
+}
+
+/* ---- moving entries ---- */
+
+static int as_stored(const void *a, const void *b)
+{
+	const struct tree_entry *left = a;
+	const struct tree_entry *right = b;
+	int order = !*left->user - !*right->user;
+
+	if (order == 0)
+		order = strcmp(left->user, right->user);
+	return order != 0 ? order : strcmp(left->name, right->name);
+}
+
+void tree_list_sort(struct tree_list *list)
+{
+	forget_orders(list);
+	if (list->count > 0)
+		qsort(list->at, list->count, sizeof(*list->at), as_stored);
+}
+
+static void free_unused_names(struct tree_list *list)
+{
+	struct tree_list copy = { 0 };
+
+	for (size_t i = 0; i < list->count; i++)
+		tree_list_add(&copy, &list->at[i]);
+	tree_list_fini(list);
+	*list = copy;
+}
+
+void tree_list_take(struct tree_list *list,
+		    bool (*selects)(void *arg, const struct tree_entry *entry),
+		    void *arg, struct tree_list *to)
+{
+	size_t kept = 0;
+
+	forget_orders(list);
+	for (size_t i = 0; i < list->count; i++)
+		if (selects(arg, &list->at[i]))
+			tree_list_add(to, &list->at[i]);
+		else
+			list->at[kept++] = list->at[i];
+	list->taken += list->count - kept;
+	list->count = kept;
+	if (list->taken > list->count)
+		free_unused_names(list);
+}
+
+static bool is_last_of_name(struct tree_list *list, size_t n)
+{
+	return tree_list_find(list, list->at[n].name) == &list->at[n];
+}
+
+void tree_list_join(struct tree_list *list, struct tree_list *more)
+{
+	bool as_it_is = list->count == 0;
+
+	for (size_t i = 0; as_it_is && i < more->count; i++)
+		as_it_is = is_last_of_name(more, i);
+	if (as_it_is) {
+		tree_list_fini(list);
+		*list = *more;
+		*more = (struct tree_list){ 0 };
+		return;
+	}
+	forget_orders(list);
+	for (size_t i = 0; i < more->count; i++)
+		if (is_last_of_name(more, i))
+			tree_list_add(list, &more->at[i]);
+	tree_list_fini(more);
 }
 
 /* ---- searching ---- */
@@ -170,6 +251,8 @@ json_t *tree_list_decode(struct tree_list *list, struct slice text)
 	struct buf rest = { 0 };
 	json_t *root = NULL;
 
+	if (trees.len == 0 && split_find(text, "layers").len > 0)
+		return field_parse(text);
 	while (split_next(&split))
 		if (!decode_entry(&decoder, &split, list))
 			break;
@@ -233,7 +316,7 @@ void tree_list_encode(struct tree_list *list, const json_t *root,
 	out->len--; /* the closing brace */
 	buf_printf(out, "%s\"trees\":{", json_object_size(root) ? "," : "");
 	for (size_t i = 0; i < list->count; i++) {
-		if (tree_list_find(list, list->at[i].name) != &list->at[i])
+		if (!is_last_of_name(list, i))
 			continue;
 		buf_add_str(out, comma);
 		encode_entry(&list->at[i], with_stamps, out);

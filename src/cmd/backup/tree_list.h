@@ -21,8 +21,12 @@ struct tree_entry {
 	uint64_t id;      /* of the user; 0 likewise */
 	uint64_t messages;
 	struct sha256 blob;
-	uint32_t mailboxes; /* not stored in the root */
 	struct tree_stamp stamp;
+
+	/* not stored in the root */
+	uint8_t layer; /* tree_layers.h */
+	uint32_t mailboxes;
+	struct slice watch; /* take_feed.h; empty: it has to be listed again */
 };
 
 enum tree_order {
@@ -40,6 +44,7 @@ struct tree_list {
 	/* private */
 	size_t room;
 	struct arena names;
+	size_t taken; /* entries that are gone, but for their names */
 	const struct tree_entry **sorted[TREE_ORDERS]; /* made at first use */
 };
 
@@ -48,6 +53,21 @@ void tree_list_fini(struct tree_list *list);
 
 /* Copies the entry and its names. Not after the first search. */
 void tree_list_add(struct tree_list *list, const struct tree_entry *entry);
+
+/*
+ * These three may follow a search, and move the entries.
+ *
+ * Users by their names, and then the shared trees.
+ */
+void tree_list_sort(struct tree_list *list);
+
+/* Moves the entries that `selects` is true for to the list `to`. */
+void tree_list_take(struct tree_list *list,
+		    bool (*selects)(void *arg, const struct tree_entry *entry),
+		    void *arg, struct tree_list *to);
+
+/* Moves the entries of `more` to `list`: the last one of each name. */
+void tree_list_join(struct tree_list *list, struct tree_list *more);
 
 /* Of several matches, the one that was added last. NULL: there is none. */
 const struct tree_entry *tree_list_find(struct tree_list *list,
@@ -58,7 +78,8 @@ const struct tree_entry *tree_list_find_id(struct tree_list *list, uint64_t id);
 
 /*
  * Reads the text of a root into an empty list, and returns its other keys.
- * NULL: it is malformed, and the list stays empty.
+ * One with "layers" has no trees. NULL: it is malformed, and the list stays
+ * empty.
  */
 json_t *tree_list_decode(struct tree_list *list, struct slice text);
 

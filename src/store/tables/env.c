@@ -321,6 +321,7 @@ static struct store_env *env_new(const struct store_env_options *options)
 	env->max_readers = options->max_readers;
 	env->synced = options->synced;
 	env->synced_arg = options->synced_arg;
+	env->journal = journal_new();
 	list_init(&env->idle);
 	MUST(pthread_mutex_init(&env->lock, NULL) == 0);
 	MUST(pthread_mutex_init(&env->write_lock, NULL) == 0);
@@ -446,6 +447,7 @@ void store_env_close(struct store_env **envp)
 	MUST(pthread_cond_destroy(&env->swap_ended) == 0);
 	MUST(pthread_mutex_destroy(&env->write_lock) == 0);
 	MUST(pthread_mutex_destroy(&env->lock) == 0);
+	journal_free(&env->journal);
 	mem_free(env->path);
 	mem_free(env);
 }

@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "store/tables/checkpoint.h"
 #include "store/tables/env.h"
+#include "store/tables/journal_impl.h"
 #include "store/tables/map_cursor.h"
 
 /* In front of the fields: version u8, xxh3-64 little-endian. */
@@ -40,10 +41,13 @@ struct store_txn {
 	uint64_t as_of;        /* the commit of the buffer that it sees */
 	enum err err;          /* the first failure */
 	bool write;
-	bool is_open;     /* `mdb` is not reset, though it may be idle */
-	unsigned table;   /* that was read last: where damage was met */
-	unsigned cursors; /* open ones: must be none at the end */
-	struct list link; /* in env->idle */
+	bool is_open;         /* `mdb` is not reset, though it may be idle */
+	unsigned table;       /* that was read last: where damage was met */
+	unsigned cursors;     /* open ones: must be none at the end */
+	struct list link;     /* in env->idle */
+	store_tracer *tracer; /* may be NULL */
+	void *tracer_arg;
+	const void *untraced; /* the handle of store_trace_instead */
 
 	/* Of write transactions: how many writes each table has seen. */
 	uint64_t writes[STORE_TABLES_MAX];
@@ -61,6 +65,7 @@ struct store_env {
 	unsigned table_max;
 	void (*synced)(void *arg, struct store_env *env);
 	void *synced_arg;
+	struct journal *journal;
 
 	/* Under `write_lock`: one write transaction or flush at a time. */
 	pthread_mutex_t write_lock;

@@ -188,6 +188,11 @@ void merge_allow_damage(struct merge *merge)
 	merge->cursor.lenient = true;
 }
 
+struct slice merge_get_bound(const struct merge *merge)
+{
+	return merge->bound;
+}
+
 void merge_bound(struct merge *merge, struct slice prefix)
 {
 	MUST(prefix.len <= STORE_KEY_MAX);

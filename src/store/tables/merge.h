@@ -37,6 +37,9 @@ void merge_allow_damage(struct merge *merge);
 /* As store_cursor_bound. */
 void merge_bound(struct merge *merge, struct slice prefix);
 
+/* Empty if it has none. */
+struct slice merge_get_bound(const struct merge *merge);
+
 /* As store_cursor_expect. */
 void merge_expect(struct merge *merge, struct slice from, struct slice last);
 

@@ -147,6 +147,7 @@ static enum err reader_begin(struct store_env *env, struct store_txn **txn_r)
 	txn->is_open = true;
 	txn->err = ERR_NONE;
 	txn->table = 0;
+	txn->tracer = NULL;
 	*txn_r = txn;
 	return ERR_NONE;
 }
@@ -214,6 +215,7 @@ enum err store_write_begin(struct store_env *env, struct store_txn **txn_r)
 		.as_of = BUFFER_NEWEST,
 		.write = true,
 	};
+	journal_begin(env->journal);
 	*txn_r = &env->writer;
 	return ERR_NONE;
 }
@@ -256,6 +258,7 @@ static enum err writer_end(struct store_txn *txn, enum err err)
 		buffer_undo(env->buffer);
 		store_gaps_forget(env);
 	}
+	journal_end(env->journal);
 	store_write_unlock(env);
 	return err;
 }
@@ -354,6 +357,59 @@ bool store_txn_found(struct store_txn *txn, int rc, struct slice key)
 	return rc == 0;
 }
 
+/* ---- traces (journal.h) ---- */
+
+void store_trace(struct store_txn *txn, store_tracer *tracer, void *arg)
+{
+	txn->tracer = tracer;
+	txn->tracer_arg = arg;
+}
+
+static void trace(struct store_txn *txn, unsigned table, struct slice prefix)
+{
+	if (txn->tracer)
+		txn->tracer(txn->tracer_arg,
+			    &(struct store_range){ table, prefix, false });
+}
+
+void store_trace_instead(struct store_cursor *cursor,
+			 const struct store_range *range)
+{
+	struct store_txn *txn = cursor->txn;
+
+	if (!txn->tracer)
+		return;
+	txn->tracer(txn->tracer_arg, range);
+	txn->untraced = cursor->handle;
+}
+
+static bool is_traced(const struct store_cursor *cursor)
+{
+	return cursor->txn->tracer && cursor->handle &&
+	       cursor->handle != cursor->txn->untraced;
+}
+
+/* A forward move may pass all keys from `from` to the end of the bound. */
+static void trace_forward(struct store_cursor *cursor, struct slice from)
+{
+	struct slice bound;
+	size_t len = 0;
+
+	if (!is_traced(cursor))
+		return;
+	bound = merge_get_bound(cursor->handle);
+	while (len < bound.len && len < from.len &&
+	       bound.data[len] == from.data[len])
+		len++;
+	trace(cursor->txn, cursor->table, slice_first(bound, len));
+}
+
+static void trace_backward(struct store_cursor *cursor)
+{
+	if (is_traced(cursor))
+		trace(cursor->txn, cursor->table, SLICE_NONE);
+}
+
 /* ---- values ---- */
 
 static uint64_t value_sum(struct slice key, uint8_t version,
@@ -405,6 +461,7 @@ bool store_get(struct store_txn *txn, unsigned table, struct slice key,
 	struct slice data;
 
 	MUST(key.len > 0 && key.len <= STORE_KEY_MAX);
+	trace(txn, table, key);
 	if (txn->err != ERR_NONE || !merge_get(txn, table, key, &data))
 		return false;
 	*value_r = value_of(data);
@@ -426,6 +483,7 @@ void store_put(struct store_txn *txn, unsigned table, struct slice key,
 	for (unsigned i = 1; i < STORE_VALUE_HEAD; i++, sum >>= 8)
 		head[i] = (uint8_t)sum;
 	txn->writes[table]++;
+	journal_add(txn->env->journal, table, key);
 	merge_put(txn, table, key, slice_of(head, sizeof(head)), fields);
 }
 
@@ -436,11 +494,13 @@ bool store_del(struct store_txn *txn, unsigned table, struct slice key)
 	if (txn->err != ERR_NONE)
 		return false;
 	txn->writes[table]++;
+	journal_add(txn->env->journal, table, key);
 	return merge_delete(txn, table, key);
 }
 
 uint64_t store_count(struct store_txn *txn, unsigned table)
 {
+	trace(txn, table, SLICE_NONE);
 	return txn->err == ERR_NONE ? merge_count(txn, table) : 0;
 }
 
@@ -463,6 +523,8 @@ void store_cursor_fini(struct store_cursor *cursor)
 	cursor->valid = false;
 	if (!cursor->handle)
 		return;
+	if (cursor->txn->untraced == cursor->handle)
+		cursor->txn->untraced = NULL;
 	merge_close(cursor->handle);
 	cursor->handle = NULL;
 	cursor->txn->cursors--;
@@ -518,6 +580,7 @@ static bool cursor_is_stale(const struct store_cursor *cursor)
 bool store_cursor_seek(struct store_cursor *cursor, struct slice key)
 {
 	MUST(key.len <= STORE_KEY_MAX);
+	trace_forward(cursor, key);
 	return cursor_leave(cursor) &&
 	       cursor_arrive(cursor, merge_seek(cursor->handle, key));
 }
@@ -525,6 +588,7 @@ bool store_cursor_seek(struct store_cursor *cursor, struct slice key)
 bool store_cursor_seek_before(struct store_cursor *cursor, struct slice key)
 {
 	MUST(key.len <= STORE_KEY_MAX);
+	trace_backward(cursor);
 	return cursor_leave(cursor) &&
 	       cursor_arrive(cursor, merge_seek_before(cursor->handle, key));
 }
@@ -532,6 +596,7 @@ bool store_cursor_seek_before(struct store_cursor *cursor, struct slice key)
 bool store_cursor_next(struct store_cursor *cursor)
 {
 	MUST(cursor->valid);
+	trace_forward(cursor, cursor->key);
 	if (cursor_is_stale(cursor)) {
 		struct store_key at = cursor->at;
 
@@ -549,6 +614,7 @@ bool store_cursor_prev(struct store_cursor *cursor)
 	struct store_key at;
 
 	MUST(cursor->valid);
+	trace_backward(cursor);
 	if (!cursor_is_stale(cursor))
 		return cursor_leave(cursor) &&
 		       cursor_arrive(cursor, merge_prev(cursor->handle));

@@ -685,7 +685,7 @@ def mistakes_are_explained():
             assert text in fails(node, *words, status=status), words
         run(node, "restore", path, "--user", "jane", "--at",
             time.strftime("%Y-%m-%d"))
-        (path / "format").write_text("Murder backup, format 2\n")
+        (path / "format").write_text("Murder backup, format 3\n")
         assert "use a newer one" in fails(node, "backup", path)
 
 

@@ -7,6 +7,7 @@
 
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
+#include "store/tables/journal.h"
 
 struct searching {
 	const struct spelling_search *search;
@@ -64,6 +65,10 @@ unsigned spelling_search(struct store_txn *txn,
 	struct searching s = { .search = search };
 
 	store_cursor_init(&s.cursor, txn, search->table);
+	store_trace_instead(&s.cursor,
+			    &(struct store_range){ .table = search->table,
+						   .prefix = search->name,
+						   .any_case = true });
 	extend(&s, search->name);
 	store_cursor_fini(&s.cursor);
 	buf_fini(&s.prefix);

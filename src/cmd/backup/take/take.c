@@ -5,6 +5,9 @@
  * still to be read into one that was. Further passes therefore add what has
  * arrived since, until one of them has missed no arrival, or has made up for
  * that with a cut. See "Consistency" in docs/design/backup.md.
+ *
+ * If the feed knows what has changed, a pass lists only those trees. For any
+ * other, the feed's answer is as good as a listing with the same result.
  */
 #include "cmd/backup/take/take_pass.h"
 
@@ -13,9 +16,19 @@
 #include "cmd/backup/take/take_ahead.h"
 #include "cmd/backup/take/take_cut.h"
 #include "cmd/backup/take/take_listing.h"
+#include "cmd/backup/tree_layers.h"
+#include "io/clock.h"
+
+#define FULL_EVERY_MS (UINT64_C(24) * 3600 * 1000) /* in spite of the feed */
+#define NAMED_MAX 250                              /* trees of one request */
+
+/* An array of records ends where a name says so, or when it is full. */
+#define RECORDS_TYPICAL 512
+#define RECORDS_MAX 4096
 
 /* A tree of the current page of the directory. */
 struct visit {
+	const struct listing *listing;
 	const struct listed_tree *listed;
 	const struct tree_entry *last; /* in last_trees, or NULL */
 	json_t *early; /* borrowed: its cut from the start of the pass, or NULL
@@ -152,16 +165,16 @@ static void note_kinds(struct backup *backup, const json_t *records)
 			  json_true());
 }
 
-static void add_entry(struct backup *backup, const struct tree_entry *entry)
+/* Valid until the next call. */
+static struct slice watch_of(struct backup *backup, const struct visit *visit)
 {
-	backup->users += entry->id != 0;
-	backup->mailboxes += entry->mailboxes;
-	backup->messages += entry->messages;
-	tree_list_add(&backup->trees, entry);
+	buf_clear(&backup->watch);
+	feed_add_watch(visit->listing, visit->listed, &backup->watch);
+	return buf_slice(&backup->watch);
 }
 
 static void store_tree(struct backup *backup, const json_t *tree,
-		       struct tree_stamp stamp)
+		       struct tree_stamp stamp, struct slice watch)
 {
 	const json_t *mailboxes = json_object_get(tree, "mailboxes");
 	json_t *hash = blobs_put(backup->taker.blobs, tree);
@@ -171,6 +184,7 @@ static void store_tree(struct backup *backup, const json_t *tree,
 		.id = field_number(tree, "id"),
 		.mailboxes = (uint32_t)json_array_size(mailboxes),
 		.stamp = stamp,
+		.watch = watch,
 	};
 	const json_t *record;
 
@@ -186,7 +200,7 @@ static void store_tree(struct backup *backup, const json_t *tree,
 	note_kinds(backup, json_object_get(tree, "records"));
 	(void)field_to_hash(hash, &entry.blob);
 	json_decref(hash);
-	add_entry(backup, &entry);
+	tree_list_add(&backup->listed, &entry);
 }
 
 /* Reads the tree's mailboxes one by one, and sets `tree_missed`. */
@@ -288,11 +302,8 @@ static void note_gaps(struct backup *backup, const struct tree_entry *last,
 	json_decref(old);
 }
 
-/*
- * A stamp promises that the same listing and statuses would lead to the same
- * stored tree again, without a request.
- */
-static bool may_stamp(const struct visit *visit)
+/* The tree is stored as its listing and statuses have shown it. */
+static bool is_current(const struct visit *visit)
 {
 	const json_t *mailboxes = json_object_get(visit->tree, "mailboxes");
 	const json_t *record;
@@ -302,11 +313,24 @@ static bool may_stamp(const struct visit *visit)
 			json_array_get(visit->statuses, record_at);
 
 		if (!take_is_current(json_object_get(record, "mail"), status) ||
-		    json_object_get(status, "vacation") ||
 		    !json_object_get(status, "moved_below"))
 			return false;
 	}
 	return json_array_size(mailboxes) == visit->listed->count;
+}
+
+/*
+ * A stamp promises that the same listing and statuses would lead to the same
+ * stored tree again, without a request.
+ */
+static bool may_stamp(const struct visit *visit)
+{
+	const json_t *status;
+
+	FIELD_EACH (visit->statuses, status)
+		if (json_object_get(status, "vacation"))
+			return false;
+	return true;
 }
 
 static enum err take_tree(struct backup *backup, const struct visit *visit)
@@ -314,17 +338,20 @@ static enum err take_tree(struct backup *backup, const struct visit *visit)
 	uint64_t all_found =
 		backup->found_again + json_object_size(visit->stored);
 	struct tree_stamp stamp = { 0 };
+	struct slice watch = SLICE_NONE;
 	json_t *whole;
 	enum err err = read_tree(backup, visit, &whole);
 
 	if (whole) {
 		backup->found_again = all_found;
 		note_gaps(backup, visit->last, whole);
-	} else if (may_stamp(visit)) {
-		stamp = visit->listed->stamp;
+	} else if (is_current(visit)) {
+		watch = watch_of(backup, visit);
+		if (may_stamp(visit))
+			stamp = visit->listed->stamp;
 	}
 	if (!err)
-		store_tree(backup, whole ? whole : visit->tree, stamp);
+		store_tree(backup, whole ? whole : visit->tree, stamp, watch);
 	json_decref(whole);
 	return !err && backup->taker.blobs->failed ? ERR_IO : err;
 }
@@ -342,7 +369,8 @@ static void keep_tree(struct backup *backup, const struct listing *listing,
 		CRASH_POINT("backup_mailbox_read");
 	}
 	entry.mailboxes = (uint32_t)listed->count;
-	add_entry(backup, &entry);
+	entry.watch = watch_of(backup, visit);
+	tree_list_add(&backup->listed, &entry);
 	backup->found_again += listed->count;
 	progress_add(&backup->taker.progress,
 		     backup->passes == 0 ? entry.messages : 0, entry.name);
@@ -379,6 +407,7 @@ static enum err plan_visit(struct backup *backup, const struct listing *listing,
 	const json_t *record;
 	json_t *old;
 
+	visit->listing = listing;
 	visit->listed = listed;
 	visit->last = find_last(backup, listed->name, listed->id);
 	if (early && field_number(early, "id") == listed->id &&
@@ -408,6 +437,31 @@ static enum err plan_visit(struct backup *backup, const struct listing *listing,
 	return ERR_NONE;
 }
 
+static void store_records(struct backup *backup, json_t *hashes)
+{
+	if (json_array_size(backup->records) > 0)
+		field_append(hashes,
+			     blobs_put(backup->taker.blobs, backup->records));
+	json_array_clear(backup->records);
+}
+
+/* A record that comes or goes changes only its own array. */
+static void add_records(struct backup *backup, const json_t *records,
+			json_t *hashes)
+{
+	json_t *record;
+
+	note_kinds(backup, records);
+	FIELD_EACH (records, record) {
+		uint64_t hash = xxh3(slice_str(field_string(record, "name")));
+
+		json_array_append(backup->records, record);
+		if (hash % RECORDS_TYPICAL == 0 ||
+		    json_array_size(backup->records) == RECORDS_MAX)
+			store_records(backup, hashes);
+	}
+}
+
 static enum err take_page(struct backup *backup, const struct listing *listing,
 			  json_t *hashes)
 {
@@ -416,11 +470,9 @@ static enum err take_page(struct backup *backup, const struct listing *listing,
 	enum err err = ERR_NONE;
 
 	json_object_update_missing(backup->departures, listing->groups);
-	note_kinds(backup, listing->records);
 	json_object_update(backup->kinds, listing->kinds);
-	if (json_array_size(listing->records) > 0)
-		field_append(hashes,
-			     blobs_put(backup->taker.blobs, listing->records));
+	add_records(backup, listing->records, hashes);
+	feed_add_tokens(listing->foreign_reads, &backup->feed.foreign_reads);
 	for (size_t i = 0; !err && i < count; i++)
 		err = plan_visit(backup, listing, &listing->trees[i],
 				 &visits[i]);
@@ -438,6 +490,55 @@ static enum err take_page(struct backup *backup, const struct listing *listing,
 	return err;
 }
 
+/* Takes over `args`. If `alone`, the pages after that one are left out. */
+static enum err take_pages(struct backup *backup, json_t *args, bool alone,
+			   json_t *hashes)
+{
+	enum err err = ERR_NONE;
+
+	while (args) {
+		struct listing listing;
+
+		field_mark(args, "trace", backup->has_feed);
+		err = listing_read(&listing, &backup->taker, args);
+		if (!err)
+			err = take_page(backup, &listing, hashes);
+		args = err || alone ? NULL : json_incref(listing.next);
+		listing_fini(&listing);
+	}
+	store_records(backup, hashes);
+	return err;
+}
+
+/* "users" is followed by the shared trees and the foreign mailboxes. */
+static enum err take_to_end(struct backup *backup, const char *part)
+{
+	json_array_clear(backup->after);
+	buf_clear(&backup->feed.foreign_reads);
+	return take_pages(backup, FIELDS("part", part), false, backup->after);
+}
+
+static enum err take_changed(struct backup *backup)
+{
+	json_t *trees = backup->feed.trees;
+	void *it = json_object_iter(trees);
+	enum err err = ERR_NONE;
+
+	while (!err && it) {
+		json_t *some = json_object();
+
+		for (; it && json_object_size(some) < NAMED_MAX;
+		     it = json_object_iter_next(trees, it))
+			json_object_set(some, json_object_iter_key(it),
+					json_object_iter_value(it));
+		err = take_pages(backup, FIELDS("part", "named", "trees", some),
+				 false, backup->after);
+	}
+	if (!err && backup->feed.foreign_changed)
+		err = take_to_end(backup, "foreign");
+	return err;
+}
+
 /* ---- passes ---- */
 
 static enum err begin_cuts(struct backup *backup)
@@ -448,7 +549,7 @@ static enum err begin_cuts(struct backup *backup)
 	FIELD_EACH_KEY (backup->busy, it) {
 		json_t *tree =
 			archive_tree(&backup->archive,
-				     tree_list_find(&backup->last_trees,
+				     tree_list_find(&backup->trees,
 						    json_object_iter_key(it)));
 
 		if (tree)
@@ -480,6 +581,37 @@ static enum err check_departures(struct backup *backup)
 	return err;
 }
 
+static enum err read_feed(struct backup *backup)
+{
+	uint64_t now_ms = clock_mono_ms(io_clock());
+	enum err err = ERR_NONE;
+
+	if (!backup->has_feed ||
+	    (backup->passes == 0 && now_ms >= backup->full_ms))
+		feed_fini(&backup->feed);
+	if (backup->has_feed)
+		err = feed_read(&backup->feed, &backup->taker,
+				backup->departures);
+	/* Such a name is not UTF-8, and no request can ask for it. */
+	for (size_t i = 0; backup->feed.is_known && i < backup->trees.count;
+	     i++)
+		backup->feed.is_known = *backup->trees.at[i].name != 0;
+	if (backup->passes == 0 && !backup->feed.is_known) {
+		backup->full_ms = now_ms + TUNED(backup_full_ms, FULL_EVERY_MS);
+		json_object_clear(backup->kinds);
+	}
+	return err;
+}
+
+static bool needs_listing(void *arg, const struct tree_entry *entry)
+{
+	struct backup *backup = arg;
+
+	if (json_object_get(backup->whole, entry->name))
+		field_set(backup->feed.trees, entry->name, entry->user);
+	return feed_selects(&backup->feed, entry);
+}
+
 /*
  * A user who is renamed during a pass can be listed twice in it. Later passes
  * therefore follow users only if coverage_check would notice such a rename.
@@ -488,52 +620,59 @@ static void build_on_last_pass(struct backup *backup)
 {
 	struct tree_list *last = &backup->last_trees;
 
-	*last = backup->trees;
-	backup->trees = (struct tree_list){ 0 };
+	if (backup->feed.is_known) {
+		tree_list_take(&backup->trees, needs_listing, backup, last);
+		backup->coverage.unchanged = &backup->trees;
+	} else {
+		*last = backup->trees;
+		backup->trees = (struct tree_list){ 0 };
+	}
 	backup->follows_users = backup->passes == 0 ||
 				(backup->counts_renames && may_cut(backup));
-	backup->last_mailboxes = backup->mailboxes;
-	for (size_t i = 0; backup->follows_users && i < last->count; i++)
-		if (last->at[i].id != 0 &&
-		    tree_list_find_id(last, last->at[i].id) != &last->at[i])
-			backup->last_mailboxes -= last->at[i].mailboxes;
+	backup->last_mailboxes = 0;
+	for (size_t i = 0; i < last->count; i++)
+		if (!backup->follows_users || last->at[i].id == 0 ||
+		    tree_list_find_id(last, last->at[i].id) == &last->at[i])
+			backup->last_mailboxes += last->at[i].mailboxes;
+}
+
+static void end_pass(struct backup *backup)
+{
+	if (backup->archive.is_layered)
+		tree_layers_compare(&backup->last_trees, &backup->listed,
+				    backup->removed);
+	coverage_fini(&backup->coverage);
+	tree_list_fini(&backup->last_trees);
+	tree_list_join(&backup->trees, &backup->listed);
+	backup->passes++;
 }
 
 static enum err take_pass(struct backup *backup)
 {
-	json_t *args;
-	json_t *hashes = backup->before;
 	enum err err = ERR_NONE;
 
-	build_on_last_pass(backup);
 	json_array_clear(backup->before);
-	json_array_clear(backup->after);
-	backup->users = backup->mailboxes = backup->found_again = 0;
-	backup->messages = backup->lost = backup->unread = 0;
+	backup->found_again = backup->lost = backup->unread = 0;
 	backup->missed = false;
 	json_object_clear(backup->whole);
 	if (may_cut(backup))
 		err = begin_cuts(backup);
 	CRASH_POINT("backup_pass_begun");
-	args = err ? NULL : FIELDS("part", "cluster");
-	while (args) {
-		struct listing listing;
-
-		err = listing_read(&listing, &backup->taker, args);
-		if (!err)
-			err = take_page(backup, &listing, hashes);
-		args = err ? NULL : json_incref(listing.next);
-		hashes = backup->after;
-		listing_fini(&listing);
-	}
+	if (!err)
+		err = read_feed(backup);
+	build_on_last_pass(backup);
+	if (!err)
+		err = take_pages(backup, FIELDS("part", "cluster"), true,
+				 backup->before);
+	if (!err)
+		err = backup->feed.is_known ? take_changed(backup)
+					    : take_to_end(backup, "users");
 	backup->missed |= backup->passes == 0 ||
 			  backup->found_again < backup->last_mailboxes ||
 			  (backup->follows_users && !may_cut(backup));
 	if (!err && may_cut(backup))
 		err = check_departures(backup);
-	coverage_fini(&backup->coverage);
-	tree_list_fini(&backup->last_trees);
-	backup->passes++;
+	end_pass(backup);
 	return err;
 }
 
@@ -545,6 +684,9 @@ void backup_init(struct backup *backup, struct ctl *ctl)
 		.taker = { .ctl = ctl,
 			   .blobs = &backup->archive.blobs,
 			   .progress.ctl = ctl },
+		.layers = json_array(),
+		.removed = json_object(),
+		.records = json_array(),
 		.before = json_array(),
 		.after = json_array(),
 		.kinds = json_object(),
@@ -554,8 +696,17 @@ void backup_init(struct backup *backup, struct ctl *ctl)
 	};
 }
 
+void backup_build_on(struct backup *backup, const json_t *root)
+{
+	json_array_extend(backup->layers, json_object_get(root, "layers"));
+	json_object_update(backup->removed, json_object_get(root, "removed"));
+}
+
 void backup_forget(struct backup *backup)
 {
+	feed_fini(&backup->feed);
+	json_array_clear(backup->layers);
+	json_object_clear(backup->removed);
 	tree_list_fini(&backup->trees);
 	json_object_clear(backup->kinds);
 }
@@ -563,6 +714,10 @@ void backup_forget(struct backup *backup)
 void backup_fini(struct backup *backup)
 {
 	backup_forget(backup);
+	buf_fini(&backup->watch);
+	json_decref(backup->layers);
+	json_decref(backup->removed);
+	json_decref(backup->records);
 	json_decref(backup->before);
 	json_decref(backup->after);
 	json_decref(backup->kinds);
@@ -585,11 +740,25 @@ static void begin_snapshot(struct backup *backup, const json_t *info)
 		field_set_number(backup->departures, key.text, 0);
 	}
 	backup->passes = 0;
+	backup->has_feed =
+		field_flag(info, "has_feed") && TUNED(backup_feed, 1) != 0;
 	backup->moves_unknown = false;
 	backup->counts_renames = json_object_get(info, "groups") != NULL;
 	backup->taker.halted = json_object_get(info, "halted");
 	backup->taker.waited_in_vain = false;
 	backup->taker.progress.done = 0;
+}
+
+static void count_trees(struct backup *backup)
+{
+	backup->users = backup->mailboxes = backup->messages = 0;
+	for (size_t i = 0; i < backup->trees.count; i++) {
+		const struct tree_entry *entry = &backup->trees.at[i];
+
+		backup->users += entry->id != 0;
+		backup->mailboxes += entry->mailboxes;
+		backup->messages += entry->messages;
+	}
 }
 
 enum err backup_take(struct backup *backup, const json_t *info)
@@ -603,6 +772,7 @@ enum err backup_take(struct backup *backup, const json_t *info)
 	while (!err && backup->missed &&
 	       backup->passes < TUNED(backup_passes, BACKUP_PASSES_MAX));
 	lanes_fini(&backup->taker.lanes);
+	count_trees(backup);
 	return err;
 }
 
@@ -612,18 +782,18 @@ json_t *backup_store_root(struct backup *backup, const json_t *info)
 		json_pack("{s:s, s:O, s:O, s:O}", "cluster",
 			  field_string(info, "cluster"), "kinds", backup->kinds,
 			  "before", backup->before, "after", backup->after);
-	struct buf text = { 0 };
+	struct blobs *blobs = backup->taker.blobs;
 	json_t *hash;
 
-	tree_list_encode(&backup->trees, root, field_flag(info, "hints"),
-			 &text);
-	if (text.len >
-	    BACKUP_DOCUMENT_MAX) { /* it may fit without the stamps */
-		buf_clear(&text);
-		tree_list_encode(&backup->trees, root, false, &text);
+	if (backup->archive.is_layered) {
+		tree_layers_store(blobs, backup->layers, &backup->trees,
+				  backup->removed);
+		json_object_set(root, "layers", backup->layers);
+		hash = blobs_put(blobs, root);
+	} else {
+		hash = tree_layers_put(blobs, root, &backup->trees,
+				       field_flag(info, "hints"));
 	}
-	hash = blobs_put_text(backup->taker.blobs, buf_slice(&text));
-	buf_fini(&text);
 	json_decref(root);
 	return hash;
 }

@@ -77,6 +77,7 @@ static void read_last(struct backup *backup, const json_t *info)
 	summary = archive_peek(archive, archive_name(archive, count - 1));
 	root = archive_root(archive, archive_name(archive, count - 1),
 			    &backup->trees);
+	backup_build_on(backup, root);
 	if (!archive->complete)
 		(void)tell("warning: the backup is incomplete; this run stores "
 			   "again what the cluster still has");
@@ -195,6 +196,8 @@ static bool ask_cluster(struct command *command)
 	if (command->line->options[OPT_KEY_FILE] &&
 	    !field_flag(command->info, "can_encrypt"))
 		return tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
+	if (command->period_ms > 0 && !field_flag(command->info, "has_feed"))
+		return tell("%s", feature_refusal(FEATURE_CONTINUOUS_BACKUP));
 	return true;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/compare.h"
 #include "cmd/backup/take/take_cut.h"
+#include "cmd/backup/take/take_feed.h"
 
 void coverage_fini(struct coverage *coverage)
 {
@@ -61,7 +62,36 @@ static size_t count_of(const struct coverage *coverage)
 	return coverage->mailboxes.len / sizeof(uint64_t);
 }
 
-static bool is_covered(const struct coverage *coverage, const char *group,
+static void sort(struct coverage *coverage)
+{
+	if (count_of(coverage) > 0)
+		qsort(coverage->mailboxes.data, count_of(coverage),
+		      sizeof(uint64_t), compare_u64);
+}
+
+static bool is_listed(const struct coverage *coverage, uint64_t mailbox)
+{
+	return count_of(coverage) > 0 &&
+	       bsearch(&mailbox, coverage->mailboxes.data, count_of(coverage),
+		       sizeof(mailbox), compare_u64);
+}
+
+/* The unchanged trees are many, and are seldom needed. */
+static bool was_seen(struct coverage *coverage, uint64_t mailbox)
+{
+	const struct tree_list *trees = coverage->unchanged;
+
+	if (trees && !is_listed(coverage, mailbox)) {
+		for (size_t i = 0; i < trees->count; i++)
+			buf_add_slice(&coverage->mailboxes,
+				      feed_mailboxes_of(&trees->at[i]));
+		coverage->unchanged = NULL;
+		sort(coverage);
+	}
+	return is_listed(coverage, mailbox);
+}
+
+static bool is_covered(struct coverage *coverage, const char *group,
 		       const json_t *source, json_t *busy)
 {
 	uint64_t mailbox =
@@ -74,9 +104,7 @@ static bool is_covered(const struct coverage *coverage, const char *group,
 
 	/* A cut knows of the departures that their source has recorded. */
 	if (!tree || !at_target)
-		return bsearch(&mailbox, coverage->mailboxes.data,
-			       count_of(coverage), sizeof(mailbox),
-			       compare_u64) != NULL;
+		return was_seen(coverage, mailbox);
 	if (json_object_get(coverage->early, json_string_value(tree)) &&
 	    json_object_get(coverage->after_cuts, group) &&
 	    number >= field_number(coverage->after_cuts, group))
@@ -92,10 +120,9 @@ enum err coverage_check(struct coverage *coverage, struct ctl *ctl,
 	enum err err = read_renames(ctl, &renames);
 
 	*missed_r = renames != coverage->renames;
-	if (err || count_of(coverage) == 0)
+	if (err || (count_of(coverage) == 0 && !coverage->unchanged))
 		return err;
-	qsort(coverage->mailboxes.data, count_of(coverage), sizeof(uint64_t),
-	      compare_u64);
+	sort(coverage);
 	FIELD_EACH_KEY (departures, it) {
 		const char *group = json_object_iter_key(it);
 		const json_t *source;

@@ -6,6 +6,7 @@
 #define CMD_BACKUP_TAKE_DEPARTURES_H
 
 #include "cmd/backup/take/take.h"
+#include "cmd/backup/tree_list.h"
 
 /* What one pass has read. It starts as zeros. */
 struct coverage {
@@ -14,6 +15,10 @@ struct coverage {
 	uint64_t renames;     /* between trees, at the start */
 	json_t *after_cuts;   /* the groups' departures after the early cuts */
 	const json_t *early;  /* borrowed: those cuts, by the tree's name */
+
+	/* Borrowed, or NULL: the trees that the feed has shown to be unchanged.
+	 */
+	const struct tree_list *unchanged;
 };
 
 void coverage_fini(struct coverage *coverage);

@@ -82,6 +82,7 @@ static bool add_page(struct listing *listing)
 	struct slice records = SLICE_NONE;
 	struct slice next = SLICE_NONE;
 	struct split trees = { 0 };
+	struct split reads = { 0 };
 
 	while (split_next(&page))
 		if (split_key_is(&page, "records"))
@@ -90,8 +91,14 @@ static bool add_page(struct listing *listing)
 			trees = split_of(page.value);
 		else if (split_key_is(&page, "next"))
 			next = page.value;
+		else if (split_key_is(&page, "reads"))
+			reads = split_of(page.value);
+		else if (split_key_is(&page, "foreign_reads"))
+			listing->foreign_reads = page.value;
 	while (split_next(&trees))
 		add_tree(listing, trees.value);
+	for (size_t i = 0; i < listing->tree_count && split_next(&reads); i++)
+		listing->trees[i].reads = reads.value;
 	listing->records = field_parse(records);
 	listing->next = field_parse(next);
 	return page.complete && trees.complete && listing->records &&
@@ -150,7 +157,7 @@ static enum err read_again(struct status_read *read, struct ctl *ctl,
 	return read->answered ? ERR_NONE : request_malformed();
 }
 
-static bool is_halted(const struct taker *taker, uint64_t group)
+bool take_is_halted(const struct taker *taker, uint64_t group)
 {
 	const json_t *number;
 
@@ -171,7 +178,7 @@ static enum err read_statuses(struct listing *listing, struct taker *taker)
 
 	count = 0;
 	for (size_t i = 0; i < listing->mailbox_count; i++)
-		if (is_halted(taker, listing->mailboxes[i].group))
+		if (take_is_halted(taker, listing->mailboxes[i].group))
 			listing->mailboxes[i].status =
 				SLICE_LIT("{\"halted\":true}");
 		else

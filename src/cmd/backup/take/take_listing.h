@@ -23,6 +23,7 @@ struct listed_tree {
 	size_t first; /* of its mailboxes, in the listing's */
 	size_t count;
 	struct tree_stamp stamp;
+	struct slice reads; /* the text of its tokens; empty: not traced */
 };
 
 struct listing {
@@ -30,6 +31,7 @@ struct listing {
 	json_t *next;    /* the arguments for the next page; NULL: none */
 	json_t *kinds;   /* of the records in the trees, as keys */
 	json_t *groups;  /* of the mailboxes, as keys with the value 0 */
+	struct slice foreign_reads; /* as those of a tree */
 	struct listed_tree *trees;
 	size_t tree_count;
 	struct listed_mailbox *mailboxes;
@@ -40,6 +42,8 @@ struct listing {
 	struct buf scratch;
 	struct arena arena;
 };
+
+bool take_is_halted(const struct taker *taker, uint64_t group);
 
 /* Takes over `args`. Call listing_fini after a failure too. */
 must_use enum err listing_read(struct listing *listing, struct taker *taker,

@@ -7,6 +7,7 @@
 
 #include "cmd/backup/archive.h"
 #include "cmd/backup/take/take_departures.h"
+#include "cmd/backup/take/take_feed.h"
 
 #define BACKUP_PASSES_MAX 10
 
@@ -21,13 +22,24 @@ struct backup {
 
 	json_t *busy; /* as keys: trees in which a pass may have missed mail */
 
-	/* of the pass before */
+	/* What was read so far; at first, a snapshot to build on. */
+	struct tree_list trees;
+	json_t *layers; /* these two: tree_layers.h */
+	json_t *removed;
+
+	bool has_feed; /* the cluster does */
+	struct feed feed;
+	uint64_t full_ms; /* by the monotonic clock: all is listed again */
+
+	/* Taken out of `trees` for this pass, which lists them again. */
 	struct tree_list last_trees;
 	uint64_t last_mailboxes;
 
 	/* of this pass */
-	struct tree_list trees; /* at first, of a snapshot to build on */
-	json_t *before; /* hashes of the records that precede the trees */
+	struct tree_list listed;
+	json_t *records;  /* that are not stored yet */
+	struct buf watch; /* scratch */
+	json_t *before;   /* hashes of the records that precede the trees */
 	json_t *after;
 	json_t *kinds;      /* as keys */
 	json_t *departures; /* by group, at the start */
@@ -48,6 +60,9 @@ struct backup {
 /* The caller opens and closes the archive. */
 void backup_init(struct backup *backup, struct ctl *ctl);
 void backup_fini(struct backup *backup);
+
+/* Builds on a root from archive_root, whose trees are in `trees`. */
+void backup_build_on(struct backup *backup, const json_t *root);
 
 /* Nothing that was read so far is built on. */
 void backup_forget(struct backup *backup);

@@ -92,6 +92,8 @@ void admin_backup_info(struct admin_call *call)
 	field_mark(result, "hints", node_has(call->node, FEATURE_BACKUP_HINTS));
 	if (node_has(call->node, FEATURE_ENCRYPTED_BACKUPS))
 		field_set(result, "can_encrypt", json_true());
+	field_mark(result, "has_feed",
+		   node_has(call->node, FEATURE_CONTINUOUS_BACKUP));
 	field_set_number(result, "renames", directory_tree_renames(call->txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
 	if (node_has(call->node, FEATURE_CLOCK))

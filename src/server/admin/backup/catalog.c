@@ -5,10 +5,14 @@
  *
  * A tree is a user or a shared root with all its mailboxes. It is never divided
  * between pages, so a RENAME inside it is seen whole or not at all.
+ *
+ * With "trace", a page also has the tokens (changes.h) of each tree in "reads",
+ * and those of its foreign mailboxes in "foreign_reads".
  */
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/backup/changes.h"
 #include "server/admin/backup/for_dovecot.h"
 #include "server/admin/backup/records.h"
 
@@ -24,7 +28,11 @@ struct catalog {
 	size_t count; /* of records, in all */
 	json_t *next; /* the arguments of the next request; NULL: none */
 	struct buf answer;
-	bool mail_only; /* for an export */
+	bool mail_only;  /* for an export */
+	json_t *changes; /* of that part */
+	json_t *reads;   /* NULL: it is not traced */
+	struct buf tokens;
+	struct buf foreign_tokens;
 };
 
 static void set_next(struct catalog *catalog, const char *part,
@@ -109,38 +117,76 @@ static void add_user(struct catalog *catalog, const struct directory_user *user,
 	field_set(tree, "records", records);
 }
 
-/* Is it the mailbox by which its shared tree is found? */
-static bool opens_shared_tree(struct store_txn *txn, struct slice name)
+/* The mailbox by which a shared tree is found: its root, or else its first. */
+static bool find_first(struct store_txn *txn, struct slice root,
+		       struct directory_mailbox *first_r)
 {
-	struct slice root = names_root(name);
-	struct directory_mailbox first;
 	struct directory_walk walk;
 	bool found;
 
-	if (names_is_personal(name))
-		return false;
-	if (directory_mailbox_find(txn, root, &first))
-		return slice_eq(root, name);
+	if (directory_mailbox_find(txn, root, first_r)) {
+		first_r->name = root;
+		return true;
+	}
 	below_walk(&walk, txn, root);
-	found = directory_subtree_next(&walk, &first) &&
-		slice_eq(first.name, name);
+	found = directory_subtree_next(&walk, first_r);
 	directory_walk_end(&walk);
 	return found;
+}
+
+static bool opens_shared_tree(struct store_txn *txn, struct slice name)
+{
+	struct directory_mailbox first;
+
+	return !names_is_personal(name) &&
+	       find_first(txn, names_root(name), &first) &&
+	       slice_eq(first.name, name);
+}
+
+static bool is_shared_tree(struct store_txn *txn, struct slice root)
+{
+	struct directory_mailbox first;
+
+	return find_first(txn, root, &first) && first.group != 0 &&
+	       !names_is_personal(first.name) &&
+	       slice_eq(names_root(first.name), root);
+}
+
+/* `owner` is empty for a shared tree. One that does not exist is left out. */
+static void add_named(struct catalog *catalog, struct slice name,
+		      struct slice owner)
+{
+	size_t count = json_array_size(catalog->trees);
+	struct namespace_view view;
+	struct directory_user user;
+
+	if (catalog->reads)
+		store_trace(catalog->txn, changes_trace, &catalog->tokens);
+	if (owner.len == 0) {
+		if (is_shared_tree(catalog->txn, name))
+			(void)add_tree(catalog, name, NULL);
+	} else if (directory_user_find(catalog->txn, owner, &user)) {
+		user_names_view(catalog->settings, user.name, &view);
+		add_user(catalog, &user, &view);
+	}
+	store_trace(catalog->txn, NULL, NULL);
+	if (catalog->reads && json_array_size(catalog->trees) > count)
+		field_append(catalog->reads,
+			     changes_take_tokens(&catalog->tokens));
+	buf_clear(&catalog->tokens);
 }
 
 /* ---- the parts ---- */
 
 static void read_users(struct catalog *catalog, struct slice after)
 {
-	struct namespace_view view;
 	struct directory_walk walk;
 	struct directory_user user;
 
 	set_next(catalog, "mailboxes", SLICE_NONE);
 	directory_user_walk(&walk, catalog->txn, after);
 	while (directory_user_next(&walk, &user)) {
-		user_names_view(catalog->settings, user.name, &view);
-		add_user(catalog, &user, &view);
+		add_named(catalog, SLICE_NONE, user.name);
 		if (catalog->count >= PAGE_RECORDS) {
 			set_next(catalog, "users", user.name);
 			break;
@@ -149,7 +195,8 @@ static void read_users(struct catalog *catalog, struct slice after)
 	directory_walk_end(&walk);
 }
 
-static void read_mailboxes(struct catalog *catalog, struct slice after)
+static void read_mailboxes(struct catalog *catalog, struct slice after,
+			   bool with_trees)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
@@ -159,16 +206,46 @@ static void read_mailboxes(struct catalog *catalog, struct slice after)
 	while (directory_mailbox_next(&walk, &mailbox)) {
 		if (mailbox.group == 0) {
 			(void)record_of_mailbox(&mailbox, catalog->records);
+			changes_trace_mailbox(&catalog->foreign_tokens,
+					      mailbox.name);
 			catalog->count++;
-		} else if (opens_shared_tree(catalog->txn, mailbox.name)) {
-			(void)add_tree(catalog, names_root(mailbox.name), NULL);
+		} else if (with_trees &&
+			   opens_shared_tree(catalog->txn, mailbox.name)) {
+			add_named(catalog, names_root(mailbox.name),
+				  SLICE_NONE);
 		}
 		if (catalog->count >= PAGE_RECORDS || ++visits == PAGE_VISITS) {
-			set_next(catalog, "mailboxes", mailbox.name);
+			set_next(catalog, with_trees ? "mailboxes" : "foreign",
+				 mailbox.name);
 			break;
 		}
 	}
 	directory_walk_end(&walk);
+}
+
+/* "trees" is {name: user or ""}. The next page has the rest of them. */
+static enum err read_named(struct catalog *catalog, const json_t *args)
+{
+	json_t *trees = json_object_get(args, "trees");
+	json_t *rest = json_object();
+	enum err err = ERR_NONE;
+
+	FIELD_EACH_KEY (trees, it) {
+		const char *name = json_object_iter_key(it);
+		const char *user = field_string(trees, name);
+
+		if (names_check_foreign(slice_str(*user ? user : name)))
+			err = ERR_SYNTAX;
+		else if (catalog->count < PAGE_RECORDS)
+			add_named(catalog, slice_str(name), slice_str(user));
+		else
+			field_set(rest, name, user);
+	}
+	if (json_object_size(rest) > 0)
+		catalog->next =
+			FIELDS("part", "named", "trees", json_incref(rest));
+	json_decref(rest);
+	return err;
 }
 
 /* For an export: folder names do not depend on this node's settings. */
@@ -237,13 +314,19 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 		return ERR_SYNTAX;
 	if (strcmp(part, "tree") == 0)
 		return read_one_tree(catalog, args);
+	if (strcmp(part, "named") == 0)
+		return read_named(catalog, args);
 	if (strcmp(part, "user") == 0)
 		return read_one_user(catalog,
 				     slice_str(field_string(args, "user")));
 	if (strcmp(part, "users") == 0) {
 		read_users(catalog, after);
 	} else if (strcmp(part, "mailboxes") == 0) {
-		read_mailboxes(catalog, after);
+		read_mailboxes(catalog, after, true);
+	} else if (strcmp(part, "foreign") == 0) {
+		read_mailboxes(catalog, after, false);
+	} else if (strcmp(part, "changes") == 0) {
+		catalog->changes = changes_of_directory(catalog->txn, args);
 	} else if (strcmp(part, "readers") == 0) {
 		for_dovecot_add_readers(catalog->settings, catalog->txn, args,
 					catalog->records);
@@ -267,9 +350,15 @@ static enum err work(struct admin_call *call, struct store_txn *txn)
 	catalog->txn = txn;
 	catalog->records = json_array();
 	catalog->trees = json_array();
+	if (field_flag(call->args, "trace"))
+		catalog->reads = json_array();
 	err = read_part(catalog, call->args);
 	answer = FIELDS("records", catalog->records, "trees", catalog->trees,
-			"next", catalog->next);
+			"next", catalog->next, "changes", catalog->changes,
+			"reads", catalog->reads);
+	if (catalog->reads)
+		field_set(answer, "foreign_reads",
+			  changes_take_tokens(&catalog->foreign_tokens));
 	field_dump(answer, &catalog->answer);
 	json_decref(answer);
 	return err;
@@ -296,6 +385,8 @@ static void fini(struct admin_call *call)
 
 	arena_fini(&catalog->arena);
 	buf_fini(&catalog->answer);
+	buf_fini(&catalog->tokens);
+	buf_fini(&catalog->foreign_tokens);
 }
 
 void admin_backup_directory(struct admin_call *call)

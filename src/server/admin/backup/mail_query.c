@@ -5,6 +5,7 @@
 #include "server/admin/backup/mail_query.h"
 
 #include "server/admin/backup/absent.h"
+#include "server/admin/backup/changes.h"
 #include "server/admin/backup/cut.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/mail_read.h"
@@ -33,6 +34,14 @@ static enum err read_bodies(struct query_run *run, const json_t *request)
 	return mail_read_bodies(run, request);
 }
 
+static void read_changes(struct query_run *run, const json_t *request)
+{
+	json_t *answer = changes_of_group(run->txn, request);
+
+	field_dump(answer, run->answer);
+	json_decref(answer);
+}
+
 static enum err run_request(struct query_run *run)
 {
 	json_t *request = field_parse(run->request);
@@ -44,6 +53,8 @@ static enum err run_request(struct query_run *run)
 		err = absent_list(run, request);
 	else if (strcmp(field_string(request, "what"), "departures") == 0)
 		cut_answer_departures(run->txn, request, run->answer);
+	else if (field_is(request, "what", "changes"))
+		read_changes(run, request);
 	else if (strcmp(field_string(request, "what"), "cut") == 0)
 		err = cut_answer(run->txn, request, run->answer);
 	else

@@ -1,0 +1,67 @@
+/*
+ * Tells which keys of an environment were written since an earlier moment, and
+ * which keys a reader has depended on. A result that was computed from the
+ * tables is still valid if the two have nothing in common.
+ *
+ * The journal is in memory. It starts when it is first read, and stops when
+ * STORE_JOURNAL_MAX bytes have gathered since it was last read.
+ */
+#ifndef STORE_JOURNAL_H
+#define STORE_JOURNAL_H
+
+#include "store/tables/env.h"
+
+#define STORE_JOURNAL_MAX (1u << 20)
+
+/* ---- writes ---- */
+
+/* A place in a journal. Zeroed: none. */
+struct store_mark {
+	uint64_t journal; /* random */
+	uint64_t offset;
+};
+
+/*
+ * False: the write is left out. It may shorten the key and change the table. It
+ * runs for every write, and must be the same in all calls for an environment.
+ */
+typedef bool store_journal_filter(unsigned *table, struct slice *key);
+
+/*
+ * Appends the writes since *mark to `entries`: all that `txn` sees, and perhaps
+ * others. False: they are not known. Any thread.
+ *
+ * In both cases it moves *mark. Each write that a transaction begun from now on
+ * does not see comes after that. The mark is zeroed if the journal has only
+ * just started, and the writer has a transaction from before.
+ */
+must_use bool store_journal_read(struct store_txn *txn,
+				 store_journal_filter *filter,
+				 struct store_mark *mark, struct buf *entries);
+
+/* Takes the first of them. False: there is none. */
+bool store_journal_next(struct slice *entries, unsigned *table_r,
+			struct slice *key_r);
+
+/* ---- reads ---- */
+
+/* What a reader has depended on: the rows whose key begins with `prefix`. */
+struct store_range {
+	unsigned table;
+	struct slice prefix;
+	bool any_case; /* the prefix is UTF-8, and stands for all spellings */
+};
+
+typedef void store_tracer(void *arg, const struct store_range *range);
+
+/* Until the transaction ends, or `tracer` is NULL. */
+void store_trace(struct store_txn *txn, store_tracer *tracer, void *arg);
+
+/*
+ * For a search that passes over rows on which its result does not depend: the
+ * range is traced instead of the cursor's moves.
+ */
+void store_trace_instead(struct store_cursor *cursor,
+			 const struct store_range *range);
+
+#endif
