@@ -5,8 +5,12 @@ import json
 import os
 import pathlib
 import signal
+import socket
+import socketserver
 import subprocess
 import tempfile
+import threading
+import types
 
 import account
 import murder
@@ -68,6 +72,33 @@ def paused(node, point, *words, **env):
         process.kill()
         raise
     process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def relay(node, intercept):
+    """Stands in for the node. `intercept(args)` may return another reply."""
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            with socket.socket(socket.AF_UNIX) as daemon:
+                daemon.connect(node.data + "/admin.sock")
+                replies = daemon.makefile("rb")
+                for line in self.rfile:
+                    reply = intercept(json.loads(line)["args"])
+                    if not reply:
+                        daemon.sendall(line)
+                        reply = replies.readline()
+                        result = json.loads(reply).get("result", {})
+                        reply += replies.read(result.get("size", 0))
+                    self.wfile.write(reply)
+
+    with tempfile.TemporaryDirectory(prefix="murder-") as folder, \
+            socketserver.ThreadingUnixStreamServer(folder + "/admin.sock",
+                                                   Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+        try:
+            yield types.SimpleNamespace(data=folder)
+        finally:
+            server.shutdown()
 
 
 def append(client, folder, number, size=0, flags=None):

@@ -2,14 +2,28 @@
 """`backup --every` adds snapshots, at a cost that follows the change."""
 
 import contextlib
+import itertools
 import json
+import os
+import random
 import signal
+import struct
+import subprocess
+import time
 
 import backup_site as site
+import cluster
 import murder
-from backup_site import append, fails, run
+from backup_site import JANES, NEWS, append, expunge, fails, relay, run
+from murder import message, ok
+from polling import until
 
 test = murder.Tests()
+needs_faults = test if murder.has_faults() else (lambda function: function)
+
+QUICK = {"MURDER_TUNE": "backup_period_min_ms=1"}
+NO_FEED = {"MURDER_TUNE": "backup_feed=0"}
+VACATION = 'require "vacation"; vacation :addresses "jane@example.org" "Away";'
 
 
 @contextlib.contextmanager
@@ -33,6 +47,242 @@ def next_round(process, wanted=lambda _: True):
             return line
     process.kill()
     raise AssertionError(process.stderr.read())
+
+
+def round_from_now(process):
+    now_ms = time.time() * 1000
+    return next_round(process, lambda line: line["complete"]
+                      and line["began_ms"] > now_ms + 1)
+
+
+class Snapshots:
+    """Reads a backup as docs/design/backup.md describes it."""
+
+    def __init__(self, path):
+        self.path, self.blobs, self.packs = path, {}, set()
+
+    def load_packs(self):
+        for pack in set(self.path.glob("packs/*.pack")) - self.packs:
+            self.packs.add(pack)
+            data = pack.read_bytes()
+            content = subprocess.check_output(["zstd", "-dc", pack])
+            count, = struct.unpack("<I", data[-28:-24])
+            for name, at, size in struct.iter_unpack(
+                    "<32sQQ", data[-32 - 48 * count:-32]):
+                self.blobs[name.hex()] = content[at:at + size]
+
+    def get(self, name):
+        return json.loads(self.blobs[name])
+
+    def messages(self, mail):
+        """The same however the pages and rows are divided."""
+        def uids(text):
+            ranges = [part.split(":") for part in text.split(",") if part]
+            return [uid for ends in ranges
+                    for uid in range(int(ends[0]), int(ends[-1]) + 1)]
+
+        rows = {row[0]: row for part in mail["rows"]
+                for row in self.get(part["blob"])}
+        found = {}
+        for page in map(self.get, mail["pages"]):
+            found.update((uid, [rows[uid]]) for uid in uids(page["uids"]))
+            for flag, text in page["flags"] + page["seen"]:
+                for uid in uids(text):
+                    found[uid].append(flag)
+        return mail["uidnext"], found
+
+    def contents(self, name):
+        self.load_packs()
+        root = self.get(json.loads(
+            (self.path / f"snapshots/{name}.json").read_text())["root"])
+        entries = root.get("trees", {})
+        for layer in map(self.get, root.get("layers", ())):
+            entries = {key: entry for key, entry in entries.items()
+                       if key not in layer["removed"]} | layer["trees"]
+        trees = {key: self.get(entry["blob"]) for key, entry in entries.items()}
+        for tree in trees.values():
+            for mailbox in tree["mailboxes"]:
+                mailbox["mail"] = self.messages(mailbox["mail"])
+        return trees | {" " + part: [self.get(blob) for blob in root[part]]
+                        for part in ("before", "after")}
+
+
+def assert_as_full_listing(node, process, snapshots, what):
+    """A job may change something in between. A missed change stays."""
+    for _ in range(10):
+        got = snapshots.contents(round_from_now(process)["snapshot"])
+        with site.directory() as path:
+            name = run(node, "backup", path, **NO_FEED)["snapshot"]
+            wanted = Snapshots(path).contents(name)
+        if got == wanted:
+            return
+    raise AssertionError((what, [
+        (key, got.get(key), wanted.get(key)) for key in got | wanted
+        if got.get(key) != wanted.get(key)]))
+
+
+def changes(node, chance):
+    """Lists of changes, each of which keeps its order."""
+    jane, john = node.imap("jane"), node.imap("john")
+    master = node.mupdate("cyrus")
+    numbers = itertools.count(100)
+
+    def ctl(words, stdin=""):
+        return lambda: node.ctl(*words.split(), stdin=stdin)
+
+    def imap(client, folder, *words):
+        def change():
+            ok(client.select(f'"{folder}"'))
+            ok(client.xatom(*words))
+        return change
+
+    def annotate(client, folder, entry):
+        return imap(client, "INBOX", "SETMETADATA", f'"{folder}"',
+                    f'({entry} "{next(numbers)}")')
+
+    def store(client, folder, flag):
+        return [imap(client, folder, "UID", "STORE", str(chance.randint(1, 4)),
+                     sign, f"({flag})") for sign in ("+FLAGS", "-FLAGS")]
+
+    def deliver():
+        number = next(numbers)
+        with node.lmtp() as lmtp:
+            lmtp.deliver(f"s{number}@example.net", ["jane"],
+                         b"To: jane@example.org\r\n" + message(number))
+
+    def move_john():
+        node.ctl("user", "move", "john",
+                 str(3 - node.ctl("user", "show", "john")["group"]))
+
+    return [
+        store(jane, "INBOX", r"\Seen"), store(john, JANES, r"\Seen"),
+        store(jane, "INBOX", "Later"),
+        [annotate(jane, "Work", "/shared/comment")],
+        [annotate(john, JANES, "/private/comment")],
+        [annotate(john, "", "/private/comment")],
+        [lambda: append(john, NEWS, 40), lambda: expunge(jane, "v1.2", "1")],
+        [imap(jane, "Work", "UID", "MOVE", "1", "Sent"),
+         imap(john, JANES, "UID", "COPY", "1", "INBOX")],
+        [imap(jane, "INBOX", "UNSUBSCRIBE", "Empty"),
+         imap(jane, "INBOX", "RENAME", "Empty", "Other"),
+         imap(jane, "INBOX", "DELETE", "Other"),
+         ctl("mailbox undelete --user jane Other")],
+        [ctl("sieve put jane a -", VACATION), ctl("sieve activate jane a"),
+         deliver, deliver],
+        [ctl("mailbox create team.a"), ctl("mailbox acl team.a John lr"),
+         ctl("mailbox rename team.a shared.b"), ctl("mailbox delete shared.b")],
+        [ctl("user add kim", "secret\n"), ctl("mailbox acl user.john kim lr"),
+         ctl("acl-group add staff kim"), ctl("user rename kim Änn"),
+         ctl("user set Änn --quota 5G"), ctl("user remove Änn"),
+         ctl("user add Änn", "secret\n")],
+        [ctl("user add --no-mailbox bare", "secret\n"),
+         ctl("user set bare --disable")],
+        [ctl("alias add info john"), ctl("quota default 1G")],
+        [lambda: master.activate("user.far", "be1!default", "far\tlr\t"),
+         lambda: master.activate("user.far", "be2!default", "far\tlr\t"),
+         lambda: master.delete("user.far")],
+        [move_john]]
+
+
+def two_groups():
+    """Nothing listens at the relay, so vacation replies stay in the queue."""
+    return ('mail_groups = 2; smtp = { relay = "127.0.0.1:%d"; };'
+            % murder.free_port())
+
+
+def compare_after_each_change(node, asked):
+    seed = int(os.environ.get("MURDER_SEED", random.randrange(1 << 32)))
+    chance = random.Random(seed)
+    site.fill(node)
+    node.cyrus_user("cyrus")
+    lists = changes(node, chance)
+    parts = []
+    with site.directory() as path, \
+            relay(asked, lambda args: parts.append(args.get("part"))) as door:
+        with running(door, path, "100ms", **QUICK) as process:
+            snapshots = Snapshots(path)
+            assert_as_full_listing(node, process, snapshots, "at first")
+            parts.clear()
+            for step in itertools.count():
+                lists = [steps for steps in lists if steps]
+                if not lists:
+                    break
+                chance.choice(lists).pop(0)()
+                assert_as_full_listing(node, process, snapshots, (seed, step))
+        assert any(b'"vacation":[[' in blob
+                   for blob in snapshots.blobs.values())
+        assert run(node, "backup", "verify", path)["ok"]
+        run(node, "backup", "prune", path, "--keep", "3", "--compact")
+        assert run(node, "backup", "verify", path)["ok"]
+        with murder.Node() as new:
+            run(new, "restore", path)
+            assert site.everything(new) == site.everything(node)
+    return parts
+
+
+@needs_faults
+def the_feed_gives_what_a_full_listing_gives():
+    with murder.Node(settings=two_groups()) as node:
+        assert "users" not in compare_after_each_change(node, node)
+
+
+@needs_faults
+def the_same_when_journals_overflow_and_groups_are_elsewhere():
+    with cluster.Cluster(1, two_groups(),
+                         env={"MURDER_TUNE": "journal_bytes=200"}) as nodes:
+        assert "users" in compare_after_each_change(nodes[0],
+                                                    nodes.add_frontend())
+
+
+def add_users(node, numbers):
+    node.ctl("user", "import", "-", "--format", "csv", stdin="user,password\n"
+             + "".join(f"u{n},{{SSHA}}{'A' * 32}\n" for n in numbers))
+
+
+@needs_faults
+def idle_users_cost_no_requests_and_no_bytes():
+    def cost(number):
+        """The trees and statuses that a new folder leads to, and the bytes."""
+        until(lambda: round_from_now(process)["written"] == 0, node.diagnosis)
+        asked.clear()
+        node.ctl("mailbox", "create", f"user.u1.f{number}")
+        now_ms, written, line = time.time() * 1000, 0, {"began_ms": 0}
+        while line["began_ms"] <= now_ms + 1:
+            line = next_round(process)
+            written += line["written"]
+        assert not {"users", "mailboxes", "foreign"} & {
+            args.get("part") for args in asked}
+        assert {name for args in asked
+                for name in args.get("trees", ())} == {"user.u1"}
+        assert all(len(args.get("mailboxes", ())) <= 1 + number
+                   for args in asked)
+        return written
+
+    asked = []
+    with site.directory() as path, murder.Node() as node, \
+            relay(node, asked.append) as door:
+        add_users(node, range(10))
+        with running(door, path, "100ms", **QUICK) as process:
+            few = cost(1)
+            add_users(node, range(10, 500))
+            assert 0 < cost(2) < 3 * few < 10000
+
+
+@test
+def only_a_new_directory_gets_format_2():
+    with site.directory() as old, site.directory() as new, \
+            murder.Node() as node:
+        node.user("jane")
+        run(node, "backup", old)
+        for path, number in ((old, 1), (new, 2)):
+            with running(node, path) as process:
+                next_round(process)
+            name = run(node, "backup", path)["snapshot"]
+            assert (path / "format").read_text().endswith(f" {number}\n")
+            snapshots = Snapshots(path)
+            assert "user.jane" in snapshots.contents(name)
+            assert (number == 2) == any(b'"layers"' in blob
+                                        for blob in snapshots.blobs.values())
 
 
 @test

@@ -7,17 +7,13 @@ import itertools
 import json
 import pathlib
 import random
-import socket
-import socketserver
 import subprocess
-import tempfile
 import threading
-import types
 
 import backup_site as site
 import damage
 import murder
-from backup_site import JANES, append, expunge, fails, run
+from backup_site import JANES, append, expunge, fails, relay, run
 from murder import ok
 from polling import until
 
@@ -37,33 +33,6 @@ def filled(**options):
         until(lambda: all(node.ctl("user", "show", user)["last_login"]
                           for user in ("jane", "john")), node.diagnosis)
         yield node, path
-
-
-@contextlib.contextmanager
-def relay(node, intercept):
-    """Stands in for the node. `intercept(args)` may return another reply."""
-    class Handler(socketserver.StreamRequestHandler):
-        def handle(self):
-            with socket.socket(socket.AF_UNIX) as daemon:
-                daemon.connect(node.data + "/admin.sock")
-                replies = daemon.makefile("rb")
-                for line in self.rfile:
-                    reply = intercept(json.loads(line)["args"])
-                    if not reply:
-                        daemon.sendall(line)
-                        reply = replies.readline()
-                        result = json.loads(reply).get("result", {})
-                        reply += replies.read(result.get("size", 0))
-                    self.wfile.write(reply)
-
-    with tempfile.TemporaryDirectory(prefix="murder-") as folder, \
-            socketserver.ThreadingUnixStreamServer(folder + "/admin.sock",
-                                                   Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
-        try:
-            yield types.SimpleNamespace(data=folder)
-        finally:
-            server.shutdown()
 
 
 def root(node, path, **env):
