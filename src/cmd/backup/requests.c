@@ -12,6 +12,7 @@
 
 #define PAUSE_MS 100
 
+/* tidy: allow globals: a signal handler sets it */
 volatile sig_atomic_t requests_stopped;
 
 /* ---- one request ---- */

@@ -35,6 +35,7 @@ bool tell_errno(const char *verb, const char *path)
 	return tell("cannot %s %s: %s", verb, path, strerror(errno));
 }
 
+/* tidy: allow globals: it belongs to standard output */
 static uint64_t next_beat_ms; /* 0: none are printed */
 
 void tell_start_beats(void)
