@@ -305,6 +305,7 @@ These commands need no running daemon.
 	replicas. With *--from*, restore the bodies that any group still lacks from
 	that backup directory. The exit status is 1 if known damage remains on any
 	node; the messages are named. The disks of other nodes are not verified.
+	With *--from*, it also runs *objects verify*, and restores what is lost there.
 
 *sweep*
 	Delete the bodies that no message refers to. A sweep also runs automatically
@@ -1328,6 +1329,49 @@ These commands concern the node that they run on. See *search.index* in
 	Delete the index, then do the same as *index update*. Searches give the same
 	results meanwhile, but are slower.
 
+## Old mail in a bucket
+
+The setting _objects_ of *murderd.conf*(5) names the bucket. These commands need
+feature level 26. They act on the whole cluster.
+
+*objects status*
+	Show whether mail moves to the bucket, how much is there, and which keys are
+	needed. With *--json*, the result has _state_ (on, off, key_missing,
+	recalled, copy or moved), _prefix_, _bodies_, _live_bytes_, _objects_,
+	_bytes_, _dead_objects_, _former_prefixes_, _former_objects_, _reclaims_ and
+	_keys_. Each key has _key_, _objects_, _encrypts_, _needed_ and _missing_on_.
+
+*objects flush* [*--empty-bucket*]
+	Move what is due now, repack, and wait until the nodes have dropped their
+	copies. Then delete the objects whose grace period is over. It ends the
+	pause of *objects recall*. The exit status is 1 if anything was left; the
+	first 20 _problems_ are listed. A node that cannot be reached is named in
+	_unreachable_, and drops its copies later.
+
+	No mail moves to a bucket that has none of the objects in use, unless
+	*--empty-bucket* is given.
+
+*objects verify*
+	Read every object, and list the messages whose objects are missing or
+	altered, by user and folder. The exit status is 1 if there are any, or if an
+	object or group could not be read. With *--json*, _messages_ has the first
+	1,000. This node needs the setting _objects_.
+
+*objects recall*
+	Stop the uploads, and bring all mail back to local disks. Messages whose
+	objects are lost are listed and passed over. The exit status is 1 if any
+	mail still depends on the bucket. It can be interrupted and repeated. This
+	node needs the setting _objects_.
+
+*objects resume*
+	Let mail move to the bucket again after *objects recall*, or after the whole
+	cluster was moved or copied. Such a cluster writes under a new prefix.
+
+*objects reclaim* [*--dry-run*] [*--yes*]
+	From now on, also delete unused objects under the cluster's former prefixes.
+	In a copy, this destroys old mail of the original. A detached copy refuses
+	it.
+
 ## Outgoing mail
 
 Mail from Sieve scripts, vacation replies, invitations, JMAP submissions and copies for the
@@ -2191,6 +2235,10 @@ _troubles_
 	- _clock_skew_: the clock is more than 10 seconds from the cluster's time
 	- _clock_jump_: the time has jumped; see *clock accept*
 	- _settings_differ_: a cluster-wide setting of the node is not that of a majority
+	- _objects_keys_: the node lacks the setting _objects_, or a key
+	- _objects_store_: the store for old mail fails, is slow or is empty
+	- _objects_lost_: an object is missing or altered
+	- _objects_stalled_: uploads or deletions fail, or the cluster has moved
 	- _smtp_relay_: the relay for outgoing mail cannot be used
 	- _events_: events cannot be sent, or were dropped
 	- _scheduling_: invitations or replies have waited for over 10 minutes

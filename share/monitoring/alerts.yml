@@ -115,8 +115,16 @@ groups:
           summary: "murderd has crashed on {{ $labels.instance }}."
           description: Its log has the backtrace. Run `murderctl status`.
 
+      - alert: MurderOldMailUnreadable
+        expr: murder_trouble{kind=~"objects_store|objects_lost"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read old mail from the bucket."
+          description: Run `murderctl status`, which names the cause.
+
       - alert: MurderNodeTrouble
-        expr: murder_trouble{kind!~"disk_full|crashed"} == 1
+        expr: murder_trouble{kind!~"disk_full|crashed|objects_store|objects_lost"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:

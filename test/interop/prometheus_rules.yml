@@ -97,6 +97,7 @@ tests:
       - {series: 'murder_replica_map_limit_bytes{job="murder",instance="a"}', values: 100x70}
       - {series: 'murder_replica_damaged_rows_total{job="murder",instance="a",group="1"}', values: 0x40 1x30}
       - {series: 'murder_bodies_damaged_total{job="murder",instance="c"}', values: 0x40 1x30}
+      - {series: 'murder_trouble{job="murder",instance="a",kind="objects_lost"}', values: 1x70}
       - {series: 'murder_outgoing_attempts_total{job="murder",instance="a",result="refused"}', values: 0x40 1x30}
       - {series: 'murder_certificate_expiry_timestamp_seconds{job="murder",instance="a"}', values: 86400x70}
       - {series: 'murder_lmtp_deliveries_total{job="murder",instance="a",result="deferred"}', values: 0+1x70}
@@ -112,6 +113,7 @@ tests:
           - {labels: '{alertname="MurderNeedsAttention"}', value: 1}
           - {labels: '{alertname="MurderNodeCrashed"}', value: 1}
           - {labels: '{alertname="MurderNodeTrouble"}', value: 1}
+          - {labels: '{alertname="MurderOldMailUnreadable"}', value: 1}
           - {labels: '{alertname="MurderFrequentElections"}', value: 1}
           - {labels: '{alertname="MurderReplicaBehind"}', value: 1}
           - {labels: '{alertname="MurderMapFillingUp"}', value: 1}

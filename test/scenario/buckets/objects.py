@@ -4,13 +4,16 @@
 import hashlib
 import os
 
+import damage
 import murder
+from backup_site import start
 from bucket_site import (BucketSite, await_no_trouble, await_trouble,
                          local_bodies, new_key, troubles)
 from cloning import ELSEWHERE, IMPATIENT, Copies
+from dav_user import meeting
 from murder import ok
-from polling import until
-from s3_double import CORRUPT, DENY, DOWN, FORGET
+from polling import exit_status, until
+from s3_double import CORRUPT, DENY, DOWN, FORGET, HANG
 
 test = murder.Tests()
 
@@ -105,7 +108,6 @@ def regular_rounds_move_mail_until_a_recall():
         until(lambda: placed() == 3, site[0].diagnosis)
         site.objects("recall")
         texts += site.fill("john", [4])
-        restart(site, site[0])
         assert placed() == 0
         site.objects("resume")
         until(lambda: placed() == 4, site[0].diagnosis)
@@ -365,7 +367,69 @@ def a_pair_with_a_witness_flushes_from_a_frontend():
         assert local_bodies(site[0]) == local_bodies(site[1]) == 0
         assert site.texts(site[3], "john") == texts
         assert "objects_keys" not in troubles(site[0])
-        assert site.objects("recall")["bodies"] == 3
+        site[3].stop()
+        site.configure(site[3])
+        site[3].start()
+        site.settle()
+        assert site[3].ctl("objects", "verify")["bodies"] == 3
+        assert site[3].ctl("objects", "recall")["bodies"] == 3
+
+
+@test
+def an_unreadable_body_is_named_and_stops_no_other():
+    with BucketSite() as site:
+        site.user("john")
+        site.fill("john", [1], 100000)
+        damage.delete(site[0])
+        restart(site, site[0])
+        site.fill("john", [2])
+        result = failure(site[0], "flush")
+        assert result["bodies"] == 1, result
+        assert 'user john, folder "INBOX", UID 1' in result["problems"][0]
+
+
+@test
+def a_calendar_stays_on_the_nodes():
+    with BucketSite(after="0s") as site:
+        site.user("john")
+        event = os.path.join(site.folder, "event.ics")
+        with open(event, "wb") as file:
+            file.write(meeting("one", "john"))
+        site[0].ctl("import", "--user", "john", "Default", event)
+        site.fill("john", [1], date=None)
+        assert site.flush()["bodies"] == 1
+        assert local_bodies(site[0]) == 1
+
+
+@test
+def a_slow_store_is_reported():
+    with BucketSite(tune="bucket_slow_ms=50") as site:
+        site.user("john")
+        site.fill("john", [1])
+        site.flush()
+        site.store.delay = 0.5
+        site.texts(site[0], "john")
+        assert "is slow" in await_trouble(site[0], "objects_store")
+
+
+@test
+def a_node_stops_while_the_store_hangs_and_another_goes_on():
+    with BucketSite(3) as site:
+        site.user("john")
+        texts = site.fill("john", range(3))
+        leader = site.leader(1)
+        other = next(node for node in site.nodes if node is not leader)
+        hang = site.store.inject(HANG, "PUT")
+        flush = start(other, "objects", "flush")
+        until(lambda: hang.hits, leader.diagnosis)
+        leader.stop()
+        assert exit_status(flush) == 1
+        assert "does not answer" in flush.communicate()[0]
+        site.store.heal()
+        result = other.ctl("objects", "flush")
+        assert result["bodies"] == 3, result
+        assert result["unreachable"] == [leader.name], result
+        assert site.texts(other, "john") == texts
 
 
 test.run()

@@ -261,15 +261,15 @@ static struct flow_next stop_uploads(struct flow *flow)
 		LIST_NODES);
 }
 
-static enum err order_nothing(struct flow *flow, struct store_txn *txn)
+static enum err order_pause(struct flow *flow, struct store_txn *txn)
 {
-	orders_add_backends(flow->owner, txn, ORDER_NOTHING);
+	orders_add_backends(flow->owner, txn, ORDER_PAUSE);
 	return ERR_NONE;
 }
 
 static struct flow_next list_nodes(struct flow *flow)
 {
-	return flow_read_directory(flow, order_nothing, AWAIT_NODES);
+	return flow_read_directory(flow, order_pause, AWAIT_NODES);
 }
 
 static struct flow_next await_nodes(struct flow *flow)

@@ -9,6 +9,7 @@
 enum {
 	BEGIN,
 	NEXT,
+	PAGE_READ,
 	PROBED,
 	LISTED
 };
@@ -33,6 +34,7 @@ static struct flow_next begin(struct flow *flow)
 	check->page.more = false;
 	check->at = 0;
 	check->probes = 0;
+	check->group_err = ERR_NONE;
 	return flow_read_directory(flow, read_directory, NEXT);
 }
 
@@ -49,7 +51,20 @@ static struct flow_next next_page(struct flow *flow)
 	check->at = 0;
 	return object_query_list(flow, page,
 				 check->groups.at[check->group_at - 1], &after,
-				 OBJECT_QUERY_ROWS / 16, NEXT);
+				 OBJECT_QUERY_ROWS / 16, PAGE_READ);
+}
+
+/* Another group's objects will do. */
+static struct flow_next page_read(struct flow *flow)
+{
+	struct bucket_check *check = flow->owner;
+
+	if (flow->err) {
+		check->group_err = flow->err;
+		check->page.object_count = 0;
+		check->page.more = false;
+	}
+	return flow_go(flow, NEXT);
 }
 
 static struct flow_next probe_next(struct flow *flow)
@@ -72,7 +87,7 @@ static struct flow_next probe_next(struct flow *flow)
 	if (may_probe && (page->more || check->group_at < check->groups.count))
 		return next_page(flow);
 	if (check->probes == 0)
-		return flow_end(flow, ERR_NONE);
+		return flow_end(flow, check->group_err);
 	name = object_name_of(&(struct object_id){ .owner = check->prefix });
 	name.text[OBJECT_FOLDER_LEN] = '\0';
 	request = (struct s3_request){ .method = S3_LIST,
@@ -103,8 +118,10 @@ static struct flow_next listed(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[BEGIN] = { "read the directory", begin, THEN(NEXT) },
-	[NEXT] = { "look for an object", probe_next, THEN(NEXT, PROBED, LISTED),
-		   WAITS_LONG },
+	[NEXT] = { "look for an object", probe_next,
+		   THEN(PAGE_READ, PROBED, LISTED), WAITS_LONG },
+	[PAGE_READ] = { "pass over a failed group", page_read, THEN(NEXT),
+			TAKES_ERRORS },
 	[PROBED] = { "judge the answer", probed, THEN(NEXT), TAKES_ERRORS },
 	[LISTED] = { "judge the listing", listed, THEN_END },
 };

@@ -19,6 +19,7 @@ struct bucket_check {
 	struct group_numbers groups;
 	uint64_t prefix;
 	size_t group_at;
+	enum err group_err; /* of a group that was passed over */
 	struct object_query page;
 	size_t at;
 };
@@ -31,6 +32,7 @@ must_use struct flow_next bucket_check_run(struct flow *parent,
 					   struct bucket_check *check,
 					   unsigned next);
 
+/* Not while it runs. */
 void bucket_check_fini(struct bucket_check *check);
 
 #endif

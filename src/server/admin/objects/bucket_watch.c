@@ -218,12 +218,17 @@ enum {
 	INSPECT
 };
 
+static bool is_slow(const struct objects_health *health)
+{
+	return health->latency_ms >= TUNED(bucket_slow_ms, BUCKET_SLOW_MS);
+}
+
 static bool is_unwell(struct bucket_watch *watch)
 {
 	struct objects_health health;
 
 	objects_get_health(watch->probe.node->objects, &health);
-	return health.failing_since_ms || health.latency_ms >= BUCKET_SLOW_MS ||
+	return health.failing_since_ms || is_slow(&health) ||
 	       watch->wrong_bucket.len > 0;
 }
 
@@ -446,7 +451,7 @@ void check_objects_store(const struct node *node,
 			   health.why);
 	else if (watch->wrong_bucket.len > 0)
 		buf_add_slice(out, buf_slice(&watch->wrong_bucket));
-	else if (health.latency_ms >= BUCKET_SLOW_MS)
+	else if (is_slow(&health))
 		buf_printf(out,
 			   "the object store is slow, so old mail opens late "
 			   "(a read takes more than %u s)",

@@ -12,6 +12,7 @@
 
 struct bucket_watch;
 
+/* It runs on every node, also without the setting `objects`. */
 struct bucket_watch *bucket_watch_new(struct node *node);
 void bucket_watch_stop(struct bucket_watch *watch);
 bool bucket_watch_is_busy(const struct bucket_watch *watch);
@@ -23,8 +24,10 @@ struct bucket_usage {
 	uint64_t bytes;
 };
 
+/* As of the last tick. */
 struct bucket_usage bucket_watch_usage(const struct bucket_watch *watch);
 
+/* The troubles objects_keys, objects_store, objects_lost, objects_stalled. */
 trouble_check_fn check_objects_keys;
 trouble_check_fn check_objects_store;
 trouble_check_fn check_objects_lost;

@@ -11,6 +11,7 @@
 
 struct collector;
 
+/* `report` is borrowed. Freeing takes NULL. */
 struct collector *collector_new(struct bucket_report *report);
 void collector_free(struct collector **collectorp);
 

@@ -37,6 +37,7 @@ must_use struct flow_next object_download_run(struct flow *parent,
 					      struct object_download *download,
 					      unsigned next);
 
+/* Not while it runs. */
 void object_download_fini(struct object_download *download);
 
 #endif

@@ -42,6 +42,7 @@ static inline uint64_t object_draft_size(const struct object_draft *draft)
 	return draft->file_size + draft->held.len;
 }
 
+/* Should it be sent now? Has it a record of this body? */
 bool object_draft_is_full(const struct object_draft *draft);
 bool object_draft_has(const struct object_draft *draft,
 		      const struct sha256 *hash);

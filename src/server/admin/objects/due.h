@@ -60,6 +60,7 @@ void due_scan_step(struct due_scan *scan, struct store_txn *txn);
 /* Replaces `marks` by those of a scan that is done. */
 void due_scan_take_marks(struct due_scan *scan, struct buf *marks);
 
+/* Also of a zeroed scan, or one that is not done. */
 void due_scan_fini(struct due_scan *scan);
 
 #endif

@@ -33,6 +33,7 @@ must_use struct flow_next
 object_inspection_run(struct flow *parent, struct object_inspection *inspection,
 		      unsigned next);
 
+/* Not while it runs. `messages` stays the caller's. */
 void object_inspection_fini(struct object_inspection *inspection);
 
 #endif

@@ -52,6 +52,7 @@ struct bucket_job {
 	uint64_t sent_ms;
 };
 
+/* Not while it runs. */
 void bucket_job_fini(struct bucket_job *job);
 
 /* Runs `table` with `owner` as flow->owner. Its result is that of the wait. */

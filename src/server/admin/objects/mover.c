@@ -95,7 +95,9 @@ static struct flow_next begin(struct flow *flow)
 		mover->order ? field_number(mover->order->request, "kind")
 			     : ORDER_UPLOAD;
 
-	mover->place = 1; /* after the directory */
+	mover->place = 1;        /* after the directory */
+	if (kind == ORDER_PAUSE) /* its marks would pass over recalled bodies */
+		round_free(&mover->round);
 	if (kind == ORDER_SWEEP)
 		return flow_go(flow, CATCH_UP);
 	if (kind != ORDER_UPLOAD && kind != ORDER_COLLECT)

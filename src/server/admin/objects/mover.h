@@ -19,11 +19,12 @@ enum order_kind {
 	ORDER_UPLOAD = 1, /* with "groups", and perhaps "empty" */
 	ORDER_COLLECT = 2,
 	ORDER_SWEEP = 3,
-	ORDER_NOTHING = 4, /* it ends after the job that is running */
+	ORDER_PAUSE = 4, /* before a recall: waits for the running job */
 };
 
 struct mover;
 
+/* It runs on every node: one without the setting still has to sweep. */
 struct mover *mover_new(struct node *node);
 void mover_stop(struct mover *mover);
 bool mover_is_busy(const struct mover *mover);

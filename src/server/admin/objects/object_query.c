@@ -6,8 +6,9 @@
 
 #include "base/mem.h"
 #include "base/pack.h"
+#include "base/text/base64.h"
 #include "cluster/directory/directory.h"
-#include "server/admin/backup/fields.h"
+#include "server/admin/admin_json.h"
 #include "server/admin/repair/message_name.h"
 
 #define ANSWER_MAX (16u << 20)
@@ -177,9 +178,12 @@ static void name_message(void *arg, const struct sha256 *hash, uint64_t mailbox,
 			 uint32_t uid)
 {
 	struct naming *naming = arg;
-	json_t *item = FIELDS("hash", field_of_hash(hash));
+	json_t *item = json_object();
 	struct buf text = { 0 };
 
+	hex_encode(sha256_slice(hash), &text);
+	field_set(item, "hash", buf_slice(&text));
+	buf_clear(&text);
 	message_name(naming->node, mailbox, uid, item, &text);
 	if (++naming->count == OBJECT_QUERY_NAMED)
 		buf_add_str(&text, ", and any further copies of it");

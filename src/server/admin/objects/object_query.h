@@ -32,6 +32,7 @@ struct object_query {
 	struct buf request;
 };
 
+/* Not during a request. */
 void object_query_fini(struct object_query *query);
 
 /* Up to `count` objects above `after` (NULL: from the first), in order. */
@@ -68,6 +69,7 @@ struct group_numbers {
 	size_t count;
 };
 
+/* Replaces the numbers by those of all mail groups. */
 void group_numbers_read(struct group_numbers *groups,
 			struct store_txn *directory);
 void group_numbers_fini(struct group_numbers *groups);

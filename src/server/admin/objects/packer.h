@@ -33,6 +33,7 @@ struct packer {
 must_use struct flow_next packer_run(struct flow *parent, struct packer *packer,
 				     unsigned next);
 
+/* Not while it runs. */
 void packer_fini(struct packer *packer);
 
 #endif

@@ -32,6 +32,7 @@ struct repacker {
 must_use struct flow_next
 repacker_run(struct flow *parent, struct repacker *repacker, unsigned next);
 
+/* Also of one that has never run. */
 void repacker_fini(struct repacker *repacker);
 
 #endif

@@ -25,11 +25,13 @@ struct standing_list {
 	size_t count;
 };
 
+/* Is the value among the first `count`? */
 bool standing_list_has(const struct standing_list *list, uint64_t value);
 
 /* Does nothing if the list has the value, or is full. */
 void standing_list_add(struct standing_list *list, uint64_t value);
 
+/* Appends the value of such a setting. */
 void standing_list_encode(const struct standing_list *list, struct buf *out);
 
 struct standing {

@@ -52,6 +52,7 @@ must_use struct flow_next object_upload_run(struct flow *parent,
 					    struct object_upload *upload,
 					    unsigned next);
 
+/* Discards a draft that was not sent. */
 void object_upload_fini(struct object_upload *upload);
 
 #endif

@@ -62,7 +62,7 @@ class BucketSite(cluster.Cluster):
         self.credentials = self.store.credentials(self.folder)
         self.key = new_key()
         self.after = after
-        self.tune = ",".join(filter(None, (tune, QUIET)))
+        self.tune = ",".join(filter(None, (QUIET, tune)))
         super().__init__(count, settings, env={"MURDER_TUNE": self.tune},
                          **options)
 
