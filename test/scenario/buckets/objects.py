@@ -208,6 +208,26 @@ def a_recall_passes_over_what_is_lost():
 
 
 @test
+def a_bucket_that_has_lost_everything_is_used_only_on_request():
+    with BucketSite() as site:
+        site.user("john")
+        site.fill("john", range(3))
+        site.flush()
+        site.objects("recall")
+        assert site.flush()["bodies"] == 3
+        assert local_bodies(site[0]) == 0
+        for key in site.bucket.keys():
+            site.bucket.forget(key)
+        restart(site, site[0])  # which empties the cache
+        assert failure(site[0], "recall")["lost"] == 3
+        site.fill("john", [3])
+        assert failure(site[0], "flush")["bodies"] == 0
+        assert site.objects("flush", "--empty-bucket")["bodies"] == 1
+        site.fill("john", [4])
+        assert site.flush()["bodies"] == 1
+
+
+@test
 def dead_objects_are_repacked_and_strays_collected():
     with BucketSite(1, NO_KEEPING, NO_GRACE) as site:
         site.user("john")
@@ -395,7 +415,7 @@ def a_calendar_stays_on_the_nodes():
         event = os.path.join(site.folder, "event.ics")
         with open(event, "wb") as file:
             file.write(meeting("one", "john"))
-        site[0].ctl("import", "--user", "john", "Default", event)
+        site[0].ctl("import", "--user", "john", event)
         site.fill("john", [1], date=None)
         assert site.flush()["bodies"] == 1
         assert local_bodies(site[0]) == 1
