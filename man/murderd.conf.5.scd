@@ -1705,7 +1705,7 @@ able to read the files.
 
 *backup.url*
 	The bucket, as "https://host[:port]/bucket[/prefix]". It must not overlap
-	with *objects.url*. The host may differ between nodes. Default: none.
+	with *objects.url*. Default: none.
 
 *backup.credentials_file*
 	The access key, in the format of AWS's credentials file. It need not be

@@ -48,6 +48,7 @@ struct transfer {
 	const char *reads[IO_HTTP_READS_MAX];
 	const struct io_http_upload *upload;
 	uint64_t uploaded;
+	_Atomic uint64_t *moved;
 	uint64_t deadline_ms;
 	bool while_moving;
 	size_t head_size;
@@ -162,6 +163,12 @@ static size_t on_head(const char *data, size_t size, size_t count, void *arg)
 	return size * count;
 }
 
+static void count_moved(struct transfer *transfer, size_t len)
+{
+	if (transfer->moved)
+		*transfer->moved += len;
+}
+
 static size_t on_body(const char *data, size_t size, size_t count, void *arg)
 {
 	struct transfer *transfer = arg;
@@ -170,6 +177,7 @@ static size_t on_body(const char *data, size_t size, size_t count, void *arg)
 	if (size * count > transfer->body_max - body->len)
 		return exceeded(transfer, "response", transfer->body_max);
 	buf_add(body, data, size * count);
+	count_moved(transfer, size * count);
 	return size * count;
 }
 
@@ -205,6 +213,7 @@ static size_t on_upload(char *out, size_t size, size_t count, void *arg)
 				 len))
 		return CURL_READFUNC_ABORT;
 	transfer->uploaded += len;
+	count_moved(transfer, len);
 	return len;
 }
 
@@ -300,6 +309,7 @@ static void prepare(struct transfer *transfer,
 
 	transfer->easy = easy;
 	memcpy(transfer->reads, request->reads, sizeof(transfer->reads));
+	transfer->moved = request->moved;
 	SET(easy, URL, request->url);
 	SET(easy, CUSTOMREQUEST, request->method);
 	SET(easy, UNIX_SOCKET_PATH, request->socket_path);

@@ -65,6 +65,8 @@ struct io_http_request {
 	uint64_t timeout_ms; /* above 0; includes the wait for a connection */
 	/* The timeout limits each wait and stall, not the whole transfer. */
 	bool while_moving;
+	/* Counts the bytes of both bodies, on the client's thread; or NULL. */
+	_Atomic uint64_t *moved;
 	size_t body_max; /* of the response; 0: IO_HTTP_BODY_MAX */
 };
 

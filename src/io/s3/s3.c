@@ -271,6 +271,7 @@ static void start_transfer(struct job *job, struct s3_credentials *credentials)
 		.ca = s3->config.ca_file,
 		.timeout_ms = s3->config.stall_ms,
 		.while_moving = true,
+		.moved = s3->config.moved,
 		.body_max = reply_max(request),
 	};
 

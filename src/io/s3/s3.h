@@ -38,6 +38,8 @@ struct s3_config {
 	unsigned tries;      /* of a request; 0: S3_TRIES */
 	/* A try fails if it moves almost nothing for so long. 0: S3_STALL_MS */
 	uint32_t stall_ms;
+	/* Counts the bytes of all transfers, until s3_close; or NULL. */
+	_Atomic uint64_t *moved;
 };
 
 enum s3_method {

@@ -48,6 +48,7 @@ def another_node_takes_over_from_one_that_is_dead_or_silent():
 @test
 def another_node_takes_over_from_one_that_cannot_use_the_store():
     with Site(tune=QUICK + "offsite_stall_ms=8000") as site:
+        site.more = 'local_settings = [ "backup.url" ];'
         nodes = site.cluster()
         doors = site.add_doors(nodes)
         with nodes:
@@ -153,7 +154,7 @@ def neither_a_drill_nor_an_unfinished_restore_writes_to_the_bucket():
         with site.node() as new:
             backup_site.fails(new, "restore", *site.words(),
                               status=backup_site.CRASHED,
-                              MURDER_CRASH_AT="restore_account_added")
+                              MURDER_CRASH_AT="restore_message_sent:1")
             await_late(new, "has not finished")
             assert site.store.count("PUT") == site.store.count("DELETE") == 0
             new.ctl("restore", *site.words())

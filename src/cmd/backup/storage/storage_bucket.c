@@ -24,6 +24,7 @@ struct bucket {
 	struct s3 *s3;
 	struct executor home; /* writes a byte to `ended` for each request */
 	int ended[2];
+	_Atomic uint64_t moved; /* bytes */
 };
 
 static struct bucket *bucket_of(struct storage *storage)
@@ -38,15 +39,19 @@ static void post(struct executor *home, struct task *task unused_arg)
 	MUST(write(bucket->ended[1], "", 1) == 1);
 }
 
-/* The client gives up a request that stalls, so waiting counts as progress. */
+/* Silence lets another node take over from one whose store hangs. */
 static void await_one(struct bucket *bucket)
 {
 	struct pollfd ended = { .fd = bucket->ended[0], .events = POLLIN };
+	uint64_t moved = bucket->moved;
 	char byte;
 
-	do
-		tell_beat();
-	while (poll(&ended, 1, BEAT_MS) <= 0 || read(ended.fd, &byte, 1) != 1);
+	while (poll(&ended, 1, BEAT_MS) <= 0 || read(ended.fd, &byte, 1) != 1) {
+		if (bucket->moved != moved)
+			tell_beat();
+		moved = bucket->moved;
+	}
+	tell_beat();
 }
 
 /* At most STORAGE_PARALLEL, so that none waits for a connection. */
@@ -274,7 +279,7 @@ struct storage *storage_open_bucket(const char *url,
 		.is_empty = is_empty,
 		.close = close_bucket,
 	};
-	const struct s3_config config = {
+	struct s3_config config = {
 		.name = "backup",
 		.url = url,
 		.credentials_file = credentials_file,
@@ -296,6 +301,7 @@ struct storage *storage_open_bucket(const char *url,
 					    .address = url,
 					    .is_bucket = true };
 	bucket->home.post = post;
+	config.moved = &bucket->moved;
 	bucket->s3 = s3_open(&config);
 	return &bucket->storage;
 }

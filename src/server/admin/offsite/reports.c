@@ -183,6 +183,9 @@ static void add_reason(const struct verdict *verdict, struct buf *out)
 {
 	const struct offsite_report *best = verdict->best;
 
+	if (verdict->failed && verdict->failed != best &&
+	    best->state == OFFSITE_RUNNING)
+		buf_printf(out, "%s is still taking a snapshot; ", best->name);
 	if (verdict->failed)
 		buf_printf(out, "%s: %s", verdict->failed->name,
 			   verdict->failed->problem);
