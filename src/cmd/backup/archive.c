@@ -915,6 +915,25 @@ json_t *archive_root(struct archive *archive, const char *name,
 	return NULL;
 }
 
+size_t archive_expect_roots(struct archive *archive, size_t first)
+{
+	struct sha256 roots[STORAGE_PARALLEL] = { 0 };
+	size_t count = 0;
+
+	if (!archive->ledger)
+		return json_array_size(archive->snapshots);
+	for (; count < STORAGE_PARALLEL && archive_name(archive, first + count);
+	     count++) {
+		json_t *summary = archive_peek(
+			archive, archive_name(archive, first + count));
+
+		(void)field_to_hash(json_object_get(summary, "root"),
+				    &roots[count]);
+		json_decref(summary);
+	}
+	return first + blobs_expect(&archive->blobs, roots, count);
+}
+
 json_t *archive_tree(struct archive *archive, const struct tree_entry *entry)
 {
 	return entry ? blobs_load(&archive->blobs, &entry->blob) : NULL;

@@ -118,6 +118,9 @@ json_t *archive_root(struct archive *archive, const char *name,
 json_t *archive_bare_root(struct archive *archive, const char *name,
 			  struct tree_list *trees);
 
+/* blobs_expect for the snapshots from `first` on. Returns where it stopped. */
+size_t archive_expect_roots(struct archive *archive, size_t first);
+
 /* The tree of an entry, which may be NULL. NULL: it is missing or damaged. */
 json_t *archive_tree(struct archive *archive, const struct tree_entry *entry);
 

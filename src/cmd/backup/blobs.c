@@ -103,8 +103,6 @@ static bool pack_open(struct blobs *blobs, struct pack *pack)
 static bool pack_read(struct blobs *blobs, struct pack *pack, uint64_t offset,
 		      size_t len, struct buf *out)
 {
-	if (blobs->remote)
-		return remote_range(blobs, pack, offset, len, out);
 	buf_clear(out);
 	if (!pack_open(blobs, pack) ||
 	    !file_read_at(pack->fd, offset, buf_reserve(out, len + 1), len))
@@ -148,9 +146,12 @@ bool pack_is_intact(struct blobs *blobs, struct pack *pack)
 		good = read_frame(blobs, pack, n);
 		sha256_add(state, buf_slice(&blobs->frame));
 	}
-	good = good &&
-	       pack_read(blobs, pack, index_at, (size_t)(pack->size - index_at),
-			 &blobs->frame);
+	if (blobs->remote)
+		remote_index(pack, &blobs->frame);
+	else if (good)
+		good = pack_read(blobs, pack, index_at,
+				 (size_t)(pack->size - index_at),
+				 &blobs->frame);
 	sha256_add(state, buf_slice(&blobs->frame));
 	sha256_finish(&state, &hash);
 	hex_encode(sha256_slice(&hash), &name);

@@ -2,6 +2,7 @@
  * `murderctl backup list` and `backup verify`. Neither needs a daemon.
  */
 #include "cmd/backup/bucket/ledger.h"
+#include "cmd/backup/bucket/remote.h"
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/owner.h"
@@ -108,10 +109,13 @@ static bool verify_packs(const struct ctl *ctl, struct archive *archive,
 	struct blobs *blobs = &archive->blobs;
 	json_t *intact = json_object();
 	uint64_t damaged = blobs->unreadable;
+	uint32_t fetched = 0;
 	uint64_t bytes = 0;
 
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		ctl_draw_progress(ctl, i, blobs->pack_count, "reading packs");
+		if (blobs->remote && i >= fetched)
+			fetched = remote_fetch_packs(blobs, i);
 		if (blobs->packs[i]->gone ||
 		    verify_pack(blobs, blobs->packs[i]))
 			field_set(intact, pack_name(blobs->packs[i]),
@@ -154,12 +158,17 @@ static bool verify_snapshots(struct check *check, json_t *result)
 	json_t *good = json_array();
 	json_t *bad = json_array();
 	json_t *incomplete = json_array();
+	size_t expected = 0;
 	json_t *name;
 
 	FIELD_EACH (check->archive->snapshots, name) {
 		const char *text = json_string_value(name);
-		bool intact = check_snapshot(check, text);
+		bool intact;
 
+		if (name_at >= expected)
+			expected =
+				archive_expect_roots(check->archive, name_at);
+		intact = check_snapshot(check, text);
 		json_array_append(intact ? good : bad, name);
 		if (intact && !archive_is_complete(check->archive, text))
 			json_array_append(incomplete, name);

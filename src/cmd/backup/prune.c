@@ -335,11 +335,15 @@ static bool mark(struct prune *prune)
 	struct check check = { .archive = &prune->archive,
 			       .progress.ctl = prune->ctl };
 	size_t count = json_array_size(prune->archive.snapshots);
+	size_t expected = 0;
 
-	for (size_t i = prune->dropped; i < count; i++)
+	for (size_t i = prune->dropped; i < count; i++) {
+		if (i >= expected)
+			expected = archive_expect_roots(&prune->archive, i);
 		if (!check_snapshot(&check, archive_name(&prune->archive, i)))
 			return tell("a snapshot that would be kept is damaged; "
 				    "nothing was deleted");
+	}
 	return true;
 }
 

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/pack.h"
 #include "cmd/backup/tell.h"
 #include "server/admin/backup/fields.h"
 
@@ -370,8 +371,42 @@ static void fetch_from(struct blobs *blobs, struct pack *pack, uint64_t number)
 	remote_fetch(blobs);
 }
 
-bool remote_range(struct blobs *blobs, struct pack *pack, uint64_t offset,
-		  size_t len, struct buf *out)
+uint32_t remote_fetch_packs(struct blobs *blobs, uint32_t first)
+{
+	bool has_room = true;
+	uint32_t i = first;
+
+	for (; has_room && i < blobs->pack_count; i++) {
+		struct frame_name frame = { blobs->packs[i], 0 };
+		uint64_t frames = frame.pack->ends.len / sizeof(uint64_t);
+
+		for (; has_room && !frame.pack->gone && frame.number < frames;
+		     frame.number++)
+			has_room = want_frame(blobs->remote, frame);
+	}
+	remote_fetch(blobs);
+	return i;
+}
+
+void remote_index(const struct pack *pack, struct buf *out)
+{
+	struct buf sizes = { 0 };
+
+	for (uint64_t n = 0; n < pack->ends.len / sizeof(uint64_t); n++)
+		pack_u32(&sizes, (uint32_t)(pack_frame_start(pack, n + 1) -
+					    pack_frame_start(pack, n)));
+	buf_clear(out);
+	pack_index_encode(
+		&(struct pack_index){
+			pack->content, buf_slice(&sizes),
+			slice_of(pack->entries,
+				 (size_t)pack->count * PACK_ENTRY_SIZE) },
+		out);
+	buf_fini(&sizes);
+}
+
+static bool read_range(struct blobs *blobs, struct pack *pack, uint64_t offset,
+		       size_t len, struct buf *out)
 {
 	struct storage_read read = { .offset = offset, .length = len };
 
@@ -398,8 +433,8 @@ bool remote_frame(struct blobs *blobs, struct pack *pack, uint64_t number,
 		fetch_from(blobs, pack, number);
 	if (pack->writer || !pack->cached[number])
 		return size > 0 &&
-		       remote_range(blobs, pack, pack_frame_start(pack, number),
-				    size, out);
+		       read_range(blobs, pack, pack_frame_start(pack, number),
+				  size, out);
 	buf_clear(out);
 	buf_add_slice(
 		out,

@@ -36,9 +36,11 @@ must_use bool remote_upload(struct blobs *blobs, struct pack *pack);
 must_use bool remote_frame(struct blobs *blobs, struct pack *pack,
 			   uint64_t number, struct buf *out);
 
-/* The same for any range, and without the cache. */
-must_use bool remote_range(struct blobs *blobs, struct pack *pack,
-			   uint64_t offset, size_t len, struct buf *out);
+/* Replaces `out` with the index as it was read, from memory. */
+void remote_index(const struct pack *pack, struct buf *out);
+
+/* Fetches whole packs from `first` on, and returns where it has stopped. */
+uint32_t remote_fetch_packs(struct blobs *blobs, uint32_t first);
 
 /* Notes the blob's frames for remote_fetch. False: enough are noted. */
 bool remote_want(struct blobs *blobs, const struct blob *blob);
