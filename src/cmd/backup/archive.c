@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cmd/backup/archive_bucket.h"
 #include "cmd/backup/bucket/ledger.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/files.h"
@@ -24,18 +25,13 @@
 #include "io/s3/s3.h"
 #include "server/admin/backup/fields.h"
 
-#define FORMAT_PREFIX "Murder backup, format "
 #define FORMAT_ENCRYPTED ", encrypted\n"
-#define FORMAT_BUCKET FORMAT_PREFIX "2, encrypted, for a bucket\n"
 #define INVENTORY_FILE "inventory.json"
 #define SNAPSHOT_SUFFIX ".json"
 #define LOOKUP_FILE "lookup"
 #define INVENTORY_SLACK (64u << 10) /* free bytes beside a second inventory */
 
 #define RELIST_ATTEMPTS 60 /* a writer that stays open looks for losses */
-#define GONE_PACKS_MAX \
-	4096 /* it forgets them if they also outnumber the rest */
-#define MISDATED_MS (3600ULL * 1000)
 
 /* Bytes of the file `lock`. */
 enum {
@@ -244,75 +240,6 @@ static bool open_to_add(struct archive *archive)
 	       directory_sync(archive->path);
 }
 
-/* ---- the format of a bucket ---- */
-
-static void add_bucket_format(const struct archive *archive, struct buf *out)
-{
-	buf_add_str(out, FORMAT_BUCKET);
-	cipher_add_fingerprint(archive->cipher, out);
-	buf_add_octet(out, '\n');
-}
-
-static bool check_bucket_format(struct archive *archive, struct slice text)
-{
-	struct buf own = { 0 };
-	bool good;
-
-	if (archive->cipher)
-		add_bucket_format(archive, &own);
-	good = archive->cipher && slice_eq(text, buf_slice(&own));
-	buf_fini(&own);
-	if (good)
-		return true;
-	if (slice_has_prefix(text, SLICE_LIT(FORMAT_BUCKET)))
-		return tell("%s is encrypted%s; give its key with --key-file",
-			    archive->path,
-			    archive->cipher ? " with another key" : "");
-	return tell("%s has a copy of a backup directory, or a format that "
-		    "this release does not know; download it, or use a newer "
-		    "release",
-		    archive->path);
-}
-
-static bool create_bucket_format(struct archive *archive)
-{
-	struct buf text = { 0 };
-	bool good = storage_is_empty(archive->storage);
-
-	if (!good && !archive->storage->failed)
-		(void)tell("%s is neither empty nor a backup; choose another "
-			   "prefix",
-			   archive->path);
-	add_bucket_format(archive, &text);
-	good = good && storage_write(archive->storage, STORAGE_FORMAT,
-				     buf_slice(&text));
-	buf_fini(&text);
-	return good;
-}
-
-static bool open_bucket(struct archive *archive, enum archive_use use)
-{
-	struct buf text = { 0 };
-	enum err err = storage_load(archive->storage, STORAGE_FORMAT, &text);
-	bool good = false;
-
-	if (err == ERR_NOTFOUND && use == ARCHIVE_ADD)
-		good = create_bucket_format(archive);
-	else if (!err)
-		good = check_bucket_format(archive, buf_slice(&text));
-	else if (!archive->storage->failed)
-		(void)tell("%s is not a backup: it has no file \"format\"",
-			   archive->path);
-	buf_fini(&text);
-	return good;
-}
-
-static bool is_copy_of_bucket(struct archive *archive, struct buf *format_r)
-{
-	return !storage_load(archive->storage, STORAGE_FORMAT, format_r) &&
-	       slice_has_prefix(buf_slice(format_r), SLICE_LIT(FORMAT_BUCKET));
-}
-
 /* ---- the inventory ---- */
 
 static int by_name(const void *a, const void *b)
@@ -355,8 +282,7 @@ static bool add_snapshot(json_t *set, struct slice text)
 	return good;
 }
 
-/* Takes over the set. */
-static void set_snapshots(struct archive *archive, json_t *set)
+void archive_set_snapshots(struct archive *archive, json_t *set)
 {
 	json_decref(archive->snapshots);
 	archive->snapshots = sorted_keys(set);
@@ -387,7 +313,7 @@ static bool list_snapshots(struct archive *archive, const json_t *inventory)
 			archive->complete =
 				tell_snapshot(archive, name, "missing");
 	}
-	set_snapshots(archive, set);
+	archive_set_snapshots(archive, set);
 	json_decref(files);
 	return files != NULL;
 }
@@ -527,80 +453,12 @@ static bool load_directory(struct archive *archive, enum archive_use use)
 	return good;
 }
 
-bool archive_survey(struct archive *archive)
-{
-	struct ledger *ledger = archive->ledger;
-	json_t *named = json_copy(ledger->missing);
-	bool good = ledger_survey(ledger);
-	json_t *set;
-
-	FIELD_EACH_KEY (ledger->missing, it)
-		if (!json_object_get(named, json_object_iter_key(it)))
-			(void)tell("%s/" BLOBS_FOLDER
-				   "%s is missing or damaged",
-				   archive->path, json_object_iter_key(it));
-	json_decref(named);
-	if (!good)
-		return false;
-	set = json_object();
-	FIELD_EACH_KEY (ledger->snapshots, it)
-		(void)add_snapshot(set, slice_str(json_object_iter_key(it)));
-	set_snapshots(archive, set);
-	archive->surveys = ledger->surveys;
-	archive->gone = blobs_count_gone(&archive->blobs);
-	archive->complete = json_object_size(ledger->missing) == 0;
-	archive->last_listed = true;
-	return true;
-}
-
-static void open_ledger(struct archive *archive, enum archive_use use)
-{
-	struct blobs *blobs = use == ARCHIVE_LIST ? NULL : &archive->blobs;
-
-	if (blobs) {
-		blobs_open_remote(blobs, archive->storage, archive->cipher);
-		blobs->ctl = archive->ctl;
-		blobs->adds = use == ARCHIVE_ADD;
-		blobs->expects_losses = blobs->adds || use == ARCHIVE_PRUNE;
-	}
-	archive->ledger = ledger_new(archive->storage, archive->cipher, blobs,
-				     use == ARCHIVE_PRUNE);
-}
-
-/* A prune that cannot delete should not download all indexes first. */
-static bool load_bucket(struct archive *archive, enum archive_use use)
-{
-	struct storage *storage = archive->storage;
-
-	archive->is_layered = true;
-	open_ledger(archive, use);
-	storage->handles_failure = use == ARCHIVE_ADD || use == ARCHIVE_PRUNE;
-	if (use == ARCHIVE_PRUNE && !ledger_may_delete(archive->ledger)) {
-		archive->may_not_delete = storage->denied;
-		return false;
-	}
-	storage->handles_failure = use == ARCHIVE_ADD;
-	return archive_survey(archive);
-}
-
 static bool open_directory(struct archive *archive, enum archive_use use)
 {
-	struct buf format = { 0 };
-	bool good;
-
-	if (!is_copy_of_bucket(archive, &format))
-		good = (use == ARCHIVE_ADD ? open_to_add(archive)
-					   : check_format(archive) &&
-						     lock(archive, use)) &&
-		       load_directory(archive, use);
-	else if (use == ARCHIVE_ADD || use == ARCHIVE_PRUNE)
-		good = tell("%s is a copy of a bucket, and can only be read",
-			    archive->path);
-	else
-		good = check_bucket_format(archive, buf_slice(&format)) &&
-		       load_bucket(archive, use);
-	buf_fini(&format);
-	return good;
+	return (use == ARCHIVE_ADD
+			? open_to_add(archive)
+			: check_format(archive) && lock(archive, use)) &&
+	       load_directory(archive, use);
 }
 
 static struct storage *open_storage(const char *path,
@@ -655,10 +513,9 @@ bool archive_open(struct archive *archive, const struct ctl *ctl,
 	archive->storage = open_storage(path, line);
 	if (!archive->storage)
 		return false;
-	if (!archive->storage->is_bucket)
-		return open_directory(archive, use);
-	archive->storage->handles_failure = true;
-	return open_bucket(archive, use) && load_bucket(archive, use);
+	return archive_has_bucket_format(archive)
+		       ? archive_open_bucket(archive, use)
+		       : open_directory(archive, use);
 }
 
 void archive_close(struct archive *archive)
@@ -720,26 +577,22 @@ static bool is_current(struct archive *archive)
 	       ledger_is_current(archive->ledger, last_name(archive));
 }
 
-static bool reload(struct archive *archive)
+void archive_forget_blobs(struct archive *archive)
 {
-	struct blobs *blobs = &archive->blobs;
-	uint32_t gone = blobs_count_gone(blobs);
-
-	archive->attempts = 0;
-	if (archive->ledger && (gone <= TUNED(backup_gone, GONE_PACKS_MAX) ||
-				gone <= blobs->pack_count / 2))
-		return open_bucket(archive, ARCHIVE_READ) &&
-		       archive_survey(archive);
-	blobs_close(blobs);
-	*blobs = (struct blobs){ 0 };
-	archive->complete = true;
+	blobs_close(&archive->blobs);
+	archive->blobs = (struct blobs){ 0 };
 	/* Without the hidden blobs, heal_begin must run again. */
 	archive->has_added &= json_object_size(archive->damaged) == 0;
-	if (!archive->ledger)
-		return load_directory(archive, ARCHIVE_ADD);
-	ledger_free(&archive->ledger);
-	open_ledger(archive, ARCHIVE_ADD);
-	return open_bucket(archive, ARCHIVE_READ) && archive_survey(archive);
+}
+
+static bool reload(struct archive *archive)
+{
+	archive->attempts = 0;
+	if (archive->ledger)
+		return archive_reload_bucket(archive);
+	archive_forget_blobs(archive);
+	archive->complete = true;
+	return load_directory(archive, ARCHIVE_ADD);
 }
 
 /* `verify` has found more damage. */
@@ -782,7 +635,10 @@ bool archive_resume(struct archive *archive, bool *same_r)
 	}
 	json_decref(last);
 	archive->has_added = false;
-	return good && !archive->storage->failed;
+	if (good && !archive->storage->failed)
+		return true;
+	archive_rest(archive);
+	return false;
 }
 
 /* ---- snapshots ---- */
@@ -790,24 +646,6 @@ bool archive_resume(struct archive *archive, bool *same_r)
 const char *archive_name(const struct archive *archive, size_t n)
 {
 	return json_string_value(json_array_get(archive->snapshots, n));
-}
-
-uint64_t archive_stored_ms(const struct archive *archive, const char *name)
-{
-	if (!archive->storage->is_bucket)
-		return 0;
-	return storage_stored_ms(
-		json_object_get(archive->ledger->snapshots, name));
-}
-
-bool archive_is_misdated(const struct archive *archive, const char *name)
-{
-	uint64_t stored_ms = archive_stored_ms(archive, name);
-	uint64_t named_ms;
-
-	return stored_ms != 0 && moment_of_name(name, &named_ms) &&
-	       (stored_ms > named_ms + MISDATED_MS ||
-		named_ms > stored_ms + MISDATED_MS);
 }
 
 const char *archive_choose(const struct archive *archive, const char *at,

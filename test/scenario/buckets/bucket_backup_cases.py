@@ -3,6 +3,7 @@
 
 import datetime
 import shutil
+import threading
 
 import account
 import backup_site as site
@@ -180,6 +181,28 @@ def a_restore_follows_the_blobs_that_a_prune_moves():
         assert finish(job)["messages"] == 10
 
 
+@test
+def verify_takes_a_prune_beside_it_for_no_damage():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        place.store.reset_counts()
+        place.verify(node)
+        pruned = []
+        for turn in range(place.store.count()):
+            append(node.imap("jane"), "INBOX", 10 + turn)
+            run(node, "backup", *place.add)
+            due = threading.Lock()
+
+            def prune_once(_, turn=turn, due=due):
+                if place.store.count() > turn and due.acquire(False):
+                    pruned.append(run(node, *place.keep_newest("--compact")))
+            place.store.reset_counts()
+            place.store.on_request = prune_once
+            place.verify(node)
+            place.store.on_request = None
+        assert len(pruned) > 5
+
+
 def catch_up(next_round, messages):
     until(lambda: next_round().get("messages") == messages, "no snapshot")
 
@@ -353,6 +376,14 @@ def mistakes_are_explained():
             assert text in fails(node, "backup", *words, status=status), words
         with murder.Node(settings=FEW) as new:
             assert "another cluster" in fails(new, "backup", *place.add)
+
+
+@needs_faults
+def a_bucket_waits_for_the_feature_level():
+    with place_and_node() as (place, _), murder.Node(
+            settings=FEW, env={"MURDER_TUNE": "feature_level=25"}) as node:
+        assert "level 26" in fails(node, "backup", *place.add)
+        assert not place.bucket.keys()
 
 
 # ---- thinning ----

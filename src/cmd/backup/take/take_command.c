@@ -20,6 +20,7 @@
 #include "cmd/backup/take/take_pass.h"
 #include "cmd/ctl_command.h"
 #include "io/clock.h"
+#include "io/s3/s3.h"
 #include "node/core/trust/copy_settings.h"
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
@@ -196,7 +197,8 @@ static bool ask_cluster(struct command *command)
 	if (command->line->options[OPT_KEY_FILE] &&
 	    !field_flag(command->info, "can_encrypt"))
 		return tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
-	if (command->period_ms > 0 && !field_flag(command->info, "has_feed"))
+	if ((command->period_ms > 0 || s3_is_url(command->line->args[0])) &&
+	    !field_flag(command->info, "has_feed"))
 		return tell("%s", feature_refusal(FEATURE_CONTINUOUS_BACKUP));
 	return true;
 }

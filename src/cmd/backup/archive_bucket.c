@@ -1,0 +1,187 @@
+/*
+ * Opens a backup that has the format of a bucket (archive_bucket.h).
+ */
+#include "cmd/backup/archive_bucket.h"
+
+#include "base/fault.h"
+#include "cmd/backup/bucket/ledger.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/tell.h"
+
+#define FORMAT_BUCKET FORMAT_PREFIX "2, encrypted, for a bucket\n"
+#define MISDATED_MS (3600ULL * 1000)
+
+/* A writer loads all again to forget so many, if they outnumber the rest. */
+#define GONE_PACKS_MAX 4096
+
+/* ---- the format ---- */
+
+static void add_bucket_format(const struct archive *archive, struct buf *out)
+{
+	buf_add_str(out, FORMAT_BUCKET);
+	cipher_add_fingerprint(archive->cipher, out);
+	buf_add_octet(out, '\n');
+}
+
+static bool check_bucket_format(struct archive *archive, struct slice text)
+{
+	struct buf own = { 0 };
+	bool good;
+
+	if (archive->cipher)
+		add_bucket_format(archive, &own);
+	good = archive->cipher && slice_eq(text, buf_slice(&own));
+	buf_fini(&own);
+	if (good)
+		return true;
+	if (slice_has_prefix(text, SLICE_LIT(FORMAT_BUCKET)))
+		return tell("%s is encrypted%s; give its key with --key-file",
+			    archive->path,
+			    archive->cipher ? " with another key" : "");
+	return tell("%s has a copy of a backup directory, or a format that "
+		    "this release does not know; download it, or use a newer "
+		    "release",
+		    archive->path);
+}
+
+static bool create_bucket_format(struct archive *archive)
+{
+	struct buf text = { 0 };
+	bool good = storage_is_empty(archive->storage);
+
+	if (!good && !archive->storage->failed)
+		(void)tell("%s is neither empty nor a backup; choose another "
+			   "prefix",
+			   archive->path);
+	add_bucket_format(archive, &text);
+	good = good && storage_write(archive->storage, STORAGE_FORMAT,
+				     buf_slice(&text));
+	buf_fini(&text);
+	return good;
+}
+
+static bool read_format(struct archive *archive, enum archive_use use)
+{
+	struct buf text = { 0 };
+	enum err err = storage_load(archive->storage, STORAGE_FORMAT, &text);
+	bool good = false;
+
+	if (err == ERR_NOTFOUND && use == ARCHIVE_ADD)
+		good = create_bucket_format(archive);
+	else if (!err)
+		good = check_bucket_format(archive, buf_slice(&text));
+	else if (!archive->storage->failed)
+		(void)tell("%s is not a backup: it has no file \"format\"",
+			   archive->path);
+	buf_fini(&text);
+	return good;
+}
+
+bool archive_has_bucket_format(struct archive *archive)
+{
+	struct buf text = { 0 };
+	bool has =
+		archive->storage->is_bucket ||
+		(!storage_load(archive->storage, STORAGE_FORMAT, &text) &&
+		 slice_has_prefix(buf_slice(&text), SLICE_LIT(FORMAT_BUCKET)));
+
+	buf_fini(&text);
+	return has;
+}
+
+/* ---- opening ---- */
+
+bool archive_survey(struct archive *archive)
+{
+	struct ledger *ledger = archive->ledger;
+	json_t *named = json_copy(ledger->missing);
+	bool good = ledger_survey(ledger);
+	json_t *set;
+
+	FIELD_EACH_KEY (ledger->missing, it)
+		if (!json_object_get(named, json_object_iter_key(it)))
+			(void)tell("%s/" BLOBS_FOLDER
+				   "%s is missing or damaged",
+				   archive->path, json_object_iter_key(it));
+	json_decref(named);
+	if (!good)
+		return false;
+	set = json_object();
+	FIELD_EACH_KEY (ledger->snapshots, it)
+		if (archive_is_snapshot(json_object_iter_key(it)))
+			field_set(set, json_object_iter_key(it), json_true());
+	archive_set_snapshots(archive, set);
+	archive->surveys = ledger->surveys;
+	archive->gone = blobs_count_gone(&archive->blobs);
+	archive->complete = json_object_size(ledger->missing) == 0;
+	archive->last_listed = true;
+	return true;
+}
+
+static void open_ledger(struct archive *archive, enum archive_use use)
+{
+	struct blobs *blobs = use == ARCHIVE_LIST ? NULL : &archive->blobs;
+
+	if (blobs) {
+		blobs_open_remote(blobs, archive->storage, archive->cipher);
+		blobs->ctl = archive->ctl;
+		blobs->adds = use == ARCHIVE_ADD;
+		blobs->expects_losses = blobs->adds || use == ARCHIVE_PRUNE;
+	}
+	archive->ledger = ledger_new(archive->storage, archive->cipher, blobs,
+				     use == ARCHIVE_PRUNE);
+}
+
+bool archive_open_bucket(struct archive *archive, enum archive_use use)
+{
+	struct storage *storage = archive->storage;
+
+	if (!storage->is_bucket && (use == ARCHIVE_ADD || use == ARCHIVE_PRUNE))
+		return tell("%s is a copy of a bucket, and can only be read",
+			    archive->path);
+	storage->handles_failure = true;
+	if (!read_format(archive, use))
+		return false;
+	archive->is_layered = true;
+	open_ledger(archive, use);
+	/* It should not download all indexes before it finds that out. */
+	if (use == ARCHIVE_PRUNE && !ledger_may_delete(archive->ledger)) {
+		archive->may_not_delete = storage->denied;
+		return false;
+	}
+	storage->handles_failure = use == ARCHIVE_ADD;
+	return archive_survey(archive);
+}
+
+bool archive_reload_bucket(struct archive *archive)
+{
+	uint32_t gone = blobs_count_gone(&archive->blobs);
+
+	if (gone > TUNED(backup_gone, GONE_PACKS_MAX) &&
+	    gone > archive->blobs.pack_count / 2) {
+		ledger_free(&archive->ledger);
+		archive_forget_blobs(archive);
+		open_ledger(archive, ARCHIVE_ADD);
+	}
+	return read_format(archive, ARCHIVE_READ) && archive_survey(archive);
+}
+
+/* ---- the store's dates ---- */
+
+uint64_t archive_stored_ms(const struct archive *archive, const char *name)
+{
+	if (!archive->storage->is_bucket)
+		return 0;
+	return storage_stored_ms(
+		json_object_get(archive->ledger->snapshots, name));
+}
+
+bool archive_is_misdated(const struct archive *archive, const char *name)
+{
+	uint64_t stored_ms = archive_stored_ms(archive, name);
+	uint64_t named_ms;
+
+	return stored_ms != 0 && moment_of_name(name, &named_ms) &&
+	       (stored_ms > named_ms + MISDATED_MS ||
+		named_ms > stored_ms + MISDATED_MS);
+}
