@@ -1517,6 +1517,10 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	hashes. Mail without a known mailbox goes to _other/_. Deleted mailboxes
 	and expunged messages are counted and left out.
 
+	Old mail in an object store is read from there, with the setting _objects_ of the
+	configuration file (*--config*). If that fails, each folder is reported with the
+	number of messages that are left out.
+
 	*--quarantine* reads the replicas that are in _quarantine/_ or have diverged,
 	instead of those in service. Each gets a directory of its own in _dir_.
 

@@ -40,7 +40,8 @@ struct writer {
 
 	/* The current mailbox. */
 	uint64_t id;
-	uint64_t owner; /* whose \Seen is written */
+	uint64_t owner;     /* whose \Seen is written */
+	uint64_t unreached; /* messages in objects that could not be fetched */
 	enum target target;
 	const char *suffix; /* of TARGET_FILES */
 	struct buf label;   /* for messages */
@@ -205,6 +206,12 @@ static void mailbox_end(struct writer *writer)
 	if (json_object_size(writer->folder.keywords) > MAILDIR_KEYWORDS_MAX)
 		SALVAGE_PROBLEM(salvage, "%s: some keywords were left out",
 				buf_cstr(&writer->label));
+	if (writer->unreached > 0)
+		SALVAGE_PROBLEM(salvage,
+				"%s: %" PRIu64 " messages in the object store "
+				"were left out",
+				buf_cstr(&writer->label), writer->unreached);
+	writer->unreached = 0;
 	json_decref(writer->folder.keywords);
 	salvage->mailboxes += writer->target >= TARGET_MAILDIR;
 	writer->folder = (struct export_folder){ 0 };
@@ -312,21 +319,58 @@ static bool write_body(struct writer *writer, struct row *row,
 	return good;
 }
 
+/* ERR_NOTFOUND: it is not placed, or the tables cannot tell. */
+static enum err read_placed(struct writer *writer, const struct sha256 *hash)
+{
+	struct mailgroup_object object;
+	struct mailgroup_place place;
+	struct store_txn *txn;
+	bool placed;
+
+	if (store_read_begin(writer->source->mail, &txn))
+		return ERR_NOTFOUND;
+	placed = mailgroup_place_find(txn, hash, &place) &&
+		 mailgroup_object_find(txn, &place.object, &object);
+	store_end(&txn);
+	if (!placed)
+		return ERR_NOTFOUND;
+	return salvage_bucket_read(writer->salvage->bucket, &object, &place,
+				   &writer->body);
+}
+
+/* The store comes first, because one absent body makes it scan all segments. */
+static enum err read_body(struct writer *writer, const struct sha256 *hash)
+{
+	enum err err = read_placed(writer, hash);
+
+	if (err &&
+	    segments_read(writer->salvage->segments, hash, &writer->body))
+		return ERR_NONE;
+	return err;
+}
+
 static void write_message(struct writer *writer, const struct sha256 *hash,
 			  uint32_t uid, json_t *flags)
 {
 	struct salvage *salvage = writer->salvage;
 	const char *label = buf_cstr(&writer->label);
 	struct row row = { .uid = uid, .hash = *hash };
-	bool has_body;
+	enum err err;
 
 	if (read_part(writer, MAILGROUP_FIXED, &row, flags) == ERR_NOTFOUND)
 		return;
 	(void)read_part(writer, MAILGROUP_STATE, &row, flags);
-	has_body = segments_read(salvage->segments, hash, &writer->body);
-	if (!has_body && salvage->is_witness)
+	err = read_body(writer, hash);
+	if (err == ERR_UNAVAILABLE)
+		writer->unreached++;
+	else if (err == ERR_CORRUPT)
+		SALVAGE_PROBLEM(salvage,
+				"%s, UID %" PRIu32
+				": its object is absent or altered",
+				label, uid);
+	else if (err && salvage->is_witness)
 		salvage->released++;
-	else if (!has_body)
+	else if (err)
 		SALVAGE_PROBLEM(salvage,
 				"%s, UID %" PRIu32
 				": its body is damaged or not on this node",

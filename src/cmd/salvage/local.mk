@@ -2,6 +2,7 @@
 
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/salvage/accounts.c \
+	src/cmd/salvage/bucket.c src/cmd/salvage/bucket.h \
 	src/cmd/salvage/ctl_copy.c \
 	src/cmd/salvage/folders.c \
 	src/cmd/salvage/import_salvaged.c \

@@ -411,9 +411,11 @@ enum ctl_status ctl_run_salvage(struct ctl *ctl,
 		(void)tell("%s is not a valid user name", user);
 		return CTL_USAGE;
 	}
+	run.salvage.bucket = salvage_bucket_new(line->options[OPT_CONFIG]);
 	good = lock_data(&run, &lock) && find_replicas(&run) && write_all(&run);
 	if (lock >= 0)
 		close(lock);
+	salvage_bucket_free(&run.salvage.bucket);
 	mem_free(run.replicas);
 	identity_fini(&run.identity);
 	buf_fini(&run.shown);

@@ -5,6 +5,7 @@
 #define CMD_SALVAGE_H
 
 #include "cmd/backup/tell.h"
+#include "cmd/salvage/bucket.h"
 #include "cmd/salvage/segments.h"
 #include "store/tables/env.h"
 
@@ -16,6 +17,7 @@ struct salvage {
 	bool is_current;  /* clients have seen no higher UIDs */
 	bool is_witness;  /* most bodies are rightly absent */
 	struct segments *segments;
+	struct salvage_bucket *bucket;
 	struct progress progress; /* counts the messages */
 	uint64_t mailboxes;
 	uint64_t deleted;  /* messages that were left out for that reason */
