@@ -1,8 +1,9 @@
 /*
  * A reading plans which bytes it needs, collects them, and then makes the JSON.
  *
- * Header properties always come from the header. The cached envelope does not
- * show whether a field is repeated, and JMAP returns the last one.
+ * Header properties come from the listed fields or the header. The cached
+ * envelope does not show whether a field is repeated, and JMAP returns the
+ * last.
  */
 #include "jmap/message/reading.h"
 
@@ -13,6 +14,7 @@
 #include "jmap/message/value.h"
 #include "jmap/message/wants.h"
 #include "mail/decode.h"
+#include "mail/listed_fields.h"
 #include "mail/preview.h"
 
 /* Bytes that are decoded at once only to be counted. */
@@ -34,6 +36,7 @@ struct jmap_reading {
 	struct jmap_part *parts;
 	uint32_t part_count;
 	struct span *spans; /* the header and the body of each part */
+	struct buf listed;  /* if not empty, in place of the first header */
 	size_t memory_left;
 
 	/* It can be inside an attached message, which is one of `parts`. */
@@ -119,6 +122,24 @@ static void hold(struct jmap_reading *reading, uint64_t bytes)
 		reading->memory_left -= bytes;
 }
 
+/* False: the message's header must be read. */
+static bool take_listed(struct jmap_reading *reading,
+			const struct mime_part *root)
+{
+	const struct jmap_properties *wanted = &reading->wants->email;
+
+	if (!root->envelope || wants_email(reading, JMAP_EMAIL_HEADERS))
+		return false;
+	for (size_t i = 0; i < wanted->count; i++)
+		if (wanted->list[i].kind == JMAP_EMAIL_FIELD &&
+		    !mail_listed_has(root, &wanted->list[i].field.name, 1))
+			return false;
+	if (!mail_listed_get(root, NULL, 0, &reading->listed))
+		buf_clear(&reading->listed);
+	hold(reading, reading->listed.len);
+	return reading->listed.len > 0;
+}
+
 static void plan_part(struct jmap_reading *reading, uint32_t index)
 {
 	const struct jmap_part *part = &reading->parts[index];
@@ -128,10 +149,12 @@ static void plan_part(struct jmap_reading *reading, uint32_t index)
 	struct span *body = body_of(reading, index);
 	bool shown = is_shown(reading, part);
 
-	if ((index == 0 && (wants_email(reading, JMAP_EMAIL_FIELD) ||
-			    wants_email(reading, JMAP_EMAIL_HEADERS))) ||
-	    (shown && (wants_part(reading, JMAP_PART_FIELD) ||
-		       wants_part(reading, JMAP_PART_HEADERS))))
+	if ((shown && (wants_part(reading, JMAP_PART_FIELD) ||
+		       wants_part(reading, JMAP_PART_HEADERS))) ||
+	    (index == 0 &&
+	     (wants_email(reading, JMAP_EMAIL_FIELD) ||
+	      wants_email(reading, JMAP_EMAIL_HEADERS)) &&
+	     !take_listed(reading, mime)))
 		header->keep = mime->body_begin - mime->header_begin;
 	if (header->keep > MIME_HEADER_MAX)
 		header->keep = MIME_HEADER_MAX;
@@ -227,6 +250,7 @@ void jmap_reading_free(struct jmap_reading **readingp)
 	jmap_output_fini(&reading->output);
 	mail_decoder_fini(&reading->decoder);
 	buf_fini(&reading->preview.bytes);
+	buf_fini(&reading->listed);
 	buf_fini(&reading->blob_id);
 	buf_fini(&reading->fields);
 	buf_fini(&reading->scratch);
@@ -339,7 +363,9 @@ static const struct mail_header_field *
 fields_of(struct jmap_reading *reading, uint32_t index, size_t *count_r)
 {
 	const struct span *span = header_of(reading, index);
-	struct slice rest = buf_slice(&span->bytes);
+	struct slice rest = buf_slice(index == 0 && reading->listed.len > 0
+					      ? &reading->listed
+					      : &span->bytes);
 	struct mail_header_field field;
 
 	if (reading->fields_of != span) {
