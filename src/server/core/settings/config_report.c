@@ -143,16 +143,28 @@ static uint64_t set_digest(const struct config_row *row, json_t *items)
 	return sum;
 }
 
-static void remove_hosts(json_t *urls)
+static json_t *without_host(const char *url)
 {
-	for (size_t i = 0; i < json_array_size(urls); i++) {
-		const char *url = json_string_value(json_array_get(urls, i));
-		const char *host = strstr(url, "://");
+	const char *host = strstr(url, "://");
 
-		host = host ? host + 3 : url;
-		json_array_set_new(urls, i,
-				   json_string(host + strcspn(host, "/?")));
+	host = host ? host + 3 : url;
+	return json_string(host + strcspn(host, "/?"));
+}
+
+/* Takes a URL or a list of them, and returns what replaces it. */
+static json_t *remove_hosts(json_t *urls)
+{
+	if (json_is_string(urls)) {
+		json_t *path = without_host(json_string_value(urls));
+
+		json_decref(urls);
+		return path;
 	}
+	for (size_t i = 0; i < json_array_size(urls); i++)
+		json_array_set_new(urls, i,
+				   without_host(json_string_value(
+					   json_array_get(urls, i))));
+	return urls;
 }
 
 static bool is_present(const json_t *value)
@@ -191,7 +203,7 @@ uint64_t config_digest(const struct settings *settings,
 		return PRESENT_DIGEST;
 	value = config_json(settings, row);
 	if (scope & CONFIG_ANY_HOST)
-		remove_hosts(value);
+		value = remove_hosts(value);
 	if (scope & CONFIG_AS_PRESENCE)
 		digest = is_present(value) ? PRESENT_DIGEST : 0;
 	else if (row->scope & CONFIG_AS_SET)
