@@ -24,6 +24,13 @@ static struct query *query_of(struct task *task)
 	return container_of(task, struct query, task);
 }
 
+static void finish(struct query *query)
+{
+	if (query->err == QUERY_ERR_OBJECTS)
+		query->err = ERR_UNAVAILABLE;
+	query->done(query);
+}
+
 /* ---- asking other nodes, on the bulk loop ---- */
 
 static void remote_next(struct query *query);
@@ -34,9 +41,9 @@ static void remote_ended(struct task *task)
 
 	if (query->err == ERR_UNAVAILABLE && query->comes_back) {
 		query->impatient = false;
-		query_local_start(query, query->done);
+		query_local_start(query, finish);
 	} else {
-		query->done(query);
+		finish(query);
 	}
 }
 
@@ -176,7 +183,7 @@ static void tried_here(struct query *query)
 
 	query->comes_back = query->unreadable;
 	if (query->err != ERR_UNAVAILABLE)
-		query->done(query);
+		finish(query);
 	else if (can_go_remote(query))
 		go_remote(query);
 	else if (!node_has(node, query->handler->feature) &&

@@ -85,6 +85,10 @@ static void ended(struct task *task)
 {
 	struct query *query = query_of(task);
 
+	for (unsigned i = 0; i < query->fetch_count; i++)
+		if (query->err == ERR_UNAVAILABLE &&
+		    query->fetches[i].store_failed)
+			query->err = QUERY_ERR_OBJECTS;
 	mem_free(query->fetches);
 	query->fetches = NULL;
 	query->local_done(query);

@@ -6,6 +6,12 @@
 
 #include "server/mail/query/query.h"
 
+/*
+ * Between replicas, in place of ERR_UNAVAILABLE: the object store has failed,
+ * so no other replica is tried. No handler returns this error.
+ */
+#define QUERY_ERR_OBJECTS ERR_LOCKED
+
 /* Ends with ERR_UNAVAILABLE if this node has no usable replica. */
 void query_local_start(struct query *query, query_done *done);
 
