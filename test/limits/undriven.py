@@ -46,6 +46,9 @@ REASONS = {
         "FILING_CREATES_MAX",
     "It takes an authenticator app, as in two_factor.py.":
         "TWO_FACTOR_FREE_FAILURES",
+    "It takes a bucket, as in object_reads.py.": """
+        OBJECTS_LOST_MAX OBJECTS_READS_MAX OBJECT_MEMORY_MAX OBJECT_REQUEST_MAX
+        OBJECT_WANTS_MAX OBJECT_WINDOW_MAX objects.cache""",
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
     "An account has only one of them at a time.": "FOLDER_MOVES_MAX",
     "Beyond it a query waits for the index, as in the driver many_emails.":

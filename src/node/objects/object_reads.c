@@ -27,11 +27,11 @@
 #include "node/objects/object_range.h"
 
 /* Bytes of one request. A larger record takes several. */
-#define REQUEST_MAX TUNED(object_request_max, 32u << 20)
+#define OBJECT_REQUEST_MAX (32u << 20)
 
-/* Larger requests share MEMORY_MAX and half of the connections. */
+/* Larger requests share OBJECT_MEMORY_MAX and half of the connections. */
 #define SMALL_REQUEST_MAX (256u << 10)
-#define MEMORY_MAX (96u << 20)
+#define OBJECT_MEMORY_MAX (96u << 20)
 
 /* Windows that are planned, queued or read. Beyond it, nothing reads ahead. */
 #define WINDOWS_MAX 32
@@ -40,7 +40,7 @@
 #define CACHE_SHARE 16
 
 /* Wants that wait for the store. */
-#define WANTS_MAX 16384
+#define OBJECT_WANTS_MAX 16384
 
 #define DECODE_SLICE (256u << 10) /* bytes for one task of a worker */
 #define DECODERS_MAX 2            /* workers */
@@ -326,6 +326,7 @@ static void request_if_room(struct transfer *transfer)
 {
 	struct object_reads *reads = transfer->reads;
 	const struct object_range *range = &transfer->range;
+	uint64_t length_max = TUNED(object_request_max, OBJECT_REQUEST_MAX);
 	struct object_name name;
 	struct s3_request request = {
 		.method = S3_GET,
@@ -334,11 +335,11 @@ static void request_if_room(struct transfer *transfer)
 		.length = object_range_end(range) - range->offset,
 	};
 
-	if (request.length > REQUEST_MAX)
-		request.length = REQUEST_MAX;
+	if (request.length > length_max)
+		request.length = length_max;
 	if (request.length > SMALL_REQUEST_MAX) {
 		if (reads->large_requests == OBJECTS_READS_MAX / 2 ||
-		    reads->memory + request.length > MEMORY_MAX)
+		    reads->memory + request.length > OBJECT_MEMORY_MAX)
 			return;
 		reads->large_requests++;
 		reads->memory += request.length;
@@ -600,7 +601,7 @@ static void want_found(struct task *task)
 		want_end(want, ERR_UNAVAILABLE);
 	} else if (object_cache_has(reads->cache, &want->place.hash)) {
 		want_end(want, ERR_NONE);
-	} else if (reads->wants > WANTS_MAX) {
+	} else if (reads->wants > OBJECT_WANTS_MAX) {
 		want_end(want, ERR_IO);
 	} else {
 		want_join(want);

@@ -1,0 +1,348 @@
+#!/usr/bin/env python3
+"""Reading mail that is in the bucket: what it costs, and how it fails."""
+
+import contextlib
+import re
+
+import backup_site
+import jmap_client
+import jmap_site
+import line_clients
+import murder
+from bucket_site import BucketSite, local_bodies, new_key
+from imap_client import Imap, literal
+from polling import until
+from s3_double import CUT_REPLY, DOWN, GARBLE_REPLY, HANG, THROTTLE
+
+test = murder.Tests()
+
+TWO_GROUPS = "mail_groups = 2;"
+NO_PAUSE = "object_pause_ms=0"
+NO_STREAKS = NO_PAUSE + ",object_streak_ms=0"
+ANY_STREAK = NO_PAUSE + ",object_streak_ms=600000"
+PATIENT = NO_STREAKS + ",object_read_stall_ms=600000"
+TRIES = 3  # of one request
+
+
+class Site(BucketSite):
+    def new_node(self):
+        node = super().new_node()
+        line_clients.listening(node)
+        jmap_client.enable(node)
+        return node
+
+    def move_out(self, left=0):
+        """Afterwards the nodes have only `left` bodies, and nothing cached."""
+        self.flush()
+        for node in self.living():
+            until(lambda node=node: node.sweep() and local_bodies(node) == left,
+                  node.diagnosis)
+        self.store.reset_counts()
+
+    def reads(self):
+        """The requests, without the nodes' probes of the bucket."""
+        return [seen for seen in self.store.requests
+                if seen.method == "GET" and seen.range != "bytes=0-0"]
+
+    def old_mail(self, count, size=2000):
+        self.user("john")
+        texts = [murder.noise(number, size) for number in range(count)]
+        imap = inbox(self[0])
+        for at in range(0, count, 100):
+            imap.ok(b"APPEND INBOX" + b"".join(
+                b' "01-Jan-2020 12:00:00 +0000" ' + literal(text)
+                for text in texts[at:at + 100]))
+        self.move_out()
+        return texts
+
+
+def inbox(node, user="john"):
+    return Imap(node.imap_port, user, mailbox="INBOX")
+
+
+def shared_folder_of_another_group(site):
+    """Returns the name under which john can write to jane's INBOX."""
+    site.user("jane")
+    groups = {user["group"] for user in site[0].ctl("user", "list")["users"]}
+    assert len(groups) == 2, groups
+    inbox(site[0], "jane").ok("SETACL INBOX john lrswite")
+    return re.search(r'"[^"]*jane[^"]*"|\S*jane\S*',
+                     inbox(site[0]).text('LIST "" *jane'))[0]
+
+
+@test
+def one_message_costs_one_request():
+    with Site(3, tune=NO_STREAKS) as site:
+        site.user("john")
+        texts = site.fill("john", range(5)) + site.fill("john", [5], 3000000)
+        site.move_out()
+        front = site.add_frontend()
+        site.store.delay = 1.2  # longer than a reader waits for a peer
+        for uid, node in ((1, site[1]), (3, front), (6, site[2])):
+            site.store.reset_counts()
+            imap = inbox(node)
+            assert imap.body(uid) == texts[uid - 1]
+            assert imap.body(uid, "TEXT") in texts[uid - 1]
+            imap.ok("UID FETCH %d (BODY.PEEK[]<300.20> BINARY.PEEK[1] PREVIEW)"
+                    % uid)
+            assert len(site.reads()) == 1, site.reads()
+            assert site.store.bytes_sent() < len(texts[uid - 1]) * 1.01 + 100
+        assert [local_bodies(node) for node in site.nodes[:3]] == [0, 0, 0]
+
+
+@test
+def lists_and_searches_of_headers_cost_no_request():
+    with Site() as site:
+        site.old_mail(20)
+        site.store.inject(DOWN)
+        imap = inbox(site[0])
+        assert len(imap.ok("FETCH 1:* (FLAGS RFC822.SIZE ENVELOPE BODYSTRUCTURE "
+                           "BODY.PEEK[HEADER.FIELDS (From List-Id)])")) == 20
+        assert imap.data('SEARCH SUBJECT "message 13" FROM john TO jane '
+                         "SENTSINCE 1-Jan-2026") == ["SEARCH 14"]
+        assert imap.data("SEARCH HEADER Message-ID <3@") == ["SEARCH 4"]
+        imap.ok("SORT (SUBJECT DATE FROM) UTF-8 ALL")
+        imap.ok("THREAD REFERENCES UTF-8 ALL")
+        imap.ok("CREATE Other")
+        imap.ok("COPY 1:3 Other")
+        imap.ok("MOVE 4 Other")
+        john = jmap_site.User(site[0], "john", is_new=False)
+        ids = john.query({"subject": "message 13"})
+        assert len(ids) == 1 and john.get(
+            "Email", ids[0], properties=["subject", "threadId"]
+        )["subject"] == "message 13"
+        assert len(site.reads()) == 0, site.reads()
+
+
+@test
+def readers_of_a_whole_mailbox_read_ahead():
+    count = 1500
+
+    def synchronise(imap):
+        assert site.texts(site[0], "john") == texts
+
+    def backwards(imap):
+        for uid in range(count, 0, -1):
+            assert imap.body(uid) == texts[uid - 1]
+
+    def search(imap):
+        assert imap.data('SEARCH BODY "of message 1499"') == ["SEARCH 1500"]
+
+    def back_up(imap):
+        with backup_site.directory() as path:
+            backup_site.run(site[0], "backup", path)
+
+    with Site(tune=ANY_STREAK) as site:
+        texts = site.old_mail(count, 8000)
+        for read in (synchronise, backwards, search, back_up):
+            site[0].stop()
+            site[0].start()
+            site.store.reset_counts()
+            read(inbox(site[0]))
+            assert 0 < len(site.reads()) <= 12, (read, site.reads())
+            assert site.store.bytes_sent() < 1.5 * site.bucket.size(), read
+
+
+@test
+def a_small_cache_and_small_requests_serve_any_message():
+    tune = ANY_STREAK + ",object_cache=4000000,object_request_max=100000"
+    with Site(tune=tune) as site:
+        site.user("john")
+        texts = (site.fill("john", range(60), 100000)
+                 + site.fill("john", [60], 5000000))
+        site.move_out()
+        for _ in range(2):
+            assert site.texts(site[0], "john") == texts
+
+
+@test
+def an_outage_gives_temporary_errors_and_no_partial_answer():
+    with Site(3, tune=NO_STREAKS) as site:
+        texts = site.old_mail(3)
+        front = site.add_frontend()
+        new = site.fill("john", [3], date=None)[0]
+        site.store.inject(DOWN)
+        for node in (site[1], front):
+            imap = inbox(node)
+            site.store.reset_counts()
+            imap.no("UID FETCH 1 BODY.PEEK[]", "[UNAVAILABLE]")
+            assert "BODY" not in "".join(imap.untagged), imap.untagged
+            assert len({seen.range for seen in site.reads()}) == 1
+            assert len(site.reads()) <= TRIES + 1, site.reads()
+            for command in ("SEARCH BODY message", "SEARCH HEADER Received x",
+                            "FETCH 2 BINARY.PEEK[1]", "FETCH 2 PREVIEW",
+                            'APPEND INBOX CATENATE (URL "/INBOX/;UID=2")'):
+                imap.no(command, "[UNAVAILABLE]")
+                assert not re.search("SEARCH|NIL", "".join(imap.untagged))
+            assert imap.body(4) == new
+            pop = line_clients.Pop3(node.pop3_port, "john")
+            assert "[SYS/TEMP]" in pop.command("RETR 1")
+            pop.close()
+            john = jmap_site.User(node, "john", is_new=False)
+            email = john.query({"subject": "message 1"})[0]
+            with jmap_site.refused("serverUnavailable"):
+                john.get("Email", email, properties=["bodyValues"],
+                         fetchAllBodyValues=True)
+            with backup_site.directory() as path:
+                told = backup_site.fails(node, "backup", path)
+                assert "could read the message" not in told, told
+        site.store.heal()
+        assert site.texts(front, "john") == texts + [new]
+        assert line_clients.Pop3(front.pop3_port, "john").get("RETR 1")
+
+
+@test
+def a_bad_reply_is_not_a_loss():
+    with Site(tune=NO_STREAKS) as site:
+        texts = site.old_mail(3)
+        imap = inbox(site[0])
+        for uid, fault in enumerate((GARBLE_REPLY, CUT_REPLY, THROTTLE), 1):
+            injected = site.store.inject(fault, "GET", times=1)
+            assert imap.body(uid) == texts[uid - 1]
+            assert injected.hits == 1
+        assert "objects verify" not in site[0].log_text()
+
+
+@test
+def damage_costs_only_its_own_message():
+    with Site(tune=ANY_STREAK) as site:
+        texts = site.old_mail(5)
+        key, = site.bucket.keys()
+        site.bucket.corrupt(key)  # in the middle
+        imap = inbox(site[0])
+        imap.no("FETCH 1:* BODY.PEEK[]")
+        assert [imap.body(uid) for uid in (1, 2, 4, 5)] == texts[:2] + texts[3:]
+        imap.no("FETCH 3 BODY.PEEK[]", "lost")
+        imap.no("SEARCH BODY message")
+        site[0].await_log("is altered")
+        site.bucket.forget(key)
+        imap.no("FETCH 3 BODY.PEEK[]", "lost")
+
+
+@test
+def a_node_without_the_key_or_the_setting_loses_nothing():
+    with Site(3, tune=NO_STREAKS) as site:
+        texts = site.old_mail(2)
+        site.write_keys(site[1], new_key())
+        site[2].stop()
+        site.configure(site[2], on=False)
+        site[2].start()
+        for node in site.nodes[1:]:
+            until(lambda node=node: inbox(node).command(
+                "FETCH 1 BODY.PEEK[]").startswith("OK"), node.diagnosis)
+            assert site.texts(node, "john") == texts
+        site[1].await_log("lacks the key")
+        site[2].await_log("objects.url is missing")
+        site.write_keys(site[0], new_key())
+        site[0].stop()
+        site[0].start()
+        inbox(site[2]).no("FETCH 1 BODY.PEEK[]", "[UNAVAILABLE]")
+        site.write_keys(site[1], site.key)
+        assert site.texts(site[1], "john") == texts
+
+
+@test
+def new_mail_works_while_many_wait_for_a_hung_store():
+    with Site(3, tune=PATIENT) as site, contextlib.ExitStack() as stack:
+        texts = site.old_mail(300)
+        waiting = [inbox(site[0]) for _ in range(6)]
+        site.store.inject(HANG)
+        stack.callback(site.store.heal)
+        for at, imap in enumerate(waiting):
+            imap.begin("FETCH %d:%d BODY.PEEK[]" % (50 * at + 1, 50 * at + 50))
+        until(lambda: len(site.reads()) >= 32, site.reads)
+        site[1].stop()  # so the others are both needed
+        large = site.fill("john", [300], 300000, date=None)[0]
+        assert inbox(site[0]).body(301) == large
+        assert len(site.reads()) == 32
+        site.store.heal()
+        for imap in waiting:
+            assert re.match(r"OK|NO \[UNAVAILABLE\]", imap.finish())
+        assert site.texts(site[0], "john") == texts + [large]
+
+
+@test
+def a_node_stops_while_the_store_hangs():
+    with Site(tune=PATIENT) as site:
+        site.old_mail(3)
+        site.store.inject(HANG)
+        imap = inbox(site[0])
+        imap.begin("FETCH 1:* BODY.PEEK[]")
+        until(site.reads)
+        site[0].stop()
+
+
+def copies_and_moves_between_groups(site, node):
+    texts = site.old_mail(4)
+    target = shared_folder_of_another_group(site)
+    imap = inbox(node)
+    site.store.inject(DOWN)
+    imap.no("COPY 1 " + target, "[UNAVAILABLE]")
+    imap.no("MOVE 2 " + target, "[UNAVAILABLE]")
+    site.store.heal()
+    until(lambda: imap.command("COPY 1:2 " + target).startswith("OK"),
+          lambda: imap.status)
+    imap.ok("MOVE 3:4 " + target)
+    site.store.inject(DOWN)
+    for one in site.living():
+        one.stop()
+        one.start()
+    site.settle()
+    assert site.texts(node, "jane") == texts
+
+
+@test
+def a_copy_to_another_group_is_local_again():
+    with Site(1, TWO_GROUPS, tune=NO_STREAKS) as site:
+        copies_and_moves_between_groups(site, site[0])
+
+
+@test
+def a_node_without_the_source_group_gets_the_body_from_one_with_it():
+    with Site(2, TWO_GROUPS, tune=NO_STREAKS) as site:
+        site[0].ctl("group", "set", "all", "--weight", "0")
+        for group, node in enumerate(site.nodes, 1):
+            site[0].ctl("node", "set", node.name, "--zone", node.name)
+            site[0].ctl("group", "set", str(group), "--replicas", "1",
+                        "--zones", node.name, "--weight", "1")
+        until(lambda: [[replica["node"] for replica in group["replicas"]]
+                       for group in site.status()["cluster_groups"][1:3]]
+              == [[1], [2]], site.status, 120)
+        copies_and_moves_between_groups(site, site[1])
+
+
+@test
+def a_witness_serves_in_a_copy_and_needs_no_keys():
+    with Site(2, TWO_GROUPS, tune=NO_STREAKS) as site:
+        texts = site.old_mail(2)
+        target = shared_folder_of_another_group(site)
+        witness = site.new_node()
+        site.configure(witness, on=False)
+        site.join(witness, "--roles", "witness")
+        until(lambda: site.status()["health"].get("may_fail") == 1, site.status,
+              120)
+        site[1].stop()
+        imap = inbox(site[0])
+        until(lambda: imap.command("COPY 1:2 " + target).startswith("OK"),
+              lambda: imap.status)
+        assert site.texts(site[0], "jane") == texts
+
+
+@test
+def the_search_index_covers_old_mail_and_spares_the_store():
+    with Site(1, "mail_groups = 1; search = { index = true; };",
+              tune=ANY_STREAK) as site:
+        site.old_mail(300)
+        site[0].ctl("index", "rebuild")
+        until(lambda: site[0].status()["search_index"]["messages"] == 300
+              and len(site.reads()), site[0].status)
+        site[0].stop()
+        site[0].start()
+        site.store.reset_counts()
+        imap = inbox(site[0])
+        assert imap.data("SEARCH HEADER Received nowhere") == ["SEARCH"]
+        assert imap.data('SEARCH BODY "of message 299"') == ["SEARCH 300"]
+        assert len(site.reads()) == 1, site.reads()
+
+
+test.run()
