@@ -122,7 +122,7 @@ Accounts and access
 The cluster
 	*leave*, *node leave*, *node replace*, *node remove*,
 	*key rotate*, *certificate remove*, *upgrade finish*, *events drop*,
-	*copy detach*, *outbound enable*,
+	*copy detach*, *outbound enable*, *objects reclaim*,
 	*backend remove*, *backup prune*, *forget-restores*, *node forget-returned*,
 	and *migrate from-mupdate*
 	and *migrate to-mupdate* with *--drop*. *recover*, *recover bodies* and *node remove*

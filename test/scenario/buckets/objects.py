@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`murderctl objects`: old mail moves to the bucket, is checked, and returns."""
+"""`murderctl objects`: old mail moves to the bucket, and comes back."""
 
 import hashlib
 import os
@@ -255,6 +255,25 @@ def an_object_outlives_its_mail_by_the_grace_period():
         assert site.flush()["deleted"] == 0
         assert site.objects("status")["dead_objects"] == 1
         assert len(site.bucket.keys()) == 1
+
+
+@test
+def the_collector_pauses_after_a_recovery():
+    with BucketSite(3, tune=NO_GRACE) as site:
+        site.user("john")
+        texts = site.fill("john", range(2))
+        site.flush()
+        stray = site.bucket.keys()[0][:17] + "0" * 32
+        site.bucket.put(stray, b"stray")
+        site[1].kill()
+        site[2].kill()
+        until(lambda: site[0].try_ctl("recover", "--yes")[0] == 0,
+              site[0].diagnosis)
+        until(lambda: site[0].try_ctl("objects", "flush")[0] == 0,
+              site[0].diagnosis)
+        assert stray in site.bucket.keys()
+        await_bucket(site, 1)
+        assert site.texts(site[0], "john") == texts
 
 
 @test

@@ -125,7 +125,8 @@ static enum err count_group(struct flow *flow, struct store_txn *txn)
 
 	watch->counted.bodies += totals.live_bodies;
 	watch->counted.bytes += totals.live_bytes;
-	while (watch->scans && mailgroup_object_next(txn, &object.id, &object))
+	while (watch->scans && totals.live_bodies > 0 &&
+	       mailgroup_object_next(txn, &object.id, &object))
 		if (object.live_bodies > 0 &&
 		    !standing_list_has(&watch->own_keys, object.key))
 			watch->found_key = object.key;

@@ -13,6 +13,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/objects/object_query.h"
@@ -28,6 +29,7 @@ struct collector {
 	struct bucket_report *report;
 	const bool *yields;
 	struct standing standing;
+	struct standing_losses losses;
 	struct group_numbers groups;
 	uint64_t *counters; /* one for each of them */
 	size_t group_at;
@@ -177,6 +179,7 @@ static enum err check_directory(struct flow *flow, struct store_txn *txn)
 	standing_read(flow->node, txn, &standing);
 	group_numbers_read(&groups, txn);
 	is_same = !standing_refusal(&standing) &&
+		  standing_losses(txn).digest == collector->losses.digest &&
 		  standing.prefix == collector->standing.prefix &&
 		  groups.count > 0 && groups.count == collector->groups.count &&
 		  memcmp(groups.at, collector->groups.at,
@@ -257,6 +260,7 @@ static const struct flow_table batch_table =
 
 enum {
 	BEGIN,
+	AWAIT_LOST,
 	ASK_TOTALS,
 	FORGET,
 	FORGOTTEN,
@@ -275,12 +279,38 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 		return ERR_CANCELLED;
 	if (!standing->reclaims)
 		standing->prefixes.count = 1;
+	collector->losses = standing_losses(txn);
 	return read_groups(flow, txn);
 }
 
 static struct flow_next begin(struct flow *flow)
 {
-	return flow_read_directory(flow, read_standing, ASK_TOTALS);
+	return flow_read_directory(flow, read_standing, AWAIT_LOST);
+}
+
+/* A lost node has the grace period to return, and then until it is salvaged. */
+static struct flow_next await_lost(struct flow *flow)
+{
+	const struct collector *collector = flow->owner;
+	const struct standing_losses *losses = &collector->losses;
+	struct directory_setting_put put = { SLICE_LIT(STANDING_LOSSES),
+					     SLICE_NONE };
+	struct buf value = { 0 };
+	enum err err;
+
+	if (losses->digest == 0)
+		return flow_go(flow, ASK_TOTALS);
+	if (losses->noted_ms > 0)
+		return !losses->has_returned &&
+				       node_expiry_time_ms(flow->node) >=
+					       losses->noted_ms + grace_ms()
+			       ? flow_go(flow, ASK_TOTALS)
+			       : flow_end(flow, ERR_NONE);
+	standing_encode_losses(losses, node_time_ms(flow->node), &value);
+	put.value = buf_slice(&value);
+	err = directory_setting_put_encode(&put, flow_command(flow));
+	buf_fini(&value);
+	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, FLOW_DONE);
 }
 
 static struct flow_next ask_totals(struct flow *flow)
@@ -409,7 +439,8 @@ static struct flow_next judged(struct flow *flow)
 }
 
 static const struct flow_step run_steps[] = {
-	[BEGIN] = { "read the directory", begin, THEN(ASK_TOTALS) },
+	[BEGIN] = { "read the directory", begin, THEN(AWAIT_LOST) },
+	[AWAIT_LOST] = { "note lost nodes", await_lost, THEN(ASK_TOTALS) },
 	[ASK_TOTALS] = { "look at a group", ask_totals, THEN(FORGET, LIST) },
 	[FORGET] = { "forget its dead objects", forget,
 		     THEN(ASK_TOTALS, FORGOTTEN) },

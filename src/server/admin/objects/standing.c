@@ -6,11 +6,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cluster/directory/undo/lost_nodes.h"
 #include "node/clones/clones.h"
 #include "node/core/node.h"
 #include "store/bodies/body_filter.h"
 
 #define HEX_DIGITS 16
+#define DIGEST_FACTOR 65537 /* odd, and above any node id */
 
 bool standing_list_has(const struct standing_list *list, uint64_t value)
 {
@@ -111,6 +113,38 @@ void standing_encode_prefixes(const struct standing *standing, struct buf *out)
 	for (size_t i = 0; i < standing->prefixes.count; i++)
 		standing_list_add(&list, standing->prefixes.at[i]);
 	standing_list_encode(&list, out);
+}
+
+/* ---- lost nodes ---- */
+
+struct standing_losses standing_losses(struct store_txn *directory)
+{
+	struct standing_losses losses = { 0 };
+	struct directory_member member;
+	struct directory_walk walk;
+	struct standing_list noted;
+
+	directory_member_walk(&walk, directory);
+	while (directory_member_next(&walk, &member)) {
+		enum lost_node state = lost_node_get(directory, member.node);
+
+		if (state != LOST_NODE_NONE)
+			losses.digest =
+				losses.digest * DIGEST_FACTOR + member.node;
+		losses.has_returned |= state == LOST_NODE_RETURNED;
+	}
+	directory_walk_end(&walk);
+	read_list(directory, STANDING_LOSSES, &noted);
+	if (noted.count == 2 && noted.at[0] == losses.digest)
+		losses.noted_ms = noted.at[1];
+	return losses;
+}
+
+void standing_encode_losses(const struct standing_losses *losses,
+			    uint64_t now_ms, struct buf *out)
+{
+	standing_list_encode(
+		&(struct standing_list){ { losses->digest, now_ms }, 2 }, out);
 }
 
 /* ---- keys ---- */

@@ -12,6 +12,7 @@
 /* None of these is backed up: a restored cluster has no objects. */
 #define STANDING_PREFIXES COPY_SETTING_PREFIX "objects.prefixes"
 #define STANDING_RECLAIMS COPY_SETTING_PREFIX "objects.reclaims"
+#define STANDING_LOSSES COPY_SETTING_PREFIX "objects.losses"
 #define STANDING_RECALLED COPY_SETTING_PREFIX "objects.recalled"
 
 #define STANDING_LIST_MAX 64 /* prefixes, or keys of one node */
@@ -60,6 +61,24 @@ const char *standing_refusal(const struct standing *standing);
 
 /* The value of STANDING_PREFIXES that puts the own prefix first. */
 void standing_encode_prefixes(const struct standing *standing, struct buf *out);
+
+/* ---- nodes that were given up as lost (lost_nodes.h) ---- */
+
+/* Their tables may list objects that no group does, and a salvage needs those.
+ */
+struct standing_losses {
+	uint64_t digest; /* of the nodes; 0: there are none */
+	bool has_returned;
+	uint64_t
+		noted_ms; /* when STANDING_LOSSES got that digest; 0: not yet */
+};
+
+/* Walks the members. */
+struct standing_losses standing_losses(struct store_txn *directory);
+
+/* The value of STANDING_LOSSES that notes them at `now_ms`. */
+void standing_encode_losses(const struct standing_losses *losses,
+			    uint64_t now_ms, struct buf *out);
 
 /* ---- keys ---- */
 
