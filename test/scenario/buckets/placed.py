@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """Mail in objects survives moves, deletion, new nodes and a salvage."""
 
+import concurrent.futures
+import itertools
 import pathlib
+import threading
 
 import murder
 from bucket_site import OLD, BucketSite, troubles
@@ -196,6 +199,44 @@ def a_pair_with_a_witness_reads_after_a_failure_and_recalls():
         assert [stored(node) for node in (a, b)] == [3, 3]
         witness.await_stored(w, 0)
         assert site.texts(a, "john") == mail
+
+
+@test
+def moves_race_with_uploads_recalls_sweeps_and_the_collector():
+    def repeat(node, *commands):
+        """Any of them may be refused while the others run."""
+        done = 0
+        for command in itertools.cycle(commands):
+            if stop.is_set():
+                return done
+            done += node.try_ctl(*command)[0] == 0
+
+    stop = threading.Event()
+    tune = "user_move_batch=2,object_grace_ms=0,object_size=100000"
+    with BucketSite(3, TWO_GROUPS, tune) as site, \
+            concurrent.futures.ThreadPoolExecutor() as pool:
+        two_users(site[0])
+        mail = add(site, "john")
+        flush, recall = ("objects", "flush"), ("objects", "recall")
+        others = [pool.submit(repeat, site[0], flush, flush, recall),
+                  pool.submit(repeat, site[1], ("sweep",))]
+        try:
+            for turn in range(8):
+                assert add(site, "jane", first=3 * turn) == mail[-3:]
+                mail += add(site, "john", first=3 * turn + 3)
+                site[2].ctl("user", "move", "john", str(2 - turn % 2))
+                assert site.texts(site[turn % 3], "john") == mail
+        finally:
+            stop.set()
+        assert all(other.result() > 0 for other in others)
+        site.flush()
+        site.objects("verify")
+        site.objects("recall")
+        site.settle()
+        site.store.inject(DOWN)
+        assert [stored(node) for node in site.nodes] == [len(mail)] * 3
+        assert site.texts(site[1], "john") == mail
+        assert site.texts(site[2], "jane") == mail[:-3]
 
 
 def salvage(node, name):
