@@ -2,6 +2,7 @@
 
 import base64
 import collections
+import contextlib
 import hashlib
 import itertools
 import json
@@ -74,6 +75,18 @@ class Site:
         assert done.returncode == 0, (words, done.stdout[-500:],
                                       done.stderr[-500:])
         return json.loads(done.stdout)
+
+    @contextlib.contextmanager
+    def running(self, *words: str) -> Iterator["subprocess.Popen[str]"]:
+        """A murderctl that runs until the end of the block."""
+        with subprocess.Popen(
+                [os.path.join(sides.BUILD, "murderctl"), "--json", "--data",
+                 self.node.data, *words], stdout=subprocess.PIPE,
+                text=True) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
 
     def wait(self, condition: Callable[[], object]) -> None:
         def holds() -> object:

@@ -4,6 +4,8 @@ Each is a generator: it prepares, yields, does the measured work under traffic,
 yields again, and checks the result.
 """
 
+import json
+import signal
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -93,17 +95,49 @@ def backup(site: Site, traffic: Traffic) -> Iterator[None]:
     yield
     result = site.ctl("backup", site.backup)
     yield
+    print(f"   wrote {result['written']:,} bytes")
     assert result["settled"] and result["users"] >= site.users, result
     traffic.check_count(result["messages"], before)
 
 
-def incremental(site: Site, traffic: Traffic) -> Iterator[None]:
-    users = one_percent(site, 1)
+def deliver_to(site: Site, traffic: Traffic, users: list[int]) -> None:
     commands = appends(map(murder.message, traffic.numbers), 1)
     site.sessions((user, [next(commands)]) for user in users)
     site.messages += len(users)
+
+
+def incremental(site: Site, traffic: Traffic) -> Iterator[None]:
+    deliver_to(site, traffic, one_percent(site, 1))
     yield from backup(site, traffic)
     site.ctl("backup", "verify", site.backup)
+
+
+def continuous(site: Site, traffic: Traffic) -> Iterator[None]:
+    """One round of `backup --every`, which is paused during the change."""
+    def next_round() -> Any:
+        assert process.stdout
+        result = next(line for line in map(json.loads, process.stdout)
+                      if "complete" in line)
+        assert result["complete"], result
+        return result
+
+    with site.running("backup", site.backup + "-every", "--every",
+                      "2s") as process:
+        next_round()
+        next_round()  # it is short, so a pause follows
+        process.send_signal(signal.SIGSTOP)
+        time.sleep(2)
+        deliver_to(site, traffic, one_percent(site, 2))
+        before, changed_ms = traffic.acknowledged(), time.time() * 1000
+        yield
+        process.send_signal(signal.SIGCONT)
+        written, result = 0, {"began_ms": 0}
+        while result["began_ms"] < changed_ms:
+            result = next_round()
+            written += result["written"]
+        yield
+    print(f"   wrote {written:,} bytes")
+    traffic.check_count(result["messages"], before)
 
 
 def replica(site: Site, traffic: Traffic) -> Iterator[None]:
@@ -141,7 +175,7 @@ def scrub(site: Site, traffic: Traffic) -> Iterator[None]:
 
 Step = Callable[[Site, Traffic], Iterator[None]]
 STEPS: dict[str, Step] = {step.__name__: step for step in list[Step]((
-    baseline, restart, audit, sweep, verify, backup, incremental, replica,
-    scrub))}
+    baseline, restart, audit, sweep, verify, backup, incremental, continuous,
+    replica, scrub))}
 NEEDS = {"restart": "audit", "audit": "restart",
          "incremental": "backup", "scrub": "replica"}

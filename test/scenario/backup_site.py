@@ -101,6 +101,29 @@ def relay(node, intercept):
             server.shutdown()
 
 
+@contextlib.contextmanager
+def running(node, path, period="1s", **env):
+    process = start(node, "backup", path, "--every", period, **env)
+    try:
+        yield process
+        process.send_signal(signal.SIGTERM)
+        process.send_signal(signal.SIGCONT)
+        errors = process.communicate(timeout=600)[1]
+        assert process.returncode == 0, errors
+    finally:
+        process.kill()
+        process.wait()
+
+
+def next_round(process, wanted=lambda _: True):
+    for _, text in zip(range(600), process.stdout):
+        line = json.loads(text)
+        if "complete" in line and wanted(line):
+            return line
+    process.kill()
+    raise AssertionError(process.stderr.read())
+
+
 def append(client, folder, number, size=0, flags=None):
     ok(client.append('"%s"' % folder, flags, '"24-Nov-2026 18:00:%02d +0530"'
                      % (number % 60), message(number, size)))

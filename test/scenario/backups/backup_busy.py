@@ -113,6 +113,19 @@ def mail_moves_between_users_all_the_time():
 
 
 @test
+def a_running_backup_follows_busy_users():
+    with site.directory() as path, \
+            murder.Node(settings="mail_groups = 2;") as node:
+        prepare(node)
+        with busy(node, (sort_mail, replace_folders, share_mail)), \
+                site.running(node, path) as process:
+            lines = [site.next_round(process) for _ in range(4)]
+        assert all(line["complete"] for line in lines), lines
+        for line in lines:
+            check_snapshot(path, line["snapshot"])
+
+
+@test
 def a_frontend_backs_up_busy_users():
     with cluster.Cluster(1, "mail_groups = 1;") as nodes:
         prepare(nodes[0])

@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
 """`backup --every` adds snapshots, at a cost that follows the change."""
 
-import contextlib
 import itertools
 import json
 import os
 import random
-import signal
 import struct
 import subprocess
 import time
@@ -14,7 +12,8 @@ import time
 import backup_site as site
 import cluster
 import murder
-from backup_site import JANES, NEWS, append, expunge, fails, relay, run
+from backup_site import (JANES, NEWS, append, expunge, fails, next_round,
+                         relay, run, running)
 from murder import message, ok
 from polling import until
 
@@ -24,29 +23,6 @@ needs_faults = test if murder.has_faults() else (lambda function: function)
 QUICK = {"MURDER_TUNE": "backup_period_min_ms=1"}
 NO_FEED = {"MURDER_TUNE": "backup_feed=0"}
 VACATION = 'require "vacation"; vacation :addresses "jane@example.org" "Away";'
-
-
-@contextlib.contextmanager
-def running(node, path, period="1s", **env):
-    process = site.start(node, "backup", path, "--every", period, **env)
-    try:
-        yield process
-        process.send_signal(signal.SIGTERM)
-        process.send_signal(signal.SIGCONT)
-        errors = process.communicate(timeout=600)[1]
-        assert process.returncode == 0, errors
-    finally:
-        process.kill()
-        process.wait()
-
-
-def next_round(process, wanted=lambda _: True):
-    for _, text in zip(range(600), process.stdout):
-        line = json.loads(text)
-        if "complete" in line and wanted(line):
-            return line
-    process.kill()
-    raise AssertionError(process.stderr.read())
 
 
 def round_from_now(process):
