@@ -1,6 +1,7 @@
 """What the tests of backup, restore and export share."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -116,7 +117,7 @@ def running(node, path, period="1s", **env):
 
 
 def next_round(process, wanted=lambda _: True):
-    for _, text in zip(range(600), process.stdout):
+    for text in itertools.islice(process.stdout, 600):
         line = json.loads(text)
         if "complete" in line and wanted(line):
             return line

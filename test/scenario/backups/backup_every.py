@@ -152,7 +152,8 @@ def changes(node, chance):
          ctl("user set Änn --quota 5G"), ctl("user remove Änn"),
          ctl("user add Änn", "secret\n")],
         [ctl("user add --no-mailbox bare", "secret\n"),
-         ctl("user set bare --disable")],
+         ctl("user set bare --full-name Bare"),
+         lambda: node.imap("cyrus").logout(), ctl("user set bare --disable")],
         [ctl("alias add info john"), ctl("quota default 1G")],
         [lambda: master.activate("user.far", "be1!default", "far\tlr\t"),
          lambda: master.activate("user.far", "be2!default", "far\tlr\t"),
@@ -172,13 +173,14 @@ def compare_after_each_change(node, asked):
     site.fill(node)
     node.cyrus_user("cyrus")
     lists = changes(node, chance)
-    parts = []
-    with site.directory() as path, \
-            relay(asked, lambda args: parts.append(args.get("part"))) as door:
+    node.user("jack")  # is idle
+    node.ctl("mailbox", "create", "user.jack.Work")
+    requests = []
+    with site.directory() as path, relay(asked, requests.append) as door:
         with running(door, path, "100ms", **QUICK) as process:
             snapshots = Snapshots(path)
             assert_as_full_listing(node, process, snapshots, "at first")
-            parts.clear()
+            requests.clear()
             for step in itertools.count():
                 lists = [steps for steps in lists if steps]
                 if not lists:
@@ -193,21 +195,23 @@ def compare_after_each_change(node, asked):
         with murder.Node() as new:
             run(new, "restore", path)
             assert site.everything(new) == site.everything(node)
-    return parts
+    return ({args.get("part") for args in requests},
+            {name for args in requests for name in args.get("trees", ())})
 
 
 @needs_faults
 def the_feed_gives_what_a_full_listing_gives():
     with murder.Node(settings=two_groups()) as node:
-        assert "users" not in compare_after_each_change(node, node)
+        parts, trees = compare_after_each_change(node, node)
+        assert "users" not in parts and "user.jack" not in trees
 
 
 @needs_faults
 def the_same_when_journals_overflow_and_groups_are_elsewhere():
     with cluster.Cluster(1, two_groups(),
                          env={"MURDER_TUNE": "journal_bytes=200"}) as nodes:
-        assert "users" in compare_after_each_change(nodes[0],
-                                                    nodes.add_frontend())
+        parts, _ = compare_after_each_change(nodes[0], nodes.add_frontend())
+        assert "users" in parts
 
 
 def add_users(node, numbers):
