@@ -6,6 +6,23 @@
 #include "base/mem.h"
 #include "node/core/node_read.h"
 
+#define WINDOW_GROWTH 4
+#define USUAL_EXPANSION 3 /* of a body over its record */
+
+uint64_t object_window_next_size(const struct object_window *last,
+				 uint64_t ahead_max)
+{
+	uint64_t size = WINDOW_GROWTH * (last->to - last->from);
+
+	if (size < OBJECT_WINDOW_FIRST)
+		size = OBJECT_WINDOW_FIRST;
+	if (size > OBJECT_WINDOW_MAX)
+		size = OBJECT_WINDOW_MAX;
+	if (size > ahead_max / USUAL_EXPANSION)
+		size = ahead_max / USUAL_EXPANSION + 1;
+	return size;
+}
+
 /* Returns where the listing has stopped; `last_r` is the last record seen. */
 static uint64_t list_records(struct object_range *range, struct store_txn *txn,
 			     struct mailgroup_place *last_r)
@@ -69,19 +86,19 @@ static void plan_next(struct object_range *range, struct store_txn *txn,
 {
 	const struct sha256 none = { { 0 } };
 	struct object_window next = range->window;
+	uint64_t size = object_window_next_size(&next, range->ahead_max);
 	struct mailgroup_place place;
 
 	if (next.goes_back) {
 		if (next.from == 0)
 			return;
 		next.to = next.from;
-		next.from -= next.from < OBJECT_WINDOW_MAX ? next.from
-							   : OBJECT_WINDOW_MAX;
+		next.from -= next.from < size ? next.from : size;
 	} else if (mailgroup_place_next(txn, &next.object, end, &place) ||
 		   find_sequel(txn, last, &place)) {
 		next.object = place.object;
 		next.from = place.offset;
-		next.to = place.offset + OBJECT_WINDOW_MAX;
+		next.to = place.offset + size;
 	} else {
 		return;
 	}

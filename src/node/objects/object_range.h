@@ -12,9 +12,9 @@
 #include "store/objects/object_cache.h"
 #include "store/objects/object_record.h"
 
-/* Read-ahead begins with the first size, and goes on with the second. */
+/* Bytes of read-ahead. Each window is four times the one before. */
 #define OBJECT_WINDOW_FIRST (1u << 20)
-#define OBJECT_WINDOW_MAX (4u << 20)
+#define OBJECT_WINDOW_MAX (8u << 20)
 
 /* Records of a range: a limit for the time that a worker lists them. */
 #define OBJECT_RANGE_RECORDS_MAX 8192
@@ -27,6 +27,10 @@ struct object_window {
 	uint64_t to;
 	bool goes_back; /* the reader moves towards lower offsets */
 };
+
+/* The size of the window after `last`, whose bodies may take `ahead_max`. */
+uint64_t object_window_next_size(const struct object_window *last,
+				 uint64_t ahead_max);
 
 struct range_record {
 	struct mailgroup_place place;

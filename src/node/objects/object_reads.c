@@ -500,9 +500,8 @@ static void follow_reader(struct object_reads *reads,
 {
 	struct streak *streak = find_streak(reads, window);
 	const struct object_window *last = &streak->window;
-	uint64_t size = last->to - last->from < OBJECT_WINDOW_FIRST
-				? OBJECT_WINDOW_FIRST
-				: OBJECT_WINDOW_MAX;
+	uint64_t size = object_window_next_size(last, cache_size(reads->node) /
+							      CACHE_SHARE);
 
 	if (streak->at_ms && window->from != last->from &&
 	    may_read_ahead(reads)) {
