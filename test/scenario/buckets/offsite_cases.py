@@ -9,6 +9,7 @@ import time
 import backup_site
 import cloning
 import murder
+import scrape
 from buckets.offsite_site import (QUICK, Site, await_late, await_offsite,
                                   await_runner, await_snapshot, bodies,
                                   children, destroy_under_load, edit, has_ended,
@@ -57,7 +58,7 @@ def another_node_takes_over_from_one_that_cannot_use_the_store():
                 first = await_runner(nodes.nodes)
                 doors[first.name].inject(fault)
                 append(first, "jane", number)
-                until(lambda: await_runner(nodes.nodes) is not first)
+                until(lambda old=first: await_runner(nodes.nodes) is not old)
                 doors[first.name].heal()
             assert not nodes[0].status()["troubles"]
 
@@ -69,7 +70,7 @@ def a_child_that_crashes_or_hangs_is_replaced():
             await_runner([node])
             child, = children(node)
             os.kill(child, number)
-            until(lambda: has_ended(child), node.diagnosis)
+            until(lambda pid=child: has_ended(pid), node.diagnosis)
         await_runner([node])
         assert "was ended by signal 9" in node.log_text()
         assert "murderctl hangs" in node.log_text()
@@ -77,7 +78,7 @@ def a_child_that_crashes_or_hangs_is_replaced():
 
 @test
 def an_outage_is_reported_and_floods_no_log():
-    with Site() as site, site.node() as node:
+    with Site() as site, scrape.monitored(site.node()) as node:
         node.user("jane")
         await_snapshot(node)
         quiet = node.log_text()
@@ -91,6 +92,8 @@ def an_outage_is_reported_and_floods_no_log():
         seen = offsite(node)
         assert seen["late"] and seen["at_risk_ms"] > 2 * seen["every_ms"]
         assert node.run_ctl("status", "--check").returncode == 1
+        scrape.await_sample(node, "murder_offsite_backup_late", 1)
+        assert scrape.samples(node)["murder_offsite_backup_at_risk_seconds"] > 2
         assert fault.hits > 5 > node.log_text().count("off-site backup: ")
 
         site.store.heal()
@@ -162,6 +165,31 @@ def neither_a_drill_nor_an_unfinished_restore_writes_to_the_bucket():
 
 
 @test
+def a_staging_copy_leaves_the_bucket_alone():
+    with Site() as site, site.cluster(1) as nodes:
+        await_snapshot(nodes[0])
+        with cloning.Copies(nodes[0], settings=site.settings()) as (copy,):
+            door, = site.add_doors([copy]).values()
+            copy.ctl("copy", "detach", copy.data)
+            copy.start(init=False)
+            await_offsite(copy, lambda seen: seen.get("state") == "copy")
+            for _ in throughout(5):
+                assert door.count() == 0
+            assert "test copy" in copy.ctl_text("status")
+
+
+@test
+def a_frontend_shows_the_state_and_does_not_take_over():
+    with Site() as site, site.cluster(1) as nodes:
+        frontend = nodes.add_frontend()
+        assert await_snapshot(frontend)["node"] == "n1"
+        site.store.inject(DENY)
+        await_late(frontend, "AccessDenied")
+        assert [one["name"] for one in offsite(frontend)["nodes"]] == ["n1"]
+        assert "off-site backup: " not in frontend.log_text()
+
+
+@test
 def a_reload_turns_it_on_moves_it_and_turns_it_off():
     with Site() as site, murder.Node(settings="# here\n") as node:
         assert "offsite" not in node.status()
@@ -196,13 +224,14 @@ def a_key_that_differs_is_reported():
 @test
 def the_check_of_the_settings_names_each_mistake():
     def check(settings):
-        with open(path := os.path.join(site.folder, "murderd.conf"), "w") as out:
+        path = os.path.join(site.folder, "murderd.conf")
+        with open(path, "w") as out:
             out.write('data = "%s/data"; listen = { imap = "127.0.0.1:%d"; '
                       'imaps = []; lmtp = []; mupdate = []; };\n%s'
                       % (site.folder, murder.free_port(), settings))
         done = subprocess.run(
-            [os.path.join(murder.BUILD, "murderd"), "--check", "--config", path],
-            capture_output=True, text=True, timeout=120)
+            [os.path.join(murder.BUILD, "murderd"), "--check", "--config",
+             path], capture_output=True, text=True, timeout=120)
         return done.stderr if done.returncode else ""
 
     with Site() as site:

@@ -197,7 +197,8 @@ def destroy_under_load(site, before_the_end):
         for user in users:
             nodes.user(user)
         loads = [Load(node, user, 1_000_000 * i)
-                 for i, (node, user) in enumerate(zip(nodes, users))]
+                 for i, (node, user) in enumerate(
+                     zip(nodes, users, strict=True))]
         until(lambda: all(len(load.acknowledged) > 10 for load in loads))
         last = before_the_end(nodes)
         assert all(load.is_alive() for load in loads)
