@@ -18,7 +18,7 @@
  *   O6  ... but not in the source of a move, from OPEN until its CLEAN, which
  *       follows the last command that the target accepts
  *   O7  MOVE_ROWS brings the place that the runner read, or else the body. A
- *       target that has rows or a place for the body keeps what it has
+ *       target that has rows for the body keeps it where it is
  *   O8  an append or a RECALL brings the body and ends its place
  *   O9  a collector lists the bucket,
  *   O10 notes the counters of all groups,
@@ -54,6 +54,7 @@
 #define USER 1
 #define OTHER 2
 #define STAGED 4 /* of a move: a reference that no client can read */
+#define LEFTOVER 8 /* the same after a rollback, until the target's CLEAN */
 
 byte groups = 1;
 byte listed[GROUPS];
@@ -195,7 +196,7 @@ inline move_rows()
 	:: carried == NOWHERE ->
 		printf("O7   rows bring the body to group %d\n", target);
 		bring(target)
-	:: carried != NOWHERE && rows[target] == 0 && place[target] == NOWHERE ->
+	:: carried != NOWHERE && rows[target] == 0 ->
 		printf("O7   rows bring object %d to group %d\n", carried, target);
 		listed[target] = listed[target] | BIT(carried);
 		place[target] = carried
@@ -223,6 +224,8 @@ proctype events()
 	:: atomic { HAS(late, 0) -> put_late(0) }
 	:: atomic { HAS(late, 1) -> put_late(1) }
 	:: atomic { in_flight -> move_rows() }
+	:: atomic { rows[0] & LEFTOVER -> drop_rows(0, LEFTOVER) }
+	:: atomic { rows[1] & LEFTOVER -> drop_rows(1, LEFTOVER) }
 	:: atomic { groups == 1 -> groups = 2; printf("     group 1 is created\n") }
 	:: atomic {
 		changes > 0 -> changes--;
@@ -273,6 +276,11 @@ proctype mover()
 	      }
 #endif
 	      atomic {
+		if
+		:: rows[target] & STAGED ->
+			rows[target] = rows[target] & ~STAGED | LEFTOVER
+		:: else
+		fi;
 		target = NO_GROUP;
 		in_flight = false;
 		carried = NOWHERE;
@@ -281,10 +289,9 @@ proctype mover()
 	   fi;
 	   atomic {
 		source = NO_GROUP;
-		drop_rows(0, STAGED);
-		drop_rows(1, STAGED);
+		drop_rows(from, STAGED);
 		from = 0;
-		printf("O6   CLEAN in both groups\n")
+		printf("O6   CLEAN in the source\n")
 	   }
 	od
 }
