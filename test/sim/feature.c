@@ -8,6 +8,7 @@
 #include "fail.h"
 #include "judges/judge.h"
 #include "mupdate/mupdate.h"
+#include "objects/objects.h"
 #include "web/web.h"
 
 #define SETTLE_MS 60000
@@ -15,9 +16,17 @@
 
 /* One row for each feature. The order does not affect their random streams. */
 static const struct sim_feature *const table[] = {
-	&feature_copy,    &feature_idle, &feature_quota,       &feature_sieve,
-	&feature_upgrade, &feature_dav,  &feature_invitations, &feature_jmap,
-	&feature_mupdate, NULL,
+	&feature_copy,
+	&feature_idle,
+	&feature_quota,
+	&feature_sieve,
+	&feature_upgrade,
+	&feature_dav,
+	&feature_invitations,
+	&feature_jmap,
+	&feature_mupdate,
+	&feature_objects,
+	NULL,
 };
 
 static struct row {
@@ -88,6 +97,20 @@ void features_write(struct buf *script)
 		if (rows[i].chosen)
 			buf_printf(script, FEATURES_WITH "%s\n",
 				   table[i]->name);
+}
+
+void features_tune(uint64_t seed, struct buf *tune)
+{
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->tune)
+			table[i]->tune(seed, tune);
+}
+
+void features_tune_storm(uint64_t seed, struct buf *tune)
+{
+	for (size_t i = 0; table[i]; i++)
+		if (rows[i].chosen && table[i]->tune_storm)
+			table[i]->tune_storm(seed, tune);
 }
 
 void features_configure(struct world *world)

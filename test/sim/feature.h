@@ -30,6 +30,10 @@ struct sim_feature {
 	/* If false, a seed that starts old does not get this feature. */
 	bool works_at_any_level;
 
+	/* Appends ",knob=value" for MURDER_TUNE. A script's knobs win. */
+	void (*tune)(uint64_t seed, struct buf *tune);
+	/* The same for the storm alone. These knobs win over all others. */
+	void (*tune_storm)(uint64_t seed, struct buf *tune);
 	/* No node runs yet: adds listeners and settings to world->nodes. */
 	void (*configure)(struct world *world, struct random *random);
 	/*
@@ -65,6 +69,8 @@ bool features_start_old(void);
 void features_write(struct buf *script);
 
 /* Each calls that callback of the chosen features. */
+void features_tune(uint64_t seed, struct buf *tune);
+void features_tune_storm(uint64_t seed, struct buf *tune);
 void features_configure(struct world *world);
 void features_prepare(struct world *world);
 void features_begin(struct world *world, uint32_t ms);

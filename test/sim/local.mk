@@ -109,6 +109,7 @@ test_sim_murdersim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=own_feature_level \
 test_sim_murdersim_LDADD = $(LIB_SUPPORT) $(SERVER_STACK)
 
 include $(srcdir)/test/sim/mupdate/local.mk
+include $(srcdir)/test/sim/objects/local.mk
 include $(srcdir)/test/sim/web/local.mk
 
 # make sim SEED=7       one seed, with the log of all nodes

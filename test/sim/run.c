@@ -190,6 +190,18 @@ static void draw_disks(const struct world *world)
 						      ARRAY_LEN(most) - 1)]));
 }
 
+static void add_script_tuning(struct buf *tune, struct slice script)
+{
+	while (script.len > 0) {
+		struct slice line = slice_cut(&script, '\n');
+
+		if (slice_has_prefix(line, slice_str(NEMESIS_TUNE)))
+			buf_printf(tune, ",%.*s",
+				   SLICE_FMT(slice_from(line,
+							strlen(NEMESIS_TUNE))));
+	}
+}
+
 /*
  * Times and sizes behind which things lie that a short life does not see: now
  * one is small, now it is what users have.
@@ -255,14 +267,8 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 	if (shapes[run_shape(seed, script)].witness)
 		buf_add_str(tune, ",upkeep_ms=300"); /* it releases often */
 	mover_tune(seed, tune);
-	while (script.len > 0) { /* what it says comes last, and counts */
-		struct slice line = slice_cut(&script, '\n');
-
-		if (slice_has_prefix(line, slice_str(NEMESIS_TUNE)))
-			buf_printf(tune, ",%.*s",
-				   SLICE_FMT(slice_from(line,
-							strlen(NEMESIS_TUNE))));
-	}
+	features_tune(seed, tune);
+	add_script_tuning(tune, script); /* it comes last, and counts */
 }
 
 /*
@@ -270,7 +276,7 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
  * what becomes of it; afterwards each is to have its answer. And bodies may be
  * swept all the time.
  */
-static void draw_storm(struct buf *storm, const struct buf *tune)
+static void draw_storm(struct buf *storm, uint64_t seed, const struct buf *tune)
 {
 	static const char *const knobs[] = { "propose_ms", "move_wait_ms",
 					     "patience_ms" };
@@ -286,6 +292,7 @@ static void draw_storm(struct buf *storm, const struct buf *tune)
 			buf_printf(storm, "%s=%" PRIu64 ",", knobs[i],
 				   draw_size(20, 10000));
 	buf_add_slice(storm, buf_slice(tune));
+	features_tune_storm(seed, storm);
 	trace("tuned: %s", buf_cstr(storm));
 	fault_set_tune(buf_cstr(storm));
 }
@@ -489,7 +496,7 @@ static void run_storm(uint64_t seed, const char *dir, struct slice script,
 
 	sim_begin(seed);
 	draw_tuning(&tune, seed, script);
-	draw_storm(&storm, &tune);
+	draw_storm(&storm, seed, &tune);
 	world_begin(world, dir, &shapes[run_shape(seed, script)], draw_delay());
 	storm_ms = draw_length();
 	nemesis = nemesis_new(world, storm_ms);

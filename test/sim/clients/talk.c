@@ -90,6 +90,11 @@ void talk_say(struct talk *talk, const char *fmt, ...)
 	buf_fini(&text);
 }
 
+struct slice talk_rest(const struct talk *talk)
+{
+	return buf_slice(&talk->stream->line);
+}
+
 void talk_end(struct talk *talk)
 {
 	struct talk_stream *own = talk->stream;

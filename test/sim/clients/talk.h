@@ -31,6 +31,9 @@ void talk_begin(struct talk *talk, struct io_loop *loop, const char *place,
 /* Nothing happens if it is closed. */
 void talk_say(struct talk *talk, const char *fmt, ...) printf_like(2, 3);
 
+/* What has come since the last whole line. It must be open. */
+struct slice talk_rest(const struct talk *talk);
+
 /* Closes this end, at whatever point it stands; nothing is told any more. */
 void talk_end(struct talk *talk);
 

@@ -121,7 +121,8 @@ void judge_body(const struct world *world, struct slice text)
 		having += !own->is_up || !own->node->bodies ||
 			  body_length(own->node->bodies, &hash, &length) ==
 				  ERR_NONE ||
-			  judge_has_logged(own, &hash);
+			  judge_has_logged(own, &hash) ||
+			  judge_has_placed(own, &hash);
 	}
 	if (having < 2)
 		fail("a message was acknowledged whose text is on %u node",

@@ -22,7 +22,13 @@ void judge_levels(struct world *world);
 /* The process of a node has died; its memory is still there. */
 void judge_death(const struct world_node *own);
 
-/* A message was acknowledged: two nodes have its text, or may have it. */
+/* The highest index that a replica of the group has applied, in any life. */
+uint64_t judge_most_applied(uint32_t group);
+
+/*
+ * A message was acknowledged: two nodes have its text, or may have it, or it is
+ * in an object already.
+ */
 void judge_body(const struct world *world, struct slice text);
 
 /* Into the log, before a run fails that waits in vain: what replicas know. */

@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "../fail.h"
 #include "judge_impl.h"
 #include "raft/apply/missing.h"
@@ -33,6 +34,8 @@ static struct applied {
 	uint64_t index;
 	const struct sim_process *checked; /* the life in which it was as far */
 } applied[WORLD_NODES_MAX + 1][JUDGE_GROUPS_MAX];
+
+static uint64_t most_applied[JUDGE_GROUPS_MAX];
 
 static struct replica *replica_of(const struct world_node *own,
 				  const struct replica_fsm *fsm)
@@ -126,6 +129,26 @@ bool judge_has_logged(const struct world_node *own, const struct sha256 *hash)
 	return false;
 }
 
+bool judge_has_placed(const struct world_node *own, const struct sha256 *hash)
+{
+	unsigned count = atomic_load(&own->node->group_count);
+	bool placed = false;
+
+	for (unsigned i = 0; i < count && own->settings.objects.bucket.url;
+	     i++) {
+		struct replica *replica = node_group(own->node, i)->replica;
+		struct store_env *env = replica ? replica_env(replica) : NULL;
+		struct store_txn *txn;
+
+		if (!env || replica->options.group == 0 ||
+		    store_read_begin(env, &txn))
+			continue;
+		placed |= mailgroup_is_placed(txn, hash);
+		store_end(&txn);
+	}
+	return placed;
+}
+
 /* ---- what a command brings ---- */
 
 static void hear_bodies(struct replica_fsm *fsm, const struct command *command,
@@ -191,8 +214,8 @@ static bool check_names(const struct world_node *own, struct replica *replica)
 
 	if (!env || store_read_begin(env, &naming.txn))
 		return false;
-	while (mailgroup_bodies(naming.txn, &position, ROWS, expect_known,
-				&naming))
+	while (mailgroup_local_bodies(naming.txn, &position, ROWS, expect_known,
+				      &naming))
 		;
 	store_end(&naming.txn);
 	return true;
@@ -222,6 +245,13 @@ static void note_applied(unsigned node, const struct replica *replica)
 			(struct applied){ .raft_id = replica->options.raft_id };
 	if (index > known->index)
 		known->index = index;
+	if (index > most_applied[replica->options.group])
+		most_applied[replica->options.group] = index;
+}
+
+uint64_t judge_most_applied(uint32_t group)
+{
+	return group < JUDGE_GROUPS_MAX ? most_applied[group] : 0;
 }
 
 void judge_bodies(struct world *world, unsigned node, struct replica *replica,

@@ -28,4 +28,7 @@ void judge_member(uint32_t group, struct replica *leader);
 /* The body is inline, and the node's log reaches its entry. */
 bool judge_has_logged(const struct world_node *own, const struct sha256 *hash);
 
+/* One of the node's replicas says that the body is in an object. */
+bool judge_has_placed(const struct world_node *own, const struct sha256 *hash);
+
 #endif

@@ -158,7 +158,8 @@ static struct flow_next mark(struct flow *flow)
 			bsearch(&page->objects[i].id, collector->candidates,
 				collector->count, sizeof(*found), compare_ids);
 
-		if (found)
+		if (found && !(MUTANT("collected_early") &&
+			       page->objects[i].live_bodies == 0))
 			found->is_listed = true;
 		collector->after = page->objects[i].id;
 	}

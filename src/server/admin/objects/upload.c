@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/objects/objects_command.h"
@@ -169,7 +170,7 @@ static struct flow_next compare(struct flow *flow)
 	if (flow->err)
 		return bucket_job_fail(&upload->job, flow->err, "%s",
 				       bucket_job_why(&download->job));
-	if (download->loss)
+	if (download->loss && !MUTANT("placed_unread"))
 		return bucket_job_fail(
 			&upload->job, download->loss,
 			"the store has confirmed the object %s, but %s",
