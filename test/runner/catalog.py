@@ -130,8 +130,9 @@ def jepsen_tests():
     for name, option in (("sample", "--only"), ("rest", "--except")):
         yield Script("jepsen/" + name, ["jepsen/run", option, JEPSEN_SAMPLE],
                      ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
-    yield Script("jepsen/layouts", ["jepsen/run", "--layouts"],
-                 ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
+    for name in ("layouts", "objects"):
+        yield Script("jepsen/" + name, ["jepsen/run", "--" + name],
+                     ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
     for name in ("sick", "watched"):
         yield Script("jepsen/" + name, ["jepsen/run", "--" + name],
                      ["build/jepsen", *DAEMON], 2 * LONG_S, slots=SLOTS)

@@ -288,12 +288,12 @@ func pairsOf(o *run.Options) (pairs []plan) {
 func crossed(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
 		"feed", "backend", "usermove", "usermove-expunge", "rename", "sieve",
-		"dav", "schedule", "jmap", "jmap-shared"}
+		"dav", "schedule", "jmap", "jmap-shared", workload.Objects}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}
 	nemeses := []string{"kill", "stop", "pause", "partition", "packet", "power",
-		"crash"}
+		"crash", nemesis.Store}
 	if o.Nodes > 1 {
 		workloads, nemeses = append(workloads, "member"), append(nemeses, "member")
 	}

@@ -46,13 +46,15 @@ const (
 	FDeliver = "deliver"
 	FRead    = "read"
 	FFinal   = "final-read"
+	// FHarmed reads whole messages while the store has lost an object. It may fail.
+	FHarmed = "harmed-read"
 )
 
 // IsRead is whether the function changes nothing.
 func IsRead(f string) bool {
 	switch f {
 	case FRead, FFinal, FRegisterRead, FResync, FPair, FBankRead, FList, FFind,
-		FFindAll, FWatch, FListen, FAudit:
+		FFindAll, FWatch, FListen, FAudit, FHarmed:
 		return true
 	}
 	return false
@@ -106,7 +108,7 @@ func newMailbox(r *Result, key string, calls []*history.Call) *mailbox {
 		switch {
 		case call.F == FAppend || call.F == FDeliver:
 			m.add(call)
-		case (call.F == FRead || call.F == FFinal) && call.Type == history.OK:
+		case (call.F == FRead || call.F == FFinal || call.F == FHarmed) && call.Type == history.OK:
 			m.addRead(call)
 		}
 	}
@@ -256,10 +258,12 @@ func (m *mailbox) checkCounters() {
 func (m *mailbox) checkFinal() {
 	var first *read
 	for _, rd := range m.reads {
+		if rd.F != FRead {
+			m.checkOctets(rd)
+		}
 		if rd.F != FFinal {
 			continue
 		}
-		m.checkOctets(rd)
 		if first == nil {
 			first = rd
 			continue

@@ -110,6 +110,16 @@ func TestAppend(t *testing.T) {
 			p.do(1, history.OK, FAppend, message("a"), AppendOut{1, 1})
 			p.do(3, history.OK, FFinal, nil, box())
 		}, Fail, "is lost"},
+		"a read beside a lost object fails": {func(p *past) {
+			p.do(1, history.OK, FAppend, message("a"), AppendOut{1, 1})
+			p.do(3, history.OK, FFinal, nil, box(a))
+			p.do(3, history.Fail, FHarmed, nil, nil)
+		}, Pass, ""},
+		"a read beside a lost object is partial": {func(p *past) {
+			p.do(1, history.OK, FAppend, message("a"), AppendOut{1, 1})
+			p.do(3, history.OK, FFinal, nil, box(a))
+			p.do(3, history.OK, FHarmed, nil, box())
+		}, Fail, "is lost"},
 		"a message that was seen is gone": {func(p *past) {
 			p.do(1, history.Info, FAppend, message("a"), nil)
 			p.do(2, history.OK, FRead, nil, box(a))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 
 	"murder/jepsen/internal/gen"
 	wire "murder/jepsen/internal/net"
+	"murder/jepsen/internal/store"
 )
 
 // NodesMax is how many nodes a cluster may have: so many have an address.
@@ -38,6 +40,7 @@ type Options struct {
 	SickShim   string   // sickshim.so; "": disks and clocks are healthy
 	OwnDisks   bool     // each data directory is a tmpfs
 	Watched    bool     // nodes answer /health/ready, and clients are patient
+	Bucket     bool     // mail moves to an object store after a second
 	Tune       string   // MURDER_TUNE
 	Tools      string   // the folder of powercut.py
 	Settings   string   // more of murderd.conf
@@ -51,6 +54,7 @@ type Cluster struct {
 	Copies  []*Node // of nodes; they are no members
 	Switch  *wire.Switch
 	Clients *wire.Namespace
+	Store   *store.Store // nil without Options.Bucket
 
 	// Until then several nemeses may leave it no moment in which it is whole.
 	BrokenUntil time.Time
@@ -59,6 +63,7 @@ type Cluster struct {
 	Traffic sync.RWMutex
 
 	options Options
+	servers []*http.Server // of the store
 	closed  sync.Once
 }
 
@@ -75,6 +80,9 @@ func New(options Options, seed *gen.Seed) (*Cluster, error) {
 		options.Sanitizers = libraries
 	}
 	c := &Cluster{Switch: wire.NewSwitch(seed), options: options}
+	if options.Bucket {
+		c.Store = store.New("From: jepsen@")
+	}
 	clients, err := wire.Open(ClientAddr)
 	if err != nil {
 		c.Close()
@@ -136,6 +144,9 @@ func (c *Cluster) install(n *Node) error {
 	}
 	n.network = network
 	c.Switch.Attach(network)
+	if c.Store != nil {
+		return c.serveBucket(n)
+	}
 	return nil
 }
 
@@ -253,6 +264,9 @@ func (c *Cluster) close() {
 	for _, n := range c.Machines() {
 		n.Kill()
 		n.network.Close()
+	}
+	for _, server := range c.servers {
+		server.Close()
 	}
 	if c.Clients != nil {
 		c.Clients.Close()

@@ -107,7 +107,7 @@ func (n *Node) WriteConfig(more string) error {
 		monitor = fmt.Sprintf(`"%s:%d"`, n.Addr, MonitorPort)
 	}
 	text := fmt.Sprintf(configuration, n.Data(), n.Name, n.Addr, IMAPPort, LMTPPort,
-		LinkPort, MUPDATEPort, n.options.Settings+more, DAVPort, monitor)
+		LinkPort, MUPDATEPort, n.options.Settings+n.bucketSettings()+more, DAVPort, monitor)
 	return os.WriteFile(filepath.Join(n.Dir, "murderd.conf"), []byte(text), 0o600)
 }
 

@@ -20,7 +20,7 @@ func Origin(ctx context.Context, options Options, dir string) error {
 	}
 	options.Dir, options.Shim, options.Env = dir+".new", "", nil
 	options.Origin, options.Spares, options.Tune = "", 0, ""
-	options.SickShim, options.OwnDisks = "", false
+	options.SickShim, options.OwnDisks, options.Bucket = "", false, false
 	c, err := New(options, gen.NewSeed(0))
 	if err != nil {
 		return err

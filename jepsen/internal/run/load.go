@@ -65,6 +65,13 @@ func (l *load) run(ctx context.Context) {
 		defer workers.Done()
 		workload.Operate(ctx, l.work, l.env, l.seed.Stream("operator"), l.options.Workers)
 	}()
+	if l.options.hasBucket() {
+		workers.Add(1)
+		go func() {
+			defer workers.Done()
+			workload.OperateObjects(ctx, l.env, l.seed.Stream("objects"))
+		}()
+	}
 	l.fillBucket(ctx)
 	workers.Wait()
 }

@@ -139,6 +139,9 @@ func (s *state) open(ctx context.Context) error {
 	if s.o.isWatched() {
 		options.Watched, options.Tune = true, nemesis.Tune(s.o.Nemeses[0])+s.o.Tune
 	}
+	if s.o.hasBucket() {
+		options.Bucket, options.Tune = true, bucketTune+options.Tune
+	}
 	if s.o.Mutant != "" {
 		options.Env = append(options.Env, "MURDER_MUTANT="+s.o.Mutant)
 	}
@@ -181,8 +184,13 @@ func (s *state) drive(ctx context.Context) error {
 		s.recover(ctx)
 	}
 	if !errors.Is(s.faults.err, errUnreadable) {
+		s.inBucket(ctx, "all mail moves to the bucket", s.flushMail)
 		s.step("final reads")
 		s.load.final(ctx, s.cluster)
+		if s.o.Workload == workload.Objects {
+			s.inBucket(ctx, "the store loses objects", s.loseObjects)
+		}
+		s.inBucket(ctx, "all mail is recalled", s.emptyBucket)
 	}
 	if _, err := out.Close(); err != nil {
 		return err

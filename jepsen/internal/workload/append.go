@@ -86,8 +86,8 @@ func (a appendLoad) NewClient(e *Env, draws *gen.Stream, node *cluster.Node) Cli
 
 func (c *appendClient) Invoke(_ context.Context, op gen.Op) Result {
 	switch op.F {
-	case check.FRead, check.FFinal:
-		out, err := c.read(op.K, op.F == check.FFinal)
+	case check.FRead, check.FFinal, check.FHarmed:
+		out, err := c.read(op.K, op.F != check.FRead)
 		if err != nil {
 			return c.notDone(err)
 		}

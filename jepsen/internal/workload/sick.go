@@ -101,27 +101,34 @@ func (c *sickClient) Invoke(ctx context.Context, op gen.Op) Result {
 			c.fixed = nodes[0]
 		}
 	}
-	if op.F != check.FRead && op.F != check.FAudit {
-		return c.appendClient.Invoke(ctx, op)
+	switch op.F {
+	case check.FRead:
+		return c.readAndSample(op.K)
+	case check.FAudit:
+		op.F = check.FFinal
 	}
-	out, err := c.read(op.K, op.F == check.FAudit)
-	if err == nil && op.F == check.FRead {
-		err = c.sample(out)
+	return c.appendClient.Invoke(ctx, op)
+}
+
+func (s *session) readAndSample(key string) Result {
+	out, err := s.read(key, false)
+	if err == nil {
+		err = s.sample(out)
 	}
 	if err != nil {
-		return c.notDone(err)
+		return s.notDone(err)
 	}
-	return c.done(history.OK, out, "")
+	return s.done(history.OK, out, "")
 }
 
 // sample fetches the newest message and a random one.
-func (c *sickClient) sample(out *check.ReadOut) error {
+func (s *session) sample(out *check.ReadOut) error {
 	count := len(out.Rows)
 	if count == 0 {
 		return nil
 	}
-	for _, row := range []check.Row{out.Rows[count-1], out.Rows[c.draws.Intn(count)]} {
-		reply, err := c.ask(fmt.Sprintf("UID FETCH %d (UID BODY.PEEK[])", row.UID))
+	for _, row := range []check.Row{out.Rows[count-1], out.Rows[s.draws.Intn(count)]} {
+		reply, err := s.ask(fmt.Sprintf("UID FETCH %d (UID BODY.PEEK[])", row.UID))
 		if err != nil {
 			return err
 		}
