@@ -300,7 +300,7 @@ These commands need no running daemon.
 	messages by user, folder and UID. When it ends, *status* on every node takes
 	the damaged bodies into account, and their repair has begun.
 
-*repair* [*--key-file* _file_] [*--from* _backup_]
+*repair* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--from* _backup_]
 	Run *verify*, and fetch this node's missing and damaged bodies from other
 	replicas. With *--from*, restore the bodies that any group still lacks from
 	that backup directory. The exit status is 1 if known damage remains on any
@@ -1405,7 +1405,7 @@ commands work on any node.
 
 murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
-*backup* [*--key-file* _file_] [*--every* _time_] [*--take-over*] _dir_
+*backup* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--every* _time_] [*--take-over*] _dir_
 	Add a snapshot of the running cluster to _dir_, which is created if
 	necessary. It works on any node, and writes only what _dir_ lacks. The
 	backup is compressed. If a message cannot be read, the
@@ -1437,15 +1437,15 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	days the other can then take it back. *--take-over* makes this cluster the owner
 	in any case, and ends its being a test copy.
 
-*backup list* [*--key-file* _file_] _dir_
+*backup list* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] _dir_
 	List the snapshots. This and the next two commands need no daemon.
 
-*backup verify* [*--key-file* _file_] _dir_
+*backup verify* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] _dir_
 	Read all files and name what is damaged or missing. The exit status is 1
 	if anything is. The next backup stores that data again. Snapshots whose
 	backup was incomplete are named too, but do not change the exit status.
 
-*backup prune* [*--key-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--thin* _age_] [*--compact*] [*--take-over*] [*--dry-run*] _dir_
+*backup prune* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--thin* _age_] [*--compact*] [*--take-over*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
 	complete one in which *backup verify* has found no damage. If it has found
@@ -1469,7 +1469,7 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	Give up all unfinished restores. What was restored stays, and the rest stays
 	missing. *status* no longer reports them, and backups can be taken again.
 
-*restore* [*--at* _time_] [*--merge*|*--drill*] [*--with-credentials*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] _dir_
+*restore* [*--at* _time_] [*--merge*|*--drill*] [*--with-credentials*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
 	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
