@@ -184,7 +184,8 @@ def an_outage_gives_temporary_errors_and_no_partial_answer():
                 john.get("Email", email, properties=["bodyValues"],
                          fetchAllBodyValues=True)
             with backup_site.directory() as path:
-                told = backup_site.fails(node, "backup", path)
+                told = backup_site.fails(node, "backup", path,
+                                         MURDER_TUNE="patience_ms=300")
                 assert "could read the message" not in told, told
         site.store.heal()
         assert site.texts(front, "john") == texts + [new]
