@@ -26,12 +26,8 @@
 #include "node/core/node_read.h"
 #include "node/objects/object_range.h"
 
-/* Bytes of one request. A larger record takes several. */
-#define OBJECT_REQUEST_MAX (32u << 20)
-
 /* Larger requests share OBJECT_MEMORY_MAX and half of the connections. */
 #define SMALL_REQUEST_MAX (256u << 10)
-#define OBJECT_MEMORY_MAX (96u << 20)
 
 /* Windows that are planned, queued or read. Beyond it, nothing reads ahead. */
 #define WINDOWS_MAX 32
@@ -39,16 +35,13 @@
 /* A window may fill 1/n of the cache, however well its bodies compress. */
 #define CACHE_SHARE 16
 
-/* Wants that wait for the store. */
-#define OBJECT_WANTS_MAX 16384
-
 #define DECODE_SLICE (256u << 10) /* bytes for one task of a worker */
 #define DECODERS_MAX 2            /* workers */
 
 /* Readers that are followed, and for how long and how far. */
 #define STREAKS_MAX 64
 #define STREAK_MS TUNED(object_streak_ms, 2000)
-#define STREAK_GAP (2u << 20)
+#define STREAK_GAP (64u << 10) /* bytes between its records */
 
 /* After so many failures in a row, reads fail at once for a while. */
 #define FAILURES_MAX 3
@@ -498,7 +491,10 @@ static bool may_read_ahead(const struct object_reads *reads)
 static void follow_reader(struct object_reads *reads,
 			  struct object_window *window, uint64_t length)
 {
-	struct streak *streak = find_streak(reads, window);
+	struct object_window record = { window->group, window->object,
+					window->from, window->from + length,
+					false };
+	struct streak *streak = find_streak(reads, &record);
 	const struct object_window *last = &streak->window;
 	uint64_t size = object_window_next_size(last, cache_size(reads->node) /
 							      CACHE_SHARE);
@@ -511,10 +507,11 @@ static void follow_reader(struct object_reads *reads,
 			window->from -=
 				window->from < size ? window->from : size;
 		} else {
-			window->to = window->from + length + size;
+			window->to = record.to + size;
 		}
+		record = *window;
 	}
-	*streak = (struct streak){ *window, now_ms(reads) };
+	*streak = (struct streak){ record, now_ms(reads) };
 }
 
 struct ahead {

@@ -9,6 +9,14 @@
 
 #include "node/core/node.h"
 
+/* Bytes of one request. A larger record takes several. */
+#define OBJECT_REQUEST_MAX (32u << 20)
+
+#define OBJECT_MEMORY_MAX (96u << 20) /* bytes of large replies */
+
+/* Bodies that wait for the store. */
+#define OBJECT_WANTS_MAX 16384
+
 struct object_reads;
 
 /* On the main loop, after node->courier and node->objects. */

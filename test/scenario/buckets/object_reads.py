@@ -139,8 +139,18 @@ def readers_of_a_whole_mailbox_read_ahead():
             site[0].start()
             site.store.reset_counts()
             read(inbox(site[0]))
-            assert 0 < len(site.reads()) <= 12, (read, site.reads())
+            assert 0 < len(site.reads()) <= 30, (read, site.reads())
             assert site.store.bytes_sent() < 1.5 * site.bucket.size(), read
+
+
+@test
+def a_reader_of_scattered_messages_reads_nothing_else():
+    with Site(tune=ANY_STREAK) as site:
+        texts = site.old_mail(100, 8000)
+        imap = inbox(site[0])
+        for uid in (100, 75, 50, 25, 1):
+            assert imap.body(uid) == texts[uid - 1]
+        assert len(site.reads()) == 5 and site.store.bytes_sent() < 45000
 
 
 @test
