@@ -96,8 +96,9 @@ def lists_and_searches_of_headers_cost_no_request():
         site.old_mail(20)
         site.store.inject(DOWN)
         imap = inbox(site[0])
-        assert len(imap.ok("FETCH 1:* (FLAGS RFC822.SIZE ENVELOPE BODYSTRUCTURE "
-                           "BODY.PEEK[HEADER.FIELDS (From List-Id)])")) == 20
+        assert len(imap.ok("FETCH 1:* (FLAGS RFC822.SIZE ENVELOPE "
+                           "BODYSTRUCTURE BODY.PEEK[HEADER.FIELDS "
+                           "(From List-Id)])")) == 20
         assert imap.data('SEARCH SUBJECT "message 13" FROM john TO jane '
                          "SENTSINCE 1-Jan-2026") == ["SEARCH 14"]
         assert imap.data("SEARCH HEADER Message-ID <3@") == ["SEARCH 4"]
