@@ -10,10 +10,11 @@ import backup_site
 import cloning
 import murder
 import scrape
-from buckets.offsite_site import (QUICK, Site, await_late, await_offsite,
-                                  await_runner, await_snapshot, bodies,
-                                  children, destroy_under_load, edit, has_ended,
-                                  now_ms, offsite, restore_by_the_manual)
+from buckets.offsite_site import (LONG_AGO, QUICK, Site, await_late,
+                                  await_offsite, await_runner, await_snapshot,
+                                  bodies, children, destroy_under_load, edit,
+                                  has_ended, now_ms, offsite,
+                                  restore_by_the_manual)
 from murder import message, ok
 from polling import outlast, throughout, until
 from s3_double import ADD_ONLY, DENY, HANG
@@ -258,6 +259,25 @@ def a_destroyed_site_is_restored_without_its_objects():
         for key in objects.keys():
             objects.forget(key)
         restore_by_the_manual(site, loads, last["last_ms"], 3)
+
+
+@test
+def lost_objects_are_repaired_from_the_continuous_backup():
+    with Site() as site:
+        objects = site.add_objects()
+        with site.node() as node:
+            node.user("jane")
+            with node.imap("jane") as client:
+                ok(client.append("INBOX", None, LONG_AGO, message(2)))
+            mail = bodies(node, "jane")
+            node.ctl("objects", "flush")
+            await_snapshot(node)
+            node.stop()
+            assert objects.keys()
+            for key in objects.keys():
+                objects.forget(key)
+            node.start().ctl("repair", "--from", *site.words())
+            assert bodies(node, "jane") == mail
 
 
 @test

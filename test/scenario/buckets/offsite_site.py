@@ -19,6 +19,7 @@ from polling import pace, until
 from s3_double import FULL, S3Double
 
 MANUAL = pathlib.Path(__file__).parents[3] / "docs/buckets/off-site.md"
+LONG_AGO = '"01-Jan-2020 12:00:00 +0000"'
 QUICK = "offsite_backoff_ms=1000,"
 
 
@@ -180,7 +181,7 @@ class Load(threading.Thread):
         with contextlib.suppress(OSError, imaplib.IMAP4.abort):
             for number in self.numbers:
                 text = message(number, 3000)
-                date = '"01-Jan-2020 12:00:00 +0000"' if number % 2 else None
+                date = LONG_AGO if number % 2 else None
                 if self.client.append("INBOX", None, date, text)[0] == "OK":
                     self.acknowledged[text] = now_ms()
                 pace(0.05)
