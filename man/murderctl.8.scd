@@ -1337,14 +1337,14 @@ feature level 26. They act on the whole cluster.
 *objects status*
 	Show whether mail moves to the bucket, how much is there, and which keys are
 	needed. With *--json*, the result has _state_ (on, off, key_missing,
-	recalled, copy or moved), _prefix_, _bodies_, _live_bytes_, _objects_,
+	recalled, twin, copy or moved), _prefix_, _bodies_, _live_bytes_, _objects_,
 	_bytes_, _dead_objects_, _former_prefixes_, _former_objects_, _reclaims_ and
 	_keys_. Each key has _key_, _objects_, _encrypts_, _needed_ and _missing_on_.
 
 *objects flush* [*--empty-bucket*]
 	Move what is due now, repack, and wait until the nodes have dropped their
-	copies. Then delete the objects whose grace period is over. It ends the
-	pause of *objects recall*. The exit status is 1 if anything was left; the
+	copies. Then delete the objects whose grace period is over. It is refused
+	after *objects recall*. The exit status is 1 if anything was left; the
 	first 20 _problems_ are listed. A node that cannot be reached is named in
 	_unreachable_, and drops its copies later.
 
@@ -1371,6 +1371,10 @@ feature level 26. They act on the whole cluster.
 	From now on, also delete unused objects under the cluster's former prefixes.
 	In a copy, this destroys old mail of the original. A detached copy refuses
 	it.
+
+	In the state _twin_, a clone has written under the cluster's own prefix, or
+	the cluster was put back to older disks. The command then only lets deletions
+	under that prefix go on. They stop again if the clone still runs.
 
 ## Outgoing mail
 

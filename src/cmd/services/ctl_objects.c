@@ -18,6 +18,9 @@ static const struct {
 			 "key" },
 	{ "recalled", "no mail moves to the bucket after `objects recall`; "
 		      "`objects resume` ends that" },
+	{ "twin",
+	  "old mail moves to the bucket, but nothing is deleted: a clone has "
+	  "written there; see `murderctl help objects reclaim`" },
 	{ "copy", "the bucket is only read: outbound connections are off" },
 	{ "moved", "the bucket is only read: the cluster was moved or copied; "
 		   "see `murderctl help objects resume`" },

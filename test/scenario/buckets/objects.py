@@ -3,6 +3,7 @@
 
 import hashlib
 import os
+import shutil
 
 import damage
 import murder
@@ -214,12 +215,17 @@ def a_bucket_that_has_lost_everything_is_used_only_on_request():
         site.fill("john", range(3))
         site.flush()
         site.objects("recall")
+        assert "objects resume" in failure(site[0], "flush")["text"]
+        assert site.objects("status")["state"] == "recalled"
+        site.objects("resume")
         assert site.flush()["bodies"] == 3
         assert local_bodies(site[0]) == 0
         for key in site.bucket.keys():
             site.bucket.forget(key)
         restart(site, site[0])  # which empties the cache
         assert failure(site[0], "recall")["lost"] == 3
+        assert "not finished" in await_trouble(site[0], "objects_stalled")
+        site.objects("resume")
         site.fill("john", [3])
         assert failure(site[0], "flush")["bodies"] == 0
         assert site.objects("flush", "--empty-bucket")["bodies"] == 1
@@ -234,6 +240,7 @@ def dead_objects_are_repacked_and_strays_collected():
         texts = site.fill("john", range(10))
         site.flush()
         [old] = site.bucket.keys()
+        site.store.backend.page_max = 2
         foreign = [old[:17] + "notes", "0" * 16 + old[16:]]
         for key in (*foreign, old[:17] + "0" * 32):
             site.bucket.put(key, b"stray")
@@ -388,6 +395,64 @@ def a_moved_cluster_waits_for_the_operator():
             until(lambda: moved.ctl("objects", "flush")["deleted"], old)
             assert old not in site.bucket.keys()
             assert site.texts(moved, "john") == texts
+
+
+def mail_objects(site):
+    return {key for key in site.bucket.keys() if "beacons/" not in key}
+
+
+def await_new_beacon(site):
+    """The first may have been recorded before this call."""
+    for _ in range(2):
+        old = set(site.bucket.keys("beacons/"))
+        until(lambda: set(site.bucket.keys("beacons/")) - old, site.bucket.keys)
+
+
+@test
+def a_clone_with_the_same_era_and_its_original_delete_nothing():
+    with BucketSite(1, NO_KEEPING, NO_GRACE + ",objects_beacon_ms=1") as site:
+        def swap_disks():
+            site[0].stop()
+            os.rename(site[0].data, spare + ".new")
+            os.rename(spare, site[0].data)
+            os.rename(spare + ".new", spare)
+            site[0].start()
+
+        site.store.backend.page_max = 1
+        site.user("john")
+        texts = site.fill("john", range(3))
+        site.flush()
+        prefix = site.objects("status")["prefix"]
+        spare = os.path.join(site[0].folder, "spare")
+        site[0].stop()
+        shutil.copytree(site[0].data, spare,
+                        ignore=shutil.ignore_patterns("*.sock"))
+        site[0].start()
+        texts += site.fill("john", [3])
+        site.flush()
+        await_new_beacon(site)
+        assert site.objects("status")["state"] == "on"
+        needed = mail_objects(site)
+
+        swap_disks()
+        assert site.objects("status")["prefix"] == prefix
+        expunge(site, "john", "1:*")
+        site.fill("john", [4])
+        site.flush()
+        await_new_beacon(site)
+        assert site.flush()["deleted"] == 0
+        assert "a clone" in await_trouble(site[0], "objects_stalled")
+
+        swap_disks()
+        assert site.flush()["deleted"] == 0
+        assert site.objects("status")["state"] == "twin"
+        assert site.texts(site[0], "john") == texts
+        assert needed < mail_objects(site)
+        site.objects("reclaim", "--yes")
+        until(lambda: site.flush() and mail_objects(site) == needed,
+              site.bucket.keys)
+        assert site.objects("status")["state"] == "on"
+        assert len(site.bucket.keys("beacons/")) <= 2
 
 
 @test

@@ -218,7 +218,8 @@ def moves_race_with_uploads_recalls_sweeps_and_the_collector():
         two_users(site[0])
         mail = add(site, "john")
         flush, recall = ("objects", "flush"), ("objects", "recall")
-        others = [pool.submit(repeat, site[0], flush, flush, recall),
+        others = [pool.submit(repeat, site[0], flush, flush, recall,
+                              ("objects", "resume")),
                   pool.submit(repeat, site[1], ("sweep",))]
         try:
             for turn in range(8):
@@ -229,6 +230,7 @@ def moves_race_with_uploads_recalls_sweeps_and_the_collector():
         finally:
             stop.set()
         assert all(other.result() > 0 for other in others)
+        site.objects("resume")
         site.flush()
         site.objects("verify")
         site.objects("recall")

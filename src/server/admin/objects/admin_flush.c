@@ -3,7 +3,6 @@
  *
  *   UPLOAD on the node of each group -> SWEEP everywhere -> COLLECT on one node
  */
-#include "cluster/directory/directory_command.h"
 #include "server/admin/objects/object_query.h"
 #include "server/admin/objects/orders.h"
 #include "server/admin/objects/round.h"
@@ -22,14 +21,15 @@ struct flush {
 
 enum {
 	BEGIN,
-	RESUME,
+	PERMIT,
 	PLAN,
 	UPLOAD,
 	PLAN_SWEEP,
 	SWEEP,
 	PLAN_COLLECT,
 	COLLECT,
-	END
+	END,
+	WARN
 };
 
 static enum err read_standing(struct flow *flow, struct store_txn *txn)
@@ -42,24 +42,20 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next begin(struct flow *flow)
 {
-	return flow_read_directory(flow, read_standing, RESUME);
+	return flow_read_directory(flow, read_standing, PERMIT);
 }
 
-static struct flow_next resume(struct flow *flow)
+static struct flow_next permit(struct flow *flow)
 {
 	const struct flush *flush = admin_state(flow);
-	const struct directory_setting_put put = { SLICE_LIT(STANDING_RECALLED),
-						   SLICE_NONE };
 	const char *refusal = standing_refusal(&flush->standing);
 
+	if (!refusal && flush->standing.is_recalled)
+		refusal = STANDING_RECALLED_TEXT;
 	if (refusal)
 		return admin_refuse(flow, ERR_CANNOT, "cannot flush: %s",
 				    refusal);
-	if (!flush->standing.is_recalled)
-		return flow_go(flow, PLAN);
-	return flow_propose(
-		flow, 0, DIRECTORY_SETTING_PUT,
-		directory_setting_put_encode(&put, flow_command(flow)), PLAN);
+	return flow_go(flow, PLAN);
 }
 
 static bool may_wait(const struct admin_call *call)
@@ -197,12 +193,21 @@ static struct flow_next end(struct flow *flow)
 	flush->report.deleted += field_number(answer, "deleted");
 	if (problem.len > 0)
 		admin_warn(flow->owner, "%.*s", SLICE_FMT(problem));
+	return flow_read_directory(flow, read_standing, WARN);
+}
+
+static struct flow_next warn(struct flow *flow)
+{
+	const struct flush *flush = admin_state(flow);
+
+	if (standing_has_twin(&flush->standing))
+		admin_warn(flow->owner, STANDING_TWIN_TEXT);
 	return flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step steps[] = {
-	[BEGIN] = { "read the directory", begin, THEN(RESUME) },
-	[RESUME] = { "end a recall", resume, THEN(PLAN) },
+	[BEGIN] = { "read the directory", begin, THEN(PERMIT) },
+	[PERMIT] = { "see if it may upload", permit, THEN(PLAN) },
 	[PLAN] = { "choose the nodes", plan, THEN(PLAN, UPLOAD) },
 	[UPLOAD] = { "upload", upload, THEN(PLAN_SWEEP) },
 	[PLAN_SWEEP] = { "list the backends", plan_sweep, THEN(SWEEP) },
@@ -210,7 +215,8 @@ static const struct flow_step steps[] = {
 	[PLAN_COLLECT] = { "choose the collector", plan_collect,
 			   THEN(COLLECT) },
 	[COLLECT] = { "collect", collect, THEN(END) },
-	[END] = { "note its result", end, THEN_END },
+	[END] = { "note its result", end, THEN(WARN) },
+	[WARN] = { "name a twin", warn, THEN_END, TAKES_ERRORS },
 };
 
 static void finish(struct admin_call *call)

@@ -137,6 +137,8 @@ static const char *state_of(const struct standing *standing, const json_t *keys)
 		return "moved";
 	if (standing->is_recalled)
 		return "recalled";
+	if (standing_has_twin(standing))
+		return "twin";
 	FIELD_EACH (keys, key) {
 		if (!field_flag(key, "encrypts"))
 			continue;
@@ -284,6 +286,22 @@ void admin_objects_resume(struct admin_call *call)
 	}
 }
 
+static void dismiss_twin(struct admin_call *call,
+			 const struct standing *standing)
+{
+	struct buf *value = admin_buf(call);
+
+	admin_would(call, ADMIN_FINAL,
+		    "delete every object under the cluster's prefix that it "
+		    "does not use, although a clone has written there");
+	admin_preview_note(
+		call,
+		"if this cluster is the clone, its original loses old mail");
+	standing_list_encode(&standing->twin, value);
+	admin_put_setting(call, STANDING_DISMISSED, buf_slice(value),
+			  "cannot reclaim", admin_done);
+}
+
 void admin_objects_reclaim(struct admin_call *call)
 {
 	struct buf *value = admin_buf(call);
@@ -291,6 +309,10 @@ void admin_objects_reclaim(struct admin_call *call)
 	const char *refusal;
 
 	standing_read(call->node, call->txn, &standing);
+	if (standing_has_twin(&standing) && !standing_refusal(&standing)) {
+		dismiss_twin(call, &standing);
+		return;
+	}
 	refusal = standing.is_detached
 			  ? "this cluster is a detached copy, and its original "
 			    "may need those objects"

@@ -7,9 +7,11 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/node_read.h"
+#include "server/admin/objects/beacon.h"
 #include "server/admin/objects/bucket_check.h"
 #include "server/admin/objects/inspection.h"
 #include "server/admin/objects/mover.h"
@@ -40,6 +42,9 @@ struct bucket_watch {
 
 	struct flow probe; /* asks the store, which may hang */
 	uint64_t probed_ms;
+	struct beacons beacons;
+	uint64_t beacon_at_ms;
+	bool collects; /* this node, so it also writes the beacons */
 	uint64_t check_at_ms;
 	struct bucket_check check;
 	struct buf wrong_bucket;
@@ -90,6 +95,8 @@ static enum err read_directory(struct flow *flow, struct store_txn *txn)
 	bool differs = false;
 
 	standing_read(flow->node, txn, &watch->standing);
+	watch->collects = flow->node->objects &&
+			  mover_collecting_node(flow->node, txn) == self;
 	watch->wanted_key = 0;
 	directory_member_walk(&walk, txn);
 	while (directory_member_next(&walk, &member)) {
@@ -213,6 +220,7 @@ static const struct flow_table table = FLOW_TABLE("the keys of objects", steps);
 /* ---- the store ---- */
 
 enum {
+	RENEW,
 	CHECK,
 	CHECKED,
 	NEXT_LOST,
@@ -233,11 +241,31 @@ static bool is_unwell(struct bucket_watch *watch)
 	       watch->wrong_bucket.len > 0;
 }
 
+static void await_beacon(struct bucket_watch *watch)
+{
+	watch->beacon_at_ms = bucket_job_now_ms(watch->probe.node) +
+			      TUNED(objects_beacon_ms, BEACON_PERIOD_MS);
+}
+
+static struct flow_next renew(struct flow *flow)
+{
+	struct bucket_watch *watch = flow->owner;
+
+	if (!watch->collects || watch->standing.prefixes.count == 0 ||
+	    bucket_job_now_ms(flow->node) < watch->beacon_at_ms)
+		return flow_go(flow, CHECK);
+	await_beacon(watch);
+	return beacons_run(flow, &watch->beacons, CHECK);
+}
+
 static struct flow_next check(struct flow *flow)
 {
 	struct bucket_watch *watch = flow->owner;
 	const uint64_t now_ms = bucket_job_now_ms(flow->node);
 
+	if (flow->err && flow->err != ERR_CANCELLED && !flow->node->stopping)
+		LOG_WARN("objects: cannot renew the cluster's beacon: %s",
+			 bucket_job_why(&watch->beacons.job));
 	watch->lost_count = objects_list_lost(flow->node->objects, watch->lost);
 	watch->lost_at = 0;
 	if (now_ms >= watch->inspect_at_ms || watch->lost_count == 0) {
@@ -304,8 +332,9 @@ static struct flow_next inspect(struct flow *flow)
 }
 
 static const struct flow_step probe_steps[] = {
+	[RENEW] = { "renew the beacon", renew, THEN(CHECK), WAITS_LONG },
 	[CHECK] = { "check the bucket", check, THEN(CHECKED, NEXT_LOST),
-		    WAITS_LONG },
+		    TAKES_ERRORS, WAITS_LONG },
 	[CHECKED] = { "note the result", checked, THEN(NEXT_LOST),
 		      TAKES_ERRORS },
 	[NEXT_LOST] = { "find a lost object", next_lost, THEN(INSPECT),
@@ -365,6 +394,8 @@ struct bucket_watch *bucket_watch_new(struct node *node)
 	flow_init(&watch->probe, node, node->main, watch);
 	timer_init(&watch->timer, fired);
 	watch->is_used = node->objects != NULL;
+	watch->beacons.renews = true;
+	await_beacon(watch);
 	timer_set(io_loop_timers(node->main), &watch->timer, TICK_MS);
 	return watch;
 }
@@ -386,6 +417,7 @@ void bucket_watch_free(struct bucket_watch **watchp)
 
 	*watchp = NULL;
 	bucket_watch_stop(watch);
+	beacons_fini(&watch->beacons);
 	bucket_check_fini(&watch->check);
 	buf_fini(&watch->wrong_bucket);
 	object_query_fini(&watch->query);
@@ -481,13 +513,23 @@ void check_objects_uploads(const struct node *node,
 			   const struct trouble_facts *facts unused_arg,
 			   struct buf *out)
 {
-	const struct standing *standing = &node->server->bucket_watch->standing;
+	const struct bucket_watch *watch = node->server->bucket_watch;
+	const struct standing *standing = &watch->standing;
 	const struct slice problem = mover_problem(node->server->mover);
 
-	if (!node->objects || standing->is_muted || standing->is_recalled)
+	if (!node->objects || standing->is_muted)
 		return;
+	if (standing->is_recalled) {
+		if (watch->usage.bodies > 0)
+			buf_add_str(out, "some mail still depends on the "
+					 "bucket, because `murderctl objects "
+					 "recall` has not finished");
+		return;
+	}
 	if (standing_is_in_doubt(standing) && !standing->is_detached)
 		buf_add_str(out, standing_refusal(standing));
+	else if (standing_has_twin(standing) && !standing_is_in_doubt(standing))
+		buf_add_str(out, STANDING_TWIN_TEXT);
 	else if (problem.len > 0)
 		buf_printf(out, "the last work on the bucket has failed (%.*s)",
 			   SLICE_FMT(problem));

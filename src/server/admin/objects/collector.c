@@ -13,9 +13,9 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/cluster_clock.h"
+#include "server/admin/objects/beacon.h"
 #include "server/admin/objects/object_query.h"
 #include "server/admin/objects/standing.h"
 
@@ -30,6 +30,7 @@ struct collector {
 	const bool *yields;
 	struct standing standing;
 	struct standing_losses losses;
+	struct beacons beacons;
 	struct group_numbers groups;
 	uint64_t *counters; /* one for each of them */
 	size_t group_at;
@@ -180,6 +181,8 @@ static enum err check_directory(struct flow *flow, struct store_txn *txn)
 	standing_read(flow->node, txn, &standing);
 	group_numbers_read(&groups, txn);
 	is_same = !standing_refusal(&standing) &&
+		  !standing_has_twin(&standing) &&
+		  !standing_losses(txn).has_returned &&
 		  standing_losses(txn).digest == collector->losses.digest &&
 		  standing.prefix == collector->standing.prefix &&
 		  groups.count > 0 && groups.count == collector->groups.count &&
@@ -261,6 +264,7 @@ static const struct flow_table batch_table =
 
 enum {
 	BEGIN,
+	FIND_TWIN,
 	AWAIT_LOST,
 	ASK_TOTALS,
 	FORGET,
@@ -286,19 +290,30 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next begin(struct flow *flow)
 {
-	return flow_read_directory(flow, read_standing, AWAIT_LOST);
+	return flow_read_directory(flow, read_standing, FIND_TWIN);
+}
+
+static struct flow_next find_twin(struct flow *flow)
+{
+	struct collector *collector = flow->owner;
+
+	return beacons_run(flow, &collector->beacons, AWAIT_LOST);
 }
 
 /* A lost node has the grace period to return, and then until it is salvaged. */
 static struct flow_next await_lost(struct flow *flow)
 {
-	const struct collector *collector = flow->owner;
+	struct collector *collector = flow->owner;
 	const struct standing_losses *losses = &collector->losses;
-	struct directory_setting_put put = { SLICE_LIT(STANDING_LOSSES),
-					     SLICE_NONE };
-	struct buf value = { 0 };
-	enum err err;
+	const struct standing_list note = {
+		{ losses->digest, node_time_ms(flow->node) }, 2
+	};
 
+	if (flow->err)
+		return bucket_job_fail(&collector->job, flow->err, "%s",
+				       bucket_job_why(&collector->beacons.job));
+	if (collector->beacons.foreign.count > 0)
+		return flow_end(flow, ERR_CANCELLED);
 	if (losses->digest == 0)
 		return flow_go(flow, ASK_TOTALS);
 	if (losses->noted_ms > 0)
@@ -307,11 +322,7 @@ static struct flow_next await_lost(struct flow *flow)
 					       losses->noted_ms + grace_ms()
 			       ? flow_go(flow, ASK_TOTALS)
 			       : flow_end(flow, ERR_NONE);
-	standing_encode_losses(losses, node_time_ms(flow->node), &value);
-	put.value = buf_slice(&value);
-	err = directory_setting_put_encode(&put, flow_command(flow));
-	buf_fini(&value);
-	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, FLOW_DONE);
+	return standing_propose(flow, STANDING_LOSSES, &note, FLOW_DONE);
 }
 
 static struct flow_next ask_totals(struct flow *flow)
@@ -440,8 +451,11 @@ static struct flow_next judged(struct flow *flow)
 }
 
 static const struct flow_step run_steps[] = {
-	[BEGIN] = { "read the directory", begin, THEN(AWAIT_LOST) },
-	[AWAIT_LOST] = { "note lost nodes", await_lost, THEN(ASK_TOTALS) },
+	[BEGIN] = { "read the directory", begin, THEN(FIND_TWIN) },
+	[FIND_TWIN] = { "look for a twin", find_twin, THEN(AWAIT_LOST),
+			WAITS_LONG },
+	[AWAIT_LOST] = { "note lost nodes", await_lost, THEN(ASK_TOTALS),
+			 TAKES_ERRORS },
 	[ASK_TOTALS] = { "look at a group", ask_totals, THEN(FORGET, LIST) },
 	[FORGET] = { "forget its dead objects", forget,
 		     THEN(ASK_TOTALS, FORGOTTEN) },
@@ -508,6 +522,7 @@ void collector_free(struct collector **collectorp)
 	if (!collector)
 		return;
 	bucket_job_fini(&collector->job);
+	beacons_fini(&collector->beacons);
 	group_numbers_fini(&collector->groups);
 	object_query_fini(&collector->query);
 	mem_free(collector->counters);

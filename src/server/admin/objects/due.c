@@ -9,14 +9,25 @@
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "cluster/mailgroup/resource/resource.h"
 
+#define SPREAD 0x9e3779b97f4a7c15ull /* 2^64 by the golden ratio */
+
 #define STEP_ROWS 4096
 #define SHARED_FROM 16    /* messages of a body that is judged only once */
 #define SHARED_MAX 100000 /* such bodies that are remembered */
 
-static bool is_old(const struct due_scan *scan, const struct mailgroup_row *row)
+static bool is_old(uint64_t cutoff_ms, const struct mailgroup_row *row)
 {
-	return row->saved_ms <= scan->cutoff_ms ||
-	       row->date_s < (int64_t)(scan->cutoff_ms / 1000);
+	return row->saved_ms <= cutoff_ms ||
+	       row->date_s < (int64_t)(cutoff_ms / 1000);
+}
+
+static uint64_t mailbox_cutoff(const struct due_scan *scan)
+{
+	const uint64_t phase = (scan->mark.mailbox * SPREAD) >> 16;
+
+	if (scan->stride_ms == 0 || scan->cutoff_ms < scan->stride_ms)
+		return scan->cutoff_ms;
+	return scan->cutoff_ms - (scan->cutoff_ms + phase) % scan->stride_ms;
 }
 
 static bool is_resource(const struct mailgroup_row *row)
@@ -41,7 +52,8 @@ static void judge_message(void *arg, const struct sha256 *hash unused_arg,
 	judging->is_due = judging->is_due && mailbox != OUTBOX_MAILBOX &&
 			  mailgroup_row_find(judging->txn, mailbox, 0, uid,
 					     MAILGROUP_FIXED, &row) &&
-			  is_old(judging->scan, &row) && !is_resource(&row);
+			  is_old(judging->scan->cutoff_ms, &row) &&
+			  !is_resource(&row);
 }
 
 static bool is_due(struct due_scan *scan, struct store_txn *txn,
@@ -106,7 +118,7 @@ static bool take_row(struct due_scan *scan, struct store_txn *txn,
 		     const struct mailgroup_row *row)
 {
 	struct due_mark *mark = &scan->mark;
-	bool old = is_old(scan, row);
+	bool old = is_old(mailbox_cutoff(scan), row);
 
 	scan->next_uid = row->uid + 1;
 	if (!old && mark->young == 0)
@@ -159,9 +171,11 @@ void due_scan_step(struct due_scan *scan, struct store_txn *txn)
 }
 
 void due_scan_init(struct due_scan *scan, uint64_t cutoff_ms,
-		   struct slice marks)
+		   uint64_t stride_ms, struct slice marks)
 {
-	*scan = (struct due_scan){ .cutoff_ms = cutoff_ms, .old_marks = marks };
+	*scan = (struct due_scan){ .cutoff_ms = cutoff_ms,
+				   .stride_ms = stride_ms,
+				   .old_marks = marks };
 }
 
 void due_scan_take_marks(struct due_scan *scan, struct buf *marks)

@@ -16,6 +16,8 @@
 /* Of one group. Each scan reads all messages of further mailboxes. */
 #define DUE_MAILBOXES_MAX (1u << 20)
 
+#define DUE_STRIDE_MAX_MS (30ull * 24 * 3600 * 1000)
+
 /* How far a mailbox was read. */
 struct due_mark {
 	uint64_t mailbox;
@@ -38,6 +40,7 @@ struct due_scan {
 
 	/* private */
 	uint64_t cutoff_ms;
+	uint64_t stride_ms;
 	struct slice old_marks;
 	struct buf marks;
 	struct due_mark mark; /* of the current mailbox */
@@ -50,9 +53,12 @@ struct due_scan {
  * `marks` are those of the last scan, and are borrowed. They pass over what it
  * gave, so give none unless all of that was placed. They also pass over rare
  * cases, such as a recalled body, so give none from time to time.
+ *
+ * For each mailbox, the cutoff advances in steps of `stride_ms`, unless that
+ * is 0. Its messages then come in few, long runs.
  */
 void due_scan_init(struct due_scan *scan, uint64_t cutoff_ms,
-		   struct slice marks);
+		   uint64_t stride_ms, struct slice marks);
 
 /* Reads a bounded number of rows. Needs the reference index. */
 void due_scan_step(struct due_scan *scan, struct store_txn *txn);

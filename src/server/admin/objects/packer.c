@@ -11,11 +11,9 @@
 #include "node/core/cluster_clock.h"
 #include "server/admin/repair/message_name.h"
 
-#define INDEX_ROWS 256 /* each may cost the applier a page from the disk */
-#define INDEX_REST_MS                                                       \
-	20              /* between those commands, unless an operator waits \
-			 */
-#define FILL_FRAMES 256 /* of one turn on a worker */
+#define INDEX_ROWS 256   /* each may cost the applier a page from the disk */
+#define INDEX_REST_MS 20 /* between those, unless an operator waits */
+#define FILL_FRAMES 256  /* of one turn on a worker */
 
 enum {
 	BEGIN,
@@ -33,9 +31,12 @@ static struct flow_next begin(struct flow *flow)
 	struct packer *packer = flow->owner;
 	const uint64_t after_ms = flow->node->settings->objects.after_ms;
 	const uint64_t now_ms = node_guarded_time_ms(flow->node);
+	uint64_t stride_ms = packer->yields ? after_ms / 2 : 0;
 
+	if (stride_ms > DUE_STRIDE_MAX_MS)
+		stride_ms = DUE_STRIDE_MAX_MS;
 	due_scan_init(&packer->scan, now_ms > after_ms ? now_ms - after_ms : 0,
-		      buf_slice(packer->marks));
+		      stride_ms, buf_slice(packer->marks));
 	return flow_read_index(flow, packer->upload->group, READ_INDEX);
 }
 

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "node/clones/clones.h"
 #include "node/core/node.h"
@@ -32,6 +33,21 @@ void standing_list_encode(const struct standing_list *list, struct buf *out)
 {
 	for (size_t i = 0; i < list->count; i++)
 		buf_printf(out, "%s%016" PRIx64, i ? " " : "", list->at[i]);
+}
+
+struct flow_next standing_propose(struct flow *flow, const char *name,
+				  const struct standing_list *list,
+				  unsigned next)
+{
+	struct directory_setting_put put = { slice_str(name), SLICE_NONE };
+	struct buf value = { 0 };
+	enum err err;
+
+	standing_list_encode(list, &value);
+	put.value = buf_slice(&value);
+	err = directory_setting_put_encode(&put, flow_command(flow));
+	buf_fini(&value);
+	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, next);
 }
 
 static struct slice setting(struct store_txn *directory, const char *name)
@@ -92,6 +108,26 @@ void standing_read(const struct node *node, struct store_txn *directory,
 	read_list(directory, STANDING_RECLAIMS, &reclaimer);
 	standing_r->reclaims =
 		standing_list_has(&reclaimer, standing_r->prefix);
+	read_list(directory, STANDING_TWIN, &standing_r->twin);
+	read_list(directory, STANDING_DISMISSED, &standing_r->dismissed);
+}
+
+bool standing_has_twin(const struct standing *standing)
+{
+	for (size_t i = 0; i < standing->twin.count; i++)
+		if (!standing_list_has(&standing->dismissed,
+				       standing->twin.at[i]))
+			return true;
+	return false;
+}
+
+void standing_beacons(struct store_txn *directory, uint32_t node,
+		      struct standing_list *tokens_r)
+{
+	char name[DIRECTORY_SETTING_NAME_MAX];
+
+	snprintf(name, sizeof(name), STANDING_BEACONS, node);
+	read_list(directory, name, tokens_r);
 }
 
 const char *standing_refusal(const struct standing *standing)
@@ -138,13 +174,6 @@ struct standing_losses standing_losses(struct store_txn *directory)
 	if (noted.count == 2 && noted.at[0] == losses.digest)
 		losses.noted_ms = noted.at[1];
 	return losses;
-}
-
-void standing_encode_losses(const struct standing_losses *losses,
-			    uint64_t now_ms, struct buf *out)
-{
-	standing_list_encode(
-		&(struct standing_list){ { losses->digest, now_ms }, 2 }, out);
 }
 
 /* ---- keys ---- */

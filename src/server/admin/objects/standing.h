@@ -8,19 +8,27 @@
 #include "base/buf.h"
 #include "cluster/directory/directory.h"
 #include "node/core/trust/copy_settings.h"
+#include "node/flow/flow.h"
 
 /* None of these is backed up: a restored cluster has no objects. */
 #define STANDING_PREFIXES COPY_SETTING_PREFIX "objects.prefixes"
 #define STANDING_RECLAIMS COPY_SETTING_PREFIX "objects.reclaims"
 #define STANDING_LOSSES COPY_SETTING_PREFIX "objects.losses"
 #define STANDING_RECALLED COPY_SETTING_PREFIX "objects.recalled"
+#define STANDING_BEACONS COPY_SETTING_PREFIX "objects.beacons.%u" /* a node */
+#define STANDING_TWIN COPY_SETTING_PREFIX "objects.twin"
+#define STANDING_DISMISSED COPY_SETTING_PREFIX "objects.dismissed"
+
+#define STANDING_RECALLED_TEXT \
+	"a recall has stopped the uploads until `murderctl objects resume`"
+#define STANDING_TWIN_TEXT                                                  \
+	"a clone of this cluster uses the bucket, or the cluster was put "  \
+	"back to older disks, so nothing is deleted there; see `murderctl " \
+	"help objects reclaim`"
 
 #define STANDING_LIST_MAX 64 /* prefixes, or keys of one node */
 
-struct node;
-struct store_txn;
-
-/* Prefixes or fingerprints. A setting has them in hexadecimal. */
+/* Prefixes, fingerprints or tokens. A setting has them in hexadecimal. */
 struct standing_list {
 	uint64_t at[STANDING_LIST_MAX];
 	size_t count;
@@ -35,6 +43,11 @@ void standing_list_add(struct standing_list *list, uint64_t value);
 /* Appends the value of such a setting. */
 void standing_list_encode(const struct standing_list *list, struct buf *out);
 
+/* For a step: commits it. */
+must_use struct flow_next standing_propose(struct flow *flow, const char *name,
+					   const struct standing_list *list,
+					   unsigned next);
+
 struct standing {
 	uint64_t prefix; /* of this cluster and era */
 	/* Under which it or its origin has written, the newest first. */
@@ -43,6 +56,10 @@ struct standing {
 	bool is_detached; /* it began as a copy of another cluster */
 	bool is_recalled;
 	bool reclaims; /* it may delete under the former prefixes too */
+	/* Of foreign beacons (beacon.h): as last seen, and of twins that are
+	 * gone. */
+	struct standing_list twin;
+	struct standing_list dismissed;
 };
 
 /* On the main loop. */
@@ -56,6 +73,13 @@ static inline bool standing_is_in_doubt(const struct standing *standing)
 	       standing->prefixes.at[0] != standing->prefix;
 }
 
+/* A twin uses the prefix, so nothing may be deleted. */
+bool standing_has_twin(const struct standing *standing);
+
+/* The tokens that a node has recorded for its beacons, the newest first. */
+void standing_beacons(struct store_txn *directory, uint32_t node,
+		      struct standing_list *tokens_r);
+
 /* Why the cluster may neither write nor delete, as static text; or NULL. */
 const char *standing_refusal(const struct standing *standing);
 
@@ -64,21 +88,16 @@ void standing_encode_prefixes(const struct standing *standing, struct buf *out);
 
 /* ---- nodes that were given up as lost (lost_nodes.h) ---- */
 
-/* Their tables may list objects that no group does, and a salvage needs those.
- */
+/* Their tables may list objects that no group does, which a salvage needs. */
 struct standing_losses {
 	uint64_t digest; /* of the nodes; 0: there are none */
 	bool has_returned;
-	uint64_t
-		noted_ms; /* when STANDING_LOSSES got that digest; 0: not yet */
+	/* STANDING_LOSSES has a digest and this time; 0: not this digest. */
+	uint64_t noted_ms;
 };
 
 /* Walks the members. */
 struct standing_losses standing_losses(struct store_txn *directory);
-
-/* The value of STANDING_LOSSES that notes them at `now_ms`. */
-void standing_encode_losses(const struct standing_losses *losses,
-			    uint64_t now_ms, struct buf *out);
 
 /* ---- keys ---- */
 

@@ -8,7 +8,6 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 
 static enum err check_key(struct store_txn *directory,
@@ -40,7 +39,7 @@ enum err upload_permit_read(const struct node *node,
 	standing_read(node, directory, &permit_r->standing);
 	refusal = standing_refusal(&permit_r->standing);
 	if (!refusal && permit_r->standing.is_recalled)
-		refusal = "`murderctl objects recall` has stopped the uploads";
+		refusal = STANDING_RECALLED_TEXT;
 	if (!refusal && keys->count == 0)
 		refusal = "objects.key_file cannot be read";
 	if (refusal) {
@@ -102,18 +101,12 @@ static struct flow_next permit(struct flow *flow)
 static struct flow_next record_prefix(struct flow *flow)
 {
 	const struct object_upload *upload = flow->owner;
-	struct directory_setting_put put = { SLICE_LIT(STANDING_PREFIXES),
-					     SLICE_NONE };
-	struct buf value = { 0 };
-	enum err err;
+	const struct standing_list first = { { upload->permit.standing.prefix },
+					     1 };
 
 	if (upload->permit.standing.prefixes.count > 0)
 		return flow_go(flow, RESERVE);
-	standing_encode_prefixes(&upload->permit.standing, &value);
-	put.value = buf_slice(&value);
-	err = directory_setting_put_encode(&put, flow_command(flow));
-	buf_fini(&value);
-	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, RESERVE);
+	return standing_propose(flow, STANDING_PREFIXES, &first, RESERVE);
 }
 
 static struct flow_next reserve(struct flow *flow)
@@ -179,7 +172,8 @@ static struct flow_next compare(struct flow *flow)
 						      : "does not have it");
 	upload->report->objects++;
 	upload->report->bytes += object_draft_size(&upload->draft);
-	return flow_go(flow, PLACE);
+	/* A recall does not wait for a node that is cut off. */
+	return flow_read_directory(flow, read_permit, PLACE);
 }
 
 static struct flow_next place(struct flow *flow)
