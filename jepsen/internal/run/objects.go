@@ -137,9 +137,9 @@ func (s *state) emptyBucket(ctx context.Context) error {
 	return s.cluster.Verify(ctx)
 }
 
-// inBucket takes one of the steps above, if the run has a bucket.
+// inBucket takes one of the steps above, if the run has a bucket and has not failed.
 func (s *state) inBucket(ctx context.Context, what string, do func(context.Context) error) {
-	if !s.o.hasBucket() {
+	if !s.o.hasBucket() || len(s.notes.Failed) > 0 {
 		return
 	}
 	s.step(what)

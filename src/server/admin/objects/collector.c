@@ -209,8 +209,10 @@ static struct flow_next compare(struct flow *flow)
 	struct collector *collector = flow->owner;
 
 	if (collector->counters[collector->group_at++] !=
-	    collector->query.totals.forgets)
+	    collector->query.totals.forgets) {
+		PROBE("objects: a FORGET ends a collection");
 		return flow_end(flow, ERR_STALE);
+	}
 	return flow_go(flow, ASK_AGAIN);
 }
 

@@ -218,10 +218,12 @@ static struct flow_next count(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err);
-	if (object_id_is_none(&upload->draft.records[0].object))
+	if (object_id_is_none(&upload->draft.records[0].object)) {
 		upload->report->bodies += result.placed;
-	else
+	} else {
+		PROBE("objects: bodies are repacked");
 		upload->report->repacked += result.placed;
+	}
 	upload->placed += upload->placing;
 	return flow_go(flow, PLACE);
 }
