@@ -24,14 +24,17 @@ static void checkpoint_tell(struct replica *replica, uint64_t index)
 		replica_io_checkpointed(&replica->io, index);
 }
 
-static void request_answer(struct replica *replica, enum err err)
+static void requests_answer(struct list *requests, enum err err)
 {
-	struct replica_checkpoint *request = replica->checkpoint_request;
+	struct list *link;
 
-	replica->checkpoint_request = NULL;
-	replica->checkpoint_is_requested = false;
-	request->err = err;
-	task_post(request->home, &request->task, request->done);
+	while ((link = list_take(requests)) != NULL) {
+		struct replica_checkpoint *request =
+			container_of(link, struct replica_checkpoint, link);
+
+		request->err = err;
+		task_post(request->home, &request->task, request->done);
+	}
 }
 
 static void request_step(struct replica *replica);
@@ -46,8 +49,7 @@ static void checkpoint_done(struct task *task)
 	replica->checkpoint_was_full = replica->checkpoint_err == ERR_FULL;
 	if (replica_is_live(replica))
 		applier_checkpointed(&replica->applier);
-	if (replica->checkpoint_is_requested)
-		request_answer(replica, replica->checkpoint_err);
+	requests_answer(&replica->checkpoint_served, replica->checkpoint_err);
 	replica_turns_leave(replica->options.turns, &replica->turn);
 	if (replica->checkpoint_err == ERR_NONE) {
 		store_checkpoint_last(replica->env, &position);
@@ -107,7 +109,7 @@ static void checkpoint_granted(struct replica_turn *turn)
 	struct replica *replica = container_of(turn, struct replica, turn);
 
 	replica->checkpoint_begun_ms = replica_now(replica);
-	replica->checkpoint_is_requested = replica->checkpoint_request != NULL;
+	list_splice(&replica->checkpoint_served, &replica->checkpoint_requests);
 	task_post(replica->options.applier, &replica->checkpoint_task,
 		  checkpoint_begin);
 }
@@ -126,12 +128,12 @@ static void checkpoint_ask(struct replica *replica)
 /* A request has come, or a checkpoint has ended. */
 static void request_step(struct replica *replica)
 {
-	if (replica->checkpoint_request == NULL)
+	if (list_empty(&replica->checkpoint_requests))
 		return;
 	if (replica_is_live(replica))
 		checkpoint_ask(replica);
 	if (!replica->checkpointing)
-		request_answer(replica, ERR_UNAVAILABLE);
+		requests_answer(&replica->checkpoint_requests, ERR_UNAVAILABLE);
 }
 
 static void request_run(struct task *task)
@@ -139,8 +141,8 @@ static void request_run(struct task *task)
 	struct replica_checkpoint *request =
 		container_of(task, struct replica_checkpoint, task);
 
-	MUST(request->replica->checkpoint_request == NULL);
-	request->replica->checkpoint_request = request;
+	list_init(&request->link);
+	list_append(&request->replica->checkpoint_requests, &request->link);
 	request_step(request->replica);
 }
 
@@ -202,6 +204,8 @@ static void checkpoint_fire(struct timer *timer)
 void replica_checkpoint_init(struct replica *replica)
 {
 	timer_init(&replica->checkpoint_timer, checkpoint_fire);
+	list_init(&replica->checkpoint_requests);
+	list_init(&replica->checkpoint_served);
 }
 
 void replica_checkpoint_start(struct replica *replica)

@@ -5,6 +5,7 @@
 #ifndef RAFT_REPLICA_CHECKPOINT_H
 #define RAFT_REPLICA_CHECKPOINT_H
 
+#include "base/list.h"
 #include "raft/replica/replica.h"
 
 struct replica_checkpoint {
@@ -15,13 +16,14 @@ struct replica_checkpoint {
 
 	/* raft/'s own */
 	struct replica *replica;
+	struct list link;
 	struct task task;
 	task_run *done;
 };
 
 /*
  * Takes a checkpoint that begins after this call, and then runs `done` with
- * request->task on request->home. Any thread; one at a time for each replica.
+ * request->task on request->home. Any thread.
  */
 void replica_checkpoint_request(struct replica *replica,
 				struct replica_checkpoint *request,

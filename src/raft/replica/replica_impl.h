@@ -339,8 +339,8 @@ struct replica {
 	uint64_t checkpoint_wanted; /* index */
 	uint64_t checkpoint_begun_ms;
 	struct timer checkpoint_timer;
-	struct replica_checkpoint *checkpoint_request; /* NULL: none waits */
-	bool checkpoint_is_requested; /* it began after the request */
+	struct list checkpoint_requests; /* that wait for the next one */
+	struct list checkpoint_served;   /* made before this one began */
 
 	struct timer tick; /* deadlines */
 	replica_stopped *stopped;

@@ -281,4 +281,5 @@ def salvage_reads_the_store_or_reports_what_it_leaves_out():
             assert "user.john: 4 messages" in answer["stderr"], answer
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

@@ -298,4 +298,5 @@ def a_frontend_that_outlives_the_revert_makes_uids_skip():
         assert uidnext(backend) > 1 << 20
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

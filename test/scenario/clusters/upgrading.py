@@ -65,4 +65,5 @@ def the_cluster_can_more_when_all_nodes_can():
 if not murder.has_faults():
     print("needs a build with faults")
     sys.exit(77)
-test.run()
+if __name__ == "__main__":
+    test.run()

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/members/directory_move.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 #include "node/jobs/upkeep/gatherer.h"
@@ -19,6 +20,7 @@
 #include "node/jobs/upkeep/unnamed.h"
 #include "node/jobs/witness.h"
 #include "raft/apply/slots.h"
+#include "raft/replica/replica_checkpoint.h"
 #include "store/bodies/body_watch.h"
 
 #define FULL_MS (30ull * 24 * 3600 * 1000) /* at most between full sweeps */
@@ -55,6 +57,8 @@ struct sweeper {
 	bool more;
 	bool releases; /* bodies that a witness need not keep */
 	uint64_t progress_at_ms;
+	unsigned next_group; /* to be checkpointed */
+	struct replica_checkpoint checkpoint;
 	struct known_moves moves;
 	struct body_sweep sweep;
 	bool is_awaited; /* by the next sweep */
@@ -65,6 +69,7 @@ enum {
 	CHOOSE,
 	MARK,
 	MARKED,
+	SAVE_PLACES,
 	CONFIRM,
 	FORGET,
 	DROP
@@ -210,6 +215,7 @@ static struct flow_next choose(struct flow *flow)
 	}
 	sweeper->marks = marks_new(flow->node, &options);
 	sweeper->progress_at_ms = now + PROGRESS_MS;
+	sweeper->next_group = 1;
 	sweeper->moves = (struct known_moves){ 0 };
 	sweeper->sweep = (struct body_sweep){
 		.home = flow->home,
@@ -248,7 +254,46 @@ static struct flow_next marked(struct flow *flow)
 		LOG_INFO("sweep: read %" PRIu64 " of about %" PRIu64 " rows",
 			 status.read, status.total);
 	}
-	return flow_go(flow, sweeper->more ? MARK : CONFIRM);
+	return flow_go(flow, sweeper->more ? MARK : SAVE_PLACES);
+}
+
+/* A full disk needs the sweep, and the log still has the places. */
+static void places_saved(struct task *task)
+{
+	struct sweeper *sweeper =
+		container_of(task, struct sweeper, checkpoint.task);
+	enum err err = sweeper->checkpoint.err;
+
+	flow_resume(&sweeper->flow, err == ERR_FULL ? ERR_NONE : err);
+}
+
+static enum err want_no_places(struct flow *flow unused_arg,
+			       struct store_txn *txn)
+{
+	return mailgroup_object_totals(txn).objects > 0 ? ERR_EXISTS : ERR_NONE;
+}
+
+/*
+ * A crash takes the tables back to their checkpoint. Without the log, as in a
+ * salvage, they must still lead to each body whose copy is dropped.
+ */
+static struct flow_next save_places(struct flow *flow)
+{
+	struct sweeper *sweeper = flow->owner;
+	const struct node_group *group;
+
+	if (sweeper->stopped)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	if (sweeper->next_group >= flow->node->group_count ||
+	    flow->node->is_witness)
+		return flow_go(flow, CONFIRM);
+	group = node_group(flow->node, sweeper->next_group++);
+	if (!flow_read(flow, group->number, want_no_places))
+		return flow_go(flow, SAVE_PLACES);
+	sweeper->checkpoint.home = flow->home;
+	replica_checkpoint_request(group->replica, &sweeper->checkpoint,
+				   places_saved);
+	return flow_wait(SAVE_PLACES);
 }
 
 static struct flow_next confirm(struct flow *flow)
@@ -298,7 +343,9 @@ static struct flow_next drop(struct flow *flow)
 static const struct flow_step steps[] = {
 	[CHOOSE] = { "choose the bodies", choose, THEN(MARK) },
 	[MARK] = { "mark", mark, THEN(MARKED), WAITS_LONG },
-	[MARKED] = { "report progress", marked, THEN(MARK, CONFIRM) },
+	[MARKED] = { "report progress", marked, THEN(MARK, SAVE_PLACES) },
+	[SAVE_PLACES] = { "checkpoint the places", save_places,
+			  THEN(SAVE_PLACES, CONFIRM), WAITS_LONG },
 	[CONFIRM] = { "wait for the full replicas", confirm,
 		      THEN(CONFIRM, FORGET) },
 	[FORGET] = { "forget missing bodies", forget, THEN(DROP), WAITS_LONG },
