@@ -17,6 +17,7 @@
 #include "cluster/mailgroup/mailgroup_replace.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
 #include "cluster/mailgroup/mailgroup_stores.h"
+#include "cluster/mailgroup/objects/objects_command.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -108,6 +109,11 @@ MAILGROUP(edit_emails, (void)0)
 MAILGROUP(upload, (void)0)
 MAILGROUP(submit, (void)0)
 MAILGROUP(emails_step, (void)0)
+MAILGROUP(object_prepare, (void)0)
+MAILGROUP(object_reserve, (void)0)
+MAILGROUP(object_place, (void)0)
+MAILGROUP(object_forget, (void)0)
+MAILGROUP(object_recall, (void)0)
 
 static void fuzz_store_result(struct slice body)
 {
@@ -194,6 +200,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_mailgroup_submit,
 		fuzz_mailgroup_emails_step,
 		fuzz_directory_undelete,
+		fuzz_mailgroup_object_prepare,
+		fuzz_mailgroup_object_reserve,
+		fuzz_mailgroup_object_place,
+		fuzz_mailgroup_object_forget,
+		fuzz_mailgroup_object_recall,
 	};
 
 	if (size > 0)
