@@ -220,6 +220,19 @@ unsigned directory_moves(struct store_txn *txn, uint64_t *after,
 	return count;
 }
 
+uint64_t directory_first_open_move(struct store_txn *txn)
+{
+	struct intent_search search = { .txn = txn, .other_work = true };
+	struct directory_counters counters;
+	struct directory_intent intent;
+
+	while (intent_search_next(&search, &intent))
+		if (intent.kind == DIRECTORY_INTENT_MOVE)
+			return intent.id;
+	directory_counters_get(txn, &counters);
+	return counters.next_intent;
+}
+
 void directory_move_put(struct directory_apply *a, struct directory_move *move)
 {
 	struct directory_intent intent = { .kind = DIRECTORY_INTENT_MOVE };

@@ -99,6 +99,9 @@ bool directory_move_find(struct store_txn *txn, uint64_t id,
 unsigned directory_moves(struct store_txn *txn, uint64_t *after,
 			 struct directory_move *moves_r);
 
+/* Every move with a lower id has ended. */
+uint64_t directory_first_open_move(struct store_txn *txn);
+
 /* A migration or an import stages mail in the user's group, so it comes first.
  */
 bool directory_move_meets_migration(struct store_txn *txn, struct slice user);

@@ -78,9 +78,10 @@ bool mailgroup_move_is_open(struct store_txn *txn, uint64_t move,
 
 /*
  * Whether a move may still carry one of this group's objects to its target:
- * from OPEN until CLEAN. It reads a row for each move that the group has seen.
+ * from OPEN until CLEAN. Moves below `first` are over, although a recovered
+ * group may have missed their end.
  */
-bool mailgroup_has_unfinished_move(struct store_txn *txn);
+bool mailgroup_has_unfinished_move(struct store_txn *txn, uint64_t first);
 
 /* ---- MOVE_STEP ---- */
 

@@ -113,18 +113,20 @@ void mailgroup_move_set_unclean(struct store_txn *txn, uint64_t move,
 		store_del(txn, TABLE, store_key_slice(&key));
 }
 
-bool mailgroup_has_unfinished_move(struct store_txn *txn)
+bool mailgroup_has_unfinished_move(struct store_txn *txn, uint64_t first)
 {
 	const struct store_key unclean = tagged_key(0, 'C');
 	const struct store_key moves = tagged_key(0, 'M');
+	struct store_key from = move_key('C', first);
 	struct store_cursor cursor;
 	bool found;
 
 	store_cursor_init(&cursor, txn, TABLE);
-	store_cursor_seek(&cursor, store_key_slice(&unclean));
+	store_cursor_seek(&cursor, store_key_slice(&from));
 	found = store_cursor_in(&cursor, store_key_slice(&unclean));
 	store_cursor_bound(&cursor, store_key_slice(&moves));
-	for (store_cursor_seek(&cursor, store_key_slice(&moves));
+	from = move_key('M', first);
+	for (store_cursor_seek(&cursor, store_key_slice(&from));
 	     !found && store_cursor_in(&cursor, store_key_slice(&moves));
 	     store_cursor_next(&cursor)) {
 		struct mailgroup_move_row row = { 0 };

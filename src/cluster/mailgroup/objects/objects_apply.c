@@ -274,7 +274,8 @@ void mailgroup_apply_object_forget(struct mailgroup_apply *a)
 		return;
 	}
 	result.more = find_due(a, command.grace_ms, &object);
-	if (result.more && mailgroup_has_unfinished_move(a->txn) &&
+	if (result.more &&
+	    mailgroup_has_unfinished_move(a->txn, command.first_move) &&
 	    !MUTANT("forget_during_move")) {
 		PROBE("objects: FORGET waits for a move");
 		result.waits_for_move = true;

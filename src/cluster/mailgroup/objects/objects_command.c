@@ -76,6 +76,7 @@ static void object_forget_fields(struct codec *codec,
 				 struct mailgroup_object_forget *command)
 {
 	codec_var64(codec, &command->grace_ms);
+	codec_var64(codec, &command->first_move);
 }
 
 static void object_recall_fields(struct codec *codec,

@@ -56,6 +56,7 @@ struct mailgroup_object_place_result {
  */
 struct mailgroup_object_forget {
 	uint64_t grace_ms;
+	uint64_t first_move; /* directory_first_open_move */
 };
 
 struct mailgroup_object_forget_result {

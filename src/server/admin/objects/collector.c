@@ -13,6 +13,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/objects/beacon.h"
@@ -31,6 +32,7 @@ struct collector {
 	struct standing standing;
 	struct standing_losses losses;
 	struct beacons beacons;
+	uint64_t first_move;
 	struct group_numbers groups;
 	uint64_t *counters; /* one for each of them */
 	size_t group_at;
@@ -284,9 +286,12 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 	standing_read(flow->node, txn, standing);
 	if (standing_refusal(standing) || standing->prefixes.count == 0)
 		return ERR_CANCELLED;
+	if (standing_may_have_diverged(flow->node, txn))
+		return ERR_CANCELLED;
 	if (!standing->reclaims)
 		standing->prefixes.count = 1;
 	collector->losses = standing_losses(txn);
+	collector->first_move = directory_first_open_move(txn);
 	return read_groups(flow, txn);
 }
 
@@ -340,7 +345,10 @@ static struct flow_next ask_totals(struct flow *flow)
 static struct flow_next forget(struct flow *flow)
 {
 	struct collector *collector = flow->owner;
-	const struct mailgroup_object_forget command = { grace_ms() };
+	const struct mailgroup_object_forget command = {
+		.grace_ms = grace_ms(),
+		.first_move = collector->first_move,
+	};
 
 	if (must_end(flow))
 		return flow_end(flow, ERR_CANCELLED);

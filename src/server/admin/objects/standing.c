@@ -10,6 +10,8 @@
 #include "cluster/directory/undo/lost_nodes.h"
 #include "node/clones/clones.h"
 #include "node/core/node.h"
+#include "server/admin/health/troubles.h"
+#include "server/core/conn/server.h"
 #include "store/bodies/body_filter.h"
 
 #define HEX_DIGITS 16
@@ -174,6 +176,34 @@ struct standing_losses standing_losses(struct store_txn *directory)
 	if (noted.count == 2 && noted.at[0] == losses.digest)
 		losses.noted_ms = noted.at[1];
 	return losses;
+}
+
+static bool is_clear(const struct node *node, uint32_t member)
+{
+	struct troubles *troubles = node->server->troubles;
+	struct trouble_list list;
+
+	troubles_get(troubles, member, &list);
+	for (size_t i = 0; i < list.count; i++)
+		if (slice_eq(list.items[i].kind, SLICE_LIT("diverged")))
+			return false;
+	return member == node->identity.node ||
+	       troubles_are_known(troubles, member);
+}
+
+bool standing_may_have_diverged(const struct node *node,
+				struct store_txn *directory)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	bool may = false;
+
+	directory_member_walk(&walk, directory);
+	while (!may && directory_member_next(&walk, &member))
+		may = standing_needs_keys(&member) &&
+		      !is_clear(node, member.node);
+	directory_walk_end(&walk);
+	return may;
 }
 
 /* ---- keys ---- */

@@ -99,6 +99,13 @@ struct standing_losses {
 /* Walks the members. */
 struct standing_losses standing_losses(struct store_txn *directory);
 
+/*
+ * A replica that has diverged may list such objects too. True if a node with
+ * mail reports one, or is silent. On the main loop.
+ */
+bool standing_may_have_diverged(const struct node *node,
+				struct store_txn *directory);
+
 /* ---- keys ---- */
 
 /* The name of the setting in which a node reports its keys. */

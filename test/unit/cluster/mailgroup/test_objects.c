@@ -101,7 +101,7 @@ static struct mailgroup_object_forget_result forget(struct group *g)
 {
 	struct mailgroup_object_forget_result result;
 
-	cr_assert_eq(APPLY(g, OBJECT_FORGET, object_forget, GRACE_MS),
+	cr_assert_eq(APPLY(g, OBJECT_FORGET, object_forget, GRACE_MS, 0),
 		     ERR_NONE);
 	cr_assert_eq(
 		mailgroup_object_forget_result(machine_payload(&g->m), &result),
@@ -542,6 +542,33 @@ static bool the_source_lists_an_object_until_clean(void)
 	group_close(&source);
 	group_close(&target);
 	return holds;
+}
+
+static void forget_from(struct group *g, uint64_t first_move)
+{
+	cr_assert_eq(
+		APPLY(g, OBJECT_FORGET, object_forget, GRACE_MS, first_move),
+		ERR_NONE);
+}
+
+/* A recovered group may never hear of its CANCEL, or of its CLEAN. */
+Test(objects, forget_waits_for_no_move_that_the_directory_has_ended)
+{
+	for (int cancelled = 0; cancelled <= 1; cancelled++) {
+		struct group g;
+
+		open_with(&g, 1);
+		cr_assert_eq(reserve(&g, 1), ERR_NONE);
+		step(&g, MAILGROUP_MOVE_OPEN);
+		if (cancelled)
+			step(&g, MAILGROUP_MOVE_CANCEL);
+		g.m.now_ms += GRACE_MS;
+		forget_from(&g, MOVE);
+		cr_assert_eq(live_of(&g, 1), 0);
+		forget_from(&g, MOVE + 1);
+		cr_assert_eq(live_of(&g, 1), -1);
+		group_close(&g);
+	}
 }
 
 Test(objects, forget_during_move__the_source_lists_an_object_until_clean)
