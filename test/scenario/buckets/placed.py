@@ -241,6 +241,24 @@ def moves_race_with_uploads_recalls_sweeps_and_the_collector():
         assert site.texts(site[2], "jane") == mail[:-3]
 
 
+@test
+def a_recall_waits_for_a_move_that_may_carry_places():
+    with BucketSite(1, TWO_GROUPS, "user_move_batch=2") as site:
+        node = two_users(site[0])
+        mail = add(site, "john")
+        add(site, "john", "Many", 3, date=None, sizes=SIZES[:1])
+        with node.imap("john") as imap:
+            for _ in range(11):
+                ok(imap.select("Many"))
+                ok(imap.copy("1:*", "Many"))
+        site.flush()
+        node.ctl("user", "move", "--no-wait", "john", "2")
+        site.objects("recall")
+        assert node.ctl("user", "show", "john")["group"] == 2
+        site.store.inject(DOWN)
+        assert site.texts(node, "john") == mail
+
+
 def salvage(node, name):
     out = pathlib.Path(node.folder, name)
     status, answer = node.try_ctl("--config", node.config, "salvage", node.data,

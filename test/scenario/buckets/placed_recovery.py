@@ -51,6 +51,7 @@ def go_back(site, by_snapshot):
     mail += add(site, "john", first=6)
     old = set(site.bucket.keys())
     site.objects("recall")
+    site.objects("resume")
     site.flush()
     site[2].kill()
     if by_snapshot:

@@ -6,6 +6,7 @@
  * lost, and goes on with the others.
  */
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "server/admin/objects/admin_objects.h"
 #include "server/admin/objects/inspection.h"
@@ -41,7 +42,9 @@ struct recall {
 	unsigned failures;
 
 	unsigned passes;
-	uint64_t placed; /* bodies, as last counted */
+	uint64_t first_move; /* that was open when the count began */
+	uint64_t moves_end;  /* later ones began after the last pass; or 0 */
+	uint64_t placed;     /* bodies, as last counted */
 	uint64_t total_bytes;
 	uint64_t lost;
 	struct bucket_report report;
@@ -280,7 +283,12 @@ static struct flow_next await_nodes(struct flow *flow)
 static enum err read_groups(struct flow *flow, struct store_txn *txn)
 {
 	struct recall *recall = admin_state(flow);
+	struct directory_counters counters;
 
+	directory_counters_get(txn, &counters);
+	if (recall->moves_end == 0)
+		recall->moves_end = counters.next_intent;
+	recall->first_move = directory_first_open_move(txn);
 	group_numbers_read(&recall->groups, txn);
 	recall->group_at = 0;
 	recall->placed = 0;
@@ -293,6 +301,17 @@ static struct flow_next list_groups(struct flow *flow)
 	return flow_read_directory(flow, read_groups, ASK_TOTALS);
 }
 
+/* A move may have read places before their recall, and deliver them later. */
+static struct flow_next await_moves(struct flow *flow)
+{
+	if (flow->node->stopping || admin_is_gone(flow->owner))
+		return flow_end(flow, ERR_CLOSED);
+	admin_progress_step(flow->owner,
+			    SLICE_LIT("waiting for moves between groups"), 0,
+			    0);
+	return flow_delay(flow, AGAIN_MS, LIST_GROUPS);
+}
+
 static struct flow_next ask_totals(struct flow *flow)
 {
 	struct recall *recall = admin_state(flow);
@@ -301,10 +320,13 @@ static struct flow_next ask_totals(struct flow *flow)
 		return object_query_list(flow, &recall->objects,
 					 recall->groups.at[recall->group_at++],
 					 NULL, 0, ADD_TOTALS);
+	if (recall->placed == 0 && recall->first_move < recall->moves_end)
+		return await_moves(flow);
 	if (recall->placed <= recall->lost || recall->passes == PASSES_MAX ||
 	    recall->report.problem_count > 0)
 		return flow_end(flow, ERR_NONE);
 	recall->passes++;
+	recall->moves_end = 0;
 	recall->group_at = 0;
 	recall->lost = 0;
 	json_array_clear(recall->messages);
@@ -356,7 +378,7 @@ static const struct flow_step steps[] = {
 	[AWAIT_NODES] = { "wait for them", await_nodes, THEN(LIST_GROUPS) },
 	[LIST_GROUPS] = { "list the groups", list_groups, THEN(ASK_TOTALS) },
 	[ASK_TOTALS] = { "count placed bodies", ask_totals,
-			 THEN(ADD_TOTALS, NEXT_GROUP) },
+			 THEN(ADD_TOTALS, NEXT_GROUP, LIST_GROUPS) },
 	[ADD_TOTALS] = { "add them up", add_totals, THEN(ASK_TOTALS),
 			 TAKES_ERRORS },
 	[NEXT_GROUP] = { "recall a group", next_group,
