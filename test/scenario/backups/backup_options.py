@@ -2,6 +2,7 @@
 """Encrypted backups, and `restore` with --dry-run and --to."""
 
 import hashlib
+import json
 import shutil
 
 import account
@@ -37,7 +38,11 @@ def needs_its_key(node, path):
 
 
 def notices_changes(node, path, key):
-    pack = max(path.glob("packs/*.pack"), key=lambda file: file.stat().st_size)
+    """Bodies can always be stored again. Documents change on their own, as when
+    the node records the last logins."""
+    inventory = json.loads((path / "inventory.json").read_text())
+    bodies, = set(inventory["packs"]) - set(inventory["documents"])
+    pack = path / "packs" / bodies
     pack.write_bytes(b"xxxx" + pack.read_bytes()[4:])
     assert "is damaged" in fails(node, "backup", "verify", path, *key)
     run(node, "backup", path, *key)
