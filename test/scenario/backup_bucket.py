@@ -50,8 +50,8 @@ class Place:
 
 
 @contextlib.contextmanager
-def place_and_node():
-    with site.directory() as path, S3Double() as store, \
+def place_and_node(tls=None):
+    with site.directory() as path, S3Double(tls=tls) as store, \
             murder.Node(settings=FEW) as node:
         yield Place(store, path), node
 

@@ -31,7 +31,9 @@
 #define LOOKUP_FILE "lookup"
 #define INVENTORY_SLACK (64u << 10) /* free bytes beside a second inventory */
 
-#define RELIST_ATTEMPTS 60 /* a writer that stays open looks for losses */
+/* A writer that stays open looks for losses after either. */
+#define RELIST_ATTEMPTS 60
+#define RELIST_MS (UINT64_C(3600) * 1000)
 
 /* Bytes of the file `lock`. */
 enum {
@@ -505,6 +507,7 @@ bool archive_open(struct archive *archive, const struct ctl *ctl,
 	*archive = (struct archive){
 		.ctl = ctl, .path = path, .complete = true, .lock = -1
 	};
+	archive->listed_ms = clock_mono_ms(io_clock());
 	/* This counts for a new directory. */
 	archive->is_layered = line->options[OPT_EVERY] != NULL;
 	archive->cipher = key_file ? read_key(key_file) : NULL;
@@ -547,8 +550,7 @@ void archive_rest(struct archive *archive)
 	}
 }
 
-/* NULL: there is none. */
-static const char *last_name(const struct archive *archive)
+const char *archive_last(const struct archive *archive)
 {
 	return archive_name(archive, json_array_size(archive->snapshots) - 1);
 }
@@ -568,13 +570,15 @@ static bool has_same_inventory(struct archive *archive)
 static bool is_current(struct archive *archive)
 {
 	if (!archive->has_added ||
-	    ++archive->attempts >= TUNED(backup_relist, RELIST_ATTEMPTS))
+	    ++archive->attempts >= TUNED(backup_relist, RELIST_ATTEMPTS) ||
+	    clock_mono_ms(io_clock()) - archive->listed_ms >=
+		    TUNED(backup_relist_ms, RELIST_MS))
 		return false;
 	if (!archive->ledger)
 		return has_same_inventory(archive);
 	return archive->surveys == archive->ledger->surveys &&
 	       archive->gone == blobs_count_gone(&archive->blobs) &&
-	       ledger_is_current(archive->ledger, last_name(archive));
+	       ledger_is_current(archive->ledger, archive_last(archive));
 }
 
 void archive_forget_blobs(struct archive *archive)
@@ -588,6 +592,7 @@ void archive_forget_blobs(struct archive *archive)
 static bool reload(struct archive *archive)
 {
 	archive->attempts = 0;
+	archive->listed_ms = clock_mono_ms(io_clock());
 	if (archive->ledger)
 		return archive_reload_bucket(archive);
 	archive_forget_blobs(archive);
@@ -623,15 +628,15 @@ bool archive_resume(struct archive *archive, bool *same_r)
 	archive->blobs.written = 0;
 	if (archive->ledger)
 		blobs_restart(&archive->blobs);
-	last = json_string(archive->has_added ? last_name(archive) : "");
+	last = json_string(archive->has_added ? archive_last(archive) : "");
 	*same_r = is_current(archive);
 	if (!*same_r) {
 		good = reload(archive);
-		*same_r =
-			good && archive->has_added && archive->complete &&
-			last_name(archive) &&
-			!strcmp(json_string_value(last), last_name(archive)) &&
-			!has_new_marks(archive);
+		*same_r = good && archive->has_added && archive->complete &&
+			  archive_last(archive) &&
+			  !strcmp(json_string_value(last),
+				  archive_last(archive)) &&
+			  !has_new_marks(archive);
 	}
 	json_decref(last);
 	archive->has_added = false;
@@ -646,6 +651,24 @@ bool archive_resume(struct archive *archive, bool *same_r)
 const char *archive_name(const struct archive *archive, size_t n)
 {
 	return json_string_value(json_array_get(archive->snapshots, n));
+}
+
+/* Whoever can add files to a bucket can give junk the name of a snapshot. */
+static bool is_junk(const struct archive *archive, const char *name)
+{
+	json_t *summary;
+	bool junk;
+
+	if (!archive->ledger)
+		return false;
+	summary = ledger_summary(archive->ledger, name);
+	junk = !json_is_string(json_object_get(summary, "root"));
+	json_decref(summary);
+	if (junk)
+		(void)tell(
+			"warning: snapshot %s is damaged, and is passed over",
+			name);
+	return junk;
 }
 
 const char *archive_choose(const struct archive *archive, const char *at,
@@ -663,12 +686,17 @@ const char *archive_choose(const struct archive *archive, const char *at,
 	while (n-- > 0)
 		if (moment_of_name(archive_name(archive, n), &time_ms) &&
 		    time_ms <= limit_ms &&
-		    !json_object_get(skipped, archive_name(archive, n)))
+		    !json_object_get(skipped, archive_name(archive, n)) &&
+		    !is_junk(archive, archive_name(archive, n)))
 			return archive_name(archive, n);
 	if (at)
 		(void)tell("%s has no snapshot from \"%s\" or earlier; see "
 			   "`murderctl backup list`",
 			   archive->path, at);
+	else if (archive_last(archive))
+		(void)tell("%s has no snapshot that can be used; see "
+			   "`murderctl backup list`",
+			   archive->path);
 	else
 		(void)tell("%s has no snapshot: no backup into it has finished",
 			   archive->path);
@@ -811,7 +839,7 @@ bool archive_add(struct archive *archive, const char *name,
 		good = add_to_directory(archive, name, summary);
 	else if (good)
 		good = ledger_add(archive->ledger, name, summary,
-				  last_name(archive));
+				  archive_last(archive));
 	if (good && archive->ledger)
 		field_append(archive->snapshots, json_string(name));
 	archive->has_added = good;

@@ -45,6 +45,7 @@ struct archive {
 	/* for archive_resume */
 	bool has_added;        /* the last attempt has succeeded */
 	unsigned attempts;     /* since all files were listed */
+	uint64_t listed_ms;    /* when that was, by the monotonic clock */
 	unsigned surveys;      /* of the ledger, when `snapshots` was made */
 	uint32_t gone;         /* packs, at that time */
 	struct stat inventory; /* as archive_add has left it */
@@ -92,7 +93,8 @@ const char *archive_name(const struct archive *archive, size_t n);
 
 /*
  * The newest snapshot at the time `at`, or now if it is NULL; NULL: none. Those
- * that are keys of `skipped`, which may be NULL, are chosen only by name.
+ * that are keys of `skipped`, which may be NULL, are chosen only by name, as
+ * are those of a bucket whose file is damaged.
  */
 const char *archive_choose(const struct archive *archive, const char *at,
 			   const json_t *skipped);

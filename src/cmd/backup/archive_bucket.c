@@ -94,18 +94,13 @@ bool archive_has_bucket_format(struct archive *archive)
 bool archive_survey(struct archive *archive)
 {
 	struct ledger *ledger = archive->ledger;
-	json_t *named = json_copy(ledger->missing);
-	bool good = ledger_survey(ledger);
+	json_t *named = archive->complete ? NULL : json_copy(ledger->missing);
 	json_t *set;
 
-	FIELD_EACH_KEY (ledger->missing, it)
-		if (!json_object_get(named, json_object_iter_key(it)))
-			(void)tell("%s/" BLOBS_FOLDER
-				   "%s is missing or damaged",
-				   archive->path, json_object_iter_key(it));
-	json_decref(named);
-	if (!good)
+	if (!ledger_survey(ledger)) {
+		json_decref(named);
 		return false;
+	}
 	set = json_object();
 	FIELD_EACH_KEY (ledger->snapshots, it)
 		if (archive_is_snapshot(json_object_iter_key(it)))
@@ -113,7 +108,15 @@ bool archive_survey(struct archive *archive)
 	archive_set_snapshots(archive, set);
 	archive->surveys = ledger->surveys;
 	archive->gone = blobs_count_gone(&archive->blobs);
-	archive->complete = json_object_size(ledger->missing) == 0;
+	/* Model step K2. */
+	archive->complete = ledger_knows_losses(ledger, archive_last(archive));
+	FIELD_EACH_KEY (ledger->missing, it)
+		if (!archive->complete &&
+		    !json_object_get(named, json_object_iter_key(it)))
+			(void)tell("%s/" BLOBS_FOLDER
+				   "%s is missing or damaged",
+				   archive->path, json_object_iter_key(it));
+	json_decref(named);
 	archive->last_listed = true;
 	return true;
 }

@@ -24,6 +24,9 @@ must_use bool archive_reload_bucket(struct archive *archive);
 /* The snapshots are the keys of `set`, which it takes over. */
 void archive_set_snapshots(struct archive *archive, json_t *set);
 
+/* The newest snapshot. NULL: there is none. */
+const char *archive_last(const struct archive *archive);
+
 void archive_forget_blobs(struct archive *archive);
 
 #endif

@@ -2,15 +2,20 @@
 """Backups in a bucket: prune beside a backup, faults, forgeries, thinning."""
 
 import datetime
+import pathlib
 import shutil
+import ssl
+import tempfile
 import threading
 
 import account
 import backup_site as site
+import damage
 import murder
 import s3_double
 from backup_bucket import FEW, QUICK, place_and_node, writer
 from backup_site import append, expunge, fails, finish, paused, run
+from certificate_site import Issued
 from murder import message, noise, ok
 from polling import outlast, until
 
@@ -37,6 +42,24 @@ def with_dead_body(place, node):
     run(node, "backup", *place.add)
     append(jane, "INBOX", 1)
     return jane
+
+
+def before_first(place, method, folder, action):
+    """Calls `action` while the store holds up one such request."""
+    def hook(seen):
+        if seen.method == method and "/%s/" % folder in seen.key:
+            place.store.on_request = None
+            action()
+    place.store.on_request = hook
+
+
+def with_large_body(place, node):
+    """The key of its pack."""
+    node.user("jane")
+    ok(node.imap("jane").append("INBOX", None, None, noise(1, 50000)))
+    run(node, "backup", *place.add)
+    sizes = place.bucket.sizes("site/packs/")
+    return max(sizes, key=sizes.get)
 
 
 def time_of(name):
@@ -137,6 +160,38 @@ def a_backup_copies_what_a_running_prune_has_condemned():
         finish(prune)
         place.verify(node)
         assert inbox(place) == [message(1), message(2)]
+
+
+@needs_faults
+def a_backup_gives_up_if_a_second_prune_has_dropped_its_base():
+    """The first prune never sees that base (test/model/prune.pml)."""
+    with place_and_node() as (place, node):
+        jane = with_dead_body(place, node)
+        before_first(place, "PUT", "notices",
+                     lambda: run(node, "backup", *place.add))
+        first = paused(node, "prune_published:1", *place.keep_newest())
+        prune = first.__enter__()
+        with paused(node, "backup_before_announcing:1", "backup",
+                    *place.add) as job:
+            try:
+                expunge(jane, "INBOX", "1:*")
+                run(node, "backup", *place.add)
+                fails(node, *place.keep_newest(), status=site.CRASHED,
+                      MURDER_CRASH_AT="prune_copied:1")
+            finally:
+                first.__exit__(None, None, None)
+            finish(prune)
+        errors = job.communicate()[1]
+        place.verify(node)
+        assert "run the backup again" in errors, errors
+
+
+@needs_faults
+def a_snapshot_that_is_stored_too_late_does_not_count():
+    with place_and_node() as (place, node):
+        before_first(place, "PUT", "snapshots", lambda: outlast(1))
+        assert "was held up" in fails(node, "backup", *place.add,
+                                      MURDER_TUNE="backup_announced_ms=900")
 
 
 @needs_faults
@@ -290,21 +345,85 @@ def an_outage_is_never_taken_for_damage():
 
 @test
 def lost_and_damaged_packs_are_noticed_and_stored_again():
-    for harm in "forget", "corrupt":
+    for harm, *more in ("forget",), ("corrupt",), ("truncate", 100):
         with place_and_node() as (place, node):
-            node.user("jane")
-            ok(node.imap("jane").append("INBOX", None, None, noise(1, 50000)))
-            run(node, "backup", *place.add)
+            victim = with_large_body(place, node)
             run(node, *place.keep_newest())
-            sizes = place.bucket.sizes("site/packs/")
-            victim = max(sizes, key=sizes.get)
-            getattr(place.bucket, harm)(victim)
+            getattr(place.bucket, harm)(victim, *more)
             assert victim in fails(node, "backup", "verify", *place.add)
             assert run(node, "backup", *place.add)["written"] > 40000
             run(node, *place.keep_newest())
             place.verify(node)
             assert not place.keys("damaged")
             assert inbox(place) == [noise(1, 50000)]
+
+
+@needs_faults
+def a_loss_that_one_writer_has_seen_is_not_hidden_from_another():
+    """The other's root has two layers, which the first does not store again."""
+    with place_and_node() as (place, node):
+        for user in "abcde":
+            node.user(user)
+        with_large_body(place, node)
+        append(node.imap("jane"), "INBOX", 2)
+        with writer(node, *place.add, tune="backup_relist=30") as next_round:
+            next_round()
+            for key in place.keys("packs"):
+                place.bucket.forget(key)
+            with paused(node, "backup_before_announcing:1", "backup",
+                        *place.add) as job:
+                count = len(place.keys("snapshots"))
+                until(lambda: len(place.keys("snapshots")) > count + 1)
+            finish(job)
+            until(lambda: next_round()["complete"]
+                  and is_restorable(place, node))
+        assert "missing" not in site.start(node, "backup", *place.add
+                                           ).communicate()[1]
+
+
+@needs_faults
+def a_writer_with_a_long_period_looks_for_losses_by_the_clock():
+    with place_and_node() as (place, node):
+        victim = with_large_body(place, node)
+        with writer(node, *place.add, tune="backup_relist=99999,"
+                    "backup_relist_ms=1") as next_round:
+            next_round()
+            place.bucket.forget(victim)
+            until(lambda: next_round().get("written", 0) > 40000)
+        assert inbox(place) == [noise(1, 50000)]
+
+
+@test
+def repair_takes_bodies_from_a_bucket():
+    with place_and_node() as (place, node):
+        with_large_body(place, node)
+        node.verify()  # writes the small bodies out
+        damage.delete(node)
+        assert run(node, "repair", "--from", *place.add)["restored"] == 1
+        node.verify()
+
+
+@test
+def a_private_certificate_needs_its_ca():
+    with tempfile.TemporaryDirectory() as top:
+        root = Issued("root", is_ca=True)
+        own = Issued("localhost", root)
+        ca, chain = pathlib.Path(top, "ca"), pathlib.Path(top, "own")
+        ca.write_bytes(root.pem)
+        chain.write_bytes(own.pem + own.key_pem)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(chain)
+        with place_and_node(tls) as (place, node):
+            words = place.url.replace("127.0.0.1", "localhost"), *place.add[1:]
+            assert "certificate" in fails(node, "backup", *words,
+                                          MURDER_TUNE=QUICK)
+            assert "absent" in fails(node, "backup", *words, "--ca-file",
+                                     top + "/absent", MURDER_TUNE=QUICK)
+            assert place.store.count() == 0
+            for command in (("backup",), ("backup", "list"),
+                            ("backup", "verify"), ("repair", "--from"),
+                            ("restore", "--merge")):
+                run(node, *command, *words, "--ca-file", ca)
 
 
 @test
@@ -321,11 +440,7 @@ def a_store_whose_listing_lags_is_refused():
 @test
 def junk_makes_prune_delete_nothing_that_is_needed():
     with place_and_node() as (place, node):
-        node.user("jane")
-        ok(node.imap("jane").append("INBOX", None, None, noise(1, 50000)))
-        run(node, "backup", *place.add)
-        sizes = place.bucket.sizes("site/packs/")
-        real = place.bucket.get(max(sizes, key=sizes.get))
+        real = place.bucket.get(with_large_body(place, node))
         for digit in "0f":  # their indexes claim the body
             place.bucket.put("site/packs/%s.pack" % (digit * 64),
                              s3_double.flipped(real))
@@ -336,6 +451,25 @@ def junk_makes_prune_delete_nothing_that_is_needed():
         before = place.bucket.contents()
         assert "nothing was deleted" in fails(node, *place.keep_newest())
         assert place.bucket.contents() == before
+
+
+@test
+def junk_stops_neither_a_restore_nor_a_backup():
+    with place_and_node() as (place, node):
+        with_large_body(place, node)
+        for key in ("snapshots/99991231T235959.999Z.json", "snapshots/x.json",
+                    "snapshots/20200101T000000.000Z.json", "notices/x.json",
+                    "pending/x.json", "packs/x.pack", "damaged/x.pack.damaged"):
+            place.bucket.put("site/" + key, b"")
+        assert inbox(place) == [noise(1, 50000)]
+        for number in 2, 3:
+            append(node.imap("jane"), "INBOX", number)
+            newest = run(node, "backup", *place.add)
+            assert newest["written"] < 40000
+        assert newest["snapshot"] < "3000"
+        assert len(inbox(place)) == 3
+        assert "no snapshot" in fails(node, "restore", *place.add, "--merge",
+                                      "--at", "2021-01-01")
 
 
 @test

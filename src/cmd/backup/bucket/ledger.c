@@ -4,10 +4,11 @@
  *   pending/NAME.RANDOM.json   the snapshot's file, in advance
  *   notices/TIME.RANDOM.json   {"condemned":[PACK...], "packs":[PACK...]}
  *   snapshots/NAME.json        has "ledger": {"notices":[FILE...],
- *                              "packs":[PACK...], "lost":[PACK...]}
+ *                              "packs":[PACK...], "losses":NUMBER}
  *
  * A notice lists the packs that stay. Each snapshot that has seen it lists the
- * packs that were added since the one before, and those that have gone missing.
+ * packs that were added since the one before, and has a digest of all those
+ * that are missing. test/model/prune.pml is the model.
  */
 #include "cmd/backup/bucket/ledger.h"
 
@@ -16,6 +17,7 @@
 #include "base/arena.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/pack.h"
 #include "cmd/backup/bucket/remote.h"
 #include "cmd/backup/bucket/rescue.h"
 #include "cmd/backup/moment.h"
@@ -299,46 +301,45 @@ static bool read_snapshots(struct ledger *ledger)
 	return load(ledger, LEDGER_SNAPSHOTS, names, ledger->texts);
 }
 
-/* The snapshot of this announcement has been stored. */
-static bool is_fulfilled(const struct ledger *ledger, const char *pending)
+/* The snapshot of this announcement is a key of `snapshots`. */
+static bool is_fulfilled(const json_t *snapshots, const char *pending)
 {
 	const char *dot = strrchr(pending, '.');
 	char *name = mem_dup(pending, dot ? (size_t)(dot - pending) : 0);
-	bool stored = json_object_get(ledger->snapshots, name) != NULL;
+	bool stored = json_object_get(snapshots, name) != NULL;
 
 	mem_free(name);
 	return stored;
 }
 
-/* An announcement is deleted after its snapshot is there: so it comes first. */
-static bool read_with_pending(struct ledger *ledger)
+/* After the snapshots: a base may be dropped once its heir is announced. */
+static bool read_pending(struct ledger *ledger)
 {
 	json_t *names = list_folder(ledger, PENDING);
-	bool all = names && read_snapshots(ledger);
 
+	if (!names)
+		return false;
 	json_object_clear(ledger->pending);
 	FIELD_EACH_KEY (names, it)
-		if (!is_fulfilled(ledger, json_object_iter_key(it)))
+		if (!is_fulfilled(ledger->snapshots, json_object_iter_key(it)))
 			json_object_set(ledger->pending,
 					json_object_iter_key(it),
 					json_object_iter_value(it));
 	json_decref(names);
-	return all && load(ledger, PENDING, ledger->pending, ledger->texts);
+	return load(ledger, PENDING, ledger->pending, ledger->texts);
 }
 
 /* What a snapshot from before a notice lists may have been pruned since. */
 static void add_listed_by(struct ledger *ledger, const char *snapshot,
-			  json_t *listed, json_t *lost)
+			  json_t *listed)
 {
 	json_t *summary = parse(ledger->texts, snapshot);
 	const json_t *part = json_object_get(summary, "ledger");
 	json_t *seen = json_object();
 
 	add_all(seen, json_object_get(part, "notices"));
-	if (has_all(seen, ledger->notices)) {
+	if (has_all(seen, ledger->notices))
 		add_all(listed, json_object_get(part, "packs"));
-		add_all(lost, json_object_get(part, "lost"));
-	}
 	json_decref(seen);
 	json_decref(summary);
 }
@@ -348,7 +349,6 @@ static void set_flags(struct ledger *ledger)
 	struct blobs *blobs = ledger->blobs;
 	json_t *condemned = json_object();
 	json_t *listed = json_object();
-	json_t *lost = json_object();
 
 	FIELD_EACH_KEY (ledger->notices, it) {
 		json_t *notice =
@@ -359,7 +359,7 @@ static void set_flags(struct ledger *ledger)
 		json_decref(notice);
 	}
 	FIELD_EACH_KEY (ledger->snapshots, it)
-		add_listed_by(ledger, json_object_iter_key(it), listed, lost);
+		add_listed_by(ledger, json_object_iter_key(it), listed);
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
 
@@ -371,22 +371,47 @@ static void set_flags(struct ledger *ledger)
 		const char *name = json_object_iter_key(it);
 		const struct pack *pack = remote_pack(blobs, name);
 
-		if ((!pack || pack->gone) && !json_object_get(lost, name) &&
-		    !json_object_get(condemned, name))
+		if ((!pack || pack->gone) && !json_object_get(condemned, name))
 			field_set(ledger->missing, name, json_true());
 	}
 	json_decref(condemned);
 	json_decref(listed);
-	json_decref(lost);
 }
 
+/* Of the missing packs, in any order; 0: there is none. */
+static uint64_t digest_losses(const struct ledger *ledger)
+{
+	uint64_t digest = 0;
+	struct sha256 hash;
+
+	FIELD_EACH_KEY (ledger->missing, it) {
+		struct unpack in;
+
+		sha256(slice_str(json_object_iter_key(it)), &hash);
+		in = unpack_of(sha256_slice(&hash));
+		digest ^= unpack_u64(&in);
+	}
+	return digest >> 1; /* JSON has signed numbers */
+}
+
+bool ledger_knows_losses(const struct ledger *ledger, const char *name)
+{
+	json_t *file = name ? parse(ledger->texts, name) : NULL;
+	bool knows = json_object_size(ledger->missing) == 0 ||
+		     field_number(json_object_get(file, "ledger"), "losses") ==
+			     digest_losses(ledger);
+
+	json_decref(file);
+	return knows;
+}
+
+/* Model step K1. */
 static bool survey_once(struct ledger *ledger)
 {
 	if (!ledger->blobs)
 		return read_snapshots(ledger);
-	return read_notices(ledger) &&
-	       (ledger->pending ? read_with_pending(ledger)
-				: read_snapshots(ledger)) &&
+	return read_notices(ledger) && read_snapshots(ledger) &&
+	       (!ledger->pending || read_pending(ledger)) &&
 	       remote_update(ledger->blobs) && knows_notices(ledger);
 }
 
@@ -446,11 +471,25 @@ static bool announce(struct ledger *ledger, const char *name,
 	return good;
 }
 
-/* Ends when no notice that is listed after the last copy condemns a blob. */
+static bool is_still_stored(struct ledger *ledger, const char *name)
+{
+	json_t *names =
+		list(ledger, (struct storage_query){ .folder = LEDGER_SNAPSHOTS,
+						     .prefix = name });
+	bool stored = json_object_get(names, name) != NULL;
+
+	json_decref(names);
+	return stored;
+}
+
+/*
+ * Ends when no notice that is listed after the last copy condemns a blob. Model
+ * steps K3 and K4.
+ */
 static bool secure_blobs(struct ledger *ledger, const char *base)
 {
 	json_t *missed = json_copy(ledger->missing);
-	bool good = true;
+	bool good = !base || is_still_stored(ledger, base);
 
 	for (unsigned n = 0; good; n++) {
 		good = n < SURVEYS_MAX && has_all(missed, ledger->missing) &&
@@ -487,19 +526,27 @@ static bool store_snapshot(struct ledger *ledger, const char *name,
 			field_append(packs, pack_name(blobs->packs[i]));
 	field_set(file, "ledger",
 		  FIELDS("notices", keys_of(ledger->notices), "packs", packs,
-			 "lost", keys_of(ledger->missing)));
+			 "losses", digest_losses(ledger)));
 	good = store(ledger, LEDGER_SNAPSHOTS, name, file, ledger->texts);
 	json_decref(file);
 	if (!good)
 		return false;
 	for (uint32_t i = 0; i < blobs->pack_count; i++)
 		blobs->packs[i]->listed |= is_new(blobs->packs[i]);
-	json_object_clear(ledger->missing);
 	field_set(ledger->snapshots, name,
 		  storage_entry(0, clock_wall_ms(io_clock())));
 	return true;
 }
 
+static bool is_in_time(uint64_t began_ms)
+{
+	return clock_wall_ms(io_clock()) <=
+		       began_ms + TUNED(backup_announced_ms, ANNOUNCED_MS) ||
+	       tell("the backup was held up for more than a day, and `backup "
+		    "prune` may have deleted what it needs; run it again");
+}
+
+/* Model step K5. The machine may be suspended between any two lines. */
 bool ledger_add(struct ledger *ledger, const char *name, const json_t *summary,
 		const char *base)
 {
@@ -509,10 +556,8 @@ bool ledger_add(struct ledger *ledger, const char *name, const json_t *summary,
 	if (!announce(ledger, name, summary) || !secure_blobs(ledger, base))
 		return false;
 	CRASH_POINT("backup_announced");
-	if (clock_wall_ms(io_clock()) > began_ms + ANNOUNCED_MS)
-		return tell("the backup was held up for more than a day; run "
-			    "it again");
-	return store_snapshot(ledger, name, summary);
+	return is_in_time(began_ms) && store_snapshot(ledger, name, summary) &&
+	       is_in_time(began_ms);
 }
 
 /* ---- pruning ---- */
@@ -533,9 +578,10 @@ static uint64_t last_stored_ms(const struct ledger *ledger)
 	return last_ms;
 }
 
-bool ledger_drop(struct ledger *ledger, json_t *names)
+/* Those of `snapshots`, and those that were abandoned by `now_ms`. */
+static bool drop_pending(struct ledger *ledger, const json_t *snapshots,
+			 uint64_t now_ms)
 {
-	uint64_t now_ms = last_stored_ms(ledger);
 	json_t *pending = list_folder(ledger, PENDING);
 	json_t *ended = json_object();
 	bool good;
@@ -545,17 +591,28 @@ bool ledger_drop(struct ledger *ledger, json_t *names)
 		uint64_t made_ms =
 			storage_stored_ms(json_object_iter_value(it));
 
-		if (is_fulfilled(ledger, name) ||
+		if (is_fulfilled(snapshots, name) ||
 		    made_ms + ABANDONED_MS < now_ms)
 			field_set(ended, name, json_true());
 	}
-	good = pending && remove_all(ledger, PENDING, ended) &&
-	       remove_all(ledger, LEDGER_SNAPSHOTS, names);
+	good = pending && remove_all(ledger, PENDING, ended);
 	json_decref(pending);
 	json_decref(ended);
 	return good;
 }
 
+/* Model step K6. */
+bool ledger_drop(struct ledger *ledger, json_t *names)
+{
+	return json_object_size(names) == 0 ||
+	       (remove_all(ledger, LEDGER_SNAPSHOTS, names) &&
+		drop_pending(ledger, names, 0));
+}
+
+/*
+ * Model steps K7 and K8. The notice tells another prune, which may have listed
+ * the snapshots too early, that it can no longer trust the announcements.
+ */
 bool ledger_publish(struct ledger *ledger)
 {
 	struct blobs *blobs = ledger->blobs;
@@ -577,7 +634,10 @@ bool ledger_publish(struct ledger *ledger)
 	add_random(&name);
 	good = store(ledger, NOTICES, buf_cstr(&name), notice, NULL);
 	CRASH_POINT("prune_published");
-	good = good && ledger_survey(ledger);
+	good = good &&
+	       drop_pending(ledger, ledger->snapshots,
+			    last_stored_ms(ledger)) &&
+	       ledger_survey(ledger);
 	if (good &&
 	    !json_is_string(json_object_get(ledger->notices, buf_cstr(&name))))
 		good = storage_fail(

@@ -44,6 +44,12 @@ must_use bool ledger_survey(struct ledger *ledger);
 /* Of a snapshot or an announcement. NULL: it is unknown or damaged. */
 json_t *ledger_summary(const struct ledger *ledger, const char *name);
 
+/*
+ * Was the snapshot, which may be NULL, made without the missing packs? What
+ * another backup knew does not count: the two may have run at once.
+ */
+bool ledger_knows_losses(const struct ledger *ledger, const char *name);
+
 /* ---- for a backup ---- */
 
 /* Two requests: is `last` still the newest snapshot, with no prune since? */

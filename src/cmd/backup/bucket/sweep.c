@@ -70,6 +70,7 @@ static bool copy_what_stays(const struct ctl *ctl, struct blobs *blobs,
 	return true;
 }
 
+/* Model step K9. */
 static bool mark_newcomers(const struct ctl *ctl, struct archive *archive,
 			   size_t oldest)
 {
@@ -93,6 +94,7 @@ static bool mark_newcomers(const struct ctl *ctl, struct archive *archive,
 			    "no pack was deleted");
 }
 
+/* Model step K10. */
 static bool delete_condemned(struct archive *archive)
 {
 	struct blobs *blobs = &archive->blobs;
@@ -104,6 +106,11 @@ static bool delete_condemned(struct archive *archive)
 		if (blobs->packs[i]->condemned && !blobs->packs[i]->gone)
 			field_set(names, pack_name(blobs->packs[i]),
 				  json_true());
+	/* Without its index no snapshot can use a pack, and all are whole. */
+	FIELD_EACH_KEY (marked, it)
+		if (remote_has_seen(blobs, json_object_iter_key(it)) &&
+		    !remote_pack(blobs, json_object_iter_key(it)))
+			field_set(names, json_object_iter_key(it), json_true());
 	good = storage_remove(archive->storage, BLOBS_FOLDER, names);
 	FIELD_EACH_KEY (marked, it)
 		if (good && json_object_get(names, json_object_iter_key(it)))
