@@ -2,6 +2,7 @@
 """The setting `backup`: takeovers, outages, pruning, copies and disasters."""
 
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -15,6 +16,7 @@ from buckets.offsite_site import (LONG_AGO, QUICK, Site, await_late,
                                   bodies, children, destroy_under_load, edit,
                                   has_ended, now_ms, offsite,
                                   restore_by_the_manual)
+from commands.troubles import await_trouble, await_well
 from murder import message, ok
 from polling import outlast, throughout, until
 from s3_double import ADD_ONLY, DENY, HANG
@@ -278,6 +280,33 @@ def lost_objects_are_repaired_from_the_continuous_backup():
                 objects.forget(key)
             node.start().ctl("repair", "--from", *site.words())
             assert bodies(node, "jane") == mail
+
+
+@test
+def old_mail_whose_key_is_lost_is_repaired_from_the_backup():
+    with Site() as site:
+        site.add_objects()
+        with site.cluster(2) as nodes:
+            node = nodes[0]
+            nodes.user("jane")
+            with node.imap("jane") as client:
+                ok(client.append("INBOX", None, LONG_AGO, message(2)))
+            mail = bodies(node, "jane")
+            node.ctl("objects", "flush")
+            await_snapshot(node)
+            shutil.copy(site.new_key(), site.objects_key)
+            node.ctl("reload")
+            await_trouble(node, "objects_keys")
+            said = node.run_ctl("repair", "--from", *site.words()).stderr
+            assert "on n1 lacks the key" in said, said
+
+            nodes[1].ctl("reload")
+            until(lambda: "a key that no node has"
+                  in node.run_ctl("objects", "verify").stdout)
+            assert node.ctl("repair", "--from", *site.words())["restored"] == 1
+            await_well(node)
+            assert node.ctl("objects", "flush")["bodies"] == 1
+            assert bodies(nodes[1], "jane") == mail
 
 
 @test

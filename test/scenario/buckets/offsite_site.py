@@ -34,6 +34,7 @@ class Site:
         self.bucket = self.store.bucket("backup")
         self.credentials = self.store.credentials(self.folder, who)
         self.key = self.new_key()
+        self.objects_key = self.new_key()
         self.every = every
         self.env = {"MURDER_TUNE": tune}
         self.more = ""
@@ -60,7 +61,7 @@ class Site:
         self.more = ('objects = { url = "%s"; credentials_file = "%s"; '
                      'key_file = "%s"; after = "1d"; };' % (
                          bucket.url, self.store.credentials(self.folder),
-                         self.new_key()))
+                         self.objects_key))
         return bucket
 
     def node(self):

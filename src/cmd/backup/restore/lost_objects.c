@@ -102,9 +102,9 @@ static void print_result(const json_t *result)
 			 "{#objects|object|objects} ({size:bytes})\n");
 	if (field_number(result, "lost_objects") > 0)
 		ctl_show(result,
-			 "{#lost_objects|object is|objects are} missing or "
-			 "altered, with {#affected|message|messages}; check "
-			 "objects.url, or run `murderctl repair --from "
+			 "{#lost_objects|object is|objects are} lost, with "
+			 "{#affected|message|messages}; check objects.url and "
+			 "objects.key_file, or run `murderctl repair --from "
 			 "BACKUP`\n");
 	if (!field_flag(result, "complete"))
 		printf("the check is incomplete: some objects were not read\n");

@@ -8,6 +8,7 @@
  */
 #include "server/admin/objects/admin_objects.h"
 #include "server/admin/objects/inspection.h"
+#include "server/admin/objects/standing.h"
 
 #define PAGE_OBJECTS 64
 
@@ -61,6 +62,16 @@ static struct flow_next list(struct flow *flow)
 				 PAGE_OBJECTS, CHOOSE);
 }
 
+static enum err find_key(struct flow *flow, struct store_txn *txn)
+{
+	struct inspect *inspect = admin_state(flow);
+	struct object_inspection *inspection = &inspect->inspection;
+
+	inspection->is_key_lost =
+		!standing_any_has_key(txn, inspection->object.key);
+	return ERR_NONE;
+}
+
 static struct flow_next choose(struct flow *flow)
 {
 	struct inspect *inspect = admin_state(flow);
@@ -77,8 +88,11 @@ static struct flow_next choose(struct flow *flow)
 	for (size_t i = 0; i < page->object_count; i++) {
 		inspection->object = page->objects[i];
 		inspect->after = page->objects[i].id;
-		if (page->objects[i].live_bodies > 0)
-			return object_inspection_run(flow, inspection, REPORT);
+		if (page->objects[i].live_bodies == 0)
+			continue;
+		if (flow_read(flow, 0, find_key))
+			inspection->is_key_lost = false;
+		return object_inspection_run(flow, inspection, REPORT);
 	}
 	if (!page->more) {
 		inspect->at++;

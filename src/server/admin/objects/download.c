@@ -93,6 +93,11 @@ static struct flow_next begin(struct flow *flow)
 
 	download->cipher =
 		key_ring_find(objects_keys(flow->node->objects), download->key);
+	if (!download->cipher && download->is_key_lost) {
+		while (download->at < download->count)
+			end_record(download, ERR_DENIED);
+		return flow_end(flow, ERR_NONE);
+	}
 	if (!download->cipher)
 		return bucket_job_fail(&download->job, ERR_DENIED,
 				       "objects.key_file on %s lacks the key "

@@ -17,9 +17,10 @@ struct object_download {
 	const struct mailgroup_place *records; /* by offset */
 	size_t count;
 	struct object_draft *copy; /* gets the intact records; may be NULL */
+	bool is_key_lost; /* no node has `key`, so all records are lost */
 
 	struct buf lost; /* the hashes of the others */
-	enum err loss;   /* for those: ERR_MISSING_BODY or ERR_CORRUPT */
+	enum err loss;   /* ERR_MISSING_BODY, ERR_CORRUPT or ERR_DENIED (key) */
 	struct bucket_job job;
 
 	/* private */

@@ -29,6 +29,7 @@ static struct flow_next read_records(struct flow *flow)
 
 	download->id = inspection->object.id;
 	download->key = inspection->object.key;
+	download->is_key_lost = inspection->is_key_lost;
 	download->records = inspection->records.records;
 	download->count = inspection->records.record_count;
 	return object_download_run(flow, download, COUNT);
@@ -72,11 +73,19 @@ static struct flow_next name(struct flow *flow)
 			hashes.len / SHA256_SIZE, ADD_NAMES);
 	if (inspection->records.more)
 		return flow_go(flow, LIST);
-	if (lost.err)
-		objects_note_lost(flow->node->objects, &lost);
-	else
+	/* A missing key is a trouble of its own. */
+	if (!lost.err)
 		objects_clear_lost(flow->node->objects, lost.group, &lost.id);
+	else if (lost.err != ERR_DENIED)
+		objects_note_lost(flow->node->objects, &lost);
 	return flow_end(flow, ERR_NONE);
+}
+
+static const char *loss_text(enum err loss)
+{
+	if (loss == ERR_DENIED)
+		return "encrypted with a key that no node has";
+	return loss == ERR_CORRUPT ? "altered" : "missing";
 }
 
 static struct flow_next add_names(struct flow *flow)
@@ -88,9 +97,7 @@ static struct flow_next add_names(struct flow *flow)
 		field_set(
 			message, "object",
 			slice_str(object_name_of(&inspection->object.id).text));
-		field_set(message, "loss",
-			  inspection->loss == ERR_CORRUPT ? "altered"
-							  : "missing");
+		field_set(message, "loss", loss_text(inspection->loss));
 		json_array_append(inspection->messages, message);
 	}
 	return flow_go(flow, NAME);

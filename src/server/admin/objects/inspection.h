@@ -15,6 +15,7 @@ struct object_inspection {
 	uint32_t group;
 	struct mailgroup_object object;
 	json_t *messages; /* gets those with lost bodies, and "loss"; or NULL */
+	bool is_key_lost; /* no node has the object's key */
 
 	uint64_t bodies;       /* that were read, or are lost */
 	struct slice_set lost; /* their hashes */

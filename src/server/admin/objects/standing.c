@@ -230,6 +230,22 @@ bool standing_needs_keys(const struct directory_member *member)
 	       !(member->roles & DIRECTORY_ROLE_WITNESS);
 }
 
+bool standing_any_has_key(struct store_txn *directory, uint64_t key)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	struct standing_list keys;
+	bool has = false;
+
+	directory_member_walk(&walk, directory);
+	while (!has && directory_member_next(&walk, &member)) {
+		standing_keys(directory, member.node, &keys);
+		has = standing_list_has(&keys, key);
+	}
+	directory_walk_end(&walk);
+	return has;
+}
+
 bool standing_check_key(struct store_txn *directory, uint64_t key,
 			struct buf *lacking)
 {

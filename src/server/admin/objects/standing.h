@@ -118,6 +118,9 @@ void standing_keys(struct store_txn *directory, uint32_t node,
 /* Does this member keep message bodies, and so need the keys? */
 bool standing_needs_keys(const struct directory_member *member);
 
+/* By the last report of each node, even of one that is down. */
+bool standing_any_has_key(struct store_txn *directory, uint64_t key);
+
 /*
  * Appends the names of such members that lack `key`: "n2, n3". True: each of
  * them has it as its first key.
