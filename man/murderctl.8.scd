@@ -291,7 +291,7 @@ These commands need no running daemon.
 	  a stuck MOVE, or has a certificate that expires within 14 days.
 	- 2, CRITICAL: the state is _stopped_; or this node does not answer within 8
 	  seconds, is in no cluster, has a trouble other than _links_, _backup_late_,
-	  _map_filling_ and those of the cluster's certificate, or has an expired certificate.
+	  _backup_standby_, _map_filling_ and those of the cluster's certificate, or has an expired certificate.
 	- 3, UNKNOWN: the check cannot be made, as without access to the socket.
 
 *verify*
@@ -1409,7 +1409,7 @@ commands work on any node.
 
 murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
-*backup* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--every* _time_] [*--take-over*] _dir_
+*backup* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--every* _time_] [*--probe*] [*--take-over*] _dir_
 	Add a snapshot of the running cluster to _dir_, which is created if
 	necessary. It works on any node, and writes only what _dir_ lacks. The
 	backup is compressed. If a message cannot be read, the
@@ -1434,7 +1434,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	For all these commands, _dir_ can be an S3 bucket: _https://host/bucket/prefix_. It needs
 	*--key-file*, and *--credentials* _file_ with the access key in AWS's format.
 	*--ca-file* _file_ replaces the system's CAs. Only *backup prune* needs the right to
-	delete, and no command excludes another.
+	delete, and no command excludes another. *--probe* adds no snapshot: it only checks
+	that the key and the credentials can add to the bucket's backup.
 
 	The directory of another cluster is refused, unless this one was restored or
 	copied from it, is no test copy, and the other has taken no backup since. For 8
@@ -2215,6 +2216,7 @@ _troubles_
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
 	- _map_filling_: a database is above 75% of the size at which it is full
 	- _backup_late_: the off-site backup has no recent complete snapshot
+	- _backup_standby_: the node could not take over the off-site backup
 	- _certificate_expiring_: the cluster's certificate has less than 21 days and
 	  less than a quarter of its lifetime left
 	- _certificate_missing_: the node lacks the cluster's certificate

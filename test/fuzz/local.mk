@@ -37,6 +37,11 @@ test_fuzz_formats_fuzz_account_record_SOURCES = test/fuzz/formats/fuzz_account_r
 test_fuzz_formats_fuzz_account_record_LDADD = $(SERVER_STACK)
 test_fuzz_formats_fuzz_account_record_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/cluster/fuzz_offsite_report
+test_fuzz_cluster_fuzz_offsite_report_SOURCES = test/fuzz/cluster/fuzz_offsite_report.c
+test_fuzz_cluster_fuzz_offsite_report_LDADD = $(SERVER_STACK)
+test_fuzz_cluster_fuzz_offsite_report_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/cluster/fuzz_parcel
 test_fuzz_cluster_fuzz_parcel_SOURCES = test/fuzz/cluster/fuzz_parcel.c
 test_fuzz_cluster_fuzz_parcel_LDADD = $(SERVER_STACK)

@@ -22,6 +22,7 @@ static const struct {
 	  { .only_warns = true, .is_consequence = true } },
 	{ "acme", { .only_warns = true, .is_consequence = true } },
 	{ "backup_late", { .only_warns = true, .is_consequence = true } },
+	{ "backup_standby", { .only_warns = true, .is_consequence = true } },
 	{ "objects_stalled", { .only_warns = true, .is_consequence = true } },
 	{ "witness_filling", { .is_consequence = true } },
 	{ "writes_held", { .is_consequence = true } },

@@ -19,6 +19,7 @@ enum archive_use {
 	ARCHIVE_RESTORE, /* of a whole cluster; one at a time */
 	ARCHIVE_ADD,     /* creates the directory; one at a time */
 	ARCHIVE_PRUNE,   /* excludes all others */
+	ARCHIVE_PROBE,   /* of a bucket: only tries the key and the rights */
 };
 
 struct ctl;

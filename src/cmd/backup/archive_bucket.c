@@ -135,6 +135,17 @@ static void open_ledger(struct archive *archive, enum archive_use use)
 				     use == ARCHIVE_PRUNE);
 }
 
+/* No other command reads the file "probe". */
+static bool probe(struct storage *storage)
+{
+	const struct storage_query query = { .folder = "", .prefix = "probe" };
+	json_t *files = storage_list(storage, &query);
+
+	json_decref(files);
+	return !storage->failed &&
+	       storage_write(storage, "probe", SLICE_LIT("probe\n"));
+}
+
 bool archive_open_bucket(struct archive *archive, enum archive_use use)
 {
 	struct storage *storage = archive->storage;
@@ -145,6 +156,8 @@ bool archive_open_bucket(struct archive *archive, enum archive_use use)
 	storage->handles_failure = true;
 	if (!read_format(archive, use))
 		return false;
+	if (use == ARCHIVE_PROBE)
+		return probe(storage);
 	archive->is_layered = true;
 	open_ledger(archive, use);
 	/* It should not download all indexes before it finds that out. */

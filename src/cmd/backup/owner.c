@@ -189,8 +189,10 @@ static bool may_follow(struct archive *archive, size_t n, const json_t *last,
 {
 	if (!descends_from(info, last))
 		return tell("%s has the backups of another cluster; restore "
-			    "them first, or choose another directory",
-			    archive->path);
+			    "them first, or choose another %s",
+			    archive->path,
+			    archive->storage->is_bucket ? "prefix"
+							: "directory");
 	if (json_object_get(info, "copy_of"))
 		return tell("%s has the backups of the cluster of which this "
 			    "one is a test copy. " ELSEWHERE,

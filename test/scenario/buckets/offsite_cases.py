@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The setting `backup`: takeovers, outages, pruning, copies and disasters."""
 
+import base64
 import os
 import shutil
 import signal
@@ -16,10 +17,11 @@ from buckets.offsite_site import (LONG_AGO, QUICK, Site, await_late,
                                   bodies, children, destroy_under_load, edit,
                                   has_ended, now_ms, offsite,
                                   restore_by_the_manual)
+from clusters.clocks import jump
 from commands.troubles import await_trouble, await_well
 from murder import message, ok
 from polling import outlast, throughout, until
-from s3_double import ADD_ONLY, DENY, HANG
+from s3_double import ADD_ONLY, DENY, HANG, READ_ONLY, WRONG
 
 test = murder.Tests()
 
@@ -63,7 +65,45 @@ def another_node_takes_over_from_one_that_cannot_use_the_store():
                 append(first, "jane", number)
                 until(lambda old=first: await_runner(nodes.nodes) is not old)
                 doors[first.name].heal()
-            assert not nodes[0].status()["troubles"]
+            await_well(nodes[0])
+
+
+@test
+def a_standby_that_could_not_take_over_is_reported():
+    with Site(who=ADD_ONLY) as site:
+        nodes = site.cluster(2)
+        own = shutil.copy(site.credentials, site.credentials + ".n2")
+        edit(nodes[1], site.credentials, own)
+        nodes[1].env["MURDER_TUNE"] += "offsite_probe_ms=1000"
+        with nodes:
+            for who in WRONG, READ_ONLY:
+                shutil.copy(site.store.credentials(site.folder, who), own)
+                until(lambda: await_runner(nodes.nodes) is nodes[0])
+                assert await_trouble(nodes[0], "backup_standby")["name"] == "n2"
+                assert not await_snapshot(nodes[0])["late"]
+                shutil.copy(site.credentials, own)
+                await_well(nodes[0])
+            nodes[0].ctl("backup", "verify", *site.words())
+
+
+@test
+def a_witness_with_the_setting_leaves_the_bucket_alone():
+    with Site() as site, site.cluster(2) as nodes:
+        witness = nodes.new_node()
+        door, = site.add_doors([witness]).values()
+        nodes.join(witness, "--roles", "witness")
+        await_snapshot(witness)
+        site.store.inject(DENY)
+        await_late(witness, "AccessDenied")
+        assert len(offsite(witness)["nodes"]) == 2
+        assert door.count() == 0 and not children(witness)
+
+
+@test
+def it_waits_for_the_feature_level():
+    with Site(tune=QUICK + "feature_level=25") as site, site.node() as node:
+        await_late(node, "level 26")
+        assert site.store.count() == 0 and not children(node)
 
 
 @test
@@ -102,6 +142,7 @@ def an_outage_is_reported_and_floods_no_log():
         site.store.heal()
         assert not await_snapshot(node)["late"]
         assert not node.status()["troubles"]
+        node.user("john")  # it follows the snapshot's time in the directory
         node.stop()
         site.store.inject(DENY)
         node.start()
@@ -120,6 +161,30 @@ def the_cluster_prunes_only_if_its_credentials_may_delete():
         assert not await_snapshot(node)["late"]
         assert not node.status()["troubles"]
         node.ctl("backup", "verify", *site.words())
+
+
+@test
+def the_cluster_deletes_snapshots_and_mail_older_than_keep():
+    with Site(tune=QUICK + "offsite_prune_ms=2000") as site:
+        site.own = 'keep = "1d";'
+        node = site.node(sick=True)
+        jump(node, -3)
+        with node:
+            node.user("jane")
+            with node.imap("jane") as client:
+                ok(client.append("INBOX", None, None, b"Subject: x\r\n\r\n"
+                                 + base64.encodebytes(os.urandom(300_000))))
+            until(lambda: site.bucket.size() > 300_000, node.diagnosis)
+            node.ctl("expunge", "--all", "--yes", "ALL")
+            append(node, "jane", 1)
+            old = set(site.bucket.keys("snapshots/"))
+            node.stop()
+            jump(node, 0)
+            node.start().run_ctl("clock", "accept")
+            until(lambda: old.isdisjoint(site.bucket.keys("snapshots/"))
+                  and site.bucket.size() < 300_000, node.diagnosis)
+        with murder.Node() as new:
+            assert new.ctl("restore", *site.words())["messages"] == 1
 
 
 @test

@@ -37,6 +37,7 @@ class Site:
         self.objects_key = self.new_key()
         self.every = every
         self.env = {"MURDER_TUNE": tune}
+        self.own = ""  # more members of `backup`
         self.more = ""
 
     def __enter__(self):
@@ -52,9 +53,9 @@ class Site:
 
     def settings(self, url=None, key=None):
         return ('backup = { url = "%s"; credentials_file = "%s"; '
-                'key_file = "%s"; every = "%s"; };\n%s' % (
+                'key_file = "%s"; every = "%s"; %s};\n%s' % (
                     url or self.bucket.url, self.credentials, key or self.key,
-                    self.every, self.more))
+                    self.every, self.own, self.more))
 
     def add_objects(self):
         bucket = self.store.bucket("objects")
@@ -64,8 +65,8 @@ class Site:
                          self.objects_key))
         return bucket
 
-    def node(self):
-        return murder.Node(settings=self.settings(), env=self.env)
+    def node(self, **options):
+        return murder.Node(settings=self.settings(), env=self.env, **options)
 
     def cluster(self, count=3):
         return cluster.Cluster(count, self.settings(), env=self.env)

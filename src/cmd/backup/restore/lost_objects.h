@@ -11,7 +11,7 @@ struct objects_checked {
 	uint64_t objects;
 	uint64_t bodies;
 	uint64_t bytes;
-	uint64_t lost_objects; /* missing or altered */
+	uint64_t lost_objects; /* missing, altered or without a key */
 	uint64_t lost_bodies;
 	bool is_complete; /* every object was read, or is lost */
 };

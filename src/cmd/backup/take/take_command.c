@@ -400,6 +400,24 @@ static bool read_period(struct command *command)
 	return true;
 }
 
+static enum ctl_status probe(struct ctl *ctl, const struct ctl_invocation *line)
+{
+	struct archive archive;
+	bool good;
+
+	if (!s3_is_url(line->args[0]) || line->options[OPT_EVERY] ||
+	    line->options[OPT_TAKE_OVER]) {
+		(void)tell("--probe needs a bucket's address, and excludes "
+			   "--every and --take-over");
+		return CTL_USAGE;
+	}
+	good = archive_open(&archive, ctl, line->args[0], line, ARCHIVE_PROBE);
+	archive_close(&archive);
+	if (good)
+		puts(ctl->json ? "{}" : "the backup can be read and written");
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}
+
 enum ctl_status ctl_run_backup(struct ctl *ctl,
 			       const struct ctl_invocation *line)
 {
@@ -411,6 +429,8 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 	};
 	bool good;
 
+	if (line->options[OPT_PROBE])
+		return probe(ctl, line);
 	if (!read_period(&command))
 		return CTL_USAGE;
 	backup_init(&command.backup, ctl);

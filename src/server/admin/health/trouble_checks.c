@@ -183,6 +183,13 @@ static void check_offsite(const struct node *node,
 	offsite_describe_trouble(node->server->offsite, out);
 }
 
+static void check_standby(const struct node *node,
+			  const struct trouble_facts *facts unused_arg,
+			  struct buf *out)
+{
+	offsite_describe_standby(node->server->offsite, out);
+}
+
 const struct trouble_check trouble_checks[] = {
 	{ "listeners", check_listeners,
 	  "free the address or correct the listen settings, then restart "
@@ -367,6 +374,9 @@ const struct trouble_check trouble_checks[] = {
 	  "to listen.acme; `murderctl certificate renew` tries again at once" },
 	{ "backup_late", check_offsite,
 	  "remove the cause; the backups then go on by themselves" },
+	{ "backup_standby", check_standby,
+	  "check this node's backup.credentials_file and backup.key_file, and "
+	  "that it reaches the store" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
 	{ "deleted_mail", check_deleted_mail,
 	  "raise the quota, or destroy the folders with `murderctl mailbox "

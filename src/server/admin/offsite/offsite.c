@@ -17,7 +17,6 @@
 #include "base/mem.h"
 #include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/members/roles.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/copy_settings.h"
@@ -44,6 +43,8 @@
 #define PRUNE_DENIED_MS TUNED(offsite_prune_ms, 24 * HOUR_MS)
 #define PRUNE_HANG_MS (48 * HOUR_MS)
 #define PRUNE_REST 10 /* times as long as the last prune took */
+
+#define PROBE_MS TUNED(offsite_probe_ms, HOUR_MS)
 
 /* What the directory says. */
 struct facts {
@@ -163,6 +164,62 @@ static void watch_prune(struct offsite *offsite)
 	}
 }
 
+/* ---- probing ---- */
+
+static void on_probe_result(struct offsite_job *job unused_arg,
+			    const json_t *result unused_arg)
+{
+}
+
+/* While another node succeeds, the store works and the bucket is our own. */
+static bool may_probe(const struct offsite *offsite)
+{
+	const struct offsite_report *best = offsite_best(offsite);
+
+	return offsite->own.node && offsite->own.state > OFFSITE_BLOCKED &&
+	       offsite->own.last_ms > 0 && best != &offsite->own &&
+	       best->state == OFFSITE_RUNNING;
+}
+
+static void end_probe(struct offsite *offsite, struct slice failure)
+{
+	buf_clear(&offsite->unfit);
+	buf_add_slice(&offsite->unfit, failure);
+	offsite->probe_due_ms = offsite_now_ms(offsite) +
+				(failure.len > 0 ? BACKOFF_MAX_MS : PROBE_MS);
+}
+
+static void forget_probe(struct offsite *offsite)
+{
+	offsite_job_kill(&offsite->probe);
+	buf_clear(&offsite->unfit);
+	offsite->probe_due_ms = 0;
+}
+
+static void watch_probe(struct offsite *offsite)
+{
+	static const char *const command[] = { "backup", "--probe", NULL };
+	struct offsite_job *probe = &offsite->probe;
+	enum offsite_outcome outcome = offsite_job_poll(probe);
+	uint64_t now_ms = offsite_now_ms(offsite);
+
+	if (!may_probe(offsite)) {
+		forget_probe(offsite);
+	} else if (outcome == OFFSITE_SUCCEEDED) {
+		end_probe(offsite, SLICE_LIT(""));
+	} else if (outcome == OFFSITE_FAILED) {
+		end_probe(offsite, buf_slice(&probe->errors));
+	} else if (!offsite_job_is_active(probe)) {
+		offsite->probe_began_ms = now_ms;
+		if (now_ms >= offsite->probe_due_ms)
+			offsite_job_start(probe, command);
+	} else if (!probe->is_killed &&
+		   now_ms - offsite->probe_began_ms > HANG_MS) {
+		offsite_job_kill(probe);
+		end_probe(offsite, SLICE_LIT("the store does not answer"));
+	}
+}
+
 /* ---- the child that takes snapshots ---- */
 
 static bool has_child(const struct offsite *offsite)
@@ -272,17 +329,13 @@ static void watch_child(struct offsite *offsite)
 static bool read_facts(const struct offsite *offsite, struct facts *facts_r)
 {
 	const struct node *node = offsite->node;
-	struct directory_member member;
 	struct store_txn *txn;
 	struct slice value;
 
 	if (!node_read_begin(node, 0, &txn))
 		return false;
 	*facts_r = (struct facts){
-		.is_backend =
-			directory_member_find(txn, node->identity.node,
-					      &member) &&
-			(roles_shown(member.roles) & DIRECTORY_ROLE_BACKEND),
+		.is_backend = offsite_is_backend(txn, node->identity.node),
 		.is_copy = node->identity.copy_of[0] ||
 			   directory_setting_find(
 				   txn, SLICE_LIT(COPY_SETTING_OF), &value),
@@ -334,6 +387,9 @@ static void update_report(struct offsite *offsite, const struct facts *facts)
 	struct offsite_report *own = &offsite->own;
 	const char *problem;
 
+	/* The clock was ahead then. */
+	if (offsite->taken_ms > node_time_ms(offsite->node) + TIME_TOLERANCE_MS)
+		offsite->taken_ms = 0;
 	/* Another node has succeeded since. */
 	if (facts->last_ms > own->last_ms)
 		buf_clear(&offsite->problem);
@@ -390,8 +446,10 @@ static void tick(struct timer *timer)
 		offsite->own.node = 0;
 		kill_children(offsite);
 	}
+	watch_probe(offsite);
 	if (offsite->settings || offsite_job_is_active(&offsite->backup) ||
-	    offsite_job_is_active(&offsite->prune))
+	    offsite_job_is_active(&offsite->prune) ||
+	    offsite_job_is_active(&offsite->probe))
 		timer_repeat(io_loop_timers(offsite->node->main), timer,
 			     OFFSITE_TICK_MS);
 }
@@ -428,6 +486,7 @@ static void load_settings(struct offsite *offsite)
 		kill_children(offsite);
 	offsite->settings = now->bucket.url ? now : NULL;
 	offsite->resume_ms = 0;
+	forget_probe(offsite);
 	if (!before || !is_same(before->bucket.url, now->bucket.url)) {
 		offsite->own = (struct offsite_report){ 0 };
 		offsite->taken_ms = 0;
@@ -454,6 +513,9 @@ struct offsite *offsite_new(struct node *node)
 	offsite->prune = (struct offsite_job){ .node = node,
 					       .name = "off-site prune",
 					       .on_result = on_prune_result };
+	offsite->probe = (struct offsite_job){ .node = node,
+					       .name = "off-site probe",
+					       .on_result = on_probe_result };
 	flow_init(&offsite->flow, node, node->main, offsite);
 	timer_init(&offsite->timer, tick);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reload, offsite);
@@ -465,13 +527,15 @@ void offsite_stop(struct offsite *offsite)
 {
 	timer_stop(io_loop_timers(offsite->node->main), &offsite->timer);
 	kill_children(offsite);
+	forget_probe(offsite);
 }
 
 bool offsite_is_busy(const struct offsite *offsite)
 {
 	return flow_is_active(&offsite->flow) ||
 	       offsite_job_is_busy(&offsite->backup) ||
-	       offsite_job_is_busy(&offsite->prune);
+	       offsite_job_is_busy(&offsite->prune) ||
+	       offsite_job_is_busy(&offsite->probe);
 }
 
 void offsite_free(struct offsite **offsitep)
@@ -481,6 +545,8 @@ void offsite_free(struct offsite **offsitep)
 	*offsitep = NULL;
 	offsite_job_fini(&offsite->backup);
 	offsite_job_fini(&offsite->prune);
+	offsite_job_fini(&offsite->probe);
+	buf_fini(&offsite->unfit);
 	buf_fini(&offsite->problem);
 	mem_free(offsite->others);
 	mem_free(offsite);

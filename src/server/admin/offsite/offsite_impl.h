@@ -65,6 +65,11 @@ struct offsite {
 	uint64_t prune_began_ms;
 	uint64_t prune_due_ms;
 
+	struct offsite_job probe; /* of the bucket, by a standby node */
+	uint64_t probe_began_ms;
+	uint64_t probe_due_ms;
+	struct buf unfit; /* why the last probe has failed */
+
 	uint64_t taken_ms; /* when its own last complete snapshot began */
 	struct flow flow;  /* stores that in the directory */
 };
@@ -76,7 +81,15 @@ static inline uint64_t offsite_now_ms(const struct offsite *offsite)
 
 /* ---- reports.c ---- */
 
+/* Both are pure, and leave out `node` and `received_ms`. */
+void offsite_report_encode(const struct offsite_report *report,
+			   struct buf *out);
+must_use bool offsite_report_decode(struct slice payload,
+				    struct offsite_report *report_r);
+
 void offsite_send_report(const struct offsite *offsite);
+
+bool offsite_is_backend(struct store_txn *directory, uint32_t node);
 
 /* The report with the best claim to run, perhaps its own; NULL: none. */
 const struct offsite_report *offsite_best(const struct offsite *offsite);

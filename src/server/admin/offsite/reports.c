@@ -7,8 +7,10 @@
 #include "base/pack.h"
 #include "base/text/printable.h"
 #include "base/text/units.h"
+#include "cluster/directory/members/roles.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
+#include "node/core/node_read.h"
 #include "server/admin/admin_json.h"
 #include "server/admin/offsite/offsite_impl.h"
 #include "server/core/conn/server.h"
@@ -31,18 +33,22 @@ static const char *const pruning_names[] = {
 
 /* ---- sending and receiving; a later release may append fields ---- */
 
+void offsite_report_encode(const struct offsite_report *report, struct buf *out)
+{
+	pack_var(out, report->state);
+	pack_var(out, report->pruning);
+	pack_var(out, report->failures);
+	pack_var(out, report->every_ms);
+	pack_var(out, report->last_ms);
+	pack_bytes(out, slice_str(report->name));
+	pack_bytes(out, slice_str(report->problem));
+}
+
 void offsite_send_report(const struct offsite *offsite)
 {
-	const struct offsite_report *own = &offsite->own;
 	struct buf out = { 0 };
 
-	pack_var(&out, own->state);
-	pack_var(&out, own->pruning);
-	pack_var(&out, own->failures);
-	pack_var(&out, own->every_ms);
-	pack_var(&out, own->last_ms);
-	pack_bytes(&out, slice_str(own->name));
-	pack_bytes(&out, slice_str(own->problem));
+	offsite_report_encode(&offsite->own, &out);
 	node_peers_tell_later(offsite->node, 0, TOLD_OFFSITE, buf_slice(&out));
 	buf_fini(&out);
 }
@@ -53,6 +59,22 @@ static void unpack_text(struct unpack *in, char *to, size_t size)
 
 	(void)snprintf(to, size, "%.*s",
 		       SLICE_FMT(slice_first(text, printable_span(text))));
+}
+
+bool offsite_report_decode(struct slice payload,
+			   struct offsite_report *report_r)
+{
+	struct unpack in = unpack_of(payload);
+
+	report_r->state = (enum offsite_state)unpack_var(&in, OFFSITE_RUNNING);
+	report_r->pruning =
+		(enum offsite_pruning)unpack_var(&in, OFFSITE_PRUNING_FAILS);
+	report_r->failures = (uint32_t)unpack_var(&in, UINT32_MAX);
+	report_r->every_ms = unpack_var(&in, UINT32_MAX);
+	report_r->last_ms = unpack_var(&in, INT64_MAX);
+	unpack_text(&in, report_r->name, sizeof(report_r->name));
+	unpack_text(&in, report_r->problem, sizeof(report_r->problem));
+	return unpack_ok(&in);
 }
 
 /* The node's entry, or else the oldest. */
@@ -74,22 +96,33 @@ static struct offsite_report *entry_for(struct offsite *offsite, uint32_t node)
 	return oldest;
 }
 
+bool offsite_is_backend(struct store_txn *directory, uint32_t node)
+{
+	struct directory_member member;
+
+	return directory_member_find(directory, node, &member) &&
+	       (roles_shown(member.roles) & DIRECTORY_ROLE_BACKEND);
+}
+
+/* Else a witness could stop the backups unnoticed, by claiming to run them. */
+static bool may_report(const struct node *node, uint32_t from)
+{
+	struct store_txn *txn;
+	bool is_backend;
+
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	is_backend = offsite_is_backend(txn, from);
+	return node_read_end(&txn) && is_backend;
+}
+
 void offsite_take_report(struct node *node, uint32_t from, struct slice payload)
 {
 	struct offsite *offsite = node->server->offsite;
 	struct offsite_report report = { .node = from };
-	struct unpack in = unpack_of(payload);
 
 	report.received_ms = offsite_now_ms(offsite);
-	report.state = (enum offsite_state)unpack_var(&in, OFFSITE_RUNNING);
-	report.pruning =
-		(enum offsite_pruning)unpack_var(&in, OFFSITE_PRUNING_FAILS);
-	report.failures = (uint32_t)unpack_var(&in, UINT32_MAX);
-	report.every_ms = unpack_var(&in, UINT32_MAX);
-	report.last_ms = unpack_var(&in, INT64_MAX);
-	unpack_text(&in, report.name, sizeof(report.name));
-	unpack_text(&in, report.problem, sizeof(report.problem));
-	if (unpack_ok(&in))
+	if (offsite_report_decode(payload, &report) && may_report(node, from))
 		*entry_for(offsite, from) = report;
 }
 
@@ -161,7 +194,8 @@ static bool judge(const struct offsite *offsite, struct verdict *verdict_r)
 			verdict.failed = report;
 		if (report->node < verdict.lowest_node)
 			verdict.lowest_node = report->node;
-		if (report->last_ms > verdict.last_ms)
+		if (report->last_ms > verdict.last_ms &&
+		    report->last_ms <= time_ms + TIME_TOLERANCE_MS)
 			verdict.last_ms = report->last_ms;
 	}
 	if (verdict.last_ms > 0 && time_ms > verdict.last_ms)
@@ -212,6 +246,15 @@ void offsite_describe_trouble(const struct offsite *offsite, struct buf *out)
 	buf_add_str(out, " (");
 	add_reason(&verdict, out);
 	buf_add_octet(out, ')');
+}
+
+void offsite_describe_standby(const struct offsite *offsite, struct buf *out)
+{
+	if (offsite->unfit.len > 0)
+		buf_printf(out,
+			   "this node could not take over the off-site backup "
+			   "(%.*s)",
+			   SLICE_FMT(buf_slice(&offsite->unfit)));
 }
 
 static json_t *nodes_json(const struct offsite *offsite)
