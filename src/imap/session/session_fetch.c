@@ -1,8 +1,8 @@
 /*
  * FETCH and UID FETCH (RFC 9051 section 6.4.5).
  *
- * ROWS of a slice -> (\Seen: STORE, ROWS again) -> each row's items -> next
- * slice ... -> done
+ * ROWS of a slice -> (\Seen: STORE, ROWS again) -> each row's items ->
+ * (STORE: what could not be read loses \Seen again) -> next slice ... -> done
  *
  * Nothing is held whole: rows come in slices, bodies in pieces
  * (session_fetch_body.c), and when much output waits to be sent the walk stops
@@ -27,6 +27,7 @@ void session_fetch_free(struct imap_session *session)
 	uidset_fini(&fetch->uids);
 	uidset_fini(&fetch->asked);
 	uidset_fini(&fetch->unseen);
+	uidset_fini(&fetch->unread);
 	arena_fini(&fetch->rows_arena);
 	arena_fini(&fetch->root_arena);
 	arena_fini(&fetch->previews_arena);
@@ -195,8 +196,8 @@ static void begin_row(struct imap_session *session)
 	imap_begin_numbered(&session->out, seq, "FETCH (");
 }
 
-static bool has_item(const struct session_fetch *fetch,
-		     enum imap_fetch_kind kind)
+bool fetch_has_item(const struct session_fetch *fetch,
+		    enum imap_fetch_kind kind)
 {
 	for (size_t i = 0; i < fetch->item_count; i++)
 		if (fetch->items[i].kind == kind)
@@ -214,15 +215,16 @@ static void write_marked(struct imap_session *session)
 	const struct imap_row *row = &fetch->rows[fetch->row];
 	struct buf *out = &session->out;
 
-	if (!uidset_has(&fetch->unseen, row->uid))
+	if (!uidset_has(&fetch->unseen, row->uid) ||
+	    uidset_has(&fetch->unread, row->uid))
 		return;
-	if (!has_item(fetch, IMAP_FETCH_FLAGS)) {
+	if (!fetch_has_item(fetch, IMAP_FETCH_FLAGS)) {
 		buf_add_octet(out, ' ');
 		write_flags(session, row);
 	}
-	if (session->condstore && !has_item(fetch, IMAP_FETCH_UID))
+	if (session->condstore && !fetch_has_item(fetch, IMAP_FETCH_UID))
 		write_number(out, " UID", row->uid);
-	if (session->condstore && !has_item(fetch, IMAP_FETCH_MODSEQ)) {
+	if (session->condstore && !fetch_has_item(fetch, IMAP_FETCH_MODSEQ)) {
 		buf_add_octet(out, ' ');
 		write_modseq(out, row);
 	}
@@ -301,17 +303,25 @@ static void marked(struct imap_session *session)
 	ask_rows(session, fetch->slice_from);
 }
 
-static void mark_seen(struct imap_session *session)
+/* The change is not noted as the session's own, so the client hears of it. */
+static void unmarked(struct imap_session *session)
 {
-	struct session_fetch *fetch = session->fetch;
+	uidset_fini(&session->ask.store.modified);
+	uidset_fini(&session->ask.store.expunged);
+	uidset_clear(&session->fetch->unread);
+	fetch_run(session);
+}
 
+static void store_seen(struct imap_session *session, enum imap_store_op op,
+		       const struct uidset *uids, session_resume *then)
+{
 	session_ask_new(session, IMAP_ASK_STORE);
 	session->ask.store.mailbox_id = session->mailbox.id;
-	session->ask.store.uids = &fetch->unseen;
-	session->ask.store.op = IMAP_STORE_ADD;
+	session->ask.store.uids = uids;
+	session->ask.store.op = op;
 	session->ask.store.flags = IMAP_FLAG_SEEN;
 	session->ask.store.implied = true;
-	session_ask(session, marked);
+	session_ask(session, then);
 }
 
 static void end_unasked(struct imap_session *session)
@@ -358,7 +368,8 @@ static void rows_answered(struct imap_session *session)
 	if (fetch->sets_seen && !fetch->marked) {
 		collect_unseen(fetch, &fetch->unseen);
 		if (fetch->unseen.count) {
-			mark_seen(session);
+			store_seen(session, IMAP_STORE_ADD, &fetch->unseen,
+				   marked);
 			return;
 		}
 	}
@@ -428,7 +439,10 @@ void fetch_run(struct imap_session *session)
 			continue;
 		}
 		uidset_clear(&fetch->unseen);
-		if (fetch->next)
+		if (fetch->unread.count > 0)
+			store_seen(session, IMAP_STORE_REMOVE, &fetch->unread,
+				   unmarked);
+		else if (fetch->next)
 			ask_rows(session, fetch->next);
 		else if (fetch->then)
 			end_unasked(session);
@@ -454,11 +468,11 @@ static void fill_items(struct imap_session *session)
 
 	fetch->items = args->items;
 	fetch->item_count = args->count;
-	if (session->command->uid && !has_item(fetch, IMAP_FETCH_UID))
+	if (session->command->uid && !fetch_has_item(fetch, IMAP_FETCH_UID))
 		items[count++].kind = IMAP_FETCH_UID;
 	for (size_t i = 0; i < args->count; i++)
 		items[count++] = args->items[i];
-	if (args->has_changedsince && !has_item(fetch, IMAP_FETCH_MODSEQ))
+	if (args->has_changedsince && !fetch_has_item(fetch, IMAP_FETCH_MODSEQ))
 		items[count++].kind = IMAP_FETCH_MODSEQ;
 	fetch->items = items;
 	fetch->item_count = count;

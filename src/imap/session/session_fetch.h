@@ -72,6 +72,7 @@ struct session_fetch {
 	struct uidset uids;   /* of the command, in the view */
 	struct uidset asked;  /* of a request for VANISHED or THREADID */
 	struct uidset unseen; /* of the slice: \Seen is set on them */
+	struct uidset unread; /* of those: they could not be read */
 	uint64_t found;       /* rows that came */
 	uint32_t next;        /* UID where the next slice begins; 0: none */
 	bool marked;          /* \Seen of this slice was set */
@@ -105,7 +106,6 @@ struct session_fetch {
 	struct buf scratch;
 
 	enum err err; /* of what could not be shown: told in the tagged NO */
-	bool is_unavailable; /* the item cannot be read for now */
 };
 
 /*
@@ -116,11 +116,18 @@ struct session_fetch {
 must_use bool fetch_write_body_item(struct imap_session *session,
 				    const struct imap_fetch_item *item);
 
-/* The item's name and a space; or what stands for a failed item (true). */
+/* The item's name and a space; the same with NIL, which returns true. */
 void fetch_write_name(struct imap_session *session,
 		      const struct imap_fetch_item *item);
 bool fetch_write_nil(struct imap_session *session,
 		     const struct imap_fetch_item *item);
+
+/* What stands for an item after FETCH_SUPPLY_FAILED. Returns true. */
+bool fetch_write_unread(struct imap_session *session,
+			const struct imap_fetch_item *item);
+
+bool fetch_has_item(const struct session_fetch *fetch,
+		    enum imap_fetch_kind kind);
 
 /* The stages of BINARY, with the result of fetch_write_body_item. */
 must_use bool fetch_binary_begin(struct imap_session *session,

@@ -132,7 +132,7 @@ bool fetch_binary_count(struct imap_session *session,
 	if (supply == FETCH_SUPPLY_WAIT)
 		return false;
 	if (supply == FETCH_SUPPLY_FAILED)
-		return fetch_write_nil(session, item);
+		return fetch_write_unread(session, item);
 	fetch_write_name(session, item);
 	if (item->kind == IMAP_FETCH_BINARY_SIZE) {
 		buf_add_u64(&session->out, binary->at.decoded);

@@ -5,8 +5,8 @@
  * come from session_fetch_read.c.
  *
  * The head of a literal promises its length. Octets are read before their head
- * is written, so an unreadable body is NIL and a tagged NO; only a body whose
- * later pieces fail costs the connection.
+ * is written, so an unreadable body gets a tagged NO; only a body whose later
+ * pieces fail costs the connection.
  */
 #include "base/panic.h"
 #include "imap/session/session_fetch.h"
@@ -25,25 +25,33 @@ void fetch_write_name(struct imap_session *session,
 	buf_add_octet(&session->out, ' ');
 }
 
-/*
- * A client may keep NIL as an empty message, so an item that is only
- * unavailable is left out. The response has begun, and needs some item in its
- * place.
- */
 bool fetch_write_nil(struct imap_session *session,
 		     const struct imap_fetch_item *item)
 {
-	struct session_fetch *fetch = session->fetch;
-
-	if (fetch->is_unavailable) {
-		fetch->is_unavailable = false;
-		buf_add_str(&session->out, "UID ");
-		buf_add_u64(&session->out, fetch->rows[fetch->row].uid);
-		return true;
-	}
 	fetch_write_name(session, item);
 	buf_add_str(&session->out,
 		    item->kind == IMAP_FETCH_BINARY_SIZE ? "0" : "NIL");
+	return true;
+}
+
+/*
+ * Thunderbird keeps NIL as an empty message, so an item that is only
+ * unavailable is left out. The response has begun, and needs another item.
+ *
+ * mbsync takes a bare NO for an expunge and never asks again, but it stops at a
+ * size that it has not asked for. Thunderbird ends a header at a second size.
+ */
+bool fetch_write_unread(struct imap_session *session,
+			const struct imap_fetch_item *item)
+{
+	const struct session_fetch *fetch = session->fetch;
+	const struct imap_row *row = &fetch->rows[fetch->row];
+	bool has_size = fetch_has_item(fetch, IMAP_FETCH_RFC822_SIZE);
+
+	if (fetch->err != ERR_UNAVAILABLE)
+		return fetch_write_nil(session, item);
+	buf_add_str(&session->out, has_size ? "UID " : "RFC822.SIZE ");
+	buf_add_u64(&session->out, has_size ? row->uid : row->size);
 	return true;
 }
 
@@ -113,7 +121,7 @@ static bool begin_raw(struct imap_session *session,
 	case FETCH_SUPPLY_WAIT:
 		return false;
 	case FETCH_SUPPLY_FAILED:
-		return fetch_write_nil(session, item);
+		return fetch_write_unread(session, item);
 	case FETCH_SUPPLY_OCTETS:
 	case FETCH_SUPPLY_END:
 		break;
@@ -147,7 +155,7 @@ static bool stage_filter(struct imap_session *session,
 		case FETCH_SUPPLY_WAIT:
 			return false;
 		case FETCH_SUPPLY_FAILED:
-			return fetch_write_nil(session, item);
+			return fetch_write_unread(session, item);
 		}
 	}
 }

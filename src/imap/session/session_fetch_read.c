@@ -216,6 +216,10 @@ static struct slice remembered(const struct imap_session *session)
 /* What could not be read; the tagged NO says so. */
 static void failed(struct session_fetch *fetch, enum err err)
 {
+	uint32_t uid = row_of(fetch)->uid;
+
+	if (uidset_has(&fetch->unseen, uid))
+		uidset_add(&fetch->unread, uid, uid);
 	fetch->err =
 		err_outcome(err) == OUTCOME_UNKNOWN ? ERR_UNAVAILABLE : err;
 }
@@ -568,7 +572,6 @@ static enum fetch_supply look(struct imap_session *session, uint64_t read_max,
 	if (!piece->err)
 		return FETCH_SUPPLY_OCTETS;
 	failed(fetch, piece->err);
-	fetch->is_unavailable = piece->err == ERR_UNAVAILABLE;
 	return FETCH_SUPPLY_FAILED;
 }
 

@@ -133,6 +133,8 @@ static bool write_failure(struct imap_session *session,
 {
 	if (item->lazy)
 		return fetch_write_nil(session, item);
+	if (session->fetch->err == ERR_UNAVAILABLE)
+		return fetch_write_unread(session, item);
 	if (!session->fetch->err)
 		session->fetch->err = ERR_CANNOT;
 	return write_text(session, item, SLICE_LIT(""));

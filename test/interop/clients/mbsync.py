@@ -2,6 +2,7 @@
 """mbsync (isync): a Maildir and the server are kept equal, both ways."""
 
 import os
+import pathlib
 import re
 import shutil
 
@@ -10,6 +11,9 @@ from interop import murder
 from murder import message, ok
 
 import cluster  # of the scenarios
+from bucket_site import BucketSite, local_bodies
+from polling import until
+from s3_double import DOWN
 
 test = murder.Tests()
 
@@ -252,7 +256,29 @@ def a_folder_that_is_removed_here_goes_there():
         expect_equal(node, side)
 
 
+def an_outage_of_the_bucket_makes_it_skip_no_message():
+    with BucketSite(tune="object_pause_ms=0") as site:
+        node = site[0]
+        site.user("john")
+        site.fill("john", range(3))
+        site.fill("john", [3], date=None)
+        site.flush()
+        until(lambda: node.sweep() and local_bodies(node) == 1, node.diagnosis)
+        side = Side(node, "mail")
+        # By default it asks for no date, which alone would stop it.
+        config = pathlib.Path(side.config)
+        config.write_text(config.read_text().replace("Date yes", "Date no"))
+        site.store.inject(DOWN)
+        interop.run("mbsync", "-c", side.config, "-a", status=None,
+                    env={"HOME": node.folder})
+        site.store.heal()
+        side.sync()
+        assert len(side.messages("INBOX")) == 4
+        expect_equal(node, side)
+
+
 # Other programs run these tests through a proxy, with a Node of their own.
 if murder.Node.__module__ == "murder":
     test(it_compresses_through_a_frontend_without_replicas)
+    test(an_outage_of_the_bucket_makes_it_skip_no_message)
 test.run()
