@@ -6,13 +6,11 @@
  * searches scan it. A placed body is read from its object; otherwise every
  * search would have to.
  */
-#include <semaphore.h>
-
 #include "base/mem.h"
-#include "base/panic.h"
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "imap/jobs/index_job.h"
 #include "io/clock.h"
+#include "io/sys.h"
 #include "node/bodies/inspection.h"
 #include "server/mail/search/index_impl.h"
 #include "server/mail/search/trigram_table.h"
@@ -39,21 +37,6 @@ struct build {
 
 /* ---- placed bodies ---- */
 
-/* Lets the indexer's own thread wait for a task. */
-struct waiter {
-	struct executor executor;
-	struct task *task;
-	sem_t posted;
-};
-
-static void wake(struct executor *executor, struct task *task)
-{
-	struct waiter *waiter = container_of(executor, struct waiter, executor);
-
-	waiter->task = task;
-	MUST(sem_post(&waiter->posted) == 0);
-}
-
 static void fetched(struct courier_fetch *fetch unused_arg)
 {
 }
@@ -61,18 +44,16 @@ static void fetched(struct courier_fetch *fetch unused_arg)
 /* Blocks. False: the body cannot be had for now. */
 static bool fetch_body(const struct build *build, const struct sha256 *hash)
 {
-	struct waiter waiter = { .executor = { wake } };
+	struct sys_waiter waiter;
 	struct courier_fetch fetch = { .home = &waiter.executor,
 				       .hash = *hash,
 				       .group = build->group,
 				       .to_read = true };
 
-	MUST(sem_init(&waiter.posted, 0, 0) == 0);
+	sys_waiter_init(&waiter);
 	courier_fetch(build->index->node->courier, &fetch, fetched);
-	while (sem_wait(&waiter.posted) != 0)
-		continue;
-	waiter.task->run(waiter.task);
-	MUST(sem_destroy(&waiter.posted) == 0);
+	sys_waiter_finish(&waiter, 1);
+	fetch.task.run(&fetch.task); /* the courier is busy until then */
 	return !fetch.err || courier_can_fetch(fetch.err);
 }
 

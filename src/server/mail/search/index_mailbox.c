@@ -5,15 +5,20 @@
  * Segments are never changed. To merge some, or to drop expunged mail from one,
  * they are deleted and their messages are indexed again. Searches scan those
  * messages meanwhile.
+ *
+ * That would download the messages that are placed in objects. A segment that
+ * has some is not merged, and is copied without its expunged mail.
  */
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "server/mail/search/index_impl.h"
+#include "server/mail/search/trigram_table.h"
 
 /* The age at which a segment is rebuilt for a single expunged message. */
 #define EXPUNGED_MS TUNED(search_index_expunged_ms, (uint64_t)23 * 3600 * 1000)
@@ -147,6 +152,95 @@ static bool has_body(const struct visit *visit, struct store_txn *txn,
 	       !body_length(visit->index->node->bodies, &row.hash, &length);
 }
 
+/* Has a message in the range no local copy? True if that is unknown. */
+static bool has_placed(const struct visit *visit, struct uid_range range)
+{
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	struct store_txn *txn;
+	bool found = false;
+
+	if (!visit->index->node->objects)
+		return false;
+	if (index_read_group(visit->index, visit->group, &txn))
+		return true;
+	mailgroup_walk_begin(&walk, txn, visit->folder.mailbox, 0, range.first,
+			     range.last, MAILGROUP_FIXED);
+	while (!found && mailgroup_walk_next(&walk, &row))
+		found = mailgroup_is_placed(txn, &row.hash);
+	mailgroup_walk_end(&walk);
+	return end_read(&txn) || found;
+}
+
+/* Fills info->covered with the segment's messages that still exist. */
+static enum err list_live(const struct visit *visit,
+			  const struct segment *segment,
+			  struct segment_info *info, struct buf *fingerprints)
+{
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	struct store_txn *txn;
+	enum err err;
+
+	if (index_read_group(visit->index, visit->group, &txn))
+		return ERR_UNAVAILABLE;
+	mailgroup_walk_begin(&walk, txn, visit->folder.mailbox, 0,
+			     info->range.first, info->range.last,
+			     MAILGROUP_FIXED);
+	while (mailgroup_walk_next(&walk, &row)) {
+		uint64_t fingerprint = segment_fingerprint(&row);
+
+		if (!uidset_has(&segment->info.covered, row.uid))
+			continue;
+		uidset_add(&info->covered, row.uid, row.uid);
+		buf_add(fingerprints, &fingerprint, sizeof(fingerprint));
+	}
+	mailgroup_walk_end(&walk);
+	err = segment_confirm(segment, txn, visit->folder.mailbox,
+			      &info->covered);
+	return end_read(&txn) ? ERR_UNAVAILABLE : err;
+}
+
+/*
+ * Replaces a segment by a copy without its expunged messages. ERR_GONE: it is
+ * to be deleted instead.
+ */
+static enum err purge(const struct visit *visit, const struct segment *segment,
+		      struct kept *summary)
+{
+	struct segment_info info = { .range = segment->info.range,
+				     .built_ms = clock_wall_ms(io_clock()),
+				     .full = segment->info.full };
+	struct trigram_table *table = NULL;
+	struct buf fingerprints = { 0 };
+	struct slice image = SLICE_NONE;
+	enum err err = list_live(visit, segment, &info, &fingerprints);
+	uint64_t live = uidset_size(&info.covered);
+
+	if (!err && (live == 0 || live == summary->messages))
+		err = ERR_GONE;
+	if (!err)
+		err = trigram_table_new(&table);
+	if (!err)
+		err = trigram_table_copy(table, segment, &info.covered,
+					 &visit->index->stopped);
+	if (!err)
+		err = trigram_table_finish(table, &image);
+	if (!err)
+		err = segment_write(&visit->folder, &info,
+				    buf_slice(&fingerprints), image);
+	if (!err) {
+		add_to(&visit->index->totals, summary, -1);
+		*summary = summary_of(&info);
+		add_to(&visit->index->totals, summary, 1);
+	}
+	trigram_table_free(&table);
+	buf_fini(&fingerprints);
+	uidset_fini(&info.covered);
+	return err && err != ERR_CANCELLED && err != ERR_UNAVAILABLE ? ERR_GONE
+								     : err;
+}
+
 /* `live`: the covered messages that exist. */
 static bool is_outdated(const struct visit *visit, struct store_txn *txn,
 			const struct segment_info *info,
@@ -176,7 +270,8 @@ static bool is_outdated(const struct visit *visit, struct store_txn *txn,
 }
 
 /* ERR_GONE: it is sound, but no longer wanted. */
-static enum err judge(const struct visit *visit, const struct segment *segment)
+static enum err judge(const struct visit *visit, const struct segment *segment,
+		      struct kept *summary)
 {
 	struct uidset live = { 0 };
 	struct store_txn *txn;
@@ -196,7 +291,11 @@ static enum err judge(const struct visit *visit, const struct segment *segment)
 		      : segment_confirm(segment, txn, visit->folder.mailbox,
 					&live);
 	uidset_fini(&live);
-	return end_read(&txn) ? ERR_UNAVAILABLE : err;
+	if (end_read(&txn))
+		return ERR_UNAVAILABLE;
+	if (err == ERR_GONE && has_placed(visit, segment->info.range))
+		return purge(visit, segment, summary);
+	return err;
 }
 
 static enum err prune_one(struct visit *visit, struct uid_range range)
@@ -206,7 +305,7 @@ static enum err prune_one(struct visit *visit, struct uid_range range)
 	struct kept summary = summary_of(&segment.info);
 
 	if (!err)
-		err = judge(visit, &segment);
+		err = judge(visit, &segment, &summary);
 	segment_close(&segment);
 	if (!err) {
 		visit->kept[visit->kept_count++] = summary;
@@ -272,6 +371,9 @@ static size_t merge(struct visit *visit, size_t next, uint64_t messages)
 			first = i - 1;
 		messages += visit->kept[i - 1].messages;
 	}
+	for (size_t i = next; i > first; i--)
+		if (has_placed(visit, visit->kept[i - 1].range))
+			first = i;
 	for (size_t i = first; i < next; i++) {
 		if (segment_remove(&visit->folder, visit->kept[i].range))
 			account(visit, &visit->kept[i], -1);

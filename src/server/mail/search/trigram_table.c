@@ -9,6 +9,7 @@
 
 #include <sqlite3.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -97,6 +98,17 @@ static void add_words(struct trigram_table *table, struct trigram_list trigrams)
 	table->entries += trigrams.count;
 }
 
+static enum err insert_words(struct trigram_table *table, uint32_t uid)
+{
+	if (sqlite3_bind_int64(table->insert, 1, uid) ||
+	    sqlite3_bind_text(table->insert, 2, buf_cstr(&table->words),
+			      (int)table->words.len, SQLITE_STATIC) ||
+	    sqlite3_step(table->insert) != SQLITE_DONE ||
+	    sqlite3_reset(table->insert))
+		return failed(table->db);
+	return ERR_NONE;
+}
+
 enum err trigram_table_add(struct trigram_table *table, uint32_t uid,
 			   struct trigram_list trigrams)
 {
@@ -105,13 +117,7 @@ enum err trigram_table_add(struct trigram_table *table, uint32_t uid,
 		buf_add_str(&table->words, OVERFLOW_WORD);
 	else if (trigrams.count > 0)
 		add_words(table, trigrams);
-	if (sqlite3_bind_int64(table->insert, 1, uid) ||
-	    sqlite3_bind_text(table->insert, 2, buf_cstr(&table->words),
-			      (int)table->words.len, SQLITE_STATIC) ||
-	    sqlite3_step(table->insert) != SQLITE_DONE ||
-	    sqlite3_reset(table->insert))
-		return failed(table->db);
-	return ERR_NONE;
+	return insert_words(table, uid);
 }
 
 bool trigram_table_is_full(const struct trigram_table *table)
@@ -260,34 +266,11 @@ static int register_vfs(struct image_vfs *image, const struct segment *segment)
 	return sqlite3_vfs_register(&image->vfs, 0);
 }
 
-/* ---- querying ---- */
+/* False: SQLite has failed. */
+typedef bool image_reader(sqlite3 *db, void *arg);
 
-static bool run_query(sqlite3 *db, struct slice expression,
-		      struct uidset *uids_r)
-{
-	sqlite3_stmt *select = NULL;
-	struct buf match = { 0 };
-	int rc = sqlite3_prepare_v2(db, "SELECT rowid FROM t WHERE t MATCH ?",
-				    -1, &select, NULL);
-
-	buf_add_str(&match, OVERFLOW_WORD " OR ");
-	buf_add_slice(&match, expression);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_bind_text(select, 1, buf_cstr(&match), -1,
-				       SQLITE_STATIC);
-	while (rc == SQLITE_OK && (rc = sqlite3_step(select)) == SQLITE_ROW) {
-		uint32_t uid = (uint32_t)sqlite3_column_int64(select, 0);
-
-		uidset_add(uids_r, uid, uid);
-		rc = SQLITE_OK;
-	}
-	(void)sqlite3_finalize(select);
-	buf_fini(&match);
-	return rc == SQLITE_DONE;
-}
-
-enum err trigram_table_query(const struct segment *segment,
-			     struct slice expression, struct uidset *uids_r)
+static enum err read_image(const struct segment *segment, image_reader *reader,
+			   void *arg)
 {
 	struct image_vfs image;
 	sqlite3 *db = NULL;
@@ -299,12 +282,156 @@ enum err trigram_table_query(const struct segment *segment,
 	complete = !sqlite3_open_v2("image", &db,
 				    SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX,
 				    image.name) &&
-		   run_query(db, expression, uids_r);
+		   reader(db, arg);
 	if (image.damaged)
 		err = ERR_CORRUPT;
 	else if (!complete)
 		err = failed(db);
 	(void)sqlite3_close(db);
 	(void)sqlite3_vfs_unregister(&image.vfs);
+	return err;
+}
+
+/* ---- querying ---- */
+
+struct image_query {
+	struct slice expression;
+	struct uidset *uids;
+};
+
+static bool run_query(sqlite3 *db, void *arg)
+{
+	const struct image_query *query = arg;
+	sqlite3_stmt *select = NULL;
+	struct buf match = { 0 };
+	int rc = sqlite3_prepare_v2(db, "SELECT rowid FROM t WHERE t MATCH ?",
+				    -1, &select, NULL);
+
+	buf_add_str(&match, OVERFLOW_WORD " OR ");
+	buf_add_slice(&match, query->expression);
+	if (rc == SQLITE_OK)
+		rc = sqlite3_bind_text(select, 1, buf_cstr(&match), -1,
+				       SQLITE_STATIC);
+	while (rc == SQLITE_OK && (rc = sqlite3_step(select)) == SQLITE_ROW) {
+		uint32_t uid = (uint32_t)sqlite3_column_int64(select, 0);
+
+		uidset_add(query->uids, uid, uid);
+		rc = SQLITE_OK;
+	}
+	(void)sqlite3_finalize(select);
+	buf_fini(&match);
+	return rc == SQLITE_DONE;
+}
+
+enum err trigram_table_query(const struct segment *segment,
+			     struct slice expression, struct uidset *uids_r)
+{
+	return read_image(segment, run_query,
+			  &(struct image_query){ expression, uids_r });
+}
+
+/* ---- copying ---- */
+
+/* Padded with spaces. */
+struct word {
+	char text[TRIGRAM_WORD_LEN + 1];
+};
+
+struct table_copy {
+	const atomic_bool *stop;
+	size_t count;
+	uint32_t *uids;      /* rising */
+	struct buf *numbers; /* for each of those: its words, as uint32_t */
+	struct buf words;    /* struct word */
+};
+
+static int compare_uids(const void *a, const void *b)
+{
+	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+/* The rows come in the order of their words. */
+static bool take_entry(struct table_copy *copy, sqlite3_stmt *select)
+{
+	uint32_t uid = (uint32_t)sqlite3_column_int64(select, 1);
+	const uint32_t *at = bsearch(&uid, copy->uids, copy->count, sizeof(uid),
+				     compare_uids);
+	const unsigned char *text = sqlite3_column_text(select, 0);
+	size_t len = (size_t)sqlite3_column_bytes(select, 0);
+	struct buf *words = &copy->words;
+	struct word word;
+	uint32_t number;
+
+	if (!text || len > TRIGRAM_WORD_LEN)
+		return false;
+	if (!at)
+		return true;
+	memset(&word, ' ', sizeof(word));
+	memcpy(&word, text, len);
+	if (!slice_has_suffix(buf_slice(words), slice_of(&word, sizeof(word))))
+		buf_add(words, &word, sizeof(word));
+	number = (uint32_t)(words->len / sizeof(word) - 1);
+	buf_add(&copy->numbers[at - copy->uids], &number, sizeof(number));
+	return true;
+}
+
+static bool read_entries(sqlite3 *db, void *arg)
+{
+	struct table_copy *copy = arg;
+	sqlite3_stmt *select = NULL;
+	int rc = sqlite3_exec(db,
+			      "PRAGMA temp_store = MEMORY;"
+			      "CREATE VIRTUAL TABLE temp.entries"
+			      " USING fts5vocab(main, t, instance)",
+			      NULL, NULL, NULL);
+
+	if (rc == SQLITE_OK)
+		rc = sqlite3_prepare_v2(db, "SELECT term, doc FROM entries", -1,
+					&select, NULL);
+	while (rc == SQLITE_OK && !*copy->stop &&
+	       (rc = sqlite3_step(select)) == SQLITE_ROW)
+		rc = take_entry(copy, select) ? SQLITE_OK : SQLITE_ERROR;
+	(void)sqlite3_finalize(select);
+	return rc == SQLITE_DONE || *copy->stop;
+}
+
+static enum err insert_copy(struct trigram_table *table,
+			    const struct table_copy *copy, size_t index)
+{
+	const struct word *words = (const void *)copy->words.data;
+	const uint32_t *numbers = (const void *)copy->numbers[index].data;
+
+	buf_clear(&table->words);
+	for (size_t i = 0; i < copy->numbers[index].len / sizeof(*numbers); i++)
+		buf_add(&table->words, &words[numbers[i]], sizeof(*words));
+	return insert_words(table, copy->uids[index]);
+}
+
+enum err trigram_table_copy(struct trigram_table *table,
+			    const struct segment *segment,
+			    const struct uidset *uids, const atomic_bool *stop)
+{
+	struct table_copy copy = { .stop = stop };
+	size_t count = (size_t)uidset_size(uids);
+	enum err err;
+
+	copy.uids = mem_zalloc(count, sizeof(*copy.uids));
+	copy.numbers = mem_zalloc(count, sizeof(*copy.numbers));
+	for (size_t i = 0; i < uids->count; i++)
+		for (uint64_t uid = uids->ranges[i].first;
+		     uid <= uids->ranges[i].last; uid++)
+			copy.uids[copy.count++] = (uint32_t)uid;
+	err = read_image(segment, read_entries, &copy);
+	for (size_t i = 0; i < count; i++) {
+		if (!err)
+			err = *stop ? ERR_CANCELLED
+				    : insert_copy(table, &copy, i);
+		buf_fini(&copy.numbers[i]);
+	}
+	buf_fini(&copy.words);
+	mem_free(copy.numbers);
+	mem_free(copy.uids);
 	return err;
 }

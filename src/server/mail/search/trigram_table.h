@@ -5,6 +5,8 @@
 #ifndef SERVER_SEARCH_TRIGRAM_TABLE_H
 #define SERVER_SEARCH_TRIGRAM_TABLE_H
 
+#include <stdatomic.h>
+
 #include "imap/index/trigrams.h"
 #include "server/mail/search/segment.h"
 
@@ -22,6 +24,15 @@ void trigram_table_free(struct trigram_table **tablep);
 must_use enum err trigram_table_add(struct trigram_table *table, uint32_t uid,
 				    struct trigram_list trigrams);
 bool trigram_table_is_full(const struct trigram_table *table);
+
+/*
+ * Instead of adding: takes the messages `uids` from a segment that covers them.
+ * Errors as for a query, and ERR_CANCELLED once `stop` is set.
+ */
+must_use enum err trigram_table_copy(struct trigram_table *table,
+				     const struct segment *segment,
+				     const struct uidset *uids,
+				     const atomic_bool *stop);
 
 /* The database image, which lives as long as the table. */
 must_use enum err trigram_table_finish(struct trigram_table *table,
