@@ -21,7 +21,8 @@ struct slab {
 	int fd;
 	uint64_t size;
 	uint64_t weight;
-	unsigned refs; /* one is the list's */
+	unsigned refs;   /* one is the list's */
+	bool is_filling; /* with its one large body, so it must stay */
 	bool is_evicted;
 };
 
@@ -129,6 +130,18 @@ static void evict(struct object_cache *cache, struct slab *slab)
 		cache->current = NULL;
 }
 
+/* Under the lock. */
+static struct slab *next_to_evict(struct object_cache *cache)
+{
+	LIST_FOREACH (&cache->slabs, it) {
+		struct slab *slab = LIST_ENTRY(it, struct slab, link);
+
+		if (!slab->is_filling)
+			return slab;
+	}
+	return NULL;
+}
+
 static void shrink(struct object_cache *cache, uint64_t weight_max,
 		   uint64_t size_max)
 {
@@ -136,11 +149,10 @@ static void shrink(struct object_cache *cache, uint64_t weight_max,
 		struct slab *slab = NULL;
 
 		lock(&cache->lock);
-		if (!list_empty(&cache->slabs) &&
-		    (cache->weight > weight_max || cache->size > size_max)) {
-			slab = LIST_ENTRY(cache->slabs.next, struct slab, link);
+		if (cache->weight > weight_max || cache->size > size_max)
+			slab = next_to_evict(cache);
+		if (slab)
 			evict(cache, slab);
-		}
 		unlock(&cache->lock);
 		if (!slab)
 			return;
@@ -164,6 +176,34 @@ static void touch(struct object_cache *cache, struct slab *slab)
 {
 	list_remove(&slab->link);
 	list_append(&cache->slabs, &slab->link);
+}
+
+/*
+ * Whether a large body fits beside those that are still being written. If they
+ * evicted each other, none might ever be read.
+ */
+static bool admits(struct object_cache *cache, uint64_t weight, uint64_t size)
+{
+	const struct object_cache_options *options = &cache->options;
+	uint64_t free_bytes;
+
+	if (options->disk->free_space(options->disk, options->directory,
+				      &free_bytes))
+		free_bytes = UINT64_MAX / 2;
+	lock(&cache->lock);
+	LIST_FOREACH (&cache->slabs, it) {
+		const struct slab *slab = LIST_ENTRY(it, struct slab, link);
+
+		if (slab->is_filling) {
+			weight += slab->weight;
+			size += slab->size;
+		} else {
+			free_bytes += slab->size;
+		}
+	}
+	unlock(&cache->lock);
+	return weight <= options->bytes_max &&
+	       size + options->reserve <= free_bytes;
 }
 
 /* Mail has the first claim on the disk. */
@@ -245,6 +285,8 @@ static enum err find_room(struct object_cache *cache, struct cached_body *body)
 	if (body->slab)
 		return ERR_NONE;
 	/* The current slab may still grow to the usual size. */
+	if (is_large && !admits(cache, weight + usual, body->length))
+		return ERR_FULL;
 	make_room(cache, is_large ? weight + usual : usual,
 		  is_large ? body->length : usual);
 	err = slab_new(cache, &slab);
@@ -252,6 +294,7 @@ static enum err find_room(struct object_cache *cache, struct cached_body *body)
 		return err;
 	lock(&cache->lock);
 	allot(cache, slab, body, weight);
+	slab->is_filling = is_large;
 	if (!is_large)
 		cache->current = slab;
 	unlock(&cache->lock);
@@ -313,9 +356,17 @@ void object_cache_commit(struct object_cache *cache, struct cached_body **bodyp,
 /* The entry and its room stay until the slab goes. */
 void object_cache_abort(struct object_cache *cache, struct cached_body **bodyp)
 {
-	if (*bodyp)
-		slab_unref(cache, (*bodyp)->slab);
+	struct slab *slab = *bodyp ? (*bodyp)->slab : NULL;
+
 	*bodyp = NULL;
+	if (!slab)
+		return;
+	lock(&cache->lock);
+	if (slab->is_filling && !slab->is_evicted)
+		touch(cache, slab);
+	slab->is_filling = false;
+	unlock(&cache->lock);
+	slab_unref(cache, slab);
 }
 
 /* ---- reading ---- */

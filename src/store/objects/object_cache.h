@@ -22,10 +22,10 @@ struct cached_body;
 struct object_cache_options {
 	struct disk *disk;
 	const char *directory; /* copied */
-	/* A larger body counts for a quarter of this, so that it can be read.
-	 */
+	/* A larger body counts for a quarter of this, and can be read. */
 	uint64_t bytes_max;
 	uint64_t min_free; /* it shrinks to leave the disk so many bytes */
+	uint64_t reserve;  /* a large body must leave the disk so many */
 
 	/* A marked body is being read. It takes the mark; on that thread. */
 	void (*reached)(void *arg, void *mark);
@@ -47,7 +47,7 @@ uint64_t object_cache_size(struct object_cache *cache);
 
 /*
  * Adding a body: begin, add each BODY_CHUNK bytes, then commit or abort. The
- * errors are the disk's.
+ * errors are the disk's; ERR_FULL also if a large body does not fit now.
  */
 must_use enum err object_cache_begin(struct object_cache *cache,
 				     const struct sha256 *hash, uint64_t length,

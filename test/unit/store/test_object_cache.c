@@ -183,11 +183,54 @@ Test(object_cache, only_a_commit_in_time_makes_a_body_visible)
 	object_cache_abort(bench.cache, &body);
 	cr_assert_eq(touch(&bench, &hash), ERR_MISSING_BODY);
 
-	body = write_body(&bench, 2, 100000, &hash);
+	body = write_body(&bench, 2, 100, &hash);
 	for (unsigned i = 3; i < 10; i++)
 		(void)add(&bench, i, CACHE_BYTES / 4);
 	object_cache_commit(bench.cache, &body, mem_alloc(1));
 	cr_assert_eq(touch(&bench, &hash), ERR_MISSING_BODY);
+	bench_fini(&bench);
+}
+
+Test(object_cache, large_bodies_do_not_evict_each_other_while_they_come)
+{
+	struct cached_body *bodies[4];
+	struct sha256 hashes[4] = { 0 };
+	struct bench bench;
+
+	bench_init(&bench, 0);
+	for (unsigned i = 0; i < 3; i++)
+		bodies[i] = write_body(&bench, i, CACHE_BYTES / 2, &hashes[i]);
+	cr_assert_eq(object_cache_begin(bench.cache, &hashes[3], CACHE_BYTES,
+					&bodies[3]),
+		     ERR_FULL);
+	for (unsigned i = 10; i < 100; i++)
+		(void)add(&bench, i, 50000);
+	for (unsigned i = 0; i < 3; i++) {
+		object_cache_commit(bench.cache, &bodies[i], NULL);
+		cr_assert_eq(touch(&bench, &hashes[i]), ERR_NONE);
+	}
+	hashes[3] = add(&bench, 3, CACHE_BYTES);
+	cr_assert_eq(touch(&bench, &hashes[3]), ERR_NONE);
+	bench_fini(&bench);
+}
+
+static enum err little_space(struct disk *disk unused_arg,
+			     const char *path unused_arg, uint64_t *bytes_r)
+{
+	*bytes_r = CACHE_BYTES / 8;
+	return ERR_NONE;
+}
+
+Test(object_cache, a_large_body_does_not_fill_the_disk)
+{
+	const struct sha256 hash = { { 1 } };
+	struct cached_body *body;
+	struct bench bench;
+
+	bench_init(&bench, 0);
+	bench.host.disk.free_space = little_space;
+	cr_assert_eq(object_cache_begin(bench.cache, &hash, CACHE_BYTES, &body),
+		     ERR_FULL);
 	bench_fini(&bench);
 }
 
