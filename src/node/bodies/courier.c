@@ -81,11 +81,6 @@ enum placement courier_placement(struct courier *courier, uint32_t group,
 	return objects ? objects->look(objects, group, hash) : PLACEMENT_NEVER;
 }
 
-bool courier_objects_fail(struct courier *courier)
-{
-	return courier->objects_fail;
-}
-
 /* ---- bodies that came ---- */
 
 void courier_came(struct courier *courier, const struct sha256 *hash)

@@ -225,9 +225,6 @@ static inline enum err courier_reread_err(const struct courier_fetch *fetch,
 	return fetch->is_placed ? ERR_UNAVAILABLE : err;
 }
 
-/* The last fetch from an object has failed for a temporary reason. */
-bool courier_objects_fail(struct courier *courier);
-
 /* ---- give ---- */
 
 #define COURIER_GIVE_MS 10000 /* deadline where the caller names none */

@@ -218,7 +218,6 @@ static void object_was_read(struct placed_read *read)
 	}
 	if (err != ERR_UNAVAILABLE)
 		note_placed(run);
-	run->courier->objects_fail = err != ERR_NONE;
 	/* If LOOK does not find it in the cache, it has been dropped. */
 	run->object_err = err ? err : ERR_UNAVAILABLE;
 	if (err && !courier_can_fetch(err))
@@ -226,8 +225,7 @@ static void object_was_read(struct placed_read *read)
 	else if (!err && run->to_read)
 		run_end(run, ERR_NONE);
 	else
-		requeue(run); /* for COPY, or for a copy that is not swept yet
-			       */
+		requeue(run); /* for COPY, or for a peer's unswept copy */
 }
 
 static void read_object(struct fetch_run *run)

@@ -59,7 +59,6 @@ struct courier {
 	struct courier_config config;
 	courier_has_transit *has_transit;        /* may be NULL */
 	struct courier_objects *_Atomic objects; /* may be NULL */
-	atomic_bool objects_fail;
 	_Atomic unsigned busy; /* things under way, anywhere */
 	atomic_bool stopped;
 	_Atomic uint64_t inline_bytes; /* of offers that are under way */

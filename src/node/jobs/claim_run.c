@@ -205,8 +205,7 @@ static void held(struct courier_give *give)
 			  "node has its body; it stays in the source mailbox",
 			  run->source_group, run->group);
 		cancel(run);
-	} else if (give->err && run->has_placed &&
-		   courier_objects_fail(run->node->courier)) {
+	} else if (give->err && run->has_placed) {
 		cancel(run); /* else the messages stay claimed for the outage */
 	} else if (give->err) {
 		finish(run, ERR_UNAVAILABLE);
