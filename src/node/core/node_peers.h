@@ -66,6 +66,7 @@ enum told_kind {
 	TOLD_ROLL_CALL = 72,      /* clones.h */
 	TOLD_OBJECTS_ORDER = 76,  /* admin/objects/mover.h */
 	TOLD_OBJECTS_ANSWER = 77, /* likewise */
+	TOLD_OBJECTS_REACH = 78,  /* admin/objects/bucket_watch.h */
 	TOLD_HEARTBEAT = 80,      /* heartbeat.h; handled on the log loop */
 };
 

@@ -135,6 +135,18 @@ static void warn(struct object_reads *reads, const char *why)
 	LOG_ERROR("cannot read old mail: %s", why);
 }
 
+/* The store fails this node, but not others: readers are better off there. */
+static bool is_cut_off(const struct object_reads *reads)
+{
+	struct objects *objects = reads->node->objects;
+	struct objects_health health;
+
+	if (now_ms(reads) >= objects->others_read_until_ms)
+		return false;
+	objects_get_health(objects, &health);
+	return health.failing_since_ms != 0;
+}
+
 static void want_join(struct want *want);
 static void want_refresh(struct want *want);
 static void dispatch(struct object_reads *reads);
@@ -597,6 +609,8 @@ static void want_found(struct task *task)
 		want_end(want, ERR_UNAVAILABLE);
 	} else if (object_cache_has(reads->cache, &want->place.hash)) {
 		want_end(want, ERR_NONE);
+	} else if (is_cut_off(reads)) {
+		want_end(want, ERR_UNAVAILABLE);
 	} else if (reads->wants > OBJECT_WANTS_MAX) {
 		want_end(want, ERR_IO);
 	} else {
@@ -702,6 +716,7 @@ struct object_reads *object_reads_new(struct node *node)
 		.directory = node->settings->data,
 		.bytes_max = cache_size(node),
 		.min_free = 2 * node->settings->space_min,
+		.reserve = node->settings->space_min,
 		.reached = on_mark_reached,
 		.arg = reads,
 	};

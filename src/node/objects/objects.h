@@ -46,6 +46,9 @@ struct objects {
 	struct s3 *reads; /* for object_reads.c alone */
 	struct s3 *jobs;
 	struct objects_counters counters;
+	/* By clock_mono_ms: so long another node is believed to reach the
+	 * store. */
+	_Atomic uint64_t others_read_until_ms;
 
 	/* own */
 	struct objects_keys *_Atomic keys;

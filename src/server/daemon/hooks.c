@@ -15,6 +15,7 @@
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "node/jobs/witness.h"
+#include "server/admin/objects/bucket_watch.h"
 #include "server/admin/offsite/offsite.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/placement/placement.h"
@@ -118,6 +119,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_SESSIONS_ANSWER] = sessions_on_answer,
 	[TOLD_OBJECTS_ORDER] = mover_on_order,
 	[TOLD_OBJECTS_ANSWER] = orders_on_answer,
+	[TOLD_OBJECTS_REACH] = bucket_watch_take,
 	[TOLD_GATE_ASKED] = gate_on_question,
 	[TOLD_GATE_ANSWER] = gate_on_answer,
 	[TOLD_ROLL_CALL] = clones_take_roll_call,

@@ -3,6 +3,7 @@
 
 import contextlib
 import re
+import threading
 
 import backup_site
 import jmap_client
@@ -12,7 +13,7 @@ import murder
 from bucket_site import BucketSite, local_bodies, new_key
 from imap_client import Imap, literal
 from polling import until
-from s3_double import CUT_REPLY, DOWN, GARBLE_REPLY, HANG, THROTTLE
+from s3_double import CUT_REPLY, DOWN, GARBLE_REPLY, HANG, THROTTLE, S3Double
 
 test = murder.Tests()
 
@@ -184,7 +185,8 @@ def an_outage_gives_temporary_errors_and_no_partial_answer():
                             "FETCH 2 BINARY.PEEK[1]", "FETCH 2 PREVIEW",
                             'APPEND INBOX CATENATE (URL "/INBOX/;UID=2")'):
                 imap.no(command, "[UNAVAILABLE]")
-                assert not re.search("SEARCH|NIL", "".join(imap.untagged))
+                assert not re.search("SEARCH|NIL|PREVIEW",
+                                     "".join(imap.untagged))
             assert imap.body(4) == new
             pop = line_clients.Pop3(node.pop3_port, "john")
             assert "[SYS/TEMP]" in pop.command("RETR 1")
@@ -201,6 +203,92 @@ def an_outage_gives_temporary_errors_and_no_partial_answer():
         site.store.heal()
         assert site.texts(front, "john") == texts + [new]
         assert line_clients.Pop3(front.pop3_port, "john").get("RETR 1")
+
+
+@test
+def a_message_that_was_not_shown_stays_unseen():
+    with Site(tune=NO_STREAKS) as site:
+        texts = site.old_mail(2)
+        site.fill("john", [2], date=None)
+        imap = inbox(site[0])
+        imap.ok("STORE 2 +FLAGS (\\Seen)")
+        site.store.inject(DOWN)
+        imap.no("FETCH 1:3 (FLAGS BODY[])", "[UNAVAILABLE]")
+        told = imap.untagged + imap.ok("NOOP")
+        last = [line for line in told if re.match(r"(\* )?1 FETCH", line)][-1]
+        assert "FLAGS" in last and "Seen" not in last, told
+        assert imap.data("SEARCH SEEN") == ["SEARCH 2 3"]
+        site.store.heal()
+        assert imap.body(1) == texts[0]
+
+
+@test
+def a_node_that_alone_is_cut_off_reads_through_the_others():
+    with Site(3, tune=NO_STREAKS) as site, S3Double() as blocked:
+        texts = site.old_mail(4)
+        blocked.inject(DOWN)
+        for node in site.nodes[1:]:
+            node.stop()
+            site.configure(node, blocked.bucket().url)
+            node.start()
+        site.settle()
+        front = site.add_frontend()
+        for uid, node in enumerate((site[1], site[2], front), 1):
+            imap = inbox(node)
+            until(lambda imap=imap, uid=uid: imap.command(
+                "FETCH %d BODY.PEEK[]" % uid).startswith("OK"), node.diagnosis)
+            assert site.texts(node, "john") == texts
+            assert imap.data('SEARCH BODY "of message 3"') == ["SEARCH 4"]
+
+
+@test
+def a_repack_during_a_read_loses_nothing():
+    settings = 'mail_groups = 1; store = { keep_expunged = "0s"; };'
+    with Site(1, settings, tune=PATIENT + ",object_grace_ms=0") as site:
+        texts = site.old_mail(10)
+        old, = site.bucket.keys()
+        imap, reader = inbox(site[0]), inbox(site[0])
+        arrived, repacked = threading.Event(), threading.Event()
+
+        def hold_first(seen):
+            if seen.key.endswith(old) and seen.range != "bytes=0-0":
+                site.store.on_request = None
+                arrived.set()
+                repacked.wait(120)
+
+        site.store.on_request = hold_first
+        reader.begin("UID FETCH 10 BODY.PEEK[]")
+        assert arrived.wait(120)
+        imap.ok("STORE 1:8 +FLAGS (\\Deleted)")
+        imap.ok("EXPUNGE")
+        until(lambda: site.flush() and old not in site.bucket.keys(),
+              site.bucket.keys)
+        repacked.set()
+        assert reader.finish().startswith("OK")
+        assert reader.body(10) == texts[9]
+        assert "objects verify" not in site[0].log_text()
+
+
+@test
+def the_help_desk_and_an_export_read_old_mail_or_fail():
+    with Site(tune=NO_STREAKS) as site, backup_site.directory() as path:
+        texts = site.old_mail(3)
+        search = ("search", "--user", "john", "BODY", "of message 1")
+        fetch = ("fetch", "--user", "john", "ALL")
+        export = ("export", "--user", "john")
+        site.store.inject(DOWN)
+        assert site[0].try_ctl(*search)[0] != 0
+        assert site[0].try_ctl(*fetch)[0] != 0
+        backup_site.fails(site[0], *export, path.parent / "failed",
+                          MURDER_TUNE="patience_ms=300")
+        site.store.heal()
+        assert len(site[0].ctl(*search)["messages"]) == 1
+        site[0].stop()
+        site[0].start()
+        backup_site.run(site[0], *export, path.parent / "whole")
+        files = [file.read_bytes().replace(b"\r\n", b"\n") for file
+                 in (path.parent / "whole").rglob("*") if file.is_file()]
+        assert all(text.replace(b"\r\n", b"\n") in files for text in texts)
 
 
 @test
@@ -310,6 +398,20 @@ def a_copy_to_another_group_is_local_again():
 
 
 @test
+def a_hung_store_does_not_keep_moved_mail_claimed():
+    with Site(1, TWO_GROUPS, tune=PATIENT) as site:
+        texts = site.old_mail(2)
+        target = shared_folder_of_another_group(site)
+        imap = inbox(site.add_frontend())
+        site.store.inject(HANG)
+        imap.no("MOVE 1 " + target, "[UNAVAILABLE]")
+        imap.ok("STORE 1 +FLAGS (\\Flagged)")
+        site.store.heal()
+        assert site.texts(site[0], "john") == texts
+        assert inbox(site[0], "jane").count() == 0
+
+
+@test
 def a_node_without_the_source_group_gets_the_body_from_one_with_it():
     with Site(2, TWO_GROUPS, tune=NO_STREAKS) as site:
         site[0].ctl("group", "set", "all", "--weight", "0")
@@ -355,6 +457,37 @@ def the_search_index_covers_old_mail_and_spares_the_store():
         assert imap.data("SEARCH HEADER Received nowhere") == ["SEARCH"]
         assert imap.data('SEARCH BODY "of message 299"') == ["SEARCH 300"]
         assert len(site.reads()) == 1, site.reads()
+
+
+@test
+def the_search_index_downloads_old_mail_only_once():
+    def indexed():
+        return site[0].status()["search_index"]["messages"]
+
+    def found(number):
+        return imap.data('UID SEARCH BODY "of message %d"' % number)
+
+    with Site(1, "mail_groups = 1; search = { index = true; };",
+              tune=NO_STREAKS + ",search_index_min=4") as site:
+        site.old_mail(30)
+        site[0].ctl("index", "update")
+        site[0].stop()
+        site[0].start()
+        site.store.reset_counts()
+        imap = inbox(site[0])
+        imap.ok("STORE 1,15,30 +FLAGS (\\Deleted)")
+        imap.ok("EXPUNGE")
+        site[0].ctl("index", "update")
+        assert indexed() == 27
+        site.fill("john", range(100, 200), date=None)  # enough for a merge
+        site[0].ctl("index", "update")
+        assert indexed() == 127
+        imap.ok("NOOP")
+        assert len(site.reads()) == 0, site.reads()
+        assert found(28) == ["SEARCH 29"] and found(29) == ["SEARCH"]
+        assert len(site.reads()) == 1, site.reads()
+        for number in range(20, 28):
+            assert found(number) == ["SEARCH %d" % (number + 1)]
 
 
 test.run()

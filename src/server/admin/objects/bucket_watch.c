@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "server/admin/objects/beacon.h"
 #include "server/admin/objects/bucket_check.h"
@@ -22,6 +23,10 @@
 #define UNUSED_TICK_MS 10000 /* in a cluster without the feature */
 #define WELL_MS 600000       /* between checks of the store and of the keys */
 #define UNWELL_MS 3000
+
+#define REACH_ASKED SLICE_LIT("?")
+#define REACHED SLICE_LIT("!")
+#define REACHED_BELIEVED_MS 10000
 
 struct bucket_watch {
 	struct flow flow; /* reads tables */
@@ -46,6 +51,8 @@ struct bucket_watch {
 	uint64_t beacon_at_ms;
 	bool collects; /* this node, so it also writes the beacons */
 	uint64_t check_at_ms;
+	bool is_asked;    /* by a node that cannot read */
+	bool will_answer; /* with the result of this check */
 	struct bucket_check check;
 	struct buf wrong_bucket;
 	struct objects_lost lost[OBJECTS_LOST_MAX];
@@ -272,7 +279,9 @@ static struct flow_next check(struct flow *flow)
 		slice_set_fini(&watch->inspected);
 		watch->inspect_at_ms = now_ms + WELL_MS;
 	}
-	if (!is_unwell(watch) &&
+	watch->will_answer = watch->is_asked && watch->usage.bodies > 0;
+	watch->is_asked = false;
+	if (!is_unwell(watch) && !watch->will_answer &&
 	    (watch->usage.bodies == 0 || now_ms < watch->check_at_ms))
 		return flow_go(flow, NEXT_LOST);
 	return bucket_check_run(flow, &watch->check, CHECKED);
@@ -289,6 +298,8 @@ static struct flow_next checked(struct flow *flow)
 	if (flow->err == ERR_NOTFOUND)
 		buf_add_str(&watch->wrong_bucket,
 			    bucket_job_why(&watch->check.job));
+	if (!flow->err && watch->will_answer)
+		node_peers_tell(flow->node, 0, TOLD_OBJECTS_REACH, REACHED);
 	/* No object is in use, so nothing depends on the store. */
 	if (!flow->err && watch->check.probes == 0)
 		objects_note_read(flow->node->objects,
@@ -364,11 +375,34 @@ static void rest(struct bucket_watch *watch)
 			  watch->is_used ? TICK_MS : UNUSED_TICK_MS);
 }
 
+static void ask_others_if_failing(struct node *node)
+{
+	struct objects_health health;
+
+	objects_get_health(node->objects, &health);
+	if (health.failing_since_ms)
+		node_peers_tell_later(node, 0, TOLD_OBJECTS_REACH, REACH_ASKED);
+}
+
+void bucket_watch_take(struct node *node, uint32_t from unused_arg,
+		       struct slice payload)
+{
+	if (!node->objects || !node->server->bucket_watch)
+		return;
+	if (slice_eq(payload, REACH_ASKED))
+		node->server->bucket_watch->is_asked = true;
+	else if (slice_eq(payload, REACHED))
+		node->objects->others_read_until_ms =
+			bucket_job_now_ms(node) + REACHED_BELIEVED_MS;
+}
+
 static void ended(struct flow *flow)
 {
 	struct bucket_watch *watch = flow->owner;
 
 	rest(watch);
+	if (flow->node->objects && !watch->is_stopped)
+		ask_others_if_failing(flow->node);
 	if (flow->node->objects && !watch->is_stopped &&
 	    !flow_is_active(&watch->probe) &&
 	    bucket_job_now_ms(flow->node) >= watch->probed_ms + UNWELL_MS)

@@ -18,6 +18,12 @@ void bucket_watch_stop(struct bucket_watch *watch);
 bool bucket_watch_is_busy(const struct bucket_watch *watch);
 void bucket_watch_free(struct bucket_watch **watchp);
 
+/*
+ * TOLD_OBJECTS_REACH. "?": the sender cannot read from the store, and the
+ * others are to try. "!": the sender has done so since.
+ */
+void bucket_watch_take(struct node *node, uint32_t from, struct slice payload);
+
 /* Of the groups that have a replica on this node. */
 struct bucket_usage {
 	uint64_t bodies;
