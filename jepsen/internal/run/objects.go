@@ -52,6 +52,9 @@ type verified struct {
 
 // flushMail moves all mail to the bucket, where the final reads then find it.
 func (s *state) flushMail(ctx context.Context) error {
+	if err := s.objects(ctx, "resume", nil); err != nil {
+		return err
+	}
 	sleep(ctx, bucketAge)
 	if err := s.objects(ctx, "flush", nil); err != nil {
 		return err

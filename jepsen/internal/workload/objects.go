@@ -53,10 +53,13 @@ func OperateObjects(ctx context.Context, e *Env, draws *gen.Stream) {
 		}
 		nodes := e.Cluster.Frontends()
 		_, _ = nodes[draws.Intn(len(nodes))].Ctl(ctx, "", "objects", verb)
-		if verb == "flush" && draws.Chance(0.3) {
+		switch {
+		case verb == "recall" || draws.Chance(0.2): // the last resume may have failed
+			verb = "resume"
+		case draws.Chance(0.3):
 			verb = "recall"
-		} else {
-			verb = "flush" // it also ends the pause after a recall
+		default:
+			verb = "flush"
 		}
 	}
 }

@@ -180,6 +180,7 @@ static bool is_done(struct world *world unused_arg)
 /* The final readings find all mail in the bucket. */
 static void heal(struct world *world)
 {
+	operator_expect(world, "objects.resume");
 	operator_flush(world);
 	clerks_heal(clerks);
 	operator_flush(world);

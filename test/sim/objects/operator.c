@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "../clients/chat.h"
 #include "../fail.h"
@@ -16,6 +17,7 @@ static struct {
 	struct random *random;
 	struct talk talk;
 	struct sim_event next;
+	bool has_recalled;
 } op;
 
 static void command(struct sim_event *event);
@@ -50,6 +52,9 @@ static void command(struct sim_event *event unused_arg)
 		go_on(NULL);
 		return;
 	}
+	if (op.has_recalled)
+		verb = "resume";
+	op.has_recalled = strcmp(verb, "recall") == 0;
 	trace("operator: n%u: objects %s", node->number, verb);
 	talk_begin(&op.talk, world->client_loop, node->settings.admin_socket,
 		   &ops);
