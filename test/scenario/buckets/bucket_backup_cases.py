@@ -364,8 +364,9 @@ def a_loss_that_one_writer_has_seen_is_not_hidden_from_another():
     with place_and_node() as (place, node):
         for user in "abcde":
             node.user(user)
-        with_large_body(place, node)
-        append(node.imap("jane"), "INBOX", 2)
+        run(node, "backup", *place.add)
+        with node.lmtp() as lmtp:  # a login would change the tree again later
+            assert lmtp.deliver("a@b", ["a"], message(1))["a"][0] == 250
         with writer(node, *place.add, tune="backup_relist=30") as next_round:
             next_round()
             for key in place.keys("packs"):
