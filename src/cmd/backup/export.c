@@ -253,7 +253,7 @@ enum err export_mail(struct ctl *ctl, const struct export_format *format,
 	enum err err;
 
 	reading->sink = (struct body_sink){ body_wanted, body_begin, body_add,
-					    body_end };
+					    body_end, NULL };
 	reading->ctl = ctl;
 	reading->format = format;
 	reading->folder = folder;

@@ -50,6 +50,8 @@ static void print_item(const json_t *item)
 		ctl_show(item, " (lacks {#lost|message)|messages)}");
 	if (field_number(item, "unread") > 0)
 		fputs(" (incomplete: a group was down)", stdout);
+	else if (field_number(item, "deferred") > 0)
+		fputs(" (incomplete: the object store was down)", stdout);
 	else if (!field_flag(item, "settled"))
 		fputs(" (may be incomplete)", stdout);
 	if (field_flag(item, "of_copy"))

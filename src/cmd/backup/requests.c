@@ -202,6 +202,7 @@ struct body_reader {
 	struct slice rest;
 	bool batched[BACKUP_ROWS_MAX];
 	struct buf piece;
+	bool is_deferred; /* the current body */
 };
 
 json_t *request_piece(const struct row *row, uint64_t offset, uint64_t len)
@@ -210,21 +211,60 @@ json_t *request_piece(const struct row *row, uint64_t offset, uint64_t len)
 			 (json_int_t)offset, (json_int_t)len);
 }
 
-json_t *request_bodies_args(uint64_t mailbox, json_t *pieces)
+json_t *request_bodies_args(uint64_t mailbox, json_t *pieces, bool defers)
 {
-	return json_pack("{s:s, s:I, s:o}", "what", "bodies", "mailbox",
-			 (json_int_t)mailbox, "pieces", pieces);
+	json_t *args = json_pack("{s:s, s:I, s:o}", "what", "bodies", "mailbox",
+				 (json_int_t)mailbox, "pieces", pieces);
+
+	field_mark(args, "defer", defers);
+	return args;
+}
+
+/* Is not repeated, and prints nothing. */
+static enum err try_pieces(struct ctl *ctl, json_t *args, struct buf *out)
+{
+	json_t *answer = NULL;
+	enum err err = ERR_CANCELLED;
+
+	if (!requests_stopped)
+		err = admin_client_request(&ctl->client, "backup.read",
+					   json_incref(args));
+	if (!err)
+		err = request_answer(ctl, &answer);
+	if (!err &&
+	    !request_read_data(ctl, json_object_get(answer, "result"), out)) {
+		admin_client_close(&ctl->client);
+		err = ERR_CLOSED;
+	}
+	json_decref(answer);
+	return err;
 }
 
 /* `fetch`: a body that the replica should get from the others first. */
 static enum err read_pieces(struct body_reader *reader, json_t *pieces,
 			    const struct row *fetch, struct buf *out)
 {
-	json_t *args = request_bodies_args(reader->mailbox, pieces);
+	json_t *args = request_bodies_args(reader->mailbox, pieces, false);
+	bool *defers = reader->sink->defers;
 
 	if (fetch)
 		json_object_set_new(args, "fetch", field_of_hash(&fetch->hash));
+	if (defers && !*defers) {
+		enum err err = try_pieces(reader->ctl, args, out);
+
+		if (!err) {
+			json_decref(args);
+			return ERR_NONE;
+		}
+		*defers = err == ERR_UNAVAILABLE;
+	}
+	field_mark(args, "defer", defers && *defers);
 	return request_data(reader->ctl, "backup.read", args, out);
+}
+
+static bool is_deferred(struct slice answer)
+{
+	return answer.len > 0 && answer.data[0] == BACKUP_PIECE_DEFERRED;
 }
 
 bool request_take_piece(struct slice *answer, uint64_t len,
@@ -285,6 +325,9 @@ static enum err read_piece(struct body_reader *reader, const struct row *row,
 					   &reader->piece);
 		struct slice answer = buf_slice(&reader->piece);
 
+		reader->is_deferred = !err && is_deferred(answer);
+		if (reader->is_deferred)
+			break;
 		if (err || request_take_piece(&answer, len, bytes_r))
 			return err;
 	}
@@ -336,14 +379,19 @@ static enum err give_body(struct body_reader *reader, const struct row *row,
 	enum err err;
 
 	*how_r = BODY_READ;
+	reader->is_deferred = batched && is_deferred(reader->rest);
 	if (batched)
 		(void)request_take_piece(&reader->rest, row->size, &bytes);
 	if (!sink->wants(sink, row))
 		return ERR_NONE;
 	sink->begin(sink, row);
-	err = read_body(reader, row, bytes);
-	if (err == ERR_MISSING_BODY)
+	err = reader->is_deferred ? ERR_NONE : read_body(reader, row, bytes);
+	if (reader->is_deferred) {
+		*how_r = BODY_DEFERRED;
+		err = ERR_NONE;
+	} else if (err == ERR_MISSING_BODY) {
 		err = why_missing(reader, row, how_r);
+	}
 	if (err)
 		*how_r = BODY_EXPUNGED;
 	return sink->end(sink, row, *how_r) || err ? err : ERR_IO;

@@ -68,6 +68,7 @@ enum body_end {
 	BODY_READ,     /* and it has the right hash */
 	BODY_EXPUNGED, /* meanwhile */
 	BODY_LOST,     /* no replica could give it */
+	BODY_DEFERRED, /* it is in an object store that does not answer */
 };
 
 struct body_sink {
@@ -78,6 +79,11 @@ struct body_sink {
 	/* False: stop, with ERR_IO. */
 	bool (*end)(struct body_sink *sink, const struct row *row,
 		    enum body_end how);
+	/*
+	 * Set when the object store fails; bodies in it are then deferred.
+	 * NULL: such a failure ends the reading.
+	 */
+	bool *defers;
 };
 
 /* Gives the bodies to the sink in order, and drops rows that have none. */
@@ -91,7 +97,7 @@ json_t *request_state_args(uint64_t mailbox, struct uid_range range,
 json_t *request_rows_args(uint64_t mailbox, struct uid_range range);
 
 /* Takes over `pieces`, an array of results of request_piece. */
-json_t *request_bodies_args(uint64_t mailbox, json_t *pieces);
+json_t *request_bodies_args(uint64_t mailbox, json_t *pieces, bool defers);
 json_t *request_piece(const struct row *row, uint64_t offset, uint64_t len);
 
 /* Takes the next piece off an answer. False: the daemon does not have it. */

@@ -46,6 +46,18 @@ void tree_list_add(struct tree_list *list, const struct tree_entry *entry)
 		copy->watch = arena_slice(&list->names, entry->watch);
 }
 
+void tree_list_copy_watch(struct tree_list *list,
+			  const struct tree_entry *entry,
+			  const struct tree_entry *from)
+{
+	struct tree_entry *own = &list->at[entry - list->at];
+
+	own->is_doubted = from->is_doubted;
+	own->mailboxes = from->mailboxes;
+	if (from->watch.len > 0)
+		own->watch = arena_slice(&list->names, from->watch);
+}
+
 /* ---- moving entries ---- */
 
 static int as_stored(const void *a, const void *b)

@@ -24,7 +24,8 @@ struct tree_entry {
 	struct tree_stamp stamp;
 
 	/* not stored in the root */
-	uint8_t layer; /* tree_layers.h */
+	uint8_t layer;   /* tree_layers.h */
+	bool is_doubted; /* take_recheck.h: it has not been listed since */
 	uint32_t mailboxes;
 	struct slice watch; /* take_feed.h; empty: it has to be listed again */
 };
@@ -75,6 +76,11 @@ const struct tree_entry *tree_list_find(struct tree_list *list,
 const struct tree_entry *tree_list_find_user(struct tree_list *list,
 					     const char *user);
 const struct tree_entry *tree_list_find_id(struct tree_list *list, uint64_t id);
+
+/* Gives an entry of the list the watch of another with the same blob. */
+void tree_list_copy_watch(struct tree_list *list,
+			  const struct tree_entry *entry,
+			  const struct tree_entry *from);
 
 /*
  * Reads the text of a root into an empty list, and returns its other keys.

@@ -176,6 +176,11 @@ bool store_journal_read(struct store_txn *txn, store_journal_filter *filter,
 	return is_known;
 }
 
+enum err store_journal_catch_up(struct store_txn *txn, struct store_txn **txn_r)
+{
+	return store_read_begin(txn->env, txn_r);
+}
+
 bool store_journal_next(struct slice *entries, unsigned *table_r,
 			struct slice *key_r)
 {

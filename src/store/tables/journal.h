@@ -39,6 +39,10 @@ must_use bool store_journal_read(struct store_txn *txn,
 				 store_journal_filter *filter,
 				 struct store_mark *mark, struct buf *entries);
 
+/* A new snapshot beside `txn`. It has all writes before the last mark. */
+must_use enum err store_journal_catch_up(struct store_txn *txn,
+					 struct store_txn **txn_r);
+
 /* Takes the first of them. False: there is none. */
 bool store_journal_next(struct slice *entries, unsigned *table_r,
 			struct slice *key_r);

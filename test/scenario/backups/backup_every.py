@@ -5,13 +5,16 @@ import itertools
 import json
 import os
 import random
+import signal
 import struct
 import subprocess
 import time
 
+import backup_bucket
 import backup_site as site
 import cluster
 import murder
+import s3_double
 from backup_site import (JANES, NEWS, append, expunge, fails, next_round,
                          relay, run, running)
 from murder import message, ok
@@ -214,9 +217,125 @@ def the_same_when_journals_overflow_and_groups_are_elsewhere():
         assert "users" in parts
 
 
+@needs_faults
+def failed_rounds_lose_no_change_and_cost_no_full_listing():
+    refusal = b'{"ok":false,"error":"io","text":"the test refuses it"}\n'
+    chance = random.Random(int(os.environ.get("MURDER_SEED", 1)))
+    parts, refused = set(), set()
+
+    def intercept(args):
+        parts.add(args.get("part"))
+        return refusal if refused & {args.get("part"), args.get("what")} else None
+
+    with murder.Node(settings=two_groups()) as node, site.directory() as path, \
+            relay(node, intercept) as door:
+        site.fill(node)
+        node.cyrus_user("cyrus")
+        lists = changes(node, chance)
+        with running(door, path, "100ms", **QUICK) as process:
+            snapshots = Snapshots(path)
+            round_from_now(process)
+            parts.clear()
+            for step in itertools.cycle(("cluster", "departures", "changes")):
+                lists = [steps for steps in lists if steps]
+                if not lists:
+                    break
+                refused.add(step)
+                next_round(process, lambda line: not line["complete"])
+                for steps in chance.sample(lists, min(len(lists), 6)):
+                    steps.pop(0)()
+                now_ms = time.time() * 1000
+                next_round(process, lambda line: line["began_ms"] > now_ms)
+                refused.clear()
+                assert_as_full_listing(node, process, snapshots, step)
+        assert run(node, "backup", "verify", path)["ok"]
+    assert "users" not in parts
+
+
+@needs_faults
+def nor_do_outages_of_the_bucket_and_other_writers():
+    parts = set()
+    with backup_bucket.place_and_node() as (place, node), \
+            relay(node, lambda args: parts.add(args.get("part"))) as door:
+        site.fill(node)
+        jane = node.imap("jane")
+        with backup_bucket.writer(door, *place.add) as next_line:
+            def await_round(complete):
+                now_ms = time.time() * 1000
+                until(lambda: (line := next_line())["began_ms"] > now_ms
+                      and line["complete"] == complete)
+
+            await_round(True)
+            parts.clear()
+            for number, (method, key) in enumerate((
+                    (None, ""), ("PUT", "packs"), ("PUT", "snapshots"))):
+                place.store.inject(s3_double.DOWN, method, key=key)
+                append(jane, "INBOX", 100 + number)
+                node.user(f"new{number}")
+                await_round(False)
+                place.store.heal()
+                await_round(True)
+            until(lambda: site.start(node, "backup", *place.add).wait() == 0)
+            await_round(True)
+        users = ("jane", "john", "new0", "new1", "new2")
+        assert place.restored(users=users) == site.everything(node, users)
+    assert "users" not in parts
+
+
+@needs_faults
+def replicas_that_restart_hide_no_change():
+    with cluster.Cluster(3, two_groups()) as nodes, site.directory() as path:
+        nodes[0].user("jane")
+        with running(nodes.add_frontend(), path, "100ms", **QUICK) as process:
+            snapshots = Snapshots(path)
+            for number in range(3):
+                other = nodes[(number + 1) % 3]
+                round_from_now(process)
+                process.send_signal(signal.SIGSTOP)
+                nodes[number].stop()
+                until(lambda: other.imap("jane").append(
+                    "INBOX", None, None, message(number))[0] == "OK")
+                nodes[number].start()
+                process.send_signal(signal.SIGCONT)
+                assert_as_full_listing(other, process, snapshots, number)
+
+
 def add_users(node, numbers):
     node.ctl("user", "import", "-", "--format", "csv", stdin="user,password\n"
              + "".join(f"u{n},{{SSHA}}{'A' * 32}\n" for n in numbers))
+
+
+@needs_faults
+def the_daily_listing_is_spread_and_finds_what_the_feed_has_hidden():
+    text = json.dumps({"changes": {"known": True, "position": {}}})
+    nothing = (json.dumps({"ok": True, "result": {"size": len(text)}})
+               + "\n" + text).encode()
+    pages, hides = [], []
+
+    def intercept(args):
+        if args.get("part") in ("users", "cluster"):
+            pages.append(args["part"])
+        return nothing if hides and args.get("part") == "changes" else None
+
+    with site.directory() as path, murder.Node() as node, \
+            relay(node, intercept) as door:
+        add_users(node, range(1200))
+        node.ctl("user", "add", "--no-mailbox", "bare", stdin="secret\n")
+        with running(door, path, "100ms", MURDER_TUNE="backup_period_min_ms=1,"
+                     "backup_recheck_ms=1") as process:
+            round_from_now(process)
+            hides.append(True)
+            round_from_now(process)
+            pages.clear()
+            node.ctl("user", "remove", "bare")
+            add_users(node, range(1200, 1202))
+            snapshots = Snapshots(path)
+
+            def is_mended(line):
+                trees = snapshots.contents(line["snapshot"])
+                return "user.u1201" in trees and "user.bare" not in trees
+            next_round(process, is_mended)
+        assert "users" in pages and "users users" not in " ".join(pages)
 
 
 @needs_faults

@@ -292,6 +292,27 @@ def the_help_desk_and_an_export_read_old_mail_or_fail():
 
 
 @test
+def an_outage_does_not_stop_the_snapshots_of_new_mail():
+    with Site(tune=NO_STREAKS) as site, backup_site.directory() as path:
+        texts = site.old_mail(3)
+        site.store.inject(DOWN)
+        texts += site.fill("john", [10], date=None)
+        with backup_site.running(site[0], path) as process:
+            line = backup_site.next_round(process)
+            assert (line["complete"], line["messages"], line["deferred"],
+                    line["lost"]) == (False, 1, 3, 0), line
+            texts += site.fill("john", [11], date=None)
+            backup_site.next_round(process, lambda line: line["messages"] == 2)
+            site.store.heal()
+            line = backup_site.next_round(process, lambda line: line["complete"])
+            assert line["messages"] == 5 and "deferred" not in line, line
+        assert backup_site.run(site[0], "backup", "verify", path)["ok"]
+        with murder.Node() as new:
+            backup_site.run(new, "restore", path)
+            assert site.texts(new, "john") == texts
+
+
+@test
 def a_bad_reply_is_not_a_loss():
     with Site(tune=NO_STREAKS) as site:
         texts = site.old_mail(3)

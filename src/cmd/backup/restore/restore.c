@@ -720,6 +720,10 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	if (field_number(restore->summary, "unread") > 0)
 		return tell("the snapshot is restored, but it lacks the newer "
 			    "mail of a group that was down during the backup");
+	if (field_number(restore->summary, "deferred") > 0)
+		return tell(
+			"the snapshot is restored, but it lacks old mail "
+			"of an object store that was down during the backup");
 	if (json_is_false(json_object_get(restore->summary, "settled")))
 		return tell("the snapshot is restored, but it may lack "
 			    "messages that were being moved during the backup");

@@ -163,7 +163,7 @@ enum err restore_bodies(struct restore *restore, const char *name)
 	uint64_t id = field_flag(now, "served") ? field_number(now, "id") : 0;
 
 	scan->sink = (struct body_sink){ scan_wants, scan_begin, scan_discard,
-					 scan_end };
+					 scan_end, NULL };
 	scan->restore = restore;
 	scan->name = name;
 	if (!err && id)

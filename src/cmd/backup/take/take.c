@@ -17,10 +17,8 @@
 #include "cmd/backup/take/take_cut.h"
 #include "cmd/backup/take/take_listing.h"
 #include "cmd/backup/tree_layers.h"
-#include "io/clock.h"
 
-#define FULL_EVERY_MS (UINT64_C(24) * 3600 * 1000) /* in spite of the feed */
-#define NAMED_MAX 250                              /* trees of one request */
+#define NAMED_MAX 250 /* trees of one request */
 
 /* An array of records ends where a name says so, or when it is full. */
 #define RECORDS_TYPICAL 512
@@ -193,7 +191,9 @@ static void store_tree(struct backup *backup, const json_t *tree,
 
 		coverage_add(&backup->coverage, field_number(record, "id"));
 		entry.messages += field_number(mail, "messages");
-		backup->lost += field_number(mail, "lost");
+		backup->deferred += field_number(mail, "deferred");
+		backup->lost += field_number(mail, "lost") -
+				field_number(mail, "deferred");
 		note_kinds(backup, json_object_get(record, "annotations"));
 	}
 	note_kinds(backup, mailboxes);
@@ -370,6 +370,7 @@ static void keep_tree(struct backup *backup, const struct listing *listing,
 	}
 	entry.mailboxes = (uint32_t)listed->count;
 	entry.watch = watch_of(backup, visit);
+	entry.is_doubted = false;
 	tree_list_add(&backup->listed, &entry);
 	backup->found_again += listed->count;
 	progress_add(&backup->taker.progress,
@@ -583,24 +584,27 @@ static enum err check_departures(struct backup *backup)
 
 static enum err read_feed(struct backup *backup)
 {
-	uint64_t now_ms = clock_mono_ms(io_clock());
 	enum err err = ERR_NONE;
 
-	if (!backup->has_feed ||
-	    (backup->passes == 0 && now_ms >= backup->full_ms))
+	if (!backup->has_feed)
 		feed_fini(&backup->feed);
-	if (backup->has_feed)
+	if (backup->passes == 0 && feed_has_begun(&backup->feed))
+		err = recheck_step(&backup->recheck, backup->taker.ctl,
+				   &backup->trees, &backup->feed);
+	if (!err && backup->has_feed)
 		err = feed_read(&backup->feed, &backup->taker,
 				backup->departures);
+	if (err)
+		return err;
 	/* Such a name is not UTF-8, and no request can ask for it. */
 	for (size_t i = 0; backup->feed.is_known && i < backup->trees.count;
 	     i++)
 		backup->feed.is_known = *backup->trees.at[i].name != 0;
 	if (backup->passes == 0 && !backup->feed.is_known) {
-		backup->full_ms = now_ms + TUNED(backup_full_ms, FULL_EVERY_MS);
+		recheck_reset(&backup->recheck);
 		json_object_clear(backup->kinds);
 	}
-	return err;
+	return ERR_NONE;
 }
 
 static bool needs_listing(void *arg, const struct tree_entry *entry)
@@ -653,6 +657,7 @@ static enum err take_pass(struct backup *backup)
 
 	json_array_clear(backup->before);
 	backup->found_again = backup->lost = backup->unread = 0;
+	backup->deferred = 0;
 	backup->missed = false;
 	json_object_clear(backup->whole);
 	if (may_cut(backup))
@@ -660,13 +665,20 @@ static enum err take_pass(struct backup *backup)
 	CRASH_POINT("backup_pass_begun");
 	if (!err)
 		err = read_feed(backup);
+	if (err) {
+		coverage_fini(&backup->coverage);
+		return err;
+	}
 	build_on_last_pass(backup);
-	if (!err)
-		err = take_pages(backup, FIELDS("part", "cluster"), true,
-				 backup->before);
+	err = take_pages(backup, FIELDS("part", "cluster"), true,
+			 backup->before);
 	if (!err)
 		err = backup->feed.is_known ? take_changed(backup)
 					    : take_to_end(backup, "users");
+	feed_end_listing(&backup->feed, !err);
+	/* A name that the daemon refuses would fail every later snapshot. */
+	if (err == ERR_SYNTAX)
+		feed_fini(&backup->feed);
 	backup->missed |= backup->passes == 0 ||
 			  backup->found_again < backup->last_mailboxes ||
 			  (backup->follows_users && !may_cut(backup));
@@ -696,8 +708,35 @@ void backup_init(struct backup *backup, struct ctl *ctl)
 	};
 }
 
-void backup_build_on(struct backup *backup, const json_t *root)
+/* A watch speaks of a tree's contents, whichever snapshot has them. */
+static void keep_watches(struct backup *backup, struct tree_list *trees)
 {
+	for (size_t i = 0; i < backup->trees.count; i++) {
+		const struct tree_entry *read = &backup->trees.at[i];
+		const struct tree_entry *stored =
+			tree_list_find(trees, read->name);
+		struct blob blob;
+
+		if (stored && sha256_eq(&stored->blob, &read->blob) &&
+		    blob_find(backup->taker.blobs, &read->blob, &blob))
+			tree_list_copy_watch(trees, stored, read);
+		else
+			field_set(backup->feed.trees, read->name, read->user);
+	}
+}
+
+void backup_build_on(struct backup *backup, const json_t *root,
+		     struct tree_list *trees)
+{
+	if (feed_has_begun(&backup->feed))
+		keep_watches(backup, trees);
+	backup->feed.foreign_changed |=
+		!json_equal(backup->after, json_object_get(root, "after"));
+	tree_list_fini(&backup->trees);
+	backup->trees = *trees;
+	*trees = (struct tree_list){ 0 };
+	json_array_clear(backup->layers);
+	json_object_clear(backup->removed);
 	json_array_extend(backup->layers, json_object_get(root, "layers"));
 	json_object_update(backup->removed, json_object_get(root, "removed"));
 }
@@ -714,6 +753,7 @@ void backup_forget(struct backup *backup)
 void backup_fini(struct backup *backup)
 {
 	backup_forget(backup);
+	recheck_reset(&backup->recheck);
 	buf_fini(&backup->watch);
 	json_decref(backup->layers);
 	json_decref(backup->removed);
@@ -745,7 +785,7 @@ static void begin_snapshot(struct backup *backup, const json_t *info)
 	backup->moves_unknown = false;
 	backup->counts_renames = json_object_get(info, "groups") != NULL;
 	backup->taker.halted = json_object_get(info, "halted");
-	backup->taker.waited_in_vain = false;
+	backup->taker.waited_in_vain = backup->taker.defers = false;
 	backup->taker.progress.done = 0;
 }
 

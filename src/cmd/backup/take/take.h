@@ -15,6 +15,7 @@ struct ahead_queue {
 	size_t taken;
 	size_t read;
 	size_t count;
+	bool has_failed; /* a read of bodies */
 };
 
 struct taker {
@@ -24,6 +25,8 @@ struct taker {
 	uint64_t moved_below; /* of the mailbox read last; 0: unknown */
 	struct lanes lanes;
 	struct ahead_queue ahead;
+	bool may_defer;       /* bodies in an object store that fails */
+	bool defers;          /* it has failed during this snapshot */
 	bool waited_in_vain;  /* for a cut; no later one waits */
 	const json_t *halted; /* numbers of the groups that cannot be read */
 };

@@ -12,7 +12,7 @@
 /* ---- bodies ---- */
 
 struct batch {
-	struct blobs *blobs;
+	struct taker *taker;
 	struct buf rows; /* struct row, of which the hash and size are used */
 	json_t *pieces;
 	uint64_t bytes;
@@ -22,6 +22,7 @@ static void store_batch(void *arg, struct slice answer)
 {
 	struct batch *batch = arg;
 
+	batch->taker->ahead.has_failed |= answer.len == 0;
 	for (size_t at = 0; at < batch->rows.len; at += sizeof(struct row)) {
 		struct sha256 hash;
 		struct slice body;
@@ -32,7 +33,8 @@ static void store_batch(void *arg, struct slice answer)
 			continue;
 		sha256(body, &hash);
 		if (sha256_eq(&hash, &row.hash))
-			blobs_store(batch->blobs, BLOB_BODY, body, &hash);
+			blobs_store(batch->taker->blobs, BLOB_BODY, body,
+				    &hash);
 	}
 	buf_fini(&batch->rows);
 	mem_free(batch);
@@ -41,7 +43,11 @@ static void store_batch(void *arg, struct slice answer)
 static void send_batch(struct taker *taker, uint64_t mailbox,
 		       struct batch *batch)
 {
-	lanes_send(&taker->lanes, request_bodies_args(mailbox, batch->pieces),
+	/* Each further batch would wait for an object store that hangs. */
+	bool defers = taker->defers || taker->ahead.has_failed;
+
+	lanes_send(&taker->lanes,
+		   request_bodies_args(mailbox, batch->pieces, defers),
 		   store_batch, batch);
 }
 
@@ -63,7 +69,7 @@ void ahead_bodies(struct taker *taker, uint64_t mailbox,
 		}
 		if (!batch) {
 			batch = mem_zalloc(1, sizeof(*batch));
-			batch->blobs = taker->blobs;
+			batch->taker = taker;
 			batch->pieces = json_array();
 		}
 		buf_add(&batch->rows, row, sizeof(*row));

@@ -41,7 +41,7 @@ struct command {
 	bool is_refused; /* the archive cannot be opened, or is not ours */
 	bool is_open;
 	uint64_t done_ms;  /* by the monotonic clock: "backup.done" is due */
-	json_t *last_info; /* of the snapshot that backup.trees stand for */
+	json_t *last_info; /* of the cluster that `backup` has read */
 
 	/* of this round */
 	bool is_in_use;     /* the archive */
@@ -63,22 +63,27 @@ static uint64_t now_ms(void)
 /*
  * Finds what the new snapshot can build on. A copy that was made during a
  * backup can have the last snapshot without all its packs; its inventory then
- * has neither.
+ * has neither. False: the bucket has failed.
  */
-static void read_last(struct backup *backup, const json_t *info)
+static bool read_last(struct backup *backup, const json_t *info)
 {
 	struct archive *archive = &backup->archive;
 	size_t count = json_array_size(archive->snapshots);
+	struct tree_list trees = { 0 };
 	json_t *summary;
 	json_t *root;
 
-	backup_forget(backup);
-	if (count == 0)
-		return;
+	if (count == 0) {
+		backup_forget(backup);
+		return true;
+	}
 	summary = archive_peek(archive, archive_name(archive, count - 1));
-	root = archive_root(archive, archive_name(archive, count - 1),
-			    &backup->trees);
-	backup_build_on(backup, root);
+	root = archive_root(archive, archive_name(archive, count - 1), &trees);
+	if (!root && archive->ledger && archive->storage->failed) {
+		json_decref(summary);
+		return false;
+	}
+	backup_build_on(backup, root, &trees);
 	if (!archive->complete)
 		(void)tell("warning: the backup is incomplete; this run stores "
 			   "again what the cluster still has");
@@ -89,6 +94,7 @@ static void read_last(struct backup *backup, const json_t *info)
 		backup_forget(backup);
 	json_decref(summary);
 	json_decref(root);
+	return true;
 }
 
 /* `info` may be NULL. */
@@ -117,19 +123,21 @@ static bool use_archive(struct command *command)
 		return false;
 	}
 	command->is_in_use = true;
-	command->continues =
-		same && is_same_cluster(command->last_info, command->info);
+	if (!is_same_cluster(command->last_info, command->info)) {
+		backup_forget(&command->backup);
+		same = false;
+	}
+	command->continues = same;
 	json_decref(command->last_info);
-	command->last_info = NULL;
+	command->last_info = json_incref(command->info);
 	archive->lists_documents = field_flag(command->info, "hints");
 	if (!owner_admit(archive, command->info, command->takes_over,
 			 &command->owner))
 		return false;
-	if (!command->continues) {
-		heal_begin(command->ctl, archive);
-		read_last(&command->backup, command->info);
-	}
-	return true;
+	if (command->continues)
+		return true;
+	heal_begin(command->ctl, archive);
+	return read_last(&command->backup, command->info);
 }
 
 static json_t *summary_of(struct command *command)
@@ -147,7 +155,10 @@ static json_t *summary_of(struct command *command)
 	field_set_number(summary, "messages", backup->messages);
 	field_set_number(summary, "lost", backup->lost);
 	field_set(summary, "settled",
-		  json_boolean(!backup->missed && backup->unread == 0));
+		  json_boolean(!backup->missed && backup->unread == 0 &&
+			       backup->deferred == 0));
+	if (backup->deferred > 0)
+		field_set_number(summary, "deferred", backup->deferred);
 	if (backup->unread > 0)
 		field_set_number(summary, "unread", backup->unread);
 	if (blobs_seal(blobs))
@@ -172,7 +183,6 @@ static bool add_snapshot(struct command *command)
 				      field_flag(command->info, "hints"));
 	if (good) {
 		command->summary = json_copy(summary);
-		command->last_info = json_incref(command->info);
 		field_set(command->summary, "snapshot", buf_cstr(&name));
 		json_object_del(command->summary, "root");
 		json_object_del(command->summary, "index");
@@ -248,6 +258,11 @@ static bool is_complete(const struct backup *backup)
 		return tell("the snapshot lacks %" PRIu64 " unreadable "
 			    "message(s); see `murderctl status`",
 			    backup->lost);
+	if (backup->deferred > 0)
+		return tell("the snapshot lacks %" PRIu64 " old message(s), "
+			    "as the object store does not answer; a later "
+			    "one will add them",
+			    backup->deferred);
 	if (backup->missed)
 		return tell(
 			"the snapshot may be incomplete: messages were being "
@@ -434,6 +449,8 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 	if (!read_period(&command))
 		return CTL_USAGE;
 	backup_init(&command.backup, ctl);
+	command.backup.recheck.period_ms = command.period_ms;
+	command.backup.taker.may_defer = command.period_ms > 0;
 	if (command.period_ms > 0) {
 		good = repeat_rounds(&command);
 	} else {

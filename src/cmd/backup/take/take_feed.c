@@ -137,7 +137,6 @@ bool feed_selects(struct feed *feed, const struct tree_entry *entry)
 
 static void forget_changes(struct feed *feed)
 {
-	json_decref(feed->trees);
 	set_fini(&feed->groups);
 	set_fini(&feed->mailboxes);
 	set_fini(&feed->reads);
@@ -146,9 +145,25 @@ static void forget_changes(struct feed *feed)
 void feed_fini(struct feed *feed)
 {
 	forget_changes(feed);
+	json_decref(feed->trees);
 	json_decref(feed->positions);
 	buf_fini(&feed->foreign_reads);
 	*feed = (struct feed){ 0 };
+}
+
+bool feed_has_begun(const struct feed *feed)
+{
+	return feed->positions != NULL;
+}
+
+void feed_end_listing(struct feed *feed, bool is_complete)
+{
+	if (is_complete) {
+		json_object_clear(feed->trees);
+		feed->foreign_changed = false;
+	} else if (!feed->is_known) {
+		feed_fini(feed);
+	}
 }
 
 static enum err read_directory(struct feed *feed, struct ctl *ctl,
@@ -172,7 +187,7 @@ static enum err read_directory(struct feed *feed, struct ctl *ctl,
 		position = json_incref(json_object_get(changes, "position"));
 		feed->is_known = position && field_flag(changes, "known");
 		if (feed->is_known) {
-			feed->foreign_changed = field_flag(changes, "foreign");
+			feed->foreign_changed |= field_flag(changes, "foreign");
 			json_object_update(feed->trees,
 					   json_object_get(changes, "trees"));
 			set_add_all(&feed->reads,
@@ -254,16 +269,21 @@ enum err feed_read(struct feed *feed, struct taker *taker, json_t *groups)
 	enum err err;
 
 	forget_changes(feed);
-	feed->trees = json_object();
+	if (!feed->trees)
+		feed->trees = json_object();
 	feed->positions = json_object();
 	err = read_directory(feed, taker->ctl, before);
-	if (!err)
-		read_groups(feed, taker, groups, before);
+	if (err) {
+		json_decref(feed->positions);
+		feed->positions = before;
+		return err;
+	}
+	read_groups(feed, taker, groups, before);
 	json_decref(before);
 	set_sort(&feed->groups);
 	set_sort(&feed->mailboxes);
 	set_sort(&feed->reads);
 	feed->foreign_changed |=
 		hits_tokens(feed, buf_slice(&feed->foreign_reads));
-	return err;
+	return ERR_NONE;
 }

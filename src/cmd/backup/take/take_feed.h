@@ -17,7 +17,10 @@ struct number_set {
 
 /* It starts as zeros. */
 struct feed {
-	/* What feed_read has found. The others count only if `is_known`. */
+	/*
+	 * What feed_read has found. The others count only if `is_known`, and
+	 * gather until they have been listed.
+	 */
 	bool is_known;
 	bool foreign_changed;
 	json_t *trees; /* to list: {name: user or ""} */
@@ -38,10 +41,16 @@ void feed_fini(struct feed *feed);
 
 /*
  * Before a pass lists anything. `groups` has the mail groups as keys. One that
- * does not answer counts as changed throughout.
+ * does not answer counts as changed throughout. A failure changes nothing.
  */
 must_use enum err feed_read(struct feed *feed, struct taker *taker,
 			    json_t *groups);
+
+/* True: the next feed_read may know what has changed. */
+bool feed_has_begun(const struct feed *feed);
+
+/* After a pass has listed the trees, or has failed to. */
+void feed_end_listing(struct feed *feed, bool is_complete);
 
 /* True, and it is added to feed->trees: the tree may have changed. */
 bool feed_selects(struct feed *feed, const struct tree_entry *entry);

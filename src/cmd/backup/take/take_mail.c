@@ -141,8 +141,11 @@ static bool body_end(struct body_sink *sink, const struct row *row,
 		(void)tell(
 			"%s: no node could read the message with UID %" PRIu32,
 			job->name, row->uid);
-		count_up(job->mail, "lost", 1);
 	}
+	if (how == BODY_LOST || how == BODY_DEFERRED)
+		count_up(job->mail, "lost", 1);
+	if (how == BODY_DEFERRED)
+		count_up(job->mail, "deferred", 1);
 	return !job->taker->blobs->failed;
 }
 
@@ -277,8 +280,9 @@ static struct job *job_new(struct taker *taker, const json_t *record,
 {
 	struct job *job = mem_zalloc(1, sizeof(*job));
 
-	job->sink = (struct body_sink){ body_wanted, body_begin, body_add,
-					body_end };
+	job->sink =
+		(struct body_sink){ body_wanted, body_begin, body_add, body_end,
+				    taker->may_defer ? &taker->defers : NULL };
 	job->taker = taker;
 	job->id = field_number(record, "id");
 	job->name = field_string(record, "name");

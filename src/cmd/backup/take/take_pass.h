@@ -7,7 +7,7 @@
 
 #include "cmd/backup/archive.h"
 #include "cmd/backup/take/take_departures.h"
-#include "cmd/backup/take/take_feed.h"
+#include "cmd/backup/take/take_recheck.h"
 
 #define BACKUP_PASSES_MAX 10
 
@@ -29,7 +29,7 @@ struct backup {
 
 	bool has_feed; /* the cluster does */
 	struct feed feed;
-	uint64_t full_ms; /* by the monotonic clock: all is listed again */
+	struct recheck recheck;
 
 	/* Taken out of `trees` for this pass, which lists them again. */
 	struct tree_list last_trees;
@@ -50,6 +50,7 @@ struct backup {
 	uint64_t found_again; /* mailboxes of the pass before */
 	uint64_t messages;
 	uint64_t lost;
+	uint64_t deferred;  /* messages in an object store that has failed */
 	uint64_t unread;    /* mailboxes in halted groups */
 	bool missed;        /* a message came and went */
 	bool tree_missed;   /* the same, in the current tree */
@@ -61,15 +62,20 @@ struct backup {
 void backup_init(struct backup *backup, struct ctl *ctl);
 void backup_fini(struct backup *backup);
 
-/* Builds on a root from archive_root, whose trees are in `trees`. */
-void backup_build_on(struct backup *backup, const json_t *root);
+/*
+ * Builds on a root from archive_root, and takes over its trees. What the feed
+ * knows stays in use for those that are as this process has read them.
+ */
+void backup_build_on(struct backup *backup, const json_t *root,
+		     struct tree_list *trees);
 
 /* Nothing that was read so far is built on. */
 void backup_forget(struct backup *backup);
 
 /*
  * Stores all blobs of a snapshot but its root. `info` is the result of
- * "backup.info". Call backup_forget after a failure.
+ * "backup.info". Unless the snapshot is added, call backup_build_on or
+ * backup_forget before the next one.
  */
 must_use enum err backup_take(struct backup *backup, const json_t *info);
 

@@ -316,6 +316,9 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 		return read_one_tree(catalog, args);
 	if (strcmp(part, "named") == 0)
 		return read_named(catalog, args);
+	if (strcmp(part, "changes") == 0)
+		return changes_of_directory(catalog->txn, args,
+					    &catalog->changes);
 	if (strcmp(part, "user") == 0)
 		return read_one_user(catalog,
 				     slice_str(field_string(args, "user")));
@@ -325,8 +328,6 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 		read_mailboxes(catalog, after, true);
 	} else if (strcmp(part, "foreign") == 0) {
 		read_mailboxes(catalog, after, false);
-	} else if (strcmp(part, "changes") == 0) {
-		catalog->changes = changes_of_directory(catalog->txn, args);
 	} else if (strcmp(part, "readers") == 0) {
 		for_dovecot_add_readers(catalog->settings, catalog->txn, args,
 					catalog->records);

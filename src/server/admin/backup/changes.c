@@ -176,29 +176,43 @@ static void add_new(json_t *answer, struct store_txn *txn, unsigned table,
 		add_tree(answer, names_root(name), SLICE_NONE);
 }
 
-json_t *changes_of_directory(struct store_txn *txn, const json_t *request)
+static void add_entries(json_t *answer, struct store_txn *txn,
+			struct slice entries)
 {
-	struct directory_counters counters;
-	struct buf entries = { 0 };
 	struct buf tokens = { 0 };
 	struct slice key;
 	unsigned table;
-	json_t *answer;
 
-	directory_counters_get(txn, &counters);
-	answer = read_journal(txn, request, filter_directory,
-			      counters.feature_level, &entries);
 	field_set(answer, "trees", json_object());
-	for (struct slice rest = buf_slice(&entries);
-	     store_journal_next(&rest, &table, &key);) {
+	while (store_journal_next(&entries, &table, &key)) {
 		add_prefixes(&tokens, table, key, false);
 		add_prefixes(&tokens, table, key, true);
 		add_new(answer, txn, table, key);
 	}
 	field_set(answer, "reads", changes_take_tokens(&tokens));
 	buf_fini(&tokens);
+}
+
+enum err changes_of_directory(struct store_txn *txn, const json_t *request,
+			      json_t **answer_r)
+{
+	struct directory_counters counters;
+	struct buf entries = { 0 };
+	struct store_txn *newer;
+	enum err err;
+
+	directory_counters_get(txn, &counters);
+	*answer_r = read_journal(txn, request, filter_directory,
+				 counters.feature_level, &entries);
+	/* The position can be past writes that `txn` does not see. */
+	err = store_journal_catch_up(txn, &newer);
+	if (!err) {
+		add_entries(*answer_r, newer, buf_slice(&entries));
+		err = store_txn_error(newer);
+		store_end(&newer);
+	}
 	buf_fini(&entries);
-	return answer;
+	return err;
 }
 
 /* ---- a mail group ---- */

@@ -15,8 +15,11 @@
 /*
  * "reads": the tokens that the changes hit. "trees": {name: user or ""} of
  * those that may be new. "foreign": there may be a new foreign mailbox.
+ * Free the answer after a failure too.
  */
-json_t *changes_of_directory(struct store_txn *txn, const json_t *request);
+must_use enum err changes_of_directory(struct store_txn *txn,
+				       const json_t *request,
+				       json_t **answer_r);
 
 /* "mailboxes": the ids of those that may have changed. */
 json_t *changes_of_group(struct store_txn *txn, const json_t *request);

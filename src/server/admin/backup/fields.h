@@ -12,11 +12,12 @@
 #include "server/admin/admin_json.h"
 
 /* Limits of the requests that read mail. */
-#define BACKUP_STATUS_MAX 1000           /* mailboxes of one "status" */
-#define BACKUP_CUT_MAILBOXES_MAX 7000    /* of one "cut": fits a query */
-#define BACKUP_STATE_MAX 4096            /* messages of one "state" */
-#define BACKUP_ROWS_MAX 1024             /* messages of one "rows" */
-#define BACKUP_PIECES_MAX 1024           /* of one "bodies" */
+#define BACKUP_STATUS_MAX 1000        /* mailboxes of one "status" */
+#define BACKUP_CUT_MAILBOXES_MAX 7000 /* of one "cut": fits a query */
+#define BACKUP_STATE_MAX 4096         /* messages of one "state" */
+#define BACKUP_ROWS_MAX 1024          /* messages of one "rows" */
+#define BACKUP_PIECE_DEFERRED 2       /* its first byte: left in the bucket */
+#define BACKUP_PIECES_MAX 1024        /* of one "bodies" */
 #define BACKUP_BODY_BYTES_MAX (4u << 20) /* likewise */
 #define BACKUP_VACATION_MAX 300          /* records of one restore.vacation */
 #define BACKUP_DOCUMENT_MAX (256 * 1024 * 1024) /* bytes of any answer */

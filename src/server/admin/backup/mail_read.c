@@ -282,20 +282,24 @@ static struct body_want want_at(const void *pieces, size_t index)
 }
 
 /* While the object store fails, the request fails: the message is not lost. */
-static enum err read_placed(struct query_run *run, const struct body_want *want)
+static enum err read_placed(struct query_run *run, const struct body_want *want,
+			    bool defers)
 {
 	struct buf *out = run->answer;
 	size_t at = out->len;
 	enum err err;
 
-	buf_add_octet(out, 0);
+	buf_add_octet(out, BACKUP_PIECE_DEFERRED);
+	if (defers)
+		return ERR_NONE;
 	err = query_read_body(run, &want->hash, want->offset, (size_t)want->len,
 			      out);
 	out->data[at] = !err;
 	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
 }
 
-static enum err read_piece(struct query_run *run, const json_t *piece)
+static enum err read_piece(struct query_run *run, const json_t *piece,
+			   bool defers)
 {
 	struct buf *out = run->answer;
 	struct mailgroup_place place;
@@ -314,7 +318,7 @@ static enum err read_piece(struct query_run *run, const json_t *piece)
 		err = body_read(run->node->bodies, &want.hash, want.offset,
 				at + 1, (size_t)want.len, &got);
 	if (err && mailgroup_place_find(run->txn, &want.hash, &place))
-		return read_placed(run, &want);
+		return read_placed(run, &want, defers);
 	if (err)
 		query_note_read_error(run, &want.hash, err);
 	at[0] = !err && got == want.len;
@@ -332,7 +336,8 @@ enum err mail_read_bodies(struct query_run *run, const json_t *request)
 	if (count > BACKUP_PIECES_MAX)
 		return ERR_LIMIT;
 	for (size_t i = 0; i < count; i++) {
-		enum err err = read_piece(run, json_array_get(pieces, i));
+		enum err err = read_piece(run, json_array_get(pieces, i),
+					  field_flag(request, "defer"));
 
 		if (err)
 			return err;

@@ -17,7 +17,10 @@
 must_use enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 				   struct buf *out);
 
-/* "bodies"; appends 1 and the bytes for each piece, or 0 if it is not here. */
+/*
+ * "bodies"; appends 1 and the bytes for each piece, or 0 if it is not here.
+ * With "defer", one that only the object store has is BACKUP_PIECE_DEFERRED.
+ */
 must_use enum err mail_read_bodies(struct query_run *run,
 				   const json_t *request);
 
