@@ -4,4 +4,5 @@ src_node_libnode_a_SOURCES += \
 	src/node/objects/object_decode.c src/node/objects/object_plan.c \
 	src/node/objects/object_range.h \
 	src/node/objects/object_reads.c src/node/objects/object_reads.h \
+	src/node/objects/object_runs.c \
 	src/node/objects/objects.c src/node/objects/objects.h

@@ -53,13 +53,6 @@ static uint64_t list_records(struct object_range *range, struct store_txn *txn,
 		       : offset;
 }
 
-static void note_message(void *arg, const struct sha256 *hash unused_arg,
-			 uint64_t mailbox, uint32_t uid)
-{
-	*(struct mailgroup_body_position *)arg =
-		(struct mailgroup_body_position){ mailbox, uid };
-}
-
 /* Where the mailbox of an object's last record goes on. */
 static bool find_sequel(struct store_txn *txn,
 			const struct mailgroup_place *last,
@@ -70,7 +63,7 @@ static bool find_sequel(struct store_txn *txn,
 	struct mailgroup_row row;
 	bool found;
 
-	if (!mailgroup_body_messages(txn, &last->hash, 1, note_message, &at) ||
+	if (!object_body_position(txn, &last->hash, &at) ||
 	    at.uid == UINT32_MAX)
 		return false;
 	mailgroup_walk_begin(&walk, txn, at.mailbox, 0, at.uid + 1, UINT32_MAX,
@@ -126,7 +119,8 @@ enum err object_range_plan(struct object_range *range)
 	if (is_listed) {
 		uint64_t end = list_records(range, txn, &last);
 
-		if (range->count > 0 && !range->is_single)
+		if (range->count > 0 && !range->is_single &&
+		    !range->window.is_run)
 			plan_next(range, txn, end, &last);
 	}
 	if (!node_read_end(&txn))

@@ -3,6 +3,7 @@
  *
  *   object_reads.c   which ranges are read, and when; on the courier's loop
  *   object_plan.c    the records of a range; on a worker
+ *   object_runs.c    the ranges of a mailbox in many objects; on a worker
  *   object_decode.c  their bytes into the cache; on a worker
  */
 #ifndef NODE_OBJECT_RANGE_H
@@ -26,11 +27,33 @@ struct object_window {
 	uint64_t from;
 	uint64_t to;
 	bool goes_back; /* the reader moves towards lower offsets */
+	bool is_run;    /* of object_runs, so no window follows it */
 };
 
 /* The size of the window after `last`, whose bodies may take `ahead_max`. */
 uint64_t object_window_next_size(const struct object_window *last,
 				 uint64_t ahead_max);
+
+#define OBJECT_RUNS_MAX 16 /* that are read at once for one reader */
+
+/* Zeroed at first. The windows have no group. */
+struct object_runs {
+	struct object_window at[OBJECT_RUNS_MAX];
+	size_t count;
+	uint64_t bytes;
+};
+
+/*
+ * If `wanted` is the first record in its object for a reader of a mailbox, adds
+ * its run and those that the reader will want next.
+ */
+void object_runs_plan(struct store_txn *txn, struct object_cache *cache,
+		      const struct mailgroup_place *wanted, uint64_t ahead_max,
+		      struct object_runs *runs);
+
+/* One of the messages with this body. False: there is none. */
+bool object_body_position(struct store_txn *txn, const struct sha256 *hash,
+			  struct mailgroup_body_position *at_r);
 
 struct range_record {
 	struct mailgroup_place place;

@@ -97,6 +97,7 @@ struct want {
 	unsigned losses; /* reads that have said so */
 	bool has_moved;
 	bool reads_alone;
+	struct object_runs *runs; /* to start before it joins; or NULL */
 	unsigned tries;
 	struct read_index index;
 	struct task task;
@@ -159,6 +160,7 @@ static void want_end(struct want *want, enum err err)
 	placed_read_done *done = want->done;
 
 	want->reads->wants--;
+	mem_free(want->runs);
 	mem_free(want);
 	read->err = err;
 	done(read);
@@ -503,9 +505,10 @@ static bool may_read_ahead(const struct object_reads *reads)
 static void follow_reader(struct object_reads *reads,
 			  struct object_window *window, uint64_t length)
 {
-	struct object_window record = { window->group, window->object,
-					window->from, window->from + length,
-					false };
+	struct object_window record = { .group = window->group,
+					.object = window->object,
+					.from = window->from,
+					.to = window->from + length };
 	struct streak *streak = find_streak(reads, &record);
 	const struct object_window *last = &streak->window;
 	uint64_t size = object_window_next_size(last, cache_size(reads->node) /
@@ -563,6 +566,37 @@ static void on_mark_reached(void *arg, void *mark)
 	mem_free(mark);
 }
 
+/* On a worker. One run is read better by windows, which follow each other. */
+static void find_runs(struct want *want, struct store_txn *txn)
+{
+	const struct object_reads *reads = want->reads;
+	struct object_runs runs = { .count = 0 };
+
+	if (!reads->cache || want->tries > 0 || STREAK_MS == 0)
+		return;
+	object_runs_plan(txn, reads->cache, &want->place,
+			 cache_size(reads->node) / CACHE_SHARE, &runs);
+	if (runs.count < 2)
+		return;
+	want->runs = mem_alloc(sizeof(runs));
+	*want->runs = runs;
+}
+
+static void start_runs(struct want *want)
+{
+	struct object_reads *reads = want->reads;
+	struct object_runs *runs = want->runs;
+
+	for (size_t i = 0; runs && i < runs->count && may_read_ahead(reads);
+	     i++) {
+		runs->at[i].group = want->read->group;
+		if (!find_window(reads, &runs->at[i]))
+			transfer_start(reads, &runs->at[i], NULL);
+	}
+	mem_free(runs);
+	want->runs = NULL;
+}
+
 /* ---- a want ---- */
 
 static void want_join(struct want *want)
@@ -614,6 +648,7 @@ static void want_found(struct task *task)
 	} else if (reads->wants > OBJECT_WANTS_MAX) {
 		want_end(want, ERR_IO);
 	} else {
+		start_runs(want);
 		want_join(want);
 	}
 }
@@ -629,6 +664,8 @@ static void want_find(struct task *task)
 		bool found = mailgroup_place_find(txn, &want->read->hash,
 						  &want->place);
 
+		if (found)
+			find_runs(want, txn);
 		if (node_read_end(&txn))
 			want->err = found ? ERR_NONE : ERR_NOTFOUND;
 	}

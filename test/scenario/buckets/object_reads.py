@@ -4,6 +4,7 @@
 import contextlib
 import re
 import threading
+import time
 
 import backup_site
 import jmap_client
@@ -153,6 +154,41 @@ def a_reader_of_scattered_messages_reads_nothing_else():
         for uid in (100, 75, 50, 25, 1):
             assert imap.body(uid) == texts[uid - 1]
         assert len(site.reads()) == 5 and site.store.bytes_sent() < 45000
+
+
+@test
+def a_mailbox_in_many_objects_is_read_from_several_at_once():
+    def round_trips():
+        """Requests that arrive within a reply's delay share one."""
+        starts = [0]
+        for time_s in arrivals:
+            if time_s - starts[-1] >= site.store.delay:
+                starts.append(time_s)
+        return len(starts) - 1
+
+    days = 24
+    with Site(tune=ANY_STREAK) as site:
+        site.user("john")
+        texts = []
+        for day in range(days):
+            texts += site.fill("john", range(3 * day, 3 * day + 3))
+            site.fill("john", [100 + day], 50000, "Other")
+            site.flush()
+        site.move_out()
+        site.store.delay = 0.2
+        site.store.on_request = lambda seen: (
+            seen.range != "bytes=0-0" and arrivals.append(time.monotonic()))
+        for step in (1, -1):
+            site[0].stop()
+            site[0].start()
+            site.store.reset_counts()
+            arrivals = []
+            imap = inbox(site[0])
+            for uid in range(1, len(texts) + 1)[::step]:
+                assert imap.body(uid) == texts[uid - 1]
+            assert len(site.reads()) <= days + 2, site.reads()
+            assert round_trips() < days / 2, arrivals
+            assert site.store.bytes_sent() < site.bucket.size() / 3
 
 
 @test
