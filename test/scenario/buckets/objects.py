@@ -3,14 +3,18 @@
 
 import hashlib
 import os
+import pathlib
 import shutil
+import time
 
 import damage
 import murder
+import scrape
 from backup_site import start
 from bucket_site import (BucketSite, await_no_trouble, await_trouble,
                          local_bodies, new_key, troubles)
 from cloning import ELSEWHERE, IMPATIENT, Copies
+from clusters import witness
 from dav_user import meeting
 from murder import ok
 from polling import exit_status, until
@@ -283,6 +287,90 @@ def the_collector_pauses_after_a_recovery():
         assert site.texts(site[0], "john") == texts
 
 
+def add_stray(site):
+    stray = site.objects("status")["prefix"] + "/" + "0" * 32
+    site.bucket.put(stray, b"stray")
+    return stray
+
+
+def assert_paused(site, stray):
+    for _ in range(3):
+        until(lambda: site[0].try_ctl("objects", "flush")[0] == 0,
+              site[0].diagnosis)
+    assert stray in site.bucket.keys()
+
+
+@test
+def the_collector_pauses_until_a_returned_node_is_salvaged():
+    with BucketSite(3, tune=NO_GRACE) as site:
+        site.user("john")
+        site.fill("john", range(2))
+        site.flush()
+        site[1].kill()
+        site[2].kill()
+        until(lambda: site[0].try_ctl("recover", "--yes")[0] == 0,
+              site[0].diagnosis)
+        site[1].try_start(init=False)
+        site.await_end(site[1])
+        await_trouble(site[0], "node_returned")
+        assert_paused(site, add_stray(site))
+        site[0].ctl("forget-returned", site[1].name, "--yes")
+        await_bucket(site, 1)
+
+
+@test
+def the_collector_pauses_for_a_diverged_replica():
+    with BucketSite(tune=NO_GRACE) as site:
+        site.user("john")
+        site.fill("john", range(2))
+        site.flush()
+        site[0].stop()
+        replica = pathlib.Path(site[0].data, "quarantine", "g1-100000002")
+        replica.mkdir(parents=True)
+        (replica / "diverged").touch()
+        site[0].start()
+        await_trouble(site[0], "diverged")
+        stray = add_stray(site)
+        assert_paused(site, stray)
+        shutil.rmtree(replica)
+        until(lambda: site[0].try_ctl("objects", "flush")
+              and stray not in site.bucket.keys(), site[0].diagnosis)
+
+
+@test
+def a_regular_round_takes_each_folder_once_in_a_stride():
+    """All mail became old a quarter of `after` ago: in half of the strides."""
+    with BucketSite(tune="objects_ms=100", after="40d") as site:
+        site.user("john")
+        site.objects("recall")
+        for number in range(30):
+            site.fill("john", [number], folder="F%d" % number,
+                      date=int(time.time()) - 50 * 86400)
+        site.objects("resume")
+        moved = until(lambda: site.objects("status")["bodies"],
+                      site[0].diagnosis)
+        assert moved < 30
+        assert site.flush()["bodies"] == 30 - moved
+
+
+@test
+def the_metrics_count_the_work():
+    with BucketSite(1, NO_KEEPING, NO_GRACE) as site:
+        site[0].stop()
+        scrape.monitored(site[0]).start()
+        site.user("john")
+        site.fill("john", [1])
+        size = site.flush()["bytes"]
+        for name in ("live_bytes", "written_bytes_total"):
+            scrape.await_sample(site[0], "murder_objects_" + name, size)
+        site.texts(site[0], "john")
+        assert scrape.samples(site[0])["murder_objects_read_bytes_total"] >= size
+        expunge(site, "john", "1")
+        await_bucket(site, 0)
+        scrape.await_sample(site[0], "murder_objects_deleted_total", 1)
+        scrape.await_sample(site[0], "murder_objects_live_bytes", 0)
+
+
 @test
 def groups_that_share_an_object_neither_repack_nor_delete_it():
     with BucketSite(1, TWO_GROUPS, NO_GRACE) as site:
@@ -477,6 +565,24 @@ def a_pair_with_a_witness_flushes_from_a_frontend():
         site.settle()
         assert site[3].ctl("objects", "verify")["bodies"] == 3
         assert site[3].ctl("objects", "recall")["bodies"] == 3
+
+
+@test
+def mail_moves_after_an_election_that_only_the_witness_can_win():
+    with BucketSite(2, tune=witness.TUNE.rstrip(",")) as site:
+        first, second = site.nodes
+        site.join(site.new_node(), "--roles", "witness")
+        witness.await_well(site)
+        site.user("john")
+        second.kill()
+        witness.await_leading(first)
+        texts = site.fill("john", range(3), 100000)
+        first.kill()
+        second.start()
+        until(lambda: second.try_ctl("objects", "flush")[0] == 0,
+              second.diagnosis)
+        assert site.objects("verify")["bodies"] == 3
+        assert site.texts(second, "john") == texts
 
 
 @test
