@@ -501,6 +501,23 @@ static bool may_read_ahead(const struct object_reads *reads)
 	return reads->window_count < WINDOWS_MAX && !reads->stopped;
 }
 
+/* Cuts off what other windows, on either side of `offset`, are reading. */
+static void avoid_windows(struct object_reads *reads,
+			  struct object_window *window, uint64_t offset)
+{
+	LIST_FOREACH (&reads->windows, it) {
+		const struct object_window *other =
+			&LIST_ENTRY(it, struct transfer, link)->range.window;
+
+		if (!is_near(other, window, 0))
+			continue;
+		if (other->from > offset)
+			window->to = other->from;
+		else if (other->to <= offset)
+			window->from = other->to;
+	}
+}
+
 /* Widens the window of one record if it continues a streak. */
 static void follow_reader(struct object_reads *reads,
 			  struct object_window *window, uint64_t length)
@@ -524,6 +541,7 @@ static void follow_reader(struct object_reads *reads,
 		} else {
 			window->to = record.to + size;
 		}
+		avoid_windows(reads, window, record.from);
 		record = *window;
 	}
 	*streak = (struct streak){ record, now_ms(reads) };
