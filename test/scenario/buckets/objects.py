@@ -403,9 +403,10 @@ def a_key_is_used_only_when_all_nodes_have_it():
         site.write_keys(site[0], new, site.key)
         assert "lacks the key" in await_trouble(site[0], "objects_keys")
         assert site.objects("status")["state"] == "key_missing"
-        site.write_keys(site[1], new, site.key)
+        site.write_keys(site[1], site.key, new)
         await_no_trouble(site[0], "objects_keys")
-        until(lambda: site.flush()["repacked"] == 3, keys)
+        site.write_keys(site[1], new, site.key)
+        assert site.flush()["repacked"] == 3
         assert sorted(keys()) == [(0, False), (1, True)]
         for node in site.nodes:
             site.write_keys(node, new)

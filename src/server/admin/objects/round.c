@@ -156,8 +156,11 @@ static struct flow_next check(struct flow *flow)
 	struct round *round = flow->owner;
 	const bool is_flush = round->options.groups != NULL;
 	const bool is_refused = flow->err && round->job.why.len > 0;
+	/* Just after a reload, the reports may still have the old order. */
+	const bool awaits_keys = flow->err ? flow->err == ERR_BUSY
+					   : !round->permit.is_first_everywhere;
 
-	if (flow->err == ERR_BUSY && is_flush && !flow->node->stopping &&
+	if (awaits_keys && is_flush && !flow->node->stopping &&
 	    bucket_job_now_ms(flow->node) < round->began_ms + ROUND_KEY_WAIT_MS)
 		return flow_delay(flow, KEY_POLL_MS, BEGIN);
 	/* A refusal is intended, or has a trouble of its own. */
