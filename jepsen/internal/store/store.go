@@ -91,11 +91,16 @@ func (s *Store) Report() (counts map[string]int, complaints []string) {
 	return counts, append(complaints, s.complaints...)
 }
 
-// Keys of all objects, in order.
-func (s *Store) Keys() []string {
+// Keys lists the objects with mail, in order.
+func (s *Store) Keys() (keys []string) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
-	return s.keys()
+	for _, key := range s.keys() {
+		if !strings.Contains(key, "beacons/") {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 func (s *Store) keys() (keys []string) {

@@ -112,6 +112,9 @@ const char *census_garbage(struct world *world)
 		/* No listing shows it, so no collector can find it. */
 		if (!stored->is_stored || stored->harm == BUCKET_FORGOTTEN)
 			continue;
+		if (slice_has_prefix(slice_str(stored->key),
+				     SLICE_LIT("beacons/")))
+			continue;
 		if (!object_name_parse(slice_str(stored->key), &sum.id))
 			fail("%s is not the name of an object", stored->key);
 		each_group(world, count_live, &sum);
