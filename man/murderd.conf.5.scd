@@ -1690,7 +1690,8 @@ _docs/buckets/objects.md_. Needs feature level 26.
 	A PEM file with the CAs of the object store. Default: those of the system.
 
 *objects.after*
-	The age at which a message moves to the bucket. Range: "0s" to "36500d".
+	The age from which a message moves to the bucket. It may wait half as long
+	again, up to 30 days, for others of its folder. Range: "0s" to "36500d".
 	Default: "30d".
 
 *objects.cache*

@@ -661,10 +661,8 @@ static void want_found(struct task *task)
 		want_end(want, ERR_UNAVAILABLE);
 	} else if (object_cache_has(reads->cache, &want->place.hash)) {
 		want_end(want, ERR_NONE);
-	} else if (is_cut_off(reads)) {
-		want_end(want, ERR_UNAVAILABLE);
-	} else if (reads->wants > OBJECT_WANTS_MAX) {
-		want_end(want, ERR_IO);
+	} else if (is_cut_off(reads) || reads->wants > OBJECT_WANTS_MAX) {
+		want_end(want, is_cut_off(reads) ? ERR_UNAVAILABLE : ERR_IO);
 	} else {
 		start_runs(want);
 		want_join(want);
