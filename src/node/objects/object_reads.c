@@ -123,6 +123,11 @@ static uint64_t cache_size(const struct node *node)
 	return TUNED(object_cache, node->settings->objects.cache);
 }
 
+uint64_t object_reads_batch_max(const struct node *node)
+{
+	return cache_size(node) / CACHE_SHARE;
+}
+
 static uint64_t now_ms(const struct object_reads *reads)
 {
 	return clock_mono_ms(reads->clock);

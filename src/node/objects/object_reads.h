@@ -25,4 +25,7 @@ void object_reads_stop(struct object_reads *reads);
 bool object_reads_are_busy(const struct object_reads *reads);
 void object_reads_free(struct object_reads **readsp);
 
+/* Bytes of records whose bodies one reader may expect in the cache at once. */
+uint64_t object_reads_batch_max(const struct node *node);
+
 #endif

@@ -204,6 +204,21 @@ def a_small_cache_and_small_requests_serve_any_message():
 
 
 @test
+def one_fetch_may_need_more_bodies_than_the_cache_holds():
+    with Site(tune=NO_STREAKS + ",object_cache=4000000") as site:
+        site.user("john")
+        texts = site.fill("john", range(24), 600000)
+        site.move_out()
+        parts = inbox(site[0]).ok("FETCH 1:* BODY.PEEK[TEXT]<500000.9>")
+        assert len(parts) == len(texts)
+        john = jmap_site.User(site[0], "john", is_new=False)
+        emails = john.call("Email/get", ids=john.query({}),
+                           properties=["bodyValues"], maxBodyValueBytes=9,
+                           fetchAllBodyValues=True)["list"]
+        assert len(emails) == len(texts)
+
+
+@test
 def an_outage_gives_temporary_errors_and_no_partial_answer():
     with Site(3, tune=NO_STREAKS) as site:
         texts = site.old_mail(3)
@@ -275,6 +290,17 @@ def a_node_that_alone_is_cut_off_reads_through_the_others():
                 "FETCH %d BODY.PEEK[]" % uid).startswith("OK"), node.diagnosis)
             assert site.texts(node, "john") == texts
             assert imap.data('SEARCH BODY "of message 3"') == ["SEARCH 4"]
+
+
+@test
+def a_replica_that_has_missed_the_mail_and_its_move_reads_it():
+    with Site(3, tune=NO_STREAKS) as site:
+        site[2].stop()
+        texts = site.old_mail(5)
+        site[2].start()
+        site.settle()
+        assert site.texts(site[2], "john") == texts
+        assert local_bodies(site[2]) == 0
 
 
 @test

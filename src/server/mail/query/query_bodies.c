@@ -2,12 +2,15 @@
  * Reading bodies with queries (query_bodies.h), one batch at a time.
  *
  *   request  for each piece: hash, offset (var), length (var)
- *   answer   for each piece: error (u8), then the bytes unless it failed
+ *   answer   for each piece: error (u8), then the bytes unless it failed;
+ *            it may end before the last piece
  */
 #include "server/mail/query/query_bodies.h"
 
 #include "base/pack.h"
+#include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/node.h"
+#include "node/objects/object_reads.h"
 #include "store/bodies/cold/body_batch.h"
 
 #define BATCH_PIECES_MAX 1024
@@ -42,12 +45,29 @@ static struct body_want want_at(const void *wants, size_t index)
 	return ((const struct body_want *)wants)[index];
 }
 
+/* The placed bodies of one answer must be in the cache at the same time. */
+static size_t count_fitting(const struct query_run *run,
+			    const struct body_want *wants, size_t count)
+{
+	struct mailgroup_place place;
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; run->node->objects && i < count; i++) {
+		if (mailgroup_place_find(run->txn, &wants[i].hash, &place))
+			bytes += place.length;
+		if (i > 0 && bytes > object_reads_batch_max(run->node))
+			return i;
+	}
+	return count;
+}
+
 static enum err read_wants(struct query_run *run, const struct body_want *wants,
 			   size_t count)
 {
-	struct body_batch batch =
-		body_batch_of(run->node->bodies, want_at, wants, count);
+	struct body_batch batch;
 
+	count = count_fitting(run, wants, count);
+	batch = body_batch_of(run->node->bodies, want_at, wants, count);
 	for (size_t i = 0; i < count; i++) {
 		size_t at = run->answer->len;
 		enum err err;

@@ -24,6 +24,7 @@ struct read_op {
 	struct courier_fetch *fetches; /* one a body; NULL: none were tried */
 	size_t fetch_count;
 	size_t fetching; /* of those */
+	size_t missing;  /* pieces, before those fetches */
 	bool has_waited; /* for the disk */
 };
 
@@ -127,12 +128,23 @@ static struct flow_next read_pieces(struct flow *flow)
 	return imap_op_on_worker(flow, read_work, FETCH);
 }
 
+static size_t count_missing(const struct imap_ask_read *ask)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < ask->count; i++)
+		count += courier_can_fetch(ask->pieces[i].err);
+	return count;
+}
+
 static struct flow_next fetch_missing(struct flow *flow)
 {
 	struct read_op *op = flow->owner;
 	struct imap_ask_read *ask = read_ask(&op->op);
 
 	op->op.handle->is_cold = op->has_waited;
+	op->missing = count_missing(ask);
+	op->fetch_count = 0;
 	for (size_t i = 0; i < ask->count; i++) {
 		if (!courier_can_fetch(ask->pieces[i].err) ||
 		    fetch_of(op, &ask->pieces[i].body))
@@ -140,7 +152,8 @@ static struct flow_next fetch_missing(struct flow *flow)
 		if (!op->fetches)
 			op->fetches = arena_zalloc(ask->ask.arena, ask->count,
 						   sizeof(*op->fetches));
-		op->fetches[op->fetch_count++].hash = ask->pieces[i].body;
+		op->fetches[op->fetch_count++] =
+			(struct courier_fetch){ .hash = ask->pieces[i].body };
 	}
 	op->fetching = op->fetch_count;
 	for (size_t i = 0; i < op->fetch_count; i++)
@@ -153,12 +166,29 @@ static struct flow_next reread(struct flow *flow)
 	return imap_op_on_worker(flow, read_again_work, CHECK);
 }
 
+/* Placed bodies may not fit the cache all at once. Each round reads some. */
+static bool needs_another_round(struct read_op *op)
+{
+	size_t missing = count_missing(read_ask(&op->op));
+	bool has_placed = false;
+
+	for (size_t i = 0; i < op->fetch_count; i++) {
+		if (op->fetches[i].store_failed ||
+		    courier_can_fetch(op->fetches[i].err))
+			return false;
+		has_placed |= op->fetches[i].is_placed;
+	}
+	return has_placed && missing > 0 && missing < op->missing;
+}
+
 /* The pieces keep their own errors, in case no other replica can help. */
 static struct flow_next check(struct flow *flow)
 {
 	struct read_op *op = flow->owner;
 	struct imap_ask_read *ask = read_ask(&op->op);
 
+	if (needs_another_round(op))
+		return flow_go(flow, FETCH);
 	for (size_t i = 0; i < ask->count; i++) {
 		struct imap_read_piece *piece = &ask->pieces[i];
 		const struct courier_fetch *fetch =
@@ -178,7 +208,7 @@ static const struct flow_step read_steps[] = {
 	[FETCH] = { "fetch missing bodies", fetch_missing,
 		    THEN(REREAD, CHECK) },
 	[REREAD] = { "read the fetched bodies", reread, THEN(CHECK) },
-	[CHECK] = { "check the pieces", check, THEN_END },
+	[CHECK] = { "check the pieces", check, THEN(FETCH) },
 };
 
 const struct imap_op_type op_read =
