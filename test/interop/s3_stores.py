@@ -14,6 +14,7 @@ SENTRY_DSN. Ceph's telemetry is a module of its manager, which does not run.
 """
 
 import contextlib
+import fcntl
 import json
 import os
 import shutil
@@ -75,13 +76,16 @@ def tools(kind: str) -> Path:
     """Where the store's programs are. It may need the network."""
     if kind == "ceph":
         return peers.unpacked("ceph")
-    if not (CONDA / "installed").exists():
-        shutil.rmtree(CONDA, ignore_errors=True)
-        subprocess.run(["micromamba", "create", "--yes", "--quiet",
-                        f"--prefix={CONDA}", "--override-channels",
-                        "--channel=conda-forge", SEAWEEDFS], check=True,
-                       stdout=sys.stderr)
-        (CONDA / "installed").touch()
+    CONDA.parent.mkdir(parents=True, exist_ok=True)
+    with open(CONDA.parent / "seaweedfs.lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # jobs start side by side
+        if not (CONDA / "installed").exists():
+            shutil.rmtree(CONDA, ignore_errors=True)
+            subprocess.run(["micromamba", "create", "--yes", "--quiet",
+                            f"--prefix={CONDA}", "--override-channels",
+                            "--channel=conda-forge", SEAWEEDFS], check=True,
+                           stdout=sys.stderr)
+            (CONDA / "installed").touch()
     return CONDA
 
 
