@@ -67,6 +67,7 @@ enum jmap_read_kind {
 enum jmap_detail {
 	JMAP_DETAIL_ROW = 1 << 0,
 	JMAP_DETAIL_STRUCTURE = 1 << 1, /* with the row */
+	JMAP_DETAIL_PREVIEW = 1 << 2,   /* in the structure of a placed body */
 };
 
 struct jmap_read {

@@ -47,6 +47,8 @@ struct mail_envelope {
 	struct slice message_id;
 	enum mail_id_form id_form;
 	struct slice listed_fields; /* of a decoded root: listed_fields.h */
+	bool has_preview;           /* likewise: mail_structure_add_preview */
+	struct slice preview;
 };
 
 /* From, Sender, Reply-To, To, Cc, Bcc. */

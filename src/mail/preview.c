@@ -48,12 +48,21 @@ const struct mime_part *mail_preview_part(const struct mime_part *root)
 	return NULL;
 }
 
+bool mail_preview_known(const struct mime_part *root, struct slice *preview_r)
+{
+	if (!root->envelope || !root->envelope->has_preview)
+		return false;
+	*preview_r = root->envelope->preview;
+	return true;
+}
+
 struct mail_range mail_preview_range(const struct mime_part *root)
 {
 	const struct mime_part *part = mail_preview_part(root);
+	struct slice known;
 	uint64_t max;
 
-	if (!part)
+	if (!part || mail_preview_known(root, &known))
 		return (struct mail_range){ 0, 0 };
 	max = is_html(part) ? MAIL_PREVIEW_HTML_MAX : MAIL_PREVIEW_PLAIN_MAX;
 	return (struct mail_range){ part->body_begin,

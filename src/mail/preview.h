@@ -16,7 +16,10 @@
 /* The first plain or HTML text that is not an attachment; NULL: none. */
 const struct mime_part *mail_preview_part(const struct mime_part *root);
 
-/* The bytes of the message that mail_preview needs; may be empty. */
+/* True: the structure has brought its preview, so that none need be made. */
+bool mail_preview_known(const struct mime_part *root, struct slice *preview_r);
+
+/* The bytes that mail_preview needs. Empty: no text, or a known preview. */
 struct mail_range mail_preview_range(const struct mime_part *root);
 
 /* Appends valid UTF-8 without control characters. */

@@ -24,6 +24,9 @@
  * Version 32 is followed by the listed fields (their length, then the bytes;
  * none if they were too large), and by a structure of an earlier version.
  *
+ * Version 33 is followed by the preview in the same way, and by a structure of
+ * an earlier version. It is only sent to readers, and never stored.
+ *
  * Decoding checks all that mime.h promises; what does not hold is ERR_CORRUPT.
  */
 #include "mail/structure.h"
@@ -35,6 +38,7 @@
 #define STRUCTURE_VERSION 1
 #define STRUCTURE_VERSION_ID_FORM 16
 #define STRUCTURE_VERSION_FIELDS 32
+#define STRUCTURE_VERSION_PREVIEW 33
 
 /* Bytes that version 32 adds to the fields, at most. */
 #define FIELDS_FRAMING 4
@@ -385,6 +389,14 @@ void mail_structure_set_fields(struct buf *encoded, struct slice fields)
 	*encoded = all;
 }
 
+void mail_structure_add_preview(struct slice encoded, struct slice preview,
+				struct buf *out)
+{
+	pack_u8(out, STRUCTURE_VERSION_PREVIEW);
+	pack_bytes(out, preview);
+	buf_add_slice(out, encoded);
+}
+
 /* ---- decoding ---- */
 
 /* A part whose children are not all there. */
@@ -404,6 +416,8 @@ struct structure_reader {
 	unsigned parts;
 	enum mail_id_form id_form; /* of the root */
 	struct slice fields;       /* likewise */
+	bool has_preview;
+	struct slice preview;
 };
 
 /* Marks the input as damaged unless `cond` holds. */
@@ -503,6 +517,8 @@ static struct mail_envelope *decode_envelope(struct structure_reader *r)
 	if (r->parts == 1) {
 		env->id_form = r->id_form;
 		env->listed_fields = r->fields;
+		env->has_preview = r->has_preview;
+		env->preview = r->preview;
 	}
 	env->date = decode_optional(r, bits, ENVELOPE_DATE);
 	env->subject = decode_optional(r, bits, ENVELOPE_SUBJECT);
@@ -637,6 +653,11 @@ enum err mail_structure_decode(struct slice octets, struct arena *arena,
 	uint8_t version = unpack_u8(&r.in);
 
 	*root_r = NULL;
+	if (version == STRUCTURE_VERSION_PREVIEW) {
+		r.has_preview = true;
+		r.preview = unpack_bytes(&r.in, MAIL_STRUCTURE_CACHED_MAX);
+		version = unpack_u8(&r.in);
+	}
 	if (version == STRUCTURE_VERSION_FIELDS) {
 		r.fields = unpack_bytes(&r.in, MAIL_STRUCTURE_CACHED_MAX);
 		version = unpack_u8(&r.in);

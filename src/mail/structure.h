@@ -52,6 +52,10 @@ bool mail_structure_lacks_fields(struct slice encoded);
  */
 void mail_structure_set_fields(struct buf *encoded, struct slice fields);
 
+/* Appends `encoded` with a preview, which mail_preview_known then gives. */
+void mail_structure_add_preview(struct slice encoded, struct slice preview,
+				struct buf *out);
+
 /*
  * A read-only view: parts in `arena`, strings borrowed from `octets`.
  *

@@ -316,6 +316,8 @@ static void read_more(struct session *session)
 			       : POP3_READ_MAX;
 
 	request->len = left < max ? left : max;
+	request->header_only =
+		session->stuffer.top && session->stuffer.body_lines == 0;
 	ask(session, POP3_READ);
 }
 

@@ -28,6 +28,7 @@ struct pop3_request {
 	const struct pop3_message *message;
 	uint32_t offset;
 	uint32_t len;
+	bool header_only; /* the port may lower `len` to the header's end */
 	const struct uidset *uids;
 
 	/* The answer. After an unknown outcome the connection is closed. */

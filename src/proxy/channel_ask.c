@@ -210,7 +210,8 @@ static void unpack_rows_ask(struct unpack *in, struct channel_asked *asked)
 	rows->from = (uint32_t)unpack_var(in, UINT32_MAX);
 	rows->changed_since = unpack_var(in, UINT64_MAX);
 	rows->want = (uint32_t)unpack_var(
-		in, IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE | IMAP_ROWS_SAVED);
+		in, IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE | IMAP_ROWS_SAVED |
+			    IMAP_ROWS_PREVIEW);
 	channel_unpack_uids(in, &asked->uids);
 	rows->uids = &asked->uids;
 	if (in->rest.len > 0) {

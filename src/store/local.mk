@@ -55,6 +55,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/segment_tree.c src/store/bodies/segment_tree.h \
 	src/store/bodies/sorter.c src/store/bodies/sorter.h \
 	src/store/objects/object_cache.c src/store/objects/object_cache.h \
+	src/store/objects/object_head.c src/store/objects/object_head.h \
 	src/store/objects/object_record.c src/store/objects/object_record.h \
 	src/store/tables/buffer.c src/store/tables/buffer.h \
 	src/store/tables/check.c src/store/tables/check.h \

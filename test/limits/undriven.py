@@ -50,6 +50,8 @@ REASONS = {
     "It takes a bucket, as in object_reads.py.": """
         OBJECTS_LOST_MAX OBJECTS_READS_MAX OBJECT_MEMORY_MAX OBJECT_REQUEST_MAX
         OBJECT_WANTS_MAX OBJECT_WINDOW_MAX objects.cache""",
+    "It takes a bucket, as in heads.py.":
+        "OBJECT_HEAD_FRAME_MAX OBJECT_HEAD_HEADER_MAX",
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",
     "An account has only one of them at a time.": "FOLDER_MOVES_MAX",
     "Beyond it a query waits for the index, as in the driver many_emails.":

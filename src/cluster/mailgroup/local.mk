@@ -100,6 +100,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/objects/objects_apply.c \
 	src/cluster/mailgroup/objects/objects_command.c \
 	src/cluster/mailgroup/objects/objects_command.h \
+	src/cluster/mailgroup/objects/objects_head.c \
 	src/cluster/mailgroup/objects/objects_row.c \
 	src/cluster/mailgroup/objects/objects_row.h \
 	src/cluster/mailgroup/objects/objects_verify.c \

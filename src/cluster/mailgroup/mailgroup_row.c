@@ -20,7 +20,7 @@ const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
 	"quota",      "delivered", "delivered_time", "time",     "claim",
 	"annotation", "record",    "outbox",         "resource", "by_body",
 	"body_sum",   "event",     "emails",         "object",   "object_dead",
-	"place",      "packed",
+	"place",      "packed",    "head",
 };
 
 /* ---- keys ---- */

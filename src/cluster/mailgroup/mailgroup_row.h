@@ -33,10 +33,11 @@ enum mailgroup_table {
 	MAILGROUP_TABLE_BODY_SUM,   /* checksums of BY_BODY */
 	MAILGROUP_TABLE_EVENT,      /* cluster/events/event_queue.c */
 	MAILGROUP_TABLE_EMAILS,     /* emails/emails.h */
-	MAILGROUP_TABLE_OBJECT,     /* these four: objects/objects_row.h */
+	MAILGROUP_TABLE_OBJECT,     /* these five: objects/objects_row.h */
 	MAILGROUP_TABLE_OBJECT_DEAD,
 	MAILGROUP_TABLE_PLACE,
 	MAILGROUP_TABLE_PACKED,
+	MAILGROUP_TABLE_HEAD,
 	MAILGROUP_TABLE_END,
 };
 

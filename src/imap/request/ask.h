@@ -465,6 +465,7 @@ enum imap_rows_want {
 	IMAP_ROWS_FIXED = 1 << 0,     /* date, size, body */
 	IMAP_ROWS_STRUCTURE = 1 << 1, /* the cached structure too */
 	IMAP_ROWS_SAVED = 1 << 2,     /* the save date too; feature level 8 */
+	IMAP_ROWS_PREVIEW = 1 << 3,   /* placed bodies' previews; level 26 */
 };
 
 #define IMAP_ROWS_CHUNK 512                /* rows of one answer */

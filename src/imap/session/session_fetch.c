@@ -495,6 +495,8 @@ static void fill_wants(struct imap_session *session)
 		fetch->wants_threads |= kind == IMAP_FETCH_THREADID;
 		if (kind == IMAP_FETCH_SAVEDATE)
 			fetch->want |= IMAP_ROWS_SAVED;
+		if (kind == IMAP_FETCH_PREVIEW)
+			fetch->want |= IMAP_ROWS_PREVIEW;
 		if (imap_fetch_item_needs_structure(item))
 			fetch->want |= IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE;
 		fetch->sets_seen |= may_see && imap_fetch_item_sets_seen(item);

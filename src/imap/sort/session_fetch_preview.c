@@ -167,6 +167,10 @@ bool fetch_write_preview(struct imap_session *session,
 	enum fetch_supply supply;
 	struct slice piece;
 
+	if (mail_preview_known(fetch_root(fetch), &piece))
+		return imap_preview_is_valid(piece)
+			       ? write_text(session, item, piece)
+			       : write_failure(session, item);
 	if (fetch->stage == FETCH_BEGIN) {
 		struct mail_range range = mail_preview_range(fetch_root(fetch));
 

@@ -339,6 +339,17 @@ static void get_more(struct jmap_job *job)
 		jmap_done(job);
 }
 
+static uint8_t details_of(const struct jmap_wants *wants)
+{
+	uint8_t details = JMAP_DETAIL_ROW;
+
+	if (jmap_wants_message(wants))
+		details |= JMAP_DETAIL_STRUCTURE;
+	if (jmap_wants_has(wants, "preview"))
+		details |= JMAP_DETAIL_PREVIEW;
+	return details;
+}
+
 static void begin_get(struct jmap_job *job)
 {
 	struct getting *g = job->state;
@@ -358,9 +369,7 @@ static void begin_get(struct jmap_job *job)
 	jmap_put(job, "notFound", g->missing);
 	jmap_add_email_ids(ids, bytes, g->missing);
 	jmap_pages_of_ids(job, &g->pages, buf_slice(bytes),
-			  jmap_wants_message(g->wants)
-				  ? JMAP_DETAIL_ROW | JMAP_DETAIL_STRUCTURE
-				  : JMAP_DETAIL_ROW);
+			  details_of(g->wants));
 	get_more(job);
 }
 

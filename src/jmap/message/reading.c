@@ -599,6 +599,10 @@ static json_t *values_json(struct jmap_reading *reading)
 
 static json_t *preview_json(struct jmap_reading *reading)
 {
+	struct slice known;
+
+	if (mail_preview_known(reading->parts->mime, &known))
+		return jmap_output_string(&reading->output, known);
 	buf_clear(&reading->scratch);
 	if (reading->preview_part)
 		mail_preview(reading->preview_part,

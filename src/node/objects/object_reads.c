@@ -24,6 +24,7 @@
 #include "io/disk.h"
 #include "node/bodies/courier_objects.h"
 #include "node/core/node_read.h"
+#include "node/objects/object_heads.h"
 #include "node/objects/object_range.h"
 
 /* Larger requests share OBJECT_MEMORY_MAX and half of the connections. */
@@ -66,6 +67,7 @@ struct object_reads {
 	struct executor *pool;
 	struct clock *clock;
 	struct object_cache *cache; /* NULL without the setting */
+	struct object_heads *heads;
 	struct body_codecs codecs;
 	atomic_uint busy;
 	atomic_bool stopped;
@@ -793,6 +795,7 @@ struct object_reads *object_reads_new(struct node *node)
 		body_store_set_fallback(node->bodies,
 					object_cache_fallback(reads->cache));
 	}
+	reads->heads = object_heads_new(node);
 	courier_use_objects(node->courier, &reads->port);
 	return reads;
 }
@@ -818,6 +821,7 @@ void object_reads_free(struct object_reads **readsp)
 		body_store_set_fallback(reads->node->bodies, NULL);
 		object_cache_free(&reads->cache);
 	}
+	object_heads_free(&reads->heads);
 	body_codecs_fini(&reads->codecs);
 	mem_free(reads);
 }

@@ -21,7 +21,16 @@ struct body_fallback {
 void body_store_set_fallback(struct body_store *store,
 			     struct body_fallback *fallback);
 
-/* As body_length, but of any body that body_read finds. */
+/* The headers of bodies that neither the store nor its fallback has. */
+struct body_heads {
+	/* May block. It completes the piece if that lies within a header. */
+	void (*read)(struct body_heads *heads, struct body_piece *piece);
+};
+
+/* As body_store_set_fallback. */
+void body_store_set_heads(struct body_store *store, struct body_heads *heads);
+
+/* As body_length, but of any body that body_read finds whole. */
 must_use enum err body_readable_length(struct body_store *store,
 				       const struct sha256 *hash,
 				       uint64_t *length_r);

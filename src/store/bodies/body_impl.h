@@ -130,6 +130,7 @@ struct body_store {
 	_Atomic uint64_t cache_epoch;
 	struct body_hints *hints;               /* NULL without files.advice */
 	struct body_fallback *_Atomic fallback; /* or NULL */
+	struct body_heads *_Atomic heads;       /* or NULL */
 	struct body_puts puts;
 	struct body_totals totals_at_open;
 	uint64_t probe_next;          /* segment; body_damage_probe's */

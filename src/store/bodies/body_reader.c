@@ -507,6 +507,16 @@ static struct body_want piece_want(const void *arg, size_t index)
 	return body_want_range(&piece->hash, piece->offset, piece->len);
 }
 
+static void read_heads(struct body_store *store, struct body_piece *pieces,
+		       size_t count)
+{
+	struct body_heads *heads = store->heads;
+
+	for (size_t i = 0; heads && i < count; i++)
+		if (pieces[i].err == ERR_MISSING_BODY)
+			heads->read(heads, &pieces[i]);
+}
+
 void body_read_many(struct body_store *store, struct body_piece *pieces,
 		    size_t count)
 {
@@ -525,6 +535,7 @@ void body_read_many(struct body_store *store, struct body_piece *pieces,
 		body_batch_note(&batch, done - 1);
 	}
 	mem_free(scratch);
+	read_heads(store, pieces, count);
 }
 
 static bool piece_from_cache(struct body_store *store, struct body_piece *piece)
@@ -594,6 +605,11 @@ void body_store_set_fallback(struct body_store *store,
 			     struct body_fallback *fallback)
 {
 	store->fallback = fallback;
+}
+
+void body_store_set_heads(struct body_store *store, struct body_heads *heads)
+{
+	store->heads = heads;
 }
 
 enum err body_readable_length(struct body_store *store,

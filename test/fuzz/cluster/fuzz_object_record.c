@@ -5,8 +5,11 @@
  *   B  a body, which is written and must be read back
  *   C  the content of a record, which is sealed here to get past the cipher
  *   otherwise a record, which must be refused
+ *
+ * In each mode, the bytes are also read as a head.
  */
 #include "base/panic.h"
+#include "store/objects/object_head.h"
 #include "store/objects/object_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -73,6 +76,17 @@ static bool read_record(struct bench *bench, size_t step)
 	return result == OBJECT_READ_LAST;
 }
 
+static void read_head(struct bench *bench, struct slice bytes)
+{
+	struct object_head head;
+	size_t len;
+
+	if (!object_head_decode(bytes, &head))
+		return;
+	len = object_head_header(&head, bench->codec).len;
+	MUST(len == 0 || len == head.header_len);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const uint8_t key[CIPHER_KEY_SIZE] = { 1 };
@@ -87,6 +101,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	body = data[0] == 'B' ? bytes : SLICE_LIT("hello");
 	bench.cipher = cipher_new(CIPHER_OBJECTS, key);
 	bench.codec = body_codec_new();
+	read_head(&bench, bytes);
 	sha256(body, &bench.hash);
 	if (data[0] == 'B')
 		write_body(&bench, body);

@@ -232,8 +232,8 @@ def an_outage_gives_temporary_errors_and_no_partial_answer():
             assert "BODY" not in "".join(imap.untagged), imap.untagged
             assert len({seen.range for seen in site.reads()}) == 1
             assert len(site.reads()) <= TRIES + 1, site.reads()
-            for command in ("SEARCH BODY message", "SEARCH HEADER Received x",
-                            "FETCH 2 BINARY.PEEK[1]", "FETCH 2 PREVIEW",
+            for command in ("SEARCH BODY message", "SEARCH TEXT message",
+                            "FETCH 2 BINARY.PEEK[1]",
                             'APPEND INBOX CATENATE (URL "/INBOX/;UID=2")'):
                 imap.no(command, "[UNAVAILABLE]")
                 assert not re.search("SEARCH|NIL|PREVIEW",

@@ -17,6 +17,7 @@
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "raft/apply/row.h"
+#include "store/objects/object_head.h"
 
 /* With the largest last item, a batch still fits COMMAND_MAX. */
 #define BATCH_BYTES (88 * 1024)
@@ -201,8 +202,12 @@ bool mailgroup_export_is_exact(const struct mailgroup_export *export)
 /* There is always room for two more items: HEADER comes with KEYWORDS. */
 static bool is_full(const struct reading *r)
 {
+	const size_t head_room = store_count(r->txn, MAILGROUP_TABLE_HEAD) > 0
+					 ? OBJECT_HEAD_MAX
+					 : 0;
+
 	return r->batch->count + 1 >= r->export->batch_items ||
-	       r->batch->items.len >= BATCH_BYTES ||
+	       r->batch->items.len + head_room >= BATCH_BYTES ||
 	       r->batch->body_bytes >= BATCH_BODY_BYTES ||
 	       r->visits >= BATCH_VISITS || store_txn_error(r->txn);
 }
@@ -301,7 +306,11 @@ static void add_with_body(struct reading *r, struct mailgroup_item *item)
 				    mailgroup_object_find(r->txn,
 							  &item->place.object,
 							  &item->object))) {
+		struct buf head = { 0 };
+
+		item->head = mailgroup_head_read(r->txn, hash, &head);
 		add(r, MAILGROUP_ITEM_PLACED, item);
+		buf_fini(&head);
 	}
 }
 

@@ -159,6 +159,7 @@ struct mailgroup_item {
 	struct mailgroup_fixed fixed;
 	struct mailgroup_object object; /* id, key and size */
 	struct mailgroup_place place;
+	struct slice head; /* of that place; may be empty */
 	uint64_t user;
 	uint32_t number;
 	uint64_t modseq;

@@ -6,6 +6,7 @@
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/objects/objects_command.h"
+#include "store/objects/object_head.h"
 
 #define ITEM_BYTES_MAX (32 * 1024) /* a row of keywords or of expunged UIDs */
 
@@ -133,6 +134,7 @@ static void message_fields(struct codec *codec, struct mailgroup_item *item)
 	codec_var(codec, &object->size, MAILGROUP_OBJECT_SIZE_MAX);
 	object_range_fields(codec, &item->place.offset, &item->place.length,
 			    object->size);
+	codec_bytes(codec, &item->head, OBJECT_HEAD_MAX);
 	item->place.hash = item->fixed.hash;
 	item->place.object = object->id;
 }

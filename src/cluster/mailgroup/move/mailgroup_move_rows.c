@@ -86,7 +86,8 @@ static void put_message(struct receiving *r, const struct mailgroup_item *item)
 	}
 	if (item->kind != MAILGROUP_ITEM_STATE) {
 		if (item->kind == MAILGROUP_ITEM_PLACED)
-			objects_adopt_place(a, &item->object, &item->place);
+			objects_adopt_place(a, &item->object, &item->place,
+					    item->head);
 		mailgroup_ref_delete(a, r->mailbox, item->uid);
 		mailgroup_ref_add(a, r->mailbox, item->uid, &item->fixed);
 		resource_index_add(a, r->mailbox, item->uid);

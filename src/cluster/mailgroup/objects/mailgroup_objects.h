@@ -57,6 +57,7 @@ struct mailgroup_place {
 	struct object_id object;
 	uint64_t offset;
 	uint64_t length; /* as stored */
+	uint64_t head;   /* its number, or 0; only from mailgroup_place_find */
 };
 
 /* Sums over all objects of the group. */
@@ -82,6 +83,10 @@ bool mailgroup_place_find(struct store_txn *txn, const struct sha256 *hash,
  * outdated page cannot cost a body.
  */
 bool mailgroup_is_placed(struct store_txn *txn, const struct sha256 *hash);
+
+/* Its head (store/objects/object_head.h), kept in `head`. Empty: none. */
+struct slice mailgroup_head_read(struct store_txn *txn,
+				 const struct sha256 *hash, struct buf *head);
 
 /* As mailgroup_bodies, but it passes over the rows of placed bodies. */
 bool mailgroup_local_bodies(struct store_txn *txn,

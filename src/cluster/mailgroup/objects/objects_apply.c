@@ -107,6 +107,7 @@ static void recall_body(void *apply, const struct sha256 *hash)
 	if (!MUTANT("recall_unmarked"))
 		body_watch_add(a->fsm->watch, hash);
 	remove_place(a, &place);
+	head_rows_delete(a, place.head);
 }
 
 /* Model step O8. */
@@ -121,8 +122,9 @@ void objects_recall_brought(struct mailgroup_apply *a)
 /* Model step O7. A body that the group has stays put: it may be new mail. */
 void objects_adopt_place(struct mailgroup_apply *a,
 			 const struct mailgroup_object *object,
-			 const struct mailgroup_place *place)
+			 const struct mailgroup_place *place, struct slice head)
 {
+	struct mailgroup_place adopted = *place;
 	struct mailgroup_object listed;
 	struct mailgroup_place old;
 
@@ -131,8 +133,10 @@ void objects_adopt_place(struct mailgroup_apply *a,
 		PROBE("objects: the target of a move has the body already");
 		return;
 	}
-	if (mailgroup_place_find(a->txn, &place->hash, &old))
+	if (mailgroup_place_find(a->txn, &place->hash, &old)) {
 		remove_place(a, &old);
+		head_rows_delete(a, old.head);
+	}
 	if (!mailgroup_object_find(a->txn, &object->id, &listed)) {
 		listed.key = object->key;
 		listed.dead_since_ms = a->command->proposed_at_ms;
@@ -142,8 +146,10 @@ void objects_adopt_place(struct mailgroup_apply *a,
 		object_row_put(a, &listed);
 	}
 	PROBE("objects: a move carries a place");
-	if (!is_taken(a->txn, place))
-		add_place(a, place);
+	if (is_taken(a->txn, place))
+		return;
+	adopted.head = head_rows_add(a, head);
+	add_place(a, &adopted);
 }
 
 /* ---- commands ---- */
@@ -187,7 +193,7 @@ void mailgroup_apply_object_reserve(struct mailgroup_apply *a)
 static bool place_body(struct mailgroup_apply *a, const struct object_id *id,
 		       const struct mailgroup_placing *body)
 {
-	const struct mailgroup_place place = {
+	struct mailgroup_place place = {
 		.hash = body->hash,
 		.object = *id,
 		.offset = body->offset,
@@ -208,6 +214,7 @@ static bool place_body(struct mailgroup_apply *a, const struct object_id *id,
 		body_watch_release(a->fsm->watch, &body->hash);
 		atomic_fetch_add(&a->fsm->placed_bytes, body->length);
 	}
+	place.head = was_placed ? old.head : head_rows_add(a, body->head);
 	add_place(a, &place);
 	return true;
 }
@@ -256,6 +263,10 @@ static void forget_one_row(struct mailgroup_apply *a,
 		object_row_delete(a, object);
 	} else if (row_want(a->txn,
 			    !mailgroup_body_is_live(a->txn, &place.hash))) {
+		struct mailgroup_place with_head;
+
+		if (mailgroup_place_find(a->txn, &place.hash, &with_head))
+			head_rows_delete(a, with_head.head);
 		place_rows_delete(a, &place);
 	}
 }

@@ -5,6 +5,7 @@
 
 #include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "store/objects/object_head.h"
 
 static void want(struct codec *codec, bool holds)
 {
@@ -53,6 +54,7 @@ static void placing_fields(struct codec *codec, struct mailgroup_placing *body)
 	if (repacks)
 		object_id_fields(codec, &body->from);
 	want(codec, repacks != object_id_is_none(&body->from));
+	codec_bytes(codec, &body->head, OBJECT_HEAD_MAX);
 }
 
 static void object_place_fields(struct codec *codec,

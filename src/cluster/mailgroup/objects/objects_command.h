@@ -31,6 +31,7 @@ struct mailgroup_placing {
 	uint64_t offset;
 	uint64_t length;
 	struct object_id from; /* a repack: where it is now; else zeroes */
+	struct slice head;     /* object_head.h; a repack keeps the old one */
 };
 
 /*

@@ -235,6 +235,7 @@ static void place_fields(struct codec *codec, struct mailgroup_place *place)
 	object_id_fields(codec, &place->object);
 	codec_var64(codec, &place->offset);
 	codec_var64(codec, &place->length);
+	codec_var64(codec, &place->head);
 }
 
 static void packed_fields(struct codec *codec, struct mailgroup_place *place)

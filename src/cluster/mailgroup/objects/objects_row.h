@@ -3,9 +3,11 @@
  *
  *   OBJECT       id          -> mailgroup_object
  *   OBJECT_DEAD  time, id       the objects without a live body
- *   PLACE        hash        -> id, offset, length
+ *   PLACE        hash        -> id, offset, length, number of its head
  *   PACKED       id, offset  -> hash, length: one row for each of PLACE
+ *   HEAD         number, row -> a piece of a head
  *   TIME         "objects"   -> mailgroup_object_totals
+ *   TIME         "heads"     -> the last number of a head
  */
 #ifndef CLUSTER_MAILGROUP_OBJECTS_ROW_H
 #define CLUSTER_MAILGROUP_OBJECTS_ROW_H
@@ -40,6 +42,15 @@ void place_rows_put(struct mailgroup_apply *a,
 void place_rows_delete(struct mailgroup_apply *a,
 		       const struct mailgroup_place *place);
 
+/* ---- objects_head.c ---- */
+
+/* Returns its number. That of an empty head is 0, which has no rows. */
+uint64_t head_rows_add(struct mailgroup_apply *a, struct slice head);
+void head_rows_delete(struct mailgroup_apply *a, uint64_t number);
+
+/* Part of objects_verify. */
+void heads_verify(struct findings *findings);
+
 /* ---- objects_apply.c: hooks for the other commands ---- */
 
 /*
@@ -60,7 +71,8 @@ void objects_recall_brought(struct mailgroup_apply *a);
  */
 void objects_adopt_place(struct mailgroup_apply *a,
 			 const struct mailgroup_object *object,
-			 const struct mailgroup_place *place);
+			 const struct mailgroup_place *place,
+			 struct slice head);
 
 /* ---- objects_verify.c ---- */
 

@@ -111,4 +111,5 @@ void objects_verify(struct findings *findings)
 				ID_ARGS(object.id));
 	}
 	check_totals(&check);
+	heads_verify(findings);
 }

@@ -230,6 +230,7 @@ static bool filter_group(unsigned *table, struct slice *key)
 		MAILGROUP_TABLE_OUTBOX,    MAILGROUP_TABLE_EMAILS,
 		MAILGROUP_TABLE_OBJECT,    MAILGROUP_TABLE_OBJECT_DEAD,
 		MAILGROUP_TABLE_PLACE,     MAILGROUP_TABLE_PACKED,
+		MAILGROUP_TABLE_HEAD,
 	};
 
 	if (*table < REPLICA_TABLE_COUNT || key->len < sizeof(uint64_t))

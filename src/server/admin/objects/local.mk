@@ -32,6 +32,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/objects/orders.h \
 	src/server/admin/objects/packer.c \
 	src/server/admin/objects/packer.h \
+	src/server/admin/objects/placings.c \
+	src/server/admin/objects/placings.h \
 	src/server/admin/objects/repacker.c \
 	src/server/admin/objects/repacker.h \
 	src/server/admin/objects/round.c \

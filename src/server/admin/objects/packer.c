@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/cluster_clock.h"
+#include "node/jobs/fill_watch.h"
 #include "server/admin/repair/message_name.h"
 
 #define INDEX_ROWS 256   /* each may cost the applier a page from the disk */
@@ -183,6 +184,23 @@ static enum err fill(struct flow *flow)
 
 /* ---- the bodies ---- */
 
+/* Heads must not take the room in the tables that new mail needs. */
+static bool lacks_room(struct flow *flow)
+{
+	const struct packer *packer = flow->owner;
+	const struct object_upload *upload = packer->upload;
+	struct replica *replica = node_replica(flow->node, upload->group);
+
+	if (upload->draft.is_open || upload->draft.count > 0 || !replica ||
+	    !fill_watch_is_near(flow->node, replica))
+		return false;
+	bucket_report_problem(upload->report,
+			      "group %u: its database is near its limit, so "
+			      "no more mail moves; raise store.map_size",
+			      upload->group);
+	return true;
+}
+
 static struct flow_next choose(struct flow *flow)
 {
 	struct packer *packer = flow->owner;
@@ -195,6 +213,8 @@ static struct flow_next choose(struct flow *flow)
 	if (!draft->is_open && draft->count > 0 &&
 	    (is_last || object_draft_is_full(draft)))
 		return object_upload_run(flow, packer->upload, UPLOADED);
+	if (has_bodies && lacks_room(flow))
+		return flow_end(flow, ERR_NONE);
 	if (has_bodies)
 		return flow_on_pool(flow, fill, FILLED);
 	if (!is_last)

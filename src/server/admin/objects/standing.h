@@ -9,9 +9,10 @@
 #include "cluster/directory/directory.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/flow/flow.h"
+#include "node/objects/object_heads.h"
 
 /* None of these is backed up: a restored cluster has no objects. */
-#define STANDING_PREFIXES COPY_SETTING_PREFIX "objects.prefixes"
+#define STANDING_PREFIXES OBJECT_PREFIXES_SETTING
 #define STANDING_RECLAIMS COPY_SETTING_PREFIX "objects.reclaims"
 #define STANDING_LOSSES COPY_SETTING_PREFIX "objects.losses"
 #define STANDING_RECALLED COPY_SETTING_PREFIX "objects.recalled"

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
-#include "base/mem.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 
 static enum err check_key(struct store_txn *directory,
@@ -61,6 +60,7 @@ enum {
 	READ_BACK,
 	COMPARE,
 	PLACE,
+	PROPOSE,
 	COUNT
 };
 
@@ -176,37 +176,38 @@ static struct flow_next compare(struct flow *flow)
 	return flow_read_directory(flow, read_permit, PLACE);
 }
 
-static struct flow_next place(struct flow *flow)
+static enum err make_placings(struct flow *flow)
 {
 	struct object_upload *upload = flow->owner;
-	struct mailgroup_object_place command = {
+
+	return placings_make(&upload->placings, flow->node, upload->group,
+			     upload->draft.records + upload->placed,
+			     upload->draft.count - upload->placed);
+}
+
+static struct flow_next place(struct flow *flow)
+{
+	const struct object_upload *upload = flow->owner;
+
+	return upload->placed < upload->draft.count
+		       ? flow_on_pool(flow, make_placings, PROPOSE)
+		       : flow_end(flow, ERR_NONE);
+}
+
+static struct flow_next propose(struct flow *flow)
+{
+	const struct object_upload *upload = flow->owner;
+	const struct mailgroup_object_place command = {
 		.id = upload->id,
 		.size = object_draft_size(&upload->draft),
-		.count = upload->draft.count - upload->placed,
+		.bodies = upload->placings.list,
+		.count = upload->placings.count,
 	};
-	struct mailgroup_placing *bodies;
-	enum err err;
 
-	if (command.count == 0)
-		return flow_end(flow, ERR_NONE);
-	if (command.count > MAILGROUP_ROWS_MAX)
-		command.count = MAILGROUP_ROWS_MAX;
-	bodies = mem_zalloc(command.count, sizeof(*bodies));
-	for (size_t i = 0; i < command.count; i++) {
-		const struct mailgroup_place *record =
-			&upload->draft.records[upload->placed + i];
-
-		bodies[i] = (struct mailgroup_placing){ record->hash,
-							record->offset,
-							record->length,
-							record->object };
-	}
-	command.bodies = bodies;
-	upload->placing = command.count;
-	err = mailgroup_object_place_encode(&command, flow_command(flow));
-	mem_free(bodies);
-	return flow_propose(flow, upload->group, MAILGROUP_OBJECT_PLACE, err,
-			    COUNT);
+	return flow_propose(
+		flow, upload->group, MAILGROUP_OBJECT_PLACE,
+		mailgroup_object_place_encode(&command, flow_command(flow)),
+		COUNT);
 }
 
 static struct flow_next count(struct flow *flow)
@@ -224,7 +225,7 @@ static struct flow_next count(struct flow *flow)
 		PROBE("objects: bodies are repacked");
 		upload->report->repacked += result.placed;
 	}
-	upload->placed += upload->placing;
+	upload->placed += upload->placings.count;
 	return flow_go(flow, PLACE);
 }
 
@@ -236,7 +237,8 @@ static const struct flow_step attempt_steps[] = {
 	[PUT] = { "send it", put, THEN(READ_BACK), WAITS_LONG },
 	[READ_BACK] = { "read it back", read_back, THEN(COMPARE), WAITS_LONG },
 	[COMPARE] = { "judge it", compare, THEN(PLACE), TAKES_ERRORS },
-	[PLACE] = { "record its bodies", place, THEN(COUNT) },
+	[PLACE] = { "make the heads", place, THEN(PROPOSE), WAITS_LONG },
+	[PROPOSE] = { "record its bodies", propose, THEN(COUNT) },
 	[COUNT] = { "count them", count, THEN(PLACE) },
 };
 
@@ -309,6 +311,7 @@ struct flow_next object_upload_run(struct flow *parent,
 void object_upload_fini(struct object_upload *upload)
 {
 	object_draft_clear(&upload->draft);
+	placings_fini(&upload->placings);
 	object_download_fini(&upload->download);
 	bucket_job_fini(&upload->job);
 }

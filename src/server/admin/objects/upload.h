@@ -6,6 +6,7 @@
 #define SERVER_ADMIN_OBJECTS_UPLOAD_H
 
 #include "server/admin/objects/download.h"
+#include "server/admin/objects/placings.h"
 #include "server/admin/objects/standing.h"
 
 /* After so many in a row, the store or the group is taken to be down. */
@@ -40,7 +41,7 @@ struct object_upload {
 	struct object_id id;
 	struct object_download download;
 	size_t placed; /* records whose PLACE is applied */
-	size_t placing;
+	struct placings placings;
 	unsigned failures;
 };
 

@@ -10,6 +10,7 @@
 #include "io/pool.h"
 #include "mail/structure.h"
 #include "node/bodies/inspection.h"
+#include "node/objects/object_heads.h"
 #include "raft/apply/row.h"
 
 #define PAGE_BYTES \
@@ -36,6 +37,7 @@ struct answerer {
 	struct buf mailboxes;
 	struct buf keywords;
 	struct buf structure;
+	struct buf previewed;
 	struct arena arena;
 	uint64_t parsed;
 	uint64_t copies; /* whose \Seen it may have read */
@@ -168,6 +170,11 @@ static void add_email(struct answerer *r, struct slice id)
 		out.keywords = buf_slice(&r->keywords);
 		if (r->request.read.details & JMAP_DETAIL_STRUCTURE)
 			out.structure = structure_of(r, &email);
+		if ((r->request.read.details & JMAP_DETAIL_PREVIEW) &&
+		    !slice_eq(out.structure, JMAP_UNPARSABLE))
+			out.structure = object_heads_add_preview(
+				r->txn, &email.hash, out.structure,
+				&r->previewed);
 	}
 	jmap_email_add(&out, r->out);
 }
@@ -423,6 +430,7 @@ static enum err run_read(struct query_run *run)
 	buf_fini(&r.mailboxes);
 	buf_fini(&r.keywords);
 	buf_fini(&r.structure);
+	buf_fini(&r.previewed);
 	arena_fini(&r.arena);
 	return r.err;
 }

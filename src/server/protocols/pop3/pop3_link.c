@@ -8,7 +8,9 @@
 #include "base/mem.h"
 #include "cluster/directory/migration/migration_row.h"
 #include "cluster/directory/accounts/uidls.h"
+#include "mail/structure.h"
 #include "node/core/node.h"
+#include "node/objects/object_heads.h"
 #include "pop3/session.h"
 #include "pop3/twins.h"
 #include "server/protocols/conversation/driver.h"
@@ -43,6 +45,7 @@ struct pop3_link {
 		struct imap_ask_store store;
 	} ask;
 	struct imap_read_piece piece;
+	struct uidset one_uid;
 };
 
 static struct pop3_link *link_of(struct mail_access *access)
@@ -286,6 +289,8 @@ static const struct flow_table open_table =
 
 enum {
 	DISPATCH,
+	FIND_HEADER,
+	FIT_HEADER,
 	READ,
 	SEND,
 	DELETE,
@@ -302,13 +307,46 @@ static struct flow_next dispatch(struct flow *flow)
 	case POP3_OPEN:
 		return flow_call(flow, &open_table, FLOW_DONE);
 	case POP3_READ:
-		return flow_go(flow, READ);
+		return flow_go(flow, FIND_HEADER);
 	case POP3_DELETE:
 		return flow_go(flow, DELETE);
 	case POP3_MARK:
 		break;
 	}
 	return flow_go(flow, MARK);
+}
+
+/* One byte more than the header would have to come from the object store. */
+static struct flow_next find_header(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+	const uint32_t uid = link->request->message->uid;
+
+	if (!link->request->header_only || !object_heads_may_exist(flow->node))
+		return flow_go(flow, READ);
+	uidset_add(&link->one_uid, uid, uid);
+	prepare(link, IMAP_ASK_ROWS);
+	link->ask.rows.mailbox_id = link->mailbox_id;
+	link->ask.rows.uids = &link->one_uid;
+	link->ask.rows.from = uid;
+	link->ask.rows.want = IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE;
+	return run(link, FIT_HEADER);
+}
+
+static struct flow_next fit_header(struct flow *flow)
+{
+	struct pop3_link *link = flow->owner;
+	struct pop3_request *request = link->request;
+	const struct mime_part *root;
+
+	uidset_fini(&link->one_uid);
+	if (!flow->err && link->ask.rows.count == 1 &&
+	    !mail_structure_decode(link->ask.rows.rows[0].structure,
+				   &link->arena, &root) &&
+	    root->body_begin > request->offset &&
+	    root->body_begin - request->offset < request->len)
+		request->len = (uint32_t)(root->body_begin - request->offset);
+	return flow_go(flow, READ);
 }
 
 static struct flow_next read_message(struct flow *flow)
@@ -382,7 +420,11 @@ static struct flow_next marked(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[DISPATCH] = { "choose the operation", dispatch,
-		       THEN(READ, DELETE, MARK) },
+		       THEN(FIND_HEADER, DELETE, MARK) },
+	[FIND_HEADER] = { "find the header", find_header,
+			  THEN(FIT_HEADER, READ) },
+	[FIT_HEADER] = { "ask only for that", fit_header, THEN(READ),
+			 TAKES_ERRORS },
 	[READ] = { "read a message", read_message, THEN(SEND) },
 	[SEND] = { "pass its bytes on", pass_bytes, THEN_END },
 	[DELETE] = { "delete messages", delete_messages, THEN(DELETED) },

@@ -18,6 +18,8 @@
 #define GRACE_MS 1000
 #define MOVE 7
 
+#define HEAD SLICE_LIT("\2\0\r\n") /* an empty line, and no preview */
+
 #define APPLY(g, kind, x, ...)                                            \
 	group_apply((g),                                                  \
 		    mailgroup_##x##_encode(                               \
@@ -82,7 +84,8 @@ static int place(struct group *g, uint8_t n, unsigned count, uint8_t from)
 	for (unsigned i = 0; i < count; i++)
 		bodies[i] =
 			(struct mailgroup_placing){ group_hash(i), i * RECORD,
-						    RECORD, id_of(from) };
+						    RECORD, id_of(from),
+						    from ? SLICE_NONE : HEAD };
 	if (APPLY(g, OBJECT_PLACE, object_place, id_of(n), SIZE, bodies, count))
 		return -1;
 	cr_assert_eq(
@@ -181,8 +184,8 @@ Test(objects, an_object_is_listed_once_and_only_with_the_reference_index)
 
 Test(objects, a_record_must_lie_within_its_object)
 {
-	const struct mailgroup_placing body = { group_hash(0), 60, 41,
-						id_of(0) };
+	const struct mailgroup_placing body = { group_hash(0), 60, 41, id_of(0),
+						HEAD };
 	struct group g;
 
 	open_with(&g, 1);
@@ -387,6 +390,36 @@ Test(objects, recall_unmarked__a_running_sweep_keeps_a_recalled_body)
 			    a_running_sweep_keeps_a_recalled_body);
 }
 
+static bool has_head(struct group *g, unsigned body)
+{
+	struct sha256 hash = group_hash(body);
+	struct buf head = { 0 };
+	bool has = slice_eq(
+		mailgroup_head_read(machine_ask(&g->m), &hash, &head), HEAD);
+
+	buf_fini(&head);
+	return has;
+}
+
+Test(objects, a_head_lives_as_long_as_its_place)
+{
+	struct group g;
+
+	open_with(&g, 3);
+	store_in(&g, 1, 3);
+	recall(&g, 2);
+	cr_assert_not(has_head(&g, 2));
+	expunge(&g, 1, "2");
+	cr_assert_eq(reserve(&g, 2), ERR_NONE);
+	cr_assert_eq(place(&g, 2, 3, 1), 1);
+	cr_assert(has_head(&g, 1), "its object is still listed");
+	g.m.now_ms += GRACE_MS;
+	cr_assert_eq(forget(&g).forgets, 1);
+	cr_assert(has_head(&g, 0), "repacked");
+	cr_assert_not(has_head(&g, 1));
+	group_close(&g);
+}
+
 static void ignore_finding(void *arg unused_arg, const char *text unused_arg)
 {
 }
@@ -399,7 +432,7 @@ Test(objects, verify_misses_a_row_of_each_table)
 	store_in(&g, 1, 2);
 	cr_assert_eq(reserve(&g, 2), ERR_NONE);
 	for (unsigned table = MAILGROUP_TABLE_OBJECT;
-	     table <= MAILGROUP_TABLE_PACKED; table++) {
+	     table <= MAILGROUP_TABLE_HEAD; table++) {
 		struct store_cursor cursor;
 
 		machine_begin(&g.m);
@@ -411,6 +444,24 @@ Test(objects, verify_misses_a_row_of_each_table)
 			     0, "table %u", table);
 		store_end(&g.m.write);
 	}
+	group_close(&g);
+}
+
+Test(objects, verify_finds_a_malformed_head)
+{
+	const struct mailgroup_placing body = { group_hash(0), 0, RECORD,
+						id_of(0),
+						SLICE_LIT("\7\0junk") };
+	struct group g;
+
+	open_with(&g, 1);
+	cr_assert_eq(reserve(&g, 1), ERR_NONE);
+	cr_assert_eq(
+		APPLY(&g, OBJECT_PLACE, object_place, id_of(1), SIZE, &body, 1),
+		ERR_NONE);
+	cr_assert_eq(mailgroup_verify(machine_ask(&g.m), ignore_finding, NULL),
+		     1);
+	recall(&g, 0);
 	group_close(&g);
 }
 
@@ -479,6 +530,7 @@ Test(objects, a_move_carries_places_instead_of_bodies)
 	cr_assert_eq(live_of(&source, 1), 0);
 	cr_assert_eq(live_of(&target, 1), 2);
 	cr_assert_eq(object_of(&target, 2), 0);
+	cr_assert(has_head(&target, 1) && !has_head(&target, 2));
 	source.m.now_ms += GRACE_MS;
 	cr_assert_eq(forget(&source).forgets, 1);
 	mailgroup_batch_fini(&batch);

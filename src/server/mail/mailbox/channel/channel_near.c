@@ -464,6 +464,10 @@ static void far_send(struct far *far, struct channel_near *near)
 		near->watched = far->mailbox;
 		near->owes_leave = false;
 	}
+	if (ask->kind == IMAP_ASK_ROWS &&
+	    !node_has(near->owner->access->loop->node, FEATURE_OBJECTS))
+		container_of(ask, struct imap_ask_rows, ask)->want &=
+			~(uint32_t)IMAP_ROWS_PREVIEW;
 	channel_ask_encode(ask, &with, &out);
 	/* From now on both know it. */
 	if (ask->kind == IMAP_ASK_SYNC)

@@ -7,6 +7,7 @@
  */
 #include "base/fault.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
+#include "node/objects/object_heads.h"
 #include "server/mail/mailbox/cold_reads.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "server/mail/mailbox/mail_service.h"
@@ -53,6 +54,7 @@ static bool fill_range(struct rows_op *op, struct store_txn *txn,
 		MAILGROUP_STATE | (ask->want ? (unsigned)MAILGROUP_FIXED : 0u);
 	struct mailgroup_walk walk;
 	struct mailgroup_row row;
+	struct buf previewed = { 0 };
 
 	mailgroup_walk_begin(&walk, txn, ask->mailbox_id,
 			     op->op.access->user.id, first, last, parts);
@@ -63,13 +65,17 @@ static bool fill_range(struct rows_op *op, struct store_txn *txn,
 			continue;
 		if (!(ask->want & IMAP_ROWS_STRUCTURE))
 			row.structure = SLICE_NONE;
-		op->octets += row.structure.len;
 		mail_service_note_structure(op->op.access->loop->node,
 					    ask->mailbox_id, row.structure);
+		if (ask->want & IMAP_ROWS_PREVIEW)
+			row.structure = object_heads_add_preview(
+				txn, &row.hash, row.structure, &previewed);
+		op->octets += row.structure.len;
 		mailbox_row_copy(&row, ask->ask.arena,
 				 &ask->rows[ask->count++]);
 	}
 	mailgroup_walk_end(&walk);
+	buf_fini(&previewed);
 	return !is_full(op, ask);
 }
 
@@ -181,7 +187,8 @@ static enum err rows_work(struct flow *flow)
 
 static uint64_t rows_key(const struct imap_ask_rows *ask)
 {
-	uint64_t key = cold_reads_key(0, ask->want != 0);
+	uint64_t key = cold_reads_key(
+		0, (ask->want != 0) | (ask->want & IMAP_ROWS_PREVIEW));
 
 	for (size_t i = 0; i < ask->uids->count; i++) {
 		key = cold_reads_key(key,
