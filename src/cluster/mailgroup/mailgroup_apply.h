@@ -30,6 +30,7 @@ struct mailgroup_apply {
 	struct arena *arena;       /* until the command is done */
 	struct buf *scratch;       /* one row */
 	uint64_t guarded_ms;       /* of a DELIVER_WINDOW or FILTER */
+	struct dead_body *dead;    /* for objects_drop_dead_heads */
 };
 
 /* The time by which the records of deliveries expire. */

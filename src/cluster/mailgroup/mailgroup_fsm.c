@@ -137,6 +137,7 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 	parts[command->kind - MAILGROUP_APPEND].apply(&a);
 	if (!result_r->refusal)
 		objects_recall_brought(&a);
+	objects_drop_dead_heads(&a);
 	arena_clear(&fsm->arena);
 }
 

@@ -62,6 +62,9 @@ void objects_before_ref_add(struct mailgroup_apply *a,
 void objects_after_ref_delete(struct mailgroup_apply *a,
 			      const struct sha256 *hash);
 
+/* After each command: deletes the heads of the bodies that it left dead. */
+void objects_drop_dead_heads(struct mailgroup_apply *a);
+
 /* After a command that was not refused: its bodies are no longer placed. */
 void objects_recall_brought(struct mailgroup_apply *a);
 

@@ -401,7 +401,7 @@ static bool has_head(struct group *g, unsigned body)
 	return has;
 }
 
-Test(objects, a_head_lives_as_long_as_its_place)
+Test(objects, a_head_goes_with_its_place_or_its_last_message)
 {
 	struct group g;
 
@@ -409,14 +409,14 @@ Test(objects, a_head_lives_as_long_as_its_place)
 	store_in(&g, 1, 3);
 	recall(&g, 2);
 	cr_assert_not(has_head(&g, 2));
+	cr_assert(has_head(&g, 1));
 	expunge(&g, 1, "2");
+	cr_assert_not(has_head(&g, 1), "although its object is in use");
 	cr_assert_eq(reserve(&g, 2), ERR_NONE);
 	cr_assert_eq(place(&g, 2, 3, 1), 1);
-	cr_assert(has_head(&g, 1), "its object is still listed");
 	g.m.now_ms += GRACE_MS;
 	cr_assert_eq(forget(&g).forgets, 1);
 	cr_assert(has_head(&g, 0), "repacked");
-	cr_assert_not(has_head(&g, 1));
 	group_close(&g);
 }
 
