@@ -225,7 +225,8 @@ def failed_rounds_lose_no_change_and_cost_no_full_listing():
 
     def intercept(args):
         parts.add(args.get("part"))
-        return refusal if refused & {args.get("part"), args.get("what")} else None
+        asked = {args.get("part"), args.get("what")}
+        return refusal if refused & asked else None
 
     with murder.Node(settings=two_groups()) as node, site.directory() as path, \
             relay(node, intercept) as door:
@@ -245,7 +246,8 @@ def failed_rounds_lose_no_change_and_cost_no_full_listing():
                 for steps in chance.sample(lists, min(len(lists), 6)):
                     steps.pop(0)()
                 now_ms = time.time() * 1000
-                next_round(process, lambda line: line["began_ms"] > now_ms)
+                next_round(process,
+                           lambda line, at=now_ms: line["began_ms"] > at)
                 refused.clear()
                 assert_as_full_listing(node, process, snapshots, step)
         assert run(node, "backup", "verify", path)["ok"]
@@ -293,8 +295,8 @@ def replicas_that_restart_hide_no_change():
                 round_from_now(process)
                 process.send_signal(signal.SIGSTOP)
                 nodes[number].stop()
-                until(lambda: other.imap("jane").append(
-                    "INBOX", None, None, message(number))[0] == "OK")
+                until(lambda at=other, n=number: at.imap("jane").append(
+                    "INBOX", None, None, message(n))[0] == "OK")
                 nodes[number].start()
                 process.send_signal(signal.SIGCONT)
                 assert_as_full_listing(other, process, snapshots, number)

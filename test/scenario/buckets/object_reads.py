@@ -366,7 +366,8 @@ def an_outage_does_not_stop_the_snapshots_of_new_mail():
             texts += site.fill("john", [11], date=None)
             backup_site.next_round(process, lambda line: line["messages"] == 2)
             site.store.heal()
-            line = backup_site.next_round(process, lambda line: line["complete"])
+            line = backup_site.next_round(process,
+                                          lambda line: line["complete"])
             assert line["messages"] == 5 and "deferred" not in line, line
         assert backup_site.run(site[0], "backup", "verify", path)["ok"]
         with murder.Node() as new:

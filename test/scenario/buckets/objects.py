@@ -364,7 +364,8 @@ def the_metrics_count_the_work():
         for name in ("live_bytes", "written_bytes_total"):
             scrape.await_sample(site[0], "murder_objects_" + name, size)
         site.texts(site[0], "john")
-        assert scrape.samples(site[0])["murder_objects_read_bytes_total"] >= size
+        samples = scrape.samples(site[0])
+        assert samples["murder_objects_read_bytes_total"] >= size
         expunge(site, "john", "1")
         await_bucket(site, 0)
         scrape.await_sample(site[0], "murder_objects_deleted_total", 1)
@@ -494,7 +495,8 @@ def await_new_beacon(site):
     """The first may have been recorded before this call."""
     for _ in range(2):
         old = set(site.bucket.keys("beacons/"))
-        until(lambda: set(site.bucket.keys("beacons/")) - old, site.bucket.keys)
+        until(lambda old=old: set(site.bucket.keys("beacons/")) - old,
+              site.bucket.keys)
 
 
 @test
