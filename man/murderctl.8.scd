@@ -291,7 +291,8 @@ These commands need no running daemon.
 	  a stuck MOVE, or has a certificate that expires within 14 days.
 	- 2, CRITICAL: the state is _stopped_; or this node does not answer within 8
 	  seconds, is in no cluster, has a trouble other than _links_, _backup_late_,
-	  _backup_standby_, _map_filling_ and those of the cluster's certificate, or has an expired certificate.
+	  _backup_standby_, _objects_stalled_, _map_filling_ and those of the cluster's
+	  certificate, or has an expired certificate.
 	- 3, UNKNOWN: the check cannot be made, as without access to the socket.
 
 *verify*
@@ -303,7 +304,7 @@ These commands need no running daemon.
 *repair* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--from* _backup_]
 	Run *verify*, and fetch this node's missing and damaged bodies from other
 	replicas. With *--from*, restore the bodies that any group still lacks from
-	that backup directory. The exit status is 1 if known damage remains on any
+	that backup. The exit status is 1 if known damage remains on any
 	node; the messages are named. The disks of other nodes are not verified.
 	With *--from*, it also runs *objects verify*, and restores what is lost there.
 
@@ -1342,8 +1343,9 @@ feature level 26. They act on the whole cluster.
 	_keys_. Each key has _key_, _objects_, _encrypts_, _needed_ and _missing_on_.
 
 *objects flush* [*--empty-bucket*]
-	Move what is due now, repack, and wait until the nodes have dropped their
-	copies. Then delete the objects whose grace period is over. It is refused
+	Move all old mail now, rewrite objects that are mostly unused or have an old
+	key, and wait until the nodes have dropped their copies. Then delete the
+	objects that have been unused for 7 days. It is refused
 	after *objects recall*. The exit status is 1 if anything was left; the
 	first 20 _problems_ are listed. A node that cannot be reached is named in
 	_unreachable_, and drops its copies later.
@@ -1418,6 +1420,7 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	neither snapshot.
 
 	With *--every*, it keeps running and adds a snapshot each _time_, from 1s to 1d.
+	That, and writing to a bucket, need feature level 26.
 	It prints a line for each, and tries again after a failure. The exit status is 0
 	after SIGTERM or SIGINT, and 1 if _dir_ cannot be used at the start. With *--json*,
 	each round prints an object with *complete*, and a long one also prints objects with
@@ -2249,7 +2252,8 @@ _troubles_
 	- _objects_keys_: the node lacks the setting _objects_, or a key
 	- _objects_store_: the store for old mail fails, is slow or is empty
 	- _objects_lost_: an object is missing or altered
-	- _objects_stalled_: uploads or deletions fail, or the cluster has moved
+	- _objects_stalled_: uploads or deletions fail, a recall is unfinished, or the
+	  cluster has moved or has a clone
 	- _smtp_relay_: the relay for outgoing mail cannot be used
 	- _events_: events cannot be sent, or were dropped
 	- _scheduling_: invitations or replies have waited for over 10 minutes

@@ -23,6 +23,7 @@ Only one *murderd* can use a data directory; a second one refuses to start.
 *murderctl*(8) controls the running daemon through its admin socket. A new node
 serves no clients until *murderctl init* or *murderctl join* has been run.
 Child processes named _murder-sandbox_ interpret the content of mail.
+With the setting *backup*, it also runs the *murderctl* in its own directory.
 
 Every write is on disk before it is acknowledged, so it survives a crash of the
 process or the machine. After an unclean stop, the node replays its write-ahead

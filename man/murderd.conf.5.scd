@@ -1690,8 +1690,9 @@ _docs/buckets/objects.md_. Needs feature level 26.
 	A PEM file with the CAs of the object store. Default: those of the system.
 
 *objects.after*
-	The age from which a message moves to the bucket. It may wait half as long
-	again, up to 30 days, for others of its folder. Range: "0s" to "36500d".
+	The age from which a message moves to the bucket. So that a folder's messages
+	are stored together, one may wait for up to half of this more, and at most 30
+	days. Range: "0s" to "36500d".
 	Default: "30d".
 
 *objects.cache*
