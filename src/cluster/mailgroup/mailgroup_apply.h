@@ -30,7 +30,8 @@ struct mailgroup_apply {
 	struct arena *arena;       /* until the command is done */
 	struct buf *scratch;       /* one row */
 	uint64_t guarded_ms;       /* of a DELIVER_WINDOW or FILTER */
-	struct dead_body *dead;    /* for objects_drop_dead_heads */
+	/* For objects_drop_dead_heads. Copies of this struct share it. */
+	struct buf *dead;
 };
 
 /* The time by which the records of deliveries expire. */

@@ -117,6 +117,7 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 {
 	struct mailgroup_fsm *fsm =
 		container_of(replica, struct mailgroup_fsm, fsm);
+	struct buf dead = { 0 };
 	struct mailgroup_apply a = {
 		.txn = txn,
 		.command = command,
@@ -125,6 +126,7 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		.fsm = fsm,
 		.arena = &fsm->arena,
 		.scratch = &fsm->scratch,
+		.dead = &dead,
 	};
 
 	result_r->refusal = ERR_NONE;
@@ -146,6 +148,7 @@ static void recover(struct replica_fsm *replica, struct store_txn *txn,
 {
 	struct mailgroup_fsm *fsm =
 		container_of(replica, struct mailgroup_fsm, fsm);
+	struct buf dead = { 0 };
 	struct mailgroup_apply a = {
 		.txn = txn,
 		.command = command,
@@ -153,9 +156,11 @@ static void recover(struct replica_fsm *replica, struct store_txn *txn,
 		.fsm = fsm,
 		.arena = &fsm->arena,
 		.scratch = &fsm->scratch,
+		.dead = &dead,
 	};
 
 	mailgroup_recover(&a);
+	objects_drop_dead_heads(&a);
 	arena_clear(&fsm->arena);
 }
 

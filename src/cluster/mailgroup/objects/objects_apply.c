@@ -14,12 +14,6 @@
 #include "raft/apply/missing.h"
 #include "store/bodies/body_watch.h"
 
-/* A placed body that has lost its last reference in this command. */
-struct dead_body {
-	struct sha256 hash;
-	struct dead_body *next;
-};
-
 /* ---- live bytes ---- */
 
 static void count_live(struct mailgroup_apply *a,
@@ -66,31 +60,30 @@ void objects_after_ref_delete(struct mailgroup_apply *a,
 			      const struct sha256 *hash)
 {
 	struct mailgroup_place place;
-	struct dead_body *dead;
 
 	if (!mailgroup_place_find(a->txn, hash, &place) ||
 	    mailgroup_body_is_live(a->txn, hash))
 		return;
 	count_dead(a, &place);
-	dead = arena_alloc(a->arena, sizeof(*dead));
-	*dead = (struct dead_body){ *hash, a->dead };
-	a->dead = dead;
+	buf_add(a->dead, hash, sizeof(*hash));
 }
 
 /* A head is plain text, and its object may stay for years. */
 void objects_drop_dead_heads(struct mailgroup_apply *a)
 {
-	for (const struct dead_body *dead = a->dead; dead; dead = dead->next) {
+	const struct sha256 *dead = (const void *)a->dead->data;
+
+	for (size_t i = 0; i < a->dead->len / sizeof(*dead); i++) {
 		struct mailgroup_place place;
 
-		if (!mailgroup_place_find(a->txn, &dead->hash, &place) ||
-		    place.head == 0 ||
-		    mailgroup_body_is_live(a->txn, &dead->hash))
+		if (!mailgroup_place_find(a->txn, &dead[i], &place) ||
+		    place.head == 0 || mailgroup_body_is_live(a->txn, &dead[i]))
 			continue;
 		head_rows_delete(a, place.head);
 		place.head = 0;
 		place_rows_put(a, &place);
 	}
+	buf_fini(a->dead);
 }
 
 /* ---- places ---- */

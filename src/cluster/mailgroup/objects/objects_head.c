@@ -134,6 +134,9 @@ void heads_verify(struct findings *findings)
 				      is_readable(buf_slice(&head), codec),
 			      "head %" PRIu64 " is missing or malformed",
 			      place.head);
+		FINDINGS_WANT(findings, mailgroup_body_is_live(txn, &hash),
+			      "head %" PRIu64 " belongs to no message",
+			      place.head);
 	}
 	store_cursor_fini(&cursor);
 	FINDINGS_WANT(findings, store_count(txn, MAILGROUP_TABLE_HEAD) == rows,
