@@ -290,6 +290,8 @@ static void marked(struct imap_session *session)
 	uidset_fini(&answer->modified);
 	uidset_fini(&answer->expunged);
 	fetch->marked = true;
+	fetch->seen_modseq =
+		answer->modseq_count > 0 ? answer->modseqs[0] : UINT64_MAX;
 	if (answer->ask.err) {
 		/* Reading goes on: only the mark is missing. */
 		fetch->sets_seen = false;
@@ -309,6 +311,8 @@ static void unmarked(struct imap_session *session)
 	uidset_fini(&session->ask.store.modified);
 	uidset_fini(&session->ask.store.expunged);
 	uidset_clear(&session->fetch->unread);
+	if (session->ask.head.err)
+		session->own.count = 0; /* \Seen stays, and was not shown */
 	fetch_run(session);
 }
 

@@ -73,6 +73,7 @@ struct session_fetch {
 	struct uidset asked;  /* of a request for VANISHED or THREADID */
 	struct uidset unseen; /* of the slice: \Seen is set on them */
 	struct uidset unread; /* of those: they could not be read */
+	uint64_t seen_modseq; /* of that STORE; UINT64_MAX: it changed none */
 	uint64_t found;       /* rows that came */
 	uint32_t next;        /* UID where the next slice begins; 0: none */
 	bool marked;          /* \Seen of this slice was set */

@@ -216,10 +216,12 @@ static struct slice remembered(const struct imap_session *session)
 /* What could not be read; the tagged NO says so. */
 static void failed(struct session_fetch *fetch, enum err err)
 {
-	uint32_t uid = row_of(fetch)->uid;
+	const struct imap_row *row = row_of(fetch);
 
-	if (uidset_has(&fetch->unseen, uid))
-		uidset_add(&fetch->unread, uid, uid);
+	/* With an older MODSEQ, another session has set \Seen first. */
+	if (uidset_has(&fetch->unseen, row->uid) &&
+	    row->modseq >= fetch->seen_modseq)
+		uidset_add(&fetch->unread, row->uid, row->uid);
 	fetch->err =
 		err_outcome(err) == OUTCOME_UNKNOWN ? ERR_UNAVAILABLE : err;
 }
@@ -585,10 +587,21 @@ struct slice fetch_peek(const struct session_fetch *fetch,
 		       : SLICE_NONE;
 }
 
+/*
+ * A shorter piece was read for another item. It proves nothing: the header of
+ * old mail can be read while its text cannot.
+ */
 enum fetch_supply fetch_look(struct imap_session *session)
 {
-	const struct imap_read_piece *piece;
+	const struct session_fetch *fetch = session->fetch;
+	const struct imap_read_piece *piece =
+		at_hand(fetch, row_of(fetch), fetch->offset);
 
+	if (piece && piece->len < IMAP_READ_OCTETS_MAX &&
+	    fetch->offset + piece->len < fetch->end) {
+		ask_octets(session, UINT64_MAX);
+		return FETCH_SUPPLY_WAIT;
+	}
 	return look(session, UINT64_MAX, &piece);
 }
 

@@ -174,6 +174,28 @@ def a_header_above_a_limit_is_read_from_the_store():
 
 
 @test
+def a_head_at_hand_does_not_begin_the_whole_message():
+    with Site(tune=NO_STREAKS) as site:
+        store(site, [message(0, b"\r\n" + b"more\r\n" * 100000)])
+        site.move_out()
+        site.store.inject(DOWN)
+        imap = inbox(site[0])
+        imap.no("FETCH 1 (BODY.PEEK[HEADER] BODY[])", "[UNAVAILABLE]")
+        assert imap.data("SEARCH SEEN") == ["SEARCH"]
+
+
+@test
+def a_head_goes_when_jmap_destroys_its_message():
+    with Site(1, NO_KEEPING) as site:
+        store(site, samples())
+        site.move_out()
+        john = jmap_site.User(site[0], "john", is_new=False)
+        john.call("Email/set", destroy=john.query({})[:1])
+        assert len(john.query({})) == len(BODIES) - 1
+        site[0].verify()
+
+
+@test
 def heads_leave_room_for_new_mail():
     small = 'store = { map_size = "16M"; fill_limit = 10; };'
     with Site(1, "mail_groups = 1;" + small, "object_size=1") as site:

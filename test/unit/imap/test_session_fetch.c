@@ -587,6 +587,67 @@ Test(session_fetch, seen_that_was_not_shown_is_told_as_news)
 	fake_store_free(&store);
 }
 
+static void select_inbox(struct scene_client *client, struct fake_store *store)
+{
+	scene_client_login(client, store, "john");
+	scene_say(client, SLICE_LIT("s SELECT INBOX\r\n"));
+	buf_clear(imap_session_output(client->session));
+}
+
+/* A FETCH whose READ will fail, up to its request of that kind. */
+static void fetch_until(struct scene_client *client, enum imap_ask_kind kind)
+{
+	const struct slice line = SLICE_LIT("a FETCH 3 BODY[TEXT]\r\n");
+	struct fake_port *port = &client->port;
+
+	port->fault =
+		(struct fake_fault){ IMAP_ASK_READ, 0, ERR_UNAVAILABLE, false };
+	cr_assert_eq(imap_session_feed(client->session, port->now_ms, line),
+		     line.len);
+	while (port->asked && port->asked->kind != kind)
+		cr_assert(fake_port_step(port));
+	cr_assert(port->asked);
+}
+
+Test(session_fetch, seen_that_another_has_set_first_is_not_taken_back)
+{
+	struct fake_store *store = fake_store_new();
+	struct scene_client client, other;
+
+	scene_given_john(store);
+	select_inbox(&client, store);
+	select_inbox(&other, store);
+	fetch_until(&client, IMAP_ASK_STORE);
+	scene_say(&other, SLICE_LIT("b STORE 3 +FLAGS (\\Seen)\r\n"));
+	fake_port_run(&client.port);
+	buf_clear(imap_session_output(client.session));
+	scene_say(&client, SLICE_LIT("c FETCH 3 FLAGS\r\n"));
+	scene_expect(&client, "* 3 FETCH (FLAGS (\\Seen))\r\n"
+			      "c OK FETCH completed\r\n");
+	scene_client_fini(&other);
+	scene_client_fini(&client);
+	fake_store_free(&store);
+}
+
+Test(session_fetch, seen_that_cannot_be_taken_back_is_told_as_news)
+{
+	struct fake_store *store = fake_store_new();
+	struct scene_client client;
+
+	scene_given_john(store);
+	select_inbox(&client, store);
+	fetch_until(&client, IMAP_ASK_READ);
+	cr_assert(fake_port_step(&client.port));
+	client.port.fault =
+		(struct fake_fault){ IMAP_ASK_STORE, 0, ERR_INUSE, false };
+	fake_port_run(&client.port);
+	scene_expect(&client, "* 3 FETCH (RFC822.SIZE 21)\r\n"
+			      "* 3 FETCH (UID 3 FLAGS (\\Seen))\r\n"
+			      "a NO [UNAVAILABLE] service unavailable\r\n");
+	scene_client_fini(&client);
+	fake_store_free(&store);
+}
+
 /* ---- BINARY ---- */
 
 Test(session_fetch, binary)
