@@ -218,12 +218,16 @@ static void failed(struct session_fetch *fetch, enum err err)
 {
 	const struct imap_row *row = row_of(fetch);
 
-	/* With an older MODSEQ, another session has set \Seen first. */
-	if (uidset_has(&fetch->unseen, row->uid) &&
-	    row->modseq >= fetch->seen_modseq)
-		uidset_add(&fetch->unread, row->uid, row->uid);
 	fetch->err =
 		err_outcome(err) == OUTCOME_UNKNOWN ? ERR_UNAVAILABLE : err;
+	/*
+	 * A lost body keeps \Seen, or it would stay unread for ever. With an
+	 * older MODSEQ, another session has set the flag first.
+	 */
+	if (fetch->err == ERR_UNAVAILABLE &&
+	    uidset_has(&fetch->unseen, row->uid) &&
+	    row->modseq >= fetch->seen_modseq)
+		uidset_add(&fetch->unread, row->uid, row->uid);
 }
 
 /* Nothing of the row was written: without its structure it is left out. */

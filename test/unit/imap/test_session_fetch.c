@@ -629,6 +629,24 @@ Test(session_fetch, seen_that_another_has_set_first_is_not_taken_back)
 	fake_store_free(&store);
 }
 
+Test(session_fetch, a_lost_body_is_marked_as_seen)
+{
+	struct fake_store *store = fake_store_new();
+	struct scene_client client;
+
+	scene_given_john(store);
+	select_inbox(&client, store);
+	fetch_until(&client, IMAP_ASK_READ);
+	client.port.fault.err = ERR_MISSING_BODY;
+	fake_port_run(&client.port);
+	buf_clear(imap_session_output(client.session));
+	scene_say(&client, SLICE_LIT("b FETCH 3 FLAGS\r\n"));
+	scene_expect(&client, "* 3 FETCH (FLAGS (\\Seen))\r\n"
+			      "b OK FETCH completed\r\n");
+	scene_client_fini(&client);
+	fake_store_free(&store);
+}
+
 Test(session_fetch, seen_that_cannot_be_taken_back_is_told_as_news)
 {
 	struct fake_store *store = fake_store_new();
