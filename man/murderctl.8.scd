@@ -1341,6 +1341,8 @@ feature level 26. They act on the whole cluster.
 	recalled, twin, copy or moved), _prefix_, _bodies_, _live_bytes_, _objects_,
 	_bytes_, _dead_objects_, _former_prefixes_, _former_objects_, _reclaims_ and
 	_keys_. Each key has _key_, _objects_, _encrypts_, _needed_ and _missing_on_.
+	While a node keeps unused objects from being deleted, _deletion_paused_ says
+	why.
 
 *objects flush* [*--empty-bucket*]
 	Move all old mail now, rewrite objects that are mostly unused or have an old
@@ -1348,7 +1350,8 @@ feature level 26. They act on the whole cluster.
 	objects that have been unused for 7 days. It is refused
 	after *objects recall*. The exit status is 1 if anything was left; the
 	first 20 _problems_ are listed. A node that cannot be reached is named in
-	_unreachable_, and drops its copies later.
+	_unreachable_, and drops its copies later. Deletions that are paused or fail
+	only give a _warning_.
 
 	No mail moves to a bucket that has none of the objects in use, unless
 	*--empty-bucket* is given.

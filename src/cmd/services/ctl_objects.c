@@ -58,6 +58,9 @@ void ctl_print_objects_status(const json_t *result)
 	if (field_number(result, "dead_objects") > 0)
 		ctl_show(result, "{#dead_objects|unused object waits|unused "
 				 "objects wait} for deletion\n");
+	if (json_object_get(result, "deletion_paused"))
+		ctl_show(result,
+			 "unused objects are not deleted: {deletion_paused}\n");
 	if (field_length(result, "former_prefixes") > 0)
 		ctl_show(result,
 			 "former prefixes: {list:former_prefixes} "

@@ -293,11 +293,53 @@ def add_stray(site):
     return stray
 
 
-def assert_paused(site, stray):
+def assert_paused(site, stray, why):
     for _ in range(3):
         until(lambda: site[0].try_ctl("objects", "flush")[0] == 0,
               site[0].diagnosis)
+    assert why in site.flush()["warning"]
+    assert why in site.objects("status")["deletion_paused"]
     assert stray in site.bucket.keys()
+
+
+@test
+def the_collector_pauses_while_a_node_is_down():
+    with BucketSite(3, tune=NO_GRACE) as site:
+        site.user("john")
+        site.fill("john", range(2))
+        site.flush()
+        site[2].kill()
+        why = f"{site[2].name} is down"
+        until(lambda: why in str(site[0].try_ctl("objects", "status")) and
+              why in str(site[0].try_ctl("objects", "flush")),
+              site[0].diagnosis)
+        assert_paused(site, add_stray(site), why)
+        site[2].start()
+        site.settle()
+        await_bucket(site, 1)
+        until(lambda: "deletion_paused" not in site.objects("status"),
+              site[0].diagnosis)
+
+
+@test
+def what_cannot_be_deleted_blocks_no_other_deletion():
+    with BucketSite(tune=NO_GRACE + ",objects_beacon_ms=1") as site:
+        site.user("john")
+        site.fill("john", range(2))
+        site.flush()
+        needed = mail_objects(site)
+        [beacon, *_] = until(lambda: site.bucket.keys("beacons/"),
+                             site[0].diagnosis)
+        site.store.inject(DENY, "DELETE", key=beacon)
+        site.store.inject(DENY, "DELETE", key="/" + "0" * 32)
+        held = add_stray(site)
+        for digit in "123":
+            site.bucket.put(held[:-1] + digit, b"stray")
+        await_new_beacon(site)
+        until(lambda: site.flush() and mail_objects(site) == needed | {held},
+              site.bucket.keys)
+        assert held in site.flush()["warning"]
+        assert site.objects("status")["state"] == "on"
 
 
 @test
@@ -313,7 +355,7 @@ def the_collector_pauses_until_a_returned_node_is_salvaged():
         site[1].try_start(init=False)
         site.await_end(site[1])
         await_trouble(site[0], "node_returned")
-        assert_paused(site, add_stray(site))
+        assert_paused(site, add_stray(site), "has returned")
         site[0].ctl("forget-returned", site[1].name, "--yes")
         await_bucket(site, 1)
 
@@ -331,7 +373,7 @@ def the_collector_pauses_for_a_diverged_replica():
         site[0].start()
         await_trouble(site[0], "diverged")
         stray = add_stray(site)
-        assert_paused(site, stray)
+        assert_paused(site, stray, "has diverged")
         shutil.rmtree(replica)
         until(lambda: site[0].try_ctl("objects", "flush")
               and stray not in site.bucket.keys(), site[0].diagnosis)

@@ -3,6 +3,8 @@
  *
  *   UPLOAD on the node of each group -> SWEEP everywhere -> COLLECT on one node
  */
+#include <inttypes.h>
+
 #include "server/admin/objects/object_query.h"
 #include "server/admin/objects/orders.h"
 #include "server/admin/objects/round.h"
@@ -187,11 +189,24 @@ static struct flow_next end(struct flow *flow)
 	struct flush *flush = admin_state(flow);
 	const json_t *answer =
 		flush->orders.count ? flush->orders.at[0].answer : NULL;
+	const struct slice pause =
+		field_slice(json_object_get(answer, "pause"));
+	const uint64_t count = field_number(answer, "problem_count");
 	const struct slice problem = field_slice(
 		json_array_get(json_object_get(answer, "problems"), 0));
 
 	flush->report.deleted += field_number(answer, "deleted");
-	if (problem.len > 0)
+	if (!field_flag(answer, "done"))
+		admin_warn(flow->owner,
+			   "the node that deletes unused objects does not "
+			   "answer; see `murderctl status`");
+	else if (pause.len > 0)
+		admin_warn(flow->owner, "unused objects are not deleted: %.*s",
+			   SLICE_FMT(pause));
+	else if (count > 1)
+		admin_warn(flow->owner, "%.*s (and %" PRIu64 " more)",
+			   SLICE_FMT(problem), count - 1);
+	else if (problem.len > 0)
 		admin_warn(flow->owner, "%.*s", SLICE_FMT(problem));
 	return flow_read_directory(flow, read_standing, WARN);
 }

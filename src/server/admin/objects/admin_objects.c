@@ -149,6 +149,19 @@ static const char *state_of(const struct standing *standing, const json_t *keys)
 	return state;
 }
 
+static void add_pause(struct flow *flow, struct store_txn *txn)
+{
+	const struct survey *survey = admin_state(flow);
+	const struct standing_losses losses = standing_losses(txn);
+	struct buf *why = admin_buf(flow->owner);
+
+	if (survey->standing.prefixes.count > 0 &&
+	    !standing_refusal(&survey->standing) &&
+	    (standing_may_have_diverged(flow->node, txn, why) ||
+	     standing_awaits_lost(flow->node, &losses, why)))
+		field_set(survey->result, "deletion_paused", buf_slice(why));
+}
+
 static enum err make_result(struct flow *flow, struct store_txn *txn)
 {
 	struct survey *survey = admin_state(flow);
@@ -176,6 +189,7 @@ static enum err make_result(struct flow *flow, struct store_txn *txn)
 		field_set(survey->result, "url", settings->bucket.url);
 		field_set(survey->result, "after_ms", settings->after_ms);
 	}
+	add_pause(flow, txn);
 	return ERR_NONE;
 }
 
@@ -290,14 +304,18 @@ static void dismiss_twin(struct admin_call *call,
 			 const struct standing *standing)
 {
 	struct buf *value = admin_buf(call);
+	struct standing_list tokens = standing->twin;
 
+	/* The store may have refused to delete their beacons. */
+	for (size_t i = 0; i < standing->dismissed.count; i++)
+		standing_list_add(&tokens, standing->dismissed.at[i]);
 	admin_would(call, ADMIN_FINAL,
 		    "delete every object under the cluster's prefix that it "
 		    "does not use, although a clone has written there");
 	admin_preview_note(
 		call,
 		"if this cluster is the clone, its original loses old mail");
-	standing_list_encode(&standing->twin, value);
+	standing_list_encode(&tokens, value);
 	admin_put_setting(call, STANDING_DISMISSED, buf_slice(value),
 			  "cannot reclaim", admin_done);
 }

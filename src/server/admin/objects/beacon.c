@@ -15,6 +15,12 @@
 
 #define FOLDER "beacons/%016" PRIx64 "/"
 
+/*
+ * Old beacons that the store may refuse to delete. Then the run fails, before
+ * their tokens drop out of the node's list and look like a twin's.
+ */
+#define REFUSALS_BORNE (STANDING_LIST_MAX / 2)
+
 struct beacon_name {
 	char text[64];
 };
@@ -25,6 +31,7 @@ enum {
 	GATHER,
 	NOTE,
 	DELETE,
+	DELETED,
 	PUT
 };
 
@@ -70,6 +77,7 @@ static struct flow_next begin(struct flow *flow)
 		beacons->listed =
 			mem_zalloc(BEACONS_MAX, sizeof(struct beacon));
 	beacons->count = 0;
+	beacons->refusals = 0;
 	beacons->foreign.count = 0;
 	mem_free(beacons->page);
 	beacons->page = NULL;
@@ -187,13 +195,24 @@ static struct flow_next delete_next(struct flow *flow)
 			&beacons->job,
 			&(struct s3_request){ .method = S3_DELETE,
 					      .key = name.text },
-			DELETE);
+			DELETED);
 	}
 	if (!beacons->renews)
 		return flow_end(flow, ERR_NONE);
 	snprintf(name.text, sizeof(name.text), STANDING_BEACONS,
 		 flow->node->identity.node);
 	return standing_propose(flow, name.text, &beacons->own, PUT);
+}
+
+static struct flow_next deleted(struct flow *flow)
+{
+	struct beacons *beacons = flow->owner;
+
+	if (flow->err == ERR_IO || flow->err == ERR_CLOSED ||
+	    (flow->err && ++beacons->refusals > REFUSALS_BORNE))
+		return flow_end(flow, flow->err);
+	buf_clear(&beacons->job.why);
+	return flow_go(flow, DELETE);
 }
 
 static struct flow_next put(struct flow *flow)
@@ -216,8 +235,10 @@ static const struct flow_step steps[] = {
 	[LIST] = { "list them", list, THEN(GATHER), WAITS_LONG },
 	[GATHER] = { "judge them", gather, THEN(LIST, NOTE) },
 	[NOTE] = { "note a twin", note, THEN(DELETE) },
-	[DELETE] = { "delete old ones", delete_next, THEN(DELETE, PUT),
+	[DELETE] = { "delete old ones", delete_next, THEN(DELETED, PUT),
 		     WAITS_LONG },
+	[DELETED] = { "pass over a refusal", deleted, THEN(DELETE),
+		      TAKES_ERRORS },
 	[PUT] = { "write a new one", put, THEN_END, WAITS_LONG },
 };
 

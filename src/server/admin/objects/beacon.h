@@ -28,6 +28,7 @@ struct beacons {
 	struct standing standing;
 	struct beacon *listed; /* after the judgement, those to delete */
 	size_t count;
+	unsigned refusals; /* of those deletions */
 	char *page;
 	struct standing_list own; /* this node's tokens, the newest first */
 };

@@ -20,6 +20,10 @@
 #include "server/admin/objects/object_query.h"
 #include "server/admin/objects/standing.h"
 
+/* Failed deletions in a row. Refusals end a batch, and others the run. */
+#define REFUSALS_IN_A_ROW 100
+#define FAILURES_IN_A_ROW 3
+
 struct candidate {
 	struct object_id id; /* first */
 	bool is_listed;
@@ -42,14 +46,12 @@ struct collector {
 	char *page;       /* of the listing; NULL before and after it */
 	struct candidate *candidates;
 	size_t count;
-	size_t at;
 	struct object_id after; /* in the current group */
+	size_t at;
+	size_t left; /* candidates that the deletions have not come to */
+	unsigned refusals;
+	unsigned failures;
 };
-
-static uint64_t grace_ms(void)
-{
-	return TUNED(object_grace_ms, OBJECT_GRACE_MS);
-}
 
 static uint32_t current_group(const struct collector *collector)
 {
@@ -191,6 +193,9 @@ static enum err check_directory(struct flow *flow, struct store_txn *txn)
 		  memcmp(groups.at, collector->groups.at,
 			 groups.count * sizeof(*groups.at)) == 0;
 	group_numbers_fini(&groups);
+	if (standing_may_have_diverged(flow->node, txn,
+				       &collector->report->pause))
+		return ERR_CANCELLED;
 	return is_same ? ERR_NONE : ERR_STALE;
 }
 
@@ -202,7 +207,10 @@ static struct flow_next ask_again(struct flow *flow)
 		return object_query_list(flow, &collector->query,
 					 current_group(collector), NULL, 0,
 					 COMPARE);
-	collector->at = 0;
+	/* So objects that cannot be deleted are not always in the way. */
+	collector->at = random_u64(flow->node->random) % collector->count;
+	collector->left = collector->count;
+	collector->refusals = 0;
 	return flow_read_directory(flow, check_directory, DELETE);
 }
 
@@ -223,14 +231,15 @@ static struct flow_next delete_next(struct flow *flow)
 	struct collector *collector = flow->owner;
 	struct object_name name;
 
-	while (collector->at < collector->count &&
-	       collector->candidates[collector->at].is_listed)
-		collector->at++;
-	if (collector->at == collector->count)
-		return flow_end(flow, ERR_NONE);
+	do {
+		if (collector->left == 0)
+			return flow_end(flow, ERR_NONE);
+		collector->left--;
+		collector->at = (collector->at + 1) % collector->count;
+	} while (collector->candidates[collector->at].is_listed);
 	if (must_end(flow) || flow->node->outbound_off)
 		return flow_end(flow, ERR_CANCELLED);
-	name = object_name_of(&collector->candidates[collector->at++].id);
+	name = object_name_of(&collector->candidates[collector->at].id);
 	return bucket_job_request(
 		&collector->job,
 		&(struct s3_request){ .method = S3_DELETE, .key = name.text },
@@ -239,9 +248,23 @@ static struct flow_next delete_next(struct flow *flow)
 
 static struct flow_next deleted(struct flow *flow)
 {
-	const struct collector *collector = flow->owner;
+	struct collector *collector = flow->owner;
 
-	collector->report->deleted++;
+	if (!flow->err) {
+		collector->report->deleted++;
+		collector->refusals = 0;
+		collector->failures = 0;
+		return flow_go(flow, DELETE);
+	}
+	collector->failures = flow->err == ERR_IO ? collector->failures + 1 : 0;
+	if (flow->err == ERR_CLOSED || collector->failures == FAILURES_IN_A_ROW)
+		return flow_end(flow, flow->err);
+	bucket_report_problem(collector->report,
+			      "cannot delete an unused object: %s",
+			      collector->job.call.result.why);
+	buf_clear(&collector->job.why);
+	if (++collector->refusals == REFUSALS_IN_A_ROW)
+		return flow_end(flow, ERR_NONE);
 	return flow_go(flow, DELETE);
 }
 
@@ -258,7 +281,7 @@ static const struct flow_step batch_steps[] = {
 	[COMPARE] = { "compare it", compare, THEN(ASK_AGAIN) },
 	[DELETE] = { "delete an object", delete_next, THEN(DELETED),
 		     WAITS_LONG },
-	[DELETED] = { "count it", deleted, THEN(DELETE) },
+	[DELETED] = { "count it", deleted, THEN(DELETE), TAKES_ERRORS },
 };
 
 static const struct flow_table batch_table =
@@ -286,7 +309,8 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 	standing_read(flow->node, txn, standing);
 	if (standing_refusal(standing) || standing->prefixes.count == 0)
 		return ERR_CANCELLED;
-	if (standing_may_have_diverged(flow->node, txn))
+	if (standing_may_have_diverged(flow->node, txn,
+				       &collector->report->pause))
 		return ERR_CANCELLED;
 	if (!standing->reclaims)
 		standing->prefixes.count = 1;
@@ -307,7 +331,6 @@ static struct flow_next find_twin(struct flow *flow)
 	return beacons_run(flow, &collector->beacons, AWAIT_LOST);
 }
 
-/* A lost node has the grace period to return, and then until it is salvaged. */
 static struct flow_next await_lost(struct flow *flow)
 {
 	struct collector *collector = flow->owner;
@@ -321,14 +344,11 @@ static struct flow_next await_lost(struct flow *flow)
 				       bucket_job_why(&collector->beacons.job));
 	if (collector->beacons.foreign.count > 0)
 		return flow_end(flow, ERR_CANCELLED);
-	if (losses->digest == 0)
+	if (!standing_awaits_lost(flow->node, losses,
+				  &collector->report->pause))
 		return flow_go(flow, ASK_TOTALS);
 	if (losses->noted_ms > 0)
-		return !losses->has_returned &&
-				       node_expiry_time_ms(flow->node) >=
-					       losses->noted_ms + grace_ms()
-			       ? flow_go(flow, ASK_TOTALS)
-			       : flow_end(flow, ERR_NONE);
+		return flow_end(flow, ERR_NONE);
 	return standing_propose(flow, STANDING_LOSSES, &note, FLOW_DONE);
 }
 
@@ -346,7 +366,7 @@ static struct flow_next forget(struct flow *flow)
 {
 	struct collector *collector = flow->owner;
 	const struct mailgroup_object_forget command = {
-		.grace_ms = grace_ms(),
+		.grace_ms = standing_grace_ms(),
 		.first_move = collector->first_move,
 	};
 
@@ -411,7 +431,8 @@ static void add_candidates(struct collector *collector,
 
 		if (object_name_parse(slice_str(entry->key), &candidate.id) &&
 		    candidate.id.owner == prefix &&
-		    entry->modified_s <= now_s - (int64_t)(grace_ms() / 1000))
+		    entry->modified_s <=
+			    now_s - (int64_t)(standing_grace_ms() / 1000))
 			collector->candidates[collector->count++] = candidate;
 	}
 }

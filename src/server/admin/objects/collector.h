@@ -15,7 +15,7 @@ struct collector;
 struct collector *collector_new(struct bucket_report *report);
 void collector_free(struct collector **collectorp);
 
-/* It runs once. Any doubt ends it, and is added to the report. */
+/* It runs once. Any doubt ends it. The report gets failures and a pause. */
 must_use struct flow_next collector_run(struct flow *parent,
 					struct collector *collector,
 					const bool *yields, unsigned next);

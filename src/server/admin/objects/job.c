@@ -9,6 +9,7 @@
 void bucket_report_fini(struct bucket_report *report)
 {
 	json_decref(report->problems);
+	buf_fini(&report->pause);
 	*report = (struct bucket_report){ 0 };
 }
 
@@ -38,12 +39,16 @@ void bucket_report_problem(struct bucket_report *report, const char *fmt, ...)
 
 json_t *bucket_report_json(const struct bucket_report *report)
 {
-	return FIELDS("bodies", report->bodies, "bytes", report->bytes,
-		      "objects", report->objects, "repacked", report->repacked,
-		      "deleted", report->deleted, "problem_count",
-		      report->problem_count, "problems",
-		      report->problems ? json_copy(report->problems)
-				       : json_array());
+	json_t *json = FIELDS(
+		"bodies", report->bodies, "bytes", report->bytes, "objects",
+		report->objects, "repacked", report->repacked, "deleted",
+		report->deleted, "problem_count", report->problem_count,
+		"problems",
+		report->problems ? json_copy(report->problems) : json_array());
+
+	if (report->pause.len > 0)
+		field_set(json, "pause", buf_slice(&report->pause));
+	return json;
 }
 
 void bucket_report_add(struct bucket_report *report, const json_t *other)

@@ -24,6 +24,7 @@ struct bucket_report {
 	uint64_t deleted;  /* objects */
 	uint64_t problem_count;
 	json_t *problems; /* strings; or NULL */
+	struct buf pause; /* why the collector has deleted nothing */
 };
 
 /* Leaves it zeroed. */
@@ -33,7 +34,7 @@ void bucket_report_fini(struct bucket_report *report);
 void bucket_report_problem(struct bucket_report *report, const char *fmt, ...)
 	printf_like(2, 3);
 
-/* An object with a key for each member. */
+/* An object with a key for each member; "pause" only if there is one. */
 json_t *bucket_report_json(const struct bucket_report *report);
 
 /* Adds the counts and problems of such an object. */

@@ -6,11 +6,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/fault.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "node/clones/clones.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "server/admin/health/troubles.h"
+#include "server/admin/objects/job.h"
 #include "server/core/conn/server.h"
 #include "store/bodies/body_filter.h"
 
@@ -178,7 +181,30 @@ struct standing_losses standing_losses(struct store_txn *directory)
 	return losses;
 }
 
-static bool is_clear(const struct node *node, uint32_t member)
+uint64_t standing_grace_ms(void)
+{
+	return TUNED(object_grace_ms, OBJECT_GRACE_MS);
+}
+
+bool standing_awaits_lost(const struct node *node,
+			  const struct standing_losses *losses, struct buf *why)
+{
+	if (losses->has_returned) {
+		buf_add_str(why, "a node that was given up as lost has "
+				 "returned; see `murderctl status`");
+		return true;
+	}
+	if (losses->digest == 0 ||
+	    (losses->noted_ms > 0 &&
+	     node_expiry_time_ms(node) >=
+		     losses->noted_ms + standing_grace_ms()))
+		return false;
+	buf_add_str(why, "a node that was given up as lost may still return");
+	return true;
+}
+
+/* NULL: there is none. */
+static const char *doubt_about(const struct node *node, uint32_t member)
 {
 	struct troubles *troubles = node->server->troubles;
 	struct trouble_list list;
@@ -186,24 +212,29 @@ static bool is_clear(const struct node *node, uint32_t member)
 	troubles_get(troubles, member, &list);
 	for (size_t i = 0; i < list.count; i++)
 		if (slice_eq(list.items[i].kind, SLICE_LIT("diverged")))
-			return false;
-	return member == node->identity.node ||
-	       troubles_are_known(troubles, member);
+			return "has diverged";
+	if (member == node->identity.node ||
+	    troubles_are_known(troubles, member))
+		return NULL;
+	return "is down or silent";
 }
 
 bool standing_may_have_diverged(const struct node *node,
-				struct store_txn *directory)
+				struct store_txn *directory, struct buf *why)
 {
 	struct directory_member member;
 	struct directory_walk walk;
-	bool may = false;
+	const char *doubt = NULL;
 
 	directory_member_walk(&walk, directory);
-	while (!may && directory_member_next(&walk, &member))
-		may = standing_needs_keys(&member) &&
-		      !is_clear(node, member.node);
+	while (!doubt && directory_member_next(&walk, &member))
+		if (standing_needs_keys(&member))
+			doubt = doubt_about(node, member.node);
+	if (doubt)
+		buf_printf(why, "%.*s %s; see `murderctl status`",
+			   SLICE_FMT(member.name), doubt);
 	directory_walk_end(&walk);
-	return may;
+	return doubt != NULL;
 }
 
 /* ---- keys ---- */

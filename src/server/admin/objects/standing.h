@@ -100,12 +100,23 @@ struct standing_losses {
 /* Walks the members. */
 struct standing_losses standing_losses(struct store_txn *directory);
 
+/* How long an object stays after its last message has gone. */
+uint64_t standing_grace_ms(void);
+
 /*
- * A replica that has diverged may list such objects too. True if a node with
- * mail reports one, or is silent. On the main loop.
+ * Do those nodes keep anything from being deleted? Each has the grace period to
+ * return, and then until it is salvaged. If so, it appends the reason.
+ */
+bool standing_awaits_lost(const struct node *node,
+			  const struct standing_losses *losses,
+			  struct buf *why);
+
+/*
+ * A replica that has diverged may list such objects too. True, with the reason
+ * appended, if a node with mail reports one or is silent. On the main loop.
  */
 bool standing_may_have_diverged(const struct node *node,
-				struct store_txn *directory);
+				struct store_txn *directory, struct buf *why);
 
 /* ---- keys ---- */
 
