@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import time
+from unittest import mock
 
 import damage
 import murder
@@ -201,6 +202,26 @@ def lost_objects_are_named_and_repaired_from_a_backup():
 
 
 @test
+def a_group_that_is_down_keeps_no_other_from_being_repaired():
+    with BucketSite(3, TWO_GROUPS) as site:
+        site[0].ctl("group", "set", "2", "--replicas", "1")
+        assert site[0].user("john") == 1
+        site.settle()
+        texts = site.fill("john", range(2))
+        site.flush()
+        backup = os.path.join(site.folder, "backup")
+        site[0].ctl("backup", backup)
+        for key in mail_objects(site):
+            site.bucket.forget(key)
+        site.leader(2).stop()
+        node = site.living()[0]
+        with mock.patch.dict(os.environ, MURDER_TUNE="patience_ms=1"):
+            done = node.run_ctl("repair", "--from", backup)
+        assert done.returncode != 0 and "2 restored" in done.stdout, done
+        assert site.texts(node, "john") == texts
+
+
+@test
 def a_recall_passes_over_what_is_lost():
     with BucketSite() as site:
         site.user("john")
@@ -368,7 +389,8 @@ def the_collector_pauses_for_a_diverged_replica():
         site.flush()
         site[0].stop()
         replica = pathlib.Path(site[0].data, "quarantine", "g1-100000002")
-        replica.mkdir(parents=True)
+        [tables] = pathlib.Path(site[0].data).glob("**/g1")
+        shutil.copytree(tables, replica)
         (replica / "diverged").touch()
         site[0].start()
         await_trouble(site[0], "diverged")

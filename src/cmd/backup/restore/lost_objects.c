@@ -28,24 +28,27 @@ static void add_page(struct ctl *ctl, const json_t *page,
 				    object, field_string(page, "failure"));
 }
 
-uint64_t objects_live_bytes(struct ctl *ctl)
+struct objects_extent objects_extent(struct ctl *ctl)
 {
+	struct objects_extent extent = { 0 };
 	json_t *answer = NULL;
-	uint64_t bytes = 0;
 
 	if (!admin_client_request(&ctl->client, "objects.status",
-				  json_object()) &&
-	    !request_answer(ctl, &answer))
-		bytes = field_number(json_object_get(answer, "result"),
-				     "live_bytes");
+				  FIELDS("partial", "yes")) &&
+	    !request_answer(ctl, &answer)) {
+		const json_t *result = json_object_get(answer, "result");
+
+		extent.live_bytes = field_number(result, "live_bytes");
+		extent.is_partial = field_number(result, "skipped") > 0;
+	}
 	json_decref(answer);
-	return bytes;
+	return extent;
 }
 
 enum err lost_objects_each(struct ctl *ctl, absent_visit *visit, void *arg,
 			   struct objects_checked *checked_r)
 {
-	const uint64_t total_bytes = objects_live_bytes(ctl);
+	const uint64_t total_bytes = objects_extent(ctl).live_bytes;
 	json_t *from = json_object();
 	unsigned down = 0;
 	enum err err = ERR_NONE;

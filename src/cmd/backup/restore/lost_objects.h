@@ -16,8 +16,13 @@ struct objects_checked {
 	bool is_complete; /* every object was read, or is lost */
 };
 
-/* Of all objects. 0 also if the daemon cannot tell; nothing is printed. */
-uint64_t objects_live_bytes(struct ctl *ctl);
+struct objects_extent {
+	uint64_t live_bytes; /* 0 also if the daemon has no such feature */
+	bool is_partial;     /* a group could not be read */
+};
+
+/* Of all objects. Nothing is printed. */
+struct objects_extent objects_extent(struct ctl *ctl);
 
 /* Visits the messages whose bodies are lost. */
 must_use enum err lost_objects_each(struct ctl *ctl, absent_visit *visit,

@@ -103,11 +103,17 @@ static void repair_groups(struct repair_job *job)
 static void repair_objects(struct repair_job *job)
 {
 	struct objects_checked checked;
+	struct objects_extent extent;
 	enum err err;
 
-	if (!job->blobs || job->err == ERR_CORRUPT || job->err == ERR_CLOSED ||
-	    objects_live_bytes(job->ctl) == 0)
+	if (!job->blobs || job->err == ERR_CORRUPT || job->err == ERR_CLOSED)
 		return;
+	extent = objects_extent(job->ctl);
+	if (extent.live_bytes == 0) {
+		if (extent.is_partial && !job->err)
+			job->err = ERR_UNAVAILABLE;
+		return;
+	}
 	err = lost_objects_each(job->ctl, repair_message, job, &checked);
 	if (!checked.is_complete)
 		job->err = err ? err : ERR_UNAVAILABLE;

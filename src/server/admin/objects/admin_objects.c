@@ -37,6 +37,7 @@ struct survey {
 	struct mailgroup_object_totals totals;
 	uint64_t dead;
 	uint64_t former;
+	uint64_t skipped; /* groups, with the argument "partial" */
 	json_t *result;
 };
 
@@ -189,6 +190,8 @@ static enum err make_result(struct flow *flow, struct store_txn *txn)
 		field_set(survey->result, "url", settings->bucket.url);
 		field_set(survey->result, "after_ms", settings->after_ms);
 	}
+	if (survey->skipped > 0)
+		field_set(survey->result, "skipped", survey->skipped);
 	add_pause(flow, txn);
 	return ERR_NONE;
 }
@@ -224,6 +227,12 @@ static struct flow_next count(struct flow *flow)
 	const struct object_query *page = &survey->page;
 	const uint64_t now_ms = node_time_ms(flow->node);
 
+	if (flow->err && admin_given(flow->owner, "partial")) {
+		survey->skipped++;
+		survey->at++;
+		survey->after = (struct object_id){ 0 };
+		return flow_go(flow, LIST);
+	}
 	if (flow->err)
 		return admin_refuse(flow, flow->err,
 				    "cannot read group %u: %s; see `murderctl "
