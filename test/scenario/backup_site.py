@@ -87,7 +87,9 @@ def relay(node, intercept):
                     reply = intercept(json.loads(line)["args"])
                     if not reply:
                         daemon.sendall(line)
-                        reply = replies.readline()
+                        while "ok" not in json.loads(
+                                reply := replies.readline()):
+                            self.wfile.write(reply)  # progress
                         result = json.loads(reply).get("result", {})
                         reply += replies.read(result.get("size", 0))
                     self.wfile.write(reply)

@@ -11,7 +11,7 @@ from unittest import mock
 import damage
 import murder
 import scrape
-from backup_site import start
+from backup_site import fails, relay, start
 from bucket_site import (BucketSite, await_no_trouble, await_trouble,
                          local_bodies, new_key, troubles)
 from cloning import ELSEWHERE, IMPATIENT, Copies
@@ -199,6 +199,26 @@ def lost_objects_are_named_and_repaired_from_a_backup():
         assert site.objects("verify")["bodies"] == 9
         assert {name: site.texts(site[0], "john", name)
                 for name in mail} == mail
+
+
+@test
+def a_repair_that_leaves_lost_mail_says_so():
+    def refuse_objects_status(args):
+        return (b'{"ok":false,"error":"io","text":"the test refuses it"}\n'
+                if "partial" in args else None)
+
+    with BucketSite(tune="object_named=1") as site:
+        site.user("john")
+        mail = site.fill("john", range(40))
+        site.flush()
+        backup = os.path.join(site.folder, "backup")
+        site[0].ctl("backup", backup)
+        site.bucket.forget(*site.bucket.keys())
+        with relay(site[0], refuse_objects_status) as door:
+            assert "is incomplete" in fails(door, "repair", "--from", backup)
+        assert "too many" in fails(site[0], "repair", "--from", backup)
+        assert site[0].ctl("repair", "--from", backup)["restored"] == 8
+        assert site.texts(site[0], "john") == mail
 
 
 @test

@@ -30,7 +30,7 @@ static void add_page(struct ctl *ctl, const json_t *page,
 
 struct objects_extent objects_extent(struct ctl *ctl)
 {
-	struct objects_extent extent = { 0 };
+	struct objects_extent extent = { .is_partial = true };
 	json_t *answer = NULL;
 
 	if (!admin_client_request(&ctl->client, "objects.status",

@@ -17,8 +17,8 @@ struct objects_checked {
 };
 
 struct objects_extent {
-	uint64_t live_bytes; /* 0 also if the daemon has no such feature */
-	bool is_partial;     /* a group could not be read */
+	uint64_t live_bytes;
+	bool is_partial; /* the request failed, or a group could not be read */
 };
 
 /* Of all objects. Nothing is printed. */

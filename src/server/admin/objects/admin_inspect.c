@@ -118,6 +118,10 @@ static struct flow_next report(struct flow *flow)
 		  FIELDS("group", inspection->group, "after", name.text));
 	if (flow->err)
 		field_set(result, "failure", bucket_job_why(&inspection->job));
+	else if (inspection->is_cut)
+		field_set(result, "failure",
+			  "too many of its messages are lost to list them at "
+			  "once; each repair restores some");
 	field_mark(result, "down", flow->err == ERR_IO);
 	return flow_end(flow, ERR_NONE);
 }

@@ -3,6 +3,7 @@
  */
 #include "server/admin/objects/inspection.h"
 
+#include "base/fault.h"
 #include "server/admin/admin_json.h"
 
 enum {
@@ -65,8 +66,10 @@ static struct flow_next name(struct flow *flow)
 					   inspection->loss };
 
 	inspection->named += hashes.len;
-	if (hashes.len > 0 && inspection->messages &&
-	    json_array_size(inspection->messages) < INSPECTION_NAMED_MAX)
+	inspection->is_cut |= hashes.len > 0 &&
+			      json_array_size(inspection->messages) >=
+				      TUNED(object_named, INSPECTION_NAMED_MAX);
+	if (hashes.len > 0 && inspection->messages && !inspection->is_cut)
 		return object_query_messages(
 			flow, &inspection->names, inspection->group,
 			(const struct sha256 *)hashes.data,
@@ -118,6 +121,7 @@ struct flow_next object_inspection_run(struct flow *parent,
 				       unsigned next)
 {
 	inspection->bodies = 0;
+	inspection->is_cut = false;
 	inspection->loss = ERR_NONE;
 	inspection->records.next_offset = 0;
 	slice_set_fini(&inspection->lost);

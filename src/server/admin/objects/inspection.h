@@ -19,6 +19,7 @@ struct object_inspection {
 
 	uint64_t bodies;       /* that were read, or are lost */
 	struct slice_set lost; /* their hashes */
+	bool is_cut;           /* `messages` lacks some of theirs */
 	struct bucket_job job;
 
 	/* private */
