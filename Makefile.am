@@ -33,9 +33,17 @@ EXTRA_DIST = LICENSE README.md ARCHITECTURE.md SECURITY.md CHANGELOG.md \
 
 dist_doc_DATA = etc/murderd.conf
 
+# Automake passes all names in one argument, which Linux limits to 128 KiB.
+# So dist-hook copies the sources.
+override DISTFILES = $(DIST_COMMON) $(EXTRA_DIST)
+
 # "check" is a target too, so it cannot stand in the list. The folders above are
 # copied whole, with what builds and tests have left in them.
 dist-hook:
+	$(file >dist-sources,$(sort $(DIST_SOURCES)))
+	tr ' ' '\n' <dist-sources | tar -C $(srcdir) -cf dist-sources.tar -T -
+	tar -C $(distdir) -xf dist-sources.tar
+	rm dist-sources dist-sources.tar
 	cp $(srcdir)/check $(distdir)/check
 	chmod -R u+w $(distdir)
 	find $(distdir) \( -name node_modules -o -name __pycache__ -o -name .deps \
