@@ -13,9 +13,12 @@
 #include "store/objects/object_cache.h"
 #include "store/objects/object_record.h"
 
-/* Bytes of read-ahead. Each window is four times the one before. */
+/*
+ * Bytes of read-ahead. Each window is four times the one before, until it takes
+ * a whole object of the usual size: each one costs a round trip.
+ */
 #define OBJECT_WINDOW_FIRST (1u << 20)
-#define OBJECT_WINDOW_MAX (8u << 20)
+#define OBJECT_WINDOW_MAX (20u << 20)
 
 /* Records of a range: a limit for the time that a worker lists them. */
 #define OBJECT_RANGE_RECORDS_MAX 8192

@@ -4,6 +4,9 @@
  */
 #include "node/objects/object_range.h"
 
+/* The runs take as many bytes as the window after one of this size. */
+#define RUNS_AFTER (2u << 20)
+
 #define LOOK_BEHIND 256 /* UIDs */
 #define LOOK_AHEAD 8192
 #define READ_IN_TURN 2      /* messages that show a reader's direction */
@@ -111,7 +114,7 @@ void object_runs_plan(struct store_txn *txn, struct object_cache *cache,
 		      struct object_runs *runs)
 {
 	const uint64_t bytes_max = object_window_next_size(
-		&(struct object_window){ .to = OBJECT_WINDOW_MAX }, ahead_max);
+		&(struct object_window){ .to = RUNS_AFTER }, ahead_max);
 	struct mailgroup_body_position at;
 	struct mailgroup_place place;
 	struct side ahead;
