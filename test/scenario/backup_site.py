@@ -109,10 +109,11 @@ def running(node, path, period="1s", **env):
     process = start(node, "backup", path, "--every", period, **env)
     try:
         yield process
-        process.send_signal(signal.SIGTERM)
+        # A later SIGCONT could cancel the SIGSTOP that the leak check awaits.
         process.send_signal(signal.SIGCONT)
+        process.send_signal(signal.SIGTERM)
         errors = process.communicate(timeout=600)[1]
-        assert process.returncode == 0, errors
+        assert process.returncode == 0, (process.returncode, errors)
     finally:
         process.kill()
         process.wait()

@@ -116,7 +116,10 @@ def the_metrics_are_valid_and_those_that_others_name():
         until(lambda: "murder_disk_free_bytes" in scrape.families(node),
               "the disk to be measured")
         lint()
-        families = scrape.families(node)
+        # These need a bucket; scenario/offsite_cases reads them.
+        families = scrape.families(node) | {
+            "murder_offsite_backup_late",
+            "murder_offsite_backup_at_risk_seconds"}
         for path in RULES, DASHBOARD:
             assert not metrics_in(path) - families, metrics_in(path) - families
         assert metrics_in(MANUAL) == families, metrics_in(MANUAL) ^ families
