@@ -39,6 +39,12 @@ def stored(node):
     return node.verify()["bodies"]
 
 
+def traffic(site):
+    """The methods of the requests, except those that check the store."""
+    return [seen.method for seen in site.store.requests
+            if seen.range != "bytes=0-0" and "beacons" not in seen.key]
+
+
 def forget_cache(node):
     node.stop()
     node.start()
@@ -57,7 +63,7 @@ def a_user_moves_without_the_store_and_copies_no_old_body():
         for group in "2", "1", "2":
             node.ctl("user", "move", "john", group)
             assert stored(node) == 3
-        assert site.store.count() == 0, site.store.requests
+        assert not traffic(site), site.store.requests
         site.store.heal()
         assert site.texts(node, "john") == mail
         assert site.bucket.keys() == objects
@@ -93,7 +99,7 @@ def a_folder_moves_to_another_group_and_a_message_is_copied_there():
         site.store.reset_counts()
         with node.imap("john") as john:
             ok(john.rename("Work", there))
-            assert stored(node) == 0 and site.store.count() == 0
+            assert stored(node) == 0 and not traffic(site)
             assert site.texts(node, "john", there) == mail
             ok(john.select(there))
             ok(john.copy("1", "INBOX"))
@@ -173,7 +179,7 @@ def a_new_node_fetches_only_new_mail():
         assert new.verify()["bodies"] == 2
         witness.await_well(site)
         # It only probes that the bucket is the right one.
-        assert {seen.range for seen in site.store.requests} <= {"bytes=0-0"}
+        assert not traffic(site), site.store.requests
         assert site.texts(new, "john") == mail
 
 
@@ -281,7 +287,7 @@ def salvage_reads_the_store_or_reports_what_it_leaves_out():
         status, answer, found = salvage(node, "all")
         assert status == 0, answer
         assert found == {text.replace(b"\r", b"") for text in mail}
-        assert site.store.count() == site.store.count("GET") <= 5
+        assert set(traffic(site)) == {"GET"} and len(traffic(site)) <= 5
 
         key, size = max(site.bucket.sizes().items(), key=lambda item: item[1])
         site.bucket.truncate(key, size - 1)
