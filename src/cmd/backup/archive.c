@@ -33,7 +33,7 @@
 
 /* A writer that stays open looks for losses after either. */
 #define RELIST_ATTEMPTS 60
-#define RELIST_MS (UINT64_C(3600) * 1000)
+#define RELIST_MS HOUR_MS
 
 /* Bytes of the file `lock`. */
 enum {
@@ -99,9 +99,8 @@ static bool snapshot_exists(struct archive *archive, const char *name)
 	if (archive->ledger)
 		return json_object_get(archive->ledger->snapshots, name) !=
 		       NULL;
-	buf_printf(&path, "%s/snapshots/%s" SNAPSHOT_SUFFIX, archive->path,
-		   name);
-	exists = access(buf_cstr(&path), F_OK) == 0;
+	exists =
+		access(path_of(archive, snapshot_file(name, &path)), F_OK) == 0;
 	buf_fini(&path);
 	return exists;
 }

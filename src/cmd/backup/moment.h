@@ -6,6 +6,9 @@
 
 #include "base/buf.h"
 
+#define HOUR_MS (UINT64_C(3600) * 1000)
+#define DAY_MS (24 * HOUR_MS)
+
 /* Appends "20261226T091500.123Z". */
 void moment_name(uint64_t time_ms, struct buf *out);
 

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-
-#define HOUR_MS (UINT64_C(3600) * 1000)
+#include "cmd/backup/moment.h"
 
 /* Each period is a whole number of the ones before it. */
 static const struct tier {

@@ -27,7 +27,6 @@
 
 #define NOTICES "notices/"
 #define PENDING "pending/"
-#define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
 /* A snapshot follows its announcement within the first; prune waits longer. */
 #define ANNOUNCED_MS DAY_MS

@@ -23,7 +23,6 @@
 #include "io/s3/s3.h"
 #include "node/core/trust/copy_settings.h"
 
-#define HOUR_MS (UINT64_C(3600) * 1000)
 #define PERIOD_MIN_MS 1000
 #define PERIOD_MAX_MS (24 * HOUR_MS)
 #define RETRY_MAX_MS 60000 /* after a round without a snapshot */
