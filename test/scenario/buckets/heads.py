@@ -4,11 +4,11 @@
 import base64
 import random
 
-import jmap_client
 import jmap_site
 import line_clients
 import murder
-from bucket_site import OLD, BucketSite, local_bodies
+from bucket_site import OLD, local_bodies
+from bucket_site.reading import ReadingSite
 from imap_client import Imap
 from murder import ok
 from polling import until
@@ -42,13 +42,7 @@ COMMANDS = (
 )
 
 
-class Site(BucketSite):
-    def new_node(self):
-        node = super().new_node()
-        line_clients.listening(node)
-        jmap_client.enable(node)
-        return node
-
+class Site(ReadingSite):
     def move_out(self):
         self.flush()
         for node in self.nodes:

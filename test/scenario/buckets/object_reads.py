@@ -7,11 +7,11 @@ import threading
 import time
 
 import backup_site
-import jmap_client
 import jmap_site
 import line_clients
 import murder
-from bucket_site import BucketSite, local_bodies, new_key
+from bucket_site import local_bodies, new_key
+from bucket_site.reading import ReadingSite
 from imap_client import Imap, literal
 from polling import until
 from s3_double import CUT_REPLY, DOWN, GARBLE_REPLY, HANG, THROTTLE, S3Double
@@ -26,13 +26,7 @@ PATIENT = NO_STREAKS + ",object_read_stall_ms=600000"
 TRIES = 3  # of one request
 
 
-class Site(BucketSite):
-    def new_node(self):
-        node = super().new_node()
-        line_clients.listening(node)
-        jmap_client.enable(node)
-        return node
-
+class Site(ReadingSite):
     def move_out(self, left=0):
         """Afterwards the nodes have only `left` bodies, and nothing cached."""
         self.flush()
