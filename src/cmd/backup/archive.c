@@ -1,21 +1,15 @@
 /*
- * A backup in a directory or a bucket (archive.h).
+ * What backups in a directory and in a bucket have in common (archive.h).
  */
 #include "cmd/backup/archive.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/fault.h"
 #include "base/mem.h"
-#include "cmd/backup/archive_bucket.h"
+#include "cmd/backup/archive_private.h"
 #include "cmd/backup/bucket/ledger.h"
 #include "cmd/backup/dates.h"
-#include "cmd/backup/files.h"
-#include "cmd/backup/heal.h"
-#include "cmd/backup/lookup.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
 #include "cmd/backup/tree_layers.h"
@@ -25,442 +19,7 @@
 #include "io/s3/s3.h"
 #include "server/admin/backup/fields.h"
 
-#define FORMAT_ENCRYPTED ", encrypted\n"
-#define INVENTORY_FILE "inventory.json"
-#define SNAPSHOT_SUFFIX ".json"
-#define LOOKUP_FILE "lookup"
-#define INVENTORY_SLACK (64u << 10) /* free bytes beside a second inventory */
-
-/* A writer that stays open looks for losses after either. */
-#define RELIST_ATTEMPTS 60
-#define RELIST_MS HOUR_MS
-
-/* Bytes of the file `lock`. */
-enum {
-	LOCK_ALL,
-	LOCK_ADD,
-	LOCK_RESTORE
-};
-
-static const char *path_of(struct archive *archive, const char *name)
-{
-	return arena_printf(&archive->paths, "%s/%s", archive->path, name);
-}
-
-/* The cipher binds a file to its name, so no snapshot can pose as another. */
-static const char *label_of(const char *file)
-{
-	return strrchr(file, '/') ? strrchr(file, '/') + 1 : file;
-}
-
-static const char *snapshot_file(const char *name, struct buf *out)
-{
-	buf_clear(out);
-	buf_printf(out, "snapshots/%s" SNAPSHOT_SUFFIX, name);
-	return buf_cstr(out);
-}
-
-static json_t *read_json(struct archive *archive, const char *file,
-			 const struct cipher *cipher)
-{
-	struct buf text = { 0 };
-	json_t *value = NULL;
-
-	if (!storage_load(archive->storage, file, &text) &&
-	    cipher_decrypt(cipher, label_of(file), &text))
-		value = field_parse(buf_slice(&text));
-	buf_fini(&text);
-	return value;
-}
-
-static bool write_json(struct archive *archive, const char *file,
-		       const struct cipher *cipher, const json_t *value,
-		       bool in_place)
-{
-	struct buf text = { 0 };
-	bool good;
-
-	field_dump(value, &text);
-	buf_add_octet(&text, '\n');
-	cipher_encrypt(cipher, label_of(file), &text);
-	good = in_place ? file_overwrite(path_of(archive, file),
-					 buf_slice(&text))
-			: storage_write(archive->storage, file,
-					buf_slice(&text));
-	buf_fini(&text);
-	return good;
-}
-
-static bool snapshot_exists(struct archive *archive, const char *name)
-{
-	struct buf path = { 0 };
-	bool exists;
-
-	if (archive->ledger)
-		return json_object_get(archive->ledger->snapshots, name) !=
-		       NULL;
-	exists =
-		access(path_of(archive, snapshot_file(name, &path)), F_OK) == 0;
-	buf_fini(&path);
-	return exists;
-}
-
-static bool tell_snapshot(const struct archive *archive, const char *name,
-			  const char *state)
-{
-	return tell("%s/snapshots/%s" SNAPSHOT_SUFFIX " is %s", archive->path,
-		    name, state);
-}
-
-/* ---- the format and the lock ---- */
-
-/* The first line of `format`, which has `end` after the number. */
-static struct slice format_line(struct archive *archive, const char *end)
-{
-	return slice_str(arena_printf(&archive->paths, FORMAT_PREFIX "%d%s",
-				      archive->is_layered ? 2 : 1, end));
-}
-
-static struct slice format_text(struct archive *archive)
-{
-	struct buf text = { 0 };
-	struct slice kept;
-
-	if (!archive->cipher)
-		return format_line(archive, "\n");
-	buf_add_slice(&text, format_line(archive, FORMAT_ENCRYPTED));
-	cipher_add_fingerprint(archive->cipher, &text);
-	buf_add_octet(&text, '\n');
-	kept = arena_slice(&archive->paths, buf_slice(&text));
-	buf_fini(&text);
-	return kept;
-}
-
-static bool check_format(struct archive *archive)
-{
-	const char *path = path_of(archive, "format");
-	struct buf text = { 0 };
-	bool is_read = file_read(path, STORAGE_FILE_MAX, &text);
-	bool good = false;
-
-	archive->is_layered = slice_has_prefix(buf_slice(&text),
-					       SLICE_LIT(FORMAT_PREFIX "2"));
-	if (!is_read)
-		(void)tell("%s is not a backup, or an incomplete copy of one: "
-			   "%s: %s",
-			   archive->path, path, strerror(errno));
-	else if (slice_eq(buf_slice(&text), format_text(archive)))
-		good = true;
-	else if (slice_eq(buf_slice(&text), format_line(archive, "\n")))
-		(void)tell("%s is not encrypted; leave out --key-file, or "
-			   "start an encrypted backup in a new directory",
-			   archive->path);
-	else if (slice_has_prefix(buf_slice(&text),
-				  format_line(archive, FORMAT_ENCRYPTED)))
-		(void)tell("%s is encrypted%s; give its key with --key-file",
-			   archive->path,
-			   archive->cipher ? " with another key" : "");
-	else if (slice_has_prefix(buf_slice(&text), SLICE_LIT(FORMAT_PREFIX)))
-		(void)tell("%s has a format that this release does not know; "
-			   "use a newer one",
-			   archive->path);
-	else
-		(void)tell("%s is not a backup, or %s is damaged",
-			   archive->path, path);
-	buf_fini(&text);
-	return good;
-}
-
-static bool lock_byte(struct archive *archive, off_t byte, bool alone,
-		      const char *other)
-{
-	struct flock range = { .l_type = alone ? F_WRLCK : F_RDLCK,
-			       .l_whence = SEEK_SET,
-			       .l_start = byte,
-			       .l_len = 1 };
-
-	if (fcntl(archive->lock, F_SETLK, &range) == 0)
-		return true;
-	if (errno != EACCES && errno != EAGAIN)
-		return tell_errno("lock", archive->path);
-	return tell("%s is using %s; try again when it has finished", other,
-		    archive->path);
-}
-
-bool archive_lock_alone(struct archive *archive)
-{
-	return lock_byte(archive, LOCK_ALL, true, "another command");
-}
-
-/* A copy on a read-only medium can be read without a lock. */
-static bool lock(struct archive *archive, enum archive_use use)
-{
-	const char *path = path_of(archive, "lock");
-	bool writes = use == ARCHIVE_ADD || use == ARCHIVE_PRUNE;
-	bool may_write;
-
-	archive->lock =
-		open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	may_write = archive->lock >= 0;
-	if (!may_write && writes)
-		return tell_errno("open", path);
-	if (!may_write)
-		archive->lock = open(path, O_RDONLY | O_CLOEXEC);
-	if (archive->lock < 0)
-		return true;
-	if (use == ARCHIVE_PRUNE)
-		return archive_lock_alone(archive);
-	if (!lock_byte(archive, LOCK_ALL, false, "`backup prune`"))
-		return false;
-	if (use == ARCHIVE_ADD)
-		return lock_byte(archive, LOCK_ADD, true, "another backup");
-	return use != ARCHIVE_RESTORE || !may_write ||
-	       lock_byte(archive, LOCK_RESTORE, true, "another restore");
-}
-
-static bool open_to_add(struct archive *archive)
-{
-	const char *format = path_of(archive, "format");
-	bool is_new;
-
-	if (!directory_make(archive->path))
-		return false;
-	is_new = access(format, F_OK) != 0;
-	if (is_new && errno != ENOENT)
-		return tell_errno("use", archive->path);
-	if (is_new && !storage_is_empty(archive->storage))
-		return tell("%s is neither empty nor a backup; choose another "
-			    "directory",
-			    archive->path);
-	if (!is_new && !check_format(archive))
-		return false;
-	return lock(archive, ARCHIVE_ADD) &&
-	       (!is_new || file_replace(format, format_text(archive))) &&
-	       directory_make(path_of(archive, "packs")) &&
-	       directory_make(path_of(archive, "snapshots")) &&
-	       directory_sync(archive->path);
-}
-
-/* ---- the inventory ---- */
-
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-static json_t *sorted_keys(json_t *set)
-{
-	const char **keys =
-		mem_zalloc(json_object_size(set) + 1, sizeof(*keys));
-	json_t *names = json_array();
-	size_t count = 0;
-
-	FIELD_EACH_KEY (set, it)
-		keys[count++] = json_object_iter_key(it);
-	qsort(keys, count, sizeof(*keys), by_name);
-	for (size_t i = 0; i < count; i++)
-		field_append(names, json_string_nocheck(keys[i]));
-	mem_free(keys);
-	return names;
-}
-
-bool archive_is_snapshot(const char *name)
-{
-	uint64_t time_ms;
-
-	return moment_of_name(name, &time_ms);
-}
-
-/* Adds `text` to the set if it is a snapshot's name. */
-static bool add_snapshot(json_t *set, struct slice text)
-{
-	char *name = mem_dup(text.data, text.len);
-	bool good = archive_is_snapshot(name);
-
-	if (good)
-		field_set(set, name, json_true());
-	mem_free(name);
-	return good;
-}
-
-void archive_set_snapshots(struct archive *archive, json_t *set)
-{
-	json_decref(archive->snapshots);
-	archive->snapshots = sorted_keys(set);
-	dates_sort(archive);
-	json_decref(set);
-}
-
-static bool list_snapshots(struct archive *archive, const json_t *inventory)
-{
-	const struct storage_query query = { .folder = "snapshots/",
-					     .suffix = SNAPSHOT_SUFFIX };
-	json_t *files = storage_list(archive->storage, &query);
-	json_t *set = json_object();
-	const json_t *item;
-
-	FIELD_EACH_KEY (files, it) {
-		const char *file = json_object_iter_key(it);
-
-		(void)add_snapshot(
-			set,
-			slice_of(file, strlen(file) - strlen(SNAPSHOT_SUFFIX)));
-	}
-	FIELD_EACH (json_object_get(inventory, "snapshots"), item) {
-		const char *name = json_string_value(item);
-
-		if (name && !json_object_get(set, name) &&
-		    add_snapshot(set, slice_str(name)))
-			archive->complete =
-				tell_snapshot(archive, name, "missing");
-	}
-	archive_set_snapshots(archive, set);
-	json_decref(files);
-	return files != NULL;
-}
-
-static json_t *pack_set(struct archive *archive)
-{
-	json_t *set = json_object();
-
-	for (uint32_t i = 0; i < archive->blobs.pack_count; i++)
-		field_set(set, pack_name(archive->blobs.packs[i]), json_true());
-	return set;
-}
-
-static void check_packs(struct archive *archive, const json_t *inventory)
-{
-	json_t *set = pack_set(archive);
-	const json_t *item;
-
-	FIELD_EACH (json_object_get(inventory, "packs"), item) {
-		const char *name = json_string_value(item);
-		const char *path;
-
-		if (!name || json_object_get(set, name))
-			continue;
-		archive->complete = false;
-		path = arena_printf(&archive->paths, "%s/packs/%s",
-				    archive->path, name);
-		if (access(path, F_OK) != 0)
-			(void)tell("%s is missing", path);
-	}
-	json_decref(set);
-}
-
-/* A pack that the inventory has, but not under "documents", has only bodies. */
-static void read_kinds(struct archive *archive, const json_t *inventory)
-{
-	const json_t *documents = json_object_get(inventory, "documents");
-	json_t *bodies = json_object();
-	const json_t *item;
-
-	archive->lists_documents = json_is_array(documents);
-	FIELD_EACH (json_object_get(inventory, "packs"), item)
-		field_set(bodies, json_string_value(item), json_true());
-	FIELD_EACH (documents, item)
-		if (json_object_del(bodies, json_string_value(item)) != 0)
-			archive->lists_documents = false; /* it is damaged */
-	for (uint32_t i = 0; i < archive->blobs.pack_count; i++) {
-		struct pack *pack = archive->blobs.packs[i];
-
-		pack->only_bodies = archive->lists_documents &&
-				    json_object_get(bodies, pack_name(pack));
-	}
-	json_decref(bodies);
-}
-
-/* Removes the packs of bodies from the set, and lists the rest. */
-static json_t *document_packs(struct archive *archive, json_t *packs)
-{
-	for (uint32_t i = 0; i < archive->blobs.pack_count; i++)
-		if (archive->blobs.packs[i]->only_bodies)
-			json_object_del(packs,
-					pack_name(archive->blobs.packs[i]));
-	return sorted_keys(packs);
-}
-
-/* Lists the snapshots from `first` on, and the packs that are not `dropped`. */
-static bool write_inventory(struct archive *archive, size_t first,
-			    json_t *dropped)
-{
-	json_t *packs = pack_set(archive);
-	json_t *snapshots = json_array();
-	json_t *inventory;
-	bool good;
-
-	FIELD_EACH_KEY (dropped, it)
-		json_object_del(packs, json_object_iter_key(it));
-	for (size_t i = first; i < json_array_size(archive->snapshots); i++)
-		if (snapshot_exists(archive, archive_name(archive, i)))
-			json_array_append(
-				snapshots,
-				json_array_get(archive->snapshots, i));
-	inventory = json_pack("{s:o, s:o}", "snapshots", snapshots, "packs",
-			      sorted_keys(packs));
-	if (archive->lists_documents)
-		field_set(inventory, "documents",
-			  document_packs(archive, packs));
-	/* A torn inventory loses nothing, and the next prune or backup rewrites
-	 * it. */
-	good = write_json(
-		archive, INVENTORY_FILE, NULL, inventory,
-		dropped && directory_lacks_room(
-				   archive->path,
-				   INVENTORY_SLACK +
-					   json_dumpb(inventory, NULL, 0, 0)));
-	json_decref(inventory);
-	json_decref(packs);
-	return good;
-}
-
 /* ---- opening ---- */
-
-static bool lists_last(const struct archive *archive, const json_t *inventory)
-{
-	const json_t *last = json_array_get(
-		archive->snapshots, json_array_size(archive->snapshots) - 1);
-	const json_t *name;
-
-	FIELD_EACH (json_object_get(inventory, "snapshots"), name)
-		if (json_equal(name, last))
-			return true;
-	return false;
-}
-
-/* In this order, a backup that runs meanwhile leaves nothing missing. */
-static bool load_directory(struct archive *archive, enum archive_use use)
-{
-	bool with_blobs = use != ARCHIVE_LIST;
-	struct lookup *lookup = NULL;
-	const char *path = path_of(archive, INVENTORY_FILE);
-	json_t *inventory = read_json(archive, INVENTORY_FILE, NULL);
-	bool good = list_snapshots(archive, inventory);
-
-	archive->last_listed = lists_last(archive, inventory);
-	if (good && json_array_size(archive->snapshots) > 0 &&
-	    !json_is_array(json_object_get(inventory, "packs")))
-		archive->complete = tell("%s is missing or damaged", path);
-	if (good && use == ARCHIVE_PICK)
-		lookup = lookup_open(path_of(archive, LOOKUP_FILE));
-	if (good && with_blobs)
-		good = blobs_open(&archive->blobs, archive->storage,
-				  archive->cipher, lookup);
-	if (good && with_blobs && !lookup) {
-		check_packs(archive, inventory);
-		read_kinds(archive, inventory);
-	}
-	json_decref(inventory);
-	return good;
-}
-
-static bool open_directory(struct archive *archive, enum archive_use use)
-{
-	return (use == ARCHIVE_ADD
-			? open_to_add(archive)
-			: check_format(archive) && lock(archive, use)) &&
-	       load_directory(archive, use);
-}
 
 static struct storage *open_storage(const char *path,
 				    const struct ctl_invocation *line)
@@ -515,9 +74,9 @@ bool archive_open(struct archive *archive, const struct ctl *ctl,
 	archive->storage = open_storage(path, line);
 	if (!archive->storage)
 		return false;
-	return archive_has_bucket_format(archive)
-		       ? archive_open_bucket(archive, use)
-		       : open_directory(archive, use);
+	archive->kind = archive_has_bucket_format(archive) ? &archive_bucket
+							   : &archive_directory;
+	return archive->kind->open(archive, use);
 }
 
 void archive_close(struct archive *archive)
@@ -533,123 +92,52 @@ void archive_close(struct archive *archive)
 		close(archive->lock);
 }
 
-/* ---- a writer that stays open ---- */
+/* ---- the list of snapshots ---- */
 
-void archive_rest(struct archive *archive)
+static int by_name(const void *a, const void *b)
 {
-	struct flock range = { .l_type = F_UNLCK,
-			       .l_whence = SEEK_SET,
-			       .l_start = LOCK_ALL,
-			       .l_len = 1 };
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
 
-	/* Open files would keep the space that a prune frees. */
-	if (!archive->ledger) {
-		blobs_close_files(&archive->blobs);
-		(void)fcntl(archive->lock, F_SETLK, &range);
-	}
+json_t *archive_sorted_keys(json_t *set)
+{
+	const char **keys =
+		mem_zalloc(json_object_size(set) + 1, sizeof(*keys));
+	json_t *names = json_array();
+	size_t count = 0;
+
+	FIELD_EACH_KEY (set, it)
+		keys[count++] = json_object_iter_key(it);
+	qsort(keys, count, sizeof(*keys), by_name);
+	for (size_t i = 0; i < count; i++)
+		field_append(names, json_string_nocheck(keys[i]));
+	mem_free(keys);
+	return names;
+}
+
+bool archive_is_snapshot(const char *name)
+{
+	uint64_t time_ms;
+
+	return moment_of_name(name, &time_ms);
+}
+
+void archive_set_snapshots(struct archive *archive, json_t *set)
+{
+	json_decref(archive->snapshots);
+	archive->snapshots = archive_sorted_keys(set);
+	dates_sort(archive);
+	json_decref(set);
+}
+
+const char *archive_name(const struct archive *archive, size_t n)
+{
+	return json_string_value(json_array_get(archive->snapshots, n));
 }
 
 const char *archive_last(const struct archive *archive)
 {
 	return archive_name(archive, json_array_size(archive->snapshots) - 1);
-}
-
-/* Every prune writes it before it deletes anything. */
-static bool has_same_inventory(struct archive *archive)
-{
-	const struct stat *old = &archive->inventory;
-	struct stat now;
-
-	return stat(path_of(archive, INVENTORY_FILE), &now) == 0 &&
-	       now.st_ino == old->st_ino && now.st_size == old->st_size &&
-	       now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
-	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
-}
-
-static bool is_current(struct archive *archive)
-{
-	if (!archive->has_added ||
-	    ++archive->attempts >= TUNED(backup_relist, RELIST_ATTEMPTS) ||
-	    clock_mono_ms(io_clock()) - archive->listed_ms >=
-		    TUNED(backup_relist_ms, RELIST_MS))
-		return false;
-	if (!archive->ledger)
-		return has_same_inventory(archive);
-	return archive->surveys == archive->ledger->surveys &&
-	       archive->gone == blobs_count_gone(&archive->blobs) &&
-	       ledger_is_current(archive->ledger, archive_last(archive));
-}
-
-void archive_forget_blobs(struct archive *archive)
-{
-	blobs_close(&archive->blobs);
-	archive->blobs = (struct blobs){ 0 };
-	/* Without the hidden blobs, heal_begin must run again. */
-	archive->has_added &= json_object_size(archive->damaged) == 0;
-}
-
-static bool reload(struct archive *archive)
-{
-	archive->attempts = 0;
-	archive->listed_ms = clock_mono_ms(io_clock());
-	if (archive->ledger)
-		return archive_reload_bucket(archive);
-	archive_forget_blobs(archive);
-	archive->complete = true;
-	return load_directory(archive, ARCHIVE_ADD);
-}
-
-/* `verify` has found more damage. */
-static bool has_new_marks(struct archive *archive)
-{
-	json_t *marked = heal_marked(archive);
-	bool found = false;
-
-	FIELD_EACH_KEY (marked, it)
-		found |= !json_object_get(archive->damaged,
-					  json_object_iter_key(it));
-	json_decref(marked);
-	return found;
-}
-
-bool archive_resume(struct archive *archive, bool *same_r)
-{
-	json_t *last;
-	bool good = true;
-
-	*same_r = false;
-	if (!archive->ledger &&
-	    !lock_byte(archive, LOCK_ALL, false, "`backup prune`"))
-		return false;
-	arena_fini(&archive->paths);
-	archive->paths = (struct arena){ 0 };
-	archive->storage->failed = false;
-	archive->blobs.written = 0;
-	if (archive->ledger)
-		blobs_restart(&archive->blobs);
-	last = json_string(archive->has_added ? archive_last(archive) : "");
-	*same_r = is_current(archive);
-	if (!*same_r) {
-		good = reload(archive);
-		*same_r = good && archive->has_added && archive->complete &&
-			  archive_last(archive) &&
-			  !strcmp(json_string_value(last),
-				  archive_last(archive)) &&
-			  !has_new_marks(archive);
-	}
-	json_decref(last);
-	archive->has_added = false;
-	if (good && !archive->storage->failed)
-		return true;
-	archive_rest(archive);
-	return false;
-}
-
-/* ---- snapshots ---- */
-
-const char *archive_name(const struct archive *archive, size_t n)
-{
-	return json_string_value(json_array_get(archive->snapshots, n));
 }
 
 /* Whoever can add files to a bucket can give junk the name of a snapshot. */
@@ -702,17 +190,18 @@ const char *archive_choose(const struct archive *archive, const char *at,
 	return NULL;
 }
 
+/* ---- one snapshot ---- */
+
+bool archive_tell_snapshot(const struct archive *archive, const char *name,
+			   const char *state)
+{
+	return tell("%s/snapshots/%s" SNAPSHOT_SUFFIX " is %s", archive->path,
+		    name, state);
+}
+
 json_t *archive_peek(struct archive *archive, const char *name)
 {
-	struct buf file = { 0 };
-	json_t *summary;
-
-	if (archive->ledger)
-		return ledger_summary(archive->ledger, name);
-	summary =
-		read_json(archive, snapshot_file(name, &file), archive->cipher);
-	buf_fini(&file);
-	return summary;
+	return archive->kind->peek(archive, name);
 }
 
 json_t *archive_summary(struct archive *archive, const char *name)
@@ -722,8 +211,8 @@ json_t *archive_summary(struct archive *archive, const char *name)
 	if (json_is_string(json_object_get(summary, "root")))
 		return summary;
 	json_decref(summary);
-	if (snapshot_exists(archive, name))
-		(void)tell_snapshot(archive, name, "damaged");
+	if (archive->kind->has(archive, name))
+		(void)archive_tell_snapshot(archive, name, "damaged");
 	return NULL;
 }
 
@@ -804,71 +293,10 @@ json_t *archive_tree(struct archive *archive, const struct tree_entry *entry)
 	return entry ? blobs_load(&archive->blobs, &entry->blob) : NULL;
 }
 
-void archive_update_lookup(struct archive *archive, bool create)
-{
-	const char *path = path_of(archive, LOOKUP_FILE);
-
-	if (!archive->ledger && !archive->blobs.failed &&
-	    (create || access(path, F_OK) == 0))
-		lookup_write(&archive->blobs, path);
-}
-
-static bool add_to_directory(struct archive *archive, const char *name,
-			     const json_t *summary)
-{
-	struct buf file = { 0 };
-	bool good = write_json(archive, snapshot_file(name, &file),
-			       archive->cipher, summary, false);
-
-	buf_fini(&file);
-	if (good)
-		field_append(archive->snapshots, json_string(name));
-	good = good && write_inventory(archive, 0, NULL);
-	if (stat(path_of(archive, INVENTORY_FILE), &archive->inventory) != 0)
-		archive->inventory = (struct stat){ 0 };
-	return good;
-}
-
 bool archive_add(struct archive *archive, const char *name,
 		 const json_t *summary)
 {
-	bool good = blobs_seal(&archive->blobs);
-
-	if (good && !archive->ledger)
-		good = add_to_directory(archive, name, summary);
-	else if (good)
-		good = ledger_add(archive->ledger, name, summary,
-				  archive_last(archive));
-	if (good && archive->ledger)
-		field_append(archive->snapshots, json_string(name));
-	archive->has_added = good;
-	return good;
-}
-
-static bool delete_file(const char *path)
-{
-	return unlink(path) == 0 || errno == ENOENT ||
-	       tell_errno("delete", path);
-}
-
-bool archive_drop_partial(struct archive *archive)
-{
-	return delete_file(path_of(archive, "packs/bodies" FILE_PARTIAL)) &&
-	       delete_file(path_of(archive, "packs/documents" FILE_PARTIAL));
-}
-
-bool archive_drop(struct archive *archive, size_t oldest, json_t *packs)
-{
-	bool good = write_inventory(archive, oldest, packs);
-	struct buf file = { 0 };
-
-	CRASH_POINT("prune_inventory_written");
-	blobs_close_files(&archive->blobs);
-	for (size_t i = 0; good && i < oldest; i++)
-		good = storage_remove_one(
-			archive->storage, "",
-			snapshot_file(archive_name(archive, i), &file));
-	buf_fini(&file);
-	return good && directory_sync(path_of(archive, "snapshots")) &&
-	       storage_remove(archive->storage, BLOBS_FOLDER, packs);
+	archive->has_added = blobs_seal(&archive->blobs) &&
+			     archive->kind->add(archive, name, summary);
+	return archive->has_added;
 }

@@ -38,6 +38,7 @@ struct archive {
 	bool may_not_delete;  /* why ARCHIVE_PRUNE has failed for a bucket */
 
 	/* private */
+	const struct archive_kind *kind;
 	const struct ctl *ctl;
 	struct arena paths;
 	struct cipher *cipher; /* NULL: not encrypted */

@@ -1,9 +1,8 @@
 /*
- * Opens a backup that has the format of a bucket (archive_bucket.h).
+ * A backup that has the format of a bucket, with a ledger (archive_private.h).
  */
-#include "cmd/backup/archive_bucket.h"
-
 #include "base/fault.h"
+#include "cmd/backup/archive_private.h"
 #include "cmd/backup/bucket/ledger.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
@@ -146,7 +145,7 @@ static bool probe(struct storage *storage)
 	       storage_write(storage, "probe", SLICE_LIT("probe\n"));
 }
 
-bool archive_open_bucket(struct archive *archive, enum archive_use use)
+static bool open_bucket(struct archive *archive, enum archive_use use)
 {
 	struct storage *storage = archive->storage;
 
@@ -169,7 +168,43 @@ bool archive_open_bucket(struct archive *archive, enum archive_use use)
 	return archive_survey(archive);
 }
 
-bool archive_reload_bucket(struct archive *archive)
+/* ---- snapshots ---- */
+
+static bool has_snapshot(struct archive *archive, const char *name)
+{
+	return json_object_get(archive->ledger->snapshots, name) != NULL;
+}
+
+static json_t *peek(struct archive *archive, const char *name)
+{
+	return ledger_summary(archive->ledger, name);
+}
+
+static bool add(struct archive *archive, const char *name,
+		const json_t *summary)
+{
+	if (!ledger_add(archive->ledger, name, summary, archive_last(archive)))
+		return false;
+	field_append(archive->snapshots, json_string(name));
+	return true;
+}
+
+/* ---- a writer that stays open ---- */
+
+static bool wake(struct archive *archive)
+{
+	blobs_restart(&archive->blobs);
+	return true;
+}
+
+static bool is_current(struct archive *archive)
+{
+	return archive->surveys == archive->ledger->surveys &&
+	       archive->gone == blobs_count_gone(&archive->blobs) &&
+	       ledger_is_current(archive->ledger, archive_last(archive));
+}
+
+static bool reload(struct archive *archive)
 {
 	uint32_t gone = blobs_count_gone(&archive->blobs);
 
@@ -181,6 +216,16 @@ bool archive_reload_bucket(struct archive *archive)
 	}
 	return read_format(archive, ARCHIVE_READ) && archive_survey(archive);
 }
+
+const struct archive_kind archive_bucket = {
+	.open = open_bucket,
+	.has = has_snapshot,
+	.peek = peek,
+	.add = add,
+	.wake = wake,
+	.is_current = is_current,
+	.reload = reload,
+};
 
 /* ---- the store's dates ---- */
 

@@ -2,7 +2,10 @@
 
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/archive.c src/cmd/backup/archive.h \
-	src/cmd/backup/archive_bucket.c src/cmd/backup/archive_bucket.h \
+	src/cmd/backup/archive_bucket.c \
+	src/cmd/backup/archive_directory.c \
+	src/cmd/backup/archive_private.h \
+	src/cmd/backup/archive_writer.c \
 	src/cmd/backup/blobs.c src/cmd/backup/blobs.h \
 	src/cmd/backup/blobs_write.c \
 	src/cmd/backup/check.c src/cmd/backup/check.h \
