@@ -128,9 +128,22 @@ static bool has_all_nodes(const struct courier_targets *to,
 	return true;
 }
 
+static bool has_bucket(const struct courier *courier)
+{
+	return courier->objects && courier->objects->has_bucket;
+}
+
+static bool is_placed(const struct bring *bring, const struct sha256 *hash)
+{
+	return has_bucket(bring->courier) &&
+	       courier_placement(bring->courier, bring->source, hash) ==
+		       PLACEMENT_PLACED;
+}
+
 /*
  * If a node of the source is not in the target, it may give up the only good
- * copy, so this one is read first. The next try fetches one that is damaged.
+ * copy, so this one is read first. The same holds for a source's place in
+ * an object. The next try fetches one that is damaged.
  */
 static void check_only_copies(struct task *task)
 {
@@ -138,16 +151,20 @@ static void check_only_copies(struct task *task)
 	struct courier *courier = bring->courier;
 	struct courier_targets from;
 	struct courier_targets to;
-	bool reads = courier_find_targets(courier, bring->source, &from) ||
-		     courier_find_targets(courier, bring->hold.group, &to) ||
-		     (courier_majority(&to) == 1 && !courier_is_alone(&from)) ||
-		     !has_all_nodes(&to, &from);
+	bool reads =
+		bring->source != bring->hold.group &&
+		(courier_find_targets(courier, bring->source, &from) ||
+		 courier_find_targets(courier, bring->hold.group, &to) ||
+		 (courier_majority(&to) == 1 && !courier_is_alone(&from)) ||
+		 !has_all_nodes(&to, &from));
 
-	for (size_t i = 0; reads && i < bring->count; i++) {
+	for (size_t i = 0; i < bring->count; i++) {
 		struct bring_item *item = &bring->items[i];
-		enum err err =
-			body_check(courier->config.bodies, &item->have.hash);
+		const struct sha256 *hash = &item->have.hash;
+		enum err err = ERR_NONE;
 
+		if (reads || is_placed(bring, hash))
+			err = body_check(courier->config.bodies, hash);
 		item->unreadable = err && err != ERR_MISSING_BODY;
 	}
 	task_post(courier->config.loop, task, start_items);
@@ -179,7 +196,7 @@ void bring_start(struct courier *courier, struct bring *bring, bring_done *done)
 			.hash = bring->hashes[i],
 		};
 	}
-	if (bring->source == bring->hold.group)
+	if (bring->source == bring->hold.group && !has_bucket(courier))
 		start_items(&bring->task);
 	else
 		task_post(courier->config.pool, &bring->task,

@@ -44,6 +44,7 @@ struct courier_objects {
 	/* On the courier's loop, as `done`, which runs once and later. */
 	void (*read)(struct courier_objects *objects, struct placed_read *read,
 		     placed_read_done *done);
+	bool has_bucket; /* the node has the setting `objects` */
 };
 
 /* Right after courier_new. */

@@ -781,7 +781,8 @@ struct object_reads *object_reads_new(struct node *node)
 		.arg = reads,
 	};
 
-	reads->port = (struct courier_objects){ port_look, port_read };
+	reads->port = (struct courier_objects){ port_look, port_read,
+						node->objects != NULL };
 	reads->node = node;
 	reads->loop = io_loop_executor(loop);
 	reads->clock = io_loop_clock(loop);

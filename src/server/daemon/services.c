@@ -76,6 +76,7 @@
 #include "server/core/outbound/authzid_check.h"
 #include "server/mail/quota/domain_watch.h"
 #include "server/admin/objects/bucket_watch.h"
+#include "server/admin/objects/move_check.h"
 #include "server/admin/objects/mover.h"
 #include "server/admin/runtime/sessions.h"
 #include "server/mail/search/search_index.h"
@@ -135,7 +136,7 @@
 	X(daemon, reparse, reparse_new, reparse_stop, \
 	  reparse_is_busy, reparse_free) \
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
-	X(daemon, moves, user_moves_new, user_moves_stop, \
+	X(daemon, moves, new_user_moves, user_moves_stop, \
 	  user_moves_are_busy, user_moves_free) \
 	X(node, retire, retire_new, retire_stop, retire_is_busy, retire_free) \
 	X(daemon, replicas, replicas_new, replicas_stop, \
@@ -248,6 +249,11 @@ static struct expiry *new_expiry(struct node *node)
 static struct fill_watch *new_fill_watch(struct node *node)
 {
 	return fill_watch_new(node, survey_is_halted);
+}
+
+static struct user_moves *new_user_moves(struct node *node)
+{
+	return user_moves_new(node, move_check_start);
 }
 
 static void no_stop(const void *service unused_arg)

@@ -30,8 +30,8 @@ const char *directory_move_reason_text(enum directory_move_reason reason)
 		return "the target group is full";
 	case DIRECTORY_MOVE_UNAVAILABLE:
 		return "a group has no majority, the target lacks a full "
-		       "replica or a voter, or no node has the body of one of "
-		       "the messages";
+		       "replica or a voter, or the body of one of the messages "
+		       "cannot be read";
 	case DIRECTORY_MOVE_IN_USE:
 		return "folders are being created, or a large COPY, a MOVE, a "
 		       "rename, an undelete or an import has not finished";

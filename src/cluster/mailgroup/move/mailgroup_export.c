@@ -310,6 +310,7 @@ static void add_with_body(struct reading *r, struct mailgroup_item *item)
 
 		item->head = mailgroup_head_read(r->txn, hash, &head);
 		add(r, MAILGROUP_ITEM_PLACED, item);
+		r->batch->placed++;
 		buf_fini(&head);
 	}
 }
@@ -624,6 +625,7 @@ void mailgroup_export_read(struct mailgroup_export *export,
 	buf_clear(&batch->items);
 	buf_clear(&batch->hashes);
 	batch->count = 0;
+	batch->placed = 0;
 	batch->body_bytes = 0;
 	batch->messages = 0;
 	export->next = export->now;

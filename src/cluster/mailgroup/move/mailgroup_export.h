@@ -23,6 +23,7 @@ struct mailgroup_batch {
 	struct buf items;
 	unsigned count;
 	unsigned messages; /* new ones, placed or not */
+	unsigned placed;   /* of those */
 	struct buf hashes; /* of the bodies to bring, SHA256_SIZE bytes each */
 	uint64_t body_bytes;
 	bool last; /* of the pass */

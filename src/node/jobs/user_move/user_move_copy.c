@@ -42,6 +42,8 @@ enum {
 	READ,
 	SEND,
 	SENT,
+	CHECK,
+	ACCEPT,
 	PREPARE,
 	PREPARED,
 	END_BATCH,
@@ -332,6 +334,25 @@ static struct flow_next sent(struct flow *flow)
 	if (err || differs)
 		return flow_end(flow, err ? err : ERR_EXISTS);
 	CRASH_POINT("user_move_rows");
+	return flow_go(flow, run->batch.placed > 0 ? CHECK : ACCEPT);
+}
+
+/* The target has the batch, so after a failure it is not read again. */
+static struct flow_next check_places(struct flow *flow)
+{
+	struct user_move_run *run = flow->owner;
+
+	run->again_at = CHECK;
+	run->check(flow, &run->move, buf_slice(&run->batch.items),
+		   &run->stopped);
+	return flow_wait(ACCEPT);
+}
+
+static struct flow_next accept_batch(struct flow *flow)
+{
+	struct user_move_run *run = flow->owner;
+
+	run->again_at = READ;
 	run->batches++;
 	if (!run->batch.last) {
 		run->stuck_since_ms = 0;
@@ -470,7 +491,7 @@ static struct flow_next switched(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[OPEN_SOURCE] = { "open the source", open_source,
-			  THEN(OPEN_TARGET, CATCH_UP, READ) },
+			  THEN(OPEN_TARGET, CATCH_UP, READ, CHECK) },
 	[OPEN_TARGET] = { "open the target", open_target, THEN(CATCH_UP) },
 	[CATCH_UP] = { "refresh the directory", catch_up, THEN(LIST) },
 	[LIST] = { "list the mailboxes", list, THEN(LISTED) },
@@ -481,8 +502,11 @@ static const struct flow_step steps[] = {
 	[BEGIN_PASS] = { "begin a pass", begin_pass, THEN(READ) },
 	[READ] = { "read rows", read_batch, THEN(SEND) },
 	[SEND] = { "send rows", send_batch, THEN(SENT, END_BATCH), WAITS_LONG },
-	[SENT] = { "read the result", sent, THEN(END_BATCH, PREPARE),
+	[SENT] = { "read the result", sent, THEN(CHECK, ACCEPT, PREPARE),
 		   TAKES_ERRORS },
+	[CHECK] = { "check the target's places", check_places, THEN(ACCEPT),
+		    WAITS_LONG },
+	[ACCEPT] = { "note the progress", accept_batch, THEN(END_BATCH) },
 	[PREPARE] = { "index the target's bodies", prepare, THEN(PREPARED) },
 	[PREPARED] = { "read the result", prepared, THEN(PREPARE, READ) },
 	[END_BATCH] = { "count the rows", end_batch, THEN(READ, END_PASS) },

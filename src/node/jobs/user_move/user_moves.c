@@ -11,12 +11,12 @@
 #include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "node/core/trust/trust.h"
-#include "node/jobs/user_move/user_move_run.h"
 
 #define LOOK_MS 500
 
 struct user_moves {
 	struct node *node;
+	user_move_check *check;
 	struct executor *home;
 	struct timer timer;
 	/* Apart from the plain flags: GCC reads those as one word. */
@@ -81,7 +81,8 @@ static void start_runner(struct user_moves *moves,
 	if (!place || !leads(moves->node, move->source))
 		return;
 	place->move = move->id;
-	place->run = user_move_run_start(moves->node, move, run_ended, moves);
+	place->run = user_move_run_start(moves->node, move, moves->check,
+					 run_ended, moves);
 }
 
 static void look(struct user_moves *moves);
@@ -145,11 +146,12 @@ static void on_event(void *arg, const struct node_event *event unused_arg)
 		task_post(moves->home, &moves->wake, woken);
 }
 
-struct user_moves *user_moves_new(struct node *node)
+struct user_moves *user_moves_new(struct node *node, user_move_check *check)
 {
 	struct user_moves *moves = mem_zalloc(1, sizeof(*moves));
 
 	moves->node = node;
+	moves->check = check;
 	moves->home = io_loop_executor(node->main);
 	timer_init(&moves->timer, fired);
 	look_later(moves);

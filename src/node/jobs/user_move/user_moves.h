@@ -5,13 +5,12 @@
 #ifndef NODE_USER_MOVES_H
 #define NODE_USER_MOVES_H
 
-#include <stdbool.h>
+#include "node/jobs/user_move/user_move_run.h"
 
-struct node;
 struct user_moves;
 
 /* All on the main loop. */
-struct user_moves *user_moves_new(struct node *node);
+struct user_moves *user_moves_new(struct node *node, user_move_check *check);
 void user_moves_stop(struct user_moves *moves);
 bool user_moves_are_busy(const struct user_moves *moves);
 void user_moves_free(struct user_moves **movesp);

@@ -7,12 +7,11 @@
  */
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/members/directory_move.h"
-#include "cluster/mailgroup/objects/objects_command.h"
 #include "server/admin/objects/admin_objects.h"
+#include "server/admin/objects/body_recall.h"
 #include "server/admin/objects/inspection.h"
 #include "server/admin/objects/orders.h"
 #include "server/admin/objects/standing.h"
-#include "server/mail/mailbox/mail_save.h"
 
 #define BATCH_BODIES 128
 #define BATCH_BYTES (4u << 20)
@@ -34,7 +33,7 @@ struct recall {
 	bool is_inspected;
 	bool was_down; /* the last object could not be read */
 
-	struct save *save;
+	struct body_recall command;
 	struct sha256 hashes[BATCH_BODIES];
 	size_t count;
 	size_t batch_end; /* in `records` */
@@ -92,17 +91,6 @@ static void fill_batch(struct recall *recall)
 	recall->batch_end = at;
 }
 
-static enum err encode_recall(void *call, struct save_command *command)
-{
-	const struct recall *recall = ((struct admin_call *)call)->state;
-	const struct mailgroup_object_recall bodies = { command->holders,
-							recall->hashes,
-							recall->count };
-
-	command->kind = MAILGROUP_OBJECT_RECALL;
-	return mailgroup_object_recall_encode(&bodies, command->out);
-}
-
 static struct flow_next send_batch(struct flow *flow)
 {
 	struct recall *recall = admin_state(flow);
@@ -114,20 +102,20 @@ static struct flow_next send_batch(struct flow *flow)
 	if (recall->count == 0)
 		return recall->records.more ? flow_go(flow, PAGE)
 					    : flow_end(flow, ERR_NONE);
-	save_free(&recall->save);
-	recall->save = mail_save_new(flow->node, flow->loop);
-	save_skip_witness(recall->save);
-	for (size_t i = 0; i < recall->count; i++)
-		save_add_stored(recall->save, group, &recall->hashes[i]);
-	return mail_save_commit(flow, recall->save, group, encode_recall,
-				COMMITTED);
+	recall->command = (struct body_recall){
+		.group = group,
+		.source = group,
+		.hashes = recall->hashes,
+		.count = recall->count,
+		.skips_witness = true,
+	};
+	return body_recall_run(flow, &recall->command, COMMITTED);
 }
 
 static struct flow_next committed(struct flow *flow)
 {
 	struct recall *recall = admin_state(flow);
 
-	flow->unknown = ERR_NONE; /* the count at the end tells */
 	if (!flow->err) {
 		recall->record_at = recall->batch_end;
 		recall->failures = 0;
@@ -418,7 +406,6 @@ static void recall_fini(struct admin_call *call)
 	object_query_fini(&recall->objects);
 	object_query_fini(&recall->records);
 	object_inspection_fini(&recall->inspection);
-	save_free(&recall->save);
 	bucket_report_fini(&recall->report);
 }
 

@@ -8,6 +8,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/objects/admin_recall.c \
 	src/server/admin/objects/beacon.c \
 	src/server/admin/objects/beacon.h \
+	src/server/admin/objects/body_recall.c \
+	src/server/admin/objects/body_recall.h \
 	src/server/admin/objects/bucket_check.c \
 	src/server/admin/objects/bucket_check.h \
 	src/server/admin/objects/bucket_watch.c \
@@ -24,6 +26,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/objects/inspection.h \
 	src/server/admin/objects/job.c \
 	src/server/admin/objects/job.h \
+	src/server/admin/objects/move_check.c \
+	src/server/admin/objects/move_check.h \
 	src/server/admin/objects/mover.c \
 	src/server/admin/objects/mover.h \
 	src/server/admin/objects/object_query.c \

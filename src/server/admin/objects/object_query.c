@@ -19,6 +19,7 @@ enum what {
 	FIND = 2,
 	RECORDS = 3,
 	MESSAGES = 4,
+	PLACES = 5,
 };
 
 static void pack_id(struct buf *out, const struct object_id *id)
@@ -168,6 +169,28 @@ static void list_records(struct store_txn *txn, struct unpack *in,
 	}
 }
 
+static void find_places(struct store_txn *txn, struct unpack *in,
+			struct object_query *page)
+{
+	size_t count = unpack_var(in, OBJECT_QUERY_ROWS);
+	struct sha256 hash;
+
+	page->records = mem_zalloc(count, sizeof(*page->records));
+	page->objects = mem_zalloc(count, sizeof(*page->objects));
+	while (count-- > 0) {
+		struct mailgroup_place *place =
+			&page->records[page->record_count];
+
+		unpack_into(in, hash.octets, SHA256_SIZE);
+		page->record_count +=
+			mailgroup_place_find(txn, &hash, place) &&
+			mailgroup_object_find(
+				txn, &place->object,
+				&page->objects[page->record_count]);
+	}
+	page->object_count = page->record_count;
+}
+
 struct naming {
 	const struct node *node;
 	json_t *messages;
@@ -224,6 +247,8 @@ static enum err run_query(struct query_run *run)
 		find_objects(run->txn, &in, &page);
 	else if (what == RECORDS)
 		list_records(run->txn, &in, &page);
+	else if (what == PLACES)
+		find_places(run->txn, &in, &page);
 	else if (what == MESSAGES)
 		name_messages(run, &in, &messages);
 	pack_answer(&page, run->answer);
@@ -322,17 +347,30 @@ struct flow_next object_query_records(struct flow *flow,
 	return ask(flow, query, group, next);
 }
 
+static void pack_hashes(struct buf *out, const struct sha256 *hashes,
+			size_t count)
+{
+	pack_var(out, count);
+	for (size_t i = 0; i < count; i++)
+		buf_add_slice(out, sha256_slice(&hashes[i]));
+}
+
+struct flow_next object_query_places(struct flow *flow,
+				     struct object_query *query, uint32_t group,
+				     const struct sha256 *hashes, size_t count,
+				     unsigned next)
+{
+	pack_hashes(begin(query, PLACES), hashes, count);
+	return ask(flow, query, group, next);
+}
+
 struct flow_next object_query_messages(struct flow *flow,
 				       struct object_query *query,
 				       uint32_t group,
 				       const struct sha256 *hashes,
 				       size_t count, unsigned next)
 {
-	struct buf *out = begin(query, MESSAGES);
-
-	pack_var(out, count);
-	for (size_t i = 0; i < count; i++)
-		buf_add_slice(out, sha256_slice(&hashes[i]));
+	pack_hashes(begin(query, MESSAGES), hashes, count);
 	return ask(flow, query, group, next);
 }
 

@@ -54,6 +54,16 @@ must_use struct flow_next object_query_records(struct flow *flow,
 					       uint64_t offset, unsigned next);
 
 /*
+ * The places of up to OBJECT_QUERY_ROWS bodies, as records; a local body has
+ * none. `objects` has the object of each record.
+ */
+must_use struct flow_next object_query_places(struct flow *flow,
+					      struct object_query *query,
+					      uint32_t group,
+					      const struct sha256 *hashes,
+					      size_t count, unsigned next);
+
+/*
  * The messages with these bodies, as of message_name, with "hash" and "text".
  */
 must_use struct flow_next object_query_messages(struct flow *flow,
