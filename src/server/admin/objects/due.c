@@ -38,7 +38,7 @@ static bool is_resource(const struct mailgroup_row *row)
 }
 
 struct judging {
-	const struct due_scan *scan;
+	uint64_t cutoff_ms;
 	struct store_txn *txn;
 	bool is_due;
 };
@@ -52,14 +52,23 @@ static void judge_message(void *arg, const struct sha256 *hash unused_arg,
 	judging->is_due = judging->is_due && mailbox != OUTBOX_MAILBOX &&
 			  mailgroup_row_find(judging->txn, mailbox, 0, uid,
 					     MAILGROUP_FIXED, &row) &&
-			  is_old(judging->scan->cutoff_ms, &row) &&
+			  is_old(judging->cutoff_ms, &row) &&
 			  !is_resource(&row);
+}
+
+bool due_body_must_stay(struct store_txn *txn, uint64_t cutoff_ms,
+			const struct sha256 *hash)
+{
+	struct judging judging = { cutoff_ms, txn, true };
+
+	mailgroup_body_messages(txn, hash, SIZE_MAX, judge_message, &judging);
+	return !judging.is_due;
 }
 
 static bool is_due(struct due_scan *scan, struct store_txn *txn,
 		   const struct sha256 *hash)
 {
-	struct judging judging = { scan, txn, true };
+	struct judging judging = { scan->cutoff_ms, txn, true };
 	struct mailgroup_place place;
 
 	if (mailgroup_place_find(txn, hash, &place) ||

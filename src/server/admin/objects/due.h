@@ -60,6 +60,10 @@ struct due_scan {
 void due_scan_init(struct due_scan *scan, uint64_t cutoff_ms,
 		   uint64_t stride_ms, struct slice marks);
 
+/* Is the body not to be placed, because a message with it is not due? */
+bool due_body_must_stay(struct store_txn *txn, uint64_t cutoff_ms,
+			const struct sha256 *hash);
+
 /* Reads a bounded number of rows. Needs the reference index. */
 void due_scan_step(struct due_scan *scan, struct store_txn *txn);
 

@@ -36,8 +36,9 @@ static struct flow_next begin(struct flow *flow)
 
 	if (stride_ms > DUE_STRIDE_MAX_MS)
 		stride_ms = DUE_STRIDE_MAX_MS;
-	due_scan_init(&packer->scan, now_ms > after_ms ? now_ms - after_ms : 0,
-		      stride_ms, buf_slice(packer->marks));
+	packer->upload->cutoff_ms = now_ms > after_ms ? now_ms - after_ms : 0;
+	due_scan_init(&packer->scan, packer->upload->cutoff_ms, stride_ms,
+		      buf_slice(packer->marks));
 	return flow_read_index(flow, packer->upload->group, READ_INDEX);
 }
 

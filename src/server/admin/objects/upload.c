@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "cluster/mailgroup/objects/objects_command.h"
+#include "server/admin/objects/due.h"
 
 static enum err check_key(struct store_txn *directory,
 			  struct upload_permit *permit, struct buf *why)
@@ -61,7 +62,9 @@ enum {
 	COMPARE,
 	PLACE,
 	PROPOSE,
-	COUNT
+	COUNT,
+	LOOK_AGAIN,
+	RECALL
 };
 
 static enum err finish_draft(struct flow *flow)
@@ -176,13 +179,50 @@ static struct flow_next compare(struct flow *flow)
 	return flow_read_directory(flow, read_permit, PLACE);
 }
 
+static bool is_repack(const struct object_upload *upload)
+{
+	return !object_id_is_none(&upload->draft.records[0].object);
+}
+
+/* Moves the bodies that have got a new message from `placings` to `young`. */
+static enum err take_young(struct flow *flow, struct store_txn *txn)
+{
+	struct object_upload *upload = flow->owner;
+	struct placings *placings = &upload->placings;
+	size_t count = 0;
+
+	buf_clear(&upload->young);
+	for (size_t i = 0; i < placings->count; i++) {
+		const struct sha256 *hash = &placings->list[i].hash;
+
+		if (due_body_must_stay(txn, upload->cutoff_ms, hash))
+			buf_add_slice(&upload->young, sha256_slice(hash));
+		else
+			placings->list[count++] = placings->list[i];
+	}
+	placings->count = count;
+	return ERR_NONE;
+}
+
+static enum err find_young(struct flow *flow)
+{
+	const struct object_upload *upload = flow->owner;
+
+	return flow_read(flow, upload->group, take_young);
+}
+
 static enum err make_placings(struct flow *flow)
 {
 	struct object_upload *upload = flow->owner;
+	enum err err =
+		placings_make(&upload->placings, flow->node, upload->group,
+			      upload->draft.records + upload->placed,
+			      upload->draft.count - upload->placed);
 
-	return placings_make(&upload->placings, flow->node, upload->group,
-			     upload->draft.records + upload->placed,
-			     upload->draft.count - upload->placed);
+	upload->taken = upload->placings.count;
+	if (err || is_repack(upload) || !TUNED(objects_look_first, true))
+		return err;
+	return find_young(flow);
 }
 
 static struct flow_next place(struct flow *flow)
@@ -196,7 +236,7 @@ static struct flow_next place(struct flow *flow)
 
 static struct flow_next propose(struct flow *flow)
 {
-	const struct object_upload *upload = flow->owner;
+	struct object_upload *upload = flow->owner;
 	const struct mailgroup_object_place command = {
 		.id = upload->id,
 		.size = object_draft_size(&upload->draft),
@@ -204,6 +244,10 @@ static struct flow_next propose(struct flow *flow)
 		.count = upload->placings.count,
 	};
 
+	if (command.count == 0) {
+		upload->placed += upload->taken;
+		return flow_go(flow, PLACE);
+	}
 	return flow_propose(
 		flow, upload->group, MAILGROUP_OBJECT_PLACE,
 		mailgroup_object_place_encode(&command, flow_command(flow)),
@@ -219,14 +263,35 @@ static struct flow_next count(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err);
-	if (object_id_is_none(&upload->draft.records[0].object)) {
-		upload->report->bodies += result.placed;
-	} else {
+	upload->placed += upload->taken;
+	if (is_repack(upload)) {
 		PROBE("objects: bodies are repacked");
 		upload->report->repacked += result.placed;
+		return flow_go(flow, PLACE);
 	}
-	upload->placed += upload->placings.count;
-	return flow_go(flow, PLACE);
+	upload->report->bodies += result.placed;
+	return flow_read_index(flow, upload->group, LOOK_AGAIN);
+}
+
+/* PLACE does not look at ages, and a message may have come just before it. */
+static struct flow_next look_again(struct flow *flow)
+{
+	return flow_on_pool(flow, find_young, RECALL);
+}
+
+static struct flow_next recall(struct flow *flow)
+{
+	struct object_upload *upload = flow->owner;
+
+	if (upload->young.len == 0)
+		return flow_go(flow, PLACE);
+	upload->recall = (struct body_recall){
+		.group = upload->group,
+		.source = upload->group,
+		.hashes = (const struct sha256 *)upload->young.data,
+		.count = upload->young.len / SHA256_SIZE,
+	};
+	return body_recall_run(flow, &upload->recall, PLACE);
 }
 
 static const struct flow_step attempt_steps[] = {
@@ -238,8 +303,10 @@ static const struct flow_step attempt_steps[] = {
 	[READ_BACK] = { "read it back", read_back, THEN(COMPARE), WAITS_LONG },
 	[COMPARE] = { "judge it", compare, THEN(PLACE), TAKES_ERRORS },
 	[PLACE] = { "make the heads", place, THEN(PROPOSE), WAITS_LONG },
-	[PROPOSE] = { "record its bodies", propose, THEN(COUNT) },
-	[COUNT] = { "count them", count, THEN(PLACE) },
+	[PROPOSE] = { "record its bodies", propose, THEN(COUNT, PLACE) },
+	[COUNT] = { "count them", count, THEN(PLACE, LOOK_AGAIN) },
+	[LOOK_AGAIN] = { "look for new messages", look_again, THEN(RECALL) },
+	[RECALL] = { "keep their bodies local", recall, THEN(PLACE) },
 };
 
 static const struct flow_table attempt_table =
@@ -312,6 +379,7 @@ void object_upload_fini(struct object_upload *upload)
 {
 	object_draft_clear(&upload->draft);
 	placings_fini(&upload->placings);
+	buf_fini(&upload->young);
 	object_download_fini(&upload->download);
 	bucket_job_fini(&upload->job);
 }

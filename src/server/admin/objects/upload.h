@@ -5,6 +5,7 @@
 #ifndef SERVER_ADMIN_OBJECTS_UPLOAD_H
 #define SERVER_ADMIN_OBJECTS_UPLOAD_H
 
+#include "server/admin/objects/body_recall.h"
 #include "server/admin/objects/download.h"
 #include "server/admin/objects/placings.h"
 #include "server/admin/objects/standing.h"
@@ -33,6 +34,7 @@ struct object_upload {
 	struct bucket_report *report;
 	uint32_t group;
 	struct object_draft draft;
+	uint64_t cutoff_ms; /* by which local bodies were due (due.h) */
 
 	struct bucket_job job;
 
@@ -42,6 +44,9 @@ struct object_upload {
 	struct object_download download;
 	size_t placed; /* records whose PLACE is applied */
 	struct placings placings;
+	size_t taken;     /* records for which `placings` was made */
+	struct buf young; /* hashes of those that have got a new message */
+	struct body_recall recall;
 	unsigned failures;
 };
 
