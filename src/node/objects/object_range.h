@@ -1,7 +1,8 @@
 /*
  * Inside of object_reads.h: a run of records that is read with one request.
  *
- *   object_reads.c   which ranges are read, and when; on the courier's loop
+ *   object_reads.c   the requests for ranges; on the courier's loop
+ *   object_ahead.c   how far a range reads ahead; on the same loop
  *   object_plan.c    the records of a range; on a worker
  *   object_runs.c    the ranges of a mailbox in many objects; on a worker
  *   object_decode.c  their bytes into the cache; on a worker

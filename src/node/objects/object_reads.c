@@ -24,25 +24,17 @@
 #include "io/disk.h"
 #include "node/bodies/courier_objects.h"
 #include "node/core/node_read.h"
+#include "node/objects/object_ahead.h"
 #include "node/objects/object_heads.h"
-#include "node/objects/object_range.h"
 
 /* Larger requests share OBJECT_MEMORY_MAX and half of the connections. */
 #define SMALL_REQUEST_MAX (256u << 10)
-
-/* Windows that are planned, queued or read. Beyond it, nothing reads ahead. */
-#define WINDOWS_MAX 32
 
 /* A window may fill 1/n of the cache, however well its bodies compress. */
 #define CACHE_SHARE 16
 
 #define DECODE_SLICE (256u << 10) /* bytes for one task of a worker */
 #define DECODERS_MAX 2            /* workers */
-
-/* Readers that are followed, and for how long and how far. */
-#define STREAKS_MAX 64
-#define STREAK_MS TUNED(object_streak_ms, 2000)
-#define STREAK_GAP (64u << 10) /* bytes between its records */
 
 /* After so many failures in a row, reads fail at once for a while. */
 #define FAILURES_MAX 3
@@ -54,11 +46,6 @@
 #define TRIES_MAX 6
 
 #define WARN_MS 60000 /* between log lines about the configuration */
-
-struct streak {
-	struct object_window window; /* that was last read */
-	uint64_t at_ms;
-};
 
 struct object_reads {
 	struct courier_objects port;
@@ -73,11 +60,10 @@ struct object_reads {
 	atomic_bool stopped;
 
 	/* the loop's own */
-	struct list windows;   /* transfers that read ahead */
+	struct object_ahead ahead;
 	struct list queue;     /* transfers that wait for a connection */
 	struct list undecoded; /* those that wait for a worker */
 	unsigned wants;
-	unsigned window_count;
 	unsigned requests; /* until their bytes are decoded, as the next two */
 	unsigned large_requests;
 	uint64_t memory;
@@ -85,7 +71,6 @@ struct object_reads {
 	unsigned failures;
 	uint64_t paused_until_ms;
 	uint64_t warns_at_ms;
-	struct streak streaks[STREAKS_MAX];
 };
 
 struct want {
@@ -106,8 +91,8 @@ struct want {
 };
 
 struct transfer {
-	struct list link;       /* in reads->windows, unless it is single */
-	struct list queue_link; /* in `queue` or `undecoded` */
+	struct ahead_window ahead; /* unless it is single */
+	struct list queue_link;    /* in `queue` or `undecoded` */
 	struct object_reads *reads;
 	struct object_range range;
 	struct list wants;
@@ -230,9 +215,9 @@ static void transfer_end(struct transfer *transfer, enum err err)
 {
 	struct object_reads *reads = transfer->reads;
 
-	list_remove(&transfer->link);
+	if (!transfer->range.is_single)
+		object_ahead_remove(&reads->ahead, &transfer->ahead);
 	list_remove(&transfer->queue_link);
-	reads->window_count -= !transfer->range.is_single;
 	end_request(transfer);
 	LIST_FOREACH_SAFE (&transfer->wants, it) {
 		struct want *want = LIST_ENTRY(it, struct want, link);
@@ -435,126 +420,26 @@ static void transfer_start(struct object_reads *reads,
 	transfer->range = (struct object_range){
 		.node = reads->node,
 		.cache = reads->cache,
-		.ahead_max = cache_size(reads->node) / CACHE_SHARE,
+		.ahead_max = object_reads_batch_max(reads->node),
 		.window = *window,
 		.is_single = want && window->to - window->from == 1,
 	};
 	list_init(&transfer->queue_link);
 	list_init(&transfer->wants);
-	list_init(&transfer->link);
 	if (want) {
 		transfer->range.wanted = want->place.hash;
 		list_append(&transfer->wants, &want->link);
 	}
-	if (!transfer->range.is_single) {
-		list_append(&reads->windows, &transfer->link);
-		reads->window_count++;
-	}
+	if (!transfer->range.is_single)
+		object_ahead_add(&reads->ahead, &transfer->ahead,
+				 &transfer->range.window);
 	reads->busy++;
 	task_post(reads->pool, &transfer->task, plan);
 }
 
-/* ---- read-ahead ---- */
+/* ---- transfers that no reader waits for ---- */
 
-static bool is_same_object(const struct object_window *a,
-			   const struct object_window *b)
-{
-	return a->group == b->group && object_id_eq(&a->object, &b->object);
-}
-
-static bool is_near(const struct object_window *a,
-		    const struct object_window *b, uint64_t gap)
-{
-	return is_same_object(a, b) && a->from < b->to + gap &&
-	       b->from < a->to + gap;
-}
-
-/* The window of read-ahead that is under way and overlaps this one; or NULL. */
-static struct transfer *find_window(struct object_reads *reads,
-				    const struct object_window *window)
-{
-	LIST_FOREACH (&reads->windows, it) {
-		struct transfer *transfer =
-			LIST_ENTRY(it, struct transfer, link);
-
-		if (is_near(&transfer->range.window, window, 0))
-			return transfer;
-	}
-	return NULL;
-}
-
-/* The streak that the window continues, or else a new one with no time. */
-static struct streak *find_streak(struct object_reads *reads,
-				  const struct object_window *window)
-{
-	struct streak *oldest = reads->streaks;
-	uint64_t now = now_ms(reads);
-
-	for (size_t i = 0; i < STREAKS_MAX; i++) {
-		struct streak *streak = &reads->streaks[i];
-
-		if (now - streak->at_ms < STREAK_MS &&
-		    is_near(&streak->window, window, STREAK_GAP))
-			return streak;
-		if (streak->at_ms < oldest->at_ms)
-			oldest = streak;
-	}
-	oldest->at_ms = 0;
-	return oldest;
-}
-
-static bool may_read_ahead(const struct object_reads *reads)
-{
-	return reads->window_count < WINDOWS_MAX && !reads->stopped;
-}
-
-/* Cuts off what other windows, on either side of `offset`, are reading. */
-static void avoid_windows(struct object_reads *reads,
-			  struct object_window *window, uint64_t offset)
-{
-	LIST_FOREACH (&reads->windows, it) {
-		const struct object_window *other =
-			&LIST_ENTRY(it, struct transfer, link)->range.window;
-
-		if (!is_near(other, window, 0))
-			continue;
-		if (other->from > offset)
-			window->to = other->from;
-		else if (other->to <= offset)
-			window->from = other->to;
-	}
-}
-
-/* Widens the window of one record if it continues a streak. */
-static void follow_reader(struct object_reads *reads,
-			  struct object_window *window, uint64_t length)
-{
-	struct object_window record = { .group = window->group,
-					.object = window->object,
-					.from = window->from,
-					.to = window->from + length };
-	struct streak *streak = find_streak(reads, &record);
-	const struct object_window *last = &streak->window;
-	uint64_t size = object_window_next_size(last, cache_size(reads->node) /
-							      CACHE_SHARE);
-
-	if (streak->at_ms && window->from != last->from &&
-	    may_read_ahead(reads)) {
-		window->goes_back = window->from < last->from;
-		if (window->goes_back) {
-			window->to = last->from;
-			window->from -=
-				window->from < size ? window->from : size;
-		} else {
-			window->to = record.to + size;
-		}
-		avoid_windows(reads, window, record.from);
-		record = *window;
-	}
-	*streak = (struct streak){ record, now_ms(reads) };
-}
-
-struct ahead {
+struct mark_task {
 	struct task task;
 	struct object_reads *reads;
 	struct object_window window;
@@ -562,15 +447,16 @@ struct ahead {
 
 static void read_ahead(struct task *task)
 {
-	struct ahead *ahead = container_of(task, struct ahead, task);
-	struct object_reads *reads = ahead->reads;
+	struct mark_task *reached = container_of(task, struct mark_task, task);
+	struct object_reads *reads = reached->reads;
 
-	if (may_read_ahead(reads) && !find_window(reads, &ahead->window)) {
-		*find_streak(reads, &ahead->window) =
-			(struct streak){ ahead->window, now_ms(reads) };
-		transfer_start(reads, &ahead->window, NULL);
+	if (!reads->stopped &&
+	    object_ahead_admits(&reads->ahead, &reached->window)) {
+		object_ahead_continue(&reads->ahead, &reached->window,
+				      now_ms(reads));
+		transfer_start(reads, &reached->window, NULL);
 	}
-	mem_free(ahead);
+	mem_free(reached);
 	reads->busy--;
 }
 
@@ -582,11 +468,11 @@ static void on_mark_reached(void *arg, void *mark)
 	if (reads->stopped) {
 		reads->busy--;
 	} else {
-		struct ahead *ahead = mem_alloc(sizeof(*ahead));
+		struct mark_task *reached = mem_alloc(sizeof(*reached));
 
-		ahead->reads = reads;
-		ahead->window = *(const struct object_window *)mark;
-		task_post(reads->loop, &ahead->task, read_ahead);
+		reached->reads = reads;
+		reached->window = *(const struct object_window *)mark;
+		task_post(reads->loop, &reached->task, read_ahead);
 	}
 	mem_free(mark);
 }
@@ -597,10 +483,10 @@ static void find_runs(struct want *want, struct store_txn *txn)
 	const struct object_reads *reads = want->reads;
 	struct object_runs runs = { .count = 0 };
 
-	if (!reads->cache || want->tries > 0 || STREAK_MS == 0)
+	if (!reads->cache || want->tries > 0 || !object_ahead_is_on())
 		return;
 	object_runs_plan(txn, reads->cache, &want->place,
-			 cache_size(reads->node) / CACHE_SHARE, &runs);
+			 object_reads_batch_max(reads->node), &runs);
 	if (runs.count < 2)
 		return;
 	want->runs = mem_alloc(sizeof(runs));
@@ -612,10 +498,9 @@ static void start_runs(struct want *want)
 	struct object_reads *reads = want->reads;
 	struct object_runs *runs = want->runs;
 
-	for (size_t i = 0; runs && i < runs->count && may_read_ahead(reads);
-	     i++) {
+	for (size_t i = 0; runs && i < runs->count && !reads->stopped; i++) {
 		runs->at[i].group = want->read->group;
-		if (!find_window(reads, &runs->at[i]))
+		if (object_ahead_admits(&reads->ahead, &runs->at[i]))
 			transfer_start(reads, &runs->at[i], NULL);
 	}
 	mem_free(runs);
@@ -633,15 +518,20 @@ static void want_join(struct want *want)
 		.from = want->place.offset,
 		.to = want->place.offset + 1,
 	};
-	struct transfer *transfer =
-		want->reads_alone ? NULL : find_window(reads, &window);
+	struct ahead_window *covering =
+		want->reads_alone ? NULL
+				  : object_ahead_find(&reads->ahead, &window);
 
-	if (transfer) {
-		list_append(&transfer->wants, &want->link);
+	if (covering) {
+		list_append(
+			&container_of(covering, struct transfer, ahead)->wants,
+			&want->link);
 		return;
 	}
-	if (!want->reads_alone)
-		follow_reader(reads, &window, want->place.length);
+	if (!want->reads_alone && !reads->stopped)
+		object_ahead_follow(&reads->ahead, &window, want->place.length,
+				    object_reads_batch_max(reads->node),
+				    now_ms(reads));
 	transfer_start(reads, &window, want);
 }
 
@@ -788,7 +678,7 @@ struct object_reads *object_reads_new(struct node *node)
 	reads->clock = io_loop_clock(loop);
 	reads->pool = io_pool_executor(node->pool);
 	body_codecs_init(&reads->codecs);
-	list_init(&reads->windows);
+	object_ahead_init(&reads->ahead);
 	list_init(&reads->queue);
 	list_init(&reads->undecoded);
 	if (node->objects) {
