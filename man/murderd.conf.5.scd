@@ -1697,7 +1697,9 @@ _docs/buckets/objects.md_. Needs feature level 26.
 
 *objects.cache*
 	Disk space for bodies that were read from the bucket. The cache is empty
-	after a restart. Range: "64M" to "64G". Default: "1G".
+	after a restart. A message counts for at most a quarter of it, so up to three
+	larger ones can exceed it; keep it at four times *message_max* or more to rule
+	that out. The cache leaves the disk *store.space_min*. Range: "64M" to "64G". Default: "1G".
 
 # CONTINUOUS BACKUP
 

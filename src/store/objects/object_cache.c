@@ -51,6 +51,7 @@ struct object_cache {
 	struct slab *current; /* takes the next small body; or NULL */
 	uint64_t weight;
 	uint64_t size;
+	uint64_t unchecked; /* bytes written since the free space was read */
 };
 
 static void lock(pthread_mutex_t *mutex)
@@ -142,25 +143,32 @@ static struct slab *next_to_evict(struct object_cache *cache)
 	return NULL;
 }
 
+/* False: it is within both bounds, or nothing can be evicted. */
+static bool evict_one(struct object_cache *cache, uint64_t weight_max,
+		      uint64_t size_max)
+{
+	struct slab *slab = NULL;
+
+	lock(&cache->lock);
+	if (cache->weight > weight_max || cache->size > size_max)
+		slab = next_to_evict(cache);
+	if (slab)
+		evict(cache, slab);
+	unlock(&cache->lock);
+	if (!slab)
+		return false;
+	slab_unref(cache, slab);
+	return true;
+}
+
 static void shrink(struct object_cache *cache, uint64_t weight_max,
 		   uint64_t size_max)
 {
-	for (;;) {
-		struct slab *slab = NULL;
-
-		lock(&cache->lock);
-		if (cache->weight > weight_max || cache->size > size_max)
-			slab = next_to_evict(cache);
-		if (slab)
-			evict(cache, slab);
-		unlock(&cache->lock);
-		if (!slab)
-			return;
-		slab_unref(cache, slab);
-	}
+	while (evict_one(cache, weight_max, size_max))
+		continue;
 }
 
-/* Its file has failed. The caller has a reference. */
+/* Its file has failed, or is of no use. The caller has a reference. */
 static void discard(struct object_cache *cache, struct slab *slab)
 {
 	lock(&cache->lock);
@@ -268,6 +276,8 @@ static void allot(struct object_cache *cache, struct slab *slab,
 static enum err find_room(struct object_cache *cache, struct cached_body *body)
 {
 	uint64_t usual = cache->options.bytes_max / OBJECT_CACHE_SLABS;
+	uint64_t weight_max =
+		cache->options.bytes_max / (OBJECT_CACHE_OVERSIZED_MAX + 1);
 	uint64_t weight = body->length;
 	bool is_large = body->length > usual / 2;
 	struct slab *slab;
@@ -275,8 +285,8 @@ static enum err find_room(struct object_cache *cache, struct cached_body *body)
 
 	if (weight < OBJECT_CACHE_WEIGHT_MIN)
 		weight = OBJECT_CACHE_WEIGHT_MIN;
-	if (weight > cache->options.bytes_max / 4)
-		weight = cache->options.bytes_max / 4;
+	if (weight > weight_max)
+		weight = weight_max;
 	lock(&cache->lock);
 	if (!is_large && cache->current &&
 	    cache->current->weight + weight <= usual)
@@ -322,6 +332,31 @@ enum err object_cache_begin(struct object_cache *cache,
 	return err;
 }
 
+/*
+ * The space that a body was admitted to may go to mail, or to other bodies,
+ * while it is written. False: the next bytes could take the disk's reserve.
+ */
+static bool keeps_reserve(struct object_cache *cache, size_t len)
+{
+	const struct object_cache_options *options = &cache->options;
+	uint64_t free_bytes;
+	bool is_due;
+
+	lock(&cache->lock);
+	cache->unchecked += len;
+	is_due = cache->unchecked > OBJECT_CACHE_UNCHECKED_MAX;
+	if (is_due)
+		cache->unchecked = len;
+	unlock(&cache->lock);
+	while (is_due &&
+	       !options->disk->free_space(options->disk, options->directory,
+					  &free_bytes) &&
+	       free_bytes < options->reserve + OBJECT_CACHE_UNCHECKED_MAX)
+		if (!evict_one(cache, 0, 0))
+			return false;
+	return true;
+}
+
 enum err object_cache_add(struct object_cache *cache, struct cached_body *body,
 			  struct slice bytes)
 {
@@ -330,7 +365,9 @@ enum err object_cache_add(struct object_cache *cache, struct cached_body *body,
 
 	MUST(bytes.len == body_frame_length(body->length, body->written));
 	body->sums[body->written / BODY_CHUNK] = xxh3(bytes);
-	if (bytes.len > 0)
+	if (!keeps_reserve(cache, bytes.len))
+		err = ERR_FULL;
+	else if (bytes.len > 0)
 		err = disk->write(disk, body->slab->fd,
 				  body->offset + body->written, &bytes, 1);
 	body->written += bytes.len;
@@ -353,20 +390,24 @@ void object_cache_commit(struct object_cache *cache, struct cached_body **bodyp,
 	object_cache_abort(cache, bodyp);
 }
 
-/* The entry and its room stay until the slab goes. */
+/* The entry and the room of a small body stay until the slab goes. */
 void object_cache_abort(struct object_cache *cache, struct cached_body **bodyp)
 {
-	struct slab *slab = *bodyp ? (*bodyp)->slab : NULL;
+	const struct cached_body *body = *bodyp;
+	bool is_useless;
 
 	*bodyp = NULL;
-	if (!slab)
+	if (!body)
 		return;
 	lock(&cache->lock);
-	if (slab->is_filling && !slab->is_evicted)
-		touch(cache, slab);
-	slab->is_filling = false;
+	is_useless = body->slab->is_filling && !body->is_listed;
+	if (body->slab->is_filling && body->is_listed)
+		touch(cache, body->slab);
+	body->slab->is_filling = false;
 	unlock(&cache->lock);
-	slab_unref(cache, slab);
+	if (is_useless)
+		discard(cache, body->slab);
+	slab_unref(cache, body->slab);
 }
 
 /* ---- reading ---- */

@@ -16,16 +16,24 @@
 /* A body counts for at least so many bytes, which bounds the memory. */
 #define OBJECT_CACHE_WEIGHT_MIN 8192
 
+/*
+ * Bodies above a quarter of the cache that it has at once. Each counts for a
+ * quarter, so that the readers of large messages do not evict each other's.
+ */
+#define OBJECT_CACHE_OVERSIZED_MAX 3
+
+/* Bytes that are written between two looks at the disk's free space. */
+#define OBJECT_CACHE_UNCHECKED_MAX (4u << 20)
+
 struct object_cache;
 struct cached_body;
 
 struct object_cache_options {
 	struct disk *disk;
 	const char *directory; /* copied */
-	/* A larger body counts for a quarter of this, and can be read. */
-	uint64_t bytes_max;
-	uint64_t min_free; /* it shrinks to leave the disk so many bytes */
-	uint64_t reserve;  /* a large body must leave the disk so many */
+	uint64_t bytes_max;    /* but see OBJECT_CACHE_OVERSIZED_MAX */
+	uint64_t min_free;     /* it shrinks to leave the disk so many bytes */
+	uint64_t reserve;      /* no write takes the disk below so many */
 
 	/* A marked body is being read. It takes the mark; on that thread. */
 	void (*reached)(void *arg, void *mark);
@@ -47,7 +55,7 @@ uint64_t object_cache_size(struct object_cache *cache);
 
 /*
  * Adding a body: begin, add each BODY_CHUNK bytes, then commit or abort. The
- * errors are the disk's; ERR_FULL also if a large body does not fit now.
+ * errors are the disk's; ERR_FULL also if the body does not fit now.
  */
 must_use enum err object_cache_begin(struct object_cache *cache,
 				     const struct sha256 *hash, uint64_t length,

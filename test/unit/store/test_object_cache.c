@@ -9,6 +9,7 @@
 #include "store/objects/object_cache.h"
 
 #define CACHE_BYTES ((size_t)4 << 20)
+#define RESERVE ((uint64_t)1 << 20)
 
 struct bench {
 	struct body_world world;
@@ -16,6 +17,7 @@ struct bench {
 	char *dir;
 	struct object_cache *cache;
 	unsigned reached;
+	uint64_t free_bytes; /* of counted_space */
 };
 
 static void reached(void *arg, void *mark)
@@ -33,6 +35,7 @@ static void bench_init(struct bench *bench, uint64_t min_free)
 		.directory = bench->dir,
 		.bytes_max = CACHE_BYTES,
 		.min_free = min_free,
+		.reserve = RESERVE,
 		.reached = reached,
 		.arg = bench,
 	});
@@ -231,6 +234,73 @@ Test(object_cache, a_large_body_does_not_fill_the_disk)
 	bench.host.disk.free_space = little_space;
 	cr_assert_eq(object_cache_begin(bench.cache, &hash, CACHE_BYTES, &body),
 		     ERR_FULL);
+	bench_fini(&bench);
+}
+
+Test(object_cache, only_a_few_oversized_bodies_exceed_it)
+{
+	const size_t len = 2 * CACHE_BYTES;
+	struct bench bench;
+
+	bench_init(&bench, 0);
+	for (unsigned i = 0; i < 2 * OBJECT_CACHE_OVERSIZED_MAX; i++) {
+		(void)add(&bench, i, len);
+		(void)add(&bench, 100 + i, 50000);
+		cr_assert_leq(object_cache_size(bench.cache),
+			      OBJECT_CACHE_OVERSIZED_MAX * len +
+				      CACHE_BYTES / 4);
+	}
+	bench_fini(&bench);
+}
+
+static enum err counted_space(struct disk *disk, const char *path unused_arg,
+			      uint64_t *bytes_r)
+{
+	*bytes_r = container_of(disk, struct bench, host.disk)->free_bytes;
+	return ERR_NONE;
+}
+
+Test(object_cache, a_body_stops_before_the_reserve_when_mail_takes_its_space)
+{
+	const uint64_t len = 8 * (uint64_t)OBJECT_CACHE_UNCHECKED_MAX;
+	struct buf frame = body_octets(1, BODY_CHUNK);
+	const struct sha256 hash = { { 1 } };
+	struct cached_body *body;
+	struct bench bench;
+	enum err err;
+
+	bench_init(&bench, 0);
+	bench.host.disk.free_space = counted_space;
+	bench.free_bytes = 2 * len;
+	cr_assert_eq(object_cache_begin(bench.cache, &hash, len, &body),
+		     ERR_NONE);
+	bench.free_bytes = len / 2;
+	while (!(
+		err = object_cache_add(bench.cache, body, buf_slice(&frame)))) {
+		bench.free_bytes -= frame.len;
+		cr_assert_geq(bench.free_bytes, RESERVE);
+	}
+	cr_assert_eq(err, ERR_FULL);
+	object_cache_abort(bench.cache, &body);
+	buf_fini(&frame);
+	bench_fini(&bench);
+}
+
+Test(object_cache, an_aborted_body_does_not_count_as_space_to_be_freed)
+{
+	const struct sha256 hash = { { 1 } };
+	struct cached_body *body;
+	struct bench bench;
+
+	bench_init(&bench, 0);
+	bench.host.disk.free_space = counted_space;
+	bench.free_bytes = 2 * CACHE_BYTES;
+	cr_assert_eq(object_cache_begin(bench.cache, &hash, CACHE_BYTES, &body),
+		     ERR_NONE);
+	object_cache_abort(bench.cache, &body);
+	cr_assert_eq(
+		object_cache_begin(bench.cache, &hash, 2 * CACHE_BYTES, &body),
+		ERR_FULL);
 	bench_fini(&bench);
 }
 
