@@ -307,6 +307,8 @@ These commands need no running daemon.
 	that backup. The exit status is 1 if known damage remains on any
 	node; the messages are named. The disks of other nodes are not verified.
 	With *--from*, it also runs *objects verify*, and restores what is lost there.
+	A group that is down does not stop it. The JSON result then has *complete*
+	false and an *error*, and the details go to standard error.
 
 *sweep*
 	Delete the bodies that no message refers to. A sweep also runs automatically

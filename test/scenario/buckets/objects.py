@@ -2,6 +2,7 @@
 """`murderctl objects`: old mail moves to the bucket, and comes back."""
 
 import hashlib
+import json
 import os
 import pathlib
 import shutil
@@ -236,8 +237,11 @@ def a_group_that_is_down_keeps_no_other_from_being_repaired():
         site.leader(2).stop()
         node = site.living()[0]
         with mock.patch.dict(os.environ, MURDER_TUNE="patience_ms=1"):
-            done = node.run_ctl("repair", "--from", backup)
-        assert done.returncode != 0 and "2 restored" in done.stdout, done
+            done = node.run_ctl("--json", "repair", "--from", backup)
+        result = json.loads(done.stdout)
+        assert done.returncode != 0 and "is incomplete" in done.stderr, done
+        assert (result["complete"], result["restored"]) == (False, 2), done
+        assert result["error"], done
         assert site.texts(node, "john") == texts
 
 
