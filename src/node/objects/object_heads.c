@@ -17,6 +17,8 @@ struct object_heads {
 	struct node *node;
 	struct body_codecs codecs;
 	_Atomic uint32_t last_group; /* that had a head; it is tried first */
+	atomic_bool is_on;
+	atomic_bool has_read_directory;
 };
 
 static bool find_head(struct store_txn *txn, const struct sha256 *hash,
@@ -65,6 +67,17 @@ static bool read_in_group(struct object_heads *heads, uint32_t group,
 	return is_found;
 }
 
+/* A site that has never used a bucket reads one setting, once. */
+static bool is_on(struct object_heads *heads)
+{
+	if (!heads->is_on && !heads->has_read_directory) {
+		if (object_heads_may_exist(heads->node))
+			object_heads_turn_on(heads);
+		heads->has_read_directory = true;
+	}
+	return heads->is_on;
+}
+
 static void read_piece(struct body_heads *port, struct body_piece *piece)
 {
 	struct object_heads *heads =
@@ -72,9 +85,10 @@ static void read_piece(struct body_heads *port, struct body_piece *piece)
 	const struct node *node = heads->node;
 	const uint32_t first = heads->last_group;
 
-	if (piece->len == 0 || piece->len > OBJECT_HEAD_HEADER_MAX ||
+	if (piece->offset + piece->len == 0 ||
+	    piece->len > OBJECT_HEAD_HEADER_MAX ||
 	    piece->offset > OBJECT_HEAD_HEADER_MAX - piece->len ||
-	    read_in_group(heads, first, piece))
+	    !is_on(heads) || read_in_group(heads, first, piece))
 		return;
 	for (unsigned i = node->group_count; i-- > 1;) {
 		const struct node_group *group = node_group(node, i);
@@ -91,6 +105,7 @@ struct object_heads *object_heads_new(struct node *node)
 
 	heads->port.read = read_piece;
 	heads->node = node;
+	heads->is_on = node->objects != NULL;
 	body_codecs_init(&heads->codecs);
 	body_store_set_heads(node->bodies, &heads->port);
 	return heads;
@@ -104,6 +119,11 @@ void object_heads_free(struct object_heads **headsp)
 	body_store_set_heads(heads->node->bodies, NULL);
 	body_codecs_fini(&heads->codecs);
 	mem_free(heads);
+}
+
+void object_heads_turn_on(struct object_heads *heads)
+{
+	heads->is_on = true;
 }
 
 bool object_heads_may_exist(struct node *node)

@@ -13,9 +13,15 @@
 
 struct object_heads;
 
-/* From now on, body_read finds the headers in all groups of this node. */
+/*
+ * From now on, body_read finds the headers in all groups of this node, if the
+ * node has the setting `objects` or the cluster has placed a body.
+ */
 struct object_heads *object_heads_new(struct node *node);
 void object_heads_free(struct object_heads **headsp);
+
+/* For a node without the setting that has met a group with objects. */
+void object_heads_turn_on(struct object_heads *heads);
 
 /* Has the cluster ever placed a body? A node without the setting knows too. */
 bool object_heads_may_exist(struct node *node);

@@ -635,7 +635,9 @@ static void port_read(struct courier_objects *port, struct placed_read *read,
 static enum placement port_look(struct courier_objects *port, uint32_t group,
 				const struct sha256 *hash)
 {
-	struct node *node = container_of(port, struct object_reads, port)->node;
+	struct object_reads *reads =
+		container_of(port, struct object_reads, port);
+	struct node *node = reads->node;
 	struct mailgroup_place place;
 	struct store_txn *txn;
 	bool uses_objects = node->objects != NULL;
@@ -650,6 +652,8 @@ static enum placement port_look(struct courier_objects *port, uint32_t group,
 			uses_objects && mailgroup_place_find(txn, hash, &place);
 		is_placed &= node_read_end(&txn);
 	}
+	if (uses_objects)
+		object_heads_turn_on(reads->heads);
 	if (is_placed)
 		return PLACEMENT_PLACED;
 	return uses_objects ? PLACEMENT_NOT_YET : PLACEMENT_NEVER;
