@@ -67,6 +67,7 @@ src_imap_libimap_a_SOURCES = \
 	src/imap/session/session_fetch_binary.c \
 	src/imap/session/session_fetch_body.c \
 	src/imap/session/session_fetch_read.c \
+	src/imap/session/session_fetch_seen.c \
 	src/imap/session/session_internal.h \
 	src/imap/session/session_layers.c \
 	src/imap/session/session_list.c \

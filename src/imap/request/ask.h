@@ -515,6 +515,8 @@ struct imap_read_piece {
 /*
  * Parts of bodies, from the cache or read on a worker. A replica that is short
  * of memory lowers `count`, but reads all that fits IMAP_READ_OCTETS_MAX.
+ *
+ * A piece without length is a probe: it makes the body readable up to `offset`.
  */
 struct imap_ask_read {
 	struct imap_ask ask;

@@ -1,8 +1,8 @@
 /*
  * FETCH and UID FETCH (RFC 9051 section 6.4.5).
  *
- * ROWS of a slice -> (\Seen: STORE, ROWS again) -> each row's items ->
- * (STORE: what could not be read loses \Seen again) -> next slice ... -> done
+ * ROWS of a slice -> (set \Seen, ROWS again) -> each row's items ->
+ * next slice ... -> done
  *
  * Nothing is held whole: rows come in slices, bodies in pieces
  * (session_fetch_body.c), and when much output waits to be sent the walk stops
@@ -26,8 +26,7 @@ void session_fetch_free(struct imap_session *session)
 	session->fetch = NULL;
 	uidset_fini(&fetch->uids);
 	uidset_fini(&fetch->asked);
-	uidset_fini(&fetch->unseen);
-	uidset_fini(&fetch->unread);
+	fetch_seen_clear(&fetch->seen);
 	arena_fini(&fetch->rows_arena);
 	arena_fini(&fetch->root_arena);
 	arena_fini(&fetch->previews_arena);
@@ -69,6 +68,7 @@ size_t session_fetch_bytes(const struct imap_session *session)
 	return (fetch->uids.count + fetch->asked.count) *
 		       sizeof(struct uid_range) +
 	       arena_used(&fetch->rows_arena) + arena_used(&fetch->read.arena) +
+	       arena_used(&fetch->seen.arena) +
 	       arena_used(&fetch->previews_arena) + fetch->scratch.cap +
 	       fetch->filter.held.cap;
 }
@@ -215,8 +215,7 @@ static void write_marked(struct imap_session *session)
 	const struct imap_row *row = &fetch->rows[fetch->row];
 	struct buf *out = &session->out;
 
-	if (!uidset_has(&fetch->unseen, row->uid) ||
-	    uidset_has(&fetch->unread, row->uid))
+	if (!uidset_has(&fetch->seen.marked, row->uid))
 		return;
 	if (!fetch_has_item(fetch, IMAP_FETCH_FLAGS)) {
 		buf_add_octet(out, ' ');
@@ -272,62 +271,6 @@ static bool write_row(struct imap_session *session)
 
 static void ask_rows(struct imap_session *session, uint32_t from);
 
-/* What \Seen has still to be set on, in this slice. */
-static void collect_unseen(const struct session_fetch *fetch,
-			   struct uidset *uids)
-{
-	for (size_t i = 0; i < fetch->row_count; i++)
-		if (!(fetch->rows[i].flags & IMAP_FLAG_SEEN))
-			uidset_add(uids, fetch->rows[i].uid,
-				   fetch->rows[i].uid);
-}
-
-static void marked(struct imap_session *session)
-{
-	struct imap_ask_store *answer = &session->ask.store;
-	struct session_fetch *fetch = session->fetch;
-
-	uidset_fini(&answer->modified);
-	uidset_fini(&answer->expunged);
-	fetch->marked = true;
-	fetch->seen_modseq =
-		answer->modseq_count > 0 ? answer->modseqs[0] : UINT64_MAX;
-	if (answer->ask.err) {
-		/* Reading goes on: only the mark is missing. */
-		fetch->sets_seen = false;
-		uidset_clear(&fetch->unseen);
-		if (err_outcome(answer->ask.err) == OUTCOME_UNKNOWN) {
-			session_drop(session);
-			return;
-		}
-	}
-	session_add_own(session, answer->modseqs, answer->modseq_count);
-	ask_rows(session, fetch->slice_from);
-}
-
-/* The change is not noted as the session's own, so the client hears of it. */
-static void unmarked(struct imap_session *session)
-{
-	uidset_fini(&session->ask.store.modified);
-	uidset_fini(&session->ask.store.expunged);
-	uidset_clear(&session->fetch->unread);
-	if (session->ask.head.err)
-		session->own.count = 0; /* \Seen stays, and was not shown */
-	fetch_run(session);
-}
-
-static void store_seen(struct imap_session *session, enum imap_store_op op,
-		       const struct uidset *uids, session_resume *then)
-{
-	session_ask_new(session, IMAP_ASK_STORE);
-	session->ask.store.mailbox_id = session->mailbox.id;
-	session->ask.store.uids = uids;
-	session->ask.store.op = op;
-	session->ask.store.flags = IMAP_FLAG_SEEN;
-	session->ask.store.implied = true;
-	session_ask(session, then);
-}
-
 static void end_unasked(struct imap_session *session)
 {
 	session_resume *then = session->fetch->then;
@@ -358,6 +301,20 @@ static void threads_answered(struct imap_session *session)
 	fetch_run(session);
 }
 
+/* The rows again, with their new flags. */
+static void marked(struct imap_session *session)
+{
+	ask_rows(session, session->fetch->slice_from);
+}
+
+/* Later rows have not been marked, and begin the next slice. */
+static void end_slice_at(struct session_fetch *fetch, uint32_t last_uid)
+{
+	while (fetch->row_count > 0 &&
+	       fetch->rows[fetch->row_count - 1].uid > last_uid)
+		fetch->next = fetch->rows[--fetch->row_count].uid;
+}
+
 static void rows_answered(struct imap_session *session)
 {
 	const struct imap_ask_rows *answer = &session->ask.rows;
@@ -369,17 +326,12 @@ static void rows_answered(struct imap_session *session)
 	fetch->row_count = answer->count;
 	fetch->next = answer->next;
 	fetch->row = 0;
-	if (fetch->sets_seen && !fetch->marked) {
-		collect_unseen(fetch, &fetch->unseen);
-		if (fetch->unseen.count) {
-			store_seen(session, IMAP_STORE_ADD, &fetch->unseen,
-				   marked);
-			return;
-		}
-	}
-	fetch->marked = false;
+	if (fetch->seen.last_uid != 0)
+		end_slice_at(fetch, fetch->seen.last_uid);
+	else if (fetch_seen_begin(session, marked))
+		return;
 	session_name_keywords(session, answer);
-	fetch->found += answer->count;
+	fetch->found += fetch->row_count;
 	if (fetch->wants_threads && fetch->row_count > 0)
 		fetch_ask_thread_ids(session, threads_answered);
 	else
@@ -442,11 +394,8 @@ void fetch_run(struct imap_session *session)
 				return;
 			continue;
 		}
-		uidset_clear(&fetch->unseen);
-		if (fetch->unread.count > 0)
-			store_seen(session, IMAP_STORE_REMOVE, &fetch->unread,
-				   unmarked);
-		else if (fetch->next)
+		fetch_seen_clear(&fetch->seen);
+		if (fetch->next)
 			ask_rows(session, fetch->next);
 		else if (fetch->then)
 			end_unasked(session);

@@ -1,7 +1,8 @@
 /*
  * FETCH under way: what session_fetch.c (rows and simple items),
- * session_fetch_body.c and session_fetch_binary.c (items of bodies) and
- * session_fetch_read.c (where their octets come from) share.
+ * session_fetch_body.c and session_fetch_binary.c (items of bodies),
+ * session_fetch_read.c (where their octets come from) and session_fetch_seen.c
+ * (\Seen) share.
  */
 #ifndef IMAP_SESSION_FETCH_H
 #define IMAP_SESSION_FETCH_H
@@ -21,6 +22,12 @@
 
 /* A decoded structure above this many bytes takes one of its user's shares. */
 #define FETCH_STRUCTURE_LARGE (512 * 1024)
+
+/*
+ * Bytes of messages after which one STORE of \Seen ends. Old mail among them
+ * waits in the smallest objects.cache until it is sent.
+ */
+#define FETCH_SEEN_BYTES (32 * 1024 * 1024)
 
 /* What saves the next FETCH of the same message from starting over. */
 struct fetch_memory {
@@ -61,6 +68,24 @@ struct fetch_read {
 	size_t reserved; /* imap_port.reserve_read */
 };
 
+/* \Seen of one slice. */
+struct fetch_seen {
+	struct uidset marked;   /* it is set on them */
+	struct uidset withheld; /* unreadable for now, so they stay unseen */
+	enum err err;           /* of those */
+	uint32_t last_uid;      /* the slice ends with it; 0: not known yet */
+
+	/* until then */
+	session_resume *then;
+	size_t row;     /* the next to look at */
+	uint64_t bytes; /* of the messages before it */
+	struct arena arena;
+	struct imap_read_piece *probes; /* of one READ */
+	uint32_t *probed;               /* the UID of each */
+	size_t probe_count;
+	size_t probes_max;
+};
+
 struct session_fetch {
 	const struct imap_fetch_item *items; /* with what is implied */
 	size_t item_count;
@@ -69,15 +94,12 @@ struct session_fetch {
 
 	session_resume *then; /* of session_fetch_unasked; else NULL */
 
-	struct uidset uids;   /* of the command, in the view */
-	struct uidset asked;  /* of a request for VANISHED or THREADID */
-	struct uidset unseen; /* of the slice: \Seen is set on them */
-	struct uidset unread; /* of those: they could not be read */
-	uint64_t seen_modseq; /* of that STORE; UINT64_MAX: it changed none */
-	uint64_t found;       /* rows that came */
-	uint32_t next;        /* UID where the next slice begins; 0: none */
-	bool marked;          /* \Seen of this slice was set */
+	struct uidset uids;  /* of the command, in the view */
+	struct uidset asked; /* of a request for VANISHED or THREADID */
+	uint64_t found;      /* rows that came */
+	uint32_t next;       /* UID where the next slice begins; 0: none */
 	uint32_t slice_from;
+	struct fetch_seen seen;
 
 	struct arena rows_arena; /* of one slice */
 	struct imap_row *rows;
@@ -155,7 +177,45 @@ void fetch_ask_thread_ids(struct imap_session *session, session_resume *resume);
 void fetch_take_thread_ids(struct imap_session *session);
 void fetch_write_thread_id(struct imap_session *session);
 
+/* ---- session_fetch_seen.c ---- */
+
+/*
+ * Sets \Seen on the slice's rows up to seen.last_uid, and calls `then`, perhaps
+ * within the call. False: there is nothing to mark.
+ */
+must_use bool fetch_seen_begin(struct imap_session *session,
+			       session_resume *then);
+
+/* After the slice. */
+void fetch_seen_clear(struct fetch_seen *seen);
+
+/* The item must not be sent, because its message was left unseen. */
+bool fetch_is_withheld(const struct session_fetch *fetch,
+		       const struct imap_row *row,
+		       const struct imap_fetch_item *item);
+
 /* ---- session_fetch_read.c ---- */
+
+/* What the items that set \Seen need of a row's body. */
+struct fetch_need {
+	uint64_t end;  /* of the ranges that are not at hand; 0: none */
+	enum err err;  /* of a piece at hand */
+	bool has_text; /* more than the message's header */
+};
+
+struct fetch_need fetch_need_of(struct imap_session *session,
+				const struct imap_row *row);
+
+/*
+ * Makes the slice's first READ before its rows are written; `resume` calls
+ * fetch_take_read. False: it is not known yet what to read.
+ */
+must_use bool fetch_read_first(struct imap_session *session,
+			       session_resume *resume);
+void fetch_take_read(struct imap_session *session);
+
+/* Something could not be read; the tagged NO says so. */
+void fetch_note_failure(struct session_fetch *fetch, enum err err);
 
 /*
  * Makes the structure of the row ready, before anything of the row is written.

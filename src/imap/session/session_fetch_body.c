@@ -204,9 +204,14 @@ static bool begin_filter(struct imap_session *session,
 static bool begin(struct imap_session *session,
 		  const struct imap_fetch_item *item)
 {
+	struct session_fetch *fetch = session->fetch;
 	const struct mime_part *part;
 
-	if (!fetch_find(session->fetch, item, &part))
+	if (fetch_is_withheld(fetch, &fetch->rows[fetch->row], item)) {
+		fetch_note_failure(fetch, fetch->seen.err);
+		return fetch_write_unread(session, item);
+	}
+	if (!fetch_find(fetch, item, &part))
 		return fetch_write_nil(session, item);
 	if (fetch_item_is_filter(item))
 		return begin_filter(session, item);

@@ -33,6 +33,7 @@
 
 /* A READ being put together. */
 struct plan {
+	const struct session_fetch *fetch;
 	struct fetch_read *read;
 	size_t pieces_max;
 	uint64_t octets; /* that it may still ask for */
@@ -213,21 +214,10 @@ static struct slice remembered(const struct imap_session *session)
 	return SLICE_NONE;
 }
 
-/* What could not be read; the tagged NO says so. */
-static void failed(struct session_fetch *fetch, enum err err)
+void fetch_note_failure(struct session_fetch *fetch, enum err err)
 {
-	const struct imap_row *row = row_of(fetch);
-
 	fetch->err =
 		err_outcome(err) == OUTCOME_UNKNOWN ? ERR_UNAVAILABLE : err;
-	/*
-	 * A lost body keeps \Seen, or it would stay unread for ever. With an
-	 * older MODSEQ, another session has set the flag first.
-	 */
-	if (fetch->err == ERR_UNAVAILABLE &&
-	    uidset_has(&fetch->unseen, row->uid) &&
-	    row->modseq >= fetch->seen_modseq)
-		uidset_add(&fetch->unread, row->uid, row->uid);
 }
 
 /* Nothing of the row was written: without its structure it is left out. */
@@ -243,7 +233,7 @@ static void structure_answered(struct imap_session *session)
 		/* A message whose body cannot be read is still listed. */
 		release_if_small(session);
 	} else if (err) {
-		failed(fetch, err);
+		fetch_note_failure(fetch, err);
 		fetch_next_row(session);
 	} else {
 		remember(session, answer->structure);
@@ -406,6 +396,7 @@ static bool plan_items(struct plan *plan, const struct imap_row *row,
 		plan->work += fetch_item_cost(what, root_size);
 		if (!imap_fetch_item_needs_body(what) ||
 		    fetch_item_is_listed(what, root) ||
+		    fetch_is_withheld(plan->fetch, row, what) ||
 		    !range_of(row, root, what, &range) ||
 		    !is_planned(what, range))
 			continue;
@@ -447,21 +438,29 @@ static void plan_batch(const struct session_batch *batch, struct plan *plan)
 	}
 }
 
+/* The rows from `first` on, and what follows the command. */
+static void plan_rows(const struct imap_session *session, struct plan *plan,
+		      size_t first)
+{
+	const struct session_fetch *fetch = session->fetch;
+
+	for (size_t i = first; i < fetch->row_count; i++)
+		if (!plan_row(plan, &fetch->rows[i], fetch->items,
+			      fetch->item_count))
+			return;
+	if (session->batch && session->batch->covered.count > 0 && !fetch->then)
+		plan_batch(session->batch, plan);
+}
+
 /* What follows the item under way. */
 static void plan_ahead(const struct imap_session *session, struct plan *plan)
 {
 	const struct session_fetch *fetch = session->fetch;
 	size_t item = fetch->item + 1;
 
-	if (!plan_items(plan, row_of(fetch), fetch->root, fetch->root_size,
-			fetch->items + item, fetch->item_count - item))
-		return;
-	for (size_t i = fetch->row + 1; i < fetch->row_count; i++)
-		if (!plan_row(plan, &fetch->rows[i], fetch->items,
-			      fetch->item_count))
-			return;
-	if (session->batch && session->batch->covered.count > 0 && !fetch->then)
-		plan_batch(session->batch, plan);
+	if (plan_items(plan, row_of(fetch), fetch->root, fetch->root_size,
+		       fetch->items + item, fetch->item_count - item))
+		plan_rows(session, plan, fetch->row + 1);
 }
 
 /* Memory for a READ of `bytes`, as far as there is some. */
@@ -489,7 +488,7 @@ static struct plan plan_begin(struct imap_session *session)
 	struct fetch_read *read = &session->fetch->read;
 	size_t window =
 		read->next < read->count / 2 ? 0 : session_window(session);
-	struct plan plan = { .read = read };
+	struct plan plan = { .fetch = session->fetch, .read = read };
 	size_t scale;
 
 	reserve(session, read,
@@ -508,7 +507,7 @@ static struct plan plan_begin(struct imap_session *session)
 }
 
 /* What fails as a whole fails for each piece. */
-static void read_answered(struct imap_session *session)
+void fetch_take_read(struct imap_session *session)
 {
 	struct fetch_read *read = &session->fetch->read;
 	enum err err = session->ask.head.err;
@@ -516,7 +515,45 @@ static void read_answered(struct imap_session *session)
 	read->count = session->ask.read.count;
 	for (size_t i = 0; err && i < read->count; i++)
 		read->pieces[i].err = err;
+}
+
+static void read_answered(struct imap_session *session)
+{
+	fetch_take_read(session);
 	fetch_run(session);
+}
+
+/* False: the plan is empty. */
+static bool plan_send(struct imap_session *session, struct plan *plan,
+		      session_resume *resume)
+{
+	struct fetch_read *read = plan->read;
+	size_t bytes = 0;
+
+	arena_fini(&plan->arena);
+	for (size_t i = 0; i < read->count; i++)
+		bytes += read->pieces[i].len;
+	reserve(session, read, bytes);
+	if (read->count == 0)
+		return false;
+	session_ask_new(session, IMAP_ASK_READ);
+	session->ask.head.arena = &read->arena;
+	session->ask.read.pieces = read->pieces;
+	session->ask.read.count = read->count;
+	session_ask(session, resume);
+	return true;
+}
+
+bool fetch_read_first(struct imap_session *session, session_resume *resume)
+{
+	const struct session_fetch *fetch = session->fetch;
+	struct plan plan = plan_begin(session);
+
+	/* If the first row must ask again, that drops what was read ahead. */
+	if (plan_row(&plan, row_of(fetch), fetch->items, fetch->item_count) &&
+	    plan.read->count > 0)
+		plan_rows(session, &plan, fetch->row + 1);
+	return plan_send(session, &plan, resume);
 }
 
 /* Reads on at fetch->offset, and ahead. */
@@ -524,20 +561,13 @@ static void ask_octets(struct imap_session *session, uint64_t read_max)
 {
 	struct session_fetch *fetch = session->fetch;
 	struct plan plan = plan_begin(session);
-	uint64_t allowed = plan.octets;
 	uint64_t end = fetch->end;
 
 	if (end - fetch->offset > read_max)
 		end = fetch->offset + read_max;
 	if (plan_range(&plan, &row_of(fetch)->body, fetch->offset, end))
 		plan_ahead(session, &plan);
-	arena_fini(&plan.arena);
-	reserve(session, &fetch->read, (size_t)(allowed - plan.octets));
-	session_ask_new(session, IMAP_ASK_READ);
-	session->ask.head.arena = &fetch->read.arena;
-	session->ask.read.pieces = fetch->read.pieces;
-	session->ask.read.count = fetch->read.count;
-	session_ask(session, read_answered);
+	(void)plan_send(session, &plan, read_answered);
 }
 
 bool fetch_find(struct session_fetch *fetch, const struct imap_fetch_item *item,
@@ -556,6 +586,77 @@ bool fetch_find(struct session_fetch *fetch, const struct imap_fetch_item *item,
 	fetch->offset = range.offset;
 	fetch->end = range.offset + range.len;
 	return true;
+}
+
+/* ---- what a row needs ---- */
+
+/* A piece that shows whether the range can be read (see fetch_look); or NULL.
+ */
+static const struct imap_read_piece *find_proof(const struct fetch_read *read,
+						const struct sha256 *body,
+						struct mail_range range)
+{
+	for (size_t i = 0; i < read->count; i++) {
+		const struct imap_read_piece *piece = &read->pieces[i];
+
+		if (piece->offset == range.offset &&
+		    (piece->len >= range.len ||
+		     piece->len == IMAP_READ_OCTETS_MAX) &&
+		    sha256_eq(&piece->body, body))
+			return piece;
+	}
+	return NULL;
+}
+
+static void add_need(struct fetch_need *need, const struct fetch_read *read,
+		     const struct imap_row *row, const struct mime_part *root,
+		     const struct imap_fetch_item *item)
+{
+	const struct wanted wanted = wanted_of(item);
+	const struct imap_read_piece *piece;
+	struct mail_range range;
+
+	if (fetch_item_is_listed(item, root))
+		return;
+	if (!range_of(row, root, item, &range)) {
+		if (root && !mail_structure_may_lack_parts(root))
+			return;
+		range = (struct mail_range){ 0, row->size }; /* to be parsed */
+	}
+	if (range.len == 0)
+		return;
+	need->has_text |=
+		!root || wanted.section != MAIL_SECTION_HEADER || wanted.depth;
+	piece = find_proof(read, &row->body, range);
+	if (piece && piece->err)
+		need->err = piece->err;
+	if (!piece && need->end < range.offset + range.len)
+		need->end = range.offset + range.len;
+}
+
+struct fetch_need fetch_need_of(struct imap_session *session,
+				const struct imap_row *row)
+{
+	const struct session_fetch *fetch = session->fetch;
+	const struct mime_part *root = NULL;
+	struct fetch_need need = { 0 };
+	struct arena arena = { 0 };
+
+	session_spend(session, DECODE_COST * row->structure.len);
+	if (row->structure.len &&
+	    mail_structure_decode(row->structure, &arena, &root))
+		root = NULL;
+	for (size_t i = 0; i < fetch->item_count; i++) {
+		const struct imap_fetch_item *item = &fetch->items[i];
+
+		if (!imap_fetch_item_sets_seen(item))
+			continue;
+		session_spend(session,
+			      fetch_item_cost(item, row->structure.len));
+		add_need(&need, &fetch->read, row, root, item);
+	}
+	arena_fini(&arena);
+	return need;
 }
 
 /* ---- supply ---- */
@@ -577,7 +678,7 @@ static enum fetch_supply look(struct imap_session *session, uint64_t read_max,
 	*piece_r = piece;
 	if (!piece->err)
 		return FETCH_SUPPLY_OCTETS;
-	failed(fetch, piece->err);
+	fetch_note_failure(fetch, piece->err);
 	return FETCH_SUPPLY_FAILED;
 }
 

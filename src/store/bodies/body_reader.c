@@ -485,7 +485,7 @@ static void run_read(struct body_store *store, struct body_piece *pieces,
 	struct reading reading;
 	enum err err;
 
-	if (run_read_hinted(store, pieces, count, scratch))
+	if (pieces[0].len > 0 && run_read_hinted(store, pieces, count, scratch))
 		return;
 	err = reading_open(&reading, store, &pieces[0].hash, scratch);
 	for (size_t i = 0; i < count; i++) {
@@ -568,7 +568,9 @@ size_t body_read_cached(struct body_store *store, struct body_piece *pieces,
 {
 	size_t done = 0;
 
-	while (done < count && piece_from_cache(store, &pieces[done]))
+	/* One cached frame does not show that the body is still there. */
+	while (done < count && pieces[done].len > 0 &&
+	       piece_from_cache(store, &pieces[done]))
 		done++;
 	return done;
 }

@@ -253,18 +253,55 @@ def an_outage_gives_temporary_errors_and_no_partial_answer():
 @test
 def a_message_that_was_not_shown_stays_unseen():
     with Site(tune=NO_STREAKS) as site:
-        texts = site.old_mail(2)
-        site.fill("john", [2], date=None)
-        imap = inbox(site[0])
-        imap.ok("STORE 2 +FLAGS (\\Seen)")
+        site.old_mail(2)
+        site.fill("john", [2], 300000, date=None)  # fills the first READ
+        site.fill("john", [3, 4])
+        site.move_out(left=1)
+        site[0].stop()  # its cache in memory outlasts the sweep
+        site[0].start()
+        other = inbox(site[0])
+        other.ok("STORE 2 +FLAGS (\\Seen)")
+        other.ok("ENABLE CONDSTORE")
+        before = other.ok("FETCH 1,4:5 (FLAGS MODSEQ)")
         site.store.inject(DOWN)
-        imap.no("FETCH 1:3 (FLAGS BODY[])", "[UNAVAILABLE]")
-        told = imap.untagged + imap.ok("NOOP")
-        last = [line for line in told if re.match(r"(\* )?1 FETCH", line)][-1]
-        assert "FLAGS" in last and "Seen" not in last, told
-        assert imap.data("SEARCH SEEN") == ["SEARCH 2 3"]
+        for node in (site.add_frontend(), site[0]):
+            imap = inbox(node)
+            imap.no("FETCH 3:5 (FLAGS BODY[])", "[UNAVAILABLE]")
+            imap.no("FETCH 1:2 (FLAGS BODY[TEXT])", "[UNAVAILABLE]")
+            assert imap.data("SEARCH SEEN") == ["SEARCH 2 3"]
+            other.ok("NOOP")
+            assert other.ok("FETCH 1,4:5 (FLAGS MODSEQ)") == before
+        imap.ok("FETCH 3:4 BODY[HEADER]")
+        assert imap.data("SEARCH SEEN") == ["SEARCH 2 3 4"]
         site.store.heal()
-        assert imap.body(1) == texts[0]
+        site.store.reset_counts()
+        imap.ok("FETCH 1 BODY[]")
+        imap.ok("FETCH 3,5 BODY[]")
+        assert imap.data("SEARCH UNSEEN") == ["SEARCH"]
+        assert len(site.reads()) == 2, site.reads()
+
+
+@test
+def seen_that_is_set_during_a_failing_read_stays():
+    with Site(tune=PATIENT) as site:
+        site.old_mail(1)
+        reader, other = inbox(site[0]), inbox(site[0])
+        arrived, marked = threading.Event(), threading.Event()
+
+        def hold(seen):
+            if seen.range != "bytes=0-0":
+                arrived.set()
+                marked.wait(120)
+
+        site.store.on_request = hold
+        site.store.inject(DOWN)
+        reader.begin("FETCH 1 BODY[]")
+        assert arrived.wait(120)
+        assert other.data("SEARCH SEEN") == ["SEARCH"]
+        other.ok("STORE 1 +FLAGS (\\Seen)")
+        marked.set()
+        assert reader.finish().startswith("NO [UNAVAILABLE]")
+        assert other.data("SEARCH SEEN") == ["SEARCH 1"]
 
 
 @test

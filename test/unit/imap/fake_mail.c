@@ -205,7 +205,7 @@ enum err fake_read(struct fake_port *port, struct imap_ask_read *ask)
 			fake_body_find(port->store, &piece->body);
 
 		MUST(body);
-		MUST(piece->len > 0);
+		MUST(piece->offset + piece->len > 0);
 		MUST(piece->offset + piece->len <= body->octets.len);
 		octets += piece->len;
 		piece->err = body->err;

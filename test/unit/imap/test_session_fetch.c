@@ -4,6 +4,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "imap/session/session_fetch.h"
 #include "scene.h"
 
 /* clang-format off */
@@ -609,7 +610,7 @@ static void fetch_until(struct scene_client *client, enum imap_ask_kind kind)
 	cr_assert(port->asked);
 }
 
-Test(session_fetch, seen_that_another_has_set_first_is_not_taken_back)
+Test(session_fetch, seen_that_another_sets_during_a_failing_read_stays)
 {
 	struct fake_store *store = fake_store_new();
 	struct scene_client client, other;
@@ -617,13 +618,16 @@ Test(session_fetch, seen_that_another_has_set_first_is_not_taken_back)
 	scene_given_john(store);
 	select_inbox(&client, store);
 	select_inbox(&other, store);
-	fetch_until(&client, IMAP_ASK_STORE);
-	scene_say(&other, SLICE_LIT("b STORE 3 +FLAGS (\\Seen)\r\n"));
+	fetch_until(&client, IMAP_ASK_READ);
+	scene_say(&other, SLICE_LIT("b FETCH 3 FLAGS\r\n"));
+	scene_expect(&other, "* 3 FETCH (FLAGS ())\r\n"
+			     "b OK FETCH completed\r\n");
+	scene_say(&other, SLICE_LIT("c STORE 3 +FLAGS (\\Seen)\r\n"));
 	fake_port_run(&client.port);
 	buf_clear(imap_session_output(client.session));
-	scene_say(&client, SLICE_LIT("c FETCH 3 FLAGS\r\n"));
+	scene_say(&client, SLICE_LIT("d FETCH 3 FLAGS\r\n"));
 	scene_expect(&client, "* 3 FETCH (FLAGS (\\Seen))\r\n"
-			      "c OK FETCH completed\r\n");
+			      "d OK FETCH completed\r\n");
 	scene_client_fini(&other);
 	scene_client_fini(&client);
 	fake_store_free(&store);
@@ -647,21 +651,110 @@ Test(session_fetch, a_lost_body_is_marked_as_seen)
 	fake_store_free(&store);
 }
 
-Test(session_fetch, seen_that_cannot_be_taken_back_is_told_as_news)
+Test(session_fetch, a_failing_read_changes_no_modseq)
 {
-	struct fake_store *store = fake_store_new();
-	struct scene_client client;
+	scene_play(given_damage,
+	"# select INBOX\n"
+	"C: a FETCH 4 (FLAGS BODY[])\n"
+	"S: * 4 FETCH (FLAGS () RFC822.SIZE 20)\n"
+	"S: a NO [UNAVAILABLE] service unavailable\n"
+	"C: b NOOP\n"
+	"S: b OK NOOP completed\n");
+}
+
+struct requests {
+	unsigned stores;
+	unsigned reads;
+	uint64_t bytes; /* of those */
+};
+
+/* Runs the command, and drops its output. */
+static struct requests count_requests(struct scene_client *client,
+				      const char *line)
+{
+	struct fake_port *port = &client->port;
+	struct requests sum = { 0 };
+
+	cr_assert_eq(imap_session_feed(client->session, port->now_ms,
+				       slice_str(line)),
+		     strlen(line));
+	while (port->asked) {
+		const struct imap_ask_read *read = (const void *)port->asked;
+		bool is_read = port->asked->kind == IMAP_ASK_READ;
+
+		sum.stores += port->asked->kind == IMAP_ASK_STORE;
+		sum.reads += is_read;
+		for (size_t i = 0; is_read && i < read->count; i++)
+			sum.bytes += read->pieces[i].len;
+		cr_assert(fake_port_step(port));
+		while (!port->asked &&
+		       imap_session_output(client->session)->len > 0) {
+			buf_clear(imap_session_output(client->session));
+			imap_session_sent(client->session, port->now_ms);
+		}
+	}
+	return sum;
+}
+
+/* Creates a mailbox with unseen messages, and selects it. */
+static struct fake_mailbox *select_many(struct scene_client *client,
+					struct fake_store *store,
+					unsigned count, size_t size)
+{
+	struct buf text = { 0 };
 
 	scene_given_john(store);
-	select_inbox(&client, store);
-	fetch_until(&client, IMAP_ASK_READ);
-	cr_assert(fake_port_step(&client.port));
-	client.port.fault =
-		(struct fake_fault){ IMAP_ASK_STORE, 0, ERR_INUSE, false };
-	fake_port_run(&client.port);
-	scene_expect(&client, "* 3 FETCH (RFC822.SIZE 21)\r\n"
-			      "* 3 FETCH (UID 3 FLAGS (\\Seen))\r\n"
-			      "a NO [UNAVAILABLE] service unavailable\r\n");
+	scene_client_login(client, store, "john");
+	scene_say(client, SLICE_LIT("c CREATE Many\r\n"));
+	for (unsigned i = 0; i < count; i++) {
+		buf_clear(&text);
+		buf_printf(&text, "Subject: %u\r\n\r\n", i);
+		while (text.len < size)
+			buf_add_str(&text, "some words of the text\r\n");
+		fake_message_add(scene_mailbox(store, "Many"),
+				 buf_slice(&text));
+	}
+	buf_fini(&text);
+	scene_say(client, SLICE_LIT("s SELECT Many\r\n"));
+	buf_clear(imap_session_output(client->session));
+	return scene_mailbox(store, "Many");
+}
+
+Test(session_fetch, setting_seen_costs_one_store_and_no_second_read)
+{
+	struct fake_store *store = fake_store_new();
+	struct requests peek, seen;
+	struct scene_client client;
+
+	(void)select_many(&client, store, 101, 20000);
+	seen = count_requests(&client, "a FETCH 101 BODY[]\r\n");
+	cr_assert(seen.stores == 1 && seen.reads == 1);
+	peek = count_requests(&client, "b FETCH 1:100 BODY.PEEK[]\r\n");
+	seen = count_requests(&client, "c FETCH 1:100 BODY[]\r\n");
+	cr_assert_eq(seen.stores, 1);
+	cr_assert_eq(seen.bytes, peek.bytes);
+	cr_assert_leq(seen.reads, peek.reads + 2);
+	scene_say(&client, SLICE_LIT("d SEARCH UNSEEN\r\n"));
+	scene_expect(&client, "* SEARCH\r\nd OK SEARCH completed\r\n");
+	scene_client_fini(&client);
+	fake_store_free(&store);
+}
+
+Test(session_fetch, unreadable_messages_stay_unseen_anywhere_in_a_long_fetch)
+{
+	static const unsigned unreadable[] = { 1, 40, 69 };
+	struct fake_store *store = fake_store_new();
+	struct scene_client client;
+	struct fake_mailbox *many =
+		select_many(&client, store, 70, FETCH_SEEN_BYTES / 64);
+	struct requests sum;
+
+	for (size_t i = 0; i < ARRAY_LEN(unreadable); i++)
+		many->messages[unreadable[i] - 1].body->err = ERR_UNAVAILABLE;
+	sum = count_requests(&client, "a FETCH 1:* BODY[TEXT]<0.9000>\r\n");
+	cr_assert_eq(sum.stores, 2);
+	scene_say(&client, SLICE_LIT("b SEARCH UNSEEN\r\n"));
+	scene_expect(&client, "* SEARCH 1 40 69\r\nb OK SEARCH completed\r\n");
 	scene_client_fini(&client);
 	fake_store_free(&store);
 }
