@@ -50,6 +50,10 @@ REASONS = {
     "It takes a bucket, as in object_reads.py.": """
         OBJECTS_LOST_MAX OBJECTS_READS_MAX OBJECT_MEMORY_MAX OBJECT_REQUEST_MAX
         OBJECT_WANTS_MAX OBJECT_WINDOW_MAX objects.cache""",
+    "It takes a bucket; test_object_cache.c reaches it.":
+        "OBJECT_CACHE_OVERSIZED_MAX OBJECT_CACHE_UNCHECKED_MAX",
+    "It refuses nothing; test_session_fetch.c goes beyond it.":
+        "FETCH_SEEN_BYTES",
     "It takes a bucket, as in heads.py.":
         "OBJECT_HEAD_FRAME_MAX OBJECT_HEAD_HEADER_MAX",
     "It takes several accounts, as in sandbox.py.": "IO_POOL_ASIDE_MAX",

@@ -3,6 +3,7 @@
 
 import base64
 import random
+import re
 
 import jmap_site
 import line_clients
@@ -165,6 +166,80 @@ def a_header_above_a_limit_is_read_from_the_store():
         for uid, header in enumerate(headers, 1):
             assert imap.body(uid, "HEADER") == header
             assert len(site.reads()) == uid - 1, (uid, site.reads())
+
+
+def expect_right_or_unavailable(node, expected):
+    """Returns the commands that have failed."""
+    imap = inbox(node)
+    failed = set()
+    for command, lines in expected.items():
+        status = imap.command(command)
+        if status.startswith("OK"):
+            assert imap.untagged == lines, (command, imap.untagged, lines)
+            continue
+        assert status.startswith("NO [UNAVAILABLE]"), (command, status)
+        assert not re.search(r"SEARCH|SORT|THREAD|HEADER|MIME|\] NIL",
+                             "".join(imap.untagged)), (command, imap.untagged)
+        failed.add(command)
+    return failed
+
+
+def outage_without_a_head(odd, need_store):
+    """`odd` becomes the second message. Its X-Late is its last field."""
+    commands = (
+        "SEARCH HEADER X-Late late", "SEARCH NOT HEADER X-Late late",
+        "SEARCH OR SUBJECT 0 HEADER X-Late late", "SEARCH SUBJECT 1",
+        "SORT (REVERSE SUBJECT) UTF-8 ALL", "THREAD REFERENCES UTF-8 ALL",
+        "SORT (SUBJECT) UTF-8 HEADER X-Late late", "FETCH 2 ENVELOPE",
+        "THREAD REFERENCES UTF-8 HEADER X-Late late",
+        "FETCH 2 BODY.PEEK[HEADER.FIELDS (X-Late)]",
+        "FETCH 2 BODY.PEEK[2.MIME]")
+    with Site(tune=NO_STREAKS + ",object_pause_ms=0") as site:
+        store(site, [message(0), odd, message(2)])
+        imap = inbox(site[0])
+        expected = {command: imap.ok(command) for command in commands}
+        site.move_out()
+        site.store.inject(DOWN)
+        for node in site[0], site.add_frontend():
+            failed = expect_right_or_unavailable(node, expected)
+            assert failed == set(filter(need_store, commands)), failed
+            john = jmap_site.User(node, "john", is_new=False)
+            for condition in ({"header": ["X-Late"]}, {
+                    "operator": "NOT", "conditions": [{"header": ["X-Late"]}]}):
+                with jmap_site.refused("serverUnavailable"):
+                    john.query(condition)
+        site.store.heal()
+        assert not expect_right_or_unavailable(site[0], expected)
+
+
+def multipart(count):
+    return (b"Content-Type: multipart/mixed; boundary=b\r\nX-Late: late\r\n\r\n"
+            + b"".join(b"--b\r\nContent-Type: text/plain; name=%d\r\n\r\ntext\r\n"
+                       % number for number in range(count)) + b"--b--\r\n")
+
+
+@test
+def an_outage_fails_a_search_of_a_long_header():
+    outage_without_a_head(
+        message(1, multipart(2), padding=HEADER_MAX),
+        lambda command: re.search("X-Late|MIME|THREAD", command))
+
+
+@test
+def an_outage_fails_a_search_of_a_message_without_a_cached_structure():
+    outage_without_a_head(message(1, multipart(900)), lambda command: True)
+
+
+@test
+def a_node_without_the_setting_serves_heads():
+    with Site(tune=NO_STREAKS) as site:
+        store(site, samples())
+        expected = answers(site[0])
+        site.move_out()
+        site[0].stop()
+        site.configure(site[0], on=False)
+        site[0].start()
+        expect_without_store(site, [site[0]], expected)
 
 
 @test
