@@ -17,7 +17,7 @@
 #define SLACK_MS (60ULL * 1000)
 
 /* The local clock counts for this long after the newest snapshot began. */
-#define LOCAL_CLOCK_MS (3600ULL * 1000)
+#define LOCAL_CLOCK_MS HOUR_MS
 
 uint64_t dates_now_ms(const json_t *info)
 {

@@ -5,9 +5,7 @@
 #define CMD_BACKUP_MOMENT_H
 
 #include "base/buf.h"
-
-#define HOUR_MS (UINT64_C(3600) * 1000)
-#define DAY_MS (24 * HOUR_MS)
+#include "base/time_units.h"
 
 /* Appends "20261226T091500.123Z". */
 void moment_name(uint64_t time_ms, struct buf *out);

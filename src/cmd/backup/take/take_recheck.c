@@ -5,9 +5,10 @@
 #include "cmd/backup/take/take_recheck.h"
 
 #include "base/fault.h"
+#include "base/time_units.h"
 #include "io/clock.h"
 
-#define EVERY_MS (UINT64_C(24) * 3600 * 1000)
+#define EVERY_MS DAY_MS
 #define MS_PER_RECORD 1 /* of the period: this sets a snapshot's share */
 
 void recheck_reset(struct recheck *recheck)

@@ -7,10 +7,11 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/text/printable.h"
+#include "base/time_units.h"
 #include "io/child.h"
 
 #define PROGRAM "murderctl"
-#define LOG_AGAIN_MS 3600000
+#define LOG_AGAIN_MS HOUR_MS
 
 /* ---- starting ---- */
 
