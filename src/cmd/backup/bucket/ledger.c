@@ -2,13 +2,14 @@
  * The state of a backup in a bucket (ledger.h).
  *
  *   pending/NAME.RANDOM.json   the snapshot's file, in advance
- *   notices/TIME.RANDOM.json   {"condemned":[PACK...], "packs":[PACK...]}
+ *   notices/TIME.RANDOM.json   {"condemned":[PACK...], "packs":[PACK...],
+ *                              "replaces":[FILE...]}
  *   snapshots/NAME.json        has "ledger": {"notices":[FILE...],
  *                              "packs":[PACK...], "losses":NUMBER}
  *
- * A notice lists the packs that stay. Each snapshot that has seen it lists the
- * packs that were added since the one before, and has a digest of all those
- * that are missing. test/model/prune.pml is the model.
+ * A notice lists the packs that stay. Each snapshot lists the packs that were
+ * added since the one before, and has a digest of all those that are missing.
+ * test/model/prune.pml is the model.
  */
 #include "cmd/backup/bucket/ledger.h"
 
@@ -65,6 +66,7 @@ void ledger_free(struct ledger **ledgerp)
 	json_decref(ledger->pending);
 	json_decref(ledger->texts);
 	json_decref(ledger->notices);
+	json_decref(ledger->applied);
 	json_decref(ledger->old_notices);
 	mem_free(ledger);
 	*ledgerp = NULL;
@@ -328,26 +330,83 @@ static bool read_pending(struct ledger *ledger)
 	return load(ledger, PENDING, ledger->pending, ledger->texts);
 }
 
-/* What a snapshot from before a notice lists may have been pruned since. */
+static bool has_each(const json_t *set, const json_t *names)
+{
+	const json_t *name;
+
+	FIELD_EACH (names, name)
+		if (!json_object_get(set, json_string_value(name)))
+			return false;
+	return json_is_array(names);
+}
+
+/*
+ * Do the `notices` still name each pack that was pruned after the notices
+ * `seen` were listed? Not if one of them replaces a notice that was not seen.
+ */
+static bool explain_all_since(json_t *notices, const json_t *seen)
+{
+	FIELD_EACH_KEY (notices, it)
+		if (!json_object_get(seen, json_object_iter_key(it)) &&
+		    !has_each(seen, json_object_get(json_object_iter_value(it),
+						    "replaces")))
+			return false;
+	return true;
+}
+
 static void add_listed_by(struct ledger *ledger, const char *snapshot,
-			  json_t *listed)
+			  json_t *notices, json_t *listed)
 {
 	json_t *summary = parse(ledger->texts, snapshot);
 	const json_t *part = json_object_get(summary, "ledger");
 	json_t *seen = json_object();
 
 	add_all(seen, json_object_get(part, "notices"));
-	if (has_all(seen, ledger->notices))
+	if (explain_all_since(notices, seen))
 		add_all(listed, json_object_get(part, "packs"));
 	json_decref(seen);
 	json_decref(summary);
 }
 
+/*
+ * As keys, the packs that a writer has seen listed. The snapshot that lists one
+ * may since have been pruned, or lost together with it.
+ */
+static json_t *remembered_packs(const struct ledger *ledger, json_t *notices)
+{
+	const struct blobs *blobs = ledger->blobs;
+	json_t *packs = json_object();
+
+	if (!blobs->adds || !explain_all_since(notices, ledger->applied))
+		return packs;
+	json_object_update(packs, ledger->missing);
+	for (uint32_t i = 0; i < blobs->pack_count; i++)
+		if (blobs->packs[i]->listed && !blobs->packs[i]->condemned)
+			field_set(packs, pack_name(blobs->packs[i]),
+				  json_true());
+	return packs;
+}
+
+static void find_missing(struct ledger *ledger, json_t *expected,
+			 const json_t *condemned)
+{
+	json_object_clear(ledger->missing);
+	FIELD_EACH_KEY (expected, it) {
+		const char *name = json_object_iter_key(it);
+		const struct pack *pack = remote_pack(ledger->blobs, name);
+
+		if ((!pack || pack->gone) && !json_object_get(condemned, name))
+			field_set(ledger->missing, name, json_true());
+	}
+}
+
 static void set_flags(struct ledger *ledger)
 {
 	struct blobs *blobs = ledger->blobs;
+	json_t *notices = json_object();
 	json_t *condemned = json_object();
 	json_t *listed = json_object();
+	json_t *expected;
 
 	FIELD_EACH_KEY (ledger->notices, it) {
 		json_t *notice =
@@ -355,24 +414,24 @@ static void set_flags(struct ledger *ledger)
 
 		add_all(condemned, json_object_get(notice, "condemned"));
 		add_all(listed, json_object_get(notice, "packs"));
-		json_decref(notice);
+		json_object_set_new(notices, json_object_iter_key(it),
+				    notice ? notice : json_null());
 	}
 	FIELD_EACH_KEY (ledger->snapshots, it)
-		add_listed_by(ledger, json_object_iter_key(it), listed);
+		add_listed_by(ledger, json_object_iter_key(it), notices,
+			      listed);
+	expected = remembered_packs(ledger, notices);
+	json_object_update(expected, listed);
+	find_missing(ledger, expected, condemned);
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
 
 		pack->condemned = json_object_get(condemned, pack_name(pack));
 		pack->listed = json_object_get(listed, pack_name(pack));
 	}
-	json_object_clear(ledger->missing);
-	FIELD_EACH_KEY (listed, it) {
-		const char *name = json_object_iter_key(it);
-		const struct pack *pack = remote_pack(blobs, name);
-
-		if ((!pack || pack->gone) && !json_object_get(condemned, name))
-			field_set(ledger->missing, name, json_true());
-	}
+	replace(&ledger->applied, json_copy(ledger->notices));
+	json_decref(expected);
+	json_decref(notices);
 	json_decref(condemned);
 	json_decref(listed);
 }
@@ -507,9 +566,12 @@ static bool secure_blobs(struct ledger *ledger, const char *base)
 		    ledger->storage->address);
 }
 
-static bool is_new(const struct pack *pack)
+/* A loss that only this process knows of is listed too, for the others. */
+static bool is_new(const struct ledger *ledger, struct pack *pack)
 {
-	return !pack->listed && !pack->gone && !pack->condemned;
+	return !pack->listed && !pack->condemned &&
+	       (!pack->gone ||
+		json_object_get(ledger->missing, pack_name(pack)));
 }
 
 static bool store_snapshot(struct ledger *ledger, const char *name,
@@ -521,7 +583,7 @@ static bool store_snapshot(struct ledger *ledger, const char *name,
 	bool good;
 
 	for (uint32_t i = 0; i < blobs->pack_count; i++)
-		if (is_new(blobs->packs[i]))
+		if (is_new(ledger, blobs->packs[i]))
 			field_append(packs, pack_name(blobs->packs[i]));
 	field_set(file, "ledger",
 		  FIELDS("notices", keys_of(ledger->notices), "packs", packs,
@@ -531,7 +593,7 @@ static bool store_snapshot(struct ledger *ledger, const char *name,
 	if (!good)
 		return false;
 	for (uint32_t i = 0; i < blobs->pack_count; i++)
-		blobs->packs[i]->listed |= is_new(blobs->packs[i]);
+		blobs->packs[i]->listed |= is_new(ledger, blobs->packs[i]);
 	field_set(ledger->snapshots, name,
 		  storage_entry(0, clock_wall_ms(io_clock())));
 	return true;
@@ -615,9 +677,10 @@ bool ledger_drop(struct ledger *ledger, json_t *names)
 bool ledger_publish(struct ledger *ledger)
 {
 	struct blobs *blobs = ledger->blobs;
-	json_t *condemned = json_array();
+	json_t *condemned = keys_of(ledger->missing);
 	json_t *packs = json_array();
-	json_t *notice = FIELDS("condemned", condemned, "packs", packs);
+	json_t *notice = FIELDS("condemned", condemned, "packs", packs,
+				"replaces", keys_of(ledger->notices));
 	struct buf name = { 0 };
 	bool good;
 

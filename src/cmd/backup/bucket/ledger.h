@@ -30,6 +30,7 @@ struct ledger {
 	struct blobs *blobs; /* NULL: only the snapshots are read */
 	json_t *texts;       /* of snapshots and announcements, by name */
 	json_t *notices;     /* by file name */
+	json_t *applied;     /* as keys: the notices behind the packs' flags */
 	json_t *old_notices; /* as keys: those before this prune's own */
 };
 
@@ -70,7 +71,10 @@ must_use bool ledger_may_delete(struct ledger *ledger);
 /* The snapshots that are keys of `names`. */
 must_use bool ledger_drop(struct ledger *ledger, json_t *names);
 
-/* Publishes which packs are `condemned` and which `listed`, and surveys. */
+/*
+ * Publishes which packs are `condemned` and which `listed`, and surveys. No
+ * snapshot that stays may need a missing pack, as those count as condemned.
+ */
 must_use bool ledger_publish(struct ledger *ledger);
 
 /* Once the condemned packs are deleted. */
