@@ -35,6 +35,7 @@ struct archive {
 	bool last_listed;     /* the inventory has the newest snapshot */
 	bool lists_documents; /* the inventory names the packs that have them */
 	json_t *damaged;      /* packs, as keys; set by heal_begin */
+	bool is_absent;       /* the bucket has no file "format" */
 	bool may_not_delete;  /* why ARCHIVE_PRUNE has failed for a bucket */
 
 	/* private */
@@ -76,6 +77,12 @@ void archive_rest(struct archive *archive);
  * the caller must start as after archive_open.
  */
 must_use bool archive_resume(struct archive *archive, bool *same_r);
+
+/*
+ * After heal_begin: when the newest complete snapshot began. 0: there is none,
+ * or files have been lost that any of them may need.
+ */
+uint64_t archive_restorable_ms(struct archive *archive);
 
 /* Excludes all other commands from now on. False: one is running. */
 must_use bool archive_lock_alone(struct archive *archive);

@@ -8,7 +8,7 @@
 #include "cmd/backup/tell.h"
 
 #define FORMAT_BUCKET FORMAT_PREFIX "2, encrypted, for a bucket\n"
-#define MISDATED_MS (3600ULL * 1000)
+#define MISDATED_MS HOUR_MS
 
 /* A writer loads all again to forget so many, if they outnumber the rest. */
 #define GONE_PACKS_MAX 4096
@@ -65,7 +65,8 @@ static bool read_format(struct archive *archive, enum archive_use use)
 	enum err err = storage_load(archive->storage, STORAGE_FORMAT, &text);
 	bool good = false;
 
-	if (err == ERR_NOTFOUND && use == ARCHIVE_ADD)
+	archive->is_absent = err == ERR_NOTFOUND;
+	if (archive->is_absent && use == ARCHIVE_ADD)
 		good = create_bucket_format(archive);
 	else if (!err)
 		good = check_bucket_format(archive, buf_slice(&text));
@@ -214,7 +215,7 @@ static bool reload(struct archive *archive)
 		archive_forget_blobs(archive);
 		open_ledger(archive, ARCHIVE_ADD);
 	}
-	return read_format(archive, ARCHIVE_READ) && archive_survey(archive);
+	return read_format(archive, ARCHIVE_ADD) && archive_survey(archive);
 }
 
 const struct archive_kind archive_bucket = {

@@ -466,6 +466,12 @@ static bool has_same_inventory(struct archive *archive)
 	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
 }
 
+static bool is_current(struct archive *archive)
+{
+	return has_same_inventory(archive) &&
+	       snapshot_exists(archive, archive_last(archive));
+}
+
 static bool reload(struct archive *archive)
 {
 	archive_forget_blobs(archive);
@@ -480,7 +486,7 @@ const struct archive_kind archive_directory = {
 	.add = add_to_directory,
 	.rest = rest,
 	.wake = wake,
-	.is_current = has_same_inventory,
+	.is_current = is_current,
 	.reload = reload,
 };
 

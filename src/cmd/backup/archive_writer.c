@@ -16,6 +16,7 @@ void archive_rest(struct archive *archive)
 {
 	if (archive->kind->rest)
 		archive->kind->rest(archive);
+	CRASH_POINT("backup_rested");
 }
 
 static bool is_current(struct archive *archive)
@@ -84,4 +85,16 @@ bool archive_resume(struct archive *archive, bool *same_r)
 		return true;
 	archive_rest(archive);
 	return false;
+}
+
+uint64_t archive_restorable_ms(struct archive *archive)
+{
+	size_t n = archive->complete ? json_array_size(archive->snapshots) : 0;
+	uint64_t time_ms = 0;
+
+	while (time_ms == 0 && n-- > 0)
+		if (archive_is_complete(archive, archive_name(archive, n)))
+			(void)moment_of_name(archive_name(archive, n),
+					     &time_ms);
+	return time_ms;
 }

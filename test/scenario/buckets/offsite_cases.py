@@ -119,6 +119,49 @@ def a_child_that_crashes_or_hangs_is_replaced():
         assert "murderctl hangs" in node.log_text()
 
 
+def claims_only(nodes, accept):
+    for node in nodes:
+        await_offsite(node, lambda seen: seen and accept(seen.get("last_ms")),
+                      30)
+
+
+@test
+def status_claims_no_snapshot_that_the_bucket_has_lost():
+    """No new snapshot can be stored meanwhile."""
+    with Site(tune=QUICK + "backup_relist=2") as site, site.cluster(2) as nodes:
+        nodes.user("jane")
+        old_ms = await_snapshot(nodes[0])["last_ms"]
+        kept = site.bucket.keys("snapshots/")
+        await_snapshot(nodes[0])
+        newest_ms = await_snapshot(nodes[0])["last_ms"]
+        site.store.inject(DENY, "PUT")
+        await_late(nodes[0], "AccessDenied")
+        for key in set(site.bucket.keys("snapshots/")) - set(kept):
+            site.bucket.forget(key)
+        claims_only(nodes, lambda last_ms: old_ms <= last_ms < newest_ms)
+        for key in site.bucket.keys("packs/"):
+            site.bucket.forget(key)
+        claims_only(nodes, lambda last_ms: last_ms is None)
+        await_late(nodes[0], "no complete snapshot")
+        site.store.heal()
+        await_snapshot(nodes[0])
+        nodes[0].ctl("restore", *site.words(), "--merge", "--dry-run")
+
+
+@test
+def status_claims_no_snapshot_of_a_bucket_that_was_emptied():
+    with Site() as site, site.node() as node:
+        await_snapshot(node)
+        site.store.inject(DENY, "PUT")
+        await_late(node, "AccessDenied")
+        for key in site.bucket.keys():
+            site.bucket.forget(key)
+        claims_only([node], lambda last_ms: last_ms is None)
+        site.store.heal()
+        await_snapshot(node)
+        node.ctl("backup", "verify", *site.words())
+
+
 @test
 def an_outage_is_reported_and_floods_no_log():
     with Site() as site, scrape.monitored(site.node()) as node:

@@ -83,6 +83,8 @@ static bool read_last(struct backup *backup, const json_t *info)
 		return false;
 	}
 	backup_build_on(backup, root, &trees);
+	if (summary && !root)
+		archive->complete = false;
 	if (!archive->complete)
 		(void)tell("warning: the backup is incomplete; this run stores "
 			   "again what the cluster still has");
@@ -104,21 +106,34 @@ static bool is_same_cluster(const json_t *info, const json_t *other)
 	       field_number(info, "era") == field_number(other, "era");
 }
 
+/* murderd must not go on claiming a snapshot that has been lost. */
+static void report_restorable(const struct command *command, uint64_t time_ms)
+{
+	if (command->period_ms == 0 || !command->json)
+		return;
+	printf("{\"restorable_ms\":%" PRIu64 "}\n", time_ms);
+	(void)fflush(stdout);
+}
+
 static bool use_archive(struct command *command)
 {
 	struct archive *archive = &command->backup.archive;
 	const struct ctl_invocation *line = command->line;
 	bool same = false;
+	bool is_ready;
 
-	if (!command->is_open) {
-		command->is_open =
+	if (command->is_open) {
+		is_ready = archive_resume(archive, &same);
+	} else {
+		is_ready = command->is_open =
 			archive_open(archive, command->ctl, line->args[0], line,
 				     ARCHIVE_ADD);
-		if (!command->is_open) {
+	}
+	if (!is_ready) {
+		if (archive->is_absent)
+			report_restorable(command, 0);
+		if (!command->is_open)
 			archive_close(archive);
-			return false;
-		}
-	} else if (!archive_resume(archive, &same)) {
 		return false;
 	}
 	command->is_in_use = true;
@@ -136,7 +151,10 @@ static bool use_archive(struct command *command)
 	if (command->continues)
 		return true;
 	heal_begin(command->ctl, archive);
-	return read_last(&command->backup, command->info);
+	if (!read_last(&command->backup, command->info))
+		return false;
+	report_restorable(command, archive_restorable_ms(archive));
+	return true;
 }
 
 static json_t *summary_of(struct command *command)

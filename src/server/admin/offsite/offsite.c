@@ -15,6 +15,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/time_units.h"
 #include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/cluster_clock.h"
@@ -25,8 +26,6 @@
 
 /* "TIME HASH": when the last complete snapshot began, and of the address. */
 #define SETTING_LAST "backup.offsite"
-
-#define HOUR_MS UINT64_C(3600000)
 
 /* A child that owes a line for so long is replaced by another node's. */
 #define STALL_MS TUNED(offsite_stall_ms, 20000)
@@ -111,6 +110,42 @@ static const struct flow_table store_table =
 /* After a failure the reports have the time, until the next snapshot. */
 static void last_stored(struct flow *flow unused_arg)
 {
+}
+
+static void start_storing(struct offsite *offsite)
+{
+	if (!flow_is_active(&offsite->flow))
+		flow_start(&offsite->flow, &store_table, last_stored);
+}
+
+/* A node that kept its own time would go on claiming it after a loss. */
+static uint64_t find_last_ms(struct offsite *offsite, uint64_t stored_ms)
+{
+	if (offsite->is_lowered && stored_ms > offsite->taken_ms) {
+		start_storing(offsite);
+		return offsite->taken_ms;
+	}
+	if (flow_is_active(&offsite->flow) || stored_ms < offsite->taken_ms)
+		return stored_ms > offsite->taken_ms ? stored_ms
+						     : offsite->taken_ms;
+	offsite->is_lowered = false;
+	offsite->taken_ms = 0;
+	return stored_ms;
+}
+
+/* The child has listed the bucket. It cannot know of later snapshots. */
+static void note_restorable(struct offsite *offsite, uint64_t began_ms)
+{
+	const char *problem = "the bucket has lost the last snapshot, or files "
+			      "that it may need";
+
+	if (began_ms >= offsite->claimed_ms)
+		return;
+	LOG_WARN("off-site backup: %s", problem);
+	set_problem(offsite, slice_str(problem));
+	offsite->own.last_ms = offsite->claimed_ms = offsite->taken_ms =
+		began_ms;
+	offsite->is_lowered = true;
 }
 
 /* ---- pruning ---- */
@@ -239,6 +274,7 @@ static void start_child(struct offsite *offsite)
 		LOG_INFO("this node now takes the off-site backups");
 	offsite->has_reported = offsite->has_failed = false;
 	offsite->due_ms = offsite->started_ms = offsite_now_ms(offsite);
+	offsite->claimed_ms = offsite->own.last_ms;
 	offsite_job_start(&offsite->backup, command);
 }
 
@@ -263,10 +299,9 @@ static void back_off(struct offsite *offsite)
 
 static void note_complete(struct offsite *offsite, uint64_t began_ms)
 {
-	offsite->taken_ms = began_ms;
+	offsite->claimed_ms = offsite->taken_ms = began_ms;
 	buf_clear(&offsite->problem);
-	if (!flow_is_active(&offsite->flow))
-		flow_start(&offsite->flow, &store_table, last_stored);
+	start_storing(offsite);
 	prune_if_due(offsite);
 }
 
@@ -278,10 +313,16 @@ static void on_backup_result(struct offsite_job *job, const json_t *result)
 	uint64_t next_ms = began_ms + offsite->settings->every_ms;
 	uint64_t time_ms = node_time_ms(offsite->node);
 
+	if (json_object_get(result, "restorable_ms")) {
+		note_restorable(offsite, field_number(result, "restorable_ms"));
+		return;
+	}
 	offsite->has_reported = true;
 	offsite->due_ms = offsite_now_ms(offsite);
 	if (!json_object_get(result, "complete"))
 		return; /* progress */
+	if (offsite->claimed_ms < offsite->own.last_ms)
+		offsite->claimed_ms = offsite->own.last_ms;
 	if (began_ms > time_ms)
 		offsite->due_ms += offsite->settings->every_ms;
 	else if (next_ms > time_ms)
@@ -389,15 +430,14 @@ static void update_report(struct offsite *offsite, const struct facts *facts)
 
 	/* The clock was ahead then. */
 	if (offsite->taken_ms > node_time_ms(offsite->node) + TIME_TOLERANCE_MS)
-		offsite->taken_ms = 0;
+		offsite->taken_ms = offsite->claimed_ms = 0;
 	/* Another node has succeeded since. */
-	if (facts->last_ms > own->last_ms)
+	if (facts->last_ms > own->last_ms && !offsite->is_lowered)
 		buf_clear(&offsite->problem);
 	own->node = offsite->node->identity.node;
 	own->state = find_state(offsite, facts, &problem);
 	own->every_ms = offsite->settings->every_ms;
-	own->last_ms = facts->last_ms > offsite->taken_ms ? facts->last_ms
-							  : offsite->taken_ms;
+	own->last_ms = find_last_ms(offsite, facts->last_ms);
 	(void)snprintf(own->name, sizeof(own->name), "%s",
 		       offsite->node->identity.name);
 	(void)snprintf(own->problem, sizeof(own->problem), "%s",
@@ -489,7 +529,8 @@ static void load_settings(struct offsite *offsite)
 	forget_probe(offsite);
 	if (!before || !is_same(before->bucket.url, now->bucket.url)) {
 		offsite->own = (struct offsite_report){ 0 };
-		offsite->taken_ms = 0;
+		offsite->taken_ms = offsite->claimed_ms = 0;
+		offsite->is_lowered = false;
 		offsite->enabled_ms = offsite_now_ms(offsite);
 		offsite->prune_due_ms = offsite->enabled_ms + PRUNE_FIRST_MS;
 		buf_clear(&offsite->problem);

@@ -70,8 +70,12 @@ struct offsite {
 	uint64_t probe_due_ms;
 	struct buf unfit; /* why the last probe has failed */
 
-	uint64_t taken_ms; /* when its own last complete snapshot began */
-	struct flow flow;  /* stores that in the directory */
+	/* When the last complete snapshot began, until the directory has that.
+	 */
+	uint64_t taken_ms;
+	bool is_lowered;     /* after a loss: it overrides a later time there */
+	uint64_t claimed_ms; /* what was known when the child's round began */
+	struct flow flow;    /* stores taken_ms */
 };
 
 static inline uint64_t offsite_now_ms(const struct offsite *offsite)
