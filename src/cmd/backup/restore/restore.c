@@ -14,10 +14,12 @@
 #include "base/feature/feature.h"
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
+#include "base/text/units.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/owner.h"
 #include "cmd/ctl_command.h"
+#include "io/clock.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/settings/expire_settings.h"
 
@@ -572,10 +574,19 @@ static enum err restore_marked(struct restore *restore,
 	return err;
 }
 
+static uint64_t snapshot_ms(const struct restore *restore)
+{
+	uint64_t time_ms = 0;
+
+	(void)moment_of_name(restore->snapshot, &time_ms);
+	return time_ms;
+}
+
 static void report(const struct restore *restore)
 {
 	json_t *result = json_pack("{s:s}", "snapshot", restore->snapshot);
 
+	field_set_number(result, "time", snapshot_ms(restore) / 1000);
 	field_set_number(result, "users", restore->users);
 	field_set_number(result, "mailboxes", restore->mailboxes);
 	field_set_number(result, "messages", restore->messages);
@@ -642,6 +653,26 @@ static bool end_dry_run(const struct restore *restore,
 	return true;
 }
 
+/* The snapshots in between may have been pruned or lost. */
+static void print_chosen_time(const struct restore *restore, const char *at)
+{
+	uint64_t time_ms = snapshot_ms(restore);
+	struct buf text = { 0 };
+	uint64_t asked_ms;
+
+	moment_format(time_ms, &text);
+	if (moment_parse(at, clock_wall_ms(io_clock()), &asked_ms) &&
+	    asked_ms >= time_ms + 1000) {
+		buf_add_str(&text, ", ");
+		units_format_duration(asked_ms - time_ms, &text);
+		buf_add_str(&text, " before the time given with --at");
+	}
+	printf("snapshot %s has the state of %s\n", restore->snapshot,
+	       buf_cstr(&text));
+	(void)fflush(stdout);
+	buf_fini(&text);
+}
+
 /* What a test copy has added to the directory is passed over. */
 static bool choose_snapshot(struct restore *restore, const char *at)
 {
@@ -654,6 +685,8 @@ static bool choose_snapshot(struct restore *restore, const char *at)
 	json_decref(ousted);
 	if (!restore->snapshot)
 		return false;
+	if (at && !restore->ctl->json)
+		print_chosen_time(restore, at);
 	restore->summary = archive_peek(&restore->archive, restore->snapshot);
 	if (archive_is_misdated(&restore->archive, restore->snapshot))
 		(void)tell("warning: snapshot %s was stored at another time "
