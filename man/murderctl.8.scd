@@ -1458,7 +1458,7 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	if anything is. The next backup stores that data again. Snapshots whose
 	backup was incomplete are named too, but do not change the exit status.
 
-*backup prune* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--thin* _age_] [*--compact*] [*--take-over*] [*--dry-run*] _dir_
+*backup prune* [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] [*--keep* _n_] [*--keep-within* _time_] [*--thin* _age_] [*--compact*] [*--drop-damaged*] [*--take-over*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
 	complete one in which *backup verify* has found no damage. If it has found
@@ -1469,6 +1469,9 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
 	With *--thin*, these also stay up to _age_: all of the last day, one an hour for 7
 	days, one a day for 30 days, and then one a week. Small files are merged.
+
+	Nothing is deleted while a snapshot that would stay is damaged. *--drop-damaged*
+	deletes such snapshots too, unless the newest one is among them.
 
 	A bucket needs *--thin* or *--keep-within*. If the credentials cannot delete,
 	nothing is changed, the exit status is 1, and *--json* prints *denied*.

@@ -47,6 +47,7 @@ struct prune {
 	uint64_t keep_ms; /* and all that are younger */
 	uint64_t thin_ms; /* and some that are younger; 0: no --thin */
 	bool compact;
+	bool drops_damaged;
 	bool dry;
 	bool takes_over;
 	bool keeps_all; /* for the cluster that this one may follow */
@@ -80,6 +81,7 @@ static bool read_options(struct prune *prune, const struct ctl_invocation *line)
 	const char *thin = line->options[OPT_THIN];
 
 	prune->compact = line->options[OPT_COMPACT] != NULL;
+	prune->drops_damaged = line->options[OPT_DROP_DAMAGED] != NULL;
 	prune->dry = line->options[OPT_DRY_RUN] != NULL;
 	prune->takes_over = line->options[OPT_TAKE_OVER] != NULL;
 	prune->keep = 1;
@@ -154,21 +156,25 @@ static void keep_scheduled(struct prune *prune)
 	mem_free(all);
 }
 
-/* Reads all its bodies, and leaves no blob marked as used. */
-static bool is_readable(struct prune *prune, const char *name)
+static void unmark_used(const struct blobs *blobs)
 {
-	const struct blobs *blobs = &prune->archive.blobs;
-	struct check check = { .archive = &prune->archive,
-			       .reads = true,
-			       .progress.ctl = prune->ctl };
-	bool readable = check_snapshot(&check, name);
-
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		const struct pack *pack = blobs->packs[i];
 
 		for (uint32_t n = 0; pack->marks && n < pack->count; n++)
 			pack->marks[n] &= CHECK_GOOD | CHECK_BAD;
 	}
+}
+
+/* Reads all its bodies, and leaves no blob marked as used. */
+static bool is_readable(struct prune *prune, const char *name)
+{
+	struct check check = { .archive = &prune->archive,
+			       .reads = true,
+			       .progress.ctl = prune->ctl };
+	bool readable = check_snapshot(&check, name);
+
+	unmark_used(&prune->archive.blobs);
 	return readable;
 }
 
@@ -329,22 +335,67 @@ static bool choose_dropped(struct prune *prune)
 	return good;
 }
 
+/* ---- damaged snapshots ---- */
+
+/* Marks the blobs of those from `first` on. Returns the damaged ones as keys.
+ */
+static json_t *walk_snapshots(struct prune *prune, size_t first)
+{
+	struct archive *archive = &prune->archive;
+	struct check check = { .archive = archive, .progress.ctl = prune->ctl };
+	json_t *damaged = json_object();
+	size_t expected = 0;
+
+	for (size_t n = first; archive_name(archive, n); n++) {
+		if (n >= expected)
+			expected = archive_expect_roots(archive, n);
+		if (!check_snapshot(&check, archive_name(archive, n)))
+			field_set(damaged, archive_name(archive, n),
+				  json_true());
+	}
+	return damaged;
+}
+
+/*
+ * For --drop-damaged. The newest snapshot stays, as a running backup builds on
+ * it, and it must be whole, as a prune ends the search for lost packs.
+ */
+static bool choose_with_damaged(struct prune *prune)
+{
+	struct archive *archive = &prune->archive;
+	const char *newest =
+		archive_name(archive, json_array_size(archive->snapshots) - 1);
+	json_t *damaged = walk_snapshots(prune, 0);
+	bool good;
+
+	unmark_used(&archive->blobs);
+	if (json_object_get(damaged, newest)) {
+		json_decref(damaged);
+		return tell("the newest snapshot is damaged, so nothing was "
+			    "deleted; take a backup first");
+	}
+	damaged = set_aside(archive, damaged);
+	good = choose_dropped(prune);
+	prune->dropped += json_array_size(damaged);
+	json_array_extend(damaged, archive->snapshots);
+	json_decref(archive->snapshots);
+	archive->snapshots = damaged;
+	return good;
+}
+
 /* A snapshot that cannot be walked would leave blobs that it needs unmarked. */
 static bool mark(struct prune *prune)
 {
-	struct check check = { .archive = &prune->archive,
-			       .progress.ctl = prune->ctl };
-	size_t count = json_array_size(prune->archive.snapshots);
-	size_t expected = 0;
+	json_t *damaged = walk_snapshots(prune, prune->dropped);
+	size_t count = json_object_size(damaged);
 
-	for (size_t i = prune->dropped; i < count; i++) {
-		if (i >= expected)
-			expected = archive_expect_roots(&prune->archive, i);
-		if (!check_snapshot(&check, archive_name(&prune->archive, i)))
-			return tell("a snapshot that would be kept is damaged; "
-				    "nothing was deleted");
-	}
-	return true;
+	json_decref(damaged);
+	return count == 0 ||
+	       tell("%zu snapshot(s) that would be kept are damaged, so "
+		    "nothing was deleted. Replace the files from another copy; "
+		    "or, if the snapshots are junk or beyond repair, run "
+		    "`murderctl backup prune` once with --drop-damaged",
+		    count);
 }
 
 /* ---- packs ---- */
@@ -596,7 +647,9 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	good = archive_open(&prune.archive, ctl, line->args[0], line,
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
 	       archive_choose(&prune.archive, NULL, NULL) &&
-	       may_prune(&prune) && choose_dropped(&prune);
+	       may_prune(&prune) &&
+	       (prune.drops_damaged ? choose_with_damaged(&prune)
+				    : choose_dropped(&prune));
 	good = good && mark(&prune) && plan_packs(&prune) &&
 	       (prune.dry || prune_packs(&prune));
 	if (good)

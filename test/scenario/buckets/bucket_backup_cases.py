@@ -98,6 +98,19 @@ def a_wrong_expunge_is_undone_for_a_folder_a_user_and_the_site():
 
 
 @test
+def a_restore_says_how_far_its_snapshot_is_from_the_time_asked_for():
+    with place_and_node() as (place, node):
+        node.user("jane")
+        time = time_of(run(node, "backup", *place.add)["snapshot"])
+        later = time + datetime.timedelta(hours=5)
+        words = "restore", *place.add, "--merge", "--at", later.strftime(
+            "%Y-%m-%d %H:%M:%SZ")
+        assert run(node, *words)["time"] == int(time.timestamp())
+        assert "the state of %s, 5 hours before" % time.astimezone().strftime(
+            "%Y-%m-%d %H:%M:%S") in node.ctl_text(*map(str, words))
+
+
+@test
 def scattered_mail_is_fetched_in_parallel_and_once():
     with place_and_node() as (place, node):
         node.user("jane")
@@ -394,6 +407,54 @@ def a_writer_with_a_long_period_looks_for_losses_by_the_clock():
         assert inbox(place) == [noise(1, 50000)]
 
 
+@needs_faults
+def the_loss_of_a_pack_from_during_a_prune_is_noticed():
+    """The prune's notice does not list it, nor has its snapshot seen that."""
+    for earlier_prunes in 0, 1:
+        with place_and_node() as (place, node):
+            run(node, "backup", *place.add)
+            for _ in range(earlier_prunes):
+                run(node, *place.keep_newest())
+            with paused(node, "prune_copied:1", *place.keep_newest()) as job:
+                victim = with_large_body(place, node)
+            finish(job)
+            place.bucket.forget(victim)
+            assert run(node, "backup", *place.add)["written"] > 40000
+            for _ in range(2):
+                run(node, *place.keep_newest())
+                place.verify(node)
+            assert inbox(place) == [noise(1, 50000)]
+
+
+@needs_faults
+def a_writer_notices_a_pack_that_is_lost_with_the_snapshot_that_lists_it():
+    with place_and_node() as (place, node):
+        victim = with_large_body(place, node)
+        first, = place.keys("snapshots")
+        with writer(node, *place.add, tune="backup_relist=3") as next_round:
+            next_round()
+            place.bucket.forget(first)
+            place.bucket.forget(victim)
+            assert any(next_round().get("written", 0) > 40000
+                       for _ in range(50))
+        assert inbox(place) == [noise(1, 50000)]
+
+
+@needs_faults
+def a_writer_names_its_newest_snapshot_if_a_directory_loses_it():
+    with site.directory() as path, murder.Node(settings=FEW) as node:
+        with paused(node, "backup_rested:1", "backup", path,
+                    "--every", "1s") as job:
+            lost, = path.glob("snapshots/*")
+            lost.unlink()
+        try:
+            site.next_round(job)
+            site.next_round(job)
+        finally:
+            job.kill()
+        assert lost.name + " is missing" in job.communicate()[1]
+
+
 @test
 def repair_takes_bodies_from_a_bucket():
     with place_and_node() as (place, node):
@@ -452,6 +513,46 @@ def junk_makes_prune_delete_nothing_that_is_needed():
         before = place.bucket.contents()
         assert "nothing was deleted" in fails(node, *place.keep_newest())
         assert place.bucket.contents() == before
+
+
+@test
+def prune_names_damaged_snapshots_and_drops_them_only_if_told():
+    with place_and_node() as (place, node):
+        with_dead_body(place, node)
+        real = place.names(node)
+        junk = ["20200101T000000.000Z", "20991231T000000.000Z"]
+        for name in junk:
+            place.bucket.put("site/snapshots/%s.json" % name, b"junk")
+        prune = "backup", "prune", *place.full, "--thin", "9000d"
+        assert "take a backup first" in fails(node, *prune, "--drop-damaged")
+        real.append(run(node, "backup", *place.add)["snapshot"])
+        before = place.bucket.contents()
+        text = fails(node, *prune)
+        assert all(word in text for word in (*junk, "--drop-damaged")), text
+        assert run(node, *prune, "--drop-damaged", "--dry-run"
+                   )["dropped"] == junk
+        place.store.inject(s3_double.DOWN, "GET", key=real[0])
+        assert "cannot use" in fails(node, *prune, "--drop-damaged",
+                                     MURDER_TUNE=QUICK)
+        place.store.heal()
+        assert place.bucket.contents() == before
+        assert run(node, *prune, "--drop-damaged")["dropped"] == junk
+        assert place.verify(node)["intact"] == real
+
+
+@test
+def a_damaged_snapshot_of_a_directory_is_dropped_likewise():
+    with site.directory() as path, murder.Node(settings=FEW) as node:
+        node.user("jane")
+        names = []
+        for number in range(4):
+            append(node.imap("jane"), "INBOX", number)
+            names.append(run(node, "backup", path)["snapshot"])
+        (path / "snapshots" / (names[2] + ".json")).write_text("junk")
+        prune = "backup", "prune", path, "--keep", 2
+        assert "--drop-damaged" in fails(node, *prune)
+        run(node, *prune, "--drop-damaged")
+        assert run(node, "backup", "verify", path)["intact"] == names[1::2]
 
 
 @test
