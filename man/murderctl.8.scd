@@ -1381,7 +1381,11 @@ feature level 26. They act on the whole cluster.
 
 	In the state _twin_, a clone has written under the cluster's own prefix, or
 	the cluster was put back to older disks. The command then only lets deletions
-	under that prefix go on. They stop again if the clone still runs.
+	under that prefix go on.
+
+	In both cases it is refused if the other cluster has written to the bucket in
+	the last hour, or if the bucket cannot be listed. Deletions stop again if
+	that cluster returns. Run it on a node that has the setting _objects_.
 
 ## Outgoing mail
 

@@ -28,6 +28,7 @@ TWO_GROUPS = "mail_groups = 2;"
 NO_KEEPING = ('mail_groups = 1; store = { wal_segment = "1M"; '
               'keep_expunged = "0s"; };')
 NO_GRACE = "object_grace_ms=0"
+BEACONS = ",objects_beacon_ms=1"
 
 
 def failure(node, *words):
@@ -579,41 +580,117 @@ def mail_objects(site):
     return {key for key in site.bucket.keys() if "beacons/" not in key}
 
 
-def await_new_beacon(site):
+def await_new_beacon(site, prefix=""):
     """The first may have been recorded before this call."""
+    def beacons():
+        return set(site.bucket.keys("beacons/" + prefix))
+
     for _ in range(2):
-        old = set(site.bucket.keys("beacons/"))
-        until(lambda old=old: set(site.bucket.keys("beacons/")) - old,
+        old = beacons()
+        until(lambda old=old: beacons() - old, site.bucket.keys)
+
+
+def let_beacons_age(node):
+    """From now on, no beacon is recent enough to show a running cluster."""
+    node.stop()
+    node.env = {**node.env, "MURDER_TUNE":
+                node.env["MURDER_TUNE"] + ",objects_alive_ms=0"}
+    node.start()
+
+
+def clone_disk(node):
+    node.stop()
+    shutil.copytree(node.data, os.path.join(node.folder, "spare"),
+                    ignore=shutil.ignore_patterns("*.sock"))
+    node.start()
+
+
+def swap_disks(node):
+    spare = os.path.join(node.folder, "spare")
+    node.stop()
+    os.rename(node.data, spare + ".new")
+    os.rename(spare, node.data)
+    os.rename(spare + ".new", spare)
+    node.start()
+
+
+@test
+def an_original_that_returns_reports_what_its_clone_has_deleted():
+    with BucketSite(1, NO_KEEPING, NO_GRACE + BEACONS) as site:
+        site.user("john")
+        site.fill("john", range(2))
+        site.flush()
+        [gone] = mail_objects(site)
+        site.fill("john", [2], folder="Kept")
+        site.flush()
+        clone_disk(site[0])
+        expunge(site, "john", "1:*")
+        await_new_beacon(site)
+        until(lambda: site.flush() and gone not in mail_objects(site),
               site.bucket.keys)
+
+        swap_disks(site[0])
+        assert gone in await_trouble(site[0], "objects_lost")
+        assert "a clone" in await_trouble(site[0], "objects_stalled")
+        assert [(m["folder"], m["uid"]) for m in failure(
+            site[0], "verify")["messages"]] == [("INBOX", 1), ("INBOX", 2)]
+
+
+@test
+def a_moved_cluster_deletes_nothing_of_an_original_that_runs():
+    with BucketSite(1, NO_KEEPING, NO_GRACE + BEACONS) as site:
+        site.user("john")
+        texts = site.fill("john", range(3))
+        site.flush()
+        [old] = mail_objects(site)
+        prefix = site.objects("status")["prefix"]
+        with Copies(site[0], settings=NO_KEEPING,
+                    tune=ELSEWHERE + IMPATIENT + site.tune) as (moved,):
+            await_new_beacon(site)
+            site[0].stop()
+            site.configure(moved)
+            moved.start()
+            await_trouble(moved, "objects_stalled")
+            moved.ctl("objects", "resume")
+            assert "still runs" in failure(moved, "reclaim", "--yes")["text"]
+            assert not moved.ctl("objects", "status")["reclaims"]
+
+            let_beacons_age(moved)
+            moved.ctl("objects", "reclaim", "--yes")
+            await_new_beacon(site, prefix)
+            assert moved.ctl("objects", "status")["state"] == "on"
+            moved.stop()
+            site[0].start()
+            assert "a clone" in await_trouble(site[0], "objects_stalled")
+            await_new_beacon(site, prefix)
+            site[0].stop()
+            moved.start()
+            moved.ctl("objects", "recall")
+            moved.ctl("objects", "resume")
+            for _ in range(3):
+                assert moved.ctl("objects", "flush")["deleted"] == 0
+            assert moved.ctl("objects", "status")["state"] == "twin"
+        assert old in site.bucket.keys()
+        site[0].start()
+        assert site.texts(site[0], "john") == texts
 
 
 @test
 def a_clone_with_the_same_era_and_its_original_delete_nothing():
-    with BucketSite(1, NO_KEEPING, NO_GRACE + ",objects_beacon_ms=1") as site:
-        def swap_disks():
-            site[0].stop()
-            os.rename(site[0].data, spare + ".new")
-            os.rename(spare, site[0].data)
-            os.rename(spare + ".new", spare)
-            site[0].start()
-
+    with BucketSite(1, NO_KEEPING, NO_GRACE + BEACONS) as site:
         site.store.backend.page_max = 1
         site.user("john")
         texts = site.fill("john", range(3))
         site.flush()
         prefix = site.objects("status")["prefix"]
-        spare = os.path.join(site[0].folder, "spare")
-        site[0].stop()
-        shutil.copytree(site[0].data, spare,
-                        ignore=shutil.ignore_patterns("*.sock"))
-        site[0].start()
+        clone_disk(site[0])
         texts += site.fill("john", [3])
         site.flush()
         await_new_beacon(site)
         assert site.objects("status")["state"] == "on"
         needed = mail_objects(site)
 
-        swap_disks()
+        swap_disks(site[0])
         assert site.objects("status")["prefix"] == prefix
         expunge(site, "john", "1:*")
         site.fill("john", [4])
@@ -622,11 +699,18 @@ def a_clone_with_the_same_era_and_its_original_delete_nothing():
         assert site.flush()["deleted"] == 0
         assert "a clone" in await_trouble(site[0], "objects_stalled")
 
-        swap_disks()
+        swap_disks(site[0])
         assert site.flush()["deleted"] == 0
         assert site.objects("status")["state"] == "twin"
         assert site.texts(site[0], "john") == texts
         assert needed < mail_objects(site)
+        assert "still runs" in failure(site[0], "reclaim", "--yes")["text"]
+        let_beacons_age(site[0])
+        site.store.inject(DOWN)
+        assert "bucket" in failure(site[0], "reclaim", "--yes")["text"]
+        site.store.heal()
+        site.objects("reclaim", "--dry-run")
+        assert site.objects("status")["state"] == "twin"
         site.objects("reclaim", "--yes")
         until(lambda: site.flush() and mail_objects(site) == needed,
               site.bucket.keys)

@@ -1,5 +1,5 @@
 /*
- * `murderctl objects status`, `objects resume` and `objects reclaim`.
+ * `murderctl objects status` and `objects resume`.
  */
 #include "server/admin/objects/admin_objects.h"
 
@@ -7,7 +7,6 @@
 
 #include "base/slice_set.h"
 #include "node/core/cluster_clock.h"
-#include "server/admin/admin_preview.h"
 #include "server/admin/objects/job.h"
 #include "server/admin/objects/object_query.h"
 #include "server/admin/objects/standing.h"
@@ -283,7 +282,7 @@ void admin_objects_status(struct admin_call *call)
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
-/* ---- resume and reclaim ---- */
+/* ---- resume ---- */
 
 static void end_recall(struct admin_call *call)
 {
@@ -307,56 +306,4 @@ void admin_objects_resume(struct admin_call *call)
 	} else {
 		end_recall(call);
 	}
-}
-
-static void dismiss_twin(struct admin_call *call,
-			 const struct standing *standing)
-{
-	struct buf *value = admin_buf(call);
-	struct standing_list tokens = standing->twin;
-
-	/* The store may have refused to delete their beacons. */
-	for (size_t i = 0; i < standing->dismissed.count; i++)
-		standing_list_add(&tokens, standing->dismissed.at[i]);
-	admin_would(call, ADMIN_FINAL,
-		    "delete every object under the cluster's prefix that it "
-		    "does not use, although a clone has written there");
-	admin_preview_note(
-		call,
-		"if this cluster is the clone, its original loses old mail");
-	standing_list_encode(&tokens, value);
-	admin_put_setting(call, STANDING_DISMISSED, buf_slice(value),
-			  "cannot reclaim", admin_done);
-}
-
-void admin_objects_reclaim(struct admin_call *call)
-{
-	struct buf *value = admin_buf(call);
-	struct standing standing;
-	const char *refusal;
-
-	standing_read(call->node, call->txn, &standing);
-	if (standing_has_twin(&standing) && !standing_refusal(&standing)) {
-		dismiss_twin(call, &standing);
-		return;
-	}
-	refusal = standing.is_detached
-			  ? "this cluster is a detached copy, and its original "
-			    "may need those objects"
-			  : standing_refusal(&standing);
-	if (!refusal && standing.prefixes.count < 2)
-		refusal = "the cluster has no former prefix";
-	if (refusal) {
-		admin_fail(call, ERR_CANNOT, "cannot reclaim: %s", refusal);
-		return;
-	}
-	admin_would(call, ADMIN_FINAL,
-		    "delete every object under the former prefixes that this "
-		    "cluster does not use");
-	admin_preview_note(call, "if this cluster is a copy, its original "
-				 "loses old mail");
-	standing_list_encode(&(struct standing_list){ { standing.prefix }, 1 },
-			     value);
-	admin_put_setting(call, STANDING_RECLAIMS, buf_slice(value),
-			  "cannot reclaim", admin_done);
 }

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 
 #define FOLDER "beacons/%016" PRIx64 "/"
@@ -35,17 +36,21 @@ enum {
 	PUT
 };
 
-static struct beacon_name name_of(const struct beacons *beacons,
-				  struct beacon beacon)
+static struct beacon_name name_of(struct beacon beacon)
 {
 	struct beacon_name name;
 
 	snprintf(name.text, sizeof(name.text), FOLDER "%u-%016" PRIx64,
-		 beacons->standing.prefix, beacon.node, beacon.token);
+		 beacon.prefix, beacon.node, beacon.token);
 	return name;
 }
 
-static bool parse_name(const struct beacons *beacons, const char *key,
+static uint64_t current_prefix(const struct beacons *beacons)
+{
+	return beacons->prefixes.at[beacons->prefix_at];
+}
+
+static bool parse_name(uint64_t prefix, const char *key,
 		       struct beacon *beacon_r)
 {
 	const char *node = strrchr(key, '/');
@@ -53,9 +58,10 @@ static bool parse_name(const struct beacons *beacons, const char *key,
 
 	if (!node || !token)
 		return false;
+	beacon_r->prefix = prefix;
 	beacon_r->node = (uint32_t)strtoul(node + 1, NULL, 10);
 	beacon_r->token = strtoull(token + 1, NULL, 16);
-	return strcmp(key, name_of(beacons, *beacon_r).text) == 0;
+	return strcmp(key, name_of(*beacon_r).text) == 0;
 }
 
 static enum err read_standing(struct flow *flow, struct store_txn *txn)
@@ -64,9 +70,13 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 	struct standing *standing = &beacons->standing;
 
 	standing_read(flow->node, txn, standing);
-	return standing_refusal(standing) || standing->prefixes.count == 0
-		       ? ERR_CANCELLED
-		       : ERR_NONE;
+	if (standing_refusal(standing) || standing->prefixes.count == 0)
+		return ERR_CANCELLED;
+	beacons->prefixes = standing->prefixes;
+	beacons->prefix_at = beacons->task == BEACONS_LOOK_AT_FORMER ? 1 : 0;
+	if (!standing->reclaims && beacons->task != BEACONS_LOOK_AT_FORMER)
+		beacons->prefixes.count = 1;
+	return ERR_NONE;
 }
 
 static struct flow_next begin(struct flow *flow)
@@ -79,23 +89,10 @@ static struct flow_next begin(struct flow *flow)
 	beacons->count = 0;
 	beacons->refusals = 0;
 	beacons->foreign.count = 0;
+	beacons->is_alive = false;
 	mem_free(beacons->page);
 	beacons->page = NULL;
 	return flow_read_directory(flow, read_standing, LIST);
-}
-
-static struct flow_next list(struct flow *flow)
-{
-	struct beacons *beacons = flow->owner;
-	struct beacon_name folder;
-
-	snprintf(folder.text, sizeof(folder.text), FOLDER,
-		 beacons->standing.prefix);
-	return bucket_job_request(&beacons->job,
-				  &(struct s3_request){ .method = S3_LIST,
-							.key = folder.text,
-							.page = beacons->page },
-				  GATHER);
 }
 
 static bool is_listed(const struct beacons *beacons, uint64_t token)
@@ -114,7 +111,10 @@ static void read_own(struct flow *flow, struct store_txn *txn)
 
 	standing_beacons(txn, flow->node->identity.node, &old);
 	beacons->own = (struct standing_list){
-		{ beacons->renews ? random_u64(flow->node->random) : 0 }, 1
+		{ beacons->task == BEACONS_RENEW
+			  ? random_u64(flow->node->random)
+			  : 0 },
+		1
 	};
 	for (size_t i = 0; i < old.count; i++)
 		if (is_listed(beacons, old.at[i]))
@@ -138,11 +138,13 @@ static enum err judge(struct flow *flow, struct store_txn *txn)
 		struct standing_list known;
 
 		standing_beacons(txn, beacon.node, &known);
-		if (standing_list_has(&known, beacon.token))
+		if (standing_list_has(&known, beacon.token)) {
 			is_old = beacon.node == flow->node->identity.node &&
 				 beacon.token != beacons->own.at[1];
-		else if (!is_old)
+		} else if (!is_old) {
 			standing_list_add(&beacons->foreign, beacon.token);
+			beacons->is_alive |= beacon.is_recent;
+		}
 		if (is_old)
 			beacons->listed[count++] = beacon;
 	}
@@ -150,24 +152,47 @@ static enum err judge(struct flow *flow, struct store_txn *txn)
 	return standing_refusal(&beacons->standing) ? ERR_CANCELLED : ERR_NONE;
 }
 
+static struct flow_next list(struct flow *flow)
+{
+	struct beacons *beacons = flow->owner;
+	struct beacon_name folder;
+
+	if (beacons->prefix_at == beacons->prefixes.count)
+		return flow_read_directory(flow, judge, NOTE);
+	snprintf(folder.text, sizeof(folder.text), FOLDER,
+		 current_prefix(beacons));
+	return bucket_job_request(&beacons->job,
+				  &(struct s3_request){ .method = S3_LIST,
+							.key = folder.text,
+							.page = beacons->page },
+				  GATHER);
+}
+
 static struct flow_next gather(struct flow *flow)
 {
 	struct beacons *beacons = flow->owner;
 	const struct s3_result *result = &beacons->job.call.result;
+	const int64_t recent_s =
+		bucket_job_store_time_s(&beacons->job) -
+		(int64_t)(TUNED(objects_alive_ms, BEACON_ALIVE_MS) / 1000);
 
 	for (size_t i = 0; i < result->count; i++) {
+		struct beacon *beacon = &beacons->listed[beacons->count];
+
 		if (beacons->count == BEACONS_MAX)
 			return bucket_job_fail(
 				&beacons->job, ERR_LIMIT,
 				"the bucket has too many keys in " FOLDER,
-				beacons->standing.prefix);
-		beacons->count += parse_name(beacons, result->entries[i].key,
-					     &beacons->listed[beacons->count]);
+				current_prefix(beacons));
+		beacon->is_recent = result->entries[i].modified_s > recent_s;
+		beacons->count += parse_name(current_prefix(beacons),
+					     result->entries[i].key, beacon);
 	}
-	if (!result->next)
-		return flow_read_directory(flow, judge, NOTE);
 	mem_free(beacons->page);
-	beacons->page = mem_dup(result->next, strlen(result->next));
+	beacons->page = result->next
+				? mem_dup(result->next, strlen(result->next))
+				: NULL;
+	beacons->prefix_at += beacons->page == NULL;
 	return flow_go(flow, LIST);
 }
 
@@ -177,6 +202,8 @@ static struct flow_next note(struct flow *flow)
 	const struct standing_list *foreign = &beacons->foreign;
 	const struct standing_list *noted = &beacons->standing.twin;
 
+	if (beacons->task != BEACONS_NOTE && beacons->task != BEACONS_RENEW)
+		return flow_end(flow, ERR_NONE);
 	if (foreign->count == noted->count &&
 	    memcmp(foreign->at, noted->at, noted->count * sizeof(uint64_t)) ==
 		    0)
@@ -190,15 +217,16 @@ static struct flow_next delete_next(struct flow *flow)
 	struct beacon_name name;
 
 	if (beacons->count > 0) {
-		name = name_of(beacons, beacons->listed[--beacons->count]);
+		name = name_of(beacons->listed[--beacons->count]);
 		return bucket_job_request(
 			&beacons->job,
 			&(struct s3_request){ .method = S3_DELETE,
 					      .key = name.text },
 			DELETED);
 	}
-	if (!beacons->renews)
+	if (beacons->task != BEACONS_RENEW)
 		return flow_end(flow, ERR_NONE);
+	beacons->prefix_at = 0;
 	snprintf(name.text, sizeof(name.text), STANDING_BEACONS,
 		 flow->node->identity.node);
 	return standing_propose(flow, name.text, &beacons->own, PUT);
@@ -218,28 +246,32 @@ static struct flow_next deleted(struct flow *flow)
 static struct flow_next put(struct flow *flow)
 {
 	struct beacons *beacons = flow->owner;
-	const struct beacon_name name =
-		name_of(beacons, (struct beacon){ flow->node->identity.node,
-						  beacons->own.at[0] });
+	struct beacon_name name;
 
+	if (beacons->prefix_at == beacons->prefixes.count)
+		return flow_end(flow, ERR_NONE);
+	name = name_of((struct beacon){ .prefix = current_prefix(beacons),
+					.node = flow->node->identity.node,
+					.token = beacons->own.at[0] });
+	beacons->prefix_at++;
 	return bucket_job_request(
 		&beacons->job,
 		&(struct s3_request){ .method = S3_PUT,
 				      .key = name.text,
 				      .body = SLICE_LIT("\n") },
-		FLOW_DONE);
+		PUT);
 }
 
 static const struct flow_step steps[] = {
 	[BEGIN] = { "read the directory", begin, THEN(LIST) },
-	[LIST] = { "list them", list, THEN(GATHER), WAITS_LONG },
-	[GATHER] = { "judge them", gather, THEN(LIST, NOTE) },
+	[LIST] = { "list them", list, THEN(GATHER, NOTE), WAITS_LONG },
+	[GATHER] = { "note them", gather, THEN(LIST) },
 	[NOTE] = { "note a twin", note, THEN(DELETE) },
 	[DELETE] = { "delete old ones", delete_next, THEN(DELETED, PUT),
 		     WAITS_LONG },
 	[DELETED] = { "pass over a refusal", deleted, THEN(DELETE),
 		      TAKES_ERRORS },
-	[PUT] = { "write a new one", put, THEN_END, WAITS_LONG },
+	[PUT] = { "write a new one", put, THEN(PUT), WAITS_LONG },
 };
 
 static const struct flow_table table = FLOW_TABLE("the beacons", steps);

@@ -1,6 +1,7 @@
 /*
  * Tells by the bucket whether a twin uses the cluster's prefix: a clone that
- * has the same era, or the cluster itself before its disks were put back. See
+ * has the same era, or the cluster itself before its disks were put back. The
+ * former prefixes count too once the cluster deletes there. See
  * docs/design/buckets/jobs.md.
  */
 #ifndef SERVER_ADMIN_OBJECTS_BEACON_H
@@ -12,20 +13,35 @@
 #define BEACON_PERIOD_MS 600000
 #define BEACONS_MAX 1000 /* that one run judges */
 
+/* So long a beacon shows that its cluster runs. */
+#define BEACON_ALIVE_MS 3600000u
+
 struct beacon {
+	uint64_t prefix;
 	uint32_t node;
 	uint64_t token;
+	bool is_recent;
+};
+
+enum beacons_task {
+	BEACONS_NOTE,  /* records `foreign`, and deletes old beacons */
+	BEACONS_RENEW, /* also writes a new one; a node's only such job */
+	BEACONS_LOOK,  /* changes nothing */
+	BEACONS_LOOK_AT_FORMER, /* likewise, under the former prefixes alone */
 };
 
 /* Zeroed at first. */
 struct beacons {
-	bool renews; /* also write a new one; a node's only such job */
+	enum beacons_task task;
 
 	struct standing_list foreign; /* the result: a twin's tokens */
+	bool is_alive; /* one of those is from the last BEACON_ALIVE_MS */
 	struct bucket_job job;
 
 	/* private */
 	struct standing standing;
+	struct standing_list prefixes; /* that it looks at */
+	size_t prefix_at;
 	struct beacon *listed; /* after the judgement, those to delete */
 	size_t count;
 	unsigned refusals; /* of those deletions */
@@ -33,7 +49,7 @@ struct beacons {
 	struct standing_list own; /* this node's tokens, the newest first */
 };
 
-/* Also records `foreign` in the directory. ERR_CANCELLED: it may not write. */
+/* ERR_CANCELLED: the cluster may not write. */
 must_use struct flow_next beacons_run(struct flow *parent,
 				      struct beacons *beacons, unsigned next);
 

@@ -72,7 +72,8 @@ static struct flow_next probe_next(struct flow *flow)
 	struct bucket_check *check = flow->owner;
 	const struct object_query *page = &check->page;
 	struct s3_request request = { .method = S3_GET, .length = 1 };
-	const bool may_probe = check->probes < BUCKET_CHECK_PROBES;
+	const bool may_probe =
+		check->finds_missing || check->probes < BUCKET_CHECK_PROBES;
 	struct object_name name;
 
 	request.key = name.text;
@@ -86,7 +87,7 @@ static struct flow_next probe_next(struct flow *flow)
 	}
 	if (may_probe && (page->more || check->group_at < check->groups.count))
 		return next_page(flow);
-	if (check->probes == 0)
+	if (check->probes == 0 || check->finds_missing)
 		return flow_end(flow, check->group_err);
 	name = object_name_of(&(struct object_id){ .owner = check->prefix });
 	name.text[OBJECT_FOLDER_LEN] = '\0';
@@ -98,9 +99,19 @@ static struct flow_next probe_next(struct flow *flow)
 
 static struct flow_next probed(struct flow *flow)
 {
-	if (flow->err == ERR_NOTFOUND)
+	const struct bucket_check *check = flow->owner;
+	const enum err err = flow->err == ERR_CORRUPT ? ERR_NONE : flow->err;
+	const struct objects_lost lost = {
+		check->groups.at[check->group_at - 1],
+		check->page.objects[check->at - 1].id,
+		ERR_MISSING_BODY,
+	};
+
+	if (err == ERR_NOTFOUND && check->finds_missing)
+		objects_note_lost(flow->node->objects, &lost);
+	if (err == ERR_NOTFOUND || (!err && check->finds_missing))
 		return flow_go(flow, NEXT);
-	return flow_end(flow, flow->err == ERR_CORRUPT ? ERR_NONE : flow->err);
+	return flow_end(flow, err);
 }
 
 static struct flow_next listed(struct flow *flow)

@@ -12,6 +12,8 @@
 
 /* Zeroed at first. */
 struct bucket_check {
+	bool finds_missing; /* it tries all, and notes absent ones as lost */
+
 	unsigned probes; /* objects that were tried */
 	struct bucket_job job;
 
@@ -21,12 +23,13 @@ struct bucket_check {
 	size_t group_at;
 	enum err group_err; /* of a group that was passed over */
 	struct object_query page;
-	size_t at;
+	size_t at; /* in `page` */
 };
 
 /*
  * It succeeds if the bucket has any object of the cluster, or if none is in
  * use. ERR_NOTFOUND: it has none. Other errors: the store or a group is down.
+ * With `finds_missing`, absent objects are no error.
  */
 must_use struct flow_next bucket_check_run(struct flow *parent,
 					   struct bucket_check *check,

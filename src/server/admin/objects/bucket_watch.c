@@ -23,6 +23,7 @@
 #define UNUSED_TICK_MS 10000 /* in a cluster without the feature */
 #define WELL_MS 600000       /* between checks of the store and of the keys */
 #define UNWELL_MS 3000
+#define SEARCH_MS (24ull * 3600 * 1000) /* for what a twin has deleted */
 
 #define REACH_ASKED SLICE_LIT("?")
 #define REACHED SLICE_LIT("!")
@@ -62,6 +63,10 @@ struct bucket_watch {
 	struct object_inspection inspection;
 	struct slice_set inspected; /* objects with their live bytes then */
 	uint64_t inspect_at_ms;
+
+	struct flow search; /* for missing objects; it may take hours */
+	struct bucket_check search_check;
+	uint64_t search_at_ms;
 };
 
 /* ---- the directory ---- */
@@ -357,6 +362,40 @@ static const struct flow_step probe_steps[] = {
 static const struct flow_table probe_table =
 	FLOW_TABLE("watching the bucket", probe_steps);
 
+/* ---- what a twin has deleted while this cluster was off ---- */
+
+static struct flow_next search_all(struct flow *flow)
+{
+	struct bucket_watch *watch = flow->owner;
+
+	watch->search_check.finds_missing = true;
+	return bucket_check_run(flow, &watch->search_check, FLOW_DONE);
+}
+
+static const struct flow_step search_steps[] = {
+	{ "try every object", search_all, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table search_table =
+	FLOW_TABLE("looking for missing objects", search_steps);
+
+static void search_ended(struct flow *flow)
+{
+	struct bucket_watch *watch = flow->owner;
+
+	watch->search_at_ms = bucket_job_now_ms(flow->node) +
+			      (flow->err ? WELL_MS : SEARCH_MS);
+}
+
+static void search_if_due(struct bucket_watch *watch)
+{
+	if (!standing_has_twin(&watch->standing))
+		watch->search_at_ms = 0;
+	else if (watch->collects && !flow_is_active(&watch->search) &&
+		 bucket_job_now_ms(watch->flow.node) >= watch->search_at_ms)
+		flow_start(&watch->search, &search_table, search_ended);
+}
+
 /* ---- life ---- */
 
 static void probe_ended(struct flow *flow)
@@ -401,10 +440,11 @@ static void ended(struct flow *flow)
 	struct bucket_watch *watch = flow->owner;
 
 	rest(watch);
-	if (flow->node->objects && !watch->is_stopped)
-		ask_others_if_failing(flow->node);
-	if (flow->node->objects && !watch->is_stopped &&
-	    !flow_is_active(&watch->probe) &&
+	if (!flow->node->objects || watch->is_stopped)
+		return;
+	ask_others_if_failing(flow->node);
+	search_if_due(watch);
+	if (!flow_is_active(&watch->probe) &&
 	    bucket_job_now_ms(flow->node) >= watch->probed_ms + UNWELL_MS)
 		flow_start(&watch->probe, &probe_table, probe_ended);
 }
@@ -426,9 +466,10 @@ struct bucket_watch *bucket_watch_new(struct node *node)
 
 	flow_init(&watch->flow, node, node->main, watch);
 	flow_init(&watch->probe, node, node->main, watch);
+	flow_init(&watch->search, node, node->main, watch);
 	timer_init(&watch->timer, fired);
 	watch->is_used = node->objects != NULL;
-	watch->beacons.renews = true;
+	watch->beacons.task = BEACONS_RENEW;
 	await_beacon(watch);
 	timer_set(io_loop_timers(node->main), &watch->timer, TICK_MS);
 	return watch;
@@ -442,7 +483,8 @@ void bucket_watch_stop(struct bucket_watch *watch)
 
 bool bucket_watch_is_busy(const struct bucket_watch *watch)
 {
-	return flow_is_active(&watch->flow) || flow_is_active(&watch->probe);
+	return flow_is_active(&watch->flow) || flow_is_active(&watch->probe) ||
+	       flow_is_active(&watch->search);
 }
 
 void bucket_watch_free(struct bucket_watch **watchp)
@@ -453,6 +495,7 @@ void bucket_watch_free(struct bucket_watch **watchp)
 	bucket_watch_stop(watch);
 	beacons_fini(&watch->beacons);
 	bucket_check_fini(&watch->check);
+	bucket_check_fini(&watch->search_check);
 	buf_fini(&watch->wrong_bucket);
 	object_query_fini(&watch->query);
 	object_inspection_fini(&watch->inspection);

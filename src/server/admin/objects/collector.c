@@ -455,11 +455,8 @@ static struct flow_next gather(struct flow *flow)
 	struct collector *collector = flow->owner;
 	const struct s3_result *result = &collector->job.call.result;
 
-	add_candidates(
-		collector, result,
-		result->now_s
-			? result->now_s
-			: (int64_t)(node_expiry_time_ms(flow->node) / 1000));
+	add_candidates(collector, result,
+		       bucket_job_store_time_s(&collector->job));
 	mem_free(collector->page);
 	collector->page = result->next
 				  ? mem_dup(result->next, strlen(result->next))

@@ -4,6 +4,7 @@
 #include "server/admin/objects/job.h"
 
 #include "base/log.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin_json.h"
 
 void bucket_report_fini(struct bucket_report *report)
@@ -129,6 +130,14 @@ struct flow_next bucket_job_fail(struct bucket_job *job, enum err err,
 	buf_vprintf(&job->why, fmt, args);
 	va_end(args);
 	return flow_end(&job->flow, err);
+}
+
+int64_t bucket_job_store_time_s(const struct bucket_job *job)
+{
+	const int64_t now_s = job->call.result.now_s;
+
+	return now_s ? now_s
+		     : (int64_t)(node_expiry_time_ms(job->flow.node) / 1000);
 }
 
 const char *bucket_job_why(struct bucket_job *job)

@@ -78,6 +78,9 @@ static inline uint64_t bucket_job_now_ms(const struct node *node)
 	return clock_mono_ms(io_loop_clock(node->main));
 }
 
+/* The time of its last reply: by the store's clock, if that has sent it. */
+int64_t bucket_job_store_time_s(const struct bucket_job *job);
+
 /* Why the job has failed. Valid until it runs again. */
 const char *bucket_job_why(struct bucket_job *job);
 

@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/objects/admin_objects.c \
 	src/server/admin/objects/admin_objects.h \
 	src/server/admin/objects/admin_recall.c \
+	src/server/admin/objects/admin_reclaim.c \
 	src/server/admin/objects/beacon.c \
 	src/server/admin/objects/beacon.h \
 	src/server/admin/objects/body_recall.c \
