@@ -206,7 +206,7 @@ static struct flow_next pack(struct flow *flow)
 	round->upload = (struct object_upload){
 		.report = options->report,
 		.group = own->group,
-		.draft = { flow->node, round->permit.cipher },
+		.draft = { .node = flow->node, .cipher = round->permit.cipher },
 	};
 	round->packer = (struct packer){ .upload = &round->upload,
 					 .marks = &own->marks,
