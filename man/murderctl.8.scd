@@ -74,7 +74,8 @@ unfinished.
 	The admin socket. Overrides the path that *--config* and *--data* give.
 
 *-j*, *--json*
-	Print one JSON object instead of text.
+	Print one JSON object instead of text. If a command goes on after a failure,
+	that is its result, and the failure is reported on standard error.
 
 *-h*, *--help*
 	Show the common commands and the first words of all. With a command, the same as *help* _command_.

@@ -89,6 +89,12 @@ bool ctl_ask(const struct ctl *ctl, const char *question);
 /* Prints what a failed answer says, as text or JSON. */
 void ctl_print_failure(const struct ctl *ctl, const json_t *answer);
 
+/*
+ * The same for a command that may go on. As JSON, it is printed at exit; if a
+ * result or another failure follows, it goes to standard error as text instead.
+ */
+void ctl_note_failure(const struct ctl *ctl, const json_t *answer);
+
 /* The exit status for a failed answer. */
 enum ctl_status ctl_failure_status(const json_t *answer);
 

@@ -6,6 +6,7 @@
  * waits for a person. Failures: no answer is a no.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/confirm/ctl_confirm.h"
@@ -30,8 +31,32 @@ uint64_t ctl_number(const json_t *object, const char *key)
 	return field_number(object, key);
 }
 
+static void print_failure_text(const json_t *answer)
+{
+	fputs("murderctl: ", stderr);
+	ctl_printable_put(slice_str(ctl_text(answer, "text")), stderr);
+	fputc('\n', stderr);
+}
+
+/* Standard output takes one JSON object: the result, or else this. */
+/* tidy: allow globals: a handler of atexit has no argument */
+static json_t *held_failure;
+
+/* tidy: allow globals: standard output belongs to the process */
+static bool has_printed_json;
+
+static void release_failure(void)
+{
+	if (held_failure)
+		print_failure_text(held_failure);
+	json_decref(held_failure);
+	held_failure = NULL;
+}
+
 void ctl_print_json(const json_t *object)
 {
+	release_failure();
+	has_printed_json = true;
 	(void)ctl_printable_json(object, stdout);
 }
 
@@ -66,13 +91,27 @@ bool ctl_flush_output(void)
 
 void ctl_print_failure(const struct ctl *ctl, const json_t *answer)
 {
-	if (ctl->json) {
+	if (ctl->json)
 		ctl_print_json(answer);
+	else
+		print_failure_text(answer);
+}
+
+static void print_held_failure(void)
+{
+	if (held_failure)
+		(void)ctl_printable_json(held_failure, stdout);
+}
+
+void ctl_note_failure(const struct ctl *ctl, const json_t *answer)
+{
+	if (!ctl->json || has_printed_json ||
+	    (!held_failure && atexit(print_held_failure) != 0)) {
+		print_failure_text(answer);
 		return;
 	}
-	fputs("murderctl: ", stderr);
-	ctl_printable_put(slice_str(ctl_text(answer, "text")), stderr);
-	fputc('\n', stderr);
+	release_failure();
+	held_failure = json_deep_copy(answer);
 }
 
 enum ctl_status ctl_failure_status(const json_t *answer)

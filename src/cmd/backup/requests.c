@@ -73,7 +73,7 @@ bool request_may_repeat(struct ctl *ctl, enum err err, const json_t *answer,
 		return true;
 	}
 	ctl_end_progress(ctl);
-	ctl_print_failure(ctl, answer);
+	ctl_note_failure(ctl, answer);
 	return false;
 }
 

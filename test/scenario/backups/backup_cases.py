@@ -246,7 +246,9 @@ def a_refused_user_does_not_keep_the_others_away():
         run(old, "backup", path)
         new.user("Jane")
         text = fails(new, "restore", path, "--merge")
-        assert re.search("cannot restore the user .*jane.*: already", text)
+        result, errors = text.split("\n", 1)
+        assert json.loads(result).get("refused"), text
+        assert re.search('cannot restore the user "jane": already', errors)
         assert len(texts(new.imap("john"), site.NEWS)) == 2
         new.ctl("user", "remove", "Jane")
         run(new, "restore", path, "--merge")

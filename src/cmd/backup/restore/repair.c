@@ -192,13 +192,10 @@ static void report(const struct repair_job *job, bool complete)
 static enum ctl_status run(struct repair_job *job)
 {
 	enum ctl_status status = verify_and_fetch(job);
-	const bool wants_json = job->ctl->json;
 	bool good;
 
 	if (status != CTL_DONE)
 		return status;
-	/* It goes on after a failure, which so goes to standard error. */
-	job->ctl->json = false;
 	repair_groups(job);
 	repair_objects(job);
 	ctl_end_progress(job->ctl);
@@ -215,7 +212,6 @@ static enum ctl_status run(struct repair_job *job)
 	if (job->table_errors > 0)
 		good = tell("this node has other damage too; see "
 			    "`murderctl verify`");
-	job->ctl->json = wants_json;
 	report(job, good);
 	if (err_outcome(job->err) == OUTCOME_UNKNOWN)
 		return CTL_UNKNOWN;

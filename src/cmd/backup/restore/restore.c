@@ -593,6 +593,7 @@ static void report(const struct restore *restore)
 	field_set_number(result, "repaired", restore->repaired);
 	field_set_number(result, "new_uids", restore->renumbered);
 	field_set_number(result, "new_uidvalidity", restore->renewed);
+	field_set_number(result, "refused", restore->refused);
 	json_object_set(result, "not_restored", restore->losses);
 	if (restore->dry)
 		json_object_set(result, "plan", restore->plan);
