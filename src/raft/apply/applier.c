@@ -26,6 +26,7 @@
 #include "raft/apply/missing.h"
 #include "raft/apply/missing_import.h"
 #include "store/tables/flush.h"
+#include "store/tables/journal.h"
 
 enum apply_kind {
 	APPLY_ENTRY,
@@ -463,6 +464,7 @@ static enum err drain_transaction(struct applier *applier)
 	if (err != ERR_NONE)
 		return err;
 	meta.import_pending = applier->import_pending;
+	store_journal_note_index(txn, meta.applied_index);
 	err = apply_all(applier, txn, &meta);
 	if (err == ERR_NONE)
 		inline_bodies_retry(&applier->bodies, txn, meta.applied_index);

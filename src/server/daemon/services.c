@@ -42,6 +42,7 @@
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
 #include "server/admin/health/troubles.h"
+#include "server/admin/backup/changes.h"
 #include "server/admin/offsite/offsite.h"
 #include "server/admin/placement/balancer.h"
 #include "server/admin/placement/placement.h"
@@ -203,7 +204,7 @@
 	  certificate_holder_free) \
 	X(server, acme, acme_orderer_new, acme_orderer_stop, \
 	  acme_orderer_is_busy, acme_orderer_free) \
-	X(server, offsite, offsite_new, offsite_stop, \
+	X(server, offsite, run_offsite, offsite_stop, \
 	  offsite_is_busy, offsite_free) \
 	X(server, outside, outside_new, outside_stop, \
 	  outside_is_busy, outside_free) \
@@ -274,6 +275,11 @@ static struct cluster_clock *run_clock(struct node *node)
 {
 	cluster_clock_start(node->clock);
 	return node->clock;
+}
+
+static struct offsite *run_offsite(struct node *node)
+{
+	return offsite_new(node, changes_keep);
 }
 
 static struct stalls *watch_stalls(struct node *node)

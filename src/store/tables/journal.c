@@ -1,6 +1,7 @@
 /*
  * The journal of written keys (journal.h). An entry is a table u8, a length u16
- * and a key. Offsets count all bytes since the journal started.
+ * and a key. Offsets count all bytes since the journal started. An entry of
+ * INDEX_TABLE has a log index, and precedes all writes of later log entries.
  *
  * A write is entered before it is visible, and a mark never passes a
  * transaction that is open. So a write may be reported twice, or although it
@@ -16,6 +17,7 @@
 #include "store/tables/env_impl.h"
 
 #define RECENT_SLOTS 64
+#define INDEX_TABLE STORE_TABLES_MAX
 
 struct journal {
 	pthread_mutex_t lock;
@@ -25,7 +27,9 @@ struct journal {
 	uint64_t first;   /* the offset of `entries` */
 	uint64_t ended;   /* where the open transaction's entries begin */
 	uint64_t read;    /* the newest mark */
+	uint64_t noted;   /* where the newest entry of INDEX_TABLE ends */
 	bool misses_some; /* of the writes of the open transaction */
+	bool is_kept;
 
 	/* The writer's own. */
 	store_journal_filter *writer_filter;
@@ -72,6 +76,21 @@ static uint64_t end_of(const struct journal *journal)
 	return journal->first + journal->entries.len;
 }
 
+static bool take_entry(struct slice *entries, unsigned *table_r,
+		       struct slice *key_r)
+{
+	struct unpack in = unpack_of(*entries);
+	size_t len;
+
+	*table_r = unpack_u8(&in);
+	len = unpack_u16(&in);
+	if (!unpack_ok(&in) || len > in.rest.len)
+		return false;
+	*key_r = slice_first(in.rest, len);
+	*entries = slice_from(in.rest, len);
+	return true;
+}
+
 /* ---- writing ---- */
 
 void journal_begin(struct journal *journal)
@@ -98,18 +117,46 @@ static void stop(struct journal *journal)
 	journal->misses_some = true;
 }
 
-/* Drops what was read. If nothing was, the reader is gone. */
+/* Where the oldest quarter ends, or else the open transaction begins. */
+static uint64_t end_of_oldest(const struct journal *journal)
+{
+	struct slice rest = buf_slice(&journal->entries);
+	struct slice key;
+	unsigned table;
+
+	while (rest.len > journal->entries.len / 4 * 3 &&
+	       end_of(journal) - rest.len < journal->ended)
+		MUST(take_entry(&rest, &table, &key));
+	return end_of(journal) - rest.len;
+}
+
+/* Unless it is kept, drops what was read. If nothing was, the reader is gone.
+ */
 static void make_room(struct journal *journal)
 {
-	struct slice rest = entries_from(journal, journal->read);
+	uint64_t first =
+		journal->is_kept ? end_of_oldest(journal) : journal->read;
+	struct slice rest;
 
-	if (journal->read == journal->first) {
+	if (first <= journal->first) {
 		stop(journal);
 		return;
 	}
+	rest = entries_from(journal, first);
 	memmove(journal->entries.data, rest.data, rest.len);
 	journal->entries.len = rest.len;
-	journal->first = journal->read;
+	journal->first = first;
+}
+
+static void append(struct journal *journal, unsigned table, struct slice key)
+{
+	pack_u8(&journal->entries, (uint8_t)table);
+	pack_u16(&journal->entries, (uint16_t)key.len);
+	buf_add_slice(&journal->entries, key);
+	/* With one more entry, the buffer must not double again. */
+	if (journal->entries.len >
+	    TUNED(journal_bytes, STORE_JOURNAL_MAX - 2 * STORE_KEY_MAX))
+		make_room(journal);
 }
 
 /* Only an entry of the open transaction comes after every mark. */
@@ -123,7 +170,7 @@ static bool is_entered(const struct journal *journal, uint64_t offset,
 	if (offset < journal->ended)
 		return false;
 	entries = entries_from(journal, offset);
-	return store_journal_next(&entries, &other_table, &other) &&
+	return take_entry(&entries, &other_table, &other) &&
 	       other_table == table && slice_eq(other, key);
 }
 
@@ -137,39 +184,88 @@ void journal_add(struct journal *journal, unsigned table, struct slice key)
 	lock(journal);
 	if (!is_entered(journal, *recent, table, key)) {
 		*recent = end_of(journal);
-		pack_u8(&journal->entries, (uint8_t)table);
-		pack_u16(&journal->entries, (uint16_t)key.len);
-		buf_add_slice(&journal->entries, key);
+		append(journal, table, key);
 	}
-	/* With one more entry, the buffer must not double again. */
-	if (journal->entries.len >
-	    TUNED(journal_bytes, STORE_JOURNAL_MAX - 2 * STORE_KEY_MAX))
-		make_room(journal);
+	unlock(journal);
+}
+
+/* An earlier index that no write has followed serves as well. */
+void store_journal_note_index(struct store_txn *txn, uint64_t index)
+{
+	struct journal *journal = txn->env->journal;
+
+	if (!journal->writer_filter)
+		return;
+	lock(journal);
+	if (journal->entries.len == 0 || journal->noted != end_of(journal)) {
+		append(journal, INDEX_TABLE, slice_of(&index, sizeof(index)));
+		journal->noted = end_of(journal);
+	}
 	unlock(journal);
 }
 
 /* ---- reading ---- */
 
+static void start(struct journal *journal, store_journal_filter *filter)
+{
+	if (!journal->filter) {
+		journal->filter = filter;
+		journal->id = random_range(random_secure(), 1, INT64_MAX);
+	}
+	MUST(journal->filter == filter);
+}
+
+void store_journal_keep(struct store_txn *txn, store_journal_filter *filter,
+			bool is_kept)
+{
+	struct journal *journal = txn->env->journal;
+
+	lock(journal);
+	journal->is_kept = is_kept;
+	if (is_kept)
+		start(journal, filter);
+	unlock(journal);
+}
+
+/* False: the journal does not reach back to that log index. */
+static bool find_index(const struct journal *journal, uint64_t wanted,
+		       uint64_t *offset_r)
+{
+	struct slice rest = buf_slice(&journal->entries);
+	bool found = false;
+	struct slice key;
+	unsigned table;
+	uint64_t index;
+
+	while (take_entry(&rest, &table, &key)) {
+		if (table != INDEX_TABLE)
+			continue;
+		memcpy(&index, key.data, sizeof(index));
+		if (index > wanted)
+			break;
+		*offset_r = end_of(journal) - rest.len;
+		found = true;
+	}
+	return found;
+}
+
 bool store_journal_read(struct store_txn *txn, store_journal_filter *filter,
 			struct store_mark *mark, struct buf *entries)
 {
 	struct journal *journal = txn->env->journal;
-	uint64_t id = random_range(random_secure(), 1, INT64_MAX);
+	uint64_t offset = mark->offset;
 	bool is_known;
 
 	lock(journal);
-	if (!journal->filter) {
-		journal->filter = filter;
-		journal->id = id;
-	}
-	MUST(journal->filter == filter);
-	is_known = mark->journal == journal->id &&
-		   mark->offset >= journal->first &&
-		   mark->offset <= journal->ended;
+	start(journal, filter);
+	is_known = mark->journal == journal->id && offset >= journal->first &&
+		   offset <= journal->ended;
+	if (!is_known && mark->index > 0)
+		is_known = find_index(journal, mark->index, &offset);
 	if (is_known)
-		buf_add_slice(entries, entries_from(journal, mark->offset));
+		buf_add_slice(entries, entries_from(journal, offset));
 	journal->read = journal->ended;
-	*mark = (struct store_mark){ journal->id, journal->ended };
+	*mark = (struct store_mark){ journal->id, journal->ended, 0 };
 	if (journal->misses_some)
 		*mark = (struct store_mark){ 0 };
 	unlock(journal);
@@ -184,14 +280,8 @@ enum err store_journal_catch_up(struct store_txn *txn, struct store_txn **txn_r)
 bool store_journal_next(struct slice *entries, unsigned *table_r,
 			struct slice *key_r)
 {
-	struct unpack in = unpack_of(*entries);
-	size_t len;
-
-	*table_r = unpack_u8(&in);
-	len = unpack_u16(&in);
-	if (!unpack_ok(&in) || len > in.rest.len)
-		return false;
-	*key_r = slice_first(in.rest, len);
-	*entries = slice_from(in.rest, len);
-	return true;
+	while (take_entry(entries, table_r, key_r))
+		if (*table_r != INDEX_TABLE)
+			return true;
+	return false;
 }

@@ -4,7 +4,8 @@
  * tables is still valid if the two have nothing in common.
  *
  * The journal is in memory. It starts when it is first read, and stops when
- * STORE_JOURNAL_MAX bytes have gathered since it was last read.
+ * STORE_JOURNAL_MAX bytes have gathered since it was last read. One that is
+ * kept needs no reader, and drops its oldest entries instead.
  */
 #ifndef STORE_JOURNAL_H
 #define STORE_JOURNAL_H
@@ -19,6 +20,12 @@
 struct store_mark {
 	uint64_t journal; /* random */
 	uint64_t offset;
+
+	/*
+	 * The reader may add the log index that it has seen, or 0. That finds
+	 * the place in the journal of another replica.
+	 */
+	uint64_t index;
 };
 
 /*
@@ -26,6 +33,13 @@ struct store_mark {
  * runs for every write, and must be the same in all calls for an environment.
  */
 typedef bool store_journal_filter(unsigned *table, struct slice *key);
+
+/* Starts and keeps it, or no longer. Any thread. */
+void store_journal_keep(struct store_txn *txn, store_journal_filter *filter,
+			bool is_kept);
+
+/* Before a transaction applies the log entries that follow `index`. */
+void store_journal_note_index(struct store_txn *txn, uint64_t index);
 
 /*
  * Appends the writes since *mark to `entries`: all that `txn` sees, and perhaps

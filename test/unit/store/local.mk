@@ -24,6 +24,7 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_copy.c \
 	test/unit/store/test_deaths.c \
 	test/unit/store/test_env.c \
+	test/unit/store/test_journal.c \
 	test/unit/store/test_key.c \
 	test/unit/store/test_object_cache.c \
 	test/unit/store/test_object_record.c \

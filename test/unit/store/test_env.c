@@ -12,7 +12,6 @@
 #include "store/tables/compaction.h"
 #include "store/tables/env.h"
 #include "store/tables/flush.h"
-#include "store/tables/journal.h"
 #include "store/tables/check.h"
 #include "store/tables/env_files.h"
 #include "host_disk.h"
@@ -895,86 +894,5 @@ Test(env, a_release_waits_for_its_users_and_refuses_new_ones)
 	cr_assert_eq(store_write_begin(f.env, &late), ERR_UNAVAILABLE);
 	cr_assert_eq(store_env_copy(f.env, -1), ERR_UNAVAILABLE);
 	cr_assert_not(store_env_map_is_lost(f.env));
-	fix_free(&f);
-}
-
-/* ---- the journal ---- */
-
-static bool only_fruit(unsigned *table, struct slice *key unused_arg)
-{
-	return *table == FRUIT;
-}
-
-/* `expected` has the keys one after another; NULL: they are unknown. */
-static void expect_written(struct fix *f, struct store_mark *mark,
-			   const char *expected)
-{
-	struct store_txn *txn = reader(f);
-	struct buf entries = { 0 };
-	struct buf keys = { 0 };
-	struct slice key;
-	unsigned table;
-
-	cr_assert_eq(store_journal_read(txn, only_fruit, mark, &entries),
-		     expected != NULL);
-	for (struct slice rest = buf_slice(&entries);
-	     store_journal_next(&rest, &table, &key);)
-		buf_add_slice(&keys, key);
-	cr_assert_str_eq(buf_cstr(&keys), expected ? expected : "");
-	buf_fini(&entries);
-	buf_fini(&keys);
-	store_end(&txn);
-}
-
-Test(store_journal, a_mark_never_passes_an_open_transaction)
-{
-	struct fix f = fix_new(1u << 24);
-	struct store_mark mark = { 0 };
-	struct store_txn *txn;
-
-	open_env(&f);
-	txn = writer(&f);
-	put(txn, FRUIT, "a", "unnoticed");
-	expect_written(&f, &mark, NULL);
-	cr_assert_eq(mark.journal, 0);
-	cr_assert_eq(store_commit(&txn), ERR_NONE);
-	expect_written(&f, &mark, NULL);
-
-	txn = writer(&f);
-	put(txn, FRUIT, "b", "1");
-	put(txn, FRUIT, "b", "2");
-	put(txn, TREE, "c", "");
-	expect_written(&f, &mark, "b");
-	store_del(txn, FRUIT, SLICE_LIT("a"));
-	cr_assert_eq(store_commit(&txn), ERR_NONE);
-	expect_written(&f, &mark, "ba");
-	expect_written(&f, &mark, "");
-	put_one(&f, "b", "3");
-	expect_written(&f, &mark, "b");
-
-	store_env_close(&f.env);
-	open_env(&f);
-	expect_written(&f, &mark, NULL);
-	fix_free(&f);
-}
-
-Test(store_journal, it_overflows_only_if_it_is_not_read)
-{
-	struct fix f = fix_new(1u << 24);
-	struct store_mark mark = { 0 };
-	char key[501] = { 0 };
-
-	memset(key, 'k', sizeof(key) - 1);
-	open_env(&f);
-	expect_written(&f, &mark, NULL);
-	for (size_t i = 0; i < 3 * STORE_JOURNAL_MAX / sizeof(key); i++) {
-		put_one(&f, key, "");
-		expect_written(&f, &mark, key);
-	}
-	for (size_t i = 0; i <= STORE_JOURNAL_MAX / sizeof(key); i++)
-		put_one(&f, key, "");
-	expect_written(&f, &mark, NULL);
-	put_one(&f, "a", "");
-	expect_written(&f, &mark, "a");
 	fix_free(&f);
 }

@@ -15,6 +15,7 @@
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/mailboxes/names.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "raft/apply/history.h"
 #include "raft/apply/meta.h"
 
 /* ---- tokens ---- */
@@ -105,9 +106,66 @@ json_t *changes_take_tokens(struct buf *tokens)
 
 /* ---- positions ---- */
 
+/* The newest entries that `txn` sees. Zeroed: the group has no history. */
+static struct history_term newest_of(struct store_txn *txn)
+{
+	struct history history = { 0 };
+	struct history_term newest;
+
+	history_load(&history, txn);
+	newest = history_newest(&history);
+	history_fini(&history);
+	return newest;
+}
+
+/* After a node was reverted, a log index can stand for another entry. */
+static bool has_applied(struct store_txn *txn, const json_t *position)
+{
+	const struct history_term seen = { field_number(position, "term"),
+					   field_number(position, "first"),
+					   field_number(position, "last"),
+					   field_number(position, "checksum") };
+	struct history history = { 0 };
+	bool agrees;
+
+	history_load(&history, txn);
+	agrees = seen.term != 0 &&
+		 history_compare(&history, &seen) == HISTORY_AGREES;
+	history_fini(&history);
+	return agrees;
+}
+
+/* No command follows the position, also up to the journal's last mark. */
+static bool is_idle_since(struct store_txn *txn, const json_t *position)
+{
+	struct store_txn *newer;
+	bool is_idle;
+
+	if (store_journal_catch_up(txn, &newer))
+		return false;
+	is_idle = newest_of(newer).last == field_number(position, "last") &&
+		  !store_txn_error(newer);
+	store_end(&newer);
+	return is_idle;
+}
+
+static json_t *position_of(struct store_txn *txn, struct store_mark mark,
+			   uint64_t context)
+{
+	struct history_term newest = newest_of(txn);
+	struct meta meta;
+
+	meta_get(txn, &meta);
+	return FIELDS("journal", mark.journal, "offset", mark.offset, "context",
+		      context, "index", meta.applied_index, "term", newest.term,
+		      "first", newest.first, "last", newest.last, "checksum",
+		      newest.checksum);
+}
+
 /*
  * `context` is a digest of what the filter leaves out although a backup depends
- * on it. All is unknown when it changes.
+ * on it. All is unknown when it changes, and to another release, which may list
+ * a tree differently.
  */
 static json_t *read_journal(struct store_txn *txn, const json_t *request,
 			    store_journal_filter *filter, uint64_t context,
@@ -116,16 +174,20 @@ static json_t *read_journal(struct store_txn *txn, const json_t *request,
 	const json_t *since = json_object_get(request, "since");
 	struct store_mark mark = { 0 };
 	json_t *answer = json_object();
+	bool is_applied = false;
 
-	if (field_number(since, "context") == context)
-		mark = (struct store_mark){ field_number(since, "journal"),
-					    field_number(since, "offset") };
+	context ^= xxh3(SLICE_LIT(PACKAGE_VERSION));
+	if (field_number(since, "context") == context) {
+		is_applied = has_applied(txn, since);
+		mark.journal = field_number(since, "journal");
+		mark.offset = field_number(since, "offset");
+		mark.index = is_applied ? field_number(since, "index") : 0;
+	}
 	field_mark(answer, "known",
-		   store_journal_read(txn, filter, &mark, entries));
+		   store_journal_read(txn, filter, &mark, entries) ||
+			   (is_applied && is_idle_since(txn, since)));
 	if (mark.journal != 0)
-		field_set(answer, "position",
-			  FIELDS("journal", mark.journal, "offset", mark.offset,
-				 "context", context));
+		field_set(answer, "position", position_of(txn, mark, context));
 	return answer;
 }
 
@@ -270,4 +332,12 @@ json_t *changes_of_group(struct store_txn *txn, const json_t *request)
 	field_set(answer, "mailboxes", ids);
 	buf_fini(&entries);
 	return answer;
+}
+
+/* ---- all groups ---- */
+
+void changes_keep(struct store_txn *txn, uint32_t group, bool is_kept)
+{
+	store_journal_keep(txn, group == 0 ? filter_directory : filter_group,
+			   is_kept);
 }

@@ -2,9 +2,9 @@
  * The feed of changes, by which a backup lists only some trees
  * (docs/design/buckets/changes.md).
  *
- * A request has "since": the "position" of an earlier answer. An answer has
- * "known" and the changes, unless they are unknown. Without a "position", the
- * request should be sent again in a moment.
+ * A request has "since": the "position" of an earlier answer of any replica. An
+ * answer has "known" and the changes, unless they are unknown. Without a
+ * "position", the request should be sent again in a moment.
  */
 #ifndef SERVER_BACKUP_CHANGES_H
 #define SERVER_BACKUP_CHANGES_H
@@ -23,6 +23,9 @@ must_use enum err changes_of_directory(struct store_txn *txn,
 
 /* "mailboxes": the ids of those that may have changed. */
 json_t *changes_of_group(struct store_txn *txn, const json_t *request);
+
+/* Makes the replica ready for a position that another one has given. */
+void changes_keep(struct store_txn *txn, uint32_t group, bool is_kept);
 
 /* Adds the token of a range in the directory to `tokens`, a struct buf. */
 store_tracer changes_trace;

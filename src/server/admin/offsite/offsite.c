@@ -318,9 +318,13 @@ static void on_backup_result(struct offsite_job *job, const json_t *result)
 		return;
 	}
 	offsite->has_reported = true;
+	/* A child also reports progress while it waits for its next round. */
+	if (!json_object_get(result, "complete")) {
+		if (offsite->due_ms < offsite_now_ms(offsite))
+			offsite->due_ms = offsite_now_ms(offsite);
+		return;
+	}
 	offsite->due_ms = offsite_now_ms(offsite);
-	if (!json_object_get(result, "complete"))
-		return; /* progress */
 	if (offsite->claimed_ms < offsite->own.last_ms)
 		offsite->claimed_ms = offsite->own.last_ms;
 	if (began_ms > time_ms)
@@ -470,11 +474,28 @@ static void take_turn(struct offsite *offsite)
 	}
 }
 
+/* A child that takes over asks what has changed since the newest snapshot. */
+static void keep_journals(const struct offsite *offsite)
+{
+	const struct node *node = offsite->node;
+	struct store_txn *txn;
+
+	for (unsigned i = 0; i < node->group_count; i++) {
+		uint32_t group = node_group(node, i)->number;
+
+		if (!node_read_begin(node, group, &txn))
+			continue;
+		offsite->keep_journal(txn, group, offsite->settings != NULL);
+		store_end(&txn);
+	}
+}
+
 static void tick(struct timer *timer)
 {
 	struct offsite *offsite = container_of(timer, struct offsite, timer);
 	struct facts facts;
 
+	keep_journals(offsite);
 	watch_child(offsite);
 	watch_prune(offsite);
 	if (offsite->settings && read_facts(offsite, &facts) &&
@@ -501,7 +522,7 @@ static bool is_same(const char *a, const char *b)
 	return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-/* A new child must read the bucket's indexes again, so most reloads keep it. */
+/* A new child reads the bucket's indexes again, so most reloads keep it. */
 static bool has_changed(const struct settings_backup *before,
 			const struct settings_backup *now)
 {
@@ -543,11 +564,12 @@ static void on_reload(void *arg, const struct node_event *event unused_arg)
 	load_settings(arg);
 }
 
-struct offsite *offsite_new(struct node *node)
+struct offsite *offsite_new(struct node *node, offsite_keeper *keep_journal)
 {
 	struct offsite *offsite = mem_zalloc(1, sizeof(*offsite));
 
 	offsite->node = node;
+	offsite->keep_journal = keep_journal;
 	offsite->backup = (struct offsite_job){ .node = node,
 						.name = "off-site backup",
 						.on_result = on_backup_result };

@@ -12,7 +12,11 @@
 
 struct offsite;
 
-struct offsite *offsite_new(struct node *node);
+/* Keeps the journal of changes of a replica, or no longer. */
+typedef void offsite_keeper(struct store_txn *txn, uint32_t group,
+			    bool is_kept);
+
+struct offsite *offsite_new(struct node *node, offsite_keeper *keep_journal);
 void offsite_stop(struct offsite *offsite);
 bool offsite_is_busy(const struct offsite *offsite);
 void offsite_free(struct offsite **offsitep);

@@ -46,6 +46,7 @@ struct offsite_report {
 /* Times are monotonic, except those of snapshots. */
 struct offsite {
 	struct node *node;
+	offsite_keeper *keep_journal;
 	struct timer timer;
 	struct offsite_report own;
 	struct offsite_report *others; /* PEERS_MAX; NULL before the first */
