@@ -1434,7 +1434,9 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	It prints a line for each, and tries again after a failure. The exit status is 0
 	after SIGTERM or SIGINT, and 1 if _dir_ cannot be used at the start. With *--json*,
 	each round prints an object with *complete*, and a long one also prints objects with
-	*progress*. Monitoring learns of one snapshot an hour. Releases before 0.26 cannot
+	*progress*. *listed* counts how often a round has listed a user or a shared
+	tree. A new process goes on from the newest snapshot.
+	Monitoring learns of one snapshot an hour. Releases before 0.26 cannot
 	read a _dir_ that *--every* has created.
 
 	Expunged messages, deleted mailboxes and removed users are not backed up,

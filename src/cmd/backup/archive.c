@@ -66,8 +66,9 @@ bool archive_open(struct archive *archive, const struct ctl *ctl,
 		.ctl = ctl, .path = path, .complete = true, .lock = -1
 	};
 	archive->listed_ms = clock_mono_ms(io_clock());
+	archive->stays_open = line->options[OPT_EVERY] != NULL;
 	/* This counts for a new directory. */
-	archive->is_layered = line->options[OPT_EVERY] != NULL;
+	archive->is_layered = archive->stays_open;
 	archive->cipher = key_file ? read_key(key_file) : NULL;
 	if (key_file && !archive->cipher)
 		return false;

@@ -46,6 +46,7 @@ struct archive {
 	int lock;
 
 	/* for archive_resume */
+	bool stays_open;       /* --every */
 	bool has_added;        /* the last attempt has succeeded */
 	unsigned attempts;     /* since all files were listed */
 	uint64_t listed_ms;    /* when that was, by the monotonic clock */
@@ -83,6 +84,15 @@ must_use bool archive_resume(struct archive *archive, bool *same_r);
  * or files have been lost that any of them may need.
  */
 uint64_t archive_restorable_ms(struct archive *archive);
+
+/*
+ * Such a writer starts without the indexes of a bucket's bodies. This reads a
+ * few of them, between two attempts. False: none is left, or it has failed.
+ */
+bool archive_read_more(struct archive *archive);
+
+/* Reads the rest of them. */
+must_use bool archive_read_all(struct archive *archive);
 
 /* Excludes all other commands from now on. False: one is running. */
 must_use bool archive_lock_alone(struct archive *archive);

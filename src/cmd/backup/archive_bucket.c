@@ -101,6 +101,8 @@ bool archive_survey(struct archive *archive)
 		json_decref(named);
 		return false;
 	}
+	/* A later pack may have the copy of a blob that is in use. */
+	archive->blobs.puts_off = false;
 	set = json_object();
 	FIELD_EACH_KEY (ledger->snapshots, it)
 		if (archive_is_snapshot(json_object_iter_key(it)))
@@ -129,6 +131,7 @@ static void open_ledger(struct archive *archive, enum archive_use use)
 		blobs_open_remote(blobs, archive->storage, archive->cipher);
 		blobs->ctl = archive->ctl;
 		blobs->adds = use == ARCHIVE_ADD;
+		blobs->puts_off = blobs->adds && archive->stays_open;
 		blobs->expects_losses = blobs->adds || use == ARCHIVE_PRUNE;
 	}
 	archive->ledger = ledger_new(archive->storage, archive->cipher, blobs,

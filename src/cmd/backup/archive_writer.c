@@ -3,6 +3,7 @@
  */
 #include "base/fault.h"
 #include "cmd/backup/archive_private.h"
+#include "cmd/backup/bucket/remote.h"
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
 #include "io/clock.h"
@@ -17,6 +18,17 @@ void archive_rest(struct archive *archive)
 	if (archive->kind->rest)
 		archive->kind->rest(archive);
 	CRASH_POINT("backup_rested");
+}
+
+bool archive_read_more(struct archive *archive)
+{
+	return remote_has_unread(&archive->blobs) &&
+	       !archive->storage->failed && remote_read_some(&archive->blobs);
+}
+
+bool archive_read_all(struct archive *archive)
+{
+	return remote_read_all(&archive->blobs);
 }
 
 static bool is_current(struct archive *archive)

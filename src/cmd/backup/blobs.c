@@ -634,12 +634,24 @@ static void collect(void *text, struct slice bytes)
 	buf_add_slice(text, bytes);
 }
 
+/* What a bucket says about the kind of a pack is only a hint. */
+static bool find_document(struct blobs *blobs, const struct sha256 *hash,
+			  struct blob *blob_r)
+{
+	if (blob_find(blobs, hash, blob_r))
+		return true;
+	if (!remote_has_unread(blobs))
+		return false;
+	blobs->failed |= !remote_read_all(blobs);
+	return blob_find(blobs, hash, blob_r);
+}
+
 bool blobs_load_text(struct blobs *blobs, const struct sha256 *hash,
 		     struct buf *out)
 {
 	struct blob blob;
 
-	return blob_find(blobs, hash, &blob) &&
+	return find_document(blobs, hash, &blob) &&
 	       blob.entry.size <= BACKUP_DOCUMENT_MAX &&
 	       blob_read(blobs, &blob, collect, out);
 }

@@ -59,6 +59,7 @@ struct pack {
 	bool listed;      /* by a notice or a snapshot (ledger.h) */
 	bool own;         /* this process has written it */
 	bool has_needed;  /* blobs with BLOB_NEEDED */
+	bool is_unread; /* its index has been put off, so it has no blobs yet */
 };
 
 struct blob {
@@ -81,6 +82,7 @@ struct blobs {
 	bool adds; /* blob_find skips condemned packs, and sets BLOB_NEEDED */
 	/* If not, the storage fails when a blob vanishes during the command. */
 	bool expects_losses;
+	bool puts_off; /* remote_update leaves the indexes of bodies unread */
 
 	/* private */
 	struct storage *storage;

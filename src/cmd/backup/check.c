@@ -191,6 +191,15 @@ static void note_passed(struct check *check, const json_t *layers)
 	check->layer_count = json_array_size(layers);
 }
 
+/* They are only a hint (take_watches.h), so a snapshot is whole without. */
+static void mark_watches(struct check *check, const json_t *root)
+{
+	const json_t *hashes;
+
+	FIELD_EACH (json_object_get(root, "watches"), hashes)
+		(void)check_documents(check, hashes);
+}
+
 bool check_snapshot(struct check *check, const char *name)
 {
 	struct tree_list trees = { 0 };
@@ -213,6 +222,7 @@ bool check_snapshot(struct check *check, const char *name)
 		(void)tell("snapshot %s: the cluster's settings or foreign "
 			   "mailboxes are missing or damaged",
 			   name);
+	mark_watches(check, root);
 	for (size_t i = 0; i < trees.count; i++)
 		if (!check_tree(check, &trees.at[i]))
 			good = false;
@@ -240,7 +250,9 @@ bool check_copy_blob(struct blobs *blobs, const struct blob *blob)
 {
 	struct copy copy = { blobs, BLOB_BODY };
 
-	if (*blob_marks(blob) & CHECK_DOCUMENT)
+	/* A backup has not marked the documents. */
+	if ((*blob_marks(blob) & CHECK_DOCUMENT) ||
+	    (blobs->adds && !blob->pack->only_bodies))
 		copy.kind = BLOB_DOCUMENT;
 	blobs_begin(blobs, copy.kind);
 	if (!blob_read(blobs, blob, copy_bytes, &copy))

@@ -135,6 +135,8 @@ void heal_begin(const struct ctl *ctl, struct archive *archive)
 	json_t *marked = heal_marked(archive);
 	struct blob blob;
 
+	if (json_object_size(marked) > 0)
+		blobs->failed |= !remote_read_all(blobs);
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
 

@@ -21,6 +21,7 @@ static json_t *describe(struct archive *archive, const char *name)
 	(void)moment_of_name(name, &time_ms);
 	json_object_del(item, "root");
 	json_object_del(item, "index");
+	json_object_del(item, "feed");
 	field_set(item, "snapshot", json_string(name));
 	field_set_number(item, "time", time_ms / 1000);
 	if (archive_stored_ms(archive, name) != 0)

@@ -69,4 +69,5 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/take/take_feed.c src/cmd/backup/take/take_feed.h \
 	src/cmd/backup/take/take_listing.c src/cmd/backup/take/take_listing.h \
 	src/cmd/backup/take/take_recheck.c src/cmd/backup/take/take_recheck.h \
+	src/cmd/backup/take/take_watches.c src/cmd/backup/take/take_watches.h \
 	src/cmd/backup/take/take_mail.c

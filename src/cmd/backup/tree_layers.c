@@ -104,21 +104,25 @@ bool tree_layers_differ(struct blobs *blobs, const json_t *before,
 /* ---- writing ---- */
 
 /* The blob has the other fields. */
-static bool is_equal(const struct tree_entry *a, const struct tree_entry *b)
+static bool is_equal(const struct tree_entry *a, const struct tree_entry *b,
+		     bool with_watches)
 {
 	return sha256_eq(&a->blob, &b->blob) &&
-	       memcmp(&a->stamp, &b->stamp, sizeof(a->stamp)) == 0;
+	       memcmp(&a->stamp, &b->stamp, sizeof(a->stamp)) == 0 &&
+	       (!with_watches || slice_eq(a->watch, b->watch));
 }
 
 void tree_layers_compare(struct tree_list *before, struct tree_list *now,
-			 json_t *removed)
+			 bool with_watches, json_t *removed)
 {
 	for (size_t i = 0; i < now->count; i++) {
 		struct tree_entry *entry = &now->at[i];
 		const struct tree_entry *old =
 			tree_list_find(before, entry->name);
 
-		entry->layer = old && is_equal(old, entry) ? old->layer : 0;
+		entry->layer = old && is_equal(old, entry, with_watches)
+				       ? old->layer
+				       : 0;
 		json_object_del(removed, entry->name);
 	}
 	for (size_t i = 0; i < before->count; i++)
@@ -168,8 +172,8 @@ static size_t choose_layer(size_t count, const struct tree_list *trees,
 	return count + 1;
 }
 
-void tree_layers_store(struct blobs *blobs, json_t *hashes,
-		       struct tree_list *trees, json_t *removed)
+size_t tree_layers_store(struct blobs *blobs, json_t *hashes,
+			 struct tree_list *trees, json_t *removed)
 {
 	size_t n = choose_layer(json_array_size(hashes), trees, removed);
 	struct tree_list own = { 0 };
@@ -177,7 +181,7 @@ void tree_layers_store(struct blobs *blobs, json_t *hashes,
 	json_t *layer;
 
 	if (n == 0)
-		return;
+		return 0;
 	if (n == 1)
 		json_object_clear(removed);
 	for (size_t i = 0; i < trees->count; i++) {
@@ -205,4 +209,5 @@ void tree_layers_store(struct blobs *blobs, json_t *hashes,
 	field_append(hashes, tree_layers_put(blobs, layer, &own, true));
 	json_decref(layer);
 	tree_list_fini(&own);
+	return n;
 }

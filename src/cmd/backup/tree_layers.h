@@ -26,11 +26,14 @@ json_t *tree_layers_load(struct blobs *blobs, const json_t *hashes,
  * layer, and those that are gone are added to `removed`.
  */
 void tree_layers_compare(struct tree_list *before, struct tree_list *now,
-			 json_t *removed);
+			 bool with_watches, json_t *removed);
 
-/* Stores what has layer 0, and updates all three to the new layers. */
-void tree_layers_store(struct blobs *blobs, json_t *hashes,
-		       struct tree_list *trees, json_t *removed);
+/*
+ * Stores what has layer 0, and updates all three to the new layers. Returns the
+ * number of the new layer; 0: nothing has changed.
+ */
+size_t tree_layers_store(struct blobs *blobs, json_t *hashes,
+			 struct tree_list *trees, json_t *removed);
 
 /*
  * Gives the trees by which the layers `now` differ from `before`, and perhaps

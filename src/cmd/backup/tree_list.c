@@ -54,7 +54,9 @@ void tree_list_copy_watch(struct tree_list *list,
 
 	own->is_doubted = from->is_doubted;
 	own->mailboxes = from->mailboxes;
-	if (from->watch.len > 0)
+	if (from->watch.len == 0)
+		own->watch = SLICE_NONE;
+	else if (!slice_eq(own->watch, from->watch))
 		own->watch = arena_slice(&list->names, from->watch);
 }
 

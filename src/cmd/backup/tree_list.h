@@ -77,7 +77,7 @@ const struct tree_entry *tree_list_find_user(struct tree_list *list,
 					     const char *user);
 const struct tree_entry *tree_list_find_id(struct tree_list *list, uint64_t id);
 
-/* Gives an entry of the list the watch of another with the same blob. */
+/* Gives an entry of the list the watch of another, which may have none. */
 void tree_list_copy_watch(struct tree_list *list,
 			  const struct tree_entry *entry,
 			  const struct tree_entry *from);

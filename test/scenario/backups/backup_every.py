@@ -4,7 +4,9 @@
 import itertools
 import json
 import os
+import pathlib
 import random
+import shutil
 import signal
 import struct
 import subprocess
@@ -130,8 +132,8 @@ def changes(node, chance):
                          b"To: jane@example.org\r\n" + message(number))
 
     def move_john():
-        node.ctl("user", "move", "john",
-                 str(3 - node.ctl("user", "show", "john")["group"]))
+        group = node.ctl("user", "show", "john")["group"]
+        node.ctl("user", "move", "john", "2" if group == 1 else "1")
 
     return [
         store(jane, "INBOX", r"\Seen"), store(john, JANES, r"\Seen"),
@@ -250,6 +252,8 @@ def failed_rounds_lose_no_change_and_cost_no_full_listing():
                            lambda line, at=now_ms: line["began_ms"] > at)
                 refused.clear()
                 assert_as_full_listing(node, process, snapshots, step)
+        node.ctl("mailbox", "acl", "user.john", "jane", "lr")
+        assert_first_round_as_full_listing(node, snapshots, "a new process")
         assert run(node, "backup", "verify", path)["ok"]
     assert "users" not in parts
 
@@ -300,6 +304,92 @@ def replicas_that_restart_hide_no_change():
                 nodes[number].start()
                 process.send_signal(signal.SIGCONT)
                 assert_as_full_listing(other, process, snapshots, number)
+
+
+def first_round(node, path, **env):
+    with running(node, path, "1d", **env) as process:
+        return next_round(process, lambda line: line["complete"])
+
+
+def assert_first_round_as_full_listing(node, snapshots, what):
+    """Returns the most trees that a new process has listed."""
+    listed = 0
+    for _ in range(10):  # see assert_as_full_listing
+        line = first_round(node, snapshots.path,
+                           MURDER_TUNE="backup_watch_bytes=2000")
+        listed = max(listed, line["listed"])
+        with site.directory() as path:
+            name = run(node, "backup", path, **NO_FEED)["snapshot"]
+            if snapshots.contents(line["snapshot"]) == Snapshots(
+                    path).contents(name):
+                return listed
+    raise AssertionError(what)
+
+
+@needs_faults
+def a_new_process_on_another_node_lists_only_what_has_changed():
+    seed = int(os.environ.get("MURDER_SEED", random.randrange(1 << 32)))
+    chance = random.Random(seed)
+    with cluster.Cluster(3, two_groups()) as nodes, site.directory() as path:
+        site.fill(nodes[0])
+        nodes[0].cyrus_user("cyrus")
+        add_users(nodes[0], range(40))
+        lists = changes(nodes[0], chance)
+        snapshots = Snapshots(path)
+        for node in nodes:  # that starts its journals
+            first_round(node, path)
+        for node in itertools.cycle(nodes):
+            lists = [steps for steps in lists if steps]
+            if not lists:
+                break
+            for steps in chance.sample(lists, min(len(lists), 3)):
+                steps.pop(0)()
+            assert assert_first_round_as_full_listing(
+                node, snapshots, seed) < 20, seed
+        run(nodes[0], "backup", "prune", path, "--keep", "1", "--compact")
+        line = first_round(nodes[1], path)
+        assert line["listed"] < 20
+        assert line["mailboxes"] == run(nodes[0], "backup", path)["mailboxes"]
+        # A single backup leaves no position.
+        assert first_round(nodes[2], path)["listed"] > 40
+        assert run(nodes[0], "backup", "verify", path)["ok"]
+        with murder.Node() as new:
+            run(new, "restore", path)
+            assert site.everything(new) == site.everything(nodes[0])
+
+
+@needs_faults
+def a_position_counts_only_in_its_own_history():
+    """The node is reverted, and reaches the same log index with other mail."""
+    def deliver(user, count):
+        with node.lmtp() as lmtp:
+            for number in range(count):
+                lmtp.deliver("a@b", [user], message(number))
+
+    with murder.Node(settings="mail_groups = 1;") as node, \
+            site.directory() as path, site.directory() as disk, \
+            site.directory() as other:
+        add_users(node, range(3))
+        deliver("u0", 1)
+        node.stop()
+        shutil.copytree(node.data, disk)
+        node.start()
+        deliver("u1", 3)
+        first_round(node, path)
+        node.stop()
+        for file in disk.rglob("*"):  # in place, as a snapshot of the disk is
+            if file.is_file():
+                copy = node.data / file.relative_to(disk)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(file, copy)
+        for file in list(pathlib.Path(node.data).rglob("*")):
+            if file.is_file() and not (
+                    disk / file.relative_to(node.data)).exists():
+                file.unlink()
+        node.start()
+        first_round(node, other)  # that starts its journals
+        deliver("u2", 9)
+        assert_first_round_as_full_listing(node, Snapshots(path), "reverted")
 
 
 def add_users(node, numbers):

@@ -281,6 +281,66 @@ def is_restorable(place, node):
     return job.returncode == 0
 
 
+def packs_read(place):
+    return {seen.key for seen in place.store.requests
+            if seen.method == "GET" and "/packs/" in seen.key}
+
+
+def with_packs_of_bodies(place, node):
+    """Returns them. The INBOX has so many lists of rows that they are due to
+    be joined."""
+    node.user("jane")
+    jane = node.imap("jane")
+    for number in range(9):
+        ok(jane.append("INBOX", None, None, noise(number, 30000)))
+        run(node, "backup", *place.add)
+    return {key for key, size in place.bucket.sizes("site/packs/").items()
+            if size > 15000}
+
+
+@needs_faults
+def a_new_writer_does_not_wait_for_the_indexes_of_bodies():
+    with place_and_node() as (place, node):
+        assert len(with_packs_of_bodies(place, node)) == 9
+        jane = node.imap("jane")
+        for number, change in enumerate((
+                lambda: None, lambda: expunge(jane, "INBOX", "1:6"))):
+            bodies = {key for key, size in place.bucket.sizes(
+                "site/packs/").items() if size > 15000}
+            change()
+            append(jane, "INBOX", 100 + number)
+            place.store.reset_counts()
+            with writer(node, *place.add, tune="backup_reads_indexes=0"
+                        ) as next_round:
+                line = next_round()
+            assert line["complete"] and line["written"] < 15000
+            assert bodies and not bodies & packs_read(place)
+            assert place.restored(users=["jane"]) == site.everything(
+                node, ["jane"])
+            run(node, *place.keep_newest("--compact"))
+        with writer(node, *place.add) as next_round:
+            next_round()
+            count = next_round()["messages"]
+            ok(jane.uid("COPY", "7", "INBOX"))
+            while (line := next_round())["messages"] == count:
+                continue
+            assert line["written"] < 15000
+        place.verify(node)
+
+
+@needs_faults
+def a_new_writer_stores_again_what_the_unread_packs_have_lost():
+    for harm, *more in ("forget",), ("truncate", 100), ("corrupt",):
+        with place_and_node() as (place, node):
+            victim = with_large_body(place, node)
+            getattr(place.bucket, harm)(victim, *more)
+            if harm == "corrupt":
+                assert victim in fails(node, "backup", "verify", *place.add)
+            with writer(node, *place.add) as next_round:
+                until(lambda: next_round().get("written", 0) > 40000)
+            assert inbox(place) == [noise(1, 50000)]
+
+
 @needs_faults
 def a_writer_goes_on_through_prunes_outages_and_losses():
     with place_and_node() as (place, node):

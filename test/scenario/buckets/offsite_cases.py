@@ -52,6 +52,57 @@ def another_node_takes_over_from_one_that_is_dead_or_silent():
 
 
 @test
+def the_first_snapshot_after_a_death_has_and_costs_what_has_changed():
+    def snapshots():
+        return node.ctl("backup", "list", *site.words())["snapshots"]
+
+    def restored(*options):
+        with murder.Node(settings="mail_groups = 1;") as new:
+            new.ctl("restore", *site.words(), *options)
+            assert len(new.ctl("user", "list")["users"]) == 41
+            return backup_site.everything(new, users)
+
+    users = ("jane", "jack")
+    with Site(who=ADD_ONLY) as site:
+        site.more = "mail_groups = 2;"
+        with site.cluster() as nodes:
+            backup_site.fill(nodes[0])
+            nodes[0].ctl("user", "import", "-", "--format", "csv",
+                         stdin="user,password\n" + "".join(
+                             f"u{n},{{SSHA}}{'A' * 32}\n" for n in range(40)))
+            runner = await_runner(nodes.nodes)
+            node = others(nodes, runner)[0]
+            site.store.inject(DENY)  # the changes are in no snapshot
+            with node.imap("jane") as jane:
+                ok(jane.rename("Work", "Play"))
+                ok(jane.delete("Empty"))
+                backup_site.expunge(jane, "INBOX", "1")
+                backup_site.append(jane, backup_site.NEWS, 50)
+            node.ctl("user", "remove", "u7")
+            node.ctl("user", "rename", "john", "jack")
+            node.ctl("user", "passwd", "jack",
+                     stdin=murder.PASSWORD % "jack" + "\n")
+            group = node.ctl("user", "show", "jack")["group"]
+            node.ctl("user", "move", "jack", "2" if group == 1 else "1")
+            runner.kill()
+            for user in users:  # each group has a leader again
+                until(lambda user=user: node.imap(user).append(
+                    "INBOX", None, None, message(51))[0] == "OK")
+            until(lambda: all(nodes.leader(row["group"]) for row in
+                              node.status()["cluster_groups"]))
+            wanted = backup_site.everything(node, users)
+            count = len(site.bucket.keys("snapshots/"))
+            site.store.heal()
+            await_snapshot(node)
+            first = snapshots()[count]
+            assert 0 < first["listed"] < 15, first
+            assert restored("--at", first["snapshot"]) == wanted
+            append(node, "jack", 52)
+            await_snapshot(node)
+            assert restored() == backup_site.everything(node, users)
+
+
+@test
 def another_node_takes_over_from_one_that_cannot_use_the_store():
     with Site(tune=QUICK + "offsite_stall_ms=8000") as site:
         site.more = 'local_settings = [ "backup.url" ];'

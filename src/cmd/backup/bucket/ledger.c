@@ -3,12 +3,14 @@
  *
  *   pending/NAME.RANDOM.json   the snapshot's file, in advance
  *   notices/TIME.RANDOM.json   {"condemned":[PACK...], "packs":[PACK...],
- *                              "replaces":[FILE...]}
+ *                              "bodies":NUMBER, "replaces":[FILE...]}
  *   snapshots/NAME.json        has "ledger": {"notices":[FILE...],
- *                              "packs":[PACK...], "losses":NUMBER}
+ *                              "packs":[PACK...], "bodies":NUMBER,
+ *                              "losses":NUMBER}
  *
  * A notice lists the packs that stay. Each snapshot lists the packs that were
  * added since the one before, and has a digest of all those that are missing.
+ * The first "bodies" packs of a list have no documents.
  * test/model/prune.pml is the model.
  */
 #include "cmd/backup/bucket/ledger.h"
@@ -463,6 +465,46 @@ bool ledger_knows_losses(const struct ledger *ledger, const char *name)
 	return knows;
 }
 
+static void note_bodies(struct ledger *ledger, json_t *texts)
+{
+	FIELD_EACH_KEY (texts, it) {
+		json_t *file = parse(texts, json_object_iter_key(it));
+		const json_t *part = texts == ledger->notices
+					     ? file
+					     : json_object_get(file, "ledger");
+
+		remote_note_bodies(ledger->blobs,
+				   json_object_get(part, "packs"),
+				   field_number(part, "bodies"));
+		json_decref(file);
+	}
+}
+
+static bool newest_has_losses(const struct ledger *ledger)
+{
+	const char *newest = "";
+	json_t *file;
+	bool has;
+
+	FIELD_EACH_KEY (ledger->snapshots, it)
+		if (strcmp(json_object_iter_key(it), newest) > 0)
+			newest = json_object_iter_key(it);
+	file = parse(ledger->texts, newest);
+	has = field_number(json_object_get(file, "ledger"), "losses") != 0;
+	json_decref(file);
+	return has;
+}
+
+static bool read_packs(struct ledger *ledger)
+{
+	/* A damaged index is one of them, and must count again. */
+	if (ledger->blobs->puts_off && newest_has_losses(ledger))
+		ledger->blobs->puts_off = false;
+	note_bodies(ledger, ledger->notices);
+	note_bodies(ledger, ledger->texts);
+	return remote_update(ledger->blobs);
+}
+
 /* Model step K1. */
 static bool survey_once(struct ledger *ledger)
 {
@@ -470,7 +512,7 @@ static bool survey_once(struct ledger *ledger)
 		return read_snapshots(ledger);
 	return read_notices(ledger) && read_snapshots(ledger) &&
 	       (!ledger->pending || read_pending(ledger)) &&
-	       remote_update(ledger->blobs) && knows_notices(ledger);
+	       read_packs(ledger) && knows_notices(ledger);
 }
 
 bool ledger_survey(struct ledger *ledger)
@@ -574,20 +616,39 @@ static bool is_new(const struct ledger *ledger, struct pack *pack)
 		json_object_get(ledger->missing, pack_name(pack)));
 }
 
+/* Sets "packs" and "bodies" of a snapshot's ledger or of a notice. */
+static void list_packs(const struct ledger *ledger,
+		       bool (*selects)(const struct ledger *, struct pack *),
+		       json_t *part)
+{
+	const struct blobs *blobs = ledger->blobs;
+	json_t *packs = json_array();
+	json_t *others = json_array();
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		struct pack *pack = blobs->packs[i];
+
+		if (selects(ledger, pack))
+			field_append(pack->only_bodies ? packs : others,
+				     pack_name(pack));
+	}
+	field_set_number(part, "bodies", json_array_size(packs));
+	json_array_extend(packs, others);
+	field_set(part, "packs", packs);
+	json_decref(others);
+}
+
 static bool store_snapshot(struct ledger *ledger, const char *name,
 			   const json_t *summary)
 {
 	struct blobs *blobs = ledger->blobs;
 	json_t *file = json_deep_copy(summary);
-	json_t *packs = json_array();
+	json_t *part = FIELDS("notices", keys_of(ledger->notices), "losses",
+			      digest_losses(ledger));
 	bool good;
 
-	for (uint32_t i = 0; i < blobs->pack_count; i++)
-		if (is_new(ledger, blobs->packs[i]))
-			field_append(packs, pack_name(blobs->packs[i]));
-	field_set(file, "ledger",
-		  FIELDS("notices", keys_of(ledger->notices), "packs", packs,
-			 "losses", digest_losses(ledger)));
+	list_packs(ledger, is_new, part);
+	field_set(file, "ledger", part);
 	good = store(ledger, LEDGER_SNAPSHOTS, name, file, ledger->texts);
 	json_decref(file);
 	if (!good)
@@ -670,6 +731,11 @@ bool ledger_drop(struct ledger *ledger, json_t *names)
 		drop_pending(ledger, names, 0));
 }
 
+static bool stays(const struct ledger *ledger unused_arg, struct pack *pack)
+{
+	return pack->listed && !pack->gone && !pack->condemned;
+}
+
 /*
  * Model steps K7 and K8. The notice tells another prune, which may have listed
  * the snapshots too early, that it can no longer trust the announcements.
@@ -678,19 +744,18 @@ bool ledger_publish(struct ledger *ledger)
 {
 	struct blobs *blobs = ledger->blobs;
 	json_t *condemned = keys_of(ledger->missing);
-	json_t *packs = json_array();
-	json_t *notice = FIELDS("condemned", condemned, "packs", packs,
-				"replaces", keys_of(ledger->notices));
+	json_t *notice = FIELDS("condemned", condemned, "replaces",
+				keys_of(ledger->notices));
 	struct buf name = { 0 };
 	bool good;
 
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
 
-		if (!pack->gone && (pack->condemned || pack->listed))
-			field_append(pack->condemned ? condemned : packs,
-				     pack_name(pack));
+		if (!pack->gone && pack->condemned)
+			field_append(condemned, pack_name(pack));
 	}
+	list_packs(ledger, stays, notice);
 	replace(&ledger->old_notices, json_copy(ledger->notices));
 	moment_name(clock_wall_ms(io_clock()), &name);
 	add_random(&name);

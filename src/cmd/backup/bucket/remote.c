@@ -26,7 +26,12 @@ struct frame_name {
 
 struct remote {
 	json_t *numbers; /* of the packs, by name; null: the index is damaged */
+	json_t *bodies;  /* as keys: see remote_note_bodies */
 	bool is_outdated;
+
+	/* The numbers of the packs that may still be unread. */
+	uint32_t unread_first;
+	uint32_t unread_end;
 
 	/* The oldest frame goes first. pack->cached has the place plus 1. */
 	struct cached_frame {
@@ -47,6 +52,7 @@ struct remote *remote_new(void)
 	struct remote *remote = mem_zalloc(1, sizeof(*remote));
 
 	remote->numbers = json_object();
+	remote->bodies = json_object();
 	return remote;
 }
 
@@ -59,6 +65,7 @@ void remote_free(struct remote **remotep)
 	for (size_t i = 0; i < REMOTE_CACHE_FRAMES; i++)
 		buf_fini(&remote->cache[i].bytes);
 	json_decref(remote->numbers);
+	json_decref(remote->bodies);
 	mem_free(remote);
 	*remotep = NULL;
 }
@@ -103,14 +110,27 @@ static uint64_t index_size(const struct storage_read *tail)
 	return size <= tail->offset + tail->length ? size : 0;
 }
 
+static struct pack *add_pack(struct blobs *blobs, const char *name,
+			     uint64_t size)
+{
+	struct pack *pack = blobs_new_pack(blobs, name);
+
+	pack->size = size;
+	pack->only_bodies = json_object_get(blobs->remote->bodies, name);
+	field_set(blobs->remote->numbers, name, pack->number);
+	return pack;
+}
+
 static void take_tail(struct blobs *blobs, const struct storage_read *tail)
 {
 	const char *name = tail->name + strlen(BLOBS_FOLDER);
 	uint64_t file_size = tail->offset + tail->length;
 	uint64_t size = index_size(tail);
+	struct pack *pack = remote_pack(blobs, name); /* if it was put off */
 	struct pack_index index;
-	struct pack *pack;
 
+	if (pack)
+		pack->gone = true;     /* unless it has an index */
 	if (tail->err == ERR_NOTFOUND) /* a prune was faster */
 		return;
 	if (size == 0 || size > tail->bytes.len ||
@@ -123,10 +143,10 @@ static void take_tail(struct blobs *blobs, const struct storage_read *tail)
 		blobs->unreadable++;
 		return;
 	}
-	pack = blobs_new_pack(blobs, name);
-	pack->size = file_size;
+	if (!pack)
+		pack = add_pack(blobs, name, file_size);
+	pack->gone = pack->is_unread = false;
 	blobs_take_index(blobs, pack, &index);
-	field_set(blobs->remote->numbers, name, pack->number);
 }
 
 static void load_indexes(struct blobs *blobs, struct storage_read *tails,
@@ -152,6 +172,22 @@ static void load_indexes(struct blobs *blobs, struct storage_read *tails,
 		if (!blobs->storage->failed)
 			take_tail(blobs, &longer[i]);
 		buf_fini(&longer[i].bytes);
+	}
+}
+
+static void put_off_bodies(struct blobs *blobs, json_t *files)
+{
+	FIELD_EACH_KEY (files, it) {
+		const char *name = json_object_iter_key(it);
+		uint64_t size = storage_size(json_object_iter_value(it));
+
+		if (remote_has_seen(blobs, name) ||
+		    !json_object_get(blobs->remote->bodies, name))
+			continue;
+		if (!blobs_have_room(blobs, 1))
+			return;
+		add_pack(blobs, name, size)->is_unread = true;
+		blobs->remote->unread_end = blobs->pack_count;
 	}
 }
 
@@ -202,12 +238,66 @@ bool remote_update(struct blobs *blobs)
 		struct pack *pack = blobs->packs[i];
 
 		if (!pack->writer)
-			pack->gone = !json_object_get(files, pack_name(pack));
+			pack->gone = !json_object_get(files, pack_name(pack)) ||
+				     !remote_pack(blobs, pack_name(pack));
 	}
 	blobs->remote->is_outdated = false;
+	if (blobs->puts_off)
+		put_off_bodies(blobs, files);
 	load_new(blobs, files);
 	json_decref(files);
 	return !blobs->storage->failed;
+}
+
+void remote_note_bodies(struct blobs *blobs, const json_t *names,
+			uint64_t count)
+{
+	for (size_t i = 0; i < count && i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+		struct pack *pack = name ? remote_pack(blobs, name) : NULL;
+
+		if (pack)
+			pack->only_bodies = true;
+		else if (name)
+			field_set(blobs->remote->bodies, name, json_true());
+	}
+}
+
+bool remote_has_unread(const struct blobs *blobs)
+{
+	return blobs->remote &&
+	       blobs->remote->unread_first < blobs->remote->unread_end;
+}
+
+bool remote_read_some(struct blobs *blobs)
+{
+	struct storage_read tails[STORAGE_PARALLEL];
+	uint32_t n = blobs->remote->unread_first;
+	size_t count = 0;
+
+	for (; n < blobs->remote->unread_end && count < STORAGE_PARALLEL; n++) {
+		struct pack *pack = blobs->packs[n];
+
+		if (pack->is_unread && !pack->gone)
+			tails[count++] =
+				tail_of(key_of(blobs, pack), pack->size,
+					TAIL_BYTES(pack->size));
+	}
+	load_indexes(blobs, tails, count);
+	if (!blobs->storage->failed)
+		blobs->remote->unread_first = n;
+	return !blobs->storage->failed;
+}
+
+bool remote_read_all(struct blobs *blobs)
+{
+	if (!remote_has_unread(blobs))
+		return true;
+	while (remote_has_unread(blobs) && remote_read_some(blobs))
+		ctl_draw_progress(blobs->ctl, blobs->remote->unread_first,
+				  blobs->remote->unread_end, "reading indexes");
+	ctl_end_progress(blobs->ctl);
+	return !remote_has_unread(blobs);
 }
 
 bool remote_is_outdated(const struct blobs *blobs)

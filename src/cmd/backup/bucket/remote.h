@@ -20,7 +20,18 @@ void remote_free(struct remote **remotep);
  */
 must_use bool remote_update(struct blobs *blobs);
 
-/* A read has found a pack deleted since that. */
+/* Before that: the first `count` of these packs have only bodies. */
+void remote_note_bodies(struct blobs *blobs, const json_t *names,
+			uint64_t count);
+
+/* Some indexes have been put off, so blob_find may miss a body that exists. */
+bool remote_has_unread(const struct blobs *blobs);
+
+/* These read a few of them, or all. False: the storage has failed. */
+must_use bool remote_read_some(struct blobs *blobs);
+must_use bool remote_read_all(struct blobs *blobs);
+
+/* A read has found a pack deleted since remote_update. */
 bool remote_is_outdated(const struct blobs *blobs);
 
 /* NULL: it is unknown, or its index is damaged. It may be gone. */

@@ -16,6 +16,7 @@
 #include "cmd/backup/take/take_ahead.h"
 #include "cmd/backup/take/take_cut.h"
 #include "cmd/backup/take/take_listing.h"
+#include "cmd/backup/take/take_watches.h"
 #include "cmd/backup/tree_layers.h"
 
 #define NAMED_MAX 250 /* trees of one request */
@@ -472,6 +473,7 @@ static enum err take_page(struct backup *backup, const struct listing *listing,
 
 	json_object_update_missing(backup->departures, listing->groups);
 	json_object_update(backup->kinds, listing->kinds);
+	backup->listings += count;
 	add_records(backup, listing->records, hashes);
 	feed_add_tokens(listing->foreign_reads, &backup->feed.foreign_reads);
 	for (size_t i = 0; !err && i < count; i++)
@@ -588,7 +590,8 @@ static enum err read_feed(struct backup *backup)
 
 	if (!backup->has_feed)
 		feed_fini(&backup->feed);
-	if (backup->passes == 0 && feed_has_begun(&backup->feed))
+	if (backup->passes == 0 && feed_has_begun(&backup->feed) &&
+	    !backup->has_resumed)
 		err = recheck_step(&backup->recheck, backup->taker.ctl,
 				   &backup->trees, &backup->feed);
 	if (!err && backup->has_feed)
@@ -644,7 +647,7 @@ static void end_pass(struct backup *backup)
 {
 	if (backup->archive.is_layered)
 		tree_layers_compare(&backup->last_trees, &backup->listed,
-				    backup->removed);
+				    backup->stores_feed, backup->removed);
 	coverage_fini(&backup->coverage);
 	tree_list_fini(&backup->last_trees);
 	tree_list_join(&backup->trees, &backup->listed);
@@ -698,6 +701,7 @@ void backup_init(struct backup *backup, struct ctl *ctl)
 			   .progress.ctl = ctl },
 		.layers = json_array(),
 		.removed = json_object(),
+		.watches = json_array(),
 		.records = json_array(),
 		.before = json_array(),
 		.after = json_array(),
@@ -708,19 +712,34 @@ void backup_init(struct backup *backup, struct ctl *ctl)
 	};
 }
 
-/* A watch speaks of a tree's contents, whichever snapshot has them. */
+/*
+ * A watch speaks of a tree's contents, whichever snapshot has them. Those that
+ * the snapshot has stored belong to other positions than this feed's.
+ */
 static void keep_watches(struct backup *backup, struct tree_list *trees)
 {
+	static const struct tree_entry unread;
+
+	for (size_t i = 0; i < trees->count; i++) {
+		struct tree_entry *stored = &trees->at[i];
+		const struct tree_entry *read =
+			tree_list_find(&backup->trees, stored->name);
+		struct blob blob;
+
+		if (!read || !sha256_eq(&stored->blob, &read->blob) ||
+		    !blob_find(backup->taker.blobs, &read->blob, &blob))
+			read = &unread;
+		if (backup->stores_feed &&
+		    !slice_eq(stored->watch, read->watch))
+			stored->layer = 0;
+		tree_list_copy_watch(trees, stored, read);
+	}
 	for (size_t i = 0; i < backup->trees.count; i++) {
 		const struct tree_entry *read = &backup->trees.at[i];
 		const struct tree_entry *stored =
 			tree_list_find(trees, read->name);
-		struct blob blob;
 
-		if (stored && sha256_eq(&stored->blob, &read->blob) &&
-		    blob_find(backup->taker.blobs, &read->blob, &blob))
-			tree_list_copy_watch(trees, stored, read);
-		else
+		if (!stored || stored->watch.len == 0)
 			field_set(backup->feed.trees, read->name, read->user);
 	}
 }
@@ -728,6 +747,11 @@ static void keep_watches(struct backup *backup, struct tree_list *trees)
 void backup_build_on(struct backup *backup, const json_t *root,
 		     struct tree_list *trees)
 {
+	if (backup->stores_feed) {
+		json_decref(backup->watches);
+		backup->watches =
+			watches_load(backup->taker.blobs, root, trees);
+	}
 	if (feed_has_begun(&backup->feed))
 		keep_watches(backup, trees);
 	backup->feed.foreign_changed |=
@@ -741,11 +765,36 @@ void backup_build_on(struct backup *backup, const json_t *root,
 	json_object_update(backup->removed, json_object_get(root, "removed"));
 }
 
+/* The daily listing, which is due at once, follows the first snapshot. */
+void backup_resume(struct backup *backup, const json_t *root,
+		   const json_t *summary, const json_t *info)
+{
+	const json_t *feed = json_object_get(summary, "feed");
+
+	if (!backup->stores_feed ||
+	    !json_equal(json_object_get(feed, "default_domain"),
+			json_object_get(info, "default_domain")))
+		return;
+	feed_resume(&backup->feed, json_object_get(feed, "positions"));
+	json_object_update(backup->kinds, json_object_get(root, "kinds"));
+	backup->has_resumed = true;
+}
+
+json_t *backup_feed(const struct backup *backup, const json_t *info)
+{
+	if (!backup->stores_feed || !backup->has_feed)
+		return NULL;
+	return FIELDS("positions", feed_positions(&backup->feed),
+		      "default_domain",
+		      json_incref(json_object_get(info, "default_domain")));
+}
+
 void backup_forget(struct backup *backup)
 {
 	feed_fini(&backup->feed);
 	json_array_clear(backup->layers);
 	json_object_clear(backup->removed);
+	json_array_clear(backup->watches);
 	tree_list_fini(&backup->trees);
 	json_object_clear(backup->kinds);
 }
@@ -757,6 +806,7 @@ void backup_fini(struct backup *backup)
 	buf_fini(&backup->watch);
 	json_decref(backup->layers);
 	json_decref(backup->removed);
+	json_decref(backup->watches);
 	json_decref(backup->records);
 	json_decref(backup->before);
 	json_decref(backup->after);
@@ -780,6 +830,7 @@ static void begin_snapshot(struct backup *backup, const json_t *info)
 		field_set_number(backup->departures, key.text, 0);
 	}
 	backup->passes = 0;
+	backup->listings = 0;
 	backup->has_feed =
 		field_flag(info, "has_feed") && TUNED(backup_feed, 1) != 0;
 	backup->moves_unknown = false;
@@ -813,6 +864,7 @@ enum err backup_take(struct backup *backup, const json_t *info)
 	       backup->passes < TUNED(backup_passes, BACKUP_PASSES_MAX));
 	lanes_fini(&backup->taker.lanes);
 	count_trees(backup);
+	backup->has_resumed = false;
 	return err;
 }
 
@@ -826,8 +878,14 @@ json_t *backup_store_root(struct backup *backup, const json_t *info)
 	json_t *hash;
 
 	if (backup->archive.is_layered) {
-		tree_layers_store(blobs, backup->layers, &backup->trees,
-				  backup->removed);
+		size_t n = tree_layers_store(blobs, backup->layers,
+					     &backup->trees, backup->removed);
+
+		if (backup->stores_feed && n > 0)
+			watches_store(blobs, backup->watches, n,
+				      &backup->trees);
+		if (backup->stores_feed)
+			json_object_set(root, "watches", backup->watches);
 		json_object_set(root, "layers", backup->layers);
 		hash = blobs_put(blobs, root);
 	} else {

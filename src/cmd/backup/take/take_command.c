@@ -64,7 +64,7 @@ static uint64_t now_ms(void)
  * backup can have the last snapshot without all its packs; its inventory then
  * has neither. False: the bucket has failed.
  */
-static bool read_last(struct backup *backup, const json_t *info)
+static bool read_last(struct backup *backup, const json_t *info, bool resumes)
 {
 	struct archive *archive = &backup->archive;
 	size_t count = json_array_size(archive->snapshots);
@@ -93,6 +93,8 @@ static bool read_last(struct backup *backup, const json_t *info)
 			json_object_get(info, "cluster")) ||
 	    field_number(summary, "era") != field_number(info, "era"))
 		backup_forget(backup);
+	else if (resumes)
+		backup_resume(backup, root, summary, info);
 	json_decref(summary);
 	json_decref(root);
 	return true;
@@ -115,10 +117,29 @@ static void report_restorable(const struct command *command, uint64_t time_ms)
 	(void)fflush(stdout);
 }
 
+/* Mail that is not in the base is read again, and the backup may have it. */
+static bool needs_all_indexes(struct backup *backup)
+{
+	struct archive *archive = &backup->archive;
+	size_t count = json_array_size(archive->snapshots);
+	json_t *summary;
+	bool needs;
+
+	if (count == 0 || backup->trees.count == 0)
+		return true;
+	summary = archive_peek(archive, archive_name(archive, count - 1));
+	needs = field_number(summary, "lost") > 0 ||
+		field_number(summary, "deferred") > 0 ||
+		field_number(summary, "unread") > 0;
+	json_decref(summary);
+	return needs;
+}
+
 static bool use_archive(struct command *command)
 {
 	struct archive *archive = &command->backup.archive;
 	const struct ctl_invocation *line = command->line;
+	bool is_first = !command->is_open;
 	bool same = false;
 	bool is_ready;
 
@@ -137,6 +158,8 @@ static bool use_archive(struct command *command)
 		return false;
 	}
 	command->is_in_use = true;
+	command->backup.stores_feed =
+		command->period_ms > 0 && archive->is_layered;
 	if (!is_same_cluster(command->last_info, command->info)) {
 		backup_forget(&command->backup);
 		same = false;
@@ -148,13 +171,14 @@ static bool use_archive(struct command *command)
 	if (!owner_admit(archive, command->info, command->takes_over,
 			 &command->owner))
 		return false;
-	if (command->continues)
-		return true;
-	heal_begin(command->ctl, archive);
-	if (!read_last(&command->backup, command->info))
-		return false;
-	report_restorable(command, archive_restorable_ms(archive));
-	return true;
+	if (!command->continues) {
+		heal_begin(command->ctl, archive);
+		if (!read_last(&command->backup, command->info, is_first))
+			return false;
+		report_restorable(command, archive_restorable_ms(archive));
+	}
+	return !archive->ledger || !needs_all_indexes(&command->backup) ||
+	       archive_read_all(archive);
 }
 
 static json_t *summary_of(struct command *command)
@@ -167,6 +191,7 @@ static json_t *summary_of(struct command *command)
 	json_object_set(summary, "index",
 			json_object_get(command->info, "index"));
 	json_object_update(summary, command->owner);
+	field_set(summary, "feed", backup_feed(backup, command->info));
 	field_set_number(summary, "users", backup->users);
 	field_set_number(summary, "mailboxes", backup->mailboxes);
 	field_set_number(summary, "messages", backup->messages);
@@ -174,6 +199,8 @@ static json_t *summary_of(struct command *command)
 	field_set(summary, "settled",
 		  json_boolean(!backup->missed && backup->unread == 0 &&
 			       backup->deferred == 0));
+	if (command->period_ms > 0)
+		field_set_number(summary, "listed", backup->listings);
 	if (backup->deferred > 0)
 		field_set_number(summary, "deferred", backup->deferred);
 	if (backup->unread > 0)
@@ -203,6 +230,7 @@ static bool add_snapshot(struct command *command)
 		field_set(command->summary, "snapshot", buf_cstr(&name));
 		json_object_del(command->summary, "root");
 		json_object_del(command->summary, "index");
+		json_object_del(command->summary, "feed");
 	}
 	command->was_not_added = !good;
 	json_decref(summary);
@@ -374,6 +402,14 @@ static void sleep_until(uint64_t due_ms)
 				   : SLEEP_SLICE_MS);
 }
 
+/* It reads some even if the next round is due, or it might never finish. */
+static void read_indexes_until(struct command *command, uint64_t due_ms)
+{
+	while (command->is_open && !requests_stopped &&
+	       archive_read_more(&command->backup.archive) && now_ms() < due_ms)
+		continue;
+}
+
 static void report_round(const struct command *command, bool complete)
 {
 	json_t *line = FIELDS("complete", complete);
@@ -410,6 +446,8 @@ static bool repeat_rounds(struct command *command)
 		end_round(command, complete);
 		if (first && command->is_refused)
 			return false;
+		if (TUNED(backup_reads_indexes, 1))
+			read_indexes_until(command, start_ms + pause_ms);
 		sleep_until(start_ms + pause_ms);
 		/* The daemon may have restarted. The next request finds out. */
 		if (ctl_reconnect(command->ctl))

@@ -87,6 +87,13 @@ void feed_add_watch(const struct listing *listing,
 	feed_add_tokens(tree->reads, out);
 }
 
+bool feed_is_watch(const struct tree_entry *entry)
+{
+	return entry->watch.len % sizeof(uint32_t) == 0 &&
+	       entry->watch.len / sizeof(uint32_t) >
+		       2 * (uint64_t)entry->mailboxes;
+}
+
 struct slice feed_mailboxes_of(const struct tree_entry *entry)
 {
 	return slice_first(slice_from(entry->watch, sizeof(uint32_t)),
@@ -154,6 +161,17 @@ void feed_fini(struct feed *feed)
 bool feed_has_begun(const struct feed *feed)
 {
 	return feed->positions != NULL;
+}
+
+json_t *feed_positions(const struct feed *feed)
+{
+	return json_incref(feed->positions);
+}
+
+void feed_resume(struct feed *feed, json_t *positions)
+{
+	feed->positions = json_incref(positions);
+	feed->trees = json_object();
 }
 
 void feed_end_listing(struct feed *feed, bool is_complete)

@@ -49,6 +49,12 @@ must_use enum err feed_read(struct feed *feed, struct taker *taker,
 /* True: the next feed_read may know what has changed. */
 bool feed_has_begun(const struct feed *feed);
 
+/* After a pass that has listed all that was due: for feed_resume. */
+json_t *feed_positions(const struct feed *feed);
+
+/* Begins where another feed was when the trees had these watches. */
+void feed_resume(struct feed *feed, json_t *positions);
+
 /* After a pass has listed the trees, or has failed to. */
 void feed_end_listing(struct feed *feed, bool is_complete);
 
@@ -58,6 +64,9 @@ bool feed_selects(struct feed *feed, const struct tree_entry *entry);
 /* Appends the watch of a tree, or nothing if it cannot have one. */
 void feed_add_watch(const struct listing *listing,
 		    const struct listed_tree *tree, struct buf *out);
+
+/* Its watch has a length that fits its mailboxes. */
+bool feed_is_watch(const struct tree_entry *entry);
 
 /* The ids of the mailboxes of a tree that has a watch: uint64_t. */
 struct slice feed_mailboxes_of(const struct tree_entry *entry);

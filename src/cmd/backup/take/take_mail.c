@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "cmd/backup/bucket/remote.h"
 #include "cmd/backup/take/take_ahead.h"
 
 /* So many short lists of rows may gather at the end before they are joined. */
@@ -235,10 +236,15 @@ static size_t lists_to_keep(const json_t *lists)
 	return count - n > SHORT_LISTS_MAX ? n : count;
 }
 
-/* Keeps each old list of which at least half is left, and reads the rest. */
+/*
+ * Keeps each old list of which at least half is left, and reads the rest. While
+ * indexes are unread it keeps all, or their bodies would be stored again.
+ */
 static enum err update_rows(struct job *job, const json_t *lists)
 {
-	size_t count = lists_to_keep(lists);
+	bool keeps_all = remote_has_unread(job->taker->blobs);
+	size_t count =
+		keeps_all ? json_array_size(lists) : lists_to_keep(lists);
 	uint32_t from = 1;
 
 	for (size_t i = 0; i < count; i++) {
@@ -248,7 +254,8 @@ static enum err update_rows(struct job *job, const json_t *lists)
 		uint64_t left = count_between(job, first, end);
 		enum err err;
 
-		if (2 * left < field_number(list, "count"))
+		if (keeps_all ? left == 0
+			      : 2 * left < field_number(list, "count"))
 			continue;
 		err = read_rows(job, from, first);
 		if (err)

@@ -15,6 +15,7 @@ struct backup {
 	struct taker taker;
 	struct archive archive;
 	unsigned passes;     /* that have ended */
+	uint64_t listings;   /* of trees, in all of them */
 	bool counts_renames; /* the directory does: from feature level 12 */
 
 	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
@@ -26,8 +27,11 @@ struct backup {
 	struct tree_list trees;
 	json_t *layers; /* these two: tree_layers.h */
 	json_t *removed;
+	json_t *watches; /* take_watches.h */
 
-	bool has_feed; /* the cluster does */
+	bool has_feed;    /* the cluster does */
+	bool stores_feed; /* so that another process can resume it */
+	bool has_resumed; /* for this snapshot */
 	struct feed feed;
 	struct recheck recheck;
 
@@ -68,6 +72,16 @@ void backup_fini(struct backup *backup);
  */
 void backup_build_on(struct backup *backup, const json_t *root,
 		     struct tree_list *trees);
+
+/*
+ * After the first backup_build_on: goes on with the feed of that snapshot, if
+ * its file has one.
+ */
+void backup_resume(struct backup *backup, const json_t *root,
+		   const json_t *summary, const json_t *info);
+
+/* After backup_take: the "feed" of the snapshot's file, or NULL. */
+json_t *backup_feed(const struct backup *backup, const json_t *info);
 
 /* Nothing that was read so far is built on. */
 void backup_forget(struct backup *backup);
