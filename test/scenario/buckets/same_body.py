@@ -183,6 +183,62 @@ def a_move_that_cannot_check_the_target_waits():
         assert site.texts(node, "john") == texts_of(range(2))
 
 
+def await_read(site, key):
+    """Until records are asked for. A probe of the bucket takes one byte."""
+    until(lambda: any(seen.key == key and seen.range != "bytes=0-0"
+                      for seen in site.store.requests), site[0].diagnosis)
+
+
+@test
+def a_repair_during_a_move_covers_its_target():
+    with BucketSite(1, TWO_GROUPS) as site:
+        node = two_users(site)
+        good = place(site, "john", [0])
+        gone = place(site, "jane", range(2))
+        backup = os.path.join(site.folder, "backup")
+        node.ctl("backup", backup)
+        site.bucket.forget(gone)
+        forget_copies(site)
+        site.store.reset_counts()
+        in_source = site.store.inject(HANG, "GET", key=gone)
+        repair = start(node, "repair", "--from", backup)
+        await_read(site, gone)
+        site.store.inject(HANG, "GET", key=good)
+        site.store.reset_counts()
+        node.ctl("user", "move", "--no-wait", "jane", "1")
+        await_read(site, good)
+        in_source.ended.set()
+        until(lambda: node.log_text().count("command=restore.body") == 2,
+              node.diagnosis)
+        site.store.heal()
+        assert exit_status(repair) == 0, repair.communicate()
+        until(lambda: node.ctl("user", "show", "jane")["group"] == 1,
+              node.diagnosis)
+        forget_copies(site)
+        assert site.texts(node, "jane") == texts_of(range(2))
+
+
+@test
+def a_move_brings_a_lost_body_that_the_source_has_got_again():
+    with BucketSite(1, TWO_GROUPS) as site:
+        node = two_users(site)
+        assert node.user("third") == 1
+        place(site, "jane", [0])
+        site.bucket.forget(place(site, "john", range(2)))
+        site.store.inject(DOWN)
+        node.ctl("user", "move", "--no-wait", "john", "2")
+        until(lambda: "cannot check old mail" in node.log_text(),
+              node.diagnosis)
+        site.fill("third", [1], date=None)
+        waits = node.log_text().count("cannot check old mail")
+        until(lambda: node.log_text().count("cannot check old mail") > waits,
+              node.diagnosis)
+        site.store.heal()
+        until(lambda: node.ctl("user", "show", "john")["group"] == 2,
+              node.diagnosis)
+        assert site.objects("verify")["lost_objects"] == 0
+
+
 @test
 def every_other_way_in_replaces_a_lost_body():
     with BucketSite(1, TWO_GROUPS) as site:

@@ -5,7 +5,9 @@
  * The request has "hash", "size", and "group" or "mailbox". It is followed by
  * `size` bytes. Bodies are stored by their own hash, so wrong bytes replace
  * nothing. A body that was placed in an object is local again afterwards.
+ * An open move may have sent its lost place, so its target gets the body too.
  */
+#include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/node_courier.h"
 #include "raft/apply/missing.h"
@@ -19,13 +21,17 @@ struct body_restore {
 	uint32_t group;
 	struct save *save;
 	struct save_body *body;
+	uint32_t targets[DIRECTORY_MOVES_MAX]; /* of moves out of `group` */
+	unsigned target_count;
 };
 
 enum {
 	BEGIN,
 	INPUT,
 	ADD,
-	COMMIT
+	COMMIT,
+	FIND_MOVES,
+	FOLLOW
 };
 
 static void save_changed(struct save *save, void *call)
@@ -130,7 +136,42 @@ static struct flow_next commit(struct flow *flow)
 	}
 	return mail_save_commit(
 		flow, restore->save, restore->group,
-		may_be_placed(flow) ? encode_recall : encode_found, FLOW_DONE);
+		may_be_placed(flow) ? encode_recall : encode_found, FIND_MOVES);
+}
+
+static enum err read_targets(struct flow *flow, struct store_txn *txn)
+{
+	struct body_restore *restore = admin_state(flow);
+	struct directory_move moves[DIRECTORY_MOVES_MAX];
+	uint64_t after = 0;
+	const unsigned count = directory_moves(txn, &after, moves);
+
+	restore->target_count = 0;
+	for (unsigned i = 0; i < count; i++)
+		if (moves[i].source == restore->group &&
+		    moves[i].step != DIRECTORY_MOVE_ABORTED)
+			restore->targets[restore->target_count++] =
+				moves[i].target;
+	return ERR_NONE;
+}
+
+/* After the commit, so a move that begins later finds the body local. */
+static struct flow_next find_moves(struct flow *flow)
+{
+	if (!flow->node->objects || !node_has(flow->node, FEATURE_OBJECTS))
+		return flow_end(flow, ERR_NONE);
+	return flow_read_directory(flow, read_targets, FOLLOW);
+}
+
+static struct flow_next follow(struct flow *flow)
+{
+	struct body_restore *restore = admin_state(flow);
+
+	if (restore->target_count == 0)
+		return flow_end(flow, ERR_NONE);
+	restore->group = restore->targets[--restore->target_count];
+	return mail_save_commit(flow, restore->save, restore->group,
+				encode_recall, FOLLOW);
 }
 
 static const struct flow_step steps[] = {
@@ -138,7 +179,9 @@ static const struct flow_step steps[] = {
 	[INPUT] = { "wait for room and input", await_input,
 		    THEN(INPUT, ADD, COMMIT), WAITS_LONG },
 	[ADD] = { "take its bytes", add, THEN(INPUT) },
-	[COMMIT] = { "store it as found", commit, THEN(COMMIT) },
+	[COMMIT] = { "store it as found", commit, THEN(COMMIT, FIND_MOVES) },
+	[FIND_MOVES] = { "look for open moves", find_moves, THEN(FOLLOW) },
+	[FOLLOW] = { "give it to their targets", follow, THEN(FOLLOW) },
 };
 
 static void finish(struct admin_call *call)

@@ -1,9 +1,9 @@
 /*
  * The flow of move_check.h:
  *
- *   ASK the target -> read its other objects -> RECALL what it may lack
- *                                                 '- failed: read the source's
- *                                                    objects, and RECALL again
+ *   ASK both groups -> read the target's objects -> RECALL what it may lack
+ *                                                '- failed: read the source's
+ *                                                   objects, and RECALL again
  *
  * A body that is local in the target is recalled unread: as in any move, only
  * a replica that lacks it fetches it. Objects are read from the store, because
@@ -26,6 +26,7 @@ struct record {
 	struct mailgroup_place place;
 	uint64_t key;
 	uint64_t body_size;
+	bool is_current; /* the source still has this place */
 };
 
 struct move_check {
@@ -178,19 +179,37 @@ static const struct flow_table read_table =
 /* ---- the check ---- */
 
 enum {
-	ASK,
+	ASK_SOURCE,
+	ASK_TARGET,
 	READ_TARGET,
 	RECALL,
 	RECALLED,
 	READ_SOURCE
 };
 
-static struct flow_next ask(struct flow *flow)
+/* It may have replaced a lost record since the batch was read. */
+static struct flow_next ask_source(struct flow *flow)
 {
 	struct move_check *check = flow->owner;
 
 	for (size_t i = 0; i < check->doubt_count; i++)
 		check->hashes[i] = check->doubts[i].place.hash;
+	return object_query_places(flow, &check->query, check->move->source,
+				   check->hashes, check->doubt_count,
+				   ASK_TARGET);
+}
+
+static struct flow_next ask_target(struct flow *flow)
+{
+	struct move_check *check = flow->owner;
+
+	for (size_t i = 0; i < check->query.record_count; i++) {
+		const struct record now = { .place = check->query.records[i] };
+		struct record *sent = find_doubt(check, &now.place.hash);
+
+		if (sent)
+			sent->is_current = compare_records(sent, &now) == 0;
+	}
 	return object_query_places(flow, &check->query, check->move->target,
 				   check->hashes, check->doubt_count,
 				   READ_TARGET);
@@ -209,7 +228,8 @@ static struct flow_next read_target(struct flow *flow)
 					    .key = found->objects[i].key };
 		const struct record *sent = find_doubt(check, &own.place.hash);
 
-		if (sent && compare_records(sent, &own) == 0)
+		if (sent && sent->is_current &&
+		    compare_records(sent, &own) == 0)
 			end_doubt(check, &own.place.hash);
 		else
 			check->records[check->record_count++] = own;
@@ -276,7 +296,10 @@ static struct flow_next read_source(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[ASK] = { "ask for the target's places", ask, THEN(READ_TARGET) },
+	[ASK_SOURCE] = { "ask for the source's places", ask_source,
+			 THEN(ASK_TARGET) },
+	[ASK_TARGET] = { "ask for the target's places", ask_target,
+			 THEN(READ_TARGET) },
 	[READ_TARGET] = { "read those that differ", read_target, THEN(RECALL) },
 	[RECALL] = { "bring the doubtful bodies", recall, THEN(RECALLED),
 		     WAITS_LONG },
@@ -323,9 +346,11 @@ void move_check_start(struct flow *parent, const struct directory_move *move,
 	       mailgroup_item_next(&items, &item))
 		if (item.kind == MAILGROUP_ITEM_PLACED &&
 		    !find_doubt(check, &item.place.hash))
-			check->doubts[check->doubt_count++] =
-				(struct record){ item.place, item.object.key,
-						 item.fixed.size };
+			check->doubts[check->doubt_count++] = (struct record){
+				.place = item.place,
+				.key = item.object.key,
+				.body_size = item.fixed.size,
+			};
 	flow_init(&check->flow, parent->node, parent->loop, check);
 	flow_start(&check->flow, &table, ended);
 }
