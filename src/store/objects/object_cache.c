@@ -51,7 +51,7 @@ struct object_cache {
 	struct slab *current; /* takes the next small body; or NULL */
 	uint64_t weight;
 	uint64_t size;
-	uint64_t unchecked; /* bytes written since the free space was read */
+	uint64_t unchecked; /* bytes since the disk was found to have room */
 };
 
 static void lock(pthread_mutex_t *mutex)
@@ -345,15 +345,17 @@ static bool keeps_reserve(struct object_cache *cache, size_t len)
 	lock(&cache->lock);
 	cache->unchecked += len;
 	is_due = cache->unchecked > OBJECT_CACHE_UNCHECKED_MAX;
-	if (is_due)
-		cache->unchecked = len;
 	unlock(&cache->lock);
-	while (is_due &&
-	       !options->disk->free_space(options->disk, options->directory,
+	if (!is_due)
+		return true;
+	while (!options->disk->free_space(options->disk, options->directory,
 					  &free_bytes) &&
 	       free_bytes < options->reserve + OBJECT_CACHE_UNCHECKED_MAX)
 		if (!evict_one(cache, 0, 0))
 			return false;
+	lock(&cache->lock);
+	cache->unchecked = len;
+	unlock(&cache->lock);
 	return true;
 }
 

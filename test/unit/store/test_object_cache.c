@@ -260,6 +260,19 @@ static enum err counted_space(struct disk *disk, const char *path unused_arg,
 	return ERR_NONE;
 }
 
+static enum err add_octet(struct bench *bench)
+{
+	const struct sha256 hash = { { 2 } };
+	struct cached_body *body;
+	enum err err;
+
+	cr_assert_eq(object_cache_begin(bench->cache, &hash, 1, &body),
+		     ERR_NONE);
+	err = object_cache_add(bench->cache, body, SLICE_LIT("x"));
+	object_cache_abort(bench->cache, &body);
+	return err;
+}
+
 Test(object_cache, a_body_stops_before_the_reserve_when_mail_takes_its_space)
 {
 	const uint64_t len = 8 * (uint64_t)OBJECT_CACHE_UNCHECKED_MAX;
@@ -282,6 +295,12 @@ Test(object_cache, a_body_stops_before_the_reserve_when_mail_takes_its_space)
 	}
 	cr_assert_eq(err, ERR_FULL);
 	object_cache_abort(bench.cache, &body);
+
+	/* The next body is refused too, until there is room again. */
+	cr_assert_eq(add_octet(&bench), ERR_FULL);
+	cr_assert_eq(add_octet(&bench), ERR_FULL);
+	bench.free_bytes = len;
+	cr_assert_eq(add_octet(&bench), ERR_NONE);
 	buf_fini(&frame);
 	bench_fini(&bench);
 }
