@@ -213,7 +213,8 @@ static bool reload(struct archive *archive)
 	uint32_t gone = blobs_count_gone(&archive->blobs);
 
 	if (gone > TUNED(backup_gone, GONE_PACKS_MAX) &&
-	    gone > archive->blobs.pack_count / 2) {
+	    (gone > archive->blobs.pack_count / 2 ||
+	     archive->blobs.pack_count > BLOBS_ADDING_PACKS_MAX / 10 * 9)) {
 		ledger_free(&archive->ledger);
 		archive_forget_blobs(archive);
 		open_ledger(archive, ARCHIVE_ADD);

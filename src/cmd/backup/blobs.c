@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/text/base64.h"
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
@@ -27,9 +28,20 @@
 
 /* ---- files ---- */
 
+_Static_assert(BLOBS_DIRECTORY_PACKS_MAX < 1u << SLOT_PACK_BITS,
+	       "a slot tells a directory's packs apart");
+
+static uint64_t packs_max(const struct blobs *blobs)
+{
+	if (!blobs->remote)
+		return BLOBS_DIRECTORY_PACKS_MAX;
+	return blobs->adds ? TUNED(adding_packs, BLOBS_ADDING_PACKS_MAX)
+			   : BLOBS_BUCKET_PACKS_MAX;
+}
+
 bool blobs_have_room(struct blobs *blobs, uint32_t count)
 {
-	return blobs->pack_count + count < 1u << SLOT_PACK_BITS ||
+	return blobs->pack_count + count <= packs_max(blobs) ||
 	       storage_fail(blobs->storage,
 			    "it has too many packs; `murderctl backup prune "
 			    "--thin` merges small ones");
@@ -48,7 +60,7 @@ struct pack *blobs_new_pack(struct blobs *blobs, const char *name)
 {
 	struct pack *pack = mem_zalloc(1, sizeof(*pack));
 
-	MUST(blobs->pack_count + 1 < 1u << SLOT_PACK_BITS);
+	MUST(blobs->pack_count / blobs->bank_packs <= UINT8_MAX);
 	pack->number = blobs->pack_count++;
 	pack->fd = -1;
 	buf_printf(&pack->path, "%s/%s", buf_cstr(&blobs->path), name);
@@ -170,7 +182,7 @@ uint64_t slot_tag_of(const struct sha256 *hash)
 	return unpack_u64(&in) >> SLOT_PLACE_BITS;
 }
 
-static void slot_insert(struct blobs *blobs, uint64_t slot)
+static void slot_insert(struct blobs *blobs, uint64_t slot, uint8_t bank)
 {
 	size_t mask = blobs->slot_count - 1;
 	size_t at =
@@ -179,32 +191,37 @@ static void slot_insert(struct blobs *blobs, uint64_t slot)
 	while (blobs->slots[at] != 0)
 		at = (at + 1) & mask;
 	blobs->slots[at] = slot;
+	blobs->banks[at] = bank;
 }
 
 static void slots_grow(struct blobs *blobs)
 {
 	struct spill old_memory = blobs->slot_memory;
 	const uint64_t *old = blobs->slots;
+	const uint8_t *old_banks = blobs->banks;
 	size_t count = blobs->slot_count;
 
 	blobs->slot_count = count ? 2 * count : SLOTS_FIRST;
 	blobs->slot_memory = (struct spill){ 0 };
 	blobs->slots = spill_alloc(&blobs->slot_memory,
-				   blobs->slot_count * sizeof(*old));
+				   blobs->slot_count * (sizeof(*old) + 1));
+	blobs->banks = (uint8_t *)(blobs->slots + blobs->slot_count);
 	for (size_t i = 0; i < count; i++)
 		if (old[i] != 0)
-			slot_insert(blobs, old[i]);
+			slot_insert(blobs, old[i], old_banks[i]);
 	spill_fini(&old_memory);
 }
 
 void blobs_index(struct blobs *blobs, const struct blob *blob)
 {
+	uint64_t pack = blob->pack->number % blobs->bank_packs + 1;
+
 	if (++blobs->slots_used > blobs->slot_count / 4 * 3)
 		slots_grow(blobs);
-	slot_insert(blobs, slot_tag_of(&blob->entry.hash) << SLOT_PLACE_BITS |
-				   (uint64_t)(blob->pack->number + 1)
-					   << PACK_BLOB_BITS |
-				   blob->number);
+	slot_insert(blobs,
+		    slot_tag_of(&blob->entry.hash) << SLOT_PLACE_BITS |
+			    pack << PACK_BLOB_BITS | blob->number,
+		    (uint8_t)(blob->pack->number / blobs->bank_packs));
 }
 
 bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
@@ -246,10 +263,12 @@ static bool next_copy(struct blobs *blobs, struct copies *copies,
 {
 	while (blobs->slots[copies->at] != 0) {
 		uint64_t slot = blobs->slots[copies->at];
+		uint64_t first =
+			(uint64_t)blobs->banks[copies->at] * blobs->bank_packs;
 
 		copies->at = (copies->at + 1) & (blobs->slot_count - 1);
 		if (slot >> SLOT_PLACE_BITS == copies->tag &&
-		    blob_at(blobs, blobs->packs[slot_pack(slot) - 1],
+		    blob_at(blobs, blobs->packs[first + slot_pack(slot) - 1],
 			    (uint32_t)(slot % PACK_BLOBS_MAX), copy_r) &&
 		    sha256_eq(&copy_r->entry.hash, &copies->id) &&
 		    !(copy_r->pack->hidden &&
@@ -394,6 +413,8 @@ static void load_packs(struct blobs *blobs, json_t *names)
 
 		if (name[0] == '.' || json_object_get(blobs->tried, name))
 			continue;
+		if (!blobs_have_room(blobs, 1))
+			break;
 		if (blobs->lookup)
 			json_object_set_new(blobs->tried, name, json_true());
 		load_pack(blobs, name, &bytes);
@@ -411,7 +432,7 @@ static bool load_all_packs(struct blobs *blobs)
 	if (!names)
 		return false;
 	load_packs(blobs, names);
-	return true;
+	return !blobs->storage->failed;
 }
 
 static void init(struct blobs *blobs, struct storage *storage,
@@ -419,6 +440,7 @@ static void init(struct blobs *blobs, struct storage *storage,
 {
 	*blobs = (struct blobs){ .storage = storage,
 				 .cipher = cipher,
+				 .bank_packs = BLOBS_DIRECTORY_PACKS_MAX,
 				 .tried = json_object(),
 				 .decompressor = ZSTD_createDCtx() };
 	MUST(blobs->decompressor);
@@ -439,6 +461,7 @@ void blobs_open_remote(struct blobs *blobs, struct storage *storage,
 {
 	init(blobs, storage, cipher);
 	blobs->remote = remote_new();
+	blobs->bank_packs = (uint32_t)TUNED(bank_packs, blobs->bank_packs);
 }
 
 static bool find_remote(struct blobs *blobs, const struct sha256 *id,

@@ -2,7 +2,7 @@
  * The blobs of a backup: bytes named by their SHA-256, in compressed pack files
  * that never change (docs/design/backup.md).
  *
- * Memory: a few blocks, and 12 to 22 bytes for each blob in a spill. Remote
+ * Memory: a few blocks, and 12 to 24 bytes for each blob in a spill. Remote
  * packs take 48 more, a cache, and the packs that are being written. A failed
  * write is printed and sets `failed`; later writes do nothing.
  */
@@ -25,6 +25,15 @@
 
 /* A pack ends with the blob that reaches this size. */
 #define BLOBS_PACK_BYTES (64u << 20)
+
+/*
+ * Packs. A directory's limit is that of a slot, which `lookup` stores. In a
+ * bucket a notice must be able to name them all, and a backup stops earlier
+ * than other commands, so that a prune has room for its copies.
+ */
+#define BLOBS_DIRECTORY_PACKS_MAX 524287
+#define BLOBS_BUCKET_PACKS_MAX 3500000
+#define BLOBS_ADDING_PACKS_MAX 3000000
 
 /* Bits of blob_marks that blobs.c sets in remote packs. */
 #define BLOB_WAS_READ (1 << 6)
@@ -92,6 +101,8 @@ struct blobs {
 	struct spill pack_memory;    /* ends and marks */
 	struct spill slot_memory;
 	uint64_t *slots;
+	uint8_t *banks;      /* for each slot: its pack's number / bank_packs */
+	uint32_t bank_packs; /* as many as a slot can tell apart */
 	size_t slot_count;
 	size_t slots_used;
 	unsigned open_files;
@@ -203,7 +214,9 @@ void blobs_restart(struct blobs *blobs);
 
 /* ---- between these two files, lookup.c and remote.c ---- */
 
-/* A slot of the index has a tag, a pack's number plus 1, and a blob's number.
+/*
+ * A slot of the index has a tag, a pack's number in its bank plus 1, and a
+ * blob's number. A directory has only one bank.
  */
 #define SLOT_PACK_BITS 19
 #define SLOT_PLACE_BITS (SLOT_PACK_BITS + PACK_BLOB_BITS)

@@ -129,6 +129,25 @@ def scattered_mail_is_fetched_in_parallel_and_once():
             users=["jane"], MURDER_TUNE="backup_cache=1"))) == 40
 
 
+@needs_faults
+def more_packs_than_a_slot_counts_are_found_and_too_many_are_refused():
+    tune = "pack_bytes=1,bank_packs=3"
+    with place_and_node() as (place, node):
+        node.user("jane")
+        jane = node.imap("jane")
+        bodies = [noise(number, 300000) for number in range(8)]
+        for body in bodies:
+            ok(jane.append("INBOX", None, None, body))
+        assert "too many packs" in fails(
+            node, "backup", *place.add, MURDER_TUNE=tune + ",adding_packs=4")
+        assert not place.keys("snapshots")
+        run(node, "backup", *place.add, MURDER_TUNE=tune)
+        assert len(place.keys("packs")) > 8
+        run(node, *place.keep_newest("--compact"), MURDER_TUNE=tune)
+        assert texts(place.restored(users=["jane"], MURDER_TUNE="bank_packs=1")
+                     ) == sorted(bodies)
+
+
 # ---- prune beside other commands ----
 
 @needs_faults

@@ -207,7 +207,13 @@ static bool store(struct ledger *ledger, const char *folder, const char *name,
 	buf_add_octet(&text, '\n');
 	plain = json_stringn_nocheck(buf_cstr(&text), text.len);
 	cipher_encrypt(ledger->cipher, label_of(buf_cstr(&key)), &text);
-	good = storage_write(ledger->storage, buf_cstr(&key), buf_slice(&text));
+	if (text.len > STORAGE_FILE_MAX)
+		good = storage_fail(ledger->storage,
+				    "a snapshot's file or a notice would be "
+				    "too large to be read again");
+	else
+		good = storage_write(ledger->storage, buf_cstr(&key),
+				     buf_slice(&text));
 	if (good && texts)
 		json_object_set(texts, name, plain);
 	json_decref(plain);

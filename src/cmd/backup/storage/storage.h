@@ -15,8 +15,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define STORAGE_PARALLEL 32          /* requests to a bucket at once */
-#define STORAGE_FILE_MAX (64u << 20) /* bytes of a file that is read whole */
+#define STORAGE_PARALLEL 32           /* requests to a bucket at once */
+#define STORAGE_FILE_MAX (256u << 20) /* bytes of a file that is read whole */
 
 /* Every backup has this file. */
 #define STORAGE_FORMAT "format"
