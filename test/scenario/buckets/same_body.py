@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A message stays readable when it meets another one with the same bytes."""
 
+import json
 import os
 import pathlib
 
@@ -216,6 +217,50 @@ def a_repair_during_a_move_covers_its_target():
               node.diagnosis)
         forget_copies(site)
         assert site.texts(node, "jane") == texts_of(range(2))
+
+
+def move_behind_the_walk(site, *command):
+    """While the command reads group 2, lost mail moves from group 3 to 1."""
+    node = site[0]
+    assert [node.user(name) for name in ("ann", "john", "jane")] == [1, 2, 3]
+    site.settle()
+    unchanged = place(site, "ann", [3])
+    held = place(site, "john", [2])
+    gone = place(site, "jane", range(2))
+    node.ctl("backup", os.path.join(site.folder, "backup"))
+    site.bucket.forget(gone)
+    forget_copies(site)
+    site.store.reset_counts()
+    site.store.inject(HANG, "GET", key=held)
+    walk = start(node, "--json", *command)
+    await_read(site, held)
+    node.ctl("user", "move", "jane", "1")
+    until(lambda: site.objects("status")["bodies"] == 4, node.diagnosis)
+    site.store.reset_counts()
+    site.store.heal()
+    status = exit_status(walk)
+    assert not any(seen.key == unchanged and seen.method == "GET"
+                   and seen.range != "bytes=0-0"
+                   for seen in site.store.requests)
+    return status, json.loads(walk.communicate()[0])
+
+
+@test
+def verify_finds_lost_mail_that_moves_behind_it():
+    with BucketSite(1, "mail_groups = 3;") as site:
+        status, result = move_behind_the_walk(site, "objects", "verify")
+        assert status == 1 and result["complete"], result
+        assert {(one["user"], one["uid"]) for one in result["messages"]
+                } == {("jane", 1), ("jane", 2)}, result
+
+
+@test
+def repair_restores_lost_mail_that_moves_behind_it():
+    with BucketSite(1, "mail_groups = 3;") as site:
+        status, result = move_behind_the_walk(
+            site, "repair", "--from", os.path.join(site.folder, "backup"))
+        assert status == 0, result
+        assert site.texts(site[0], "jane") == texts_of(range(2))
 
 
 @test

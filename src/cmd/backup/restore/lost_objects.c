@@ -3,10 +3,37 @@
  */
 #include "cmd/backup/restore/lost_objects.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "cmd/ctl_command.h"
 
 #define DOWN_MAX 2      /* objects in a row; then the store is down */
 #define LISTED_MAX 1000 /* messages in the JSON result */
+
+struct walk {
+	struct ctl *ctl;
+	absent_visit *visit;
+	void *arg;
+	struct objects_checked *checked;
+	uint64_t total_bytes;
+	json_t *stamps; /* by key_of: of each object, as it was last seen */
+	unsigned down;
+	enum err err;
+};
+
+struct key {
+	char text[96];
+};
+
+static struct key key_of(uint64_t group, const char *object)
+{
+	struct key key;
+
+	(void)snprintf(key.text, sizeof(key.text), "%u %s", (unsigned)group,
+		       object);
+	return key;
+}
 
 static void add_page(struct ctl *ctl, const json_t *page,
 		     struct objects_checked *checked)
@@ -45,37 +72,144 @@ struct objects_extent objects_extent(struct ctl *ctl)
 	return extent;
 }
 
-enum err lost_objects_each(struct ctl *ctl, absent_visit *visit, void *arg,
-			   struct objects_checked *checked_r)
+static void remember(struct walk *walk, uint64_t group, const char *object,
+		     json_t *stamp)
 {
-	const uint64_t total_bytes = objects_extent(ctl).live_bytes;
+	json_object_set(walk->stamps, key_of(group, object).text, stamp);
+}
+
+/* Takes `from`. Returns the request for the next object, or NULL. */
+static json_t *read_object(struct walk *walk, json_t *from)
+{
+	json_t *message;
+	json_t *page;
+	uint64_t group;
+
+	ctl_draw_progress(walk->ctl, walk->checked->bytes, walk->total_bytes,
+			  "reading objects");
+	walk->err = request_document(walk->ctl, "objects.inspect", from, &page);
+	add_page(walk->ctl, page, walk->checked);
+	group = field_number(page, "group");
+	walk->down = field_flag(page, "down") ? walk->down + 1 : 0;
+	if (json_object_get(page, "stamp"))
+		remember(walk, group, field_string(page, "object"),
+			 json_object_get(page, "stamp"));
+	FIELD_EACH (json_object_get(page, "messages"), message)
+		if (!walk->err)
+			walk->err = walk->visit(walk->arg, (json_int_t)group,
+						message);
+	from = json_incref(json_object_get(page, "next"));
+	json_decref(page);
+	return from;
+}
+
+static bool is_whole(const struct walk *walk)
+{
+	return !walk->err && walk->checked->is_complete;
+}
+
+/* Appends what differs from walk->stamps, and counts each object's groups. */
+static void list_changes(struct walk *walk, json_t *changes, json_t *listers)
+{
 	json_t *from = json_object();
-	unsigned down = 0;
-	enum err err = ERR_NONE;
 
-	*checked_r = (struct objects_checked){ .is_complete = true };
-	while (from && !err && down < DOWN_MAX) {
-		json_t *message;
+	while (from && is_whole(walk)) {
+		const char *object;
+		json_t *stamp;
 		json_t *page;
+		uint64_t group;
 
-		ctl_draw_progress(ctl, checked_r->bytes, total_bytes,
-				  "reading objects");
-		err = request_document(ctl, "objects.inspect", from, &page);
-		add_page(ctl, page, checked_r);
-		down = field_flag(page, "down") ? down + 1 : 0;
-		FIELD_EACH (json_object_get(page, "messages"), message)
-			if (!err)
-				err = visit(
-					arg,
-					(json_int_t)field_number(page, "group"),
-					message);
+		json_object_set_new(from, "list", json_true());
+		walk->err = request_document(walk->ctl, "objects.inspect", from,
+					     &page);
+		add_page(walk->ctl, page, walk->checked);
+		group = field_number(page, "group");
+		json_object_foreach(json_object_get(page, "stamps"), object,
+				    stamp)
+		{
+			const struct key key = key_of(group, object);
+
+			field_set(listers, object,
+				  field_number(listers, object) + 1);
+			if (!json_equal(stamp, json_object_get(walk->stamps,
+							       key.text)))
+				field_append(changes,
+					     FIELDS("group", group, "object",
+						    object, "stamp",
+						    json_incref(stamp)));
+		}
 		from = json_incref(json_object_get(page, "next"));
 		json_decref(page);
 	}
-	ctl_end_progress(ctl);
-	checked_r->is_complete &= !err;
 	json_decref(from);
-	return err;
+}
+
+/* A stamp begins with that number. */
+static uint64_t live_bodies(const char *stamp)
+{
+	return strtoull(stamp, NULL, 10);
+}
+
+/*
+ * Reads what has come to a group since the walk was there. True: a move may
+ * have caused a change. Its source lists the object for days after, whereas
+ * only one group lists an upload.
+ */
+static bool catch_up(struct walk *walk)
+{
+	json_t *changes = json_array();
+	json_t *listers = json_object();
+	bool has_moved = false;
+	json_t *change;
+
+	list_changes(walk, changes, listers);
+	FIELD_EACH (changes, change) {
+		const char *object = field_string(change, "object");
+		const uint64_t group = field_number(change, "group");
+		const bool is_shared = field_number(listers, object) > 1;
+		const uint64_t now = live_bodies(field_string(change, "stamp"));
+		const uint64_t before = live_bodies(
+			field_string(walk->stamps, key_of(group, object).text));
+
+		has_moved |= is_shared;
+		remember(walk, group, object, json_object_get(change, "stamp"));
+		if (is_whole(walk) && now > (is_shared ? 0 : before))
+			json_decref(read_object(walk, json_incref(change)));
+	}
+	json_decref(listers);
+	json_decref(changes);
+	return has_moved;
+}
+
+enum err lost_objects_each(struct ctl *ctl, absent_visit *visit, void *arg,
+			   struct objects_checked *checked_r)
+{
+	struct walk walk = {
+		.ctl = ctl,
+		.visit = visit,
+		.arg = arg,
+		.checked = checked_r,
+		.total_bytes = objects_extent(ctl).live_bytes,
+		.stamps = json_object(),
+	};
+	json_t *from = json_object();
+	bool has_moved = true;
+
+	*checked_r = (struct objects_checked){ .is_complete = true };
+	while (from && !walk.err && walk.down < DOWN_MAX)
+		from = read_object(&walk, from);
+	for (unsigned i = 0; i < CATCH_UPS_MAX && has_moved && is_whole(&walk);
+	     i++)
+		has_moved = catch_up(&walk);
+	ctl_end_progress(ctl);
+	if (has_moved && is_whole(&walk))
+		checked_r->is_complete =
+			tell("old mail keeps moving between groups; try again "
+			     "when the moves have ended");
+	checked_r->is_complete &= !walk.err;
+	json_decref(walk.stamps);
+	json_decref(from);
+	return walk.err;
 }
 
 /* ---- objects verify ---- */

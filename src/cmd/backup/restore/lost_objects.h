@@ -7,6 +7,8 @@
 
 #include "cmd/backup/restore/restore_bodies.h"
 
+#define CATCH_UPS_MAX 10 /* passes after the walk; then it is incomplete */
+
 struct objects_checked {
 	uint64_t objects;
 	uint64_t bodies;

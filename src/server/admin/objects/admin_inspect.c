@@ -4,7 +4,10 @@
  *
  * The answer is a document with "group", "object", "bytes", "bodies", "lost"
  * and "messages". With "failure", the object or the group was not checked.
- * After the last object it is {}.
+ * After the last object it is {}. "stamp" has the object's counts in the group.
+ *
+ * With "group" and "object", only that one is read. With "list", none is:
+ * "stamps" has a page of one group's objects, in use or not.
  */
 #include "server/admin/objects/admin_objects.h"
 #include "server/admin/objects/inspection.h"
@@ -16,6 +19,7 @@ struct inspect {
 	struct group_numbers groups;
 	size_t at; /* in `groups` */
 	struct object_id after;
+	struct mailgroup_object only; /* its id, if the request names one */
 	struct object_query page;
 	struct object_inspection inspection;
 	json_t *result;
@@ -42,7 +46,25 @@ static enum err read_groups(struct flow *flow, struct store_txn *txn)
 	    !object_name_parse(admin_text_or_none(call, "after"),
 			       &inspect->after))
 		inspect->after = (struct object_id){ 0 };
+	if (!object_name_parse(admin_text_or_none(call, "object"),
+			       &inspect->only.id))
+		inspect->only.id = (struct object_id){ 0 };
 	return ERR_NONE;
+}
+
+static bool only_lists(const struct flow *flow)
+{
+	const struct admin_call *call = flow->owner;
+
+	return field_flag(call->args, "list");
+}
+
+static json_t *stamp_of(const struct mailgroup_object *object)
+{
+	return json_sprintf("%llu %llu %llu",
+			    (unsigned long long)object->live_bodies,
+			    (unsigned long long)object->live_bytes,
+			    (unsigned long long)object->dead_since_ms);
 }
 
 static struct flow_next begin(struct flow *flow)
@@ -57,9 +79,33 @@ static struct flow_next list(struct flow *flow)
 	if (inspect->at == inspect->groups.count)
 		return flow_end(flow, ERR_NONE);
 	inspect->inspection.group = inspect->groups.at[inspect->at];
-	return object_query_list(flow, &inspect->page,
-				 inspect->inspection.group, &inspect->after,
-				 PAGE_OBJECTS, CHOOSE);
+	if (!object_id_is_none(&inspect->only.id))
+		return object_query_find(flow, &inspect->page,
+					 inspect->inspection.group,
+					 &inspect->only, 1, CHOOSE);
+	return object_query_list(
+		flow, &inspect->page, inspect->inspection.group,
+		&inspect->after,
+		only_lists(flow) ? OBJECT_QUERY_ROWS : PAGE_OBJECTS, CHOOSE);
+}
+
+static void report_stamps(struct inspect *inspect)
+{
+	const struct object_query *page = &inspect->page;
+	const uint32_t group = inspect->inspection.group;
+	struct object_name name = { 0 };
+	json_t *stamps = json_object();
+
+	for (size_t i = 0; i < page->object_count; i++) {
+		name = object_name_of(&page->objects[i].id);
+		json_object_set_new(stamps, name.text,
+				    stamp_of(&page->objects[i]));
+	}
+	field_set(inspect->result, "group", group);
+	field_set(inspect->result, "stamps", stamps);
+	field_set(inspect->result, "next",
+		  page->more ? FIELDS("group", group, "after", name.text)
+			     : FIELDS("group", group + 1));
 }
 
 static enum err find_key(struct flow *flow, struct store_txn *txn)
@@ -85,6 +131,10 @@ static struct flow_next choose(struct flow *flow)
 			  FIELDS("group", inspection->group + 1));
 		return flow_end(flow, ERR_NONE);
 	}
+	if (only_lists(flow)) {
+		report_stamps(inspect);
+		return flow_end(flow, ERR_NONE);
+	}
 	for (size_t i = 0; i < page->object_count; i++) {
 		inspection->object = page->objects[i];
 		inspect->after = page->objects[i].id;
@@ -94,6 +144,8 @@ static struct flow_next choose(struct flow *flow)
 			inspection->is_key_lost = false;
 		return object_inspection_run(flow, inspection, REPORT);
 	}
+	if (!object_id_is_none(&inspect->only.id))
+		return flow_end(flow, ERR_NONE);
 	if (!page->more) {
 		inspect->at++;
 		inspect->after = (struct object_id){ 0 };
@@ -110,6 +162,7 @@ static struct flow_next report(struct flow *flow)
 
 	field_set(result, "group", inspection->group);
 	field_set(result, "object", name.text);
+	field_set(result, "stamp", stamp_of(&inspection->object));
 	field_set(result, "bytes", inspection->object.live_bytes);
 	field_set(result, "bodies", inspection->bodies);
 	field_set(result, "lost", slice_set_count(&inspection->lost));
