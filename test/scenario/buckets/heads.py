@@ -213,9 +213,10 @@ def outage_without_a_head(odd, need_store):
 
 
 def multipart(count):
+    part = b"--b\r\nContent-Type: text/plain; name=%d\r\n\r\ntext\r\n"
     return (b"Content-Type: multipart/mixed; boundary=b\r\nX-Late: late\r\n\r\n"
-            + b"".join(b"--b\r\nContent-Type: text/plain; name=%d\r\n\r\ntext\r\n"
-                       % number for number in range(count)) + b"--b--\r\n")
+            + b"".join(part % number for number in range(count))
+            + b"--b--\r\n")
 
 
 @test
