@@ -40,9 +40,10 @@ const (
 	year     = 365 * 24 * time.Hour
 	lowSpace = 100 << 20 // bytes; below the default of store.space_min
 	segments = "bodies/*.seg"
+	groups   = "g[0-9]*" // the mail groups of a node, which need not include g1
 )
 
-var zeroMessagePage = zero("g1/data.mdb", pagesWith(`<[0-9.]+@jepsen>`))
+var zeroMessagePage = zero(groups+"/data.mdb", pagesWith(`<[0-9.]+@jepsen>`))
 
 var sicknesses = []sickness{
 	{name: "slow-disk", group: 1, felt: wasDelayed, variants: []variant{
@@ -63,7 +64,7 @@ var sicknesses = []sickness{
 	{name: "lost-files", group: 1, variants: []variant{
 		does("body files, while it runs", remove(segments)),
 		does("bodies/", stopNode, remove("bodies"), startNode),
-		does("a mail group's folder", stopNode, remove("g1"), startNode),
+		does("a mail group's folder", stopNode, remove(groups), startNode),
 		does("wal/", stopNode, remove("wal"), startNode),
 	}},
 	{name: "damaged-page", group: 1, variants: []variant{
