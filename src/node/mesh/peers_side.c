@@ -244,6 +244,24 @@ static void peer_free(struct peers_peer *peer, const char *why)
 	mem_free(peer);
 }
 
+/* Owners of the streams that end look for other peers: the list comes first. */
+static void free_unlisted(struct peers_side *side, const char *why)
+{
+	struct peers_peer *unlisted[PEERS_MAX];
+	unsigned count = 0;
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < side->count; i++) {
+		if (side->peer[i]->listed)
+			side->peer[kept++] = side->peer[i];
+		else
+			unlisted[count++] = side->peer[i];
+	}
+	side->count = kept;
+	for (unsigned i = 0; i < count; i++)
+		peer_free(unlisted[i], why);
+}
+
 /* The row has changed: a link that it does not allow any more is cut. */
 static void peer_check(struct peers_peer *peer)
 {
@@ -305,8 +323,6 @@ static void side_take_row(struct peers_side *side,
 void peers_side_set_members(struct peers_side *side,
 			    const struct peers_member *members, unsigned count)
 {
-	unsigned kept = 0;
-
 	if (side->stopping)
 		return;
 	side->removed_count = 0;
@@ -314,15 +330,7 @@ void peers_side_set_members(struct peers_side *side,
 		side->peer[i]->listed = false;
 	for (unsigned i = 0; i < count; i++)
 		side_take_row(side, &members[i]);
-	for (unsigned i = 0; i < side->count; i++) {
-		struct peers_peer *peer = side->peer[i];
-
-		if (peer->listed)
-			side->peer[kept++] = peer;
-		else
-			peer_free(peer, "the node is no longer a member");
-	}
-	side->count = kept;
+	free_unlisted(side, "the node is no longer a member");
 }
 
 /* ---- life ---- */
@@ -357,8 +365,8 @@ void peers_side_stop(struct peers_side *side)
 	timer_stop(io_loop_timers(side->loop), &side->tick);
 	timer_stop(io_loop_timers(side->loop), &side->flush);
 	for (unsigned i = 0; i < side->count; i++)
-		peer_free(side->peer[i], "this node is stopping");
-	side->count = 0;
+		side->peer[i]->listed = false;
+	free_unlisted(side, "this node is stopping");
 	LIST_FOREACH_SAFE (&side->conns, it) {
 		struct peers_conn *conn =
 			LIST_ENTRY(it, struct peers_conn, link);

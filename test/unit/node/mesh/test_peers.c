@@ -692,6 +692,64 @@ Test(peers, it_stops_in_the_middle_of_everything)
 	peers_rig_fini(&rig);
 }
 
+/* As a query does, which asks the next replica when its stream ends. */
+static void ask_node_3(struct peer_stream *stream, enum err err,
+		       struct slice text)
+{
+	struct flow *flow = peer_stream_owner(stream);
+
+	cr_assert(!peer_stream_open(peers_bulk(flow->from->peers), 3, KIND,
+				    SLICE_LIT("flow"), &out_ops, flow));
+	out_closed(stream, err, text);
+}
+
+static void open_and_ask_on(void *arg)
+{
+	static const struct peer_stream_ops ops = { .octets = flow_octets,
+						    .closed = ask_node_3 };
+	struct flow *flow = arg;
+
+	cr_assert(peer_stream_open(peers_bulk(flow->from->peers),
+				   flow->to->node, KIND, SLICE_LIT("flow"),
+				   &ops, flow));
+}
+
+/* Node 1 forgets nodes 3 and 2, in this order, under a stream to node 2. */
+static void forget_under_a_stream(bool by_stopping)
+{
+	struct flow flow = { .hold = true };
+	struct peers_member rows[2];
+	struct peers_rig rig;
+
+	peers_rig_init(&rig);
+	flow.from = box_start(&rig, 1);
+	flow.to = box_start(&rig, 2);
+	rows[0] = box_start(&rig, 3)->row;
+	rows[1] = flow.to->row;
+	box_knows(flow.from, rows, 2);
+	peers_rig_introduce(&rig);
+	AWAIT(&rig, linked(flow.from, flow.to));
+	on_bulk(flow.to, flow_listen, &flow);
+	on_bulk(flow.from, open_and_ask_on, &flow);
+	AWAIT(&rig, SEEN(flow.in));
+	if (by_stopping)
+		box_stop(flow.from);
+	else
+		box_knows(flow.from, &flow.from->row, 1);
+	AWAIT(&rig, SEEN(flow.out_closed));
+	peers_rig_fini(&rig);
+}
+
+Test(peers, a_stream_that_ends_with_a_stop_finds_no_freed_peer)
+{
+	forget_under_a_stream(true);
+}
+
+Test(peers, a_stream_that_ends_with_a_removal_finds_no_freed_peer)
+{
+	forget_under_a_stream(false);
+}
+
 /* ---- forwarding ---- */
 
 /* Nodes 1 and 2 dial only node 3, and reach each other through it. */
