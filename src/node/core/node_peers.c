@@ -37,7 +37,8 @@ _Static_assert(PEERS_ADDRESSES_MAX >= DIRECTORY_ADDRESSES_MAX,
 	       "all addresses of a row fit");
 
 struct node_links {
-	_Atomic uint64_t linking_ms; /* monotonic time of their start; or 0 */
+	_Atomic uint64_t linking_ms; /* since when links are due; or 0 */
+	unsigned changing_keys;      /* members with an old and a new key */
 	bool has_roster;             /* the start has found the roster file */
 	node_peers_stopped *peers_stopped;
 };
@@ -335,6 +336,12 @@ static void copy_member(struct peers_member *to,
 	copy_key(to, row->next_key_hash);
 }
 
+static void await_links(struct node *node)
+{
+	atomic_store(&node->links->linking_ms,
+		     clock_mono_ms(io_loop_clock(node->main)));
+}
+
 /*
  * This node counts, whether or not it is listed. A copy that is being detached
  * still has the addresses of its original, and must not dial them.
@@ -343,13 +350,19 @@ static void publish_members(struct node *node, struct peers_member *members,
 			    unsigned count)
 {
 	unsigned active = 1;
+	unsigned changing = 0;
 
 	for (unsigned i = 0; i < count; i++) {
 		active += members[i].active &&
 			  members[i].node != node->identity.node;
+		changing += members[i].active && members[i].key_count > 1;
 		if (node->identity.copy_of[0])
 			members[i].address_count = 0;
 	}
+	/* Links end with the old key, perhaps before this node drops it. */
+	if (changing != node->links->changing_keys)
+		await_links(node);
+	node->links->changing_keys = changing;
 	cluster_clock_set_members(node->clock, active);
 	peers_set_members(node->peers, members, count);
 }
@@ -588,8 +601,7 @@ void node_peers_start(struct node *node)
 	bool running = node->peers_started; /* since a join that was refused */
 
 	node->peers_started = true;
-	atomic_store(&node->links->linking_ms,
-		     clock_mono_ms(io_loop_clock(node->main)));
+	await_links(node);
 	if (!running)
 		peers_start(node->peers);
 	node_peers_raised(node); /* at least by this start */

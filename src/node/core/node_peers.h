@@ -26,8 +26,8 @@ void node_peers_start(struct node *node);
 #define NODE_LINKS_MS (PEERS_DIAL_MAX_MS + 1000)
 
 /*
- * This node has just started: who cannot be reached may be reached in a moment,
- * so whoever needs him waits. Any thread.
+ * This node has just started, or a member changes its key: a node without a
+ * link may have one in a moment, so requests wait for it. Any thread.
  */
 bool node_peers_are_awaited(const struct node *node);
 

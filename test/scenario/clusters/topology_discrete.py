@@ -4,11 +4,16 @@
 import glob
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import layouts
 import murder
 from murder import message, ok
-from topology_suite import JANE, contents, run_all, run_short, run_suite
+from polling import outlast
+from topology_suite import (JANE, add_users, contents, run_all, run_short,
+                            run_suite, voters)
+
+LINKS_S = 3  # NODE_LINKS_MS: a node waits this long for links that are due
 
 test = murder.Tests()
 
@@ -37,6 +42,23 @@ def backends_without_a_common_group():
                     ok(imap.select(source))
                     ok(imap.uid("MOVE", "*", target))
             assert contents(imap, "News") == [message(2)]
+
+
+@test
+def a_new_key_refuses_no_reader():
+    """It cuts the node's links, and no other node has the mailbox."""
+    layout = layouts.Layout("discrete", layouts.DISCRETE.roles, "1")
+    with layouts.Site(layout, "mail_groups = 2;") as site:
+        add_users(site)
+        front = site.frontends[0]
+        with front.imap("john") as imap, ThreadPoolExecutor(1) as pool:
+            for node in (front, *voters(site)):
+                outlast(LINKS_S)
+                rotation = pool.submit(node.ctl, "key", "rotate")
+                while not rotation.done():
+                    assert ok(imap.select("INBOX")) == [b"0"]
+                rotation.result()
+                assert ok(imap.select("INBOX")) == [b"0"]
 
 
 def the_example_configurations_are_valid():
