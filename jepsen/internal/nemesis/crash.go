@@ -31,10 +31,17 @@ func (c *crash) Needs(caps cluster.Caps) string {
 	return ""
 }
 
+// Next spares a witness: it does no work for users, so it never reaches most steps.
 func (c *crash) Next(draws *gen.Stream, v View) Fault {
+	var nodes []string
+	for _, name := range v.Nodes {
+		if name != v.Witness {
+			nodes = append(nodes, name)
+		}
+	}
 	point := v.Points[draws.Intn(len(v.Points))]
 	return Fault{Nemesis: "crash", What: fmt.Sprintf("%s:%d", point, draws.Number(1, passesMax)),
-		Nodes: []string{v.Nodes[draws.Intn(len(v.Nodes))]}, Hold: v.hold(draws) / 4}
+		Nodes: []string{nodes[draws.Intn(len(nodes))]}, Hold: v.hold(draws) / 4}
 }
 
 func (c *crash) Inject(ctx context.Context, f *Fault) error {

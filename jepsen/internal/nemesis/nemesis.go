@@ -45,6 +45,7 @@ const Clients = "clients"
 type View struct {
 	Nodes    []string
 	Zones    map[string]string // of the nodes
+	Witness  string            // the node with that role, if any
 	Points   []string          // steps at which a node may end: see crash
 	First    int               // the variant to begin with, from 1; 0: it is drawn
 	HoldLow  time.Duration

@@ -50,6 +50,9 @@ func newFaults(ctx context.Context, o *Options, c *cluster.Cluster, seed *gen.Se
 	}
 	for _, n := range c.Nodes {
 		f.view.Zones[n.Name] = n.Zone()
+		if n.IsWitness() {
+			f.view.Witness = n.Name
+		}
 	}
 	for _, name := range o.Nemeses {
 		n, err := nemesis.New(name, c)
