@@ -336,7 +336,7 @@ static void copy_member(struct peers_member *to,
 	copy_key(to, row->next_key_hash);
 }
 
-static void await_links(struct node *node)
+void node_peers_await(struct node *node)
 {
 	atomic_store(&node->links->linking_ms,
 		     clock_mono_ms(io_loop_clock(node->main)));
@@ -361,7 +361,7 @@ static void publish_members(struct node *node, struct peers_member *members,
 	}
 	/* Links end with the old key, perhaps before this node drops it. */
 	if (changing != node->links->changing_keys)
-		await_links(node);
+		node_peers_await(node);
 	node->links->changing_keys = changing;
 	cluster_clock_set_members(node->clock, active);
 	peers_set_members(node->peers, members, count);
@@ -601,7 +601,7 @@ void node_peers_start(struct node *node)
 	bool running = node->peers_started; /* since a join that was refused */
 
 	node->peers_started = true;
-	await_links(node);
+	node_peers_await(node);
 	if (!running)
 		peers_start(node->peers);
 	node_peers_raised(node); /* at least by this start */

@@ -24,12 +24,16 @@ void node_peers_start(struct node *node);
  * accepts no dial of a higher id and itself dials every PEERS_DIAL_MAX_MS only.
  */
 #define NODE_LINKS_MS (PEERS_DIAL_MAX_MS + 1000)
+#define NODE_LINKS_RETRY_MS 20 /* between the tries of a request that waits */
 
 /*
  * This node has just started, or a member changes its key: a node without a
  * link may have one in a moment, so requests wait for it. Any thread.
  */
 bool node_peers_are_awaited(const struct node *node);
+
+/* Starts that wait, before the caller does something that cuts the links. */
+void node_peers_await(struct node *node);
 
 /* On the main loop: the start count, or the whole identity, is another. */
 void node_peers_raised(struct node *node);

@@ -44,21 +44,39 @@ def backends_without_a_common_group():
             assert contents(imap, "News") == [message(2)]
 
 
-@test
-def a_new_key_refuses_no_reader():
-    """It cuts the node's links, and no other node has the mailbox."""
+def read_during_key_rotations(read):
+    """A new key cuts the node's links, and no other node has the mailbox."""
     layout = layouts.Layout("discrete", layouts.DISCRETE.roles, "1")
     with layouts.Site(layout, "mail_groups = 2;") as site:
         add_users(site)
         front = site.frontends[0]
         with front.imap("john") as imap, ThreadPoolExecutor(1) as pool:
+            ok(imap.append("INBOX", None, None, message(1)))
+            ok(imap.select("INBOX"))
             for node in (front, *voters(site)):
                 outlast(LINKS_S)
                 rotation = pool.submit(node.ctl, "key", "rotate")
                 while not rotation.done():
-                    assert ok(imap.select("INBOX")) == [b"0"]
+                    read(imap)
                 rotation.result()
-                assert ok(imap.select("INBOX")) == [b"0"]
+                read(imap)
+
+
+@test
+def a_new_key_refuses_no_reader():
+    def select(imap):
+        assert ok(imap.select("INBOX")) == [b"1"]
+
+    read_during_key_rotations(select)
+
+
+@test
+def a_new_key_refuses_no_query():
+    """Thread ids come by a query, as the data of DAV, JMAP and POP3 do."""
+    def fetch_thread(imap):
+        assert ok(imap.fetch("1", "(THREADID)")) == [b"1 (THREADID NIL)"]
+
+    read_during_key_rotations(fetch_thread)
 
 
 def the_example_configurations_are_valid():

@@ -14,8 +14,6 @@
 #include "server/admin/backup/mail_query.h"
 #include "server/mail/mailbox/channel/channel_rows.h"
 
-#define LINKS_WAIT_MS 20 /* between tries, while a new node has no links */
-
 enum {
 	BEGIN,
 	READ,
@@ -111,7 +109,7 @@ static struct flow_next check(struct flow *flow)
 
 	if (err == ERR_UNAVAILABLE && node_peers_are_awaited(flow->node) &&
 	    !flow->node->stopping)
-		return flow_delay(flow, LINKS_WAIT_MS, READ);
+		return flow_delay(flow, NODE_LINKS_RETRY_MS, READ);
 	if (err == ERR_GONE || (!err && inventory->uses_channel))
 		return flow_end(flow, err);
 	if (err == ERR_DENIED && inventory->uses_channel) {

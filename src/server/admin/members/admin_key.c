@@ -73,6 +73,7 @@ static void drop(struct admin_call *call)
 {
 	const struct key_state *state = call->state;
 
+	node_peers_await(call->node);
 	set_keys(call, sha256_slice(&state->next), SLICE_NONE, admin_done);
 }
 

@@ -1,7 +1,8 @@
 /*
  * Starting a query (query.h): this node's replica first, then each other
  * replica in turn until one answers. If this node's disk is sick or has failed
- * to provide a body, its replica comes last.
+ * to provide a body, its replica comes last. A node without a replica asks them
+ * all again for as long as it expects its links to come up.
  *
  * A stream's head is the group (u32), the kind (u8) and the user (u64); for a
  * backup it is only the group. The opener sends the request and finishes. The
@@ -11,6 +12,7 @@
 
 #include "base/pack.h"
 #include "node/core/health/disk_health.h"
+#include "node/core/node_peers.h"
 #include "node/mesh/streams.h"
 #include "server/core/conn/server.h"
 #include "server/mail/query/channel_route.h"
@@ -133,6 +135,26 @@ static struct peer_stream *remote_open(struct query *query, uint32_t node)
 	return stream;
 }
 
+static void ask_again(struct timer *timer)
+{
+	struct query *query = container_of(timer, struct query, again);
+
+	query->tried = 0;
+	remote_next(query);
+}
+
+static void nobody_answered(struct query *query)
+{
+	const struct node *node = query->node;
+
+	if (node_peers_are_awaited(node) && !node->stopping &&
+	    !node_replica(node, query->group))
+		timer_set(bulk_timers(query), &query->again,
+			  NODE_LINKS_RETRY_MS);
+	else
+		remote_end(query, ERR_UNAVAILABLE);
+}
+
 static void remote_next(struct query *query)
 {
 	struct peer_stream *stream = NULL;
@@ -145,7 +167,7 @@ static void remote_next(struct query *query)
 			channel_route_next(query->node, query->nodes,
 					   query->node_count, &query->tried));
 	if (!stream) {
-		remote_end(query, ERR_UNAVAILABLE);
+		nobody_answered(query);
 	} else if (peer_stream_write(stream, query->request) ==
 		   query->request.len) {
 		start_watch(query, stream);
@@ -203,6 +225,7 @@ void query_start(struct query *query, query_done *done)
 	query->comes_back =
 		group && atomic_load(&group->bypassed) && can_go_remote(query);
 	timer_init(&query->watch, watch);
+	timer_init(&query->again, ask_again);
 	if (query->request.len > QUERY_REQUEST_MAX)
 		remote_end(query, ERR_LIMIT);
 	else if (query->comes_back || (node->server->loopback && node->bulk &&

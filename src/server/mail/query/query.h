@@ -133,6 +133,7 @@ struct query {
 	bool comes_back; /* this node has the last try */
 	struct peer_stream *stream;
 	struct timer watch; /* on the node that `stream` leads to */
+	struct timer again; /* until links are up */
 };
 
 /* On the thread of `query->home`. */

@@ -27,9 +27,6 @@
 #include "node/core/restart/shown.h"
 #include "node/mesh/peers_distance.h"
 
-/* How often it is tried whether there are links. */
-#define FAR_LINKS_MS 20
-
 /* How often all are asked for what a client must be told. */
 #define FAR_AGAIN_MS 50
 
@@ -499,7 +496,7 @@ static bool waits_for_links(struct far *far)
 
 	if (loop->stop || !node_peers_are_awaited(loop->node))
 		return false;
-	timer_set(io_loop_timers(loop->io), &far->again, FAR_LINKS_MS);
+	timer_set(io_loop_timers(loop->io), &far->again, NODE_LINKS_RETRY_MS);
 	return true;
 }
 
