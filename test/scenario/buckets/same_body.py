@@ -264,6 +264,35 @@ def repair_restores_lost_mail_that_moves_behind_it():
 
 
 @test
+def expunges_do_not_keep_verify_from_ending():
+    """Each read of an object that two groups list meets another expunge."""
+    with BucketSite(1, TWO_GROUPS + 'store = { keep_expunged = "0s"; };'
+                    ) as site:
+        node = two_users(site)
+        key = place(site, "jane", range(40))
+        node.ctl("user", "move", "jane", "1")
+
+        def has_bodies(count):
+            return site.objects("status")["bodies"] == count
+
+        def expunge_one(seen):
+            if seen.key == key and seen.range != "bytes=0-0":
+                left.pop()
+                ok(jane.store("1", "+FLAGS", r"(\Deleted)"))
+                ok(jane.expunge())
+                until(lambda: has_bodies(len(left)), node.diagnosis)
+
+        left = list(range(40))
+        until(lambda: has_bodies(40), node.diagnosis)
+        with node.imap("jane") as jane:
+            ok(jane.select("INBOX"))
+            site.store.on_request = expunge_one
+            assert site.objects("verify")["complete"]
+            site.store.on_request = None
+        assert len(left) < 39
+
+
+@test
 def a_move_brings_a_lost_body_that_the_source_has_got_again():
     with BucketSite(1, TWO_GROUPS) as site:
         node = two_users(site)

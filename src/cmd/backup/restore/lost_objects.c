@@ -19,6 +19,7 @@ struct walk {
 	uint64_t total_bytes;
 	json_t *stamps; /* by key_of: of each object, as it was last seen */
 	unsigned down;
+	bool has_no_gain; /* the latest pass, in objects that groups share */
 	enum err err;
 };
 
@@ -151,17 +152,23 @@ static uint64_t live_bodies(const char *stamp)
 }
 
 /*
- * Reads what has come to a group since the walk was there. True: a move may
- * have caused a change. Its source lists the object for days after, whereas
- * only one group lists an upload.
+ * Reads what may have come to a group since the walk was there. True: another
+ * pass is needed.
+ *
+ * A move's source lists the object for days after, whereas only one group lists
+ * an upload. A change without a gain is an expunge, or mail that has gone to a
+ * group which this pass had already listed. One more pass finds such mail, and
+ * expunges do not prolong the walk beyond that.
  */
 static bool catch_up(struct walk *walk)
 {
+	const bool had_no_gain = walk->has_no_gain;
 	json_t *changes = json_array();
 	json_t *listers = json_object();
-	bool has_moved = false;
+	bool has_changed = false;
 	json_t *change;
 
+	walk->has_no_gain = true;
 	list_changes(walk, changes, listers);
 	FIELD_EACH (changes, change) {
 		const char *object = field_string(change, "object");
@@ -171,14 +178,16 @@ static bool catch_up(struct walk *walk)
 		const uint64_t before = live_bodies(
 			field_string(walk->stamps, key_of(group, object).text));
 
-		has_moved |= is_shared;
+		has_changed |= is_shared;
+		if (is_shared && now > before)
+			walk->has_no_gain = false;
 		remember(walk, group, object, json_object_get(change, "stamp"));
 		if (is_whole(walk) && now > (is_shared ? 0 : before))
 			json_decref(read_object(walk, json_incref(change)));
 	}
 	json_decref(listers);
 	json_decref(changes);
-	return has_moved;
+	return has_changed && !(had_no_gain && walk->has_no_gain);
 }
 
 enum err lost_objects_each(struct ctl *ctl, absent_visit *visit, void *arg,
