@@ -36,7 +36,14 @@ static uint64_t packs_max(const struct blobs *blobs)
 	if (!blobs->remote)
 		return BLOBS_DIRECTORY_PACKS_MAX;
 	return blobs->adds ? TUNED(adding_packs, BLOBS_ADDING_PACKS_MAX)
-			   : BLOBS_BUCKET_PACKS_MAX;
+			   : TUNED(bucket_packs, BLOBS_BUCKET_PACKS_MAX);
+}
+
+uint64_t blobs_room(const struct blobs *blobs)
+{
+	uint64_t max = packs_max(blobs);
+
+	return blobs->pack_count < max ? max - blobs->pack_count : 0;
 }
 
 bool blobs_have_room(struct blobs *blobs, uint32_t count)

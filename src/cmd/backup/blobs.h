@@ -244,6 +244,9 @@ struct pack_writer {
 	uint64_t begun;            /* offset of the current blob */
 };
 
+/* How many more packs there may be. */
+uint64_t blobs_room(const struct blobs *blobs);
+
 /* False: there cannot be `count` more packs. The storage has then failed. */
 bool blobs_have_room(struct blobs *blobs, uint32_t count);
 

@@ -59,6 +59,8 @@ struct prune {
 	bool merges;        /* small packs */
 	json_t *marked;     /* of a bucket: damaged packs, as keys */
 	uint32_t old_count; /* packs before any was written */
+	double copies;      /* packs that a bucket will gain, estimated */
+	uint32_t put_off;   /* packs for whose copies it has no room */
 };
 
 static bool read_age(const char *option, const char *text, uint64_t *ms_r)
@@ -473,6 +475,28 @@ static bool must_go(const struct prune *prune, struct pack *pack,
 	       (prune->compact || waste * 100 > pack->content * WASTE_PERCENT);
 }
 
+/*
+ * A bucket gets all copies before it loses a pack. They may take half of its
+ * room: the rest is for errors of this estimate and for a running backup.
+ */
+static bool reserve_room(struct prune *prune, const struct pack *pack,
+			 uint64_t stays)
+{
+	double copies =
+		(double)stays / (double)TUNED(pack_bytes, BLOBS_PACK_BYTES) +
+		(double)pack->count / PACK_BLOBS_MAX;
+
+	if (!prune->archive.ledger || pack->condemned || !any_is_used(pack))
+		return true;
+	if (prune->copies + copies >
+	    (double)blobs_room(&prune->archive.blobs) / 2) {
+		prune->put_off++;
+		return false;
+	}
+	prune->copies += copies;
+	return true;
+}
+
 static bool plan_pack(struct prune *prune, struct pack *pack)
 {
 	uint64_t stays;
@@ -490,6 +514,8 @@ static bool plan_pack(struct prune *prune, struct pack *pack)
 	stays = used == 0 ? 0
 			  : (uint64_t)((double)pack->size * (double)used /
 				       (double)pack->content);
+	if (!reserve_room(prune, pack, stays))
+		return true;
 	if (prune->dry || prune->archive.ledger || !any_is_used(pack)) {
 		condemn(prune, pack, stays);
 		return true;
@@ -567,11 +593,22 @@ static bool rewrite_some(struct prune *prune, uint32_t *next)
 	return delete_condemned(prune);
 }
 
+static bool prune_bucket(struct prune *prune)
+{
+	if (!sweep_bucket(prune->ctl, &prune->archive, prune->dropped,
+			  prune->packs))
+		return false;
+	return prune->put_off == 0 ||
+	       tell("the old snapshots are deleted, but the bucket is too near "
+		    "its limit of packs to free all of their space at once "
+		    "(packs left to rewrite: %u); run prune again",
+		    prune->put_off);
+}
+
 static bool prune_packs(struct prune *prune)
 {
 	if (prune->archive.ledger)
-		return sweep_bucket(prune->ctl, &prune->archive, prune->dropped,
-				    prune->packs);
+		return prune_bucket(prune);
 	if (!archive_drop_partial(&prune->archive) || !delete_condemned(prune))
 		return false;
 	for (uint32_t next = 0; next < prune->wasteful_count;) {

@@ -148,6 +148,30 @@ def more_packs_than_a_slot_counts_are_found_and_too_many_are_refused():
                      ) == sorted(bodies)
 
 
+@needs_faults
+def a_prune_copies_no_more_than_the_bucket_has_room_for():
+    with place_and_node() as (place, node):
+        node.user("jane")
+        jane = node.imap("jane")
+        bodies = [noise(number, 300000) for number in range(60)]
+        for number, body in enumerate(bodies):
+            ok(jane.append("INBOX", None, None, body))
+            if number % 3 == 2:
+                run(node, "backup", *place.add)
+        expunge(jane, "INBOX", ",".join(map(str, range(1, 60, 3))))
+        run(node, "backup", *place.add)
+        # Each of the 40 bodies that stay takes a pack, and 35 more may come.
+        tune = f"pack_bytes=200000,bucket_packs={len(place.keys('packs')) + 35}"
+        prune = place.keep_newest("--compact")
+        assert "run prune again" in fails(node, *prune, MURDER_TUNE=tune)
+        place.verify(node)
+        until(lambda: site.start(node, *prune, MURDER_TUNE=tune).wait() == 0)
+        assert sum(place.bucket.sizes("site/packs/").values()) < 41 * 300000
+        del bodies[::3]
+        assert texts(place.restored(users=["jane"], MURDER_TUNE=tune)
+                     ) == sorted(bodies)
+
+
 # ---- prune beside other commands ----
 
 @needs_faults

@@ -197,8 +197,7 @@ static void load_new(struct blobs *blobs, json_t *files)
 	void *it = json_object_iter(files);
 	size_t done = 0;
 
-	while (it && blobs_have_room(blobs, STORAGE_PARALLEL) &&
-	       !blobs->storage->failed) {
+	while (it && !blobs->storage->failed) {
 		struct arena keys = { 0 };
 		size_t count = 0;
 
@@ -214,7 +213,8 @@ static void load_new(struct blobs *blobs, json_t *files)
 						     name),
 					size, TAIL_BYTES(size));
 		}
-		load_indexes(blobs, tails, count);
+		if (blobs_have_room(blobs, (uint32_t)count))
+			load_indexes(blobs, tails, count);
 		arena_fini(&keys);
 		if (blobs->ctl)
 			ctl_draw_progress(blobs->ctl, done,
