@@ -582,8 +582,10 @@ def the_search_index_downloads_old_mail_only_once():
     def found(number):
         return imap.data('UID SEARCH BODY "of message %d"' % number)
 
+    # A tick among the appends could leave too few of them to be indexed.
+    tune = NO_STREAKS + ",search_index_min=4,search_index_tick_ms=3600000"
     with Site(1, "mail_groups = 1; search = { index = true; };",
-              tune=NO_STREAKS + ",search_index_min=4") as site:
+              tune=tune) as site:
         site.old_mail(30)
         site[0].ctl("index", "update")
         site[0].stop()
