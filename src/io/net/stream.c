@@ -718,3 +718,8 @@ bool io_stream_was_refused(const struct io_stream *stream)
 {
 	return stream->refused;
 }
+
+bool io_stream_was_unresolved(const struct io_stream *stream)
+{
+	return stream->unresolved;
+}

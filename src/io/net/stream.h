@@ -232,4 +232,7 @@ const char *io_stream_why(const struct io_stream *stream);
  */
 bool io_stream_was_refused(const struct io_stream *stream);
 
+/* It could not connect because the name gave no address. Inside `closed`. */
+bool io_stream_was_unresolved(const struct io_stream *stream);
+
 #endif

@@ -191,7 +191,8 @@ static void connect_resolved(struct task *task)
 		stream_gone(stream);
 		return;
 	}
-	if (connect->lookup.why)
+	stream->unresolved = connect->lookup.why != NULL;
+	if (stream->unresolved)
 		stream->why = connect->lookup.why;
 	connect_attempt(stream);
 }

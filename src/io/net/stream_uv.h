@@ -110,6 +110,7 @@ struct io_stream {
 
 	enum err err; /* for `closed` */
 	const char *why;
+	bool unresolved;
 	bool refused; /* by the last address that was tried */
 	bool closing; /* it counts in loop->closing */
 };

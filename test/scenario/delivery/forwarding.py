@@ -410,6 +410,20 @@ def a_node_stops_with_connections_in_any_state():
 
 
 @test
+def check_says_that_a_host_name_is_unknown():
+    """The label is too long for DNS, so no name server is asked."""
+    place = "x" * 64 + ".invalid:1"
+    with murder.Node() as node:
+        node.ctl("backend", "add", "a", "--imap", place, "--lmtp", place,
+                 "--user", "")
+        status, answer = node.try_ctl("backend", "check")
+        assert status == 1, answer
+        for protocol in ("imap", "lmtp"):
+            text = answer["backends"][0][protocol]["text"]
+            assert text.startswith("cannot resolve the host name"), text
+
+
+@test
 def loops_end_with_a_temporary_failure():
     with murder.Node() as node, murder.Node() as other:
         add(node, "next", node.lmtp_port, "--default")

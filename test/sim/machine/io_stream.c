@@ -72,6 +72,7 @@ struct io_stream {
 	bool paused;
 	bool ended; /* the peer sends no more */
 	bool reset;
+	bool unresolved;
 	bool refused; /* nobody listens there */
 	bool input_ended;
 	bool blocked;
@@ -591,6 +592,7 @@ static void try_connect(struct sim_event *event)
 	unsigned to;
 
 	if (!place_host(&stream->place, from, &to)) {
+		stream->unresolved = true;
 		finish(stream, ERR_UNAVAILABLE, "no such host");
 		return;
 	}
@@ -708,6 +710,11 @@ const char *io_stream_why(const struct io_stream *stream)
 bool io_stream_was_refused(const struct io_stream *stream)
 {
 	return stream->refused;
+}
+
+bool io_stream_was_unresolved(const struct io_stream *stream)
+{
+	return stream->unresolved;
 }
 
 bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)

@@ -4,8 +4,6 @@
  */
 #include "server/core/outbound/backend_stream.h"
 
-#include <uv.h>
-
 #include "base/digest.h"
 #include "base/mem.h"
 #include "io/tls/tls_ca.h"
@@ -90,17 +88,6 @@ void backend_stream_send(struct backend_stream *link, struct buf *out)
 
 /* ---- failures ---- */
 
-static bool is_resolver_text(const char *why)
-{
-	static const int codes[] = { UV_EAI_NONAME, UV_EAI_NODATA, UV_EAI_AGAIN,
-				     UV_EAI_FAIL };
-
-	for (size_t i = 0; i < ARRAY_LEN(codes); i++)
-		if (strcmp(why, uv_strerror(codes[i])) == 0)
-			return true;
-	return false;
-}
-
 static const char *tls_option(const struct backend_stream *link)
 {
 	if (link->protocol == BACKEND_SMTP)
@@ -141,7 +128,7 @@ void backend_stream_explain(const struct backend_stream *link, enum err err,
 		buf_add_str(out, CUTOFF_TEXT);
 		return;
 	}
-	if (err == ERR_UNAVAILABLE && is_resolver_text(why))
+	if (err == ERR_UNAVAILABLE && io_stream_was_unresolved(link->stream))
 		buf_printf(out, "cannot resolve the host name \"%s\": %s",
 			   link->place.host, why);
 	else if (err == ERR_UNAVAILABLE)
