@@ -48,7 +48,7 @@ uint64_t blobs_room(const struct blobs *blobs)
 
 bool blobs_have_room(struct blobs *blobs, uint32_t count)
 {
-	return blobs->pack_count + count <= packs_max(blobs) ||
+	return count <= blobs_room(blobs) ||
 	       storage_fail(blobs->storage,
 			    "it has too many packs; `murderctl backup prune "
 			    "--thin` merges small ones");
