@@ -593,22 +593,11 @@ static bool rewrite_some(struct prune *prune, uint32_t *next)
 	return delete_condemned(prune);
 }
 
-static bool prune_bucket(struct prune *prune)
-{
-	if (!sweep_bucket(prune->ctl, &prune->archive, prune->dropped,
-			  prune->packs))
-		return false;
-	return prune->put_off == 0 ||
-	       tell("the old snapshots are deleted, but the bucket is too near "
-		    "its limit of packs to free all of their space at once "
-		    "(packs left to rewrite: %u); run prune again",
-		    prune->put_off);
-}
-
 static bool prune_packs(struct prune *prune)
 {
 	if (prune->archive.ledger)
-		return prune_bucket(prune);
+		return sweep_bucket(prune->ctl, &prune->archive, prune->dropped,
+				    prune->packs);
 	if (!archive_drop_partial(&prune->archive) || !delete_condemned(prune))
 		return false;
 	for (uint32_t next = 0; next < prune->wasteful_count;) {
@@ -640,6 +629,8 @@ static void report(const struct prune *prune)
 				   "kept", (json_int_t)(count - prune->dropped),
 				   "freed", (json_int_t)prune->freed);
 
+	if (prune->put_off > 0)
+		field_set(result, "packs_left", json_integer(prune->put_off));
 	ctl_end_progress(prune->ctl);
 	for (size_t i = 0; i < prune->dropped; i++) {
 		const char *name = archive_name(&prune->archive, i);
@@ -659,6 +650,20 @@ static void report(const struct prune *prune)
 			       prune->freed, "\n");
 	}
 	json_decref(result);
+}
+
+/* A dry run only warns, as its failure would prevent the real one. */
+static bool report_put_off(const struct prune *prune)
+{
+	if (prune->put_off == 0)
+		return true;
+	(void)fflush(stdout);
+	(void)tell("%sthe bucket is too near its limit of packs to free all "
+		   "the space at once (packs left to rewrite: %u); %s",
+		   prune->dry ? "warning: " : "", prune->put_off,
+		   prune->dry ? "it will take more than one prune"
+			      : "run prune again");
+	return prune->dry;
 }
 
 static void report_denial(const struct prune *prune)
@@ -691,6 +696,7 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	       (prune.dry || prune_packs(&prune));
 	if (good)
 		report(&prune);
+	good = good && report_put_off(&prune);
 	if (prune.archive.may_not_delete)
 		report_denial(&prune);
 	if (good && prune.dropped > 0)

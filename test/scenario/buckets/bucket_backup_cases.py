@@ -163,7 +163,11 @@ def a_prune_copies_no_more_than_the_bucket_has_room_for():
         # Each of the 40 bodies that stay takes a pack, and 35 more may come.
         tune = f"pack_bytes=200000,bucket_packs={len(place.keys('packs')) + 35}"
         prune = place.keep_newest("--compact")
-        assert "run prune again" in fails(node, *prune, MURDER_TUNE=tune)
+        planned = run(node, *prune, "--dry-run", MURDER_TUNE=tune)
+        assert planned["packs_left"] > 0 and len(planned["dropped"]) == 20
+        told = fails(node, *prune, MURDER_TUNE=tune)
+        assert "run prune again" in told, told
+        assert all(name in told for name in planned["dropped"]), told
         place.verify(node)
         until(lambda: site.start(node, *prune, MURDER_TUNE=tune).wait() == 0)
         assert sum(place.bucket.sizes("site/packs/").values()) < 41 * 300000
