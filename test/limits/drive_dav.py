@@ -269,13 +269,20 @@ def large_bookings(site):
     cal, size = Calendar(site), LIMIT["SCHEDULE_INBOX_BYTES_MAX"] // 2
     site.node.user("hall")
     site.node.ctl("calendar", "type", "hall", "room")
-    for n in range(LIMIT["ROOM_BOOKINGS_BYTES_MAX"] // size + 2):
+    count = LIMIT["ROOM_BOOKINGS_BYTES_MAX"] // size + 2
+    for n in range(count):
         assert cal.add(n, *attendees(["hall"]), "RRULE:FREQ=WEEKLY;COUNT=9",
                        padding(size), start=hour(n))
     ann = site.dav()
-    answer = until(lambda: re.search(b"ACCEPTED|DECLINED", ann.get(
-        f"{cal.path}{site.box}{n}").body.replace(b"\r\n ", b"")), interval=1)
-    site.expect(answer[0] == b"DECLINED", "ROOM_BOOKINGS_BYTES_MAX")
+
+    def answer(n):
+        return until(lambda: re.search(b"ACCEPTED|DECLINED", ann.get(
+            f"{cal.path}{site.box}{n}").body.replace(b"\r\n ", b"")),
+            interval=1)[0]
+
+    # Different events reach the room in any order.
+    site.expect(b"DECLINED" in map(answer, reversed(range(count))),
+                "ROOM_BOOKINGS_BYTES_MAX")
 
 
 @drives("APP_PASSWORDS_MAX PAGE_SESSIONS_MAX CREDENTIAL_NAME_MAX AWAY_TEXT_MAX "
