@@ -269,20 +269,25 @@ def large_bookings(site):
     cal, size = Calendar(site), LIMIT["SCHEDULE_INBOX_BYTES_MAX"] // 2
     site.node.user("hall")
     site.node.ctl("calendar", "type", "hall", "room")
-    count = LIMIT["ROOM_BOOKINGS_BYTES_MAX"] // size + 2
-    for n in range(count):
+    last = LIMIT["ROOM_BOOKINGS_BYTES_MAX"] // size + 1
+
+    def book(n):
         assert cal.add(n, *attendees(["hall"]), "RRULE:FREQ=WEEKLY;COUNT=9",
                        padding(size), start=hour(n))
-    ann = site.dav()
 
     def answer(n):
+        ann = site.dav()
         return until(lambda: re.search(b"ACCEPTED|DECLINED", ann.get(
             f"{cal.path}{site.box}{n}").body.replace(b"\r\n ", b"")),
             interval=1)[0]
 
+    for n in range(last):
+        book(n)
     # Different events reach the room in any order.
-    site.expect(b"DECLINED" in map(answer, reversed(range(count))),
-                "ROOM_BOOKINGS_BYTES_MAX")
+    for n in range(last):
+        answer(n)
+    book(last)
+    site.expect(answer(last) == b"DECLINED", "ROOM_BOOKINGS_BYTES_MAX")
 
 
 @drives("APP_PASSWORDS_MAX PAGE_SESSIONS_MAX CREDENTIAL_NAME_MAX AWAY_TEXT_MAX "
