@@ -276,16 +276,23 @@ static bool data_denies(const struct settings *settings, uint64_t bytes)
 	return denies;
 }
 
-struct volume_space volumes_measure(const struct node *node)
+void body_volume_require(const void *arg)
 {
-	const struct settings *settings = node->settings;
-	struct volume_space space;
+	const struct settings *settings = arg;
 
 	/* Repair would fill the disk that has the mount point. */
 	if (settings->bodies && is_absent(settings->bodies, OWNER_NAME))
 		fail_stop("store.bodies: %s/" OWNER_NAME
 			  " is gone; mount the volume and start murderd again",
 			  settings->bodies);
+}
+
+struct volume_space volumes_measure(const struct node *node)
+{
+	const struct settings *settings = node->settings;
+	struct volume_space space;
+
+	body_volume_require(settings);
 	space.bodies = body_store_check_space(node->bodies);
 	space.data = settings->bodies ? data_free(settings) : space.bodies;
 	wal_set_denied(node->wal, settings->bodies

@@ -82,6 +82,14 @@ struct body_options {
 	void (*fail)(void *arg);
 	void *fail_arg;
 
+	/*
+	 * Ends the process if `path` is no longer on its volume. Called when a
+	 * segment has been created, and when a write fails. Any thread; may
+	 * block; may be NULL.
+	 */
+	void (*check_volume)(const void *arg);
+	const void *volume_arg;
+
 	/* Of the index, as in struct store_env_options; may be NULL. */
 	void (*synced)(void *arg, struct store_env *env);
 	void *synced_arg;

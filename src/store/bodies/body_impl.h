@@ -150,6 +150,8 @@ struct body_store {
 	_Atomic int failed; /* enum err: ERR_IO: nothing is written */
 	void (*fail)(void *arg);
 	void *fail_arg;
+	void (*check_volume)(const void *arg);
+	const void *volume_arg;
 	atomic_uint upload_files; /* kept open between flights */
 	atomic_bool parked;
 	atomic_bool packs;  /* formats of feature level 9 are written */
@@ -243,8 +245,14 @@ static inline uint8_t body_stream_codec(struct body_store *store)
 void body_background_begin(struct body_store *store);
 void body_background_end(struct body_store *store);
 
-/* Counts the error; ERR_IO sticks, damage of the index parks. Gives it back. */
+/*
+ * Counts the error; ERR_IO sticks, damage of the index parks. Gives it back,
+ * but ERR_UNAVAILABLE for a file that is absent or in the way.
+ */
 enum err body_store_error(struct body_store *store, enum err err);
+
+/* A file below an empty mount point would be hidden by the next mount. */
+void body_store_check_volume(struct body_store *store);
 
 /* Removes the file that has the next start rebuild the index. */
 must_use enum err body_store_unmark_index(struct body_store *store);

@@ -94,8 +94,15 @@ static void mark_index_bad(struct body_store *store)
 	buf_fini(&path);
 }
 
+void body_store_check_volume(struct body_store *store)
+{
+	if (store->check_volume != NULL)
+		store->check_volume(store->volume_arg);
+}
+
 static void writing_failed(struct body_store *store)
 {
+	body_store_check_volume(store);
 	atomic_fetch_add(&store->io_errors, 1);
 	if (atomic_exchange(&store->failed, (int)ERR_IO) != ERR_NONE)
 		return;
@@ -107,6 +114,14 @@ static void writing_failed(struct body_store *store)
 
 enum err body_store_error(struct body_store *store, enum err err)
 {
+	/* A client would take these two for answers about its mailbox. */
+	if (err == ERR_NOTFOUND || err == ERR_EXISTS) {
+		body_store_check_volume(store);
+		LOG_ERROR("%s: cannot write: a file %s; check whether another "
+			  "program changes this directory",
+			  store->path, err_text(err));
+		return ERR_UNAVAILABLE;
+	}
 	if (err == ERR_FULL) {
 		atomic_fetch_add(&store->full_errors, 1);
 		body_store_doubt_space(store);
@@ -174,6 +189,7 @@ enum err body_current_new(struct body_store *store, uint64_t size,
 		DISK_NEW, &new.fd);
 
 	buf_fini(&path);
+	body_store_check_volume(store);
 	if (err != ERR_NONE)
 		return err;
 	err = disk->allocate(disk, new.fd, new.size);
@@ -297,6 +313,8 @@ static struct body_store *store_new(const struct body_options *options)
 			mem_dup(options->reserve, strlen(options->reserve));
 	store->fail = options->fail;
 	store->fail_arg = options->fail_arg;
+	store->check_volume = options->check_volume;
+	store->volume_arg = options->volume_arg;
 	list_init(&store->writes);
 	list_init(&store->haves);
 	list_init(&store->checkpoints);

@@ -120,6 +120,13 @@ static void restore_directory(struct disk *disk, const char *path)
 			  err_text(body_directory_make(disk, path)));
 }
 
+static void restore_directories(struct body_store *store)
+{
+	body_store_check_volume(store);
+	restore_directory(store->disk, store->path);
+	restore_directory(store->disk, store->index_path);
+}
+
 /* ---- the census ---- */
 
 /* Returns the number of files that it had to open. */
@@ -225,10 +232,8 @@ static void census_step(struct body_store *store)
 		if (census->leaf == 0)
 			atomic_store(&census->pending, false);
 	}
-	if (lost > 0) {
-		restore_directory(store->disk, store->path);
-		restore_directory(store->disk, store->index_path);
-	}
+	if (lost > 0)
+		restore_directories(store);
 }
 
 bool body_census_is_pending(struct body_store *store)
@@ -384,8 +389,7 @@ static void survey_close(struct task *task)
 		container_of(task, struct body_survey, task);
 	struct body_store *store = survey->store;
 
-	restore_directory(store->disk, store->path);
-	restore_directory(store->disk, store->index_path);
+	restore_directories(store);
 	body_writer_release_all(store);
 	body_files_forget_all(&store->files);
 	if (survey->retry)

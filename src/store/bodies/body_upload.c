@@ -174,6 +174,7 @@ static enum err stream_open(struct body_upload *upload)
 	uint64_t segment = atomic_fetch_add(&upload->store->next_segment, 1);
 	enum err err = stream_open_fd(upload, segment, DISK_NEW);
 
+	body_store_check_volume(upload->store);
 	if (err != ERR_NONE)
 		return err;
 	upload->open = true;
@@ -240,9 +241,6 @@ static void flight_land(struct body_upload *upload)
 		upload->reopened = true;
 		err = stream_open_fd(upload, upload->stream.record.segment,
 				     DISK_WRITE);
-		/* The client must not hear that its mailbox does not exist. */
-		if (err == ERR_NOTFOUND)
-			err = ERR_UNAVAILABLE;
 	}
 	if (err == ERR_NONE && upload->flight.len > 0)
 		err = upload->in_pieces ? stream_write_piece(upload)

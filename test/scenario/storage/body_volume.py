@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """store.bodies: the messages are in a directory of their own."""
 
+import contextlib
+import itertools
 import pathlib
 import shutil
 
 import murder
 from damage import MAIL, fill, health, mail_of, start_fails
-from polling import until
+from polling import exit_status, until
 
 test = murder.Tests()
+SIZES = 30_000, 300_000  # in a shared segment, and in one of its own
 
 
 def set_volume(node, volume):
@@ -25,6 +28,13 @@ def stopped_with_mail(node):
     fill(node, MAIL)
     node.stop()
     return pathlib.Path(node.data, "bodies"), pathlib.Path(node.folder, "disk")
+
+
+def await_end(node):
+    status = exit_status(node.process)
+    node.process = None
+    assert status != 0
+    assert "owner is gone" in node.log_text(), node.log_text()[-2000:]
 
 
 @test
@@ -64,14 +74,69 @@ def a_foreign_or_lost_volume_is_refused():
             shutil.rmtree(pathlib.Path(other.data, lost))
             assert "belongs to another node" in start_fails(other)
         volume.rename(volume.with_name("away"))
-        assert node.process.wait(murder.START_S) != 0
-        node.process = None
-        assert "owner is gone" in pathlib.Path(node.log).read_text()
+        await_end(node)
         volume.mkdir(exist_ok=True)
         assert "If that is lost" in start_fails(node)
         (volume / "owner").touch()
         node.start()
         until(lambda: health(node).get("state") == "trouble", node.diagnosis)
+
+
+def deliver(node, size):
+    """The reply's code; None if the node ends first."""
+    with contextlib.suppress(ConnectionError, EOFError), node.lmtp() as lmtp:
+        return lmtp.deliver("ben@example.org", ["ann"],
+                            murder.message(99, size))["ann"][0]
+    return None
+
+
+@test
+def an_unmounted_volume_neither_takes_nor_bounces_mail():
+    # Neither the regular check nor Landlock gets in the way.
+    env = {"MURDER_TUNE": "troubles_ms=3600000"}
+    with murder.Node(settings="confine = false;", env=env) as node:
+        default, volume = stopped_with_mail(node)
+        set_volume(node, default.rename(volume))
+        node.start()
+        for size, leaves_mount_point in itertools.product(SIZES, (False, True)):
+            away = volume.rename(volume.with_name("away"))
+            if leaves_mount_point:
+                volume.mkdir()
+            assert deliver(node, size) is None
+            await_end(node)
+            shutil.rmtree(volume, ignore_errors=True)
+            away.rename(volume)
+            assert mail_of(node.start()) == MAIL
+
+
+@test
+def a_directory_that_was_moved_away_bounces_no_mail():
+    with murder.Node() as node:
+        default, away = stopped_with_mail(node)
+        node.start()
+        default.rename(away)
+        # 250: the node has made a new one. None: a checkpoint has failed.
+        for size in SIZES:
+            assert deliver(node, size) in (451, 250, None)
+        node.kill()
+
+
+@test
+def a_directory_that_was_replaced_is_salvaged():
+    with murder.Node() as node:
+        default, old = stopped_with_mail(node)
+        default.rename(old)
+        new_mail = [murder.noise(size, size) for size in SIZES]
+        fill(node.start(), new_mail)
+        node.stop()
+        new = default.rename(old.with_name("new"))
+        old.rename(default)
+        out = str(old.with_name("salvaged"))
+        assert node.run_ctl("salvage", node.data, out).returncode == 1
+        default.rename(old)
+        new.rename(default)
+        node.start().ctl_text("import-salvaged", out)
+        assert mail_of(node) == MAIL + new_mail
 
 
 test.run()

@@ -49,6 +49,14 @@ static size_t length_of(unsigned number)
 	return number % 4 == 3 ? 80000 : 30000;
 }
 
+/* A checkpoint that cannot create its file counts as a failed write. */
+static bool follows_from(enum err err, enum err fault)
+{
+	if (fault == ERR_NOTFOUND || fault == ERR_EXISTS)
+		return err == ERR_UNAVAILABLE || err == ERR_IO;
+	return err == fault;
+}
+
 /* Uploads and checkpoints; which uploads were acknowledged. */
 static unsigned work(struct body_world *w, bool *acked, enum err expected)
 {
@@ -59,7 +67,7 @@ static unsigned work(struct body_world *w, bool *acked, enum err expected)
 
 		acked[i] = err == ERR_NONE;
 		failed += err != ERR_NONE;
-		cr_assert(err == ERR_NONE || err == expected);
+		cr_assert(err == ERR_NONE || follows_from(err, expected));
 		if (i % 6 == 5)
 			(void)!body_world_checkpoint(w);
 	}
@@ -112,6 +120,17 @@ Test(body_faults, a_full_disk_at_any_call_loses_nothing)
 {
 	for (unsigned i = 0; i < ARRAY_LEN(kinds); i++)
 		for (uint64_t n = 1; run_with_fault(kinds[i], n, ERR_FULL); n++)
+			cr_assert_lt(n, 200);
+}
+
+/* A client would take these two for answers about its mailbox. */
+Test(body_faults, a_file_that_is_absent_or_in_the_way_is_a_temporary_error)
+{
+	static const enum err errs[] = { ERR_NOTFOUND, ERR_EXISTS };
+
+	for (unsigned i = 0; i < ARRAY_LEN(errs); i++)
+		for (uint64_t n = 1; run_with_fault(DISK_SIM_OPEN, n, errs[i]);
+		     n++)
 			cr_assert_lt(n, 200);
 }
 
