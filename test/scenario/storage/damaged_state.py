@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Damaged tables are parked or made anew, damaged bodies refused."""
 
+import collections
 import hashlib
 import os
 import pathlib
@@ -15,7 +16,6 @@ import murder
 from damage import await_whole, change, expect_mail, filled, find
 from murder import message, ok
 from polling import pace, until
-from storage.uploads import bytes_read
 
 test = murder.Tests()
 
@@ -250,7 +250,8 @@ class Way:
         self.one_end = one_end
         self.left_open = []
         self.port = node.cluster_port
-        self.passed = 0
+        self.connections = []
+        self.passed = collections.Counter()  # by the socket that sent them
         self.cut_at = None
         self.listener = socket.create_server(("127.0.0.1", 0))
         with open(node.config) as file:
@@ -270,15 +271,22 @@ class Way:
             except OSError:
                 near.close()
                 continue
+            self.connections.append((near, far))
             for pair in ((near, far), (far, near)):
                 threading.Thread(target=self.carry, args=pair,
                                  daemon=True).start()
+
+    def net_bytes(self):
+        """For each connection, what one direction has carried beyond the other.
+        The probes of a blamed link are large, but go both ways."""
+        return [abs(self.passed[near] - self.passed[far])
+                for near, far in self.connections]
 
     def carry(self, source, sink):
         carried = 0
         try:
             while octets := source.recv(65536):
-                self.passed += len(octets)
+                self.passed[source] += len(octets)
                 # Only the copy's connection carries that much.
                 if self.cut_at is not None and carried >= self.cut_at:
                     self.cut_at = None
@@ -318,9 +326,8 @@ def break_a_copy(one_end):
         ok(john.setacl("INBOX", "jane", "lrs"))
         nodes.settle()
         damage_list(taker, b"lrs")
-        before = sum(way.passed for way in ways)
-        read_before = bytes_read(leader) + bytes_read(near)
         for way in ways:
+            way.passed.clear()
             way.cut_at = 2 << 20
         ok(john.setacl("INBOX", "jane", "lr"))
         taker.await_log("resumes the snapshot transfer at")
@@ -334,15 +341,14 @@ def break_a_copy(one_end):
             return taker.try_ctl("verify")[0] == 0
 
         until(is_whole, "it does not end", interval=0.1)
-        passed = sum(way.passed for way in ways) - before
-        # On a detour around the broken link, the rest passes two ways.
-        twice = bytes_read(leader) + bytes_read(near) - read_before
+        # On a detour around the broken link, a third carries the rest again.
+        carried = sorted(net for way in ways for net in way.net_bytes())
+        passed = sum(carried[-2:])
         with open(taker.log, errors="replace") as log:
             at, size = re.search(r"transfer at (\d+) of (\d+) bytes",
                                  log.read()).groups()
         assert int(at) > 1 << 20, at
-        assert int(size) < passed < int(size) + twice + int(at) / 2, (
-            at, size, passed, twice)
+        assert abs(passed - int(size)) < int(at) / 4, (at, size, carried)
         assert told == sorted(told), told
         john.logout()
 
