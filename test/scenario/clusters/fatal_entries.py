@@ -63,17 +63,31 @@ def restart(*nodes):
         node.start(init=False)
 
 
+def log_in(node, user):
+    """A node that has long been without a majority refuses until it has one."""
+    def attempt():
+        imap = node.imap()
+        try:
+            imap.login(user, murder.PASSWORD % user)
+        except imap.error as error:
+            imap.shutdown()
+            assert "[UNAVAILABLE]" in str(error), error
+            return None
+        return imap
+
+    node.await_port(node.imap_port)
+    return until(attempt, node.diagnosis)
+
+
 def append(node, user, number, flags=None):
     """It is refused until the groups have leaders."""
-    node.await_port(node.imap_port)
-    with node.imap(user) as imap:
+    with log_in(node, user) as imap:
         until(lambda: imap.append("INBOX", flags, None, message(number)),
               accept=lambda reply: reply[0] == "OK")
 
 
 def inbox(node, user):
-    node.await_port(node.imap_port)
-    with node.imap(user) as imap:
+    with log_in(node, user) as imap:
         ok(imap.select("INBOX"))
         return ok(imap.uid("SEARCH", "ALL"))[0].decode()
 
