@@ -23,7 +23,6 @@
 #include "base/text/printable.h"
 
 #define LOG_TEXT_MAX 2048 /* octets of text before escaping */
-#define LOG_LINE_MAX 4096 /* octets with time and LF: PIPE_BUF, one piece */
 #define CUT_MARK "..."    /* ends what was too long */
 
 static _Atomic(enum log_level) max_level = LOG_LEVEL_INFO;
@@ -32,6 +31,7 @@ static _Atomic(enum log_level) max_level = LOG_LEVEL_INFO;
 static pthread_mutex_t sink_lock = PTHREAD_MUTEX_INITIALIZER;
 static log_sink *sink;
 static void *sink_arg;
+static _Atomic(log_flusher *) flusher;
 
 /* A sink that logs, or panics, must not wait for itself. */
 static _Thread_local bool in_sink;
@@ -52,6 +52,19 @@ void log_set_sink(log_sink *new_sink, void *arg)
 	sink = new_sink;
 	sink_arg = arg;
 	pthread_mutex_unlock(&sink_lock);
+}
+
+void log_set_flusher(log_flusher *flush)
+{
+	atomic_store(&flusher, flush);
+}
+
+void log_flush(void)
+{
+	log_flusher *flush = atomic_load(&flusher);
+
+	if (flush != NULL && !in_sink)
+		flush();
 }
 
 static const char *level_name(enum log_level level)

@@ -9,6 +9,8 @@
 
 #include "base/attr.h"
 
+#define LOG_LINE_MAX 4096 /* octets with time and LF: PIPE_BUF, one piece */
+
 enum log_level {
 	LOG_LEVEL_ERROR, /* somebody must act */
 	LOG_LEVEL_WARN,  /* somebody may want to act */
@@ -25,6 +27,13 @@ void log_set_level(enum log_level level);
  */
 typedef void log_sink(void *arg, enum log_level level, const char *line);
 void log_set_sink(log_sink *sink, void *arg);
+
+/* For a sink that holds lines back: `flush` waits briefly for their write. */
+typedef void log_flusher(void);
+void log_set_flusher(log_flusher *flush);
+
+/* Before the process ends. */
+void log_flush(void);
 
 /* One line; control characters are escaped, too long ones cut. */
 void log_write(enum log_level level, const char *fmt, ...) printf_like(2, 3);

@@ -2,8 +2,8 @@
  * The end of a process that found itself, or its machine, wrong: one log line,
  * then abort() or _exit().
  *
- * Nothing is unwound and nothing is flushed: what was not durable before is
- * exactly what a power loss would have taken.
+ * Nothing is unwound and only the log is flushed: what was not durable before
+ * is exactly what a power loss would have taken.
  */
 #include "base/panic.h"
 
@@ -29,6 +29,7 @@ void panic_at(const char *file, int line, const char *fmt, ...)
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
 	log_write(LOG_LEVEL_ERROR, "PANIC %s:%d: %s", file, line, text);
+	log_flush();
 	abort();
 }
 
@@ -42,6 +43,7 @@ void fail_stop(const char *fmt, ...)
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
 	log_write(LOG_LEVEL_ERROR, "%s; exiting", text);
+	log_flush();
 	(void)in_hand_set((struct in_hand){ .is_fail_stop = true });
 	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
 	sigemptyset(&signals);
@@ -53,5 +55,6 @@ void fail_stop(const char *fmt, ...)
 
 void exit_at_once(void)
 {
+	log_flush();
 	_exit(EXIT_SUCCESS);
 }

@@ -20,6 +20,7 @@
 #include "io/crash/crashes.h"
 #include "io/crash/oom.h"
 #include "io/disk.h"
+#include "io/log_backlog.h"
 #include "io/loop.h"
 #include "io/notify.h"
 #include "io/process.h"
@@ -302,6 +303,7 @@ static int run_daemon(struct options *options, const struct settings *settings)
 	if (options->core_dumps)
 		confine_permit_core_dumps();
 	options->confinement = confinement_begin(settings);
+	log_backlog_install();
 	return serve_unless_copy(options, settings);
 }
 
@@ -326,5 +328,6 @@ int main(int argc, char **argv)
 	else
 		status = run_daemon(&options, &settings);
 	settings_fini(&settings);
+	log_flush();
 	return status;
 }

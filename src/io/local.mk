@@ -12,6 +12,7 @@ src_io_libio_a_SOURCES = \
 	src/io/input.c src/io/input.h \
 	src/io/key_file.c src/io/key_file.h \
 	src/io/lock.c src/io/lock.h \
+	src/io/log_backlog.c src/io/log_backlog.h \
 	src/io/loop.c src/io/loop.h \
 	src/io/loop_uv.h \
 	src/io/machine.c src/io/machine.h \

@@ -9,6 +9,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_input.c \
 	test/unit/io/test_listener.c \
 	test/unit/io/test_jail.c \
+	test/unit/io/test_log_backlog.c \
 	test/unit/io/test_lookup.c \
 	test/unit/io/test_loop.c \
 	test/unit/io/test_network.c \
