@@ -2,6 +2,7 @@
 """Backups in a bucket: prune beside a backup, faults, forgeries, thinning."""
 
 import datetime
+import json
 import pathlib
 import shutil
 import ssl
@@ -163,7 +164,10 @@ def a_prune_copies_no_more_than_the_bucket_has_room_for():
         # Each of the 40 bodies that stay takes a pack, and 35 more may come.
         tune = f"pack_bytes=200000,bucket_packs={len(place.keys('packs')) + 35}"
         prune = place.keep_newest("--compact")
-        planned = run(node, *prune, "--dry-run", MURDER_TUNE=tune)
+        dry = site.start(node, *prune, "--dry-run", MURDER_TUNE=tune)
+        out, warning = dry.communicate()
+        assert dry.returncode == 0 and "more than one prune" in warning, warning
+        planned = json.loads(out)
         assert planned["packs_left"] > 0 and len(planned["dropped"]) == 20
         told = fails(node, *prune, MURDER_TUNE=tune)
         assert "run prune again" in told, told
