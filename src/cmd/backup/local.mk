@@ -51,6 +51,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/lost_objects.h \
 	src/cmd/backup/restore/restore_bodies.c \
 	src/cmd/backup/restore/restore_bodies.h \
+	src/cmd/backup/restore/restore_choice.c \
+	src/cmd/backup/restore/restore_choice.h \
 	src/cmd/backup/restore/restore_mailbox.c \
 	src/cmd/backup/restore/restore_people.c \
 	src/cmd/backup/restore/restore_renamed.c \
@@ -68,6 +70,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/take/take_departures.h \
 	src/cmd/backup/take/take_feed.c src/cmd/backup/take/take_feed.h \
 	src/cmd/backup/take/take_listing.c src/cmd/backup/take/take_listing.h \
+	src/cmd/backup/take/take_pages.c src/cmd/backup/take/take_pages.h \
 	src/cmd/backup/take/take_recheck.c src/cmd/backup/take/take_recheck.h \
 	src/cmd/backup/take/take_watches.c src/cmd/backup/take/take_watches.h \
 	src/cmd/backup/take/take_mail.c

@@ -13,11 +13,11 @@
 #include "base/digest.h"
 #include "base/feature/feature.h"
 #include "base/text/printable.h"
-#include "base/text/unicode.h"
 #include "base/text/units.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/owner.h"
+#include "cmd/backup/restore/restore_choice.h"
 #include "cmd/ctl_command.h"
 #include "io/clock.h"
 #include "node/core/trust/copy_settings.h"
@@ -26,207 +26,11 @@
 /* Of the records in one request; far below ADMIN_LINE_MAX. */
 #define REQUEST_BYTES (256 * 1024)
 
-/* What the command line selects. */
-struct choice {
-	const char *user;
-	const char *folder;
-	bool subfolders;
-	bool merge;
-	const struct tree_entry *trees; /* one, or all of the snapshot */
-	size_t count;
-	json_t *mailbox; /* a record; NULL: all of those trees */
-	bool damaged;
-	enum err err; /* of the restore itself */
-};
-
-static bool is_partial(const struct choice *choice)
-{
-	return choice->user || choice->folder;
-}
-
 static enum archive_use use_of(const struct choice *choice, bool dry)
 {
-	if (is_partial(choice))
+	if (choice_is_partial(choice))
 		return ARCHIVE_PICK;
 	return choice->merge || dry ? ARCHIVE_READ : ARCHIVE_RESTORE;
-}
-
-/* ---- choosing ---- */
-
-/* The exact spelling, or else the one in any case. */
-static bool choose_user(struct restore *restore, struct choice *choice)
-{
-	const struct tree_entry *found = NULL;
-
-	for (size_t i = 0; i < restore->trees.count; i++) {
-		const char *user = restore->trees.at[i].user;
-
-		if (*user &&
-		    (strcmp(user, choice->user) == 0 ||
-		     (!found && slice_eq_nocase(slice_str(user),
-						slice_str(choice->user)))))
-			found = &restore->trees.at[i];
-	}
-	if (!found)
-		return tell("snapshot %s has no user \"%s\"; --at chooses an "
-			    "earlier one",
-			    restore->snapshot, choice->user);
-	choice->user = found->user;
-	choice->trees = found;
-	return true;
-}
-
-/* The tree of an internal name. */
-static void choose_root(struct restore *restore, struct choice *choice)
-{
-	for (size_t i = 0; !choice->trees && i < restore->trees.count; i++) {
-		const char *root = restore->trees.at[i].name;
-
-		if (restore_is_in_tree(slice_str(choice->folder),
-				       slice_str(root)))
-			choice->trees = &restore->trees.at[i];
-	}
-}
-
-static bool is_called(const json_t *record, struct slice name)
-{
-	struct slice folder = slice_str(field_string(record, "folder"));
-
-	return slice_eq(slice_str(field_string(record, "name")), name) ||
-	       (folder.len > 0 && slice_eq(folder, name)) ||
-	       (slice_eq(folder, SLICE_LIT("INBOX")) &&
-		slice_eq_nocase(folder, name));
-}
-
-/* The internal form of `top`, if the record is a mail folder below that. */
-static struct slice name_above(const json_t *record, struct slice top)
-{
-	struct slice name = slice_str(field_string(record, "name"));
-	struct slice folder = slice_str(field_string(record, "folder"));
-	struct slice tail;
-	size_t levels = 0;
-
-	if (top.len == 0 || slice_find(name, '/') < name.len)
-		return SLICE_NONE;
-	if (restore_is_in_tree(name, top))
-		return top;
-	if (folder.len <= top.len || !slice_has_prefix(folder, top))
-		return SLICE_NONE;
-	/* A dot is the separator only if the internal name has it too. */
-	tail = slice_from(folder, top.len);
-	if (tail.data[0] != '/' &&
-	    !(tail.data[0] == '.' && slice_has_suffix(name, tail)))
-		return SLICE_NONE;
-	for (size_t i = 0; i < tail.len; i++)
-		levels += tail.data[i] == tail.data[0];
-	while (levels > 0 && name.len > 0)
-		levels -= name.data[--name.len] == '.';
-	return name;
-}
-
-/* A record with only a name, for a level that has subfolders but no mailbox. */
-static json_t *find_level(const json_t *tree, struct slice top)
-{
-	struct slice root = slice_str(field_string(tree, "name"));
-	json_t *record;
-
-	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		struct slice name = name_above(record, top);
-
-		if (restore_is_in_tree(name, root))
-			return json_pack("{s:o}", "name", field_of_text(name));
-	}
-	return NULL;
-}
-
-static bool choose_mailbox(struct restore *restore, struct choice *choice,
-			   struct check *check)
-{
-	json_t *tree =
-		choice->trees ? check_get_tree(check, choice->trees) : NULL;
-	struct buf name = { 0 };
-	json_t *record;
-
-	if (choice->trees && !tree)
-		return false;
-	if (!unicode_nfc(slice_str(choice->folder), &name))
-		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
-			if (!choice->mailbox &&
-			    is_called(record, buf_slice(&name)))
-				choice->mailbox = json_incref(record);
-	if (!choice->mailbox && choice->subfolders)
-		choice->mailbox = find_level(tree, buf_slice(&name));
-	buf_fini(&name);
-	json_decref(tree);
-	return choice->mailbox ||
-	       tell("snapshot %s has no mailbox \"%s\"; %s", restore->snapshot,
-		    choice->folder,
-		    choice->user ? "--at chooses an earlier one"
-				 : "for a user's folder, add --user");
-}
-
-static bool is_chosen(const struct choice *choice, const json_t *record)
-{
-	const char *name = field_string(record, "name");
-	const char *top = field_string(choice->mailbox, "name");
-
-	if (!choice->mailbox ||
-	    field_number(record, "id") == field_number(choice->mailbox, "id"))
-		return true;
-	return choice->subfolders && !strchr(name, '/') &&
-	       restore_is_in_tree(slice_str(name), slice_str(top));
-}
-
-/* False: one of them is damaged. */
-static bool check_mailboxes(struct restore *restore,
-			    const struct choice *choice, struct check *check)
-{
-	json_t *tree = archive_tree(&restore->archive, choice->trees);
-	bool good = tree != NULL;
-	json_t *record;
-
-	restore->progress.all = 0;
-	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		if (!is_chosen(choice, record))
-			continue;
-		restore->progress.all += field_number(
-			json_object_get(record, "mail"), "messages");
-		good &= check_mailbox(check, record);
-	}
-	json_decref(tree);
-	return good;
-}
-
-/* Also reads all that was chosen. */
-static bool choose(struct restore *restore, struct choice *choice)
-{
-	struct check check = { .archive = &restore->archive,
-			       .snapshot = restore->snapshot,
-			       .reads = true,
-			       .progress.ctl = restore->ctl };
-
-	if (choice->user && !choose_user(restore, choice))
-		return false;
-	if (!choice->user && choice->folder)
-		choose_root(restore, choice);
-	if (choice->folder && !choose_mailbox(restore, choice, &check))
-		return false;
-	if (!is_partial(choice))
-		choice->trees = restore->trees.at;
-	choice->count = is_partial(choice) ? 1 : restore->trees.count;
-	for (size_t i = 0; i < choice->count; i++)
-		restore->progress.all += choice->trees[i].messages;
-	if (choice->mailbox) {
-		choice->damaged = !check_mailboxes(restore, choice, &check);
-	} else if (choice->user) {
-		choice->damaged = !check_tree(&check, choice->trees);
-	} else {
-		choice->damaged = !check_snapshot(&check, restore->snapshot);
-	}
-	return !choice->damaged || restore->skips_damaged ||
-	       tell("the backup is damaged or incomplete; nothing was changed. "
-		    "Use another copy, an earlier snapshot (--at), or "
-		    "--skip-damaged");
 }
 
 /* ---- is the cluster ready? ---- */
@@ -445,7 +249,7 @@ static enum err restore_tree(struct restore *restore,
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
 		enum err err;
 
-		if (!is_chosen(choice, record))
+		if (!choice_includes(choice, record))
 			continue;
 		if (restore->to)
 			err = restore_to_target(restore, tree, record,
@@ -465,7 +269,7 @@ static enum err restore_trees(struct restore *restore,
 		json_t *tree =
 			archive_tree(&restore->archive, &choice->trees[i]);
 		enum err err = restore_follow_user(
-			restore, tree, !mail && !is_partial(choice));
+			restore, tree, !mail && !choice_is_partial(choice));
 
 		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
@@ -474,8 +278,9 @@ static enum err restore_trees(struct restore *restore,
 					      choice->mailbox || restore->to);
 		restore_twins_forget(restore);
 		json_decref(tree);
-		if (is_partial(choice) ? err
-				       : restore_pass_refusal(restore, err))
+		if (choice_is_partial(choice)
+			    ? err
+			    : restore_pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
@@ -511,7 +316,7 @@ static enum err note_origin(struct restore *restore)
 static enum err restore_chosen(struct restore *restore,
 			       const struct choice *choice)
 {
-	bool all = !is_partial(choice);
+	bool all = !choice_is_partial(choice);
 	enum err err = ERR_NONE;
 
 	if (restore->drill)
@@ -559,7 +364,7 @@ static enum err restore_marked(struct restore *restore,
 		buf_add_str(&text, " --subfolders");
 	if (restore->to)
 		buf_printf(&text, " --to %s", restore->to);
-	if (!is_partial(choice))
+	if (!choice_is_partial(choice))
 		buf_add_str(&text, " --merge");
 	buf_printf(
 		&name, BACKUP_SETTING_RESTORING ".%016" PRIx64,
@@ -712,7 +517,7 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		return tell("the backup is damaged or incomplete; nothing was "
 			    "changed. Use another copy, or an earlier snapshot "
 			    "(--at)");
-	if (!cluster_is_ready(restore) || !choose(restore, choice))
+	if (!cluster_is_ready(restore) || !choice_make(restore, choice))
 		return false;
 	if (!archive_is_complete(&restore->archive, restore->snapshot))
 		(void)tell("warning: snapshot %s may lack messages; --at "
@@ -729,7 +534,7 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		return tell("%s is %s; leave out --to", choice->folder,
 			    restore_why_no_target(choice->mailbox));
 	restore_people_init(restore);
-	if (is_partial(choice) && !owner_is_ready(restore, choice))
+	if (choice_is_partial(choice) && !owner_is_ready(restore, choice))
 		return tell("nothing was changed");
 	choice->err = restore_marked(restore, choice);
 	if (restore->dry)
@@ -781,8 +586,8 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 		.to = line->options[OPT_RESTORE_TO],
 		.dry = line->options[OPT_DRY_RUN] != NULL,
 		.drill = line->options[OPT_DRILL] != NULL,
-		.everybody = !is_partial(&choice),
-		.whole = !is_partial(&choice) && !choice.merge,
+		.everybody = !choice_is_partial(&choice),
+		.whole = !choice_is_partial(&choice) && !choice.merge,
 		.progress.ctl = ctl,
 	};
 	const char *at = line->options[OPT_AT];
