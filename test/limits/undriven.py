@@ -53,6 +53,8 @@ REASONS = {
         OBJECT_WANTS_MAX OBJECT_WINDOW_MAX objects.cache""",
     "It takes a bucket; test_object_cache.c reaches it.":
         "OBJECT_CACHE_OVERSIZED_MAX OBJECT_CACHE_UNCHECKED_MAX",
+    "It takes a log that is not read; test_log_backlog.c reaches it.":
+        "LOG_BACKLOG_MAX",
     "It refuses nothing; test_session_fetch.c goes beyond it.":
         "FETCH_SEEN_BYTES",
     "It takes a bucket, as in heads.py.":
