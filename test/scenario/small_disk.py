@@ -128,10 +128,10 @@ def file_system(kind):
 class SmallDisk(murder.Node):
     """A node whose data directory is a Disk."""
 
-    def __init__(self, settings=SETTINGS, tune=TUNE, **options):
+    def __init__(self, settings=SETTINGS, tune=TUNE, size_mib=48, **options):
         super().__init__(settings=settings, env={"MURDER_TUNE": tune},
                          **options)
-        self.disk = Disk(self.data)
+        self.disk = Disk(self.data, size_mib)
 
     def __exit__(self, *exception):
         keep, self.keep = self.keep, True

@@ -154,7 +154,8 @@ def a_sparse_copy_of_a_node_survives_a_full_disk():
 
 @test
 def a_segment_that_is_larger_than_the_reserve_is_compacted():
-    with SmallDisk(ROOMY, TUNE) as node:
+    # XFS allocates up to a growing file's size again, behind its end.
+    with SmallDisk(ROOMY, TUNE, size_mib=64) as node:
         mail = begin(node, 900, SMALL)
         node.sweep()
         before = size_of(node)
