@@ -16,13 +16,11 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/time_units.h"
 #include "io/sys.h"
 
 /* Only errors may use the end of the ring: the last one may say why we exit. */
 #define ERRORS_ROOM ((size_t)64 * 1024)
-
-#define NS_PER_MILLI 1000000L
-#define NS_PER_SECOND 1000000000L
 
 struct line {
 	char bytes[LOG_LINE_MAX]; /* ends in LF */
@@ -168,9 +166,9 @@ static void flush(void)
 	int failed = 0;
 
 	(void)clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_nsec += LOG_BACKLOG_FLUSH_MS * NS_PER_MILLI;
-	end.tv_sec += end.tv_nsec / NS_PER_SECOND;
-	end.tv_nsec %= NS_PER_SECOND;
+	end.tv_nsec += (long)LOG_BACKLOG_FLUSH_MS * NS_PER_MS;
+	end.tv_sec += end.tv_nsec / NS_PER_S;
+	end.tv_nsec %= NS_PER_S;
 	pthread_mutex_lock(&backlog.lock);
 	while (backlog.has_writer && !failed)
 		failed = pthread_cond_clockwait(&backlog.writer_ended,

@@ -9,8 +9,7 @@
 
 #include <stddef.h>
 
-/* Bytes of waiting lines. Further lines are dropped, and the log counts them.
- */
+/* Bytes of waiting lines. More are dropped, and the log counts them. */
 #define LOG_BACKLOG_MAX (4ul * 1024 * 1024)
 
 /* How long the end of the process waits for the reader. */

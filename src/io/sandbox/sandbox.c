@@ -12,6 +12,7 @@
 #include "base/fault.h"
 #include "base/log_event.h"
 #include "base/panic.h"
+#include "base/time_units.h"
 #include "io/clock.h"
 #include "io/pool.h"
 #include "io/sandbox/failures.h"
@@ -26,7 +27,6 @@
 #define CPU_PERCENT 100
 #endif
 
-#define NS_PER_MS 1000000
 #define ASIDE_CPU_MS 10
 #define CROWDED_CPU_MS 200 /* on the last thread for users' work */
 #define DEMOTE_CPU_MS 500

@@ -4,12 +4,12 @@
 #include "node/bodies/inspection.h"
 
 #include "base/pack.h"
+#include "base/time_units.h"
 #include "io/sandbox/failures.h"
 #include "io/sandbox/sandbox.h"
 #include "store/bodies/cold/body_batch.h"
 
 #define FRAMING_MAX 10 /* bytes that pack_bytes adds */
-#define NS_PER_MS 1000000
 
 struct round {
 	struct inspection *all;
