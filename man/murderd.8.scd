@@ -253,6 +253,9 @@ A value with spaces or other special characters is quoted. Inside the quotes,
 \\x_NN_ stands for a quote, a backslash or an unprintable byte. Passwords and
 tokens are never logged.
 
+If the reader of standard error falls behind, lines wait in memory. Beyond a
+limit they are dropped, and an error line later says how many.
+
 ## Sessions and administration
 
 *event=login*
