@@ -8,7 +8,6 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/directory_command.h"
 #include "node/core/trust/trust.h"
 #include "node/settings/bootstrap_settings.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -33,8 +32,6 @@ struct admin_buf {
 };
 
 static const struct admin_command commands[] = {
-#define NEEDS(feature) ((uint64_t)((feature) + 1) << ADMIN_FEATURE_SHIFT)
-#define NEEDS_COMMAND(kind) ((uint64_t)(kind) << ADMIN_KIND_SHIFT)
 #define REQUEST(name, handler, flags) { name, handler, flags },
 #include "server/admin/admin_commands.def"
 };
@@ -81,16 +78,12 @@ static void tick(struct timer *timer)
 static void dispatch(struct admin_call *call)
 {
 	const struct admin_command *command = call->command;
-	uint16_t feature = (uint16_t)(command->flags >> ADMIN_FEATURE_SHIFT);
-	uint16_t kind = (uint16_t)(command->flags >> ADMIN_KIND_SHIFT);
 	admin_step *handler = admin_accepts_existing(call)
 				      ? admin_unless_existing
 				      : command->handler;
 	struct slice name;
 
-	if ((feature && !admin_has(call, (enum feature)(feature - 1))) ||
-	    (kind && !admin_all_know(call, kind)) ||
-	    ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name)))
+	if ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name))
 		return;
 	if (command->flags & ADMIN_MAILBOX_NAMES)
 		admin_folder_resolve(call, handler);

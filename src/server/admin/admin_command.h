@@ -42,14 +42,10 @@ enum admin_flag {
 	ADMIN_DIRECTORY = 1 << 9,
 };
 
-/* The bits above the flags hold the row's NEEDS or NEEDS_COMMAND. */
-#define ADMIN_FEATURE_SHIFT 16 /* enum feature, plus 1 */
-#define ADMIN_KIND_SHIFT 32    /* a command of the directory */
-
 struct admin_command {
 	const char *name; /* on the socket: "user.add" */
 	void (*handler)(struct admin_call *call);
-	uint64_t flags; /* enum admin_flag */
+	unsigned flags; /* enum admin_flag */
 };
 
 /* NULL: the table has no such row. */

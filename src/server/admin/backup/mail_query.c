@@ -65,7 +65,6 @@ static enum err run_request(struct query_run *run)
 
 const struct query_handler backup_query = {
 	.kind = QUERY_BACKUP,
-	.feature = FEATURE_RESTORE,
 	.answer_max = BACKUP_DOCUMENT_MAX,
 	.run = run_request,
 	.skips_index = skips_index,

@@ -199,7 +199,6 @@ static enum err run_request(struct query_run *run)
 
 const struct query_handler admin_query = {
 	.kind = QUERY_ADMIN,
-	.feature = FEATURE_ADMIN_QUERY,
 	.answer_max = ANSWER_MAX,
 	.run = run_request,
 	.skips_index = skips_index,

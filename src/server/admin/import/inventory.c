@@ -37,7 +37,6 @@ static struct flow_next begin(struct flow *flow)
 	inventory->uses_channel = !node_has(flow->node, FEATURE_RESTORE) &&
 				  (!replica || !replica_is_whole(replica));
 	inventory->handler = backup_query;
-	inventory->handler.feature = FEATURE_SCRUB; /* every cluster has it */
 	inventory->mail.query.handler = &inventory->handler;
 	return flow_go(flow, READ);
 }

@@ -260,7 +260,6 @@ static enum err run_query(struct query_run *run)
 
 const struct query_handler objects_query = {
 	.kind = QUERY_OBJECTS,
-	.feature = FEATURE_OBJECTS,
 	.answer_max = ANSWER_MAX,
 	.run = run_query,
 };

@@ -54,7 +54,6 @@ static enum err list_group(struct query_run *run)
 
 const struct query_handler events_query = {
 	.kind = QUERY_EVENTS,
-	.feature = FEATURE_EVENTS,
 	.answer_max = ANSWER_MAX,
 	.run = list_group,
 };

@@ -78,7 +78,6 @@ static enum err list_group(struct query_run *run)
 
 const struct query_handler queue_query = {
 	.kind = QUERY_DELIVERY,
-	.feature = FEATURE_QUERIES,
 	.answer_max = ANSWER_MAX,
 	.run = list_group,
 };

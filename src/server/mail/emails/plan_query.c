@@ -422,7 +422,6 @@ static enum err run_plan(struct query_run *run)
 
 const struct query_handler emails_plan_query = {
 	.kind = QUERY_EMAILS_PLAN,
-	.feature = FEATURE_JMAP,
 	.answer_max = ANSWER_MAX,
 	.run = run_plan,
 };

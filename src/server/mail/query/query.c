@@ -195,22 +195,16 @@ static bool can_go_remote(const struct query *query)
 {
 	const struct node *node = query->node;
 
-	return node->bulk && !node->stopping &&
-	       node_has(node, query->handler->feature);
+	return node->bulk && !node->stopping;
 }
 
 static void tried_here(struct query *query)
 {
-	struct node *node = query->node;
-
 	query->comes_back = query->unreadable;
 	if (query->err != ERR_UNAVAILABLE)
 		finish(query);
 	else if (can_go_remote(query))
 		go_remote(query);
-	else if (!node_has(node, query->handler->feature) &&
-		 !node_replica(node, query->group))
-		remote_end(query, ERR_VERSION);
 	else
 		remote_end(query, ERR_UNAVAILABLE);
 }

@@ -57,8 +57,7 @@ struct query_run {
 
 struct query_handler {
 	enum query_kind kind;
-	enum feature feature; /* with which other nodes know this kind */
-	size_t answer_max;    /* bytes; a longer answer becomes ERR_LIMIT */
+	size_t answer_max; /* bytes; a longer answer becomes ERR_LIMIT */
 
 	/*
 	 * On a worker; it should take milliseconds. An error goes to the caller
@@ -110,8 +109,7 @@ struct query {
 
 	/*
 	 * The handler's error, or ERR_UNAVAILABLE: no replica could answer;
-	 * ERR_VERSION: only other nodes could, and the feature level is too
-	 * low; ERR_LIMIT: the request or the answer is too long.
+	 * ERR_LIMIT: the request or the answer is too long.
 	 */
 	enum err err;
 	struct buf answer; /* the caller's to free, also after an error */

@@ -103,7 +103,6 @@ static bool skips_index(struct slice request unused_arg)
 
 const struct query_handler bodies_query = {
 	.kind = QUERY_BODIES,
-	.feature = FEATURE_QUERIES,
 	.answer_max = BATCH_BYTES_MAX + BATCH_PIECES_MAX,
 	.run = run_batch,
 	.skips_index = skips_index,

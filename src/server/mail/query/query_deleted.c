@@ -76,7 +76,6 @@ static enum err answer_page(struct query_run *run)
 
 const struct query_handler deleted_query = {
 	.kind = QUERY_DELETED,
-	.feature = FEATURE_DELETED_QUERY,
 	.answer_max = ANSWER_MAX,
 	.run = answer_page,
 };

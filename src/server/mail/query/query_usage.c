@@ -127,7 +127,6 @@ static enum err run_query(struct query_run *run)
 
 const struct query_handler usage_query = {
 	.kind = QUERY_USAGE,
-	.feature = FEATURE_USAGE_QUERY,
 	.answer_max = ANSWER_MAX,
 	.run = run_query,
 };

@@ -230,7 +230,6 @@ static enum err run_request(struct query_run *run)
 
 const struct query_handler dav_busy_query = {
 	.kind = QUERY_BUSY,
-	.feature = FEATURE_SCHEDULING,
 	.answer_max = ANSWER_MAX,
 	.run = run_request,
 };

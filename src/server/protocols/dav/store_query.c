@@ -416,7 +416,6 @@ static enum err run_request(struct query_run *run)
 
 const struct query_handler dav_store_query = {
 	.kind = QUERY_DAV,
-	.feature = FEATURE_QUERIES,
 	.answer_max = ANSWER_MAX,
 	.run = run_request,
 };

@@ -185,7 +185,6 @@ static bool skips_index(struct slice request)
 
 const struct query_handler thread_ids_query = {
 	.kind = QUERY_THREAD_IDS,
-	.feature = FEATURE_JMAP,
 	.answer_max = ANSWER_MAX,
 	.run = run_query,
 	.skips_index = skips_index,

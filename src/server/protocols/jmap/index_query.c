@@ -442,7 +442,6 @@ static bool skips_index(struct slice request)
 
 const struct query_handler jmap_index_query = {
 	.kind = QUERY_JMAP,
-	.feature = FEATURE_JMAP,
 	.answer_max = ANSWER_MAX,
 	.run = run_read,
 	.skips_index = skips_index,

@@ -118,7 +118,6 @@ static enum err locate_run(struct query_run *run)
 
 const struct query_handler locate_query = {
 	.kind = QUERY_LOCATE,
-	.feature = FEATURE_QUERIES,
 	.answer_max = ANSWER_MAX,
 	.run = locate_run,
 };

@@ -85,7 +85,6 @@ static enum err compare_messages(struct query_run *run)
 
 const struct query_handler message_query = {
 	.kind = QUERY_COMPARE,
-	.feature = FEATURE_COMPARISON,
 	.answer_max = MESSAGE_QUERY_MAX * sizeof(uint64_t) + sizeof(uint32_t),
 	.run = compare_messages,
 };

@@ -38,7 +38,6 @@ static enum err digest_mailboxes(struct query_run *run)
 
 const struct query_handler seen_query = {
 	.kind = QUERY_SEEN,
-	.feature = FEATURE_COMPARISON,
 	.answer_max = SEEN_QUERY_MAX * sizeof(uint64_t),
 	.run = digest_mailboxes,
 };

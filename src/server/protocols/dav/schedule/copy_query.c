@@ -231,7 +231,6 @@ static enum err find_copies(struct query_run *run)
 
 const struct query_handler copy_query = {
 	.kind = QUERY_COPIES,
-	.feature = FEATURE_SCHEDULING,
 	.answer_max = ANSWER_MAX,
 	.run = find_copies,
 };

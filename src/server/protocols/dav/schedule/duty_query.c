@@ -134,7 +134,6 @@ static enum err find_work(struct query_run *run)
 
 const struct query_handler duty_query = {
 	.kind = QUERY_DUTY,
-	.feature = FEATURE_SCHEDULING,
 	.answer_max = ANSWER_MAX,
 	.run = find_work,
 };

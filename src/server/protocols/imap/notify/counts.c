@@ -34,7 +34,6 @@ static enum err run_counts(struct query_run *run)
 
 const struct query_handler notify_counts_query = {
 	.kind = QUERY_COUNTS,
-	.feature = FEATURE_QUERIES,
 	.answer_max = (size_t)NOTIFY_WATCHED_MAX * RECORD_SIZE,
 	.run = run_counts,
 };
