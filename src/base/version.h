@@ -7,10 +7,7 @@
 
 #define VERSION_TEXT_MAX 31
 
-/*
- * The version of every release below FEATURE_VERSIONS. The search index and the
- * sort cache keep this text in their fingerprints, so their files stay valid.
- */
+/* In the fingerprints of the search index and the sort cache; never changes. */
 #define VERSION_UNNUMBERED "0.1.0"
 
 #endif

@@ -7,11 +7,13 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/config.c src/cmd/config.h \
 	src/cmd/config_env.c src/cmd/config_env.h \
 	src/cmd/config_probe.c src/cmd/config_probe.h \
+	src/cmd/upgrade_check.c src/cmd/upgrade_check.h \
 	src/cmd/ctl.h \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_command.c src/cmd/ctl_command.h \
 	src/cmd/ctl_complete.c \
 	src/cmd/ctl_deleted.c \
+	src/cmd/upgrade_check.c src/cmd/upgrade_check.h \
 	src/cmd/ctl_help.c src/cmd/ctl_help.h \
 	src/cmd/ctl_listing.c src/cmd/ctl_listing.h \
 	src/cmd/ctl_print.c \

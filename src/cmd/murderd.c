@@ -16,6 +16,7 @@
 #include "cmd/config_probe.h"
 #include "cmd/settings/config_reload.h"
 #include "cmd/privileges.h"
+#include "cmd/upgrade_check.h"
 #include "io/confine/confine.h"
 #include "io/crash/crashes.h"
 #include "io/crash/oom.h"
@@ -26,6 +27,7 @@
 #include "io/process.h"
 #include "io/sandbox/sandbox.h"
 #include "io/sandbox/serve.h"
+#include "node/clones/older.h"
 #include "node/core/node.h"
 #include "server/core/conn/server.h"
 #include "server/daemon/daemon.h"
@@ -195,8 +197,13 @@ static int run_check(const struct options *options,
 		     const struct settings *settings)
 {
 	struct check check = { config_path(options), EXIT_SUCCESS };
+	struct buf why = { 0 };
 
 	config_probe(settings, on_check_fault, on_check_warning, &check);
+	upgrade_check_cluster(settings, &why);
+	if (why.len > 0)
+		on_check_fault(&check, "upgrade", buf_cstr(&why));
+	buf_fini(&why);
 	return check.status;
 }
 
@@ -269,10 +276,16 @@ static int serve_unless_copy(const struct options *options,
 			     const struct settings *settings)
 {
 	struct buf why = { 0 };
-	enum err err;
+	struct buf who = { 0 };
+	enum err err = ERR_VERSION;
 
-	crashes_watch(settings->data);
-	err = node_check_original(settings, &why);
+	if (older_find_lowest(settings->data, &who) < SERVING_FLOOR) {
+		buf_printf(&why, OLDER_REFUSAL, buf_cstr(&who));
+	} else {
+		crashes_watch(settings->data);
+		err = node_check_original(settings, &why);
+	}
+	buf_fini(&who);
 	if (err)
 		LOG_ERROR("cannot start: %s", buf_cstr(&why));
 	buf_fini(&why);

@@ -207,7 +207,7 @@ static bool get_hello(struct unpack in, struct peer_hello *hello)
 	hello->feature_level = unpack_u32(&in);
 	hello->cluster = unpack_bytes(&in, PEER_CLUSTER_MAX);
 	hello->software = unpack_bytes(&in, PEER_SOFTWARE_MAX);
-	if (in.rest.len > 0) { /* since feature level 21 */
+	if (in.rest.len > 0) { /* or its release is refused by name */
 		hello->where.location = unpack_u64(&in);
 		hello->where.home = unpack_u64(&in);
 	}

@@ -66,7 +66,7 @@ enum peer_type {
 	PEER_ANSWER = 11,
 	PEER_REMOVED = 12,  /* REFUSE, for ever: the node was removed */
 	PEER_STRANGER = 13, /* REFUSE, for now: the node has no row here */
-	PEER_PING = 14, /* from FEATURE_WINDOWS; on log links, FEATURE_LINKS */
+	PEER_PING = 14,
 	PEER_PONG = 15,
 	PEER_COPY = 16, /* REFUSE: the member is another, living process */
 };

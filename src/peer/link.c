@@ -25,6 +25,10 @@
 #define ALWAYS (PEER_BIT(PEER_BEAT) | LAST_WORDS)
 #define PINGS (PEER_BIT(PEER_PING) | PEER_BIT(PEER_PONG))
 
+#define TOO_OLD                                                          \
+	"node %u runs a release of feature level %u, which is too old: " \
+	"upgrade it"
+
 /* ---- small things ---- */
 
 /* What comes from the other side may land in a log or a terminal. */
@@ -63,7 +67,7 @@ static unsigned kind_allows(const struct peer_link *link)
 	switch (link->kind) {
 	case PEER_LOG:
 		return ALWAYS | PEER_BIT(PEER_GROUP) | PEER_BIT(PEER_NODE) |
-		       (peer_link_probes(link) ? PINGS : 0);
+		       PINGS;
 	case PEER_BULK:
 		return ALWAYS | PEER_BIT(PEER_OPEN) | PEER_BIT(PEER_DATA) |
 		       PEER_BIT(PEER_CREDIT) | PEER_BIT(PEER_CLOSE) | PINGS;
@@ -131,8 +135,7 @@ static void say_hello(struct peer_link *link, uint64_t now_ms, uint16_t min,
 		.software = slice_str(link->own_software),
 		.where = link->own_where,
 	};
-	if (level_has(link->own_feature_level, FEATURE_LINKS) &&
-	    !MUTANT("small_probes"))
+	if (!MUTANT("small_probes"))
 		peer_frame_pad(PEER_PROBE_SIZE, &link->out);
 	link_put(link, now_ms, &frame);
 }
@@ -171,6 +174,9 @@ static const char *hello_fault(const struct peer_link *link,
 			       hello->node, hello->version_min,
 			       hello->version_max, link->own_node,
 			       PEER_VERSION_MIN, PEER_VERSION_MAX);
+	else if (hello->feature_level < SERVING_FLOOR)
+		(void)snprintf(text, size, TOO_OLD, hello->node,
+			       hello->feature_level);
 	else if (!kind_known(hello->kind))
 		(void)snprintf(text, size,
 			       "node %u wants a link of kind %u, which node %u "
@@ -236,12 +242,15 @@ static enum peer_link_event take_answer(struct peer_link *link,
 		return link_over(link, "node %u belongs to cluster %s, not %s",
 				 hello->node, link->peer_cluster,
 				 link->own_cluster);
+	if (hello->feature_level < SERVING_FLOOR)
+		return link_over(link, TOO_OLD, hello->node,
+				 hello->feature_level);
 	link->version = hello->version_max;
 	link->peer = hello->node;
 	link->reader.allow = kind_allows(link);
 	link->state = PEER_LINK_OPEN;
 	link->confirmed = true;
-	if (peer_link_probes(link)) /* confirms the acceptor's HELLO */
+	if (link->kind != PEER_JOIN) /* confirms the acceptor's HELLO */
 		peer_frame_encode(&(struct peer_frame){ .type = PEER_BEAT },
 				  &link->out);
 	return PEER_LINK_UP;
@@ -413,17 +422,10 @@ void peer_link_ping(struct peer_link *link, uint64_t now_ms)
 		link_put(link, now_ms, &ping);
 }
 
-bool peer_link_probes(const struct peer_link *link)
-{
-	return link->kind != PEER_JOIN &&
-	       level_has(link->own_feature_level, FEATURE_LINKS) &&
-	       level_has(link->peer_feature_level, FEATURE_LINKS);
-}
-
 bool peer_link_carries(const struct peer_link *link)
 {
 	return link->state == PEER_LINK_OPEN &&
-	       (!peer_link_probes(link) ||
+	       (link->kind == PEER_JOIN ||
 		(link->confirmed && !link->probe.stalled));
 }
 
@@ -464,7 +466,7 @@ static bool tick_open(struct peer_link *link, uint64_t now_ms)
 				(unsigned long long)(now_ms - link->heard_ms));
 		return false;
 	}
-	if (peer_link_probes(link))
+	if (link->kind != PEER_JOIN)
 		tick_probe(link, now_ms);
 	/* A tick comes late rather than early. */
 	if (now_ms - link->said_ms >= PEER_BEAT_MS - PEER_BEAT_MS / 4)

@@ -132,9 +132,6 @@ void peer_link_send(struct peer_link *link, uint64_t now_ms,
  */
 void peer_link_ping(struct peer_link *link, uint64_t now_ms);
 
-/* Both programs probe their links. Known once the link is open. */
-bool peer_link_probes(const struct peer_link *link);
-
 /* It is open, and as far as is known, full packets pass in both directions. */
 bool peer_link_carries(const struct peer_link *link);
 

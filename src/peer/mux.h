@@ -40,7 +40,7 @@
  */
 #define PEER_WINDOW (256 * 1024)
 
-/* From FEATURE_WINDOWS, a receiver may widen a window up to this. */
+/* A receiver may widen a window up to this. */
 #define PEER_WINDOW_MAX (8 * 1024 * 1024)
 
 /* Octets that a stream holds for its owner before they are sent. */

@@ -259,11 +259,6 @@ static void hook_receive(void *arg, uint32_t group, uint64_t from, uint64_t to,
 		replica_receive(node.groups[group - 1].replica, from, frame);
 }
 
-static uint32_t hook_level(void *arg unused_arg)
-{
-	return feature_level(FEATURE_QUIET_GROUPS);
-}
-
 static void send_heartbeat(void *arg unused_arg, uint32_t to,
 			   struct slice items)
 {
@@ -364,7 +359,7 @@ static void open_links(void)
 		.cluster = "bench",
 		.node = node.number,
 		.start_count = 1,
-		.feature_level = 1,
+		.feature_level = SERVING_FLOOR,
 		.software = "Murder log_node",
 		.log = node.log,
 		.random = random_secure(),
@@ -425,7 +420,6 @@ static void set_options(struct group *group, struct replica_options *options)
 			.arg = group,
 			.raise = hook_raise,
 			.led = hook_led,
-			.level = hook_level,
 		},
 	};
 }

@@ -9,6 +9,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/*
+ * The level of the previous release. Below it a node only replays and
+ * replicates, and links refuse a program.
+ */
+#define SERVING_FLOOR 26u
+
+/* Do all members know a command of this level, in a cluster at `level`? */
+static inline bool level_admits(uint32_t level, uint32_t command_level)
+{
+	return command_level <= SERVING_FLOOR || command_level <= level;
+}
+
 /* The values are no levels, and are never stored or sent. */
 enum feature {
 #define FEATURE(name, level, what) FEATURE_##name,

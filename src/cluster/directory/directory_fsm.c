@@ -454,7 +454,8 @@ static enum err check(struct replica_fsm *replica,
 		container_of(replica, struct directory_fsm, fsm);
 
 	(void)none;
-	if (directory_command_level(command->kind) > atomic_load(&fsm->level))
+	if (!level_admits(atomic_load(&fsm->level),
+			  directory_command_level(command->kind)))
 		return ERR_VERSION;
 	if (!level_has(atomic_load(&fsm->level), FEATURE_WIDE_FOREIGN) &&
 	    foreign_command_is_wide(command->kind, command->body))

@@ -244,14 +244,8 @@ static enum err check(struct replica_fsm *replica,
 	uint32_t level = fsm->cluster_level ? fsm->cluster_level(fsm->arg) : 0;
 
 	/* A replica of an older release would be parked by it. */
-	if (mailgroup_command_level(command->kind) > level)
+	if (!level_admits(level, mailgroup_command_level(command->kind)))
 		return ERR_VERSION;
-	if (command->inline_body.len > 0 &&
-	    !level_has(level, FEATURE_INLINE_BODIES))
-		return ERR_STALE;
-	if (command->inline_length > 0 &&
-	    !level_has(level, FEATURE_PACKED_INLINE))
-		return ERR_STALE;
 	/* A claim's turn is of nothing but its append (and CANCEL). */
 	if (command_op_is_claim(&command->op) !=
 	    (command->kind == MAILGROUP_APPEND_CLAIMED))

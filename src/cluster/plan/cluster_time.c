@@ -74,14 +74,13 @@ static void advance(struct cluster_time *time,
 	}
 }
 
-/* The other members are down or too old to reply, and no clock objects. */
+/* The other members are down, and no clock objects. */
 static bool is_unopposed(const struct cluster_time *time,
 			 const struct time_readings *readings,
 			 const struct agreement *agreement)
 {
 	return readings->members > 0 && time->uptime_ms >= TIME_GRACE_MS &&
-	       agreement->count == readings->count &&
-	       (readings->count > 1 || readings->old_members);
+	       agreement->count == readings->count && readings->count > 1;
 }
 
 static bool passes_guard(const struct cluster_time *time,

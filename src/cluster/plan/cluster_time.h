@@ -46,7 +46,6 @@ struct time_readings {
 	unsigned count;
 	unsigned members;        /* 0: not known yet */
 	uint64_t peer_steady_ms; /* a peer's confirmed time; 0: none */
-	bool old_members;        /* some may be unable to report their clocks */
 	uint64_t hold_max_ms;    /* after this long, any jump is accepted */
 	bool needs_accept;       /* but not one that is reported */
 	bool accept;             /* an administrator accepts the jump */

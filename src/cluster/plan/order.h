@@ -19,7 +19,7 @@ enum order_kind {
 	ORDER_REMOVE,   /* raft_id, which does not vote */
 	ORDER_TRANSFER, /* raft_id shall lead */
 	ORDER_LEVEL,    /* the group's feature level rises to `level` */
-	ORDER_SWAP,     /* raft_id votes, then `replaces` does not; level 15 */
+	ORDER_SWAP,     /* raft_id votes, then `replaces` does not */
 };
 
 #define ORDER_ADDRESS_MAX 255 /* octets */

@@ -143,9 +143,10 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
 	}
 	if (cluster->group_count == 0)
 		health = (struct overview_health){ .stopped = 1 };
-	if (health.stopped > 0)
+	if (health.stopped > 0 || cluster->awaits_upgrade)
 		health.may_fail = 0;
-	if (health.stopped > 0 || need_find_unserved(cluster) != NEED_COUNT)
+	if (health.stopped > 0 || cluster->awaits_upgrade ||
+	    need_find_unserved(cluster) != NEED_COUNT)
 		health.state = OVERVIEW_STOPPED;
 	else if (has_trouble(cluster))
 		health.state = OVERVIEW_TROUBLE;
@@ -268,7 +269,11 @@ static void say_state(const struct plan_cluster *cluster,
 		return;
 	case OVERVIEW_STOPPED:
 		buf_add_str(out, "NOT ALL IS SERVED: ");
-		if (cluster->group_count == 0)
+		if (cluster->awaits_upgrade)
+			buf_add_str(
+				out,
+				"this node waits for the end of the upgrade");
+		else if (cluster->group_count == 0)
 			buf_add_str(out, "this node cannot read the directory");
 		else if (health->stopped == 0)
 			buf_printf(out, "no %s is running",

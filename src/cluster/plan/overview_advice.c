@@ -34,7 +34,8 @@ static unsigned list_unreachable(const struct plan_cluster *cluster,
 	return count;
 }
 
-void overview_remedy(const struct plan_cluster *cluster, struct buf *out)
+static void remedy_unreachable(const struct plan_cluster *cluster,
+			       struct buf *out)
 {
 	const struct plan_group *lost = removal_find_lost_group(cluster);
 	struct buf names = { 0 };
@@ -58,6 +59,14 @@ void overview_remedy(const struct plan_cluster *cluster, struct buf *out)
 	buf_fini(&names);
 }
 
+void overview_remedy(const struct plan_cluster *cluster, struct buf *out)
+{
+	if (cluster->awaits_upgrade)
+		upgrade_advise(cluster, out);
+	else
+		remedy_unreachable(cluster, out);
+}
+
 static void advise_unreachable(const struct plan_cluster *cluster,
 			       struct buf *out)
 {
@@ -65,9 +74,14 @@ static void advise_unreachable(const struct plan_cluster *cluster,
 
 	overview_remedy(cluster, &remedy);
 	if (remedy.len > 0) {
-		buf_add_str(out, list_unreachable(cluster, out) > 0
-					 ? ": no report arrives"
-					 : "a group has no majority");
+		if (cluster->awaits_upgrade)
+			buf_printf(out,
+				   "no client is served below feature level %u",
+				   SERVING_FLOOR);
+		else if (list_unreachable(cluster, out) > 0)
+			buf_add_str(out, ": no report arrives");
+		else
+			buf_add_str(out, "a group has no majority");
 		buf_printf(out, "\n  remedy: %s\n", buf_cstr(&remedy));
 	}
 	buf_fini(&remedy);

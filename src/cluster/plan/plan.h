@@ -182,6 +182,7 @@ struct plan_cluster {
 	bool roles_enforced;      /* roles.h */
 	bool roles_strict;        /* likewise */
 	bool level_held;          /* upgrade.h */
+	bool awaits_upgrade;      /* the node that looks does; for `status` */
 	bool three_voters;        /* PLACEMENT_THREE_VOTERS */
 	struct slice leader_zone; /* preferred; empty: none */
 };

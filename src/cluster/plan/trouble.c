@@ -145,10 +145,3 @@ void trouble_text_clean(struct buf *text)
 			text->data[i] = '?';
 	}
 }
-
-void trouble_text_to_ascii(struct buf *text)
-{
-	for (size_t i = 0; i < text->len; i++)
-		if (text->data[i] > '~')
-			text->data[i] = '?';
-}

@@ -74,7 +74,4 @@ must_use enum err trouble_list_decode(struct slice in,
 /* Cuts `text` to TROUBLE_TEXT_MAX and replaces unprintable bytes by '?'. */
 void trouble_text_clean(struct buf *text);
 
-/* Replaces other bytes than ASCII by '?'. */
-void trouble_text_to_ascii(struct buf *text);
-
 #endif

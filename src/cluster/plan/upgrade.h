@@ -18,7 +18,10 @@
 /* Is the setting set in this snapshot of the directory? */
 bool upgrade_is_held(struct store_txn *txn);
 
-/* The highest level that a member is known to support. */
+/*
+ * The highest level that a member is known to support. Below SERVING_FLOOR it
+ * is what all support, so that the wait can end beside the previous release.
+ */
 uint32_t upgrade_target(const struct plan_cluster *cluster);
 
 /*
@@ -27,6 +30,16 @@ uint32_t upgrade_target(const struct plan_cluster *cluster);
  */
 const struct plan_member *
 upgrade_find_obstacle(const struct plan_cluster *cluster, uint32_t level);
+
+/*
+ * Has each group reached SERVING_FLOOR? One without a leader cannot, so it
+ * counts only while the caller `awaits_leaders`.
+ */
+bool upgrade_groups_may_serve(const struct plan_cluster *cluster,
+			      bool awaits_leaders);
+
+/* Appends what ends the wait for SERVING_FLOOR. */
+void upgrade_advise(const struct plan_cluster *cluster, struct buf *out);
 
 /* Appends a line for `status` if the level is held. */
 void upgrade_describe(const struct plan_cluster *cluster, struct buf *out);

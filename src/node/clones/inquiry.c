@@ -59,16 +59,27 @@ static void on_up(struct io_stream *stream)
 		begin_tls(inquiry);
 }
 
-/* False: there is nothing to ask. A detached copy may still have the key. */
+/*
+ * Also if the link has refused that release. A detached copy may still have the
+ * key.
+ */
+static void note_greeting(struct inquiry *inquiry)
+{
+	if (inquiry->reach >= INQUIRY_GREETED ||
+	    strcmp(inquiry->link.peer_cluster, inquiry->inquirer->cluster) != 0)
+		return;
+	inquiry->reach = INQUIRY_GREETED;
+	inquiry->level = inquiry->link.peer_feature_level;
+}
+
+/* False: there is nothing to ask. */
 static bool ask(struct inquiry *inquiry)
 {
 	struct peer_frame frame = { .type = PEER_ASK };
 	struct buf question = { 0 };
 
-	if (strcmp(inquiry->link.peer_cluster, inquiry->inquirer->cluster) != 0)
-		return false;
-	inquiry->reach = INQUIRY_GREETED;
-	if (inquiry->link.peer_where.location == 0)
+	if (inquiry->reach != INQUIRY_GREETED ||
+	    inquiry->inquirer->question.node == 0)
 		return false;
 	inquiry_question_encode(&inquiry->inquirer->question, &question);
 	frame.payload = buf_slice(&question);
@@ -88,6 +99,7 @@ static size_t on_input(struct io_stream *stream, struct slice in)
 		enum peer_link_event event = peer_link_feed(
 			&inquiry->link, now_ms(inquiry), &in, &frame);
 
+		note_greeting(inquiry);
 		if (event == PEER_LINK_MORE ||
 		    (event == PEER_LINK_UP && ask(inquiry)))
 			continue;
@@ -124,6 +136,20 @@ static const struct io_stream_ops stream_ops = {
 	.input = on_input,
 	.closed = on_closed,
 };
+
+enum err inquirer_load_key(struct inquirer *inquirer, const char *data,
+			   struct buf *why)
+{
+	struct arena arena = { 0 };
+	const struct io_tls_pair pair = {
+		.cert_path = arena_printf(&arena, "%s/cert.pem", data),
+		.key_path = arena_printf(&arena, "%s/key.pem", data),
+	};
+	enum err err = io_tls_client_new(&pair, why, &inquirer->tls);
+
+	arena_fini(&arena);
+	return err;
+}
 
 bool inquiry_start(struct inquiry *inquiry)
 {

@@ -4,8 +4,7 @@
  *   TCP -> TLS with the member's pinned keys -> HELLO of a JOIN link -> ASK ->
  *   ANSWER
  *
- * A JOIN link replaces no link and changes nothing, in any release. A release
- * whose HELLO has no whereabouts is not asked.
+ * A JOIN link replaces no link and changes nothing, in any release.
  */
 #ifndef NODE_CLONES_INQUIRY_H
 #define NODE_CLONES_INQUIRY_H
@@ -32,7 +31,7 @@ struct inquirer {
 	struct io_loop *loop;
 	struct io_tls *tls;
 	const char *cluster;
-	struct inquiry_question question;
+	struct inquiry_question question; /* of node 0: only greet */
 	inquiry_done *done; /* once for each start, and never inside it */
 };
 
@@ -43,6 +42,7 @@ struct inquiry {
 
 	/* results */
 	enum inquiry_reach reach;
+	uint32_t level; /* of the member's program, once it is greeted */
 	struct inquiry_answer answer;
 
 	/* private */
@@ -52,6 +52,10 @@ struct inquiry {
 	bool connected;
 	bool has_link;
 };
+
+/* Sets `tls` to the key of the node in this data directory. */
+must_use enum err inquirer_load_key(struct inquirer *inquirer, const char *data,
+				    struct buf *why);
 
 /* The first three members are set. False: the address is not a valid one. */
 bool inquiry_start(struct inquiry *inquiry);

@@ -268,19 +268,15 @@ static void read_members(struct search *search)
 static bool read_key(struct search *search)
 {
 	const char *data = search->settings->data;
-	const struct io_tls_pair pair = {
-		.cert_path = path_in(search, data, "cert.pem"),
-		.key_path = path_in(search, data, "key.pem"),
-	};
 	struct welcome_member *self = &search->self;
 	struct buf why = { 0 };
 	enum err err = ERR_NONE;
 
 	if (self->key_count == 0)
-		err = io_tls_key_hash(pair.cert_path, &why,
+		err = io_tls_key_hash(path_in(search, data, "cert.pem"), &why,
 				      &self->keys[self->key_count++]);
 	if (!err)
-		err = io_tls_client_new(&pair, &why, &search->inquirer.tls);
+		err = inquirer_load_key(&search->inquirer, data, &why);
 	buf_fini(&why);
 	return !err;
 }

@@ -246,6 +246,9 @@ static void begin(struct task *task)
 		refuse(admit, "the contacted node is not a serving member");
 	else if (slice_eq(admit->asked->ask, SLICE_LIT(REMOVED_CALL)))
 		pass_on(admit);
+	else if (node->awaits_upgrade)
+		refuse(admit, "the cluster's upgrade has not ended; see "
+			      "`murderctl status` there");
 	else if (welcome_ask_decode(admit->asked->ask, &admit->ask))
 		refuse(admit,
 		       "the join request is from an incompatible release");

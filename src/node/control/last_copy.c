@@ -63,8 +63,7 @@ bool last_copy_allows(struct node *node,
 
 		if (reader->node == node->identity.node)
 			allowed &= has_read(node, step->group, step->epoch);
-		else if (reader->supported_level == 0 ||
-			 level_has(reader->supported_level, FEATURE_LAST_COPY))
+		else
 			allowed &=
 				has_replied(node, replies, reader->node, step);
 	}

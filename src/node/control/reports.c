@@ -524,8 +524,6 @@ static void fill_release(const struct reports *reports,
 	member->supported_level = kept->feature_level;
 	if (kept->version[0])
 		member->version = arena_slice(arena, slice_str(kept->version));
-	else if (!level_has(kept->feature_level, FEATURE_VERSIONS))
-		member->version = SLICE_LIT(VERSION_UNNUMBERED);
 }
 
 void reports_fill(const struct reports *reports, struct plan_cluster *cluster,

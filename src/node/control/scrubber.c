@@ -335,8 +335,6 @@ static bool propose_next(struct scrubber *scrubber)
 	struct node *node = scrubber->node;
 	unsigned count = atomic_load(&node->group_count);
 
-	if (!node_has(node, FEATURE_SCRUB))
-		return false;
 	for (unsigned i = 0; i < count; i++) {
 		unsigned place = (scrubber->place + i) % count;
 		struct scrub_command command;

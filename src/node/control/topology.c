@@ -210,13 +210,10 @@ static enum via_rank rank_of(const struct topology *topology,
 	return via->wiring.roles & preferred ? VIA_PREFERRED : VIA_ANY;
 }
 
-/* Older releases drop what is forwarded from a node that should have a link. */
-static bool wants_via(const struct topology *topology,
-		      const struct neighbour *target)
+static bool wants_via(const struct neighbour *target)
 {
-	return !is_direct(target) || (target->judge.state != LINK_WORKS &&
-				      node_has(topology->node, FEATURE_LINKS) &&
-				      !MUTANT("no_detours"));
+	return !is_direct(target) ||
+	       (target->judge.state != LINK_WORKS && !MUTANT("no_detours"));
 }
 
 /* Pairs are spread over the nodes of equal rank, and then keep their choice. */
@@ -230,7 +227,7 @@ static uint32_t choose_via(const struct topology *topology,
 				     : VIA_NONE;
 	uint32_t chosen = 0;
 
-	if (!wants_via(topology, target))
+	if (!wants_via(target))
 		return 0;
 	for (unsigned i = 0; i < topology->count; i++) {
 		const struct neighbour *via =
@@ -308,8 +305,6 @@ static void send_links(struct topology *topology)
 	struct buf payload = { 0 };
 	bool is_same;
 
-	if (!node_has(topology->node, FEATURE_ROLES))
-		return;
 	for (unsigned i = 0; i < topology->count; i++)
 		if (topology->neighbours[i].linked)
 			links.nodes[links.count++] =

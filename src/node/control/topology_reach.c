@@ -91,8 +91,7 @@ static bool is_outdone(const struct topology *topology, uint32_t unserved)
 	const struct plan_member *own =
 		plan_member_find(&topology->cluster, node->identity.node);
 
-	/* The silence of an older release says nothing. */
-	if (!own || unserved == 0 || !node_has(node, FEATURE_LINKS))
+	if (!own || unserved == 0)
 		return false;
 	for (unsigned i = 0; i < topology->count; i++) {
 		const struct neighbour *other = &topology->neighbours[i];

@@ -44,7 +44,6 @@ struct cluster_clock {
 	struct cluster_time time;
 	uint64_t updated_ms; /* monotonic */
 	unsigned members;
-	bool old_members;
 	struct sample samples[PEERS_MAX];
 
 	/* the main loop's */
@@ -95,7 +94,6 @@ static uint64_t update(struct cluster_clock *clock, bool accept)
 		.clocks_ms = clocks_ms,
 		.count = 1,
 		.members = clock->members,
-		.old_members = clock->old_members,
 		.hold_max_ms = longest_retention_ms(clock->node->settings),
 		.needs_accept = expire_is_on(clock->node->settings),
 		.accept = accept,
@@ -281,12 +279,8 @@ static void save(struct task *task)
 /* Updates the time, and the file if that is due. */
 static void refresh(struct cluster_clock *clock)
 {
-	bool old = !node_has(clock->node, FEATURE_CLOCK);
 	struct cluster_time time;
 
-	lock(clock);
-	clock->old_members = old;
-	unlock(clock);
 	(void)cluster_clock_get(clock, &time);
 	if (!clock->running || clock->saving ||
 	    clock_apart_ms(time.steady_ms, clock->saved_ms) < SAVE_MS)

@@ -311,7 +311,6 @@ struct replica_hooks group_hooks_of(struct node_group *group)
 		.parked = hook_parked,
 		.led = hook_led,
 		.news = hook_news,
-		.level = hook_level,
 		.admit = hook_admit,
 		.admit_own = hook_admit_own,
 	};

@@ -132,6 +132,8 @@ static bool take_all(const json_t *root, struct identity_file *identity)
 		json_is_true(json_object_get(root, "only_votes"));
 	if (!take_u32(root, "created_level", &identity->created_level))
 		identity->created_level = 0;
+	if (!take_u32(root, "served_level", &identity->served_level))
+		identity->served_level = 0;
 	return take_text(root, "cluster", identity->cluster,
 			 sizeof(identity->cluster)) &&
 	       strlen(identity->cluster) == sizeof(identity->cluster) - 1 &&
@@ -212,9 +214,11 @@ static json_t *json_of(const struct identity_file *identity)
 			 (int)identity->removed);
 	MUST(root);
 	json_object_update_new(
-		root, json_pack("{s:b, s:I}", "only_votes",
-				(int)identity->only_votes, "created_level",
-				(json_int_t)identity->created_level));
+		root,
+		json_pack("{s:b, s:I, s:I}", "only_votes",
+			  (int)identity->only_votes, "created_level",
+			  (json_int_t)identity->created_level, "served_level",
+			  (json_int_t)identity->served_level));
 	if (identity->copy_of[0] || identity->outbound_off)
 		json_object_update_new(
 			root, json_pack("{s:i, s:b, s:s, s:b}", "version",

@@ -16,6 +16,7 @@
 #include "base/buf.h"
 #include "base/disk.h"
 #include "base/err.h"
+#include "base/feature/feature.h"
 #include "base/slice.h"
 
 #define IDENTITY_GROUPS_MAX_HERE 1024 /* replicas of one node */
@@ -53,7 +54,16 @@ struct identity_file {
 	/* From the directory, for when that cannot be read. */
 	bool only_votes;        /* trust_restricts_self */
 	uint32_t created_level; /* new_defaults_level */
+	uint32_t
+		served_level; /* a SERVING_FLOOR that the cluster has reached */
 };
+
+/* Is the cluster known to have reached this release's floor? */
+static inline bool identity_has_served(const struct identity_file *identity)
+{
+	return identity->served_level >= SERVING_FLOOR ||
+	       identity->created_level >= SERVING_FLOOR;
+}
 
 /* Letters, digits and inner hyphens: a DNS label. */
 bool identity_name_ok(struct slice name);

@@ -83,6 +83,11 @@ typedef void node_done(void *arg, enum err err, const char *why);
 typedef void node_message_handler(struct node *node, uint32_t from,
 				  struct slice payload);
 
+struct node_message {
+	node_message_handler *handler;
+	bool is_basic; /* also handled while the node awaits an upgrade */
+};
+
 /* What the daemon does for the folders below it. */
 struct node_hooks {
 	/* node_stop, node_init and node_join */
@@ -94,7 +99,7 @@ struct node_hooks {
 	/* On the bulk loop: another node asks to join the cluster. */
 	void (*admit)(struct node *node, struct peers_asked *asked);
 	/* Indexed by enum told_kind. A kind without a handler is ignored. */
-	node_message_handler *const *messages;
+	const struct node_message *messages;
 	size_t message_kinds;
 };
 
@@ -206,6 +211,7 @@ struct node {
 	bool start_failed;       /* it ends; nothing else may be asked of it */
 	atomic_bool is_witness;  /* it has that role, as far as it knows */
 	bool serving;            /* initialised, groups are open */
+	bool awaits_upgrade; /* below SERVING_FLOOR: only basic services run */
 	atomic_bool stopping;
 	atomic_bool outbound_off; /* nothing is sent to other servers */
 	bool stopped;             /* regularly: what is kept may be whole */

@@ -159,8 +159,9 @@ static void hear(struct node *node, uint32_t from, unsigned kind,
 {
 	const struct node_hooks *hooks = node->hooks;
 
-	if (kind < hooks->message_kinds && hooks->messages[kind])
-		hooks->messages[kind](node, from, octets);
+	if (kind < hooks->message_kinds && hooks->messages[kind].handler &&
+	    (hooks->messages[kind].is_basic || !node->awaits_upgrade))
+		hooks->messages[kind].handler(node, from, octets);
 }
 
 static void told_on_main(struct task *task)
@@ -516,7 +517,7 @@ void node_peers_welcome(struct node *node, const struct welcome *welcome)
 	mem_free(members);
 }
 
-/* False: this node has just been made, or comes from an older release. */
+/* False: this node has just been made. */
 static bool take_roster(struct node *node)
 {
 	struct arena arena = { 0 };

@@ -19,10 +19,7 @@ must_use enum err node_peers_open(struct node *node, struct buf *why);
 /* When the groups are open and before they start. On the main loop. */
 void node_peers_start(struct node *node);
 
-/*
- * Links come up within this time, also with a node of an older release, which
- * accepts no dial of a higher id and itself dials every PEERS_DIAL_MAX_MS only.
- */
+/* Links come up within this time, also if only the other node can dial. */
 #define NODE_LINKS_MS (PEERS_DIAL_MAX_MS + 1000)
 #define NODE_LINKS_RETRY_MS 20 /* between the tries of a request that waits */
 

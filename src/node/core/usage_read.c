@@ -99,8 +99,7 @@ void usage_read_start(struct usage_read *read, usage_read_done *done)
 			  replica ? read_stale : finish_unavailable);
 	else if (replica)
 		replica_read_index(replica, &read->read, read_replica);
-	else if (remote && node_feature_level(read->node) >=
-				   mailgroup_command_level(MAILGROUP_USAGE))
+	else if (remote)
 		remote_read_index(remote, &read->read, propose_if_available);
 	else
 		task_post(read->home, &read->task, finish_unavailable);

@@ -104,13 +104,11 @@ void peers_bulk_up(struct peers_conn *conn)
 		.odd = conn->dials,
 		.node = conn->core.peer,
 		.acceptors = &conn->side->peers->acceptors,
+		.budget = &conn->side->peers->budget,
 		.wake = bulk_wake,
 		.arg = conn,
 	};
 
-	if (level_has(conn->core.own_feature_level, FEATURE_WINDOWS) &&
-	    level_has(conn->core.peer_feature_level, FEATURE_WINDOWS))
-		config.budget = &conn->side->peers->budget;
 	io_hook_init(&conn->pump_soon, pump_soon);
 	timer_init(&conn->pump_next, pump_next);
 	peer_mux_init(&conn->mux, &config);

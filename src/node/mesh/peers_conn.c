@@ -165,8 +165,6 @@ static void conn_up(struct peers_conn *conn)
 	conn_status_up(conn);
 	if (conn->core.kind == PEER_BULK)
 		peers_bulk_up(conn);
-	else
-		peers_path_linked(conn);
 	if (hooks->link)
 		hooks->link(hooks->arg, conn->core.peer, conn->side->kind,
 			    true);
@@ -191,7 +189,7 @@ static void conn_note_loss(struct peers_conn *conn)
 {
 	struct io_segments segments;
 
-	if (!conn->up || !conn->peer || !peer_link_probes(&conn->core))
+	if (!conn->up || !conn->peer)
 		return;
 	segments = peers_socket_segments(conn, &conn->core.probe.moved_bytes);
 	conn->peer->status.losses += peer_probe_is_lossy(
@@ -284,9 +282,6 @@ void peers_conn_dismiss(struct peers_conn *conn)
  * The HELLO of the losing connection may arrive after the link is up. So the
  * higher id replaces a link only after a restart. If it has merely lost its
  * end of the link, this end notices within PEER_DEAD_MS.
- *
- * Nodes below feature level 5 refuse every HELLO of a higher id and accept
- * every HELLO of a lower one, which agrees with this rule.
  */
 static bool conn_loses(const struct peers_conn *conn,
 		       const struct peers_conn *present)

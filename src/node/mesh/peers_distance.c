@@ -15,7 +15,7 @@ static struct peers_distance *distance_of(struct peers *peers, uint32_t node)
 
 static bool is_measured(const struct peers_conn *conn)
 {
-	return conn->has_mux && !conn->over && conn->mux.config.budget &&
+	return conn->has_mux && !conn->over &&
 	       atomic_load(&conn->side->peers->measures);
 }
 

@@ -11,9 +11,7 @@
 
 struct peers;
 
-/*
- * Starts measuring, and lets windows grow by `bytes` in all. Only when the
- * cluster has reached FEATURE_WINDOWS; again when the budget changes.
+/* Starts measuring, and lets windows grow by `bytes` in all. May be repeated.
  */
 void peers_set_window_budget(struct peers *peers, size_t bytes);
 

@@ -241,9 +241,6 @@ void peers_path_take_marker(struct peers_conn *conn, uint32_t from,
 /* Does a frame of node `from` count, which has arrived on `conn`? */
 bool peers_path_accepts(struct peers_conn *conn, uint32_t from);
 
-/* The peer's own link is up. */
-void peers_path_linked(struct peers_conn *conn);
-
 /* Its frames arrive through a third node, so its process runs. */
 bool peers_path_is_forwarded(const struct peers_peer *peer);
 

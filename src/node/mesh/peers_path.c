@@ -63,7 +63,7 @@ struct peers_conn *peers_path_out(struct peers_side *side, uint32_t node)
 		return conn;
 	is_new = conn->number != peer->path.out_conn;
 	if (conn->peer == peer)
-		marks = is_new && peer_link_probes(&conn->core);
+		marks = is_new;
 	else
 		marks = !peers_route_to(side, node).indirect &&
 			(is_new ||
@@ -123,10 +123,4 @@ bool peers_path_accepts(struct peers_conn *conn, uint32_t from)
 		return true;
 	PROBE("a frame has come on an outdated path");
 	return false;
-}
-
-void peers_path_linked(struct peers_conn *conn)
-{
-	if (!peer_link_probes(&conn->core)) /* an older release: no markers */
-		conn->peer->path.in_hop = 0;
 }

@@ -32,17 +32,17 @@ enum frame_kind {
 	FRAME_REPORT = 9,     /* of a replica about itself: replica_report.h */
 	FRAME_LEADER = 10,    /* to who asked the wrong one: ask that one */
 
-	/* From feature level 9 on (docs/design/log.md, "Read index"): */
+	/* docs/design/log.md, "Read index" */
 	FRAME_READ_VOTER = 11, /* of a voter: complete a majority with me */
 	FRAME_LOG_END = 12,    /* of a follower, to that: my last index */
 
-	/* From FEATURE_HISTORY on: */
+	/* divergence/ */
 	FRAME_HISTORY_ASK = 13, /* to a leader: do you have this record? */
 	FRAME_HISTORY_REPLY = 14,
 	FRAME_START_ASK = 15, /* a note: which start of my node do you know? */
 	FRAME_START_REPLY = 16, /* `term`: its start count; `seq`: its boot */
 
-	/* From FEATURE_SKIPPED_ENTRIES on: */
+	/* Skipped entries */
 	FRAME_SKIPS_RAFT = 17, /* a list of skips.h, then as FRAME_RAFT */
 	FRAME_SKIP_ASK = 18,
 	FRAME_SKIP_REPLY = 19,

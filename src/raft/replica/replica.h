@@ -97,9 +97,6 @@ struct replica_hooks {
 	/* The same for a command of this node, just before it is appended. */
 	enum err (*admit_own)(void *arg, const struct command *command);
 
-	/* The cluster's feature level. NULL: 0. */
-	uint32_t (*level)(void *arg);
-
 	/*
 	 * A write or sync of the environment failed, or the core gave itself
 	 * up (R5, R8). On any executor. NULL: fail_stop.

@@ -12,7 +12,6 @@
 #include "raft/replica/replica_quiet.h"
 
 #include "base/fault.h"
-#include "base/feature/feature.h"
 #include "raft/replica/replica_impl.h"
 
 bool replica_is_quiet(const struct replica *replica)
@@ -134,16 +133,6 @@ static bool followers_are_settled(struct replica *replica, uint64_t index)
 	return true;
 }
 
-static bool cluster_allows(const struct replica *replica)
-{
-	const struct replica_hooks *hooks = &replica->options.hooks;
-
-	return replica->options.pace->heartbeats != NULL &&
-	       hooks->level != NULL &&
-	       (level_has(hooks->level(hooks->arg), FEATURE_QUIET_GROUPS) ||
-		MUTANT("quiet_too_early"));
-}
-
 /* ---- going quiet, and waking ---- */
 
 static void go_quiet(struct replica *replica)
@@ -195,7 +184,8 @@ bool replica_quiet_try(struct replica *replica)
 		note_state(replica, &view);
 	if (now - replica->quiet.since_ms <
 		    TUNED(quiet_after_ms, REPLICA_QUIET_AFTER_MS) ||
-	    !is_settled(replica, &view) || !cluster_allows(replica) ||
+	    !is_settled(replica, &view) ||
+	    replica->options.pace->heartbeats == NULL ||
 	    !followers_are_settled(replica, view.last_index))
 		return false;
 	PROBE("quiet: a leader goes quiet");

@@ -30,7 +30,6 @@
 #include "raft/replica/replica_impl.h"
 
 #include "base/fault.h"
-#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "raft/net/read_peers.h"
@@ -314,23 +313,13 @@ static bool asks_wait(const struct replica *replica)
 	       LIST_ENTRY(asks->prev, struct read_ask, link)->ours == 0;
 }
 
-static bool may_ask_voters(struct replica *replica)
-{
-	const struct replica_hooks *hooks = &replica->options.hooks;
-
-	return hooks->level != NULL &&
-	       level_has(hooks->level(hooks->arg), FEATURE_READ_VOTERS) &&
-	       has_whole_log(replica);
-}
-
 /* While an entry is in flight, only the leader knows if it is committed. */
 static void ask_as_follower(struct replica *replica, bool only_leader)
 {
 	struct frame_note note = { 0 };
 	struct compat_view view;
 	uint64_t ids[2];
-	unsigned count =
-		may_ask_voters(replica) ? partners_of(replica, ids) : 0;
+	unsigned count = has_whole_log(replica) ? partners_of(replica, ids) : 0;
 
 	replica_view(replica, &view);
 	note.seq = reader_ask(&replica->reader, replica_now(replica));

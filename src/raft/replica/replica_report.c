@@ -29,8 +29,8 @@ enum report_flag {
 	REPORT_IMPORTING = 2,
 	REPORT_FULL = 4,
 	REPORT_STALLS = 8,
-	REPORT_REFUSES_BODIES = 16, /* older releases ignore it */
-	REPORT_BACKLOGGED = 32,     /* as above */
+	REPORT_REFUSES_BODIES = 16,
+	REPORT_BACKLOGGED = 32, /* as above */
 	REPORT_WITNESS = 64,
 };
 

@@ -148,6 +148,11 @@ void admin_run(const struct admin_caller *caller, const char *name,
 		refuse(sink, ERR_UNAVAILABLE,
 		       "this node has not finished joining; if `murderctl "
 		       "join` has failed, restart murderd");
+	else if (!(command->flags & (ADMIN_BEFORE_INIT | ADMIN_BASIC)) &&
+		 node->awaits_upgrade)
+		refuse(sink, ERR_UNAVAILABLE,
+		       "this node waits for the end of the upgrade: `murderctl "
+		       "status` shows what to do");
 	else
 		start(caller, command, args, previewed != NULL, sink);
 }

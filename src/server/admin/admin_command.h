@@ -40,6 +40,11 @@ enum admin_flag {
 	 * ADMIN_MAILBOX_NAMES and ADMIN_USER imply this.
 	 */
 	ADMIN_DIRECTORY = 1 << 9,
+	/*
+	 * Also works while the node awaits an upgrade, as ADMIN_BEFORE_INIT
+	 * does. Its handler uses only the BASIC rows of services.c.
+	 */
+	ADMIN_BASIC = 1 << 10,
 };
 
 struct admin_command {

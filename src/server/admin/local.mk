@@ -118,7 +118,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/members/admin_upgrade.c \
 	src/server/admin/members/admin_may_stop.c \
 	src/server/admin/members/admin_wait.c \
-	src/server/admin/members/old_daemon.h \
 	src/server/admin/members/token_target.c \
 	src/server/admin/members/token_target.h \
 	src/server/admin/mupdate/admin_dump.c \

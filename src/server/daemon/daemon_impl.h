@@ -40,6 +40,7 @@ struct daemon {
 	struct imports *imports;   /* catch-up of local replicas */
 	struct exports *exports;   /* catch-up of other nodes' replicas */
 	struct damage_watch *damage_watch;
+	struct upgrade_wait *upgrade_wait;
 	struct scrubber *scrubber; /* finds replicas that differ */
 	struct outbound *outbound; /* sets node->outbound_off */
 
@@ -86,6 +87,9 @@ must_use enum err daemon_open_links(struct node *node, struct buf *why);
 
 /* On the main loop, when the groups are open and before they start. */
 void services_start(struct node *node);
+
+/* Starts those that had to wait for the upgrade, and ends that wait. */
+void services_start_rest(struct node *node);
 
 /* On the main loop. These three do nothing before services_start. */
 void services_stop(struct node *node);

@@ -29,6 +29,7 @@
 #include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
+#include "server/daemon/upgrade_wait.h"
 #include "server/mail/mailbox/channel/channel_seat.h"
 #include "server/web/monitor/monitor.h"
 #include "server/admin/runtime/reloader.h"
@@ -152,9 +153,11 @@ static enum err open_groups(struct node *node, struct buf *why)
 		err = daemon_open_links(node, why);
 	if (!err)
 		err = node_groups_open(node, why);
-	if (!err)
-		node->serving = true;
-	return err;
+	if (err)
+		return err;
+	node->serving = true;
+	node->awaits_upgrade = upgrade_wait_is_needed(node);
+	return ERR_NONE;
 }
 
 static void note_stored(void *arg, const char *name)
@@ -317,7 +320,8 @@ enum err node_start(struct node *node, const struct settings *settings,
 	if (!err)
 		err = api_open(node, why);
 	if (!err && node->serving && node->identity.ready)
-		err = node_listen(node, why);
+		err = node->awaits_upgrade ? node_listen_nodes(node, why)
+					   : node_listen(node, why);
 	if (!err && !node->serving && bootstrap_is_set(settings))
 		err = seeker_prepare(node, why);
 	if (err) {

@@ -156,19 +156,12 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 				    &value))
 		return put_number(op, PLAN_SETTING_GROUPS,
 				  op->node->settings->mail_groups);
-	if (level_has(member.feature_level, FEATURE_ROLES) &&
-	    !roles_are_enforced(txn))
-		return put_text(
-			op, ROLES_SETTING,
-			level_has(member.feature_level, FEATURE_TRUST_BY_ROLE)
-				? ROLES_SETTING_STRICT
-				: ROLES_SETTING_ON);
-	if (level_has(member.feature_level, FEATURE_MEMORY_LIMIT) &&
-	    !directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
+	if (!roles_are_enforced(txn))
+		return put_text(op, ROLES_SETTING, ROLES_SETTING_STRICT);
+	if (!directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
 				    &value))
 		return put_text(op, MEMORY_DEFAULT_SETTING, "on");
-	if (level_has(member.feature_level, FEATURE_CREATED_LEVEL) &&
-	    !new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
+	if (!new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
 		return put_number(op, NEW_DEFAULTS_SETTING,
 				  member.feature_level);
 	if (move_guard_kind(op->node, txn) != SETTINGS_OLD_NONE &&
@@ -365,6 +358,7 @@ static void fill_identity(struct node *node, struct slice name)
 	memcpy(identity->name, name.data, name.len);
 	identity->name[name.len] = '\0';
 	identity->node = FIRST_NODE;
+	identity->served_level = SERVING_FLOOR;
 	identity->replicas = mem_zalloc(count, sizeof(*identity->replicas));
 	identity->replica_count = count;
 	for (unsigned i = 0; i < count; i++) {

@@ -113,6 +113,14 @@ static void look(struct timer *timer)
 		timer_set(io_loop_timers(node->main), timer, JOIN_LOOK_MS);
 		return;
 	}
+	if (!node->stop_asked && node_feature_level(node) < SERVING_FLOOR) {
+		buf_add_str(&op->why,
+			    "the cluster's feature level is too low for "
+			    "this release: run `murderctl upgrade finish` on a "
+			    "master");
+		fail_halfway(op, ERR_VERSION);
+		return;
+	}
 	if (!node->stop_asked)
 		err = node_listen_clients(node, &op->why);
 	if (err) {

@@ -1,6 +1,7 @@
 /*
  * The table of a node's background services. A new service is one row.
  */
+#include "base/panic.h"
 #include "node/bodies/repair.h"
 #include "node/clones/clones.h"
 #include "node/control/damage_watch.h"
@@ -18,6 +19,7 @@
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
+#include "node/core/node_peers.h"
 #include "node/core/quarantine.h"
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
@@ -52,6 +54,7 @@
 #include "server/core/conn/ticket_keys.h"
 #include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/daemon/upgrade_wait.h"
 #include "server/protocols/dav/schedule/scheduler.h"
 #include "server/mail/emails/upkeep.h"
 #include "server/mail/events/event_sender.h"
@@ -91,37 +94,43 @@
  * so a row may use the rows above it. A stopping node waits until none is busy.
  * The courier is stopped later, by node_stop.c: running commands still need it.
  *
+ * A BASIC service also runs while the node awaits an upgrade (upgrade_wait.h).
+ * It must not use the others meanwhile, as they start only then.
+ *
  * Columns: the struct that points to the service (node, server, imap or
  * daemon), the name of that pointer, and the functions to start, stop, poll and
  * free it.
  */
 /* clang-format off */
-#define SERVICES(X) \
-	X(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
-	X(daemon, outbound, outbound_new, outbound_stop, \
-	  outbound_is_busy, outbound_free) \
-	X(daemon, clock, run_clock, cluster_clock_stop, \
-	  cluster_clock_is_busy, no_free) \
-	X(daemon, watch, settings_watch_start, settings_watch_stop, \
-	  settings_watch_is_busy, no_free) \
-	X(node, quarantine, quarantine_new, quarantine_stop, \
-	  quarantine_is_busy, quarantine_free) \
-	X(node, removed, removed_new, no_stop, \
-	  removed_is_busy, removed_free) \
-	X(node, courier, node_courier_new, no_stop, \
-	  courier_is_busy, courier_free) \
-	X(node, objects, objects_new, objects_stop, never_busy, objects_free) \
-	X(daemon, object_reads, object_reads_new, object_reads_stop, \
-	  object_reads_are_busy, object_reads_free) \
-	X(node, repair, node_repair_new, repair_stop, \
-	  repair_is_busy, repair_free) \
-	X(node, witness, witness_new, witness_stop, never_busy, witness_free) \
-	X(node, audit, body_audit_new, body_audit_stop, \
-	  body_audit_is_busy, body_audit_free) \
+#define SERVICES(BASIC, X) \
+	BASIC(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
+	BASIC(daemon, outbound, outbound_new, outbound_stop, \
+	      outbound_is_busy, outbound_free) \
+	BASIC(daemon, clock, run_clock, cluster_clock_stop, \
+	      cluster_clock_is_busy, no_free) \
+	BASIC(daemon, watch, settings_watch_start, settings_watch_stop, \
+	      settings_watch_is_busy, no_free) \
+	BASIC(node, quarantine, quarantine_new, quarantine_stop, \
+	      quarantine_is_busy, quarantine_free) \
+	BASIC(node, removed, removed_new, no_stop, \
+	      removed_is_busy, removed_free) \
+	BASIC(node, courier, node_courier_new, no_stop, \
+	      courier_is_busy, courier_free) \
+	BASIC(node, objects, objects_new, objects_stop, \
+	      never_busy, objects_free) \
+	BASIC(daemon, object_reads, object_reads_new, object_reads_stop, \
+	      object_reads_are_busy, object_reads_free) \
+	BASIC(node, repair, node_repair_new, repair_stop, \
+	      repair_is_busy, repair_free) \
+	BASIC(node, witness, witness_new, witness_stop, \
+	      never_busy, witness_free) \
+	BASIC(node, audit, body_audit_new, body_audit_stop, \
+	      body_audit_is_busy, body_audit_free) \
 	X(daemon, intents, intents_new, intents_stop, \
 	  never_busy, intents_free) \
 	X(daemon, holds, holds_new, holds_stop, holds_is_busy, holds_free) \
-	X(node, upkeep, upkeep_new, upkeep_stop, upkeep_is_busy, upkeep_free) \
+	BASIC(node, upkeep, upkeep_new, upkeep_stop, \
+	      upkeep_is_busy, upkeep_free) \
 	X(node, compactor, compactor_new, compactor_stop, \
 	  compactor_is_busy, compactor_free) \
 	X(daemon, copies, copies_new, copies_stop, \
@@ -139,11 +148,12 @@
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
 	X(daemon, moves, new_user_moves, user_moves_stop, \
 	  user_moves_are_busy, user_moves_free) \
-	X(node, retire, retire_new, retire_stop, retire_is_busy, retire_free) \
-	X(daemon, replicas, replicas_new, replicas_stop, \
-	  replicas_is_busy, replicas_free) \
-	X(daemon, own_row, own_row_new, own_row_stop, \
-	  own_row_is_busy, own_row_free) \
+	BASIC(node, retire, retire_new, retire_stop, \
+	      retire_is_busy, retire_free) \
+	BASIC(daemon, replicas, replicas_new, replicas_stop, \
+	      replicas_is_busy, replicas_free) \
+	BASIC(daemon, own_row, own_row_new, own_row_stop, \
+	      own_row_is_busy, own_row_free) \
 	X(server, login_guard, login_guard_new, login_guard_stop, \
 	  login_guard_is_busy, login_guard_free) \
 	X(server, last_logins, last_logins_new, last_logins_stop, \
@@ -164,29 +174,32 @@
 	  never_busy, authzid_proofs_free) \
 	X(daemon, second_opinions, second_opinions_new, no_stop, \
 	  second_opinions_are_busy, second_opinions_free) \
-	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
-	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
-	X(node, clones, clones_new, clones_stop, clones_is_busy, clones_free) \
-	X(node, disk_health, disk_health_new, disk_health_stop, \
-	  disk_health_is_busy, disk_health_free) \
-	X(node, topology, topology_new, topology_stop, \
-	  topology_is_busy, topology_free) \
-	X(node, manager, manager_new, manager_stop, \
-	  manager_is_busy, manager_free) \
-	X(daemon, lost_calls, lost_calls_new, lost_calls_stop, \
-	  never_busy, lost_calls_free) \
+	BASIC(node, roster, roster_new, roster_stop, \
+	      roster_is_busy, roster_free) \
+	BASIC(node, reports, reports_new, reports_stop, \
+	      never_busy, reports_free) \
+	BASIC(node, clones, clones_new, clones_stop, \
+	      clones_is_busy, clones_free) \
+	BASIC(node, disk_health, disk_health_new, disk_health_stop, \
+	      disk_health_is_busy, disk_health_free) \
+	BASIC(node, topology, topology_new, topology_stop, \
+	      topology_is_busy, topology_free) \
+	BASIC(node, manager, manager_new, manager_stop, \
+	      manager_is_busy, manager_free) \
+	BASIC(daemon, lost_calls, lost_calls_new, lost_calls_stop, \
+	      never_busy, lost_calls_free) \
 	X(daemon, reminder, reminder_new, reminder_stop, \
 	  reminder_is_busy, reminder_free) \
-	X(daemon, imports, imports_new, no_stop, \
-	  imports_are_busy, imports_free) \
-	X(daemon, exports, exports_new, exports_stop, \
-	  exports_are_busy, exports_free) \
+	BASIC(daemon, imports, imports_new, no_stop, \
+	      imports_are_busy, imports_free) \
+	BASIC(daemon, exports, exports_new, exports_stop, \
+	      exports_are_busy, exports_free) \
 	X(server, reconciler, reconciler_new, reconciler_stop, \
 	  reconciler_is_busy, reconciler_free) \
 	X(daemon, scrubber, scrubber_new, scrubber_stop, \
 	  scrubber_is_busy, scrubber_free) \
-	X(daemon, damage_watch, damage_watch_new, damage_watch_stop, \
-	  damage_watch_is_busy, damage_watch_free) \
+	BASIC(daemon, damage_watch, damage_watch_new, damage_watch_stop, \
+	      damage_watch_is_busy, damage_watch_free) \
 	X(server, sender, sender_new, sender_stop, \
 	  sender_is_busy, sender_free) \
 	X(server, event_sender, event_sender_new, event_sender_stop, \
@@ -215,16 +228,16 @@
 	X(server, mover, mover_new, mover_stop, mover_is_busy, mover_free) \
 	X(server, bucket_watch, bucket_watch_new, bucket_watch_stop, \
 	  bucket_watch_is_busy, bucket_watch_free) \
-	X(server, troubles, troubles_new, troubles_stop, \
-	  troubles_is_busy, troubles_free) \
-	X(server, detacher, detacher_new, detacher_stop, \
-	  detacher_is_busy, detacher_free) \
-	X(server, placement, placement_new, placement_stop, \
-	  placement_is_busy, placement_free) \
+	BASIC(server, troubles, troubles_new, troubles_stop, \
+	      troubles_is_busy, troubles_free) \
+	BASIC(server, detacher, detacher_new, detacher_stop, \
+	      detacher_is_busy, detacher_free) \
+	BASIC(server, placement, placement_new, placement_stop, \
+	      placement_is_busy, placement_free) \
 	X(server, balancer, balancer_new, balancer_stop, \
 	  balancer_is_busy, balancer_free) \
-	X(server, readiness, readiness_new, readiness_stop, \
-	  readiness_is_busy, readiness_free) \
+	BASIC(server, readiness, readiness_new, readiness_stop, \
+	      readiness_is_busy, readiness_free) \
 	X(server, sessions, sessions_new, no_stop, \
 	  sessions_are_busy, sessions_free) \
 	X(server, frontends, frontends_new, frontends_stop, \
@@ -238,8 +251,10 @@
 	  sort_sweeper_is_busy, sort_sweeper_free) \
 	X(mail, search_index, search_index_new, search_index_stop, \
 	  search_index_is_busy, search_index_free) \
-	X(server, loopback, loop_back, no_stop, \
-	  never_busy, loopback_free)
+	BASIC(daemon, upgrade_wait, upgrade_wait_new, upgrade_wait_stop, \
+	      upgrade_wait_is_busy, upgrade_wait_free) \
+	BASIC(server, loopback, loop_back, no_stop, \
+	      never_busy, loopback_free)
 /* clang-format on */
 
 static struct expiry *new_expiry(struct node *node)
@@ -298,6 +313,7 @@ static struct loopback *loop_back(struct node *node)
 }
 
 struct service {
+	bool is_basic;
 	void (*start)(struct node *node);
 	void (*stop)(struct node *node);
 	bool (*is_busy)(const struct node *node);
@@ -329,12 +345,20 @@ struct service {
 		release(&OWNER_##owner(node)->name);         \
 	}
 
-#define ROW(owner, name, ...) \
-	{ start_##name, stop_##name, is_busy_##name, release_##name },
+#define FUNCTIONS(name) \
+	start_##name, stop_##name, is_busy_##name, release_##name
+#define BASIC_ROW(owner, name, ...) { true, FUNCTIONS(name) },
+#define ROW(owner, name, ...) { false, FUNCTIONS(name) },
 
-SERVICES(ADAPTERS)
+SERVICES(ADAPTERS, ADAPTERS)
 
-static const struct service services[] = { SERVICES(ROW) };
+static const struct service services[] = { SERVICES(BASIC_ROW, ROW) };
+
+static bool runs(const struct node *node, const struct service *service)
+{
+	return daemon_of(node)->has_services &&
+	       (service->is_basic || !node->awaits_upgrade);
+}
 
 static void review_logins(void *arg, const struct node_event *event)
 {
@@ -342,39 +366,59 @@ static void review_logins(void *arg, const struct node_event *event)
 			     event->directory.count);
 }
 
-void services_start(struct node *node)
+static void admit_clients(struct node *node)
 {
-	for (size_t i = 0; i < ARRAY_LEN(services); i++)
-		services[i].start(node);
-	daemon_of(node)->has_services = true;
+	atomic_store(&node->server->mail->channels_closed, false);
 	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
 		       review_logins, node);
+}
+
+void services_start(struct node *node)
+{
+	daemon_of(node)->has_services = true;
+	for (size_t i = 0; i < ARRAY_LEN(services); i++)
+		if (runs(node, &services[i]))
+			services[i].start(node);
+	if (node->awaits_upgrade)
+		atomic_store(&node->server->mail->channels_closed, true);
+	else
+		admit_clients(node);
 	node_run_replicas(node);
+}
+
+void services_start_rest(struct node *node)
+{
+	MUST(node->awaits_upgrade);
+	for (size_t i = 0; i < ARRAY_LEN(services); i++)
+		if (!services[i].is_basic)
+			services[i].start(node);
+	node->awaits_upgrade = false;
+	admit_clients(node);
+	/* The new services have missed these. */
+	node_peers_wake(node);
+	node_run_intents(node);
+	node_announce(&node->events, NODE_EVENT_MIGRATIONS_CHANGED);
 }
 
 void services_stop(struct node *node)
 {
-	if (!daemon_of(node)->has_services)
-		return;
 	for (size_t i = 0; i < ARRAY_LEN(services); i++)
-		services[i].stop(node);
+		if (runs(node, &services[i]))
+			services[i].stop(node);
 }
 
 bool services_are_busy(const struct node *node)
 {
-	if (!daemon_of(node)->has_services)
-		return false;
 	for (size_t i = 0; i < ARRAY_LEN(services); i++)
-		if (services[i].is_busy(node))
+		if (runs(node, &services[i]) && services[i].is_busy(node))
 			return true;
 	return false;
 }
 
 void services_free(struct node *node)
 {
-	if (!daemon_of(node)->has_services)
-		return;
-	daemon_of(node)->has_services = false;
 	for (size_t i = ARRAY_LEN(services); i > 0; i--)
-		services[i - 1].release(node);
+		if (runs(node, &services[i - 1]))
+			services[i - 1].release(node);
+	daemon_of(node)->has_services = false;
 }

@@ -23,14 +23,14 @@ static void pair_init(struct pair *pair)
 			.peer = 2,
 			.node = 1,
 			.start = 11,
-			.feature_level = 1,
+			.feature_level = SERVING_FLOOR,
 			.cluster = SLICE_LIT("c1"),
 			.software = SLICE_LIT("Murder 1.0"),
 		},
 		.b_config = {
 			.node = 2,
 			.start = 22,
-			.feature_level = 1,
+			.feature_level = SERVING_FLOOR,
 			.cluster = SLICE_LIT("c1"),
 			.software = SLICE_LIT("Murder 1.1"),
 		},
@@ -444,8 +444,6 @@ Test(peer_rtt, only_a_clear_difference_is_farther)
 static void probing_pair_up(struct pair *pair)
 {
 	pair_init(pair);
-	pair->a_config.feature_level = feature_level(FEATURE_LINKS);
-	pair->b_config.feature_level = feature_level(FEATURE_LINKS);
 	pair_up(pair, SIZE_MAX);
 }
 
@@ -478,18 +476,24 @@ Test(link, a_link_carries_once_full_packets_have_gone_both_ways)
 	pair_fini(&pair);
 }
 
-Test(link, an_older_release_skips_the_padding_and_gets_no_probe)
+Test(link, a_release_below_the_floor_gets_no_link)
 {
-	struct pair pair;
+	for (unsigned old_dials = 0; old_dials < 2; old_dials++) {
+		struct pair pair;
+		struct peer_frame frame;
 
-	pair_init(&pair);
-	pair.a_config.feature_level = feature_level(FEATURE_LINKS);
-	pair_up(&pair, 1000);
-	cr_assert(peer_link_carries(&pair.a));
-	for (unsigned i = 0; i < 2 * PEER_PROBE_EVERY; i++)
-		cr_assert_eq(tick_a(&pair, true), PEER_HEAD_SIZE);
-	cr_assert(pair.b.state == PEER_LINK_OPEN && pair.b.out.len == 0);
-	pair_fini(&pair);
+		pair_init(&pair);
+		(old_dials ? &pair.a_config : &pair.b_config)->feature_level =
+			SERVING_FLOOR - 1;
+		pair_open(&pair);
+		if (tell(&pair, &pair.a, &pair.b, SIZE_MAX, &frame) ==
+		    PEER_LINK_HELLO)
+			peer_link_accept(&pair.b, pair.now);
+		cr_assert_eq(tell(&pair, &pair.b, &pair.a, SIZE_MAX, &frame),
+			     PEER_LINK_OVER);
+		cr_assert(strstr(pair.a.why, "too old"), "%s", pair.a.why);
+		pair_fini(&pair);
+	}
 }
 
 static bool pads_an_idle_link(void)

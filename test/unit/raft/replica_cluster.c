@@ -293,11 +293,6 @@ static void hook_led(void *arg, struct replica *replica, bool leader)
 	((struct rc_member *)arg)->leads = leader;
 }
 
-static uint32_t hook_level(unused_arg void *arg)
-{
-	return UINT32_MAX;
-}
-
 static void hook_fail(void *arg, const char *text)
 {
 	struct rc_member *member = arg;
@@ -382,7 +377,6 @@ void rc_replica_begin(struct rc_member *member)
 			.fenced = hook_fenced,
 			.parked = hook_parked,
 			.led = hook_led,
-			.level = hook_level,
 			.fail = hook_fail,
 		},
 	};

@@ -1,6 +1,5 @@
 /*
- * The settings of the directory that steer placement. None is written below
- * FEATURE_PLACEMENT, and none is backed up.
+ * The settings of the directory that steer placement. None is backed up.
  */
 #ifndef CLUSTER_PLACEMENT_SETTINGS_H
 #define CLUSTER_PLACEMENT_SETTINGS_H

@@ -100,7 +100,6 @@ void rebalance_list_users(struct rebalance *plan, struct store_txn *txn)
 static void add_shared(struct rebalance *plan, struct store_txn *txn,
 		       const struct directory_mailbox *mailbox)
 {
-	struct directory_counters counters;
 	struct directory_mailbox first;
 	struct rebalance_home home = {
 		.name = names_root(mailbox->name),
@@ -112,11 +111,7 @@ static void add_shared(struct rebalance *plan, struct store_txn *txn,
 	if (!directory_tree_first(txn, home.name, &first) ||
 	    first.id != mailbox->id)
 		return;
-	directory_counters_get(txn, &counters);
-	home.is_fixed =
-		counters.feature_level <
-			directory_command_level(DIRECTORY_MOVE_SHARED) ||
-		directory_tree_is_migrating(txn, home.name);
+	home.is_fixed = directory_tree_is_migrating(txn, home.name);
 	add_home(plan, home);
 }
 

@@ -1,6 +1,6 @@
 /*
  * The indexes that were shown (shown.h). The file lists the group (u32) and the
- * index (u64) of each. Older releases leave it empty, and do not read it.
+ * index (u64) of each. An empty file says nothing.
  */
 #include "node/core/restart/shown.h"
 

@@ -2,8 +2,8 @@
  * Finds out whether a leader lacks entries that are committed here.
  *
  * Two tests apply. Terms only rise along a log, so the positions in a leader's
- * messages can contradict our newest committed entry. And from FEATURE_HISTORY
- * on, each new leader is asked whether its history contains ours.
+ * messages can contradict our newest committed entry. And each
+ * new leader is asked whether its history contains ours.
  *
  * A leader that fails is ignored and gets no vote. If it is the odd one out, it
  * loses its majority and steps down. If it goes on leading, this replica is the

@@ -58,6 +58,7 @@ static void view_loaded(struct admin_call *call)
 
 	if (view->err)
 		view->cluster = (struct plan_cluster){ 0 };
+	view->cluster.awaits_upgrade = call->node->awaits_upgrade;
 	reports_now(reports);
 	(void)placement_fill(call->node, &view->cluster, &view->arena);
 	troubles_fill(call->node->server->troubles, &view->cluster);

@@ -350,12 +350,17 @@ void admin_status(struct admin_call *call)
 	field_set(result, "clock", admin_clock_json(node));
 	field_set(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
-	offsite_add_status(node->server->offsite, result);
 	add_bootstrap_members(result, node);
 	field_set(result, "refused_copies", clones_json(node->clones));
 	detacher_add_status(node->server->detacher, result);
+	field_set(result, "awaits_upgrade", node->awaits_upgrade);
+	call->state = result;
+	if (node->awaits_upgrade) {
+		add_cluster(call);
+		return;
+	}
+	offsite_add_status(node->server->offsite, result);
 	field_set(result, "reconcile",
 		  reconciler_last(node->server->reconciler));
-	call->state = result;
 	admin_on_status_thread(call, add_moves, add_cluster);
 }

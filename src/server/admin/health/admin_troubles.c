@@ -24,8 +24,7 @@ static void add(json_t *items, uint32_t node, struct slice name,
 				   kind->page));
 }
 
-/* Returns whether the node has any. */
-static bool add_reported(json_t *items, struct troubles *troubles,
+static void add_reported(json_t *items, struct troubles *troubles,
 			 uint32_t node, struct slice name)
 {
 	struct trouble_list list;
@@ -33,34 +32,6 @@ static bool add_reported(json_t *items, struct troubles *troubles,
 	troubles_get(troubles, node, &list);
 	for (size_t i = 0; i < list.count; i++)
 		add(items, node, name, list.items[i]);
-	return list.count > 0;
-}
-
-/* Below FEATURE_TROUBLES the flags of its replicas are all we have. */
-static void add_flagged(json_t *items, const struct plan_cluster *cluster,
-			const struct plan_member *member)
-{
-	bool full = false;
-	bool stalls = false;
-
-	for (unsigned i = 0; i < cluster->group_count; i++) {
-		const struct plan_group *group = &cluster->groups[i];
-
-		for (unsigned j = 0; j < group->replica_count; j++) {
-			if (group->replicas[j].node != member->node)
-				continue;
-			full |= group->replicas[j].full;
-			stalls |= group->replicas[j].stalls;
-		}
-	}
-	if (full)
-		add(items, member->node, member->name,
-		    trouble_of_kind("full",
-				    SLICE_LIT("the disk or a map is full")));
-	if (stalls)
-		add(items, member->node, member->name,
-		    trouble_of_kind("disk_stalled",
-				    SLICE_LIT("the disk does not respond")));
 }
 
 /* Every node has the directory, so these are not reported to the others. */
@@ -95,10 +66,8 @@ json_t *admin_troubles_json(struct node *node,
 		if (member->node == node->identity.node ||
 		    member->state == DIRECTORY_MEMBER_REMOVED)
 			continue;
-		if (!add_reported(items, node->server->troubles, member->node,
-				  member->name) &&
-		    !level_has(cluster->feature_level, FEATURE_TROUBLES))
-			add_flagged(items, cluster, member);
+		add_reported(items, node->server->troubles, member->node,
+			     member->name);
 	}
 	return items;
 }

@@ -38,7 +38,6 @@
 #include "server/protocols/lmtp/lmtp_service.h"
 #include "server/core/settings/settings_watch.h"
 #include "server/mail/sieve/sender.h"
-#include "server/mail/sieve/sieve_service.h"
 
 /* ---- clients ---- */
 
@@ -182,15 +181,6 @@ static void check_relay(const struct node *node,
 		outside_check_relay(node, facts, out);
 }
 
-static void check_site_scripts(const struct node *node,
-			       const struct trouble_facts *facts unused_arg,
-			       struct buf *out)
-{
-	if (sieve_site_waits(node))
-		buf_add_str(out, "sieve.before and sieve.after do not run, "
-				 "because some nodes run an older release");
-}
-
 static void check_deleted_mail(const struct node *node,
 			       const struct trouble_facts *facts unused_arg,
 			       struct buf *out)
@@ -289,6 +279,7 @@ static void describe_kept_mail(const struct node *node, struct buf *out)
 /* ---- the table ---- */
 
 #define NODE(fn) .of_node = (fn)
+#define BASIC(fn) .of_node = (fn), .is_basic = true
 #define CLUSTER(fn) .of_cluster = (fn)
 #define INFERRED 0
 #define TROUBLE(kind, finder, ...) { finder },

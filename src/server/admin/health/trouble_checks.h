@@ -29,10 +29,12 @@ typedef void trouble_check_fn(const struct node *node,
 /* The same for a trouble that the directory records. */
 typedef void trouble_record_fn(const struct node *node, struct buf *out);
 
-/* At most one is set. */
+/* At most one function is set. */
 struct trouble_finder {
 	trouble_check_fn *of_node;
 	trouble_record_fn *of_cluster;
+	bool is_basic; /* `of_node` also runs while the node awaits an upgrade
+			*/
 };
 
 /* In the order of trouble_kinds. */

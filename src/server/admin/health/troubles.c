@@ -101,13 +101,12 @@ static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
 		struct buf *problem = &troubles->found[i].problem;
 
 		buf_clear(problem);
-		if (check)
+		if (check && (trouble_finders[i].is_basic ||
+			      !troubles->node->awaits_upgrade))
 			check(troubles->node, &troubles->facts, problem);
 		if (problem->len == 0)
 			continue;
 		trouble_text_clean(problem);
-		if (!node_has(troubles->node, FEATURE_UTF8_TROUBLES))
-			trouble_text_to_ascii(problem);
 		if (list_r->count < TROUBLES_MAX)
 			list_r->items[list_r->count++] = trouble_of_kind(
 				trouble_kinds[i].name, buf_slice(problem));
@@ -139,8 +138,6 @@ static void report(struct troubles *troubles, const struct trouble_list *list)
 {
 	struct buf out = { 0 };
 
-	if (!node_has(troubles->node, FEATURE_TROUBLES))
-		return;
 	MUST(trouble_list_encode(list, &out) == ERR_NONE);
 	node_peers_tell_later(troubles->node, 0, TOLD_TROUBLES,
 			      buf_slice(&out));
@@ -257,8 +254,6 @@ void troubles_note_running(struct troubles *troubles, uint32_t node)
 	struct reported *entry = entry_for(troubles, node);
 	uint64_t now = now_ms(troubles);
 
-	if (!node_has(troubles->node, FEATURE_ALWAYS_REPORTS))
-		return;
 	if (entry->node != node) {
 		buf_fini(&entry->list);
 		*entry = (struct reported){ .node = node };

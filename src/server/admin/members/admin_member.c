@@ -47,8 +47,7 @@ static bool take_roles(struct admin_call *call, uint8_t otherwise,
 
 	*roles_r = otherwise;
 	if (text.len == 0 || roles_of_text(text, roles_r))
-		return *roles_r != ROLES_WITNESS ||
-		       admin_has(call, FEATURE_WITNESS);
+		return true;
 	return admin_fail(call, ERR_INVALID,
 			  "the roles must be a comma-separated list of master, "
 			  "frontend and backend, or witness alone");

@@ -223,8 +223,7 @@ static void find_vacant(struct admin_call *call)
 	struct directory_group record;
 	struct store_txn *txn;
 
-	if (!node_has(call->node, FEATURE_VACANT_GROUPS) ||
-	    !node_read_begin(call->node, 0, &txn))
+	if (!node_read_begin(call->node, 0, &txn))
 		return;
 	for (unsigned i = 0; i < cluster->group_count; i++) {
 		const struct plan_group *group = &cluster->groups[i];
@@ -339,8 +338,7 @@ static void refuse(struct admin_call *call, const struct verdict *verdict)
 
 	if (verdict->stops)
 		refuse_stop(call, verdict->stops);
-	else if (verdict->alone && verdict->homes == 0 &&
-		 node_has(call->node, FEATURE_VACANT_GROUPS))
+	else if (verdict->alone && verdict->homes == 0)
 		admin_fail(
 			call, ERR_CANNOT,
 			"remove: only %.*s has %u group%s with deleted "

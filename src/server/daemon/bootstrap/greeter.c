@@ -99,8 +99,8 @@ static enum bootstrap_phase phase_of(const struct node *node)
 	if (node->identity.node == 0)
 		return node->join ? BOOTSTRAP_JOINING : BOOTSTRAP_BLANK;
 	if (!node->serving || !node->identity.ready || node->join ||
-	    node->stopping || node->identity.copy_of[0] ||
-	    !is_full_master(node))
+	    node->stopping || node->awaits_upgrade ||
+	    node->identity.copy_of[0] || !is_full_master(node))
 		return BOOTSTRAP_MEMBER;
 	return BOOTSTRAP_ADMITS;
 }
@@ -176,9 +176,6 @@ static enum err check_request(struct greeting *greeting, struct store_txn *txn)
 	if (request->feature_level < node_feature_level(node))
 		return refuse(greeting, "this release is too old for the "
 					"cluster: upgrade murderd");
-	if (greeting->token.roles == ROLES_WITNESS &&
-	    !node_has(node, FEATURE_WITNESS))
-		return refuse(greeting, "the cluster is too old for witnesses");
 	if (directory_member_find_name(txn, request->name, &namesake) &&
 	    namesake.node != greeting->former)
 		return refuse(greeting,

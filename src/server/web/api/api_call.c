@@ -317,10 +317,11 @@ static struct flow_next find_route(struct flow *flow)
 				     "another site's page cannot use a login");
 	if (api_secret_of(request).len == 0 && !opens_login(call))
 		return flow_end(flow, ERR_AUTH);
-	if (!node->serving || !node->identity.ready || node->stopping)
-		return api_call_fail(
-			call, 503, ERR_UNAVAILABLE,
-			"this node is not initialised, or is stopping");
+	if (!node->serving || !node->identity.ready || node->awaits_upgrade ||
+	    node->stopping)
+		return api_call_fail(call, 503, ERR_UNAVAILABLE,
+				     "this node is not initialised, awaits an "
+				     "upgrade, or is stopping");
 	if (!fixed_pool_admits(POOL_API_CALLS, call->api->call_count,
 			       API_CALLS_MAX + 1))
 		return api_call_fail(

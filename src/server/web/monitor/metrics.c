@@ -664,14 +664,16 @@ static void respond(struct monitor_link *link)
 		add_placement(&text, status);
 		add_backup(&text, status);
 		add_clock(&text, status);
-		add_sieve(&text, observer->node);
-		add_event_queues(&text, observer->node);
-		add_scheduling(&text, observer->node);
 		add_troubles(&text, status);
 		add_replicas(&text, status);
 		add_lag(&text, status);
 		add_storage(&text, status, observer->node->settings);
 		add_search_index(&text, status);
+	}
+	if (json_is_false(json_object_get(status, "awaits_upgrade"))) {
+		add_sieve(&text, observer->node);
+		add_event_queues(&text, observer->node);
+		add_scheduling(&text, observer->node);
 		add_objects(&text, observer->node);
 	}
 	monitor_link_respond(link, &(struct http_response){

@@ -78,17 +78,6 @@ Test(cluster_time, two_that_start_apart_follow_the_plausible_clock)
 	expect(&time, READINGS(2, NOW - YEAR, NOW), NOW, NOW - YEAR);
 }
 
-Test(cluster_time, among_older_nodes_the_own_clock_counts_after_a_while)
-{
-	struct time_readings readings = READINGS(3, NOW);
-	struct cluster_time time = { 0 };
-
-	readings.old_members = true;
-	expect(&time, readings, NOW, 0);
-	readings.elapsed_ms = TIME_GRACE_MS;
-	expect(&time, readings, NOW, NOW);
-}
-
 static void expect_held(uint64_t jump_ms, uint64_t held_ms, bool reported)
 {
 	struct cluster_time time = { .steady_ms = NOW };

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "io/clock.h"
 #include "node/mesh/peers_claims.h"
@@ -153,8 +154,7 @@ static void hear_ask(void *arg, struct peers_asked *asked)
 
 void peers_rig_init(struct peers_rig *rig)
 {
-	*rig = (struct peers_rig){ .random = random_secure(),
-				   .feature_level = 1 };
+	*rig = (struct peers_rig){ .random = random_secure() };
 	rig->home = io_loop_new("home");
 }
 
@@ -213,7 +213,7 @@ static void box_open(struct box *box)
 		.cluster = box->cluster,
 		.node = box->node,
 		.start_count = box->start,
-		.feature_level = box->rig->feature_level,
+		.feature_level = SERVING_FLOOR,
 		.software = "Murder test",
 		.random = box->rig->random,
 		.hooks = {

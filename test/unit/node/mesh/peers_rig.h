@@ -49,8 +49,7 @@ struct box {
 
 struct peers_rig {
 	struct io_loop *home;
-	struct random *random;  /* of boxes that start; secure at first */
-	uint32_t feature_level; /* likewise; 1 at first */
+	struct random *random; /* of boxes that start; secure at first */
 	struct box box[RIG_NODES + 1];
 };
 

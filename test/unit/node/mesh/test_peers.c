@@ -863,7 +863,6 @@ Test(peers, a_frame_on_a_detour_does_not_arrive_after_later_ones)
 	struct blockade blockade = { .begun = 0 };
 
 	peers_rig_init(&rig);
-	rig.feature_level = feature_level(FEATURE_LINKS);
 	for (uint32_t node = 1; node <= 3; node++)
 		set_detour(box_start(&rig, node), 0, 0);
 	peers_rig_introduce(&rig);

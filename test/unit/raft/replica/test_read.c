@@ -132,25 +132,6 @@ Test(read, asks_the_other_peer_when_the_preferred_one_is_silent)
 	}
 }
 
-static void without_level(unused_arg struct rc_member *member,
-			  struct replica_options *options)
-{
-	options->hooks.level = NULL;
-}
-
-Test(read, sends_no_new_frame_below_their_feature_level)
-{
-	struct trio trio;
-
-	trio_init(&trio, 1, without_level);
-	write_at(&trio, trio.leader);
-	for (unsigned i = 0; i < 6; i++)
-		cr_expect_eq(read_at(&trio, i % 3), 1);
-	cr_expect_eq(trio.frames[FRAME_READ_VOTER], 0);
-	cr_expect_eq(trio.frames[FRAME_LOG_END], 0);
-	rc_free(trio.rc);
-}
-
 Test(read, goes_to_the_leader_if_either_log_may_have_lost_entries)
 {
 	for (unsigned i = 0; i < 2; i++) {

@@ -1,0 +1,62 @@
+/*
+ * See upgrade_check.h. The other members tell their releases, and this node's
+ * running daemon tells the cluster's level.
+ */
+#include "cmd/upgrade_check.h"
+
+#include "cmd/admin_client.h"
+#include "node/clones/older.h"
+#include "node/core/node.h"
+
+#define STATUS_WAIT_MS 10000
+
+/* The reply to `status`, as a new reference; NULL if there is none. */
+static json_t *ask_daemon(const char *data)
+{
+	struct admin_client client;
+	struct buf path = { 0 };
+	json_t *reply = NULL;
+
+	buf_printf(&path, "%s/admin.sock", data);
+	if (!admin_client_open(&client, buf_cstr(&path))) {
+		if (admin_client_request(&client, "status", NULL) ||
+		    !admin_client_is_readable(&client, STATUS_WAIT_MS) ||
+		    admin_client_read(&client, true, &reply))
+			reply = NULL;
+		admin_client_close(&client);
+	}
+	buf_fini(&path);
+	return reply;
+}
+
+static void check_level(const char *data, bool has_older, struct buf *why)
+{
+	json_t *reply = ask_daemon(data);
+	const json_t *status = json_object_get(reply, "result");
+	json_int_t level =
+		json_integer_value(json_object_get(status, "feature_level"));
+	bool is_held = json_is_true(json_object_get(status, "upgrade_held"));
+
+	if (level > 1 && level < SERVING_FLOOR && (is_held || has_older))
+		buf_printf(why,
+			   "the cluster %s feature level %u, and this release "
+			   "serves no client below %u. %s",
+			   is_held ? "is held at" : "still has",
+			   (unsigned)level, SERVING_FLOOR,
+			   is_held ? "Run `murderctl upgrade finish` first"
+				   : "Upgrade or remove the member that keeps "
+				     "it there first; see `murderctl status`");
+	json_decref(reply);
+}
+
+void upgrade_check_cluster(const struct settings *settings, struct buf *why)
+{
+	struct buf who = { 0 };
+	uint32_t lowest = older_find_lowest(settings->data, &who);
+
+	if (lowest < SERVING_FLOOR)
+		buf_printf(why, OLDER_REFUSAL, buf_cstr(&who));
+	else
+		check_level(settings->data, lowest < own_feature_level(), why);
+	buf_fini(&who);
+}
