@@ -250,12 +250,11 @@ These commands need no running daemon.
 	Only its hash is stored, so it cannot be shown again. _name_ has up to 48
 	letters, digits, dots, hyphens and underscores. *--read-only* allows only GET.
 	*--domain* limits the token to the names in a domain that was added, other
-	than the *default_domain*; *domain remove* deletes such a token. Needs feature
-	level 16.
+	than the *default_domain*; *domain remove* deletes such a token.
 
 	*--allow helpdesk* also lets the token find, expunge and restore mail.
 	*--allow operations* lets it add, change and drain nodes, rebalance, and manage
-	the queue; it excludes *--domain*. Both need feature level 25.
+	the queue; it excludes *--domain*.
 
 *api-token list*
 	List the API tokens with their limits.
@@ -320,8 +319,7 @@ These commands need no running daemon.
 	because the disk has no room for its copy, gives a warning and stays as it
 	is. Files are also compacted automatically: within an hour if half of the
 	file is unused, and those of groups within a day if they would shrink by 30%.
-	In both ways, a group is also compacted if its mailboxes are scattered in its file.
-	Compaction needs feature level 9. With *--json*, *octets* is the space of the
+	In both ways, a group is also compacted if its mailboxes are scattered in its file. With *--json*, *octets* is the space of the
 	bodies, and *compacted_bytes* that of the *compacted_files*. *holds* counts
 	the released protections of finished uploads.
 
@@ -354,7 +352,7 @@ These commands need no running daemon.
 	for another. The user can log in again.
 
 	Both commands work without a majority. They name each node that does not
-	answer or runs an older release, and the exit status is then 1.
+	answer, and the exit status is then 1.
 
 *reload*
 	Read this node's configuration file and certificates again, and name the
@@ -398,7 +396,7 @@ the local node.
 	- *frontend*: serves users; other nodes admit only proxies and administrators
 	- *backend*: stores mail
 	- *witness*, alone: votes, serves no users, and keeps a message only until the
-	  other replicas have it; needs feature level 15
+	  other replicas have it
 
 	The replicas of a group are placed in different zones where possible. A _zone_
 	is one word of at most 63 bytes, without commas. Nodes with a higher weight
@@ -466,7 +464,7 @@ the local node.
 	- The node has the only replica of a group. Start a node on its data
 	  directory, on the same machine or another one.
 
-	From feature level 21, such a group is dissolved instead if it has no users,
+	Such a group is dissolved instead if it has no users,
 	shared folders or kept mail. The command names it. Its outgoing queue is lost,
 	so the command exits with 1 after it has removed the node.
 
@@ -487,34 +485,34 @@ the local node.
 	majority, go on with the next node.
 
 	A node stores its *cluster_address* at every start, so change that setting
-	too. A node of an older release (feature level 4 or lower) accepts connections
-	only from nodes with a lower number, and restores its *cluster_address*
-	immediately.
+	too.
 
 *node enforce-roles* *strict*|*on*|*off*
 	While this is on, a node without the role frontend admits only proxies and
 	administrators over IMAP, and logs other users out. Nodes then connect only to
 	masters, frontends to backends, and backends to those with which they share a
-	mail group. It is on in a new cluster, and off in one that was created below
-	feature level 6. *status --json* shows it as *roles_enforced*.
+	mail group. *status --json* shows it as *roles_enforced*.
 
 	*strict* includes *on*. Only masters then change members, mail groups, tokens,
 	administrators and proxies. A witness can neither administer the cluster nor
-	read mail, even where this page says "any node". Only *off* ends it. A cluster
-	that was created at feature level 22 or later is strict (*roles_strict*).
+	read mail, even where this page says "any node". Only *off* ends it. Roles
+	are strict by default; *status --json* shows that as *roles_strict*.
 
 *upgrade hold*
 	Keep the cluster's feature level even when all nodes run a newer release, so
-	that each node can go back. Run it before the last node is upgraded. It also
-	works with a running *murderd* of level 7 to 10, which is how a single node
-	is held. *status --json* shows it as *upgrade_held*, and the *version* and
-	*feature_level* of each member.
+	that each node can go back. Run it before the last node is upgraded. It works
+	only for an upgrade from the previous release. *status --json* shows it as
+	*upgrade_held*, and the *version* and *feature_level* of each member.
 
 *upgrade finish*
 	End the hold, and wait until the level has risen. Afterwards no node can go
 	back. The command changes nothing if a member is unreachable or runs an older
 	release than the others. It exits with 3 if the hold has ended and a group
 	still lacks the new level after a minute.
+
+	A cluster below the previous release's level serves no client until its level
+	has risen; see UPGRADING in *murderd*(8). If a hold or a lost member prevents
+	that, *status* names the command that ends the wait.
 
 *node promote* _name_++
 *node demote* _name_
@@ -561,7 +559,7 @@ the local node.
 	*--dry-run* prints the moves with their bytes and changes nothing.
 
 	The tables show each group's users and shared folders, and each node's
-	replicas, before and after. Below feature level 15 only users move.
+	replicas, before and after.
 
 	If the command is interrupted, the current moves finish; run it again for the
 	rest. It fails if a move was rolled back, and tries no further user after 16
@@ -570,8 +568,8 @@ the local node.
 
 *placement on*
 	Let replicas move by themselves, so that no zone has the majority of a group
-	and disk use follows the nodes' weights and free space. This is the default
-	in a cluster created with release 0.15 or later.
+	and disk use follows the nodes' weights and free space. This is the default,
+	unless an upgrade has left it off; see _docs/upgrading.md_.
 
 *placement off*
 	Move healthy replicas only on *rebalance*, and cancel the copies that are
@@ -590,7 +588,7 @@ the local node.
 
 ## The cluster's certificate
 
-These commands need feature level 25. See _docs/certificates.md_.
+See _docs/certificates.md_.
 
 *certificate install* _chain_ _key_
 	Give a TLS certificate to all nodes but witnesses, without disconnecting a
@@ -646,7 +644,7 @@ new user name must follow these rules:
 
 New ACL identifiers cannot have control characters or surrounding spaces either.
 
-Names stored by earlier releases keep working; *verify* reports those that break
+Names that are already stored keep working; *verify* reports those that break
 these rules and exits with status 1. If two stored names differ only in case, an
 exact spelling selects that user. Any other spelling selects the lower-case name,
 or the older user if neither is lower-case. For such a pair, *user passwd* and
@@ -665,7 +663,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	- {SHA}, {SHA256}, {SHA384}, {SHA512}, {MD5}, their salted forms {SSHA} to
 	  {SMD5}, {PLAIN-MD5} and {LDAP-MD5}, each also with .HEX or .B64
 	- {SCRAM-SHA-256} and {PLAIN}
-	- From feature level 12: $bcrypt-sha256$, and PBKDF2 as Dovecot, OpenLDAP,
+	- $bcrypt-sha256$, and PBKDF2 as Dovecot, OpenLDAP,
 	  389 DS, Passlib and Django write it
 
 	*--scheme* names the scheme of a hash that has none; the default is CRYPT.
@@ -712,7 +710,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	so is new mail, with "550 5.2.1". Stored mail is kept. *--enable* undoes it.
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
-	log in for the user. *--login* undoes it. Needs feature level 12.
+	log in for the user. *--login* undoes it.
 
 	*--reset-identity* gives the account and its mail to the user who now has its
 	name in the account source, after the id there has changed or the account was
@@ -723,7 +721,6 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	_pop3_, _smtp_, _sieve_, _dav_, _account_, _all_ or _none_. If every item starts
 	with + or -, the others stay as they are. Connections of a protocol that is
 	turned off are closed. JMAP counts as _imap_, and sends as _smtp_.
-	Both options need feature level 16.
 
 	*--backend* says that the mail is on a foreign backend. An unknown user is
 	created, without a password or mailboxes. If the user has mail in this
@@ -739,7 +736,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*--quota* limits the total size of the user's mail, and *--quota-messages* the
 	number of messages. _size_ has a unit (K, M, G or T; powers of 1024) and may
 	have a fraction, as in _1.5G_. For either option, _none_ or _0_ is no limit,
-	and _default_ is the value of *quota default*. Needs feature level 7.
+	and _default_ is the value of *quota default*.
 
 *user show* _name_
 	Show a user's state, location, aliases, ACL groups, size and last login. Logins
@@ -771,7 +768,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*--keep-address* makes the old name an alias, until an account source gives
 	that name to another person. A user who has mail on a foreign
 	backend, or is being moved, cannot be renamed. The command also succeeds if the
-	cluster has already followed this rename in an account source. Needs feature level 7.
+	cluster has already followed this rename in an account source.
 
 *user list* [*--gone*] [*--held*]
 	List the users, sorted by name. *--gone* lists only the accounts whose user is
@@ -790,8 +787,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *source reconcile* [*--accept*]
 	Compare the accounts with their sources now: follow renames, and mark accounts
 	as gone or held. The cluster also does this by itself. If many users are missing
-	at once, it fails and marks none, unless you pass *--accept*. Needs feature
-	level 23.
+	at once, it fails and marks none, unless you pass *--accept*.
 
 	JSON keys: *accounts*, *renamed*, *retired*, and the totals *gone* and *held*,
 	which *status* has in *accounts*.
@@ -800,7 +796,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Move a user's mailboxes to another mail group, including the deleted ones
 	that are still kept. Connections stay open. UIDs, UIDVALIDITY, MODSEQ, ids
 	and flags are kept. Writes pause once, for less than a second on a healthy
-	cluster. Needs feature level 6.
+	cluster.
 
 	The move goes on if the command is interrupted or a node fails. *status*
 	shows its progress (*user_moves* in JSON). It is rolled back if the target
@@ -815,7 +811,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *app-password add* _user_ _label_ [*--protocols* _list_] [*--if-missing*]
 	Create an application password and print it. It cannot be shown again. It works
 	with PLAIN and LOGIN for _imap_, _pop3_, _smtp_, _sieve_ and _dav_, or for those
-	listed. Needs feature level 16. JSON keys: *label*, *protocols*, *password*.
+	listed. JSON keys: *label*, *protocols*, *password*.
 
 *app-password list* _user_
 	List them. JSON key: *app_passwords*, each with *label*, *protocols*, *created*
@@ -828,13 +824,12 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *two-factor reset* _user_
 	Turn off two-factor login for a user who has lost the device and the recovery
 	codes. The password alone then opens the account. The user's sessions of the
-	account page and the administrator's page end; application passwords stay. Needs
-	feature level 25.
+	account page and the administrator's page end; application passwords stay.
 
 *vacation set* _user_ _text_ [*--subject* _text_] [*--first-day* _date_] [*--last-day* _date_]
 	Turn on the vacation reply of the account page. The user's Sieve scripts stay as
 	they are. A _date_ is YYYY-MM-DD, in the time zone of the delivering node. Needs
-	*smtp.relay* and feature level 16.
+	*smtp.relay*.
 
 *vacation show* _user_
 	Show that reply. JSON keys: *enabled*, *subject*, *text*, *first_day*, *last_day*,
@@ -851,12 +846,11 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *quota default* [_size_] [*--messages* _n_]
 	Show or set the limits of all users who have none of their own, including
-	existing users. _none_ removes a limit. Needs feature level 7.
+	existing users. _none_ removes a limit.
 
 *quota domain* [_domain_ [_size_]] [*--messages* _n_]
 	Show or set the limits on the sum of a domain's users and shared folders.
-	_none_ removes a limit. Without _domain_, list all domains that have one. Needs
-	feature level 16.
+	_none_ removes a limit. Without _domain_, list all domains that have one.
 
 *quota shared* _folder_ [_size_] [*--messages* _n_]
 	The same for a top-level shared folder with all folders below it.
@@ -869,7 +863,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 ## Aliases, ACL groups and domains
 
-These commands need feature level 7. Names are stored in lower case. An alias or a
+Names are stored in lower case. An alias or a
 group exists while it has users.
 
 *alias add* [*--force*] _alias_ _user_...
@@ -881,7 +875,7 @@ group exists while it has users.
 	asked too, and the command fails while one is down. *--force* skips that: a user
 	of that name who has no account yet then loses the mail and cannot log in.
 
-	From feature level 16, a _user_ may be another alias, and *alias add* _@OLD_
+	A _user_ may be another alias, and *alias add* _@OLD_
 	_@NEW_ makes an alias domain: _NAME@OLD_ is delivered as _NAME@NEW_.
 
 *alias remove* _alias_ [_user_...]
@@ -927,7 +921,7 @@ her folders, and _shared.news_ is a shared mailbox.
 A folder name can contain any character except control characters; _/_ is allowed
 only as the separator. In internal names, as in MUPDATE, a _._ in a folder name is
 written _^_, a _^_ is written _%5E_ and a _!_ is written _%21_. An internal name
-has at most 490 bytes. Names that contain _! % \* ^_ need feature level 5. Output
+has at most 490 bytes. Output
 shows control characters as _\\xNN_.
 
 Every *mailbox* command also accepts *--user* _user_. Names are then written as
@@ -952,8 +946,7 @@ shared mailbox of that name exists.
 *mailbox create* _name_ [*--if-missing*]
 	Create a mailbox. All users can read a new top-level shared mailbox
 	(_anyone lrs_); change that with *mailbox acl*. The same holds for the first
-	mailbox of a new shared tree. Its parents are created with an empty ACL,
-	unless the cluster keeps the rule from before 0.12 (*acl.inherit_from_inbox*).
+	mailbox of a new shared tree. Its parents are created with an empty ACL.
 
 *mailbox delete* _name_
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for
@@ -961,14 +954,12 @@ shared mailbox of that name exists.
 
 *mailbox deleted* [_prefix_]
 	List the deleted mailboxes whose mail is still kept, each with its id, the
-	time of deletion, the time of expiry, the message count and the size. Below
-	feature level 13, the last two need a replica of the mailbox's group on this
-	node.
+	time of deletion, the time of expiry, the message count and the size.
 
 *mailbox undelete* [*--id* _n_] [*--subfolders*] [*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
 	_n_. If the name is in use, give a _new-name_: a folder of any user, or a shared
-	mailbox. Below feature level 23 it must be in the same mail group.
+	mailbox.
 
 	*--subfolders* also restores the last deletion of each mail folder below it,
 	even if the mailbox itself was not deleted. It lists those that stay deleted:
@@ -985,9 +976,8 @@ shared mailbox of that name exists.
 	folders that were removed with it, and the whole account, with its password
 	and administrator rights. *--no-password* leaves out those two, the proxy right
 	and the MUPDATE grant. What cannot return is listed; in JSON, as
-	_not_restored_. A user who was removed below feature level 11 gets only the
-	folders back. If the user was removed before the cluster reached feature
-	level 5, the folders are named _recovered-_ followed by a number.
+	_not_restored_. A user whom an early release has removed may get only the
+	folders back, and these may be named _recovered-_ followed by a number.
 
 	The exit status is 1, and _incomplete_ in JSON is 1, if anything was left out
 	or the command stopped waiting for the mail. What has returned stays.
@@ -1008,8 +998,7 @@ shared mailbox of that name exists.
 *message unexpunge* [*--user* _name_ | *--all*] [*--mailbox* _name_] [*--since* _time_] [*--until* _time_] [*--cause* _cause_,...] [*--id* _ids_] [*--list* | *--purge*]
 	Bring back messages that are kept by *store.keep_removed* or *store.keep_expunged*. They
 	return to their mailboxes with their dates and flags, without \\Deleted, and
-	with new UIDs. The quota does not stop them. It is safe to repeat. Below
-	feature level 13, run it on a node with a replica of the mailbox's group.
+	with new UIDs. The quota does not stop them. It is safe to repeat.
 
 	*--user* selects all of a user's folders. *--mailbox* selects one of them, or
 	without *--user* a mailbox by its internal name. *--since* selects by the time
@@ -1020,7 +1009,7 @@ shared mailbox of that name exists.
 	*--until* ends the time range. *--cause* selects by who expunged the messages:
 	*expiry*, *admin* or *client*. Without *store.keep_removed* it is always *client*.
 
-	*--all* selects all users and shared folders, and needs feature level 21.
+	*--all* selects all users and shared folders.
 	*--mailbox* is then as for *message search*. A folder or group that cannot be done is
 	named, the others are still done, and the exit status is 1.
 
@@ -1037,7 +1026,7 @@ shared mailbox of that name exists.
 
 *mailbox seen* _name_ [*shared*|*private*]
 	Show or set whether the users of a mailbox share one \\Seen flag, which starts
-	as the owner's. The default is *private*. Needs feature level 12. The exit
+	as the owner's. The default is *private*. The exit
 	status is 1 if the change must wait for the mail group.
 
 *mailbox quarantine* _name_
@@ -1052,7 +1041,7 @@ shared mailbox of that name exists.
 
 ## Messages
 
-These commands work on any node, ignore ACLs, and need feature level 16. Each
+These commands work on any node, and ignore ACLs. Each
 takes *--user* _name_ for a user's own folders, or *--all* for those of all users
 and the shared ones. *--mailbox* _folder_ narrows that to a name, a pattern with
 \* or %, or a special use such as \\Junk, in each user's folders. Alone, it takes
@@ -1110,7 +1099,7 @@ the outcome of a change is unknown. The JSON has *count*, *folders*,
 	same source keeps the UIDs that are not below the mailbox's UIDNEXT. Other
 	messages get new UIDs, with a warning. With *--json*, a folder whose source
 	has UIDs has the keys *uids_kept*, *renumbered* and *uid_conflicts*, and
-	*uids_lost* if there is a reason to give. Keeping UIDs needs feature level 6.
+	*uids_lost* if there is a reason to give.
 
 	With *--user* and without *--folder*, a _path_ such as _/var/vmail_ or
 	_/var/mail_ is refused if it contains both a directory or an mbox named after
@@ -1182,7 +1171,7 @@ The options of *import* are:
 
 ## Calendars and address books
 
-These commands need feature level 8. Each *calendar* command has an *addressbook*
+Each *calendar* command has an *addressbook*
 command with the same arguments. Every user has a calendar and an address book
 named _Default_. _docs/calendars.md_ has examples.
 
@@ -1210,7 +1199,7 @@ named _Default_. _docs/calendars.md_ has examples.
 
 *calendar type* _user_ [*person* | *room* | *resource*]
 	Show or set what the user is. A room or resource accepts invitations when it
-	is free, and declines the others. Needs feature level 17.
+	is free, and declines the others.
 
 *calendar delegate* _user_ _who_ *read*|*write*++
 *calendar undelegate* _user_ _who_
@@ -1288,7 +1277,7 @@ These commands are refused for a user on a foreign backend.
 *sieve attach* _user_ *before*|*after* _file_ [*--force*]
 	Store a script that runs before or after the user's active one, and that the
 	user can neither see nor change. *sieve list* shows it in parentheses, and as
-	_attached_ in JSON. *--force* is as in *sieve put*. Needs feature level 16.
+	_attached_ in JSON. *--force* is as in *sieve put*.
 
 *sieve attached* _user_ *before*|*after*
 	Print such a script.
@@ -1337,8 +1326,8 @@ These commands concern the node that they run on. See *search.index* in
 
 ## Old mail in a bucket
 
-The setting _objects_ of *murderd.conf*(5) names the bucket. These commands need
-feature level 26. They act on the whole cluster.
+The setting _objects_ of *murderd.conf*(5) names the bucket. These commands act on
+the whole cluster.
 
 *objects status*
 	Show whether mail moves to the bucket, how much is there, and which keys are
@@ -1415,7 +1404,7 @@ commands work on any node.
 
 *events list*
 	Show how many events wait for each receiver, and how many were dropped. The
-	exit status is 1 if a group is unavailable. Needs feature level 16.
+	exit status is 1 if a group is unavailable.
 
 *events drop* _name_
 	Delete a receiver's queue with its events. A receiver that is still configured
@@ -1435,14 +1424,12 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	neither snapshot.
 
 	With *--every*, it keeps running and adds a snapshot each _time_, from 1s to 1d.
-	That, and writing to a bucket, need feature level 26.
 	It prints a line for each, and tries again after a failure. The exit status is 0
 	after SIGTERM or SIGINT, and 1 if _dir_ cannot be used at the start. With *--json*,
 	each round prints an object with *complete*, and a long one also prints objects with
 	*progress*. *listed* counts how often a round has listed a user or a shared
 	tree. A new process goes on from the newest snapshot.
-	Monitoring learns of one snapshot an hour. Releases before 0.26 cannot
-	read a _dir_ that *--every* has created.
+	Monitoring learns of one snapshot an hour.
 
 	Expunged messages, deleted mailboxes and removed users are not backed up,
 	even while the cluster still keeps them.
@@ -1591,7 +1578,6 @@ _docs/staging.md_ has the details.
 *outbound disable*
 	Make no new connection to the SMTP relay, receivers of events and push, foreign
 	backends and MUPDATE masters, on any node. Outgoing mail and events stay queued.
-	It needs feature level 21.
 
 *outbound enable*
 	Allow those connections again. All that is queued is sent, in a copy also what
@@ -1600,7 +1586,7 @@ _docs/staging.md_ has the details.
 ## Foreign backends
 
 A foreign backend is another IMAP server, such as Dovecot or Cyrus, whose users
-are served through this cluster. These commands need feature level 6.
+are served through this cluster.
 
 *backend add* _name_ *--imap* _host_:_port_ [_option_...] [*--if-missing*]
 	Record a backend. For a backend of a Cyrus murder, _name_ or _host_ must be
@@ -1830,7 +1816,7 @@ use. The backend needs a proxy user, and is only read.
 	stored once, also if the command is interrupted, repeated or run on several
 	nodes. The old server is not changed. Mail follows a folder or user that was
 	renamed here, and a missing folder is created. If _name_ is *-*, names are
-	read from standard input. This needs feature level 23.
+	read from standard input.
 
 	*--user* _user_ reads shared folders as another user than in their
 	migration. *--passwords* works as above. An account whose INBOX has a new
@@ -1858,7 +1844,7 @@ use. The backend needs a proxy user, and is only read.
 		Then check that _backend_ serves each Maildir, stop the user's changes, copy
 		the rest, and assign the user to _backend_. Meanwhile the user's logins and
 		mail get a temporary error. If the command is killed, that lasts until it is
-		run again. Needs feature level 23.
+		run again.
 
 	*--home* _template_
 		A user's home below _dir_, with *%u* (user), *%n* (local part) and *%d*
@@ -1907,8 +1893,7 @@ such a user with *user add --no-mailbox* and authorize it with *mupdate allow*.
 See also *REPLACING A CYRUS MASTER*.
 
 A mailbox name in MUPDATE, *migrate* or *mupdate import* has at most 510 bytes,
-and its ACL at most 126 KiB. Below feature level 5 the limits are 490 bytes and
-8 KiB.
+and its ACL at most 126 KiB.
 
 *mupdate allow* _user_ [_server_,...] [*--authoritative*]
 	Allow _user_ to read all mailbox names and to change the entries of the listed
@@ -2130,7 +2115,7 @@ permanently, an administrator has to declare that.
 	Make all replicas skip a log entry that crashes *murderd*. Run it on a node
 	for which *status* reports _fatal_entry_, then restart the nodes that do. The
 	entry's commands are cancelled, and the entry is saved in the data directory.
-	It needs feature level 22 and a majority of the group's voters, and is refused
+	It needs a majority of the group's voters, and is refused
 	if a running replica has applied the entry. It also asks without a terminal.
 	The JSON keys are _saved_ (the file) and _unreachable_ (names of nodes).
 
@@ -2230,6 +2215,11 @@ _placement_
 _weaker_defaults_
 	The settings whose default in this upgraded cluster is less safe than in a new
 	one. They do not affect _health_.
+
+_awaits_upgrade_
+	Present while the cluster is below the previous release's level, and so serves
+	no client. The text output names the command that ends the wait, if one is
+	needed. See UPGRADING in *murderd*(8).
 
 _refused_copies_
 	The copies of members that were started in the last day, each with _node_,
@@ -2345,7 +2335,7 @@ change.
 	The outcome is unknown: the connection to the daemon was lost during the
 	command, the daemon stopped before a majority had confirmed the change, or
 	the other master did not answer a change of *migrate to-mupdate*. A daemon of
-	0.26 or earlier does not report whether it has left something out, so
+	0.26 does not report whether it has left something out, so
 	the commands that can do so end like this until it is restarted.
 
 # EXAMPLES

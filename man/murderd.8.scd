@@ -52,6 +52,10 @@ log before it accepts connections.
 	use is a warning too, and is not reported while a *murderd* is running on the
 	data directory.
 
+	Before an upgrade, run it with the new release. It names each value that the
+	upgrade changes. It fails if logins or mail would then fail, or if a running
+	member is older than the previous release; see UPGRADING.
+
 *--core-dumps*
 	Allow core dumps. They contain keys, passwords and mail.
 
@@ -79,7 +83,7 @@ can reach it and, if it is a member of a cluster, its listeners are open.
 
 # CONFINEMENT
 
-This applies with the setting *confine*, which is on by default in new clusters.
+This applies with the setting *confine*, which is on by default.
 
 With Landlock, *murderd* gives up writing outside *data*, *store.bodies*, _/var/tmp_,
 _/dev/shm_, *TMPDIR*, *KRB5RCACHEDIR* and the directory of an SQLite account source. The environment
@@ -99,7 +103,7 @@ user passwd* and *user remove* close that user's connections on
 every node that can reach a majority. A node without a majority keeps accepting
 the old password and the removed user until *login.stale_max* expires.
 
-Failed logins are counted for all protocols together, and from feature level 22
+Failed logins are counted for all protocols together, and
 for all nodes that reach each other. An IPv6 /64 counts as one address.
 
 - After *login.failures_per_connection*, the connection is closed.
@@ -166,8 +170,6 @@ without storing a second copy if all of these are true:
 - The first copy is still in that mailbox and is not marked \\Deleted.
 - The first copy is younger than *lmtp.duplicate_window*.
 
-The last two conditions need feature level 5.
-
 Sieve scripts run at delivery; see _docs/sieve.md_. For a message that a script has
 filed elsewhere, the first copy is the one in that folder. If the script has left
 the user no copy, the third condition does not apply.
@@ -176,7 +178,7 @@ the user no copy, the third condition does not apply.
 
 Clients can resume a TLS session for 12 hours, on any node of the cluster. Each
 node encrypts session tickets with a key that it replaces every 12 hours, and sends
-it to the other nodes, from feature level 6 on. The keys are kept in memory only,
+it to the other nodes. The keys are kept in memory only,
 for 24 hours.
 
 # HTTP
@@ -579,14 +581,23 @@ systemd unit does so. A full disk does not end the daemon.
 
 # UPGRADING
 
-Stop, upgrade and start one node at a time; the other nodes keep serving. Before
-you go on to the next node, wait until *murderctl status* shows that its replicas
-have caught up.
+From the previous release, stop, upgrade and start one node at a time; the other
+nodes keep serving. Before you go on to the next node, wait until
+*murderctl status* shows that its replicas have caught up.
 
 The cluster raises its feature level, and starts using the new features of a
 release, once all members run that release. From then on an older *murderd* logs
-an error and stops. *murderctl upgrade hold* keeps the level, and so the way back.
-The version is 0._level_._patch_.
+an error and stops. *murderctl upgrade hold* keeps the level, and so the way back;
+it works only from the previous release. The version is 0._level_._patch_.
+
+If the cluster is below the previous release's level, stop all nodes, install the
+new release on each, and start them. The cluster serves no client until its level
+has risen. Meanwhile *murderctl status --json* has the key _awaits_upgrade_. If a
+lost member or a hold keeps the level down, *murderctl status* names the command
+that ends the wait.
+
+*murderd* refuses to start beside a running member that is older than the previous
+release. It exits with status 1, and leaves its data directory unchanged.
 
 # FILES
 
@@ -643,9 +654,7 @@ UTF8=ACCEPT (6855), WITHIN (5032).
 
 Also CATENATE (4469), COMPRESS=DEFLATE (4978), LIST-METADATA (9590),
 LIST-MYRIGHTS (8440), METADATA (5464), REPLACE (8508), SAVEDATE (8514),
-SEARCH=FUZZY (6203), UNAUTHENTICATE (8437) and XLIST. CATENATE, METADATA,
-REPLACE, SAVEDATE and SEARCH=FUZZY are offered once all nodes run a release that
-has them.
+SEARCH=FUZZY (6203), UNAUTHENTICATE (8437) and XLIST.
 
 - METADATA needs the right *l* and one of *r s w i p*. Setting a shared entry
   needs *w*; for the server it needs an administrator of the cluster or
@@ -667,8 +676,7 @@ has them.
 
 For sorting and searching: SORT, THREAD=ORDEREDSUBJECT and THREAD=REFERENCES
 (5256), SORT=DISPLAY (5957), ESORT, CONTEXT=SEARCH and CONTEXT=SORT (5267),
-MULTISEARCH (7377), PARTIAL (9394), PREVIEW (8970). Sorting, threads and
-MULTISEARCH are offered once all nodes run a release that has them.
+MULTISEARCH (7377), PARTIAL (9394), PREVIEW (8970).
 
 NOTIFY (5465) has all events except AnnotationChange, for mailboxes in any mail
 group. It goes on when a node dies that stores them.
