@@ -364,15 +364,14 @@ These commands need no running daemon.
 *config show* [_name_]
 	Print this node's settings in force, or one setting or section. Secrets in
 	URLs and queries are written as _\*\*\*_. With *--json*, each item of _settings_
-	has _name_, _value_, _scope_, _source_ and _weaker_. The scope is _local_, _cluster_,
+	has _name_, _value_, _scope_ and _source_. The scope is _local_, _cluster_,
 	or _all_or_none_ if the value may differ but must be set on all nodes or none. The
 	source is _file_, _environment_, _option_, _default_,
-	_created_level_ for the default of an older
-	release, or _majority_ where too few nodes support this node's stricter value.
-	_weaker_ marks an old default that is less safe than a new cluster's. If the
+	_created_level_ for a feature that an upgrade has left off, or _majority_ where
+	too few nodes support this node's stricter value. _weaker_ is always false. If the
 	file has changed since, _pending_ has its _value_, and _needs_ is _reload_ or
-	_restart_. _problems_ lists the file's errors. _created_level_ is 0 for a cluster
-	that was created at level 10 or below.
+	_restart_. _problems_ lists the file's errors. _created_level_ is the feature level
+	at which the cluster was created, or 0 if it has no record of that.
 
 *stop*
 	Stop the daemon cleanly.
@@ -497,6 +496,7 @@ the local node.
 	administrators and proxies. A witness can neither administer the cluster nor
 	read mail, even where this page says "any node". Only *off* ends it. Roles
 	are strict by default; *status --json* shows that as *roles_strict*.
+	What this command sets lasts through upgrades.
 
 *upgrade hold*
 	Keep the cluster's feature level even when all nodes run a newer release, so
@@ -2213,8 +2213,7 @@ _placement_
 	paused), _waiting_ (for other changes), _blocked_ or _unknown_.
 
 _weaker_defaults_
-	The settings whose default in this upgraded cluster is less safe than in a new
-	one. They do not affect _health_.
+	Always empty.
 
 _awaits_upgrade_
 	Present while the cluster is below the previous release's level, and so serves
