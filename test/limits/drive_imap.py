@@ -161,13 +161,12 @@ def adopted_renames(site):
         assert ("UIDVALIDITY 77)" in status) == (n < rounds), status
 
 
-@drives("ACL_MAX COMMAND_WEIGHT_MAX TREE_WEIGHT_MAX",
-        "acl.private_implicit_folders = false;")
+@drives("ACL_MAX TREE_WEIGHT_MAX")
 def long_acls(site):
     site.fill()
     grants = [f"SETACL {site.box} u{n} l" for n in range(LIMIT["ACL_MAX"] // 6)]
     site.expect(0 < site.batch(grants) < len(grants), "SETACL")
-    site.expect(not site.ok(f"CREATE {site.box}" + "/x" * 20), "deep CREATE")
+    site.expect(site.ok(f"CREATE {site.box}" + "/x" * 20), "deep CREATE")
     site.expect(site.batch([f"CREATE {site.box}/{n}" for n in range(500)])
                 < 500, "CREATE")
     site.reads('LIST "" * RETURN (MYRIGHTS)')

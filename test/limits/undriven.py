@@ -66,7 +66,8 @@ REASONS = {
     "It bounds a whole domain, or its administrator.": """
         DOMAIN_EXCESS_QUOTAS DOMAIN_MEMBERS_PER_USER DOMAIN_NAMES_PER_USER
         DOMAIN_KEPT_QUOTAS DOMAIN_KEPT_QUOTAS_DELIVERY quota.domain_users""",
-    "It applies only without quota.account_bounds.": "EMAILS_EDIT_COPIES_MAX",
+    "New parents inherit no ACL, so no client reaches it.":
+        "COMMAND_WEIGHT_MAX",
     "It is the wait for another server.": """
         CONVERSATION_SILENCE_MS EXTERNAL_PAM_TIMEOUT_MS GATE_WAIT_MAX_MS
         FOLDER_MOVE_IDLE_MS NODE_MOVED_WAIT_MS PASS_SILENCE_MS RELAY_SILENCE_MS

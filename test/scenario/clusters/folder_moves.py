@@ -408,14 +408,4 @@ def a_deleted_folder_returns_in_another_group():
         node.verify()
 
 
-@test
-def below_level_23_it_is_refused():
-    if not murder.has_faults():
-        return
-    with site(env={"MURDER_TUNE": "feature_level=22"}) as node:
-        fill(node)
-        assert "level 23" in Imap(node.imap_port, "john").no(
-            "RENAME Work " + THERE, "[CANNOT]")
-
-
 test.run()

@@ -10,7 +10,6 @@ import murder
 from dav_client import run_all
 from line_clients import Sieve
 from perimeter import await_event, configure
-from polling import until
 from sieve_site import fetch, letter, new_node, put, send
 
 test = murder.Tests()
@@ -148,18 +147,6 @@ def a_file_is_found_whichever_form_the_name_has():
                               ("Dan@a.test", ["long"]), ("ann@b.test", [])):
             node.user(user)
             assert ran(user, node) == scripts, user
-
-
-@test
-def they_wait_for_the_feature_level():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as node:
-        node.user("jane")
-        words = ("sieve", "attach", "jane", "after", "-")
-        assert "older release" in node.try_ctl(*words, stdin="keep;")[1]["text"]
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 16)
-        node.ctl(*words, stdin="keep;")
 
 
 if __name__ == "__main__":

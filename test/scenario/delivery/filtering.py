@@ -154,22 +154,6 @@ def keywords_that_fit_no_command_misfile_nothing() -> None:
         assert "without keywords" in node.log_text()
 
 
-@test
-def a_full_folder_of_level_22_takes_mail_without_keywords() -> None:
-    if not murder.has_faults():
-        return
-    with new_node(env={"MURDER_TUNE": "feature_level=22"}) as node:
-        node.user("jane")
-        create(node, "jane", "Work")
-        Imap(node.imap_port, "jane").append("Work", letter(1),
-                                            " ".join(keywords(128)))
-        put(node, "jane", 'fileinto :flags "new \\\\Seen" "Work";')
-        deliver(node, 2)
-        assert (numbers(node), numbers(node, "Work")) == ([], [1, 2])
-        assert "FLAGS (\\Seen)" in fetch(node, "jane", "Work", "FLAGS")
-        assert "without keywords" in node.log_text()
-
-
 def deliver_during(node: murder.Node, commands: list[str], count: int,
                    size: int = 0) -> None:
     """While jane repeats the commands, in which # is a new number each time."""

@@ -240,21 +240,6 @@ def the_sites_scripts_run_around_the_users_and_are_checked() -> None:
 
 
 @test
-def the_sites_scripts_wait_for_the_feature_level() -> None:
-    with tempfile.NamedTemporaryFile("w") as script:
-        script.write("discard;")
-        script.flush()
-        with new_node(f'sieve.before = "{script.name}";',
-                      env={"MURDER_TUNE": "feature_level=7"}) as node:
-            node.user("jane")
-            deliver(node, 1)
-            assert numbers(node) == [1]
-            assert [trouble["kind"] for trouble in node.status()["troubles"]
-                    ] == ["sieve_waits"]
-            assert node.ctl("queue", "list")["total"] == 0
-
-
-@test
 def records_follow_a_move_a_rename_and_a_backup() -> None:
     relay = Relay()
     script = """vacation :addresses "jane@example.org" "Away.";

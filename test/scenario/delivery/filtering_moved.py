@@ -3,7 +3,6 @@
 
 import base64
 import random
-import socket
 import tempfile
 from pathlib import Path
 
@@ -138,24 +137,6 @@ def default_script_new_folders_and_metadata() -> None:
             assert numbers(node, user="bob") == []
             with node.imap("jane") as imap:
                 assert "New" not in str(ok(imap.lsub()))
-
-
-@test
-def new_extensions_wait_for_older_nodes() -> None:
-    relay = Relay()
-    script = 'require "enotify"; notify "mailto:n@example.net";'
-    with new_node(relay.setting,
-                  env={"MURDER_TUNE": "feature_level=11"}) as node:
-        node.user("jane")
-        with socket.create_connection(("127.0.0.1", node.sieve_port)) as sock:
-            greeting = sock.recv(4096)
-        assert b"variables" in greeting and b"enotify" not in greeting
-        assert "upgraded" in node.run_ctl("sieve", "put", "jane", "main", "-",
-                                          stdin=script).stderr
-        assert "older releases" in force(node, script)
-        deliver(node, 1)
-        drain(node)
-        assert len(relay.to("n@example.net")) == 1
 
 
 # The path to give, and the files. "a>b" is a link. The first file is active.

@@ -292,27 +292,4 @@ def bad_settings_are_named():
             assert words in str(answer), answer
 
 
-@test
-def all_of_it_waits_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    endpoint = Endpoint()
-    with murder.Node(settings=f'{FOLDERS} rspamd.url = "{endpoint.url}";',
-                     env={"MURDER_TUNE": "feature_level=15"}) as node:
-        node.user("jane")
-        imap = node.imap("jane")
-        fill(imap, "INBOX", [1])
-        talk(imap, "SELECT INBOX")
-        talk(imap, "MOVE 1 Junk")
-        for words in "events list", "quota domain", "quota shared news 1G":
-            status, answer = node.try_ctl(*words.split())
-            assert status == 1 and "older release" in answer["text"], answer
-        await_problem(node, "until the upgrade")
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        await_queues(node, rspamd=4)
-        await_sent(node)
-        assert not endpoint.learned
-
-
 test.run()

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Quotas and default folders with frontends, moves, migrations and upgrades."""
+"""Quotas and default folders with frontends, moves and migrations."""
 
 import layouts
 import murder
 import odd_server
 from murder import message, ok
-from polling import until
 from quota_words import (FOLDERS, WITH_FRONTEND, deliver, fill, refused, talk,
                          usage, uses)
 
@@ -100,27 +99,6 @@ def a_removed_user_comes_back_with_the_folders_as_they_were():
         node.ctl("user", "passwd", "jane", stdin=murder.PASSWORD % "jane")
         assert uses(node.imap("jane")) == before
         assert usage(node, "jane")["messages"] == 1
-
-
-@test
-def all_of_it_waits_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings=FOLDERS,
-                     env={"MURDER_TUNE": "feature_level=6"}) as node:
-        node.user("john")
-        imap = node.imap("john")
-        assert uses(imap) == {}
-        assert "QUOTA" not in talk(imap, "CAPABILITY")[0]
-        for words in (("user", "set", "john", "--quota", "1G"),
-                      ("quota", "default", "1G")):
-            status, answer = node.try_ctl(*words)
-            assert status == 1 and "older release" in answer["text"], answer
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 7, "level 7",
-              120)
-        assert "QUOTASET" in talk(node.imap("john"), "CAPABILITY")[0]
 
 
 test.run()

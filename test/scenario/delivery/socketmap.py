@@ -10,7 +10,6 @@ import cluster
 import murder
 import perimeter
 from mta_client import Socketmap
-from polling import until
 
 test = murder.Tests()
 NOTFOUND = "NOTFOUND "
@@ -57,13 +56,7 @@ def the_maps_agree_with_lmtp() -> None:
     with node:
         for name in ("jane", "john", "gone", "ann@example.net"):
             node.user(name)
-
-        def alias_added():
-            status, _ = node.try_ctl("alias", "add", "info", "jane", "john",
-                                     "gone")
-            return status == 0
-
-        until(alias_added, "feature level 7")
+        node.ctl("alias", "add", "info", "jane", "john", "gone")
         node.ctl("alias", "add", "@example.net", "ann@example.net")
         node.ctl("user", "set", "gone", "--disable")
         node.ctl("user", "add", "--no-mailbox", "printer", stdin="secret")

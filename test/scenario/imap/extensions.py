@@ -18,8 +18,9 @@ from polling import until
 from imap_client import CompressingImap, literal
 
 test = murder.Tests()
-LEVEL_8 = {"CATENATE", "LIST-METADATA", "METADATA", "REPLACE", "SAVEDATE"}
-ALWAYS = {"COMPRESS=DEFLATE", "LIST-MYRIGHTS", "UNAUTHENTICATE", "XLIST"}
+CAPABILITIES = {"CATENATE", "COMPRESS=DEFLATE", "LIST-METADATA",
+                "LIST-MYRIGHTS", "METADATA", "REPLACE", "SAVEDATE",
+                "UNAUTHENTICATE", "XLIST"}
 JANES = '"Other Users/jane"'
 
 
@@ -51,7 +52,7 @@ def metadata_has_rights_and_limits():
             node.user(user)
         node.ctl("user", "set", "admin", "--admin")
         jane, john = connect(node, "jane"), connect(node, "john")
-        assert LEVEL_8 | ALWAYS <= jane.capabilities()
+        assert CAPABILITIES <= jane.capabilities()
         assert "NONEXISTENT" in john.no("GETMETADATA %s /shared/a" % JANES)
         jane.ok("SETACL INBOX john lr")
         jane.ok(b'SETMETADATA INBOX (/private/a "hers" /shared/a ~%s)'
@@ -301,32 +302,6 @@ def unauthenticate_drops_the_user_and_compression():
         client.send(b"u UNAUTHENTICATE\r\nx STARTTLS\r\n")
         until(lambda: not users(), "the session stays")
         node.verify()
-
-
-@test
-def new_commands_wait_for_the_upgrade():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=7"}) as node:
-        node.user("jane")
-        jane = connect(node, "jane")
-        assert jane.capabilities() & (LEVEL_8 | ALWAYS) == ALWAYS
-        jane.append("INBOX", message(1))
-        jane.ok("SELECT INBOX")
-        for text in ('SETMETADATA INBOX (/shared/a "1")', "FETCH 1 SAVEDATE",
-                     "SEARCH SAVEDON 1-Jan-2001", "REPLACE 1 INBOX {1}",
-                     "SEARCH FUZZY TEXT a",
-                     "APPEND INBOX CATENATE (URL ;UID=1)"):
-            assert "older release" in jane.no(text)
-        assert "older" in node.run_ctl("metadata", "set", "/shared/a",
-                                       "1").stderr
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.ctl("status").get("feature_level") >= 8,
-              "the level stays")
-        jane = connect(node, "jane")
-        jane.ok("SELECT INBOX")
-        assert "* SEARCH 1" in jane.ok("SEARCH SAVEDSINCE 1-Jan-2001")
 
 
 test.run()

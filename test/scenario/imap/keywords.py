@@ -129,17 +129,4 @@ def jmap_needs_room_only_for_the_result():
             "$flagged", "$seen"}
 
 
-@test
-def below_level_23_a_mailbox_has_128():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=22"}) as node:
-        node.user("john")
-        john = Imap(node.imap_port, "john")
-        john.append("INBOX", message(0), " ".join(words(0)))
-        john.append("INBOX", message(1))
-        assert "\\*" not in john.text("SELECT INBOX")
-        john.no("STORE 2 +FLAGS (another)", "[LIMIT]")
-
-
 test.run()

@@ -84,13 +84,4 @@ def a_group_that_is_down_is_reported_when_it_returns():
         john.quiet()
 
 
-@test
-def it_waits_for_the_feature_level():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=7"}) as node:
-        node.user("john")
-        john = Client(node, "john")
-        assert " NOTIFY " not in john.ok("CAPABILITY")[0]
-        assert john.talk(WATCH)[0].startswith("NO [CANNOT] NOTIFY is not")
-
-
 test.run()

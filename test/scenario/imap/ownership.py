@@ -164,20 +164,6 @@ def the_setting_gives_the_rule_of_cyrus() -> None:
 
 
 @test
-def an_older_site_keeps_its_rule_also_after_a_restore() -> None:
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=11"}) as old, \
-            murder.Node() as new:
-        share_inbox(old)
-        old.ctl("backup", old.folder + "/backup")
-        new.ctl("restore", old.folder + "/backup")
-        for node in (old, new):
-            Session(node, "jane").ok("CREATE a/b")
-            assert shared(Session(node, "bob")) == ["a", "a/b"]
-
-
-@test
 def the_administrator_of_a_domain_writes_only_there() -> None:
     with murder.Node() as node:
         node.ctl("domain", "add", "a.test")

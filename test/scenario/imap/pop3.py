@@ -124,24 +124,6 @@ def copies_keep_their_uidls_beside_imported_ones_and_in_a_backup():
 
 
 @test
-def an_upgrade_keeps_the_uidls_of_copies():
-    with listening(murder.Node(env={"MURDER_TUNE": "feature_level=10"})) as old:
-        old.user("tom")
-        imap = old.imap("tom")
-        for _ in range(3):
-            ok(imap.append("INBOX", None, 1700000000, DOTS))
-        before = uidls(old.pop3_port, "tom")
-        old.stop()
-        old.start({"MURDER_TUNE": "feature_level=11"})
-        old.ctl("upgrade", "finish")
-        pop = Pop3(old.pop3_port, "tom")
-        assert pop.column("UIDL") == before
-        pop.ok("DELE 1")
-        pop.quit()
-        assert uidls(old.pop3_port, "tom") == before[1:]
-
-
-@test
 def each_delivery_of_the_same_bytes_has_a_new_uidl():
     node.user("oncall")
     hashes = set()

@@ -261,21 +261,4 @@ def proxies_name_the_client_and_tls_is_required():
                 web.getresponse().read())
 
 
-def scripts_wait_for_older_nodes():
-    with listening(murder.Node({"MURDER_TUNE": "feature_level=7"})) as node:
-        node.user("jane")
-        append(node, "jane", message(1))
-        assert "upgraded" in Sieve(node.sieve_port, "jane").status(
-            'PUTSCRIPT "a"', "keep;")
-        assert "feature level 8" in node.run_ctl(
-            "backend", "add", "old", "--imap", "old.invalid:143", "--pop3",
-            "none").stderr
-        pop = Pop3(node.pop3_port, "jane")
-        pop.ok("DELE 1")
-        pop.quit()
-        assert uidls(node.pop3_port, "jane") == []
-
-
-if murder.has_faults():
-    test(scripts_wait_for_older_nodes)
 test.run()

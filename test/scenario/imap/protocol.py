@@ -247,14 +247,6 @@ def the_window_for_retries_runs_on_real_time():
             assert connect(node, "john").count() == 2
 
 
-def a_cluster_with_older_nodes_gets_the_command_they_know():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=4"}) as node:
-        node.user("john")
-        for text in (message(1), message(1), ALARM, ALARM):
-            deliver(node, ["john"], text)
-        assert connect(node, "john").count() == 3
-
-
 def listed(imap, command):
     """Lines by the name that they end in."""
     lines = imap.ok(command)
@@ -379,6 +371,4 @@ def connections_have_tcp_keepalive():
         assert seconds < 240
 
 
-if murder.has_faults():
-    test(a_cluster_with_older_nodes_gets_the_command_they_know)
 test.run()

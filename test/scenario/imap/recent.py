@@ -100,17 +100,4 @@ def searches_without_a_selected_mailbox_see_it_too():
             assert done.returncode != 0 and "IMAP session" in done.stderr, key
 
 
-@test
-def below_level_23_no_message_is_recent():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=22"}) as node:
-        node.user("john")
-        deliver(node, 0)
-        assert "0 RECENT" in Imap(node.imap_port, "john").data("SELECT INBOX")
-        assert node.ctl("message", "search", "--all", "NEW")["messages"] == []
-        assert "upgraded" in node.run_ctl("message", "search", "--all",
-                                          "FUZZY TEXT a").stderr
-
-
 test.run()

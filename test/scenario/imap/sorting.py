@@ -314,18 +314,4 @@ def a_frontend_outlives_each_backend():
         assert list(found_in(john, "ALL")) == ["INBOX"]
 
 
-@test
-def older_nodes_are_waited_for():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=7"}) as node:
-        node.user("john")
-        client = login(node, "john", "INBOX")
-        words = client.data("CAPABILITY")[0]
-        assert not re.search("SORT|THREAD|MULTISEARCH", words), words
-        assert "PARTIAL" in words and "CONTEXT=SEARCH" in words
-        for command in ("SORT (DATE) UTF-8 ALL", THREAD + "ALL", "ESEARCH ALL"):
-            client.no(command, "upgraded")
-
-
 test.run()

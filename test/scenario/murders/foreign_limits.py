@@ -6,7 +6,6 @@ import os
 
 import murder
 from mupdate_client import Record, refused
-from polling import until
 
 test = murder.Tests()
 
@@ -45,10 +44,6 @@ def load(node, text):
     return node.try_ctl("mupdate", "import", path)[1]
 
 
-def as_text(records):
-    return "".join("%s\t0 %s %s\n" % record[1:] for record in records)
-
-
 @test
 def long_names_and_large_lists_are_kept_and_told():
     with murder.Node() as node, murder.Node() as other:
@@ -78,25 +73,6 @@ def long_names_and_large_lists_are_kept_and_told():
             for record in WIDE:
                 client.delete(record.name)
             assert client.list() == []
-
-
-@test
-def they_are_refused_while_a_node_may_be_of_an_older_release():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=4"}) as node:
-        node.cyrus_user("cyrus")
-        with node.mupdate("cyrus") as client:
-            client.activate(name_of(490), BE1, acl_of(8192))
-            for record in WIDE:
-                assert refused(client.activate, *record[1:]) == LIMIT
-            assert refused(client.delete, name_of(491)) == LIMIT
-        node.await_log("until all nodes are upgraded")
-        answer = load(node, as_text(WIDE) + "user.a\t0 be1!p a\tl\t\n")
-        assert (answer["changed"], answer["refused"]) == (1, len(WIDE))
-        node.stop()
-        node.start(env={"MURDER_TUNE": "feature_level=5"})
-        until(lambda: node.ctl("status").get("feature_level") == 5,
-              "the level is not raised", murder.START_S)
-        assert load(node, as_text(WIDE))["changed"] == len(WIDE)
 
 
 test.run()

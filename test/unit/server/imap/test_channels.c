@@ -377,18 +377,12 @@ static struct peer_stream *open_late(struct peer_bulk *bulk, uint32_t node,
 	return gate.open(bulk, node, kind, head, ops, owner);
 }
 
-static bool has_batches(struct rig *rig)
-{
-	return node_has(rig->node, FEATURE_CHANNEL_BATCHES);
-}
-
 Test(channels, an_early_open_is_dropped_if_the_directory_has_changed)
 {
 	struct rig *rig = far_rig();
 	struct talk reader = talk_imap(rig, RIG_JOHN);
 	struct talk writer = talk_imap(rig, RIG_JOHN);
 
-	rig_await(rig, has_batches);
 	talk_say(&writer, "a CREATE box\r\n");
 	talk_expect(&writer, "a OK ");
 	rig_fill(rig, INBOX ".box", 3);
@@ -408,9 +402,11 @@ Test(channels, an_early_open_is_dropped_if_the_directory_has_changed)
 
 /* ---- LIST-STATUS ---- */
 
-/* The last of so many folders is the only one with mail. */
-static void expect_list_status(struct rig *rig, unsigned folders)
+/* The last folder is the only one with mail. */
+Test(channels, list_status_continues_after_a_full_batch)
 {
+	const unsigned folders = IMAP_STATUSES_MAX + 2;
+	struct rig *rig = far_rig();
 	struct talk talk = talk_imap(rig, RIG_JOHN);
 	char line[64];
 
@@ -431,20 +427,6 @@ static void expect_list_status(struct rig *rig, unsigned folders)
 	talk_expect(&talk, "l OK ");
 	talk_logout(&talk);
 	far_free(&rig);
-}
-
-Test(channels, list_status_continues_after_a_full_batch)
-{
-	struct rig *rig = far_rig();
-
-	rig_await(rig, has_batches);
-	expect_list_status(rig, IMAP_STATUSES_MAX + 2);
-}
-
-Test(channels, list_status_works_at_feature_level_8)
-{
-	fault_set_tune("channels=1,feature_level=8");
-	expect_list_status(rig_new(), 3);
 }
 
 /* ---- what the far end allows ---- */
@@ -647,16 +629,9 @@ Test(channels, a_group_that_is_not_there_has_no_channel)
 
 #define MANY_ROWS (IMAP_ROWS_CHUNK + 1)
 
-static uint32_t level_wanted;
-
-static bool has_level(struct rig *rig)
+Test(channels, many_changed_rows_are_sent_as_their_uids)
 {
-	return node_feature_level(rig->node) == level_wanted;
-}
-
-/* The answer to a peer for which all of MANY_ROWS messages have changed. */
-static void expect_sync(struct rig *rig, size_t rows, uint64_t uids)
-{
+	struct rig *rig = far_rig();
 	struct imap_ask_sync sync = { .ask.kind = IMAP_ASK_SYNC };
 	struct directory_mailbox found;
 	struct channel_ask ask = { 0 };
@@ -665,7 +640,6 @@ static void expect_sync(struct rig *rig, size_t rows, uint64_t uids)
 	struct uidset all = { 0 };
 	struct peer peer = { 0 };
 
-	rig_await(rig, has_level);
 	rig_fill(rig, INBOX, MANY_ROWS);
 	find(rig, INBOX, &found);
 	uidset_add(&all, 1, MANY_ROWS);
@@ -679,28 +653,14 @@ static void expect_sync(struct rig *rig, size_t rows, uint64_t uids)
 					   &sync.ask, &with),
 		     ERR_NONE);
 	cr_assert_eq(sync.ask.err, ERR_NONE);
-	cr_expect_eq(sync.changed_count, rows);
-	cr_expect_eq(uidset_size(&sync.changed_uids), uids);
+	cr_expect_eq(sync.changed_count, 0);
+	cr_expect_eq(uidset_size(&sync.changed_uids), MANY_ROWS);
 	peer_end(&peer);
 	imap_view_unref(&sync.now);
 	imap_view_unref(&sync.view);
 	uidset_fini(&all);
 	arena_fini(&arena);
 	far_free(&rig);
-}
-
-Test(channels, many_changed_rows_are_sent_as_their_uids)
-{
-	level_wanted = DIRECTORY_FEATURE_LEVEL;
-	expect_sync(far_rig(), 0, MANY_ROWS);
-}
-
-/* A frontend of that level rejects an answer that has UIDs. */
-Test(channels, at_feature_level_4_changed_rows_are_sent_whole)
-{
-	level_wanted = 4;
-	fault_set_tune("channels=1,feature_level=4");
-	expect_sync(rig_new(), MANY_ROWS, 0);
 }
 
 #else
