@@ -47,11 +47,10 @@ enum wire_key {
 	WIRE_BODY = 27,
 	WIRE_TEXT = 28,
 	WIRE_KEYWORD = 29, /* 7 was one by its number in the mailbox */
-	/* From feature level 8 on. */
 	WIRE_SAVEDBEFORE = 30,
 	WIRE_SAVEDON = 31,
 	WIRE_SAVEDSINCE = 32,
-	WIRE_FUZZY = 33, /* before a text key, from feature level 23 on */
+	WIRE_FUZZY = 33, /* before a text key */
 };
 
 /* What follows a key. */

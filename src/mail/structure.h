@@ -68,10 +68,9 @@ must_use enum err mail_structure_decode(struct slice octets,
 					const struct mime_part **root_r);
 
 /*
- * Whether a decoded structure may lack parts: releases before feature level 12
- * cached a multipart with an encoded boundary (RFC 2231) as plain text. Its
- * envelope and the bounds of its header are right. For its parts, parse the
- * body.
+ * Whether a decoded structure may lack parts: an old one may hold a multipart
+ * with an encoded boundary (RFC 2231) as plain text. Its envelope and the
+ * bounds of its header are right. For its parts, parse the body.
  */
 bool mail_structure_may_lack_parts(const struct mime_part *root);
 

@@ -113,13 +113,11 @@ static void add_capabilities(struct session *session)
 
 	buf_printf(&talk->out,
 		   "\"IMPLEMENTATION\" \"%s\"\r\n"
-		   "\"SIEVE\" \"" SIEVE_EXTENSIONS "%s\"\r\n%s"
+		   "\"SIEVE\" \"" SIEVE_EXTENSIONS "\"\r\n"
+		   "\"NOTIFY\" \"mailto\"\r\n"
 		   "\"MAXREDIRECTS\" \"%u\"\r\n"
 		   "\"SASL\" \"",
-		   talk->config.software,
-		   session->facts->recent ? " " SIEVE_RECENT_EXTENSIONS : "",
-		   session->facts->recent ? "\"NOTIFY\" \"mailto\"\r\n" : "",
-		   session->facts->redirects_max);
+		   talk->config.software, session->facts->redirects_max);
 	conversation_mechanisms(talk, &talk->out);
 	buf_add_str(&talk->out, "\"\r\n");
 	if (may_start_tls(talk))

@@ -48,7 +48,6 @@ struct managesieve_request {
 struct managesieve_facts {
 	const struct buf *owner; /* the user, after the login */
 	unsigned redirects_max;
-	bool recent; /* all nodes know SIEVE_RECENT_EXTENSIONS */
 };
 
 /* Writes the greeting. `facts` must outlive the session. */

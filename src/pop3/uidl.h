@@ -8,8 +8,8 @@
  *   run   first UID, last - first, enum uidl_digits, prefix, suffix
  *
  * A part applies if INBOX has that UIDVALIDITY. When INBOX gets another and
- * keeps its UIDs, the directory rewrites the part, with the time 0. It did not
- * below feature level 11; see `renewed`.
+ * keeps its UIDs, the directory rewrites the part, with the time 0. An old part
+ * may have missed that; see `renewed`.
  */
 #ifndef POP3_UIDL_H
 #define POP3_UIDL_H

@@ -71,7 +71,7 @@
 struct channel_hello {
 	uint32_t group;
 	struct slice user; /* whom the client's node has authenticated */
-	bool is_operator;  /* in place of a user; from feature level 16 */
+	bool is_operator;  /* in place of a user */
 };
 
 /* Appends the head. */

@@ -4,10 +4,9 @@
  *   kind u8, changed u8, applied var, err u16, and if err is 0 what belongs to
  *   the kind
  *
- * The view of a SYNC's answer is told as what differs from the question's. From
- * feature level 5 on, the UIDs of changed rows may follow an empty list of
- * rows. A READ's answer may end before any piece that takes it beyond
- * IMAP_READ_OCTETS_MAX.
+ * The view of a SYNC's answer is told as what differs from the question's. The
+ * UIDs of changed rows may follow an empty list of rows. A READ's answer may
+ * end before any piece that takes it beyond IMAP_READ_OCTETS_MAX.
  */
 #include "proxy/channel.h"
 
@@ -19,7 +18,7 @@
 
 /* ---- encoding ---- */
 
-/* A flag and, from FEATURE_RECENT on, a UID that is not 0. */
+/* A flag, and a UID unless it is 0. */
 static void pack_with_recent(struct buf *out, bool flag, uint32_t recent)
 {
 	pack_u8(out, (uint8_t)(flag | (recent != 0) << 1));
@@ -80,7 +79,7 @@ static void pack_status(const struct imap_ask_status *status, struct buf *out)
 		pack_var(out, status->deleted_size);
 	if (status->wants_directory_index)
 		pack_var(out, status->directory_index);
-	if (status->wants_recent)
+	if (status->items & IMAP_STATUS_RECENT)
 		pack_var(out, status->recent);
 }
 
@@ -287,7 +286,7 @@ static void unpack_status(struct unpack *in, struct imap_ask_status *status)
 		status->deleted_size = unpack_var(in, UINT64_MAX);
 	if (status->wants_directory_index)
 		status->directory_index = unpack_var(in, UINT64_MAX);
-	if (status->wants_recent)
+	if (status->items & IMAP_STATUS_RECENT)
 		status->recent = (uint32_t)unpack_var(in, UINT32_MAX);
 }
 

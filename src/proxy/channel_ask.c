@@ -5,10 +5,9 @@
  *   kind
  *
  * A SYNC names the view from which changes are wanted: 1 for the one that the
- * far end holds, else the view itself. From feature level 7 on, a STATUS ends
- * with a 1 if the size of the \Deleted messages is wanted too. From level 9 on,
- * an OPEN ends with a 1 if a read index of the directory is wanted too.
- * From level 15 on, a ROWS ends with a 1 if it is `wide`.
+ * far end holds, else the view itself. A STATUS may end with a byte of STATUS_*
+ * bits. An OPEN ends with a 1 if a read index of the directory is wanted too,
+ * and a ROWS if it is `wide`.
  */
 #include "proxy/channel.h"
 
@@ -21,8 +20,8 @@
 
 /* The last byte of a STATUS, which is left out if it is 0. */
 #define STATUS_DELETED_SIZE 1
-#define STATUS_DIRECTORY_INDEX 2 /* FEATURE_EARLY_STATUS */
-#define STATUS_RECENT 4          /* FEATURE_RECENT */
+#define STATUS_DIRECTORY_INDEX 2
+#define STATUS_RECENT 4
 
 /* ---- encoding ---- */
 
@@ -64,7 +63,7 @@ static uint8_t status_bits(const struct imap_ask_status *status)
 
 	if (status->items & IMAP_STATUS_DELETED_STORAGE)
 		bits |= STATUS_DELETED_SIZE;
-	if (status->wants_recent)
+	if (status->items & IMAP_STATUS_RECENT)
 		bits |= STATUS_RECENT;
 	return bits;
 }
@@ -243,9 +242,10 @@ static void unpack_read(struct unpack *in, struct arena *arena,
 static void take_status_bits(uint8_t bits, struct imap_ask_status *status)
 {
 	if (bits & STATUS_DELETED_SIZE)
-		status->items = IMAP_STATUS_DELETED_STORAGE;
+		status->items |= IMAP_STATUS_DELETED_STORAGE;
+	if (bits & STATUS_RECENT)
+		status->items |= IMAP_STATUS_RECENT;
 	status->wants_directory_index = bits & STATUS_DIRECTORY_INDEX;
-	status->wants_recent = bits & STATUS_RECENT;
 }
 
 static void unpack_status_ask(struct unpack *in, struct imap_ask_status *status)

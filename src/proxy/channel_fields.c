@@ -152,7 +152,7 @@ void channel_unpack_keywords(struct unpack *in, struct arena *arena,
 /* ---- rows ---- */
 
 #define ROW_MIN 5               /* octets of the shortest */
-#define ROW_HAS_MORE (1u << 31) /* among the flags; FEATURE_MORE_KEYWORDS */
+#define ROW_HAS_MORE (1u << 31) /* among the flags */
 
 static void pack_row(struct buf *out, const struct imap_row *row, uint32_t want)
 {

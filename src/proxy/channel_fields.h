@@ -19,10 +19,10 @@ enum channel_kind {
 	CHANNEL_STRUCTURE = 6,
 	CHANNEL_SEARCH = 7,
 	CHANNEL_CHANGES = 8,
-	CHANNEL_QUOTA = 9,      /* from feature level 7 */
-	CHANNEL_SORT = 10,      /* from feature level 8 */
-	CHANNEL_SEARCH_IN = 11, /* likewise */
-	CHANNEL_STATUSES = 12,  /* from feature level 9 */
+	CHANNEL_QUOTA = 9,
+	CHANNEL_SORT = 10,
+	CHANNEL_SEARCH_IN = 11,
+	CHANNEL_STATUSES = 12,
 };
 
 /* Octets of a keyword's name and of MAILBOXID's text; both are far shorter. */

@@ -74,13 +74,7 @@ static bool is_script_name(struct slice text)
 	       slice_find(text, '/') == text.len;
 }
 
-static void note_recent(struct sieve_compiler *c, uint32_t line)
-{
-	if (c->script->recent_line == 0)
-		c->script->recent_line = line;
-}
-
-static void enable(struct sieve_compiler *c, size_t extension, uint32_t line)
+static void enable(struct sieve_compiler *c, size_t extension)
 {
 	c->extensions |= SIEVE_BIT(extension);
 	if (extension == SIEVE_EXT_OLD_FLAGS)
@@ -89,8 +83,6 @@ static void enable(struct sieve_compiler *c, size_t extension, uint32_t line)
 		c->extensions |= SIEVE_BIT(SIEVE_EXT_VACATION);
 	if (extension == SIEVE_EXT_SPAMTESTPLUS)
 		c->extensions |= SIEVE_BIT(SIEVE_EXT_SPAMTEST);
-	if (extension >= SIEVE_EXT_EDITHEADER)
-		note_recent(c, line);
 }
 
 /* A tolerant compiler minds an unknown extension only where it is used. */
@@ -108,7 +100,7 @@ static bool check_require(struct sieve_compiler *c,
 				     SIEVE_EXTENSION_COUNT);
 
 		if (extension < SIEVE_EXTENSION_COUNT)
-			enable(c, extension, name->line);
+			enable(c, extension);
 		else if (!c->tolerant)
 			return sieve_refuse(c, name->line,
 					    "require: the extension \"%.*s\" "
@@ -138,7 +130,7 @@ static bool check_ihave(struct sieve_compiler *c, struct sieve_node *node)
 			 extension == SIEVE_EXT_ENCODED)
 			node->number &= c->extensions >> extension;
 		else
-			enable(c, extension, name->line);
+			enable(c, extension);
 	}
 	c->guarded |= node->number == 0;
 	return true;
@@ -300,19 +292,6 @@ static bool check_include(struct sieve_compiler *c,
 			  "a valid script name");
 }
 
-static bool check_redirect(struct sieve_compiler *c,
-			   const struct sieve_node *node)
-{
-	const struct sieve_string *given = node->args[0].items;
-	struct slice address;
-
-	if (given->pieces == NULL &&
-	    !sieve_address_extract(given->text, &address))
-		note_recent(c, given->line);
-	return check_each(c, node, &node->args[0], is_address,
-			  "a valid address");
-}
-
 static bool is_importance(struct slice text)
 {
 	return text.len == 1 && sieve_among(text.data[0], "123");
@@ -402,7 +381,8 @@ static bool check_arguments(struct sieve_compiler *c, struct sieve_node *node)
 		return check_each(c, node, &node->args[1],
 				  sieve_special_use_valid, use);
 	case SIEVE_OP_REDIRECT:
-		return check_redirect(c, node);
+		return check_each(c, node, &node->args[0], is_address,
+				  "a valid address");
 	case SIEVE_OP_NOTIFY:
 		return check_notify(c, node);
 	case SIEVE_OP_IHAVE:

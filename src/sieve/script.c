@@ -43,11 +43,6 @@ unsigned sieve_script_needs(const struct sieve_script *script)
 	return script->needs;
 }
 
-uint32_t sieve_script_recent_line(const struct sieve_script *script)
-{
-	return script->recent_line;
-}
-
 bool sieve_op_steers(enum sieve_op op)
 {
 	return op != SIEVE_OP_KEEP && op != SIEVE_OP_FILEINTO &&

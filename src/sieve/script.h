@@ -99,7 +99,6 @@ struct sieve_script {
 	size_t variable_count;
 	bool match_variables; /* it refers to one */
 	unsigned needs;
-	uint32_t recent_line;
 	struct sieve_error
 		warning;    /* the first tolerated fault; line 0: none */
 	struct buf regexes; /* pointers, to free them */

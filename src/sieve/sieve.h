@@ -23,12 +23,9 @@
 	"body comparator-i;ascii-numeric copy date duplicate "            \
 	"encoded-character envelope ereject fileinto imap4flags include " \
 	"index mailbox regex reject relational special-use subaddress "   \
-	"vacation vacation-seconds variables"
-
-/* More of them, which need FEATURE_MORE_SIEVE. */
-#define SIEVE_RECENT_EXTENSIONS                                          \
-	"editheader enotify environment extracttext foreverypart ihave " \
-	"mboxmetadata mime servermetadata spamtest spamtestplus virustest"
+	"vacation vacation-seconds variables editheader enotify "         \
+	"environment extracttext foreverypart ihave mboxmetadata mime "   \
+	"servermetadata spamtest spamtestplus virustest"
 
 /* Limits of a script; the compiler refuses more. */
 #define SIEVE_SCRIPT_MAX (1024 * 1024)        /* bytes of source */
@@ -88,9 +85,6 @@ must_use enum err sieve_compile(struct slice name, struct slice source,
 must_use enum err sieve_compile_tolerant(struct slice name, struct slice source,
 					 struct sieve_script **script_r,
 					 struct sieve_error *error_r);
-
-/* The first line that needs FEATURE_MORE_SIEVE; 0 if none does. */
-uint32_t sieve_script_recent_line(const struct sieve_script *script);
 
 /* A script starts with one reference. Any thread may take or drop one. */
 struct sieve_script *sieve_script_ref(struct sieve_script *script);

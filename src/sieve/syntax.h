@@ -11,7 +11,7 @@
 
 /*
  * "imapflags" and "notify" are the drafts of imap4flags and enotify, which old
- * Cyrus scripts require. Those from EDITHEADER on need FEATURE_MORE_SIEVE.
+ * Cyrus scripts require.
  */
 #define SIEVE_EXTENSION_LIST(X)                  \
 	X(CORE, "comparator-i;octet")            \

@@ -161,7 +161,7 @@ static void statuses_answered(struct imap_session *session)
 	struct batch_entry *entry = batch->current;
 	enum err err = answer->ask.err;
 
-	batch->statuses_fail = err == ERR_UNAVAILABLE || err == ERR_VERSION;
+	batch->statuses_fail = err == ERR_UNAVAILABLE;
 	for (size_t i = 0; !err && i < answer->count; i++, entry = entry->next)
 		if (!answer->entries[i].ask.err)
 			entry->counts = &answer->entries[i];

@@ -426,10 +426,9 @@ struct imap_ask_status {
 	struct imap_ask ask;
 	struct slice name;
 	uint32_t items; /* enum imap_status_item */
-	/* As in imap_ask_open, from feature level 15. */
+	/* As in imap_ask_open. */
 	bool wants_directory_index;
 	uint64_t directory_index;
-	bool wants_recent; /* the port's own */
 	/* answer */
 	uint64_t mailbox;
 	uint32_t recent; /* as it is stored; see imap_port.take_recent */
@@ -465,8 +464,8 @@ struct imap_ask_statuses {
 enum imap_rows_want {
 	IMAP_ROWS_FIXED = 1 << 0,     /* date, size, body */
 	IMAP_ROWS_STRUCTURE = 1 << 1, /* the cached structure too */
-	IMAP_ROWS_SAVED = 1 << 2,     /* the save date too; feature level 8 */
-	IMAP_ROWS_PREVIEW = 1 << 3,   /* placed bodies' previews; level 26 */
+	IMAP_ROWS_SAVED = 1 << 2,     /* the save date too */
+	IMAP_ROWS_PREVIEW = 1 << 3,   /* placed bodies' previews */
 };
 
 #define IMAP_ROWS_CHUNK 512                /* rows of one answer */
@@ -485,7 +484,7 @@ struct imap_ask_rows {
 	uint32_t from;
 	uint64_t changed_since; /* only rows with a greater MODSEQ; 0: all */
 	uint32_t want;          /* enum imap_rows_want */
-	bool wide;              /* for a distant replica; feature level 15 */
+	bool wide;              /* for a distant replica */
 	/* answer */
 	struct imap_row *rows;
 	size_t count;
@@ -507,8 +506,8 @@ struct imap_read_piece {
 #define IMAP_READ_OCTETS_MAX (256 * 1024) /* of one ask, in all */
 
 /*
- * The same for a distant replica, from feature level 15. No piece is longer
- * than IMAP_READ_OCTETS_MAX.
+ * The same for a distant replica. No piece is longer than
+ * IMAP_READ_OCTETS_MAX.
  */
 #define IMAP_READ_WIDE_PIECES_MAX 1024
 #define IMAP_READ_WIDE_MAX (4 * 1024 * 1024)
@@ -561,7 +560,7 @@ struct imap_ask_search {
 
 /*
  * Sorts or threads those of `uids` that still exist. ERR_LIMIT: their keys are
- * too large. ERR_VERSION: the cluster's feature level is too low.
+ * too large.
  */
 struct imap_ask_sort {
 	struct imap_ask ask;

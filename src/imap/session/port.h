@@ -91,13 +91,10 @@ struct imap_port {
 				    const struct imap_command *command);
 
 	/*
-	 * After login: whether an older node, or another server that has
-	 * mailboxes, lacks the capability. May be NULL.
+	 * After login: whether another server that has mailboxes lacks the
+	 * capability. May be NULL.
 	 */
 	bool (*withholds)(struct imap_port *port, const char *capability);
-
-	/* How many keywords a mailbox can have. NULL: IMAP_KEYWORD_BITS. */
-	size_t (*keywords_max)(struct imap_port *port);
 
 	/*
 	 * After IMAP_ASK_NOTIFY has started a watch: appends the responses that

@@ -83,8 +83,8 @@ const char *session_why_withheld(struct imap_session *session, const char *name)
 	if (!is_withheld(session, name))
 		return NULL;
 	return arena_printf(&session->arena,
-			    "%s is not available while a node runs an older "
-			    "release or mailboxes are on other servers",
+			    "%s is not available while mailboxes are on "
+			    "other servers",
 			    name);
 }
 

@@ -250,10 +250,7 @@ static void sorted(struct imap_session *session)
 	const struct imap_ask_sort *answer = &session->ask.sort;
 	struct session_results *results = &session->results;
 
-	if (answer->ask.err == ERR_VERSION) {
-		refuse(session, IMAP_CODE_UNAVAILABLE,
-		       "SORT and THREAD work once all nodes are upgraded");
-	} else if (answer->ask.err == ERR_LIMIT) {
+	if (answer->ask.err == ERR_LIMIT) {
 		refuse(session, IMAP_CODE_LIMIT, "too many messages to sort");
 	} else if (answer->ask.err) {
 		fail(session, answer->ask.err);

@@ -94,14 +94,11 @@ static uint32_t permanent_flags(const struct session_mailbox *mailbox)
 static bool has_room_for_keyword(const struct imap_session *session)
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
-	struct imap_port *port = session->port;
 
 	for (size_t i = 0; i < mailbox->keyword_count; i++)
 		if (mailbox->keywords[i].len == 0)
 			return true;
-	return mailbox->keyword_count < (port->keywords_max
-						 ? port->keywords_max(port)
-						 : IMAP_KEYWORD_BITS);
+	return mailbox->keyword_count < IMAP_KEYWORDS_MAX;
 }
 
 void session_write_flags(struct imap_session *session)

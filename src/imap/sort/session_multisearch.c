@@ -276,8 +276,8 @@ void session_run_esearch(struct imap_session *session)
 	if (session_pass_is_selected(session) ||
 	    (port->withholds && port->withholds(port, "MULTISEARCH"))) {
 		session_no(session, IMAP_CODE_CANNOT,
-			   "ESEARCH is not available until all nodes are "
-			   "upgraded and no mail is on other servers");
+			   "ESEARCH is not available while mailboxes are on "
+			   "other servers");
 		return;
 	}
 	if (!session_search_check(session))

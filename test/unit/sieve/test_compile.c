@@ -133,8 +133,7 @@ Test(compile, accepts_what_other_servers_have)
 
 Test(compile, every_advertised_extension_can_be_required)
 {
-	struct slice names =
-		SLICE_LIT(SIEVE_EXTENSIONS " " SIEVE_RECENT_EXTENSIONS);
+	struct slice names = SLICE_LIT(SIEVE_EXTENSIONS);
 	struct buf source = { 0 };
 
 	while (names.len > 0) {

@@ -269,8 +269,7 @@ void admin_mailbox_rename(struct admin_call *call)
 	if (!take_name(call, "name", false, &command->from) ||
 	    !take_name(call, "to", true, &command->to))
 		return;
-	why = rename_trees_refusal(call->node, call->txn, command->from,
-				   command->to);
+	why = rename_trees_refusal(call->txn, command->from, command->to);
 	if (why) {
 		admin_fail(call, ERR_CANNOT, "cannot rename the mailbox: %s",
 			   why);

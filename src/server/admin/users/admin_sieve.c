@@ -232,8 +232,8 @@ static void compile(struct admin_call *call)
 			script_forecast(call->node, buf_slice(state->text),
 					&call->arena, &state->fault);
 	else
-		state->fault = script_fault(call->node, buf_slice(state->text),
-					    &call->arena);
+		state->fault =
+			script_fault(buf_slice(state->text), &call->arena);
 }
 
 static void store(struct admin_call *call)
@@ -363,8 +363,8 @@ static void test_run(struct admin_call *call)
 	if (json_object_get(call->args, "text") &&
 	    sieve_compile(SLICE_LIT("test"), buf_slice(state->text),
 			  &run.script, &error)) {
-		state->fault = script_fault(call->node, buf_slice(state->text),
-					    &call->arena);
+		state->fault =
+			script_fault(buf_slice(state->text), &call->arena);
 		return;
 	}
 	state->err = env ? store_read_begin(env, &run.txn) : ERR_UNAVAILABLE;

@@ -33,7 +33,6 @@ struct lister {
 	const struct settings *settings;
 	struct store_txn *txn;
 	const struct emails_reader *reader;
-	bool has_shared_roles;
 	struct arena *arena;
 	struct namespace_view view;
 	struct slice root_path;
@@ -219,7 +218,7 @@ static void finish(struct lister *l, struct entry *entries, size_t count)
 {
 	struct emails_folders *folders = l->folders;
 	bool is_own = l->reader->key.root == l->reader->key.reader;
-	uint8_t taken = is_own || l->has_shared_roles ? 0 : UINT8_MAX;
+	uint8_t taken = 0;
 
 	for (size_t i = 0; i < count; i++)
 		place(l, entries, count, &entries[i]);
@@ -250,8 +249,6 @@ enum err emails_folders_read(const struct node *node, struct store_txn *txn,
 {
 	const struct settings *settings = node->settings;
 	struct lister l = { .settings = settings,
-			    .has_shared_roles =
-				    node_has(node, FEATURE_SHARED_ROLES),
 			    .txn = txn,
 			    .reader = reader,
 			    .arena = arena,

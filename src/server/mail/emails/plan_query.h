@@ -21,7 +21,7 @@ struct emails_plan_request {
 	struct emails_key key;
 	uint64_t anchor;  /* one of the folders; 0: they are not compared */
 	uint64_t folders; /* as in struct emails_header */
-	/* As in struct emails_plan; from feature level 23. */
+	/* As in struct emails_plan. */
 	uint64_t newest_of; /* counts only while the index is being built */
 	bool mends;
 	/* From earlier answers of this sync, for a thin index. */

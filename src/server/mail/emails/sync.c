@@ -355,8 +355,6 @@ static void ended(struct flow *flow)
 struct flow_next emails_sync_await(struct flow *flow, struct emails_sync *sync,
 				   unsigned next)
 {
-	if (!node_has(flow->node, FEATURE_JMAP))
-		return flow_check(flow, ERR_VERSION, next);
 	sync->waiter = flow;
 	sync->folders = (struct emails_folders){ .count = 0 };
 	sync->newest = SLICE_NONE;

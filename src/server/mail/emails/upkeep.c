@@ -169,8 +169,7 @@ static bool needs_mending(struct emails_upkeep *upkeep, struct store_txn *txn)
 	struct emails_header header;
 	struct slice after;
 
-	return node_has(upkeep->flow.node, FEATURE_MENDED_THREADS) &&
-	       emails_header_get(txn, upkeep->key, &header) &&
+	return emails_header_get(txn, upkeep->key, &header) &&
 	       !header.building &&
 	       !emails_mended_up_to(txn, upkeep->key, &after);
 }
@@ -443,8 +442,7 @@ static void visit_next(struct flow *flow)
 	if (upkeep->builds)
 		pause_builds(upkeep);
 	upkeep->builds = upkeep->build_has_failed = false;
-	if (++upkeep->place >= node->group_count ||
-	    !node_has(node, FEATURE_JMAP)) {
+	if (++upkeep->place >= node->group_count) {
 		await_round(upkeep);
 		return;
 	}

@@ -408,7 +408,7 @@ static void scan(struct timer *timer)
 		sender->receiver_count > 0 || !list_empty(&sender->lanes)
 			? TUNED(event_scan_ms, SCAN_MS)
 			: UNUSED_SCAN_MS);
-	if (node->is_witness || !node_has(node, FEATURE_EVENTS))
+	if (node->is_witness)
 		count = 0;
 	sender->scans++;
 	sender->starved = false;
@@ -470,8 +470,7 @@ bool event_queues_are_missing(const struct node_group *group)
 	struct store_txn *txn;
 	bool missing = false;
 
-	if (!sender || sender->receiver_count == 0 ||
-	    !node_has(group->node, FEATURE_EVENTS))
+	if (!sender || sender->receiver_count == 0)
 		return false;
 	if (!begin_read(group->replica, &txn))
 		return true;
@@ -574,11 +573,6 @@ void event_sender_describe_trouble(const struct event_sender *sender,
 {
 	struct buf text = { 0 };
 
-	if (sender->receiver_count > 0 &&
-	    !node_has(sender->node, FEATURE_EVENTS))
-		buf_add_str(out,
-			    "events, spam training and quota warnings are off "
-			    "until the upgrade of all nodes is finished");
 	LIST_FOREACH (&sender->lanes, at) {
 		buf_clear(&text);
 		describe_lane(LIST_ENTRY(at, struct lane, link), &text);

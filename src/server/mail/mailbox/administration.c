@@ -199,8 +199,7 @@ enum err administration_remove_user(struct administration_command *out,
 	const struct directory_user_remove command = {
 		.name = owner_of(out, inbox),
 		.keep_ms = out->access->loop->node->settings->keep_deleted_ms,
-		.in_steps = node_has(out->access->loop->node,
-				     FEATURE_ACCOUNT_BOUNDS),
+		.in_steps = true,
 	};
 
 	out->kind = DIRECTORY_USER_REMOVE;
@@ -216,10 +215,6 @@ enum err administration_rename_user(struct administration_command *out,
 	enum err err;
 
 	out->kind = DIRECTORY_USER_RENAME;
-	if (!node_has(out->access->loop->node, FEATURE_PEOPLE)) {
-		out->ask->why = feature_refusal(FEATURE_PEOPLE);
-		return ERR_CANNOT;
-	}
 	if (!directory_user_find(out->txn, owner_of(out, from), &user))
 		return ERR_NOTFOUND;
 	err = check_new_user(out, name);

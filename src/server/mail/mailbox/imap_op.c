@@ -136,14 +136,9 @@ static struct flow_next attempt(struct flow *flow)
 		append_abandon(handle);
 	if (err)
 		return flow_end(flow, err);
-	if (selected) {
-		if (kind == IMAP_ASK_SORT &&
-		    !node_has(flow->node, FEATURE_REMOTE_SORT))
-			return flow_end(flow, ERR_VERSION);
-		if (handle->moved) {
-			attempt_new(request, sizeof(struct imap_op), NULL);
-			return flow_call(flow, &imap_reroute, ATTEMPT);
-		}
+	if (selected && handle->moved) {
+		attempt_new(request, sizeof(struct imap_op), NULL);
+		return flow_call(flow, &imap_reroute, ATTEMPT);
 	}
 	if (is_far(handle, kind))
 		type = &op_far;

@@ -138,8 +138,6 @@ void mail_log_deleter(const struct mail_access *access, struct buf *out)
 	struct mailgroup_deleter deleter = { 0 };
 	char host[IO_ADDR_TEXT_MAX] = "";
 
-	if (!node_has(node, FEATURE_DELETERS))
-		return;
 	if (access->caller) {
 		deleter.name = slice_str(access->caller);
 		deleter.via = slice_cut(&deleter.name, ':');

@@ -16,7 +16,7 @@ void mail_log_expunge(struct mail_access *access, uint64_t mailbox,
 
 /*
  * Appends the deleter for kept messages (mailgroup_kept.h). That is nothing if
- * the log would not name it either, or if not all nodes can store it.
+ * the log would not name it either.
  */
 void mail_log_deleter(const struct mail_access *access, struct buf *out);
 

@@ -54,9 +54,7 @@ void mail_service_close(struct server *server)
 void mail_service_note_structure(const struct node *node, uint64_t mailbox,
 				 struct slice structure)
 {
-	if (mail_structure_lacks_fields(structure) &&
-	    (mail_structure_lacks_id_form(structure) ||
-	     node_has(node, FEATURE_LISTED_FIELDS)))
+	if (mail_structure_lacks_fields(structure))
 		node->server->mail->outdated[mailbox % MAIL_OUTDATED_MAX] =
 			mailbox;
 }

@@ -69,17 +69,16 @@ static void copy_name(void *arg, const struct more_keyword *keyword)
 		arena_slice(naming->arena, keyword->name);
 }
 
-void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
-			   uint64_t mailbox, struct arena *arena,
-			   struct slice **names_r, size_t *count_r)
+void mailbox_keywords_copy(struct store_txn *txn, uint64_t mailbox,
+			   struct arena *arena, struct slice **names_r,
+			   size_t *count_r)
 {
 	struct mailgroup_keywords keywords;
 	struct naming naming = { .first = &keywords, .arena = arena };
 	bool shows_free;
 
 	mailgroup_keywords_get(txn, mailbox, &keywords);
-	shows_free = keywords.count == MAILGROUP_KEYWORDS_MAX &&
-		     node_has(node, FEATURE_FREE_KEYWORDS);
+	shows_free = keywords.count == MAILGROUP_KEYWORDS_MAX;
 	naming_begin(&naming);
 	for (unsigned i = 0; i < keywords.count; i++) {
 		bool is_free = shows_free && keywords.messages[i] == 0;

@@ -22,9 +22,9 @@ struct imap_view *mailbox_view_get(struct server_loop *loop,
  * Names in the arena; an unused number has an empty name. Once all numbers are
  * taken, so has one that no message uses: a new keyword can have it.
  */
-void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
-			   uint64_t mailbox, struct arena *arena,
-			   struct slice **names_r, size_t *count_r);
+void mailbox_keywords_copy(struct store_txn *txn, uint64_t mailbox,
+			   struct arena *arena, struct slice **names_r,
+			   size_t *count_r);
 
 /*
  * The same with only the names that a search may need, which are borrowed from

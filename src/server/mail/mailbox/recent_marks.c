@@ -83,9 +83,7 @@ static struct flow_next propose(struct flow *flow)
 	buf_fini(&told);
 	flow->proposal.deadline_ms = PROPOSAL_MS;
 	replica = node_replica(flow->node, group);
-	/* In an upgrade, the group may be ahead of this node's directory. */
-	if ((replica && replica_is_leaderless(replica)) ||
-	    !node_has(flow->node, FEATURE_RECENT))
+	if (replica && replica_is_leaderless(replica))
 		err = ERR_UNAVAILABLE;
 	return flow_propose(flow, group, MAILGROUP_RECENT, err, 0);
 }

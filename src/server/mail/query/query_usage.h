@@ -23,8 +23,8 @@ struct usage_extras {
 struct usage_sum {
 	struct query query;
 	struct buf request;
-	bool of_extras;    /* needs FEATURE_ACCOUNT_BOUNDS */
-	bool of_mailboxes; /* in place of roots; needs FEATURE_FOLDER_MOVES */
+	bool of_extras;
+	bool of_mailboxes; /* in place of roots */
 };
 
 void usage_sum_fini(struct usage_sum *sum);
@@ -43,7 +43,7 @@ must_use enum err usage_sum_add_extras(const struct usage_sum *sum,
 
 /*
  * Reads a page of the group's kept mailboxes. `after` is 0 for the first. The
- * list is empty unless kept_mail_is_large. Needs FEATURE_ACCOUNT_BOUNDS.
+ * list is empty unless kept_mail_is_large.
  */
 must_use struct flow_next usage_sum_await_kept(struct flow *flow,
 					       struct usage_sum *sum,

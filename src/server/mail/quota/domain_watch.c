@@ -93,13 +93,10 @@ static struct flow_next log_change(struct flow *flow)
 	return flow_go(flow, COUNT_EXTRAS);
 }
 
-/* Whatever quota.account_bounds is here: each proposer goes by its own. */
 static struct flow_next count_extras(struct flow *flow)
 {
 	struct domain_watch *watch = flow->owner;
 
-	if (!node_has(flow->node, FEATURE_ACCOUNT_BOUNDS))
-		return flow_go(flow, COUNT);
 	return domain_count_await_extras(flow, &watch->count, MARK_EXCESS);
 }
 
@@ -162,15 +159,10 @@ static struct flow_next log_excess(struct flow *flow)
 	if (!watch->marked[watch->changed])
 		LOG_INFO("domain %.*s: accepting %s again", SLICE_FMT(name),
 			 rule->refused);
-	else if (account_bounds_apply(flow->node))
-		LOG_WARN("domain %.*s: refusing %s, as %s take more "
-			 "than %u times its quota (quota.account_bounds); wait "
-			 "until they expire, or raise the quota",
-			 SLICE_FMT(name), rule->refused, rule->cause,
-			 rule->quotas);
 	else
-		LOG_INFO("domain %.*s: nodes with quota.account_bounds refuse "
-			 "%s, as %s take more than %u times its quota",
+		LOG_WARN("domain %.*s: refusing %s, as %s take more "
+			 "than %u times its quota; wait until they "
+			 "expire, or raise the quota",
 			 SLICE_FMT(name), rule->refused, rule->cause,
 			 rule->quotas);
 	return flow_go(flow, MARK_EXCESS);
@@ -182,7 +174,7 @@ static const struct flow_step steps[] = {
 	[MARK] = { "store whether it is full", mark, THEN(COUNT_EXTRAS, LOG) },
 	[LOG] = { "log the change", log_change, THEN(COUNT_EXTRAS) },
 	[COUNT_EXTRAS] = { "count what else it stores", count_extras,
-			   THEN(COUNT, MARK_EXCESS), WAITS_LONG },
+			   THEN(MARK_EXCESS), WAITS_LONG },
 	[MARK_EXCESS] = { "store whether that is too much", mark_excess,
 			  THEN(COUNT, LOG_EXCESS) },
 	[LOG_EXCESS] = { "log that change", log_excess, THEN(MARK_EXCESS) },

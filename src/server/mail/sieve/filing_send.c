@@ -213,15 +213,13 @@ static bool prepare_vacation(struct filing *filing,
 	return send_r->mail.text.len > 0;
 }
 
-/* Older nodes know it as a notice, which they send in the same way. */
 static bool prepare_notify(struct filing *filing, const struct authors *authors,
 			   size_t action, struct outbox_mail *mail_r)
 {
 	const struct sieve_action *notify = &filing->run.result.actions[action];
-	bool known = node_has(filing->run.node, FEATURE_NOTIFICATIONS);
 
 	*mail_r = (struct outbox_mail){
-		.kind = known ? OUTBOX_NOTIFY : OUTBOX_NOTICE,
+		.kind = OUTBOX_NOTIFY,
 		.sender = envelope_sender(
 			filing, settings_of(filing)->notify_sender, "user"),
 		.recipient = notify->notify.recipient,

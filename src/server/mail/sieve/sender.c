@@ -616,8 +616,7 @@ static void fired(struct timer *timer)
 
 	if (sender->stopped)
 		cancel_jobs(sender, true);
-	else if (node_feature_level(sender->node) >=
-		 mailgroup_command_level(MAILGROUP_OUTBOX))
+	else
 		scan(sender);
 	if (!sender->stopped || sender_is_busy(sender))
 		timer_repeat(io_loop_timers(sender->node->main), timer,

@@ -5,7 +5,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/mailgroup/mailgroup_command.h"
 #include "server/core/settings/settings_watch.h"
 #include "server/mail/sieve/away.h"
 #include "server/mail/sieve/script_cache.h"
@@ -31,12 +30,6 @@ static bool site_has_chain(const struct node *node)
 	       sieve->user_after;
 }
 
-static bool can_filter(const struct node *node)
-{
-	return node_feature_level(node) >=
-	       mailgroup_command_level(MAILGROUP_FILTER);
-}
-
 static bool has_attached(struct store_txn *txn, uint64_t user_id)
 {
 	struct directory_walk walk;
@@ -54,16 +47,9 @@ bool sieve_applies(const struct node *node, struct store_txn *txn,
 {
 	struct script script;
 
-	return can_filter(node) &&
-	       (site_has_chain(node) ||
-		script_find_active(txn, user_id, &script) ||
-		has_attached(txn, user_id) || away_of(txn, user_id).enabled);
-}
-
-bool sieve_site_waits(const struct node *node)
-{
-	return site_has_chain(node) && node_feature_level(node) > 0 &&
-	       !can_filter(node);
+	return site_has_chain(node) ||
+	       script_find_active(txn, user_id, &script) ||
+	       has_attached(txn, user_id) || away_of(txn, user_id).enabled;
 }
 
 /* ---- the site's scripts ---- */

@@ -61,7 +61,4 @@ const char *sieve_count_name(enum sieve_count what);
 bool sieve_applies(const struct node *node, struct store_txn *txn,
 		   uint64_t user_id);
 
-/* The site has scripts, but they wait until all nodes are upgraded. */
-bool sieve_site_waits(const struct node *node);
-
 #endif

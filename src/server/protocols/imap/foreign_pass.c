@@ -371,27 +371,6 @@ struct imap_pass *foreign_passes(struct imap_port *port,
 	return pass_hook(link->foreign->pass);
 }
 
-/* These send requests that older nodes do not know. */
-static bool needs_sort_level(const char *capability)
-{
-	return strstr(capability, "SORT") || strstr(capability, "THREAD=") ||
-	       strcmp(capability, "MULTISEARCH") == 0;
-}
-
-/* Those that need replicated commands or requests of a later level. */
-static bool waits_for_upgrade(const struct node *node, const char *capability)
-{
-	static const char *const names[] = { "CATENATE", "LIST-METADATA",
-					     "METADATA", "REPLACE",
-					     "SAVEDATE", "NOTIFY" };
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (strcmp(names[i], capability) == 0)
-			return !node_has(node, FEATURE_ANNOTATIONS);
-	return strcmp(capability, "SEARCH=FUZZY") == 0 &&
-	       !node_has(node, FEATURE_FUZZY_SEARCH);
-}
-
 bool foreign_withholds(struct imap_port *port, const char *capability)
 {
 	struct imap_link *link = container_of(port, struct imap_link, port);
@@ -399,13 +378,6 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 	struct store_txn *txn;
 	bool in_use;
 
-	if (slice_has_prefix(slice_str(capability), SLICE_LIT("QUOTA")))
-		return !node_has(link->loop->node, FEATURE_QUOTA);
-	if (needs_sort_level(capability) &&
-	    !node_has(link->loop->node, FEATURE_REMOTE_SORT))
-		return true;
-	if (waits_for_upgrade(link->loop->node, capability))
-		return true;
 	if (!foreign_capabilities_lack(imap->foreign_capabilities, capability))
 		return false;
 	txn = read_directory(link);

@@ -337,13 +337,6 @@ static void port_close(struct imap_port *port, uint64_t mailbox_id unused_arg)
 	mail_handle_unwatch(&link_of(port)->handle);
 }
 
-static size_t port_keywords_max(struct imap_port *port)
-{
-	return node_has(link_of(port)->loop->node, FEATURE_MORE_KEYWORDS)
-		       ? IMAP_KEYWORDS_MAX
-		       : IMAP_KEYWORD_BITS;
-}
-
 static uint32_t port_take_recent(struct imap_port *port, uint64_t mailbox_id,
 				 uint32_t stored, uint32_t takes_below)
 {
@@ -376,13 +369,11 @@ static void port_structure_leave(struct imap_port *port)
 /* One READ from a cold disk: about as many bodies as can be in flight. */
 #define COLD_WINDOW ((size_t)2 << 20)
 
-/* A READ may yet go to another node, which must know wide ones. */
 static size_t port_window(struct imap_port *port)
 {
 	const struct imap_link *link = link_of(port);
 
-	if (link->handle.is_cold && !link->handle.far &&
-	    node_has(link->loop->node, FEATURE_WINDOWS))
+	if (link->handle.is_cold && !link->handle.far)
 		return COLD_WINDOW;
 	return channels_window(&link->handle);
 }
@@ -503,7 +494,6 @@ static void port_id(struct imap_port *port, const struct imap_id *id)
 static const struct imap_port port_table = {
 	.ask = port_ask,
 	.take_recent = port_take_recent,
-	.keywords_max = port_keywords_max,
 	.close = port_close,
 	.upload_begin = port_upload_begin,
 	.upload_add = port_upload_add,

@@ -229,8 +229,6 @@ static void fini(struct imap_op *base)
 
 static struct flow_next refresh(struct flow *flow)
 {
-	if (!node_has(flow->node, FEATURE_JMAP))
-		return flow_end(flow, ERR_NONE);
 	return ask_of(flow->owner)->name.len > 0 ? imap_op_refresh(flow, FIND)
 						 : flow_go(flow, FIND);
 }

@@ -37,7 +37,6 @@ void alias_retry_identify(const struct lmtp_link *link, struct store_txn *txn,
 	struct slice detail;
 
 	if (!ask->is_member || node->settings->duplicate_window_ms == 0 ||
-	    !node_has(node, FEATURE_RECEIPTS) ||
 	    !recipient_find_user(node->settings, txn, ask->address, &user,
 				 &detail))
 		return;

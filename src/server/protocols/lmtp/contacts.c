@@ -54,8 +54,6 @@ void contacts_add(const struct node *node, struct store_txn *txn,
 		return;
 	if (!node->settings->smtp.relay)
 		ask->deferral = DEFERRAL "smtp.relay is not set";
-	else if (!node_has(node, FEATURE_CONTACTS))
-		ask->deferral = DEFERRAL "some nodes run an older release";
 	else if (!find_anchor(txn, users, &common))
 		ask->deferral = DEFERRAL "no member has an INBOX here";
 	if (ask->deferral)

@@ -210,9 +210,7 @@ uint64_t deliver_guarded_ms(const struct deliver *deliver)
 {
 	const struct node *node = node_of(deliver);
 
-	if (!node_has(node, FEATURE_CLOCK) || !node_time_has_jumped(node))
-		return 0;
-	return node_guarded_time_ms(node);
+	return node_time_has_jumped(node) ? node_guarded_time_ms(node) : 0;
 }
 
 /* SHA-256(owner, MAIL FROM, octets as received); lengths keep them apart. */
@@ -377,12 +375,6 @@ static enum err encode(void *owner, struct save_command *command)
 		.guarded_ms = deliver_guarded_ms(deliver),
 	};
 
-	if (node_feature_level(node_of(deliver)) <
-	    mailgroup_command_level(MAILGROUP_DELIVER_WINDOW)) {
-		command->kind = MAILGROUP_DELIVER;
-		return mailgroup_deliver_encode(&windowed.deliver,
-						command->out);
-	}
 	command->kind = MAILGROUP_DELIVER_WINDOW;
 	return mailgroup_deliver_window_encode(&windowed, command->out);
 }

@@ -10,7 +10,6 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
-#include "node/core/account_bounds.h"
 #include "server/protocols/lmtp/body_spool.h"
 #include "server/protocols/lmtp/deliver_imip.h"
 #include "server/protocols/lmtp/edited_body.h"
@@ -365,9 +364,7 @@ static struct flow_next create(struct flow *flow)
 	const struct directory_create command = {
 		.name = filing->create_name,
 		.special_use = filing->create_use,
-		.privacy = filing->create_privacy |
-			   (account_bounds_apply(flow->node) ? DIRECTORY_BOUNDED
-							     : 0),
+		.privacy = filing->create_privacy | DIRECTORY_BOUNDED,
 	};
 	enum err err = directory_create_encode(&command, flow_command(flow));
 

@@ -127,7 +127,7 @@ static enum err compile(struct flow *flow)
 	struct link *link = flow->owner;
 	struct managesieve_request *request = link->request;
 
-	request->why = script_fault(flow->node, request->text, request->arena);
+	request->why = script_fault(request->text, request->arena);
 	return request->why ? ERR_SYNTAX : ERR_NONE;
 }
 
@@ -162,8 +162,6 @@ static struct flow_next execute(struct flow *flow)
 
 	if (err == ERR_END)
 		return flow_end(flow, flow_read(flow, 0, read_scripts));
-	if (!err && !node_has(flow->node, FEATURE_SCRIPTS))
-		err = ERR_VERSION;
 	if (!err)
 		dialog_expects(&link->dialog);
 	return flow_propose(flow, 0, kind, err, FLOW_DONE);
@@ -246,6 +244,5 @@ void managesieve_accept(void *arg, struct io_loop *io,
 	link->driver.port.ask = port_ask;
 	link->facts.owner = &link->dialog.head.client.user;
 	link->facts.redirects_max = loop->node->settings->sieve.max_redirects;
-	link->facts.recent = node_has(loop->node, FEATURE_MORE_SIEVE);
 	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
 }

@@ -19,23 +19,15 @@ static const char *error_text(const struct sieve_error *error,
 	return arena_printf(arena, "line %u: %s", error->line, error->text);
 }
 
-const char *script_fault(const struct node *node, struct slice text,
-			 struct arena *arena)
+const char *script_fault(struct slice text, struct arena *arena)
 {
 	struct sieve_script *script = NULL;
 	struct sieve_error error;
-	uint32_t line;
 
 	if (sieve_compile(SLICE_LIT("script"), text, &script, &error))
 		return error_text(&error, arena);
-	line = sieve_script_recent_line(script);
 	sieve_script_unref(&script);
-	if (line == 0 || node_has(node, FEATURE_MORE_SIEVE))
-		return NULL;
-	return arena_printf(arena,
-			    "line %u: this works once all nodes of the cluster "
-			    "are upgraded",
-			    line);
+	return NULL;
 }
 
 enum script_verdict script_forecast(const struct node *node, struct slice text,
@@ -49,16 +41,9 @@ enum script_verdict script_forecast(const struct node *node, struct slice text,
 		*why_r = error_text(&error, arena);
 		return SCRIPT_BROKEN;
 	}
-	*why_r = !node_has(node, FEATURE_MORE_SIEVE)
-			 ? script_fault(node, text, arena)
-			 : NULL;
-	if (*why_r)
-		*why_r = arena_printf(
-			arena,
-			"%s; nodes of older releases skip the whole script",
-			*why_r);
-	else if (!user_run_forecast(node, script, &error))
-		*why_r = error_text(&error, arena);
+	*why_r = user_run_forecast(node, script, &error)
+			 ? NULL
+			 : error_text(&error, arena);
 	sieve_script_unref(&script);
 	return *why_r ? SCRIPT_PARTLY : SCRIPT_RUNS;
 }
@@ -79,8 +64,6 @@ const char *script_refusal(enum err err)
 		{ ERR_INVALID, "a script's name must be 1 to 384 bytes of "
 			       "UTF-8, without control characters" },
 		{ ERR_NONEXISTENT_PARENT, "the user was removed or renamed" },
-		{ ERR_VERSION, "scripts can be stored once all nodes of the "
-			       "cluster are upgraded" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)

@@ -11,11 +11,10 @@
 struct node;
 
 /*
- * Compiles a new script, so call it on a worker. NULL: it is valid, and every
- * node can run it. Otherwise "line 3: " and the cause, in the arena.
+ * Compiles a new script, so call it on a worker. NULL: it is valid. Otherwise
+ * "line 3: " and the cause, in the arena.
  */
-const char *script_fault(const struct node *node, struct slice text,
-			 struct arena *arena);
+const char *script_fault(struct slice text, struct arena *arena);
 
 enum script_verdict {
 	SCRIPT_RUNS,

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "cluster/directory/members/roles.h"
 #include "server/protocols/mupdate/mupdate_op.h"
 #include "node/core/node.h"
@@ -44,8 +43,7 @@ static const char *advice_on(const struct write_op *op)
 	if (err == ERR_CANNOT)
 		return "its top-level folder belongs to this cluster";
 	if (err == ERR_LIMIT)
-		return "a name may have 510 bytes and an access list 126 KiB; "
-		       "490 and 8 KiB until all nodes are upgraded";
+		return "a name may have 510 bytes and an access list 126 KiB";
 	if (err == ERR_EXISTS && ask->write != MUPDATE_RESERVE)
 		return "another server has the mailbox";
 	return NULL;
@@ -153,14 +151,8 @@ static enum err encode(struct write_op *op)
 static struct flow_next propose(struct flow *flow)
 {
 	struct write_op *op = flow->owner;
-	uint32_t level = node_feature_level(flow->node);
 	enum err err = encode(op);
 
-	if (!err && level < directory_command_level(op->kind))
-		err = ERR_UNAVAILABLE; /* some member is of an older release */
-	if (!err && !level_has(level, FEATURE_WIDE_FOREIGN) &&
-	    foreign_command_is_wide(op->kind, buf_slice(&flow->proposal.body)))
-		err = ERR_LIMIT;
 	return flow_propose(flow, 0, op->kind, err, FLOW_DONE);
 }
 

@@ -230,8 +230,7 @@ static struct flow_next save_twins(struct flow *flow)
 	struct buf part = { 0 };
 	enum err err;
 
-	if (!node_has(flow->node, FEATURE_POP3_TWINS) ||
-	    !pop3_twins_write(maildrop, UIDLS_PART_MAX, &part)) {
+	if (!pop3_twins_write(maildrop, UIDLS_PART_MAX, &part)) {
 		buf_fini(&part);
 		return flow_end(flow, ERR_NONE);
 	}

@@ -274,9 +274,6 @@ static struct channel_near *near_find(const struct mail_handle *handle,
 	return NULL;
 }
 
-_Static_assert(PEER_WINDOW <= IMAP_READ_OCTETS_MAX,
-	       "older nodes get no wide requests");
-
 size_t channels_window(const struct mail_handle *handle)
 {
 	const struct channel_near *near = near_find(handle, handle->group);
@@ -462,10 +459,6 @@ static void far_send(struct far *far, struct channel_near *near)
 		near->watched = far->mailbox;
 		near->owes_leave = false;
 	}
-	if (ask->kind == IMAP_ASK_ROWS &&
-	    !node_has(near->owner->access->loop->node, FEATURE_OBJECTS))
-		container_of(ask, struct imap_ask_rows, ask)->want &=
-			~(uint32_t)IMAP_ROWS_PREVIEW;
 	channel_ask_encode(ask, &with, &out);
 	/* From now on both know it. */
 	if (ask->kind == IMAP_ASK_SYNC)

@@ -35,10 +35,7 @@ must_use struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
 /* An ask about the selected mailbox, from beginning to end. */
 extern const struct imap_op_type op_far;
 
-/*
- * The bytes that fill the link to the open mailbox's replica; 0: it is local.
- * Above PEER_WINDOW only from FEATURE_WINDOWS.
- */
+/* The bytes that fill the link to the open mailbox's replica; 0 if local. */
 size_t channels_window(const struct mail_handle *handle);
 
 /* The selected mailbox is left. */

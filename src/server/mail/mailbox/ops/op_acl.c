@@ -7,7 +7,6 @@
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/migration/way_back.h"
-#include "node/core/account_bounds.h"
 #include "server/accounts/login/login_bind.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_op.h"
@@ -224,7 +223,7 @@ static struct flow_next propose(struct flow *flow)
 	struct directory_set_acl command = op->edit.commands[op->proposed++];
 	enum err err;
 
-	command.bounded = account_bounds_apply(flow->node);
+	command.bounded = true;
 	err = directory_set_acl_encode(&command, flow_command(flow));
 	if (err && op->proposed == 1)
 		return flow_end(flow, err);

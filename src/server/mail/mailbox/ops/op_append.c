@@ -288,8 +288,6 @@ static enum err encode(void *arg, struct save_command *command)
 	const struct imap_ask_append *ask = append_ask(op);
 	struct mailgroup_message *messages =
 		arena_zalloc(ask->ask.arena, ask->count, sizeof(*messages));
-	bool is_copy =
-		ask->is_copy && node_has(op->flow->node, FEATURE_MORE_KEYWORDS);
 	const struct mailgroup_append append = {
 		.target = op->found.target,
 		.user = op->op.access->user.id,
@@ -297,7 +295,7 @@ static enum err encode(void *arg, struct save_command *command)
 		.messages = messages,
 		.count = ask->count,
 		/* A foreign source has no id, and no tree here loses mail. */
-		.source = is_copy ? op->found.target.mailbox : 0,
+		.source = ask->is_copy ? op->found.target.mailbox : 0,
 	};
 	const struct mailgroup_replace replace = {
 		.source = op->source,
@@ -309,7 +307,7 @@ static enum err encode(void *arg, struct save_command *command)
 
 	for (size_t i = 0; i < ask->count; i++) {
 		messages[i] = message_of(&ask->messages[i], op->found.rights);
-		if (is_copy)
+		if (ask->is_copy)
 			trim_keywords(op, &messages[i].keywords);
 	}
 	command->kind = op->source ? MAILGROUP_REPLACE : MAILGROUP_APPEND;

@@ -70,13 +70,6 @@ void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 	uidset_add(&ask->copies, first_uid, (uint32_t)(first_uid + count - 1));
 }
 
-uint64_t copy_source(struct copy_op *op)
-{
-	return node_has(op->op.access->loop->node, FEATURE_DEPARTURE_SOURCES)
-		       ? copy_ask(op)->mailbox_id
-		       : 0;
-}
-
 /* What the user may not set at the target. */
 struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 {
@@ -87,10 +80,7 @@ struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 		.flags = MAILGROUP_FLAGS_ALL & (uint8_t)~allowed,
 		.keywords = !(rights & RIGHT_WRITE),
 		.user = op->op.access->user.id,
-		.names_user =
-			op->op.access->user.id != 0 &&
-			node_feature_level(op->op.access->loop->node) >=
-				mailgroup_command_level(MAILGROUP_SHARE_SEEN),
+		.names_user = op->op.access->user.id != 0,
 	};
 }
 
@@ -123,7 +113,7 @@ static void exempt_trash(struct copy_op *op, struct store_txn *txn,
 	if ((has_quota && !deletes) || op->found.id == ask->mailbox_id ||
 	    !directory_is_trash(op->found.name, op->found.special_use))
 		return;
-	if (has_quota && account_bounds_apply(node)) {
+	if (has_quota) {
 		quota_for_command(trash_limits(account_limits(
 					  node->settings, txn, op->found.name)),
 				  &target->quota_octets,
@@ -131,10 +121,8 @@ static void exempt_trash(struct copy_op *op, struct store_txn *txn,
 		target->purpose = MAILGROUP_TRASHED;
 		return;
 	}
-	target->quota_octets = 0;
-	target->quota_messages = !ask->move && op->found.group == op->op.group
-					 ? MAILGROUP_QUOTA_TRASH
-					 : 0;
+	if (!ask->move && op->found.group == op->op.group)
+		target->quota_messages = MAILGROUP_QUOTA_TRASH;
 }
 
 /* For events. A user who deletes spam does not say that it is wanted. */
@@ -176,7 +164,7 @@ static enum err find_target(struct flow *flow, struct store_txn *txn)
 	if (ask->source.count > 0 && ask->uidvalidity != 0 &&
 	    ask->uidvalidity != op->found.uidvalidity)
 		return ERR_NOTFOUND;
-	if (has_source && node_has(flow->node, FEATURE_EVENTS))
+	if (has_source)
 		op->found.target.purpose = purpose_of(flow->node->settings, txn,
 						      &source, &op->found);
 	exempt_trash(op, txn, has_source && may_be_deleting(op, txn, &source));
@@ -341,7 +329,7 @@ static struct flow_next reveal(struct flow *flow)
 		.copy = op->copy,
 		.target = op->found.target,
 		.staged = op->staged,
-		.source = copy_source(op),
+		.source = copy_ask(op)->mailbox_id,
 	};
 
 	if (flow->err || op->copy.turn == 0)

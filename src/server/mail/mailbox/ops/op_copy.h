@@ -28,9 +28,6 @@ struct imap_ask_copy *copy_ask(struct copy_op *op);
 void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 		    uint32_t first_uid);
 
-/* For mailgroup_append.source. */
-uint64_t copy_source(struct copy_op *op);
-
 /* What the user may not set at the target. */
 struct mailgroup_left_out copy_left_out(const struct copy_op *op);
 

@@ -122,7 +122,7 @@ static enum err encode(struct copy_across *across, struct save_command *command)
 		.holders = command->holders,
 		.messages = across->messages,
 		.count = across->count,
-		.source = copy_source(op),
+		.source = copy_ask(op)->mailbox_id,
 	};
 	struct mailgroup_append_stage stage = {
 		.copy = op->copy,

@@ -211,11 +211,6 @@ static enum err plan_shared_seen(struct imap_op *base,
 		    !slice_eq_nocase(value, SLICE_LIT("false")))
 			return refuse(base, ERR_INVALID,
 				      "sharedseen is true or false");
-		if (on &&
-		    !node_has(base->access->loop->node, FEATURE_SHARED_SEEN))
-			return refuse(
-				base, ERR_UNAVAILABLE,
-				"some nodes run a release without sharedseen");
 		op->share_seen = share_seen_command(found->name, found->id,
 						    found->root, on);
 		op->group = found->group;
@@ -272,8 +267,7 @@ static enum err add_approval(struct imap_op *op,
 			     struct buf *changes)
 {
 	if (!slice_eq(change.name, SLICE_LIT(EXPIRE_ENTRY)) ||
-	    ((struct set_op *)op)->found.id == ANNOTATION_SERVER ||
-	    !node_has(op->access->loop->node, FEATURE_EXPIRE_APPROVAL))
+	    ((struct set_op *)op)->found.id == ANNOTATION_SERVER)
 		return ERR_NONE;
 	change.name = SLICE_LIT(EXPIRE_APPROVAL);
 	if (!((struct set_op *)op)->approves_expiry) {
@@ -385,7 +379,6 @@ static struct flow_next plan(struct flow *flow)
 	enum err err = imap_op_read_names(flow, check_change);
 
 	if (err || op->group == 0 || op->group_answers ||
-	    !node_has(flow->node, FEATURE_SHARED_SEEN) ||
 	    mailgroup_share_seen_encode(&op->share_seen, flow_command(flow)))
 		return flow_check(flow, err, ANNOTATE);
 	return imap_op_propose(flow, op->group, MAILGROUP_SHARE_SEEN, ERR_NONE,

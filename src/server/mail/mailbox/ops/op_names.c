@@ -115,20 +115,11 @@ static bool is_guest(const struct mail_access *access, struct store_txn *txn,
 static uint8_t privacy_of(const struct mail_access *access,
 			  struct store_txn *txn, struct slice name)
 {
-	uint8_t bounded = account_bounds_apply(access->loop->node)
-				  ? DIRECTORY_BOUNDED
-				  : 0;
-
-	return bounded |
+	return DIRECTORY_BOUNDED |
 	       inheritance_privacy(access->loop->node->settings, txn, name,
 				   is_guest(access, txn, name)
 					   ? INHERITANCE_GUEST
 					   : INHERITANCE_REQUEST);
-}
-
-static uint64_t parent_field(const struct flow *flow, uint64_t parent)
-{
-	return node_has(flow->node, FEATURE_PARENT) ? parent : 0;
 }
 
 /* ---- an administrator's commands on the INBOX of a user ---- */
@@ -190,7 +181,7 @@ static enum err plan_create(struct flow *flow, struct store_txn *txn)
 	command.name = op->found.name;
 	command.special_use = (uint8_t)ask->special_use;
 	command.privacy = privacy_of(op->op.access, txn, op->found.name);
-	command.parent = parent_field(flow, ask->parent);
+	command.parent = ask->parent;
 	op->kind = DIRECTORY_CREATE;
 	return directory_create_encode(&command, flow_command(flow));
 }
@@ -265,8 +256,7 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	command.id = op->found.id;
 	if (ask->was_empty && command.keep_ms < LATE_MAIL_KEEP_MS)
 		command.keep_ms = LATE_MAIL_KEEP_MS;
-	command.was_empty =
-		ask->was_empty && node_has(flow->node, FEATURE_LATE_MAIL);
+	command.was_empty = ask->was_empty;
 	ask->kept.is_checked = command.was_empty;
 	op->kind = DIRECTORY_DELETE;
 	return directory_delete_encode(&command, flow_command(flow));
@@ -360,8 +350,8 @@ static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 		return err;
 	if (is_about_user(op, txn))
 		return plan_user_change(flow, txn);
-	op->op.ask->why = rename_trees_refusal(flow->node, txn, op->found.name,
-					       op->target.name);
+	op->op.ask->why =
+		rename_trees_refusal(txn, op->found.name, op->target.name);
 	if (op->op.ask->why)
 		return ERR_CANNOT;
 	op->rename = (struct directory_rename){
@@ -371,7 +361,7 @@ static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 		.privacy = privacy_of(op->op.access, txn, op->target.name) |
 			   rename_trees_privacy(flow->node, txn, op->found.name,
 						op->target.name),
-		.parent = parent_field(flow, ask->parent),
+		.parent = ask->parent,
 	};
 	rename_trees_find(&op->trees, flow->node, txn, op->rename.from,
 			  op->rename.to);
@@ -511,7 +501,6 @@ static struct flow_next bound(struct flow *flow)
 		return flow_check(flow, flow_read(flow, 0, check_deletion),
 				  PROPOSE);
 	if (op->op.access->user.administers &&
-	    account_bounds_apply(flow->node) &&
 	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))
 		return imap_op_on_worker(flow, domain_work, QUOTA);
 	return flow_go(flow, QUOTA);

@@ -83,8 +83,8 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 	ask->first_unseen = mailgroup_first_unseen(txn, op->mailbox, user);
 	ask->degraded = op->stale;
 	ask->recent = status.recent;
-	mailbox_keywords_copy(flow->node, txn, op->mailbox, ask->ask.arena,
-			      &ask->keywords, &ask->keyword_count);
+	mailbox_keywords_copy(txn, op->mailbox, ask->ask.arena, &ask->keywords,
+			      &ask->keyword_count);
 	return status.sealed ? ERR_NOTFOUND : ERR_NONE;
 }
 
@@ -106,8 +106,7 @@ static struct flow_next send_early(struct flow *flow)
 	if (op->access->serves_channel)
 		return flow_go(flow, SERVE);
 	open->lookup.name = open_ask(op)->name;
-	if (!node_has(flow->node, FEATURE_CHANNEL_BATCHES) ||
-	    !imap_lookup_remote(flow))
+	if (!imap_lookup_remote(flow))
 		return flow_go(flow, FIND);
 	watch(op);
 	open_ask(op)->wants_directory_index = true;

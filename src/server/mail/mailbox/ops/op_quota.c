@@ -137,7 +137,6 @@ static struct flow_next refresh(struct flow *flow)
 	return imap_op_refresh(flow, FIND);
 }
 
-/* Only clusters at FEATURE_QUOTA have limits, and CHANNEL_QUOTA. */
 static struct flow_next find(struct flow *flow)
 {
 	struct imap_op *op = flow->owner;
@@ -212,10 +211,6 @@ static enum err encode_limits(struct flow *flow, struct store_txn *txn)
 			      "no such quota root: only the INBOX of a user in "
 			      "this cluster and a top-level shared folder can "
 			      "have a quota");
-	if (!node_has(op->access->loop->node,
-		      root.is_shared ? FEATURE_QUOTA_ROOTS : FEATURE_QUOTA))
-		return refuse(op, ERR_UNAVAILABLE,
-			      "some nodes run a release without such quotas");
 	if (!limit_to_store(ask->limits.bytes, &command.quota_octets) ||
 	    !limit_to_store(ask->limits.messages, &command.quota_messages))
 		return refuse(op, ERR_LIMIT, "the limit is too large");

@@ -164,8 +164,7 @@ static void fill_keywords(struct rows_op *op, struct store_txn *txn)
 		used |= ask->rows[i].keywords[0] | ask->rows[i].keywords[1] |
 			(ask->rows[i].more_keywords != NULL);
 	if (used)
-		mailbox_keywords_copy(op->op.access->loop->node, txn,
-				      ask->mailbox_id, ask->ask.arena,
+		mailbox_keywords_copy(txn, ask->mailbox_id, ask->ask.arena,
 				      &ask->keywords, &ask->keyword_count);
 }
 

@@ -19,16 +19,10 @@ static struct imap_ask_status *status_ask(struct imap_op *op)
 	return container_of(op->ask, struct imap_ask_status, ask);
 }
 
-void op_status_prepare(const struct node *node, struct imap_ask_status *ask)
-{
-	ask->wants_recent = (ask->items & IMAP_STATUS_RECENT) &&
-			    node_has(node, FEATURE_RECENT);
-}
-
 void op_status_fill(struct imap_ask_status *ask, struct store_txn *txn,
 		    uint64_t mailbox, const struct mailgroup_status *status)
 {
-	if (ask->wants_recent)
+	if (ask->items & IMAP_STATUS_RECENT)
 		ask->recent = mailgroup_recent_count(txn, mailbox, status);
 	ask->messages = status->exists;
 	ask->unseen = status->unseen;
@@ -69,9 +63,7 @@ static struct flow_next send_early(struct flow *flow)
 						   CHOOSE)
 			       : flow_go(flow, CHOOSE);
 	lookup->name = ask->name;
-	op_status_prepare(flow->node, ask);
-	if (!node_has(flow->node, FEATURE_EARLY_STATUS) ||
-	    !imap_lookup_remote(flow))
+	if (!imap_lookup_remote(flow))
 		return flow_go(flow, FIND);
 	ask->wants_directory_index = true;
 	return imap_op_far(flow, &ask->ask, CONFIRM);
@@ -92,10 +84,6 @@ static struct flow_next confirm(struct flow *flow)
 /* RFC 4314 section 4: STATUS needs "r". */
 static struct flow_next find(struct flow *flow)
 {
-	/* An older node would close the channel on this item. */
-	if (!node_has(flow->node, FEATURE_QUOTA))
-		status_ask(flow->owner)->items &=
-			~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
 	return flow_call(flow, &imap_look_up, CHOOSE);
 }
 

@@ -11,8 +11,4 @@
 void op_status_fill(struct imap_ask_status *ask, struct store_txn *txn,
 		    uint64_t mailbox, const struct mailgroup_status *status);
 
-/* At the node of the client, before the request is read or sent on. */
-struct node;
-void op_status_prepare(const struct node *node, struct imap_ask_status *ask);
-
 #endif

@@ -38,7 +38,6 @@ static size_t find_run(struct imap_op *op, struct store_txn *txn)
 			break;
 		op->group = found.group;
 		ask->mailboxes[count] = found.id;
-		op_status_prepare(op->access->loop->node, entry);
 		entry->mailbox = found.id;
 		entry->uidvalidity = found.uidvalidity;
 		if (entry->items & IMAP_STATUS_MAILBOXID)
@@ -104,9 +103,6 @@ static struct flow_next refresh(struct flow *flow)
 
 	if (op->access->serves_channel)
 		return flow_go(flow, CHOOSE);
-	/* Even a node with a replica may have to send it to another. */
-	if (!node_has(flow->node, FEATURE_CHANNEL_BATCHES))
-		return flow_end(flow, ERR_VERSION);
 	if (statuses_ask(op)->without_list)
 		return imap_op_refresh(flow, FIND);
 	op->stale = !op->access->listed_fresh;

@@ -190,10 +190,7 @@ static enum err encode_store(struct store_op *op, struct buf *out,
 	struct imap_ask_store *ask =
 		container_of(op->op.ask, struct imap_ask_store, ask);
 
-	op->several = ask->next &&
-		      node_feature_level(op->op.access->loop->node) >=
-			      mailgroup_command_level(MAILGROUP_STORES) &&
-		      encode_several(op, ask, out);
+	op->several = ask->next && encode_several(op, ask, out);
 	*kind_r = op->several ? MAILGROUP_STORES : MAILGROUP_STORE;
 	return op->several ? ERR_NONE : encode_one(op, ask, &op->chunk, out);
 }
@@ -214,13 +211,10 @@ static enum err encode_expunge_of(struct store_op *op, struct slice deleter,
 		.deleter = deleter,
 	};
 	struct mailgroup_expunge_by by = { op->op.access->cause, command };
-	bool keeps = command.keep_ms > 0 && !op->op.access->keeps_nothing &&
-		     node_feature_level(node) >=
-			     mailgroup_command_level(MAILGROUP_EXPUNGE_KEEP);
+	bool keeps = command.keep_ms > 0 && !op->op.access->keeps_nothing;
 
 	if (by.cause != MAILGROUP_BY_CLIENT && !op->op.access->keeps_nothing &&
-	    node->settings->keep_removed_ms > 0 &&
-	    node_has(node, FEATURE_KEPT_BY_CAUSE)) {
+	    node->settings->keep_removed_ms > 0) {
 		if (by.keep.keep_ms < node->settings->keep_removed_ms)
 			by.keep.keep_ms = node->settings->keep_removed_ms;
 		*kind_r = MAILGROUP_EXPUNGE_BY;

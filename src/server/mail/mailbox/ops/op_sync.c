@@ -69,11 +69,8 @@ static void sync_changed(struct sync_op *op, struct store_txn *txn,
 static void sync_leave_rows(struct sync_op *op)
 {
 	struct imap_ask_sync *ask = sync_ask(&op->op);
-	const struct mail_access *access = op->op.access;
 
-	if (uidset_size(&op->changed) <= IMAP_ROWS_CHUNK ||
-	    (access->serves_channel &&
-	     !node_has(access->loop->node, FEATURE_SYNC_UIDS)))
+	if (uidset_size(&op->changed) <= IMAP_ROWS_CHUNK)
 		return;
 	ask->changed_uids = imap_uids_in_arena(ask->ask.arena, &op->changed);
 	uidset_clear(&op->changed);
@@ -83,9 +80,8 @@ static void copy_keywords(struct flow *flow, struct store_txn *txn)
 {
 	struct imap_ask_sync *ask = sync_ask(flow->owner);
 
-	mailbox_keywords_copy(flow->node, txn, ask->view->mailbox_id,
-			      ask->ask.arena, &ask->keywords,
-			      &ask->keyword_count);
+	mailbox_keywords_copy(txn, ask->view->mailbox_id, ask->ask.arena,
+			      &ask->keywords, &ask->keyword_count);
 }
 
 /* The changed rows are left out: the applier has had them in memory. */

@@ -59,12 +59,11 @@ static bool find_tree(struct store_txn *txn, struct slice name,
 	return tree_r->group != 0;
 }
 
-const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
-				 struct slice from, struct slice to)
+const char *rename_trees_refusal(struct store_txn *txn, struct slice from,
+				 struct slice to)
 {
 	bool same_tree = slice_eq(names_root(from), names_root(to));
 	struct directory_mailbox top;
-	struct directory_mailbox tree;
 
 	if (names_is_inbox(from) && names_is_inbox(to))
 		return "an INBOX cannot become another user's; rename the user "
@@ -79,10 +78,6 @@ const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
 	if (names_is_inbox(to) && !directory_mailbox_find(txn, to, &top))
 		return "a folder cannot become an INBOX; create the user with "
 		       "`murderctl user add`, and choose a name below it";
-	if (!node_has(node, FEATURE_FOLDER_MOVES) && !same_tree &&
-	    folder_move_top(txn, from, &top) && top.group != 0 &&
-	    find_tree(txn, to, &tree) && tree.group != top.group)
-		return feature_refusal(FEATURE_FOLDER_MOVES);
 	return NULL;
 }
 
@@ -130,8 +125,7 @@ static bool widens_anyone(const struct settings *settings,
 uint8_t rename_trees_privacy(const struct node *node, struct store_txn *txn,
 			     struct slice from, struct slice to)
 {
-	return node_has(node, FEATURE_FOLDER_MOVES) &&
-			       widens_anyone(node->settings, txn, from, to)
+	return widens_anyone(node->settings, txn, from, to)
 		       ? DIRECTORY_NO_ANYONE
 		       : 0;
 }
@@ -160,8 +154,7 @@ void rename_trees_find(struct rename_trees *trees, const struct node *node,
 
 	trees->source = trees->target = 0;
 	buf_clear(&trees->ids);
-	if (!node_has(node, FEATURE_FOLDER_MOVES) ||
-	    slice_eq(names_root(from), names_root(to)) ||
+	if (slice_eq(names_root(from), names_root(to)) ||
 	    names_is_inbox(from) || !folder_move_top(txn, from, &top) ||
 	    top.group == 0 || !find_tree(txn, to, &tree))
 		return;

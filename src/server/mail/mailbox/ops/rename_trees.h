@@ -30,9 +30,9 @@ void rename_trees_find(struct rename_trees *trees, const struct node *node,
 		       struct store_txn *txn, struct slice from,
 		       struct slice to);
 
-/* Why the names or the feature level rule out this RENAME; or NULL. */
-const char *rename_trees_refusal(const struct node *node, struct store_txn *txn,
-				 struct slice from, struct slice to);
+/* Why the names rule out this RENAME; or NULL. */
+const char *rename_trees_refusal(struct store_txn *txn, struct slice from,
+				 struct slice to);
 
 /* DIRECTORY_NO_ANYONE if "anyone" can mean more users at `to`; else 0. */
 uint8_t rename_trees_privacy(const struct node *node, struct store_txn *txn,
