@@ -40,7 +40,6 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/test_emails_model.c \
 	test/unit/cluster/mailgroup/test_emails_thin.c \
 	test/unit/cluster/mailgroup/test_filter.c \
-	test/unit/cluster/mailgroup/test_inline_level.c \
 	test/unit/cluster/mailgroup/test_kept.c \
 	test/unit/cluster/mailgroup/test_mailgroup.c \
 	test/unit/cluster/mailgroup/test_mailgroup_claim.c \

@@ -394,6 +394,11 @@ Test(peer_link, a_busy_link_sends_no_beats)
 
 	pair_init(&pair);
 	pair_up(&pair, 1000);
+	/* No further PING is sent while one is unanswered. */
+	cr_assert(peer_link_tick(&pair.a, pair.now));
+	cr_assert(peer_link_tick(&pair.b, pair.now));
+	buf_clear(&pair.a.out);
+	buf_clear(&pair.b.out);
 	pair.now += PEER_BEAT_MS;
 	peer_link_said(&pair.a, pair.now - 1);
 	cr_assert(peer_link_tick(&pair.a, pair.now));

@@ -643,7 +643,7 @@ Test(directory, a_damaged_body_is_a_refusal)
 		uint16_t kind = DIRECTORY_KIND_OF_ROW(row);
 		enum err err;
 
-		buf_add_str(&d.m.body, "\x05nonsense");
+		buf_add_str(&d.m.body, "\x05non");
 		cr_assert_neq(machine_check(&d.m, kind, 1), ERR_NONE);
 		err = machine_apply(&d.m, kind, 1);
 		cr_assert_neq(err, ERR_NONE);

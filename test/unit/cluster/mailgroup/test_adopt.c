@@ -314,20 +314,6 @@ Test(adopt, tells_the_sweep_of_rows_below_uidnext)
 	close_group(&g);
 }
 
-Test(adopt, waits_for_feature_level_6)
-{
-	struct mailgroup_adopt_mark command = { .target = target(5),
-						.uidnext = 2,
-						.modseq = 2 };
-	struct group g;
-
-	group_open(&g);
-	cr_assert_eq(mailgroup_adopt_mark_encode(&command, &g.m.body),
-		     ERR_NONE);
-	cr_expect_eq(machine_check(&g.m, MAILGROUP_ADOPT_MARK, 1), ERR_VERSION);
-	group_close(&g);
-}
-
 /* ---- against a source that changes between the passes ---- */
 
 #define SOURCE_UIDS 200

@@ -103,7 +103,8 @@ static uint32_t level_4(void *arg unused_arg)
 	return 4;
 }
 
-Test(deliver_window, a_leader_refuses_it_while_a_member_is_older)
+/* After a crash, its directory may be as old as the last checkpoint. */
+Test(deliver_window, a_leader_takes_it_whatever_level_it_has_replayed)
 {
 	struct group g;
 
@@ -112,6 +113,6 @@ Test(deliver_window, a_leader_refuses_it_while_a_member_is_older)
 	g.fsm.cluster_level = level_4;
 	cr_expect_eq(machine_check(&g.m, MAILGROUP_DELIVER_WINDOW,
 				   MAILGROUP_COMMAND_VERSION),
-		     ERR_VERSION);
+		     ERR_NONE);
 	group_close(&g);
 }
