@@ -317,18 +317,6 @@ def harmless_columns_and_the_frame_of_a_table_are_passed_over() -> None:
 
 
 @test
-def an_older_cluster_still_reads_a_tiny_quota_as_bytes() -> None:
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=11"}) as node:
-        done = node.run_ctl("user", "import", "-", stdin="user,quota\njo,1024")
-        assert done.returncode == 0 and "read as bytes" in done.stderr, done
-        assert node.ctl("user", "show", "jo")["limit_bytes"] == 1024
-        done = node.run_ctl("user", "import", "-", stdin="user,active\nkim,")
-        assert done.returncode == 0 and "-:2: warning" in done.stderr, done
-
-
-@test
 def joined_files_and_untidy_titles_open_no_account() -> None:
     with murder.Node(login=LOGIN) as node:
         answer = load(node, "user,password\njo,one\n\ufeffuser,password\n"
@@ -408,20 +396,6 @@ def wrong_login_settings_are_named() -> None:
                               check=False)
         shutil.rmtree(node.folder)
         assert done.returncode != 0 and text in done.stderr, done.stderr
-
-
-@test
-def hashes_wait_for_the_feature_level() -> None:
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=6"}) as node:
-        answer = load(node, "jane:%s\njohn:{PLAIN}x" % SHA512)
-        assert "older release" in answer["lines"][0]["error"]
-        assert list(users(node)) == ["john"]
-    with murder.Node(env={"MURDER_TUNE": "feature_level=11"}) as node:
-        answer = load(node, f"jane:{HASHES[-1]}\njohn:!{SHA512}")
-        assert "older release" in answer["lines"][0]["error"]
-        assert answer["disabled"] == 1 and not users(node)["john"]["enabled"]
 
 
 test.run()

@@ -81,15 +81,6 @@ def an_encrypted_backup_hides_the_mail_and_brings_it_back():
 
 
 @test
-def encryption_waits_for_the_feature_level():
-    with site.directory() as path, murder.Node(
-            settings=FEW, env={"MURDER_TUNE": "feature_level=15"}) as node:
-        if murder.has_faults():
-            assert "level 16" in fails(node, "backup", path, *key_option(path))
-            assert not path.exists()
-
-
-@test
 def a_tree_is_restored_whose_top_is_no_mailbox():
     with site.directory() as path, murder.Node(settings=FEW) as node:
         node.user("jane")

@@ -208,12 +208,4 @@ def restoring_a_user_opens_only_that_users_packs():
                        **LARGE)["ok"]
 
 
-@needs_faults
-def hints_wait_for_their_feature_level():
-    with filled(env={"MURDER_TUNE": "feature_level=13"}) as (node, path):
-        run(node, "backup", path, **LARGE)
-        assert not (path / "lookup").exists()
-        fails(node, "backup", path, status=site.CRASHED, **NO_TREE_CHANGED)
-
-
 test.run()

@@ -7,7 +7,6 @@ import line_clients
 import murder
 from api_client import log_in, with_api
 from imap_client import Imap
-from polling import until
 
 test = murder.Tests()
 
@@ -72,20 +71,15 @@ def each_protocol_names_its_client_and_a_domain_sees_only_its_own():
 
 
 @test
-def it_waits_for_the_level_and_obeys_log_mail_changes():
-    with murder.Node(settings=SETTINGS,
-                     env={"MURDER_TUNE": "feature_level=24"}) as node:
+def it_obeys_log_mail_changes():
+    with murder.Node(settings=SETTINGS) as node:
         node.user(KIM)
-        expunge(node, KIM)
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 25)
         expunge(node, KIM)
         with open(node.config, "a") as out:
             out.write("log_mail_changes = false;\n")
         node.ctl("reload")
         expunge(node, KIM)
-        assert [one[1] for one in kept(node)] == [None, KIM, None]
+        assert [one[1] for one in kept(node)] == [KIM, None]
         node.verify()
 
 

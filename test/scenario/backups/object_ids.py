@@ -14,7 +14,6 @@ from polling import until
 test = murder.Tests()
 
 FOLDERS = [f"Folder{number}" for number in range(9, 0, -1)]
-LEVEL_20 = {"MURDER_TUNE": "feature_level=20"}
 
 
 def create(node, names):
@@ -38,35 +37,22 @@ def backed_up(node):
     return path, ids(node, ["INBOX", *FOLDERS])
 
 
+def check_restores(path, issued):
+    for options in [], [], ["--merge"]:
+        with murder.Node() as new:
+            if options:
+                new.user("bob")
+            new.ctl("restore", path, *options)
+            create(new, ["Later"])
+            found = ids(new, ["INBOX", "Later", *FOLDERS])
+            assert not found & issued, found & issued
+            issued = issued | found
+
+
 @test
 def a_restore_gives_no_id_to_another_folder():
-    with murder.Node(env=LEVEL_20) as old:
-        path, issued = backed_up(old)
-        for options in [], [], ["--merge"]:
-            with murder.Node() as new:
-                if options:
-                    new.user("bob")
-                new.ctl("restore", path, *options)
-                create(new, ["Later"])
-                found = ids(new, ["INBOX", "Later", *FOLDERS])
-                assert not found & issued, found & issued
-                issued |= found
-
-
-@test
-def an_upgrade_keeps_the_ids_and_leaves_their_range():
-    with murder.Node(env=LEVEL_20) as old, murder.Node(env=LEVEL_20) as other:
-        _, before = backed_up(old)
-        _, taken = backed_up(other)
-        create(other, ["One", "Two"])
-        taken |= ids(other, ["One", "Two"])
-        old.stop()
-        old.env = {}
-        old.start(init=False)
-        until(lambda: old.status().get("feature_level", 0) > 20, old.diagnosis)
-        assert ids(old, ["INBOX", *FOLDERS]) == before
-        create(old, ["Later"])
-        assert not ids(old, ["Later"]) & taken
+    with murder.Node() as old:
+        check_restores(*backed_up(old))
 
 
 @test

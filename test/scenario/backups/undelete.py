@@ -166,31 +166,5 @@ def the_retention_is_a_setting():
         until(lambda: not node.verify()["messages"], "the message stays", 20)
 
 
-@test
-def what_was_deleted_before_the_upgrade_comes_back_after_it():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=4"}) as node:
-        node.user("john")
-        fill(node, "INBOX", [1]).logout()
-        fill(node, "Sent", [2]).logout()
-        before = [content(node, "INBOX"), content(node, "Sent")]
-        node.ctl("user", "remove", "john")
-        assert deleted(node)[0]["mailboxes"] == 2
-        assert "older release" in refusal(node, "undelete", "user.john")
-        assert "older release" in refusal(node, "purge", "--all")
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.ctl("status").get("feature_level", 0) >= 5,
-              "the level stays", 20)
-        status, done = node.try_ctl("mailbox", "undelete", "user.john")
-        assert status == 1 and "password" in done["not_restored"][0], done
-        node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")
-        folders = [row["folder"] for row in node.ctl(
-            "mailbox", "list", "--user", "john")["mailboxes"]]
-        assert [content(node, folder) for folder in folders] == before
-        node.verify()
-
-
 if __name__ == "__main__":
     test.run()

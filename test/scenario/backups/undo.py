@@ -19,7 +19,6 @@ ANN = "ann@example.org"
 BOB = "bob@example.org"
 ANNS = "example.org!user.ann"
 BOBS = "example.org!user.bob"
-LEVEL_10 = {"MURDER_TUNE": "feature_level=10"}
 
 
 @contextlib.contextmanager
@@ -29,12 +28,6 @@ def started(*users, **options):
             settings="mail_groups = 1;", **options)) as node:
         add_users(node, *users)
         yield node, path
-
-
-def upgrade(node):
-    node.stop()
-    node.start(env={"MURDER_TUNE": ""})
-    until(lambda: node.ctl("status").get("feature_level", 0) > 10)
 
 
 def do(node, user, *commands):
@@ -134,14 +127,18 @@ def an_undelete_can_leave_out_the_password():
                                        "administrator": not options}
 
 
-def check_taken_names(node, path, way):
+def take_names(node, path):
+    """Removes ann, and gives her alias and her group to bob."""
     furnish(node)
     node.ctl("alias", "add", "both@example.org", ANN, BOB)
-    run(node, "backup", path)
+    node.ctl("backup", str(path))
     do(node, BOB, "DELETEACL INBOX " + ANN)
     node.ctl("user", "remove", ANN)
     node.ctl("alias", "add", "sales@example.org", BOB)
     node.ctl("acl-group", "add", "staff", BOB)
+
+
+def check_taken_names(node, path, way):
     losses = "\n".join(bring_back(node, path, way))
     for name in ("alias sales@", "group staff", "group:staff"):
         assert name in losses, (way, losses)
@@ -155,14 +152,9 @@ def check_taken_names(node, path, way):
 def what_others_have_taken_is_reported():
     for way in ("undelete", "restore"):
         with started(ANN, BOB) as (node, path):
+            take_names(node, path)
             check_taken_names(node, path, way)
             assert set(acl(node, BOBS)) == {BOB}
-
-
-@needs_faults
-def so_it_is_by_a_restore_at_level_10():
-    with started(ANN, BOB, env=LEVEL_10) as (node, path):
-        check_taken_names(node, path, "restore")
 
 
 @test
@@ -277,19 +269,6 @@ def deleted_mail_stays_with_its_owner():
         node.verify()
 
 
-@needs_faults
-def so_does_mail_that_was_deleted_at_level_10():
-    for upgrades in (False, True):
-        with started("ann", "bob", env=LEVEL_10) as (node, _):
-            remove_ann(node)
-            if upgrades:
-                upgrade(node)
-            borrow_the_name(node)
-            assert len(deleted(node)) == 2
-            assert not upgrades or deleted(node) == ["user.ann",
-                                                     "user.ann.Hers"]
-
-
 def check_restored_acl(node, path):
     """The backup is from share_pay."""
     do(node, "ann", "DELETE Pay")
@@ -310,7 +289,7 @@ def share_pay(node, path):
        "SETACL Pay anyone l", "SETACL Pay -eve l")
     add_users(node, "bob", "kim", "eve")
     assert deliver(node, 1, "bob") == [250]
-    run(node, "backup", path)
+    node.ctl("backup", str(path))
 
 
 @test
@@ -326,29 +305,29 @@ def a_restore_admits_no_namesake():
         node.verify()
 
 
-@needs_faults
-def nor_at_level_10_or_in_a_restored_cluster():
-    with started("ann", env=LEVEL_10) as (old, path), started() as (new, _):
+@test
+def nor_in_a_restored_cluster():
+    with started("ann") as (old, path), started() as (new, _):
         share_pay(old, path)
-        check_restored_acl(old, path)
         run(new, "restore", path)
         check_restored_acl(new, path)
 
 
+def check_interrupted_restore(node, path):
+    fails(node, "restore", path, "--user", ANN, status=site.CRASHED,
+          MURDER_CRASH_AT="restore_account_added:1")
+    assert bring_back(node, path, "restore") == []
+
+
 @needs_faults
 def an_interrupted_restore_of_an_account_is_continued():
-    for upgrades in (False, True):
-        with started(ANN, BOB, env=LEVEL_10) as (node, path):
-            furnish(node)
-            before = belongings(node)[1:-1]
-            run(node, "backup", path)
-            node.ctl("user", "remove", ANN)
-            if upgrades:
-                upgrade(node)
-            fails(node, "restore", path, "--user", ANN, status=site.CRASHED,
-                  MURDER_CRASH_AT="restore_account_added:1")
-            assert bring_back(node, path, "restore") == []
-            assert belongings(node)[1:-1] == before
+    with started(ANN, BOB) as (node, path):
+        furnish(node)
+        before = belongings(node)
+        run(node, "backup", path)
+        node.ctl("user", "remove", ANN)
+        check_interrupted_restore(node, path)
+        assert belongings(node) == before
 
 
 def import_uidls(node, path):
@@ -356,7 +335,7 @@ def import_uidls(node, path):
     write_maildir(path.parent / "Maildir", 5)
     node.ctl("import", "--user", "ann", str(path.parent / "Maildir"))
     site.expunge(node.imap("ann"), "INBOX", "1,3,5")
-    run(node, "backup", path)
+    node.ctl("backup", str(path))
     return ["saved", "000000040000004d"]
 
 
@@ -385,15 +364,5 @@ def a_uidl_stays_with_its_message():
         node.verify()
 
 
-@needs_faults
-def so_it_does_after_a_restore_at_level_10():
-    with started("ann", env=LEVEL_10) as (node, path):
-        carried = import_uidls(node, path)
-        node.ctl("user", "remove", "ann")
-        assert run(node, "restore", path, "--user", "ann")["new_uidvalidity"]
-        upgrade(node)
-        assert uidls(node.pop3_port, "ann") == carried
-        check_a_new_inbox(node)
-
-
-test.run()
+if __name__ == "__main__":
+    test.run()

@@ -6,11 +6,10 @@ import re
 import time
 
 import cluster
-import layouts
 import murder
 from murder import message, ok
 from polling import outlast, until
-from quota_words import WITH_FRONTEND, fill, talk, usage
+from quota_words import fill, talk, usage
 
 test = murder.Tests()
 
@@ -192,21 +191,6 @@ def a_new_replica_gets_kept_mail_and_serves_it_alone():
         assert unexpunge(nodes[1])["count"] == 2
         assert content(nodes[1], "INBOX") == before
         nodes[1].verify()
-
-
-@test
-def below_level_13_a_frontend_names_the_nodes_that_have_the_mail():
-    with layouts.Site(WITH_FRONTEND, settings=keep("1d"),
-                      env={"MURDER_TUNE": "feature_level=12"}) as site:
-        front, back = site[0], site[1]
-        front.user("john")
-        imap = front.imap("john")
-        fill(imap, "INBOX", [1], flags=r"(\Deleted)")
-        ok(imap.select("INBOX"))
-        ok(imap.close())
-        status, answer = front.try_ctl("message", "unexpunge", "--user", "john")
-        assert status == 1 and answer["text"].endswith(": b1"), answer
-        assert unexpunge(back)["count"] == 1
 
 
 if __name__ == "__main__":

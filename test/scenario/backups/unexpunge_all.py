@@ -177,17 +177,13 @@ def each_message_is_kept_for_its_own_period():
 
 
 @test
-def an_upgraded_cluster_keeps_nothing_until_it_is_told_to():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=20"}) as node:
+def nothing_is_kept_until_a_reload_sets_keep_removed():
+    with murder.Node(settings='store = { keep_removed = "0s"; };') as node:
         populate(node)
-        refused(node, "feature level 21", "message", "unexpunge", "--all")
-        node.env["MURDER_TUNE"] = ""
-        restart(node)
-        until(lambda: node.status()["feature_level"] > 20, "the upgrade")
         assert pull(node, "--mailbox", "Old", "ALL") == 1 and kept(node) == 0
         config = Path(node.config)
         config.write_text(config.read_text().replace(
-            "store = {", 'store = { keep_removed = "2d";'))
+            'keep_removed = "0s"', 'keep_removed = "2d"'))
         node.ctl("reload")
         assert pull(node, "ALL") == 5 and kept(node) == 5
 

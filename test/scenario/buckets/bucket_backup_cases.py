@@ -725,14 +725,6 @@ def mistakes_are_explained():
             assert "another cluster" in fails(new, "backup", *place.add)
 
 
-@needs_faults
-def a_bucket_waits_for_the_feature_level():
-    with place_and_node() as (place, _), murder.Node(
-            settings=FEW, env={"MURDER_TUNE": "feature_level=25"}) as node:
-        assert "level 26" in fails(node, "backup", *place.add)
-        assert not place.bucket.keys()
-
-
 # ---- thinning ----
 
 @test

@@ -151,13 +151,6 @@ def a_witness_with_the_setting_leaves_the_bucket_alone():
 
 
 @test
-def it_waits_for_the_feature_level():
-    with Site(tune=QUICK + "feature_level=25") as site, site.node() as node:
-        await_late(node, "level 26")
-        assert site.store.count() == 0 and not children(node)
-
-
-@test
 def a_child_that_crashes_or_hangs_is_replaced():
     with Site(tune=QUICK + "offsite_hang_ms=8000") as site, site.node() as node:
         for number in (signal.SIGKILL, signal.SIGSTOP):

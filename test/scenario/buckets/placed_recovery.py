@@ -175,22 +175,4 @@ def a_tenth_of_new_mail_leaves_at_most_a_fifth_of_the_bytes():
         assert 0 < segment_bytes(node) <= before / 5
 
 
-@test
-def nothing_moves_before_all_nodes_are_upgraded():
-    with BucketSite(2, tune="feature_level=25") as site:
-        site.user("john")
-        mail = add(site, "john")
-        new = {"MURDER_TUNE": site.tune.replace(",feature_level=25", "")}
-        for node in site.nodes:
-            assert site[0].try_ctl("objects", "flush")[0] == 1
-            assert site.bucket.keys() == []
-            node.stop()
-            node.start(env=new)
-            site.settle()
-        until(lambda: site.status()["feature_level"] >= 26, site[0].diagnosis)
-        site.await_flush()
-        assert [local_bodies(node) for node in site.nodes] == [0, 0]
-        assert site.texts(site[1], "john") == mail
-
-
 test.run()

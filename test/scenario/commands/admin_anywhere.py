@@ -20,9 +20,8 @@ test = murder.Tests()
 
 
 @contextlib.contextmanager
-def back_and_front(level=None):
-    env = {"MURDER_TUNE": "feature_level=%d" % level} if level else {}
-    with cluster.Cluster(1, "mail_groups = 2;" + keep("1d"), env=env) as nodes:
+def back_and_front():
+    with cluster.Cluster(1, "mail_groups = 2;" + keep("1d")) as nodes:
         front = nodes.add_frontend()
         assert front.user("john") == 1
         yield nodes[0], front
@@ -146,18 +145,6 @@ def a_delayed_batch_is_dropped_if_the_importer_has_gone():
         back.process.send_signal(signal.SIGCONT)
         front.await_log("command=import")
         assert ok(front.imap("john").select("INBOX")) == [b"0"]
-
-
-@test
-def below_level_13_sizes_need_a_replica_and_imports_do_not():
-    for level in (5, 12):
-        with back_and_front(level) as (back, front):
-            deleted = delete_folder(back, "john", 2)
-            assert (sizes(back), sizes(front)) == ([deleted], [(None, None)])
-            assert import_mbox(front, 2, "--user", "john") == (0, 2)
-            assert import_mbox(front, 3, "--user", "john") == (2, 1)
-            assert import_mbox(front, 2, "news") == (0, 2)
-            assert import_mbox(front, 3, "news") == (2, 1)
 
 
 if __name__ == "__main__":

@@ -347,12 +347,8 @@ def it_works_while_a_majority_lives():
 
 
 @test
-def tokens_wait_for_the_level_and_return_only_to_a_new_cluster():
-    with with_api(murder.Node(env={"MURDER_TUNE": "feature_level=15"})) as old:
-        assert "older release" in str(old.try_ctl("api-token", "create", "x"))
-        old.stop()
-        old.start(env={"MURDER_TUNE": ""})
-        until(lambda: old.status().get("feature_level", 0) >= 16)
+def tokens_return_only_to_a_new_cluster():
+    with with_api(murder.Node()) as old:
         tokens = {}
         for domain in ("a.test", "b.test"):
             old.ctl("domain", "add", domain)

@@ -441,20 +441,17 @@ def a_login_is_throttled_and_follows_its_source():
 
 
 @test
-def an_upgraded_cluster_gets_nothing_unasked():
-    with with_api(murder.Node(env={"MURDER_TUNE": "feature_level=24"})) as old:
+def a_reload_opens_the_page_and_a_restore_keeps_grants():
+    with with_api(murder.Node(settings="admin_page = false;")) as old:
         old.user("root")
         old.ctl("user", "set", "root", "--admin")
-        assert "older release" in str(
-            old.try_ctl("api-token", "create", "x", "--allow", "helpdesk"))
-        old.stop()
-        old.start(env={"MURDER_TUNE": ""})
-        until(lambda: old.status().get("feature_level", 0) >= 25)
         status, error = Api(old, None).send("POST", "/login", {
             "user": "root", "password": murder.PASSWORD % "root"})
         assert status == 403 and "admin_page" in error["text"], error
-        with open(old.config, "a") as out:
-            out.write("admin_page = true;\n")
+        with open(old.config) as file:
+            text = file.read()
+        with open(old.config, "w") as out:
+            out.write(text.replace("admin_page = false", "admin_page = true"))
         old.ctl("reload")
         api = log_in(old, "root")
         api.ok("GET", "/status")

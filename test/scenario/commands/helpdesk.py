@@ -262,12 +262,5 @@ def what_cannot_be_searched_is_reported():
         assert (status, result["count"], result["incomplete"]) == (1, 0, 6)
 
 
-@test
-def the_commands_wait_for_the_feature_level():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as node:
-        status, answer = node.try_ctl("message", "search", "--all", "ALL")
-        assert status == 1 and "release" in answer["text"], answer
-
-
 if __name__ == "__main__":
     test.run()

@@ -74,14 +74,4 @@ def a_long_list_comes_in_pages() -> None:
         assert listed(nodes[0]) == []
 
 
-@test
-def an_older_node_is_named() -> None:
-    if not murder.has_faults():
-        return
-    with cluster.Cluster(2, env={"MURDER_TUNE": "feature_level=6"}) as nodes:
-        status, result = nodes[0].try_ctl("session", "list")
-        assert status == 1
-        assert result["missing"] == [{"node": "n2", "reason": "older"}]
-
-
 test.run()

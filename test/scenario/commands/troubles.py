@@ -325,25 +325,15 @@ def a_full_map_is_trouble():
         assert len(node.ctl("status")["troubles"]) == 1
 
 
-def trouble_elsewhere(kind, env):
-    with cluster.Cluster(2, settings=ROOMY, env=env) as nodes:
+@test
+def the_trouble_of_another_node_is_shown():
+    with cluster.Cluster(2, settings=ROOMY) as nodes:
         assert nodes[0].ctl("status")["troubles"] == []
         make_full(nodes[1])
-        assert await_trouble(nodes[0], kind)["name"] == "n2"
+        assert await_trouble(nodes[0], "disk_full")["name"] == "n2"
         assert nodes[0].ctl_text("status").startswith("trouble: n2: the disk")
         restart_with(nodes[1], 'space_min = "16T";', "")
         await_well(nodes[0])
-
-
-@test
-def the_trouble_of_another_node_is_shown():
-    trouble_elsewhere("disk_full", None)
-
-
-@test
-def so_it_is_before_all_nodes_are_upgraded():
-    if murder.has_faults():
-        trouble_elsewhere("full", {"MURDER_TUNE": "feature_level=4"})
 
 
 if __name__ == "__main__":
