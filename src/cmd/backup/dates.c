@@ -21,10 +21,7 @@
 
 uint64_t dates_now_ms(const json_t *info)
 {
-	uint64_t time_ms = field_number(info, "time_ms");
-
-	/* An older daemon does not report it. */
-	return time_ms ? time_ms : clock_wall_ms(io_clock());
+	return field_number(info, "time_ms");
 }
 
 static uint64_t named_ms(const struct archive *archive, size_t n)
@@ -85,7 +82,6 @@ uint64_t dates_of_new(struct archive *archive, const json_t *info,
 {
 	size_t count = json_array_size(archive->snapshots);
 	uint64_t last_ms = count ? dates_order_ms(archive, count - 1) : 0;
-	/* Absent while an older murderctl, which sorts by name, may be used. */
 	uint64_t reached_ms = field_number(info, "reached_ms");
 
 	if (reached_ms != 0 && reached_ms + SLACK_MS < began_ms)

@@ -125,6 +125,15 @@ enum err request(struct ctl *ctl, const char *command, json_t *args,
 	return err;
 }
 
+bool request_info(struct ctl *ctl, json_t *args, json_t **info_r)
+{
+	if (request(ctl, "backup.info", args, info_r))
+		return false;
+	return field_flag(*info_r, "has_feed") ||
+	       tell("murderd or its cluster is too old for this murderctl; "
+		    "finish the upgrade, or use the murderctl of that release");
+}
+
 json_t *request_if_local(const struct ctl *ctl, const char *command,
 			 json_t *args)
 {

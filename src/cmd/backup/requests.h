@@ -35,6 +35,12 @@ must_use enum err request(struct ctl *ctl, const char *command, json_t *args,
 			  json_t **result_r);
 
 /*
+ * The same for "backup.info". It also fails if the daemon is too old to back up
+ * or restore correctly with this program.
+ */
+must_use bool request_info(struct ctl *ctl, json_t *args, json_t **info_r);
+
+/*
  * For a command that needs no daemon: one try on a connection of its own. It
  * prints nothing, and borrows `args`. NULL: no daemon here gives a result.
  */

@@ -131,13 +131,13 @@ void tree_layers_compare(struct tree_list *before, struct tree_list *now,
 }
 
 json_t *tree_layers_put(struct blobs *blobs, const json_t *others,
-			struct tree_list *trees, bool with_stamps)
+			struct tree_list *trees)
 {
 	struct buf text = { 0 };
 	json_t *hash;
 
 	tree_list_sort(trees);
-	tree_list_encode(trees, others, with_stamps, &text);
+	tree_list_encode(trees, others, true, &text);
 	/* It may fit without the stamps. */
 	if (text.len > BACKUP_DOCUMENT_MAX) {
 		buf_clear(&text);
@@ -206,7 +206,7 @@ size_t tree_layers_store(struct blobs *blobs, json_t *hashes,
 	while (json_array_size(hashes) >= n)
 		json_array_remove(hashes, n - 1);
 	layer = FIELDS("removed", names);
-	field_append(hashes, tree_layers_put(blobs, layer, &own, true));
+	field_append(hashes, tree_layers_put(blobs, layer, &own));
 	json_decref(layer);
 	tree_list_fini(&own);
 	return n;

@@ -45,6 +45,6 @@ bool tree_layers_differ(struct blobs *blobs, const json_t *before,
 /* Stores a document with the keys of `others` and the trees. Returns its hash.
  */
 json_t *tree_layers_put(struct blobs *blobs, const json_t *others,
-			struct tree_list *trees, bool with_stamps);
+			struct tree_list *trees);
 
 #endif

@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <poll.h>
 
-#include "base/feature/feature.h"
 #include "cmd/backup/restore/lost_objects.h"
 #include "cmd/ctl_command.h"
 
@@ -20,7 +19,6 @@ struct repair_job {
 	struct ctl *ctl;
 	struct blobs *blobs; /* NULL: there is no backup */
 	bool fetches_failed;
-	bool may_have_objects; /* by the cluster's feature level */
 	uint64_t found;        /* messages, by verify */
 	uint64_t table_errors; /* likewise */
 	uint64_t restored;
@@ -80,9 +78,6 @@ static void repair_groups(struct repair_job *job)
 	job->err = request(job->ctl, "status", json_object(), &status);
 	groups = json_object_get(status, "cluster_groups");
 	count = json_array_size(groups);
-	job->may_have_objects =
-		level_has((uint32_t)field_number(status, "feature_level"),
-			  FEATURE_OBJECTS);
 	if (!job->err && count == 0) {
 		(void)tell("this node cannot read the list of groups; see "
 			   "`murderctl status`");
@@ -113,8 +108,7 @@ static void repair_objects(struct repair_job *job)
 	struct objects_extent extent;
 	enum err err;
 
-	if (!job->blobs || !job->may_have_objects || job->err == ERR_CORRUPT ||
-	    job->err == ERR_CLOSED)
+	if (!job->blobs || job->err == ERR_CORRUPT || job->err == ERR_CLOSED)
 		return;
 	extent = objects_extent(job->ctl);
 	if (extent.live_bytes == 0) {

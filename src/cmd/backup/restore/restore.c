@@ -12,7 +12,6 @@
 
 #include "base/digest.h"
 #include "base/fault.h"
-#include "base/feature/feature.h"
 #include "base/text/printable.h"
 #include "base/text/units.h"
 #include "cmd/backup/dates.h"
@@ -62,13 +61,8 @@ static bool cluster_is_ready(struct restore *restore)
 	bool good = true;
 	const char *restoring = field_string(info, "restoring");
 
-	if (!field_flag(info, "can_restore"))
-		good = tell("some nodes run an older release: upgrade them "
-			    "first");
-	else if (restore->drill && !field_flag(info, "can_drill"))
-		good = tell("%s", feature_refusal(FEATURE_COPIES));
-	else if (restore->whole && *restoring &&
-		 strcmp(restoring, restore->snapshot) != 0)
+	if (restore->whole && *restoring &&
+	    strcmp(restoring, restore->snapshot) != 0)
 		good = tell("the restore of snapshot %s has not finished; "
 			    "continue it with --at %s, or add this one with "
 			    "--merge",
@@ -541,7 +535,7 @@ static void print_chosen_time(const struct restore *restore, const char *at)
 
 static bool choose_snapshot(struct restore *restore, const char *at)
 {
-	if (request(restore->ctl, "backup.info", json_object(), &restore->info))
+	if (!request_info(restore->ctl, json_object(), &restore->info))
 		return false;
 	restore->snapshot = restore_choose_snapshot(restore, at);
 	if (!restore->snapshot)
@@ -583,13 +577,6 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		(void)tell("warning: snapshot %s may lack messages; --at "
 			   "chooses an earlier one",
 			   restore->snapshot);
-	if (restore_daemon_is_old(restore) && restore->into)
-		return tell("--into needs a newer murderd; restart it first");
-	if (restore_daemon_is_old(restore) && !restore->whole)
-		(void)tell(
-			"warning: murderd is of an older release, which takes "
-			"a new user of an old name for the same person and "
-			"does not restore rights in others' folders");
 	if (restore->to && restore_why_no_target(choice->mailbox))
 		return tell("%s is %s; leave out --to", choice->folder,
 			    restore_why_no_target(choice->mailbox));

@@ -191,12 +191,6 @@ must_use enum err restore_redirect(struct restore *restore, const json_t *tree);
 /* The id in the snapshot of the user that an ACL identifier means, or 0. */
 uint64_t restore_identify(struct restore *restore, struct slice identifier);
 
-/* The daemon is of a release without restore.person and "rights" records. */
-static inline bool restore_daemon_is_old(const struct restore *restore)
-{
-	return !json_object_get(restore->info, "default_domain");
-}
-
 /* ---- restore_rosters.c ---- */
 
 /* Does the name of this "alias" or "group" evidently mean another by now? */

@@ -164,8 +164,6 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 {
 	struct id_key key = id_key_of(field_number(user, "id"));
 
-	if (restore_daemon_is_old(restore))
-		return NULL;
 	if (json_object_get(user, "shares"))
 		return json_object_get(user, "shares");
 	if (restore->shares)

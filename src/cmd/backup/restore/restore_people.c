@@ -6,7 +6,6 @@
 #include "cmd/backup/restore/restore.h"
 
 #define MARK_CLUSTER_DIGITS 16
-#define MAILBOXES_ASKED_MAX 100
 
 /* What all spellings of a name share. */
 static const char *spelling_key(const struct restore *restore,
@@ -111,38 +110,6 @@ static enum err ask(struct restore *restore, uint64_t user, json_t *args,
 	return err;
 }
 
-/* Any mailbox that still exists leads to the user. Takes over the tree. */
-static enum err ask_old_daemon(struct restore *restore,
-			       const struct tree_entry *entry, json_t *tree,
-			       json_t **person_r)
-{
-	struct id_key id = id_key_of(entry->id);
-	json_t *ids = json_array();
-	const json_t *record;
-	json_t *owner;
-	enum err err;
-
-	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
-		if (json_array_size(ids) < MAILBOXES_ASKED_MAX)
-			json_array_append(ids, json_object_get(record, "id"));
-	json_decref(tree);
-	err = request(restore->ctl, "restore.look",
-		      json_pack("{s:s, s:s, s:I, s:o}", "cluster",
-				field_string(restore->root, "cluster"), "user",
-				entry->user, "root", (json_int_t)entry->id,
-				"mailboxes", ids),
-		      person_r);
-	if (err)
-		return err;
-	owner = json_object_get(*person_r, "owner");
-	field_set(*person_r, "name",
-		  owner ? json_incref(owner) : json_string(entry->user));
-	field_set(*person_r, "exists",
-		  json_boolean(owner || field_flag(*person_r, "has_user")));
-	field_set(restore->people, id.text, *person_r);
-	return ERR_NONE;
-}
-
 enum err restore_person(struct restore *restore, uint64_t id, json_t **person_r)
 {
 	struct id_key key = id_key_of(id);
@@ -157,8 +124,6 @@ enum err restore_person(struct restore *restore, uint64_t id, json_t **person_r)
 	if (*person_r || !entry)
 		return ERR_NONE;
 	tree = archive_tree(&restore->archive, entry);
-	if (restore_daemon_is_old(restore))
-		return ask_old_daemon(restore, entry, tree, person_r);
 	account = json_array_get(json_object_get(tree, "records"), 0);
 	inbox = json_array_get(json_object_get(tree, "mailboxes"), 0);
 	args = json_pack(
@@ -204,7 +169,7 @@ enum err restore_id_of(struct restore *restore, uint64_t id, uint64_t *today_r)
 	if (err || *today_r != 0)
 		return err;
 	(void)tell("cannot restore the calendar alarms of %s: the user was "
-		   "removed, or murderd is older than the backup",
+		   "removed",
 		   field_string(person, "name"));
 	return ERR_CANNOT;
 }

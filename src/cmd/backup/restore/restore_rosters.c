@@ -1,7 +1,7 @@
 /*
- * The cluster records when the name of an alias or group changes its meaning,
- * but only from feature level 11. For an earlier snapshot, a name means another
- * if it has members and none of them was a member then.
+ * The cluster records when the name of an alias or group changes its meaning.
+ * A snapshot without an "index" is older than those records. For it, a name
+ * means another if it has members and none of them was a member then.
  */
 #include "base/text/letter_case.h"
 #include "cmd/backup/restore/restore.h"

@@ -110,9 +110,7 @@ static void build_on_last_pass(struct backup *backup)
 		*last = backup->trees;
 		backup->trees = (struct tree_list){ 0 };
 	}
-	backup->follows_users =
-		backup->passes == 0 ||
-		(backup->counts_renames && take_may_cut(backup));
+	backup->follows_users = backup->passes == 0 || take_may_cut(backup);
 	backup->last_mailboxes = 0;
 	for (size_t i = 0; i < last->count; i++)
 		if (!backup->follows_users || last->at[i].id == 0 ||
@@ -308,10 +306,8 @@ static void begin_snapshot(struct backup *backup, const json_t *info)
 	}
 	backup->passes = 0;
 	backup->listings = 0;
-	backup->has_feed =
-		field_flag(info, "has_feed") && TUNED(backup_feed, 1) != 0;
+	backup->has_feed = TUNED(backup_feed, 1) != 0;
 	backup->moves_unknown = false;
-	backup->counts_renames = json_object_get(info, "groups") != NULL;
 	backup->taker.halted = json_object_get(info, "halted");
 	backup->taker.waited_in_vain = backup->taker.defers = false;
 	backup->taker.progress.done = 0;
@@ -366,8 +362,7 @@ json_t *backup_store_root(struct backup *backup, const json_t *info)
 		json_object_set(root, "layers", backup->layers);
 		hash = blobs_put(blobs, root);
 	} else {
-		hash = tree_layers_put(blobs, root, &backup->trees,
-				       field_flag(info, "hints"));
+		hash = tree_layers_put(blobs, root, &backup->trees);
 	}
 	json_decref(root);
 	return hash;

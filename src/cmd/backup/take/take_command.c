@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/fault.h"
-#include "base/feature/feature.h"
 #include "base/text/units.h"
 #include "cmd/backup/bucket/read_back.h"
 #include "cmd/backup/dates.h"
@@ -221,7 +220,7 @@ static bool use_archive(struct command *command)
 	command->continues = same;
 	json_decref(command->last_info);
 	command->last_info = json_incref(command->info);
-	archive->lists_documents = field_flag(command->info, "hints");
+	archive->lists_documents = true;
 	if (!owner_admit(archive, command->info, command->takes_over,
 			 &command->owner))
 		return false;
@@ -278,8 +277,7 @@ static bool add_snapshot(struct command *command)
 	good = archive_add(archive, buf_cstr(&name), summary);
 	/* The file is only a hint, and has an entry for every blob. */
 	if (good && !command->continues)
-		archive_update_lookup(archive,
-				      field_flag(command->info, "hints"));
+		archive_update_lookup(archive, true);
 	if (good) {
 		command->summary = json_copy(summary);
 		field_set(command->summary, "snapshot", buf_cstr(&name));
@@ -337,7 +335,8 @@ static void pass_over_down_groups(struct command *command)
 
 static bool ask_cluster(struct command *command)
 {
-	if (request(command->ctl, "backup.info",
+	if (!request_info(
+		    command->ctl,
 		    FIELDS("address", findings_address(command->line->args[0])),
 		    &command->info))
 		return false;
@@ -347,12 +346,6 @@ static bool ask_cluster(struct command *command)
 		return tell("the restore of snapshot %s has not finished; run "
 			    "`murderctl restore` again first",
 			    field_string(command->info, "restoring"));
-	if (command->line->options[OPT_KEY_FILE] &&
-	    !field_flag(command->info, "can_encrypt"))
-		return tell("%s", feature_refusal(FEATURE_ENCRYPTED_BACKUPS));
-	if ((command->period_ms > 0 || s3_is_url(command->line->args[0])) &&
-	    !field_flag(command->info, "has_feed"))
-		return tell("%s", feature_refusal(FEATURE_CONTINUOUS_BACKUP));
 	return true;
 }
 

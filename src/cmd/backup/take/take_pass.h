@@ -14,9 +14,8 @@
 struct backup {
 	struct taker taker;
 	struct archive archive;
-	unsigned passes;     /* that have ended */
-	uint64_t listings;   /* of trees, in all of them */
-	bool counts_renames; /* the directory does: from feature level 12 */
+	unsigned passes;   /* that have ended */
+	uint64_t listings; /* of trees, in all of them */
 
 	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
 			     */
@@ -29,7 +28,7 @@ struct backup {
 	json_t *removed;
 	json_t *watches; /* take_watches.h */
 
-	bool has_feed;    /* the cluster does */
+	bool has_feed;    /* tests can switch it off */
 	bool stores_feed; /* so that another process can resume it */
 	bool has_resumed; /* for this snapshot */
 	struct feed feed;

@@ -1,6 +1,6 @@
 /*
  * The request "absent" of `murderctl repair`: which messages of a group lack
- * their bodies at this replica. A node of an older release refuses it.
+ * their bodies at this replica.
  */
 #ifndef SERVER_BACKUP_ABSENT_H
 #define SERVER_BACKUP_ABSENT_H

@@ -102,12 +102,13 @@ void admin_backup_info(struct admin_call *call)
 	json_t *result;
 
 	result = FIELDS("cluster", call->node->identity.cluster, "has_users",
-			has_users(call->txn), "can_restore",
-			node_has(call->node, FEATURE_RESTORE), "kinds",
-			record_kinds());
-	if (node_has(call->node, FEATURE_DEPARTURE_SOURCES))
-		field_set(result, "groups",
-			  mail_groups(call->node, call->txn, true));
+			has_users(call->txn), "kinds", record_kinds());
+	/* The murderctl of 0.26 requires these. */
+	json_object_update_new(
+		result, FIELDS("can_restore", json_true(), "can_encrypt",
+			       json_true(), "can_drill", json_true(), "hints",
+			       json_true(), "has_feed", json_true()));
+	field_set(result, "groups", mail_groups(call->node, call->txn, true));
 	field_set(result, "leaderless",
 		  mail_groups(call->node, call->txn, false));
 	field_mark(result, "takes_findings",
@@ -116,25 +117,16 @@ void admin_backup_info(struct admin_call *call)
 		result, "damaged",
 		verified_find(call->txn, field_string(call->args, "address")));
 	field_set(result, "halted", halted_groups(call->node, call->txn));
-	field_mark(result, "hints", node_has(call->node, FEATURE_BACKUP_HINTS));
-	if (node_has(call->node, FEATURE_ENCRYPTED_BACKUPS))
-		field_set(result, "can_encrypt", json_true());
-	field_mark(result, "has_feed",
-		   node_has(call->node, FEATURE_CONTINUOUS_BACKUP));
 	field_set_number(result, "renames", directory_tree_renames(call->txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
-	if (node_has(call->node, FEATURE_CLOCK))
-		field_set_number(result, "reached_ms",
-				 node_expiry_time_ms(call->node));
+	field_set_number(result, "reached_ms", node_expiry_time_ms(call->node));
 	meta_get(call->txn, &meta);
-	if (node_has(call->node, FEATURE_UNDO))
-		field_set_number(result, "index", meta.applied_index);
+	field_set_number(result, "index", meta.applied_index);
 	field_set_text(result, "default_domain",
 		       user_names_default_domain(call->node->settings));
 	add_setting(result, "origin", call->txn, BACKUP_SETTING_ORIGIN);
 	add_restored(result, call->txn);
 	detacher_add_origin(call->node, call->txn, result);
-	field_mark(result, "can_drill", node_has(call->node, FEATURE_COPIES));
 	add_setting(result, "restoring", call->txn, BACKUP_SETTING_RESTORING);
 	field_mark(result, "can_guard",
 		   node_has(call->node, FEATURE_RESTORE_GUARD));
@@ -166,12 +158,7 @@ static void read_answered(struct query *query)
 {
 	struct admin_call *call = query->owner;
 
-	if (query->err == ERR_VERSION)
-		admin_fail(call, query->err,
-			   "this node has no replica of group %u; upgrade all "
-			   "nodes, or use a node that has every group",
-			   query->group);
-	else if (query->err)
+	if (query->err)
 		admin_fail(call, query->err,
 			   "cannot read group %u: %s; see `murderctl status`",
 			   query->group, err_text(query->err));
@@ -268,12 +255,8 @@ static json_t *describe(struct store_txn *txn, const json_t *args)
 	struct slice name = slice_str(field_string(args, "name"));
 	uint32_t value = (uint32_t)field_number(args, "uidvalidity");
 	struct directory_mailbox mailbox;
-	struct directory_user user;
 	json_t *result = json_object();
 
-	if (directory_user_find(txn, slice_str(field_string(args, "user")),
-				&user))
-		field_set(result, "has_user", json_true());
 	if (directory_uidvalidity_was_used(txn, name, value, 0))
 		field_set(result, "value_used", json_true());
 	if (!directory_mailbox_find(txn, name, &mailbox))
@@ -283,26 +266,6 @@ static json_t *describe(struct store_txn *txn, const json_t *args)
 	field_set_number(result, "id", mailbox.id);
 	field_set_number(result, "uidvalidity", mailbox.uidvalidity);
 	return result;
-}
-
-/* The present name of the user with the id "root", by one of "mailboxes". */
-static void add_owner(json_t *result, struct store_txn *txn, const json_t *args)
-{
-	struct directory_mailbox mailbox;
-	struct buf text = { 0 };
-	const json_t *id;
-
-	FIELD_EACH (json_object_get(args, "mailboxes"), id)
-		if (directory_mailbox_find_id(
-			    txn, (uint64_t)json_integer_value(id), &mailbox) &&
-		    mailbox.root == field_number(args, "root") &&
-		    names_add_owner(mailbox.name, &text)) {
-			field_set_text(result, "owner", buf_slice(&text));
-			field_set_text(result, "inbox",
-				       names_root(mailbox.name));
-			break;
-		}
-	buf_fini(&text);
 }
 
 /* The first members of the "roster" of the kind "of". */
@@ -333,9 +296,5 @@ void admin_restore_look(struct admin_call *call)
 	result = describe(call->txn, call->args);
 	if (json_object_get(call->args, "roster"))
 		add_members(result, call->txn, call->args);
-	/* Ids mean nothing in another cluster. */
-	if (strcmp(field_string(call->args, "cluster"),
-		   call->node->identity.cluster) == 0)
-		add_owner(result, call->txn, call->args);
 	admin_ok(call, result);
 }

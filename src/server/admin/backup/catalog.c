@@ -114,8 +114,6 @@ static void add_user(struct catalog *catalog, const struct directory_user *user,
 	records_of_user(catalog->txn, user, records);
 	record_add_shares(catalog->txn, user->name,
 			  user_names_default_domain(catalog->settings), tree);
-	record_of_collections(user->name, json_object_get(tree, "mailboxes"),
-			      records);
 	catalog->count += json_array_size(records);
 	field_set(tree, "records", records);
 }

@@ -390,7 +390,7 @@ void for_dovecot_add_all(const struct settings *settings, struct store_txn *txn,
 
 /* ---- readers ---- */
 
-/* Users from before feature level FEATURE_UNDO are not indexed by id. */
+/* A user may be missing from the index by id. */
 static bool find_user(struct store_txn *txn, uint64_t id,
 		      struct directory_user *user_r)
 {

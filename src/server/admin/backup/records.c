@@ -3,7 +3,6 @@
  */
 #include "server/admin/backup/records.h"
 
-#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/members/closed_group.h"
@@ -162,11 +161,12 @@ static enum directory_backend_tls tls_of(const json_t *record, const char *key)
 static enum err plan_backend(struct record_step *step)
 {
 	struct directory_backend other;
-	struct directory_counters counters;
 	struct directory_backend_put put = { {
 		.name = record_text(step, "name"),
 		.imap = record_text(step, "imap"),
 		.lmtp = record_text(step, "lmtp"),
+		.pop3 = record_text(step, "pop3"),
+		.sieve = record_text(step, "sieve"),
 		.tls = tls_of(step->record, "tls"),
 		.lmtp_tls = tls_of(step->record, "lmtp_tls"),
 		.ca = record_text(step, "ca"),
@@ -178,11 +178,6 @@ static enum err plan_backend(struct record_step *step)
 
 	if (directory_backend_find(step->txn, put.backend.name, &other))
 		return ERR_END;
-	directory_counters_get(step->txn, &counters);
-	if (level_has(counters.feature_level, FEATURE_BACKEND_PORTS)) {
-		put.backend.pop3 = record_text(step, "pop3");
-		put.backend.sieve = record_text(step, "sieve");
-	}
 	return RECORD_PROPOSE(step, BACKEND_PUT, backend_put, &put);
 }
 

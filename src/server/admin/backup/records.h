@@ -32,8 +32,7 @@ struct record_step {
 	size_t at;
 	const json_t *record; /* records[at] */
 	struct record_source source;
-	bool undo_is_on; /* the cluster has FEATURE_UNDO */
-	json_t *losses;  /* sentences, as keys */
+	json_t *losses; /* sentences, as keys */
 	struct arena *arena;
 	unsigned done; /* commands so far */
 	/* Change what exists. A plan sets it when it creates the object. */
@@ -196,13 +195,6 @@ json_t *record_of_local_mailbox(struct store_txn *txn,
 /* Of a local or a foreign mailbox; lends the record. */
 json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
 			  json_t *records);
-
-/*
- * Notes that there are calendars or address books among a user's `mailboxes`,
- * so that a release that does not know them refuses the snapshot.
- */
-void record_of_collections(struct slice user, const json_t *mailboxes,
-			   json_t *records);
 
 record_plan record_plan_mailbox;
 record_plan record_plan_collections;

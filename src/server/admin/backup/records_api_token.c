@@ -1,7 +1,6 @@
 /*
  * The records of API tokens. They follow those of the domains.
  */
-#include "base/feature/feature.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "server/admin/backup/records.h"
 
@@ -37,18 +36,12 @@ enum err record_plan_api_token(struct record_step *step)
 		.grants = (uint8_t)(field_number(step->record, "grants") &
 				    API_GRANTS_ALL),
 	};
-	struct directory_counters counters;
 	struct api_token now;
 
 	if ((step->source.is_own && !step->with_credentials) ||
 	    api_token_find(step->txn, token.name, &now) ||
 	    !record_restores_credential(step, token.name, "the API token"))
 		return ERR_END;
-	directory_counters_get(step->txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_API_TOKENS) ||
-	    (token.grants != 0 &&
-	     !level_has(counters.feature_level, FEATURE_API_GRANTS)))
-		return ERR_VERSION;
 	if (hash.len != SHA256_SIZE)
 		return ERR_INVALID;
 	memcpy(token.hash.octets, hash.data, hash.len);

@@ -1,7 +1,6 @@
 /*
  * The records of mailboxes: names, ACLs and special uses, but not the mail.
  */
-#include "base/feature/feature.h"
 #include "cluster/directory/undo/undo.h"
 #include "server/admin/backup/records.h"
 
@@ -136,13 +135,9 @@ enum err record_plan_mailbox(struct record_step *step)
 	struct directory_mailbox now;
 
 	if (!directory_mailbox_find(step->txn, create.name, &now)) {
-		struct directory_counters counters;
-
-		directory_counters_get(step->txn, &counters);
-		if (level_has(counters.feature_level, FEATURE_PRIVATE_FOLDERS))
-			create.privacy = DIRECTORY_PRIVATE_ALL;
+		create.privacy = DIRECTORY_PRIVATE_ALL;
 		/* A parent with an empty ACL would hide later siblings. */
-		if (create.privacy && !names_is_personal(create.name))
+		if (!names_is_personal(create.name))
 			create.privacy |= DIRECTORY_NO_SUPERIORS;
 		step->overwrite = true;
 		return RECORD_PROPOSE(step, CREATE, create, &create);
@@ -179,27 +174,10 @@ enum err record_plan_quarantine(struct record_step *step)
 
 /* ---- calendars and address books ---- */
 
-void record_of_collections(struct slice user, const json_t *mailboxes,
-			   json_t *records)
+/* Snapshots up to 0.26 mark the users who have any. There is nothing to do. */
+enum err record_plan_collections(struct record_step *step unused_arg)
 {
-	const json_t *record;
-
-	FIELD_EACH (mailboxes, record)
-		if (names_is_collection(
-			    slice_str(field_string(record, "name")))) {
-			(void)record_add(records, "collections", user);
-			return;
-		}
-}
-
-enum err record_plan_collections(struct record_step *step)
-{
-	struct directory_counters counters;
-
-	directory_counters_get(step->txn, &counters);
-	return !level_has(counters.feature_level, FEATURE_COLLECTIONS)
-		       ? ERR_VERSION
-		       : ERR_END;
+	return ERR_END;
 }
 
 /* ---- foreign mailboxes ---- */

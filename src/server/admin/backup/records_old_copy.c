@@ -1,7 +1,6 @@
 /*
  * The records of an old copy (old_copy.h): one for each part of its marks.
  */
-#include "base/feature/feature.h"
 #include "cluster/directory/migration/old_copy.h"
 #include "server/admin/backup/records.h"
 
@@ -61,16 +60,13 @@ enum err record_plan_old_copy(struct record_step *step)
 		.part = (uint32_t)field_number(step->record, "part"),
 		.marks = record_text(step, "marks"),
 	};
-	struct directory_counters counters;
 	struct directory_backend backend;
 	struct directory_user user;
 	struct old_copy now;
 	bool exists = old_copy_find_top(step->txn, put.copy.backend,
 					put.copy.top, &now);
 
-	directory_counters_get(step->txn, &counters);
 	if (step->done > 0 || put.part != (exists ? now.parts : 0) ||
-	    !level_has(counters.feature_level, FEATURE_OLD_COPY) ||
 	    !directory_backend_find(step->txn, put.copy.backend, &backend))
 		return ERR_END;
 	if (put.user.len > 0 &&

@@ -2,7 +2,6 @@
  * The records of a user's second factor, profile and application passwords.
  * Sessions of the account page are left out.
  */
-#include "base/feature/feature.h"
 #include "base/text/base64.h"
 #include "cluster/directory/accounts/profile.h"
 #include "server/admin/backup/records.h"
@@ -78,11 +77,6 @@ void records_of_profile(struct store_txn *txn,
 static enum err propose(struct record_step *step,
 			const struct directory_profile_edit *edit)
 {
-	struct directory_counters counters;
-
-	directory_counters_get(step->txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_PROFILES))
-		return ERR_VERSION;
 	return RECORD_PROPOSE(step, PROFILE_EDIT, profile_edit, edit);
 }
 
@@ -104,13 +98,10 @@ static enum err plan_standing(struct record_step *step,
 			.hides_shares = hides,
 		},
 	};
-	struct directory_counters counters;
 	struct standing now;
 
-	directory_counters_get(step->txn, &counters);
 	(void)standing_find(step->txn, owner.id, &now);
-	if (!level_has(counters.feature_level, FEATURE_STANDINGS) ||
-	    !field_number(record, "shown") || now.was_shown ||
+	if (!field_number(record, "shown") || now.was_shown ||
 	    identity != field_number(record, "identity"))
 		return ERR_END;
 	return propose(step, &edit);
@@ -179,7 +170,6 @@ static enum err plan_logins(struct record_step *step, struct slice name)
 enum err record_plan_two_factor(struct record_step *step)
 {
 	struct directory_profile_edit edit = { .action = PROFILE_FACTOR_ON };
-	struct directory_counters counters;
 	struct buf recovery = { 0 };
 	struct buf secret = { 0 };
 	struct two_factor now;
@@ -189,9 +179,6 @@ enum err record_plan_two_factor(struct record_step *step)
 		return ERR_END;
 	if (two_factor_find(step->txn, edit.owner.id, &now))
 		return plan_logins(step, edit.owner.name);
-	directory_counters_get(step->txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_TWO_FACTOR))
-		return ERR_VERSION;
 	err = hex_decode(record_text(step, "secret"), &secret);
 	if (!err)
 		err = hex_decode(record_text(step, "recovery"), &recovery);

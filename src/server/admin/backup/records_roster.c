@@ -2,9 +2,7 @@
  * The records of domains, and of a user's aliases, ACL groups and domains to
  * administer (cluster/directory/accounts/roster.h).
  */
-#include "base/feature/feature.h"
 #include "cluster/directory/accounts/alias_link.h"
-#include "cluster/directory/accounts/people.h"
 #include "server/admin/backup/records.h"
 
 /* ---- domains ---- */
@@ -54,12 +52,8 @@ enum err record_plan_alias_link(struct record_step *step)
 		  ROSTER_BY_HAND }
 	};
 	const struct roster_entry *entry = &rejoin.entry;
-	struct directory_counters counters;
 	enum undo_loss loss;
 
-	directory_counters_get(step->txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_ALIAS_LINKS))
-		return ERR_VERSION;
 	if ((step->source.is_own && !step->overwrite) ||
 	    roster_sources(step->txn, ROSTER_ALIAS, entry->name, entry->user))
 		return ERR_END;
@@ -119,44 +113,6 @@ static enum roster_kind kind_of(const json_t *record)
 		       : ROSTER_DOMAIN;
 }
 
-/* A domain that was removed meanwhile has no administrators. */
-static enum err plan_by_hand(struct record_step *step, struct buf *list)
-{
-	struct slice user = record_text(step, "name");
-	struct directory_roster_edit edit = { .kind = kind_of(step->record),
-					      .add = true };
-	const json_t *name;
-
-	people_list_add(list, user);
-	edit.users = buf_slice(list);
-	FIELD_EACH (json_object_get(step->record, "by_hand"), name) {
-		edit.name = field_to_text(name, step->arena);
-		if (!(roster_sources(step->txn, edit.kind, edit.name, user) &
-		      ROSTER_BY_HAND) &&
-		    (edit.kind != ROSTER_DOMAIN ||
-		     directory_domain_is_added(step->txn, edit.name)))
-			return RECORD_PROPOSE(step, ROSTER_EDIT, roster_edit,
-					      &edit);
-	}
-	return ERR_END;
-}
-
-static enum err plan_by_sync(struct record_step *step, struct buf *list)
-{
-	struct directory_roster_sync sync = {
-		.kind = kind_of(step->record),
-		.user = record_text(step, "name"),
-	};
-	const json_t *name;
-
-	FIELD_EACH (json_object_get(step->record, "by_sync"), name)
-		people_list_add(list, field_to_text(name, step->arena));
-	sync.names = buf_slice(list);
-	if (list->len == 0 || !roster_sync_is_needed(step->txn, &sync))
-		return ERR_END;
-	return RECORD_PROPOSE(step, ROSTER_SYNC, roster_sync, &sync);
-}
-
 static enum err plan_rejoin(struct record_step *step, const char *key,
 			    enum roster_source source)
 {
@@ -188,22 +144,10 @@ static enum err plan_rejoin(struct record_step *step, const char *key,
 
 enum err record_plan_memberships(struct record_step *step)
 {
-	struct buf list = { 0 };
-	enum err err;
+	enum err err = plan_rejoin(step, "by_sync", ROSTER_BY_SYNC);
 
-	if (step->undo_is_on) {
-		err = plan_rejoin(step, "by_sync", ROSTER_BY_SYNC);
-		return err == ERR_END
-			       ? plan_rejoin(step, "by_hand", ROSTER_BY_HAND)
-			       : err;
-	}
-	err = step->done == 0 ? plan_by_sync(step, &list) : ERR_END;
-
-	buf_clear(&list);
-	if (err == ERR_END)
-		err = plan_by_hand(step, &list);
-	buf_fini(&list);
-	return err;
+	return err == ERR_END ? plan_rejoin(step, "by_hand", ROSTER_BY_HAND)
+			      : err;
 }
 
 /* ---- the last login ---- */

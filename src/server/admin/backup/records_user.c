@@ -1,7 +1,6 @@
 /*
  * The records of a user: the account, its MUPDATE grant and its subscriptions.
  */
-#include "base/feature/feature.h"
 #include "cluster/directory/accounts/guest.h"
 #include "cluster/directory/accounts/two_factor.h"
 #include "server/admin/backup/records.h"
@@ -83,7 +82,7 @@ static bool keys_were_learned(const struct record_step *step)
 /* murderctl adds "id" to the record if the user is that person. */
 static bool has_origin(const struct record_step *step)
 {
-	return step->undo_is_on && step->source.cluster.len > 0 &&
+	return step->source.cluster.len > 0 &&
 	       field_number(step->record, "id") != 0;
 }
 
@@ -129,15 +128,7 @@ static enum err plan_user_add(struct record_step *step)
 		.quota_octets = field_number(step->record, "quota_bytes"),
 		.quota_messages = field_number(step->record, "quota_messages"),
 	};
-	struct directory_counters counters;
 
-	directory_counters_get(step->txn, &counters);
-	if (add.no_login &&
-	    !level_has(counters.feature_level, FEATURE_NO_LOGIN))
-		return ERR_VERSION;
-	if (field_flag(step->record, "two_factor") &&
-	    !level_has(counters.feature_level, FEATURE_TWO_FACTOR))
-		return ERR_VERSION;
 	if (!keys_were_learned(step))
 		add.keys = keys_of(step);
 	step->overwrite = true;
@@ -162,7 +153,6 @@ enum err record_plan_user(struct record_step *step)
 			     .proxy = field_flag(step->record, "proxy"),
 			     .admin = field_flag(step->record, "admin") },
 	};
-	struct directory_counters counters;
 	struct directory_account now;
 	struct directory_user user;
 
@@ -186,9 +176,7 @@ enum err record_plan_user(struct record_step *step)
 	set.account.old_login.address = record_text(step, "old_address");
 	set.account.old_login.user = record_text(step, "old_user");
 	set.account.old_login.refused = field_flag(step->record, "old_refused");
-	directory_counters_get(step->txn, &counters);
-	if (set.account.old_login.backend.len > 0 &&
-	    level_has(counters.feature_level, FEATURE_OLD_LOGIN))
+	if (set.account.old_login.backend.len > 0)
 		set.fields |= DIRECTORY_ACCOUNT_OLD_LOGIN;
 	else if (set.account.old_login.refused)
 		return ERR_END;

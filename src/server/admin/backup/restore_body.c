@@ -116,8 +116,7 @@ static bool may_be_placed(struct flow *flow)
 {
 	const struct body_restore *restore = admin_state(flow);
 
-	return node_has(flow->node, FEATURE_OBJECTS) &&
-	       flow_read(flow, restore->group, want_local) != ERR_NONE;
+	return flow_read(flow, restore->group, want_local) != ERR_NONE;
 }
 
 static struct flow_next commit(struct flow *flow)
@@ -130,10 +129,6 @@ static struct flow_next commit(struct flow *flow)
 	hash = save_message(restore->body).hash;
 	if (!sha256_eq(&hash, &restore->hash))
 		return flow_end(flow, ERR_INVALID);
-	if (!node_has(flow->node, FEATURE_FOUND_BODIES)) {
-		node_run_repair(flow->node);
-		return flow_end(flow, ERR_NONE);
-	}
 	return mail_save_commit(
 		flow, restore->save, restore->group,
 		may_be_placed(flow) ? encode_recall : encode_found, FIND_MOVES);
@@ -158,7 +153,7 @@ static enum err read_targets(struct flow *flow, struct store_txn *txn)
 /* After the commit, so a move that begins later finds the body local. */
 static struct flow_next find_moves(struct flow *flow)
 {
-	if (!flow->node->objects || !node_has(flow->node, FEATURE_OBJECTS))
+	if (!flow->node->objects)
 		return flow_end(flow, ERR_NONE);
 	return flow_read_directory(flow, read_targets, FOLLOW);
 }

@@ -233,7 +233,7 @@ static void end_message(struct mail_restore *r)
 }
 
 /* Collections have only resources, and other mailboxes have none. */
-static bool take_resource(struct mail_restore *r, uint32_t level)
+static bool take_resource(struct mail_restore *r)
 {
 	struct resource_record record;
 	struct buf bytes = { 0 };
@@ -247,24 +247,9 @@ static bool take_resource(struct mail_restore *r, uint32_t level)
 		resource_record_decode(buf_slice(&bytes), &record) &&
 		resource_personal_user(record.name) ==
 			field_number(r->line, "sharee");
-	if (!level_has(
-		    level,
-		    FEATURE_SCHEDULING)) { /* older nodes cannot read these */
-		record.schedule_tag = 0;
-		record.busy = 0;
-	}
 	valid = valid && !resource_record_encode(&record, &r->resource);
 	buf_fini(&bytes);
 	return valid;
-}
-
-static bool is_too_new(const struct node *node, const struct mail_restore *r)
-{
-	struct resource_record record;
-
-	return !node_has(node, FEATURE_MEETING_RECORDS) &&
-	       resource_record_decode(buf_slice(&r->resource), &record) &&
-	       record.kind == RESOURCE_MEETING_KIND;
 }
 
 static struct flow_next take_line(struct flow *flow)
@@ -274,13 +259,7 @@ static struct flow_next take_line(struct flow *flow)
 
 	json_decref(r->line);
 	r->line = field_parse(call->input);
-	if (field_number(r->line, "sharee") != 0 &&
-	    !node_has(flow->node, FEATURE_PERSONAL))
-		return flow_end(flow, ERR_VERSION);
-	if (field_number(r->line, "uid") != 0 &&
-	    take_resource(r, node_feature_level(flow->node))) {
-		if (is_too_new(flow->node, r))
-			return flow_end(flow, ERR_VERSION);
+	if (field_number(r->line, "uid") != 0 && take_resource(r)) {
 		r->left = field_number(r->line, "size");
 		adopt_writer_begin(r->writer, &r->place);
 		if (r->left == 0)

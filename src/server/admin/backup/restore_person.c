@@ -57,7 +57,7 @@ uint64_t record_source_user(const struct record_source *source,
 	return here == 0 && source->is_own ? id : here;
 }
 
-/* Only a rename from below FEATURE_UNDO needs the scan. */
+/* A renamed user may be missing from the index by id, and needs a scan. */
 static bool find_renamed(struct store_txn *txn, uint64_t id,
 			 struct directory_user *user_r)
 {
@@ -78,8 +78,8 @@ static bool find_renamed(struct store_txn *txn, uint64_t id,
 }
 
 /*
- * Below FEATURE_UNDO a restore gives a user a new id and keeps no
- * record of it. It does keep the password's salt and the UIDVALIDITY of INBOX.
+ * A restored user may have a new id and no record of the former one. The
+ * password's salt and the UIDVALIDITY of INBOX are then still the same.
  */
 static bool was_restored(struct lookup *lookup,
 			 const struct directory_user *user)

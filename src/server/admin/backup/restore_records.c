@@ -46,7 +46,6 @@ static void go_to(struct admin_call *call, size_t at)
 		.records = records,
 		.losses = restoring->step.losses ? restoring->step.losses
 						 : json_object(),
-		.undo_is_on = node_has(call->node, FEATURE_UNDO),
 		.at = at,
 		.record = json_array_get(records, at),
 		.arena = &restoring->arena,
@@ -127,13 +126,6 @@ static void bind_next(void *owner, enum err err,
 	admin_ok(call, FIELDS("not_restored", json_incref(step->losses)));
 }
 
-static bool lacks_two_factor(struct node *node, const json_t *record)
-{
-	return !node_has(node, FEATURE_TWO_FACTOR) &&
-	       (field_is(record, "kind", "two_factor") ||
-		field_flag(record, "two_factor"));
-}
-
 static void advance(struct admin_call *call);
 
 static void propose_next(struct admin_call *call)
@@ -153,12 +145,6 @@ static void propose_next(struct admin_call *call)
 		bind_next(call, ERR_NONE, BINDING_NEEDLESS);
 		return;
 	}
-	if (err == ERR_VERSION && lacks_two_factor(call->node, step->record)) {
-		admin_fail(call, err, "cannot restore the user \"%s\": %s",
-			   field_string(step->record, "name"),
-			   feature_refusal(FEATURE_TWO_FACTOR));
-		return;
-	}
 	step->done++;
 	(void)snprintf(restoring->what, sizeof(restoring->what),
 		       "cannot restore the %s \"%s\"",
@@ -174,11 +160,6 @@ static void advance(struct admin_call *call)
 
 void admin_restore_records(struct admin_call *call)
 {
-	if (!node_has(call->node, FEATURE_RESTORE)) {
-		admin_fail(call, ERR_VERSION, "%s",
-			   feature_refusal(FEATURE_RESTORE));
-		return;
-	}
 	admin_new_state(call, sizeof(struct restoring), fini);
 	go_to(call, 0);
 	admin_read_index(call, 0, advance);

@@ -49,10 +49,7 @@ static void finish(struct admin_call *call, enum err err)
 	if (err)
 		admin_fail(call, err,
 			   "cannot restore the vacation records of %s: %s",
-			   field_string(call->args, "name"),
-			   err == ERR_VERSION
-				   ? "some nodes run an older release"
-				   : err_text(err));
+			   field_string(call->args, "name"), err_text(err));
 	else
 		admin_ok(call, NULL);
 }
@@ -101,9 +98,5 @@ static void find_mailbox(struct admin_call *call)
 
 void admin_restore_vacation(struct admin_call *call)
 {
-	if (node_feature_level(call->node) <
-	    mailgroup_command_level(MAILGROUP_RECORDS))
-		finish(call, ERR_VERSION);
-	else
-		admin_read_directory(call, find_mailbox);
+	admin_read_directory(call, find_mailbox);
 }
