@@ -95,14 +95,9 @@ static void print_missing(const json_t *result, const char *consequence)
 	const json_t *node;
 
 	(void)fflush(stdout);
-	FIELD_EACH (json_object_get(result, "missing"), node) {
-		bool is_older = field_is(node, "reason", "older");
-
-		fprintf(stderr, "murderctl: node %s %s: %s\n",
-			ctl_text(node, "node"),
-			is_older ? "runs an older release" : "does not answer",
-			consequence);
-	}
+	FIELD_EACH (json_object_get(result, "missing"), node)
+		fprintf(stderr, "murderctl: node %s does not answer: %s\n",
+			ctl_text(node, "node"), consequence);
 }
 
 static void print_sessions(const json_t *result, uint64_t count)

@@ -75,21 +75,6 @@ static void report(struct import *import, json_t *line)
 	fputc('\n', stderr);
 }
 
-/* Clusters from before 0.12 import the lines that newer ones refuse. */
-static void warn_of_doubts(struct import *import, const json_t *line,
-			   const json_t *user)
-{
-	if (json_object_get(user, "quota_doubt"))
-		import->file.small_quotas++;
-	if (!json_object_get(user, "doubt"))
-		return;
-	ctl_end_progress(import->ctl);
-	fprintf(stderr, "%s:%" PRIu64 ": warning: ", import->path,
-		ctl_number(line, "line"));
-	ctl_printable_put(slice_str(ctl_text(user, "doubt")), stderr);
-	fputc('\n', stderr);
-}
-
 static void name_if_replaced(const struct import *import, const json_t *line,
 			     const json_t *result)
 {
@@ -116,8 +101,6 @@ static void take_results(struct import *import, const json_t *results)
 		if (json_object_get(result, "done")) {
 			count(import, ctl_text(result, "done"));
 			name_if_replaced(import, line, result);
-			warn_of_doubts(import, line,
-				       json_array_get(import->users, sent - 1));
 			if (field_flag(result, "disabled"))
 				count(import, "disabled");
 			if (field_flag(result, "no_login"))

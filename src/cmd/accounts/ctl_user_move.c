@@ -89,9 +89,6 @@ static void print_summary(const json_t *result, uint64_t moves)
 	if (replicas && moves + json_array_size(replicas) > 0)
 		ctl_show(result, "\nwould move {size:bytes} between groups and "
 				 "{size:replica_bytes} between nodes\n");
-	if (field_flag(result, "users_only"))
-		printf("shared folders and replicas stay until the upgrade is "
-		       "finished\n");
 }
 
 const struct ctl_listing ctl_listing_moves = {

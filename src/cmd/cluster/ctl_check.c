@@ -68,15 +68,13 @@ static int finish(struct check *check)
 static void judge_health(struct check *check, const json_t *health)
 {
 	const char *state = ctl_text(health, "state");
-	const char *verdict = ctl_text(health, "verdict");
 	enum level level = LEVEL_OK;
 
 	if (strcmp(state, "stopped") == 0)
 		level = LEVEL_CRITICAL;
 	else if (strcmp(state, "trouble") == 0)
 		level = LEVEL_WARNING;
-	/* An older daemon sends no verdict. */
-	note(check, level, "%s", *verdict ? verdict : state);
+	note(check, level, "%s", ctl_text(health, "verdict"));
 }
 
 /* The verdict has named it: this node's troubles come first. */

@@ -60,12 +60,8 @@ static void take_ready(struct sender *sender, json_t *progress)
 	if (sender->folder->uidvalidity != 0 && sender->uid_min == 0)
 		sender->folder->uids_lost =
 			arena_printf(&sender->plan->source.arena, "%s",
-				     json_object_get(progress, "uids_lost")
-					     ? ctl_text(progress, "uids_lost")
-					     : "murderd is an older release");
+				     ctl_text(progress, "uids_lost"));
 	sender->folder->keywords_max = ctl_number(progress, "keywords_max");
-	if (sender->folder->keywords_max == 0)
-		sender->folder->keywords_max = FORMAT_KEYWORDS_MAX;
 	sender->message_max = ctl_number(progress, "message_max");
 	json_object_foreach(json_object_get(progress, "keywords"), name, value)
 		admit_keyword(sender, slice_str(name));

@@ -50,8 +50,8 @@ void sender_offer(struct sender *sender, const struct source_file *file,
 		  uint64_t number, struct slice text, int64_t date_s);
 
 /*
- * Before feature level 5 the import stored a file as it is, and a message of an
- * mbox with the mbox's own fields. True: the mailbox has `text` in that form.
+ * An early import stored a file as it is, and a message of an mbox with the
+ * mbox's own fields. True: the mailbox has `text` in that form.
  */
 bool sender_take_former(struct sender *sender, struct slice former,
 			struct slice text);

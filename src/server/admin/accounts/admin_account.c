@@ -290,10 +290,6 @@ void admin_user_set(struct admin_call *call)
 	else if (admin_given(call, "disable") && admin_given(call, "enable"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --disable or --enable, not both");
-	else if (admin_given(call, "login") &&
-		 !node_has(call->node, FEATURE_NO_LOGIN))
-		admin_fail(call, ERR_UNAVAILABLE, "%s",
-			   feature_refusal(FEATURE_NO_LOGIN));
 	else if (admin_quota_is_given(call))
 		admin_quota_set(call, set_all_but_quota);
 	else if (changes_state(call) || changes_account(call) ||

@@ -33,13 +33,6 @@ static void make_keys(struct admin_password *password, struct slice text,
 		refuse(password, ERR_INVALID, "the password", "is not valid");
 }
 
-static enum feature feature_of(enum auth_hash_kind kind)
-{
-	return kind == AUTH_HASH_PBKDF2 || kind == AUTH_HASH_BCRYPT_SHA256
-		       ? FEATURE_PBKDF2
-		       : FEATURE_HASHES;
-}
-
 static void take_hash(struct admin_password *password, const struct node *node,
 		      bool check_only)
 {
@@ -53,10 +46,6 @@ static void take_hash(struct admin_password *password, const struct node *node,
 		make_keys(password, buf_slice(&hash.text), node, check_only);
 	else if (hash.kind == AUTH_HASH_SCRAM)
 		password->keys = hash.keys;
-	else if (!node_has(node, feature_of(hash.kind)))
-		refuse(password, ERR_UNAVAILABLE,
-		       "the hash cannot be stored yet;",
-		       feature_refusal(feature_of(hash.kind)));
 	else
 		buf_add_slice(&password->hash, buf_slice(&hash.text));
 	auth_hash_fini(&hash);

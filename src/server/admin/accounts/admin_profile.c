@@ -67,8 +67,7 @@ bool admin_profile_check(struct admin_call *call)
 	struct directory_profile_edit edit = { .action = PROFILE_SET };
 
 	return !admin_profile_is_given(call) ||
-	       (admin_all_know(call, DIRECTORY_PROFILE_EDIT) &&
-		admin_printable(call, "full_name", "the full name",
+	       (admin_printable(call, "full_name", "the full name",
 				PROFILE_FULL_NAME_MAX) &&
 		admin_protocols(call, PROTOCOLS_ALL, &edit));
 }

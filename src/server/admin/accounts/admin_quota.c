@@ -45,8 +45,6 @@ bool admin_quota_options(struct admin_call *call, uint64_t *bytes,
 
 	if (!admin_quota_is_given(call))
 		return true;
-	if (!admin_has(call, FEATURE_QUOTA))
-		return false;
 	/* Cyrus counts in KiB, so a bare number would be a thousand times off.
 	 */
 	if (slice_to_u64(size, UINT64_MAX, &number) && number > 0)

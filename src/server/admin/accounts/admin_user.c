@@ -179,8 +179,7 @@ static void add_named(struct admin_call *call)
 
 void admin_user_add(struct admin_call *call)
 {
-	if (admin_all_know(call, kind_of_add(call)) && user_begin(call) &&
-	    admin_profile_check(call))
+	if (user_begin(call) && admin_profile_check(call))
 		admin_user_name_new(call, add_named);
 }
 
@@ -283,7 +282,7 @@ static void remove_found(struct admin_call *call)
 	struct directory_user_remove command = {
 		.name = call->user.name,
 		.keep_ms = call->node->settings->keep_deleted_ms,
-		.in_steps = node_has(call->node, FEATURE_ACCOUNT_BOUNDS),
+		.in_steps = true,
 	};
 
 	if (admin_is_preview(call)) {

@@ -256,24 +256,21 @@ static void check_plain_text(struct row *row)
 			   doubt);
 }
 
-/* Older clusters go on importing such lines, and murderctl warns. */
 static void check_doubts(struct row *row, const json_t *user)
 {
 	struct slice doubt = text_in(user, "doubt");
 
 	if (doubt.len == 0)
 		doubt = text_in(user, "quota_doubt");
-	if (doubt.len > 0 && row->call->node->settings->strict_user_import)
-		buf_add_slice(&row->error, doubt);
+	buf_add_slice(&row->error, doubt);
 }
 
 static void read_state(struct row *row, const json_t *user)
 {
 	bool locked = field_flag(user, "disabled");
 
-	/* A daemon or a cluster without `no_login` disables the account. */
-	row->no_login = field_flag(user, "no_login") &&
-			node_has(row->call->node, FEATURE_NO_LOGIN);
+	/* murderctl sends "disabled" with "no_login" too. */
+	row->no_login = field_flag(user, "no_login");
 	row->enabled = !locked || row->no_login;
 	row->no_password = field_flag(user, "no_password");
 }
@@ -290,8 +287,6 @@ static void read_quota(struct row *row, struct slice size, struct slice count)
 		buf_printf(&row->error,
 			   "the quota \"%.*s\" is not a number of messages",
 			   SLICE_FMT(count));
-	else if (row->sets_quota && !node_has(row->call->node, FEATURE_QUOTA))
-		buf_add_str(&row->error, feature_refusal(FEATURE_QUOTA));
 }
 
 /* `seen` has the batch's names so far: jane and jane@domain are one user. */

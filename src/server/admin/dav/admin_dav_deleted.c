@@ -311,8 +311,6 @@ static void start(struct admin_call *call, enum dav_kind kind, bool restores)
 			   "give either an ENTRY, or --since or --all");
 		return;
 	}
-	if (!admin_has(call, FEATURE_KEPT_RESOURCES))
-		return;
 	job = admin_dav_begin(call, sizeof(*job), kind,
 			      restores ? "bring back entries of"
 				       : "list deleted entries of",

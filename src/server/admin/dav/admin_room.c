@@ -79,9 +79,6 @@ void admin_calendar_type(struct admin_call *call)
 			   "the type must be person, room or resource, not "
 			   "\"%.*s\"",
 			   SLICE_FMT(word));
-	else if (!node_has(call->node, FEATURE_ROOMS))
-		admin_fail(call, ERR_CANNOT, "%s",
-			   feature_refusal(FEATURE_ROOMS));
 	else
 		set_type(call, slice_str(types[at].stored));
 }

@@ -39,7 +39,7 @@ struct twins_return {
 	twins_found *found;
 };
 
-/* Announces the meetings among it. It needs feature level 17. */
+/* Announces the meetings among it. */
 must_use struct flow_next
 twins_settle(struct flow *flow, const struct twins_return *what, unsigned next);
 

@@ -151,9 +151,8 @@ static struct flow_next refuse(struct flow *flow, enum err err)
 		  "its user does not exist; undelete the "
 		  "user's INBOX first, or give a new name" },
 		{ ERR_CANNOT,
-		  "that name belongs to another server or, before feature "
-		  "level 23, to another mail group; give a new shared name, "
-		  "such as \"restored\"" },
+		  "that name belongs to another server; give a new shared "
+		  "name, such as \"restored\"" },
 		{ ERR_NOTFOUND, "it has just been undeleted or purged" },
 		{ ERR_EXPIRED, "it is no longer kept" },
 	};
@@ -322,8 +321,7 @@ static struct flow_next note(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 
-	if (flow->err == ERR_CANNOT && !job->purges && !job->has_moved &&
-	    node_has(flow->node, FEATURE_FOLDER_MOVES))
+	if (flow->err == ERR_CANNOT && !job->purges && !job->has_moved)
 		return flow_go(flow, MOVE);
 	if (flow->err)
 		return refuse(flow, flow->err);
@@ -466,8 +464,7 @@ static struct flow_next settle_meetings(struct flow *flow)
 	struct twins_return calendar = { .removes = job->count == 1,
 					 .found = note_meeting };
 
-	while (!job->purges && node_has(flow->node, FEATURE_KEPT_RESOURCES) &&
-	       job->settled < json_array_size(job->done)) {
+	while (!job->purges && job->settled < json_array_size(job->done)) {
 		calendar.mailbox = slice_str(json_string_value(
 			json_array_get(job->done, job->settled++)));
 		if (names_collection_of(calendar.mailbox) != NAMES_CALENDAR ||

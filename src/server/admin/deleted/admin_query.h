@@ -8,8 +8,7 @@
  *
  * {"keeping_after":MAILBOX}
  *     The next mailboxes that have kept messages:
- * {"mailboxes":[...],"next":ID}, where a "next" of 0 is the end. It needs
- * FEATURE_KEPT_BY_CAUSE.
+ * {"mailboxes":[...],"next":ID}, where a "next" of 0 is the end.
  *
  * {"sizes":[MAILBOX...],"stale":BOOL}
  *     An array with [messages, bytes] for each, or null if it is in another

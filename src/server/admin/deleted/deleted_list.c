@@ -240,7 +240,7 @@ static struct flow_next add_sizes(struct flow *flow)
 				     json_array_get(size, 0));
 		admin_query_add_size(parts[i].item, "octets",
 				     json_array_get(size, 1));
-		if (!json_is_array(size) && flow->err != ERR_VERSION)
+		if (!json_is_array(size))
 			listing->page_lacks_sizes = true;
 	}
 	listing->at += listing->count;

@@ -252,9 +252,7 @@ static uint64_t kept_ms(const struct job *job)
 
 	if (job->command.keeps_nothing)
 		return 0;
-	return node_has(job->call->node, FEATURE_KEPT_BY_CAUSE) &&
-			       settings->keep_removed_ms >
-				       settings->keep_expunged_ms
+	return settings->keep_removed_ms > settings->keep_expunged_ms
 		       ? settings->keep_removed_ms
 		       : settings->keep_expunged_ms;
 }
@@ -370,10 +368,6 @@ static bool check_keys(struct admin_call *call, enum lane_action action,
 		return admin_fail(call, ERR_INVALID,
 				  "THREADID works only in an IMAP session; "
 				  "search by SUBJECT or HEADER References");
-	if (program->has_fuzzy && !node_has(call->node, FEATURE_FUZZY_SEARCH))
-		return admin_fail(call, ERR_VERSION,
-				  "FUZZY is not available until all nodes are "
-				  "upgraded; search without it");
 	if ((action == LANE_MOVE || action == LANE_EXPUNGE) &&
 	    goes_by_position(program->root))
 		return admin_fail(
@@ -490,8 +484,7 @@ static void start(struct admin_call *call, enum lane_action action,
 	list_init(&job->waiting);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
-	else if (admin_has(call, FEATURE_HELP_DESK) &&
-		 check_query(call, action, command->query))
+	else if (check_query(call, action, command->query))
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 

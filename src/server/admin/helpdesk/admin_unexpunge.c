@@ -224,12 +224,9 @@ static unsigned cause_named(struct slice name)
 	return cause;
 }
 
-/* An older replica names none. */
 static unsigned cause_of(const json_t *message)
 {
-	const char *name = json_string_value(json_object_get(message, "cause"));
-
-	return name ? cause_named(slice_str(name)) : MAILGROUP_BY_CLIENT;
+	return cause_named(field_slice(json_object_get(message, "cause")));
 }
 
 static bool is_selected(const struct job *job, const json_t *message)
@@ -600,51 +597,18 @@ static void end_preview(struct admin_call *call)
 	admin_preview_end(call);
 }
 
-static uint32_t failed_group(const struct job *job)
-{
-	return job->at < box_count(job) ? box_in_hand(job)->group : 0;
-}
-
-static void name_other_nodes(struct admin_call *call)
-{
-	uint32_t number = failed_group(call->state);
-	struct directory_member member;
-	struct directory_group group;
-	struct buf *names = admin_buf(call);
-
-	if (!directory_group_find(call->txn, number, &group))
-		group.replica_count = 0;
-	for (unsigned i = 0; i < group.replica_count; i++)
-		if (group.replicas[i].node != call->node->identity.node &&
-		    directory_member_find(call->txn, group.replicas[i].node,
-					  &member))
-			buf_printf(names, "%s%.*s", names->len ? ", " : "",
-				   SLICE_FMT(member.name));
-	admin_fail(call, ERR_UNAVAILABLE,
-		   "this node has no usable replica of that mail (group %u); "
-		   "run the command on one of: %s",
-		   number, buf_cstr(names));
-}
-
 static void finish(struct admin_call *call)
 {
 	const struct job *job = call->state;
-	struct replica *replica = node_replica(call->node, failed_group(job));
-	bool is_out_of_reach = !node_has(call->node, FEATURE_ADMIN_QUERY) &&
-			       (!replica || !replica_is_whole(replica));
 	enum err err = call->flow.err;
 	const char *why = err_text(err);
 
 	if (err == ERR_GONE)
 		why = "the mailbox has just been deleted";
-	else if (err == ERR_VERSION && is_out_of_reach)
-		why = "the mail is no longer on this node";
 	if (!err && admin_is_preview(call))
 		end_preview(call);
 	else if (!err)
 		report(call);
-	else if (is_out_of_reach && job->messages == 0)
-		admin_read(call, name_other_nodes);
 	else
 		admin_fail(call, err,
 			   "unexpunge stopped after %" PRIu64
@@ -755,6 +719,6 @@ void admin_unexpunge(struct admin_call *call)
 	job->failures = admin_keep(call, json_array());
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
-	else if (!is_for_all(job) || admin_has(call, FEATURE_KEPT_BY_CAUSE))
+	else
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

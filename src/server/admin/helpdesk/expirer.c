@@ -71,8 +71,7 @@ static void tick(struct timer *timer)
 	if (!expirer->has_run && wait_ms > FIRST_PASS_MS)
 		wait_ms = FIRST_PASS_MS;
 	expirer->idle_ms += TICK_MS;
-	if (expirer->idle_ms < wait_ms || !has_mail(node) ||
-	    !node_has(node, FEATURE_HELP_DESK))
+	if (expirer->idle_ms < wait_ms || !has_mail(node))
 		return;
 	expirer->idle_ms = 0;
 	expirer->has_run = true;

@@ -24,7 +24,7 @@ struct kept_search {
 	uint64_t after;
 };
 
-/* A wait for a step of an admin call. It needs FEATURE_KEPT_BY_CAUSE. */
+/* A wait for a step of an admin call. */
 must_use struct flow_next
 kept_search_run(struct flow *flow, struct kept_search *search, unsigned next);
 

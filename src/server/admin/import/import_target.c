@@ -299,7 +299,7 @@ static struct flow_next tell_ready(struct flow *flow)
 		line = json_pack("{s:b}", "ready", 1);
 	/* An import leaves room for the keywords that clients set by
 	 * themselves. */
-	if (target->repeatable && node_has(call->node, FEATURE_MORE_KEYWORDS))
+	if (target->repeatable)
 		field_set(line, "keywords_max",
 			  (uint64_t)MAILBOX_KEYWORDS_MAX -
 				  MAILGROUP_KEYWORDS_MAX);

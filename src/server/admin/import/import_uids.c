@@ -114,8 +114,6 @@ static struct flow_next look(struct flow *flow)
 	};
 	adopt_op_init(&uids->op, call->node, flow->home, flow);
 	target->uids = uids;
-	if (!node_has(call->node, FEATURE_MIGRATION))
-		return give_up(flow, feature_refusal(FEATURE_MIGRATION));
 	if (target->mailbox.id == 0) /* a dry run has not made it */
 		return flow_go(flow, REPLACE);
 	return mark(flow, 0, 0, DECIDE);

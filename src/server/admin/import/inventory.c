@@ -1,9 +1,6 @@
 /*
  * The contents of a mailbox (inventory.h), read as a backup reads them: first
  * the pages of its "state" for the keywords, then its "rows" for the hashes.
- *
- * Below the level of backups, other nodes may not know that query. A node
- * without a replica then reads over a channel.
  */
 #include "server/admin/import/inventory.h"
 
@@ -12,34 +9,14 @@
 #include "server/admin/import/import_target.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/mail_query.h"
-#include "server/mail/mailbox/channel/channel_rows.h"
 
 enum {
-	BEGIN,
 	READ,
 	CHECK,
 	KEYWORDS,
 	HASHES,
 	FOLLOW
 };
-
-/*
- * The query is also tried below its level, if no user may open a channel. A
- * node that does not know it refuses it, which does no harm.
- */
-static struct flow_next begin(struct flow *flow)
-{
-	struct import_target *target = admin_state(flow);
-	struct inventory *inventory = &target->inventory;
-	struct replica *replica =
-		node_replica(flow->node, target->mailbox.group);
-
-	inventory->uses_channel = !node_has(flow->node, FEATURE_RESTORE) &&
-				  (!replica || !replica_is_whole(replica));
-	inventory->handler = backup_query;
-	inventory->mail.query.handler = &inventory->handler;
-	return flow_go(flow, READ);
-}
 
 static void add_row(struct inventory *inventory, uint32_t uid,
 		    const struct sha256 *hash)
@@ -63,23 +40,6 @@ static void send_rows(struct admin_call *call, struct inventory *inventory)
 	uidset_clear(&inventory->uids);
 }
 
-static void take_channel_page(struct flow *flow,
-			      const struct imap_ask_rows *page)
-{
-	struct import_target *target = admin_state(flow);
-
-	for (size_t i = 0; i < page->keyword_count; i++)
-		if (page->keywords[i].len > 0)
-			json_object_setn_new(
-				target->keywords,
-				(const char *)page->keywords[i].data,
-				page->keywords[i].len, json_true());
-	for (size_t i = 0; i < page->count; i++)
-		add_row(&target->inventory, page->rows[i].uid,
-			&page->rows[i].body);
-	send_rows(flow->owner, &target->inventory);
-}
-
 static struct flow_next read_page(struct flow *flow)
 {
 	struct import_target *target = admin_state(flow);
@@ -88,10 +48,7 @@ static struct flow_next read_page(struct flow *flow)
 						: inventory->last_state;
 	json_t *request;
 
-	if (inventory->uses_channel)
-		return channel_rows_read(flow, target->mailbox.id,
-					 inventory->last_row + 1,
-					 take_channel_page, CHECK);
+	inventory->mail.query.handler = &backup_query;
 	request = FIELDS("what", inventory->has_keywords ? "rows" : "state");
 	field_set_number(request, "mailbox", target->mailbox.id);
 	field_set_number(request, "first", last + 1);
@@ -109,19 +66,8 @@ static struct flow_next check(struct flow *flow)
 	if (err == ERR_UNAVAILABLE && node_peers_are_awaited(flow->node) &&
 	    !flow->node->stopping)
 		return flow_delay(flow, NODE_LINKS_RETRY_MS, READ);
-	if (err == ERR_GONE || (!err && inventory->uses_channel))
+	if (err == ERR_GONE)
 		return flow_end(flow, err);
-	if (err == ERR_DENIED && inventory->uses_channel) {
-		inventory->uses_channel = false;
-		inventory->lacks_reader = true;
-		return flow_go(flow, READ);
-	}
-	if (err && inventory->lacks_reader)
-		return import_target_refuse(
-			flow, ERR_DENIED,
-			"this node has no replica of it, and can read it only "
-			"for a user with the right \"r\"; grant that with "
-			"`mailbox acl`, or import on a node with a replica");
 	if (err)
 		return import_target_refuse(flow, ERR_UNAVAILABLE,
 					    "its group does not answer");
@@ -174,18 +120,17 @@ static struct flow_next send_hashes(struct flow *flow)
 
 static struct flow_next follow(struct flow *flow)
 {
-	return flow_read_directory(flow, import_target_locate, BEGIN);
+	return flow_read_directory(flow, import_target_locate, READ);
 }
 
 static const struct flow_step steps[] = {
-	[BEGIN] = { "choose how to read", begin, THEN(READ) },
 	[READ] = { "list the mailbox", read_page, THEN(CHECK),
 		   IF_MOVED(FOLLOW) },
 	[CHECK] = { "check the answer", check, THEN(READ, KEYWORDS, HASHES),
 		    TAKES_ERRORS },
 	[KEYWORDS] = { "note the keywords", take_keywords, THEN(READ) },
 	[HASHES] = { "send the hashes", send_hashes, THEN(READ) },
-	[FOLLOW] = { "follow the user", follow, THEN(BEGIN) },
+	[FOLLOW] = { "follow the user", follow, THEN(READ) },
 };
 
 const struct flow_table inventory_table = FLOW_TABLE("import", steps);

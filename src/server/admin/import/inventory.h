@@ -10,10 +10,7 @@
 #include "server/admin/admin_mail.h"
 
 struct inventory {
-	struct query_handler handler;
 	struct admin_mail mail;
-	bool uses_channel;
-	bool lacks_reader; /* for a channel */
 	bool has_keywords;
 	uint32_t last_state; /* the UID up to which keywords were read */
 	uint32_t last_row;   /* the same for hashes */

@@ -102,6 +102,6 @@ void admin_mailbox_seen(struct admin_call *call)
 		 !admin_is(call, "mode", "private"))
 		admin_fail(call, ERR_INVALID,
 			   "the mode must be shared or private");
-	else if (admin_has(call, FEATURE_SHARED_SEEN))
+	else
 		find(call, buf_slice(stored));
 }

@@ -594,10 +594,7 @@ static void fired(struct timer *timer)
 	struct bucket_watch *watch =
 		container_of(timer, struct bucket_watch, timer);
 
-	if (node_has(watch->flow.node, FEATURE_OBJECTS))
-		flow_start(&watch->flow, &table, ended);
-	else
-		rest(watch);
+	flow_start(&watch->flow, &table, ended);
 }
 
 struct bucket_watch *bucket_watch_new(struct node *node)

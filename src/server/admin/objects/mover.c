@@ -339,11 +339,8 @@ static void fired(struct timer *timer)
 {
 	struct mover *mover = container_of(timer, struct mover, timer);
 
-	mover->is_due = node_has(mover->flow.node, FEATURE_OBJECTS);
-	if (mover->is_due)
-		run_next(mover);
-	else
-		await_round(mover, true);
+	mover->is_due = true;
+	run_next(mover);
 }
 
 /* ---- orders ---- */

@@ -414,13 +414,11 @@ static enum offsite_state find_state(struct offsite *offsite,
 	offsite->is_elsewhere = false;
 	if (facts->is_copy)
 		return OFFSITE_COPY;
-	if (!node_has(offsite->node, FEATURE_CONTINUOUS_BACKUP))
-		*problem_r = feature_refusal(FEATURE_CONTINUOUS_BACKUP);
-	else if (offsite->node->outbound_off)
+	if (offsite->node->outbound_off) {
 		*problem_r = "outbound connections are off; see `murderctl "
 			     "outbound enable`";
-	if (*problem_r)
 		return OFFSITE_BLOCKED;
+	}
 	/* After a typo, it would begin a second backup that no restore finds.
 	 */
 	offsite->is_elsewhere = !offsite->has_found && !has_child(offsite) &&

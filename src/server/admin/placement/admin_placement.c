@@ -9,12 +9,9 @@
 static void put(struct admin_call *call, const char *name, const char *value,
 		admin_step *next)
 {
-	/* That command has the level of placement. */
-	if (admin_all_know(call, DIRECTORY_MOVE_SHARED))
-		admin_propose(
-			call, 0, DIRECTORY_SETTING_PUT,
-			placement_setting_encode(name, value, admin_body(call)),
-			"cannot change placement", next);
+	admin_propose(call, 0, DIRECTORY_SETTING_PUT,
+		      placement_setting_encode(name, value, admin_body(call)),
+		      "cannot change placement", next);
 }
 
 void admin_placement_on(struct admin_call *call)

@@ -150,7 +150,7 @@ static enum err project_work(struct flow *flow)
 		set_size(&r->before, one->group, one->bytes_before);
 		set_size(&r->after, one->group, one->bytes_after);
 	}
-	if (r->is_dry && level_has(r->after.feature_level, FEATURE_PLACEMENT))
+	if (r->is_dry)
 		balance_plan(&r->after, &r->plan.arena, &r->replicas);
 	return ERR_NONE;
 }
@@ -200,13 +200,10 @@ static void rebalancing_free(struct admin_call *call)
 
 void admin_rebalance(struct admin_call *call)
 {
-	bool is_dry = admin_filled(call, "dry");
-	struct rebalancing *r;
+	struct rebalancing *r =
+		admin_new_state(call, sizeof(*r), rebalancing_free);
 
-	if (!is_dry && !admin_all_know(call, DIRECTORY_MOVE_USER))
-		return;
-	r = admin_new_state(call, sizeof(*r), rebalancing_free);
-	r->is_dry = is_dry;
+	r->is_dry = admin_filled(call, "dry");
 	call->what = "rebalance";
 	admin_read_index(call, 0, start);
 }

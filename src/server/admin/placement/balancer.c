@@ -89,8 +89,7 @@ static struct flow_next confirm(struct flow *flow)
 
 	b->recorded = 0;
 	replica_get_status(node_directory(flow->node), &status);
-	if (!status.leader || !flow->node->identity.ready ||
-	    !node_has(flow->node, FEATURE_PLACEMENT))
+	if (!status.leader || !flow->node->identity.ready)
 		return flow_end(flow, ERR_NOT_LEADER);
 	b->term = status.term;
 	return b->term == b->current_term ? flow_go(flow, LOAD)

@@ -161,9 +161,7 @@ static void listed(struct admin_call *call)
 	result =
 		FIELDS("dry", r->is_dry, "moves", json_incref(r->page), "bytes",
 		       r->listed_bytes, "groups", groups_json(&r->plan),
-		       "nodes", nodes_json(r), "users_only",
-		       json_boolean(!level_has(r->before.feature_level,
-					       FEATURE_PLACEMENT)));
+		       "nodes", nodes_json(r), "users_only", json_false());
 	if (r->is_dry)
 		json_object_update_new(
 			result, FIELDS("replica_moves", replicas_json(r),

@@ -216,8 +216,7 @@ static struct flow_next request(struct flow *flow)
 {
 	const struct rebalancing *r = admin_state(flow);
 
-	if (r->before.member_count == 1 ||
-	    !level_has(r->before.feature_level, FEATURE_PLACEMENT))
+	if (r->before.member_count == 1)
 		return conclude(flow);
 	if (r->moved > 0) {
 		node_peers_tell(flow->node, 0, TOLD_SWEEP, SLICE_NONE);

@@ -267,11 +267,6 @@ void admin_log_skip(struct admin_call *call)
 		admin_fail(call, ERR_NOTFOUND,
 			   "that entry has not stopped a replica on this node; "
 			   "`murderctl status` names the node and the entry");
-	} else if (!level_has(state->fatal->level, FEATURE_SKIPPED_ENTRIES)) {
-		admin_fail(call, ERR_VERSION,
-			   "cannot skip an entry that was written at feature "
-			   "level %u; install a release that can apply it",
-			   state->fatal->level);
 	} else if (admin_find_call(call, is_skipping_too)) {
 		admin_fail(call, ERR_BUSY,
 			   "another `log skip` is running; wait for its end");

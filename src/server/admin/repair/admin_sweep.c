@@ -22,8 +22,6 @@ static void progress(void *arg, const char *file, uint64_t done, uint64_t total)
 
 static void add_warning(const struct compactor_result *result, struct buf *out)
 {
-	if (result->level_too_low)
-		buf_add_str(out, feature_refusal(FEATURE_COMPACTION));
 	if (result->failure)
 		buf_add_str(out, result->failure);
 	if (result->failures > 1)

@@ -52,12 +52,11 @@ static void survey_fini(struct admin_call *call)
 	buf_fini(&survey->user);
 }
 
-static void give_up(struct survey *survey, struct asked *member,
-		    const char *reason)
+static void give_up(struct survey *survey, struct asked *member)
 {
 	member->waiting = false;
 	field_append(survey->missing, FIELDS("node", json_incref(member->name),
-					     "reason", reason));
+					     "reason", "unreachable"));
 }
 
 static void send_question(struct survey *survey, const struct asked *member)
@@ -124,7 +123,7 @@ static void check_members(struct admin_call *call)
 		if (silent_ms >= SILENCE_MS || node->stopping ||
 		    (member->node != node->identity.node &&
 		     !peers_may_reach(node->peers, member->node)))
-			give_up(survey, member, "unreachable");
+			give_up(survey, member);
 		else
 			send_question(survey, member);
 	}
@@ -203,7 +202,6 @@ void sessions_on_answer(struct node *node, uint32_t from, struct slice payload)
 
 static void list_members(struct survey *survey, struct store_txn *txn)
 {
-	uint32_t self = survey->call->node->identity.node;
 	struct directory_member row;
 	struct directory_walk walk;
 
@@ -222,9 +220,6 @@ static void list_members(struct survey *survey, struct store_txn *txn)
 			.name = admin_string(row.name),
 			.waiting = true,
 		};
-		if (row.node != self &&
-		    !level_has(row.feature_level, FEATURE_SESSIONS))
-			give_up(survey, member, "older");
 	}
 	directory_walk_end(&walk);
 }

@@ -114,7 +114,7 @@ static struct flow_next list_next(struct flow *flow)
 		return admin_refuse(
 			flow, visit->probe_err,
 			"cannot read the directory; see `murderctl status`");
-	if (visit->group == 0 || !node_has(flow->node, FEATURE_QUERIES))
+	if (visit->group == 0)
 		return flow_end(flow, ERR_NONE);
 	if (id_set_has(&visit->probe.unavailable, visit->group))
 		return flow_check(flow, ERR_UNAVAILABLE, NOTE);
@@ -360,7 +360,6 @@ void admin_queue_remove(struct admin_call *call)
 	if (!admin_text(call, "id", &id))
 		return;
 	if (!parse_id(id, &group, &visit->id) ||
-	    !node_has(call->node, FEATURE_QUERIES) ||
 	    !node_proposer(call->node, (uint32_t)group)) {
 		fail_unknown_id(call);
 		return;

@@ -143,8 +143,7 @@ static void check(struct follower_port *port, struct slice account)
 {
 	struct follower *follower = follower_of(port);
 
-	if (node_has(follower->node, FEATURE_STANDINGS) &&
-	    slice_set_count(&follower->queued) < FOLLOWER_QUEUE_MAX &&
+	if (slice_set_count(&follower->queued) < FOLLOWER_QUEUE_MAX &&
 	    slice_set_add(&follower->queued, account))
 		people_list_add(&follower->queue, account);
 	check_queued(&follower->flow);
@@ -193,9 +192,8 @@ static bool is_chosen(const struct node *node)
 	struct buf frontends = { 0 };
 	uint32_t chosen = 0;
 
-	if (!node->serving || !node_has(node, FEATURE_STANDINGS) ||
-	    !(login_external_finds_users(node->settings) ||
-	      standings_have_marks(node)))
+	if (!node->serving || !(login_external_finds_users(node->settings) ||
+				standings_have_marks(node)))
 		return false;
 	find_frontends(node, &frontends);
 	for (size_t at = 0; !chosen && at < frontends.len;

@@ -25,7 +25,6 @@
 struct edit {
 	enum roster_kind kind;
 	bool add;
-	bool has_links;
 	struct buf *name;
 	struct buf *users; /* a list of people.h */
 	size_t proposed;   /* bytes of it */
@@ -58,8 +57,7 @@ static void begin(struct admin_call *call, enum roster_kind kind, bool add,
 	edit->name = admin_buf(call);
 	edit->users = admin_buf(call);
 	edit->why = admin_buf(call);
-	if (admin_all_know(call, DIRECTORY_ROSTER_EDIT) &&
-	    prepare_name(call, kind, edit->name))
+	if (prepare_name(call, kind, edit->name))
 		admin_read_directory(call, next);
 }
 
@@ -111,7 +109,6 @@ static bool add_link(struct admin_call *call, struct store_txn *txn,
 
 	if (found)
 		people_list_add(edit->users, buf_slice(&member));
-	edit->has_links |= found;
 	buf_fini(&member);
 	return found;
 }
@@ -233,7 +230,7 @@ static const char *explain_refusal(enum err err)
 	return err == ERR_LIMIT
 		       ? "an alias has at most 100 users, a domain 100 "
 			 "administrators, and a user 500 aliases and "
-			 "5000 groups (500 below feature level 12)"
+			 "5000 groups"
 		       : NULL;
 }
 
@@ -366,8 +363,6 @@ static void edit_members(struct admin_call *call)
 		admin_fail(call, err, "%s", buf_cstr(edit->why));
 		return;
 	}
-	if (edit->has_links && !admin_has(call, FEATURE_ALIAS_LINKS))
-		return;
 	if (admin_is_preview(call))
 		describe_removal(call);
 	else if (!may_hide_user(call, call->txn))

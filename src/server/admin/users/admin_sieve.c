@@ -90,7 +90,7 @@ static void begin_attached(struct admin_call *call, admin_step *next)
 			call, ERR_INVALID,
 			"the place \"%.*s\" is not valid; give before or after",
 			SLICE_FMT(place));
-	else if (admin_has(call, FEATURE_ATTACHED_SCRIPTS))
+	else
 		start(call, true, next);
 }
 
@@ -219,8 +219,7 @@ static void propose(struct admin_call *call, uint16_t kind, enum err err,
 	if (admin_is_preview(call) &&
 	    !describe_change(call, kind == DIRECTORY_SCRIPT_DELETE))
 		return;
-	if (admin_all_know(call, kind))
-		admin_propose(call, 0, kind, err, what, changed);
+	admin_propose(call, 0, kind, err, what, changed);
 }
 
 static void compile(struct admin_call *call)

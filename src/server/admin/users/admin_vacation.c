@@ -86,7 +86,7 @@ static int64_t time_of(const struct admin_call *call, const char *name,
 {
 	uint64_t ms;
 
-	if (day.len == 0 || !node_has(call->node, FEATURE_JMAP) ||
+	if (day.len == 0 ||
 	    !slice_to_u64(admin_text_or_none(call, name), UINT64_MAX, &ms))
 		return 0;
 	return ms / 1000 < AWAY_TIME_MAX_S ? (int64_t)(ms / 1000)

@@ -137,8 +137,7 @@ static enum err find_unbound(struct flow *flow, struct store_txn *txn)
 
 	buf_clear(&binder->name);
 	if (!login_identity_is_possible(flow->node))
-		return node_has(flow->node, FEATURE_PROFILES) ? ERR_END
-							      : ERR_VERSION;
+		return ERR_END;
 	binder->accord = login_identity_accord(flow->node, txn);
 	if (people_list_next(&binder->rest, &name)) {
 		if (directory_user_find(txn, name, &user))

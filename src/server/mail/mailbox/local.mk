@@ -44,8 +44,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/mail/mailbox/sort_file.h \
 	src/server/mail/mailbox/channel/channel_near.c \
 	src/server/mail/mailbox/channel/channel_near.h \
-	src/server/mail/mailbox/channel/channel_rows.c \
-	src/server/mail/mailbox/channel/channel_rows.h \
 	src/server/mail/mailbox/channel/channel_seat.c \
 	src/server/mail/mailbox/channel/channel_seat.h \
 	src/server/mail/mailbox/channel/channel_wire.c \
