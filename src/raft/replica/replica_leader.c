@@ -97,8 +97,6 @@ enum err replica_leader_check(struct replica *replica,
 	if (err == ERR_NONE && command->kind >= COMMAND_FSM_FIRST &&
 	    fsm->check != NULL)
 		err = fsm->check(fsm, command, &holders);
-	if (err == ERR_STALE) /* the proposer must upload the body instead */
-		return err;
 	if (err == ERR_VERSION && is_foreign) {
 		PROBE("propose: the leader does not know the new level yet");
 		return err;

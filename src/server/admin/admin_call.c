@@ -48,18 +48,6 @@ bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
 			  name);
 }
 
-bool admin_all_know(struct admin_call *call, uint16_t kind)
-{
-	uint32_t level = directory_command_level(kind);
-
-	if (node_feature_level(call->node) >= level)
-		return true;
-	return admin_fail(
-		call, ERR_UNAVAILABLE,
-		"feature level %u is needed for this command: " FEATURE_ADVICE,
-		(unsigned)level);
-}
-
 bool admin_has(struct admin_call *call, enum feature feature)
 {
 	if (node_has(call->node, feature))

@@ -325,13 +325,7 @@ enum err admin_end_txn(struct admin_call *call);
 
 /* ---- checks and changes that commands share ---- */
 
-/*
- * Does every member know this kind of the directory's commands? False: the call
- * has failed.
- */
-must_use bool admin_all_know(struct admin_call *call, uint16_t kind);
-
-/* The same for a feature. */
+/* Has the cluster the feature? False: the call has failed. */
 must_use bool admin_has(struct admin_call *call, enum feature feature);
 
 /* Adds what concerns the whole cluster to `result`, and ends the call. */
