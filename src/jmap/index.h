@@ -56,7 +56,7 @@ enum jmap_read_kind {
 	/* `list` is the id of an upload. As an email; the states are zero. */
 	JMAP_READ_UPLOAD = 8,
 	/*
-	 * From FEATURE_EARLY_JMAP; it needs no index, and the states are zero.
+	 * It needs no index, and the states are zero.
 	 * `list` has mailbox ids (u64). A digest of their changes (u64), and
 	 * then counts for each, in which every message is a thread.
 	 */

@@ -35,7 +35,6 @@ struct jmap_context {
 	struct slice hostname;
 	uint64_t message_max;  /* bytes */
 	uint64_t upload_quota; /* of the user's uploads; 0: no limit */
-	bool has_fuzzy;        /* all nodes know IMAP's FUZZY */
 	struct slice push_key; /* of VAPID; empty: the server has none */
 	struct random *random;
 	const struct jmap_shelf *shelf; /* may be NULL */

@@ -113,8 +113,6 @@ struct itip_change {
 	struct slice before, after; /* `after` has been validated */
 	bool merge;    /* If-Schedule-Tag-Match: stored answers of others win */
 	bool no_reply; /* Schedule-Reply: F */
-	/* A new SEQUENCE is a change: older nodes drop replies that lack it. */
-	bool sends_sequence;
 	/* Both texts are one that was undeleted: the others must learn of it.
 	 */
 	bool has_returned;

@@ -353,10 +353,10 @@ enum err vobject_view(const struct vobject_shared *shared, struct buf *out,
 	bool valid = object_open(&stored, shared->stored) && stored.root;
 
 	valid = object_open(&personal, shared->personal) && valid;
-	if (valid && shared->hides_private)
+	if (valid) {
 		privacy = privacy_of(&stored);
-	if (valid)
 		write_object(&stored, &personal, privacy, out);
+	}
 	*redacted_r = privacy != HIDE_NOTHING;
 	vcal_fini(&stored.cal);
 	vcal_fini(&personal.cal);

@@ -23,7 +23,6 @@
 struct vobject_shared {
 	struct slice stored;   /* empty: there is none yet */
 	struct slice personal; /* from vobject_edit; may be empty */
-	bool hides_private;
 };
 
 /*

@@ -140,16 +140,6 @@ static const char *const text_keys[] = { " TEXT", " FROM",    " TO",  " CC",
  * Without FUZZY. TEXT lets the search index narrow it down, but matches any
  * header field.
  */
-static void add_term(enum condition condition, struct slice term,
-		     struct buf *out)
-{
-	add_key(text_keys[condition - TEXT], term, out);
-	for (unsigned k = FROM; condition == TEXT && k <= BODY; k++) {
-		buf_add_str(out, k < BODY ? " OR" : "");
-		add_key(text_keys[k - TEXT], term, out);
-	}
-}
-
 /* ---- parsing ---- */
 
 struct parser {
@@ -185,7 +175,6 @@ static bool add_text_keys(struct parser *p, const struct jmap_filter *node,
 			  struct buf *keys)
 {
 	struct slice text = jmap_slice(node->value), term;
-	bool has_fuzzy = p->job->context->has_fuzzy;
 	size_t count = 0;
 
 	if (text.len > TEXT_MAX)
@@ -193,10 +182,8 @@ static bool add_text_keys(struct parser *p, const struct jmap_filter *node,
 	while (mail_fuzzy_next_term(&text, &p->job->arena, &term)) {
 		if (term.len > 0 && count++ == JMAP_TERMS_MAX)
 			return refuse(p, "unsupportedFilter", "too many words");
-		if (term.len > 0 && !has_fuzzy)
-			add_term((enum condition)node->condition, term, keys);
 	}
-	if (count > 0 && has_fuzzy) {
+	if (count > 0) {
 		buf_add_str(keys, " FUZZY");
 		add_key(text_keys[node->condition - TEXT],
 			jmap_slice(node->value), keys);

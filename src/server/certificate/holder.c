@@ -339,9 +339,7 @@ void certificate_look(struct certificate_holder *holder)
 	struct store_txn *txn;
 	enum err err;
 
-	if (holder->stopped ||
-	    !node_has(holder->node, FEATURE_CLUSTER_CERTIFICATE) ||
-	    !node_read_begin(holder->node, 0, &txn))
+	if (holder->stopped || !node_read_begin(holder->node, 0, &txn))
 		return;
 	err = read_duty(holder->node, txn, &duty);
 	if (!node_read_end(&txn) || err)

@@ -451,7 +451,6 @@ static bool peek(const struct node *node, const struct settings_acme *settings,
 	enum err err;
 
 	if (!settings->directory || node->is_witness ||
-	    !node_has(node, FEATURE_CLUSTER_CERTIFICATE) ||
 	    !node_read_begin(node, 0, &txn))
 		return false;
 	err = acme_schedule_read(node, settings, txn, schedule_r);
@@ -494,12 +493,7 @@ void acme_describe_trouble(const struct acme_orderer *orderer, struct buf *out)
 	const struct node *node = orderer->node;
 	uint64_t time_ms = node_time_ms(node);
 
-	if (node->settings->tls_acme.directory && leads(node) &&
-	    !node_has(node, FEATURE_CLUSTER_CERTIFICATE))
-		buf_printf(out, "tls.acme orders no certificate yet (%s)",
-			   feature_refusal(FEATURE_CLUSTER_CERTIFICATE));
-	if (out->len > 0 || !orderer->is_active || seen->is_off ||
-	    !seen->is_due)
+	if (!orderer->is_active || seen->is_off || !seen->is_due)
 		return;
 	if (orderer->overdue_since_ms > 0 &&
 	    now_ms(orderer) - orderer->overdue_since_ms >

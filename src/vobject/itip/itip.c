@@ -164,7 +164,6 @@ enum err itip_plan(const struct itip_context *context,
 			 change->attendees_max);
 	if (before->role == ITIP_ORGANIZER)
 		itip_add_former_members(before);
-	call.sends_sequence = change->sends_sequence;
 	call.is_history = is_history(before) && is_history(after);
 	if (before->role != after->role ||
 	    before->organizer != after->organizer) {

@@ -41,8 +41,8 @@ struct itip_call {
 	struct itip_person owner; /* the first of all persons */
 	struct itip_person *last;
 	struct itip_object *objects;
-	bool is_history; /* the event is long past, so no mail is sent */
-	bool sends_sequence, has_returned; /* as in struct itip_change */
+	bool is_history;   /* the event is long past, so no mail is sent */
+	bool has_returned; /* as in struct itip_change */
 	struct itip_message *messages, **messages_end;
 	size_t message_count;
 	struct itip_text *texts; /* of those messages */

@@ -215,9 +215,6 @@ static void note_difference(struct change *change, struct itip_part *part,
 	const struct itip_part *was = itip_part(change->before, part->key);
 	enum difference difference = outdates ? CONTENT : compare(was, part);
 
-	if (part->object->call->sends_sequence && was != NULL &&
-	    part->sequence != was->sequence)
-		difference = CONTENT;
 	change->differences[part->index] = (uint8_t)difference;
 	if (part->omitted || part->attendees == NULL)
 		return;

@@ -52,10 +52,9 @@ static void check_reports(struct vobject_query *query, struct slice text,
 }
 
 /* A sharee takes the owner's alarms, and then sends their view back. */
-static void check_views(struct slice text, bool hides_private)
+static void check_views(struct slice text)
 {
-	struct vobject_shared shared = { .stored = text,
-					 .hides_private = hides_private };
+	struct vobject_shared shared = { .stored = text };
 	struct vobject_edit first = { 0 };
 	struct vobject_edit second = { 0 };
 	struct buf view = { 0 };
@@ -111,7 +110,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	else
 		MUST(problem.precondition != NULL && problem.text[0] != '\0');
 	if (problem.precondition == NULL && summary.kind != VOBJECT_CARD)
-		check_views(text, hash & 1);
+		check_views(text);
 	check_repair(text, false);
 	check_repair(text, true);
 	vobject_query_free(&query);

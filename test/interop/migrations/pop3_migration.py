@@ -237,11 +237,9 @@ def second_login_name(settings):
         sieve = Sieve(node.sieve_port, "web7")
         assert sieve.status('PUTSCRIPT "b"', "keep;").startswith("NO")
         assert sieve.ok("LISTSCRIPTS") == ['"a"']
-        with open(node.config, "a") as config:
-            config.write("migrate = { require_search = false; };\n")
-        node.ctl("reload")
+        node.ctl("backend", "set", "old", "--user", "")
         Sieve(node.sieve_port, "john").ok('PUTSCRIPT "b"', "keep;")
-        node.await_log("event=backend_unchecked")
+        Pop3(node.pop3_port, "john").quit()
         node.ctl("backend", "set", "old",  # no IMAP service
                  "--imap", "127.0.0.1:%d" % ports["pop3"])
         Sieve(node.sieve_port, "john").ok('PUTSCRIPT "c"', "keep;")
@@ -296,6 +294,7 @@ def an_account_without_imap_keeps_working_over_managesieve():
         relay("sieve")
         node.ctl("migrate", "user", "jane", "--no-password")
         Sieve(node.sieve_port, "kim").ok('PUTSCRIPT "a"', "keep;")
+        node.await_log("event=backend_unchecked")
         node.ctl("migrate", "verify", "jane")
 
         Sieve(node.sieve_port, "web7").ok('PUTSCRIPT "a"', "keep;")

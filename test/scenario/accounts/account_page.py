@@ -329,14 +329,4 @@ def sessions_end_and_the_page_can_be_turned_off():
         node.verify()
 
 
-@test
-def the_page_waits_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    with new_node(env={"MURDER_TUNE": "feature_level=15"}) as node:
-        node.user(JANE)
-        Page(node).call("sign-in", 503, user=JANE, password=PASSWORD % JANE)
-        assert "older release" in node.run_ctl("vacation", "off", JANE).stderr
-
-
 test.run()

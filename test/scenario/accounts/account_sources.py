@@ -22,7 +22,6 @@ from login_client import Client
 from mta_client import Auth, Policy, Socketmap
 from murder import PASSWORD
 from accounts.pam import LATER, WRONG, login
-from polling import until
 from source_site import accounts, configure, deliver, hashed, section, session
 from commands.troubles import await_trouble, await_well
 from users_site import add_administrator, refused
@@ -223,26 +222,6 @@ def a_proxy_cannot_pass_a_lock_in_ldap():
 
 
 @test
-def an_upgraded_ldap_site_chooses_whether_locks_stop_proxies():
-    if not murder.has_faults():
-        return
-    with Directory() as ldap, murder.Node(
-            settings=ldap.preset(),
-            env={"MURDER_TUNE": "feature_level=15"}) as old:
-        by_proxy = add_proxy(old, "portal")
-        ldap.entries[ldap.person("eve")]["useraccountcontrol"] = ["514"]
-        old.stop()
-        old.start(env={"MURDER_TUNE": ""})
-        until(lambda: old.status().get("feature_level", 0) >= 16)
-        config = Path(old.config)
-        text = config.read_text()
-        for recheck, result in ((None, "OK"), ("0s", "OK"), ("1m", HELD)):
-            config.write_text(text + section("sources", recheck=recheck))
-            old.ctl("reload")
-            assert by_proxy("eve") == result, recheck
-
-
-@test
 def an_alias_does_not_take_the_name_of_a_user_in_a_source():
     def check(user):
         refused(node, "is a user of an account source", "alias", "add", user,
@@ -369,28 +348,6 @@ def each_source_can_give_the_id():
         check("id@web.test", server.settings + section(
             "http_lookup", user_url=server.url + "%u"),
             lambda value: fields.update(account_id=value))
-
-
-@test
-def an_upgraded_ldap_site_chooses_whether_ids_count():
-    if not murder.has_faults():
-        return
-    with (Directory() as ldap,
-          murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as old):
-        def logins(settings):
-            entry["objectguid"] = ["1"]  # a reload may bind the account
-            configure(old, ldap.preset() + settings)
-            for entry["objectguid"] in (["1"], ["2"]):
-                yield login(old, "eve")
-
-        entry = ldap.entries[ldap.person("eve")]
-        assert list(logins("sources.check_identity = true;")) == ["OK", "OK"]
-        configure(old, ldap.preset())
-        old.stop()
-        old.start(env={"MURDER_TUNE": ""})
-        until(lambda: old.status().get("feature_level", 0) >= 16)
-        assert list(logins("")) == ["OK", "OK"]
-        assert list(logins("sources.check_identity = true;")) == ["OK", HELD]
 
 
 @test

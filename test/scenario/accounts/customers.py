@@ -10,7 +10,6 @@ from dav_client import element, event
 from jmap_site import run_all
 from ldap_server import Directory
 from login_client import Client, events
-from polling import until
 from sieve_site import Relay, drain, new_node, put, send
 from users_site import Session, add_administrator, add_users
 
@@ -183,22 +182,6 @@ def a_subaddress_shows_no_name_of_another_domain():
     for name, owner in ("a+b@one.example", AMY), ("a+b@two.example", BOB):
         NODE.ctl("alias", "add", name, owner)
         assert bool(authors(NODE, script, name)) == (owner == AMY)
-
-
-@test
-def an_upgraded_cluster_keeps_both_freedoms():
-    if not murder.has_faults():
-        return
-    with new_node(RELAY.setting,
-                  env={"MURDER_TUNE": "feature_level=21"}) as node:
-        populate(node)
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) > 21, "the upgrade")
-        assert authors(node, notify(BOB)) == [f"<{BOB}>"]
-        Session(node, ANN).ok(f"SETACL INBOX {BOB} lr")
-        assert {"sieve.restrict_from", "acl.share_across_domains"} <= set(
-            node.status()["weaker_defaults"])
 
 
 with jmap_client.enable(dav_client.listening(

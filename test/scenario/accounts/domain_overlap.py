@@ -6,7 +6,7 @@ import contextlib
 import tempfile
 
 import murder
-from backup_site import fails, run
+from backup_site import run
 from imap_client import Imap
 
 test = murder.Tests()
@@ -16,9 +16,8 @@ INBOXES = ["acme.com!user.ann", "user.bob.org!user.eve"]
 
 
 @contextlib.contextmanager
-def site(held=False):
-    env = {"MURDER_TUNE": "feature_level=13"} if held else {}
-    with murder.Node(settings="mail_groups = 2;", env=env) as node:
+def site():
+    with murder.Node(settings="mail_groups = 2;") as node:
         for name in "acme", "acme.a", "acme.news":
             node.ctl("mailbox", "create", name)
             node.ctl("mailbox", "acl", name, "bob", "lrswipkxtea")
@@ -33,41 +32,26 @@ def names(node):
 
 
 @test
-def a_held_cluster_refuses_what_would_include_a_domain():
-    if not murder.has_faults():
-        return
-    with site(held=True) as node:
-        before = names(node)
+def moving_renaming_and_removing_leave_the_domain_alone():
+    with site() as node:
         group = node.ctl("mailbox", "list", "user.bob")["mailboxes"][0]["group"]
-        commands = [("user", "move", "bob", str(3 - group)),
-                    ("mailbox", "rename", "acme", "new"),
-                    ("user", "remove", "bob")]
-        for words in [("user", "rename", "bob", "rob"), *commands]:
-            assert "upgrade finish" in fails(node, *words), words
-        Imap(node.imap_port, "bob").no(
-            'RENAME "Shared Folders/acme" Mine', "upgrade finish")
-        assert names(node) == before
-        node.ctl("mailbox", "rename", "acme.a", "acme.b")
-        node.stop()
-        del node.env["MURDER_TUNE"]
-        node.start()
-        node.ctl("upgrade", "finish")
-        for words in commands:
-            node.ctl(*words)
+        node.ctl("user", "move", "bob", str(3 - group))
+        node.ctl("mailbox", "rename", "acme", "new")
+        node.ctl("user", "remove", "bob")
         assert names(node).issuperset(INBOXES)
         node.verify()
 
 
 @test
-def a_held_cluster_exports_only_the_users_mail():
-    with site(held=True) as node, tempfile.TemporaryDirectory() as path:
+def an_export_has_only_the_users_mail():
+    with site() as node, tempfile.TemporaryDirectory() as path:
         answer = run(node, "export", "--user", "bob", path + "/e")
         assert answer["messages"] == 1
 
 
 @test
-def a_held_cluster_backs_up_each_mailbox_once():
-    with site(held=True) as node, tempfile.TemporaryDirectory() as path:
+def a_backup_has_each_mailbox_once():
+    with site() as node, tempfile.TemporaryDirectory() as path:
         for name in "acme.a", "acme":
             node.ctl("mailbox", "delete", name)
         answer = run(node, "backup", path + "/b")

@@ -37,7 +37,6 @@ def site(*names, lists=True, settings="", pause_ms=3_600_000):
     node = source_site.new_node()
     node.env["MURDER_TUNE"] += f",reconcile_pause_ms={pause_ms}"
     with node:
-        until(lambda: node.status().get("feature_level", 0) >= 23)
         panel = Panel(database(node), lists=lists)
         configure(node, panel.settings + settings)
         for name in names:
@@ -350,7 +349,7 @@ def a_gone_users_shares_disappear_and_return():
 
 
 @test
-def an_upgraded_cluster_chooses_to_follow():
+def a_rename_is_followed_once_that_is_turned_on():
     with site("other", settings="sources.follow = false;\n") as (node, panel):
         assert send(node, panel.add("ann", uuid.uuid4()), "old") == 250
         panel.rename("ann", "bob")

@@ -47,18 +47,6 @@ def groups_are_read_in_ranges_and_never_cut_off() -> None:
 
 
 @test
-def an_older_level_refuses_what_it_cannot_store() -> None:
-    with Directory() as ldap, murder.Node(
-            settings=ldap.preset(nested_groups=False),
-            env={"MURDER_TUNE": "feature_level=11"}) as node:
-        ann = ldap.entries[ldap.person("ann")]
-        ann["memberof"] = named(500)
-        assert login(node, "ann") == "OK" and group_count(node) == 500
-        ann["memberof"] = named(501)
-        assert login(node, "ann") == LATER
-
-
-@test
 def many_groups_come_back_with_their_user() -> None:
     with (Directory() as ldap, node_for(ldap, nested_groups=False) as node,
           murder.Node() as new, tempfile.TemporaryDirectory() as folder):
@@ -160,12 +148,9 @@ def every_holder_gets_the_mail_of_an_outage() -> None:
 
 
 @test
-def an_older_cluster_keeps_mail_from_a_namesake() -> None:
-    if not murder.has_faults():
-        return
+def mail_is_kept_from_a_namesake_while_ldap_is_down() -> None:
     with Directory() as ldap, murder.Node(
-            settings=ldap.preset(**NO_PRESET) + ldap_cases.DOMAINS,
-            env={"MURDER_TUNE": "feature_level=11"}) as node:
+            settings=ldap.preset(**NO_PRESET) + ldap_cases.DOMAINS) as node:
         ldap.person("brown", "kim@example.org")
         ldap.person("smith", "john@example.org")
         for name in "john", "kim":

@@ -70,20 +70,16 @@ def a_session_ends_if_its_groups_stay_unknown() -> None:
 
 
 @test
-def only_a_new_cluster_ends_such_sessions_by_default() -> None:
+def such_sessions_end_by_default() -> None:
     if not murder.has_faults():
         return
     with Directory() as ldap:
         ldap.person("ann")
-        old, new = (murder.Node(settings=ldap.preset(group_refresh="1s"),
-                                env={"MURDER_TUNE": tune})
-                    for tune in ("group_stale_ms=1,feature_level=11",
-                                 "group_stale_ms=3000"))
-        with old, new:
-            kept, ended = Session(old, "ann"), Session(new, "ann")
+        with murder.Node(settings=ldap.preset(group_refresh="1s"),
+                         env={"MURDER_TUNE": "group_stale_ms=3000"}) as node:
+            ended = Session(node, "ann")
             ldap.kill()
             assert "groups cannot be read" in ended.rest(WAIT_S)
-            kept.ok("NOOP")
 
 
 @test

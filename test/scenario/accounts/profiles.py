@@ -227,18 +227,4 @@ def too_many_aliases_defer_mail_and_passwords_are_limited():
         assert not node.ctl("user", "show", "a0")["app_passwords"]
 
 
-@test
-def all_of_it_waits_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=15"}) as node:
-        node.user(JANE)
-        node.ctl("alias", "add", "sales", JANE)
-        for words in (("app-password", "add", JANE, "phone"),
-                      ("user", "set", JANE, "--full-name", "Jane"),
-                      ("alias", "add", "all", "sales"),
-                      ("alias", "add", "@old.test", "@example.org")):
-            refused(node, "older release", *words)
-
-
 test.run()

@@ -68,7 +68,6 @@ class Panel(source_site.Sqlite):
 @contextlib.contextmanager
 def site(has_ids=True):
     with source_site.new_node() as node:
-        until(lambda: node.status().get("feature_level", 0) >= 21)
         panel = Panel(node)
         configure(node, panel.with_ids if has_ids else panel.settings())
         yield node, panel
@@ -243,21 +242,6 @@ def reserving_takes_nothing_from_those_who_are_still_there():
             "user", "set", gone, "--reset-identity")["warning"]
         await_binding(node, gone, "reserved")
         assert node.status()["health"]["state"] == "well"
-
-
-@test
-def ldap_users_are_not_reserved_where_ldap_binds_none():
-    with Directory() as ldap, site(has_ids=False) as (node, panel):
-        settings = ldap.preset() + "ldap.check_identity = false;\n"
-        configure(node, panel.settings() + settings)
-        name = ldap.person("eve")
-        ldap.entries[name]["objectguid"] = ["1"]
-        assert login(node, "eve") == "OK"
-        entry = ldap.entries.pop(name)
-        configure(node, panel.with_ids + settings)
-        node.ctl(*imports(node, "eve")[0])
-        ldap.entries[name] = entry
-        assert login(node, "eve") == "OK"
 
 
 @test

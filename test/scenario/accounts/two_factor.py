@@ -448,31 +448,6 @@ def a_salvaged_account_keeps_it() -> None:
 
 
 @test
-def an_older_cluster_takes_neither_the_account_nor_its_mail() -> None:
-    if not murder.has_faults():
-        return
-    with (new_node() as node,
-          new_node(env={"MURDER_TUNE": "feature_level=24"}) as older):
-        add_users(node, JANE, BOB)
-        Session(node, JANE).append("INBOX", murder.message(1))
-        enrol(Page(node, JANE))
-        backup, salvaged = node.folder + "/backup", node.folder + "/out"
-        node.ctl("backup", backup)
-        node.stop()
-        node.ctl_text("salvage", node.data, salvaged)
-        attempts = (["restore", backup], ["restore", backup, "--user", JANE],
-                    ["restore", backup, "--merge"],
-                    ["import-salvaged", salvaged])
-        for words in attempts:
-            refused(older, "two-factor login", *words)
-            assert older.try_ctl("user", "show", JANE)[0] != 0, words
-        older.user(JANE)
-        for words in attempts[1:]:
-            refused(older, "two-factor login", *words)
-            assert older.ctl("user", "show", JANE)["messages"] == 0, words
-
-
-@test
 def a_password_of_ldap_is_barred_under_every_name() -> None:
     settings = SETTINGS + "account.ldap = true;"
     with Directory() as ldap, serving(node_for(ldap, settings)) as node:
@@ -602,20 +577,6 @@ def it_ends_the_push_subscriptions_of_the_password() -> None:
         node.await_log(f"event=push_ended subscription={made}")
         receiver.await_state("phone", client)
         assert len(receiver.got("bare")) == 1
-
-
-@test
-def it_waits_for_older_nodes() -> None:
-    if not murder.has_faults():
-        return
-    with new_node(env={"MURDER_TUNE": "feature_level=24"}) as node:
-        node.user(JANE)
-        page = Page(node, JANE)
-        for action in "two-factor-setup", "two-factor-on":
-            assert "upgraded" in page.call(action, 503,
-                                           password=PASSWORD % JANE)
-        refused(node, "older release", "two-factor", "reset", JANE)
-        assert login(node, JANE) == "OK"
 
 
 if __name__ == "__main__":

@@ -309,20 +309,4 @@ def the_administrator_of_a_domain_stays_inside_it():
         node.verify()
 
 
-@test
-def the_commands_wait_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=6"}) as node:
-        add_users(node, "jane")
-        add_administrator(node, "root")
-        for command in (("alias", "add", "a", "jane"), ("domain", "add", "a"),
-                        ("acl-group", "add", "a", "jane"),
-                        ("user", "rename", "jane", "kim")):
-            refused(node, "older release", *command)
-        Session(node, "root").no("RENAME user/jane user/kim", "older release")
-        assert node.ctl("user", "show", "jane")["messages"] == 0
-        node.ctl("user", "set", "jane", "--disable")
-
-
 test.run()

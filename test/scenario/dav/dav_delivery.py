@@ -371,21 +371,20 @@ def mail_waits_in_order_for_room_in_the_queue():
         node.verify()
 
 
-def an_upgraded_cluster_turns_it_on():
-    node = new_node(env={"MURDER_TUNE": "feature_level=16"})
+@test
+def a_reload_turns_it_on_and_off():
+    node = new_node("dav.scheduling = false;")
 
     def is_on(uid):
         return "Schedule-Tag" in User(node, "ann").invite(uid, "bob").fields
 
     with node:
         users("ann", "bob", node=node)
-        dav_client.configure(node, DOMAIN, DOMAIN + "dav.scheduling = true;")
-        node.ctl("reload")
         assert not is_on("a")
-        node.stop()
-        node.start({"MURDER_TUNE": ""})
-        until(lambda: is_on("b"))
-        dav_client.configure(node, "dav.scheduling = true;", "")
+        dav_client.configure(node, "scheduling = false", "scheduling = true")
+        node.ctl("reload")
+        assert is_on("b")
+        dav_client.configure(node, "scheduling = true", "scheduling = false")
         node.ctl("reload")
         assert not is_on("c") and not User(node, "bob").copy("a")
 
@@ -442,7 +441,6 @@ if murder.has_faults():
     test(mail_waits_in_order_for_room_in_the_queue)
     test(a_message_that_cannot_be_delivered_expires)
     test(a_crash_loses_and_repeats_nothing)
-    test(an_upgraded_cluster_turns_it_on)
     test(a_group_that_is_down_holds_up_no_other)
 with stack:
     result = dav_client.run_all(test)

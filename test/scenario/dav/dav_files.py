@@ -289,15 +289,4 @@ def an_import_stops_at_the_quota():
         assert exported(node, "--format", "ics").count("BEGIN:VEVENT") == 30
 
 
-@tests
-def the_commands_wait_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=7"}) as node:
-        node.user("jane")
-        refused(node, "level", "calendar", "list", "jane")
-        refused(node, "level", "import", "--user", "jane",
-                write(node, "a.ics", calendar(event("a"))))
-
-
 tests.run()

@@ -380,28 +380,6 @@ def alarms_survive_what_administrators_do():
                                        "jane")["messages"] == 0
 
 
-def an_upgraded_cluster_hides_private_events_on_request():
-    with started(env={"MURDER_TUNE": "feature_level=16"}) as old:
-        home, jane, _, rita = office(old)
-        path = home + "p"
-        jane.put(path, private("secret")).expect(201)
-        assert rita.get(path).body == private("secret")
-        rita.put(path, adding(private("secret"), *alarm(9))).expect(403)
-        for setting in ("", "dav = { hide_private_events = true; };"):
-            token = rita.sync(home)[1]
-            old.stop()
-            dav_client.configure(old, "listen = {", setting + "listen = {")
-            old.start({"MURDER_TUNE": ""}, init=False)
-            rita.close()
-            until(lambda: alarms(path, rita) == [[]], "feature level 17")
-            assert (b"secret" in rita.get(path).body) == (not setting)
-            rita.report(home, "D:sync-collection",
-                        "<D:sync-token>%s</D:sync-token>" % token
-                        ).expect(403, "D:valid-sync-token")
-
-
-if murder.has_faults():
-    test(an_upgraded_cluster_hides_private_events_on_request)
 with started() as node:
     status = dav_client.run_all(test)
 sys.exit(status)

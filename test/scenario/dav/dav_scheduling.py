@@ -484,12 +484,9 @@ def the_sender_of_an_invitation_speaks_for_its_organizer():
 
 
 @test
-def nothing_is_offered_below_the_level():
-    if not murder.has_faults():
-        return
+def nothing_is_offered_while_it_is_off():
     with dav.listening(murder.Node(
-            {"MURDER_TUNE": "feature_level=16"},
-            DOMAIN + "dav.scheduling = true;")) as node:
+            settings=DOMAIN + "dav.scheduling = false;")) as node:
         node.user("kim")
         kim = User(node, "kim")
         assert "schedule" not in kim.request("OPTIONS", "/").fields["DAV"]

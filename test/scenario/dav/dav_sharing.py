@@ -493,36 +493,22 @@ def deleted_entries_expire_by_their_own_setting():
         until(lambda: not deleted("ida", at=own), "the expiry", 120)
 
 
-def an_upgraded_cluster_waits_and_chooses():
-    with started(env={"MURDER_TUNE": "feature_level=16"}) as old:
-        jan, joe = users("jan", "joe", at=old)
+@test
+def a_reload_switches_links_and_the_book_of_users():
+    with started(SETTINGS + "dav.users_addressbook = false;") as site:
+        jan, = users("jan", at=site)
         jan.put(jan.calendar + "a", event("a")).expect(201)
-        jan.delete(jan.calendar + "a").expect(204)
-        jan.share(jan.calendar, joe="read").expect(200)
-        assert b"level 17" in joe.delete(
-            joe.calendars + "jan~Default/").expect(403).body
-        for words in ("publish jan Default", "delegate jan joe read",
-                      "deleted jan Default"):
-            assert "level" in backup_site.fails(old, "calendar", *words.split())
-        old.stop()
-        old.start(env={"MURDER_TUNE": "feature_level=17"})
-        until(lambda: old.try_ctl("calendar", "deleted", "jan",
-                                  "Default")[0] == 0,
-              "feature level 17", 120)
-        jan, link = Client(old, "jan"), publish("jan", at=old)
-        assert not deleted("jan", at=old)
+        link = publish("jan", at=site)
         assert list(titles(jan, jan.addressbooks)) == ["Default"]
-        dav_client.configure(old, "account.page",
-                             "dav = { users_addressbook = true; "
-                             "links = false; }; account.page")
-        old.ctl("reload")
+        dav_client.configure(site, "users_addressbook = false;",
+                             "users_addressbook = true; dav.links = false;")
+        site.ctl("reload")
         assert list(titles(jan, jan.addressbooks)) == ["Default", "~users"]
-        Client(old, None).get(link).expect(404)
+        Client(site, None).get(link).expect(404)
 
 
 if murder.has_faults():
     test(deleted_entries_expire_by_their_own_setting)
-    test(an_upgraded_cluster_waits_and_chooses)
 with started() as node:
     exit_status = dav_client.run_all(test)
 sys.exit(exit_status)

@@ -468,14 +468,6 @@ def a_crash_loses_nothing():
             assert jane.get(place).body == event("a")
 
 
-def an_older_cluster_says_why_it_waits():
-    with started("jane", env={"MURDER_TUNE": "feature_level=7"}) as node:
-        jane = Client(node, "jane")
-        reply = jane.put(jane.calendar + "a", event("a")).expect(503)
-        assert b"feature level 8" in reply.body
-
-
 if murder.has_faults():
     test(a_crash_loses_nothing)
-    test(an_older_cluster_says_why_it_waits)
 test.run()

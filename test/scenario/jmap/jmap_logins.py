@@ -2,7 +2,6 @@
 """Logins of JMAP, and which of them may send mail."""
 
 import contextlib
-import functools
 import json
 import tempfile
 from http.client import HTTPConnection, IncompleteRead
@@ -18,7 +17,6 @@ from jmap_client import SESSION_PATH, Client, JmapError
 from login_client import await_events, events
 from murder import PASSWORD
 from oauth_provider import Provider
-from polling import until
 from sieve_site import Relay
 
 test = murder.Tests()
@@ -145,35 +143,6 @@ def a_new_token_works_at_once_at_a_frontend() -> None:
             assert who(front, None, token) == "john"
             site[0].ctl("app-password", "remove", "john", label)
             assert who(front, None, token) == 401
-
-
-@test
-def tokens_of_level_18_work_after_the_upgrade() -> None:
-    if not murder.has_faults():
-        return
-    with node_with(env={"MURDER_TUNE": "feature_level=18"}) as node:
-        tokens = {}
-        for name in "john", "jane", "ann", "kim":
-            node.user(name)
-            tokens[name] = new_token(node, name, "phone")
-        revoked = new_token(node, "kim", "old")
-        node.ctl("app-password", "remove", "kim", "old")
-        for user in "john", None:
-            with Client(node.jmap_port, user, tokens["john"]) as client:
-                reply = client.http("GET", SESSION_PATH)
-            assert reply.status == 503 and b"level 19" in reply.body, reply
-        node.verify()
-        node.stop()
-        node.start(env={"MURDER_TUNE": "password_index_step=1"})
-        until(lambda: node.ctl("status").get("feature_level", 0) >= 19,
-              "the level stays", 60)
-        for name, token in tokens.items():
-            assert until(functools.partial(who, node, None, token),
-                         "the index stays unfinished",
-                         accept=lambda answer: answer != 503) == name
-        assert until(lambda: who(node, None, revoked),
-                     accept=lambda answer: answer != 503) == 401
-        node.verify()
 
 
 @test

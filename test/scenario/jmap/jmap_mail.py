@@ -51,10 +51,10 @@ def odd_names_are_kept_or_refused():
         names_survive(User(node, "names"))
 
 
-def slow_node(tune="", **env):
+def slow_node(**env):
     return jmap_client.enable(murder.Node(
         settings='store = { keep_deleted = "0s"; };',
-        env={"MURDER_TUNE": tune + "jmap_folder_delay_ms=3000", **env}))
+        env={"MURDER_TUNE": "jmap_folder_delay_ms=3000", **env}))
 
 
 def by_imap(user, name):
@@ -84,17 +84,14 @@ def expect_late_mail(ann, old):
 def mail_that_arrives_during_a_destroy_stays():
     if not murder.has_faults():
         return
-    for tune in "", "feature_level=19,":
-        with slow_node(tune) as node:
-            ann = User(node, "late")
-            old = by_imap(ann, "Work")
-            same(destroy_and_append(ann, old).result(), "ok")
-            if tune:  # the frontend undeletes it before it replies
-                assert "Work" in ann.tree()
-            expect_late_mail(ann, old)
-            same(ann.destroy("Mailbox", by_imap(ann, "Empty")), "ok")
-            assert "Empty" not in ann.tree().keys() | listed(ann, "lsub")
-            node.verify()
+    with slow_node() as node:
+        ann = User(node, "late")
+        old = by_imap(ann, "Work")
+        same(destroy_and_append(ann, old).result(), "ok")
+        expect_late_mail(ann, old)
+        same(ann.destroy("Mailbox", by_imap(ann, "Empty")), "ok")
+        assert "Empty" not in ann.tree().keys() | listed(ann, "lsub")
+        node.verify()
 
 
 @test

@@ -162,26 +162,5 @@ def a_late_runner_that_is_stopped_leaves_nobody_waiting():
         node.verify()
 
 
-@test
-def a_move_of_level_18_ends_at_level_19():
-    if not murder.has_faults():
-        return
-    with jmap_client.enable(murder.Node(settings=GROUPS, env={
-            "MURDER_TUNE": "feature_level=18",
-            "MURDER_CRASH_AT": "user_move_left:1"})) as node:
-        john = User(node, "john")
-        john.append("INBOX", letter("one"))
-        node.try_ctl("user", "move", "john", str(3 - group_of(node, "john")),
-                     "--no-wait")
-        assert node.process.wait(PATIENCE_S) != 0
-        del node.env["MURDER_CRASH_AT"]
-        node.start({"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 19,
-              "the level stays", PATIENCE_S)
-        same(len(john.query()), 1)
-        await_moves(node)
-        node.verify()
-
-
 if __name__ == "__main__":
     test.run()

@@ -147,17 +147,5 @@ def each_reader_has_an_index_or_none() -> None:
         node.verify()
 
 
-@test
-def below_level_19_there_are_none() -> None:
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=18"}) as node:
-        node.user("john")
-        imap = Imap(node.imap_port, "john", mailbox="INBOX")
-        add(imap, "INBOX", "a")
-        assert fetched(imap) == [None]
-        assert imap.data("SEARCH THREADID T1") == ["SEARCH"]
-
-
 if __name__ == "__main__":
     test.run()

@@ -367,19 +367,6 @@ def every_node_defers_until_there_is_no_old_server():
 
 
 @test
-def an_upgraded_cluster_is_not_guarded():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings=GUARD,
-                     env={"MURDER_TUNE": "feature_level=22"}) as node:
-        node.user(JANE)
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status()["feature_level"] > 22, node.diagnosis)
-        assert count(node, JANE) == 0 and not trouble(node)
-
-
-@test
 def bad_input_is_refused():
     with murder.Node(settings=GUARD) as node:
         for words, stdin, text in (

@@ -324,16 +324,5 @@ def imports_go_on_at_every_step_of_a_move():
         assert shown(front) == (77, 10, {3: 1, 9: 2})
 
 
-@test
-def an_older_cluster_imports_as_before():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=5"}) as node:
-        node.user("jane")
-        row = run(node, maildir(node, b"3 V77 N9\n" + lines((5, 1)), (1,)))
-        assert "older release" in row["uids_lost"], row
-        assert shown(node)[1:] == (2, {1: 1})
-
-
 if __name__ == "__main__":
     test.run()

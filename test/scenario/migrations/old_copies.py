@@ -148,14 +148,12 @@ def unconfirmed_passwords_prevent_the_removal():
 
 @test
 def unconfirmed_passwords_can_be_accepted():
-    for settings, options in (("", [UNCHECKED]),
-                              ("migrate = { require_search = false; };", [])):
-        with two_nodes("jane", settings=settings) as (_, node):
-            assert logs_in(node, "jane")
-            migrate(node)
-            assert "user passwd" in node.ctl("backend", "remove", "old",
-                                             *options)["warning"]
-            assert logs_in(node, "jane")
+    with two_nodes("jane") as (_, node):
+        assert logs_in(node, "jane")
+        migrate(node)
+        assert "user passwd" in node.ctl("backend", "remove", "old",
+                                         UNCHECKED)["warning"]
+        assert logs_in(node, "jane")
 
 
 @test
@@ -289,14 +287,17 @@ def an_inbox_that_looks_like_a_migrated_one_stops_the_switch():
 
 
 @test
-def verify_warns_of_a_refused_account_if_the_search_is_optional():
-    with two_nodes("jane", settings="migrate = { require_search = false; };"
-                   ) as (_, node):
+def a_move_ends_although_an_account_cannot_be_searched():
+    with two_nodes("jane") as (_, node):
         migrate(node, "--no-password")
         node.user("john")
-        done = node.run_ctl("migrate", "verify", "--all")
-        assert done.returncode == 0, done
-        assert "john: warning: the old server refuses" in done.stderr, done
+        for words in (("migrate", "user", "john", "--from", "old"),
+                      ("migrate", "verify", "--all"),
+                      ("backend", "remove", "old")):
+            done = node.run_ctl(*words)
+            assert done.returncode == 1, done
+            assert UNCHECKED in done.stdout + done.stderr, done
+            node.ctl(*words, UNCHECKED)
 
 
 @test

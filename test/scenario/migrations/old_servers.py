@@ -263,20 +263,6 @@ def a_learned_password_can_be_made_to_need_the_old_server():
 
 
 @test
-def an_upgraded_cluster_does_not_need_the_old_server():
-    if not murder.has_faults():
-        return
-    with odd_server.Server() as old, murder.Node(
-            login=LEARN, env={"MURDER_TUNE": "feature_level=11"}) as node:
-        old.register(node)
-        node.ctl("user", "set", "jane", "--backend", "old")
-        assert logs_in(node, "jane")
-        assert reply(node, "jane", "SCRAM-SHA-256").startswith("OK")
-        confirm_learned(node, "until_removed")
-        assert reply(node, "jane", "SCRAM-SHA-256").startswith("NO")
-
-
-@test
 def a_sharer_cannot_change_the_old_copy():
     with two_nodes("jane", "john") as (old, node):
         jane = node.imap("jane")

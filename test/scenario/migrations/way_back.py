@@ -194,7 +194,6 @@ def other_users_cannot_change_a_tree_that_has_left():
 @test
 def a_name_that_has_passed_on_gets_no_mail_and_no_shares():
     with site.directory() as path, source_site.new_node() as node:
-        until(lambda: node.status().get("feature_level", 0) >= 23)
         panel = Panel(source_site.Sqlite(path.parent / "accounts.db"))
         source_site.configure(node, panel.settings)
         for name in ("ann", "bob", "cay"):
@@ -219,7 +218,6 @@ def a_name_that_has_passed_on_gets_no_mail_and_no_shares():
 @test
 def nor_the_rights_and_the_earlier_copy_of_its_former_user():
     with site.directory() as path, source_site.new_node() as node:
-        until(lambda: node.status().get("feature_level", 0) >= 23)
         panel = Panel(source_site.Sqlite(path.parent / "accounts.db"))
         source_site.configure(node, panel.settings)
         for name in ("ann", "bob", "cay"):

@@ -113,23 +113,9 @@ def users_are_assigned_and_no_mail_is_hidden_silently():
         node.user("jane")
         assert "admin" not in users(node)["jane"]
         refused(node, "may have mail", "backend", "remove", "old")
-        node.ctl("backend", "remove", "old", "--accept-unchecked")
+        assert "could not be checked" in node.ctl(
+            "backend", "remove", "old", "--accept-unchecked")["warning"]
         node.verify()
-
-
-@test
-def an_older_cluster_chooses_whether_a_dead_backend_may_be_removed():
-    if not murder.has_faults():
-        return
-    for settings, status in (("", 0),
-                             ("migrate = { require_search = true; };", 1)):
-        with murder.Node(env={"MURDER_TUNE": "feature_level=10"},
-                         settings=settings) as node:
-            node.user("jane")
-            node.ctl("backend", "add", "old", *IMAP)
-            done = node.run_ctl("backend", "remove", "old")
-            assert done.returncode == status, done
-            assert "could not be checked" in done.stdout + done.stderr, done
 
 
 @test
@@ -154,16 +140,6 @@ def scripts_and_deleted_folders_do_not_keep_a_backend_in_use():
         node.ctl("backend", "set", "be1", "--sieve", IMAP[1])
         answer = node.ctl("backend", "remove", "be1")
         assert "2 below DELETED" in answer["warning"], answer
-
-
-@test
-def it_waits_for_the_feature_level():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=5"}) as node:
-        node.user("jane")
-        refused(node, "older release", "backend", "add", "old", *IMAP)
-        refused(node, "older release", "user", "set", "jane", "--proxy")
 
 
 if __name__ == "__main__":

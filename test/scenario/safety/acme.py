@@ -158,9 +158,6 @@ def an_order_that_no_node_begins_is_a_trouble():
         nodes.add_frontend()
         trouble = await_trouble(nodes[0], "acme")
         assert trouble["name"] == "n2" and "no node" in trouble["problem"]
-        with murder.Node({"MURDER_TUNE": "feature_level=24"},
-                         nodes.settings) as old:
-            assert "level 25" in await_trouble(old, "acme")["problem"]
         assert authority.requests == 0
 
 

@@ -266,10 +266,4 @@ def a_nodes_own_files_come_first():
         assert served(node) not in (own.der, shared.der, short.der)
 
 
-@test
-def it_waits_for_the_feature_level():
-    with murder.Node({"MURDER_TUNE": "feature_level=24"}, FEW) as node:
-        assert "feature level 25" in refusal(node, *Issued().files(node))
-
-
 test.run()

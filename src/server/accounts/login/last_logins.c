@@ -53,8 +53,7 @@ void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 	struct directory_history history;
 	struct directory_user row;
 
-	if (!node_has(logins->node, FEATURE_PEOPLE) ||
-	    !directory_user_find(txn, user, &row))
+	if (!directory_user_find(txn, user, &row))
 		return;
 	directory_history_get(txn, row.id, &history);
 	if (now_ms / 1000 < history.login_s + LAST_LOGIN_STEP_S)

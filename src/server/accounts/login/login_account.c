@@ -148,7 +148,7 @@ static bool is_guest(const struct update *update, struct store_txn *txn,
 	struct slice domain;
 
 	names_split_user(name, &local, &domain);
-	return domain.len > 0 && node_has(node_of(update), FEATURE_GUESTS) &&
+	return domain.len > 0 &&
 	       !recipient_domain_exists(node_of(update)->settings, txn, domain);
 }
 
@@ -198,8 +198,7 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 					  .quota_octets = user->quota };
 	struct directory_user row;
 
-	if (!user->has_quota || !node_has(node_of(update), FEATURE_QUOTA) ||
-	    !find_external(update, txn, user->name, &row))
+	if (!user->has_quota || !find_external(update, txn, user->name, &row))
 		return false;
 	set.name = row.name;
 	set.quota_messages = user->has_quota_messages ? user->quota_messages
@@ -232,8 +231,7 @@ static bool plan_groups(struct update *update, struct store_txn *txn,
 
 	if (!user->has_groups || !update->stale_r)
 		return false;
-	if (node_has(node_of(update), FEATURE_PEOPLE) &&
-	    login_find_user(node_of(update), txn, user->name, &row) &&
+	if (login_find_user(node_of(update), txn, user->name, &row) &&
 	    login_account_has_ldap_groups(txn, &row)) {
 		access.user = row.name;
 		group_sync_qualify(&access, user->groups, &groups);

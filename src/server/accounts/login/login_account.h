@@ -16,8 +16,7 @@
 /* Runs once, on `loop`, after the call has returned. */
 typedef void login_account_done(void *owner);
 
-#define LOGIN_TOO_MANY_GROUPS \
-	"the user has more than 5000 groups, or 500 below feature level 12"
+#define LOGIN_TOO_MANY_GROUPS "the user has more than 5000 groups"
 
 /* An account that has got a password here still follows the groups it had. */
 bool login_account_has_ldap_groups(struct store_txn *txn,

@@ -45,13 +45,6 @@ struct bind {
 
 /* ---- may the account be reserved? ---- */
 
-/* The user may be an inactive one of LDAP, whose ids the site ignores. */
-static bool ignores_ldap_ids(const struct settings *settings)
-{
-	return settings->ldap.servers.count > 0 &&
-	       !settings->ldap.check_identity;
-}
-
 static bool has_few_accounts(struct store_txn *txn)
 {
 	return store_count(txn, DIRECTORY_TABLE_USER) <= FEW_ACCOUNTS;
@@ -180,9 +173,7 @@ static struct flow_next judge(struct flow *flow)
 		return flow_end(flow, flow->err);
 	bind->binding = BINDING_ABSENT;
 	if (!bind->has_data ||
-	    !source_settings_find_all_users(flow->node->settings) ||
-	    ignores_ldap_ids(flow->node->settings) ||
-	    !node_has(flow->node, FEATURE_RESERVED_ACCOUNTS))
+	    !source_settings_find_all_users(flow->node->settings))
 		return flow_end(flow, ERR_NONE);
 	return flow_check(flow, flow_read(flow, 0, plan_reservation),
 			  PROBE_NEXT);

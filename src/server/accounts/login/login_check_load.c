@@ -296,10 +296,7 @@ static void check_target_identity(struct check *check, struct store_txn *txn)
 		forbid(check, ERR_DISABLED, "identity_changed");
 }
 
-/*
- * A lock in a source also stops a proxy. Until an older cluster chooses that,
- * LDAP and PAM are only asked whether they know the user.
- */
+/* A lock in a source also stops a proxy. */
 static void check_target_lock(struct check *check, struct store_txn *txn)
 {
 	const struct node *node = node_of(check);
@@ -309,14 +306,10 @@ static void check_target_lock(struct check *check, struct store_txn *txn)
 	struct login_external *target = &check->external_target;
 	struct slice name = buf_slice(&check->target_name);
 	struct directory_user row;
-	bool all_count = node->settings->sources.recheck_all;
 
-	target->by_proxy =
-		(all_count || source_settings_find_users(node->settings)) &&
-		!access_manages_user(&access, name);
-	target->now_s =
-		target->by_proxy && all_count ? node_time_ms(node) / 1000 : 0;
-	target->wants_identity = target->now_s != 0; /* for `passwd -l` */
+	target->by_proxy = !access_manages_user(&access, name);
+	target->now_s = target->by_proxy ? node_time_ms(node) / 1000 : 0;
+	target->wants_identity = target->by_proxy; /* for `passwd -l` */
 	target->is_judged = target->by_proxy && check->target.id != 0 &&
 			    directory_user_find(txn, name, &row) &&
 			    login_is_judged_by_source(node, txn, &row);

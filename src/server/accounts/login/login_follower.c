@@ -64,8 +64,7 @@ void login_follower_notice(const struct node *node, struct store_txn *txn,
 	struct standing standing;
 	bool is_outdated;
 
-	if (!node_has(node, FEATURE_STANDINGS) ||
-	    !login_find_user(node, txn, user->name, &row))
+	if (!login_find_user(node, txn, user->name, &row))
 		return;
 	if (standing_find(txn, row.id, &standing))
 		is_outdated = login_identity_differs(node, txn, user)

@@ -89,8 +89,7 @@ static void send_notes(struct node *node, struct slice notes)
 	struct directory_walk walk;
 	struct store_txn *txn;
 
-	if (!node_has(node, FEATURE_SHARED_THROTTLE) ||
-	    !node_read_begin(node, 0, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return;
 	directory_member_walk(&walk, txn);
 	while (directory_member_next(&walk, &member))

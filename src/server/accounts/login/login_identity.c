@@ -31,14 +31,12 @@ static uint64_t identity_of(struct store_txn *txn, uint64_t user_id)
 
 static bool binds_ldap(const struct node *node)
 {
-	return node->settings->ldap.servers.count > 0 &&
-	       node->settings->ldap.check_identity;
+	return node->settings->ldap.servers.count > 0;
 }
 
 bool login_identity_is_possible(const struct node *node)
 {
 	return node->settings->check_identity &&
-	       node_has(node, FEATURE_PROFILES) &&
 	       (source_settings_find_users(node->settings) || binds_ldap(node));
 }
 
@@ -125,13 +123,10 @@ bool login_identity_differs(const struct node *node, struct store_txn *txn,
 	return bound != 0 && bound != user->identity;
 }
 
-/* LDAP shows ids unasked, so an older cluster must opt in. */
 bool login_identity_binds(const struct node *node,
 			  const struct external_user *user)
 {
-	return user->identity != 0 && node->settings->check_identity &&
-	       node_has(node, FEATURE_PROFILES) &&
-	       (!user->is_in_ldap || node->settings->ldap.check_identity);
+	return user->identity != 0 && node->settings->check_identity;
 }
 
 bool login_identity_plan(const struct node *node, struct store_txn *txn,
@@ -146,8 +141,7 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 	    identity_of(txn, row.id) != 0)
 		return false;
 	edit.owner = (struct script_owner){ row.name, row.id };
-	if (node_has(node, FEATURE_STANDINGS) &&
-	    user->identity != LOGIN_IDENTITY_NOBODY) {
+	if (user->identity != LOGIN_IDENTITY_NOBODY) {
 		edit.action = PROFILE_STANDING;
 		edit.sets_identity = edit.standing.was_shown = true;
 		edit.standing.identity = user->identity;

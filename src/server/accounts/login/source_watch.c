@@ -78,7 +78,6 @@ struct source_watch {
 	struct task task;
 	unsigned loop;
 	uint64_t interval_ms;
-	bool includes_all;
 	struct arena arena;
 	struct tree rechecks;
 	struct tree_node *next;
@@ -397,20 +396,12 @@ static void answered(struct task *task)
 
 /* ---- collect ---- */
 
-/* Logins of the kinds that older releases have, and do not recheck. */
-static bool is_optional(const struct source_ticket *ticket)
-{
-	return ticket->state == 0 && (ticket->source == EXTERNAL_LDAP ||
-				      ticket->source == EXTERNAL_PAM);
-}
-
 static void add_if_due(struct source_watch *watch,
 		       const struct source_ticket *ticket)
 {
 	struct recheck *recheck;
 
 	if (ticket->checked_ms + watch->interval_ms > watch->began_ms ||
-	    (is_optional(ticket) && !watch->includes_all) ||
 	    tree_find(&watch->rechecks, &ticket->key, seek_recheck))
 		return;
 	recheck = ARENA_NEW(&watch->arena, struct recheck);
@@ -464,7 +455,6 @@ static void tick(struct timer *timer)
 	watch->busy = true;
 	watch->began_ms = now_ms;
 	watch->interval_ms = interval_ms;
-	watch->includes_all = settings->sources.recheck_all;
 	watch->loop = 0;
 	task_post(loop_of(watch)->executor, &watch->task, collect);
 }

@@ -145,9 +145,6 @@ static bool take_options(struct admin_call *call,
 	if (!take_tls(call, "lmtp-tls", &backend->lmtp_tls))
 		return false;
 	fault = fault_of(backend);
-	if (!fault && backend->pop3.len + backend->sieve.len > 0 &&
-	    !node_has(call->node, FEATURE_BACKEND_PORTS))
-		fault = feature_refusal(FEATURE_BACKEND_PORTS);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	return !fault;
@@ -538,8 +535,7 @@ static void removal_drop_if_checked(struct admin_call *call)
 			  "lists";
 	add_changed(&removal->search, text);
 	add_unconfirmed(&removal->search, text);
-	if (text->len == 0 || admin_given(call, "accept-unchecked") ||
-	    !call->node->settings->require_search)
+	if (text->len == 0 || admin_given(call, "accept-unchecked"))
 		removal_drop(call);
 	else
 		admin_fail(call, ERR_INUSE,

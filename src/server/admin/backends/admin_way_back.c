@@ -271,8 +271,7 @@ void admin_way_back_thaw(struct admin_call *call, admin_step *next)
 	struct directory_account account;
 
 	directory_account_get(call->txn, call->user.name, &account);
-	if (account.backend.len > 0 && call->user.mailboxes > 0 &&
-	    node_has(call->node, FEATURE_WAY_BACK))
+	if (account.backend.len > 0 && call->user.mailboxes > 0)
 		open_move(call, call->user.group, call->user.id, next);
 	else
 		next(call);

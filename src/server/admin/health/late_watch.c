@@ -59,7 +59,7 @@ static bool is_wanted(struct node *node)
 	struct replica *directory = node_replica(node, 0);
 	struct replica_status status;
 
-	if (!directory || node->outbound_off || !node->settings->require_search)
+	if (!directory || node->outbound_off)
 		return false;
 	replica_get_status(directory, &status);
 	return status.leader;

@@ -137,7 +137,7 @@ static void update_windows(struct capacity *capacity)
 	const struct node *node = capacity->node;
 	size_t spare = memory_shares_spare(capacity->memory);
 
-	if (!node->serving || !node_has(node, FEATURE_WINDOWS))
+	if (!node->serving)
 		return;
 	peers_set_window_budget(node->peers, spare);
 	if (node->courier)

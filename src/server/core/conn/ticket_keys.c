@@ -27,8 +27,7 @@ static void send_keys(struct timer *timer)
 	struct buf keys = { 0 };
 
 	io_tls_export_tickets(node->server->tls, &keys);
-	if (keys.len > 0 && node->server->listening &&
-	    node_has(node, FEATURE_TICKET_KEYS))
+	if (keys.len > 0 && node->server->listening)
 		node_peers_tell_later(node, 0, TOLD_TICKET_KEYS,
 				      buf_slice(&keys));
 	secret_fini(&keys);

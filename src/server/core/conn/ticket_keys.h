@@ -15,7 +15,7 @@
 struct node;
 struct ticket_keys;
 
-/* Sends this node's keys regularly, from feature level 6 on. */
+/* Sends this node's keys regularly. */
 struct ticket_keys *ticket_keys_new(struct node *node);
 void ticket_keys_stop(struct ticket_keys *keys);
 void ticket_keys_free(struct ticket_keys **keysp);

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/mailboxes/foreign_limits.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "server/protocols/mupdate/mupdate_op.h"
@@ -306,16 +305,6 @@ void intake_flush(struct intake *intake)
 	task_post(io_loop_executor(intake->node->main), &intake->task, turn);
 }
 
-/* Older nodes cannot store the longest names and access lists. */
-static bool is_allowed(const struct intake *intake,
-		       const struct directory_foreign_row *row)
-{
-	return node_has(intake->node, FEATURE_WIDE_FOREIGN) ||
-	       !foreign_is_wide(row->name, row->gone || row->reserved
-						   ? SLICE_NONE
-						   : row->acl);
-}
-
 void intake_add(struct intake *intake, const struct mupdate_record *record)
 {
 	struct directory_foreign_row row = {
@@ -328,7 +317,6 @@ void intake_add(struct intake *intake, const struct mupdate_record *record)
 
 	intake->tally.names++;
 	if (mupdate_name_in(record->name, &arena, &row.name) != ERR_NONE ||
-	    !is_allowed(intake, &row) ||
 	    directory_foreign_row_add(&row, &intake->waiting) != ERR_NONE)
 		tally_refuse(&intake->tally, record->name);
 	arena_fini(&arena);

@@ -125,11 +125,7 @@ static enum err start_search(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next read_index(struct flow *flow)
 {
-	if (node_feature_level(flow->node) >= OLD_COPY_ADD_LEVEL)
-		return flow_read_index(flow, 0, FETCH);
-	return flow_end(flow, fail(flow->owner, ERR_VERSION,
-				   "this needs feature level 23; upgrade all "
-				   "nodes"));
+	return flow_read_index(flow, 0, FETCH);
 }
 
 static struct flow_next fetch(struct flow *flow)

@@ -82,7 +82,6 @@ static void open_core(struct late_mail *search)
 		.cyrus = search->copy.located,
 		.all_domains = search->copy.all_domains,
 		.dry_run = true,
-		.has_more_keywords = node_has(node, FEATURE_MORE_KEYWORDS),
 		.message_max = node->settings->message_max,
 		.late = search->request.findings,
 		.marks = buf_slice(&search->marks),

@@ -165,7 +165,7 @@ void keyword_table_fini(struct keyword_table *table)
 {
 	arena_fini(&table->arena);
 	mem_free(table->names);
-	*table = (struct keyword_table){ .takes_more = table->takes_more };
+	*table = (struct keyword_table){ 0 };
 }
 
 static bool is_keyword(struct slice name)
@@ -181,14 +181,12 @@ static bool is_keyword(struct slice name)
 static bool keyword_number(struct keyword_table *table, struct slice name,
 			   unsigned *n_r)
 {
-	unsigned max = table->takes_more ? MAILBOX_KEYWORDS_MAX
-					 : MAILGROUP_KEYWORDS_MAX;
 
 	for (*n_r = 0; *n_r < table->count; ++*n_r) {
 		if (slice_eq_nocase(table->names[*n_r], name))
 			return true;
 	}
-	if (table->count == max || !is_keyword(name))
+	if (table->count == MAILBOX_KEYWORDS_MAX || !is_keyword(name))
 		return false;
 	if (table->count % MAILGROUP_KEYWORDS_MAX == 0)
 		table->names = mem_realloc(

@@ -75,7 +75,6 @@ size_t message_list_merge(struct message_list *list, struct message_list *rows,
 struct keyword_table {
 	struct slice *names;
 	unsigned count;
-	bool takes_more;      /* than MAILGROUP_KEYWORDS_MAX */
 	struct slice refused; /* the first one that could not be stored */
 	struct arena arena;
 };

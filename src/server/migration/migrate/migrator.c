@@ -134,11 +134,7 @@ enum {
 
 static struct flow_next read_index(struct flow *flow)
 {
-	if (node_has(flow->node, FEATURE_MIGRATION))
-		return flow_read_index(flow, 0, LOCATE);
-	migrator_fail(flow->owner, ERR_VERSION, "%s",
-		      adopt_err_text(ERR_VERSION));
-	return flow_end(flow, ERR_VERSION);
+	return flow_read_index(flow, 0, LOCATE);
 }
 
 static struct flow_next locate(struct flow *flow)

@@ -113,8 +113,7 @@ static bool next_backend(struct migrator *migrator, struct store_txn *txn)
 static void stay_local(struct migrator *migrator)
 {
 	const struct migrator_request *request = &migrator->request;
-	bool strict = !request->accept_unchecked && !request->accept_loss &&
-		      migrator->node->settings->require_search;
+	bool strict = !request->accept_unchecked && !request->accept_loss;
 
 	if (migrator->claim.refuser.len > 0 &&
 	    migrator->claim.searched.len == 0)

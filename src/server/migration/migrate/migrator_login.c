@@ -74,7 +74,7 @@ static struct flow_next check_password(struct flow *flow)
 	if (migrator->request.password.len > 0 &&
 	    (learned || (user.keys.iterations == 0 && user.keys.hash.len == 0)))
 		return flow_on_login_worker(flow, 0, make_keys, STORE_KEYS);
-	if (!learned || !node_has(flow->node, FEATURE_OLD_LOGIN))
+	if (!learned)
 		return flow_go(flow, PROVE);
 	command.account.old_login.refused = account.old_login.refused;
 	adopt_account(&migrator->op, &command, account_stored);
@@ -85,7 +85,7 @@ static struct flow_next store_keys(struct flow *flow)
 {
 	struct migrator *migrator = flow->owner;
 	struct directory_account_set command = {
-		.fields = DIRECTORY_ACCOUNT_LEARN,
+		.fields = DIRECTORY_ACCOUNT_LEARN | DIRECTORY_ACCOUNT_OLD_LOGIN,
 		.account.user = migrator->user,
 	};
 
@@ -97,8 +97,6 @@ static struct flow_next store_keys(struct flow *flow)
 		return flow_end(flow, ERR_CANCELLED);
 	command.keys = login_stored_keys(&migrator->login.keys);
 	command.keys.version = migrator->login.key_version;
-	if (node_has(flow->node, FEATURE_OLD_LOGIN))
-		command.fields |= DIRECTORY_ACCOUNT_OLD_LOGIN;
 	adopt_account(&migrator->op, &command, account_stored);
 	return flow_wait(PROVE);
 }

@@ -16,7 +16,6 @@ struct difference {
 	struct slice wanted;
 	struct buf changes;
 	unsigned count;
-	bool approves_expiry;
 	bool only_adds; /* the user may have set entries here */
 };
 
@@ -83,8 +82,7 @@ static void find_difference(struct difference *difference)
 	while (annotation_change_next(&rest, &change)) {
 		add_if_different(difference, &change);
 		/* It comes only from Cyrus, where it was in force. */
-		if (difference->approves_expiry &&
-		    slice_eq(change.name, SLICE_LIT(EXPIRE_ENTRY))) {
+		if (slice_eq(change.name, SLICE_LIT(EXPIRE_ENTRY))) {
 			change.name = SLICE_LIT(EXPIRE_APPROVAL);
 			add_if_different(difference, &change);
 		}
@@ -126,8 +124,6 @@ enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
 	command.user = buf_slice(&owner);
 	difference.only_adds =
 		mailbox == ANNOTATION_SERVER && migrator->request.merge;
-	difference.approves_expiry =
-		node_has(migrator->node, FEATURE_EXPIRE_APPROVAL);
 	find_difference(&difference);
 	store_end(&difference.txn);
 	command.changes = buf_slice(&difference.changes);

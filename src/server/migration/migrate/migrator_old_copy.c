@@ -120,8 +120,7 @@ static const struct flow_table table = FLOW_TABLE("a migration", steps);
 struct flow_next migrator_record_old_copy(struct migrator *migrator,
 					  unsigned next)
 {
-	if (!node_has(migrator->node, FEATURE_OLD_COPY) ||
-	    (migrator->hold == 0 && migrator->old_copy.inbox_id == 0))
+	if (migrator->hold == 0 && migrator->old_copy.inbox_id == 0)
 		return migrator_go(migrator, next);
 	buf_clear(&migrator->old_copy.marks);
 	if (migrator->hold != 0)

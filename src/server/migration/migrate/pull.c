@@ -50,7 +50,6 @@ struct folder *pull_folder_get(struct pull *pull, struct slice name)
 	folder = mem_zalloc(1, sizeof(*folder));
 	buf_add_slice(&folder->name, name);
 	folder->messages.tail_dirty = true;
-	folder->keywords.takes_more = pull->config.has_more_keywords;
 	MUST(tree_insert(&pull->folders, &folder->by_name) == NULL);
 	return folder;
 }

@@ -36,11 +36,9 @@ struct pull_config {
 	bool accept_loss;  /* unreadable folders are left out */
 	bool only_surveys; /* a pass ends when pull_leaves_out is known */
 	bool copies_metadata;
-	bool has_more_keywords; /* the cluster has FEATURE_MORE_KEYWORDS */
 	uint64_t message_max;
 	struct namespace_view view; /* of clients here, to report new names */
-	bool copies_shared_seen;    /* the cluster can keep a common \Seen */
-	bool shared_seen; /* give it to all folders that others read */
+	bool shared_seen; /* a common \Seen in all folders that others read */
 
 	/* Not NULL: a pass only reports the mail that is newer than `marks`. */
 	struct finding_set *late;

@@ -215,7 +215,6 @@ static void add_shared_seen(struct pull *pull)
 	};
 
 	if (pull->folder && pull->folder->shares_seen &&
-	    pull->config.copies_shared_seen &&
 	    annotation_change_add(&change, &pull->entries))
 		outcome_of(pull)->lost = true;
 }

@@ -75,9 +75,8 @@ describe(struct report *report, const struct folder *folder, enum defect defect)
 			   "mailbox can have %d and a message %d, each an IMAP "
 			   "atom of up to %d bytes",
 			   SLICE_FMT(folder->keywords.refused),
-			   folder->keywords.takes_more ? MAILBOX_KEYWORDS_MAX
-						       : MAILGROUP_KEYWORDS_MAX,
-			   MAILGROUP_KEYWORDS_MAX, MAILGROUP_KEYWORD_NAME_MAX);
+			   MAILBOX_KEYWORDS_MAX, MAILGROUP_KEYWORDS_MAX,
+			   MAILGROUP_KEYWORD_NAME_MAX);
 		return PULL_LOSS;
 	case DEFECT_EMPTY:
 		buf_add_str(text, "has no bytes and is left out");
@@ -203,14 +202,6 @@ static void report_metadata(struct report *report, const struct folder *folder)
 	const struct metadata_outcome *outcome =
 		folder ? &folder->metadata : &report->pull->server_metadata;
 
-	if (folder && folder->shares_seen &&
-	    !report->pull->config.copies_shared_seen) {
-		buf_add_str(
-			&report->text,
-			"its \\Seen flags are no longer common to all readers");
-		report->cure = "upgrade all nodes first";
-		emit(report, FINDING_SEEN, PULL_NOTE, folder);
-	}
 	if (outcome->unreadable) {
 		buf_add_str(&report->text,
 			    "the old server refuses to show its METADATA");

@@ -149,7 +149,7 @@ uint64_t pull_next_shared_seen(struct pull *pull, struct buf *after)
 		folder = pull_folder_after(pull, folder);
 	while (folder && (folder->staged.id == 0 ||
 			  !(folder->shares_seen || folder->staged_seen)));
-	if (!folder || !pull->config.copies_shared_seen)
+	if (!folder)
 		return 0;
 	folder->staged_seen = true;
 	buf_clear(after);

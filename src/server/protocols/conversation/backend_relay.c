@@ -205,11 +205,9 @@ static void fence_woke(struct fence *fence, enum err err)
  * An account without IMAP must keep working. If it is a second name, the search
  * of the old copy finds its changes, or reports that it cannot (late_mail.h).
  */
-static bool may_skip_check(const struct backend_relay *relay,
-			   const struct imap_dial_result *result)
+static bool may_skip_check(const struct imap_dial_result *result)
 {
-	return (imap_dial_was_refused(result) && result->err != ERR_AUTH) ||
-	       !relay->dialog->head.loop->node->settings->require_search;
+	return imap_dial_was_refused(result) && result->err != ERR_AUTH;
 }
 
 static const char *failure_text(const struct imap_dial_result *result)
@@ -242,7 +240,7 @@ static void identified(void *owner, const struct imap_dial_result *result)
 	if (!result->err) {
 		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
 		io_stream_close(result->stream);
-	} else if (may_skip_check(relay, result)) {
+	} else if (may_skip_check(result)) {
 		log_failure(relay, "backend_unchecked", result);
 	} else {
 		log_failure(relay, "backend_failed", result);

@@ -51,9 +51,8 @@ typedef void dav_op_done(void *owner);
  * number may be under way, each with an arena of its own, because workers
  * allocate from it.
  *
- * ERR_UNAVAILABLE with `why`: below feature level 8. ERR_CANNOT with `why`: the
- * owner is on a foreign backend. ERR_AUTH: the link's login is no longer
- * valid.
+ * ERR_CANNOT with `why`: the owner is on a foreign backend. ERR_AUTH: the
+ * link's login is no longer valid.
  */
 void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
 		  dav_op_done *done, void *owner);

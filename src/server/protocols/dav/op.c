@@ -104,9 +104,6 @@ static enum err check_caller(struct dav_op *op, struct store_txn *txn)
 {
 	const struct dav_caller *caller = op->caller;
 
-	if (!node_has(op->node, FEATURE_COLLECTIONS))
-		return dav_op_refuse(op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
-				     feature_refusal(FEATURE_COLLECTIONS));
 	if (caller->link && client_login_follow(caller->link, txn))
 		return ERR_AUTH;
 	if (has_lost_name(caller, txn))

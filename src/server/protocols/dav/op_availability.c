@@ -138,8 +138,7 @@ static struct slice list_addresses(struct lookup *lookup,
 	struct buf list = { 0 };
 	size_t count;
 
-	if (!login_settings_are_external(scope->settings) ||
-	    !node_has(lookup->flow.node, FEATURE_BUSY_ADDRESSES))
+	if (!login_settings_are_external(scope->settings))
 		return SLICE_NONE;
 	lookup->user = arena_slice(&lookup->arena, user->name);
 	count = schedule_addresses(scope, user, lookup->claimed.list,

@@ -253,7 +253,7 @@ static enum err create_look(struct dav_op *op, struct store_txn *txn)
 		err = add_changes(op, &changes);
 	if (!err)
 		err = check_total(op, txn, 0, ANNOTATION_SHARED);
-	command.bounded = account_bounds_apply(op->node);
+	command.bounded = true;
 	command.properties = buf_slice(&changes);
 	if (!err)
 		err = directory_collection_create_encode(

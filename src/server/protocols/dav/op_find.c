@@ -104,6 +104,12 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 	return ERR_NONE;
 }
 
+/*
+ * Sets a sharee's sync tokens apart. A client whose token has the offset 0 or 1
+ * may hold the details of private events, and must read the calendar again.
+ */
+#define SHAREE_TOKEN_OFFSET 2
+
 /* A cluster that is restored from a backup gives out the same ids again. */
 static uint64_t incarnation_of(const struct node *node,
 			       const struct directory_mailbox *mailbox)
@@ -128,10 +134,9 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 
 	found->group = mailbox->group;
 	found->target = mail_target(op->node->settings, txn, mailbox);
-	found->view = dav_view_of(op, txn, mailbox->root);
-	/* Another view has other data, so earlier sync tokens are invalid. */
-	found->incarnation =
-		incarnation_of(op->node, mailbox) + found->view.variant;
+	found->view = dav_view_of(op, mailbox->root);
+	found->incarnation = incarnation_of(op->node, mailbox) +
+			     (found->view.user != 0 ? SHAREE_TOKEN_OFFSET : 0);
 	if (reader)
 		found->rights = published_admits(reader, txn, mailbox->id)
 					? DAV_SHARE_READ
@@ -165,8 +170,7 @@ enum err dav_find(struct dav_op *op, struct store_txn *txn,
 
 bool dav_keeps_deleted(const struct dav_op *op)
 {
-	return node_has(op->node, FEATURE_KEPT_RESOURCES) &&
-	       op->node->settings->keep_deleted_ms > 0 &&
+	return op->node->settings->keep_deleted_ms > 0 &&
 	       !dav_is_inbox(&op->ask->place);
 }
 

@@ -206,7 +206,6 @@ static struct flow_next query(struct flow *flow)
 
 	read->request.changes.mailbox = op->found.target.mailbox;
 	read->call.request.has_view = op->found.view.applies;
-	read->call.request.hides_private = op->found.view.hides_private;
 	if (read->page && op->found.view.applies) {
 		read->request.viewer = op->found.view.user;
 		read->request.with_data = true;

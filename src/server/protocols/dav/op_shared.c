@@ -86,13 +86,13 @@ bool dav_shared_is_needed(struct dav_op *op, struct store_txn *txn)
 	    op->ask->place.kind != DAV_CALENDAR ||
 	    op->caller->sight == DAV_AS_STORED || op->partly_done)
 		return false;
-	if (dav_view_of(op, txn, op->found.owner_id).applies)
+	if (dav_view_of(op, op->found.owner_id).applies)
 		return true;
 	if (kind == DAV_ASK_PUT)
 		return vobject_is_redacted(DAV_ASK_OF(op, put)->data);
 	return kind == DAV_ASK_COPY &&
 	       !dav_find_owner(op, txn, &DAV_ASK_OF(op, copy)->to, &to) &&
-	       dav_view_of(op, txn, to.owner_id).applies;
+	       dav_view_of(op, to.owner_id).applies;
 }
 
 enum err dav_shared_look(struct dav_op *op, struct store_txn *txn)
@@ -158,7 +158,6 @@ static bool apply_view(struct dav_op *op, const struct dav_view *view,
 	const struct calendar_request request = {
 		.op = CALENDAR_READ,
 		.has_view = true,
-		.hides_private = view->hides_private,
 	};
 	struct calendar_result result;
 
@@ -206,7 +205,6 @@ static enum err split(struct dav_op *op, struct slice text)
 	struct dav_shared *s = op->shared;
 	const struct calendar_request request = {
 		.op = CALENDAR_EDIT,
-		.hides_private = op->found.view.hides_private,
 		.sent = text,
 	};
 	struct calendar_result result = { .text = text,

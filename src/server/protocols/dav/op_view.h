@@ -12,16 +12,12 @@ struct dav_op;
 
 /* Zeroed: the caller sees the stored bytes. */
 struct dav_view {
-	bool applies;
-	bool hides_private;
+	bool applies;  /* private events show only their time */
 	uint64_t user; /* whose alarms it has; 0: none */
-	/* For sync tokens. 0: what the cluster showed by default at first. */
-	unsigned variant;
 };
 
 /* The caller's view of a collection of the user with the id `owner`. */
-struct dav_view dav_view_of(const struct dav_op *op, struct store_txn *txn,
-			    uint64_t owner);
+struct dav_view dav_view_of(const struct dav_op *op, uint64_t owner);
 
 /*
  * Replaces the item's data, hash and size with those of the view. `result` is

@@ -514,8 +514,7 @@ static enum err take_source(struct write_op *write)
 	write->put.record.busy = 0;
 	write->put.hash = item.resource.hash;
 	write->put.size = item.resource.size;
-	if (node_has(op->node, FEATURE_DEPARTURE_SOURCES))
-		write->put.source = op->found.target.mailbox;
+	write->put.source = op->found.target.mailbox;
 	return ERR_NONE;
 }
 

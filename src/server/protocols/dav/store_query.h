@@ -38,7 +38,7 @@ struct store_request {
 	struct vobject_scope scope; /* GET, LIST */
 	bool with_data;
 	uint32_t max;    /* items */
-	uint64_t viewer; /* whose personal rows count; 0: none. Level 17. */
+	uint64_t viewer; /* whose personal rows count; 0: none */
 };
 
 /* The answer to MODSEQS and USAGE is one pack_var for each number. */

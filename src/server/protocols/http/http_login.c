@@ -177,10 +177,6 @@ static enum err read_password_token(struct flow *flow, struct slice token,
 	struct http_gate *gate = flow->owner;
 	enum err err;
 
-	if (!node_has(flow->node, FEATURE_PASSWORD_INDEX)) {
-		gate->request->why = feature_refusal(FEATURE_JMAP);
-		return ERR_UNAVAILABLE;
-	}
 	buf_add_slice(&gate->secret, token);
 	err = flow_read(flow, 0, find_token_user);
 	*credentials = (struct auth_login){

@@ -99,7 +99,6 @@ static struct flow_next sync_index(struct flow *flow)
 	struct jmap_open *open =
 		((struct jmap_request *)flow->owner)->ask->open.open;
 
-	open->may_be_early &= node_has(flow->node, FEATURE_EARLY_JMAP);
 	return await_sync(flow, open, open->may_be_early, SYNCED);
 }
 

@@ -209,7 +209,7 @@ static enum err encode_edits(void *owner, struct save_command *out)
 		.holders = out->holders,
 		.edits = edits,
 		.count = ask->count,
-		.bounded = account_bounds_apply(request->flow.node),
+		.bounded = true,
 	};
 
 	for (size_t i = 0; i < ask->count; i++)

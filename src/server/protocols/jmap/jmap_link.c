@@ -278,8 +278,6 @@ static void set_context(struct jmap_request *request)
 		.hostname = arena_slice(arena, slice_str(settings->hostname)),
 		.message_max = settings->message_max,
 		.upload_quota = settings->jmap_upload_quota,
-		.has_fuzzy =
-			node_has(loop_of(request)->node, FEATURE_FUZZY_SEARCH),
 		.random = loop_of(request)->node->random,
 		.shelf = &jmap_port_shelf,
 	};
@@ -321,8 +319,7 @@ static enum err find_user(struct flow *flow, struct store_txn *txn)
 	}
 	request->context.push_key =
 		push_public_key(flow->node, txn, &request->arena);
-	if (account_bounds_apply(flow->node))
-		bound_uploads(request, txn);
+	bound_uploads(request, txn);
 	mail_access_set_plain_user(access,
 				   &(struct login_user){ .name = name,
 							 .id = user.id,
@@ -363,10 +360,6 @@ static struct flow_next find(struct flow *flow)
 	struct jmap_request *request = flow->owner;
 	enum err err;
 
-	if (!node_has(flow->node, FEATURE_JMAP)) {
-		request->login.why = feature_refusal(FEATURE_JMAP);
-		return flow_end(flow, ERR_UNAVAILABLE);
-	}
 	set_context(request);
 	err = flow_read(flow, 0, find_user);
 	if (!err && request->route.endpoint == JMAP_SESSION &&

@@ -18,8 +18,7 @@ bool account_has_calendars(const struct account_call *call,
 	struct profile profile;
 
 	(void)profile_find(txn, call->user_id, &profile);
-	return node_has(call->flow.node, FEATURE_SHARING) &&
-	       !(profile.disabled & PROTOCOL_DAV) &&
+	return !(profile.disabled & PROTOCOL_DAV) &&
 	       collection_may_exist(txn, buf_slice(&call->user));
 }
 

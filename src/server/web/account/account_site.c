@@ -223,9 +223,6 @@ static void start(struct http_page_request *request,
 		refuse(request, 403, "Only the account page may send this.");
 	} else if (!json_is_object(input)) {
 		refuse(request, 400, "The request is not a valid JSON object.");
-	} else if (!node_has(loop->node, FEATURE_PROFILES)) {
-		refuse(request, 503,
-		       "This page is available when all servers are upgraded.");
 	} else {
 		struct account_call *call = mem_zalloc(1, sizeof(*call));
 

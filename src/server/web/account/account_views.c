@@ -36,8 +36,7 @@ static enum err add_abilities(struct flow *flow, struct store_txn *txn)
 	field_set_number(call->result, "password_min",
 			 settings->account_password_min);
 	json_object_set_new(call->result, "can_reply",
-			    json_boolean(settings->smtp.relay &&
-					 node_has(flow->node, FEATURE_AWAY)));
+			    json_boolean(settings->smtp.relay));
 	json_object_set_new(call->result, "has_calendars",
 			    json_boolean(account_has_calendars(call, txn)));
 	json_object_set_new(call->result, "can_publish",
@@ -45,12 +44,9 @@ static enum err add_abilities(struct flow *flow, struct store_txn *txn)
 	field_set(call->result, "setup", account_setup(settings, user.name));
 	field_set_number(call->result, "keep_messages_ms",
 			 settings->keep_expunged_ms);
-	field_set_number(
-		call->result, "keep_expired_ms",
-		expire_is_on(settings) &&
-				node_has(flow->node, FEATURE_KEPT_BY_CAUSE)
-			? settings->keep_removed_ms
-			: 0);
+	field_set_number(call->result, "keep_expired_ms",
+			 expire_is_on(settings) ? settings->keep_removed_ms
+						: 0);
 	field_set_number(call->result, "keep_folders_ms",
 			 settings->keep_deleted_ms);
 	return ERR_NONE;

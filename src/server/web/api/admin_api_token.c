@@ -66,7 +66,7 @@ static bool prepare_grants(struct admin_call *call, struct api_token *token)
 		return admin_fail(call, ERR_INVALID,
 				  "operations concern the whole cluster; leave "
 				  "out --domain");
-	return admin_has(call, FEATURE_API_GRANTS);
+	return true;
 }
 
 void admin_api_token_create(struct admin_call *call)

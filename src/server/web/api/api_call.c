@@ -455,7 +455,7 @@ static struct flow_next bound(struct flow *flow)
 		return flow_check(flow, flow_read(flow, 0, check_removal), RUN);
 	if (call->domain.len > 0 && (call->route->flags & API_RESTORES))
 		return flow_check(flow, flow_read(flow, 0, check_room), RUN);
-	if (call->domain.len > 0 && account_bounds_apply(flow->node) &&
+	if (call->domain.len > 0 &&
 	    (call->route->flags &
 	     (API_ADDS_USER | API_ADDS_MEMBERS | API_RENAMES_USER)))
 		return flow_on_pool(flow, bounds_work, RUN);

@@ -318,9 +318,6 @@ struct flow_next api_login_admit(struct api_call *call, unsigned next)
 		return api_call_fail(call, 403, ERR_DENIED,
 				     "this node takes no logins; set "
 				     "admin_page = true in murderd.conf");
-	if (!node_has(node, FEATURE_PROFILES))
-		return api_call_fail(call, 503, ERR_VERSION,
-				     feature_refusal(FEATURE_PROFILES));
 	/* A password that was changed at any node must no longer work here. */
 	return flow_read_index(&call->flow, 0, next);
 }

@@ -220,14 +220,6 @@ static enum err plan(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next read_factor(struct flow *flow)
 {
-	struct factor_request *request = flow->owner;
-
-	if (request->task != FACTOR_LOG_IN &&
-	    !node_has(flow->node, FEATURE_TWO_FACTOR))
-		return flow_end(flow,
-				refuse(request, 503, ERR_VERSION,
-				       "two-factor login is available when all "
-				       "servers are upgraded"));
 	return flow_read_directory(flow, plan, PROPOSE);
 }
 

@@ -1,7 +1,7 @@
 /*
  * Reports of ready frontends (frontends.h). A report is the address as text,
- * "192.0.2.1:10143", or empty if the node is no longer ready. From
- * FEATURE_FRONTEND_PORTS on, a space and the address for POP3 may follow.
+ * "192.0.2.1:10143", or empty if the node is no longer ready. A space and the
+ * address for POP3 may follow.
  */
 #include "server/web/monitor/frontends.h"
 
@@ -41,16 +41,12 @@ static void report(struct frontends *frontends)
 {
 	struct node *node = frontends->node;
 	bool ready = !readiness_check(node, DIRECTORY_ROLE_FRONTEND);
-	unsigned count = !node_has(node, FEATURE_FRONTEND_PORTS)
-				 ? 1
-				 : FRONTEND_PROTOCOLS;
 	char text[IO_ADDR_TEXT_MAX];
 	struct buf all = { 0 };
 
-	if ((!ready && !frontends->reported) ||
-	    !node_has(node, FEATURE_FRONTENDS))
+	if (!ready && !frontends->reported)
 		return;
-	for (unsigned i = 0; ready && i < count; i++) {
+	for (unsigned i = 0; ready && i < FRONTEND_PROTOCOLS; i++) {
 		if (frontends->addresses[i].kind == IO_ADDR_NONE)
 			continue;
 		io_addr_text(&frontends->addresses[i], text);

@@ -454,8 +454,8 @@ static void add_storage(struct exposition *text, const json_t *status,
 			 "The size of these bodies before compression.",
 			 status_number(bodies, "raw_bytes"));
 	exposition_gauge(text, "murder_bodies_unconverted_bytes",
-			 "The size of the bodies that are stored in the format "
-			 "before feature level 9.",
+			 "The size of the bodies that are stored in an "
+			 "older format.",
 			 status_number(bodies, "unconverted_bytes"));
 	exposition_family(text, "murder_bodies_damaged_total", "counter",
 			  "Reads that found a damaged body.");

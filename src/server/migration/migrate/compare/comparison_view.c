@@ -283,9 +283,8 @@ static void check_quota(struct comparison *comparison, struct differences *diff)
 		carry_limit(user.quota_octets, here.bytes, old.bytes);
 	set.quota_messages =
 		carry_limit(user.quota_messages, here.messages, old.messages);
-	if ((set.quota_octets != user.quota_octets ||
-	     set.quota_messages != user.quota_messages) &&
-	    node_has(migrator->node, FEATURE_QUOTA)) {
+	if (set.quota_octets != user.quota_octets ||
+	    set.quota_messages != user.quota_messages) {
 		comparison->quota = set;
 		user.quota_octets = set.quota_octets;
 		user.quota_messages = set.quota_messages;

@@ -1,7 +1,6 @@
 /*
  * The old server's quota roots against the quotas here.
  */
-#include "base/feature/feature.h"
 #include "base/text/letter_case.h"
 #include "base/text/units.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
@@ -47,11 +46,8 @@ static bool is_shared_root(const struct differences *diff,
 			   const struct old_quota *quota)
 {
 	struct slice folder = quota->folder->name.text;
-	struct directory_counters counters;
 
-	directory_counters_get(diff->txn, &counters);
-	return level_has(counters.feature_level, FEATURE_QUOTA_ROOTS) &&
-	       !diff->view->dovecot && names_is_root(folder) &&
+	return !diff->view->dovecot && names_is_root(folder) &&
 	       !names_is_personal(folder) &&
 	       slice_eq(quota->root, quota->folder->raw.text);
 }

@@ -126,12 +126,7 @@ static struct flow_next compare_batch(struct flow *flow)
 	struct read_back *check = migrator->read_back;
 	struct unpack in = unpack_of(buf_slice(&check->query.answer));
 
-	if (flow->err == ERR_VERSION)
-		migrator_finding(
-			migrator, FINDING_UNCHECKED, PULL_NOTE, SLICE_NONE,
-			"this node cannot read the copied \\Seen flags "
-			"back until all nodes are upgraded");
-	else if (flow->err)
+	if (flow->err)
 		migrator_store_failed(migrator, flow->err,
 				      "cannot read the \\Seen flags back");
 	for (size_t i = 0; !flow->err && i < check->count; i++) {

@@ -270,23 +270,6 @@ static void report_folders(struct verifier *verifier, struct differences *diff)
 	differences_report_nameless(diff);
 }
 
-/* Not a member of `findings`, as it is no difference. */
-static void warn_of_refusal(const struct verifier *verifier)
-{
-	const struct finding finding = {
-		.kind = FINDING_UNCHECKED,
-		.severity = PULL_NOTE,
-		.user = verifier->result.name,
-		.text = SLICE_LIT(
-			"the old server refuses the login; an account that is "
-			"only disabled there may still have mail"),
-		.cure = "if the account exists there, see `murderctl backend "
-			"check BACKEND USER`, and migrate it",
-	};
-
-	verifier->events->finding(verifier->owner, &finding);
-}
-
 /* Late mail has other UIDs here. The search of the old copy covers it. */
 static void drop_fetched(struct verifier *verifier, struct old_folder *old)
 {
@@ -328,12 +311,9 @@ static struct flow_next compare_folders(struct flow *flow)
 		drop_fetched(verifier, old_folder_by_raw(it));
 	if (flow->err == ERR_AUTH && reader->server.err != ERR_AUTH &&
 	    !verifier->adopted && verifier->password.len == 0) {
-		if (!verifier->accept_unchecked &&
-		    flow->node->settings->require_search)
+		if (!verifier->accept_unchecked)
 			fail(verifier, ERR_CANNOT, NEVER_MIGRATED,
 			     SLICE_LIT(""));
-		else if (!verifier->accept_unchecked)
-			warn_of_refusal(verifier);
 		return flow_end(flow, verifier->result.err);
 	}
 	if (flow->err)
@@ -556,8 +536,7 @@ static void report_unwatched(struct verifier *verifier, const char *text)
 	if (!text)
 		return;
 	finding.text = slice_str(text);
-	if (verifier->accept_unchecked ||
-	    !verifier->flow.node->settings->require_search) {
+	if (verifier->accept_unchecked) {
 		verifier->events->finding(verifier->owner, &finding);
 	} else {
 		finding.severity = PULL_LOSS;

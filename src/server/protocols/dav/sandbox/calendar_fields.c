@@ -131,14 +131,12 @@ void calendar_request_fields(struct codec *codec,
 	codec_bytes(codec, &request->timezone, SIZE_MAX);
 	range_fields(codec, &request->range);
 	codec_bool(codec, &request->has_view);
-	codec_bool(codec, &request->hides_private);
 	request->filter = filter_fields(codec, request->filter);
 	request->select = select_fields(codec, request->select);
 	codec_bool(codec, &request->joins);
 	codec_bytes(codec, &request->sent, SIZE_MAX);
 	codec_bool(codec, &request->merge);
 	codec_bool(codec, &request->no_reply);
-	codec_bool(codec, &request->sends_sequence);
 	codec_bool(codec, &request->has_returned);
 	codec_var32(codec, &request->attendees_max);
 	codec_var64(codec, &request->writer);

@@ -177,8 +177,7 @@ static void is_meeting(struct work *w, struct calendar_result *r)
 static void read_object(struct work *w, struct calendar_result *r)
 {
 	const struct calendar_request *request = &w->request;
-	const struct vobject_shared shared = { w->text, w->other,
-					       request->hides_private };
+	const struct vobject_shared shared = { w->text, w->other };
 	struct buf out = { 0 };
 
 	r->yes = true;
@@ -201,8 +200,7 @@ static void read_object(struct work *w, struct calendar_result *r)
 
 static void edit_object(struct work *w, struct calendar_result *r)
 {
-	const struct vobject_shared shared = { w->text, w->other,
-					       w->request.hides_private };
+	const struct vobject_shared shared = { w->text, w->other };
 	struct vobject_edit edit = { 0 };
 
 	r->err = vobject_edit(&shared, w->request.sent, &edit);
@@ -247,7 +245,6 @@ static void plan_change(struct work *w, struct calendar_result *r)
 		.after = w->text,
 		.merge = request->merge,
 		.no_reply = request->no_reply,
-		.sends_sequence = request->sends_sequence,
 		.has_returned = request->has_returned,
 		.attendees_max = request->attendees_max,
 		.writer = request->writer,

@@ -58,14 +58,14 @@ struct calendar_request {
 	struct vobject_range range;
 
 	/* READ and EDIT; an item's `other` is the viewer's personal data. */
-	bool has_view, hides_private;
+	bool has_view;
 	const struct vobject_filter *filter;
 	const struct vobject_select *select;
 	bool joins;
 	struct slice sent;
 
 	/* Of an itip_change. */
-	bool merge, no_reply, sends_sequence, has_returned;
+	bool merge, no_reply, has_returned;
 	uint32_t attendees_max;
 	uint64_t writer;
 	struct slice owner_address;

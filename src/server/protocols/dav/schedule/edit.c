@@ -151,9 +151,7 @@ static struct flow_next read_copies(struct flow *flow)
 	     (item = next_item(edit, item, EDIT_OPEN));) {
 		struct copy_request request = item->request;
 
-		item->has_records =
-			item->user.inbox.mailbox != 0 &&
-			node_has(flow->node, FEATURE_MEETING_RECORDS);
+		item->has_records = item->user.inbox.mailbox != 0;
 		if (reads_record(edit, item))
 			request_record(edit, item, &codec);
 		request.calendars = item->user.calendars;
@@ -203,14 +201,8 @@ static struct itip_party look_up(void *arg, struct slice address)
 		party.user = message->user;
 	if (party.user != 0)
 		return party;
-	party = party_cache_look_up(edit->parties, &edit->scope, address,
-				    is_attendee ? item->user.who.id : 0);
-	if (!node_has(edit->flow.node, FEATURE_TEAM_INVITATIONS)) {
-		party.members = SLICE_NONE;
-		party.has_all_members = false;
-		party.roll = ITIP_NO_ROLL;
-	}
-	return party;
+	return party_cache_look_up(edit->parties, &edit->scope, address,
+				   is_attendee ? item->user.who.id : 0);
 }
 
 static enum err plan_item(struct edit *edit, struct edit_item *item)

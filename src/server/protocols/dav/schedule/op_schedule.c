@@ -53,7 +53,6 @@ uint8_t dav_busy_of(struct dav_op *op, struct slice text)
 	enum itip_busy busy;
 
 	if (op->ask->place.kind != DAV_CALENDAR ||
-	    !node_has(op->node, FEATURE_SCHEDULING) ||
 	    !node_read_begin(op->node, 0, &scope.txn))
 		return ITIP_BUSY_UNKNOWN;
 	busy = calendar_run(&call, &item) ? ITIP_BUSY_UNKNOWN
@@ -266,8 +265,6 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 		.op = CALENDAR_PLAN,
 		.merge = r->change.merge,
 		.no_reply = r->change.no_reply,
-		.sends_sequence =
-			!node_has(r->op->node, FEATURE_MEETING_RECORDS),
 		.attendees_max = settings->scheduling.max_attendees,
 		.writer = r->op->caller->user_id,
 		.owner_address = main_address(edit),
@@ -460,7 +457,7 @@ struct flow_next dav_schedule_write(struct dav_op *op,
 	r.schedule_tag = condition->schedule_tag;
 	r.change.merge = r.schedule_tag.data != NULL;
 	/* Events keep their tags when scheduling is turned off. */
-	if (r.change.merge && node_has(op->node, FEATURE_SCHEDULING))
+	if (r.change.merge)
 		return start(&r, next);
 	if (!op->schedules ||
 	    (condition->none_match.any && is_pinned(&r) && !op->may_be_meeting))

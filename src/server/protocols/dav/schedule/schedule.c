@@ -10,8 +10,7 @@
 
 bool schedule_is_on(const struct node *node)
 {
-	return node_has(node, FEATURE_SCHEDULING) &&
-	       node->settings->scheduling.enabled;
+	return node->settings->scheduling.enabled;
 }
 
 struct slice schedule_user_type(struct store_txn *txn, struct slice user)

@@ -7,7 +7,6 @@
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/accounts/user_lookup.h"
-#include "node/core/account_bounds.h"
 #include "server/protocols/dav/address_owners.h"
 #include "server/protocols/dav/schedule_address.h"
 #include "server/protocols/dav/sharing/shares.h"
@@ -335,7 +334,7 @@ static struct flow_next edit(struct flow *flow)
 	if (!next)
 		return flow_end(flow, ERR_NONE);
 	command = *next;
-	command.bounded = account_bounds_apply(flow->node);
+	command.bounded = true;
 	return flow_propose(
 		flow, 0, DIRECTORY_SET_ACL,
 		directory_set_acl_encode(&command, flow_command(flow)), EDITED);
@@ -389,7 +388,7 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 	/* The inbox has the same record, and sharing it must not delegate. */
 	if (!edits || place->kind != DAV_CALENDAR || place->name.len > 0)
 		return ERR_DENIED;
-	return shares_check_level(op);
+	return ERR_NONE;
 }
 
 static enum err plan_on_worker(struct flow *flow)
@@ -400,10 +399,9 @@ static enum err plan_on_worker(struct flow *flow)
 static struct flow_next start(struct flow *flow)
 {
 	struct acl_op *change = flow->owner;
-	const struct directory_acl_put command = {
-		change->mailbox.id, buf_slice(&change->acl),
-		account_bounds_apply(flow->node)
-	};
+	const struct directory_acl_put command = { change->mailbox.id,
+						   buf_slice(&change->acl),
+						   .bounded = true };
 
 	if (DAV_ASK_OF(&change->op, set_acl)->edits)
 		return dav_op_on_worker(&change->op, plan_on_worker, PLANNED);
@@ -463,8 +461,6 @@ static enum err leave_look(struct dav_op *op, struct store_txn *txn)
 	if (!err && op->found.is_own)
 		err = explain(op, ERR_INVALID,
 			      "An owner cannot leave a share.");
-	if (!err)
-		err = shares_check_level(op);
 	if (err || DAV_ASK_OF(op, leave)->returns)
 		return err;
 	for (struct slice rest = after.acl; !err && acl_next(&rest, &entry);) {

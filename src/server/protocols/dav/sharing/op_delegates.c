@@ -74,8 +74,6 @@ static enum err read_on_worker(struct flow *flow)
 
 static struct flow_next list(struct flow *flow)
 {
-	if (!node_has(flow->node, FEATURE_SHARING))
-		return flow_end(flow, ERR_NONE);
 	return dav_op_on_worker(flow->owner, read_on_worker, FLOW_DONE);
 }
 

@@ -58,7 +58,7 @@ static enum err publish_look(struct dav_op *op, struct store_txn *txn)
 		return dav_op_refuse(
 			op, ERR_INVALID, DAV_REFUSED_NONE,
 			"links are turned off by the setting dav.links");
-	return shares_check_level(op);
+	return ERR_NONE;
 }
 
 /* Returns the link, and appends the value of its annotation. */

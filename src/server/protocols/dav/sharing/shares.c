@@ -6,14 +6,6 @@
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/migration/backends.h"
 
-enum err shares_check_level(struct dav_op *op)
-{
-	if (node_has(op->node, FEATURE_SHARING))
-		return ERR_NONE;
-	return dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_NONE,
-			     feature_refusal(FEATURE_SHARING));
-}
-
 /* ---- rights ---- */
 
 /* The two ACLs are judged as one, so a denial in the calendar still holds. */
@@ -51,8 +43,7 @@ uint32_t shares_rights(const struct dav_op *op, struct store_txn *txn,
 	 */
 	if (slice_has_suffix(mailbox->name, SLICE_LIT("/")))
 		return 0;
-	if (names_collection_of(mailbox->name) == NAMES_CALENDAR &&
-	    node_has(op->node, FEATURE_SHARING))
+	if (names_collection_of(mailbox->name) == NAMES_CALENDAR)
 		rights |= rights_as_delegate(&access, mailbox);
 	return rights;
 }

@@ -13,9 +13,6 @@
 
 extern const struct dav_op_kind dav_op_delegates, dav_op_leave, dav_op_publish;
 
-/* ERR_CANNOT, with a reason, below FEATURE_SHARING. */
-must_use enum err shares_check_level(struct dav_op *op);
-
 /* The rights of a caller who is a user, with those as a delegate. */
 uint32_t shares_rights(const struct dav_op *op, struct store_txn *txn,
 		       const struct directory_mailbox *mailbox);

@@ -35,8 +35,7 @@ static struct slice domain_of(const struct dav_op *op, struct slice user)
 bool users_book_exists(const struct dav_op *op, struct store_txn *txn)
 {
 	return op->ask->place.kind == DAV_ADDRESSBOOK && op->found.is_own &&
-	       op->caller->link && node_has(op->node, FEATURE_SHARING) &&
-	       op->node->settings->users_addressbook &&
+	       op->caller->link && op->node->settings->users_addressbook &&
 	       !guest_is_user(txn, op->found.owner);
 }
 

@@ -25,8 +25,7 @@ struct slice push_identity(struct store_txn *txn)
 
 bool push_wants_identity(const struct node *node)
 {
-	return node->settings->jmap_push_hosts.count > 0 &&
-	       node_has(node, FEATURE_PUSH_IDENTITY);
+	return node->settings->jmap_push_hosts.count > 0;
 }
 
 struct slice push_public_key(const struct node *node, struct store_txn *txn,
