@@ -123,10 +123,12 @@ bool login_identity_differs(const struct node *node, struct store_txn *txn,
 	return bound != 0 && bound != user->identity;
 }
 
+/* One id would lock the other entries of a shared account out. */
 bool login_identity_binds(const struct node *node,
 			  const struct external_user *user)
 {
-	return user->identity != 0 && node->settings->check_identity;
+	return user->identity != 0 && !user->is_shared &&
+	       node->settings->check_identity;
 }
 
 bool login_identity_plan(const struct node *node, struct store_txn *txn,

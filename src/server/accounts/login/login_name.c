@@ -117,6 +117,7 @@ static void copy_user(const struct external_answer *answer,
 	found_r->user.name = slice_of(found_r->name, user->name.len);
 	found_r->user.identity = user->identity;
 	found_r->user.is_in_ldap = user->is_in_ldap;
+	found_r->user.is_shared = user->is_shared;
 	found_r->has_unique_id =
 		user->is_in_ldap || account_id_is_uuid(answer->account_id);
 	found_r->stamp = found_r->has_unique_id ? 0 : stamp_of(answer);
