@@ -52,8 +52,9 @@ def binding(node, user):
 
 
 @from_releases(lambda level: level == 10)
-def ldap_accounts_are_bound_and_none_is_held(old):
-    """The accounts are scanned in the order of their names."""
+def ldap_accounts_are_bound_and_those_of_absent_users_reserved(old):
+    """The accounts are scanned in the order of their names. An absent user
+    could not log in before either, and may be a leaver."""
     with Directory() as ldap, born_at(old, ldap_node(ldap)) as node:
         people = {name: add_person(ldap, name)
                   for name in ("away", "mailed", "plain", "zoe")}
@@ -68,6 +69,9 @@ def ldap_accounts_are_bound_and_none_is_held(old):
         node.ctl("source", "reconcile")
         for name, entry in people.items():
             entry["samaccountname"] = [name]
+            if name == "mailed":
+                assert login(node, name) == HELD, name
+                node.ctl("user", "set", name, "--reset-identity")
             assert login(node, name) == "OK", name
         for name in "away", "mailed", "zoe":
             until(lambda name=name: binding(node, name) == "bound")

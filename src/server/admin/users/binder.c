@@ -163,23 +163,12 @@ static bool may_reserve(const struct binder *binder)
 	return binder->accord == IDENTITY_ALIKE;
 }
 
-/*
- * LDAP shows ids unasked, so an unbound account may just predate the check, and
- * ldap.filter may hide its user for a while. The next login or mail binds it.
- */
-static bool awaits_user(const struct binder *binder)
-{
-	return binder->has_data &&
-	       binder->node->settings->ldap.servers.count > 0;
-}
-
 static struct flow_next bind_account(struct flow *flow)
 {
 	struct binder *binder = flow->owner;
-	bool reserves =
-		binder->has_data && may_reserve(binder) && !awaits_user(binder);
 
-	return login_bind_await(flow, buf_slice(&binder->name), reserves,
+	return login_bind_await(flow, buf_slice(&binder->name),
+				binder->has_data && may_reserve(binder),
 				&binder->binding, BOUND);
 }
 
@@ -209,8 +198,7 @@ static struct flow_next bound(struct flow *flow)
 		return usage_sum_await(flow, &binder->usage, binder->group,
 				       &root, COUNTED);
 	binder->failures = flow->err ? binder->failures + 1 : 0;
-	binder->is_incomplete |=
-		flow->err || (is_absent && !awaits_user(binder));
+	binder->is_incomplete |= flow->err || is_absent;
 	if (!flow->err && binder->binding == BINDING_DONE)
 		binder->no_ids = 0;
 	else if (!flow->err && binder->binding == BINDING_NO_ID)
