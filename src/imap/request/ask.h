@@ -235,7 +235,6 @@ struct imap_ask_delete {
 		struct slice name; /* internal */
 		uint64_t intent;
 		uint32_t group;
-		bool is_checked; /* the intent brings late mail back */
 	} kept;
 };
 

@@ -15,9 +15,6 @@
 #define OLD_COPY_MARK_BYTES 16
 #define OLD_COPY_PART_BYTES ((size_t)1024 * OLD_COPY_MARK_BYTES)
 
-/* The feature level of OLD_COPY_PUT with `adds`. */
-#define OLD_COPY_ADD_LEVEL 23
-
 struct directory_apply;
 
 struct old_copy {

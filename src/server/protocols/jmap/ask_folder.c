@@ -6,7 +6,6 @@
 
 #include "base/compare.h"
 #include "base/fault.h"
-#include "base/log.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
@@ -143,8 +142,7 @@ enum {
 	CHANGE,
 	REPORT,
 	SEAL,
-	UNDELETE,
-	UNDELETED,
+	SEALED,
 	DELETED
 };
 
@@ -263,7 +261,7 @@ static struct flow_next seal(struct flow *flow)
 	return flow_propose(
 		flow, deleted->kept.group, MAILGROUP_EMAILS_STEP,
 		mailgroup_emails_step_encode(&command, flow_command(flow)),
-		UNDELETE);
+		SEALED);
 }
 
 /* The intent may have undeleted it, and moved its mail, before the seal. */
@@ -277,43 +275,16 @@ static enum err find_successor(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/* Unless it is known to have been empty, or its intent does this. */
-static struct flow_next undelete(struct flow *flow)
+/* Unless it is known to have been empty, its intent brings it back. */
+static struct flow_next sealed(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
-	const struct directory_undelete command = {
-		.intent = request->imap.remove.kept.intent,
-		.name = request->imap.remove.kept.name,
-	};
 	struct mailgroup_more_result result;
 
 	if (!flow->err && !mailgroup_more_result(flow_result(flow), &result) &&
 	    !result.more)
 		return flow_read_directory(flow, find_successor, DELETED);
-	if (request->imap.remove.kept.is_checked) {
-		request->ask->folder.is_back = true;
-		return flow_go(flow, DELETED);
-	}
-	return flow_propose(
-		flow, 0, DIRECTORY_UNDELETE,
-		directory_undelete_encode(&command, flow_command(flow)),
-		UNDELETED);
-}
-
-static struct flow_next undeleted(struct flow *flow)
-{
-	struct jmap_request *request = flow->owner;
-	struct slice name = request->imap.remove.kept.name;
-
-	request->ask->folder.is_back = !flow->err;
-	if (flow->err)
-		LOG_ERROR(
-			"mail may have arrived in %.*s while JMAP deleted it, "
-			"and the mailbox cannot be undeleted: %s; use "
-			"murderctl mailbox undelete",
-			SLICE_FMT(name), err_text(flow->err));
-	else
-		node_run_intents(flow->node);
+	request->ask->folder.is_back = true;
 	return flow_go(flow, DELETED);
 }
 
@@ -327,11 +298,9 @@ static struct flow_next report_deleted(struct flow *flow)
 static const struct flow_step steps[] = {
 	[BEGIN] = { "begin", begin, THEN(CHANGE) },
 	[CHANGE] = { "change the folder", change, THEN(REPORT, SEAL) },
-	[SEAL] = { "seal it", seal, THEN(UNDELETE) },
-	[UNDELETE] = { "keep late mail", undelete, THEN(UNDELETED, DELETED),
-		       TAKES_ERRORS },
-	[UNDELETED] = { "read the result", undeleted, THEN(DELETED),
-			TAKES_ERRORS },
+	[SEAL] = { "seal it", seal, THEN(SEALED) },
+	[SEALED] = { "look for late mail", sealed, THEN(DELETED),
+		     TAKES_ERRORS },
 	[DELETED] = { "report the deletion", report_deleted, THEN_END,
 		      TAKES_ERRORS },
 	[REPORT] = { "report it", report, THEN_END },

@@ -257,7 +257,6 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	if (ask->was_empty && command.keep_ms < LATE_MAIL_KEEP_MS)
 		command.keep_ms = LATE_MAIL_KEEP_MS;
 	command.was_empty = ask->was_empty;
-	ask->kept.is_checked = command.was_empty;
 	op->kind = DIRECTORY_DELETE;
 	return directory_delete_encode(&command, flow_command(flow));
 }
