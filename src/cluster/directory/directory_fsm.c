@@ -457,12 +457,6 @@ static enum err check(struct replica_fsm *replica,
 	if (!level_admits(atomic_load(&fsm->level),
 			  directory_command_level(command->kind)))
 		return ERR_VERSION;
-	if (!level_has(atomic_load(&fsm->level), FEATURE_WIDE_FOREIGN) &&
-	    foreign_command_is_wide(command->kind, command->body))
-		return ERR_VERSION;
-	if (!level_has(atomic_load(&fsm->level), FEATURE_ATTACHED_SCRIPTS) &&
-	    script_command_is_attached(command->kind, command->body))
-		return ERR_VERSION;
 	return directory_command_check(command->kind, command->version,
 				       command->body);
 }

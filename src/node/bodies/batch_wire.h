@@ -1,5 +1,5 @@
 /*
- * The stream BATCH, from feature level 14: one request about many bodies.
+ * The stream BATCH: one request about many bodies.
  *
  *   head     {version u8, operation u8}
  *   request  1 to BATCH_HASHES_MAX hashes

@@ -158,11 +158,6 @@ struct courier *courier_new(const struct courier_config *config)
 	return courier;
 }
 
-void courier_use_transit(struct courier *courier, courier_has_transit *has)
-{
-	courier->has_transit = has;
-}
-
 void courier_use_objects(struct courier *courier,
 			 struct courier_objects *objects)
 {

@@ -76,7 +76,6 @@ struct fetch_run {
 	uint32_t poll_ms;
 
 	struct peer_stream *stream; /* NULL: none, or it is gone */
-	bool in_transit;            /* it answers in that form */
 	uint8_t head[COURIER_LENGTH_SIZE];
 	size_t head_len;
 	uint64_t length; /* as the source says */
@@ -373,14 +372,7 @@ static void write_begin(struct fetch_run *run)
 		.expect = &run->hash,
 	};
 	body_write_begin(run->courier->config.bodies, &run->write, write_ready);
-	if (run->in_transit)
-		body_write_expect_transit(&run->write);
-}
-
-static uint64_t size_max(const struct fetch_run *run)
-{
-	return run->in_transit ? body_transit_size_max(run->length)
-			       : run->length;
+	body_write_expect_transit(&run->write);
 }
 
 static size_t take_head(struct fetch_run *run, struct slice in)
@@ -416,8 +408,9 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 	if (run->patient && bucket_waits(bucket, &run->taker, in.len))
 		return 0;
 	took = take_head(run, in);
-	if (run->writing && (run->length > BODY_MAX ||
-			     in.len - took > size_max(run) - run->got)) {
+	if (run->writing &&
+	    (run->length > BODY_MAX ||
+	     in.len - took > body_transit_size_max(run->length) - run->got)) {
 		source_bad(run, ERR_SYNTAX);
 		return 0;
 	}
@@ -478,13 +471,10 @@ static bool ask(struct fetch_run *run, uint32_t node)
 	struct buf octets = { 0 };
 
 	run->source = node;
-	run->in_transit = courier->has_transit &&
-			  courier->has_transit(courier->config.arg);
 	courier_fetch_head_encode(&head, &octets);
-	run->stream = peer_stream_open(
-		courier->config.bulk, node,
-		run->in_transit ? PEER_STREAM_FETCH_STORED : PEER_STREAM_FETCH,
-		buf_slice(&octets), &fetch_ops, run);
+	run->stream = peer_stream_open(courier->config.bulk, node,
+				       PEER_STREAM_FETCH_STORED,
+				       buf_slice(&octets), &fetch_ops, run);
 	buf_fini(&octets);
 	if (!run->stream) {
 		doubt(run);

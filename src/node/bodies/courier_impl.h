@@ -20,7 +20,6 @@
 #include "base/tree.h"
 #include "node/bodies/courier.h"
 #include "node/bodies/courier_objects.h"
-#include "node/bodies/courier_transit.h"
 #include "node/bodies/courier_wire.h"
 #include "node/mesh/streams.h"
 
@@ -57,7 +56,6 @@ struct lend_failure {
 
 struct courier {
 	struct courier_config config;
-	courier_has_transit *has_transit;        /* may be NULL */
 	struct courier_objects *_Atomic objects; /* may be NULL */
 	_Atomic unsigned busy; /* things under way, anywhere */
 	atomic_bool stopped;

@@ -60,7 +60,6 @@ struct lane {
 struct spread {
 	struct courier *courier;
 	struct body_hold hold;
-	bool is_compressed;
 	uint64_t user;
 	struct executor *home;
 	_Atomic unsigned refs;
@@ -333,7 +332,7 @@ static void lane_open(struct lane *lane)
 	struct spread *spread = lane->spread;
 	struct courier *courier = spread->courier;
 	struct courier_body_head head = { lane->target.raft_id, spread->hold,
-					  spread->is_compressed };
+					  true };
 	struct buf octets = { 0 };
 
 	if (atomic_load(&courier->stopped)) {
@@ -690,9 +689,9 @@ void spread_free(struct spread **spreadp)
 }
 
 struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
-			  bool is_compressed, uint64_t user,
-			  const struct courier_targets *targets, unsigned *live,
-			  struct executor *home, spread_event *event, void *arg)
+			  uint64_t user, const struct courier_targets *targets,
+			  unsigned *live, struct executor *home,
+			  spread_event *event, void *arg)
 {
 	struct spread *spread = mem_zalloc(
 		1, sizeof(*spread) + targets->count * sizeof(struct lane));
@@ -701,7 +700,6 @@ struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
 	__atomic_add_fetch(live, 1, __ATOMIC_SEQ_CST);
 	spread->courier = courier;
 	spread->hold = *hold;
-	spread->is_compressed = is_compressed;
 	spread->user = user;
 	spread->home = home;
 	spread->live = live;

@@ -56,13 +56,12 @@ struct spread_verdict {
 
 /*
  * `live` as of upload_new. `targets` name another node at least; they are
- * copied. With `is_compressed` the bytes have the form of body_transit.h.
+ * copied. The bytes have the form of body_transit.h.
  */
 struct spread *spread_new(struct courier *courier, const struct body_hold *hold,
-			  bool is_compressed, uint64_t user,
-			  const struct courier_targets *targets, unsigned *live,
-			  struct executor *home, spread_event *event,
-			  void *arg);
+			  uint64_t user, const struct courier_targets *targets,
+			  unsigned *live, struct executor *home,
+			  spread_event *event, void *arg);
 
 /* Where the owner says what became of the own copy. */
 struct spread_local *spread_local(struct spread *spread);

@@ -33,7 +33,7 @@
 struct courier_body_head {
 	uint64_t to; /* raft id */
 	struct body_hold hold;
-	bool is_compressed; /* FEATURE_COMPRESSED_TRAVEL */
+	bool is_compressed; /* version 2; version 1 is only received */
 };
 
 struct courier_fetch_head {

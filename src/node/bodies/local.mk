@@ -17,7 +17,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/bodies/courier_receive.c \
 	src/node/bodies/courier_spread.c src/node/bodies/courier_spread.h \
 	src/node/bodies/courier_targets.c \
-	src/node/bodies/courier_transit.h \
 	src/node/bodies/courier_wire.c src/node/bodies/courier_wire.h \
 	src/node/bodies/offer.c src/node/bodies/offer.h \
 	src/node/bodies/repair.c src/node/bodies/repair.h \

@@ -54,7 +54,7 @@ struct offer {
 	struct proposer *proposer;
 	struct proposal *proposal; /* reserved; the offer's until `done` */
 	const struct upload *kept; /* or: the one body; `proposal` is idle */
-	bool compress;             /* a kept body: node_compresses_inline */
+	bool compress;             /* a kept body, once for all replicas */
 	bool skips_witness;        /* only full replicas get stored bodies */
 	uint32_t group;
 	uint32_t source; /* group whose replicas have the bodies already */

@@ -197,11 +197,6 @@ static void fetch_name(struct round *round, const struct repair_name *name)
 
 /* ---- bulk fetch ---- */
 
-static bool has_batch_level(const struct repair_config *config)
-{
-	return config->has_batch_level && config->has_batch_level(config->arg);
-}
-
 /*
  * The round goes on with what is left. If the bulk fetch got little, as when no
  * source was reachable, it is tried again once single fetches succeed.
@@ -226,9 +221,7 @@ static void bulk_ended(void *arg)
 static bool wants_bulk(const struct round *round)
 {
 	return !round->scrub && !round->repair->stopped &&
-	       round->looked >= BULK_MIN &&
-	       round->singles >= round->bulk_after &&
-	       has_batch_level(&round->repair->config);
+	       round->looked >= BULK_MIN && round->singles >= round->bulk_after;
 }
 
 /* ---- CHECK ---- */
@@ -406,8 +399,7 @@ static bool wants_disk_order(const struct repair_config *config)
 	struct body_stats stats;
 
 	body_store_get_stats(config->bodies, &stats);
-	return stats.bodies >= TUNED(scrub_order_min, SCRUB_ORDER_MIN) &&
-	       has_batch_level(config);
+	return stats.bodies >= TUNED(scrub_order_min, SCRUB_ORDER_MIN);
 }
 
 static void round_begin(struct round *round)

@@ -72,8 +72,6 @@ struct repair_config {
 	/* Is the body in the group's table of missing bodies? On the pool. */
 	bool (*is_missing)(void *arg, uint32_t group,
 			   const struct sha256 *hash);
-	/* Has the cluster reached FEATURE_BULK_FETCH? NULL: no. */
-	bool (*has_batch_level)(void *arg);
 	/* Is an absent body no finding of the scrub? Any thread. NULL: no. */
 	bool (*is_witness)(void *arg);
 	void *arg;

@@ -14,7 +14,6 @@
 #include "node/bodies/upload.h"
 
 #include "base/arena.h"
-#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/crash/crashes.h"
@@ -61,9 +60,8 @@ struct upload {
 	size_t given;       /* except for these, at most half of them */
 	struct arena arena;
 	struct mime_parser *mime; /* NULL: finished, or given up */
-	uint32_t level;   /* the feature level that `structure` may use */
-	struct buf start; /* of the message, for its listed fields */
-	bool has_header;  /* `start` has all that matters */
+	struct buf start;         /* of the message, for its listed fields */
+	bool has_header;          /* `start` has all that matters */
 	struct buf structure;
 	size_t keep_max;         /* 0: it is not kept */
 	struct sha256 kept_hash; /* from upload_finish on */
@@ -71,12 +69,11 @@ struct upload {
 	struct courier *courier; /* NULL: this node is the only one */
 	uint64_t alone_id;       /* then: its raft id */
 	struct courier_targets *targets;
-	struct spread *spread;    /* from upload_set_hold on */
-	bool elsewhere;           /* this node has no replica */
-	struct sha256_state *sha; /* then: what the others must say */
-	bool compresses; /* `waiting` and the streams get the transit form */
-	struct body_transit transit;
-	size_t burst; /* bytes since the replicas last moved */
+	struct spread *spread;       /* from upload_set_hold on */
+	bool elsewhere;              /* this node has no replica */
+	struct sha256_state *sha;    /* then: what the others must say */
+	struct body_transit transit; /* of `waiting` too, if it is spread */
+	size_t burst;                /* bytes since the replicas last moved */
 	uint64_t size;
 	uint64_t user;
 	bool decided;
@@ -97,11 +94,6 @@ struct upload *upload_new(struct body_store *bodies, unsigned *live,
 	if (!crashes_set_aside(&splitting))
 		upload->mime = mime_parser_new(&upload->arena);
 	return upload;
-}
-
-void upload_set_level(struct upload *upload, uint32_t level)
-{
-	upload->level = level;
 }
 
 void upload_set_user(struct upload *upload, uint64_t user)
@@ -308,7 +300,7 @@ static void take(struct upload *upload, struct slice octets)
 
 	if (upload->sha)
 		sha256_add(upload->sha, octets);
-	if (upload->compresses) {
+	if (upload->spread) {
 		upload->burst += octets.len;
 		body_transit_add(&upload->transit, upload->bodies, octets,
 				 &compressed);
@@ -322,8 +314,7 @@ static void spread_end(struct upload *upload)
 {
 	struct buf rest = { 0 };
 
-	if (upload->compresses)
-		body_transit_end(&upload->transit, upload->bodies, &rest);
+	body_transit_end(&upload->transit, upload->bodies, &rest);
 	pass_on(upload, buf_slice(&rest));
 	buf_fini(&rest);
 	spread_finish(upload->spread);
@@ -334,11 +325,9 @@ static void spread_begin(struct upload *upload, const struct body_hold *hold)
 	struct buf early = upload->waiting;
 
 	upload->waiting = (struct buf){ 0 };
-	upload->compresses =
-		level_has(upload->level, FEATURE_COMPRESSED_TRAVEL);
-	upload->spread = spread_new(upload->courier, hold, upload->compresses,
-				    upload->user, upload->targets, upload->live,
-				    upload->home, spread_moved, upload);
+	upload->spread =
+		spread_new(upload->courier, hold, upload->user, upload->targets,
+			   upload->live, upload->home, spread_moved, upload);
 	if (upload->elsewhere)
 		upload->sha = sha256_new();
 	take(upload, buf_slice(&early));
@@ -372,7 +361,7 @@ void upload_set_hold(struct upload *upload, const struct body_hold *hold)
 	upload->write.owner = upload;
 	upload->write.hold = *hold;
 	body_write_begin(upload->bodies, &upload->write, write_ready);
-	if (upload->compresses)
+	if (upload->spread)
 		body_write_expect_transit(&upload->write);
 	pump(upload);
 	if (upload->spread)
@@ -421,11 +410,10 @@ static void parser_finish(struct upload *upload)
 	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
 				  &upload->structure) != ERR_NONE)
 		buf_fini(&upload->structure);
-	else if (level_has(upload->level, FEATURE_ID_FORM))
+	else
 		mail_structure_set_id_form(&upload->structure,
 					   root->envelope->id_form);
-	if (level_has(upload->level, FEATURE_LISTED_FIELDS) &&
-	    mail_structure_lacks_fields(buf_slice(&upload->structure)))
+	if (mail_structure_lacks_fields(buf_slice(&upload->structure)))
 		mail_listed_add(&upload->structure, root,
 				buf_slice(&upload->start));
 	parser_end(upload);
@@ -471,7 +459,6 @@ struct upload *upload_again(const struct upload *kept, upload_event *event,
 	struct upload *upload =
 		upload_new(kept->bodies, kept->live, kept->home, event, arg);
 
-	upload->level = kept->level;
 	upload->user = kept->user;
 	parser_end(upload);
 	(void)upload_add(upload, upload_kept_bytes(kept));

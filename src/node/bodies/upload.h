@@ -120,9 +120,6 @@ void upload_holders(struct upload *upload, struct courier_holders *holders_r);
 /* *uploadp becomes NULL; no event any more. */
 void upload_free(struct upload **uploadp);
 
-/* Before upload_set_hold: the cluster's feature level, for the formats. */
-void upload_set_level(struct upload *upload, uint32_t level);
-
 /* Before upload_set_hold: see peer_stream_set_user. */
 void upload_set_user(struct upload *upload, uint64_t user);
 

@@ -72,8 +72,6 @@ struct quota_limits account_limits(const struct settings *settings,
 	struct quota_limits limits = own_limits(txn, name);
 	struct quota_limits most;
 
-	if (!settings->account_bounds)
-		return limits;
 	/* Doubled, so that the domain is full before its user is warned. */
 	most = quota_doubled(domain_limits(settings, txn, names_domain(name)));
 	if (limits.bytes > most.bytes)
@@ -100,7 +98,7 @@ bool domain_has_excess(const struct settings *settings, struct store_txn *txn,
 
 	if (domain.len == 0)
 		domain = user_names_default_domain(settings);
-	if (domain.len == 0 || !settings->account_bounds)
+	if (domain.len == 0)
 		return false;
 	letter_case_fold(domain, &folded);
 	marked = domain_excess_get(txn, buf_slice(&folded), excess);

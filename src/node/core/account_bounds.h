@@ -1,6 +1,6 @@
 /*
- * The setting quota.account_bounds, and the limits that follow from a quota
- * (docs/design/bounds.md). `txn` is of the directory. Any thread.
+ * The limits that follow from a quota (docs/design/bounds.md). `txn` is of the
+ * directory. Any thread.
  */
 #ifndef NODE_ACCOUNT_BOUNDS_H
 #define NODE_ACCOUNT_BOUNDS_H

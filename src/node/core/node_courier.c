@@ -20,7 +20,6 @@
 #include "raft/apply/missing.h"
 #include "node/bodies/batch_wire.h"
 #include "node/bodies/courier.h"
-#include "node/bodies/courier_transit.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "node/mesh/peers_distance.h"
@@ -183,18 +182,10 @@ bool node_reaches_majority(const struct node *node,
 size_t node_inline_max(const struct node *node,
 		       const struct courier_targets *targets)
 {
-	if (!node_has(node, FEATURE_INLINE_BODIES) ||
-	    !node_reaches_majority(node, targets) ||
+	if (!node_reaches_majority(node, targets) ||
 	    body_store_is_full(node->bodies))
 		return 0;
 	return (size_t)TUNED(inline_max, node->settings->inline_max);
-}
-
-bool node_compresses_inline(const struct node *node,
-			    const struct courier_targets *targets)
-{
-	return node_has(node, FEATURE_PACKED_INLINE) &&
-	       !courier_is_alone(targets);
 }
 
 static void read_spilled(void *arg, uint32_t group, const struct sha256 *hash,
@@ -389,11 +380,6 @@ static bool is_missing(void *arg, uint32_t group, const struct sha256 *hash)
 	return state == MISSING_AWAITED || state == MISSING_DAMAGED;
 }
 
-static bool has_batch_level(void *arg)
-{
-	return node_has(arg, FEATURE_BULK_FETCH);
-}
-
 static bool is_witness(void *arg)
 {
 	const struct node *node = arg;
@@ -413,7 +399,6 @@ struct repair *node_repair_new(struct node *node)
 		.scrub_ms = node->settings->scrub_ms,
 		.names = next_names,
 		.is_missing = is_missing,
-		.has_batch_level = has_batch_level,
 		.is_witness = is_witness,
 		.directory = node->settings->data,
 		.arg = node,
@@ -446,11 +431,6 @@ static void on_reloaded(void *arg, const struct node_event *event unused_arg)
 			 __ATOMIC_RELAXED);
 }
 
-static bool has_transit(void *arg)
-{
-	return node_has(arg, FEATURE_COMPRESSED_TRAVEL);
-}
-
 struct courier *node_courier_new(struct node *node)
 {
 	struct io_loop *bulk = peers_bulk_loop(node->peers);
@@ -465,12 +445,9 @@ struct courier *node_courier_new(struct node *node)
 		.ops = &node_ops,
 		.arg = node,
 	};
-	struct courier *courier;
 
 	bucket_init(&node->import_bucket, io_loop_timers(bulk),
 		    node->settings->import_rate);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, node);
-	courier = courier_new(&config);
-	courier_use_transit(courier, has_transit);
-	return courier;
+	return courier_new(&config);
 }

@@ -28,13 +28,6 @@ bool node_reaches_majority(const struct node *node,
 size_t node_inline_max(const struct node *node,
 		       const struct courier_targets *targets);
 
-/*
- * Should the proposer compress an inline body, and spare each replica that
- * work? A lone replica leaves it to a worker.
- */
-bool node_compresses_inline(const struct node *node,
-			    const struct courier_targets *targets);
-
 /* Bodies may be missing that can be had. Any thread. */
 void node_run_repair(struct node *node);
 

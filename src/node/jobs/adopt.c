@@ -45,8 +45,6 @@ static void propose(struct adopt_op *op, uint16_t kind, enum err err,
 {
 	struct proposer *proposer = node_proposer(op->node, op->group);
 
-	if (!err && !node_has(op->node, FEATURE_MIGRATION))
-		err = ERR_VERSION;
 	if (!err && !proposer)
 		err = ERR_UNAVAILABLE;
 	if (err) {
@@ -261,8 +259,6 @@ const char *adopt_err_text(enum err err)
 		{ ERR_LIMIT, "too many mailboxes, subscriptions or keywords" },
 	};
 
-	if (err == ERR_VERSION)
-		return feature_refusal(FEATURE_MIGRATION);
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
 		if (texts[i].err == err)
 			return texts[i].text;

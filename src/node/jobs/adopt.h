@@ -35,7 +35,7 @@ struct adopt_op {
 
 	/*
 	 * Valid in `done`, and until the next call. `err` is as of
-	 * proposer_submit; ERR_VERSION: the cluster is below feature level 6.
+	 * proposer_submit.
 	 */
 	enum err err;
 	uint64_t index; /* in the group's log */

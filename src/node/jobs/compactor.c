@@ -350,11 +350,7 @@ static void pass_run(struct task *task)
 	if (compactor->careful)
 		compactor->read_at_ms = now_ms(compactor) + COMPACTOR_READ_MS;
 	compactor->next_file = 0;
-	compactor->result = (struct compactor_result){
-		.level_too_low = !node_has(compactor->node, FEATURE_COMPACTION),
-	};
-	if (compactor->result.level_too_low)
-		compactor->next_file = BODY_INDEX + 1;
+	compactor->result = (struct compactor_result){ 0 };
 	next_file(compactor);
 }
 

@@ -33,7 +33,6 @@ struct compactor_result {
 	uint64_t bytes;      /* given back to the disk */
 	unsigned failures;   /* files that should have been */
 	const char *failure; /* the first one's name and reason, or NULL */
-	bool level_too_low;  /* nothing was tried */
 };
 
 struct compactor_client {

@@ -18,7 +18,6 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
-#include "node/core/account_bounds.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
@@ -360,8 +359,7 @@ static void fired(struct timer *timer)
 		expiry->next_round_ms =
 			mono_ms + TUNED(expiry_round_ms, EXPIRY_ROUND_MS);
 	}
-	expiry->weighs = account_bounds_apply(expiry->node) &&
-			 mono_ms >= expiry->next_weighing_ms;
+	expiry->weighs = mono_ms >= expiry->next_weighing_ms;
 	if (expiry->weighs)
 		expiry->next_weighing_ms = mono_ms;
 	expiry->now_ms = node_expiry_time_ms(expiry->node);

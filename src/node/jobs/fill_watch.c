@@ -63,8 +63,7 @@ static bool halt_has_changed(const struct fill_watch *watch,
 	replica_get_status(replica, &status);
 	if (is_marked)
 		return status.leader;
-	return status.parked && node_has(node, FEATURE_SKIPPED_ENTRIES) &&
-	       watch->is_halted(node, group);
+	return status.parked && watch->is_halted(node, group);
 }
 
 static void check_group(struct fill_watch *watch, struct store_txn *txn,
@@ -116,8 +115,6 @@ static enum err check_groups(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next find(struct flow *flow)
 {
-	if (!node_has(flow->node, FEATURE_CLOSED_GROUPS))
-		return flow_end(flow, ERR_NONE);
 	return flow_check(flow, flow_read(flow, 0, check_groups), PROPOSE);
 }
 

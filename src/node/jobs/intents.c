@@ -204,8 +204,7 @@ static void plan_seal(struct intents *intents, struct store_txn *txn)
 	struct mailgroup_seal *seal = &intents->seal;
 
 	*seal = (struct mailgroup_seal){ .counts = false };
-	if (intents->intent.not_before_ms == 0 ||
-	    !account_bounds_apply(intents->node))
+	if (intents->intent.not_before_ms == 0)
 		return;
 	quota_for_command(account_limits(intents->node->settings, txn,
 					 buf_slice(&intents->name)),
@@ -222,9 +221,8 @@ static void sealed(struct proposal *proposal)
 	    !mailgroup_more_result(buf_slice(&proposal->result), &exceeds) &&
 	    exceeds.more)
 		LOG_WARN("clients cannot add mail to %.*s: its deleted folders "
-			 "hold several times its quota (quota.account_bounds); "
-			 "wait until they expire, or use murderctl mailbox "
-			 "purge",
+			 "hold several times its quota; wait until they "
+			 "expire, or use murderctl mailbox purge",
 			 SLICE_FMT(names_root(buf_slice(&intents->name))));
 	if (proposal->err && proposal->err != ERR_GONE)
 		stand_back(intents);
@@ -344,8 +342,7 @@ static void purge_begin(struct intents *intents)
 	if (intents->intent.step == DIRECTORY_PURGE_CHECK)
 		check(intents);
 	else if (intents->intent.step == DIRECTORY_PURGE_WAIT &&
-		 intents->intent.not_before_ms != 0 &&
-		 node_has(intents->node, FEATURE_UNDELETE))
+		 intents->intent.not_before_ms != 0)
 		step_done(intents, DIRECTORY_PURGE_BEGUN, false);
 	else
 		purge_next(intents);
@@ -357,12 +354,9 @@ static void restore_answered(struct proposal *proposal);
 
 static uint16_t restore_kind(const struct intents *intents)
 {
-	if (intents->intent.step == UNDO_STEP_SAME_UIDS)
-		return MAILGROUP_RESTORE_UIDS;
-	return node_feature_level(intents->node) >=
-			       mailgroup_command_level(MAILGROUP_RESTORE_ALL)
-		       ? MAILGROUP_RESTORE_ALL
-		       : MAILGROUP_RESTORE;
+	return intents->intent.step == UNDO_STEP_SAME_UIDS
+		       ? MAILGROUP_RESTORE_UIDS
+		       : MAILGROUP_RESTORE_ALL;
 }
 
 static void restore_propose(struct intents *intents, uint16_t kind)
@@ -531,7 +525,7 @@ static void forget(struct intents *intents)
 		return;
 	}
 	command.identifier = slice_cut(&rest, 0);
-	/* The intent has the user's id from FEATURE_UNDO on. */
+	/* An intent may lack the user's id. */
 	if (intents->intent.root != 0) {
 		const struct directory_rights_park park = {
 			command.identifier, intents->intent.root

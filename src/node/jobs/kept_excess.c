@@ -171,7 +171,7 @@ owner_excess(const struct node *node, const struct kept_excess *boxes,
 		LOG_WARN("destroying expunged messages of %s early, those of "
 			 "the largest folders first: "
 			 "they take more than %d times its quota, and much of "
-			 "the free space (quota.account_bounds)",
+			 "the free space",
 			 buf_cstr(&name), KEPT_QUOTAS_MAX);
 	buf_fini(&name);
 	return excess;

@@ -86,9 +86,7 @@ static void propose_batch(struct sending *sending)
 	};
 	enum err err;
 
-	if (command.count == 0 || !proposer ||
-	    node_feature_level(late->node) <
-		    mailgroup_command_level(MAILGROUP_STRUCTURES)) {
+	if (command.count == 0 || !proposer) {
 		task_post(late->home, &sending->task, finish);
 		return;
 	}

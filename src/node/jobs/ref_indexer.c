@@ -149,9 +149,7 @@ static void fired(struct timer *timer)
 	struct node *node = indexer->flow.node;
 
 	indexer->began_ms = now_ms(indexer);
-	if (indexer->place < node->group_count &&
-	    node_feature_level(node) >=
-		    mailgroup_command_level(MAILGROUP_INDEX_BODIES))
+	if (indexer->place < node->group_count)
 		flow_start(&indexer->flow, &table, ended);
 	else
 		await_round(indexer);

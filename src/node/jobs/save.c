@@ -349,7 +349,6 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 		upload_new(save->node->bodies, save->live,
 			   io_loop_executor(save->loop), upload_changed, body);
 	upload_set_user(body->upload, save->user);
-	upload_set_level(body->upload, node_feature_level(save->node));
 	list_append(&save->bodies, &body->link);
 	save->pending++;
 	if (max > 0 && size <= max) {
@@ -629,8 +628,8 @@ static void prepare_offer(struct save *save, uint32_t group)
 		.proposal = &save->proposal,
 		.kept = save->kept,
 		.skips_witness = save->skips_witness,
-		.compress = save->kept &&
-			    node_compresses_inline(save->node, &save->targets),
+		/* A lone replica leaves the compression to a worker. */
+		.compress = save->kept && !courier_is_alone(&save->targets),
 		.group = group,
 		.source = save->source,
 		.count = save->hashes.len / SHA256_SIZE,

@@ -132,7 +132,7 @@ bool object_heads_may_exist(struct node *node)
 	struct slice value;
 	bool is_set;
 
-	if (!node_has(node, FEATURE_OBJECTS) || !node_read_begin(node, 0, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	is_set = directory_setting_find(txn, SLICE_LIT(OBJECT_PREFIXES_SETTING),
 					&value);

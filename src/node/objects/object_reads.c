@@ -646,8 +646,7 @@ static enum placement port_look(struct courier_objects *port, uint32_t group,
 	bool uses_objects = node->objects != NULL;
 	bool is_placed = false;
 
-	if (!node_has(node, FEATURE_OBJECTS) || node->is_witness ||
-	    !node_group_find(node, group))
+	if (node->is_witness || !node_group_find(node, group))
 		return PLACEMENT_NEVER;
 	if (node_read_begin(node, group, &txn)) {
 		uses_objects |= mailgroup_object_totals(txn).objects > 0;

@@ -118,8 +118,9 @@ must_use enum err body_store_close(struct body_store **storep, bool clean);
 void body_store_park(struct body_store *store);
 
 /*
- * The cluster's feature level allows compression and packed records: use them
- * from now on. A store that has such records already needs no call. Any thread.
+ * Compress and pack records from now on. Until then the store keeps to the
+ * formats that it has, so an upgrade that waits leaves it readable by the
+ * program that wrote it. Any thread.
  */
 void body_store_allow_packing(struct body_store *store);
 

@@ -35,9 +35,9 @@ must_use bool body_frame_decode(struct body_codec *codec, struct slice stored,
 				uint8_t *out, size_t length);
 
 /*
- * The same for a large body from FEATURE_SPLIT_BODIES on. A frame with long
- * runs of base64 is split into parts, and the runs are stored decoded. Each
- * part is a frame as above. The decoder takes frames of both forms.
+ * The same for a large body. A frame with long runs of base64 is split into
+ * parts, and the runs are stored decoded. Each part is a frame as above. The
+ * decoder takes frames of both forms.
  */
 struct slice body_split_encode(struct body_codec *codec, struct slice raw);
 must_use bool body_split_decode(struct body_codec *codec, struct slice stored,
@@ -45,7 +45,7 @@ must_use bool body_split_decode(struct body_codec *codec, struct slice stored,
 
 struct body_store;
 
-/* The cluster has reached that level. Any thread. */
+/* As body_store_allow_packing, for split frames. */
 void body_store_allow_splitting(struct body_store *store);
 
 /* Two buffers of BODY_CHUNK bytes for the caller; decoding uses neither. */

@@ -10,8 +10,8 @@
  * checkpoint has made that durable, the old files are removed. Holds that only
  * an old segment tells of move as well, since the segments are the truth.
  *
- * From feature level 9 on, copies are compressed. The conversion of old data
- * is the same work with other sources: those that have uncompressed records.
+ * Copies are compressed. The conversion of old data is the same work with other
+ * sources: those that have uncompressed records.
  *
  * A fed round has no sources: FEED ... takes the place of CHOOSE and COPY.
  *

@@ -154,7 +154,7 @@ struct body_store {
 	const void *volume_arg;
 	atomic_uint upload_files; /* kept open between flights */
 	atomic_bool parked;
-	atomic_bool packs;  /* formats of feature level 9 are written */
+	atomic_bool packs;  /* packed records and frames are written */
 	atomic_bool splits; /* so is BODY_CODEC_SPLIT */
 	atomic_bool caught_up;
 	atomic_bool index_bad;

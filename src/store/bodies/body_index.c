@@ -11,7 +11,7 @@
 #include "base/panic.h"
 
 #define ROW_VERSION 1
-#define PACKED_ROW_VERSION 2 /* only for records of feature level 9 */
+#define PACKED_ROW_VERSION 2 /* only for records with a codec */
 
 #define SUMMARY_KEY SLICE_LIT("totals")
 

@@ -41,7 +41,7 @@ struct body_place {
 struct body_segment_row {
 	uint64_t end;    /* everything before is in the index */
 	uint64_t live;   /* octets of records that the index points to */
-	uint64_t packed; /* of `live`: in a format of feature level 9 */
+	uint64_t packed; /* of `live`: in records with a codec */
 	uint64_t raw;    /* the length of those bodies */
 	bool closed;     /* nothing comes behind `end` */
 };

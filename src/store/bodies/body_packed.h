@@ -1,5 +1,5 @@
 /*
- * Packed records: the layout of small bodies and holds from feature level 9 on.
+ * Packed records: the layout of small bodies and holds.
  * Pure: bytes in, fields out.
  *
  *   head      8 bytes: magic, type, stored length (3), body length (3)

@@ -40,11 +40,11 @@
 #define BODY_PACKED_ALIGN 8
 #define BODY_PACKED_HEADER 48
 
-/* How a body is stored. All but the first need feature level 9. */
+/* How a body is stored. */
 #define BODY_CODEC_NONE 0   /* as it is */
 #define BODY_CODEC_FRAMES 1 /* a STREAM of frames: body_stream.h */
 #define BODY_CODEC_PACKED 2 /* in another layout: body_packed.h */
-#define BODY_CODEC_SPLIT 3  /* FRAMES that may be split; needs level 14 */
+#define BODY_CODEC_SPLIT 3  /* FRAMES that may be split */
 
 static inline bool body_codec_has_frames(uint8_t codec)
 {

@@ -40,8 +40,9 @@ struct fan_out {
 };
 
 /*
- * No release below FEATURE_FAN_OUT can open the store any more. It would miss
- * the moved files, and give their numbers to new ones. Any thread.
+ * From now on files may move. A program that does not know the tree must no
+ * longer open the store: it would miss them, and reuse their numbers. Any
+ * thread.
  */
 void body_store_allow_fan_out(struct body_store *store);
 

@@ -306,17 +306,6 @@ DIRECTORY_CODEC_DEFINE(script_delete)
 DIRECTORY_CODEC_DEFINE(script_rename)
 DIRECTORY_CODEC_DEFINE(script_activate)
 
-bool script_command_is_attached(uint16_t kind, struct slice body)
-{
-	struct directory_script_delete del;
-	struct directory_script_put put;
-
-	if (kind == DIRECTORY_SCRIPT_PUT)
-		return !directory_script_put_decode(body, &put) && put.attached;
-	return kind == DIRECTORY_SCRIPT_DELETE &&
-	       !directory_script_delete_decode(body, &del) && del.attached;
-}
-
 /* ---- apply ---- */
 
 void directory_apply_script_put(struct directory_apply *a)

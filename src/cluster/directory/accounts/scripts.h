@@ -112,9 +112,6 @@ struct directory_script_activate {
 	struct slice name;
 };
 
-/* Is it a command with `attached`, which an older node cannot decode? */
-bool script_command_is_attached(uint16_t kind, struct slice body);
-
 /* Encoder and decoder of each command above. */
 DIRECTORY_CODEC(script_put);
 DIRECTORY_CODEC(script_delete);

@@ -3,8 +3,6 @@
  */
 #include "cluster/directory/mailboxes/name_rules.h"
 
-#include <inttypes.h>
-
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 
@@ -152,21 +150,11 @@ static struct slice new_part(struct store_txn *txn, struct slice name)
 enum err name_rules_mailbox(struct store_txn *txn, struct slice name,
 			    struct buf *why)
 {
-	struct directory_counters counters;
 	enum err err = names_explain(name, why);
 
 	if (!err)
 		err = check_without(name, "/", why); /* a collection's */
 	if (!err)
 		err = check_printable(new_part(txn, name), why);
-	if (err)
-		return err;
-	directory_counters_get(txn, &counters);
-	if (names_level(name) <= counters.feature_level)
-		return ERR_NONE;
-	buf_printf(why,
-		   "contains one of '!', '%%', '*' and '^', which need feature "
-		   "level %" PRIu32 ": a node still runs an older release",
-		   names_level(name));
-	return ERR_CANNOT;
+	return err;
 }

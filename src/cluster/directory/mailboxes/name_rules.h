@@ -26,7 +26,7 @@ must_use enum err name_rules_identifier(struct slice identifier,
 
 /*
  * `name` is an internal name. Superior mailboxes that exist are not judged
- * again. ERR_CANNOT: the cluster's feature level does not allow the name yet.
+ * again.
  */
 must_use enum err name_rules_mailbox(struct store_txn *txn, struct slice name,
 				     struct buf *why);

@@ -1,6 +1,6 @@
 /*
  * The file has a SHA-256, and then the fixed-size fields that it covers. One
- * more byte follows if `was_witness` is set, which implies feature level 15.
+ * more byte follows if `was_witness` is set.
  */
 #include "node/jobs/upkeep/audit_file.h"
 
@@ -65,8 +65,6 @@ void audit_file_write(const struct node *node, const struct audit_file *file)
 {
 	struct buf bytes = { 0 };
 
-	if (!node_has(node, FEATURE_AUDIT_FILE))
-		return;
 	encode(file, &bytes);
 	(void)!small_file_replace(io_disk(), node->settings->data, FILE_NAME,
 				  buf_slice(&bytes));

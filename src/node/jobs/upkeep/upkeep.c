@@ -183,25 +183,14 @@ static void allow_fan_out(void *arg, const struct node_event *event unused_arg)
 	struct upkeep *upkeep = arg;
 	struct node *node = upkeep->node;
 
-	if (!upkeep->stopped && !node->identity.fans_out &&
-	    node_has(node, FEATURE_FAN_OUT)) {
+	if (!upkeep->stopped && !node->identity.fans_out) {
 		node->identity.fans_out = true;
 		upkeep->fence.owner = node;
 		keeper_write(node->keeper, &upkeep->fence, fence_written);
 	}
 }
 
-/* ---- compressing what was stored before the feature level allowed it ---- */
-
-static void allow_packing(void *arg, const struct node_event *event unused_arg)
-{
-	const struct upkeep *upkeep = arg;
-
-	if (node_has(upkeep->node, FEATURE_PACKED_BODIES))
-		body_store_allow_packing(upkeep->node->bodies);
-	if (node_has(upkeep->node, FEATURE_SPLIT_BODIES))
-		body_store_allow_splitting(upkeep->node->bodies);
-}
+/* ---- compressing older bodies ---- */
 
 static void converted(struct body_convert *convert)
 {
@@ -217,7 +206,6 @@ static void convert_if_due(struct upkeep *upkeep)
 {
 	struct node *node = upkeep->node;
 
-	allow_packing(upkeep, NULL);
 	if (upkeep->converting || !body_store_convert_due(node->bodies))
 		return;
 	upkeep->converting = true;
@@ -493,11 +481,10 @@ struct upkeep *upkeep_new(struct node *node)
 	upkeep->sweep_at_ms =
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
 	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
-	allow_packing(upkeep, NULL);
+	body_store_allow_packing(node->bodies);
+	body_store_allow_splitting(node->bodies);
 	if (node->identity.fans_out)
 		body_store_allow_fan_out(node->bodies);
-	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
-		       allow_packing, upkeep);
 	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, allow_fan_out,
 		       upkeep);
 	timer_init(&upkeep->timer, tick);

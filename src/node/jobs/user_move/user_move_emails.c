@@ -331,8 +331,7 @@ void user_move_emails_announce(struct user_move_emails *emails,
 
 	rewind_indexes(emails);
 	/* A replica that is behind cannot rule an index out. */
-	if (!node_has(flow->node, FEATURE_JMAP) ||
-	    directory_move_is_partial(emails->move))
+	if (directory_move_is_partial(emails->move))
 		emails->may_have_any = false;
 	else if (!source || replica_applied(source) < leave_index ||
 		 flow_read(flow, emails->move->source, read_any))

@@ -554,26 +554,3 @@ Test(foreign, a_new_cluster_can_what_its_first_node_can)
 	cr_assert_eq(check(&d), ERR_NONE);
 	dir_close(&d);
 }
-
-Test(foreign, a_leader_takes_a_long_name_only_from_level_5_on)
-{
-	char name[FOREIGN_NAME_MAX] = { 0 };
-	struct directory_foreign_drop drop = {
-		.user = SLICE_LIT("any"),
-		.name = slice_of(name, sizeof(name)),
-	};
-	struct dir d;
-
-	memset(name, 'n', sizeof(name));
-	dir_open(&d);
-	cr_assert_eq(directory_foreign_drop_encode(&drop, &d.m.body), ERR_NONE);
-	atomic_store(&d.fsm.level, feature_level(FEATURE_WIDE_FOREIGN) - 1);
-	cr_assert_eq(machine_check(&d.m, DIRECTORY_FOREIGN_DROP,
-				   DIRECTORY_COMMAND_VERSION),
-		     ERR_VERSION);
-	atomic_store(&d.fsm.level, feature_level(FEATURE_WIDE_FOREIGN));
-	cr_assert_eq(machine_check(&d.m, DIRECTORY_FOREIGN_DROP,
-				   DIRECTORY_COMMAND_VERSION),
-		     ERR_NONE);
-	dir_close(&d);
-}

@@ -38,7 +38,6 @@ struct talker {
 	struct other *other;
 	struct peer_stream *stream;
 	uint8_t kind;
-	bool is_compressed;
 	struct buf in;
 	struct buf out;
 };
@@ -115,8 +114,6 @@ static struct slice body_of(const struct talker *talker)
 	struct slice in = buf_slice(&talker->in);
 	struct body_transit_header header;
 
-	if (!talker->is_compressed)
-		return in;
 	MUST(body_transit_header_decode(in, &header) && header.length == 0);
 	return slice_from(in, BODY_TRANSIT_HEADER);
 }
@@ -181,12 +178,11 @@ static void accept_body(void *arg, struct peer_stream *stream,
 	struct courier_body_head head;
 
 	MUST(courier_body_head_decode(octets, &head) == ERR_NONE);
-	MUST(head.to >> 32 == other->node);
+	MUST(head.to >> 32 == other->node && head.is_compressed);
 	if (atomic_load(&other->refuses))
 		peer_stream_close(stream, ERR_FULL, "full");
 	else
-		talker_new(other, stream, PEER_STREAM_BODY)->is_compressed =
-			head.is_compressed;
+		talker_new(other, stream, PEER_STREAM_BODY);
 }
 
 static void accept_have(void *arg, struct peer_stream *stream,

@@ -6,6 +6,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/bodies/courier_wire.h"
+#include "node/mesh/streams.h"
 #include "store/bodies/body_record.h"
 #include "store/bodies/body_impl.h"
 #include "town.h"
@@ -115,8 +117,7 @@ static void allow(struct town_node *node, enum form form)
 }
 
 /* Returns the bytes that have travelled. */
-static uint64_t fetch_text(size_t length, enum form from, enum form to,
-			   bool is_plain)
+static uint64_t fetch_text(size_t length, enum form from, enum form to)
 {
 	struct buf text = body_text(1, length);
 	struct town *town = town_quiet(2);
@@ -124,7 +125,6 @@ static uint64_t fetch_text(size_t length, enum form from, enum form to,
 
 	allow(&town->nodes[1], from);
 	allow(&town->nodes[0], to);
-	town->nodes[0].fetches_plain = is_plain;
 	given(town, 2, buf_slice(&text));
 	cr_assert_eq(fetch_at(town, 0, buf_slice(&text)), ERR_NONE);
 	cr_assert_eq(town_who_has(town, buf_slice(&text)), 3);
@@ -143,19 +143,90 @@ Test(fetch, travels_compressed_from_and_to_any_store)
 	for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
 		size_t size = sizes[i];
 
-		cr_assert_gt(fetch_text(size, FORM_SPLIT, FORM_SPLIT, true),
-			     size);
 		for (unsigned n = 0; n < FORMS * FORMS; n++) {
 			enum form from = n / FORMS;
 			bool shrinks =
 				size > BODY_CHUNK ||
 				(size < BODY_CHUNK && from != FORM_PLAIN);
-			uint64_t sent =
-				fetch_text(size, from, n % FORMS, false);
+			uint64_t sent = fetch_text(size, from, n % FORMS);
 
 			cr_assert_eq(sent < size * 3 / 4, shrinks, "%zu, %u",
 				     size, n);
 		}
+	}
+}
+
+static size_t collect(struct peer_stream *stream, struct slice in)
+{
+	buf_add_slice(peer_stream_owner(stream), in);
+	return in.len;
+}
+
+static void closed(struct peer_stream *stream unused_arg, enum err err,
+		   struct slice text unused_arg)
+{
+	cr_assert_eq(err, ERR_NONE);
+}
+
+/* Node 0 opens a stream to node 1 and sends `data`. Returns the answer. */
+static struct buf exchange(struct town *town, uint8_t kind, struct slice head,
+			   struct slice data)
+{
+	static const struct peer_stream_ops ops = {
+		.octets = collect,
+		.closed = closed,
+	};
+	struct buf answer = { 0 };
+	struct peer_stream *stream = peer_stream_open(
+		&town->nodes[0].bulk, 2, kind, head, &ops, &answer);
+
+	while (data.len > 0) {
+		data = slice_from(data, peer_stream_write(stream, data));
+		town_run(town);
+	}
+	peer_stream_finish(stream);
+	town_run(town);
+	return answer;
+}
+
+/* The previous release uses these forms until its cluster is upgraded. */
+Test(fetch, a_peer_may_send_and_fetch_uncompressed)
+{
+	const struct courier_body_head put = {
+		.to = town_raft_id(1),
+		.hold = { .group = TOWN_GROUP,
+			  .slot = 1,
+			  .proposer = town_raft_id(0),
+			  .turn = 1 },
+	};
+
+	for (unsigned n = 0; n < 2 * FORMS; n++) {
+		struct buf text = body_text(1, n < FORMS ? SMALL : LARGE);
+		struct courier_fetch_head get = { .group = TOWN_GROUP };
+		struct town *town = town_quiet(2);
+		struct buf head = { 0 };
+		struct buf answer;
+
+		allow(&town->nodes[1], n % FORMS);
+		courier_body_head_encode(&put, &head);
+		answer = exchange(town, PEER_STREAM_BODY, buf_slice(&head),
+				  buf_slice(&text));
+		cr_assert_eq(answer.len, COURIER_ANSWER_SIZE);
+		cr_assert_eq(town_who_has(town, buf_slice(&text)), 2);
+		buf_fini(&answer);
+
+		buf_clear(&head);
+		sha256(buf_slice(&text), &get.hash);
+		courier_fetch_head_encode(&get, &head);
+		answer = exchange(town, PEER_STREAM_FETCH, buf_slice(&head),
+				  SLICE_NONE);
+		cr_assert(slice_eq(
+			slice_from(buf_slice(&answer), COURIER_LENGTH_SIZE),
+			buf_slice(&text)));
+		town_free(&town);
+		buf_fini(&answer);
+		buf_fini(&head);
+		buf_fini(&text);
 	}
 }
 

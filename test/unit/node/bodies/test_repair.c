@@ -22,7 +22,6 @@ struct bench {
 	unsigned named;   /* bodies 0 .. named - 1 */
 	bool none_listed; /* the table of missing bodies is empty */
 	unsigned most;    /* fetches at a time */
-	bool batches;     /* the feature level allows them */
 	bool twice;       /* each body is listed twice, as by two groups */
 };
 
@@ -58,11 +57,6 @@ static bool is_missing(void *arg unused_arg, uint32_t group unused_arg,
 	return false;
 }
 
-static bool has_batch_level(void *arg)
-{
-	return ((struct bench *)arg)->batches;
-}
-
 /* The first node has those below `here`; the others have all. */
 static struct bench *bench_new(unsigned named, unsigned here, uint64_t scrub_ms)
 {
@@ -94,7 +88,6 @@ static struct bench *bench_new(unsigned named, unsigned here, uint64_t scrub_ms)
 		.scrub_ms = scrub_ms,
 		.names = names,
 		.is_missing = is_missing,
-		.has_batch_level = has_batch_level,
 		.directory = node->world.dir,
 		.arg = b,
 	};
@@ -140,6 +133,7 @@ Test(repair, brings_all_that_is_missing_and_nothing_else)
 	struct bench *b = bench_new(700, 300, 0);
 	struct repair_status status;
 
+	fault_set_tune("repair_bulk_min=1000"); /* one by one */
 	town_pass(b->town, 10000);
 	status = status_of(b);
 	cr_assert(has_all(b));
@@ -332,7 +326,6 @@ static struct bench *bulk_bench_new(unsigned count, unsigned wrong)
 	struct bench *b = bench_new(0, 0, 0);
 
 	b->named = count;
-	b->batches = true;
 	put_reversed(b, 1, count, UINT32_MAX);
 	put_reversed(b, 2, count, wrong);
 	return b;

@@ -2,7 +2,6 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "node/bodies/courier_transit.h"
 #include "node/mesh/streams.h"
 
 #define FRAMES                                                               \
@@ -295,13 +294,6 @@ void town_pass(struct town *town, uint64_t ms)
 
 /* ---- life ---- */
 
-static bool has_transit(void *arg)
-{
-	const struct town_node *node = arg;
-
-	return !node->fetches_plain;
-}
-
 static void courier_make(struct town_node *node)
 {
 	struct courier_config config = {
@@ -317,7 +309,6 @@ static void courier_make(struct town_node *node)
 	};
 
 	node->courier = courier_new(&config);
-	courier_use_transit(node->courier, has_transit);
 }
 
 struct town *town_new(unsigned count)

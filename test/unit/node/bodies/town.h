@@ -29,14 +29,13 @@ struct town_node {
 	struct bucket bucket; /* of who is patient; as fast as it goes */
 	struct courier *courier;
 	bool frozen;
-	bool may_not;       /* the others refuse what it asks */
-	bool fetches_plain; /* as below level 24 */
-	bool is_young;      /* it has just started: links may come up yet */
-	uint64_t raft_id;   /* of its replica; 0: none */
-	unsigned came;      /* bodies */
-	unsigned fetched;   /* FETCH streams that it has opened */
-	unsigned asked;     /* streams that others have opened to it */
-	unsigned opened;    /* all streams that it has opened */
+	bool may_not;     /* the others refuse what it asks */
+	bool is_young;    /* it has just started: links may come up yet */
+	uint64_t raft_id; /* of its replica; 0: none */
+	unsigned came;    /* bodies */
+	unsigned fetched; /* FETCH streams that it has opened */
+	unsigned asked;   /* streams that others have opened to it */
+	unsigned opened;  /* all streams that it has opened */
 };
 
 /* One side of a link. */
