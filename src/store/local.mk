@@ -12,7 +12,6 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/body_cache.c src/store/bodies/body_cache.h \
 	src/store/bodies/body_codec.c src/store/bodies/body_codec.h \
 	src/store/bodies/body_compact.c \
-	src/store/bodies/body_convert.c \
 	src/store/bodies/body_damage.c src/store/bodies/body_damage.h \
 	src/store/bodies/body_dictionary.c \
 	src/store/bodies/body_fallback.h \

@@ -3,7 +3,11 @@
 # The parts belong to different layers (src/LAYERS), so this folder has no
 # library. Each part is added to the library of the layer that calls it.
 
-# Bodies, indexes and MIME structures.
+# Bodies and MIME structures.
+src_store_libstore_a_SOURCES += \
+	src/upgrade/bodies/body_convert.c src/upgrade/bodies/body_convert.h
+src_server_libserver_a_SOURCES += \
+	src/upgrade/structures/reparse.c src/upgrade/structures/reparse.h
 
 # Defaults of settings.
 

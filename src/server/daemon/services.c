@@ -64,7 +64,7 @@
 #include "server/admin/helpdesk/expirer.h"
 #include "server/protocols/imap/foreign_capabilities.h"
 #include "server/protocols/imap/imap_service.h"
-#include "server/protocols/imap/reparse.h"
+#include "upgrade/structures/reparse.h"
 #include "server/protocols/jmap/push/pusher.h"
 #include "server/mail/mailbox/sort_file.h"
 #include "server/core/settings/majority.h"

@@ -395,37 +395,8 @@ struct body_sweep {
 void body_sweep(struct body_store *store, struct body_sweep *sweep,
 		body_sweep_done *done);
 
-struct body_convert;
-
-typedef void body_convert_done(struct body_convert *convert);
-
-/*
- * One step of compressing the bodies that were stored before packing was
- * allowed: about BODY_CONVERT_STEP bytes of them. It may overlap a sweep.
- */
+/* Bytes of uncompressed bodies that one compaction converts. */
 #define BODY_CONVERT_STEP (128u * 1024 * 1024)
-
-struct body_convert {
-	struct executor *home;
-	void *owner;
-
-	enum err err; /* valid in `done` */
-
-	/* store/'s own */
-	struct body_store *store;
-	body_convert_done *done;
-	struct task task;
-};
-
-/*
- * Is there work for a step? What a step cannot convert, because it is damaged
- * or disk space is short, is tried again after the next sweep. Any thread.
- */
-bool body_store_convert_due(struct body_store *store);
-
-/* One at a time. `done` runs on the home of the caller. */
-void body_store_convert(struct body_store *store, struct body_convert *convert,
-			body_convert_done *done);
 
 #define BODY_VERIFY_LISTED_MAX 100
 

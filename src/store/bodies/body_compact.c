@@ -59,6 +59,7 @@ struct body_compact {
 	struct body_store *store;
 	enum body_compact_goal goal;
 	struct body_compact_scope scope;
+	body_compact_rewrite *rewrite;
 	body_compact_feed *feed; /* NULL once it has ended */
 	body_compact_done *done;
 	void *arg;
@@ -508,8 +509,7 @@ static void stream_run(struct task *task)
 		container_of(task, struct body_compact, task);
 	struct body_place from = body_place_of(&compact->stream);
 	struct body_place to;
-	enum err err =
-		body_convert_stream(compact->store, &compact->stream, &to);
+	enum err err = compact->rewrite(compact->store, &compact->stream, &to);
 
 	compact->has_stream = false;
 	if (err == ERR_NONE)
@@ -855,19 +855,23 @@ static void compact_begin(struct body_compact *compact)
 		compact_serial(compact, choose_run);
 }
 
-static void compact_new(struct body_store *store, enum body_compact_goal goal,
-			const struct body_compact_scope *scope,
-			body_compact_feed *feed, body_compact_done *done,
-			void *arg)
+static struct body_compact *compact_new(struct body_store *store,
+					enum body_compact_goal goal,
+					body_compact_done *done, void *arg)
 {
 	struct body_compact *compact = mem_zalloc(1, sizeof(*compact));
 
 	compact->store = store;
 	compact->goal = goal;
-	compact->scope = *scope;
-	compact->feed = feed;
 	compact->done = done;
 	compact->arg = arg;
+	return compact;
+}
+
+static void compact_submit(struct body_compact *compact)
+{
+	struct body_store *store = compact->store;
+
 	MUST(!store->next_compact);
 	if (store->compacting)
 		store->next_compact = compact;
@@ -875,25 +879,33 @@ static void compact_new(struct body_store *store, enum body_compact_goal goal,
 		compact_begin(compact);
 }
 
-void body_compact(struct body_store *store, enum body_compact_goal goal,
-		  body_compact_done *done, void *arg)
+void body_compact_old(struct body_store *store, body_compact_rewrite *rewrite,
+		      body_compact_done *done, void *arg)
 {
-	const struct body_compact_scope all = { 0 };
+	struct body_compact *compact =
+		compact_new(store, BODY_COMPACT_OLD, done, arg);
 
-	compact_new(store, goal, &all, NULL, done, arg);
+	compact->rewrite = rewrite;
+	compact_submit(compact);
 }
 
 void body_compact_within(struct body_store *store,
 			 const struct body_compact_scope *scope,
 			 body_compact_done *done, void *arg)
 {
-	compact_new(store, BODY_COMPACT_THIN, scope, NULL, done, arg);
+	struct body_compact *compact =
+		compact_new(store, BODY_COMPACT_THIN, done, arg);
+
+	compact->scope = *scope;
+	compact_submit(compact);
 }
 
 void body_compact_fed(struct body_store *store, body_compact_feed *feed,
 		      body_compact_done *done, void *arg)
 {
-	const struct body_compact_scope none = { 0 };
+	struct body_compact *compact =
+		compact_new(store, BODY_COMPACT_FED, done, arg);
 
-	compact_new(store, BODY_COMPACT_FED, &none, feed, done, arg);
+	compact->feed = feed;
+	compact_submit(compact);
 }

@@ -1,5 +1,5 @@
 /*
- * Inside of the body store: shared by body_*.c only.
+ * Inside of the body store: shared by body_*.c only, also in upgrade/bodies.
  *
  *   body_store.c    opening, closing, what all parts share
  *   body_scan.c     at the start: segments that the index does not know
@@ -10,7 +10,6 @@
  *   cold/           read-ahead; putting a mailbox's bodies side by side
  *   body_indexer.c  what is pending goes to the index; checkpoints
  *   body_sweep.c    who is dead; body_compact.c: room back to the disk
- *   body_convert.c  compressing what was stored before feature level 9
  *   body_verify.c   reading everything
  *   body_damage.c   what cannot be read; body_survey.c: lost files
  *   segments/       subdirectories; sorting records for a new index
@@ -425,16 +424,6 @@ bool body_puts_length(struct body_store *store, const struct sha256 *hash,
 bool body_puts_read(struct body_store *store, struct body_piece *pieces,
 		    size_t count);
 
-/* ---- body_convert.c ---- */
-
-/*
- * Writes a compressed copy of a large body to a new, durable segment.
- * ERR_MISSING_BODY: the body cannot be read. ERR_FULL, ERR_IO.
- */
-must_use enum err body_convert_stream(struct body_store *store,
-				      const struct body_record *old,
-				      struct body_place *place_r);
-
 /* ---- body_indexer.c ---- */
 
 /* Lets the indexer run if that is worth it. Under the lock. */
@@ -464,9 +453,17 @@ enum body_compact_goal {
 	BODY_COMPACT_FED,  /* one round with the caller's bodies */
 };
 
+/*
+ * Writes a compressed copy of a large body to a new, durable segment.
+ * ERR_MISSING_BODY: the body cannot be read. ERR_FULL, ERR_IO.
+ */
+typedef enum err body_compact_rewrite(struct body_store *store,
+				      const struct body_record *old,
+				      struct body_place *place_r);
+
 /* On the serial executor, like `done`. Only one can wait for another. */
-void body_compact(struct body_store *store, enum body_compact_goal goal,
-		  body_compact_done *done, void *arg);
+void body_compact_old(struct body_store *store, body_compact_rewrite *rewrite,
+		      body_compact_done *done, void *arg);
 
 /* The listed segments, in ascending order, and all from `from` on. */
 struct body_compact_scope {

@@ -144,6 +144,17 @@ enum err body_store_refusal(struct body_store *store)
 	return err;
 }
 
+void body_store_allow_packing(struct body_store *store)
+{
+	if (!body_packs(store))
+		atomic_store(&store->packs, true);
+}
+
+void body_store_allow_splitting(struct body_store *store)
+{
+	atomic_store(&store->splits, true);
+}
+
 void body_store_park(struct body_store *store)
 {
 	atomic_store(&store->parked, true);

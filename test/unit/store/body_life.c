@@ -5,6 +5,8 @@
 #include "base/random.h"
 #include "body_world.h"
 #include "store/bodies/fan_out.h"
+/* tidy: allow layers: the converter is linked into the store */
+#include "upgrade/bodies/body_convert.h"
 
 #define BODIES 24   /* different ones */
 #define OPS 400     /* operations in one run: each is a hold */

@@ -13,6 +13,8 @@
 #include "store/bodies/body_codec.h"
 #include "store/bodies/body_packed.h"
 #include "store/bodies/body_bulk.h"
+/* tidy: allow layers: the converter is linked into the store */
+#include "upgrade/bodies/body_convert.h"
 
 static struct body_world world;
 

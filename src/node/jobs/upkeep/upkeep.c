@@ -24,6 +24,7 @@
 #include "node/jobs/witness.h"
 #include "store/bodies/body_codec.h"
 #include "store/bodies/fan_out.h"
+#include "upgrade/bodies/body_convert.h"
 
 #define UPKEEP_MS 5000
 #define UPKEEP_SWEEP_FIRST_MS (3600ull * 1000) /* after the start */

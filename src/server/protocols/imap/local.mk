@@ -21,9 +21,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/imap/op_excerpts.c \
 	src/server/protocols/imap/op_excerpts.h \
 	src/server/protocols/imap/op_thread_ids.c \
-	src/server/protocols/imap/op_thread_ids.h \
-	src/server/protocols/imap/reparse.c \
-	src/server/protocols/imap/reparse.h
+	src/server/protocols/imap/op_thread_ids.h
 
 # NOTIFY
 src_server_libserver_a_SOURCES += \

@@ -1,16 +1,15 @@
 /*
- * After an upgrade to feature level 12, the leader of each mail group replaces
- * the cached structures that may lack parts (mail/structure.h). Until then,
- * each reader of such a message parses its body.
+ * Structures from before feature level 12 may lack parts (mail/structure.h).
+ * The leader of each mail group replaces them. Until then, each reader of such
+ * a message parses its body.
  *
  * Structures from before level 24 lack the listed fields
  * (mail/listed_fields.h). The same pass adds them. Any node with a replica adds
  * them sooner to a mailbox that clients use, and so also to old mail that
- * reaches a finished group. Below level 24, such a mailbox gets only the forms
- * of its Message-IDs, which structures from before level 14 lack.
+ * reaches a finished group.
  */
-#ifndef SERVER_IMAP_REPARSE_H
-#define SERVER_IMAP_REPARSE_H
+#ifndef UPGRADE_REPARSE_H
+#define UPGRADE_REPARSE_H
 
 #include <stdbool.h>
 

@@ -5,6 +5,8 @@
  * copies, and can be told to take segments with old records instead of sparse
  * ones. This file starts it, and rewrites the large bodies for it.
  */
+#include "upgrade/bodies/body_convert.h"
+
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -45,9 +47,9 @@ static enum err chunks_copy(struct body_store *store,
 	return err == ERR_NONE ? body_stream_end(stream, disk, fd) : err;
 }
 
-enum err body_convert_stream(struct body_store *store,
-			     const struct body_record *old,
-			     struct body_place *place_r)
+static enum err convert_stream(struct body_store *store,
+			       const struct body_record *old,
+			       struct body_place *place_r)
 {
 	struct disk *disk = store->disk;
 	struct body_stream stream = { 0 };
@@ -82,17 +84,6 @@ enum err body_convert_stream(struct body_store *store,
 }
 
 /* ---- a step of the conversion ---- */
-
-void body_store_allow_packing(struct body_store *store)
-{
-	if (!body_packs(store))
-		atomic_store(&store->packs, true);
-}
-
-void body_store_allow_splitting(struct body_store *store)
-{
-	atomic_store(&store->splits, true);
-}
 
 bool body_store_convert_due(struct body_store *store)
 {
@@ -132,8 +123,8 @@ static void convert_run(struct task *task)
 	enum err err = body_index_flush(convert->store);
 
 	if (err == ERR_NONE)
-		body_compact(convert->store, BODY_COMPACT_OLD, converted,
-			     convert);
+		body_compact_old(convert->store, convert_stream, converted,
+				 convert);
 	else
 		converted(convert, err, 0);
 }

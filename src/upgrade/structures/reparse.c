@@ -7,7 +7,7 @@
  * parts marks the group as finished. Fields that it has missed are added when
  * their mailbox is used. A pass that cannot read a message is repeated later.
  */
-#include "server/protocols/imap/reparse.h"
+#include "upgrade/structures/reparse.h"
 
 #include <inttypes.h>
 
@@ -40,7 +40,7 @@
 enum repair_kind {
 	REPAIR_NONE,
 	REPAIR_PARTS,
-	REPAIR_FROM_HEADER, /* the listed fields, or else the id form */
+	REPAIR_FIELDS,
 };
 
 struct pass {
@@ -151,9 +151,7 @@ static void note_failure(struct pass *pass, enum err err)
 
 static bool needs_header(const struct pass *pass, struct slice structure)
 {
-	if (pass->adds_fields)
-		return mail_structure_lacks_fields(structure);
-	return pass->mailbox && mail_structure_lacks_id_form(structure);
+	return pass->adds_fields && mail_structure_lacks_fields(structure);
 }
 
 static enum repair_kind repair_of(const struct pass *pass)
@@ -166,7 +164,7 @@ static enum repair_kind repair_of(const struct pass *pass)
 		if (mail_structure_may_lack_parts(root))
 			repair = REPAIR_PARTS;
 		else if (needs_header(pass, pass->at.structure))
-			repair = REPAIR_FROM_HEADER;
+			repair = REPAIR_FIELDS;
 	}
 	arena_fini(&arena);
 	return repair;
@@ -217,24 +215,6 @@ static void skip_message(struct pass *pass, enum err err)
 		pass->first_unread = pass->at;
 }
 
-/* Only the Message-ID is taken, as addresses would be parsed. */
-static enum mail_id_form id_form_of(const struct mime_part *root,
-				    struct slice header, struct arena *arena)
-{
-	struct mail_envelope_maker maker;
-	struct mail_header_field field;
-
-	if (header.len != root->body_begin)
-		return MAIL_ID_IRREGULAR;
-	mail_envelope_begin(&maker, arena);
-	while (mail_header_next(&header, &field))
-		if (slice_eq_nocase(field.name, SLICE_LIT("Message-ID")))
-			mail_envelope_add(&maker, &field);
-	return slice_eq(maker.env->message_id, root->envelope->message_id)
-		       ? maker.env->id_form
-		       : MAIL_ID_IRREGULAR;
-}
-
 /*
  * Completes `structure`, which is that of `at`. This only cuts and copies, so
  * it needs no sandbox, where another message could falsify the result.
@@ -263,12 +243,8 @@ static enum err complete(const struct pass *pass, struct body_store *bodies,
 		err = body_read(bodies, &pass->at.hash, 0,
 				buf_reserve(&header, len), len, &header.len);
 	}
-	if (!err && pass->adds_fields)
+	if (!err)
 		mail_listed_add(structure, root, buf_slice(&header));
-	else if (!err)
-		mail_structure_set_id_form(
-			structure,
-			id_form_of(root, buf_slice(&header), &arena));
 	buf_fini(&header);
 	arena_fini(&arena);
 	(void)in_hand_set(outer);
@@ -380,10 +356,9 @@ static void end_batch(struct reparse *reparse, enum err err)
 	if (pass->err && (err || pass->ended))
 		report_failure(reparse, pass);
 	if (pass->mailbox && pass->ended && !pass->err && pass->updated > 0)
-		LOG_INFO("group %u: cached the %s of mailbox %" PRIu64,
-			 pass->group->number,
-			 pass->adds_fields ? "header fields" : "Message-IDs",
-			 pass->mailbox);
+		LOG_INFO("group %u: cached the header fields of mailbox "
+			 "%" PRIu64,
+			 pass->group->number, pass->mailbox);
 	if (reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN) {
 		LOG_INFO("group %u: all MIME structures are up to date",
 			 pass->group->number);
@@ -465,13 +440,13 @@ static void worked(struct task *task)
 		end_batch(reparse, ERR_NONE);
 }
 
-/* Whether the cluster has this level, and was created below it. */
+/* Whether the cluster was created below this level. */
 static bool is_upgraded_to(const struct node *node, uint32_t level)
 {
 	struct store_txn *txn;
 	bool is_new;
 
-	if (node_feature_level(node) < level || !node_read_begin(node, 0, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	is_new = new_defaults_apply(txn, level);
 	return node_read_end(&txn) && !is_new;
@@ -539,8 +514,7 @@ static void begin_next_mailbox(struct reparse *reparse)
 
 		pass->group = id ? group_of(reparse->node, id) : NULL;
 		pass->mailbox = pass->at.mailbox = id;
-		pass->adds_fields =
-			node_has(reparse->node, FEATURE_LISTED_FIELDS);
+		pass->adds_fields = true;
 	}
 }
 
@@ -563,8 +537,7 @@ static void fired(struct timer *timer)
 {
 	struct reparse *reparse = container_of(timer, struct reparse, timer);
 
-	if (!reparse->of_mailbox.group &&
-	    node_has(reparse->node, FEATURE_ID_FORM))
+	if (!reparse->of_mailbox.group)
 		begin_next_mailbox(reparse);
 	if (!reparse->of_group.group &&
 	    now_ms(reparse) >= reparse->groups_at_ms)
