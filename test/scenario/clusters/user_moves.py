@@ -128,11 +128,6 @@ def mistakes_are_explained():
             assert status != 0 and text in answer["text"], answer
         assert node.ctl_text("user", "move", "john", "1") == (
             "john is already in group 1\n")
-    with murder.Node(settings="mail_groups = 2;",
-                     env={"MURDER_TUNE": "feature_level=5"}) as node:
-        two_users(node)
-        for words in (("user", "move", "john", "2"), ("rebalance",)):
-            assert "feature level 6" in node.try_ctl(*words)[1]["text"]
 
 
 CRASH_POINTS = ("taken", "opened", "reset", "rows:1", "rows:6", "frozen",

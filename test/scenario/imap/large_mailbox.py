@@ -208,42 +208,5 @@ def structures_that_do_not_fit_one_command_are_stored():
         node.verify()
 
 
-@test
-def message_ids_of_older_mail_are_cached():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings=ONE_GROUP,
-                     env={"MURDER_TUNE": "feature_level=13"}) as node:
-        node.user("john")
-        store_ids(node)
-        assert id_search_reads_bodies(node)
-        assert_ids_are_found(node)
-        node.stop()
-        del node.env["MURDER_TUNE"]
-        upgrade_ids(node)
-        assert_ids_are_cached(node)
-        node.verify()
-
-
-@test
-def also_in_a_cluster_that_is_held_below_level_24():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings=ONE_GROUP,
-                     env={"MURDER_TUNE": "feature_level=13"}) as node:
-        for user in "john", "jane":
-            node.user(user)
-            store_ids(node, user)
-        node.stop()
-        node.env["MURDER_TUNE"] = "feature_level=23,reparse_round_ms=100"
-        node.start()
-        node.ctl("upgrade", "finish")
-        assert_ids_are_found(node)
-        node.await_log("cached the Message-IDs of mailbox")
-        assert_ids_are_cached(node)
-        assert id_search_reads_bodies(node, "jane")
-        node.verify()
-
-
 if __name__ == "__main__":
     test.run()

@@ -51,21 +51,6 @@ def odd_mail_is_read_as_mail_programs_read_it():
 
 
 @test
-def an_upgraded_group_checks_its_structures():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings="mail_groups = 1;",
-                     env={"MURDER_TUNE": "feature_level=11"}) as node:
-        node.user("john")
-        store_odd_mail(node)
-        node.stop()
-        node.start(env={"MURDER_TUNE": "reparse_round_ms=100"})
-        node.await_log("all MIME structures are up to date")
-        assert_odd_mail_is_found(node)
-        node.verify()
-
-
-@test
 def a_metadata_pattern_shows_only_what_a_name_would():
     with murder.Node() as node:
         for user in "jane", "john":

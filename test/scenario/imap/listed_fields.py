@@ -6,7 +6,6 @@ import random
 import re
 
 import cluster
-import damage
 import mail_corpus
 import murder
 from imap_client import Imap, literal
@@ -15,7 +14,6 @@ from polling import until
 test = murder.Tests()
 
 ONE_GROUP = "mail_groups = 1;"
-DONE = "all MIME structures are up to date"
 
 CLIENTS = {
     "Roundcube": """DATE FROM TO SUBJECT CONTENT-TYPE CC REPLY-TO LIST-POST
@@ -163,70 +161,6 @@ def a_restore_makes_them_also_where_they_are_large():
             other.ctl("restore", node.folder + "/backup")
             assert not reads_bodies(other, "john", numbers="8,81:100")
             compare(Imap(other.imap_port, "john"))
-
-
-def tune(node, text):
-    node.stop()
-    node.env["MURDER_TUNE"] = "reparse_round_ms=100," + text
-    node.start()
-
-
-@test
-def stored_mail_gets_them_once():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings=ONE_GROUP,
-                     env={"MURDER_TUNE": "feature_level=23"}) as node:
-        for user in "john", "jane":
-            node.user(user)
-            store(node, user, 120)
-        load(Imap(node.imap_port, "john"), ODD_MAIL)
-        flags = Imap(node.imap_port, "john", mailbox="INBOX").ok(
-            "FETCH 1:* (MODSEQ ENVELOPE BODYSTRUCTURE)")
-
-        # A mailbox in use does not depend on the pass over its group.
-        tune(node, "reparse_groups_at_ms=%d" % 2**62)
-        node.ctl("upgrade", "finish")
-        Imap(node.imap_port, "jane", mailbox="INBOX").ok("FETCH 1 ENVELOPE")
-        node.await_log("cached the header fields of mailbox")
-
-        tune(node, "reparse_fill_percent=0")  # no room
-        assert not reads_bodies(node, "jane")
-        assert reads_bodies(node, "john") and DONE not in node.log_text()
-
-        tune(node, "")
-        node.await_log(DONE)
-        assert not reads_bodies(node, "john")
-        john = Imap(node.imap_port, "john")
-        compare(john)
-        john.ok("SELECT INBOX")
-        assert john.ok("FETCH 1:* (MODSEQ ENVELOPE BODYSTRUCTURE)") == flags
-        assert node.log_text().count(DONE) == 1
-        assert node.log_text().count("cached the header fields") == 1
-        node.verify()
-
-
-@test
-def a_message_that_cannot_be_read_is_reported_and_tried_again():
-    if not murder.has_faults():
-        return
-    with murder.Node(settings=ONE_GROUP,
-                     env={"MURDER_TUNE": "feature_level=23"}) as node:
-        node.user("john")
-        store(node, "john")
-        tune(node, "reparse_groups_at_ms=%d" % 2**62)
-        node.ctl("upgrade", "finish")
-        node.stop()
-        damage.delete(node)
-        node.env["MURDER_TUNE"] = "reparse_round_ms=100"
-        node.start()
-        node.await_log("cannot update the MIME structures of")
-        assert DONE not in node.log_text()
-
-        store(node, "john")  # brings the bodies back
-        tune(node, "")
-        node.await_log(DONE)
-        assert not reads_bodies(node, "john")
 
 
 if __name__ == "__main__":

@@ -105,15 +105,6 @@ def a_file_whose_mailboxes_are_scattered_is_compacted_by_itself():
 
 
 @test
-def it_waits_for_the_feature_level():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=8,"
-                                         "compaction_always=1"}) as node:
-        answer = node.sweep()
-        assert answer["compacted_files"] == 0, answer
-        assert "feature level 9" in answer["warning"], answer
-
-
-@test
 def clients_notice_nothing():
     # No churner: while its sweep compacts, another sweep does not.
     load = ledger.Load(appenders=4, deliverers=2, tidiers=2, watchers=1)

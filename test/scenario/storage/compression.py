@@ -1,20 +1,16 @@
 #!/usr/bin/env python3
-"""Bodies are compressed from feature level 9 on, and older ones converted."""
+"""Bodies are stored compressed."""
 
 import pathlib
 
-import crash_pair
 import murder
 from murder import message, ok
-from polling import until
 
 test = murder.Tests()
 
 MESSAGES = [message(i, size)
             for i, size in enumerate([1100, 5000, 40000, 300000] * 3)]
 TOTAL = sum(map(len, MESSAGES))
-OLD = {"MURDER_TUNE": "feature_level=8,upkeep_ms=50"}
-NEW = {"MURDER_TUNE": "upkeep_ms=50"}
 
 
 def segments(node):
@@ -41,14 +37,6 @@ def expect_mail(node):
     node.verify()
 
 
-def await_conversion(node):
-    def converted(bodies):
-        return bodies["octets"] < TOTAL / 10 and not bodies["unconverted_bytes"]
-
-    until(lambda: node.ctl("status")["bodies"], seconds=murder.START_S,
-          accept=converted)
-
-
 @test
 def new_mail_is_compressed_and_a_sweep_returns_all_space():
     with murder.Node() as node:
@@ -67,32 +55,5 @@ def new_mail_is_compressed_and_a_sweep_returns_all_space():
         assert segments(node) == []
 
 
-@test
-def old_mail_is_converted_after_the_upgrade_despite_power_cuts():
-    if not murder.has_faults():
-        return
-    with murder.Node(env=OLD, shim=True) as node:
-        fill(node)
-        expect_mail(node)
-        assert node.ctl("status")["bodies"]["unconverted_bytes"] > TOTAL
-        assert "still to convert" in node.ctl_text("status")
-        node.stop()
-        stored = b"".join(path.read_bytes() for path in segments(node))
-        assert all(text in stored for text in MESSAGES)
-        for seed, point in enumerate((
-                "body_convert_before_sync:2", "compact_before_sync:1",
-                "compact_before_commit:1", "compact_before_checkpoint:1",
-                "compact_before_remove:1")):
-            node.try_start(env={**NEW, "MURDER_CRASH_AT": point}, init=False)
-            assert node.process.wait(60) == crash_pair.CRASH_STATUS, point
-            node.power_cut("tear" if seed % 2 else "lose", seed)
-        node.start(env=NEW)
-        await_conversion(node)
-        assert "still to convert" not in node.ctl_text("status")
-        node.sweep()
-        sizes = {path.name: path.stat().st_size for path in segments(node)}
-        assert sum(sizes.values()) < TOTAL / 10, sizes
-        expect_mail(node)
-
-
-test.run()
+if __name__ == "__main__":
+    test.run()

@@ -53,10 +53,9 @@ KILLED = -9
 PANICKED = -6
 REPORT = "ERROR: (Address|Leak)Sanitizer|runtime error:"
 # Who reaches these: a log is cut only when two nodes have written to it, and a key
-# is renamed when an operator wants a new one. Bodies are converted after an upgrade.
+# is renamed when an operator wants a new one.
 ELSEWHERE = {"truncate": "test/sim", "key_half_renamed": "keys.py",
-             "bulk_fetch_ended": "new_replica.py",
-             "body_convert_before_sync": "compression.py"}
+             "bulk_fetch_ended": "new_replica.py"}
 # Crash points elsewhere belong to the scenarios of their features.
 SOURCES = ("store/*.c", "store/*/*.c", "raft/*/*.c", "raft/replica/libraft/*.c",
            "raft/replica/requests/*.c", "node/bodies/*.c", "node/control/*.c",

@@ -106,12 +106,7 @@ def a_restore_starts_no_expiry_that_was_not_in_force():
     if not murder.has_faults():
         return
     with tempfile.TemporaryDirectory() as backup:
-        with murder.Node(settings=RULES % "0s",
-                         env={"MURDER_TUNE": "feature_level=15"}) as node:
-            annotate(node, "old")
-            node.stop()
-            node.start(env=NO_MARGIN)
-            until(lambda: count(node), "feature level 16", interval=0.3)
+        with murder.Node(settings=RULES % "0s", env=NO_MARGIN) as node:
             jane = annotate(node, "jane")
             node.ctl("backup", backup)
             talk(jane, f"SETMETADATA INBOX ({ENTRY} NIL)")

@@ -145,8 +145,7 @@ if murder.has_faults():
 def they_are_uploaded_when_they_cannot_be_inline():
     ways = [{"inline": False}]
     if murder.has_faults():
-        ways += [{"env": {"MURDER_TUNE": tune}}
-                 for tune in ("feature_level=8", "offer_inline_max=1")]
+        ways.append({"env": {"MURDER_TUNE": "offer_inline_max=1"}})
     for way in ways:
         with murder.Node(settings="mail_groups = 1;", **way) as node:
             node.user("john")
@@ -180,24 +179,20 @@ def is_in_the_log(node, text):
 
 
 @test
-def they_are_replicated_compressed_from_level_10():
+def they_are_replicated_compressed():
     text, noise = sized(1, LIMIT), b"\r\n" + os.urandom(999).hex().encode()
-    ways = [({}, True)]
-    if murder.has_faults():
-        ways.append(({"MURDER_TUNE": "feature_level=9"}, False))
-    for env, compressed in ways:
-        with cluster.Cluster(3, settings="mail_groups = 1;", env=env) as nodes:
-            nodes.user("john")
-            append_raw(nodes[0].imap("john"), text)
-            append_raw(nodes[1].imap("john"), noise)
-            for node in nodes:
-                assert mail_of(node, "john") == [text, noise]
-                assert inline_sizes(node) == [len(noise), LIMIT]
-                assert is_in_the_log(node, text[:1000]) != compressed
-            nodes[2].kill()
-            nodes[2].start()
-            assert mail_of(nodes[2], "john") == [text, noise]
-            nodes[2].verify()
+    with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
+        nodes.user("john")
+        append_raw(nodes[0].imap("john"), text)
+        append_raw(nodes[1].imap("john"), noise)
+        for node in nodes:
+            assert mail_of(node, "john") == [text, noise]
+            assert inline_sizes(node) == [len(noise), LIMIT]
+            assert not is_in_the_log(node, text[:1000])
+        nodes[2].kill()
+        nodes[2].start()
+        assert mail_of(nodes[2], "john") == [text, noise]
+        nodes[2].verify()
 
 
 if __name__ == "__main__":

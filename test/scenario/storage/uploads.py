@@ -106,30 +106,24 @@ def messages_of_all_sizes_mix_and_a_refusal_stores_none():
 
 
 @test
-def large_messages_travel_compressed_from_level_24():
+def large_messages_travel_compressed():
     texts = [attachment(1, 3_000_000), message(2, 3_000_000)]
     size = sum(map(len, texts))
-    ways = [({}, True)]
-    if murder.has_faults():
-        ways.append(({"MURDER_TUNE": "feature_level=23"}, False))
-    for env, compressed in ways:
-        with cluster.Cluster(3, settings="mail_groups = 1;", env=env) as nodes:
-            nodes.user("john")
-            until(lambda level=23 + compressed:
-                  nodes[0].status()["feature_level"] >= level)
-            nodes[2].stop()  # so the upload waits for node 1
-            imap = nodes[0].imap("john")
-            before = bytes_read(nodes[1])
-            for text in texts:
-                ok(imap.append("INBOX", None, None, text))
-            received = bytes_read(nodes[1]) - before
-            assert (received < size * 0.7) == compressed, (received, size)
-            nodes[2].start()
-            for node in nodes:
-                assert mail_of(node, "john") == texts
-                node.verify()
-            fetched = bytes_read(nodes[2])
-            assert (fetched < size * 0.7) == compressed, (fetched, size)
+    with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
+        nodes.user("john")
+        nodes[2].stop()  # so the upload waits for node 1
+        imap = nodes[0].imap("john")
+        before = bytes_read(nodes[1])
+        for text in texts:
+            ok(imap.append("INBOX", None, None, text))
+        received = bytes_read(nodes[1]) - before
+        assert received < size * 0.7, (received, size)
+        nodes[2].start()
+        for node in nodes:
+            assert mail_of(node, "john") == texts
+            node.verify()
+        fetched = bytes_read(nodes[2])
+        assert fetched < size * 0.7, (fetched, size)
 
 
 def cpu_of(node, name):
