@@ -1,5 +1,6 @@
 """The converters of bodies and MIME structures, and old rules of expiry."""
 
+import pathlib
 import tempfile
 
 import crash_pair
@@ -10,7 +11,7 @@ from imap import listed_fields
 from imap_client import Imap
 from polling import until
 from releases import Release
-from rig import NEW, from_releases, use
+from rig import NEW, from_releases, three_nodes, use
 from storage import compression, expiring
 
 ONE_GROUP = "mail_groups = 1;"
@@ -31,6 +32,13 @@ def run_new(node: murder.Node, tune: str = "") -> None:
     node.start()
 
 
+def stored(node: murder.Node) -> dict[pathlib.Path, bytes]:
+    """Without the zeroes that the writer has allocated."""
+    files = [*compression.segments(node),
+             *pathlib.Path(node.data).glob("bodies.audit")]
+    return {path: path.read_bytes().rstrip(b"\0") for path in files}
+
+
 @from_releases(lambda level: level < 9)
 def old_mail_is_converted_despite_power_cuts(old: Release) -> None:
     total = compression.TOTAL
@@ -44,9 +52,8 @@ def old_mail_is_converted_despite_power_cuts(old: Release) -> None:
         assert node.ctl("status")["bodies"]["unconverted_bytes"] > total
         assert "still to convert" in node.ctl_text("status")
         node.stop()
-        stored = b"".join(path.read_bytes()
-                          for path in compression.segments(node))
-        assert all(text in stored for text in compression.MESSAGES)
+        plain = b"".join(stored(node).values())
+        assert all(text in plain for text in compression.MESSAGES)
         for seed, point in enumerate((
                 "body_convert_before_sync:2", "compact_before_sync:1",
                 "compact_before_commit:1", "compact_before_checkpoint:1",
@@ -62,6 +69,29 @@ def old_mail_is_converted_despite_power_cuts(old: Release) -> None:
         node.sweep()
         sizes = [path.stat().st_size for path in compression.segments(node)]
         assert sum(sizes) < total / 10, sizes
+        compression.expect_mail(node)
+
+
+@from_releases(lambda level: level == 4)
+def a_node_that_waits_converts_and_moves_nothing(old: Release) -> None:
+    with three_nodes(old.build) as nodes:
+        node = nodes[0]
+        compression.fill(node)
+        nodes.settle()
+        for each in nodes:
+            each.stop()
+        before = stored(node)
+        use(node, NEW)
+        node.try_start(env={"MURDER_TUNE": "upkeep_ms=1"}, init=False)
+        node.await_log("waiting for feature level")
+        for _ in range(20):
+            node.ctl("status")
+        node.stop()
+        assert stored(node) == before
+        use(node, old.build)
+        for each in nodes:
+            each.start()
+        nodes.settle()
         compression.expect_mail(node)
 
 

@@ -393,6 +393,7 @@ void services_start_rest(struct node *node)
 		if (!services[i].is_basic)
 			services[i].start(node);
 	node->awaits_upgrade = false;
+	upkeep_allow_formats(node->upkeep);
 	admit_clients(node);
 	/* The new services have missed these. */
 	node_peers_wake(node);

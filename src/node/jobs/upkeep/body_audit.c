@@ -316,7 +316,8 @@ static void probe_if_due(struct body_audit *audit)
 	sample_prepare(audit);
 	audit->file.scrub = repair_scrub_progress(node->repair);
 	audit->file.was_witness = was_witness(audit);
-	audit->saves = role_changed || audit->file.scrub.checked != checked;
+	audit->saves = role_changed || (!node->awaits_upgrade &&
+					audit->file.scrub.checked != checked);
 	task_post(io_pool_executor(node->pool), &audit->task, probe_run);
 }
 
@@ -524,6 +525,8 @@ static void save(struct body_audit *audit)
 	struct node *node = audit->node;
 	struct audit_file *file = &audit->file;
 
+	if (node->awaits_upgrade)
+		return;
 	file->scrub = repair_scrub_progress(node->repair);
 	if (!body_fingerprint_at_close(node->bodies, &file->fingerprint) &&
 	    !body_audit_has_damage(audit) && !has_witness_replica(node))

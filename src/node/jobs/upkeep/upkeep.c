@@ -184,7 +184,8 @@ static void allow_fan_out(void *arg, const struct node_event *event unused_arg)
 	struct upkeep *upkeep = arg;
 	struct node *node = upkeep->node;
 
-	if (!upkeep->stopped && !node->identity.fans_out) {
+	if (!upkeep->stopped && !node->awaits_upgrade &&
+	    !node->identity.fans_out) {
 		node->identity.fans_out = true;
 		upkeep->fence.owner = node;
 		keeper_write(node->keeper, &upkeep->fence, fence_written);
@@ -461,13 +462,25 @@ static void tick(struct timer *timer)
 	struct upkeep *upkeep = container_of(timer, struct upkeep, timer);
 
 	checkpoint_if_due(upkeep);
-	allow_fan_out(upkeep, NULL);
-	body_store_fan_out(upkeep->node->bodies);
-	convert_if_due(upkeep);
+	if (!upkeep->node->awaits_upgrade) {
+		allow_fan_out(upkeep, NULL);
+		body_store_fan_out(upkeep->node->bodies);
+		convert_if_due(upkeep);
+	}
 	if (upkeep->caught_up < upkeep->node->group_count)
 		next_group(upkeep);
 	sweep_if_due(upkeep);
 	again(upkeep);
+}
+
+void upkeep_allow_formats(struct upkeep *upkeep)
+{
+	struct node *node = upkeep->node;
+
+	body_store_allow_packing(node->bodies);
+	body_store_allow_splitting(node->bodies);
+	if (node->identity.fans_out)
+		body_store_allow_fan_out(node->bodies);
 }
 
 struct upkeep *upkeep_new(struct node *node)
@@ -482,10 +495,8 @@ struct upkeep *upkeep_new(struct node *node)
 	upkeep->sweep_at_ms =
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
 	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
-	body_store_allow_packing(node->bodies);
-	body_store_allow_splitting(node->bodies);
-	if (node->identity.fans_out)
-		body_store_allow_fan_out(node->bodies);
+	if (!node->awaits_upgrade)
+		upkeep_allow_formats(upkeep);
 	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, allow_fan_out,
 		       upkeep);
 	timer_init(&upkeep->timer, tick);

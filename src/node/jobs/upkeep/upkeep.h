@@ -30,6 +30,12 @@ typedef void upkeep_done(void *arg, const struct upkeep_result *result);
 struct upkeep *upkeep_new(struct node *node);
 
 /*
+ * When node->awaits_upgrade ends. Until then no body is converted or moved, and
+ * the store keeps to its formats.
+ */
+void upkeep_allow_formats(struct upkeep *upkeep);
+
+/*
  * Sweeps as soon as all groups have caught up, for which it waits up to half a
  * minute; `done` runs later, on the main loop. If an automatic sweep is under
  * way, this one follows it. With `done`, it is a full sweep.

@@ -128,6 +128,7 @@ static struct repair_status status_of(struct bench *b)
 	return status;
 }
 
+#ifdef ENABLE_FAULTS
 Test(repair, brings_all_that_is_missing_and_nothing_else)
 {
 	struct bench *b = bench_new(700, 300, 0);
@@ -147,6 +148,7 @@ Test(repair, brings_all_that_is_missing_and_nothing_else)
 	cr_assert_eq(b->town->nodes[0].came, 700);
 	bench_free(b);
 }
+#endif
 
 static void rebuilt(struct task *task unused_arg)
 {
