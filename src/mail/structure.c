@@ -363,11 +363,6 @@ void mail_structure_set_id_form(struct buf *encoded, enum mail_id_form form)
 	encoded->data[0] = (uint8_t)(STRUCTURE_VERSION_ID_FORM + form);
 }
 
-bool mail_structure_lacks_id_form(struct slice encoded)
-{
-	return encoded.len > 0 && encoded.data[0] == STRUCTURE_VERSION;
-}
-
 bool mail_structure_lacks_fields(struct slice encoded)
 {
 	return encoded.len > 0 && encoded.data[0] < STRUCTURE_VERSION_FIELDS &&

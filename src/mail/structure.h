@@ -37,9 +37,6 @@ must_use enum err mail_structure_encode(const struct mime_part *root,
  */
 void mail_structure_set_id_form(struct buf *encoded, enum mail_id_form form);
 
-/* False for any bytes that are no structure. */
-bool mail_structure_lacks_id_form(struct slice encoded);
-
 /*
  * Whether mail_listed_add (listed_fields.h) has yet to see this cached
  * structure. False for any bytes that are no structure.

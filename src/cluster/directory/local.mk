@@ -75,7 +75,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/mailboxes/directory_mailbox.c \
 	src/cluster/directory/mailboxes/directory_rename.c \
 	src/cluster/directory/mailboxes/directory_tree.c \
-	src/cluster/directory/mailboxes/domain_overlap.c \
 	src/cluster/directory/mailboxes/domain_overlap.h \
 	src/cluster/directory/mailboxes/foreign_limits.c \
 	src/cluster/directory/mailboxes/foreign_limits.h \

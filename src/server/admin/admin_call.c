@@ -4,7 +4,6 @@
 #include "server/admin/admin_call.h"
 
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "node/flow/user_removal.h"
 #include "server/admin/admin_command.h"
@@ -343,35 +342,11 @@ struct buf *admin_body(struct admin_call *call)
 	return &call->proposal.body;
 }
 
-static enum err check_overlap(struct flow *flow, struct store_txn *txn)
-{
-	struct admin_call *call = flow->owner;
-
-	return domain_overlap_refuses(txn, call->proposal.kind,
-				      buf_slice(&call->proposal.body),
-				      &call->why)
-		       ? ERR_CANNOT
-		       : ERR_NONE;
-}
-
-static bool changes_subtree(const struct admin_call *call)
-{
-	uint16_t kind = call->proposal.kind;
-
-	return call->group == 0 &&
-	       (kind == DIRECTORY_RENAME || kind == DIRECTORY_USER_RENAME ||
-		kind == DIRECTORY_USER_REMOVE);
-}
-
 static struct flow_next propose(struct flow *flow)
 {
 	struct admin_call *call = flow->owner;
 	struct admin_proposal *proposal = &call->proposal;
 
-	if (!proposal->encoded && changes_subtree(call))
-		proposal->encoded = flow_read(flow, 0, check_overlap);
-	if (proposal->encoded && call->why.len > 0)
-		return flow_end(flow, proposal->encoded);
 	if (call->preview) {
 		flow->err = proposal->encoded;
 		return flow->err ? admin_refuse_command(flow)

@@ -52,12 +52,9 @@ bool undo_name_is_reserved(struct store_txn *txn, struct slice name)
 bool undo_may_return_in_steps(struct store_txn *txn, struct slice name,
 			      struct slice default_domain)
 {
-	struct directory_counters counters;
 	struct directory_user other;
 
-	directory_counters_get(txn, &counters);
-	return level_has(counters.feature_level, FEATURE_ACCOUNT_BOUNDS) &&
-	       !directory_user_resolve(txn, name, default_domain, &other);
+	return !directory_user_resolve(txn, name, default_domain, &other);
 }
 
 /* FORGET must be able to park the entries again, and for the right user. */

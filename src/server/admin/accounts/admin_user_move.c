@@ -8,7 +8,6 @@
 
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/members/directory_move.h"
-#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/health/stalls.h"
@@ -149,17 +148,6 @@ static struct flow_next look(struct flow *flow)
 	return admin_await_read(flow, read_move, DECIDE);
 }
 
-static enum err check_overlap(struct flow *flow, struct store_txn *txn)
-{
-	struct admin_call *call = flow->owner;
-
-	return domain_overlap_refuses(txn, DIRECTORY_MOVE_USER,
-				      buf_slice(&flow->proposal.body),
-				      &call->why)
-		       ? ERR_CANNOT
-		       : ERR_NONE;
-}
-
 struct flow_next
 admin_propose_user_move(struct flow *flow,
 			const struct directory_move_user *command,
@@ -167,10 +155,6 @@ admin_propose_user_move(struct flow *flow,
 {
 	enum err err = directory_move_user_encode(command, flow_command(flow));
 
-	if (!err)
-		err = flow_read(flow, 0, check_overlap);
-	if (err == ERR_CANNOT)
-		return flow_end(flow, err);
 	return flow_propose(flow, 0, DIRECTORY_MOVE_USER, err, next);
 }
 

@@ -266,7 +266,7 @@ static void describe_kept_mail(const struct node *node, struct buf *out)
 {
 	struct store_txn *txn;
 
-	if (!account_bounds_apply(node) || !node_read_begin(node, 0, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return;
 	describe_marked(txn, DOMAIN_EXCESS_KEPT_DELIVERY, "mail is deferred",
 			out);

@@ -408,8 +408,6 @@ static void remove_ann_with_many_rights(void)
 	}
 	OK(dir_create(&d, LAST_FOLDER));
 	remove_user("ann", "ann");
-	cr_assert_not(undo_may_return_in_steps(machine_ask(&d.m),
-					       SLICE_LIT("ann"), SLICE_NONE));
 	dir_raise_level(&d, feature_level(FEATURE_ACCOUNT_BOUNDS));
 }
 

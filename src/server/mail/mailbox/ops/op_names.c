@@ -512,27 +512,10 @@ static struct flow_next check_quota(struct flow *flow)
 	return rename_trees_await_quota(flow, &op->trees, PROPOSE);
 }
 
-static enum err check_overlap(struct flow *flow, struct store_txn *txn)
-{
-	struct names_op *op = flow->owner;
-	struct imap_ask *ask = op->op.ask;
-	struct buf why = { 0 };
-
-	if (!domain_overlap_refuses(txn, op->kind,
-				    buf_slice(&flow->proposal.body), &why))
-		return ERR_NONE;
-	ask->why = arena_printf(ask->arena, "%s", buf_cstr(&why));
-	buf_fini(&why);
-	return ERR_CANNOT;
-}
-
 static struct flow_next propose(struct flow *flow)
 {
 	struct names_op *op = flow->owner;
-	enum err err = flow_read(flow, 0, check_overlap);
 
-	if (err)
-		return flow_end(flow, err);
 	if (crosses_groups(op)) {
 		const struct directory_move_folders command = {
 			.actor = buf_slice(&op->op.access->user.name),
