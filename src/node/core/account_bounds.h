@@ -15,13 +15,6 @@
 /* JMAP uploads may take as much as the quota, or this if that is more. */
 #define UPLOAD_QUOTA_MIN (1024ULL * 1024)
 
-/* Whether commands of clients are to be bounded. */
-static inline bool account_bounds_apply(const struct node *node)
-{
-	return node->settings->account_bounds &&
-	       node_has(node, FEATURE_ACCOUNT_BOUNDS);
-}
-
 /* The limits of the tree of this internal name, unless its domain is full. */
 struct quota_limits account_limits(const struct settings *settings,
 				   struct store_txn *txn, struct slice name);

@@ -1,16 +1,9 @@
 /*
  * What a mailbox of a foreign server may be: all that Cyrus gives its master,
  * which is more than a mailbox of this cluster may have.
- *
- * The commands and rows have the same layout at every feature level. Older
- * programs only have lower limits, so a command above those is not proposed,
- * and not taken by a leader, below FEATURE_WIDE_FOREIGN.
  */
 #ifndef CLUSTER_FOREIGN_LIMITS_H
 #define CLUSTER_FOREIGN_LIMITS_H
-
-#include <stdbool.h>
-#include <stdint.h>
 
 #include "base/err.h"
 #include "base/slice.h"
@@ -33,11 +26,5 @@ must_use enum err foreign_name_check(struct slice name);
 
 /* As acl_check, with FOREIGN_ACL_MAX. */
 must_use enum err foreign_acl_check(struct slice acl);
-
-/* Does a record with this name and list need FEATURE_WIDE_FOREIGN? */
-bool foreign_is_wide(struct slice name, struct slice acl);
-
-/* The same of a directory command; false for other kinds and damaged bodies. */
-bool foreign_command_is_wide(uint16_t kind, struct slice body);
 
 #endif
