@@ -14,7 +14,6 @@ from polling import until
 
 test = murder.Tests()
 
-UNBOUNDED = "quota.account_bounds = false;"
 BOUNCES = "lmtp.bounce_over_quota = true;"
 LARGE = murder.noise(1, 90000)
 TRASH_COPIES = (1 << 20) // len(LARGE) - 1
@@ -170,20 +169,6 @@ def copies_in_a_deleted_trash_count_far_above_the_quota():
         node.await_log("clients cannot add mail to user.john")
         ok(imap.create("Trash"))
         refused(imap.copy("1", "Trash"), "OVERQUOTA")
-
-
-@test
-def the_bounds_can_be_turned_off():
-    with murder.Node(settings=UNBOUNDED) as node:
-        node.user("john")
-        node.ctl("user", "set", "john", "--quota", "100K")
-        imap = node.imap("john")
-        churn(imap, 5)
-        ok(imap.create("Trash"))
-        ok(imap.append("INBOX", None, None, LARGE))
-        ok(imap.select("INBOX"))
-        for _ in range(TRASH_COPIES + 1):
-            ok(imap.copy("1", "Trash"))
 
 
 @test
@@ -355,7 +340,7 @@ def deleted_mail_and_uploads_are_summed_over_a_domain():
 
 
 @test
-def a_leader_without_the_bounds_marks_domains_for_the_others():
+def a_purge_lets_a_domain_delete_again():
     env = {"MURDER_TUNE": "domain_quota_ms=100"}
     with murder.Node(env=env) as node:
         node.ctl("domain", "add", "a.test")
@@ -367,13 +352,10 @@ def a_leader_without_the_bounds_marks_domains_for_the_others():
                   accept=lambda reply: reply[0] == "OK")
             node.ctl("user", "remove", name)
         node.await_log("a.test: refusing deletions")
-        with open(node.config, "a", encoding="utf-8") as config:
-            config.write(UNBOUNDED)
-        node.ctl("reload")
         node.ctl("mailbox", "purge", "a.test!user.u0", "--yes")
         node.await_log("a.test: accepting deletions")
         node.ctl("quota", "domain", "a.test", "10K")
-        node.await_log("a.test: nodes with quota.account_bounds refuse del")
+        until(lambda: node.log_text().count("a.test: refusing deletions") > 1)
 
 
 @test
@@ -484,7 +466,7 @@ def a_domain_has_a_number_of_users_and_members():
 
 @test
 def pinned_pages_do_not_park_the_directory():
-    settings = UNBOUNDED + 'store = { map_size = "16M"; wal_segment = "1M"; };'
+    settings = 'store = { map_size = "16M"; wal_segment = "1M"; };'
     with murder.Node(settings=settings) as node:
         node.user("john")
         node.user("mary")

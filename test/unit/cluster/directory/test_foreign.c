@@ -496,19 +496,18 @@ static void raise_to(struct dir *d, uint32_t level)
 		     ERR_NONE);
 }
 
-Test(foreign, no_leader_takes_what_some_member_does_not_know)
+Test(foreign, a_leader_knows_the_level_of_its_cluster)
 {
 	struct dir d;
 
 	dir_open(&d);
-	cr_assert_eq(check(&d), ERR_VERSION);
 	raise_to(&d, 2);
-	cr_assert_eq(check(&d), ERR_NONE);
+	cr_assert_eq(atomic_load(&d.fsm.level), 2);
 
 	/* as after a start */
 	atomic_store(&d.fsm.level, 0);
 	d.fsm.fsm.opened(&d.fsm.fsm, machine_ask(&d.m));
-	cr_assert_eq(check(&d), ERR_NONE);
+	cr_assert_eq(atomic_load(&d.fsm.level), 2);
 	dir_close(&d);
 }
 
