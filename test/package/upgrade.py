@@ -1,4 +1,4 @@
-"""From an earlier release's package to this one, back, and forward again."""
+"""From an earlier release's package to this one; from 0.26 also back."""
 
 import json
 import shutil
@@ -6,6 +6,8 @@ import shutil
 import lifecycle
 from machines import Machine, Network
 from releases import Release
+
+ROLLING_LEVEL = 26
 
 
 def state(node: Machine) -> tuple[str, int]:
@@ -25,6 +27,22 @@ def switch(node: Machine, package: str) -> tuple[str, int]:
     return state(node)
 
 
+def fail_the_check(node: Machine, package: str) -> None:
+    """The old daemon runs on, and dpkg goes on after the fix."""
+    pid = lifecycle.main_pid(node)
+    shutil.copy(package, node.path("/srv/murder.deb"))
+    node.run(f"echo 'idle_timeuot = 1;' >>{lifecycle.CONFIG}")
+    status, text = node.attempt(lifecycle.INSTALL)
+    assert status != 0 and "idle_timeuot" in text, text
+    assert "dpkg --configure murder" in text, text
+    assert lifecycle.main_pid(node) == pid
+    lifecycle.await_mail(node)
+    node.run(f"sed -i /idle_timeuot/d {lifecycle.CONFIG}")
+    node.run("dpkg --configure murder")
+    assert lifecycle.main_pid(node) not in (0, pid), "it was not restarted"
+    lifecycle.await_mail(node)
+
+
 def run(network: Network, release: Release, old_package: str,
         package: str) -> None:
     node = Machine(network, f"old{release.level}")
@@ -32,19 +50,24 @@ def run(network: Network, release: Release, old_package: str,
     lifecycle.set_up(node)
     old = state(node)
     assert old[1] == release.level, old
-
-    shutil.copy(package, node.path("/srv/"))
-    node.run("""cd /srv
-        dpkg-deb --extract murder_*.deb new
-        new/usr/sbin/murderctl upgrade hold""")
-    version = node.run("dpkg-deb --field /srv/murder_*.deb Version").strip()
+    shutil.copy(package, node.path("/srv/new.deb"))
+    version = node.run("dpkg-deb --field /srv/new.deb Version").strip()
     node.run(f"dpkg --compare-versions {version} gt {old[0]}")
-    assert switch(node, package) == (version, release.level)
+
+    messages = 1
+    if release.level >= ROLLING_LEVEL:
+        node.run("murderctl upgrade hold")
+        assert switch(node, package) == (version, release.level)
+        assert switch(node, old_package) == old
+        messages += 2
+    fail_the_check(node, package)
     lifecycle.check_service(node)
-    assert switch(node, old_package) == old
-    assert switch(node, package) == (version, release.level)
-    node.run("murderctl upgrade finish; systemctl restart murderd")
-    lifecycle.await_mail(node)
+    if release.level >= ROLLING_LEVEL:
+        assert state(node) == (version, release.level)
+        node.run("murderctl upgrade finish; systemctl restart murderd")
+        lifecycle.await_mail(node)
     assert state(node) == (version, int(version.split(".")[1]))
-    assert json.loads(node.run("murderctl --json verify"))["messages"] == 4
+    assert node.run("murderd --check") == ""
+    verified = json.loads(node.run("murderctl --json verify"))
+    assert verified["messages"] == messages
     node.pull_plug()

@@ -27,4 +27,9 @@
 {{- if lt (int $.Values.replicas) (sub .spec.replicas 1) -}}
 {{- fail (printf "replicas cannot fall from %v to %v at once: run `murderctl leave` for the last pod, and lower it by one" .spec.replicas $.Values.replicas) -}}
 {{- end -}}
+{{- /* A new pod would wait for the older ones, and they for it. */ -}}
+{{- $running := dig "metadata" "labels" "app.kubernetes.io/version" "0.26.0" . -}}
+{{- if and (gt (int .spec.replicas) 1) (semverCompare "<0.26.0-0" $running) -}}
+{{- fail (printf "release %s cannot be upgraded pod by pod: upgrade to 0.26 first, or run `kubectl -n %s scale statefulset/%s --replicas=0`, wait until the pods are gone, and upgrade again" $running $.Release.Namespace $name) -}}
+{{- end -}}
 {{- end -}}

@@ -19,6 +19,7 @@ HEADER = "# Written by the Ansible role murder"
 ATTEMPT_S = 10  # as in tasks/wait.yml
 COMMAND_S = 60
 LAG_MAX = 100  # log entries, as in docs/upgrading.md
+ROLLING_LEVEL = 26  # later releases serve only from this feature level
 STOPS = ("spare", "restart")  # goals; the second takes a lease
 
 
@@ -110,11 +111,26 @@ def refuse_to_lose_data(args: argparse.Namespace, status: Json) -> None:
                  "set murder_name")
 
 
+def wanted_version(args: argparse.Namespace) -> str:
+    return str(args.version
+               or output("dpkg-deb", "--field", args.deb, "Version"))
+
+
+def refuse_to_roll(args: argparse.Namespace, status: Json) -> None:
+    wanted = re.match(r"(?:\d+:)?0\.(\d+)", wanted_version(args))
+    level = status.get("feature_level", ROLLING_LEVEL)
+    if (needs_package(args) and len(members(status)) > 1
+            and wanted and level < ROLLING_LEVEL < int(wanted[1])):
+        sys.exit(f"a cluster at feature level {level} cannot be upgraded to "
+                 f"{wanted[0]} node by node; upgrade to 0.{ROLLING_LEVEL} "
+                 "first and end any hold, or stop murderd on all hosts and "
+                 "run the play again")
+
+
 def needs_package(args: argparse.Namespace) -> bool:
-    wanted = args.version or output("dpkg-deb", "--field", args.deb, "Version")
     return output("dpkg-query", "--show",
                   "--showformat=${db:Status-Status} ${Version}",
-                  "murder") != "installed " + wanted
+                  "murder") != "installed " + wanted_version(args)
 
 
 def survey(args: argparse.Namespace) -> Json:
@@ -126,6 +142,7 @@ def survey(args: argparse.Namespace) -> Json:
     if is_foreign:
         refuse_to_adopt(args, status)
     refuse_to_lose_data(args, status)
+    refuse_to_roll(args, status)
     return {
         "codename": platform.freedesktop_os_release().get("VERSION_CODENAME"),
         "cluster": status.get("cluster", ""),

@@ -33,6 +33,17 @@
 - name: Install the files
   ansible.builtin.import_tasks: files.yml
 
+# The template is checked only when it changes.
+- name: Check what the new release changes
+  ansible.builtin.command: /usr/sbin/murderd --check --user murder
+  register: murder_checked
+  changed_when: false
+
+- name: Show what the check has found
+  ansible.builtin.debug:
+    var: murder_checked.stderr_lines
+  when: murder_checked.stderr | length > 0
+
 - name: Reload the settings
   ansible.builtin.script:
     executable: python3
