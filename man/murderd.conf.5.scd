@@ -135,7 +135,7 @@ and _master.address_.
 So may the URLs and secrets of _events.endpoints_. See also _local_addresses_.
 
 Every other setting is cluster-wide: it must be the same on all nodes that use it.
-From feature level 21, *murderctl status* reports a difference that lasts 30 seconds,
+*murderctl status* reports a difference that lasts 30 seconds,
 and a setting destroys or bounces mail only as far as a majority of those nodes
 supports it. See _docs/configuration.md_.
 
@@ -155,8 +155,7 @@ supports it. See _docs/configuration.md_.
 
 *confine*
 	Whether *murderd* limits its own writes and system calls; see CONFINEMENT in
-	*murderd*(8). Default: true; false in a cluster that was created below feature
-	level 22.
+	*murderd*(8). Default: true.
 
 *hostname*
 	The name used in greetings and Received fields. Default: the host name
@@ -166,8 +165,7 @@ supports it. See _docs/configuration.md_.
 	Whether *ldap.servers*, *sql.servers*, *smtp.relay*, *sieve.user_before*,
 	*sieve.user_after*, the path of an SQLite
 	database and the hosts in the URLs of *http_lookup* may differ between nodes. If
-	they may, one node's wrong server can bounce mail. Default: false; true in a
-	cluster that was created below feature level 21.
+	they may, one node's wrong server can bounce mail. Default: false.
 
 *local_settings*
 	Up to 8 cluster-wide settings or sections that differ between nodes on purpose,
@@ -472,8 +470,8 @@ tls.certificates = (
 *tls.acme.directory*
 	The HTTPS URL of an ACME authority's directory (RFC 8555). The cluster then gets
 	and renews its certificate by itself, with HTTP-01 on *listen.acme*. Set it on
-	all nodes but witnesses: the directory's leader orders. It needs feature level
-	25. See _docs/certificates.md_. Default: none.
+	all nodes but witnesses: the directory's leader orders.
+	See _docs/certificates.md_. Default: none.
 
 *tls.acme.names*
 	Up to 32 host names for the certificate, in ASCII and without wildcards.
@@ -560,8 +558,8 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	neither before nor after the migration. "until_removed" is the same, but it
 	counts once the backend is removed. With "never", the backend has no say
 	after the migration, and its refusals since then are ignored.
-	Default: "auto", which means "until_removed", but "try" in a cluster that was
-	created below feature level 12 or if SCRAM is advertised beside backends.
+	Default: "auto", which means "until_removed", but "try" if SCRAM is advertised
+	beside backends.
 
 *login.scram_with_backends*
 	If false, IMAP does not advertise SCRAM while any foreign backend is
@@ -639,18 +637,9 @@ same settings on all nodes.
 	and without *default_domain*. Default: "(uid=%u)".
 
 *ldap.name_attribute*
-	The attribute whose first value names the account. Default: "uid".
-
-*ldap.unique_names*
-	Refuse a login or defer mail if two entries have the same _uid_ or
-	_sAMAccountName_ as *ldap.name_attribute*. With false they share the account.
-	Default: true, but false in a cluster that was created below feature level 12,
-	unless *ldap.preset* is set.
-
-*ldap.check_identity*
-	Bind accounts to their LDAP entries for *sources.check_identity*. Default: the
-	value of that setting if the file has it. Otherwise true, but false in a cluster
-	that was created below feature level 16.
+	The attribute whose first value names the account. If it is _uid_ or
+	_sAMAccountName_, two entries with the same name get no login, and their mail is
+	deferred. Default: "uid".
 
 *ldap.alias_attributes*
 	Up to 8 attributes with full addresses at which a user gets mail, such as
@@ -697,7 +686,7 @@ same settings on all nodes.
 *ldap.group_stale_max*
 	A session is closed if its user's groups could not be read for this long,
 	unless the user has a password in the cluster. Range: "0s" (no limit) to "30d".
-	Default: "1h", or "0s" in a cluster that was created below feature level 12.
+	Default: "1h".
 
 *ldap.referral_servers*
 	Up to 8 URLs of servers that have further groups or members. A referral to the
@@ -804,23 +793,17 @@ fields, which are those of Dovecot.
 
 *sources.check_identity*
 	Refuse logins to an account if its source shows another id than at first; see
-	*user set --reset-identity* in *murderctl*(8). See also
-	*ldap.check_identity*. Default: true.
+	*user set --reset-identity* in *murderctl*(8). Default: true.
 
 *sources.recheck*
 	How often the users of open sessions are looked up again, in any source. A session
 	ends if its user is disabled or gone, or has another hash. Range: "0s" (never) to
 	"30d". Default: "1m".
 
-*sources.recheck_all*
-	*sources.recheck* also covers LDAP and PAM, and their locks stop proxies.
-	Default: true, but false in a cluster that was created below feature level 16,
-	unless the file sets *sources.recheck* to more than "0s".
-
 *sources.follow*
 	Rename an account when its source has renamed the user, or hold it if that is
 	in doubt. Hide the shares of accounts that are gone or held. Default: true, but
-	false in a cluster that was created below feature level 23.
+	off if the cluster was created before this feature; see _docs/upgrading.md_.
 
 *sources.retire_after*
 	Remove an account whose user has been in no source for this long. With SQL it
@@ -958,12 +941,12 @@ See _docs/single-sign-on.md_.
 	Let administrators log in to the REST API with their passwords, and serve their
 	page at _/admin_ on *listen.api* and *listen.apis*. *account.session_lifetime*,
 	*account.ldap* and *account.pam_service* apply to these logins too. Default: true,
-	but false in clusters that were created before feature level 25.
+	but off if the cluster was created before this feature; see
+	_docs/upgrading.md_.
 
 *account.page*
 	Serve the account page at _/account_ on *listen.dav* and *listen.davs*. Users
-	manage their passwords, vacation reply and deleted mail there. It needs
-	feature level 16. Default: false.
+	manage their passwords, vacation reply and deleted mail there. Default: false.
 
 *account.password_min*
 	The fewest characters of a password that is set on that page. Range: 1 to 128.
@@ -1036,15 +1019,8 @@ See _docs/single-sign-on.md_.
 
 Limits are set with *murderctl*(8).
 
-*quota.account_bounds*
-	Bounds what an account stores beside its quota: folders and their ACLs,
-	deleted folders, kept expunged mail, copies to Trash and JMAP uploads.
-	_docs/limits.md_ has the values.
-	Default: true, but false in a cluster that was created before feature level
-	22.
-
 *quota.domain_users*
-	With *quota.account_bounds*, the token or administrator of a domain can add
+	The token or administrator of a domain can add
 	users and top-level shared folders until the domain has this many. Deleted
 	ones count while they are kept. The token can add ten times as many members
 	to aliases and groups. Range: 1 to 10000000. Default: 10000.
@@ -1068,8 +1044,7 @@ Limits are set with *murderctl*(8).
 
 # EVENTS
 
-Use the same values on all nodes. These settings and *quota.warn_at* need feature
-level 16. _docs/events.md_ has the format of requests.
+Use the same values on all nodes. _docs/events.md_ has the format of requests.
 
 *rspamd.url*
 	rspamd's controller, as a URL or as "unix:/path". It learns the messages that
@@ -1161,8 +1136,7 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *sieve.restrict_from*
 	Scripts send mail only in their user's name. Another From of a reply or
 	notification is replaced, and a redirect whose edited header would speak for
-	another person fails. Default: true, but false in a cluster that was created
-	below feature level 22.
+	another person fails. Default: true.
 
 *sieve.spam_header*
 	Where *spamtest* finds the score: the name of a header field, or "Name:
@@ -1317,7 +1291,7 @@ the owner of a folder sees its special use.
 
 Mail is expunged when it has been in a folder for the given time. "0s", the
 default, means never. Use the same values on all nodes: mail expires only as far as
-the rules of a majority of the backends reach. Expiry needs feature level 16.
+the rules of a majority of the backends reach.
 
 *expire.sent*
 	The time for folders with the special use \\Sent.
@@ -1379,8 +1353,8 @@ Set these alike on all nodes.
 *dav.scheduling*
 	With _true_, the server delivers invitations, replies and cancellations, and
 	calendar clients stop sending them by mail. Outside attendees need *smtp.relay*.
-	It needs feature level 17. The default is _true_ in a cluster that was created
-	at that level or later, and otherwise _false_.
+	Default: true, but off if the cluster was created before this feature; see
+	_docs/upgrading.md_.
 
 *dav.mail_invitations*
 	With _true_, invitations and cancellations that arrive by mail also change the
@@ -1401,16 +1375,10 @@ Set these alike on all nodes.
 	published calendars. Default: true.
 
 *dav.users_addressbook*
-	Give each user a read-only address book of the users in the same domain. It
-	needs feature level 17. Set it alike on all frontends. The default is _true_
-	in a cluster that was created at level 17 or later, unless LDAP finds users by
-	other addresses than their names. Otherwise it is _false_.
-
-*dav.hide_private_events*
-	With _true_, everyone but a calendar's owner sees only the time of its private
-	and confidential events, and cannot change them. It needs feature level 17.
-	Set it alike on all frontends. The default is _true_ in a cluster that was
-	created at level 17 or later, and otherwise _false_.
+	Give each user a read-only address book of the users in the same domain. Set it
+	alike on all frontends. Default: true, unless LDAP finds users by other addresses
+	than their names. It is off if the cluster was created before this feature; see
+	_docs/upgrading.md_.
 
 # RIGHTS OF NEW FOLDERS
 
@@ -1418,25 +1386,14 @@ Set these alike on all nodes.
 	With _true_, a user's new top-level folder gets a copy of the ACL of INBOX, as
 	in Cyrus. With _false_ it is private, as in Dovecot, and the right _k_ on INBOX
 	does not let others create one. Subfolders get a copy of their parent's ACL
-	in either case. _false_ needs feature level 12. The default is _false_, but
-	_true_ in a cluster that was created below that level.
-
-*acl.private_implicit_folders*
-	A folder that is made as a side effect, such as a missing parent or the target
-	of a Sieve rule, is private. Default: true, but false in a cluster that was
-	created below feature level 12, unless *acl.inherit_from_inbox* is false.
+	in either case. A folder that is made as a side effect, such as a missing parent
+	or the target of a Sieve rule, is always private. Default: false.
 
 *acl.share_across_domains*
 	Users may begin a share across the border of a separate domain (*murderctl
-	domain add*). Existing shares stay in either case. Default: false, but true in
-	a cluster that was created below feature level 22.
+	domain add*). Existing shares stay in either case. Default: false.
 
 # MIGRATION
-
-*user_import.strict*
-	*murderctl user import* refuses a line that it may have misread, such as one
-	with an unknown column that looks like a lock. With false it only warns.
-	Default: true, but false in a cluster that was created below feature level 12.
 
 *migrate.old_server*
 	_dovecot-2.3_, _dovecot-2.4_ or _cyrus_: the server from which the site moves.
@@ -1444,20 +1401,9 @@ Set these alike on all nodes.
 	the old server is a backend, and so do those of users who were created here
 	until it was asked about them. *murderctl init* records the value for all
 	nodes. It has no effect after *murderctl cutover --finish* or
-	*--no-old-server*, or in a cluster that was created below feature level 23.
+	*--no-old-server*, or if the cluster was created before this feature; see
+	_docs/upgrading.md_.
 	Default: _none_.
-
-*migrate.require_search*
-	If true, *murderctl backend remove* and *murderctl migrate user* fail when a
-	user lives here and the account on the old server cannot be searched for
-	mail, unless *--accept-unchecked* is given. If false, they report it and go on.
-	The same holds for *migrate verify --all*, for flags and folders that have changed
-	in an old copy, and for unconfirmed learned passwords at *backend remove*.
-	If true, a relayed POP3 or ManageSieve change also fails
-	once migrations have begun, if the proxy user's IMAP login fails.
-	It still works if the backend refuses only the account, not the proxy password.
-	If true, the cluster also looks for late mail by itself, and reports _late_mail_.
-	Default: true, but false in a cluster that was created below feature level 12.
 
 # EXTERNAL MUPDATE MASTER
 
@@ -1541,8 +1487,7 @@ Limits apply to each node separately. A client over a limit gets
 	Memory for the commands and unsent responses of all users on this node. At
 	the limit, the user who holds most is refused or loses connections. "0"
 	means a third of the machine's memory, or of the control group's limit if
-	that is lower. In a cluster that was created below feature level 11, "0"
-	means no limit. At most "16T". Default: "0".
+	that is lower. At most "16T". Default: "0".
 
 	Buffers for distant nodes use up to half of what is unused, and at most 256M.
 
@@ -1658,9 +1603,8 @@ the start.
 *store.keep_removed*
 	The same for messages that expiry or *murderctl message expunge* removes; the longer of
 	the two periods counts. A later change does not affect messages that are kept
-	already. Users cannot bring back what an administrator has removed. Needs
-	feature level 21. Range: "0s" (as for clients) to "365d". Default: "7d", or "0s"
-	in a cluster that was created below level 21.
+	already. Users cannot bring back what an administrator has removed.
+	Range: "0s" (as for clients) to "365d". Default: "7d".
 
 *store.import_rate*
 	Maximum bytes per second that this node fetches from other nodes for
@@ -1672,7 +1616,7 @@ the start.
 # OBJECT STORAGE
 
 Backends move the bodies of old messages to an S3 bucket. See
-_docs/buckets/objects.md_. Needs feature level 26.
+_docs/buckets/objects.md_.
 
 *objects.url*
 	The bucket, as "https://host[:port]/bucket[/prefix]" or
@@ -1708,7 +1652,7 @@ _docs/buckets/objects.md_. Needs feature level 26.
 # CONTINUOUS BACKUP
 
 One of the backends that have these settings adds snapshots to an S3 bucket. See
-_docs/buckets/off-site.md_. Needs feature level 26. The user of *murderd* must be
+_docs/buckets/off-site.md_. The user of *murderd* must be
 able to read the files.
 
 *backup.url*
@@ -1752,6 +1696,14 @@ listen = {
 };
 message_max = "100M";
 ```
+
+# RETIRED SETTINGS
+
+A file or variable may still set these, and _local_settings_ may name them. They have
+no effect, and false draws a warning: _acl.private_implicit_folders_,
+_dav.hide_private_events_, _ldap.check_identity_, _ldap.unique_names_,
+_migrate.require_search_, _quota.account_bounds_, _sources.recheck_all_ and
+_user_import.strict_.
 
 # SEE ALSO
 

@@ -69,7 +69,8 @@ static void unknown_setting(const struct config_reader *reader,
 		struct slice known = slice_str(config_schema[i].key);
 		unsigned distance = edit_distance(slice_str(key), known);
 
-		if (distance < least && resembles(slice_str(key), known)) {
+		if (distance < least && resembles(slice_str(key), known) &&
+		    !(config_schema[i].scope & CONFIG_RETIRED)) {
 			best = config_schema[i].key;
 			least = distance;
 		}

@@ -113,7 +113,7 @@ static bool find_row(const struct config_reader *reader,
 		}
 		distance = edit_distance(slice_from(typed, PREFIX_LEN),
 					 slice_from(known, PREFIX_LEN));
-		if (distance < least) {
+		if (distance < least && !(row->scope & CONFIG_RETIRED)) {
 			best = row;
 			least = distance;
 		}

@@ -15,6 +15,7 @@
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
 #include "cmd/settings/config_reload.h"
+#include "cmd/settings/config_retired.h"
 #include "cmd/privileges.h"
 #include "cmd/upgrade_check.h"
 #include "io/confine/confine.h"
@@ -33,6 +34,7 @@
 #include "server/daemon/daemon.h"
 #include "server/daemon/sandbox_jobs.h"
 #include "server/core/settings/config_schema.h"
+#include "upgrade/defaults/check/changes.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -200,6 +202,9 @@ static int run_check(const struct options *options,
 	struct buf why = { 0 };
 
 	config_probe(settings, on_check_fault, on_check_warning, &check);
+	config_find_retired(settings, on_check_warning, &check);
+	upgrade_check_defaults(settings, on_check_fault, on_check_warning,
+			       &check);
 	upgrade_check_cluster(settings, &why);
 	if (why.len > 0)
 		on_check_fault(&check, "upgrade", buf_cstr(&why));
@@ -309,6 +314,7 @@ static bool change_user(const struct settings *settings)
 
 static int run_daemon(struct options *options, const struct settings *settings)
 {
+	config_log_retired(config_path(options), settings);
 	if (!options->core_dumps)
 		confine_forbid_core_dumps();
 	if (!change_user(settings))

@@ -10,5 +10,12 @@ src_server_libserver_a_SOURCES += \
 	src/upgrade/structures/reparse.c src/upgrade/structures/reparse.h
 
 # Defaults of settings.
+src_node_libnode_a_SOURCES += \
+	src/upgrade/defaults/created.c src/upgrade/defaults/created.h \
+	src/upgrade/defaults/former.c src/upgrade/defaults/former.h
+src_cmd_libcmd_a_SOURCES += \
+	src/upgrade/defaults/check/changes.c \
+	src/upgrade/defaults/check/changes.h \
+	src/upgrade/defaults/check/harm.c src/upgrade/defaults/check/harm.h
 
 # Roles of nodes.

@@ -14,6 +14,7 @@ import scrape
 from contents import DUMP, configure, fill, view, work
 from murder import message
 from polling import until
+from part_defaults import RETIRED
 from rig import (FORMER, NEW, from_each_release, from_releases, switch,
                  text_file, three_nodes)
 
@@ -182,7 +183,7 @@ def every_old_setting_takes_its_sample_value(old):
         return done.returncode and done.stderr
 
     settings = sample_settings(old.build)
-    assert not settings.keys() - sample_settings(murder.ROOT).keys()
+    assert settings.keys() - sample_settings(murder.ROOT).keys() <= RETIRED
     accepted = 0
     with tempfile.TemporaryDirectory() as data:
         for name, line in settings.items():

@@ -2,7 +2,6 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/cluster_time.c src/cluster/plan/cluster_time.h \
-	src/cluster/plan/memory_default.h \
 	src/cluster/plan/needs.c src/cluster/plan/needs.h \
 	src/cluster/plan/order.c src/cluster/plan/order.h \
 	src/cluster/plan/overview.c src/cluster/plan/overview.h \

@@ -1,7 +1,6 @@
 /*
  * The results of `murderctl reload` and `murderctl config show` as text.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -52,18 +51,11 @@ static void print_value(const json_t *value)
 	mem_free(text);
 }
 
-static void print_source(const json_t *setting, uint64_t created)
+static const char *source_text(const char *source)
 {
-	const char *source = ctl_text(setting, "source");
-
-	if (strcmp(source, "created_level") != 0)
-		fputs(source, stdout);
-	else if (created > 0)
-		printf("created at level %" PRIu64, created);
-	else
-		printf("created at level 10 or below");
-	if (field_flag(setting, "weaker"))
-		printf(", weaker than a new cluster's");
+	return strcmp(source, "created_level") == 0
+		       ? "default of an upgraded cluster"
+		       : source;
 }
 
 static const char *scope_text(const char *scope)
@@ -73,15 +65,14 @@ static const char *scope_text(const char *scope)
 	return strcmp(scope, "local") == 0 ? "local" : "cluster-wide";
 }
 
-static void print_setting(const json_t *setting, uint64_t created)
+static void print_setting(const json_t *setting)
 {
 	const json_t *pending = json_object_get(setting, "pending");
 
 	printf("%s = ", ctl_text(setting, "name"));
 	print_value(json_object_get(setting, "value"));
-	printf("  # ");
-	print_source(setting, created);
-	printf("; %s", scope_text(ctl_text(setting, "scope")));
+	printf("  # %s; %s", source_text(ctl_text(setting, "source")),
+	       scope_text(ctl_text(setting, "scope")));
 	if (pending) {
 		printf("; after a %s: ", ctl_text(pending, "needs"));
 		print_value(json_object_get(pending, "value"));
@@ -94,7 +85,6 @@ void ctl_print_config(const json_t *result)
 	const json_t *settings = json_object_get(result, "settings");
 
 	for (size_t i = 0; i < json_array_size(settings); i++)
-		print_setting(json_array_get(settings, i),
-			      ctl_number(result, "created_level"));
+		print_setting(json_array_get(settings, i));
 	print_problems(result);
 }

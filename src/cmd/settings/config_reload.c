@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cmd/settings/config_retired.h"
 #include "server/core/settings/config_defaults.h"
 #include "server/core/settings/config_schema.h"
 
@@ -60,7 +61,7 @@ static bool merge_row(const struct config_row *row,
 	bool differs =
 		size > 0 || (was_set_otherwise && config_default_varies(row));
 
-	if (follows_data(row, version))
+	if ((row->scope & CONFIG_RETIRED) || follows_data(row, version))
 		return false;
 	if (differs && row->change == CONFIG_RESTART) {
 		buf_printf(&report->restart, "%s\n", row->key);
@@ -129,6 +130,7 @@ const struct settings *config_reload_read(void *arg,
 	if (reload->load(reload->arg, &version->file, &report->problems)) {
 		explain_unreadable(reload->path, &report->problems);
 	} else {
+		config_log_retired(reload->path, &version->file);
 		for (size_t i = 0; i < config_schema_count; i++)
 			has_changed |=
 				merge_row(&config_schema[i], version, report);

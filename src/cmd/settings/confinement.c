@@ -13,9 +13,6 @@
 #include "base/log.h"
 #include "io/net/addr.h"
 #include "io/confine/confine.h"
-#include "io/disk.h"
-#include "node/core/identity.h"
-#include "server/core/settings/config_defaults.h"
 #include "server/core/settings/config_schema.h"
 
 /* In the header of an SQLite file. */
@@ -137,26 +134,12 @@ static bool limit_writes(const struct settings *settings)
 	return confine_paths_enforce(&paths);
 }
 
-/* The directory is not open yet. A node without a cluster counts as new. */
-static bool is_wanted(const struct settings *settings)
-{
-	struct settings in_force = *settings;
-	struct identity_file identity;
-	struct buf why = { 0 };
-
-	if (!identity_read(io_disk(), settings->data, &identity, &why))
-		config_defaults_apply(&in_force, identity.created_level);
-	identity_fini(&identity);
-	buf_fini(&why);
-	return in_force.confine;
-}
-
 struct confinement confinement_begin(const struct settings *settings)
 {
 	struct confinement confinement = { .settings = settings };
 	bool had_setuid = confine_setuid_works();
 
-	if (!is_wanted(settings))
+	if (!settings->confine)
 		return confinement;
 	if (!uses_pam(settings)) {
 		confinement.limits_writes = limit_writes(settings);

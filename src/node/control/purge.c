@@ -15,13 +15,13 @@
 #include "base/mem.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "io/disk.h"
-#include "node/settings/new_defaults.h"
 #include "node/core/node_read.h"
 #include "node/core/quarantine.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"
 #include "store/flag_file.h"
+#include "upgrade/defaults/created.h"
 
 /* For commands that began to read the replica before it left. */
 #define GRACE_MS (600ull * 1000)
@@ -173,10 +173,9 @@ bool purge_is_allowed(const struct node *node)
 	struct store_txn *txn;
 	bool allowed;
 
-	if (!node_has(node, FEATURE_PLACEMENT) ||
-	    !node_read_begin(node, 0, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
-	allowed = new_defaults_apply(txn, feature_level(FEATURE_PLACEMENT)) ||
+	allowed = !upgrade_keeps_closed(txn, CLOSED_PLACEMENT) ||
 		  placement_switches_get(txn, false).automatic;
 	return node_read_end(&txn) && allowed;
 }

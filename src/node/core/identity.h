@@ -53,7 +53,7 @@ struct identity_file {
 
 	/* From the directory, for when that cannot be read. */
 	bool only_votes;        /* trust_restricts_self */
-	uint32_t created_level; /* new_defaults_level */
+	uint32_t created_level; /* upgrade_created_level */
 	uint32_t
 		served_level; /* a SERVING_FLOOR that the cluster has reached */
 };

@@ -93,5 +93,5 @@ void node_stop(struct node *node)
 
 struct default_folders node_new_folders(const struct node *node)
 {
-	return new_folders(node->settings, node_feature_level(node));
+	return new_folders(node->settings);
 }

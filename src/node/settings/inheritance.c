@@ -3,21 +3,14 @@
  */
 #include "node/settings/inheritance.h"
 
-#include "base/feature/feature.h"
 #include "cluster/directory/directory_command.h"
 
 uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn, struct slice name,
+			    struct store_txn *txn unused_arg, struct slice name,
 			    enum inheritance_cause cause)
 {
 	uint8_t top = settings->inherit_from_inbox ? 0 : DIRECTORY_PRIVATE_TOP;
-	struct directory_counters counters;
 
-	directory_counters_get(txn, &counters);
-	if (!level_has(counters.feature_level, FEATURE_PRIVATE_FOLDERS))
-		return 0;
-	if (!settings->private_implicit_folders)
-		return top;
 	if (cause == INHERITANCE_SIDE_EFFECT)
 		return DIRECTORY_PRIVATE_ALL;
 	/*

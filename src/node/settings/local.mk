@@ -10,7 +10,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/settings/bootstrap_settings.h \
 	src/node/settings/bucket_settings.c \
 	src/node/settings/bucket_settings.h \
-	src/node/settings/defaults.def \
 	src/node/settings/event_settings.c src/node/settings/event_settings.h \
 	src/node/settings/expire_settings.c \
 	src/node/settings/expire_settings.h \
@@ -18,7 +17,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/settings/jmap_settings.c src/node/settings/jmap_settings.h \
 	src/node/settings/ldap_preset.c src/node/settings/ldap_preset.h \
 	src/node/settings/login_settings.c src/node/settings/login_settings.h \
-	src/node/settings/new_defaults.c src/node/settings/new_defaults.h \
 	src/node/settings/new_folders.c src/node/settings/new_folders.h \
 	src/node/settings/restore_settings.c \
 	src/node/settings/restore_settings.h \

@@ -3,7 +3,6 @@
  */
 #include "node/settings/new_folders.h"
 
-#include "base/feature/feature.h"
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 
@@ -19,14 +18,11 @@ static const struct {
 	{ "default_folders.archive", DIRECTORY_USE_ARCHIVE },
 };
 
-struct default_folders new_folders(const struct settings *settings,
-				   uint32_t level)
+struct default_folders new_folders(const struct settings *settings)
 {
 	char *const *names = settings->default_folders;
 	struct default_folders folders = { 0 };
 
-	if (!level_has(level, FEATURE_DEFAULT_FOLDERS))
-		return folders;
 	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++)
 		if (names[i])
 			folders.names[__builtin_ctz(rows[i].use)] =

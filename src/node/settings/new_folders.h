@@ -8,12 +8,10 @@
 #include "node/settings/settings.h"
 
 /*
- * The folders for a command that creates an account; none below
- * FEATURE_DEFAULT_FOLDERS. The names borrow from the settings.
- * Any thread.
+ * The folders for a command that creates an account. The names borrow from the
+ * settings. Any thread.
  */
-struct default_folders new_folders(const struct settings *settings,
-				   uint32_t level);
+struct default_folders new_folders(const struct settings *settings);
 
 /* Reports names that no folder can have, and names that are given twice. */
 void new_folders_check(const struct settings *settings, settings_fault *fault,

@@ -48,12 +48,34 @@ static char *own_hostname(void)
 	return text_dup(name);
 }
 
-/* config_defaults.c replaces them in an older cluster. */
-static void set_new_defaults(struct settings *settings)
+static void set_guard_defaults(struct settings *settings)
 {
-#define DEFAULT(key, member, level, old, new, weaker) settings->member = (new);
-#include "node/settings/defaults.def"
-#undef DEFAULT
+	settings->confine = true;
+	settings->login_confirm = SETTINGS_CONFIRM_UNTIL_REMOVED;
+	settings->ldap.group_stale_max_ms =
+		TUNED(group_stale_ms, 60 * MINUTE_MS);
+	settings->sieve.restrict_from = true;
+	settings->keep_removed_ms = 7 * 24 * 60 * MINUTE_MS;
+	for (size_t i = 0; i < SETTINGS_RETIRED; i++)
+		settings->retired[i] = true;
+
+	settings->private_implicit_folders = true;
+	settings->strict_user_import = true;
+	settings->require_search = true;
+	settings->ldap.unique_names = true;
+	settings->ldap.check_identity = true;
+	settings->sources.recheck_all = true;
+	settings->hide_private_events = true;
+	settings->account_bounds = true;
+}
+
+/* config_defaults.c turns these off in a cluster that is older than they. */
+static void set_open_defaults(struct settings *settings)
+{
+	settings->admin_page = true;
+	settings->users_addressbook = true;
+	settings->scheduling.enabled = true;
+	settings->sources.follow = true;
 }
 
 static void set_bucket_defaults(struct settings *settings)
@@ -66,8 +88,13 @@ static void set_bucket_defaults(struct settings *settings)
 
 static void init_parts(struct settings *settings)
 {
+	login_settings_init(settings);
+	sieve_settings_init(settings);
 	event_settings_init(settings);
+	jmap_settings_init(settings);
 	set_bucket_defaults(settings);
+	set_guard_defaults(settings);
+	set_open_defaults(settings);
 }
 
 void settings_init(struct settings *settings)
@@ -131,11 +158,7 @@ void settings_init(struct settings *settings)
 		.log_level = LOG_LEVEL_INFO,
 		.log_mail_changes = true,
 	};
-	login_settings_init(settings);
-	sieve_settings_init(settings);
 	init_parts(settings);
-	jmap_settings_init(settings);
-	set_new_defaults(settings);
 	settings->hostname = own_hostname();
 	settings->others_prefix = text_dup("Other Users");
 	settings->shared_prefix = text_dup("Shared Folders");

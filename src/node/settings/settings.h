@@ -21,6 +21,7 @@
 #define SETTINGS_FOLDERS 5     /* default folders */
 
 #define SETTINGS_ROWS_MAX 320 /* of config_schema */
+#define SETTINGS_RETIRED 8    /* of those rows */
 #define SETTINGS_NO_LIMIT UINT64_MAX
 
 /* The self-signed pair, in the data directory */
@@ -33,7 +34,7 @@ enum settings_origin {
 	SETTINGS_FROM_FILE,
 	SETTINGS_FROM_ENVIRONMENT,
 	SETTINGS_FROM_OPTION,   /* of the command line */
-	SETTINGS_FROM_LEVEL,    /* an old default: see defaults.def */
+	SETTINGS_FROM_LEVEL,    /* the cluster is older than the feature */
 	SETTINGS_FROM_MAJORITY, /* it does not support the file's value */
 };
 
@@ -365,6 +366,8 @@ struct settings {
 	/* Cluster-wide settings or sections that may differ between nodes. */
 	struct settings_texts may_differ;
 	bool local_addresses;
+
+	bool retired[SETTINGS_RETIRED]; /* as the file has them; no effect */
 
 	uint8_t origins[SETTINGS_ROWS_MAX]; /* enum settings_origin, by row */
 };

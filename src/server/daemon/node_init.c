@@ -11,11 +11,9 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/members/roles.h"
-#include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
 #include "node/settings/bootstrap_settings.h"
-#include "node/settings/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
@@ -26,6 +24,7 @@
 #include "server/daemon/node_serve.h"
 #include "server/admin/health/troubles.h"
 #include "server/mail/events/event_sender.h"
+#include "upgrade/defaults/created.h"
 
 #define FIRST_NODE 1u
 #define READ_MS 30000 /* a read index may wait for the first election */
@@ -158,11 +157,9 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 				  op->node->settings->mail_groups);
 	if (!roles_are_enforced(txn))
 		return put_text(op, ROLES_SETTING, ROLES_SETTING_STRICT);
-	if (!directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
+	if (!directory_setting_find(txn, SLICE_LIT(CREATED_LEVEL_SETTING),
 				    &value))
-		return put_text(op, MEMORY_DEFAULT_SETTING, "on");
-	if (!new_defaults_apply(txn, feature_level(FEATURE_CREATED_LEVEL)))
-		return put_number(op, NEW_DEFAULTS_SETTING,
+		return put_number(op, CREATED_LEVEL_SETTING,
 				  member.feature_level);
 	if (move_guard_kind(op->node, txn) != SETTINGS_OLD_NONE &&
 	    !directory_setting_find(txn, SLICE_LIT(MOVE_SETTING_FROM), &value))

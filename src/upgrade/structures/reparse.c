@@ -21,11 +21,11 @@
 #include "io/clock.h"
 #include "io/crash/crashes.h"
 #include "mail/listed_fields.h"
-#include "node/settings/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/ops/op_read.h"
+#include "upgrade/defaults/created.h"
 
 #define ROUND_MS 60000   /* between rounds over the groups */
 #define RETRY_MS 3600000 /* the same after a failure; it doubles */
@@ -448,7 +448,7 @@ static bool is_upgraded_to(const struct node *node, uint32_t level)
 
 	if (!node_read_begin(node, 0, &txn))
 		return false;
-	is_new = new_defaults_apply(txn, level);
+	is_new = upgrade_created_level(txn) >= level;
 	return node_read_end(&txn) && !is_new;
 }
 

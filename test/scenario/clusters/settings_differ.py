@@ -598,19 +598,4 @@ def a_removed_node_has_no_vote_and_a_backup_has_no_report():
             assert code(other[0], "jane@example.org") == "550"
 
 
-@test
-def below_the_level_each_node_follows_its_file():
-    if not murder.has_faults():
-        return
-    with running(2, TUNE + "feature_level=20") as nodes:
-        a, b = nodes
-        write(b, DOMAIN % "example.com" + 'message_max = "1K";')
-        b.process.send_signal(signal.SIGHUP)
-        b.await_log("configuration reloaded")
-        assert code(b, "jane@example.org") == "550"
-        assert in_force(b, "message_max") == ("1K", "file")
-        for _ in throughout(2):  # several times what a difference must last
-            assert differences(a) == {}
-
-
 test.run()

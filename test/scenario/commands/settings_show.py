@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""murderctl config show, and the defaults of upgraded clusters."""
+"""murderctl config show, and retired settings."""
 
+import subprocess
 from pathlib import Path
 
 import murder
 import perimeter
-from polling import until
 
 test = murder.Tests()
 
@@ -71,34 +71,48 @@ def no_secret_is_shown():
             node.ctl("reload")
 
 
-@test
-def an_upgraded_cluster_keeps_its_defaults_and_says_so():
-    if not murder.has_faults():
-        return
-    with murder.Node(env={"MURDER_TUNE": "feature_level=10"}) as node:
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""}, init=False)
-        until(lambda: node.status()["feature_level"] > 20 and
-              node.status()["health"]["state"] == "well", "the upgrade")
-        assert node.ctl_text("config", "show", "dav.scheduling") == (
-            "dav.scheduling = false  # created at level 10 or below; "
-            "cluster-wide\n")
-        assert in_force(node, "limits.memory") == ("unlimited", "created_level")
-        assert "acl.inherit_from_inbox, " in node.ctl_text("status")
-        assert "defaults" not in node.run_ctl("status", "--check").stdout
+RETIRED = ("user_import.strict", "migrate.require_search", "ldap.unique_names",
+           "ldap.check_identity", "sources.recheck_all", "quota.account_bounds",
+           "acl.private_implicit_folders", "dav.hide_private_events")
 
-        perimeter.configure(node, """
-            limits.memory = "1G"; acl.inherit_from_inbox = false;
-            quota.account_bounds = false;
-            acl.share_across_domains = false;
-            user_import.strict = true; migrate.require_search = false;""")
-        config = Path(node.config)
-        config.write_text(config.read_text().replace(
-            "store = {", 'store = { keep_removed = "0s";'))
-        assert "user_import.strict" in node.ctl("reload")["applied"]
-        assert in_force(node, "user_import.strict") == (True, "file")
-        assert in_force(node, "acl.private_implicit_folders")[0] is True
-        assert node.status()["weaker_defaults"] == ["confine"]
+
+def check(node, **variables):
+    done = subprocess.run([*node.program, "--config", node.config, "--check"],
+                          env=node.env | variables, capture_output=True,
+                          text=True, check=False)
+    return done.returncode, done.stderr
+
+
+@test
+def retired_settings_load_and_false_draws_a_warning():
+    def write(value):
+        Path(node.config).write_text(
+            base + "".join(f"{key} = {value};" for key in RETIRED))
+
+    with murder.Node() as node:
+        base = Path(node.config).read_text() + (
+            'local_settings = [ "user_import", "ldap.unique_names" ];')
+        write("true")
+        assert node.ctl("reload")["applied"] == ["local_settings"]
+        assert check(node) == (0, "") and "retired" not in node.log_text()
+        status, text = check(node, MURDER_CONF_USER_IMPORT_STRICT="false")
+        assert status == 0 and "user_import.strict: " in text, text
+        assert "its variable" in text, text
+
+        write("false")
+        reloaded = node.ctl("reload")
+        assert not reloaded["applied"] and not reloaded["problems"], reloaded
+        node.stop()
+        node.start()
+        status, text = check(node)
+        assert status == 0, text
+        for key in RETIRED:
+            assert f"{node.config}: warning: {key}: " in text, text
+            assert node.log_text().count(f"{node.config}: {key}: ") == 2
+            assert f"\n{key} =" not in node.ctl_text("config", "show")
+
+        write(7)
+        assert check(node)[0] == 1
 
 
 test.run()

@@ -11,7 +11,6 @@ from pathlib import Path
 import murder
 from murder import message, ok
 from perimeter import configure
-from polling import until
 
 test = murder.Tests()
 NO_LANDLOCK = "Landlock of Linux 5.19"
@@ -133,24 +132,18 @@ def a_confined_node_asks_for_a_restart_to_turn_pam_on():
 
 
 @test
-def an_upgraded_cluster_reloads_anything_until_it_chooses():
-    if not murder.has_faults():
-        return
-    with new_node(env={"MURDER_TUNE": "feature_level=21"}) as node:
+def a_node_that_is_not_confined_reloads_anything():
+    with new_node() as node:
         settings = Path(node.config).read_text()
         node.stop()
-        node.start({"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) > 21)
-        node.stop()
-        node.start({"MURDER_TUNE": ""})
+        Path(node.config).write_text(settings + "confine = false;\n")
+        node.start()
         for add, user in (add_sqlite, "john"), (add_pam, "jane"):
             add(node)
             node.ctl("reload")
             node.imap(user).logout()
-        assert "confine" in node.status()["weaker_defaults"]
-        Path(node.config).write_text(settings + "confine = true;\n")
-        assert "confine" not in node.ctl("reload")["applied"]
-        node.env["MURDER_TUNE"] = ""
+        Path(node.config).write_text(settings)
+        assert "confine" in node.ctl("reload")["needs_restart"]
         assert set(refusals(node)) == {"unshare", *refused_by_landlock(node)}
 
 

@@ -122,18 +122,9 @@ def a_few_users_cannot_use_up_the_budget():
 
 
 @test
-def only_a_new_cluster_has_a_budget_by_default():
+def there_is_a_budget_by_default():
     with new_node("0") as node:
         assert scrape.samples(node)[LIMIT] > 0
-    for budget, limit in (("0", 0), ("100M", 100 * MIB)):
-        with new_node(budget, {"MURDER_TUNE": "feature_level=10"}) as node:
-            node.stop()
-            node.start({"MURDER_TUNE": "feature_level=11"})
-            assert scrape.samples(node)[LIMIT] == limit
-            node.ctl("upgrade", "finish")
-            ann = with_event(node, "ann")
-            assert ann.get(ann.calendar + "a.ics").expect(200).body == EVENT
-            assert scrape.samples(node)[LIMIT] == limit
 
 
 test.run()

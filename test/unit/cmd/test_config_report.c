@@ -50,6 +50,8 @@ Test(config_report, each_setting_has_a_scope_and_an_id_of_its_own)
 		const struct config_row *row = &config_schema[i];
 
 		cr_assert(row->scope == CONFIG_LOCAL ||
+				  row->scope ==
+					  (CONFIG_LOCAL | CONFIG_RETIRED) ||
 				  (row->scope & CONFIG_FILLS) ||
 				  (!(row->scope & CONFIG_LOCAL) &&
 				   (row->scope & users)),

@@ -10,8 +10,8 @@
 #include "cluster/directory/undo/undo.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
-#include "node/settings/new_defaults.h"
 #include "server/core/conn/server.h"
+#include "upgrade/defaults/created.h"
 
 /* Users whom `status` looks at, besides the one who was deferred last. */
 #define DESCRIBE_USERS_MAX 500
@@ -40,7 +40,7 @@ unsigned move_guard_kind(const struct node *node, struct store_txn *txn)
 		       !slice_eq(value, slice_str(move_guard_kind_name(kind))))
 			kind--;
 	} else if (kind == SETTINGS_OLD_NONE ||
-		   !new_defaults_apply(txn, feature_level(FEATURE_CUTOVER))) {
+		   upgrade_keeps_closed(txn, CLOSED_MOVE_GUARD)) {
 		return SETTINGS_OLD_NONE;
 	}
 	return directory_setting_find(txn, SLICE_LIT(MOVE_SETTING_ENDED),

@@ -8,8 +8,8 @@
 #include "base/arena.h"
 #include "base/digest.h"
 #include "base/uidset.h"
-#include "node/settings/new_defaults.h"
 #include "server/admin/admin_json.h"
+#include "upgrade/defaults/created.h"
 
 /* Limits of the requests that read mail. */
 #define BACKUP_STATUS_MAX 1000        /* mailboxes of one "status" */
@@ -27,7 +27,7 @@
 
 /* Cluster settings that backup and restore keep for themselves. */
 #define BACKUP_SETTING_LAST "backup.last" /* Unix seconds */
-#define BACKUP_SETTING_CREATED NEW_DEFAULTS_SETTING
+#define BACKUP_SETTING_CREATED CREATED_LEVEL_SETTING
 #define BACKUP_SETTING_ORIGIN "backup.origin" /* the cluster restored from */
 #define BACKUP_SETTING_RESTORED "backup.restored"   /* when, in Unix ms */
 #define BACKUP_SETTING_RESTORING "backup.restoring" /* a snapshot's name */

@@ -11,14 +11,13 @@
 #include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
-#include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
 #include "node/core/trust/certificate_settings.h"
 #include "node/core/trust/copy_settings.h"
-#include "node/settings/new_defaults.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/core/settings/config_report.h"
+#include "upgrade/defaults/created.h"
 
 json_t *record_add(json_t *records, const char *kind, struct slice name)
 {
@@ -92,10 +91,8 @@ static void add_settings(struct store_txn *txn, json_t *records)
 static bool describes_layout(struct slice name)
 {
 	static const char *const names[] = {
-		PLAN_SETTING_GROUPS,    PLAN_SETTING_WANTED,
-		PLAN_SETTING_ZONES,     PLAN_SETTING_WEIGHT,
-		ROLES_SETTING,          UPGRADE_HOLD_SETTING,
-		MEMORY_DEFAULT_SETTING,
+		PLAN_SETTING_GROUPS, PLAN_SETTING_WANTED, PLAN_SETTING_ZONES,
+		PLAN_SETTING_WEIGHT, ROLES_SETTING,       UPGRADE_HOLD_SETTING,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
@@ -112,7 +109,7 @@ static enum err plan_setting(struct record_step *step)
 
 	/* A merge leaves the cluster's defaults as they are. */
 	if (!step->overwrite &&
-	    slice_eq(put.name, SLICE_LIT(NEW_DEFAULTS_SETTING)))
+	    slice_eq(put.name, SLICE_LIT(CREATED_LEVEL_SETTING)))
 		return ERR_END;
 	if ((directory_setting_find(step->txn, put.name, &now) &&
 	     !step->overwrite) ||

@@ -20,7 +20,6 @@
 #include "server/core/conn/server.h"
 #include "server/admin/placement/placement_status.h"
 #include "node/control/reports.h"
-#include "server/core/settings/config_defaults.h"
 #include "node/control/topology.h"
 
 struct cluster_state {
@@ -276,33 +275,11 @@ static void add_placement_notes(const struct admin_view *view,
 		buf_printf(out, "placement: %s\n", text);
 }
 
-static json_t *weaker_defaults_json(const struct settings *settings)
-{
-	json_t *names = json_array();
-
-	for (size_t i = 0; i < config_schema_count; i++)
-		if (config_default_is_weaker(settings, &config_schema[i]))
-			field_append(names, config_schema[i].key);
-	return names;
-}
-
-static void add_defaults_note(const json_t *names, struct buf *out)
-{
-	if (json_array_size(names) == 0)
-		return;
-	buf_add_str(out, "this upgraded cluster has weaker defaults than a new "
-			 "one:");
-	for (size_t i = 0; i < json_array_size(names); i++)
-		buf_printf(out, "%s %s", i > 0 ? "," : "",
-			   json_string_value(json_array_get(names, i)));
-	buf_add_str(out, "; see `murderctl config show`\n");
-}
-
 /* For people: overview.h. */
 static json_t *page_json(const struct admin_view *view,
 			 const struct overview_health *health,
 			 const json_t *troubles, const json_t *placement,
-			 const json_t *weaker, const char *warning)
+			 const char *warning)
 {
 	struct buf page = { 0 };
 	struct buf notes = { 0 };
@@ -318,7 +295,6 @@ static json_t *page_json(const struct admin_view *view,
 	overview_groups(&view->cluster, &view->plan, &page);
 	add_placement_notes(view, &health->zones, placement, &notes);
 	overview_advice(&view->cluster, &notes);
-	add_defaults_note(weaker, &notes);
 	if (warning)
 		buf_printf(&notes, "%s\n", warning);
 	overview_states(&view->cluster, &notes);
@@ -423,10 +399,9 @@ static void add_health(const struct admin_call *call,
 	json_t *placement =
 		placement_json(call->node, &view->cluster, view->switches);
 	struct placement_progress progress = placement_progress(call->node);
-	json_t *weaker = weaker_defaults_json(call->node->settings);
 	struct buf summary = { 0 };
 
-	field_set(state->result, "weaker_defaults", weaker);
+	field_set(state->result, "weaker_defaults", json_array());
 	field_set(state->result, "placement", placement);
 	health.zones = zone_safety_of(&view->cluster, &state->view.arena);
 	if (health.state == OVERVIEW_WELL &&
@@ -446,7 +421,7 @@ static void add_health(const struct admin_call *call,
 		  health_json(&view->cluster, &health));
 	if (field_flag(call->args, "page"))
 		field_set(state->result, "page",
-			  page_json(view, &health, troubles, placement, weaker,
+			  page_json(view, &health, troubles, placement,
 				    json_string_value(json_object_get(
 					    state->result,
 					    "certificate_warning"))));

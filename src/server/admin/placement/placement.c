@@ -11,12 +11,12 @@
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_rules.h"
 #include "node/control/reports.h"
-#include "node/settings/new_defaults.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
 #include "server/admin/health/troubles.h"
 #include "server/core/conn/server.h"
+#include "upgrade/defaults/created.h"
 
 #define BELIEVED_MS 10000 /* the progress */
 #define DISKS_MAX (2 * PEERS_MAX)
@@ -61,9 +61,7 @@ static uint64_t now_ms(const struct placement *placement)
 struct placement_switches placement_read_switches(struct store_txn *directory)
 {
 	return placement_switches_get(
-		directory,
-		new_defaults_apply(directory,
-				   feature_level(FEATURE_PLACEMENT)));
+		directory, !upgrade_keeps_closed(directory, CLOSED_PLACEMENT));
 }
 
 /* ---- what is known ---- */
@@ -217,8 +215,6 @@ static struct flow_next measure(struct flow *flow)
 	struct placement *placement = flow->owner;
 	const struct node *node = flow->node;
 
-	if (!node_has(node, FEATURE_PLACEMENT))
-		return flow_end(flow, ERR_NONE);
 	placement->measures = now_ms(placement) >= placement->measure_at_ms;
 	placement->led_count = 0;
 	for (unsigned i = 1; i < node->group_count; i++) {

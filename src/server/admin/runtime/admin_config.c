@@ -56,7 +56,7 @@ static json_t *row_json(const struct admin_call *call,
 		FIELDS("name", row->key, "value", config_json(settings, row),
 		       "source", origins[config_origin(settings, row)], "scope",
 		       scope_name(config_scope_of(settings, row)), "weaker",
-		       config_default_is_weaker(settings, row));
+		       json_false());
 
 	if (show->is_read)
 		add_pending(loaded, &show->on_disk, row, item);
@@ -72,8 +72,9 @@ static void answer(struct admin_call *call)
 	json_t *items = json_array();
 
 	for (size_t i = 0; i < config_schema_count; i++)
-		if (name.len == 0 ||
-		    config_row_is_named(&config_schema[i], name))
+		if (!(config_schema[i].scope & CONFIG_RETIRED) &&
+		    (name.len == 0 ||
+		     config_row_is_named(&config_schema[i], name)))
 			field_append(items, row_json(call, &config_schema[i]));
 	if (json_array_size(items) == 0) {
 		json_decref(items);

@@ -1,20 +1,19 @@
 /*
- * Chooses the defaults that depend on the level at which the cluster was
- * created (node/settings/defaults.def), or on other settings. Pure.
+ * Chooses the defaults that depend on other settings, or on the cluster's age
+ * (docs/design/settings.md#defaults). `created`: upgrade_created_level. Pure.
  */
 #ifndef SERVER_SETTINGS_CONFIG_DEFAULTS_H
 #define SERVER_SETTINGS_CONFIG_DEFAULTS_H
 
 #include "server/core/settings/config_schema.h"
 
-/* `settings` are as the file has them. `created`: see new_defaults_level. */
+/* Makes the values in force from those of the file. */
 void config_defaults_apply(struct settings *settings, uint32_t created);
 
-/* Is the row's default in `settings` an old one that is less safe? */
-bool config_default_is_weaker(const struct settings *settings,
-			      const struct config_row *row);
+/* Makes from the values in force those that release 0.26 would have. */
+void config_defaults_revert(struct settings *settings, uint32_t created);
 
-/* Does the row's default depend on the level of creation? */
+/* May the row's default be another than that of settings_init? */
 bool config_default_varies(const struct config_row *row);
 
 #endif

@@ -24,6 +24,11 @@
 	offsetof(struct settings, member), CONFIG_LIVE, scope
 #define RESTART(member, scope) \
 	offsetof(struct settings, member), CONFIG_RESTART, scope
+#define RETIRED(key, n)                                                     \
+	{                                                                   \
+		key, CONFIG_BOOL, LIVE(retired[n], LOCAL | CONFIG_RETIRED), \
+			NULL, NULL                                          \
+	}
 
 enum {
 	LOCAL = CONFIG_LOCAL,
@@ -207,10 +212,6 @@ const struct config_row config_schema[] = {
 	{ "ldap.filter", CONFIG_TEXT, LIVE(ldap.filter, ACCOUNTS), NULL, NULL },
 	{ "ldap.name_attribute", CONFIG_TEXT,
 	  LIVE(ldap.name_attribute, GROUPS | ANY_CASE), NULL, NULL },
-	{ "ldap.unique_names", CONFIG_BOOL, LIVE(ldap.unique_names, ACCOUNTS),
-	  NULL, NULL },
-	{ "ldap.check_identity", CONFIG_BOOL,
-	  LIVE(ldap.check_identity, ACCOUNTS), NULL, NULL },
 	{ "ldap.alias_attributes", CONFIG_TEXTS,
 	  LIVE(ldap.alias_attributes, ACCOUNTS | AS_SET | ANY_CASE), NULL,
 	  NULL },
@@ -291,8 +292,6 @@ const struct config_row config_schema[] = {
 	  LIVE(sources.retire_ms, LOGINS), "0s", "3650d" },
 	{ "sources.recheck", CONFIG_DURATION, LIVE(sources.recheck_ms, LOGINS),
 	  "0s", "30d" },
-	{ "sources.recheck_all", CONFIG_BOOL, LIVE(sources.recheck_all, LOGINS),
-	  NULL, NULL },
 	{ "pam.service", CONFIG_TEXT, LIVE(pam.service, ACCOUNTS | AS_PRESENCE),
 	  NULL, NULL },
 	{ "pam.config_dir", CONFIG_PATH, LIVE(pam.config_dir, LOCAL), NULL,
@@ -420,19 +419,10 @@ const struct config_row config_schema[] = {
 	  LIVE(scheduling.per_day, WEB), "1", "100000000" },
 	{ "migrate.old_server", CONFIG_CHOICE, LIVE(old_server, LOCAL),
 	  "none dovecot-2.3 dovecot-2.4 cyrus", NULL },
-	{ "migrate.require_search", CONFIG_BOOL, LIVE(require_search, LOGINS),
-	  NULL, NULL },
-	{ "user_import.strict", CONFIG_BOOL, LIVE(strict_user_import, LOGINS),
-	  NULL, NULL },
 	{ "acl.inherit_from_inbox", CONFIG_BOOL,
 	  LIVE(inherit_from_inbox, LOGINS | LMTP | LESS_IS_SAFER), NULL, NULL },
-	{ "acl.private_implicit_folders", CONFIG_BOOL,
-	  LIVE(private_implicit_folders, LOGINS | LMTP | MORE_IS_SAFER), NULL,
-	  NULL },
 	{ "acl.share_across_domains", CONFIG_BOOL,
 	  LIVE(share_across_domains, LOGINS | LESS_IS_SAFER), NULL, NULL },
-	{ "dav.hide_private_events", CONFIG_BOOL,
-	  LIVE(hide_private_events, WEB | MORE_IS_SAFER), NULL, NULL },
 	{ "stale_sharing", CONFIG_BOOL, LIVE(stale_sharing, LOGINS), NULL,
 	  NULL },
 	{ "lmtp.detail_separator", CONFIG_OCTET,
@@ -447,9 +437,6 @@ const struct config_row config_schema[] = {
 	  NULL },
 	{ "lmtp.duplicate_window", CONFIG_DURATION,
 	  LIVE(duplicate_window_ms, LMTP | LESS_IS_SAFER), "0s", "7d" },
-	{ "quota.account_bounds", CONFIG_BOOL,
-	  LIVE(account_bounds, LOGINS | LMTP | STORAGE | LESS_IS_SAFER), NULL,
-	  NULL },
 	{ "quota.domain_users", CONFIG_COUNT, LIVE(domain_users, LOGINS), "1",
 	  "10000000" },
 	{ "quota.policy_reply", CONFIG_TEXT,
@@ -624,6 +611,14 @@ const struct config_row config_schema[] = {
 	{ "log_level", CONFIG_LEVEL, LIVE(log_level, LOCAL), NULL, NULL },
 	{ "log_mail_changes", CONFIG_BOOL, LIVE(log_mail_changes, LOCAL), NULL,
 	  NULL },
+	RETIRED("user_import.strict", 0),
+	RETIRED("migrate.require_search", 1),
+	RETIRED("ldap.unique_names", 2),
+	RETIRED("ldap.check_identity", 3),
+	RETIRED("sources.recheck_all", 4),
+	RETIRED("acl.private_implicit_folders", 5),
+	RETIRED("quota.account_bounds", 6),
+	RETIRED("dav.hide_private_events", 7),
 };
 
 const size_t config_schema_count = ARRAY_LEN(config_schema);
@@ -656,7 +651,7 @@ uint64_t config_number(const struct settings *settings,
 		return *(const bool *)member;
 	if (row->type == CONFIG_OCTET)
 		return *(const uint8_t *)member;
-	if (row->type == CONFIG_COUNT)
+	if (row->type == CONFIG_COUNT || row->type == CONFIG_CHOICE)
 		return *(const unsigned *)member;
 	MUST(row->type == CONFIG_SIZE || row->type == CONFIG_DURATION);
 	return *(const uint64_t *)member;
@@ -671,7 +666,7 @@ void config_set_number(struct settings *settings, const struct config_row *row,
 		*(bool *)member = number != 0;
 	} else if (row->type == CONFIG_OCTET) {
 		*(uint8_t *)member = (uint8_t)number;
-	} else if (row->type == CONFIG_COUNT) {
+	} else if (row->type == CONFIG_COUNT || row->type == CONFIG_CHOICE) {
 		*(unsigned *)member = (unsigned)number;
 	} else {
 		MUST(row->type == CONFIG_SIZE || row->type == CONFIG_DURATION);

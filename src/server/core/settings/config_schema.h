@@ -80,6 +80,9 @@ enum config_scope {
 	CONFIG_GROUPS = 1 << 27,     /* decides who is in which group */
 
 	CONFIG_ORDERS = 1 << 28, /* decides which certificate all nodes get */
+
+	CONFIG_RETIRED =
+		1 << 29, /* a file may have it, but it is always true */
 };
 
 struct config_row {
@@ -112,7 +115,7 @@ static inline const void *config_member(const struct settings *settings,
 	return (const char *)settings + row->offset;
 }
 
-/* The value of a row that is a size, a duration, a count, a bool or a byte. */
+/* The value of a row that is a size, duration, count, choice, bool or byte. */
 uint64_t config_number(const struct settings *settings,
 		       const struct config_row *row);
 void config_set_number(struct settings *settings, const struct config_row *row,

@@ -36,8 +36,6 @@ void electorate_read(struct electorate *electorate, const struct node *node,
 
 	electorate->node = node;
 	electorate->count = 0;
-	if (!node_has(node, FEATURE_SETTINGS_REPORTS))
-		return;
 	directory_member_walk(&walk, txn);
 	while (electorate->count < PEERS_MAX &&
 	       directory_member_next(&walk, &member)) {

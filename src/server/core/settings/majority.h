@@ -3,8 +3,7 @@
  * that use it supports it (docs/design/settings.md).
  *
  * The other nodes count with their last reports in the directory, and this one
- * with the `settings` that are passed. Below FEATURE_SETTINGS_REPORTS no other
- * node counts. Any thread.
+ * with the `settings` that are passed. Any thread.
  */
 #ifndef SERVER_SETTINGS_MAJORITY_H
 #define SERVER_SETTINGS_MAJORITY_H

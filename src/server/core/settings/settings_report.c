@@ -151,8 +151,7 @@ static struct flow_next look(struct flow *flow)
 		settings_watch_note_file(node->server->settings_watch,
 					 (enum config_file)i,
 					 report->files[i].digest);
-	if (node->stopping || !node_has(node, FEATURE_SETTINGS_REPORTS) ||
-	    flow_read(flow, 0, plan))
+	if (node->stopping || flow_read(flow, 0, plan))
 		return flow_end(flow, ERR_NONE);
 	return flow_read_directory(flow, plan, WRITE);
 }

@@ -12,15 +12,15 @@
 #include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/members/roles.h"
-#include "cluster/plan/memory_default.h"
 #include "node/core/keeper.h"
-#include "node/settings/new_defaults.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "server/core/conn/server.h"
 #include "server/core/settings/config_defaults.h"
 #include "server/core/settings/differences.h"
 #include "server/core/settings/settings_report.h"
+#include "upgrade/defaults/created.h"
+#include "upgrade/defaults/former.h"
 
 #define TICK_MS 1000
 
@@ -34,10 +34,11 @@ struct settings_watch {
 	const struct settings *file;
 	struct version *versions;
 	uint32_t created;
+	bool reports_former; /* former_defaults_are_in_use */
 	bool only_votes;
 	bool has_read; /* the directory, at the last attempt */
 
-	struct settings own; /* the file's, with the cluster's defaults */
+	struct settings own; /* what this node reports */
 	_Atomic uint64_t files[CONFIG_FILES];
 	_Atomic uint64_t agreed[SETTINGS_ROWS_MAX];
 	struct settings_report report;
@@ -113,11 +114,23 @@ static uint64_t now_ms(const struct settings_watch *watch)
 	return clock_mono_ms(io_loop_clock(watch->node->main));
 }
 
+/*
+ * Beside release 0.26, a node reports the defaults that those nodes have, or
+ * each would find that the settings differ. It also keeps their
+ * local_addresses, which decides how other settings are compared.
+ */
 static void take_own(struct settings_watch *watch, struct settings *settings_r)
 {
+	const struct config_row *row = config_row_find("local_addresses");
+
 	memcpy(&watch->own, watch->file, sizeof(watch->own));
 	config_defaults_apply(&watch->own, watch->created);
 	memcpy(settings_r, &watch->own, sizeof(*settings_r));
+	if (!watch->reports_former)
+		return;
+	config_defaults_revert(&watch->own, watch->created);
+	settings_r->local_addresses = watch->own.local_addresses;
+	config_set_origin(settings_r, row, config_origin(&watch->own, row));
 }
 
 static void note_agreement(struct settings_watch *watch,
@@ -141,14 +154,17 @@ static bool read_directory(struct settings_watch *watch,
 	struct directory_member self;
 	struct store_txn *txn;
 	uint32_t created;
+	bool reports_former;
 	bool is_member;
 
 	if (!node_read_begin(node, 0, &txn))
 		return false;
-	created = new_defaults_level(txn);
+	created = upgrade_created_level(txn);
+	reports_former = former_defaults_are_in_use(txn);
 	is_member = directory_member_find(txn, node->identity.node, &self);
 	if (is_member && !store_txn_error(txn)) {
 		watch->created = created;
+		watch->reports_former = reports_former;
 		watch->only_votes = trust_restricts_self(node, txn);
 		take_own(watch, settings_r);
 		electorate_read(&electorate, node, &watch->own, txn);
@@ -304,10 +320,10 @@ static bool matters(const struct directory_event *event)
 	if (event->kind != DIRECTORY_EVENT_SETTING)
 		return event->kind == DIRECTORY_EVENT_MEMBER ||
 		       event->kind == DIRECTORY_EVENT_MANY;
-	return slice_has_prefix(event->name, SLICE_LIT(CONFIG_REPORT_PREFIX)) ||
-	       slice_eq(event->name, SLICE_LIT(NEW_DEFAULTS_SETTING)) ||
-	       slice_eq(event->name, SLICE_LIT(ROLES_SETTING)) ||
-	       slice_eq(event->name, SLICE_LIT(MEMORY_DEFAULT_SETTING));
+	return event->name.len == 0 /* the level has risen */ ||
+	       slice_has_prefix(event->name, SLICE_LIT(CONFIG_REPORT_PREFIX)) ||
+	       slice_eq(event->name, SLICE_LIT(CREATED_LEVEL_SETTING)) ||
+	       slice_eq(event->name, SLICE_LIT(ROLES_SETTING));
 }
 
 /* On the directory's applier. */

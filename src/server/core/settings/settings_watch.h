@@ -32,7 +32,7 @@ const struct settings *settings_watch_file(const struct settings_watch *watch);
 void settings_watch_set_file(struct settings_watch *watch,
 			     const struct settings *file);
 
-/* As new_defaults_level; UINT32_MAX while the directory has not shown it. */
+/* As upgrade_created_level; UINT32_MAX until the directory has shown it. */
 uint32_t settings_watch_created(const struct settings_watch *watch);
 
 /* Is the report of a change on its way to the directory? */

@@ -1,0 +1,150 @@
+/*
+ * Compares the settings of the old release with this one's (changes.h).
+ */
+#include "upgrade/defaults/check/changes.h"
+
+#include "base/mem.h"
+#include "cluster/directory/directory_row.h"
+#include "io/disk.h"
+#include "node/core/identity.h"
+#include "raft/apply/tables.h"
+#include "server/core/settings/config_defaults.h"
+#include "server/core/settings/config_json.h"
+#include "upgrade/defaults/check/harm.h"
+#include "upgrade/defaults/created.h"
+#include "upgrade/defaults/former.h"
+
+static bool is_chosen(const struct settings *settings, const char *key)
+{
+	return config_is_chosen(settings, config_row_find(key));
+}
+
+static void imply(struct settings *old, const char *key, bool value)
+{
+	if (!is_chosen(old, key))
+		config_set_number(old, config_row_find(key), value);
+}
+
+/* The old release took these retired settings from others. */
+static void imply_retired(struct settings *old)
+{
+	if (!old->inherit_from_inbox)
+		imply(old, "acl.private_implicit_folders", true);
+	if (old->ldap.preset)
+		imply(old, "ldap.unique_names", true);
+	/* If it is false, no identity is checked now either. */
+	if (is_chosen(old, "sources.check_identity"))
+		imply(old, "ldap.check_identity", true);
+	if (is_chosen(old, "sources.recheck") && old->sources.recheck_ms != 0)
+		imply(old, "sources.recheck_all", true);
+}
+
+static void add_value(const struct settings *settings,
+		      const struct config_row *row, struct buf *out)
+{
+	json_t *value = config_json(settings, row);
+	char *text = json_dumps(value, JSON_ENCODE_ANY);
+
+	buf_add_str(out, text);
+	mem_free(text);
+	json_decref(value);
+}
+
+static void describe(const struct settings *old, const struct settings *new,
+		     const struct former_default *former, struct buf *out)
+{
+	const struct config_row *row = config_row_find(former->key);
+
+	buf_add_str(out, "the upgrade changes it from ");
+	add_value(old, row, out);
+	buf_add_str(out, " to ");
+	add_value(new, row, out);
+	buf_printf(out, ": %s; ", former->effect);
+	if (row->scope & CONFIG_RETIRED) {
+		buf_add_str(out, "the old behaviour cannot be kept");
+		return;
+	}
+	buf_printf(out, "to keep the old behaviour, set %s = ", row->key);
+	if (former->value == SETTINGS_NO_LIMIT)
+		buf_printf(out, "\"%s\"", row->to);
+	else
+		add_value(old, row, out);
+	buf_add_str(out, " on each node");
+}
+
+static void compare(const struct harm_check *check, uint32_t created)
+{
+	struct settings new = *check->settings;
+	struct settings old;
+	struct buf text = { 0 };
+
+	config_defaults_apply(&new, created);
+	old = new;
+	config_defaults_revert(&old, created);
+	imply_retired(&old);
+	for (size_t i = 0; i < SETTINGS_RETIRED; i++)
+		new.retired[i] = true;
+	for (size_t i = 0; i < former_defaults_count; i++) {
+		const struct former_default *former = &former_defaults[i];
+
+		if (!config_differs(config_row_find(former->key), &old, &new))
+			continue;
+		buf_clear(&text);
+		describe(&old, &new, former, &text);
+		check->warn(check->arg, former->key, buf_cstr(&text));
+		harm_find(check, former->key);
+	}
+	buf_fini(&text);
+}
+
+/*
+ * The tables are read without a lock, which would be a write. A running daemon
+ * reuses none of their pages before its next checkpoint is durable. They lack
+ * the changes since its last one.
+ */
+static struct store_env *open_directory(const char *data)
+{
+	struct store_env *env;
+	struct buf path = { 0 };
+	enum err err;
+
+	buf_printf(&path, "%s/directory", data);
+	err = tables_open_read_only(buf_cstr(&path), directory_table_names,
+				    DIRECTORY_TABLES, &env);
+	buf_fini(&path);
+	return err ? NULL : env;
+}
+
+static void check_node(struct harm_check *check,
+		       const struct identity_file *identity)
+{
+	struct store_env *env = open_directory(check->settings->data);
+	uint32_t created = identity->created_level;
+
+	if (env && store_read_begin(env, &check->directory))
+		check->directory = NULL;
+	if (created == 0 && check->directory)
+		created = upgrade_created_level(check->directory);
+	check->may_connect = !identity->outbound_off;
+	compare(check, created);
+	if (check->directory)
+		store_end(&check->directory);
+	if (env)
+		store_env_close(&env);
+}
+
+void upgrade_check_defaults(const struct settings *file, settings_fault *fault,
+			    settings_fault *warn, void *arg)
+{
+	struct harm_check check = {
+		.settings = file, .fault = fault, .warn = warn, .arg = arg
+	};
+	struct identity_file identity;
+	struct buf why = { 0 };
+
+	if (!identity_read(io_disk(), file->data, &identity, &why) &&
+	    identity.served_level == 0)
+		check_node(&check, &identity);
+	identity_fini(&identity);
+	buf_fini(&why);
+}
