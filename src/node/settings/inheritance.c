@@ -5,8 +5,7 @@
 
 #include "cluster/directory/directory_command.h"
 
-uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn unused_arg, struct slice name,
+uint8_t inheritance_privacy(const struct settings *settings, struct slice name,
 			    enum inheritance_cause cause)
 {
 	uint8_t top = settings->inherit_from_inbox ? 0 : DIRECTORY_PRIVATE_TOP;

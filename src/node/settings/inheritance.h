@@ -17,8 +17,7 @@ enum inheritance_cause {
 };
 
 /* The field `privacy` of a CREATE or RENAME that makes `name`. */
-uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn, struct slice name,
+uint8_t inheritance_privacy(const struct settings *settings, struct slice name,
 			    enum inheritance_cause cause);
 
 /*

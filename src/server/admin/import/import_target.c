@@ -140,7 +140,7 @@ static enum err look_up(struct flow *flow, struct store_txn *txn)
 	target->hidden =
 		found && !names_is_personal(name) && !target->mailbox.acl.len;
 	buf_fini(&owner);
-	target->privacy = inheritance_privacy(flow->node->settings, txn, name,
+	target->privacy = inheritance_privacy(flow->node->settings, name,
 					      INHERITANCE_SIDE_EFFECT);
 	target->found = found;
 	if (!found)

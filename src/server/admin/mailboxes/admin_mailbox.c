@@ -68,7 +68,7 @@ static bool find_local(struct admin_call *call, struct slice name,
 
 static uint8_t privacy_of(const struct admin_call *call, struct slice name)
 {
-	return inheritance_privacy(call->node->settings, call->txn, name,
+	return inheritance_privacy(call->node->settings, name,
 				   INHERITANCE_REQUEST);
 }
 

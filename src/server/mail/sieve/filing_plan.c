@@ -130,7 +130,7 @@ static void plan_create(struct planning *p, size_t action,
 	filing->create_action = (uint8_t)action;
 	filing->create_name = folder->name;
 	filing->create_privacy = inheritance_privacy(
-		p->folders.settings, p->folders.txn, folder->name,
+		p->folders.settings, folder->name,
 		names_is_owner(folder->name, filing->run.user)
 			? INHERITANCE_SIDE_EFFECT
 			: INHERITANCE_GUEST);

@@ -116,7 +116,7 @@ static uint8_t privacy_of(const struct mail_access *access,
 			  struct store_txn *txn, struct slice name)
 {
 	return DIRECTORY_BOUNDED |
-	       inheritance_privacy(access->loop->node->settings, txn, name,
+	       inheritance_privacy(access->loop->node->settings, name,
 				   is_guest(access, txn, name)
 					   ? INHERITANCE_GUEST
 					   : INHERITANCE_REQUEST);
