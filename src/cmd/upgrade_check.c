@@ -11,27 +11,24 @@
 #define STATUS_WAIT_MS 10000
 
 /* The reply to `status`, as a new reference; NULL if there is none. */
-static json_t *ask_daemon(const char *data)
+static json_t *ask_daemon(const char *socket)
 {
 	struct admin_client client;
-	struct buf path = { 0 };
 	json_t *reply = NULL;
 
-	buf_printf(&path, "%s/admin.sock", data);
-	if (!admin_client_open(&client, buf_cstr(&path))) {
+	if (!admin_client_open(&client, socket)) {
 		if (admin_client_request(&client, "status", NULL) ||
 		    !admin_client_is_readable(&client, STATUS_WAIT_MS) ||
 		    admin_client_read(&client, true, &reply))
 			reply = NULL;
 		admin_client_close(&client);
 	}
-	buf_fini(&path);
 	return reply;
 }
 
-static void check_level(const char *data, bool has_older, struct buf *why)
+static void check_level(const char *socket, bool has_older, struct buf *why)
 {
-	json_t *reply = ask_daemon(data);
+	json_t *reply = ask_daemon(socket);
 	const json_t *status = json_object_get(reply, "result");
 	json_int_t level =
 		json_integer_value(json_object_get(status, "feature_level"));
@@ -57,6 +54,7 @@ void upgrade_check_cluster(const struct settings *settings, struct buf *why)
 	if (lowest < SERVING_FLOOR)
 		buf_printf(why, OLDER_REFUSAL, buf_cstr(&who));
 	else
-		check_level(settings->data, lowest < own_feature_level(), why);
+		check_level(settings->admin_socket,
+			    lowest < own_feature_level(), why);
 	buf_fini(&who);
 }

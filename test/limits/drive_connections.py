@@ -242,7 +242,7 @@ def large_ldap_entries(site):
     ldap = site.servers.enter_context(ldap_server.Directory())
     ldap.group("staff", *(ldap.person(f"staff{n}") for n in range(
         LIMIT["EXTERNAL_USERS_MAX"])), mail="staff@example.org")
-    site.configure(ldap.preset(nested_groups=False, unique_names=False))
+    site.configure(ldap.preset(nested_groups=False))
     site.note("EXTERNAL_USERS_MAX")
     site.expect(site.deliver(message(1), ["staff@example.org"]))
     ldap.groups([f"g{n}" for n in range(LIMIT["GROUPS_OF_USER_MAX"])],

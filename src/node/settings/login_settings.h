@@ -25,8 +25,6 @@ struct settings_ldap {
 	char *base;
 	char *filter; /* base/template/ldap_filter.h */
 	char *name_attribute;
-	bool unique_names;   /* two entries with one uid are an error */
-	bool check_identity; /* accounts are bound to their entries */
 	struct settings_texts alias_attributes;
 	bool addresses_first; /* they win over names in every domain */
 	char *quota_attribute;
@@ -78,7 +76,6 @@ struct settings_sources {
 	struct settings_http_lookup http;
 	uint64_t cache_ms;   /* of a recipient that was found */
 	uint64_t recheck_ms; /* of open sessions; 0: never */
-	bool recheck_all;    /* also in LDAP and PAM */
 	bool follow;         /* see source_settings_follow */
 	uint64_t retire_ms;  /* for which a user is gone; 0: never */
 };

@@ -58,15 +58,6 @@ static void set_guard_defaults(struct settings *settings)
 	settings->keep_removed_ms = 7 * 24 * 60 * MINUTE_MS;
 	for (size_t i = 0; i < SETTINGS_RETIRED; i++)
 		settings->retired[i] = true;
-
-	settings->private_implicit_folders = true;
-	settings->strict_user_import = true;
-	settings->require_search = true;
-	settings->ldap.unique_names = true;
-	settings->ldap.check_identity = true;
-	settings->sources.recheck_all = true;
-	settings->hide_private_events = true;
-	settings->account_bounds = true;
 }
 
 /* config_defaults.c turns these off in a cluster that is older than they. */

@@ -258,7 +258,6 @@ struct settings {
 
 	bool calendar_links; /* calendars may be published */
 	bool users_addressbook;
-	bool hide_private_events;
 
 	bool admin_page; /* /admin, and logins, on the API's listeners */
 
@@ -315,11 +314,8 @@ struct settings {
 	struct settings_texts special_use[SETTINGS_FOLDERS];
 	/* A new top-level folder gets a copy of INBOX's ACL. */
 	bool inherit_from_inbox;
-	bool private_implicit_folders; /* those made as a side effect */
-	bool share_across_domains;     /* users may, with separate ones */
-	bool strict_user_import;       /* refuses lines that may be misread */
-	bool require_search; /* server/migration/migrate/left_behind.h */
-	unsigned old_server; /* enum settings_old_server */
+	bool share_across_domains; /* users may, with separate ones */
+	unsigned old_server;       /* enum settings_old_server */
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"
@@ -333,7 +329,6 @@ struct settings {
 	unsigned master_imap_port;   /* of the murder's other backends */
 
 	struct settings_limits limits;
-	bool account_bounds;   /* account_bounds.h */
 	bool confine;          /* cmd/settings/confinement.h */
 	unsigned domain_users; /* domain_bounds.h */
 
