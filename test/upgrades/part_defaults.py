@@ -5,7 +5,6 @@ import pathlib
 import re
 import subprocess
 
-import cluster
 import ldap_cases
 import murder
 from ldap_server import BASE, Directory
@@ -215,25 +214,42 @@ def the_check_fails_if_a_learned_password_cannot_be_confirmed(old):
 
 
 @from_releases(lambda level: level == 20)
-def the_check_fails_if_each_node_has_its_own_relay(old):
-    nodes = cluster.Cluster(2, settings="mail_groups = 1;",
-                            hostname="mail.example")
-    for node in nodes:
-        use(node, old.build)
-    with nodes:
-        switch_all(nodes, PREVIOUS.build)
-        await_level(nodes, lambda level: level == PREVIOUS.level)
-        node = nodes[0]
-        restart(node, PREVIOUS.build)  # takes a checkpoint
+def addresses_are_compared_only_once_all_nodes_have_the_same(old):
+    def use_ldap(node, ldap):
         config = pathlib.Path(node.config)
-        text = config.read_text()
-        config.write_text(text + 'smtp.relay = "smtp.mail.example:25";')
-        assert "local_addresses" in changes(node)
-        config.write_text(text + 'smtp.relay = "mail.example:25";')
-        status, output = check(node)
-        assert status == 1 and "smtp.relay: it names" in output, output
-        configure(node, "local_addresses = true;")
-        assert "local_addresses" not in changes(node)
+        config.write_text(texts[node.name] + plain_ldap(ldap))
+
+    def local_addresses():
+        return [defaults(node)["local_addresses"] for node in nodes]
+
+    with (Directory() as east, Directory() as west,
+          three_nodes(old.build) as nodes):
+        texts = {node.name: pathlib.Path(node.config).read_text()
+                 for node in nodes}
+        for ldap in east, west:
+            ldap.entries[ldap.person("jane")]["objectguid"] = ["jane"]
+        for node, ldap in zip(nodes, (east, east, west), strict=True):
+            use_ldap(node, ldap)
+        switch_all(nodes, NEW)
+        for node in nodes:
+            node.ctl("reload")  # waits for the node's report
+        for node in nodes:
+            assert ldap_cases.login(node, "jane") == "OK", node.name
+            with node.lmtp() as lmtp:
+                to = "nobody@example.org"
+                assert lmtp.deliver("sam@example.net", [to],
+                                    murder.message(1))[to][0] == 550
+        assert local_addresses() == [True] * 3
+
+        use_ldap(nodes[2], east)
+        nodes[2].ctl("reload")
+        until(lambda: local_addresses() == [False] * 3, local_addresses)
+        for node in nodes:
+            node.ctl("reload")
+        use_ldap(nodes[2], west)
+        restart(nodes[2], NEW)
+        nodes[2].ctl("reload")
+        assert local_addresses() == [False] * 3
 
 
 def assert_all_serve(nodes, ldap, stage):

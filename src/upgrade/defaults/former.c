@@ -26,8 +26,8 @@ const struct former_default former_defaults[] = {
 	  "mail that expiry or an administrator removes takes space that "
 	  "long" },
 	{ "local_addresses", 21, true,
-	  "a node defers mail and logins unless most nodes have its addresses "
-	  "of account sources, the relay and users' scripts" },
+	  "once all nodes have the same addresses of account sources, the "
+	  "relay and users' scripts, one that differs defers mail and logins" },
 	{ "sieve.restrict_from", 22, false,
 	  "scripts send mail only in their user's name" },
 	{ "acl.share_across_domains", 22, true,

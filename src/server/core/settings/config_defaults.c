@@ -66,10 +66,12 @@ void config_defaults_apply(struct settings *settings, uint32_t created)
 			take_former(settings, &former_defaults[i], created);
 }
 
-void config_defaults_revert(struct settings *settings, uint32_t created)
+void config_defaults_revert(struct settings *settings, uint32_t created,
+			    const char *key)
 {
 	for (size_t i = 0; i < former_defaults_count; i++)
-		take_former(settings, &former_defaults[i], created);
+		if (!key || strcmp(former_defaults[i].key, key) == 0)
+			take_former(settings, &former_defaults[i], created);
 }
 
 bool config_default_varies(const struct config_row *row)

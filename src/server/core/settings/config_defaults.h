@@ -10,8 +10,10 @@
 /* Makes the values in force from those of the file. */
 void config_defaults_apply(struct settings *settings, uint32_t created);
 
-/* Makes from the values in force those that release 0.26 would have. */
-void config_defaults_revert(struct settings *settings, uint32_t created);
+/* Makes from the values in force those that release 0.26 would have; with a
+ * `key`, only that one. */
+void config_defaults_revert(struct settings *settings, uint32_t created,
+			    const char *key);
 
 /* May the row's default be another than that of settings_init? */
 bool config_default_varies(const struct config_row *row);

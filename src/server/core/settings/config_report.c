@@ -16,6 +16,7 @@
 #include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "base/pack.h"
+#include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "server/core/settings/config_json.h"
 
@@ -289,15 +290,23 @@ void config_report_digests(const struct settings *settings,
 			   const struct config_files *files, struct buf *out)
 {
 	struct entry entries[SETTINGS_ROWS_MAX];
+	struct settings with_hosts = *settings;
 	size_t count = 0;
 
+	with_hosts.local_addresses = false;
 	for (size_t i = 0; i < config_schema_count; i++) {
 		const struct config_row *row = &config_schema[i];
 
+		MUST(count + 2 <= ARRAY_LEN(entries));
 		if (!(row->scope & CONFIG_LOCAL))
 			entries[count++] = (struct entry){
 				id_of(row), config_digest(settings, files, row)
 			};
+		if (row->scope & CONFIG_ADDRESS)
+			entries[count++] =
+				(struct entry){ ~id_of(row),
+						config_digest(&with_hosts,
+							      files, row) };
 	}
 	qsort(entries, count, sizeof(*entries), order_entries);
 	pack_u8(out, REPORT_VERSION);
@@ -360,10 +369,9 @@ bool config_report_listeners(struct slice digests, uint8_t *listeners_r)
 	return unpack_ok(&in) && version == REPORT_VERSION;
 }
 
-bool config_report_digest(struct slice digests, const struct config_row *row,
-			  uint64_t *digest_r)
+static bool find_digest(struct slice digests, uint32_t wanted,
+			uint64_t *digest_r)
 {
-	uint32_t wanted = id_of(row);
 	size_t low = 0;
 	size_t high = digests.len < DIGESTS_HEAD
 			      ? 0
@@ -384,6 +392,18 @@ bool config_report_digest(struct slice digests, const struct config_row *row,
 			high = middle;
 	}
 	return false;
+}
+
+bool config_report_digest(struct slice digests, const struct config_row *row,
+			  uint64_t *digest_r)
+{
+	return find_digest(digests, id_of(row), digest_r);
+}
+
+bool config_report_address(struct slice digests, const struct config_row *row,
+			   uint64_t *digest_r)
+{
+	return find_digest(digests, ~id_of(row), digest_r);
 }
 
 static bool find_value(struct slice values, const struct config_row *row,

@@ -85,6 +85,10 @@ must_use bool config_report_listeners(struct slice digests,
 must_use bool config_report_digest(struct slice digests,
 				   const struct config_row *row,
 				   uint64_t *digest_r);
+/* The digest of a CONFIG_ADDRESS row as if local_addresses were false. */
+must_use bool config_report_address(struct slice digests,
+				    const struct config_row *row,
+				    uint64_t *digest_r);
 must_use bool config_report_number(struct slice values,
 				   const struct config_row *row,
 				   uint64_t *number_r);

@@ -36,6 +36,7 @@ void electorate_read(struct electorate *electorate, const struct node *node,
 
 	electorate->node = node;
 	electorate->count = 0;
+	electorate->is_partial = false;
 	directory_member_walk(&walk, txn);
 	while (electorate->count < PEERS_MAX &&
 	       directory_member_next(&walk, &member)) {
@@ -46,6 +47,7 @@ void electorate_read(struct electorate *electorate, const struct node *node,
 		if (member.state == DIRECTORY_MEMBER_REMOVED)
 			continue;
 		has_reported = read_parts(txn, member.node, voter->parts);
+		electorate->is_partial |= !has_reported;
 		voter->node = member.node;
 		voter->name = member.name;
 		voter->is_self = member.node == node->identity.node;
@@ -125,6 +127,32 @@ bool electorate_is_unanimous(const struct electorate *electorate,
 		*digest_r = vote;
 	}
 	return has_any;
+}
+
+bool electorate_has_same_addresses(const struct electorate *electorate)
+{
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+		bool has_any = false;
+		uint64_t first = 0;
+
+		for (unsigned k = 0;
+		     (row->scope & CONFIG_ADDRESS) && k < electorate->count;
+		     k++) {
+			const struct voter *voter = &electorate->voters[k];
+			uint64_t vote;
+
+			if (!(voter->uses & row->scope))
+				continue;
+			if (!config_report_address(voter->parts[CONFIG_DIGESTS],
+						   row, &vote) ||
+			    (has_any && vote != first))
+				return false;
+			has_any = true;
+			first = vote;
+		}
+	}
+	return !electorate->is_partial;
 }
 
 /* `none_counts`: also a vote for having no such file. */

@@ -25,11 +25,15 @@ struct electorate {
 		struct slice parts[CONFIG_PARTS]; /* own ones may be empty */
 	} voters[PEERS_MAX];
 	unsigned count;
+	bool is_partial; /* some member has not reported */
 };
 
 /* `txn` is of the directory. */
 void electorate_read(struct electorate *electorate, const struct node *node,
 		     const struct settings *settings, struct store_txn *txn);
+
+/* Have all members reported the same addresses, whatever local_addresses is? */
+bool electorate_has_same_addresses(const struct electorate *electorate);
 
 /* Does the voter use the row, and have another digest for it? */
 bool voter_differs(const struct voter *voter, const struct config_row *row,

@@ -34,7 +34,8 @@ struct settings_watch {
 	const struct settings *file;
 	struct version *versions;
 	uint32_t created;
-	bool reports_former; /* former_defaults_are_in_use */
+	bool reports_former;  /* former_defaults_are_in_use */
+	bool keeps_addresses; /* the former default of local_addresses */
 	bool only_votes;
 	bool has_read; /* the directory, at the last attempt */
 
@@ -116,21 +117,43 @@ static uint64_t now_ms(const struct settings_watch *watch)
 
 /*
  * Beside release 0.26, a node reports the defaults that those nodes have, or
- * each would find that the settings differ. It also keeps their
- * local_addresses, which decides how other settings are compared.
+ * each would find that the settings differ.
  */
 static void take_own(struct settings_watch *watch, struct settings *settings_r)
 {
-	const struct config_row *row = config_row_find("local_addresses");
-
 	memcpy(&watch->own, watch->file, sizeof(watch->own));
 	config_defaults_apply(&watch->own, watch->created);
+	if (watch->keeps_addresses)
+		config_defaults_revert(&watch->own, watch->created,
+				       "local_addresses");
 	memcpy(settings_r, &watch->own, sizeof(*settings_r));
-	if (!watch->reports_former)
-		return;
-	config_defaults_revert(&watch->own, watch->created);
-	settings_r->local_addresses = watch->own.local_addresses;
-	config_set_origin(settings_r, row, config_origin(&watch->own, row));
+	if (watch->reports_former)
+		config_defaults_revert(&watch->own, watch->created, NULL);
+}
+
+/*
+ * Nodes with addresses of their own would outvote each other. So addresses are
+ * compared only once all have had the same; the node's own report remembers it.
+ */
+static bool compares_addresses(const struct settings_watch *watch,
+			       struct store_txn *txn)
+{
+	const struct config_row *row = config_row_find("local_addresses");
+	const struct config_files files = settings_watch_files(watch);
+	struct settings comparing = *watch->file;
+	struct electorate electorate;
+	uint64_t digest;
+
+	comparing.local_addresses = false;
+	electorate_read(&electorate, watch->node, &comparing, txn);
+	for (unsigned i = 0; i < electorate.count; i++)
+		if (electorate.voters[i].is_self &&
+		    config_report_digest(
+			    electorate.voters[i].parts[CONFIG_DIGESTS], row,
+			    &digest) &&
+		    digest == config_digest(&comparing, &files, row))
+			return true;
+	return electorate_has_same_addresses(&electorate);
 }
 
 static void note_agreement(struct settings_watch *watch,
@@ -165,6 +188,8 @@ static bool read_directory(struct settings_watch *watch,
 	if (is_member && !store_txn_error(txn)) {
 		watch->created = created;
 		watch->reports_former = reports_former;
+		watch->keeps_addresses =
+			reports_former || !compares_addresses(watch, txn);
 		watch->only_votes = trust_restricts_self(node, txn);
 		take_own(watch, settings_r);
 		electorate_read(&electorate, node, &watch->own, txn);
@@ -213,7 +238,8 @@ void settings_watch_refresh(struct settings_watch *watch)
 		return;
 	resolve(watch);
 	note_in_identity(watch);
-	settings_report_start(&watch->report);
+	if (watch->created != UINT32_MAX)
+		settings_report_start(&watch->report);
 	if (watch->node->settings != before)
 		node_announce(&watch->node->events,
 			      NODE_EVENT_SETTINGS_CHANGED);

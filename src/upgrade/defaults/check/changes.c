@@ -80,7 +80,7 @@ static void compare(const struct harm_check *check, uint32_t created)
 
 	config_defaults_apply(&new, created);
 	old = new;
-	config_defaults_revert(&old, created);
+	config_defaults_revert(&old, created, NULL);
 	imply_retired(&old);
 	for (size_t i = 0; i < SETTINGS_RETIRED; i++)
 		new.retired[i] = true;

@@ -19,8 +19,6 @@
 #include "io/net/addr.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/external/source.h"
-#include "server/core/settings/config_json.h"
-#include "server/core/settings/config_report.h"
 
 #define NAMES_SHOWN_MAX 10
 #define CONNECT_TIMEOUT_S 5
@@ -211,85 +209,10 @@ static void probe_backends(const struct harm_check *check, const char *key)
 	buf_fini(&why);
 }
 
-/* ---- local_addresses ---- */
-
-static bool is_host_octet(char octet)
-{
-	return octet != '\0' && !strchr("\"/:@[]", octet);
-}
-
-/* `text` is the JSON of addresses or URLs. */
-static bool names_host(const char *text, const char *host)
-{
-	size_t len = strlen(host);
-
-	if (len == 0 || strcmp(host, "localhost") == 0 ||
-	    strcmp(host, "::1") == 0 ||
-	    slice_has_prefix(slice_str(host), SLICE_LIT("127.")))
-		return false;
-	for (const char *at = strcasestr(text, host); at;
-	     at = strcasestr(at + 1, host))
-		if (at > text && !is_host_octet(at[-1]) &&
-		    !is_host_octet(at[len]))
-			return true;
-	return false;
-}
-
-static bool names_this_node(const struct settings *settings,
-			    const struct config_row *row)
-{
-	json_t *value = config_json(settings, row);
-	char *text = json_dumps(value, JSON_ENCODE_ANY);
-	const char *address = settings->cluster_address;
-	struct io_place place;
-	bool names = names_host(text, settings->hostname) ||
-		     (address && !io_place_parse(slice_str(address), &place) &&
-		      names_host(text, place.host));
-
-	mem_free(text);
-	json_decref(value);
-	return names;
-}
-
-static bool has_several_members(struct store_txn *txn)
-{
-	struct directory_member member;
-	struct directory_walk walk;
-	unsigned count = 0;
-
-	directory_member_walk(&walk, txn);
-	while (directory_member_next(&walk, &member))
-		count += member.state != DIRECTORY_MEMBER_REMOVED;
-	directory_walk_end(&walk);
-	return count > 1;
-}
-
-/* Other nodes do not report their addresses, so only this sign is known. */
-static void probe_addresses(const struct harm_check *check)
-{
-	if (!check->directory || !has_several_members(check->directory))
-		return;
-	for (size_t i = 0; i < config_schema_count; i++) {
-		const struct config_row *row = &config_schema[i];
-
-		if ((row->scope & CONFIG_ADDRESS) &&
-		    !config_is_exempt(check->settings, row) &&
-		    names_this_node(check->settings, row))
-			check->fault(
-				check->arg, row->key,
-				"it names this node's own host, and mail would "
-				"be deferred if each node has its own; set "
-				"local_addresses = true on each node, or false "
-				"if all have this value");
-	}
-}
-
 void harm_find(const struct harm_check *check, const char *key)
 {
 	if (strcmp(key, "ldap.unique_names") == 0)
 		probe_ldap(check, key);
 	else if (strcmp(key, "login.confirm_learned") == 0)
 		probe_backends(check, key);
-	else if (strcmp(key, "local_addresses") == 0)
-		probe_addresses(check);
 }
