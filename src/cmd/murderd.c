@@ -35,6 +35,7 @@
 #include "server/daemon/sandbox_jobs.h"
 #include "server/core/settings/config_schema.h"
 #include "upgrade/defaults/check/changes.h"
+#include "upgrade/roles/roles_check.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -209,6 +210,7 @@ static int run_check(const struct options *options,
 	if (why.len > 0)
 		on_check_fault(&check, "upgrade", buf_cstr(&why));
 	buf_fini(&why);
+	upgrade_check_roles(settings, on_check_warning, &check);
 	return check.status;
 }
 

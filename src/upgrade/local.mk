@@ -19,3 +19,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/upgrade/defaults/check/harm.c src/upgrade/defaults/check/harm.h
 
 # Roles of nodes.
+src_server_libserver_a_SOURCES += \
+	src/upgrade/roles/roles_check.c \
+	src/upgrade/roles/roles_check.h \
+	src/upgrade/roles/roles_upgrade.c \
+	src/upgrade/roles/roles_upgrade.h

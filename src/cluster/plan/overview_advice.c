@@ -3,7 +3,6 @@
  * about unreachable nodes and about roles (overview.h).
  */
 #include "base/feature/feature.h"
-#include "cluster/directory/members/roles.h"
 #include "cluster/plan/needs.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_readers.h"
@@ -117,33 +116,16 @@ static void advise_roles(const struct plan_cluster *cluster, struct buf *out)
 		else if (!(member->roles & DIRECTORY_ROLE_WITNESS))
 			others++;
 	}
-	if (others == 0 || !level_has(cluster->feature_level, FEATURE_ROLES))
-		return;
-	if (!cluster->roles_enforced)
-		buf_add_str(out,
-			    "roles are not enforced: users can log in at nodes "
-			    "without the role frontend; see `murderctl help "
-			    "enforce-roles`\n");
-	else if (frontends == 0)
+	if (others > 0 && frontends == 0 && cluster->roles_enforced)
 		buf_add_str(out, "no node has the role frontend: only proxies "
 				 "and administrators can log in\n");
-}
-
-static void advise_trust(const struct plan_cluster *cluster, struct buf *out)
-{
-	if (cluster->roles_strict ||
-	    !level_has(cluster->feature_level, FEATURE_TRUST_BY_ROLE))
-		return;
-	for (unsigned i = 0; i < cluster->member_count; i++) {
-		const struct plan_member *member = &cluster->members[i];
-
-		if (member->state == DIRECTORY_MEMBER_REMOVED ||
-		    (roles_shown(member->roles) & DIRECTORY_ROLE_MASTER))
-			continue;
-		buf_add_str(out, "every node can administer the cluster; see "
-				 "`murderctl help enforce-roles`\n");
-		return;
-	}
+	if (cluster->roles_reasons.len > 0 && !cluster->roles_strict)
+		buf_printf(
+			out,
+			"the upgrade waits before it makes the roles "
+			"strict:\n%.*s  remedy: do that, or accept the "
+			"change with `murderctl node enforce-roles strict`\n",
+			SLICE_FMT(cluster->roles_reasons));
 }
 
 void overview_advice(const struct plan_cluster *cluster, struct buf *out)
@@ -151,7 +133,6 @@ void overview_advice(const struct plan_cluster *cluster, struct buf *out)
 	advise_unreachable(cluster, out);
 	advise_spares(cluster, out);
 	advise_roles(cluster, out);
-	advise_trust(cluster, out);
 	plan_describe_readers(cluster, out);
 	upgrade_describe(cluster, out);
 }

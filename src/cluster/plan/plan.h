@@ -185,6 +185,8 @@ struct plan_cluster {
 	bool awaits_upgrade;      /* the node that looks does; for `status` */
 	bool three_voters;        /* PLACEMENT_THREE_VOTERS */
 	struct slice leader_zone; /* preferred; empty: none */
+
+	struct slice roles_reasons; /* roles_upgrade_reasons */
 };
 
 /* Settings of the directory: a decimal number, and of new mail groups .. */

@@ -174,6 +174,7 @@ enum err plan_load(struct plan_cluster *cluster, struct store_txn *txn,
 	cluster->feature_level = counters.feature_level;
 	cluster->roles_enforced = roles_are_enforced(txn);
 	cluster->roles_strict = roles_are_strict(txn);
+	cluster->roles_reasons = arena_slice(arena, roles_upgrade_reasons(txn));
 	cluster->level_held = upgrade_is_held(txn);
 	load_members(cluster, txn, arena);
 	load_groups(cluster, txn, arena);

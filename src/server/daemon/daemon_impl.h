@@ -30,6 +30,7 @@ struct daemon {
 	struct reparse *reparse;
 	struct binder *binder; /* binds accounts to their users */
 	struct ref_indexer *ref_indexer;
+	struct roles_upgrade *roles_upgrade;
 	struct second_opinions *second_opinions;
 	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct expirer *expirer;   /* expunges old mail */

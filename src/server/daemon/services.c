@@ -88,6 +88,7 @@
 #include "server/mail/mailbox/mail_service.h"
 #include "server/admin/sources/follower.h"
 #include "server/admin/users/binder.h"
+#include "upgrade/roles/roles_upgrade.h"
 
 /*
  * Services start and stop from top to bottom and are freed from bottom to top,
@@ -234,6 +235,8 @@
 	      detacher_is_busy, detacher_free) \
 	BASIC(server, placement, placement_new, placement_stop, \
 	      placement_is_busy, placement_free) \
+	X(daemon, roles_upgrade, roles_upgrade_new, roles_upgrade_stop, \
+	  roles_upgrade_is_busy, roles_upgrade_free) \
 	X(server, balancer, balancer_new, balancer_stop, \
 	  balancer_is_busy, balancer_free) \
 	BASIC(server, readiness, readiness_new, readiness_stop, \

@@ -68,19 +68,13 @@ def roles_change_while_clients_work():
 
 
 @test
-def an_upgrade_locks_no_user_out():
-    with murder.Node(env={"MURDER_TUNE": "feature_level=5"}) as node:
+def an_operator_turns_the_roles_off_and_on():
+    with murder.Node() as node:
         node.user("john")
         node.ctl("node", "set-roles", "n1", "master,backend")
-        status, answer = node.try_ctl("node", "enforce-roles", "on")
-        assert status == 1 and "older release" in answer["text"], answer
-        node.stop()
-        node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 6, "level 6",
-              120)
+        node.ctl("node", "enforce-roles", "off")
         john, reply = log_in(node, "john")
         assert reply.startswith("OK") and not node.status()["roles_enforced"]
-        assert "enforce-roles" in node.ctl_text("status")
 
         assert node.try_ctl("node", "enforce-roles", "yes")[0] == 1
         node.ctl("node", "enforce-roles", "on")

@@ -324,26 +324,6 @@ def a_frontend_restores_no_password_of_an_administrator():
 
 
 @test
-def an_upgraded_cluster_chooses():
-    if not murder.has_faults():
-        return
-    with cluster.Cluster(1, "mail_groups = 1;",
-                         env={"MURDER_TUNE": "feature_level=21"}) as nodes:
-        master, front = nodes[0], nodes.add_frontend()
-        assert "older release" in str(master.try_ctl("node", "enforce-roles",
-                                                     "strict"))
-        for node in master, front:
-            node.stop()
-            node.start(env={"MURDER_TUNE": ""}, init=False)
-        until(lambda: "can administer" in front.run_ctl("status").stdout,
-              front.diagnosis, WAIT_S, interval=0.2)
-        front.ctl("token", "create", "n3")
-        master.ctl("node", "enforce-roles", "strict")
-        until(lambda: "use a master" in front.run_ctl(
-            "token", "create", "n4").stderr, front.diagnosis, interval=0.5)
-
-
-@test
 def a_backend_recovers_its_groups_and_becomes_no_master():
     roles = {"m1": "master,frontend", "b1": "backend", "b2": "backend"}
     with layouts.Site(layouts.Layout("small", roles)) as site:

@@ -77,6 +77,16 @@ bool roles_are_strict(struct store_txn *txn)
 	       slice_eq(value, SLICE_LIT(ROLES_SETTING_STRICT));
 }
 
+struct slice roles_upgrade_reasons(struct store_txn *txn)
+{
+	struct slice value;
+
+	return directory_setting_find(txn, SLICE_LIT(ROLES_SETTING_REASONS),
+				      &value)
+		       ? value
+		       : SLICE_NONE;
+}
+
 bool roles_admit_users(struct store_txn *txn, uint32_t node)
 {
 	struct directory_member member;

@@ -2,9 +2,7 @@
  * What the roles of a member mean: whom it admits and which nodes it connects
  * to (docs/topologies.md).
  *
- * Both apply only while the roles are enforced. A cluster that was created
- * below FEATURE_ROLES may have clients on any node and firewalls that
- * expect any link, so its administrator turns enforcement on.
+ * Both apply only while the roles are enforced, which an operator can turn off.
  */
 #ifndef CLUSTER_ROLES_H
 #define CLUSTER_ROLES_H
@@ -18,7 +16,15 @@
 /* A setting of the directory. The roles are enforced while it is set. */
 #define ROLES_SETTING "enforce_roles"
 #define ROLES_SETTING_ON "on"
-#define ROLES_SETTING_STRICT "strict" /* from FEATURE_TRUST_BY_ROLE */
+#define ROLES_SETTING_STRICT "strict"
+
+/*
+ * For the converter that makes roles strict: an operator has chosen a state,
+ * and why the converter waits. Neither is restored.
+ */
+#define ROLES_UPGRADE_PREFIX ROLES_SETTING "."
+#define ROLES_SETTING_CHOSEN ROLES_UPGRADE_PREFIX "chosen"
+#define ROLES_SETTING_REASONS ROLES_UPGRADE_PREFIX "reasons"
 
 /* A witness has exactly these roles. It is shown as "witness" alone. */
 #define ROLES_WITNESS                                     \
@@ -47,6 +53,9 @@ bool roles_are_enforced(struct store_txn *txn);
 
 /* Do they also limit what a member may propose and read (trust.h)? */
 bool roles_are_strict(struct store_txn *txn);
+
+/* Why the converter waits: indented lines, or nothing. */
+struct slice roles_upgrade_reasons(struct store_txn *txn);
 
 /* May users who are neither proxies nor administrators log in at `node`? */
 bool roles_admit_users(struct store_txn *txn, uint32_t node);

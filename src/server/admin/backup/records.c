@@ -98,7 +98,8 @@ static bool describes_layout(struct slice name)
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (slice_eq(name, slice_str(names[i])))
 			return true;
-	return slice_has_prefix(name, SLICE_LIT(LOST_NODE_PREFIX));
+	return slice_has_prefix(name, SLICE_LIT(LOST_NODE_PREFIX)) ||
+	       slice_has_prefix(name, SLICE_LIT(ROLES_UPGRADE_PREFIX));
 }
 
 static enum err plan_setting(struct record_step *step)

@@ -8,12 +8,11 @@
 
 static void store(struct admin_call *call)
 {
-	bool strict = admin_is(call, "state", "strict");
+	/* "on" never widens access. */
+	bool strict = admin_is(call, "state", "strict") ||
+		      roles_are_strict(call->txn);
 	struct slice value = SLICE_NONE;
 
-	if (!admin_has(call, strict ? FEATURE_TRUST_BY_ROLE : FEATURE_ROLES))
-		return;
-	strict |= roles_are_strict(call->txn); /* "on" never widens access */
 	if (!admin_is(call, "state", "off"))
 		value = slice_str(strict ? ROLES_SETTING_STRICT
 					 : ROLES_SETTING_ON);
@@ -21,6 +20,12 @@ static void store(struct admin_call *call)
 			  admin_done);
 }
 
+static void read_state(struct admin_call *call)
+{
+	admin_read_directory(call, store);
+}
+
+/* The choice is recorded first, so that no upgrade overrides it. */
 void admin_enforce_roles(struct admin_call *call)
 {
 	struct slice state;
@@ -30,7 +35,9 @@ void admin_enforce_roles(struct admin_call *call)
 	if (slice_eq(state, SLICE_LIT("strict")) ||
 	    slice_eq(state, SLICE_LIT("on")) ||
 	    slice_eq(state, SLICE_LIT("off")))
-		admin_read_directory(call, store);
+		admin_put_setting(call, ROLES_SETTING_CHOSEN,
+				  SLICE_LIT(ROLES_SETTING_ON),
+				  "node enforce-roles", read_state);
 	else
 		admin_fail(call, ERR_INVALID,
 			   "enforce-roles needs strict, on or off");
