@@ -496,7 +496,8 @@ the local node.
 	administrators and proxies. A witness can neither administer the cluster nor
 	read mail, even where this page says "any node". Only *off* ends it. Roles
 	are strict by default; *status --json* shows that as *roles_strict*.
-	What this command sets lasts through upgrades.
+	What this command sets lasts through upgrades. If *status* says that an upgrade
+	waits to make the roles strict, *strict* ends that wait.
 
 *upgrade hold*
 	Keep the cluster's feature level even when all nodes run a newer release, so

@@ -34,8 +34,7 @@
 #include "server/daemon/daemon.h"
 #include "server/daemon/sandbox_jobs.h"
 #include "server/core/settings/config_schema.h"
-#include "upgrade/defaults/check/changes.h"
-#include "upgrade/roles/roles_check.h"
+#include "upgrade/check/check.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -204,13 +203,11 @@ static int run_check(const struct options *options,
 
 	config_probe(settings, on_check_fault, on_check_warning, &check);
 	config_find_retired(settings, on_check_warning, &check);
-	upgrade_check_defaults(settings, on_check_fault, on_check_warning,
-			       &check);
+	upgrade_check_node(settings, on_check_fault, on_check_warning, &check);
 	upgrade_check_cluster(settings, &why);
 	if (why.len > 0)
 		on_check_fault(&check, "upgrade", buf_cstr(&why));
 	buf_fini(&why);
-	upgrade_check_roles(settings, on_check_warning, &check);
 	return check.status;
 }
 

@@ -13,14 +13,14 @@ src_server_libserver_a_SOURCES += \
 src_node_libnode_a_SOURCES += \
 	src/upgrade/defaults/created.c src/upgrade/defaults/created.h \
 	src/upgrade/defaults/former.c src/upgrade/defaults/former.h
-src_cmd_libcmd_a_SOURCES += \
-	src/upgrade/defaults/check/changes.c \
-	src/upgrade/defaults/check/changes.h \
-	src/upgrade/defaults/check/harm.c src/upgrade/defaults/check/harm.h
 
 # Roles of nodes.
 src_server_libserver_a_SOURCES += \
-	src/upgrade/roles/roles_check.c \
-	src/upgrade/roles/roles_check.h \
 	src/upgrade/roles/roles_upgrade.c \
 	src/upgrade/roles/roles_upgrade.h
+
+# What `murderd --check` says of them.
+src_cmd_libcmd_a_SOURCES += \
+	src/upgrade/check/changes.c src/upgrade/check/changes.h \
+	src/upgrade/check/check.c src/upgrade/check/check.h \
+	src/upgrade/check/harm.c src/upgrade/check/harm.h

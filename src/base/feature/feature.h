@@ -37,15 +37,4 @@ static inline bool level_has(uint32_t level, enum feature feature)
 	return level >= feature_level(feature);
 }
 
-/*
- * Why the feature cannot be used yet, and what to do: "feature level 19 is
- * needed for JMAP: some nodes run an older release, ...". A static text.
- */
-const char *feature_refusal(enum feature feature);
-
-/* How each refusal ends; also for a command that has a level of its own. */
-#define FEATURE_ADVICE                                                    \
-	"some nodes run an older release, or the level is held; upgrade " \
-	"them, then run `murderctl upgrade finish`"
-
 #endif

@@ -47,14 +47,6 @@ bool admin_text(struct admin_call *call, const char *name, struct slice *text_r)
 			  name);
 }
 
-bool admin_has(struct admin_call *call, enum feature feature)
-{
-	if (node_has(call->node, feature))
-		return true;
-	return admin_fail(call, ERR_UNAVAILABLE, "%s",
-			  feature_refusal(feature));
-}
-
 /* ---- reading the directory ---- */
 
 #define READ_FAILED "cannot read on this node: %s; see `murderctl status`"

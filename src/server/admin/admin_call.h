@@ -325,9 +325,6 @@ enum err admin_end_txn(struct admin_call *call);
 
 /* ---- checks and changes that commands share ---- */
 
-/* Has the cluster the feature? False: the call has failed. */
-must_use bool admin_has(struct admin_call *call, enum feature feature);
-
 /* Adds what concerns the whole cluster to `result`, and ends the call. */
 void admin_cluster(struct admin_call *call, json_t *result);
 

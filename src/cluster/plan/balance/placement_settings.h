@@ -32,7 +32,7 @@ struct placement_switches {
 	bool cancelled;
 };
 
-/* `is_new`: the cluster was created at FEATURE_PLACEMENT or later. */
+/* `is_new`: placement is on by default (upgrade_keeps_closed). */
 struct placement_switches placement_switches_get(struct store_txn *txn,
 						 bool is_new);
 

@@ -1,8 +1,8 @@
 /*
  * Finds out whether a new default would stop logins or mail at this site.
  */
-#ifndef UPGRADE_DEFAULTS_HARM_H
-#define UPGRADE_DEFAULTS_HARM_H
+#ifndef UPGRADE_CHECK_HARM_H
+#define UPGRADE_CHECK_HARM_H
 
 #include "node/settings/settings.h"
 

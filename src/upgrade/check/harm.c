@@ -1,7 +1,7 @@
 /*
  * One probe for each new default that can stop logins or mail (harm.h).
  */
-#include "upgrade/defaults/check/harm.h"
+#include "upgrade/check/harm.h"
 
 #include <netdb.h>
 #include <stdio.h>

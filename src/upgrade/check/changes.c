@@ -1,17 +1,12 @@
 /*
  * Compares the settings of the old release with this one's (changes.h).
  */
-#include "upgrade/defaults/check/changes.h"
+#include "upgrade/check/changes.h"
 
+#include "base/buf.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_row.h"
-#include "io/disk.h"
-#include "node/core/identity.h"
-#include "raft/apply/tables.h"
 #include "server/core/settings/config_defaults.h"
 #include "server/core/settings/config_json.h"
-#include "upgrade/defaults/check/harm.h"
-#include "upgrade/defaults/created.h"
 #include "upgrade/defaults/former.h"
 
 static bool is_chosen(const struct settings *settings, const char *key)
@@ -72,7 +67,7 @@ static void describe(const struct settings *old, const struct settings *new,
 	buf_add_str(out, " on each node");
 }
 
-static void compare(const struct harm_check *check, uint32_t created)
+void changes_find(const struct harm_check *check, uint32_t created)
 {
 	struct settings new = *check->settings;
 	struct settings old;
@@ -95,56 +90,4 @@ static void compare(const struct harm_check *check, uint32_t created)
 		harm_find(check, former->key);
 	}
 	buf_fini(&text);
-}
-
-/*
- * The tables are read without a lock, which would be a write. A running daemon
- * reuses none of their pages before its next checkpoint is durable. They lack
- * the changes since its last one.
- */
-static struct store_env *open_directory(const char *data)
-{
-	struct store_env *env;
-	struct buf path = { 0 };
-	enum err err;
-
-	buf_printf(&path, "%s/directory", data);
-	err = tables_open_read_only(buf_cstr(&path), directory_table_names,
-				    DIRECTORY_TABLES, &env);
-	buf_fini(&path);
-	return err ? NULL : env;
-}
-
-static void check_node(struct harm_check *check,
-		       const struct identity_file *identity)
-{
-	struct store_env *env = open_directory(check->settings->data);
-	uint32_t created = identity->created_level;
-
-	if (env && store_read_begin(env, &check->directory))
-		check->directory = NULL;
-	if (created == 0 && check->directory)
-		created = upgrade_created_level(check->directory);
-	check->may_connect = !identity->outbound_off;
-	compare(check, created);
-	if (check->directory)
-		store_end(&check->directory);
-	if (env)
-		store_env_close(&env);
-}
-
-void upgrade_check_defaults(const struct settings *file, settings_fault *fault,
-			    settings_fault *warn, void *arg)
-{
-	struct harm_check check = {
-		.settings = file, .fault = fault, .warn = warn, .arg = arg
-	};
-	struct identity_file identity;
-	struct buf why = { 0 };
-
-	if (!identity_read(io_disk(), file->data, &identity, &why) &&
-	    identity.served_level == 0)
-		check_node(&check, &identity);
-	identity_fini(&identity);
-	buf_fini(&why);
 }
