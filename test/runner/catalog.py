@@ -91,7 +91,7 @@ def later_builds(kind):
                    "build/product")
     yield Make("build/sim", kind, ["test/sim/murdersim"], "build/product")
     yield Configure("dist")
-    yield Build("build/last-release", ["test/upgrade", "--build", "short"])
+    yield Build("build/ci-releases", ["test/upgrade", "--build", "short"])
     yield Build("build/old-releases", ["test/upgrade", "--build"])
     yield Make("build/replay", kind, [UNOPTIMIZED, "fuzz-programs"],
                "build/product")
@@ -143,7 +143,7 @@ def jepsen_tests():
 def daemon_tests():
     for path in find("test/upgrades/part_*.py"):
         part = stem(path).removeprefix("part_")
-        old = ("build/last-release" if part in ("short", "site")
+        old = ("build/ci-releases" if part in ("short", "site")
                else "build/old-releases")
         yield Script("upgrade/" + part, ["test/upgrade", part], [old, *DAEMON],
                      LONG_S)

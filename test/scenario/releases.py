@@ -84,6 +84,5 @@ class Release(typing.NamedTuple):
         return folder
 
 
-RELEASES = (Release("526945c", 4), Release("d5103ac2", 8),
-            Release("6a42063d", 10), Release("ea0ec8df", 20),
-            Release("ee781132", 26))
+RELEASES = (Release("526945c", 4), Release("6a42063d", 10),
+            Release("ea0ec8df", 20), Release("ee781132", 26))

@@ -2,11 +2,11 @@
 
 import re
 
-import level_8
+import level_10
 import level_20
 import murder
 from murder import message, ok
-from rig import text_file, three_nodes, use
+from rig import assert_replicas_agree, text_file, three_nodes, use
 
 USERS = ("john", "Mary", "first.last@example.org")
 # Names that a later release would refuse, or take for another user.
@@ -19,7 +19,7 @@ DUMP = "user.far\t0 be9.example.org!default far\tlrswipkxtecda\t\n"
 
 def extras(old):
     """The modules with what this release can store besides mail."""
-    return [module for module in (level_8, level_20)
+    return [module for module in (level_10, level_20)
             if old.level >= module.LEVEL]
 
 
@@ -144,6 +144,19 @@ def assert_same(node, seen, wanted):
 def assert_shows(nodes, old, wanted):
     for node in nodes:
         assert_same(node, view(node, old), wanted)
+
+
+def assert_goes_on(nodes, old):
+    """The upgraded cluster can work with the old data."""
+    first, *_, last = nodes.living()
+    if level_10 in extras(old):
+        level_10.assert_kept_mail_returns(first)
+    work(last, old, 200)
+    assert_replicas_agree(nodes)
+    # verify reports the odd names, and nothing else
+    for name in {"mary", "anyone"}.intersection(users_of(old)):
+        first.ctl("user", "remove", name)
+    first.verify()
 
 
 def backed_up(node, old):

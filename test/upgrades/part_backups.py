@@ -1,6 +1,6 @@
 """Backups of an old release are restored and continued."""
 
-import level_8
+import level_10
 import level_20
 from contents import assert_restores, backed_up, fill, one_node, work
 from rig import NEW, await_level, from_releases, restart
@@ -23,7 +23,7 @@ def restore_and_continue(old, is_encrypted):
         assert node.try_ctl("backup", "verify", backup)[0] == is_encrypted
 
 
-@from_releases(lambda level: level >= level_8.LEVEL)
+@from_releases(lambda level: level >= level_10.LEVEL)
 def an_old_backup_is_restored_and_continued(old):
     restore_and_continue(old, False)
 

@@ -6,9 +6,8 @@ from damage import moved_segments, segments
 from murder import message, ok
 from polling import until
 from releases import RELEASES
-from rig import (NEW, assert_no_damage, assert_replicas_agree, await_level,
-                 from_releases, restart, start_in_vain, switch, three_nodes,
-                 use)
+from rig import (NEW, assert_no_damage, assert_replicas_agree, from_releases,
+                 restart, start_in_vain, switch, three_nodes, upgrade_all, use)
 from samples import (PACKED_LEVEL, Samples, assert_old_formats, inline_sizes,
                      stored_plainly)
 
@@ -34,8 +33,7 @@ def old_bodies_are_whole_after_conversion_and_compaction(old):
         nodes.settle()
         for node in nodes:
             assert_old_formats(node, samples.texts)
-            switch(nodes, node, NEW)
-        await_level(nodes, lambda level: level >= PACKED_LEVEL)
+        upgrade_all(nodes)
         samples.assert_whole(nodes)
         await_conversion(nodes, samples.texts)
         samples.assert_whole(nodes)
@@ -84,7 +82,7 @@ def old_segments_move_into_subdirectories(old):
 
 
 @from_releases(lambda level: level == 10)
-def old_mail_gets_a_reference_index_after_the_last_upgrade(old):
+def old_mail_gets_a_reference_index(old):
     tune = {"MURDER_TUNE": "ref_index_from=1,ref_index_ms=50,ref_index_rows=7,"
                            "upkeep_ms=100,sweep_first_ms=100,sweep_ms=100"}
     with three_nodes(old.build) as nodes:
@@ -95,12 +93,8 @@ def old_mail_gets_a_reference_index_after_the_last_upgrade(old):
         with nodes[0].imap("john") as imap:
             for number in (*range(30), 0):
                 ok(imap.append("INBOX", None, None, message(number)))
-        for node in nodes:
-            assert not logged("reference index")
-            node.stop()
-            use(node, NEW)
-            node.start(env=tune)
-            nodes.settle()
+        assert not logged("reference index")
+        upgrade_all(nodes, env=tune)
         until(lambda: logged("the reference index is complete"), "no index",
               cluster.SETTLE_S)
         nodes.settle()

@@ -2,14 +2,14 @@
 
 import re
 
-import level_8
+import level_10
 import murder
 from contents import (assert_restores, assert_shows, backed_up, fill, old_site,
                       one_node, view, work)
 from polling import until
 from rig import (NEW, assert_no_damage, assert_replicas_agree, await_level,
-                 from_each_release, from_releases, restart, start_in_vain,
-                 switch, use)
+                 from_each_release, from_the_last_release, restart,
+                 start_in_vain, switch, use)
 from samples import Samples
 
 
@@ -23,7 +23,7 @@ def assert_versions(node, nodes):
     until(versions_known, "the versions %s" % wanted, 120)
 
 
-@from_each_release
+@from_the_last_release
 def a_held_cluster_goes_back_and_later_finishes(old):
     with old_site(old) as nodes:
         fill(nodes[0], old)
@@ -48,15 +48,13 @@ def a_held_cluster_goes_back_and_later_finishes(old):
         assert_replicas_agree(nodes)
 
 
-@from_releases(lambda level: level >= level_8.LEVEL)
+@from_the_last_release
 def a_single_node_is_held_through_its_old_daemon(old):
     with one_node(old) as node:
         backup = node.folder + "/backup"
         fill(node, old)
         use(node, old.build, ctl=NEW)
         assert node.ctl("upgrade", "hold")["feature_level"] == old.level
-        if old.level <= 10:  # its daemon lacks the command
-            assert node.try_ctl("upgrade", "finish")[0] == 1
         for turn, end in enumerate((murder.Node.kill, murder.Node.stop), 1):
             for build in (NEW, old.build):
                 before = view(node, old)
@@ -71,7 +69,7 @@ def a_single_node_is_held_through_its_old_daemon(old):
         assert_restores(old.build, backup, old, backed_up(node, old))
         restart(node, NEW)
         assert node.ctl("upgrade", "finish")["feature_level"] > old.level
-        level_8.assert_kept_mail_returns(node)
+        level_10.assert_kept_mail_returns(node)
 
 
 @from_each_release

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 import api_client
-import level_8
+import level_10
 import level_20
 import murder
 import scrape
@@ -15,8 +15,8 @@ from contents import DUMP, configure, fill, view, work
 from murder import message
 from polling import until
 from part_defaults import RETIRED
-from rig import (FORMER, NEW, from_each_release, from_releases, switch,
-                 text_file, three_nodes)
+from rig import (FORMER, LAST, NEW, from_each_release, from_releases,
+                 text_file, three_nodes, upgrade_all)
 
 COMMANDS = """
 user add jane; user add jane; user add cyrus --no-mailbox; user passwd jane
@@ -37,7 +37,7 @@ node drain n3 --no-wait; node undrain n3; node remove --list n3
 user remove jane; user remove jane; user add; nonsense; --version; stop
 """
 # They run first.
-LEVEL_8_COMMANDS = """
+LEVEL_10_COMMANDS = """
 user add ann; import --user ann EML; user set ann --quota 1G; quota default 2G
 quota list; alias add team ann; alias list; sieve list ann
 session list; session kick ann
@@ -105,14 +105,14 @@ def run_commands(old, daemon, ctl):
     with (three_nodes(daemon, ctl, settings) as nodes, text_file(mail) as eml,
           text_file(mbox) as mbox, text_file(DUMP) as dump,
           text_file("name,password\ncsv,secret\n") as csv,
-          text_file(level_8.SCRIPT) as script):
+          text_file(level_10.SCRIPT) as script):
         files = {"EML": eml, "MBOX": mbox, "DUMP": dump, "CSV": csv,
                  "SIEVE": script, "KEY": level_20.key_option(nodes[0])[1],
                  "ICS": murder.ROOT + "/share/calendar/team.ics",
                  **{name: nodes[0].folder + "/" + name for name
                     in ("BACKUP", "SECRET", "EXPORTED")}}
         lines = ((LEVEL_20_COMMANDS if old.level >= 20 else "")
-                 + (LEVEL_8_COMMANDS if old.level >= 8 else "") + COMMANDS)
+                 + (LEVEL_10_COMMANDS if old.level >= 10 else "") + COMMANDS)
         for line in re.split(r"; |\n", lines.strip()):
             if line == "status":
                 nodes.settle()
@@ -128,7 +128,7 @@ def the_old_commands_give_the_same_status_and_keys(old):
     before = run_commands(old, old.build, old.build)
     failed = [line for line, status, _ in before if status]
     assert len(failed) <= 11, failed
-    for ctl in (NEW, old.build):
+    for ctl in (NEW, old.build) if old == LAST else (NEW,):
         for (line, status, wanted), (_, new_status, found) in zip(
                 before, run_commands(old, NEW, ctl), strict=True):
             assert new_status == status, (ctl, line, status, new_status)
@@ -146,7 +146,7 @@ def options_of(build, command):
     return set(" ".join(lines).replace(",", "").split())
 
 
-@from_releases(lambda level: level >= 8)
+@from_releases(lambda level: level >= 10)
 def every_old_command_has_its_options(old):
     listing = help_of(old.build, *["all"] * (old.level >= 22))
     commands = set(re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*(?=\s))?)",
@@ -173,7 +173,7 @@ def sample_settings(top):
     return found
 
 
-@from_releases(lambda level: level >= 8)  # level 4 checks no files
+@from_releases(lambda level: level >= 10)  # level 4 checks no files
 def every_old_setting_takes_its_sample_value(old):
     """Alone, unless the old release refuses it without others too."""
     def refusal(build, path):
@@ -214,7 +214,7 @@ def routes(node):
             for path, kind in keys(document)}
 
 
-@from_releases(lambda level: level >= 8)
+@from_releases(lambda level: level >= 10)
 def the_old_metrics_and_routes_are_there(old):
     def offered():
         node = nodes[0]
@@ -229,8 +229,7 @@ def the_old_metrics_and_routes_are_there(old):
         nodes.settle()
         wanted = offered()
         assert len(series(nodes[0])) > 100
-        for node in nodes:
-            switch(nodes, node, NEW)
+        upgrade_all(nodes)
         # Some series begin with their first event.
         work(nodes[0], old, 100)
         view(nodes[0], old)

@@ -1,4 +1,4 @@
-"""Nodes of two releases work together."""
+"""Nodes of this release and the last one work together."""
 
 import batches
 import cluster
@@ -8,11 +8,11 @@ from commands.admin_anywhere import import_mbox
 from murder import message, ok
 from polling import until
 from rig import (NEW, assert_no_damage, assert_replicas_agree,
-                 from_each_release, from_releases, switch, three_nodes, use)
-from samples import PACKED_LEVEL, Samples, assert_old_formats
+                 from_the_last_release, switch, three_nodes, use)
+from samples import Samples
 
 
-@from_each_release
+@from_the_last_release
 def a_node_can_go_back_until_the_level_rises(old):
     with three_nodes(old.build) as nodes:
         samples = Samples(nodes[0])
@@ -36,8 +36,6 @@ def a_node_can_go_back_until_the_level_rises(old):
             nodes.settle()
             assert nodes.status()["feature_level"] == old.level
             for node in upgraded:
-                if old.level < PACKED_LEVEL:
-                    assert_old_formats(node, samples.texts)
                 switch(nodes, node, old.build, end)
             samples.assert_whole(nodes)
             assert_no_damage(nodes)
@@ -54,7 +52,7 @@ def await_redial(front):
               front.log_text)
 
 
-@from_each_release
+@from_the_last_release
 def a_frontend_and_a_mail_node_may_differ(old):
     for backend, frontend in ((old.build, NEW), (NEW, old.build)):
         nodes = cluster.Cluster(1, settings="mail_groups = 1;")
@@ -83,14 +81,11 @@ def a_frontend_and_a_mail_node_may_differ(old):
                     ok(imap.list('""', "* RETURN (STATUS (MESSAGES UIDNEXT))"))
                     listings.append(imap.response("STATUS")[1])
             assert listings[0] == listings[1] != [None], listings
-            if old.level >= 10:
-                batches.compare(front, samples.USER, 3)
+            batches.compare(front, samples.USER, 3)
             assert nodes.status()["feature_level"] == old.level
-            if old.level < PACKED_LEVEL:
-                assert_old_formats(nodes[0], samples.texts)
 
 
-@from_each_release
+@from_the_last_release
 def a_new_frontend_imports_into_old_replicas(old):
     nodes = cluster.Cluster(1, settings="mail_groups = 1;")
     back = nodes[0]
@@ -102,7 +97,7 @@ def a_new_frontend_imports_into_old_replicas(old):
         assert import_mbox(front, 1102, "--user", "john") == (1100, 2)
 
 
-@from_releases(lambda level: level >= 10)
+@from_the_last_release
 def a_new_replica_gets_many_bodies(old):
     nodes = cluster.Cluster(1, settings="mail_groups = 1;")
     use(nodes[0], old.build)
@@ -110,24 +105,4 @@ def a_new_replica_gets_many_bodies(old):
         new_replica.fill(nodes[0], map(message, range(600)))
         nodes.join(nodes.new_node())
         nodes.settle()
-        nodes[1].verify()
-
-
-@from_releases(lambda level: level >= 10)
-def renames_agree_before_and_after_the_directory_is_indexed(old):
-    with three_nodes(old.build) as nodes:
-        nodes[0].user("u0")
-        with nodes[0].imap("u0") as imap:
-            ok(imap.create("Old"))
-            ok(imap.subscribe("Old"))
-            ok(imap.delete("Old"))
-        for number, node in enumerate(nodes):
-            switch(nodes, node, NEW)
-            node.ctl("user", "rename", f"u{number}", f"u{number + 1}")
-            assert_replicas_agree(nodes)
-        nodes[0].ctl("upgrade", "finish")
-        nodes[0].ctl("user", "rename", "u3", "u0")
-        nodes[0].ctl("mailbox", "undelete", "user.u0.Old")
-        with nodes[1].imap("u0") as imap:
-            assert b"Old" in imap.lsub('""', "Old")[1][0]
         nodes[1].verify()

@@ -1,14 +1,15 @@
-"""The upgrades that CI runs, from the last release."""
+"""The upgrades that CI runs: from the last release, and from the first."""
 
 import level_20
 import murder
 from contents import (assert_restores, assert_shows, backed_up, fill, old_site,
                       view, work)
-from releases import RELEASES
-from rig import NEW, assert_replicas_agree, from_releases, switch
+from crashed_site import crashed_site
+from rig import (NEW, assert_replicas_agree, from_releases,
+                 from_the_last_release, start_new, switch)
 
 
-@from_releases(lambda level: level == RELEASES[-1].level)
+@from_the_last_release
 def a_cluster_is_upgraded_goes_back_and_finishes(old):
     with old_site(old) as nodes:
         backup = nodes[0].folder + "/backup"
@@ -31,3 +32,10 @@ def a_cluster_is_upgraded_goes_back_and_finishes(old):
         level_20.work(nodes[2], 200)
         level_20.view_ids(nodes[0])
         assert_replicas_agree(nodes)
+
+
+@from_releases(lambda level: level == 4)
+def a_crashed_cluster_is_upgraded_at_once(old):
+    with crashed_site(old) as site:
+        start_new(site.nodes)
+        site.assert_whole()

@@ -4,6 +4,7 @@ import contextlib
 import functools
 import os
 import re
+import socket
 import subprocess
 import tempfile
 
@@ -13,6 +14,8 @@ from polling import until
 from releases import RELEASES
 
 NEW = murder.BUILD
+LAST = RELEASES[-1]
+FLOOR = 26  # no node serves while its cluster is below this level
 DAMAGE = re.compile(r"damaged|corrupt|parked|rebuil|later release", re.I)
 # Old releases know these commands only, or also, by the second name.
 FORMER = {
@@ -39,6 +42,8 @@ def from_releases(wanted):
 
 
 from_each_release = from_releases(lambda level: True)
+from_below_the_floor = from_releases(lambda level: level < FLOOR)
+from_the_last_release = from_releases(lambda level: level == LAST.level)
 
 
 def use(node, daemon, ctl=None):
@@ -76,6 +81,46 @@ def switch(nodes, node, build, end=murder.Node.stop):
     nodes.settle()
 
 
+def start_new(nodes, env=None):
+    """Starts this release on stopped nodes, which need not serve yet."""
+    for node in nodes:
+        use(node, NEW)
+        node.start(env, init=False)
+
+
+def await_service(nodes):
+    """Until the cluster and its groups have the level of this release."""
+    for node in nodes.living():
+        until(node.status, node.diagnosis, cluster.SETTLE_S, interval=0.2,
+              accept=lambda status: status.get("feature_level", 0) > LAST.level)
+        assert node.await_port(node.imap_port), node.log_text()
+        assert not node.status().get("awaits_upgrade"), node.name
+    nodes.settle()
+
+
+def upgrade_all(nodes, end=murder.Node.stop, env=None):
+    """The upgrade that works from every release: all nodes at once."""
+    for node in nodes:
+        end(node)
+    start_new(nodes, env)
+    await_service(nodes)
+
+
+def assert_waits(node, command=""):
+    """It serves no client, and its status names the command that helps."""
+    until(lambda: node.run_ctl("status").stdout, node.diagnosis,
+          cluster.SETTLE_S, accept=lambda page: command in page, interval=0.2)
+    status = node.status()
+    assert status["awaits_upgrade"] is True, status
+    assert status["health"]["state"] != "well", status["health"]
+    for port in (node.imap_port, node.imaps_port, node.lmtp_port,
+                 node.mupdate_port):
+        with socket.socket() as client:
+            assert client.connect_ex(("127.0.0.1", port)), port
+    failed, answer = node.try_ctl("user", "add", "early", stdin="secret\n")
+    assert failed == 1 and "upgrade" in answer["text"], answer
+
+
 def start_in_vain(node, old):
     """The ended process of a release that must refuse the node's data."""
     return subprocess.run(
@@ -109,7 +154,7 @@ def assert_replicas_agree(nodes):
 
     before = {group: replica.get("scrub_index", 0)
               for group, replica in replicas()}
-    nodes[0].ctl("scrub")
+    nodes.living()[0].ctl("scrub")
 
     def all_good():
         return all(replica.get("state") == "good"

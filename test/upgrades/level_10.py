@@ -1,4 +1,4 @@
-"""What an account has besides mail, from level 8 on."""
+"""What release 0.10 stores in an account besides mail."""
 
 import contextlib
 import pathlib
@@ -9,7 +9,7 @@ from backup_site import expunge
 from murder import message, ok
 from quota_words import talk
 
-LEVEL = 8
+LEVEL = 10
 USER = "owner@example.org"
 SCRIPT = 'if header :contains "subject" "lottery" { discard; }\r\n'
 KEPT = message(7001, 40000)
