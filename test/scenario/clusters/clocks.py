@@ -84,9 +84,8 @@ def a_single_node_holds_a_jump_until_it_is_accepted():
 
 
 @test
-def a_jump_is_noticed_at_level_10_and_without_the_file():
-    with murder.Node(settings=SETTINGS, sick=True,
-                     env={"MURDER_TUNE": "feature_level=10"}) as node:
+def a_jump_is_noticed_without_the_file():
+    with murder.Node(settings=SETTINGS, sick=True) as node:
         populate(node)
         node.stop()
         os.truncate(node.data + "/clock", 0)

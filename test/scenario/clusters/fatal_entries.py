@@ -20,8 +20,8 @@ APPEND = f"APPEND INBOX ({WORD}) {{14+}}\r\nSubject: x\r\n\r\n"
 
 
 @contextlib.contextmanager
-def single(groups=1, env=BUG):
-    with murder.Node(env=env, settings=f"mail_groups = {groups};") as node:
+def single(groups=1):
+    with murder.Node(env=BUG, settings=f"mail_groups = {groups};") as node:
         node.await_log("group 0: raising the feature level completed")
         yield node
 
@@ -268,15 +268,6 @@ def a_replica_that_crashes_alone_is_rebuilt():
         nodes.settle()
         assert inbox(bad, "john") == "1"
         assert "closed to new users" not in bad.log_text()
-
-
-@test
-def an_older_feature_level_refuses():
-    env = dict(BUG, MURDER_TUNE="apply_bug=1,feature_level=21")
-    with single(env=env) as node:
-        node.user("john")
-        _, skip = crash(node.imap("john"), APPEND, [node], 1)
-        assert "feature level 21" in refusal(node, *skip)
 
 
 if __name__ == "__main__":

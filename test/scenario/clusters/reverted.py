@@ -212,33 +212,6 @@ def the_good_node_lost_power():
 
 
 @test
-def three_nodes_at_level_10_keep_the_lost_mail():
-    with three("feature_level=10") as nodes:
-        acknowledged = fork(nodes, 5, 20, elections=3)
-        # Level 10 compares only terms: n1's last index must get an early one.
-        with nodes[1].imap("john") as imap:
-            for number in range(40):
-                ok(imap.create(f"Folder{number}"))
-        # Without histories, a start that n3 has forgotten could fence it.
-        for _ in range(4):
-            nodes[2].stop()
-            await_leaders(nodes[1], nodes[2].start())
-        recover(nodes, acknowledged)
-
-
-@test
-def a_cluster_at_level_10_compares_terms():
-    with cluster.Cluster(2, "mail_groups = 1;",
-                         env={"MURDER_TUNE": "feature_level=10"}) as nodes:
-        voter, standby = nodes
-        nodes.user("john")
-        lose_two_messages(voter, standby)
-        until(lambda: diverged(standby), standby.diagnosis)
-        assert "diverged" in troubles(standby)
-        assert not glob.glob(standby.data + "/*/committed")
-
-
-@test
 def a_revert_that_a_peer_can_see_loses_nothing():
     with three() as nodes:
         first, second, third = nodes

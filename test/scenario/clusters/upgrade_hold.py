@@ -14,7 +14,7 @@ from polling import until
 from terminal import is_guarded
 
 test = murder.Tests()
-OLD_LEVEL = 10
+OLD_LEVEL = 26
 OLD = {"MURDER_TUNE": "feature_level=%d" % OLD_LEVEL}
 NEW = {"MURDER_TUNE": ""}
 

@@ -13,8 +13,8 @@ from polling import until
 
 test = murder.Tests()
 
-EARLIER = {"MURDER_TUNE": "feature_level=1"}
-LATER = {"MURDER_TUNE": "feature_level=4"}
+EARLIER = {"MURDER_TUNE": "feature_level=26"}
+LATER = {"MURDER_TUNE": "feature_level=27"}
 
 
 def await_level(nodes, level):
@@ -28,12 +28,7 @@ def the_cluster_can_more_when_all_nodes_can():
         nodes.user("john")
         sent = 0
         for node in nodes:
-            assert nodes.status()["feature_level"] < 2
-            for words in (("mupdate", "allow", "john"),
-                          ("mailbox", "quarantine", "user.john")):
-                status, answer = node.try_ctl(*words)
-                assert status == 1, answer
-                assert "older release" in answer["text"], answer
+            assert nodes.status()["feature_level"] == 26
             node.stop()
             imap = nodes.living()[0].imap("john")
             for _ in range(10):
@@ -42,10 +37,7 @@ def the_cluster_can_more_when_all_nodes_can():
             imap.logout()
             node.start(env=LATER)
             nodes.settle()
-        await_level(nodes, 4)
-        nodes[0].ctl("mupdate", "allow", "john")
-        nodes[1].ctl("mailbox", "quarantine", "user.john")
-        nodes[2].ctl("mailbox", "release", "user.john")
+        await_level(nodes, 27)
         for node in nodes:
             imap = node.imap("john")
             assert ok(imap.select("INBOX")) == [b"%d" % sent]

@@ -365,12 +365,5 @@ def a_full_witness_defers_mail():
         check_mail(a, add_mail(a, mail))
 
 
-@test
-def the_role_waits_for_its_feature_level():
-    with cluster.Cluster(1, env={"MURDER_TUNE": "feature_level=14"}) as nodes:
-        refused(nodes[0], "older release", "token", "create", "w", "--roles",
-                "witness")
-
-
 if __name__ == "__main__":
     test.run()
