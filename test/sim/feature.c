@@ -96,8 +96,9 @@ bool features_choose(uint64_t seed, struct slice script)
 			return false;
 		row->chosen = true;
 	}
+	/* No shape of an old release has frontends. */
 	for (size_t i = 0; table[i] && features_start_old(); i++)
-		rows[i].chosen &= table[i]->works_at_any_level;
+		rows[i].chosen &= !table[i]->has_frontends;
 	return true;
 }
 

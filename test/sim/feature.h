@@ -14,7 +14,7 @@
 #include "world.h"
 
 #define FEATURES_PLAIN 1000
-#define FEATURES_OLD_LEVEL 10
+#define FEATURES_OLD_LEVEL 26
 #define FEATURES_WITH "with "
 
 /*
@@ -27,8 +27,6 @@ struct sim_feature {
 	unsigned percent; /* of the seeds above FEATURES_PLAIN */
 	/* The cluster was founded by a release of FEATURES_OLD_LEVEL. */
 	bool starts_old;
-	/* If false, a seed that starts old does not get this feature. */
-	bool works_at_any_level;
 	/* The cluster has frontends, unless its shape is forced. */
 	bool has_frontends;
 

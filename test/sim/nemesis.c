@@ -141,13 +141,6 @@ static enum world_end end_of(const struct fault *fault)
 	return fault->kind == FAULT_DARK ? WORLD_DARK : WORLD_TORN;
 }
 
-static int32_t jump_ms(const struct fault *fault, const struct world *world)
-{
-	int32_t ms = (int32_t)fault->detail;
-
-	return world->jump_max_ms > 0 ? ms % world->jump_max_ms : ms;
-}
-
 static void apply(const struct fault *fault, struct world *world)
 {
 	struct world_node *node = &world->nodes[fault->node];
@@ -196,7 +189,7 @@ static void apply(const struct fault *fault, struct world *world)
 		set_delay(fault, world, fault->detail);
 		return;
 	case FAULT_JUMP:
-		node->wall_ms = node->process->wall_ms = jump_ms(fault, world);
+		node->wall_ms = node->process->wall_ms = (int32_t)fault->detail;
 		return;
 	case FAULT_DRAIN:
 	case FAULT_DEMOTE:

@@ -61,9 +61,8 @@ struct world {
 	unsigned frontends;
 	bool are_masters;
 	const char *zones;
-	uint32_t level;      /* the feature level of nodes that start now */
-	uint64_t delay_us;   /* of the network when all is well */
-	int32_t jump_max_ms; /* no clock is wrong by more; 0: no limit */
+	uint32_t level;    /* the feature level of nodes that start now */
+	uint64_t delay_us; /* of the network when all is well */
 	bool is_forming; /* it may begin anew, which judge_step would not accept
 			  */
 	struct world_node nodes[WORLD_NODES_MAX + 1]; /* from 1 */

@@ -828,8 +828,6 @@ enum err mailgroup_command_check(uint16_t kind, uint8_t version,
 
 uint32_t mailgroup_command_level(uint16_t kind)
 {
-	if (MUTANT("level_unchecked") && is_kind(kind))
-		return 0;
 	return is_kind(kind) ? kinds[kind - MAILGROUP_APPEND].level
 			     : UINT32_MAX;
 }

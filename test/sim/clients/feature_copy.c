@@ -49,7 +49,6 @@ static void judge(struct world *world unused_arg)
 const struct sim_feature feature_copy = {
 	.name = "copy",
 	.percent = 15,
-	.works_at_any_level = true,
 	.configure = configure,
 	.prepare = prepare,
 	.begin = begin,

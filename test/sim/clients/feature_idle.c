@@ -228,7 +228,6 @@ static void judge(struct world *world unused_arg)
 const struct sim_feature feature_idle = {
 	.name = "idle",
 	.percent = 15,
-	.works_at_any_level = true,
 	.configure = configure,
 	.prepare = prepare,
 	.begin = begin,

@@ -214,11 +214,6 @@ static void configure(struct world *world, struct random *random)
 
 	sieve.world = world;
 	sieve.random = random;
-	/* Below level 11, a clock that is a window ahead hides the retries. */
-	if (features_start_old())
-		world->jump_max_ms =
-			(int32_t)(world->nodes[1].settings.duplicate_window_ms /
-				  3);
 	for (unsigned i = 1; i <= world->count; i++) {
 		struct settings_listen *listen =
 			&world->nodes[i].settings.managesieve;
@@ -295,7 +290,6 @@ static void judge(struct world *world)
 const struct sim_feature feature_sieve = {
 	.name = "sieve",
 	.percent = 15,
-	.works_at_any_level = true,
 	.configure = configure,
 	.prepare = prepare,
 	.begin = begin,

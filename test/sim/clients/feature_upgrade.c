@@ -1,7 +1,7 @@
 /*
- * An operator upgrades a cluster of FEATURES_OLD_LEVEL during the faults: first
- * to some later release, and then to this one. A release is installed on all
- * machines at once, and each node is restarted at a time of its own.
+ * An operator upgrades a cluster of FEATURES_OLD_LEVEL during the faults. This
+ * release is installed on all machines at once, and each node is restarted at a
+ * time of its own.
  *
  * judges/judge_level.c checks each command, and the other clients check that no
  * mail is lost. In the end the cluster and all groups must have the new level.
@@ -12,13 +12,10 @@
 #include "mail_features.h"
 #include "raft/apply/slots.h"
 
-#define RELEASES 2
 #define RAISE_MS 30000
 
 static struct {
 	struct random *random;
-	uint64_t turn_us; /* the time for one release */
-	unsigned installed;
 	uint64_t install_us;
 	uint64_t restart_us[WORLD_NODES_MAX + 1];
 } upgrade;
@@ -30,26 +27,20 @@ static void configure(struct world *world, struct random *random)
 }
 
 /* The last third of the storm has the new level, if the faults allow that. */
-static void begin(struct world *world unused_arg, uint32_t ms)
+static void begin(struct world *world, uint32_t ms)
 {
-	upgrade.turn_us = (uint64_t)ms * SIM_MS / (RELEASES + 1);
-	upgrade.install_us = sim_now_us();
-}
+	uint64_t third_us = (uint64_t)ms * SIM_MS / 3;
 
-static void install(struct world *world)
-{
-	upgrade.installed++;
-	upgrade.install_us += upgrade.turn_us;
-	world->level = upgrade.installed < RELEASES
-			       ? (uint32_t)random_range(upgrade.random,
-							FEATURES_OLD_LEVEL + 1,
-							DIRECTORY_FEATURE_LEVEL)
-			       : DIRECTORY_FEATURE_LEVEL;
-	trace("upgrade: level %u is installed", world->level);
+	upgrade.install_us = sim_now_us() + third_us / 2;
 	for (unsigned i = 1; i <= world->count; i++)
 		upgrade.restart_us[i] =
-			sim_now_us() +
-			random_range(upgrade.random, 0, upgrade.turn_us / 2);
+			upgrade.install_us +
+			random_range(upgrade.random, 0, third_us * 3 / 2);
+}
+
+static bool is_installed(const struct world *world)
+{
+	return world->level == DIRECTORY_FEATURE_LEVEL;
 }
 
 static bool runs_old_release(const struct world_node *own)
@@ -59,8 +50,10 @@ static bool runs_old_release(const struct world_node *own)
 
 static void step(struct world *world)
 {
-	if (upgrade.installed < RELEASES && sim_now_us() >= upgrade.install_us)
-		install(world);
+	if (!is_installed(world) && sim_now_us() >= upgrade.install_us) {
+		world->level = DIRECTORY_FEATURE_LEVEL;
+		trace("upgrade: level %u is installed", world->level);
+	}
 	for (unsigned i = 1; i <= world->count; i++) {
 		const struct world_node *own = &world->nodes[i];
 
@@ -79,7 +72,7 @@ static bool is_done(struct world *world)
 	for (unsigned i = 1; i <= world->count; i++)
 		if (runs_old_release(&world->nodes[i]))
 			return false;
-	return upgrade.installed == RELEASES;
+	return is_installed(world);
 }
 
 static bool has_new_level(struct replica *replica)
@@ -123,7 +116,6 @@ const struct sim_feature feature_upgrade = {
 	.name = "upgrade",
 	.percent = 15,
 	.starts_old = true,
-	.works_at_any_level = true,
 	.configure = configure,
 	.begin = begin,
 	.step = step,

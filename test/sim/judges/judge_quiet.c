@@ -33,9 +33,6 @@ static void check_leader(const struct world_node *own, struct replica *replica,
 	const struct raft_configuration *conf = compat_conf(&replica->raft);
 	uint32_t group = replica->options.group;
 
-	if (!node_has(own->node, FEATURE_QUIET_GROUPS))
-		fail("n%u: group %u is quiet at feature level %u", own->number,
-		     group, node_feature_level(own->node));
 	if (compat_is_transferring(&replica->raft))
 		fail("n%u: group %u is quiet during a transfer", own->number,
 		     group);
