@@ -25,7 +25,7 @@ static bool report_alike(const char *a, const char *b)
 {
 	const char *const texts[] = { a, b };
 	struct buf reports[2] = { 0 };
-	bool alike;
+	bool alike = true;
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
 		struct settings settings;
@@ -34,7 +34,17 @@ static bool report_alike(const char *a, const char *b)
 		config_report_digests(&settings, &no_files, &reports[i]);
 		settings_fini(&settings);
 	}
-	alike = slice_eq(buf_slice(&reports[0]), buf_slice(&reports[1]));
+	for (size_t i = 0; i < config_schema_count; i++) {
+		uint64_t digests[2];
+
+		if (config_schema[i].scope & CONFIG_LOCAL)
+			continue;
+		for (size_t k = 0; k < 2; k++)
+			cr_assert(config_report_digest(buf_slice(&reports[k]),
+						       &config_schema[i],
+						       &digests[k]));
+		alike &= digests[0] == digests[1];
+	}
 	buf_fini(&reports[0]);
 	buf_fini(&reports[1]);
 	return alike;

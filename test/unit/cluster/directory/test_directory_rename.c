@@ -61,7 +61,7 @@ Test(rename, only_changed_identifiers_are_indexed_again)
 	struct dir d;
 
 	given(&d, names, ARRAY_LEN(names));
-	dir_raise_level(&d, feature_level(FEATURE_PEOPLE));
+	dir_raise_level(&d, directory_command_level(DIRECTORY_USER_RENAME));
 	for (char name[] = "a"; name[0] <= 'z'; name[0]++)
 		cr_assert_eq(dir_set_acl(&d, names[0], name, "l", ACL_ADD),
 			     ERR_NONE);

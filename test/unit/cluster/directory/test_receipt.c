@@ -15,7 +15,7 @@ static struct dir d;
 static void begin(void)
 {
 	dir_open(&d);
-	dir_raise_level(&d, feature_level(FEATURE_RECEIPTS));
+	dir_raise_level(&d, SERVING_FLOOR);
 }
 
 static void end(void)

@@ -13,7 +13,7 @@
 
 static uint32_t emails_level(void *arg unused_arg)
 {
-	return feature_level(FEATURE_JMAP);
+	return SERVING_FLOOR;
 }
 
 void rig_open(struct rig *rig)
