@@ -210,27 +210,6 @@ static bool sync_drops(const struct roster_entry *entry, struct slice names)
 	       !people_list_has(names, entry->name);
 }
 
-bool roster_sync_is_needed(struct store_txn *txn,
-			   const struct directory_roster_sync *command)
-{
-	struct slice names = command->names;
-	struct roster_entry entry;
-	struct directory_walk walk;
-	struct slice name;
-	bool needed = false;
-	size_t held = 0;
-
-	roster_walk_user(&walk, txn, command->kind, command->user);
-	for (; !needed && roster_next(&walk, &entry); held++)
-		needed = sync_drops(&entry, names);
-	directory_walk_end(&walk);
-	while (!needed && people_list_next(&names, &name)) {
-		entry = entry_get(txn, command->kind, name, command->user);
-		needed = sync_adds(txn, &entry, held);
-	}
-	return needed;
-}
-
 static void sync_write(struct directory_apply *a,
 		       const struct directory_roster_sync *command)
 {

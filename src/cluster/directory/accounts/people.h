@@ -63,10 +63,6 @@ struct directory_roster_sync {
 	struct slice names; /* a list, in any order */
 };
 
-/* False: the command would change nothing, so it need not be proposed. */
-bool roster_sync_is_needed(struct store_txn *txn,
-			   const struct directory_roster_sync *command);
-
 /*
  * Gives the user ROSTER_BY_SYNC in some groups and takes it away in others. A
  * change of any size takes several commands. NOTFOUND: no such user; LIMIT:

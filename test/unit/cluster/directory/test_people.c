@@ -31,23 +31,17 @@ static enum err edit(struct dir *d, enum roster_kind kind, const char *name,
 	return machine_apply(&d->m, DIRECTORY_ROSTER_EDIT, 1);
 }
 
-/* Also checks that roster_sync_is_needed foresees a change. */
 static enum err sync_names(struct dir *d, enum roster_kind kind,
 			   const char *user, const char *names)
 {
 	struct buf list = { 0 };
 	const struct directory_roster_sync command = { kind, slice_str(user),
 						       list_of(names, &list) };
-	bool needed = roster_sync_is_needed(machine_ask(&d->m), &command);
-	uint64_t before = machine_hash(&d->m);
-	enum err err;
 
 	cr_assert_eq(directory_roster_sync_encode(&command, &d->m.body),
 		     ERR_NONE);
 	buf_fini(&list);
-	err = machine_apply(&d->m, DIRECTORY_ROSTER_SYNC, 1);
-	cr_assert(err || needed == (machine_hash(&d->m) != before));
-	return err;
+	return machine_apply(&d->m, DIRECTORY_ROSTER_SYNC, 1);
 }
 
 static enum err set_domain(struct dir *d, const char *name, bool add)
