@@ -44,6 +44,8 @@ from admin_client import Admin  # noqa: E402
 
 def has_faults():
     """Whether the build has crash points, mutants and tuning."""
+    if not os.path.isdir(BUILD):  # as for `test/upgrade --build`
+        return False
     with open(os.path.join(BUILD, "config.h"), encoding="utf-8") as file:
         return "#define ENABLE_FAULTS 1" in file.read()
 
