@@ -332,6 +332,8 @@ def a_node_that_alone_is_cut_off_reads_through_the_others():
 def a_replica_that_has_missed_the_mail_and_its_move_reads_it():
     with Site(3, tune=NO_STREAKS) as site:
         site[2].stop()
+        # Until then a flush may give it work, and report that as undone.
+        until(lambda: not site.status()["members"][2]["reachable"])
         texts = site.old_mail(5)
         site[2].start()
         site.settle()
