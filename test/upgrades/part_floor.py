@@ -139,3 +139,39 @@ def status_leads_through_a_hold_and_a_lost_member(old):
         await_service(nodes)
         samples.assert_whole(left)
         assert_replicas_agree(nodes)
+
+
+def lose_the_only_replica(nodes):
+    """Stops all nodes. Returns the one that alone has group 3, and the rest."""
+    nodes[0].ctl("group", "set", "3", "--replicas", "1")
+    until(lambda: len(nodes.status()["cluster_groups"][3]["replicas"]) == 1,
+          nodes[0].diagnosis, cluster.SETTLE_S)
+    nodes.settle()
+    lost = nodes.leader(3)
+    for node in nodes:
+        node.kill()
+    return lost, [node for node in nodes if node is not lost]
+
+
+def removal_of(lost, node):
+    """The first reply that is not about an election."""
+    return until(lambda: node.run_ctl("node", "remove", lost.name).stderr,
+                 node.diagnosis, cluster.SETTLE_S,
+                 accept=lambda text: "only" in text)
+
+
+def assert_dissolves(nodes, lost):
+    node = nodes.living()[0]
+    assert "is removed, but" in removal_of(lost, node)
+    await_service(nodes)
+    assert {node.user(name) for name in "abcd"} == {1, 2}
+    assert_replicas_agree(nodes)
+
+
+@from_releases(lambda level: level == 20)
+def a_vacant_group_goes_with_its_lost_member(old):
+    with three_nodes(old.build) as nodes:
+        lost, left = lose_the_only_replica(nodes)
+        start_new(left)
+        assert_waits(left[0], "A group has no replica left")
+        assert_dissolves(nodes, lost)

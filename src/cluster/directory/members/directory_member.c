@@ -297,5 +297,8 @@ void directory_apply_feature_raise(struct directory_apply *a)
 	if (!level_has(before, FEATURE_PASSWORD_INDEX) &&
 	    level_has(command.level, FEATURE_PASSWORD_INDEX))
 		password_index_fill(a);
+	/* A removal below FEATURE_VACANT_GROUPS has left them. */
+	if (level_has(command.level, FEATURE_LATE_DISSOLVING))
+		groups_dissolve_lost(a);
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, SLICE_NONE);
 }
