@@ -9,7 +9,7 @@ import murder
 from polling import throughout, until
 from rig import (FLOOR, LAST, NEW, assert_no_damage, assert_replicas_agree,
                  assert_waits, await_service, from_below_the_floor,
-                 from_releases, start_new, switch, three_nodes)
+                 from_releases, start_new, switch, three_nodes, use)
 from samples import Samples
 
 ADVICE = "Stop murderd on all nodes"
@@ -174,4 +174,26 @@ def a_vacant_group_goes_with_its_lost_member(old):
         lost, left = lose_the_only_replica(nodes)
         start_new(left)
         assert_waits(left[0], "A group has no replica left")
+        assert_dissolves(nodes, lost)
+
+
+@from_releases(lambda level: level == 20)
+def the_last_release_removes_the_users_of_a_lost_group(old):
+    assert LAST.make_programs()
+    with three_nodes(old.build) as nodes:
+        homes = {nodes[0].user(name): name for name in ("ann", "bob", "eve")}
+        lost, left = lose_the_only_replica(nodes)
+        start_new(left)
+        assert "only %s has the mail" % lost.name in removal_of(lost, left[0])
+        for node in left:
+            node.stop()
+        for node in left:
+            use(node, LAST.build)
+            node.start(init=False)
+        until(lambda: nodes.leader(0), left[0].diagnosis, cluster.SETTLE_S)
+        left[0].ctl("user", "remove", homes[3])
+        left[0].run_ctl("mailbox", "purge", "user." + homes[3])
+        for node in left:
+            node.stop()
+        start_new(left)
         assert_dissolves(nodes, lost)
