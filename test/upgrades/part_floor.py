@@ -6,6 +6,7 @@ import subprocess
 
 import cluster
 import murder
+import perimeter
 from polling import throughout, until
 from rig import (FLOOR, LAST, NEW, assert_no_damage, assert_replicas_agree,
                  assert_waits, await_service, from_below_the_floor,
@@ -92,10 +93,13 @@ def a_held_cluster_waits_until_the_upgrade_is_finished(old):
         nodes[0].ctl("upgrade", "hold")
         for node in nodes:
             node.kill()
+        port = perimeter.listen(nodes[0], "monitor")
         start_new(nodes)
         for node in nodes:
             assert_waits(node, "murderctl upgrade finish")
+        perimeter.await_readiness(port, "starting: the node waits for the end")
         finish(nodes[1], old.level)
+        perimeter.await_readiness(port, "ready")
         await_service(nodes)
         samples.assert_whole(nodes)
         assert_replicas_agree(nodes)

@@ -41,6 +41,11 @@ static const struct unready starting = {
 	.reason = "starting",
 	.text = "the node is starting, or waits for murderctl init or join",
 };
+static const struct unready upgrading = {
+	.reason = "starting",
+	.text = "the node waits for the end of the upgrade; see murderctl "
+		"status",
+};
 static const struct unready no_majority = {
 	.reason = "no_majority",
 	.text = "the node cannot reach a majority, or has not caught up",
@@ -176,6 +181,8 @@ const struct unready *readiness_check(const struct node *node, unsigned roles)
 
 	if (node->stopping)
 		return &stopping;
+	if (node->awaits_upgrade)
+		return &upgrading;
 	if (!readiness || !readiness->probed)
 		return &starting;
 	if (!readiness->has_majority || readiness_lacks_majority(node) ||
