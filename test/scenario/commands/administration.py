@@ -136,7 +136,7 @@ def mailboxes():
         node.ctl("mailbox", "acl", "user.john.Play", "anyone", "")
         assert "anyone" not in node.ctl("mailbox", "acl",
                                         "user.john.Play")["acl"]
-        for word, inside in (("quarantine", True), ("restore", False)):
+        for word, inside in (("quarantine", True), ("release", False)):
             node.ctl("mailbox", word, "user.john.Play")
             found = node.ctl("mailbox", "list", "user.john.Play")["mailboxes"]
             assert [box["quarantined"] for box in found] == [inside, False]

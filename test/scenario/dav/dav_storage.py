@@ -210,6 +210,8 @@ def tokens_survive_a_user_move_and_a_rename():
         fill(jane, jane.calendar, "kept", "gone")
         jane.share(jane.calendar, john="read").expect(200)
         token = jane.sync(jane.calendar)[1]
+        john = Client(node, "john")
+        johns = john.sync(john.calendars + "jane~Default/")[1]
         jane.delete(jane.calendar + "gone").expect(204)
         changes = {jane.calendar + "gone": None}
         for group in ("2", "1", "2"):
@@ -222,9 +224,8 @@ def tokens_survive_a_user_move_and_a_rename():
         jane.put(jane.calendar + "twin", event("kept")).expect(
             409, "C:no-uid-conflict")
         node.ctl("user", "rename", "jane", "janet")
-        john = Client(node, "john")
         assert collections(john) == ["Default/", "janet~Default/"]
-        assert len(john.sync(john.calendars + "janet~Default/", token)[0]) == (
+        assert len(john.sync(john.calendars + "janet~Default/", johns)[0]) == (
             len(changes))
         node.ctl("user", "remove", "janet")
         assert collections(john) == ["Default/"]
