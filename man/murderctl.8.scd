@@ -513,7 +513,8 @@ the local node.
 
 	A cluster below the previous release's level serves no client until its level
 	has risen; see UPGRADING in *murderd*(8). If a hold or a lost member prevents
-	that, *status* names the command that ends the wait.
+	that, *status* names the command that ends the wait. There, *upgrade finish* goes
+	on without unreachable members, which stay in the cluster.
 
 *node promote* _name_++
 *node demote* _name_

@@ -177,27 +177,28 @@ def a_vacant_group_goes_with_its_lost_member(old):
     with three_nodes(old.build) as nodes:
         lost, left = lose_the_only_replica(nodes)
         start_new(left)
-        assert_waits(left[0], "A group has no replica left")
+        assert_waits(left[0], "murderctl upgrade finish")
         assert_dissolves(nodes, lost)
 
 
 @from_releases(lambda level: level == 20)
-def the_last_release_removes_the_users_of_a_lost_group(old):
-    assert LAST.make_programs()
+def the_wait_ends_without_a_member_that_has_the_only_replica(old):
     with three_nodes(old.build) as nodes:
         homes = {nodes[0].user(name): name for name in ("ann", "bob", "eve")}
-        lost, left = lose_the_only_replica(nodes)
+        with nodes[0].imap(homes[3]) as imap:
+            murder.ok(imap.append("INBOX", None, None, murder.message(1)))
+        absent, left = lose_the_only_replica(nodes)
         start_new(left)
-        assert "only %s has the mail" % lost.name in removal_of(lost, left[0])
+        assert "only %s has the mail" % absent.name in removal_of(absent,
+                                                                  left[0])
+        assert_waits(left[0], "murderctl upgrade finish")
+        assert left[0].ctl("upgrade", "finish")["feature_level"] == FLOOR
         for node in left:
-            node.stop()
-        for node in left:
-            use(node, LAST.build)
-            node.start(init=False)
-        until(lambda: nodes.leader(0), left[0].diagnosis, cluster.SETTLE_S)
-        left[0].ctl("user", "remove", homes[3])
-        left[0].run_ctl("mailbox", "purge", "user." + homes[3])
-        for node in left:
-            node.stop()
-        start_new(left)
-        assert_dissolves(nodes, lost)
+            assert node.await_port(node.imap_port)
+            with node.imap(homes[1]) as imap:
+                murder.ok(imap.append("INBOX", None, None, murder.message(2)))
+        start_new([absent])
+        await_service(nodes)
+        with left[0].imap(homes[3]) as imap:
+            assert imap.select("INBOX") == ("OK", [b"1"])
+        absent.verify()

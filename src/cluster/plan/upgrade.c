@@ -85,8 +85,11 @@ void upgrade_advise(const struct plan_cluster *cluster, struct buf *out)
 			   SLICE_FMT(absent->name));
 	else if (cluster->member_count == 0)
 		buf_add_str(out, "start this release on the other nodes");
-	if (lost)
+	if (lost && lost->group == 0)
 		removal_advise_recovery(cluster, lost, out);
+	else if (lost && absent)
+		buf_add_str(out, "to serve the groups that have a majority "
+				 "without it, run `murderctl upgrade finish`");
 	else if (absent)
 		buf_printf(out,
 			   "if it is lost for good, run `murderctl node remove "

@@ -4,7 +4,9 @@
  * hold:    set the setting -> write this node's member row -> reply
  * finish:  check the members -> delete the setting -> wait for the level
  *
- * Both can be repeated from any point.
+ * Below SERVING_FLOOR, finish also raises the rows of unreachable members to
+ * it: no link admits an older program of theirs anyway. Both can be repeated
+ * from any point.
  */
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/plan_rules.h"
@@ -66,6 +68,7 @@ struct finish {
 	uint32_t target; /* 0 while the members are being checked */
 	unsigned polls;
 	bool sleeping;
+	bool ends_wait; /* the cluster was below SERVING_FLOOR */
 };
 
 static void finish_look(struct admin_call *call);
@@ -90,13 +93,21 @@ static void finish_check_members(struct admin_call *call)
 	const struct plan_member *member =
 		upgrade_find_obstacle(cluster, target);
 
+	finish->ends_wait = cluster->feature_level < SERVING_FLOOR;
 	if (finish->view.err) {
 		admin_fail(call, finish->view.err,
 			   "cannot read the list of members: %s; see "
 			   "`murderctl status`",
 			   err_text(finish->view.err));
-	} else if (!member) {
+	} else if (!member ||
+		   (finish->ends_wait && finish->polls >= REPORT_POLLS_MAX)) {
 		finish->target = target;
+		if (member)
+			admin_preview_note(
+				call,
+				"%.*s is unreachable, and can return only with "
+				"this release or the previous one",
+				SLICE_FMT(member->name));
 		if (target > cluster->feature_level) {
 			admin_would(call, ADMIN_FINAL,
 				    "raise the feature level from %u to %u",
@@ -122,16 +133,45 @@ static void finish_check_members(struct admin_call *call)
 	}
 }
 
+/* False: no unreachable member keeps the cluster below the floor. */
+static bool raise_absent_member(struct admin_call *call,
+				const struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+		const struct directory_member_set command = {
+			.fields = DIRECTORY_MEMBER_FEATURE_LEVEL,
+			.member = { .node = member->node,
+				    .epoch = member->epoch,
+				    .feature_level = SERVING_FLOOR },
+		};
+
+		if (member->state == DIRECTORY_MEMBER_REMOVED ||
+		    member->feature_level >= SERVING_FLOOR ||
+		    plan_is_heard(cluster, member->node))
+			continue;
+		ADMIN_PROPOSE(
+			call, MEMBER_SET, member_set, &command,
+			"cannot finish the upgrade; run the command again",
+			finish_look);
+		return true;
+	}
+	return false;
+}
+
 static void finish_await_level(struct admin_call *call)
 {
 	struct finish *finish = call->state;
 	const struct plan_cluster *cluster = &finish->view.cluster;
 	unsigned raised = 0;
 
+	if (raise_absent_member(call, cluster))
+		return;
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		raised += cluster->groups[i].feature_level >= finish->target;
 	if (cluster->feature_level >= finish->target &&
-	    raised == cluster->group_count) {
+	    (finish->ends_wait ? !call->node->awaits_upgrade
+			       : raised == cluster->group_count)) {
 		reply(call, cluster->feature_level, cluster->level_held);
 	} else if (finish_sleep(call, RAISE_POLLS_MAX)) {
 		admin_progress_step(call,
