@@ -10,7 +10,7 @@ import perimeter
 from polling import throughout, until
 from rig import (FLOOR, LAST, NEW, assert_no_damage, assert_replicas_agree,
                  assert_waits, await_service, from_below_the_floor,
-                 from_releases, start_new, switch, three_nodes, use)
+                 from_releases, start_new, switch, three_nodes)
 from samples import Samples
 
 ADVICE = "Stop murderd on all nodes"

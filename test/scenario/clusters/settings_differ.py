@@ -2,7 +2,6 @@
 """One node's file destroys and bounces nothing, and `status` names it."""
 
 import contextlib
-import signal
 import sqlite3
 from pathlib import Path
 
