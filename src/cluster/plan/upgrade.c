@@ -84,7 +84,8 @@ void upgrade_advise(const struct plan_cluster *cluster, struct buf *out)
 		buf_printf(out, "start this release on %.*s; ",
 			   SLICE_FMT(absent->name));
 	else if (cluster->member_count == 0)
-		buf_add_str(out, "start this release on the other nodes");
+		buf_add_str(out, "start this release on all other nodes, if "
+				 "there are any; see also the log");
 	if (lost && lost->group == 0)
 		removal_advise_recovery(cluster, lost, out);
 	else if (lost && absent)

@@ -53,7 +53,10 @@ static void describe(const struct settings *old, const struct settings *new,
 	buf_add_str(out, "the upgrade changes it from ");
 	add_value(old, row, out);
 	buf_add_str(out, " to ");
-	add_value(new, row, out);
+	if (former->value == SETTINGS_NO_LIMIT)
+		buf_add_str(out, "automatic");
+	else
+		add_value(new, row, out);
 	buf_printf(out, ": %s; ", former->effect);
 	if (row->scope & CONFIG_RETIRED) {
 		buf_add_str(out, "the old behaviour cannot be kept");
