@@ -26,7 +26,7 @@ start(struct conversation_port *port, const struct conversation_config *config,
       const struct conversation_transport *transport)
 {
 	static const struct buf owner = { 0 };
-	static const struct managesieve_facts facts = { &owner, 4, true };
+	static const struct managesieve_facts facts = { &owner, 4 };
 
 	return managesieve_session_new(port, config, transport, &facts, 0);
 }
