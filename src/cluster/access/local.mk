@@ -3,6 +3,8 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/access.c src/cluster/access/access.h \
+	src/cluster/access/actions.def \
+	src/cluster/access/actor.c src/cluster/access/actor.h \
 	src/cluster/access/domain_bounds.c \
 	src/cluster/access/domain_bounds.h \
 	src/cluster/access/domain_roots.c \
@@ -13,5 +15,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/group_sync.c src/cluster/access/group_sync.h \
 	src/cluster/access/kept_address.c \
 	src/cluster/access/kept_address.h \
+	src/cluster/access/permit.c src/cluster/access/permit.h \
 	src/cluster/access/roster_name.c src/cluster/access/roster_name.h \
 	src/cluster/access/user_rename.c src/cluster/access/user_rename.h

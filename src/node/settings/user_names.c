@@ -80,6 +80,12 @@ enum err user_names_folder(const struct namespace_view *view,
 	return names_explain(buf_slice(name), why);
 }
 
+struct access_site user_names_site(const struct settings *settings)
+{
+	return (struct access_site){ user_names_default_domain(settings),
+				     settings->shared_by_domain };
+}
+
 uint32_t user_names_rights(const struct settings *settings,
 			   struct store_txn *txn,
 			   const struct directory_mailbox *mailbox,

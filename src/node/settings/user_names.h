@@ -6,6 +6,7 @@
 #ifndef SERVER_USER_NAMES_H
 #define SERVER_USER_NAMES_H
 
+#include "cluster/access/actor.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/mailboxes/namespace.h"
 #include "node/settings/settings.h"
@@ -45,6 +46,8 @@ void user_names_view(const struct settings *settings, struct slice user,
 must_use enum err user_names_folder(const struct namespace_view *view,
 				    struct store_txn *txn, struct slice folder,
 				    struct buf *name, struct buf *why);
+
+struct access_site user_names_site(const struct settings *settings);
 
 /* The rights of `who` in the mailbox. */
 uint32_t user_names_rights(const struct settings *settings,

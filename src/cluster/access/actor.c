@@ -1,0 +1,114 @@
+/*
+ * Powers come from the account and the proof, and abilities from its state.
+ */
+#include "cluster/access/actor.h"
+
+#include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/migration/backends.h"
+
+static bool administers_a_domain(struct store_txn *txn, struct slice user)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+	bool found;
+
+	if (!directory_has_domains(txn))
+		return false;
+	roster_walk_user(&walk, txn, ROSTER_DOMAIN, user);
+	found = roster_next(&walk, &entry);
+	directory_walk_end(&walk);
+	return found;
+}
+
+static unsigned powers_of(struct store_txn *txn, struct slice user)
+{
+	struct directory_account account;
+	struct directory_grant grant;
+	unsigned powers = 0;
+
+	directory_account_get(txn, user, &account);
+	if (account.admin)
+		powers |= POWER_CLUSTER;
+	if (account.proxy)
+		powers |= POWER_PROXY;
+	if (administers_a_domain(txn, user))
+		powers |= POWER_DOMAIN;
+	if (directory_grant_find(txn, user, &grant))
+		powers |= POWER_MUPDATE;
+	return powers;
+}
+
+struct actor actor_user(struct store_txn *txn, struct access_site site,
+			struct slice name, uint64_t id, enum actor_proof proof)
+{
+	return (struct actor){
+		.kind = ACTOR_USER,
+		.site = site,
+		.name = name,
+		.id = id,
+		.powers = proof == PROOF_LOGIN ? powers_of(txn, name) : 0,
+	};
+}
+
+struct actor actor_token(struct access_site site, const struct api_token *token)
+{
+	return (struct actor){
+		.kind = ACTOR_TOKEN,
+		.site = site,
+		.name = token->name,
+		.token = { token->domain, token->grants, token->read_only },
+	};
+}
+
+struct actor actor_stranger(struct access_site site)
+{
+	return (struct actor){ .kind = ACTOR_STRANGER, .site = site };
+}
+
+struct actor actor_operator(struct access_site site)
+{
+	return (struct actor){ .kind = ACTOR_OPERATOR, .site = site };
+}
+
+bool actor_is_current(struct store_txn *txn, const struct actor *actor)
+{
+	struct directory_user user;
+
+	if (actor->kind != ACTOR_USER)
+		return actor->kind != ACTOR_NOBODY;
+	/* A user of a foreign backend may have no record. */
+	if (!directory_user_find(txn, actor->name, &user))
+		return actor->id == 0;
+	return user.id == actor->id;
+}
+
+unsigned actor_powers(struct store_txn *txn, const struct actor *actor)
+{
+	return actor->powers ? actor->powers & powers_of(txn, actor->name) : 0;
+}
+
+/* ---- states ---- */
+
+enum account_state {
+	DISABLED = 1 << 0,
+	NO_LOGIN = 1 << 1,
+};
+
+static const unsigned prevented_by[] = {
+	[ACCOUNT_LOGS_IN] = DISABLED | NO_LOGIN,
+	[ACCOUNT_IS_ENTERED] = DISABLED,
+	[ACCOUNT_RECEIVES] = DISABLED,
+	[ACCOUNT_SENDS] = DISABLED,
+	[ACCOUNT_IS_SHOWN] = DISABLED,
+};
+
+bool account_is_able(struct store_txn *txn, const struct directory_user *user,
+		     enum account_ability ability)
+{
+	unsigned states = (user->enabled ? 0u : DISABLED) |
+			  (user->no_login ? NO_LOGIN : 0u);
+
+	(void)txn;
+	return !(states & prevented_by[ability]);
+}

@@ -1,0 +1,68 @@
+/*
+ * A permit says what one actor may do with one object, by the table in
+ * actions.def. Only this module makes one, and a zeroed one allows nothing. It
+ * owns and borrows nothing. `txn` is a read transaction of the directory.
+ */
+#ifndef CLUSTER_ACCESS_PERMIT_H
+#define CLUSTER_ACCESS_PERMIT_H
+
+#include "cluster/access/actor.h"
+
+enum action {
+	ACTION_NONE, /* is refused to all */
+#define ACTION(name, user, administrators, token) ACTION_##name,
+#include "cluster/access/actions.def"
+#undef ACTION
+};
+
+/* How far an administrator or a token reaches. Each includes those before. */
+enum permit_reach {
+	REACH_NONE,
+	REACH_PRIVILEGED, /* its domain has the object, of a privileged account
+			   */
+	REACH_DOMAIN,
+	REACH_CLUSTER,
+};
+
+/* The fields are private to this folder. */
+struct permit {
+	enum actor_kind kind;
+	enum permit_reach reach;
+	uint32_t acl_rights;
+	unsigned grants;
+	bool read_only;
+	bool is_own;
+};
+
+/* For a mail folder, a calendar or an address book. */
+struct permit permit_for_mailbox(struct store_txn *txn,
+				 const struct actor *actor,
+				 const struct directory_mailbox *mailbox);
+
+/* For an internal name without a record, and so without an ACL. */
+struct permit permit_for_name(struct store_txn *txn, const struct actor *actor,
+			      struct slice name);
+
+/* By the stored spelling. The account need not exist. */
+struct permit permit_for_account(struct store_txn *txn,
+				 const struct actor *actor, struct slice user);
+
+/* An empty one is the default domain. */
+struct permit permit_for_domain(struct store_txn *txn,
+				const struct actor *actor, struct slice domain);
+
+struct permit permit_for_cluster(struct store_txn *txn,
+				 const struct actor *actor);
+
+must_use bool permit_allows(const struct permit *permit, enum action action);
+
+/*
+ * The same for a mailbox, as an answer: ERR_DENIED, or ERR_NOTFOUND for one who
+ * may not list it (RFC 4314 section 6).
+ */
+must_use enum err permit_needs(const struct permit *permit, enum action action);
+
+/* The rights (enum right) that a client is told. They decide nothing. */
+uint32_t permit_shown_rights(const struct permit *permit);
+
+#endif
