@@ -5,6 +5,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/access.c src/cluster/access/access.h \
 	src/cluster/access/actions.def \
 	src/cluster/access/actor.c src/cluster/access/actor.h \
+	src/cluster/access/collections.c src/cluster/access/collections.h \
 	src/cluster/access/domain_bounds.c \
 	src/cluster/access/domain_bounds.h \
 	src/cluster/access/domain_roots.c \

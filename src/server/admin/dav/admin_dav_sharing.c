@@ -2,9 +2,9 @@
  * `murderctl calendar delegates`, `publish` and `unpublish`, and the request
  * with which the account page leaves a share.
  */
+#include "cluster/access/collections.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/dav/admin_dav.h"
-#include "server/protocols/dav/sharing/published.h"
 
 /* ---- delegates ---- */
 
@@ -58,7 +58,7 @@ static void describe_link(struct admin_call *call,
 			  const struct directory_mailbox *mailbox)
 {
 	const struct admin_dav *dav = call->state;
-	bool has_link = published_has_link(call->txn, mailbox->id);
+	bool has_link = calendar_has_link(call->txn, mailbox->id);
 
 	admin_would(call, has_link ? ADMIN_FINAL : ADMIN_REVERSIBLE,
 		    "%s the calendar \"%.*s\" of %.*s", dav->verb,

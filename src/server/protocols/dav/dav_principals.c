@@ -190,7 +190,8 @@ static bool step_users(struct search *search)
 	directory_user_walk(&walk, search->txn, buf_slice(&search->after));
 	for (; has_room(search, rows) && directory_user_next(&walk, &user);
 	     rows++)
-		if (user.enabled && is_visible(search, user.name) &&
+		if (account_is_able(search->txn, &user, ACCOUNT_IS_SHOWN) &&
+		    is_visible(search, user.name) &&
 		    user_matches(search, &user))
 			add_user(search, &user);
 	search->in_groups = rows < STEP_ROWS;

@@ -6,10 +6,12 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/settings/user_names.h"
 #include "server/protocols/dav/sharing/published.h"
 #include "server/protocols/dav/sharing/shares.h"
 #include "server/protocols/dav/sharing/users_book.h"
 #include "server/accounts/login/client_login.h"
+#include "server/core/conn/loop.h"
 
 static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_HOME] = &dav_op_home,
@@ -93,11 +95,23 @@ enum {
 static bool has_lost_name(const struct dav_caller *caller,
 			  struct store_txn *txn)
 {
-	struct directory_user user;
-
 	return !caller->link && caller->user_id != 0 &&
-	       !(directory_user_find(txn, caller->user, &user) &&
-		 user.id == caller->user_id);
+	       !login_user_owns_name(txn, caller->user, caller->user_id);
+}
+
+static struct actor actor_of(const struct dav_caller *caller,
+			     struct store_txn *txn)
+{
+	struct access_site site = user_names_site(caller->node->settings);
+
+	if (caller->reader)
+		return actor_stranger(site);
+	if (caller->admin)
+		return actor_operator(site);
+	return actor_user(txn, site, caller->user, caller->user_id,
+			  caller->link && caller->link->client.credential != 0
+				  ? PROOF_APPLICATION
+				  : PROOF_LOGIN);
 }
 
 static enum err check_caller(struct dav_op *op, struct store_txn *txn)
@@ -108,6 +122,7 @@ static enum err check_caller(struct dav_op *op, struct store_txn *txn)
 		return ERR_AUTH;
 	if (has_lost_name(caller, txn))
 		return ERR_AUTH;
+	op->actor = actor_of(caller, txn);
 	return dav_find_owner(op, txn, &op->ask->place, &op->found);
 }
 
@@ -146,8 +161,11 @@ static enum err look(struct flow *flow, struct store_txn *txn)
 	op->missing = missing_default(op, txn);
 	if (op->missing.len > 0)
 		return ERR_NONE;
-	return dav_shared_is_needed(op, txn) ? dav_shared_look(op, txn)
-					     : op->kind->look(op, txn);
+	err = dav_shared_is_needed(op, txn) ? dav_shared_look(op, txn)
+					    : op->kind->look(op, txn);
+	if (!err && dav_ask_writes(op->ask->kind) && !op->found.is_permitted)
+		return ERR_DENIED;
+	return err;
 }
 
 static struct flow_next find(struct flow *flow)

@@ -8,7 +8,7 @@
 #define SERVER_DAV_OP_H
 
 #include "base/pack.h"
-#include "cluster/access/access.h"
+#include "cluster/access/collections.h"
 #include "cluster/directory/mailboxes/collection.h"
 #include "server/protocols/dav/dav_op.h"
 #include "server/protocols/dav/op_tags.h"
@@ -28,9 +28,10 @@ struct dav_found {
 	bool is_own;       /* the caller is its owner, or acts as that */
 	struct slice name; /* internal */
 	uint32_t group;
+	struct permit permit;
+	bool is_permitted; /* dav_found_needs has passed */
 	/* if it exists */
 	struct mailgroup_target target;
-	uint32_t rights;
 	uint64_t incarnation;
 	struct dav_view view;
 };
@@ -49,6 +50,7 @@ struct dav_op_kind {
 struct dav_op {
 	const struct dav_op_kind *kind;
 	const struct dav_caller *caller;
+	struct actor actor; /* the caller */
 	struct node *node;
 	struct dav_ask *ask;
 	struct arena *arena;    /* the request's */
@@ -132,6 +134,7 @@ struct dav_place dav_place_of(struct arena *arena, struct slice mailbox);
 
 /* ---- op_find.c ---- */
 
+/* The user whose view the request has: an admin command has the owner's. */
 struct access dav_op_access(const struct dav_op *op, struct store_txn *txn);
 
 /* Fills in what does not depend on the collection's existence. */
@@ -144,14 +147,17 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 		    const struct directory_mailbox *mailbox,
 		    struct dav_found *found);
 
-/* The collection or home set, if the user has one of `rights`. */
+/* No request changes anything before this has passed for `op->found`. */
+must_use enum err dav_found_needs(struct dav_found *found, enum action action);
+
+/* The collection or home set, if the caller may do that with it. */
 must_use enum err dav_find(struct dav_op *op, struct store_txn *txn,
-			   const struct dav_place *place, uint32_t rights,
+			   const struct dav_place *place, enum action action,
 			   struct dav_found *found_r);
 
 /* The same for `ask->place` into `op->found`, but never a home set. */
 must_use enum err dav_op_find(struct dav_op *op, struct store_txn *txn,
-			      uint32_t rights);
+			      enum action action);
 
 /* Bit n: the collection takes objects of kind n. */
 uint8_t dav_kinds_of(struct store_txn *txn, uint64_t mailbox);

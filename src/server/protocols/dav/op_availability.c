@@ -74,20 +74,6 @@ static bool is_transparent(struct store_txn *txn, uint64_t mailbox)
 	return value.len > 0;
 }
 
-/* Colleagues need no right, but the owner can deny read-free-busy. */
-static bool is_denied(const struct access *access,
-		      const struct directory_mailbox *mailbox)
-{
-	struct slice acl = mailbox->acl;
-	struct acl_entry entry;
-
-	while (acl_next(&acl, &entry))
-		if (entry.negative && (entry.rights & RIGHT_LOOKUP) &&
-		    access_applies(access_match(access, mailbox, &entry)))
-			return !(access_rights(access, mailbox) & RIGHT_LOOKUP);
-	return false;
-}
-
 static enum err list_calendars(struct lookup *lookup, struct store_txn *txn,
 			       const struct directory_user *user,
 			       struct slice addresses)
@@ -111,7 +97,7 @@ static enum err list_calendars(struct lookup *lookup, struct store_txn *txn,
 		if (!directory_is_live(&mailbox) ||
 		    is_transparent(txn, mailbox.id))
 			continue;
-		if (is_denied(&access, &mailbox)) {
+		if (calendar_hides_busy_time(&access, &mailbox)) {
 			denied = true;
 			continue;
 		}
@@ -430,14 +416,14 @@ static const struct flow_table table = FLOW_TABLE("a free-busy request", steps);
 /* The ACL of the home set lists the delegates, who may use the outbox. */
 static enum err check_outbox(struct dav_op *op, struct store_txn *txn)
 {
-	struct access access = dav_op_access(op, txn);
 	struct directory_mailbox home;
+	struct permit permit = { 0 };
 
-	if (op->found.is_own ||
-	    (directory_mailbox_find(txn, op->found.name, &home) &&
-	     (access_rights(&access, &home) & RIGHT_WRITE)))
-		return ERR_NONE;
-	return ERR_NOTFOUND;
+	if (directory_mailbox_find(txn, op->found.name, &home))
+		permit = permit_as_delegate(txn, &op->actor, &home);
+	return op->found.is_own || permit_allows(&permit, ACTION_WRITE)
+		       ? ERR_NONE
+		       : ERR_NOTFOUND;
 }
 
 static void fini(struct dav_op *op)

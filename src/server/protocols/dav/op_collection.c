@@ -2,7 +2,6 @@
  * CREATE, DESTROY, RENAME and SET_PROPERTIES. Each is one command of the
  * directory, which its first step encodes.
  */
-#include "base/panic.h"
 #include "base/text/printable.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
@@ -198,7 +197,7 @@ static enum err set_properties_look(struct dav_op *op, struct store_txn *txn)
 	const struct dav_place home = { place->kind, place->owner, SLICE_NONE };
 	enum err err = dav_find(
 		op, txn, personal && dav_is_users_book(place) ? &home : place,
-		personal ? RIGHT_LOOKUP : RIGHT_WRITE, &op->found);
+		personal ? ACTION_LIST : ACTION_WRITE, &op->found);
 
 	command.mailbox = op->found.target.mailbox;
 	command.user = caller->admin ? op->found.owner : caller->user;
@@ -240,10 +239,9 @@ static enum err create_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct directory_collection_create command = { .name = op->found.name };
 	struct buf changes = { 0 };
-	enum err err = ERR_NONE;
+	enum err err = dav_found_needs(&op->found, ACTION_OWN_COLLECTIONS);
 
-	MUST(op->found.is_own); /* dav_find_owner refuses the others */
-	if (!collection_may_exist(txn, op->found.owner))
+	if (!err && !collection_may_exist(txn, op->found.owner))
 		err = explain(op, ERR_CANNOT,
 			      "An account that has no INBOX in this cluster "
 			      "cannot have calendars or address books.");
@@ -266,7 +264,7 @@ CHANGE_OP(create);
 
 static enum err destroy_look(struct dav_op *op, struct store_txn *txn)
 {
-	enum err err = dav_op_find(op, txn, RIGHT_DELETE_MAILBOX);
+	enum err err = dav_op_find(op, txn, ACTION_DELETE);
 	struct directory_delete command = {
 		.name = op->found.name,
 		.id = op->found.target.mailbox,
@@ -288,7 +286,7 @@ CHANGE_OP(destroy);
 static enum err rename_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct slice name = DAV_ASK_OF(op, rename)->name;
-	enum err err = dav_op_find(op, txn, RIGHT_DELETE_MAILBOX);
+	enum err err = dav_op_find(op, txn, ACTION_DELETE);
 	struct directory_rename command = {
 		.from = op->found.name,
 		.to = dav_mailbox_name(op, op->found.owner, op->ask->place.kind,

@@ -7,7 +7,7 @@
 #include "cluster/mailgroup/resource/resource_kept.h"
 #include "node/settings/user_names.h"
 #include "server/protocols/dav/sharing/published.h"
-#include "server/protocols/dav/sharing/shares.h"
+#include "server/protocols/dav/op.h"
 #include "server/mail/mailbox/mail_find.h"
 
 #define SAME_RIGHT(dav, mail) ((unsigned)DAV_RIGHT_##dav == RIGHT_##mail)
@@ -77,8 +77,11 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 	struct directory_user owner;
 	bool known = user_names_resolve(op->node->settings, txn, place->owner,
 					&owner);
+	struct permit permit =
+		known ? permit_for_account(txn, &op->actor, owner.name)
+		      : (struct permit){ 0 };
 	bool is_own =
-		known ? caller->admin || owner.id == caller->user_id
+		known ? permit_allows(&permit, ACTION_OWN_COLLECTIONS)
 		      : !caller->admin && slice_eq(place->owner, caller->user);
 
 	/* The answer must not show whether the owner exists. */
@@ -100,6 +103,7 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 		.name = dav_mailbox_name(op, owner.name, place->kind,
 					 place->name),
 		.group = owner.group,
+		.permit = permit,
 	};
 	return ERR_NONE;
 }
@@ -137,18 +141,21 @@ void dav_found_take(const struct dav_op *op, struct store_txn *txn,
 	found->view = dav_view_of(op, mailbox->root);
 	found->incarnation = incarnation_of(op->node, mailbox) +
 			     (found->view.user != 0 ? SHAREE_TOKEN_OFFSET : 0);
-	if (reader)
-		found->rights = published_admits(reader, txn, mailbox->id)
-					? DAV_SHARE_READ
-					: 0;
-	else if (op->caller->admin)
-		found->rights = RIGHTS_ALL;
-	else
-		found->rights = shares_rights(op, txn, mailbox);
+	found->permit =
+		reader ? permit_by_link(txn, mailbox->id, &reader->hash)
+		       : permit_for_collection(txn, &op->actor, mailbox);
+}
+
+enum err dav_found_needs(struct dav_found *found, enum action action)
+{
+	enum err err = permit_needs(&found->permit, action);
+
+	found->is_permitted = !err;
+	return err;
 }
 
 static enum err find_mailbox(struct dav_op *op, struct store_txn *txn,
-			     uint32_t rights, struct dav_found *found)
+			     enum action action, struct dav_found *found)
 {
 	struct directory_mailbox mailbox;
 
@@ -156,16 +163,16 @@ static enum err find_mailbox(struct dav_op *op, struct store_txn *txn,
 	    !directory_is_live(&mailbox))
 		return ERR_NOTFOUND;
 	dav_found_take(op, txn, &mailbox, found);
-	return mail_needs(found->rights, rights);
+	return dav_found_needs(found, action);
 }
 
 enum err dav_find(struct dav_op *op, struct store_txn *txn,
-		  const struct dav_place *place, uint32_t rights,
+		  const struct dav_place *place, enum action action,
 		  struct dav_found *found_r)
 {
 	enum err err = dav_find_owner(op, txn, place, found_r);
 
-	return err ? err : find_mailbox(op, txn, rights, found_r);
+	return err ? err : find_mailbox(op, txn, action, found_r);
 }
 
 bool dav_keeps_deleted(const struct dav_op *op)
@@ -174,13 +181,14 @@ bool dav_keeps_deleted(const struct dav_op *op)
 	       !dav_is_inbox(&op->ask->place);
 }
 
-enum err dav_op_find(struct dav_op *op, struct store_txn *txn, uint32_t rights)
+enum err dav_op_find(struct dav_op *op, struct store_txn *txn,
+		     enum action action)
 {
 	enum err err;
 
 	if (op->ask->place.name.len == 0)
 		return op->found.is_own ? ERR_DENIED : ERR_NOTFOUND;
-	err = find_mailbox(op, txn, rights, &op->found);
+	err = find_mailbox(op, txn, action, &op->found);
 	if (err || !op->ask->deleted)
 		return err;
 	op->found.target.mailbox = mailgroup_kept_id(op->found.target.mailbox);

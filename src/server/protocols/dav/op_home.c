@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "cluster/directory/accounts/quota.h"
-#include "server/protocols/dav/sharing/published.h"
 #include "server/protocols/dav/sharing/shares.h"
 #include "server/protocols/dav/sharing/users_book.h"
 
@@ -100,11 +99,12 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 	    !directory_is_live(&mailbox))
 		return false;
 	dav_found_take(op, txn, &mailbox, found);
-	if (!(found->rights & RIGHT_LOOKUP))
+	if (!permit_allows(&found->permit, ACTION_LIST))
 		return false;
-	*collection =
-		(struct dav_collection){ .place = dav_place_of(op->arena, name),
-					 .rights = found->rights };
+	*collection = (struct dav_collection){
+		.place = dav_place_of(op->arena, name),
+		.rights = permit_shown_rights(&found->permit),
+	};
 	collection->properties = read_properties(
 		home, txn, mailbox.id, ANNOTATION_SHARED, !found->view.applies,
 		&collection->property_count);
@@ -112,13 +112,13 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 		collection->personal = read_properties(
 			home, txn, mailbox.id, op->caller->user_id, true,
 			&collection->personal_count);
-	if (found->rights & RIGHT_ADMIN) {
+	if (permit_allows(&found->permit, ACTION_SHARE)) {
 		collection->acl = dav_aces_of(op->arena, mailbox.acl,
 					      &collection->ace_count);
 		home->bytes += mailbox.acl.len;
 	}
 	if (names_is_owner(name, dav_op_access(op, txn).user))
-		collection->is_published = published_has_link(txn, mailbox.id);
+		collection->is_published = calendar_has_link(txn, mailbox.id);
 	else
 		collection->is_left = shares_is_left(op, txn, &mailbox);
 	home->count++;

@@ -333,7 +333,7 @@ static enum err get_look(struct dav_op *op, struct store_txn *txn)
 						   ? ask->names[i]
 						   : SLICE_NONE);
 	request->list = buf_slice(&read->scratch);
-	return dav_op_find(op, txn, RIGHT_READ);
+	return dav_op_find(op, txn, ACTION_READ);
 }
 
 const struct dav_op_kind dav_op_get = {
@@ -360,7 +360,7 @@ static enum err list_look(struct dav_op *op, struct store_txn *txn)
 
 	prepare(op, STORE_LIST, &ask->page, ask->filter)->after = ask->cursor;
 	((struct read_op *)op)->finish = list_taken;
-	return dav_op_find(op, txn, RIGHT_READ);
+	return dav_op_find(op, txn, ACTION_READ);
 }
 
 const struct dav_op_kind dav_op_list = {
@@ -399,7 +399,7 @@ static enum err changes_look(struct dav_op *op, struct store_txn *txn)
 	struct unpack cursor = unpack_of(ask->cursor);
 	struct slice since = ask->since;
 	struct sync_token token;
-	enum err err = dav_op_find(op, txn, RIGHT_READ);
+	enum err err = dav_op_find(op, txn, ACTION_READ);
 
 	((struct read_op *)op)->finish = changes_taken;
 	if (ask->max > 0 && ask->max < request->max)
@@ -445,7 +445,7 @@ static enum err free_busy_look(struct dav_op *op, struct store_txn *txn)
 		.busy = vobject_query_new(SLICE_NONE),
 	};
 	read->bytes = 0;
-	return dav_op_find(op, txn, RIGHT_LOOKUP | RIGHT_READ);
+	return dav_op_find(op, txn, ACTION_SEE_BUSY_TIME);
 }
 
 const struct dav_op_kind dav_op_free_busy = {

@@ -106,8 +106,7 @@ enum err dav_shared_look(struct dav_op *op, struct store_txn *txn)
 	if (op->ask->kind == DAV_ASK_PUT) {
 		s->name = DAV_ASK_OF(op, put)->name;
 		s->condition = &DAV_ASK_OF(op, put)->condition;
-		err = dav_op_find(op, txn,
-				  RIGHT_READ | RIGHT_INSERT | RIGHT_WRITE);
+		err = dav_op_find(op, txn, ACTION_SET_OWN_ALARMS);
 		return err ? err : dav_check_name(op, s->name);
 	}
 	err = op->kind->look(op, txn);
@@ -120,7 +119,7 @@ enum err dav_shared_look(struct dav_op *op, struct store_txn *txn)
 	s->condition = &DAV_ASK_OF(op, copy)->condition;
 	return err ? err
 		   : dav_find(op, txn, &DAV_ASK_OF(op, copy)->to,
-			      RIGHT_INSERT | RIGHT_WRITE, &s->to);
+			      ACTION_PUT_ITEM, &s->to);
 }
 
 void dav_shared_fini(struct dav_op *op)
@@ -232,14 +231,15 @@ static enum err decide_put(struct dav_op *op)
 {
 	struct dav_shared *s = op->shared;
 	struct slice sent = DAV_ASK_OF(op, put)->data;
-	uint32_t right = s->stored.missing ? RIGHT_INSERT : RIGHT_WRITE;
-	bool may_write = (op->found.rights & right) && !s->redacted;
+	enum action action = s->stored.missing ? ACTION_INSERT : ACTION_WRITE;
+	bool may_write =
+		permit_allows(&op->found.permit, action) && !s->redacted;
 	struct calendar_summary summary;
 	struct slice text = sent;
 	enum err err;
 
-	if (!may_write &&
-	    (s->stored.missing || !(op->found.rights & RIGHT_READ)))
+	if (!may_write && (s->stored.missing ||
+			   !permit_allows(&op->found.permit, ACTION_READ)))
 		return ERR_DENIED;
 	err = dav_check_data(op, &text, &summary);
 	if (!err)

@@ -10,8 +10,6 @@
 #include "server/protocols/dav/schedule/op_schedule.h"
 #include "server/mail/mailbox/mail_save.h"
 
-#define RIGHTS_TO_WRITE (RIGHT_INSERT | RIGHT_WRITE)
-
 struct write_op {
 	struct dav_op op;
 	struct mailgroup_resource_put put;
@@ -37,8 +35,8 @@ static void set_target(struct write_op *write, struct store_txn *txn,
 	write->group = found->group;
 	write->put.target = (struct resource_target){
 		.mailbox = found->target,
-		.may_add = found->rights & RIGHT_INSERT,
-		.may_replace = found->rights & RIGHT_WRITE,
+		.may_add = permit_allows(&found->permit, ACTION_INSERT),
+		.may_replace = permit_allows(&found->permit, ACTION_WRITE),
 		.kinds = dav_kinds_of(txn, found->target.mailbox),
 	};
 }
@@ -140,7 +138,7 @@ static enum err put_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct write_op *write = (struct write_op *)op;
 	const struct dav_ask_put *ask = DAV_ASK_OF(op, put);
-	enum err err = dav_op_find(op, txn, RIGHTS_TO_WRITE);
+	enum err err = dav_op_find(op, txn, ACTION_PUT_ITEM);
 
 	if (err)
 		return err;
@@ -345,7 +343,7 @@ enum {
 static enum err delete_look(struct dav_op *op, struct store_txn *txn)
 {
 	op->schedules = dav_schedules(op, txn);
-	return dav_op_find(op, txn, RIGHT_DELETE_MESSAGE);
+	return dav_op_find(op, txn, ACTION_DELETE_ITEM);
 }
 
 static struct flow_next propose_delete(struct dav_op *op, struct slice name,
@@ -420,15 +418,16 @@ static enum err copy_look(struct dav_op *op, struct store_txn *txn)
 	struct write_op *write = (struct write_op *)op;
 	const struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
 	struct dav_found to;
-	enum err err = dav_op_find(op, txn, RIGHT_READ);
+	enum err err = dav_op_find(op, txn, ACTION_READ);
 
-	if (!err && ask->move && !(op->found.rights & RIGHT_DELETE_MESSAGE))
+	if (!err && ask->move &&
+	    !permit_allows(&op->found.permit, ACTION_DELETE_ITEM))
 		err = ERR_DENIED;
 	if (err || op->partly_done)
 		return err;
 	if (ask->to.kind != op->ask->place.kind || ask->to.name.len == 0)
 		return ERR_DENIED;
-	err = dav_find(op, txn, &ask->to, RIGHTS_TO_WRITE, &to);
+	err = dav_find(op, txn, &ask->to, ACTION_PUT_ITEM, &to);
 	if (err == ERR_NOTFOUND)
 		op->ask->refusal = DAV_REFUSED_NO_TARGET;
 	if (err)

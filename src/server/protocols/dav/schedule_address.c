@@ -288,7 +288,8 @@ static struct itip_party look_up_team(struct schedule_scope *scope,
 		if (only == 0 && schedule_sees(scope, user.name))
 			buf_printf(&roll, "%s%" PRIu64, roll.len > 0 ? " " : "",
 				   calendar_user_ref(scope->txn, &user).inbox);
-		if (user.enabled && (only == 0 || user.id == only))
+		if (account_is_able(scope->txn, &user, ACCOUNT_RECEIVES) &&
+		    (only == 0 || user.id == only))
 			needs_mail |=
 				!add_member(scope, &user, arena, &members);
 	}

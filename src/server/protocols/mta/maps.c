@@ -116,7 +116,8 @@ static bool add_address(const struct settings *settings, struct store_txn *txn,
 	     found.alias.len == 0 && slice_eq(found.user.name, name) &&
 	     !login_address_needs_records(settings, txn, buf_slice(&address),
 					  &found);
-	if (ok && found.user.enabled && takes_mail(txn, name))
+	if (ok && account_is_able(txn, &found.user, ACCOUNT_RECEIVES) &&
+	    takes_mail(txn, name))
 		add_item(buf_slice(&address), value);
 	buf_fini(&address);
 	return ok;

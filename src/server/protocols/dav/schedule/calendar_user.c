@@ -116,7 +116,7 @@ bool calendar_user_load(const struct settings *settings, struct store_txn *txn,
 	*user = (struct calendar_user){
 		.who = calendar_user_ref(txn, &record),
 		.group = record.group,
-		.is_disabled = !record.enabled,
+		.is_disabled = !account_is_able(txn, &record, ACCOUNT_RECEIVES),
 		.is_room = schedule_user_type(txn, record.name).len > 0,
 	};
 	if (directory_mailbox_find(txn, mailbox_name(user, SLICE_NONE, arena),

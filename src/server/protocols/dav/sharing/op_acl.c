@@ -43,10 +43,10 @@ static enum err explain(struct dav_op *op, enum err err, const char *why)
 }
 
 static enum err begin(struct acl_op *change, struct store_txn *txn,
-		      uint32_t rights)
+		      enum action action)
 {
 	struct dav_op *op = &change->op;
-	enum err err = dav_find(op, txn, &op->ask->place, rights, &op->found);
+	enum err err = dav_find(op, txn, &op->ask->place, action, &op->found);
 
 	if (err)
 		return err;
@@ -379,7 +379,7 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 {
 	const struct dav_place *place = &op->ask->place;
 	bool edits = DAV_ASK_OF(op, set_acl)->edits;
-	enum err err = begin((struct acl_op *)op, txn, RIGHT_ADMIN);
+	enum err err = begin((struct acl_op *)op, txn, ACTION_SHARE);
 
 	if (err)
 		return err;
@@ -454,8 +454,9 @@ static enum err leave_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct acl_op *change = (struct acl_op *)op;
 	struct access access = dav_op_access(op, txn);
-	enum err err = begin(change, txn, RIGHT_LOOKUP);
+	enum err err = begin(change, txn, ACTION_LIST);
 	struct directory_mailbox after = change->mailbox;
+	struct permit left;
 	struct acl_entry entry;
 
 	if (!err && op->found.is_own)
@@ -469,7 +470,8 @@ static enum err leave_look(struct dav_op *op, struct store_txn *txn)
 			err = add_edit(change, entry);
 	}
 	after.acl = buf_slice(&change->acl);
-	change->keeps_rights = access_rights(&access, &after) & RIGHT_READ;
+	left = permit_for_mailbox(txn, &op->actor, &after);
+	change->keeps_rights = permit_allows(&left, ACTION_READ);
 	return err;
 }
 

@@ -17,7 +17,7 @@ static void list_delegates(struct dav_op *op, struct store_txn *txn)
 		return;
 	ask->delegates = aces = dav_aces_of(op->arena, home.acl, &count);
 	for (size_t i = 0; i < count; i++)
-		if (!aces[i].negative && (aces[i].rights & RIGHT_READ) &&
+		if (!aces[i].negative && (aces[i].rights & DAV_RIGHT_READ) &&
 		    !slice_eq(aces[i].identifier, op->found.owner))
 			aces[ask->delegate_count++] = aces[i];
 }
@@ -27,7 +27,9 @@ static void list_owners(struct dav_op *op, struct store_txn *txn,
 {
 	struct dav_ask_delegates *ask = DAV_ASK_OF(op, delegates);
 	struct dav_ace *aces = arena_zalloc(op->arena, count, sizeof(*aces));
-	struct access access = dav_op_access(op, txn);
+	const struct actor user =
+		actor_user(txn, op->actor.site, op->found.owner,
+			   op->found.owner_id, PROOF_NONE);
 	struct buf owner = { 0 };
 
 	ask->owners = aces;
@@ -35,6 +37,7 @@ static void list_owners(struct dav_op *op, struct store_txn *txn,
 	for (size_t i = 0; i < count; i++) {
 		struct dav_ace *ace = &aces[ask->owner_count];
 		struct directory_mailbox home;
+		struct permit permit;
 
 		if (!slice_has_suffix(names[i], SLICE_LIT("/")) ||
 		    slice_eq(names[i], op->found.name) ||
@@ -42,9 +45,10 @@ static void list_owners(struct dav_op *op, struct store_txn *txn,
 		    !directory_mailbox_find(txn, names[i], &home) ||
 		    !directory_is_live(&home))
 			continue;
-		ace->rights = access_rights(&access, &home) & DAV_SHARE_WRITE;
+		permit = permit_as_delegate(txn, &user, &home);
+		ace->rights = permit_shown_rights(&permit);
 		buf_clear(&owner);
-		if (!(ace->rights & RIGHT_READ) ||
+		if (!permit_allows(&permit, ACTION_READ) ||
 		    !names_add_owner(home.name, &owner))
 			continue;
 		ace->identifier = arena_slice(op->arena, buf_slice(&owner));

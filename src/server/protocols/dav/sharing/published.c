@@ -16,41 +16,16 @@
 
 #define READERS_BIT (1ULL << 61) /* no user's id has it */
 
-/* An undeleted calendar has its old annotations, but a new id. */
-static struct slice stored_hash(struct store_txn *txn, uint64_t mailbox)
-{
-	struct slice value;
-	struct unpack in;
-
-	if (!annotation_find(txn, mailbox, ANNOTATION_SHARED,
-			     SLICE_LIT(CALENDAR_LINK), &value))
-		return SLICE_NONE;
-	in = unpack_of(value);
-	return unpack_u64(&in) == mailbox ? in.rest : SLICE_NONE;
-}
-
-bool published_has_link(struct store_txn *txn, uint64_t mailbox)
-{
-	return stored_hash(txn, mailbox).len > 0;
-}
-
-bool published_admits(const struct published_reader *reader,
-		      struct store_txn *txn, uint64_t mailbox)
-{
-	return mailbox == reader->mailbox &&
-	       secret_eq(stored_hash(txn, mailbox),
-			 sha256_slice(&reader->hash));
-}
-
 /* ---- PUBLISH ---- */
 
 static enum err publish_look(struct dav_op *op, struct store_txn *txn)
 {
-	enum err err = dav_op_find(op, txn, RIGHT_READ);
+	enum err err = dav_op_find(op, txn, ACTION_READ);
 
 	if (err)
 		return err;
-	if (!op->found.is_own || op->ask->place.kind != DAV_CALENDAR ||
+	if (!permit_allows(&op->found.permit, ACTION_OWN_COLLECTIONS) ||
+	    op->ask->place.kind != DAV_CALENDAR ||
 	    slice_has_suffix(op->found.name, SLICE_LIT("/")))
 		return ERR_DENIED;
 	if (!DAV_ASK_OF(op, publish)->revokes &&
@@ -124,13 +99,16 @@ static enum err find_calendar(struct flow *flow, struct store_txn *txn)
 	struct dav_place *place = &reader->login->published;
 	struct directory_mailbox mailbox;
 	struct directory_user owner;
+	struct permit permit =
+		permit_by_link(txn, reader->mailbox, &reader->hash);
 
-	if (!published_admits(reader, txn, reader->mailbox) ||
+	if (!permit_allows(&permit, ACTION_READ) ||
 	    !directory_mailbox_find_id(txn, reader->mailbox, &mailbox) ||
 	    names_collection_of(mailbox.name) != NAMES_CALENDAR)
 		return ERR_NOTFOUND;
 	*place = dav_place_of(&reader->arena, mailbox.name);
-	if (!directory_user_find(txn, place->owner, &owner) || !owner.enabled ||
+	if (!directory_user_find(txn, place->owner, &owner) ||
+	    !account_is_able(txn, &owner, ACCOUNT_IS_SHOWN) ||
 	    login_protocol_is_off(flow->node, txn, PROTOCOL_DAV, owner.name,
 				  SLICE_NONE))
 		return ERR_NOTFOUND;

@@ -36,10 +36,4 @@ struct published_reader *published_reader_new(struct dialog *dialog,
 /* After that answer. NULL is allowed. */
 void published_reader_free(struct published_reader *reader);
 
-/* Whether the reader's link opens this mailbox now. */
-bool published_admits(const struct published_reader *reader,
-		      struct store_txn *txn, uint64_t mailbox);
-
-bool published_has_link(struct store_txn *txn, uint64_t mailbox);
-
 #endif

@@ -6,48 +6,6 @@
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/migration/backends.h"
 
-/* ---- rights ---- */
-
-/* The two ACLs are judged as one, so a denial in the calendar still holds. */
-static uint32_t rights_as_delegate(const struct access *access,
-				   const struct directory_mailbox *calendar)
-{
-	struct slice name = slice_first(calendar->name,
-					slice_find(calendar->name, '/') + 1);
-	struct directory_mailbox both = *calendar;
-	struct directory_mailbox home;
-	struct buf acl = { 0 };
-	uint32_t rights;
-
-	if (!directory_mailbox_find(access->txn, name, &home) ||
-	    !directory_is_live(&home) ||
-	    !(access_rights(access, &home) & RIGHT_READ))
-		return 0;
-	buf_add_slice(&acl, calendar->acl);
-	buf_add_slice(&acl, home.acl);
-	both.acl = buf_slice(&acl);
-	rights = access_rights(access, &both);
-	buf_fini(&acl);
-	return rights & DAV_SHARE_WRITE;
-}
-
-uint32_t shares_rights(const struct dav_op *op, struct store_txn *txn,
-		       const struct directory_mailbox *mailbox)
-{
-	struct access access = dav_op_access(op, txn);
-	uint32_t rights = access_rights(&access, mailbox);
-
-	if (names_is_owner(mailbox->name, access.user))
-		return rights;
-	/* The properties of a home set, and its inbox, are the owner's alone.
-	 */
-	if (slice_has_suffix(mailbox->name, SLICE_LIT("/")))
-		return 0;
-	if (names_collection_of(mailbox->name) == NAMES_CALENDAR)
-		rights |= rights_as_delegate(&access, mailbox);
-	return rights;
-}
-
 bool shares_is_by_name(const struct access *access,
 		       const struct directory_mailbox *mailbox,
 		       const struct acl_entry *entry)

@@ -13,10 +13,6 @@
 
 extern const struct dav_op_kind dav_op_delegates, dav_op_leave, dav_op_publish;
 
-/* The rights of a caller who is a user, with those as a delegate. */
-uint32_t shares_rights(const struct dav_op *op, struct store_txn *txn,
-		       const struct directory_mailbox *mailbox);
-
 /* Whether the entry grants rights to the user by name. */
 bool shares_is_by_name(const struct access *access,
 		       const struct directory_mailbox *mailbox,

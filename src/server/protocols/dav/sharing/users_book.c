@@ -73,7 +73,8 @@ static bool make_card(const struct dav_op *op, struct store_txn *txn,
 
 	if (names_check_user(name) ||
 	    !letter_case_eq(fields.domain, domain_of(op, op->found.owner)) ||
-	    !directory_user_find(txn, name, &user) || !user.enabled)
+	    !directory_user_find(txn, name, &user) ||
+	    !account_is_able(txn, &user, ACCOUNT_IS_SHOWN))
 		return false;
 	buf_clear(card);
 	names_add_inbox(name, card);
