@@ -11,7 +11,7 @@
 #define STATUS_WAIT_MS 10000
 
 /* The reply to `status`, as a new reference; NULL if there is none. */
-static json_t *ask_daemon(const char *socket)
+static json_t *ask_daemon(const char *socket, struct buf *why)
 {
 	struct admin_client client;
 	json_t *reply = NULL;
@@ -19,8 +19,14 @@ static json_t *ask_daemon(const char *socket)
 	if (!admin_client_open(&client, socket)) {
 		if (admin_client_request(&client, "status", NULL) ||
 		    !admin_client_is_readable(&client, STATUS_WAIT_MS) ||
-		    admin_client_read(&client, true, &reply))
+		    admin_client_read(&client, true, &reply)) {
 			reply = NULL;
+			buf_printf(why,
+				   "the running daemon does not answer at %s, "
+				   "so the cluster's feature level is unknown; "
+				   "check again when it does, or stop it",
+				   socket);
+		}
 		admin_client_close(&client);
 	}
 	return reply;
@@ -28,7 +34,7 @@ static json_t *ask_daemon(const char *socket)
 
 static void check_level(const char *socket, bool has_older, struct buf *why)
 {
-	json_t *reply = ask_daemon(socket);
+	json_t *reply = ask_daemon(socket, why);
 	const json_t *status = json_object_get(reply, "result");
 	json_int_t level =
 		json_integer_value(json_object_get(status, "feature_level"));

@@ -5,6 +5,8 @@ The old release is this build at a lower level. test/upgrade has the real one.
 """
 
 import re
+import signal
+import subprocess
 import sys
 
 import backup_site
@@ -97,6 +99,16 @@ def a_single_node_goes_back_and_its_backup_holds_nothing():
         with murder.Node() as other:
             other.ctl("restore", backup)
             assert state(other.status()) == (level, False)
+
+
+@test
+def the_check_fails_if_the_daemon_does_not_tell_the_level():
+    with murder.Node() as node:
+        node.process.send_signal(signal.SIGSTOP)
+        done = subprocess.run([*node.program, "--config", node.config, "--check"],
+                              capture_output=True, text=True, check=False)
+        node.process.send_signal(signal.SIGCONT)
+        assert done.returncode == 1 and "does not answer" in done.stderr, done
 
 
 if not murder.has_faults():

@@ -172,6 +172,12 @@ static void finish_await_level(struct admin_call *call)
 	if (cluster->feature_level >= finish->target &&
 	    (finish->ends_wait ? !call->node->awaits_upgrade
 			       : raised == cluster->group_count)) {
+		if (raised < cluster->group_count)
+			admin_warn(call,
+				   "%u of %u groups do not have this level "
+				   "yet; each gets it once it has a leader",
+				   cluster->group_count - raised,
+				   cluster->group_count);
 		reply(call, cluster->feature_level, cluster->level_held);
 	} else if (finish_sleep(call, RAISE_POLLS_MAX)) {
 		admin_progress_step(call,
