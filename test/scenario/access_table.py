@@ -18,6 +18,7 @@ class Reach(IntEnum):
 
 
 LEAST = {"CLUSTER": Reach.CLUSTER, "DOMAIN": Reach.DOMAIN,
+         "DOMAIN_OTHERS": Reach.DOMAIN, "DOMAIN_LOCAL": Reach.DOMAIN,
          "DOMAIN_ANY": Reach.PRIVILEGED}
 
 
@@ -37,6 +38,13 @@ class Row(NamedTuple):
                       else self.rights and self.rights <= acl)
         return (by_acl or (self.user == "OWN" and is_own)
                 or reach >= LEAST.get(self.administrators, len(Reach)))
+
+    def allows_token(self, reach: Reach, grants: set[str],
+                     read_only: bool) -> bool:
+        found = re.fullmatch(r"(READS|WRITES)\((\w+)\)", self.token)
+        return bool(found and found[2] in {"0", *grants}
+                    and not (read_only and found[1] == "WRITES")
+                    and self.allows_user(frozenset(), reach))
 
     def least_acls(self) -> list[frozenset[str]]:
         """Each just suffices."""

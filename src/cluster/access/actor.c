@@ -21,22 +21,47 @@ static bool administers_a_domain(struct store_txn *txn, struct slice user)
 	return found;
 }
 
-static unsigned powers_of(struct store_txn *txn, struct slice user)
+unsigned account_marks(struct store_txn *txn, struct slice user)
 {
 	struct directory_account account;
 	struct directory_grant grant;
-	unsigned powers = 0;
+	unsigned marks = 0;
 
 	directory_account_get(txn, user, &account);
 	if (account.admin)
-		powers |= POWER_CLUSTER;
+		marks |= POWER_CLUSTER;
 	if (account.proxy)
-		powers |= POWER_PROXY;
+		marks |= POWER_PROXY;
 	if (administers_a_domain(txn, user))
-		powers |= POWER_DOMAIN;
+		marks |= POWER_DOMAIN;
 	if (directory_grant_find(txn, user, &grant))
-		powers |= POWER_MUPDATE;
-	return powers;
+		marks |= POWER_MUPDATE;
+	return marks;
+}
+
+bool account_is_privileged(struct store_txn *txn, struct slice user)
+{
+	return account_marks(txn, user) != 0;
+}
+
+bool account_is_administrator(struct store_txn *txn, struct slice user)
+{
+	return (account_marks(txn, user) & (POWER_CLUSTER | POWER_DOMAIN)) != 0;
+}
+
+bool account_inbox_is_privileged(struct store_txn *txn, struct slice name)
+{
+	struct buf owner = { 0 };
+	bool found = names_is_root(name) && names_add_owner(name, &owner) &&
+		     account_is_privileged(txn, buf_slice(&owner));
+
+	buf_fini(&owner);
+	return found;
+}
+
+static unsigned powers_of(struct store_txn *txn, struct slice user)
+{
+	return account_marks(txn, user);
 }
 
 struct actor actor_user(struct store_txn *txn, struct access_site site,
@@ -57,7 +82,9 @@ struct actor actor_token(struct access_site site, const struct api_token *token)
 		.kind = ACTOR_TOKEN,
 		.site = site,
 		.name = token->name,
-		.token = { token->domain, token->grants, token->read_only },
+		.id = token->created_ms,
+		.domain = token->domain,
+		.token = { token->grants, token->read_only },
 	};
 }
 
@@ -71,10 +98,30 @@ struct actor actor_operator(struct access_site site)
 	return (struct actor){ .kind = ACTOR_OPERATOR, .site = site };
 }
 
+struct actor actor_copy(const struct actor *actor, struct arena *arena)
+{
+	struct actor copy = *actor;
+
+	copy.site.default_domain = arena_slice(arena, copy.site.default_domain);
+	copy.name = arena_slice(arena, copy.name);
+	copy.domain = arena_slice(arena, copy.domain);
+	return copy;
+}
+
+struct actor actor_within(struct actor actor, struct slice domain)
+{
+	actor.domain = domain;
+	return actor;
+}
+
 bool actor_is_current(struct store_txn *txn, const struct actor *actor)
 {
 	struct directory_user user;
+	struct api_token token;
 
+	if (actor->kind == ACTOR_TOKEN)
+		return api_token_find(txn, actor->name, &token) &&
+		       token.created_ms == actor->id;
 	if (actor->kind != ACTOR_USER)
 		return actor->kind != ACTOR_NOBODY;
 	/* A user of a foreign backend may have no record. */
@@ -101,6 +148,7 @@ static const unsigned prevented_by[] = {
 	[ACCOUNT_RECEIVES] = DISABLED,
 	[ACCOUNT_SENDS] = DISABLED,
 	[ACCOUNT_IS_SHOWN] = DISABLED,
+	[ACCOUNT_LAPSES] = NO_LOGIN,
 };
 
 bool account_is_able(struct store_txn *txn, const struct directory_user *user,

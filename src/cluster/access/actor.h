@@ -5,6 +5,7 @@
 #ifndef CLUSTER_ACCESS_ACTOR_H
 #define CLUSTER_ACCESS_ACTOR_H
 
+#include "base/arena.h"
 #include "cluster/directory/directory.h"
 
 struct api_token;
@@ -35,6 +36,8 @@ enum actor_power {
 struct access_site {
 	struct slice default_domain;
 	bool shared_by_domain; /* it has the shared folders without a domain */
+	bool has_admin_page;
+	bool has_sources; /* they check the passwords of users without one */
 };
 
 /* Only the functions below fill it. It borrows its slices. */
@@ -42,12 +45,12 @@ struct actor {
 	enum actor_kind kind;
 	struct access_site site;
 	struct slice name; /* the stored spelling */
-	uint64_t id;       /* of a user, whose name may pass to another */
+	uint64_t id;       /* its name may pass to another */
 	/* At the login. A power that the account loses later ends at once. */
 	unsigned powers;
+	struct slice domain; /* not empty: it administers nothing else */
 	struct {
-		struct slice domain; /* empty: the whole cluster */
-		unsigned grants;     /* enum api_grant */
+		unsigned grants; /* enum api_grant */
 		bool read_only;
 	} token;
 };
@@ -59,11 +62,31 @@ struct actor actor_token(struct access_site site,
 struct actor actor_stranger(struct access_site site);
 struct actor actor_operator(struct access_site site);
 
-/* False: the user was removed or renamed. It then gets no permit. */
+/* One that borrows only from the arena. */
+struct actor actor_copy(const struct actor *actor, struct arena *arena);
+
+/* The same actor, for a request that concerns only one of its domains. */
+struct actor actor_within(struct actor actor, struct slice domain);
+
+/* False: it was removed, renamed or revoked. It then gets no permit. */
 bool actor_is_current(struct store_txn *txn, const struct actor *actor);
 
 /* Those of its powers that the account still has. */
 unsigned actor_powers(struct store_txn *txn, const struct actor *actor);
+
+/* ---- what protects an account, whoever asks ---- */
+
+/* The powers that it was given, even if it cannot use them now. */
+unsigned account_marks(struct store_txn *txn, struct slice user);
+
+/* Has it any? */
+bool account_is_privileged(struct store_txn *txn, struct slice user);
+
+/* Is it marked as an administrator, of the cluster or of a domain? */
+bool account_is_administrator(struct store_txn *txn, struct slice user);
+
+/* Is this the internal name of a privileged INBOX? It need not exist. */
+bool account_inbox_is_privileged(struct store_txn *txn, struct slice name);
 
 /* ---- what an account's state allows, whoever asks ---- */
 
@@ -73,6 +96,7 @@ enum account_ability {
 	ACCOUNT_RECEIVES,   /* mail and invitations */
 	ACCOUNT_SENDS,      /* by its rules, and what it has scheduled */
 	ACCOUNT_IS_SHOWN,   /* to other users, and by its published calendars */
+	ACCOUNT_LAPSES,     /* when its account source no longer has it */
 };
 
 bool account_is_able(struct store_txn *txn, const struct directory_user *user,

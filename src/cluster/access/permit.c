@@ -16,9 +16,13 @@ struct rule {
 		uint32_t all;
 		uint32_t any;
 		bool own;
+		unsigned powers;
+		bool proxy;
 	} user;
 	struct {
 		enum permit_reach least;
+		bool not_own;
+		bool overrides_sources;
 	} administrators;
 	struct {
 		bool may;
@@ -41,15 +45,22 @@ enum {
 	A = RIGHT_ADMIN,
 	HELPDESK = API_GRANT_HELPDESK,
 	OPERATIONS = API_GRANT_OPERATIONS,
+	/* These are not stored: see grants_for. */
+	PAGE = 1 << 8,
+	OWNERS_PAGE = 1 << 9,
 };
 
 #define NO 0
 #define ALL(rights) .all = (rights)
 #define ANY(rights) .any = (rights)
 #define OWN .own = true
+#define HAS(any_power) .powers = (any_power)
+#define PROXY .proxy = true
 #define CLUSTER REACH_CLUSTER
 #define DOMAIN REACH_DOMAIN
 #define DOMAIN_ANY REACH_PRIVILEGED
+#define DOMAIN_OTHERS DOMAIN, .not_own = true
+#define DOMAIN_LOCAL DOMAIN, .overrides_sources = true
 #define READS(needed) .may = true, .grants = (needed)
 #define WRITES(needed) READS(needed), .writes = true
 
@@ -60,24 +71,50 @@ static const struct rule rules[] = {
 #undef ACTION
 };
 
+static enum permit_obstacle stops_administrator(const struct permit *permit,
+						const struct rule *rule)
+{
+	enum permit_reach least = rule->administrators.least;
+
+	if (least == REACH_NONE)
+		return OBSTACLE_ACTOR;
+	if (permit->reach < least && least == REACH_CLUSTER)
+		return OBSTACLE_CLUSTER;
+	if (permit->reach < least)
+		return permit->reach == REACH_NONE ? OBSTACLE_OUTSIDE
+						   : OBSTACLE_PRIVILEGED;
+	if (rule->administrators.overrides_sources && permit->has_sources &&
+	    permit->reach != REACH_CLUSTER)
+		return OBSTACLE_SOURCE;
+	return rule->administrators.not_own && permit->is_own ? OBSTACLE_OWN
+							      : OBSTACLE_NONE;
+}
+
+static enum permit_obstacle stops_token(const struct permit *permit,
+					const struct rule *rule)
+{
+	enum permit_obstacle obstacle = stops_administrator(permit, rule);
+	unsigned missing = rule->token.grants & ~permit->grants;
+
+	if (!rule->token.may)
+		return OBSTACLE_ACTOR;
+	if (rule->token.writes && permit->read_only)
+		return OBSTACLE_READ_ONLY;
+	if (obstacle != OBSTACLE_NONE || missing == 0)
+		return obstacle;
+	return missing & API_GRANTS_ALL ? OBSTACLE_GRANT : OBSTACLE_PAGE;
+}
+
 static bool allows_user(const struct permit *permit, const struct rule *rule)
 {
 	uint32_t rights = permit->acl_rights;
-	enum permit_reach least = rule->administrators.least;
 
 	return (rule->user.all && !(rule->user.all & ~rights)) ||
 	       (rule->user.any & rights) ||
 	       (rule->user.own && permit->is_own) ||
-	       (least != REACH_NONE && permit->reach >= least);
-}
-
-static bool allows_token(const struct permit *permit, const struct rule *rule)
-{
-	enum permit_reach least = rule->administrators.least;
-
-	return rule->token.may && !(rule->token.grants & ~permit->grants) &&
-	       !(rule->token.writes && permit->read_only) &&
-	       permit->reach >= (least == REACH_NONE ? REACH_DOMAIN : least);
+	       (rule->user.powers & permit->powers) ||
+	       (rule->user.proxy && permit->is_proxy) ||
+	       stops_administrator(permit, rule) == OBSTACLE_NONE;
 }
 
 bool permit_allows(const struct permit *permit, enum action action)
@@ -87,7 +124,7 @@ bool permit_allows(const struct permit *permit, enum action action)
 	case ACTOR_USER:
 		return allows_user(permit, &rules[action]);
 	case ACTOR_TOKEN:
-		return allows_token(permit, &rules[action]);
+		return stops_token(permit, &rules[action]) == OBSTACLE_NONE;
 	case ACTOR_OPERATOR:
 		return action != ACTION_NONE;
 	case ACTOR_NOBODY:
@@ -101,6 +138,31 @@ enum err permit_needs(const struct permit *permit, enum action action)
 	if (permit_allows(permit, action))
 		return ERR_NONE;
 	return permit_allows(permit, ACTION_LIST) ? ERR_DENIED : ERR_NOTFOUND;
+}
+
+enum permit_obstacle permit_obstacle(const struct permit *permit,
+				     enum action action)
+{
+	if (permit_allows(permit, action))
+		return OBSTACLE_NONE;
+	if (permit->kind == ACTOR_TOKEN)
+		return stops_token(permit, &rules[action]);
+	return permit->kind == ACTOR_USER
+		       ? stops_administrator(permit, &rules[action])
+		       : OBSTACLE_ACTOR;
+}
+
+bool action_is_for_domains(enum action action)
+{
+	enum permit_reach least = rules[action].administrators.least;
+
+	return (rules[action].user.powers & POWER_DOMAIN) ||
+	       (least != REACH_NONE && least != REACH_CLUSTER);
+}
+
+unsigned action_grants(enum action action)
+{
+	return rules[action].token.grants & API_GRANTS_ALL;
 }
 
 uint32_t permit_shown_rights(const struct permit *permit)
@@ -122,16 +184,21 @@ struct belonging {
 
 static bool holds_cluster(struct store_txn *txn, const struct actor *actor)
 {
-	return actor->kind == ACTOR_TOKEN
-		       ? actor->token.domain.len == 0
-		       : (actor_powers(txn, actor) & POWER_CLUSTER) != 0;
+	return actor->domain.len == 0 &&
+	       (actor->kind == ACTOR_TOKEN ||
+		(actor_powers(txn, actor) & POWER_CLUSTER));
 }
 
 static bool holds_domain(struct store_txn *txn, const struct actor *actor,
 			 struct slice domain)
 {
+	/* The names of the default domain also apply in other domains. */
+	if (actor->domain.len > 0 &&
+	    (!letter_case_eq(domain, actor->domain) ||
+	     letter_case_eq(domain, actor->site.default_domain)))
+		return false;
 	if (actor->kind == ACTOR_TOKEN)
-		return letter_case_eq(domain, actor->token.domain);
+		return true;
 	return (actor_powers(txn, actor) & POWER_DOMAIN) &&
 	       domain_is_administered_by(
 		       txn, domain, actor->site.default_domain, actor->name);
@@ -145,9 +212,24 @@ static enum permit_reach reach_of(struct store_txn *txn,
 		return REACH_CLUSTER;
 	if (!object.has_domain || !holds_domain(txn, actor, object.domain))
 		return REACH_NONE;
-	return object.owner.len > 0 && access_is_privileged(txn, object.owner)
+	return object.owner.len > 0 && account_is_privileged(txn, object.owner)
 		       ? REACH_PRIVILEGED
 		       : REACH_DOMAIN;
+}
+
+/* An administrator's password is worth more than a token without OPERATIONS. */
+static unsigned grants_for(struct store_txn *txn, const struct actor *actor,
+			   struct slice owner)
+{
+	unsigned grants = actor->token.grants;
+
+	if (actor->kind != ACTOR_TOKEN)
+		return 0;
+	if (!actor->site.has_admin_page || (grants & OPERATIONS))
+		return grants | PAGE | OWNERS_PAGE;
+	return owner.len > 0 && account_is_administrator(txn, owner)
+		       ? grants
+		       : grants | OWNERS_PAGE;
 }
 
 static struct permit permit_for(struct store_txn *txn,
@@ -159,10 +241,12 @@ static struct permit permit_for(struct store_txn *txn,
 	return (struct permit){
 		.kind = actor->kind,
 		.reach = reach_of(txn, actor, object),
-		.grants = actor->token.grants,
+		.grants = grants_for(txn, actor, object.owner),
 		.read_only = actor->token.read_only,
 		.is_own = actor->kind == ACTOR_USER && object.owner.len > 0 &&
 			  slice_eq(object.owner, actor->name),
+		.powers = actor_powers(txn, actor),
+		.has_sources = actor->site.has_sources,
 	};
 }
 
@@ -205,10 +289,20 @@ struct permit permit_for_account(struct store_txn *txn,
 				 const struct actor *actor, struct slice user)
 {
 	struct belonging object = { .has_domain = true, .owner = user };
+	struct directory_user row;
+	struct permit permit;
 	struct slice local;
 
 	names_split_user(user, &local, &object.domain);
-	return permit_for(txn, actor, object);
+	permit = permit_for(txn, actor, object);
+	/* A proxy passes on the user's own login. */
+	permit.is_proxy =
+		(permit.powers & POWER_PROXY) &&
+		!account_is_administrator(txn, user) &&
+		!(directory_user_find(txn, user, &row) && row.no_login);
+	if (actor->domain.len > 0 && permit.reach == REACH_NONE)
+		permit.is_own = false;
+	return permit;
 }
 
 struct permit permit_for_domain(struct store_txn *txn,
@@ -223,4 +317,16 @@ struct permit permit_for_cluster(struct store_txn *txn,
 				 const struct actor *actor)
 {
 	return permit_for(txn, actor, (struct belonging){ 0 });
+}
+
+struct permit permit_for_realm(struct store_txn *txn, const struct actor *actor)
+{
+	return actor->domain.len > 0
+		       ? permit_for_domain(txn, actor, actor->domain)
+		       : permit_for_cluster(txn, actor);
+}
+
+struct permit permit_of_operator(void)
+{
+	return (struct permit){ .kind = ACTOR_OPERATOR };
 }

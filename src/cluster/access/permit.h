@@ -32,6 +32,9 @@ struct permit {
 	unsigned grants;
 	bool read_only;
 	bool is_own;
+	unsigned powers;
+	bool is_proxy; /* for this account */
+	bool has_sources;
 };
 
 /* For a mail folder, a calendar or an address book. */
@@ -54,6 +57,13 @@ struct permit permit_for_domain(struct store_txn *txn,
 struct permit permit_for_cluster(struct store_txn *txn,
 				 const struct actor *actor);
 
+/* For the domain that the actor is limited to, or else for the cluster. */
+struct permit permit_for_realm(struct store_txn *txn,
+			       const struct actor *actor);
+
+/* That of actor_operator, for any object. */
+struct permit permit_of_operator(void);
+
 must_use bool permit_allows(const struct permit *permit, enum action action);
 
 /*
@@ -64,5 +74,26 @@ must_use enum err permit_needs(const struct permit *permit, enum action action);
 
 /* The rights (enum right) that a client is told. They decide nothing. */
 uint32_t permit_shown_rights(const struct permit *permit);
+
+/* What stops an administrator or a token, for the words of a refusal. */
+enum permit_obstacle {
+	OBSTACLE_NONE,
+	OBSTACLE_ACTOR, /* the action is not for its kind */
+	OBSTACLE_READ_ONLY,
+	OBSTACLE_CLUSTER, /* the action is not for a domain */
+	OBSTACLE_OUTSIDE, /* the object is not in its domain */
+	OBSTACLE_PRIVILEGED,
+	OBSTACLE_SOURCE,
+	OBSTACLE_OWN,
+	OBSTACLE_GRANT, /* it lacks one of action_grants */
+	OBSTACLE_PAGE,  /* the token could gain an administrator's login */
+};
+
+enum permit_obstacle permit_obstacle(const struct permit *permit,
+				     enum action action);
+
+/* These describe a row, and decide nothing. The grants are enum api_grant. */
+bool action_is_for_domains(enum action action);
+unsigned action_grants(enum action action);
 
 #endif

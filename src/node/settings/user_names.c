@@ -9,6 +9,7 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/user_lookup.h"
+#include "node/settings/login_settings.h"
 
 struct slice user_names_default_domain(const struct settings *settings)
 {
@@ -82,8 +83,12 @@ enum err user_names_folder(const struct namespace_view *view,
 
 struct access_site user_names_site(const struct settings *settings)
 {
-	return (struct access_site){ user_names_default_domain(settings),
-				     settings->shared_by_domain };
+	return (struct access_site){
+		.default_domain = user_names_default_domain(settings),
+		.shared_by_domain = settings->shared_by_domain,
+		.has_admin_page = settings->admin_page,
+		.has_sources = login_settings_are_external(settings),
+	};
 }
 
 uint32_t user_names_rights(const struct settings *settings,

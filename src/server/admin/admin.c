@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "node/core/trust/trust.h"
 #include "node/settings/bootstrap_settings.h"
+#include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
@@ -37,6 +38,27 @@ static const struct admin_command commands[] = {
 };
 
 /* ---- starting a call ---- */
+
+struct admin_caller admin_operator(struct node *node, const char *name,
+				   const struct client *client)
+{
+	return (struct admin_caller){
+		.node = node,
+		.name = name,
+		.client = client,
+		.actor = actor_operator(user_names_site(node->settings)),
+		.action = ACTION_OPERATE,
+		.permit = permit_of_operator(),
+	};
+}
+
+bool admin_may_reach(const struct admin_caller *caller, struct store_txn *txn,
+		     struct slice user)
+{
+	struct permit permit = permit_for_account(txn, &caller->actor, user);
+
+	return permit_allows(&permit, caller->action);
+}
 
 const struct admin_command *admin_command_find(const char *name)
 {
@@ -133,6 +155,8 @@ void admin_run(const struct admin_caller *caller, const char *name,
 	if (!command)
 		refuse(sink, ERR_NOTFOUND,
 		       "unknown command; murderd may be older than murderctl");
+	else if (!permit_allows(&caller->permit, caller->action))
+		refuse(sink, ERR_DENIED, "the caller may not run this command");
 	else if (node->server->admin->stopped)
 		refuse(sink, ERR_UNAVAILABLE, "this node is stopping");
 	else if (!(command->flags & ADMIN_BEFORE_INIT) &&

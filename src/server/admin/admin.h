@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "cluster/access/permit.h"
 
 struct admin;
 struct admin_call;
@@ -21,7 +22,25 @@ struct admin_caller {
 	struct node *node;
 	const char *name;            /* for the audit line: "unix:0" */
 	const struct client *client; /* its connection; may be NULL */
+	struct actor actor;
+	enum action action; /* what the command amounts to */
+	/* It must allow that. Each account that is reached takes another. */
+	struct permit permit;
 };
+
+/* The admin socket, or a job of the cluster. */
+struct admin_caller admin_operator(struct node *node, const char *name,
+				   const struct client *client);
+
+/* May it act on this user, by the stored spelling? Any thread. */
+must_use bool admin_may_reach(const struct admin_caller *caller,
+			      struct store_txn *txn, struct slice user);
+
+/* The refusal, for a name that has changed hands since the transport's check.
+ */
+#define ADMIN_OUT_OF_REACH                                                   \
+	"the account \"%.*s\" or your rights have just changed; repeat the " \
+	"request"
 
 /* What a command has left undone although it has a result: admin_shortfall. */
 struct admin_shortfall {

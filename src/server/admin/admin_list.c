@@ -92,7 +92,7 @@ bool admin_filter_passes(const struct admin_filter *filter, struct slice name)
 
 struct slice admin_within(const struct admin_call *call)
 {
-	return admin_text_or_none(call, "within");
+	return call->caller.actor.domain;
 }
 
 bool admin_is_within(const struct admin_call *call, struct slice name)

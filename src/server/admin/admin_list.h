@@ -55,7 +55,7 @@ struct admin_filter admin_list_filter(const struct admin_call *call);
 bool admin_filter_passes(const struct admin_filter *filter, struct slice name);
 
 /*
- * The argument "within": the only domain that the caller may see, or empty.
+ * The only domain that the caller may see, or empty.
  * Commands that reach further than the names in their arguments obey it.
  */
 struct slice admin_within(const struct admin_call *call);

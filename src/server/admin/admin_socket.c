@@ -196,9 +196,8 @@ static void take_line(struct admin_link *link)
 	json_t *args = json_object_get(request, "args");
 	const char *name = json_string_value(json_object_get(request, "cmd"));
 	json_int_t version = json_integer_value(json_object_get(request, "v"));
-	const struct admin_caller caller = { link->socket->node,
-					     buf_cstr(&link->caller),
-					     &link->client };
+	const struct admin_caller caller = admin_operator(
+		link->socket->node, buf_cstr(&link->caller), &link->client);
 
 	link->used = true;
 	/* It may have held a password. */

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/slice_set.h"
 #include "base/text/printable.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration/backends.h"
@@ -174,7 +175,7 @@ static void find_unconfirmed(struct store_txn *txn, struct slice backend,
 		    account.learned == user.keys.version &&
 		    slice_eq(account.old_login.backend, backend) &&
 		    !account.old_login.refused &&
-		    directory_user_may_log_in(&user))
+		    account_is_able(txn, &user, ACCOUNT_LOGS_IN))
 			victims_add(victims, user.name);
 	}
 	directory_walk_end(&walk);

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timer_repeat.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/members/roles.h"
@@ -77,7 +78,7 @@ static enum err check_users(struct flow *flow, struct store_txn *txn)
 
 	directory_account_walk(&walk, txn, SLICE_NONE);
 	while (directory_account_next(&walk, &account))
-		if (account.admin || account.proxy)
+		if (account_is_privileged(txn, account.user))
 			check_user(flow->owner, txn, account.user);
 	directory_walk_end(&walk);
 	directory_grant_walk(&walk, txn);

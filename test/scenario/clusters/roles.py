@@ -81,6 +81,13 @@ def an_operator_turns_the_roles_off_and_on():
         assert "this server is not a frontend" in john.rest(60)
         assert not is_admitted(node, "john")
         assert "no node has the role frontend" in node.ctl_text("status")
+        node.user("root")
+        node.ctl("user", "set", "root", "--admin")
+        assert is_admitted(node, "root")
+        phone = Client(node)
+        assert "not a frontend" in phone.login("root", node.ctl(
+            "app-password", "add", "root", "phone")["password"])
+        phone.close()
         node.ctl("node", "enforce-roles", "off")
         assert is_admitted(node, "john")
 

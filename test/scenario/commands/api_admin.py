@@ -14,6 +14,7 @@ import cluster
 import dav_client
 import murder
 import sieve_site
+from access_table import ROWS, TABLE, Reach
 from account_client import SETTINGS, Page, delete_mail
 from api_client import Api, log_in, new_token, with_api
 from imap_client import Imap
@@ -55,13 +56,14 @@ def least_body(operation):
     return {key: VALUES[key] for key in needed or [*schema["properties"]][:1]}
 
 
-def every_request():
+def every_request(**values):
     """Each is well-formed, and aims at a.test or at the cluster."""
+    values = {**VALUES, **values}
     for name, (method, path, operation) in operations().items():
         query = {one["name"]: VALUES[one["name"]]
                  for one in operation["parameters"]
                  if one["in"] == "query" and one["required"]}
-        target = (path.format(**VALUES) + "?" + urlencode(query)).rstrip("?")
+        target = (path.format(**values) + "?" + urlencode(query)).rstrip("?")
         yield name, operation, (method, target, least_body(operation))
 
 
@@ -159,6 +161,99 @@ def no_route_shows_or_changes_another_domain():
     assert B.send("GET", "/users", None, {"Murder-Domain": "a.test"})[0] == 403
 
 
+def harmless_requests(user):
+    """With the row of each. None removes an account or changes its powers."""
+    routes = (TABLE.parents[2] / "server/web/api/api_routes.c").read_text()
+    actions = dict(re.findall(r'^ROUTE\("(\w+)",(?:[^,]+,){3}\s+(\w+)', routes,
+                              re.M))
+    for name, _, (method, path, body) in every_request(user=user, owner=user):
+        if name in ("deleteUser", "deleteDomain"):
+            path += "?dry_run=true"
+        if name == "restoreFolder":
+            body["no_password"] = True
+        if not path.startswith("/login") and (user == KIM or user in path):
+            yield ROWS[actions[name]], (method, path.replace(
+                "a.test/administrators", "z.test/administrators"), body)
+
+
+@test
+def each_route_follows_the_table():
+    chief = "chief@a.test"
+    in_domain = {KIM: Reach.DOMAIN, chief: Reach.PRIVILEGED, BOB: Reach.NONE}
+    in_cluster = dict.fromkeys(in_domain, Reach.CLUSTER)
+    with with_api(murder.Node(settings="admin_page = true;")) as node:
+        node.ctl("domain", "add", "a.test")
+        for user in ("root", ANN, LEE, *in_domain):
+            node.user(user)
+        for user in "root", chief:
+            node.ctl("user", "set", user, "--admin")
+        node.ctl("domain", "grant", "a.test", ANN)
+        for name, reach in ("root", in_cluster), (ANN, in_domain):
+            api = log_in(node, name)
+            for user in reach:
+                for row, request in harmless_requests(user):
+                    assert (api.send(*request)[0] != 403) == row.allows_user(
+                        frozenset(), reach[user]), (name, request)
+        for number, words in enumerate((
+                "", "--allow helpdesk", "--allow operations", "--domain a.test",
+                "--domain a.test --allow helpdesk",
+                "--read-only --allow helpdesk,operations")):
+            api = Api(node, new_token(node, f"t{number}", *words.split()))
+            reach = in_domain if "--domain" in words else in_cluster
+            for user in reach:
+                grants = set(re.findall(r"\w+", words.upper()))
+                if "OPERATIONS" in grants:
+                    grants |= {"PAGE", "OWNERS_PAGE"}
+                elif user != chief:
+                    grants.add("OWNERS_PAGE")
+                for row, request in harmless_requests(user):
+                    assert (api.send(*request)[0] != 403) == row.allows_token(
+                        reach[user], grants, "--read-only" in words), (
+                            words, request)
+
+
+@test
+def a_domain_gives_no_user_the_mail_of_an_alias():
+    sales = "sales@a.test"
+    ROOT.ok("POST", "/aliases", {"name": sales, "users": [BOB, LEE]})
+    assert A.send("POST", "/users", {"name": "Sales@a.test",
+                                     "password": "taken-over"})[0] == 409
+    assert A.send("POST", f"/users/{LEE}/rename", {"to": sales})[0] == 409
+    ROOT.ok("DELETE", f"/aliases/{sales}/users/{BOB}")
+    A.ok("POST", f"/users/{LEE}/rename", {"to": sales})
+    A.ok("POST", f"/users/{sales}/rename", {"to": LEE})
+    ROOT.send("DELETE", "/aliases/" + sales)
+
+
+@test
+def a_domain_only_sees_the_state_of_its_privileged_accounts():
+    chief, relay = "chief@a.test", "relay@a.test"
+    new_administrator(chief)
+    NODE.user(relay)
+    SITE[0].ctl("user", "set", relay, "--proxy")
+    token = Api(NODE, new_token(SITE[0], "a", "--domain", "a.test", "--allow",
+                                "helpdesk"))
+    for user in chief, relay:
+        for api in A, token:
+            assert {name for name, _, request in every_request(user=user,
+                                                               owner=user)
+                    if user in request[1] and api.send(*request)[0] != 403} == {
+                "getUser", "listAppPasswords", "getVacation",
+                "listUserSessions"}
+        SITE[0].ctl("user", "remove", user)
+    A.ok("GET", f"/users/{ANN}/scripts")
+
+
+@test
+def a_domain_does_not_see_where_an_outside_helper_is():
+    with Imap(NODE.imap_port, LEE + "*root", murder.PASSWORD % "root"):
+        [whole] = [one for one in ROOT.items("/sessions") if "by" in one]
+        [shown] = [one for one in A.items("/sessions")
+                   if one["id"] == whole["id"]]
+        assert not {"by", "ip"} & set(shown), shown
+        assert whole["id"] not in str(A.items("/sessions", search=whole["ip"]))
+
+
 @test
 def a_token_gets_new_powers_only_by_allow():
     allowed = {word: Api(NODE, new_token(SITE[0], word, "--allow", word))
@@ -176,7 +271,7 @@ def a_token_gets_new_powers_only_by_allow():
         if needed and request[0] == "GET":
             allowed[needed].ok(*request)
             reader.ok(*request)
-        elif needed:
+        elif request[0] != "GET" and name != "logIn":
             assert reader.send(*request)[0] == 403, name
     for api, status in (plain, 403), (allowed["operations"], 200):
         assert Api(SITE[0], api.token).send("PUT", "/users/Chief/password", {

@@ -6,7 +6,7 @@
  * commands of `recover` and the planner do not come here while their node
  * leads.
  */
-#include "cluster/access/access.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/accounts/profile.h"
@@ -124,7 +124,7 @@ static bool may_set_account(const struct proposed *p)
 	/* A foreign backend decides on its users' passwords. */
 	if ((set.fields & DIRECTORY_ACCOUNT_BACKEND) &&
 	    !slice_eq(set.account.backend, now.backend) &&
-	    access_is_privileged(p->txn, set.account.user))
+	    account_is_privileged(p->txn, set.account.user))
 		return false;
 	return (!(set.fields & DIRECTORY_ACCOUNT_ADMIN) ||
 		set.account.admin == now.admin) &&
@@ -141,7 +141,7 @@ static bool may_load_foreign(const struct proposed *p)
 	if (directory_foreign_load_decode(p->body, &load))
 		return false;
 	while (directory_foreign_row_next(&load.rows, &row))
-		if (access_is_privileged_inbox(p->txn, row.name))
+		if (account_inbox_is_privileged(p->txn, row.name))
 			return false;
 	return true;
 }
@@ -157,7 +157,7 @@ static bool may_set_user(const struct proposed *p)
 	if (set.fields & DIRECTORY_USER_UPGRADE)
 		harmless |= DIRECTORY_USER_UPGRADE | DIRECTORY_USER_KEYS;
 	return (set.fields & ~harmless) == 0 ||
-	       !access_is_privileged(p->txn, set.name);
+	       !account_is_privileged(p->txn, set.name);
 }
 
 static bool changes_logins(const struct directory_profile_edit *edit)
@@ -180,7 +180,7 @@ static bool may_edit_profile(const struct proposed *p)
 
 	return !directory_profile_edit_decode(p->body, &edit) &&
 	       (edit.session != 0 || !changes_logins(&edit) ||
-		!access_is_privileged(p->txn, edit.owner.name));
+		!account_is_privileged(p->txn, edit.owner.name));
 }
 
 static bool may_remove_user(const struct proposed *p)
@@ -188,7 +188,7 @@ static bool may_remove_user(const struct proposed *p)
 	struct directory_user_remove command;
 
 	return !directory_user_remove_decode(p->body, &command) &&
-	       !access_is_privileged(p->txn, command.name);
+	       !account_is_privileged(p->txn, command.name);
 }
 
 static bool may_rename_user(const struct proposed *p)
@@ -196,7 +196,7 @@ static bool may_rename_user(const struct proposed *p)
 	struct directory_user_rename command;
 
 	return !directory_user_rename_decode(p->body, &command) &&
-	       !access_is_privileged(p->txn, command.from);
+	       !account_is_privileged(p->txn, command.from);
 }
 
 static bool may_undelete_user(const struct proposed *p)

@@ -9,7 +9,6 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/access/access.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/directory/migration/way_back.h"
@@ -55,11 +54,24 @@ static bool actor_is_valid(const struct node *node, struct store_txn *txn,
 	struct directory_user row;
 
 	return directory_user_find(txn, name, &row) &&
-	       row.id == client->actor->id && directory_user_may_log_in(&row) &&
+	       row.id == client->actor->id &&
+	       account_is_able(txn, &row, ACCOUNT_LOGS_IN) &&
 	       row.keys.version == client->actor->key_version &&
 	       !login_protocol_is_off(node, txn, client->login_protocol, name,
 				      SLICE_NONE) &&
-	       login_may_act_for(node, txn, name, buf_slice(&client->user));
+	       login_may_for(node, txn, name, ACTION_LOG_IN_FOR,
+			     buf_slice(&client->user));
+}
+
+/* The credential of the account page stands for the password. */
+static bool client_may(const struct node *node, struct store_txn *txn,
+		       const struct client *client, enum action action)
+{
+	bool is_app = client->credential != 0 &&
+		      client->login_protocol != PROTOCOL_ACCOUNT;
+
+	return login_may(node, txn, buf_slice(&client->user),
+			 is_app ? PROOF_APPLICATION : PROOF_LOGIN, action);
 }
 
 /* Why the client may no longer be logged in at this node; or NULL. */
@@ -72,7 +84,9 @@ static const char *why_forbidden(const struct node *node, struct store_txn *txn,
 			       : "the login for another user was revoked";
 	if (client->needs_grant ||
 	    (!client->needs_proxy && login_node_is_open(node, txn)) ||
-	    login_is_privileged(txn, buf_slice(&client->user)))
+	    client_may(node, txn, client,
+		       client->needs_proxy ? ACTION_LOG_IN_TO_LMTP
+					   : ACTION_LOG_IN_AT_ANY_NODE))
 		return NULL;
 	return client->needs_proxy ? "the proxy right was revoked"
 				   : "this server is not a frontend";
@@ -128,10 +142,8 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 	const char *revoked = why_revoked(node, txn, client);
 	struct directory_user row;
 	bool found = directory_user_find(txn, buf_slice(&client->user), &row);
-	struct directory_grant grant;
-	bool granted =
-		!client->needs_grant ||
-		directory_grant_find(txn, buf_slice(&client->user), &grant);
+	bool granted = !client->needs_grant ||
+		       client_may(node, txn, client, ACTION_LOG_IN_TO_MUPDATE);
 
 	if (store_txn_error(txn))
 		return NULL;
@@ -141,11 +153,11 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 		return was_renamed(txn, client->user_id)
 			       ? "the user was renamed"
 			       : "the user was removed";
-	if (!row.enabled)
+	if (!account_is_able(txn, &row, ACCOUNT_IS_ENTERED))
 		return "the account was disabled";
 	if (client->is_local && is_assigned(txn, client))
 		return "the mailbox has moved, connect again";
-	if (row.no_login && !client->actor)
+	if (!client->actor && !account_is_able(txn, &row, ACCOUNT_LOGS_IN))
 		return "logins to the account were turned off";
 	if (row.keys.version != client->key_version && !client->by_backend)
 		return "the password was changed";
@@ -357,7 +369,7 @@ static void note_login(const struct server_link *link, struct store_txn *txn)
 	struct slice user = buf_slice(&client->user);
 
 	if (client->actor &&
-	    access_is_administrator(txn, buf_slice(&client->actor->name)))
+	    account_is_administrator(txn, buf_slice(&client->actor->name)))
 		user = buf_slice(&client->actor->name);
 	last_logins_note(link->loop->node->server->last_logins, txn, user,
 			 node_time_ms(link->loop->node));

@@ -21,6 +21,7 @@
 #include "auth/keys.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "cluster/access/actor.h"
 #include "server/core/outbound/backend_stream.h"
 
 struct login_backend;
@@ -51,6 +52,7 @@ struct login_proof {
 	uint32_t key_version;
 	uint64_t source_state; /* login_source_state for a session */
 	bool needs_code;       /* the user has a second factor */
+	enum actor_proof shown_by;
 };
 
 /* The login state of one connection. */

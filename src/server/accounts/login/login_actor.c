@@ -3,8 +3,6 @@
  */
 #include "server/accounts/login/login_actor.h"
 
-#include "cluster/access/access.h"
-#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/members/roles.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
@@ -29,29 +27,32 @@ struct login_names login_names_split(const struct node *node,
 	};
 }
 
-bool login_is_privileged(struct store_txn *txn, struct slice user)
+static struct actor actor_named(const struct node *node, struct store_txn *txn,
+				struct slice name, enum actor_proof proof)
 {
-	struct directory_account account;
+	struct directory_user row;
+	uint64_t id = directory_user_find(txn, name, &row) ? row.id : 0;
 
-	directory_account_get(txn, user, &account);
-	return account.proxy || account.admin;
+	return actor_user(txn, user_names_site(node->settings), name, id,
+			  proof);
 }
 
-bool login_may_act_for(const struct node *node, struct store_txn *txn,
-		       struct slice actor, struct slice target)
+bool login_may(const struct node *node, struct store_txn *txn,
+	       struct slice user, enum actor_proof proof, enum action action)
 {
-	const struct access access = {
-		txn, actor, user_names_default_domain(node->settings)
-	};
-	struct directory_account acting;
-	struct directory_user user;
+	struct actor actor = actor_named(node, txn, user, proof);
+	struct permit permit = permit_for_cluster(txn, &actor);
 
-	directory_account_get(txn, actor, &acting);
-	/* A proxy passes on the user's own login. */
-	if (directory_user_find(txn, target, &user) && user.no_login)
-		acting.proxy = false;
-	return (acting.proxy && !access_is_administrator(txn, target)) ||
-	       access_manages_user(&access, target);
+	return permit_allows(&permit, action);
+}
+
+bool login_may_for(const struct node *node, struct store_txn *txn,
+		   struct slice actor, enum action action, struct slice target)
+{
+	struct actor acting = actor_named(node, txn, actor, PROOF_LOGIN);
+	struct permit permit = permit_for_account(txn, &acting, target);
+
+	return permit_allows(&permit, action);
 }
 
 bool login_node_is_open(const struct node *node, struct store_txn *txn)

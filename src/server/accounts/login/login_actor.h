@@ -12,6 +12,7 @@
 #include <stdbool.h>
 
 #include "base/slice.h"
+#include "cluster/access/permit.h"
 #include "store/tables/env.h"
 
 struct node;
@@ -30,15 +31,15 @@ struct login_names login_names_split(const struct node *node,
 
 /* The names below are in the stored spelling. */
 
-/* Is the user a proxy or an administrator? */
-bool login_is_privileged(struct store_txn *txn, struct slice user);
+/* May a login of the user do this, which concerns no single account? */
+must_use bool login_may(const struct node *node, struct store_txn *txn,
+			struct slice user, enum actor_proof proof,
+			enum action action);
 
-/*
- * An administrator may act for any user, a proxy for all but administrators,
- * and the administrator of a domain for its ordinary users.
- */
-bool login_may_act_for(const struct node *node, struct store_txn *txn,
-		       struct slice actor, struct slice target);
+/* May `actor` do this to `target`? No application password gets this far. */
+must_use bool login_may_for(const struct node *node, struct store_txn *txn,
+			    struct slice actor, enum action action,
+			    struct slice target);
 
 /* Does this node admit users who are neither proxies nor administrators? */
 bool login_node_is_open(const struct node *node, struct store_txn *txn);

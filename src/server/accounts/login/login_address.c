@@ -7,6 +7,7 @@
 #include "base/template/ldap_filter.h"
 #include "base/text/letter_case.h"
 #include "base/panic.h"
+#include "cluster/access/actor.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/domains.h"
 #include "cluster/directory/migration/backends.h"
@@ -105,7 +106,8 @@ static bool must_be_found(const struct settings *settings,
 
 	return settings->ldap.servers.count == 0 && !settings->pam.service &&
 	       (!sql->driver || source_settings_sql_finds_users(sql)) &&
-	       !user->no_login && !directory_has_own_password(txn, user) &&
+	       account_is_able(txn, user, ACCOUNT_LAPSES) &&
+	       !directory_has_own_password(txn, user) &&
 	       directory_user_home(txn, user->name, &backend) ==
 		       DIRECTORY_HOME_LOCAL;
 }

@@ -17,6 +17,7 @@
 #include "node/settings/source_settings.h"
 #include "node/settings/sso_settings.h"
 #include "server/accounts/foreign/move_guard.h"
+#include "server/accounts/login/login_actor.h"
 #include "server/core/conn/dialog.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/core/conn/password_cache.h"
@@ -619,6 +620,7 @@ static void fill_proof(const struct check *check, struct login_proof *proof)
 	proof->user_id = check->user.id;
 	proof->key_version = check->user.key_version;
 	proof->needs_code = check->needs_code;
+	proof->shown_by = check->shown_by;
 	if (check->external.asked && !check->has_password)
 		proof->source_state =
 			login_source_state(&check->external.ask.answer, true);
@@ -714,10 +716,11 @@ static void become_target(struct check *check)
 static enum err find_grant(struct flow *flow, struct store_txn *txn)
 {
 	const struct check *check = flow->owner;
-	struct directory_grant grant;
 
-	return directory_grant_find(txn, check->user.name, &grant) ? ERR_NONE
-								   : ERR_DENIED;
+	return login_may(flow->node, txn, check->user.name, check->shown_by,
+			 ACTION_LOG_IN_TO_MUPDATE)
+		       ? ERR_NONE
+		       : ERR_DENIED;
 }
 
 static struct flow_next admit(struct flow *flow)

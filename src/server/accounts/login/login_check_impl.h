@@ -4,6 +4,7 @@
 #ifndef SERVER_LOGIN_CHECK_IMPL_H
 #define SERVER_LOGIN_CHECK_IMPL_H
 
+#include "cluster/access/actor.h"
 #include "node/core/node.h"
 #include "server/core/conn/pacer.h"
 #include "server/accounts/login/login_external.h"
@@ -30,6 +31,7 @@ struct check {
 	bool known;         /* the user has one, or is vouched for */
 	bool needs_backend; /* its learned keys do not count by themselves */
 	bool privileged;
+	enum actor_proof shown_by;
 	/*
 	 * Only MUPDATE says that a backend has this privileged user. That
 	 * backend decides on no password that is known here or to a source.

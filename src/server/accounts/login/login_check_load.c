@@ -3,7 +3,6 @@
  * it acts, and the server that has the mail.
  */
 #include "auth/app_password.h"
-#include "cluster/access/access.h"
 #include "cluster/directory/members/roles.h"
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
@@ -21,6 +20,20 @@ static void forbid(struct check *check, enum err err, const char *why)
 {
 	check->forbidden = err;
 	check->why = why;
+}
+
+static bool may(const struct check *check, struct store_txn *txn,
+		enum action action)
+{
+	return login_may(node_of(check), txn, check->user.name, check->shown_by,
+			 action);
+}
+
+static bool may_for(const struct check *check, struct store_txn *txn,
+		    enum action action, struct slice target)
+{
+	return login_may_for(node_of(check), txn, check->user.name, action,
+			     target);
 }
 
 /* Also a user of a foreign backend who has no record; `row_r` borrows. */
@@ -61,15 +74,15 @@ static void load_target(struct check *check, struct store_txn *txn,
 		return;
 	check->target_is_new = !found &&
 			       check->request.login->role == LOGIN_ROLE_USER &&
-			       login_is_privileged(txn, check->user.name);
+			       may(check, txn, ACTION_LOG_IN_FOR_NEW_USER);
 	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
-	    !login_may_act_for(node_of(check), txn, check->user.name,
-			       buf_slice(&check->target_name)))
+	    !may_for(check, txn, ACTION_LOG_IN_FOR,
+		     buf_slice(&check->target_name)))
 		forbid(check, ERR_DENIED, "authzid");
 	else if (login_external_is_others(&check->external_target,
 					  buf_slice(&check->target_name)))
 		forbid(check, ERR_DENIED, "address_of_another");
-	else if (!row.enabled)
+	else if (!account_is_able(txn, &row, ACCOUNT_IS_ENTERED))
 		forbid(check, ERR_DISABLED, "disabled");
 	else
 		check->target = (struct login_user){
@@ -98,12 +111,14 @@ static void load_rights(struct check *check, struct store_txn *txn,
 		forbid(check, ERR_DENIED, "authzid");
 	else if (target.len > 0 || authzid.len > 0)
 		load_target(check, txn, target.len > 0 ? target : authzid);
-	if (check->forbidden || login_is_privileged(txn, check->user.name))
+	if (check->forbidden)
 		return;
-	if (role == LOGIN_ROLE_DELIVERY)
+	if (role == LOGIN_ROLE_DELIVERY &&
+	    !may(check, txn, ACTION_LOG_IN_TO_LMTP))
 		forbid(check, ERR_DENIED, "not_proxy");
 	else if (role == LOGIN_ROLE_USER && !check->request.login->elsewhere &&
-		 !login_node_is_open(node_of(check), txn))
+		 !login_node_is_open(node_of(check), txn) &&
+		 !may(check, txn, ACTION_LOG_IN_AT_ANY_NODE))
 		forbid(check, ERR_CANNOT, "not_frontend");
 }
 
@@ -282,15 +297,13 @@ static void check_identity(struct check *check, struct store_txn *txn)
 static void check_target_identity(struct check *check, struct store_txn *txn)
 {
 	const struct node *node = node_of(check);
-	const struct access access = {
-		txn, check->user.name, user_names_default_domain(node->settings)
-	};
 	uint64_t bound = login_identity_bound(node, txn, check->target.name);
 	uint64_t shown =
 		login_identity_shown(&check->external_target.ask.answer);
 
 	check->target_is_bound =
-		bound != 0 && !access_manages_user(&access, check->target.name);
+		bound != 0 && !may_for(check, txn, ACTION_OVERRIDE_LOGIN_RULES,
+				       check->target.name);
 	if (check->target_is_bound && check->external_target.vouches &&
 	    shown != bound)
 		forbid(check, ERR_DISABLED, "identity_changed");
@@ -300,14 +313,12 @@ static void check_target_identity(struct check *check, struct store_txn *txn)
 static void check_target_lock(struct check *check, struct store_txn *txn)
 {
 	const struct node *node = node_of(check);
-	const struct access access = {
-		txn, check->user.name, user_names_default_domain(node->settings)
-	};
 	struct login_external *target = &check->external_target;
 	struct slice name = buf_slice(&check->target_name);
 	struct directory_user row;
 
-	target->by_proxy = !access_manages_user(&access, name);
+	target->by_proxy =
+		!may_for(check, txn, ACTION_OVERRIDE_LOGIN_RULES, name);
 	target->now_s = target->by_proxy ? node_time_ms(node) / 1000 : 0;
 	target->wants_identity = target->by_proxy; /* for `passwd -l` */
 	target->is_judged = target->by_proxy && check->target.id != 0 &&
@@ -429,8 +440,11 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	check->has_account = found;
 	check->known = check->has_password || has_credential ||
 		       (found && check->external.vouches);
-	check->privileged = found && (login_is_privileged(txn, row.name) ||
-				      access_is_administrator(txn, row.name));
+	check->privileged = found && (account_marks(txn, row.name) &
+				      ~(unsigned)POWER_MUPDATE);
+	check->shown_by = has_credential && !check->request.login->resumes
+				  ? PROOF_APPLICATION
+				  : PROOF_LOGIN;
 	buf_clear(&check->actor);
 	buf_add_slice(&check->actor, found ? row.name : names.actor);
 	check->user = (struct login_user){ 0 };
@@ -445,13 +459,13 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 			.key_version = row.keys.version,
 		};
 		check->attempt.user = check->user.name;
-		check->enabled = directory_user_may_log_in(&row);
+		check->enabled = account_is_able(txn, &row, ACCOUNT_LOGS_IN);
 		load_rights(check, txn, names.target);
 	}
 	load_route(check, txn, names.target);
 	check->distrusts_backend =
 		found && check->foreign.route.home == DIRECTORY_HOME_LOCATED &&
-		check->target.id == 0 && access_is_privileged(txn, row.name) &&
+		check->target.id == 0 && account_is_privileged(txn, row.name) &&
 		roles_are_strict(txn);
 	check->has_own_password = check->distrusts_backend &&
 				  directory_has_own_password(txn, &row);

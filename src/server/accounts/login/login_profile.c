@@ -5,11 +5,11 @@
 
 #include "auth/app_password.h"
 #include "base/pack.h"
-#include "cluster/access/access.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/external/external.h"
+#include "server/accounts/login/login_actor.h"
 #include "server/accounts/login/login_request.h"
 
 uint8_t login_protocol(const struct login *login)
@@ -24,16 +24,15 @@ bool login_protocol_is_off(const struct node *node, struct store_txn *txn,
 			   uint8_t protocol, struct slice user,
 			   struct slice actor)
 {
-	const struct access access = {
-		txn, actor, user_names_default_domain(node->settings)
-	};
 	struct directory_user row;
 	struct profile profile;
 
 	return directory_user_find(txn, user, &row) &&
 	       profile_find(txn, row.id, &profile) &&
 	       (profile.disabled & protocol) &&
-	       (actor.len == 0 || !access_manages_user(&access, user));
+	       (actor.len == 0 ||
+		!login_may_for(node, txn, actor, ACTION_OVERRIDE_LOGIN_RULES,
+			       user));
 }
 
 bool login_find_credential(const struct node *node, struct store_txn *txn,

@@ -9,6 +9,7 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
 #include "server/core/conn/client.h"
@@ -92,7 +93,8 @@ static void add_user(struct lookup *lookup, struct store_txn *txn,
 
 	if (!login_find_user(node_of(lookup), txn, name, &row))
 		people_list_add(&lookup->users, name);
-	else if (row.enabled || lookup->wants_owners)
+	else if (account_is_able(txn, &row, ACCOUNT_RECEIVES) ||
+		 lookup->wants_owners)
 		people_list_add(&lookup->users, row.name);
 	else
 		note(lookup, "cluster: this account is disabled: ", row.name);
@@ -214,7 +216,8 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 		lookup->names.only_checks_id ||
 		(lookup->needs_no_users && found &&
 		 (lookup->names.is_alias ||
-		  (recipient.user.enabled && recipient.user.mailboxes > 0)));
+		  (account_is_able(txn, &recipient.user, ACCOUNT_RECEIVES) &&
+		   recipient.user.mailboxes > 0)));
 	if (found || lookup->provided)
 		return leave_open(lookup);
 	if (recipient_find_shared(settings, txn, lookup->address,

@@ -3,6 +3,7 @@
  */
 #include "server/accounts/login/login_route.h"
 
+#include "cluster/access/actor.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "node/settings/sso_settings.h"
@@ -67,7 +68,7 @@ static void read_record(const struct node *node, struct store_txn *txn,
 	directory_account_get(txn, route->user, &account);
 	route->id = row.id;
 	route->group = row.group;
-	route->enabled = directory_user_may_log_in(&row);
+	route->enabled = account_is_able(txn, &row, ACCOUNT_LOGS_IN);
 	route->key_version = row.keys.version;
 	route->learned =
 		account.learned != 0 && account.learned == row.keys.version;

@@ -7,7 +7,6 @@
 
 #include "auth/keys.h"
 #include "base/text/printable.h"
-#include "cluster/access/access.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/migration/backends.h"
@@ -54,12 +53,6 @@ static enum err find_missing(struct flow *flow, struct store_txn *txn)
 	struct provision *provision = flow->owner;
 	struct directory_user user;
 
-	/* A rename was followed. A token's scope was checked before that. */
-	if (provision->name.len > 0 &&
-	    user_names_resolve(flow->node->settings, txn, provision->name,
-			       &user) &&
-	    access_is_privileged(txn, user.name))
-		return ERR_INUSE;
 	while (people_list_next(&provision->rest, &provision->name))
 		if (!user_names_resolve(flow->node->settings, txn,
 					provision->name, &user))
@@ -143,11 +136,7 @@ static void provided(struct flow *flow)
 {
 	const struct provision *provision = flow->owner;
 
-	if (flow->err == ERR_INUSE)
-		admin_fail(provision->call, flow->err,
-			   "\"%.*s\" has just been renamed; repeat the command",
-			   SLICE_FMT(provision->name));
-	else if (flow->err)
+	if (flow->err)
 		admin_fail(provision->call, flow->err,
 			   "\"%.*s\" has no account, and an account source "
 			   "gave no answer; try again later",
@@ -213,6 +202,9 @@ static void find_user(struct admin_call *call)
 			   "exact spelling",
 			   SLICE_FMT(typed), SLICE_FMT(user->name),
 			   SLICE_FMT(twin.name));
+	} else if (!admin_may_reach(&call->caller, call->txn, user->name)) {
+		admin_fail(call, ERR_DENIED, ADMIN_OUT_OF_REACH,
+			   SLICE_FMT(typed));
 	} else {
 		user->name = arena_slice(&call->arena, user->name);
 		field_set(call->args, "name", user->name);
@@ -260,6 +252,20 @@ enum err admin_user_name_prepare(struct slice typed, struct buf *prepared,
 	return ERR_INVALID;
 }
 
+bool admin_user_name_may_take(struct admin_call *call, struct slice name,
+			      struct slice user)
+{
+	return permit_allows(&call->caller.permit, ACTION_HIDE_ALIAS) ||
+	       !roster_name_hides_alias(
+		       call->txn, name,
+		       user_names_default_domain(call->node->settings), user) ||
+	       admin_fail(
+		       call, ERR_INUSE,
+		       "\"%.*s\" is an alias, and its members would no longer "
+		       "get its mail; remove the alias first",
+		       SLICE_FMT(name));
+}
+
 static void check_new(struct admin_call *call)
 {
 	struct slice typed = admin_name(call);
@@ -277,7 +283,8 @@ static void check_new(struct admin_call *call)
 		if (!slice_eq(user.name, typed))
 			buf_printf(why, " as \"%.*s\"", SLICE_FMT(user.name));
 		admin_fail(call, ERR_EXISTS, "%s", buf_cstr(why));
-	} else {
+	} else if (admin_user_name_may_take(call, buf_slice(stored),
+					    SLICE_NONE)) {
 		field_set(call->args, "name", buf_slice(stored));
 		call->work(call);
 	}

@@ -45,4 +45,11 @@ must_use enum err admin_user_name_prepare(struct slice typed,
 /* A warning if the user of this name takes the mail of an alias; else NULL. */
 const char *admin_user_name_warning(const struct node *node, struct slice name);
 
+/*
+ * May the caller give this name to `user`, which is empty for a new one? In
+ * call->txn. False: the call has failed.
+ */
+must_use bool admin_user_name_may_take(struct admin_call *call,
+				       struct slice name, struct slice user);
+
 #endif

@@ -474,7 +474,7 @@ struct detacher *detacher_new(struct node *node)
 	struct detacher *detacher = mem_zalloc(1, sizeof(*detacher));
 
 	detacher->node = node;
-	detacher->caller = (struct admin_caller){ node, "detach", NULL };
+	detacher->caller = admin_operator(node, "detach", NULL);
 	flow_init(&detacher->flow, node, node->main, detacher);
 	timer_init(&detacher->timer, round_begin);
 	if (node->identity.copy_of[0]) {

@@ -167,8 +167,7 @@ static enum err read_selection(struct flow *flow, struct store_txn *txn)
 {
 	struct job *job = admin_state(flow);
 
-	selection_read(&job->selection, flow->node, txn, &job->waiting);
-	return ERR_NONE;
+	return selection_read(&job->selection, flow->node, txn, &job->waiting);
 }
 
 static enum err select_more(struct flow *flow)
@@ -272,7 +271,7 @@ static void report(struct admin_call *call, const struct job *job)
 		field_set(result, "bytes", job->bytes);
 	if (job->command.action == LANE_EXPUNGE)
 		field_set(result, "kept_ms", kept_ms(job));
-	if (selection->within.len > 0)
+	if (admin_within(call).len > 0)
 		field_set(result, "excluded", selection->excluded);
 	/* The rules of expiry are only for this cluster's own mail. */
 	if (lacks_foreign && job->command.action == LANE_EXPIRE)
@@ -299,6 +298,15 @@ static void report(struct admin_call *call, const struct job *job)
 	admin_ok(call, result);
 }
 
+static const char *why_stopped(const struct admin_call *call, enum err err)
+{
+	if (err == ERR_DENIED)
+		return "your rights were withdrawn";
+	return call->node->stopping
+		       ? "this node is stopping; run the command on another"
+		       : "cannot read the directory; see `murderctl status`";
+}
+
 static void finish(struct admin_call *call)
 {
 	const struct job *job = call->state;
@@ -309,11 +317,7 @@ static void finish(struct admin_call *call)
 	if (job->err && !job->has_enough)
 		admin_fail(call, job->err,
 			   "stopped after %" PRIu64 " messages: %s",
-			   job->messages,
-			   call->node->stopping ? "this node is stopping; run "
-						  "the command on another"
-						: "cannot read the directory; "
-						  "see `murderctl status`");
+			   job->messages, why_stopped(call, job->err));
 	else if (selection->found || selection->all)
 		report(call, job);
 	else if (selection->mailbox.len > 0)
@@ -417,7 +421,7 @@ static const char *take_selection(const struct admin_call *call,
 	selection->user = admin_text_or_none(call, "user");
 	selection->mailbox = admin_text_or_none(call, "mailbox");
 	selection->all = admin_is(call, "all", "yes");
-	selection->within = admin_within(call);
+	selection->caller = &call->caller;
 	if (selection->all && selection->user.len > 0)
 		return "give either --user or --all, not both";
 	if (has(call, "mailbox") && selection->mailbox.len == 0)

@@ -19,14 +19,14 @@
 #define FAILURES_LISTED_MAX 100
 #define ALL_CAUSES ((1u << MAILGROUP_CAUSES) - 1)
 
-enum action {
-	ACTION_RESTORE,
-	ACTION_LIST,
-	ACTION_PURGE,
+enum unexpunge_action {
+	UNEXPUNGE_RESTORE,
+	UNEXPUNGE_LIST,
+	UNEXPUNGE_PURGE,
 };
 
 struct job {
-	enum action action;
+	enum unexpunge_action action;
 	uint64_t since_ms;
 	uint64_t until_ms;
 	unsigned causes;   /* a bit for each enum mailgroup_cause */
@@ -299,14 +299,14 @@ static void take_message(struct admin_call *call, json_t *message)
 	uint32_t uid = uid_in(message, "id");
 	json_t *item;
 
-	if (box->deleted && job->action != ACTION_PURGE) {
+	if (box->deleted && job->action != UNEXPUNGE_PURGE) {
 		job->stranded++;
 		return;
 	}
 	job->by_cause[cause_of(message)]++;
 	if (job->newest_ms < field_number(message, "expunged_ms"))
 		job->newest_ms = field_number(message, "expunged_ms");
-	if (job->action != ACTION_LIST && !admin_is_preview(call)) {
+	if (job->action != UNEXPUNGE_LIST && !admin_is_preview(call)) {
 		uidset_add(&job->batch, uid, uid);
 		return;
 	}
@@ -361,7 +361,7 @@ static struct flow_next propose(struct flow *flow)
 	};
 	struct buf *out = flow_command(flow);
 
-	if (job->action == ACTION_PURGE)
+	if (job->action == UNEXPUNGE_PURGE)
 		return flow_propose(flow, box->group, MAILGROUP_EXPUNGE,
 				    mailgroup_expunge_encode(&purge, out),
 				    COUNT);
@@ -374,7 +374,7 @@ static enum err count_done(const struct job *job, struct slice payload,
 {
 	struct mailgroup_expunge_result purged = { 0 };
 	struct mailgroup_copy_result moved = { 0 };
-	enum err err = job->action == ACTION_PURGE
+	enum err err = job->action == UNEXPUNGE_PURGE
 			       ? mailgroup_expunge_result(payload, &purged)
 			       : mailgroup_copy_result(payload, &moved);
 
@@ -495,7 +495,7 @@ static void add_warnings(const struct admin_call *call, struct buf *out)
 		buf_add_str(out, "; some messages are back without their "
 				 "keywords, because the mailbox has too many "
 				 "others");
-	if (job->action == ACTION_LIST && job->messages > UNEXPUNGE_LIST_MAX)
+	if (job->action == UNEXPUNGE_LIST && job->messages > UNEXPUNGE_LIST_MAX)
 		buf_add_str(out, "; not all messages are listed; choose fewer "
 				 "with --mailbox or --since");
 	if (job->messages == 0 && settings->keep_expunged_ms == 0 &&
@@ -506,7 +506,7 @@ static void add_warnings(const struct admin_call *call, struct buf *out)
 			   settings->keep_removed_ms > 0
 				   ? "mail that clients expunge"
 				   : "expunged mail");
-	if (job->action != ACTION_RESTORE)
+	if (job->action != UNEXPUNGE_RESTORE)
 		return;
 	warn_of_expiry(job, out);
 	if (pulled > 0 && job->causes == ALL_CAUSES && job->ids.count == 0)
@@ -574,8 +574,8 @@ static void end_preview(struct admin_call *call)
 {
 	static const char *const verbs[] = { "bring back", "list", "destroy" };
 	const struct job *job = call->state;
-	bool is_final = job->action == ACTION_PURGE ||
-			(job->action == ACTION_RESTORE && is_for_all(job));
+	bool is_final = job->action == UNEXPUNGE_PURGE ||
+			(job->action == UNEXPUNGE_RESTORE && is_for_all(job));
 	struct buf *warnings = admin_buf(call);
 
 	add_preview_objects(call);
@@ -701,9 +701,9 @@ static const char *take_arguments(const struct admin_call *call,
 			return "give the user whose mail it is";
 	}
 	job->boxes.found = all ? &job->search : NULL;
-	job->action = lists    ? ACTION_LIST
-		      : purges ? ACTION_PURGE
-			       : ACTION_RESTORE;
+	job->action = lists    ? UNEXPUNGE_LIST
+		      : purges ? UNEXPUNGE_PURGE
+			       : UNEXPUNGE_RESTORE;
 	job->listed = lists && !admin_is_preview(call) ? json_array() : NULL;
 	return fault;
 }

@@ -61,7 +61,7 @@ static void tick(struct timer *timer)
 {
 	struct expirer *expirer = container_of(timer, struct expirer, timer);
 	struct node *node = expirer->node;
-	const struct admin_caller caller = { .node = node, .name = "expiry" };
+	const struct admin_caller caller = admin_operator(node, "expiry", NULL);
 	uint64_t wait_ms = expire_rules_interval_ms(node);
 	json_t *args;
 

@@ -156,7 +156,8 @@ void kept_boxes_read(struct kept_boxes *boxes, struct store_txn *directory)
 		.boxes = boxes,
 		.settings = call->node->settings,
 		.txn = directory,
-		.selection = { .all = true,
+		.selection = { .caller = &call->caller,
+			       .all = true,
 			       .mailbox = admin_text_or_none(call, "mailbox") },
 	};
 

@@ -6,12 +6,12 @@
 #include "base/mem.h"
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
-#include "cluster/access/access.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "imap/list_match.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
+#include "server/admin/admin.h"
 #include "server/admin/helpdesk/expire_rules.h"
 #include "server/mail/mailbox/mail_find.h"
 
@@ -90,6 +90,26 @@ static bool matches(const struct page *page,
 	return imap_pattern_match(selection->pattern, buf_slice(&page->folder));
 }
 
+static bool is_in_other_domain(const struct selection *selection,
+			       struct slice name)
+{
+	struct slice within = selection->caller->actor.domain;
+
+	return within.len > 0 && !letter_case_eq(names_domain(name), within);
+}
+
+static bool may_reach(const struct page *page, struct slice name)
+{
+	const struct admin_caller *caller = page->selection->caller;
+	struct permit permit;
+
+	if (page->user.len > 0)
+		return admin_may_reach(caller, page->txn,
+				       buf_slice(&page->user));
+	permit = permit_for_name(page->txn, &caller->actor, name);
+	return permit_allows(&permit, caller->action);
+}
+
 static void consider(struct page *page, const struct directory_mailbox *mailbox)
 {
 	struct selection *selection = page->selection;
@@ -97,14 +117,12 @@ static void consider(struct page *page, const struct directory_mailbox *mailbox)
 	int64_t cutoff_s = 0;
 	uint64_t target = 0;
 
-	if (selection->within.len > 0 &&
-	    !letter_case_eq(names_domain(mailbox->name), selection->within))
+	if (is_in_other_domain(selection, mailbox->name))
 		return;
 	name_mailbox(page, mailbox->name);
 	if (mailbox->is_collection || !matches(page, mailbox))
 		return;
-	if (selection->within.len > 0 && page->user.len > 0 &&
-	    access_is_privileged(page->txn, buf_slice(&page->user))) {
+	if (!may_reach(page, mailbox->name)) {
 		selection->excluded++;
 		return;
 	}
@@ -168,8 +186,8 @@ static bool skip_domain(struct selection *selection, struct slice name)
 {
 	struct slice domain = names_domain(name);
 
-	if (!selection->all || selection->within.len == 0 || domain.len == 0 ||
-	    letter_case_eq(domain, selection->within))
+	if (!selection->all || domain.len == 0 ||
+	    !is_in_other_domain(selection, name))
 		return false;
 	buf_clear(&selection->after);
 	buf_printf(&selection->after, "%.*s!\xff", SLICE_FMT(domain));
@@ -213,14 +231,18 @@ static void walk_page(struct page *page)
 	buf_fini(&prefix);
 }
 
-void selection_read(struct selection *selection, const struct node *node,
-		    struct store_txn *txn, struct list *out)
+enum err selection_read(struct selection *selection, const struct node *node,
+			struct store_txn *txn, struct list *out)
 {
 	struct page page = { .selection = selection,
 			     .settings = node->settings,
 			     .txn = txn,
 			     .out = out };
+	const struct admin_caller *caller = selection->caller;
+	struct permit permit = permit_for_realm(txn, &caller->actor);
 
+	if (!permit_allows(&permit, caller->action))
+		return ERR_DENIED;
 	if (selection->expiry_ms != 0)
 		expire_rules_init(&page.rules, node, selection->is_background,
 				  txn, &page.arena);
@@ -232,6 +254,7 @@ void selection_read(struct selection *selection, const struct node *node,
 	arena_fini(&page.arena);
 	buf_fini(&page.user);
 	buf_fini(&page.folder);
+	return ERR_NONE;
 }
 
 struct selected *selection_take(struct selection *selection,

@@ -12,6 +12,7 @@
 
 #define SELECTION_PAGE_ROWS 256
 
+struct admin_caller;
 struct node;
 
 /* One mailbox. It owns its slices. */
@@ -28,6 +29,8 @@ struct selected {
 /* Zero it and set the first fields. The slices are borrowed, and may be empty.
  */
 struct selection {
+	/* Required. What it may not reach is left out. */
+	const struct admin_caller *caller;
 	struct slice user; /* as stored */
 	bool all;
 	/* A folder, pattern or special use. Without those two, an internal
@@ -37,14 +40,12 @@ struct selection {
 	uint64_t expiry_ms; /* not 0: only those with mail that may have expired
 			     */
 	bool is_background; /* the expiry is a node's own pass */
-	/* Only this domain, without its administrators and service accounts. */
-	struct slice within;
 
 	bool ended;
 	bool is_outvoted;  /* a rule of this node lacks a majority */
 	bool found;        /* some mailbox has matched */
 	bool has_backends; /* they have mail that the directory does not list */
-	uint64_t excluded; /* matching folders of those accounts */
+	uint64_t excluded; /* matching folders that the caller may not reach */
 
 	/* private */
 	struct buf after;
@@ -52,9 +53,13 @@ struct selection {
 	struct imap_pattern *pattern;
 };
 
-/* Appends the next page to `out`, a list of struct selected. Any thread. */
-void selection_read(struct selection *selection, const struct node *node,
-		    struct store_txn *txn, struct list *out);
+/*
+ * Appends the next page to `out`, a list of struct selected. ERR_DENIED: the
+ * caller has lost its rights meanwhile. Any thread.
+ */
+must_use enum err selection_read(struct selection *selection,
+				 const struct node *node, struct store_txn *txn,
+				 struct list *out);
 
 /*
  * Instead of that, with `all` and without expiry: whether it selects a mailbox

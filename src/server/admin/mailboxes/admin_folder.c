@@ -75,6 +75,10 @@ static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 				    "mailbox deleted` shows");
 		return ERR_NOTFOUND;
 	}
+	if (!admin_may_reach(&call->caller, txn, user.name)) {
+		buf_printf(why, ADMIN_OUT_OF_REACH, SLICE_FMT(name));
+		return ERR_DENIED;
+	}
 	field_set(call->args, "user", user.name);
 	err = translate(call, txn, "folder", "name", why);
 	json_object_del(call->args, "folder");

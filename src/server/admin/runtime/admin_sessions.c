@@ -131,6 +131,15 @@ static void check_members(struct admin_call *call)
 	finish_if_complete(survey);
 }
 
+/* A domain does not see where a helper from outside it is. */
+static void hide_outsider(const struct admin_call *call, json_t *row)
+{
+	const json_t *actor = json_object_get(row, "by");
+
+	if (actor && !admin_is_within(call, field_slice(actor)))
+		json_object_del(row, "ip");
+}
+
 static bool is_selected(const struct admin_call *call, const json_t *row)
 {
 	struct slice user = field_slice(json_object_get(row, "user"));
@@ -155,6 +164,7 @@ static void take_page(struct survey *survey, struct asked *member,
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		json_t *row = json_array_get(rows, i);
 
+		hide_outsider(survey->call, row);
 		if (!is_selected(survey->call, row))
 			continue;
 		if (survey->listed == SESSIONS_LISTED_MAX) {

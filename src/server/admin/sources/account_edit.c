@@ -4,7 +4,7 @@
 #include "server/admin/sources/account_edit.h"
 
 #include "base/log_event.h"
-#include "cluster/access/access.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/profile.h"
 #include "node/core/cluster_clock.h"
@@ -39,8 +39,9 @@ void account_edit_load(struct account_edit *edit, const struct node *node,
 	edit->id = user->id;
 	edit->bound = login_identity_bound(node, txn, user->name);
 	edit->is_judged = is_local_user || edit->bound != 0;
-	edit->is_kept = !is_local_user || user->no_login ||
-			access_is_privileged(txn, user->name);
+	edit->is_kept = !is_local_user ||
+			!account_is_able(txn, user, ACCOUNT_LAPSES) ||
+			account_is_privileged(txn, user->name);
 	edit->has_standing = standing_find(txn, user->id, standing);
 	standing->state = standing_state(txn, standing);
 	buf_clear(&edit->successor);
@@ -125,7 +126,8 @@ static void ran(struct admin_sink *sink, struct admin_reply *reply)
 static struct flow_next run(struct account_edit *edit, struct flow *flow,
 			    const char *command, json_t *args, unsigned next)
 {
-	const struct admin_caller caller = { flow->node, "source", NULL };
+	const struct admin_caller caller =
+		admin_operator(flow->node, "source", NULL);
 
 	field_set(args, "name", buf_slice(&edit->name));
 	field_set(args, "user_id", edit->id);

@@ -145,7 +145,7 @@ static enum err explain_mailbox(struct question *q,
 		directory_mailbox_find(txn, typed, &mailbox) ||
 		find_in_view(txn, &admin, typed, &name, &mailbox);
 	view.admin = user->mailboxes == 0 &&
-		     access_is_administrator(txn, user->name);
+		     account_is_administrator(txn, user->name);
 	if (found)
 		field_set(q->result, "mailbox",
 			  mailbox_json(q, &view, &mailbox));

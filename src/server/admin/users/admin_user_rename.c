@@ -229,6 +229,9 @@ static void rename_found(struct admin_call *call)
 		admin_fail(call, err, "%s", buf_cstr(why));
 		return;
 	}
+	if (!admin_user_name_may_take(call, admin_text_or_none(call, "to"),
+				      call->user.name))
+		return;
 	job->command.id = call->user.id;
 	job->command.from = call->user.name;
 	job->command.to = admin_text_or_none(call, "to");

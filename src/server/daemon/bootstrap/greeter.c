@@ -278,7 +278,7 @@ static void run_command(struct greeting *greeting, const char *command)
 			      greeting->former);
 
 	greeting->caller =
-		(struct admin_caller){ greeting->flow.node, "bootstrap", NULL };
+		admin_operator(greeting->flow.node, "bootstrap", NULL);
 	greeting->sink = (struct admin_sink){ .end = command_ended };
 	admin_run(&greeting->caller, command, args, &greeting->sink);
 	json_decref(args);

@@ -4,6 +4,7 @@
 #include "server/migration/migrate/left_behind.h"
 
 #include "base/text/printable.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/migration/migration.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
@@ -65,7 +66,8 @@ static void count_old_login(struct left_behind *search,
 	    !slice_eq(account.old_login.backend, search->backend.name))
 		return;
 	search->old_logins++;
-	if (account.old_login.refused || !directory_user_may_log_in(user) ||
+	if (account.old_login.refused ||
+	    !account_is_able(txn, user, ACCOUNT_LOGS_IN) ||
 	    settings->login_confirm == SETTINGS_CONFIRM_ALWAYS ||
 	    settings->login_confirm == SETTINGS_CONFIRM_NEVER)
 		return;

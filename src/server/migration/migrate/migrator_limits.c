@@ -4,6 +4,7 @@
  * too, the limit stays the source's, and ends when the source lifts it.
  * Otherwise the cluster's own account gets the limit.
  */
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/profile.h"
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
@@ -241,7 +242,7 @@ static struct flow_next list_protocols(struct flow *flow)
 	migrator->limits.has_source = follows_source(migrator, txn);
 	migrator->limits.is_locked =
 		directory_user_find(txn, migrator->user, &user) &&
-		!directory_user_may_log_in(&user);
+		!account_is_able(txn, &user, ACCOUNT_LOGS_IN);
 	(void)migrator_read_end(migrator, &txn);
 	migrator->limits.untried = offered_protocols(&migrator->backend) &
 				   (uint8_t)~migrator->limits.refused;

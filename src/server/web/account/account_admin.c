@@ -4,6 +4,8 @@
  * The two threads never share a JSON value.
  */
 #include "base/mem.h"
+#include "node/core/node_read.h"
+#include "node/settings/user_names.h"
 #include "server/web/account/account_call.h"
 #include "server/admin/admin.h"
 #include "server/core/conn/capacity.h"
@@ -17,7 +19,7 @@ struct trip {
 	const char *command;
 	json_t *args;
 	struct admin_caller caller;
-	struct buf caller_name;
+	struct arena arena;   /* of the caller */
 	struct client client; /* for the audit line */
 	struct admin_sink sink;
 
@@ -56,11 +58,13 @@ static void arrive(struct task *task)
 	} else if (is_users_fault(err)) {
 		call->status = 400;
 		buf_add_slice(&call->why, buf_slice(&trip->why));
-	} else if (!err) {
-		err = flow_read(&call->flow, 0, check_user);
+	} else if (!err || err == ERR_DENIED) {
+		enum err gone = flow_read(&call->flow, 0, check_user);
+
+		err = gone ? gone : err;
 	}
 	buf_fini(&trip->why);
-	buf_fini(&trip->caller_name);
+	arena_fini(&trip->arena);
 	mem_free(trip);
 	flow_resume(&call->flow, err);
 }
@@ -98,6 +102,30 @@ bool account_answer_is_partial(const struct account_call *call)
 	return json_is_false(json_object_get(call->answer, "complete"));
 }
 
+/* A session of the page has no powers. */
+static void set_caller(struct trip *trip, struct node *node)
+{
+	struct account_call *call = trip->call;
+	struct admin_caller *caller = &trip->caller;
+	struct store_txn *txn;
+	struct actor actor;
+
+	*caller = (struct admin_caller){
+		.node = node,
+		.name = arena_printf(&trip->arena, "account:%s",
+				     buf_cstr(&call->user)),
+		.client = &trip->client,
+		.action = ACTION_SERVE_ONESELF,
+	};
+	if (!node_read_begin(node, 0, &txn))
+		return;
+	actor = actor_user(txn, user_names_site(node->settings),
+			   buf_slice(&call->user), call->user_id, PROOF_NONE);
+	caller->actor = actor_copy(&actor, &trip->arena);
+	caller->permit = permit_for_account(txn, &actor, actor.name);
+	store_end(&txn);
+}
+
 struct flow_next account_admin(struct flow *flow, const char *command,
 			       const char *user_key, json_t *args,
 			       unsigned next)
@@ -117,12 +145,7 @@ struct flow_next account_admin(struct flow *flow, const char *command,
 	memcpy(trip->client.id, link->client.id, sizeof(trip->client.id));
 	trip->client.protocol = link->client.protocol;
 	trip->client.addr = link->client.addr;
-	buf_printf(&trip->caller_name, "account:%s", buf_cstr(&call->user));
-	trip->caller = (struct admin_caller){
-		.node = flow->node,
-		.name = buf_cstr(&trip->caller_name),
-		.client = &trip->client,
-	};
+	set_caller(trip, flow->node);
 	if (memory_shares_begin_read(link->loop->capacity->memory, &trip->turn,
 				     call->user_id))
 		depart(&trip->turn);

@@ -1,6 +1,6 @@
 /*
  * The administrator's page: constant files under /admin. They hold no data, and
- * their script uses only the REST API (docs/design/admin-page.md). /admin/state
+ * their script uses only the REST API (docs/design/http.md). /admin/state
  * reports whether the node has a majority.
  */
 #ifndef SERVER_ADMIN_SITE_H

@@ -184,31 +184,34 @@ static enum err respond_with_reply(struct api_call *call,
 static enum err check_token(struct api_call *call, struct store_txn *txn,
 			    struct api_scope *scope_r)
 {
+	struct actor *actor = &scope_r->actor;
+	struct api_token token;
 	enum err err = ERR_NONE;
 
 	*scope_r = (struct api_scope){
 		.settings = call->flow.node->settings,
 		.txn = txn,
-		.is_login = call->login.is_offered,
 		.route = call->route,
 		.why = &call->why,
 	};
 	if (!call->link)
 		return ERR_CLOSED;
 	if (call->login.is_offered)
-		err = api_login_verify(call, txn, &scope_r->token);
-	else if (!api_secret_verify(txn, api_secret_of(call->request),
-				    &scope_r->token))
+		err = api_login_verify(call, txn, actor);
+	else if (api_secret_verify(txn, api_secret_of(call->request), &token))
+		*actor =
+			actor_token(user_names_site(scope_r->settings), &token);
+	else
 		err = ERR_AUTH;
 	if (err)
 		return err;
 	buf_clear(&call->name);
 	buf_printf(&call->name, "%s:%.*s",
 		   call->login.is_offered ? "admin" : "api",
-		   SLICE_FMT(scope_r->token.name));
+		   SLICE_FMT(actor->name));
 	/* An administrator's rights may have changed since the first check. */
 	buf_clear(&call->domain);
-	buf_add_slice(&call->domain, scope_r->token.domain);
+	buf_add_slice(&call->domain, actor->domain);
 	return api_scope_allows_route(scope_r) ? ERR_NONE : ERR_DENIED;
 }
 
@@ -227,8 +230,17 @@ static enum err check_args(struct flow *flow, struct store_txn *txn)
 
 	if (err)
 		return err;
-	return api_scope_allows_args(&scope, call->args) ? ERR_NONE
-							 : ERR_DENIED;
+	if (!api_scope_allows_args(&scope, call->args))
+		return ERR_DENIED;
+	call->caller = (struct admin_caller){
+		.node = flow->node,
+		.name = buf_cstr(&call->name),
+		.client = &call->client,
+		.actor = actor_copy(&scope.actor, &call->arena),
+		.action = call->route->action,
+		.permit = permit_for_realm(txn, &scope.actor),
+	};
+	return ERR_NONE;
 }
 
 static unsigned calls_of_token(const struct api_call *call)
@@ -489,11 +501,6 @@ static struct flow_next run_command(struct flow *flow)
 	if (call->route->login)
 		return flow_call(flow, api_login_table(call->route->login),
 				 FLOW_DONE);
-	call->caller = (struct admin_caller){
-		.node = flow->node,
-		.name = buf_cstr(&call->name),
-		.client = &call->client,
-	};
 	call->sink = (struct admin_sink){ .items = on_items, .end = on_reply };
 	api_result_init(&call->result, call->route, buf_slice(&call->domain),
 			call->args);
@@ -556,6 +563,7 @@ static void ended(struct flow *flow)
 	buf_fini(&call->name);
 	buf_fini(&call->domain);
 	buf_fini(&call->why);
+	arena_fini(&call->arena);
 	mem_free(call);
 }
 

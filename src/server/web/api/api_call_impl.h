@@ -31,7 +31,8 @@ struct api_call {
 	struct buf body;
 	json_t *args;
 
-	struct admin_caller caller;
+	struct admin_caller caller; /* once the arguments are checked */
+	struct arena arena;         /* of its actor */
 	struct admin_sink sink;
 	struct api_result result;
 	struct buf why;

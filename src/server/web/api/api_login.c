@@ -18,12 +18,12 @@
 #include "cluster/directory/migration/backends.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/settings/user_names.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/login_request.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/admin/admin_json.h"
 #include "server/web/api/api_call_impl.h"
-#include "server/web/api/api_scope.h"
 #include "server/web/api/api_secret.h"
 #include "server/web/monitor/access.h"
 #include "server/web/monitor/monitor_login.h"
@@ -81,19 +81,18 @@ static struct slice find_domain(struct store_txn *txn, struct slice user,
 }
 
 static enum err choose_domain(struct api_call *call, struct store_txn *txn,
-			      struct api_token *rights)
+			      struct actor *actor)
 {
 	struct buf *wanted = &call->login.domain;
+	struct slice domain = SLICE_NONE;
 	struct slice field;
 
-	if (find_domain(txn, rights->name, SLICE_NONE).len == 0)
-		return ERR_AUTH;
 	buf_clear(wanted);
 	(void)http_request_field(call->request, API_DOMAIN_FIELD, &field);
 	if (http_percent_decode(field, wanted))
-		rights->domain =
-			find_domain(txn, rights->name, buf_slice(wanted));
-	if (rights->domain.len > 0)
+		domain = find_domain(txn, actor->name, buf_slice(wanted));
+	*actor = actor_within(*actor, domain);
+	if (domain.len > 0)
 		return ERR_NONE;
 	buf_add_str(&call->why, "you do not administer the domain in the "
 				"field " API_DOMAIN_FIELD);
@@ -101,17 +100,18 @@ static enum err choose_domain(struct api_call *call, struct store_txn *txn,
 }
 
 enum err api_login_verify(struct api_call *call, struct store_txn *txn,
-			  struct api_token *rights_r)
+			  struct actor *actor_r)
 {
 	const struct node *node = call->flow.node;
 	struct api_login *login = &call->login;
 	struct slice name = buf_slice(&login->user);
 	struct directory_user user;
 	struct credential row;
+	struct permit permit;
 
 	if (!node->settings->admin_page || names_check_user(name) ||
 	    !directory_user_find(txn, name, &user) ||
-	    !directory_user_may_log_in(&user) ||
+	    !account_is_able(txn, &user, ACCOUNT_LOGS_IN) ||
 	    !login_find_credential(node, txn, &user, buf_slice(&login->secret),
 				   &row) ||
 	    !credential_is_session(&row) ||
@@ -122,14 +122,14 @@ enum err api_login_verify(struct api_call *call, struct store_txn *txn,
 	login->credential = credential_id(&row.hash);
 	login->needs_source =
 		row.stamp != 0 || !login_has_password(node, txn, &user);
-	*rights_r = (struct api_token){
-		.name = name,
-		.grants = API_GRANTS_ALL,
-	};
-	if (api_scope_is_administrator(txn, name))
-		return ERR_NONE;
-	rights_r->grants = API_GRANT_HELPDESK;
-	return choose_domain(call, txn, rights_r);
+	*actor_r = actor_user(txn, user_names_site(node->settings), name,
+			      user.id, PROOF_LOGIN);
+	permit = permit_for_cluster(txn, actor_r);
+	if (!permit_allows(&permit, ACTION_USE_ADMIN_PAGE))
+		return ERR_AUTH;
+	return permit_allows(&permit, ACTION_MANAGE_CLUSTER)
+		       ? ERR_NONE
+		       : choose_domain(call, txn, actor_r);
 }
 
 /* ---- the login service ---- */
@@ -439,9 +439,10 @@ static enum err describe(struct flow *flow, struct store_txn *txn)
 	while (roster_next(&walk, &entry))
 		field_append(domains, entry.name);
 	directory_walk_end(&walk);
-	call->login.answer = FIELDS("user", user, "cluster",
-				    api_scope_is_administrator(txn, user),
-				    "domains", domains);
+	call->login.answer = FIELDS(
+		"user", user, "cluster",
+		permit_allows(&call->caller.permit, ACTION_MANAGE_CLUSTER),
+		"domains", domains);
 	admin_add_two_factor(call->login.answer, txn, call->login.user_id);
 	return ERR_NONE;
 }

@@ -1,5 +1,5 @@
 /*
- * An administrator's login to the REST API (docs/design/admin-page.md). It
+ * An administrator's login to the REST API (docs/design/http.md). It
  * trades a password for a token that has the user's rights of the moment, and
  * ends by itself.
  */
@@ -8,7 +8,6 @@
 
 #include <jansson.h>
 
-#include "cluster/directory/accounts/api_token.h"
 #include "node/flow/flow.h"
 #include "server/web/api/api_route.h"
 #include "server/web/factor/factor_request.h"
@@ -41,12 +40,12 @@ struct api_login {
 void api_login_read(struct api_call *call);
 
 /*
- * Checks that token. `rights_r` is an API token with the same rights, and the
- * user's name; it borrows from `txn` and the call. ERR_AUTH: the login has
- * ended. ERR_DENIED, with `call->why`: the chosen domain is not the user's.
+ * Checks that token. `actor_r` borrows from `txn` and the call. ERR_AUTH: the
+ * login has ended. ERR_DENIED, with `call->why`: the chosen domain is not the
+ * user's.
  */
 must_use enum err api_login_verify(struct api_call *call, struct store_txn *txn,
-				   struct api_token *rights_r);
+				   struct actor *actor_r);
 
 /* Asks the user's account source whether the login still holds. */
 extern const struct flow_table api_login_confirm;

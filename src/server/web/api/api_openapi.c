@@ -292,11 +292,9 @@ static json_t *parameters(const struct api_route *route)
 
 static const char *grant_of(const struct api_route *route)
 {
-	if (route->flags & API_HELPDESK)
-		return api_grant_name(API_GRANT_HELPDESK);
-	return route->flags & API_OPERATIONS
-		       ? api_grant_name(API_GRANT_OPERATIONS)
-		       : NULL;
+	unsigned grant = action_grants(route->action);
+
+	return grant ? api_grant_name(grant) : NULL;
 }
 
 static json_t *operation(const struct api_route *route)
@@ -312,7 +310,7 @@ static json_t *operation(const struct api_route *route)
 		"operationId", route->id, "tags",
 		admin_string(slice_cut(&path, '/')), "summary", route->summary,
 		"description",
-		route->flags & API_FOR_DOMAINS ? NULL : NOT_FOR_DOMAINS,
+		action_is_for_domains(route->action) ? NULL : NOT_FOR_DOMAINS,
 		"x-command", route->login ? NULL : route->command, "x-allow",
 		grant_of(route), "security",
 		route->login == API_LOGIN_OPEN ? json_array() : NULL,

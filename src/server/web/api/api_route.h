@@ -8,6 +8,7 @@
 #define SERVER_API_ROUTE_H
 
 #include "base/buf.h"
+#include "cluster/access/permit.h"
 
 #define API_PREFIX "/api/v1"
 
@@ -60,41 +61,24 @@ struct api_field {
 };
 
 enum api_route_flag {
-	/* Open to a domain's token. Its names must cover all that it touches.
-	 */
-	API_FOR_DOMAINS = 1 << 0,
-	API_CREATES = 1 << 1,   /* the status is 201 */
-	API_BY_DOMAIN = 1 << 2, /* a list that takes the parameter "domain" */
-	API_UNSORTED = 1 << 3,  /* a list whose command does no paging */
-	API_SINGLE = 1 << 4,    /* the result is the list's only item */
-	/* It can give a name a password, which overrides account sources. */
-	API_CLAIMS_NAME = 1 << 5,
-	API_DRY_RUN = 1 << 6, /* it has "dry_run"; needs ADMIN_PREVIEWS */
+	API_CREATES = 1 << 0,   /* the status is 201 */
+	API_BY_DOMAIN = 1 << 1, /* a list that takes the parameter "domain" */
+	API_UNSORTED = 1 << 2,  /* a list whose command does no paging */
+	API_SINGLE = 1 << 3,    /* the result is the list's only item */
+	API_DRY_RUN = 1 << 4,   /* it has "dry_run"; needs ADMIN_PREVIEWS */
 	/* What domain_bounds.h checks for a domain's token. */
-	API_ADDS_USER = 1 << 7,
-	API_ADDS_MEMBERS = 1 << 8,
-	API_RENAMES_USER = 1 << 9,
-	API_REMOVES_USER = 1 << 10,
-	API_RESTORES = 1 << 11, /* it is refused while the domain is full */
-	API_SEARCH = 1 << 12,   /* a list that takes the parameter "search" */
+	API_ADDS_USER = 1 << 5,
+	API_ADDS_MEMBERS = 1 << 6,
+	API_RENAMES_USER = 1 << 7,
+	API_REMOVES_USER = 1 << 8,
+	API_RESTORES = 1 << 9, /* it is refused while the domain is full */
+	API_SEARCH = 1 << 10,  /* a list that takes the parameter "search" */
 	/* A list without pages: the first items, and whether there are more. */
-	API_CAPPED = 1 << 13,
+	API_CAPPED = 1 << 11,
 	/* Its "dry_run" is the command's own, and has the usual result. */
-	API_OWN_DRY_RUN = 1 << 14,
-	API_AUDITED = 1 << 15,  /* a GET that is logged, as it reads mail */
-	API_OUTLIVES = 1 << 16, /* the command goes on if the client leaves */
-	/* A token needs that enum api_grant. */
-	API_HELPDESK = 1 << 17,
-	API_OPERATIONS = 1 << 18,
-	/* It can bring back a removed administrator, with the password. */
-	API_REVIVES = 1 << 19,
-	/* It makes a user an administrator, who can then log in. */
-	API_APPOINTS = 1 << 20,
-	/*
-	 * It takes a second factor away. Its grant is asked of tokens only, and
-	 * no administrator can use it on the own account.
-	 */
-	API_RESETS_FACTOR = 1 << 21,
+	API_OWN_DRY_RUN = 1 << 12,
+	API_AUDITED = 1 << 13,  /* a GET that is logged, as it reads mail */
+	API_OUTLIVES = 1 << 14, /* the command goes on if the client leaves */
 };
 
 /* The routes that run no command, but belong to api_login.h. */
@@ -115,7 +99,10 @@ struct api_route {
 	const char *method;  /* GET exactly if the command only reads */
 	const char *path;    /* after API_PREFIX: "/users/{user}" */
 	const char *command; /* in admin_commands.def */
-	unsigned flags;      /* enum api_route_flag */
+	/* If it is open to a domain, the names must cover all that it touches.
+	 */
+	enum action action;
+	unsigned flags; /* enum api_route_flag */
 	const char *summary;
 	const struct api_field *in;  /* the query of a GET, else the body */
 	const struct api_field *out; /* may be NULL, as may the others */

@@ -17,8 +17,10 @@
 	{ name, API_##type, flags, .help = __VA_ARGS__ }
 #define FIELDS(...) (const struct api_field[]){ __VA_ARGS__, { 0 } }
 
-#define ROUTE(id, method, path, command, flags, ...) \
-	{ id, #method, path, command, flags, .summary = __VA_ARGS__ }
+/* `action` is a row of cluster/access/actions.def. */
+#define ROUTE(id, method, path, command, action, flags, ...) \
+	{ id, #method, path, command, ACTION_##action, flags, \
+	  .summary = __VA_ARGS__ }
 
 const struct api_field api_path_fields[] = {
 	FIELD("user", ACCOUNT, 0, "The user's name.", .key = "name"),
@@ -317,7 +319,7 @@ const struct api_route api_routes[] = {
 
 /* ---- an administrator's login ---- */
 
-ROUTE("logIn", POST, "/login", "login", API_FOR_DOMAINS,
+ROUTE("logIn", POST, "/login", "login", USE_ADMIN_PAGE, 0,
 	"Get a token for an administrator's name and password",
 	.login = API_LOGIN_OPEN,
 	.in = FIELDS(
@@ -330,7 +332,7 @@ ROUTE("logIn", POST, "/login", "login", API_FOR_DOMAINS,
 		FIELD("lifetime_ms", NUMBER, API_REQUIRED,
 			"How long it is valid."))),
 
-ROUTE("getLogin", GET, "/login", "login.show", API_FOR_DOMAINS,
+ROUTE("getLogin", GET, "/login", "login.show", USE_ADMIN_PAGE, 0,
 	"Show what the administrator who has logged in may manage",
 	.login = API_LOGIN_SHOW,
 	.out = FIELDS(
@@ -341,11 +343,11 @@ ROUTE("getLogin", GET, "/login", "login.show", API_FOR_DOMAINS,
 			"field Murder-Domain."),
 		TWO_FACTOR)),
 
-ROUTE("logOut", DELETE, "/login", "logout", API_FOR_DOMAINS,
+ROUTE("logOut", DELETE, "/login", "logout", USE_ADMIN_PAGE, 0,
 	"End the login whose token is sent", .login = API_LOGIN_CLOSE),
 
 ROUTE("setUpTwoFactor", POST, "/login/two-factor/setup", "two-factor.setup",
-	API_FOR_DOMAINS, "Get a secret for the own two-factor login",
+	USE_ADMIN_PAGE, 0, "Get a secret for the own two-factor login",
 	.login = API_LOGIN_FACTOR_SET_UP, .in = FIELDS(OWN_PASSWORD_INPUT),
 	.out = FIELDS(
 		FIELD("secret", TEXT, API_REQUIRED, "In base 32. It is new, "
@@ -355,7 +357,7 @@ ROUTE("setUpTwoFactor", POST, "/login/two-factor/setup", "two-factor.setup",
 			"The rows of that URI's QR code; 1 is dark."))),
 
 ROUTE("turnOnTwoFactor", POST, "/login/two-factor/on", "two-factor.on",
-	API_FOR_DOMAINS, "Turn on the own two-factor login",
+	USE_ADMIN_PAGE, 0, "Turn on the own two-factor login",
 	.login = API_LOGIN_FACTOR_TURN_ON,
 	.in = FIELDS(OWN_PASSWORD_INPUT,
 		FIELD("secret", TEXT, API_REQUIRED, "That of the set-up."),
@@ -363,17 +365,17 @@ ROUTE("turnOnTwoFactor", POST, "/login/two-factor/on", "two-factor.on",
 	.out = FIELDS(RECOVERY_CODES)),
 
 ROUTE("renewRecoveryCodes", POST, "/login/two-factor/renew",
-	"two-factor.renew", API_FOR_DOMAINS, "Replace the own recovery codes",
+	"two-factor.renew", USE_ADMIN_PAGE, 0, "Replace the own recovery codes",
 	.login = API_LOGIN_FACTOR_RENEW,
 	.in = FIELDS(OWN_PASSWORD_INPUT, CODE_INPUT(API_REQUIRED)),
 	.out = FIELDS(RECOVERY_CODES)),
 
 ROUTE("turnOffTwoFactor", POST, "/login/two-factor/off", "two-factor.off",
-	API_FOR_DOMAINS, "Turn off the own two-factor login",
+	USE_ADMIN_PAGE, 0, "Turn off the own two-factor login",
 	.login = API_LOGIN_FACTOR_TURN_OFF,
 	.in = FIELDS(OWN_PASSWORD_INPUT, CODE_INPUT(API_REQUIRED))),
 
-ROUTE("getStatus", GET, "/status", "status", 0,
+ROUTE("getStatus", GET, "/status", "status", SHOW_CLUSTER, 0,
 	"Show the state of the cluster, as `murderctl status --json` does",
 	.out = FIELDS(
 		FIELD("health", ANY, 0, "Has state, verdict and may_fail."),
@@ -394,12 +396,12 @@ ROUTE("getStatus", GET, "/status", "status", 0,
 /* ---- users ---- */
 
 ROUTE("listUsers", GET, "/users", "user.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	SHOW_DOMAIN, API_BY_DOMAIN | API_SEARCH,
 	"List the users",
 	.list = "users", .item = FIELDS(USER_SUMMARY)),
 
 ROUTE("createUser", POST, "/users", "user.add",
-	API_FOR_DOMAINS | API_CREATES | API_CLAIMS_NAME | API_ADDS_USER,
+	CLAIM_NAME, API_CREATES | API_ADDS_USER,
 	"Create a user with an INBOX",
 	.in = FIELDS(
 		FIELD("name", ACCOUNT, API_REQUIRED, "The login name."),
@@ -407,11 +409,11 @@ ROUTE("createUser", POST, "/users", "user.add",
 	.out = warning),
 
 ROUTE("getUser", GET, "/users/{user}", "user.show",
-	API_FOR_DOMAINS, "Show a user's state, usage and last login",
+	SHOW_ACCOUNT, 0, "Show a user's state, usage and last login",
 	.out = user),
 
 ROUTE("updateUser", PATCH, "/users/{user}", "user.set",
-	API_FOR_DOMAINS, "Change the given settings of a user",
+	MANAGE_ACCOUNT, 0, "Change the given settings of a user",
 	.in = FIELDS(
 		FIELD("enabled", FLAG, 0, "False refuses logins and new mail.",
 			.key = "enable", .opposite = "disable"),
@@ -420,22 +422,22 @@ ROUTE("updateUser", PATCH, "/users/{user}", "user.set",
 	.out = warning),
 
 ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
-	API_FOR_DOMAINS | API_DRY_RUN | API_REMOVES_USER,
+	MANAGE_ACCOUNT, API_DRY_RUN | API_REMOVES_USER,
 	"Remove a user with all mailboxes",
 	.out = FIELDS(FIELD("mailboxes", NUMBER, API_REQUIRED,
 		"The number of deleted mailboxes."))),
 
 ROUTE("setPassword", PUT, "/users/{user}/password", "user.passwd",
-	API_FOR_DOMAINS | API_CLAIMS_NAME,
+	CLAIM_NAME, 0,
 	"Set a password; application passwords stay valid",
 	.in = FIELDS(PASSWORD_INPUTS), .out = warning),
 
 ROUTE("resetTwoFactor", DELETE, "/users/{user}/two-factor", "two-factor.reset",
-	API_FOR_DOMAINS | API_DRY_RUN | API_OPERATIONS | API_RESETS_FACTOR,
+	RESET_FACTOR, API_DRY_RUN,
 	"Turn off the two-factor login of a user who has lost the device"),
 
 ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
-	API_FOR_DOMAINS | API_CLAIMS_NAME | API_RENAMES_USER, "Rename a user",
+	CLAIM_NAME, API_RENAMES_USER, "Rename a user",
 	.in = FIELDS(
 		FIELD("to", ACCOUNT, API_REQUIRED, "The new name."),
 		FIELD("keep_address", FLAG, 0, "Make the old name an alias.",
@@ -445,7 +447,7 @@ ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
 /* ---- application passwords ---- */
 
 ROUTE("listAppPasswords", GET, "/users/{user}/app-passwords",
-	"app-password.list", API_FOR_DOMAINS | API_UNSORTED,
+	"app-password.list", SHOW_ACCOUNT, API_UNSORTED,
 	"List a user's application passwords",
 	.list = "app_passwords",
 	.item = FIELDS(
@@ -457,7 +459,7 @@ ROUTE("listAppPasswords", GET, "/users/{user}/app-passwords",
 			"Likewise; recorded at most once an hour."))),
 
 ROUTE("createAppPassword", POST, "/users/{user}/app-passwords",
-	"app-password.add", API_FOR_DOMAINS | API_CREATES,
+	"app-password.add", MANAGE_ACCOUNT, API_CREATES,
 	"Create a password for one device",
 	.in = FIELDS(
 		FIELD("label", TEXT, API_REQUIRED, "The device or program.",
@@ -470,17 +472,17 @@ ROUTE("createAppPassword", POST, "/users/{user}/app-passwords",
 		FIELD("password", TEXT, API_REQUIRED, "Shown only once."))),
 
 ROUTE("deleteAppPassword", DELETE, "/users/{user}/app-passwords/{label}",
-	"app-password.remove", API_FOR_DOMAINS | API_DRY_RUN,
+	"app-password.remove", MANAGE_ACCOUNT, API_DRY_RUN,
 	"Revoke an application password and close its connections"),
 
 /* ---- vacation replies ---- */
 
 ROUTE("getVacation", GET, "/users/{user}/vacation", "vacation.show",
-	API_FOR_DOMAINS, "Show the vacation reply of the account page",
+	SHOW_ACCOUNT, 0, "Show the vacation reply of the account page",
 	.out = vacation),
 
 ROUTE("setVacation", PUT, "/users/{user}/vacation", "vacation.set",
-	API_FOR_DOMAINS | API_DRY_RUN, "Turn on the vacation reply",
+	MANAGE_ACCOUNT, API_DRY_RUN, "Turn on the vacation reply",
 	.in = FIELDS(
 		FIELD("text", TEXT, API_REQUIRED, "The reply.",
 			.max = AWAY_TEXT_MAX),
@@ -491,70 +493,70 @@ ROUTE("setVacation", PUT, "/users/{user}/vacation", "vacation.set",
 	.out = vacation),
 
 ROUTE("endVacation", POST, "/users/{user}/vacation/off", "vacation.off",
-	API_FOR_DOMAINS, "Turn off the vacation reply, and keep its text",
+	MANAGE_ACCOUNT, 0, "Turn off the vacation reply, and keep its text",
 	.out = vacation),
 
 /* ---- sessions ---- */
 
 ROUTE("listSessions", GET, "/sessions", "session.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_UNSORTED | API_SEARCH,
+	SHOW_DOMAIN, API_BY_DOMAIN | API_UNSORTED | API_SEARCH,
 	"List the logged-in connections of all nodes",
 	.list = "sessions", .item = session, .out = session_list),
 
 ROUTE("listUserSessions", GET, "/users/{user}/sessions", "session.list",
-	API_FOR_DOMAINS | API_UNSORTED, "List a user's connections",
+	SHOW_ACCOUNT, API_UNSORTED, "List a user's connections",
 	.list = "sessions", .item = session, .out = session_list),
 
 ROUTE("closeUserSessions", POST, "/users/{user}/kick", "session.kick",
-	API_FOR_DOMAINS, "Close a user's connections on all nodes",
+	MANAGE_ACCOUNT, 0, "Close a user's connections on all nodes",
 	.out = FIELDS(FIELD("count", NUMBER, API_REQUIRED,
 		"The number of closed connections."))),
 
 /* ---- Sieve scripts ---- */
 
 ROUTE("listScripts", GET, "/users/{user}/scripts", "sieve.list",
-	API_FOR_DOMAINS | API_UNSORTED, "List a user's Sieve scripts",
+	SHOW_SCRIPTS, API_UNSORTED, "List a user's Sieve scripts",
 	.list = "scripts", .item = FIELDS(SCRIPT_SUMMARY)),
 
 ROUTE("getScript", GET, "/users/{user}/scripts/{script}", "sieve.get",
-	API_FOR_DOMAINS, "Get a script", .out = script),
+	SHOW_SCRIPTS, 0, "Get a script", .out = script),
 
 ROUTE("putScript", PUT, "/users/{user}/scripts/{script}", "sieve.put",
-	API_FOR_DOMAINS | API_DRY_RUN, "Add or replace a script",
+	MANAGE_ACCOUNT, API_DRY_RUN, "Add or replace a script",
 	.in = FIELDS(SCRIPT_INPUT,
 		FIELD("activate", FLAG, 0, "Also make it the active script."))),
 
 ROUTE("deleteScript", DELETE, "/users/{user}/scripts/{script}", "sieve.delete",
-	API_FOR_DOMAINS | API_DRY_RUN, "Delete a script that is not active"),
+	MANAGE_ACCOUNT, API_DRY_RUN, "Delete a script that is not active"),
 
 ROUTE("getActiveScript", GET, "/users/{user}/active-script", "sieve.get",
-	API_FOR_DOMAINS, "Get the active script", .out = script),
+	SHOW_SCRIPTS, 0, "Get the active script", .out = script),
 
 ROUTE("activateScript", PUT, "/users/{user}/active-script", "sieve.activate",
-	API_FOR_DOMAINS, "Make a script the active one",
+	MANAGE_ACCOUNT, 0, "Make a script the active one",
 	.in = FIELDS(FIELD("name", TEXT, API_REQUIRED, "The script's name.",
 		.key = "script", .max = SCRIPT_NAME_MAX))),
 
 ROUTE("deactivateScript", DELETE, "/users/{user}/active-script",
-	"sieve.deactivate", API_FOR_DOMAINS, "Leave no script active"),
+	"sieve.deactivate", MANAGE_ACCOUNT, 0, "Leave no script active"),
 
 ROUTE("getAttachedScript", GET, "/users/{user}/attached-scripts/{place}",
-	"sieve.attached", API_FOR_DOMAINS, "Get an attached script",
+	"sieve.attached", SHOW_SCRIPTS, 0, "Get an attached script",
 	.out = script),
 
 ROUTE("attachScript", PUT, "/users/{user}/attached-scripts/{place}",
-	"sieve.attach", API_FOR_DOMAINS | API_DRY_RUN,
+	"sieve.attach", MANAGE_ACCOUNT, API_DRY_RUN,
 	"Run a script that the user can neither see nor change",
 	.in = FIELDS(SCRIPT_INPUT)),
 
 ROUTE("detachScript", DELETE, "/users/{user}/attached-scripts/{place}",
-	"sieve.detach", API_FOR_DOMAINS | API_DRY_RUN,
+	"sieve.detach", MANAGE_ACCOUNT, API_DRY_RUN,
 	"Delete an attached script"),
 
 /* ---- quotas ---- */
 
 ROUTE("listQuotas", GET, "/quotas", "quota.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	SHOW_DOMAIN, API_BY_DOMAIN | API_SEARCH,
 	"List the usage and quotas of users",
 	.in = FIELDS(FIELD("over", NUMBER, API_EMPTY,
 		"List only users who have used this percentage of a limit.",
@@ -567,38 +569,42 @@ ROUTE("listQuotas", GET, "/quotas", "quota.list",
 		FIELD("percent", NUMBER, API_REQUIRED | API_NULL,
 			"The usage of the nearer limit."))),
 
-ROUTE("getDefaultQuota", GET, "/quotas/default", "quota.default", 0,
+ROUTE("getDefaultQuota", GET, "/quotas/default", "quota.default",
+	SHOW_CLUSTER, 0,
 	"Show the default quota", .out = FIELDS(LIMITS)),
 
-ROUTE("updateDefaultQuota", PATCH, "/quotas/default", "quota.default", 0,
+ROUTE("updateDefaultQuota", PATCH, "/quotas/default", "quota.default",
+	MANAGE_CLUSTER, 0,
 	"Set the quota of all users who have none of their own",
 	.in = FIELDS(QUOTA_INPUTS("none")), .out = FIELDS(LIMITS)),
 
 ROUTE("getDomainQuota", GET, "/quotas/domains/{domain}", "quota.domain",
-	API_FOR_DOMAINS | API_SINGLE, "Show the usage and quota of a domain",
+	SHOW_DOMAIN, API_SINGLE, "Show the usage and quota of a domain",
 	.list = "quotas", .item = quota),
 
 ROUTE("updateDomainQuota", PATCH, "/quotas/domains/{domain}", "quota.domain",
-	API_SINGLE, "Limit the sum of a domain's mail",
+	MANAGE_CLUSTER, API_SINGLE, "Limit the sum of a domain's mail",
 	.in = FIELDS(QUOTA_INPUTS("none")), .list = "quotas", .item = quota),
 
 ROUTE("getSharedQuota", GET, "/quotas/shared/{folder}", "quota.shared",
-	API_SINGLE, "Show the usage and quota of a top-level shared folder",
+	SHOW_CLUSTER, API_SINGLE,
+	"Show the usage and quota of a top-level shared folder",
 	.list = "quotas", .item = quota),
 
 ROUTE("updateSharedQuota", PATCH, "/quotas/shared/{folder}", "quota.shared",
-	API_SINGLE, "Set the quota of a top-level shared folder",
+	MANAGE_CLUSTER, API_SINGLE,
+	"Set the quota of a top-level shared folder",
 	.in = FIELDS(QUOTA_INPUTS("none")), .list = "quotas", .item = quota),
 
 /* ---- aliases ---- */
 
 ROUTE("listAliases", GET, "/aliases", "alias.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	SHOW_DOMAIN, API_BY_DOMAIN | API_SEARCH,
 	"List the aliases", .in = FIELDS(MEMBERS_INPUT),
 	.list = "aliases", .item = alias),
 
 ROUTE("addAlias", POST, "/aliases", "alias.add",
-	API_FOR_DOMAINS | API_CREATES | API_ADDS_MEMBERS,
+	MANAGE_DOMAIN, API_CREATES | API_ADDS_MEMBERS,
 	"Create an alias, or add users to it",
 	.in = FIELDS(
 		FIELD("name", NAME, API_REQUIRED, "An address, a name for all "
@@ -610,44 +616,44 @@ ROUTE("addAlias", POST, "/aliases", "alias.add",
 	.out = warning),
 
 ROUTE("getAlias", GET, "/aliases/{alias}", "alias.list",
-	API_FOR_DOMAINS | API_SINGLE, "Show an alias",
+	SHOW_DOMAIN, API_SINGLE, "Show an alias",
 	.list = "aliases", .item = alias),
 
 ROUTE("deleteAlias", DELETE, "/aliases/{alias}", "alias.remove",
-	API_FOR_DOMAINS | API_DRY_RUN, "Remove an alias", .out = warning),
+	MANAGE_DOMAIN, API_DRY_RUN, "Remove an alias", .out = warning),
 
 ROUTE("deleteAliasMember", DELETE, "/aliases/{alias}/users/{member}",
-	"alias.remove", API_FOR_DOMAINS, "Remove a member of an alias",
+	"alias.remove", MANAGE_DOMAIN, 0, "Remove a member of an alias",
 	.out = warning),
 
 /* ---- ACL groups ---- */
 
 ROUTE("listGroups", GET, "/groups", "acl-group.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	SHOW_DOMAIN, API_BY_DOMAIN | API_SEARCH,
 	"List the ACL groups", .in = FIELDS(MEMBERS_INPUT),
 	.list = "groups", .item = group),
 
 ROUTE("addGroup", POST, "/groups", "acl-group.add",
-	API_FOR_DOMAINS | API_CREATES | API_ADDS_MEMBERS,
+	MANAGE_DOMAIN, API_CREATES | API_ADDS_MEMBERS,
 	"Create a group, or add users to it",
 	.in = FIELDS(
 		FIELD("name", NAME, API_REQUIRED, "Such as staff@example.org."),
 		FIELD("users", NAME, API_REQUIRED | API_ARRAY, "The users."))),
 
 ROUTE("getGroup", GET, "/groups/{group}", "acl-group.list",
-	API_FOR_DOMAINS | API_SINGLE, "Show a group",
+	SHOW_DOMAIN, API_SINGLE, "Show a group",
 	.list = "groups", .item = group),
 
 ROUTE("deleteGroup", DELETE, "/groups/{group}", "acl-group.remove",
-	API_FOR_DOMAINS | API_DRY_RUN, "Remove a group"),
+	MANAGE_DOMAIN, API_DRY_RUN, "Remove a group"),
 
 ROUTE("deleteGroupMember", DELETE, "/groups/{group}/users/{member}",
-	"acl-group.remove", API_FOR_DOMAINS, "Remove a user from a group"),
+	"acl-group.remove", MANAGE_DOMAIN, 0, "Remove a user from a group"),
 
 /* ---- domains ---- */
 
 ROUTE("listDomains", GET, "/domains", "domain.list",
-	API_FOR_DOMAINS | API_BY_DOMAIN | API_SEARCH,
+	SHOW_DOMAIN, API_BY_DOMAIN | API_SEARCH,
 	"List the added domains",
 	.list = "domains",
 	.item = FIELDS(
@@ -656,51 +662,50 @@ ROUTE("listDomains", GET, "/domains", "domain.list",
 			"The users who administer it."))),
 
 ROUTE("addDomain", POST, "/domains", "domain.add",
-	API_CREATES, "Separate a domain from the others",
+	MANAGE_CLUSTER, API_CREATES, "Separate a domain from the others",
 	.in = FIELDS(FIELD("name", DOMAIN, API_REQUIRED, "The domain."))),
 
 ROUTE("deleteDomain", DELETE, "/domains/{domain}", "domain.remove",
-	API_DRY_RUN,
+	MANAGE_CLUSTER, API_DRY_RUN,
 	"Remove a domain and its tokens; its users and aliases stay",
 	.out = warning),
 
 ROUTE("addDomainAdministrator", PUT,
 	"/domains/{domain}/administrators/{member}", "domain.grant",
-	API_APPOINTS, "Make a user an administrator of a domain"),
+	APPOINT, 0, "Make a user an administrator of a domain"),
 
 ROUTE("deleteDomainAdministrator", DELETE,
-	"/domains/{domain}/administrators/{member}", "domain.revoke", 0,
+	"/domains/{domain}/administrators/{member}", "domain.revoke",
+	MANAGE_CLUSTER, 0,
 	"Revoke a user's right to administer a domain"),
 
 /* ---- the help desk ---- */
 
-#define DESK (API_FOR_DOMAINS | API_HELPDESK)
-
 ROUTE("findMessages", GET, "/messages", "message.search",
-	DESK | API_AUDITED | API_CAPPED, "Search the mail of all users",
+	SEARCH_MAIL, API_AUDITED | API_CAPPED, "Search the mail of all users",
 	.fixed = "all=yes", .in = FIELDS(QUERY_INPUTS),
 	.list = "messages", .item = message, .out = found),
 
 ROUTE("findUserMessages", GET, "/users/{owner}/messages", "message.search",
-	DESK | API_AUDITED | API_CAPPED, "Search a user's mail",
+	SEARCH_MAIL, API_AUDITED | API_CAPPED, "Search a user's mail",
 	.in = FIELDS(QUERY_INPUTS),
 	.list = "messages", .item = message, .out = found),
 
 ROUTE("expungeMessages", POST, "/messages/expunge", "message.expunge",
-	DESK | API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
+	CHANGE_MAIL, API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
 	"Expunge what a search finds from the folders of all users",
 	.fixed = "all=yes audit=yes", .in = FIELDS(EXPUNGE_INPUTS),
 	.list = "mailboxes", .item = folder_count, .out = expunged),
 
 ROUTE("expungeUserMessages", POST, "/users/{owner}/messages/expunge",
 	"message.expunge",
-	DESK | API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
+	CHANGE_MAIL, API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
 	"Expunge what a search finds from a user's folders",
 	.fixed = "audit=yes", .in = FIELDS(EXPUNGE_INPUTS),
 	.list = "mailboxes", .item = folder_count, .out = expunged),
 
 ROUTE("listDeletedMessages", GET, "/users/{owner}/deleted-messages",
-	"message.unexpunge", DESK | API_AUDITED | API_CAPPED | API_SEARCH,
+	"message.unexpunge", SEARCH_MAIL, API_AUDITED | API_CAPPED | API_SEARCH,
 	"List a user's expunged messages that are still kept, newest first",
 	.fixed = "list=yes", .in = FIELDS(KEPT_INPUTS),
 	.list = "messages", .out = FIELDS(MAIL_WARNING),
@@ -716,7 +721,7 @@ ROUTE("listDeletedMessages", GET, "/users/{owner}/deleted-messages",
 		FIELD("deleted_from", TEXT, 0, "The client's address."))),
 
 ROUTE("restoreMessages", POST, "/users/{owner}/deleted-messages/restore",
-	"message.unexpunge", DESK | API_DRY_RUN,
+	"message.unexpunge", CHANGE_MAIL, API_DRY_RUN,
 	"Bring expunged messages back into their folders",
 	.in = FIELDS(KEPT_INPUTS,
 		FIELD("ids", TEXT, 0, "Only these of the folder, such as 7 or "
@@ -726,12 +731,12 @@ ROUTE("restoreMessages", POST, "/users/{owner}/deleted-messages/restore",
 		MAIL_WARNING)),
 
 ROUTE("listUserDeletedFolders", GET, "/users/{owner}/deleted-folders",
-	"mailbox.deleted", DESK | API_CAPPED | API_SEARCH,
+	"mailbox.deleted", SEARCH_MAIL, API_CAPPED | API_SEARCH,
 	"List a user's deleted folders that are still kept",
 	.list = "mailboxes", .item = deleted_folder),
 
 ROUTE("restoreUserFolder", POST, "/users/{owner}/deleted-folders/restore",
-	"mailbox.undelete", DESK | API_RESTORES,
+	"mailbox.undelete", CHANGE_MAIL, API_RESTORES,
 	"Bring back a user's deleted folder",
 	.in = FIELDS(
 		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
@@ -739,12 +744,12 @@ ROUTE("restoreUserFolder", POST, "/users/{owner}/deleted-folders/restore",
 	.out = undeleted),
 
 ROUTE("listDeletedFolders", GET, "/deleted-folders", "mailbox.deleted",
-	API_HELPDESK | API_CAPPED | API_SEARCH,
+	SHOW_ANY_DELETED, API_CAPPED | API_SEARCH,
 	"List all deleted folders, also shared ones and those of removed users",
 	.list = "mailboxes", .item = deleted_folder),
 
 ROUTE("restoreFolder", POST, "/deleted-folders/restore", "mailbox.undelete",
-	API_HELPDESK | API_REVIVES,
+	UNDELETE_ANY, 0,
 	"Bring back a folder; an INBOX brings back its user",
 	.in = FIELDS(
 		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
@@ -754,7 +759,7 @@ ROUTE("restoreFolder", POST, "/deleted-folders/restore", "mailbox.undelete",
 
 /* ---- nodes and placement ---- */
 
-ROUTE("createJoinToken", POST, "/join-tokens", "token.create", API_OPERATIONS,
+ROUTE("createJoinToken", POST, "/join-tokens", "token.create", OPERATE, 0,
 	"Let a new node join, once and within an hour",
 	.in = FIELDS(
 		FIELD("name", TEXT, API_REQUIRED, "The new node's name.",
@@ -766,18 +771,18 @@ ROUTE("createJoinToken", POST, "/join-tokens", "token.create", API_OPERATIONS,
 		FIELD("name_taken", BOOL, API_REQUIRED,
 			"A member has this name already."))),
 
-ROUTE("updateNode", PATCH, "/nodes/{node}", "node.set", API_OPERATIONS,
+ROUTE("updateNode", PATCH, "/nodes/{node}", "node.set", OPERATE, 0,
 	"Change the given settings of a node", .in = FIELDS(NODE_INPUTS)),
 
-ROUTE("drainNode", POST, "/nodes/{node}/drain", "node.drain", API_OPERATIONS,
+ROUTE("drainNode", POST, "/nodes/{node}/drain", "node.drain", OPERATE, 0,
 	"Begin to move a node's mail to other nodes", .fixed = "wait=no"),
 
 ROUTE("undrainNode", POST, "/nodes/{node}/undrain", "node.undrain",
-	API_OPERATIONS,
+	OPERATE, 0,
 	"Let a node store mail again"),
 
 ROUTE("rebalance", POST, "/rebalance", "rebalance",
-	API_OPERATIONS | API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
+	OPERATE, API_OWN_DRY_RUN | API_CAPPED | API_OUTLIVES,
 	"Even out the mail over groups and nodes; answers when that is done",
 	.list = "moves",
 	.item = FIELDS(
@@ -792,12 +797,13 @@ ROUTE("rebalance", POST, "/rebalance", "rebalance",
 		FIELD("replica_bytes", NUMBER, 0, "Their size."))),
 
 ROUTE("pausePlacement", POST, "/placement/pause", "placement.pause",
-	API_OPERATIONS, "Begin no more moves of a rebalance"),
+	OPERATE, 0, "Begin no more moves of a rebalance"),
 
 ROUTE("resumePlacement", POST, "/placement/resume", "placement.resume",
-	API_OPERATIONS, "Go on with them"),
+	OPERATE, 0, "Go on with them"),
 
-ROUTE("getCertificate", GET, "/certificate", "certificate.show", API_OPERATIONS,
+ROUTE("getCertificate", GET, "/certificate", "certificate.show",
+	SHOW_OPERATIONS, 0,
 	"Show the cluster's TLS certificate, as `murderctl certificate show "
 	"--json` does",
 	.out = FIELDS(
@@ -808,7 +814,7 @@ ROUTE("getCertificate", GET, "/certificate", "certificate.show", API_OPERATIONS,
 
 /* ---- the queue of outgoing mail ---- */
 
-ROUTE("listQueue", GET, "/queue", "queue.list", API_OPERATIONS | API_UNSORTED,
+ROUTE("listQueue", GET, "/queue", "queue.list", SHOW_OPERATIONS, API_UNSORTED,
 	"List the messages that wait for the relay",
 	.list = "messages",
 	.item = FIELDS(
@@ -828,19 +834,19 @@ ROUTE("listQueue", GET, "/queue", "queue.list", API_OPERATIONS | API_UNSORTED,
 		FIELD("failed", NUMBER, API_REQUIRED,
 			"Mail groups whose queue could not be read."))),
 
-ROUTE("flushQueue", POST, "/queue/flush", "queue.flush", API_OPERATIONS,
+ROUTE("flushQueue", POST, "/queue/flush", "queue.flush", OPERATE, 0,
 	"Try to send all of them now",
 	.out = FIELDS(FIELD("total", NUMBER, API_REQUIRED,
 		"The number of messages."))),
 
 ROUTE("deleteQueuedMessage", DELETE, "/queue/messages/{id}", "queue.remove",
-	API_OPERATIONS | API_DRY_RUN, "Delete an unsent message",
+	OPERATE, API_DRY_RUN, "Delete an unsent message",
 	.out = FIELDS(WARNING)),
 
 /* ---- migrations ---- */
 
 ROUTE("listBackends", GET, "/backends", "backend.list",
-	API_OPERATIONS | API_UNSORTED, "List the foreign backends",
+	SHOW_OPERATIONS, API_UNSORTED, "List the foreign backends",
 	.fixed = "progress=yes", .list = "backends",
 	.item = FIELDS(
 		FIELD("name", TEXT, API_REQUIRED, "Its name."),
@@ -852,7 +858,7 @@ ROUTE("listBackends", GET, "/backends", "backend.list",
 			"The users who have been migrated from it."))),
 
 ROUTE("listMigrations", GET, "/migrations", "migrate.list",
-	API_OPERATIONS | API_CAPPED, "List the unfinished migrations",
+	SHOW_OPERATIONS, API_CAPPED, "List the unfinished migrations",
 	.list = "migrations",
 	.item = FIELDS(
 		FIELD("name", TEXT, API_REQUIRED, "A user or shared folder."),

@@ -6,7 +6,7 @@
 #include "auth/keys.h"
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
-#include "cluster/access/access.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "node/settings/user_names.h"
 #include "server/web/api/api_parse.h"
 
@@ -20,174 +20,162 @@ bool api_scope_is_default(const struct settings *settings, struct slice domain)
 	       letter_case_eq(domain, user_names_default_domain(settings));
 }
 
-bool api_scope_is_administrator(struct store_txn *txn, struct slice user)
+static struct slice domain_of(const struct api_field *field, struct slice value)
 {
-	struct directory_account account;
+	struct slice local;
 
-	directory_account_get(txn, user, &account);
-	return account.admin;
+	if (field->type == API_MAILBOX)
+		return names_domain(value);
+	if (field->type != API_DOMAIN)
+		names_split_user(value, &local, &value);
+	return value;
 }
 
 bool api_scope_contains(struct slice domain, const struct api_field *field,
 			struct slice value)
 {
-	struct slice local;
+	return domain.len == 0 || !api_field_has_domain(field) ||
+	       letter_case_eq(domain_of(field, value), domain);
+}
 
-	if (domain.len == 0 || !api_field_has_domain(field))
-		return true;
-	if (field->type == API_MAILBOX)
-		value = names_domain(value);
-	else if (field->type != API_DOMAIN)
-		names_split_user(value, &local, &value);
-	return letter_case_eq(value, domain);
+/* ---- refusals ---- */
+
+static bool is_login(const struct api_scope *scope)
+{
+	return scope->actor.kind == ACTOR_USER;
 }
 
 /* What a refusal asks for. */
 static const char *wider(const struct api_scope *scope)
 {
-	return scope->is_login ? "an administrator of the whole cluster"
+	return is_login(scope) ? "an administrator of the whole cluster"
 			       : "a token for the whole cluster";
 }
 
-static unsigned missing_grant(const struct api_scope *scope)
+/* Without a name, the request has not got past the actor's own domain. */
+static void explain_outside(const struct api_scope *scope, struct slice name)
 {
-	unsigned flags = scope->route->flags;
-	unsigned needed = (flags & API_HELPDESK ? API_GRANT_HELPDESK : 0) |
-			  (flags & API_OPERATIONS ? API_GRANT_OPERATIONS : 0);
-
-	if (scope->is_login && (flags & API_RESETS_FACTOR))
-		return 0;
-	return needed & ~(unsigned)scope->token.grants;
+	if (name.len == 0)
+		buf_add_str(scope->why, is_login(scope)
+						? DEFAULT_LOGIN_TEXT
+						: API_SCOPE_DEFAULT_TEXT);
+	else
+		buf_printf(scope->why, "\"%.*s\" is outside %s domain, %.*s",
+			   SLICE_FMT(name),
+			   is_login(scope) ? "your" : "the token's",
+			   SLICE_FMT(scope->actor.domain));
 }
 
-/*
- * Could the token gain rights by logging in as an administrator? Even that of a
- * domain resets second factors.
- */
-static bool would_gain(const struct api_scope *scope)
+static void explain_page(const struct api_scope *scope, struct slice name)
 {
-	return scope->settings->admin_page &&
-	       !(scope->token.grants & API_GRANT_OPERATIONS);
+	if (name.len == 0)
+		buf_add_str(scope->why, "the administrator of a domain");
+	else
+		buf_printf(scope->why, "\"%.*s\"", SLICE_FMT(name));
+	buf_add_str(scope->why,
+		    " can log in to the administrator's page, so this needs a "
+		    "token that was created with --allow operations");
+}
+
+static const char *protected_part(enum action action)
+{
+	if (action == ACTION_SEARCH_MAIL || action == ACTION_CHANGE_MAIL)
+		return "its mail";
+	return action == ACTION_SHOW_SCRIPTS ? "reading its scripts"
+					     : "changing it";
+}
+
+/* Does the permit allow the route? `name` is the argument that it is for. */
+static bool allows(const struct api_scope *scope, struct permit permit,
+		   struct slice name)
+{
+	enum action action = scope->route->action;
+	struct buf *why = scope->why;
+
+	switch (permit_obstacle(&permit, action)) {
+	case OBSTACLE_NONE:
+		return true;
+	case OBSTACLE_ACTOR:
+		buf_add_str(why, "this request needs the token of a login");
+		break;
+	case OBSTACLE_READ_ONLY:
+		buf_add_str(why, "the token is read-only");
+		break;
+	case OBSTACLE_CLUSTER:
+		buf_printf(why, "this request needs %s", wider(scope));
+		break;
+	case OBSTACLE_OUTSIDE:
+		explain_outside(scope, name);
+		break;
+	case OBSTACLE_PRIVILEGED:
+		buf_printf(why,
+			   "\"%.*s\" is an administrator or a service account; "
+			   "%s needs %s",
+			   SLICE_FMT(name), protected_part(action),
+			   wider(scope));
+		break;
+	case OBSTACLE_SOURCE:
+		buf_printf(why,
+			   "this request would override the account source, "
+			   "so it needs %s",
+			   wider(scope));
+		break;
+	case OBSTACLE_OWN:
+		buf_add_str(why, "turning off your own two-factor login needs "
+				 "your password and a code");
+		break;
+	case OBSTACLE_GRANT:
+		buf_printf(why,
+			   "this request needs a token that was created with "
+			   "--allow %s",
+			   api_grant_name(action_grants(action)));
+		break;
+	case OBSTACLE_PAGE:
+		explain_page(scope, name);
+		break;
+	}
+	return false;
+}
+
+/* ---- the route and its arguments ---- */
+
+static bool scope_allows(const struct api_scope *scope, enum action action)
+{
+	struct permit permit = permit_for_realm(scope->txn, &scope->actor);
+
+	return permit_allows(&permit, action);
 }
 
 bool api_scope_allows_route(const struct api_scope *scope)
 {
-	const struct api_token *token = &scope->token;
-
-	/* The page must be able to say why nothing else works, and sign out. */
-	if (scope->route->login && scope->is_login)
-		return true;
-	if (scope->route->login)
-		buf_add_str(scope->why,
-			    "this request needs the token of a login");
-	else if (token->read_only && !api_route_only_reads(scope->route))
-		buf_add_str(scope->why, "the token is read-only");
-	else if (token->domain.len > 0 &&
-		 !(scope->route->flags & API_FOR_DOMAINS))
-		buf_printf(scope->why, "this request needs %s", wider(scope));
-	else if (missing_grant(scope))
-		buf_printf(scope->why,
-			   "this request needs a token that was created with "
-			   "--allow %s",
-			   api_grant_name(missing_grant(scope)));
-	else if ((scope->route->flags & API_APPOINTS) && would_gain(scope))
-		buf_add_str(scope->why,
-			    "the administrator of a domain can log in to the "
-			    "administrator's page, so this needs a token that "
-			    "was created with --allow operations");
-	else if (token->domain.len > 0 &&
-		 (scope->route->flags & API_CLAIMS_NAME) &&
-		 login_settings_are_external(scope->settings))
-		buf_printf(scope->why,
-			   "this request would override the account source, "
-			   "so it needs %s",
-			   wider(scope));
-	else if (api_scope_is_default(scope->settings, token->domain))
-		buf_add_str(scope->why, scope->is_login
-						? DEFAULT_LOGIN_TEXT
-						: API_SCOPE_DEFAULT_TEXT);
-	else
-		return true;
-	return false;
+	return allows(scope, permit_for_realm(scope->txn, &scope->actor),
+		      SLICE_NONE);
 }
 
-/* With an administrator's password, a token could log in and have all grants.
- */
-static bool guards_administrators(const struct api_scope *scope)
+static struct permit permit_by_text(const struct api_scope *scope,
+				    const struct api_field *field,
+				    struct slice name)
 {
-	return (scope->route->flags & API_CLAIMS_NAME) && would_gain(scope);
-}
-
-static bool allows_in_cluster(const struct api_scope *scope,
-			      const struct api_field *field, struct slice name)
-{
-	struct directory_user user;
-
-	if (field->type != API_ACCOUNT ||
-	    !user_names_resolve(scope->settings, scope->txn, name, &user) ||
-	    !access_is_administrator(scope->txn, user.name))
-		return true;
-	buf_printf(scope->why,
-		   "\"%.*s\" can log in to the administrator's page, so this "
-		   "needs a token that was created with --allow operations",
-		   SLICE_FMT(name));
-	return false;
-}
-
-static bool allows_in_domain(const struct api_scope *scope,
-			     const struct api_field *field, struct slice name)
-{
-	struct slice domain = scope->token.domain;
-	struct directory_user user;
-	bool inside = api_scope_contains(domain, field, name);
-	bool is_user =
-		inside && field->type != API_DOMAIN &&
-		user_names_resolve(scope->settings, scope->txn, name, &user);
-
-	if (!inside ||
-	    (is_user && !api_scope_contains(domain, field, user.name)))
-		buf_printf(scope->why, "\"%.*s\" is outside %s domain, %.*s",
-			   SLICE_FMT(name),
-			   scope->is_login ? "your" : "the token's",
-			   SLICE_FMT(domain));
-	else if (is_user && field->type == API_ACCOUNT &&
-		 (!api_route_only_reads(scope->route) ||
-		  (scope->route->flags & API_HELPDESK)) &&
-		 access_is_privileged(scope->txn, user.name))
-		buf_printf(scope->why,
-			   "\"%.*s\" is an administrator or a service account; "
-			   "%s needs %s",
-			   SLICE_FMT(name),
-			   scope->route->flags & API_HELPDESK ? "its mail"
-							      : "changing it",
-			   wider(scope));
-	else
-		return true;
-	return false;
-}
-
-/* A stolen login must not do without the password and a code. */
-static bool allows_reset(const struct api_scope *scope, struct slice name)
-{
-	struct directory_user user;
-
-	if (!scope->is_login ||
-	    !user_names_resolve(scope->settings, scope->txn, name, &user) ||
-	    !slice_eq(user.name, scope->token.name))
-		return true;
-	buf_add_str(scope->why, "turning off your own two-factor login needs "
-				"your password and a code");
-	return false;
+	return permit_for_domain(scope->txn, &scope->actor,
+				 domain_of(field, name));
 }
 
 static bool allows_spelling(const struct api_scope *scope,
 			    const struct api_field *field, struct slice name)
 {
-	if (scope->token.domain.len > 0)
-		return allows_in_domain(scope, field, name);
-	return scope->route->flags & API_RESETS_FACTOR
-		       ? allows_reset(scope, name)
-		       : allows_in_cluster(scope, field, name);
+	struct directory_user user;
+
+	if (!allows(scope, permit_by_text(scope, field, name), name))
+		return false;
+	if (field->type == API_DOMAIN ||
+	    !user_names_resolve(scope->settings, scope->txn, name, &user))
+		return true;
+	return allows(scope,
+		      field->type == API_ACCOUNT
+			      ? permit_for_account(scope->txn, &scope->actor,
+						   user.name)
+			      : permit_by_text(scope, field, user.name),
+		      name);
 }
 
 /* Commands use a name as it was typed, after SASLprep, or after NFKC. */
@@ -215,7 +203,7 @@ static bool allows_field(const struct api_scope *scope,
 	if (!value && field->opposite)
 		value = json_object_get(args, field->opposite);
 	if (value && (field->flags & API_CLUSTER) &&
-	    scope->token.domain.len > 0) {
+	    !scope_allows(scope, ACTION_MANAGE_CLUSTER)) {
 		buf_printf(scope->why, "\"%s\" needs %s", field->name,
 			   wider(scope));
 		return false;
@@ -235,8 +223,8 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 {
 	struct api_inputs inputs = api_route_inputs(scope->route);
 
-	if ((scope->route->flags & API_REVIVES) &&
-	    !(scope->token.grants & API_GRANT_OPERATIONS) &&
+	if (scope->route->action == ACTION_UNDELETE_ANY &&
+	    !scope_allows(scope, ACTION_REVIVE) &&
 	    api_string(json_object_get(args, "no-password")).len == 0) {
 		buf_add_str(scope->why,
 			    "an old password may be an administrator's: give "
@@ -244,9 +232,6 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 			    "created with --allow operations");
 		return false;
 	}
-	if (scope->token.domain.len == 0 && !guards_administrators(scope) &&
-	    !(scope->route->flags & API_RESETS_FACTOR))
-		return true;
 	for (size_t i = 0; i < inputs.count; i++)
 		if (!allows_field(scope, inputs.at[i].field, args))
 			return false;

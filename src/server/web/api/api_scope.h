@@ -1,5 +1,5 @@
 /*
- * What an API token may do and see.
+ * Asks for the permits that a request needs, and words their refusal.
  *
  * A name is in a domain if it ends with "@" and that domain. A refusal of any
  * other name depends only on its text, so it does not reveal what exists.
@@ -9,7 +9,6 @@
 
 #include <jansson.h>
 
-#include "cluster/directory/accounts/api_token.h"
 #include "server/web/api/api_route.h"
 
 #define API_SCOPE_DEFAULT_TEXT                                             \
@@ -21,9 +20,7 @@ struct settings;
 struct api_scope {
 	const struct settings *settings;
 	struct store_txn *txn; /* of the directory */
-	struct api_token
-		token; /* or what an administrator's login amounts to */
-	bool is_login;
+	struct actor actor;
 	const struct api_route *route;
 	struct buf *why; /* gets a sentence for a refusal */
 };
@@ -31,10 +28,7 @@ struct api_scope {
 /* Is this the default domain? Its tokens are refused. */
 bool api_scope_is_default(const struct settings *settings, struct slice domain);
 
-/* Does this user, by the stored spelling, administer the whole cluster? */
-bool api_scope_is_administrator(struct store_txn *txn, struct slice user);
-
-/* May the token use the route at all? */
+/* May the actor use the route at all? */
 must_use bool api_scope_allows_route(const struct api_scope *scope);
 
 /* May it give these arguments, which are from api_parse? */

@@ -5,8 +5,6 @@
 #include "server/web/monitor/monitor_login.h"
 
 #include "base/mem.h"
-#include "cluster/access/access.h"
-#include "cluster/directory/migration/backends.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
@@ -52,40 +50,20 @@ static bool head_is_busy(struct server_link *head unused_arg)
 }
 
 /* Of "target*actor" it is the actor whose password was checked. */
-static enum err check_admin(const struct monitor_login *attempt)
+static enum err check_power(const struct monitor_login *attempt,
+			    enum action action)
 {
 	const struct node *node = attempt->head.loop->node;
-	struct slice typed = attempt->credentials.authcid;
-	struct directory_account account = { 0 };
-	struct directory_user user;
+	struct slice user = buf_slice(&attempt->proof.name);
 	struct store_txn *txn;
+	bool may;
 
 	if (!node_read_begin(node, 0, &txn))
 		return ERR_UNAVAILABLE;
-	if (login_find_user(node, txn,
-			    login_names_split(node, txn, typed).actor, &user))
-		directory_account_get(txn, user.name, &account);
+	may = login_may(node, txn, user, attempt->proof.shown_by, action);
 	if (!node_read_end(&txn))
 		return ERR_UNAVAILABLE;
-	if (account.admin)
-		return ERR_NONE;
-	client_login_failed(&attempt->head, typed, AUTH_PLAIN, "not_admin");
-	return ERR_DENIED;
-}
-
-/* The user whose password was checked must administer at least a domain. */
-static enum err check_opener(const struct monitor_login *attempt)
-{
-	struct slice user = buf_slice(&attempt->proof.name);
-	struct store_txn *txn;
-	bool administers;
-
-	if (!node_read_begin(attempt->head.loop->node, 0, &txn))
-		return ERR_UNAVAILABLE;
-	administers = access_is_administrator(txn, user);
-	if (!node_read_end(&txn))
-		return ERR_UNAVAILABLE;
-	if (administers)
+	if (may)
 		return ERR_NONE;
 	client_login_failed(&attempt->head, user, AUTH_PLAIN, "not_admin");
 	return ERR_DENIED;
@@ -97,9 +75,10 @@ static void check_done(void *owner, enum err err,
 	struct monitor_login *attempt = owner;
 
 	if (!err && attempt->kind == MONITOR_LOGIN_OPEN)
-		err = check_opener(attempt);
-	attempt->err =
-		!err && attempt->needs_admin ? check_admin(attempt) : err;
+		err = check_power(attempt, ACTION_USE_ADMIN_PAGE);
+	else if (!err && attempt->needs_admin)
+		err = check_power(attempt, ACTION_SHOW_CLUSTER);
+	attempt->err = err;
 	server_link_leave(&attempt->head);
 	task_post(io_loop_executor(attempt->monitor->node->main),
 		  &attempt->task, answer);

@@ -55,8 +55,8 @@ static void answered(struct admin_sink *sink, struct admin_reply *reply)
 
 static void ask(struct observer *observer)
 {
-	const struct admin_caller caller = { .node = observer->node,
-					     .name = "monitor" };
+	const struct admin_caller caller =
+		admin_operator(observer->node, "monitor", NULL);
 
 	observer->sink.end = answered;
 	if (!observer->sink.call)

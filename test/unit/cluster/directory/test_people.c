@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "base/random.h"
+#include "cluster/access/permit.h"
+#include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/accounts/people.h"
 #include "../dir.h"
 #include "../../../support/drivers.h"
@@ -270,5 +272,53 @@ Test(people, random_commands_keep_the_tables_in_agreement)
 			cr_assert_eq(machine_hash(&d.m), before, "step %u", i);
 		dir_verify(&d);
 	}
+	dir_close(&d);
+}
+
+static bool may_search(struct dir *d, const struct actor *actor)
+{
+	struct permit permit = permit_for_realm(machine_ask(&d->m), actor);
+
+	return permit_allows(&permit, ACTION_SEARCH_MAIL);
+}
+
+static void add_token(struct dir *d, const struct api_token *token)
+{
+	cr_assert_eq(api_token_add_encode(token, &d->m.body), ERR_NONE);
+	cr_assert_eq(machine_apply(&d->m, DIRECTORY_SETTING_PUT, 1), ERR_NONE);
+}
+
+/* As for a command that is still running. */
+Test(people, an_actor_ends_with_its_token_or_its_domain)
+{
+	const struct access_site site = { 0 };
+	struct api_token token = { .name = SLICE_LIT("desk"),
+				   .created_ms = 1,
+				   .grants = API_GRANT_HELPDESK };
+	struct actor desk = actor_token(site, &token);
+	struct actor jane;
+	struct dir d;
+	uint64_t id;
+
+	given(&d);
+	add_token(&d, &token);
+	cr_assert(may_search(&d, &desk));
+	cr_assert_eq(api_token_remove_encode(token.name, &d.m.body), ERR_NONE);
+	cr_assert_eq(machine_apply(&d.m, DIRECTORY_SETTING_PUT, 1), ERR_NONE);
+	cr_assert_not(may_search(&d, &desk));
+	token.created_ms++;
+	add_token(&d, &token);
+	cr_assert_not(may_search(&d, &desk));
+
+	cr_assert_eq(set_domain(&d, "a.test", true), ERR_NONE);
+	cr_assert_eq(edit(&d, ROSTER_DOMAIN, "a.test", true, "jane"), ERR_NONE);
+	id = dir_user_of(&d, "jane").id;
+	jane = actor_within(actor_user(machine_ask(&d.m), site,
+				       SLICE_LIT("jane"), id, PROOF_LOGIN),
+			    SLICE_LIT("a.test"));
+	cr_assert(may_search(&d, &jane));
+	cr_assert_eq(edit(&d, ROSTER_DOMAIN, "a.test", false, "jane"),
+		     ERR_NONE);
+	cr_assert_not(may_search(&d, &jane));
 	dir_close(&d);
 }

@@ -4,6 +4,7 @@
  * an entry for that user corrects the ACL.
  */
 #include "base/pack.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
 #include "node/settings/special_use.h"
 #include "server/migration/migrate/compare/comparison_impl.h"
@@ -164,7 +165,7 @@ void comparison_check_refused(struct comparison *comparison,
 	struct directory_user record;
 
 	if (directory_user_find(txn, user->name, &record) &&
-	    directory_user_may_log_in(&record) &&
+	    account_is_able(txn, &record, ACCOUNT_LOGS_IN) &&
 	    (user->named || !left_behind_is_possible(txn, user->name))) {
 		finding.kind = FINDING_WIDER;
 		finding.severity = PULL_LOSS;
