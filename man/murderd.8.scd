@@ -139,7 +139,8 @@ them to use PLAIN (mutt: *set imap_authenticators = plain*).
 A proxy or administrator (*murderctl user set*) logs in for another user with
 the SASL authorization identity, or with the name _user_\*_admin_. A proxy cannot
 log in for an administrator. A node without the role frontend admits no other
-users. They can also log in to LMTP, which does not require it.
+users, and no application password. Proxies and administrators can also log in
+to LMTP, which does not require it.
 
 # DELIVERY
 
