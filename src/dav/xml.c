@@ -197,6 +197,7 @@ void xml_parser_free(struct xml_parser **parserp)
 	*parserp = NULL;
 	xmlFreeDoc(parser->context->myDoc);
 	xmlFreeParserCtxt(parser->context);
+	xmlResetLastError(); /* it quotes the text */
 	buf_fini(&parser->text);
 	mem_free(parser);
 }

@@ -68,6 +68,7 @@ src_io_libio_a_SOURCES = \
 	src/io/sandbox/jail.c src/io/sandbox/jail.h \
 	src/io/sandbox/sandbox.c src/io/sandbox/sandbox.h \
 	src/io/sandbox/serve.c src/io/sandbox/serve.h \
+	src/io/sandbox/wipe.c src/io/sandbox/wipe.h \
 	src/io/sandbox/wire.c src/io/sandbox/wire.h \
 	src/io/sandbox/workers.c src/io/sandbox/workers.h \
 	src/io/tls/tls.c src/io/tls/tls.h \

@@ -45,12 +45,11 @@ static inline enum err sieve_run_as_job(struct sieve_script *const *scripts,
 		return sieve_run(scripts, count, message, env, result_r);
 	*result_r = (struct sieve_result){ 0 };
 	sieve_call_begin(&local.call, &input);
-	local.job = (struct job){ buf_slice(&input), local_sieve_ask, NULL };
+	local.job = (struct job){ buf_slice(&input), local_sieve_ask };
 	if (sieve_job.run(&local.job, &out))
 		MUST(sieve_call_take(&local.call, buf_slice(&out)));
 	else if (!local.err)
 		local.err = ERR_BUSY; /* work_trial */
-	sieve_job.forget(local.job.kept);
 	sieve_call_fini(&local.call);
 	buf_fini(&input);
 	buf_fini(&out);

@@ -1,6 +1,7 @@
 /*
  * A job of the sandbox (docs/design/sandbox.md): a pure function from bytes to
- * bytes, which may ask its host questions.
+ * bytes, which may ask its host questions. It frees all that it allocates, and
+ * empties the caches of libraries: a worker wipes only freed memory.
  */
 #ifndef BASE_SANDBOX_JOB_H
 #define BASE_SANDBOX_JOB_H
@@ -17,9 +18,6 @@ struct job {
 	 * job should end soon, and its result does not matter.
 	 */
 	bool (*ask)(struct job *job, struct slice question, struct buf *answer);
-
-	/* NULL, or what the last job of this kind has left here: a cache. */
-	void *kept;
 };
 
 struct job_kind {
@@ -27,8 +25,6 @@ struct job_kind {
 
 	/* Appends the result. False: it has failed, as if by a crash. */
 	bool (*run)(struct job *job, struct buf *result);
-
-	void (*forget)(void *kept); /* NULL if it keeps nothing */
 };
 
 #endif

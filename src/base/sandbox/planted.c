@@ -11,7 +11,7 @@
 #include "base/mem.h"
 
 #define FRAME_SIZE 1024
-#define LEAK_SIZE ((size_t)16 * 1024 * 1024)
+#define LEAK_SIZE ((size_t)768 << 20) /* more than a worker may have */
 #define WORD_MAX 64
 
 static size_t descend(const volatile char *above, size_t depth)

@@ -27,19 +27,14 @@ static enum err index_one(void *arg, struct inspect_item *item,
 
 static bool index_all(struct job *job, struct buf *result)
 {
-	if (!job->kept)
-		job->kept = trigrams_new();
-	return inspect_all(job, index_one, job->kept, result);
-}
-
-static void forget(void *kept)
-{
-	struct trigrams *trigrams = kept;
+	struct trigrams *trigrams = trigrams_new();
+	bool succeeded = inspect_all(job, index_one, trigrams, result);
 
 	trigrams_free(&trigrams);
+	return succeeded;
 }
 
-const struct job_kind imap_index_job = { "indexing", index_all, forget };
+const struct job_kind imap_index_job = { "indexing", index_all };
 
 bool index_job_decode(struct slice result, struct buf *memory,
 		      struct trigram_list *list_r)

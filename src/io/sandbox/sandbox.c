@@ -115,8 +115,6 @@ static enum ending run_here(struct attempt *a)
 
 	a->job = (struct job){ .input = a->call->input, .ask = ask_host };
 	succeeded = kind->run(&a->job, &result);
-	if (a->job.kept)
-		kind->forget(a->job.kept);
 	ending = take(a, succeeded, buf_slice(&result));
 	buf_fini(&result);
 	return ending;

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "base/digest.h"
-#include "base/mem.h"
 #include "base/panic.h"
 #include "io/crash/handler.h"
 #include "io/sandbox/failures.h"
 #include "io/sandbox/jail.h"
+#include "io/sandbox/wipe.h"
 #include "io/sandbox/wire.h"
 
 #define COMMON_MODULES                                                        \
@@ -103,31 +103,38 @@ static bool begin(struct buf *warning)
 	return is_ready;
 }
 
-int sandbox_serve(const struct job_kind *const *kinds, size_t count,
-		  struct buf *warning)
+/* False: the node has gone. Its frame is below that of the caller. */
+static __attribute__((noinline)) bool
+serve_one(const struct job_kind *const *kinds, size_t count)
 {
-	struct job *jobs = mem_zalloc(count, sizeof(*jobs));
 	struct buf input = { 0 };
 	struct buf result = { 0 };
 	struct wire_head head;
-	bool is_open = begin(warning);
+	bool is_open = hear(&head, &input);
 
-	while (is_open && hear(&head, &input)) {
+	if (is_open) {
+		struct job job = { buf_slice(&input), ask };
 		size_t i = 0;
 
 		while (i < count && strcmp(kinds[i]->name, head.kind) != 0)
 			i++;
 		MUST(i < count);
-		jobs[i].input = buf_slice(&input);
-		jobs[i].ask = ask;
-		is_open = kinds[i]->run(&jobs[i], &result)
+		is_open = kinds[i]->run(&job, &result)
 				  ? say(WIRE_RESULT, buf_slice(&result))
 				  : say(WIRE_FAILED, SLICE_NONE);
-		sandbox_recycle(&input);
-		sandbox_recycle(&result);
 	}
-	mem_free(jobs);
 	buf_fini(&input);
 	buf_fini(&result);
+	return is_open;
+}
+
+int sandbox_serve(const struct job_kind *const *kinds, size_t count,
+		  struct buf *warning)
+{
+	uintptr_t stack_end = wipe_prepare();
+	bool is_open = begin(warning);
+
+	while (is_open && serve_one(kinds, count))
+		wipe_after_job(stack_end);
 	return EXIT_SUCCESS;
 }

@@ -7,7 +7,6 @@
 #include <sys/uio.h>
 
 #define FIRST_READ ((size_t)16 * 1024)
-#define KEPT_MAX ((size_t)512 * 1024)
 
 typedef ssize_t vector_call(int fd, const struct iovec *parts, int count);
 
@@ -70,11 +69,4 @@ bool sandbox_receive(struct wire *wire, size_t max, struct wire_head *head_r,
 			return false;
 	bytes->len = (size_t)head_r->len;
 	return true;
-}
-
-void sandbox_recycle(struct buf *buf)
-{
-	if (buf->cap > KEPT_MAX)
-		buf_fini(buf);
-	buf_clear(buf);
 }

@@ -47,7 +47,4 @@ bool sandbox_send(struct wire *wire, struct wire_head head, struct slice bytes);
 bool sandbox_receive(struct wire *wire, size_t max, struct wire_head *head_r,
 		     struct buf *bytes);
 
-/* Empties a buffer between two jobs, and frees it if it has grown large. */
-void sandbox_recycle(struct buf *buf);
-
 #endif

@@ -20,11 +20,11 @@
 #include "io/clock.h"
 #include "io/sandbox/sandbox.h"
 #include "io/sandbox/serve.h"
-#include "io/sandbox/wire.h"
 
 #define SELF "/proc/self/exe"
 #define WORDS_MAX 8192
 #define NICER_BY 10
+#define BUFFER_KEPT_MAX ((size_t)512 * 1024)
 
 /* A worker that a message has taken over sees other mail for so long. */
 #define LIFE_MS TUNED(sandbox_life_ms, 300000)
@@ -45,9 +45,12 @@ static int spawn(const posix_spawn_file_actions_t *files, bool is_lean,
 		 pid_t *pid_r)
 {
 	char name[] = SANDBOX_PROGRAM;
+	/* free() overwrites, except what it would put into the tcache. */
 	char heap[] = "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=1048576:"
-		      "glibc.malloc.trim_threshold=2097152";
-	char asan[] = "ASAN_OPTIONS=symbolize=0:quarantine_size_mb=16";
+		      "glibc.malloc.trim_threshold=2097152:"
+		      "glibc.malloc.perturb=255:glibc.malloc.tcache_count=0";
+	char asan[] = "ASAN_OPTIONS=symbolize=0:quarantine_size_mb=16:"
+		      "max_free_fill_size=1073741824";
 	char lean[] = SANDBOX_LEAN "=1";
 	char *variables[ARRAY_LEN(inherited) + 4] = { heap, asan };
 	char *arguments[] = { name, NULL };
@@ -198,6 +201,13 @@ struct worker *worker_take(bool is_demoted)
 	return worker;
 }
 
+static void recycle(struct buf *buf)
+{
+	if (buf->cap > BUFFER_KEPT_MAX)
+		buf_fini(buf);
+	buf_clear(buf);
+}
+
 void worker_put(struct worker *worker)
 {
 	worker->used_ms = clock_mono_ms(io_clock());
@@ -205,8 +215,8 @@ void worker_put(struct worker *worker)
 		(void)worker_end(worker, NULL);
 		return;
 	}
-	sandbox_recycle(&worker->heard);
-	sandbox_recycle(&worker->answer);
+	recycle(&worker->heard);
+	recycle(&worker->answer);
 	MUST(pthread_mutex_lock(&workers.lock) == 0);
 	list_append(&workers.idle, &worker->link);
 	MUST(pthread_mutex_unlock(&workers.lock) == 0);

@@ -101,7 +101,6 @@ void sieve_code_asked(struct sieve_coder *c, struct sieve_asked *asked)
 
 void sieve_code_named(struct sieve_coder *c, struct sieve_named *named)
 {
-	named->digest = text(c, named->digest);
 	named->name = text(c, named->name);
 	named->source = text(c, named->source);
 }

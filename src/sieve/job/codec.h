@@ -2,7 +2,7 @@
  * The bytes of a Sieve job. One function both writes and reads each structure.
  *
  *	input     the message, the environment, the scripts, the epilogue
- *	script    its digest, or nothing; its name; its source, if that is short
+ *	script    its name and its source
  *	question  enum sieve_question, two numbers and two strings
  *	answer    an error, a number, and bytes up to the end
  */
@@ -12,9 +12,9 @@
 #include "base/pack.h"
 #include "sieve/sieve.h"
 
+/* Those of struct sieve_host. */
 enum sieve_question {
-	SIEVE_ASK_SOURCE, /* of a script of the input, by its digest */
-	SIEVE_ASK_READ,   /* the rest are those of struct sieve_host */
+	SIEVE_ASK_READ,
 	SIEVE_ASK_INCLUDE,
 	SIEVE_ASK_MAILBOX,
 	SIEVE_ASK_SPECIAL_USE,
@@ -30,9 +30,8 @@ struct sieve_asked {
 };
 
 struct sieve_named {
-	struct slice digest;
 	struct slice name;
-	struct slice source; /* its data is NULL if it was left out */
+	struct slice source; /* its data is NULL if there is no script */
 };
 
 struct sieve_coder {

@@ -7,7 +7,6 @@
 #include "sieve/script.h"
 #include "sieve/text.h"
 
-#define SHORT_SOURCE_MAX 8192 /* costs less than a question */
 #define READ_MAX ((size_t)64 * 1024)
 
 struct answer {
@@ -28,17 +27,12 @@ static void grant(struct sieve_call *call, const struct sieve_script *script)
 	call->powers |= script->powers;
 }
 
-static void add_script(const struct sieve_script *script, size_t source_max,
-		       struct buf *out)
+static void add_script(const struct sieve_script *script, struct buf *out)
 {
 	struct sieve_named named = { 0 };
 
-	if (script) {
-		named.digest = sha256_slice(&script->digest);
-		named.name = script->name;
-		if (script->source.len <= source_max)
-			named.source = script->source;
-	}
+	if (script)
+		named = (struct sieve_named){ script->name, script->source };
 	sieve_code_named(&(struct sieve_coder){ .out = out }, &named);
 }
 
@@ -63,7 +57,7 @@ void sieve_call_begin(struct sieve_call *call, struct buf *input)
 	sieve_code_env(&c, &env);
 	pack_var(input, call->count);
 	for (size_t i = 0; i <= call->count; i++)
-		add_script(script_at(call, i), SHORT_SOURCE_MAX, input);
+		add_script(script_at(call, i), input);
 }
 
 void sieve_call_fini(struct sieve_call *call)
@@ -79,20 +73,6 @@ static enum err sort_error(enum err err, enum err expected, struct answer *a)
 {
 	a->err = err;
 	return err == expected ? ERR_NONE : err;
-}
-
-static enum err give_source(const struct sieve_call *call, struct slice digest,
-			    struct answer *a)
-{
-	for (size_t i = 0; i <= call->count; i++) {
-		const struct sieve_script *script = script_at(call, i);
-
-		if (script && slice_eq(sha256_slice(&script->digest), digest)) {
-			buf_add_slice(&a->bytes, script->source);
-			return ERR_NONE;
-		}
-	}
-	return ERR_SYNTAX;
 }
 
 static enum err give_bytes(const struct sieve_call *call, uint64_t offset,
@@ -131,7 +111,7 @@ static enum err give_script(struct sieve_call *call, struct slice name,
 	if (err)
 		return sort_error(err, ERR_NOTFOUND, a);
 	grant(call, script);
-	add_script(script, SIZE_MAX, &a->bytes);
+	add_script(script, &a->bytes);
 	sieve_script_unref(&script);
 	return ERR_NONE;
 }
@@ -192,9 +172,7 @@ enum err sieve_call_answer(void *arg, struct slice question, struct buf *out)
 	sieve_code_asked(&c, &q);
 	if (!unpack_end(&c.in) || (needs[q.what] & ~call->needs))
 		return ERR_SYNTAX;
-	if (q.what == SIEVE_ASK_SOURCE)
-		err = give_source(call, q.texts[0], &a);
-	else if (q.what == SIEVE_ASK_READ)
+	if (q.what == SIEVE_ASK_READ)
 		err = give_bytes(call, q.numbers[0], q.numbers[1], &a);
 	else if (q.what == SIEVE_ASK_INCLUDE)
 		err = give_script(call, q.texts[0], q.numbers[0] != 0, &a);

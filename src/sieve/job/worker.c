@@ -1,21 +1,12 @@
 /*
- * The worker's side of a Sieve job. It keeps a few compiled scripts.
+ * The worker's side of a Sieve job.
  */
-#include "base/mem.h"
 #include "sieve/job/codec.h"
 #include "sieve/job/job.h"
 #include "sieve/script.h"
 
-#define CACHE_SLOTS 64
-#define CACHE_BYTES ((size_t)32 << 20)
-
 /* Longer than any name that the host knows. */
 #define ASKED_TEXT_MAX ((size_t)64 * 1024)
-
-struct cache {
-	struct sieve_script *slots[CACHE_SLOTS];
-	size_t bytes;
-};
 
 struct working {
 	struct job *job;
@@ -46,52 +37,20 @@ static enum err ask(struct working *w, struct sieve_asked asked)
 
 /* ---- scripts ---- */
 
-static void drop(struct cache *cache, size_t slot)
-{
-	if (cache->slots[slot])
-		cache->bytes -= sieve_script_memory(cache->slots[slot]);
-	sieve_script_unref(&cache->slots[slot]);
-}
-
-static void forget(void *kept)
-{
-	for (size_t i = 0; i < CACHE_SLOTS; i++)
-		drop(kept, i);
-	mem_free(kept);
-}
-
 /* A reference; NULL if there is no script, or c->in has become bad. */
-static struct sieve_script *take_script(struct working *w,
-					struct sieve_coder *c)
+static struct sieve_script *take_script(struct sieve_coder *c)
 {
-	struct cache *cache = w->job->kept;
 	struct sieve_named named = { 0 };
-	struct sieve_script *script;
+	struct sieve_script *script = NULL;
 	struct sieve_error error;
-	size_t slot;
 
 	sieve_code_named(c, &named);
-	if (named.digest.len == 0)
+	if (!named.source.data)
 		return NULL;
-	slot = named.digest.data[0] % CACHE_SLOTS;
-	script = cache->slots[slot];
-	if (script && slice_eq(sha256_slice(&script->digest), named.digest))
-		return sieve_script_ref(script);
-	if (!named.source.data &&
-	    !ask(w, (struct sieve_asked){ .what = SIEVE_ASK_SOURCE,
-					  .texts = { named.digest } }))
-		named.source = w->bytes;
-	if (!named.source.data ||
-	    sieve_compile_tolerant(named.name, named.source, &script, &error)) {
-		c->in.bad = true;
-		return NULL;
-	}
-	drop(cache, slot);
-	for (size_t i = 0; cache->bytes > CACHE_BYTES; i++)
-		drop(cache, i);
-	cache->slots[slot] = sieve_script_ref(script);
-	cache->bytes += sieve_script_memory(script);
-	return script;
+	if (!sieve_compile_tolerant(named.name, named.source, &script, &error))
+		return script;
+	c->in.bad = true;
+	return NULL;
 }
 
 /* ---- the host ---- */
@@ -123,8 +82,8 @@ static enum err include(void *arg, struct slice name, bool global,
 	}
 	if (err)
 		return err;
-	*script_r = take_script(
-		w, &(struct sieve_coder){ .in = unpack_of(w->bytes) });
+	*script_r =
+		take_script(&(struct sieve_coder){ .in = unpack_of(w->bytes) });
 	return *script_r ? ERR_NONE : ERR_CANCELLED;
 }
 
@@ -206,14 +165,12 @@ static bool filter(struct job *job, struct buf *out)
 	size_t count;
 	bool succeeded;
 
-	if (!job->kept)
-		job->kept = mem_zalloc(1, sizeof(struct cache));
 	sieve_code_message(&c, &message);
 	sieve_code_env(&c, &env);
 	count = (size_t)unpack_var(&c.in, c.in.rest.len);
 	scripts = arena_zalloc(&w.arena, count + 1, sizeof(void *));
 	for (size_t i = 0; i <= count; i++)
-		scripts[i] = take_script(&w, &c);
+		scripts[i] = take_script(&c);
 	env.epilogue = scripts[count];
 	succeeded = unpack_end(&c.in) &&
 		    !sieve_run(scripts, count, &message, &env, &result);
@@ -228,7 +185,7 @@ static bool filter(struct job *job, struct buf *out)
 	return succeeded;
 }
 
-const struct job_kind sieve_job = { "filtering", filter, forget };
+const struct job_kind sieve_job = { "filtering", filter };
 
 static bool find_subject(struct job *job, struct buf *out)
 {
@@ -236,4 +193,4 @@ static bool find_subject(struct job *job, struct buf *out)
 	return true;
 }
 
-const struct job_kind sieve_subject_job = { "bouncing", find_subject, NULL };
+const struct job_kind sieve_subject_job = { "bouncing", find_subject };

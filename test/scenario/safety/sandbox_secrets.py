@@ -6,9 +6,12 @@ import re
 import sys
 from pathlib import Path
 
+import dav_client
 import murder
 import planted
+import search_site
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from polling import until
 
 test = murder.Tests()
 
@@ -60,8 +63,59 @@ def a_worker_has_no_descriptor_and_no_key():
         secrets = {"variable": b"from-the-environment", **private_keys(node)}
         assert found_in(node.process.pid, secrets) >= {"variable", "key.pem"}
         secrets.update(password=(murder.PASSWORD % "john").encode(),
-                       mail=b"in the worker")
-        assert found_in(worker, secrets) == {"mail"}
+                       name=b"murder-sandbox")
+        assert found_in(worker, secrets) == {"name"}
+
+
+WORD = "quokkaberry"
+TRACES = {form: WORD.encode(form) for form in ("ascii", "utf-32-le")} | {
+    "folded": WORD.upper().encode()}
+SCRIPT = f"""require ["body", "regex", "variables", "fileinto", "mailbox"];
+    if header :regex "subject" "({WORD})+" {{ set "a" "${{1}}"; }}
+    if address :is "from" "{WORD}" {{ stop; }}
+    if body :text :contains "{WORD}s" {{ fileinto :create "{WORD}"; }}"""
+EVENT = ("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\nBEGIN:VEVENT\r\n"
+         f"UID:{WORD}\r\nDTSTAMP:20260101T000000Z\r\nSUMMARY:{WORD}\r\n"
+         "DTSTART;TZID=Europe/Berlin:20260101T100000\r\n"
+         "RRULE:FREQ=DAILY;COUNT=3\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n")
+
+
+def private_mail(lines):
+    return (f"From: {WORD} (a) <{WORD}@b.test>\r\nMessage-ID: <{WORD}@b>\r\n"
+            f"Subject: =?koi8-r?Q?=D0{WORD}?=\r\n"
+            "Content-Type: text/html; charset=koi8-r\r\n\r\n"
+            + f"<p>{WORD} &amp; {WORD}</p>\r\n" * lines).encode()
+
+
+def await_wipe(node):
+    """A worker wipes after it has sent its result."""
+    workers = planted.workers(node.process.pid)
+    assert workers
+    until(lambda: not any(found_in(pid, TRACES) for pid in workers))
+
+
+@test
+def a_worker_keeps_no_text_of_a_job():
+    node = murder.Node(env=search_site.tuned(min=1), settings=search_site.ON)
+    with dav_client.listening(node):
+        node.user("john")
+        path = Path(node.folder, "script")
+        path.write_text(SCRIPT)
+        node.ctl("sieve", "put", "john", "s", str(path), "--activate")
+        for lines in 1, 5000:
+            with node.lmtp() as lmtp:
+                reply = lmtp.deliver("a@b.test", ["john"], private_mail(lines))
+            assert reply["john"][0] == 250
+            await_wipe(node)
+        until(lambda: search_site.status(node)["messages"] == 2)
+        john = search_site.login(node)
+        for command in (f"SEARCH TEXT {WORD}", "SORT (SUBJECT FROM) UTF-8 ALL",
+                        "FETCH 1:2 PREVIEW"):
+            john.ok(command)
+            await_wipe(node)
+        client = dav_client.Client(node, "john")
+        client.put(client.calendar + "a.ics", EVENT).expect(201)
+        await_wipe(node)
 
 
 if os.geteuid() != 0:
