@@ -26,7 +26,7 @@ void sieve_script_unref(struct sieve_script **scriptp)
 	for (size_t i = 0; i < script->regexes.len / sizeof(void *); i++)
 		sieve_regex_free(&regexes[i]);
 	buf_fini(&script->regexes);
-	buf_fini(&script->redirects);
+	buf_fini(&script->recipients);
 	arena_fini(&script->arena);
 	mem_free(script);
 }
@@ -34,7 +34,7 @@ void sieve_script_unref(struct sieve_script **scriptp)
 size_t sieve_script_memory(const struct sieve_script *script)
 {
 	return sizeof(*script) + arena_used(&script->arena) +
-	       script->regexes.cap + script->redirects.cap +
+	       script->regexes.cap + script->recipients.cap +
 	       script->regex_memory;
 }
 

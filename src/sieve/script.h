@@ -85,7 +85,7 @@ enum sieve_power {
 	SIEVE_MAY_DISCARD = 1 << 2,
 	SIEVE_MAY_REJECT = 1 << 3,
 	SIEVE_MAY_REPLY = 1 << 4,
-	SIEVE_MAY_NOTIFY = 1 << 5,
+	SIEVE_MAY_NOTIFY_ANYWHERE = 1 << 5, /* as for a redirect */
 	SIEVE_MAY_EDIT = 1 << 6,
 	SIEVE_MAY_REDIRECT_ANYWHERE = 1 << 7, /* to an address with variables */
 };
@@ -108,7 +108,8 @@ struct sieve_script {
 	struct slice source;
 	struct sha256 digest; /* of the name and the source */
 	unsigned powers;
-	struct buf redirects; /* the constant addresses, by pack_bytes */
+	/* The constant addresses: each action's kind, and pack_bytes. */
+	struct buf recipients;
 };
 
 /* Sets the members for the sandbox, once the script is compiled. */

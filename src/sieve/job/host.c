@@ -22,7 +22,7 @@ static void grant(struct sieve_call *call, const struct sieve_script *script)
 			    SHA256_SIZE))
 			return;
 	buf_add_slice(&call->included, sha256_slice(&script->digest));
-	buf_add_slice(&call->redirects, buf_slice(&script->redirects));
+	buf_add_slice(&call->recipients, buf_slice(&script->recipients));
 	call->needs |= script->needs;
 	call->powers |= script->powers;
 }
@@ -62,7 +62,7 @@ void sieve_call_begin(struct sieve_call *call, struct buf *input)
 
 void sieve_call_fini(struct sieve_call *call)
 {
-	buf_fini(&call->redirects);
+	buf_fini(&call->recipients);
 	buf_fini(&call->included);
 }
 

@@ -26,7 +26,7 @@ struct sieve_call {
 	/* private: what the scripts that the worker was given can do */
 	unsigned needs;
 	unsigned powers;
-	struct buf redirects;
+	struct buf recipients;
 	struct buf included; /* their digests */
 };
 

@@ -34,13 +34,19 @@ static bool may_store(const struct sieve_call *call,
 		sieve_special_use_valid(store->special_use));
 }
 
-static bool may_redirect(const struct sieve_call *call, struct slice address)
+/* `anywhere` is the power of a script that computes such an address. */
+static bool may_send(const struct sieve_call *call, enum sieve_action_kind kind,
+		     enum sieve_power anywhere, struct slice address)
 {
-	struct unpack in = unpack_of(buf_slice(&call->redirects));
-	bool found = (call->powers & SIEVE_MAY_REDIRECT_ANYWHERE) != 0;
+	struct unpack in = unpack_of(buf_slice(&call->recipients));
+	bool found = (call->powers & anywhere) != 0;
 
-	while (!found && in.rest.len > 0)
-		found = slice_eq(unpack_bytes(&in, SIZE_MAX), address);
+	while (!found && in.rest.len > 0) {
+		bool is_of_kind = unpack_u8(&in) == kind;
+
+		found = slice_eq(unpack_bytes(&in, SIZE_MAX), address) &&
+			is_of_kind;
+	}
 	return found && sieve_address_valid(address);
 }
 
@@ -55,7 +61,9 @@ static bool may_take(const struct sieve_call *call,
 	case SIEVE_STORE:
 		return may_store(call, &action->store);
 	case SIEVE_REDIRECT:
-		return may_redirect(call, action->redirect.address);
+		return may_send(call, SIEVE_REDIRECT,
+				SIEVE_MAY_REDIRECT_ANYWHERE,
+				action->redirect.address);
 	case SIEVE_REJECT:
 		return (call->powers & SIEVE_MAY_REJECT) != 0;
 	case SIEVE_VACATION:
@@ -63,8 +71,8 @@ static bool may_take(const struct sieve_call *call,
 		       sieve_address_valid(action->vacation.to) &&
 		       slice_eq(action->vacation.to, call->message->sender);
 	case SIEVE_NOTIFY:
-		return (call->powers & SIEVE_MAY_NOTIFY) &&
-		       sieve_address_valid(action->notify.recipient) &&
+		return may_send(call, SIEVE_NOTIFY, SIEVE_MAY_NOTIFY_ANYWHERE,
+				action->notify.recipient) &&
 		       sieve_mailto_valid(action->notify.uri);
 	}
 	return false;

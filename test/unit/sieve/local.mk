@@ -3,6 +3,7 @@ test_unit_sieve_unit_sieve_SOURCES = \
 	test/unit/sieve/test_actions.c \
 	test/unit/sieve/test_compile.c \
 	test/unit/sieve/test_extensions.c \
+	test/unit/sieve/test_job.c \
 	test/unit/sieve/test_limits.c \
 	test/unit/sieve/test_replies.c \
 	test/unit/sieve/test_tests.c \
