@@ -2250,6 +2250,11 @@ _disk_
 	*store.space_min*. With *store.bodies*, _free_ is the lower of _data_free_ and
 	_bodies_free_.
 
+_notes_
+	Weaknesses that are no troubles, and do not change the state. Each has a _text_,
+	the names of the _nodes_, and a _kind_: "root", "unconfined", "no_landlock" or
+	"no_seccomp". Below feature level 27, only this node is listed.
+
 _bootstrap_members_
 	This node's *bootstrap.members*, if it has that setting.
 

@@ -89,7 +89,7 @@ With Landlock, *murderd* gives up writing outside *data*, *store.bodies*, _/var/
 _/dev/shm_, *TMPDIR*, *KRB5RCACHEDIR* and the directory of an SQLite account source. The environment
 variable *MURDER_WRITABLE* lists further paths, separated by colons. All must exist and be
 mounted at the start. With seccomp, it gives up system calls that no mail server needs.
-The log says if either is not available. A service manager must allow the calls
+*murderctl status* has a note for a node that lacks either, or that runs as root. A service manager must allow the calls
 *seccomp*(2) and those of *landlock*(7).
 
 A node that starts with PAM uses no Landlock, and uses seccomp only under *NoNewPrivileges*.

@@ -101,10 +101,12 @@ static void list_codec(struct codec *codec, struct trouble_list *list)
 	uint8_t version = list->offers ? VERSION_OFFERS : VERSION_PLAIN;
 
 	codec_u8(codec, &version);
-	if (version == VERSION_OFFERS)
+	if (version == VERSION_OFFERS) {
 		codec_var(codec, &list->offers, UINT32_MAX);
-	else if (version != VERSION_PLAIN)
+		codec_var(codec, &list->notes, UINT32_MAX);
+	} else if (version != VERSION_PLAIN) {
 		codec_fail(codec, ERR_VERSION);
+	}
 	if (version == VERSION_OFFERS && list->offers == 0)
 		codec_fail(codec, ERR_INVALID);
 	codec_var(codec, &list->count, TROUBLES_MAX);

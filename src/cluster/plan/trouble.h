@@ -23,10 +23,18 @@ struct trouble {
 	struct slice remedy;
 };
 
+/* What `status` mentions, though it is no trouble. These bits never change. */
+enum trouble_note {
+	NOTE_ROOT = 1 << 0,
+	NOTE_FREE_WRITES = 1 << 1,
+	NOTE_FREE_CALLS = 1 << 2,
+};
+
 struct trouble_list {
 	struct trouble items[TROUBLES_MAX];
 	uint64_t count;
 	uint64_t offers; /* the node's listeners (needs.h); 0: not reported */
+	uint64_t notes;  /* enum trouble_note; they travel only with `offers` */
 };
 
 /* How a node with the trouble serves new clients, from best to worst. */

@@ -114,7 +114,7 @@ static void allow_listed(struct confine_paths *paths, const char *list)
 	buf_fini(&path);
 }
 
-static bool limit_writes(const struct settings *settings)
+static void limit_writes(const struct settings *settings)
 {
 	struct confine_paths paths;
 
@@ -131,7 +131,7 @@ static bool limit_writes(const struct settings *settings)
 	allow_beside(&paths, sqlite_file(settings), CONFINE_FILES);
 	allow_libraries(&paths);
 	allow_listed(&paths, getenv("MURDER_WRITABLE"));
-	return confine_paths_enforce(&paths);
+	confine_paths_enforce(&paths);
 }
 
 struct confinement confinement_begin(const struct settings *settings)
@@ -142,9 +142,9 @@ struct confinement confinement_begin(const struct settings *settings)
 	if (!settings->confine)
 		return confinement;
 	if (!uses_pam(settings)) {
-		confinement.limits_writes = limit_writes(settings);
+		limit_writes(settings);
 		confine_system_calls();
-		confinement.hinders_pam = confinement.limits_writes ||
+		confinement.hinders_pam = confine_limits_writes() ||
 					  had_setuid != confine_setuid_works();
 	} else if (had_setuid) {
 		LOG_INFO("writes to files and system calls are not confined: "
@@ -194,7 +194,7 @@ void confinement_check(const struct confinement *confinement,
 			   new->pam.service ? "pam.service"
 					    : "account.pam_service");
 	/* Closing the file that is in use would release SQLite's locks. */
-	if (confinement->limits_writes && file && file != sqlite_file(old) &&
+	if (confine_limits_writes() && file && file != sqlite_file(old) &&
 	    !in_same_directory(file, sqlite_file(first)) &&
 	    is_in_wal_mode(file))
 		buf_printf(problems,

@@ -10,7 +10,6 @@
 /* Zeroed: the process is not confined. */
 struct confinement {
 	const struct settings *settings; /* of the start */
-	bool limits_writes;
 	bool hinders_pam;
 };
 

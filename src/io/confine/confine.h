@@ -29,11 +29,15 @@ void confine_paths_allow(struct confine_paths *paths, const char *path,
 /* CONFINE_ALL for a directory, and for the targets of the links in it. */
 void confine_paths_allow_linked(struct confine_paths *paths, const char *path);
 
-/* Ends `paths`. False: nothing is enforced, and the log says why. */
-bool confine_paths_enforce(struct confine_paths *paths);
+/* Ends `paths`. A failure is logged. */
+void confine_paths_enforce(struct confine_paths *paths);
 
 /* Refuses system calls that no mail server needs. A failure is logged. */
 void confine_system_calls(void);
+
+/* Whether those two calls have succeeded. From any thread. */
+bool confine_limits_writes(void);
+bool confine_limits_calls(void);
 
 /* Would a set-user-ID program gain privileges? Both calls above end that. */
 bool confine_setuid_works(void);

@@ -135,7 +135,15 @@ void confine_paths_allow_linked(struct confine_paths *paths, const char *path)
 	(void)closedir(directory);
 }
 
-bool confine_paths_enforce(struct confine_paths *paths)
+/* tidy: allow globals: confinement belongs to the process */
+static bool is_enforced;
+
+bool confine_limits_writes(void)
+{
+	return is_enforced;
+}
+
+void confine_paths_enforce(struct confine_paths *paths)
 {
 	if (!paths->errnum &&
 	    (prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) != 0 ||
@@ -148,5 +156,5 @@ bool confine_paths_enforce(struct confine_paths *paths)
 		LOG_INFO("writes to files are not confined: Landlock of Linux "
 			 "5.19 or later is not available: %s",
 			 sys_text(paths->errnum));
-	return !paths->errnum;
+	is_enforced = !paths->errnum;
 }

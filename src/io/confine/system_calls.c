@@ -100,6 +100,14 @@ static void add_rules(struct filter *filter)
 	       &SCMP_A0(SCMP_CMP_GT, AF_NETLINK, 0));
 }
 
+/* tidy: allow globals: confinement belongs to the process */
+static bool is_loaded;
+
+bool confine_limits_calls(void)
+{
+	return is_loaded;
+}
+
 void confine_system_calls(void)
 {
 	struct filter filter = { seccomp_init(SCMP_ACT_ALLOW), 0 };
@@ -113,6 +121,7 @@ void confine_system_calls(void)
 	if (!filter.error)
 		filter.error = seccomp_load(filter.context);
 	seccomp_release(filter.context);
+	is_loaded = !filter.error;
 	if (filter.error)
 		LOG_INFO("system calls are not confined: seccomp is not "
 			 "available: %s",

@@ -3,14 +3,18 @@
 
 import contextlib
 import errno
+import os
 import re
 import resource
 import sqlite3
 from pathlib import Path
 
+import cluster
 import murder
+from commands.troubles import await_well
 from murder import message, ok
 from perimeter import configure
+from polling import until
 
 test = murder.Tests()
 NO_LANDLOCK = "Landlock of Linux 5.19"
@@ -83,6 +87,27 @@ def options_turn_that_off():
         assert proc(node, "coredump_filter") == Path(
             "/proc/self/coredump_filter").read_text()
         assert set(refusals(node)) <= {"unshare"}  # a container may refuse it
+
+
+@test
+def status_notes_every_member_that_is_root_or_unconfined():
+    def notes():
+        return {note["kind"]: note["nodes"]
+                for note in first.ctl("status")["notes"]}
+
+    with cluster.Cluster(1, "mail_groups = 1;") as nodes:
+        first, second = nodes[0], nodes.new_node()
+        with open(second.config, "a", encoding="utf-8") as config:
+            config.write("confine = false;\n")
+        nodes.join(second)
+        wanted = {"unconfined": ["n2"]}
+        if os.geteuid() == 0:
+            wanted["root"] = ["n1", "n2"]
+        if NO_LANDLOCK in first.log_text():
+            wanted["no_landlock"] = ["n1"]
+        until(lambda: notes() == wanted, notes)
+        await_well(first)
+        assert "note: murderd is not confined on n2" in first.ctl_text("status")
 
 
 @test

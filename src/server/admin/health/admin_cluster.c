@@ -279,8 +279,11 @@ static void add_placement_notes(const struct admin_view *view,
 static json_t *page_json(const struct admin_view *view,
 			 const struct overview_health *health,
 			 const json_t *troubles, const json_t *placement,
-			 const char *warning)
+			 const json_t *result)
 {
+	const char *warning = json_string_value(
+		json_object_get(result, "certificate_warning"));
+	const json_t *note;
 	struct buf page = { 0 };
 	struct buf notes = { 0 };
 	json_t *text;
@@ -297,6 +300,8 @@ static json_t *page_json(const struct admin_view *view,
 	overview_advice(&view->cluster, &notes);
 	if (warning)
 		buf_printf(&notes, "%s\n", warning);
+	FIELD_EACH (json_object_get(result, "notes"), note)
+		buf_printf(&notes, "note: %s\n", field_string(note, "text"));
 	overview_states(&view->cluster, &notes);
 	overview_work(&view->cluster, &view->plan, &notes);
 	if (notes.len > 0)
@@ -409,6 +414,8 @@ static void add_health(const struct admin_call *call,
 	     (progress.state == PLACEMENT_MOVING && progress.moves > 0)))
 		health.state = OVERVIEW_CHANGING;
 	field_set(state->result, "troubles", troubles);
+	field_set(state->result, "notes",
+		  admin_notes_json(call->node, &view->cluster));
 	if (json_array_size(troubles) > 0) {
 		bool follows = admin_troubles_summary(troubles, &summary);
 
@@ -422,9 +429,7 @@ static void add_health(const struct admin_call *call,
 	if (field_flag(call->args, "page"))
 		field_set(state->result, "page",
 			  page_json(view, &health, troubles, placement,
-				    json_string_value(json_object_get(
-					    state->result,
-					    "certificate_warning"))));
+				    state->result));
 	buf_fini(&summary);
 }
 

@@ -111,3 +111,61 @@ void admin_troubles_print(const json_t *troubles, struct buf *out)
 			   field_string(trouble, "problem"),
 			   field_string(trouble, "remedy"));
 }
+
+/* ---- notes ---- */
+
+static const struct note {
+	unsigned mask; /* of the bits that matter */
+	unsigned bits;
+	const char *kind;
+	const char *fact;
+	const char *remedy;
+} notes[] = {
+	{ NOTE_ROOT, NOTE_ROOT, "root", "runs as root", "set `user`" },
+	{ NOTE_FREE_WRITES | NOTE_FREE_CALLS,
+	  NOTE_FREE_WRITES | NOTE_FREE_CALLS, "unconfined", "is not confined",
+	  "set `confine`, and allow Landlock and seccomp" },
+	{ NOTE_FREE_WRITES | NOTE_FREE_CALLS, NOTE_FREE_WRITES, "no_landlock",
+	  "may write outside its data", "it needs Landlock of Linux 5.19" },
+	{ NOTE_FREE_WRITES | NOTE_FREE_CALLS, NOTE_FREE_CALLS, "no_seccomp",
+	  "may make any system call", "it needs seccomp" },
+};
+
+static void add_note(json_t *items, const struct note *note,
+		     struct troubles *troubles,
+		     const struct plan_cluster *cluster)
+{
+	json_t *names = json_array();
+	struct buf text = { 0 };
+
+	buf_printf(&text, "murderd %s on", note->fact);
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+		struct trouble_list list;
+
+		troubles_get(troubles, member->node, &list);
+		if (member->state == DIRECTORY_MEMBER_REMOVED ||
+		    (list.notes & note->mask) != note->bits)
+			continue;
+		buf_printf(&text, "%s %.*s",
+			   json_array_size(names) > 0 ? "," : "",
+			   SLICE_FMT(member->name));
+		field_append(names, member->name);
+	}
+	buf_printf(&text, ": %s", note->remedy);
+	if (json_array_size(names) > 0)
+		field_append(items, FIELDS("kind", note->kind, "nodes", names,
+					   "text", buf_slice(&text)));
+	else
+		json_decref(names);
+	buf_fini(&text);
+}
+
+json_t *admin_notes_json(struct node *node, const struct plan_cluster *cluster)
+{
+	json_t *items = json_array();
+
+	for (size_t i = 0; i < ARRAY_LEN(notes); i++)
+		add_note(items, &notes[i], node->server->troubles, cluster);
+	return items;
+}

@@ -27,4 +27,7 @@ bool admin_troubles_summary(const json_t *troubles, struct buf *out);
 /* Two lines for each: the problem and its remedy. */
 void admin_troubles_print(const json_t *troubles, struct buf *out);
 
+/* An array of {kind, nodes, text}, one for each trouble_note that is seen. */
+json_t *admin_notes_json(struct node *node, const struct plan_cluster *cluster);
+
 #endif

@@ -9,12 +9,15 @@
  */
 #include "server/admin/health/troubles.h"
 
+#include <unistd.h>
+
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/timer_repeat.h"
 #include "cluster/plan/needs.h"
+#include "io/confine/confine.h"
 #include "io/crash/oom.h"
 #include "io/sandbox/sandbox.h"
 #include "node/core/log_end.h"
@@ -91,9 +94,16 @@ static uint32_t offers_of(const struct settings *settings)
 	return offers;
 }
 
+static uint32_t own_notes(void)
+{
+	return (geteuid() == 0 ? NOTE_ROOT : 0U) |
+	       (confine_limits_writes() ? 0U : NOTE_FREE_WRITES) |
+	       (confine_limits_calls() ? 0U : NOTE_FREE_CALLS);
+}
+
 static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
 {
-	*list_r = (struct trouble_list){ 0 };
+	*list_r = (struct trouble_list){ .notes = own_notes() };
 	if (node_has(troubles->node, FEATURE_STOP_LEASES))
 		list_r->offers = offers_of(troubles->node->settings);
 	for (size_t i = 0; i < trouble_kind_count; i++) {
@@ -287,6 +297,7 @@ void troubles_get(struct troubles *troubles, uint32_t node,
 	uint64_t now = now_ms(troubles);
 
 	list_r->count = 0;
+	list_r->notes = 0;
 	list_r->offers = entry->node == node ? entry->offers : 0;
 	if (node == troubles->node->identity.node)
 		run_checks(troubles, list_r);
