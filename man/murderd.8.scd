@@ -92,7 +92,7 @@ mounted at the start. With seccomp, it gives up system calls that no mail server
 *murderctl status* has a note for a node that lacks either, or that runs as root. A service manager must allow the calls
 *seccomp*(2) and those of *landlock*(7).
 
-A node that starts with PAM uses no Landlock, and uses seccomp only under *NoNewPrivileges*.
+PAM modules run in children of the process _murderd-pam_, which is not confined.
 Turning PAM on takes a restart, and so does an SQLite database in WAL mode in a new
 directory. Such a reload is refused.
 

@@ -828,8 +828,8 @@ source.
 	Default: 1000.
 
 *pam.threads*
-	How many logins PAM checks at once. Raise it only if all modules are
-	thread-safe. Range: 1 to 64. Default: 1.
+	How many logins PAM checks at once, each in a process of its own.
+	Range: 1 to 64. Default: 1.
 
 # OAUTH
 

@@ -16,6 +16,7 @@
 #include "cmd/config_probe.h"
 #include "cmd/settings/config_reload.h"
 #include "cmd/settings/config_retired.h"
+#include "cmd/settings/confinement.h"
 #include "cmd/privileges.h"
 #include "cmd/upgrade_check.h"
 #include "io/confine/confine.h"
@@ -48,7 +49,6 @@ struct options {
 	bool has_file; /* a reload must find it too */
 	bool check;    /* only check the configuration */
 	bool core_dumps;
-	struct confinement confinement;
 };
 
 static void usage(FILE *to)
@@ -232,7 +232,7 @@ static int serve(const struct options *options, const struct settings *settings)
 		.load = read_settings,
 		.arg = options,
 		.path = config_path(options),
-		.confinement = options->confinement,
+		.first = settings,
 	};
 	struct io_loop *loop = io_loop_new("main");
 	struct node *node = mem_zalloc(1, sizeof(*node));
@@ -311,7 +311,8 @@ static bool change_user(const struct settings *settings)
 	return !err;
 }
 
-static int run_daemon(struct options *options, const struct settings *settings)
+static int run_daemon(const struct options *options,
+		      const struct settings *settings)
 {
 	config_log_retired(config_path(options), settings);
 	if (!options->core_dumps)
@@ -320,7 +321,8 @@ static int run_daemon(struct options *options, const struct settings *settings)
 		return EXIT_FAILURE;
 	if (options->core_dumps)
 		confine_permit_core_dumps();
-	options->confinement = confinement_begin(settings);
+	if (!confinement_begin(settings, read_settings, options))
+		return EXIT_FAILURE;
 	log_backlog_install();
 	return serve_unless_copy(options, settings);
 }

@@ -20,6 +20,7 @@ src_io_libio_a_SOURCES = \
 	src/io/pool.c src/io/pool.h \
 	src/io/process.c src/io/process.h \
 	src/io/read_guard.c src/io/read_guard.h \
+	src/io/opener.c src/io/opener.h \
 	src/io/root_files.c src/io/root_files.h \
 	src/io/spin.c src/io/spin.h \
 	src/io/sys.c src/io/sys.h \

@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "cmd/settings/config_retired.h"
+#include "cmd/settings/confinement.h"
 #include "server/core/settings/config_defaults.h"
 #include "server/core/settings/config_schema.h"
 
@@ -136,8 +137,8 @@ const struct settings *config_reload_read(void *arg,
 				merge_row(&config_schema[i], version, report);
 		settings_check(&version->merged, any_master, on_conflict,
 			       &report->problems);
-		confinement_check(&reload->confinement, current,
-				  &version->merged, &report->problems);
+		confinement_check(reload->first, current, &version->merged,
+				  &report->problems);
 	}
 	report->refused = report->problems.len > 0;
 	if (report->refused) {

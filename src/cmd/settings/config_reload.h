@@ -6,7 +6,6 @@
 #define CMD_CONFIG_RELOAD_H
 
 #include "base/err.h"
-#include "cmd/settings/confinement.h"
 #include "node/settings/settings.h"
 #include "server/admin/runtime/reloader.h"
 
@@ -18,8 +17,8 @@ typedef enum err config_load(const void *arg, struct settings *settings,
 struct config_reload {
 	config_load *load;
 	const void *arg;
-	const char *path; /* of the file that it reads */
-	struct confinement confinement;
+	const char *path;             /* of the file that it reads */
+	const struct settings *first; /* those of the start */
 	struct config_version *newest;
 };
 

@@ -3,6 +3,7 @@
  */
 #include "cmd/settings/confinement.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include "base/log.h"
 #include "io/net/addr.h"
 #include "io/confine/confine.h"
+#include "io/sys.h"
 #include "server/core/settings/config_schema.h"
 
 /* In the header of an SQLite file. */
@@ -134,27 +136,21 @@ static void limit_writes(const struct settings *settings)
 	confine_paths_enforce(&paths);
 }
 
-struct confinement confinement_begin(const struct settings *settings)
+bool confinement_begin(const struct settings *settings, pam_settings_load *load,
+		       const void *arg)
 {
-	struct confinement confinement = { .settings = settings };
-	bool had_setuid = confine_setuid_works();
-
-	if (!settings->confine)
-		return confinement;
-	if (!uses_pam(settings)) {
+	/* Without confinement, a reload may turn PAM on. */
+	if ((uses_pam(settings) || !settings->confine) &&
+	    !pam_child_start(settings, load, arg)) {
+		LOG_ERROR("cannot start: cannot create the process for PAM: %s",
+			  sys_text(errno));
+		return false;
+	}
+	if (settings->confine) {
 		limit_writes(settings);
 		confine_system_calls();
-		confinement.hinders_pam = confine_limits_writes() ||
-					  had_setuid != confine_setuid_works();
-	} else if (had_setuid) {
-		LOG_INFO("writes to files and system calls are not confined: "
-			 "PAM modules may run privileged programs");
-	} else {
-		LOG_INFO("writes to files are not confined: PAM modules may "
-			 "write anywhere");
-		confine_system_calls();
 	}
-	return confinement;
+	return true;
 }
 
 /* ---- reloads ---- */
@@ -179,20 +175,26 @@ static bool is_in_wal_mode(const char *file)
 	return mode == SQLITE_MODE_WAL;
 }
 
-void confinement_check(const struct confinement *confinement,
-		       const struct settings *old, const struct settings *new,
-		       struct buf *problems)
+/* An unchanged setting keeps its address. */
+static bool changes_pam(const struct settings *old, const struct settings *new)
 {
-	const struct settings *first = confinement->settings;
+	return old->pam.service != new->pam.service ||
+	       old->pam.config_dir != new->pam.config_dir ||
+	       old->account_pam_service != new->account_pam_service;
+}
+
+void confinement_check(const struct settings *first, const struct settings *old,
+		       const struct settings *new, struct buf *problems)
+{
+	const char *fault =
+		changes_pam(old, new) ? pam_child_prepare(new) : NULL;
 	const char *file = sqlite_file(new);
 
-	/* A hindered module may refuse right passwords, or count no failure. */
-	if (confinement->hinders_pam && uses_pam(new))
-		buf_printf(problems,
-			   "%s: turning PAM on takes a restart, because "
-			   "murderd is confined (setting confine)\n",
+	if (fault)
+		buf_printf(problems, "%s: %s\n",
 			   new->pam.service ? "pam.service"
-					    : "account.pam_service");
+					    : "account.pam_service",
+			   fault);
 	/* Closing the file that is in use would release SQLite's locks. */
 	if (confine_limits_writes() && file && file != sqlite_file(old) &&
 	    !in_same_directory(file, sqlite_file(first)) &&

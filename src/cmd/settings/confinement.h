@@ -6,19 +6,20 @@
 
 #include "base/buf.h"
 #include "node/settings/settings.h"
+#include "server/accounts/external/pam_child.h"
 
-/* Zeroed: the process is not confined. */
-struct confinement {
-	const struct settings *settings; /* of the start */
-	bool hinders_pam;
-};
+/*
+ * After the change of user, and before any thread. `load` and `arg` are for
+ * pam_child_start. False: the node cannot start, and the log says why.
+ */
+bool confinement_begin(const struct settings *settings, pam_settings_load *load,
+		       const void *arg);
 
-/* After the change of user, and before any thread. `settings` are borrowed. */
-struct confinement confinement_begin(const struct settings *settings);
-
-/* Appends a line if a reload from `old` to `new` cannot work. Blocks. */
-void confinement_check(const struct confinement *confinement,
-		       const struct settings *old, const struct settings *new,
-		       struct buf *problems);
+/*
+ * Appends a line if a reload from `old` to `new` cannot work. `first` are the
+ * settings of the start. Blocks.
+ */
+void confinement_check(const struct settings *first, const struct settings *old,
+		       const struct settings *new, struct buf *problems);
 
 #endif

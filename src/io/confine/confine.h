@@ -39,9 +39,6 @@ void confine_system_calls(void);
 bool confine_limits_writes(void);
 bool confine_limits_calls(void);
 
-/* Would a set-user-ID program gain privileges? Both calls above end that. */
-bool confine_setuid_works(void);
-
 /* Call the first before a change of user, and the second after it. */
 void confine_forbid_core_dumps(void);
 void confine_permit_core_dumps(void);

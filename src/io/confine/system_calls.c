@@ -1,6 +1,6 @@
 /*
  * The daemon's seccomp filter (confine.h). It lists what is refused, because
- * the site's NSS and PAM modules may need calls that are unknown here.
+ * the site's NSS modules may need calls that are unknown here.
  */
 #include "io/confine/confine.h"
 
@@ -8,7 +8,6 @@
 #include <sched.h>
 #include <seccomp.h>
 #include <sys/ioctl.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 
 #include "base/attr.h"
@@ -126,9 +125,4 @@ void confine_system_calls(void)
 		LOG_INFO("system calls are not confined: seccomp is not "
 			 "available: %s",
 			 sys_text(-filter.error));
-}
-
-bool confine_setuid_works(void)
-{
-	return prctl(PR_GET_NO_NEW_PRIVS, 0L, 0L, 0L, 0L) != 1;
 }

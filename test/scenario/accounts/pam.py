@@ -279,6 +279,27 @@ def a_failing_stack_is_a_temporary_failure() -> None:
 
 
 @test
+def a_module_that_dies_fails_one_login() -> None:
+    with site("auth required pam_exec.so {0}/check\n"
+              "account required pam_permit.so\n") as (folder, node), node:
+        script(folder / "check", '[ $PAM_USER = jane ] || kill -KILL $PPID')
+        assert [login(node, name) for name in ("john", "jane")] == [LATER, "OK"]
+
+
+@test
+def a_reloaded_service_outlasts_a_later_edit_of_the_file() -> None:
+    with site("auth required pam_deny.so\n") as (folder, node), node:
+        (folder / "new").write_text("auth required pam_permit.so\n"
+                                    "account required pam_permit.so\n")
+        config = Path(node.config)
+        settings = config.read_text()
+        config.write_text(settings.replace('"mail"', '"new"'))
+        node.ctl("reload")
+        config.write_text(settings)
+        assert login(node, "jane") == "OK"
+
+
+@test
 def a_hung_module_delays_only_its_users() -> None:
     if not murder.has_faults():
         return

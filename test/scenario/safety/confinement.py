@@ -111,12 +111,17 @@ def status_notes_every_member_that_is_root_or_unconfined():
 
 
 @test
-def pam_modules_keep_what_they_could_do():
+def a_node_with_pam_is_confined_and_its_modules_are_not():
     own = re.search(r"NoNewPrivs:.*", Path("/proc/self/status").read_text())
-    with new_node(init=False, settings='pam.service = "mail";') as node:
-        assert own[0] in proc(node, "status")
-        node.program = ["setpriv", "--no-new-privs", *node.program]
-        assert refusals(node) == {"unshare": errno.EPERM}
+    node = new_node()
+    add_pam(node)
+    Path(node.folder, "mail").write_text(
+        f"auth required pam_exec.so /bin/cp /proc/self/status {node.folder}\n"
+        "account required pam_permit.so\n")
+    with node:
+        node.imap("jane").logout()
+        assert own[0] in Path(node.folder, "status").read_text()
+        assert set(refusals(node)) == {"unshare", *refused_by_landlock(node)}
 
 
 @test

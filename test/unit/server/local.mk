@@ -31,6 +31,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/imap/test_open.c \
 	test/unit/server/imap/test_store.c \
 	test/unit/server/login/test_login.c \
+	test/unit/server/login/test_pam_child.c \
 	test/unit/server/login/test_sources.c \
 	test/unit/server/mailbox/test_access.c \
 	test/unit/server/mailbox/test_sort_cache.c \

@@ -43,6 +43,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/external/ldap_search.c \
 	src/server/accounts/external/ldap_lookup.c \
 	src/server/accounts/external/ldap_lookup.h \
+	src/server/accounts/external/pam_child.c \
+	src/server/accounts/external/pam_child.h \
 	src/server/accounts/external/pam_lookup.c \
 	src/server/accounts/external/pam_lookup.h \
 	src/server/accounts/external/token.c \
