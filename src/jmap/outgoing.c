@@ -4,7 +4,7 @@
 #include "jmap/outgoing.h"
 
 #include "jmap/ids.h"
-#include "mail/address.h"
+#include "mail/addresses/plain.h"
 #include "mail/header.h"
 #include "mail/lex.h"
 
@@ -31,75 +31,33 @@ static json_t *address_json(const struct mail_address *address)
 	return string;
 }
 
-json_t *jmap_header_addresses(struct slice message, const char *names)
+void jmap_add_addresses(const struct mail_address *list, json_t *addresses)
 {
-	json_t *addresses = json_array();
+	for (; list; list = list->next)
+		if (list->host.data)
+			json_array_append_new(addresses, address_json(list));
+}
+
+json_t *jmap_plain_addresses(struct slice message, const char *name)
+{
+	struct mail_address *list = NULL;
 	struct mail_header_field field;
 	struct arena arena = { 0 };
+	json_t *addresses = NULL;
+	bool is_plain = true;
+	size_t count = 0;
 
-	while (mail_header_next(&message, &field) &&
-	       json_array_size(addresses) < MAIL_ADDRESSES_MAX) {
-		struct mail_address *list = NULL;
-
-		if (is_among(names, field.name))
-			(void)mail_address_parse(field.value, &arena, &list);
-		for (; list; list = list->next)
-			if (list->host.data)
-				json_array_append_new(addresses,
-						      address_json(list));
-		arena_clear(&arena);
+	while (is_plain && mail_header_next(&message, &field))
+		if (is_among(name, field.name))
+			is_plain = ++count == 1 &&
+				   mail_address_parse_plain(field.value, &arena,
+							    &list);
+	if (is_plain) {
+		addresses = json_array();
+		jmap_add_addresses(list, addresses);
 	}
 	arena_fini(&arena);
 	return addresses;
-}
-
-/* The "@" outside quotes and comments. SIZE_MAX: one of those is not closed. */
-static size_t count_at_signs(struct slice value)
-{
-	size_t count = 0, comments = 0;
-	bool is_quoted = false;
-
-	for (size_t i = 0; i < value.len; i++) {
-		uint8_t c = value.data[i];
-
-		if (c == '\\' && (is_quoted || comments > 0))
-			i++;
-		else if (c == '"' && comments == 0)
-			is_quoted = !is_quoted;
-		else if (c == '(' && !is_quoted)
-			comments++;
-		else if (c == ')' && comments > 0)
-			comments--;
-		else if (c == '@' && !is_quoted && comments == 0)
-			count++;
-	}
-	return is_quoted || comments > 0 ? SIZE_MAX : count;
-}
-
-static bool is_read_whole(struct slice value)
-{
-	struct mail_address *list = NULL;
-	struct arena arena = { 0 };
-	size_t count = 0;
-
-	(void)mail_address_parse(value, &arena, &list);
-	for (; list; list = list->next)
-		count += list->host.data &&
-			 !slice_eq(list->host, SLICE_LIT(MAIL_MISSING_HOST));
-	arena_fini(&arena);
-	return count == count_at_signs(value);
-}
-
-bool jmap_field_is_unambiguous(struct slice message, const char *name)
-{
-	struct mail_header_field field;
-	size_t count = 0;
-
-	while (mail_header_next(&message, &field))
-		if (is_among(name, field.name) &&
-		    (++count > 1 || !is_read_whole(field.value)))
-			return false;
-	return true;
 }
 
 static bool is_dot_atom(struct slice text)

@@ -8,18 +8,16 @@
 #include <jansson.h>
 
 #include "base/buf.h"
+#include "mail/address.h"
+
+/* Appends them to an array, as strings. */
+void jmap_add_addresses(const struct mail_address *list, json_t *addresses);
 
 /*
- * The addresses of all header fields with these names, as an array of strings.
- * `names` are separated by spaces.
+ * The addresses of a field, as such an array. NULL: it is repeated or not plain
+ * (mail/addresses/plain.h), so another program might read others in it.
  */
-json_t *jmap_header_addresses(struct slice message, const char *names);
-
-/*
- * Whether the field is not repeated, and has nothing besides its addresses that
- * another program could take for one.
- */
-bool jmap_field_is_unambiguous(struct slice message, const char *name);
+json_t *jmap_plain_addresses(struct slice message, const char *name);
 
 /* Whether it can stand in an SMTP command. */
 bool jmap_is_mail_address(struct slice address);

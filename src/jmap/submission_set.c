@@ -9,7 +9,7 @@
 #include "jmap/personal.h"
 #include "jmap/standard/set.h"
 #include "jmap/submission.h"
-#include "mail/address.h"
+#include "mail/mime.h"
 
 struct submitting {
 	json_t *submissions; /* by id, with those of this call */
@@ -109,18 +109,17 @@ static const json_t *identity_for(const struct jmap_job *job,
 static json_t *check_senders(struct jmap_job *job, struct submitting *s,
 			     struct slice message)
 {
-	json_t *from = jmap_hold(job, jmap_header_addresses(message, "From"));
-	json_t *all = jmap_hold(job, jmap_header_addresses(message, "Sender"));
+	json_t *from = jmap_hold(job, jmap_plain_addresses(message, "From"));
+	json_t *all = jmap_hold(job, jmap_plain_addresses(message, "Sender"));
 	json_t *address;
 
 	if (!jmap_header_is_plain(message))
 		return jmap_set_error("invalidEmail",
 				      "its header is malformed");
-	if (!jmap_field_is_unambiguous(message, "Sender"))
+	if (!all)
 		return json_pack("{ss s[s]}", "type", "invalidEmail",
 				 "properties", "sender");
-	if (json_array_size(from) == 0 ||
-	    !jmap_field_is_unambiguous(message, "From"))
+	if (json_array_size(from) == 0)
 		return json_pack("{ss s[s]}", "type", "invalidEmail",
 				 "properties", "from");
 	json_array_extend(all, from);
@@ -209,11 +208,6 @@ static void check_message(struct jmap_job *job)
 	struct submitting *s = job->state;
 	json_t *error;
 
-	if (!jmap_member(s->given, "envelope"))
-		json_array_extend(
-			s->recipients,
-			jmap_hold(job,
-				  jmap_header_addresses(message, "To Cc Bcc")));
 	if (!job->blob->exists)
 		error = jmap_invalid("emailId", NULL);
 	else if (job->blob->is_too_large)
@@ -240,15 +234,43 @@ static void look_up_senders(struct jmap_job *job)
 {
 	struct slice message = buf_slice(&job->blob->bytes);
 	struct submitting *s = job->state;
-	json_t *all = jmap_hold(job, jmap_header_addresses(message, "From"));
+	json_t *all = jmap_hold(job, jmap_plain_addresses(message, "From"));
 
 	if (!s->identity)
 		s->identity = identity_for(job, json_array_get(all, 0));
 	json_array_extend(
-		all, jmap_hold(job, jmap_header_addresses(message, "Sender")));
+		all, jmap_hold(job, jmap_plain_addresses(message, "Sender")));
 	json_array_append(all, s->sender);
 	json_array_append(all, json_object_get(s->identity, "email"));
 	jmap_check_senders(job, all, check_message);
+}
+
+static void take_recipients(struct jmap_job *job)
+{
+	const struct jmap_blob *blob = job->blob;
+	struct submitting *s = job->state;
+
+	if (blob->excerpt.has_failed) {
+		jmap_give_up_on(job, &blob->hash);
+	} else if (blob->root->body_begin > MIME_HEADER_MAX) {
+		jmap_set_refuse(job, jmap_set_error("invalidEmail",
+						    "its header is too large"));
+	} else {
+		jmap_add_addresses(blob->root->envelope->to, s->recipients);
+		jmap_add_addresses(blob->root->envelope->cc, s->recipients);
+		jmap_add_addresses(blob->root->envelope->bcc, s->recipients);
+		look_up_senders(job);
+	}
+}
+
+static void find_recipients(struct jmap_job *job)
+{
+	const struct submitting *s = job->state;
+
+	if (jmap_member(s->given, "envelope") || job->blob->bytes.len == 0)
+		look_up_senders(job);
+	else
+		jmap_blob_parse(job, take_recipients);
 }
 
 static void load_email(struct jmap_job *job)
@@ -268,7 +290,7 @@ static void load_email(struct jmap_job *job)
 			  "sendAt", jmap_utc_date_json(job->context->now_s)));
 	jmap_blob_load(job, job->open,
 		       slice_str(jmap_blob_id(0, email.id).text),
-		       job->context->message_max, look_up_senders);
+		       job->context->message_max, find_recipients);
 }
 
 /* Returns the property that is invalid, or NULL. */

@@ -9,6 +9,7 @@
  */
 #include "mail/address.h"
 
+#include "base/sandbox/planted.h"
 #include "mail/lex.h"
 
 struct address_parser {
@@ -379,6 +380,7 @@ struct mail_address **mail_address_parse(struct slice value,
 		.stop_left = value.len,
 	};
 
+	PLANTED_BUG("address", value);
 	p.lex.comment = &p.comment;
 	while (p.lex.rest.len > 0 && p.count < MAIL_ADDRESSES_MAX) {
 		size_t left = p.lex.rest.len;

@@ -5,6 +5,7 @@
 #include "mail/envelope.h"
 
 #include "base/attr.h"
+#include "mail/addresses/plain.h"
 
 enum envelope_field {
 	/* lists of addresses; their numbers are places in `tail` */
@@ -59,12 +60,10 @@ bool mail_envelope_wants(struct slice name)
 	return envelope_find(name) != ENVELOPE_NONE;
 }
 
-void mail_envelope_begin(struct mail_envelope_maker *maker, struct arena *arena)
+static struct mail_envelope_maker maker_of(struct mail_envelope *env,
+					   struct arena *arena)
 {
-	struct mail_envelope *env = ARENA_NEW(arena, struct mail_envelope);
-
-	env->id_form = MAIL_ID_ABSENT;
-	*maker = (struct mail_envelope_maker){
+	return (struct mail_envelope_maker){
 		.env = env,
 		.arena = arena,
 		.tail = {
@@ -76,6 +75,12 @@ void mail_envelope_begin(struct mail_envelope_maker *maker, struct arena *arena)
 			[ENVELOPE_BCC] = &env->bcc,
 		},
 	};
+}
+
+void mail_envelope_begin(struct mail_envelope_maker *maker, struct arena *arena)
+{
+	*maker = maker_of(ARENA_NEW(arena, struct mail_envelope), arena);
+	maker->env->id_form = MAIL_ID_ABSENT;
 }
 
 static void envelope_add_string(struct mail_envelope_maker *maker,
@@ -155,4 +160,55 @@ struct mail_envelope *mail_envelope_finish(struct mail_envelope_maker *maker)
 	if (!env->reply_to)
 		env->reply_to = env->from;
 	return env;
+}
+
+void mail_envelope_add_or_defer(struct mail_envelope_maker *maker,
+				const struct mail_header_field *field,
+				struct mail_deferred *deferred)
+{
+	enum envelope_field which = envelope_find(field->name);
+	struct mail_address **tail = NULL;
+	struct mail_deferred_field *later;
+
+	if (which >= MAIL_ENVELOPE_LISTS) {
+		mail_envelope_add(maker, field);
+		return;
+	}
+	if (!deferred->first)
+		tail = mail_address_parse_plain(field->value, maker->arena,
+						maker->tail[which]);
+	if (tail) {
+		maker->tail[which] = tail;
+		return;
+	}
+	later = ARENA_NEW(maker->arena, struct mail_deferred_field);
+	later->env = maker->env;
+	later->which = which;
+	later->value = arena_slice(maker->arena, field->value);
+	*(deferred->last ? &deferred->last->next : &deferred->first) = later;
+	deferred->last = later;
+}
+
+void mail_deferred_finish(const struct mail_deferred *deferred)
+{
+	const struct mail_deferred_field *field = deferred->first;
+
+	while (field) {
+		struct mail_envelope *env = field->env;
+		struct mail_envelope_maker maker = maker_of(env, NULL);
+
+		if (env->sender == env->from)
+			env->sender = NULL;
+		if (env->reply_to == env->from)
+			env->reply_to = NULL;
+		for (; field && field->env == env; field = field->next) {
+			struct mail_address **tail = maker.tail[field->which];
+
+			while (*tail)
+				tail = &(*tail)->next;
+			*tail = field->list;
+			maker.tail[field->which] = tail;
+		}
+		(void)mail_envelope_finish(&maker);
+	}
 }

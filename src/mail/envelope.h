@@ -54,6 +54,21 @@ struct mail_envelope {
 /* From, Sender, Reply-To, To, Cc, Bcc. */
 #define MAIL_ENVELOPE_LISTS 6
 
+/*
+ * The address fields of a message that are left to the sandbox: the first that
+ * is not plain (mail/addresses/plain.h), and all after it. Zeroed: there is
+ * none.
+ */
+struct mail_deferred {
+	struct mail_deferred_field {
+		struct mail_deferred_field *next;
+		struct mail_envelope *env;
+		unsigned which; /* of its lists */
+		struct slice value;
+		struct mail_address *list; /* for mail_deferred_finish */
+	} * first, *last;
+};
+
 /* An envelope in the making. */
 struct mail_envelope_maker {
 	struct mail_envelope *env;
@@ -71,6 +86,14 @@ bool mail_envelope_wants(struct slice name);
 /* Takes a field into account, if it is wanted. */
 void mail_envelope_add(struct mail_envelope_maker *maker,
 		       const struct mail_header_field *field);
+
+/* The same for the node, which does not run mail_address_parse. */
+void mail_envelope_add_or_defer(struct mail_envelope_maker *maker,
+				const struct mail_header_field *field,
+				struct mail_deferred *deferred);
+
+/* Adds the fields' lists to their finished envelopes. */
+void mail_deferred_finish(const struct mail_deferred *deferred);
 
 /* After the last field: sender and reply_to default to from. */
 struct mail_envelope *mail_envelope_finish(struct mail_envelope_maker *maker);

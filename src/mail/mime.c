@@ -70,6 +70,7 @@ struct mime_parser {
 	bool header_over; /* it exceeded a limit */
 	struct mail_content content;
 	struct mail_envelope_maker envelope;
+	struct mail_deferred *deferred; /* or NULL */
 };
 
 bool mime_part_is_text(const struct mime_part *part)
@@ -147,7 +148,10 @@ static void mime_field_end(struct mime_parser *p)
 		p->limited |= slice_eq_nocase(field.name,
 					      SLICE_LIT("Content-Type")) &&
 			      mail_params_may_overflow(field.value);
-		if (p->envelope.env)
+		if (p->envelope.env && p->deferred)
+			mail_envelope_add_or_defer(&p->envelope, &field,
+						   p->deferred);
+		else if (p->envelope.env)
 			mail_envelope_add(&p->envelope, &field);
 	}
 	buf_clear(&p->field);
@@ -453,6 +457,12 @@ struct mime_parser *mime_parser_new(struct arena *arena)
 	return p;
 }
 
+void mime_parser_defer(struct mime_parser *parser,
+		       struct mail_deferred *deferred)
+{
+	parser->deferred = deferred;
+}
+
 size_t mime_parser_memory(const struct mime_parser *parser)
 {
 	return arena_used(parser->arena) - parser->arena_before +
@@ -484,13 +494,20 @@ void mime_parser_free(struct mime_parser **parserp)
 	mem_free(p);
 }
 
-struct mime_part *mime_parse(struct slice message, struct arena *arena)
+struct mime_part *mime_split(struct slice message, struct arena *arena,
+			     struct mail_deferred *deferred)
 {
 	struct mime_parser *parser = mime_parser_new(arena);
 	struct mime_part *root;
 
+	mime_parser_defer(parser, deferred);
 	mime_parser_feed(parser, message);
 	root = mime_parser_finish(parser);
 	mime_parser_free(&parser);
 	return root;
+}
+
+struct mime_part *mime_parse(struct slice message, struct arena *arena)
+{
+	return mime_split(message, arena, NULL);
 }

@@ -115,6 +115,10 @@ struct mime_parser;
 /* `arena` must outlive the parser and the result. */
 struct mime_parser *mime_parser_new(struct arena *arena);
 
+/* For the node, before the first byte: the envelopes lack what this gets. */
+void mime_parser_defer(struct mime_parser *parser,
+		       struct mail_deferred *deferred);
+
 /* Octets of the message in order, in any split. */
 void mime_parser_feed(struct mime_parser *parser, struct slice octets);
 
@@ -132,5 +136,9 @@ void mime_parser_free(struct mime_parser **parserp);
 
 /* A message that is in memory. */
 struct mime_part *mime_parse(struct slice message, struct arena *arena);
+
+/* The same, with mime_parser_defer. */
+struct mime_part *mime_split(struct slice message, struct arena *arena,
+			     struct mail_deferred *deferred);
 
 #endif

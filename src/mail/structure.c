@@ -235,7 +235,8 @@ static void encode_address(const struct mail_address *addr, struct buf *out)
 	encode_optional(addr->host, out);
 }
 
-static void encode_list(const struct mail_address *list, struct buf *out)
+void mail_structure_encode_list(const struct mail_address *list,
+				struct buf *out)
 {
 	uint64_t count = 0;
 
@@ -259,14 +260,14 @@ static void encode_envelope(const struct mail_envelope *env, struct buf *out)
 			      (reply_to ? ENVELOPE_REPLY_TO : 0));
 	encode_optional(env->date, out);
 	encode_optional(env->subject, out);
-	encode_list(env->from, out);
+	mail_structure_encode_list(env->from, out);
 	if (sender)
-		encode_list(env->sender, out);
+		mail_structure_encode_list(env->sender, out);
 	if (reply_to)
-		encode_list(env->reply_to, out);
-	encode_list(env->to, out);
-	encode_list(env->cc, out);
-	encode_list(env->bcc, out);
+		mail_structure_encode_list(env->reply_to, out);
+	mail_structure_encode_list(env->to, out);
+	mail_structure_encode_list(env->cc, out);
+	mail_structure_encode_list(env->bcc, out);
 	encode_optional(env->in_reply_to, out);
 	encode_optional(env->message_id, out);
 }
@@ -502,6 +503,16 @@ static struct mail_address *decode_list(struct structure_reader *r)
 		tail = &addr->next;
 	}
 	return first;
+}
+
+struct mail_address *mail_structure_decode_list(struct unpack *in,
+						struct arena *arena)
+{
+	struct structure_reader r = { .in = *in, .arena = arena };
+	struct mail_address *list = decode_list(&r);
+
+	*in = r.in;
+	return list;
 }
 
 static struct mail_envelope *decode_envelope(struct structure_reader *r)

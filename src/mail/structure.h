@@ -12,6 +12,7 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/pack.h"
 #include "base/slice.h"
 #include "mail/mime.h"
 
@@ -63,6 +64,13 @@ void mail_structure_add_preview(struct slice encoded, struct slice preview,
 must_use enum err mail_structure_decode(struct slice octets,
 					struct arena *arena,
 					const struct mime_part **root_r);
+
+/* One list of an envelope. After decoding, check `in`, which it borrows from.
+ */
+void mail_structure_encode_list(const struct mail_address *list,
+				struct buf *out);
+struct mail_address *mail_structure_decode_list(struct unpack *in,
+						struct arena *arena);
 
 /*
  * Whether a decoded structure may lack parts: an old one may hold a multipart

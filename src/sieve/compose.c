@@ -127,7 +127,7 @@ static void add_display_name(struct slice name, struct buf *out)
 static bool add_mailboxes(const char *name, struct slice text, struct buf *out)
 {
 	struct arena arena = { 0 };
-	const struct mail_address *list = sieve_mailbox_list(text, &arena);
+	const struct mail_address *list = sieve_plain_mailboxes(text, &arena);
 
 	if (list != NULL)
 		buf_printf(out, "%s: ", name);
@@ -404,10 +404,12 @@ static void add_recoded(struct slice entity, const struct mime_part *part,
 static void add_parts(struct slice entity, struct buf *out)
 {
 	struct arena arena = { 0 };
+	struct mail_deferred deferred = { 0 };
 	struct buf text = { 0 };
 	size_t done = 0;
 
-	for (const struct mime_part *part = mime_parse(entity, &arena);
+	for (const struct mime_part *part =
+		     mime_split(entity, &arena, &deferred);
 	     part != NULL; part = sieve_part_next(part, NULL)) {
 		struct slice body = slice_from(
 			slice_first(entity, part->body_end), part->body_begin);

@@ -30,14 +30,14 @@ static bool percent_decode(struct slice *text, struct arena *arena)
 }
 
 static bool add_recipients(struct sieve_mailto *mailto, struct slice list,
-			   bool copy, struct arena *arena)
+			   bool copy)
 {
 	while (list.len > 0) {
 		size_t n = mailto->recipient_count;
 
 		if (n == SIEVE_NOTIFICATIONS_MAX ||
-		    !sieve_address_parse(slice_cut(&list, ','), arena,
-					 &mailto->recipients[n].address))
+		    !sieve_address_extract(slice_cut(&list, ','),
+					   &mailto->recipients[n].address))
 			return false;
 		mailto->recipients[n].copy = copy;
 		mailto->recipient_count++;
@@ -69,9 +69,9 @@ static bool add_field(struct sieve_mailto *mailto, struct slice value,
 	    !sieve_field_name_valid(name))
 		return false;
 	if (slice_eq_nocase(name, SLICE_LIT("to")))
-		return add_recipients(mailto, value, false, arena);
+		return add_recipients(mailto, value, false);
 	if (slice_eq_nocase(name, SLICE_LIT("cc")))
-		return add_recipients(mailto, value, true, arena);
+		return add_recipients(mailto, value, true);
 	if (slice_eq_nocase(name, SLICE_LIT("subject"))) {
 		mailto->subject = value;
 	} else if (slice_eq_nocase(name, SLICE_LIT("body"))) {
@@ -93,8 +93,7 @@ bool sieve_mailto_parse(struct slice uri, struct arena *arena,
 
 	*mailto_r = (struct sieve_mailto){ .recipient_count = 0 };
 	if (!slice_eq_nocase(scheme, SLICE_LIT("mailto")) ||
-	    !percent_decode(&to, arena) ||
-	    !add_recipients(mailto_r, to, false, arena))
+	    !percent_decode(&to, arena) || !add_recipients(mailto_r, to, false))
 		return false;
 	while (uri.len > 0) {
 		if (!add_field(mailto_r, slice_cut(&uri, '&'), arena))

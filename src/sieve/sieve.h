@@ -239,6 +239,9 @@ struct sieve_store {
 
 struct sieve_redirect {
 	struct slice address; /* local@domain, safe between < and > */
+	/* From a job: the only address in From of an edited header; or empty.
+	 */
+	struct slice author;
 };
 
 struct sieve_reject {

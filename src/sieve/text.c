@@ -4,6 +4,7 @@
 #include "sieve/text.h"
 
 #include "base/text/printable.h"
+#include "mail/addresses/plain.h"
 #include "mail/lex.h"
 
 size_t sieve_lookup(struct slice word, const char *const *words, size_t count)
@@ -120,33 +121,33 @@ bool sieve_address_complete(const struct mail_address *address)
 	       !slice_eq(address->host, SLICE_LIT(MAIL_MISSING_HOST));
 }
 
+static void add_quoted(struct slice text, struct buf *out)
+{
+	buf_add_octet(out, '"');
+	for (size_t i = 0; i < text.len; i++) {
+		if (sieve_among(text.data[i], "\"\\"))
+			buf_add_octet(out, '\\');
+		buf_add_octet(out, text.data[i]);
+	}
+	buf_add_octet(out, '"');
+}
+
 void sieve_address_add(const struct mail_address *address, struct buf *out)
 {
-	struct slice local = address->mailbox;
-
-	if (is_plain_local(local)) {
-		buf_add_slice(out, local);
-	} else {
-		buf_add_octet(out, '"');
-		for (size_t i = 0; i < local.len; i++) {
-			if (sieve_among(local.data[i], "\"\\"))
-				buf_add_octet(out, '\\');
-			buf_add_octet(out, local.data[i]);
-		}
-		buf_add_octet(out, '"');
-	}
+	if (is_plain_local(address->mailbox))
+		buf_add_slice(out, address->mailbox);
+	else
+		add_quoted(address->mailbox, out);
 	buf_add_octet(out, '@');
 	buf_add_slice(out, address->host);
 }
 
-struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena)
+static struct mail_address *if_valid(struct slice text,
+				     struct mail_address *list)
 {
-	struct mail_address *list = NULL;
 	struct buf address = { 0 };
 	bool valid = printable_span(text) == text.len;
 
-	if (valid)
-		mail_address_parse(text, arena, &list);
 	for (struct mail_address *a = list; a != NULL && valid; a = a->next) {
 		buf_clear(&address);
 		sieve_address_add(a, &address);
@@ -155,6 +156,43 @@ struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena)
 	}
 	buf_fini(&address);
 	return valid ? list : NULL;
+}
+
+struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena)
+{
+	struct mail_address *list = NULL;
+
+	if (printable_span(text) == text.len)
+		mail_address_parse(text, arena, &list);
+	return if_valid(text, list);
+}
+
+struct mail_address *sieve_plain_mailboxes(struct slice text,
+					   struct arena *arena)
+{
+	struct mail_address *list = NULL;
+
+	(void)mail_address_parse_plain(text, arena, &list);
+	return if_valid(text, list);
+}
+
+struct slice sieve_mailboxes_make_plain(struct slice text, struct arena *arena)
+{
+	struct buf plain = { 0 };
+
+	if (sieve_plain_mailboxes(text, arena) != NULL)
+		return text;
+	for (const struct mail_address *a = sieve_mailbox_list(text, arena);
+	     a != NULL; a = a->next) {
+		add_quoted(a->name, &plain);
+		buf_add_octet(&plain, '<');
+		sieve_address_add(a, &plain);
+		buf_add_str(&plain, a->next != NULL ? ">," : ">");
+	}
+	if (plain.len > 0)
+		text = arena_slice(arena, buf_slice(&plain));
+	buf_fini(&plain);
+	return text;
 }
 
 /*

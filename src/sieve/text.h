@@ -81,6 +81,14 @@ void sieve_address_add(const struct mail_address *address, struct buf *out);
 /* A list of one or more valid mailboxes, in `arena`; or NULL. */
 struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena);
 
+/* The same for the node, which reads only plain ones (mail/addresses/plain.h).
+ */
+struct mail_address *sieve_plain_mailboxes(struct slice text,
+					   struct arena *arena);
+
+/* A valid list in such a form. Any other text stays as it is. */
+struct slice sieve_mailboxes_make_plain(struct slice text, struct arena *arena);
+
 /* Not empty, and printable. */
 bool sieve_mailbox_name_valid(struct slice name);
 

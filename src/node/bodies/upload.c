@@ -4,7 +4,7 @@
  *
  * Happy path: octets wait until the hold is known, then flow to body_write as
  * far as it has room; at the end the structure is encoded and the body is
- * asked to be durable.
+ * asked to be durable. Unusual address fields first go to the sandbox.
  *
  * Failures: a body that cannot be stored shows at the end, in the result. An
  * upload that nobody wants any more aborts its write and frees itself when
@@ -17,6 +17,9 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/crash/crashes.h"
+#include "io/pool.h"
+#include "io/sandbox/sandbox.h"
+#include "mail/addresses/job.h"
 #include "mail/listed_fields.h"
 #include "mail/mime.h"
 #include "mail/structure.h"
@@ -63,6 +66,13 @@ struct upload {
 	struct buf start;         /* of the message, for its listed fields */
 	bool has_header;          /* `start` has all that matters */
 	struct buf structure;
+	struct io_pool *pool; /* NULL: no job can run */
+	struct mail_deferred deferred;
+	const struct mime_part *root; /* while `arena` is with the job */
+	size_t structure_guess;       /* bytes, likewise */
+	struct task task;
+	bool has_addresses;      /* the job has completed the envelopes */
+	bool is_doomed;          /* only the job keeps it alive */
 	size_t keep_max;         /* 0: it is not kept */
 	struct sha256 kept_hash; /* from upload_finish on */
 
@@ -91,9 +101,16 @@ struct upload *upload_new(struct body_store *bodies, unsigned *live,
 	upload->home = home;
 	upload->event = event;
 	upload->arg = arg;
-	if (!crashes_set_aside(&splitting))
-		upload->mime = mime_parser_new(&upload->arena);
+	if (crashes_set_aside(&splitting))
+		return upload;
+	upload->mime = mime_parser_new(&upload->arena);
+	mime_parser_defer(upload->mime, &upload->deferred);
 	return upload;
+}
+
+void upload_set_pool(struct upload *upload, struct io_pool *pool)
+{
+	upload->pool = pool;
 }
 
 void upload_set_user(struct upload *upload, uint64_t user)
@@ -103,6 +120,9 @@ void upload_set_user(struct upload *upload, uint64_t user)
 
 static void destroy(struct upload *upload)
 {
+	upload->is_doomed = true;
+	if (upload->root)
+		return;
 	__atomic_sub_fetch(upload->live, 1, __ATOMIC_SEQ_CST);
 	if (upload->mime)
 		mime_parser_free(&upload->mime);
@@ -399,13 +419,9 @@ static void parser_feed(struct upload *upload, struct slice octets)
 	(void)in_hand_set(outer);
 }
 
-static void parser_finish(struct upload *upload)
+static void encode_structure(struct upload *upload,
+			     const struct mime_part *root)
 {
-	struct in_hand outer = in_hand_set(splitting);
-	const struct mime_part *root;
-
-	watchdog_set();
-	root = mime_parser_finish(upload->mime);
 	/* A larger one is made from the body whenever it is asked for. */
 	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
 				  &upload->structure) != ERR_NONE)
@@ -416,7 +432,69 @@ static void parser_finish(struct upload *upload)
 	if (mail_structure_lacks_fields(buf_slice(&upload->structure)))
 		mail_listed_add(&upload->structure, root,
 				buf_slice(&upload->start));
+}
+
+static bool take_addresses(void *arg, struct slice result)
+{
+	struct upload *upload = arg;
+
+	upload->has_addresses = mail_address_job_take(&upload->deferred,
+						      &upload->arena, result);
+	return upload->has_addresses || result.len == 0;
+}
+
+/* If the job has failed, the message is stored without a structure. */
+static void addresses_parsed(struct task *task)
+{
+	struct upload *upload = container_of(task, struct upload, task);
+	struct in_hand outer = in_hand_set(splitting);
+	struct upload_result result;
+
+	if (upload->has_addresses)
+		encode_structure(upload, upload->root);
+	upload->root = NULL;
 	parser_end(upload);
+	(void)in_hand_set(outer);
+	if (upload->is_doomed)
+		destroy(upload);
+	else if (!upload->orphan && upload_done(upload, &result))
+		upload->event(upload, upload->arg);
+}
+
+static void parse_addresses(struct task *task)
+{
+	struct upload *upload = container_of(task, struct upload, task);
+	struct sandbox_call call = { .kind = &mail_address_job,
+				     .result_max = MAIL_ADDRESS_JOB_RESULT_MAX,
+				     .take = take_addresses,
+				     .arg = upload };
+	struct buf input = { 0 };
+
+	mail_address_job_begin(&upload->deferred, &input);
+	call.input = buf_slice(&input);
+	(void)!sandbox_run(&call);
+	buf_fini(&input);
+	task_post(upload->home, task, addresses_parsed);
+}
+
+static void parser_finish(struct upload *upload)
+{
+	struct in_hand outer = in_hand_set(splitting);
+	const struct mime_part *root;
+
+	watchdog_set();
+	root = mime_parser_finish(upload->mime);
+	if (!upload->deferred.first)
+		encode_structure(upload, root);
+	if (upload->deferred.first && upload->pool) {
+		upload->root = root;
+		upload->structure_guess = arena_used(&upload->arena);
+		/* A delivery's share, so it waits for no search of the user. */
+		io_pool_post_bulk(upload->pool, ~upload->user, &upload->task,
+				  parse_addresses);
+	} else {
+		parser_end(upload);
+	}
 	watchdog_clear();
 	(void)in_hand_set(outer);
 }
@@ -495,7 +573,7 @@ bool upload_done(const struct upload *upload, struct upload_result *result_r)
 {
 	bool done = upload->spread ? upload->decided : upload->finished;
 
-	if (upload_is_kept(upload) ? !upload->last : !done)
+	if (upload->root || (upload_is_kept(upload) ? !upload->last : !done))
 		return false;
 	*result_r = result_of(upload);
 	return true;
@@ -503,7 +581,7 @@ bool upload_done(const struct upload *upload, struct upload_result *result_r)
 
 size_t upload_structure_size(const struct upload *upload)
 {
-	return upload->structure.len;
+	return upload->root ? upload->structure_guess : upload->structure.len;
 }
 
 void upload_drop_structure(struct upload *upload)

@@ -27,6 +27,7 @@
 #include "node/bodies/courier.h"
 #include "store/bodies/body.h"
 
+struct io_pool;
 struct upload;
 
 /* What an operation has on its bodies until its turn is resolved (F3). */
@@ -63,9 +64,10 @@ struct upload *upload_new(struct body_store *bodies, unsigned *live,
 
 /*
  * Before upload_add: keep a message of up to `max` bytes. While upload_is_kept
- * is true there are no events, upload_add always has room, and the upload is
- * done as soon as upload_finish returns. When it turns false, the owner calls
- * upload_set_hold; it may also do so earlier, which ends the keeping.
+ * is true, upload_add always has room, and the upload is done as soon as
+ * upload_finish returns, or else with the only event, after a job. When it
+ * turns false, the owner calls upload_set_hold; it may also do so earlier,
+ * which ends the keeping.
  */
 void upload_keep(struct upload *upload, size_t max);
 bool upload_is_kept(const struct upload *upload);
@@ -105,7 +107,7 @@ void upload_finish(struct upload *upload);
 /* True after the event that follows upload_finish. */
 bool upload_done(const struct upload *upload, struct upload_result *result_r);
 
-/* Bytes of the structure, from upload_finish on. */
+/* Bytes of the structure, from upload_finish on; a guess during a job. */
 size_t upload_structure_size(const struct upload *upload);
 
 /* Frees the structure of a finished upload: the result has none any more. */
@@ -122,5 +124,8 @@ void upload_free(struct upload **uploadp);
 
 /* Before upload_set_hold: see peer_stream_set_user. */
 void upload_set_user(struct upload *upload, uint64_t user);
+
+/* For its job. Without one, a message that needs that gets no structure. */
+void upload_set_pool(struct upload *upload, struct io_pool *pool);
 
 #endif

@@ -314,7 +314,8 @@ static void upload_changed(struct upload *upload, void *arg)
 	struct save *save = body->save;
 	struct upload_result result;
 
-	if (!body->uploaded && upload_done(upload, &result)) {
+	if (!body->uploaded && !upload_is_kept(upload) &&
+	    upload_done(upload, &result)) {
 		body->uploaded = true;
 		save->pending--;
 		end_running_ahead(body);
@@ -349,6 +350,7 @@ struct save_body *save_begin(struct save *save, uint64_t size)
 		upload_new(save->node->bodies, save->live,
 			   io_loop_executor(save->loop), upload_changed, body);
 	upload_set_user(body->upload, save->user);
+	upload_set_pool(body->upload, save->node->pool);
 	list_append(&save->bodies, &body->link);
 	save->pending++;
 	if (max > 0 && size <= max) {

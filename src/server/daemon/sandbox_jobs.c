@@ -12,6 +12,7 @@
 #include "jmap/jobs/reading_job.h"
 #include "jmap/jobs/snippet_job.h"
 #include "jmap/links.h"
+#include "mail/addresses/job.h"
 #include "mail/charset.h"
 #include "mail/inspect.h"
 #include "server/admin/deleted/envelopes.h"
@@ -29,6 +30,7 @@ static const struct job_kind *const kinds[] = {
 	&jmap_reading_job,
 	&jmap_snippet_job,
 	&jmap_sort_job,
+	&mail_address_job,
 	&mail_structure_job,
 	&sieve_job,
 	&sieve_subject_job,

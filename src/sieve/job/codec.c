@@ -205,6 +205,7 @@ static void code_action(struct sieve_coder *c, struct sieve_action *action)
 		break;
 	case SIEVE_REDIRECT:
 		action->redirect.address = text(c, action->redirect.address);
+		action->redirect.author = text(c, action->redirect.author);
 		break;
 	case SIEVE_REJECT:
 		action->reject.reason = text(c, action->reject.reason);

@@ -1,9 +1,11 @@
 /*
  * The worker's side of a Sieve job.
  */
+#include "mail/header.h"
 #include "sieve/job/codec.h"
 #include "sieve/job/job.h"
 #include "sieve/script.h"
+#include "sieve/text.h"
 
 /* Longer than any name that the host knows. */
 #define ASKED_TEXT_MAX ((size_t)64 * 1024)
@@ -152,6 +154,38 @@ static const struct sieve_host host = {
 	.name_length = name_length,
 };
 
+/* ---- addresses, of which the node reads only plain ones ---- */
+
+static struct slice find_author(struct slice header, struct arena *arena)
+{
+	struct mail_address *list = NULL;
+	struct mail_address **tail = &list;
+	struct mail_header_field field;
+	struct buf text = { 0 };
+	struct slice author;
+
+	while (mail_header_next(&header, &field) && (!list || !list->next))
+		if (slice_eq_nocase(field.name, SLICE_LIT("From")))
+			tail = mail_address_parse(field.value, arena, tail);
+	if (list && !list->next && sieve_address_complete(list))
+		sieve_address_add(list, &text);
+	author = arena_slice(arena, buf_slice(&text));
+	buf_fini(&text);
+	return author;
+}
+
+static void make_plain(struct sieve_action *action, struct arena *arena)
+{
+	if (action->kind == SIEVE_VACATION)
+		action->vacation.from = sieve_mailboxes_make_plain(
+			action->vacation.from, arena);
+	else if (action->kind == SIEVE_NOTIFY)
+		action->notify.from =
+			sieve_mailboxes_make_plain(action->notify.from, arena);
+	else if (action->kind == SIEVE_REDIRECT && action->header.len > 0)
+		action->redirect.author = find_author(action->header, arena);
+}
+
 /* ---- the jobs ---- */
 
 static bool filter(struct job *job, struct buf *out)
@@ -174,6 +208,8 @@ static bool filter(struct job *job, struct buf *out)
 	env.epilogue = scripts[count];
 	succeeded = unpack_end(&c.in) &&
 		    !sieve_run(scripts, count, &message, &env, &result);
+	for (size_t i = 0; succeeded && i < result.action_count; i++)
+		make_plain(&result.actions[i], &w.arena);
 	if (succeeded)
 		sieve_code_result(&(struct sieve_coder){ .out = out }, &result);
 	sieve_result_fini(&result);

@@ -47,17 +47,18 @@ static void check_links(struct slice message)
 /* A plain header loses all its Bcc fields, and keeps its senders. */
 static void check_outgoing(struct slice message)
 {
-	json_t *from = jmap_header_addresses(message, "From Sender");
+	json_t *from = jmap_plain_addresses(message, "From");
 	json_t *from_after, *bcc_after;
 	struct buf out = { 0 };
 
 	(void)jmap_is_mail_address(message);
 	jmap_add_without_bcc(message, &out);
-	from_after = jmap_header_addresses(buf_slice(&out), "From Sender");
-	bcc_after = jmap_header_addresses(buf_slice(&out), "Bcc Resent-Bcc");
+	from_after = jmap_plain_addresses(buf_slice(&out), "From");
+	bcc_after = jmap_plain_addresses(buf_slice(&out), "Bcc Resent-Bcc");
 	MUST(out.len <= message.len);
 	MUST(!jmap_header_is_plain(message) ||
-	     (json_equal(from, from_after) && json_array_size(bcc_after) == 0));
+	     ((from ? json_equal(from, from_after) : !from_after) &&
+	      bcc_after && json_array_size(bcc_after) == 0));
 	json_decref(from);
 	json_decref(from_after);
 	json_decref(bcc_after);

@@ -47,6 +47,8 @@ def replies_and_notifications_are_from_the_user():
     NODE.ctl("alias", "add", "info@one.example", ANN, AMY)
     for own in "info@one.example", "ann+news@one.example":
         assert authors(NODE, notify(f"Ann <{own}>")) == [f'"Ann" <{own}>']
+        odd = f"Ann (a (b)) < {own} >"  # the job rewrites it for the node
+        assert authors(NODE, notify(odd)) == [f'"Ann" <{own}>']
     for script in (*map(notify, (BOB, NOBODY, AMY, KIM, f"{ANN}, {BOB}")),
                    f'notify "mailto:{KIM}?from={BOB}";',
                    f'vacation :from "{BOB}" "away";',
@@ -94,6 +96,8 @@ def a_redirect_that_forges_its_author_is_kept():
             (f'{subject} {delete} addheader "From" "{ANN}";', BOB, ANN)):
         assert authors(NODE, edit + redirect, author) == [sent], edit
     assert Session(NODE, ANN).count() == kept + len(forgeries)
+    assert authors(NODE, subject + redirect, f"K (a) <{KIM}>")
+    assert not authors(NODE, subject + redirect, f"B (a) <{BOB}>")
 
 
 @test

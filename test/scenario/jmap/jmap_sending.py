@@ -95,7 +95,7 @@ def only_own_addresses_can_send():
     same(bob.create("Identity", email="sales@example.org"), "forbiddenFrom")
     NODE.ctl("alias", "add", "sales@example.org", bob.name)
     same(submit(bob, 'From: "a@b \\" (" <sales@example.org> (c@d)\n'
-                "To: sold@example.net\nbcc : x@b.c\n"), "ok")
+                "To: us: sold@example.net;\nbcc : x@b.c\n"), "ok")
     assert "x@b.c" not in str(received("sold@example.net"))
     same(RELAY.to("forged@example.net"), [])
 

@@ -129,6 +129,33 @@ def a_message_that_cannot_be_parsed_can_still_be_fetched_whole():
 
 
 @test
+def unusual_addresses_are_parsed_in_a_job():
+    def mail(to, lines=1):
+        return b"From: a@b.test\r\nTo: %s\r\n\r\n" % to + b"text\r\n" * lines
+
+    with murder.Node(env=planted.ENV) as node:
+        node.user("john")
+        john = search_site.login(node)
+        assert deliver(node, mail(b"J <j@b.test>")) == 250
+        assert not planted.workers(node.process.pid)
+        for lines in 1, 100000:  # in its command, and uploaded
+            assert deliver(node, mail(b"team: j@b.test;", lines)) == 250
+            node.imap("john").append("INBOX", None, None,
+                                     mail(b"team: j@b.test;", lines))
+        (worker,) = planted.workers(node.process.pid)
+        os.kill(worker, signal.SIGKILL)
+        john.ok("NOOP")
+        assert john.text("FETCH 2:5 ENVELOPE").count(
+            '((NIL NIL "team" NIL)(NIL NIL "j" "b.test")') == 4
+        assert planted.workers(node.process.pid) == [worker]  # all were cached
+        for number, bug in enumerate(BUGS, 6):
+            assert deliver(node, mail(b"address-%s" % bug.encode())) == 250
+            planted.reported(node, "addressing", bug)
+            john.ok("NOOP")
+            assert bug in john.text(f"FETCH {number} BODY.PEEK[]")
+
+
+@test
 def the_index_leaves_out_only_what_breaks_it():
     env = search_site.tuned(min=1)  # or the last few may stay unindexed
     env["MURDER_TUNE"] += "," + planted.TUNE

@@ -7,6 +7,8 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
+#include "mail/addresses/job.h"
+#include "mail/addresses/plain.h"
 #include "../../support/patience.h"
 #include "show.h"
 
@@ -194,4 +196,77 @@ Test(address, hostile_fields_take_linear_time, .init = patience_limit_cpu)
 		arena_fini(&arena);
 	}
 	buf_fini(&field);
+}
+
+/* True: the field is plain. */
+static bool compare_plain(struct slice field)
+{
+	struct arena arena = { 0 };
+	struct mail_address *list = NULL;
+	struct buf shown = { 0 };
+	bool is_plain = mail_address_parse_plain(field, &arena, &list) != NULL;
+
+	show_addresses(list, &shown);
+	if (is_plain)
+		expect(field, buf_cstr(&shown));
+	buf_fini(&shown);
+	arena_fini(&arena);
+	return is_plain;
+}
+
+Test(address, the_plain_reader_agrees_with_the_parser)
+{
+	static const char *const items[] = {
+		"u@h",
+		" A b. <u.v@h.org>\r\n",
+		"\"a, \\\"b\"<\"u v\"@[::1]>",
+		"u@h (c d)",
+		"\"\" =?x?Q?\xc3\xa9?=\r\n\tb <u@h> (c), v@h,",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(items); i++) {
+		struct slice item = slice_str(items[i]);
+
+		cr_assert(compare_plain(item), "%s", items[i]);
+		for (size_t at = 0; at < item.len; at++) {
+			for (const char *c = "a .\"\\<>()[]@,:;\n"; *c; c++) {
+				struct buf changed = { 0 };
+
+				buf_add_slice(&changed, slice_first(item, at));
+				buf_add_octet(&changed, (uint8_t)*c);
+				buf_add_slice(&changed, slice_from(item, at));
+				(void)compare_plain(buf_slice(&changed));
+				buf_fini(&changed);
+			}
+		}
+	}
+}
+
+Test(address, deferred_fields_end_up_where_the_parser_puts_them)
+{
+	const struct slice message = SLICE_LIT(
+		"From: a@h\r\nTo: b@h\r\nSender: \r\nTo: g: c@h;\r\nTo: d@h\r\n"
+		"From: e\r\nReply-To: f@h\r\nContent-Type: message/rfc822\r\n"
+		"\r\nFrom: (i) j@h\r\nCc: k@h\r\n\r\ntext\r\n");
+	struct buf input = { 0 }, result = { 0 }, got = { 0 }, wanted = { 0 };
+	struct mail_deferred deferred = { 0 };
+	struct arena arena = { 0 };
+	const struct mime_part *root = mime_split(message, &arena, &deferred);
+
+	mail_address_job_begin(&deferred, &input);
+	cr_assert(mail_address_job.run(
+		&(struct job){ .input = buf_slice(&input) }, &result));
+	cr_assert_not(mail_address_job_take(
+		&deferred, &arena,
+		slice_first(buf_slice(&result), result.len - 1)));
+	cr_assert(mail_address_job_take(&deferred, &arena, buf_slice(&result)));
+	cr_assert(!mail_structure_encode(root, SIZE_MAX, &got));
+	cr_assert(!mail_structure_encode(mime_parse(message, &arena), SIZE_MAX,
+					 &wanted));
+	cr_assert(slice_eq(buf_slice(&got), buf_slice(&wanted)));
+	buf_fini(&input);
+	buf_fini(&result);
+	buf_fini(&got);
+	buf_fini(&wanted);
+	arena_fini(&arena);
 }

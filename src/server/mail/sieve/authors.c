@@ -5,6 +5,7 @@
 
 #include "base/text/letter_case.h"
 #include "cluster/directory/accounts/people.h"
+#include "mail/addresses/plain.h"
 #include "mail/header.h"
 #include "server/accounts/recipient/alias_expand.h"
 #include "sieve/text.h"
@@ -105,7 +106,7 @@ static bool is_own(const struct authors *a, struct slice address,
 static const struct mail_address *only_mailbox(const struct authors *a,
 					       struct slice text)
 {
-	const struct mail_address *list = sieve_mailbox_list(text, a->arena);
+	const struct mail_address *list = sieve_plain_mailboxes(text, a->arena);
 
 	return list && !list->next ? list : NULL;
 }
@@ -173,12 +174,16 @@ static bool is_edited(const struct authors *a, struct slice header,
 }
 
 /* Might the relay sign the message for another person? */
-static bool is_from_neighbour(const struct authors *a, struct slice header)
+static bool is_from_neighbour(const struct authors *a,
+			      const struct sieve_action *redirect)
 {
-	struct slice from = values_of(a, header, "From");
+	struct slice from = values_of(a, redirect->header, "From");
 	struct mail_address *author = NULL;
 
-	mail_address_parse(from, a->arena, &author);
+	if (!mail_address_parse_plain(from, a->arena, &author)) {
+		from = redirect->redirect.author;
+		(void)mail_address_parse_plain(from, a->arena, &author);
+	}
 	if (!author || author->next || !sieve_address_complete(author))
 		return true;
 	return recipient_domain_exists(a->run->node->settings, a->txn,
@@ -187,11 +192,12 @@ static bool is_from_neighbour(const struct authors *a, struct slice header)
 }
 
 const char *authors_find_forged(const struct authors *authors,
-				struct slice header)
+				const struct sieve_action *redirect)
 {
 	static const char *const senders[] = { "From", "Sender", "Resent-From",
 					       "Resent-Sender" };
 	static const char *const statements[] = { "Subject", "Reply-To" };
+	struct slice header = redirect->header;
 
 	if (!authors->run->node->settings->sieve.restrict_from ||
 	    header.len == 0)
@@ -207,7 +213,7 @@ const char *authors_find_forged(const struct authors *authors,
 	}
 	for (size_t i = 0; i < ARRAY_LEN(statements); i++)
 		if (is_edited(authors, header, statements[i]) &&
-		    is_from_neighbour(authors, header))
+		    is_from_neighbour(authors, redirect))
 			return statements[i];
 	return NULL;
 }

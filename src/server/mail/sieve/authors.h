@@ -37,10 +37,10 @@ struct authors {
 struct slice authors_choose(const struct authors *authors, struct slice wanted);
 
 /*
- * The name of a field whose edit in `header` would make a redirect speak for
- * another person; NULL if there is none. An empty header has no edits.
+ * The name of a field whose edit would make the redirect speak for another
+ * person; NULL if there is none.
  */
 const char *authors_find_forged(const struct authors *authors,
-				struct slice header);
+				const struct sieve_action *redirect);
 
 #endif

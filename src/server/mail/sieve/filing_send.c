@@ -105,7 +105,7 @@ static bool prepare_redirect(struct filing *filing,
 {
 	struct slice to = filing->run.result.actions[action].redirect.address;
 	const char *forged = authors_find_forged(
-		authors, filing->run.result.actions[action].header);
+		authors, &filing->run.result.actions[action]);
 	const char *why = make_redirect(filing, to, mail_r);
 
 	if (!why && forged)
