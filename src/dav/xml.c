@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/sandbox/planted.h"
 #include "base/panic.h"
 
 #define PIECE_MAX 4096
@@ -220,6 +221,7 @@ static void parse(struct xml_parser *parser, struct slice piece, bool last)
 {
 	int code;
 
+	PLANTED_BUG("xml", piece);
 	parser->unreported += piece.len;
 	code = xmlParseChunk(parser->context, (const char *)piece.data,
 			     (int)piece.len, last);

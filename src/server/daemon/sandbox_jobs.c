@@ -17,11 +17,13 @@
 #include "mail/inspect.h"
 #include "server/admin/deleted/envelopes.h"
 #include "server/protocols/dav/sandbox/calendar_job.h"
+#include "server/web/autoconfig/discover_job.h"
 #include "sieve/job/job.h"
 
 static const struct job_kind *const kinds[] = {
 	/* clang-format off */
 	&admin_subject_job,
+	&autoconfig_discover_job,
 	&calendar_job,
 	&imap_index_job,
 	&imap_preview_job,

@@ -12,6 +12,7 @@ from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 import murder
+import planted
 from dav_client import run_all
 from perimeter import listen
 
@@ -92,6 +93,17 @@ def outlook_gets_one_server_of_each_kind():
 
 
 @test
+def a_bug_in_the_xml_parser_costs_one_request():
+    if not murder.has_faults():
+        return
+    reload(SERVERS)
+    get(OUTLOOK, discover("xml-crashes@a.test"), 500)
+    planted.reported(NODE, "autodiscover", "crashes")
+    assert b"j@a.test" in get(OUTLOOK, discover("j@a.test").decode().encode(
+        "utf-16"))
+
+
+@test
 def an_apple_profile_has_mail_calendars_and_contacts():
     reload(SERVERS)
     profile = plistlib.loads(
@@ -123,7 +135,7 @@ def dns_prints_the_lines_of_a_zone():
 
 
 if __name__ == "__main__":
-    NODE = murder.Node()
+    NODE = murder.Node(env=planted.ENV)
     PORT = listen(NODE, "dav")
     BASE = Path(NODE.config).read_text()
     with NODE:

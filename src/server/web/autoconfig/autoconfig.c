@@ -3,19 +3,29 @@
  */
 #include "server/web/autoconfig/autoconfig.h"
 
+#include "base/mem.h"
 #include "cluster/directory/mailboxes/name_rules.h"
-#include "dav/xml.h"
+#include "io/pool.h"
+#include "io/sandbox/sandbox.h"
 #include "node/core/node.h"
+#include "server/web/autoconfig/discover_job.h"
 #include "server/web/autoconfig/documents.h"
 
 #define XML_TYPE "text/xml; charset=utf-8"
 #define OUTLOOK_PATH "/autodiscover/autodiscover.xml"
 #define POINTER_PATH "/autodiscover/autodiscover.json"
 
+/* All requests together get the share of one user at the pool. */
+#define POOL_SHARE (UINT64_C(1) << 63)
+
+/* UTF-8 can be longer than the UTF-16 of a request. */
+#define DISCOVERED_MAX ((size_t)2 * HTTP_PAGE_BODY_MAX)
+
 struct query {
 	const struct settings *settings;
 	const struct http_request *request;
 	struct slice body;
+	struct slice discovered; /* the result of the job */
 	struct arena arena;
 	struct autoconfig_account account;
 	struct buf *out;
@@ -91,23 +101,33 @@ static unsigned apple(struct query *query)
 	return 200;
 }
 
+static bool take_discovered(void *arg, struct slice result)
+{
+	struct query *query = arg;
+
+	query->discovered = arena_slice(&query->arena, result);
+	return result.len > 0 && result.data[0] <= DISCOVER_OUTLOOK;
+}
+
 static unsigned outlook(struct query *query)
 {
-	struct xml_parser *parser = xml_parser_new(&query->arena);
-	const struct xml_node *node = xml_parser_feed(parser, query->body)
-					      ? xml_parser_end(parser)
-					      : NULL;
+	const struct sandbox_call call = { .kind = &autoconfig_discover_job,
+					   .input = query->body,
+					   .result_max = DISCOVERED_MAX,
+					   .take = take_discovered,
+					   .arg = query };
+	enum err err = sandbox_run(&call);
 
-	xml_parser_free(&parser);
-	if (!node)
+	if (err)
+		return refuse(query, err == ERR_CANNOT ? 500 : 503,
+			      "The server could not read the request.");
+	if (query->discovered.data[0] == DISCOVER_MALFORMED)
 		return refuse(query, 400, "The body is not valid XML.");
-	node = xml_child(node, NS_OUTLOOK_REQUEST, "Request");
-	if (!node)
+	if (query->discovered.data[0] == DISCOVER_OTHER_SCHEMA)
 		return refuse(query, 404,
 			      "Only Outlook's request schema is supported, not "
 			      "ActiveSync.");
-	node = xml_child(node, NS_OUTLOOK_REQUEST, "EMailAddress");
-	if (!set_address(query, node ? slice_trim(node->text) : SLICE_NONE))
+	if (!set_address(query, slice_from(query->discovered, 1)))
 		return refuse(query, 400, ".");
 	autoconfig_write_outlook(&query->account, query->out);
 	return 200;
@@ -201,24 +221,53 @@ static bool has_path(struct http_host *host, struct slice path)
 	return find_page(http_link_settings(host), path) != NULL;
 }
 
-static void serve(struct http_page_request *request)
+struct visit {
+	struct http_page_request *request;
+	const struct settings *settings;
+	struct executor *home;
+	struct task task;
+	struct http_response response;
+	struct buf body;
+};
+
+static void respond(struct task *task)
 {
-	const struct settings *settings =
-		request->gate->dialog->head.loop->node->settings;
-	const struct page *page = find_page(settings, request->http->path);
+	struct visit *visit = container_of(task, struct visit, task);
+	const struct page *page =
+		find_page(visit->settings, visit->request->http->path);
 	const struct http_field fields[] = {
 		{ SLICE_LIT("X-Content-Type-Options"), SLICE_LIT("nosniff") },
 		{ SLICE_LIT("Allow"),
 		  slice_str(page && page->is_post ? "POST" : "GET, HEAD") },
 	};
-	struct buf body = { 0 };
-	struct http_response response = autoconfig_answer(
-		settings, request->http, request->body, &body);
+	struct http_response response = visit->response;
 
 	response.fields = fields;
 	response.field_count = ARRAY_LEN(fields);
-	http_page_respond(request, &response);
-	buf_fini(&body);
+	http_page_respond(visit->request, &response);
+	buf_fini(&visit->body);
+	mem_free(visit);
+}
+
+static void answer(struct task *task)
+{
+	struct visit *visit = container_of(task, struct visit, task);
+
+	visit->response =
+		autoconfig_answer(visit->settings, visit->request->http,
+				  visit->request->body, &visit->body);
+	task_post(visit->home, task, respond);
+}
+
+static void serve(struct http_page_request *request)
+{
+	const struct server_loop *loop = request->gate->dialog->head.loop;
+	struct visit *visit = mem_zalloc(1, sizeof(*visit));
+
+	visit->request = request;
+	visit->settings = loop->node->settings;
+	visit->home = loop->executor;
+	io_pool_post_bulk(loop->node->pool, POOL_SHARE, &visit->task, answer);
 }
 
 const struct http_page autoconfig_page = HTTP_PAGE(has_path, serve);

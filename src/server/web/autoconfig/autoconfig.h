@@ -10,7 +10,10 @@
 
 extern const struct http_page autoconfig_page;
 
-/* The response, whose body is appended to `out`, which is empty. No I/O. */
+/*
+ * The response, whose body is appended to `out`, which is empty. For a POST it
+ * blocks in the sandbox.
+ */
 struct http_response autoconfig_answer(const struct settings *settings,
 				       const struct http_request *request,
 				       struct slice body, struct buf *out);
