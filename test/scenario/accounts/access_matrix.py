@@ -10,7 +10,7 @@ import sys
 import dav_client
 import jmap_client
 import murder
-from access_table import ROWS, Reach
+from accounts.access_table import ROWS, Reach
 from dav_client import event, prop
 from imap_client import Imap, literal
 from murder import PASSWORD

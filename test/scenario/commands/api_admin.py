@@ -14,7 +14,7 @@ import cluster
 import dav_client
 import murder
 import sieve_site
-from access_table import ROWS, TABLE, Reach
+from accounts.access_table import ROWS, TABLE, Reach
 from account_client import SETTINGS, Page, delete_mail
 from api_client import Api, log_in, new_token, with_api
 from imap_client import Imap

@@ -5,7 +5,7 @@ from enum import IntEnum
 from pathlib import Path
 from typing import NamedTuple
 
-TABLE = Path(__file__).resolve().parents[2] / "src/cluster/access/actions.def"
+TABLE = Path(__file__).resolve().parents[3] / "src/cluster/access/actions.def"
 RIGHTS = frozenset("lrswipkxtea")
 
 
