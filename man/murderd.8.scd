@@ -101,7 +101,10 @@ directory. Such a reload is refused.
 A connection belongs to the account that logged in, not to its name. *murderctl
 user passwd* and *user remove* close that user's connections on
 every node that can reach a majority. A node without a majority keeps accepting
-the old password and the removed user until *login.stale_max* expires.
+the old password and the removed user until *login.stale_max* expires, and then
+closes all connections that are logged in. Logins of administrators and proxies, to MUPDATE and
+LMTP, and for SMTP AUTH always need a majority. *murderctl status* and the status page on
+localhost need no login.
 
 Failed logins are counted for all protocols together, and
 for all nodes that reach each other. An IPv6 /64 counts as one address.
@@ -114,6 +117,11 @@ for all nodes that reach each other. An IPv6 /64 counts as one address.
 - When a user has three times *login.failures_per_user* failures from all
   addresses together, addresses that are new for that user get one guess a
   minute.
+
+A password that has failed for the same user within the last hour is a _repeat_, as from a
+device that has the old one. It counts only for its connection. With an account source or a
+foreign backend, repeats take turns among themselves, at the same limits. SCRAM does not show
+the password, so each of its failures counts.
 
 A throttled attempt waits up to 15 seconds for its turn. After that it gets BYE,
 even if its password is correct. Failures from one address never delay a correct
@@ -279,6 +287,8 @@ limit they are dropped, and an error line later says how many.
 
 	- *credentials*: wrong user name or password, or the own password of a user
 	  with two-factor login outside the pages
+	- *repeated*: the same, with a password that has just failed for this user. Logged at
+	  level "info", within the limit of *event=refused*
 	- *second_factor*: the password is right, but the code is wrong or used
 	- *disabled*: the account is disabled
 	- *protocol_disabled*: this protocol is turned off for the user
@@ -293,7 +303,7 @@ limit they are dropped, and an error line later says how many.
 	- *not_proxy*: only proxies and administrators may log in to LMTP
 	- *not_admin*: only administrators may see the status page or log in to the API
 	- *no_grant*: the user may not use MUPDATE; see *murderctl mupdate allow*
-	- *no_majority*: the node's copy of the account may be out of date
+	- *no_majority*: the node cannot tell whether the user may use MUPDATE
 
 *event=logout*
 	The end of an authenticated connection. Fields: *reason*, *user*,
@@ -341,7 +351,8 @@ limit they are dropped, and an error line later says how many.
 
 *event=refused*
 	A command, login or connection was refused. The *reason* *throttled* means
-	too many failed logins, and *overloaded* that too many tasks wait for a worker.
+	too many failed logins, *repeated* the same for a repeat, *no_majority* that the node's
+	copy of the account may be out of date, and *overloaded* that too many tasks wait for a worker.
 	Each thread logs at most 100 such lines per second;
 	*left_out* counts the suppressed lines.
 
@@ -541,7 +552,7 @@ The filter _murder.conf_ is installed in _fail2ban/filter.d_ under the system
 configuration directory (configure's *--sysconfdir*). It matches lines as
 *murderd* writes them and as syslog or the journal stores them: wrong credentials
 in any protocol, throttled logins, and missing or wrong tokens of the REST API. It
-does not match *source_unavailable*. A ban closes the ports that the jail lists.
+does not match *repeated* or *source_unavailable*. A ban closes the ports that the jail lists.
 Example jail:
 
 ```
@@ -611,6 +622,7 @@ _/var/lib/murder_
 	- _node_: the identity of this node
 	- _cert.pem_, _key.pem_: its certificate and key for connections to other nodes
 	- _clock_: the last accepted time, by which a jump is noticed
+	- _last_majority_: from when *login.stale_max* counts; may be deleted
 	- _welcome_: the other members of the cluster
 	- _home_: where the directory was last used, by which a copy is noticed
 	- _stamp_: by which a start notices copied files, and lets UIDs skip ahead

@@ -571,16 +571,16 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	source is configured, and once a password hash has been imported. Default: false.
 
 *login.stale_max*
-	How long a node accepts logins while it cannot reach a majority of the
-	directory's voters. Range: "0s" (no limit) to "30d". Default: "0s".
+	How long a node serves users after it has last reached a majority of the
+	directory's voters. Range: "0s" (no limit) to "30d". Default: "15m".
 
 	Such a node does not learn of *murderctl user passwd* and *user remove*. It
 	keeps accepting old passwords and removed users, so that mail stays readable
 	during an outage. When the limit expires, it closes the connections of all
 	users and refuses logins with UNAVAILABLE until it reaches a majority again.
 
-	With a limit, a node that starts without a majority refuses logins
-	immediately. An election takes a few seconds, so use "30s" or more.
+	The time runs on across a restart, and a reboot ends it. An election takes a
+	few seconds, so use "30s" or more.
 
 # LDAP
 

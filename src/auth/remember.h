@@ -3,8 +3,8 @@
  *
  * Kept as HMAC(random key of the process, user, key version, password), at
  * most REMEMBER_MAX of them for a while; a change of the user's keys makes
- * the entry void by its version. Only successes are remembered. One owner: not
- * for use from several threads.
+ * the entry void by its version. One table has either right passwords or wrong
+ * ones. One owner: not for use from several threads.
  */
 #ifndef AUTH_REMEMBER_H
 #define AUTH_REMEMBER_H

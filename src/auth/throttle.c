@@ -7,6 +7,7 @@
 #include "auth/throttle.h"
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "base/attr.h"
 #include "base/buf.h"
@@ -20,11 +21,20 @@
 /* A count stays above its limit for at most this long after a failure. */
 #define ATTACK_MEMORY_MS (10 * 60 * 1000)
 
-/* A note is its kind, the address and the user's digest. On the wire. */
+#define MAC_KEY_SIZE 16
+#define MAC_KEYS 128 /* two of each node that has seen a wrong password */
+
+/*
+ * A note is its kind, the address and the user's digest. On the wire; unknown
+ * kinds are skipped.
+ */
 enum note_kind {
 	NOTE_FAILED = 1,
 	NOTE_FAILED_AT_KNOWN = 2,
 	NOTE_KNOWN = 3,
+	NOTE_REPEATED = 4,
+	NOTE_REPEATED_AT_KNOWN = 5,
+	NOTE_WRONG = 6, /* in place of the address: a MAC, and then its key */
 };
 
 struct entry {
@@ -37,12 +47,22 @@ struct table {
 	struct entry *sets[TABLE_SETS];
 };
 
+/* Each node has its own, so nodes need not agree on one. */
+struct mac_key {
+	uint8_t bytes[MAC_KEY_SIZE];
+	uint64_t end_ms; /* of the last MAC under it */
+};
+
 struct throttle {
 	struct throttle_config config;
 	struct sha256 secret;
 	struct table failures;
 	struct table known; /* apart, so that failures cannot push these out */
 	struct table addresses; /* those of `known`, for any user */
+	struct table repeats;   /* as `failures` */
+	struct table wrong;     /* MACs of passwords, and their users */
+	uint8_t own_key[MAC_KEY_SIZE];
+	struct mac_key mac_keys[MAC_KEYS];
 	struct buf notes;
 };
 
@@ -82,8 +102,11 @@ void throttle_free(struct throttle **throttlep)
 		mem_free(throttle->failures.sets[i]);
 		mem_free(throttle->known.sets[i]);
 		mem_free(throttle->addresses.sets[i]);
+		mem_free(throttle->repeats.sets[i]);
+		mem_free(throttle->wrong.sets[i]);
 	}
-	buf_fini(&throttle->notes);
+	secret_fini(&throttle->notes);
+	secret_wipe(throttle, sizeof(*throttle));
 	mem_free(throttle);
 }
 
@@ -125,17 +148,29 @@ static struct keys make_keys(const struct throttle *throttle, struct slice from,
 	};
 }
 
-static struct keys keys_of(const struct throttle *throttle,
-			   const struct throttle_attempt *attempt)
+static uint64_t name_of(struct slice user)
 {
 	struct buf name = { 0 };
 
-	for (size_t i = 0; i < attempt->user.len; i++) {
-		uint8_t c = attempt->user.data[i];
+	for (size_t i = 0; i < user.len; i++) {
+		uint8_t c = user.data[i];
 
 		buf_add_octet(&name, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
 	}
-	return make_keys(throttle, attempt->address, digest_of(&name));
+	return digest_of(&name);
+}
+
+static struct keys keys_of(const struct throttle *throttle,
+			   const struct throttle_attempt *attempt)
+{
+	return make_keys(throttle, attempt->address, name_of(attempt->user));
+}
+
+static struct keys repeat_keys_of(const struct throttle *throttle,
+				  const struct throttle_attempt *attempt)
+{
+	return make_keys(throttle, attempt->address,
+			 name_of(attempt->password->user));
 }
 
 static struct entry *table_find(struct table *table, uint64_t key)
@@ -174,6 +209,120 @@ static bool is_known(struct throttle *throttle, uint64_t now_ms,
 	return entry && entry->end_ms > now_ms;
 }
 
+static void note(struct throttle *throttle, enum note_kind kind,
+		 const struct keys *keys)
+{
+	struct buf *notes = &throttle->notes;
+	size_t before = notes->len;
+
+	pack_u8(notes, (uint8_t)kind);
+	pack_bytes(notes, keys->from);
+	pack_u64(notes, keys->name);
+	if (notes->len > THROTTLE_NOTES_MAX)
+		notes->len = before;
+}
+
+/* ---- wrong passwords ---- */
+
+void throttle_rekey(struct throttle *throttle, uint64_t now_ms,
+		    struct random *random)
+{
+	random->fill(random, throttle->own_key, MAC_KEY_SIZE);
+	for (size_t i = 0; i < MAC_KEYS; i++)
+		if (throttle->mac_keys[i].end_ms <= now_ms)
+			secret_wipe(&throttle->mac_keys[i],
+				    sizeof(throttle->mac_keys[i]));
+}
+
+static uint64_t mac_of(const uint8_t *key,
+		       const struct throttle_password *password)
+{
+	struct buf text = { 0 };
+	struct sha256 mac;
+	struct unpack in;
+
+	pack_bytes(&text, password->user);
+	pack_u32(&text, password->version);
+	pack_bytes(&text, password->text);
+	hmac_sha256(slice_of(key, MAC_KEY_SIZE), buf_slice(&text), &mac);
+	secret_fini(&text);
+	in = unpack_of(sha256_slice(&mac));
+	return unpack_u64(&in);
+}
+
+/* Until when the password is known to be wrong; 0: it is not. */
+static uint64_t wrong_until(struct throttle *throttle, uint64_t now_ms,
+			    const struct throttle_password *password)
+{
+	const struct entry *entry;
+	uint64_t end_ms = 0;
+
+	if (!password)
+		return 0;
+	/* Most users have none, and their logins need no MAC. */
+	entry = table_find(&throttle->wrong, key_of(throttle, 'u', SLICE_NONE,
+						    name_of(password->user)));
+	if (!entry || entry->end_ms <= now_ms)
+		return 0;
+	for (size_t i = 0; i < MAC_KEYS; i++) {
+		const struct mac_key *key = &throttle->mac_keys[i];
+
+		if (key->end_ms <= now_ms)
+			continue;
+		entry = table_find(&throttle->wrong,
+				   mac_of(key->bytes, password));
+		if (entry && entry->end_ms > now_ms && entry->end_ms > end_ms)
+			end_ms = entry->end_ms;
+	}
+	return end_ms;
+}
+
+bool throttle_is_repeat(struct throttle *throttle, uint64_t now_ms,
+			const struct throttle_attempt *attempt)
+{
+	return wrong_until(throttle, now_ms, attempt->password) != 0;
+}
+
+/* `keys` are those of a NOTE_WRONG. A new key replaces the first to end. */
+static void keep_wrong(struct throttle *throttle, uint64_t now_ms,
+		       const struct keys *keys)
+{
+	struct unpack in = unpack_of(keys->from);
+	uint64_t mac = unpack_u64(&in);
+	struct mac_key *key = throttle->mac_keys;
+
+	if (!unpack_ok(&in) || in.rest.len != MAC_KEY_SIZE)
+		return;
+	for (size_t i = 0; i < MAC_KEYS; i++) {
+		struct mac_key *other = &throttle->mac_keys[i];
+
+		if (slice_eq(slice_of(other->bytes, MAC_KEY_SIZE), in.rest)) {
+			key = other;
+			break;
+		}
+		if (other->end_ms < key->end_ms)
+			key = other;
+	}
+	memcpy(key->bytes, in.rest.data, MAC_KEY_SIZE);
+	key->end_ms = now_ms + THROTTLE_WRONG_MS;
+	table_get(&throttle->wrong, keys->user)->end_ms = key->end_ms;
+	table_get(&throttle->wrong, mac)->end_ms = key->end_ms;
+}
+
+static void add_wrong(struct throttle *throttle, uint64_t now_ms,
+		      const struct throttle_password *password)
+{
+	struct buf record = { 0 };
+	struct keys keys;
+
+	pack_u64(&record, mac_of(throttle->own_key, password));
+	buf_add_slice(&record, slice_of(throttle->own_key, MAC_KEY_SIZE));
+	keys = make_keys(throttle, buf_slice(&record), name_of(password->user));
+	keep_wrong(throttle, now_ms, &keys);
+	note(throttle, NOTE_WRONG, &keys);
+	secret_fini(&record);
+}
+
 /* ---- waiting ---- */
 
 /* When the count lets the next attempt through; now_ms: at once. */
@@ -194,35 +343,55 @@ static uint64_t next_turn(const struct entry *entry, uint64_t now_ms,
 	return turn_ms;
 }
 
+/* The next turn by the counts in `table`, or THROTTLE_REFUSED. */
+static uint64_t find_turn(const struct throttle *throttle, struct table *table,
+			  uint64_t now_ms, const struct keys *keys, bool known,
+			  bool reserves)
+{
+	const struct throttle_config *config = &throttle->config;
+	struct entry *pair = table_find(table, keys->pair);
+	struct entry *address = known ? NULL : table_find(table, keys->address);
+	uint64_t pair_ms =
+		next_turn(pair, now_ms, config->per_user, THROTTLE_USER_MS);
+	uint64_t address_ms = next_turn(address, now_ms, config->per_address,
+					THROTTLE_ADDRESS_MS);
+	uint64_t turn_ms = pair_ms > address_ms ? pair_ms : address_ms;
+
+	if (turn_ms - now_ms > THROTTLE_WAIT_MAX_MS)
+		return THROTTLE_REFUSED;
+	/* Only a count that is over its limit has a queue. */
+	if (reserves && pair && pair_ms > now_ms)
+		pair->turn_ms = turn_ms;
+	if (reserves && address && address_ms > now_ms)
+		address->turn_ms = turn_ms;
+	return turn_ms;
+}
+
 uint64_t throttle_wait_ms(struct throttle *throttle, uint64_t now_ms,
 			  const struct throttle_attempt *attempt)
 {
-	const struct throttle_config *config = &throttle->config;
-	struct entry *address = NULL;
-	struct entry *pair;
 	struct keys keys;
-	uint64_t pair_ms;
-	uint64_t address_ms;
 	uint64_t turn_ms;
+	bool is_repeat;
+	bool known;
 
 	if (attempt->address.len == 0)
 		return 0;
 	keys = keys_of(throttle, attempt);
-	pair = table_find(&throttle->failures, keys.pair);
-	if (!is_known(throttle, now_ms, &keys))
-		address = table_find(&throttle->failures, keys.address);
-	pair_ms = next_turn(pair, now_ms, config->per_user, THROTTLE_USER_MS);
-	address_ms = next_turn(address, now_ms, config->per_address,
-			       THROTTLE_ADDRESS_MS);
-	turn_ms = pair_ms > address_ms ? pair_ms : address_ms;
-	if (turn_ms - now_ms > THROTTLE_WAIT_MAX_MS)
-		return THROTTLE_REFUSED;
-	/* Only a count that is over its limit has a queue. */
-	if (pair && pair_ms > now_ms)
-		pair->turn_ms = turn_ms;
-	if (address && address_ms > now_ms)
-		address->turn_ms = turn_ms;
-	return turn_ms - now_ms;
+	known = is_known(throttle, now_ms, &keys);
+	is_repeat = throttle_is_repeat(throttle, now_ms, attempt);
+	turn_ms = find_turn(throttle, &throttle->failures, now_ms, &keys, known,
+			    !is_repeat);
+	if (turn_ms != THROTTLE_REFUSED && is_repeat &&
+	    attempt->password->is_costly) {
+		uint64_t repeat_ms;
+
+		keys = repeat_keys_of(throttle, attempt);
+		repeat_ms = find_turn(throttle, &throttle->repeats, now_ms,
+				      &keys, known, true);
+		turn_ms = repeat_ms > turn_ms ? repeat_ms : turn_ms;
+	}
+	return turn_ms == THROTTLE_REFUSED ? turn_ms : turn_ms - now_ms;
 }
 
 /* ---- counting ---- */
@@ -231,10 +400,10 @@ uint64_t throttle_wait_ms(struct throttle *throttle, uint64_t now_ms,
  * True: the count is above `limit_ms`. Other nodes may have wider limits, so
  * turns alone do not bound it.
  */
-static bool count(struct throttle *throttle, uint64_t now_ms, uint64_t key,
+static bool count(struct table *table, uint64_t now_ms, uint64_t key,
 		  uint64_t cost_ms, uint64_t limit_ms)
 {
-	struct entry *entry = table_get(&throttle->failures, key);
+	struct entry *entry = table_get(table, key);
 
 	if (entry->end_ms < now_ms)
 		entry->end_ms = now_ms;
@@ -246,26 +415,28 @@ static bool count(struct throttle *throttle, uint64_t now_ms, uint64_t key,
 
 /* True: the user is attacked. */
 static bool count_failure(struct throttle *throttle, uint64_t now_ms,
-			  const struct keys *keys, bool known)
+			  const struct keys *keys, bool known, bool is_repeat)
 {
+	struct table *table =
+		is_repeat ? &throttle->repeats : &throttle->failures;
 	uint64_t per_user = throttle->config.per_user;
 	uint64_t per_address = throttle->config.per_address;
 	bool attacked =
 		per_user &&
-		count(throttle, now_ms, keys->user, THROTTLE_ATTACK_MS,
+		count(table, now_ms, keys->user, THROTTLE_ATTACK_MS,
 		      per_user * THROTTLE_ATTACK_FACTOR * THROTTLE_ATTACK_MS);
 
 	if (keys->from.len == 0)
 		return attacked;
 	if (per_user)
-		(void)count(throttle, now_ms, keys->pair,
-			    attacked && !known ? THROTTLE_ATTACK_MS
-					       : THROTTLE_USER_MS,
+		(void)count(table, now_ms, keys->pair,
+			    attacked && !known && !is_repeat
+				    ? THROTTLE_ATTACK_MS
+				    : THROTTLE_USER_MS,
 			    per_user * THROTTLE_USER_MS);
-	/* A device with an old password must not slow down its whole office. */
+	/* A user who mistypes must not slow down the whole office. */
 	if (per_address && !known)
-		(void)count(throttle, now_ms, keys->address,
-			    THROTTLE_ADDRESS_MS,
+		(void)count(table, now_ms, keys->address, THROTTLE_ADDRESS_MS,
 			    per_address * THROTTLE_ADDRESS_MS);
 	return attacked;
 }
@@ -280,27 +451,27 @@ static struct entry *make_known(struct throttle *throttle, uint64_t now_ms,
 	return entry;
 }
 
-static void note(struct throttle *throttle, enum note_kind kind,
-		 const struct keys *keys)
-{
-	struct buf *notes = &throttle->notes;
-	size_t before = notes->len;
-
-	pack_u8(notes, (uint8_t)kind);
-	pack_bytes(notes, keys->from);
-	pack_u64(notes, keys->name);
-	if (notes->len > THROTTLE_NOTES_MAX)
-		notes->len = before;
-}
-
 uint64_t throttle_failed(struct throttle *throttle, uint64_t now_ms,
 			 const struct throttle_attempt *attempt)
 {
 	struct keys keys = keys_of(throttle, attempt);
 	bool known = is_known(throttle, now_ms, &keys);
-	bool attacked = count_failure(throttle, now_ms, &keys, known);
+	uint64_t end_ms = wrong_until(throttle, now_ms, attempt->password);
+	bool attacked = false;
 
-	note(throttle, known ? NOTE_FAILED_AT_KNOWN : NOTE_FAILED, &keys);
+	if (end_ms == 0) {
+		attacked = count_failure(throttle, now_ms, &keys, known, false);
+		note(throttle, known ? NOTE_FAILED_AT_KNOWN : NOTE_FAILED,
+		     &keys);
+	} else if (attempt->password->is_costly) {
+		keys = repeat_keys_of(throttle, attempt);
+		attacked = count_failure(throttle, now_ms, &keys, known, true);
+		note(throttle, known ? NOTE_REPEATED_AT_KNOWN : NOTE_REPEATED,
+		     &keys);
+	}
+	if (attempt->password &&
+	    end_ms < now_ms + THROTTLE_WRONG_MS - THROTTLE_RENOTE_MS)
+		add_wrong(throttle, now_ms, attempt->password);
 	return attacked && attempt->address.len == 0 ? THROTTLE_USER_MS : 0;
 }
 
@@ -353,15 +524,21 @@ void throttle_merge(struct throttle *throttle, uint64_t now_ms,
 		unsigned kind = unpack_u8(&in);
 		struct slice from = unpack_bytes(&in, THROTTLE_NOTES_MAX);
 		struct keys keys = make_keys(throttle, from, unpack_u64(&in));
+		bool is_repeat =
+			kind == NOTE_REPEATED || kind == NOTE_REPEATED_AT_KNOWN;
+		bool known = kind == NOTE_FAILED_AT_KNOWN ||
+			     kind == NOTE_REPEATED_AT_KNOWN;
 
 		if (!unpack_ok(&in))
 			return;
 		if (kind == NOTE_KNOWN)
 			(void)make_known(throttle, now_ms, &keys);
-		else if (kind == NOTE_FAILED || kind == NOTE_FAILED_AT_KNOWN)
+		else if (kind == NOTE_WRONG)
+			keep_wrong(throttle, now_ms, &keys);
+		else if (kind == NOTE_FAILED || known || is_repeat)
 			(void)count_failure(
 				throttle, now_ms, &keys,
-				kind == NOTE_FAILED_AT_KNOWN ||
-					is_known(throttle, now_ms, &keys));
+				known || is_known(throttle, now_ms, &keys),
+				is_repeat);
 	}
 }

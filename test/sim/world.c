@@ -56,6 +56,8 @@ static void fill_settings(struct world_node *own)
 		text("*:%u", PEERS_PORT);
 	settings->plain_without_tls = true;
 	settings->login_delay_ms = 10;
+	/* Its regular read indexes could hide a stale read. */
+	settings->login_stale_max_ms = 0;
 	settings->message_max = 1 << 20;
 	settings->session_loops = 1;
 	settings->workers = 2;

@@ -24,7 +24,8 @@ CHANGED = {
     "limits.memory": 11, "acl.inherit_from_inbox": 12,
     "login.confirm_learned": 12, "ldap.group_stale_max": 12,
     "store.keep_removed": 21, "local_addresses": 21, "confine": 22,
-    "sieve.restrict_from": 22, "acl.share_across_domains": 22}
+    "sieve.restrict_from": 22, "acl.share_across_domains": 22,
+    "login.stale_max": 27}
 RETIRED_FROM = {
     "acl.private_implicit_folders": 12, "user_import.strict": 12,
     "migrate.require_search": 12, "ldap.unique_names": 12,

@@ -94,14 +94,14 @@ listen = {
 	cluster = [ "%[3]s:%[6]d" ];
 	monitor = [ %[10]s ];
 };
-login = { plain_without_tls = true; delay = "10ms"; };
+login = { plain_without_tls = true; delay = "10ms"; stale_max = "0s"; };
 store = { wal_segment = "1M"; wal_keep = "1T"; };
 threads = { sessions = 2; };
 %[8]s`
 
 // WriteConfig writes murderd.conf, with `more` at its end.
 func (n *Node) WriteConfig(more string) error {
-	// A node with this listener keeps asking for read indexes, which could hide a stale read.
+	// A node with this listener, or with login.stale_max, keeps asking for read indexes, which could hide a stale read.
 	monitor := ""
 	if n.options.Watched {
 		monitor = fmt.Sprintf(`"%s:%d"`, n.Addr, MonitorPort)

@@ -107,6 +107,7 @@ void settings_init(struct settings *settings)
 		.scheduling = { .max_attendees = 250, .per_day = 5000 },
 		.account_session_ms = 30 * 60 * 1000,
 		.login_remember_ms = 10 * MINUTE_MS,
+		.login_stale_max_ms = 15 * MINUTE_MS,
 		/* some clients try one password with three mechanisms */
 		.login_failures_per_connection = 4,
 		.login_failures_per_user = 10,

@@ -35,6 +35,8 @@ const struct former_default former_defaults[] = {
 	{ "confine", 22, false,
 	  "murderd limits its writes and system calls; see CONFINEMENT in "
 	  "murderd(8)" },
+	{ "login.stale_max", 27, 0,
+	  "a node without a majority admits users only for that long" },
 
 	/* Retired settings. */
 	{ "acl.private_implicit_folders", 12, false,

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct throttle_config config = { 1, 1 };
 	const struct throttle_attempt attempt = { SLICE_LIT("a"),
-						  SLICE_LIT("jane") };
+						  SLICE_LIT("jane"), NULL };
 	struct throttle *throttle = throttle_new(&config, SLICE_LIT("secret"));
 
 	throttle_merge(throttle, 1, slice_of(data, size));

@@ -170,7 +170,6 @@ def without_a_majority_the_pages_lead_to_the_remedy() -> None:
     site = cluster.Cluster(3, SETTINGS)
     node = with_pages(site[0])
     tls_port = perimeter.listen(node, "monitor", "tls")
-    perimeter.configure(node, "monitor.always_login = true;")
     with site, browser.Browser() as page:
         site.user(JANE)
         open_admin(page, node, "nodes")
@@ -188,7 +187,7 @@ def without_a_majority_the_pages_lead_to_the_remedy() -> None:
         log_in(page, "root")
         page.await_text("#welcome [role=alert]", "the status page")
         page.find(f"#outage a[href='{node.url}']")
-        page.open(f"https://root:{PASSWORD % 'root'}@localhost:{tls_port}/")
+        page.open(f"https://localhost:{tls_port}/")
         page.await_text("h1", "Not all is served")
         remedy = page.await_text("#problems li", "What to do")
         assert "murderctl" in remedy, remedy

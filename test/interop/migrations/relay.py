@@ -50,8 +50,9 @@ def an_unknown_user_is_served_by_the_default_backend():
         assert login(node, "jane", "").startswith(FAILED)
         assert login(node, "jane*master", dovecot_server.MASTER_PASSWORD
                      ).startswith(FAILED)
-        assert len(events(node, event="login_failed", user="jane",
-                          reason="credentials")) == 4
+        assert [line["reason"] for line in events(
+            node, event="login_failed", user="jane")] == [
+                "credentials", "repeated", "repeated", "credentials"]
         assert len(events(node, event="login", user="jane",
                           backend="old")) == 3
 
@@ -209,7 +210,7 @@ def failed_logins_and_connections_are_limited():
 
         guessers = [Client(node, source="127.0.0.7") for _ in range(12)]
         for number, client in enumerate(guessers):
-            client.offer(("jane", "JANE", "Jane")[number % 3], "wrong")
+            client.offer(("jane", "JANE", "Jane")[number % 3], f"wrong{number}")
         await_events(node, 1, reason="throttled", user="jane")
 
 

@@ -49,8 +49,8 @@ def site():
 
 def burst(node, user, password):
     clients = [Client(node, source=STRANGER) for _ in range(BURST)]
-    for client in clients:
-        client.offer(user, password)
+    for number, client in enumerate(clients):
+        client.offer(user, password.format(number))
     return clients
 
 
@@ -63,7 +63,7 @@ def expect_local_login(node):
 def few_guesses_reach_the_source_and_others_log_in():
     with site() as (node, ldap):
         name = ldap.person("bob")
-        guessers = burst(node, "jane", "wrong")
+        guessers = burst(node, "jane", "wrong{}")
         until(lambda: len(ldap.binds) >= 7)  # EXTERNAL_LDAP_CONNECTIONS - 1
         bob = Client(node)
         bob.offer("bob", PASSWORD % "bob")
@@ -76,6 +76,26 @@ def few_guesses_reach_the_source_and_others_log_in():
         ldap.is_open.set()
         await_events(node, BURST - 2 * ACTIVE_MAX, reason="throttled")
         assert len(ldap.binds) <= 2 * ACTIVE_MAX, len(ldap.binds)
+
+
+@test
+def repeats_spare_the_source_and_lock_no_user_out():
+    with site() as (node, ldap):
+        ldap.is_open.set()
+        phones = burst(node, "jane", "old")
+        await_events(node, BURST // 2, event="refused", reason="repeated")
+        assert len(ldap.binds) <= 2 * ACTIVE_MAX, len(ldap.binds)
+        assert Client(node, source=STRANGER).login(
+            "jane", PASSWORD % "jane").startswith("OK")
+        assert len(events(node, reason="credentials")) == 1
+        assert not events(node, reason="throttled")
+        for phone in phones:
+            phone.close()
+
+        for _ in range(2):
+            assert Client(node).login("ann", PASSWORD % "ann").startswith("NO")
+        ldap.person("ann")
+        assert Client(node).login("ann", PASSWORD % "ann").startswith("OK")
 
 
 @test
@@ -126,7 +146,7 @@ def failures_and_known_addresses_count_at_other_nodes():
     with nodes:
         nodes.user("local")
         expect_local_login(nodes[0])
-        for guesser in burst(nodes[0], "nobody", "wrong"):
+        for guesser in burst(nodes[0], "nobody", "wrong{}"):
             assert guesser.verdict().startswith("NO")
         until(is_throttled, nodes[1].diagnosis)
         expect_local_login(nodes[1])

@@ -5,6 +5,7 @@ their connections, a node without a majority, and what the log says."""
 import contextlib
 import hashlib
 import http.client
+import itertools
 import os
 import re
 import select
@@ -154,8 +155,9 @@ def fail2ban_finds_the_guesser_and_no_forged_address():
         add(node, "jane")
         for name in names:
             assert attempt(node, name, "x", source="127.0.0.2").startswith("NO")
-        for way in WAYS:
-            assert attempt(node, "jane", "x", way, "127.0.0.3").startswith("NO")
+        for number, way in enumerate(WAYS):
+            assert attempt(node, "jane", f"x{number}", way,
+                           "127.0.0.3").startswith("NO")
         client = logged_in(node, "jane", JANE)
         assert client.command('SELECT "%s"' % forged).startswith("NO")
         lines = lines_of(node)
@@ -180,22 +182,52 @@ def fail2ban_finds_a_guesser_without_a_majority():
         assert banned(lines_of(nodes[0])) == ["127.0.0.2"]
 
 
-def guess_by_lines(node, ports):
+def guess_by_lines(node, ports, passwords):
     """A wrong password in each protocol but HTTP, from 127.0.0.1."""
-    wrong = line_clients.plain("jane", "x")
+    wrong = (line_clients.plain("jane", password) for password in passwords)
     for protocol in "imap", "mupdate":
-        assert attempt(node, "jane", "x", (protocol, "PLAIN")).startswith("NO")
+        assert attempt(node, "jane", next(passwords),
+                       (protocol, "PLAIN")).startswith("NO")
     assert line_clients.Pop3(ports["pop3"]).command(
-        "AUTH PLAIN " + wrong).startswith("-ERR")
+        "AUTH PLAIN " + next(wrong)).startswith("-ERR")
     sieve = line_clients.Sieve(ports["sieve"])
-    sieve.send('AUTHENTICATE "PLAIN" "%s"' % wrong)
+    sieve.send('AUTHENTICATE "PLAIN" "%s"' % next(wrong))
     assert sieve.line().startswith(b"NO")
     with node.lmtp() as lmtp:
-        lmtp.expect(535, "AUTH PLAIN " + wrong)
+        lmtp.expect(535, "AUTH PLAIN " + next(wrong))
+
+
+def guess_everywhere(node, ports, passwords):
+    """Returns the address of each attempt, and then of a wrong API token."""
+    def basic():
+        return dav_client.basic("jane", next(passwords))
+
+    guess_by_lines(node, ports, passwords)
+    guessers = ["127.0.0.1"] * 5 + ["192.0.2.7", "192.0.2.1"]
+    assert Auth(ports["auth"]).plain("jane", next(passwords)).startswith("FAIL")
+    perimeter.get(ports["monitor"], "/nginx/auth",
+                  perimeter.nginx_fields("jane", next(passwords)))
+    for name, path, authorization, body in (
+            ("dav", "/dav/", basic(), None),
+            ("jmap", jmap_client.SESSION_PATH, basic(), None),
+            ("monitor", "/", basic(), None),
+            ("dav", "/account/sign-in", "",
+             '{"user": "jane", "password": "%s"}' % next(passwords)),
+            ("api", "/api/v1/status", "Bearer x", None)):
+        guessers.append("203.0.113.%d" % len(guessers))
+        with contextlib.closing(http.client.HTTPConnection(
+                "127.0.0.1", ports[name], timeout=60)) as client:
+            client.request("POST" if body else "GET", path, body, {
+                "Authorization": authorization,
+                "Content-Type": "application/json",
+                "X-Forwarded-For": f"192.0.2.9, {guessers[-1]}, 10.0.0.5",
+                "X-Forwarded-Proto": "https"})
+            assert client.getresponse().status in (401, 403), path
+    return guessers
 
 
 @test
-def fail2ban_finds_a_guesser_in_each_protocol():
+def fail2ban_finds_a_guesser_in_each_protocol_and_no_repeat():
     node = murder.Node(
         login=LOGIN + " failures_per_user = 0;",
         settings='account.page = true; proxy.trusted_networks = '
@@ -203,31 +235,53 @@ def fail2ban_finds_a_guesser_in_each_protocol():
     perimeter.with_secret(node)
     ports = {name: perimeter.listen(node, name) for name in (
         "pop3", "sieve", "auth", "monitor", "dav", "jmap", "api")}
-    basic = dav_client.basic("jane", "x")
-    requests = (("dav", "/dav/", basic, None),
-                ("jmap", jmap_client.SESSION_PATH, basic, None),
-                ("monitor", "/", basic, None),
-                ("api", "/api/v1/status", "Bearer x", None),
-                ("dav", "/account/sign-in", "",
-                 '{"user": "jane", "password": "x"}'))
     with node:
         add(node, "jane")
-        guess_by_lines(node, ports)
-        guessers = ["127.0.0.1"] * 5 + ["192.0.2.7", "192.0.2.1"]
-        assert Auth(ports["auth"]).plain("jane", "x").startswith("FAIL")
-        perimeter.get(ports["monitor"], "/nginx/auth",
-                      perimeter.nginx_fields("jane", "x"))
-        for name, path, authorization, body in requests:
-            guessers.append("203.0.113.%d" % len(guessers))
-            with contextlib.closing(http.client.HTTPConnection(
-                    "127.0.0.1", ports[name], timeout=60)) as client:
-                client.request("POST" if body else "GET", path, body, {
-                    "Authorization": authorization,
-                    "Content-Type": "application/json",
-                    "X-Forwarded-For": f"192.0.2.9, {guessers[-1]}, 10.0.0.5",
-                    "X-Forwarded-Proto": "https"})
-                assert client.getresponse().status in (401, 403), path
-        assert banned(lines_of(node)) == guessers, banned(lines_of(node))
+        guessers = guess_everywhere(node, ports,
+                                    map("x{}".format, itertools.count()))
+        guess_everywhere(node, ports, itertools.repeat("x0"))
+        found = banned(lines_of(node))
+        assert found == guessers + guessers[-1:], found
+
+
+def reasons(node, user, passwords, source="127.0.0.2"):
+    """What the log says of these failed logins."""
+    before = len(events(node, event="login_failed"))
+    for password in passwords:
+        assert attempt(node, user, password, source=source).startswith("NO")
+    return [line["reason"]
+            for line in events(node, event="login_failed")[before:]]
+
+
+@test
+def devices_with_old_passwords_lock_no_user_out_at_any_node():
+    with cluster.Cluster(2, "mail_groups = 1;", login=LOGIN) as nodes:
+        first, second = nodes.nodes
+        add(first, "jane")
+        revoked = first.ctl("app-password", "add", "jane", "phone")["password"]
+        first.ctl("app-password", "remove", "jane", "phone")
+        old = ["old", "older", revoked]
+        for user in "jane", "nobody":
+            assert reasons(first, user, old + old * 8) == (
+                ["credentials"] * 3 + ["repeated"] * 24), user
+            assert reasons(first, user.upper(), old) == ["repeated"] * 3, user
+
+        def is_shared():
+            """Notes arrive in order. A miss would count, so each is new."""
+            names.append(f"user{len(names)}")
+            reasons(first, names[-1], ["x"], "127.0.0.3")
+            return reasons(second, names[-2], ["x"],
+                           "127.0.0.3") == ["repeated"]
+
+        names = ["user"]
+        until(is_shared)
+        assert reasons(second, "jane", old, "127.0.0.4") == ["repeated"] * 3
+        for node in nodes.nodes:
+            assert attempt(node, "jane", JANE,
+                           source="127.0.0.2").startswith("OK")
+        first.ctl("user", "passwd", "jane", stdin="old\n")
+        for node in nodes.nodes:
+            assert attempt(node, "jane", "old").startswith("OK")
 
 
 def answered(clients):
@@ -259,8 +313,8 @@ def guessing_is_throttled_and_locks_no_user_out():
         assert count <= 10 + (time.monotonic() - began) / 5, count
         assert len(banned(lines_of(node))) >= 50
 
-        for _ in range(15):
-            attempt(node, "john", "x", source="127.0.1.1")
+        for number in range(15):
+            attempt(node, "john", f"x{number}", source="127.0.1.1")
         webmail = Client(node, source="127.0.1.1")
         with within(4, "a turn would take 5 s"):
             assert webmail.login("john", PASSWORD % "john").startswith("OK")
@@ -376,6 +430,60 @@ def without_a_majority_logins_end_after_stale_max():
         nodes[0].start()
         until(lambda: attempt(nodes[2], "jane", JANE).startswith("OK"),
               nodes[2].diagnosis, 30)
+
+
+@test
+def without_a_majority_only_plain_users_log_in():
+    nodes = cluster.Cluster(2, "mail_groups = 1;", login=LOGIN)
+    node = nodes[1]
+    auth = perimeter.listen(node, "auth")
+    with nodes:
+        for name in "jane", "root", "proxy":
+            nodes.user(name)
+        nodes[0].ctl("user", "set", "root", "--admin")
+        nodes[0].ctl("user", "set", "proxy", "--proxy")
+        assert attempt(node, "proxy", PASSWORD % "proxy").startswith("OK")
+        nodes[0].kill()
+        for name in "root", "proxy", "jane*proxy", "jane*root":
+            for way in WAYS[:4]:
+                assert "[UNAVAILABLE]" in attempt(
+                    node, name, PASSWORD % name.split("*")[-1], way), name
+        for password in JANE, "wrong":
+            assert Auth(auth).plain("jane", password) == ""
+        with node.lmtp() as lmtp:
+            lmtp.expect(454, "AUTH PLAIN " + line_clients.plain(
+                "proxy", PASSWORD % "proxy"))
+        assert attempt(node, "jane", JANE).startswith("OK")
+        assert not events(node, event="login_failed")
+
+
+@test
+def the_time_without_a_majority_runs_on_across_a_restart():
+    with cluster.Cluster(2, "mail_groups = 1;", login=LOGIN) as nodes:
+        node = nodes[1]
+
+        def restart(**options):
+            node.stop()
+            node.start(init=False, **options)
+            node.await_port(node.imap_port)
+            return attempt(node, "jane", JANE)
+
+        nodes.user("jane")
+        assert attempt(node, "jane", JANE).startswith("OK")
+        until(lambda: os.path.exists(node.data + "/last_majority"))
+        nodes[0].kill()
+        assert restart().startswith("OK")
+        if murder.has_faults():
+            assert "[UNAVAILABLE]" in restart(
+                env={"MURDER_TUNE": "other_boot=1"})
+            until(lambda: "logins_refused" in [
+                one["kind"] for one in node.status()["troubles"]])
+        # The first read index of each start has taken longer than this to fail.
+        dav_client.configure(node, "login = { ", 'login = { stale_max = "2s"; ')
+        assert "[UNAVAILABLE]" in restart(env={})
+        dav_client.configure(node, '"2s"', '"0s"')
+        node.ctl("reload")
+        assert attempt(node, "jane", JANE).startswith("OK")
 
 
 if __name__ == "__main__":

@@ -173,10 +173,9 @@ def the_throttle_counts_the_client_and_not_the_proxy():
     port = listen(node, "imap", "proxy_protocol")
     with node, contextlib.ExitStack() as stack:
         node.user("john")
-        for _ in range(30):
-            stack.enter_context(
-                connect_imap(port,
-                             v1("192.0.2.1") + b"a LOGIN john wrong\r\n"))
+        for number in range(30):
+            stack.enter_context(connect_imap(
+                port, v1("192.0.2.1") + b"a LOGIN john wrong%d\r\n" % number))
         await_event(node, r"event=refused .* ip=192.0.2.1 .*reason=throttled")
         with connect_imap(port, v1("192.0.2.2")) as client:
             assert client.login("john").startswith("OK")

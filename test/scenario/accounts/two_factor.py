@@ -253,9 +253,9 @@ def frontends_share_the_used_codes_and_the_guesses() -> None:
 
 
 @test
-def with_stale_max_a_frontend_that_has_missed_it_takes_no_password() -> None:
+def after_stale_max_a_frontend_that_has_missed_it_takes_no_password() -> None:
     with cluster.Cluster(1, SETTINGS + "mail_groups = 1;",
-                         login=LOGIN + 'stale_max = "10m";') as nodes:
+                         login=LOGIN + 'stale_max = "1s";') as nodes:
         front = nodes.add_frontend()
         front.stop()
         nodes[0].stop()

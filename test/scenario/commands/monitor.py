@@ -197,13 +197,15 @@ def the_secret_is_checked_and_reloaded():
 def guesses_are_throttled_by_the_address_of_the_client():
     node = for_nginx(murder.Node(login="failures_per_user = 1;"))
     request = "GET /nginx/auth HTTP/1.0\r\n%s\r\n" % "".join(
-        "%s: %s\r\n" % pair for pair in nginx_fields("john", "wrong").items())
+        "%s: %s\r\n" % pair for pair in nginx_fields("john", "wrongN").items())
     with node, contextlib.ExitStack() as stack:
         node.user("john")
         await_readiness(node.monitor_port, "ready")
         guesses = [
-            stack.enter_context(connect(node.monitor_port, request.encode()))
-            for _ in range(20)
+            stack.enter_context(
+                connect(node.monitor_port, request.replace(
+                    "wrongN", f"wrong{number}").encode()))
+            for number in range(20)
         ]
         await_event(node, r"event=refused \S+ proto=nginx ip=192.0.2.1 .*"
                           r"reason=throttled")

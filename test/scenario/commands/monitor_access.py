@@ -142,12 +142,13 @@ def guesses_are_throttled_as_those_over_imap():
     node = scrape.monitored(murder.Node(
         login='plain_without_tls = true; delay = "10ms";'
         "failures_per_user = 1;"))
-    guess = request("/", {**FOREIGN, **basic("root", "wrong")})
+    guesses = [request("/", {**FOREIGN, **basic("root", f"wrong{number}")})
+               for number in range(12)]
     with node:
         add_users(node)
         clients = [
             connect(node.monitor_port, guess, source="127.0.0.9")
-            for _ in range(12)
+            for guess in guesses
         ]
         await_event(node, "proto=http .* reason=throttled")
         node.stop()  # while they wait

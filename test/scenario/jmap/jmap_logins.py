@@ -146,24 +146,26 @@ def a_new_token_works_at_once_at_a_frontend() -> None:
 
 
 @test
-def wrong_passwords_and_tokens_are_throttled() -> None:
+def guesses_are_throttled_and_a_revoked_token_is_not() -> None:
     with node_with(login=STRICT) as node:
         node.user("john")
         revoked = new_token(node, "john", "old")
         node.ctl("app-password", "remove", "john", "old")
-        for user, password in ("john", "guess"), (None, revoked):
+        for user, passwords, wanted in (
+                (None, [revoked] * 30, {401}),
+                ("john", [f"guess{n}" for n in range(30)], {401, 429})):
             guesses = [Client(node.jmap_port, user, password)
-                       for _ in range(30)]
+                       for password in passwords]
             for guess in guesses:
                 guess.connection.request("GET", SESSION_PATH,
                                          headers=guess.headers)
             statuses = {guess.connection.getresponse().status
                         for guess in guesses}
-            assert statuses == {401, 429}, (user, statuses)
+            assert statuses == wanted, (user, statuses)
             for guess in guesses:
                 guess.close()
-        assert len({line["user"] for line in events(
-            node, proto="jmap", reason="throttled")}) == 2
+        assert {line["user"] for line in events(
+            node, proto="jmap", reason="throttled")} == {"john"}
 
 
 @test

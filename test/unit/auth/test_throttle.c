@@ -22,7 +22,7 @@ static uint64_t wait_ms(struct throttle *throttle, uint64_t now_ms,
 			const char *address, const char *user)
 {
 	const struct throttle_attempt attempt = { slice_str(address),
-						  slice_str(user) };
+						  slice_str(user), NULL };
 
 	return throttle_wait_ms(throttle, now_ms, &attempt);
 }
@@ -32,7 +32,7 @@ static unsigned guess(struct throttle *throttle, uint64_t now_ms,
 		      const char *address, const char *user)
 {
 	const struct throttle_attempt attempt = { slice_str(address),
-						  slice_str(user) };
+						  slice_str(user), NULL };
 
 	if (throttle_wait_ms(throttle, now_ms, &attempt) == THROTTLE_REFUSED)
 		return 0;
@@ -44,7 +44,7 @@ static void log_in(struct throttle *throttle, uint64_t now_ms,
 		   const char *address, const char *user)
 {
 	const struct throttle_attempt attempt = { slice_str(address),
-						  slice_str(user) };
+						  slice_str(user), NULL };
 
 	cr_assert_eq(throttle_wait_ms(throttle, now_ms, &attempt), 0);
 	throttle_succeeded(throttle, now_ms, &attempt);
@@ -158,4 +158,92 @@ Test(throttle, limits_of_zero_turn_it_off)
 		guess(throttle, START_MS, "a", "jane");
 	log_in(throttle, START_MS, "a", "jane");
 	throttle_free(&throttle);
+}
+
+/* As guess(), from the address "a". Returns the wait. */
+static uint64_t offer(struct throttle *throttle, uint64_t now_ms,
+		      const struct throttle_password *password)
+{
+	const struct throttle_attempt attempt = { SLICE_LIT("a"),
+						  password->user, password };
+	uint64_t ms = throttle_wait_ms(throttle, now_ms, &attempt);
+
+	if (ms != THROTTLE_REFUSED)
+		(void)throttle_failed(throttle, now_ms, &attempt);
+	return ms;
+}
+
+static bool is_repeat(struct throttle *throttle, uint64_t now_ms,
+		      const struct throttle_password *password)
+{
+	const struct throttle_attempt attempt = { .password = password };
+
+	return throttle_is_repeat(throttle, now_ms, &attempt);
+}
+
+static struct throttle_password old_password(void)
+{
+	return (struct throttle_password){ .user = SLICE_LIT("jane"),
+					   .text = SLICE_LIT("old") };
+}
+
+Test(throttle, a_repeat_is_of_one_user_and_version_and_for_a_limited_time)
+{
+	struct throttle *throttle = given(PER_USER, PER_ADDRESS);
+	struct throttle_password old = old_password();
+	struct throttle_password other = old;
+	uint64_t now_ms = START_MS;
+
+	for (unsigned i = 0; i < 100; i++)
+		cr_assert_eq(offer(throttle, now_ms, &old), 0);
+	other.user = SLICE_LIT("john");
+	cr_assert_not(is_repeat(throttle, now_ms, &other));
+	other = old;
+	other.version++;
+	cr_assert_not(is_repeat(throttle, now_ms, &other));
+	for (unsigned i = 0; i < 10; i++) {
+		now_ms += THROTTLE_WRONG_MS / 2;
+		throttle_rekey(throttle, now_ms, random_secure());
+		cr_assert(is_repeat(throttle, now_ms, &old));
+		cr_assert_eq(offer(throttle, now_ms, &old), 0);
+	}
+	cr_assert_not(is_repeat(throttle, now_ms + THROTTLE_WRONG_MS, &old));
+	throttle_free(&throttle);
+}
+
+Test(throttle, a_throttled_client_cannot_tell_a_repeat_from_a_guess)
+{
+	struct throttle *throttle = given(PER_USER, PER_ADDRESS);
+	struct throttle_password old = old_password();
+
+	cr_assert_eq(offer(throttle, START_MS, &old), 0);
+	while (guess(throttle, START_MS, "a", "jane"))
+		continue;
+	cr_assert_eq(offer(throttle, START_MS, &old), THROTTLE_REFUSED);
+	throttle_free(&throttle);
+}
+
+Test(throttle, costly_repeats_hold_back_only_each_other_at_all_nodes)
+{
+	struct throttle *here = given(PER_USER, PER_ADDRESS);
+	struct throttle *there = given(PER_USER, PER_ADDRESS);
+	struct throttle_password old = old_password();
+	unsigned checked = 0;
+	struct buf notes;
+
+	throttle_rekey(here, START_MS, random_secure());
+	throttle_rekey(there, START_MS, random_secure());
+	old.is_costly = true;
+	for (unsigned i = 0; i < 100; i++)
+		checked += offer(there, START_MS, &old) != THROTTLE_REFUSED;
+	cr_assert_leq(checked,
+		      1 + PER_USER + THROTTLE_WAIT_MAX_MS / THROTTLE_USER_MS);
+	notes = throttle_take_notes(there);
+	throttle_merge(here, START_MS, buf_slice(&notes));
+	cr_assert_eq(offer(here, START_MS, &old), THROTTLE_REFUSED);
+	log_in(here, START_MS, "a", "jane");
+	log_in(there, START_MS, "a", "jane");
+	buf_fini(&notes);
+	throttle_free(&here);
+	throttle_free(&there);
 }

@@ -295,6 +295,19 @@ void client_login_failed(const struct server_link *link, struct slice name,
 	client_login_failed_by(link, name, mechanism, reason, NULL);
 }
 
+/* Nothing slows repeats down, so their lines are limited as refusals are. */
+void client_login_repeated(const struct server_link *link, struct slice name,
+			   enum auth_mechanism mechanism, const char *why)
+{
+	struct log_event event;
+
+	count_login(link, METERS_LOGIN_FAILED);
+	login_event(link, "login_failed", "repeated", name, mechanism, &event);
+	if (why)
+		log_event_str(&event, "error", why);
+	client_log_refusal(link->loop, &event);
+}
+
 void client_login_unavailable(const struct server_link *link, struct slice name,
 			      enum auth_mechanism mechanism, const char *why)
 {

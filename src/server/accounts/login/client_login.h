@@ -46,6 +46,10 @@ void client_login_failed_by(const struct server_link *link, struct slice name,
 			    enum auth_mechanism mechanism, const char *reason,
 			    const char *why);
 
+/* The same for a repeat (auth/throttle.h), which fail2ban skips. */
+void client_login_repeated(const struct server_link *link, struct slice name,
+			   enum auth_mechanism mechanism, const char *why);
+
 /* The same after a right password; `target` is for whom it was, or empty. */
 void client_login_forbidden(const struct server_link *link, struct slice name,
 			    struct slice target, enum auth_mechanism mechanism,
@@ -89,7 +93,7 @@ uint64_t client_login_actor(const struct client *client, struct slice *name_r);
 void client_logins_review(const struct node *node,
 			  const struct directory_event *events, size_t count);
 
-/* From any thread: closes all that are logged in (login_guard_is_stale). */
+/* From any thread: closes all that are logged in (login_grace.h). */
 void client_logins_expire(const struct node *node);
 
 #endif

@@ -28,6 +28,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/login/login_account.h \
 	src/server/accounts/login/login_external.c \
 	src/server/accounts/login/login_external.h \
+	src/server/accounts/login/grace/login_grace.c \
+	src/server/accounts/login/grace/login_grace.h \
 	src/server/accounts/login/login_groups.c \
 	src/server/accounts/login/login_groups.h \
 	src/server/accounts/login/login_address.c \

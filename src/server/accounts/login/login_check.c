@@ -6,8 +6,9 @@
  * or an administrator, ADMIT may bind the connection to another user.
  *
  * The local replica is enough to let a user in, within `login.stale_max`;
- * before a user is refused it is brought up to date. An unknown user costs the
- * same time as a wrong password.
+ * before a user is refused it is brought up to date. So it is before a proxy,
+ * an administrator, a server or a sender of mail is let in. An unknown user
+ * costs the same time as a wrong password.
  */
 #include "base/text/letter_case.h"
 #include "base/mem.h"
@@ -16,6 +17,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/sso_settings.h"
+#include "node/settings/user_names.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_actor.h"
 #include "server/core/conn/dialog.h"
@@ -45,6 +47,7 @@ enum {
 	TAKE_TOKEN,
 	RESOLVE,
 	BEGIN,
+	TAKE_INDEX,
 	LOOK,
 	RELOAD,
 	VERIFY,
@@ -90,6 +93,21 @@ static bool is_abandoned(const struct check *check)
 
 	return check->request.loop->stop ||
 	       (!link->stream && !atomic_load(&link->awaited));
+}
+
+/* By the protocol alone, so that it shows nothing of the user. */
+static bool needs_majority(const struct check *check)
+{
+	return check->request.login->role != LOGIN_ROLE_USER ||
+	       login_guard_is_stale(guard_of(check));
+}
+
+/* This is no failed login. */
+static struct flow_next no_majority(struct check *check)
+{
+	client_login_refused(link_of(check), check->credentials.authcid,
+			     check->credentials.mechanism, "no_majority");
+	return flow_end(&check->request.flow, ERR_UNAVAILABLE);
 }
 
 static struct flow_next overloaded(struct check *check)
@@ -157,17 +175,24 @@ static struct flow_next hold_back(struct check *check, uint64_t wait_ms)
 		return wait_for(check, wait_ms, ERR_NONE);
 	}
 	client_login_refused(link_of(check), check->attempt.user,
-			     check->credentials.mechanism, "throttled");
+			     check->credentials.mechanism,
+			     check->attempt.is_repeat ? "repeated"
+						      : "throttled");
 	return wait_for(check, THROTTLE_WAIT_MAX_MS, ERR_LOCKED);
 }
 
 static struct flow_next fail(struct check *check, enum err err,
 			     const char *reason)
 {
-	client_login_failed_by(link_of(check), check->attempt.user,
-			       check->credentials.mechanism, reason,
-			       check->is_barred ? WHY_BARRED
-						: check->external.why);
+	const char *why = check->is_barred ? WHY_BARRED : check->external.why;
+
+	if (check->attempt.is_repeat && !check->right)
+		client_login_repeated(link_of(check), check->attempt.user,
+				      check->credentials.mechanism, why);
+	else
+		client_login_failed_by(link_of(check), check->attempt.user,
+				       check->credentials.mechanism, reason,
+				       why);
 	return wait_for(check, check->attempt.delay_ms, err);
 }
 
@@ -290,9 +315,47 @@ static struct flow_next begin(struct flow *flow)
 		return unavailable(check, check->external.why);
 	if (check->external_target.unavailable)
 		return unavailable(check, check->external_target.why);
-	if (login_guard_is_stale(guard_of(check)))
-		return flow_read_index(flow, 0, LOOK);
+	if (!needs_majority(check))
+		return flow_go(flow, LOOK);
+	return flow_read_index(flow, 0, TAKE_INDEX);
+}
+
+/* A node that has just started may have found meanwhile that it has time left.
+ */
+static struct flow_next take_index(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	if (flow->err && needs_majority(check))
+		return no_majority(check);
+	check->refreshed |= !flow->err;
 	return flow_go(flow, LOOK);
+}
+
+/*
+ * Shows the password to the throttle, which then knows a repeat. A SCRAM proof
+ * is different each time. Whether a repeat is costly must not depend on the
+ * user, or it would show who exists.
+ */
+static void offer_password(struct check *check)
+{
+	const struct auth_login *credentials = &check->credentials;
+	const struct settings *settings = node_of(check)->settings;
+
+	if (check->attempt.has_password || has_token(check) ||
+	    credentials->proved ||
+	    (credentials->wrong && credentials->password.len == 0))
+		return;
+	user_names_add_key(settings, check->attempt.user,
+			   &check->password_user);
+	check->attempt.has_password = true;
+	check->attempt.password = (struct throttle_password){
+		.user = buf_slice(&check->password_user),
+		.version = check->has_password ? check->user.key_version : 0,
+		.text = credentials->password,
+		.is_costly = check->has_backends ||
+			     login_settings_are_external(settings),
+	};
 }
 
 static struct flow_next look(struct flow *flow)
@@ -300,12 +363,8 @@ static struct flow_next look(struct flow *flow)
 	struct check *check = flow->owner;
 	uint64_t wait_ms;
 
-	if (flow->err) {
-		client_login_refused(link_of(check), check->credentials.authcid,
-				     check->credentials.mechanism,
-				     "no_majority");
-		return flow_end(flow, ERR_UNAVAILABLE);
-	}
+	if (flow->err)
+		return no_majority(check);
 	if (flow_read(flow, 0, login_check_load))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (check->awaits_backend && check->refreshed)
@@ -316,6 +375,7 @@ static struct flow_next look(struct flow *flow)
 		check->refreshed = true;
 		return flow_read_index(flow, 0, LOOK);
 	}
+	offer_password(check);
 	/* An attempt that must wait costs no hashing. */
 	wait_ms = login_guard_wait_ms(guard_of(check), now_ms(check),
 				      &check->attempt);
@@ -405,6 +465,23 @@ static enum err hash_password(struct flow *flow)
 	check->right = !err && check->has_password && !check->is_barred;
 	check->upgrades = check->hash.len > 0 && check->keys.iterations > 0;
 	return err;
+}
+
+/* Has hash_password already refused this password, with the same inputs? */
+static bool is_refuted(struct check *check)
+{
+	struct buf inputs = { 0 };
+
+	buf_add_octet(&inputs, check->has_password && !check->is_barred);
+	buf_add_slice(&inputs, check->hash.len > 0
+				       ? buf_slice(&check->hash)
+				       : sha256_slice(&check->keys.stored_key));
+	buf_add_slice(&inputs, buf_slice(&check->password_user));
+	sha256(buf_slice(&inputs), &check->hashed_with);
+	secret_fini(&inputs);
+	return login_guard_is_refuted(guard_of(check), now_ms(check),
+				      &check->hashed_with,
+				      check->credentials.password);
 }
 
 static uint64_t current_stamp(const struct check *check)
@@ -516,10 +593,12 @@ static struct flow_next verify(struct flow *flow)
 		check->right = is_proved(check);
 	if (check->right || !has_password)
 		return ask_backend(check);
-	if (!has_place(check, LOGIN_LANE_STORED, &wait))
-		return wait;
 	if (!check->has_password)
 		login_fake_keys(flow->node, credentials->authcid, &check->keys);
+	if (is_refuted(check))
+		return ask_backend(check);
+	if (!has_place(check, LOGIN_LANE_STORED, &wait))
+		return wait;
 	return flow_on_login_worker(flow, check->request.client, hash_password,
 				    REMEMBER);
 }
@@ -534,6 +613,10 @@ static struct flow_next remember(struct flow *flow)
 	if (check->right)
 		password_cache_add(check->request.loop, remember_key(check),
 				   check->user.key_version,
+				   check->credentials.password);
+	else if (!flow->err || flow->err == ERR_AUTH)
+		login_guard_refute(guard_of(check), now_ms(check),
+				   &check->hashed_with,
 				   check->credentials.password);
 	return ask_backend(check);
 }
@@ -631,7 +714,7 @@ static struct flow_next decide(struct flow *flow)
 	struct check *check = flow->owner;
 
 	if ((!check->right || !check->enabled || check->forbidden ||
-	     check->is_guarded) &&
+	     check->is_guarded || check->privileged) &&
 	    !check->refreshed)
 		return flow_read_index(flow, 0, RECONSIDER);
 	if (check->awaits_restore)
@@ -670,10 +753,11 @@ static struct flow_next reconsider(struct flow *flow)
 	bool was_barred = check->is_barred;
 
 	check->refreshed = true;
-	/* The right password would have been accepted, so this was a guess. */
+	if (flow->err && check->right)
+		return no_majority(check);
+	/* The right password may have been accepted, so this was a guess. */
 	if (flow->err)
-		return fail(check, ERR_UNAVAILABLE,
-			    check->right ? "no_majority" : "credentials");
+		return fail(check, ERR_UNAVAILABLE, "credentials");
 	if (flow_read(flow, 0, login_check_load))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (check->user.id != id || check->user.key_version != key_version ||
@@ -825,7 +909,10 @@ static const struct flow_step steps[] = {
 	[TAKE_TOKEN] = { "take its user", take_token, THEN(RESOLVE) },
 	[RESOLVE] = { "resolve the name in LDAP", resolve,
 		      THEN(BEGIN, TAKE_PLACE) },
-	[BEGIN] = { "refresh a stale directory", begin, THEN(LOOK) },
+	[BEGIN] = { "refresh a stale directory", begin,
+		    THEN(TAKE_INDEX, LOOK) },
+	[TAKE_INDEX] = { "take the read index", take_index, THEN(LOOK),
+			 TAKES_ERRORS },
 	[LOOK] = { "read the user", look, THEN(LOOK, VERIFY, DELAY),
 		   TAKES_ERRORS },
 	[RELOAD] = { "read the user again", reload, THEN(VERIFY) },
@@ -873,6 +960,7 @@ static void finish(struct flow *flow)
 	secret_fini(&check->hash);
 	buf_fini(&check->actor);
 	buf_fini(&check->key);
+	buf_fini(&check->password_user);
 	buf_fini(&check->name);
 	buf_fini(&check->target_name);
 	mem_free(check);

@@ -24,6 +24,8 @@ struct check {
 	bool refreshed;               /* it has waited for a read index */
 	bool judged;                  /* the throttle has counted it */
 	bool right;                   /* the password or the proof */
+	struct buf password_user;     /* for `attempt.password` */
+	struct sha256 hashed_with;    /* for login_guard_refute */
 
 	/* the user's row */
 	bool has_account;
@@ -32,6 +34,7 @@ struct check {
 	bool needs_backend; /* its learned keys do not count by themselves */
 	bool privileged;
 	enum actor_proof shown_by;
+	bool has_backends; /* the cluster has, whatever this user's route is */
 	/*
 	 * Only MUPDATE says that a backend has this privileged user. That
 	 * backend decides on no password that is known here or to a source.

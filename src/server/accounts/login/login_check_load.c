@@ -438,6 +438,7 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 		credential_is_session(&credential) ==
 			check->request.login->resumes;
 	check->has_account = found;
+	check->has_backends = directory_has_backends(txn);
 	check->known = check->has_password || has_credential ||
 		       (found && check->external.vouches);
 	check->privileged = found && (account_marks(txn, row.name) &

@@ -1,30 +1,21 @@
 /*
- * The node's throttle behind a lock, and the timer of `login.stale_max`.
- *
- * Only a read index shows that the directory here is current. With the setting
- * on, one is requested regularly, so that an outage counts from its start and
- * not from the last client's command.
+ * The node's throttle behind a lock.
  */
 #include "server/accounts/login/login_guard.h"
 
 #include <pthread.h>
 
-#include "base/log.h"
+#include "auth/remember.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "server/core/conn/server.h"
-#include "server/accounts/login/client_login.h"
+#include "server/accounts/login/grace/login_grace.h"
 #include "server/accounts/sso/kerberos.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/restart/shown.h"
-#include "node/flow/flow.h"
-
-#define CHECKS_PER_LIMIT 10
-#define CHECK_MIN_MS 100
-#define CHECK_MAX_MS 5000
 
 #define SHARE_MS 50 /* results are collected for this long */
 
@@ -39,9 +30,10 @@ struct sample {
 
 struct login_guard {
 	struct node *node;
-	pthread_mutex_t lock; /* of the next four */
+	pthread_mutex_t lock; /* of the next five */
 	struct sample samples[LOGIN_SAMPLE_KINDS];
 	struct throttle *throttle;
+	struct remember *refuted;
 	struct login_lanes lanes;
 	bool holds_notes; /* their sending is arranged, or the node stops */
 
@@ -52,11 +44,9 @@ struct login_guard {
 
 	/* the main loop's */
 	struct timer share_timer;
+	struct timer rekey_timer;
 	bool is_stopped;
-	struct timer timer;
-	struct flow probe;
-	bool was_stale;
-	bool is_new_limit; /* no read has ended since a reload changed it */
+	struct login_grace *grace;
 };
 
 /*
@@ -111,7 +101,7 @@ static void share(struct timer *timer)
 	guard->holds_notes = false;
 	unlock(guard);
 	send_notes(guard->node, buf_slice(&notes));
-	buf_fini(&notes);
+	secret_fini(&notes);
 }
 
 static void set_share_timer(struct task *task)
@@ -174,6 +164,8 @@ static struct throttle_attempt attempt_of(const struct login_guard *guard,
 {
 	struct throttle_attempt made = { .user = attempt->user };
 
+	if (attempt->has_password)
+		made.password = &attempt->password;
 	if (!settings_trusts(guard->node->settings, attempt->from))
 		made.address = address_of(attempt->from);
 	return made;
@@ -222,7 +214,7 @@ unsigned login_guard_count_paused(struct login_guard *guard, int change)
 }
 
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
-			     const struct login_attempt *attempt)
+			     struct login_attempt *attempt)
 {
 	struct throttle_attempt counted = attempt_of(guard, attempt);
 	uint64_t wait_ms;
@@ -230,6 +222,8 @@ uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
 	if (attempt->has_turn)
 		return 0;
 	lock(guard);
+	attempt->is_repeat =
+		throttle_is_repeat(guard->throttle, now_ms, &counted);
 	wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
 	unlock(guard);
 	return wait_ms;
@@ -239,11 +233,19 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 			   struct login_attempt *attempt, bool right)
 {
 	struct throttle_attempt counted = attempt_of(guard, attempt);
+	struct throttle_password checked = attempt->password;
+	struct throttle_attempt waiting = counted;
 	uint64_t wait_ms = 0;
 
+	/* The check is done, so its cost is no reason to wait. */
+	checked.is_costly = false;
+	if (waiting.password)
+		waiting.password = &checked;
 	lock(guard);
+	attempt->is_repeat =
+		throttle_is_repeat(guard->throttle, now_ms, &counted);
 	if (!attempt->has_turn)
-		wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
+		wait_ms = throttle_wait_ms(guard->throttle, now_ms, &waiting);
 	if (wait_ms == 0 && right)
 		throttle_succeeded(guard->throttle, now_ms, &counted);
 	else if (wait_ms == 0)
@@ -252,6 +254,43 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 	share_soon(guard);
 	unlock(guard);
 	return wait_ms;
+}
+
+bool login_guard_is_refuted(struct login_guard *guard, uint64_t now_ms,
+			    const struct sha256 *keys, struct slice password)
+{
+	bool is_refuted;
+
+	lock(guard);
+	is_refuted = remember_has(guard->refuted, now_ms, sha256_slice(keys), 0,
+				  password);
+	unlock(guard);
+	return is_refuted;
+}
+
+void login_guard_refute(struct login_guard *guard, uint64_t now_ms,
+			const struct sha256 *keys, struct slice password)
+{
+	lock(guard);
+	remember_add(guard->refuted, now_ms, sha256_slice(keys), 0, password);
+	unlock(guard);
+}
+
+/* A MAC whose key is gone says nothing of its password. */
+static void rekey(struct timer *timer)
+{
+	struct login_guard *guard =
+		container_of(timer, struct login_guard, rekey_timer);
+	struct node *node = guard->node;
+
+	lock(guard);
+	throttle_rekey(guard->throttle,
+		       clock_mono_ms(io_loop_clock(node->main)), node->random);
+	if (guard->refuted)
+		remember_free(&guard->refuted);
+	guard->refuted = remember_new(node->random, THROTTLE_WRONG_MS);
+	unlock(guard);
+	timer_set(io_loop_timers(node->main), timer, THROTTLE_WRONG_MS);
 }
 
 /* ---- samples for the health probes ---- */
@@ -312,55 +351,21 @@ struct kerberos_proofs *login_guard_kerberos_proofs(struct login_guard *guard)
 
 bool login_guard_is_stale(const struct login_guard *guard)
 {
-	uint64_t limit_ms = guard->node->settings->login_stale_max_ms;
-
-	if (!shown_allows_local(guard->node, 0))
-		return true;
-	return limit_ms > 0 && !replica_is_fresh(node_directory(guard->node),
-						 (uint32_t)limit_ms);
+	return !shown_allows_local(guard->node, 0) ||
+	       login_grace_is_over(guard->grace);
 }
 
-/* The replica has noted the time if the read succeeded. */
-static void probed(struct flow *flow)
+bool login_guard_lacks_majority(const struct login_guard *guard)
 {
-	struct login_guard *guard = flow->owner;
-
-	guard->is_new_limit = false;
-}
-
-static void check(struct timer *timer)
-{
-	struct login_guard *guard =
-		container_of(timer, struct login_guard, timer);
-	struct node *node = guard->node;
-	uint64_t next_ms =
-		node->settings->login_stale_max_ms / CHECKS_PER_LIMIT;
-	bool stale = !guard->is_new_limit && login_guard_is_stale(guard);
-
-	if (stale && !guard->was_stale)
-		LOG_WARN("no majority for longer than login.stale_max: users "
-			 "are logged out, and logins are refused until the "
-			 "node reaches a majority again");
-	guard->was_stale = stale;
-	if (stale)
-		client_logins_expire(node);
-	if (!flow_is_active(&guard->probe))
-		flow_start(&guard->probe, &flow_majority_probe, probed);
-	if (next_ms < CHECK_MIN_MS)
-		next_ms = CHECK_MIN_MS;
-	if (next_ms > CHECK_MAX_MS)
-		next_ms = CHECK_MAX_MS;
-	timer_set(io_loop_timers(node->main), timer, next_ms);
+	return login_grace_is_trouble(guard->grace);
 }
 
 /* ---- life ---- */
 
-/* `event` is NULL at the start. */
-static void configure(void *arg, const struct node_event *event)
+static void configure(void *arg, const struct node_event *event unused_arg)
 {
 	struct login_guard *guard = arg;
 	const struct settings *settings = guard->node->settings;
-	struct timers *timers = io_loop_timers(guard->node->main);
 	const struct throttle_config config = {
 		.per_user = settings->login_failures_per_user,
 		.per_address = settings->login_failures_per_address,
@@ -369,13 +374,6 @@ static void configure(void *arg, const struct node_event *event)
 	lock(guard);
 	throttle_configure(guard->throttle, &config);
 	unlock(guard);
-	if (event && event->reload.before->login_stale_max_ms !=
-			     settings->login_stale_max_ms)
-		guard->is_new_limit = true;
-	if (settings->login_stale_max_ms > 0)
-		timer_set(timers, &guard->timer, CHECK_MIN_MS);
-	else
-		timer_stop(timers, &guard->timer);
 }
 
 struct login_guard *login_guard_new(struct node *node)
@@ -389,10 +387,10 @@ struct login_guard *login_guard_new(struct node *node)
 	guard->throttle = throttle_new(
 		&config, slice_of(node->server->fake_secret,
 				  sizeof(node->server->fake_secret)));
-	guard->was_stale = true; /* every node starts so: no warning */
-	flow_init(&guard->probe, node, node->main, guard);
-	timer_init(&guard->timer, check);
+	guard->grace = login_grace_new(node);
 	timer_init(&guard->share_timer, share);
+	timer_init(&guard->rekey_timer, rekey);
+	rekey(&guard->rekey_timer);
 	configure(guard, NULL);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, guard);
 	return guard;
@@ -405,12 +403,14 @@ void login_guard_stop(struct login_guard *guard)
 	unlock(guard);
 	guard->is_stopped = true;
 	timer_stop(io_loop_timers(guard->node->main), &guard->share_timer);
-	timer_stop(io_loop_timers(guard->node->main), &guard->timer);
+	timer_stop(io_loop_timers(guard->node->main), &guard->rekey_timer);
+	login_grace_stop(guard->grace);
 }
 
 bool login_guard_is_busy(const struct login_guard *guard)
 {
-	return flow_is_active(&guard->probe) || atomic_load(&guard->is_posted);
+	return login_grace_is_busy(guard->grace) ||
+	       atomic_load(&guard->is_posted);
 }
 
 void login_guard_free(struct login_guard **guardp)
@@ -418,7 +418,9 @@ void login_guard_free(struct login_guard **guardp)
 	struct login_guard *guard = *guardp;
 
 	*guardp = NULL;
+	login_grace_free(&guard->grace);
 	throttle_free(&guard->throttle);
+	remember_free(&guard->refuted);
 	for (size_t i = 0; i < LOGIN_SAMPLE_KINDS; i++)
 		buf_fini(&guard->samples[i].text);
 	MUST(pthread_mutex_destroy(&guard->lock) == 0);

@@ -1,7 +1,7 @@
 /*
  * What a node's logins have in common, over all loops and protocols: the
  * throttle on wrong passwords (auth/throttle.h), and the limit on how long the
- * node trusts its directory without a majority (`login.stale_max`).
+ * node trusts its directory without a majority (login_grace.h).
  */
 #ifndef SERVER_LOGIN_GUARD_H
 #define SERVER_LOGIN_GUARD_H
@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "auth/throttle.h"
+#include "base/digest.h"
 #include "io/net/addr.h"
 #include "server/accounts/login/login_lanes.h"
 
@@ -35,12 +36,18 @@ void login_guard_take_notes(struct node *node, uint32_t from,
 
 /* The rest is for any thread. */
 
-/* `login.stale_max` is set, and no majority was reached for that long. */
+/* The local directory is not enough to admit a user: it takes a read index. */
 bool login_guard_is_stale(const struct login_guard *guard);
+
+/* login_grace_is_trouble */
+bool login_guard_lacks_majority(const struct login_guard *guard);
 
 struct login_attempt {
 	const struct io_addr *from;
 	struct slice user;
+	struct throttle_password password; /* if `has_password` */
+	bool has_password;
+	bool is_repeat;    /* as of the last wait or verdict */
 	bool has_turn;     /* it has waited; it is not held back again */
 	uint64_t delay_ms; /* set by a failure: extra delay of the reply */
 	struct login_place place;
@@ -64,7 +71,16 @@ unsigned login_guard_count_paused(struct login_guard *guard, int change);
 
 /* Before the password is checked: throttle_wait_ms. */
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
-			     const struct login_attempt *attempt);
+			     struct login_attempt *attempt);
+
+/*
+ * Wrong passwords need not be hashed again. `keys` is a digest of all that the
+ * result depends on.
+ */
+bool login_guard_is_refuted(struct login_guard *guard, uint64_t now_ms,
+			    const struct sha256 *keys, struct slice password);
+void login_guard_refute(struct login_guard *guard, uint64_t now_ms,
+			const struct sha256 *keys, struct slice password);
 
 /*
  * After it was checked, as other attempts may have failed meanwhile: the same

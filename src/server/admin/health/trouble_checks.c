@@ -12,6 +12,7 @@
 #include "node/core/node_read.h"
 #include "node/jobs/witness.h"
 #include "server/accounts/foreign/move_guard.h"
+#include "server/accounts/login/login_guard.h"
 #include "server/admin/backends/admin_way_back.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/verified.h"
@@ -53,6 +54,17 @@ static void check_listeners(const struct node *node,
 		 !node->join)
 		buf_add_str(out, "no listener is configured, so no client can "
 				 "connect");
+}
+
+static void check_logins(const struct node *node,
+			 const struct trouble_facts *facts unused_arg,
+			 struct buf *out)
+{
+	if (node->server->listener_count > 0 &&
+	    login_guard_lacks_majority(node->server->login_guard))
+		buf_add_str(out,
+			    "all logins are refused (no majority within "
+			    "login.stale_max, or since the machine started)");
 }
 
 static void check_descriptors(const struct node *node,

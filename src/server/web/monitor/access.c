@@ -145,9 +145,13 @@ static void refuse_cleartext(struct monitor_link *link,
 
 static void respond_unavailable(struct monitor_link *link)
 {
-	monitor_link_respond_text(link, 503,
-				  "Logins cannot be checked now. Try again "
-				  "later, or ask another node.\n");
+	monitor_link_respond_text(
+		link, 503,
+		"Logins cannot be checked now. Try again "
+		"later, or ask another node. A node without a "
+		"majority admits no administrator: run "
+		"`murderctl status` on it, or open this page "
+		"there as http://localhost.\n");
 }
 
 static bool is_refusal(enum err err)

@@ -93,7 +93,7 @@ function outageOf(state) {
   if (!state.no_majority) return [];
   return ["This node cannot reach a majority of the cluster, so logins and this page do not " +
     "work here. The ", statusPageLink(state.status_pages) ?? "status page (listen.monitor)",
-  " and ", h("code", {}, "murderctl status"), " say what to do."];
+  " and ", h("code", {}, "murderctl status"), " say what to do. Use them on the node itself."];
 }
 
 // Screen readers announce each change, so an equal text stays.
