@@ -946,9 +946,8 @@ shared mailbox of that name exists.
 	*--mailbox* of *message search*.
 
 *mailbox create* _name_ [*--if-missing*]
-	Create a mailbox. All users can read a new top-level shared mailbox
-	(_anyone lrs_); change that with *mailbox acl*. The same holds for the first
-	mailbox of a new shared tree. Its parents are created with an empty ACL.
+	Create a mailbox. A new shared tree has an empty ACL; grant rights with
+	*mailbox acl*. A subfolder gets a copy of its parent's ACL.
 
 *mailbox delete* _name_
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for

@@ -54,6 +54,7 @@ def fill(node, old):
     for module in extras(old):
         module.fill(node)
     node.ctl("mailbox", "create", "shared.news")
+    node.ctl("mailbox", "acl", "shared.news", "anyone", "lrs")
     node.ctl("mailbox", "acl", "shared.news", "john", "lrswite")
     node.cyrus_user("cyrus")
     if hasattr(node, "cluster_port"):

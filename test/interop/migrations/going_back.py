@@ -117,6 +117,7 @@ def fill(node):
     node.ctl("acl-group", "add", "guests", "mary")
     for folder, reader in (("news", "anyone"), ("board", "jane")):
         node.ctl("mailbox", "create", folder)
+        node.ctl("mailbox", "acl", folder, "anyone", "lrs")
         node.ctl("mailbox", "acl", folder, reader, "lrsi")
     node.ctl("mailbox", "acl", "--", "news", "-group:guests", "i")
     site.append(john, NEWS, 30)
@@ -444,6 +445,7 @@ def dots_domains_and_a_frontend_without_mail():
         for user in (ann, bob):
             node.user(user)
         node.ctl("mailbox", "create", "example.org!news")
+        node.ctl("mailbox", "acl", "example.org!news", "anyone", "lrs")
         node.ctl("mailbox", "acl", "example.org!news", ann, "lrsi")
         client = node.imap(ann)
         for number, name in enumerate(("INBOX.a^b.c", "INBOX.INBOX.x",
@@ -504,6 +506,7 @@ def public_folders_need_the_acl_plugin():
             listening(murder.Node(settings=NAMESPACE)) as node:
         node.user("jane")
         node.ctl("mailbox", "create", "board")
+        node.ctl("mailbox", "acl", "board", "anyone", "lrs")
         old.serve(node, "jane")
         assert "ignores their ACLs" in site.fails(
             node, *old.back("--switch", "old"))

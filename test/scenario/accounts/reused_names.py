@@ -136,7 +136,6 @@ def the_new_person_has_none_of_the_leavers_rights():
     with site() as (node, panel):
         owner = session(node, panel.add("owner"))
         node.ctl("mailbox", "create", "news")
-        node.ctl("mailbox", "acl", "news", "anyone", "")
         for local, remedy in ("a", ["remove"]), ("b", ["rename"]):
             user = panel.add(local)
             owner.ok(f"SETACL INBOX {user.upper()} lr")

@@ -85,7 +85,8 @@ def a_shared_folder_comes_back_once_and_for_no_further_reader():
         node.ctl("import", "board", str(mail))
         node.stop()
         assert salvage(node, "out")[0] == 0
-        new.ctl("mailbox", "create", "board")  # anyone may read it
+        new.ctl("mailbox", "create", "board")
+        new.ctl("mailbox", "acl", "board", "anyone", "lrs")
         done = new.run_ctl("import-salvaged", node.folder + "/out")
         assert done.returncode == 1 and "board" in done.stderr, done
         assert new.verify()["messages"] == 0

@@ -183,7 +183,6 @@ def switch(first, left):
 
 def share(node, name, user, rights="lrswi"):
     node.run_ctl("mailbox", "create", name)
-    node.ctl("mailbox", "acl", name, "anyone", "")
     node.ctl("mailbox", "acl", name, user, rights)
 
 

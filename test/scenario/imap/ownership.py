@@ -88,17 +88,19 @@ def side_effects_in_a_public_tree_grant_nothing() -> None:
     with murder.Node(settings="mail_groups = 1;") as node:
         jane, bob = share_inbox(node)
         jane.ok("CREATE Pay")
-        node.ctl("mailbox", "create", "news")
+        assert "empty" in node.ctl("mailbox", "create", "news")["warning"]
+        assert bob.names("Shared Folders/*") == []
+        node.ctl("mailbox", "acl", "news", "anyone", "lrs")
         node.ctl("mailbox", "rename", "user.jane.Pay", "news.board.pay")
         mbox = Path(node.folder, "mbox")
         mbox.write_bytes(b"From a Thu Jan  1 00:00:00 2026\nSubject: a\n\nb\n")
         done = node.run_ctl("import", "news.old.minutes", str(mbox))
         assert done.returncode == 0, done
         assert bob.names("Shared Folders/*") == ["Shared Folders/news"]
-        made = node.ctl("mailbox", "create", "lists.a.b")
-        assert "parent" in made["warning"]
-        for name in "lists", "lists.a":
+        assert "empty" in node.ctl("mailbox", "create", "lists.a.b")["warning"]
+        for name in "lists", "lists.a", "lists.a.b":
             assert node.ctl("mailbox", "acl", name)["acl"] == {}
+        node.ctl("mailbox", "acl", "lists.a.b", "anyone", "lrs")
         assert "warning" not in node.ctl("mailbox", "create", "lists.a.b.c")
         assert "empty" in node.ctl("mailbox", "create", "lists.d.e")["warning"]
         lists = "Shared Folders/lists"

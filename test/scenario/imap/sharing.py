@@ -158,12 +158,7 @@ def shared_folders_belong_to_nobody():
         node.ctl("mailbox", "create", "shared")
         node.ctl("mailbox", "create", "shared.news")
         node.ctl("mailbox", "create", "shared.news.old")
-        # whoever is logged in may read what is made
-        assert names(john) == ["INBOX", "Shared Folders/shared",
-                               "Shared Folders/shared/news",
-                               "Shared Folders/shared/news/old"]
-        for name in ("shared", "shared.news.old"):
-            node.ctl("mailbox", "acl", name, "anyone", "")
+        assert names(john) == ["INBOX"]
         node.ctl("mailbox", "acl", "shared.news", "anyone", "lr")
         node.ctl("mailbox", "acl", "shared.news", "john", "lrswipkxtea")
         assert names(jane) == ["INBOX", "Shared Folders/shared/news"]

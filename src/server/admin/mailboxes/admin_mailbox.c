@@ -74,52 +74,9 @@ static uint8_t privacy_of(const struct admin_call *call, struct slice name)
 
 /* ---- create, delete ---- */
 
-/* All users can read the first folder of a public tree. */
-#define PUBLIC_ACL "anyone\tlrs\t"
-
-static const char public_parents[] =
-	"the missing parent folders were created too, with the same ACL; to "
-	"restrict this folder, also check theirs with `murderctl mailbox acl`";
-static const char private_parents[] =
-	"the missing parent folders were created too, with an empty ACL, which "
-	"later folders in them inherit; see `murderctl mailbox acl`";
 static const char no_rights[] =
-	"the folder inherits an empty ACL; grant rights with `murderctl "
-	"mailbox acl`";
-
-struct create_state {
-	struct slice name;
-	bool has_private_parents; /* if it begins a public tree */
-	struct directory_create_result result;
-};
-
-static void create_answer(struct admin_call *call, const char *warning)
-{
-	const struct create_state *state = call->state;
-
-	admin_ok(call, FIELDS("group", state->result.group, "uidvalidity",
-			      state->result.uidvalidity, "warning", warning));
-}
-
-static void published(struct admin_call *call)
-{
-	create_answer(call, private_parents);
-}
-
-/* CREATE gives a folder and its parents one ACL, so this is a second step. */
-static void publish(struct admin_call *call, uint64_t id)
-{
-	struct directory_set_acl command = { .id = id, .change = ACL_REPLACE };
-	struct slice acl = SLICE_LIT(PUBLIC_ACL);
-	enum err err =
-		acl_next(&acl, &command.entry)
-			? directory_set_acl_encode(&command, admin_body(call))
-			: ERR_INVALID;
-
-	admin_propose(call, 0, DIRECTORY_SET_ACL, err,
-		      "the mailbox was created; granting `anyone lrs` on it",
-		      published);
-}
+	"the folder has an empty ACL, so no user can see it; grant rights with "
+	"`murderctl mailbox acl`";
 
 /* Only for a warning, so a failed read does not fail the call. */
 static bool has_empty_acl(const struct node *node, uint64_t id)
@@ -138,38 +95,26 @@ static bool has_empty_acl(const struct node *node, uint64_t id)
 
 static void created(struct admin_call *call)
 {
-	struct create_state *state = call->state;
-	struct directory_create_result *result = &state->result;
+	struct directory_create_result result;
 
-	if (directory_create_result(buf_slice(&call->proposal.result), result))
+	if (directory_create_result(buf_slice(&call->proposal.result), &result))
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
-	else if (names_is_personal(state->name))
-		create_answer(call, NULL);
-	else if (result->made > 1 && state->has_private_parents)
-		publish(call, result->id);
-	else if (has_empty_acl(call->node, result->id))
-		create_answer(call, no_rights);
 	else
-		create_answer(call, result->made > 1 ? public_parents : NULL);
+		admin_ok(call, FIELDS("group", result.group, "uidvalidity",
+				      result.uidvalidity, "warning",
+				      has_empty_acl(call->node, result.id)
+					      ? no_rights
+					      : NULL));
 }
 
 void admin_mailbox_create(struct admin_call *call)
 {
-	struct create_state *state =
-		admin_new_state(call, sizeof(*state), NULL);
 	struct directory_create command = { 0 };
 
-	if (!take_name(call, "name", true, &state->name))
+	if (!take_name(call, "name", true, &command.name))
 		return;
-	command.name = state->name;
 	command.privacy = privacy_of(call, command.name);
-	/* With this bit, CREATE makes parents only if none exists. */
-	state->has_private_parents =
-		(command.privacy & DIRECTORY_NO_SUPERIORS) &&
-		!names_is_root(command.name);
-	if (!names_is_personal(command.name) && !state->has_private_parents)
-		command.acl = SLICE_LIT(PUBLIC_ACL);
 	ADMIN_PROPOSE(call, CREATE, create, &command, "mailbox create",
 		      created);
 }
