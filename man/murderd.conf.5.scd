@@ -253,7 +253,9 @@ A service without an address is disabled. If none of *listen.imap*,
 	ManageSieve with STARTTLS. The standard port is 4190. Default: none.
 
 *listen.lmtp*
-	LMTP, for delivery from the MTA. The usual port is 24.
+	LMTP, for delivery from the MTA. The usual port is 24. A client that is not in
+	*mta.trusted_networks* must log in as a proxy or an administrator. Otherwise
+	its mail is deferred, and *murderctl status* names its address.
 
 *listen.mupdate*
 	MUPDATE with STARTTLS, for Cyrus frontends and backends that use this
@@ -272,10 +274,12 @@ A service without an address is disabled. If none of *listen.imap*,
 	Default: none.
 
 *mta.trusted_networks*
-	The addresses or networks that may connect to *listen.auth*, *listen.policy*
-	and *listen.socketmap* over TCP. These protocols have no login: a client can
-	list users, and try passwords under any address that it names. Default:
-	loopback only.
+	The addresses or networks of the MTAs, which may use *listen.lmtp*,
+	*listen.auth*, *listen.policy* and *listen.socketmap* over TCP without a login.
+	Such a client can deliver unfiltered mail, list users, and try passwords under
+	any address that it names. Default: loopback only; a list replaces that.
+	*murderd --check* fails if *listen.lmtp* is open to other machines, also through
+	a proxy, and no network is named.
 
 *listen.acme*
 	HTTP, only for the challenges of *tls.acme.directory*. The authority connects to

@@ -19,6 +19,7 @@ murder:
       listen:
         imap: "*:143"
         imaps: "*:993"
+        # For an MTA on another machine, also set mta.trusted_networks.
         lmtp: 127.0.0.1:24
         monitor: 127.0.0.1:8080
       default_folders:

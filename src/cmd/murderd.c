@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
+#include "cmd/settings/config_mta.h"
 #include "cmd/settings/config_reload.h"
 #include "cmd/settings/config_retired.h"
 #include "cmd/settings/confinement.h"
@@ -202,6 +203,7 @@ static int run_check(const struct options *options,
 	struct buf why = { 0 };
 
 	config_probe(settings, on_check_fault, on_check_warning, &check);
+	config_check_mta(settings, on_check_fault, on_check_warning, &check);
 	config_find_retired(settings, on_check_warning, &check);
 	upgrade_check_node(settings, on_check_fault, on_check_warning, &check);
 	upgrade_check_cluster(settings, &why);

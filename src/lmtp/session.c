@@ -112,6 +112,13 @@ static void do_lhlo(struct lmtp_session *session,
 		   lmtp_offers_auth(session) ? "250-AUTH PLAIN LOGIN\r\n" : "");
 }
 
+/* The port accepts only the logins of those who may deliver. */
+static bool may_send(struct lmtp_session *session)
+{
+	return session->logged_in || !session->port->admits ||
+	       session->port->admits(session->port);
+}
+
 static void do_mail(struct lmtp_session *session,
 		    const struct lmtp_command *command)
 {
@@ -119,6 +126,10 @@ static void do_mail(struct lmtp_session *session,
 		lmtp_bad(session, "503 5.5.1 LHLO first");
 	} else if (session->mail.open) {
 		lmtp_bad(session, "503 5.5.1 nested MAIL");
+	} else if (!may_send(session)) {
+		refuse_mail(session, command->path.address,
+			    "451 4.7.1 your address is not in "
+			    "mta.trusted_networks, and you have not logged in");
 	} else if (command->has_size &&
 		   command->size > session->config->message_max) {
 		refuse_mail(

@@ -7,7 +7,7 @@
  * an unknown outcome closes the connection without the replies that are
  * missing: the sender tries again and `delivered` answers for what is there.
  *
- * AUTH (RFC 4954) is optional.
+ * A client that the port does not admit needs AUTH (RFC 4954) before MAIL.
  *
  * In: octets, answers, ticks. Out: octets, asks, close: as
  * imap/session/session.h.
@@ -146,6 +146,9 @@ struct lmtp_port {
 
 	/* "Tue, 24 Nov 2026 18:00:00 +0000" for Received; in `arena`. */
 	struct slice (*date)(struct lmtp_port *port, struct arena *arena);
+
+	/* At each MAIL: may the client send without a login? NULL: it may. */
+	bool (*admits)(struct lmtp_port *port);
 
 	/* For the log; may be NULL. */
 	void (*refused)(struct lmtp_port *port,

@@ -1,8 +1,8 @@
 /*
  * AUTH (RFC 4954) with the mechanisms PLAIN and LOGIN.
  *
- * Delivery needs no login. AUTH exists for clients that insist on one, such as
- * the lmtpproxyd of a Cyrus frontend. The port decides on every attempt, also
+ * The site's MTAs need no login. AUTH is for other clients, such as the
+ * lmtpproxyd of a Cyrus frontend. The port decides on every attempt, also
  * on one that is already known to be wrong, so that it can count them.
  */
 #include "lmtp/session_internal.h"

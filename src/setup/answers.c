@@ -75,8 +75,8 @@ static void draft_mta(const struct answers *answers, struct draft *draft)
 		draft_add_words(draft, "mta.trusted_networks",
 				slice_str(answers->mtas));
 		draft_comment(draft, "mta.trusted_networks",
-			      "Who may use listen.auth, listen.socketmap and "
-			      "listen.policy.");
+			      "Who may use listen.lmtp, listen.auth, "
+			      "listen.socketmap and listen.policy.");
 	}
 	for (size_t i = 0; i < ARRAY_LEN(services); i++) {
 		const struct service *service = &services[i];
@@ -93,8 +93,8 @@ static void draft_mta(const struct answers *answers, struct draft *draft)
 				  slice_str(service->socket));
 	}
 	draft_comment(draft, "listen.lmtp",
-		      "The MTA. LMTP asks for no login: let only your MTAs "
-		      "reach it.");
+		      "The MTA. On another machine, it must be in "
+		      "mta.trusted_networks.");
 	draft_comment(draft, "listen.monitor",
 		      "The status page, metrics and health checks.");
 }

@@ -105,10 +105,10 @@ static void convert_service(struct conf_entry *service, struct draft *draft)
 			      : SLICE_LIT("*"),
 			port_number(colon ? colon + 1 : listen),
 			has_word(command, "-H") ? " proxy_protocol" : "");
-		if (strcmp(key, "listen.lmtp") == 0 && !has_word(command, "-a"))
-			draft_step(draft,
-				   "Let only your MTAs reach listen.lmtp: "
-				   "Murder asks for no login there.");
+		if (strcmp(key, "listen.lmtp") == 0)
+			draft_step(draft, "List the MTAs that may use "
+					  "listen.lmtp in "
+					  "mta.trusted_networks.");
 	} else if (strstr(listen, "/postfix/")) {
 		buf_printf(&text, "unix:%s group=postfix", listen);
 		draft_add(draft, key, buf_slice(&text));

@@ -169,11 +169,10 @@ static void convert_service(struct dovecot *old, const char *name,
 		} else if (conf_is_section(entry, "inet_listener")) {
 			entry->mapped = true;
 			add_inet(old, entry, key, "0");
-			if (strcmp(name, "lmtp") != 0)
-				draft_step(old->draft,
-					   "List the MTAs that may use "
-					   "%s in mta.trusted_networks.",
-					   key);
+			draft_step(old->draft,
+				   "List the MTAs that may use %s in "
+				   "mta.trusted_networks.",
+				   key);
 		}
 	}
 }

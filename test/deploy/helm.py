@@ -254,6 +254,7 @@ def wrong_values_are_named():
     for wrong, words in (
             ({"image": {"repository": ""}}, "image.repository is required"),
             ({"replicas": 2}, "two nodes have no failover"),
+            ({"networkPolicy": {"enabled": False}}, "mta.networks is required"),
             ({"replica": 3}, "'replica' not allowed"),
             ({"storage": {"size": "20"}}, "/storage/size"),
             ({"fullnameOverride": "m" * 53}, "up to 52 characters"),

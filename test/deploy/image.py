@@ -42,7 +42,9 @@ def node(*options: str) -> Iterator[None]:
     podman("run", "--detach", "--name=n1", "--hostname=n1", "--read-only",
            "--read-only-tmpfs=false", "--cap-drop=all",
            "--security-opt=no-new-privileges", "--publish=993:1993",
-           "--publish=24:2024", *options, containers.image("murder"))
+           "--publish=24:2024",
+           "--env=MURDER_CONF_MTA_TRUSTED_NETWORKS=0.0.0.0/0,::/0", *options,
+           containers.image("murder"))
     try:
         yield
         podman("stop", "--time=120", "n1")

@@ -56,6 +56,7 @@ class Site:
             (self.folder / "example").read_text())["murder"]["vars"]
         self.settings = self.variables["murder_settings"]
         self.settings["listen"]["lmtp"] = "*:24"
+        self.settings["mta.trusted_networks"] = ["0.0.0.0/0"]
         self.variables.update(
             ansible_user="deploy",
             ansible_python_interpreter="/usr/bin/python3",

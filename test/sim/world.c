@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "io/disk.h"
+#include "io/net/network.h"
 #include "machine/disk.h"
 #include "fail.h"
 #include "feature.h"
@@ -52,6 +53,9 @@ static void fill_settings(struct world_node *own)
 	settings->data = text("%s/n%u", own->world->dir, own->number);
 	settings->imap.addresses[settings->imap.count++] = text("*:143");
 	settings->lmtp.addresses[settings->lmtp.count++] = text("*:24");
+	settings->mta_networks.at = mem_alloc(sizeof(struct io_network));
+	settings->mta_networks.at[settings->mta_networks.count++] =
+		(struct io_network){ IO_ADDR_IPV4, { 10 }, 8 };
 	settings->cluster.addresses[settings->cluster.count++] =
 		text("*:%u", PEERS_PORT);
 	settings->plain_without_tls = true;

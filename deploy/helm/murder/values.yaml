@@ -64,12 +64,13 @@ service:
   proxyNetworks: []
 
 mta:
-  # The networks of the MTA's pods. If set, the internal Service also has SMTP AUTH
-  # (12345), Postfix's lookups (12346) and its quota policy (12340).
+  # The networks of the MTA's pods. If set, LMTP takes mail only from them, and the
+  # internal Service also has SMTP AUTH (12345), Postfix's lookups (12346) and its
+  # quota policy (12340). Required without the NetworkPolicy.
   networks: []
 
 # Who may reach the trusted ports. Each list is the "from" of an ingress rule,
-# and an empty one admits nobody. LMTP has no other protection.
+# and an empty one admits nobody. Without mta.networks, LMTP has no other protection.
 networkPolicy:
   enabled: true
   # LMTP, and the ports of mta.networks.

@@ -95,6 +95,7 @@ listen = {
 	monitor = [ %[10]s ];
 };
 login = { plain_without_tls = true; delay = "10ms"; stale_max = "0s"; };
+mta = { trusted_networks = [ "%[11]s" ]; };
 store = { wal_segment = "1M"; wal_keep = "1T"; };
 threads = { sessions = 2; };
 %[8]s`
@@ -107,7 +108,7 @@ func (n *Node) WriteConfig(more string) error {
 		monitor = fmt.Sprintf(`"%s:%d"`, n.Addr, MonitorPort)
 	}
 	text := fmt.Sprintf(configuration, n.Data(), n.Name, n.Addr, IMAPPort, LMTPPort,
-		LinkPort, MUPDATEPort, n.options.Settings+n.bucketSettings()+more, DAVPort, monitor)
+		LinkPort, MUPDATEPort, n.options.Settings+n.bucketSettings()+more, DAVPort, monitor, ClientAddr)
 	return os.WriteFile(filepath.Join(n.Dir, "murderd.conf"), []byte(text), 0o600)
 }
 

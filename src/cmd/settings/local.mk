@@ -2,6 +2,7 @@
 
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/settings/config_listen.c src/cmd/settings/config_listen.h \
+	src/cmd/settings/config_mta.c src/cmd/settings/config_mta.h \
 	src/cmd/settings/config_reload.c src/cmd/settings/config_reload.h \
 	src/cmd/settings/config_retired.c src/cmd/settings/config_retired.h \
 	src/cmd/settings/config_text.c src/cmd/settings/config_text.h \

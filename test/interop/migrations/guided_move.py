@@ -84,7 +84,8 @@ class Node(murder.Node):
         path.write_text(re.sub(
             r"(?m)^listen\..*", lambda line: re.sub(
                 r"127\.0\.0\.1|\*", self.address, line[0]),
-            path.read_text()) + 'store.wal_segment = "1M";\n')
+            path.read_text()) + 'store.wal_segment = "1M";\n'
+            'mta.trusted_networks = [ "127.0.0.1", "10.0.0.0/24" ];\n')
 
 
 class Traffic(contextlib.AbstractContextManager):

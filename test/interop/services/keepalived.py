@@ -31,7 +31,7 @@ CLIENT_S = 5
 NUMBERS = itertools.count()
 SETTINGS = """data = "%s"; hostname = "localhost"; mail_groups = 1;
 cluster_address = "%s:2005"; store.wal_segment = "1M";
-login.plain_without_tls = true;
+login.plain_without_tls = true; mta.trusted_networks = "0.0.0.0/0";
 listen = { imap = "*:143"; lmtp = "*:24"; cluster = "*:2005";
     monitor = "127.0.0.1:8080"; };
 """

@@ -23,7 +23,7 @@ ID = 'ID ("x-originating-ip" "%s" "x-originating-port" "777")'
 
 @test
 def every_listener_gets_the_address_of_the_client():
-    node = murder.Node(settings=TRUST)
+    node = murder.Node(settings=TRUST + 'mta.trusted_networks = "192.0.2.3";')
     imap, imaps, lmtp, mupdate, monitor = (
         listen(node, name, "proxy_protocol")
         for name in ("imap", "imaps", "lmtp", "mupdate", "monitor"))

@@ -82,7 +82,8 @@ def check_tries_addresses():
         refused(folder, 'listen.lmtp = "unix:/%s";' % ("x" * 200),
                 'listen.lmtp: "unix:/xx')
         one = 'listen.imap = "127.0.0.1:%d";' % port
-        refused(folder, one + 'listen.lmtp = "*:%d";' % port,
+        refused(folder, one + 'listen.lmtp = "*:%d";' % port
+                + 'mta.trusted_networks = "127.0.0.1";',
                 'listen.lmtp: "*:%d" overlaps' % port)
         with socket.create_server(("127.0.0.1", port)):
             status, lines = check(folder, one)

@@ -41,7 +41,11 @@
 {{- range .listen }}{{ $_ := set $all (print "listen." .) (list $address) }}{{ end -}}
 {{- end -}}
 {{- with .Values.service.proxyNetworks }}{{ $_ := set $all "proxy.trusted_networks" . }}{{ end -}}
-{{- with .Values.mta.networks }}{{ $_ := set $all "mta.trusted_networks" . }}{{ end -}}
+{{- /* The addresses of pods change, so by default the NetworkPolicy names the MTA. */ -}}
+{{- if not (or .Values.mta.networks .Values.networkPolicy.enabled) -}}
+{{- fail "mta.networks is required without networkPolicy.enabled: LMTP takes mail only from the MTA" -}}
+{{- end -}}
+{{- $_ := set $all "mta.trusted_networks" (.Values.mta.networks | default (list "0.0.0.0/0" "::/0")) -}}
 
 {{- if .Values.tls.secretName -}}
 {{- $_ := set $all "tls.certificate" "/run/secrets/tls/tls.crt" -}}

@@ -200,6 +200,13 @@ static void check_deleted_mail(const struct node *node,
 	lmtp_service_describe_deferral(node, out);
 }
 
+static void check_lmtp_clients(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	lmtp_service_describe_strangers(node, out);
+}
+
 static void check_certificate(const struct node *node,
 			      const struct trouble_facts *facts unused_arg,
 			      struct buf *out)

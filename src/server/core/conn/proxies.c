@@ -54,3 +54,24 @@ bool proxies_hide_client(const struct settings *settings,
 			return true;
 	return false;
 }
+
+/* No address: a health check, or an MTA on a Unix socket of the proxy. */
+const struct io_addr *proxies_mta_address(const struct io_addr *addr,
+					  const struct io_addr *via)
+{
+	return addr->kind == IO_ADDR_NONE && via->kind != IO_ADDR_UNIX ? via
+								       : addr;
+}
+
+/* The loopback of a proxy on another machine is not ours. */
+bool proxies_is_mta(const struct settings *settings, const struct io_addr *addr,
+		    const struct io_addr *via)
+{
+	const struct settings_networks *trusted = &settings->mta_networks;
+
+	addr = proxies_mta_address(addr, via);
+	if (addr->kind == IO_ADDR_UNIX || trusted->count == 0)
+		return io_addr_is_local(addr) &&
+		       (via->kind == IO_ADDR_NONE || io_addr_is_local(via));
+	return io_networks_contain(trusted->at, trusted->count, addr);
+}

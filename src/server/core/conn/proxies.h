@@ -29,4 +29,16 @@ bool proxies_hide_client(const struct settings *settings,
 			 const struct io_addr *named,
 			 const struct io_addr *via);
 
+/*
+ * Whether the client is one of the site's MTAs: it uses a Unix socket, or is in
+ * mta.trusted_networks, or without that setting on loopback. `via` is its
+ * proxy, or IO_ADDR_NONE.
+ */
+bool proxies_is_mta(const struct settings *settings, const struct io_addr *addr,
+		    const struct io_addr *via);
+
+/* Of the two addresses, the one that proxies_is_mta goes by. */
+const struct io_addr *proxies_mta_address(const struct io_addr *addr,
+					  const struct io_addr *via);
+
 #endif

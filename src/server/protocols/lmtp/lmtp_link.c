@@ -12,6 +12,7 @@
 #include "server/core/conn/server.h"
 #include "server/protocols/lmtp/alias_retry.h"
 #include "server/protocols/lmtp/forward.h"
+#include "server/protocols/lmtp/lmtp_service.h"
 #include "server/protocols/lmtp/op_deliver.h"
 #include "server/protocols/lmtp/probe.h"
 #include "server/core/settings/majority.h"
@@ -193,6 +194,13 @@ static void port_starttls(struct lmtp_port *port)
 	dialog_starttls(dialog, dialog->head.loop->node->server->tls);
 }
 
+static bool port_admits(struct lmtp_port *port)
+{
+	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
+
+	return lmtp_service_admits(link->loop, &link->dialog.head.client);
+}
+
 static void port_refused(struct lmtp_port *port,
 			 const struct lmtp_refusal *refusal)
 {
@@ -234,6 +242,7 @@ static const struct lmtp_port port_table = {
 	.upload_abort = forward_upload_abort,
 	.starttls = port_starttls,
 	.date = deliver_date,
+	.admits = port_admits,
 	.refused = port_refused,
 	.login = port_login,
 	.reset = forward_reset,

@@ -4,6 +4,7 @@
 #ifndef SERVER_LMTP_SERVICE_H
 #define SERVER_LMTP_SERVICE_H
 
+#include "server/core/conn/client.h"
 #include "server/core/conn/server.h"
 
 /* The callbacks of its row in the table of listeners (node_serve.c). */
@@ -11,6 +12,12 @@ void lmtp_service_open(struct server *server);
 void lmtp_service_configure(struct server *server);
 void lmtp_service_close(struct server *server);
 io_listener_accept lmtp_service_accept;
+
+/* Whether the client is an MTA of the site. A refusal is kept for `status`. */
+bool lmtp_service_admits(struct server_loop *loop, const struct client *client);
+
+/* On the main loop: the clients that were refused lately, and still would be. */
+void lmtp_service_describe_strangers(const struct node *node, struct buf *out);
 
 struct deliver_target;
 
