@@ -8,9 +8,10 @@ murderd.conf - configuration file of murderd
 
 *murderd*(8) reads _/etc/murder/murderd.conf_ at startup and at each reload.
 Every setting has a default, so the file may be empty or missing. It is UTF-8
-text of at most 1 MiB.
+text of at most 1 MiB, whose lines end in LF, CRLF or CR.
 
-Unknown settings, wrong types, bad units and values out of range are errors.
+Unknown settings, wrong types, bad units and values out of range are errors. So
+is a text that cannot be what the setting needs, such as a domain or a host name.
 *murderd* reports each with its line number and does not start.
 *murderd --check* tests the file without starting the daemon, and
 *murderctl config show* prints the values in force.
@@ -60,14 +61,15 @@ MURDER_CONF_MESSAGE_MAX=100M
 MURDER_CONF_LISTEN_IMAPS=10.0.0.11:993,10.0.0.11:10993 proxy_protocol
 ```
 
-The value is literal text, without quotes. A list is split at commas, unless it
+The value is literal text. White space and one pair of quotes around it, or around
+an item of a list, are dropped. A list is split at commas, unless it
 is written in brackets as in the file; *[]* is the empty list. An empty variable
 is ignored, and an unknown one with that prefix is an error. *murderctl*(8) reads
 the variables too.
 
 A setting that ends in *secret_file*, *password_file* or *token_file* also takes
 the secret itself, in the variable without *\_FILE*, such as
-*MURDER_CONF_SQL_PASSWORD*. That needs _/proc_.
+*MURDER_CONF_SQL_PASSWORD*. Quotes are then part of the secret. That needs _/proc_.
 
 # RELOADING
 

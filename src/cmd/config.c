@@ -255,9 +255,12 @@ static enum err read_all(const char *name, struct slice text,
 	const config_setting_t *found[SETTINGS_ROWS_MAX] = { 0 };
 	struct config_reader reader = { name, settings, problems, found, NULL };
 	struct config_env env = { 0 };
+	struct buf lines = { 0 };
 
 	config_env_read(&env, &reader, variables);
-	read_settings(&reader, text);
+	config_text_unify_lines(text, &lines);
+	read_settings(&reader, buf_slice(&lines));
+	buf_fini(&lines);
 	config_env_fini(&env);
 	return problems->len ? ERR_INVALID : ERR_NONE;
 }

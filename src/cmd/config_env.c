@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "base/text/printable.h"
 #include "cmd/edit_distance.h"
+#include "cmd/settings/config_form.h"
 #include "cmd/settings/config_text.h"
 
 #define TYPO_MAX 2u /* edits from an unknown name to a suggested one */
@@ -23,7 +24,7 @@
 
 struct variable {
 	char *name;
-	const char *value;
+	struct slice value;
 	const struct config_row *row;
 };
 
@@ -170,10 +171,11 @@ static void split_list(config_t *value, const struct variable *variable)
 {
 	config_setting_t *list = config_setting_add(
 		config_root_setting(value), variable->name, CONFIG_TYPE_LIST);
-	struct slice rest = slice_str(variable->value);
+	struct slice rest = variable->value;
 
 	while (rest.len > 0) {
-		struct slice item = slice_trim(slice_cut(&rest, ','));
+		struct slice item =
+			config_unquote(slice_trim(slice_cut(&rest, ',')));
 
 		if (item.len > 0)
 			add_text(list, NULL, item);
@@ -198,7 +200,8 @@ static const char *parse_list(config_t *value, const struct variable *variable)
 	struct config_hint hint;
 	bool is_read;
 
-	buf_printf(&text, "%s = %s", variable->name, variable->value);
+	buf_printf(&text, "%s = %.*s", variable->name,
+		   SLICE_FMT(variable->value));
 	config_text_rewrite(buf_slice(&text), &rewritten, &hint);
 	is_read = config_read_string(value, buf_cstr(&rewritten)) &&
 		  config_setting_length(config_root_setting(value)) == 1;
@@ -210,7 +213,7 @@ static const char *parse_list(config_t *value, const struct variable *variable)
 /* Gives `value` one setting, named after the variable, or says why not. */
 static const char *make_value(config_t *value, const struct variable *variable)
 {
-	struct slice text = slice_str(variable->value);
+	struct slice text = variable->value;
 
 	if (!takes_a_list(variable->row))
 		add_text(config_root_setting(value), variable->name, text);
@@ -251,13 +254,15 @@ void config_env_read(struct config_env *env, struct config_reader *reader,
 	for (; variables && *variables; variables++) {
 		struct slice rest = slice_str(*variables);
 		struct slice name = slice_cut(&rest, '=');
-		struct variable variable = { 0 };
+		/* Env files pass on quotes, and the CR of their line ends. */
+		struct variable variable = {
+			.value = config_unquote(slice_trim(rest)),
+		};
 
 		if (!slice_has_prefix(name, SLICE_LIT(CONFIG_ENV_PREFIX)) ||
-		    rest.len == 0)
+		    variable.value.len == 0)
 			continue;
 		variable.name = mem_dup(name.data, name.len);
-		variable.value = *variables + name.len + 1;
 		if (find_row(reader, &variable))
 			read_variable(env, reader, &variable);
 		mem_free(variable.name);

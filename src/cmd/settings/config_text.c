@@ -12,6 +12,9 @@
 /* libconfig cuts a number to 32 bits silently; a longer one becomes a text. */
 #define NUMBER_DIGITS_MAX 9
 
+/* A syntax error. libconfig would skip an open comment or string to the end. */
+#define REFUSED '!'
+
 struct bracket {
 	uint8_t opener;
 	unsigned line;
@@ -67,6 +70,7 @@ static size_t filler_length(struct rewriter *r)
 		if (in.data[i - 1] == '*' && in.data[i] == '/')
 			return i + 1;
 	suspect(r, r->line, "this comment is not closed");
+	buf_add_octet(r->out, REFUSED);
 	return in.len;
 }
 
@@ -78,6 +82,8 @@ static void copy_string(struct rewriter *r)
 		len += r->in.data[len] == '\\' ? 2 : 1;
 	if (len >= slice_find(r->in, '\n'))
 		suspect(r, r->line, "the closing quote is missing");
+	if (len >= r->in.len)
+		buf_add_octet(r->out, REFUSED);
 	buf_add_slice(r->out, take(r, len + 1));
 }
 
@@ -267,6 +273,22 @@ static struct slice without_mark(struct slice text)
 	return slice_has_prefix(text, SLICE_LIT("\xef\xbb\xbf"))
 		       ? slice_from(text, 3)
 		       : text;
+}
+
+void config_text_unify_lines(struct slice text, struct buf *out)
+{
+	size_t returns = 0;
+
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.data[i] == '\r') {
+			returns++;
+			continue;
+		}
+		for (; returns > 0 && text.data[i] != '\n'; returns--)
+			buf_add_octet(out, '\n');
+		returns = 0;
+		buf_add_octet(out, text.data[i]);
+	}
 }
 
 void config_text_rewrite(struct slice text, struct buf *out,

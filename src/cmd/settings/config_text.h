@@ -24,6 +24,9 @@ struct config_hint {
 	const char *text; /* static */
 };
 
+/* Appends `text` with LF in place of the line ends CRLF and CR. */
+void config_text_unify_lines(struct slice text, struct buf *out);
+
 /* Appends the result to `out`. It has a NUL only if `text` has one. */
 void config_text_rewrite(struct slice text, struct buf *out,
 			 struct config_hint *hint_r);

@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "base/text/printable.h"
 #include "base/text/units.h"
+#include "cmd/settings/config_form.h"
 #include "cmd/settings/config_text.h"
 #include "cmd/settings/config_listen.h"
 #include "io/net/interfaces.h"
@@ -78,15 +79,23 @@ static void read_text(const struct config_reader *reader,
 		      char **text)
 {
 	const char *value = config_setting_get_string(at);
+	struct buf why = { 0 };
 
-	if (!value)
+	if (!value) {
 		needs(reader, at, "a string in quotes");
-	else if (value[0] == '\0')
+	} else if (value[0] == '\0') {
 		config_problem(reader, at, "%s is empty", row->key);
-	else if (row->type == CONFIG_PATH && value[0] != '/')
+	} else if (row->type == CONFIG_PATH && value[0] != '/') {
 		needs(reader, at, "an absolute path: \"/...\"");
-	else
+	} else {
+		/* Also a bad one, or the settings that need it would fail too.
+		 */
 		set_text(text, value);
+		if (!config_form_check(row, slice_str(value), &why))
+			config_problem(reader, at, "%s %s", row->key,
+				       buf_cstr(&why));
+	}
+	buf_fini(&why);
 }
 
 /* What a row says of its bounds is known to be right. */
@@ -279,29 +288,33 @@ static void read_networks(const struct config_reader *reader,
 }
 
 static void read_domain(const struct config_reader *reader,
+			const struct config_row *row,
 			const config_setting_t *at,
 			struct settings_domains *domains)
 {
-	const char *text = config_setting_get_string(at);
+	char *domain = NULL;
 
-	if (!text) {
+	if (!config_setting_get_string(at))
 		needs(reader, at, "a domain like \"example.org\" in quotes");
+	else
+		read_text(reader, row, at, &domain);
+	if (!domain)
 		return;
-	}
 	domains->at = mem_realloc(domains->at,
 				  (domains->count + 1) * sizeof(*domains->at));
-	domains->at[domains->count++] = mem_dup(text, strlen(text));
+	domains->at[domains->count++] = domain;
 }
 
 static void read_domains(const struct config_reader *reader,
+			 const struct config_row *row,
 			 const config_setting_t *at,
 			 struct settings_domains *domains)
 {
 	if (!config_setting_is_aggregate(at))
-		read_domain(reader, at, domains);
+		read_domain(reader, row, at, domains);
 	for (int i = 0; i < config_setting_length(at); i++)
-		read_domain(reader, config_setting_get_elem(at, (unsigned)i),
-			    domains);
+		read_domain(reader, row,
+			    config_setting_get_elem(at, (unsigned)i), domains);
 }
 
 static void read_texts(const struct config_reader *reader,
@@ -594,7 +607,7 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 		read_networks(reader, at, to);
 		break;
 	case CONFIG_DOMAINS:
-		read_domains(reader, at, to);
+		read_domains(reader, row, at, to);
 		break;
 	case CONFIG_TEXTS:
 		read_texts(reader, row, at, to);

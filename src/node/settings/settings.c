@@ -13,9 +13,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text/printable.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/mailboxes/namespace.h"
 #include "io/net/addr.h"
 #include "io/net/network.h"
@@ -404,29 +402,6 @@ static void check_prefix(const struct settings *settings, const char *key,
 	buf_fini(&text);
 }
 
-static void check_domain(const char *key, const char *domain,
-			 settings_fault *fault, void *arg)
-{
-	struct buf text = { 0 };
-
-	buf_printf(&text, "\"%s\" is not a domain: it ", domain);
-	if (name_rules_domain(slice_str(domain), &text))
-		fault(arg, key, buf_cstr(&text));
-	buf_fini(&text);
-}
-
-static void check_domains(const struct settings *settings,
-			  settings_fault *fault, void *arg)
-{
-	const struct settings_domains *domains = &settings->lmtp_domains;
-
-	if (settings->default_domain)
-		check_domain("default_domain", settings->default_domain, fault,
-			     arg);
-	for (unsigned i = 0; i < domains->count; i++)
-		check_domain("lmtp.domains", domains->at[i], fault, arg);
-}
-
 /* Other nodes come over the network and find this one by a name and a port. */
 static void check_cluster(const struct settings *settings,
 			  settings_fault *fault, void *arg)
@@ -556,17 +531,12 @@ void settings_check(const struct settings *settings,
 	static const char others[] = "namespace.others";
 	static const char shared[] = "namespace.shared";
 
-	/* It goes into greetings and Received fields as it is. */
-	if (printable_span(slice_str(settings->hostname)) <
-	    strlen(settings->hostname))
-		fault(arg, "hostname", "contains a control character");
 	check_cluster(settings, fault, arg);
 	bootstrap_settings_check(settings, fault, arg);
 	check_proxies(settings, fault, arg);
 	acme_settings_check(settings, fault, arg);
 	autoconfig_settings_check(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);
-	check_domains(settings, fault, arg);
 	check_account_page(settings, fault, arg);
 	login_settings_check(settings, fault, arg);
 	sieve_settings_check(settings, fault, arg);

@@ -70,6 +70,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(hint.line <= line_ends(text) + 1);
 	MUST((hint.line == 0) == (hint.text == NULL));
 	MUST(config_text_line(text, hint.line).len <= size);
+	buf_clear(&out);
+	config_text_unify_lines(text, &out);
+	MUST(slice_find(buf_slice(&out), '\r') == out.len && out.len <= size);
 	buf_fini(&out);
 	try_expiry(text);
 	try_environment(text);

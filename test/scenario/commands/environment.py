@@ -61,6 +61,23 @@ def variables_override_the_file_and_text_stays_text():
 
 
 @test
+def quotes_and_line_ends_of_an_env_file_are_dropped():
+    env = variables(LMTP_DOMAINS='"a.example,b.example"\r', IDLE_TIMEOUT='""',
+                    DEFAULT_DOMAIN="'a.example'", MESSAGE_MAX='"3M"',
+                    SPECIAL_USE_SENT='"Sent", "Out"',
+                    SPECIAL_USE_JUNK="""'[ "Spam, old" ]'""")
+    with murder.Node(env) as node:
+        assert shown(node, "default_domain")[0] == "a.example"
+        assert shown(node, "special_use.sent")[0] == ["Sent", "Out"]
+        assert shown(node, "special_use.junk")[0] == ["Spam, old"]
+        node.user("jo")
+        with node.lmtp() as lmtp:
+            assert lmtp.deliver("a@example.net", ["jo@b.example"],
+                                murder.message(1))["jo@b.example"][0] == 250
+    assert "is not a domain" in problems(LMTP_DOMAINS='"a.example,b.example')
+
+
+@test
 def each_problem_names_its_variable():
     text = problems(MESSAGE_MAX="big", LISTEN_IMAPP="*:143", SMTP_USER="a",
                     LMTP_DOMAINS='["a"]; data = "/x"', LISTEN_POP3="*:110,oops",

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "io/net/addr.h"
+#include "server/core/settings/config_schema.h"
 
 /* One file, what was read from it, and what it was told. */
 struct file {
@@ -350,4 +351,103 @@ Test(config, a_value_that_lacks_quotes_or_brackets_is_found_in_its_line)
 		"lmtp.domains = a.org, b.org\n");
 	expect_problems("hostname = \"a\\r\\nb\";\n",
 			"1: hostname contains a control character\n");
+}
+
+Test(config, a_bare_cr_ends_a_line)
+{
+	expect_problems("# a comment\r\rhost_name = a;\r",
+			"3: unknown setting \"host_name\"; did you mean "
+			"hostname?\n");
+	expect_problems(
+		"# a comment\r\r\nhostname = a\rdata = b\n",
+		"3: data needs an absolute path: \"/...\", not \"b\"\n");
+}
+
+Test(config, an_open_comment_or_string_hides_no_settings)
+{
+	expect_problems("hostname = a;\n/* b\ndata = /c;\n",
+			"2: this comment is not closed, at: /* b\n");
+	expect_problems("hostname = a;\"\ndata = /c;\n",
+			"1: the closing quote is missing, at: hostname = "
+			"a;\"\n");
+}
+
+/* Whether the problems of a file with this one setting contain `words`. */
+static bool is_told(const char *key, const char *value, const char *words)
+{
+	struct buf text = { 0 };
+	struct buf problems = { 0 };
+	struct settings settings;
+	bool told;
+
+	buf_printf(&text, "%s = \"%s\";", key, value);
+	settings_init(&settings);
+	told = config_string_read("", buf_slice(&text), &settings, &problems) &&
+	       strstr(buf_cstr(&problems), words);
+	settings_fini(&settings);
+	buf_fini(&problems);
+	buf_fini(&text);
+	return told;
+}
+
+Test(config, no_text_takes_quotes_or_control_characters)
+{
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+
+		if ((row->type != CONFIG_TEXT && row->type != CONFIG_TEXTS &&
+		     row->type != CONFIG_DOMAINS && row->type != CONFIG_PATH) ||
+		    (row->from && strcmp(row->from, "any") == 0))
+			continue;
+		cr_expect(is_told(row->key, "/a\\r", "control"), "%s",
+			  row->key);
+		cr_expect(is_told(row->key, "'a'",
+				  row->type == CONFIG_PATH ? "absolute"
+							   : "quotes"),
+			  "%s", row->key);
+		/* It also fails if the row names a form that does not exist. */
+		cr_expect(!is_told(row->key, "/a", "quotes as"), "%s",
+			  row->key);
+	}
+}
+
+Test(config, a_text_needs_the_form_of_its_setting)
+{
+	static const char *const cases[][3] = {
+		/* the setting, what works, what cannot */
+		{ "lmtp.domains",
+		  "b\xc3\xbc"
+		  "cher.example",
+		  "a.example\\\"" },
+		{ "lmtp.domains", "[192.0.2.1]", "[a.example]" },
+		{ "default_domain", "my_lan", "a.example:25" },
+		{ "default_domain", "a.example",
+		  "a\xe2\x80\x93"
+		  "b.example" },
+		{ "hostname", "2001:db8::1", "https://a.example" },
+		{ "hostname", "a.example.", "a.example # b" },
+		{ "smtp.relay", "[::1]:25", "a.example,b.example:25" },
+		{ "smtp.relay", "/run/a b", " a.example:25" },
+		{ "cluster_address", "[fe80::1%eth0]:2005", "<n1>:2005" },
+		{ "jmap.url", "https://[::1]:8443", "https://a.example;" },
+		{ "account.password_url", "https://a/?b c", "https://a b/" },
+		{ "oauth.issuer", "urn:a", "https://a.example/ " },
+		{ "sieve.postmaster", "o'hara@a.example", "postmaster@" },
+		{ "sieve.notify_sender", "empty", "a@b.example'" },
+		{ "sieve.recipient_header", "X-Original-To", "X-Original-To:" },
+		{ "sieve.protected_headers", "To From", "To, From" },
+		{ "ldap.base", "dc=a, dc=b ", "a.example" },
+		{ "kerberos.domain_realms", "A.EXAMPLE",
+		  "A.EXAMPLE B.EXAMPLE" },
+		{ "smtp.user", "A\\\\b c", "jane " },
+		{ "autoconfig.name", "M\xc3\xbcller's", "M\xfcller" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const char *const *c = cases[i];
+
+		cr_expect(!is_told(c[0], c[1], " is not "), "%s", c[1]);
+		cr_expect(is_told(c[0], c[2], " is not "), "%s", c[2]);
+	}
+	cr_expect(!is_told("backup.url", "https://a:secret@b c/", "secret"));
 }

@@ -101,11 +101,11 @@ static void created(struct admin_call *call)
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
 	else
-		admin_ok(call, FIELDS("group", result.group, "uidvalidity",
-				      result.uidvalidity, "warning",
-				      has_empty_acl(call->node, result.id)
-					      ? no_rights
-					      : NULL));
+		admin_ok(call,
+			 FIELDS("group", result.group, "uidvalidity",
+				result.uidvalidity, "warning",
+				has_empty_acl(call->node, result.id) ? no_rights
+								     : NULL));
 }
 
 void admin_mailbox_create(struct admin_call *call)

@@ -38,7 +38,7 @@ struct lmtp_service {
 	struct deferral
 		*_Atomic fresh;    /* owned by the loop that swaps it out */
 	struct deferral *reported; /* the main loop's */
-	struct stranger *_Atomic fresh_stranger; /* owned like `fresh` */
+	struct stranger *_Atomic fresh_stranger;  /* owned like `fresh` */
 	struct stranger strangers[STRANGERS_MAX]; /* the main loop's */
 };
 

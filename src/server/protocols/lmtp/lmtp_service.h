@@ -16,7 +16,8 @@ io_listener_accept lmtp_service_accept;
 /* Whether the client is an MTA of the site. A refusal is kept for `status`. */
 bool lmtp_service_admits(struct server_loop *loop, const struct client *client);
 
-/* On the main loop: the clients that were refused lately, and still would be. */
+/* On the main loop: the clients that were refused lately, and still would be.
+ */
 void lmtp_service_describe_strangers(const struct node *node, struct buf *out);
 
 struct deliver_target;
