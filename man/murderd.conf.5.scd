@@ -1009,7 +1009,7 @@ See _docs/single-sign-on.md_.
 	receives the mail for that address. Default: no list; user _john_ receives
 	the mail for _john@_ any domain.
 
-	Delivery treats the Unicode and ASCII (_xn--_) forms of a domain as equal.
+	The Unicode and ASCII (_xn--_) forms of a domain are one domain.
 
 *lmtp.duplicate_window*
 	How long after a delivery an identical message counts as a retry and is not

@@ -9,7 +9,6 @@ src_lmtp_liblmtp_a_SOURCES = \
 	src/lmtp/envelope.h \
 	src/lmtp/bounce.c src/lmtp/bounce.h \
 	src/lmtp/identity.c src/lmtp/identity.h \
-	src/lmtp/idn.c src/lmtp/idn.h \
 	src/lmtp/session.c src/lmtp/session.h \
 	src/lmtp/session_auth.c \
 	src/lmtp/session_internal.h \

@@ -2,6 +2,7 @@
  * Whether a vacation reply is due (RFC 5230 sections 4.5 and 4.6, RFC 3834
  * section 2), and the key under which it is remembered.
  */
+#include "base/text/idn.h"
 #include "mail/lex.h"
 #include "sieve/run.h"
 #include "sieve/text.h"
@@ -143,9 +144,8 @@ static size_t own_length(struct sieve_run *run, struct sieve_slices own,
 			sieve_address_split(own.items[i], &own_domain);
 		struct slice detail;
 
-		if (own_domain.data == NULL
-			    ? !any_domain
-			    : !slice_eq_nocase(own_domain, domain))
+		if (own_domain.data == NULL ? !any_domain
+					    : !idn_eq(own_domain, domain))
 			continue;
 		/* Other separators are common in names that the site lacks. */
 		if (sieve_is_separator(run, '+'))

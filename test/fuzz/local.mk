@@ -374,7 +374,7 @@ test_fuzz_protocols_fuzz_list_match_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/formats/fuzz_idn
 test_fuzz_formats_fuzz_idn_SOURCES = test/fuzz/formats/fuzz_idn.c
-test_fuzz_formats_fuzz_idn_LDADD = $(LMTP_STACK)
+test_fuzz_formats_fuzz_idn_LDADD = $(BASE_STACK)
 test_fuzz_formats_fuzz_idn_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/protocols/fuzz_lmtp

@@ -7,6 +7,8 @@
 #include "base/text/letter_case.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/accounts/domain_form.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
@@ -33,9 +35,15 @@ static bool is_group(const struct acl_entry *entry)
 	return slice_has_prefix_nocase(entry->identifier, GROUP);
 }
 
-static void add_group_name(const struct acl_entry *entry, struct buf *out)
+static void add_group_name(struct store_txn *txn, const struct acl_entry *entry,
+			   struct buf *out)
 {
-	letter_case_fold(slice_from(entry->identifier, GROUP.len), out);
+	struct buf name = { 0 };
+
+	buf_add_slice(&name, slice_from(entry->identifier, GROUP.len));
+	domain_respell_name(txn, SLICE_NONE, &name);
+	letter_case_fold(buf_slice(&name), out);
+	buf_fini(&name);
 }
 
 bool access_names_groups(struct slice acl)
@@ -78,7 +86,7 @@ static bool is_member(const struct access *access,
 	struct buf name = { 0 };
 	bool member;
 
-	add_group_name(entry, &name);
+	add_group_name(access->txn, entry, &name);
 	member = !slice_has_prefix(typed, SLICE_LIT(" ")) &&
 		 is_in_group(access, &name);
 	buf_fini(&name);
@@ -203,7 +211,7 @@ bool access_is_group(struct store_txn *txn, struct slice identifier)
 
 	if (!is_group(&entry))
 		return false;
-	add_group_name(&entry, &name);
+	add_group_name(txn, &entry, &name);
 	exists = roster_exists(txn, ROSTER_GROUP, buf_slice(&name));
 	buf_fini(&name);
 	return exists;
@@ -305,6 +313,8 @@ void access_add_group_identifiers(const struct access *access, struct buf *out)
 		.arg = out,
 	};
 	struct buf identifier = { 0 };
+	struct buf text = { 0 };
+	struct user_name_forms forms;
 	struct directory_walk walk;
 	struct roster_entry entry;
 
@@ -313,11 +323,16 @@ void access_add_group_identifiers(const struct access *access, struct buf *out)
 		buf_clear(&identifier);
 		buf_add_slice(&identifier, GROUP);
 		buf_add_slice(&identifier, entry.name);
-		search.name = buf_slice(&identifier);
-		(void)spelling_search(access->txn, &search);
+		forms = user_name_forms(buf_slice(&identifier), SLICE_NONE,
+					&text);
+		for (size_t i = 0; i < forms.count; i++) {
+			search.name = forms.at[i];
+			(void)spelling_search(access->txn, &search);
+		}
 	}
 	directory_walk_end(&walk);
 	buf_fini(&identifier);
+	buf_fini(&text);
 }
 
 struct slice access_qualify(const struct access *access, struct slice acl,
@@ -338,7 +353,7 @@ struct slice access_qualify(const struct access *access, struct slice acl,
 				      SLICE_FMT(domain)));
 }
 
-bool access_crosses_border(const struct access *access, struct slice acl,
+static bool crosses_border(const struct access *access, struct slice acl,
 			   struct slice typed)
 {
 	struct slice stored = acl_identifier_resolve(access->txn, typed,
@@ -353,4 +368,17 @@ bool access_crosses_border(const struct access *access, struct slice acl,
 			return false;
 	return !domain_is_administered_by(access->txn, domain_of_user(stored),
 					  access->default_domain, access->user);
+}
+
+bool access_crosses_border(const struct access *access, struct slice acl,
+			   struct slice typed)
+{
+	struct buf name = { 0 };
+	bool crosses;
+
+	buf_add_slice(&name, typed);
+	domain_respell_name(access->txn, access->default_domain, &name);
+	crosses = crosses_border(access, acl, buf_slice(&name));
+	buf_fini(&name);
+	return crosses;
 }

@@ -3,6 +3,7 @@
  */
 #include "cluster/access/domains.h"
 
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
@@ -12,12 +13,18 @@
 bool domain_is_separate(struct store_txn *txn, struct slice domain)
 {
 	struct buf name = { 0 };
-	bool added;
+	struct idn_forms forms;
+	bool added = false;
 
 	if (domain.len == 0 || !directory_has_domains(txn))
 		return false;
-	letter_case_fold(domain, &name);
-	added = directory_domain_is_added(txn, buf_slice(&name));
+	idn_forms_init(&forms, domain);
+	for (size_t i = 0; !added && i < forms.count; i++) {
+		buf_clear(&name);
+		letter_case_fold(forms.at[i], &name);
+		added = directory_domain_is_added(txn, buf_slice(&name));
+	}
+	idn_forms_fini(&forms);
 	buf_fini(&name);
 	return added;
 }
@@ -36,8 +43,8 @@ static void note_found(void *arg, struct slice spelling)
 		use->with_guests || !guest_domain_is_marked(use->txn, spelling);
 }
 
-static bool is_in_use(struct store_txn *txn, struct slice domain,
-		      bool with_guests)
+static bool form_is_in_use(struct store_txn *txn, struct slice domain,
+			   bool with_guests)
 {
 	struct use use = { txn, with_guests, false };
 	struct buf name = { 0 };
@@ -57,6 +64,19 @@ static bool is_in_use(struct store_txn *txn, struct slice domain,
 	if (!use.found)
 		(void)spelling_search(txn, &search);
 	return use.found;
+}
+
+static bool is_in_use(struct store_txn *txn, struct slice domain,
+		      bool with_guests)
+{
+	struct idn_forms forms;
+	bool found = false;
+
+	idn_forms_init(&forms, domain);
+	for (size_t i = 0; !found && i < forms.count; i++)
+		found = form_is_in_use(txn, forms.at[i], with_guests);
+	idn_forms_fini(&forms);
+	return found;
 }
 
 bool domain_is_in_use(struct store_txn *txn, struct slice domain)

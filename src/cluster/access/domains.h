@@ -1,5 +1,7 @@
 /*
  * Questions about domains as they are typed or appear in names, in any case.
+ * Either form of an international domain counts, but not for administrators,
+ * who have the form that was added (domain_form.h).
  */
 #ifndef CLUSTER_ACCESS_DOMAINS_H
 #define CLUSTER_ACCESS_DOMAINS_H

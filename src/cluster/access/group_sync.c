@@ -37,7 +37,8 @@ void group_sync_qualify(const struct access *access, struct slice names,
 		name = slice_str(arena_printf(
 			&arena, ROSTER_GROUP_PREFIX "%.*s", SLICE_FMT(name)));
 		name = access_qualify(access, SLICE_NONE, name, &arena);
-		if (roster_name_prepare(ROSTER_GROUP, name, list, &why))
+		if (roster_name_resolve(access->txn, ROSTER_GROUP, name,
+					access->default_domain, list, &why))
 			roster_name_add_irregular(
 				slice_from(name, strlen(ROSTER_GROUP_PREFIX)),
 				list);

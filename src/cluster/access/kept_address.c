@@ -45,11 +45,12 @@ bool kept_address_find(struct store_txn *txn, struct slice name,
 		       struct roster_entry *entry_r)
 {
 	struct buf other = { 0 };
-	bool found =
-		find_keeper(txn, name, default_domain, entry_r) ||
-		(user_name_add_other_form(name, default_domain, &other) &&
-		 find_keeper(txn, buf_slice(&other), default_domain, entry_r));
+	struct user_name_forms forms =
+		user_name_forms(name, default_domain, &other);
+	bool found = false;
 
+	for (size_t i = 0; !found && i < forms.count; i++)
+		found = find_keeper(txn, forms.at[i], default_domain, entry_r);
 	buf_fini(&other);
 	return found;
 }

@@ -3,6 +3,7 @@
  */
 #include "cluster/access/permit.h"
 
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "cluster/access/access.h"
 #include "cluster/access/domains.h"
@@ -195,7 +196,7 @@ static bool holds_domain(struct store_txn *txn, const struct actor *actor,
 	/* The names of the default domain also apply in other domains. */
 	if (actor->domain.len > 0 &&
 	    (!letter_case_eq(domain, actor->domain) ||
-	     letter_case_eq(domain, actor->site.default_domain)))
+	     idn_eq(domain, actor->site.default_domain)))
 		return false;
 	if (actor->kind == ACTOR_TOKEN)
 		return true;

@@ -6,6 +6,7 @@
 #include "base/text/letter_case.h"
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/accounts/user_lookup.h"
 
@@ -86,6 +87,24 @@ enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
 	return err;
 }
 
+enum err roster_name_resolve(struct store_txn *txn, enum roster_kind kind,
+			     struct slice typed, struct slice default_domain,
+			     struct buf *out, struct buf *why)
+{
+	struct buf name = { 0 };
+	enum err err;
+
+	if (unicode_nfkc(typed, &name))
+		buf_add_slice(&name, typed);
+	else if (kind == ROSTER_DOMAIN)
+		domain_respell(txn, default_domain, &name);
+	else
+		domain_respell_name(txn, default_domain, &name);
+	err = roster_name_prepare(kind, buf_slice(&name), out, why);
+	buf_fini(&name);
+	return err;
+}
+
 /* NFKC turns all other spaces into U+0020. */
 static bool is_normal_space(uint32_t c)
 {
@@ -145,10 +164,12 @@ bool roster_name_hides_alias(struct store_txn *txn, struct slice name,
 			     struct slice default_domain, struct slice user)
 {
 	struct buf other = { 0 };
-	bool hides = alias_has_other(txn, name, user) ||
-		     (user_name_add_other_form(name, default_domain, &other) &&
-		      alias_has_other(txn, buf_slice(&other), user));
+	struct user_name_forms forms =
+		user_name_forms(name, default_domain, &other);
+	bool hides = false;
 
+	for (size_t i = 0; !hides && i < forms.count; i++)
+		hides = alias_has_other(txn, forms.at[i], user);
 	buf_fini(&other);
 	return hides;
 }

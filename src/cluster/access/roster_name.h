@@ -14,6 +14,12 @@
 must_use enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
 				      struct buf *out, struct buf *why);
 
+/* The same, with the stored form of its domain (domain_form.h). */
+must_use enum err roster_name_resolve(struct store_txn *txn,
+				      enum roster_kind kind, struct slice typed,
+				      struct slice default_domain,
+				      struct buf *out, struct buf *why);
+
 /*
  * Appends the stored form of an LDAP group that roster_name_prepare refuses: a
  * space, then the start of its visible characters. No valid name has this form,

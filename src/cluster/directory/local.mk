@@ -48,6 +48,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/accounts/roster.h \
 	src/cluster/directory/accounts/scripts.c \
 	src/cluster/directory/accounts/scripts.h \
+	src/cluster/directory/accounts/domain_form.c \
+	src/cluster/directory/accounts/domain_form.h \
 	src/cluster/directory/accounts/spelling.c \
 	src/cluster/directory/accounts/spelling.h \
 	src/cluster/directory/accounts/uidls.c \

@@ -15,9 +15,9 @@
 struct slice user_names_default_domain(const struct settings *settings);
 
 /*
- * The user that a typed name means, in any case and with or without the default
- * domain. Go on with `user_r->name`, the stored spelling, which lives as long
- * as the transaction.
+ * The user that a typed name means, in any case, with or without the default
+ * domain, and with either form of an international one. Go on with
+ * `user_r->name`, the stored spelling, which lives as long as the transaction.
  */
 bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
 			struct slice typed, struct directory_user *user_r);

@@ -8,6 +8,9 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/text/idn.h"
+#include "cluster/directory/accounts/domain_form.h"
+#include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "node/settings/bootstrap_settings.h"
 #include "node/settings/user_names.h"
@@ -96,6 +99,23 @@ static void tick(struct timer *timer)
 	call->tick(call);
 }
 
+/* The argument "domain" selects from a list, or is a token's scope. */
+static void respell_domain(struct admin_call *call)
+{
+	struct slice typed = admin_text_or_none(call, "domain");
+	struct store_txn *txn;
+	struct buf *domain;
+
+	if (idn_is_plain(typed) || !node_read_begin(call->node, 0, &txn))
+		return;
+	domain = admin_buf(call);
+	buf_add_slice(domain, typed);
+	domain_respell(txn, user_names_default_domain(call->node->settings),
+		       domain);
+	store_end(&txn);
+	field_set(call->args, "domain", buf_slice(domain));
+}
+
 /* Does what the flags of the row ask for, and then runs the handler. */
 static void dispatch(struct admin_call *call)
 {
@@ -107,6 +127,7 @@ static void dispatch(struct admin_call *call)
 
 	if ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name))
 		return;
+	respell_domain(call);
 	if (command->flags & ADMIN_MAILBOX_NAMES)
 		admin_folder_resolve(call, handler);
 	else if (command->flags & ADMIN_USER)

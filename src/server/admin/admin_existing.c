@@ -96,8 +96,8 @@ static bool has_user(struct admin_call *call)
 	struct buf *stored = admin_buf(call);
 	struct directory_user user;
 
-	return !admin_user_name_prepare(admin_name(call), stored,
-					admin_buf(call)) &&
+	return !admin_user_name_prepare(call, call->txn, admin_name(call),
+					stored, admin_buf(call)) &&
 	       find_user(call, buf_slice(stored), &user);
 }
 
@@ -116,8 +116,10 @@ static bool has_domain(struct admin_call *call)
 {
 	struct buf *name = admin_buf(call);
 
-	return !roster_name_prepare(ROSTER_DOMAIN, admin_name(call), name,
-				    admin_buf(call)) &&
+	return !roster_name_resolve(
+		       call->txn, ROSTER_DOMAIN, admin_name(call),
+		       user_names_default_domain(call->node->settings), name,
+		       admin_buf(call)) &&
 	       directory_domain_is_added(call->txn, buf_slice(name));
 }
 

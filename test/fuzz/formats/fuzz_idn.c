@@ -4,7 +4,7 @@
  */
 #include "base/panic.h"
 #include "base/text/unicode.h"
-#include "lmtp/idn.h"
+#include "base/text/idn.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

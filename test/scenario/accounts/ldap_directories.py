@@ -82,6 +82,14 @@ def a_large_group_gets_its_mail_once_or_refuses_it() -> None:
 
 
 @test
+def an_address_is_found_in_either_form_of_its_domain() -> None:
+    with Directory() as ldap, node_for(ldap) as node:
+        ldap.person("brown", "kim@xn--bcher-kva.example")
+        assert deliver(node, 1, "kim@bücher.example") == [250]
+        assert counts(node, "brown") == [1]
+
+
+@test
 def without_a_preset_a_name_wins_in_the_main_domain() -> None:
     with Directory() as ldap, node_for(ldap, **NO_PRESET) as node:
         ldap.person("john")

@@ -14,6 +14,7 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_err.c \
 	test/unit/base/test_fault.c \
 	test/unit/base/test_json.c \
+	test/unit/base/test_idn.c \
 	test/unit/base/test_letter_case.c \
 	test/unit/base/test_list.c \
 	test/unit/base/test_literal.c \

@@ -4,8 +4,10 @@
  */
 #include "cluster/directory/accounts/user_lookup.h"
 
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/accounts/spelling.h"
 
@@ -18,45 +20,103 @@ static struct slice local_part(struct slice name)
 	return local;
 }
 
-static struct slice without_default(struct slice name,
-				    struct slice default_domain)
+static struct slice domain_part(struct slice name)
 {
 	struct slice local;
 	struct slice domain;
 
 	names_split_user(name, &local, &domain);
-	if (domain.len > 0 && letter_case_eq(domain, default_domain) &&
-	    slice_find(local, '@') == local.len)
-		return local;
+	return domain;
+}
+
+static bool has_at(struct slice name)
+{
+	return slice_find(name, '@') < name.len;
+}
+
+static struct slice without_default(struct slice name,
+				    struct slice default_domain)
+{
+	struct slice domain = domain_part(name);
+
+	if (domain.len > 0 && idn_eq(domain, default_domain) &&
+	    !has_at(local_part(name)))
+		return local_part(name);
 	return name;
 }
 
 bool user_names_are_alike(struct slice a, struct slice b,
 			  struct slice default_domain)
 {
-	return letter_case_eq(without_default(a, default_domain),
-			      without_default(b, default_domain));
+	a = without_default(a, default_domain);
+	b = without_default(b, default_domain);
+	return has_at(a) == has_at(b) &&
+	       letter_case_eq(local_part(a), local_part(b)) &&
+	       idn_eq(domain_part(a), domain_part(b));
 }
 
 void user_name_add_key(struct slice name, struct slice default_domain,
 		       struct buf *out)
 {
-	letter_case_fold(without_default(name, default_domain), out);
+	struct slice domain;
+
+	name = without_default(name, default_domain);
+	domain = domain_part(name);
+	letter_case_fold(slice_first(name, name.len - domain.len), out);
+	idn_add_key(domain, out);
 }
 
-bool user_name_add_other_form(struct slice name, struct slice default_domain,
-			      struct buf *out)
+bool user_names_differ_in_form(struct slice a, struct slice b,
+			       struct slice default_domain)
 {
-	struct slice bare = without_default(name, default_domain);
+	return !letter_case_eq(has_at(a) ? domain_part(a) : default_domain,
+			       has_at(b) ? domain_part(b) : default_domain);
+}
 
-	if (default_domain.len == 0 || slice_find(bare, '@') < bare.len)
-		return false;
-	buf_add_slice(out, bare);
-	if (bare.len == name.len) {
-		buf_add_octet(out, '@');
-		buf_add_slice(out, default_domain);
+/* Each is followed by a 0 byte. */
+static void add_form(struct user_name_forms *forms, struct buf *text,
+		     struct slice local, struct slice domain)
+{
+	size_t start = text->len;
+
+	buf_add_slice(text, local);
+	if (domain.len > 0)
+		buf_add_octet(text, '@');
+	buf_add_slice(text, domain);
+	forms->at[forms->count++].len = text->len - start;
+	buf_add_octet(text, 0);
+}
+
+struct user_name_forms user_name_forms(struct slice name,
+				       struct slice default_domain,
+				       struct buf *text)
+{
+	struct user_name_forms forms = { .at = { name }, .count = 1 };
+	struct slice domain = has_at(name) ? domain_part(name) : default_domain;
+	struct slice local = local_part(name);
+	bool lacks_bare = has_at(name) && !has_at(local);
+	struct idn_forms domains;
+	size_t start = 0;
+
+	buf_clear(text);
+	if (domain.len == 0)
+		return forms;
+	idn_forms_init(&domains, domain);
+	for (size_t i = 0; i < domains.count; i++) {
+		if (i > 0 || !has_at(name))
+			add_form(&forms, text, local, domains.at[i]);
+		if (lacks_bare &&
+		    letter_case_eq(domains.at[i], default_domain)) {
+			add_form(&forms, text, local, SLICE_NONE);
+			lacks_bare = false;
+		}
 	}
-	return true;
+	idn_forms_fini(&domains);
+	for (size_t i = 1; i < forms.count; i++) {
+		forms.at[i] = slice_of(text->data + start, forms.at[i].len);
+		start += forms.at[i].len + 1;
+	}
+	return forms;
 }
 
 /* ---- users ---- */
@@ -136,19 +196,19 @@ bool directory_user_resolve(struct store_txn *txn, struct slice typed,
 			    struct slice default_domain,
 			    struct directory_user *user_r)
 {
+	struct user_name_forms forms = { .count = 0 };
 	struct buf name = { 0 };
 	struct buf other = { 0 };
-	bool found;
+	bool found = false;
 
 	if (find_stored(txn, typed, user_r))
 		return true;
 	/* Stored names went through SASLprep, which leaves them in NFKC. */
-	found = typed.len <= STORE_KEY_MAX &&
-		unicode_nfkc(typed, &name) == ERR_NONE &&
-		(find_in_any_case(txn, buf_slice(&name), user_r) ||
-		 (user_name_add_other_form(buf_slice(&name), default_domain,
-					   &other) &&
-		  find_in_any_case(txn, buf_slice(&other), user_r)));
+	if (typed.len <= STORE_KEY_MAX && !unicode_nfkc(typed, &name))
+		forms = user_name_forms(buf_slice(&name), default_domain,
+					&other);
+	for (size_t i = 0; !found && i < forms.count; i++)
+		found = find_in_any_case(txn, forms.at[i], user_r);
 	buf_fini(&name);
 	buf_fini(&other);
 	return found;
@@ -221,18 +281,37 @@ static void resolve_shared(struct store_txn *txn, struct slice name,
 	*out = tree.found;
 }
 
+static void respell_domain(struct store_txn *txn, struct slice default_domain,
+			   struct buf *name)
+{
+	struct slice domain = names_domain(buf_slice(name));
+	struct buf respelled = { 0 };
+
+	if (idn_is_plain(domain))
+		return;
+	buf_add_slice(&respelled, domain);
+	domain_respell(txn, default_domain, &respelled);
+	buf_add_slice(&respelled, slice_from(buf_slice(name), domain.len));
+	buf_fini(name);
+	*name = respelled;
+}
+
 void directory_mailbox_resolve(struct store_txn *txn,
 			       struct slice default_domain, struct buf *name)
 {
-	struct slice typed = buf_slice(name);
 	struct directory_mailbox mailbox;
 	struct directory_user user;
 	struct buf owner = { 0 };
 	struct buf stored = { 0 };
+	struct slice typed;
+	bool is_personal;
 
-	if (directory_mailbox_find(txn, typed, &mailbox))
+	if (directory_mailbox_find(txn, buf_slice(name), &mailbox))
 		return;
-	if (!names_add_owner(typed, &owner)) {
+	is_personal = names_add_owner(buf_slice(name), &owner);
+	respell_domain(txn, default_domain, name);
+	typed = buf_slice(name);
+	if (!is_personal) {
 		resolve_shared(txn, typed, default_domain, &stored);
 	} else if (directory_user_resolve(txn, buf_slice(&owner),
 					  default_domain, &user)) {

@@ -11,6 +11,7 @@
 #ifndef CLUSTER_USER_LOOKUP_H
 #define CLUSTER_USER_LOOKUP_H
 
+#include "base/text/idn.h"
 #include "cluster/directory/directory.h"
 
 /*
@@ -20,7 +21,8 @@
  *   1. the exact spelling;
  *   2. the name in any case: of several, one with the typed local part, else
  *      the one in lower case, else the oldest;
- *   3. by the same rules, `john` for `john@<default domain>` and the reverse.
+ *   3. by the same rules, `john` for `john@<default domain>` and the reverse;
+ *   4. by the same rules, the name with the other form of its domain (idn.h).
  */
 bool directory_user_resolve(struct store_txn *txn, struct slice typed,
 			    struct slice default_domain,
@@ -33,7 +35,7 @@ bool directory_user_find_twin(struct store_txn *txn, struct slice stored,
 /* Does a user exist whose name equals `name` but for the case of ASCII? */
 bool directory_user_has_twin(struct store_txn *txn, struct slice name);
 
-/* Do the names differ only in case or by the default domain? Pure. */
+/* Do the names differ only in what the resolver folds? Pure. */
 bool user_names_are_alike(struct slice a, struct slice b,
 			  struct slice default_domain);
 
@@ -41,15 +43,30 @@ bool user_names_are_alike(struct slice a, struct slice b,
 void user_name_add_key(struct slice name, struct slice default_domain,
 		       struct buf *out);
 
-/* Appends the name with the default domain added or removed; false: neither. */
-bool user_name_add_other_form(struct slice name, struct slice default_domain,
-			      struct buf *out);
+/* Of names that are alike: do they have different forms of the domain? Pure. */
+bool user_names_differ_in_form(struct slice a, struct slice b,
+			       struct slice default_domain);
+
+struct user_name_forms {
+	struct slice at[IDN_FORMS_MAX + 1];
+	size_t count;
+};
+
+/*
+ * `name` and the names that are alike by more than case, in the resolver's
+ * order: for a lookup in something other than the table of users. All but the
+ * first are in `text`, which is replaced, and are followed by a 0 byte. Pure.
+ */
+struct user_name_forms user_name_forms(struct slice name,
+				       struct slice default_domain,
+				       struct buf *text);
 
 /*
  * Replaces the owner in the internal mailbox name `name`, or the domain of a
  * shared one, by the stored spelling: `user.JOHN.Sent` becomes
  * `user.john.Sent`. The mailbox need not exist. A name without such a user or
- * tree is left as it is. The limits are not checked.
+ * tree only gets the stored form of its domain (domain_form.h). The limits are
+ * not checked.
  */
 void directory_mailbox_resolve(struct store_txn *txn,
 			       struct slice default_domain, struct buf *name);

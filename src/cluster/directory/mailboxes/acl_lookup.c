@@ -6,6 +6,7 @@
 #include "cluster/directory/mailboxes/acl_lookup.h"
 
 #include "base/text/printable.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/accounts/spelling.h"
@@ -114,15 +115,15 @@ size_t acl_other_spellings(struct store_txn *txn, struct slice user,
 	struct collection c = { user, arena, spellings_r, 0 };
 	struct spelling_search search = {
 		.table = DIRECTORY_TABLE_BY_ACL,
-		.name = user,
 		.found = collect,
 		.arg = &c,
 	};
 	struct buf other = { 0 };
+	struct user_name_forms forms =
+		user_name_forms(user, default_domain, &other);
 
-	(void)spelling_search(txn, &search);
-	if (user_name_add_other_form(user, default_domain, &other)) {
-		search.name = buf_slice(&other);
+	for (size_t i = 0; i < forms.count; i++) {
+		search.name = forms.at[i];
 		(void)spelling_search(txn, &search);
 	}
 	buf_fini(&other);
@@ -209,6 +210,18 @@ static void merge_aliases(struct store_txn *txn, struct slice acl,
 	first->change = ACL_REPLACE;
 }
 
+static struct slice respelled(struct store_txn *txn, struct slice typed,
+			      struct slice default_domain, struct arena *arena)
+{
+	struct buf name = { 0 };
+
+	buf_add_slice(&name, typed);
+	domain_respell_name(txn, default_domain, &name);
+	typed = arena_slice(arena, buf_slice(&name));
+	buf_fini(&name);
+	return typed;
+}
+
 enum err acl_edit_plan(struct store_txn *txn, struct slice acl,
 		       const struct directory_set_acl *typed,
 		       struct slice default_domain, struct arena *arena,
@@ -221,7 +234,8 @@ enum err acl_edit_plan(struct store_txn *txn, struct slice acl,
 	if (identifier.len == 0) {
 		enum err err = ERR_NONE;
 
-		identifier = typed->entry.identifier;
+		identifier = respelled(txn, typed->entry.identifier,
+				       default_domain, arena);
 		buf_add_str(why, "the identifier ");
 		if (!directory_user_find(txn, identifier, &user))
 			err = name_rules_identifier(identifier, why);

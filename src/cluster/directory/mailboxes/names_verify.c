@@ -4,8 +4,14 @@
  */
 #include "cluster/directory/mailboxes/names_verify.h"
 
+#include "base/slice_set.h"
+#include "base/text/idn.h"
+#include "base/text/letter_case.h"
 #include "base/text/printable.h"
+#include "cluster/directory/accounts/domain_form.h"
+#include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/directory_row.h"
+#include "cluster/directory/mailboxes/domain_overlap.h"
 #include "raft/apply/findings.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/accounts/spelling.h"
@@ -17,6 +23,7 @@ struct checking {
 	struct slice default_domain;
 	struct slice user; /* whose twins are searched */
 	const char *difference;
+	struct slice_set domains; /* the international ones so far */
 	struct buf why;
 };
 
@@ -33,15 +40,83 @@ static void report_pair(void *arg, struct slice other)
 			     c->difference);
 }
 
+static bool has_users_without_domain(struct store_txn *txn)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	bool found;
+
+	directory_mailbox_walk(&walk, txn, SLICE_LIT("user."), SLICE_NONE);
+	found = directory_subtree_next(&walk, &mailbox);
+	directory_walk_end(&walk);
+	return found;
+}
+
+static void compare_forms(struct checking *c, struct slice domain,
+			  struct slice other)
+{
+	if (domain_form_is_stored(c->txn, other))
+		findings_add(&c->findings,
+			     "domains \"%.*s\" and \"%.*s\" are two forms of "
+			     "one, and stay apart; move the users, aliases, "
+			     "groups and folders to one form, and remove the "
+			     "other",
+			     SLICE_FMT(domain), SLICE_FMT(other));
+	else if (letter_case_eq(other, c->default_domain) &&
+		 has_users_without_domain(c->txn))
+		findings_add(&c->findings,
+			     "domain \"%.*s\" stays apart from the users "
+			     "without a domain; write default_domain in this "
+			     "form, not as \"%.*s\"",
+			     SLICE_FMT(domain), SLICE_FMT(other));
+}
+
+static void check_domain(struct checking *c, struct slice domain)
+{
+	struct idn_forms forms;
+
+	if (idn_is_plain(domain))
+		return;
+	buf_clear(&c->why);
+	idn_add_key(domain, &c->why);
+	if (!slice_set_add(&c->domains, buf_slice(&c->why)))
+		return;
+	idn_forms_init(&forms, domain);
+	for (size_t i = 1; i < forms.count; i++)
+		compare_forms(c, domain, forms.at[i]);
+	idn_forms_fini(&forms);
+}
+
+static void check_rosters(struct checking *c)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct slice domain;
+
+	directory_domain_walk(&walk, c->txn, SLICE_NONE);
+	while (directory_domain_next(&walk, &domain))
+		check_domain(c, domain);
+	directory_walk_end(&walk);
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_GROUP; kind++) {
+		roster_walk(&walk, c->txn, (enum roster_kind)kind, NULL);
+		while (roster_next(&walk, &entry)) {
+			names_split_user(entry.name, &entry.name, &domain);
+			check_domain(c, domain);
+		}
+		directory_walk_end(&walk);
+	}
+}
+
 static void check_user(struct checking *c, struct slice user)
 {
 	struct spelling_search search = {
 		.table = DIRECTORY_TABLE_USER,
-		.name = user,
 		.found = report_pair,
 		.arg = c,
 	};
 	struct buf other = { 0 };
+	struct user_name_forms forms =
+		user_name_forms(user, c->default_domain, &other);
 
 	buf_clear(&c->why);
 	if (name_rules_user(user, &c->why))
@@ -50,11 +125,14 @@ static void check_user(struct checking *c, struct slice user)
 			     "another user and remove this one",
 			     SLICE_FMT(user), buf_cstr(&c->why));
 	c->user = user;
-	c->difference = "in case";
-	(void)spelling_search(c->txn, &search);
-	if (user_name_add_other_form(user, c->default_domain, &other)) {
-		c->difference = "by the default domain";
-		search.name = buf_slice(&other);
+	for (size_t i = 0; i < forms.count; i++) {
+		search.name = forms.at[i];
+		if (user_names_differ_in_form(user, search.name,
+					      c->default_domain))
+			c->difference = "by the form of the domain";
+		else
+			c->difference =
+				i > 0 ? "by the default domain" : "in case";
 		(void)spelling_search(c->txn, &search);
 	}
 	buf_fini(&other);
@@ -86,6 +164,7 @@ static void check_mailbox(struct checking *c,
 	struct slice acl = mailbox->acl;
 	struct acl_entry entry;
 
+	check_domain(c, names_domain(mailbox->name));
 	buf_clear(&c->why);
 	if (printable_add_fault(mailbox->name, &c->why))
 		findings_add(&c->findings,
@@ -116,6 +195,8 @@ uint64_t names_verify(struct store_txn *txn, struct slice default_domain,
 		if (mailbox.group != 0)
 			check_mailbox(&c, &mailbox);
 	directory_walk_end(&walk);
+	check_rosters(&c);
+	slice_set_fini(&c.domains);
 	buf_fini(&c.why);
 	buf_fini(&c.findings.text);
 	return c.findings.count;

@@ -1,7 +1,8 @@
 /*
  * Reports stored names that work but could not be made today: users that differ
- * only in case or by the default domain, reserved user names, and names that
- * break name_rules.h. Earlier releases allowed them, so they are no damage.
+ * only in what user_lookup.h folds, a domain in both of its forms, reserved
+ * user names, and names that break name_rules.h. Earlier releases allowed them,
+ * so they are no damage.
  */
 #ifndef CLUSTER_NAMES_VERIFY_H
 #define CLUSTER_NAMES_VERIFY_H

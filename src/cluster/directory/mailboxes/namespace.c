@@ -8,6 +8,7 @@
  */
 #include "cluster/directory/mailboxes/namespace.h"
 
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
 #include "cluster/directory/mailboxes/names.h"
@@ -205,7 +206,7 @@ static enum err cut_owner(const struct namespace_view *ns, struct slice *rest,
 			return ERR_INVALID;
 	} else if (level.len > 0) {
 		if (slice_find(level, '@') < level.len ||
-		    (domain.len > 0 && !letter_case_eq(domain, level)))
+		    (domain.len > 0 && !idn_eq(domain, level)))
 			return ERR_INVALID;
 		domain = level;
 	}

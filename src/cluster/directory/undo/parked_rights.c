@@ -3,6 +3,7 @@
  * mailbox is deleted, an entry is therefore "parked": stored by the two ids. It
  * returns when both are back, and goes when the mailbox is purged.
  */
+#include "base/text/idn.h"
 #include "base/text/unicode.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -101,8 +102,8 @@ static bool means_removed(struct store_txn *txn, struct slice identifier,
 	domain = one.len > 0 ? one : other;
 	if (default_domain)
 		domain = *default_domain;
-	return slice_eq_nocase(one.len > 0 ? one : domain,
-			       other.len > 0 ? other : domain);
+	return idn_eq(one.len > 0 ? one : domain,
+		      other.len > 0 ? other : domain);
 }
 
 void undo_add_lasting_acl(struct store_txn *txn, struct slice acl,

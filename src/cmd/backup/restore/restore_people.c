@@ -2,7 +2,7 @@
  * From the users of a snapshot to those of today. The daemon is asked once for
  * each user that the restore meets.
  */
-#include "base/text/letter_case.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "cmd/backup/restore/restore.h"
 
 #define MARK_CLUSTER_DIGITS 16
@@ -11,14 +11,10 @@
 static const char *spelling_key(const struct restore *restore,
 				struct slice name, struct buf *key)
 {
-	struct slice domain = name;
-	struct slice local = slice_cut(&domain, '@');
-
-	if (letter_case_eq(domain, slice_str(field_string(restore->info,
-							  "default_domain"))))
-		name = local;
 	buf_clear(key);
-	letter_case_fold(name, key);
+	user_name_add_key(
+		name, slice_str(field_string(restore->info, "default_domain")),
+		key);
 	return buf_cstr(key);
 }
 

@@ -29,12 +29,14 @@ static void add_unrecorded(const struct settings *settings,
 	struct slice domain = user_names_default_domain(settings);
 	struct buf lower = { 0 };
 	struct buf other = { 0 };
+	struct user_name_forms forms;
+	bool found = try_name(txn, typed, user);
 
 	letter_case_fold(typed, &lower);
-	if (!try_name(txn, typed, user) &&
-	    !try_name(txn, buf_slice(&lower), user) &&
-	    !(user_name_add_other_form(buf_slice(&lower), domain, &other) &&
-	      try_name(txn, buf_slice(&other), user)))
+	forms = user_name_forms(buf_slice(&lower), domain, &other);
+	for (size_t i = 0; !found && i < forms.count; i++)
+		found = try_name(txn, forms.at[i], user);
+	if (!found)
 		buf_add_slice(user, typed);
 	buf_fini(&lower);
 	buf_fini(&other);
@@ -62,10 +64,11 @@ bool foreign_route_migrated(const struct settings *settings,
 {
 	struct slice domain = user_names_default_domain(settings);
 	struct buf other = { 0 };
-	bool found = try_migrated(txn, backend, typed, user_r) ||
-		     (user_name_add_other_form(typed, domain, &other) &&
-		      try_migrated(txn, backend, buf_slice(&other), user_r));
+	struct user_name_forms forms = user_name_forms(typed, domain, &other);
+	bool found = false;
 
+	for (size_t i = 0; !found && i < forms.count; i++)
+		found = try_migrated(txn, backend, forms.at[i], user_r);
 	buf_fini(&other);
 	return found;
 }

@@ -14,6 +14,7 @@
 #include "cluster/access/group_sync.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/accounts/guest.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/quota.h"
@@ -156,8 +157,7 @@ static bool is_guest(const struct update *update, struct store_txn *txn,
 static bool plan_create(struct update *update, struct store_txn *txn,
 			const struct external_user *user)
 {
-	const struct directory_user_add add = {
-		.name = user->name,
+	struct directory_user_add add = {
 		.enabled = true,
 		.folders = node_new_folders(node_of(update)),
 	};
@@ -165,12 +165,19 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 	struct buf stored = { 0 };
 	enum directory_home home = foreign_route_user(
 		node_of(update)->settings, txn, user->name, &stored, &backend);
+	bool creates;
 
-	buf_fini(&stored);
+	buf_clear(&stored);
+	buf_add_slice(&stored, user->name);
+	domain_respell_name(txn, default_domain(update), &stored);
+	add.name = buf_slice(&stored);
 	update->kind = is_guest(update, txn, user->name) ? DIRECTORY_GUEST_ADD
 							 : DIRECTORY_USER_ADD;
-	return home == DIRECTORY_HOME_NONE && may_create(update, txn, user) &&
-	       !directory_user_add_encode(&add, update->command);
+	creates = home == DIRECTORY_HOME_NONE &&
+		  may_create(update, txn, user) &&
+		  !directory_user_add_encode(&add, update->command);
+	buf_fini(&stored);
+	return creates;
 }
 
 static bool plan_identity(struct update *update, struct store_txn *txn,

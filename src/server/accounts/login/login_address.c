@@ -5,6 +5,7 @@
 #include "server/accounts/login/login_address.h"
 
 #include "base/template/ldap_filter.h"
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "base/panic.h"
 #include "cluster/access/actor.h"
@@ -13,7 +14,6 @@
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/user_lookup.h"
-#include "lmtp/idn.h"
 #include "node/core/node.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
@@ -79,7 +79,7 @@ static bool needs_records(const struct settings *settings,
 		!directory_has_own_password(txn, &found->user)) ||
 	       found->detail.len > 0 ||
 	       (domain.len > 0 && !has_domain(name_of(found)) &&
-		!letter_case_eq(domain, user_names_default_domain(settings)));
+		!idn_eq(domain, user_names_default_domain(settings)));
 }
 
 bool login_address_needs_records(const struct settings *settings,
@@ -194,17 +194,18 @@ static void add_name(struct making *m, struct slice text,
 	buf_fini(&prepared);
 }
 
-/* As in the directory, both forms of an internationalized domain count. */
-static void add_other_domain(struct making *m, struct slice local)
+/* A source may have the domain in its other form. */
+static void add_qualified(struct making *m, struct slice qualified,
+			  enum external_match match)
 {
-	struct buf name = { 0 };
+	struct buf text = { 0 };
+	struct user_name_forms forms =
+		user_name_forms(qualified, SLICE_NONE, &text);
 
-	buf_printf(&name, "%.*s@", SLICE_FMT(local));
-	if (source_settings_find_users(m->settings) &&
-	    idn_add_other_form(m->domain, &name))
-		add_name(m, arena_slice(m->arena, buf_slice(&name)),
-			 EXTERNAL_LOGIN_ADDRESS);
-	buf_fini(&name);
+	add_name(m, qualified, match);
+	if (forms.count > 1)
+		add_name(m, arena_slice(m->arena, forms.at[1]), match);
+	buf_fini(&text);
 }
 
 /* For the first `len` bytes of the local part. */
@@ -223,19 +224,18 @@ static void add_names(struct making *m, size_t len, bool is_account)
 	}
 	qualified = slice_str(arena_printf(
 		m->arena, "%.*s@%.*s", SLICE_FMT(local), SLICE_FMT(m->domain)));
-	add_name(m, qualified, EXTERNAL_LOGIN_ADDRESS);
-	add_other_domain(m, local);
+	add_qualified(m, qualified, EXTERNAL_LOGIN_ADDRESS);
 	if (is_account) {
 		add_name(m, m->made->account, EXTERNAL_ACCOUNT);
 	} else {
-		add_name(m, qualified, EXTERNAL_NAME);
+		add_qualified(m, qualified, EXTERNAL_NAME);
 		if (recipient_accepts_domain(m->settings, m->txn, m->domain) ||
 		    user_names_are_alike(
 			    local, qualified,
 			    user_names_default_domain(m->settings)))
 			add_name(m, local, EXTERNAL_NAME);
 	}
-	add_name(m, qualified, EXTERNAL_ADDRESS);
+	add_qualified(m, qualified, EXTERNAL_ADDRESS);
 }
 
 static void add_names_longer_than(struct making *m, size_t shortest)
@@ -252,17 +252,16 @@ static void add_names_longer_than(struct making *m, size_t shortest)
 		add_names(m, cuts[--count], false);
 }
 
-/* The source may spell the account with or without the default domain. */
+/* The source may spell the account in any of its forms. */
 static void add_account_forms(struct making *m)
 {
 	struct buf other = { 0 };
+	struct user_name_forms forms =
+		user_name_forms(m->made->account,
+				user_names_default_domain(m->settings), &other);
 
-	if (m->domain.len == 0)
-		add_name(m, m->made->account, EXTERNAL_ACCOUNT);
-	if (user_name_add_other_form(m->made->account,
-				     user_names_default_domain(m->settings),
-				     &other))
-		add_name(m, arena_slice(m->arena, buf_slice(&other)),
+	for (size_t i = m->domain.len == 0 ? 0 : 1; i < forms.count; i++)
+		add_name(m, arena_slice(m->arena, forms.at[i]),
 			 EXTERNAL_ACCOUNT);
 	buf_fini(&other);
 }
@@ -341,7 +340,7 @@ bool login_address_is_accounts(const struct settings *settings,
 					 user_names_default_domain(settings)))
 			return answer->count == 1;
 	/* An account without an entry has the same claim as one with it. */
-	return letter_case_eq(address->account, name->text) ||
+	return user_names_are_alike(address->account, name->text, SLICE_NONE) ||
 	       (name->match == EXTERNAL_ADDRESS && address->question.name_wins);
 }
 
@@ -355,7 +354,7 @@ unsigned login_address_depends_on(struct store_txn *txn, struct slice address,
 	names_split_user(name, &local[1], &domain[1]);
 	if (!letter_case_eq(local[0], local[1]))
 		return CONFIG_BOUNCES;
-	if (letter_case_eq(domain[0], domain[1]))
+	if (idn_eq(domain[0], domain[1]))
 		return 0;
 	if (domain[1].len > 0)
 		return CONFIG_BOUNCES;

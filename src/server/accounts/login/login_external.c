@@ -238,13 +238,13 @@ void login_external_names(const struct settings *settings, struct slice name,
 			  enum external_match match, struct buf *other,
 			  struct external_question *question)
 {
-	question->names[0] = (struct external_name){ name, match };
-	question->count = 1;
-	buf_clear(other);
-	if (user_name_add_other_form(name, user_names_default_domain(settings),
-				     other))
-		question->names[question->count++] =
-			(struct external_name){ buf_slice(other), match };
+	struct user_name_forms forms = user_name_forms(
+		name, user_names_default_domain(settings), other);
+
+	question->count = forms.count;
+	for (size_t i = 0; i < forms.count; i++)
+		question->names[i] =
+			(struct external_name){ forms.at[i], match };
 }
 
 struct flow_next login_external_ask(struct login_external *external,

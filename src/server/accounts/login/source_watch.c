@@ -10,11 +10,11 @@
 #include "server/accounts/login/source_watch.h"
 
 #include "base/digest.h"
-#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "base/timer_repeat.h"
 #include "base/tree.h"
 #include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/settings/source_settings.h"
@@ -330,7 +330,8 @@ static void take_answer(struct recheck *recheck,
 			const struct external_answer *answer)
 {
 	bool is_same = !answer->err && answer->count == 1 &&
-		       letter_case_eq(answer->users->name, recheck->account);
+		       user_names_are_alike(answer->users->name,
+					    recheck->account, SLICE_NONE);
 
 	if (answer->err == ERR_UNAVAILABLE || answer->source == 0)
 		return;

@@ -1,16 +1,16 @@
 /*
- * Resolves mail addresses. An internationalized domain is tried in both of its
- * forms.
+ * Resolves mail addresses.
  */
 #include "server/accounts/recipient/recipient.h"
 
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/user_lookup.h"
-#include "lmtp/idn.h"
 #include "node/settings/user_names.h"
 
 struct lookup {
@@ -29,87 +29,48 @@ static struct slice without_root(struct slice domain)
 
 /* ---- domains ---- */
 
-typedef bool domain_test(const struct lookup *lookup, struct slice domain);
-
-static bool in_either_form(const struct lookup *lookup, struct slice domain,
-			   domain_test *test)
+static bool is_listed(const struct settings *settings, struct slice domain)
 {
-	struct buf other = { 0 };
-	bool passes =
-		test(lookup, domain) || (idn_add_other_form(domain, &other) &&
-					 test(lookup, buf_slice(&other)));
-
-	buf_fini(&other);
-	return passes;
-}
-
-static bool is_listed(const struct lookup *lookup, struct slice domain)
-{
-	const struct settings_domains *listed = &lookup->settings->lmtp_domains;
+	const struct settings_domains *listed = &settings->lmtp_domains;
 
 	for (unsigned i = 0; i < listed->count; i++)
-		if (letter_case_eq(domain, slice_str(listed->at[i])))
+		if (idn_eq(domain, slice_str(listed->at[i])))
 			return true;
 	return false;
 }
 
-static bool is_default(const struct lookup *lookup, struct slice domain)
+static bool is_default(const struct settings *settings, struct slice domain)
 {
 	return domain.len > 0 &&
-	       letter_case_eq(domain,
-			      user_names_default_domain(lookup->settings));
-}
-
-static bool is_added(const struct lookup *lookup, struct slice domain)
-{
-	return domain_is_separate(lookup->txn, domain);
-}
-
-static bool is_in_use(const struct lookup *lookup, struct slice domain)
-{
-	return domain_has_residents(lookup->txn, domain);
+	       idn_eq(domain, user_names_default_domain(settings));
 }
 
 bool recipient_accepts_domain(const struct settings *settings,
 			      struct store_txn *txn, struct slice domain)
 {
-	const struct lookup lookup = { .settings = settings, .txn = txn };
-
 	if (settings->lmtp_domains.count > 0)
-		return in_either_form(&lookup, domain, is_listed);
-	return !in_either_form(&lookup, domain, is_added) ||
-	       in_either_form(&lookup, domain, is_default);
-}
-
-static bool is_first_listed(const struct lookup *lookup, struct slice domain)
-{
-	return letter_case_eq(domain,
-			      slice_str(lookup->settings->lmtp_domains.at[0]));
+		return is_listed(settings, domain);
+	return !domain_is_separate(txn, domain) || is_default(settings, domain);
 }
 
 bool recipient_is_main_domain(const struct settings *settings,
 			      struct slice domain)
 {
-	const struct lookup lookup = { .settings = settings };
-
 	if (domain.len == 0)
 		return true;
 	if (user_names_default_domain(settings).len > 0)
-		return in_either_form(&lookup, domain, is_default);
+		return is_default(settings, domain);
 	return settings->lmtp_domains.count == 0 ||
-	       in_either_form(&lookup, domain, is_first_listed);
+	       idn_eq(domain, slice_str(settings->lmtp_domains.at[0]));
 }
 
 bool recipient_domain_exists(const struct settings *settings,
 			     struct store_txn *txn, struct slice domain)
 {
-	const struct lookup lookup = { .settings = settings, .txn = txn };
-
 	domain = without_root(domain);
-	return in_either_form(&lookup, domain, is_listed) ||
-	       in_either_form(&lookup, domain, is_default) ||
-	       in_either_form(&lookup, domain, is_added) ||
-	       in_either_form(&lookup, domain, is_in_use);
+	return is_listed(settings, domain) || is_default(settings, domain) ||
+	       domain_is_separate(txn, domain) ||
+	       domain_has_residents(txn, domain);
 }
 
 /* ---- users and aliases ---- */
@@ -136,35 +97,38 @@ static bool find_alias(const struct lookup *lookup, struct slice typed)
 	return found;
 }
 
-static bool find_qualified(const struct lookup *lookup, struct slice local,
-			   struct slice domain)
+/* An alias has no user's name, but for twins: then the typed form wins. */
+static bool find_with_domain(const struct lookup *lookup, struct slice local,
+			     struct slice domain)
 {
+	struct user_name_forms forms;
+	struct directory_user user;
 	struct buf name = { 0 };
-	bool found;
+	struct buf other = { 0 };
+	bool is_user;
+	bool is_alias;
 
 	buf_add_slice(&name, local);
 	if (domain.len > 0) {
 		buf_add_octet(&name, '@');
 		buf_add_slice(&name, domain);
 	}
-	found = (local.len > 0 &&
-		 user_names_resolve(lookup->settings, lookup->txn,
-				    buf_slice(&name), &lookup->found->user)) ||
-		find_alias(lookup, buf_slice(&name));
+	forms = user_name_forms(buf_slice(&name), SLICE_NONE, &other);
+	is_user = local.len > 0 &&
+		  user_names_resolve(lookup->settings, lookup->txn, forms.at[0],
+				     &user);
+	is_alias = (!is_user ||
+		    user_names_differ_in_form(
+			    forms.at[0], user.name,
+			    user_names_default_domain(lookup->settings))) &&
+		   find_alias(lookup, forms.at[0]);
+	for (size_t i = 1; !is_user && !is_alias && i < forms.count; i++)
+		is_alias = find_alias(lookup, forms.at[i]);
+	if (is_user && !is_alias)
+		lookup->found->user = user;
 	buf_fini(&name);
-	return found;
-}
-
-static bool find_with_domain(const struct lookup *lookup, struct slice local,
-			     struct slice domain)
-{
-	struct buf other = { 0 };
-	bool found = find_qualified(lookup, local, domain) ||
-		     (idn_add_other_form(domain, &other) &&
-		      find_qualified(lookup, local, buf_slice(&other)));
-
 	buf_fini(&other);
-	return found;
+	return is_user || is_alias;
 }
 
 /* An alias without a domain, such as postmaster, serves all domains. */
@@ -250,6 +214,7 @@ static bool is_located(const struct lookup *lookup, struct slice local,
 	letter_case_fold(local, &name);
 	buf_add_octet(&name, '@');
 	letter_case_fold(domain, &name);
+	domain_respell_name(lookup->txn, SLICE_NONE, &name);
 	if (!names_check_user(buf_slice(&name)))
 		home = directory_user_home(lookup->txn, buf_slice(&name),
 					   &backend);
@@ -353,8 +318,10 @@ static bool find_shared_in(struct store_txn *txn, struct slice folder,
 	struct buf text = { 0 };
 	struct slice name;
 
+	buf_add_slice(&text, domain);
+	domain_respell(txn, SLICE_NONE, &text);
 	if (domain.len > 0)
-		buf_printf(&text, "%.*s!", SLICE_FMT(domain));
+		buf_add_octet(&text, '!');
 	for (size_t i = 0; i < folder.len; i++) {
 		uint8_t c = folder.data[i];
 

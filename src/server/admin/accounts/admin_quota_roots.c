@@ -6,6 +6,7 @@
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/directory_command.h"
+#include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/mail/quota/domain_count.h"
 #include "server/accounts/recipient/recipient.h"
@@ -121,6 +122,12 @@ static enum err read_domain(struct flow *flow, struct store_txn *txn)
 		return domain_quota_next(txn, &job->place, &job->arena, quota)
 			       ? ERR_NONE
 			       : ERR_END;
+	buf_clear(&job->name);
+	if (roster_name_resolve(txn, ROSTER_DOMAIN, admin_name(flow->owner),
+				user_names_default_domain(settings), &job->name,
+				admin_buf(flow->owner)))
+		return ERR_INVALID;
+	name = buf_slice(&job->name);
 	*quota = domain_quota_get(txn, name);
 	if (quota_is_limited(quota->limits) || domain_is_in_use(txn, name))
 		return ERR_NONE;

@@ -297,7 +297,7 @@ static void read_name(struct row *row, struct store_txn *txn,
 	struct directory_user user;
 	struct buf text = { 0 };
 
-	if (admin_user_name_prepare(typed, &row->name, &text)) {
+	if (admin_user_name_prepare(row->call, txn, typed, &row->name, &text)) {
 		buf_printf(&row->error, "the name %s", buf_cstr(&text));
 		buf_fini(&text);
 		return;

@@ -8,6 +8,7 @@
 #include "auth/keys.h"
 #include "base/text/printable.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/user_lookup.h"
@@ -240,12 +241,20 @@ void admin_user_name_find_account(struct admin_call *call, admin_step *next)
 /* ---- a new one ---- */
 
 /* The rules judge the prepared name: SASLprep may turn it into "anyone". */
-enum err admin_user_name_prepare(struct slice typed, struct buf *prepared,
-				 struct buf *why)
+enum err admin_user_name_prepare(const struct admin_call *call,
+				 struct store_txn *txn, struct slice typed,
+				 struct buf *prepared, struct buf *why)
 {
 	if (printable_span(typed) == typed.len &&
-	    !auth_user_prepare(typed, prepared))
+	    !auth_user_prepare(typed, prepared)) {
+		/* A backend knows only its own form of the domain. */
+		if (!admin_given(call, "backend"))
+			domain_respell_name(
+				txn,
+				user_names_default_domain(call->node->settings),
+				prepared);
 		return name_rules_user(buf_slice(prepared), why);
+	}
 	if (!name_rules_user(typed, why))
 		buf_add_str(why, "has a character that SASLprep (RFC 4013) "
 				 "forbids, or mixes writing directions");
@@ -275,7 +284,7 @@ static void check_new(struct admin_call *call)
 
 	buf_printf(why, "cannot add user \"%.*s\": the name ",
 		   SLICE_FMT(typed));
-	if (admin_user_name_prepare(typed, stored, why)) {
+	if (admin_user_name_prepare(call, call->txn, typed, stored, why)) {
 		admin_fail(call, ERR_INVALID, "%s", buf_cstr(why));
 	} else if (user_names_resolve(call->node->settings, call->txn,
 				      buf_slice(stored), &user)) {

@@ -35,10 +35,13 @@ void admin_user_name_provide(struct admin_call *call, struct slice names,
 void admin_user_name_new(struct admin_call *call, admin_step *next);
 
 /*
- * Appends the prepared form of a new user's name. If no user can have the name,
+ * Appends the prepared form of a new user's name, with the stored form of its
+ * domain. If no user can have the name,
  * the reason is appended to `why`, to follow "the name".
  */
-must_use enum err admin_user_name_prepare(struct slice typed,
+must_use enum err admin_user_name_prepare(const struct admin_call *call,
+					  struct store_txn *txn,
+					  struct slice typed,
 					  struct buf *prepared,
 					  struct buf *why);
 

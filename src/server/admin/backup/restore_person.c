@@ -11,6 +11,7 @@
  * "unfinished" says that the setting "mark" names the user.
  */
 #include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
@@ -111,6 +112,20 @@ static bool has_other_identity(const struct lookup *lookup,
 	       profile.identity != 0 && profile.identity != identity;
 }
 
+/* A snapshot may have a user under each form of a domain; both return. */
+static bool is_old_twin(const struct lookup *lookup, struct slice name,
+			const struct directory_user *holder)
+{
+	const struct record_source *source = &lookup->source;
+
+	return !field_flag(lookup->args, "into") &&
+	       user_names_differ_in_form(
+		       name, holder->name,
+		       user_names_default_domain(lookup->settings)) &&
+	       !(source->is_own && source->since.index != 0 &&
+		 holder->created_index > source->since.index);
+}
+
 /* Returns the key of the answer, and may replace `*name`. */
 static const char *identify(struct lookup *lookup, struct slice *name)
 {
@@ -119,7 +134,8 @@ static const char *identify(struct lookup *lookup, struct slice *name)
 					 field_number(lookup->args, "id"));
 	struct directory_user holder;
 	struct directory_user user;
-	bool held = user_names_resolve(lookup->settings, txn, *name, &holder);
+	bool held = user_names_resolve(lookup->settings, txn, *name, &holder) &&
+		    (holder.id == id || !is_old_twin(lookup, *name, &holder));
 
 	if (held && (holder.id == id || field_flag(lookup->args, "into"))) {
 		*name = holder.name;

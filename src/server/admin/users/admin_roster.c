@@ -11,6 +11,7 @@
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_password.h"
@@ -29,7 +30,17 @@ struct edit {
 	struct buf *users; /* a list of people.h */
 	size_t proposed;   /* bytes of it */
 	struct buf *why;
+	admin_step *next; /* once the name is known */
 };
+
+static enum err resolve(const struct admin_call *call, struct store_txn *txn,
+			enum roster_kind kind, struct slice typed,
+			struct buf *name, struct buf *why)
+{
+	return roster_name_resolve(
+		txn, kind, typed,
+		user_names_default_domain(call->node->settings), name, why);
+}
 
 /* False: the call has failed. */
 static bool prepare_name(struct admin_call *call, enum roster_kind kind,
@@ -41,10 +52,18 @@ static bool prepare_name(struct admin_call *call, enum roster_kind kind,
 
 	if (!admin_text(call, "name", &typed))
 		return false;
-	err = roster_name_prepare(kind, typed, name, why);
+	err = resolve(call, call->txn, kind, typed, name, why);
 	return !err || admin_fail(call, err, "the %s name \"%.*s\" %s",
 				  roster_kind_name(kind), SLICE_FMT(typed),
 				  buf_cstr(why));
+}
+
+static void find_name(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+
+	if (prepare_name(call, edit->kind, edit->name))
+		edit->next(call);
 }
 
 static void begin(struct admin_call *call, enum roster_kind kind, bool add,
@@ -57,8 +76,8 @@ static void begin(struct admin_call *call, enum roster_kind kind, bool add,
 	edit->name = admin_buf(call);
 	edit->users = admin_buf(call);
 	edit->why = admin_buf(call);
-	if (prepare_name(call, kind, edit->name))
-		admin_read_directory(call, next);
+	edit->next = next;
+	admin_read_directory(call, find_name);
 }
 
 /* ---- members ---- */
@@ -86,7 +105,7 @@ static bool find_link(struct admin_call *call, struct store_txn *txn,
 
 	buf_add_octet(member, ALIAS_LINK_MARK);
 	if (edit->kind != ROSTER_ALIAS ||
-	    roster_name_prepare(ROSTER_ALIAS, typed, member, edit->why)) {
+	    resolve(call, txn, ROSTER_ALIAS, typed, member, edit->why)) {
 		buf_clear(edit->why);
 		return false;
 	}
@@ -178,6 +197,25 @@ static void add_all_members(struct edit *edit, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
+/* Only in a domain that is stored in both forms can there be one. */
+static bool would_be_twin(struct edit *edit, struct store_txn *txn)
+{
+	struct buf text = { 0 };
+	struct user_name_forms forms =
+		user_name_forms(buf_slice(edit->name), SLICE_NONE, &text);
+	size_t at = 0;
+
+	while (at < forms.count &&
+	       !roster_exists(txn, edit->kind, forms.at[at]))
+		at++;
+	if (at > 0 && at < forms.count)
+		buf_printf(edit->why, "the %s already exists as \"%.*s\"",
+			   roster_kind_name(edit->kind),
+			   SLICE_FMT(forms.at[at]));
+	buf_fini(&text);
+	return at > 0 && at < forms.count;
+}
+
 static enum err check_roster(struct admin_call *call, struct store_txn *txn)
 {
 	struct edit *edit = call->state;
@@ -193,6 +231,8 @@ static enum err check_roster(struct admin_call *call, struct store_txn *txn)
 				     : "");
 		return ERR_NOTFOUND;
 	}
+	if (edit->add && would_be_twin(edit, txn))
+		return ERR_EXISTS;
 	if (edit->kind == ROSTER_ALIAS && edit->add &&
 	    user_names_resolve(call->node->settings, txn, name, &user)) {
 		buf_printf(edit->why,
@@ -627,16 +667,26 @@ static bool prepare_filter(struct admin_call *call, enum roster_kind kind)
 	return true;
 }
 
+static void begin_aliases(struct admin_call *call)
+{
+	if (prepare_filter(call, ROSTER_ALIAS) && admin_read_end(call))
+		admin_list(call, "aliases", list_aliases);
+}
+
 void admin_alias_list(struct admin_call *call)
 {
-	if (prepare_filter(call, ROSTER_ALIAS))
-		admin_list(call, "aliases", list_aliases);
+	admin_read_directory(call, begin_aliases);
+}
+
+static void begin_groups(struct admin_call *call)
+{
+	if (prepare_filter(call, ROSTER_GROUP) && admin_read_end(call))
+		admin_list(call, "groups", list_groups);
 }
 
 void admin_acl_group_list(struct admin_call *call)
 {
-	if (prepare_filter(call, ROSTER_GROUP))
-		admin_list(call, "groups", list_groups);
+	admin_read_directory(call, begin_groups);
 }
 
 void admin_domain_list(struct admin_call *call)

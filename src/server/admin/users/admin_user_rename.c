@@ -148,8 +148,8 @@ static enum err prepare_names(struct admin_call *call, struct buf *why)
 	enum err err;
 
 	buf_add_str(why, "the new name ");
-	err = admin_user_name_prepare(admin_text_or_none(call, "to"), &stored,
-				      why);
+	err = admin_user_name_prepare(
+		call, call->txn, admin_text_or_none(call, "to"), &stored, why);
 	if (!err)
 		field_set(call->args, "to", buf_slice(&stored));
 	if (!err && admin_filled(call, "alias")) {

@@ -3,6 +3,7 @@
  */
 #include "server/mail/sieve/authors.h"
 
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "cluster/directory/accounts/people.h"
 #include "mail/addresses/plain.h"
@@ -75,7 +76,7 @@ static bool is_own_here(const struct authors *a, struct slice address,
 	/* "jane" matches in any domain, also in those of other sites. */
 	name = user_run_address(a->run, a->arena);
 	(void)slice_cut(&name, '@');
-	return letter_case_eq(domain, name) ||
+	return idn_eq(domain, name) ||
 	       recipient_domain_exists(settings, a->txn, domain);
 }
 

@@ -4,8 +4,8 @@
  */
 #include "server/mail/sieve/downgrade.h"
 
+#include "base/text/idn.h"
 #include "base/text/unicode.h"
-#include "lmtp/idn.h"
 #include "mail/word.h"
 #include "sieve/text.h"
 
@@ -22,6 +22,7 @@ bool downgrade_address(struct slice address, struct buf *out)
 		return true;
 	}
 	buf_printf(out, "%.*s@", SLICE_FMT(local));
+	/* tidy: allow names: for the wire, not for a lookup */
 	if (idn_add_other_form(domain, out))
 		return true;
 	out->len = start;

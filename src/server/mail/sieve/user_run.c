@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "cluster/access/access.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/accounts/roster.h"
 #include "io/disk.h"
@@ -334,14 +335,34 @@ static void own_script(struct user_run *run, const struct sieve_site *site,
 		*script_r = sieve_script_ref(site->fallback.at->script);
 }
 
+/* A panel may write the domain in its other form. A twin keeps its own file. */
+static enum err read_user_file(const struct user_run *run, const char *pattern,
+			       struct buf *path, struct buf *text)
+{
+	struct slice domain = user_names_default_domain(run->node->settings);
+	struct buf other = { 0 };
+	struct user_name_forms forms =
+		user_name_forms(run->user, SLICE_NONE, &other);
+	enum err err =
+		sieve_user_file_read(pattern, run->user, domain, path, text);
+	struct directory_user user;
+
+	for (size_t i = 1; err == ERR_NOTFOUND && i < forms.count; i++)
+		if (user_names_resolve(run->node->settings, run->txn,
+				       forms.at[i], &user) &&
+		    user.id == run->user_id)
+			err = sieve_user_file_read(pattern, forms.at[i], domain,
+						   path, text);
+	buf_fini(&other);
+	return err;
+}
+
 static enum err file_script(struct user_run *run, const char *pattern,
 			    struct sieve_script **script_r)
 {
 	struct buf path = { 0 };
 	struct buf text = { 0 };
-	enum err err = sieve_user_file_read(
-		pattern, run->user,
-		user_names_default_domain(run->node->settings), &path, &text);
+	enum err err = read_user_file(run, pattern, &path, &text);
 	struct script file = { .name = buf_slice(&path),
 			       .text = buf_slice(&text) };
 

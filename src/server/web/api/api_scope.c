@@ -4,9 +4,12 @@
 #include "server/web/api/api_scope.h"
 
 #include "auth/keys.h"
+#include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
 #include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/accounts/domain_form.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
 #include "server/web/api/api_parse.h"
 
@@ -17,7 +20,7 @@
 bool api_scope_is_default(const struct settings *settings, struct slice domain)
 {
 	return domain.len > 0 &&
-	       letter_case_eq(domain, user_names_default_domain(settings));
+	       idn_eq(domain, user_names_default_domain(settings));
 }
 
 static struct slice domain_of(const struct api_field *field, struct slice value)
@@ -152,12 +155,27 @@ bool api_scope_allows_route(const struct api_scope *scope)
 		      SLICE_NONE);
 }
 
+/* For the domain of the name that the command will use. */
 static struct permit permit_by_text(const struct api_scope *scope,
 				    const struct api_field *field,
-				    struct slice name)
+				    struct slice typed)
 {
-	return permit_for_domain(scope->txn, &scope->actor,
-				 domain_of(field, name));
+	struct slice default_domain =
+		user_names_default_domain(scope->settings);
+	struct buf name = { 0 };
+	struct permit permit;
+
+	buf_add_slice(&name, typed);
+	if (field->type == API_MAILBOX)
+		directory_mailbox_resolve(scope->txn, default_domain, &name);
+	else if (field->type == API_DOMAIN)
+		domain_respell(scope->txn, default_domain, &name);
+	else
+		domain_respell_name(scope->txn, default_domain, &name);
+	permit = permit_for_domain(scope->txn, &scope->actor,
+				   domain_of(field, buf_slice(&name)));
+	buf_fini(&name);
+	return permit;
 }
 
 static bool allows_spelling(const struct api_scope *scope,

@@ -113,6 +113,22 @@ Test(user_lookup, the_default_domain_may_be_added_or_left_out)
 	means("jane@example.org@example.org", "");
 }
 
+Test(user_lookup, the_typed_form_of_a_domain_wins_and_the_other_counts)
+{
+	given_users("jo@почта.рф,jo@xn--80a1acny.xn--p1ai,ann@почта.рф,bare,"
+		    "kim@xn--80a1acny.xn--p1ai");
+	means("JO@ПОЧТА.рф", "jo@почта.рф");
+	means("JO@xn--80a1acny.xn--p1ai", "jo@xn--80a1acny.xn--p1ai");
+	means("Ann@XN--80a1acny.xn--p1ai", "ann@почта.рф");
+	means("ann@почта.xn--p1ai", "ann@почта.рф");
+	means("kim@почта.рф", "kim@xn--80a1acny.xn--p1ai");
+	means("bare@почта.рф", "");
+	default_domain = SLICE_LIT("почта.рф");
+	means("bare@xn--80a1acny.xn--p1ai", "bare");
+	means("kim", "kim@xn--80a1acny.xn--p1ai");
+	means("jo", "jo@почта.рф");
+}
+
 static void count(void *arg, struct slice spelling unused_arg)
 {
 	++*(unsigned *)arg;

@@ -4,7 +4,7 @@
  * The codec is that of GNU Libidn. Libidn2 has no public one without those
  * rules, and would refuse or change names that are stored.
  */
-#include "lmtp/idn.h"
+#include "base/text/idn.h"
 
 #include <punycode.h>
 #include <stdint.h>
@@ -124,8 +124,7 @@ static bool convert(struct slice domain, struct buf *out)
 	return converted;
 }
 
-/* ASCII, and no label has the prefix. */
-static bool is_plain(struct slice domain)
+bool idn_is_plain(struct slice domain)
 {
 	if (!ascii_only(domain))
 		return false;
@@ -138,5 +137,51 @@ static bool is_plain(struct slice domain)
 
 bool idn_add_other_form(struct slice domain, struct buf *out)
 {
-	return !is_plain(domain) && convert(domain, out);
+	return !idn_is_plain(domain) && convert(domain, out);
+}
+
+void idn_forms_init(struct idn_forms *forms, struct slice domain)
+{
+	*forms = (struct idn_forms){ .at = { domain }, .count = 1 };
+	for (size_t i = 0; i < ARRAY_LEN(forms->text); i++) {
+		if (!idn_add_other_form(forms->at[i], &forms->text[i]) ||
+		    letter_case_eq(buf_slice(&forms->text[i]), domain))
+			break;
+		forms->at[forms->count++] = buf_slice(&forms->text[i]);
+	}
+}
+
+void idn_forms_fini(struct idn_forms *forms)
+{
+	for (size_t i = 0; i < ARRAY_LEN(forms->text); i++)
+		buf_fini(&forms->text[i]);
+}
+
+/* The Unicode form, as only there does folding unite the two sigmas. */
+void idn_add_key(struct slice domain, struct buf *out)
+{
+	struct idn_forms forms;
+	size_t last;
+
+	idn_forms_init(&forms, domain);
+	last = forms.count - 1;
+	letter_case_fold(forms.at[ascii_only(forms.at[last]) ? 0 : last], out);
+	idn_forms_fini(&forms);
+}
+
+bool idn_eq(struct slice a, struct slice b)
+{
+	struct buf keys = { 0 };
+	size_t len;
+	bool same = letter_case_eq(a, b);
+
+	if (same || idn_is_plain(a) || idn_is_plain(b))
+		return same;
+	idn_add_key(a, &keys);
+	len = keys.len;
+	idn_add_key(b, &keys);
+	same = slice_eq(slice_first(buf_slice(&keys), len),
+			slice_from(buf_slice(&keys), len));
+	buf_fini(&keys);
+	return same;
 }

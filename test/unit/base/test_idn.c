@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "lmtp/idn.h"
+#include "base/text/idn.h"
 
 /* `expected` is empty if there is no other form. */
 static void expect_other(const char *domain, const char *expected)
@@ -75,4 +75,25 @@ Test(idn, plain_and_malformed_domains_have_no_other_form)
 
 	for (size_t i = 0; i < ARRAY_LEN(domains); i++)
 		expect_other(domains[i], "");
+}
+
+Test(idn, all_forms_are_equal_and_share_a_key)
+{
+	static const char *const forms[] = { "почта.рф", "ПОЧТА.xn--p1ai",
+					     "XN--80A1ACNY.xn--p1ai" };
+	struct buf key = { 0 };
+
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		buf_clear(&key);
+		idn_add_key(slice_str(forms[i]), &key);
+		cr_expect_str_eq(buf_cstr(&key), forms[0]);
+		for (size_t j = 0; j < ARRAY_LEN(forms); j++)
+			cr_expect(idn_eq(slice_str(forms[i]),
+					 slice_str(forms[j])));
+	}
+	cr_expect(idn_eq(SLICE_LIT("ΣΟΦΌΣ.gr"), SLICE_LIT("xn--0xagbn4a.gr")));
+	cr_expect(!idn_eq(SLICE_LIT("straße.de"), SLICE_LIT("strasse.de")));
+	cr_expect(!idn_eq(SLICE_LIT("xn--example-.org"),
+			  SLICE_LIT("example.org")));
+	buf_fini(&key);
 }
