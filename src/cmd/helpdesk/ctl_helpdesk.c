@@ -226,7 +226,8 @@ static void prepare_question(struct ctl *ctl, const struct ctl_invocation *line,
 	bool keeps_nothing = line->options[OPT_MESSAGE_NO_KEEP] != NULL;
 	uint64_t count = ctl_number(result, "count");
 
-	ctl->dry.limits = FIELDS("confirmed_ms", ctl_number(result, "time_ms"));
+	ctl->dry.limits = FIELDS("confirmed_ms", ctl_number(result, "time_ms"),
+				 "user_id", ctl_number(result, "user_id"));
 	if (count > 0) {
 		ctl_would(ctl, "%.*s %" PRIu64 " message%s%s", SLICE_FMT(verb),
 			  count, count == 1 ? "" : "s",

@@ -46,7 +46,8 @@ static bool make_plan(struct plan *plan, char *const *paths, int count,
 
 /* Refuses a wrong user or mailbox before a large archive is unpacked. */
 static enum ctl_status check_target(struct ctl *ctl, const char *mailbox,
-				    const struct ctl_import_options *options)
+				    const struct ctl_import_options *options,
+				    uint64_t *user_id_r)
 {
 	json_t *args = import_target_args(mailbox, options);
 	enum ctl_status status;
@@ -54,6 +55,7 @@ static enum ctl_status check_target(struct ctl *ctl, const char *mailbox,
 
 	json_object_set_new(args, "dry", json_string("check"));
 	status = ctl_call(ctl, "import.folder", args, &result);
+	*user_id_r = ctl_number(result, "owner_id");
 	json_decref(result);
 	return status;
 }
@@ -63,6 +65,7 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 			   char *const *paths, int count)
 {
 	enum ctl_status status;
+	uint64_t user_id;
 	struct plan plan;
 
 	if (mailbox && options->folder) {
@@ -72,10 +75,11 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 	if (!is_text(mailbox) || !is_text(options->user) ||
 	    !is_text(options->folder) || !import_uidls_check(options))
 		return CTL_USAGE;
-	status = check_target(ctl, mailbox, options);
+	status = check_target(ctl, mailbox, options, &user_id);
 	if (status != CTL_DONE)
 		return status;
 	plan_init(&plan, ctl, mailbox, options);
+	plan.user_id = user_id;
 	if (!make_plan(&plan, paths, count, &status)) {
 		plan_fini(&plan);
 		return status;

@@ -88,6 +88,7 @@ struct plan {
 	struct ctl *ctl;
 	const struct ctl_import_options *options;
 	const char *mailbox; /* NULL with options->user */
+	uint64_t user_id;    /* of the owner when the import began; or 0 */
 	struct source source;
 	struct tree folders; /* by path, the top first */
 	unsigned serials;

@@ -406,6 +406,7 @@ static json_t *request_args(const struct plan *plan,
 			     json_stringn((const char *)name.data, name.len));
 	}
 	field_set(args, "path", path);
+	field_set(args, "owner_id", plan->user_id);
 	if (subscribe)
 		field_set(args, "subscribe", subscribe);
 	if (options->dry_run)

@@ -128,6 +128,8 @@ static void dispatch(struct admin_call *call)
 	if ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name))
 		return;
 	respell_domain(call);
+	if (!admin_user_name_keep(call))
+		return;
 	if (command->flags & ADMIN_MAILBOX_NAMES)
 		admin_folder_resolve(call, handler);
 	else if (command->flags & ADMIN_USER)

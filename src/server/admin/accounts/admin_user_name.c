@@ -190,11 +190,12 @@ static void find_user(struct admin_call *call)
 	if (!directory_user_find(call->txn, typed, user) &&
 	    !auth_user_prepare(typed, prepared))
 		typed = buf_slice(prepared);
-	if ((!user_names_resolve(call->node->settings, call->txn, typed,
-				 user) &&
-	     !stand_in(call)) ||
-	    (id != 0 && id != user->id)) {
+	if (!user_names_resolve(call->node->settings, call->txn, typed, user) &&
+	    !stand_in(call)) {
 		admin_fail(call, ERR_NOTFOUND, "user \"%.*s\" does not exist",
+			   SLICE_FMT(typed));
+	} else if (id != 0 && id != user->id) {
+		admin_fail(call, ERR_NOTFOUND, "\"%.*s\": " ADMIN_OTHER_USER,
 			   SLICE_FMT(typed));
 	} else if (!slice_eq(user->name, typed) &&
 		   directory_user_find_twin(call->txn, user->name, &twin)) {
@@ -209,6 +210,8 @@ static void find_user(struct admin_call *call)
 	} else {
 		user->name = arena_slice(&call->arena, user->name);
 		field_set(call->args, "name", user->name);
+		if (user->id != ADMIN_NO_ACCOUNT)
+			admin_preview_limit(call, "user_id", user->id);
 		call->work(call);
 	}
 }
@@ -236,6 +239,25 @@ void admin_user_name_find(struct admin_call *call, admin_step *next)
 void admin_user_name_find_account(struct admin_call *call, admin_step *next)
 {
 	begin(call, find_user, next);
+}
+
+bool admin_user_name_keep(struct admin_call *call)
+{
+	struct slice typed = admin_text_or_none(call, "user");
+	uint64_t id = field_number(call->args, "user_id");
+	struct directory_user user;
+	struct store_txn *txn;
+
+	if (typed.len == 0 || (id == 0 && !admin_is_preview(call)) ||
+	    !node_read_begin(call->node, 0, &txn))
+		return true;
+	if (!user_names_resolve(call->node->settings, txn, typed, &user))
+		user.id = id;
+	store_end(&txn);
+	admin_preview_limit(call, "user_id", user.id);
+	return id == 0 || id == user.id ||
+	       admin_fail(call, ERR_NOTFOUND, "\"%.*s\": " ADMIN_OTHER_USER,
+			  SLICE_FMT(typed));
 }
 
 /* ---- a new one ---- */

@@ -27,6 +27,15 @@ void admin_user_name_find_account(struct admin_call *call, admin_step *next);
 void admin_user_name_provide(struct admin_call *call, struct slice names,
 			     admin_step *next);
 
+#define ADMIN_OTHER_USER \
+	"another user has been given the name since the command began"
+
+/*
+ * For the argument "user": a preview notes its "user_id", and a request with
+ * one fails if the name has passed to another user. False: it has failed.
+ */
+bool admin_user_name_keep(struct admin_call *call);
+
 /*
  * Replaces the argument by its prepared form (SASLprep), then continues at
  * `next` with call->txn. The call fails if a new user cannot have the name, or

@@ -166,7 +166,14 @@ enum {
 static enum err read_selection(struct flow *flow, struct store_txn *txn)
 {
 	struct job *job = admin_state(flow);
+	const struct admin_call *call = flow->owner;
+	uint64_t id = field_number(call->args, "user_id");
+	struct directory_user user;
 
+	/* The pages are read by the user's name. */
+	if (id != 0 && (!directory_user_find(txn, job->selection.user, &user) ||
+			user.id != id))
+		return ERR_GONE;
 	return selection_read(&job->selection, flow->node, txn, &job->waiting);
 }
 
@@ -267,6 +274,9 @@ static void report(struct admin_call *call, const struct job *job)
 	struct buf *warning = &call->warning;
 	bool lacks_foreign = selection->all && selection->has_backends;
 
+	if (json_object_get(call->args, "dry") && selection->user.len > 0)
+		field_set(result, "user_id",
+			  field_number(call->args, "user_id"));
 	if (job->command.action == LANE_SIZES)
 		field_set(result, "bytes", job->bytes);
 	if (job->command.action == LANE_EXPUNGE)
@@ -314,7 +324,12 @@ static void finish(struct admin_call *call)
 
 	if (job->unknown > 0)
 		admin_outcome_unknown(call);
-	if (job->err && !job->has_enough)
+	if (job->err == ERR_GONE)
+		admin_fail(call, ERR_NOTFOUND,
+			   "stopped after %" PRIu64
+			   " messages: the user was renamed or removed",
+			   job->messages);
+	else if (job->err && !job->has_enough)
 		admin_fail(call, job->err,
 			   "stopped after %" PRIu64 " messages: %s",
 			   job->messages, why_stopped(call, job->err));

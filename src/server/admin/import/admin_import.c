@@ -370,7 +370,7 @@ static void finish(struct admin_call *call)
 	if (call->flow.err)
 		fail(call, call->flow.err);
 	else if (import_target_is_dry(call))
-		admin_ok(call, NULL);
+		admin_ok(call, FIELDS("owner_id", import->target.user_id));
 	else
 		admin_ok(call, FIELDS("messages", import->target.imported,
 				      "empty", import->empty));

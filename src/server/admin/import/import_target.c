@@ -10,6 +10,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "node/settings/inheritance.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/admin/import/import_uids.h"
 #include "server/admin/import/inventory.h"
@@ -168,6 +169,7 @@ static struct flow_next find(struct flow *flow)
 	struct import_target *target = admin_state(flow);
 	struct slice name = buf_slice(&target->name);
 	enum err err = flow_read(flow, 0, look_up);
+	uint64_t id = field_number(call->args, "owner_id");
 	bool found = target->found;
 
 	if (err)
@@ -187,6 +189,9 @@ static struct flow_next find(struct flow *flow)
 		return import_target_refuse(
 			flow, ERR_NONEXISTENT_PARENT,
 			"there is no such user; see `user add` and --user");
+	if (id != 0 && id != target->user_id)
+		return import_target_refuse(flow, ERR_NOTFOUND,
+					    ADMIN_OTHER_USER);
 	if (slice_eq(admin_text_or_none(call, "dry"), SLICE_LIT("check")))
 		return flow_end(flow, ERR_NONE);
 	if (must_subscribe(call, found))

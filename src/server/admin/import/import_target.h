@@ -9,6 +9,7 @@
  *   subscribe  true or false; absent: only if the import makes the folder
  *   dry        "yes": nothing is made, and the call ends after "ready";
  *              "check": it ends as soon as the name is found to be usable
+ *   owner_id   the owner that a dry run has returned; another is refused
  *   uids       see import_uids.h
  *   list       false: what the mailbox holds is not sent
  *

@@ -80,6 +80,8 @@ static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 		return ERR_DENIED;
 	}
 	field_set(call->args, "user", user.name);
+	if (field_number(call->args, "user_id") == 0)
+		field_set(call->args, "user_id", user.id);
 	err = translate(call, txn, "folder", "name", why);
 	json_object_del(call->args, "folder");
 	return err ? err : translate(call, txn, "to", "to", why);

@@ -11,9 +11,10 @@
  * Makes the arguments internal names, then continues at `next`.
  *
  * With the argument "user", "folder" becomes "name", "to" is translated in
- * place, and "user" becomes the stored spelling; "prefix" stays a client name
- * (admin_folder_describe). The client name travels as "folder" so that a daemon
- * that ignores "user" cannot mistake it for an internal name.
+ * place, and "user" becomes the stored spelling, with its "user_id"; "prefix"
+ * stays a client name (admin_folder_describe). The client name travels as
+ * "folder" so that a daemon that ignores "user" cannot mistake it for an
+ * internal name.
  *
  * Without "user" the names stay as they are. The call fails if one of them is a
  * user's name and no such shared mailbox is in use. call->what is the command.

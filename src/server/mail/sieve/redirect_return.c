@@ -9,6 +9,7 @@
 
 enum {
 	FIND,
+	UPLOAD,
 	SAVE,
 	REPORT
 };
@@ -45,13 +46,28 @@ static enum err find_inbox(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next find(struct flow *flow)
 {
-	return flow_read_directory(flow, find_inbox, SAVE);
+	return flow_read_directory(flow, find_inbox, UPLOAD);
+}
+
+/* A bounce has no stored body: its entry has the whole text. */
+static struct flow_next upload(struct flow *flow)
+{
+	struct redirect_return *op = flow->owner;
+	struct slice text = op->entry->mail.text;
+
+	if (op->entry->uid != 0 || op->text)
+		return flow_go(flow, SAVE);
+	save_add_group(op->save, op->inbox_group);
+	op->text = save_begin(op->save, text.len);
+	(void)save_add(op->text, text);
+	save_end(op->text);
+	return mail_save_await_ready(flow, op->save, SAVE);
 }
 
 static enum err encode(void *owner, struct save_command *command)
 {
 	const struct redirect_return *op = owner;
-	const struct mailgroup_deliver_window deliver = {
+	struct mailgroup_deliver_window deliver = {
 		.window_ms = MAILGROUP_DELIVERED_MS,
 		.deliver = {
 			.holders = command->holders,
@@ -63,6 +79,13 @@ static enum err encode(void *owner, struct save_command *command)
 		},
 	};
 
+	if (op->text) {
+		const struct mailgroup_message message = save_message(op->text);
+
+		deliver.deliver.hash = message.hash;
+		deliver.deliver.size = message.size;
+		deliver.deliver.structure = message.structure;
+	}
 	command->kind = MAILGROUP_DELIVER_WINDOW;
 	return mailgroup_deliver_window_encode(&deliver, command->out);
 }
@@ -91,7 +114,8 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[FIND] = { "find the INBOX", find, THEN(SAVE) },
+	[FIND] = { "find the INBOX", find, THEN(UPLOAD) },
+	[UPLOAD] = { "store a bounce's text", upload, THEN(SAVE) },
 	[SAVE] = { "store the copy", save, THEN(REPORT) },
 	[REPORT] = { "read the result", report, TAKES_ERRORS, IF_MOVED(FIND) },
 };
@@ -113,6 +137,8 @@ void redirect_return_start(struct redirect_return *op,
 	struct buf key = { 0 };
 
 	op->done = done;
+	if (op->entry->uid == 0)
+		sha256(op->entry->mail.text, &op->body);
 	op->delivery =
 		(struct mailgroup_delivery){ .user = op->entry->owner.id };
 	/* Several redirects of one message leave one copy. */
@@ -122,7 +148,8 @@ void redirect_return_start(struct redirect_return *op,
 	sha256(buf_slice(&key), &op->delivery.key);
 	buf_fini(&key);
 	op->save = mail_save_new(op->node, op->node->main);
-	save_add_stored(op->save, op->group, &op->body);
+	if (op->entry->uid != 0)
+		save_add_stored(op->save, op->group, &op->body);
 	flow_init(&op->flow, op->node, op->node->main, op);
 	flow_start(&op->flow, &table, ended);
 }

@@ -1,6 +1,6 @@
 /*
- * Stores a redirect that cannot be sent in its user's INBOX, whatever the
- * quota. A repetition stores no second copy. On the main loop.
+ * Stores a redirect or a bounce that cannot be sent in its user's INBOX,
+ * whatever the quota. A repetition stores no second copy. On the main loop.
  */
 #ifndef SERVER_SIEVE_REDIRECT_RETURN_H
 #define SERVER_SIEVE_REDIRECT_RETURN_H
@@ -31,6 +31,7 @@ struct redirect_return {
 	uint32_t inbox_group;
 	struct flow flow;
 	struct save *save;
+	struct save_body *text; /* of a bounce */
 };
 
 /* `done` runs once, never inside this call. */

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/timer_repeat.h"
+#include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/lmtp_dial.h"
@@ -316,6 +317,20 @@ static enum err check_relay(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
+/* ERR_STALE: the address of a user's bounce may be another person's by now. */
+static enum err check_owner(struct flow *flow, struct store_txn *txn)
+{
+	const struct outbox_entry *entry = &((struct job *)flow->owner)->entry;
+	struct directory_user user;
+
+	if (entry->mail.kind != OUTBOX_BOUNCE || entry->owner.id == 0)
+		return ERR_NONE;
+	return directory_user_find(txn, entry->owner.name, &user) &&
+			       user.id == entry->owner.id
+		       ? ERR_NONE
+		       : ERR_STALE;
+}
+
 static struct flow_next send_entry(struct flow *flow)
 {
 	struct job *job = flow->owner;
@@ -333,7 +348,14 @@ static struct flow_next send_entry(struct flow *flow)
 		job->reason = "it was not sent within smtp.queue_lifetime";
 		return settle_as(job, SENDER_EXPIRED);
 	}
-	err = flow_read(flow, 0, check_relay);
+	err = flow_read(flow, 0, check_owner);
+	if (err == ERR_STALE) {
+		job->reason = "its user was renamed or removed";
+		job->result = SENDER_REFUSED;
+		return take_entry(job, RETURN);
+	}
+	if (!err)
+		err = flow_read(flow, 0, check_relay);
 	if (err)
 		return flow_end(flow, err);
 	if (job->reason) {
@@ -504,8 +526,8 @@ static struct flow_next changed(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the queue", refresh, THEN(SEND) },
-	[SEND] = { "send the message", send_entry, THEN(TAKE, SETTLE, CHANGED),
-		   WAITS_LONG },
+	[SEND] = { "send the message", send_entry,
+		   THEN(TAKE, SETTLE, RETURN, CHANGED), WAITS_LONG },
 	[TAKE] = { "take the entry", take, THEN(FINAL_DOT, JUDGE) },
 	[FINAL_DOT] = { "end the message", final_dot, THEN(JUDGE), TAKES_ERRORS,
 			WAITS_LONG },

@@ -104,6 +104,7 @@ void schedule_receive(struct node *node, struct io_loop *loop,
 {
 	struct receiving *r = mem_zalloc(1, sizeof(*r));
 
+	r->message.recipient.id = message->user;
 	r->message.recipient.name = arena_slice(&r->arena, user);
 	r->message.itip = (struct itip_message){
 		.method = message->method,
