@@ -825,7 +825,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *two-factor reset* _user_
 	Turn off two-factor login for a user who has lost the device and the recovery
-	codes. The password alone then opens the account. The user's sessions of the
+	codes, or whose secret is lost. The password alone then opens the account. The user's sessions of the
 	account page and the administrator's page end; application passwords stay.
 
 *vacation set* _user_ _text_ [*--subject* _text_] [*--first-day* _date_] [*--last-day* _date_]
@@ -1437,7 +1437,9 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
 	With *--key-file*, a new _dir_ is encrypted. The file has 64 hexadecimal digits,
 	as *openssl rand -hex 32* prints them. All *backup* commands, *restore* and
-	*repair --from* then need this option.
+	*repair --from* then need this option. Without it, the secrets of two-factor
+	login and the proxy passwords of backends are left out, which a note and the JSON
+	key *without_secrets* report; the exit status stays 0.
 
 	For all these commands, _dir_ can be an S3 bucket: _https://host/bucket/prefix_. It needs
 	*--key-file*, and *--credentials* _file_ with the access key in AWS's format.
@@ -1536,8 +1538,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	Export mail from _data_, the data directory of a stopped node. It needs no
 	log and changes nothing there. _dir_ must be new or empty. It gets Maildirs
 	in _users/_ and _shared/_, and calendars and address books in _dav/_, all for
-	*import-salvaged* or *import*. _accounts.json_ has the users and their password
-	hashes. Mail without a known mailbox goes to _other/_. Deleted mailboxes
+	*import-salvaged* or *import*. _accounts.json_ has the users, their password
+	hashes and second factors. Mail without a known mailbox goes to _other/_. Deleted mailboxes
 	and expunged messages are counted and left out.
 
 	Old mail in an object store is read from there, with the setting _objects_ of the

@@ -362,6 +362,8 @@ limit they are dropped, and an error line later says how many.
 
 	*needs_code* means that a user with two-factor login has given the right password
 	and no code yet, and *too_many_codes* that the user must wait after wrong ones.
+	*no_secrets_key* means that this node cannot check a code for now, and
+	*secret_lost* that no node can.
 
 	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
@@ -645,6 +647,7 @@ _/var/lib/murder_
 	- _reserve/_, _\*.spare_: space that the node needs on a full disk
 	- _tls/_: the default certificate and key for clients
 	- _certificate/_: the cluster's certificate and its key
+	- _secrets.key_: the key for second factors and the passwords of backends
 	- _admin.sock_: the default admin socket
 
 # STANDARDS

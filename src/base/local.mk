@@ -38,6 +38,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/version.h \
 	src/base/cipher/cipher.c src/base/cipher/cipher.h \
 	src/base/cipher/key_ring.c src/base/cipher/key_ring.h \
+	src/base/cipher/sealer.c src/base/cipher/sealer.h \
 	src/base/crash/blame.c src/base/crash/blame.h \
 	src/base/crash/in_hand.c src/base/crash/in_hand.h \
 	src/base/crash/record.c src/base/crash/record.h \

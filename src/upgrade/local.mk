@@ -19,6 +19,10 @@ src_server_libserver_a_SOURCES += \
 	src/upgrade/roles/roles_upgrade.c \
 	src/upgrade/roles/roles_upgrade.h
 
+# Secrets in clear.
+src_server_libserver_a_SOURCES += \
+	src/upgrade/secrets/seal_clear.c src/upgrade/secrets/seal_clear.h
+
 # What `murderd --check` says of them.
 src_cmd_libcmd_a_SOURCES += \
 	src/upgrade/check/changes.c src/upgrade/check/changes.h \

@@ -32,6 +32,13 @@ def directory():
         yield pathlib.Path(folder) / "the backup"
 
 
+def key_option(node):
+    """For an encrypted backup."""
+    path = pathlib.Path(node.folder, "backup.key")
+    path.write_text("5a" * 32 + "\n", encoding="ascii")
+    return "--key-file", str(path)
+
+
 def start(node, *words, **env):
     """murderctl --json in the background, with more environment."""
     return subprocess.Popen(

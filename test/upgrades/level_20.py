@@ -3,7 +3,6 @@ passwords and API tokens."""
 
 import contextlib
 import imaplib
-import pathlib
 
 import api_client
 import dav_user
@@ -35,13 +34,6 @@ held = Held()
 
 def configure(node):
     jmap_client.enable(api_client.with_api(node))
-
-
-def key_option(node):
-    """For an encrypted backup."""
-    path = pathlib.Path(node.folder, "backup.key")
-    path.write_text("5a" * 32 + "\n", encoding="ascii")
-    return "--key-file", str(path)
 
 
 def jmap(node):

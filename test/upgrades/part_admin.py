@@ -3,7 +3,6 @@
 import contextlib
 
 import backup_site
-import level_20
 import murder
 from backups import object_ids, undelete, undo
 from backups.undo import ANN, BOB
@@ -150,7 +149,7 @@ def either_murderctl_backs_up_and_restores_through_the_other_daemon(old):
         use(node, daemon, ctl)
         use(drill, daemon, ctl)
         with backup_site.directory() as path, node, drill:
-            key = level_20.key_option(node)
+            key = backup_site.key_option(node)
             node.user("john")
             undelete.fill(node, "INBOX", [1]).logout()
             node.ctl("backup", str(path), *key)

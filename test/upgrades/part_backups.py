@@ -2,6 +2,7 @@
 
 import level_10
 import level_20
+from backup_site import key_option
 from contents import assert_restores, backed_up, fill, one_node, work
 from rig import NEW, await_level, from_releases, restart
 
@@ -9,7 +10,7 @@ from rig import NEW, await_level, from_releases, restart
 def restore_and_continue(old, is_encrypted):
     with one_node(old) as node:
         backup = node.folder + "/backup"
-        key = level_20.key_option(node) if is_encrypted else ()
+        key = key_option(node) if is_encrypted else ()
         fill(node, old)
         node.ctl("backup", backup, *key)
         assert_restores(NEW, backup, old, backed_up(node, old), *key)

@@ -11,6 +11,7 @@ import level_10
 import level_20
 import murder
 import scrape
+from backup_site import key_option
 from contents import DUMP, configure, fill, view, work
 from murder import message
 from polling import until
@@ -108,7 +109,7 @@ def run_commands(old, daemon, ctl):
           text_file("name,password\ncsv,secret\n") as csv,
           text_file(level_10.SCRIPT) as script):
         files = {"EML": eml, "MBOX": mbox, "DUMP": dump, "CSV": csv,
-                 "SIEVE": script, "KEY": level_20.key_option(nodes[0])[1],
+                 "SIEVE": script, "KEY": key_option(nodes[0])[1],
                  "ICS": murder.ROOT + "/share/calendar/team.ics",
                  **{name: nodes[0].folder + "/" + name for name
                     in ("BACKUP", "SECRET", "EXPORTED")}}

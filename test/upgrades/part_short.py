@@ -2,6 +2,7 @@
 
 import level_20
 import murder
+from backup_site import key_option
 from contents import (assert_restores, assert_shows, backed_up, fill, old_site,
                       view, work)
 from crashed_site import crashed_site
@@ -13,7 +14,7 @@ from rig import (NEW, assert_replicas_agree, from_releases,
 def a_cluster_is_upgraded_goes_back_and_finishes(old):
     with old_site(old) as nodes:
         backup = nodes[0].folder + "/backup"
-        key = level_20.key_option(nodes[0])
+        key = key_option(nodes[0])
         fill(nodes[0], old)
         nodes[0].ctl("backup", backup, *key)
         assert_restores(NEW, backup, old, backed_up(nodes[0], old), *key)

@@ -7,7 +7,7 @@ import cluster
 import dav_client
 import murder
 from account_client import Page
-from authenticator import enrol
+from authenticator import Authenticator, enrol
 from buckets.offsite_site import LONG_AGO, Site, await_snapshot, bodies
 from certificate_site import Issued, await_served
 from murder import PASSWORD, ok
@@ -49,6 +49,8 @@ def assert_is_restored(site, texts, app):
         nodes[0].ctl("restore", *site.words(), "--drill", "--with-credentials")
         assert bodies(nodes[0], "john") == texts
         assert_needs_code(nodes[0], app)
+        Page(nodes[0]).call("sign-in", user="jane", password=PASSWORD % "jane",
+                            code=Authenticator(app.secret).code())
 
 
 @from_releases(lambda level: level >= 26)

@@ -21,6 +21,7 @@ _Static_assert(CIPHER_OVERHEAD == TAG_SIZE + NONCE_SIZE, "a tag and a nonce");
 static const char contexts[][crypto_kdf_CONTEXTBYTES + 1] = {
 	[CIPHER_BACKUP] = "MurderB1",
 	[CIPHER_OBJECTS] = "MurderO1",
+	[CIPHER_SECRETS] = "MurderS1",
 };
 
 enum {

@@ -15,6 +15,7 @@
 enum cipher_purpose {
 	CIPHER_BACKUP,
 	CIPHER_OBJECTS,
+	CIPHER_SECRETS, /* sealer.h */
 };
 
 struct cipher;

@@ -100,6 +100,7 @@ void directory_apply_receipts(struct directory_apply *a);
 void directory_apply_events(struct directory_apply *a);
 void directory_apply_old_copy_put(struct directory_apply *a);
 void directory_apply_profile_edit(struct directory_apply *a);
+void directory_apply_secrets_edit(struct directory_apply *a);
 void directory_apply_uidls_put(struct directory_apply *a);
 void directory_apply_uidls_swap(struct directory_apply *a);
 

@@ -20,6 +20,7 @@
 #include "cluster/directory/migration/migration_row.h"
 #include "cluster/directory/migration/old_copy.h"
 #include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/accounts/uidls.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/receipt.h"
@@ -619,6 +620,7 @@ CHECK_DEFINE(collection_create)
 CHECK_DEFINE(acl_put)
 CHECK_DEFINE(logins_note)
 CHECK_DEFINE(annotate)
+CHECK_DEFINE(secrets_edit)
 
 static const struct {
 	const char *name;

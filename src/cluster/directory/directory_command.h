@@ -150,7 +150,9 @@ enum directory_space {
 	  describe_profile_edit, "PROFILE_EDIT") \
 	X(EVENTS, 126, 16, FREES, events, no_fields, "EVENTS")               \
 	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders,                        \
-	  move_folders, "MOVE_FOLDERS")
+	  move_folders, "MOVE_FOLDERS")                                      \
+	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit,                       \
+	  describe_secrets_edit, "SECRETS_EDIT")
 /* clang-format on */
 
 enum directory_command_kind {

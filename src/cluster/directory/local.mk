@@ -15,6 +15,9 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_setting.c \
 	src/cluster/directory/directory_verify.c \
 	src/cluster/directory/directory_verify.h \
+	src/cluster/directory/secrets/secrets.c \
+	src/cluster/directory/secrets/secrets.h \
+	src/cluster/directory/secrets/secrets_key.c \
 	src/cluster/directory/xref.c src/cluster/directory/xref.h \
 	src/cluster/directory/accounts/alias_link.c \
 	src/cluster/directory/accounts/alias_link.h \

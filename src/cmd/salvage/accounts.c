@@ -97,6 +97,23 @@ static void add_mailboxes(struct store_txn *txn, const char *out, json_t *trees,
 	directory_walk_end(&walk);
 }
 
+static void add_secrets(const struct salvage *salvage, struct store_txn *txn,
+			const json_t *users)
+{
+	bool lacks_key = false;
+	const json_t *tree;
+
+	FIELD_EACH (users, tree)
+		if (records_add_secrets(&salvage->sealer, txn,
+					json_object_get(tree, "records")))
+			lacks_key = true;
+	if (lacks_key)
+		(void)tell(
+			"note: this node lacks the key for secrets, so users "
+			"with two-factor login whom the import adds are "
+			"locked");
+}
+
 static json_t *list_json(struct salvage *salvage, struct store_env *directory,
 			 const char *cluster, const char *out)
 {
@@ -109,6 +126,7 @@ static json_t *list_json(struct salvage *salvage, struct store_env *directory,
 		return list;
 	trees = json_object();
 	add_users(txn, out, trees, list);
+	add_secrets(salvage, txn, json_object_get(list, "users"));
 	add_mailboxes(txn, out, trees, list);
 	json_decref(trees);
 	if (store_txn_error(txn)) {

@@ -360,6 +360,7 @@ static json_t *essence_of(const json_t *record, bool is_named)
 	json_object_del(copy, "user");
 	json_object_del(copy, "user_id");
 	json_object_del(copy, "used");
+	json_object_del(copy, "secret"); /* only `theirs` have it */
 	if (!is_named)
 		json_object_del(copy, "name");
 	return copy;

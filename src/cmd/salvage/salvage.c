@@ -25,6 +25,7 @@
 #include "node/core/identity.h"
 #include "node/core/quarantine.h"
 #include "node/core/restart/shown.h"
+#include "node/core/secrets_file.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/tables.h"
 #include "raft/replica/divergence/divergence.h"
@@ -315,10 +316,15 @@ static void check_role(struct run *run)
 static void write_accounts(struct run *run)
 {
 	struct store_env *directory = open_directory(run);
+	struct buf why = { 0 };
 
+	if (secrets_file_load(run->data, &run->salvage.sealer, &why))
+		SALVAGE_PROBLEM(&run->salvage, "%s", buf_cstr(&why));
+	buf_fini(&why);
 	if (!salvage_accounts(&run->salvage, directory, run->identity.cluster,
 			      run->out))
 		run->salvage.cannot_write = true;
+	sealer_fini(&run->salvage.sealer);
 	if (directory != NULL)
 		store_env_close(&directory);
 }

@@ -4,6 +4,7 @@
 #ifndef CMD_SALVAGE_H
 #define CMD_SALVAGE_H
 
+#include "base/cipher/sealer.h"
 #include "cmd/backup/tell.h"
 #include "cmd/salvage/bucket.h"
 #include "cmd/salvage/segments.h"
@@ -16,6 +17,7 @@ struct salvage {
 	const char *user; /* NULL: all mail */
 	bool is_current;  /* clients have seen no higher UIDs */
 	bool is_witness;  /* most bodies are rightly absent */
+	struct sealer sealer;
 	struct segments *segments;
 	struct salvage_bucket *bucket;
 	struct progress progress; /* counts the messages */

@@ -26,6 +26,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/usage_read.c src/node/core/usage_read.h \
 	src/node/core/health/disk_health.c src/node/core/health/disk_health.h \
 	src/node/core/health/disk_probe.c src/node/core/health/disk_probe.h \
+	src/node/core/secrets_file.c src/node/core/secrets_file.h \
 	src/node/core/health/disk_score.c src/node/core/health/disk_score.h \
 	src/node/core/health/file_watch.c src/node/core/health/file_watch.h \
 	src/node/core/restart/removed.c src/node/core/restart/removed.h \

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/bucket.h"
+#include "base/cipher/sealer.h"
 #include "base/digest.h"
 #include "base/feature/feature.h"
 #include "base/random.h"
@@ -135,6 +136,10 @@ struct node {
 	struct random *random;
 	struct cluster_clock *clock; /* the time that a majority supports */
 	struct identity_file identity;
+
+	struct sealer sealer; /* with the secrets key, if it is here */
+	_Atomic uint64_t
+		key_wanted_ms; /* since when sealing_wait waits; or 0 */
 
 	struct io_loop *main;
 	struct io_loop *log;

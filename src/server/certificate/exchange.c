@@ -5,6 +5,7 @@
  *   REPORT   flags, digest, expiry, findings; older releases end at the digest
  *   REQUEST  digest, a member's key    -> OFFER, from each node that has it
  *   OFFER    the sealed bundle
+ *   KEY_OFFER  the sealed secrets key, if the REQUEST had its digest
  *
  * A witness may forward any of them, and a forwarding node can read and forge.
  * So a bundle is sealed to a key that the directory lists for the requester,
@@ -15,13 +16,17 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "cluster/directory/directory.h"
+#include "io/disk.h"
 #include "io/tls/tls_seal.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
+#include "node/core/small_file.h"
 #include "peer/frame.h"
 #include "server/certificate/holder_impl.h"
 #include "server/certificate/served.h"
 #include "server/core/conn/server.h"
+
+#define MEMBER_KEY_FILE "key.pem" /* peers_key.c */
 
 _Static_assert(2 * IO_TLS_BUNDLE_MAX <= PEER_NODE_MAX, "an offer fits");
 
@@ -29,7 +34,8 @@ enum {
 	SURVEY = 1,
 	REPORT = 2,
 	REQUEST = 3,
-	OFFER = 4
+	OFFER = 4,
+	KEY_OFFER = 5
 };
 
 enum {
@@ -158,25 +164,65 @@ bool certificate_find_holding(const struct certificate_holder *holder,
 
 /* ---- the transfer ---- */
 
-void certificate_request(struct certificate_holder *holder,
-			 const struct sha256 *digest, struct slice public_key)
+enum err transfer_open(const struct node *node, struct transfer *transfer,
+		       struct buf *why)
+{
+	const char *data = node->settings->data;
+	struct buf key = { 0 };
+	enum err err = small_file_read(io_disk(), data, MEMBER_KEY_FILE,
+				       IO_TLS_BUNDLE_MAX, &key);
+
+	if (!err)
+		err = io_tls_public_key(buf_slice(&key), &transfer->public_key);
+	if (err)
+		buf_printf(why, "cannot read %s/" MEMBER_KEY_FILE ": %s", data,
+			   err_text(err));
+	else if (io_tls_unseal(buf_slice(&key), buf_slice(&transfer->sealed),
+			       &transfer->offered))
+		secret_fini(&transfer->offered);
+	secret_fini(&key);
+	return err;
+}
+
+void transfer_request(struct node *node, const struct transfer *transfer,
+		      const struct sha256 *digest)
 {
 	struct buf message = { 0 };
 
+	if (transfer->public_key.len == 0 || transfer->sealed.len > 0)
+		return;
 	pack_u8(&message, REQUEST);
 	buf_add_slice(&message, sha256_slice(digest));
-	pack_bytes(&message, public_key);
-	send_to(holder, 0, &message);
+	pack_bytes(&message, buf_slice(&transfer->public_key));
+	send_to(node->server->certificate, 0, &message);
+}
+
+void transfer_fini(struct transfer *transfer)
+{
+	buf_fini(&transfer->sealed);
+	secret_fini(&transfer->offered);
+	buf_fini(&transfer->public_key);
+}
+
+/* Is it that of the directory's certificate, or of its secrets key? */
+static bool is_current(struct store_txn *txn, const struct sha256 *digest)
+{
+	struct certificate_record record;
+	struct secrets_key key;
+
+	secrets_key_read(txn, &key);
+	return sha256_eq(&key.digest, digest) ||
+	       (certificate_record_read(txn, &record) == ERR_NONE &&
+		sha256_eq(&record.digest, digest));
 }
 
 /*
- * A directory that names the certificate also has the roles that members had
- * when it was installed, so no read index is needed.
+ * A directory that names the digest also has the roles that members had when it
+ * was recorded, so no read index is needed.
  */
 static bool may_have(const struct node *node, uint32_t member,
 		     const struct sha256 *digest, struct slice public_key)
 {
-	struct certificate_record record;
 	struct directory_member row;
 	struct store_txn *txn;
 	struct sha256 key_hash;
@@ -185,8 +231,7 @@ static bool may_have(const struct node *node, uint32_t member,
 	if (!node_read_begin(node, 0, &txn))
 		return false;
 	sha256(public_key, &key_hash);
-	may = certificate_record_read(txn, &record) == ERR_NONE &&
-	      sha256_eq(&record.digest, digest) &&
+	may = is_current(txn, digest) &&
 	      directory_member_find(txn, member, &row) &&
 	      row.state != DIRECTORY_MEMBER_REMOVED &&
 	      !(row.roles & DIRECTORY_ROLE_WITNESS) &&
@@ -197,25 +242,30 @@ static bool may_have(const struct node *node, uint32_t member,
 static void take_request(struct certificate_holder *holder, uint32_t from,
 			 struct unpack *in)
 {
+	const struct sealer_key *key = sealer_key(&holder->node->sealer);
 	struct sha256 digest = unpack_digest(in);
 	struct slice public_key = unpack_bytes(in, IO_TLS_PUBLIC_KEY_MAX);
+	bool is_key = key && sha256_eq(&key->digest, &digest);
 	struct buf message = { 0 };
 
-	if (!unpack_ok(in) || !certificate_is_held(holder, &digest) ||
+	if (!unpack_ok(in) ||
+	    (!is_key && !certificate_is_held(holder, &digest)) ||
 	    !may_have(holder->node, from, &digest, public_key))
 		return;
-	pack_u8(&message, OFFER);
-	if (io_tls_seal(public_key, buf_slice(&holder->held.pem), &message))
+	pack_u8(&message, is_key ? KEY_OFFER : OFFER);
+	if (io_tls_seal(public_key,
+			is_key ? slice_of(key->bytes, sizeof(key->bytes))
+			       : buf_slice(&holder->held.pem),
+			&message))
 		buf_fini(&message);
 	else
 		send_to(holder, from, &message);
 }
 
-static void take_offer(struct certificate_holder *holder, struct slice sealed)
+static void keep_offer(struct buf *kept, struct slice sealed)
 {
-	buf_clear(&holder->sealed);
-	buf_add_slice(&holder->sealed, sealed);
-	certificate_look(holder);
+	buf_clear(kept);
+	buf_add_slice(kept, sealed);
 }
 
 void certificate_take_message(struct node *node, uint32_t from,
@@ -236,7 +286,12 @@ void certificate_take_message(struct node *node, uint32_t from,
 		take_request(holder, from, &in);
 		break;
 	case OFFER:
-		take_offer(holder, in.rest);
+		keep_offer(&holder->sealed, in.rest);
+		certificate_look(holder);
+		break;
+	case KEY_OFFER:
+		keep_offer(&holder->secrets_key.sealed, in.rest);
+		(void)key_holder_look(&holder->secrets_key);
 		break;
 	default: /* of a later release */
 		break;

@@ -16,19 +16,15 @@
 #include "base/mem.h"
 #include "base/timer_repeat.h"
 #include "cluster/directory/members/roles.h"
-#include "io/disk.h"
-#include "io/tls/tls_seal.h"
 #include "node/core/node_read.h"
-#include "node/core/small_file.h"
 #include "node/core/trust/copy_settings.h"
 #include "server/certificate/files.h"
 #include "server/certificate/holder_impl.h"
 
 #define LOOK_MS 500
+#define HURRY_MS 50   /* while a request may wait for the secrets key */
 #define LACK_MS 10000 /* until that is a trouble */
 #define WHY_MS 5000   /* for which a failure outlasts rounds that only ask */
-
-#define MEMBER_KEY_FILE "key.pem" /* peers_key.c */
 
 /* ---- on a worker ---- */
 
@@ -61,38 +57,20 @@ static bool find_staged(const struct node *node,
 	return !err && has_wanted(round);
 }
 
-/* An offer may be for an earlier certificate, or an earlier key of the node. */
-static bool open_offer(struct certificate_round *round, struct slice member_key)
-{
-	struct buf pem = { 0 }, ignored = { 0 };
-	enum err err =
-		io_tls_unseal(member_key, buf_slice(&round->sealed), &pem);
-	const struct io_tls_text text = { "offer", buf_slice(&pem) };
-
-	if (!err)
-		err = io_tls_bundle_make(&text, &text, &ignored,
-					 &round->bundle);
-	secret_fini(&pem);
-	buf_fini(&ignored);
-	return !err && has_wanted(round);
-}
-
-/* Sets round->bundle, or else round->public_key. */
+/* Sets round->bundle if the offer has the wanted one. */
 static enum err find_offered(const struct node *node,
 			     struct certificate_round *round)
 {
-	const char *data = node->settings->data;
-	struct buf key = { 0 };
-	enum err err = small_file_read(io_disk(), data, MEMBER_KEY_FILE,
-				       IO_TLS_BUNDLE_MAX, &key);
+	enum err err = transfer_open(node, &round->transfer, &round->why);
+	const struct io_tls_text text = { "offer",
+					  buf_slice(&round->transfer.offered) };
+	struct buf ignored = { 0 };
 
-	if (!err && !open_offer(round, buf_slice(&key)))
-		err = io_tls_public_key(buf_slice(&key), &round->public_key);
-	if (err)
-		buf_printf(&round->why,
-			   "cannot read %s/" MEMBER_KEY_FILE ": %s", data,
-			   err_text(err));
-	secret_fini(&key);
+	if (text.text.len > 0 &&
+	    !io_tls_bundle_make(&text, &text, &ignored, &round->bundle) &&
+	    has_wanted(round))
+		buf_fini(&round->transfer.public_key);
+	buf_fini(&ignored);
 	return err;
 }
 
@@ -279,7 +257,7 @@ static void keep_failure(struct certificate_holder *holder, enum err err)
 	struct buf *why = &holder->round.why;
 	uint64_t now_ms = certificate_now_ms(holder);
 
-	if (!err && holder->round.public_key.len > 0 &&
+	if (!err && holder->round.transfer.public_key.len > 0 &&
 	    now_ms - holder->failed_ms < WHY_MS)
 		return;
 	holder->failed_ms = now_ms;
@@ -302,18 +280,16 @@ static void round_ended(struct flow *flow)
 	if (round->has_switched)
 		keep_result(holder);
 	keep_failure(holder, flow->err);
-	if (round->public_key.len > 0 && round->sealed.len == 0 &&
-	    !holder->stopped)
-		certificate_request(holder, &round->duty.record.digest,
-				    buf_slice(&round->public_key));
+	if (!holder->stopped)
+		transfer_request(holder->node, &round->transfer,
+				 &round->duty.record.digest);
 	if (publication && !round->is_published) {
 		publication->err = flow->err;
 		publication->is_unknown = flow->unknown != ERR_NONE;
 		buf_add_slice(&publication->why, buf_slice(&round->why));
 	}
 	io_tls_bundle_fini(&round->bundle);
-	buf_fini(&round->sealed);
-	buf_fini(&round->public_key);
+	transfer_fini(&round->transfer);
 	buf_fini(&round->why);
 	*round = (struct certificate_round){ 0 };
 	if (holder->waiting)
@@ -327,7 +303,7 @@ static void round_ended(struct flow *flow)
 static void start_round(struct certificate_holder *holder)
 {
 	holder->round.publication = holder->waiting;
-	holder->round.sealed = holder->sealed;
+	holder->round.transfer.sealed = holder->sealed;
 	holder->waiting = NULL;
 	holder->sealed = (struct buf){ 0 };
 	flow_start(&holder->flow, &table, round_ended);
@@ -385,6 +361,9 @@ uint64_t certificate_unoffered_ms(const struct certificate_holder *holder)
 bool certificate_is_coming(struct certificate_holder *holder)
 {
 	certificate_look(holder);
+	(void)key_holder_look(&holder->secrets_key);
+	if (key_holder_awaits(&holder->secrets_key))
+		return true;
 	return holder->held.pem.len == 0 && holder->lacks_since_ms != 0 &&
 	       settings_has_own_certificate(holder->node->settings) &&
 	       lacked_ms(holder) <= TUNED(certificate_lack_ms, LACK_MS);
@@ -403,6 +382,21 @@ void certificate_describe_lack(const struct certificate_holder *holder,
 		   SLICE_FMT(why));
 }
 
+void certificate_describe_secrets_key(const struct certificate_holder *holder,
+				      struct buf *out)
+{
+	key_holder_describe_lack(&holder->secrets_key, out);
+	if (out->len == 0 && holder->census.is_stuck)
+		buf_add_str(out, "the directory still has secrets in clear, as "
+				 "too few nodes have the key for them");
+}
+
+void certificate_describe_lost_secrets(const struct certificate_holder *holder,
+				       struct buf *out)
+{
+	buf_add_slice(out, buf_slice(&holder->census.lost));
+}
+
 /* ---- life ---- */
 
 static void tick(struct timer *timer)
@@ -411,7 +405,12 @@ static void tick(struct timer *timer)
 		container_of(timer, struct certificate_holder, timer);
 
 	certificate_look(holder);
-	timer_repeat(io_loop_timers(holder->node->main), timer, LOOK_MS);
+	census_look(&holder->census);
+	if (key_holder_look(&holder->secrets_key))
+		timer_set(io_loop_timers(holder->node->main), timer, HURRY_MS);
+	else
+		timer_repeat(io_loop_timers(holder->node->main), timer,
+			     LOOK_MS);
 }
 
 /* A damaged copy does not stop the node: it is fetched again. */
@@ -443,6 +442,8 @@ struct certificate_holder *certificate_holder_new(struct node *node)
 	holder->node = node;
 	flow_init(&holder->flow, node, node->main, holder);
 	serve_stored(holder);
+	key_holder_init(&holder->secrets_key, node);
+	census_init(&holder->census, node);
 	timer_init(&holder->timer, tick);
 	timer_set(io_loop_timers(node->main), &holder->timer, 0);
 	return holder;
@@ -456,7 +457,9 @@ void certificate_holder_stop(struct certificate_holder *holder)
 
 bool certificate_holder_is_busy(const struct certificate_holder *holder)
 {
-	return flow_is_active(&holder->flow);
+	return flow_is_active(&holder->flow) ||
+	       flow_is_active(&holder->secrets_key.flow) ||
+	       flow_is_active(&holder->census.flow);
 }
 
 void certificate_holder_free(struct certificate_holder **holderp)
@@ -467,5 +470,7 @@ void certificate_holder_free(struct certificate_holder **holderp)
 	io_tls_bundle_fini(&holder->held);
 	buf_fini(&holder->why);
 	buf_fini(&holder->sealed);
+	key_holder_fini(&holder->secrets_key);
+	census_fini(&holder->census);
 	mem_free(holder);
 }

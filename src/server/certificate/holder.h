@@ -1,6 +1,7 @@
 /*
  * Keeps this node's copy of the cluster's certificate as the directory wants it
- * (docs/design/certificate.md). All calls are made on the main loop.
+ * (docs/design/certificate.md), and likewise the secrets key (secrets/). All
+ * calls are made on the main loop.
  */
 #ifndef SERVER_CERTIFICATE_HOLDER_H
 #define SERVER_CERTIFICATE_HOLDER_H
@@ -40,14 +41,20 @@ must_use bool certificate_publish(struct certificate_holder *holder,
 uint64_t certificate_unoffered_ms(const struct certificate_holder *holder);
 
 /*
- * True while this node has none, and can expect the cluster's within seconds.
- * Call it after a read index.
+ * True while this node has none, or lacks the secrets key, and can expect the
+ * cluster's within seconds. Call it after a read index.
  */
 bool certificate_is_coming(struct certificate_holder *holder);
 
 /* Appends a sentence if this node has lacked it for too long. */
 void certificate_describe_lack(const struct certificate_holder *holder,
 			       struct buf *out);
+
+/* The sentences of the troubles secrets_key and secrets_lost, if they apply. */
+void certificate_describe_secrets_key(const struct certificate_holder *holder,
+				      struct buf *out);
+void certificate_describe_lost_secrets(const struct certificate_holder *holder,
+				       struct buf *out);
 
 /* What a node has. */
 struct certificate_holding {

@@ -6,6 +6,8 @@
 
 #include "node/core/node.h"
 #include "server/certificate/holder.h"
+#include "server/certificate/secrets/census.h"
+#include "server/certificate/secrets/key_holder.h"
 
 /* What the directory wants of this node. */
 struct certificate_duty {
@@ -19,10 +21,9 @@ struct certificate_round {
 	struct certificate_publication *publication; /* or NULL */
 	bool is_published;
 	struct certificate_duty duty;
-	struct buf sealed; /* another node's offer, or empty */
+	struct transfer transfer;
 	bool has_switched; /* to `bundle`, which may be none */
 	struct io_tls_bundle bundle;
-	struct buf public_key; /* this node's, if it must ask the others */
 	struct buf why;
 };
 
@@ -44,6 +45,9 @@ struct certificate_holder {
 	struct certificate_round round;
 
 	struct certificate_holding others[PEERS_MAX];
+
+	struct key_holder secrets_key;
+	struct census census;
 };
 
 static inline uint64_t
@@ -62,10 +66,6 @@ static inline bool certificate_is_held(const struct certificate_holder *holder,
 
 /* holder.c: starts a round if the local directory wants something else. */
 void certificate_look(struct certificate_holder *holder);
-
-/* exchange.c: asks all nodes for a certificate, sealed to `public_key`. */
-void certificate_request(struct certificate_holder *holder,
-			 const struct sha256 *digest, struct slice public_key);
 
 /* exchange.c: reports what this node has to one node, or to all (0). */
 void certificate_report(struct certificate_holder *holder, uint32_t to);

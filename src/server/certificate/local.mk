@@ -9,5 +9,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/certificate/holder_impl.h \
 	src/server/certificate/orderer.c src/server/certificate/orderer.h \
 	src/server/certificate/record.c src/server/certificate/record.h \
+	src/server/certificate/secrets/census.c \
+	src/server/certificate/secrets/census.h \
+	src/server/certificate/secrets/key_holder.c \
+	src/server/certificate/secrets/key_holder.h \
+	src/server/certificate/transfer.h \
 	src/server/certificate/served.c src/server/certificate/served.h \
 	src/server/certificate/schedule.c src/server/certificate/schedule.h

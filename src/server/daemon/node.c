@@ -377,6 +377,7 @@ void node_fini(struct node *node)
 	io_tls_unref(&server->tls);
 	io_tls_unref(&server->mupdate_tls);
 	settings_watch_free(&server->settings_watch);
+	sealer_fini(&node->sealer);
 	identity_fini(&node->identity);
 	io_lock_release(daemon->lock);
 	mem_free(daemon->stop);

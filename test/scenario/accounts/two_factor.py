@@ -387,19 +387,20 @@ def it_follows_the_user_and_no_namesake() -> None:
             node.ctl("user", "move", "ann", group)
         node.ctl("app-password", "remove", "ann", "--all")
         check(node, 10)
-        node.ctl("backup", path + "/backup")
+        backup = (path + "/backup", *backup_site.key_option(node))
+        node.ctl("backup", *backup)
         node.ctl("export", "--user", "ann", path + "/export")
         raw = base64.b32decode(app.secret).hex().encode()
         files = [*filter(Path.is_file, Path(path, "export").rglob("*"))]
         assert files and not any(raw in one.read_bytes() for one in files)
         with new_node() as other:
-            done = other.run_ctl("restore", path + "/backup")
+            done = other.run_ctl("restore", *backup)
             assert done.returncode == 1 and "ann: the recovery" in done.stderr
             check(other, 0)
             sign_in(other, "ann", app.code(), password=password)
         with new_node() as other:
             other.user("bob")
-            words = ("restore", path + "/backup", "--user", "ann")
+            words = ("restore", *backup, "--user", "ann")
             backup_site.fails(other, *words, status=backup_site.CRASHED,
                               MURDER_CRASH_AT="restore_account_added:1")
             assert login(other, "ann", password) != "OK"
@@ -407,19 +408,19 @@ def it_follows_the_user_and_no_namesake() -> None:
             check(other, 10)
         with new_node() as other:
             other.ctl("user", "add", "ann", stdin=password)
-            done = other.run_ctl("restore", path + "/backup", "--merge")
+            done = other.run_ctl("restore", *backup, "--merge")
             assert "ann: the recovery" in done.stderr, done
             check(other, 0)
         node.ctl("user", "remove", "ann")
         node.ctl("mailbox", "undelete", "user.ann")
         check(node, 10)
         node.ctl("user", "remove", "ann")
-        node.ctl("restore", path + "/backup", "--user", "ann",
+        node.ctl("restore", *backup, "--user", "ann",
                  "--with-credentials")
         check(node, 10)
         sign_in(node, "ann", app.recovery[0], password=password)
         node.ctl("two-factor", "reset", "ann")
-        node.ctl("restore", path + "/backup", "--merge", "--with-credentials")
+        node.ctl("restore", *backup, "--merge", "--with-credentials")
         await_state(node, "ann", False)
         enrol(Page(node, "ann", password), password)
         node.ctl("user", "remove", "ann")

@@ -96,8 +96,8 @@ def accounts_and_settings_come_back():
                       "mailbox acl user.jane.Work group:staff lr",
                       "mailbox quarantine user.jane.Work.2026"):
             old.ctl(*words.split())
-        run(old, "backup", path)
-        run(new, "restore", path)
+        run(old, "backup", path, *site.key_option(old))
+        run(new, "restore", path, *site.key_option(old))
         assert administration(new) == administration(old)
         assert site.everything(new) == site.everything(old)
         new.imap("old").logout()

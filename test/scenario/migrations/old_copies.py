@@ -6,6 +6,7 @@ import tempfile
 
 import murder
 import odd_server
+from backup_site import key_option
 from migrations import pulling
 from line_clients import Sieve, listening
 from murder import message, ok
@@ -258,9 +259,9 @@ def the_record_survives_undelete_and_restore():
         node.ctl("user", "rename", "jane", "joan")
         node.ctl("user", "remove", "joan")
         node.ctl("mailbox", "undelete", "user.joan")
-        node.ctl("backup", path)
+        node.ctl("backup", path, *key_option(node))
         with murder.Node(login=LEARN) as new:
-            new.ctl("restore", path)
+            new.ctl("restore", path, *key_option(node))
             assert not late(new, "user", "joan") and not logs_in(new, "jane")
             ok(jane.append("INBOX", None, None, message(3)))
             assert late(new, "user", "joan") and late(new, "shared", "news")

@@ -105,7 +105,7 @@ enum profile_action {
 	 * which is no refusal. NOTFOUND: it is off. LOCKED: too many wrong
 	 * codes. INUSE: the code was used. STALE: it is for another secret.
 	 */
-	PROFILE_FACTOR_ON = 11,    /* factor. EXISTS: it is on */
+	PROFILE_FACTOR_ON = 11,    /* factor. EXISTS: on, and not lost */
 	PROFILE_FACTOR_RESET = 12, /* turns it off without a code */
 	PROFILE_FACTOR_LOGIN = 13, /* credential: a new session */
 	PROFILE_FACTOR_RENEW = 14, /* factor.recovery */

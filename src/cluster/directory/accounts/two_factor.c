@@ -8,14 +8,16 @@
 #include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/secrets/secrets.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
 #define RECOVERY_MAX ((size_t)TWO_FACTOR_RECOVERY_CODES * SHA256_SIZE)
+#define SECRET_MAX (TWO_FACTOR_SECRET_SIZE + SEALED_OVERHEAD)
 #define KNOWN_SETTING SLICE_LIT("login.two_factor")
 
 /* ---- the row ---- */
 
-static struct store_key key_of(uint64_t user_id)
+struct store_key two_factor_key(uint64_t user_id)
 {
 	struct store_key key = directory_number_key(user_id);
 
@@ -31,9 +33,9 @@ static void recovery_field(struct codec *codec, struct slice *recovery)
 		codec_fail(codec, ERR_INVALID);
 }
 
-static void row_fields(struct codec *codec, struct two_factor *factor)
+void two_factor_fields(struct codec *codec, struct two_factor *factor)
 {
-	codec_bytes(codec, &factor->secret, TWO_FACTOR_SECRET_SIZE);
+	codec_bytes(codec, &factor->secret, SECRET_MAX);
 	recovery_field(codec, &factor->recovery);
 	codec_var64(codec, &factor->last_step);
 	codec_var32(codec, &factor->failures);
@@ -43,23 +45,23 @@ static void row_fields(struct codec *codec, struct two_factor *factor)
 bool two_factor_find(struct store_txn *txn, uint64_t user_id,
 		     struct two_factor *factor_r)
 {
-	struct store_key key = key_of(user_id);
+	struct store_key key = two_factor_key(user_id);
 	struct codec codec;
 
 	*factor_r = (struct two_factor){ .secret = SLICE_NONE };
 	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
 		return false;
-	row_fields(&codec, factor_r);
+	two_factor_fields(&codec, factor_r);
 	return row_end(txn, &codec);
 }
 
-static void put(struct directory_apply *a, uint64_t user_id,
-		struct two_factor factor)
+void two_factor_put(struct directory_apply *a, uint64_t user_id,
+		    struct two_factor factor)
 {
-	struct store_key key = key_of(user_id);
+	struct store_key key = two_factor_key(user_id);
 	struct codec codec = row_begin(a->scratch);
 
-	row_fields(&codec, &factor);
+	two_factor_fields(&codec, &factor);
 	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
 }
 
@@ -133,9 +135,10 @@ void two_factor_edit_fields(struct codec *codec,
 	struct two_factor *factor = &edit->factor;
 
 	if (edit->action == PROFILE_FACTOR_ON) {
-		codec_bytes(codec, &factor->secret, TWO_FACTOR_SECRET_SIZE);
+		codec_bytes(codec, &factor->secret, SECRET_MAX);
 		codec_var64(codec, &factor->last_step);
-		if (factor->secret.len != TWO_FACTOR_SECRET_SIZE)
+		if (factor->secret.len != TWO_FACTOR_SECRET_SIZE &&
+		    !sealed_is(factor->secret))
 			codec_fail(codec, ERR_INVALID);
 	} else if (edit->action != PROFILE_FACTOR_RESET) {
 		code_fields(codec, &edit->code);
@@ -196,7 +199,7 @@ static enum err use_code(struct directory_apply *a,
 	if (edit->code.verdict == TWO_FACTOR_WRONG) {
 		factor.failures += factor.failures < UINT32_MAX;
 		factor.failed_s = edit->code.now_s;
-		put(a, user->id, factor);
+		two_factor_put(a, user->id, factor);
 		return ERR_NONE;
 	}
 	spend_code(&factor, &edit->code, &rest);
@@ -207,7 +210,7 @@ static enum err use_code(struct directory_apply *a,
 	else
 		factor = (struct two_factor){ .secret = SLICE_NONE };
 	if (!err)
-		put(a, user->id, factor);
+		two_factor_put(a, user->id, factor);
 	buf_fini(&rest);
 	return err;
 }
@@ -223,12 +226,14 @@ enum err two_factor_edit(struct directory_apply *a,
 	if (!level_has(a->counters.feature_level, FEATURE_TWO_FACTOR))
 		return ERR_CANNOT;
 	(void)two_factor_find(a->txn, user->id, &factor);
+	if (turns_on && secret_is_lost(a->txn, factor.secret))
+		factor.secret = SLICE_NONE;
 	if (turns_on == (factor.secret.len > 0))
 		return turns_on ? ERR_EXISTS : ERR_NOTFOUND;
 	if (turns_on && !two_factor_is_known(a->txn))
 		directory_setting_write(a, KNOWN_SETTING, SLICE_LIT("yes"));
 	if (turns_on || edit->action == PROFILE_FACTOR_RESET) {
-		put(a, user->id, edit->factor);
+		two_factor_put(a, user->id, edit->factor);
 		sessions_drop(a->txn, user->id, edit->session);
 		return ERR_NONE;
 	}

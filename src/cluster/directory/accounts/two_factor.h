@@ -16,7 +16,7 @@
 #define TWO_FACTOR_WAIT_MAX_S 86400
 
 struct two_factor {
-	struct slice secret;   /* empty: it is off */
+	struct slice secret;   /* empty: it is off. May be sealed */
 	struct slice recovery; /* the SHA-256 of each unused recovery code */
 	uint64_t last_step;    /* of the last code that was accepted */
 	uint32_t failures;     /* wrong codes since then */
@@ -63,11 +63,17 @@ struct two_factor_code {
 	struct sha256 recovery; /* TWO_FACTOR_RECOVERY: its hash */
 };
 
-/* ---- for profile.c ---- */
+/* ---- for the directory's own files ---- */
 
 struct codec;
 struct directory_apply;
 struct directory_profile_edit;
+
+/* The row. */
+struct store_key two_factor_key(uint64_t user_id);
+void two_factor_fields(struct codec *codec, struct two_factor *factor);
+void two_factor_put(struct directory_apply *a, uint64_t user_id,
+		    struct two_factor factor);
 
 /* The fields of a PROFILE_FACTOR_* action, but for its credential. */
 void two_factor_edit_fields(struct codec *codec,

@@ -5,6 +5,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/migration/migration.h"
 
 /* ---- bytes ---- */
@@ -245,7 +246,8 @@ static void write_change(struct directory_apply *a, const struct annotating *n,
 
 	if (found && entry.user == ANNOTATION_SHARED &&
 	    entry.mailbox == ANNOTATION_SERVER &&
-	    slice_eq(entry.name, SLICE_LIT(ANNOTATION_PUSH_IDENTITY)))
+	    slice_eq(entry.name, SLICE_LIT(ANNOTATION_PUSH_IDENTITY)) &&
+	    !secret_is_lost(a->txn, old.value))
 		return;
 	if (n->changes[i].removes)
 		annotation_row_del(a, &entry);

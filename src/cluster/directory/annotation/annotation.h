@@ -15,7 +15,8 @@
 
 #define ANNOTATION_JMAP "jmap/" /* of private annotations of the server */
 
-/* A shared annotation of the server. It keeps the value that it gets first. */
+/* A shared annotation of the server. It keeps its value, unless that is lost.
+ */
 #define ANNOTATION_PUSH_IDENTITY ANNOTATION_JMAP "push/identity"
 
 #define ANNOTATION_NAME_MAX 400          /* bytes; not empty, no NUL */

@@ -4,6 +4,7 @@
  */
 #include "cluster/directory/migration/backend_row.h"
 
+#include "base/cipher/sealer.h"
 #include "cluster/directory/directory_row.h"
 #include "raft/apply/row.h"
 
@@ -55,6 +56,18 @@ static void text_field(struct codec *codec, struct slice *text, size_t max)
 		codec_fail(codec, ERR_INVALID);
 }
 
+static void password_field(struct codec *codec, struct slice *password)
+{
+	codec_bytes(codec, password,
+		    DIRECTORY_BACKEND_PASSWORD_MAX + SEALED_OVERHEAD);
+	if (sealed_is(*password))
+		return;
+	if (password->len > DIRECTORY_BACKEND_PASSWORD_MAX)
+		codec_fail(codec, ERR_LIMIT);
+	if (slice_find(*password, '\0') < password->len)
+		codec_fail(codec, ERR_INVALID);
+}
+
 static void tls_field(struct codec *codec, enum directory_backend_tls *tls)
 {
 	unsigned value = *tls;
@@ -86,7 +99,7 @@ void directory_backend_fields(struct codec *codec,
 	tls_field(codec, &backend->lmtp_tls);
 	codec_bytes(codec, &backend->ca, DIRECTORY_BACKEND_CA_MAX);
 	text_field(codec, &backend->user, DIRECTORY_BACKEND_USER_MAX);
-	text_field(codec, &backend->password, DIRECTORY_BACKEND_PASSWORD_MAX);
+	password_field(codec, &backend->password);
 	codec_bool(codec, &backend->is_default);
 	codec_var64(codec, &backend->epoch);
 	port_fields(codec, backend);

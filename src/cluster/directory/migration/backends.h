@@ -35,7 +35,7 @@ struct directory_backend {
 	enum directory_backend_tls lmtp_tls; /* of LMTP */
 	struct slice ca;                     /* PEM; empty: the system's CAs */
 	struct slice user;     /* the proxy user; empty: there is none */
-	struct slice password; /* of the proxy user; never print it */
+	struct slice password; /* its password; may be sealed (sealer.h) */
 	bool is_default;       /* unknown users live here */
 	uint64_t epoch;        /* log index of the last change */
 	/*

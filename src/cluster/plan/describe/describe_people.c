@@ -8,6 +8,7 @@
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/receipt.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/undo/undo.h"
 
 static void put_list(struct buf *out, const char *key, struct slice list)
@@ -50,6 +51,25 @@ enum err describe_roster_sync(struct slice body, struct arena *arena unused_arg,
 	json_text(out, "name", command.user);
 	put_list(out, command.kind == ROSTER_ALIAS ? "aliases" : "groups",
 		 command.names);
+	return ERR_NONE;
+}
+
+enum err describe_secrets_edit(struct slice body,
+			       struct arena *arena unused_arg, struct buf *out)
+{
+	static const char *const actions[] = {
+		[SECRETS_NEW_KEY] = "new_key", [SECRETS_HOLD] = "hold",
+		[SECRETS_LOSE] = "lose",       [SECRETS_RELEASE] = "release",
+		[SECRETS_SEAL] = "seal",
+	};
+	struct directory_secrets_edit command;
+	enum err err = directory_secrets_edit_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "action", slice_str(actions[command.action]));
+	if (command.action != SECRETS_SEAL)
+		json_number(out, "holder", command.node);
 	return ERR_NONE;
 }
 

@@ -14,6 +14,7 @@ DESCRIBE_ADOPT(groups_change);
 DESCRIBE_ADOPT(domain_set);
 DESCRIBE_ADOPT(user_rename);
 DESCRIBE_ADOPT(profile_edit);
+DESCRIBE_ADOPT(secrets_edit);
 DESCRIBE_ADOPT(user_undelete);
 DESCRIBE_ADOPT(user_restore);
 DESCRIBE_ADOPT(roster_rejoin);

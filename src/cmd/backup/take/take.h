@@ -31,6 +31,14 @@ struct taker {
 	const json_t *halted; /* numbers of the groups that cannot be read */
 };
 
+/* The arguments of "backup.directory": only a backup with a key has secrets. */
+static inline json_t *take_directory_args(const struct taker *taker,
+					  json_t *args)
+{
+	field_mark(args, "secrets", taker->blobs->cipher != NULL);
+	return args;
+}
+
 /* The "mail" of a mailbox in a halted group: `old`, or else no messages. */
 json_t *take_unread_mail(json_t *old);
 

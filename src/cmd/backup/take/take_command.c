@@ -41,6 +41,7 @@ struct command {
 	bool takes_over; /* until the first snapshot */
 	bool is_refused; /* the archive cannot be opened, or is not ours */
 	bool is_open;
+	bool has_noted_secrets;
 	uint64_t done_ms;  /* by the monotonic clock: "backup.done" is due */
 	json_t *last_info; /* of the cluster that `backup` has read */
 	json_t *down;      /* groups that it has stopped waiting for */
@@ -235,6 +236,19 @@ static bool use_archive(struct command *command)
 	       archive_read_all(archive);
 }
 
+static bool leaves_secrets_out(const struct backup *backup)
+{
+	const json_t *record;
+
+	if (backup->archive.cipher)
+		return false;
+	FIELD_EACH (backup->before, record)
+		if (field_is(record, "kind", "backend") &&
+		    *field_string(record, "proxy_user"))
+			return true;
+	return json_object_get(backup->kinds, "two_factor") != NULL;
+}
+
 static json_t *summary_of(struct command *command)
 {
 	struct backup *backup = &command->backup;
@@ -259,6 +273,7 @@ static json_t *summary_of(struct command *command)
 		field_set_number(summary, "deferred", backup->deferred);
 	if (backup->unread > 0)
 		field_set_number(summary, "unread", backup->unread);
+	field_mark(summary, "without_secrets", leaves_secrets_out(backup));
 	if (blobs_seal(blobs))
 		field_set_number(summary, "written", blobs->written);
 	return summary;
@@ -418,6 +433,20 @@ static void note_shortfall(struct ctl *ctl, const struct backup *backup)
 			BACKUP_PASSES_MAX);
 }
 
+/* That is the content of such a backup, and so no shortfall. */
+static void note_secrets(struct command *command)
+{
+	if (command->has_noted_secrets ||
+	    !field_flag(command->summary, "without_secrets"))
+		return;
+	command->has_noted_secrets = true;
+	ctl_end_progress(command->ctl);
+	(void)tell("note: a backup without a key leaves out the secrets of "
+		   "two-factor login and the passwords of foreign backends, so "
+		   "a restore returns those locked; to keep them, begin a new "
+		   "backup with --key-file");
+}
+
 static void note_done(struct command *command)
 {
 	if (json_equal(command->finding,
@@ -465,6 +494,7 @@ static bool try_round(struct command *command)
 	if (command->is_refused || !read_cluster(command) ||
 	    !add_snapshot(command))
 		return false;
+	note_secrets(command);
 	note_shortfall(command->ctl, &command->backup);
 	if (command->period_ms == 0)
 		report(command, command->summary);

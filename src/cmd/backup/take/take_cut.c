@@ -52,15 +52,16 @@ static bool copy_mail(const json_t *old, const json_t *tree)
 }
 
 /* Leaves the cut empty if the tree is gone. */
-static enum err cut_list(struct cut *cut, struct ctl *ctl, const json_t *old)
+static enum err cut_list(struct cut *cut, const struct taker *taker,
+			 const json_t *old)
 {
+	json_t *args = json_pack("{s:s, s:O, s:O*}", "part", "tree", "name",
+				 json_object_get(old, "name"), "user",
+				 json_object_get(old, "user"));
 	json_t *page;
-	enum err err = request_document(
-		ctl, "backup.directory",
-		json_pack("{s:s, s:O, s:O*}", "part", "tree", "name",
-			  json_object_get(old, "name"), "user",
-			  json_object_get(old, "user")),
-		&page);
+	enum err err =
+		request_document(taker->ctl, "backup.directory",
+				 take_directory_args(taker, args), &page);
 	json_t *tree = json_array_get(json_object_get(page, "trees"), 0);
 	const json_t *mailboxes = json_object_get(tree, "mailboxes");
 
@@ -164,7 +165,7 @@ enum err cut_tree(struct taker *taker, const json_t *departures,
 	for (unsigned n = 0; n < TUNED(backup_cuts, ATTEMPTS_MAX) ||
 			     await_group(taker, &cut, &waited_ms);
 	     n++) {
-		err = cut_list(&cut, taker->ctl, tree);
+		err = cut_list(&cut, taker, tree);
 		if (!err)
 			err = cut_read(&cut, taker->ctl, departures);
 		if (!err)
@@ -198,17 +199,18 @@ enum err cut_read_departures(struct ctl *ctl, json_t *groups)
 }
 
 /* Moves the start of the pass to now, and reads all cuts right after it. */
-static enum err read_busy(struct cut *cuts, struct ctl *ctl, const json_t *busy,
-			  json_t *departures, bool *again_r)
+static enum err read_busy(struct cut *cuts, const struct taker *taker,
+			  const json_t *busy, json_t *departures, bool *again_r)
 {
 	size_t count = json_array_size(busy);
 	json_t *groups = json_object();
+	struct ctl *ctl = taker->ctl;
 	enum err err = ERR_NONE;
 
 	for (size_t i = 0; !err && i < count; i++) {
 		struct id_key group;
 
-		err = cut_list(&cuts[i], ctl, json_array_get(busy, i));
+		err = cut_list(&cuts[i], taker, json_array_get(busy, i));
 		group = id_key_of(cuts[i].group);
 		if (cuts[i].tree)
 			field_set_number(groups, group.text, 0);
@@ -235,7 +237,7 @@ enum err cut_begin_pass(struct taker *taker, json_t *departures,
 
 	for (unsigned n = 0;
 	     !err && again && n < TUNED(backup_cuts, ATTEMPTS_MAX); n++)
-		err = read_busy(cuts, taker->ctl, busy, departures, &again);
+		err = read_busy(cuts, taker, busy, departures, &again);
 	for (size_t i = 0; i < json_array_size(busy); i++) {
 		json_t *tree = NULL;
 

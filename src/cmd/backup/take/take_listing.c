@@ -229,8 +229,8 @@ enum err listing_read(struct listing *listing, struct taker *taker,
 
 	*listing = (struct listing){ .kinds = json_object(),
 				     .groups = json_object() };
-	err = request_data(taker->ctl, "backup.directory", args,
-			   &listing->text);
+	err = request_data(taker->ctl, "backup.directory",
+			   take_directory_args(taker, args), &listing->text);
 	if (err)
 		return err;
 	if (!add_page(listing))

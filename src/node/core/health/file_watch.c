@@ -14,6 +14,7 @@
 #include "io/thread.h"
 #include "node/core/keeper.h"
 #include "node/core/node.h"
+#include "node/core/secrets_file.h"
 #include "raft/wal/wal_check.h"
 #include "raft/wal/wal_segment.h"
 #include "store/tables/env_files.h"
@@ -169,6 +170,9 @@ static void round_check(struct task *task)
 		check_present(watch, "key.pem");
 		check_present(watch, "cert.pem");
 	}
+	/* A witness deletes it. */
+	if (sealer_key(&node->sealer) && !atomic_load(&node->is_witness))
+		check_present(watch, SECRETS_FILE);
 	for (unsigned i = 0; i < node->group_count; i++)
 		check_group(watch, node_group(node, i));
 	wal_check_run(&watch->log, watch->deep);

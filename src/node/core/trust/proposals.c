@@ -12,6 +12,7 @@
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/roles.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_command.h"
@@ -88,9 +89,9 @@ static bool may_report(const struct proposed *p, struct slice name)
 static bool may_put_setting(const struct proposed *p)
 {
 	static const char *const of_masters[] = {
-		API_TOKEN_SETTING,    ROLES_SETTING,      PLAN_SETTING_GROUPS,
-		PLAN_SETTING_WANTED,  PLAN_SETTING_ZONES, PLAN_SETTING_WEIGHT,
-		UPGRADE_HOLD_SETTING,
+		API_TOKEN_SETTING,    ROLES_SETTING,       PLAN_SETTING_GROUPS,
+		PLAN_SETTING_WANTED,  PLAN_SETTING_ZONES,  PLAN_SETTING_WEIGHT,
+		UPGRADE_HOLD_SETTING, SECRETS_KEY_SETTING,
 	};
 	struct directory_setting_put put;
 
@@ -109,6 +110,18 @@ static bool may_put_setting(const struct proposed *p)
 	       slice_eq(put.name, SLICE_LIT(COPY_SETTING_ERA)) ||
 	       slice_has_prefix(put.name, SLICE_LIT(CLOSED_GROUP_SETTING)) ||
 	       slice_has_prefix(put.name, SLICE_LIT(LOST_NODE_PREFIX));
+}
+
+/* A node speaks only for itself, and a witness only gives the key up. */
+static bool may_edit_secrets(const struct proposed *p)
+{
+	struct directory_secrets_edit edit;
+
+	if (directory_secrets_edit_decode(p->body, &edit) ||
+	    (edit.action != SECRETS_SEAL && edit.node != p->from))
+		return false;
+	return p->trust != TRUST_WITNESS || edit.action == SECRETS_LOSE ||
+	       edit.action == SECRETS_RELEASE;
 }
 
 /* ---- administrators, proxies and MUPDATE accounts ---- */
@@ -248,6 +261,7 @@ static rule *const rules[DIRECTORY_COMMAND_COUNT] = {
 	[DIRECTORY_ROW_TOKEN_PUT] = never,
 	[DIRECTORY_ROW_TOKEN_DROP] = never,
 	[DIRECTORY_ROW_SETTING_PUT] = may_put_setting,
+	[DIRECTORY_ROW_SECRETS_EDIT] = may_edit_secrets,
 	[DIRECTORY_ROW_GRANT_PUT] = never,
 	[DIRECTORY_ROW_GRANT_DROP] = never,
 	[DIRECTORY_ROW_BACKEND_PUT] = never,
@@ -272,6 +286,7 @@ static enum err check_witness(uint32_t group, uint16_t kind)
 	if (group == 0)
 		return kind == DIRECTORY_MEMBER_SET ||
 				       kind == DIRECTORY_SETTING_PUT ||
+				       kind == DIRECTORY_SECRETS_EDIT ||
 				       kind == DIRECTORY_LOGINS_NOTE
 			       ? ERR_NONE
 			       : ERR_DENIED;

@@ -130,6 +130,7 @@ struct flow_next login_foreign_dial(struct login_foreign *foreign,
 		.protocol = foreign->request->login->protocol,
 		.login = password.len ? IMAP_DIAL_PASSWORD
 				      : IMAP_DIAL_PROXY_USER,
+		.sealer = &loop->node->sealer,
 		.proofs = loop->node->server->proofs,
 		.user = foreign->route.user,
 		.password = password,

@@ -14,6 +14,7 @@
 #include "io/net/addr.h"
 #include "io/tls/tls_ca.h"
 #include "node/core/node_read.h"
+#include "node/flow/sealing.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_list.h"
@@ -99,10 +100,12 @@ static const char *fault_of(const struct directory_backend *backend)
 	if (backend->user.len > DIRECTORY_BACKEND_USER_MAX ||
 	    printable_span(backend->user) < backend->user.len)
 		return "--user: the name is too long or has control characters";
-	if (backend->user.len > 0 &&
+	if (backend->user.len > 0 && !sealed_is(backend->password) &&
 	    (backend->password.len == 0 ||
-	     backend->password.len > DIRECTORY_BACKEND_PASSWORD_MAX))
-		return "--user needs a password of 1 to 1024 bytes";
+	     backend->password.len > DIRECTORY_BACKEND_PASSWORD_MAX ||
+	     slice_find(backend->password, '\0') < backend->password.len))
+		return "--user needs a password of 1 to 1024 bytes, without "
+		       "NUL";
 	return NULL;
 }
 
@@ -216,6 +219,23 @@ static void done(struct admin_call *call)
 		edit_reply(call);
 }
 
+/* False: the call has failed. */
+static bool seal_password(struct admin_call *call, struct slice *password)
+{
+	struct buf *stored = admin_buf(call);
+
+	if (password->len == 0 || !admin_given(call, "user") ||
+	    !node_has(call->node, FEATURE_SEALED_SECRETS))
+		return true;
+	if (sealing_seal(call->node, call->txn, *password, stored))
+		return admin_fail(call, ERR_UNAVAILABLE,
+				  "cannot store the password of backend "
+				  "\"%.*s\": " SEALING_UNAVAILABLE,
+				  SLICE_FMT(admin_name(call)));
+	*password = buf_slice(stored);
+	return true;
+}
+
 static void edit_propose(struct admin_call *call)
 {
 	struct slice name = admin_name(call);
@@ -249,8 +269,16 @@ static void edit_propose(struct admin_call *call)
 		return;
 	}
 	command.backend = edit->backend;
+	if (!seal_password(call, &command.backend.password))
+		return;
 	ADMIN_PROPOSE(call, BACKEND_PUT, backend_put, &command,
 		      edit->adds ? "backend add" : "backend set", done);
+}
+
+/* A failed wait for the key shows in seal_password. */
+static void edit_read(struct admin_call *call)
+{
+	admin_read_directory(call, edit_propose);
 }
 
 static void edit_begin(struct admin_call *call, bool adds)
@@ -267,7 +295,11 @@ static void edit_begin(struct admin_call *call, bool adds)
 	}
 	edit = admin_new_state(call, sizeof(*edit), edit_fini);
 	edit->adds = adds;
-	admin_read_directory(call, edit_propose);
+	if (admin_filled(call, "password"))
+		admin_start(call, sealing_wait.steps, sealing_wait.count,
+			    edit_read);
+	else
+		edit_read(call);
 }
 
 void admin_backend_add(struct admin_call *call)

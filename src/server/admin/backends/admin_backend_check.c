@@ -190,6 +190,7 @@ static void start_imap(struct probe *probe, struct slice user,
 		.backend = &probe->backend,
 		.login = probe->backend.user.len > 0 ? IMAP_DIAL_PROXY_USER
 						     : IMAP_DIAL_NO_LOGIN,
+		.sealer = &node->sealer,
 		.proofs = node->server->proofs,
 		.user = user,
 		.cluster = node->identity.cluster,
@@ -331,6 +332,7 @@ static void start_lmtp(struct probe *probe)
 	const struct node *node = probe->call->node;
 	const struct lmtp_dial_options options = {
 		.backend = &probe->backend,
+		.sealer = &node->sealer,
 		.hostname = node->settings->hostname,
 		.cluster = node->identity.cluster,
 		.notify = lmtp_event,
@@ -413,6 +415,7 @@ static void start_greeting(struct probe *probe, struct greeting *greeting,
 		.protocol = protocol,
 		.login = logs_in(probe) ? IMAP_DIAL_PROXY_USER
 					: IMAP_DIAL_NO_LOGIN,
+		.sealer = &node->sealer,
 		.proofs = node->server->proofs,
 		.user = probe->user,
 		.done = greeted,

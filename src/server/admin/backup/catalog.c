@@ -7,7 +7,8 @@
  * between pages, so a RENAME inside it is seen whole or not at all.
  *
  * With "trace", a page also has the tokens (changes.h) of each tree in "reads",
- * and those of its foreign mailboxes in "foreign_reads".
+ * and those of its foreign mailboxes in "foreign_reads". Only with "secrets" do
+ * records have theirs.
  */
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/settings/user_names.h"
@@ -33,6 +34,7 @@ struct catalog {
 	json_t *reads;       /* NULL: it is not traced */
 	struct buf tokens;
 	struct buf foreign_tokens;
+	bool lacks_key; /* for the secrets */
 };
 
 static void set_next(struct catalog *catalog, const char *part,
@@ -345,6 +347,22 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 
 /* ---- the request ---- */
 
+static enum err add_secrets(struct catalog *catalog,
+			    const struct sealer *sealer)
+{
+	enum err err =
+		records_add_secrets(sealer, catalog->txn, catalog->records);
+	const json_t *tree;
+
+	FIELD_EACH (catalog->trees, tree)
+		if (!err)
+			err = records_add_secrets(
+				sealer, catalog->txn,
+				json_object_get(tree, "records"));
+	catalog->lacks_key = err != ERR_NONE;
+	return err;
+}
+
 static enum err work(struct admin_call *call, struct store_txn *txn)
 {
 	struct catalog *catalog = call->state;
@@ -357,6 +375,8 @@ static enum err work(struct admin_call *call, struct store_txn *txn)
 	if (field_flag(call->args, "trace"))
 		catalog->reads = json_array();
 	err = read_part(catalog, call->args);
+	if (!err && field_flag(call->args, "secrets"))
+		err = add_secrets(catalog, &call->node->sealer);
 	answer = FIELDS("records", catalog->records, "trees", catalog->trees,
 			"next", catalog->next, "changes", catalog->changes,
 			"reads", catalog->reads);
@@ -375,6 +395,11 @@ static void answer(struct admin_call *call)
 	if (call->flow.err == ERR_NOTFOUND)
 		admin_fail(call, ERR_NOTFOUND, "no user \"%s\"",
 			   field_string(call->args, "user"));
+	else if (catalog->lacks_key)
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "this node lacks the key for secrets, which the "
+			   "backup must hold; see `murderctl status`, or use "
+			   "another node");
 	else if (call->flow.err)
 		admin_fail(call, call->flow.err,
 			   "cannot read the directory: %s",

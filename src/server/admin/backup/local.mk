@@ -25,6 +25,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backup/records_rights.c \
 	src/server/admin/backup/records_roster.c \
 	src/server/admin/backup/records_scripts.c \
+	src/server/admin/backup/records_secrets.c \
 	src/server/admin/backup/records_user.c \
 	src/server/admin/backup/absent.c \
 	src/server/admin/backup/absent.h \

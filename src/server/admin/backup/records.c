@@ -9,6 +9,7 @@
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/directory/migration/way_back.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/plan.h"
@@ -73,6 +74,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		    !slice_has_prefix(name, SLICE_LIT("bootstrap.")) &&
 		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CERTIFICATE_PREFIX)) &&
+		    !slice_eq(name, SLICE_LIT(SECRETS_KEY_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(MOVE_SETTING_WORK)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
@@ -137,8 +139,7 @@ static void add_backends(struct store_txn *txn, json_t *records)
 		field_set_number(record, "tls", backend.tls);
 		field_set_number(record, "lmtp_tls", backend.lmtp_tls);
 		field_set_text(record, "ca", backend.ca);
-		field_set_text(record, "user", backend.user);
-		field_set_text(record, "password", backend.password);
+		field_set_text(record, "proxy_user", backend.user);
 		json_object_set_new(record, "default",
 				    json_boolean(backend.is_default));
 	}
@@ -156,8 +157,25 @@ static enum directory_backend_tls tls_of(const json_t *record, const char *key)
 		       : DIRECTORY_BACKEND_TLS_STARTTLS;
 }
 
+static void note_lost_password(struct record_step *step,
+			       const struct directory_backend *backend)
+{
+	field_set(
+		step->losses,
+		arena_printf(step->arena,
+			     "backend %.*s: the proxy password, which the "
+			     "backup has left out; run `murderctl backend set "
+			     "%.*s --user %.*s`",
+			     SLICE_FMT(backend->name), SLICE_FMT(backend->name),
+			     SLICE_FMT(backend->user)),
+		json_true());
+}
+
+/* A backend that exists stays as it is, but for a password that it has lost. */
 static enum err plan_backend(struct record_step *step)
 {
+	struct slice password = record_text(step, "password");
+	enum err err = ERR_NONE;
 	struct directory_backend other;
 	struct directory_backend_put put = { {
 		.name = record_text(step, "name"),
@@ -168,15 +186,26 @@ static enum err plan_backend(struct record_step *step)
 		.tls = tls_of(step->record, "tls"),
 		.lmtp_tls = tls_of(step->record, "lmtp_tls"),
 		.ca = record_text(step, "ca"),
-		.user = record_text(step, "user"),
-		.password = record_text(step, "password"),
+		.user = record_text(step,
+				    password.len > 0 ? "user" : "proxy_user"),
 		.is_default = field_flag(step->record, "default") &&
 			      !directory_backend_default(step->txn, &other),
 	} };
 
-	if (directory_backend_find(step->txn, put.backend.name, &other))
-		return ERR_END;
-	return RECORD_PROPOSE(step, BACKEND_PUT, backend_put, &put);
+	if (directory_backend_find(step->txn, put.backend.name, &other)) {
+		if (!secret_is_lost(step->txn, other.password) ||
+		    !slice_eq(other.user, put.backend.user))
+			return ERR_END;
+		put.backend = other;
+	}
+	if (put.backend.user.len > 0 && password.len == 0) {
+		note_lost_password(step, &put.backend);
+		if (put.backend.epoch != 0)
+			return ERR_END;
+	}
+	if (put.backend.user.len > 0)
+		err = record_seal(step, password, &put.backend.password);
+	return err ? err : RECORD_PROPOSE(step, BACKEND_PUT, backend_put, &put);
 }
 
 void records_of_cluster(struct store_txn *txn, json_t *records)

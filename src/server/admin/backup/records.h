@@ -15,6 +15,7 @@
 
 struct node;
 struct script_owner;
+struct sealer;
 
 /* Where and when the snapshot was taken. */
 struct record_source {
@@ -27,6 +28,7 @@ struct record_source {
 
 /* The restore of one record. */
 struct record_step {
+	const struct node *node;
 	struct store_txn *txn; /* of the directory as it is now */
 	const json_t *records; /* of the request */
 	size_t at;
@@ -127,6 +129,21 @@ void records_of_profile(struct store_txn *txn,
 record_plan record_plan_profile;
 record_plan record_plan_app_password;
 record_plan record_plan_two_factor;
+
+/* ---- records_secrets.c ---- */
+
+/*
+ * Adds their secrets to records, but for those that are lost. ERR_UNAVAILABLE:
+ * `sealer` lacks the key for some.
+ */
+must_use enum err records_add_secrets(const struct sealer *sealer,
+				      struct store_txn *txn, json_t *records);
+
+bool records_have_secret(const json_t *records);
+
+/* What to store for a record's secret, which is empty if it was left out. */
+must_use enum err record_seal(struct record_step *step, struct slice secret,
+			      struct slice *stored_r);
 
 /* ---- records_roster.c ---- */
 

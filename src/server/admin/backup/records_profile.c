@@ -4,6 +4,7 @@
  */
 #include "base/text/base64.h"
 #include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "server/admin/backup/records.h"
 
 /* The rest is found again by the next comparison with the source. */
@@ -39,7 +40,6 @@ static void add_two_factor(struct store_txn *txn,
 		return;
 	record = record_add(records, "two_factor", user->name);
 	field_mark(record, "no_login", user->no_login);
-	set_hex(record, "secret", factor.secret);
 	set_hex(record, "recovery", factor.recovery);
 }
 
@@ -163,26 +163,49 @@ static enum err plan_logins(struct record_step *step, struct slice name)
 	return RECORD_PROPOSE(step, USER_SET, user_set, &set);
 }
 
+static void note_lost_factor(struct record_step *step, struct slice name)
+{
+	field_set(step->losses,
+		  arena_printf(step->arena,
+			       "%.*s: the secret of two-factor login, so the "
+			       "account is locked; run `murderctl two-factor "
+			       "reset %.*s`",
+			       SLICE_FMT(name), SLICE_FMT(name)),
+		  json_true());
+}
+
 /*
  * It returns whenever the mail does: also to a user who exists, as a delivery
- * may have added one, unless that user has ever had it in this cluster.
+ * may have added one, unless that user has ever had it in this cluster. A
+ * record without its secret locks the account. One with it replaces a lost
+ * secret only on request, as it may be that of a stolen device.
  */
 enum err record_plan_two_factor(struct record_step *step)
 {
 	struct directory_profile_edit edit = { .action = PROFILE_FACTOR_ON };
 	struct buf recovery = { 0 };
 	struct buf secret = { 0 };
+	bool has_secret = record_text(step, "secret").len > 0;
 	struct two_factor now;
+	bool exists;
+	bool is_lost;
 	enum err err;
 
 	if (!record_find_owner(step, "name", &edit.owner))
 		return ERR_END;
-	if (two_factor_find(step->txn, edit.owner.id, &now))
+	exists = two_factor_find(step->txn, edit.owner.id, &now);
+	is_lost = secret_is_lost(step->txn, now.secret);
+	if (is_lost ? !has_secret || !step->with_credentials
+		    : !exists && !has_secret)
+		note_lost_factor(step, edit.owner.name);
+	if (exists && !(is_lost && has_secret && step->with_credentials))
 		return plan_logins(step, edit.owner.name);
 	err = hex_decode(record_text(step, "secret"), &secret);
 	if (!err)
 		err = hex_decode(record_text(step, "recovery"), &recovery);
-	edit.factor.secret = buf_slice(&secret);
+	if (!err)
+		err = record_seal(step, buf_slice(&secret),
+				  &edit.factor.secret);
 	if (step->with_credentials)
 		edit.factor.recovery = buf_slice(&recovery);
 	else if (recovery.len > 0)

@@ -9,6 +9,7 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/accounts/roster.h"
 #include "node/core/trust/trust.h"
+#include "node/flow/sealing.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/backup/mail_query.h"
@@ -42,6 +43,7 @@ static void go_to(struct admin_call *call, size_t at)
 
 	arena_clear(&restoring->arena);
 	restoring->step = (struct record_step){
+		.node = call->node,
 		.txn = restoring->step.txn,
 		.records = records,
 		.losses = restoring->step.losses ? restoring->step.losses
@@ -158,9 +160,23 @@ static void advance(struct admin_call *call)
 	admin_read(call, propose_next);
 }
 
+static void has_key(struct admin_call *call)
+{
+	if (call->flow.err)
+		admin_fail(call, call->flow.err,
+			   "cannot restore second factors or backends' "
+			   "passwords: " SEALING_UNAVAILABLE);
+	else
+		admin_read_index(call, 0, advance);
+}
+
 void admin_restore_records(struct admin_call *call)
 {
 	admin_new_state(call, sizeof(struct restoring), fini);
 	go_to(call, 0);
-	admin_read_index(call, 0, advance);
+	if (records_have_secret(json_object_get(call->args, "records")))
+		admin_start(call, sealing_wait.steps, sealing_wait.count,
+			    has_key);
+	else
+		admin_read_index(call, 0, advance);
 }

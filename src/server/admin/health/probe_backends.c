@@ -40,9 +40,10 @@ struct attempts {
 	unsigned running;
 };
 
+/* A witness cannot open the proxy passwords, even if it admits users. */
 static bool is_wanted(const struct node *node, struct store_txn *directory)
 {
-	return directory_has_backends(directory) &&
+	return directory_has_backends(directory) && !node->is_witness &&
 	       roles_admit_users(directory, node->identity.node);
 }
 
@@ -185,6 +186,7 @@ static void dial(struct attempt *attempt)
 	const struct node *node = attempt->probe->node;
 	const struct lmtp_dial_options lmtp = {
 		.backend = &attempt->backend,
+		.sealer = &node->sealer,
 		.hostname = node->settings->hostname,
 		.cluster = node->identity.cluster,
 		.notify = on_lmtp,
@@ -195,6 +197,7 @@ static void dial(struct attempt *attempt)
 		.protocol = attempt->protocol,
 		.login = attempt->logs_in ? IMAP_DIAL_PROXY_USER
 					  : IMAP_DIAL_NO_LOGIN,
+		.sealer = &node->sealer,
 		.proofs = node->server->proofs,
 		.user = attempt->user,
 		.cluster = node->identity.cluster,

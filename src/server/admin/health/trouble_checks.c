@@ -230,6 +230,20 @@ check_certificate_expiry(const struct node *node,
 	certificate_describe_served(node, IO_TLS_EXPIRING, out);
 }
 
+static void check_secrets_key(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	certificate_describe_secrets_key(node->server->certificate, out);
+}
+
+static void check_secrets_lost(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	certificate_describe_lost_secrets(node->server->certificate, out);
+}
+
 static void check_acme(const struct node *node,
 		       const struct trouble_facts *facts unused_arg,
 		       struct buf *out)

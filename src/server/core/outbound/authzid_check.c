@@ -307,18 +307,25 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 static void log_in(struct authzid_check *check)
 {
 	struct imap_dial_options options = check->options;
+	struct buf password = { 0 };
 
+	if (!sealer_open(options.sealer, check->backend.password, &password)) {
+		buf_fini(&password);
+		fail(check, BACKEND_PASSWORD_SEALED);
+		return;
+	}
 	options.login = IMAP_DIAL_PASSWORD;
 	options.authzid = is_for_stranger(check) ? SLICE_LIT(AUTHZID_STRANGER)
 						 : options.user;
 	options.user = check->backend.user;
-	options.password = check->backend.password;
+	options.password = buf_slice(&password);
 	options.done = dialled;
 	options.ops = &stream_ops;
 	options.owner = check;
 	buf_clear(&check->reply);
 	check->answered = false;
 	check->dial = imap_dial_start(check->loop, &options);
+	secret_fini(&password);
 }
 
 static void timer_fired(struct timer *timer)
@@ -359,6 +366,7 @@ authzid_check_start(struct io_loop *loop,
 		.protocol = options->protocol,
 		.login = options->login,
 		.user = arena_slice(arena, options->user),
+		.sealer = options->sealer,
 		.proofs = options->proofs,
 		.ttl = options->ttl,
 		.timeout_ms = options->timeout_ms ? options->timeout_ms

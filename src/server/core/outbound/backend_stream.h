@@ -5,8 +5,14 @@
 #ifndef SERVER_BACKEND_STREAM_H
 #define SERVER_BACKEND_STREAM_H
 
+#include "base/cipher/sealer.h"
 #include "cluster/directory/migration/backends.h"
 #include "io/net/stream.h"
+
+/* Why the backend's password does not open. */
+#define BACKEND_PASSWORD_SEALED                                           \
+	"its proxy password is lost, or this node lacks the key for it; " \
+	"see `murderctl status`"
 
 enum backend_protocol {
 	BACKEND_IMAP,

@@ -187,11 +187,14 @@ static void login_init(struct backend_login *login,
 {
 	const struct directory_backend *backend = options->backend;
 	bool proxied = options->login == IMAP_DIAL_PROXY_USER;
+	struct buf password = { 0 };
+	bool opens = !proxied ||
+		     sealer_open(options->sealer, backend->password, &password);
 	struct id_fields id = { 0 };
 	struct backend_login_config config = {
 		.authzid = proxied ? options->user : options->authzid,
 		.user = proxied ? backend->user : options->user,
-		.password = proxied ? backend->password : options->password,
+		.password = proxied ? buf_slice(&password) : options->password,
 		.starttls = backend_tls(backend, options->protocol) ==
 			    DIRECTORY_BACKEND_TLS_STARTTLS,
 		.skips_login = options->login == IMAP_DIAL_NO_LOGIN,
@@ -206,11 +209,13 @@ static void login_init(struct backend_login *login,
 	make_id(options, &id);
 	config.id_count = id.count;
 	backend_login_init(login, &config);
-	if (proxied && backend->user.len == 0) {
+	secret_fini(&password);
+	if (!opens || (proxied && backend->user.len == 0)) {
 		login->state = BACKEND_LOGIN_FAILED;
 		login->err = ERR_UNAVAILABLE;
-		login->why = "it has no proxy user; give one with `murderctl "
-			     "backend set --user`";
+		login->why = opens ? "it has no proxy user; give one with "
+				     "`murderctl backend set --user`"
+				   : BACKEND_PASSWORD_SEALED;
 	}
 }
 

@@ -63,6 +63,7 @@ struct imap_dial_options {
 	struct slice user;
 	struct slice password;
 	struct slice authzid;
+	const struct sealer *sealer; /* the node's; needed for the proxy user */
 	struct authzid_proofs
 		*proofs; /* the server's; needed to act for `user` */
 	bool reads_view; /* IMAP: ask for the namespaces and the INBOX's owner

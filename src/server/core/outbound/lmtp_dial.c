@@ -195,13 +195,15 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 	const struct directory_backend *backend = options->backend;
 	const struct io_addr *client = options->client;
 	struct lmtp_dial *dial = mem_zalloc(1, sizeof(*dial));
+	struct buf password = { 0 };
+	bool opens = sealer_open(options->sealer, backend->password, &password);
 	char address[IO_ADDR_TEXT_MAX];
 	struct lmtp_client_config config = {
 		.hostname = options->hostname,
 		.smtp = options->smtp,
 		.starttls = backend->lmtp_tls == DIRECTORY_BACKEND_TLS_STARTTLS,
 		.user = backend->user,
-		.password = backend->password,
+		.password = buf_slice(&password),
 		.ttl = options->ttl,
 		.cluster = options->cluster,
 	};
@@ -213,6 +215,7 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 		config.port = client->port;
 	}
 	lmtp_client_init(&dial->client, &config);
+	secret_fini(&password);
 	dial->timers = io_loop_timers(loop);
 	dial->notify = options->notify;
 	dial->owner = options->owner;
@@ -228,6 +231,10 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 		dial->patient
 			? SMTP_STALL_MS
 			: (uint32_t)TUNED(lmtp_stall_ms, LMTP_DIAL_STALL_MS));
+	if (!opens) {
+		buf_add_str(&dial->client.why, BACKEND_PASSWORD_SEALED);
+		abort_stream(dial, ERR_CANCELLED);
+	}
 	return dial;
 }
 

@@ -19,6 +19,7 @@
 #define SMTP_STALL_MS 180000
 
 struct lmtp_dial;
+struct sealer;
 
 enum lmtp_dial_event {
 	LMTP_DIAL_READY,  /* send MAIL */
@@ -33,6 +34,7 @@ typedef void lmtp_dial_notify(void *owner, enum lmtp_dial_event event,
 
 struct lmtp_dial_options {
 	const struct directory_backend *backend; /* with an LMTP address */
+	const struct sealer *sealer;             /* opens its password */
 	bool smtp;    /* that address is of the SMTP relay */
 	bool patient; /* no client waits: use the timeouts of SMTP */
 	const char *hostname;

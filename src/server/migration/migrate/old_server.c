@@ -155,6 +155,7 @@ old_server_login_for(const struct node *node,
 					  : IMAP_DIAL_PROXY_USER,
 		.user = user,
 		.password = password,
+		.sealer = &node->sealer,
 		.proofs = node->server->proofs,
 		.cluster = node->identity.cluster,
 	};

@@ -97,6 +97,7 @@ static bool identify(struct backend_relay *relay, struct store_txn *txn)
 		.backend = &backend,
 		.login = IMAP_DIAL_PROXY_USER,
 		.user = buf_slice(&relay->user),
+		.sealer = &loop->node->sealer,
 		.proofs = loop->node->server->proofs,
 		.reads_view = true,
 		.cluster = loop->node->identity.cluster,

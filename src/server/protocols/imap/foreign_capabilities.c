@@ -146,6 +146,7 @@ static void start_if_due(struct probe *probe,
 	struct node *node = probe->all->node;
 	struct imap_dial_options options = {
 		.backend = backend,
+		.sealer = &node->sealer,
 		.cluster = node->identity.cluster,
 		.done = dialled,
 		.ops = &stream_ops,

@@ -159,6 +159,7 @@ static void dial(struct foreign_socket *socket,
 	struct imap_dial_options options = {
 		.backend = backend,
 		.login = IMAP_DIAL_PROXY_USER,
+		.sealer = &link->loop->node->sealer,
 		.proofs = link->loop->node->server->proofs,
 		.user = buf_slice(&link->access.user.name),
 		.client = &link->dialog.head.client.addr,

@@ -5,7 +5,9 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/quota.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "node/core/node.h"
+#include "node/flow/sealing.h"
 #include "server/protocols/dav/schedule_address.h"
 #include "server/protocols/jmap/request.h"
 #include "server/accounts/login/client_login.h"
@@ -229,6 +231,11 @@ static struct slice note_name(struct arena *arena, struct slice name)
 		arena_printf(arena, ANNOTATION_JMAP "%.*s", SLICE_FMT(name)));
 }
 
+static bool is_secret(struct slice annotation)
+{
+	return slice_has_prefix(annotation, SLICE_LIT(SECRETS_SUBSCRIPTIONS));
+}
+
 enum err jmap_port_notes(struct flow *flow, struct store_txn *txn)
 {
 	struct jmap_request *request = flow->owner;
@@ -236,20 +243,33 @@ enum err jmap_port_notes(struct flow *flow, struct store_txn *txn)
 	struct slice prefix = note_name(ask->arena, ask->prefix);
 	struct directory_walk walk;
 	struct annotation entry;
+	enum err err = ERR_NONE;
 
 	ask->list = arena_zalloc(ask->arena, ANNOTATION_SCOPE_COUNT_MAX,
 				 sizeof(*ask->list));
 	annotation_walk(&walk, txn, ANNOTATION_SERVER, request->context.user_id,
 			prefix);
-	while (ask->count < ANNOTATION_SCOPE_COUNT_MAX &&
-	       annotation_next(&walk, &entry))
-		ask->list[ask->count++] = (struct jmap_note){
-			arena_slice(ask->arena,
-				    slice_from(entry.name, prefix.len)),
-			arena_slice(ask->arena, entry.value)
-		};
+	while (!err && ask->count < ANNOTATION_SCOPE_COUNT_MAX &&
+	       annotation_next(&walk, &entry)) {
+		struct buf value = { 0 };
+
+		if (is_secret(entry.name))
+			err = sealing_open(&flow->node->sealer, txn,
+					   entry.value, &value);
+		else
+			buf_add_slice(&value, entry.value);
+		if (!err)
+			ask->list[ask->count++] = (struct jmap_note){
+				arena_slice(ask->arena,
+					    slice_from(entry.name, prefix.len)),
+				arena_slice(ask->arena, buf_slice(&value))
+			};
+		if (err == ERR_GONE)
+			err = ERR_NONE;
+		secret_fini(&value);
+	}
 	directory_walk_end(&walk);
-	return ERR_NONE;
+	return err;
 }
 
 enum err jmap_port_vacation(struct flow *flow, struct store_txn *txn)
@@ -316,6 +336,36 @@ static enum err encode_vacation(struct flow *flow)
 				      buf_slice(&request->bytes));
 }
 
+/* Its full name. */
+static struct slice new_note_name(struct jmap_request *request)
+{
+	return note_name(&request->scratch, request->ask->set_note.note.name);
+}
+
+static bool sets_secret(struct jmap_request *request)
+{
+	return request->ask->set_note.note.value.len > 0 &&
+	       is_secret(new_note_name(request));
+}
+
+static enum err encode_note(struct flow *flow, struct store_txn *txn)
+{
+	struct jmap_request *request = flow->owner;
+	struct slice value = request->ask->set_note.note.value;
+	struct buf stored = { 0 };
+	enum err err = ERR_NONE;
+
+	if (sets_secret(request)) {
+		err = sealing_seal(flow->node, txn, value, &stored);
+		value = buf_slice(&stored);
+	}
+	if (!err)
+		err = jmap_encode_annotation(flow, ANNOTATION_SERVER,
+					     new_note_name(request), value);
+	secret_fini(&stored);
+	return err;
+}
+
 enum {
 	PERMIT_REPLY,
 	ANNOTATE
@@ -325,29 +375,25 @@ static struct flow_next permit_reply(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 
-	return request->ask->kind == JMAP_ASK_SET_VACATION
-		       ? await_may_send(flow, true, ANNOTATE)
-		       : flow_go(flow, ANNOTATE);
+	if (request->ask->kind == JMAP_ASK_SET_VACATION)
+		return await_may_send(flow, true, ANNOTATE);
+	return sets_secret(request) ? flow_call(flow, &sealing_wait, ANNOTATE)
+				    : flow_go(flow, ANNOTATE);
 }
 
 static struct flow_next annotate(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
-	const struct jmap_note *note = &request->ask->set_note.note;
+	bool is_vacation = request->ask->kind == JMAP_ASK_SET_VACATION;
 
-	if (flow->err == ERR_DENIED)
+	if (is_vacation && flow->err == ERR_DENIED)
 		request->ask->why = MAY_NOT_SEND;
 	if (flow->err)
 		return flow_end(flow, flow->err);
-	return flow_propose(
-		flow, 0, DIRECTORY_ANNOTATE,
-		request->ask->kind == JMAP_ASK_SET_VACATION
-			? encode_vacation(flow)
-			: jmap_encode_annotation(
-				  flow, ANNOTATION_SERVER,
-				  note_name(&request->scratch, note->name),
-				  note->value),
-		FLOW_DONE);
+	return flow_propose(flow, 0, DIRECTORY_ANNOTATE,
+			    is_vacation ? encode_vacation(flow)
+					: flow_read(flow, 0, encode_note),
+			    FLOW_DONE);
 }
 
 static const struct flow_step annotate_steps[] = {

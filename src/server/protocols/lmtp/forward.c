@@ -266,6 +266,7 @@ static void hop_connect(struct hop *hop,
 	struct node *node = link->loop->node;
 	const struct lmtp_dial_options options = {
 		.backend = backend,
+		.sealer = &node->sealer,
 		.hostname = node->settings->hostname,
 		.client = &link->dialog.head.client.addr,
 		.ttl = hop->forward->envelope.ttl - 1,

@@ -119,6 +119,7 @@ void backend_probe_start(struct backend_probe *probe, struct server_loop *loop,
 	const struct node *node = loop->node;
 	const struct lmtp_dial_options options = {
 		.backend = backend,
+		.sealer = &node->sealer,
 		.hostname = node->settings->hostname,
 		.ttl = LMTP_TTL_DEFAULT - 1,
 		.cluster = node->identity.cluster,

@@ -12,6 +12,7 @@
 #include "base/log_event.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/flow/sealing.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_json.h"
 #include "server/core/conn/client.h"
@@ -19,6 +20,7 @@
 _Static_assert(TWO_FACTOR_SECRET_SIZE == TOTP_SECRET_SIZE, "a secret fits");
 
 enum {
+	AWAIT_KEY,
 	READ,
 	PROPOSE,
 	REPORT
@@ -72,6 +74,22 @@ static enum err refuse_until(struct factor_request *request, uint64_t wait_s)
 		   "recovery code",
 		   minutes, minutes == 1 ? "" : "s");
 	return ERR_LOCKED;
+}
+
+/* It counts as no wrong code, and another node may do better. */
+static enum err lack_key(const struct factor_request *request)
+{
+	log_refusal(request, "refused", "no_secrets_key", LOG_LEVEL_WARN);
+	return ERR_UNAVAILABLE;
+}
+
+static enum err refuse_lost(struct factor_request *request)
+{
+	log_refusal(request, "refused", "secret_lost", LOG_LEVEL_WARN);
+	return refuse(request, 403, ERR_LOCKED,
+		      "the server has lost the secret of your authenticator "
+		      "app; use a recovery code, or ask an administrator to "
+		      "reset two-factor login");
 }
 
 /* ---- setting it up ---- */
@@ -131,21 +149,28 @@ static void make_recovery_codes(struct factor_request *request)
 	request->edit.factor.recovery = buf_slice(&request->hashes);
 }
 
-static enum err plan_turning_on(struct factor_request *request)
+static enum err plan_turning_on(struct factor_request *request,
+				struct store_txn *txn)
 {
 	struct two_factor *factor = &request->edit.factor;
+	enum err err;
 
 	if (!totp_secret_decode(input_of(request, "secret"), &request->secret))
 		return refuse(request, 422, ERR_INVALID,
 			      "the secret is not one that the set-up has "
 			      "given; start again");
-	factor->secret = buf_slice(&request->secret);
-	factor->last_step = totp_match(factor->secret, now_s(request),
-				       input_of(request, "code"));
+	factor->last_step =
+		totp_match(buf_slice(&request->secret), now_s(request),
+			   input_of(request, "code"));
 	if (factor->last_step == 0)
 		return refuse(request, 403, ERR_AUTH,
 			      "the code is wrong; enter the one that the app "
 			      "shows now, and check the clock of its device");
+	err = sealing_seal(request->flow.node, txn, buf_slice(&request->secret),
+			   &request->stored);
+	if (err)
+		return lack_key(request);
+	factor->secret = buf_slice(&request->stored);
 	request->edit.action = PROFILE_FACTOR_ON;
 	make_recovery_codes(request);
 	return ERR_NONE;
@@ -154,12 +179,14 @@ static enum err plan_turning_on(struct factor_request *request)
 /* ---- a code ---- */
 
 static enum err judge_code(struct factor_request *request,
+			   struct store_txn *txn,
 			   const struct two_factor *factor)
 {
 	struct two_factor_code *code = &request->edit.code;
 	struct slice typed = input_of(request, "code");
 	struct sha256 hash;
 	uint64_t wait_s;
+	enum err err;
 
 	if (typed.len == 0) {
 		log_refusal(request, "refused", "needs_code", LOG_LEVEL_INFO);
@@ -178,7 +205,13 @@ static enum err judge_code(struct factor_request *request,
 	wait_s = two_factor_wait_s(factor, code->now_s);
 	if (wait_s > 0)
 		return refuse_until(request, wait_s);
-	code->step = totp_match(factor->secret, code->now_s, typed);
+	err = sealing_open(&request->flow.node->sealer, txn, factor->secret,
+			   &request->secret);
+	if (err)
+		return err == ERR_GONE ? refuse_lost(request)
+				       : lack_key(request);
+	code->step =
+		totp_match(buf_slice(&request->secret), code->now_s, typed);
 	code->verdict = code->step != 0 ? TWO_FACTOR_STEP : TWO_FACTOR_WRONG;
 	return ERR_NONE;
 }
@@ -196,14 +229,14 @@ static enum err plan(struct flow *flow, struct store_txn *txn)
 	switch (request->task) {
 	case FACTOR_LOG_IN:
 		edit->action = is_on ? PROFILE_FACTOR_LOGIN : PROFILE_ADD;
-		return is_on ? judge_code(request, &factor) : ERR_NONE;
+		return is_on ? judge_code(request, txn, &factor) : ERR_NONE;
 	case FACTOR_SET_UP:
 	case FACTOR_TURN_ON:
 		if (is_on)
 			return refuse(request, 409, ERR_EXISTS,
 				      "two-factor login is already on");
 		return request->task == FACTOR_TURN_ON
-			       ? plan_turning_on(request)
+			       ? plan_turning_on(request, txn)
 			       : ERR_NONE;
 	case FACTOR_RENEW:
 		edit->action = PROFILE_FACTOR_RENEW;
@@ -213,11 +246,21 @@ static enum err plan(struct flow *flow, struct store_txn *txn)
 		edit->action = PROFILE_FACTOR_OFF;
 		break;
 	}
-	return is_on ? judge_code(request, &factor)
+	return is_on ? judge_code(request, txn, &factor)
 		     : refuse(request, 409, ERR_CANNOT,
 			      "two-factor login is off");
 }
 
+static struct flow_next await_key(struct flow *flow)
+{
+	const struct factor_request *request = flow->owner;
+
+	return request->task == FACTOR_TURN_ON
+		       ? flow_call(flow, &sealing_wait, READ)
+		       : flow_go(flow, READ);
+}
+
+/* Without the key, the plan fails when it needs it. */
 static struct flow_next read_factor(struct flow *flow)
 {
 	return flow_read_directory(flow, plan, PROPOSE);
@@ -282,7 +325,9 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[READ] = { "read the second factor", read_factor, THEN(PROPOSE) },
+	[AWAIT_KEY] = { "wait for the key", await_key, THEN(READ) },
+	[READ] = { "read the second factor", read_factor, THEN(PROPOSE),
+		   TAKES_ERRORS },
 	[PROPOSE] = { "propose the change", propose, THEN(REPORT) },
 	[REPORT] = { "report its result", report, THEN_END, TAKES_ERRORS },
 };
@@ -323,5 +368,6 @@ void factor_request_fini(struct factor_request *request)
 	json_decref(request->result);
 	buf_fini(&request->why);
 	secret_fini(&request->secret);
+	secret_fini(&request->stored);
 	buf_fini(&request->hashes);
 }

@@ -42,6 +42,7 @@ struct factor_request {
 	struct flow *waiter;
 	struct directory_profile_edit edit;
 	struct buf secret;
+	struct buf stored; /* what the directory gets for it */
 	struct buf hashes;
 };
 

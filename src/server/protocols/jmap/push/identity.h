@@ -7,8 +7,9 @@
 #include "base/arena.h"
 #include "node/flow/flow.h"
 
-/* Empty: there is none. It borrows from the transaction. */
-struct slice push_identity(struct store_txn *txn);
+/* Appends it, unless there is none or it is lost. ERR_UNAVAILABLE. */
+must_use enum err push_identity(const struct node *node, struct store_txn *txn,
+				struct buf *out);
 
 /* Whether clients of this node should get the key. */
 bool push_wants_identity(const struct node *node);

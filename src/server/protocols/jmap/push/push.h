@@ -115,7 +115,8 @@ void push_schedule(struct push_user *user, uint64_t delay_ms);
  * Whether the user has a subscription. Appends the user's name as that has it,
  * unless `name` is NULL. Any thread.
  */
-bool push_find_subscriber(struct store_txn *txn, uint64_t id, struct buf *name);
+bool push_find_subscriber(const struct node *node, struct store_txn *txn,
+			  uint64_t id, struct buf *name);
 
 /* Forgets the accounts and the subscriptions. */
 void push_stop_serving(struct push_user *user);

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/timer_repeat.h"
-#include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/directory_fsm.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
@@ -165,25 +165,29 @@ void push_round_ended(struct push_user *user, bool keeps)
 	atomic_fetch_sub(&pusher->pending, 1);
 }
 
-bool push_find_subscriber(struct store_txn *txn, uint64_t id, struct buf *name)
+bool push_find_subscriber(const struct node *node, struct store_txn *txn,
+			  uint64_t id, struct buf *name)
 {
 	struct directory_walk walk;
 	struct annotation entry;
-	json_t *record = NULL;
+	struct buf value = { 0 };
 	bool has_one;
 
 	annotation_walk(&walk, txn, ANNOTATION_SERVER, id,
-			SLICE_LIT(PUSH_ANNOTATIONS));
-	while (!record && annotation_next(&walk, &entry))
-		record = jmap_push_record(
+			SLICE_LIT(SECRETS_SUBSCRIPTIONS));
+	has_one = annotation_next(&walk, &entry);
+	if (has_one && name &&
+	    sealer_open(&node->sealer, entry.value, &value)) {
+		json_t *record = jmap_push_record(
 			slice_from(entry.name, strlen(PUSH_ANNOTATIONS)),
-			entry.value);
-	directory_walk_end(&walk);
-	has_one = record != NULL;
-	if (name)
+			buf_slice(&value));
+
 		buf_add_slice(name,
 			      jmap_slice(json_object_get(record, "user")));
-	json_decref(record);
+		json_decref(record);
+	}
+	directory_walk_end(&walk);
+	secret_fini(&value);
 	return has_one;
 }
 
@@ -205,7 +209,7 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	buf_clear(&pusher->found);
 	directory_user_walk(&walk, txn, buf_slice(&pusher->scanned));
 	for (; count < SCAN_USERS && directory_user_next(&walk, &user); count++)
-		if (push_find_subscriber(txn, user.id, NULL)) {
+		if (push_find_subscriber(flow->node, txn, user.id, NULL)) {
 			buf_add(&pusher->found, &user.id, sizeof(user.id));
 			buf_add_slice(&pusher->found, user.name);
 			buf_add_octet(&pusher->found, 0);
@@ -362,10 +366,10 @@ static void find_subscriber(struct jmap_pusher *pusher, uint64_t id)
 		want_scan(pusher);
 		return;
 	}
-	has_one = push_find_subscriber(txn, id, &name);
+	has_one = push_find_subscriber(pusher->node, txn, id, &name);
 	if (has_one && login_user_owns_name(txn, buf_slice(&name), id))
 		add_user(pusher, id, buf_slice(&name));
-	else if (has_one) /* the user was renamed */
+	else if (has_one) /* the user was renamed, or the key is not here */
 		want_scan(pusher);
 	store_end(&txn);
 	buf_fini(&name);

@@ -5,10 +5,11 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "jmap/standard/get.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/flow/sealing.h"
 #include "server/protocols/jmap/push/identity.h"
 #include "server/protocols/jmap/push/push.h"
 
@@ -33,6 +34,7 @@ struct push_round {
 	bool has_read;      /* the states */
 	bool reads_all;     /* of them */
 	bool is_incomplete; /* some could not be read */
+	bool lacks_key;     /* for a subscription */
 	struct push_account *opening;
 	struct buf changes;                    /* of notes */
 	struct buf sent;                       /* the new JMAP_PUSH_SENT_NOTE */
@@ -80,7 +82,8 @@ static enum err read_leader(struct flow *flow, struct store_txn *txn)
 	struct push_round *round = round_of(flow);
 	struct directory_user user;
 
-	round->has_notes = push_find_subscriber(txn, round->user->id, NULL);
+	round->has_notes =
+		push_find_subscriber(flow->node, txn, round->user->id, NULL);
 	return find_user(flow, txn, &user);
 }
 
@@ -109,13 +112,20 @@ static json_t *live_record(struct flow *flow, struct store_txn *txn,
 {
 	struct push_round *round = round_of(flow);
 	struct slice id = slice_from(entry->name, strlen(PUSH_ANNOTATIONS));
-	json_t *record = jmap_push_record(id, entry->value);
+	struct buf value = { 0 };
+	enum err err =
+		sealing_open(&flow->node->sealer, txn, entry->value, &value);
+	json_t *record = jmap_push_record(id, buf_slice(&value));
 	struct log_event event;
 	const char *why;
 
-	if (!record)
+	secret_fini(&value);
+	round->lacks_key |= err == ERR_UNAVAILABLE;
+	if (!record && err != ERR_GONE)
 		return NULL;
-	if (jmap_push_expiry_s(record) <= round->request.context.now_s)
+	if (!record)
+		why = "the key for secrets was lost";
+	else if (jmap_push_expiry_s(record) <= round->request.context.now_s)
 		why = "it has expired";
 	else if (!push_login_is_valid(flow->node, txn, user, record))
 		why = "its login is no longer valid";
@@ -163,7 +173,9 @@ static enum err read_subscriptions(struct flow *flow, struct store_txn *txn)
 	if (err || round->is_idle)
 		return err;
 	buf_clear(&round->user->pusher->identity);
-	buf_add_slice(&round->user->pusher->identity, push_identity(txn));
+	err = push_identity(flow->node, txn, &round->user->pusher->identity);
+	if (err)
+		return err;
 	(void)annotation_find(txn, ANNOTATION_SERVER, user.id, sent_name,
 			      &sent);
 	annotation_walk(&walk, txn, ANNOTATION_SERVER, user.id,
@@ -186,6 +198,8 @@ static enum err read_subscriptions(struct flow *flow, struct store_txn *txn)
 			arena_dup(&round->request.arena, sent.data, sent.len));
 	}
 	directory_walk_end(&walk);
+	if (round->lacks_key)
+		return ERR_UNAVAILABLE;
 	if (!slice_eq(sent, buf_slice(&round->sent)))
 		change_note(round, sent_name, buf_slice(&round->sent));
 	round->has_notes = count > 0;
