@@ -66,20 +66,15 @@ enum imap_pass_next pass_not_located(struct pass *pass, enum err err)
 	return pass_refuse(pass, ERR_UNAVAILABLE);
 }
 
-/* With any of these a user may know of a mailbox (RFC 4314 section 4). */
-#define RIGHTS_TO_KNOW                                             \
-	(IMAP_RIGHT_LOOKUP | IMAP_RIGHT_READ | IMAP_RIGHT_INSERT | \
-	 IMAP_RIGHT_CREATE | IMAP_RIGHT_DELETE_MAILBOX | IMAP_RIGHT_ADMIN)
-
-enum err pass_check(const struct pass_place *place, uint32_t rights)
+enum err pass_check(const struct pass_place *place, enum pass_action action)
 {
-	if (!place->exists || !(place->rights & RIGHTS_TO_KNOW))
+	if (!place->exists || !(place->allowed & PASS_MAY_KNOW))
 		return ERR_NOTFOUND;
 	if (place->reserved)
 		return ERR_UNAVAILABLE;
-	if ((place->rights & rights) == rights)
+	if (place->allowed & action)
 		return ERR_NONE;
-	return place->rights & IMAP_RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+	return place->allowed & PASS_MAY_LIST ? ERR_DENIED : ERR_NOTFOUND;
 }
 
 struct slice pass_after_name(struct pass *pass, struct slice text)

@@ -41,17 +41,31 @@ struct pass_query {
 	enum pass_gate gate; /* to enter if the place is foreign */
 };
 
+/* What the port has decided that the user may do in a mailbox. */
+enum pass_action {
+	PASS_MAY_KNOW = 1 << 0,
+	PASS_MAY_LIST = 1 << 1,
+	PASS_MAY_READ = 1 << 2,
+	PASS_MAY_STORE = 1 << 3, /* some flags: the backend knows which */
+	PASS_MAY_INSERT = 1 << 4,
+	PASS_MAY_EXPUNGE = 1 << 5,
+	PASS_MAY_REMOVE = 1 << 6,
+	PASS_MAY_CREATE_BELOW = 1 << 7,
+	PASS_MAY_DELETE = 1 << 8,
+	PASS_MAY_SHARE = 1 << 9,
+};
+
 /*
- * If the mailbox does not exist, `backend` and `rights` are those of its
+ * If the mailbox does not exist, `backend` and `allowed` are those of its
  * nearest existing superior.
  */
 struct pass_place {
 	struct slice name;    /* internal; empty: no mailbox can have it */
 	struct slice backend; /* empty: not on a backend that we can reach */
 	bool exists;
-	bool local;      /* it or that superior is in this cluster */
-	bool reserved;   /* a backend is creating or moving it */
-	uint32_t rights; /* the user's; enum imap_right */
+	bool local;       /* it or that superior is in this cluster */
+	bool reserved;    /* a backend is creating or moving it */
+	uint32_t allowed; /* enum pass_action */
 };
 
 enum pass_freshness {

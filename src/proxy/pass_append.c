@@ -68,7 +68,7 @@ static enum imap_pass_next route(struct pass *pass)
 		return pass_not_located(pass, err);
 	if (!pass->place.exists || !pass->place.backend.len)
 		return IMAP_PASS_LOCAL;
-	err = pass_check(&pass->place, IMAP_RIGHT_INSERT);
+	err = pass_check(&pass->place, PASS_MAY_INSERT);
 	if (err)
 		return pass_refuse_target(pass, err);
 	if (!pass->port->upload_begin(pass->port))

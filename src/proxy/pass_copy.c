@@ -52,7 +52,7 @@ static void add_copyuid(const struct pass *pass, struct buf *out)
 {
 	const struct pass_copy *copy = pass->copy;
 
-	if (!copy->unordered && (pass->target.rights & IMAP_RIGHT_READ) &&
+	if (!copy->unordered && (pass->target.allowed & PASS_MAY_READ) &&
 	    uidset_size(&copy->copied) == uidset_size(&copy->copies))
 		imap_code_copyuid(out, copy->uidvalidity, &copy->copied,
 				  &copy->copies);
@@ -457,10 +457,8 @@ static enum imap_pass_next source_ready(struct pass *pass)
 
 static bool may_remove(const struct pass *pass)
 {
-	uint32_t needed = IMAP_RIGHT_DELETE_MESSAGE | IMAP_RIGHT_EXPUNGE;
-
 	return !pass->selected.read_only &&
-	       (pass->source.rights & needed) == needed;
+	       (pass->source.allowed & PASS_MAY_REMOVE);
 }
 
 enum imap_pass_next pass_copy(struct pass *pass)
@@ -479,7 +477,7 @@ enum imap_pass_next pass_copy(struct pass *pass)
 		return IMAP_PASS_LOCAL;
 	if (foreign && moves(pass) && !may_remove(pass))
 		return pass_refuse(pass, ERR_DENIED);
-	err = pass_check(target, IMAP_RIGHT_INSERT);
+	err = pass_check(target, PASS_MAY_INSERT);
 	if (err)
 		return pass_refuse_target(pass, err);
 	if (foreign)

@@ -152,8 +152,9 @@ must_use enum err pass_locate(struct pass *pass, struct slice name,
 /* After an error of a lookup: waits for the gate, or refuses. */
 enum imap_pass_next pass_not_located(struct pass *pass, enum err err);
 
-/* Whether the user may have `rights` (enum imap_right) at a foreign place. */
-must_use enum err pass_check(const struct pass_place *place, uint32_t rights);
+/* Whether the user may do this at a foreign place. */
+must_use enum err pass_check(const struct pass_place *place,
+			     enum pass_action action);
 
 /* Ends of a command. */
 enum imap_pass_next pass_ok(struct pass *pass);

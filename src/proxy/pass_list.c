@@ -233,7 +233,7 @@ static enum imap_pass_next statuses_locate(struct pass *pass)
 		if (!pass_locate(pass, status->name, PASS_GATE_NONE,
 				 &status->place) &&
 		    status->place.backend.len > 0 &&
-		    !pass_check(&status->place, IMAP_RIGHT_READ))
+		    !pass_check(&status->place, PASS_MAY_READ))
 			statuses->count++;
 	}
 	qsort(statuses->names, statuses->count, sizeof(*statuses->names),

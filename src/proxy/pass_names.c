@@ -166,11 +166,10 @@ static enum imap_pass_next named_send(struct pass *pass)
 static enum err check_new(const struct pass_place *place)
 {
 	if (place->exists)
-		return place->rights & IMAP_RIGHT_LOOKUP ? ERR_EXISTS
-							 : ERR_DENIED;
+		return place->allowed & PASS_MAY_LIST ? ERR_EXISTS : ERR_DENIED;
 	if (place->name.len == 0)
 		return ERR_CANNOT;
-	return place->rights & IMAP_RIGHT_CREATE ? ERR_NONE : ERR_DENIED;
+	return place->allowed & PASS_MAY_CREATE_BELOW ? ERR_NONE : ERR_DENIED;
 }
 
 static enum err check_named(const struct pass *pass)
@@ -181,12 +180,12 @@ static enum err check_named(const struct pass *pass)
 	if (kind == IMAP_CREATE)
 		return check_new(&pass->place);
 	if (kind == IMAP_STATUS)
-		return pass_check(&pass->place, IMAP_RIGHT_READ);
+		return pass_check(&pass->place, PASS_MAY_READ);
 	if (kind == IMAP_MYRIGHTS)
-		return pass_check(&pass->place, 0);
+		return pass_check(&pass->place, PASS_MAY_KNOW);
 	if (kind != IMAP_DELETE && kind != IMAP_RENAME)
-		return pass_check(&pass->place, IMAP_RIGHT_ADMIN);
-	err = pass_check(&pass->place, IMAP_RIGHT_DELETE_MAILBOX);
+		return pass_check(&pass->place, PASS_MAY_SHARE);
+	err = pass_check(&pass->place, PASS_MAY_DELETE);
 	if (err || kind == IMAP_DELETE)
 		return err;
 	return check_new(&pass->target);
@@ -262,8 +261,7 @@ enum imap_pass_next pass_subscribe(struct pass *pass)
 		return IMAP_PASS_LOCAL;
 	if (subscribes && !slice_eq(home->backend, pass->place.backend))
 		return IMAP_PASS_LOCAL;
-	err = subscribes ? pass_check(&pass->place, IMAP_RIGHT_LOOKUP)
-			 : ERR_NONE;
+	err = subscribes ? pass_check(&pass->place, PASS_MAY_LIST) : ERR_NONE;
 	if (err)
 		return pass_refuse(pass, err);
 	return pass_dial(pass, home->backend, subscribe_send);

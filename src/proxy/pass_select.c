@@ -182,7 +182,7 @@ enum imap_pass_next pass_select(struct pass *pass)
 		return pass_not_located(pass, err);
 	if (!pass->place.exists || !pass->place.backend.len)
 		return IMAP_PASS_LOCAL;
-	err = pass_check(&pass->place, IMAP_RIGHT_READ);
+	err = pass_check(&pass->place, PASS_MAY_READ);
 	if (err)
 		return pass_refuse(pass, err);
 	/* It was enabled before the first backend was registered. */
@@ -310,7 +310,7 @@ static enum err check_selected(struct pass *pass, struct arena *arena)
 		return place->exists && place->local ? ERR_MOVED : ERR_GONE;
 	if (!slice_eq(place->backend, buf_slice(&pass->selected.backend)))
 		follow_xfer(pass, place->backend);
-	return place->rights & IMAP_RIGHT_READ ? ERR_NONE : ERR_DENIED;
+	return place->allowed & PASS_MAY_READ ? ERR_NONE : ERR_DENIED;
 }
 
 enum err pass_locate_selected(struct pass *pass)
@@ -388,15 +388,13 @@ static enum imap_pass_next command_send(struct pass *pass)
 static bool lacks_right(const struct pass *pass)
 {
 	enum imap_kind kind = pass->hook.command->kind;
-	uint32_t rights = pass->source.rights;
+	uint32_t allowed = pass->source.allowed;
 
 	if (!pass->source.exists)
 		return false;
 	if (kind == IMAP_EXPUNGE)
-		return !(rights & IMAP_RIGHT_EXPUNGE);
-	return kind == IMAP_STORE &&
-	       !(rights & (IMAP_RIGHT_SEEN | IMAP_RIGHT_WRITE |
-			   IMAP_RIGHT_DELETE_MESSAGE));
+		return !(allowed & PASS_MAY_EXPUNGE);
+	return kind == IMAP_STORE && !(allowed & PASS_MAY_STORE);
 }
 
 enum imap_pass_next pass_selected_command(struct pass *pass)

@@ -260,12 +260,6 @@ bool access_is_administrator(struct store_txn *txn, struct slice user)
 	return found;
 }
 
-bool access_administers(const struct access *access, struct slice mailbox)
-{
-	return domain_is_administered_by(access->txn, names_domain(mailbox),
-					 access->default_domain, access->user);
-}
-
 bool access_is_privileged(struct store_txn *txn, struct slice user)
 {
 	struct directory_account account;
@@ -354,7 +348,7 @@ struct slice access_qualify(const struct access *access, struct slice acl,
 }
 
 static bool crosses_border(const struct access *access, struct slice acl,
-			   struct slice typed)
+			   struct slice typed, struct buf *domain)
 {
 	struct slice stored = acl_identifier_resolve(access->txn, typed,
 						     access->default_domain);
@@ -366,19 +360,19 @@ static bool crosses_border(const struct access *access, struct slice acl,
 	while (acl_next(&acl, &entry))
 		if (!entry.negative && slice_eq(entry.identifier, stored))
 			return false;
-	return !domain_is_administered_by(access->txn, domain_of_user(stored),
-					  access->default_domain, access->user);
+	buf_add_slice(domain, domain_of_user(stored));
+	return true;
 }
 
 bool access_crosses_border(const struct access *access, struct slice acl,
-			   struct slice typed)
+			   struct slice typed, struct buf *domain)
 {
 	struct buf name = { 0 };
 	bool crosses;
 
 	buf_add_slice(&name, typed);
 	domain_respell_name(access->txn, access->default_domain, &name);
-	crosses = crosses_border(access, acl, buf_slice(&name));
+	crosses = crosses_border(access, acl, buf_slice(&name), domain);
 	buf_fini(&name);
 	return crosses;
 }

@@ -63,9 +63,6 @@ bool access_is_privileged(struct store_txn *txn, struct slice user);
 /* Is this the internal name of such a user's INBOX? It need not exist. */
 bool access_is_privileged_inbox(struct store_txn *txn, struct slice name);
 
-/* Does the user administer the domain of this internal name? */
-bool access_administers(const struct access *access, struct slice mailbox);
-
 /*
  * May the user rename, remove or log in for `target`, who need not exist? The
  * administrator of a domain may not if `target` is a proxy or an administrator.
@@ -90,11 +87,11 @@ struct slice access_qualify(const struct access *access, struct slice acl,
 bool access_sees(const struct access *access, struct slice name);
 
 /*
- * Would an entry for `typed` begin a share across a border, with a domain that
- * the user does not administer? The name need not exist.
+ * Would an entry for `typed` begin a share across a border? The name need not
+ * exist. If so, the other side is appended to `domain`.
  */
 bool access_crosses_border(const struct access *access, struct slice acl,
-			   struct slice typed);
+			   struct slice typed, struct buf *domain);
 
 /* Has the ACL an entry for a group? */
 bool access_names_groups(struct slice acl);

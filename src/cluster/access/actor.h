@@ -68,6 +68,12 @@ struct actor actor_copy(const struct actor *actor, struct arena *arena);
 /* The same actor, for a request that concerns only one of its domains. */
 struct actor actor_within(struct actor actor, struct slice domain);
 
+/* As of the login. It chooses what is shown, and allows nothing. */
+static inline bool actor_is_administrator(const struct actor *actor)
+{
+	return (actor->powers & (POWER_CLUSTER | POWER_DOMAIN)) != 0;
+}
+
 /* False: it was removed, renamed or revoked. It then gets no permit. */
 bool actor_is_current(struct store_txn *txn, const struct actor *actor);
 

@@ -286,6 +286,36 @@ struct permit permit_for_mailbox(struct store_txn *txn,
 	return permit;
 }
 
+struct permit permit_memo_get(struct permit_memo *memo, struct store_txn *txn,
+			      const struct actor *actor,
+			      const struct directory_mailbox *mailbox)
+{
+	const struct directory_mailbox last = { .name = buf_slice(&memo->name),
+						.acl = buf_slice(&memo->acl) };
+
+	if (last.name.len > 0 && access_is_alike(&last, mailbox))
+		return memo->permit;
+	buf_clear(&memo->name);
+	buf_add_slice(&memo->name, mailbox->name);
+	buf_clear(&memo->acl);
+	buf_add_slice(&memo->acl, mailbox->acl);
+	memo->permit = permit_for_mailbox(txn, actor, mailbox);
+	return memo->permit;
+}
+
+void permit_memo_fini(struct permit_memo *memo)
+{
+	buf_fini(&memo->name);
+	buf_fini(&memo->acl);
+	*memo = (struct permit_memo){ 0 };
+}
+
+struct permit permit_without_powers(struct permit permit)
+{
+	permit.reach = REACH_NONE;
+	return permit;
+}
+
 struct permit permit_for_account(struct store_txn *txn,
 				 const struct actor *actor, struct slice user)
 {
@@ -312,6 +342,24 @@ struct permit permit_for_domain(struct store_txn *txn,
 	return permit_for(
 		txn, actor,
 		(struct belonging){ .has_domain = true, .domain = domain });
+}
+
+bool permit_allows_grantee(struct store_txn *txn, const struct actor *actor,
+			   struct slice acl, struct slice typed)
+{
+	const struct access access = { txn, actor->name,
+				       actor->site.default_domain };
+	struct buf domain = { 0 };
+	bool allowed = !access_crosses_border(&access, acl, typed, &domain);
+
+	if (!allowed) {
+		const struct permit there =
+			permit_for_domain(txn, actor, buf_slice(&domain));
+
+		allowed = permit_allows(&there, ACTION_SHARE_ACROSS_BORDER);
+	}
+	buf_fini(&domain);
+	return allowed;
 }
 
 struct permit permit_for_cluster(struct store_txn *txn,

@@ -42,6 +42,35 @@ struct permit permit_for_mailbox(struct store_txn *txn,
 				 const struct actor *actor,
 				 const struct directory_mailbox *mailbox);
 
+/*
+ * The last permit of one actor in one transaction. Folders of one tree mostly
+ * share an ACL, whose groups cost look-ups. It starts zeroed.
+ */
+struct permit_memo {
+	struct buf name; /* empty: none */
+	struct buf acl;
+	struct permit permit;
+};
+
+struct permit permit_memo_get(struct permit_memo *memo, struct store_txn *txn,
+			      const struct actor *actor,
+			      const struct directory_mailbox *mailbox);
+
+/* Afterwards it is zeroed. */
+void permit_memo_fini(struct permit_memo *memo);
+
+/*
+ * For the folder that a sender names as `user+folder`. `uses` are the special
+ * uses of it and of the folders above it.
+ */
+struct permit permit_for_detail(struct store_txn *txn,
+				const struct actor *sender,
+				const struct directory_mailbox *mailbox,
+				uint8_t uses);
+
+/* What remains where a user's powers do not count. */
+struct permit permit_without_powers(struct permit permit);
+
 /* For an internal name without a record, and so without an ACL. */
 struct permit permit_for_name(struct store_txn *txn, const struct actor *actor,
 			      struct slice name);
@@ -71,6 +100,14 @@ must_use bool permit_allows(const struct permit *permit, enum action action);
  * may not list it (RFC 4314 section 6).
  */
 must_use enum err permit_needs(const struct permit *permit, enum action action);
+
+/*
+ * May the actor give `acl` an entry for `typed`, who need not exist? A new
+ * share across a border needs ACTION_SHARE_ACROSS_BORDER in the other domain.
+ */
+must_use bool permit_allows_grantee(struct store_txn *txn,
+				    const struct actor *actor, struct slice acl,
+				    struct slice typed);
 
 /* The rights (enum right) that a client is told. They decide nothing. */
 uint32_t permit_shown_rights(const struct permit *permit);

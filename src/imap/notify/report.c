@@ -68,7 +68,7 @@ static bool is_subscribed(const struct notify_mailbox *mailbox)
 static bool lacks_access(const struct notify_mailbox *mailbox)
 {
 	return exists(mailbox) && mailbox->events != 0 &&
-	       !(mailbox->listed.rights & IMAP_RIGHT_READ);
+	       !mailbox->listed.readable;
 }
 
 static bool wants(const struct notify_mailbox *mailbox, enum notify_event event)

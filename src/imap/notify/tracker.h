@@ -64,8 +64,7 @@ struct notify_tracker {
 static inline bool notify_is_watched(const struct notify_mailbox *mailbox)
 {
 	return (mailbox->events & NOTIFY_MESSAGE_EVENTS) &&
-	       mailbox->listed.exists &&
-	       (mailbox->listed.rights & IMAP_RIGHT_READ);
+	       mailbox->listed.exists && mailbox->listed.readable;
 }
 
 /* NULL: there is none. */

@@ -173,6 +173,7 @@ struct imap_list_entry {
 	struct slice name; /* UTF-8, client form */
 	bool exists;       /* false: a name above others, or only subscribed */
 	bool selectable;   /* may be selected */
+	bool readable;     /* the user may read it */
 	bool has_children; /* visible ones */
 	bool no_inferiors; /* may not have children */
 	bool subscribed;
@@ -180,7 +181,7 @@ struct imap_list_entry {
 	bool shared_with_others; /* RFC 5258 does not need it; for clients'
 				    icons */
 	uint32_t special_use;    /* enum imap_special_use */
-	uint32_t rights;         /* the user's */
+	uint32_t rights;         /* the user's, to be shown */
 	/* Of one that exists and is not foreign. */
 	uint64_t id;
 	uint32_t group;

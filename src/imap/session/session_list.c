@@ -160,7 +160,7 @@ static void told(void *arg, const struct imap_list_entry *entry,
 		listed.due = args->returns & (IMAP_LIST_RETURN_MYRIGHTS |
 					      IMAP_LIST_RETURN_METADATA);
 	if ((args->returns & IMAP_LIST_RETURN_STATUS) && entry->exists &&
-	    entry->selectable && (entry->rights & IMAP_RIGHT_READ)) {
+	    entry->selectable && entry->readable) {
 		if (entry->foreign)
 			add_foreign_status(session, entry->name);
 		else

@@ -136,10 +136,8 @@ static bool is_wanted(struct imap_session *session,
 		      const struct imap_list_entry *entry)
 {
 	const struct imap_search_args *args = args_of(session);
-	uint32_t rights = IMAP_RIGHT_LOOKUP | IMAP_RIGHT_READ;
 
-	if (!entry->exists || !entry->selectable ||
-	    (entry->rights & rights) != rights)
+	if (!entry->exists || !entry->selectable || !entry->readable)
 		return false;
 	for (size_t i = 0; i < args->source_count; i++) {
 		const struct imap_filter *source = &args->sources[i];

@@ -6,8 +6,6 @@
 
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
-#include "cluster/access/access.h"
-#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/login_settings.h"
 
@@ -89,30 +87,4 @@ struct access_site user_names_site(const struct settings *settings)
 		.has_admin_page = settings->admin_page,
 		.has_sources = login_settings_are_external(settings),
 	};
-}
-
-uint32_t user_names_rights(const struct settings *settings,
-			   struct store_txn *txn,
-			   const struct directory_mailbox *mailbox,
-			   const struct identity *who)
-{
-	const struct access access = { txn, who->user,
-				       user_names_default_domain(settings) };
-
-	return access_rights(&access, mailbox);
-}
-
-bool user_names_administers(const struct settings *settings,
-			    struct store_txn *txn, struct slice user,
-			    struct slice name)
-{
-	const struct access access = { txn, user,
-				       user_names_default_domain(settings) };
-	struct directory_account account;
-
-	if (settings->shared_by_domain || names_is_personal(name) ||
-	    names_domain(name).len > 0)
-		return access_administers(&access, name);
-	directory_account_get(txn, user, &account);
-	return account.admin;
 }

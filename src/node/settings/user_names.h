@@ -49,18 +49,4 @@ must_use enum err user_names_folder(const struct namespace_view *view,
 
 struct access_site user_names_site(const struct settings *settings);
 
-/* The rights of `who` in the mailbox. */
-uint32_t user_names_rights(const struct settings *settings,
-			   struct store_txn *txn,
-			   const struct directory_mailbox *mailbox,
-			   const struct identity *who);
-
-/*
- * Does the user administer the mailbox of this internal name? Shared folders
- * that are common to all domains need an administrator of the cluster.
- */
-bool user_names_administers(const struct settings *settings,
-			    struct store_txn *txn, struct slice user,
-			    struct slice name);
-
 #endif

@@ -91,9 +91,10 @@ static enum err port_locate(struct pass_port *port,
 		.exists = name.len > 0 &&
 			  !slice_has_suffix(name, SLICE_LIT("new")),
 		.local = fuzz->migrated || (first != 'a' && first != 'b'),
-		.rights = slice_has_suffix(name, SLICE_LIT("ro"))
-				  ? IMAP_RIGHT_LOOKUP | IMAP_RIGHT_READ
-				  : FAKE_RIGHTS_ALL,
+		.allowed =
+			slice_has_suffix(name, SLICE_LIT("ro"))
+				? PASS_MAY_KNOW | PASS_MAY_LIST | PASS_MAY_READ
+				: UINT32_MAX,
 	};
 	if (place_r->local)
 		return ERR_NONE;

@@ -66,6 +66,8 @@ static void add_entry(struct fake_port *port, struct imap_ask_list *ask,
 		.subscribed = subscribed,
 		.special_use = mailbox ? mailbox->special_use : 0,
 		.rights = mailbox ? fake_rights(mailbox, port->user) : 0,
+		.readable = mailbox && (fake_rights(mailbox, port->user) &
+					IMAP_RIGHT_READ),
 	};
 }
 

@@ -36,7 +36,7 @@ static struct imap_list_entry entry_of(struct slice name, uint64_t id)
 		.id = id,
 		.group = 1,
 		.uidvalidity = (uint32_t)id,
-		.rights = IMAP_RIGHT_LOOKUP | IMAP_RIGHT_READ,
+		.readable = true,
 	};
 }
 

@@ -203,6 +203,7 @@ bool client_login_make_local(struct server_link *link, struct store_txn *txn,
 		.id = row.id,
 		.group = row.group,
 		.key_version = client->key_version,
+		.credential = client->credential,
 	};
 	return true;
 }

@@ -589,7 +589,7 @@ struct lane *lane_new(struct server_loop *loop, struct lane_command *command)
 	lane->link.shutdown = shut_down;
 	lane->link.is_busy = is_busy;
 	mail_access_init(&lane->access, loop, &hooks);
-	lane->access.user.is_operator = true;
+	mail_access_set_operator(&lane->access);
 	lane->access.keeps_nothing = command->keeps_nothing;
 	lane->access.cause = command->action == LANE_EXPIRE
 				     ? MAILGROUP_BY_EXPIRY

@@ -3,6 +3,7 @@
  * entries of the mailbox's ACL give or deny the user's rights.
  */
 #include "cluster/access/access.h"
+#include "cluster/access/permit.h"
 #include "cluster/directory/migration/backends.h"
 #include "node/settings/login_settings.h"
 #include "node/settings/user_names.h"
@@ -15,6 +16,7 @@
 struct question {
 	const struct settings *settings;
 	struct access access;
+	struct actor actor; /* the same user, after a login */
 	json_t *result;
 	struct buf *why;
 };
@@ -91,12 +93,10 @@ static json_t *mailbox_json(const struct question *q,
 	uint32_t as_owner = names_is_owner(mailbox->name, access->user)
 				    ? RIGHTS_OWNER_ALWAYS
 				    : 0;
+	const struct permit permit =
+		permit_for_name(access->txn, &q->actor, mailbox->name);
 	uint32_t as_admin =
-		mailbox->group != 0 && user_names_administers(
-					       q->settings, access->txn,
-					       access->user, mailbox->name)
-			? RIGHTS_ADMINISTRATOR
-			: 0;
+		mailbox->group != 0 ? permit_shown_rights(&permit) : 0;
 	struct buf folder = { 0 };
 	json_t *object =
 		FIELDS("name", mailbox->name, "acl", acl_json(access, mailbox),
@@ -211,6 +211,9 @@ static enum err explain(struct question *q, struct slice typed,
 
 	if (known && found.alias.len == 0) {
 		q->access.user = found.user.name;
+		q->actor =
+			actor_user(txn, user_names_site(q->settings),
+				   found.user.name, found.user.id, PROOF_LOGIN);
 		field_set(q->result, "user", user_report(txn, &found.user));
 		return mailbox.data ? explain_mailbox(q, &found.user, mailbox)
 				    : ERR_NONE;

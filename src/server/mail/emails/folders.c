@@ -12,7 +12,6 @@
 #include "node/core/node.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
-#include "server/accounts/login/client_login.h"
 #include "server/accounts/recipient/restore_guard.h"
 #include "server/mail/mailbox/mail_find.h"
 
@@ -34,6 +33,8 @@ struct lister {
 	struct store_txn *txn;
 	const struct emails_reader *reader;
 	struct arena *arena;
+	struct actor actor;
+	struct permit_memo memo;
 	struct namespace_view view;
 	struct slice root_path;
 	struct buf entries; /* by name */
@@ -61,27 +62,29 @@ static struct slice path_of(struct lister *l, struct slice name)
 
 /* ---- one folder ---- */
 
-static uint32_t shown_rights(uint32_t rights, struct slice name)
+static uint32_t shown_rights(const struct permit *permit, struct slice name)
 {
 	static const struct {
-		uint32_t needs;
+		enum action action;
 		enum jmap_right gives;
 	} table[] = {
-		{ RIGHT_READ, JMAP_MAY_READ },
-		{ RIGHT_READ | RIGHT_INSERT, JMAP_MAY_ADD },
-		{ RIGHT_DELETE_MESSAGE | RIGHT_EXPUNGE, JMAP_MAY_REMOVE },
-		{ RIGHT_SEEN, JMAP_MAY_SET_SEEN },
-		{ RIGHT_WRITE, JMAP_MAY_SET_KEYWORDS },
-		{ RIGHT_CREATE, JMAP_MAY_CREATE_CHILD },
-		{ RIGHT_DELETE_MAILBOX, JMAP_MAY_RENAME },
-		{ RIGHT_DELETE_MAILBOX, JMAP_MAY_DELETE },
-		{ RIGHT_POST, JMAP_MAY_SUBMIT },
+		{ ACTION_READ, JMAP_MAY_READ },
+		{ ACTION_INSERT, JMAP_MAY_ADD },
+		{ ACTION_REMOVE, JMAP_MAY_REMOVE },
+		{ ACTION_MARK_SEEN, JMAP_MAY_SET_SEEN },
+		{ ACTION_WRITE, JMAP_MAY_SET_KEYWORDS },
+		{ ACTION_CREATE_BELOW, JMAP_MAY_CREATE_CHILD },
+		{ ACTION_DELETE, JMAP_MAY_RENAME },
+		{ ACTION_DELETE, JMAP_MAY_DELETE },
+		{ ACTION_POST, JMAP_MAY_SUBMIT },
 	};
 	uint32_t shown = 0;
 
 	for (size_t i = 0; i < ARRAY_LEN(table); i++)
-		if ((rights & table[i].needs) == table[i].needs)
+		if (permit_allows(permit, table[i].action))
 			shown |= table[i].gives;
+	if (!(shown & JMAP_MAY_READ))
+		shown &= ~(uint32_t)JMAP_MAY_ADD;
 	if (names_is_root(name))
 		shown &= ~(uint32_t)(JMAP_MAY_RENAME | JMAP_MAY_DELETE);
 	return shown;
@@ -116,15 +119,14 @@ static uint32_t sort_order_of(const struct lister *l, uint64_t mailbox)
 static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 {
 	const struct emails_key *key = &l->reader->key;
-	const struct identity who = { .user = l->reader->user };
 	struct entry entry = { .id = mailbox->id };
 	struct jmap_folder *shown = &entry.shown;
-	uint32_t rights;
+	struct permit permit;
 
 	if (!directory_is_served(mailbox) || mailbox->root != key->root)
 		return;
-	rights = user_names_rights(l->settings, l->txn, mailbox, &who);
-	if (rights & RIGHT_LOOKUP)
+	permit = permit_memo_get(&l->memo, l->txn, &l->actor, mailbox);
+	if (permit_allows(&permit, ACTION_LIST))
 		shown->path = path_of(l, mailbox->name);
 	if (shown->path.len == 0)
 		return;
@@ -137,7 +139,7 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 	entry.stored_uses = mailbox->special_use;
 	shown->id = mailbox->id;
 	shown->was_inbox = mailbox->was_inbox;
-	shown->rights = shown_rights(rights, entry.name);
+	shown->rights = shown_rights(&permit, entry.name);
 	shown->sort_order = sort_order_of(l, mailbox->id);
 	shown->is_subscribed =
 		directory_is_subscribed(l->txn, key->reader, entry.name);
@@ -257,7 +259,9 @@ enum err emails_folders_read(const struct node *node, struct store_txn *txn,
 	struct directory_walk walk;
 
 	*folders_r = (struct emails_folders){ .count = 0 };
-	if (!login_user_owns_name(txn, reader->user, reader->key.reader))
+	l.actor = actor_user(txn, user_names_site(settings), reader->user,
+			     reader->key.reader, PROOF_NONE);
+	if (!actor_is_current(txn, &l.actor))
 		return ERR_UNAVAILABLE;
 	emails_names_view(settings, reader->user, &l.view);
 	l.root_path = path_of(&l, reader->root);
@@ -275,6 +279,7 @@ enum err emails_folders_read(const struct node *node, struct store_txn *txn,
 		       l.entries.len / sizeof(struct entry));
 	buf_fini(&l.entries);
 	buf_fini(&l.text);
+	permit_memo_fini(&l.memo);
 	if (reader->key.root != reader->key.reader &&
 	    restore_guard_withholds(txn, reader->root, folders_r->count > 0))
 		return ERR_UNAVAILABLE;

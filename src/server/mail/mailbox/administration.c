@@ -33,27 +33,26 @@ static bool owns(struct store_txn *txn, struct slice user, const char *folder)
 static void choose_views(struct mail_user *user, struct store_txn *txn)
 {
 	struct slice name = buf_slice(&user->name);
-	struct directory_account account;
+	const struct permit cluster = permit_for_cluster(txn, &user->actor);
 	struct slice local;
 
-	directory_account_get(txn, name, &account);
-	if (!account.admin)
+	if (!permit_allows(&cluster, ACTION_ADMINISTER))
 		names_split_user(name, &local, &user->ns.admin_domain);
 	user->ns.admin = !owns(txn, name, "");
 	/* An own folder called "user" keeps that name. */
 	user->sees_users = !user->ns.alternate || !owns(txn, name, ".user");
 }
 
-void administration_begin(struct mail_access *access)
+void administration_begin(struct mail_access *access, enum actor_proof proof)
 {
 	struct mail_user *user = &access->user;
 	struct store_txn *txn;
 
-	user->administers = false;
 	if (!node_read_begin(access->loop->node, 0, &txn))
 		return;
-	user->administers = access_is_administrator(txn, user->identity.user);
-	if (user->administers)
+	user->actor = actor_user(txn, user->actor.site, user->actor.name,
+				 user->id, proof);
+	if (actor_is_administrator(&user->actor))
 		choose_views(user, txn);
 	store_end(&txn);
 }
@@ -66,8 +65,9 @@ bool administration_view(const struct mail_access *access, struct slice client,
 	struct slice head = slice_cut(&rest, (uint8_t)user->ns.separator);
 
 	*view_r = user->ns;
-	if (view_r->admin || !user->administers || !user->sees_users ||
-	    head.len == client.len || !slice_eq(head, SLICE_LIT("user")))
+	if (view_r->admin || !actor_is_administrator(&user->actor) ||
+	    !user->sees_users || head.len == client.len ||
+	    !slice_eq(head, SLICE_LIT("user")))
 		return view_r->admin;
 	/* Without those prefixes, all users write "user/". */
 	view_r->admin = namespace_has_prefixes(view_r);
@@ -79,33 +79,22 @@ bool administration_view(const struct mail_access *access, struct slice client,
 struct access administration_access(const struct mail_access *access,
 				    struct store_txn *txn)
 {
-	return (struct access){ txn, access->user.identity.user,
+	return (struct access){ txn, access->user.actor.name,
 				access->user.ns.default_domain };
-}
-
-uint32_t administration_rights(const struct mail_access *access,
-			       struct store_txn *txn, struct slice name)
-{
-	return access->user.administers &&
-			       user_names_administers(
-				       access->loop->node->settings, txn,
-				       access->user.identity.user, name)
-		       ? RIGHTS_ADMINISTRATOR
-		       : 0;
 }
 
 bool administration_manages(const struct mail_access *access,
 			    struct store_txn *txn, struct slice name)
 {
-	const struct access actor = administration_access(access, txn);
+	const struct actor *actor = &access->user.actor;
+	struct permit account = { 0 };
 	struct buf owner = { 0 };
-	bool manages = access->user.administers && names_is_root(name) &&
-		       !names_is_owner(name, actor.user) &&
-		       names_add_owner(name, &owner) &&
-		       access_manages_user(&actor, buf_slice(&owner));
 
+	if (names_is_root(name) && !names_is_owner(name, actor->name) &&
+	    names_add_owner(name, &owner))
+		account = permit_for_account(txn, actor, buf_slice(&owner));
 	buf_fini(&owner);
-	return manages;
+	return permit_allows(&account, ACTION_MANAGE_ACCOUNT);
 }
 
 /* ---- users ---- */
@@ -252,6 +241,6 @@ void administration_log(struct mail_access *access, uint16_t kind,
 		log_event_begin(&event, name);
 	log_owner(&event, "user", inbox);
 	log_owner(&event, "to", to);
-	log_event_text(&event, "by", access->user.identity.user);
+	log_event_text(&event, "by", access->user.actor.name);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }

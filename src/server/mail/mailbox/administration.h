@@ -13,8 +13,8 @@
 #include "cluster/directory/accounts/people.h"
 #include "server/mail/mailbox/mail_access.h"
 
-/* Sets the views of access->user after a login. */
-void administration_begin(struct mail_access *access);
+/* Gives access->user its powers and views after a login. */
+void administration_begin(struct mail_access *access, enum actor_proof proof);
 
 /* The session's user, for the functions of access.h. */
 struct access administration_access(const struct mail_access *access,
@@ -26,10 +26,6 @@ struct access administration_access(const struct mail_access *access,
  */
 bool administration_view(const struct mail_access *access, struct slice client,
 			 struct namespace_view *view_r);
-
-/* The rights beyond the ACL in the mailbox with this internal name. */
-uint32_t administration_rights(const struct mail_access *access,
-			       struct store_txn *txn, struct slice name);
 
 /* Is the internal name the INBOX of another user whom the session manages? */
 bool administration_manages(const struct mail_access *access,

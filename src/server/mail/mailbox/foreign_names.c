@@ -48,13 +48,36 @@ bool foreign_is_served(struct store_txn *txn,
 	       find_backend(txn, mailbox, &backend);
 }
 
-static uint32_t rights_in(const struct mail_access *access,
-			  struct store_txn *txn,
-			  const struct directory_mailbox *mailbox)
+/* An administrator manages foreign mailboxes at their backend. */
+static uint32_t allowed_in(const struct mail_access *access,
+			   struct store_txn *txn,
+			   const struct directory_mailbox *mailbox)
 {
-	return imap_rights_of(user_names_rights(access->loop->node->settings,
-						txn, mailbox,
-						&access->user.identity));
+	static const struct {
+		enum action action;
+		enum pass_action passed;
+	} table[] = {
+		{ ACTION_KNOW, PASS_MAY_KNOW },
+		{ ACTION_LIST, PASS_MAY_LIST },
+		{ ACTION_READ, PASS_MAY_READ },
+		{ ACTION_MARK_SEEN, PASS_MAY_STORE },
+		{ ACTION_MARK_DELETED, PASS_MAY_STORE },
+		{ ACTION_WRITE, PASS_MAY_STORE },
+		{ ACTION_INSERT, PASS_MAY_INSERT },
+		{ ACTION_EXPUNGE, PASS_MAY_EXPUNGE },
+		{ ACTION_REMOVE, PASS_MAY_REMOVE },
+		{ ACTION_CREATE_BELOW, PASS_MAY_CREATE_BELOW },
+		{ ACTION_DELETE, PASS_MAY_DELETE },
+		{ ACTION_SHARE, PASS_MAY_SHARE },
+	};
+	const struct permit permit = permit_without_powers(
+		permit_for_mailbox(txn, &access->user.actor, mailbox));
+	uint32_t allowed = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(table); i++)
+		if (permit_allows(&permit, table[i].action))
+			allowed |= table[i].passed;
+	return allowed;
 }
 
 bool foreign_is_listed(const struct mail_access *access, struct store_txn *txn,
@@ -64,7 +87,7 @@ bool foreign_is_listed(const struct mail_access *access, struct store_txn *txn,
 
 	return directory_mailbox_find(txn, name, &mailbox) &&
 	       foreign_is_served(txn, &mailbox) &&
-	       (rights_in(access, txn, &mailbox) & IMAP_RIGHT_LOOKUP);
+	       (allowed_in(access, txn, &mailbox) & PASS_MAY_LIST);
 }
 
 bool foreign_is_in_use(struct store_txn *txn)
@@ -128,5 +151,5 @@ void foreign_locate(const struct mail_access *access, struct store_txn *txn,
 	} else if (!place_r->local) {
 		return;
 	}
-	place_r->rights = rights_in(access, txn, &mailbox);
+	place_r->allowed = allowed_in(access, txn, &mailbox);
 }

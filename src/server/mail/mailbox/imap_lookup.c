@@ -11,13 +11,12 @@ enum err imap_find_readable(const struct imap_op *op, struct store_txn *txn,
 			    struct slice name, struct imap_found *found_r)
 {
 	const struct imap_ask *ask = op->ask;
-	enum err err = ask->by_id ? imap_find_id(op->access, txn, ask->by_id,
-						 ask->arena, found_r)
-				  : imap_find(op->access, txn, name, ask->arena,
-					      found_r);
+	enum err err = ask->by_id
+			       ? imap_find_id(op->access, txn, ask->by_id,
+					      ACTION_READ, ask->arena, found_r)
+			       : imap_find(op->access, txn, name, ACTION_READ,
+					   ask->arena, found_r);
 
-	if (!err)
-		err = mail_needs(found_r->rights, RIGHT_READ);
 	if (!err && imap_rights_are_old(op, found_r) &&
 	    !op->access->loop->node->settings->stale_sharing)
 		err = ERR_UNAVAILABLE;

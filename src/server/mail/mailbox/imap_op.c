@@ -10,7 +10,6 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "io/clock.h"
 #include "proxy/routes.h"
-#include "server/accounts/login/client_login.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/mailbox/cold_reads.h"
@@ -62,6 +61,7 @@ static void attempt_new(struct request *request, size_t size,
 	op->ask->err = ERR_NONE;
 	op->group = handle->group;
 	op->mailbox = request->mailbox;
+	op->permit = handle->permit;
 	op->replica = node_replica(request->flow.node, op->group);
 	request->flow.owner = op;
 	request->fini = fini;
@@ -296,8 +296,8 @@ struct flow_next imap_op_on_worker(struct flow *flow, flow_work *work,
 	const struct mail_user *user = &op->access->user;
 
 	/* All operators together get the share of one user. */
-	return flow_on_worker(flow, user->is_operator ? 0 : user->id, work,
-			      next);
+	return flow_on_worker(flow, mail_user_is_operator(user) ? 0 : user->id,
+			      work, next);
 }
 
 enum {
@@ -331,15 +331,30 @@ static const struct flow_step commit_steps[] = {
 static const struct flow_table commit_table =
 	FLOW_TABLE("a mailbox request", commit_steps);
 
-struct flow_next imap_op_propose(struct flow *flow, uint32_t group,
+struct flow_next imap_op_propose(struct flow *flow, const struct permit *permit,
+				 enum action action, uint32_t group,
 				 uint16_t kind, enum err encoded, unsigned next)
 {
 	struct imap_op *op = flow->owner;
 
+	if (!encoded && !permit_allows(permit, action))
+		encoded = ERR_DENIED;
 	op->encoded = encoded;
 	op->command_group = group;
 	flow->proposal.kind = kind;
 	return flow_call(flow, &commit_table, next);
+}
+
+struct flow_next imap_op_insert(struct flow *flow, const struct permit *permit,
+				struct save *save, uint32_t group,
+				save_encoder *encode, unsigned next)
+{
+	struct imap_op *op = flow->owner;
+
+	if (!permit_allows(permit, ACTION_INSERT))
+		return flow_end(flow, ERR_DENIED);
+	mail_access_expects(op->access);
+	return mail_save_commit(flow, save, group, encode, next);
 }
 
 bool imap_op_next_chunk(struct uidset *rest, struct uidset *chunk)
@@ -384,7 +399,7 @@ enum err imap_op_read_names(struct flow *flow, flow_reader *reader)
 	if (!node_read_begin(flow->node, 0, &txn))
 		return err;
 	op->unsure |= op->stale;
-	if (client_login_owns_name(txn, &op->access->user))
+	if (actor_is_current(txn, &op->access->user.actor))
 		err = reader(flow, txn);
 	return node_read_end(&txn) ? err : storage_failed(op);
 }
@@ -471,11 +486,6 @@ struct flow_next imap_op_preload(struct flow *flow, flow_reader *loader,
 
 /* ---- names ---- */
 
-/* With any of these a user may ask MYRIGHTS (RFC 4314 section 4). */
-#define RIGHTS_TO_KNOW                                             \
-	(RIGHT_LOOKUP | RIGHT_READ | RIGHT_INSERT | RIGHT_CREATE | \
-	 RIGHT_DELETE_MAILBOX | RIGHT_ADMIN)
-
 static enum err describe(struct mail_access *access, struct store_txn *txn,
 			 const struct directory_mailbox *mailbox,
 			 struct arena *arena, struct imap_found *found_r)
@@ -492,9 +502,8 @@ static enum err describe(struct mail_access *access, struct store_txn *txn,
 	found_r->special_use = special_use_for_owner(
 		access->loop->node->settings, txn, mailbox);
 	found_r->acl = arena_slice(arena, mailbox->acl);
-	found_r->rights = mail_access_rights(access, txn, mailbox) |
-			  administration_rights(access, txn, mailbox->name);
-	return found_r->rights & RIGHTS_TO_KNOW ? ERR_NONE : ERR_NOTFOUND;
+	found_r->permit = permit_for_mailbox(txn, &access->user.actor, mailbox);
+	return permit_needs(&found_r->permit, ACTION_KNOW);
 }
 
 enum err imap_find_new(struct mail_access *access, struct store_txn *txn,
@@ -510,7 +519,7 @@ enum err imap_find_new(struct mail_access *access, struct store_txn *txn,
 	*found_r = (struct imap_found){ .name = mailbox.name };
 	if (!err)
 		err = describe(access, txn, &mailbox, arena, found_r);
-	if (mailbox.name.len > 0 && !access->user.is_operator &&
+	if (mailbox.name.len > 0 && !mail_user_is_operator(&access->user) &&
 	    !names_is_owner(mailbox.name, buf_slice(&access->user.name)) &&
 	    restore_guard_withholds(txn, mailbox.name, !err))
 		return ERR_UNAVAILABLE;
@@ -519,7 +528,7 @@ enum err imap_find_new(struct mail_access *access, struct store_txn *txn,
 
 /* By way of the user's name for it, so an id reaches no more than a name. */
 enum err imap_find_id(struct mail_access *access, struct store_txn *txn,
-		      uint64_t id, struct arena *arena,
+		      uint64_t id, enum action action, struct arena *arena,
 		      struct imap_found *found_r)
 {
 	struct directory_mailbox mailbox;
@@ -530,12 +539,12 @@ enum err imap_find_id(struct mail_access *access, struct store_txn *txn,
 	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
 	    !directory_is_served(&mailbox))
 		return ERR_NOTFOUND;
-	if (access->user.is_operator) {
+	if (mail_user_is_operator(&access->user)) {
 		found_r->name = arena_slice(arena, mailbox.name);
 		return describe(access, txn, &mailbox, arena, found_r);
 	}
 	if (namespace_to_client(&access->user.ns, mailbox.name, &client))
-		err = imap_find(access, txn, buf_slice(&client), arena,
+		err = imap_find(access, txn, buf_slice(&client), action, arena,
 				found_r);
 	buf_fini(&client);
 	return found_r->id == id ? err : ERR_NOTFOUND;
@@ -546,7 +555,8 @@ enum err imap_find_target(struct mail_access *access, struct store_txn *txn,
 			  struct arena *arena, struct imap_found *found_r)
 {
 	enum err err =
-		by_id ? imap_find_id(access, txn, by_id, arena, found_r)
+		by_id ? imap_find_id(access, txn, by_id, ACTION_KNOW, arena,
+				     found_r)
 		      : imap_find_new(access, txn, client_name, arena, found_r);
 	const struct directory_mailbox mailbox = { .name = found_r->name,
 						   .id = found_r->id,
@@ -556,17 +566,19 @@ enum err imap_find_target(struct mail_access *access, struct store_txn *txn,
 		return err;
 	found_r->target =
 		mail_target(access->loop->node->settings, txn, &mailbox);
-	err = mail_needs(found_r->rights, RIGHT_INSERT);
+	err = permit_needs(&found_r->permit, ACTION_INSERT);
 	return !err && way_back_has_left(txn, found_r->name) ? ERR_UNAVAILABLE
 							     : err;
 }
 
 enum err imap_find(struct mail_access *access, struct store_txn *txn,
-		   struct slice client_name, struct arena *arena,
-		   struct imap_found *found_r)
+		   struct slice client_name, enum action action,
+		   struct arena *arena, struct imap_found *found_r)
 {
 	enum err err = imap_find_new(access, txn, client_name, arena, found_r);
 
+	if (!err)
+		return permit_needs(&found_r->permit, action);
 	return err == ERR_INVALID || err == ERR_LIMIT ? ERR_NOTFOUND : err;
 }
 
@@ -577,17 +589,16 @@ bool imap_rights_are_old(const struct imap_op *op,
 	       !names_is_owner(found->name, buf_slice(&op->access->user.name));
 }
 
-uint32_t imap_parent_rights(struct mail_access *access, struct store_txn *txn,
-			    struct slice name)
+struct permit imap_parent_permit(struct mail_access *access,
+				 struct store_txn *txn, struct slice name)
 {
-	const struct settings *settings = access->loop->node->settings;
-	const struct identity *who = &access->user.identity;
-	uint32_t rights = administration_rights(access, txn, name);
+	const struct actor *actor = &access->user.actor;
 	struct directory_mailbox parent;
 
-	if (mail_find_parent(settings, txn, name, who->user, &parent))
-		rights |= user_names_rights(settings, txn, &parent, who);
-	return rights;
+	return mail_find_parent(access->loop->node->settings, txn, name,
+				actor->name, &parent)
+		       ? permit_for_mailbox(txn, actor, &parent)
+		       : permit_for_name(txn, actor, name);
 }
 
 struct slice imap_mailbox_id_text(struct arena *arena, uint64_t id)

@@ -17,6 +17,7 @@
 #include "raft/replica/replica.h"
 #include "server/mail/mailbox/mail_access.h"
 #include "server/mail/mailbox/mail_find.h"
+#include "server/mail/mailbox/mail_save.h"
 
 /* The first member of each operation's struct. Each attempt gets a new one. */
 struct imap_op {
@@ -31,6 +32,7 @@ struct imap_op {
 	uint32_t group;
 	uint64_t mailbox;
 	struct replica *replica; /* the local one; may be NULL */
+	struct permit permit;    /* for the open mailbox, as of the start */
 
 	bool stale;         /* there is no majority: what is read may be old */
 	bool unsure;        /* such data was read, so no refusal is final */
@@ -85,10 +87,21 @@ must_use struct flow_next imap_op_refresh(struct flow *flow, unsigned next);
 must_use struct flow_next imap_op_on_worker(struct flow *flow, flow_work *work,
 					    unsigned next);
 
-/* flow_propose, after which the user's handles see the command's effect. */
-must_use struct flow_next imap_op_propose(struct flow *flow, uint32_t group,
+/*
+ * flow_propose, after which the user's handles see the command's effect. Unless
+ * the permit allows the action, it fails with ERR_DENIED.
+ */
+must_use struct flow_next imap_op_propose(struct flow *flow,
+					  const struct permit *permit,
+					  enum action action, uint32_t group,
 					  uint16_t kind, enum err encoded,
 					  unsigned next);
+
+/* mail_save_commit, if the permit allows ACTION_INSERT. */
+must_use struct flow_next imap_op_insert(struct flow *flow,
+					 const struct permit *permit,
+					 struct save *save, uint32_t group,
+					 save_encoder *encode, unsigned next);
 
 /*
  * Moves up to MAILGROUP_ROWS_MAX of the lowest UIDs of `rest` into `chunk`,
@@ -147,24 +160,25 @@ struct imap_found {
 	uint32_t group;
 	uint64_t root;
 	uint32_t uidvalidity;
-	uint32_t rights; /* the user's, enum right */
+	struct permit permit;
 	uint8_t special_use;
 	struct slice acl;
 	struct mailgroup_target target; /* set by imap_find_target only */
 };
 
 /*
- * Finds a client's name in the directory. ERR_NOTFOUND: it does not exist, or
- * the user may not know that it does: found_r->exists and ->rights then tell
- * the op what the client must not hear.
+ * Finds a client's name in the directory, for an action. ERR_DENIED: the user
+ * may not do that. ERR_NOTFOUND: it does not exist, or the user may not know
+ * that it does: found_r->exists then tells the op what the client must not
+ * hear.
  */
 must_use enum err imap_find(struct mail_access *access, struct store_txn *txn,
-			    struct slice client_name, struct arena *arena,
-			    struct imap_found *found_r);
+			    struct slice client_name, enum action action,
+			    struct arena *arena, struct imap_found *found_r);
 
 /*
- * The same for a name that is to be made, now or at the client's next try
- * (TRYCREATE). ERR_INVALID, ERR_LIMIT: no such name can be.
+ * The same with ACTION_KNOW, for a name that is to be made, now or at the
+ * client's next try (TRYCREATE). ERR_INVALID, ERR_LIMIT: no such name can be.
  */
 must_use enum err imap_find_new(struct mail_access *access,
 				struct store_txn *txn, struct slice client_name,
@@ -174,11 +188,12 @@ must_use enum err imap_find_new(struct mail_access *access,
 /* imap_find for a mailbox id. */
 must_use enum err imap_find_id(struct mail_access *access,
 			       struct store_txn *txn, uint64_t id,
-			       struct arena *arena, struct imap_found *found_r);
+			       enum action action, struct arena *arena,
+			       struct imap_found *found_r);
 
 /*
  * Where new messages go: imap_find_id if `by_id` is set, else imap_find_new.
- * The user needs the right "i" there (mail_needs).
+ * The action is ACTION_INSERT.
  */
 must_use enum err imap_find_target(struct mail_access *access,
 				   struct store_txn *txn,
@@ -194,9 +209,9 @@ must_use enum err imap_find_target(struct mail_access *access,
 bool imap_rights_are_old(const struct imap_op *op,
 			 const struct imap_found *found);
 
-/* The user's rights at the nearest existing superior of an internal name. */
-uint32_t imap_parent_rights(struct mail_access *access, struct store_txn *txn,
-			    struct slice name);
+/* For an internal name, by the ACL of its nearest existing superior. */
+struct permit imap_parent_permit(struct mail_access *access,
+				 struct store_txn *txn, struct slice name);
 
 /* "M" and the shown id in hexadecimal: MAILBOXID (RFC 8474). */
 struct slice imap_mailbox_id_text(struct arena *arena, uint64_t id);
@@ -207,6 +222,11 @@ uint32_t imap_flags_of(uint8_t mailgroup_flags);
 uint8_t imap_flags_to(uint32_t imap_flags);
 uint32_t imap_rights_of(uint32_t rights);
 uint32_t imap_rights_to(uint32_t imap_rights);
+
+static inline uint32_t imap_rights_shown(const struct permit *permit)
+{
+	return imap_rights_of(permit_shown_rights(permit));
+}
 
 /* ---- the ops ---- */
 

@@ -30,7 +30,9 @@ void mail_access_set_plain_user(struct mail_access *access,
 	buf_add_slice(&user->name, from->name);
 	user->id = from->id;
 	user->group = from->group;
-	user->identity = (struct identity){ .user = buf_slice(&user->name) };
+	user->actor =
+		actor_user(NULL, user_names_site(access->loop->node->settings),
+			   buf_slice(&user->name), from->id, PROOF_NONE);
 	user_names_view(access->loop->node->settings, buf_slice(&user->name),
 			&user->ns);
 }
@@ -39,25 +41,22 @@ void mail_access_set_user(struct mail_access *access,
 			  const struct login_user *from)
 {
 	mail_access_set_plain_user(access, from);
-	administration_begin(access);
+	administration_begin(access, from->credential != 0 ? PROOF_APPLICATION
+							   : PROOF_LOGIN);
+}
+
+void mail_access_set_operator(struct mail_access *access)
+{
+	access->user.actor =
+		actor_operator(user_names_site(access->loop->node->settings));
 }
 
 void mail_access_read_as_owner(struct mail_access *access,
 			       const struct directory_mailbox *mailbox)
 {
-	MUST(access->user.is_operator);
+	MUST(mail_user_is_operator(&access->user));
 	access->user.id = names_is_personal(mailbox->name) ? mailbox->root : 0;
 	access->user.group = mailbox->group;
-}
-
-uint32_t mail_access_rights(const struct mail_access *access,
-			    struct store_txn *txn,
-			    const struct directory_mailbox *mailbox)
-{
-	if (access->user.is_operator)
-		return RIGHTS_ALL;
-	return user_names_rights(access->loop->node->settings, txn, mailbox,
-				 &access->user.identity);
 }
 
 void mail_access_logout(struct mail_access *access)
@@ -95,26 +94,25 @@ void mail_handle_unwatch(struct mail_handle *handle)
 	handle->moved = false;
 }
 
-bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
+bool mail_handle_review(struct mail_handle *handle)
 {
 	struct replica *directory = node_directory(handle->access->loop->node);
 	uint64_t applied = replica_applied(directory);
 	struct store_env *env = replica_env(directory);
 	struct directory_mailbox mailbox;
+	struct permit permit = { 0 };
 	struct store_txn *txn;
 	bool found;
 	bool ok;
 
 	if (!env || store_read_begin(env, &txn))
 		return false;
-	*rights_r = 0;
 	found = directory_mailbox_find_id(txn, handle->watcher.mailbox->id,
 					  &mailbox) &&
 		directory_is_served(&mailbox);
-	if (found)
-		*rights_r = imap_rights_of(
-			mail_access_rights(handle->access, txn, &mailbox));
 	if (found) {
+		permit = permit_for_mailbox(txn, &handle->access->user.actor,
+					    &mailbox);
 		mail_access_saw_mailbox(handle->access, &mailbox);
 		open_name_compare(handle, txn, &mailbox);
 	} else {
@@ -124,7 +122,7 @@ bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r)
 	store_end(&txn);
 	handle->gone = (ok && !found) || handle->name.is_lost;
 	if (ok && found) {
-		handle->rights = imap_rights_to(*rights_r);
+		handle->permit = permit_without_powers(permit);
 		handle->rights_index = applied;
 	}
 	return ok;
@@ -158,14 +156,15 @@ static void rights_changed(struct watcher *watcher)
 	struct mail_handle *handle =
 		container_of(watcher, struct mail_handle, watcher);
 	const struct mail_access *access = handle->access;
-	uint32_t rights;
 
-	if (access->serves_channel || !mail_handle_rights(handle, &rights))
+	if (access->serves_channel || !mail_handle_review(handle))
 		return;
 	if (handle->gone || handle->moved)
 		mail_handle_is_behind(handle);
 	if (access->hooks->rights)
-		access->hooks->rights(handle, rights);
+		access->hooks->rights(
+			handle,
+			handle->gone ? 0 : imap_rights_shown(&handle->permit));
 }
 
 /* ---- handles ---- */

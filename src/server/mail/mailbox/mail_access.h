@@ -8,15 +8,15 @@
  * may have several handles. Each sees what the others have written, but the
  * target of a MOVE between groups needs a SYNC with `read_index`.
  *
- * The operations check the rights in a mailbox that they look up, and
- * mail_rights.c those in the open mailbox. Bodies are read by hash: pass only
- * hashes that ROWS or LOCATE has returned, and never one from a client.
+ * The operations get a permit for a mailbox that they look up, and
+ * mail_rights.c checks that of the open mailbox. Bodies are read by hash: pass
+ * only hashes that ROWS or LOCATE has returned, and never one from a client.
  */
 #ifndef SERVER_MAILBOX_MAIL_ACCESS_H
 #define SERVER_MAILBOX_MAIL_ACCESS_H
 
+#include "cluster/access/permit.h"
 #include "cluster/directory/mailboxes/namespace.h"
-#include "cluster/directory/mailboxes/rights.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "imap/request/ask.h"
 #include "server/core/conn/loop.h"
@@ -30,28 +30,23 @@ struct mail_access;
 struct mail_handle;
 struct pass_mark;
 
-/* Whom the session serves; filled at login. */
+/*
+ * Whom the session serves; filled at login. For the help desk, `name` is empty
+ * and `id` is set by mail_access_read_as_owner.
+ */
 struct mail_user {
 	struct buf name;          /* empty: nobody yet */
 	uint64_t id;              /* key of seen state */
 	uint32_t group;           /* home */
-	struct identity identity; /* borrows name */
-	struct namespace_view ns; /* borrows name and settings */
-	bool administers;         /* at login: see administration.h */
-	bool sees_users;          /* if so: "user/" is no folder of its own */
-	/*
-	 * No user, but the help desk: it has all rights, and finds mailboxes by
-	 * id. `name` is empty, and `id` is set by mail_access_read_as_owner.
-	 */
-	bool is_operator;
+	struct actor actor;       /* borrows name and settings */
+	struct namespace_view ns; /* likewise */
+	bool sees_users; /* an administrator: "user/" is no folder of its own */
 };
 
-/* login_user_owns_name for the user of a session. */
-static inline bool client_login_owns_name(struct store_txn *txn,
-					  const struct mail_user *user)
+/* The help desk, which has no names for mailboxes and finds them by id. */
+static inline bool mail_user_is_operator(const struct mail_user *user)
 {
-	return user->is_operator ||
-	       login_user_owns_name(txn, buf_slice(&user->name), user->id);
+	return user->actor.kind == ACTOR_OPERATOR;
 }
 
 /*
@@ -71,7 +66,7 @@ struct mail_hooks {
 	/* The same inside an operation: only take note, and start nothing. */
 	void (*behind)(struct mail_handle *handle);
 
-	/* The result of mail_handle_rights may have changed. */
+	/* The rights (enum imap_right) in the open mailbox may have changed. */
 	void (*rights)(struct mail_handle *handle, uint32_t rights);
 
 	/* After mail_handle_close, or inside it: the handle may be freed. */
@@ -126,7 +121,7 @@ struct mail_handle {
 	struct watcher watcher; /* the open mailbox */
 	uint32_t group;         /* where it is stored */
 	bool read_only;         /* as OPEN has requested */
-	uint32_t rights;        /* enum right: the last that were found */
+	struct permit permit;   /* the last one, without powers */
 	uint64_t rights_index;  /* the directory's log index at that time */
 	bool gone;              /* it was deleted, or its name is lost */
 	bool moved;             /* to another group (imap_reroute.h) */
@@ -156,6 +151,8 @@ struct mail_handle {
 
 void mail_access_init(struct mail_access *access, struct server_loop *loop,
 		      const struct mail_hooks *hooks);
+
+/* After a login. An application password gives no powers. */
 void mail_access_set_user(struct mail_access *access,
 			  const struct login_user *from);
 
@@ -163,14 +160,11 @@ void mail_access_set_user(struct mail_access *access,
 void mail_access_set_plain_user(struct mail_access *access,
 				const struct login_user *from);
 
+void mail_access_set_operator(struct mail_access *access);
+
 /* An operator sees the \Seen flags of the mailbox's owner, if it has one. */
 void mail_access_read_as_owner(struct mail_access *access,
 			       const struct directory_mailbox *mailbox);
-
-/* The user's rights (enum right) by the mailbox's ACL. */
-uint32_t mail_access_rights(const struct mail_access *access,
-			    struct store_txn *txn,
-			    const struct directory_mailbox *mailbox);
 
 /* Forgets the user. Afterwards the access owns no memory. */
 void mail_access_logout(struct mail_access *access);
@@ -188,11 +182,10 @@ void mail_handle_reset(struct mail_handle *handle);
 void mail_handle_close(struct mail_handle *handle);
 
 /*
- * The user's rights (enum imap_right) in the open mailbox, by the local
- * directory. Updates `rights`, `gone` and `moved`. False: the directory cannot
+ * Updates `permit`, `gone` and `moved` by the local directory. False: it cannot
  * be read.
  */
-bool mail_handle_rights(struct mail_handle *handle, uint32_t *rights_r);
+bool mail_handle_review(struct mail_handle *handle);
 
 /* ---- for the operations ---- */
 

@@ -39,13 +39,6 @@ bool mail_find_parent(const struct settings *settings, struct store_txn *txn,
 	return false;
 }
 
-enum err mail_needs(uint32_t rights, uint32_t any)
-{
-	if (rights & any)
-		return ERR_NONE;
-	return rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
-}
-
 bool mail_is_junk(struct slice name, uint8_t uses)
 {
 	struct slice folder =
@@ -58,15 +51,15 @@ bool mail_is_junk(struct slice name, uint8_t uses)
 	       slice_eq_nocase(folder, SLICE_LIT("Spam"));
 }
 
-uint8_t mail_flags_allowed(uint32_t rights)
+uint8_t mail_flags_allowed(const struct permit *permit)
 {
 	uint8_t flags = 0;
 
-	if (rights & RIGHT_SEEN)
+	if (permit_allows(permit, ACTION_MARK_SEEN))
 		flags |= MAILGROUP_SEEN;
-	if (rights & RIGHT_DELETE_MESSAGE)
+	if (permit_allows(permit, ACTION_MARK_DELETED))
 		flags |= MAILGROUP_DELETED;
-	if (rights & RIGHT_WRITE)
+	if (permit_allows(permit, ACTION_WRITE))
 		flags |= MAILGROUP_ANSWERED | MAILGROUP_FLAGGED |
 			 MAILGROUP_DRAFT;
 	return flags;

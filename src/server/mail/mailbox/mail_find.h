@@ -1,19 +1,16 @@
 /*
  * The rules for names, rights and quotas that IMAP, POP3, LMTP, Sieve and DAV
- * share. `txn` reads the directory, and rights are of enum right. Any thread.
+ * share. `txn` reads the directory. Any thread.
  */
 #ifndef SERVER_MAILBOX_MAIL_FIND_H
 #define SERVER_MAILBOX_MAIL_FIND_H
 
 #include "base/arena.h"
+#include "cluster/access/permit.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/settings/settings.h"
-
-/* Annotations need "l" and one of these (RFC 5464 section 3.3). */
-#define RIGHTS_TO_ANNOTATE \
-	(RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST)
 
 /*
  * Finds the mail folder that is called `folder` in the view, whatever its ACL.
@@ -36,17 +33,11 @@ must_use bool mail_find_parent(const struct settings *settings,
 			       struct slice user,
 			       struct directory_mailbox *parent_r);
 
-/*
- * Succeeds if `rights` has at least one of `any`. Otherwise ERR_DENIED, or
- * ERR_NOTFOUND for a user who may not list the mailbox (RFC 4314 section 6).
- */
-must_use enum err mail_needs(uint32_t rights, uint32_t any);
-
 /* A folder for spam, by its special uses or its usual name. */
 bool mail_is_junk(struct slice name, uint8_t uses);
 
 /* What a new message may have of MAILGROUP_FLAGS_ALL (RFC 4314 section 4). */
-uint8_t mail_flags_allowed(uint32_t rights);
+uint8_t mail_flags_allowed(const struct permit *permit);
 
 /*
  * A mailbox as the target of a command, with the quota of its owner or of its

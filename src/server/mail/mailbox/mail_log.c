@@ -108,8 +108,8 @@ static bool begin_messages(struct mail_access *access, const char *name,
 {
 	const struct node *node = access->loop->node;
 
-	if (!is_logged(err) ||
-	    (!node->settings->log_mail_changes && !access->user.is_operator))
+	if (!is_logged(err) || (!node->settings->log_mail_changes &&
+				!mail_user_is_operator(&access->user)))
 		return false;
 	if (access->client)
 		begin(access->client, name, event);

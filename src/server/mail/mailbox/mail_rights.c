@@ -10,69 +10,74 @@
 
 #define ASK(type) container_of(head, struct imap_ask_##type, ask)
 
-#define RIGHTS_TO_REMOVE (RIGHT_DELETE_MESSAGE | RIGHT_EXPUNGE)
+#define NEED_ACTIONS_MAX 3
 
 struct need {
 	uint64_t mailbox;
-	uint32_t rights; /* 0: the request does not use the open mailbox */
+	/* Up to ACTION_NONE. None: it does not use the open mailbox. */
+	enum action actions[NEED_ACTIONS_MAX];
 };
+
+static struct need one(uint64_t mailbox, enum action action)
+{
+	return (struct need){ mailbox, { action } };
+}
 
 /* REPLACE also clears the flags and keywords that it does not name. */
 static struct need store_need(const struct imap_ask_store *ask)
 {
-	static const uint32_t each[] = { RIGHT_SEEN, RIGHT_DELETE_MESSAGE,
-					 RIGHT_WRITE };
 	bool replaces = ask->op == IMAP_STORE_REPLACE;
-	uint32_t flags = ask->flags | (replaces ? ask->flags_mask : 0);
-	uint32_t rights = 0;
+	uint8_t flags =
+		imap_flags_to(ask->flags | (replaces ? ask->flags_mask : 0));
+	struct need need = one(ask->mailbox_id, ACTION_READ);
+	size_t count = 0;
 
-	for (size_t i = 0; i < ARRAY_LEN(each); i++)
-		if (imap_flags_to(flags) & mail_flags_allowed(each[i]))
-			rights |= each[i];
-	if (ask->keyword_count > 0 || (replaces && !ask->keywords_kept))
-		rights |= RIGHT_WRITE;
-	return (struct need){ ask->mailbox_id, rights ? rights : RIGHT_READ };
+	if (flags & MAILGROUP_SEEN)
+		need.actions[count++] = ACTION_MARK_SEEN;
+	if (flags & MAILGROUP_DELETED)
+		need.actions[count++] = ACTION_MARK_DELETED;
+	if ((flags & ~(MAILGROUP_SEEN | MAILGROUP_DELETED)) ||
+	    ask->keyword_count > 0 || (replaces && !ask->keywords_kept))
+		need.actions[count] = ACTION_WRITE;
+	return need;
 }
 
 static struct need need_of(struct imap_ask *head, uint64_t open)
 {
 	switch (head->kind) {
 	case IMAP_ASK_SYNC:
-		return (struct need){ ASK(sync)->view->mailbox_id, RIGHT_READ };
+		return one(ASK(sync)->view->mailbox_id, ACTION_READ);
 	case IMAP_ASK_SEARCH:
-		return (struct need){ ASK(search)->view->mailbox_id,
-				      RIGHT_READ };
+		return one(ASK(search)->view->mailbox_id, ACTION_READ);
 	case IMAP_ASK_ROWS:
-		return (struct need){ ASK(rows)->mailbox_id, RIGHT_READ };
+		return one(ASK(rows)->mailbox_id, ACTION_READ);
 	case IMAP_ASK_SORT:
-		return (struct need){ ASK(sort)->mailbox_id, RIGHT_READ };
+		return one(ASK(sort)->mailbox_id, ACTION_READ);
 	case IMAP_ASK_CHANGES:
-		return (struct need){ ASK(changes)->mailbox_id, RIGHT_READ };
+		return one(ASK(changes)->mailbox_id, ACTION_READ);
 	case IMAP_ASK_READ:
 	case IMAP_ASK_STRUCTURE:
-		return (struct need){ open, RIGHT_READ };
+		return one(open, ACTION_READ);
 	case IMAP_ASK_LOCATE:
-		return (struct need){ open,
-				      ASK(locate)->name.len ? 0 : RIGHT_READ };
+		return one(open,
+			   ASK(locate)->name.len ? ACTION_NONE : ACTION_READ);
 	case IMAP_ASK_THREAD_IDS:
-		return (struct need){ open, ASK(thread_ids)->name.len
-						    ? 0
-						    : RIGHT_READ };
+		return one(open, ASK(thread_ids)->name.len ? ACTION_NONE
+							   : ACTION_READ);
 	case IMAP_ASK_STORE:
 		return store_need(ASK(store));
 	case IMAP_ASK_EXPUNGE:
-		return (struct need){ ASK(expunge)->mailbox_id,
-				      ASK(expunge)->unflagged ? RIGHTS_TO_REMOVE
-							      : RIGHT_EXPUNGE };
+		return one(ASK(expunge)->mailbox_id, ASK(expunge)->unflagged
+							     ? ACTION_REMOVE
+							     : ACTION_EXPUNGE);
 	case IMAP_ASK_COPY:
 		return (struct need){ ASK(copy)->mailbox_id,
-				      ASK(copy)->move
-					      ? RIGHT_READ | RIGHTS_TO_REMOVE
-					      : RIGHT_READ };
+				      { ACTION_READ, ASK(copy)->move
+							     ? ACTION_REMOVE
+							     : ACTION_NONE } };
 	case IMAP_ASK_APPEND:
-		return (struct need){ open, ASK(append)->replaced
-						    ? RIGHTS_TO_REMOVE
-						    : 0 };
+		return one(open,
+			   ASK(append)->replaced ? ACTION_REMOVE : ACTION_NONE);
 	case IMAP_ASK_USER_KEYS:
 	case IMAP_ASK_PASSWORD:
 	case IMAP_ASK_LIST:
@@ -107,17 +112,24 @@ enum err mail_rights_check(struct mail_handle *handle, struct imap_ask *ask)
 	const struct watched_mailbox *open = handle->watcher.mailbox;
 	const struct mail_access *access = handle->access;
 	struct need need = need_of(ask, open ? open->id : 0);
-	uint32_t rights;
 
-	if (need.rights == 0)
+	if (need.actions[0] == ACTION_NONE)
 		return ERR_NONE;
-	if (!open || need.mailbox != open->id ||
-	    (handle->read_only && need.rights != RIGHT_READ))
+	if (!open || need.mailbox != open->id)
 		return ERR_DENIED;
 
-	/* If the directory cannot be read, the last known rights apply. */
+	/* If the directory cannot be read, the last permit applies. */
 	if (handle->rights_index !=
 	    replica_applied(node_directory(access->loop->node)))
-		(void)mail_handle_rights(handle, &rights);
-	return need.rights & ~handle->rights ? ERR_DENIED : ERR_NONE;
+		(void)mail_handle_review(handle);
+	for (size_t i = 0; i < NEED_ACTIONS_MAX && need.actions[i]; i++)
+		if ((handle->read_only && need.actions[i] != ACTION_READ) ||
+		    !permit_allows(&handle->permit, need.actions[i]))
+			return ERR_DENIED;
+	return ERR_NONE;
+}
+
+enum action mail_rights_action(struct imap_ask *ask)
+{
+	return need_of(ask, 0).actions[0];
 }

@@ -14,4 +14,7 @@
 must_use enum err mail_rights_check(struct mail_handle *handle,
 				    struct imap_ask *ask);
 
+/* The first of the actions that the request needs there. */
+enum action mail_rights_action(struct imap_ask *ask);
+
 #endif

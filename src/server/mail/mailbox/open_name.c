@@ -62,7 +62,6 @@ void open_name_follow(struct mail_handle *handle, struct slice from,
 {
 	struct slice name = buf_slice(&handle->name.name);
 	struct buf renamed = { 0 };
-	uint32_t rights;
 
 	if (name.len == 0 || handle->name.is_lost)
 		return;
@@ -73,17 +72,15 @@ void open_name_follow(struct mail_handle *handle, struct slice from,
 		open_name_set(handle, buf_slice(&renamed));
 		buf_fini(&renamed);
 	}
-	if (mail_handle_rights(handle, &rights) && handle->gone)
+	if (mail_handle_review(handle) && handle->gone)
 		mail_handle_is_behind(handle);
 }
 
 enum err open_name_confirm(struct mail_handle *handle)
 {
-	uint32_t rights;
-
 	if (!open_name_is_set(handle))
 		return ERR_NONE;
-	if (!mail_handle_rights(handle, &rights))
+	if (!mail_handle_review(handle))
 		return ERR_UNAVAILABLE;
 	if (handle->name.differs)
 		handle->gone = handle->name.is_lost = true;

@@ -32,7 +32,7 @@ void open_name_set(struct mail_handle *handle, struct slice name);
 void open_name_forget(struct mail_handle *handle);
 bool open_name_is_set(const struct mail_handle *handle);
 
-/* For mail_handle_rights, which has found the open mailbox in the directory. */
+/* For mail_handle_review, which has found the open mailbox in the directory. */
 void open_name_compare(struct mail_handle *handle, struct store_txn *txn,
 		       const struct directory_mailbox *mailbox);
 

@@ -253,8 +253,9 @@ static enum err overrule(struct filing *filing)
 static bool is_of_others(struct user_run *run, struct slice name)
 {
 	struct arena arena = { 0 };
-	const struct folders folders = { run->settings, run->txn, run->user,
-					 &arena, &run->uses_groups };
+	const struct folders folders = { run->settings,     run->txn,
+					 run->user,         &arena,
+					 &run->uses_groups, run->user_id };
 	struct folder folder;
 	enum err err = folders_find(&folders, name, &folder);
 	bool is_other = (!err || err == ERR_NOTFOUND) && folder.name.len > 0 &&
@@ -339,8 +340,9 @@ static enum err defer_if_outvoted(struct filing *filing)
 static uint64_t find_folders(struct user_run *run)
 {
 	struct arena arena = { 0 };
-	const struct folders folders = { run->settings, run->txn, run->user,
-					 &arena, &run->uses_groups };
+	const struct folders folders = { run->settings,     run->txn,
+					 run->user,         &arena,
+					 &run->uses_groups, run->user_id };
 	uint64_t found = 0;
 
 	for (size_t i = 0; i < run->result.action_count; i++) {

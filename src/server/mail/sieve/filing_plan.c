@@ -73,9 +73,9 @@ static void add_keyword(struct planning *p, struct copy *copy,
 
 /* Flags that cannot be stored are ignored (RFC 5232 section 5). */
 static void add_flags(struct planning *p, struct copy *copy,
-		      const struct sieve_store *store, uint32_t rights)
+		      const struct sieve_store *store, struct permit permit)
 {
-	uint8_t allowed = mail_flags_allowed(rights);
+	uint8_t allowed = mail_flags_allowed(&permit);
 
 	for (size_t i = 0; i < store->flag_count; i++) {
 		struct slice name = store->flags[i];
@@ -84,7 +84,7 @@ static void add_flags(struct planning *p, struct copy *copy,
 			if (slice_eq(name, slice_str(system_flags[j].name)))
 				copy->filed.flags |=
 					system_flags[j].flag & allowed;
-		if ((rights & RIGHT_WRITE) != 0 &&
+		if (permit_allows(&permit, ACTION_WRITE) &&
 		    !slice_has_prefix(name, SLICE_LIT("\\")))
 			add_keyword(p, copy, name);
 	}
@@ -118,7 +118,7 @@ static void plan_shared(struct planning *p, size_t action,
 	p->shared.filed.target = mail_delivery_target(
 		p->folders.settings, p->folders.txn, &folder->mailbox);
 	add_flags(p, &p->shared, &p->filing->run.result.actions[action].store,
-		  folder->rights);
+		  folder->permit);
 }
 
 static void plan_create(struct planning *p, size_t action,
@@ -155,7 +155,7 @@ static void plan_copy(struct planning *p, size_t action,
 
 	if (own && fits_home(p, action))
 		add_flags(p, own_copy(p, folder->mailbox.id, action), store,
-			  folder->rights);
+			  folder->permit);
 	else if (!own && store->own_only)
 		filing_fail(filing, action,
 			    "the folder \"%.*s\" is not the user's, and an "
@@ -266,7 +266,7 @@ static void plan_actions(struct planning *p)
 		if (action->kind == SIEVE_STORE && action->store.keep)
 			add_flags(p, own_copy(p, p->mailbox.id, i),
 				  &action->store,
-				  folders_rights(&p->folders, &p->mailbox));
+				  folders_permit(&p->folders, &p->mailbox));
 		else if (action->kind == SIEVE_STORE)
 			plan_fileinto(p, i, &action->store);
 		else
@@ -395,7 +395,8 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 	struct planning p = {
 		.filing = filing,
 		.folders = { filing->run.node->settings, txn, filing->run.user,
-			     &filing->step_arena, &filing->run.uses_groups },
+			     &filing->step_arena, &filing->run.uses_groups,
+			     filing->run.user_id },
 		.step = FILING_HOME,
 		.header = home_header(&filing->run.result),
 	};

@@ -13,16 +13,25 @@
 
 #define NO_SUCH_FOLDER "does not exist"
 
-uint32_t folders_rights(const struct folders *folders,
-			const struct directory_mailbox *mailbox)
+struct permit folders_permit(const struct folders *folders,
+			     const struct directory_mailbox *mailbox)
 {
-	const struct identity who = { .user = folders->user };
+	const struct actor actor =
+		actor_user(folders->txn, user_names_site(folders->settings),
+			   folders->user, folders->user_id, PROOF_NONE);
 
 	if (!names_is_owner(mailbox->name, folders->user) &&
 	    access_names_groups(mailbox->acl))
 		*folders->uses_groups = true;
-	return user_names_rights(folders->settings, folders->txn, mailbox,
-				 &who);
+	return permit_for_mailbox(folders->txn, &actor, mailbox);
+}
+
+static bool allows(const struct folders *folders,
+		   const struct directory_mailbox *mailbox, enum action action)
+{
+	const struct permit permit = folders_permit(folders, mailbox);
+
+	return permit_allows(&permit, action);
 }
 
 static enum err refuse(struct folder *folder, enum err err, const char *why)
@@ -44,8 +53,8 @@ static enum err check_access(const struct folders *folders,
 				      ? ERR_UNAVAILABLE
 				      : ERR_CANNOT,
 			      "is in quarantine");
-	folder->rights = folders_rights(folders, mailbox);
-	if (!(folder->rights & (RIGHT_INSERT | RIGHT_POST)))
+	folder->permit = folders_permit(folders, mailbox);
+	if (!permit_allows(&folder->permit, ACTION_FILE_BY_RULE))
 		return refuse(
 			folder, ERR_DENIED,
 			"does not give the user the right \"i\" or \"p\"");
@@ -78,7 +87,8 @@ static bool is_hidden(const struct folders *folders,
 	struct buf owner = { 0 };
 	bool hidden = names_add_owner(mailbox->name, &owner) &&
 		      !access_sees(&access, buf_slice(&owner)) &&
-		      folders_rights(folders, mailbox) == 0;
+		      !allows(folders, mailbox, ACTION_KNOW) &&
+		      !allows(folders, mailbox, ACTION_FILE_BY_RULE);
 
 	buf_fini(&owner);
 	return hidden;
@@ -176,8 +186,8 @@ enum err folders_find_annotated(const struct folders *folders,
 	*id_r = folder.mailbox.id;
 	if (err == ERR_UNAVAILABLE)
 		return err;
-	return (folder.rights & RIGHT_LOOKUP) &&
-			       (folder.rights & RIGHTS_TO_ANNOTATE)
+	return permit_allows(&folder.permit, ACTION_LIST) &&
+			       permit_allows(&folder.permit, ACTION_ANNOTATE)
 		       ? ERR_NONE
 		       : ERR_NOTFOUND;
 }
@@ -194,7 +204,7 @@ enum err folders_may_create(const struct folders *folders,
 	    names_is_owner(parent.name, folders->user))
 		return refuse(folder, ERR_UNAVAILABLE, "is in quarantine");
 	if (!found || !directory_is_served(&parent) ||
-	    !(folders_rights(folders, &parent) & RIGHT_CREATE))
+	    !allows(folders, &parent, ACTION_CREATE_BELOW))
 		return refuse(folder, ERR_DENIED,
 			      "does not exist, and the user may not create it");
 	if (!name_rules_mailbox(folders->txn, folder->name, &why))

@@ -6,7 +6,7 @@
 #define SERVER_SIEVE_FOLDERS_H
 
 #include "base/arena.h"
-#include "cluster/directory/directory.h"
+#include "cluster/access/permit.h"
 #include "cluster/directory/mailboxes/namespace.h"
 #include "node/settings/settings.h"
 
@@ -16,12 +16,13 @@ struct folders {
 	struct slice user;     /* the stored spelling */
 	struct arena *arena;   /* for names and reasons */
 	bool *uses_groups;     /* set once the user's groups decide a right */
+	uint64_t user_id;
 };
 
 struct folder {
 	struct slice name; /* internal; empty if the name is not valid */
 	struct directory_mailbox mailbox; /* borrowed from the transaction */
-	uint32_t rights;
+	struct permit permit;
 	const char *why; /* after an error: "does not exist" */
 };
 
@@ -31,9 +32,9 @@ must_use enum err folders_name(const struct namespace_view *view,
 			       struct store_txn *txn, struct slice folder,
 			       struct buf *name, struct buf *why);
 
-/* The user's rights in a mailbox. */
-uint32_t folders_rights(const struct folders *folders,
-			const struct directory_mailbox *mailbox);
+/* What the user's rules may do in a mailbox. */
+struct permit folders_permit(const struct folders *folders,
+			     const struct directory_mailbox *mailbox);
 
 /*
  * Finds a folder into which the user may file: with the right "i" or "p".

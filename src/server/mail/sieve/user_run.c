@@ -503,7 +503,7 @@ static enum err run_once(struct user_run *run)
 		.run = run,
 		.site = sieve_service_of(run->node)->site,
 		.folders = { settings, run->txn, run->user, NULL,
-			     &run->uses_groups },
+			     &run->uses_groups, run->user_id },
 	};
 	struct sieve_env env = site_env(run->node, &r);
 	unsigned needs = 0;

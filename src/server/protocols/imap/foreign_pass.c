@@ -188,7 +188,7 @@ static enum err port_locate(struct pass_port *port,
 	if (!txn)
 		return ERR_UNAVAILABLE;
 	foreign_locate(&link->access, txn, query, arena, place_r);
-	if (!client_login_owns_name(txn, &link->access.user) ||
+	if (!actor_is_current(txn, &link->access.user.actor) ||
 	    store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
 	else if (query->gate != PASS_GATE_NONE && place_r->backend.len > 0)

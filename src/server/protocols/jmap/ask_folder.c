@@ -16,10 +16,6 @@
 #include "raft/apply/meta.h"
 #include "server/protocols/jmap/request.h"
 
-#define RIGHTS_TO_CHANGE                                          \
-	(RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_CREATE | \
-	 RIGHT_DELETE_MAILBOX | RIGHT_DELETE_MESSAGE)
-
 /* ---- ACCOUNTS ---- */
 
 static void add_account(struct jmap_link *link, struct store_txn *txn,
@@ -29,13 +25,13 @@ static void add_account(struct jmap_link *link, struct store_txn *txn,
 	struct jmap_account account = { .root = 0 };
 	struct directory_mailbox mailbox;
 	struct buf text = { 0 };
-	uint32_t rights;
+	struct permit permit;
 
 	if (!directory_mailbox_find(txn, name, &mailbox) ||
 	    !directory_is_served(&mailbox))
 		return;
-	rights = mail_access_rights(&link->access, txn, &mailbox);
-	if ((rights & RIGHT_LOOKUP) &&
+	permit = permit_for_mailbox(txn, &link->access.user.actor, &mailbox);
+	if (permit_allows(&permit, ACTION_LIST) &&
 	    namespace_to_client(&link->access.user.ns, names_root(name),
 				&text)) {
 		if (names_is_personal(name)) {
@@ -46,7 +42,8 @@ static void add_account(struct jmap_link *link, struct store_txn *txn,
 		account.name = arena_slice(arena, buf_slice(&text));
 		account.internal = arena_slice(arena, names_root(name));
 		account.is_own = mailbox.root == link->access.user.id;
-		account.is_read_only = !(rights & RIGHTS_TO_CHANGE);
+		account.is_read_only =
+			!permit_allows(&permit, ACTION_CHANGE_ANYTHING);
 		buf_add(&link->accounts.list, &account, sizeof(account));
 	}
 	buf_fini(&text);

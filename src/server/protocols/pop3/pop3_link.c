@@ -375,9 +375,8 @@ static struct flow_next pass_bytes(struct flow *flow)
 static struct flow_next delete_messages(struct flow *flow)
 {
 	struct pop3_link *link = flow->owner;
-	uint32_t rights;
 
-	if (!mail_handle_rights(&link->inbox, &rights))
+	if (!mail_handle_review(&link->inbox))
 		return flow_end(flow, ERR_DENIED);
 	prepare(link, IMAP_ASK_EXPUNGE);
 	link->ask.expunge.mailbox_id = link->mailbox_id;
@@ -394,10 +393,9 @@ static struct flow_next deleted(struct flow *flow)
 static struct flow_next mark_messages(struct flow *flow)
 {
 	struct pop3_link *link = flow->owner;
-	uint32_t rights;
 
 	if (!flow->node->settings->pop3_mark_seen ||
-	    !mail_handle_rights(&link->inbox, &rights))
+	    !mail_handle_review(&link->inbox))
 		return flow_end(flow, ERR_DENIED);
 	prepare(link, IMAP_ASK_STORE);
 	link->ask.store.mailbox_id = link->mailbox_id;

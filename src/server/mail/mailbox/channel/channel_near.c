@@ -312,7 +312,7 @@ static struct channel_near *near_open(struct mail_handle *handle,
 	struct channel_hello hello = {
 		.group = group,
 		.user = buf_slice(&handle->access->user.name),
-		.is_operator = handle->access->user.is_operator,
+		.is_operator = mail_user_is_operator(&handle->access->user),
 	};
 
 	make_room(handle);

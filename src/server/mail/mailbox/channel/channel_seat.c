@@ -10,12 +10,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/access/access.h"
 #include "node/core/trust/trust.h"
 #include "proxy/channel_fields.h"
 #include "server/core/conn/capacity.h"
 #include "server/mail/mailbox/mail_service.h"
-#include "server/accounts/login/client_login.h"
 #include "server/mail/mailbox/channel/channel_wire.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "node/core/node_read.h"
@@ -172,25 +170,25 @@ static void seat_answer(struct flow *flow)
 
 /* ---- a request ---- */
 
+/* A channel only reads, for which no power counts. */
 static void load_user(struct channel_seat *seat, struct store_txn *txn)
 {
-	struct mail_user *user = &seat->access.user;
+	struct login_user user = { .name = buf_slice(&seat->name) };
 	struct directory_user row;
 
-	if (user->is_operator || user->name.len > 0 ||
-	    !directory_user_find(txn, buf_slice(&seat->name), &row))
+	if (seat->access.user.actor.kind != ACTOR_NOBODY ||
+	    !directory_user_find(txn, user.name, &row))
 		return;
-	buf_add_slice(&user->name, buf_slice(&seat->name));
-	user->id = row.id;
-	user->group = row.group;
-	user->identity = (struct identity){ .user = buf_slice(&user->name) };
+	user.id = row.id;
+	user.group = row.group;
+	mail_access_set_plain_user(&seat->access, &user);
 }
 
-/* `readable`: a mailbox that has passed in this transaction, or zeroes. */
 static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
-			      uint64_t id, struct directory_mailbox *readable)
+			      uint64_t id, struct permit_memo *memo)
 {
 	struct directory_mailbox mailbox;
+	struct permit permit;
 
 	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
 	    !directory_is_served(&mailbox))
@@ -200,37 +198,34 @@ static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
 			       : ERR_GONE;
 	if (mailbox.group != seat->group)
 		return ERR_MOVED;
-	if (seat->access.user.is_operator)
+	if (mail_user_is_operator(&seat->access.user))
 		mail_access_read_as_owner(&seat->access, &mailbox);
 	/* The mailbox only locates the root, which the near end has judged. */
 	if (seat->asked.ask.head.kind == IMAP_ASK_QUOTA)
 		return ERR_NONE;
-	if (readable->id != 0 && access_is_alike(readable, &mailbox))
-		return ERR_NONE;
-	if (!(mail_access_rights(&seat->access, txn, &mailbox) & RIGHT_READ))
-		return ERR_DENIED;
-	*readable = mailbox;
-	return ERR_NONE;
+	permit = permit_memo_get(memo, txn, &seat->access.user.actor, &mailbox);
+	return permit_allows(&permit, ACTION_READ) ? ERR_NONE : ERR_DENIED;
 }
 
 static enum err look(struct flow *flow, struct store_txn *txn)
 {
 	struct channel_seat *seat = flow->owner;
 	struct imap_ask_statuses *statuses = &seat->asked.ask.statuses;
-	struct directory_mailbox readable = { 0 };
+	struct permit_memo memo = { 0 };
+	enum err err = ERR_NONE;
 
 	load_user(seat, txn);
-	if ((seat->access.user.name.len == 0 &&
-	     !seat->access.user.is_operator) ||
-	    !client_login_owns_name(txn, &seat->access.user))
+	if (!actor_is_current(txn, &seat->access.user.actor))
 		return ERR_DENIED;
-	if (seat->asked.ask.head.kind != IMAP_ASK_STATUSES)
-		return check_mailbox(seat, txn, seat->asked.mailbox, &readable);
 	/* An entry that is refused here comes again as a single STATUS. */
-	for (size_t i = 0; i < statuses->count; i++)
-		statuses->entries[i].ask.err = check_mailbox(
-			seat, txn, statuses->mailboxes[i], &readable);
-	return ERR_NONE;
+	if (seat->asked.ask.head.kind == IMAP_ASK_STATUSES)
+		for (size_t i = 0; i < statuses->count; i++)
+			statuses->entries[i].ask.err = check_mailbox(
+				seat, txn, statuses->mailboxes[i], &memo);
+	else
+		err = check_mailbox(seat, txn, seat->asked.mailbox, &memo);
+	permit_memo_fini(&memo);
+	return err;
 }
 
 /* It is watched before it is read, so that no change falls between. */
@@ -412,7 +407,8 @@ static struct channel_seat *seat_new(struct node *node,
 			 node->server->loops[turn % node->server->loop_count],
 			 &hooks);
 	seat->access.serves_channel = true;
-	seat->access.user.is_operator = hello->is_operator;
+	if (hello->is_operator)
+		mail_access_set_operator(&seat->access);
 	mail_handle_init(&seat->handle, &seat->access);
 	seat->handle.group = hello->group;
 	seat->head.shutdown = link_shutdown;

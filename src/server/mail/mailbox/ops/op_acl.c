@@ -35,12 +35,10 @@ static struct slice qualify(const struct acl_op *op, struct store_txn *txn,
 }
 
 static enum err find(struct acl_op *op, struct store_txn *txn,
-		     struct slice name, uint32_t any)
+		     struct slice name, enum action action)
 {
-	enum err err = imap_find(op->op.access, txn, name, op->op.ask->arena,
-				 &op->found);
-
-	return err ? err : mail_needs(op->found.rights, any);
+	return imap_find(op->op.access, txn, name, action, op->op.ask->arena,
+			 &op->found);
 }
 
 /* ---- GETACL, MYRIGHTS, LISTRIGHTS ---- */
@@ -50,7 +48,7 @@ static enum err read_acl(struct flow *flow, struct store_txn *txn)
 	struct acl_op *op = flow->owner;
 	struct imap_ask_get_acl *ask =
 		container_of(op->op.ask, struct imap_ask_get_acl, ask);
-	enum err err = find(op, txn, ask->name, RIGHT_ADMIN);
+	enum err err = find(op, txn, ask->name, ACTION_SHARE);
 	struct arena *arena = ask->ask.arena;
 	struct slice rest = op->found.acl;
 	struct acl_entry entry;
@@ -79,13 +77,12 @@ static enum err read_rights(struct flow *flow, struct store_txn *txn)
 	struct acl_op *op = flow->owner;
 	struct imap_ask_rights *ask =
 		container_of(op->op.ask, struct imap_ask_rights, ask);
-	enum err err =
-		find(op, txn, ask->name,
-		     ask->identifier.len ? (uint32_t)RIGHT_ADMIN : RIGHTS_ALL);
+	enum err err = find(op, txn, ask->name,
+			    ask->identifier.len ? ACTION_SHARE : ACTION_KNOW);
 
 	if (err)
 		return err;
-	ask->rights = imap_rights_of(op->found.rights);
+	ask->rights = imap_rights_shown(&op->found.permit);
 	if (ask->identifier.len) {
 		struct slice stored = acl_identifier_resolve(
 			txn, qualify(op, txn, ask->identifier),
@@ -137,12 +134,12 @@ const struct imap_op_type op_rights =
 static bool is_forced(const struct acl_op *op, struct store_txn *txn,
 		      const struct directory_set_acl *typed)
 {
-	const struct access access = administration_access(op->op.access, txn);
+	const struct mail_access *access = op->op.access;
 
-	return !op->op.access->loop->node->settings->share_across_domains &&
+	return !access->loop->node->settings->share_across_domains &&
 	       typed->change != ACL_REMOVE && typed->entry.rights != 0 &&
-	       access_crosses_border(&access, op->found.acl,
-				     typed->entry.identifier);
+	       !permit_allows_grantee(txn, &access->user.actor, op->found.acl,
+				      typed->entry.identifier);
 }
 
 static enum err plan_edit(struct acl_op *op, struct store_txn *txn)
@@ -185,7 +182,7 @@ static enum err find_and_plan(struct flow *flow, struct store_txn *txn)
 	struct acl_op *op = flow->owner;
 	const struct imap_ask_set_acl *ask =
 		container_of(op->op.ask, struct imap_ask_set_acl, ask);
-	enum err err = find(op, txn, ask->name, RIGHT_ADMIN);
+	enum err err = find(op, txn, ask->name, ACTION_SHARE);
 
 	if (!err && way_back_has_left(txn, op->found.name))
 		return ERR_UNAVAILABLE;
@@ -227,7 +224,8 @@ static struct flow_next propose(struct flow *flow)
 	err = directory_set_acl_encode(&command, flow_command(flow));
 	if (err && op->proposed == 1)
 		return flow_end(flow, err);
-	return imap_op_propose(flow, 0, DIRECTORY_SET_ACL, err, CHECK);
+	return imap_op_propose(flow, &op->found.permit, ACTION_SHARE, 0,
+			       DIRECTORY_SET_ACL, err, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)

@@ -249,7 +249,7 @@ static struct flow_next find(struct flow *flow)
 
 /* Flags that the user may not set are left out (RFC 4314 section 4). */
 static struct mailgroup_message
-message_of(const struct imap_append_message *from, uint32_t rights)
+message_of(const struct imap_append_message *from, const struct permit *permit)
 {
 	struct mailgroup_message message = save_message(body_of(from->upload));
 
@@ -257,9 +257,10 @@ message_of(const struct imap_append_message *from, uint32_t rights)
 		message.date_s = from->internal_date_s;
 		message.zone_min = (int16_t)from->internal_zone_min;
 	}
-	message.flags = imap_flags_to(from->flags) & mail_flags_allowed(rights);
+	message.flags = imap_flags_to(from->flags) & mail_flags_allowed(permit);
 	message.keywords.names = from->keywords;
-	message.keywords.count = rights & RIGHT_WRITE ? from->keyword_count : 0;
+	message.keywords.count =
+		permit_allows(permit, ACTION_WRITE) ? from->keyword_count : 0;
 	return message;
 }
 
@@ -306,7 +307,7 @@ static enum err encode(void *arg, struct save_command *command)
 	enum err err;
 
 	for (size_t i = 0; i < ask->count; i++) {
-		messages[i] = message_of(&ask->messages[i], op->found.rights);
+		messages[i] = message_of(&ask->messages[i], &op->found.permit);
 		if (ask->is_copy)
 			trim_keywords(op, &messages[i].keywords);
 	}
@@ -322,9 +323,8 @@ static struct flow_next commit(struct flow *flow)
 {
 	struct append_op *op = flow->owner;
 
-	mail_access_expects(op->op.access);
-	return mail_save_commit(flow, op->op.handle->save, op->found.group,
-				encode, REPORT);
+	return imap_op_insert(flow, &op->found.permit, op->op.handle->save,
+			      op->found.group, encode, REPORT);
 }
 
 static struct flow_next report(struct flow *flow)
@@ -354,7 +354,8 @@ static struct flow_next report(struct flow *flow)
 		mail_save_log_lost_keyword(buf_slice(&op->op.access->user.name),
 					   op->lost_keyword);
 	ask->has_replaced = op->source != 0;
-	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
+	if (permit_allows(&op->found.permit,
+			  ACTION_READ)) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
 	uidset_add(&ask->uids, result.first_uid,
 		   result.first_uid + result.count - 1);

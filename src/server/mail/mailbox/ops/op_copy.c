@@ -22,7 +22,6 @@
 #include "server/mail/mailbox/imap_op.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "node/core/node.h"
-#include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_reroute.h"
 #include "server/mail/mailbox/mail_log.h"
 
@@ -73,12 +72,12 @@ void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 /* What the user may not set at the target. */
 struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 {
-	uint32_t rights = op->found.rights;
-	uint8_t allowed = mail_flags_allowed(rights);
+	const struct permit *permit = &op->found.permit;
+	uint8_t allowed = mail_flags_allowed(permit);
 
 	return (struct mailgroup_left_out){
 		.flags = MAILGROUP_FLAGS_ALL & (uint8_t)~allowed,
-		.keywords = !(rights & RIGHT_WRITE),
+		.keywords = !permit_allows(permit, ACTION_WRITE),
 		.user = op->op.access->user.id,
 		.names_user = op->op.access->user.id != 0,
 	};
@@ -94,11 +93,12 @@ static bool may_be_deleting(const struct copy_op *op, struct store_txn *txn,
 			    const struct directory_mailbox *source)
 {
 	const struct mail_handle *handle = op->op.handle;
-	const struct access access = administration_access(handle->access, txn);
+	const struct permit permit =
+		permit_for_mailbox(txn, &handle->access->user.actor, source);
 
 	return source->root == op->found.root ||
 	       (op->found.root == handle->access->user.id &&
-		(access_rights(&access, source) & RIGHT_DELETE_MESSAGE) != 0);
+		permit_allows(&permit, ACTION_MARK_DELETED));
 }
 
 /* A copy to the Trash is how clients delete, so it may exceed the quota. */
@@ -205,7 +205,8 @@ static struct flow_next find(struct flow *flow)
 		err = open_name_confirm(op->op.handle);
 	if (err)
 		return flow_end(flow, err);
-	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
+	if (permit_allows(&op->found.permit,
+			  ACTION_READ)) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
 	uidset_copy(&op->rest, ask->uids);
 	if (MUTANT("copy_only_first") && !ask->move && op->rest.count > 0)
@@ -236,7 +237,8 @@ static struct flow_next propose_chunk(struct flow *flow, unsigned next)
 	};
 
 	return imap_op_propose(
-		flow, op->found.group, MAILGROUP_COPY,
+		flow, &op->found.permit, ACTION_INSERT, op->found.group,
+		MAILGROUP_COPY,
 		mailgroup_copy_encode(&command, flow_command(flow)), next);
 }
 
@@ -298,7 +300,8 @@ static struct flow_next stage(struct flow *flow)
 		return flow_go(flow, REVEAL);
 	command.uids = op->chunk;
 	return imap_op_propose(
-		flow, op->found.group, MAILGROUP_COPY_STAGE,
+		flow, &op->found.permit, ACTION_INSERT, op->found.group,
+		MAILGROUP_COPY_STAGE,
 		mailgroup_copy_stage_encode(&command, flow_command(flow)),
 		STAGED);
 }
@@ -335,7 +338,8 @@ static struct flow_next reveal(struct flow *flow)
 	if (flow->err || op->copy.turn == 0)
 		return flow_check(flow, flow->err, CHECK);
 	return imap_op_propose(
-		flow, op->found.group, MAILGROUP_COPY_REVEAL,
+		flow, &op->found.permit, ACTION_INSERT, op->found.group,
+		MAILGROUP_COPY_REVEAL,
 		mailgroup_copy_reveal_encode(&command, flow_command(flow)),
 		CHECK);
 }
@@ -360,7 +364,8 @@ static struct flow_next drop(struct flow *flow)
 	};
 
 	return imap_op_propose(
-		flow, op->found.group, MAILGROUP_COPY_DROP,
+		flow, &op->found.permit, ACTION_INSERT, op->found.group,
+		MAILGROUP_COPY_DROP,
 		mailgroup_copy_drop_encode(&command, flow_command(flow)),
 		DROPPED);
 }

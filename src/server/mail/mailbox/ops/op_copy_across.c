@@ -275,9 +275,8 @@ static struct flow_next save(struct flow *flow)
 	for (size_t i = 0; i < across->count; i++)
 		save_add_stored(across->save, op->op.group,
 				&across->messages[i].hash);
-	mail_access_expects(op->op.access);
-	return mail_save_commit(flow, across->save, op->found.group,
-				encode_to_fit, RESULT);
+	return imap_op_insert(flow, &op->found.permit, across->save,
+			      op->found.group, encode_to_fit, RESULT);
 }
 
 static struct flow_next read_result(struct flow *flow)

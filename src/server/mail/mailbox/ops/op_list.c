@@ -42,6 +42,7 @@ struct listed {
 	bool exists;
 	bool subscribed;
 	bool foreign;
+	bool readable;
 	bool has_children;
 	uint8_t special_use;
 	uint32_t rights;
@@ -71,10 +72,7 @@ struct list_op {
 	struct buf scratch;
 	bool again; /* the index of foreign mailboxes is being built */
 
-	/* The last mailbox whose ACL was evaluated in this snapshot */
-	struct buf last_name; /* empty: none */
-	struct buf last_acl;
-	uint32_t last_rights;
+	struct permit_memo memo; /* of this snapshot */
 };
 
 void list_names_free(struct list_names **listp)
@@ -123,25 +121,12 @@ static struct listed *add(struct list_op *op, struct slice internal)
 	return listed;
 }
 
-/* Folders of one tree mostly share an ACL, whose groups cost look-ups. */
-static uint32_t rights_in(struct list_op *op, struct store_txn *txn,
-			  const struct directory_mailbox *mailbox)
+/* An INBOX stands for its account, which more administrators may see. */
+static bool may_list(const struct permit *permit, struct slice name)
 {
-	const struct mail_access *access = op->op.access;
-	const struct directory_mailbox last = {
-		.name = buf_slice(&op->last_name),
-		.acl = buf_slice(&op->last_acl)
-	};
-
-	if (last.name.len > 0 && access_is_alike(&last, mailbox))
-		return op->last_rights;
-	buf_clear(&op->last_name);
-	buf_add_slice(&op->last_name, mailbox->name);
-	buf_clear(&op->last_acl);
-	buf_add_slice(&op->last_acl, mailbox->acl);
-	op->last_rights = user_names_rights(access->loop->node->settings, txn,
-					    mailbox, &access->user.identity);
-	return op->last_rights;
+	return permit_allows(permit, ACTION_LIST) ||
+	       (names_is_inbox(name) &&
+		permit_allows(permit, ACTION_SHOW_ACCOUNT));
 }
 
 /* False if the mailbox is not listed. */
@@ -149,12 +134,14 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 			const struct directory_mailbox *mailbox)
 {
 	const struct mail_access *access = op->op.access;
-	uint32_t rights = rights_in(op, txn, mailbox);
+	const struct permit full =
+		permit_memo_get(&op->memo, txn, &access->user.actor, mailbox);
+	const struct permit permit = op->administers && mailbox->group != 0
+					     ? full
+					     : permit_without_powers(full);
 	struct listed *listed;
 
-	if (op->administers && mailbox->group != 0)
-		rights |= administration_rights(access, txn, mailbox->name);
-	if (!(rights & RIGHT_LOOKUP) ||
+	if (!may_list(&permit, mailbox->name) ||
 	    !(directory_is_served(mailbox) || foreign_is_served(txn, mailbox)))
 		return false;
 	listed = add(op, mailbox->name);
@@ -162,15 +149,15 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 		return false;
 	listed->exists = true;
 	listed->foreign = mailbox->group == 0;
-	listed->rights = rights;
-	listed->special_use =
-		special_use_of(access->loop->node->settings, txn, mailbox,
-			       access->user.identity.user);
+	listed->readable = permit_allows(&permit, ACTION_READ);
+	listed->rights = permit_shown_rights(&permit);
+	listed->special_use = special_use_of(access->loop->node->settings, txn,
+					     mailbox, access->user.actor.name);
 	listed->id = mailbox->id;
 	listed->group = mailbox->group;
 	listed->uidvalidity = mailbox->uidvalidity;
 	/* user/jane@example.org does not begin the names below it. */
-	if (op->ns.admin && administration_rights(access, txn, mailbox->name))
+	if (op->ns.admin && permit_allows(&full, ACTION_ADMINISTER))
 		listed->has_children =
 			directory_has_children(txn, mailbox->name);
 	return true;
@@ -440,7 +427,7 @@ static void collect_marks(struct list_op *op)
 			continue;
 		listed->subscribed = marks[i].subscribed;
 		if (names_is_owner(marks[i].name,
-				   op->op.access->user.identity.user))
+				   op->op.access->user.actor.name))
 			listed->special_use = (uint8_t)marks[i].special_use;
 	}
 }
@@ -468,6 +455,7 @@ static void merge(struct list_names *list)
 		}
 		last->exists |= listed->exists;
 		last->foreign |= listed->foreign;
+		last->readable |= listed->readable;
 		last->has_children |= listed->has_children;
 		last->subscribed |= listed->subscribed;
 		last->special_use |= listed->special_use;
@@ -540,7 +528,7 @@ static enum err collect_work(struct flow *flow)
 	enum err err = ERR_NONE;
 
 	op->list = list;
-	buf_clear(&op->last_name);
+	permit_memo_fini(&op->memo);
 	if (MUTANT("M33")) /* also the names of another snapshot */
 		err = imap_op_read_names(flow, collect_own);
 	if (!err)
@@ -562,6 +550,7 @@ static void give(struct imap_ask_list *ask, const struct listed *listed)
 		.name = arena_slice(ask->ask.arena, listed->name),
 		.exists = listed->exists,
 		.selectable = listed->exists,
+		.readable = listed->readable,
 		.has_children = listed->has_children,
 		.subscribed = listed->subscribed,
 		.foreign = listed->foreign,
@@ -616,8 +605,7 @@ static void list_fini(struct imap_op *base)
 		list_names_free(&op->list);
 	list_scope_fini(&op->scope);
 	buf_fini(&op->prefix);
-	buf_fini(&op->last_name);
-	buf_fini(&op->last_acl);
+	permit_memo_fini(&op->memo);
 	buf_fini(&op->scratch);
 }
 

@@ -143,7 +143,7 @@ static void locate_fini(struct imap_op *base)
 	buf_fini(&op->query.answer);
 }
 
-/* The session closes when the right to read its mailbox is revoked. */
+/* mail_rights.c has checked the permit for it. */
 static enum err find_selected(const struct mail_handle *handle,
 			      struct store_txn *txn, struct imap_found *found_r)
 {
@@ -155,8 +155,7 @@ static enum err find_selected(const struct mail_handle *handle,
 		return ERR_NOTFOUND;
 	*found_r = (struct imap_found){ .id = mailbox.id,
 					.group = mailbox.group,
-					.uidvalidity = mailbox.uidvalidity,
-					.rights = RIGHT_READ };
+					.uidvalidity = mailbox.uidvalidity };
 	return ERR_NONE;
 }
 
@@ -167,11 +166,9 @@ static enum err find_mailbox(struct flow *flow, struct store_txn *txn)
 	struct imap_found found;
 	enum err err = ask->name.len > 0
 			       ? imap_find(op->access, txn, ask->name,
-					   ask->ask.arena, &found)
+					   ACTION_READ, ask->ask.arena, &found)
 			       : find_selected(op->handle, txn, &found);
 
-	if (!err)
-		err = mail_needs(found.rights, RIGHT_READ);
 	if (err)
 		return err;
 	if (ask->uidvalidity && ask->uidvalidity != found.uidvalidity)

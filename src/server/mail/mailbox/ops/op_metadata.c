@@ -18,22 +18,23 @@ _Static_assert(IMAP_METADATA_VALUE_MAX == ANNOTATION_VALUE_MAX &&
 		       IMAP_METADATA_ENTRIES_MAX <= ANNOTATION_CHANGES_MAX,
 	       "the directory takes what the session lets through");
 
-/* The server is found with the id ANNOTATION_SERVER. */
+/* The server has the id ANNOTATION_SERVER, and the permit for the account. */
 static enum err find(struct imap_op *op, struct store_txn *txn,
 		     struct slice name, struct imap_found *found_r)
 {
+	const struct actor *actor = &op->access->user.actor;
 	enum err err;
 
-	*found_r = (struct imap_found){ .id = ANNOTATION_SERVER };
-	if (name.len == 0)
+	if (name.len == 0) {
+		*found_r = (struct imap_found){
+			.id = ANNOTATION_SERVER,
+			.permit = permit_for_account(txn, actor, actor->name),
+		};
 		return ERR_NONE;
-	err = imap_find(op->access, txn, name, op->ask->arena, found_r);
-	if (!err)
-		err = mail_needs(found_r->rights, RIGHT_LOOKUP);
-	if (!err && !(found_r->rights & RIGHTS_TO_ANNOTATE) &&
-	    !administration_rights(op->access, txn, found_r->name))
-		err = ERR_DENIED;
-	return err;
+	}
+	err = imap_find(op->access, txn, name, ACTION_LIST, op->ask->arena,
+			found_r);
+	return err ? err : permit_needs(&found_r->permit, ACTION_ANNOTATE);
 }
 
 /* ---- GET_METADATA ---- */
@@ -151,18 +152,16 @@ static enum err may_write_shared(struct imap_op *op, struct store_txn *txn,
 				 const struct imap_found *found)
 {
 	if (found->id == ANNOTATION_SERVER) {
-		struct directory_account account;
+		const struct permit cluster =
+			permit_for_cluster(txn, &op->access->user.actor);
 
-		directory_account_get(txn, op->access->user.identity.user,
-				      &account);
-		if (account.admin)
+		if (permit_allows(&cluster, ACTION_ANNOTATE_SERVER))
 			return ERR_NONE;
 		return refuse(op, ERR_DENIED,
 			      "only an administrator of the cluster sets the "
 			      "server's shared entries");
 	}
-	if ((found->rights & RIGHT_WRITE) ||
-	    administration_rights(op->access, txn, found->name))
+	if (permit_allows(&found->permit, ACTION_ANNOTATE_FOR_ALL))
 		return ERR_NONE;
 	return refuse(op, ERR_DENIED, "shared entries need the right w");
 }
@@ -204,7 +203,7 @@ static enum err plan_shared_seen(struct imap_op *base,
 		if (!slice_eq(ask->entries[i].name,
 			      SLICE_LIT(SHARED_SEEN_ENTRY)))
 			continue;
-		if (!(found->rights & RIGHT_ADMIN))
+		if (!permit_allows(&found->permit, ACTION_SHARE))
 			return refuse(base, ERR_DENIED,
 				      "sharedseen needs the right a");
 		if (value.data && !on &&
@@ -219,7 +218,7 @@ static enum err plan_shared_seen(struct imap_op *base,
 }
 
 /* It destroys mail, also in subfolders that a guest may have no rights in. */
-static enum err check_expire(struct set_op *op, struct store_txn *txn)
+static enum err check_expire(struct set_op *op)
 {
 	const struct imap_ask_set_metadata *ask = set_ask(&op->op);
 	const struct mail_access *access = op->op.access;
@@ -238,7 +237,7 @@ static enum err check_expire(struct set_op *op, struct store_txn *txn)
 		    names_is_owner(found->name, buf_slice(&access->user.name)))
 			continue;
 		if (found->exists &&
-		    !administration_rights(access, txn, found->name))
+		    !permit_allows(&found->permit, ACTION_ACT_AS_OWNER))
 			return refuse(&op->op, ERR_DENIED,
 				      "only the owner or an administrator sets "
 				      "expire");
@@ -251,9 +250,9 @@ static enum err check_expire(struct set_op *op, struct store_txn *txn)
 }
 
 /* Without expire.annotations it is an entry like any other, but unapproved. */
-static enum err plan_expire(struct set_op *op, struct store_txn *txn)
+static enum err plan_expire(struct set_op *op)
 {
-	enum err err = check_expire(op, txn);
+	enum err err = check_expire(op);
 
 	op->approves_expiry = !err;
 	if (op->op.access->loop->node->settings->expire.annotations)
@@ -354,7 +353,7 @@ static enum err check_change(struct flow *flow, struct store_txn *txn)
 	if (!err)
 		err = may_set(&op->op, txn, &op->found);
 	if (!err)
-		err = plan_expire(op, txn);
+		err = plan_expire(op);
 	return err ? err : plan_shared_seen(&op->op, &op->found);
 }
 
@@ -381,8 +380,8 @@ static struct flow_next plan(struct flow *flow)
 	if (err || op->group == 0 || op->group_answers ||
 	    mailgroup_share_seen_encode(&op->share_seen, flow_command(flow)))
 		return flow_check(flow, err, ANNOTATE);
-	return imap_op_propose(flow, op->group, MAILGROUP_SHARE_SEEN, ERR_NONE,
-			       PROBED);
+	return imap_op_propose(flow, &op->found.permit, ACTION_SHARE, op->group,
+			       MAILGROUP_SHARE_SEEN, ERR_NONE, PROBED);
 }
 
 static struct flow_next probed(struct flow *flow)
@@ -398,9 +397,11 @@ static struct flow_next annotate(struct flow *flow)
 {
 	struct set_op *op = flow->owner;
 
-	return imap_op_propose(flow, 0, DIRECTORY_ANNOTATE,
-			       encode(&op->op, &op->found, flow_command(flow)),
-			       SHARE);
+	return imap_op_propose(
+		flow, &op->found.permit,
+		op->found.exists ? ACTION_ANNOTATE : ACTION_PERSONALIZE, 0,
+		DIRECTORY_ANNOTATE,
+		encode(&op->op, &op->found, flow_command(flow)), SHARE);
 }
 
 static struct flow_next share_seen(struct flow *flow)
@@ -413,8 +414,8 @@ static struct flow_next share_seen(struct flow *flow)
 	if (op->group == 0 || op->share_seen.state.version == 0 ||
 	    mailgroup_share_seen_encode(&op->share_seen, flow_command(flow)))
 		return flow_end(flow, ERR_NONE);
-	return imap_op_propose(flow, op->group, MAILGROUP_SHARE_SEEN, ERR_NONE,
-			       REPORT);
+	return imap_op_propose(flow, &op->found.permit, ACTION_SHARE, op->group,
+			       MAILGROUP_SHARE_SEEN, ERR_NONE, REPORT);
 }
 
 /*

@@ -191,7 +191,10 @@ static struct flow_next claim(struct flow *flow)
 	if (!imap_op_next_chunk(&op->rest, &op->chunk))
 		return flow_go(flow, FINISH);
 	command.uids = op->chunk;
-	err = mailgroup_claim_encode(&command, flow_command(flow));
+	err = permit_allows(&op->op.permit, ACTION_REMOVE) &&
+			      permit_allows(&op->found.permit, ACTION_INSERT)
+		      ? mailgroup_claim_encode(&command, flow_command(flow))
+		      : ERR_DENIED;
 	flow->proposal.keep = true;
 	return flow_propose(flow, op->op.group, MAILGROUP_CLAIM, err, CLAIMED);
 }

@@ -30,6 +30,8 @@ struct names_op {
 	struct imap_op op;
 	struct imap_found found;
 	struct imap_found target; /* RENAME: the new name */
+	struct permit permit;     /* by which the command is proposed */
+	enum action action;
 	struct directory_user_rename user_rename;
 	struct directory_rename rename;
 	struct rename_trees trees;
@@ -58,6 +60,21 @@ static const char *limit_text(const struct names_op *op)
 			    DIRECTORY_TREE_MAX);
 }
 
+static bool parent_allows(struct mail_access *access, struct store_txn *txn,
+			  struct slice name, enum action action)
+{
+	const struct permit permit = imap_parent_permit(access, txn, name);
+
+	return permit_allows(&permit, action);
+}
+
+static void propose_by(struct names_op *op, struct permit permit,
+		       enum action action)
+{
+	op->permit = permit;
+	op->action = action;
+}
+
 /*
  * May a mailbox of this internal name be made? A name that the client may not
  * know of answers as if the right were missing above it.
@@ -67,14 +84,15 @@ static enum err may_create(struct mail_access *access, struct store_txn *txn,
 {
 	if (err == ERR_INVALID || err == ERR_LIMIT)
 		return err;
-	if (found->exists && (found->rights & RIGHT_LOOKUP))
+	if (found->exists && permit_allows(&found->permit, ACTION_LIST))
 		return ERR_EXISTS;
 	if (!found->name.len)
 		return ERR_CANNOT; /* the prefix of a namespace */
-	if (access->user.administers && names_is_inbox(found->name) &&
+	if (actor_is_administrator(&access->user.actor) &&
+	    names_is_inbox(found->name) &&
 	    !administration_manages(access, txn, found->name))
 		return ERR_DENIED;
-	if (!(imap_parent_rights(access, txn, found->name) & RIGHT_CREATE))
+	if (!parent_allows(access, txn, found->name, ACTION_CREATE_BELOW))
 		return ERR_DENIED;
 	return found->exists ? ERR_DENIED : ERR_NONE;
 }
@@ -108,8 +126,10 @@ static enum err find_new_name(struct names_op *op, struct store_txn *txn,
 static bool is_guest(const struct mail_access *access, struct store_txn *txn,
 		     struct slice name)
 {
-	return !names_is_owner(name, access->user.identity.user) &&
-	       !administration_rights(access, txn, name);
+	const struct permit permit =
+		permit_for_name(txn, &access->user.actor, name);
+
+	return !permit_allows(&permit, ACTION_ACT_AS_OWNER);
 }
 
 static uint8_t privacy_of(const struct mail_access *access,
@@ -156,6 +176,10 @@ static enum err plan_user_change(struct flow *flow, struct store_txn *txn)
 						 op->target.name,
 						 &op->user_rename);
 	op->kind = out.kind;
+	propose_by(
+		op,
+		permit_for_name(txn, &out.access->user.actor, op->found.name),
+		ACTION_MANAGE_ACCOUNT);
 	if (!err && op->kind == DIRECTORY_USER_RENAME)
 		op->user_rename.no_anyone = rename_trees_user_widens(
 			flow->node, txn, &op->user_rename);
@@ -183,6 +207,8 @@ static enum err plan_create(struct flow *flow, struct store_txn *txn)
 	command.privacy = privacy_of(op->op.access, txn, op->found.name);
 	command.parent = ask->parent;
 	op->kind = DIRECTORY_CREATE;
+	propose_by(op, imap_parent_permit(op->op.access, txn, command.name),
+		   ACTION_CREATE_BELOW);
 	return directory_create_encode(&command, flow_command(flow));
 }
 
@@ -212,10 +238,9 @@ static enum err report_created(struct names_op *op, struct slice payload)
 static enum err absent(struct mail_access *access, struct store_txn *txn,
 		       const struct imap_found *found)
 {
-	bool above =
-		found->name.len && !found->exists &&
-		(imap_parent_rights(access, txn, found->name) & RIGHT_LOOKUP) &&
-		directory_has_children(txn, found->name);
+	bool above = found->name.len && !found->exists &&
+		     parent_allows(access, txn, found->name, ACTION_LIST) &&
+		     directory_has_children(txn, found->name);
 
 	return above ? ERR_HASCHILDREN : ERR_NOTFOUND;
 }
@@ -234,8 +259,8 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	struct directory_delete command = {
 		.keep_ms = flow->node->settings->keep_deleted_ms,
 	};
-	enum err err = imap_find(op->op.access, txn, ask->name, ask->ask.arena,
-				 &op->found);
+	enum err err = imap_find(op->op.access, txn, ask->name, ACTION_KNOW,
+				 ask->ask.arena, &op->found);
 
 	if (err)
 		return err == ERR_NOTFOUND
@@ -247,7 +272,7 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		return ERR_CANNOT; /* RFC 9051 section 6.3.5 */
 	if (is_another(op))
 		return ERR_INUSE;
-	err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
+	err = permit_needs(&op->found.permit, ACTION_DELETE);
 	if (err)
 		return err;
 	if (way_back_has_left(txn, op->found.name))
@@ -258,26 +283,27 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		command.keep_ms = LATE_MAIL_KEEP_MS;
 	command.was_empty = ask->was_empty;
 	op->kind = DIRECTORY_DELETE;
+	propose_by(op, op->found.permit, ACTION_DELETE);
 	return directory_delete_encode(&command, flow_command(flow));
 }
 
 /* ---- RENAME ---- */
 
 /*
- * Why a guest with these rights cannot take a folder out of its tree; or NULL.
+ * Why a guest with this permit cannot take a folder out of its tree; or NULL.
  * The new owner, or the new domain's administrator, can grant any right on it.
  */
-static const char *why_it_stays(const struct names_op *op, uint32_t rights)
+static const char *why_it_stays(const struct names_op *op, struct permit permit)
 {
 	struct slice to = op->target.name;
 	bool changes_hands =
 		names_is_personal(to) ||
 		!slice_eq(names_domain(op->found.name), names_domain(to));
 
-	if (!(rights & RIGHT_DELETE_MAILBOX))
+	if (!permit_allows(&permit, ACTION_DELETE))
 		return "moving a folder to another owner needs the right x "
 		       "on all its subfolders";
-	if (changes_hands && !(rights & (RIGHT_READ | RIGHT_ADMIN)))
+	if (changes_hands && !permit_allows(&permit, ACTION_HAND_OVER))
 		return "moving a folder to another owner needs the right r "
 		       "on it and on all its subfolders";
 	return NULL;
@@ -286,7 +312,8 @@ static const char *why_it_stays(const struct names_op *op, uint32_t rights)
 /* The owner of the new tree could read folders that were not shared. */
 static enum err may_take_folders(struct names_op *op, struct store_txn *txn)
 {
-	const struct access access = administration_access(op->op.access, txn);
+	const struct actor *actor = &op->op.access->user.actor;
+	struct permit_memo memo = { 0 };
 	struct slice from = op->found.name;
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
@@ -296,7 +323,7 @@ static enum err may_take_folders(struct names_op *op, struct store_txn *txn)
 	    !is_guest(op->op.access, txn, from) || names_is_inbox(from))
 		return ERR_NONE;
 	if (op->found.exists)
-		why = why_it_stays(op, op->found.rights);
+		why = why_it_stays(op, op->found.permit);
 	directory_mailbox_walk(
 		&walk, txn,
 		slice_str(arena_printf(op->op.ask->arena, "%.*s.",
@@ -306,8 +333,10 @@ static enum err may_take_folders(struct names_op *op, struct store_txn *txn)
 	for (unsigned i = 0; !why && i < DIRECTORY_TREE_MAX &&
 			     directory_subtree_next(&walk, &mailbox);
 	     i++)
-		why = why_it_stays(op, access_rights(&access, &mailbox));
+		why = why_it_stays(
+			op, permit_memo_get(&memo, txn, actor, &mailbox));
 	directory_walk_end(&walk);
+	permit_memo_fini(&memo);
 	if (!why)
 		return ERR_NONE;
 	op->op.ask->why = why;
@@ -320,17 +349,17 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 	struct mail_access *access = op->op.access;
 	const struct imap_ask_rename *ask =
 		container_of(op->op.ask, struct imap_ask_rename, ask);
-	enum err err =
-		imap_find(access, txn, ask->from, ask->ask.arena, &op->found);
+	enum err err = imap_find(access, txn, ask->from, ACTION_KNOW,
+				 ask->ask.arena, &op->found);
 
 	if (err == ERR_NOTFOUND &&
-	    absent(access, txn, &op->found) == ERR_HASCHILDREN)
-		err = imap_parent_rights(access, txn, op->found.name) &
-				      RIGHT_DELETE_MAILBOX
-			      ? ERR_NONE
-			      : ERR_DENIED;
-	else if (!err)
-		err = mail_needs(op->found.rights, RIGHT_DELETE_MAILBOX);
+	    absent(access, txn, &op->found) == ERR_HASCHILDREN) {
+		op->found.permit =
+			imap_parent_permit(access, txn, op->found.name);
+		err = ERR_NONE;
+	}
+	if (!err)
+		err = permit_needs(&op->found.permit, ACTION_DELETE);
 	if (!err && is_another(op))
 		err = ERR_INUSE;
 	if (!err)
@@ -365,6 +394,7 @@ static enum err plan_rename(struct flow *flow, struct store_txn *txn)
 	rename_trees_find(&op->trees, flow->node, txn, op->rename.from,
 			  op->rename.to);
 	op->kind = DIRECTORY_RENAME;
+	propose_by(op, op->found.permit, ACTION_DELETE);
 	return directory_rename_encode(&op->rename, flow_command(flow));
 }
 
@@ -385,13 +415,11 @@ static enum err plan_subscribe(struct flow *flow, struct store_txn *txn)
 		.user = buf_slice(&op->op.access->user.name),
 		.subscribed = ask->subscribe,
 	};
-	enum err err = imap_find(op->op.access, txn, ask->name, ask->ask.arena,
-				 &op->found);
+	enum err err = imap_find(op->op.access, txn, ask->name, ACTION_LIST,
+				 ask->ask.arena, &op->found);
 
-	if (!err)
-		err = mail_needs(op->found.rights, RIGHT_LOOKUP);
-	else if (op->found.name.len &&
-		 foreign_is_listed(op->op.access, txn, op->found.name))
+	if (err && op->found.name.len &&
+	    foreign_is_listed(op->op.access, txn, op->found.name))
 		err = ERR_NONE;
 	/* A name that is gone may be unsubscribed. */
 	if (err == ERR_NOTFOUND && !ask->subscribe && op->found.name.len)
@@ -400,6 +428,10 @@ static enum err plan_subscribe(struct flow *flow, struct store_txn *txn)
 		return err;
 	command.name = op->found.name;
 	op->kind = DIRECTORY_SUBSCRIBE;
+	propose_by(op,
+		   permit_for_account(txn, &op->op.access->user.actor,
+				      command.user),
+		   ACTION_PERSONALIZE);
 	return directory_subscribe_encode(&command, flow_command(flow));
 }
 
@@ -439,6 +471,14 @@ static struct flow_next plan(struct flow *flow)
 	return flow_check(flow, err, BOUND);
 }
 
+static bool is_unbounded(const struct names_op *op, struct store_txn *txn)
+{
+	const struct permit cluster =
+		permit_for_cluster(txn, &op->op.access->user.actor);
+
+	return permit_allows(&cluster, ACTION_EXCEED_DOMAIN_BOUNDS);
+}
+
 static enum err check_domain(struct flow *flow, struct store_txn *txn)
 {
 	struct names_op *op = flow->owner;
@@ -449,12 +489,10 @@ static enum err check_domain(struct flow *flow, struct store_txn *txn)
 		.domain = names_domain(name),
 		.users_max = flow->node->settings->domain_users,
 	};
-	struct directory_account account;
 	struct directory_mailbox top;
 	struct buf why = { 0 };
 
-	directory_account_get(txn, op->op.access->user.identity.user, &account);
-	if (request.domain.len == 0 || account.admin ||
+	if (request.domain.len == 0 || is_unbounded(op, txn) ||
 	    directory_mailbox_find(txn, names_root(name), &top))
 		return ERR_NONE;
 	if (op->kind == DIRECTORY_USER_RENAME)
@@ -478,14 +516,12 @@ static enum err check_deletion(struct flow *flow, struct store_txn *txn)
 	struct names_op *op = flow->owner;
 	struct imap_ask_delete *ask =
 		container_of(op->op.ask, struct imap_ask_delete, ask);
-	struct directory_account account;
 
 	if (ask->was_empty || !domain_has_excess(flow->node->settings, txn,
 						 names_domain(op->found.name),
 						 DOMAIN_EXCESS_DELETED))
 		return ERR_NONE;
-	directory_account_get(txn, op->op.access->user.identity.user, &account);
-	if (account.admin)
+	if (is_unbounded(op, txn))
 		return ERR_NONE;
 	ask->ask.why = DOMAIN_DELETED_REFUSAL;
 	return ERR_LIMIT;
@@ -499,7 +535,7 @@ static struct flow_next bound(struct flow *flow)
 	if (ask->kind == IMAP_ASK_DELETE)
 		return flow_check(flow, flow_read(flow, 0, check_deletion),
 				  PROPOSE);
-	if (op->op.access->user.administers &&
+	if (actor_is_administrator(&op->op.access->user.actor) &&
 	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))
 		return imap_op_on_worker(flow, domain_work, QUOTA);
 	return flow_go(flow, QUOTA);
@@ -516,7 +552,7 @@ static struct flow_next propose(struct flow *flow)
 {
 	struct names_op *op = flow->owner;
 
-	if (crosses_groups(op)) {
+	if (crosses_groups(op) && permit_allows(&op->permit, op->action)) {
 		const struct directory_move_folders command = {
 			.actor = buf_slice(&op->op.access->user.name),
 			.rename = op->rename,
@@ -524,7 +560,8 @@ static struct flow_next propose(struct flow *flow)
 
 		return folder_move_await(flow, &op->move, &command, CHECK);
 	}
-	return imap_op_propose(flow, 0, op->kind, ERR_NONE, CHECK);
+	return imap_op_propose(flow, &op->permit, op->action, 0, op->kind,
+			       ERR_NONE, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)

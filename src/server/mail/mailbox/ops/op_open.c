@@ -52,11 +52,13 @@ static void abandon(struct imap_op *op)
 /* The list may have changed since FIND, when nobody watched it. */
 static enum err rights_now(struct mail_handle *handle, uint32_t *rights_r)
 {
-	if (!mail_handle_rights(handle, rights_r))
+	if (!mail_handle_review(handle))
 		return ERR_UNAVAILABLE;
 	if (handle->gone)
 		return ERR_NOTFOUND;
-	return *rights_r & IMAP_RIGHT_READ ? ERR_NONE : ERR_DENIED;
+	*rights_r = imap_rights_shown(&handle->permit);
+	return permit_allows(&handle->permit, ACTION_READ) ? ERR_NONE
+							   : ERR_DENIED;
 }
 
 static enum err touch_rows(struct flow *flow, struct store_txn *txn)

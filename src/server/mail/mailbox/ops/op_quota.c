@@ -3,10 +3,8 @@
  *
  * Each of them has one root. Mailboxes on foreign backends have none.
  */
-#include "cluster/access/domains.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
 #include "node/core/node.h"
-#include "node/settings/user_names.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_copy.h"
 
@@ -17,41 +15,37 @@ struct root {
 	struct directory_mailbox inbox; /* or the top of the shared tree */
 	bool is_named; /* the name is that of the root itself */
 	bool may_read;
-	bool may_set;
+	struct permit permit; /* for the user, or for the shared tree */
 };
 
-/* Whether the session's user administers the domain of an internal name. */
-static bool administers(const struct mail_access *access, struct store_txn *txn,
-			struct slice name)
-{
-	return domain_is_administered_by(
-		txn, names_domain(name),
-		user_names_default_domain(access->loop->node->settings),
-		buf_slice(&access->user.name));
-}
-
 /*
- * False: there is none, and only `may_set` is filled. The mailbox need not
+ * False: there is none, and only `permit` is filled. The mailbox need not
  * exist. The records borrow from `txn`.
  */
 static bool find_root(struct imap_op *op, struct store_txn *txn,
 		      struct slice name, struct root *root_r)
 {
 	struct mail_access *access = op->access;
+	const struct actor *actor = &access->user.actor;
 	struct buf owner = { 0 };
 	struct imap_found found;
 	bool has_user;
-	enum err err = imap_find(access, txn, name, op->ask->arena, &found);
+	enum err err = imap_find(access, txn, name, ACTION_READ, op->ask->arena,
+				 &found);
 
-	root_r->may_set =
-		found.name.len > 0 && administers(access, txn, found.name);
-	has_user = found.name.len > 0 && names_add_owner(found.name, &owner) &&
+	root_r->permit = (struct permit){ 0 };
+	if (found.name.len == 0)
+		return false;
+	root_r->is_shared = !names_add_owner(found.name, &owner);
+	root_r->permit =
+		root_r->is_shared
+			? permit_for_name(txn, actor, found.name)
+			: permit_for_account(txn, actor, buf_slice(&owner));
+	has_user = !root_r->is_shared &&
 		   directory_user_find(
 			   txn, arena_slice(op->ask->arena, buf_slice(&owner)),
 			   &root_r->user);
 	buf_fini(&owner);
-	root_r->is_shared =
-		found.name.len > 0 && !names_is_personal(found.name);
 	if ((!has_user && !root_r->is_shared) ||
 	    !directory_mailbox_find(txn, names_root(found.name),
 				    &root_r->inbox) ||
@@ -59,11 +53,10 @@ static bool find_root(struct imap_op *op, struct store_txn *txn,
 		return false;
 	root_r->is_named = names_is_root(found.name);
 	/* RFC 9208 section 6: the usage is told to those who may read. */
-	root_r->may_read = root_r->may_set ||
-			   (has_user && root_r->user.id == access->user.id) ||
-			   (!err && (found.rights & RIGHT_READ) &&
-			    (!imap_rights_are_old(op, &found) ||
-			     access->loop->node->settings->stale_sharing));
+	root_r->may_read =
+		permit_allows(&root_r->permit, ACTION_SHOW_QUOTA) ||
+		(!err && (!imap_rights_are_old(op, &found) ||
+			  access->loop->node->settings->stale_sharing));
 	return true;
 }
 
@@ -170,6 +163,7 @@ const struct imap_op_type op_quota =
 struct set_quota_op {
 	struct imap_op op;
 	uint16_t kind; /* of the command */
+	struct permit permit;
 };
 
 static uint64_t limit_of_port(uint64_t limit)
@@ -203,9 +197,13 @@ static enum err encode_limits(struct flow *flow, struct store_txn *txn)
 	struct root root;
 	bool found = find_root(op, txn, ask->root, &root);
 
-	if (!root.may_set)
+	((struct set_quota_op *)op)->permit = root.permit;
+	if (!permit_allows(&root.permit, ACTION_SET_TREE_QUOTA))
 		return refuse(op, ERR_DENIED,
-			      "only an administrator can set quotas");
+			      actor_is_administrator(&op->access->user.actor)
+				      ? "only an administrator of the cluster "
+					"can set this quota"
+				      : "only an administrator can set quotas");
 	if (!found || !root.is_named)
 		return refuse(op, ERR_NOTFOUND,
 			      "no such quota root: only the INBOX of a user in "
@@ -242,7 +240,8 @@ static struct flow_next set_propose(struct flow *flow)
 	const struct set_quota_op *op = flow->owner;
 	enum err err = imap_op_read_names(flow, encode_limits);
 
-	return imap_op_propose(flow, 0, op->kind, err, FLOW_DONE);
+	return imap_op_propose(flow, &op->permit, ACTION_SET_TREE_QUOTA, 0,
+			       op->kind, err, FLOW_DONE);
 }
 
 static const struct flow_step set_steps[] = {

@@ -383,7 +383,9 @@ static struct flow_next propose(struct flow *flow)
 		return flow_end(flow, err);
 	err = is_store(op) ? encode_store(op, flow_command(flow), &kind)
 			   : encode_expunge(op, flow_command(flow), &kind);
-	return imap_op_propose(flow, op->op.handle->group, kind, err, RESULT);
+	return imap_op_propose(flow, &op->op.permit,
+			       mail_rights_action(op->op.ask),
+			       op->op.handle->group, kind, err, RESULT);
 }
 
 static struct flow_next read_result(struct flow *flow)

@@ -100,9 +100,9 @@ static enum err resolve(struct dav_op *op, struct store_txn *txn,
 		acl_identifier_resolve(txn, *identifier, access.default_domain);
 	struct directory_user user;
 
-	if (!op->caller->admin && !op->node->settings->share_across_domains &&
+	if (!op->node->settings->share_across_domains &&
 	    !is_listed(acl, name) &&
-	    access_crosses_border(&access, acl, *identifier))
+	    !permit_allows_grantee(txn, &op->actor, acl, *identifier))
 		return refuse_identifier(op);
 	*identifier = arena_slice(op->arena, name);
 	if (!acl_check_identifier(name) &&

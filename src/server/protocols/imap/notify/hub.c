@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_fsm.h"
-#include "node/settings/user_names.h"
 #include "server/protocols/imap/imap_service.h"
 #include "server/mail/mailbox/feeds.h"
 #include "server/mail/mailbox/mail_service.h"
@@ -99,24 +98,26 @@ struct change {
 static bool sees(const struct notify_watch *watch, struct change *change)
 {
 	const struct mail_user *user = &watch->lister.user;
+	struct permit permit;
 
 	if (names_is_owner(change->event->name, buf_slice(&user->name)))
 		return true;
 	if (!watch->reaches_others)
 		return false;
 	/* A listing under way may have it, although the last one does not. */
-	if (user->administers || !change->txn || watch->listing)
+	if (actor_is_administrator(&user->actor) || !change->txn ||
+	    watch->listing)
 		return true;
 	buf_clear(&change->scratch);
 	if (namespace_to_client(&user->ns, change->event->name,
 				&change->scratch) &&
 	    notify_find_name(watch->tracker.now, buf_slice(&change->scratch)))
 		return true;
-	return change->found &&
-	       (user_names_rights(watch->lister.loop->node->settings,
-				  change->txn, &change->mailbox,
-				  &user->identity) &
-		RIGHT_LOOKUP);
+	if (!change->found)
+		return false;
+	permit =
+		permit_for_mailbox(change->txn, &user->actor, &change->mailbox);
+	return permit_allows(&permit, ACTION_LIST);
 }
 
 static void pass_annotation(struct notify_watch *watch,

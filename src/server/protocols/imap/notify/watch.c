@@ -419,7 +419,10 @@ static struct notify_watch *watch_new(struct imap_link *link,
 	watch->reaches_others = notify_reaches_others(watch->tracker.request);
 	mail_access_init(&watch->lister, link->loop, &hooks);
 	mail_handle_init(&watch->handle, &watch->lister);
-	mail_access_set_user(&watch->lister, &user);
+	if (actor_is_administrator(&link->access.user.actor))
+		mail_access_set_user(&watch->lister, &user);
+	else
+		mail_access_set_plain_user(&watch->lister, &user);
 	notify_hub_enter(watch);
 	return watch;
 }
