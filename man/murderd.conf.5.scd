@@ -1002,6 +1002,11 @@ See _docs/single-sign-on.md_.
 	into the folder if its ACL gives _anyone_ or _anonymous_ the right p, as in
 	Cyrus. Scripts see the detail in every case. Default: "folder".
 
+	With "folder", that right is still needed in a folder that is shared with
+	others, and in or below Sent, Drafts, Outbox and Templates. These are known by
+	their special use or by a usual name, such as _Sent Items_ or _Gesendet_.
+	Without the right, the message goes to INBOX.
+
 *lmtp.domains*
 	The domains, besides *default_domain*, in which users without a domain in
 	their name receive mail: ["example.org", "example.net"]. In other domains

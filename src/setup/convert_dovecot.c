@@ -461,6 +461,10 @@ static void convert_detail(struct dovecot *old)
 				 old->top, "lda_mailbox_autocreate")))
 		saves->reason = "a +detail does not create its folder; such "
 				"mail goes to INBOX";
+	if (to_folder)
+		draft_step(old->draft,
+			   "A +detail reaches Sent, Drafts or a shared folder "
+			   "only if you give anyone the right p there.");
 	if (!convert_dovecot_serves(old->top, "lmtp"))
 		draft_step(old->draft, "If the MTA ran dovecot-lda with -m, "
 				       "set lmtp.detail to \"folder\".");

@@ -17,5 +17,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/kept_address.c \
 	src/cluster/access/kept_address.h \
 	src/cluster/access/permit.c src/cluster/access/permit.h \
+	src/cluster/access/permit_detail.c \
 	src/cluster/access/roster_name.c src/cluster/access/roster_name.h \
 	src/cluster/access/user_rename.c src/cluster/access/user_rename.h

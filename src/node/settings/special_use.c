@@ -105,6 +105,20 @@ uint8_t special_use_for_owner(const struct settings *settings,
 	       special_use_by_name(settings, txn, mailbox->name);
 }
 
+uint8_t special_use_along_path(const struct settings *settings,
+			       struct store_txn *txn, struct slice name)
+{
+	struct directory_mailbox mailbox;
+	uint8_t uses = 0;
+
+	for (; !names_is_root(name); (void)names_parent(name, &name)) {
+		uses |= special_use_by_name(settings, txn, name);
+		if (directory_mailbox_find(txn, name, &mailbox))
+			uses |= mailbox.special_use;
+	}
+	return uses;
+}
+
 uint8_t special_use_of(const struct settings *settings, struct store_txn *txn,
 		       const struct directory_mailbox *mailbox,
 		       struct slice user)

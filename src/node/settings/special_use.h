@@ -23,6 +23,10 @@ uint8_t special_use_for_owner(const struct settings *settings,
 			      struct store_txn *txn,
 			      const struct directory_mailbox *mailbox);
 
+/* Those of a personal folder and of the folders above it, existing or not. */
+uint8_t special_use_along_path(const struct settings *settings,
+			       struct store_txn *txn, struct slice name);
+
 /* The uses that `user` sees. */
 uint8_t special_use_of(const struct settings *settings, struct store_txn *txn,
 		       const struct directory_mailbox *mailbox,

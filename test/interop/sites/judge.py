@@ -118,10 +118,18 @@ class Report:
                 expected[key] = []
         return one.new == (reply, sorted(expected.items()), sent)
 
+    def is_closed_to_senders(self, key):
+        entries = self.plan.folders[key]
+        posts = {entry.negative for entry in entries
+                 if entry.kind == "anyone" and "p" in entry.rights}
+        return posts != {False} and not all(one.negative for one in entries)
+
     def names_fallback(self, delivery, key):
         if delivery.kind == "detail" and key not in self.plan.folders:
             return "+detail does not create" in str(
                 self.converted["not_mapped"])
+        if delivery.kind == "detail" and self.is_closed_to_senders(key):
+            return "A +detail reaches" in str(self.converted["steps"])
         return "cannot file" in self.texts("narrower-rights", key,
                                            delivery.user)
 

@@ -216,6 +216,13 @@ probe("imap", "CREATE_BELOW", lambda f: f.imap("CREATE <child>")
 probe("imap", "DELETE", lambda f: f.imap("DELETE <it>"))
 probe("imap", "SHARE", lambda f: f.imap("GETACL <it>"))
 probe("imap", "SHARE", lambda f: f.imap("SETACL <it> anyone l"))
+probe("imap", "LIST READ", lambda f: "MESSAGES" in f.imap(
+    'LIST "" <pattern> RETURN (STATUS (MESSAGES))'))
+probe("imap", "LIST ANNOTATE",
+      lambda f: f.imap("GETMETADATA <it> /shared/comment"))
+probe("imap", "LIST ANNOTATE ANNOTATE_FOR_ALL",
+      lambda f: f.imap('SETMETADATA <it> (/shared/comment "x")'))
+probe("imap", "DELETE HAND_OVER", lambda f: f.imap(f"RENAME <it> my{f.name}"))
 
 probe("jmap", "LIST", lambda f: f.jmap("Mailbox/get", ids=[f.id]).get("list"))
 probe("jmap", "LIST READ",
@@ -313,10 +320,33 @@ def lmtp_follows_the_table():
 
 
 @test
+def sieve_follows_the_table():
+    row = ROWS["FILE_BY_RULE"]
+    for acl in acls_for("sieve", [row]):
+        folder = Folder(OWNERS[PLAIN], ACTORS[0], acl)
+        node.ctl("sieve", "put", GUEST, "rule", "-", "--activate", stdin=(
+            f'require "fileinto"; fileinto "Other Users/own/{folder.name}";'))
+        with node.lmtp() as lmtp:
+            lmtp.deliver("a@example.net", [GUEST], LETTER.encode())
+        assert (folder.count() == 2) == row.allows_user(acl, Reach.NONE), acl
+
+
+@test
+def a_read_only_account_of_jmap_follows_the_table():
+    row, guest = ROWS["CHANGE_ANYTHING"], ACTORS[0].jmap
+    for acl in acls_for("jmap", [row]):
+        folder = Folder(OWNERS[CHIEF], ACTORS[0], acl | {"l"})
+        vars(guest).pop("session", None)
+        account = guest.session["accounts"][folder.owner.jmap.account]
+        assert account["isReadOnly"] != row.allows_user(acl, Reach.NONE), acl
+        folder.own.ok("DELETE " + folder.name)
+
+
+@test
 def each_action_that_takes_rights_is_tried():
     tried = {action for _, actions, _ in PROBES for action in actions}
     untried = {name for name, row in ROWS.items() if row.rights} - tried
-    assert untried == {"POST"}, untried
+    assert untried == {"POST", "FILE_BY_RULE", "CHANGE_ANYTHING"}, untried
 
 
 with node:

@@ -83,6 +83,7 @@ def all_that_a_user_has_follows_a_rename():
         jane = Session(node, "jane")
         for command in ("CREATE Sent (USE (\\Sent))", "CREATE Old",
                         "SUBSCRIBE Sent", "SETACL Sent bob lr",
+                        "SETACL Sent anonymous p",
                         'SUBSCRIBE "Other Users/bob/Notes"'):
             jane.ok(command)
         bob.ok('SUBSCRIBE "Other Users/jane/Sent"')
@@ -307,6 +308,99 @@ def the_administrator_of_a_domain_stays_inside_it():
         assert "revoked" in acting.rest(60)
         boss.no("GETACL user/ann")
         node.verify()
+
+
+@test
+def the_administrator_of_a_domain_leaves_privileged_accounts_alone():
+    with murder.Node() as node:
+        node.ctl("domain", "add", "a.org")
+        add_users(node, "ann@a.org", "boss@a.org", "root@a.org", "mta@a.org",
+                  "peer@a.org")
+        node.ctl("user", "set", "root@a.org", "--admin")
+        node.ctl("user", "set", "mta@a.org", "--proxy")
+        for name in ("boss@a.org", "peer@a.org"):
+            node.ctl("domain", "grant", "a.org", name)
+        boss = Session(node, "boss@a.org")
+        boss.ok("CREATE Mine")
+        commands = ("GETACL user/%s", "SETACL user/%s boss@a.org lr",
+                    "SETACL user/%s/Keys boss@a.org lr", "CREATE user/%s/New",
+                    'SETMETADATA user/%s (/shared/comment "x")',
+                    "GETMETADATA user/%s /shared/comment",
+                    "SETQUOTA user/%s (STORAGE 1000)",
+                    "SUBSCRIBE user/%s/Keys", "DELETE user/%s/Old",
+                    "RENAME user/%s/Keys Taken", "RENAME Mine user/%s/Given")
+        for name in ("root", "mta", "peer", "ann"):
+            owner = Session(node, name + "@a.org")
+            owner.ok("CREATE Keys")
+            owner.ok("CREATE Old")
+            listed = boss.names("user/%s*" % name)
+            assert len(listed) == (3 if name == "ann" else 1), listed
+            boss.ok("GETQUOTA user/" + name)
+            for command in commands:
+                (boss.ok if name == "ann" else boss.no)(command % name)
+        boss.no("SETQUOTA INBOX (STORAGE 1000)")
+        shown = node.ctl("explain", "boss@a.org", "a.org!user.root")
+        assert shown["mailbox"]["rights"] == "", shown
+
+
+@test
+def an_application_password_has_no_power_of_an_administrator():
+    with murder.Node() as node:
+        for domain in ("a.org", "b.org"):
+            node.ctl("domain", "add", domain)
+        add_users(node, "root@a.org", "boss@a.org", "ann@a.org", "eve@b.org")
+        node.ctl("user", "set", "root@a.org", "--admin")
+        for domain in ("a.org", "b.org"):
+            node.ctl("domain", "grant", domain, "boss@a.org")
+        ann = Session(node, "ann@a.org")
+        for name in ("root@a.org", "boss@a.org"):
+            phone = Session(node, name, node.ctl_text(
+                "app-password", "add", name, "phone").split()[0])
+            desk = Session(node, name)
+            assert phone.names("user/*") == []
+            phone.ok("NOTIFY SET (subtree user (MailboxName))")
+            ann.ok("CREATE Secret")
+            for command in ('GETACL "~/ann"', 'SETACL "~/ann" %s l' % name,
+                            'SETQUOTA "~/ann" (STORAGE 1000)',
+                            'SETMETADATA "~/ann" (/shared/comment "x")',
+                            'DELETE "~/ann/Secret"', 'CREATE "~/kim"',
+                            'RENAME "~/kim" "~/lee"', 'DELETE "~/lee"',
+                            "SETACL INBOX eve@b.org lr"):
+                command = command.replace("~", "Other Users")
+                phone.no(command)
+                assert "Secret" not in str(phone.untagged)
+                desk.ok(command)
+            phone.no('SETMETADATA "" (/shared/comment "x")')
+            phone.ok("CREATE Own")
+            phone.ok("SETACL Own ann@a.org lr")
+
+
+@test
+def a_sender_chooses_no_outgoing_or_shared_folder():
+    with murder.Node() as node:
+        add_users(node, "jane", "bob")
+        node.ctl("alias", "add", "info", "jane")
+        jane = Session(node, "jane")
+        closed = ("Sent", "Sent/2026", "Old/DRAFTS", "Out", "Out/2026", "Team",
+                  "Staff", "Public")
+        opened = ("Lists", "Junk", "Trash", "Archive", "Sentences", "Denied")
+        jane.ok("CREATE Out (USE (\\Drafts))")
+        for folder in closed + opened:
+            if folder != "Out":
+                jane.ok("CREATE " + folder)
+        for entry in ("Team bob lr", "Staff group:staff lr", "Public anyone lr",
+                      "Denied -bob lr"):
+            jane.ok("SETACL " + entry)
+        addresses = ["jane+" + folder for folder in closed + opened]
+        addresses += ["JANE+Sent.2026", "jane+INBOX/Sent", "info+Sent"]
+        for number, address in enumerate(addresses):
+            assert deliver(node, number, address) == [250]
+        assert [f for f in closed + opened if jane.count(f)] == list(opened)
+        assert jane.count() == len(addresses) - len(opened)
+        for number, folder in enumerate(("Sent", "Team"), 100):
+            jane.ok("SETACL %s anyone p" % folder)
+            deliver(node, number, "jane+" + folder)
+            assert jane.count(folder) == 1
 
 
 test.run()

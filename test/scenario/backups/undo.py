@@ -253,8 +253,9 @@ def borrow_the_name(node):
 
 def remove_ann(node):
     do(node, "bob", "CREATE His", "DELETE His")
-    do(node, "ann", "CREATE Hers", "SETACL Hers bob lrswia")
+    do(node, "ann", "CREATE Hers")
     assert deliver(node, 1, "ann", "ann+Hers") == [250, 250]
+    do(node, "ann", "SETACL Hers bob lrswia")
     node.ctl("user", "remove", "ann")
 
 

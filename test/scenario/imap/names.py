@@ -50,6 +50,7 @@ def standard_namespace_with_dots():
         node.ctl("mailbox", "create", "shared.news")
         node.ctl("mailbox", "acl", "shared.news", "anyone", "lr")
         assert "shared.news" in names(imap)
+        ok(imap.setacl("INBOX.Sent", "anonymous", "p"))
         with node.lmtp() as lmtp:
             answers = lmtp.deliver("x@example.org", ["john+Sent"], message(2))
         assert answers["john+Sent"][0] == 250, answers

@@ -125,15 +125,6 @@ static enum err take_recipient(struct lookup *lookup, struct store_txn *txn,
 	return refuse_if_empty(lookup);
 }
 
-/* A foreign backend decides for itself, when the mail is forwarded. */
-static bool takes_mail(const struct directory_mailbox *folder)
-{
-	const struct identity anonymous = { .user = SLICE_NONE };
-
-	return folder->group == 0 ||
-	       (directory_rights(folder, &anonymous) & RIGHT_POST);
-}
-
 static bool is_on_backend(struct lookup *lookup, struct store_txn *txn)
 {
 	const struct external_question *question = &lookup->ask.question;
@@ -220,9 +211,10 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 		   recipient.user.mailboxes > 0)));
 	if (found || lookup->provided)
 		return leave_open(lookup);
+	/* A foreign backend decides for itself, when the mail is forwarded. */
 	if (recipient_find_shared(settings, txn, lookup->address,
 				  &lookup->arena, &folder) &&
-	    takes_mail(&folder)) {
+	    (folder.group == 0 || recipient_may_post(settings, txn, &folder))) {
 		note(lookup, "cluster: the shared folder ", folder.name);
 		return ERR_NONE;
 	}

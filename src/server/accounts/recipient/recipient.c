@@ -5,6 +5,7 @@
 
 #include "base/text/idn.h"
 #include "base/text/letter_case.h"
+#include "cluster/access/permit.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/alias_link.h"
@@ -333,6 +334,15 @@ static bool find_shared_in(struct store_txn *txn, struct slice folder,
 	buf_fini(&text);
 	return !names_is_personal(name) &&
 	       directory_mailbox_find(txn, name, mailbox_r);
+}
+
+bool recipient_may_post(const struct settings *settings, struct store_txn *txn,
+			const struct directory_mailbox *mailbox)
+{
+	const struct actor sender = actor_stranger(user_names_site(settings));
+	const struct permit permit = permit_for_mailbox(txn, &sender, mailbox);
+
+	return permit_allows(&permit, ACTION_POST);
 }
 
 bool recipient_find_shared(const struct settings *settings,

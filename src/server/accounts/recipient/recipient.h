@@ -75,4 +75,8 @@ bool recipient_is_main_domain(const struct settings *settings,
 bool recipient_domain_exists(const struct settings *settings,
 			     struct store_txn *txn, struct slice domain);
 
+/* Does the mailbox's ACL let any sender put mail into it? */
+bool recipient_may_post(const struct settings *settings, struct store_txn *txn,
+			const struct directory_mailbox *mailbox);
+
 #endif

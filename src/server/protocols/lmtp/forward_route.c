@@ -72,7 +72,7 @@ static bool find_recorded(struct lookup *lookup, struct slice address)
 	    !recipient_find_user(lookup->settings, lookup->txn, address, &user,
 				 &detail))
 		return false;
-	if (user.enabled)
+	if (account_is_able(lookup->txn, &user, ACCOUNT_RECEIVES))
 		route->home = directory_user_home(lookup->txn, user.name,
 						  &route->backend);
 	set_user(lookup, user.name,

@@ -32,6 +32,7 @@
 #include "server/accounts/recipient/restore_guard.h"
 #include "server/core/settings/majority.h"
 #include "server/mail/sieve/sieve_service.h"
+#include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
 
 #define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
@@ -114,15 +115,19 @@ static bool find_shown(const struct settings *settings, struct store_txn *txn,
 	return find_folder(&view, txn, "INBOX", detail, arena, mailbox_r);
 }
 
-static bool takes_detail(const struct settings *settings,
+static bool takes_detail(const struct settings *settings, struct store_txn *txn,
 			 const struct directory_mailbox *mailbox)
 {
-	const struct identity anonymous = { 0 };
+	const struct actor sender = actor_stranger(user_names_site(settings));
+	struct permit permit;
 
-	if (settings->detail == SETTINGS_DETAIL_ACL)
-		return (directory_rights(mailbox, &anonymous) & RIGHT_POST) !=
-		       0;
-	return settings->detail == SETTINGS_DETAIL_FOLDER;
+	if (settings->detail != SETTINGS_DETAIL_FOLDER)
+		return settings->detail == SETTINGS_DETAIL_ACL &&
+		       recipient_may_post(settings, txn, mailbox);
+	permit = permit_for_detail(
+		txn, &sender, mailbox,
+		special_use_along_path(settings, txn, mailbox->name));
+	return permit_allows(&permit, ACTION_POST);
 }
 
 /* The folder that the detail names, in UTF-8 or modified UTF-7; else INBOX. */
@@ -141,7 +146,7 @@ static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 				   mailbox_r);
 	buf_clear(&name);
 	names_add_inbox(user, &name);
-	if (!found || !takes_detail(settings, mailbox_r))
+	if (!found || !takes_detail(settings, txn, mailbox_r))
 		found = directory_mailbox_find(
 			txn, arena_slice(arena, buf_slice(&name)), mailbox_r);
 	buf_fini(&name);
@@ -163,7 +168,6 @@ static bool keeps_too_much(const struct recipient_op *op, struct store_txn *txn,
 static enum err find_shared_target(struct recipient_op *op,
 				   struct store_txn *txn)
 {
-	const struct identity anonymous = { 0 };
 	struct lmtp_ask_recipient *ask = op->ask;
 	struct directory_mailbox mailbox;
 	struct deliver_target *target;
@@ -171,7 +175,7 @@ static enum err find_shared_target(struct recipient_op *op,
 	if (!recipient_find_shared(op->link->loop->node->settings, txn,
 				   ask->address, ask->ask.arena, &mailbox) ||
 	    mailbox.group == 0 ||
-	    !(directory_rights(&mailbox, &anonymous) & RIGHT_POST))
+	    !recipient_may_post(op->flow.node->settings, txn, &mailbox))
 		return ERR_NOTFOUND;
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;
@@ -342,7 +346,7 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 		return find_other_target(op, txn);
 	if (restore_guard_defers(txn, &user))
 		return ERR_INUSE;
-	if (!user.enabled)
+	if (!account_is_able(txn, &user, ACCOUNT_RECEIVES))
 		return refuse(op, BOUNCE_DISABLED);
 	if (move_guard_defers(op->flow.node, txn, &user))
 		return ERR_LOCKED;
