@@ -280,18 +280,6 @@ bool access_is_privileged_inbox(struct store_txn *txn, struct slice name)
 	return found;
 }
 
-bool access_manages_user(const struct access *access, struct slice target)
-{
-	struct directory_account account;
-
-	directory_account_get(access->txn, access->user, &account);
-	if (account.admin)
-		return true;
-	return !access_is_privileged(access->txn, target) &&
-	       domain_is_administered_by(access->txn, domain_of_user(target),
-					 access->default_domain, access->user);
-}
-
 /* ---- identifiers ---- */
 
 static void add_spelling(void *arg, struct slice spelling)

@@ -64,12 +64,6 @@ bool access_is_privileged(struct store_txn *txn, struct slice user);
 bool access_is_privileged_inbox(struct store_txn *txn, struct slice name);
 
 /*
- * May the user rename, remove or log in for `target`, who need not exist? The
- * administrator of a domain may not if `target` is a proxy or an administrator.
- */
-bool access_manages_user(const struct access *access, struct slice target);
-
-/*
  * Appends the identifiers of the user's groups that are in the ACL of a local
  * mailbox, in each spelling that is used. Each is ended by a 0 byte.
  */

@@ -313,6 +313,8 @@ void permit_memo_fini(struct permit_memo *memo)
 struct permit permit_without_powers(struct permit permit)
 {
 	permit.reach = REACH_NONE;
+	permit.powers = 0;
+	permit.is_proxy = false;
 	return permit;
 }
 
