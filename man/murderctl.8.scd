@@ -808,7 +808,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user remove* _name_ [*--yes*]
 	Remove a user with all mailboxes and close the user's connections. The mail
 	stays on disk for *store.keep_deleted*; see *mailbox deleted*. An account without
-	an INBOX in this cluster is not kept.
+	an INBOX in this cluster is not kept. The question names the aliases and ACL groups
+	that end with this member.
 
 *app-password add* _user_ _label_ [*--protocols* _list_] [*--if-missing*]
 	Create an application password and print it. It cannot be shown again. It works
@@ -885,7 +886,7 @@ group exists while it has users.
 
 *alias list* [_alias_]
 	List the aliases with their members. In JSON, those that are not *users* are in
-	*aliases*.
+	*aliases*, and *hidden_by* names a user who has the alias's name and takes its mail.
 
 *acl-group add* _group_ _user_...
 	Give these users the rights that ACLs give to _group:GROUP_.

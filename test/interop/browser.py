@@ -141,10 +141,12 @@ class Browser:
             self.find(selector)[ELEMENT], action), body)
 
     def click(self, selector):
-        """The driver does not scroll to what lies under a sticky menu."""
+        """The driver does not scroll to what lies under a sticky menu. The
+        pointer comes from elsewhere, so this is no stray second click."""
         element = self.find(selector)
         self.call("POST", "/execute/sync", {
-            "script": "arguments[0].scrollIntoView({block: 'nearest'})",
+            "script": "arguments[0].scrollIntoView({block: 'nearest'});"
+                      "dispatchEvent(new PointerEvent('pointermove'))",
             "args": [element]})
         self.call("POST", "/element/%s/click" % element[ELEMENT], {})
 

@@ -46,6 +46,9 @@ static void add_members(const json_t *item, struct buf *out)
 	    json_object_get(item, "aliases"))
 		buf_add_str(out, ", ");
 	(void)ctl_expand(item, "{list:aliases}", out);
+	if (json_object_get(item, "hidden_by"))
+		(void)ctl_expand(item, " (hidden by the user {hidden_by})",
+				 out);
 }
 
 static const struct ctl_column roster_columns[] = {

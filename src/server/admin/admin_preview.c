@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "base/text/units.h"
 #include "node/core/id_set.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"
 
@@ -26,6 +27,7 @@ struct admin_preview {
 	struct buf note;
 	json_t *objects;
 	uint64_t unlisted;
+	json_t *outside; /* NULL: there are none */
 	json_t *limits;
 
 	struct buf parts; /* struct part */
@@ -57,6 +59,7 @@ void admin_preview_free(struct admin_preview **previewp)
 	buf_fini(&preview->action);
 	buf_fini(&preview->note);
 	json_decref(preview->objects);
+	json_decref(preview->outside);
 	json_decref(preview->limits);
 	buf_fini(&preview->parts);
 	admin_mail_fini(&preview->mail);
@@ -140,14 +143,11 @@ void admin_preview_limit(struct admin_call *call, const char *argument,
 		field_set(call->preview->limits, argument, value);
 }
 
-json_t *admin_preview_object(struct admin_call *call, struct slice name,
-			     const char *text)
+static json_t *add_object(struct admin_preview *preview, struct slice name,
+			  const char *text)
 {
-	struct admin_preview *preview = call->preview;
 	json_t *object;
 
-	if (!preview)
-		return NULL;
 	if (json_array_size(preview->objects) == ADMIN_PREVIEW_OBJECTS_MAX) {
 		preview->unlisted++;
 		return NULL;
@@ -156,6 +156,31 @@ json_t *admin_preview_object(struct admin_call *call, struct slice name,
 			text ? admin_string(slice_str(text)) : NULL);
 	field_append(preview->objects, object);
 	return object;
+}
+
+json_t *admin_preview_object(struct admin_call *call, struct slice name,
+			     const char *text)
+{
+	return call->preview && admin_within(call).len == 0
+		       ? add_object(call->preview, name, text)
+		       : NULL;
+}
+
+void admin_preview_name(struct admin_call *call, struct slice name,
+			const char *text)
+{
+	struct admin_preview *preview = call->preview;
+
+	if (!preview)
+		return;
+	if (admin_is_within(call, name)) {
+		(void)add_object(preview, name, text);
+		return;
+	}
+	if (!preview->outside)
+		preview->outside = json_object();
+	field_set(preview->outside, text,
+		  field_number(preview->outside, text) + 1);
 }
 
 void admin_preview_mailbox(struct admin_call *call, json_t *object,
@@ -272,15 +297,17 @@ static void reply(struct admin_call *call)
 	else if (part_count(preview) > 0)
 		admin_would_lose(call, preview->messages, preview->bytes);
 	admin_ok(call,
-		 json_pack("{s:b, s:b, s:[o], s:O, s:I, s:o*, s:O}", "dry_run",
-			   1, "final", preview->finality == ADMIN_FINAL,
-			   "actions", admin_string(buf_slice(&preview->action)),
-			   "objects", preview->objects, "unlisted",
+		 json_pack("{s:b, s:b, s:[o], s:O, s:I, s:o*, s:O, s:O*}",
+			   "dry_run", 1, "final",
+			   preview->finality == ADMIN_FINAL, "actions",
+			   admin_string(buf_slice(&preview->action)), "objects",
+			   preview->objects, "unlisted",
 			   (json_int_t)preview->unlisted, "note",
 			   preview->note.len > 0
 				   ? admin_string(buf_slice(&preview->note))
 				   : NULL,
-			   "limits", preview->limits));
+			   "limits", preview->limits, "outside_counts",
+			   preview->outside));
 }
 
 void admin_preview_end(struct admin_call *call)

@@ -13,6 +13,7 @@
  *   "actions"   phrases such as "delete the script \"a\" of jane"
  *   "objects"   [{"name", and perhaps "text", "messages", "bytes"}]
  *   "unlisted"  the number of further objects
+ *   "outside_counts"  {text: number} of names outside the caller's domain
  *   "note"      a consequence, if any
  *   "limits"    arguments that keep the real request to what was shown
  */
@@ -51,9 +52,16 @@ void admin_preview_note(struct admin_call *call, const char *fmt, ...)
 void admin_preview_limit(struct admin_call *call, const char *argument,
 			 uint64_t value);
 
-/* Lists an object. `text` may be NULL. The result is borrowed, or NULL. */
+/*
+ * Lists an object, unless the caller is limited to a domain. `text` may be
+ * NULL. The result is borrowed, or NULL.
+ */
 json_t *admin_preview_object(struct admin_call *call, struct slice name,
 			     const char *text);
+
+/* Lists a user, an alias or a group. Outside the caller's domain, counts it. */
+void admin_preview_name(struct admin_call *call, struct slice name,
+			const char *text);
 
 /*
  * The mail of this mailbox counts to the phrase, and to `object` unless that is

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The web pages in Chromium, when they cannot know: a node that is frozen or
-has no majority, a cut network, changes by other programs, other time zones."""
+has no majority, a cut network, changes by other programs, other time zones, and
+actions that may reach more than was meant."""
 
 import contextlib
 import datetime
@@ -338,6 +339,182 @@ def the_administrator_is_promised_only_what_happens() -> None:
         page.open(node.url)
         page.await_text("#fact-certificate", "Expired")
         assert "All is well" not in page.await_text("h1")
+
+
+def open_view(page: Any, view: str, name: str) -> None:
+    page.run("location.hash = arguments[0]", f"/{view}/{name}")
+    page.await_text("#view h1", name)
+
+
+def answer(page: Any, shown: str, verb: str) -> str:
+    """Returns the text of the dialog that has `shown`."""
+    text = str(page.await_text("dialog", shown))
+    page.wait_for("one dialog", lambda: len(page.texts("dialog")) == 1)
+    choose(page, verb)
+    page.wait_for("the dialog to close", lambda: not page.texts("dialog"))
+    return text
+
+
+def click_twice(page: Any, selector: str) -> None:
+    """The second click comes just as another button has taken the place."""
+    script = """
+        const [selector, done] = arguments;
+        performance.now = () => Number.MAX_VALUE; // no load makes it too late
+        const [first, second] = document.querySelectorAll(selector);
+        const { x, y } = first.getBoundingClientRect();
+        const click = (button) => button.dispatchEvent(new MouseEvent("click",
+          { bubbles: true, detail: 1, clientX: x, clientY: y }));
+        new MutationObserver((_, observer) => {
+          const next = document.querySelector(selector);
+          if (next?.ariaLabel !== second.ariaLabel) return;
+          observer.disconnect();
+          setTimeout(() => done(click(next)));
+        }).observe(document.body, { childList: true, subtree: true });
+        click(first);"""
+    page.call("POST", "/execute/async", {"script": script, "args": [selector]})
+
+
+@test
+def a_restore_takes_only_the_rows_that_were_meant() -> None:
+    subjects = ["plan A", "plan B", "other", *(f"row {n}" for n in range(4))]
+    with with_pages(murder.Node(settings=SETTINGS)) as node, \
+            browser.Browser() as page:
+        node.user(JANE)
+        with delete_mail(node, JANE, subjects=subjects) as imap:
+            open_admin(page, node, "deleted/" + JANE)
+            page.type("[type=search]", "plan")
+            page.wait_for("the search", lambda: not any(
+                "other" in text for text in page.texts("td")))
+            delete_mail(node, JANE, "Later", ["plan C"]).close()
+            choose(page, "Restore all")
+            answer(page, "bring back 2 ", "Restore")
+            assert imap.count() == 2
+
+            page.call("POST", "/refresh", {})
+            page.await_text("td", "other")
+            click_twice(page, "[aria-label^='Restore: row']")
+            page.await_text("#notice", "Restored 1 message")
+            page.wait_for("rest", lambda: not page.texts("[aria-busy=true]"))
+            assert imap.count() == 3
+
+            open_account(page, node, "deleted")
+            page.await_text("#deleted li", "other")
+            click_twice(page, "[aria-label^='Restore: row']")
+            page.await_text("#deleted [role=status]", "Restored 1 message")
+            page.wait_for("rest", lambda: not page.texts("[aria-busy=true]"))
+            assert imap.count() == 4
+            delete_mail(node, JANE, "Last", ["not shown"]).close()
+            page.click("#deleted [aria-label^='Restore all']")
+            page.await_text("#deleted [role=status]", "Restored 4 messages")
+
+
+@test
+def aliases_are_not_hidden_or_ended_in_silence() -> None:
+    sales, boss, bob = "sales@example.org", "boss@example.org", "bob@other.test"
+    with with_pages(murder.Node(settings=SETTINGS)) as node, \
+            browser.Browser() as page:
+        for user in JANE, boss, bob:
+            node.user(user)
+        node.ctl("domain", "add", "example.org")
+        node.ctl("domain", "grant", "example.org", boss)
+        node.ctl("alias", "add", sales, JANE, bob)
+        node.ctl("alias", "add", "own@example.org", JANE)
+        node.ctl("acl-group", "add", "club@other.test", JANE)
+        open_admin(page, node, "users")
+        for verb, users in ("Cancel", 4), ("Hide the alias", 5):
+            choose(page, "Add user")
+            page.type("dialog [name=name]", sales)
+            page.type("dialog [name=password]", "a password" + ENTER)
+            answer(page, "An alias has this name", verb)
+            assert len(node.ctl("user", "list")["users"]) == users
+        page.await_text("#view h1", sales)
+        go(page, "aliases")
+        assert sales in page.await_text("tr", "Hidden by a user")
+        assert "hidden by" in node.ctl_text("alias", "list", sales)
+        node.ctl("user", "remove", sales, "--yes")
+        open_view(page, "users", JANE)
+        choose(page, "Rename")
+        page.type("dialog [name=to]", sales + ENTER)
+        answer(page, "An alias has this name", "Cancel")
+        choose(page, "Remove")
+        shown = answer(page, "club@other.test", "Cancel")
+        assert "own@example.org" in shown and sales not in shown, shown
+
+        choose(page, "Log out")
+        page.find("#welcome:not([hidden])")
+        log_in(page, boss)
+        page.await_text("#view h1", JANE)
+        choose(page, "Remove")
+        shown = answer(page, "1 outside your domain", "Cancel")
+        assert "own@example.org" in shown and "club" not in shown, shown
+        go(page, "aliases")
+        page.await_text("td", JANE + " and 1 outside your domain")
+        open_view(page, "aliases", sales)
+        choose(page, "Remove alias")
+        assert bob not in answer(page, "1 outside your domain", "Cancel")
+        choose(page, "Remove: " + JANE)
+        assert "ends" not in answer(page, "1 outside your domain", "Remove")
+        assert page.texts("#view li") == ["1 outside your domain"]
+
+
+@test
+def an_administrator_is_asked_before_a_lock_out() -> None:
+    with with_pages(murder.Node(settings=SETTINGS)) as node, \
+            browser.Browser() as page:
+        node.user(JANE)
+        node.ctl("user", "set", JANE, "--admin", "--protocols=-account")
+        open_admin(page, node, "users/root")
+        choose(page, "Remove")
+        answer(page, "No other administrator", "Cancel")
+        choose(page, "Edit")
+        page.click("dialog [value=account]")
+        choose(page, "Save")
+        answer(page, "No other administrator", "Cancel")
+        assert "account" in node.ctl("user", "show", "root")["protocols"]
+        node.ctl("user", "set", JANE, "--protocols=all")
+        choose(page, "Edit")
+        set_value(page, "dialog [name=state]", "disabled")
+        choose(page, "Save")
+        answer(page, "Another administrator", "Lock me out")
+        page.await_text("#welcome [role=alert]", "has ended")
+
+
+@test
+def a_new_password_can_take_the_application_passwords_along() -> None:
+    with with_pages(murder.Node(settings=SETTINGS)) as node, \
+            browser.Browser() as page:
+        def apps() -> int:
+            return len(node.ctl("app-password", "list", JANE)["app_passwords"])
+
+        password = PASSWORD % JANE
+        node.user(JANE)
+        node.ctl("app-password", "add", JANE, "phone")
+        open_admin(page, node, "users/" + JANE)
+        for left in 1, 0:
+            choose(page, "Set password")
+            if not left:
+                page.click("dialog [name=revoke]")
+            page.type("dialog [name=password]", password)
+            page.click("dialog .primary")
+            page.await_text("#notice", "password is set")
+            page.wait_for("rest", lambda: not page.texts("dialog"))
+            assert apps() == left
+
+        node.ctl("app-password", "add", JANE, "phone")
+        page.open(f"http://127.0.0.1:{node.dav_port}/account#/passwords")
+        for left, words in (1, "still have 1 application"), (0, "were revoked"):
+            page.type("#welcome [name=user]", JANE)
+            page.type("#welcome [name=password]", password + ENTER)
+            page.await_text("#apps li", "phone")
+            if not left:
+                page.click("#password [name=revoke]")
+            page.type("#password [name=password]", password)
+            password += " anew"
+            for name in "new_password", "repeated":
+                page.type(f"#password [name={name}]", password)
+            choose(page, "Change password")
+            page.await_text("#sign-in [role=status]", words)
+            assert apps() == left
 
 
 test.run()

@@ -230,7 +230,12 @@ def a_domain_sees_nothing_outside():
             ROOT.ok("POST", path, {"name": name, "users": [LEE, BOB]})
         for after in ("", "a", "a@a.test", "a@z.test"):
             [item] = B.items(path, after=after)
-            assert (item["name"], item["users"]) == ("both@b.test", [BOB])
+            assert item == {"name": "both@b.test", "users": [BOB],
+                            "outside_count": 1} | (
+                                {"aliases": []} if path == "/aliases" else {})
+        preview = B.ok("DELETE", path + "/both@b.test?dry_run=true")
+        assert [one["name"] for one in preview["objects"]] == [BOB]
+        assert preview["outside_counts"] == {"a member": 1}
     ROOT.ok("POST", "/aliases",
             {"name": "both@b.test", "users": ["both@a.test"]})
     assert ROOT.ok("GET", "/aliases/both@b.test")["aliases"] == ["both@a.test"]

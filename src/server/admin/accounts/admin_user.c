@@ -6,6 +6,7 @@
  */
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/quota.h"
+#include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/mailboxes/rights.h"
 #include "node/settings/new_folders.h"
 #include "node/core/node_read.h"
@@ -213,6 +214,32 @@ static void left_sources(struct admin_call *call)
 	admin_done(call);
 }
 
+static void revoked(struct admin_call *call)
+{
+	if (call->warning.len > 0)
+		left_sources(call);
+	else
+		bind_changed(call);
+}
+
+/* Only now can the old password no longer make a new one. */
+static void revoke_app_passwords(struct admin_call *call)
+{
+	struct directory_profile_edit edit = {
+		.owner = { .name = call->user.name, .id = call->user.id },
+		.action = PROFILE_REVOKE_ALL,
+	};
+
+	if (!admin_filled(call, "revoke_app_passwords")) {
+		revoked(call);
+		return;
+	}
+	ADMIN_PROPOSE(call, PROFILE_EDIT, profile_edit, &edit,
+		      "the password is set, but revoking the application "
+		      "passwords failed:",
+		      revoked);
+}
+
 static void set(struct admin_call *call)
 {
 	struct directory_user_set command = {
@@ -223,7 +250,7 @@ static void set(struct admin_call *call)
 	if (!take_keys(call, &command.keys))
 		return;
 	ADMIN_PROPOSE(call, USER_SET, user_set, &command, "user passwd",
-		      call->warning.len > 0 ? left_sources : bind_changed);
+		      revoke_app_passwords);
 }
 
 /* A user who leaves the account sources gets this warning, and no binding. */
@@ -258,12 +285,41 @@ static void removed(struct admin_call *call)
 		admin_ok(call, FIELDS("mailboxes", result.mailboxes));
 }
 
+static bool is_only_member(struct store_txn *txn,
+			   const struct roster_entry *membership)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+	bool is_alone = true;
+
+	roster_walk_members(&walk, txn, membership->kind, membership->name);
+	while (is_alone && roster_next(&walk, &entry))
+		is_alone = slice_eq(entry.user, membership->user);
+	directory_walk_end(&walk);
+	return is_alone;
+}
+
+static void describe_ending(struct admin_call *call, enum roster_kind kind,
+			    const char *text)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_user(&walk, call->txn, kind, call->user.name);
+	while (roster_next(&walk, &entry))
+		if (is_only_member(call->txn, &entry))
+			admin_preview_name(call, entry.name, text);
+	directory_walk_end(&walk);
+}
+
 /* A removed account is kept with its INBOX, and only there. */
 static void describe_removal(struct admin_call *call)
 {
 	struct buf *name = admin_buf(call);
 	struct directory_mailbox inbox;
 
+	describe_ending(call, ROSTER_ALIAS, "an alias that ends");
+	describe_ending(call, ROSTER_GROUP, "a group that ends");
 	names_add_inbox(call->user.name, name);
 	if (directory_mailbox_find(call->txn, buf_slice(name), &inbox) &&
 	    inbox.group != 0) {

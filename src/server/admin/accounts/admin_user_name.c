@@ -286,7 +286,8 @@ enum err admin_user_name_prepare(const struct admin_call *call,
 bool admin_user_name_may_take(struct admin_call *call, struct slice name,
 			      struct slice user)
 {
-	return permit_allows(&call->caller.permit, ACTION_HIDE_ALIAS) ||
+	return (permit_allows(&call->caller.permit, ACTION_HIDE_ALIAS) &&
+		!admin_is(call, "hide_alias", "no")) ||
 	       !roster_name_hides_alias(
 		       call->txn, name,
 		       user_names_default_domain(call->node->settings), user) ||

@@ -194,7 +194,8 @@ static struct flow_next read_page(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 	const struct kept_box *box = box_in_hand(job);
-	bool envelopes = job->listed && job->messages < UNEXPUNGE_LIST_MAX;
+	bool envelopes = job->listed ? job->messages < UNEXPUNGE_LIST_MAX
+				     : admin_filled(flow->owner, "search");
 
 	if (flow->err)
 		return give_up(flow, flow->err);
@@ -237,14 +238,10 @@ static bool is_selected(const struct job *job, const json_t *message)
 		uidset_has(&job->ids, uid_in(message, "id")));
 }
 
-/* Only a list has subjects and senders. */
 static bool is_searched_for(const struct admin_call *call,
 			    const json_t *message)
 {
-	const struct job *job = call->state;
-
-	return !job->listed ||
-	       admin_list_matches(call, field_slice(json_object_get(
+	return admin_list_matches(call, field_slice(json_object_get(
 						message, "subject"))) ||
 	       admin_list_matches(
 		       call, field_slice(json_object_get(message, "from")));

@@ -386,11 +386,11 @@ static void describe_removal(struct admin_call *call)
 		    roster_kind_name(edit->kind),
 		    SLICE_FMT(buf_slice(edit->name)));
 	while (people_list_next(&users, &user))
-		(void)admin_preview_object(call,
-					   alias_link_target(user).len > 0
-						   ? alias_link_target(user)
-						   : user,
-					   "a member");
+		admin_preview_name(call,
+				   alias_link_target(user).len > 0
+					   ? alias_link_target(user)
+					   : user,
+				   "a member");
 	admin_preview_end(call);
 }
 
@@ -521,10 +521,33 @@ void admin_domain_remove(struct admin_call *call)
 
 /* ---- lists ---- */
 
-static json_t *roster_json(struct slice name, bool counts)
+static json_t *roster_json(const struct admin_call *call, struct store_txn *txn,
+			   const struct roster_entry *entry)
 {
-	return FIELDS("name", name, "users", json_array(), "member_count",
-		      counts ? json_integer(0) : NULL);
+	const struct settings *settings = call->node->settings;
+	json_t *item = FIELDS("name", entry->name, "users", json_array());
+	struct directory_user user;
+
+	if (json_object_get(call->args, "members"))
+		field_set(item, "member_count", json_integer(0));
+	if (entry->kind == ROSTER_ALIAS &&
+	    user_names_resolve(settings, txn, entry->name, &user) &&
+	    roster_name_hides_alias(txn, entry->name,
+				    user_names_default_domain(settings),
+				    user.name))
+		field_set(item, "hidden_by", user.name);
+	return item;
+}
+
+/* True: the caller may only know that there is such a member. */
+static bool count_outsider(const struct admin_call *call, json_t *item,
+			   struct slice member)
+{
+	if (admin_is_within(call, member))
+		return false;
+	field_set(item, "outside_count",
+		  field_number(item, "outside_count") + 1);
+	return true;
 }
 
 static void list_link(json_t *item, struct slice target)
@@ -567,7 +590,7 @@ static void list_member(const struct admin_call *call, json_t *items,
 	json_t *count = json_object_get(item, "member_count");
 	struct slice target = alias_link_target(member);
 
-	if (!admin_is_within(call, target.len > 0 ? target : member))
+	if (count_outsider(call, item, target.len > 0 ? target : member))
 		return;
 	if (count) {
 		json_integer_set(count, json_integer_value(count) + 1);
@@ -585,7 +608,6 @@ static void list_member(const struct admin_call *call, json_t *items,
 static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			 enum roster_kind kind, struct admin_page *page)
 {
-	bool counts = json_object_get(call->args, "members") != NULL;
 	struct slice only = admin_name(call);
 	struct slice name = SLICE_NONE;
 	struct directory_walk walk;
@@ -606,7 +628,7 @@ static void list_rosters(const struct admin_call *call, struct store_txn *txn,
 			matches = admin_list_matches(call, entry.name);
 			if (matches)
 				field_append(page->items,
-					     roster_json(entry.name, counts));
+					     roster_json(call, txn, &entry));
 		}
 		name = entry.name;
 		if (!matches) {
@@ -631,6 +653,19 @@ static void list_groups(struct admin_call *call, struct store_txn *txn,
 	list_rosters(call, txn, ROSTER_GROUP, page);
 }
 
+static json_t *domain_json(const struct admin_call *call, struct store_txn *txn,
+			   struct slice name)
+{
+	json_t *users = user_report_members(txn, ROSTER_DOMAIN, name);
+	json_t *item = FIELDS("name", name, "administrators", users);
+
+	for (size_t i = json_array_size(users); i-- > 0;)
+		if (count_outsider(call, item,
+				   field_slice(json_array_get(users, i))))
+			json_array_remove(users, i);
+	return item;
+}
+
 static void list_domains(struct admin_call *call, struct store_txn *txn,
 			 struct admin_page *page)
 {
@@ -646,10 +681,7 @@ static void list_domains(struct admin_call *call, struct store_txn *txn,
 			continue;
 		}
 		admin_page_visit(page, name, 0);
-		field_append(
-			page->items,
-			FIELDS("name", name, "administrators",
-			       user_report_members(txn, ROSTER_DOMAIN, name)));
+		field_append(page->items, domain_json(call, txn, name));
 	}
 	directory_walk_end(&domains);
 }

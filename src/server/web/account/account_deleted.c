@@ -122,7 +122,7 @@ static json_t *id_text(const struct account_call *call)
 	return json_string(id_key_of(field_number(call->input, "id")).text);
 }
 
-/* The message "id" of the "mailbox", or all of them from "since_ms" on. */
+/* The message "id" of the "mailbox", or those from "since_ms" to "until_ms". */
 static struct flow_next unexpunge(struct flow *flow)
 {
 	const struct account_call *call = flow->owner;
@@ -135,6 +135,9 @@ static struct flow_next unexpunge(struct flow *flow)
 			 "as_owner", true);
 	field_set_number(args, "since_ms",
 			 field_number(call->input, "since_ms"));
+	if (json_object_get(call->input, "until_ms"))
+		field_set_number(args, "until_ms",
+				 field_number(call->input, "until_ms"));
 	if (json_object_get(call->input, "id"))
 		json_object_set_new(args, "id", id_text(call));
 	return account_admin(flow, "message.unexpunge", "user", args,

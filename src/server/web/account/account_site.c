@@ -28,6 +28,8 @@ static const struct {
 	{ "account.css", "text/css; charset=utf-8", account_site_file_css },
 	{ "account.js", "text/javascript; charset=utf-8",
 	  account_site_file_js },
+	{ "clicks.js", "text/javascript; charset=utf-8",
+	  page_files_file_clicks },
 	{ "server.js", "text/javascript; charset=utf-8",
 	  page_files_file_server },
 	{ "two-factor.js", "text/javascript; charset=utf-8",

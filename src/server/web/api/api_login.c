@@ -19,6 +19,7 @@
 #include "cluster/directory/migration/backends.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/settings/login_settings.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/login_request.h"
@@ -102,6 +103,14 @@ static enum err choose_domain(struct api_call *call, struct store_txn *txn,
 	return ERR_DENIED;
 }
 
+static bool opens_page(const struct node *node, struct store_txn *txn,
+		       const struct directory_user *user)
+{
+	return account_is_able(txn, user, ACCOUNT_LOGS_IN) &&
+	       !login_protocol_is_off(node, txn, PROTOCOL_ACCOUNT, user->name,
+				      SLICE_NONE);
+}
+
 enum err api_login_verify(struct api_call *call, struct store_txn *txn,
 			  struct actor *actor_r)
 {
@@ -114,12 +123,10 @@ enum err api_login_verify(struct api_call *call, struct store_txn *txn,
 
 	if (!node->settings->admin_page || names_check_user(name) ||
 	    !directory_user_find(txn, name, &user) ||
-	    !account_is_able(txn, &user, ACCOUNT_LOGS_IN) ||
+	    !opens_page(node, txn, &user) ||
 	    !login_find_credential(node, txn, &user, buf_slice(&login->secret),
 				   &row) ||
-	    !credential_is_session(&row) ||
-	    login_protocol_is_off(node, txn, PROTOCOL_ACCOUNT, name,
-				  SLICE_NONE))
+	    !credential_is_session(&row))
 		return ERR_AUTH;
 	login->user_id = user.id;
 	login->credential = credential_id(&row.hash);
@@ -430,10 +437,45 @@ static const struct flow_step open_steps[] = {
 
 /* ---- showing it ---- */
 
+static bool can_manage_cluster(const struct node *node, struct store_txn *txn,
+			       struct slice name)
+{
+	struct directory_user user;
+	struct permit permit;
+	struct actor actor;
+
+	if (!directory_user_find(txn, name, &user) ||
+	    !opens_page(node, txn, &user))
+		return false;
+	actor = actor_user(txn, user_names_site(node->settings), name, user.id,
+			   PROOF_LOGIN);
+	permit = permit_for_cluster(txn, &actor);
+	return permit_allows(&permit, ACTION_MANAGE_CLUSTER) &&
+	       (login_has_password(node, txn, &user) ||
+		login_settings_are_external(node->settings));
+}
+
+static bool is_only_administrator(const struct node *node,
+				  struct store_txn *txn, struct slice user)
+{
+	struct directory_account account;
+	struct directory_walk walk;
+	bool is_alone = true;
+
+	directory_account_walk(&walk, txn, SLICE_NONE);
+	while (is_alone && directory_account_next(&walk, &account))
+		is_alone = slice_eq(account.user, user) ||
+			   !can_manage_cluster(node, txn, account.user);
+	directory_walk_end(&walk);
+	return is_alone;
+}
+
 static enum err describe(struct flow *flow, struct store_txn *txn)
 {
 	struct api_call *call = flow->owner;
 	struct slice user = buf_slice(&call->login.user);
+	bool cluster =
+		permit_allows(&call->caller.permit, ACTION_MANAGE_CLUSTER);
 	json_t *domains = json_array();
 	struct directory_walk walk;
 	struct roster_entry entry;
@@ -442,25 +484,45 @@ static enum err describe(struct flow *flow, struct store_txn *txn)
 	while (roster_next(&walk, &entry))
 		field_append(domains, entry.name);
 	directory_walk_end(&walk);
-	call->login.answer = FIELDS(
-		"user", user, "cluster",
-		permit_allows(&call->caller.permit, ACTION_MANAGE_CLUSTER),
-		"domains", domains);
+	call->login.answer =
+		FIELDS("user", user, "cluster", cluster, "domains", domains);
+	if (cluster && json_object_get(call->args, "check_others"))
+		field_set(call->login.answer, "only_administrator",
+			  is_only_administrator(flow->node, txn, user));
 	admin_add_two_factor(call->login.answer, txn, call->login.user_id);
 	return ERR_NONE;
+}
+
+enum {
+	DESCRIBE,
+	SHOW
+};
+
+static enum err describe_work(struct flow *flow)
+{
+	return flow_read(flow, 0, describe);
+}
+
+/* The search for others may read every account. */
+static struct flow_next read_login(struct flow *flow)
+{
+	const struct api_call *call = flow->owner;
+
+	return json_object_get(call->args, "check_others")
+		       ? flow_on_pool(flow, describe_work, SHOW)
+		       : flow_check(flow, describe_work(flow), SHOW);
 }
 
 static struct flow_next show(struct flow *flow)
 {
 	struct api_call *call = flow->owner;
-	enum err err = flow_read(flow, 0, describe);
 
-	return err ? flow_end(flow, err)
-		   : api_call_succeed(call, json_incref(call->login.answer));
+	return api_call_succeed(call, json_incref(call->login.answer));
 }
 
 static const struct flow_step show_steps[] = {
-	{ "describe the login", show, THEN_END },
+	[DESCRIBE] = { "describe the login", read_login, THEN(SHOW) },
+	[SHOW] = { "report that", show, THEN_END },
 };
 
 /* ---- closing it ---- */

@@ -62,6 +62,10 @@ const struct api_field api_path_fields[] = {
 		"What the user may log in to.", \
 		.choices = "imap pop3 smtp sieve dav account all none")
 
+#define HIDE_ALIAS_INPUT \
+	FIELD("hide_alias", BOOL, 0, "False: refuse the name of an alias " \
+		"that has other members, as for a domain.")
+
 #define OWN_PASSWORD_INPUT \
 	FIELD("password", TEXT, API_REQUIRED, "The administrator's password.")
 
@@ -91,6 +95,7 @@ const struct api_field api_path_fields[] = {
 	FIELD("folder", TEXT, 0, "Only this folder."), \
 	FIELD("since_ms", NUMBER, API_EMPTY | API_INTEGER, \
 		"Only what was expunged since then, in ms since 1970."), \
+	FIELD("until_ms", NUMBER, API_INTEGER, "Only until then."), \
 	FIELD("cause", TEXT, 0, "Only what was expunged by this.", \
 		.choices = "client expiry admin")
 
@@ -152,8 +157,13 @@ const struct api_field api_path_fields[] = {
 	FIELD("bytes", NUMBER, API_REQUIRED, "Its size."), \
 	FIELD("active", BOOL, API_REQUIRED, "It runs at delivery.")
 
+#define OUTSIDE_COUNT \
+	FIELD("outside_count", NUMBER, 0, \
+		"For a domain: the number of further ones outside it, if any.")
+
 #define MEMBER_COUNT \
-	FIELD("member_count", NUMBER, 0, "With the parameter `members`.")
+	FIELD("member_count", NUMBER, 0, "With the parameter `members`."), \
+	OUTSIDE_COUNT
 
 #define MAILBOX \
 	FIELD("mailbox", MAILBOX, API_REQUIRED, "The folder's internal name.", \
@@ -181,8 +191,11 @@ const struct api_field api_preview_fields[] = {
 	FIELD("final", BOOL, API_REQUIRED, "The change could not be undone."),
 	FIELD("actions", TEXT, API_REQUIRED | API_ARRAY,
 		"What the request would do, in English."),
-	FIELD("objects", ANY, API_CLUSTER, "What would go, by name."),
-	FIELD("unlisted", NUMBER, API_CLUSTER, "The number of other objects."),
+	FIELD("objects", ANY, 0, "What would go, by name. A domain gets only "
+		"its own users, aliases and groups."),
+	FIELD("unlisted", NUMBER, 0, "The number of other objects."),
+	FIELD("outside_counts", ANY, 0,
+		"For a domain: the number of those outside it, by their text."),
 	FIELD("note", TEXT, API_CLUSTER, "A consequence, in English."),
 	{ 0 },
 };
@@ -208,6 +221,8 @@ static const struct api_field alias[] = {
 	FIELD("users", NAME, API_REQUIRED | API_ARRAY, "Its users."),
 	FIELD("aliases", NAME, API_REQUIRED | API_ARRAY,
 		"The aliases or the @DOMAIN that it leads to."),
+	FIELD("hidden_by", NAME, 0,
+		"A user who has this name, and gets the mail instead."),
 	MEMBER_COUNT,
 	{ 0 },
 };
@@ -335,7 +350,11 @@ ROUTE("logIn", POST, "/login", "login", USE_ADMIN_PAGE, 0,
 ROUTE("getLogin", GET, "/login", "login.show", USE_ADMIN_PAGE, 0,
 	"Show what the administrator who has logged in may manage",
 	.login = API_LOGIN_SHOW,
+	.in = FIELDS(FIELD("check_others", FLAG, 0,
+		"Look for other administrators of the cluster.")),
 	.out = FIELDS(
+		FIELD("only_administrator", BOOL, 0, "With `check_others`, for "
+			"the whole cluster: no other can log in here."),
 		FIELD("user", TEXT, API_REQUIRED, "The administrator."),
 		FIELD("cluster", BOOL, API_REQUIRED, "The whole cluster."),
 		FIELD("domains", TEXT, API_REQUIRED | API_ARRAY, "Otherwise "
@@ -406,7 +425,8 @@ ROUTE("createUser", POST, "/users", "user.add",
 	"Create a user with an INBOX",
 	.in = FIELDS(
 		FIELD("name", ACCOUNT, API_REQUIRED, "The login name."),
-		PASSWORD_INPUTS, PROFILE_INPUTS, QUOTA_INPUTS("none default")),
+		PASSWORD_INPUTS, PROFILE_INPUTS, QUOTA_INPUTS("none default"),
+		HIDE_ALIAS_INPUT),
 	.out = warning),
 
 ROUTE("getUser", GET, "/users/{user}", "user.show",
@@ -429,9 +449,11 @@ ROUTE("deleteUser", DELETE, "/users/{user}", "user.remove",
 		"The number of deleted mailboxes."))),
 
 ROUTE("setPassword", PUT, "/users/{user}/password", "user.passwd",
-	CLAIM_NAME, 0,
-	"Set a password; application passwords stay valid",
-	.in = FIELDS(PASSWORD_INPUTS), .out = warning),
+	CLAIM_NAME, 0, "Set a password",
+	.in = FIELDS(PASSWORD_INPUTS,
+		FIELD("revoke_app_passwords", FLAG, 0, "Also revoke all "
+			"application passwords, which otherwise stay valid.")),
+	.out = warning),
 
 ROUTE("resetTwoFactor", DELETE, "/users/{user}/two-factor", "two-factor.reset",
 	RESET_FACTOR, API_DRY_RUN,
@@ -442,7 +464,8 @@ ROUTE("renameUser", POST, "/users/{user}/rename", "user.rename",
 	.in = FIELDS(
 		FIELD("to", ACCOUNT, API_REQUIRED, "The new name."),
 		FIELD("keep_address", FLAG, 0, "Make the old name an alias.",
-			.key = "alias")),
+			.key = "alias"),
+		HIDE_ALIAS_INPUT),
 	.out = FIELDS(FIELD("name", NAME, 0, "The stored name."), WARNING)),
 
 /* ---- application passwords ---- */
@@ -660,7 +683,8 @@ ROUTE("listDomains", GET, "/domains", "domain.list",
 	.item = FIELDS(
 		FIELD("name", DOMAIN, API_REQUIRED, "The domain."),
 		FIELD("administrators", NAME, API_REQUIRED | API_ARRAY,
-			"The users who administer it."))),
+			"The users who administer it."),
+		OUTSIDE_COUNT)),
 
 ROUTE("addDomain", POST, "/domains", "domain.add",
 	MANAGE_CLUSTER, API_CREATES, "Separate a domain from the others",
@@ -726,7 +750,9 @@ ROUTE("restoreMessages", POST, "/users/{owner}/deleted-messages/restore",
 	"Bring expunged messages back into their folders",
 	.in = FIELDS(KEPT_INPUTS,
 		FIELD("ids", TEXT, 0, "Only these of the folder, such as 7 or "
-			"3,10:20.", .key = "id")),
+			"3,10:20.", .key = "id"),
+		FIELD("search", TEXT, API_EMPTY, "Only what the list finds "
+			"with this parameter.", .max = NAMES_USER_MAX)),
 	.out = FIELDS(
 		FIELD("count", NUMBER, API_REQUIRED, "The number of messages."),
 		MAIL_WARNING)),

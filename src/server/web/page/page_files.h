@@ -5,6 +5,7 @@
 #ifndef SERVER_WEB_PAGE_FILES_H
 #define SERVER_WEB_PAGE_FILES_H
 
+extern const unsigned char page_files_file_clicks[];
 extern const unsigned char page_files_file_server[];
 
 #endif

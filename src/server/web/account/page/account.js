@@ -1,5 +1,6 @@
 // The account page. All data is inserted as text, never as markup.
 
+import { dropStrayClicks } from "/account/clicks.js";
 import { request, serverNow, watchServer } from "/account/server.js";
 import { isInUse, twoFactorSettings, withCode } from "/account/two-factor.js";
 
@@ -459,8 +460,11 @@ async function endVacation() {
 async function changePassword(form) {
   const { password, new_password, repeated, revoke } = valuesOf(form);
   if (new_password !== repeated) throw new Error("The new passwords differ.");
+  const { length } = (await call("app-passwords")).app_passwords;
   await call("password", { password, new_password, revoke: Boolean(revoke) });
-  leave("Your password was changed. Sign in with the new one.", false);
+  const apps = revoke ? " Your application passwords were revoked." :
+    ` You still have ${count(length, "application password")}; see Passwords.`;
+  leave(`Your password was changed. Sign in with the new one.${length ? apps : ""}`, false);
 }
 
 function showTwoFactor(user) {
@@ -544,7 +548,7 @@ function mailboxItems(mailbox, since_ms) {
     item(folder, count(messages, "deleted message") + shown, {
       className: "group",
       verb: "Restore all",
-      action: () => restoreMessages(mailbox, { since_ms }),
+      action: () => restoreMessages(mailbox, { since_ms, until_ms: listed[0]?.expunged_ms }),
     }),
     ...listed.map(({ id, subject, from, expunged_ms }) => item(
       subject || "(no subject)",
@@ -836,6 +840,7 @@ async function signOut() {
 on($("#sign-in form"), "submit", signIn);
 addEventListener("hashchange", followLink);
 document.addEventListener("visibilitychange", () => document.hidden || refresh());
+dropStrayClicks();
 watchServer("/account/state", { ...POST, body: "{}" }, showOutage);
 const saved = withStorage((storage) => JSON.parse(storage.getItem(STORAGE_KEY)));
 if (saved) enter(saved);

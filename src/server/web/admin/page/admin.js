@@ -4,6 +4,7 @@
 import { aliases, domains, groups } from "./modules/accounts.js";
 import { api, session } from "./modules/api.js";
 import { certificate } from "./modules/certificate.js";
+import { dropStrayClicks } from "./modules/clicks.js";
 import { health, migration, nodes, queue } from "./modules/cluster.js";
 import { deletedMail, findMail } from "./modules/helpdesk.js";
 import { ownLogin } from "./modules/own_login.js";
@@ -161,6 +162,7 @@ addEventListener("hashchange", () => session.user && showView());
 views.reload = () => session.user && showView();
 session.onEnd = () => leave("your login has ended; log in again");
 
+dropStrayClicks();
 watchServer("/admin/state", {}, showOutage);
 
 if (session.resume()) enter().catch((error) => leave(error.message));

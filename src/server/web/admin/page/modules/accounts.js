@@ -1,10 +1,10 @@
 // Aliases, groups and domains: names that have a list of users.
 
 import { api, get, path, session } from "./api.js";
-import { ask, askWithPreview, button, card, danger, done, empty, facts, field, h, heading,
-  hint, lines, link, list, primary, problem, text, usage } from "./ui.js";
+import { ask, askWithPreview, badge, button, card, danger, done, empty, facts, field, h, heading,
+  hint, lines, link, list, note, primary, problem, text, usage } from "./ui.js";
 import { askQuota, example, qualified } from "./users.js";
-import { names, number } from "./words.js";
+import { names, number, outside } from "./words.js";
 
 const MEMBERS_IN_A_ROW = 4;
 const MEMBERS_SHOWN = 100;
@@ -33,6 +33,9 @@ const membersOf = (one) => [
 
 const memberLink = ([view, name]) => (view ? link(view, name) : text(name));
 
+// A line for `lines`, if there are members that a domain's administrator may only count.
+const outsideLines = ({ outside_count: value }) => (value > 0 ? [outside(value)] : []);
+
 function askMembers(kind, name) {
   ask({ title: name ? `Add to ${name}` : `Add ${kind === ALIASES ? "an" : "a"} ${kind.noun}`,
         verb: "Add",
@@ -52,13 +55,16 @@ const askRemove = (kind, name) => askWithPreview({
   after: (answer) => done(`removed ${name}`, answer, goTo(kind.view)),
 });
 
-function askRemoveMember(kind, name, member, isLast) {
+function askRemoveMember(kind, one, member) {
+  const { name, outside_count: others = 0 } = one;
+  const isLast = membersOf(one).length + others === 1;
   ask({ title: `Remove ${member}?`, verb: "Remove", destroys: true,
         work: async () => done(`removed ${member}`,
           await api("DELETE", path`/${kind.view}/${name}/users/${member}`),
           isLast ? goTo(kind.view) : undefined) },
     h("p", {}, text(`This takes ${member} out of the ${kind.noun} ${name}.`)),
-    isLast && hint(`The ${kind.noun} ends with its last member.`));
+    isLast && hint(`The ${kind.noun} ends with its last member.`),
+    others > 0 && hint(`The ${kind.noun} goes on, with ${outside(others)}.`));
 }
 
 async function oneRoster(kind, name) {
@@ -72,9 +78,8 @@ async function oneRoster(kind, name) {
     shown.replaceChildren(
       lines(found.slice(0, MEMBERS_SHOWN).map((member) => [
         memberLink(member),
-        danger("Remove", () => askRemoveMember(kind, one.name, member[1], all.length === 1),
-          member[1]),
-      ])) || empty("There are none."),
+        danger("Remove", () => askRemoveMember(kind, one, member[1]), member[1]),
+      ]).concat(outsideLines(one))) || empty("There are none."),
       found.length > MEMBERS_SHOWN
         ? hint(`And ${number(found.length - MEMBERS_SHOWN)} more; narrow the search.`) : "");
   };
@@ -82,6 +87,8 @@ async function oneRoster(kind, name) {
   show();
   return [
     heading(one.name, null, danger(`Remove ${kind.noun}`, () => askRemove(kind, one.name))),
+    one.hidden_by && note(`mail to this name goes only to the user ${one.hidden_by}; the ` +
+      "members get it again when that user is renamed or removed"),
     card(kind.members, button("Add", () => askMembers(kind, one.name)),
       all.length > MEMBERS_SHOWN && input, shown),
   ];
@@ -92,6 +99,7 @@ function someMembers(one) {
   return [
     some.map((member, i) => [i > 0 && ", ", memberLink(member)]),
     one.member_count > some.length && ` and ${number(one.member_count - some.length)} more`,
+    one.outside_count > 0 && [some.length > 0 && " and ", outside(one.outside_count)],
   ];
 }
 
@@ -100,7 +108,11 @@ const rosters = (kind) => async (name) => (name ? oneRoster(kind, name) : [
   await list({
     route: `/${kind.view}`, search: `Search ${kind.view}`,
     none: `There are no ${kind.view} yet.`, query: () => ({ members: MEMBERS_IN_A_ROW }),
-    columns: [["Name", (one) => link(kind.view, one.name)], [kind.members, someMembers]],
+    columns: [
+      ["Name", (one) => [link(kind.view, one.name),
+                         one.hidden_by && [" ", badge("Hidden by a user", "warning")]]],
+      [kind.members, someMembers],
+    ],
   }),
 ]);
 
@@ -134,7 +146,9 @@ function askRevoke(domain, user) {
   ask({ title: `Remove ${user}?`, verb: "Remove", destroys: true,
         work: async () => done(`removed ${user}`,
           await api("DELETE", administratorRoute(domain, user))) },
-    h("p", {}, text(`The user no longer administers ${domain}. The account stays.`)));
+    h("p", {}, text(user === session.user
+      ? "This is your own account. It still administers the whole cluster."
+      : `The user no longer administers ${domain}. The account stays.`)));
 }
 
 const askRemoveDomain = (name) => askWithPreview({
@@ -171,7 +185,7 @@ async function oneDomain(typed) {
       card("Administrators", cluster && button("Add", () => askGrant(name)),
         lines(administrators.map((user) => [
           link("users", user), cluster && danger("Remove", () => askRevoke(name, user), user),
-        ])) || empty("It has none of its own."))),
+        ]).concat(outsideLines(domain))) || empty("It has none of its own."))),
   ];
 }
 

@@ -160,11 +160,22 @@ async function deletedMessages(user) {
   }
 
   // What an administrator has removed may be dangerous, so it returns only singly.
-  const restoreAll = () => askWithPreview({
-    title: "Restore all that mail programs have deleted in this period?", verb: "Restore",
-    method: "POST", route: `${route}/restore`, body: { since_ms: since(), cause: "client" },
-    after: restored, isSlow: true,
-  });
+  function restoreAll() {
+    const { items, truncated, search, since_ms } = element.shown();
+    const others = items.filter(({ cause }) => cause !== "client").length;
+    if (items.length === 0) throw new Error("no message is shown");
+    return askWithPreview({
+      title: "Restore the messages that mail programs have deleted?", verb: "Restore",
+      method: "POST", route: `${route}/restore`, after: restored, isSlow: true,
+      body: filled({ search, since_ms, until_ms: items[0].expunged_ms, cause: "client" }),
+      remarks: [
+        truncated && note(`this includes older ${search ? "matches" : "messages"} of this ` +
+          "period, which are not shown"),
+        others > 0 && hint(`This leaves out ${count(others, "message")} of the list that an ` +
+          "administrator or a rule of expiry has removed."),
+      ],
+    });
+  }
 
   const element = await list({
     title: "Messages", buttons: button("Restore all", restoreAll), route,

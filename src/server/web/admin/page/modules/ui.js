@@ -2,7 +2,7 @@
 // text nodes and properties, never as markup.
 
 import { api, get } from "./api.js";
-import { capital, count, number, sentence, size, time } from "./words.js";
+import { capital, count, number, outside, sentence, size, time } from "./words.js";
 
 const PAGE_SIZE = 50;
 const TYPING_MS = 250; // a pause in typing starts the search
@@ -60,6 +60,10 @@ export const facts = (pairs) => h("dl", { className: "facts" },
 // Each item is the children of one line.
 export const lines = (items) => items.length > 0 &&
   h("ul", { className: "lines" }, items.map((item) => h("li", {}, item)));
+
+// What a domain's administrator may only count: {"a description": how many}.
+const outsiders = (counts = {}) => lines(Object.entries(counts).map(([words, value]) =>
+  [outside(value), h("span", { className: "hint" }, words)]));
 
 // Without `tone`, a full bar is bad.
 export function usage(used, limit, format = size, tone = null) {
@@ -205,9 +209,9 @@ export function ask({ title, verb, destroys, work }, ...content) {
   dialog.showModal();
 }
 
-// Shows the dry run of a request, and sends the real one after a yes.
+// Shows `remarks` and the dry run of a request, and sends the real one after a yes.
 export async function askWithPreview({ title, verb, method = "DELETE", route, body, after,
-                                       isSlow }) {
+                                       isSlow, remarks }) {
   const preview = await api(method, route, { query: { dry_run: true }, body, isSlow });
   const objects = (preview.objects ?? []).map((one) => [
     text(one.name),
@@ -216,17 +220,19 @@ export async function askWithPreview({ title, verb, method = "DELETE", route, bo
   ]);
   ask({ title, verb, destroys: method === "DELETE",
         work: async () => after(await api(method, route, { body, isSlow })) },
-    shortfallNote(preview),
+    remarks, shortfallNote(preview),
     preview.actions.map((action) => h("p", {}, text(`This will ${action}.`))),
     lines(objects),
     preview.unlisted > 0 && hint(`And ${number(preview.unlisted)} more.`),
+    outsiders(preview.outside_counts),
     preview.note && hint(prose(preview.note)),
     preview.final && note("this cannot be undone", "bad"));
 }
 
 // ---- lists ----
 
-// A card with a route's list, a page at a time. Its `load()` reads the page again.
+// A card with a route's list, a page at a time. Its `load()` reads the page again,
+// and `shown()` returns that page with the parameters that it was read with.
 //   search   the label of the search field, if the route has one
 //   filters  further controls; `query()` turns them into parameters
 //   remarks  makes elements from the answer, for above the table
@@ -244,15 +250,17 @@ export async function list({ route, columns, none, title, buttons, search, typed
   const forward = button("Next", () => turnTo([...cursors, next]));
   const pager = h("div", { className: "row end" }, position, back, forward);
   let next = null;
+  let shown = null;
   let turn = 0;
   let timer = 0;
 
   async function load() {
     const mine = ++turn;
     const wanted = input?.value.trim();
-    const page = await get(route,
-      { limit: PAGE_SIZE, ...query(), search: wanted, after: cursors.at(-1) }, isSlow);
+    const parameters = { limit: PAGE_SIZE, ...query(), search: wanted, after: cursors.at(-1) };
+    const page = await get(route, parameters, isSlow);
     if (mine !== turn) return;
+    shown = { ...parameters, ...page };
     next = page.next ?? null;
     const drawn = h("div", {}, shortfallNote(page), remarks(page),
       page.items.length ? table(columns, page.items)
@@ -270,7 +278,10 @@ export async function list({ route, columns, none, title, buttons, search, typed
 
   async function turnTo(wanted) {
     cursors.splice(0, Infinity, ...wanted);
-    await load().catch((error) => content.replaceChildren(problem(error)));
+    await load().catch((error) => {
+      shown = { items: [] };
+      content.replaceChildren(problem(error));
+    });
   }
 
   const reload = () => turnTo([...cursors]);
@@ -281,7 +292,8 @@ export async function list({ route, columns, none, title, buttons, search, typed
   });
   await (follows ? reload() : load());
   if (follows) keepCurrent(content, reload);
-  return Object.assign(card(title, buttons, controls, content, pager), { load: reload });
+  return Object.assign(card(title, buttons, controls, content, pager),
+    { load: reload, shown: () => shown });
 }
 
 // ---- the age of what is shown ----

@@ -39,6 +39,30 @@ export const qualified = (typed) => {
 
 export const example = (local) => `${local}@${session.domain ?? "example.org"}`;
 
+// `send` gives a user a name. If an alias has it, this asks first.
+async function claimName(name, send) {
+  try {
+    await send({ hide_alias: false });
+  } catch (error) {
+    if (!session.cluster || error.status !== 409 || !error.message.includes('" is an alias,'))
+      throw error;
+    ask({ title: `Hide the alias ${name}?`, verb: "Hide the alias", destroys: true,
+          work: () => send({ hide_alias: true }) },
+      h("p", {}, "An alias has this name. Its mail would go only to this user, and no longer " +
+        "to its members."));
+  }
+}
+
+// For a change that ends the logins of `name` here. Only the own account has one.
+async function lockOutNote(name) {
+  if (name !== session.user) return null;
+  const { only_administrator: isAlone } = await get("/login", { check_others: true });
+  return note("this is your own account, and you can no longer log in here. " + (isAlone
+    ? "No other administrator of the cluster can log in, so only `murderctl` on a node " +
+      "can let you back in"
+    : "Another administrator would have to let you back in"), "bad");
+}
+
 // ---- quotas ----
 
 const limitText = (limit, format) => (limit === null ? "none" : format(limit));
@@ -128,11 +152,15 @@ const passwordField = () => field("password", "Password",
 
 function askPassword({ name }) {
   ask({ title: `New password for ${name}`, verb: "Set password",
-        work: async ({ password }) => done("the password is set",
-          await api("PUT", path`/users/${name}/password`, { body: { password } })) },
+        work: async ({ password, revoke }) => done(
+          `the password is set${revoke ? ", and all application passwords are revoked" : ""}`,
+          await api("PUT", path`/users/${name}/password`,
+            { body: { password, revoke_app_passwords: Boolean(revoke) } })) },
     passwordField(),
-    hint("The user's connections are closed. Application passwords stay valid, unless the " +
-      "user is from an account source: this password replaces that, and suspends them."));
+    checkbox("revoke", "Also revoke all application passwords", false),
+    hint("Revoke them if someone else may have known the old password. Otherwise they stay " +
+      "valid, unless the user is from an account source: this password replaces that, and " +
+      "suspends them. The user's connections are closed."));
 }
 
 // Only what was changed is sent, so another administrator's change stays.
@@ -149,10 +177,16 @@ function changes(user, values, protocols) {
 function askEdit(user) {
   ask({ title: `Edit ${user.name}`, verb: "Save",
         async work(values, form) {
-          const body = changes(user, values, checked(form, "protocols"));
-          if (Object.keys(body).length > 0)
-            await done("the user is saved",
-              await api("PATCH", path`/users/${user.name}`, { body }));
+          const protocols = checked(form, "protocols");
+          const body = changes(user, values, protocols);
+          const save = async () => done("the user is saved",
+            await api("PATCH", path`/users/${user.name}`, { body }));
+          const warning = (values.state !== "active" || !protocols.includes("account")) &&
+            await lockOutNote(user.name);
+          if (warning)
+            ask({ title: "Lock yourself out?", verb: "Lock me out", destroys: true, work: save },
+              warning);
+          else if (Object.keys(body).length > 0) await save();
         } },
     field("full_name", "Full name", { value: user.full_name ?? "" }),
     select("state", "State", STATES, stateOf(user)),
@@ -161,19 +195,20 @@ function askEdit(user) {
 
 function askRename({ name }) {
   ask({ title: `Rename ${name}`, verb: "Rename",
-        async work(values) {
-          const body = { to: qualified(values.to), keep_address: "keep" in values };
+        work: (values) => claimName(qualified(values.to), async (consent) => {
+          const body = { to: qualified(values.to), keep_address: "keep" in values, ...consent };
           const answer = await api("POST", path`/users/${name}/rename`, { body, isSlow: true });
           done("the user is renamed", answer, goTo(path`/users/${answer.name ?? body.to}`));
-        } },
+        }) },
     field("to", "New name", { value: name, required: true }),
     checkbox("keep", "Keep the old address as an alias", true),
     hint("The user's connections are closed, and mail programs need the new name."));
 }
 
-const askRemove = ({ name }) => askWithPreview({
+const askRemove = async ({ name }) => askWithPreview({
   title: `Remove ${name}?`, verb: "Remove user", route: path`/users/${name}`, isSlow: true,
   after: (answer) => done(`removed ${name}`, answer, goTo("/users")),
+  remarks: await lockOutNote(name),
 });
 
 function appPasswords({ name }) {
@@ -241,14 +276,14 @@ async function oneUser(name) {
 
 function askNewUser() {
   ask({ title: "Add a user", verb: "Add user",
-        async work(values) {
+        work: (values) => claimName(qualified(values.name), async (consent) => {
           const body = filled({
-            name: qualified(values.name), password: values.password,
+            name: qualified(values.name), password: values.password, ...consent,
             full_name: values.full_name, limit_bytes: parseLimit(values.bytes, true),
           });
           done(`added ${body.name}`, await api("POST", "/users", { body }),
             goTo(path`/users/${body.name}`));
-        } },
+        }) },
     field("name", "Name", { required: true, placeholder: example("jane"), inputMode: "email" }),
     passwordField(),
     field("full_name", "Full name", { autocapitalize: "words" }),

@@ -9,6 +9,8 @@ export const number = (value) => value.toLocaleString("en");
 export const count = (value, noun, plural = `${noun}s`) =>
   `${number(value)} ${value === 1 ? noun : plural}`;
 
+export const outside = (value) => `${number(value)} outside your domain`;
+
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 // A first word with other signs than letters is a name, and keeps its case.
