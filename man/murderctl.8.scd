@@ -705,7 +705,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	there is a default backend, adding users needs *--yes*, as they would no
 	longer see their mail there; *--update* alone skips them.
 
-*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--reset-identity*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
+*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--wake*] [*--reset-identity*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
@@ -713,6 +713,12 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
 	log in for the user. *--login* undoes it.
+
+	*--wake* makes a dormant account active. An account is dormant after an undelete or a
+	restore, or when its user has left the account source. It then has no login and no
+	administrator rights, and sends no mail. A user who has the name in the source again
+	gets the account and its mail. If there is none, the account needs *--no-login* or a
+	password of its own.
 
 	*--reset-identity* gives the account and its mail to the user who now has its
 	name in the account source, after the id there has changed or the account was
@@ -746,7 +752,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	JSON keys: *name*, *full_name*, *protocols*, *disabled_protocols*, *app_passwords*,
 	*two_factor*, *recovery_codes* (the number of unused ones),
-	*former_name*, *enabled*, *no_login*, *proxy*, *admin*, *admin_of*,
+	*former_name*, *enabled*, *no_login*, *dormant*, *proxy*, *admin*, *admin_of*,
 	*password* (_keys_, _learned_, _hash_ or _none_),
 	*binding* to an id in an account source (_bound_, _reserved_ or _none_),
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
@@ -958,7 +964,7 @@ shared mailbox of that name exists.
 	List the deleted mailboxes whose mail is still kept, each with its id, the
 	time of deletion, the time of expiry, the message count and the size.
 
-*mailbox undelete* [*--id* _n_] [*--subfolders*] [*--no-password*] [_name_ [_new-name_]]
+*mailbox undelete* [*--id* _n_] [*--subfolders*] [*--with-credentials*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
 	_n_. If the name is in use, give a _new-name_: a folder of any user, or a shared
 	mailbox.
@@ -975,9 +981,9 @@ shared mailbox of that name exists.
 	user's calendars by now becomes a deleted entry, and is listed.
 
 	Undeleting the INBOX of a removed user, such as _user.jane_, also restores the
-	folders that were removed with it, and the whole account, with its password
-	and administrator rights. *--no-password* leaves out those two, the proxy right
-	and the MUPDATE grant. What cannot return is listed; in JSON, as
+	folders that were removed with it, and the account. That is dormant (see
+	*user set --wake*), and lacks its passwords, administrator and proxy rights and
+	MUPDATE grant, unless *--with-credentials* is given. What cannot return is listed; in JSON, as
 	_not_restored_. A user whom an early release has removed may get only the
 	folders back, and these may be named _recovered-_ followed by a number.
 
@@ -1508,6 +1514,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 
 	API tokens, application passwords and recovery codes may have been revoked since
 	the snapshot. They are left out, with exit status 1, unless *--with-credentials* is given.
+	So are shares and memberships, except in the restore of a whole site. A user whom another
+	restore adds without that option is dormant, and has no password and no administrator rights.
 
 	In both forms, *--dry-run* lists the users and mail that would be added, and
 	changes nothing.
@@ -1516,8 +1524,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	Restore one user, one of the user's folders, or a mailbox with this internal
 	name. A missing folder comes back with its UIDs. A folder in use gets the
 	messages that it lacks, with new UIDs, and the bodies that are damaged.
-	A removed user gets the whole account
-	back, with the snapshot's password. What cannot return is listed. The exit
+	A removed user's account comes back too; *--with-credentials* is as above.
+	What cannot return is listed. The exit
 	status is then 1, unless only ACL entries of removed users were left out.
 
 	*--subfolders* includes the mail folders below that name, even if it was

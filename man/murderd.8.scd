@@ -293,7 +293,7 @@ limit they are dropped, and an error line later says how many.
 	- *disabled*: the account is disabled
 	- *protocol_disabled*: this protocol is turned off for the user
 	- *app_password_protocol*: the application password is for other protocols
-	- *identity_changed*: the account source has another id for this name
+	- *identity_changed*: the account source may have given this name to another person
 	- *account_source*: the page needs *account.ldap* or *account.pam_service*
 	- *no_password_version*: the page could not notice a new password in the source
 	- *authzid*: the user may not log in for the one named in *for*, or that one

@@ -50,6 +50,11 @@ void ctl_print_undeleted(const json_t *result)
 		printf("the user %s was added again, without a password: set "
 		       "one with `murderctl user passwd`\n",
 		       user);
+	if (field_flag(account, "dormant"))
+		printf("%s is dormant: `murderctl user set --wake` allows "
+		       "logins "
+		       "and lets its rules send mail\n",
+		       user);
 	if (field_flag(account, "administrator"))
 		printf("%s is an administrator again\n", user);
 	if (json_is_false(json_object_get(account, "enabled")))

@@ -26,14 +26,14 @@ static void add_user_state(const json_t *user, struct buf *out)
 {
 	(void)ctl_expand(user,
 			 "{?enabled||disabled}{?no_login| no-login}"
-			 "{?proxy| proxy}{?admin| admin}",
+			 "{?dormant| dormant}{?proxy| proxy}{?admin| admin}",
 			 out);
 	if (*ctl_text(user, "backend"))
 		buf_printf(out, " on backend %s", ctl_text(user, "backend"));
 	if (field_is(user, "source_state", "gone"))
 		buf_add_str(out, " gone from the source");
 	else if (field_is(user, "source_state", "replaced"))
-		buf_add_str(out, " held: the name has another id");
+		buf_add_str(out, " held: the name may be another person's");
 	else if (field_is(user, "source_state", "renamed"))
 		buf_printf(out, " held: perhaps renamed to %s",
 			   ctl_text(user, "source_name"));

@@ -49,6 +49,7 @@ def a_removed_user_is_undeleted(old):
         status, done = node.try_ctl("mailbox", "undelete", "user.john")
         assert status == 1 and "password" in done["not_restored"][0], done
         node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")
+        node.ctl("user", "set", "john", "--wake")
         folders = [row["folder"] for row in node.ctl(
             "mailbox", "list", "--user", "john")["mailboxes"]]
         assert [undelete.content(node, name) for name in folders] == before

@@ -76,5 +76,5 @@ def twins_by_the_form_of_a_domain_stay_apart(old):
         acl = until(lambda: node.ctl("mailbox", "acl", "user.eve")["acl"],
                     accept=lambda acl: "jo@" + ASCII not in acl)
         assert acl["jo@" + UNICODE] == "lr", acl
-        node.ctl("restore", path, "--user", "jo@" + ASCII)
+        node.ctl("restore", path, "--user", "jo@" + ASCII, "--with-credentials")
         assert_apart(node)

@@ -57,7 +57,7 @@ def secrets_are_sealed_after_the_hold(old):
             for node in nodes:
                 node.start(init=False)
             nodes.settle()
-            a.ctl("mailbox", "undelete", "user.bob")
+            a.ctl("mailbox", "undelete", "user.bob", "--with-credentials")
             until(lambda: "2 users" in str(a.status().get("troubles")),
                   a.diagnosis)
             assert_closed(a, app, 403)
@@ -90,6 +90,7 @@ def the_secrets_of_an_old_backup_return_sealed(old):
 
         # So does a held cluster itself.
         node.ctl("user", "remove", "jane")
-        done = node.run_ctl("restore", node.folder + "/held", "--user", "jane")
+        done = node.run_ctl("restore", node.folder + "/held", "--user", "jane",
+                            "--with-credentials")
         assert "two-factor reset jane" in done.stderr, done
         sign_in(node, "jane", Authenticator(app.secret).code(), 403)

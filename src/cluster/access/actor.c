@@ -5,6 +5,7 @@
 
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/standing.h"
 #include "cluster/directory/migration/backends.h"
 
 static bool administers_a_domain(struct store_txn *txn, struct slice user)
@@ -61,7 +62,13 @@ bool account_inbox_is_privileged(struct store_txn *txn, struct slice name)
 
 static unsigned powers_of(struct store_txn *txn, struct slice user)
 {
-	return account_marks(txn, user);
+	unsigned marks = account_marks(txn, user);
+	struct directory_user row;
+
+	if (marks && directory_user_find(txn, user, &row) &&
+	    account_is_dormant(txn, &row))
+		return 0;
+	return marks;
 }
 
 struct actor actor_user(struct store_txn *txn, struct access_site site,
@@ -140,16 +147,26 @@ unsigned actor_powers(struct store_txn *txn, const struct actor *actor)
 enum account_state {
 	DISABLED = 1 << 0,
 	NO_LOGIN = 1 << 1,
+	DORMANT = 1 << 2,
 };
 
 static const unsigned prevented_by[] = {
-	[ACCOUNT_LOGS_IN] = DISABLED | NO_LOGIN,
+	[ACCOUNT_LOGS_IN] = DISABLED | NO_LOGIN | DORMANT,
 	[ACCOUNT_IS_ENTERED] = DISABLED,
 	[ACCOUNT_RECEIVES] = DISABLED,
-	[ACCOUNT_SENDS] = DISABLED,
+	[ACCOUNT_SENDS] = DISABLED | DORMANT,
 	[ACCOUNT_IS_SHOWN] = DISABLED,
 	[ACCOUNT_LAPSES] = NO_LOGIN,
 };
+
+bool account_is_dormant(struct store_txn *txn,
+			const struct directory_user *user)
+{
+	struct standing standing;
+
+	return user->dormant || (standing_find(txn, user->id, &standing) &&
+				 standing_has_left(&standing));
+}
 
 bool account_is_able(struct store_txn *txn, const struct directory_user *user,
 		     enum account_ability ability)
@@ -157,6 +174,7 @@ bool account_is_able(struct store_txn *txn, const struct directory_user *user,
 	unsigned states = (user->enabled ? 0u : DISABLED) |
 			  (user->no_login ? NO_LOGIN : 0u);
 
-	(void)txn;
+	if ((prevented_by[ability] & DORMANT) && account_is_dormant(txn, user))
+		states |= DORMANT;
 	return !(states & prevented_by[ability]);
 }

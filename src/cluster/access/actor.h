@@ -108,4 +108,11 @@ enum account_ability {
 bool account_is_able(struct store_txn *txn, const struct directory_user *user,
 		     enum account_ability ability);
 
+/*
+ * It was undeleted or restored, or its user has left the account source. It has
+ * no login and no powers, and sends nothing.
+ */
+bool account_is_dormant(struct store_txn *txn,
+			const struct directory_user *user);
+
 #endif

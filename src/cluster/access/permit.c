@@ -329,10 +329,10 @@ struct permit permit_for_account(struct store_txn *txn,
 	names_split_user(user, &local, &object.domain);
 	permit = permit_for(txn, actor, object);
 	/* A proxy passes on the user's own login. */
-	permit.is_proxy =
-		(permit.powers & POWER_PROXY) &&
-		!account_is_administrator(txn, user) &&
-		!(directory_user_find(txn, user, &row) && row.no_login);
+	permit.is_proxy = (permit.powers & POWER_PROXY) &&
+			  !account_is_administrator(txn, user) &&
+			  !(directory_user_find(txn, user, &row) &&
+			    (row.no_login || account_is_dormant(txn, &row)));
 	if (actor->domain.len > 0 && permit.reach == REACH_NONE)
 		permit.is_own = false;
 	return permit;

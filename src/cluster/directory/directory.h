@@ -180,6 +180,7 @@ struct directory_user {
 	uint32_t group; /* home: where all his mailboxes live */
 	bool enabled;
 	bool no_login; /* gets mail, but cannot log in */
+	bool dormant;  /* since an undelete or a restore; see standing.h too */
 	struct directory_keys keys;
 	uint64_t quota_octets;   /* 0: no limit */
 	uint64_t quota_messages; /* 0: no limit */
@@ -191,7 +192,7 @@ struct directory_user {
 
 static inline bool directory_user_may_log_in(const struct directory_user *user)
 {
-	return user->enabled && !user->no_login;
+	return user->enabled && !user->no_login && !user->dormant;
 }
 
 /* By name, as SASLprep left it. False: there is none. */

@@ -206,8 +206,8 @@ static void user_add_fields(struct codec *codec,
 {
 	user_name(codec, &command->name);
 	directory_keys_fields(codec, &command->keys);
-	directory_user_state_field(codec, &command->enabled,
-				   &command->no_login);
+	directory_user_state_field(codec, &command->enabled, &command->no_login,
+				   &command->dormant);
 	codec_var32(codec, &command->group);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
@@ -222,10 +222,10 @@ static void user_set_fields(struct codec *codec,
 	codec_bits(codec, &command->fields,
 		   DIRECTORY_USER_KEYS | DIRECTORY_USER_ENABLED |
 			   DIRECTORY_USER_QUOTA | DIRECTORY_USER_UPGRADE |
-			   DIRECTORY_USER_NO_LOGIN);
+			   DIRECTORY_USER_NO_LOGIN | DIRECTORY_USER_DORMANT);
 	directory_keys_fields(codec, &command->keys);
-	directory_user_state_field(codec, &command->enabled,
-				   &command->no_login);
+	directory_user_state_field(codec, &command->enabled, &command->no_login,
+				   &command->dormant);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
 }

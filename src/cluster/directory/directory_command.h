@@ -519,6 +519,7 @@ struct directory_user_add {
 	struct directory_keys keys; /* their version is not looked at */
 	bool enabled;
 	bool no_login;         /* from FEATURE_NO_LOGIN */
+	bool dormant;          /* from FEATURE_DORMANT */
 	uint32_t group;        /* 0: the one with the least weight */
 	uint64_t quota_octets; /* quota.h */
 	uint64_t quota_messages;
@@ -545,6 +546,7 @@ enum directory_user_field {
 	 */
 	DIRECTORY_USER_UPGRADE = 1 << 3,
 	DIRECTORY_USER_NO_LOGIN = 1 << 4,
+	DIRECTORY_USER_DORMANT = 1 << 5, /* from FEATURE_DORMANT */
 };
 
 /* Changes the named fields. NOTFOUND. The key version grows by one. */
@@ -554,6 +556,7 @@ struct directory_user_set {
 	struct directory_keys keys; /* without iterations: taken away */
 	bool enabled;
 	bool no_login; /* from FEATURE_NO_LOGIN */
+	bool dormant;
 	uint64_t quota_octets;
 	uint64_t quota_messages;
 };

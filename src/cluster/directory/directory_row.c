@@ -246,27 +246,31 @@ void directory_keys_fields(struct codec *codec, struct directory_keys *keys)
 		codec_fail(codec, ERR_INVALID);
 }
 
-/* Without `no_login`, this is the boolean that older releases store. */
+/* With only `enabled`, this is the boolean that older releases store. */
 void directory_user_state_field(struct codec *codec, bool *enabled,
-				bool *no_login)
+				bool *no_login, bool *dormant)
 {
 	enum {
 		ENABLED = 1,
-		NO_LOGIN = 2
+		NO_LOGIN = 2,
+		DORMANT = 4
 	};
 	uint8_t bits = (uint8_t)((*enabled ? ENABLED : 0) |
-				 (*no_login ? NO_LOGIN : 0));
+				 (*no_login ? NO_LOGIN : 0) |
+				 (*dormant ? DORMANT : 0));
 
-	codec_bits(codec, &bits, ENABLED | NO_LOGIN);
+	codec_bits(codec, &bits, ENABLED | NO_LOGIN | DORMANT);
 	*enabled = (bits & ENABLED) != 0;
 	*no_login = (bits & NO_LOGIN) != 0;
+	*dormant = (bits & DORMANT) != 0;
 }
 
 static void user_fields(struct codec *codec, struct directory_user *user)
 {
 	codec_var64(codec, &user->id);
 	codec_var32(codec, &user->group);
-	directory_user_state_field(codec, &user->enabled, &user->no_login);
+	directory_user_state_field(codec, &user->enabled, &user->no_login,
+				   &user->dormant);
 	directory_keys_fields(codec, &user->keys);
 	codec_var64(codec, &user->quota_octets);
 	codec_var64(codec, &user->quota_messages);

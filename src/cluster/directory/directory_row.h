@@ -56,7 +56,7 @@ extern const char *const directory_table_names[DIRECTORY_TABLES];
 /* Layouts that rows and commands share. */
 void directory_keys_fields(struct codec *codec, struct directory_keys *keys);
 void directory_user_state_field(struct codec *codec, bool *enabled,
-				bool *no_login);
+				bool *no_login, bool *dormant);
 void directory_member_fields(struct codec *codec,
 			     struct directory_member *member);
 void directory_group_fields(struct codec *codec, struct directory_group *group);

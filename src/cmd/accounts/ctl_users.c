@@ -121,7 +121,8 @@ static void print_source(const json_t *user)
 	if (field_is(user, "source_state", "gone"))
 		printf("source:      gone");
 	else if (field_is(user, "source_state", "replaced"))
-		printf("source:      held, as the name has another id");
+		printf("source:      held, as the name may be another "
+		       "person's");
 	else if (field_is(user, "source_state", "renamed"))
 		ctl_show(user, "source:      held, as the user may now be "
 			       "{source_name}");
@@ -147,7 +148,8 @@ static void print_identity(const json_t *user)
 	show_if_set(user, "formerly:    {former_name}\n");
 	ctl_show(user, "state:       "
 		       "{?enabled|enabled|disabled: cannot log in or get mail}"
-		       "{?no_login|, logins are off}{?admin|, administrator}"
+		       "{?dormant|, dormant}{?no_login|, logins are off}"
+		       "{?admin|, administrator}"
 		       "{?proxy|, proxy}{?migrating|, being migrated}\n");
 	show_if_set(user, "turned off:  {list:disabled_protocols}\n");
 	printf("password:    %s",

@@ -28,6 +28,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/accounts/admin_password.h \
 	src/server/admin/accounts/admin_profile.c \
 	src/server/admin/accounts/admin_profile.h \
+	src/server/admin/accounts/admin_wake.c \
+	src/server/admin/accounts/admin_wake.h \
 	src/server/admin/accounts/admin_two_factor.c \
 	src/server/admin/accounts/admin_quota.c \
 	src/server/admin/accounts/admin_quota.h \

@@ -190,7 +190,7 @@ def a_user_who_was_removed_in_steps_comes_back_whole():
             else:
                 removed = node.ctl("user", "remove", "john")
                 assert removed["mailboxes"] == len(before), removed
-            node.ctl("mailbox", "undelete", "user.john")
+            node.ctl("mailbox", "undelete", "user.john", "--with-credentials")
             imap = node.imap("john")
             assert ok(imap.list()) == before
             assert ok(imap.select(f"{top}/9")) == [b"1"]
@@ -231,7 +231,8 @@ def an_interrupted_undelete_is_rolled_back():
             ok(kim.create(f"top/{number}"))
         before = ok(node.imap("john").list())
         node.ctl("user", "remove", "john")
-        assert node.run_ctl("mailbox", "undelete", "user.john").returncode != 0
+        assert node.run_ctl("mailbox", "undelete", "user.john",
+                            "--with-credentials").returncode != 0
         assert node.process.wait() == 86
         node.start({"MURDER_TUNE": "removal_stalled_ms=0"})
         kim = node.imap("kim")
@@ -242,7 +243,8 @@ def an_interrupted_undelete_is_rolled_back():
         node.stop()
         del node.env["MURDER_CRASH_AT"]
         node.start()
-        assert not node.ctl("mailbox", "undelete", "user.john")["not_restored"]
+        assert not node.ctl("mailbox", "undelete", "user.john",
+                            "--with-credentials")["not_restored"]
         assert ok(node.imap("john").list()) == before
         node.verify()
 
@@ -267,7 +269,8 @@ def no_other_user_gets_the_rights_of_an_interrupted_undelete():
         backup = Path(node.folder, "backup")
         node.ctl("backup", str(backup))
         node.ctl("user", "remove", "john")
-        assert node.run_ctl("mailbox", "undelete", "user.john").returncode != 0
+        assert node.run_ctl("mailbox", "undelete", "user.john",
+                            "--with-credentials").returncode != 0
         assert node.process.wait() == 86
         del node.env["MURDER_CRASH_AT"]
         source.write_text("john:{PLAIN}%s\n" % (murder.PASSWORD % "john"),

@@ -200,7 +200,7 @@ def the_vacation_reply_leaves_other_rules_alone():
         node.ctl("backup", path)
         node.ctl("user", "remove", JANE)
         node.ctl("mailbox", "purge", "--all")
-        node.ctl("restore", path, "--user", JANE)
+        node.ctl("restore", path, "--user", JANE, "--with-credentials")
         assert replies() == [text]
         node.ctl("vacation", "off", JANE)
         assert not replies()

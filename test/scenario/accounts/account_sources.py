@@ -124,7 +124,8 @@ def a_recreated_name_waits_for_the_administrator():
     assert "--reset-identity" in node.run_ctl("user", "test", user).stdout
     node.ctl("backup", node.folder + "/backup")
     node.ctl("user", "remove", user)
-    node.ctl("restore", node.folder + "/backup", "--user", user)
+    node.ctl("restore", node.folder + "/backup", "--user", user,
+             "--with-credentials")
     assert login(node, user) == HELD
 
     node.ctl("user", "set", user, "--reset-identity")
@@ -272,7 +273,8 @@ def an_alias_does_not_take_the_name_of_a_user_in_a_source():
         node.ctl("alias", "add", "@alias.test", member)
         node.ctl("backup", node.folder + "/aliases")
         node.ctl("user", "remove", member)
-        node.ctl("restore", node.folder + "/aliases", "--user", member)
+        node.ctl("restore", node.folder + "/aliases", "--user", member,
+                 "--with-credentials")
         assert user in node.ctl("user", "show", member)["aliases"]
 
 
@@ -709,7 +711,10 @@ def two_factor_login_bars_a_password_that_a_panel_accepts():
         assert login(node, other, password) == "OK"
 
 
-with dav_client.listening(with_api(source_site.new_node())) as node:
+node = source_site.new_node()
+# Each test has other sources, so a pass would miss the earlier tests' users.
+node.env["MURDER_TUNE"] += ",reconcile_pause_ms=3600000"
+with dav_client.listening(with_api(node)):
     db = source_site.Sqlite(Path(node.folder, "accounts.db"))
     try:
         test.run()

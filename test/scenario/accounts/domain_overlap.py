@@ -56,7 +56,8 @@ def a_backup_has_each_mailbox_once():
             node.ctl("mailbox", "delete", name)
         answer = run(node, "backup", path + "/b")
         node.ctl("mailbox", "delete", "acme.news")
-        run(node, "restore", path + "/b", "--mailbox", "acme.news")
+        run(node, "restore", path + "/b", "--mailbox", "acme.news",
+            "--with-credentials")
         assert answer["messages"] == 3
 
 
@@ -74,7 +75,8 @@ def a_mailbox_of_the_domain_is_restored():
         node.ctl("mailbox", "create", "acme.com!news")
         run(node, "backup", path + "/b")
         node.ctl("mailbox", "delete", "acme.com!news")
-        run(node, "restore", path + "/b", "--mailbox", "acme.com!news")
+        run(node, "restore", path + "/b", "--mailbox", "acme.com!news",
+            "--with-credentials")
         assert "acme.com!news" in names(node)
 
 

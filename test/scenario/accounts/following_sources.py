@@ -265,7 +265,7 @@ def a_restore_and_an_undelete_keep_the_standing():
         reconcile(node)
         node.ctl("backup", node.folder + "/backup")
         node.ctl("user", "remove", "ann")
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         panel.rename("ann", "bob")
         configure(new, panel.settings)
         new.ctl("restore", node.folder + "/backup")
@@ -286,7 +286,7 @@ def another_cluster_restores_no_mail_to_a_namesake():
         assert subjects(new, "ann") == subjects(new, "bob") == []
         assert "--into" in new.run_ctl("restore", backup, "--user",
                                        "ann").stderr
-        new.ctl("restore", backup, "--user", "bob")
+        new.ctl("restore", backup, "--user", "bob", "--with-credentials")
         assert (subjects(new, "ann"), subjects(new, "bob")) == ([], ["bob"])
 
 

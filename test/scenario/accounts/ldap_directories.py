@@ -55,7 +55,7 @@ def many_groups_come_back_with_their_user() -> None:
         node.ctl("user", "rename", "ann", "anne")
         node.ctl("user", "rename", "anne", "ann")
         node.ctl("user", "remove", "ann", "--yes")
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         backup_site.run(node, "backup", folder + "/backup")
         backup_site.run(new, "restore", folder + "/backup")
         assert group_count(new) == 520

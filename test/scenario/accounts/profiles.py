@@ -134,10 +134,10 @@ def they_follow_the_user_through_rename_undelete_and_restore():
             check(other)
             assert other.ctl("alias", "list") == node.ctl("alias", "list")
         node.ctl("user", "remove", "ann")
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         check(node)
         node.ctl("user", "remove", "ann")
-        node.ctl("mailbox", "undelete", "user.ann", "--no-password")
+        node.ctl("mailbox", "undelete", "user.ann")
         node.ctl("restore", path, "--user", "ann")
         assert login(node, "ann", password) == WRONG
         node.ctl("user", "remove", "ann")

@@ -217,7 +217,8 @@ def older_accounts_are_bound_when_the_source_gets_ids():
         for user in users[:2]:
             expect_held(node, panel, user)
         node.ctl("user", "remove", users[2])
-        node.ctl("restore", node.folder + "/backup", "--user", users[2])
+        node.ctl("restore", node.folder + "/backup", "--user", users[2],
+                 "--with-credentials")
         expect_held(node, panel, users[2])
 
 
@@ -340,7 +341,7 @@ def an_undeleted_account_is_bound():
         inbox = f"{panel.domain}!user.jane"
         node.ctl("user", "remove", user)
         configure(node, panel.with_ids)
-        node.ctl("mailbox", "undelete", inbox)
+        node.ctl("mailbox", "undelete", inbox, "--with-credentials")
         expect_held(node, panel, user)
 
 

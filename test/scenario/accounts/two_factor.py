@@ -412,7 +412,7 @@ def it_follows_the_user_and_no_namesake() -> None:
             assert "ann: the recovery" in done.stderr, done
             check(other, 0)
         node.ctl("user", "remove", "ann")
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         check(node, 10)
         node.ctl("user", "remove", "ann")
         node.ctl("restore", *backup, "--user", "ann",

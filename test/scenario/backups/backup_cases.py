@@ -197,13 +197,15 @@ def a_user_and_a_mailbox_are_restored_into_a_live_cluster():
         assert site.everything(node) == before
 
         node.ctl("mailbox", "delete", "shared.news")
-        run(node, "restore", path, "--mailbox", "shared.news")
+        run(node, "restore", path, "--mailbox", "shared.news",
+            "--with-credentials")
         assert site.everything(node) == before
 
         node.ctl("user", "remove", "jane")
         assert "does not exist" in fails(node, "restore", path, "--user",
                                          "jane", "--mailbox", "inbox")
-        result = run(node, "restore", path, "--user", "jane", "--at", first)
+        result = run(node, "restore", path, "--user", "jane", "--at", first,
+                     "--with-credentials")
         after = site.everything(node)
         # Invariant 8: two folders had their name and UIDVALIDITY twice before.
         assert result["new_uidvalidity"] == 2, result

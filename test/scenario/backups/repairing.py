@@ -218,10 +218,12 @@ def rights_that_are_damaged_in_one_copy_come_back_from_another():
         for folder in "packs", "spare":
             (bad / folder / first.name).unlink()
         with murder.Node() as node:
-            node.run_ctl("restore", str(path), "--user", "jane")
+            node.run_ctl("restore", str(path), "--user", "jane",
+                         "--with-credentials")
             assert "stays unfinished" in fails(node, "restore", bad,
-                                               "--user", "john")
-            run(node, "restore", path, "--user", "john")
+                                               "--user", "john",
+                                               "--with-credentials")
+            run(node, "restore", path, "--user", "john", "--with-credentials")
             assert b"john lr" in ok(node.imap("jane").getacl("INBOX"))[0]
 
 

@@ -137,10 +137,10 @@ def a_user_whom_the_cluster_refuses_is_deferred_until_a_merge():
 @test
 def the_restore_of_one_user_keeps_the_others_deferred():
     with saved() as (_, path), murder.Node(settings=FEW) as new:
-        run(new, "restore", path, "--user", "bob")
+        run(new, "restore", path, "--user", "bob", "--with-credentials")
         assert [deliver(new, name) for name in (*USERS, "team")] == [4, 2, 4, 4]
         assert [messages(new, user) for user in USERS] == [None, 2, None]
-        run(new, "restore", path, "--user", "cy")
+        run(new, "restore", path, "--user", "cy", "--with-credentials")
         assert [deliver(new, name) for name in USERS] == [4, 2, 2]
         until(lambda: "forget-restores" in new.run_ctl("status").stdout)
         run(new, "restore", path, "--merge")
@@ -179,6 +179,7 @@ def list_status_and_jmap_count_no_folder_that_is_not_back():
 def a_restore_in_a_living_site_defers_only_those_who_were_away():
     with saved() as (node, path):
         for words in (["--merge"], ["--user", "cy"]):
+            words.append("--with-credentials")
             node.ctl("user", "remove", "cy", "--yes")
             interrupt(node, "restore_message_sent:1", path, *words)
             assert (deliver(node, "bob"), deliver(node, "cy")) == (2, 4)

@@ -132,6 +132,7 @@ def a_removed_user_comes_back_with_all_folders():
         assert answer["undeleted"] == ["user.john", "user.john.Sent"], answer
         assert answer["user_added"] == "john"
         node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")
+        node.ctl("user", "set", "john", "--wake")
         assert [content(node, "INBOX"), content(node, "Sent")] == before
         node.verify()
 

@@ -77,10 +77,11 @@ def belongings(node):
 def bring_back(node, path, way):
     """ann, in one of the two ways. Returns what could not return."""
     if way == "undelete":
-        status, done = node.try_ctl("mailbox", "undelete", ANNS)
+        status, done = node.try_ctl("mailbox", "undelete", ANNS,
+                                    "--with-credentials")
         assert status == done["incomplete"] == bool(done["not_restored"]), done
         return done["not_restored"]
-    job = site.start(node, "restore", path, "--user", ANN)
+    job = site.start(node, "restore", path, "--user", ANN, "--with-credentials")
     losses = json.loads(job.communicate()[0])["not_restored"]
     assert job.returncode == bool(losses), (job.returncode, losses)
     return losses
@@ -111,20 +112,21 @@ def users_who_share_folders_return_in_any_order():
             for user in (ANN, BOB):
                 node.ctl("user", "remove", user)
             for inbox in inboxes:
-                node.ctl("mailbox", "undelete", inbox)
+                node.ctl("mailbox", "undelete", inbox, "--with-credentials")
             assert belongings(node) == before
         node.verify()
 
 
 @test
-def an_undelete_can_leave_out_the_password():
+def an_undelete_returns_the_password_on_request():
     with started("ann") as (node, _):
         node.ctl("user", "set", "ann", "--admin")
-        for options in ((), ("--no-password",)):
+        for options in (("--with-credentials",), ()):
             node.ctl("user", "remove", "ann")
             done = node.ctl("mailbox", "undelete", "user.ann", *options)
-            assert done["account"] == {"enabled": True, "password": not options,
-                                       "administrator": not options}
+            assert done["account"] == {
+                "enabled": True, "dormant": not options,
+                "password": bool(options), "administrator": bool(options)}
 
 
 def take_names(node, path):
@@ -164,7 +166,7 @@ def what_sieve_remembers_is_undeleted():
             'require "duplicate"; if duplicate :uniqueid "a" { discard; }'))
         assert deliver(node, 1, "ann") == [250]
         node.ctl("user", "remove", "ann")
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         assert deliver(node, 2, "ann") == [250]
         assert counts(node, "ann") == [1]
         node.verify()
@@ -177,7 +179,7 @@ def a_denial_reaches_folders_made_while_the_user_was_removed():
         node.ctl("user", "remove", ANN)
         until(lambda: "-" + ANN not in acl(node, BOBS + ".Open"))
         do(node, BOB, "CREATE Open/A/B")
-        node.ctl("mailbox", "undelete", ANNS)
+        node.ctl("mailbox", "undelete", ANNS, "--with-credentials")
         for name in (".Open.A", ".Open.A.B"):
             assert acl(node, BOBS + name).get("-" + ANN) == "r", name
         node.verify()
@@ -220,9 +222,9 @@ def a_restored_denial_waits_for_its_removed_user():
         do(node, BOB, "DELETE Open")
         node.ctl("user", "remove", ANN)
         add_users(node, ANN)
-        run(node, "restore", path, "--user", BOB)
+        run(node, "restore", path, "--user", BOB, "--with-credentials")
         node.ctl("user", "rename", ANN, "anna@example.org")
-        node.ctl("mailbox", "undelete", ANNS)
+        node.ctl("mailbox", "undelete", ANNS, "--with-credentials")
         assert Session(node, ANN).rights("Other Users/bob/Open") == "l"
         node.verify()
 
@@ -264,7 +266,7 @@ def deleted_mail_stays_with_its_owner():
     with started("ann", "bob") as (node, _):
         remove_ann(node)
         borrow_the_name(node)
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         assert Session(node, "ann").count("Hers") == 1
         assert set(acl(node, "user.ann.Hers")) == {"ann", "carl"}
         node.verify()
@@ -277,7 +279,8 @@ def check_restored_acl(node, path):
     node.ctl("user", "rename", "eve", "eva")
     node.ctl("user", "rename", "kim", "eve")
     add_users(node, "bob", "kim")
-    [loss] = run(node, "restore", path, "--user", "ann")["not_restored"]
+    [loss] = run(node, "restore", path, "--user", "ann",
+                 "--with-credentials")["not_restored"]
     assert "rights of Bob" in loss
     assert set(acl(node, "user.ann.Pay")) == {"ann", "eve", "-eva", "anyone"}
     assert "--into" in fails(node, "restore", path, "--user", "bob")
@@ -298,7 +301,8 @@ def a_restore_admits_no_namesake():
     with started("ann") as (node, path):
         share_pay(node, path)
         check_restored_acl(node, path)
-        run(node, "restore", path, "--user", "bob", "--into", "robert")
+        run(node, "restore", path, "--user", "bob", "--into", "robert",
+            "--with-credentials")
         assert Session(node, "robert", PASSWORD % "bob").count() == 1
         assert "robert" in acl(node, "user.ann.Pay")
         run(node, "restore", path, "--user", "bob", "--into", "bob")
@@ -315,8 +319,8 @@ def nor_in_a_restored_cluster():
 
 
 def check_interrupted_restore(node, path):
-    fails(node, "restore", path, "--user", ANN, status=site.CRASHED,
-          MURDER_CRASH_AT="restore_account_added:1")
+    fails(node, "restore", path, "--user", ANN, "--with-credentials",
+          status=site.CRASHED, MURDER_CRASH_AT="restore_account_added:1")
     assert bring_back(node, path, "restore") == []
 
 
@@ -353,7 +357,7 @@ def a_uidl_stays_with_its_message():
         carried = import_uidls(node, path)
         for _ in range(2):
             node.ctl("user", "remove", "ann")
-            node.ctl("mailbox", "undelete", "user.ann")
+            node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
             assert uidls(node.pop3_port, "ann") == carried
         assert "UNSEEN 0" in do(node, "ann", "STATUS INBOX (UNSEEN)")[0]
         assert deliver(node, 9, "ann") == [250]

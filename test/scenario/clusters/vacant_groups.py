@@ -158,7 +158,7 @@ def its_users_are_removed_and_restored_in_place():
             assert "purged" in done.stdout, done
         done = remove(left, lost)
         assert done.returncode == 1 and "is removed, but" in done.stderr, done
-        left.ctl("restore", backup, "--user", "ann")
+        left.ctl("restore", backup, "--user", "ann", "--with-credentials")
         assert numbers(left, "ann", "INBOX") == [0, 1]
         assert numbers(left, "ann", "Old") == [2]
         assert_serves(nodes, number)

@@ -458,13 +458,15 @@ def folder_names_and_ids_lead_into_no_other_domain():
     removed = ROOT.ok("GET", "/deleted-folders?search=" + user)["items"]
     inbox = next(one for one in removed if one["mailbox"].endswith("eve"))
     desk = Api(NODE, new_token(SITE[0], "revive", "--allow", "helpdesk"))
-    for choice in {}, {"no_password": False}:
-        assert desk.send("POST", "/deleted-folders/restore",
-                         {"id": inbox["id"], **choice})[0] == 403
+    assert desk.send("POST", "/deleted-folders/restore",
+                     {"id": inbox["id"], "with_credentials": True})[0] == 403
     back = desk.ok("POST", "/deleted-folders/restore",
                    {"id": inbox["id"], "no_password": True})
     assert (back["user_added"], back["account"]["password"]) == (user, False)
     assert ROOT.ok("GET", "/users/" + user)["messages"] == 2
+    assert A.ok("GET", "/users/" + user)["dormant"]
+    A.ok("PATCH", "/users/" + user, {"wake": True})
+    assert not A.ok("GET", "/users/" + user)["dormant"]
 
 
 @test

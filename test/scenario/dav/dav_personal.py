@@ -369,10 +369,12 @@ def alarms_survive_what_administrators_do():
     with backup_site.directory() as backup:
         backup_site.run(node, "backup", backup)
         jane.delete(path).expect(204)
-        backup_site.run(node, "restore", backup, "--user", "jane")
+        backup_site.run(node, "restore", backup, "--user", "jane",
+                        "--with-credentials")
         assert alarms(path, jane, john, rita) == wanted
         # A whole cluster, and one in which the users have each other's ids.
-        for users, only in (((), ()), (USERS[::-1], ("--user", "jane"))):
+        for users, only in (((), ()), (USERS[::-1], (
+                "--user", "jane", "--with-credentials"))):
             with started(users) as new:
                 backup_site.run(new, "restore", backup, *only)
                 assert alarms(path, *(Client(new, u) for u in USERS)) == wanted

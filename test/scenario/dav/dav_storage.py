@@ -264,7 +264,7 @@ def a_removed_user_comes_back_with_or_without_collections():
         jane = Client(node, "jane")
         etags = fill(jane, jane.calendar, "a")
         node.ctl("user", "remove", "jane")
-        node.ctl("mailbox", "undelete", "user.jane")
+        node.ctl("mailbox", "undelete", "user.jane", "--with-credentials")
         node.ctl("user", "passwd", "jane", stdin=murder.PASSWORD % "jane")
         assert Client(node, "jane").sync(jane.calendar)[0] == etags
 
@@ -303,7 +303,8 @@ def a_backup_brings_collections_back():
             tokens.append(jane.sync(home)[1])
             for restored in (1, 0):
                 assert backup_site.run(old, "restore", path, "--user",
-                                       "jane")["messages"] == restored
+                                       "jane",
+                                       "--with-credentials")["messages"] == restored
             assert jane.sync(home, tokens[1])[0] == {
                 home + "a": etags[home + "a"]}
             assert jane.get(home + "b").etag == edited
@@ -379,7 +380,8 @@ def a_restore_skips_what_has_moved():
 
             jane.delete(work).expect(204)
             done = backup_site.run(node, *restore, "--mailbox",
-                                   "user.jane.#calendars/Work")
+                                   "user.jane.#calendars/Work",
+                                   "--with-credentials")
             assert len(done["not_restored"]) == 1, done
             assert names(jane, work) == ["lost", "plain"]
             assert names(jane, home) == ["other", "plain"]

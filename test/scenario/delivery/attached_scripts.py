@@ -73,7 +73,7 @@ def they_stay_with_the_user():
     assert ran("old@a.test") == []
     NODE.ctl("user", "remove", user)
     NODE.verify()
-    NODE.ctl("mailbox", "undelete", "a.test!user.kim")
+    NODE.ctl("mailbox", "undelete", "a.test!user.kim", "--with-credentials")
     assert ran(user) == ["kim"]
     backup = NODE.folder + "/backup"
     NODE.ctl("backup", backup)
@@ -81,7 +81,7 @@ def they_stay_with_the_user():
     NODE.ctl("restore", backup, "--merge")
     assert ran(user) == []
     NODE.ctl("user", "remove", user)
-    NODE.ctl("restore", backup, "--user", user)
+    NODE.ctl("restore", backup, "--user", user, "--with-credentials")
     assert NODE.ctl_text("sieve", "attached", user, "before") == marks("kim")
     with murder.Node() as new:
         new.ctl("restore", backup)

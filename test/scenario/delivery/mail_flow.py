@@ -106,7 +106,7 @@ def changes_of_accounts_are_reported():
     front.ctl("user", "set", "ann", "--quota", "1G")
     front.ctl("user", "rename", "ann", "anna")
     front.ctl("user", "remove", "anna")
-    front.ctl("mailbox", "undelete", "user.anna")
+    front.ctl("mailbox", "undelete", "user.anna", "--with-credentials")
     assert events("ann", name="panel") == [("user.added",), ("user.changed",)]
     assert events("anna", "old_name", name="panel") == [
         ("user.renamed", "ann"), ("user.removed", None), ("user.added", None)]

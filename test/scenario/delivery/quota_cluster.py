@@ -95,7 +95,7 @@ def a_removed_user_comes_back_with_the_folders_as_they_were():
         fill(imap, "Sent", [1])
         before = uses(imap)
         node.ctl("user", "remove", "jane")
-        node.ctl("mailbox", "undelete", "user.jane")
+        node.ctl("mailbox", "undelete", "user.jane", "--with-credentials")
         node.ctl("user", "passwd", "jane", stdin=murder.PASSWORD % "jane")
         assert uses(node.imap("jane")) == before
         assert usage(node, "jane")["messages"] == 1

@@ -128,7 +128,8 @@ def metadata_follows_its_mailbox_and_is_backed_up():
         jane.ok("DELETE B")
         jane.ok("CREATE B")
         assert entries(jane, "B") == b""
-        backup_site.run(node, "restore", backup, "--user", "jane")
+        backup_site.run(node, "restore", backup, "--user", "jane",
+                        "--with-credentials")
         assert everything(node) == before
         node.verify()
         other.verify()

@@ -161,7 +161,7 @@ def the_setting_gives_the_rule_of_cyrus() -> None:
         jane.ok("DELETE a/b")
         jane.ok("DELETE a")
         node.ctl("restore", node.folder + "/backup", "--user", "jane",
-                 "--mailbox", "a/b")
+                 "--mailbox", "a/b", "--with-credentials")
         assert shared(bob) == ["a/b", "c"]
 
 

@@ -99,7 +99,7 @@ def copies_of_a_message_have_different_uidls():
     ok(imap.expunge())
     assert uidls(node.pop3_port, "tom") == [other, first + ".4"]
     node.ctl("user", "remove", "tom")
-    node.ctl("mailbox", "undelete", "user.tom")
+    node.ctl("mailbox", "undelete", "user.tom", "--with-credentials")
     assert uidls(node.pop3_port, "tom") == [other, first + ".4"]
 
 

@@ -162,7 +162,7 @@ def uidls_and_scripts_outlast_a_restore():
             node.ctl("restore", backup, "--user", "jane")
             assert node.ctl("sieve", "list", "jane") == scripts
             node.ctl("user", "remove", "jane", "--yes")
-            node.ctl("restore", backup, "--user", "jane")
+            node.ctl("restore", backup, "--user", "jane", "--with-credentials")
             assert uidls(node.pop3_port, "jane") == before
             node.ctl("user", "rename", "jane", "joan")
             assert node.ctl("sieve", "list", "joan") == scripts

@@ -105,7 +105,7 @@ def it_survives_rename_undelete_and_restore() -> None:
         node.ctl("mailbox", "delete", "news")
         node.ctl("mailbox", "undelete", "news")
         node.ctl("user", "remove", "team", "--yes")
-        node.ctl("mailbox", "undelete", "user.team")
+        node.ctl("mailbox", "undelete", "user.team", "--with-credentials")
         check(node)
 
 

@@ -117,7 +117,7 @@ def a_token_follows_its_user() -> None:
         node.ctl("user", "remove", "ann")
         assert who(node, None, token) == 401
         node.verify()
-        node.ctl("mailbox", "undelete", "user.ann")
+        node.ctl("mailbox", "undelete", "user.ann", "--with-credentials")
         assert who(node, None, token) == "ann"
         node.ctl("app-password", "remove", "ann", "--all")
         assert who(node, None, token) == 401

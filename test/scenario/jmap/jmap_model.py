@@ -579,7 +579,7 @@ def a_removed_users_index_is_deleted():
             follower = Follower(john)
         node.ctl("user", "remove", "john")
         node.await_log("deleted the unused email index")
-        node.ctl("mailbox", "undelete", "user.john")
+        node.ctl("mailbox", "undelete", "user.john", "--with-credentials")
         node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")
         fill(node, [3])
         with connect(node) as john:

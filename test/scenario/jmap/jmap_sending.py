@@ -168,7 +168,8 @@ def identities_are_in_backups():
     before = kim.call("Identity/get")["list"]
     NODE.ctl("backup", NODE.folder + "/backup")
     NODE.ctl("user", "remove", kim.name, "--yes")
-    NODE.ctl("restore", NODE.folder + "/backup", "--user", kim.name)
+    NODE.ctl("restore", NODE.folder + "/backup", "--user", kim.name,
+             "--with-credentials")
     same(User(NODE, kim.name, False).call("Identity/get")["list"], before)
 
 

@@ -258,7 +258,7 @@ def the_record_survives_undelete_and_restore():
 
         node.ctl("user", "rename", "jane", "joan")
         node.ctl("user", "remove", "joan")
-        node.ctl("mailbox", "undelete", "user.joan")
+        node.ctl("mailbox", "undelete", "user.joan", "--with-credentials")
         node.ctl("backup", path, *key_option(node))
         with murder.Node(login=LEARN) as new:
             new.ctl("restore", path, *key_option(node))

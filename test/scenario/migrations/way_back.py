@@ -138,7 +138,7 @@ def the_copy_here_is_frozen_until_it_is_removed():
         assert len(account.folder(john, site.JANES).messages) == 1
 
         node.ctl("user", "remove", "jane", "--yes")
-        node.ctl("mailbox", "undelete", "user.jane")
+        node.ctl("mailbox", "undelete", "user.jane", "--with-credentials")
         node.ctl("user", "set", "jane", "--local")
         until(lambda: delivery(node) == 250, "jane gets no mail")
         assert len(account.folder(node.imap("jane"), "INBOX").messages) == 2

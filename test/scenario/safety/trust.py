@@ -161,8 +161,8 @@ def a_frontend_manages_only_ordinary_users():
         front.ctl("user", "passwd", "amy", stdin="a new password\n")
         front.ctl("user", "remove", "amy", "--yes")
         master.ctl("user", "remove", "boss", "--yes")
-        front.ctl("mailbox", "undelete", "user.amy")
-        check_refused(front, "mailbox undelete user.boss")
+        front.ctl("mailbox", "undelete", "user.amy", "--with-credentials")
+        check_refused(front, "mailbox undelete user.boss --with-credentials")
         front.ctl("node", "drain")
         front.ctl("node", "undrain")
         assert counts(front, "john") == [1]

@@ -161,6 +161,9 @@ static enum err user_add_look(struct directory_apply *a,
 	if (command->has_profile &&
 	    !level_has(a->counters.feature_level, FEATURE_ADD_WITH_PROFILE))
 		return ERR_SYNTAX;
+	if (command->dormant &&
+	    !level_has(a->counters.feature_level, FEATURE_DORMANT))
+		return ERR_INVALID;
 	if (command->keys.hash.len > 0 && !knows_hashes(a))
 		return ERR_LIMIT; /* as an older release reads it */
 	if (directory_user_find(a->txn, command->name, &user) ||
@@ -189,6 +192,7 @@ static void user_add_write(struct directory_apply *a,
 		.name = command->name,
 		.enabled = command->enabled,
 		.no_login = command->no_login,
+		.dormant = command->dormant,
 		.keys = command->keys,
 		.quota_octets = command->quota_octets,
 		.quota_messages = command->quota_messages,
@@ -282,6 +286,9 @@ static enum err user_set_look(struct directory_apply *a,
 	/* The errors of an older release's decoder. */
 	if (upgrades && !knows_hashes(a))
 		return ERR_INVALID;
+	if ((command->fields & DIRECTORY_USER_DORMANT) != 0 &&
+	    !level_has(a->counters.feature_level, FEATURE_DORMANT))
+		return ERR_INVALID;
 	if (command->keys.hash.len > 0 && !knows_hashes(a))
 		return ERR_LIMIT;
 	if (!directory_take_user(a, command->name, user_r))
@@ -317,6 +324,8 @@ void directory_apply_user_set(struct directory_apply *a)
 		user.enabled = command.enabled;
 	if ((command.fields & DIRECTORY_USER_NO_LOGIN) != 0)
 		user.no_login = command.no_login;
+	if ((command.fields & DIRECTORY_USER_DORMANT) != 0)
+		user.dormant = command.dormant;
 	if ((command.fields & DIRECTORY_USER_QUOTA) != 0) {
 		user.quota_octets = command.quota_octets;
 		user.quota_messages = command.quota_messages;

@@ -342,7 +342,9 @@ static enum err set_standing(struct directory_apply *a,
 	enum err err = ERR_NONE;
 
 	(void)profile_find(a->txn, user->id, &profile);
-	if (!level_has(a->counters.feature_level, FEATURE_STANDINGS))
+	if (!level_has(a->counters.feature_level, FEATURE_STANDINGS) ||
+	    (edit->standing.has_left &&
+	     !level_has(a->counters.feature_level, FEATURE_DORMANT)))
 		err = ERR_CANNOT;
 	else if (edit->sets_identity)
 		err = set_profile(a, &bind);

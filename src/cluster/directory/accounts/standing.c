@@ -33,6 +33,7 @@ void standing_fields(struct codec *codec, struct standing *standing)
 	codec_bool(codec, &standing->is_listed);
 	codec_var64(codec, &standing->since_s);
 	codec_bytes(codec, &standing->successor, NAMES_USER_MAX);
+	codec_added_flag(codec, &standing->has_left);
 	standing->peers = (enum standing_peers)peers;
 	standing->state = (enum standing_state)state;
 }
@@ -56,6 +57,7 @@ bool standing_is_same(const struct standing *a, const struct standing *b)
 	       a->peers == b->peers && a->state == b->state &&
 	       a->was_shown == b->was_shown && a->is_listed == b->is_listed &&
 	       a->hides_shares == b->hides_shares && a->since_s == b->since_s &&
+	       a->has_left == b->has_left &&
 	       slice_eq(a->successor, b->successor);
 }
 
@@ -187,8 +189,13 @@ void standing_put(struct directory_apply *a, const struct directory_user *user,
 {
 	struct store_key key = directory_number_key(user->id);
 	struct store_key keys[INDEXES];
+	struct standing old;
 	struct codec codec;
 
+	(void)standing_find(a->txn, user->id, &old);
+	/* The user's sessions check their login again. */
+	if (standing_has_left(&standing) && !standing_has_left(&old))
+		directory_event(a, DIRECTORY_EVENT_USER, user->id, user->name);
 	if (standing_drop(a->txn, user->id) != standing.hides_shares)
 		tell_readers(a);
 	undo_note_name(a, user->id, user->name);
@@ -223,17 +230,19 @@ void standing_return(struct directory_apply *a,
 void standing_follow(struct directory_apply *a,
 		     const struct directory_user *renamed)
 {
+	struct standing standing = { .state = STANDING_PRESENT };
 	struct standing old;
 
-	if (standing_find(a->txn, renamed->id, &old))
-		standing_put(a, renamed,
-			     (struct standing){
-				     .identity = old.identity,
-				     .stamp = old.stamp,
-				     .peers = old.peers,
-				     .was_shown = slice_eq(old.successor,
-							   renamed->name),
-			     });
+	if (!standing_find(a->txn, renamed->id, &old))
+		return;
+	standing.identity = old.identity;
+	standing.stamp = old.stamp;
+	standing.peers = old.peers;
+	standing.was_shown = slice_eq(old.successor, renamed->name);
+	standing.has_left =
+		!standing.was_shown && standing_has_left(&old) &&
+		level_has(a->counters.feature_level, FEATURE_DORMANT);
+	standing_put(a, renamed, standing);
 }
 
 uint64_t standing_verify(struct store_txn *txn,

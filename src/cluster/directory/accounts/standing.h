@@ -15,7 +15,7 @@ struct findings;
 enum standing_state {
 	STANDING_PRESENT,
 	STANDING_GONE,     /* no source has the name */
-	STANDING_REPLACED, /* the name has another id */
+	STANDING_REPLACED, /* the name may be another person's */
 	STANDING_RENAMED,  /* perhaps to `successor` */
 };
 
@@ -36,7 +36,20 @@ struct standing {
 	bool is_listed;    /* it is gone, but only inactive */
 	uint64_t since_s;  /* of the state and `is_listed`; 0: unknown */
 	struct slice successor; /* also just before a rename is followed */
+	/*
+	 * From FEATURE_DORMANT: the source has lost the account's user. Unlike
+	 * the state, it outlasts a rename, and holds for an account that is
+	 * kept.
+	 */
+	bool has_left;
 };
+
+/* Then the account is dormant, until the same person is back. */
+static inline bool standing_has_left(const struct standing *standing)
+{
+	return standing->has_left ||
+	       (standing->state != STANDING_PRESENT && standing->was_shown);
+}
 
 /* False: there is no row, and it reads as zeroes. */
 bool standing_find(struct store_txn *txn, uint64_t user_id,
@@ -82,7 +95,7 @@ void standing_reset(struct directory_apply *a,
 void standing_return(struct directory_apply *a,
 		     const struct directory_user *user);
 
-/* After a rename, the account is present. Only its successor was shown. */
+/* After a rename it is present. Only its successor was shown, and is back. */
 void standing_follow(struct directory_apply *a,
 		     const struct directory_user *renamed);
 

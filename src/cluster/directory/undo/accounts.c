@@ -292,6 +292,8 @@ static void undelete_write(struct directory_apply *a,
 							    1 };
 		account.admin = account.proxy = false;
 		account.learned = 0;
+		user.dormant =
+			level_has(a->counters.feature_level, FEATURE_DORMANT);
 		credentials_drop(a->txn, user.id);
 	}
 	directory_account_row_put(a->txn, a->scratch, &account);

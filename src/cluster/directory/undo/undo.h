@@ -133,7 +133,11 @@ bool undo_loss_next(struct slice *payload, struct buf *out);
  */
 struct directory_user_undelete {
 	uint64_t intent;
-	bool no_password; /* nor rights as an administrator, proxy or server */
+	/*
+	 * Nor rights as an administrator, proxy or server. From FEATURE_DORMANT
+	 * on, the account is then dormant.
+	 */
+	bool no_password;
 	bool in_steps;
 };
 

@@ -127,6 +127,20 @@ void restore_note_plan(struct restore *restore, json_t *item)
 	json_decref(item);
 }
 
+/* A merge may also be the restore of a lost site, or complete one. */
+static bool restores_site(const struct restore *restore)
+{
+	return restore->everybody && restore_is_foreign(restore) &&
+	       (!json_object_get(restore->info, "origin") ||
+		field_is(restore->site, "lacks", "mail"));
+}
+
+bool restore_is_only_data(const struct restore *restore)
+{
+	return !restore->whole && !restore->with_credentials &&
+	       (restore->was_removed || !restores_site(restore));
+}
+
 /* Takes over the records. */
 static enum err send_records(struct restore *restore, json_t *records,
 			     bool overwrite)
@@ -144,6 +158,7 @@ static enum err send_records(struct restore *restore, json_t *records,
 		field_set_number(args, "time_ms", time_ms);
 	if (restore->with_credentials)
 		json_object_set_new(args, "with_credentials", json_true());
+	field_mark(args, "only_data", restore_is_only_data(restore));
 	err = request(restore->ctl, "restore.records", args, &result);
 	losses = json_object_get(result, "not_restored");
 	FIELD_EACH_KEY (losses, it)
@@ -274,6 +289,7 @@ static enum err restore_trees(struct restore *restore,
 			err = restore_account(restore, tree,
 					      choice->mailbox || restore->to);
 		restore_twins_forget(restore);
+		restore->was_removed = false;
 		json_decref(tree);
 		if (choice_is_partial(choice)
 			    ? err

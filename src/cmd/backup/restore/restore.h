@@ -37,6 +37,7 @@ struct restore {
 	bool takes_over;
 	bool has_watched; /* for snapshots of the old site */
 	bool with_credentials;
+	bool was_removed;    /* here: the user whose tree is being restored */
 	bool shares_partial; /* `shares` lacks a damaged tree */
 	bool lacks_records;  /* a damaged tree or list was skipped */
 	bool rights_damaged; /* of the user who is being added */
@@ -62,6 +63,9 @@ struct restore {
 	uint64_t refused;    /* users, mailboxes and other records */
 	uint64_t renewed;    /* mailboxes that got a new UIDVALIDITY */
 };
+
+/* Do passwords, rights and memberships stay out (the daemon's records.h)? */
+bool restore_is_only_data(const struct restore *restore);
 
 /* Sends records to the daemon; its records.h explains `overwrite`. */
 must_use enum err restore_records(struct restore *restore,

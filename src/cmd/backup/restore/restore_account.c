@@ -1,7 +1,7 @@
 /*
  * Restores a user's account: its records, and what it has in the mailboxes of
  * others. An account that exists stays as it is, unless a restore that added it
- * was interrupted.
+ * was interrupted, or has left it dormant and this one returns access.
  */
 #include "base/fault.h"
 #include "cmd/backup/restore/restore.h"
@@ -18,6 +18,7 @@ enum err restore_follow_user(struct restore *restore, json_t *tree, bool first)
 				     &person);
 	if (err || !person)
 		return err;
+	restore->was_removed = field_flag(person, "removed");
 	if (field_flag(person, "taken")) {
 		if (first)
 			(void)tell("%s was removed after the snapshot, and "
@@ -271,8 +272,14 @@ static enum err add_account(struct restore *restore, const json_t *tree)
 	else if (!err)
 		err = restore_setting(restore, buf_cstr(&mark), "");
 	buf_fini(&mark);
-	if (!err && !restore->dry &&
-	    (field_flag(account, "admin") || field_flag(account, "proxy")))
+	if (err || restore->dry)
+		return err;
+	if (restore_is_only_data(restore))
+		(void)tell("%s is dormant, without passwords and administrator "
+			   "rights; see `murderctl user set --wake`, or repeat "
+			   "the command with --with-credentials",
+			   user);
+	else if (field_flag(account, "admin") || field_flag(account, "proxy"))
 		(void)tell("%s is an administrator or proxy again, with the "
 			   "password of the snapshot",
 			   user);
@@ -299,7 +306,9 @@ enum err restore_account(struct restore *restore, const json_t *tree,
 		return ERR_NOTFOUND;
 	}
 	field_set_number(json_array_get(records, 0), "id", id);
-	if (exists && !restore->whole && !field_flag(person, "unfinished"))
+	if (exists && !restore->whole && !field_flag(person, "unfinished") &&
+	    !(field_flag(person, "dormant") && !restore_is_only_data(restore) &&
+	      !restore->into))
 		return complete_account(restore, tree);
 	progress_add(&restore->progress, 0, user);
 	/* Only that tells the cluster who an account of its set-up is. */

@@ -54,6 +54,7 @@ enum detour {
 	DETOUR_NONE,
 	DETOUR_KEPT_ADDRESS,
 	DETOUR_SAME_ID,
+	DETOUR_RETURN,
 	DETOUR_SLOW_WORK,
 };
 
@@ -70,6 +71,7 @@ struct update {
 	size_t released; /* users whose names were tried as kept addresses */
 	size_t followed; /* users whose ids were compared with other accounts'
 			  */
+	size_t judged;   /* users who were compared with one who had left */
 	const char **stale_r;
 	unsigned group_commands;
 	bool is_on_worker;
@@ -342,6 +344,21 @@ static bool meets_same_id(struct update *update, struct store_txn *txn)
 	return true;
 }
 
+/* True once for a user whose account's user had left. */
+static bool meets_return(struct update *update, struct store_txn *txn)
+{
+	size_t user = update->position / CHANGE_COUNT;
+	const struct external_user *shown = &update->users[user];
+
+	if (update->position % CHANGE_COUNT != CHANGE_IDENTITY ||
+	    update->judged > user ||
+	    !login_follower_holds(node_of(update), txn, shown) ||
+	    login_identity_differs(node_of(update), txn, shown))
+		return false;
+	update->judged = user + 1;
+	return true;
+}
+
 /* The later changes of a single user need no loop either. */
 static bool needs_worker(const struct update *update)
 {
@@ -356,6 +373,8 @@ static enum detour find_detour(struct update *update, struct store_txn *txn)
 		return DETOUR_KEPT_ADDRESS;
 	if (meets_same_id(update, txn))
 		return DETOUR_SAME_ID;
+	if (meets_return(update, txn))
+		return DETOUR_RETURN;
 	return needs_worker(update) ? DETOUR_SLOW_WORK : DETOUR_NONE;
 }
 
@@ -402,6 +421,9 @@ static struct flow_next plan(struct flow *flow)
 	if (update->detour == DETOUR_SAME_ID)
 		return login_follower_await(
 			flow, &update->users[update->followed - 1], FOLLOWED);
+	if (update->detour == DETOUR_RETURN)
+		return login_follower_judge(
+			flow, &update->users[update->judged - 1], RELEASED);
 	update->is_on_worker = true;
 	return flow_on_worker(flow, update->users->identity, find_change_work,
 			      PROPOSE);
@@ -417,7 +439,7 @@ static struct flow_next propose(struct flow *flow)
 	return flow_propose(flow, 0, update->kind, ERR_NONE, REPORT);
 }
 
-/* If the alias has stayed, plan_create refuses. */
+/* If the alias has stayed, plan_create refuses. A dormant account stays so. */
 static struct flow_next released(struct flow *flow)
 {
 	return flow_go(flow, PLAN);
@@ -463,8 +485,8 @@ static const struct flow_step steps[] = {
 	[PLAN] = { "find the next change", plan,
 		   THEN(RELEASED, FOLLOWED, PROPOSE) },
 	[PROPOSE] = { "make the next change", propose, THEN(CONFIRM, REPORT) },
-	[RELEASED] = { "go on after a kept address", released, THEN(PLAN),
-		       TAKES_ERRORS },
+	[RELEASED] = { "go on after a kept address or a return", released,
+		       THEN(PLAN), TAKES_ERRORS },
 	[FOLLOWED] = { "go on after a possible rename", followed, THEN(PLAN),
 		       TAKES_ERRORS },
 	[CONFIRM] = { "check the majority", confirm, THEN(PLAN), TAKES_ERRORS },

@@ -20,6 +20,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_actor.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/core/conn/dialog.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/core/conn/password_cache.h"
@@ -666,6 +667,8 @@ static struct flow_next update(struct flow *flow)
 		return login_external_provide(&check->external, RELOAD);
 	if (!check->known && check->foreign.route.way == LOGIN_WAY_LOCAL)
 		return unavailable(check, "the account cannot be created now");
+	if (check->awaits_follower)
+		return unavailable(check, LOGIN_FOLLOWER_UNJUDGED);
 	if (check->lacks_identity && !check->external_identity.asked)
 		return login_external_ask(&check->external_identity,
 					  buf_slice(&check->actor), SLICE_NONE,

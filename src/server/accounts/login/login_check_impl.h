@@ -72,6 +72,7 @@ struct check {
 	struct login_external external_identity;
 	bool lacks_identity;
 	bool target_is_bound; /* so its id is looked up too */
+	bool awaits_follower; /* login_follower_must_judge */
 
 	/* move_guard.h: before the password is checked, or after it */
 	bool awaits_backend;

@@ -10,6 +10,7 @@
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_actor.h"
 #include "server/accounts/login/login_check_impl.h"
+#include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/accounts/login/login_profile.h"
@@ -351,7 +352,10 @@ static void check_page_source(struct check *check)
 
 static void load_source_rules(struct check *check, struct store_txn *txn)
 {
+	const struct external_answer *answer = &check->external.ask.answer;
+
 	check->lacks_identity = check->target_is_bound = false;
+	check->awaits_follower = false;
 	check->external_target.is_judged = false;
 	if (!check->known)
 		return;
@@ -363,6 +367,9 @@ static void load_source_rules(struct check *check, struct store_txn *txn)
 		return;
 	if (login_protocol(check->request.login) == PROTOCOL_ACCOUNT)
 		check_page_source(check);
+	check->awaits_follower =
+		answer->count == 1 &&
+		login_follower_must_judge(node_of(check), txn, answer->users);
 	check_identity(check, txn);
 }
 

@@ -3,6 +3,7 @@
  */
 #include "server/accounts/login/login_explain.h"
 
+#include "cluster/access/actor.h"
 #include "cluster/access/group_sync.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/people.h"
@@ -46,6 +47,9 @@ static enum err check_account(struct login_explanation *e,
 		return note(
 			e, ERR_DISABLED,
 			"cluster: this account has --no-login: ", user->name);
+	if (account_is_dormant(txn, user))
+		return note(e, ERR_DISABLED,
+			    "cluster: this account is dormant: ", user->name);
 	if (directory_has_own_password(txn, user))
 		return note(e, ERR_NONE,
 			    "cluster: only its own password opens the account ",

@@ -72,9 +72,41 @@ void login_follower_notice(const struct node *node, struct store_txn *txn,
 				      : standing.state != STANDING_PRESENT ||
 						!standing.was_shown;
 	else
-		is_outdated = login_identity_bound(node, txn, row.name) != 0;
+		is_outdated = true;
 	if (is_outdated && login_is_judged_by_source(node, txn, &row))
 		login_follower_check(node, row.name);
+}
+
+/* Of the user's account, if a source judges it and its user had left. */
+static bool find_left(const struct node *node, struct store_txn *txn,
+		      const struct external_user *user,
+		      struct standing *standing_r)
+{
+	struct directory_user row;
+
+	return login_find_user(node, txn, user->name, &row) &&
+	       standing_find(txn, row.id, standing_r) &&
+	       standing_has_left(standing_r) &&
+	       login_is_judged_by_source(node, txn, &row);
+}
+
+bool login_follower_must_judge(const struct node *node, struct store_txn *txn,
+			       const struct external_user *user)
+{
+	struct standing standing;
+
+	return find_left(node, txn, user, &standing) &&
+	       standing.state != STANDING_REPLACED &&
+	       !login_identity_differs(node, txn, user);
+}
+
+bool login_follower_holds(const struct node *node, struct store_txn *txn,
+			  const struct external_user *user)
+{
+	struct standing standing;
+
+	return login_identity_differs(node, txn, user) ||
+	       find_left(node, txn, user, &standing);
 }
 
 bool login_follower_is_needed(const struct node *node, struct store_txn *txn,
@@ -101,6 +133,22 @@ static void follow(struct task *task)
 	struct request *request = container_of(task, struct request, task);
 
 	request->port->follow(request->port, request->user, followed, request);
+}
+
+static void judge(struct task *task)
+{
+	struct request *request = container_of(task, struct request, task);
+
+	request->port->judge(request->port, buf_slice(&request->name), followed,
+			     request);
+}
+
+struct flow_next login_follower_judge(struct flow *flow,
+				      const struct external_user *user,
+				      unsigned next)
+{
+	post(flow->node, user->name, NULL, flow, judge);
+	return flow_wait(next);
 }
 
 struct flow_next login_follower_await(struct flow *flow,

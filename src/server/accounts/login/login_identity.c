@@ -137,10 +137,16 @@ bool login_identity_plan(const struct node *node, struct store_txn *txn,
 	struct directory_profile_edit edit = { .action = PROFILE_BIND,
 					       .identity = user->identity };
 	struct directory_user row;
+	struct standing standing;
 
 	if (!login_identity_binds(node, user) ||
 	    !find_account(node, txn, user->name, &row) ||
 	    identity_of(txn, row.id) != 0)
+		return false;
+	/* This id may be that of the name's next holder. */
+	if (user->identity != LOGIN_IDENTITY_NOBODY &&
+	    standing_find(txn, row.id, &standing) &&
+	    standing_has_left(&standing))
 		return false;
 	edit.owner = (struct script_owner){ row.name, row.id };
 	if (user->identity != LOGIN_IDENTITY_NOBODY) {

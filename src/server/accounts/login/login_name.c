@@ -25,7 +25,9 @@ static const struct external_question questions[] = {
 	  .origin = { .service = "imap", .secured = "TLS" },
 	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
 	  .by_proxy = true },
-	{ .names[0].match = EXTERNAL_NAME, .skips = ~(unsigned)EXTERNAL_PAM },
+	{ .names[0].match = EXTERNAL_NAME,
+	  .skips = ~(unsigned)EXTERNAL_PAM,
+	  .wants_identity = true },
 	{ .names[0].match = EXTERNAL_ACCOUNT,
 	  .origin = { .service = "smtp", .secured = "secured" },
 	  .skips = EXTERNAL_LDAP | EXTERNAL_PAM,
@@ -98,7 +100,10 @@ static uint32_t stamp_of(const struct external_answer *answer)
 	struct buf text = { 0 };
 	uint32_t stamp;
 
-	if (answer->password_version.len < HASH_MIN)
+	/* Without an id it proves no rename, and {PLAIN} may be short. */
+	if (answer->password_version.len < HASH_MIN &&
+	    (answer->account_id.len > 0 ||
+	     !slice_has_prefix(answer->password_version, SLICE_LIT("{"))))
 		return 0;
 	buf_add_slice(&text, answer->account_id);
 	buf_add_slice(&text, answer->password_version);
@@ -128,7 +133,7 @@ static bool lacks_stamp(const struct search *search)
 	const struct login_name_found *found = search->found_r;
 
 	return search->wants_stamp && search->asked <= LOGIN_QUESTION &&
-	       found->user.identity != 0 && !found->has_unique_id;
+	       !found->has_unique_id;
 }
 
 /* A user who cannot log in to IMAP has none. */

@@ -39,7 +39,7 @@ must_use struct flow_next login_name_await_any(struct flow *flow,
 					       unsigned next);
 
 /*
- * The same, but a user who may only send needs `any`. For an id that may not be
+ * The same, but a user who may only send needs `any`. Without an id that is
  * unique, it asks for the stamp.
  */
 must_use struct flow_next

@@ -14,13 +14,17 @@
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_route.h"
 
+bool login_owner_can_be_asked(const struct settings *settings)
+{
+	return login_external_finds_users(settings) || settings->pam.service;
+}
+
 bool login_is_judged_by_source(const struct node *node, struct store_txn *txn,
 			       const struct directory_user *user)
 {
 	struct directory_backend backend;
 
-	return (login_external_finds_users(node->settings) ||
-		node->settings->pam.service) &&
+	return login_owner_can_be_asked(node->settings) &&
 	       !login_has_password(node, txn, user) &&
 	       directory_user_home(txn, user->name, &backend) ==
 		       DIRECTORY_HOME_LOCAL;

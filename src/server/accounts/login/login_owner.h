@@ -18,6 +18,11 @@ struct login_owner {
 	uint64_t identity;
 };
 
+struct settings;
+
+/* Does any source find its users without their passwords? */
+bool login_owner_can_be_asked(const struct settings *settings);
+
 /* Does an account source decide whether this user may log in? */
 bool login_is_judged_by_source(const struct node *node, struct store_txn *txn,
 			       const struct directory_user *user);

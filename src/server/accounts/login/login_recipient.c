@@ -274,7 +274,7 @@ static bool is_for_new_owner(struct lookup *lookup, struct store_txn *txn)
 	if (answer->err || answer->is_group || answer->count != 1)
 		return false;
 	login_follower_notice(node_of(lookup), txn, answer->users);
-	if (!login_identity_differs(node_of(lookup), txn, answer->users))
+	if (!login_follower_holds(node_of(lookup), txn, answer->users))
 		return false;
 	note(lookup, LOGIN_IDENTITY_CHANGED, SLICE_NONE);
 	lookup->is_stuck = true;

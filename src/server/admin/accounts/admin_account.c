@@ -13,6 +13,7 @@
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_profile.h"
+#include "server/admin/accounts/admin_wake.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -83,9 +84,18 @@ static void bind_changed(struct admin_call *call)
 		admin_done(call);
 }
 
+static void profile_is_set(struct admin_call *call)
+{
+	if (admin_is(call, "wake", "yes") ||
+	    admin_is(call, "reset_identity", "yes"))
+		admin_wake_standing(call, bind_changed);
+	else
+		bind_changed(call);
+}
+
 static void done(struct admin_call *call)
 {
-	admin_profile_set(call, "user set", bind_changed);
+	admin_profile_set(call, "user set", profile_is_set);
 }
 
 static void forget_switch(struct admin_call *call)
@@ -226,6 +236,10 @@ static bool changes_state(const struct admin_call *call)
 /* --no-login keeps the account of a user who is gone. */
 static void state_is_set(struct admin_call *call)
 {
+	if (admin_is(call, "wake", "yes")) {
+		admin_wake_user(call, set_account);
+		return;
+	}
 	login_follower_check(call->node, admin_name(call));
 	set_account(call);
 }
@@ -259,6 +273,8 @@ static void set_all_but_quota(struct admin_call *call)
 			   "user, that replaces these limits");
 	if (changes_state(call))
 		admin_user_name_find(call, set_enabled);
+	else if (admin_is(call, "wake", "yes"))
+		admin_user_name_find(call, state_is_set);
 	else
 		set_account(call);
 }
@@ -293,13 +309,13 @@ void admin_user_set(struct admin_call *call)
 	else if (admin_quota_is_given(call))
 		admin_quota_set(call, set_all_but_quota);
 	else if (changes_state(call) || changes_account(call) ||
-		 admin_profile_is_given(call))
+		 admin_profile_is_given(call) || admin_is(call, "wake", "yes"))
 		set_all_but_quota(call);
 	else
 		admin_fail(call, ERR_INVALID,
 			   "nothing to change: give --disable, --enable, "
 			   "--login, --no-login, --full-name, --protocols, "
-			   "--reset-identity, "
+			   "--reset-identity, --wake, "
 			   "--quota, --quota-messages, --backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

@@ -4,6 +4,7 @@
  * A password becomes SCRAM keys on a worker, then a command of the directory;
  * it is wiped with the request.
  */
+#include "cluster/access/actor.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/quota.h"
 #include "cluster/directory/accounts/roster.h"
@@ -382,6 +383,7 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 		field_set(item, "backend", account.backend);
 	field_mark(item, "proxy", account.proxy);
 	field_mark(item, "admin", account.admin);
+	field_mark(item, "dormant", account_is_dormant(txn, user));
 	standings_add_user(item, txn, user->id);
 	return item;
 }

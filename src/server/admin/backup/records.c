@@ -40,6 +40,17 @@ void record_note_loss(struct record_step *step, struct slice subject,
 	buf_fini(&text);
 }
 
+void record_note_withheld(struct record_step *step, struct slice subject,
+			  const char *what)
+{
+	field_set(step->losses,
+		  arena_printf(step->arena,
+			       "%.*s: %s, which may have been withdrawn; see "
+			       "--with-credentials",
+			       SLICE_FMT(subject), what),
+		  json_true());
+}
+
 bool record_restores_credential(struct record_step *step, struct slice subject,
 				const char *what)
 {

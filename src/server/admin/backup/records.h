@@ -40,6 +40,12 @@ struct record_step {
 	/* Change what exists. A plan sets it when it creates the object. */
 	bool overwrite;
 	bool with_credentials;
+	/*
+	 * No password, right or membership returns, as it may have been
+	 * withdrawn since. A user who is added is dormant.
+	 */
+	bool only_data;
+	bool has_dormant; /* FEATURE_DORMANT */
 	struct slice default_domain;
 
 	/* The next command */
@@ -90,6 +96,10 @@ record_plan record_plan_rights;
 /* Reports what a user or mailbox, the `subject`, does not get back. */
 void record_note_loss(struct record_step *step, struct slice subject,
 		      enum undo_loss loss, struct slice name);
+
+/* Reports `what` of `subject` as left out, for `only_data`. */
+void record_note_withheld(struct record_step *step, struct slice subject,
+			  const char *what);
 
 /*
  * Whether a missing API token or application password returns. A snapshot

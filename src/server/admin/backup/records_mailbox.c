@@ -104,6 +104,37 @@ static struct slice wanted_acl(struct record_step *step)
 	return acl;
 }
 
+/* Of `acl`, what gives no other user more than the mailbox does now. */
+static struct slice narrowed_acl(struct record_step *step, struct slice acl,
+				 const struct directory_mailbox *now)
+{
+	struct slice present = now->acl;
+	struct buf kept = { 0 };
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry)) {
+		uint32_t withheld = entry.rights & ~rights_in(now->acl, &entry);
+
+		if (withheld != 0 && !entry.negative &&
+		    !names_is_owner(now->name, entry.identifier) &&
+		    !slice_eq(entry.identifier, SLICE_LIT("owner"))) {
+			entry.rights &= ~withheld;
+			record_note_withheld(
+				step, now->name,
+				arena_printf(step->arena, "the rights of %.*s",
+					     SLICE_FMT(entry.identifier)));
+		}
+		if (entry.rights != 0)
+			acl_add_entry(&entry, &kept);
+	}
+	while (acl_next(&present, &entry))
+		if (entry.negative)
+			acl_add_entry(&entry, &kept);
+	acl = arena_slice(step->arena, buf_slice(&kept));
+	buf_fini(&kept);
+	return acl;
+}
+
 /* murderctl lists the "denials" of users who are gone. */
 static enum err plan_denials(struct record_step *step, uint64_t mailbox)
 {
@@ -147,6 +178,8 @@ enum err record_plan_mailbox(struct record_step *step)
 	/* A "bare" record has only a name. */
 	if (!step->overwrite || field_flag(step->record, "bare"))
 		return ERR_END;
+	if (step->only_data)
+		acl = narrowed_acl(step, acl, &now);
 	set.id = now.id;
 	if (find_difference(now.acl, now.acl, acl, &set.entry) ||
 	    find_difference(acl, now.acl, acl, &set.entry))

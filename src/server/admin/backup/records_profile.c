@@ -8,17 +8,15 @@
 #include "server/admin/backup/records.h"
 
 /* The rest is found again by the next comparison with the source. */
-static void add_standing(json_t *record, struct store_txn *txn,
-			 uint64_t user_id)
+static void add_standing(json_t *record, const struct standing *standing)
 {
-	struct standing standing;
-
-	if (!standing_find(txn, user_id, &standing) || !standing.was_shown)
+	field_mark(record, "left", standing_has_left(standing));
+	if (!standing->was_shown)
 		return;
 	field_set_number(record, "shown", 1);
 	field_set_number(record, "shared_id",
-			 standing.peers == STANDING_ID_IS_SHARED);
-	field_set_number(record, "hides_shares", standing.hides_shares);
+			 standing->peers == STANDING_ID_IS_SHARED);
+	field_set_number(record, "hides_shares", standing->hides_shares);
 }
 
 static void set_hex(json_t *record, const char *key, struct slice bytes)
@@ -47,17 +45,20 @@ void records_of_profile(struct store_txn *txn,
 			const struct directory_user *user, json_t *records)
 {
 	struct directory_walk walk;
+	struct standing standing;
 	struct profile profile;
 	struct credential row;
 	json_t *record;
 
 	add_two_factor(txn, user, records);
-	if (profile_find(txn, user->id, &profile)) {
+	(void)standing_find(txn, user->id, &standing);
+	if (profile_find(txn, user->id, &profile) ||
+	    standing_has_left(&standing)) {
 		record = record_add(records, "profile", user->name);
 		field_set_text(record, "full_name", profile.full_name);
 		field_set_number(record, "disabled", profile.disabled);
 		field_set_number(record, "identity", profile.identity);
-		add_standing(record, txn, user->id);
+		add_standing(record, &standing);
 	}
 	credential_walk(&walk, txn, user->id);
 	while (credential_next(&walk, &row)) {
@@ -85,6 +86,7 @@ static enum err plan_standing(struct record_step *step,
 {
 	const json_t *record = step->record;
 	bool hides = field_number(record, "hides_shares") != 0;
+	bool left = field_flag(record, "left");
 	const struct directory_profile_edit edit = {
 		.owner = owner,
 		.action = PROFILE_STANDING,
@@ -94,14 +96,16 @@ static enum err plan_standing(struct record_step *step,
 					 ? STANDING_ID_IS_SHARED
 					 : STANDING_PEERS_UNKNOWN,
 			.state = hides ? STANDING_GONE : STANDING_PRESENT,
-			.was_shown = true,
+			.was_shown = field_number(record, "shown") != 0,
 			.hides_shares = hides,
+			.has_left = left && step->has_dormant,
 		},
 	};
 	struct standing now;
 
 	(void)standing_find(step->txn, owner.id, &now);
-	if (!field_number(record, "shown") || now.was_shown ||
+	if ((!edit.standing.was_shown && !edit.standing.has_left) ||
+	    now.was_shown || now.has_left ||
 	    identity != field_number(record, "identity"))
 		return ERR_END;
 	return propose(step, &edit);

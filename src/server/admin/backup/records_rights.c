@@ -87,6 +87,13 @@ enum err record_plan_rights(struct record_step *step)
 					 name);
 		return ERR_END;
 	}
+	if (step->only_data && !set.entry.negative) {
+		record_note_withheld(step, user.name,
+				     arena_printf(step->arena,
+						  "the rights in %.*s",
+						  SLICE_FMT(name)));
+		return ERR_END;
+	}
 	set.id = mailbox.id;
 	(void)rights_of_text(record_text(step, "rights"), &set.entry.rights);
 	return RECORD_PROPOSE(step, SET_ACL, set_acl, &set);

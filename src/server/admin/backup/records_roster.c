@@ -5,6 +5,28 @@
 #include "cluster/directory/accounts/alias_link.h"
 #include "server/admin/backup/records.h"
 
+/* ERR_END: the entry does not return, which is a loss of `subject`. */
+static enum err plan_entry(struct record_step *step,
+			   const struct roster_entry *entry,
+			   struct slice subject)
+{
+	const struct directory_roster_rejoin rejoin = { *entry };
+	enum undo_loss loss =
+		undo_membership_check(step->txn, entry, step->source.since);
+
+	if (loss)
+		record_note_loss(step, subject, loss, entry->name);
+	else if (!step->only_data)
+		return RECORD_PROPOSE(step, ROSTER_REJOIN, roster_rejoin,
+				      &rejoin);
+	else if (entry->sources & ROSTER_BY_HAND) /* else the source knows */
+		record_note_withheld(step, subject,
+				     arena_printf(step->arena, "the %s %.*s",
+						  roster_kind_name(entry->kind),
+						  SLICE_FMT(entry->name)));
+	return ERR_END;
+}
+
 /* ---- domains ---- */
 
 void records_of_domains(struct store_txn *txn, json_t *records)
@@ -47,22 +69,14 @@ enum err record_plan_alias_link(struct record_step *step)
 	struct slice to = record_text(step, "to");
 	const char *member = arena_printf(step->arena, "%c%.*s",
 					  ALIAS_LINK_MARK, SLICE_FMT(to));
-	const struct directory_roster_rejoin rejoin = {
-		{ ROSTER_ALIAS, record_text(step, "name"), slice_str(member),
-		  ROSTER_BY_HAND }
-	};
-	const struct roster_entry *entry = &rejoin.entry;
-	enum undo_loss loss;
+	const struct roster_entry entry = { ROSTER_ALIAS,
+					    record_text(step, "name"),
+					    slice_str(member), ROSTER_BY_HAND };
 
 	if ((step->source.is_own && !step->overwrite) ||
-	    roster_sources(step->txn, ROSTER_ALIAS, entry->name, entry->user))
+	    roster_sources(step->txn, ROSTER_ALIAS, entry.name, entry.user))
 		return ERR_END;
-	loss = undo_membership_check(step->txn, entry, step->source.since);
-	if (!loss)
-		return RECORD_PROPOSE(step, ROSTER_REJOIN, roster_rejoin,
-				      &rejoin);
-	record_note_loss(step, to, loss, entry->name);
-	return ERR_END;
+	return plan_entry(step, &entry, to);
 }
 
 /* ---- memberships ---- */
@@ -116,28 +130,22 @@ static enum roster_kind kind_of(const json_t *record)
 static enum err plan_rejoin(struct record_step *step, const char *key,
 			    enum roster_source source)
 {
-	struct directory_roster_rejoin rejoin = {
-		{ .kind = kind_of(step->record),
-		  .user = record_text(step, "name"),
-		  .sources = (uint8_t)source }
-	};
-	struct roster_entry *entry = &rejoin.entry;
+	struct roster_entry entry = { .kind = kind_of(step->record),
+				      .user = record_text(step, "name"),
+				      .sources = (uint8_t)source };
 	const json_t *name;
 
 	FIELD_EACH (json_object_get(step->record, key), name) {
-		enum undo_loss loss;
+		enum err err;
 
-		entry->name = field_to_text(name, step->arena);
-		if (roster_sources(step->txn, entry->kind, entry->name,
-				   entry->user) &
+		entry.name = field_to_text(name, step->arena);
+		if (roster_sources(step->txn, entry.kind, entry.name,
+				   entry.user) &
 		    source)
 			continue;
-		loss = undo_membership_check(step->txn, entry,
-					     step->source.since);
-		if (!loss)
-			return RECORD_PROPOSE(step, ROSTER_REJOIN,
-					      roster_rejoin, &rejoin);
-		record_note_loss(step, entry->user, loss, entry->name);
+		err = plan_entry(step, &entry, entry.user);
+		if (err != ERR_END)
+			return err;
 	}
 	return ERR_END;
 }

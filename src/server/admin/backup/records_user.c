@@ -50,6 +50,7 @@ static void add_account(struct store_txn *txn,
 	directory_account_get(txn, user->name, &account);
 	field_set(record, "enabled", user->enabled);
 	field_mark(record, "no_login", user->no_login);
+	field_mark(record, "dormant", user->dormant);
 	field_mark(record, "two_factor", two_factor_is_on(txn, user->id));
 	field_set(record, "inbox", has_local_inbox(txn, user->name));
 	if (user->keys.iterations > 0)
@@ -129,7 +130,12 @@ static enum err plan_user_add(struct record_step *step)
 		.quota_messages = field_number(step->record, "quota_messages"),
 	};
 
-	if (!keys_were_learned(step))
+	if (step->has_dormant)
+		add.dormant =
+			step->only_data || field_flag(step->record, "dormant");
+	else
+		add.no_login |= field_flag(step->record, "dormant");
+	if (!keys_were_learned(step) && !step->only_data)
 		add.keys = keys_of(step);
 	step->overwrite = true;
 	if (has_origin(step))
@@ -140,6 +146,21 @@ static enum err plan_user_add(struct record_step *step)
 	    guest_is_user(step->txn, add.name))
 		step->kind = DIRECTORY_GUEST_ADD;
 	return directory_user_add_encode(&add, step->body);
+}
+
+/* Completes a user whom a restore or an undelete has left dormant. */
+static enum err plan_waking(struct record_step *step,
+			    const struct directory_user *user)
+{
+	struct directory_user_set set = { .name = user->name,
+					  .fields = DIRECTORY_USER_DORMANT };
+
+	if (user->keys.iterations == 0 && user->keys.hash.len == 0 &&
+	    !keys_were_learned(step))
+		set.keys = keys_of(step);
+	if (set.keys.iterations > 0 || set.keys.hash.len > 0)
+		set.fields |= DIRECTORY_USER_KEYS;
+	return RECORD_PROPOSE(step, USER_SET, user_set, &set);
 }
 
 /* A user's present password always stays. */
@@ -165,10 +186,17 @@ enum err record_plan_user(struct record_step *step)
 	if (!step->overwrite)
 		return ERR_END;
 	directory_account_get(step->txn, user.name, &now);
+	if (step->only_data) {
+		set.account.proxy = now.proxy;
+		set.account.admin = now.admin;
+	} else if (user.dormant && !field_flag(step->record, "dormant")) {
+		return plan_waking(step, &user);
+	}
 	if (!slice_eq_nocase(now.backend, set.account.backend) ||
 	    now.proxy != set.account.proxy || now.admin != set.account.admin)
 		return RECORD_PROPOSE(step, ACCOUNT_SET, account_set, &set);
-	if (user.keys.version != 0 || !keys_were_learned(step))
+	if (user.keys.version != 0 || !keys_were_learned(step) ||
+	    step->only_data)
 		return ERR_END;
 	set.fields = DIRECTORY_ACCOUNT_LEARN;
 	set.keys = keys_of(step);
@@ -206,7 +234,7 @@ enum err record_plan_grant(struct record_step *step)
 	} };
 	struct directory_grant now;
 
-	if (!step->overwrite ||
+	if (!step->overwrite || step->only_data ||
 	    directory_grant_find(step->txn, put.grant.user, &now))
 		return ERR_END;
 	return RECORD_PROPOSE(step, GRANT_PUT, grant_put, &put);

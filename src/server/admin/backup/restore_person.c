@@ -6,9 +6,9 @@
  *
  * The answer has "name" and "inbox", and one of "exists", "taken" (by another
  * person) and "missing". With "into", it is about the user of that name.
- * A user who exists has a "user_id". One whom this cluster has removed has
- * "removed".
- * "unfinished" says that the setting "mark" names the user.
+ * A user who exists has a "user_id", and may be "dormant". One whom this
+ * cluster has removed has "removed". "unfinished" says that the setting "mark"
+ * names the user.
  */
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/user_lookup.h"
@@ -178,8 +178,10 @@ static enum err work(struct admin_call *call, struct store_txn *txn)
 					    field_number(call->args, "id"))))
 		field_set(lookup->result, "removed", json_true());
 	if (field_flag(lookup->result, "exists") &&
-	    directory_user_find(txn, name, &user))
+	    directory_user_find(txn, name, &user)) {
 		field_set_number(lookup->result, "user_id", user.id);
+		field_mark(lookup->result, "dormant", user.dormant);
+	}
 	names_add_inbox(name, &inbox);
 	field_set_text(lookup->result, "name", name);
 	field_set_text(lookup->result, "inbox", buf_slice(&inbox));

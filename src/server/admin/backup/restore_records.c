@@ -2,7 +2,7 @@
  * restore.records: proposes what the plan of each record asks for (records.h).
  *
  *   {"records":[...], "overwrite":bool, "cluster", "index", "time_ms",
- *    "with_credentials":bool}
+ *    "with_credentials":bool, "only_data":bool}
  *
  * The keys of "not_restored" in the answer say what could not return.
  */
@@ -53,6 +53,8 @@ static void go_to(struct admin_call *call, size_t at)
 		.arena = &restoring->arena,
 		.overwrite = field_flag(call->args, "overwrite"),
 		.with_credentials = field_flag(call->args, "with_credentials"),
+		.only_data = field_flag(call->args, "only_data"),
+		.has_dormant = node_has(call->node, FEATURE_DORMANT),
 	};
 }
 

@@ -7,6 +7,7 @@
  * only misses the answer.
  */
 #include "cluster/access/access.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/xref.h"
 #include "server/admin/admin_call.h"
 
@@ -192,12 +193,19 @@ static enum err find_removed_owner(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
+static bool returns_access(const struct job *job)
+{
+	return admin_is(job->call, "with_credentials", "yes");
+}
+
 /* The INBOX of a removed user brings the user back. */
 static struct flow_next add_owner(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 	struct directory_user_add command = {
 		.enabled = true,
+		.dormant = !returns_access(job) &&
+			   node_has(flow->node, FEATURE_DORMANT),
 		.group = job->chosen[0].group,
 	};
 	enum err err = flow_read(flow, 0, find_removed_owner);
@@ -216,12 +224,30 @@ static struct flow_next add_owner(struct flow *flow)
 	return flow_propose(flow, 0, DIRECTORY_LOGIN_ADD, err, OWNER_ADDED);
 }
 
+static enum err describe_account(struct flow *flow, struct store_txn *txn)
+{
+	struct job *job = admin_state(flow);
+	struct slice name = buf_slice(&job->owner);
+	struct directory_user user;
+
+	if (directory_user_find(txn, name, &user))
+		job->account = FIELDS(
+			"enabled", user.enabled, "dormant",
+			account_is_dormant(txn, &user), "password",
+			json_boolean(user.keys.iterations > 0 ||
+				     user.keys.hash.len > 0),
+			"administrator", access_is_administrator(txn, name));
+	return ERR_NONE;
+}
+
 static struct flow_next owner_added(struct flow *flow)
 {
 	struct admin_call *call = flow->owner;
 
 	call->what = "cannot add the mailbox's user again";
-	return flow->err ? admin_refuse_command(flow) : flow_go(flow, BIND);
+	if (flow->err)
+		return admin_refuse_command(flow);
+	return flow_check(flow, flow_read(flow, 0, describe_account), BIND);
 }
 
 static enum err choose_steps(struct flow *flow, struct store_txn *txn)
@@ -236,12 +262,11 @@ static enum err choose_steps(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next undelete_account(struct flow *flow)
 {
-	struct admin_call *call = flow->owner;
 	struct job *job = admin_state(flow);
 	enum err err = flow_read(flow, 0, choose_steps);
 	const struct directory_user_undelete command = {
 		.intent = job->chosen[0].intent,
-		.no_password = admin_filled(call, "no-password"),
+		.no_password = !returns_access(job),
 		.in_steps = job->in_steps,
 	};
 
@@ -251,21 +276,6 @@ static struct flow_next undelete_account(struct flow *flow)
 	deleted_set_target(job);
 	return flow_propose(flow, 0, DIRECTORY_USER_UNDELETE, err,
 			    ACCOUNT_BACK);
-}
-
-static enum err describe_account(struct flow *flow, struct store_txn *txn)
-{
-	struct job *job = admin_state(flow);
-	struct slice name = buf_slice(&job->owner);
-	struct directory_user user;
-
-	if (directory_user_find(txn, name, &user))
-		job->account = FIELDS("enabled", user.enabled, "password",
-				      json_boolean(user.keys.iterations > 0 ||
-						   user.keys.hash.len > 0),
-				      "administrator",
-				      access_is_administrator(txn, name));
-	return ERR_NONE;
 }
 
 static struct flow_next account_back(struct flow *flow)

@@ -5,8 +5,8 @@
 
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
-#include "server/accounts/login/login_external.h"
 #include "server/accounts/login/login_identity.h"
+#include "server/accounts/login/login_owner.h"
 #include "server/core/settings/majority.h"
 
 /* ---- retiring ---- */
@@ -77,7 +77,7 @@ static struct flow_next ask(struct flow *flow)
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
 	if (!check->account.is_judged ||
-	    !login_external_finds_users(flow->node->settings))
+	    !login_owner_can_be_asked(flow->node->settings))
 		return check->account.standing.state == STANDING_PRESENT
 			       ? flow_end(flow, ERR_NONE)
 			       : flow_go(flow, STORE);
@@ -88,19 +88,43 @@ static struct flow_next ask(struct flow *flow)
 		&check->found, JUDGE);
 }
 
+static bool has_other_id(const struct account_check *check)
+{
+	uint64_t shown = check->found.user.identity;
+
+	return shown != 0 && check->account.bound != 0 &&
+	       shown != check->account.bound;
+}
+
+/*
+ * The password shows that a user who had left is back. So does the id, unless
+ * it may have been used again: only such an id comes with stamps.
+ */
+static bool is_newcomer(const struct account_check *check)
+{
+	const struct standing *old = &check->account.standing;
+	const struct login_name_found *found = &check->found;
+
+	if (!standing_has_left(old) ||
+	    !check->flow.node->settings->check_identity ||
+	    (old->stamp != 0 && old->stamp == found->stamp))
+		return false;
+	if (old->identity == 0 || old->identity != found->user.identity)
+		return true;
+	return old->stamp != 0 && found->stamp != 0 && !old->is_listed;
+}
+
 static enum standing_state state_of(const struct account_check *check,
 				    bool is_absent)
 {
 	const struct account_edit *account = &check->account;
-	uint64_t shown = check->found.user.identity;
 
 	if (!is_absent)
-		return shown != 0 && account->bound != 0 &&
-				       shown != account->bound
+		return has_other_id(check) || is_newcomer(check)
 			       ? STANDING_REPLACED
 			       : STANDING_PRESENT;
 	if (account->is_kept ||
-	    (account->bound == 0 &&
+	    (account->bound == 0 && !account->standing.was_shown &&
 	     !source_settings_find_all_users(check->flow.node->settings)))
 		return STANDING_PRESENT;
 	return STANDING_GONE;
@@ -120,7 +144,8 @@ static struct flow_next judge(struct flow *flow)
 	check->is_judged = true;
 	check->state = state_of(check, is_absent);
 	check->is_found = !is_absent && check->state == STANDING_PRESENT;
-	if (check->state != STANDING_REPLACED)
+	check->is_missing = is_absent && check->account.standing.was_shown;
+	if (is_absent || !has_other_id(check))
 		return flow_go(flow, FOLLOWED);
 	/* The new user may have an account under another name. */
 	return succession_await(&check->succession, flow, check->name, NULL,
@@ -157,14 +182,16 @@ static void plan_found(struct account_check *check, struct standing *standing)
 	const struct census *census = check->rules.census;
 
 	standing->was_shown = true;
+	standing->has_left = false;
 	if (standing->identity == 0 &&
 	    login_identity_binds(check->flow.node, &found->user))
 		standing->identity = found->user.identity;
-	if (standing->identity == 0 ||
+	if (standing->identity != 0 &&
 	    standing->identity != found->user.identity)
 		return;
 	standing->stamp = found->stamp;
-	if (found->has_unique_id || standing->peers == STANDING_ID_IS_SHARED)
+	if (standing->identity == 0 || found->has_unique_id ||
+	    standing->peers == STANDING_ID_IS_SHARED)
 		return;
 	if (check->has_twin)
 		standing->peers = STANDING_ID_IS_SHARED;
@@ -201,6 +228,15 @@ static void plan_missing(struct account_check *check, struct standing *standing)
 					     : !check->rules.marks;
 }
 
+/* An account that is kept is never gone, but its user can leave. */
+static void plan_kept(struct account_check *check, struct standing *standing)
+{
+	if (standing->has_left || !node_has(check->flow.node, FEATURE_DORMANT))
+		return;
+	standing->has_left = check->is_loss = true;
+	check->is_deferred = !check->rules.marks;
+}
+
 /*
  * ERR_STALE: a user whom this node's source lacks may be in another node's.
  * ERR_END: the account has changed meanwhile.
@@ -212,7 +248,8 @@ static enum err check_accord(struct flow *flow, struct store_txn *txn)
 
 	if (standing_find(txn, check->account.id, &standing) &&
 	    (standing_state(txn, &standing) != check->account.standing.state ||
-	     standing.peers != check->account.standing.peers))
+	     standing.peers != check->account.standing.peers ||
+	     standing.has_left != check->account.standing.has_left))
 		return ERR_END;
 	return login_identity_accord(flow->node, txn) == IDENTITY_ALIKE &&
 			       !node_time_has_jumped(flow->node)
@@ -242,6 +279,8 @@ static struct flow_next store(struct flow *flow)
 		plan_found(check, &plan);
 	else if (plan.state != STANDING_PRESENT)
 		plan_missing(check, &plan);
+	else if (check->is_missing)
+		plan_kept(check, &plan);
 	if (check->rules.doubts_ids && plan.peers == STANDING_ID_IS_SOLE)
 		plan.peers = STANDING_PEERS_UNKNOWN;
 	is_same = account->has_standing && standing_is_same(&plan, old);
@@ -250,7 +289,8 @@ static struct flow_next store(struct flow *flow)
 		return flow_end(flow, ERR_NONE);
 	err = flow_read(flow, 0, check_accord);
 	if (err == ERR_STALE && plan.state == STANDING_PRESENT &&
-	    plan.identity == old->identity)
+	    plan.identity == old->identity &&
+	    (!plan.has_left || standing_has_left(old)))
 		err = ERR_NONE;
 	if (err)
 		return flow_end(flow, err == ERR_END ? ERR_NONE : err);

@@ -31,7 +31,8 @@ struct account_check {
 	struct slice name;
 	struct check_rules rules;
 	struct account_edit account;
-	bool has_twin; /* another account has its id */
+	bool is_missing; /* a source has had the name, and none has it now */
+	bool has_twin;   /* another account has its id */
 	struct login_name_found found;
 	struct login_name_found successor;
 	struct succession succession;

@@ -47,10 +47,14 @@ void account_edit_load(struct account_edit *edit, const struct node *node,
 	buf_clear(&edit->successor);
 	buf_add_slice(&edit->successor, standing->successor);
 	standing->successor = buf_slice(&edit->successor);
+	directory_history_get(txn, user->id, &history);
+	/* A principal of the map needs no user in a source. */
+	edit->was_used = !node->settings->kerberos.map_file &&
+			 (history.login_s != 0 || standing->stamp != 0 ||
+			  edit->bound != 0);
 	if (edit->has_standing)
 		return;
 	(void)profile_find(txn, user->id, &profile);
-	directory_history_get(txn, user->id, &history);
 	standing->identity = profile.identity;
 	/* An administrator who has renamed it may want to keep it. */
 	standing->was_shown = profile.identity != 0 &&
@@ -76,6 +80,11 @@ struct standing account_edit_plan(const struct account_edit *edit,
 		standing.since_s = node_time_ms(node) / 1000;
 	if (state != STANDING_RENAMED)
 		standing.successor = SLICE_NONE;
+	if (state != STANDING_PRESENT && edit->was_used)
+		standing.has_left = true;
+	standing.has_left =
+		(standing.has_left || standing_has_left(&edit->standing)) &&
+		node_has(node, FEATURE_DORMANT);
 	standing.state = state;
 	standing.is_listed &= state == STANDING_GONE;
 	standing.hides_shares = state != STANDING_PRESENT &&

@@ -16,6 +16,7 @@ struct account_edit {
 	uint64_t bound; /* login_identity_bound */
 	bool is_judged; /* a source has a say in it */
 	bool is_kept;   /* it needs no user in a source */
+	bool was_used;  /* by a person, perhaps under another name */
 	bool has_standing;
 	struct standing standing; /* with its state as of standing_state */
 

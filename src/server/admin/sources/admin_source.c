@@ -2,7 +2,7 @@
  * source users and source reconcile.
  */
 #include "cluster/directory/accounts/people.h"
-#include "server/accounts/login/login_external.h"
+#include "server/accounts/login/login_owner.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/sources/follower.h"
 #include "server/admin/sources/source_pass.h"
@@ -156,7 +156,7 @@ void admin_source_reconcile(struct admin_call *call)
 {
 	struct run *run = admin_new_state(call, sizeof(*run), run_fini);
 
-	if (!login_external_finds_users(call->node->settings)) {
+	if (!login_owner_can_be_asked(call->node->settings)) {
 		admin_fail(call, ERR_CANNOT,
 			   "this node has no account source that finds users");
 		return;

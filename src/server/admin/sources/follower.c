@@ -9,7 +9,7 @@
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node_read.h"
 #include "node/settings/login_settings.h"
-#include "server/accounts/login/login_external.h"
+#include "server/accounts/login/login_owner.h"
 #include "server/accounts/login/login_follower.h"
 #include "server/admin/health/troubles.h"
 #include "server/admin/sources/source_pass.h"
@@ -85,6 +85,74 @@ static void follow(struct follower_port *port, const struct external_user *user,
 			 decided, arrival);
 }
 
+/* ---- a user whose account's user had left ---- */
+
+struct comparison {
+	struct follower *follower;
+	follower_done *done;
+	void *owner;
+	struct slice name;
+	struct flow flow;
+	struct account_check check;
+};
+
+enum {
+	READ_INDEX,
+	COMPARE
+};
+
+static struct flow_next read_index(struct flow *flow)
+{
+	return flow_read_index(flow, 0, COMPARE);
+}
+
+static struct flow_next compare(struct flow *flow)
+{
+	struct comparison *comparison = flow->owner;
+
+	return account_check_await(&comparison->check, flow, comparison->name,
+				   (struct check_rules){ .any_time = true },
+				   FLOW_DONE);
+}
+
+static const struct flow_step comparison_steps[] = {
+	[READ_INDEX] = { "refresh the directory", read_index, THEN(COMPARE) },
+	[COMPARE] = { "check the account", compare, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table comparison_table =
+	FLOW_TABLE("checking a user who is back", comparison_steps);
+
+static void compared(struct flow *flow)
+{
+	struct comparison *comparison = flow->owner;
+
+	comparison->follower->arrivals--;
+	comparison->done(comparison->owner, flow->err);
+	mem_free(comparison);
+}
+
+static void judge(struct follower_port *port, struct slice account,
+		  follower_done *done, void *owner)
+{
+	struct follower *follower = follower_of(port);
+	struct comparison *comparison;
+
+	if (follower->stopped) {
+		done(owner, ERR_UNAVAILABLE);
+		return;
+	}
+	comparison = mem_alloc(sizeof(*comparison));
+	*comparison = (struct comparison){ .follower = follower,
+					   .done = done,
+					   .owner = owner,
+					   .name = account };
+	follower->arrivals++;
+	flow_init(&comparison->flow, follower->node, follower->node->main,
+		  comparison);
+	flow_start(&comparison->flow, &comparison_table, compared);
+}
+
 struct name_searcher *follower_searcher(struct follower *follower)
 {
 	return &follower->searcher;
@@ -154,7 +222,7 @@ static void check(struct follower_port *port, struct slice account)
 static bool reaches_sources(const struct node *node, uint32_t member)
 {
 	static const char *const kinds[] = { "ldap", "sql", "passwd_file",
-					     "http_lookup" };
+					     "http_lookup", "pam" };
 	struct troubles *troubles = node->server->troubles;
 	struct trouble_list list;
 
@@ -192,7 +260,7 @@ static bool is_chosen(const struct node *node)
 	struct buf frontends = { 0 };
 	uint32_t chosen = 0;
 
-	if (!node->serving || !(login_external_finds_users(node->settings) ||
+	if (!node->serving || !(login_owner_can_be_asked(node->settings) ||
 				standings_have_marks(node)))
 		return false;
 	find_frontends(node, &frontends);
@@ -269,7 +337,7 @@ struct follower *follower_new(struct node *node)
 {
 	struct follower *follower = mem_zalloc(1, sizeof(*follower));
 
-	follower->port = (struct follower_port){ follow, check };
+	follower->port = (struct follower_port){ follow, judge, check };
 	follower->node = node;
 	node->server->follower_port = &follower->port;
 	flow_init(&follower->flow, node, node->main, follower);

@@ -79,10 +79,11 @@ static void describe(const struct directory_user *user,
 			   SLICE_FMT(standing->successor),
 			   SLICE_FMT(user->name));
 	else
-		buf_printf(out,
-			   "mail for %.*s is deferred: the source has another "
-			   "id for this name",
-			   SLICE_FMT(user->name));
+		buf_printf(
+			out,
+			"mail for %.*s is deferred: the source may have given "
+			"this name to another person",
+			SLICE_FMT(user->name));
 }
 
 /* Returns their number, up to the visits, and describes the first. */

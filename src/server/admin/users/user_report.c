@@ -4,6 +4,7 @@
 #include "server/admin/users/user_report.h"
 
 #include "base/mem.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/quota.h"
 #include "cluster/directory/members/roles.h"
@@ -143,6 +144,7 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 		rosters_of(txn, ROSTER_DOMAIN, user->name));
 	field_set(report, "password", password_kind(user, &account));
 	field_set(report, "no_login", user->no_login);
+	field_set(report, "dormant", account_is_dormant(txn, user));
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
 	add_profile(report, txn, user->id);

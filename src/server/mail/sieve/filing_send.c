@@ -3,9 +3,11 @@
  */
 #include "base/text/base64.h"
 #include "base/log_event.h"
+#include "cluster/access/actor.h"
 #include "mail/header.h"
 #include "server/mail/sieve/authors.h"
 #include "server/mail/sieve/filing.h"
+#include "server/mail/sieve/sender.h"
 #include "sieve/text.h"
 
 /* Dovecot adds the same field, so loops through both servers are found. */
@@ -260,6 +262,14 @@ static bool prepare_reject(struct filing *filing, size_t action,
 	return !filing->refusal;
 }
 
+static bool may_send(const struct filing *filing, struct store_txn *txn)
+{
+	struct directory_user user;
+
+	return !directory_user_find(txn, filing->run.user, &user) ||
+	       account_is_able(txn, &user, ACCOUNT_SENDS);
+}
+
 bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 			 size_t action, struct mailgroup_send *send_r)
 {
@@ -267,6 +277,11 @@ bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 					 &filing->senders };
 
 	*send_r = (struct mailgroup_send){ .seconds = 0 };
+	if (!may_send(filing, txn)) {
+		filing_fail(filing, action,
+			    "cannot send mail: " SENDER_NOT_ABLE);
+		return false;
+	}
 	switch (filing->run.result.actions[action].kind) {
 	case SIEVE_REDIRECT:
 		return prepare_redirect(filing, &authors, action,

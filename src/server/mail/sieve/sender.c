@@ -16,7 +16,8 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/timer_repeat.h"
-#include "cluster/directory/directory.h"
+#include "cluster/access/actor.h"
+#include "cluster/directory/undo/undo.h"
 #include "node/core/cluster_clock.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/lmtp_dial.h"
@@ -317,18 +318,25 @@ static enum err check_relay(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/* ERR_STALE: the address of a user's bounce may be another person's by now. */
+/*
+ * ERR_STALE: the address of a user's bounce may be another person's by now.
+ * ERR_DENIED: the account has stopped sending since the entry was queued.
+ */
 static enum err check_owner(struct flow *flow, struct store_txn *txn)
 {
 	const struct outbox_entry *entry = &((struct job *)flow->owner)->entry;
 	struct directory_user user;
+	bool has_name = directory_user_find(txn, entry->owner.name, &user) &&
+			user.id == entry->owner.id;
 
-	if (entry->mail.kind != OUTBOX_BOUNCE || entry->owner.id == 0)
+	if (entry->owner.id == 0)
 		return ERR_NONE;
-	return directory_user_find(txn, entry->owner.name, &user) &&
-			       user.id == entry->owner.id
-		       ? ERR_NONE
-		       : ERR_STALE;
+	if (entry->mail.kind == OUTBOX_BOUNCE)
+		return has_name ? ERR_NONE : ERR_STALE;
+	if (!has_name && !undo_user_find(txn, entry->owner.id, &user))
+		return ERR_NONE;
+	return account_is_able(txn, &user, ACCOUNT_SENDS) ? ERR_NONE
+							  : ERR_DENIED;
 }
 
 static struct flow_next send_entry(struct flow *flow)
@@ -353,6 +361,10 @@ static struct flow_next send_entry(struct flow *flow)
 		job->reason = "its user was renamed or removed";
 		job->result = SENDER_REFUSED;
 		return take_entry(job, RETURN);
+	}
+	if (err == ERR_DENIED) {
+		job->reason = SENDER_NOT_ABLE;
+		return settle_as(job, SENDER_REFUSED);
 	}
 	if (!err)
 		err = flow_read(flow, 0, check_relay);

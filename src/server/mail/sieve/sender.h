@@ -7,6 +7,8 @@
 
 #include "node/core/node.h"
 
+#define SENDER_NOT_ABLE "the account is dormant or disabled"
+
 #define SENDER_JOBS_MAX 8 /* connections to the relay; one for each group */
 
 /* What has become of attempts. */

@@ -136,6 +136,8 @@ const struct api_field api_path_fields[] = {
 	FIELD("enabled", BOOL, API_REQUIRED, \
 		"False: logins and new mail are refused."), \
 	FIELD("no_login", BOOL, API_REQUIRED, "Only logins are refused."), \
+	FIELD("dormant", BOOL, API_REQUIRED, \
+		"It has no login and sends nothing, until it is woken."), \
 	FIELD("mailboxes", NUMBER, API_REQUIRED, "The number of mailboxes."), \
 	FIELD("admin", BOOL, API_CLUSTER, "Administers the cluster."), \
 	FIELD("proxy", BOOL, API_CLUSTER, "May log in for other users."), \
@@ -324,8 +326,8 @@ static const struct api_field undeleted[] = {
 		"or is still being restored in the background."),
 	FIELD("not_restored", ANY, API_CLUSTER, "What is missing, in English."),
 	FIELD("user_added", TEXT, API_CLUSTER, "A removed user who is back."),
-	FIELD("account", ANY, API_CLUSTER, "Whether that user is enabled, has "
-		"a password, and is an administrator."),
+	FIELD("account", ANY, API_CLUSTER, "Whether that user is enabled, "
+		"dormant, has a password, and is an administrator."),
 	WARNING,
 	{ 0 },
 };
@@ -439,6 +441,7 @@ ROUTE("updateUser", PATCH, "/users/{user}", "user.set",
 		FIELD("enabled", FLAG, 0, "False refuses logins and new mail.",
 			.key = "enable", .opposite = "disable"),
 		FIELD("login", BOOL, 0, "False refuses only logins."),
+		FIELD("wake", FLAG, 0, "Make a dormant account active."),
 		PROFILE_INPUTS, QUOTA_INPUTS("none default")),
 	.out = warning),
 
@@ -780,8 +783,9 @@ ROUTE("restoreFolder", POST, "/deleted-folders/restore", "mailbox.undelete",
 	"Bring back a folder; an INBOX brings back its user",
 	.in = FIELDS(
 		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
-		FIELD("no_password", FLAG, 0, "That user returns without the "
-			"old password.", .key = "no-password")),
+		FIELD("with_credentials", FLAG, 0, "That user returns active, "
+			"with the passwords and any administrator rights."),
+		FIELD("no_password", FLAG, 0, "Has no effect.")),
 	.out = undeleted),
 
 /* ---- nodes and placement ---- */

@@ -243,10 +243,10 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 
 	if (scope->route->action == ACTION_UNDELETE_ANY &&
 	    !scope_allows(scope, ACTION_REVIVE) &&
-	    api_string(json_object_get(args, "no-password")).len == 0) {
+	    api_string(json_object_get(args, "with_credentials")).len > 0) {
 		buf_add_str(scope->why,
-			    "an old password may be an administrator's: give "
-			    "\"no_password\": true, or use a token that was "
+			    "an old password may be an administrator's: leave "
+			    "out \"with_credentials\", or use a token that was "
 			    "created with --allow operations");
 		return false;
 	}

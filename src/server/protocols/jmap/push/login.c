@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #include "base/text/base64.h"
+#include "cluster/access/actor.h"
 #include "io/net/web_push.h"
 #include "node/core/node.h"
 #include "server/protocols/jmap/push/push.h"
@@ -47,7 +48,7 @@ bool push_login_is_valid(const struct node *node, struct store_txn *txn,
 		  &expected);
 	is_same = slice_eq(login, buf_slice(&expected));
 	buf_fini(&expected);
-	return is_same && directory_user_may_log_in(user) &&
+	return is_same && account_is_able(txn, user, ACCOUNT_LOGS_IN) &&
 	       !login_protocol_is_off(node, txn, PROTOCOL_IMAP, user->name,
 				      SLICE_NONE) &&
 	       (id == 0 || credential_find(txn, user->id, id, &credential));

@@ -198,14 +198,16 @@ async function deletedMessages(user) {
 
 const returned = ({ user_added: user, account }) => (!user ? "the folder is back"
   : `the user ${user} is back, ${account?.password ? "with the old" : "without a"} password` +
+    (account?.dormant ? ", and is dormant" : "") +
     (account?.administrator ? ", and is an administrator again" : ""));
 
 // In the list of one user, a folder may get another name. In that of all, an
 // INBOX brings back its removed user.
 function askRestoreFolder(route, folder, isOfUser) {
   ask({ title: `Restore ${folderOf(folder)}?`, verb: "Restore",
-        async work({ to, locked }) {
-          const body = filled({ id: folder.id, to: to?.trim(), no_password: locked && true });
+        async work({ to, credentials }) {
+          const body = filled({ id: folder.id, to: to?.trim(),
+                                with_credentials: credentials && true });
           const answer = await evenInPart(api("POST", `${route}/restore`, { body, isSlow: true }));
           const more = [answer.shortfall, answer.warning, ...(answer.not_restored ?? [])]
             .filter(Boolean);
@@ -215,7 +217,7 @@ function askRestoreFolder(route, folder, isOfUser) {
         } },
     isOfUser ? field("to", "New name", { about: "Needed only if the old name is in use." }) : [
       h("p", {}, "The INBOX of a removed user brings back the account and all its folders."),
-      checkbox("locked", "Do not bring back that user's password", true),
+      checkbox("credentials", "Also bring back that user's login and administrator rights", false),
     ]);
 }
 

@@ -22,7 +22,8 @@ const stateOf = (user) =>
   !user.enabled ? "disabled" : user.no_login ? "no_login" : "active";
 
 const badges = (user) => [
-  { active: badge("Active", "good"), no_login: badge("No login", "warning"),
+  user.dormant && badge("Dormant", "warning"),
+  { active: !user.dormant && badge("Active", "good"), no_login: badge("No login", "warning"),
     disabled: badge("Disabled", "bad") }[stateOf(user)],
   user.admin && badge("Administrator", "info"),
   user.proxy && badge("Proxy", "info"),
@@ -193,6 +194,14 @@ function askEdit(user) {
     checkboxes("protocols", "May use", PROTOCOLS, user.protocols));
 }
 
+function askWake({ name }) {
+  ask({ title: `Wake ${name}?`, verb: "Wake",
+        work: async () => done("the account is active",
+          await api("PATCH", path`/users/${name}`, { body: { wake: true } })) },
+    h("p", {}, "Logins work again, and the account's filters can forward mail. A user who has " +
+      "this name in an account source gets the account and its mail."));
+}
+
 function askRename({ name }) {
   ask({ title: `Rename ${name}`, verb: "Rename",
         work: (values) => claimName(qualified(values.to), async (consent) => {
@@ -264,6 +273,7 @@ async function oneUser(name) {
   ]);
   return [
     heading(user.name, user.full_name && text(user.full_name),
+      user.dormant && button("Wake", () => askWake(user)),
       button("Set password", () => askPassword(user)),
       button("Rename", () => askRename(user)),
       danger("Remove", () => askRemove(user))),
