@@ -10,7 +10,6 @@
 #include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
-#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/spelling.h"
@@ -240,44 +239,6 @@ enum access_match access_match(const struct access *access,
 		return ACCESS_BY_ANYONE;
 	return acl_is_word(entry->identifier) ? ACCESS_BY_OWNER
 					      : ACCESS_BY_NAME;
-}
-
-/* ---- administrators ---- */
-
-bool access_is_administrator(struct store_txn *txn, struct slice user)
-{
-	struct directory_account account;
-	struct directory_walk walk;
-	struct roster_entry entry;
-	bool found;
-
-	directory_account_get(txn, user, &account);
-	if (account.admin || !directory_has_domains(txn))
-		return account.admin;
-	roster_walk_user(&walk, txn, ROSTER_DOMAIN, user);
-	found = roster_next(&walk, &entry);
-	directory_walk_end(&walk);
-	return found;
-}
-
-bool access_is_privileged(struct store_txn *txn, struct slice user)
-{
-	struct directory_account account;
-	struct directory_grant grant;
-
-	directory_account_get(txn, user, &account);
-	return account.proxy || directory_grant_find(txn, user, &grant) ||
-	       access_is_administrator(txn, user);
-}
-
-bool access_is_privileged_inbox(struct store_txn *txn, struct slice name)
-{
-	struct buf owner = { 0 };
-	bool found = names_is_root(name) && names_add_owner(name, &owner) &&
-		     access_is_privileged(txn, buf_slice(&owner));
-
-	buf_fini(&owner);
-	return found;
 }
 
 /* ---- identifiers ---- */

@@ -54,15 +54,6 @@ enum access_match access_match(const struct access *access,
 /* Is the identifier that of a group with members? */
 bool access_is_group(struct store_txn *txn, struct slice identifier);
 
-/* Does the user administer the cluster, or at least one domain? */
-bool access_is_administrator(struct store_txn *txn, struct slice user);
-
-/* Is the user an administrator or a proxy, or has it MUPDATE access? */
-bool access_is_privileged(struct store_txn *txn, struct slice user);
-
-/* Is this the internal name of such a user's INBOX? It need not exist. */
-bool access_is_privileged_inbox(struct store_txn *txn, struct slice name);
-
 /*
  * Appends the identifiers of the user's groups that are in the ACL of a local
  * mailbox, in each spelling that is used. Each is ended by a 0 byte.

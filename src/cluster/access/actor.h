@@ -91,6 +91,9 @@ bool account_is_privileged(struct store_txn *txn, struct slice user);
 /* Is it marked as an administrator, of the cluster or of a domain? */
 bool account_is_administrator(struct store_txn *txn, struct slice user);
 
+/* The same, or as a proxy? */
+bool account_acts_for_others(struct store_txn *txn, struct slice user);
+
 /* Is this the internal name of a privileged INBOX? It need not exist. */
 bool account_inbox_is_privileged(struct store_txn *txn, struct slice name);
 

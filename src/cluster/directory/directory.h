@@ -190,11 +190,6 @@ struct directory_user {
 	uint64_t created_index;
 };
 
-static inline bool directory_user_may_log_in(const struct directory_user *user)
-{
-	return user->enabled && !user->no_login && !user->dormant;
-}
-
 /* By name, as SASLprep left it. False: there is none. */
 bool directory_user_find(struct store_txn *txn, struct slice name,
 			 struct directory_user *user_r);

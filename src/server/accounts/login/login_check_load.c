@@ -448,8 +448,7 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	check->has_backends = directory_has_backends(txn);
 	check->known = check->has_password || has_credential ||
 		       (found && check->external.vouches);
-	check->privileged = found && (account_marks(txn, row.name) &
-				      ~(unsigned)POWER_MUPDATE);
+	check->privileged = found && account_acts_for_others(txn, row.name);
 	check->shown_by = has_credential && !check->request.login->resumes
 				  ? PROOF_APPLICATION
 				  : PROOF_LOGIN;

@@ -64,7 +64,7 @@ static bool needs_master(const struct node *node, struct record_step *step)
 	return step->kind == DIRECTORY_ACCOUNT_SET &&
 	       trust_of(node, node->identity.node) != TRUST_FULL &&
 	       !trust_only_votes(node) && /* see trust_check_own */
-	       access_is_privileged(step->txn, record_text(step, "name"));
+	       account_is_privileged(step->txn, record_text(step, "name"));
 }
 
 /* ERR_END: all records are restored. */

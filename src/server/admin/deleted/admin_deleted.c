@@ -236,7 +236,7 @@ static enum err describe_account(struct flow *flow, struct store_txn *txn)
 			account_is_dormant(txn, &user), "password",
 			json_boolean(user.keys.iterations > 0 ||
 				     user.keys.hash.len > 0),
-			"administrator", access_is_administrator(txn, name));
+			"administrator", account_is_administrator(txn, name));
 	return ERR_NONE;
 }
 

@@ -65,16 +65,12 @@ static void tell_refusal(const struct write_op *op)
 /* Cyrus sites have a user.cyrus. That login's own password protects it. */
 static bool is_only_a_login(struct store_txn *txn, struct slice inbox)
 {
-	struct directory_account account = { 0 };
 	struct directory_user user;
 	struct buf owner = { 0 };
 	bool found = names_add_owner(inbox, &owner) &&
 		     directory_user_find(txn, buf_slice(&owner), &user);
 
-	if (found)
-		directory_account_get(txn, user.name, &account);
-	found = found && !account.proxy &&
-		!access_is_administrator(txn, user.name) &&
+	found = found && !account_acts_for_others(txn, user.name) &&
 		directory_has_own_password(txn, &user);
 	buf_fini(&owner);
 	return found;
@@ -82,8 +78,8 @@ static bool is_only_a_login(struct store_txn *txn, struct slice inbox)
 
 bool mupdate_guards_inbox(struct store_txn *txn, struct slice name)
 {
-	return access_is_privileged_inbox(txn, name) && roles_are_strict(txn) &&
-	       !is_only_a_login(txn, name);
+	return account_inbox_is_privileged(txn, name) &&
+	       roles_are_strict(txn) && !is_only_a_login(txn, name);
 }
 
 /*
