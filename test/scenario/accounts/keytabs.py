@@ -158,8 +158,8 @@ def a_stranger_raises_no_trouble_and_stays_throttled() -> None:
             assert client.verdict().startswith(WRONG)
         assert login(node, IMAP, Key(), STRANGER) == WRONG
         guessers = [Client(node, source=STRANGER) for _ in range(30)]
-        for client in guessers:
-            client.offer("jane", "guess")
+        for number, client in enumerate(guessers):
+            client.offer("jane", f"guess{number}")
             assert login(node, IMAP, Key(version=4), STRANGER) == LATER
         await_events(node, 1, reason="throttled", ip=STRANGER)
         # This would not do if the stranger's ticket had been kept.
