@@ -126,7 +126,8 @@ class Story:
 
     def undelete(self, _person):
         if deleted := self.node.ctl("mailbox", "deleted")["mailboxes"]:
-            self.ctl("mailbox", "undelete", str(self.random.choice(deleted)["id"]))
+            self.ctl("mailbox", "undelete", "--id",
+                     str(self.random.choice(deleted)["id"]))
             self.find_returned()
 
     def find_returned(self):
@@ -200,7 +201,8 @@ class Story:
     def check(self, person):
         with Imap(self.node.imap_port) as client:
             for password in filter(None, person.former_passwords[-2:]):
-                assert client.login(person.name, password).startswith("NO"), password
+                status = client.login(person.name, password)
+                assert status.startswith("NO"), (person.name, password, status)
         if not person.password:
             return
         granted = dict(self.may_read(person))

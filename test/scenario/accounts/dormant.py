@@ -258,6 +258,18 @@ def an_undelete_returns_no_access() -> None:
 
 
 @test
+def the_last_password_does_not_return_with_a_new_one() -> None:
+    with backed_up() as (node, path, _):
+        assert login(node, "ann", PASSWORD % "ann") == "OK"
+        node.ctl("user", "remove", "ann")
+        node.run_ctl("restore", path, "--user", "ann")
+        node.ctl("user", "passwd", "ann", stdin="another")
+        node.ctl("user", "set", "ann", "--wake")
+        assert login(node, "ann", PASSWORD % "ann") == WRONG
+        assert login(node, "ann", "another") == "OK"
+
+
+@test
 def a_restore_returns_nothing_that_may_have_been_withdrawn() -> None:
     for options in ("--user", "ann"), ("--merge",):
         with backed_up() as (node, path, phone):

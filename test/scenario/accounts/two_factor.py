@@ -204,8 +204,10 @@ def changes_need_the_password_and_a_code() -> None:
         sign_in(node, JANE, None, NEEDS_CODE)
         sign_in(node, JANE, app.wrong_code(), 403)
         await_events(node, 2, event="login_failed", reason="second_factor")
-        assert banned(lines_of(node)) == ["127.0.0.1"] * node.log_text().count(
-            "event=login_failed")
+        log = node.log_text()
+        assert log.count("reason=repeated") == 1
+        assert banned(lines_of(node)) == ["127.0.0.1"] * (
+            log.count("event=login_failed") - 1)
 
         for action in "two-factor-renew", "two-factor-off":
             page.call(action, 403, password="bad", code=old[0])

@@ -401,6 +401,9 @@ static enum err add_again(struct directory_apply *a,
 	/* An id and a key version must never mean two passwords. */
 	if (user.keys.version != 0)
 		user.keys.version += (uint32_t)removed.first;
+	else if (removed.first != 0 &&
+		 level_has(a->counters.feature_level, FEATURE_DORMANT))
+		user.keys.version = (uint32_t)removed.first + 1;
 	if (!slice_eq(former, user.name))
 		undo_denials_follow(a, user.id, former);
 	welcome_back(a, &user);

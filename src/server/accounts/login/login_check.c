@@ -398,10 +398,11 @@ static struct flow_next reload(struct flow *flow)
 
 /* ---- the password ---- */
 
-/* A user that is added again has the same name and key version, not the id. */
+/* What the password was checked against: a name or an id can return. */
 static struct slice remember_key(const struct check *check)
 {
-	return slice_of(&check->user.id, sizeof(check->user.id));
+	return check->hash.len > 0 ? buf_slice(&check->hash)
+				   : sha256_slice(&check->keys.stored_key);
 }
 
 /* A SCRAM proof is for the keys of the exchange's start, which may be gone. */
@@ -474,9 +475,7 @@ static bool is_refuted(struct check *check)
 	struct buf inputs = { 0 };
 
 	buf_add_octet(&inputs, check->has_password && !check->is_barred);
-	buf_add_slice(&inputs, check->hash.len > 0
-				       ? buf_slice(&check->hash)
-				       : sha256_slice(&check->keys.stored_key));
+	buf_add_slice(&inputs, remember_key(check));
 	buf_add_slice(&inputs, buf_slice(&check->password_user));
 	sha256(buf_slice(&inputs), &check->hashed_with);
 	secret_fini(&inputs);

@@ -195,11 +195,12 @@ enum err record_plan_user(struct record_step *step)
 	if (!slice_eq_nocase(now.backend, set.account.backend) ||
 	    now.proxy != set.account.proxy || now.admin != set.account.admin)
 		return RECORD_PROPOSE(step, ACCOUNT_SET, account_set, &set);
-	if (user.keys.version != 0 || !keys_were_learned(step) ||
-	    step->only_data)
+	if (user.keys.iterations > 0 || user.keys.hash.len > 0 ||
+	    !keys_were_learned(step) || step->only_data)
 		return ERR_END;
 	set.fields = DIRECTORY_ACCOUNT_LEARN;
 	set.keys = keys_of(step);
+	set.keys.version = user.keys.version;
 	set.account.old_login.backend = record_text(step, "old_backend");
 	set.account.old_login.address = record_text(step, "old_address");
 	set.account.old_login.user = record_text(step, "old_user");
