@@ -132,6 +132,7 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 		return;
 	if (l->entries.len == 0) {
 		l->folders->group = mailbox->group;
+		l->folders->permit = permit;
 		l->folders->quota = mail_target(l->settings, l->txn, mailbox);
 	}
 	entry.name = arena_slice(l->arena, mailbox->name);

@@ -5,6 +5,7 @@
 #ifndef SERVER_EMAILS_FOLDERS_H
 #define SERVER_EMAILS_FOLDERS_H
 
+#include "cluster/access/permit.h"
 #include "cluster/directory/mailboxes/namespace.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "jmap/port.h"
@@ -31,6 +32,7 @@ struct emails_folders {
 	struct slice top;  /* as in struct jmap_open */
 	uint32_t group;
 	struct mailgroup_target quota; /* of the root */
+	struct permit permit;          /* for the first by name */
 };
 
 /* The names of JMAP's paths, whatever the settings make of IMAP's. */

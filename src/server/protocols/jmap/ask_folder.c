@@ -136,6 +136,7 @@ enum err jmap_port_accounts(struct flow *flow, struct store_txn *txn)
 
 enum {
 	BEGIN,
+	PERMIT,
 	CHANGE,
 	REPORT,
 	SEAL,
@@ -181,7 +182,32 @@ static struct flow_next begin(struct flow *flow)
 {
 	uint64_t ms = TUNED(jmap_folder_delay_ms, 0);
 
-	return ms ? flow_delay(flow, ms, CHANGE) : flow_go(flow, CHANGE);
+	return ms ? flow_delay(flow, ms, PERMIT) : flow_go(flow, PERMIT);
+}
+
+static enum err permit_folder(struct flow *flow, struct store_txn *txn)
+{
+	struct jmap_request *request = flow->owner;
+	struct directory_mailbox mailbox;
+
+	if (!directory_mailbox_find_id(txn, request->ask->folder.id, &mailbox))
+		return ERR_NOTFOUND;
+	request->permit = permit_for_mailbox(
+		txn, &request->link->access.user.actor, &mailbox);
+	return ERR_NONE;
+}
+
+/* For the commands that no operation of IMAP proposes. */
+static struct flow_next find_permit(struct flow *flow)
+{
+	const struct jmap_request *request = flow->owner;
+	const struct jmap_ask_folder *ask = &request->ask->folder;
+
+	if (ask->action == JMAP_FOLDER_SET_ROLE ||
+	    ask->action == JMAP_FOLDER_SET_ORDER ||
+	    (ask->action == JMAP_FOLDER_DELETE && ask->keeps_mail))
+		return flow_read_directory(flow, permit_folder, CHANGE);
+	return flow_go(flow, CHANGE);
 }
 
 static struct flow_next change(struct flow *flow)
@@ -214,13 +240,14 @@ static struct flow_next change(struct flow *flow)
 			ask->action == JMAP_FOLDER_SUBSCRIBE;
 		return jmap_await_imap(flow, IMAP_ASK_SUBSCRIBE, REPORT);
 	case JMAP_FOLDER_SET_ROLE:
+		return jmap_propose(flow, &request->permit, ACTION_ACT_AS_OWNER,
+				    0, DIRECTORY_ANNOTATE,
+				    encode_role(flow, ask), REPORT);
 	case JMAP_FOLDER_SET_ORDER:
 		break;
 	}
-	return flow_propose(flow, 0, DIRECTORY_ANNOTATE,
-			    ask->action == JMAP_FOLDER_SET_ROLE
-				    ? encode_role(flow, ask)
-				    : encode_order(flow, ask),
+	return jmap_propose(flow, &request->permit, ACTION_LIST, 0,
+			    DIRECTORY_ANNOTATE, encode_order(flow, ask),
 			    REPORT);
 }
 
@@ -255,8 +282,9 @@ static struct flow_next seal(struct flow *flow)
 	CRASH_POINT("jmap_folder_deleted");
 	if (deleted->kept.intent == 0)
 		return flow_end(flow, ERR_NONE);
-	return flow_propose(
-		flow, deleted->kept.group, MAILGROUP_EMAILS_STEP,
+	return jmap_propose(
+		flow, &request->permit, ACTION_DELETE, deleted->kept.group,
+		MAILGROUP_EMAILS_STEP,
 		mailgroup_emails_step_encode(&command, flow_command(flow)),
 		SEALED);
 }
@@ -293,7 +321,8 @@ static struct flow_next report_deleted(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[BEGIN] = { "begin", begin, THEN(CHANGE) },
+	[BEGIN] = { "begin", begin, THEN(PERMIT) },
+	[PERMIT] = { "find the permit", find_permit, THEN(CHANGE) },
 	[CHANGE] = { "change the folder", change, THEN(REPORT, SEAL) },
 	[SEAL] = { "seal it", seal, THEN(SEALED) },
 	[SEALED] = { "look for late mail", sealed, THEN(DELETED),

@@ -69,7 +69,7 @@ void jmap_take_sync(struct jmap_request *request, struct jmap_open *open)
 	struct opened *opened = ARENA_NEW(&open->arena, struct opened);
 
 	*opened = (struct opened){ sync->header, sync->folders.listed[0].id,
-				   sync->folders.quota };
+				   sync->folders.quota, sync->folders.permit };
 	open->port = opened;
 	open->is_stale = false;
 	open->has_index = sync->header.version != 0;

@@ -385,12 +385,15 @@ static struct flow_next annotate(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	bool is_vacation = request->ask->kind == JMAP_ASK_SET_VACATION;
+	enum err err =
+		flow->err ? flow->err : flow_read(flow, 0, jmap_permit_account);
 
 	if (is_vacation && flow->err == ERR_DENIED)
 		request->ask->why = MAY_NOT_SEND;
-	if (flow->err)
-		return flow_end(flow, flow->err);
-	return flow_propose(flow, 0, DIRECTORY_ANNOTATE,
+	if (err)
+		return flow_end(flow, err);
+	return jmap_propose(flow, &request->permit, ACTION_PERSONALIZE, 0,
+			    DIRECTORY_ANNOTATE,
 			    is_vacation ? encode_vacation(flow)
 					: flow_read(flow, 0, encode_note),
 			    FLOW_DONE);

@@ -12,6 +12,42 @@
 #define STALE_TRIES_MAX \
 	20 /* then other clients change the same mail too fast */
 
+/* ---- permits ---- */
+
+enum err jmap_permit_account(struct flow *flow, struct store_txn *txn)
+{
+	struct jmap_request *request = flow->owner;
+	const struct actor *actor = &request->link->access.user.actor;
+
+	request->permit = permit_for_account(txn, actor, actor->name);
+	return actor_is_current(txn, actor) ? ERR_NONE : ERR_UNAVAILABLE;
+}
+
+struct flow_next jmap_propose(struct flow *flow, const struct permit *permit,
+			      enum action action, uint32_t group, uint16_t kind,
+			      enum err encoded, unsigned next)
+{
+	return flow_propose(flow, group, kind,
+			    encoded ? encoded : permit_needs(permit, action),
+			    next);
+}
+
+/* The same for a command with the staged bodies. */
+static struct flow_next commit_save(struct flow *flow,
+				    const struct permit *permit,
+				    enum action action, uint32_t group,
+				    save_encoder *encode, unsigned next)
+{
+	struct jmap_request *request = flow->owner;
+	enum err err = permit_needs(permit, action);
+
+	if (!err)
+		return mail_save_commit(flow, request->save, group, encode,
+					next);
+	save_free(&request->save);
+	return flow_end(flow, err);
+}
+
 /* ---- STAGE ---- */
 
 void jmap_begin_body(struct jmap_request *request, uint32_t group,
@@ -219,11 +255,14 @@ static enum err encode_edits(void *owner, struct save_command *out)
 	return mailgroup_edit_emails_encode(&command, out->out);
 }
 
+/* The index has what each folder's permit allows, and judges each edit by it.
+ */
 static struct flow_next commit_edits(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	struct jmap_ask_edit *ask = &request->ask->edit;
 	struct save_command plain = { .out = flow_command(flow) };
+	const struct permit *permit;
 
 	if (ask->open->folder_count == 0)
 		return flow_go(flow, SYNC);
@@ -233,10 +272,12 @@ static struct flow_next commit_edits(struct flow *flow)
 		save_free(&request->save);
 	if (ask->mismatch)
 		return flow_end(flow, ERR_NONE);
+	permit = &opened_of(ask->open)->permit;
 	if (request->save)
-		return mail_save_commit(flow, request->save, ask->open->group,
-					encode_edits, CHECK);
-	return flow_propose(flow, ask->open->group, MAILGROUP_EDIT_EMAILS,
+		return commit_save(flow, permit, ACTION_LIST, ask->open->group,
+				   encode_edits, CHECK);
+	return jmap_propose(flow, permit, ACTION_LIST, ask->open->group,
+			    MAILGROUP_EDIT_EMAILS,
 			    encode_edits(request, &plain), CHECK);
 }
 
@@ -331,8 +372,9 @@ static struct flow_next commit_submit(struct flow *flow)
 
 	return open->folder_count == 0
 		       ? flow_go(flow, SYNC)
-		       : mail_save_commit(flow, request->save, open->group,
-					  encode_submit, CHECK);
+		       : commit_save(flow, &opened_of(open)->permit,
+				     ACTION_SERVE_ONESELF, open->group,
+				     encode_submit, CHECK);
 }
 
 static void log_submission(const struct jmap_request *request)
@@ -387,8 +429,9 @@ static struct flow_next commit_forget(struct flow *flow)
 	if (ask->open->folder_count == 0)
 		return flow_go(flow, SYNC);
 	command.anchor = opened_of(ask->open)->anchor;
-	return flow_propose(
-		flow, ask->open->group, MAILGROUP_EMAILS_STEP,
+	return jmap_propose(
+		flow, &opened_of(ask->open)->permit, ACTION_SERVE_ONESELF,
+		ask->open->group, MAILGROUP_EMAILS_STEP,
 		mailgroup_emails_step_encode(&command, flow_command(flow)),
 		CHECK);
 }
@@ -421,7 +464,7 @@ static enum err encode_upload(void *owner, struct save_command *out)
 	return mailgroup_upload_encode(&command, out->out);
 }
 
-static enum err check_domain(struct flow *flow, struct store_txn *txn)
+static enum err check_uploader(struct flow *flow, struct store_txn *txn)
 {
 	const struct jmap_request *request = flow->owner;
 	struct slice local;
@@ -431,22 +474,22 @@ static enum err check_domain(struct flow *flow, struct store_txn *txn)
 	return domain_has_excess(flow->node->settings, txn, domain,
 				 DOMAIN_EXCESS_UPLOADS)
 		       ? ERR_OVERQUOTA
-		       : ERR_NONE;
+		       : jmap_permit_account(flow, txn);
 }
 
 static struct flow_next commit_upload(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 	struct mailgroup_message message = save_message(request->staged);
-	enum err err = flow_read(flow, 0, check_domain);
+	enum err err = flow_read(flow, 0, check_uploader);
 
 	if (err)
 		return flow_check(flow, err, CHECK);
 	request->ask->upload =
 		(struct jmap_ask_upload){ request->link->access.user.group,
 					  message.hash, message.size };
-	return mail_save_commit(flow, request->save, request->ask->upload.group,
-				encode_upload, CHECK);
+	return commit_save(flow, &request->permit, ACTION_SERVE_ONESELF,
+			   request->ask->upload.group, encode_upload, CHECK);
 }
 
 static struct flow_next check_upload(struct flow *flow)

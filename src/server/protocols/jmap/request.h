@@ -39,6 +39,7 @@ struct opened {
 	struct emails_header header;
 	uint64_t anchor;
 	struct mailgroup_target quota;
+	struct permit permit; /* as in struct emails_folders */
 };
 
 struct jmap_request {
@@ -72,6 +73,7 @@ struct jmap_request {
 	/* Of the job's current request. */
 	struct jmap_ask *ask;
 	unsigned tries;
+	struct permit permit; /* for its folder, or the user's account */
 	struct arena scratch;
 	struct buf bytes;
 	struct jmap_ask_read read;
@@ -148,6 +150,14 @@ void jmap_take_header(struct jmap_open *open,
 /* Runs `request->imap`, whose own members are set. */
 must_use struct flow_next
 jmap_await_imap(struct flow *flow, enum imap_ask_kind kind, unsigned next);
+
+/* flow_propose, which fails as permit_needs does. */
+must_use struct flow_next
+jmap_propose(struct flow *flow, const struct permit *permit, enum action action,
+	     uint32_t group, uint16_t kind, enum err encoded, unsigned next);
+
+/* Sets `request->permit` to that for the user's account. */
+flow_reader jmap_permit_account;
 
 /* Begins a body in `request->save`, which is made if there is none. */
 void jmap_begin_body(struct jmap_request *request, uint32_t group,
