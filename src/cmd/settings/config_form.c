@@ -204,11 +204,13 @@ static bool begins_with_curly_quote(struct slice text)
 }
 
 /* What holds for every form. */
-static bool check_line(struct slice text, struct buf *why)
+static bool check_line(struct slice text, bool may_quote, struct buf *why)
 {
 	for (size_t i = 0; i < text.len; i++)
 		if (text.data[i] < ' ' || text.data[i] == 0x7f)
 			return refuse(why, "contains a control character");
+	if (may_quote)
+		return true;
 	if (begins_with_curly_quote(text))
 		return refuse(why, "has typographic quotes; remove them");
 	if (text.len > 1 && strchr("\"'", text.data[0]) &&
@@ -227,9 +229,13 @@ bool config_form_check(const struct config_row *row, struct slice text,
 	MUST(text.len > 0);
 	if (row->from && strcmp(row->from, "any") == 0)
 		return true;
-	if (!check_line(text, why))
-		return false;
 	form = row->from ? find_form(row->from) : NULL;
+	/* A label is only shown, and a firm's name may begin with a quote. */
+	if (!check_line(text,
+			form && form->check == check_label &&
+				config_unquote(text).len == text.len,
+			why))
+		return false;
 	if (!form || form->check(text, &reason))
 		return true;
 	/* A URL may hold a secret. */

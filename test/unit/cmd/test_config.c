@@ -411,6 +411,17 @@ Test(config, no_text_takes_quotes_or_control_characters)
 	}
 }
 
+Test(config, a_label_may_have_quotes_and_a_pattern_a_tab)
+{
+	cr_expect(!is_told("autoconfig.name",
+			   "\xe2\x80\x9e"
+			   "A\xe2\x80\x9c GmbH",
+			   "quotes"));
+	cr_expect(!is_told("autoconfig.name", "'A' and 'B'", "quotes"));
+	cr_expect(
+		!is_told("sieve.spam_header", "X-Spam: [ \\t](.*)", "control"));
+}
+
 Test(config, a_text_needs_the_form_of_its_setting)
 {
 	static const char *const cases[][3] = {
