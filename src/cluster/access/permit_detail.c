@@ -41,11 +41,21 @@ static const char *const outgoing_names[] = {
 	"Concepten",
 };
 
+/* A client that expects the separator "." makes a folder "INBOX.Sent". */
+static struct slice last_part(struct slice name)
+{
+	struct slice leaf = names_leaf(name);
+
+	while (slice_find(leaf, '^') < leaf.len)
+		(void)slice_cut(&leaf, '^');
+	return leaf;
+}
+
 static bool has_outgoing_name(struct slice name)
 {
 	for (; !names_is_root(name); (void)names_parent(name, &name))
 		for (size_t i = 0; i < ARRAY_LEN(outgoing_names); i++)
-			if (letter_case_eq(names_leaf(name),
+			if (letter_case_eq(last_part(name),
 					   slice_str(outgoing_names[i])))
 				return true;
 	return false;

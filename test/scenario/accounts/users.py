@@ -339,6 +339,9 @@ def the_administrator_of_a_domain_leaves_privileged_accounts_alone():
             for command in commands:
                 (boss.ok if name == "ann" else boss.no)(command % name)
         boss.no("SETQUOTA INBOX (STORAGE 1000)")
+        boss.no("CREATE user/Root+bank", "an address of an administrator")
+        boss.ok("CREATE user/ann+bank")
+        boss.no("RENAME user/ann+bank user/mta+bank")
         shown = node.ctl("explain", "boss@a.org", "a.org!user.root")
         assert shown["mailbox"]["rights"] == "", shown
 
@@ -382,7 +385,7 @@ def a_sender_chooses_no_outgoing_or_shared_folder():
         node.ctl("alias", "add", "info", "jane")
         jane = Session(node, "jane")
         closed = ("Sent", "Sent/2026", "Old/DRAFTS", "Out", "Out/2026", "Team",
-                  "Staff", "Public")
+                  "Staff", "Public", "INBOX.Drafts")
         opened = ("Lists", "Junk", "Trash", "Archive", "Sentences", "Denied")
         jane.ok("CREATE Out (USE (\\Drafts))")
         for folder in closed + opened:

@@ -299,6 +299,21 @@ bool recipient_find_user(const struct settings *settings, struct store_txn *txn,
 	return found;
 }
 
+bool recipient_is_reserved(const struct settings *settings,
+			   struct store_txn *txn, const struct actor *actor,
+			   struct slice name, struct directory_user *user_r)
+{
+	struct permit permit;
+	struct slice detail;
+
+	if (user_names_resolve(settings, txn, name, user_r) ||
+	    !recipient_find_user(settings, txn, name, user_r, &detail))
+		return false;
+	permit = permit_for_account(txn, actor, user_r->name);
+	return permit_obstacle(&permit, ACTION_MANAGE_ACCOUNT) ==
+	       OBSTACLE_PRIVILEGED;
+}
+
 bool recipient_find_catch_all(struct store_txn *txn, struct slice address,
 			      struct recipient *recipient_r)
 {

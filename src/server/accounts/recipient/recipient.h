@@ -13,6 +13,8 @@
 #include "cluster/directory/accounts/roster.h"
 #include "node/settings/settings.h"
 
+struct actor;
+
 struct recipient {
 	struct slice alias;         /* its stored name; empty for a user */
 	struct directory_user user; /* unless it is an alias; may be disabled */
@@ -74,6 +76,14 @@ bool recipient_is_main_domain(const struct settings *settings,
  */
 bool recipient_domain_exists(const struct settings *settings,
 			     struct store_txn *txn, struct slice domain);
+
+/*
+ * Would a user or an alias of this name take the `user+detail` address of an
+ * account that is privileged, and so closed to the actor? Sets `user_r` if so.
+ */
+bool recipient_is_reserved(const struct settings *settings,
+			   struct store_txn *txn, const struct actor *actor,
+			   struct slice name, struct directory_user *user_r);
 
 /* Does the mailbox's ACL let any sender put mail into it? */
 bool recipient_may_post(const struct settings *settings, struct store_txn *txn,

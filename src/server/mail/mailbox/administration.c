@@ -13,6 +13,7 @@
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
+#include "server/accounts/recipient/recipient.h"
 
 /* ---- views ---- */
 
@@ -141,6 +142,7 @@ static enum err check_name_is_free(const struct administration_command *out,
 				   struct slice name, struct slice user)
 {
 	struct directory_backend backend;
+	struct directory_user holder;
 	struct buf stored = { 0 };
 	enum directory_home home =
 		foreign_route_user(out->access->loop->node->settings, out->txn,
@@ -154,6 +156,11 @@ static enum err check_name_is_free(const struct administration_command *out,
 					 out->access->user.ns.default_domain,
 					 user))
 		out->ask->why = "an alias has this name; use murderctl";
+	else if (recipient_is_reserved(out->access->loop->node->settings,
+				       out->txn, &out->access->user.actor, name,
+				       &holder))
+		out->ask->why = "the name is an address of an administrator or "
+				"a service account";
 	else
 		return ERR_NONE;
 	return ERR_CANNOT;

@@ -11,6 +11,7 @@
 #include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/recipient/recipient.h"
 #include "server/web/api/api_parse.h"
 
 #define DEFAULT_LOGIN_TEXT                                                     \
@@ -185,8 +186,15 @@ static bool allows_spelling(const struct api_scope *scope,
 
 	if (!allows(scope, permit_by_text(scope, field, name), name))
 		return false;
-	if (field->type == API_DOMAIN ||
-	    !user_names_resolve(scope->settings, scope->txn, name, &user))
+	if (field->type == API_DOMAIN)
+		return true;
+	if (recipient_is_reserved(scope->settings, scope->txn, &scope->actor,
+				  name, &user))
+		return allows(scope,
+			      permit_for_account(scope->txn, &scope->actor,
+						 user.name),
+			      user.name);
+	if (!user_names_resolve(scope->settings, scope->txn, name, &user))
 		return true;
 	return allows(scope,
 		      field->type == API_ACCOUNT
