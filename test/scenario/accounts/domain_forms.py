@@ -8,7 +8,7 @@ import dav_client
 import murder
 import source_site
 from api_client import Api, new_token, with_api
-from login_client import MECHANISMS, Client
+from login_client import MECHANISMS, Client, await_events
 from murder import PASSWORD
 from source_site import accounts, configure, deliver, section, session
 
@@ -88,7 +88,38 @@ def new_names_get_the_stored_form(stored, other):
         assert deliver(node, "+news@" + other) == 250
         node.ctl("quota", "domain", other, "1G")
         assert stored in node.ctl_text("quota", "domain")
+        assert stored in node.ctl_text("quota", "shared", other + "!news", "1M")
+        assert "!news" in node.ctl_text("mailbox", "list", other + "!")
         node.verify()
+
+
+@in_both_directions
+def a_restore_takes_either_form(stored, other):
+    with new_node() as node:
+        backup = node.folder + "/backup"
+        node.user("jo@" + stored)
+        folders = stored + "!user.jo.Old", stored + "!news"
+        for folder in folders:
+            node.ctl("mailbox", "create", folder)
+        node.ctl("backup", backup)
+        for folder in folders:
+            node.ctl("mailbox", "delete", folder)
+        node.ctl("restore", backup, "--user", "Jo@" + other, "--merge")
+        node.ctl("restore", backup, "--mailbox", other + "!news")
+        listed = node.ctl_text("mailbox", "list")
+        assert all(folder in listed for folder in folders), listed
+
+
+@test
+def all_spellings_of_a_name_share_its_limit_of_failures():
+    """Also without an account, or the delay would show who has one."""
+    names = ("jö", "JÖ", "jö@" + ASCII, "JÖ@" + ASCII, "jö@" + UNICODE,
+             "jö@" + UNICODE.upper())
+    with new_node(f'default_domain = "{UNICODE}";') as node:
+        guessers = [Client(node, source="127.0.0.2") for _ in range(24)]
+        for number, client in enumerate(guessers):
+            client.offer(names[number % len(names)], f"guess{number}")
+        await_events(node, 1, event="refused", reason="throttled")
 
 
 @in_both_directions
@@ -105,6 +136,11 @@ def one_border_surrounds_both_forms(stored, other):
                                   "password": PASSWORD % ann})
         assert api.ok("GET", "/users/" + quote("jo@" + other))["name"] == jo
         assert len(api.items("/users", domain=other)) == 3
+        for local, status in ("boss", 403), ("jo", 201):
+            assert api.send("POST", "/aliases", {
+                "name": f"{local}+bank@{other}", "users": [ann]})[0] == status
+        assert api.send("POST", "/users", {"name": "boss+bank@" + other,
+                                           "password": "secret"})[0] == 403
         assert deliver(node, "eve@" + other) == 550
         node.ctl("acl-group", "add", "staff@" + stored, boss)
         with client(node, jo) as imap:

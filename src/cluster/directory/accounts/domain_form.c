@@ -101,3 +101,18 @@ void domain_respell_name(struct store_txn *txn, struct slice default_domain,
 	     !directory_user_find(txn, buf_slice(name), &user)))
 		respell(txn, default_domain, domain, name);
 }
+
+void domain_respell_mailbox(struct store_txn *txn, struct slice default_domain,
+			    struct buf *name)
+{
+	struct slice domain = names_domain(buf_slice(name));
+	struct buf respelled = { 0 };
+
+	if (idn_is_plain(domain))
+		return;
+	buf_add_slice(&respelled, domain);
+	domain_respell(txn, default_domain, &respelled);
+	buf_add_slice(&respelled, slice_from(buf_slice(name), domain.len));
+	buf_fini(name);
+	*name = respelled;
+}

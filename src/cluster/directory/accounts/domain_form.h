@@ -25,4 +25,8 @@ void domain_respell(struct store_txn *txn, struct slice default_domain,
 void domain_respell_name(struct store_txn *txn, struct slice default_domain,
 			 struct buf *name);
 
+/* The same for what precedes the '!' in an internal name, or in its prefix. */
+void domain_respell_mailbox(struct store_txn *txn, struct slice default_domain,
+			    struct buf *name);
+
 #endif

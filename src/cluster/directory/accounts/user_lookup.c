@@ -281,21 +281,6 @@ static void resolve_shared(struct store_txn *txn, struct slice name,
 	*out = tree.found;
 }
 
-static void respell_domain(struct store_txn *txn, struct slice default_domain,
-			   struct buf *name)
-{
-	struct slice domain = names_domain(buf_slice(name));
-	struct buf respelled = { 0 };
-
-	if (idn_is_plain(domain))
-		return;
-	buf_add_slice(&respelled, domain);
-	domain_respell(txn, default_domain, &respelled);
-	buf_add_slice(&respelled, slice_from(buf_slice(name), domain.len));
-	buf_fini(name);
-	*name = respelled;
-}
-
 void directory_mailbox_resolve(struct store_txn *txn,
 			       struct slice default_domain, struct buf *name)
 {
@@ -309,7 +294,7 @@ void directory_mailbox_resolve(struct store_txn *txn,
 	if (directory_mailbox_find(txn, buf_slice(name), &mailbox))
 		return;
 	is_personal = names_add_owner(buf_slice(name), &owner);
-	respell_domain(txn, default_domain, name);
+	domain_respell_mailbox(txn, default_domain, name);
 	typed = buf_slice(name);
 	if (!is_personal) {
 		resolve_shared(txn, typed, default_domain, &stored);

@@ -3,26 +3,39 @@
  */
 #include "cmd/backup/restore/restore_choice.h"
 
+#include "base/text/idn.h"
 #include "base/text/unicode.h"
+#include "cluster/directory/accounts/user_lookup.h"
 
 bool choice_is_partial(const struct choice *choice)
 {
 	return choice->user || choice->folder;
 }
 
-/* The exact spelling, or else the one in any case. */
+/* Twins differ in spelling, so the closest one wins. 0: another user. */
+static unsigned likeness(const struct restore *restore, struct slice user,
+			 struct slice typed)
+{
+	const char *domain = field_string(restore->info, "default_domain");
+
+	return (unsigned)slice_eq(user, typed) + slice_eq_nocase(user, typed) +
+	       user_names_are_alike(user, typed, slice_str(domain));
+}
+
 static bool choose_user(struct restore *restore, struct choice *choice)
 {
 	const struct tree_entry *found = NULL;
+	unsigned best = 0;
 
 	for (size_t i = 0; i < restore->trees.count; i++) {
-		const char *user = restore->trees.at[i].user;
+		struct slice user = slice_str(restore->trees.at[i].user);
+		unsigned rank =
+			likeness(restore, user, slice_str(choice->user));
 
-		if (*user &&
-		    (strcmp(user, choice->user) == 0 ||
-		     (!found && slice_eq_nocase(slice_str(user),
-						slice_str(choice->user)))))
+		if (user.len > 0 && rank > best) {
 			found = &restore->trees.at[i];
+			best = rank;
+		}
 	}
 	if (!found)
 		return tell("snapshot %s has no user \"%s\"; --at chooses an "
@@ -33,16 +46,37 @@ static bool choose_user(struct restore *restore, struct choice *choice)
 	return true;
 }
 
-/* The tree of an internal name. */
-static void choose_root(struct restore *restore, struct choice *choice)
+/* The internal name `typed`, with the domain as the tree spells it. */
+static void spell_for(const struct tree_entry *tree, struct slice typed,
+		      struct buf *name)
 {
-	for (size_t i = 0; !choice->trees && i < restore->trees.count; i++) {
-		const char *root = restore->trees.at[i].name;
+	struct slice domain = names_domain(slice_str(tree->name));
 
-		if (restore_is_in_tree(slice_str(choice->folder),
-				       slice_str(root)))
-			choice->trees = &restore->trees.at[i];
+	buf_clear(name);
+	if (idn_eq(names_domain(typed), domain)) {
+		buf_add_slice(name, domain);
+		typed = slice_from(typed, names_domain(typed).len);
 	}
+	buf_add_slice(name, typed);
+}
+
+/* The tree of an internal name, and the name there. The typed spelling wins. */
+static void choose_root(struct restore *restore, struct choice *choice,
+			struct buf *name)
+{
+	struct slice typed = slice_str(choice->folder);
+
+	for (size_t i = 0; i < restore->trees.count; i++) {
+		const struct tree_entry *tree = &restore->trees.at[i];
+
+		spell_for(tree, typed, name);
+		if (restore_is_in_tree(buf_slice(name),
+				       slice_str(tree->name)) &&
+		    (!choice->trees || slice_eq(buf_slice(name), typed)))
+			choice->trees = tree;
+	}
+	if (choice->trees)
+		spell_for(choice->trees, typed, name);
 }
 
 static bool is_called(const json_t *record, struct slice name)
@@ -99,14 +133,23 @@ static json_t *find_level(const json_t *tree, struct slice top)
 static bool choose_mailbox(struct restore *restore, struct choice *choice,
 			   struct check *check)
 {
-	json_t *tree =
-		choice->trees ? check_get_tree(check, choice->trees) : NULL;
+	struct buf folder = { 0 };
 	struct buf name = { 0 };
 	json_t *record;
+	json_t *tree;
+	enum err err;
 
-	if (choice->trees && !tree)
+	buf_add_str(&folder, choice->folder);
+	if (!choice->user)
+		choose_root(restore, choice, &folder);
+	err = unicode_nfc(buf_slice(&folder), &name);
+	buf_fini(&folder);
+	tree = choice->trees ? check_get_tree(check, choice->trees) : NULL;
+	if (choice->trees && !tree) {
+		buf_fini(&name);
 		return false;
-	if (!unicode_nfc(slice_str(choice->folder), &name))
+	}
+	if (!err)
 		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
 			if (!choice->mailbox &&
 			    is_called(record, buf_slice(&name)))
@@ -163,8 +206,6 @@ bool choice_make(struct restore *restore, struct choice *choice)
 
 	if (choice->user && !choose_user(restore, choice))
 		return false;
-	if (!choice->user && choice->folder)
-		choose_root(restore, choice);
 	if (choice->folder && !choose_mailbox(restore, choice, &check))
 		return false;
 	if (!choice_is_partial(choice))

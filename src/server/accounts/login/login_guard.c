@@ -16,6 +16,7 @@
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/restart/shown.h"
+#include "node/settings/user_names.h"
 
 #define SHARE_MS 50 /* results are collected for this long */
 
@@ -159,11 +160,15 @@ static struct slice address_of(const struct io_addr *from)
 	return SLICE_NONE;
 }
 
+/* All spellings of a name share its counts. The result borrows from `key`. */
 static struct throttle_attempt attempt_of(const struct login_guard *guard,
-					  const struct login_attempt *attempt)
+					  const struct login_attempt *attempt,
+					  struct buf *key)
 {
-	struct throttle_attempt made = { .user = attempt->user };
+	struct throttle_attempt made = { 0 };
 
+	user_names_add_key(guard->node->settings, attempt->user, key);
+	made.user = buf_slice(key);
 	if (attempt->has_password)
 		made.password = &attempt->password;
 	if (!settings_trusts(guard->node->settings, attempt->from))
@@ -188,7 +193,8 @@ enum err login_guard_enter(struct login_guard *guard,
 {
 	enum err err;
 
-	if (attempt->place.lane || attempt_of(guard, attempt).address.len == 0)
+	if (attempt->place.lane || address_of(attempt->from).len == 0 ||
+	    settings_trusts(guard->node->settings, attempt->from))
 		return ERR_NONE;
 	lock(guard);
 	err = login_lanes_enter(&guard->lanes,
@@ -216,23 +222,27 @@ unsigned login_guard_count_paused(struct login_guard *guard, int change)
 uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
 			     struct login_attempt *attempt)
 {
-	struct throttle_attempt counted = attempt_of(guard, attempt);
+	struct throttle_attempt counted;
+	struct buf key = { 0 };
 	uint64_t wait_ms;
 
 	if (attempt->has_turn)
 		return 0;
+	counted = attempt_of(guard, attempt, &key);
 	lock(guard);
 	attempt->is_repeat =
 		throttle_is_repeat(guard->throttle, now_ms, &counted);
 	wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
 	unlock(guard);
+	buf_fini(&key);
 	return wait_ms;
 }
 
 uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 			   struct login_attempt *attempt, bool right)
 {
-	struct throttle_attempt counted = attempt_of(guard, attempt);
+	struct buf key = { 0 };
+	struct throttle_attempt counted = attempt_of(guard, attempt, &key);
 	struct throttle_password checked = attempt->password;
 	struct throttle_attempt waiting = counted;
 	uint64_t wait_ms = 0;
@@ -253,6 +263,7 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 			throttle_failed(guard->throttle, now_ms, &counted);
 	share_soon(guard);
 	unlock(guard);
+	buf_fini(&key);
 	return wait_ms;
 }
 

@@ -5,6 +5,7 @@
 #include "base/text/unicode.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_quota.h"
@@ -231,6 +232,9 @@ static enum err read_folder(struct flow *flow, struct store_txn *txn)
 {
 	struct job *job = admin_state(flow);
 
+	directory_mailbox_resolve(
+		txn, user_names_default_domain(flow->node->settings),
+		&job->name);
 	if (!directory_mailbox_find(txn, buf_slice(&job->name), &job->top) ||
 	    !directory_is_served(&job->top))
 		return ERR_NOTFOUND;

@@ -10,6 +10,7 @@
 #include "base/text/unicode.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/mailboxes/namespace.h"
+#include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_list.h"
@@ -134,6 +135,17 @@ static struct slice respell(struct admin_call *call, struct store_txn *txn,
 	return admin_text_or_none(call, argument);
 }
 
+static void respell_prefix(struct admin_call *call, struct store_txn *txn)
+{
+	struct buf *prefix = admin_buf(call);
+
+	buf_add_slice(prefix, admin_text_or_none(call, "prefix"));
+	if (prefix->len == 0)
+		return;
+	domain_respell_mailbox(txn, SLICE_NONE, prefix);
+	field_set(call->args, "prefix", buf_slice(prefix));
+}
+
 static enum err check_internal(struct admin_call *call, struct store_txn *txn,
 			       const char *argument, struct buf *why)
 {
@@ -173,6 +185,7 @@ static void resolve(struct admin_call *call)
 	if (json_object_get(call->args, "user")) {
 		err = translate_all(call, call->txn, why);
 	} else {
+		respell_prefix(call, call->txn);
 		err = check_internal(call, call->txn, "name", why);
 		if (!err)
 			err = check_internal(call, call->txn, "to", why);
