@@ -347,6 +347,22 @@ def the_administrator_of_a_domain_leaves_privileged_accounts_alone():
 
 
 @test
+def the_administrator_of_the_default_domain_takes_no_name_in_others():
+    with murder.Node(settings='default_domain = "a.org";') as node:
+        node.ctl("domain", "add", "a.org")
+        add_users(node, "ann", "eve@b.org")
+        node.ctl("alias", "add", "@b.org", "eve@b.org")
+        add_administrator(node, "boss", "a.org")
+        boss = Session(node, "boss")
+        for command in "CREATE user/sales", "RENAME user/ann user/info":
+            boss.no(command, "with its domain")
+            boss.ok(command + "@a.org")
+        for number, name in enumerate(("sales", "info")):
+            deliver(node, number, name + "@b.org")
+        assert counts(node, "eve@b.org") == [2]
+
+
+@test
 def an_application_password_has_no_power_of_an_administrator():
     with murder.Node() as node:
         for domain in ("a.org", "b.org"):

@@ -134,6 +134,19 @@ static enum err check_new_user(const struct administration_command *out,
 	return err;
 }
 
+/* A new name without a domain gets mail in other domains too. */
+static bool exceeds_domain(const struct administration_command *out,
+			   struct slice name)
+{
+	const struct permit cluster =
+		permit_for_cluster(out->txn, &out->access->user.actor);
+	struct directory_user user;
+
+	return slice_find(name, '@') == name.len &&
+	       !permit_allows(&cluster, ACTION_MANAGE_CLUSTER) &&
+	       !directory_user_find(out->txn, name, &user);
+}
+
 /*
  * An INBOX of this name must not take the mail of someone else. murderctl warns
  * of that; IMAP cannot. `user` is the one who is renamed, or empty.
@@ -161,6 +174,9 @@ static enum err check_name_is_free(const struct administration_command *out,
 				       &holder))
 		out->ask->why = "the name is an address of an administrator or "
 				"a service account";
+	else if (exceeds_domain(out, name))
+		out->ask->why = "this name would also apply in other domains; "
+				"write it with its domain";
 	else
 		return ERR_NONE;
 	return ERR_CANNOT;
