@@ -442,7 +442,8 @@ def without_a_majority_only_plain_users_log_in():
             nodes.user(name)
         nodes[0].ctl("user", "set", "root", "--admin")
         nodes[0].ctl("user", "set", "proxy", "--proxy")
-        assert attempt(node, "proxy", PASSWORD % "proxy").startswith("OK")
+        # Only a replica that has the last change can accept this.
+        assert attempt(node, "jane*proxy", PASSWORD % "proxy").startswith("OK")
         nodes[0].kill()
         for name in "root", "proxy", "jane*proxy", "jane*root":
             for way in WAYS[:4]:
