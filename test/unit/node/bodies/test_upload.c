@@ -79,7 +79,7 @@ static void finish(struct owner *o)
 	o->inside = false;
 }
 
-static const char message[] = "From: a\r\nSubject: b\r\n\r\nbody\r\n";
+static const char message[] = "From: a@b\r\nSubject: b\r\n\r\nbody\r\n";
 
 Test(upload, of_a_message_gives_its_name_and_structure)
 {
