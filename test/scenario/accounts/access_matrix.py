@@ -33,8 +33,8 @@ class Login:
 
     def __init__(self, user, by_application=False):
         self.user, self.has_powers = user, not by_application
-        password = (node.ctl("app-password", "add", user, "phone", "--protocols",
-                             "all")["password"]
+        password = (node.ctl("app-password", "add", user, "phone",
+                             "--protocols", "all")["password"]
                     if by_application else PASSWORD % user)
         self.imap = Imap(node.imap_port, user, password)
         self.dav = dav_client.Client(node, user, password)
@@ -112,7 +112,8 @@ class Folder:
             "inMailbox": self.id})["ids"][0]
 
     def update(self, patch):
-        return self.jmap("Email/set", update={self.email(): patch}).get("updated")
+        return self.jmap("Email/set",
+                         update={self.email(): patch}).get("updated")
 
     def as_owner(self, *commands):
         for command in ("SELECT " + self.name, *commands):
@@ -279,7 +280,8 @@ def check(protocol, make):
             reach = REACH.get((actor.user, owner), Reach.NONE)
             if protocol != "imap" or not actor.has_powers:
                 reach = Reach.NONE
-            it = spare.pop((owner, acl), None) or make(OWNERS[owner], actor, acl)
+            it = (spare.pop((owner, acl), None)
+                  or make(OWNERS[owner], actor, acl))
             it.actor, it.dav = actor, actor.dav
             allowed = bool(function(it))
             if not allowed and not acl:

@@ -10,7 +10,6 @@ import itertools
 import os
 import random
 import re
-from pathlib import Path
 
 import murder
 from imap_client import Imap
@@ -83,7 +82,8 @@ class Story:
                           str(person.number), stdin="first")
             self.people.append(person)
             self.wake(person)
-            self.node.ctl("sieve", "put", person.name, "main", "-", "--activate",
+            self.node.ctl("sieve", "put", person.name, "main", "-",
+                          "--activate",
                           stdin=f'redirect "{person.home}"; keep;')
 
     def wake(self, person):
@@ -109,19 +109,21 @@ class Story:
                         "--admin" if person.is_admin else "--no-admin")
 
     def enrol(self, person):
-        kind, roster = self.random.choice((("alias", TEAM), ("acl-group", "staff")))
+        kind, roster = self.random.choice((("alias", TEAM),
+                                           ("acl-group", "staff")))
         person.rosters ^= {kind}
         self.ctl(kind, "add" if kind in person.rosters else "remove", roster,
                  person.name)
 
     def back_up(self, _person):
-        self.backups.append(str(Path(self.node.folder, f"b{next(self.numbers)}")))
+        self.backups.append(f"{self.node.folder}/b{next(self.numbers)}")
         assert self.ctl("backup", self.backups[-1])
 
     def restore(self, _person):
         if self.backups:
-            self.ctl("restore", self.random.choice(self.backups), *self.random.choice(
-                (["--merge"], ["--user", self.random.choice(NAMES)])))
+            options = ["--merge"], ["--user", self.random.choice(NAMES)]
+            self.ctl("restore", self.random.choice(self.backups),
+                     *self.random.choice(options))
             self.find_returned()
 
     def undelete(self, _person):
@@ -149,7 +151,8 @@ class Story:
             folder = f"f{next(self.numbers)}"
             assert self.imap(person, "CREATE " + folder)
         reader = self.random.choice([*self.live(), GROUP])
-        if self.imap(person, f"SETACL {folder} {getattr(reader, 'name', GROUP)} lr"):
+        name = getattr(reader, "name", GROUP)
+        if self.imap(person, f"SETACL {folder} {name} lr"):
             person.readers.setdefault(folder, []).append(reader)
         if folder != "INBOX":
             subject = f"m{next(self.numbers)}"
@@ -172,13 +175,15 @@ class Story:
 
     def delete_folder(self, person):
         if person.password and person.readers:
-            self.imap(person, "DELETE " + self.random.choice(list(person.readers)))
+            folder = self.random.choice(list(person.readers))
+            self.imap(person, "DELETE " + folder)
 
     def send(self, person):
         address = self.random.choice((person.name, TEAM))
         subject = f"m{next(self.numbers)}"
         for one in self.live():
-            if one.name == address or (address == TEAM and "alias" in one.rosters):
+            if one.name == address or (address == TEAM
+                                       and "alias" in one.rosters):
                 one.mail.add(subject)
                 if one.is_awake:
                     self.forwarded.add((one.home, subject))
@@ -213,12 +218,12 @@ class Story:
                 name = line.split('"/" ')[1].strip('"')
                 if not client.command(f'EXAMINE "{name}"').startswith("OK"):
                     continue
-                owner = granted.get(name) if name.startswith("Other") else person
+                owner = granted.get(name) if "Other Users" in name else person
                 assert owner, f"{person.name} reads {name}"
                 self.shared_reads += owner is not person
                 found = set(re.findall(r"Subject: (\w+)", client.text(
                     "UID FETCH 1:* BODY.PEEK[HEADER.FIELDS (SUBJECT)]")))
-                assert found <= owner.mail, (person.name, name, found - owner.mail)
+                assert found <= owner.mail, (person.name, name, found)
 
     def relayed(self):
         return {(to, re.search(rb"Subject: (\w+)", text)[1].decode())
@@ -236,8 +241,9 @@ class Story:
             step(self.random.choice(self.live()))
             for person in self.live():
                 self.check(person)
-            assert self.relayed() <= self.forwarded, self.relayed() - self.forwarded
-        assert self.shared_reads and self.relayed(), "the story has tested nothing"
+            leaked = self.relayed() - self.forwarded
+            assert not leaked, leaked
+        assert self.shared_reads and self.relayed(), "nothing was tested"
 
 
 @test
@@ -246,8 +252,8 @@ def nobody_gets_more_than_is_granted():
     for seed in range(first, last + 1):
         relay = Relay()
         with relay, murder.Node(settings=relay.setting, login=(
-                'plain_without_tls = true; delay = "1ms"; failures_per_user = 0;'
-                "failures_per_address = 0;")) as node:
+                'plain_without_tls = true; delay = "1ms";'
+                "failures_per_user = 0; failures_per_address = 0;")) as node:
             story = Story(node, relay, seed)
             try:
                 story.tell()

@@ -105,8 +105,9 @@ def a_single_node_goes_back_and_its_backup_holds_nothing():
 def the_check_fails_if_the_daemon_does_not_tell_the_level():
     with murder.Node() as node:
         node.process.send_signal(signal.SIGSTOP)
-        done = subprocess.run([*node.program, "--config", node.config, "--check"],
-                              capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [*node.program, "--config", node.config, "--check"],
+            capture_output=True, text=True, check=False)
         node.process.send_signal(signal.SIGCONT)
         assert done.returncode == 1 and "does not answer" in done.stderr, done
 

@@ -302,9 +302,9 @@ def a_backup_brings_collections_back():
             edited = jane.put(home + "b", event("b", "3")).etag
             tokens.append(jane.sync(home)[1])
             for restored in (1, 0):
-                assert backup_site.run(old, "restore", path, "--user",
-                                       "jane",
-                                       "--with-credentials")["messages"] == restored
+                assert backup_site.run(
+                    old, "restore", path, "--user", "jane",
+                    "--with-credentials")["messages"] == restored
             assert jane.sync(home, tokens[1])[0] == {
                 home + "a": etags[home + "a"]}
             assert jane.get(home + "b").etag == edited
