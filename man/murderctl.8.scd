@@ -964,7 +964,7 @@ shared mailbox of that name exists.
 	List the deleted mailboxes whose mail is still kept, each with its id, the
 	time of deletion, the time of expiry, the message count and the size.
 
-*mailbox undelete* [*--id* _n_] [*--subfolders*] [*--with-credentials*] [_name_ [_new-name_]]
+*mailbox undelete* [*--id* _n_] [*--subfolders*] [*--with-credentials*|*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
 	_n_. If the name is in use, give a _new-name_: a folder of any user, or a shared
 	mailbox.

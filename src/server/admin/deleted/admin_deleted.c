@@ -195,7 +195,8 @@ static enum err find_removed_owner(struct flow *flow, struct store_txn *txn)
 
 static bool returns_access(const struct job *job)
 {
-	return admin_is(job->call, "with_credentials", "yes");
+	return admin_is(job->call, "with_credentials", "yes") &&
+	       !admin_filled(job->call, "no-password");
 }
 
 /* The INBOX of a removed user brings the user back. */

@@ -785,7 +785,8 @@ ROUTE("restoreFolder", POST, "/deleted-folders/restore", "mailbox.undelete",
 		FIELD("id", NUMBER, API_REQUIRED, "From the list."),
 		FIELD("with_credentials", FLAG, 0, "That user returns active, "
 			"with the passwords and any administrator rights."),
-		FIELD("no_password", FLAG, 0, "Has no effect.")),
+		FIELD("no_password", FLAG, 0, "Leave those out, as by default.",
+			.key = "no-password")),
 	.out = undeleted),
 
 /* ---- nodes and placement ---- */
