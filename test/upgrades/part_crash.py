@@ -1,6 +1,7 @@
 """A crashed cluster is upgraded: as it is, with further kills, and without one
 of its members. crashed_site.py describes the crash."""
 
+import pathlib
 import re
 
 import cluster
@@ -20,6 +21,10 @@ def kill_when(nodes, condition, **env):
           cluster.SETTLE_S, interval=0.01)
     for node in nodes:
         node.kill()
+        # Three of these kills at one log index would park the replica.
+        for name in "applying", "draining":
+            for path in pathlib.Path(node.data).rglob(name):
+                path.unlink()
 
 
 def has_ended(node):

@@ -24,7 +24,7 @@ user add jane; user add jane; user add cyrus --no-mailbox; user passwd jane
 user list; mailbox create user.jane.Sent
 mailbox create shared; mailbox create shared.news
 mailbox rename user.jane.Sent user.jane.Old; mailbox acl user.jane.Old
-mailbox acl shared.news anyone lrs
+mailbox acl shared anyone lrs; mailbox acl shared.news anyone lrs
 mailbox acl shared.news jane lr; mailbox list; mailbox list user.
 import user.jane EML; import --format message user.jane.Old EML
 import --format mbox --no-folders user.jane.Old MBOX; import user.jane /no/file

@@ -301,7 +301,7 @@ def no_other_user_gets_the_rights_of_an_interrupted_undelete():
         until(lambda: b"john" not in ok(kim.getacl("top"))[0])
         node.stop()
         node.start()
-        node.ctl("restore", str(backup), "--user", "john")
+        node.ctl("restore", str(backup), "--user", "john", "--with-credentials")
         assert sorted(ok(node.imap("kim").getacl("top"))[0].split()) == before
         assert str(ok(node.imap("john").list())).count("kim/top") == 211
         node.verify()

@@ -22,8 +22,9 @@ from login_client import Client
 from mta_client import Auth, Policy, Socketmap
 from murder import PASSWORD
 from accounts.pam import LATER, WRONG, login
+from polling import until
 from source_site import accounts, configure, deliver, hashed, section, session
-from commands.troubles import await_trouble, await_well
+from commands.troubles import await_trouble
 from users_site import add_administrator, refused
 
 test = murder.Tests()
@@ -656,7 +657,8 @@ def http_checks_the_passwords_of_users_in_sql():
         assert login(node, "only@web.test") == "OK"
         assert deliver(node, "only@web.test") == 250
         configure(node, settings + db.settings(password_query=None))
-        await_well(node)
+        until(lambda: {trouble["kind"] for trouble in node.status()["troubles"]}
+              <= {"account_held"}, node.diagnosis)  # by the earlier tests
         assert login(node, user, "wrong") == WRONG
         assert login(node, "absent@" + db.domain) == WRONG
         client = session(node, user)
