@@ -70,7 +70,7 @@ def uids_rise_in_whatever_order_a_site_is_restored():
     client = Client()
     with site(client) as (_, path, (first, second)):
         for at, *words in ([second], [first], [first, "--merge"],
-                           [second, "--user", "jane"]):
+                           [second, "--user", "jane", "--with-credentials"]):
             with murder.Node(settings=FEW) as new:
                 run(new, "restore", path, "--at", at, *words)
                 client.use(new)
