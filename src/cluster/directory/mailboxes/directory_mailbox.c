@@ -281,6 +281,8 @@ void directory_apply_set_acl(struct directory_apply *a)
 		index_identifier(a, &mailbox, command.entry.identifier);
 		directory_mailbox_changed(a, mailbox.name, mailbox.id);
 	}
+	if (err == ERR_NONE)
+		undo_rights_withdraw(a, &command);
 	buf_fini(&list);
 }
 

@@ -197,6 +197,16 @@ bool undo_may_be_alike(struct slice a, struct slice b)
 	       (b.len == 0 || b.data[0] == '@');
 }
 
+/* Is the identifier that name, or a spelling of it that no user has? */
+static bool may_mean(struct store_txn *txn, struct slice identifier,
+		     struct slice name)
+{
+	return !acl_is_word(identifier) &&
+	       undo_may_be_alike(identifier, name) &&
+	       (slice_eq_nocase(identifier, name) ||
+		!directory_user_has_twin(txn, identifier));
+}
+
 static void park_denials(struct directory_apply *a,
 			 struct directory_intent deleted, uint64_t user,
 			 struct slice former)
@@ -206,10 +216,8 @@ static void park_denials(struct directory_apply *a,
 	uint64_t mailbox;
 
 	while (acl_next(&deleted.acl, &entry))
-		if (entry.negative && !acl_is_word(entry.identifier) &&
-		    undo_may_be_alike(entry.identifier, former) &&
-		    (slice_eq_nocase(entry.identifier, former) ||
-		     !directory_user_has_twin(a->txn, entry.identifier)))
+		if (entry.negative &&
+		    may_mean(a->txn, entry.identifier, former))
 			denial.rights |= entry.rights;
 	if (denial.rights != 0 && directory_intent_next_id(&deleted, &mailbox))
 		park(a, mailbox, user, &denial);
@@ -282,6 +290,33 @@ void undo_denials_inherit(struct directory_apply *a, struct slice name,
 		if (rights.second != 0)
 			put(a, id, user,
 			    (struct undo_row){ .second = rights.second });
+}
+
+void undo_rights_withdraw(struct directory_apply *a,
+			  const struct directory_set_acl *command)
+{
+	const struct acl_entry *entry = &command->entry;
+	uint32_t kept =
+		command->change == ACL_REMOVE ? ~entry->rights : entry->rights;
+	struct undo_row removed;
+	struct undo_row rights;
+	uint64_t user = 0;
+
+	if (entry->negative || command->change == ACL_ADD ||
+	    !level_has(a->counters.feature_level, FEATURE_DORMANT))
+		return;
+	while (undo_row_next(a->txn, undo_key(UNDO_RIGHTS, command->id), &user,
+			     &rights)) {
+		if (!undo_row_find(a->txn, undo_key(UNDO_REMOVED, user),
+				   &removed) ||
+		    !may_mean(a->txn, entry->identifier, removed.bytes))
+			continue;
+		rights.first &= kept;
+		if (rights.first == 0 && rights.second == 0)
+			drop(a, command->id, user);
+		else
+			put(a, command->id, user, rights);
+	}
 }
 
 void undo_rights_drop(struct directory_apply *a, uint64_t mailbox)

@@ -128,6 +128,10 @@ void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to);
 void undo_denials_inherit(struct directory_apply *a, struct slice name,
 			  uint64_t id);
 
+/* What SET_ACL takes from a name, it also takes from its removed users. */
+void undo_rights_withdraw(struct directory_apply *a,
+			  const struct directory_set_acl *command);
+
 /* Deletes the parked rights in a mailbox. */
 void undo_rights_drop(struct directory_apply *a, uint64_t mailbox);
 
