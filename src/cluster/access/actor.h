@@ -103,8 +103,8 @@ enum account_ability {
 	ACCOUNT_LOGS_IN,
 	ACCOUNT_IS_ENTERED, /* an administrator may log in for it */
 	ACCOUNT_RECEIVES,   /* mail and invitations */
-	ACCOUNT_SENDS,      /* by its rules, and what it has scheduled */
-	ACCOUNT_IS_SHOWN,   /* to other users, and by its published calendars */
+	ACCOUNT_SENDS,      /* by its rules, queue and calendar links */
+	ACCOUNT_IS_SHOWN,   /* to other users */
 	ACCOUNT_LAPSES,     /* when its account source no longer has it */
 };
 

@@ -108,7 +108,7 @@ static enum err find_calendar(struct flow *flow, struct store_txn *txn)
 		return ERR_NOTFOUND;
 	*place = dav_place_of(&reader->arena, mailbox.name);
 	if (!directory_user_find(txn, place->owner, &owner) ||
-	    !account_is_able(txn, &owner, ACCOUNT_IS_SHOWN) ||
+	    !account_is_able(txn, &owner, ACCOUNT_SENDS) ||
 	    login_protocol_is_off(flow->node, txn, PROTOCOL_DAV, owner.name,
 				  SLICE_NONE))
 		return ERR_NOTFOUND;
