@@ -104,6 +104,18 @@ static struct slice wanted_acl(struct record_step *step)
 	return acl;
 }
 
+/* --with-credentials is no remedy: a folder that is back keeps its ACL. */
+static void note_unshared(struct record_step *step, struct slice name,
+			  struct slice identifier)
+{
+	field_set(step->losses,
+		  arena_printf(step->arena,
+			       "%.*s: the rights of %.*s, which may have been "
+			       "withdrawn; share it again if needed",
+			       SLICE_FMT(name), SLICE_FMT(identifier)),
+		  json_true());
+}
+
 /* Of `acl`, what gives no other user more than the mailbox does now. */
 static struct slice narrowed_acl(struct record_step *step, struct slice acl,
 				 const struct directory_mailbox *now)
@@ -119,10 +131,7 @@ static struct slice narrowed_acl(struct record_step *step, struct slice acl,
 		    !names_is_owner(now->name, entry.identifier) &&
 		    !slice_eq(entry.identifier, SLICE_LIT("owner"))) {
 			entry.rights &= ~withheld;
-			record_note_withheld(
-				step, now->name,
-				arena_printf(step->arena, "the rights of %.*s",
-					     SLICE_FMT(entry.identifier)));
+			note_unshared(step, now->name, entry.identifier);
 		}
 		if (entry.rights != 0)
 			acl_add_entry(&entry, &kept);
