@@ -41,10 +41,18 @@ void outbox_address_field(struct codec *codec, struct slice *address)
 
 void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail)
 {
-	unsigned kind = mail->kind;
+	enum {
+		OF_SITE = 0x80
+	};
+	uint8_t kind = (uint8_t)(mail->kind | (mail->of_site ? OF_SITE : 0));
 
-	codec_choice(codec, &kind, 0, OUTBOX_KINDS - 1);
-	mail->kind = (enum outbox_kind)kind;
+	codec_u8(codec, &kind);
+	mail->of_site = (kind & OF_SITE) != 0;
+	kind &= OF_SITE - 1;
+	if (kind < OUTBOX_KINDS)
+		mail->kind = (enum outbox_kind)kind;
+	else
+		codec_fail(codec, ERR_INVALID);
 	outbox_address_field(codec, &mail->sender);
 	outbox_address_field(codec, &mail->recipient);
 	codec_bytes(codec, &mail->text, OUTBOX_TEXT_MAX);

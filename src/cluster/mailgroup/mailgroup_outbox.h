@@ -51,6 +51,7 @@ struct outbox_mail {
 	struct slice recipient;
 	/* The whole reply or notice, or the fields that a redirect adds. */
 	struct slice text;
+	bool of_site; /* not by its owner's rules; from FEATURE_DORMANT on */
 };
 
 /* Whose script made an entry. The id 0 stands for an LDAP group. */

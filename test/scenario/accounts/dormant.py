@@ -5,6 +5,7 @@ import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 
+import dav_client
 import murder
 import source_site
 from accounts import pam
@@ -32,8 +33,9 @@ class Site:
         self.node, self.relay = node, relay
         self.path = Path(node.folder, "users")
         self.write("secret")
-        configure(node, relay.setting + section("passwd_file",
-                                                path=str(self.path)))
+        self.settings = relay.setting + section("passwd_file",
+                                                path=str(self.path))
+        configure(node, self.settings)
         for name in "bob", "cy", "di", "jane":
             assert send(node, name, "private") == 250
         node.ctl("alias", "add", "team@example.org", "jane", "bob")
@@ -61,7 +63,7 @@ class Site:
 
 @contextlib.contextmanager
 def site(relay_runs: bool = True, tune: str = "") -> Iterator[Site]:
-    node = source_site.new_node()
+    node = dav_client.listening(source_site.new_node())
     node.env["MURDER_TUNE"] += tune
     with Relay(relay_runs) as relay, node:
         yield Site(node, relay)
@@ -153,6 +155,55 @@ def a_queued_redirect_is_kept_instead() -> None:
         drain(s.node)
         assert s.relay.received == []
         assert s.node.ctl("user", "show", "jane")["messages"] == 2
+
+
+@test
+def a_removed_users_redirect_waits_for_an_undelete() -> None:
+    with site(relay_runs=False) as s:
+        assert send(s.node, "team@example.org", "minutes") == 250
+        s.node.ctl("user", "remove", "jane")
+        s.relay.start()
+        s.node.ctl("queue", "flush")
+        until(lambda: s.relay.received or len(queue(s.node)) == 1 and
+              "was removed" in s.node.ctl_text("queue", "list"))
+        s.node.ctl("mailbox", "undelete", "user.jane")
+        s.node.ctl("queue", "flush")
+        drain(s.node)
+        assert s.relay.received == []
+        assert s.node.ctl("user", "show", "jane")["messages"] == 2
+
+
+@test
+def the_sites_rules_go_on_for_a_dormant_account() -> None:
+    with site() as s:
+        script = Path(s.node.folder, "site.sieve")
+        script.write_text("""require ["copy", "reject"];
+            if header :is "subject" "virus" { reject "no"; stop; }
+            redirect :copy "archive@vault.test";""")
+        configure(s.node, s.settings + f'sieve.before = ["{script}"];')
+        s.leave()
+        assert s.forwards()
+        assert [to for _, to, _ in s.relay.received] == [
+            "archive@vault.test"] * 2
+        assert s.forwards("virus") and len(s.relay.received) == 2
+        assert s.node.ctl("user", "show", "jane")["messages"] == 2
+        s.node.ctl("sieve", "put", "jane", str(script), "-", "--activate",
+                   stdin=RULES)
+        assert s.forwards("again") and not s.relay.to(HOME)
+
+
+@test
+def a_namesake_revives_no_link() -> None:
+    with site() as s:
+        anyone = dav_client.Client(s.node, None)
+        s.node.ctl("calendar", "create", "jane", "Work")
+        link = s.node.ctl("calendar", "publish", "jane", "Work")["path"]
+        s.leave()
+        s.write("another")
+        until(lambda: login(s.node, "jane", "another") == HELD)
+        anyone.get(link).expect(404)
+        s.node.ctl("user", "set", "jane", "--wake")
+        anyone.get(link).expect(200)
 
 
 @test
@@ -258,6 +309,30 @@ def an_undelete_returns_no_access() -> None:
 
 
 @test
+def a_share_can_be_withdrawn_while_its_user_is_removed() -> None:
+    for back in "undelete", "restore":
+        with backed_up() as (node, path, _):
+            for folder in "Gone", "Less", "Same":
+                session(node, "bob").ok(f"CREATE {folder}")
+                node.ctl("mailbox", "acl", f"user.bob.{folder}", "ann", "lr")
+            session(node, "bob").ok("SETACL Gone -ann w")
+            node.ctl("user", "remove", "ann")
+            until(lambda: "ann" not in acl(node, "user.bob.Same"))
+            node.ctl("mailbox", "acl", "user.bob", "ann")
+            session(node, "bob").ok("DELETEACL Gone Ann")
+            session(node, "bob").ok("SETACL Less ann -r")
+            if back == "undelete":
+                node.ctl("mailbox", "undelete", "user.ann")
+            else:
+                node.run_ctl("restore", path, "--user", "ann")
+            rights = [acl(node, "user.bob" + folder).get("ann")
+                      for folder in ("", ".Gone", ".Less", ".Same")]
+            assert rights == [None, None, "l", "lr"], rights
+            assert "-ann" in acl(node, "user.bob.Gone")
+            node.ctl("verify")
+
+
+@test
 def the_last_password_does_not_return_with_a_new_one() -> None:
     with backed_up() as (node, path, _):
         assert login(node, "ann", PASSWORD % "ann") == "OK"
@@ -290,7 +365,9 @@ def a_folder_returns_unshared_and_all_returns_on_request() -> None:
     with backed_up() as (node, path, phone):
         for options, shares in ((), False), (("--with-credentials",), True):
             node.ctl("mailbox", "delete", "user.ann.Pay")
-            node.run_ctl("restore", path, "--mailbox", "user.ann.Pay", *options)
+            done = node.run_ctl("restore", path, "--mailbox", "user.ann.Pay",
+                                *options)
+            assert ("share it again" in done.stderr) != shares
             assert ("bob" in acl(node, "user.ann.Pay")) == shares
         node.ctl("user", "remove", "ann")
         node.run_ctl("restore", path, "--user", "ann")

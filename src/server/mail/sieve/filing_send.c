@@ -4,10 +4,12 @@
 #include "base/text/base64.h"
 #include "base/log_event.h"
 #include "cluster/access/actor.h"
+#include "cluster/directory/accounts/scripts.h"
 #include "mail/header.h"
 #include "server/mail/sieve/authors.h"
 #include "server/mail/sieve/filing.h"
 #include "server/mail/sieve/sender.h"
+#include "server/mail/sieve/site.h"
 #include "sieve/text.h"
 
 /* Dovecot adds the same field, so loops through both servers are found. */
@@ -262,6 +264,29 @@ static bool prepare_reject(struct filing *filing, size_t action,
 	return !filing->refusal;
 }
 
+static bool has_script(const struct site_scripts *scripts, struct slice name)
+{
+	for (size_t i = 0; i < scripts->count; i++)
+		if (slice_eq(scripts->at[i].name, name))
+			return true;
+	return false;
+}
+
+/* A reply speaks for the user, whichever script has made it. */
+static bool is_of_site(const struct filing *filing, struct store_txn *txn,
+		       const struct sieve_action *action)
+{
+	const struct user_run *run = &filing->run;
+	struct script namesake;
+
+	return (action->kind == SIEVE_REDIRECT ||
+		action->kind == SIEVE_REJECT) &&
+	       node_has(run->node, FEATURE_DORMANT) &&
+	       (has_script(&run->site->before, action->script) ||
+		has_script(&run->site->after, action->script)) &&
+	       !script_find(txn, run->user_id, action->script, &namesake);
+}
+
 static bool may_send(const struct filing *filing, struct store_txn *txn)
 {
 	struct directory_user user;
@@ -270,18 +295,12 @@ static bool may_send(const struct filing *filing, struct store_txn *txn)
 	       account_is_able(txn, &user, ACCOUNT_SENDS);
 }
 
-bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
-			 size_t action, struct mailgroup_send *send_r)
+static bool prepare(struct filing *filing, struct store_txn *txn, size_t action,
+		    struct mailgroup_send *send_r)
 {
 	const struct authors authors = { &filing->run, txn, &filing->step_arena,
 					 &filing->senders };
 
-	*send_r = (struct mailgroup_send){ .seconds = 0 };
-	if (!may_send(filing, txn)) {
-		filing_fail(filing, action,
-			    "cannot send mail: " SENDER_NOT_ABLE);
-		return false;
-	}
 	switch (filing->run.result.actions[action].kind) {
 	case SIEVE_REDIRECT:
 		return prepare_redirect(filing, &authors, action,
@@ -296,4 +315,22 @@ bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 		break;
 	}
 	return false;
+}
+
+bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
+			 size_t action, struct mailgroup_send *send_r)
+{
+	bool of_site =
+		is_of_site(filing, txn, &filing->run.result.actions[action]);
+
+	*send_r = (struct mailgroup_send){ .seconds = 0 };
+	if (!of_site && !may_send(filing, txn)) {
+		filing_fail(filing, action,
+			    "cannot send mail: " SENDER_NOT_ABLE);
+		return false;
+	}
+	if (!prepare(filing, txn, action, send_r))
+		return false;
+	send_r->mail.of_site = of_site;
+	return true;
 }

@@ -321,6 +321,7 @@ static enum err check_relay(struct flow *flow, struct store_txn *txn)
 /*
  * ERR_STALE: the address of a user's bounce may be another person's by now.
  * ERR_DENIED: the account has stopped sending since the entry was queued.
+ * ERR_DISABLED: the user whose rule has made the entry is removed.
  */
 static enum err check_owner(struct flow *flow, struct store_txn *txn)
 {
@@ -329,10 +330,14 @@ static enum err check_owner(struct flow *flow, struct store_txn *txn)
 	bool has_name = directory_user_find(txn, entry->owner.name, &user) &&
 			user.id == entry->owner.id;
 
-	if (entry->owner.id == 0)
+	if (entry->owner.id == 0 || entry->mail.of_site)
 		return ERR_NONE;
 	if (entry->mail.kind == OUTBOX_BOUNCE)
 		return has_name ? ERR_NONE : ERR_STALE;
+	if (entry->mail.kind != OUTBOX_SUBMISSION &&
+	    entry->mail.kind != OUTBOX_INVITATION &&
+	    undo_user_is_removed(txn, entry->owner.id))
+		return ERR_DISABLED;
 	if (!has_name && !undo_user_find(txn, entry->owner.id, &user))
 		return ERR_NONE;
 	return account_is_able(txn, &user, ACCOUNT_SENDS) ? ERR_NONE
@@ -361,6 +366,13 @@ static struct flow_next send_entry(struct flow *flow)
 		job->reason = "its user was renamed or removed";
 		job->result = SENDER_REFUSED;
 		return take_entry(job, RETURN);
+	}
+	if (err == ERR_DISABLED) {
+		job->reason = "its user was removed";
+		/* The only copy of a message waits for an undelete. */
+		return job->entry.uid != 0 && !job->entry.has_copy
+			       ? flow_go(flow, DEFER)
+			       : settle_as(job, SENDER_REFUSED);
 	}
 	if (err == ERR_DENIED) {
 		job->reason = SENDER_NOT_ABLE;
@@ -539,7 +551,7 @@ static struct flow_next changed(struct flow *flow)
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the queue", refresh, THEN(SEND) },
 	[SEND] = { "send the message", send_entry,
-		   THEN(TAKE, SETTLE, RETURN, CHANGED), WAITS_LONG },
+		   THEN(TAKE, SETTLE, RETURN, DEFER, CHANGED), WAITS_LONG },
 	[TAKE] = { "take the entry", take, THEN(FINAL_DOT, JUDGE) },
 	[FINAL_DOT] = { "end the message", final_dot, THEN(JUDGE), TAKES_ERRORS,
 			WAITS_LONG },
