@@ -133,9 +133,15 @@ class Story:
             self.find_returned()
 
     def find_returned(self):
-        """The full name tells whose account it is."""
+        """The full name tells whose account it is. Only the INBOX of a user's
+        last removal has that; an earlier one returns with a bare account."""
         for user in self.node.ctl("user", "list")["users"]:
-            if user["name"] in self.free_names():
+            if user["name"] not in self.free_names():
+                continue
+            assert user["dormant"], user
+            if "full_name" not in user:
+                assert self.ctl("user", "remove", user["name"])
+            else:
                 person, = (one for one in self.people
                            if str(one.number) == user["full_name"])
                 assert not person.name, f"{person.name} has a second account"
