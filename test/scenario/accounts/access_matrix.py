@@ -2,6 +2,7 @@
 """Each actor and credential tries each action on folders and calendars, in
 each protocol that offers it. The table of actions says what must happen."""
 
+import contextlib
 import dataclasses
 import itertools
 import re
@@ -9,14 +10,19 @@ import sys
 
 import dav_client
 import jmap_client
+import line_clients
 import murder
 from accounts.access_table import ROWS, Reach
+from api_client import Api, with_api
 from dav_client import event, prop
 from imap_client import Imap, literal
 from murder import PASSWORD
 
 test = murder.Tests()
-node = dav_client.listening(jmap_client.enable(murder.Node()))
+node = with_api(dav_client.listening(jmap_client.enable(line_clients.listening(
+    murder.Node(settings="admin_page = true;",
+                login='plain_without_tls = true; delay = "1ms";'
+                "failures_per_user = 0; failures_per_address = 0;")))))
 
 PLAIN, CHIEF, FAR = "own@a.test", "chief@a.test", "far@b.test"
 GUEST, ROOT, BOSS, FRONT = (name + "@a.test"
@@ -36,6 +42,7 @@ class Login:
         password = (node.ctl("app-password", "add", user, "phone",
                              "--protocols", "all")["password"]
                     if by_application else PASSWORD % user)
+        self.password = password
         self.imap = Imap(node.imap_port, user, password)
         self.dav = dav_client.Client(node, user, password)
         self.jmap = jmap_client.Client(node.jmap_port, user, password)
@@ -342,6 +349,41 @@ def a_read_only_account_of_jmap_follows_the_table():
         account = guest.session["accounts"][folder.owner.jmap.account]
         assert account["isReadOnly"] != row.allows_user(acl, Reach.NONE), acl
         folder.own.ok("DELETE " + folder.name)
+
+
+POWERS = {ROOT: "POWER_CLUSTER", BOSS: "POWER_DOMAIN", FRONT: "POWER_PROXY"}
+
+
+def logins_of(actor, target=""):
+    """Whether each door lets the actor in, for `target` if there is one."""
+    plain = line_clients.plain(actor.user, actor.password, target)
+    with (Imap(node.imap_port) as imap, node.lmtp() as lmtp,
+          contextlib.closing(line_clients.Pop3(node.pop3_port)) as pop3,
+          contextlib.closing(line_clients.Sieve(node.sieve_port)) as sieve):
+        if target:
+            return [("LOG_IN_FOR", reply.startswith(("OK", "+OK"))) for reply in
+                    (imap.command("AUTHENTICATE PLAIN " + plain),
+                     pop3.command("AUTH PLAIN " + plain),
+                     sieve.status(f'AUTHENTICATE "PLAIN" "{plain}"'))]
+        page = Api(node, None).send("POST", "/login", {
+            "user": actor.user, "password": actor.password})
+        code, _ = lmtp.command("AUTH PLAIN " + plain)
+        return [("LOG_IN_TO_LMTP", code == 235),
+                ("USE_ADMIN_PAGE", page[0] in (200, 201))]
+
+
+@test
+def logins_follow_the_table():
+    for actor, target in itertools.product(ACTORS, ("", *OWNERS)):
+        power = POWERS.get(actor.user) if actor.has_powers else None
+        reach = {"POWER_CLUSTER": Reach.CLUSTER, None: Reach.NONE}.get(
+            power, REACH.get((actor.user, target), Reach.NONE))
+        for action, allowed in logins_of(actor, target):
+            row = ROWS[action]
+            by_power = power and (power in row.user or (
+                (row.user, actor.user) == ("PROXY", FRONT) and target != CHIEF))
+            assert allowed == bool(by_power or row.allows_user(
+                frozenset(), reach)), (action, actor, target, allowed)
 
 
 @test
