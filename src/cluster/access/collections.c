@@ -17,10 +17,7 @@ static struct permit permit_by_acl(struct store_txn *txn,
 				   const struct actor *actor,
 				   const struct directory_mailbox *mailbox)
 {
-	struct actor plain = *actor;
-
-	plain.powers = 0;
-	return permit_for_mailbox(txn, &plain, mailbox);
+	return permit_without_powers(permit_for_mailbox(txn, actor, mailbox));
 }
 
 struct permit permit_as_delegate(struct store_txn *txn,

@@ -183,15 +183,14 @@ struct belonging {
 	struct slice owner;  /* may be empty */
 };
 
-static bool holds_cluster(struct store_txn *txn, const struct actor *actor)
+static bool holds_cluster(const struct actor *actor, unsigned powers)
 {
 	return actor->domain.len == 0 &&
-	       (actor->kind == ACTOR_TOKEN ||
-		(actor_powers(txn, actor) & POWER_CLUSTER));
+	       (actor->kind == ACTOR_TOKEN || (powers & POWER_CLUSTER));
 }
 
 static bool holds_domain(struct store_txn *txn, const struct actor *actor,
-			 struct slice domain)
+			 unsigned powers, struct slice domain)
 {
 	/* The names of the default domain also apply in other domains. */
 	if (actor->domain.len > 0 &&
@@ -200,18 +199,19 @@ static bool holds_domain(struct store_txn *txn, const struct actor *actor,
 		return false;
 	if (actor->kind == ACTOR_TOKEN)
 		return true;
-	return (actor_powers(txn, actor) & POWER_DOMAIN) &&
+	return (powers & POWER_DOMAIN) &&
 	       domain_is_administered_by(
 		       txn, domain, actor->site.default_domain, actor->name);
 }
 
 static enum permit_reach reach_of(struct store_txn *txn,
-				  const struct actor *actor,
+				  const struct actor *actor, unsigned powers,
 				  struct belonging object)
 {
-	if (holds_cluster(txn, actor))
+	if (holds_cluster(actor, powers))
 		return REACH_CLUSTER;
-	if (!object.has_domain || !holds_domain(txn, actor, object.domain))
+	if (!object.has_domain ||
+	    !holds_domain(txn, actor, powers, object.domain))
 		return REACH_NONE;
 	return object.owner.len > 0 && account_is_privileged(txn, object.owner)
 		       ? REACH_PRIVILEGED
@@ -237,16 +237,18 @@ static struct permit permit_for(struct store_txn *txn,
 				const struct actor *actor,
 				struct belonging object)
 {
+	unsigned powers = actor_powers(txn, actor);
+
 	if (!actor_is_current(txn, actor))
 		return (struct permit){ 0 };
 	return (struct permit){
 		.kind = actor->kind,
-		.reach = reach_of(txn, actor, object),
+		.reach = reach_of(txn, actor, powers, object),
 		.grants = grants_for(txn, actor, object.owner),
 		.read_only = actor->token.read_only,
 		.is_own = actor->kind == ACTOR_USER && object.owner.len > 0 &&
 			  slice_eq(object.owner, actor->name),
-		.powers = actor_powers(txn, actor),
+		.powers = powers,
 		.has_sources = actor->site.has_sources,
 	};
 }
