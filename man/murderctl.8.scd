@@ -2263,7 +2263,7 @@ _disk_
 _notes_
 	Weaknesses that are no troubles, and do not change the state. Each has a _text_,
 	the names of the _nodes_, and a _kind_: "root", "unconfined", "no_landlock" or
-	"no_seccomp". Below feature level 27, only this node is listed.
+	"no_seccomp".
 
 _bootstrap_members_
 	This node's *bootstrap.members*, if it has that setting.
