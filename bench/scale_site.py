@@ -29,7 +29,7 @@ from polling import until  # type: ignore[import-not-found]  # noqa: E402
 
 MESSAGES_PER_USER = 50
 MAIL_GROUPS = range(1, 5)
-REF_INDEX_FROM = 100_000  # as in ref_indexer.h
+REF_INDEX_FROM = 100_000  # as in ref_indexer.c
 CONNECTIONS = 64
 PROGRESS_S = 60
 # Without a retained log, a new replica needs a snapshot, as on an old cluster.

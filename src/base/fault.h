@@ -68,6 +68,7 @@ void fault_probes(fault_each_probe *each, void *arg);
 #define MUTANT(name) fault_mutant(name)
 #define PROBE(text) fault_probe(text)
 #define TUNED(name, value) fault_tuned(#name, value)
+#define TUNED_BY(text, value) fault_tuned(text, value)
 #define BUGGIFY(name) fault_buggify(#name)
 #define ALLOC_FAILS() fault_alloc_fails() /* base/mem.c only */
 
@@ -77,6 +78,7 @@ void fault_probes(fault_each_probe *each, void *arg);
 #define MUTANT(name) false
 #define PROBE(text) ((void)0)
 #define TUNED(name, value) ((uint64_t)(value))
+#define TUNED_BY(text, value) ((uint64_t)(value))
 #define BUGGIFY(name) false
 #define ALLOC_FAILS() false
 

@@ -5,6 +5,7 @@ noinst_LIBRARIES += $(LIB_BASE)
 src_base_libbase_a_SOURCES = \
 	src/base/arena.c src/base/arena.h \
 	src/base/attr.h \
+	src/base/backoff.h \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \
 	src/base/clock.h \

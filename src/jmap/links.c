@@ -165,7 +165,7 @@ static bool link_one(void *arg unused_arg, struct slice header,
 	return true;
 }
 
-static bool link_all(struct job *job, struct buf *result)
+static bool link_all(struct sandbox_job *job, struct buf *result)
 {
 	return excerpts_serve(job, link_one, NULL, result);
 }

@@ -22,7 +22,7 @@ static enum err serve_one(void *arg, struct inspect_item *item,
 	return err;
 }
 
-bool excerpts_serve(struct job *job, excerpt_each *each, void *arg,
+bool excerpts_serve(struct sandbox_job *job, excerpt_each *each, void *arg,
 		    struct buf *result)
 {
 	struct serving serving = { .each = each, .arg = arg };

@@ -34,7 +34,7 @@ struct excerpts {
 typedef bool excerpt_each(void *arg, struct slice bytes, struct buf *result);
 
 /* The body of a job_kind.run. */
-bool excerpts_serve(struct job *job, excerpt_each *each, void *arg,
+bool excerpts_serve(struct sandbox_job *job, excerpt_each *each, void *arg,
 		    struct buf *result);
 
 #endif

@@ -7,7 +7,7 @@
 #include "base/pack.h"
 
 struct inspect_batch {
-	struct job *job;
+	struct sandbox_job *job;
 	inspect_each *each;
 	void *arg;
 	uint64_t ahead;
@@ -147,7 +147,7 @@ enum err inspect_root(struct inspect_item *item,
 
 /* ---- the batch ---- */
 
-struct slice inspect_common(const struct job *job)
+struct slice inspect_common(const struct sandbox_job *job)
 {
 	struct unpack in = unpack_of(job->input);
 
@@ -241,7 +241,7 @@ static bool second_pass(struct inspect_batch *batch, struct buf *result)
 	return true;
 }
 
-bool inspect_all(struct job *job, inspect_each *each, void *arg,
+bool inspect_all(struct sandbox_job *job, inspect_each *each, void *arg,
 		 struct buf *result)
 {
 	struct inspect_batch batch = { .job = job, .each = each, .arg = arg };
@@ -263,7 +263,7 @@ static enum err parse_one(void *arg unused_arg, struct inspect_item *item,
 	return inspect_parse(item, result);
 }
 
-static bool parse_all(struct job *job, struct buf *result)
+static bool parse_all(struct sandbox_job *job, struct buf *result)
 {
 	return inspect_all(job, parse_one, NULL, result);
 }

@@ -50,10 +50,10 @@ must_use enum err inspect_root(struct inspect_item *item,
 			       const struct mime_part **root_r);
 
 /* What the host has said for all messages. */
-struct slice inspect_common(const struct job *job);
+struct slice inspect_common(const struct sandbox_job *job);
 
 /* The body of a job_kind.run. */
-bool inspect_all(struct job *job, inspect_each *each, void *arg,
+bool inspect_all(struct sandbox_job *job, inspect_each *each, void *arg,
 		 struct buf *result);
 
 /* Its result for a message is that of inspect_parse. */

@@ -9,11 +9,12 @@
 #include "mail/excerpt.h"
 
 struct excerpt_host {
-	struct job job;
+	struct sandbox_job job;
 	struct slice bytes;
 };
 
-static inline bool excerpt_host_answer(struct job *job, struct slice question,
+static inline bool excerpt_host_answer(struct sandbox_job *job,
+				       struct slice question,
 				       struct buf *answer)
 {
 	struct slice bytes = container_of(job, struct excerpt_host, job)->bytes;

@@ -8,13 +8,13 @@
 #include "sieve/job/job.h"
 
 struct local_sieve_job {
-	struct job job;
+	struct sandbox_job job;
 	struct sieve_call call;
 	enum err err;
 };
 
-static inline bool local_sieve_ask(struct job *job, struct slice question,
-				   struct buf *answer)
+static inline bool local_sieve_ask(struct sandbox_job *job,
+				   struct slice question, struct buf *answer)
 {
 	struct local_sieve_job *local =
 		container_of(job, struct local_sieve_job, job);
@@ -45,7 +45,7 @@ static inline enum err sieve_run_as_job(struct sieve_script *const *scripts,
 		return sieve_run(scripts, count, message, env, result_r);
 	*result_r = (struct sieve_result){ 0 };
 	sieve_call_begin(&local.call, &input);
-	local.job = (struct job){ buf_slice(&input), local_sieve_ask };
+	local.job = (struct sandbox_job){ buf_slice(&input), local_sieve_ask };
 	if (sieve_job.run(&local.job, &out))
 		MUST(sieve_call_take(&local.call, buf_slice(&out)));
 	else if (!local.err)

@@ -10,21 +10,22 @@
 
 #include "base/buf.h"
 
-struct job {
+struct sandbox_job {
 	struct slice input; /* valid until the job ends */
 
 	/*
 	 * Replaces `answer` with the host's. False: the host has given up; the
 	 * job should end soon, and its result does not matter.
 	 */
-	bool (*ask)(struct job *job, struct slice question, struct buf *answer);
+	bool (*ask)(struct sandbox_job *job, struct slice question,
+		    struct buf *answer);
 };
 
 struct job_kind {
 	const char *name; /* unique; operators see it: "indexing" */
 
 	/* Appends the result. False: it has failed, as if by a crash. */
-	bool (*run)(struct job *job, struct buf *result);
+	bool (*run)(struct sandbox_job *job, struct buf *result);
 };
 
 #endif

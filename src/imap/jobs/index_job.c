@@ -25,7 +25,7 @@ static enum err index_one(void *arg, struct inspect_item *item,
 	return err;
 }
 
-static bool index_all(struct job *job, struct buf *result)
+static bool index_all(struct sandbox_job *job, struct buf *result)
 {
 	struct trigrams *trigrams = trigrams_new();
 	bool succeeded = inspect_all(job, index_one, trigrams, result);

@@ -42,7 +42,7 @@ static bool make_one(void *arena, struct slice bytes, struct buf *result)
 	return unpack_ok(&in);
 }
 
-static bool run(struct job *job, struct buf *result)
+static bool run(struct sandbox_job *job, struct buf *result)
 {
 	struct arena arena = { 0 };
 	bool succeeded = excerpts_serve(job, make_one, &arena, result);

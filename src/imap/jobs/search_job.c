@@ -128,7 +128,7 @@ static enum err search_one(void *arg, struct inspect_item *item,
 	return err == ERR_BUSY ? ERR_NONE : err;
 }
 
-static bool search_all(struct job *job, struct buf *result)
+static bool search_all(struct sandbox_job *job, struct buf *result)
 {
 	struct searching s = { .reader = { read_body, make_structure } };
 	struct unpack in = unpack_of(inspect_common(job));

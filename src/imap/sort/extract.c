@@ -280,7 +280,7 @@ static enum err extract_one(void *scratch, struct inspect_item *item,
 	return extract(unpack_u16(&in), &row, scratch, result);
 }
 
-static bool extract_all(struct job *job, struct buf *result)
+static bool extract_all(struct sandbox_job *job, struct buf *result)
 {
 	struct sort_scratch scratch = { 0 };
 	bool succeeded = inspect_all(job, extract_one, &scratch, result);

@@ -66,8 +66,8 @@ static const struct {
 
 struct attempt {
 	const struct sandbox_call *call;
-	enum err host_err; /* of call->answer */
-	struct job job;    /* without a worker */
+	enum err host_err;      /* of call->answer */
+	struct sandbox_job job; /* without a worker */
 
 	struct worker *worker;
 	struct wire wire;
@@ -79,7 +79,8 @@ struct attempt {
 	bool is_last; /* of its worker, which a long job may leave large */
 };
 
-static bool ask_host(struct job *job, struct slice question, struct buf *answer)
+static bool ask_host(struct sandbox_job *job, struct slice question,
+		     struct buf *answer)
 {
 	struct attempt *a = container_of(job, struct attempt, job);
 	const struct sandbox_call *call = a->call;
@@ -113,7 +114,8 @@ static enum ending run_here(struct attempt *a)
 	enum ending ending;
 	bool succeeded;
 
-	a->job = (struct job){ .input = a->call->input, .ask = ask_host };
+	a->job = (struct sandbox_job){ .input = a->call->input,
+				       .ask = ask_host };
 	succeeded = kind->run(&a->job, &result);
 	ending = take(a, succeeded, buf_slice(&result));
 	buf_fini(&result);

@@ -68,7 +68,7 @@ static bool hear(struct wire_head *head_r, struct buf *bytes)
 			       head_r, bytes);
 }
 
-static bool ask(struct job *job unused_arg, struct slice question,
+static bool ask(struct sandbox_job *job unused_arg, struct slice question,
 		struct buf *answer)
 {
 	struct wire_head head;
@@ -113,7 +113,7 @@ serve_one(const struct job_kind *const *kinds, size_t count)
 	bool is_open = hear(&head, &input);
 
 	if (is_open) {
-		struct job job = { buf_slice(&input), ask };
+		struct sandbox_job job = { buf_slice(&input), ask };
 		size_t i = 0;
 
 		while (i < count && strcmp(kinds[i]->name, head.kind) != 0)

@@ -205,7 +205,7 @@ static bool make_key(void *arg, struct slice bytes, struct buf *key)
 	return unpack_end(&comparators);
 }
 
-static bool make_keys(struct job *job, struct buf *result)
+static bool make_keys(struct sandbox_job *job, struct buf *result)
 {
 	struct keying k = { .comparators = inspect_common(job) };
 	bool succeeded = excerpts_serve(job, make_key, &k, result);

@@ -68,7 +68,7 @@ static bool read_one(void *arg, struct slice bytes, struct buf *result)
 	return is_loaded;
 }
 
-static bool run(struct job *job, struct buf *result)
+static bool run(struct sandbox_job *job, struct buf *result)
 {
 	struct unpack in = unpack_of(inspect_common(job));
 	struct finishing f = { .left = (size_t)unpack_var(&in, SIZE_MAX) };

@@ -110,7 +110,7 @@ static bool mark_one(void *arg, struct slice bytes, struct buf *result)
 	return unpack_ok(&in);
 }
 
-static bool run(struct job *job, struct buf *result)
+static bool run(struct sandbox_job *job, struct buf *result)
 {
 	struct unpack in = unpack_of(inspect_common(job));
 	struct marking m = { 0 };

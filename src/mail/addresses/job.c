@@ -5,7 +5,7 @@
 
 #include "base/pack.h"
 
-static bool parse_fields(struct job *job, struct buf *result)
+static bool parse_fields(struct sandbox_job *job, struct buf *result)
 {
 	struct unpack in = unpack_of(job->input);
 	struct arena arena = { 0 };

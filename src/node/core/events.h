@@ -103,7 +103,7 @@ struct node_event {
 
 typedef void node_event_handler(void *arg, const struct node_event *event);
 
-#define NODE_SUBSCRIBERS_MAX 24 /* of one kind */
+#define NODE_SUBSCRIBERS_MAX 96 /* of one kind */
 
 /* Zeroed: it has no subscribers. */
 struct node_events {

@@ -172,6 +172,8 @@ struct node {
 	struct executor *bulk_loop;  /* on which they live */
 	struct bucket import_bucket; /* limits catch-up; the bulk loop's */
 
+	struct job *_Atomic jobs; /* a list (job.h) */
+
 	/* Services that other services call; NULL until the groups are open */
 	struct keeper *keeper;   /* writes the identity */
 	struct courier *courier; /* brings bodies from node to node */
@@ -246,6 +248,14 @@ struct replica *node_replica(const struct node *node, uint32_t group);
  * up, and while healthy replicas serve in place of this node's sick disk.
  */
 struct replica *node_serving_replica(const struct node *node, uint32_t group);
+
+/* Has the node a replica of the group, which is the leader? Any thread. */
+static inline bool node_leads(const struct node *node, uint32_t group)
+{
+	struct replica *replica = node_replica(node, group);
+
+	return replica && replica_leads(replica);
+}
 
 /*
  * Proposes into the group, wherever it is. NULL: it is not known here. Any

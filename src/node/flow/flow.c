@@ -42,6 +42,7 @@ static struct flow_next run_step(struct flow *flow, unsigned number)
 	struct in_hand outer;
 
 	top(flow)->step = number;
+	flow->last_step = step->name;
 	outer = take_in_hand(flow);
 	next = step->run(flow);
 	(void)in_hand_set(outer);
@@ -137,6 +138,14 @@ static void log_if_slow(struct flow *flow)
 		 (unsigned long long)waited_ms, current_step(flow)->name);
 }
 
+static bool is_cancelled(struct flow *flow)
+{
+	const struct flow_frame *frame = top(flow);
+
+	return flow->is_cancelled && frame->next != FLOW_DONE &&
+	       !frame->table->steps[frame->next].takes_errors;
+}
+
 void flow_resume(struct flow *flow, enum err err)
 {
 	err = flow_fault(flow, err);
@@ -147,6 +156,8 @@ void flow_resume(struct flow *flow, enum err err)
 	}
 	MUST(flow->state == FLOW_WAITING);
 	log_if_slow(flow);
+	if (!err && is_cancelled(flow))
+		err = ERR_CANCELLED;
 	if (advance(flow, flow_check(flow, err, top(flow)->next)))
 		finish(&flow->task);
 }

@@ -5,7 +5,7 @@
  * that need not wait is followed at once. If what it waited for has failed, the
  * flow ends with that error, unless the next step is marked TAKES_ERRORS.
  *
- * A flow cannot be cancelled, but all of its waits end. CONTRIBUTING.md has an
+ * A wait cannot be cancelled, but all waits end. CONTRIBUTING.md has an
  * example.
  */
 #ifndef NODE_FLOW_FLOW_H
@@ -95,6 +95,9 @@ struct flow {
 	void *owner;
 	uint32_t read_deadline_ms; /* of read indexes; 0: REPLICA_READ_MS */
 
+	/* Each wait ends with ERR_CANCELLED, unless TAKES_ERRORS follows. */
+	bool is_cancelled;
+
 	enum err err; /* of the last wait; in `done`, of the flow */
 
 	/*
@@ -114,6 +117,7 @@ struct flow {
 		unsigned next;
 	} frames[FLOW_DEPTH_MAX];
 	unsigned depth;
+	const char *last_step;
 	enum {
 		FLOW_IDLE,
 		FLOW_RUNNING,
@@ -142,6 +146,12 @@ void flow_start(struct flow *flow, const struct flow_table *table,
 static inline bool flow_is_active(const struct flow *flow)
 {
 	return flow->state != FLOW_IDLE;
+}
+
+/* The name of the step that has run last. */
+static inline const char *flow_last_step(const struct flow *flow)
+{
+	return flow->last_step;
 }
 
 /* ---- what a step returns ---- */

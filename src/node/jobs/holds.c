@@ -1,15 +1,17 @@
 /*
- * The watch over migrations: LOOK at all -> end one that is due -> LOOK.
+ * A job that ends what a dead migrator or an interrupted import has left.
+ *
+ * Every node watches the holds of migrations, and proposes the release of one
+ * that it has seen for longer than it was asked for. That needs no agreement of
+ * clocks. The staged mail of an import that nobody has resumed is purged.
  */
-#include "node/jobs/holds.h"
-
-#include "base/mem.h"
+#include "base/time_units.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/migration/migration.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/node.h"
-#include "node/jobs/adopt.h"
+#include "node/flow/job.h"
 
-#define HOLDS_RETRY_MS 1000
-#define HOLDS_LOOK_MS (3600u * 1000) /* for abandoned imports */
+#define HOLDS_IMPORT_KEEP_MS (7 * DAY_MS)
 
 /* A hold; an extension makes it another. */
 struct seen_hold {
@@ -19,53 +21,34 @@ struct seen_hold {
 };
 
 struct holds {
-	struct node *node;
-	struct timer timer;
-	atomic_bool woken;
-	struct task wake;
-	bool busy;
-	bool stopped;
+	struct job job;
 	struct buf seen; /* struct seen_hold */
-	struct adopt_op op;
+	uint16_t kind;   /* of the encoded command; 0: none is due */
 };
 
-static void look(struct holds *holds);
-
-static void look_in(struct holds *holds, uint64_t ms)
+static enum err release(struct holds *holds,
+			const struct directory_migration *migration)
 {
-	if (!holds->stopped)
-		timer_set(io_loop_timers(holds->node->main), &holds->timer, ms);
-}
-
-static void ended(struct adopt_op *op)
-{
-	struct holds *holds = op->owner;
-
-	holds->busy = false;
-	look_in(holds, op->err ? HOLDS_RETRY_MS : 0);
-}
-
-static void release(struct holds *holds,
-		    const struct directory_migration *migration)
-{
-	struct directory_migration_hold command = {
+	const struct directory_migration_hold command = {
 		.top = migration->top,
 		.token = migration->token,
 		.hold = migration->hold,
 	};
 
-	holds->busy = true;
-	adopt_hold(&holds->op, &command, ended);
+	holds->kind = DIRECTORY_MIGRATION_HOLD;
+	return directory_migration_hold_encode(&command,
+					       flow_command(&holds->job.flow));
 }
 
-static void purge(struct holds *holds,
-		  const struct directory_migration *migration)
+static enum err purge(struct holds *holds,
+		      const struct directory_migration *migration)
 {
-	struct directory_migration_abort command = { migration->top,
-						     migration->token };
+	const struct directory_migration_abort command = { migration->top,
+							   migration->token };
 
-	holds->busy = true;
-	adopt_abort(&holds->op, &command, ended);
+	holds->kind = DIRECTORY_MIGRATION_ABORT;
+	return directory_migration_abort_encode(&command,
+						flow_command(&holds->job.flow));
 }
 
 static struct seen_hold see(const struct holds *holds,
@@ -92,110 +75,72 @@ static bool is_abandoned(const struct directory_migration *migration,
 	       wall_ms - migration->since_ms > HOLDS_IMPORT_KEEP_MS;
 }
 
-/* Returns the time until the next hold is due. */
-static uint64_t look_at_all(struct holds *holds, struct store_txn *txn)
+/* Encodes the first command that is due, and asks for a run at the next. */
+static enum err find_due(struct flow *flow, struct store_txn *txn)
 {
-	struct clock *clock = io_loop_clock(holds->node->main);
-	uint64_t now_ms = clock_mono_ms(clock);
-	uint64_t wait_ms = HOLDS_LOOK_MS;
+	struct holds *holds = flow->owner;
+	uint64_t now_ms = job_now_ms(&holds->job);
 	struct directory_migration migration;
 	struct directory_walk walk;
 	struct buf all = { 0 };
+	enum err err = ERR_END;
 
+	holds->kind = 0;
 	directory_migration_walk(&walk, txn, SLICE_NONE);
 	while (directory_migration_next(&walk, &migration)) {
 		struct seen_hold seen;
 
-		if (!holds->busy &&
-		    is_abandoned(&migration, node_expiry_time_ms(holds->node)))
-			purge(holds, &migration);
+		if (!holds->kind &&
+		    is_abandoned(&migration, node_expiry_time_ms(flow->node)))
+			err = purge(holds, &migration);
 		if (migration.state != DIRECTORY_MIGRATION_HELD)
 			continue;
 		seen = see(holds, &migration, now_ms);
 		buf_add(&all, &seen, sizeof(seen));
-		if (seen.due_ms <= now_ms && !holds->busy)
-			release(holds, &migration);
-		else if (seen.due_ms > now_ms && seen.due_ms - now_ms < wait_ms)
-			wait_ms = seen.due_ms - now_ms;
+		if (seen.due_ms > now_ms)
+			job_run_within(&holds->job, seen.due_ms - now_ms);
+		else if (!holds->kind)
+			err = release(holds, &migration);
 	}
 	directory_walk_end(&walk);
 	buf_fini(&holds->seen);
 	holds->seen = all;
-	return wait_ms;
+	return err;
 }
 
-static void look(struct holds *holds)
-{
-	struct replica *directory = node_directory(holds->node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
-	struct store_txn *txn;
+enum {
+	END_ONE
+};
 
-	if (holds->stopped)
-		return;
-	if (!env || store_read_begin(env, &txn)) {
-		look_in(holds, HOLDS_RETRY_MS);
-		return;
-	}
-	look_in(holds, look_at_all(holds, txn));
-	store_end(&txn);
+static struct flow_next end_one(struct flow *flow)
+{
+	const struct holds *holds = flow->owner;
+	enum err err = flow_read(flow, 0, find_due);
+
+	return flow_propose(flow, 0, holds->kind, err, END_ONE);
 }
 
-static void fired(struct timer *timer)
+static const struct flow_step steps[] = {
+	[END_ONE] = { "end a hold or an import", end_one, THEN(END_ONE) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a migration", steps);
+
+static void fini(struct job *job)
 {
-	look(container_of(timer, struct holds, timer));
-}
+	struct holds *holds = job->state;
 
-static void woken(struct task *task)
-{
-	struct holds *holds = container_of(task, struct holds, wake);
-
-	atomic_store(&holds->woken, false);
-	look(holds);
-}
-
-static void wake(struct holds *holds)
-{
-	if (!atomic_exchange(&holds->woken, true))
-		task_post(io_loop_executor(holds->node->main), &holds->wake,
-			  woken);
-}
-
-static void on_migrations(void *arg, const struct node_event *event unused_arg)
-{
-	wake(arg);
-}
-
-struct holds *holds_new(struct node *node)
-{
-	struct holds *holds = mem_zalloc(1, sizeof(*holds));
-
-	holds->node = node;
-	timer_init(&holds->timer, fired);
-	adopt_op_init(&holds->op, node, io_loop_executor(node->main), holds);
-	node_subscribe(&node->events, NODE_EVENT_MIGRATIONS_CHANGED,
-		       on_migrations, holds);
-	wake(holds);
-	return holds;
-}
-
-void holds_stop(struct holds *holds)
-{
-	holds->stopped = true;
-	timer_stop(io_loop_timers(holds->node->main), &holds->timer);
-}
-
-bool holds_is_busy(const struct holds *holds)
-{
-	return holds->busy;
-}
-
-void holds_free(struct holds **holdsp)
-{
-	struct holds *holds = *holdsp;
-
-	*holdsp = NULL;
-	holds_stop(holds);
-	adopt_op_fini(&holds->op);
 	buf_fini(&holds->seen);
-	mem_free(holds);
 }
+
+const struct job_type holds_job = {
+	.name = "migration-holds",
+	JOB_STATE(struct holds),
+	.table = &table,
+	.first_ms = 1,
+	.every_ms = HOUR_MS, /* for abandoned imports */
+	.wakes = JOB_ON(MIGRATIONS_CHANGED),
+	.retry_ms = 1000,
+	.longest_ms = 1000, /* a user waits */
+	.fini = fini,
+};

@@ -9,11 +9,11 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
 	src/node/jobs/expiry.c src/node/jobs/expiry.h \
 	src/node/jobs/fill_watch.c src/node/jobs/fill_watch.h \
-	src/node/jobs/holds.c src/node/jobs/holds.h \
+	src/node/jobs/holds.c \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/kept_excess.c src/node/jobs/kept_excess.h \
 	src/node/jobs/late_structures.c src/node/jobs/late_structures.h \
-	src/node/jobs/ref_indexer.c src/node/jobs/ref_indexer.h \
+	src/node/jobs/ref_indexer.c \
 	src/node/jobs/save.c src/node/jobs/save.h \
 	src/node/jobs/shortage.c src/node/jobs/shortage.h \
 	src/node/jobs/stalled_removals.c src/node/jobs/stalled_removals.h \

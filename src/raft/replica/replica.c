@@ -726,6 +726,11 @@ bool replica_op_resolved(struct replica *replica, struct store_txn *txn,
 	return slots_is_resolved(txn, op);
 }
 
+bool replica_leads(struct replica *replica)
+{
+	return atomic_load(&replica->published.leader);
+}
+
 void replica_get_status(struct replica *replica,
 			struct replica_status *status_r)
 {

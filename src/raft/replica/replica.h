@@ -374,4 +374,7 @@ struct replica_status {
 void replica_get_status(struct replica *replica,
 			struct replica_status *status_r);
 
+/* The member `leader` of that status. Any thread. */
+bool replica_leads(struct replica *replica);
+
 #endif

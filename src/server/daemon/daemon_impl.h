@@ -22,14 +22,12 @@ struct daemon {
 
 	/* Services that only events and the table in services.c reach */
 	struct intents *intents; /* work that follows a directory change */
-	struct holds *holds;     /* frees the users of dead migrators */
 	struct object_reads *object_reads;
 	struct copies *copies; /* drops abandoned mailbox copies */
 	struct lost_calls *lost_calls;
 	struct reminder *reminder;
 	struct reparse *reparse;
 	struct binder *binder; /* binds accounts to their users */
-	struct ref_indexer *ref_indexer;
 	struct roles_upgrade *roles_upgrade;
 	struct second_opinions *second_opinions;
 	struct expiry *expiry;     /* destroys kept expunged messages */

@@ -11,7 +11,7 @@
 #define ASKED_TEXT_MAX ((size_t)64 * 1024)
 
 struct working {
-	struct job *job;
+	struct sandbox_job *job;
 	struct arena arena;
 	struct buf question;
 	struct buf answer;
@@ -188,7 +188,7 @@ static void make_plain(struct sieve_action *action, struct arena *arena)
 
 /* ---- the jobs ---- */
 
-static bool filter(struct job *job, struct buf *out)
+static bool filter(struct sandbox_job *job, struct buf *out)
 {
 	struct working w = { .job = job };
 	struct sieve_coder c = { NULL, unpack_of(job->input), &w.arena };
@@ -223,7 +223,7 @@ static bool filter(struct job *job, struct buf *out)
 
 const struct job_kind sieve_job = { "filtering", filter };
 
-static bool find_subject(struct job *job, struct buf *out)
+static bool find_subject(struct sandbox_job *job, struct buf *out)
 {
 	sieve_reply_subject(job->input, out);
 	return true;

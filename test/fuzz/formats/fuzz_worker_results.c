@@ -78,7 +78,7 @@ static void to_sieve(struct slice question, struct slice bytes)
 	buf_fini(&out);
 }
 
-static bool lie(struct job *job, struct buf *result)
+static bool lie(struct sandbox_job *job, struct buf *result)
 {
 	struct slice rest = inspect_common(job);
 

@@ -255,7 +255,7 @@ Test(address, deferred_fields_end_up_where_the_parser_puts_them)
 
 	mail_address_job_begin(&deferred, &input);
 	cr_assert(mail_address_job.run(
-		&(struct job){ .input = buf_slice(&input) }, &result));
+		&(struct sandbox_job){ .input = buf_slice(&input) }, &result));
 	cr_assert_not(mail_address_job_take(
 		&deferred, &arena,
 		slice_first(buf_slice(&result), result.len - 1)));

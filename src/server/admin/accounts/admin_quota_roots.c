@@ -187,7 +187,7 @@ static struct flow_next note_domain(struct flow *flow)
 			    NEXT);
 }
 
-/* If the mark was not stored, the next round of domain_watch.h stores it. */
+/* If the mark was not stored, the next round of domain_watch.c stores it. */
 static struct flow_next next_domain(struct flow *flow)
 {
 	const struct job *job = admin_state(flow);

@@ -85,8 +85,7 @@ struct server {
 	struct event_sender *event_sender;
 	struct scheduler *scheduler; /* delivers invitations */
 	struct emails_upkeep *emails_upkeep;
-	struct jmap_pusher *jmap_pusher;   /* serves push subscriptions */
-	struct domain_watch *domain_watch; /* of the quotas of domains */
+	struct jmap_pusher *jmap_pusher; /* serves push subscriptions */
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;
 	struct certificate_holder *certificate; /* the cluster's */

@@ -1,25 +1,15 @@
 /*
- * The rounds of domain_watch.h. One writes only when a domain's state changes.
+ * A job of the directory's leader: counts the domains that have a quota, and
+ * marks those that are full. It writes only when a domain's state changes.
  */
-#include "server/mail/quota/domain_watch.h"
-
-#include "base/fault.h"
 #include "base/log_event.h"
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/account_bounds.h"
+#include "node/flow/job.h"
 #include "server/mail/quota/domain_count.h"
 
-/* The pause after a round grows with the time that it took. */
-#define PAUSE_MIN_MS 5000
-#define PAUSE_MAX_MS 60000
-#define PAUSE_FACTOR 20
-
 struct domain_watch {
-	struct flow flow;
-	struct timer timer;
-	bool stopped;
-	uint64_t begun_ms;
+	struct job job;
 	struct buf place;
 	struct arena arena;
 	struct domain_count count;
@@ -54,13 +44,11 @@ static enum err find_next(struct flow *flow, struct store_txn *txn)
 static struct flow_next count_next(struct flow *flow)
 {
 	struct domain_watch *watch = flow->owner;
-	struct replica *directory = node_replica(flow->node, 0);
-	struct replica_status status = { .leader = false };
+	enum err err = node_leads(flow->node, 0) ? flow_read(flow, 0, find_next)
+						 : ERR_END;
 
-	if (directory)
-		replica_get_status(directory, &status);
-	if (watch->stopped || !status.leader || flow_read(flow, 0, find_next))
-		return flow_end(flow, ERR_NONE);
+	if (err)
+		return flow_end(flow, err);
 	watch->was_full = watch->count.quota.is_full;
 	return domain_count_await(flow, &watch->count, MARK);
 }
@@ -182,63 +170,22 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("domain quotas", steps);
 
-static void pause_for(struct domain_watch *watch, uint64_t ms)
+static void forget_round(struct job *job)
 {
-	ms += TUNED(domain_quota_ms, PAUSE_MIN_MS);
-	if (!watch->stopped)
-		timer_set(io_loop_timers(watch->flow.loop), &watch->timer,
-			  ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS);
-}
+	struct domain_watch *watch = job->state;
 
-static void round_ended(struct flow *flow)
-{
-	struct domain_watch *watch = flow->owner;
-
-	domain_count_fini(&watch->count);
-	pause_for(watch,
-		  PAUSE_FACTOR * (clock_mono_ms(io_loop_clock(flow->loop)) -
-				  watch->begun_ms));
-}
-
-static void begin_round(struct timer *timer)
-{
-	struct domain_watch *watch =
-		container_of(timer, struct domain_watch, timer);
-
-	watch->begun_ms = clock_mono_ms(io_loop_clock(watch->flow.loop));
-	buf_clear(&watch->place);
-	flow_start(&watch->flow, &table, round_ended);
-}
-
-struct domain_watch *domain_watch_new(struct node *node)
-{
-	struct domain_watch *watch = mem_zalloc(1, sizeof(*watch));
-
-	flow_init(&watch->flow, node, node->main, watch);
-	timer_init(&watch->timer, begin_round);
-	pause_for(watch, 0);
-	return watch;
-}
-
-void domain_watch_stop(struct domain_watch *watch)
-{
-	watch->stopped = true;
-	timer_stop(io_loop_timers(watch->flow.loop), &watch->timer);
-}
-
-bool domain_watch_is_busy(const struct domain_watch *watch)
-{
-	return flow_is_active(&watch->flow);
-}
-
-void domain_watch_free(struct domain_watch **watchp)
-{
-	struct domain_watch *watch = *watchp;
-
-	*watchp = NULL;
-	domain_watch_stop(watch);
 	domain_count_fini(&watch->count);
 	arena_fini(&watch->arena);
 	buf_fini(&watch->place);
-	mem_free(watch);
 }
+
+const struct job_type domain_watch_job = {
+	.name = "domain-quotas",
+	JOB_STATE(struct domain_watch),
+	.table = &table,
+	.scope = JOB_ON_DIRECTORY_LEADER,
+	.every_ms = 5000,
+	.knob = "domain_quota_ms",
+	.duty_percent = 5,
+	.end = forget_round,
+};

@@ -3,5 +3,4 @@
 src_server_libserver_a_SOURCES += \
 	src/server/mail/quota/domain_count.c \
 	src/server/mail/quota/domain_count.h \
-	src/server/mail/quota/domain_watch.c \
-	src/server/mail/quota/domain_watch.h
+	src/server/mail/quota/domain_watch.c

@@ -6,7 +6,7 @@
 #include "dav/xml.h"
 #include "server/web/autoconfig/documents.h"
 
-static bool find_address(struct job *job, struct buf *result)
+static bool find_address(struct sandbox_job *job, struct buf *result)
 {
 	struct arena arena = { 0 };
 	const struct xml_node *root, *request, *address;

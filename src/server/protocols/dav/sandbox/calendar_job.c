@@ -25,7 +25,7 @@ struct known_party {
 };
 
 struct work {
-	struct job *job;
+	struct sandbox_job *job;
 	struct arena arena;
 	struct calendar_request request;
 	struct itip_context context;
@@ -451,7 +451,7 @@ static struct calendar_progress end(struct work *w)
 					   arena_take(&w->arena, &state) };
 }
 
-static bool run(struct job *job, struct buf *result)
+static bool run(struct sandbox_job *job, struct buf *result)
 {
 	struct work w = { .job = job };
 	struct codec in = codec_decoder(job->input, &w.arena);
