@@ -166,6 +166,7 @@ include $(srcdir)/src/cluster/local.mk
 include $(srcdir)/src/node/local.mk
 include $(srcdir)/src/server/local.mk
 include $(srcdir)/src/cmd/local.mk
+include $(srcdir)/src/backup/local.mk
 include $(srcdir)/src/upgrade/local.mk
 include $(srcdir)/man/local.mk
 include $(srcdir)/docs/local.mk

@@ -17,7 +17,7 @@
 #define CMD_CTL_SHOW_H
 
 #include "base/text/table.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 /* Appends the text. False: a value is absent, null or empty. */
 bool ctl_expand(const json_t *object, const char *form, struct buf *out);

@@ -16,6 +16,7 @@ embed_files = $(MKDIR_P) $(@D) && { \
 		echo '0 };'; \
 	done; } >$@.new && mv $@.new $@
 
+include $(srcdir)/src/server/core/json/local.mk
 include $(srcdir)/src/server/core/outbound/local.mk
 include $(srcdir)/src/server/core/conn/local.mk
 include $(srcdir)/src/server/core/settings/local.mk
@@ -43,6 +44,11 @@ include $(srcdir)/src/server/migration/federation/local.mk
 include $(srcdir)/src/server/migration/migrate/local.mk
 include $(srcdir)/src/server/migration/migrate/compare/local.mk
 include $(srcdir)/src/server/certificate/local.mk
+include $(srcdir)/src/server/accounts/binding/local.mk
+include $(srcdir)/src/server/health/local.mk
+include $(srcdir)/src/server/objects/local.mk
+include $(srcdir)/src/server/offsite/local.mk
+include $(srcdir)/src/server/placement/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/admin/backup/local.mk
 include $(srcdir)/src/server/admin/helpdesk/local.mk

@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "cmd/backup/export/omissions.h"
 #include "cmd/backup/export/scripts.h"
-#include "cmd/backup/files.h"
-#include "cmd/backup/tell.h"
+#include "backup/files.h"
+#include "backup/tell.h"
 #include "cmd/ctl_command.h"
 #include "imap/utf7.h"
 

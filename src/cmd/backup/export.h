@@ -9,7 +9,7 @@
 #include "cmd/ctl_command.h"
 #include "cmd/backup/export_dir.h"
 #include "cmd/backup/requests.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 
 #define EXPORT_MAILDIR_KEYWORDS_MAX 26 /* the letters a to z */
 

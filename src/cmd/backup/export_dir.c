@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "cmd/backup/files.h"
-#include "cmd/backup/tell.h"
+#include "backup/files.h"
+#include "backup/tell.h"
 #include "server/admin/backup/fields.h"
 
 #define OPEN_DIRECTORY (O_RDONLY | O_DIRECTORY | O_CLOEXEC)

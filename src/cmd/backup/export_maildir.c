@@ -16,8 +16,8 @@
 #include "base/mem.h"
 #include "base/text/base64.h"
 #include "cmd/backup/export.h"
-#include "cmd/backup/files.h"
-#include "cmd/backup/tell.h"
+#include "backup/files.h"
+#include "backup/tell.h"
 #include "formats/uidlist_extent.h"
 #include "pop3/maildrop.h"
 

@@ -8,8 +8,8 @@
 
 #include "base/mem.h"
 #include "cmd/backup/export.h"
-#include "cmd/backup/files.h"
-#include "cmd/backup/tell.h"
+#include "backup/files.h"
+#include "backup/tell.h"
 
 /* A line's kind is decided by at most this many of its first bytes. */
 #define LINE_START_MAX 4096

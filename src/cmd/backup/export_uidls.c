@@ -2,7 +2,7 @@
  * The POP3 UIDLs of an exported INBOX, computed as a POP3 login does it.
  */
 #include "cmd/backup/export.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "pop3/twins.h"
 
 /* A part that is no list of twins has runs. */

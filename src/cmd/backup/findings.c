@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "cmd/backup/requests.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "io/s3/s3.h"
 #include "server/admin/backup/fields.h"
 

@@ -5,7 +5,7 @@
 #ifndef CMD_BACKUP_FINDINGS_H
 #define CMD_BACKUP_FINDINGS_H
 
-#include "cmd/backup/archive.h"
+#include "backup/archive.h"
 
 /* The name by which the daemon knows the backup at `path`. */
 json_t *findings_address(const char *path);

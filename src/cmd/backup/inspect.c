@@ -3,13 +3,13 @@
  */
 #include <unistd.h>
 
-#include "cmd/backup/bucket/ledger.h"
-#include "cmd/backup/bucket/remote.h"
+#include "backup/bucket/ledger.h"
+#include "backup/bucket/remote.h"
 #include "cmd/backup/findings.h"
-#include "cmd/backup/heal.h"
-#include "cmd/backup/moment.h"
-#include "cmd/backup/owner.h"
-#include "cmd/backup/storage/spares.h"
+#include "backup/heal.h"
+#include "backup/moment.h"
+#include "backup/owner.h"
+#include "backup/storage/spares.h"
 #include "cmd/ctl_command.h"
 #include "io/s3/s3.h"
 

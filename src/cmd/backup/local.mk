@@ -1,15 +1,6 @@
 # murderctl's part of backup, restore and export.
 
 src_cmd_libcmd_a_SOURCES += \
-	src/cmd/backup/archive.c src/cmd/backup/archive.h \
-	src/cmd/backup/archive_bucket.c \
-	src/cmd/backup/archive_directory.c \
-	src/cmd/backup/archive_private.h \
-	src/cmd/backup/archive_writer.c \
-	src/cmd/backup/blobs.c src/cmd/backup/blobs.h \
-	src/cmd/backup/blobs_write.c \
-	src/cmd/backup/check.c src/cmd/backup/check.h \
-	src/cmd/backup/dates.c src/cmd/backup/dates.h \
 	src/cmd/backup/export.c src/cmd/backup/export.h \
 	src/cmd/backup/export/omissions.c src/cmd/backup/export/omissions.h \
 	src/cmd/backup/export/scripts.c src/cmd/backup/export/scripts.h \
@@ -17,41 +8,17 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/export_maildir.c \
 	src/cmd/backup/export_mbox.c \
 	src/cmd/backup/export_uidls.c \
-	src/cmd/backup/files.c src/cmd/backup/files.h \
 	src/cmd/backup/findings.c src/cmd/backup/findings.h \
-	src/cmd/backup/heal.c src/cmd/backup/heal.h \
 	src/cmd/backup/inspect.c \
-	src/cmd/backup/json_split.c src/cmd/backup/json_split.h \
 	src/cmd/backup/lanes.c src/cmd/backup/lanes.h \
-	src/cmd/backup/lookup.c src/cmd/backup/lookup.h \
-	src/cmd/backup/moment.c src/cmd/backup/moment.h \
-	src/cmd/backup/owner.c src/cmd/backup/owner.h \
-	src/cmd/backup/pack_index.c src/cmd/backup/pack_index.h \
-	src/cmd/backup/pages.c src/cmd/backup/pages.h \
 	src/cmd/backup/prune.c \
 	src/cmd/backup/requests.c src/cmd/backup/requests.h \
-	src/cmd/backup/sites.c src/cmd/backup/sites.h \
-	src/cmd/backup/spill.c src/cmd/backup/spill.h \
-	src/cmd/backup/stored.c src/cmd/backup/stored.h \
-	src/cmd/backup/tell.c src/cmd/backup/tell.h \
-	src/cmd/backup/thin.c src/cmd/backup/thin.h \
-	src/cmd/backup/tree_layers.c src/cmd/backup/tree_layers.h \
-	src/cmd/backup/tree_list.c src/cmd/backup/tree_list.h \
 	src/cmd/backup/back/back.c src/cmd/backup/back/back.h \
 	src/cmd/backup/back/back_folders.c \
 	src/cmd/backup/back/back_homes.c \
 	src/cmd/backup/back/back_losses.c \
 	src/cmd/backup/back/back_maildir.c \
 	src/cmd/backup/back/back_switch.c \
-	src/cmd/backup/bucket/census.c src/cmd/backup/bucket/census.h \
-	src/cmd/backup/bucket/ledger.c src/cmd/backup/bucket/ledger.h \
-	src/cmd/backup/bucket/ledger_files.c \
-	src/cmd/backup/bucket/ledger_files.h \
-	src/cmd/backup/bucket/read_back.c \
-	src/cmd/backup/bucket/read_back.h \
-	src/cmd/backup/bucket/remote.c src/cmd/backup/bucket/remote.h \
-	src/cmd/backup/bucket/rescue.c src/cmd/backup/bucket/rescue.h \
-	src/cmd/backup/bucket/sweep.c src/cmd/backup/bucket/sweep.h \
 	src/cmd/backup/restore/repair.c \
 	src/cmd/backup/restore/restore.c src/cmd/backup/restore/restore.h \
 	src/cmd/backup/restore/restore_account.c \
@@ -70,10 +37,6 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/restore_target.c \
 	src/cmd/backup/restore/restore_twins.c \
 	src/cmd/backup/restore/restore_unread.c \
-	src/cmd/backup/storage/spares.c src/cmd/backup/storage/spares.h \
-	src/cmd/backup/storage/storage.c src/cmd/backup/storage/storage.h \
-	src/cmd/backup/storage/storage_bucket.c \
-	src/cmd/backup/storage/storage_directory.c \
 	src/cmd/backup/take/take.c src/cmd/backup/take/take.h \
 	src/cmd/backup/take/take_ahead.c src/cmd/backup/take/take_ahead.h \
 	src/cmd/backup/take/take_command.c src/cmd/backup/take/take_pass.h \

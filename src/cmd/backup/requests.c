@@ -7,7 +7,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "io/clock.h"
 
 #define PAUSE_MS 100

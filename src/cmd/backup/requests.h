@@ -10,7 +10,7 @@
 
 #include <signal.h>
 
-#include "cmd/backup/pages.h"
+#include "backup/pages.h"
 #include "cmd/ctl.h"
 
 #define REQUEST_PATIENCE_MS 60000

@@ -13,7 +13,7 @@
 
 #include "io/clock.h"
 #include "server/accounts/foreign/move_guard.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 #define TIMEOUT_S 60        /* to connect, and for each reply */
 #define REPLY_LINE_MAX 1024 /* bytes; RFC 5321 4.5.3.1.5 allows 512 */

@@ -7,7 +7,7 @@
 #include "base/text/base64.h"
 #include "base/digest.h"
 #include "base/text/unicode.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "dav/properties.h"
 #include "dav/xml_write.h"
 #include "vobject/file.h"

@@ -7,8 +7,8 @@
 
 #include "cmd/backup/export.h"
 #include "cmd/backup/export/omissions.h"
-#include "cmd/backup/files.h"
-#include "cmd/backup/tell.h"
+#include "backup/files.h"
+#include "backup/tell.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/dav/ctl_dav.h"
 #include "formats/sniff.h"

@@ -11,7 +11,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "cmd/confirm/ctl_confirm.h"
 #include "cmd/import/import_plan.h"
 #include "cmd/import/import_unpack.h"

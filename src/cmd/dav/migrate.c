@@ -5,7 +5,7 @@
 #include "cmd/dav/migrate.h"
 
 #include "base/text/printable.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/import/import_plan.h"
 #include "cmd/migrate/passwords.h"

@@ -7,7 +7,7 @@
 
 #include "base/text/base64.h"
 #include "cmd/backup/export.h"
-#include "cmd/backup/files.h"
+#include "backup/files.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/helpdesk/ctl_helpdesk.h"
 

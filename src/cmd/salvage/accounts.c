@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cluster/directory/mailboxes/names.h"
-#include "cmd/backup/files.h"
+#include "backup/files.h"
 #include "cmd/salvage/salvage.h"
 #include "server/admin/backup/records.h"
 

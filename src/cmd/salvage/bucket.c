@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "cmd/config.h"
 #include "cmd/ctl_command.h"
 #include "io/key_file.h"

@@ -13,7 +13,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "cmd/confirm/ctl_confirm.h"
 #include "io/disk.h"
 #include "io/lock.h"

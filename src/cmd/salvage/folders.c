@@ -20,7 +20,7 @@
 #include "cluster/mailgroup/mailgroup_outbox.h"
 #include "cluster/mailgroup/mailgroup_salvage.h"
 #include "cmd/backup/export.h"
-#include "cmd/backup/files.h"
+#include "backup/files.h"
 
 #define MAILDIR_KEYWORDS_MAX 26
 

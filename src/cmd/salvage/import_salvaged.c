@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/backup/files.h"
+#include "backup/files.h"
 #include "cmd/backup/requests.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <sys/stat.h>
 
-#include "cmd/backup/files.h"
+#include "backup/files.h"
 #include "cmd/backup/restore/restore_bodies.h"
 #include "cmd/salvage/salvage.h"
 #include "mail/strip.h"

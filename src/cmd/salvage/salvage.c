@@ -20,7 +20,7 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/mailgroup_salvage.h"
 #include "cmd/backup/export.h"
-#include "cmd/backup/files.h"
+#include "backup/files.h"
 #include "io/disk.h"
 #include "node/core/identity.h"
 #include "node/core/quarantine.h"

@@ -5,7 +5,7 @@
 #define CMD_SALVAGE_H
 
 #include "base/cipher/sealer.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "cmd/salvage/bucket.h"
 #include "cmd/salvage/segments.h"
 #include "store/tables/env.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "io/disk.h"
 #include "node/core/body_volume.h"
 #include "store/bodies/body_index.h"

@@ -8,7 +8,7 @@
 #include "node/flow/user_removal.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/admin_preview.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 
 /* ---- arguments ---- */

@@ -405,7 +405,7 @@ struct admin_call *admin_find_call(const struct admin_call *call,
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
 #define REQUEST(name, handler, flags) admin_step handler;
 #include "server/admin/admin_commands.def"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #pragma GCC diagnostic pop
 
 #endif

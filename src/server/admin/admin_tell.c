@@ -5,7 +5,7 @@
 #include "server/admin/admin_tell.h"
 
 #include "base/text/printable.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 void admin_tell_fini(struct admin_tell *tell)
 {

@@ -8,18 +8,12 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_commands.def \
 	src/server/admin/admin_existing.c src/server/admin/admin_existing.h \
 	src/server/admin/admin_input.c \
-	src/server/admin/admin_json.c src/server/admin/admin_json.h \
 	src/server/admin/admin_list.c src/server/admin/admin_list.h \
 	src/server/admin/admin_mail.c src/server/admin/admin_mail.h \
 	src/server/admin/admin_preview.c src/server/admin/admin_preview.h \
 	src/server/admin/admin_socket.c src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
 	src/server/admin/group_probe.c src/server/admin/group_probe.h \
-	src/server/admin/offsite/job.c src/server/admin/offsite/job.h \
-	src/server/admin/offsite/offsite.c \
-	src/server/admin/offsite/offsite.h \
-	src/server/admin/offsite/offsite_impl.h \
-	src/server/admin/offsite/reports.c \
 	src/server/admin/accounts/admin_account.c \
 	src/server/admin/accounts/admin_app_password.c \
 	src/server/admin/accounts/admin_bind.c \
@@ -75,27 +69,11 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_status.c \
 	src/server/admin/health/admin_troubles.c \
 	src/server/admin/health/admin_troubles.h \
-	src/server/admin/health/crash_checks.c \
-	src/server/admin/health/crash_checks.h \
-	src/server/admin/health/late_watch.c \
-	src/server/admin/health/late_watch.h \
-	src/server/admin/health/outside.c src/server/admin/health/outside.h \
-	src/server/admin/health/outside_probe.h \
-	src/server/admin/health/probe_backends.c \
-	src/server/admin/health/probe_logins.c \
-	src/server/admin/health/probe_master.c \
-	src/server/admin/health/probe_relay.c \
-	src/server/admin/health/probe_sso.c \
 	src/server/admin/health/restores.c src/server/admin/health/restores.h \
 	src/server/admin/health/verified.c src/server/admin/health/verified.h \
 	src/server/admin/health/returned_nodes.c \
 	src/server/admin/health/returned_nodes.h \
-	src/server/admin/health/stalls.c src/server/admin/health/stalls.h \
-	src/server/admin/health/storage_checks.c \
-	src/server/admin/health/storage_checks.h \
 	src/server/admin/health/trouble_checks.c \
-	src/server/admin/health/trouble_checks.h \
-	src/server/admin/health/troubles.c src/server/admin/health/troubles.h \
 	src/server/admin/import/admin_import.c \
 	src/server/admin/import/import_target.c \
 	src/server/admin/import/import_target.h \
@@ -130,10 +108,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/mupdate/admin_reconcile.c \
 	src/server/admin/placement/admin_placement.c \
 	src/server/admin/placement/admin_rebalance.c \
-	src/server/admin/placement/balancer.c \
-	src/server/admin/placement/balancer.h \
-	src/server/admin/placement/placement.c \
-	src/server/admin/placement/placement.h \
 	src/server/admin/placement/placement_status.c \
 	src/server/admin/placement/placement_status.h \
 	src/server/admin/placement/rebalance_reply.c \
@@ -151,8 +125,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/repair/admin_skip.c \
 	src/server/admin/repair/admin_sweep.c \
 	src/server/admin/repair/admin_verify.c \
-	src/server/admin/repair/message_name.c \
-	src/server/admin/repair/message_name.h \
 	src/server/admin/services/admin_certificate.c \
 	src/server/admin/services/admin_events.c \
 	src/server/admin/services/admin_events.h \

@@ -15,11 +15,11 @@
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "node/jobs/witness.h"
-#include "server/admin/objects/bucket_watch.h"
-#include "server/admin/offsite/offsite.h"
-#include "server/admin/health/troubles.h"
-#include "server/admin/placement/placement.h"
-#include "server/admin/users/second_opinion.h"
+#include "server/objects/bucket_watch.h"
+#include "server/offsite/offsite.h"
+#include "server/health/troubles.h"
+#include "server/placement/placement.h"
+#include "server/accounts/binding/second_opinion.h"
 #include "server/certificate/holder.h"
 #include "server/core/conn/ticket_keys.h"
 #include "server/daemon/bootstrap/bootstrap.h"
@@ -128,7 +128,7 @@ static const struct node_message messages[] = {
 	[TOLD_LINK_REPORT] = { topology_take_report, BASIC },
 	[TOLD_SESSIONS_ASKED] = { sessions_on_question },
 	[TOLD_SESSIONS_ANSWER] = { sessions_on_answer },
-	[TOLD_OBJECTS_ORDER] = { mover_on_order },
+	[TOLD_OBJECTS_ORDER] = { orders_on_order },
 	[TOLD_OBJECTS_ANSWER] = { orders_on_answer },
 	[TOLD_OBJECTS_REACH] = { bucket_watch_take },
 	[TOLD_GATE_ASKED] = { gate_on_question },

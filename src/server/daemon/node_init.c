@@ -22,7 +22,7 @@
 #include "server/accounts/foreign/move_guard.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/mail/events/event_sender.h"
 #include "upgrade/defaults/created.h"
 

@@ -25,7 +25,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "node/core/roster.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 
 #define JOIN_LOOK_MS 50 /* has the directory come? */
 

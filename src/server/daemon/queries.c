@@ -5,7 +5,7 @@
 #include "server/admin/services/admin_events.h"
 #include "server/admin/services/admin_queue.h"
 #include "server/admin/backup/mail_query.h"
-#include "server/admin/objects/object_query.h"
+#include "server/objects/object_query.h"
 #include "server/core/conn/server.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/protocols/dav/busy_query.h"

@@ -13,7 +13,7 @@
 #include "cluster/plan/upgrade.h"
 #include "node/control/reports.h"
 #include "node/flow/flow.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 

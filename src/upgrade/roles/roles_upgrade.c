@@ -16,7 +16,7 @@
 #include "cluster/plan/needs.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 #include "server/core/settings/majority.h"
 #include "upgrade/defaults/created.h"

@@ -8,10 +8,10 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cmd/backup/lookup.h"
-#include "cmd/backup/pack_index.h"
-#include "cmd/backup/pages.h"
-#include "cmd/backup/tree_list.h"
+#include "backup/lookup.h"
+#include "backup/pack_index.h"
+#include "backup/pages.h"
+#include "backup/tree_list.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

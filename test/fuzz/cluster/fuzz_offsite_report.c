@@ -4,7 +4,7 @@
  */
 #include "base/panic.h"
 #include "base/text/printable.h"
-#include "server/admin/offsite/offsite_impl.h"
+#include "server/offsite/offsite_impl.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

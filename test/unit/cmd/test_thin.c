@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "cmd/backup/thin.h"
+#include "backup/thin.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define HOUR_MS (60 * MINUTE_MS)

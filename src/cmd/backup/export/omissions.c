@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "server/admin/backup/sharee.h"
 
 #define SHARED_SEEN "/shared/vendor/cmu/cyrus-imapd/sharedseen"

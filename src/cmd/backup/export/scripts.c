@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 #include "server/admin/backup/fields.h"
 
 #define WRITTEN "murder-scripts" /* the files that are ours, as JSON keys */

@@ -4,7 +4,7 @@
 #ifndef CMD_BACKUP_RESTORE_H
 #define CMD_BACKUP_RESTORE_H
 
-#include "cmd/backup/check.h"
+#include "backup/check.h"
 #include "cmd/backup/requests.h"
 #include "node/settings/restore_settings.h"
 

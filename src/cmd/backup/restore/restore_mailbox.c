@@ -14,10 +14,10 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/uid_floor.h"
-#include "cmd/backup/moment.h"
+#include "backup/moment.h"
 #include "cmd/backup/restore/restore.h"
 #include "cmd/backup/restore/restore_bodies.h"
-#include "cmd/backup/stored.h"
+#include "backup/stored.h"
 #include "server/admin/backup/sharee.h"
 
 /*

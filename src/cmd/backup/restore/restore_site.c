@@ -12,11 +12,11 @@
 
 #include "base/fault.h"
 #include "base/uid_floor.h"
-#include "cmd/backup/dates.h"
-#include "cmd/backup/moment.h"
-#include "cmd/backup/owner.h"
+#include "backup/dates.h"
+#include "backup/moment.h"
+#include "backup/owner.h"
 #include "cmd/backup/restore/restore.h"
-#include "cmd/backup/sites.h"
+#include "backup/sites.h"
 #include "io/clock.h"
 
 /* An empty file in the backup, followed by a generation that is in use. */

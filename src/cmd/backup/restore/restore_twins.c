@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text/printable.h"
 #include "cmd/backup/restore/restore.h"
-#include "cmd/backup/stored.h"
+#include "backup/stored.h"
 #include "server/admin/backup/sharee.h"
 #include "vobject/accept.h"
 

@@ -16,7 +16,7 @@
 #include "cmd/backup/take/take_cut.h"
 #include "cmd/backup/take/take_pages.h"
 #include "cmd/backup/take/take_watches.h"
-#include "cmd/backup/tree_layers.h"
+#include "backup/tree_layers.h"
 
 /* ---- passes ---- */
 

@@ -4,10 +4,10 @@
 #ifndef CMD_BACKUP_TAKE_H
 #define CMD_BACKUP_TAKE_H
 
-#include "cmd/backup/blobs.h"
+#include "backup/blobs.h"
 #include "cmd/backup/lanes.h"
 #include "cmd/backup/requests.h"
-#include "cmd/backup/tell.h"
+#include "backup/tell.h"
 
 /* Private to take_ahead.c. taken <= read <= count. */
 struct ahead_queue {

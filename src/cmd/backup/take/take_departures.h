@@ -6,7 +6,7 @@
 #define CMD_BACKUP_TAKE_DEPARTURES_H
 
 #include "cmd/backup/take/take.h"
-#include "cmd/backup/tree_list.h"
+#include "backup/tree_list.h"
 
 /* What one pass has read. It starts as zeros. */
 struct coverage {

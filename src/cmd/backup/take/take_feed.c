@@ -9,7 +9,7 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "cmd/backup/json_split.h"
+#include "backup/json_split.h"
 
 #define DIRECTORY "0" /* its key among the groups */
 #define FILTER_BITS (1u << 20)

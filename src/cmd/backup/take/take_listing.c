@@ -8,7 +8,7 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "cmd/backup/json_split.h"
+#include "backup/json_split.h"
 
 /* ---- splitting ---- */
 

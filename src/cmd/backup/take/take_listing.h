@@ -7,7 +7,7 @@
 #define CMD_BACKUP_TAKE_LISTING_H
 
 #include "cmd/backup/take/take.h"
-#include "cmd/backup/tree_list.h"
+#include "backup/tree_list.h"
 
 struct listed_mailbox {
 	uint64_t id;

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "cmd/backup/bucket/remote.h"
+#include "backup/bucket/remote.h"
 #include "cmd/backup/take/take_ahead.h"
 
 /* So many short lists of rows may gather at the end before they are joined. */

@@ -5,7 +5,7 @@
 #ifndef CMD_BACKUP_TAKE_PASS_H
 #define CMD_BACKUP_TAKE_PASS_H
 
-#include "cmd/backup/archive.h"
+#include "backup/archive.h"
 #include "cmd/backup/take/take_departures.h"
 #include "cmd/backup/take/take_recheck.h"
 

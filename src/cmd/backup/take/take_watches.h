@@ -8,8 +8,8 @@
 #ifndef CMD_BACKUP_TAKE_WATCHES_H
 #define CMD_BACKUP_TAKE_WATCHES_H
 
-#include "cmd/backup/blobs.h"
-#include "cmd/backup/tree_list.h"
+#include "backup/blobs.h"
+#include "backup/tree_list.h"
 
 /* After a new layer `n` was stored: it replaces the arrays from there on. */
 void watches_store(struct blobs *blobs, json_t *watches, size_t n,

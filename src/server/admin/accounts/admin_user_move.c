@@ -10,7 +10,7 @@
 #include "cluster/directory/members/directory_move.h"
 #include "node/core/node_read.h"
 #include "server/admin/accounts/admin_user_name.h"
-#include "server/admin/health/stalls.h"
+#include "server/health/stalls.h"
 #include "server/core/conn/server.h"
 
 #define LOOK_MS 50

@@ -18,7 +18,7 @@
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/backends/admin_cutover.h"
-#include "server/admin/health/stalls.h"
+#include "server/health/stalls.h"
 #include "server/core/conn/server.h"
 #include "server/migration/migrate/compare/verifier.h"
 #include "server/migration/migrate/late_job.h"

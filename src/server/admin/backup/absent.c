@@ -6,7 +6,7 @@
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/admin_string.h"
 #include "raft/apply/missing.h"
-#include "server/admin/repair/message_name.h"
+#include "server/mail/query/message_name.h"
 #include "server/admin/backup/fields.h"
 #include "store/bodies/index_rebuild.h"
 

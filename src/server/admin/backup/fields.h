@@ -1,6 +1,6 @@
 /*
  * JSON values as a backup stores them (docs/design/backup.md), for murderd and
- * murderctl. It adds to admin_json.h.
+ * murderctl. It adds to json_fields.h.
  */
 #ifndef SERVER_BACKUP_FIELDS_H
 #define SERVER_BACKUP_FIELDS_H
@@ -8,7 +8,7 @@
 #include "base/arena.h"
 #include "base/digest.h"
 #include "base/uidset.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "upgrade/defaults/created.h"
 
 /* Limits of the requests that read mail. */

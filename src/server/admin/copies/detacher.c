@@ -24,7 +24,7 @@
 #include "node/flow/flow.h"
 #include "raft/replica/replica_member.h"
 #include "server/admin/admin.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 #define ROUND_MS 250
 #define ERA_ROUND_MS 5000

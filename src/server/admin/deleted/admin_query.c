@@ -6,7 +6,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "node/core/restart/shown.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/envelopes.h"
 

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "server/admin/health/trouble_checks.h"
+#include "server/health/trouble_checks.h"
 
 /* {time_ms, skew_ms, jump_ms} */
 json_t *admin_clock_json(const struct node *node);

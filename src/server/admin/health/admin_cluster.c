@@ -16,7 +16,7 @@
 #include "node/core/node_read.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/health/admin_troubles.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 #include "server/admin/placement/placement_status.h"
 #include "node/control/reports.h"

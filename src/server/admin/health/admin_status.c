@@ -16,7 +16,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/copies/detacher.h"
 #include "server/admin/health/admin_clock.h"
-#include "server/admin/offsite/offsite.h"
+#include "server/offsite/offsite.h"
 #include "server/admin/services/admin_index.h"
 #include "server/admin/services/admin_queue.h"
 #include "node/jobs/claims.h"
@@ -27,7 +27,7 @@
 #include "server/mail/mailbox/mail_service.h"
 #include "server/admin/accounts/admin_user_move.h"
 #include "server/admin/sources/standings.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/certificate/served.h"
 #include "server/core/conn/meters.h"
 

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "server/admin/admin_call.h"
-#include "server/admin/admin_json.h"
-#include "server/admin/health/trouble_checks.h"
-#include "server/admin/health/troubles.h"
+#include "server/core/json/json_fields.h"
+#include "server/health/trouble_checks.h"
+#include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 
 static void add(json_t *items, uint32_t node, struct slice name,

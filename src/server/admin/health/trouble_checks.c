@@ -2,7 +2,7 @@
  * The finders of troubles.def, with the checks that only ask another part of
  * the node.
  */
-#include "server/admin/health/trouble_checks.h"
+#include "server/health/trouble_checks.h"
 
 #include <inttypes.h>
 
@@ -16,23 +16,23 @@
 #include "server/admin/backends/admin_way_back.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/verified.h"
-#include "server/admin/health/crash_checks.h"
-#include "server/admin/health/late_watch.h"
-#include "server/admin/health/outside.h"
+#include "server/health/crash_checks.h"
+#include "server/health/late_watch.h"
+#include "server/health/outside.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/health/returned_nodes.h"
-#include "server/admin/health/stalls.h"
-#include "server/admin/health/storage_checks.h"
+#include "server/health/stalls.h"
+#include "server/health/storage_checks.h"
 #include "server/admin/sources/follower.h"
 #include "server/admin/sources/standings.h"
-#include "server/admin/offsite/offsite.h"
+#include "server/offsite/offsite.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/orderer.h"
 #include "server/certificate/served.h"
 #include "server/core/conn/capacity.h"
 #include "node/control/topology.h"
 #include "node/core/node.h"
-#include "server/admin/objects/bucket_watch.h"
+#include "server/objects/bucket_watch.h"
 #include "server/core/conn/server.h"
 #include "server/protocols/dav/schedule/scheduler.h"
 #include "server/mail/events/event_sender.h"

@@ -9,7 +9,7 @@
 #include "base/timer_repeat.h"
 #include "node/core/node.h"
 #include "server/admin/admin.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/helpdesk/expire_rules.h"
 #include "server/mail/mailbox/mail_access.h"
 

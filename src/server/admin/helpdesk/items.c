@@ -5,7 +5,7 @@
 
 #include "base/text/base64.h"
 #include "node/core/admin_string.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/deleted/envelopes.h"
 
 json_t *helpdesk_mailbox_item(const struct selected *selected)

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/deleted/admin_query.h"
 
 enum {

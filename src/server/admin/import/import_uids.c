@@ -10,7 +10,7 @@
 #include "base/uid_floor.h"
 #include "node/core/cluster_clock.h"
 #include "node/jobs/adopt.h"
-#include "server/admin/health/stalls.h"
+#include "server/health/stalls.h"
 #include "server/core/conn/server.h"
 
 struct import_uids {

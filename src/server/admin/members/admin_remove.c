@@ -25,7 +25,7 @@
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/removal.h"
 #include "node/core/trust/trust.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/repair/admin_loss.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"

@@ -6,10 +6,10 @@
  */
 #include <inttypes.h>
 
-#include "server/admin/objects/object_query.h"
+#include "server/objects/object_query.h"
 #include "server/admin/objects/orders.h"
-#include "server/admin/objects/round.h"
-#include "server/admin/objects/standing.h"
+#include "server/objects/round.h"
+#include "server/objects/standing.h"
 
 #define REPLICA_WAIT_MS 10000 /* for a group without a replica in reach */
 #define REPLICA_POLL_MS 200

@@ -12,8 +12,8 @@
  */
 #include "cluster/directory/members/directory_move.h"
 #include "server/admin/objects/admin_objects.h"
-#include "server/admin/objects/inspection.h"
-#include "server/admin/objects/standing.h"
+#include "server/objects/inspection.h"
+#include "server/objects/standing.h"
 
 #define PAGE_OBJECTS 64
 

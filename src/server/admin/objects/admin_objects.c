@@ -7,9 +7,9 @@
 
 #include "base/slice_set.h"
 #include "node/core/cluster_clock.h"
-#include "server/admin/objects/identity.h"
-#include "server/admin/objects/object_query.h"
-#include "server/admin/objects/standing.h"
+#include "server/objects/identity.h"
+#include "server/objects/object_query.h"
+#include "server/objects/standing.h"
 
 /* So long after its RESERVE, an object may still be on its way. */
 #define UPLOAD_MS (3600 * 1000)

@@ -8,10 +8,10 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/members/directory_move.h"
 #include "server/admin/objects/admin_objects.h"
-#include "server/admin/objects/body_recall.h"
-#include "server/admin/objects/inspection.h"
+#include "server/objects/body_recall.h"
+#include "server/objects/inspection.h"
 #include "server/admin/objects/orders.h"
-#include "server/admin/objects/standing.h"
+#include "server/objects/standing.h"
 
 #define BATCH_BODIES 128
 #define BATCH_BYTES (4u << 20)

@@ -4,7 +4,7 @@
  */
 #include "server/admin/admin_preview.h"
 #include "server/admin/objects/admin_objects.h"
-#include "server/admin/objects/beacon.h"
+#include "server/objects/beacon.h"
 
 struct reclaim {
 	struct standing standing;

@@ -74,13 +74,26 @@ static bool is_awaited(const struct node *node, const struct order_sent *order)
 			2 * REPORTS_BELIEVED_MS);
 }
 
+void orders_on_order(struct node *node, uint32_t from, struct slice payload)
+{
+	struct buf answer = { 0 };
+
+	mover_take_order(node->server->mover, payload, &answer);
+	if (answer.len > 0 && from == node->identity.node)
+		orders_on_answer(node, from, buf_slice(&answer));
+	else if (answer.len > 0)
+		node_peers_tell(node, from, TOLD_OBJECTS_ANSWER,
+				buf_slice(&answer));
+	buf_fini(&answer);
+}
+
 static void send_order(struct node *node, const struct order_sent *order)
 {
 	struct buf text = { 0 };
 
 	field_dump(order->request, &text);
 	if (order->node == node->identity.node)
-		mover_on_order(node, order->node, buf_slice(&text));
+		orders_on_order(node, order->node, buf_slice(&text));
 	else
 		node_peers_tell(node, order->node, TOLD_OBJECTS_ORDER,
 				buf_slice(&text));

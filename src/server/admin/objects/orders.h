@@ -6,7 +6,7 @@
 #define SERVER_ADMIN_OBJECTS_ORDERS_H
 
 #include "server/admin/admin_call.h"
-#include "server/admin/objects/mover.h"
+#include "server/objects/mover.h"
 
 #define ORDER_SILENCE_MS 30000 /* then a node counts as unreachable */
 
@@ -50,7 +50,8 @@ static inline bool order_is_done(const struct order_sent *order)
 	return field_flag(order->answer, "done");
 }
 
-/* TOLD_OBJECTS_ANSWER. */
+/* TOLD_OBJECTS_ORDER and TOLD_OBJECTS_ANSWER. */
+void orders_on_order(struct node *node, uint32_t from, struct slice payload);
 void orders_on_answer(struct node *node, uint32_t from, struct slice payload);
 
 #endif

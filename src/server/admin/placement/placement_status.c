@@ -5,7 +5,7 @@
 
 #include "base/text/units.h"
 #include "node/core/admin_string.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 static const struct {
 	const char *name;

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "server/admin/placement/placement.h"
+#include "server/placement/placement.h"
 
 /* Appends "12 moves left (3.0 GiB), 4 under way"; nothing if all is done. */
 void placement_describe(struct placement_switches switches,

@@ -10,7 +10,7 @@
 #include "cluster/plan/balance/rebalance.h"
 #include "node/core/usage_read.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/placement/placement.h"
+#include "server/placement/placement.h"
 
 /* Homes that move at a time; the other half is left to `user move`. */
 #define REBALANCE_PARALLEL (DIRECTORY_MOVES_MAX / 2)

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cluster/mailgroup/mailgroup.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 /* Rows of one transaction. */
 #define LOSS_ROWS 10000

@@ -23,7 +23,7 @@
 #include "raft/replica/replica_member.h"
 #include "raft/replica/replica_witness.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/repair/message_name.h"
+#include "server/mail/query/message_name.h"
 #include "store/bodies/body_damage.h"
 #include "store/tables/check.h"
 #include "store/bodies/index_rebuild.h"

@@ -14,7 +14,7 @@
 #include "io/root_files.h"
 #include "io/tls/tls.h"
 #include "node/settings/settings.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/core/settings/config_schema.h"
 
 /* Bytes. A larger file is known by its size and time. */

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "node/core/node.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/runtime/named_files.h"
 #include "server/certificate/served.h"
 #include "server/core/conn/server.h"

@@ -9,7 +9,7 @@
 #include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin_preview.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/schedule.h"
 #include "server/core/conn/server.h"

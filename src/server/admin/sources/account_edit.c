@@ -12,7 +12,7 @@
 #include "node/settings/source_settings.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_owner.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 const char *standing_name(enum standing_state state)
 {

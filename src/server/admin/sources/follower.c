@@ -11,7 +11,7 @@
 #include "node/settings/login_settings.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/accounts/login/login_follower.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/troubles.h"
 #include "server/admin/sources/source_pass.h"
 #include "server/admin/sources/standings.h"
 #include "server/core/conn/server.h"

@@ -5,7 +5,7 @@
 #ifndef SERVER_SOURCES_FOLLOWER_H
 #define SERVER_SOURCES_FOLLOWER_H
 
-#include "server/admin/health/trouble_checks.h"
+#include "server/health/trouble_checks.h"
 
 /* The pause between passes is the first, plus the second for each name. */
 #define FOLLOWER_PAUSE_MS 60000

@@ -5,7 +5,7 @@
 
 #include "node/core/node_read.h"
 #include "node/settings/login_settings.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/sources/account_edit.h"
 
 #define LOOP_VISITS_MAX 32 /* rows of each state that a trouble check reads */

@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "cluster/directory/directory.h"
-#include "server/admin/health/trouble_checks.h"
+#include "server/health/trouble_checks.h"
 
 /* Sets "source_state" and its details in a user's object, unless present. */
 void standings_add_user(json_t *object, struct store_txn *txn,

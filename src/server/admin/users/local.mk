@@ -1,8 +1,6 @@
 # Admin commands on users, aliases, ACL groups and domains.
 
 src_server_libserver_a_SOURCES += \
-	src/server/admin/users/second_opinion.c \
-	src/server/admin/users/second_opinion.h \
 	src/server/admin/users/admin_explain.c \
 	src/server/admin/users/admin_roster.c \
 	src/server/admin/users/admin_sieve.c \
@@ -11,7 +9,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/users/admin_user_test.c \
 	src/server/admin/users/admin_user_show.c \
 	src/server/admin/users/admin_vacation.c \
-	src/server/admin/users/binder.c \
-	src/server/admin/users/binder.h \
 	src/server/admin/users/user_report.c \
 	src/server/admin/users/user_report.h

@@ -11,7 +11,7 @@
 #include "node/core/admin_string.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/accounts/login/login_identity.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/admin/sources/standings.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,

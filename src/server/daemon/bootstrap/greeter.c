@@ -27,7 +27,7 @@
 #include "node/flow/flow.h"
 #include "node/settings/bootstrap_settings.h"
 #include "server/admin/admin.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 

@@ -13,7 +13,7 @@
 #include "node/settings/user_names.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_command.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/web/api/api_call_impl.h"
 #include "server/web/api/api_openapi.h"
 #include "server/web/api/api_parse.h"

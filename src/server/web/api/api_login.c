@@ -24,7 +24,7 @@
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/login_request.h"
 #include "server/admin/accounts/admin_profile.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/web/api/api_call_impl.h"
 #include "server/web/api/api_secret.h"
 #include "server/web/monitor/access.h"

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "base/text/base64.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 
 struct parser {
 	struct api_inputs inputs;

@@ -14,7 +14,7 @@
 #include "node/core/node.h"
 #include "node/flow/sealing.h"
 #include "node/settings/user_names.h"
-#include "server/admin/admin_json.h"
+#include "server/core/json/json_fields.h"
 #include "server/core/conn/client.h"
 
 _Static_assert(TWO_FACTOR_SECRET_SIZE == TOTP_SECRET_SIZE, "a secret fits");

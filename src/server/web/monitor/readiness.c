@@ -13,8 +13,8 @@
 #include "node/control/topology.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
-#include "server/admin/health/outside.h"
-#include "server/admin/health/troubles.h"
+#include "server/health/outside.h"
+#include "server/health/troubles.h"
 #include "server/certificate/holder.h"
 #include "server/core/conn/server.h"
 

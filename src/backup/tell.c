@@ -1,0 +1,85 @@
+/*
+ * Messages and progress (tell.h).
+ */
+#include "backup/tell.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "cmd/ctl_printable.h"
+#include "io/clock.h"
+
+#define BEAT_MS 2000
+#define DRAW_MS 200
+
+bool tell(const char *fmt, ...)
+{
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&text, fmt, args);
+	va_end(args);
+	if (isatty(STDERR_FILENO))
+		fputs("\r\033[K", stderr);
+	fputs("murderctl: ", stderr);
+	ctl_printable_put(buf_slice(&text), stderr);
+	fputc('\n', stderr);
+	buf_fini(&text);
+	return false;
+}
+
+bool tell_errno(const char *verb, const char *path)
+{
+	return tell("cannot %s %s: %s", verb, path, strerror(errno));
+}
+
+/* tidy: allow globals: it belongs to standard output */
+static uint64_t next_beat_ms; /* 0: none are printed */
+
+void tell_start_beats(void)
+{
+	next_beat_ms = clock_mono_ms(io_clock()) + BEAT_MS;
+}
+
+void tell_beat(void)
+{
+	if (next_beat_ms == 0 || clock_mono_ms(io_clock()) < next_beat_ms)
+		return;
+	puts("{\"progress\":true}");
+	fflush(stdout);
+	tell_start_beats();
+}
+
+void progress_add(struct progress *progress, uint64_t messages,
+		  const char *where)
+{
+	struct buf text = { 0 };
+	uint64_t now_ms;
+
+	progress->done += messages;
+	tell_beat();
+	if (!progress->ctl->terminal)
+		return;
+	now_ms = clock_mono_ms(io_clock());
+	if (now_ms - progress->drawn_ms < DRAW_MS)
+		return;
+	progress->drawn_ms = now_ms;
+	buf_printf(&text, "%" PRIu64 " messages; %s", progress->done, where);
+	if (progress->steps > 0)
+		ctl_draw_progress(progress->ctl, progress->step,
+				  progress->steps, buf_cstr(&text));
+	else
+		ctl_draw_progress(progress->ctl, progress->done, progress->all,
+				  buf_cstr(&text));
+	buf_fini(&text);
+}
+
+void tell_counts(const json_t *counts)
+{
+	if (ctl_number(counts, "users") > 0)
+		ctl_show(counts, "{#users|user|users}, ");
+	ctl_show(counts, "{#mailboxes|mailbox|mailboxes}, "
+			 "{#messages|message|messages}");
+}

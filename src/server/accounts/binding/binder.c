@@ -1,0 +1,406 @@
+/*
+ * A round takes one account at a time: first the users who have changed, and
+ * then, in a scan, all others. A scan follows the start and each reload, and is
+ * repeated with a growing pause while an account is left unbound.
+ *
+ * While this node's sources are new and others lack them, only new accounts are
+ * taken: a node whose source shows no id refuses the logins of a bound account.
+ */
+#include "server/accounts/binding/binder.h"
+
+#include "base/mem.h"
+#include "cluster/directory/directory_fsm.h"
+#include "cluster/directory/accounts/scripts.h"
+#include "cluster/directory/accounts/people.h"
+#include "node/settings/login_settings.h"
+#include "node/core/node_read.h"
+#include "server/accounts/login/login_bind.h"
+#include "server/accounts/login/login_identity.h"
+#include "server/accounts/login/login_owner.h"
+#include "server/mail/query/query_usage.h"
+
+#define START_MS 100    /* between looks whether the node serves */
+#define CHANGED_MS 1000 /* whatever has changed a user binds it first */
+#define RETRY_MIN_MS 2000
+#define RETRY_MAX_MS 300000
+#define CHANGED_MAX 65536 /* bytes of names; a scan finds the others */
+#define VISITS_MAX 256    /* accounts in one turn of the loop */
+#define FAILURES_MAX 3    /* in a row: the source is down */
+#define NO_IDS_MAX 100    /* in a row: the sources have no ids */
+
+struct binder {
+	struct node *node;
+	struct timer timer;
+	struct flow flow;
+	bool stopped;
+	struct buf changed;  /* a list of people.h, for the next round */
+	uint64_t scan_at_ms; /* UINT64_MAX: none is needed */
+	uint64_t retry_ms;
+	unsigned no_ids;
+	uint64_t first_new_id; /* of accounts since the reload; or 0 */
+
+	/* of the round */
+	struct buf names;
+	struct slice rest; /* of those */
+	bool scans;
+	struct buf after; /* the scan's last account */
+	unsigned failures;
+	bool is_incomplete;
+	enum identity_accord accord;
+
+	/* of the account */
+	struct buf name;
+	uint64_t id;
+	uint32_t group;
+	bool has_data;
+	enum binding binding;
+	struct usage_sum usage;
+};
+
+/* Changed users, on their way from the applier to the main loop. */
+struct changes {
+	struct task task;
+	struct binder *binder;
+	struct buf names; /* a list of people.h */
+	bool is_incomplete;
+};
+
+static uint64_t now_ms(const struct binder *binder)
+{
+	return clock_mono_ms(io_loop_clock(binder->node->main));
+}
+
+/* ---- a round ---- */
+
+enum {
+	REFRESH,
+	NEXT,
+	BOUND,
+	COUNTED
+};
+
+static bool is_new(const struct binder *binder,
+		   const struct directory_user *user)
+{
+	return binder->first_new_id != 0 && user->id >= binder->first_new_id;
+}
+
+static bool take_if_unbound(struct binder *binder, struct store_txn *txn,
+			    const struct directory_user *user)
+{
+	struct directory_history history;
+	struct script script;
+
+	if (!login_identity_is_missing(binder->node, txn, user->name) ||
+	    !login_is_judged_by_source(binder->node, txn, user))
+		return false;
+	if (binder->accord == IDENTITY_CHANGED_HERE && !is_new(binder, user)) {
+		binder->is_incomplete = true;
+		return false;
+	}
+	directory_history_get(txn, user->id, &history);
+	buf_add_slice(&binder->name, user->name);
+	binder->id = user->id;
+	binder->group = user->group;
+	binder->has_data = history.login_s > 0 ||
+			   script_find_active(txn, user->id, &script);
+	return true;
+}
+
+static void scan_on(struct binder *binder, struct store_txn *txn)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+	struct slice last = SLICE_NONE;
+
+	directory_user_walk(&walk, txn, buf_slice(&binder->after));
+	for (unsigned i = 0; i < VISITS_MAX; i++) {
+		binder->scans = directory_user_next(&walk, &user);
+		if (!binder->scans)
+			break;
+		last = user.name;
+		if (take_if_unbound(binder, txn, &user))
+			break;
+	}
+	directory_walk_end(&walk);
+	buf_clear(&binder->after);
+	if (binder->scans)
+		buf_add_slice(&binder->after, last);
+}
+
+/* Leaves `name` empty if this turn has found none. ERR_END: the round ends. */
+static enum err find_unbound(struct flow *flow, struct store_txn *txn)
+{
+	struct binder *binder = flow->owner;
+	struct directory_user user;
+	struct slice name;
+
+	buf_clear(&binder->name);
+	if (!login_identity_is_possible(flow->node))
+		return ERR_END;
+	binder->accord = login_identity_accord(flow->node, txn);
+	if (people_list_next(&binder->rest, &name)) {
+		if (directory_user_find(txn, name, &user))
+			(void)take_if_unbound(binder, txn, &user);
+	} else if (binder->scans) {
+		scan_on(binder, txn);
+	} else {
+		return ERR_END;
+	}
+	if (binder->name.len > 0 && login_identity_is_outvoted(flow->node, txn))
+		return ERR_UNAVAILABLE;
+	return ERR_NONE;
+}
+
+static struct flow_next refresh(struct flow *flow)
+{
+	return flow_read_index(flow, 0, NEXT);
+}
+
+/* A user whom this node's source lacks may be in another node's. */
+static bool may_reserve(const struct binder *binder)
+{
+	return binder->accord == IDENTITY_ALIKE;
+}
+
+static struct flow_next bind_account(struct flow *flow)
+{
+	struct binder *binder = flow->owner;
+
+	return login_bind_await(flow, buf_slice(&binder->name),
+				binder->has_data && may_reserve(binder),
+				&binder->binding, BOUND);
+}
+
+static struct flow_next next(struct flow *flow)
+{
+	struct binder *binder = flow->owner;
+	enum err err;
+
+	if (binder->stopped || binder->no_ids >= NO_IDS_MAX ||
+	    binder->failures >= FAILURES_MAX)
+		return flow_end(flow, ERR_NONE);
+	err = flow_read(flow, 0, find_unbound);
+	if (err)
+		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	return binder->name.len > 0 ? bind_account(flow)
+				    : flow_yield(flow, NEXT);
+}
+
+static struct flow_next bound(struct flow *flow)
+{
+	struct binder *binder = flow->owner;
+	const struct mailgroup_read_usage root = { &binder->id, 1 };
+	bool is_absent = !flow->err && binder->binding == BINDING_ABSENT;
+
+	if (is_absent && may_reserve(binder) && !binder->has_data &&
+	    !binder->stopped)
+		return usage_sum_await(flow, &binder->usage, binder->group,
+				       &root, COUNTED);
+	binder->failures = flow->err ? binder->failures + 1 : 0;
+	binder->is_incomplete |= flow->err || is_absent;
+	if (!flow->err && binder->binding == BINDING_DONE)
+		binder->no_ids = 0;
+	else if (!flow->err && binder->binding == BINDING_NO_ID)
+		binder->no_ids++;
+	return flow_go(flow, NEXT);
+}
+
+/* An empty account may be waiting for a user whom the source gets later. */
+static struct flow_next counted(struct flow *flow)
+{
+	struct binder *binder = flow->owner;
+	struct mailgroup_usage usage;
+
+	binder->has_data = !flow->err &&
+			   !usage_sum_result(&binder->usage, &usage) &&
+			   usage.messages > 0;
+	if (binder->has_data)
+		return bind_account(flow);
+	binder->is_incomplete = true;
+	return flow_go(flow, NEXT);
+}
+
+static const struct flow_step steps[] = {
+	[REFRESH] = { "refresh the directory", refresh, THEN(NEXT) },
+	[NEXT] = { "bind the next account", next, THEN(NEXT, BOUND),
+		   WAITS_LONG },
+	[BOUND] = { "note the result", bound, THEN(NEXT, COUNTED),
+		    TAKES_ERRORS },
+	[COUNTED] = { "reserve an account that has mail", counted,
+		      THEN(NEXT, BOUND), TAKES_ERRORS, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("binding accounts", steps);
+
+/* ---- the service ---- */
+
+static void schedule(struct binder *binder)
+{
+	uint64_t now = now_ms(binder);
+	uint64_t at_ms = binder->scan_at_ms;
+
+	if (binder->changed.len > 0 && at_ms > now + CHANGED_MS)
+		at_ms = now + CHANGED_MS;
+	if (at_ms != UINT64_MAX && !binder->stopped &&
+	    !flow_is_active(&binder->flow))
+		timer_set(io_loop_timers(binder->node->main), &binder->timer,
+			  at_ms > now ? at_ms - now : 0);
+}
+
+static void scan_within(struct binder *binder, uint64_t ms)
+{
+	if (binder->scan_at_ms > now_ms(binder) + ms)
+		binder->scan_at_ms = now_ms(binder) + ms;
+}
+
+static void round_ended(struct flow *flow)
+{
+	struct binder *binder = flow->owner;
+
+	if (flow->err) {
+		scan_within(binder, RETRY_MIN_MS);
+	} else if (binder->is_incomplete && binder->no_ids < NO_IDS_MAX) {
+		if (binder->names.len > 0)
+			binder->retry_ms = RETRY_MIN_MS;
+		scan_within(binder, binder->retry_ms);
+		binder->retry_ms = binder->retry_ms < RETRY_MAX_MS / 2
+					   ? 2 * binder->retry_ms
+					   : RETRY_MAX_MS;
+	}
+	buf_fini(&binder->names);
+	schedule(binder);
+}
+
+static uint64_t next_account_id(const struct node *node)
+{
+	struct directory_counters counters;
+	struct store_txn *txn;
+
+	if (!node_read_begin(node, 0, &txn))
+		return 0;
+	directory_counters_get(txn, &counters);
+	return node_read_end(&txn) ? counters.next_id : 0;
+}
+
+static void begin_round(struct timer *timer)
+{
+	struct binder *binder = container_of(timer, struct binder, timer);
+	const struct node *node = binder->node;
+	bool is_ready = node->serving && node->identity.ready;
+
+	if (!login_settings_are_external(node->settings))
+		return;
+	if (is_ready && binder->first_new_id == 0)
+		binder->first_new_id = next_account_id(node);
+	if (!is_ready || binder->first_new_id == 0) {
+		timer_set(io_loop_timers(node->main), timer, START_MS);
+		return;
+	}
+	binder->names = binder->changed;
+	binder->changed = (struct buf){ 0 };
+	binder->rest = buf_slice(&binder->names);
+	binder->scans = binder->scan_at_ms <= now_ms(binder);
+	if (binder->scans)
+		binder->scan_at_ms = UINT64_MAX;
+	binder->failures = 0;
+	/* A scan that was cut short goes on, and the next has its start. */
+	binder->is_incomplete = binder->after.len > 0;
+	flow_start(&binder->flow, &table, round_ended);
+}
+
+static void take_changes(struct task *task)
+{
+	struct changes *changes = container_of(task, struct changes, task);
+	struct binder *binder = changes->binder;
+	bool was_empty = binder->changed.len == 0;
+
+	if (login_settings_are_external(binder->node->settings)) {
+		if (changes->is_incomplete ||
+		    binder->changed.len >= CHANGED_MAX)
+			scan_within(binder, CHANGED_MS);
+		else
+			buf_add_slice(&binder->changed,
+				      buf_slice(&changes->names));
+		if (was_empty)
+			schedule(binder);
+	}
+	buf_fini(&changes->names);
+	mem_free(changes);
+}
+
+/* On the applier's thread, which must not touch the binder. */
+static void directory_applied(void *arg, const struct node_event *event)
+{
+	struct binder *binder = arg;
+	struct changes found = { .binder = binder };
+	struct changes *changes;
+
+	for (size_t i = 0; i < event->directory.count; i++) {
+		const struct directory_event *one = &event->directory.events[i];
+		bool is_user = one->kind == DIRECTORY_EVENT_USER;
+
+		if (is_user && found.names.len < CHANGED_MAX)
+			people_list_add(&found.names, one->name);
+		else if (is_user || one->kind == DIRECTORY_EVENT_MANY)
+			found.is_incomplete = true;
+	}
+	if (found.names.len == 0 && !found.is_incomplete)
+		return;
+	changes = mem_zalloc(1, sizeof(*changes));
+	*changes = found;
+	task_post(io_loop_executor(binder->node->main), &changes->task,
+		  take_changes);
+}
+
+/* `event` is NULL at the start. */
+static void configure(void *arg, const struct node_event *event unused_arg)
+{
+	struct binder *binder = arg;
+
+	binder->no_ids = 0;
+	binder->first_new_id = 0;
+	binder->retry_ms = RETRY_MIN_MS;
+	if (!login_settings_are_external(binder->node->settings))
+		return;
+	scan_within(binder, 0);
+	schedule(binder);
+}
+
+struct binder *binder_new(struct node *node)
+{
+	struct binder *binder = mem_zalloc(1, sizeof(*binder));
+
+	binder->node = node;
+	binder->scan_at_ms = UINT64_MAX;
+	flow_init(&binder->flow, node, node->main, binder);
+	timer_init(&binder->timer, begin_round);
+	configure(binder, NULL);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, binder);
+	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
+		       directory_applied, binder);
+	return binder;
+}
+
+void binder_stop(struct binder *binder)
+{
+	binder->stopped = true;
+	timer_stop(io_loop_timers(binder->node->main), &binder->timer);
+}
+
+bool binder_is_busy(const struct binder *binder)
+{
+	return flow_is_active(&binder->flow);
+}
+
+void binder_free(struct binder **binderp)
+{
+	struct binder *binder = *binderp;
+
+	*binderp = NULL;
+	buf_fini(&binder->changed);
+	buf_fini(&binder->after);
+	buf_fini(&binder->name);
+	usage_sum_fini(&binder->usage);
+	mem_free(binder);
+}

@@ -1,0 +1,106 @@
+/*
+ * The probe of an outside MUPDATE master (outside_probe.h): a login, from the
+ * node that reconciles with it.
+ */
+#include "base/mem.h"
+#include "server/health/outside_probe.h"
+#include "server/migration/federation/reconciler.h"
+#include "server/core/outbound/master_link.h"
+
+struct master_probe {
+	struct outside_probe *probe;
+	struct master_link link;
+	struct io_place place;
+	struct buf password;
+	bool logged_in;
+};
+
+static bool is_wanted(const struct node *node,
+		      struct store_txn *directory unused_arg)
+{
+	struct replica_status status;
+
+	replica_get_status(node_directory(node), &status);
+	return node->settings->master_address && status.leader;
+}
+
+static void prepare(struct outside_probe *probe)
+{
+	struct master_probe *master = mem_zalloc(1, sizeof(*master));
+	const struct settings *settings = probe->settings;
+	enum err err = reconciler_password(settings->master_password_file,
+					   &master->password);
+
+	master->probe = probe;
+	probe->state = master;
+	if (err)
+		outside_probe_fail(probe, "master.password_file: %s: %s",
+				   settings->master_password_file,
+				   err_text(err));
+	if (master_place_parse(slice_str(settings->master_address),
+			       &master->place))
+		outside_probe_fail(probe, "master.address is not valid");
+}
+
+static void finish(struct master_probe *master)
+{
+	outside_probe_end(master->probe);
+	secret_fini(&master->password);
+	mem_free(master);
+}
+
+static void ready(struct mupdate_caller_port *port)
+{
+	struct master_probe *master =
+		container_of(port, struct master_probe, link.port);
+
+	master->logged_in = true;
+	mupdate_caller_logout(master_link_caller(&master->link));
+}
+
+static void ended(struct master_link *link, enum err err)
+{
+	struct master_probe *master =
+		container_of(link, struct master_probe, link);
+	struct outside_probe *probe = master->probe;
+
+	if (!master->logged_in)
+		outside_probe_fail(probe, "%s: %s",
+				   probe->settings->master_address,
+				   buf_cstr(&link->head.why));
+	probe->login_refused = err == ERR_AUTH;
+	caller_link_fini(&link->head);
+	finish(master);
+}
+
+static void start(struct outside_probe *probe)
+{
+	struct master_probe *master = probe->state;
+
+	if (probe->found.len > 0) {
+		finish(master);
+		return;
+	}
+	master->link.port.ready = ready;
+	master->link.ended = ended;
+	master_link_open(&master->link, probe->node->main, &master->place,
+			 slice_str(probe->settings->master_user),
+			 buf_slice(&master->password),
+			 probe->settings->master_tls);
+}
+
+static void cancel(struct outside_probe *probe)
+{
+	struct master_probe *master = probe->state;
+
+	caller_link_close(&master->link.head);
+}
+
+const struct outside_service outside_master = {
+	.problem = "the MUPDATE master cannot be used",
+	.is_wanted = is_wanted,
+	.is_outbound = true,
+	.work = prepare,
+	.connect = start,
+	.cancel = cancel,
+};

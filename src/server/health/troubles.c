@@ -1,0 +1,374 @@
+/*
+ * Finding this node's troubles, and keeping those of the others.
+ *
+ * timer -> the checks -> log, report
+ *      '-> free disk space (worker) -> reclaim
+ *
+ * The checks never wait for the worker; a worker that hangs is a trouble. A
+ * lost report comes again half a second later.
+ */
+#include "server/health/troubles.h"
+
+#include <unistd.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "base/timer_repeat.h"
+#include "cluster/plan/needs.h"
+#include "io/confine/confine.h"
+#include "io/crash/oom.h"
+#include "io/sandbox/sandbox.h"
+#include "node/core/log_end.h"
+#include "node/core/node.h"
+#include "node/core/node_peers.h"
+#include "server/health/storage_checks.h"
+#include "node/jobs/upkeep/upkeep.h"
+
+#define TROUBLES_MS 500           /* between two rounds of checks */
+#define TROUBLES_BELIEVED_MS 3000 /* age at which a report no longer counts */
+#define TROUBLES_OVERDUE_MS 15000 /* for a measurement */
+
+struct reported {
+	uint32_t node;
+	uint64_t at_ms;
+	struct buf list; /* encoded, and known to decode */
+	uint64_t
+		offers; /* of that list; it stays true while the node is down */
+	/* the first and last sign of life in a row since this report; 0: none
+	 */
+	uint64_t first_sign_ms;
+	uint64_t last_sign_ms;
+};
+
+struct found {
+	struct buf problem; /* empty: all is well */
+	bool logged;
+};
+
+struct troubles {
+	struct node *node;
+	struct timer timer;
+	struct task task;
+	struct io_pool *thread;
+	bool busy;          /* `task` is with a worker */
+	uint64_t waited_ms; /* for it, in rounds: a pause does not count */
+	bool stopped;
+	struct volume_space measured; /* free bytes; the worker's while busy */
+	bool settles; /* the worker is to settle the end of the log */
+	bool settled;
+
+	struct trouble_facts facts;
+	struct found *found; /* in the order of trouble_kinds */
+
+	struct reported others[PEERS_MAX];
+};
+
+static uint64_t now_ms(const struct troubles *troubles)
+{
+	return clock_mono_ms(io_loop_clock(troubles->node->main));
+}
+
+/* ---- this node ---- */
+
+static uint32_t offers_of(const struct settings *settings)
+{
+	const unsigned counts[NEED_COUNT] = {
+		[NEED_FRONTEND] = 1,
+		[NEED_IMAP] = settings->imap.count + settings->imaps.count,
+		[NEED_POP3] = settings->pop3.count + settings->pop3s.count,
+		[NEED_SIEVE] = settings->managesieve.count,
+		[NEED_DAV] = settings->dav.count + settings->davs.count,
+		[NEED_JMAP] = settings->jmap.count + settings->jmaps.count,
+		[NEED_LMTP] = settings->lmtp.count,
+		[NEED_AUTH] = settings->auth.count,
+		[NEED_SOCKETMAP] = settings->socketmap.count,
+		[NEED_POLICY] = settings->policy.count,
+		[NEED_MUPDATE] = settings->mupdate.count,
+	};
+	uint32_t offers = 0;
+
+	for (unsigned i = 0; i < NEED_COUNT; i++)
+		offers |= counts[i] > 0 ? 1U << i : 0;
+	return offers;
+}
+
+static uint32_t own_notes(void)
+{
+	return (geteuid() == 0 ? NOTE_ROOT : 0U) |
+	       (confine_limits_writes() ? 0U : NOTE_FREE_WRITES) |
+	       (confine_limits_calls() ? 0U : NOTE_FREE_CALLS);
+}
+
+static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
+{
+	*list_r = (struct trouble_list){ .notes = own_notes() };
+	if (node_has(troubles->node, FEATURE_STOP_LEASES))
+		list_r->offers = offers_of(troubles->node->settings);
+	for (size_t i = 0; i < trouble_kind_count; i++) {
+		trouble_check_fn *check = trouble_finders[i].of_node;
+		struct buf *problem = &troubles->found[i].problem;
+
+		buf_clear(problem);
+		if (check && (trouble_finders[i].is_basic ||
+			      !troubles->node->awaits_upgrade))
+			check(troubles->node, &troubles->facts, problem);
+		if (problem->len == 0)
+			continue;
+		trouble_text_clean(problem);
+		if (list_r->count < TROUBLES_MAX)
+			list_r->items[list_r->count++] = trouble_of_kind(
+				trouble_kinds[i].name, buf_slice(problem));
+		else
+			list_r->items[TROUBLES_MAX - 1] = trouble_of_kind(
+				"more", SLICE_LIT("there are more troubles "
+						  "than a report holds"));
+	}
+}
+
+static void log_changes(struct troubles *troubles)
+{
+	for (size_t i = 0; i < trouble_kind_count; i++) {
+		const struct trouble_kind *kind = &trouble_kinds[i];
+		struct found *found = &troubles->found[i];
+		struct slice problem = buf_slice(&found->problem);
+
+		if (problem.len > 0 && !found->logged)
+			LOG_WARN("trouble: %.*s. Remedy: %s",
+				 SLICE_FMT(problem), kind->remedy);
+		else if (problem.len == 0 && found->logged)
+			LOG_INFO("trouble has ended: %s", kind->name);
+		found->logged = problem.len > 0;
+	}
+}
+
+/* A healthy node reports too, so that silence is never taken for health. */
+static void report(struct troubles *troubles, const struct trouble_list *list)
+{
+	struct buf out = { 0 };
+
+	MUST(trouble_list_encode(list, &out) == ERR_NONE);
+	node_peers_tell_later(troubles->node, 0, TOLD_TROUBLES,
+			      buf_slice(&out));
+	buf_fini(&out);
+}
+
+static void measured(struct task *task)
+{
+	struct troubles *troubles = container_of(task, struct troubles, task);
+	struct node *node = troubles->node;
+
+	troubles->busy = false;
+	troubles->facts.overdue_ms = 0;
+	if (troubles->stopped)
+		return;
+	troubles->facts.disk_free = troubles->measured;
+	if (trouble_disk_is_full(node))
+		upkeep_reclaim(node->upkeep);
+}
+
+static void measure(struct task *task)
+{
+	struct troubles *troubles = container_of(task, struct troubles, task);
+
+	if (troubles->settles)
+		log_end_settle(troubles->node->log_end);
+	sandbox_trim();
+	oom_renew_mark();
+	troubles->measured = volumes_measure(troubles->node);
+	task_post(io_loop_executor(troubles->node->main), task, measured);
+}
+
+static void start_measuring(struct troubles *troubles)
+{
+	troubles->waited_ms = 0;
+	troubles->settles =
+		!troubles->settled && !trouble_some_abstain(troubles->node);
+	troubles->settled |= troubles->settles;
+	troubles->busy = true;
+	task_post(io_pool_executor(troubles->node->pool), &troubles->task,
+		  measure);
+}
+
+static void fired(struct timer *timer)
+{
+	struct troubles *troubles = container_of(timer, struct troubles, timer);
+	struct trouble_list list;
+
+	troubles->waited_ms += TROUBLES_MS;
+	if (!troubles->busy)
+		start_measuring(troubles);
+	else if (troubles->waited_ms >= TUNED(overdue_ms, TROUBLES_OVERDUE_MS))
+		troubles->facts.overdue_ms = troubles->waited_ms;
+	run_checks(troubles, &list);
+	log_changes(troubles);
+	report(troubles, &list);
+	timer_repeat(io_loop_timers(troubles->node->main), timer,
+		     TUNED(troubles_ms, TROUBLES_MS));
+}
+
+void troubles_cannot_listen(struct troubles *troubles, const char *why)
+{
+	buf_clear(&troubles->facts.listen_error);
+	buf_add_str(&troubles->facts.listen_error, why);
+}
+
+struct volume_space troubles_disk_free(const struct troubles *troubles)
+{
+	return troubles->facts.disk_free;
+}
+
+/* ---- other nodes ---- */
+
+static uint64_t last_heard_ms(const struct reported *entry)
+{
+	return entry->last_sign_ms ? entry->last_sign_ms : entry->at_ms;
+}
+
+/* The node's entry, or else the one that was updated longest ago. */
+static struct reported *entry_for(struct troubles *troubles, uint32_t node)
+{
+	struct reported *oldest = &troubles->others[0];
+
+	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++) {
+		struct reported *entry = &troubles->others[i];
+
+		if (entry->node == node)
+			return entry;
+		if (last_heard_ms(entry) < last_heard_ms(oldest))
+			oldest = entry;
+	}
+	return oldest;
+}
+
+void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
+{
+	struct reported *entry = entry_for(troubles, node);
+	struct trouble_list list;
+
+	if (trouble_list_decode(in, &list)) {
+		LOG_WARN("node %u: its report of troubles is malformed", node);
+		return;
+	}
+	entry->node = node;
+	entry->at_ms = now_ms(troubles);
+	entry->offers = list.offers;
+	entry->first_sign_ms = entry->last_sign_ms = 0;
+	buf_clear(&entry->list);
+	buf_add_slice(&entry->list, in);
+}
+
+void troubles_note_running(struct troubles *troubles, uint32_t node)
+{
+	struct reported *entry = entry_for(troubles, node);
+	uint64_t now = now_ms(troubles);
+
+	if (entry->node != node) {
+		buf_fini(&entry->list);
+		*entry = (struct reported){ .node = node };
+	}
+	if (entry->last_sign_ms == 0 ||
+	    now - entry->last_sign_ms > TROUBLES_BELIEVED_MS)
+		entry->first_sign_ms = now;
+	entry->last_sign_ms = now;
+}
+
+/* A node that sends nothing at all is shown as unreachable instead. */
+static bool withholds(const struct reported *entry, uint64_t now)
+{
+	return now - entry->last_sign_ms <= TROUBLES_BELIEVED_MS &&
+	       entry->last_sign_ms - entry->first_sign_ms >=
+		       TROUBLES_BELIEVED_MS / 2;
+}
+
+bool troubles_are_known(struct troubles *troubles, uint32_t node)
+{
+	const struct reported *entry = entry_for(troubles, node);
+
+	return entry->node == node && entry->list.len > 0 &&
+	       now_ms(troubles) - entry->at_ms <= TROUBLES_BELIEVED_MS;
+}
+
+void troubles_get(struct troubles *troubles, uint32_t node,
+		  struct trouble_list *list_r)
+{
+	const struct reported *entry = entry_for(troubles, node);
+	uint64_t now = now_ms(troubles);
+
+	list_r->count = 0;
+	list_r->notes = 0;
+	list_r->offers = entry->node == node ? entry->offers : 0;
+	if (node == troubles->node->identity.node)
+		run_checks(troubles, list_r);
+	else if (entry->node != node)
+		return;
+	else if (troubles_are_known(troubles, node))
+		MUST(trouble_list_decode(buf_slice(&entry->list), list_r) ==
+		     ERR_NONE);
+	else if (withholds(entry, now))
+		list_r->items[list_r->count++] = trouble_of_kind(
+			"not_reporting",
+			SLICE_LIT("the node runs, but has stopped reporting "
+				  "its health"));
+}
+
+void troubles_fill(struct troubles *troubles, struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		struct plan_member *member = &cluster->members[i];
+		struct trouble_list list;
+
+		troubles_get(troubles, member->node, &list);
+		member->offers = (uint32_t)list.offers;
+		member->hindrance = need_hindrance_of(&list);
+	}
+}
+
+struct executor *troubles_executor(const struct troubles *troubles)
+{
+	return io_pool_executor(troubles->thread);
+}
+
+/* ---- life ---- */
+
+struct troubles *troubles_new(struct node *node)
+{
+	struct troubles *troubles = mem_zalloc(1, sizeof(*troubles));
+
+	troubles->found =
+		mem_zalloc(trouble_kind_count, sizeof(*troubles->found));
+	troubles->node = node;
+	troubles->thread = io_pool_new("status", 1);
+	troubles->facts.disk_free =
+		(struct volume_space){ UINT64_MAX, UINT64_MAX };
+	timer_init(&troubles->timer, fired);
+	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
+	return troubles;
+}
+
+void troubles_stop(struct troubles *troubles)
+{
+	troubles->stopped = true;
+	timer_stop(io_loop_timers(troubles->node->main), &troubles->timer);
+}
+
+bool troubles_is_busy(const struct troubles *troubles)
+{
+	return troubles->busy;
+}
+
+void troubles_free(struct troubles **troublesp)
+{
+	struct troubles *troubles = *troublesp;
+
+	*troublesp = NULL;
+	io_pool_free(&troubles->thread);
+	for (size_t i = 0; i < trouble_kind_count; i++)
+		buf_fini(&troubles->found[i].problem);
+	mem_free(troubles->found);
+	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++)
+		buf_fini(&troubles->others[i].list);
+	buf_fini(&troubles->facts.listen_error);
+	mem_free(troubles);
+}
