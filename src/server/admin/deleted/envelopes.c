@@ -19,7 +19,7 @@ static bool decode_one(void *charsets, struct slice subject, struct buf *result)
 	return true;
 }
 
-static bool decode_all(struct job *job, struct buf *result)
+static bool decode_all(struct sandbox_job *job, struct buf *result)
 {
 	struct mail_charsets charsets = { 0 };
 	bool succeeded = excerpts_serve(job, decode_one, &charsets, result);

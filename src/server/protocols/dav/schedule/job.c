@@ -231,7 +231,7 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("invitations", steps);
 
-void job_start(struct job *job, struct node *node, flow_done *done)
+void schedule_job_start(struct job *job, struct node *node, flow_done *done)
 {
 	flow_init(&job->flow, node, node->main, job);
 	flow_start(&job->flow, &table, done);

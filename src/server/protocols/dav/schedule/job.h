@@ -52,7 +52,7 @@ struct job {
 
 /* ---- job.c ---- */
 
-void job_start(struct job *job, struct node *node, flow_done *done);
+void schedule_job_start(struct job *job, struct node *node, flow_done *done);
 void job_fini(struct job *job);
 
 /* An edit in the duty's group, whose items are the sender's. */

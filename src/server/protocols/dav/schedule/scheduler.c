@@ -194,7 +194,7 @@ static void start_job(struct scheduler *scheduler, uint32_t group,
 		timer_set(io_loop_timers(scheduler->node->main),
 			  &running->timer,
 			  TUNED(schedule_wait_ms, SCHEDULE_WAIT_MS));
-	job_start(&running->job, scheduler->node, job_ended);
+	schedule_job_start(&running->job, scheduler->node, job_ended);
 }
 
 void scheduler_run(struct scheduler *scheduler, uint32_t group,
