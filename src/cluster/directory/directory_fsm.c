@@ -136,8 +136,11 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 	struct directory_fsm *fsm =
 		container_of(replica, struct directory_fsm, fsm);
 
-	if (fsm->event_count == 0)
+	if (fsm->event_count == 0) {
+		if (fsm->publish)
+			fsm->publish(fsm->arg, NULL, 0, applied_index);
 		return;
+	}
 	if (fsm->event_count > DIRECTORY_EVENTS_MAX)
 		publish_many(fsm, applied_index);
 	else

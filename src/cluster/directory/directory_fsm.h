@@ -37,7 +37,8 @@ struct directory_event {
 
 /*
  * What the entries since the last call changed, after their commit, on the
- * applier. It must not block: it copies what it needs and posts.
+ * applier. It must not block: it copies what it needs and posts. `count` may
+ * be 0.
  */
 typedef void directory_publish(void *arg, const struct directory_event *events,
 			       size_t count, uint64_t applied_index);

@@ -77,8 +77,11 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 	size_t unique = 0;
 
 	body_watch_end(fsm->watch);
-	if (count == 0)
+	if (count == 0) {
+		if (fsm->publish)
+			fsm->publish(fsm->arg, NULL, NULL, 0, applied_index);
 		return;
+	}
 	ids = arena_zalloc(&fsm->arena, count, sizeof(*ids));
 	readers = arena_zalloc(&fsm->arena, count, sizeof(*readers));
 	qsort(changes, count, sizeof(*changes), compare_changes);

@@ -13,7 +13,7 @@
 /*
  * The mailboxes that the entries since the last call changed, by rising id,
  * after their commit, on the applier. It must not block: it copies what it
- * needs and posts.
+ * needs and posts. `count` is 0 if they have changed none.
  *
  * A mailbox is there once, with the reader 0. If only private \Seen flags have
  * changed, it is there once for each of their users instead.

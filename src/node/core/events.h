@@ -29,6 +29,14 @@ enum node_event_kind {
 	NODE_EVENT_REPLICA_LOST,
 	/* Applier, `directory`: commands were applied to the directory. */
 	NODE_EVENT_DIRECTORY_APPLIED,
+	/*
+	 * Any thread: a local replica has applied entries, whatever they have
+	 * changed, or has begun or ceased to lead.
+	 */
+	NODE_EVENT_DIRECTORY_ADVANCED,
+	NODE_EVENT_MAIL_ADVANCED,
+	/* Any thread: a request waits for the secrets key (sealing.h). */
+	NODE_EVENT_KEY_WANTED,
 	/* Applier, `mailboxes`: names or ACLs have changed; count 0: any. */
 	NODE_EVENT_NAMES_CHANGED,
 	/* Any thread: the directory may have new intents. */

@@ -185,6 +185,9 @@ static void hook_led(void *arg, struct replica *replica unused_arg, bool leader)
 
 	if (leader)
 		node_announce(&node->events, NODE_EVENT_LEADING);
+	node_announce(&node->events, group->number == 0
+					     ? NODE_EVENT_DIRECTORY_ADVANCED
+					     : NODE_EVENT_MAIL_ADVANCED);
 	node_announce(&node->events, NODE_EVENT_REPORT_WANTED);
 }
 
@@ -202,6 +205,9 @@ static void mail_published(void *arg, const uint64_t *mailboxes,
 		.mailboxes = { mailboxes, count, readers },
 	};
 
+	node_announce(&node->events, NODE_EVENT_MAIL_ADVANCED);
+	if (count == 0)
+		return;
 	if (missing > group->missing)
 		node_run_repair(node);
 	group->missing = missing;
@@ -249,6 +255,9 @@ static void directory_published(void *arg, const struct directory_event *events,
 	bool members = false;
 	bool migrations = false;
 
+	node_announce(&group->node->events, NODE_EVENT_DIRECTORY_ADVANCED);
+	if (count == 0)
+		return;
 	for (size_t i = 0; i < count; i++) {
 		bool many = events[i].kind == DIRECTORY_EVENT_MANY;
 

@@ -35,10 +35,20 @@ uint64_t job_now_ms(const struct job *job)
 
 /* ---- the time of the next run ---- */
 
+static uint64_t tuned_ms(const struct job_type *type, uint64_t ms)
+{
+	return type->knob ? TUNED_BY(type->knob, ms) : ms;
+}
+
 static uint64_t period_ms(const struct job_type *type)
 {
-	return type->knob ? TUNED_BY(type->knob, type->every_ms)
-			  : type->every_ms;
+	return type->every_ms ? tuned_ms(type, type->every_ms) : 0;
+}
+
+static uint64_t gather_ms(const struct job_type *type)
+{
+	return type->every_ms ? type->gather_ms
+			      : tuned_ms(type, type->gather_ms);
 }
 
 static uint64_t longest_ms(const struct job_type *type)
@@ -109,7 +119,7 @@ static void woken(struct task *task)
 
 	MUST(job->wake == JOB_WAKE_POSTED);
 	job->wake = JOB_WAKE_NOTED;
-	job_run_within(job, job->type->gather_ms);
+	job_run_within(job, gather_ms(job->type));
 }
 
 static bool change_wake(struct job *job, enum job_wake from, enum job_wake to)
@@ -151,8 +161,12 @@ static bool is_in_scope(const struct job *job, const struct node_group *group)
 /* Sets `job->group`. Groups may change their places meanwhile. */
 static bool find_next_group(struct job *job)
 {
-	while (job->place < job->node->group_count) {
-		job->group = node_group(job->node, job->place++);
+	unsigned count = job->node->group_count;
+	uint64_t first = job->type->rotates ? job->runs : 0;
+
+	while (job->place < count) {
+		job->group = node_group(
+			job->node, (unsigned)((first + job->place++) % count));
 		if (is_in_scope(job, job->group))
 			return true;
 	}
@@ -308,6 +322,11 @@ struct job *job_find(const struct node *node, const struct job_type *type)
 	while (job && job->type != type)
 		job = job->next;
 	return job;
+}
+
+void *job_state(const struct node *node, const struct job_type *type)
+{
+	return job_find(node, type);
 }
 
 struct job *job_start(struct node *node, const struct job_type *type)

@@ -13,9 +13,10 @@
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 
-#define JOB_RETRY_MS 1000    /* default of retry_ms without a period */
-#define JOB_LONGEST_MS 60000 /* default of longest_ms, or the period if more \
-			      */
+#define JOB_RETRY_MS 1000 /* default of retry_ms without a period */
+#define JOB_LONGEST_MS                                        \
+	60000 /* default of longest_ms, or the period if more \
+	       */
 
 /*
  * Jobs with a period up to this run at its multiples, and so share wake-ups.
@@ -53,6 +54,7 @@ struct job_type {
 	const struct flow_table *table;
 	enum err (*run)(struct job *job);
 	enum job_scope scope;
+	bool rotates; /* each run begins with another group, for fairness */
 
 	/*
 	 * False: the run is left out, and the job sleeps until it is woken or
@@ -62,7 +64,7 @@ struct job_type {
 
 	uint64_t first_ms; /* from the start to the first run; 0: one period */
 	uint64_t every_ms; /* 0: only at the start, and when it is woken */
-	const char *knob;  /* the name of every_ms in MURDER_TUNE */
+	const char *knob;  /* in MURDER_TUNE: every_ms, or else gather_ms */
 
 	uint32_t wakes;     /* JOB_ON(LEADING) | ... */
 	uint64_t gather_ms; /* from a wake to its run; more wakes share that */
@@ -168,6 +170,9 @@ void job_wake(struct job *job);
 
 /* NULL: it has not started. Any thread. */
 struct job *job_find(const struct node *node, const struct job_type *type);
+
+/* Its state, likewise. */
+void *job_state(const struct node *node, const struct job_type *type);
 
 /* ---- for services.c ---- */
 

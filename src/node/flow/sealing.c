@@ -83,11 +83,14 @@ static struct flow_next look(struct flow *flow)
 	if (atomic_load(&node->is_witness))
 		return flow_end(flow, ERR_DENIED);
 	err = flow_read(flow, 0, read_key);
-	if (since_ms == 0 && err)
+	if (since_ms == 0 && err) {
 		atomic_store(&node->key_wanted_ms, now_ms);
-	else if (since_ms == 0 || node->stopping ||
-		 now_ms > since_ms + TUNED(sealing_wait_ms, SEALING_WAIT_MS))
+		node_announce(&node->events, NODE_EVENT_KEY_WANTED);
+	} else if (since_ms == 0 || node->stopping ||
+		   now_ms >
+			   since_ms + TUNED(sealing_wait_ms, SEALING_WAIT_MS)) {
 		return flow_end(flow, err);
+	}
 	return flow_delay(flow, POLL_MS, 0);
 }
 

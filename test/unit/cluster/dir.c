@@ -17,6 +17,8 @@ static void published(void *arg, const struct directory_event *events,
 
 	cr_assert_leq(count, DIRECTORY_EVENTS_MAX);
 	cr_assert_eq(applied_index, d->m.index);
+	if (count == 0)
+		return;
 	for (size_t i = 0; i < count; i++) {
 		d->events[i] = events[i];
 		d->events[i].name = SLICE_NONE; /* dies with the call */

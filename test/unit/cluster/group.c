@@ -13,6 +13,8 @@ static void published(void *arg, const uint64_t *mailboxes,
 
 	cr_assert_leq(count, PUBLISHED_MAX);
 	cr_assert_eq(applied_index, g->m.index);
+	if (count == 0)
+		return;
 	memcpy(g->published, mailboxes, count * sizeof(*mailboxes));
 	memcpy(g->readers, readers, count * sizeof(*readers));
 	g->published_count = count;
