@@ -9,9 +9,8 @@
 #define CLUSTER_DIRECTORY_APPLY_H
 
 #include "base/feature/feature.h"
-#include "cluster/directory/directory_command.h"
+#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/directory_fsm.h"
-#include "cluster/directory/directory_result.h"
 #include "cluster/directory/directory_row.h"
 #include "raft/apply/row.h"
 
@@ -37,79 +36,20 @@ static inline uint64_t directory_named_now(const struct directory_apply *a)
 		       : 0;
 }
 
-/* ---- one per kind; the body is undecoded ---- */
+/*
+ * Each row's apply. It gets the decoded command, which it may use up, appends
+ * its result to a->result->payload, and returns the refusal.
+ */
+#define X(kind, number, level, space, x)                                 \
+	must_use enum err directory_apply_##x(struct directory_apply *a, \
+					      struct directory_##x *command);
+DIRECTORY_COMMAND_LIST(X, COMMAND_ROW_SKIP)
+#undef X
 
-/* One a kind of command: decodes a->command, acts, sets the result. */
-void directory_apply_move_user(struct directory_apply *a);
-void directory_apply_move_shared(struct directory_apply *a);
-void directory_apply_move_folders(struct directory_apply *a);
-void directory_apply_create(struct directory_apply *a);
-void directory_apply_delete(struct directory_apply *a);
-void directory_apply_rename(struct directory_apply *a);
-void directory_apply_set_acl(struct directory_apply *a);
-void directory_apply_set_use(struct directory_apply *a);
-void directory_apply_subscribe(struct directory_apply *a);
-void directory_apply_user_add(struct directory_apply *a);
-void directory_apply_user_set(struct directory_apply *a);
-void directory_apply_user_remove(struct directory_apply *a);
-void directory_apply_user_forget(struct directory_apply *a);
-void directory_apply_member_add(struct directory_apply *a);
-void directory_apply_group_put(struct directory_apply *a);
-void directory_apply_setting_put(struct directory_apply *a);
-void directory_apply_intent_step(struct directory_apply *a);
-void directory_apply_member_set(struct directory_apply *a);
-void directory_apply_token_put(struct directory_apply *a);
-void directory_apply_token_drop(struct directory_apply *a);
-void directory_apply_join(struct directory_apply *a);
-void directory_apply_feature_raise(struct directory_apply *a);
-void directory_apply_foreign_put(struct directory_apply *a);
-void directory_apply_foreign_drop(struct directory_apply *a);
-void directory_apply_grant_put(struct directory_apply *a);
-void directory_apply_grant_drop(struct directory_apply *a);
-void directory_apply_foreign_load(struct directory_apply *a);
-void directory_apply_quarantine(struct directory_apply *a);
-void directory_apply_undelete(struct directory_apply *a);
-void directory_apply_purge(struct directory_apply *a);
-void directory_apply_backend_put(struct directory_apply *a);
-void directory_apply_backend_drop(struct directory_apply *a);
-void directory_apply_account_set(struct directory_apply *a);
-void directory_apply_migration_begin(struct directory_apply *a);
-void directory_apply_migration_stage(struct directory_apply *a);
-void directory_apply_migration_hold(struct directory_apply *a);
-void directory_apply_migration_switch(struct directory_apply *a);
-void directory_apply_migration_abort(struct directory_apply *a);
-void directory_apply_roster_edit(struct directory_apply *a);
-void directory_apply_groups_change(struct directory_apply *a);
-void directory_apply_roster_sync(struct directory_apply *a);
-void directory_apply_domain_set(struct directory_apply *a);
-void directory_apply_user_rename(struct directory_apply *a);
-void directory_apply_logins_note(struct directory_apply *a);
-void directory_apply_collection_create(struct directory_apply *a);
-void directory_apply_acl_put(struct directory_apply *a);
-void directory_apply_annotate(struct directory_apply *a);
-void directory_apply_script_put(struct directory_apply *a);
-void directory_apply_script_delete(struct directory_apply *a);
-void directory_apply_script_rename(struct directory_apply *a);
-void directory_apply_script_activate(struct directory_apply *a);
-void directory_apply_user_undelete(struct directory_apply *a);
-void directory_apply_user_restore(struct directory_apply *a);
-void directory_apply_roster_rejoin(struct directory_apply *a);
-void directory_apply_denial_park(struct directory_apply *a);
-void directory_apply_rights_park(struct directory_apply *a);
-void directory_apply_receipts(struct directory_apply *a);
-void directory_apply_events(struct directory_apply *a);
-void directory_apply_old_copy_put(struct directory_apply *a);
-void directory_apply_profile_edit(struct directory_apply *a);
-void directory_apply_secrets_edit(struct directory_apply *a);
-void directory_apply_uidls_put(struct directory_apply *a);
-void directory_apply_uidls_swap(struct directory_apply *a);
+/* Decodes a->command and calls its apply. ERR_VERSION: it is of no row. */
+must_use enum err directory_command_apply(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
-
-static inline void directory_refuse(struct directory_apply *a, enum err err)
-{
-	a->result->refusal = err;
-}
 
 /* Notes what changed, for directory_publish after the commit. */
 void directory_event(struct directory_apply *a, enum directory_event_kind kind,

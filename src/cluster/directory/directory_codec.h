@@ -1,33 +1,31 @@
 /*
- * Defines the encoder and the decoder of a command `x` from its function
- * x_fields. For the directory's own files.
+ * The layouts of the directory's commands. For the directory's own files.
  */
 #ifndef CLUSTER_DIRECTORY_CODEC_H
 #define CLUSTER_DIRECTORY_CODEC_H
 
-#include <string.h>
+#include "cluster/directory/directory_command.h"
 
-#include "raft/apply/codec.h"
+/* Each row's function of fields (codec.h). */
+#define X(kind, number, level, space, x)                 \
+	void directory_##x##_fields(struct codec *codec, \
+				    struct directory_##x *command);
+DIRECTORY_COMMAND_LIST(X, COMMAND_ROW_SKIP)
+#undef X
 
-#define DIRECTORY_CODEC_DEFINE(x)                                            \
-	enum err directory_##x##_encode(const struct directory_##x *command, \
-					struct buf *out)                     \
-	{                                                                    \
-		struct directory_##x fields = *command;                      \
-		struct codec codec = codec_encoder(out, COMMAND_MAX);        \
-                                                                             \
-		x##_fields(&codec, &fields);                                 \
-		return codec_end(&codec);                                    \
-	}                                                                    \
-                                                                             \
-	enum err directory_##x##_decode(struct slice body,                   \
-					struct directory_##x *command_r)     \
-	{                                                                    \
-		struct codec codec = codec_decoder(body, NULL);              \
-                                                                             \
-		memset(command_r, 0, sizeof(*command_r));                    \
-		x##_fields(&codec, command_r);                               \
-		return codec_end(&codec);                                    \
-	}
+/* ---- fields that several commands have ---- */
+
+/* A name that a new mailbox may get. */
+void new_name_field(struct codec *codec, struct slice *name);
+
+/* A name that may exist, whoever made it. */
+void any_name_field(struct codec *codec, struct slice *name);
+
+/* A user's name, and the identifier of an ACL entry. */
+void user_name_field(struct codec *codec, struct slice *name);
+void identifier_field(struct codec *codec, struct slice *identifier);
+
+/* The last fields of a command. They take no bytes if both are 0. */
+void placement_fields(struct codec *codec, uint8_t *privacy, uint64_t *parent);
 
 #endif

@@ -25,7 +25,7 @@
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/mailboxes/default_folders.h"
 #include "cluster/directory/directory.h"
-#include "raft/apply/command.h"
+#include "raft/apply/codec.h"
 
 /* A command's effect on space. A full group refuses what GROWS. */
 enum directory_space {
@@ -45,119 +45,86 @@ enum directory_space {
  *   number    in the log and on the wire
  *   level     the cluster's feature level from which it may be proposed
  *   space     enum directory_space
- *   x         directory_x_decode checks it, directory_apply_x applies it
- *   describe  prints its fields as JSON (describe_directory.c)
- *   name      in log lines and log dumps
+ *   x         its body is a struct directory_x, with the layout
+ *             directory_x_fields, and directory_apply_x applies it
+ *
+ * A row ALSO shares those three with a row X. Log lines and log dumps name a
+ * command by its kind.
  *
  * QUARANTINE has level 4 because level 3 lacked its HIDDEN form.
  */
 /* clang-format off */
-#define DIRECTORY_COMMAND_LIST(X)                                             \
-	X(CREATE, 64, 1, KEEPS_IF_TRASH, create, create, "CREATE")            \
-	X(DELETE, 65, 1, FREES, delete, remove_name, "DELETE")                \
-	X(RENAME, 66, 1, KEEPS, rename, rename_tree, "RENAME")                \
-	X(SET_ACL, 67, 1, KEEPS_IF_REVOKING, set_acl, set_acl, "SET_ACL")     \
-	X(SET_USE, 68, 1, GROWS, set_use, no_fields, "SET_USE")               \
-	X(SUBSCRIBE, 69, 1, KEEPS, subscribe, no_fields, "SUBSCRIBE")         \
-	X(USER_ADD, 70, 1, GROWS, user_add, user_add, "USER_ADD")             \
-	X(USER_SET, 71, 1, KEEPS, user_set, user_set, "USER_SET")             \
-	X(USER_REMOVE, 72, 1, FREES, user_remove, user_remove, "USER_REMOVE") \
-	X(USER_FORGET, 73, 1, FREES, user_forget, no_fields, "USER_FORGET")   \
-	X(MEMBER_ADD, 74, 1, GROWS, member_add, member_add, "MEMBER_ADD")     \
-	X(GROUP_PUT, 75, 1, FREES, group_put, group_put, "GROUP_PUT")         \
-	X(SETTING_PUT, 76, 1, GROWS, setting_put, no_fields, "SETTING_PUT")   \
-	X(INTENT_STEP, 77, 1, FREES, intent_step, intent_step, "INTENT_STEP") \
-	X(MEMBER_SET, 78, 1, FREES, member_set, member_set, "MEMBER_SET")     \
-	X(TOKEN_PUT, 79, 1, KEEPS, token_put, token_put, "TOKEN_PUT")         \
-	X(TOKEN_DROP, 80, 1, FREES, token_drop, no_fields, "TOKEN_DROP")      \
-	X(JOIN, 81, 1, KEEPS, join, join, "JOIN")                             \
-	X(FEATURE_RAISE, 82, 1, KEEPS,                                        \
-	  feature_raise, feature_raise, "FEATURE_RAISE")                      \
-	X(FOREIGN_PUT, 83, 2, GROWS, foreign_put, foreign_put, "FOREIGN_PUT") \
-	X(FOREIGN_DROP, 84, 2, FREES,                                         \
-	  foreign_drop, foreign_drop, "FOREIGN_DROP")                         \
-	X(GRANT_PUT, 85, 2, GROWS, grant_put, grant_put, "GRANT_PUT")         \
-	X(GRANT_DROP, 86, 2, KEEPS, grant_drop, grant_drop, "GRANT_DROP")     \
-	X(FOREIGN_LOAD, 87, 2, GROWS,                                         \
-	  foreign_load, foreign_load, "FOREIGN_LOAD")                         \
-	X(QUARANTINE, 88, 4, KEEPS, quarantine, quarantine, "QUARANTINE")     \
-	X(LOGIN_ADD, 89, 4, GROWS, user_add, user_add, "LOGIN_ADD")           \
-	X(UNDELETE, 90, 5, KEEPS, undelete, undelete, "UNDELETE")             \
-	X(PURGE, 91, 5, FREES, purge, purge_now, "PURGE_NOW")                 \
-	X(BACKEND_PUT, 92, 6, KEEPS, backend_put, backend_put, "BACKEND_PUT") \
-	X(BACKEND_DROP, 93, 6, FREES,                                         \
-	  backend_drop, backend_drop, "BACKEND_DROP")                         \
-	X(ACCOUNT_SET, 94, 6, KEEPS, account_set, account_set, "ACCOUNT_SET") \
-	X(MIGRATION_BEGIN, 95, 6, GROWS, migration_begin,                     \
-	  describe_migration_begin, "MIGRATION_BEGIN")                        \
-	X(MIGRATION_STAGE, 96, 6, GROWS, migration_stage,                     \
-	  describe_migration_stage, "MIGRATION_STAGE")                        \
-	X(MIGRATION_HOLD, 97, 6, FREES, migration_hold,                       \
-	  describe_migration_hold, "MIGRATION_HOLD")                          \
-	X(MIGRATION_SWITCH, 98, 6, KEEPS, migration_switch,                   \
-	  describe_migration_switch, "MIGRATION_SWITCH")                      \
-	X(MIGRATION_ABORT, 99, 6, FREES, migration_abort,                     \
-	  describe_migration_abort, "MIGRATION_ABORT")                        \
-	X(MOVE_USER, 100, 6, FREES, move_user, move_user, "MOVE_USER")        \
-	X(ROSTER_EDIT, 101, 7, KEEPS, roster_edit,                            \
-	  describe_roster_edit, "ROSTER_EDIT")                                \
-	X(ROSTER_SYNC, 102, 7, KEEPS, roster_sync,                            \
-	  describe_roster_sync, "ROSTER_SYNC")                                \
-	X(DOMAIN_SET, 103, 7, KEEPS, domain_set,                              \
-	  describe_domain_set, "DOMAIN_SET")                                  \
-	X(USER_RENAME, 104, 7, KEEPS, user_rename,                            \
-	  describe_user_rename, "USER_RENAME")                                \
-	X(LOGINS_NOTE, 105, 7, GROWS, logins_note,                            \
-	  describe_logins_note, "LOGINS_NOTE")                                \
-	X(SCRIPT_PUT, 106, 8, GROWS, script_put,                              \
-	  describe_script_put, "SCRIPT_PUT")                                  \
-	X(SCRIPT_DELETE, 107, 8, FREES, script_delete,                        \
-	  describe_script_delete, "SCRIPT_DELETE")                            \
-	X(SCRIPT_RENAME, 108, 8, KEEPS, script_rename,                        \
-	  describe_script_rename, "SCRIPT_RENAME")                            \
-	X(SCRIPT_ACTIVATE, 109, 8, KEEPS, script_activate,                    \
-	  describe_script_activate, "SCRIPT_ACTIVATE")                        \
-	X(UIDLS_PUT, 110, 8, GROWS, uidls_put,                                \
-	  describe_uidls_put, "UIDLS_PUT")                                    \
-	X(ANNOTATE, 111, 8, KEEPS_IF_REMOVING, annotate,                      \
-	  describe_annotate, "ANNOTATE")                                     \
-	X(COLLECTION_CREATE, 112, 8, GROWS, collection_create,               \
-	  describe_collection_create, "COLLECTION_CREATE")                   \
-	X(ACL_PUT, 113, 8, KEEPS, acl_put,                                   \
-	  describe_acl_put, "ACL_PUT")                                       \
-	X(USER_UNDELETE, 114, 11, KEEPS, user_undelete,                      \
-	  describe_user_undelete, "USER_UNDELETE")                           \
-	X(USER_RESTORE, 115, 11, GROWS, user_restore,                        \
-	  describe_user_restore, "USER_RESTORE")                             \
-	X(ROSTER_REJOIN, 116, 11, KEEPS, roster_rejoin,                      \
-	  describe_roster_rejoin, "ROSTER_REJOIN")                           \
-	X(RECEIPTS, 117, 11, KEEPS, receipts,                                \
-	  describe_receipts, "RECEIPTS")                                     \
-	X(DENIAL_PARK, 118, 11, KEEPS, denial_park,                          \
-	  describe_denial_park, "DENIAL_PARK")                               \
-	X(UIDLS_SWAP, 119, 11, GROWS, uidls_swap,                            \
-	  describe_uidls_swap, "UIDLS_SWAP")                                 \
-	X(RIGHTS_PARK, 120, 11, FREES, rights_park,                          \
-	  describe_rights_park, "RIGHTS_PARK")                               \
-	X(GROUPS_CHANGE, 121, 12, KEEPS, groups_change,                      \
-	  describe_groups_change, "GROUPS_CHANGE")                           \
-	X(GUEST_ADD, 122, 12, GROWS, user_add, user_add, "GUEST_ADD")        \
-	X(OLD_COPY_PUT, 123, 12, GROWS, old_copy_put,                        \
-	  describe_old_copy_put, "OLD_COPY_PUT")                             \
-	X(MOVE_SHARED, 124, 15, FREES, move_shared,                          \
-	  move_shared, "MOVE_SHARED")                                        \
-	X(PROFILE_EDIT, 125, 16, KEEPS, profile_edit,                        \
-	  describe_profile_edit, "PROFILE_EDIT") \
-	X(EVENTS, 126, 16, FREES, events, no_fields, "EVENTS")               \
-	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders,                        \
-	  move_folders, "MOVE_FOLDERS")                                      \
-	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit,                       \
-	  describe_secrets_edit, "SECRETS_EDIT")
+#define DIRECTORY_COMMAND_LIST(X, ALSO)                        \
+	X(CREATE, 64, 1, KEEPS_IF_TRASH, create)               \
+	X(DELETE, 65, 1, FREES, delete)                        \
+	X(RENAME, 66, 1, KEEPS, rename)                        \
+	X(SET_ACL, 67, 1, KEEPS_IF_REVOKING, set_acl)          \
+	X(SET_USE, 68, 1, GROWS, set_use)                      \
+	X(SUBSCRIBE, 69, 1, KEEPS, subscribe)                  \
+	X(USER_ADD, 70, 1, GROWS, user_add)                    \
+	X(USER_SET, 71, 1, KEEPS, user_set)                    \
+	X(USER_REMOVE, 72, 1, FREES, user_remove)              \
+	X(USER_FORGET, 73, 1, FREES, user_forget)              \
+	X(MEMBER_ADD, 74, 1, GROWS, member_add)                \
+	X(GROUP_PUT, 75, 1, FREES, group_put)                  \
+	X(SETTING_PUT, 76, 1, GROWS, setting_put)              \
+	X(INTENT_STEP, 77, 1, FREES, intent_step)              \
+	X(MEMBER_SET, 78, 1, FREES, member_set)                \
+	X(TOKEN_PUT, 79, 1, KEEPS, token_put)                  \
+	X(TOKEN_DROP, 80, 1, FREES, token_drop)                \
+	X(JOIN, 81, 1, KEEPS, join)                            \
+	X(FEATURE_RAISE, 82, 1, KEEPS, feature_raise)          \
+	X(FOREIGN_PUT, 83, 2, GROWS, foreign_put)              \
+	X(FOREIGN_DROP, 84, 2, FREES, foreign_drop)            \
+	X(GRANT_PUT, 85, 2, GROWS, grant_put)                  \
+	X(GRANT_DROP, 86, 2, KEEPS, grant_drop)                \
+	X(FOREIGN_LOAD, 87, 2, GROWS, foreign_load)            \
+	X(QUARANTINE, 88, 4, KEEPS, quarantine)                \
+	ALSO(LOGIN_ADD, 89, 4, GROWS, user_add)                \
+	X(UNDELETE, 90, 5, KEEPS, undelete)                    \
+	X(PURGE, 91, 5, FREES, purge)                          \
+	X(BACKEND_PUT, 92, 6, KEEPS, backend_put)              \
+	X(BACKEND_DROP, 93, 6, FREES, backend_drop)            \
+	X(ACCOUNT_SET, 94, 6, KEEPS, account_set)              \
+	X(MIGRATION_BEGIN, 95, 6, GROWS, migration_begin)      \
+	X(MIGRATION_STAGE, 96, 6, GROWS, migration_stage)      \
+	X(MIGRATION_HOLD, 97, 6, FREES, migration_hold)        \
+	X(MIGRATION_SWITCH, 98, 6, KEEPS, migration_switch)    \
+	X(MIGRATION_ABORT, 99, 6, FREES, migration_abort)      \
+	X(MOVE_USER, 100, 6, FREES, move_user)                 \
+	X(ROSTER_EDIT, 101, 7, KEEPS, roster_edit)             \
+	X(ROSTER_SYNC, 102, 7, KEEPS, roster_sync)             \
+	X(DOMAIN_SET, 103, 7, KEEPS, domain_set)               \
+	X(USER_RENAME, 104, 7, KEEPS, user_rename)             \
+	X(LOGINS_NOTE, 105, 7, GROWS, logins_note)             \
+	X(SCRIPT_PUT, 106, 8, GROWS, script_put)               \
+	X(SCRIPT_DELETE, 107, 8, FREES, script_delete)         \
+	X(SCRIPT_RENAME, 108, 8, KEEPS, script_rename)         \
+	X(SCRIPT_ACTIVATE, 109, 8, KEEPS, script_activate)     \
+	X(UIDLS_PUT, 110, 8, GROWS, uidls_put)                 \
+	X(ANNOTATE, 111, 8, KEEPS_IF_REMOVING, annotate)       \
+	X(COLLECTION_CREATE, 112, 8, GROWS, collection_create) \
+	X(ACL_PUT, 113, 8, KEEPS, acl_put)                     \
+	X(USER_UNDELETE, 114, 11, KEEPS, user_undelete)        \
+	X(USER_RESTORE, 115, 11, GROWS, user_restore)          \
+	X(ROSTER_REJOIN, 116, 11, KEEPS, roster_rejoin)        \
+	X(RECEIPTS, 117, 11, KEEPS, receipts)                  \
+	X(DENIAL_PARK, 118, 11, KEEPS, denial_park)            \
+	X(UIDLS_SWAP, 119, 11, GROWS, uidls_swap)              \
+	X(RIGHTS_PARK, 120, 11, FREES, rights_park)            \
+	X(GROUPS_CHANGE, 121, 12, KEEPS, groups_change)        \
+	ALSO(GUEST_ADD, 122, 12, GROWS, user_add)              \
+	X(OLD_COPY_PUT, 123, 12, GROWS, old_copy_put)          \
+	X(MOVE_SHARED, 124, 15, FREES, move_shared)            \
+	X(PROFILE_EDIT, 125, 16, KEEPS, profile_edit)          \
+	X(EVENTS, 126, 16, FREES, events)                      \
+	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders)          \
+	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit)
 /* clang-format on */
 
 enum directory_command_kind {
 #define X(kind, number, ...) DIRECTORY_##kind = (number),
-	DIRECTORY_COMMAND_LIST(X)
+	DIRECTORY_COMMAND_LIST(X, X)
 #undef X
 };
 
@@ -177,7 +144,7 @@ enum directory_command_kind {
 
 enum {
 #define X(kind, ...) DIRECTORY_ROW_##kind,
-	DIRECTORY_COMMAND_LIST(X)
+	DIRECTORY_COMMAND_LIST(X, X)
 #undef X
 	DIRECTORY_COMMAND_COUNT,
 };
@@ -196,6 +163,11 @@ must_use enum err directory_command_check(uint16_t kind, uint8_t version,
 
 /* "CREATE", for logs; NULL: not the directory's. */
 const char *directory_command_name(uint16_t kind);
+
+/* Appends the fields that `log dump` shows. On an error, nothing is appended.
+ */
+must_use enum err directory_command_print(uint16_t kind, struct slice body,
+					  struct buf *json);
 
 /* ---- CREATE ---- */
 
@@ -790,62 +762,28 @@ struct directory_intent_step {
 
 /* ---- octets ---- */
 
-/* For each command `x`: directory_x_encode and directory_x_decode. */
-#define DIRECTORY_CODEC(x)                                             \
+/* The encoder and the decoder of each row. */
+#define X(kind, number, level, space, x)                               \
+	struct directory_##x;                                          \
 	must_use enum err directory_##x##_encode(                      \
 		const struct directory_##x *command, struct buf *out); \
 	must_use enum err directory_##x##_decode(                      \
-		struct slice body, struct directory_##x *command_r)
-
-/* Encoder and decoder of each command above. */
-DIRECTORY_CODEC(create);
-DIRECTORY_CODEC(delete);
-DIRECTORY_CODEC(rename);
-DIRECTORY_CODEC(move_folders);
-DIRECTORY_CODEC(set_acl);
-DIRECTORY_CODEC(set_use);
-DIRECTORY_CODEC(subscribe);
-DIRECTORY_CODEC(user_add);
-DIRECTORY_CODEC(user_set);
-DIRECTORY_CODEC(user_remove);
-DIRECTORY_CODEC(user_forget);
-DIRECTORY_CODEC(member_add);
-DIRECTORY_CODEC(member_set);
-DIRECTORY_CODEC(token_put);
-DIRECTORY_CODEC(token_drop);
-DIRECTORY_CODEC(join);
-DIRECTORY_CODEC(feature_raise);
-DIRECTORY_CODEC(group_put);
-DIRECTORY_CODEC(setting_put);
-DIRECTORY_CODEC(intent_step);
-DIRECTORY_CODEC(foreign_put);
-DIRECTORY_CODEC(foreign_drop);
-DIRECTORY_CODEC(foreign_load);
-DIRECTORY_CODEC(grant_put);
-DIRECTORY_CODEC(grant_drop);
-DIRECTORY_CODEC(quarantine);
-DIRECTORY_CODEC(undelete);
-DIRECTORY_CODEC(purge);
-DIRECTORY_CODEC(backend_put);
-DIRECTORY_CODEC(backend_drop);
-DIRECTORY_CODEC(account_set);
+		struct slice body, struct directory_##x *command_r);
+DIRECTORY_COMMAND_LIST(X, COMMAND_ROW_SKIP)
+#undef X
 
 /* Payloads of commands that were done; the others' are empty. */
-#define DIRECTORY_RESULT(x)                       \
-	must_use enum err directory_##x##_result( \
-		struct slice payload, struct directory_##x##_result *result_r)
-
-/* Decoder of each result above. ERR_SYNTAX: no encoder made this. */
-DIRECTORY_RESULT(create);
-DIRECTORY_RESULT(delete);
-DIRECTORY_RESULT(rename);
-DIRECTORY_RESULT(user_add);
-DIRECTORY_RESULT(user_remove);
-DIRECTORY_RESULT(user_forget);
-DIRECTORY_RESULT(member_add);
-DIRECTORY_RESULT(member_set);
-DIRECTORY_RESULT(join);
-DIRECTORY_RESULT(group_put);
-DIRECTORY_RESULT(foreign_load);
+COMMAND_RESULT(directory_create);
+COMMAND_RESULT(directory_delete);
+COMMAND_RESULT(directory_rename);
+COMMAND_RESULT(directory_move_folders);
+COMMAND_RESULT(directory_user_add);
+COMMAND_RESULT(directory_user_remove);
+COMMAND_RESULT(directory_user_forget);
+COMMAND_RESULT(directory_member_add);
+COMMAND_RESULT(directory_member_set);
+COMMAND_RESULT(directory_join);
+COMMAND_RESULT(directory_group_put);
+COMMAND_RESULT(directory_foreign_load);
 
 #endif

@@ -249,13 +249,9 @@ uint64_t directory_new_intent(struct directory_apply *a,
 
 /* ---- dispatch ---- */
 
-static const struct {
-	void (*apply)(struct directory_apply *a);
-	enum directory_space space;
-} parts[] = {
-#define X(kind, number, level, space, x, ...) \
-	{ directory_apply_##x, DIRECTORY_SPACE_##space },
-	DIRECTORY_COMMAND_LIST(X)
+static const enum directory_space spaces[] = {
+#define X(kind, number, level, space, ...) DIRECTORY_SPACE_##space,
+	DIRECTORY_COMMAND_LIST(X, X)
 #undef X
 };
 
@@ -263,7 +259,7 @@ static enum directory_space space_of(uint16_t kind)
 {
 	size_t row;
 
-	return directory_command_row(kind, &row) ? parts[row].space
+	return directory_command_row(kind, &row) ? spaces[row]
 						 : DIRECTORY_SPACE_GROWS;
 }
 
@@ -284,14 +280,13 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 	};
 	size_t row;
 
-	result_r->refusal = ERR_NONE;
 	if (!directory_command_row(command->kind, &row) ||
 	    command->version != DIRECTORY_COMMAND_VERSION) {
 		result_r->refusal = ERR_VERSION;
 		return;
 	}
 	directory_counters_get(txn, &a.counters);
-	parts[row].apply(&a);
+	result_r->refusal = directory_command_apply(&a);
 	write_change_row(&a);
 	buf_fini(&a.change_row);
 	if (result_r->refusal == ERR_NONE) {

@@ -106,10 +106,9 @@ static void own_mailbox_fields(struct codec *codec,
 static void mailbox_fields(struct codec *codec,
 			   struct directory_mailbox *mailbox)
 {
-	unsigned state = mailbox->state;
-
 	codec_var64(codec, &mailbox->id);
-	codec_choice(codec, &state, DIRECTORY_ACTIVE, DIRECTORY_HIDDEN);
+	mailbox->state = codec_enum(codec, mailbox->state, DIRECTORY_ACTIVE,
+				    DIRECTORY_HIDDEN);
 	codec_var32(codec, &mailbox->group);
 	if (mailbox->group == 0)
 		codec_bytes(codec, &mailbox->location, DIRECTORY_LOCATION_MAX);
@@ -118,12 +117,10 @@ static void mailbox_fields(struct codec *codec,
 	codec_bytes(codec, &mailbox->acl,
 		    mailbox->group == 0 ? FOREIGN_ACL_MAX : ACL_MAX);
 	codec_var64(codec, &mailbox->changed_index);
-	if (codec_decodes(codec)
-		    ? codec->in.rest.len > 0
-		    : mailbox->named_ms != 0 || mailbox->was_inbox) {
+	if (codec_has_more(codec,
+			   mailbox->named_ms != 0 || mailbox->was_inbox)) {
 		codec_var64(codec, &mailbox->named_ms);
-		if (codec_decodes(codec) ? codec->in.rest.len > 0
-					 : mailbox->was_inbox) {
+		if (codec_has_more(codec, mailbox->was_inbox)) {
 			codec_bool(codec, &mailbox->was_inbox);
 			if (!mailbox->was_inbox)
 				codec_fail(codec, ERR_SYNTAX);
@@ -131,7 +128,6 @@ static void mailbox_fields(struct codec *codec,
 			codec_fail(codec, ERR_SYNTAX);
 		}
 	}
-	mailbox->state = (enum directory_state)state;
 }
 
 static bool mailbox_end(struct store_txn *txn, struct codec *codec,
@@ -342,10 +338,8 @@ void directory_user_put(struct store_txn *txn, struct buf *scratch,
 
 static void intent_fields(struct codec *codec, struct directory_intent *intent)
 {
-	unsigned kind = intent->kind;
-
-	codec_choice(codec, &kind, DIRECTORY_INTENT_PURGE,
-		     DIRECTORY_INTENT_SHARE_SEEN);
+	intent->kind = codec_enum(codec, intent->kind, DIRECTORY_INTENT_PURGE,
+				  DIRECTORY_INTENT_SHARE_SEEN);
 	codec_u8(codec, &intent->step);
 	codec_var32(codec, &intent->group);
 	codec_var64(codec, &intent->root);
@@ -355,7 +349,6 @@ static void intent_fields(struct codec *codec, struct directory_intent *intent)
 	codec_bytes(codec, &intent->name, NAMES_MAILBOX_MAX);
 	codec_bytes(codec, &intent->ids, INTENT_IDS_OCTETS);
 	codec_var(codec, &intent->id_count, DIRECTORY_INTENT_IDS_MAX);
-	intent->kind = (enum directory_intent_kind)kind;
 	if (codec_decodes(codec))
 		intent->has_record = codec->in.rest.len > 0;
 	if (!intent->has_record)

@@ -29,17 +29,24 @@ void directory_setting_write(struct directory_apply *a, struct slice name,
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, name);
 }
 
-void directory_apply_setting_put(struct directory_apply *a)
+void directory_setting_put_fields(struct codec *codec,
+				  struct directory_setting_put *command)
 {
-	struct directory_setting_put command;
-	enum err err = directory_setting_put_decode(a->command->body, &command);
+	codec_bytes(codec, &command->name, DIRECTORY_SETTING_NAME_MAX);
+	codec_bytes(codec, &command->value, DIRECTORY_SETTING_VALUE_MAX);
+	if (command->name.len == 0 ||
+	    slice_find(command->name, '\0') < command->name.len)
+		codec_fail(codec, ERR_INVALID);
+}
 
-	if (err == ERR_NONE)
-		err = api_token_check_put(a, &command);
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
-		directory_setting_write(a, command.name, command.value);
+enum err directory_apply_setting_put(struct directory_apply *a,
+				     struct directory_setting_put *command)
+{
+	enum err err = api_token_check_put(a, command);
+
+	if (!err)
+		directory_setting_write(a, command->name, command->value);
+	return err;
 }
 
 /* ---- INTENT_STEP ---- */
@@ -86,23 +93,29 @@ static bool trim_account(struct directory_apply *a,
 	       annotations_trim_user(a, intent->root);
 }
 
-void directory_apply_intent_step(struct directory_apply *a)
+void directory_intent_step_fields(struct codec *codec,
+				  struct directory_intent_step *command)
 {
-	struct directory_intent_step command;
-	struct directory_intent intent;
-	enum err err = directory_intent_step_decode(a->command->body, &command);
+	codec_var64(shown_as(codec, "intent"), &command->id);
+	codec_u8(codec, &command->from);
+	codec_u8(codec, &command->to);
+	codec_bool(shown_as(codec, "done"), &command->end);
+}
 
-	if (err == ERR_NONE &&
-	    !directory_intent_find(a->txn, command.id, &intent))
-		err = ERR_NOTFOUND;
-	if (err == ERR_NONE && intent.step != command.from)
-		err = ERR_STALE;
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else if (command.end && trim_account(a, &intent))
+enum err directory_apply_intent_step(struct directory_apply *a,
+				     struct directory_intent_step *command)
+{
+	struct directory_intent intent;
+
+	if (!directory_intent_find(a->txn, command->id, &intent))
+		return ERR_NOTFOUND;
+	if (intent.step != command->from)
+		return ERR_STALE;
+	if (command->end && trim_account(a, &intent))
 		intent_set_step(a, &intent, DIRECTORY_PURGE_BEGUN);
-	else if (command.end)
+	else if (command->end)
 		directory_intent_end(a, &intent);
 	else
-		intent_set_step(a, &intent, command.to);
+		intent_set_step(a, &intent, command->to);
+	return ERR_NONE;
 }

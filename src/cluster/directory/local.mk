@@ -9,7 +9,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_fsm.c \
 	src/cluster/directory/directory_fsm.h \
 	src/cluster/directory/directory_query.c \
-	src/cluster/directory/directory_result.h \
 	src/cluster/directory/directory_row.c \
 	src/cluster/directory/directory_row.h \
 	src/cluster/directory/directory_setting.c \

@@ -45,7 +45,8 @@ struct entries {
 
 static void build_fields(struct codec *codec, struct build *build)
 {
-	codec_choice(codec, &build->phase, BUILD_INTENTS, BUILD_COMPLETE);
+	build->phase =
+		codec_enum(codec, build->phase, BUILD_INTENTS, BUILD_COMPLETE);
 	codec_bytes(codec, &build->next, STORE_KEY_MAX);
 }
 

@@ -106,11 +106,8 @@ static void queue_fields(struct codec *codec, struct event_queue *queue)
 
 static void event_fields(struct codec *codec, struct queued_event *event)
 {
-	unsigned type = event->type;
-
 	codec_var64(codec, &event->serial);
-	codec_choice(codec, &type, 0, EVENT_TYPES - 1);
-	event->type = (enum event_type)type;
+	event->type = codec_enum(codec, event->type, 0, EVENT_TYPES - 1);
 	codec_var64(codec, &event->time_ms);
 	codec_var64(codec, &event->root);
 	codec_var64(codec, &event->mailbox);
@@ -125,19 +122,15 @@ static void event_fields(struct codec *codec, struct queued_event *event)
 	codec_bytes(codec, &event->old_name, TEXT_MAX);
 }
 
-static enum err command_fields(struct codec *codec,
-			       struct events_command *command)
+void events_command_fields(struct codec *codec, struct events_command *command)
 {
-	unsigned action = command->action;
-
-	codec_choice(codec, &action, EVENTS_SUBSCRIBE, EVENTS_RELEASE);
-	command->action = (enum events_action)action;
-	if (action == EVENTS_SUBSCRIBE)
+	command->action = codec_enum(codec, command->action, EVENTS_SUBSCRIBE,
+				     EVENTS_RELEASE);
+	if (command->action == EVENTS_SUBSCRIBE)
 		subscription_fields(codec, &command->queue);
 	else
 		name_field(codec, &command->queue);
 	codec_var64(codec, &command->serial);
-	return codec_end(codec);
 }
 
 enum err events_command_encode(const struct events_command *command,
@@ -146,16 +139,8 @@ enum err events_command_encode(const struct events_command *command,
 	struct events_command fields = *command;
 	struct codec codec = codec_encoder(out, (size_t)COMMAND_MAX);
 
-	return command_fields(&codec, &fields);
-}
-
-enum err events_command_decode(struct slice body,
-			       struct events_command *command_r)
-{
-	struct codec codec = codec_decoder(body, NULL);
-
-	memset(command_r, 0, sizeof(*command_r));
-	return command_fields(&codec, command_r);
+	events_command_fields(&codec, &fields);
+	return codec_end(&codec);
 }
 
 static struct store_key name_key(uint8_t letter, const char *name)
@@ -419,36 +404,33 @@ static enum err release(const struct event_table *t, const char *name)
 	return ERR_NONE;
 }
 
-enum err events_command_apply(const struct event_table *t, struct slice body,
+enum err events_command_apply(const struct event_table *t,
+			      const struct events_command *command,
 			      struct uidset *released)
 {
-	struct events_command command;
 	struct event_queue queue;
-	enum err err = events_command_decode(body, &command);
 
-	if (err)
-		return err;
-	if (command.action != EVENTS_SUBSCRIBE &&
-	    command.action != EVENTS_RELEASE &&
-	    !event_queue_find(t, command.queue.name, &queue))
+	if (command->action != EVENTS_SUBSCRIBE &&
+	    command->action != EVENTS_RELEASE &&
+	    !event_queue_find(t, command->queue.name, &queue))
 		return ERR_NOTFOUND;
-	switch (command.action) {
+	switch (command->action) {
 	case EVENTS_SUBSCRIBE:
-		return subscribe(t, &command.queue);
+		return subscribe(t, &command->queue);
 	case EVENTS_TAKE:
-		return take(t, command.queue.name, command.serial);
+		return take(t, command->queue.name, command->serial);
 	case EVENTS_RELEASE:
-		return release(t, command.queue.name);
+		return release(t, command->queue.name);
 	case EVENTS_SENT:
-		(void)release(t, command.queue.name);
-		(void)remove_events(t, &queue, command.serial, released);
+		(void)release(t, command->queue.name);
+		(void)remove_events(t, &queue, command->serial, released);
 		queue_put(t, &queue);
 		break;
 	case EVENTS_DROP:
-		(void)release(t, command.queue.name);
+		(void)release(t, command->queue.name);
 		event_count_dropped(
 			t, &queue,
-			remove_events(t, &queue, command.serial, released));
+			remove_events(t, &queue, command->serial, released));
 		break;
 	case EVENTS_DELETE:
 		delete_queue(t, &queue, released);

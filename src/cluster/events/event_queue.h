@@ -153,12 +153,11 @@ struct events_command {
 
 must_use enum err events_command_encode(const struct events_command *command,
 					struct buf *out);
-must_use enum err events_command_decode(struct slice body,
-					struct events_command *command_r);
+void events_command_fields(struct codec *codec, struct events_command *command);
 
 /* Returns the refusal. Adds the `kept_uid` of removed events to `released`. */
 must_use enum err events_command_apply(const struct event_table *t,
-				       struct slice body,
+				       const struct events_command *command,
 				       struct uidset *released);
 
 void event_queues_verify(struct findings *findings, unsigned table);

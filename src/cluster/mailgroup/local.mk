@@ -45,7 +45,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_replace.c \
 	src/cluster/mailgroup/mailgroup_replace.h \
 	src/cluster/mailgroup/mailgroup_result.c \
-	src/cluster/mailgroup/mailgroup_result.h \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \
 	src/cluster/mailgroup/mailgroup_salvage.c \

@@ -109,14 +109,10 @@ static void adopting_close(struct adopting *s)
 	mailgroup_box_close(&s->box);
 }
 
-static void adopting_answer(struct adopting *s, enum err err)
+static void adopting_answer(struct adopting *s)
 {
 	const struct mailgroup_mailbox *row = &s->box.row;
 
-	if (err != ERR_NONE) {
-		mailgroup_refuse(s->apply, err);
-		return;
-	}
 	s->result.exists = row->exists;
 	s->result.size = row->size;
 	s->result.uidnext = row->uidnext;
@@ -183,24 +179,101 @@ static void add_one(struct adopting *s, const struct mailgroup_adopted *one,
 	s->result.changed++;
 }
 
-void mailgroup_apply_adopt_add(struct mailgroup_apply *a)
+static void adopt_target_fields(struct codec *codec,
+				struct mailgroup_adopt_target *target)
 {
-	struct mailgroup_adopt_add command;
-	struct adopting s = { .apply = a };
-	enum err err = mailgroup_adopt_add_decode(a->command->body, a->arena,
-						  &command);
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &target->mailbox);
+	codec_var64(codec, &target->root);
+	codec_var64(shown_as(codec, "token"), &target->token);
+}
 
-	if (err == ERR_NONE)
-		err = adopting_open(&s, &command.target, command.user,
-				    command.count);
-	for (size_t i = 0; err == ERR_NONE && i < command.count; i++)
-		err = add_look_at(&s, &command.messages[i], &s.keywords[i]);
-	for (size_t i = 0; err == ERR_NONE && i < command.count; i++)
-		if (!mailgroup_bits_has(&s.box.uids, command.messages[i].uid))
-			add_one(&s, &command.messages[i], &s.keywords[i]);
-	if (err == ERR_NONE)
-		adopting_close(&s);
-	adopting_answer(&s, err);
+/* A UID above `*last`, which it replaces, and its MODSEQ. */
+static void adopt_number_fields(struct codec *codec, uint32_t *uid,
+				uint64_t *modseq, uint32_t *last)
+{
+	codec_var32(codec, uid);
+	codec_var(codec, modseq, MAILGROUP_ADOPT_MODSEQ_MAX);
+	if (*uid <= *last || *uid > MAILGROUP_ADOPT_UID_MAX)
+		codec_fail(codec, ERR_INVALID);
+	*last = *uid;
+}
+
+static void print_adopt_add(struct codec *codec,
+			    const struct mailgroup_adopt_add *command)
+{
+	json_array_begin(codec->json, "messages");
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_adopted *one = &command->messages[i];
+
+		json_object_begin(codec->json, NULL);
+		codec_show_number(codec, "uid", one->uid);
+		codec_show_number(codec, "modseq", one->modseq);
+		codec_show_hash(codec, "hash", &one->message.hash);
+		codec_show_number(codec, "size", one->message.size);
+		json_object_end(codec->json);
+	}
+	json_array_end(codec->json);
+}
+
+void mailgroup_adopt_add_fields(struct codec *codec,
+				struct mailgroup_adopt_add *command)
+{
+	struct mailgroup_adopted *messages;
+	void *array = NULL;
+	uint32_t last = 0;
+	size_t count;
+
+	adopt_target_fields(codec, &command->target);
+	codec_var64(codec, &command->user);
+	mailgroup_holders_fields(codec, &command->holders);
+	count = codec_array(codec, &command->count, MAILGROUP_ROWS_MAX,
+			    sizeof(*messages), &array);
+	messages = array;
+	if (command->count == 0)
+		codec_fail(codec, ERR_INVALID);
+	for (size_t i = 0; i < count && codec->err == ERR_NONE; i++) {
+		struct mailgroup_adopted one = { 0 };
+
+		if (!codec_decodes(codec))
+			one = command->messages[i];
+		adopt_number_fields(codec, &one.uid, &one.modseq, &last);
+		mailgroup_message_fields(codec, &one.message);
+		if (one.modseq != 0 && command->target.token == 0)
+			codec_fail(codec, ERR_INVALID);
+		if (messages)
+			messages[i] = one;
+	}
+	if (codec_decodes(codec))
+		command->messages = messages;
+	if (codec->json)
+		print_adopt_add(codec, command);
+}
+
+void mailgroup_adopt_add_bodies(const struct mailgroup_adopt_add *command,
+				struct mailgroup_brought *brought)
+{
+	for (size_t i = 0; i < command->count; i++)
+		mailgroup_bring(brought, &command->holders,
+				&command->messages[i].message.hash);
+}
+
+enum err mailgroup_apply_adopt_add(struct mailgroup_apply *a,
+				   struct mailgroup_adopt_add *command)
+{
+	struct adopting s = { .apply = a };
+	enum err err = adopting_open(&s, &command->target, command->user,
+				     command->count);
+
+	for (size_t i = 0; err == ERR_NONE && i < command->count; i++)
+		err = add_look_at(&s, &command->messages[i], &s.keywords[i]);
+	if (err)
+		return err;
+	for (size_t i = 0; i < command->count; i++)
+		if (!mailgroup_bits_has(&s.box.uids, command->messages[i].uid))
+			add_one(&s, &command->messages[i], &s.keywords[i]);
+	adopting_close(&s);
+	adopting_answer(&s);
+	return ERR_NONE;
 }
 
 /* ---- ADOPT_SYNC ---- */
@@ -305,18 +378,51 @@ static enum err sync_look(struct adopting *s,
 	return err;
 }
 
-void mailgroup_apply_adopt_sync(struct mailgroup_apply *a)
+void mailgroup_adopt_sync_fields(struct codec *codec,
+				 struct mailgroup_adopt_sync *command)
 {
-	struct mailgroup_adopt_sync command;
-	struct adopting s = { .apply = a };
-	enum err err = mailgroup_adopt_sync_decode(a->command->body, a->arena,
-						   &command);
+	struct mailgroup_adopt_flags *messages;
+	void *array = NULL;
+	uint32_t last = 0;
+	size_t count;
 
-	if (err == ERR_NONE)
-		err = sync_look(&s, &command);
-	if (err == ERR_NONE)
-		sync_write(&s, &command);
-	adopting_answer(&s, err);
+	adopt_target_fields(codec, &command->target);
+	codec_var64(codec, &command->user);
+	codec_bool(codec, &command->seen_only);
+	codec_var32(shown_as(codec, "first"), &command->first);
+	codec_var32(shown_as(codec, "last"), &command->last);
+	if (command->target.token == 0 || command->first > command->last)
+		codec_fail(codec, ERR_INVALID);
+	count = codec_array(codec, &command->count, MAILGROUP_ROWS_MAX,
+			    sizeof(*messages), &array);
+	messages = array;
+	for (size_t i = 0; i < count && codec->err == ERR_NONE; i++) {
+		struct mailgroup_adopt_flags one = { 0 };
+
+		if (!codec_decodes(codec))
+			one = command->messages[i];
+		adopt_number_fields(codec, &one.uid, &one.modseq, &last);
+		codec_bits(codec, &one.flags, MAILGROUP_FLAGS_ALL);
+		mailgroup_keyword_list_fields(codec, &one.keywords);
+		if (messages)
+			messages[i] = one;
+	}
+	if (codec_decodes(codec))
+		command->messages = messages;
+	codec_show_number(codec, "listed", command->count);
+}
+
+enum err mailgroup_apply_adopt_sync(struct mailgroup_apply *a,
+				    struct mailgroup_adopt_sync *command)
+{
+	struct adopting s = { .apply = a };
+	enum err err = sync_look(&s, command);
+
+	if (err)
+		return err;
+	sync_write(&s, command);
+	adopting_answer(&s);
+	return ERR_NONE;
 }
 
 /* ---- ADOPT_MARK ---- */
@@ -349,17 +455,31 @@ static enum err mark_write(struct adopting *s,
 	return ERR_NONE;
 }
 
-void mailgroup_apply_adopt_mark(struct mailgroup_apply *a)
+void mailgroup_adopt_mark_fields(struct codec *codec,
+				 struct mailgroup_adopt_mark *command)
 {
-	struct mailgroup_adopt_mark command;
-	struct adopting s = { .apply = a };
-	enum err err = mailgroup_adopt_mark_decode(a->command->body, a->arena,
-						   &command);
+	adopt_target_fields(codec, &command->target);
+	codec_var32(shown_as(codec, "uidnext"), &command->uidnext);
+	codec_var(shown_as(codec, "modseq"), &command->modseq,
+		  MAILGROUP_ADOPT_MODSEQ_MAX);
+	if (!codec_has_more(codec, command->shares_seen))
+		return;
+	codec_bool(codec, &command->shares_seen);
+	codec_var64(codec, &command->reader);
+	if (!command->shares_seen)
+		codec_fail(codec, ERR_SYNTAX);
+}
 
-	if (err == ERR_NONE)
-		err = adopting_open(&s, &command.target, 0, 0);
+enum err mailgroup_apply_adopt_mark(struct mailgroup_apply *a,
+				    struct mailgroup_adopt_mark *command)
+{
+	struct adopting s = { .apply = a };
+	enum err err = adopting_open(&s, &command->target, 0, 0);
+
 	if (err == ERR_NONE &&
-	    (s.box.adopting || command.uidnext != 0 || command.modseq != 0))
-		err = mark_write(&s, &command);
-	adopting_answer(&s, err);
+	    (s.box.adopting || command->uidnext != 0 || command->modseq != 0))
+		err = mark_write(&s, command);
+	if (!err)
+		adopting_answer(&s);
+	return err;
 }

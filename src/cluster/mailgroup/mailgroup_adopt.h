@@ -119,9 +119,6 @@ struct mailgroup_adopt_result {
 bool mailgroup_adopted_since(struct store_txn *txn, uint64_t mailbox,
 			     uint64_t index);
 
-MAILGROUP_CODEC(adopt_add);
-MAILGROUP_CODEC(adopt_sync);
-MAILGROUP_CODEC(adopt_mark);
-MAILGROUP_RESULT(adopt);
+COMMAND_RESULT(mailgroup_adopt);
 
 #endif

@@ -113,26 +113,54 @@ void mailgroup_append_write(struct mailgroup_apply *a,
 	mailgroup_append_result_encode(&result, &a->result->payload);
 }
 
-void mailgroup_apply_append(struct mailgroup_apply *a)
+static void print_append(struct codec *codec,
+			 const struct mailgroup_append *command)
 {
-	struct mailgroup_append command;
-	struct mailgroup_box box;
-	struct mailgroup_keyword_bits *keywords;
-	enum err err =
-		mailgroup_append_decode(a->command->body, a->arena, &command);
+	codec_show_number(codec, "mailbox", command->target.mailbox);
+	json_array_begin(codec->json, "messages");
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_message *message = &command->messages[i];
 
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
+		json_object_begin(codec->json, NULL);
+		codec_show_hash(codec, "hash", &message->hash);
+		codec_show_number(codec, "size", message->size);
+		mailgroup_print_flags(codec->json, message->flags,
+				      &message->keywords);
+		json_object_end(codec->json);
 	}
-	keywords = arena_zalloc(a->arena, command.count, sizeof(*keywords));
-	err = append_look(a, &command, &box, keywords);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	mailgroup_append_write(a, &command, &box, keywords);
-	mailgroup_note_copied(a->txn, a->scratch, command.source, box.id);
+	json_array_end(codec->json);
+}
+
+void mailgroup_append_fields(struct codec *codec,
+			     struct mailgroup_append *command)
+{
+	mailgroup_new_mail_fields(codec, command);
+	mailgroup_source_field(codec, &command->source);
+	if (codec->json)
+		print_append(codec, command);
+}
+
+void mailgroup_append_bodies(const struct mailgroup_append *command,
+			     struct mailgroup_brought *brought)
+{
+	for (size_t i = 0; i < command->count; i++)
+		mailgroup_bring(brought, &command->holders,
+				&command->messages[i].hash);
+}
+
+enum err mailgroup_apply_append(struct mailgroup_apply *a,
+				struct mailgroup_append *command)
+{
+	struct mailgroup_box box;
+	struct mailgroup_keyword_bits *keywords =
+		arena_zalloc(a->arena, command->count, sizeof(*keywords));
+	enum err err = append_look(a, command, &box, keywords);
+
+	if (err)
+		return err;
+	mailgroup_append_write(a, command, &box, keywords);
+	mailgroup_note_copied(a->txn, a->scratch, command->source, box.id);
+	return ERR_NONE;
 }
 
 /* ---- APPEND_STAGE ---- */
@@ -188,24 +216,39 @@ static void stage_write(struct mailgroup_apply *a,
 	mailgroup_copy_stage_result_encode(&result, &a->result->payload);
 }
 
-void mailgroup_apply_append_stage(struct mailgroup_apply *a)
+void mailgroup_append_stage_fields(struct codec *codec,
+				   struct mailgroup_append_stage *command)
 {
-	struct mailgroup_append_stage command;
-	struct mailgroup_box box;
-	struct mailgroup_keyword_bits *keywords;
-	enum err err = mailgroup_append_stage_decode(a->command->body, a->arena,
-						     &command);
+	codec_op(codec, &command->copy);
+	mailgroup_target_fields(codec, &command->target);
+	codec_var64(codec, &command->user);
+	codec_var32(codec, &command->staged);
+	mailgroup_holders_fields(codec, &command->holders);
+	CODEC_ARRAY(codec, struct mailgroup_message, command->messages,
+		    command->count, MAILGROUP_ROWS_MAX,
+		    mailgroup_message_fields);
+	codec_want(codec, command->count > 0);
+}
 
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	keywords = arena_zalloc(a->arena, command.count, sizeof(*keywords));
-	err = stage_look(a, &command, &box, keywords);
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
-	else
-		stage_write(a, &command, &box, keywords);
+void mailgroup_append_stage_bodies(const struct mailgroup_append_stage *command,
+				   struct mailgroup_brought *brought)
+{
+	for (size_t i = 0; i < command->count; i++)
+		mailgroup_bring(brought, &command->holders,
+				&command->messages[i].hash);
+}
+
+enum err mailgroup_apply_append_stage(struct mailgroup_apply *a,
+				      struct mailgroup_append_stage *command)
+{
+	struct mailgroup_box box;
+	struct mailgroup_keyword_bits *keywords =
+		arena_zalloc(a->arena, command->count, sizeof(*keywords));
+	enum err err = stage_look(a, command, &box, keywords);
+
+	if (!err)
+		stage_write(a, command, &box, keywords);
+	return err;
 }
 
 /* ---- what was delivered before (S14) ---- */
@@ -429,27 +472,86 @@ static void deliver_all(struct mailgroup_apply *a,
 	mailgroup_deliver_result_encode(&result, &a->result->payload);
 }
 
-void mailgroup_apply_deliver(struct mailgroup_apply *a)
+static void delivery_fields(struct codec *codec,
+			    struct mailgroup_delivery *delivery)
 {
-	struct mailgroup_deliver command;
-	enum err err =
-		mailgroup_deliver_decode(a->command->body, a->arena, &command);
-
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
-	else
-		deliver_all(a, &command, NULL);
+	mailgroup_target_fields(codec, &delivery->target);
+	codec_var64(codec, &delivery->user);
+	codec_hash(codec, &delivery->key);
+	codec_bits(codec, &delivery->flags, MAILGROUP_FLAGS_ALL);
+	mailgroup_keyword_list_fields(codec, &delivery->keywords);
 }
 
-void mailgroup_apply_deliver_window(struct mailgroup_apply *a)
+static void print_deliver(struct codec *codec,
+			  const struct mailgroup_deliver *command)
 {
-	struct mailgroup_deliver_window command;
-	enum err err = mailgroup_deliver_window_decode(a->command->body,
-						       a->arena, &command);
+	json_array_begin(codec->json, "messages");
+	json_object_begin(codec->json, NULL);
+	codec_show_hash(codec, "hash", &command->hash);
+	codec_show_number(codec, "size", command->size);
+	json_object_end(codec->json);
+	json_array_end(codec->json);
+	json_array_begin(codec->json, "deliveries");
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_delivery *to = &command->deliveries[i];
 
-	a->guarded_ms = command.guarded_ms;
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
-	else
-		deliver_all(a, &command.deliver, &command.window_ms);
+		json_object_begin(codec->json, NULL);
+		codec_show_number(codec, "mailbox", to->target.mailbox);
+		codec_show_hash(codec, "key", &to->key);
+		json_object_end(codec->json);
+	}
+	json_array_end(codec->json);
+}
+
+void mailgroup_deliver_fields(struct codec *codec,
+			      struct mailgroup_deliver *command)
+{
+	mailgroup_holders_fields(codec, &command->holders);
+	codec_hash(codec, &command->hash);
+	codec_var(codec, &command->size, MAILGROUP_SIZE_MAX);
+	mailgroup_date_fields(codec, &command->date_s, &command->zone_min);
+	codec_bytes(codec, &command->structure, MAILGROUP_STRUCTURE_MAX);
+	CODEC_ARRAY(codec, struct mailgroup_delivery, command->deliveries,
+		    command->count, MAILGROUP_TARGETS_MAX, delivery_fields);
+	codec_want(codec, command->count > 0);
+	if (codec->json)
+		print_deliver(codec, command);
+}
+
+void mailgroup_deliver_bodies(const struct mailgroup_deliver *command,
+			      struct mailgroup_brought *brought)
+{
+	mailgroup_bring(brought, &command->holders, &command->hash);
+}
+
+enum err mailgroup_apply_deliver(struct mailgroup_apply *a,
+				 struct mailgroup_deliver *command)
+{
+	deliver_all(a, command, NULL);
+	return ERR_NONE;
+}
+
+void mailgroup_deliver_window_fields(struct codec *codec,
+				     struct mailgroup_deliver_window *command)
+{
+	codec_var(codec, &command->window_ms, MAILGROUP_DELIVERED_MS);
+	mailgroup_deliver_fields(codec, &command->deliver);
+	mailgroup_guarded_field(codec, &command->guarded_ms);
+	codec_show_number(codec, "window_ms", command->window_ms);
+}
+
+void mailgroup_deliver_window_bodies(
+	const struct mailgroup_deliver_window *command,
+	struct mailgroup_brought *brought)
+{
+	mailgroup_deliver_bodies(&command->deliver, brought);
+}
+
+enum err
+mailgroup_apply_deliver_window(struct mailgroup_apply *a,
+			       struct mailgroup_deliver_window *command)
+{
+	a->guarded_ms = command->guarded_ms;
+	deliver_all(a, &command->deliver, &command->window_ms);
+	return ERR_NONE;
 }

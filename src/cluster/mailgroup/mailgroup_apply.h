@@ -12,9 +12,8 @@
 #include "base/fault.h"
 #include "base/tree.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
-#include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/mailgroup_fsm.h"
-#include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 
@@ -40,64 +39,32 @@ static inline uint64_t mailgroup_guarded_ms(const struct mailgroup_apply *a)
 	return a->guarded_ms ? a->guarded_ms : a->command->proposed_at_ms;
 }
 
-/* ---- one per kind; the body is undecoded ---- */
+/*
+ * Each row's apply. It gets the decoded command, which it may use up, appends
+ * its result to a->result->payload, and returns the refusal.
+ */
+#define X(kind, number, level, space, x, bodies)                         \
+	must_use enum err mailgroup_apply_##x(struct mailgroup_apply *a, \
+					      struct mailgroup_##x *command);
+MAILGROUP_COMMAND_LIST(X, COMMAND_ROW_SKIP)
+#undef X
 
-/* One a kind of command: decodes a->command, acts, sets the result. */
-void mailgroup_apply_append(struct mailgroup_apply *a);
-void mailgroup_apply_deliver(struct mailgroup_apply *a);
-void mailgroup_apply_deliver_window(struct mailgroup_apply *a);
-void mailgroup_apply_store(struct mailgroup_apply *a);
-void mailgroup_apply_stores(struct mailgroup_apply *a);
-void mailgroup_apply_expunge(struct mailgroup_apply *a);
-void mailgroup_apply_expunge_keep(struct mailgroup_apply *a);
-void mailgroup_apply_expunge_by(struct mailgroup_apply *a);
-void mailgroup_apply_copy(struct mailgroup_apply *a);
-void mailgroup_apply_copy_stage(struct mailgroup_apply *a);
-void mailgroup_apply_copy_reveal(struct mailgroup_apply *a);
-void mailgroup_apply_copy_drop(struct mailgroup_apply *a);
-void mailgroup_apply_seal(struct mailgroup_apply *a);
-void mailgroup_apply_purge(struct mailgroup_apply *a);
-void mailgroup_apply_restore(struct mailgroup_apply *a);
-void mailgroup_apply_reroot(struct mailgroup_apply *a);
-void mailgroup_apply_structures(struct mailgroup_apply *a);
-void mailgroup_apply_index_bodies(struct mailgroup_apply *a);
-void mailgroup_apply_recent(struct mailgroup_apply *a);
-void mailgroup_apply_share_seen(struct mailgroup_apply *a);
-void mailgroup_apply_claim(struct mailgroup_apply *a);
-void mailgroup_apply_claim_end(struct mailgroup_apply *a);
-void mailgroup_apply_append_stage(struct mailgroup_apply *a);
-void mailgroup_apply_adopt_add(struct mailgroup_apply *a);
-void mailgroup_apply_adopt_sync(struct mailgroup_apply *a);
-void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
-void mailgroup_apply_move_step(struct mailgroup_apply *a);
-void mailgroup_apply_move_rows(struct mailgroup_apply *a);
-void mailgroup_apply_read_usage(struct mailgroup_apply *a);
-void mailgroup_apply_replace(struct mailgroup_apply *a);
+/* Decodes a->command and calls its apply. ERR_VERSION: it is of no row. */
+must_use enum err mailgroup_command_apply(struct mailgroup_apply *a);
+
+/*
+ * Applies a command as a part of the one that `a` is at, with a result of its
+ * own. Returns the refusal.
+ */
+must_use enum err mailgroup_apply_within(const struct mailgroup_apply *a,
+					 uint16_t kind, struct slice body,
+					 struct command_result *result_r);
 
 /* Adds the messages, with their keywords, closes the box, sets the result. */
 void mailgroup_append_write(struct mailgroup_apply *a,
 			    const struct mailgroup_append *command,
 			    struct mailgroup_box *box,
 			    const struct mailgroup_keyword_bits *keywords);
-void mailgroup_apply_resource_put(struct mailgroup_apply *a);
-void mailgroup_apply_resource_delete(struct mailgroup_apply *a);
-void mailgroup_apply_resource_copy(struct mailgroup_apply *a);
-void mailgroup_apply_schedule(struct mailgroup_apply *a);
-void mailgroup_apply_filter(struct mailgroup_apply *a);
-void mailgroup_apply_outbox(struct mailgroup_apply *a);
-void mailgroup_apply_events(struct mailgroup_apply *a);
-void mailgroup_apply_records(struct mailgroup_apply *a);
-void mailgroup_apply_index_emails(struct mailgroup_apply *a);
-void mailgroup_apply_edit_emails(struct mailgroup_apply *a);
-void mailgroup_apply_add_emails(struct mailgroup_apply *a);
-void mailgroup_apply_upload(struct mailgroup_apply *a);
-void mailgroup_apply_submit(struct mailgroup_apply *a);
-void mailgroup_apply_emails_step(struct mailgroup_apply *a);
-void mailgroup_apply_object_prepare(struct mailgroup_apply *a);
-void mailgroup_apply_object_reserve(struct mailgroup_apply *a);
-void mailgroup_apply_object_place(struct mailgroup_apply *a);
-void mailgroup_apply_object_forget(struct mailgroup_apply *a);
-void mailgroup_apply_object_recall(struct mailgroup_apply *a);
 
 /* What SEAL does. MOVED: nothing was written. */
 enum err mailgroup_seal_mailbox(struct mailgroup_apply *a, uint64_t mailbox);
@@ -130,11 +97,6 @@ bool mailgroup_is_retry(struct mailgroup_apply *a, const struct sha256 *key,
 void mailgroup_recover(struct mailgroup_apply *a);
 void mailgroup_recover_claims(struct mailgroup_apply *a);
 void mailgroup_recover_emails(struct mailgroup_apply *a, uint64_t jump);
-
-static inline void mailgroup_refuse(struct mailgroup_apply *a, enum err err)
-{
-	a->result->refusal = err;
-}
 
 /* The mailbox is published after the commit (mailgroup_fsm.c). */
 void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox);

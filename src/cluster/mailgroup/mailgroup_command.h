@@ -4,8 +4,8 @@
  * An encoder appends the body of a command to `out` and checks every limit:
  * what it lets through applies without a store error (architecture.md F9). On
  * an error nothing was appended. A decoder checks the same again. Decoded
- * slices borrow from the body, arrays live in the arena, and a `uids` set is
- * the caller's to free (uidset_fini), after an error too. Encoders borrow all.
+ * slices borrow from the body, and arrays and `uids` sets live in the arena.
+ * Encoders borrow everything.
  *
  * Every command but CLAIM_END may be refused with GONE (the mailbox is sealed),
  * ERR_MOVED (mailgroup_move.h), ERR_INUSE (see COPY) and ERR_LIMIT (UIDs or
@@ -21,7 +21,7 @@
 #include "base/err.h"
 #include "base/exhaustive.h"
 #include "cluster/mailgroup/mailgroup.h"
-#include "raft/apply/command.h"
+#include "raft/apply/codec.h"
 
 /* A command's effect on space. A full group refuses what GROWS. */
 enum mailgroup_space {
@@ -41,89 +41,73 @@ enum mailgroup_space {
  *   number    in the log and on the wire
  *   level     the cluster's feature level from which it may be proposed
  *   space     enum mailgroup_space
- *   x         x_check checks it, mailgroup_apply_x applies it
- *   describe  prints its fields as JSON (describe_mailgroup.c)
- *   bodies    lists the message bodies that it adds (mailgroup_command.c)
+ *   x         its body is a struct mailgroup_x, with the layout
+ *             mailgroup_x_fields, and mailgroup_apply_x applies it
+ *   bodies    BODIES if it adds message bodies: mailgroup_x_bodies lists them
+ *
+ * A row ALSO shares the struct and these functions with a row X.
  */
 /* clang-format off */
-#define MAILGROUP_COMMAND_LIST(X)                                            \
-	X(APPEND, 128, 0, GROWS, append, append, append_bodies)              \
-	X(DELIVER, 129, 0, GROWS, deliver, deliver, deliver_bodies)          \
-	X(STORE, 130, 0, FREES, store, store, no_bodies)                     \
-	X(EXPUNGE, 131, 0, FREES, expunge, expunge, no_bodies)               \
-	X(COPY, 132, 0, AS_COPY, copy, copy, no_bodies)                      \
-	X(COPY_STAGE, 133, 0, AS_STAGE, copy_stage, copy_stage, no_bodies)   \
-	X(COPY_REVEAL, 134, 0, RESERVE, copy_reveal, copy_reveal, no_bodies) \
-	X(COPY_DROP, 135, 0, FREES, copy_drop, copy_drop, no_bodies)         \
-	X(SEAL, 136, 0, FREES, seal, seal, no_bodies)                        \
-	X(PURGE, 137, 0, FREES, purge, purge, no_bodies)                     \
-	X(REROOT, 138, 0, KEEPS, reroot, reroot, no_bodies)                  \
-	X(CLAIM, 139, 0, GROWS, claim, claim, no_bodies)                     \
-	X(APPEND_CLAIMED, 140, 0, GROWS, append, append, append_bodies)      \
-	X(CLAIM_END, 141, 0, FREES, claim_end, claim_end, no_bodies)         \
-	X(APPEND_STAGE, 142, 0, GROWS,                                       \
-	  append_stage, no_fields, append_stage_bodies)                      \
-	X(DELIVER_WINDOW, 143, 5, GROWS,                                     \
-	  deliver_window, deliver_window, deliver_window_bodies)             \
-	X(RESTORE, 144, 5, KEEPS, restore, restore, no_bodies)               \
-	X(ADOPT_ADD, 145, 6, GROWS,                                          \
-	  adopt_add, describe_adopt_add, adopt_add_bodies)                   \
-	X(ADOPT_SYNC, 146, 6, KEEPS,                                         \
-	  adopt_sync, describe_adopt_sync, no_bodies)                        \
-	X(ADOPT_MARK, 147, 6, KEEPS,                                         \
-	  adopt_mark, describe_adopt_mark, no_bodies)                        \
-	X(MOVE_STEP, 148, 6, FREES, move_step, move_step, no_bodies)         \
-	X(MOVE_ROWS, 149, 6, GROWS,                                          \
-	  move_rows, move_rows, mailgroup_move_rows_bodies)                  \
-	X(USAGE, 150, 7, FREES, read_usage, no_fields, no_bodies)            \
-	X(EXPUNGE_KEEP, 151, 7, FREES, expunge_keep, expunge_keep, no_bodies) \
-	X(FILTER, 152, 8, GROWS,                                             \
-	  filter, describe_filter, mailgroup_filter_bodies)                  \
-	X(OUTBOX, 153, 8, FREES, outbox, describe_outbox, no_bodies)         \
-	X(RECORDS, 154, 8, GROWS, records, describe_records, no_bodies)      \
-	X(RESOURCE_PUT, 155, 8, GROWS, resource_put,                         \
-	  describe_resource_put, mailgroup_resource_put_bodies)              \
-	X(RESOURCE_DELETE, 156, 8, FREES, resource_delete,                   \
-	  describe_resource_delete, no_bodies)                               \
-	X(RESOURCE_COPY, 157, 8, GROWS, resource_copy,                       \
-	  describe_resource_copy, no_bodies)                                 \
-	X(REPLACE, 158, 8, GROWS,                                            \
-	  replace, replace, mailgroup_replace_bodies)                        \
-	X(RESTORE_UIDS, 159, 11, KEEPS, restore, restore, no_bodies)         \
-	X(RESTORE_ALL, 160, 11, KEEPS, restore, restore, no_bodies)          \
-	X(SHARE_SEEN, 161, 12, KEEPS, share_seen, share_seen, no_bodies)     \
-	X(STRUCTURES, 162, 12, GROWS, structures, no_fields, no_bodies)      \
-	X(INDEX_BODIES, 163, 14, GROWS, index_bodies, no_fields, no_bodies)  \
-	X(STORES, 164, 15, FREES, stores, stores, no_bodies)                 \
-	X(EVENTS, 165, 16, FREES, events, no_fields, no_bodies)              \
-	X(SCHEDULE, 166, 17, GROWS,                                          \
-	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
-	X(SCHEDULE_NOTE, 167, 17, FREES,                                     \
-	  schedule, describe_schedule, mailgroup_schedule_bodies)            \
-	X(INDEX_EMAILS, 168, 19, KEEPS, index_emails, index_emails, no_bodies) \
-	X(EDIT_EMAILS, 169, 19, KEEPS, edit_emails, edit_emails, no_bodies)  \
-	X(ADD_EMAILS, 170, 19, GROWS,                                        \
-	  add_emails, edit_emails, emails_add_bodies)                        \
-	X(UPLOAD, 171, 19, GROWS, upload, upload, emails_upload_bodies)      \
-	X(SUBMIT, 172, 19, GROWS, submit, submit, emails_submit_bodies)      \
-	X(EMAILS_STEP, 173, 19, FREES, emails_step, emails_step, no_bodies)  \
-	X(MOVE_EMAILS, 174, 19, GROWS, emails_step, emails_step, no_bodies)  \
-	X(EXPUNGE_BY, 175, 21, FREES, expunge_by, expunge_by, no_bodies)  \
-	X(RECENT, 176, 23, KEEPS, recent, no_fields, no_bodies)              \
-	X(OBJECT_PREPARE, 177, 26, RESERVE,                                  \
-	  object_prepare, no_fields, no_bodies)                              \
-	X(OBJECT_RESERVE, 178, 26, RESERVE,                                  \
-	  object_reserve, describe_object_reserve, no_bodies)                \
-	X(OBJECT_PLACE, 179, 26, RESERVE,                                    \
-	  object_place, describe_object_place, no_bodies)                    \
-	X(OBJECT_FORGET, 180, 26, FREES, object_forget, no_fields, no_bodies) \
-	X(OBJECT_RECALL, 181, 26, KEEPS, object_recall,                      \
-	  describe_object_recall, mailgroup_object_recall_bodies)
+#define MAILGROUP_COMMAND_LIST(X, ALSO)                                \
+	X(APPEND, 128, 0, GROWS, append, BODIES)                       \
+	X(DELIVER, 129, 0, GROWS, deliver, BODIES)                     \
+	X(STORE, 130, 0, FREES, store, NO_BODIES)                      \
+	X(EXPUNGE, 131, 0, FREES, expunge, NO_BODIES)                  \
+	X(COPY, 132, 0, AS_COPY, copy, NO_BODIES)                      \
+	X(COPY_STAGE, 133, 0, AS_STAGE, copy_stage, NO_BODIES)         \
+	X(COPY_REVEAL, 134, 0, RESERVE, copy_reveal, NO_BODIES)        \
+	X(COPY_DROP, 135, 0, FREES, copy_drop, NO_BODIES)              \
+	X(SEAL, 136, 0, FREES, seal, NO_BODIES)                        \
+	X(PURGE, 137, 0, FREES, purge, NO_BODIES)                      \
+	X(REROOT, 138, 0, KEEPS, reroot, NO_BODIES)                    \
+	X(CLAIM, 139, 0, GROWS, claim, NO_BODIES)                      \
+	ALSO(APPEND_CLAIMED, 140, 0, GROWS, append, BODIES)            \
+	X(CLAIM_END, 141, 0, FREES, claim_end, NO_BODIES)              \
+	X(APPEND_STAGE, 142, 0, GROWS, append_stage, BODIES)           \
+	X(DELIVER_WINDOW, 143, 5, GROWS, deliver_window, BODIES)       \
+	X(RESTORE, 144, 5, KEEPS, restore, NO_BODIES)                  \
+	X(ADOPT_ADD, 145, 6, GROWS, adopt_add, BODIES)                 \
+	X(ADOPT_SYNC, 146, 6, KEEPS, adopt_sync, NO_BODIES)            \
+	X(ADOPT_MARK, 147, 6, KEEPS, adopt_mark, NO_BODIES)            \
+	X(MOVE_STEP, 148, 6, FREES, move_step, NO_BODIES)              \
+	X(MOVE_ROWS, 149, 6, GROWS, move_rows, BODIES)                 \
+	X(USAGE, 150, 7, FREES, read_usage, NO_BODIES)                 \
+	X(EXPUNGE_KEEP, 151, 7, FREES, expunge_keep, NO_BODIES)        \
+	X(FILTER, 152, 8, GROWS, filter, BODIES)                       \
+	X(OUTBOX, 153, 8, FREES, outbox, NO_BODIES)                    \
+	X(RECORDS, 154, 8, GROWS, records, NO_BODIES)                  \
+	X(RESOURCE_PUT, 155, 8, GROWS, resource_put, BODIES)           \
+	X(RESOURCE_DELETE, 156, 8, FREES, resource_delete, NO_BODIES)  \
+	X(RESOURCE_COPY, 157, 8, GROWS, resource_copy, NO_BODIES)      \
+	X(REPLACE, 158, 8, GROWS, replace, BODIES)                     \
+	ALSO(RESTORE_UIDS, 159, 11, KEEPS, restore, NO_BODIES)         \
+	ALSO(RESTORE_ALL, 160, 11, KEEPS, restore, NO_BODIES)          \
+	X(SHARE_SEEN, 161, 12, KEEPS, share_seen, NO_BODIES)           \
+	X(STRUCTURES, 162, 12, GROWS, structures, NO_BODIES)           \
+	X(INDEX_BODIES, 163, 14, GROWS, index_bodies, NO_BODIES)       \
+	X(STORES, 164, 15, FREES, stores, NO_BODIES)                   \
+	X(EVENTS, 165, 16, FREES, events, NO_BODIES)                   \
+	X(SCHEDULE, 166, 17, GROWS, schedule, BODIES)                  \
+	ALSO(SCHEDULE_NOTE, 167, 17, FREES, schedule, BODIES)          \
+	X(INDEX_EMAILS, 168, 19, KEEPS, index_emails, NO_BODIES)       \
+	ALSO(EDIT_EMAILS, 169, 19, KEEPS, edit_emails, NO_BODIES)      \
+	X(ADD_EMAILS, 170, 19, GROWS, edit_emails, BODIES)             \
+	X(UPLOAD, 171, 19, GROWS, upload, BODIES)                      \
+	X(SUBMIT, 172, 19, GROWS, submit, BODIES)                      \
+	X(EMAILS_STEP, 173, 19, FREES, emails_step, NO_BODIES)         \
+	ALSO(MOVE_EMAILS, 174, 19, GROWS, emails_step, NO_BODIES)      \
+	X(EXPUNGE_BY, 175, 21, FREES, expunge_by, NO_BODIES)           \
+	X(RECENT, 176, 23, KEEPS, recent, NO_BODIES)                   \
+	X(OBJECT_PREPARE, 177, 26, RESERVE, object_prepare, NO_BODIES) \
+	X(OBJECT_RESERVE, 178, 26, RESERVE, object_reserve, NO_BODIES) \
+	X(OBJECT_PLACE, 179, 26, RESERVE, object_place, NO_BODIES)     \
+	X(OBJECT_FORGET, 180, 26, FREES, object_forget, NO_BODIES)     \
+	X(OBJECT_RECALL, 181, 26, KEEPS, object_recall, BODIES)
 /* clang-format on */
 
 enum mailgroup_command_kind {
 #define X(kind, number, ...) MAILGROUP_##kind = (number),
-	MAILGROUP_COMMAND_LIST(X)
+	MAILGROUP_COMMAND_LIST(X, X)
 #undef X
 	MAILGROUP_COMMAND_END,
 };
@@ -151,6 +135,11 @@ must_use enum err mailgroup_command_check(uint16_t kind, uint8_t version,
 
 /* "APPEND", for logs; NULL: not a mail group's. */
 const char *mailgroup_command_name(uint16_t kind);
+
+/* Appends the fields that `log dump` shows. On an error, nothing is appended.
+ */
+must_use enum err mailgroup_command_print(uint16_t kind, struct slice body,
+					  struct buf *json);
 
 /* Why messages are added. Stored in logs; from feature level 16. */
 enum mailgroup_purpose {
@@ -565,47 +554,29 @@ struct mailgroup_share_seen {
 
 /* ---- octets ---- */
 
-/* For each command `x`: mailgroup_x_encode and mailgroup_x_decode. */
-#define MAILGROUP_CODEC(x)                                             \
+/* The encoder and the decoder of each row. */
+#define X(kind, number, level, space, x, bodies)                       \
+	struct mailgroup_##x;                                          \
 	must_use enum err mailgroup_##x##_encode(                      \
 		const struct mailgroup_##x *command, struct buf *out); \
 	must_use enum err mailgroup_##x##_decode(                      \
 		struct slice body, struct arena *arena,                \
-		struct mailgroup_##x *command_r)
+		struct mailgroup_##x *command_r);
+MAILGROUP_COMMAND_LIST(X, COMMAND_ROW_SKIP)
+#undef X
 
-/* Encoder and decoder of each command above. */
-MAILGROUP_CODEC(append);
-MAILGROUP_CODEC(deliver);
-MAILGROUP_CODEC(deliver_window);
-MAILGROUP_CODEC(store);
-MAILGROUP_CODEC(expunge);
-MAILGROUP_CODEC(copy);
-MAILGROUP_CODEC(copy_stage);
-MAILGROUP_CODEC(copy_reveal);
-MAILGROUP_CODEC(copy_drop);
-MAILGROUP_CODEC(seal);
-MAILGROUP_CODEC(purge);
-MAILGROUP_CODEC(restore);
-MAILGROUP_CODEC(reroot);
-MAILGROUP_CODEC(share_seen);
-MAILGROUP_CODEC(claim);
-MAILGROUP_CODEC(claim_end);
-MAILGROUP_CODEC(append_stage);
-
-/* Payloads of commands that were done; the others' are empty. */
-#define MAILGROUP_RESULT(x)                       \
-	must_use enum err mailgroup_##x##_result( \
-		struct slice payload, struct mailgroup_##x##_result *result_r)
-
-/* Decoder of each result above. ERR_SYNTAX: no encoder made this. */
-MAILGROUP_RESULT(append);
-MAILGROUP_RESULT(deliver);
-MAILGROUP_RESULT(store);
-MAILGROUP_RESULT(expunge);
-MAILGROUP_RESULT(copy);
-MAILGROUP_RESULT(copy_stage);
-MAILGROUP_RESULT(more);
-MAILGROUP_RESULT(claim);
+/*
+ * Payloads of commands that were done; the others' are empty. Each fits: a
+ * command has at most MAILGROUP_ROWS_MAX UIDs, and none is in two of its sets.
+ */
+COMMAND_RESULT(mailgroup_append);
+COMMAND_RESULT(mailgroup_deliver);
+COMMAND_RESULT(mailgroup_store);
+COMMAND_RESULT(mailgroup_expunge);
+COMMAND_RESULT(mailgroup_copy);
+COMMAND_RESULT(mailgroup_copy_stage);
+COMMAND_RESULT(mailgroup_more);
+COMMAND_RESULT(mailgroup_claim);
 
 /*
  * The bodies that a command names for the first time: what a replica that

@@ -343,29 +343,34 @@ static void copy_write(struct mailgroup_apply *a, bool move, struct copying *c,
 	result->modseq = c->target.modseq;
 }
 
-void mailgroup_apply_copy(struct mailgroup_apply *a)
+void mailgroup_copy_fields(struct codec *codec, struct mailgroup_copy *command)
 {
-	struct mailgroup_copy command;
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->source);
+	mailgroup_target_fields(codec, &command->target);
+	codec_show_number(codec, "target", command->target.mailbox);
+	codec_bool(codec, &command->move);
+	codec_uids(shown_as(codec, "uids"), &command->uids, MAILGROUP_ROWS_MAX);
+	mailgroup_left_out_field(codec, &command->left_out);
+	codec_show_flag(codec, "move", command->move);
+}
+
+enum err mailgroup_apply_copy(struct mailgroup_apply *a,
+			      struct mailgroup_copy *command)
+{
 	struct mailgroup_copy_result result = { 0 };
 	struct copying *c = ARENA_NEW(a->arena, struct copying);
-	enum err err =
-		mailgroup_copy_decode(a->command->body, a->arena, &command);
+	enum err err = copy_look(a, command, c);
 
-	if (err == ERR_NONE)
-		err = copy_look(a, &command, c);
 	if (err == ERR_OVERQUOTA && MUTANT("refused_is_stored"))
-		copy_write(a, command.move, c, &result);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-	} else {
-		if (c->count > 0)
-			copy_write(a, command.move, c, &result);
-		mailgroup_event_copied(&c->target, command.target.purpose,
-				       c->count);
-		mailgroup_copy_result_encode(&result, &a->result->payload);
-	}
+		copy_write(a, command->move, c, &result);
+	if (err)
+		return err;
+	if (c->count > 0)
+		copy_write(a, command->move, c, &result);
+	mailgroup_event_copied(&c->target, command->target.purpose, c->count);
+	mailgroup_copy_result_encode(&result, &a->result->payload);
 	uidset_fini(&result.copied);
-	uidset_fini(&command.uids);
+	return ERR_NONE;
 }
 
 /* ---- kept messages (mailgroup_kept.h) ---- */
@@ -510,35 +515,41 @@ static void keep_uids(struct copying *c, struct mailgroup_more_result *result)
 	}
 }
 
-void mailgroup_apply_restore(struct mailgroup_apply *a)
+void mailgroup_restore_fields(struct codec *codec,
+			      struct mailgroup_restore *command)
 {
-	struct mailgroup_restore command;
+	codec_var64(shown_as(codec, "source"), &command->source);
+	codec_var64(shown_as(codec, "mailbox"), &command->target);
+	codec_var64(codec, &command->root);
+	if (command->source == command->target)
+		codec_fail(codec, ERR_INVALID);
+}
+
+enum err mailgroup_apply_restore(struct mailgroup_apply *a,
+				 struct mailgroup_restore *command)
+{
 	struct mailgroup_copy_result moved = { 0 };
 	struct mailgroup_more_result result = { 0 };
 	struct copying *c = ARENA_NEW(a->arena, struct copying);
-	enum err err =
-		mailgroup_restore_decode(a->command->body, a->arena, &command);
+	enum err err = restore_look(a, command, c);
 
-	if (err == ERR_NONE)
-		err = restore_look(a, &command, c);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
-	}
+	if (err)
+		return err;
 	if (c->move && a->command->kind == MAILGROUP_RESTORE_UIDS)
 		keep_uids(c, &result);
 	if (c->move && a->command->kind != MAILGROUP_RESTORE)
-		result.more |= mailgroup_records_move(a, command.source,
-						      command.target);
+		result.more |= mailgroup_records_move(a, command->source,
+						      command->target);
 	if (c->count > 0) {
 		copy_write(a, true, c, &moved);
 		result.more |= c->source.row.exists > 0 ||
-			       mailgroup_kept_exists(a->txn, command.source);
+			       mailgroup_kept_exists(a->txn, command->source);
 	} else {
-		result.more |= restore_kept(a, &command);
+		result.more |= restore_kept(a, command);
 	}
 	mailgroup_more_result_encode(&result, &a->result->payload);
 	uidset_fini(&moved.copied);
+	return ERR_NONE;
 }
 
 /* ---- COPY_STAGE ---- */
@@ -639,25 +650,42 @@ static void stage_write(struct mailgroup_apply *a, struct copying *c,
 	mailgroup_box_close(&c->target);
 }
 
-void mailgroup_apply_copy_stage(struct mailgroup_apply *a)
+static void show_copy(struct codec *codec, const struct op_id *copy)
 {
-	struct mailgroup_copy_stage command;
+	if (!codec->json)
+		return;
+	json_object_begin(codec->json, "copy");
+	json_number(codec->json, "slot", copy->slot);
+	json_number(codec->json, "turn", copy->turn);
+	json_object_end(codec->json);
+}
+
+void mailgroup_copy_stage_fields(struct codec *codec,
+				 struct mailgroup_copy_stage *command)
+{
+	codec_op(codec, &command->copy);
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->source);
+	mailgroup_target_fields(codec, &command->target);
+	codec_show_number(codec, "target", command->target.mailbox);
+	codec_var32(codec, &command->staged);
+	codec_uids(shown_as(codec, "uids"), &command->uids, MAILGROUP_ROWS_MAX);
+	mailgroup_left_out_field(codec, &command->left_out);
+	show_copy(codec, &command->copy);
+}
+
+enum err mailgroup_apply_copy_stage(struct mailgroup_apply *a,
+				    struct mailgroup_copy_stage *command)
+{
 	struct mailgroup_copy_stage_result result = { 0 };
 	struct copying *c = ARENA_NEW(a->arena, struct copying);
-	enum err err = mailgroup_copy_stage_decode(a->command->body, a->arena,
-						   &command);
+	enum err err = stage_look(a, command, c);
 
-	if (err == ERR_NONE)
-		err = stage_look(a, &command, c);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-	} else {
-		stage_write(a, c, &result);
-		mailgroup_copy_stage_result_encode(&result,
-						   &a->result->payload);
-	}
+	if (err)
+		return err;
+	stage_write(a, c, &result);
+	mailgroup_copy_stage_result_encode(&result, &a->result->payload);
 	uidset_fini(&result.copied);
-	uidset_fini(&command.uids);
+	return ERR_NONE;
 }
 
 /* ---- COPY_REVEAL ---- */
@@ -721,22 +749,29 @@ static void reveal_write(struct mailgroup_apply *a, struct mailgroup_box *box)
 	mailgroup_append_result_encode(&result, &a->result->payload);
 }
 
-void mailgroup_apply_copy_reveal(struct mailgroup_apply *a)
+void mailgroup_copy_reveal_fields(struct codec *codec,
+				  struct mailgroup_copy_reveal *command)
 {
-	struct mailgroup_copy_reveal command;
-	struct mailgroup_box box;
-	enum err err = mailgroup_copy_reveal_decode(a->command->body, a->arena,
-						    &command);
+	codec_op(codec, &command->copy);
+	mailgroup_target_fields(codec, &command->target);
+	codec_show_number(codec, "target", command->target.mailbox);
+	codec_var32(codec, &command->staged);
+	mailgroup_source_field(codec, &command->source);
+	show_copy(codec, &command->copy);
+}
 
-	if (err == ERR_NONE)
-		err = reveal_look(a, &command, &box);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
-	}
+enum err mailgroup_apply_copy_reveal(struct mailgroup_apply *a,
+				     struct mailgroup_copy_reveal *command)
+{
+	struct mailgroup_box box;
+	enum err err = reveal_look(a, command, &box);
+
+	if (err)
+		return err;
 	reveal_write(a, &box);
-	mailgroup_event_copied(&box, command.target.purpose, command.staged);
-	mailgroup_note_copied(a->txn, a->scratch, command.source, box.id);
+	mailgroup_event_copied(&box, command->target.purpose, command->staged);
+	mailgroup_note_copied(a->txn, a->scratch, command->source, box.id);
+	return ERR_NONE;
 }
 
 /* ---- COPY_DROP ---- */
@@ -763,24 +798,28 @@ static void drop_write(struct mailgroup_box *box)
 	uidset_fini(&uids);
 }
 
-void mailgroup_apply_copy_drop(struct mailgroup_apply *a)
+void mailgroup_copy_drop_fields(struct codec *codec,
+				struct mailgroup_copy_drop *command)
 {
-	struct mailgroup_copy_drop command;
+	codec_op(codec, &command->copy);
+	mailgroup_mailbox_field(shown_as(codec, "target"), &command->mailbox);
+	show_copy(codec, &command->copy);
+}
+
+enum err mailgroup_apply_copy_drop(struct mailgroup_apply *a,
+				   struct mailgroup_copy_drop *command)
+{
 	struct mailgroup_more_result result = { false };
 	struct mailgroup_box box;
-	enum err err = mailgroup_copy_drop_decode(a->command->body, a->arena,
-						  &command);
+	enum err err = mailgroup_box_open(&box, a, command->mailbox, 0);
 
-	if (err == ERR_NONE)
-		err = mailgroup_box_open(&box, a, command.mailbox, 0);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	if (command.copy.turn != 0 &&
-	    command_op_eq(&box.row.copying.id, &command.copy)) {
+	if (err)
+		return err;
+	if (command->copy.turn != 0 &&
+	    command_op_eq(&box.row.copying.id, &command->copy)) {
 		drop_write(&box);
 		result.more = box.row.copying.id.turn != 0;
 	}
 	mailgroup_more_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }

@@ -56,26 +56,29 @@ static void thaw_handed_over(struct mailgroup_apply *a, uint64_t mailbox)
 	mailgroup_marker_put(a, mailbox, (struct mailgroup_marker){ 0 });
 }
 
-void mailgroup_apply_seal(struct mailgroup_apply *a)
+void mailgroup_seal_fields(struct codec *codec, struct mailgroup_seal *command)
 {
-	struct mailgroup_seal command;
-	enum err err =
-		mailgroup_seal_decode(a->command->body, a->arena, &command);
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->mailbox);
+	codec_added_flag(codec, &command->counts);
+	if (!command->counts)
+		return;
+	codec_var64(codec, &command->limits.octets);
+	codec_var64(codec, &command->limits.messages);
+}
 
-	if (err == ERR_NONE)
-		thaw_handed_over(a, command.mailbox);
-	if (err == ERR_NONE && command.counts &&
-	    !mailgroup_is_blocked(a->txn, command.mailbox)) {
+enum err mailgroup_apply_seal(struct mailgroup_apply *a,
+			      struct mailgroup_seal *command)
+{
+	thaw_handed_over(a, command->mailbox);
+	if (command->counts &&
+	    !mailgroup_is_blocked(a->txn, command->mailbox)) {
 		struct mailgroup_more_result result = {
-			.more = deleted_mail_add(a, &command)
+			.more = deleted_mail_add(a, command)
 		};
 
 		mailgroup_more_result_encode(&result, &a->result->payload);
 	}
-	if (err == ERR_NONE)
-		err = mailgroup_seal_mailbox(a, command.mailbox);
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
+	return mailgroup_seal_mailbox(a, command->mailbox);
 }
 
 /* ---- PURGE ---- */
@@ -157,35 +160,35 @@ static bool purge_kept(struct mailgroup_apply *a, uint64_t mailbox,
 	return mailgroup_purge_rows(a, kept, rows);
 }
 
-void mailgroup_apply_purge(struct mailgroup_apply *a)
+void mailgroup_purge_fields(struct codec *codec,
+			    struct mailgroup_purge *command)
+{
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->mailbox);
+}
+
+enum err mailgroup_apply_purge(struct mailgroup_apply *a,
+			       struct mailgroup_purge *command)
 {
 	struct mailgroup_sealed sealed;
 	struct mailgroup_more_result result;
-	struct mailgroup_purge command;
 	unsigned rows = MAILGROUP_ROWS_MAX;
-	enum err err =
-		mailgroup_purge_decode(a->command->body, a->arena, &command);
 
-	if (err == ERR_NONE && mailgroup_is_blocked(a->txn, command.mailbox))
-		err = ERR_MOVED;
-	if (err == ERR_NONE &&
-	    !mailgroup_sealed_get(a->txn, command.mailbox, &sealed))
-		err = ERR_INVALID;
-	if (err == ERR_NONE && (has_claims(a, command.mailbox) ||
-				duty_holds_calendar(a->txn, command.mailbox)))
-		err = ERR_INUSE;
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-		return;
-	}
+	if (mailgroup_is_blocked(a->txn, command->mailbox))
+		return ERR_MOVED;
+	if (!mailgroup_sealed_get(a->txn, command->mailbox, &sealed))
+		return ERR_INVALID;
+	if (has_claims(a, command->mailbox) ||
+	    duty_holds_calendar(a->txn, command->mailbox))
+		return ERR_INUSE;
 	if (!sealed.purging) {
 		sealed.purging = true;
-		mailgroup_sealed_put(a->txn, a->scratch, command.mailbox,
+		mailgroup_sealed_put(a->txn, a->scratch, command->mailbox,
 				     &sealed);
 	}
-	result.more = !purge_kept(a, command.mailbox, &rows) ||
-		      !mailgroup_purge_rows(a, command.mailbox, &rows);
+	result.more = !purge_kept(a, command->mailbox, &rows) ||
+		      !mailgroup_purge_rows(a, command->mailbox, &rows);
 	mailgroup_more_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }
 
 /* ---- REROOT ---- */
@@ -217,19 +220,27 @@ static void reroot_one(struct mailgroup_apply *a, uint64_t mailbox,
 	mailgroup_touched(a, mailbox);
 }
 
-void mailgroup_apply_reroot(struct mailgroup_apply *a)
+void mailgroup_reroot_fields(struct codec *codec,
+			     struct mailgroup_reroot *command)
 {
-	struct mailgroup_reroot command;
-	enum err err =
-		mailgroup_reroot_decode(a->command->body, a->arena, &command);
-
-	for (size_t i = 0; err == ERR_NONE && i < command.count; i++)
-		if (mailgroup_is_blocked(a->txn, command.mailboxes[i]))
-			err = ERR_MOVED;
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
+	codec_var64(shown_as(codec, "root"), &command->root);
+	CODEC_ARRAY(codec, uint64_t, command->mailboxes, command->count,
+		    MAILGROUP_ROWS_MAX, mailgroup_mailbox_field);
+	if (!codec->json)
 		return;
-	}
-	for (size_t i = 0; i < command.count; i++)
-		reroot_one(a, command.mailboxes[i], command.root);
+	json_array_begin(codec->json, "mailboxes");
+	for (size_t i = 0; i < command->count; i++)
+		json_number(codec->json, NULL, command->mailboxes[i]);
+	json_array_end(codec->json);
+}
+
+enum err mailgroup_apply_reroot(struct mailgroup_apply *a,
+				struct mailgroup_reroot *command)
+{
+	for (size_t i = 0; i < command->count; i++)
+		if (mailgroup_is_blocked(a->txn, command->mailboxes[i]))
+			return ERR_MOVED;
+	for (size_t i = 0; i < command->count; i++)
+		reroot_one(a, command->mailboxes[i], command->root);
+	return ERR_NONE;
 }

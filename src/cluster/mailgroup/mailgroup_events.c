@@ -172,14 +172,21 @@ void mailgroup_event_usage(const struct mailgroup_box *box)
 	}
 }
 
-void mailgroup_apply_events(struct mailgroup_apply *a)
+void mailgroup_events_fields(struct codec *codec,
+			     struct mailgroup_events *command)
+{
+	events_command_fields(codec, &command->events);
+}
+
+enum err mailgroup_apply_events(struct mailgroup_apply *a,
+				struct mailgroup_events *command)
 {
 	const struct event_table table = table_of(a);
 	struct uidset released = { 0 };
 	struct mailgroup_box outbox;
+	enum err err =
+		events_command_apply(&table, &command->events, &released);
 
-	mailgroup_refuse(
-		a, events_command_apply(&table, a->command->body, &released));
 	if (released.count > 0) {
 		mailgroup_box_open_sealed(&outbox, a, OUTBOX_MAILBOX,
 					  OUTBOX_MAILBOX);
@@ -187,4 +194,5 @@ void mailgroup_apply_events(struct mailgroup_apply *a)
 		mailgroup_box_close(&outbox);
 	}
 	uidset_fini(&released);
+	return err;
 }

@@ -5,6 +5,7 @@
 #ifndef CLUSTER_MAILGROUP_EVENTS_H
 #define CLUSTER_MAILGROUP_EVENTS_H
 
+#include "cluster/events/event_queue.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 
 void mailgroup_event_delivered(const struct mailgroup_box *box, uint32_t uid,
@@ -19,5 +20,10 @@ void mailgroup_event_copied(const struct mailgroup_box *box,
 
 /* Reports the highest threshold of `box->limits` that the root has crossed. */
 void mailgroup_event_usage(const struct mailgroup_box *box);
+
+/* The command EVENTS, which the directory has too. */
+struct mailgroup_events {
+	struct events_command events;
+};
 
 #endif

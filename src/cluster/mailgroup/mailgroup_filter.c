@@ -5,7 +5,6 @@
 
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "raft/apply/slots.h"
 
 #define RECORD_SLACK_MS (24ull * 3600 * 1000)
@@ -50,18 +49,16 @@ static void outcome_fields(struct codec *codec, struct mailgroup_outcome *o)
 	outbox_owner_fields(codec, &o->owner);
 	codec_bool(codec, &o->check_only);
 	codec_bool(codec, &o->has_copy);
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_assumed, o->assumed,
-			       o->assumed_count, MAILGROUP_OUTCOME_IDS_MAX,
-			       assumed_fields);
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_tracked, o->tracked,
-			       o->tracked_count, MAILGROUP_OUTCOME_IDS_MAX,
-			       tracked_fields);
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_filed, o->copies,
-			       o->copy_count, MAILGROUP_OUTCOME_COPIES_MAX,
-			       filed_fields);
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_send, o->sends,
-			       o->send_count, MAILGROUP_OUTCOME_SENDS_MAX,
-			       send_fields);
+	CODEC_ARRAY(codec, struct mailgroup_assumed, o->assumed,
+		    o->assumed_count, MAILGROUP_OUTCOME_IDS_MAX,
+		    assumed_fields);
+	CODEC_ARRAY(codec, struct mailgroup_tracked, o->tracked,
+		    o->tracked_count, MAILGROUP_OUTCOME_IDS_MAX,
+		    tracked_fields);
+	CODEC_ARRAY(codec, struct mailgroup_filed, o->copies, o->copy_count,
+		    MAILGROUP_OUTCOME_COPIES_MAX, filed_fields);
+	CODEC_ARRAY(codec, struct mailgroup_send, o->sends, o->send_count,
+		    MAILGROUP_OUTCOME_SENDS_MAX, send_fields);
 	for (size_t i = 0; !codec->err && i < o->copy_count; i++)
 		for (size_t j = 0; j < i; j++)
 			if (o->copies[i].target.mailbox ==
@@ -69,30 +66,49 @@ static void outcome_fields(struct codec *codec, struct mailgroup_outcome *o)
 				codec_fail(codec, ERR_INVALID);
 }
 
-static void filter_fields(struct codec *codec, struct mailgroup_filter *command)
+static void print_filter(struct codec *codec,
+			 const struct mailgroup_filter *command)
+{
+	codec_show_number(codec, "size", command->message.size);
+	json_array_begin(codec->json, "outcomes");
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_outcome *o = &command->outcomes[i];
+
+		json_object_begin(codec->json, NULL);
+		codec_show_number(codec, "user", o->owner.id);
+		codec_show_flag(codec, "check_only", o->check_only);
+		json_array_begin(codec->json, "mailboxes");
+		for (size_t j = 0; j < o->copy_count; j++)
+			codec_show_number(codec, NULL,
+					  o->copies[j].target.mailbox);
+		json_array_end(codec->json);
+		codec_show_number(codec, "outgoing", o->send_count);
+		json_object_end(codec->json);
+	}
+	json_array_end(codec->json);
+}
+
+void mailgroup_filter_fields(struct codec *codec,
+			     struct mailgroup_filter *command)
 {
 	codec_var(codec, &command->window_ms, MAILGROUP_DELIVERED_MS);
 	mailgroup_holders_fields(codec, &command->holders);
 	mailgroup_message_fields(codec, &command->message);
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_outcome,
-			       command->outcomes, command->count,
-			       MAILGROUP_OUTCOMES_MAX, outcome_fields);
+	CODEC_ARRAY(codec, struct mailgroup_outcome, command->outcomes,
+		    command->count, MAILGROUP_OUTCOMES_MAX, outcome_fields);
 	mailgroup_guarded_field(codec, &command->guarded_ms);
+	if (codec->json)
+		print_filter(codec, command);
 }
-
-MAILGROUP_CODEC_DEFINE(filter)
 
 static void outcome_result_fields(struct codec *codec,
 				  struct mailgroup_outcome_result *result)
 {
-	unsigned verdict = result->verdict;
-	unsigned err = result->err;
 	uint64_t uids = 0;
 
-	codec_choice(codec, &verdict, 0, MAILGROUP_OUTCOME_SEND_FAILED);
-	codec_choice(codec, &err, 0, UINT8_MAX);
-	result->verdict = (enum mailgroup_verdict)verdict;
-	result->err = (enum err)err;
+	result->verdict = codec_enum(codec, result->verdict, 0,
+				     MAILGROUP_OUTCOME_SEND_FAILED);
+	result->err = codec_enum(codec, result->err, 0, UINT8_MAX);
 	codec_var32(codec, &result->failed);
 	codec_var64(codec, &result->seen);
 	codec_var64(codec, &result->queued);
@@ -107,37 +123,18 @@ static void outcome_result_fields(struct codec *codec,
 static void filter_result_fields(struct codec *codec,
 				 struct mailgroup_filter_result *result)
 {
-	uint64_t count = result->count;
-
-	codec_var(codec, &count, MAILGROUP_OUTCOMES_MAX);
-	result->count = codec->err ? 0 : (size_t)count;
+	result->count =
+		codec_count(codec, result->count, MAILGROUP_OUTCOMES_MAX);
 	for (size_t i = 0; i < result->count; i++)
 		outcome_result_fields(codec, &result->outcomes[i]);
 }
 
-MAILGROUP_RESULT_DEFINE(filter)
+COMMAND_RESULT_DEFINE(mailgroup_filter, filter_result_fields)
 
-enum err mailgroup_filter_check(struct slice body, struct arena *arena,
-				struct command_holders *holders_r)
+void mailgroup_filter_bodies(const struct mailgroup_filter *command,
+			     struct mailgroup_brought *brought)
 {
-	struct mailgroup_filter command;
-	enum err err = mailgroup_filter_decode(body, arena, &command);
-
-	if (!err)
-		mailgroup_give_holders(&command.holders, holders_r);
-	return err;
-}
-
-enum err mailgroup_filter_bodies(struct slice body, struct arena *arena,
-				 void (*each)(void *arg, const struct sha256 *),
-				 void *arg)
-{
-	struct mailgroup_filter command;
-	enum err err = mailgroup_filter_decode(body, arena, &command);
-
-	if (!err)
-		each(arg, &command.message.hash);
-	return err;
+	mailgroup_bring(brought, &command->holders, &command->message.hash);
 }
 
 /* ---- checks; each returns false after it has set a verdict ---- */
@@ -337,23 +334,17 @@ static void write_outcome(struct filtering *f)
 	f->result->queued = f->due;
 }
 
-void mailgroup_apply_filter(struct mailgroup_apply *a)
+enum err mailgroup_apply_filter(struct mailgroup_apply *a,
+				struct mailgroup_filter *command)
 {
 	struct mailgroup_filter_result result = { .count = 0 };
-	struct mailgroup_filter command;
-	enum err err =
-		mailgroup_filter_decode(a->command->body, a->arena, &command);
 
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	a->guarded_ms = command.guarded_ms;
-	for (; result.count < command.count; result.count++) {
+	a->guarded_ms = command->guarded_ms;
+	for (; result.count < command->count; result.count++) {
 		struct filtering f = {
 			.apply = a,
-			.command = &command,
-			.outcome = &command.outcomes[result.count],
+			.command = command,
+			.outcome = &command->outcomes[result.count],
 			.result = &result.outcomes[result.count],
 			.now_ms = a->command->proposed_at_ms,
 		};
@@ -364,4 +355,5 @@ void mailgroup_apply_filter(struct mailgroup_apply *a)
 			write_outcome(&f);
 	}
 	mailgroup_filter_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }

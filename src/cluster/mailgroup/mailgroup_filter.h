@@ -96,18 +96,6 @@ struct mailgroup_filter_result {
 	size_t count;
 };
 
-MAILGROUP_CODEC(filter);
-MAILGROUP_RESULT(filter);
-
-/* ---- for the mail group's own files ---- */
-
-void mailgroup_filter_result_encode(
-	const struct mailgroup_filter_result *result, struct buf *payload);
-must_use enum err mailgroup_filter_check(struct slice body, struct arena *arena,
-					 struct command_holders *holders_r);
-must_use enum err
-mailgroup_filter_bodies(struct slice body, struct arena *arena,
-			void (*each)(void *arg, const struct sha256 *),
-			void *arg);
+COMMAND_RESULT(mailgroup_filter);
 
 #endif

@@ -97,13 +97,9 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 	forget(replica);
 }
 
-static const struct {
-	void (*apply)(struct mailgroup_apply *a);
-	enum mailgroup_space space;
-} parts[] = {
-#define X(kind, number, level, space, x, ...) \
-	{ mailgroup_apply_##x, MAILGROUP_SPACE_##space },
-	MAILGROUP_COMMAND_LIST(X)
+static const enum mailgroup_space spaces[] = {
+#define X(kind, number, level, space, ...) MAILGROUP_SPACE_##space,
+	MAILGROUP_COMMAND_LIST(X, X)
 #undef X
 };
 
@@ -111,7 +107,7 @@ static enum mailgroup_space space_of(uint16_t kind)
 {
 	if (kind < MAILGROUP_APPEND || kind >= MAILGROUP_COMMAND_END)
 		return MAILGROUP_SPACE_GROWS;
-	return parts[kind - MAILGROUP_APPEND].space;
+	return spaces[kind - MAILGROUP_APPEND];
 }
 
 static void apply(struct replica_fsm *replica, struct store_txn *txn,
@@ -132,14 +128,13 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		.dead = &dead,
 	};
 
-	result_r->refusal = ERR_NONE;
 	if (command->kind < MAILGROUP_APPEND ||
 	    command->kind >= MAILGROUP_COMMAND_END ||
 	    command->version != MAILGROUP_COMMAND_VERSION) {
 		result_r->refusal = ERR_VERSION;
 		return;
 	}
-	parts[command->kind - MAILGROUP_APPEND].apply(&a);
+	result_r->refusal = mailgroup_command_apply(&a);
 	if (!result_r->refusal)
 		objects_recall_brought(&a);
 	objects_drop_dead_heads(&a);
@@ -180,10 +175,9 @@ static bool is_move(struct slice body)
 {
 	struct mailgroup_copy command;
 	struct arena arena = { 0 };
-	bool move = mailgroup_copy_decode(body, &arena, &command) == ERR_NONE &&
-		    command.move;
+	bool move =
+		!mailgroup_copy_decode(body, &arena, &command) && command.move;
 
-	uidset_fini(&command.uids);
 	arena_fini(&arena);
 	return move;
 }
@@ -203,37 +197,21 @@ static bool is_trash(const struct mailgroup_target *target)
 	       target->purpose == MAILGROUP_TRASHED;
 }
 
-static bool stages_for_trash(struct slice body, struct arena *arena)
-{
-	struct mailgroup_copy_stage command;
-	bool trash = !mailgroup_copy_stage_decode(body, arena, &command) &&
-		     is_trash(&command.target);
-
-	uidset_fini(&command.uids);
-	return trash;
-}
-
-static bool copies_to_trash(struct slice body, struct arena *arena)
-{
-	struct mailgroup_copy command;
-	bool trash = !mailgroup_copy_decode(body, arena, &command) &&
-		     is_trash(&command.target);
-
-	uidset_fini(&command.uids);
-	return trash;
-}
-
 /* Clients without MOVE delete by COPY to Trash. It adds rows, not bodies. */
 static bool may_use_reserve(uint16_t kind, struct slice body)
 {
-	struct arena arena = { 0 };
 	enum mailgroup_space space = space_of(kind);
-	bool may = space == MAILGROUP_SPACE_RESERVE ||
-		   (space == MAILGROUP_SPACE_AS_COPY &&
-		    copies_to_trash(body, &arena)) ||
-		   (space == MAILGROUP_SPACE_AS_STAGE &&
-		    stages_for_trash(body, &arena));
+	bool may = space == MAILGROUP_SPACE_RESERVE;
+	struct mailgroup_copy_stage stage;
+	struct mailgroup_copy copy;
+	struct arena arena = { 0 };
 
+	if (space == MAILGROUP_SPACE_AS_COPY)
+		may = !mailgroup_copy_decode(body, &arena, &copy) &&
+		      is_trash(&copy.target);
+	if (space == MAILGROUP_SPACE_AS_STAGE)
+		may = !mailgroup_copy_stage_decode(body, &arena, &stage) &&
+		      is_trash(&stage.target);
 	arena_fini(&arena);
 	return may;
 }

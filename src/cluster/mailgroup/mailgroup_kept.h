@@ -75,8 +75,6 @@ struct mailgroup_expunge_keep {
 	struct slice deleter;
 };
 
-MAILGROUP_CODEC(expunge_keep);
-
 /*
  * EXPUNGE_BY: the same for expiry and administrators. Each message carries the
  * cause and the period. It is refused if the messages cannot be kept.
@@ -85,8 +83,6 @@ struct mailgroup_expunge_by {
 	enum mailgroup_cause cause;
 	struct mailgroup_expunge_keep keep;
 };
-
-MAILGROUP_CODEC(expunge_by);
 
 /* "client", "expiry" or "admin". */
 const char *mailgroup_cause_name(enum mailgroup_cause cause);

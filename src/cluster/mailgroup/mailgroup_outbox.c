@@ -13,7 +13,6 @@
 #include <inttypes.h>
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "raft/apply/findings.h"
 
 #define OWNER_NAME_MAX 512
@@ -80,21 +79,26 @@ static void entry_fields(struct codec *codec, struct outbox_entry *entry)
 	codec_bytes(codec, &entry->error, OUTBOX_ERROR_MAX);
 }
 
-static void outbox_fields(struct codec *codec, struct mailgroup_outbox *command)
+void mailgroup_outbox_fields(struct codec *codec,
+			     struct mailgroup_outbox *command)
 {
-	unsigned action = command->action;
+	static const char *const actions[] = {
+		[OUTBOX_TAKE] = "take",     [OUTBOX_DEFER] = "defer",
+		[OUTBOX_REMOVE] = "remove", [OUTBOX_FLUSH] = "flush",
+		[OUTBOX_FAIL] = "fail",     [OUTBOX_CANCEL] = "cancel",
+		[OUTBOX_STALL] = "stall",
+	};
 
-	codec_choice(codec, &action, OUTBOX_TAKE, OUTBOX_STALL);
-	command->action = (enum outbox_action)action;
-	codec_var64(codec, &command->id);
+	command->action =
+		codec_enum(codec, command->action, OUTBOX_TAKE, OUTBOX_STALL);
+	codec_show_word(codec, "action", actions, command->action);
+	codec_var64(shown_as(codec, "entry"), &command->id);
 	codec_var32(codec, &command->version);
 	codec_var32(codec, &command->delay_ms);
 	codec_bytes(codec, &command->error, OUTBOX_ERROR_MAX);
-	if (action == OUTBOX_FAIL)
+	if (command->action == OUTBOX_FAIL)
 		codec_bytes(codec, &command->bounce, OUTBOX_TEXT_MAX);
 }
-
-MAILGROUP_CODEC_DEFINE(outbox)
 
 struct store_key outbox_key(uint8_t letter, uint64_t number)
 {
@@ -410,23 +414,21 @@ static enum err change_entry(struct mailgroup_apply *a,
 	return ERR_NONE;
 }
 
-void mailgroup_apply_outbox(struct mailgroup_apply *a)
+enum err mailgroup_apply_outbox(struct mailgroup_apply *a,
+				struct mailgroup_outbox *command)
 {
 	struct mailgroup_more_result result = { 0 };
-	struct mailgroup_outbox command;
-	enum err err =
-		mailgroup_outbox_decode(a->command->body, a->arena, &command);
+	enum err err = ERR_NONE;
 
-	if (!err && command.action == OUTBOX_FLUSH)
+	if (command->action == OUTBOX_FLUSH)
 		result.more = flush(a);
-	else if (!err && command.action == OUTBOX_STALL)
-		stall(a, command.error);
-	else if (!err)
-		err = change_entry(a, &command);
-	if (err)
-		mailgroup_refuse(a, err);
+	else if (command->action == OUTBOX_STALL)
+		stall(a, command->error);
 	else
+		err = change_entry(a, command);
+	if (!err)
 		mailgroup_more_result_encode(&result, &a->result->payload);
+	return err;
 }
 
 /* ---- verify ---- */

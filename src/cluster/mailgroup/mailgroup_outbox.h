@@ -130,8 +130,6 @@ struct mailgroup_outbox {
 	struct slice bounce; /* FAIL */
 };
 
-MAILGROUP_CODEC(outbox);
-
 /* ---- for the mail group's own files ---- */
 
 void outbox_address_field(struct codec *codec, struct slice *address);

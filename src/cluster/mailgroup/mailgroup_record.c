@@ -11,7 +11,6 @@
 #include <inttypes.h>
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "raft/apply/findings.h"
 
@@ -242,47 +241,40 @@ bool mailgroup_records_move(struct mailgroup_apply *a, uint64_t from,
 void mailgroup_record_fields(struct codec *codec,
 			     struct mailgroup_record *record)
 {
-	unsigned kind = record->kind;
-
-	codec_choice(codec, &kind, 0, MAILGROUP_RECORD_KINDS - 1);
-	record->kind = (enum mailgroup_record_kind)kind;
+	record->kind =
+		codec_enum(codec, record->kind, 0, MAILGROUP_RECORD_KINDS - 1);
 	codec_hash(codec, &record->key);
 	codec_var64(codec, &record->expires_ms);
 }
 
-static void records_fields(struct codec *codec,
-			   struct mailgroup_records *command)
+void mailgroup_records_fields(struct codec *codec,
+			      struct mailgroup_records *command)
 {
-	mailgroup_mailbox_field(codec, &command->mailbox);
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_record, command->records,
-			       command->count, MAILGROUP_RECORDS_BATCH_MAX,
-			       mailgroup_record_fields);
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->mailbox);
+	CODEC_ARRAY(codec, struct mailgroup_record, command->records,
+		    command->count, MAILGROUP_RECORDS_BATCH_MAX,
+		    mailgroup_record_fields);
+	codec_show_number(codec, "records", command->count);
 }
 
-MAILGROUP_CODEC_DEFINE(records)
-
-void mailgroup_apply_records(struct mailgroup_apply *a)
+enum err mailgroup_apply_records(struct mailgroup_apply *a,
+				 struct mailgroup_records *command)
 {
-	struct mailgroup_records command;
 	struct mailgroup_box box;
-	enum err err =
-		mailgroup_records_decode(a->command->body, a->arena, &command);
+	enum err err = mailgroup_box_open(&box, a, command->mailbox, 0);
 
-	if (!err)
-		err = mailgroup_box_open(&box, a, command.mailbox, 0);
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	for (size_t i = 0; i < command.count; i++) {
-		const struct mailgroup_record *record = &command.records[i];
+	if (err)
+		return err;
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_record *record = &command->records[i];
 
 		if (record->expires_ms > a->command->proposed_at_ms &&
-		    !mailgroup_record_exists(a->txn, command.mailbox,
+		    !mailgroup_record_exists(a->txn, command->mailbox,
 					     record->kind, &record->key,
 					     record->expires_ms - 1))
-			mailgroup_record_put(a, command.mailbox, record);
+			mailgroup_record_put(a, command->mailbox, record);
 	}
+	return ERR_NONE;
 }
 
 /* ---- verify ---- */

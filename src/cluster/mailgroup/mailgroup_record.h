@@ -52,8 +52,6 @@ struct mailgroup_records {
 	size_t count;
 };
 
-MAILGROUP_CODEC(records);
-
 /* For the mail group's own files. */
 void mailgroup_record_fields(struct codec *codec,
 			     struct mailgroup_record *record);

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/objects/objects_row.h"
 #include "raft/apply/findings.h"
@@ -166,15 +165,13 @@ void mailgroup_ref_delete(struct mailgroup_apply *a, uint64_t mailbox,
 		mailgroup_ref_delete_known(a, mailbox, uid, &fixed.hash);
 }
 
-static void index_bodies_fields(struct codec *codec,
-				struct mailgroup_index_bodies *command)
+void mailgroup_index_bodies_fields(struct codec *codec,
+				   struct mailgroup_index_bodies *command)
 {
 	codec_var32(codec, &command->rows);
 	if (command->rows > MAILGROUP_ROWS_MAX)
 		codec_fail(codec, ERR_LIMIT);
 }
-
-MAILGROUP_CODEC_DEFINE(index_bodies)
 
 bool mailgroup_refs_fill(struct mailgroup_apply *a, unsigned rows)
 {
@@ -190,16 +187,11 @@ bool mailgroup_refs_fill(struct mailgroup_apply *a, unsigned rows)
 	return !fill.done;
 }
 
-void mailgroup_apply_index_bodies(struct mailgroup_apply *a)
+enum err mailgroup_apply_index_bodies(struct mailgroup_apply *a,
+				      struct mailgroup_index_bodies *command)
 {
-	struct mailgroup_index_bodies command;
-	enum err err = mailgroup_index_bodies_decode(a->command->body, a->arena,
-						     &command);
-
-	if (err)
-		mailgroup_refuse(a, err);
-	else
-		(void)mailgroup_refs_fill(a, command.rows);
+	(void)mailgroup_refs_fill(a, command->rows);
+	return ERR_NONE;
 }
 
 /* ---- reading ---- */

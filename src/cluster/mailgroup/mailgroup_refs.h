@@ -19,8 +19,6 @@ struct mailgroup_index_bodies {
 	uint32_t rows; /* at most MAILGROUP_ROWS_MAX */
 };
 
-MAILGROUP_CODEC(index_bodies);
-
 /* What INDEX_BODIES does. True: messages are left. */
 bool mailgroup_refs_fill(struct mailgroup_apply *a, unsigned rows);
 

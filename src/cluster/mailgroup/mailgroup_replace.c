@@ -5,49 +5,29 @@
 #include "cluster/mailgroup/mailgroup_replace.h"
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 /* ---- bytes ---- */
 
-static void replace_fields(struct codec *codec,
-			   struct mailgroup_replace *command)
+void mailgroup_replace_fields(struct codec *codec,
+			      struct mailgroup_replace *command)
 {
-	mailgroup_mailbox_field(codec, &command->source);
-	codec_var32(codec, &command->uid);
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->source);
+	codec_var32(shown_as(codec, "uid"), &command->uid);
 	codec_var64(codec, &command->keep_ms);
-	mailgroup_append_fields(codec, &command->append);
+	mailgroup_new_mail_fields(codec, &command->append);
 	if (command->uid == 0 || command->append.count != 1 ||
 	    mailgroup_is_kept_id(command->source) ||
 	    mailgroup_is_kept_id(command->append.target.mailbox))
 		codec_fail(codec, ERR_INVALID);
+	codec_show_number(codec, "target", command->append.target.mailbox);
 }
 
-MAILGROUP_CODEC_DEFINE(replace)
-
-enum err mailgroup_replace_check(struct slice body, struct arena *arena,
-				 struct command_holders *holders_r)
+void mailgroup_replace_bodies(const struct mailgroup_replace *command,
+			      struct mailgroup_brought *brought)
 {
-	struct mailgroup_replace command;
-	enum err err = mailgroup_replace_decode(body, arena, &command);
-
-	if (err == ERR_NONE)
-		mailgroup_give_holders(&command.append.holders, holders_r);
-	return err;
-}
-
-enum err mailgroup_replace_bodies(struct slice body, struct arena *arena,
-				  void (*each)(void *arg,
-					       const struct sha256 *),
-				  void *arg)
-{
-	struct mailgroup_replace command;
-	enum err err = mailgroup_replace_decode(body, arena, &command);
-
-	if (err == ERR_NONE)
-		each(arg, &command.append.messages[0].hash);
-	return err;
+	mailgroup_append_bodies(&command->append, brought);
 }
 
 /* ---- apply ---- */
@@ -135,16 +115,13 @@ static void replace_write(struct mailgroup_apply *a, struct replacing *r)
 	uidset_fini(&uids);
 }
 
-void mailgroup_apply_replace(struct mailgroup_apply *a)
+enum err mailgroup_apply_replace(struct mailgroup_apply *a,
+				 struct mailgroup_replace *command)
 {
-	struct replacing r = { 0 };
-	enum err err = mailgroup_replace_decode(a->command->body, a->arena,
-						&r.command);
+	struct replacing r = { .command = *command };
+	enum err err = replace_look(a, &r);
 
-	if (err == ERR_NONE)
-		err = replace_look(a, &r);
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
-	else
+	if (!err)
 		replace_write(a, &r);
+	return err;
 }

@@ -18,15 +18,4 @@ struct mailgroup_replace {
 	struct mailgroup_append append; /* of one message */
 };
 
-MAILGROUP_CODEC(replace);
-
-/* For the table in mailgroup_command.c. */
-must_use enum err mailgroup_replace_check(struct slice body,
-					  struct arena *arena,
-					  struct command_holders *holders_r);
-must_use enum err
-mailgroup_replace_bodies(struct slice body, struct arena *arena,
-			 void (*each)(void *arg, const struct sha256 *),
-			 void *arg);
-
 #endif

@@ -2,8 +2,6 @@
  * The results of a mail group's commands as bytes. One function describes both
  * directions of each layout (codec.h).
  */
-#include "cluster/mailgroup/mailgroup_result.h"
-
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
 
@@ -24,10 +22,7 @@ static void append_result_fields(struct codec *codec,
 static void delivered_fields(struct codec *codec,
 			     struct mailgroup_delivered *delivered)
 {
-	unsigned err = delivered->err;
-
-	codec_choice(codec, &err, 0, UINT8_MAX);
-	delivered->err = (enum err)err;
+	delivered->err = codec_enum(codec, delivered->err, 0, UINT8_MAX);
 	codec_var32(codec, &delivered->uid);
 	codec_bool(codec, &delivered->duplicate);
 }
@@ -35,12 +30,8 @@ static void delivered_fields(struct codec *codec,
 static void deliver_result_fields(struct codec *codec,
 				  struct mailgroup_deliver_result *result)
 {
-	uint64_t count = result->count;
-
-	codec_var(codec, &count, MAILGROUP_TARGETS_MAX);
-	if (codec->err != ERR_NONE)
-		return;
-	result->count = (size_t)count;
+	result->count =
+		codec_count(codec, result->count, MAILGROUP_TARGETS_MAX);
 	for (size_t i = 0; i < result->count; i++)
 		delivered_fields(codec, &result->deliveries[i]);
 }
@@ -108,12 +99,12 @@ static void adopt_result_fields(struct codec *codec,
 	any_uids(codec, &result->missing);
 }
 
-MAILGROUP_RESULT_DEFINE(append)
-MAILGROUP_RESULT_DEFINE(deliver)
-MAILGROUP_RESULT_DEFINE(store)
-MAILGROUP_RESULT_DEFINE(expunge)
-MAILGROUP_RESULT_DEFINE(copy)
-MAILGROUP_RESULT_DEFINE(copy_stage)
-MAILGROUP_RESULT_DEFINE(more)
-MAILGROUP_RESULT_DEFINE(claim)
-MAILGROUP_RESULT_DEFINE(adopt)
+COMMAND_RESULT_DEFINE(mailgroup_append, append_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_deliver, deliver_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_store, store_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_expunge, expunge_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_copy, copy_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_copy_stage, copy_stage_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_more, more_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_claim, claim_result_fields)
+COMMAND_RESULT_DEFINE(mailgroup_adopt, adopt_result_fields)

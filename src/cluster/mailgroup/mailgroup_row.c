@@ -155,14 +155,13 @@ void mailgroup_shared_seen_fields(struct codec *codec,
 static void seen_and_recent_fields(struct codec *codec,
 				   struct mailgroup_mailbox *row)
 {
-	bool decodes = codec_decodes(codec);
 	uint8_t none = 0;
 
-	if (decodes ? codec->in.rest.data[0] != 0
-		    : row->shared_seen.version != 0) {
+	if (codec_decodes(codec) ? codec->in.rest.data[0] != 0
+				 : row->shared_seen.version != 0) {
 		mailgroup_shared_seen_fields(codec, &row->shared_seen);
 		codec_var32(codec, &row->untouched);
-		if (decodes ? codec->in.rest.len == 0 : row->recent == 0)
+		if (!codec_has_more(codec, row->recent != 0))
 			return;
 	} else {
 		codec_u8(codec, &none);
@@ -184,7 +183,7 @@ static void adoption_state_field(struct codec *codec,
 
 	if (adoption->in_use)
 		state = IN_USE;
-	codec_choice(codec, &state, WHOLE, PARTIAL);
+	state = codec_enum(codec, state, WHOLE, PARTIAL);
 	adoption->in_use = state == IN_USE;
 	adoption->partial = state == PARTIAL;
 }
@@ -196,13 +195,11 @@ static void mailbox_tail_fields(struct codec *codec,
 	struct mailgroup_adoption *adoption = &row->adoption;
 	bool has_more = row->shared_seen.version != 0 || row->recent != 0;
 	bool has_adoption = has_more || adoption->token != 0;
-	bool decodes = codec_decodes(codec);
 
-	if (decodes ? codec->in.rest.len == 0
-		    : row->claimed == 0 && !has_adoption)
+	if (!codec_has_more(codec, row->claimed != 0 || has_adoption))
 		return;
 	codec_var32(codec, &row->claimed);
-	if (decodes ? codec->in.rest.len == 0 : !has_adoption) {
+	if (!codec_has_more(codec, has_adoption)) {
 		if (row->claimed == 0)
 			codec_fail(codec, ERR_SYNTAX);
 		return;
@@ -210,7 +207,7 @@ static void mailbox_tail_fields(struct codec *codec,
 	codec_var64(codec, &adoption->token);
 	codec_var64(codec, &adoption->index);
 	adoption_state_field(codec, adoption);
-	if (decodes ? codec->in.rest.len == 0 : !has_more) {
+	if (!codec_has_more(codec, has_more)) {
 		if (adoption->token == 0)
 			codec_fail(codec, ERR_SYNTAX);
 		return;
@@ -326,8 +323,7 @@ static void keyword_bits_fields(struct codec *codec,
 	memset(bits->words, 0, sizeof(bits->words));
 	for (unsigned i = 0; i < trimmed.len; i++)
 		bits->words[i / 8] |= (uint64_t)trimmed.data[i] << (i % 8 * 8);
-	if (codec_decodes(codec) ? codec->in.rest.len > 0
-				 : bits->more_count > 0)
+	if (codec_has_more(codec, bits->more_count > 0))
 		keyword_set_more_fields(codec, bits);
 }
 
@@ -389,9 +385,9 @@ void mailgroup_state_put(struct store_txn *txn, struct buf *scratch,
 
 void mailgroup_saved_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 {
-	unsigned cause = fixed->removal.cause;
-	uint64_t plain =
-		cause == MAILGROUP_BY_CLIENT ? fixed->saved_ms : HAS_REMOVAL;
+	uint64_t plain = fixed->removal.cause == MAILGROUP_BY_CLIENT
+				 ? fixed->saved_ms
+				 : HAS_REMOVAL;
 	uint64_t first = fixed->removal.deleter.len > 0 ? HAS_DELETER : plain;
 	struct slice deleter = SLICE_NONE;
 
@@ -411,8 +407,9 @@ void mailgroup_saved_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 			(struct mailgroup_removal){ .deleter = deleter };
 		return;
 	}
-	codec_choice(codec, &cause, MAILGROUP_BY_EXPIRY, MAILGROUP_BY_ADMIN);
-	fixed->removal.cause = (enum mailgroup_cause)cause;
+	fixed->removal.cause =
+		codec_enum(codec, fixed->removal.cause, MAILGROUP_BY_EXPIRY,
+			   MAILGROUP_BY_ADMIN);
 	codec_var64(codec, &fixed->removal.keep_ms);
 	codec_var64(codec, &fixed->saved_ms);
 }
@@ -472,7 +469,7 @@ void mailgroup_fixed_put(struct store_txn *txn, struct buf *scratch,
 static void seen_row_fields(struct codec *codec, struct mailgroup_seen_row *row)
 {
 	codec_var32(codec, &row->count);
-	if (codec_decodes(codec) ? codec->in.rest.len == 0 : row->changed == 0)
+	if (!codec_has_more(codec, row->changed != 0))
 		return;
 	codec_var64(codec, &row->changed);
 	codec_var64(codec, &row->changed_before);
@@ -524,12 +521,8 @@ uint64_t mailgroup_private_span(struct store_txn *txn,
 static void keywords_fields(struct codec *codec,
 			    struct mailgroup_keywords *keywords)
 {
-	uint64_t count = keywords->count;
-
-	codec_var(codec, &count, MAILGROUP_KEYWORDS_MAX);
-	if (codec->err != ERR_NONE)
-		return;
-	keywords->count = (unsigned)count;
+	keywords->count = (unsigned)codec_count(codec, keywords->count,
+						MAILGROUP_KEYWORDS_MAX);
 	for (unsigned i = 0; i < keywords->count; i++) {
 		codec_bytes(codec, &keywords->names[i],
 			    MAILGROUP_KEYWORD_NAME_MAX);

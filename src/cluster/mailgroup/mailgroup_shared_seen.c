@@ -41,27 +41,32 @@ static void touch_messages(struct mailgroup_box *box)
 	uidset_fini(&uids);
 }
 
-void mailgroup_apply_share_seen(struct mailgroup_apply *a)
+void mailgroup_share_seen_fields(struct codec *codec,
+				 struct mailgroup_share_seen *command)
 {
-	struct mailgroup_share_seen command;
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->mailbox);
+	codec_var64(codec, &command->root);
+	codec_var64(codec, &command->state.version); /* 0: only a probe */
+	codec_bool(shown_as(codec, "on"), &command->state.on);
+	codec_var64(codec, &command->state.reader);
+}
+
+enum err mailgroup_apply_share_seen(struct mailgroup_apply *a,
+				    struct mailgroup_share_seen *command)
+{
 	struct mailgroup_more_result result;
 	struct mailgroup_box box;
 	bool is_newer;
-	enum err err = mailgroup_share_seen_decode(a->command->body, a->arena,
-						   &command);
+	enum err err =
+		mailgroup_box_open(&box, a, command->mailbox, command->root);
 
 	if (!err)
-		err = mailgroup_box_open(&box, a, command.mailbox,
-					 command.root);
-	if (!err)
 		err = mailgroup_box_may_change(&box);
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	is_newer = command.state.version > box.row.shared_seen.version;
+	if (err)
+		return err;
+	is_newer = command->state.version > box.row.shared_seen.version;
 	if (is_newer)
-		set_state(&box.row, &command.state);
+		set_state(&box.row, &command->state);
 	if (is_newer || box.row.untouched > 0) {
 		/* Backups and user moves notice a change by HIGHESTMODSEQ. */
 		(void)mailgroup_box_modseq(&box);
@@ -71,4 +76,5 @@ void mailgroup_apply_share_seen(struct mailgroup_apply *a)
 	}
 	result.more = box.row.untouched > 0;
 	mailgroup_more_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }

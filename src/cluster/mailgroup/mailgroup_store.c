@@ -205,36 +205,66 @@ static void store_write(struct mailgroup_apply *a, struct storing *s)
 	mailgroup_store_result_encode(&s->result, &a->result->payload);
 }
 
-void mailgroup_apply_store(struct mailgroup_apply *a)
+void mailgroup_store_fields(struct codec *codec,
+			    struct mailgroup_store *command)
 {
-	struct storing s = { .newly_seen = 0 };
-	enum err err =
-		mailgroup_store_decode(a->command->body, a->arena, &s.command);
+	static const char *const modes[] = {
+		[MAILGROUP_STORE_REPLACE] = "replace",
+		[MAILGROUP_STORE_ADD] = "add",
+		[MAILGROUP_STORE_REMOVE] = "remove",
+	};
 
-	if (err == ERR_NONE)
-		err = store_look(a, &s);
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
-	else
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->mailbox);
+	codec_var64(codec, &command->user);
+	command->mode =
+		codec_enum(codec, command->mode, MAILGROUP_STORE_REPLACE,
+			   MAILGROUP_STORE_REMOVE);
+	codec_bits(codec, &command->flags, MAILGROUP_FLAGS_ALL);
+	codec_bits(codec, &command->mask, MAILGROUP_FLAGS_ALL);
+	codec_bool(codec, &command->may_keywords);
+	codec_bool(codec, &command->conditional);
+	codec_var64(codec, &command->unchangedsince);
+	mailgroup_keyword_list_fields(codec, &command->keywords);
+	codec_uids(shown_as(codec, "uids"), &command->uids, MAILGROUP_ROWS_MAX);
+	if (!codec->json)
+		return;
+	codec_show_word(codec, "mode", modes, command->mode);
+	mailgroup_print_flags(codec->json, command->flags, &command->keywords);
+	if (command->conditional)
+		codec_show_number(codec, "unchangedsince",
+				  command->unchangedsince);
+}
+
+enum err mailgroup_apply_store(struct mailgroup_apply *a,
+			       struct mailgroup_store *command)
+{
+	struct storing s = { .command = *command };
+	enum err err = store_look(a, &s);
+
+	if (!err)
 		store_write(a, &s);
 	uidset_fini(&s.result.modified);
 	uidset_fini(&s.result.missing);
-	uidset_fini(&s.command.uids);
+	return err;
 }
 
 /* ---- EXPUNGE ---- */
 
-/* Saves reads, and does not change the result: the others would be skipped. */
-static void expunge_narrow(struct store_txn *txn,
-			   struct mailgroup_expunge *command)
+/*
+ * Lists the UIDs that are worth a look. It saves reads, and does not change the
+ * result: the others would be skipped. False: all are.
+ */
+static bool expunge_narrow(struct store_txn *txn,
+			   const struct mailgroup_expunge *command,
+			   struct uidset *uids_r)
 {
 	uint64_t limit = uidset_size(&command->uids) / 2;
-	struct uidset deleted = { 0 };
 
-	if (command->only_deleted && limit > 0 &&
-	    mailgroup_try_deleted(txn, command->mailbox, limit, &deleted))
-		uidset_intersect(&command->uids, &deleted);
-	uidset_fini(&deleted);
+	if (!command->only_deleted || limit == 0 ||
+	    !mailgroup_try_deleted(txn, command->mailbox, limit, uids_r))
+		return false;
+	uidset_intersect(uids_r, &command->uids);
+	return true;
 }
 
 /*
@@ -277,22 +307,29 @@ static enum err keep(struct mailgroup_apply *a, uint64_t mailbox,
 	return ERR_NONE;
 }
 
-static enum err expunge_write(struct mailgroup_apply *a,
-			      struct mailgroup_expunge *command,
-			      struct mailgroup_removal removal,
-			      struct mailgroup_box *box)
+static enum err expunge(struct mailgroup_apply *a,
+			struct mailgroup_expunge command,
+			struct mailgroup_removal removal)
 {
 	struct mailgroup_expunge_result result = { 0 };
-	enum err err;
+	struct uidset fewer = { 0 };
+	struct mailgroup_box box;
+	enum err err = mailgroup_box_open(&box, a, command.mailbox, 0);
 
-	expunge_narrow(a->txn, command);
-	expunge_choose(box, command, &result.expunged);
-	err = keep(a, box->id, &result.expunged, removal);
+	if (!err)
+		err = mailgroup_box_may_change(&box);
+	if (err)
+		return err;
+	if (expunge_narrow(a->txn, &command, &fewer))
+		command.uids = fewer;
+	expunge_choose(&box, &command, &result.expunged);
+	uidset_fini(&fewer);
+	err = keep(a, box.id, &result.expunged, removal);
 	if (!err && result.expunged.count > 0) {
-		mailgroup_box_expunge(box, &result.expunged);
-		mailgroup_box_close(box);
-		mailgroup_event_expunged(box, &result.expunged);
-		result.modseq = box->modseq;
+		mailgroup_box_expunge(&box, &result.expunged);
+		mailgroup_box_close(&box);
+		mailgroup_event_expunged(&box, &result.expunged);
+		result.modseq = box.modseq;
 	}
 	if (!err)
 		mailgroup_expunge_result_encode(&result, &a->result->payload);
@@ -300,51 +337,55 @@ static enum err expunge_write(struct mailgroup_apply *a,
 	return err;
 }
 
-/* `err` is the decoder's. Frees the command's UIDs. */
-static void expunge(struct mailgroup_apply *a, enum err err,
-		    struct mailgroup_expunge *command,
-		    struct mailgroup_removal removal)
+void mailgroup_expunge_fields(struct codec *codec,
+			      struct mailgroup_expunge *command)
 {
-	struct mailgroup_box box;
-
-	if (err == ERR_NONE)
-		err = mailgroup_box_open(&box, a, command->mailbox, 0);
-	if (err == ERR_NONE)
-		err = mailgroup_box_may_change(&box);
-	if (err == ERR_NONE)
-		err = expunge_write(a, command, removal, &box);
-	if (err != ERR_NONE)
-		mailgroup_refuse(a, err);
-	uidset_fini(&command->uids);
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->mailbox);
+	codec_bool(codec, &command->only_deleted);
+	codec_uids(shown_as(codec, "uids"), &command->uids, MAILGROUP_ROWS_MAX);
+	codec_show_flag(codec, "only_deleted", command->only_deleted);
 }
 
-void mailgroup_apply_expunge(struct mailgroup_apply *a)
+enum err mailgroup_apply_expunge(struct mailgroup_apply *a,
+				 struct mailgroup_expunge *command)
 {
-	struct mailgroup_expunge command;
-	enum err err =
-		mailgroup_expunge_decode(a->command->body, a->arena, &command);
-
-	expunge(a, err, &command, (struct mailgroup_removal){ 0 });
+	return expunge(a, *command, (struct mailgroup_removal){ 0 });
 }
 
-void mailgroup_apply_expunge_keep(struct mailgroup_apply *a)
+void mailgroup_expunge_keep_fields(struct codec *codec,
+				   struct mailgroup_expunge_keep *command)
 {
-	struct mailgroup_expunge_keep command;
-	enum err err = mailgroup_expunge_keep_decode(a->command->body, a->arena,
-						     &command);
-
-	expunge(a, err, &command.expunge,
-		(struct mailgroup_removal){ .keep_ms = command.keep_ms,
-					    .deleter = command.deleter });
+	codec_var64(codec, &command->keep_ms);
+	mailgroup_expunge_fields(codec, &command->expunge);
+	mailgroup_deleter_field(codec, &command->deleter);
+	if (mailgroup_is_kept_id(command->expunge.mailbox))
+		codec_fail(codec, ERR_INVALID);
 }
 
-void mailgroup_apply_expunge_by(struct mailgroup_apply *a)
+enum err mailgroup_apply_expunge_keep(struct mailgroup_apply *a,
+				      struct mailgroup_expunge_keep *command)
 {
-	struct mailgroup_expunge_by command;
-	enum err err = mailgroup_expunge_by_decode(a->command->body, a->arena,
-						   &command);
+	return expunge(
+		a, command->expunge,
+		(struct mailgroup_removal){ .keep_ms = command->keep_ms,
+					    .deleter = command->deleter });
+}
 
-	expunge(a, err, &command.keep.expunge,
-		(struct mailgroup_removal){ command.cause, command.keep.keep_ms,
-					    command.keep.deleter });
+void mailgroup_expunge_by_fields(struct codec *codec,
+				 struct mailgroup_expunge_by *command)
+{
+	command->cause = codec_enum(codec, command->cause, MAILGROUP_BY_EXPIRY,
+				    MAILGROUP_BY_ADMIN);
+	mailgroup_expunge_keep_fields(codec, &command->keep);
+	codec_show_number(codec, "cause", command->cause);
+	codec_show_number(codec, "keep_ms", command->keep.keep_ms);
+}
+
+enum err mailgroup_apply_expunge_by(struct mailgroup_apply *a,
+				    struct mailgroup_expunge_by *command)
+{
+	return expunge(a, command->keep.expunge,
+		       (struct mailgroup_removal){ command->cause,
+						   command->keep.keep_ms,
+						   command->keep.deleter });
 }

@@ -26,13 +26,6 @@ struct mailgroup_stores_result {
 };
 
 /* Slices that are decoded borrow from the input. */
-MAILGROUP_CODEC(stores);
-MAILGROUP_RESULT(stores);
-void mailgroup_stores_result_encode(
-	const struct mailgroup_stores_result *result, struct buf *payload);
-
-/* For the table in mailgroup_command.c. */
-must_use enum err mailgroup_stores_check(struct slice body, struct arena *arena,
-					 struct command_holders *none);
+COMMAND_RESULT(mailgroup_stores);
 
 #endif

@@ -4,7 +4,6 @@
 #include "cluster/mailgroup/mailgroup_structures.h"
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/resource/resource.h"
 
 /* Empty rows in the table TIME. */
@@ -19,18 +18,15 @@ static void item_fields(struct codec *codec, struct mailgroup_structure *item)
 	codec_bytes(codec, &item->structure, MAILGROUP_STRUCTURE_MAX);
 }
 
-static void structures_fields(struct codec *codec,
-			      struct mailgroup_structures *command)
+void mailgroup_structures_fields(struct codec *codec,
+				 struct mailgroup_structures *command)
 {
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_structure,
-			       command->items, command->count,
-			       MAILGROUP_STRUCTURES_MAX, item_fields);
+	CODEC_ARRAY(codec, struct mailgroup_structure, command->items,
+		    command->count, MAILGROUP_STRUCTURES_MAX, item_fields);
 	codec_u8(codec, &command->reached);
 	if (command->reached > MAILGROUP_STRUCTURES_FIELDS)
 		codec_fail(codec, ERR_SYNTAX);
 }
-
-MAILGROUP_CODEC_DEFINE(structures)
 
 enum mailgroup_structures_state
 mailgroup_structures_state(struct store_txn *txn)
@@ -87,25 +83,19 @@ static void replace(struct mailgroup_apply *a,
 			    &fixed);
 }
 
-void mailgroup_apply_structures(struct mailgroup_apply *a)
+enum err mailgroup_apply_structures(struct mailgroup_apply *a,
+				    struct mailgroup_structures *command)
 {
-	struct mailgroup_structures command;
-	enum err err = mailgroup_structures_decode(a->command->body, a->arena,
-						   &command);
-
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	for (size_t i = 0; i < command.count; i++)
-		replace(a, &command.items[i]);
-	if (command.reached != MAILGROUP_STRUCTURES_UNKNOWN) {
+	for (size_t i = 0; i < command->count; i++)
+		replace(a, &command->items[i]);
+	if (command->reached != MAILGROUP_STRUCTURES_UNKNOWN) {
 		struct codec codec = row_begin(a->scratch);
 
 		row_put(a->txn, MAILGROUP_TABLE_TIME,
-			command.reached == MAILGROUP_STRUCTURES_FIELDS
+			command->reached == MAILGROUP_STRUCTURES_FIELDS
 				? FIELDS_KEY
 				: PARTS_KEY,
 			&codec);
 	}
+	return ERR_NONE;
 }

@@ -31,8 +31,6 @@ struct mailgroup_structures {
 	uint8_t reached; /* enum mailgroup_structures_state */
 };
 
-MAILGROUP_CODEC(structures);
-
 /* The highest that a command has `reached`. */
 enum mailgroup_structures_state
 mailgroup_structures_state(struct store_txn *txn);

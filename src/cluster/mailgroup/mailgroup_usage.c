@@ -6,43 +6,11 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 
-static enum err command_fields(struct codec *codec,
-			       struct mailgroup_read_usage *command)
+void mailgroup_read_usage_fields(struct codec *codec,
+				 struct mailgroup_read_usage *command)
 {
-	void *array = NULL;
-	size_t count =
-		codec_array(codec, &command->count, MAILGROUP_USAGE_ROOTS_MAX,
-			    sizeof(uint64_t), &array);
-	uint64_t *decoded = array;
-
-	for (size_t i = 0; i < count; i++) {
-		uint64_t root = codec_decodes(codec) ? 0 : command->roots[i];
-
-		codec_var64(codec, &root);
-		if (decoded)
-			decoded[i] = root;
-	}
-	if (codec_decodes(codec))
-		command->roots = decoded;
-	return codec_end(codec);
-}
-
-enum err mailgroup_read_usage_encode(const struct mailgroup_read_usage *command,
-				     struct buf *out)
-{
-	struct mailgroup_read_usage fields = *command;
-	struct codec codec = codec_encoder(out, COMMAND_MAX);
-
-	return command_fields(&codec, &fields);
-}
-
-enum err mailgroup_read_usage_decode(struct slice body, struct arena *arena,
-				     struct mailgroup_read_usage *command_r)
-{
-	struct codec codec = codec_decoder(body, arena);
-
-	*command_r = (struct mailgroup_read_usage){ 0 };
-	return command_fields(&codec, command_r);
+	CODEC_ARRAY(codec, uint64_t, command->roots, command->count,
+		    MAILGROUP_USAGE_ROOTS_MAX, codec_var64);
 }
 
 static void usage_fields(struct codec *codec, struct mailgroup_usage *usage)
@@ -62,26 +30,20 @@ enum err mailgroup_read_usage_result(struct slice payload,
 	return codec_end(&codec);
 }
 
-void mailgroup_apply_read_usage(struct mailgroup_apply *a)
+enum err mailgroup_apply_read_usage(struct mailgroup_apply *a,
+				    struct mailgroup_read_usage *command)
 {
-	struct mailgroup_read_usage command;
-	struct codec codec;
-	enum err err = mailgroup_read_usage_decode(a->command->body, a->arena,
-						   &command);
+	struct codec codec =
+		codec_encoder(&a->result->payload, COMMAND_RESULT_MAX);
 
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	codec = codec_encoder(&a->result->payload, COMMAND_RESULT_MAX);
-	for (size_t i = 0; i < command.count; i++) {
+	for (size_t i = 0; i < command->count; i++) {
 		struct mailgroup_usage usage;
 
-		mailgroup_usage_get(a->txn, command.roots[i], &usage);
+		mailgroup_usage_get(a->txn, command->roots[i], &usage);
 		usage_fields(&codec, &usage);
 	}
-	err = codec_end(&codec);
-	MUST(!err);
+	MUST(codec_end(&codec) == ERR_NONE);
+	return ERR_NONE;
 }
 
 enum err mailgroup_usage_check(const struct mailgroup_target *target,

@@ -15,8 +15,6 @@ struct mailgroup_read_usage {
 	size_t count;
 };
 
-MAILGROUP_CODEC(read_usage);
-
 /* Decodes the result into `count` elements, in the order of the roots. */
 must_use enum err mailgroup_read_usage_result(struct slice payload,
 					      struct mailgroup_usage *usages_r,

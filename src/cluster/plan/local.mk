@@ -40,25 +40,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/bootstrap/decide.h \
 	src/cluster/plan/bootstrap/wire.c \
 	src/cluster/plan/bootstrap/wire.h \
-	src/cluster/plan/describe/describe.c \
-	src/cluster/plan/describe/describe.h \
-	src/cluster/plan/describe/describe_adopt.c \
-	src/cluster/plan/describe/describe_adopt.h \
-	src/cluster/plan/describe/describe_annotate.c \
-	src/cluster/plan/describe/describe_annotate.h \
-	src/cluster/plan/describe/describe_dav.c \
-	src/cluster/plan/describe/describe_dav.h \
-	src/cluster/plan/describe/describe_directory.c \
-	src/cluster/plan/describe/describe_fields.h \
-	src/cluster/plan/describe/describe_filter.c \
-	src/cluster/plan/describe/describe_filter.h \
-	src/cluster/plan/describe/describe_mailgroup.c \
-	src/cluster/plan/describe/describe_objects.c \
-	src/cluster/plan/describe/describe_objects.h \
-	src/cluster/plan/describe/describe_people.c \
-	src/cluster/plan/describe/describe_people.h \
-	src/cluster/plan/describe/describe_scripts.c \
-	src/cluster/plan/describe/describe_scripts.h \
+	src/cluster/plan/describe.c \
+	src/cluster/plan/describe.h \
 	src/cluster/plan/links/link_judge.c \
 	src/cluster/plan/links/link_judge.h \
 	src/cluster/plan/links/link_report.c \

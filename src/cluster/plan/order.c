@@ -11,25 +11,19 @@
 
 static void order_codec(struct codec *codec, struct order *order)
 {
-	uint8_t version = ORDER_VERSION;
-	unsigned kind = order->kind;
-
-	codec_u8(codec, &version);
-	if (version != ORDER_VERSION)
-		codec_fail(codec, ERR_VERSION);
+	codec_version(codec, ORDER_VERSION);
 	codec_var32(codec, &order->group);
-	codec_choice(codec, &kind, ORDER_ADD, ORDER_SWAP);
-	order->kind = kind;
+	order->kind = codec_enum(codec, order->kind, ORDER_ADD, ORDER_SWAP);
 	codec_var64(codec, &order->raft_id);
 	codec_var64(codec, &order->config_index);
-	if (kind == ORDER_ADD)
+	if (order->kind == ORDER_ADD)
 		codec_bytes(codec, &order->address, ORDER_ADDRESS_MAX);
-	else if (kind == ORDER_ASSIGN)
-		codec_choice(codec, &order->vote, REPORT_VOTE_SPARE,
-			     REPORT_VOTE_VOTER);
-	else if (kind == ORDER_LEVEL)
+	else if (order->kind == ORDER_ASSIGN)
+		order->vote = codec_enum(codec, order->vote, REPORT_VOTE_SPARE,
+					 REPORT_VOTE_VOTER);
+	else if (order->kind == ORDER_LEVEL)
 		codec_var32(codec, &order->level);
-	else if (kind == ORDER_SWAP)
+	else if (order->kind == ORDER_SWAP)
 		codec_var64(codec, &order->replaces);
 }
 

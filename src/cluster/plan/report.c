@@ -16,11 +16,9 @@
 
 static void server_codec(struct codec *codec, struct report_server *server)
 {
-	unsigned vote = server->vote;
-
 	codec_var64(codec, &server->raft_id);
-	codec_choice(codec, &vote, REPORT_VOTE_SPARE, REPORT_VOTE_VOTER);
-	server->vote = vote;
+	server->vote = codec_enum(codec, server->vote, REPORT_VOTE_SPARE,
+				  REPORT_VOTE_VOTER);
 }
 
 static void leader_codec(struct codec *codec, struct report_group *group)
@@ -62,12 +60,9 @@ static void group_codec(struct codec *codec, struct report_group *group)
 static void report_codec(struct codec *codec, struct report *report)
 {
 	void *groups = report->groups;
-	uint8_t version = REPORT_VERSION;
 	size_t count;
 
-	codec_u8(codec, &version);
-	if (version != REPORT_VERSION)
-		codec_fail(codec, ERR_VERSION);
+	codec_version(codec, REPORT_VERSION);
 	codec_var32(codec, &report->node);
 	codec_var32(codec, &report->feature_level);
 	count = codec_array(codec, &report->group_count, REPORT_GROUPS_MAX,

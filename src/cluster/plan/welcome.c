@@ -17,15 +17,6 @@
 #define CLUSTER_ID_SIZE 32
 #define TOKEN_PREFIX "murder-"
 
-static void version_codec(struct codec *codec)
-{
-	uint8_t version = WELCOME_VERSION;
-
-	codec_u8(codec, &version);
-	if (version != WELCOME_VERSION)
-		codec_fail(codec, ERR_VERSION);
-}
-
 static void text_codec(struct codec *codec, struct slice *text, size_t max)
 {
 	codec_bytes(codec, text, max);
@@ -36,7 +27,7 @@ static void text_codec(struct codec *codec, struct slice *text, size_t max)
 static void addresses_codec(struct codec *codec, struct slice *addresses,
 			    unsigned *count)
 {
-	codec_choice(codec, count, 1, WELCOME_ADDRESSES_MAX);
+	*count = codec_enum(codec, *count, 1, WELCOME_ADDRESSES_MAX);
 	for (unsigned i = 0; i < *count && !codec->err; i++)
 		text_codec(codec, &addresses[i], WELCOME_ADDRESS_MAX);
 }
@@ -47,7 +38,7 @@ static void token_codec(struct codec *codec, struct slice *secret,
 			struct sha256 *key_hash, struct slice *name,
 			struct slice *address)
 {
-	version_codec(codec);
+	codec_version(codec, WELCOME_VERSION);
 	codec_bytes(codec, secret, WELCOME_SECRET_SIZE);
 	codec_hash(codec, key_hash);
 	text_codec(codec, name, WELCOME_NAME_MAX);
@@ -161,7 +152,7 @@ enum err welcome_token_read(struct slice text, struct welcome_token *token_r)
 
 static void ask_codec(struct codec *codec, struct welcome_ask *ask)
 {
-	version_codec(codec);
+	codec_version(codec, WELCOME_VERSION);
 	codec_bytes(codec, &ask->secret, WELCOME_SECRET_SIZE);
 	text_codec(codec, &ask->name, WELCOME_NAME_MAX);
 	addresses_codec(codec, ask->addresses, &ask->address_count);
@@ -192,7 +183,8 @@ static void member_codec(struct codec *codec, struct welcome_member *member)
 {
 	codec_var32(codec, &member->node);
 	addresses_codec(codec, member->addresses, &member->address_count);
-	codec_choice(codec, &member->key_count, 1, WELCOME_KEYS_MAX);
+	member->key_count =
+		codec_enum(codec, member->key_count, 1, WELCOME_KEYS_MAX);
 	for (unsigned i = 0; i < member->key_count && !codec->err; i++)
 		codec_hash(codec, &member->keys[i]);
 }
@@ -202,7 +194,7 @@ static void welcome_codec(struct codec *codec, struct welcome *welcome)
 	void *members = welcome->members;
 	size_t count;
 
-	version_codec(codec);
+	codec_version(codec, WELCOME_VERSION);
 	codec_bytes(codec, &welcome->cluster, CLUSTER_ID_SIZE);
 	if (welcome->cluster.len != CLUSTER_ID_SIZE)
 		codec_check(codec, ERR_INVALID);

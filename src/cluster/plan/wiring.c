@@ -83,11 +83,7 @@ bool wiring_links_has(const struct wiring_links *links, uint32_t node)
 
 static void links_codec(struct codec *codec, struct wiring_links *links)
 {
-	uint8_t version = LINKS_VERSION;
-
-	codec_u8(codec, &version);
-	if (version != LINKS_VERSION)
-		codec_fail(codec, ERR_VERSION);
+	codec_version(codec, LINKS_VERSION);
 	codec_var(codec, &links->count, WIRING_LINKS_MAX);
 	for (size_t i = 0; codec->err == ERR_NONE && i < links->count; i++)
 		codec_var32(codec, &links->nodes[i]);

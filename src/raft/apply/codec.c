@@ -1,5 +1,5 @@
 /*
- * Fields in both directions.
+ * Fields in each direction.
  *
  * Each function asks for the direction once and checks the limit in either.
  * Failures: a value above its limit (ERR_LIMIT, ERR_INVALID), octets that no
@@ -8,7 +8,7 @@
 #include "raft/apply/codec.h"
 
 #include "base/fault.h"
-#include "base/panic.h"
+#include "base/text/base64.h"
 
 struct codec codec_encoder(struct buf *out, size_t max)
 {
@@ -20,10 +20,34 @@ struct codec codec_decoder(struct slice octets, struct arena *arena)
 	return (struct codec){ .in = unpack_of(octets), .arena = arena };
 }
 
+struct codec codec_printer(struct buf *json, struct buf *scratch)
+{
+	struct codec codec = codec_encoder(scratch, SIZE_MAX);
+
+	codec.json = json;
+	return codec;
+}
+
+/* A mark is for one field only. */
+static const char *take_key(struct codec *codec)
+{
+	const char *key = codec->key;
+
+	MUST(codec->json);
+	codec->key = NULL;
+	return key;
+}
+
 void codec_fail(struct codec *codec, enum err err)
 {
 	if (codec->err == ERR_NONE)
 		codec->err = err;
+}
+
+void codec_want(struct codec *codec, bool holds)
+{
+	if (!holds)
+		codec_fail(codec, ERR_INVALID);
 }
 
 /* M55: an encoder that lets through what apply cannot store. */
@@ -57,19 +81,31 @@ static bool goes_on(const struct codec *codec)
 	return codec->err == ERR_NONE;
 }
 
+/* It is inlined into the fields that build on it, as is var_field. */
+static inline void octet_field(struct codec *codec, uint8_t *value)
+{
+	if (!codec->out) {
+		*value = goes_on(codec) ? unpack_u8(&codec->in) : 0;
+		return;
+	}
+	if (codec->key)
+		codec_show_number(codec, take_key(codec), *value);
+	if (goes_on(codec))
+		pack_u8(codec->out, *value);
+}
+
 void codec_u8(struct codec *codec, uint8_t *value)
 {
-	if (!codec->out)
-		*value = goes_on(codec) ? unpack_u8(&codec->in) : 0;
-	else if (goes_on(codec))
-		pack_u8(codec->out, *value);
+	octet_field(codec, value);
 }
 
 void codec_bool(struct codec *codec, bool *value)
 {
 	uint8_t octet = *value ? 1 : 0;
 
-	codec_u8(codec, &octet);
+	if (codec->key)
+		codec_show_flag(codec, take_key(codec), *value);
+	octet_field(codec, &octet);
 	if (octet > 1)
 		codec_fail(codec, ERR_SYNTAX);
 	*value = octet == 1;
@@ -77,33 +113,46 @@ void codec_bool(struct codec *codec, bool *value)
 
 void codec_u64(struct codec *codec, uint64_t *value)
 {
-	if (!codec->out)
+	if (!codec->out) {
 		*value = goes_on(codec) ? unpack_u64(&codec->in) : 0;
-	else if (goes_on(codec))
+		return;
+	}
+	if (codec->key)
+		codec_show_number(codec, take_key(codec), *value);
+	if (goes_on(codec))
 		pack_u64(codec->out, *value);
+}
+
+static inline void var_field(struct codec *codec, uint64_t *value, uint64_t max)
+{
+	if (!codec->out) {
+		*value = goes_on(codec) ? unpack_var(&codec->in, max) : 0;
+		return;
+	}
+	if (above(codec, *value, max))
+		codec_fail(codec, ERR_LIMIT);
+	if (codec->key)
+		codec_show_number(codec, take_key(codec), *value);
+	if (goes_on(codec))
+		pack_var(codec->out, *value);
 }
 
 void codec_var(struct codec *codec, uint64_t *value, uint64_t max)
 {
-	if (codec->out && above(codec, *value, max))
-		codec_fail(codec, ERR_LIMIT);
-	if (!codec->out)
-		*value = goes_on(codec) ? unpack_var(&codec->in, max) : 0;
-	else if (goes_on(codec))
-		pack_var(codec->out, *value);
+	var_field(codec, value, max);
 }
 
 void codec_var32(struct codec *codec, uint32_t *value)
 {
 	uint64_t wide = *value;
 
-	codec_var(codec, &wide, UINT32_MAX);
+	var_field(codec, &wide, UINT32_MAX);
 	*value = (uint32_t)wide;
 }
 
 void codec_var64(struct codec *codec, uint64_t *value)
 {
-	codec_var(codec, value, UINT64_MAX);
+	var_field(codec, value, UINT64_MAX);
 }
 
 /* 0, -1, 1, -2, 2 .. become 0, 1, 2, 3, 4 .. */
@@ -118,36 +167,56 @@ void codec_signed(struct codec *codec, int64_t *value)
 	*value = (folded & 1) != 0 ? -(int64_t)half - 1 : (int64_t)half;
 }
 
-void codec_choice(struct codec *codec, unsigned *value, unsigned first,
-		  unsigned last)
+void codec_version(struct codec *codec, uint8_t version)
 {
-	uint8_t octet = (uint8_t)*value;
+	uint8_t octet = version;
+
+	octet_field(codec, &octet);
+	if (octet != version)
+		codec_fail(codec, ERR_VERSION);
+}
+
+unsigned codec_enum(struct codec *codec, unsigned value, unsigned first,
+		    unsigned last)
+{
+	uint8_t octet = (uint8_t)value;
 
 	MUST(last <= UINT8_MAX);
-	if (codec->out && (*value < first || *value > last))
-		codec_fail(codec, ERR_INVALID);
-	codec_u8(codec, &octet);
-	if (octet < first || octet > last)
-		codec_fail(codec, ERR_INVALID);
-	*value = octet;
+	if (codec->out)
+		codec_want(codec, value >= first && value <= last);
+	octet_field(codec, &octet);
+	codec_want(codec, octet >= first && octet <= last);
+	return octet;
 }
 
 void codec_bits(struct codec *codec, uint8_t *value, uint8_t mask)
 {
-	codec_u8(codec, value);
+	octet_field(codec, value);
 	if ((*value & ~mask) != 0)
 		codec_fail(codec, ERR_INVALID);
 }
 
 void codec_bytes(struct codec *codec, struct slice *bytes, size_t max)
 {
-	if (codec->out && above(codec, bytes->len, max))
-		codec_fail(codec, ERR_LIMIT);
-	if (!codec->out)
+	if (!codec->out) {
 		*bytes = goes_on(codec) ? unpack_bytes(&codec->in, max)
 					: SLICE_NONE;
-	else if (goes_on(codec))
+		return;
+	}
+	if (above(codec, bytes->len, max))
+		codec_fail(codec, ERR_LIMIT);
+	if (codec->key)
+		codec_show_text(codec, take_key(codec), *bytes);
+	if (goes_on(codec))
 		pack_bytes(codec->out, *bytes);
+}
+
+void codec_checked_bytes(struct codec *codec, struct slice *bytes, size_t max,
+			 enum err (*check)(struct slice bytes))
+{
+	codec_bytes(codec, bytes, max);
+	if (goes_on(codec))
+		codec_check(codec, check(*bytes));
 }
 
 void codec_hash(struct codec *codec, struct sha256 *hash)
@@ -155,6 +224,8 @@ void codec_hash(struct codec *codec, struct sha256 *hash)
 	struct slice octets;
 
 	if (codec->out) {
+		if (codec->key)
+			codec_show_hash(codec, take_key(codec), hash);
 		buf_add(codec->out, hash->octets, SHA256_SIZE);
 		return;
 	}
@@ -177,12 +248,28 @@ static size_t uids_octets(uint64_t max)
 	return (size_t)max * 10 + 10;
 }
 
+static void move_to_arena(struct uidset *uids, struct arena *arena)
+{
+	struct uidset kept = { .count = uids->count };
+
+	if (kept.count > 0) {
+		kept.ranges =
+			arena_alloc(arena, kept.count * sizeof(*kept.ranges));
+		memcpy(kept.ranges, uids->ranges,
+		       kept.count * sizeof(*kept.ranges));
+	}
+	uidset_fini(uids);
+	*uids = kept;
+}
+
 void codec_uids_any(struct codec *codec, struct uidset *uids, uint64_t max)
 {
 	struct buf packed = { 0 };
 	struct slice octets;
 
 	if (codec->out) {
+		if (codec->key)
+			codec_show_uids(codec, take_key(codec), uids);
 		if (above(codec, uidset_size(uids), max))
 			codec_fail(codec, ERR_LIMIT);
 		uidset_pack(uids, &packed);
@@ -198,6 +285,8 @@ void codec_uids_any(struct codec *codec, struct uidset *uids, uint64_t max)
 	codec_fail(codec, uidset_unpack(uids, octets, (size_t)max));
 	if (uidset_size(uids) > max)
 		codec_fail(codec, ERR_LIMIT);
+	if (codec->arena)
+		move_to_arena(uids, codec->arena);
 }
 
 void codec_uids(struct codec *codec, struct uidset *uids, uint64_t max)
@@ -207,18 +296,73 @@ void codec_uids(struct codec *codec, struct uidset *uids, uint64_t max)
 		codec_fail(codec, ERR_INVALID);
 }
 
+size_t codec_count(struct codec *codec, size_t count, size_t max)
+{
+	uint64_t wide = count;
+
+	var_field(codec, &wide, max);
+	return goes_on(codec) ? (size_t)wide : 0;
+}
+
 size_t codec_array(struct codec *codec, size_t *count, size_t max, size_t size,
 		   void **array_r)
 {
-	uint64_t wide = *count;
+	size_t length = codec_count(codec, *count, max);
 
-	codec_var(codec, &wide, max);
-	if (!goes_on(codec) || (!codec->out && !unpack_ok(&codec->in))) {
-		*count = codec->out ? *count : 0;
-		return 0;
-	}
-	*count = (size_t)wide;
-	if (!codec->out && wide > 0)
-		*array_r = arena_zalloc(codec->arena, *count, size);
-	return *count;
+	if (!codec->out)
+		*count = length;
+	if (!codec->out && length > 0)
+		*array_r = arena_zalloc(codec->arena, length, size);
+	return length;
+}
+
+/* ---- printing ---- */
+
+void codec_show_number(struct codec *codec, const char *key, uint64_t value)
+{
+	if (codec->json)
+		json_number(codec->json, key, value);
+}
+
+void codec_show_flag(struct codec *codec, const char *key, bool value)
+{
+	if (codec->json)
+		json_flag(codec->json, key, value);
+}
+
+void codec_show_text(struct codec *codec, const char *key, struct slice text)
+{
+	if (codec->json)
+		json_text(codec->json, key, text);
+}
+
+void codec_show_word(struct codec *codec, const char *key,
+		     const char *const *words, unsigned value)
+{
+	if (codec->json)
+		json_text(codec->json, key, slice_str(words[value]));
+}
+
+void codec_show_hash(struct codec *codec, const char *key,
+		     const struct sha256 *hash)
+{
+	struct buf text = { 0 };
+
+	if (!codec->json)
+		return;
+	hex_encode(sha256_slice(hash), &text);
+	json_text(codec->json, key, buf_slice(&text));
+	buf_fini(&text);
+}
+
+void codec_show_uids(struct codec *codec, const char *key,
+		     const struct uidset *uids)
+{
+	struct buf text = { 0 };
+
+	if (!codec->json)
+		return;
+	uidset_format(uids, &text);
+	json_text(codec->json, key, buf_slice(&text));
+	buf_fini(&text);
 }

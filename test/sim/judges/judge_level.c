@@ -22,7 +22,7 @@ static uint32_t highest;     /* that any replica of the directory has had */
 
 static const uint32_t mail_levels[MAILGROUP_COMMAND_END] = {
 #define X(kind, number, level, ...) [number] = (level),
-	MAILGROUP_COMMAND_LIST(X)
+	MAILGROUP_COMMAND_LIST(X, X)
 #undef X
 };
 

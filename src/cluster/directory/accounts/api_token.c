@@ -58,7 +58,7 @@ static void token_fields(struct codec *codec, struct api_token *token)
 	codec_bool(codec, &token->read_only);
 	codec_var64(codec, &token->created_ms);
 	/* A token without grants has the bytes that older releases read. */
-	if (codec_decodes(codec) ? codec->in.rest.len == 0 : token->grants == 0)
+	if (!codec_has_more(codec, token->grants != 0))
 		return;
 	codec_bits(codec, &token->grants, API_GRANTS_ALL);
 	if (token->grants == 0)

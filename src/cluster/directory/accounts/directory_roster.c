@@ -174,22 +174,22 @@ static enum err add_check(struct store_txn *txn,
 		       : ERR_LIMIT;
 }
 
-void directory_apply_roster_edit(struct directory_apply *a)
+enum err directory_apply_roster_edit(struct directory_apply *a,
+				     struct directory_roster_edit *command)
 {
-	struct directory_roster_edit command;
-	enum err err = directory_roster_edit_decode(a->command->body, &command);
 	struct slice user;
+	enum err err = command->add ? add_check(a->txn, command) : ERR_NONE;
 
-	if (!err && command.add)
-		err = add_check(a->txn, &command);
-	directory_refuse(a, err);
-	while (!err && people_list_next(&command.users, &user)) {
+	if (err)
+		return err;
+	while (people_list_next(&command->users, &user)) {
 		struct roster_entry entry =
-			entry_get(a->txn, command.kind, command.name, user);
+			entry_get(a->txn, command->kind, command->name, user);
 
 		set_sources(a, &entry,
-			    command.add ? entry.sources | ROSTER_BY_HAND : 0U);
+			    command->add ? entry.sources | ROSTER_BY_HAND : 0U);
 	}
+	return ERR_NONE;
 }
 
 /* ---- ROSTER_SYNC ---- */
@@ -234,18 +234,15 @@ static void sync_write(struct directory_apply *a,
 	}
 }
 
-void directory_apply_roster_sync(struct directory_apply *a)
+enum err directory_apply_roster_sync(struct directory_apply *a,
+				     struct directory_roster_sync *command)
 {
-	struct directory_roster_sync command;
-	enum err err = directory_roster_sync_decode(a->command->body, &command);
 	struct directory_user user;
 
-	if (!err && !directory_user_find(a->txn, command.user, &user))
-		err = ERR_NOTFOUND;
-	if (err)
-		directory_refuse(a, err);
-	else
-		sync_write(a, &command);
+	if (!directory_user_find(a->txn, command->user, &user))
+		return ERR_NOTFOUND;
+	sync_write(a, command);
+	return ERR_NONE;
 }
 
 /* ---- GROUPS_CHANGE ---- */
@@ -270,74 +267,67 @@ static enum err change_check(struct store_txn *txn,
 	return held <= most ? ERR_NONE : ERR_LIMIT;
 }
 
-void directory_apply_groups_change(struct directory_apply *a)
+enum err directory_apply_groups_change(struct directory_apply *a,
+				       struct directory_groups_change *command)
 {
-	struct directory_groups_change command;
-	enum err err =
-		directory_groups_change_decode(a->command->body, &command);
 	struct roster_entry entry;
 	struct slice name;
+	enum err err = change_check(a->txn, *command);
 
-	if (!err)
-		err = change_check(a->txn, command);
-	directory_refuse(a, err);
-	while (!err && people_list_next(&command.joined, &name)) {
-		entry = entry_get(a->txn, ROSTER_GROUP, name, command.user);
+	if (err)
+		return err;
+	while (people_list_next(&command->joined, &name)) {
+		entry = entry_get(a->txn, ROSTER_GROUP, name, command->user);
 		set_sources(a, &entry, entry.sources | ROSTER_BY_SYNC);
 	}
-	while (!err && people_list_next(&command.left, &name)) {
-		entry = entry_get(a->txn, ROSTER_GROUP, name, command.user);
+	while (people_list_next(&command->left, &name)) {
+		entry = entry_get(a->txn, ROSTER_GROUP, name, command->user);
 		set_sources(a, &entry, entry.sources & ROSTER_BY_HAND);
 	}
+	return ERR_NONE;
 }
 
 /* ---- DOMAIN_SET ---- */
 
-void directory_apply_domain_set(struct directory_apply *a)
+enum err directory_apply_domain_set(struct directory_apply *a,
+				    struct directory_domain_set *command)
 {
-	struct directory_domain_set command;
-	enum err err = directory_domain_set_decode(a->command->body, &command);
 	struct roster_entry entry;
 	struct directory_walk walk;
 
-	if (!err &&
-	    directory_domain_is_added(a->txn, command.name) == command.add)
-		err = command.add ? ERR_EXISTS : ERR_NOTFOUND;
-	if (err) {
-		directory_refuse(a, err);
-		return;
-	}
-	roster_walk_members(&walk, a->txn, ROSTER_DOMAIN, command.name);
+	if (directory_domain_is_added(a->txn, command->name) == command->add)
+		return command->add ? ERR_EXISTS : ERR_NOTFOUND;
+	roster_walk_members(&walk, a->txn, ROSTER_DOMAIN, command->name);
 	while (take_next(a, &walk, &entry))
 		set_sources(a, &entry, 0);
 	directory_walk_end(&walk);
-	directory_domain_row_set(a->txn, command.name, command.add);
-	if (!command.add) {
-		undo_roster_replaced(a, ROSTER_DOMAIN, command.name);
-		api_tokens_drop_domain(a, command.name);
+	directory_domain_row_set(a->txn, command->name, command->add);
+	if (!command->add) {
+		undo_roster_replaced(a, ROSTER_DOMAIN, command->name);
+		api_tokens_drop_domain(a, command->name);
 	}
 	/* The meaning of "anyone" changes in mailboxes of every domain. */
 	directory_event(a, DIRECTORY_EVENT_MANY, 0, SLICE_NONE);
+	return ERR_NONE;
 }
 
 /* ---- LOGINS_NOTE ---- */
 
-void directory_apply_logins_note(struct directory_apply *a)
+enum err directory_apply_logins_note(struct directory_apply *a,
+				     struct directory_logins_note *command)
 {
-	struct directory_logins_note command;
-	enum err err = directory_logins_note_decode(a->command->body, &command);
 	struct directory_history history;
 	struct directory_user user;
 	struct slice name;
 
-	directory_refuse(a, err);
-	while (!err && people_list_next(&command.users, &name)) {
+	while (people_list_next(&command->users, &name)) {
 		if (!directory_user_find(a->txn, name, &user))
 			continue;
 		directory_history_get(a->txn, user.id, &history);
-		if (history.login_s >= command.at_s)
+		if (history.login_s >= command->at_s)
 			continue;
-		history.login_s = command.at_s;
+		history.login_s = command->at_s;
 		directory_history_put(a->txn, a->scratch, user.id, &history);
 	}
+	return ERR_NONE;
 }

@@ -8,6 +8,7 @@
 #include "base/feature/feature.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/accounts/removal_progress.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
@@ -249,13 +250,42 @@ static enum err add_user(struct directory_apply *a,
 	return err;
 }
 
-void directory_apply_user_add(struct directory_apply *a)
+/* It is optional, and begins with a zero, which no list of folders does. */
+static void new_profile_fields(struct codec *codec,
+			       struct directory_user_add *command)
 {
-	struct directory_user_add command;
-	enum err err = directory_user_add_decode(a->command->body, &command);
+	uint8_t mark = 0;
 
-	directory_refuse(a,
-			 err ? err : add_user(a, &command, wants_inbox(a), 0));
+	if (codec_decodes(codec))
+		command->has_profile = codec->in.rest.len > 0 &&
+				       codec->in.rest.data[0] == mark;
+	if (!command->has_profile)
+		return;
+	codec_u8(codec, &mark);
+	codec_bytes(codec, &command->full_name, PROFILE_FULL_NAME_MAX);
+	codec_u8(codec, &command->disabled);
+	if (command->disabled & ~PROTOCOLS_ALL)
+		codec_fail(codec, ERR_INVALID);
+}
+
+void directory_user_add_fields(struct codec *codec,
+			       struct directory_user_add *command)
+{
+	user_name_field(shown_as(codec, "name"), &command->name);
+	directory_keys_fields(codec, &command->keys);
+	directory_user_state_field(codec, &command->enabled, &command->no_login,
+				   &command->dormant);
+	codec_var32(codec, &command->group);
+	codec_var64(codec, &command->quota_octets);
+	codec_var64(codec, &command->quota_messages);
+	new_profile_fields(codec, command);
+	default_folders_field(codec, &command->folders);
+}
+
+enum err directory_apply_user_add(struct directory_apply *a,
+				  struct directory_user_add *command)
+{
+	return add_user(a, command, wants_inbox(a), 0);
 }
 
 enum err directory_login_insert(struct directory_apply *a,
@@ -299,41 +329,53 @@ static enum err user_set_look(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_user_set(struct directory_apply *a)
+void directory_user_set_fields(struct codec *codec,
+			       struct directory_user_set *command)
 {
-	struct directory_user_set command;
-	struct directory_user user;
-	enum err err = directory_user_set_decode(a->command->body, &command);
+	user_name_field(shown_as(codec, "name"), &command->name);
+	codec_bits(codec, &command->fields,
+		   DIRECTORY_USER_KEYS | DIRECTORY_USER_ENABLED |
+			   DIRECTORY_USER_QUOTA | DIRECTORY_USER_UPGRADE |
+			   DIRECTORY_USER_NO_LOGIN | DIRECTORY_USER_DORMANT);
+	directory_keys_fields(codec, &command->keys);
+	directory_user_state_field(codec, &command->enabled, &command->no_login,
+				   &command->dormant);
+	codec_var64(codec, &command->quota_octets);
+	codec_var64(codec, &command->quota_messages);
+}
 
-	if (err == ERR_NONE)
-		err = user_set_look(a, &command, &user);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	if ((command.fields & DIRECTORY_USER_KEYS) != 0) {
+enum err directory_apply_user_set(struct directory_apply *a,
+				  struct directory_user_set *command)
+{
+	struct directory_user user;
+	enum err err = user_set_look(a, command, &user);
+
+	if (err)
+		return err;
+	if ((command->fields & DIRECTORY_USER_KEYS) != 0) {
 		uint32_t version = user.keys.version + 1;
 
-		user.keys = command.keys;
+		user.keys = command->keys;
 		user.keys.version = version;
 		note_hash(a, &user.keys);
-	} else if ((command.fields & DIRECTORY_USER_UPGRADE) != 0) {
-		user.keys = command.keys;
+	} else if ((command->fields & DIRECTORY_USER_UPGRADE) != 0) {
+		user.keys = command->keys;
 	}
-	if ((command.fields & DIRECTORY_USER_ENABLED) != 0)
-		user.enabled = command.enabled;
-	if ((command.fields & DIRECTORY_USER_NO_LOGIN) != 0)
-		user.no_login = command.no_login;
-	if ((command.fields & DIRECTORY_USER_DORMANT) != 0)
-		user.dormant = command.dormant;
-	if ((command.fields & DIRECTORY_USER_QUOTA) != 0) {
-		user.quota_octets = command.quota_octets;
-		user.quota_messages = command.quota_messages;
+	if ((command->fields & DIRECTORY_USER_ENABLED) != 0)
+		user.enabled = command->enabled;
+	if ((command->fields & DIRECTORY_USER_NO_LOGIN) != 0)
+		user.no_login = command->no_login;
+	if ((command->fields & DIRECTORY_USER_DORMANT) != 0)
+		user.dormant = command->dormant;
+	if ((command->fields & DIRECTORY_USER_QUOTA) != 0) {
+		user.quota_octets = command->quota_octets;
+		user.quota_messages = command->quota_messages;
 	}
 	directory_user_put(a->txn, a->scratch, &user);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
-	if (command.fields != DIRECTORY_USER_UPGRADE)
+	if (command->fields != DIRECTORY_USER_UPGRADE)
 		user_event(a, EVENT_USER_CHANGED, &user);
+	return ERR_NONE;
 }
 
 /* ---- USER_REMOVE ---- */
@@ -544,34 +586,42 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	directory_user_remove_result_encode(&result, &a->result->payload);
 }
 
-void directory_apply_user_remove(struct directory_apply *a)
+void directory_user_remove_fields(struct codec *codec,
+				  struct directory_user_remove *command)
 {
-	struct removal r = { 0 };
-	enum err err =
-		directory_user_remove_decode(a->command->body, &r.command);
+	user_name_field(shown_as(codec, "name"), &command->name);
+	codec_var64(codec, &command->keep_ms);
+	codec_added_flag(codec, &command->in_steps);
+	if (command->in_steps)
+		codec_var64(codec, &command->id);
+}
 
-	if (err == ERR_NONE && !directory_take_user(a, r.command.name, &r.user))
-		err = ERR_NOTFOUND;
-	if (err == ERR_NONE)
-		r.progress = removal_progress_get(a->txn, r.user.id);
+enum err directory_apply_user_remove(struct directory_apply *a,
+				     struct directory_user_remove *command)
+{
+	struct removal r = { .command = *command };
+	enum err err;
+
+	if (!directory_take_user(a, r.command.name, &r.user))
+		return ERR_NOTFOUND;
+	r.progress = removal_progress_get(a->txn, r.user.id);
 	/* A late step must not remove a user who was undeleted. */
-	if (err == ERR_NONE && r.command.id != 0 &&
+	if (r.command.id != 0 &&
 	    (r.command.id != r.user.id || r.progress.index == 0))
-		err = ERR_NOTFOUND;
-	if (err == ERR_NONE)
-		err = removal_collect(a, &r);
-	directory_refuse(a, err);
-	if (err != ERR_NONE)
-		return;
+		return ERR_NOTFOUND;
+	err = removal_collect(a, &r);
+	if (err)
+		return err;
 	if (removal_trim(a, &r)) {
 		removal_step(a, &r);
-		return;
+		return ERR_NONE;
 	}
 	removal_choose(a, &r);
 	if (r.left > 0)
 		removal_step(a, &r);
 	else
 		removal_write(a, &r);
+	return ERR_NONE;
 }
 
 /* ---- USER_FORGET, RIGHTS_PARK ---- */
@@ -599,22 +649,22 @@ static void forget(struct directory_apply *a, struct slice identifier,
 	directory_user_forget_result_encode(&result, &a->result->payload);
 }
 
-void directory_apply_user_forget(struct directory_apply *a)
+void directory_user_forget_fields(struct codec *codec,
+				  struct directory_user_forget *command)
 {
-	struct directory_user_forget command;
-	enum err err = directory_user_forget_decode(a->command->body, &command);
-
-	directory_refuse(a, err);
-	if (!err)
-		forget(a, command.identifier, 0);
+	identifier_field(codec, &command->identifier);
 }
 
-void directory_apply_rights_park(struct directory_apply *a)
+enum err directory_apply_user_forget(struct directory_apply *a,
+				     struct directory_user_forget *command)
 {
-	struct directory_rights_park command;
-	enum err err = directory_rights_park_decode(a->command->body, &command);
+	forget(a, command->identifier, 0);
+	return ERR_NONE;
+}
 
-	directory_refuse(a, err);
-	if (!err)
-		forget(a, command.identifier, command.user);
+enum err directory_apply_rights_park(struct directory_apply *a,
+				     struct directory_rights_park *command)
+{
+	forget(a, command->identifier, command->user);
+	return ERR_NONE;
 }

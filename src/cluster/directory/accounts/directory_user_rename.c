@@ -534,27 +534,24 @@ static struct slice identifiers_of(struct directory_apply *a,
 	return kept;
 }
 
-void directory_apply_user_rename(struct directory_apply *a)
+enum err directory_apply_user_rename(struct directory_apply *a,
+				     struct directory_user_rename *command)
 {
-	struct user_renaming r = { .txn = a->txn };
-	enum err err =
-		directory_user_rename_decode(a->command->body, &r.command);
+	struct user_renaming r = { .txn = a->txn, .command = *command };
+	enum err err;
 
-	if (!err) {
-		r.old_inbox = inbox_of(a, r.command.from);
-		r.new_inbox = inbox_of(a, r.command.to);
-		r.identifiers = identifiers_of(a, &r.command);
-		err = collect(a, &r);
-	}
+	r.old_inbox = inbox_of(a, r.command.from);
+	r.new_inbox = inbox_of(a, r.command.to);
+	r.identifiers = identifiers_of(a, &r.command);
+	err = collect(a, &r);
 	if (!err)
 		err = directory_forget_before(a, r.command.to);
-	if (err) {
-		directory_refuse(a, err);
-	} else {
+	if (!err) {
 		write_all(a, &r);
 		directory_tree_renamed(a);
 	}
 	buf_fini(&r.mailboxes);
 	buf_fini(&r.subscriptions);
 	buf_fini(&r.acl);
+	return err;
 }

@@ -7,19 +7,15 @@
 
 void owner_fields(struct codec *codec, struct script_owner *owner)
 {
-	codec_bytes(codec, &owner->name, NAMES_USER_MAX);
-	if (codec->err == ERR_NONE)
-		codec_check(codec, names_check_user(owner->name));
+	user_name_field(shown_as(codec, "name"), &owner->name);
 	codec_var64(codec, &owner->id);
 }
 
-enum err owner_check(struct directory_apply *a, enum err err,
+enum err owner_check(struct directory_apply *a,
 		     const struct script_owner *owner)
 {
 	struct directory_user user;
 
-	if (err)
-		return err;
 	if (!directory_user_find(a->txn, owner->name, &user) ||
 	    user.id != owner->id)
 		return ERR_NONEXISTENT_PARENT;

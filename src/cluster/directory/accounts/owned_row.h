@@ -12,8 +12,8 @@
 /* The layout of an owner in a command. */
 void owner_fields(struct codec *codec, struct script_owner *owner);
 
-/* `err` if that is an error, else NONEXISTENT_PARENT if there is no owner. */
-must_use enum err owner_check(struct directory_apply *a, enum err err,
+/* NONEXISTENT_PARENT if there is no such owner. */
+must_use enum err owner_check(struct directory_apply *a,
 			      const struct script_owner *owner);
 
 /* Deletes a user's rows of a table from the key `from` on. */

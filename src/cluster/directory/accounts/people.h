@@ -110,14 +110,6 @@ struct directory_logins_note {
 	struct slice users; /* a list */
 };
 
-/* Encoder and decoder of each command above. */
-DIRECTORY_CODEC(roster_edit);
-DIRECTORY_CODEC(roster_sync);
-DIRECTORY_CODEC(groups_change);
-DIRECTORY_CODEC(domain_set);
-DIRECTORY_CODEC(user_rename);
-DIRECTORY_CODEC(logins_note);
-
 struct directory_history {
 	uint64_t login_s;         /* the last recorded login; 0: none */
 	struct slice former_name; /* before the last rename; may be empty */

@@ -1,24 +1,18 @@
 /*
- * The commands of people.h as bytes.
+ * The commands of people.h, and ROSTER_REJOIN, as bytes.
  */
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/accounts/people_row.h"
+#include "cluster/directory/undo/undo.h"
 
 static enum err check_roster_name(struct slice name)
 {
 	return roster_name_ok(name) ? ERR_NONE : ERR_INVALID;
 }
 
-static void name_field(struct codec *codec, struct slice *name,
-		       enum err (*check)(struct slice))
-{
-	codec_bytes(codec, name, NAMES_USER_MAX);
-	if (codec->err == ERR_NONE)
-		codec_check(codec, check(*name));
-}
-
-static void list_field(struct codec *codec, struct slice *list,
+/* A printer shows it as the array `key`, unless that is NULL. */
+static void list_field(struct codec *codec, const char *key, struct slice *list,
 		       enum err (*check)(struct slice))
 {
 	struct slice rest;
@@ -32,15 +26,12 @@ static void list_field(struct codec *codec, struct slice *list,
 	while (codec->err == ERR_NONE && people_list_next(&rest, &name))
 		codec_fail(codec,
 			   ++count > PEOPLE_LIST_MAX ? ERR_LIMIT : check(name));
-}
-
-static void kind_field(struct codec *codec, enum roster_kind *kind,
-		       enum roster_kind last)
-{
-	unsigned value = *kind;
-
-	codec_choice(codec, &value, ROSTER_ALIAS, last);
-	*kind = (enum roster_kind)value;
+	if (!codec->json || !key)
+		return;
+	json_array_begin(codec->json, key);
+	for (rest = *list; people_list_next(&rest, &name);)
+		json_text(codec->json, NULL, name);
+	json_array_end(codec->json);
 }
 
 static enum err check_alias_member(struct slice name)
@@ -49,61 +40,78 @@ static enum err check_alias_member(struct slice name)
 					       : names_check_user(name);
 }
 
-static void roster_edit_fields(struct codec *codec,
-			       struct directory_roster_edit *command)
+/* In a log dump, "group" is already the key of the Raft group. */
+static void show_roster(struct codec *codec, enum roster_kind kind,
+			struct slice name)
 {
-	kind_field(codec, &command->kind, ROSTER_DOMAIN);
-	name_field(codec, &command->name, check_roster_name);
+	codec_show_text(codec,
+			kind == ROSTER_GROUP ? "acl_group"
+					     : roster_kind_name(kind),
+			name);
+}
+
+void directory_roster_edit_fields(struct codec *codec,
+				  struct directory_roster_edit *command)
+{
+	command->kind =
+		codec_enum(codec, command->kind, ROSTER_ALIAS, ROSTER_DOMAIN);
+	codec_checked_bytes(codec, &command->name, NAMES_USER_MAX,
+			    check_roster_name);
+	show_roster(codec, command->kind, command->name);
 	codec_bool(codec, &command->add);
-	list_field(codec, &command->users,
+	list_field(codec, command->add ? "add" : "remove", &command->users,
 		   command->kind == ROSTER_ALIAS ? check_alias_member
 						 : names_check_user);
 }
 
-static void roster_sync_fields(struct codec *codec,
-			       struct directory_roster_sync *command)
+void directory_roster_sync_fields(struct codec *codec,
+				  struct directory_roster_sync *command)
 {
-	kind_field(codec, &command->kind, ROSTER_GROUP);
-	name_field(codec, &command->user, names_check_user);
-	list_field(codec, &command->names, check_roster_name);
+	command->kind =
+		codec_enum(codec, command->kind, ROSTER_ALIAS, ROSTER_GROUP);
+	user_name_field(shown_as(codec, "name"), &command->user);
+	list_field(codec, command->kind == ROSTER_ALIAS ? "aliases" : "groups",
+		   &command->names, check_roster_name);
 }
 
-static void groups_change_fields(struct codec *codec,
-				 struct directory_groups_change *command)
+void directory_roster_rejoin_fields(struct codec *codec,
+				    struct directory_roster_rejoin *command)
 {
-	name_field(codec, &command->user, names_check_user);
-	list_field(codec, &command->joined, check_roster_name);
-	list_field(codec, &command->left, check_roster_name);
+	roster_entry_fields(codec, &command->entry);
+	show_roster(codec, command->entry.kind, command->entry.name);
 }
 
-static void domain_set_fields(struct codec *codec,
-			      struct directory_domain_set *command)
+void directory_groups_change_fields(struct codec *codec,
+				    struct directory_groups_change *command)
 {
-	name_field(codec, &command->name, check_roster_name);
+	user_name_field(shown_as(codec, "name"), &command->user);
+	list_field(codec, "joined", &command->joined, check_roster_name);
+	list_field(codec, "left", &command->left, check_roster_name);
+}
+
+void directory_domain_set_fields(struct codec *codec,
+				 struct directory_domain_set *command)
+{
+	codec_checked_bytes(codec, &command->name, NAMES_USER_MAX,
+			    check_roster_name);
 	codec_bool(codec, &command->add);
+	codec_show_text(codec, command->add ? "add" : "remove", command->name);
 }
 
-static void user_rename_fields(struct codec *codec,
-			       struct directory_user_rename *command)
+void directory_user_rename_fields(struct codec *codec,
+				  struct directory_user_rename *command)
 {
-	name_field(codec, &command->from, names_check_user);
-	name_field(codec, &command->to, names_check_user);
+	user_name_field(shown_as(codec, "from"), &command->from);
+	user_name_field(shown_as(codec, "to"), &command->to);
 	codec_var64(codec, &command->id);
-	list_field(codec, &command->spellings, acl_check_identifier);
-	if (codec_decodes(codec) ? codec->in.rest.len > 0 : command->no_anyone)
+	list_field(codec, NULL, &command->spellings, acl_check_identifier);
+	if (codec_has_more(codec, command->no_anyone))
 		codec_bool(codec, &command->no_anyone);
 }
 
-static void logins_note_fields(struct codec *codec,
-			       struct directory_logins_note *command)
+void directory_logins_note_fields(struct codec *codec,
+				  struct directory_logins_note *command)
 {
 	codec_var64(codec, &command->at_s);
-	list_field(codec, &command->users, names_check_user);
+	list_field(codec, "users", &command->users, names_check_user);
 }
-
-DIRECTORY_CODEC_DEFINE(roster_edit)
-DIRECTORY_CODEC_DEFINE(roster_sync)
-DIRECTORY_CODEC_DEFINE(groups_change)
-DIRECTORY_CODEC_DEFINE(domain_set)
-DIRECTORY_CODEC_DEFINE(user_rename)
-DIRECTORY_CODEC_DEFINE(logins_note)

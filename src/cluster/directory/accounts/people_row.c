@@ -77,13 +77,11 @@ const char *roster_kind_name(enum roster_kind kind)
 
 void roster_entry_fields(struct codec *codec, struct roster_entry *entry)
 {
-	unsigned kind = entry->kind;
-
-	codec_choice(codec, &kind, ROSTER_ALIAS, ROSTER_DOMAIN);
+	entry->kind =
+		codec_enum(codec, entry->kind, ROSTER_ALIAS, ROSTER_DOMAIN);
 	codec_bytes(codec, &entry->name, ROSTER_NAME_MAX);
 	codec_bytes(codec, &entry->user, NAMES_USER_MAX);
 	codec_bits(codec, &entry->sources, ROSTER_BY_HAND | ROSTER_BY_SYNC);
-	entry->kind = (enum roster_kind)kind;
 	if (!roster_name_ok(entry->name) || !roster_name_ok(entry->user) ||
 	    entry->sources == 0)
 		codec_fail(codec, ERR_INVALID);

@@ -199,69 +199,84 @@ uint64_t profile_count(struct store_txn *txn, uint64_t user_id)
 
 /* ---- PROFILE_EDIT ---- */
 
-static void profile_edit_fields(struct codec *codec,
-				struct directory_profile_edit *edit)
-{
-	unsigned action = edit->action;
+static const char *const action_names[] = {
+	[PROFILE_SET] = "set",
+	[PROFILE_ADD] = "add",
+	[PROFILE_REVOKE] = "revoke",
+	[PROFILE_NOTE_USE] = "note_use",
+	[PROFILE_PASSWORD] = "password",
+	[PROFILE_REVOKE_ALL] = "revoke_all",
+	[PROFILE_RESTORE_BEGIN] = "restore_begin",
+	[PROFILE_RESTORE_END] = "restore_end",
+	[PROFILE_BIND] = "bind",
+	[PROFILE_STANDING] = "standing",
+	[PROFILE_FACTOR_ON] = "two_factor_on",
+	[PROFILE_FACTOR_RESET] = "two_factor_reset",
+	[PROFILE_FACTOR_LOGIN] = "two_factor_login",
+	[PROFILE_FACTOR_RENEW] = "two_factor_renew",
+	[PROFILE_FACTOR_OFF] = "two_factor_off",
+};
 
-	owner_fields(codec, &edit->owner);
-	codec_var64(codec, &edit->session);
-	codec_choice(codec, &action, PROFILE_SET, PROFILE_FACTOR_OFF);
-	edit->action = (enum profile_action)action;
-	switch (edit->action) {
+void directory_profile_edit_fields(struct codec *codec,
+				   struct directory_profile_edit *command)
+{
+	owner_fields(codec, &command->owner);
+	codec_var64(codec, &command->session);
+	command->action = codec_enum(codec, command->action, PROFILE_SET,
+				     PROFILE_FACTOR_OFF);
+	codec_show_word(codec, "action", action_names, command->action);
+	switch (command->action) {
 	case PROFILE_SET:
-		codec_bool(codec, &edit->sets_name);
-		codec_bytes(codec, &edit->full_name, PROFILE_FULL_NAME_MAX);
-		codec_bits(codec, &edit->enable, PROTOCOLS_ALL);
-		codec_bits(codec, &edit->disable, PROTOCOLS_ALL);
-		codec_bool(codec, &edit->sets_identity);
-		codec_var64(codec, &edit->identity);
+		codec_bool(codec, &command->sets_name);
+		codec_bytes(codec, &command->full_name, PROFILE_FULL_NAME_MAX);
+		codec_bits(codec, &command->enable, PROTOCOLS_ALL);
+		codec_bits(codec, &command->disable, PROTOCOLS_ALL);
+		codec_bool(codec, &command->sets_identity);
+		codec_var64(codec, &command->identity);
 		break;
 	case PROFILE_BIND:
-		codec_var64(codec, &edit->identity);
+		codec_var64(codec, &command->identity);
 		break;
 	case PROFILE_STANDING:
-		codec_bool(codec, &edit->sets_identity);
-		standing_fields(codec, &edit->standing);
+		codec_bool(codec, &command->sets_identity);
+		standing_fields(codec, &command->standing);
 		break;
 	case PROFILE_ADD:
-		credential_fields(codec, &edit->credential);
+		credential_fields(codec, &command->credential);
 		break;
 	case PROFILE_REVOKE:
-		codec_u64(codec, &edit->id);
+		codec_u64(codec, &command->id);
 		break;
 	case PROFILE_NOTE_USE:
-		codec_u64(codec, &edit->id);
-		codec_var64(codec, &edit->used_s);
+		codec_u64(codec, &command->id);
+		codec_var64(codec, &command->used_s);
 		break;
 	case PROFILE_RESTORE_BEGIN:
 	case PROFILE_RESTORE_END:
-		codec_var64(codec, &edit->used_s);
+		codec_var64(codec, &command->used_s);
 		break;
 	case PROFILE_PASSWORD:
-		directory_keys_fields(codec, &edit->keys);
-		codec_bool(codec, &edit->revokes_all);
-		if (edit->keys.iterations == 0)
+		directory_keys_fields(codec, &command->keys);
+		codec_bool(codec, &command->revokes_all);
+		if (command->keys.iterations == 0)
 			codec_fail(codec, ERR_INVALID);
 		break;
 	case PROFILE_REVOKE_ALL:
 		break;
 	case PROFILE_FACTOR_LOGIN:
-		credential_fields(codec, &edit->credential);
-		if (!credential_is_session(&edit->credential))
+		credential_fields(codec, &command->credential);
+		if (!credential_is_session(&command->credential))
 			codec_fail(codec, ERR_INVALID);
-		two_factor_edit_fields(codec, edit);
+		two_factor_edit_fields(codec, command);
 		break;
 	case PROFILE_FACTOR_ON:
 	case PROFILE_FACTOR_RESET:
 	case PROFILE_FACTOR_RENEW:
 	case PROFILE_FACTOR_OFF:
-		two_factor_edit_fields(codec, edit);
+		two_factor_edit_fields(codec, command);
 		break;
 	}
 }
-
-DIRECTORY_CODEC_DEFINE(profile_edit)
 
 /* The clock of the node that began it may be ahead. */
 static bool restore_runs(const struct profile *profile, uint64_t now_s)
@@ -447,25 +462,25 @@ static enum err edit_profile(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_profile_edit(struct directory_apply *a)
+enum err directory_apply_profile_edit(struct directory_apply *a,
+				      struct directory_profile_edit *command)
 {
-	struct directory_profile_edit edit;
-	enum err err = directory_profile_edit_decode(a->command->body, &edit);
+	enum err err = owner_check(a, &command->owner);
 
-	err = owner_check(a, err, &edit.owner);
 	if (!err)
-		err = edit_profile(a, &edit);
-	directory_refuse(a, err);
-	if (err || edit.action == PROFILE_NOTE_USE ||
-	    edit.action == PROFILE_BIND || edit.action == PROFILE_STANDING ||
-	    edit.action == PROFILE_RESTORE_BEGIN ||
-	    edit.action == PROFILE_RESTORE_END ||
-	    profile_edit_counts_failure(&edit))
-		return;
+		err = edit_profile(a, command);
+	if (err || command->action == PROFILE_NOTE_USE ||
+	    command->action == PROFILE_BIND ||
+	    command->action == PROFILE_STANDING ||
+	    command->action == PROFILE_RESTORE_BEGIN ||
+	    command->action == PROFILE_RESTORE_END ||
+	    profile_edit_counts_failure(command))
+		return err;
 	/* The user's sessions check their login again. */
-	directory_event(a, DIRECTORY_EVENT_USER, edit.owner.id,
-			edit.owner.name);
+	directory_event(a, DIRECTORY_EVENT_USER, command->owner.id,
+			command->owner.name);
 	user_event(a, EVENT_USER_CHANGED,
-		   &(struct directory_user){ .id = edit.owner.id,
-					     .name = edit.owner.name });
+		   &(struct directory_user){ .id = command->owner.id,
+					     .name = command->owner.name });
+	return ERR_NONE;
 }

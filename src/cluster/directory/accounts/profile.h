@@ -137,8 +137,6 @@ struct directory_profile_edit {
 	struct two_factor_code code;
 };
 
-DIRECTORY_CODEC(profile_edit);
-
 /* It has a wrong code, so it does nothing but count that. */
 static inline bool
 profile_edit_counts_failure(const struct directory_profile_edit *edit)

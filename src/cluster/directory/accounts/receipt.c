@@ -7,7 +7,6 @@
 #include "cluster/directory/accounts/receipt.h"
 
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/directory_codec.h"
 
 /* Old receipts that one command deletes: more than it adds. */
 #define EXPIRE_MAX (2 * ROSTER_MEMBERS_MAX)
@@ -86,8 +85,8 @@ static void users_fields(struct codec *codec, uint64_t *users, uint64_t *count)
 		codec_var64(codec, &users[i]);
 }
 
-static void receipts_fields(struct codec *codec,
-			    struct directory_receipts *command)
+void directory_receipts_fields(struct codec *codec,
+			       struct directory_receipts *command)
 {
 	codec_u64(codec, &command->key.envelope);
 	codec_hash(codec, &command->key.message);
@@ -95,9 +94,8 @@ static void receipts_fields(struct codec *codec,
 	codec_bool(codec, &command->final);
 	users_fields(codec, command->stored, &command->stored_count);
 	users_fields(codec, command->skipped, &command->skipped_count);
+	codec_show_number(codec, "stored", command->stored_count);
 }
-
-DIRECTORY_CODEC_DEFINE(receipts)
 
 /* Deletes the user's receipt if the command is final, or else adds one. */
 static void update(struct directory_apply *a,
@@ -147,23 +145,19 @@ static bool expire_first(struct directory_apply *a)
 	return true;
 }
 
-void directory_apply_receipts(struct directory_apply *a)
+enum err directory_apply_receipts(struct directory_apply *a,
+				  struct directory_receipts *command)
 {
-	struct directory_receipts command;
-	enum err err = directory_receipts_decode(a->command->body, &command);
-
-	directory_refuse(a, err);
-	if (err)
-		return;
-	if (command.final) {
-		for (uint64_t i = 0; i < command.skipped_count; i++)
-			update(a, &command, command.skipped[i]);
+	if (command->final) {
+		for (uint64_t i = 0; i < command->skipped_count; i++)
+			update(a, command, command->skipped[i]);
 	} else {
-		for (uint64_t i = 0; i < command.stored_count; i++)
-			update(a, &command, command.stored[i]);
+		for (uint64_t i = 0; i < command->stored_count; i++)
+			update(a, command, command->stored[i]);
 	}
 	for (unsigned i = 0; i < EXPIRE_MAX && expire_first(a); i++)
 		continue;
+	return ERR_NONE;
 }
 
 /* ---- verify ---- */

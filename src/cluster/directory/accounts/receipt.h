@@ -42,9 +42,6 @@ struct directory_receipts {
 	uint64_t skipped_count;
 };
 
-/* Its encoder and decoder. */
-DIRECTORY_CODEC(receipts);
-
 /* Checks the table, as a part of directory_verify. */
 void receipts_verify(struct store_txn *txn, struct findings *findings);
 

@@ -261,123 +261,122 @@ static void name_field(struct codec *codec, struct slice *name, bool optional)
 static void attached_field(struct codec *codec, bool *attached,
 			   struct slice name)
 {
-	if (codec_decodes(codec) ? codec->in.rest.len == 0 : !*attached)
+	if (!codec_has_more(codec, *attached))
 		return;
 	codec_bool(codec, attached);
 	if (!*attached || !script_is_place(name))
 		codec_fail(codec, ERR_SYNTAX);
 }
 
-static void script_put_fields(struct codec *codec,
-			      struct directory_script_put *command)
+void directory_script_put_fields(struct codec *codec,
+				 struct directory_script_put *command)
 {
 	owner_fields(codec, &command->owner);
 	name_field(codec, &command->name, false);
 	codec_bytes(codec, &command->text, SCRIPT_SIZE_MAX);
 	codec_bool(codec, &command->activate);
 	attached_field(codec, &command->attached, command->name);
+	codec_show_text(codec, command->attached ? "place" : "script",
+			command->name);
+	codec_show_number(codec, "size", command->text.len);
 }
 
-static void script_delete_fields(struct codec *codec,
-				 struct directory_script_delete *command)
+void directory_script_delete_fields(struct codec *codec,
+				    struct directory_script_delete *command)
 {
 	owner_fields(codec, &command->owner);
 	name_field(codec, &command->name, false);
 	attached_field(codec, &command->attached, command->name);
+	codec_show_text(codec, command->attached ? "place" : "script",
+			command->name);
 }
 
-static void script_rename_fields(struct codec *codec,
-				 struct directory_script_rename *command)
+void directory_script_rename_fields(struct codec *codec,
+				    struct directory_script_rename *command)
 {
 	owner_fields(codec, &command->owner);
-	name_field(codec, &command->from, false);
-	name_field(codec, &command->to, false);
+	name_field(shown_as(codec, "from"), &command->from, false);
+	name_field(shown_as(codec, "to"), &command->to, false);
 }
 
-static void script_activate_fields(struct codec *codec,
-				   struct directory_script_activate *command)
+void directory_script_activate_fields(struct codec *codec,
+				      struct directory_script_activate *command)
 {
 	owner_fields(codec, &command->owner);
-	name_field(codec, &command->name, true);
+	name_field(shown_as(codec, "script"), &command->name, true);
 }
-
-DIRECTORY_CODEC_DEFINE(script_put)
-DIRECTORY_CODEC_DEFINE(script_delete)
-DIRECTORY_CODEC_DEFINE(script_rename)
-DIRECTORY_CODEC_DEFINE(script_activate)
 
 /* ---- apply ---- */
 
-void directory_apply_script_put(struct directory_apply *a)
+enum err directory_apply_script_put(struct directory_apply *a,
+				    struct directory_script_put *command)
 {
-	struct directory_script_put put;
-	enum err err = directory_script_put_decode(a->command->body, &put);
-	struct script script = { .name = put.name, .text = put.text };
+	struct script script = { .name = command->name, .text = command->text };
+	enum err err = owner_check(a, &command->owner);
 
-	err = owner_check(a, err, &put.owner);
-	if (!err && !put.attached)
-		err = script_check_space(a->txn, put.owner.id, put.name,
-					 put.text.len);
-	directory_refuse(a, err);
+	if (!err && !command->attached)
+		err = script_check_space(a->txn, command->owner.id,
+					 command->name, command->text.len);
 	if (err)
-		return;
+		return err;
 	sha256(script.text, &script.hash);
-	put_row(a, put.owner.id, put.attached ? KEY_ATTACHED : KEY_SCRIPT,
-		&script);
-	if (put.activate && !put.attached)
-		set_active(a, put.owner.id, put.name);
+	put_row(a, command->owner.id,
+		command->attached ? KEY_ATTACHED : KEY_SCRIPT, &script);
+	if (command->activate && !command->attached)
+		set_active(a, command->owner.id, command->name);
+	return ERR_NONE;
 }
 
-void directory_apply_script_delete(struct directory_apply *a)
+enum err directory_apply_script_delete(struct directory_apply *a,
+				       struct directory_script_delete *command)
 {
-	struct directory_script_delete del;
-	enum err err = directory_script_delete_decode(a->command->body, &del);
-	uint32_t kind = del.attached ? KEY_ATTACHED : KEY_SCRIPT;
+	uint32_t kind = command->attached ? KEY_ATTACHED : KEY_SCRIPT;
 	struct script script;
+	enum err err = owner_check(a, &command->owner);
 
-	err = owner_check(a, err, &del.owner);
-	if (!err && !find_row(a->txn, del.owner.id, kind, del.name, &script))
-		err = ERR_NOTFOUND;
-	if (!err && script.active && !del.attached)
-		err = ERR_INUSE;
-	directory_refuse(a, err);
-	if (!err)
-		delete_row(a->txn, del.owner.id, kind, del.name);
+	if (err)
+		return err;
+	if (!find_row(a->txn, command->owner.id, kind, command->name, &script))
+		return ERR_NOTFOUND;
+	if (script.active && !command->attached)
+		return ERR_INUSE;
+	delete_row(a->txn, command->owner.id, kind, command->name);
+	return ERR_NONE;
 }
 
-void directory_apply_script_rename(struct directory_apply *a)
+enum err directory_apply_script_rename(struct directory_apply *a,
+				       struct directory_script_rename *command)
 {
-	struct directory_script_rename move;
-	enum err err = directory_script_rename_decode(a->command->body, &move);
 	struct script script;
 	struct script other;
+	enum err err = owner_check(a, &command->owner);
 
-	err = owner_check(a, err, &move.owner);
-	if (!err && !script_find(a->txn, move.owner.id, move.from, &script))
-		err = ERR_NOTFOUND;
-	if (!err && script_find(a->txn, move.owner.id, move.to, &other))
-		err = ERR_EXISTS;
-	directory_refuse(a, err);
 	if (err)
-		return;
-	script.name = move.to;
-	put_row(a, move.owner.id, KEY_SCRIPT, &script);
-	delete_row(a->txn, move.owner.id, KEY_SCRIPT, move.from);
+		return err;
+	if (!script_find(a->txn, command->owner.id, command->from, &script))
+		return ERR_NOTFOUND;
+	if (script_find(a->txn, command->owner.id, command->to, &other))
+		return ERR_EXISTS;
+	script.name = command->to;
+	put_row(a, command->owner.id, KEY_SCRIPT, &script);
+	delete_row(a->txn, command->owner.id, KEY_SCRIPT, command->from);
 	if (script.active)
-		set_active(a, move.owner.id, move.to);
+		set_active(a, command->owner.id, command->to);
+	return ERR_NONE;
 }
 
-void directory_apply_script_activate(struct directory_apply *a)
+enum err
+directory_apply_script_activate(struct directory_apply *a,
+				struct directory_script_activate *command)
 {
-	struct directory_script_activate set;
-	enum err err = directory_script_activate_decode(a->command->body, &set);
 	struct script script;
+	enum err err = owner_check(a, &command->owner);
 
-	err = owner_check(a, err, &set.owner);
-	if (!err && set.name.len > 0 &&
-	    !script_find(a->txn, set.owner.id, set.name, &script))
-		err = ERR_NOTFOUND;
-	directory_refuse(a, err);
-	if (!err)
-		set_active(a, set.owner.id, set.name);
+	if (err)
+		return err;
+	if (command->name.len > 0 &&
+	    !script_find(a->txn, command->owner.id, command->name, &script))
+		return ERR_NOTFOUND;
+	set_active(a, command->owner.id, command->name);
+	return ERR_NONE;
 }

@@ -112,10 +112,4 @@ struct directory_script_activate {
 	struct slice name;
 };
 
-/* Encoder and decoder of each command above. */
-DIRECTORY_CODEC(script_put);
-DIRECTORY_CODEC(script_delete);
-DIRECTORY_CODEC(script_rename);
-DIRECTORY_CODEC(script_activate);
-
 #endif

@@ -10,7 +10,6 @@
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/accounts/profile.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
@@ -20,22 +19,19 @@
 
 void standing_fields(struct codec *codec, struct standing *standing)
 {
-	unsigned peers = standing->peers;
-	unsigned state = standing->state;
-
 	codec_var64(codec, &standing->identity);
 	codec_var32(codec, &standing->stamp);
-	codec_choice(codec, &peers, STANDING_PEERS_UNKNOWN,
-		     STANDING_ID_IS_SHARED);
-	codec_choice(codec, &state, STANDING_PRESENT, STANDING_RENAMED);
+	standing->peers =
+		codec_enum(codec, standing->peers, STANDING_PEERS_UNKNOWN,
+			   STANDING_ID_IS_SHARED);
+	standing->state = codec_enum(codec, standing->state, STANDING_PRESENT,
+				     STANDING_RENAMED);
 	codec_bool(codec, &standing->was_shown);
 	codec_bool(codec, &standing->hides_shares);
 	codec_bool(codec, &standing->is_listed);
 	codec_var64(codec, &standing->since_s);
 	codec_bytes(codec, &standing->successor, NAMES_USER_MAX);
 	codec_added_flag(codec, &standing->has_left);
-	standing->peers = (enum standing_peers)peers;
-	standing->state = (enum standing_state)state;
 }
 
 bool standing_find(struct store_txn *txn, uint64_t user_id,

@@ -119,10 +119,8 @@ uint64_t two_factor_wait_s(const struct two_factor *factor, uint64_t now_s)
 
 static void code_fields(struct codec *codec, struct two_factor_code *code)
 {
-	unsigned verdict = code->verdict;
-
-	codec_choice(codec, &verdict, TWO_FACTOR_WRONG, TWO_FACTOR_RECOVERY);
-	code->verdict = (enum two_factor_verdict)verdict;
+	code->verdict = codec_enum(codec, code->verdict, TWO_FACTOR_WRONG,
+				   TWO_FACTOR_RECOVERY);
 	codec_hash(codec, &code->secret_hash);
 	codec_var64(codec, &code->now_s);
 	codec_var64(codec, &code->step);

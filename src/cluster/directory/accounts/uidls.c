@@ -3,7 +3,6 @@
  */
 #include "cluster/directory/accounts/uidls.h"
 
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -104,17 +103,16 @@ void uidls_follow(struct directory_apply *a,
 	buf_fini(&bound);
 }
 
-static void uidls_put_fields(struct codec *codec,
-			     struct directory_uidls_put *command)
+void directory_uidls_put_fields(struct codec *codec,
+				struct directory_uidls_put *command)
 {
 	owner_fields(codec, &command->owner);
-	codec_var32(codec, &command->number);
+	codec_var32(shown_as(codec, "part"), &command->number);
 	if (command->number >= UIDLS_PARTS_MAX)
 		codec_fail(codec, ERR_LIMIT);
 	codec_bytes(codec, &command->part, UIDLS_PART_MAX);
+	codec_show_number(codec, "size", command->part.len);
 }
-
-DIRECTORY_CODEC_DEFINE(uidls_put)
 
 /* The list of twins that `put` would delete, in the arena; else empty. */
 static struct slice displaced_twins(struct directory_apply *a,
@@ -153,25 +151,22 @@ static enum err replace_parts(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_uidls_put(struct directory_apply *a)
+enum err directory_apply_uidls_put(struct directory_apply *a,
+				   struct directory_uidls_put *command)
 {
-	struct directory_uidls_put put;
-	enum err err = directory_uidls_put_decode(a->command->body, &put);
+	enum err err = owner_check(a, &command->owner);
 
-	err = owner_check(a, err, &put.owner);
-	directory_refuse(a, err ? err : replace_parts(a, &put));
+	return err ? err : replace_parts(a, command);
 }
 
-static void uidls_swap_fields(struct codec *codec,
-			      struct directory_uidls_swap *command)
+void directory_uidls_swap_fields(struct codec *codec,
+				 struct directory_uidls_swap *command)
 {
-	uidls_put_fields(codec, &command->put);
+	directory_uidls_put_fields(codec, &command->put);
 	codec_u64(codec, &command->digest);
 	codec_var64(codec, &command->inbox);
 	codec_var32(codec, &command->uidvalidity);
 }
-
-DIRECTORY_CODEC_DEFINE(uidls_swap)
 
 static bool is_current(struct store_txn *txn,
 		       const struct directory_uidls_swap *swap)
@@ -184,13 +179,14 @@ static bool is_current(struct store_txn *txn,
 	       uidls_digest(txn, swap->put.owner.id) == swap->digest;
 }
 
-void directory_apply_uidls_swap(struct directory_apply *a)
+enum err directory_apply_uidls_swap(struct directory_apply *a,
+				    struct directory_uidls_swap *command)
 {
-	struct directory_uidls_swap swap;
-	enum err err = directory_uidls_swap_decode(a->command->body, &swap);
+	enum err err = owner_check(a, &command->put.owner);
 
-	err = owner_check(a, err, &swap.put.owner);
-	if (!err && !is_current(a->txn, &swap))
-		err = ERR_STALE;
-	directory_refuse(a, err ? err : replace_parts(a, &swap.put));
+	if (err)
+		return err;
+	if (!is_current(a->txn, command))
+		return ERR_STALE;
+	return replace_parts(a, &command->put);
 }

@@ -40,8 +40,4 @@ struct directory_uidls_swap {
 	uint32_t uidvalidity;
 };
 
-/* Their encoders and decoders. */
-DIRECTORY_CODEC(uidls_put);
-DIRECTORY_CODEC(uidls_swap);
-
 #endif

@@ -36,12 +36,19 @@ void user_event_renamed(struct directory_apply *a, uint64_t id,
 	event_publish(&table, &event);
 }
 
-void directory_apply_events(struct directory_apply *a)
+void directory_events_fields(struct codec *codec,
+			     struct directory_events *command)
+{
+	events_command_fields(codec, &command->events);
+}
+
+enum err directory_apply_events(struct directory_apply *a,
+				struct directory_events *command)
 {
 	const struct event_table table = table_of(a);
 	struct uidset none = { 0 };
+	enum err err = events_command_apply(&table, &command->events, &none);
 
-	directory_refuse(a,
-			 events_command_apply(&table, a->command->body, &none));
 	uidset_fini(&none);
+	return err;
 }

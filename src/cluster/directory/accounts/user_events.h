@@ -13,4 +13,9 @@ void user_event(struct directory_apply *a, enum event_type type,
 void user_event_renamed(struct directory_apply *a, uint64_t id,
 			struct slice from, struct slice to);
 
+/* The command EVENTS, which the mail groups have too. */
+struct directory_events {
+	struct events_command events;
+};
+
 #endif

@@ -64,16 +64,28 @@ static enum err check_changes(const struct directory_annotate *command)
 	return rest.len > 0 ? ERR_SYNTAX : ERR_NONE;
 }
 
-static void annotate_fields(struct codec *codec,
-			    struct directory_annotate *command)
+/* Values are users' data, so only their sizes are shown. */
+static void print_changes(struct buf *json, struct slice changes)
 {
-	codec_var64(codec, &command->mailbox);
-	codec_var64(codec, &command->user_id);
-	if (command->user_id != 0) {
-		codec_bytes(codec, &command->user, NAMES_USER_MAX);
-		if (codec->err == ERR_NONE)
-			codec_check(codec, names_check_user(command->user));
+	struct annotation_change change;
+
+	json_array_begin(json, "changes");
+	while (annotation_change_next(&changes, &change)) {
+		json_object_begin(json, NULL);
+		json_text(json, change.removes ? "remove" : "set", change.name);
+		json_number(json, "size", change.value.len);
+		json_object_end(json);
 	}
+	json_array_end(json);
+}
+
+void directory_annotate_fields(struct codec *codec,
+			       struct directory_annotate *command)
+{
+	codec_var64(shown_as(codec, "mailbox"), &command->mailbox);
+	codec_var64(codec, &command->user_id);
+	if (command->user_id != 0)
+		user_name_field(codec, &command->user);
 	codec_bytes(codec, &command->changes, COMMAND_MAX);
 	codec_fail(codec, check_changes(command));
 	codec_bool(codec, &command->sets_use);
@@ -81,15 +93,12 @@ static void annotate_fields(struct codec *codec,
 		codec_bits(codec, &command->special_use,
 			   (1u << DIRECTORY_USES) - 1);
 	codec_var64(codec, &command->migration);
-	if (command->migration != 0) {
-		codec_bytes(codec, &command->staged_name, NAMES_MAILBOX_MAX);
-		if (codec->err == ERR_NONE)
-			codec_check(codec,
-				    names_check_foreign(command->staged_name));
-	}
+	if (command->migration != 0)
+		any_name_field(codec, &command->staged_name);
+	codec_show_text(codec, "user", command->user);
+	if (codec->json)
+		print_changes(codec->json, command->changes);
 }
-
-DIRECTORY_CODEC_DEFINE(annotate)
 
 bool annotation_only_removes(struct slice body)
 {
@@ -266,14 +275,13 @@ static void write_change(struct directory_apply *a, const struct annotating *n,
 	}
 }
 
-void directory_apply_annotate(struct directory_apply *a)
+enum err directory_apply_annotate(struct directory_apply *a,
+				  struct directory_annotate *command)
 {
-	struct annotating n = { 0 };
-	enum err err = directory_annotate_decode(a->command->body, &n.command);
+	struct annotating n = { .command = *command };
+	enum err err = look_at_owners(a->txn, &n.command);
 
-	if (err == ERR_NONE)
-		err = look_at_owners(a->txn, &n.command);
-	if (err == ERR_NONE) {
+	if (!err) {
 		take_changes(a, &n);
 		err = look_at_limits(a->txn, &n);
 	}
@@ -282,10 +290,9 @@ void directory_apply_annotate(struct directory_apply *a)
 		err = directory_use_replace(
 			a, &(struct directory_set_use){
 				   n.command.mailbox, n.command.special_use });
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+	if (err)
+		return err;
 	for (unsigned i = 0; i < n.count; i++)
 		write_change(a, &n, i);
+	return ERR_NONE;
 }

@@ -102,6 +102,8 @@ bool annotation_change_next(struct slice *changes,
  * NOTFOUND: no local mailbox has this id; STALE: `user` is not the user with
  * `user_id`; LIMIT: a scope would be too full; OVERQUOTA: the user's total
  * would be too large; and for `sets_use` the refusals of SET_USE.
+ *
+ * The encoder gives ERR_LIMIT for too many changes, or too many bytes.
  */
 struct directory_annotate {
 	uint64_t mailbox;
@@ -120,9 +122,6 @@ struct directory_annotate {
 	uint64_t migration;
 	struct slice staged_name;
 };
-
-/* The encoder gives ERR_LIMIT for too many changes, or too many bytes. */
-DIRECTORY_CODEC(annotate);
 
 /* Does the command with this body only remove entries? */
 bool annotation_only_removes(struct slice body);

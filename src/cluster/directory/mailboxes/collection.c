@@ -57,11 +57,10 @@ static bool are_properties(struct slice changes)
 	return changes.len == 0;
 }
 
-static void
-collection_create_fields(struct codec *codec,
-			 struct directory_collection_create *command)
+void directory_collection_create_fields(
+	struct codec *codec, struct directory_collection_create *command)
 {
-	codec_bytes(codec, &command->name, NAMES_MAILBOX_MAX);
+	codec_bytes(shown_as(codec, "name"), &command->name, NAMES_MAILBOX_MAX);
 	codec_bytes(codec, &command->properties, COMMAND_MAX);
 	codec_added_flag(codec, &command->bounded);
 	if (!codec->err)
@@ -71,18 +70,15 @@ collection_create_fields(struct codec *codec,
 		codec_fail(codec, ERR_INVALID);
 }
 
-static void acl_put_fields(struct codec *codec,
-			   struct directory_acl_put *command)
+void directory_acl_put_fields(struct codec *codec,
+			      struct directory_acl_put *command)
 {
-	codec_var64(codec, &command->id);
-	codec_bytes(codec, &command->acl, ACL_MAX);
+	codec_var64(shown_as(codec, "id"), &command->id);
+	codec_bytes(shown_as(codec, "acl"), &command->acl, ACL_MAX);
 	codec_added_flag(codec, &command->bounded);
 	if (!codec->err)
 		codec_fail(codec, acl_check(command->acl));
 }
-
-DIRECTORY_CODEC_DEFINE(collection_create)
-DIRECTORY_CODEC_DEFINE(acl_put)
 
 /* ---- COLLECTION_CREATE ---- */
 
@@ -181,46 +177,39 @@ static void create_write(struct directory_apply *a,
 	}
 }
 
-void directory_apply_collection_create(struct directory_apply *a)
+enum err
+directory_apply_collection_create(struct directory_apply *a,
+				  struct directory_collection_create *command)
 {
-	struct directory_collection_create command;
 	struct directory_place place;
-	enum err err =
-		directory_collection_create_decode(a->command->body, &command);
+	enum err err = create_look(a, command, &place);
 
-	if (!err)
-		err = create_look(a, &command, &place);
-	if (!err && command.bounded)
+	if (!err && command->bounded)
 		err = tree_bounds_admit(
 			a, (struct tree_growth){
-				   .name = command.name,
+				   .name = command->name,
 				   .root = place.root,
-				   .created = mailbox_weight(command.name.len,
+				   .created = mailbox_weight(command->name.len,
 							     SLICE_NONE) });
-	if (err)
-		directory_refuse(a, err);
-	else
-		create_write(a, &command, &place);
+	if (!err)
+		create_write(a, command, &place);
+	return err;
 }
 
 /* ---- ACL_PUT ---- */
 
-void directory_apply_acl_put(struct directory_apply *a)
+enum err directory_apply_acl_put(struct directory_apply *a,
+				 struct directory_acl_put *command)
 {
 	struct directory_mailbox mailbox;
-	struct directory_acl_put command;
-	enum err err = directory_acl_put_decode(a->command->body, &command);
+	enum err err = ERR_NONE;
 
-	if (!err && !directory_mailbox_find_id(a->txn, command.id, &mailbox))
-		err = ERR_NOTFOUND;
-	if (err) {
-		directory_refuse(a, err);
-		return;
-	}
+	if (!directory_mailbox_find_id(a->txn, command->id, &mailbox))
+		return ERR_NOTFOUND;
 	directory_keep_mailbox(a, &mailbox);
-	if (command.bounded)
-		err = tree_bounds_admit_acl(a, &mailbox, command.acl);
-	directory_refuse(a, err);
+	if (command->bounded)
+		err = tree_bounds_admit_acl(a, &mailbox, command->acl);
 	if (!err)
-		directory_mailbox_set_acl(a, &mailbox, command.acl);
+		directory_mailbox_set_acl(a, &mailbox, command->acl);
+	return err;
 }

@@ -47,7 +47,4 @@ struct directory_acl_put {
 	bool bounded; /* as DIRECTORY_BOUNDED */
 };
 
-DIRECTORY_CODEC(collection_create);
-DIRECTORY_CODEC(acl_put);
-
 #endif

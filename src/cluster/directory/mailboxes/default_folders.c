@@ -43,7 +43,7 @@ void default_folders_field(struct codec *codec, struct default_folders *folders)
 {
 	uint8_t uses = uses_of(folders);
 
-	if (codec_decodes(codec) ? codec->in.rest.len == 0 : uses == 0)
+	if (!codec_has_more(codec, uses != 0))
 		return;
 	codec_u8(codec, &uses);
 	if (uses == 0)

@@ -34,22 +34,25 @@ static void drop_intent(struct directory_apply *a, uint64_t id)
 
 /* ---- PURGE ---- */
 
-void directory_apply_purge(struct directory_apply *a)
+void directory_purge_fields(struct codec *codec,
+			    struct directory_purge *command)
 {
-	struct directory_purge command;
-	struct directory_intent intent;
-	enum err err = directory_purge_decode(a->command->body, &command);
+	codec_var64(shown_as(codec, "intent"), &command->intent);
+}
 
-	if (err == ERR_NONE)
-		err = take_intent(a, command.intent, &intent);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+enum err directory_apply_purge(struct directory_apply *a,
+			       struct directory_purge *command)
+{
+	struct directory_intent intent;
+	enum err err = take_intent(a, command->intent, &intent);
+
+	if (err)
+		return err;
 	drop_intent(a, intent.id);
 	intent.not_before_ms = 0;
 	(void)directory_new_intent(a, &intent);
 	group_dissolve_if_lost(a, intent.group);
+	return ERR_NONE;
 }
 
 /* ---- UNDELETE ---- */
@@ -291,15 +294,22 @@ static void undelete_write(struct directory_apply *a, struct undeletion *u)
 	}
 }
 
-void directory_apply_undelete(struct directory_apply *a)
+void directory_undelete_fields(struct codec *codec,
+			       struct directory_undelete *command)
 {
-	struct undeletion u = { 0 };
-	enum err err = directory_undelete_decode(a->command->body, &u.command);
+	codec_var64(shown_as(codec, "intent"), &command->intent);
+	if (codec_has_more(codec, command->name.len > 0))
+		new_name_field(codec, &command->name);
+	codec_show_text(codec, "name", command->name);
+}
 
-	if (err == ERR_NONE)
-		err = undelete_look(a, &u);
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
+enum err directory_apply_undelete(struct directory_apply *a,
+				  struct directory_undelete *command)
+{
+	struct undeletion u = { .command = *command };
+	enum err err = undelete_look(a, &u);
+
+	if (!err)
 		undelete_write(a, &u);
+	return err;
 }

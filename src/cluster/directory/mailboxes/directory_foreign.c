@@ -8,6 +8,8 @@
 #include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/migration/migration.h"
 
 /* ---- FOREIGN_PUT ---- */
 
@@ -109,43 +111,73 @@ static bool put_write(struct directory_apply *a, const struct putting *p)
 	return true;
 }
 
-void directory_apply_foreign_put(struct directory_apply *a)
+static void foreign_name(struct codec *codec, struct slice *name)
 {
-	struct putting p = { 0 };
-	enum err err =
-		directory_foreign_put_decode(a->command->body, &p.command);
+	codec_checked_bytes(codec, name, FOREIGN_NAME_MAX, foreign_name_check);
+}
 
-	if (err == ERR_NONE)
-		err = put_look(a, &p);
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
+static void foreign_acl(struct codec *codec, struct slice *acl)
+{
+	codec_checked_bytes(codec, acl, FOREIGN_ACL_MAX, foreign_acl_check);
+}
+
+void directory_foreign_put_fields(struct codec *codec,
+				  struct directory_foreign_put *command)
+{
+	static const char *const changes[] = {
+		[DIRECTORY_FOREIGN_RESERVE] = "reserve",
+		[DIRECTORY_FOREIGN_ACTIVATE] = "activate",
+		[DIRECTORY_FOREIGN_DEACTIVATE] = "deactivate",
+	};
+
+	codec_show_word(codec, "change", changes, command->change);
+	user_name_field(codec, &command->user);
+	foreign_name(shown_as(codec, "name"), &command->name);
+	codec_bytes(shown_as(codec, "location"), &command->location,
+		    DIRECTORY_LOCATION_MAX);
+	command->change =
+		codec_enum(codec, command->change, DIRECTORY_FOREIGN_RESERVE,
+			   DIRECTORY_FOREIGN_DEACTIVATE);
+	if (command->change == DIRECTORY_FOREIGN_ACTIVATE)
+		foreign_acl(codec, &command->acl);
+	codec_show_text(codec, "by", command->user);
+}
+
+enum err directory_apply_foreign_put(struct directory_apply *a,
+				     struct directory_foreign_put *command)
+{
+	struct putting p = { .command = *command };
+	enum err err = put_look(a, &p);
+
+	if (!err)
 		(void)put_write(a, &p);
+	return err;
 }
 
 /* ---- FOREIGN_DROP ---- */
 
-void directory_apply_foreign_drop(struct directory_apply *a)
+void directory_foreign_drop_fields(struct codec *codec,
+				   struct directory_foreign_drop *command)
 {
-	struct directory_foreign_drop command;
+	user_name_field(codec, &command->user);
+	foreign_name(shown_as(codec, "name"), &command->name);
+	codec_show_text(codec, "by", command->user);
+}
+
+enum err directory_apply_foreign_drop(struct directory_apply *a,
+				      struct directory_foreign_drop *command)
+{
 	struct directory_mailbox mailbox;
 	struct directory_grant grant;
-	enum err err =
-		directory_foreign_drop_decode(a->command->body, &command);
 
-	if (err == ERR_NONE &&
-	    !directory_take_mailbox(a, command.name, &mailbox))
-		err = ERR_NOTFOUND;
-	if (err == ERR_NONE &&
-	    (mailbox.group != 0 ||
-	     !directory_grant_find(a->txn, command.user, &grant) ||
-	     !directory_grant_has(&grant,
-				  directory_server_of(mailbox.location))))
-		err = ERR_DENIED;
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
-		directory_mailbox_remove(a, &mailbox);
+	if (!directory_take_mailbox(a, command->name, &mailbox))
+		return ERR_NOTFOUND;
+	if (mailbox.group != 0 ||
+	    !directory_grant_find(a->txn, command->user, &grant) ||
+	    !directory_grant_has(&grant, directory_server_of(mailbox.location)))
+		return ERR_DENIED;
+	directory_mailbox_remove(a, &mailbox);
+	return ERR_NONE;
 }
 
 /* ---- FOREIGN_LOAD ---- */
@@ -211,66 +243,121 @@ static void load_run(struct loading *l, uint32_t first, uint32_t end)
 				load_nth(l, n);
 }
 
-void directory_apply_foreign_load(struct directory_apply *a)
+static void foreign_row_fields(struct codec *codec,
+			       struct directory_foreign_row *row)
 {
-	struct directory_foreign_load command;
+	foreign_name(codec, &row->name);
+	codec_bool(codec, &row->gone);
+	if (row->gone)
+		return;
+	codec_bool(codec, &row->reserved);
+	codec_bytes(codec, &row->location, DIRECTORY_LOCATION_MAX);
+	if (!row->reserved)
+		foreign_acl(codec, &row->acl);
+}
+
+enum err directory_foreign_row_add(const struct directory_foreign_row *row,
+				   struct buf *rows)
+{
+	struct directory_foreign_row fields = *row;
+	struct codec codec = codec_encoder(rows, COMMAND_MAX);
+
+	foreign_row_fields(&codec, &fields);
+	return codec_end(&codec);
+}
+
+bool directory_foreign_row_next(struct slice *rows,
+				struct directory_foreign_row *row_r)
+{
+	struct codec codec = codec_decoder(*rows, NULL);
+
+	*row_r = (struct directory_foreign_row){ 0 };
+	foreign_row_fields(&codec, row_r);
+	if (codec.err != ERR_NONE || !unpack_ok(&codec.in))
+		return false;
+	*rows = codec.in.rest;
+	return true;
+}
+
+void directory_foreign_load_fields(struct codec *codec,
+				   struct directory_foreign_load *command)
+{
+	struct slice rows;
+	struct directory_foreign_row row;
+	uint32_t count = 0;
+
+	codec_var32(shown_as(codec, "names"), &command->count);
+	codec_bytes(codec, &command->rows, COMMAND_MAX);
+	rows = command->rows;
+	while (count <= DIRECTORY_LOAD_MAX &&
+	       directory_foreign_row_next(&rows, &row))
+		count++;
+	if (count > DIRECTORY_LOAD_MAX)
+		codec_fail(codec, ERR_LIMIT);
+	else if (count != command->count || rows.len > 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
+enum err directory_apply_foreign_load(struct directory_apply *a,
+				      struct directory_foreign_load *command)
+{
 	struct loading l = { .apply = a };
 	struct directory_foreign_row *rows;
 	uint32_t first = 0;
-	enum err err =
-		directory_foreign_load_decode(a->command->body, &command);
 
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
 	rows = arena_zalloc(a->arena, DIRECTORY_LOAD_MAX, sizeof(*rows));
 	l.rows = rows;
-	for (uint32_t n = 0; n < command.count; n++) {
-		MUST(directory_foreign_row_next(&command.rows, &rows[n]));
+	for (uint32_t n = 0; n < command->count; n++) {
+		MUST(directory_foreign_row_next(&command->rows, &rows[n]));
 		if (n > 0 && slice_cmp(rows[n - 1].name, rows[n].name) >= 0) {
 			load_run(&l, first, n);
 			first = n;
 		}
 	}
-	load_run(&l, first, command.count);
+	load_run(&l, first, command->count);
 	directory_foreign_load_result_encode(&l.result, &a->result->payload);
+	return ERR_NONE;
 }
 
 /* ---- grants ---- */
 
-void directory_apply_grant_put(struct directory_apply *a)
+void directory_grant_put_fields(struct codec *codec,
+				struct directory_grant_put *command)
 {
-	struct directory_grant_put command;
-	struct directory_user user;
-	enum err err = directory_grant_put_decode(a->command->body, &command);
-
-	if (err == ERR_NONE &&
-	    !directory_user_find(a->txn, command.grant.user, &user))
-		err = ERR_NOTFOUND;
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
-		directory_grant_row_put(a->txn, a->scratch, &command.grant);
+	user_name_field(shown_as(codec, "name"), &command->grant.user);
+	directory_grant_fields(codec, &command->grant);
+	codec_show_text(codec, "servers", command->grant.servers);
 }
 
-void directory_apply_grant_drop(struct directory_apply *a)
+enum err directory_apply_grant_put(struct directory_apply *a,
+				   struct directory_grant_put *command)
 {
-	struct directory_grant_drop command;
+	struct directory_user user;
+
+	if (!directory_user_find(a->txn, command->grant.user, &user))
+		return ERR_NOTFOUND;
+	directory_grant_row_put(a->txn, a->scratch, &command->grant);
+	return ERR_NONE;
+}
+
+void directory_grant_drop_fields(struct codec *codec,
+				 struct directory_grant_drop *command)
+{
+	user_name_field(shown_as(codec, "name"), &command->user);
+}
+
+enum err directory_apply_grant_drop(struct directory_apply *a,
+				    struct directory_grant_drop *command)
+{
 	struct directory_grant grant;
 	struct directory_user user;
 	struct store_key key;
-	enum err err = directory_grant_drop_decode(a->command->body, &command);
 
-	if (err == ERR_NONE &&
-	    !directory_grant_find(a->txn, command.user, &grant))
-		err = ERR_NOTFOUND;
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	key = directory_name_key(command.user);
+	if (!directory_grant_find(a->txn, command->user, &grant))
+		return ERR_NOTFOUND;
+	key = directory_name_key(command->user);
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
-	if (directory_user_find(a->txn, command.user, &user))
+	if (directory_user_find(a->txn, command->user, &user))
 		directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+	return ERR_NONE;
 }

@@ -117,19 +117,28 @@ static void create_write(struct directory_apply *a, struct creation *c)
 	directory_create_result_encode(&result, &a->result->payload);
 }
 
-void directory_apply_create(struct directory_apply *a)
+void directory_create_fields(struct codec *codec,
+			     struct directory_create *command)
 {
-	struct creation c = { 0 };
-	enum err err = directory_create_decode(a->command->body, &c.command);
+	new_name_field(shown_as(codec, "name"), &command->name);
+	codec_u8(codec, &command->special_use);
+	codec_checked_bytes(codec, &command->acl, ACL_MAX, acl_check);
+	codec_var32(codec, &command->group);
+	codec_var32(codec, &command->mailboxes_max);
+	placement_fields(codec, &command->privacy, &command->parent);
+}
 
-	if (err == ERR_NONE)
-		err = create_look(a, &c);
+enum err directory_apply_create(struct directory_apply *a,
+				struct directory_create *command)
+{
+	struct creation c = { .command = *command };
+	enum err err = create_look(a, &c);
+
 	if (err == ERR_NONE && (c.command.privacy & DIRECTORY_BOUNDED))
 		err = create_admit(a, &c);
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
+	if (!err)
 		create_write(a, &c);
+	return err;
 }
 
 /* ---- DELETE ---- */
@@ -186,21 +195,30 @@ static void delete_from_tree(struct directory_apply *a,
 		note_lost_use(a, mailbox->name);
 }
 
-void directory_apply_delete(struct directory_apply *a)
+void directory_delete_fields(struct codec *codec,
+			     struct directory_delete *command)
 {
-	struct directory_delete command;
+	any_name_field(shown_as(codec, "name"), &command->name);
+	codec_var64(shown_as(codec, "mailbox"), &command->id);
+	codec_var64(codec, &command->keep_ms);
+	if (!codec_has_more(codec, command->was_empty))
+		return;
+	codec_bool(codec, &command->was_empty);
+	if (!command->was_empty || command->keep_ms == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
+enum err directory_apply_delete(struct directory_apply *a,
+				struct directory_delete *command)
+{
 	struct directory_mailbox mailbox;
 	struct directory_delete_result result;
 	struct directory_intent intent;
 	struct buf ids = { 0 };
-	enum err err = directory_delete_decode(a->command->body, &command);
+	enum err err = delete_look(a, command, &mailbox);
 
-	if (err == ERR_NONE)
-		err = delete_look(a, &command, &mailbox);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+	if (err)
+		return err;
 	directory_mailbox_remove(a, &mailbox);
 	delete_from_tree(a, &mailbox);
 	annotations_protect_children(a, &mailbox);
@@ -208,7 +226,7 @@ void directory_apply_delete(struct directory_apply *a)
 	intent = (struct directory_intent){
 		.kind = DIRECTORY_INTENT_PURGE,
 		.group = mailbox.group,
-		.not_before_ms = directory_keep_until(a, command.keep_ms),
+		.not_before_ms = directory_keep_until(a, command->keep_ms),
 		.name = mailbox.name,
 		.ids = buf_slice(&ids),
 		.id_count = 1,
@@ -223,12 +241,13 @@ void directory_apply_delete(struct directory_apply *a)
 		.group = mailbox.group,
 		.intent = directory_new_intent(a, &intent),
 	};
-	if (command.was_empty) {
+	if (command->was_empty) {
 		intent.step = DIRECTORY_PURGE_CHECK;
 		directory_intent_put(a->txn, a->scratch, &intent);
 	}
 	buf_fini(&ids);
 	directory_delete_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }
 
 /* ---- SET_ACL ---- */
@@ -258,32 +277,43 @@ static enum err take_own(struct directory_apply *a, uint64_t id,
 	return ERR_NONE;
 }
 
-void directory_apply_set_acl(struct directory_apply *a)
+void directory_set_acl_fields(struct codec *codec,
+			      struct directory_set_acl *command)
 {
-	struct directory_set_acl command;
+	codec_var64(shown_as(codec, "mailbox"), &command->id);
+	identifier_field(shown_as(codec, "identifier"),
+			 &command->entry.identifier);
+	codec_bool(codec, &command->entry.negative);
+	codec_var32(codec, &command->entry.rights);
+	codec_want(codec, (command->entry.rights & ~RIGHTS_ALL) == 0);
+	command->change =
+		codec_enum(codec, command->change, ACL_REPLACE, ACL_REMOVE);
+	codec_added_flag(codec, &command->bounded);
+}
+
+enum err directory_apply_set_acl(struct directory_apply *a,
+				 struct directory_set_acl *command)
+{
 	struct directory_mailbox mailbox;
 	struct buf list = { 0 };
-	enum err err = directory_set_acl_decode(a->command->body, &command);
+	enum err err = take_own(a, command->id, &mailbox);
 
-	if (err == ERR_NONE)
-		err = take_own(a, command.id, &mailbox);
-	if (err == ERR_NONE)
-		err = acl_set(mailbox.acl, &command.entry, command.change,
+	if (!err)
+		err = acl_set(mailbox.acl, &command->entry, command->change,
 			      &list);
-	if (err == ERR_NONE && command.bounded)
+	if (err == ERR_NONE && command->bounded)
 		err = tree_bounds_admit_acl(a, &mailbox, buf_slice(&list));
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-	} else if (!slice_eq(mailbox.acl, buf_slice(&list))) {
+	if (!err && !slice_eq(mailbox.acl, buf_slice(&list))) {
 		mailbox.acl = buf_slice(&list);
 		mailbox.changed_index = a->at->index;
 		directory_mailbox_put(a->txn, a->scratch, &mailbox);
-		index_identifier(a, &mailbox, command.entry.identifier);
+		index_identifier(a, &mailbox, command->entry.identifier);
 		directory_mailbox_changed(a, mailbox.name, mailbox.id);
 	}
-	if (err == ERR_NONE)
-		undo_rights_withdraw(a, &command);
+	if (!err)
+		undo_rights_withdraw(a, command);
 	buf_fini(&list);
+	return err;
 }
 
 /* ---- SET_USE ---- */
@@ -330,15 +360,17 @@ enum err directory_use_replace(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_set_use(struct directory_apply *a)
+void directory_set_use_fields(struct codec *codec,
+			      struct directory_set_use *command)
 {
-	struct directory_set_use command;
-	enum err err = directory_set_use_decode(a->command->body, &command);
+	codec_var64(codec, &command->id);
+	codec_u8(codec, &command->special_use);
+}
 
-	if (err == ERR_NONE)
-		err = directory_use_replace(a, &command);
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
+enum err directory_apply_set_use(struct directory_apply *a,
+				 struct directory_set_use *command)
+{
+	return directory_use_replace(a, command);
 }
 
 /* ---- QUARANTINE ---- */
@@ -358,31 +390,37 @@ static enum directory_state state_after(enum directory_quarantine_how how,
 	return DIRECTORY_QUARANTINED;
 }
 
-void directory_apply_quarantine(struct directory_apply *a)
+void directory_quarantine_fields(struct codec *codec,
+				 struct directory_quarantine *command)
 {
-	struct directory_quarantine command;
+	codec_var64(shown_as(codec, "mailbox"), &command->id);
+	command->how = codec_enum(codec, command->how, DIRECTORY_BRING_BACK,
+				  DIRECTORY_CONFIRM);
+	codec_show_flag(codec, "on", command->how != DIRECTORY_BRING_BACK);
+}
+
+enum err directory_apply_quarantine(struct directory_apply *a,
+				    struct directory_quarantine *command)
+{
 	struct directory_mailbox mailbox;
 	enum directory_state state;
-	enum err err = directory_quarantine_decode(a->command->body, &command);
+	enum err err = take_own(a, command->id, &mailbox);
 
-	if (err == ERR_NONE)
-		err = take_own(a, command.id, &mailbox);
-	if (err == ERR_NONE && mailbox.state == DIRECTORY_MOVING)
-		err = ERR_INUSE;
-	if (err == ERR_NONE && command.how == DIRECTORY_CONFIRM &&
+	if (err)
+		return err;
+	if (mailbox.state == DIRECTORY_MOVING)
+		return ERR_INUSE;
+	if (command->how == DIRECTORY_CONFIRM &&
 	    mailbox.state == DIRECTORY_ACTIVE)
-		err = ERR_STALE;
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	state = state_after(command.how, mailbox.state);
+		return ERR_STALE;
+	state = state_after(command->how, mailbox.state);
 	if (mailbox.state == state)
-		return;
+		return ERR_NONE;
 	mailbox.state = state;
 	mailbox.changed_index = a->at->index;
 	directory_mailbox_put(a->txn, a->scratch, &mailbox);
 	directory_mailbox_changed(a, mailbox.name, mailbox.id);
+	return ERR_NONE;
 }
 
 /* ---- SUBSCRIBE ---- */
@@ -403,24 +441,27 @@ static void subscribe_write(struct directory_apply *a,
 			command->name);
 }
 
-void directory_apply_subscribe(struct directory_apply *a)
+void directory_subscribe_fields(struct codec *codec,
+				struct directory_subscribe *command)
 {
-	struct directory_subscribe command;
-	struct directory_user user;
-	enum err err = directory_subscribe_decode(a->command->body, &command);
+	user_name_field(codec, &command->user);
+	any_name_field(codec, &command->name);
+	codec_bool(codec, &command->subscribed);
+}
 
-	if (err == ERR_NONE && !directory_take_user(a, command.user, &user))
-		err = ERR_NOTFOUND;
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	if (directory_is_subscribed(a->txn, user.id, command.name) ==
-	    command.subscribed)
-		return;
-	if (command.subscribed &&
+enum err directory_apply_subscribe(struct directory_apply *a,
+				   struct directory_subscribe *command)
+{
+	struct directory_user user;
+
+	if (!directory_take_user(a, command->user, &user))
+		return ERR_NOTFOUND;
+	if (directory_is_subscribed(a->txn, user.id, command->name) ==
+	    command->subscribed)
+		return ERR_NONE;
+	if (command->subscribed &&
 	    user.subscriptions >= DIRECTORY_SUBSCRIPTIONS_MAX)
-		directory_refuse(a, ERR_LIMIT);
-	else
-		subscribe_write(a, &command, &user);
+		return ERR_LIMIT;
+	subscribe_write(a, command, &user);
+	return ERR_NONE;
 }

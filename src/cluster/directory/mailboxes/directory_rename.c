@@ -471,16 +471,24 @@ static enum err look(struct directory_apply *a, struct renaming *r)
 	return err;
 }
 
-void directory_apply_rename(struct directory_apply *a)
+void directory_rename_fields(struct codec *codec,
+			     struct directory_rename *command)
 {
-	struct renaming r = { 0 };
-	enum err err = directory_rename_decode(a->command->body, &r.command);
+	any_name_field(shown_as(codec, "name"), &command->from);
+	new_name_field(shown_as(codec, "to"), &command->to);
+	codec_var64(shown_as(codec, "mailbox"), &command->id);
+	placement_fields(codec, &command->privacy, &command->parent);
+}
 
-	if (err == ERR_NONE)
-		err = look(a, &r);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-	} else if (is_inbox(&r)) {
+enum err directory_apply_rename(struct directory_apply *a,
+				struct directory_rename *command)
+{
+	struct renaming r = { .command = *command };
+	enum err err = look(a, &r);
+
+	if (err)
+		return err;
+	if (is_inbox(&r)) {
 		inbox_write(a, &r);
 	} else {
 		struct directory_rename_result result = {
@@ -491,6 +499,7 @@ void directory_apply_rename(struct directory_apply *a)
 		tree_write(a, &r);
 		directory_rename_result_encode(&result, &a->result->payload);
 	}
+	return ERR_NONE;
 }
 
 /* ---- into another group; INBOX never leaves its tree ---- */

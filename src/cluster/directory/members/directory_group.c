@@ -140,20 +140,25 @@ static void give_raft_id(struct directory_apply *a,
 	directory_member_row_put(a->txn, a->scratch, &member);
 }
 
-void directory_apply_group_put(struct directory_apply *a)
+void directory_group_put_fields(struct codec *codec,
+				struct directory_group_put *command)
 {
-	struct directory_group_put command;
-	struct directory_group_put_result result = { .group = 0 };
-	struct directory_group *group = &command.group;
-	enum err err = directory_group_put_decode(a->command->body, &command);
+	codec_bool(shown_as(codec, "add"), &command->add);
+	codec_var32(shown_as(codec, "of"), &command->group.group);
+	directory_group_fields(codec, &command->group);
+	codec_show_number(codec, "epoch", command->group.epoch);
+}
 
-	if (err == ERR_NONE)
-		err = group_put_look(a, command.add, group);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	if (command.add)
+enum err directory_apply_group_put(struct directory_apply *a,
+				   struct directory_group_put *command)
+{
+	struct directory_group_put_result result = { .group = 0 };
+	struct directory_group *group = &command->group;
+	enum err err = group_put_look(a, command->add, group);
+
+	if (err)
+		return err;
+	if (command->add)
 		group->group = a->counters.next_group++;
 	look_at_first(a, group);
 	for (unsigned i = 0; i < group->replica_count; i++) {
@@ -169,4 +174,5 @@ void directory_apply_group_put(struct directory_apply *a)
 	result.group = group->group;
 	result.epoch = group->epoch;
 	directory_group_put_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }

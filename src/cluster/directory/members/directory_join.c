@@ -85,37 +85,45 @@ static enum err token_put_look(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_token_put(struct directory_apply *a)
+void directory_token_put_fields(struct codec *codec,
+				struct directory_token_put *command)
 {
-	struct directory_token_put command;
-	struct tokens tokens;
-	enum err err = directory_token_put_decode(a->command->body, &command);
-
-	tokens_count(a, &tokens);
-	if (err == ERR_NONE)
-		err = token_put_look(a, &command.token, &tokens);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	tokens_clean(a, &tokens);
-	command.token.node = 0;
-	directory_token_row_put(a->txn, a->scratch, &command.token);
+	codec_hash(codec, &command->token.hash);
+	directory_token_fields(codec, &command->token);
+	codec_show_text(codec, "name", command->token.name);
 }
 
-void directory_apply_token_drop(struct directory_apply *a)
+enum err directory_apply_token_put(struct directory_apply *a,
+				   struct directory_token_put *command)
 {
-	struct directory_token_drop command;
-	struct directory_token token;
-	enum err err = directory_token_drop_decode(a->command->body, &command);
+	struct tokens tokens;
+	enum err err;
 
-	if (err == ERR_NONE &&
-	    !directory_token_find(a->txn, &command.hash, &token))
-		err = ERR_NOTFOUND;
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
-		token_delete(a, &command.hash);
+	tokens_count(a, &tokens);
+	err = token_put_look(a, &command->token, &tokens);
+	if (err)
+		return err;
+	tokens_clean(a, &tokens);
+	command->token.node = 0;
+	directory_token_row_put(a->txn, a->scratch, &command->token);
+	return ERR_NONE;
+}
+
+void directory_token_drop_fields(struct codec *codec,
+				 struct directory_token_drop *command)
+{
+	codec_hash(codec, &command->hash);
+}
+
+enum err directory_apply_token_drop(struct directory_apply *a,
+				    struct directory_token_drop *command)
+{
+	struct directory_token token;
+
+	if (!directory_token_find(a->txn, &command->hash, &token))
+		return ERR_NOTFOUND;
+	token_delete(a, &command->hash);
+	return ERR_NONE;
 }
 
 /* ---- JOIN ---- */
@@ -171,31 +179,40 @@ static void join_write(struct directory_apply *a,
 	directory_token_row_put(a->txn, a->scratch, token);
 }
 
-void directory_apply_join(struct directory_apply *a)
+void directory_join_fields(struct codec *codec, struct directory_join *command)
 {
-	struct directory_join command;
+	codec_bytes(codec, &command->secret, DIRECTORY_SECRET_MAX);
+	directory_node_name_field(shown_as(codec, "name"), &command->name);
+	directory_key_hash_field(codec, &command->key_hash);
+	directory_addresses_fields(codec, command->addresses,
+				   &command->address_count);
+	codec_var32(codec, &command->feature_level);
+	if (command->secret.len < DIRECTORY_SECRET_MIN ||
+	    command->address_count == 0)
+		codec_fail(codec, ERR_INVALID);
+}
+
+enum err directory_apply_join(struct directory_apply *a,
+			      struct directory_join *command)
+{
 	struct directory_join_result result = { .node = 0 };
 	struct directory_token token;
 	struct directory_member member = { .state = DIRECTORY_MEMBER_ACTIVE };
-	enum err err = directory_join_decode(a->command->body, &command);
+	enum err err;
 
-	if (err == ERR_NONE) {
-		member.name = command.name;
-		member.key_hash = command.key_hash;
-		member.address_count = command.address_count;
-		member.feature_level = command.feature_level;
-		memcpy(member.addresses, command.addresses,
-		       sizeof(member.addresses));
-		err = join_look(a, &command, &member, &token);
-	}
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+	member.name = command->name;
+	member.key_hash = command->key_hash;
+	member.address_count = command->address_count;
+	member.feature_level = command->feature_level;
+	memcpy(member.addresses, command->addresses, sizeof(member.addresses));
+	err = join_look(a, command, &member, &token);
+	if (err)
+		return err;
 	if (token.node == 0)
 		join_write(a, &member, &token);
 	result.node = token.node;
 	result.roles = token.roles;
 	result.feature_level = a->counters.feature_level;
 	directory_join_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }

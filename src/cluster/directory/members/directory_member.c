@@ -73,27 +73,32 @@ void directory_member_insert(struct directory_apply *a,
 	directory_event(a, DIRECTORY_EVENT_MEMBER, member->node, member->name);
 }
 
-void directory_apply_member_add(struct directory_apply *a)
+void directory_member_add_fields(struct codec *codec,
+				 struct directory_member_add *command)
 {
-	struct directory_member_add command;
-	struct directory_member_add_result result;
-	enum err err = directory_member_add_decode(a->command->body, &command);
+	directory_member_fields(codec, &command->member);
+	codec_show_text(codec, "name", command->member.name);
+}
 
-	command.member.node = 0;
-	if (err == ERR_NONE)
-		err = directory_member_look(a, &command.member);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+enum err directory_apply_member_add(struct directory_apply *a,
+				    struct directory_member_add *command)
+{
+	struct directory_member_add_result result;
+	enum err err;
+
+	command->member.node = 0;
+	err = directory_member_look(a, &command->member);
+	if (err)
+		return err;
 	/* A new cluster can what its first node can. */
 	if (a->counters.next_node == 1) {
-		a->counters.feature_level = command.member.feature_level;
+		a->counters.feature_level = command->member.feature_level;
 		directory_begin_id_range(a);
 	}
-	directory_member_insert(a, &command.member);
-	result = (struct directory_member_add_result){ command.member.node };
+	directory_member_insert(a, &command->member);
+	result = (struct directory_member_add_result){ command->member.node };
 	directory_member_add_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }
 
 /* ---- changing ---- */
@@ -224,33 +229,66 @@ static void change_write(struct directory_apply *a,
 	directory_member_set_result_encode(&result, &a->result->payload);
 }
 
-void directory_apply_member_set(struct directory_apply *a)
+#define MEMBER_FIELDS_ALL                                              \
+	(DIRECTORY_MEMBER_ROLES | DIRECTORY_MEMBER_ZONE |              \
+	 DIRECTORY_MEMBER_WEIGHT | DIRECTORY_MEMBER_STATE |            \
+	 DIRECTORY_MEMBER_ADDRESSES | DIRECTORY_MEMBER_FEATURE_LEVEL | \
+	 DIRECTORY_MEMBER_KEYS)
+
+/* Those that are not named do not travel. */
+void directory_member_set_fields(struct codec *codec,
+				 struct directory_member_set *command)
 {
-	struct directory_member_set command;
+	struct directory_member *member = &command->member;
+
+	codec_show_number(codec, "member", member->node);
+	codec_bits(shown_as(codec, "fields"), &command->fields,
+		   MEMBER_FIELDS_ALL);
+	codec_var32(codec, &member->node);
+	codec_var64(codec, &member->epoch);
+	if ((command->fields & DIRECTORY_MEMBER_ROLES) != 0)
+		directory_roles_field(codec, &member->roles);
+	if ((command->fields & DIRECTORY_MEMBER_ZONE) != 0)
+		directory_zone_field(codec, &member->zone);
+	if ((command->fields & DIRECTORY_MEMBER_WEIGHT) != 0)
+		codec_var32(codec, &member->weight);
+	if ((command->fields & DIRECTORY_MEMBER_STATE) != 0) {
+		directory_member_state_field(codec, member);
+		codec_show_number(codec, "state", member->state);
+		codec_var32(codec, &member->successor);
+	}
+	if ((command->fields & DIRECTORY_MEMBER_ADDRESSES) != 0)
+		directory_addresses_fields(codec, member->addresses,
+					   &member->address_count);
+	if ((command->fields & DIRECTORY_MEMBER_FEATURE_LEVEL) != 0)
+		codec_var32(codec, &member->feature_level);
+	if ((command->fields & DIRECTORY_MEMBER_KEYS) != 0)
+		directory_member_keys_fields(codec, member);
+}
+
+enum err directory_apply_member_set(struct directory_apply *a,
+				    struct directory_member_set *command)
+{
 	struct directory_member old;
 	struct directory_member member;
-	enum err err = directory_member_set_decode(a->command->body, &command);
+	enum err err;
 
-	if (err == ERR_NONE &&
-	    !directory_member_find(a->txn, command.member.node, &old))
-		err = ERR_NOTFOUND;
-	if (err == ERR_NONE && old.state == DIRECTORY_MEMBER_REMOVED)
-		err = ERR_CANNOT;
-	if (err == ERR_NONE && old.epoch != command.member.epoch)
-		err = ERR_STALE;
-	if (err == ERR_NONE) {
-		member = old;
-		change(&member, &command);
-		err = change_look(a, &old, &member, command.fields);
-	}
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+	if (!directory_member_find(a->txn, command->member.node, &old))
+		return ERR_NOTFOUND;
+	if (old.state == DIRECTORY_MEMBER_REMOVED)
+		return ERR_CANNOT;
+	if (old.epoch != command->member.epoch)
+		return ERR_STALE;
+	member = old;
+	change(&member, command);
+	err = change_look(a, &old, &member, command->fields);
+	if (err)
+		return err;
 	change_write(a, &member, member.state == DIRECTORY_MEMBER_REMOVED);
 	/* MUPDATE never names a witness as the location of a mailbox. */
 	if ((old.roles ^ member.roles) & DIRECTORY_ROLE_WITNESS)
 		directory_changes_missed(a);
+	return ERR_NONE;
 }
 
 /* ---- the feature level ---- */
@@ -269,36 +307,35 @@ static bool all_can(struct directory_apply *a, uint32_t level)
 	return can;
 }
 
-void directory_apply_feature_raise(struct directory_apply *a)
+void directory_feature_raise_fields(struct codec *codec,
+				    struct directory_feature_raise *command)
 {
-	struct directory_feature_raise command;
-	enum err err =
-		directory_feature_raise_decode(a->command->body, &command);
+	codec_var32(shown_as(codec, "level"), &command->level);
+}
+
+enum err directory_apply_feature_raise(struct directory_apply *a,
+				       struct directory_feature_raise *command)
+{
 	uint32_t before = a->counters.feature_level;
 
-	if (err == ERR_NONE && command.level == before &&
-	    password_index_is_filling(a->txn)) {
+	if (command->level == before && password_index_is_filling(a->txn)) {
 		password_index_fill(a);
-		return;
+		return ERR_NONE;
 	}
-	if (err == ERR_NONE && command.level <= before)
-		err = ERR_STALE;
-	if (err == ERR_NONE && !all_can(a, command.level) &&
-	    !MUTANT("raised_too_early"))
-		err = ERR_CANNOT;
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	a->counters.feature_level = command.level;
+	if (command->level <= before)
+		return ERR_STALE;
+	if (!all_can(a, command->level) && !MUTANT("raised_too_early"))
+		return ERR_CANNOT;
+	a->counters.feature_level = command->level;
 	if (MUTANT("level_falls"))
 		a->counters.feature_level -= before;
 	directory_begin_id_range(a);
 	if (!level_has(before, FEATURE_PASSWORD_INDEX) &&
-	    level_has(command.level, FEATURE_PASSWORD_INDEX))
+	    level_has(command->level, FEATURE_PASSWORD_INDEX))
 		password_index_fill(a);
 	/* A removal below FEATURE_VACANT_GROUPS has left them. */
-	if (level_has(command.level, FEATURE_LATE_DISSOLVING))
+	if (level_has(command->level, FEATURE_LATE_DISSOLVING))
 		groups_dissolve_lost(a);
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, SLICE_NONE);
+	return ERR_NONE;
 }

@@ -11,7 +11,6 @@
 #include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/members/folder_move.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/xref.h"
@@ -48,83 +47,55 @@ const char *directory_move_reason_text(enum directory_move_reason reason)
 
 /* ---- the command and its result as bytes ---- */
 
-static void reason_field(struct codec *codec,
-			 enum directory_move_reason *reason)
+void directory_move_user_fields(struct codec *codec,
+				struct directory_move_user *command)
 {
-	unsigned number = *reason;
+	static const char *const actions[] = {
+		[DIRECTORY_MOVE_BEGIN] = "begin",
+		[DIRECTORY_MOVE_TAKE] = "take",
+		[DIRECTORY_MOVE_PROGRESS] = "progress",
+		[DIRECTORY_MOVE_SWITCH] = "switch",
+		[DIRECTORY_MOVE_ABORT] = "abort",
+	};
 
-	codec_choice(codec, &number, DIRECTORY_MOVE_FINE,
-		     DIRECTORY_MOVE_DIFFERS);
-	*reason = (enum directory_move_reason)number;
-}
-
-static void command_fields(struct codec *codec,
-			   struct directory_move_user *command)
-{
-	unsigned action = command->action;
-
-	codec_choice(codec, &action, DIRECTORY_MOVE_BEGIN,
-		     DIRECTORY_MOVE_ABORT);
-	command->action = (enum directory_move_action)action;
-	if (action == DIRECTORY_MOVE_BEGIN) {
-		codec_bytes(codec, &command->name, NAMES_USER_MAX);
-		if (!codec->err)
-			codec_check(codec, names_check_user(command->name));
-		codec_var32(codec, &command->group);
+	command->action =
+		codec_enum(codec, command->action, DIRECTORY_MOVE_BEGIN,
+			   DIRECTORY_MOVE_ABORT);
+	codec_show_word(codec, "action", actions, command->action);
+	if (command->action == DIRECTORY_MOVE_BEGIN) {
+		user_name_field(shown_as(codec, "name"), &command->name);
+		codec_var32(shown_as(codec, "target"), &command->group);
 		return;
 	}
-	codec_var64(codec, &command->id);
+	codec_var64(shown_as(codec, "intent"), &command->id);
 	codec_var32(codec, &command->attempt);
 	codec_var64(codec, &command->done);
 	codec_var64(codec, &command->total);
-	reason_field(codec, &command->reason);
-	if (action == DIRECTORY_MOVE_SWITCH)
+	command->reason =
+		codec_enum(codec, command->reason, DIRECTORY_MOVE_FINE,
+			   DIRECTORY_MOVE_DIFFERS);
+	if (command->action == DIRECTORY_MOVE_SWITCH)
 		codec_hash(codec, &command->digest);
 }
 
-enum err directory_move_user_encode(const struct directory_move_user *command,
-				    struct buf *out)
+static void move_user_result_fields(struct codec *codec,
+				    struct directory_move_user_result *result)
 {
-	struct directory_move_user fields = *command;
-	struct codec codec = codec_encoder(out, COMMAND_MAX);
-
-	command_fields(&codec, &fields);
-	return codec_end(&codec);
+	codec_var64(codec, &result->id);
+	codec_var32(codec, &result->attempt);
 }
 
-enum err directory_move_user_decode(struct slice body,
-				    struct directory_move_user *command_r)
+COMMAND_RESULT_DEFINE(directory_move_user, move_user_result_fields)
+
+void directory_move_shared_fields(struct codec *codec,
+				  struct directory_move_shared *command)
 {
-	struct codec codec = codec_decoder(body, NULL);
-
-	*command_r = (struct directory_move_user){ .group = 0 };
-	command_fields(&codec, command_r);
-	return codec_end(&codec);
-}
-
-enum err directory_move_user_result(struct slice payload,
-				    struct directory_move_user_result *result_r)
-{
-	struct unpack in = unpack_of(payload);
-
-	result_r->id = unpack_var(&in, UINT64_MAX);
-	result_r->attempt = (uint32_t)unpack_var(&in, UINT32_MAX);
-	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
-}
-
-static void move_shared_fields(struct codec *codec,
-			       struct directory_move_shared *command)
-{
-	codec_bytes(codec, &command->name, NAMES_MAILBOX_MAX);
-	if (!codec->err)
-		codec_check(codec, names_check_foreign(command->name));
+	any_name_field(shown_as(codec, "name"), &command->name);
 	if (!codec->err &&
 	    (names_is_personal(command->name) || !names_is_root(command->name)))
 		codec_fail(codec, ERR_INVALID);
-	codec_var32(codec, &command->group);
+	codec_var32(shown_as(codec, "target"), &command->group);
 }
-
-DIRECTORY_CODEC_DEFINE(move_shared)
 
 /* ---- the intent ---- */
 
@@ -552,40 +523,38 @@ static enum err carry_on(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-static void conclude(struct directory_apply *a, enum err err,
-		     struct directory_move *move)
+static void conclude(struct directory_apply *a, struct directory_move *move)
 {
-	if (err) {
-		directory_refuse(a, err);
-		return;
-	}
 	directory_move_put(a, move);
-	pack_var(&a->result->payload, move->id);
-	pack_var(&a->result->payload, move->attempt);
+	directory_move_user_result_encode(
+		&(struct directory_move_user_result){ move->id, move->attempt },
+		&a->result->payload);
 }
 
-void directory_apply_move_user(struct directory_apply *a)
+enum err directory_apply_move_user(struct directory_apply *a,
+				   struct directory_move_user *command)
 {
-	struct directory_move_user command;
 	struct directory_move move;
-	enum err err = directory_move_user_decode(a->command->body, &command);
+	enum err err;
 
-	if (!err && command.action == DIRECTORY_MOVE_BEGIN)
-		err = begin(a, command.name, DIRECTORY_MOVE_OF_USER,
-			    command.group, &move);
-	else if (!err)
-		err = carry_on(a, &command, &move);
-	conclude(a, err, &move);
+	if (command->action == DIRECTORY_MOVE_BEGIN)
+		err = begin(a, command->name, DIRECTORY_MOVE_OF_USER,
+			    command->group, &move);
+	else
+		err = carry_on(a, command, &move);
+	if (!err)
+		conclude(a, &move);
+	return err;
 }
 
-void directory_apply_move_shared(struct directory_apply *a)
+enum err directory_apply_move_shared(struct directory_apply *a,
+				     struct directory_move_shared *command)
 {
-	struct directory_move_shared command;
 	struct directory_move move;
-	enum err err = directory_move_shared_decode(a->command->body, &command);
+	enum err err = begin(a, command->name, DIRECTORY_MOVE_OF_SHARED,
+			     command->group, &move);
 
 	if (!err)
-		err = begin(a, command.name, DIRECTORY_MOVE_OF_SHARED,
-			    command.group, &move);
-	conclude(a, err, &move);
+		conclude(a, &move);
+	return err;
 }

@@ -167,19 +167,12 @@ struct directory_move_user_result {
 	uint32_t attempt;
 };
 
-DIRECTORY_CODEC(move_user);
-
-/* ERR_SYNTAX: apply did not write this payload. */
-must_use enum err
-directory_move_user_result(struct slice payload,
-			   struct directory_move_user_result *result_r);
+COMMAND_RESULT(directory_move_user);
 
 /* MOVE_SHARED: BEGIN for a top-level shared folder and all below it. */
 struct directory_move_shared {
 	struct slice name;
 	uint32_t group;
 };
-
-DIRECTORY_CODEC(move_shared);
 
 #endif

@@ -81,45 +81,35 @@ bool directory_zone_allowed(struct slice zones, struct slice zone)
 	return zones.len == 0 || list_has(zones, zone);
 }
 
-static void want(struct codec *codec, bool holds)
-{
-	if (!holds)
-		codec_fail(codec, ERR_INVALID);
-}
-
 void directory_node_name_field(struct codec *codec, struct slice *name)
 {
 	codec_bytes(codec, name, DIRECTORY_NODE_NAME_MAX);
-	want(codec, directory_node_name_ok(*name));
+	codec_want(codec, directory_node_name_ok(*name));
 }
 
 void directory_addresses_fields(struct codec *codec, struct slice *addresses,
 				unsigned *count)
 {
-	uint64_t wide = *count;
-
-	codec_var(codec, &wide, DIRECTORY_ADDRESSES_MAX);
-	if (codec->err != ERR_NONE)
-		return;
-	*count = (unsigned)wide;
+	*count = (unsigned)codec_count(codec, *count, DIRECTORY_ADDRESSES_MAX);
 	for (unsigned i = 0; i < *count; i++) {
 		codec_bytes(codec, &addresses[i], DIRECTORY_ADDRESS_MAX);
-		want(codec, addresses[i].len > 0 && is_visible(addresses[i]));
+		codec_want(codec,
+			   addresses[i].len > 0 && is_visible(addresses[i]));
 	}
 }
 
 void directory_roles_field(struct codec *codec, uint8_t *roles)
 {
 	codec_bits(codec, roles, DIRECTORY_ROLES_ALL | DIRECTORY_ROLE_WITNESS);
-	want(codec, *roles != 0);
-	want(codec,
-	     !(*roles & DIRECTORY_ROLE_WITNESS) || *roles == ROLES_WITNESS);
+	codec_want(codec, *roles != 0);
+	codec_want(codec, !(*roles & DIRECTORY_ROLE_WITNESS) ||
+				  *roles == ROLES_WITNESS);
 }
 
 void directory_zone_field(struct codec *codec, struct slice *zone)
 {
 	codec_bytes(codec, zone, DIRECTORY_ZONE_MAX);
-	want(codec, directory_zone_ok(*zone));
+	codec_want(codec, directory_zone_ok(*zone));
 }
 
 /* ---- members ---- */
@@ -129,20 +119,18 @@ void directory_member_keys_fields(struct codec *codec,
 {
 	directory_key_hash_field(codec, &member->key_hash);
 	codec_bytes(codec, &member->next_key_hash, SHA256_SIZE);
-	want(codec,
-	     member->next_key_hash.len == 0 ||
-		     (member->next_key_hash.len == SHA256_SIZE &&
-		      !slice_eq(member->next_key_hash, member->key_hash)));
+	codec_want(codec, member->next_key_hash.len == 0 ||
+				  (member->next_key_hash.len == SHA256_SIZE &&
+				   !slice_eq(member->next_key_hash,
+					     member->key_hash)));
 }
 
 void directory_member_state_field(struct codec *codec,
 				  struct directory_member *member)
 {
-	unsigned state = member->state;
-
-	codec_choice(codec, &state, DIRECTORY_MEMBER_ACTIVE,
-		     DIRECTORY_MEMBER_REMOVED);
-	member->state = (enum directory_member_state)state;
+	member->state =
+		codec_enum(codec, member->state, DIRECTORY_MEMBER_ACTIVE,
+			   DIRECTORY_MEMBER_REMOVED);
 }
 
 void directory_member_fields(struct codec *codec,
@@ -290,7 +278,7 @@ bool directory_grant_has(const struct directory_grant *grant,
 void directory_grant_fields(struct codec *codec, struct directory_grant *grant)
 {
 	codec_bytes(codec, &grant->servers, DIRECTORY_SERVERS_MAX);
-	want(codec, list_ok(grant->servers, server_ok));
+	codec_want(codec, list_ok(grant->servers, server_ok));
 	codec_bool(codec, &grant->authoritative);
 }
 
@@ -346,20 +334,17 @@ void directory_grant_row_put(struct store_txn *txn, struct buf *scratch,
 static void replica_fields(struct codec *codec,
 			   struct directory_replica *replica)
 {
-	unsigned role = replica->role;
-	unsigned state = replica->state;
-
 	codec_var32(codec, &replica->node);
 	codec_u64(codec, &replica->raft_id);
-	codec_choice(codec, &role, DIRECTORY_REPLICA_VOTER,
-		     DIRECTORY_REPLICA_STANDBY);
-	codec_choice(codec, &state, DIRECTORY_REPLICA_JOINING,
-		     DIRECTORY_REPLICA_SERVING);
-	replica->role = (enum directory_replica_role)role;
-	replica->state = (enum directory_replica_state)state;
-	want(codec, replica->raft_id == 0 ||
-			    (replica->raft_id >> 32 == replica->node &&
-			     (uint32_t)replica->raft_id != 0));
+	replica->role =
+		codec_enum(codec, replica->role, DIRECTORY_REPLICA_VOTER,
+			   DIRECTORY_REPLICA_STANDBY);
+	replica->state =
+		codec_enum(codec, replica->state, DIRECTORY_REPLICA_JOINING,
+			   DIRECTORY_REPLICA_SERVING);
+	codec_want(codec, replica->raft_id == 0 ||
+				  (replica->raft_id >> 32 == replica->node &&
+				   (uint32_t)replica->raft_id != 0));
 }
 
 static bool wanted_ok(uint8_t wanted)
@@ -368,24 +353,16 @@ static bool wanted_ok(uint8_t wanted)
 	       wanted == DIRECTORY_WANTED_ALL;
 }
 
-/* 0 behind an error. */
-static unsigned count_field(struct codec *codec, unsigned count)
-{
-	uint64_t wide = count;
-
-	codec_var(codec, &wide, DIRECTORY_REPLICAS_MAX);
-	return codec->err == ERR_NONE ? (unsigned)wide : 0;
-}
-
 void directory_group_fields(struct codec *codec, struct directory_group *group)
 {
-	group->replica_count = count_field(codec, group->replica_count);
+	group->replica_count = (unsigned)codec_count(
+		codec, group->replica_count, DIRECTORY_REPLICAS_MAX);
 	for (unsigned i = 0; i < group->replica_count; i++)
 		replica_fields(codec, &group->replicas[i]);
 	codec_u8(codec, &group->wanted);
-	want(codec, wanted_ok(group->wanted));
+	codec_want(codec, wanted_ok(group->wanted));
 	codec_bytes(codec, &group->zone, DIRECTORY_ZONES_MAX);
-	want(codec, directory_zones_ok(group->zone));
+	codec_want(codec, directory_zones_ok(group->zone));
 	codec_var32(codec, &group->weight);
 	codec_var64(codec, &group->epoch);
 	codec_var64(codec, &group->homes);

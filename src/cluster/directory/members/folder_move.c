@@ -382,32 +382,28 @@ static enum err begin(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_move_folders(struct directory_apply *a)
+void directory_move_folders_fields(struct codec *codec,
+				   struct directory_move_folders *command)
 {
-	struct directory_move_folders_result result = { 0 };
-	struct directory_move_folders command;
-	enum err err =
-		directory_move_folders_decode(a->command->body, &command);
-
-	if (!err)
-		err = begin(a, &command, &result);
-	if (err) {
-		directory_refuse(a, err);
+	if (codec->json) {
+		codec_show_text(codec, "name", command->rename.from);
+		codec_show_text(codec, "to", command->rename.to);
+		codec_show_number(codec, "deleted", command->deleted);
 		return;
 	}
-	pack_var(&a->result->payload, result.move);
-	pack_var(&a->result->payload, result.mailbox);
-	pack_var(&a->result->payload, result.root);
+	codec_bytes(codec, &command->actor, NAMES_USER_MAX);
+	codec_var64(codec, &command->deleted);
+	directory_rename_fields(codec, &command->rename);
 }
 
-enum err
-directory_move_folders_result(struct slice payload,
-			      struct directory_move_folders_result *result_r)
+enum err directory_apply_move_folders(struct directory_apply *a,
+				      struct directory_move_folders *command)
 {
-	struct unpack in = unpack_of(payload);
+	struct directory_move_folders_result result = { 0 };
+	enum err err = begin(a, command, &result);
 
-	result_r->move = unpack_var(&in, UINT64_MAX);
-	result_r->mailbox = unpack_var(&in, UINT64_MAX);
-	result_r->root = unpack_var(&in, UINT64_MAX);
-	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+	if (!err)
+		directory_move_folders_result_encode(&result,
+						     &a->result->payload);
+	return err;
 }

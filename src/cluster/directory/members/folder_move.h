@@ -35,9 +35,4 @@ bool folder_move_touches(struct store_txn *txn, uint64_t root);
 must_use enum err folder_move_switch(struct directory_apply *a,
 				     const struct directory_move *move);
 
-/* ERR_SYNTAX: apply did not write this payload. */
-must_use enum err
-directory_move_folders_result(struct slice payload,
-			      struct directory_move_folders_result *result_r);
-
 #endif

@@ -70,18 +70,14 @@ static void password_field(struct codec *codec, struct slice *password)
 
 static void tls_field(struct codec *codec, enum directory_backend_tls *tls)
 {
-	unsigned value = *tls;
-
-	codec_choice(codec, &value, DIRECTORY_BACKEND_TLS_NONE,
-		     DIRECTORY_BACKEND_TLS_IMPLICIT);
-	*tls = (enum directory_backend_tls)value;
+	*tls = codec_enum(codec, *tls, DIRECTORY_BACKEND_TLS_NONE,
+			  DIRECTORY_BACKEND_TLS_IMPLICIT);
 }
 
 /* Left out if both are empty, so that older releases can read the rest. */
 static void port_fields(struct codec *codec, struct directory_backend *backend)
 {
-	if (codec_decodes(codec) ? codec->in.rest.len == 0
-				 : backend->pop3.len + backend->sieve.len == 0)
+	if (!codec_has_more(codec, backend->pop3.len + backend->sieve.len > 0))
 		return;
 	text_field(codec, &backend->pop3, DIRECTORY_ADDRESS_MAX);
 	text_field(codec, &backend->sieve, DIRECTORY_ADDRESS_MAX);
@@ -185,8 +181,7 @@ void directory_account_fields(struct codec *codec,
 	codec_bool(codec, &account->proxy);
 	codec_bool(codec, &account->admin);
 	codec_var32(codec, &account->learned);
-	if (codec_decodes(codec) ? codec->in.rest.len > 0
-				 : account->old_login.backend.len > 0)
+	if (codec_has_more(codec, account->old_login.backend.len > 0))
 		directory_old_login_fields(codec, &account->old_login);
 }
 

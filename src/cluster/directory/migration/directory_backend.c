@@ -32,19 +32,26 @@ static enum err put_check(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_backend_put(struct directory_apply *a)
+void directory_backend_put_fields(struct codec *codec,
+				  struct directory_backend_put *command)
 {
-	struct directory_backend_put command;
-	enum err err = directory_backend_put_decode(a->command->body, &command);
+	directory_backend_fields(codec, &command->backend);
+	codec_show_text(codec, "name", command->backend.name);
+	codec_show_text(codec, "imap", command->backend.imap);
+	codec_show_text(codec, "lmtp", command->backend.lmtp);
+	codec_show_flag(codec, "default", command->backend.is_default);
+}
 
-	if (!err)
-		err = put_check(a, &command.backend);
-	if (err) {
-		directory_refuse(a, err);
-		return;
-	}
-	command.backend.epoch = a->at->index;
-	directory_backend_row_put(a->txn, a->scratch, &command.backend);
+enum err directory_apply_backend_put(struct directory_apply *a,
+				     struct directory_backend_put *command)
+{
+	enum err err = put_check(a, &command->backend);
+
+	if (err)
+		return err;
+	command->backend.epoch = a->at->index;
+	directory_backend_row_put(a->txn, a->scratch, &command->backend);
+	return ERR_NONE;
 }
 
 /* ---- BACKEND_DROP ---- */
@@ -75,24 +82,25 @@ static bool has_migrations(struct store_txn *txn, struct slice name)
 	return found;
 }
 
-void directory_apply_backend_drop(struct directory_apply *a)
+void directory_backend_drop_fields(struct codec *codec,
+				   struct directory_backend_drop *command)
 {
-	struct directory_backend_drop command;
-	struct directory_backend backend;
-	enum err err =
-		directory_backend_drop_decode(a->command->body, &command);
+	directory_backend_name_field(shown_as(codec, "name"), &command->name);
+}
 
-	if (!err && !directory_backend_find(a->txn, command.name, &backend))
-		err = ERR_NOTFOUND;
-	if (!err && (has_users(a->txn, command.name) ||
-		     has_migrations(a->txn, command.name)))
-		err = ERR_INUSE;
-	if (err) {
-		directory_refuse(a, err);
-		return;
-	}
-	directory_backend_row_del(a->txn, command.name);
-	old_copies_retire(a, command.name);
+enum err directory_apply_backend_drop(struct directory_apply *a,
+				      struct directory_backend_drop *command)
+{
+	struct directory_backend backend;
+
+	if (!directory_backend_find(a->txn, command->name, &backend))
+		return ERR_NOTFOUND;
+	if (has_users(a->txn, command->name) ||
+	    has_migrations(a->txn, command->name))
+		return ERR_INUSE;
+	directory_backend_row_del(a->txn, command->name);
+	old_copies_retire(a, command->name);
+	return ERR_NONE;
 }
 
 /* ---- ACCOUNT_SET ---- */
@@ -245,23 +253,51 @@ static enum err learn_keys(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_account_set(struct directory_apply *a)
+void directory_account_set_fields(struct codec *codec,
+				  struct directory_account_set *command)
 {
-	struct directory_account_set command;
-	struct directory_user user;
-	enum err err = directory_account_set_decode(a->command->body, &command);
+	user_name_field(shown_as(codec, "name"), &command->account.user);
+	codec_bits(codec, &command->fields,
+		   DIRECTORY_ACCOUNT_BACKEND | DIRECTORY_ACCOUNT_PROXY |
+			   DIRECTORY_ACCOUNT_ADMIN | DIRECTORY_ACCOUNT_HIDE |
+			   DIRECTORY_ACCOUNT_LEARN |
+			   DIRECTORY_ACCOUNT_OLD_LOGIN);
+	directory_backend_name_field(codec, &command->account.backend);
+	codec_bool(codec, &command->account.proxy);
+	codec_bool(codec, &command->account.admin);
+	if ((command->fields & DIRECTORY_ACCOUNT_OLD_LOGIN) != 0)
+		directory_old_login_fields(codec, &command->account.old_login);
+	if ((command->fields & DIRECTORY_ACCOUNT_LEARN) != 0)
+		directory_keys_fields(codec, &command->keys);
+	default_folders_field(codec, &command->folders);
+	if (has(command, DIRECTORY_ACCOUNT_BACKEND))
+		codec_show_text(codec, "backend", command->account.backend);
+	if (has(command, DIRECTORY_ACCOUNT_PROXY))
+		codec_show_flag(codec, "proxy", command->account.proxy);
+	if (has(command, DIRECTORY_ACCOUNT_ADMIN))
+		codec_show_flag(codec, "admin", command->account.admin);
+	if (has(command, DIRECTORY_ACCOUNT_LEARN))
+		codec_show_flag(codec, "learned", true);
+	if (has(command, DIRECTORY_ACCOUNT_OLD_LOGIN))
+		codec_show_text(codec, "old_backend",
+				command->account.old_login.backend);
+}
 
-	if (!err && has(&command, DIRECTORY_ACCOUNT_OLD_LOGIN) &&
+enum err directory_apply_account_set(struct directory_apply *a,
+				     struct directory_account_set *command)
+{
+	struct directory_user user;
+	enum err err;
+
+	if (has(command, DIRECTORY_ACCOUNT_OLD_LOGIN) &&
 	    !level_has(a->counters.feature_level, FEATURE_OLD_LOGIN))
-		err = ERR_SYNTAX;
-	if (!err)
-		err = default_folders_check(a, &command.folders);
+		return ERR_SYNTAX;
+	err = default_folders_check(a, &command->folders);
 	if (err)
-		directory_refuse(a, err);
-	else if (!directory_take_user(a, command.account.user, &user))
-		directory_refuse(a, add_account(a, &command));
-	else if (has(&command, DIRECTORY_ACCOUNT_LEARN))
-		directory_refuse(a, learn_keys(a, &command, &user));
-	else
-		directory_refuse(a, change_account(a, &command, &user));
+		return err;
+	if (!directory_take_user(a, command->account.user, &user))
+		return add_account(a, command);
+	if (has(command, DIRECTORY_ACCOUNT_LEARN))
+		return learn_keys(a, command, &user);
+	return change_account(a, command, &user);
 }

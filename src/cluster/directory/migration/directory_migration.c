@@ -277,29 +277,41 @@ static bool can_resume(const struct directory_migration *old,
 	       old->folder == now->folder && slice_eq(old->from, now->from);
 }
 
-void directory_apply_migration_begin(struct directory_apply *a)
+void directory_migration_begin_fields(struct codec *codec,
+				      struct directory_migration_begin *command)
 {
-	struct directory_migration_begin command;
+	new_name_field(shown_as(codec, "name"), &command->top);
+	command->kind =
+		codec_enum(codec, command->kind, DIRECTORY_MIGRATION_TREE,
+			   DIRECTORY_MIGRATION_FOLDER);
+	codec_show_flag(codec, "import",
+			command->kind == DIRECTORY_MIGRATION_FOLDER);
+	directory_backend_name_field(shown_as(codec, "from"), &command->from);
+	if (codec->err == ERR_NONE &&
+	    command->kind == DIRECTORY_MIGRATION_TREE &&
+	    !names_is_root(command->top))
+		codec_fail(codec, ERR_INVALID);
+}
+
+enum err
+directory_apply_migration_begin(struct directory_apply *a,
+				struct directory_migration_begin *command)
+{
 	struct directory_migration old = { 0 };
 	struct directory_migration now = {
+		.top = command->top,
+		.kind = command->kind,
+		.from = command->from,
 		.state = DIRECTORY_MIGRATION_COPYING,
 		.node = proposer_node(a->command->op.proposer),
 		.since_ms = a->command->proposed_at_ms,
 	};
-	enum err err =
-		directory_migration_begin_decode(a->command->body, &command);
+	enum err err;
 
-	if (err == ERR_NONE) {
-		now.top = command.top;
-		now.kind = command.kind;
-		now.from = command.from;
-		(void)take_any(a, now.top, &old);
-		err = begin_place(a, &old, &now);
-	}
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+	(void)take_any(a, now.top, &old);
+	err = begin_place(a, &old, &now);
+	if (err)
+		return err;
 	now.token = directory_new_id(a);
 	now.id = now.token;
 	if (old.id != 0 && can_resume(&old, &now)) {
@@ -312,6 +324,7 @@ void directory_apply_migration_begin(struct directory_apply *a)
 	announce(a, &now);
 	directory_migration_answer(a, &now,
 				   &(struct directory_migration_result){ 0 });
+	return ERR_NONE;
 }
 
 /* ---- STAGE ---- */
@@ -379,19 +392,32 @@ static enum err stage(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_migration_stage(struct directory_apply *a)
+void directory_migration_stage_fields(struct codec *codec,
+				      struct directory_migration_stage *command)
 {
-	struct directory_migration_stage command;
-	struct directory_migration migration;
-	enum err err =
-		directory_migration_stage_decode(a->command->body, &command);
+	struct directory_staged *staged = &command->staged;
 
-	if (err == ERR_NONE)
-		err = directory_migration_take(a, command.top, command.token,
-					       &migration);
-	if (err == ERR_NONE)
-		err = stage(a, &migration, &command.staged);
-	directory_refuse(a, err);
+	any_name_field(shown_as(codec, "name"), &command->top);
+	codec_var64(shown_as(codec, "token"), &command->token);
+	any_name_field(shown_as(codec, "staged"), &staged->name);
+	directory_staged_fields(codec, staged);
+	if (codec->err == ERR_NONE)
+		codec_check(codec, acl_check(staged->acl));
+	if (codec->err == ERR_NONE && staged->uidvalidity != 0)
+		codec_check(codec, names_check(staged->name));
+	codec_show_number(codec, "uidvalidity", staged->uidvalidity);
+	codec_show_flag(codec, "subscribed", staged->subscribed);
+}
+
+enum err
+directory_apply_migration_stage(struct directory_apply *a,
+				struct directory_migration_stage *command)
+{
+	struct directory_migration migration;
+	enum err err = directory_migration_take(a, command->top, command->token,
+						&migration);
+
+	return err ? err : stage(a, &migration, &command->staged);
 }
 
 /* ---- HOLD ---- */
@@ -417,55 +443,67 @@ static enum err hold(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_migration_hold(struct directory_apply *a)
+void directory_migration_hold_fields(struct codec *codec,
+				     struct directory_migration_hold *command)
 {
-	struct directory_migration_hold command;
-	struct directory_migration migration;
-	enum err err =
-		directory_migration_hold_decode(a->command->body, &command);
+	any_name_field(shown_as(codec, "name"), &command->top);
+	codec_var64(shown_as(codec, "token"), &command->token);
+	codec_var64(shown_as(codec, "hold"), &command->hold);
+	codec_var32(shown_as(codec, "ms"), &command->ms);
+	if (command->ms > DIRECTORY_HOLD_MAX_MS)
+		codec_fail(codec, ERR_LIMIT);
+}
 
-	if (err == ERR_NONE)
-		err = directory_migration_take(a, command.top, command.token,
-					       &migration);
-	if (err == ERR_NONE)
-		err = hold(a, &command, &migration);
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
+enum err
+directory_apply_migration_hold(struct directory_apply *a,
+			       struct directory_migration_hold *command)
+{
+	struct directory_migration migration;
+	enum err err = directory_migration_take(a, command->top, command->token,
+						&migration);
+
+	if (!err)
+		err = hold(a, command, &migration);
+	if (err)
+		return err;
 	directory_migration_put(a, &migration);
 	announce(a, &migration);
 	directory_migration_answer(
 		a, &migration,
 		&(struct directory_migration_result){ .hold = migration.hold });
+	return ERR_NONE;
 }
 
 /* ---- ABORT ---- */
 
-void directory_apply_migration_abort(struct directory_apply *a)
+void directory_migration_abort_fields(struct codec *codec,
+				      struct directory_migration_abort *command)
 {
-	struct directory_migration_abort command;
-	struct directory_migration migration;
-	enum err err =
-		directory_migration_abort_decode(a->command->body, &command);
+	any_name_field(shown_as(codec, "name"), &command->top);
+	codec_var64(shown_as(codec, "token"), &command->token);
+}
 
-	if (err == ERR_NONE)
-		err = directory_migration_take(a, command.top, command.token,
-					       &migration);
-	if (err == ERR_NOTFOUND && command.token == 0 &&
-	    names_is_root(command.top) &&
-	    directory_tree_was_migrated(a->txn, command.top)) {
-		directory_tree_mark_migrated(a, command.top, false);
+enum err
+directory_apply_migration_abort(struct directory_apply *a,
+				struct directory_migration_abort *command)
+{
+	struct directory_migration migration;
+	enum err err = directory_migration_take(a, command->top, command->token,
+						&migration);
+
+	if (err == ERR_NOTFOUND && command->token == 0 &&
+	    names_is_root(command->top) &&
+	    directory_tree_was_migrated(a->txn, command->top)) {
+		directory_tree_mark_migrated(a, command->top, false);
 		directory_migration_result_encode(
 			&(struct directory_migration_result){ 0 },
 			&a->result->payload);
-		return;
+		return ERR_NONE;
 	}
-	if (err != ERR_NONE && (err != ERR_DENIED || command.token != 0)) {
-		directory_refuse(a, err);
-		return;
-	}
+	if (err != ERR_NONE && (err != ERR_DENIED || command->token != 0))
+		return err;
 	directory_migration_end(a, &migration, true);
 	directory_migration_answer(a, &migration,
 				   &(struct directory_migration_result){ 0 });
+	return ERR_NONE;
 }

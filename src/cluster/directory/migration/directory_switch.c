@@ -295,27 +295,33 @@ static void switch_write(struct switching *s)
 	directory_migration_answer(a, &s->migration, &s->result);
 }
 
-void directory_apply_migration_switch(struct directory_apply *a)
+void directory_migration_switch_fields(
+	struct codec *codec, struct directory_migration_switch *command)
 {
-	struct directory_migration_switch command;
-	struct switching s = { .apply = a };
-	enum err err =
-		directory_migration_switch_decode(a->command->body, &command);
+	any_name_field(shown_as(codec, "name"), &command->top);
+	codec_var64(shown_as(codec, "token"), &command->token);
+	codec_var64(shown_as(codec, "hold"), &command->hold);
+}
 
-	if (err == ERR_NONE)
-		err = directory_migration_take(a, command.top, command.token,
-					       &s.migration);
-	if (err == ERR_NONE && !is_folder(&s) &&
-	    !directory_migration_holds(a, &s.migration, command.hold))
-		err = ERR_EXPIRED;
-	if (err == ERR_NONE)
-		err = look_at_place(&s);
-	if (err == ERR_NONE) {
+enum err
+directory_apply_migration_switch(struct directory_apply *a,
+				 struct directory_migration_switch *command)
+{
+	struct switching s = { .apply = a };
+	enum err err = directory_migration_take(a, command->top, command->token,
+						&s.migration);
+
+	if (err)
+		return err;
+	if (!is_folder(&s) &&
+	    !directory_migration_holds(a, &s.migration, command->hold))
+		return ERR_EXPIRED;
+	err = look_at_place(&s);
+	if (!err) {
 		s.staged = directory_migration_take_staged(a, &s.migration);
 		err = look_at_names(&s);
 	}
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
+	if (!err)
 		switch_write(&s);
+	return err;
 }

@@ -212,11 +212,6 @@ struct directory_migration_result {
 	uint32_t renewed;
 };
 
-DIRECTORY_CODEC(migration_begin);
-DIRECTORY_CODEC(migration_stage);
-DIRECTORY_CODEC(migration_hold);
-DIRECTORY_CODEC(migration_switch);
-DIRECTORY_CODEC(migration_abort);
-DIRECTORY_RESULT(migration);
+COMMAND_RESULT(directory_migration);
 
 #endif

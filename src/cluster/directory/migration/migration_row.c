@@ -10,13 +10,12 @@
 static void migration_fields(struct codec *codec,
 			     struct directory_migration *migration)
 {
-	unsigned kind = migration->kind;
-	unsigned state = migration->state;
-
-	codec_choice(codec, &kind, DIRECTORY_MIGRATION_TREE,
-		     DIRECTORY_MIGRATION_FOLDER);
-	codec_choice(codec, &state, DIRECTORY_MIGRATION_COPYING,
-		     DIRECTORY_MIGRATION_HELD);
+	migration->kind =
+		codec_enum(codec, migration->kind, DIRECTORY_MIGRATION_TREE,
+			   DIRECTORY_MIGRATION_FOLDER);
+	migration->state =
+		codec_enum(codec, migration->state, DIRECTORY_MIGRATION_COPYING,
+			   DIRECTORY_MIGRATION_HELD);
 	codec_var64(codec, &migration->id);
 	codec_var64(codec, &migration->token);
 	codec_var32(codec, &migration->node);
@@ -29,8 +28,6 @@ static void migration_fields(struct codec *codec,
 	codec_var64(codec, &migration->hold);
 	codec_var32(codec, &migration->hold_ms);
 	codec_var64(codec, &migration->held_until_ms);
-	migration->kind = (enum directory_migration_kind)kind;
-	migration->state = (enum directory_migration_state)state;
 }
 
 static bool migration_end(struct store_txn *txn, struct codec *codec,

@@ -13,7 +13,6 @@
 
 #include "base/pack.h"
 #include "cluster/directory/migration/backend_row.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/migration/migration_row.h"
 #include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -364,8 +363,8 @@ static enum err add_ranges(struct directory_apply *a,
 
 /* ---- OLD_COPY_PUT ---- */
 
-static void old_copy_put_fields(struct codec *codec,
-				struct directory_old_copy_put *command)
+void directory_old_copy_put_fields(struct codec *codec,
+				   struct directory_old_copy_put *command)
 {
 	source_fields(codec, &command->copy);
 	codec_var64(codec, &command->token);
@@ -378,9 +377,12 @@ static void old_copy_put_fields(struct codec *codec,
 	codec_added_flag(codec, &command->adds);
 	if (command->adds)
 		codec_var64(codec, &command->copy.root);
+	codec_show_text(codec, "top", command->copy.top);
+	codec_show_text(codec, "backend", command->copy.backend);
+	codec_show_number(codec, "part", command->part);
+	if (command->adds)
+		codec_show_number(codec, "adds_to", command->copy.root);
 }
-
-DIRECTORY_CODEC_DEFINE(old_copy_put)
 
 /* Sets `copy.root`, which stays 0 for a shared tree that has no record. */
 static enum err find_root(struct directory_apply *a,
@@ -438,19 +440,15 @@ static enum err put(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_old_copy_put(struct directory_apply *a)
+enum err directory_apply_old_copy_put(struct directory_apply *a,
+				      struct directory_old_copy_put *command)
 {
-	struct directory_old_copy_put command;
-	enum err err =
-		directory_old_copy_put_decode(a->command->body, &command);
+	enum err err;
 
-	if (!err && command.adds) {
-		directory_refuse(a, add_ranges(a, &command));
-		return;
-	}
-	if (!err)
-		err = find_root(a, &command);
-	directory_refuse(a, err ? err : put(a, &command));
+	if (command->adds)
+		return add_ranges(a, command);
+	err = find_root(a, command);
+	return err ? err : put(a, command);
 }
 
 /* ---- parts of other commands ---- */

@@ -91,8 +91,6 @@ struct directory_old_copy_put {
 	bool adds;
 };
 
-DIRECTORY_CODEC(old_copy_put);
-
 /* For SWITCH. `mailbox` is one of those that it names. */
 void old_copy_switch(struct directory_apply *a,
 		     const struct directory_migration *migration,

@@ -162,10 +162,8 @@ static size_t plain_max(enum secret_kind kind)
 
 static void secret_fields(struct codec *codec, struct secret *secret)
 {
-	unsigned kind = secret->kind;
-
-	codec_choice(codec, &kind, SECRET_FACTOR, SECRET_PUSH);
-	secret->kind = (enum secret_kind)kind;
+	secret->kind =
+		codec_enum(codec, secret->kind, SECRET_FACTOR, SECRET_PUSH);
 	codec_var64(codec, &secret->user);
 	codec_var64(codec, &secret->number);
 	codec_bytes(codec, &secret->name, ANNOTATION_NAME_MAX);

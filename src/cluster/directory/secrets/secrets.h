@@ -89,8 +89,6 @@ struct directory_secrets_edit {
 	struct slice sealed; /* of secrets_list_add */
 };
 
-DIRECTORY_CODEC(secrets_edit);
-
 /* Appends a secret, whose value is sealed, to a list. */
 must_use enum err secrets_list_add(struct secret secret, struct buf *list);
 

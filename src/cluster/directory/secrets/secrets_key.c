@@ -2,7 +2,6 @@
  * The record of the secrets key, and SECRETS_EDIT (secrets.h).
  */
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/secrets/secrets.h"
 
 #define SETTING SLICE_LIT(SECRETS_KEY_SETTING)
@@ -76,22 +75,25 @@ bool secret_is_lost(struct store_txn *txn, struct slice stored)
 
 /* ---- the command ---- */
 
-static void secrets_edit_fields(struct codec *codec,
-				struct directory_secrets_edit *edit)
+void directory_secrets_edit_fields(struct codec *codec,
+				   struct directory_secrets_edit *command)
 {
-	unsigned action = edit->action;
+	static const char *const actions[] = {
+		[SECRETS_NEW_KEY] = "new_key", [SECRETS_HOLD] = "hold",
+		[SECRETS_LOSE] = "lose",       [SECRETS_RELEASE] = "release",
+		[SECRETS_SEAL] = "seal",
+	};
 
-	codec_choice(codec, &action, SECRETS_NEW_KEY, SECRETS_SEAL);
-	edit->action = (enum secrets_action)action;
-	if (edit->action == SECRETS_SEAL) {
-		secrets_list_field(codec, &edit->sealed);
+	command->action = codec_enum(codec, command->action, SECRETS_NEW_KEY,
+				     SECRETS_SEAL);
+	codec_show_word(codec, "action", actions, command->action);
+	if (command->action == SECRETS_SEAL) {
+		secrets_list_field(codec, &command->sealed);
 		return;
 	}
-	codec_var32(codec, &edit->node);
-	codec_hash(codec, &edit->digest);
+	codec_var32(shown_as(codec, "holder"), &command->node);
+	codec_hash(codec, &command->digest);
 }
-
-DIRECTORY_CODEC_DEFINE(secrets_edit)
 
 static enum err check_edit(const struct secrets_key *key,
 			   const struct directory_secrets_edit *edit)
@@ -136,13 +138,11 @@ static enum err edit_key(struct directory_apply *a,
 	return err;
 }
 
-void directory_apply_secrets_edit(struct directory_apply *a)
+enum err directory_apply_secrets_edit(struct directory_apply *a,
+				      struct directory_secrets_edit *command)
 {
-	struct directory_secrets_edit edit;
-	enum err err = directory_secrets_edit_decode(a->command->body, &edit);
-
-	if (!err && edit.action == SECRETS_SEAL)
-		secrets_seal(a, edit.sealed);
-	else
-		directory_refuse(a, err ? err : edit_key(a, &edit));
+	if (command->action != SECRETS_SEAL)
+		return edit_key(a, command);
+	secrets_seal(a, command->sealed);
+	return ERR_NONE;
 }

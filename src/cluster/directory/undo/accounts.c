@@ -9,7 +9,6 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/migration/backend_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/accounts/user_events.h"
 #include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/accounts/password_index.h"
@@ -185,15 +184,13 @@ struct undeletion {
 	struct slice name;
 };
 
-static void user_undelete_fields(struct codec *codec,
-				 struct directory_user_undelete *command)
+void directory_user_undelete_fields(struct codec *codec,
+				    struct directory_user_undelete *command)
 {
-	codec_var64(codec, &command->intent);
+	codec_var64(shown_as(codec, "intent"), &command->intent);
 	codec_bool(codec, &command->no_password);
 	codec_added_flag(codec, &command->in_steps);
 }
-
-DIRECTORY_CODEC_DEFINE(user_undelete)
 
 static enum err undelete_check(struct directory_apply *a, struct undeletion *u)
 {
@@ -308,19 +305,17 @@ static void undelete_write(struct directory_apply *a,
 	user_event(a, EVENT_USER_ADDED, &user);
 }
 
-void directory_apply_user_undelete(struct directory_apply *a)
+enum err directory_apply_user_undelete(struct directory_apply *a,
+				       struct directory_user_undelete *command)
 {
-	struct undeletion u = { 0 };
-	enum err err =
-		directory_user_undelete_decode(a->command->body, &u.command);
+	struct undeletion u = { .command = *command };
+	enum err err = undelete_check(a, &u);
 
-	if (!err)
-		err = undelete_check(a, &u);
-	directory_refuse(a, err);
-	if (err ||
-	    (u.command.in_steps && undo_return_step(a, u.intent.root, u.name)))
-		return;
-	undelete_write(a, &u);
+	if (err)
+		return err;
+	if (!command->in_steps || !undo_return_step(a, u.intent.root, u.name))
+		undelete_write(a, &u);
+	return ERR_NONE;
 }
 
 /* ---- USER_RESTORE ---- */
@@ -351,13 +346,13 @@ bool undo_origin_is_known(struct store_txn *txn, struct slice cluster)
 			     &row);
 }
 
-static void user_restore_fields(struct codec *codec,
-				struct directory_user_restore *command)
+void directory_user_restore_fields(struct codec *codec,
+				   struct directory_user_restore *command)
 {
 	struct directory_user_add add;
 
 	codec_bytes(codec, &command->cluster, UNDO_CLUSTER_ID_MAX);
-	codec_var64(codec, &command->backup_id);
+	codec_var64(shown_as(codec, "backup_id"), &command->backup_id);
 	codec_var64(codec, &command->id);
 	codec_bool(codec, &command->inbox);
 	codec_bool(codec, &command->exists);
@@ -367,8 +362,6 @@ static void user_restore_fields(struct codec *codec,
 		codec_fail(codec, ERR_INVALID);
 	codec_fail(codec, directory_user_add_decode(command->add, &add));
 }
-
-DIRECTORY_CODEC_DEFINE(user_restore)
 
 static enum err add_again(struct directory_apply *a,
 			  const struct directory_user_restore *command,
@@ -410,27 +403,25 @@ static enum err add_again(struct directory_apply *a,
 	return ERR_NONE;
 }
 
-void directory_apply_user_restore(struct directory_apply *a)
+enum err directory_apply_user_restore(struct directory_apply *a,
+				      struct directory_user_restore *command)
 {
-	struct directory_user_restore command;
-	enum err err =
-		directory_user_restore_decode(a->command->body, &command);
 	struct directory_user_add add;
 	struct directory_user user;
 	bool more = false;
+	enum err err = directory_user_add_decode(command->add, &add);
 
-	if (!err)
-		err = directory_user_add_decode(command.add, &add);
-	if (!err && command.id != 0)
-		err = add_again(a, &command, &add, &more);
-	else if (!err && !command.exists)
-		err = directory_user_insert(a, &add, command.inbox, 0);
+	if (!err && command->id != 0)
+		err = add_again(a, command, &add, &more);
+	else if (!err && !command->exists)
+		err = directory_user_insert(a, &add, command->inbox, 0);
 	if (more)
-		return;
-	if (!err && !directory_user_find(a->txn, add.name, &user))
-		err = ERR_NOTFOUND;
-	directory_refuse(a, err);
-	if (!err)
-		undo_row_put(a, origin_key(command.cluster, command.backup_id),
-			     (struct undo_row){ .first = user.id });
+		return ERR_NONE;
+	if (err)
+		return err;
+	if (!directory_user_find(a->txn, add.name, &user))
+		return ERR_NOTFOUND;
+	undo_row_put(a, origin_key(command->cluster, command->backup_id),
+		     (struct undo_row){ .first = user.id });
+	return ERR_NONE;
 }

@@ -5,7 +5,6 @@
  */
 #include "base/text/idn.h"
 #include "base/text/unicode.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/xref.h"
@@ -431,28 +430,22 @@ void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to)
 
 /* ---- RIGHTS_PARK, which directory_user.c applies ---- */
 
-static void rights_park_fields(struct codec *codec,
-			       struct directory_rights_park *command)
+void directory_rights_park_fields(struct codec *codec,
+				  struct directory_rights_park *command)
 {
-	codec_bytes(codec, &command->identifier, NAMES_IDENTIFIER_MAX);
-	if (!codec->err)
-		codec_check(codec, acl_check_identifier(command->identifier));
+	identifier_field(shown_as(codec, "identifier"), &command->identifier);
 	codec_var64(codec, &command->user);
 }
-
-DIRECTORY_CODEC_DEFINE(rights_park)
 
 /* ---- DENIAL_PARK ---- */
 
-static void denial_park_fields(struct codec *codec,
-			       struct directory_denial_park *command)
+void directory_denial_park_fields(struct codec *codec,
+				  struct directory_denial_park *command)
 {
-	codec_var64(codec, &command->mailbox);
+	codec_var64(shown_as(codec, "mailbox"), &command->mailbox);
 	codec_var64(codec, &command->user);
 	codec_var(codec, &command->rights, RIGHTS_ALL);
 }
-
-DIRECTORY_CODEC_DEFINE(denial_park)
 
 bool undo_denial_is_parked(struct store_txn *txn,
 			   const struct directory_denial_park *denial)
@@ -465,24 +458,20 @@ bool undo_denial_is_parked(struct store_txn *txn,
 	return (denial->rights & ~rights.second) == 0;
 }
 
-void directory_apply_denial_park(struct directory_apply *a)
+enum err directory_apply_denial_park(struct directory_apply *a,
+				     struct directory_denial_park *command)
 {
 	struct acl_entry entry = { .negative = true };
-	struct directory_denial_park command;
 	struct directory_mailbox mailbox;
 	struct directory_user user;
-	enum err err = directory_denial_park_decode(a->command->body, &command);
 
-	if (!err &&
-	    !directory_mailbox_find_id(a->txn, command.mailbox, &mailbox))
-		err = ERR_NOTFOUND;
-	if (!err && !undo_user_is_removed(a->txn, command.user) &&
-	    !undo_user_find(a->txn, command.user, &user))
-		err = ERR_NOTFOUND;
-	directory_refuse(a, err);
-	if (err)
-		return;
-	entry.rights = (uint32_t)command.rights;
-	park(a, command.mailbox, command.user, &entry);
-	unpark(a, command.mailbox, command.user, false);
+	if (!directory_mailbox_find_id(a->txn, command->mailbox, &mailbox))
+		return ERR_NOTFOUND;
+	if (!undo_user_is_removed(a->txn, command->user) &&
+	    !undo_user_find(a->txn, command->user, &user))
+		return ERR_NOTFOUND;
+	entry.rights = (uint32_t)command->rights;
+	park(a, command->mailbox, command->user, &entry);
+	unpark(a, command->mailbox, command->user, false);
+	return ERR_NONE;
 }

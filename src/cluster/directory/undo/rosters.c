@@ -5,7 +5,6 @@
  */
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
-#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -147,31 +146,20 @@ void undo_membership_add(struct directory_apply *a, struct roster_entry entry)
 
 /* ---- ROSTER_REJOIN ---- */
 
-static void roster_rejoin_fields(struct codec *codec,
-				 struct directory_roster_rejoin *command)
+enum err directory_apply_roster_rejoin(struct directory_apply *a,
+				       struct directory_roster_rejoin *command)
 {
-	roster_entry_fields(codec, &command->entry);
-}
-
-DIRECTORY_CODEC_DEFINE(roster_rejoin)
-
-void directory_apply_roster_rejoin(struct directory_apply *a)
-{
-	struct directory_roster_rejoin command;
-	enum err err =
-		directory_roster_rejoin_decode(a->command->body, &command);
 	struct directory_user user;
+	enum err err = roster_member_check(a->txn, &command->entry, true);
 
-	if (!err)
-		err = roster_member_check(a->txn, &command.entry, true);
-	if (!err && undo_membership_check(a->txn, &command.entry,
-					  (struct undo_since){ 0 }))
-		err = ERR_LIMIT;
-	directory_refuse(a, err);
 	if (err)
-		return;
-	undo_membership_add(a, command.entry);
-	if (directory_user_find(a->txn, command.entry.user, &user))
+		return err;
+	if (undo_membership_check(a->txn, &command->entry,
+				  (struct undo_since){ 0 }))
+		return ERR_LIMIT;
+	undo_membership_add(a, command->entry);
+	if (directory_user_find(a->txn, command->entry.user, &user))
 		directory_event(a, DIRECTORY_EVENT_USER, user.id,
-				command.entry.user);
+				command->entry.user);
+	return ERR_NONE;
 }

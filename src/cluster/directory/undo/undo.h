@@ -192,11 +192,4 @@ struct directory_rights_park {
 bool undo_may_return_in_steps(struct store_txn *txn, struct slice name,
 			      struct slice default_domain);
 
-/* Encoder and decoder of each command above. */
-DIRECTORY_CODEC(user_undelete);
-DIRECTORY_CODEC(user_restore);
-DIRECTORY_CODEC(roster_rejoin);
-DIRECTORY_CODEC(denial_park);
-DIRECTORY_CODEC(rights_park);
-
 #endif

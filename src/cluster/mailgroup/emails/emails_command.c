@@ -14,10 +14,8 @@
 
 static void note_fields(struct codec *codec, struct emails_note *note)
 {
-	unsigned kind = note->kind;
-
-	codec_choice(codec, &kind, EMAILS_NOTE_FOLDER, EMAILS_NOTE_JOIN);
-	note->kind = (enum emails_note_kind)kind;
+	note->kind = codec_enum(codec, note->kind, EMAILS_NOTE_FOLDER,
+				EMAILS_NOTE_JOIN);
 	mailgroup_mailbox_field(codec, &note->copy.mailbox);
 	switch (note->kind) {
 	case EMAILS_NOTE_FOLDER:
@@ -83,8 +81,8 @@ bool emails_note_next(struct slice *notes, struct emails_note *note_r)
 	return true;
 }
 
-static void index_emails_fields(struct codec *codec,
-				struct mailgroup_index_emails *command)
+void mailgroup_index_emails_fields(struct codec *codec,
+				   struct mailgroup_index_emails *command)
 {
 	struct emails_note note;
 	struct slice rest;
@@ -92,7 +90,7 @@ static void index_emails_fields(struct codec *codec,
 
 	emails_key_fields(codec, &command->key);
 	mailgroup_mailbox_field(codec, &command->anchor);
-	codec_var64(codec, &command->version);
+	codec_var64(shown_as(codec, "index_version"), &command->version);
 	codec_u64(codec, &command->epoch);
 	codec_bytes(codec, &command->notes, COMMAND_MAX);
 	codec_bool(codec, &command->complete);
@@ -101,8 +99,7 @@ static void index_emails_fields(struct codec *codec,
 		if (command->version == 0)
 			codec_fail(codec, ERR_INVALID);
 	}
-	if (codec_decodes(codec) ? codec->in.rest.len > 0
-				 : command->modseq != 0) {
+	if (codec_has_more(codec, command->modseq != 0)) {
 		codec_var64(codec, &command->modseq);
 		if (command->modseq == 0 || command->version == 0 ||
 		    command->complete)
@@ -114,17 +111,16 @@ static void index_emails_fields(struct codec *codec,
 		codec_fail(codec, ERR_SYNTAX);
 	if (count > MAILGROUP_ROWS_MAX)
 		codec_fail(codec, ERR_LIMIT);
+	codec_show_number(codec, "changes", count);
+	codec_show_flag(codec, "complete", command->complete);
 }
-
-MAILGROUP_CODEC_DEFINE(index_emails)
 
 /* ---- EDIT_EMAILS ---- */
 
 static void ids_fields(struct codec *codec, struct emails_ids *list)
 {
-	MAILGROUP_ARRAY_FIELDS(codec, uint64_t, list->ids, list->count,
-			       EMAILS_EDIT_MAILBOXES_MAX,
-			       mailgroup_mailbox_field);
+	CODEC_ARRAY(codec, uint64_t, list->ids, list->count,
+		    EMAILS_EDIT_MAILBOXES_MAX, mailgroup_mailbox_field);
 	for (size_t i = 1; !codec->err && i < list->count; i++)
 		if (list->ids[i - 1] >= list->ids[i])
 			codec_fail(codec, ERR_INVALID);
@@ -132,10 +128,8 @@ static void ids_fields(struct codec *codec, struct emails_ids *list)
 
 static void edit_fields(struct codec *codec, struct emails_edit *edit)
 {
-	unsigned kind = edit->kind;
-
-	codec_choice(codec, &kind, EMAILS_CREATE, EMAILS_DESTROY);
-	edit->kind = (enum emails_edit_kind)kind;
+	edit->kind =
+		codec_enum(codec, edit->kind, EMAILS_CREATE, EMAILS_DESTROY);
 	if (edit->kind == EMAILS_CREATE) {
 		mailgroup_message_fields(codec, &edit->message);
 		emails_links_field(codec, &edit->links);
@@ -152,16 +146,18 @@ static void edit_fields(struct codec *codec, struct emails_edit *edit)
 	ids_fields(codec, &edit->remove);
 }
 
-static bool creates(const struct mailgroup_edit_emails *command)
+static size_t count_edits(const struct mailgroup_edit_emails *command,
+			  enum emails_edit_kind kind)
 {
+	size_t count = 0;
+
 	for (size_t i = 0; i < command->count; i++)
-		if (command->edits[i].kind == EMAILS_CREATE)
-			return true;
-	return false;
+		count += command->edits[i].kind == kind;
+	return count;
 }
 
-static void edit_emails_fields(struct codec *codec,
-			       struct mailgroup_edit_emails *command)
+void mailgroup_edit_emails_fields(struct codec *codec,
+				  struct mailgroup_edit_emails *command)
 {
 	emails_key_fields(codec, &command->key);
 	codec_u64(codec, &command->epoch);
@@ -170,56 +166,33 @@ static void edit_emails_fields(struct codec *codec,
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
 	codec_var64(codec, &command->keep_ms);
-	MAILGROUP_ARRAY_FIELDS(codec, struct emails_edit, command->edits,
-			       command->count, EMAILS_EDITS_MAX, edit_fields);
-	if (!codec->err && creates(command))
+	CODEC_ARRAY(codec, struct emails_edit, command->edits, command->count,
+		    EMAILS_EDITS_MAX, edit_fields);
+	if (!codec->err && count_edits(command, EMAILS_CREATE) > 0)
 		mailgroup_holders_fields(codec, &command->holders);
 	mailgroup_deleter_field(codec, &command->deleter);
 	codec_added_flag(codec, &command->bounded);
+	if (!codec->json)
+		return;
+	json_number(codec->json, "create", count_edits(command, EMAILS_CREATE));
+	json_number(codec->json, "update", count_edits(command, EMAILS_UPDATE));
+	json_number(codec->json, "destroy",
+		    count_edits(command, EMAILS_DESTROY));
 }
 
-MAILGROUP_CODEC_DEFINE(edit_emails)
-
-enum err emails_edit_check(struct slice body, struct arena *arena,
-			   struct command_holders *none unused_arg)
+void mailgroup_edit_emails_bodies(const struct mailgroup_edit_emails *command,
+				  struct mailgroup_brought *brought)
 {
-	struct mailgroup_edit_emails command;
-	enum err err = mailgroup_edit_emails_decode(body, arena, &command);
-
-	return !err && creates(&command) ? ERR_INVALID : err;
-}
-
-enum err emails_add_check(struct slice body, struct arena *arena,
-			  struct command_holders *holders_r)
-{
-	struct mailgroup_edit_emails command;
-	enum err err = mailgroup_edit_emails_decode(body, arena, &command);
-
-	if (err || !creates(&command))
-		return err ? err : ERR_INVALID;
-	mailgroup_give_holders(&command.holders, holders_r);
-	return ERR_NONE;
-}
-
-enum err emails_add_bodies(struct slice body, struct arena *arena,
-			   emails_each_body *each, void *arg)
-{
-	struct mailgroup_edit_emails command;
-	enum err err = mailgroup_edit_emails_decode(body, arena, &command);
-
-	for (size_t i = 0; !err && i < command.count; i++)
-		if (command.edits[i].kind == EMAILS_CREATE)
-			each(arg, &command.edits[i].message.hash);
-	return err;
+	for (size_t i = 0; i < command->count; i++)
+		if (command->edits[i].kind == EMAILS_CREATE)
+			mailgroup_bring(brought, &command->holders,
+					&command->edits[i].message.hash);
 }
 
 /* An outcome has a thread or the three numbers for the log: 28 bytes. */
 static void outcome_fields(struct codec *codec, struct emails_outcome *outcome)
 {
-	uint8_t err = (uint8_t)outcome->err;
-
-	codec_u8(codec, &err);
-	outcome->err = (enum err)err;
+	outcome->err = codec_enum(codec, outcome->err, 0, UINT8_MAX);
 	codec_bool(codec, &outcome->altered);
 	codec_var64(codec, &outcome->thread);
 	codec_var64(codec, &outcome->left);
@@ -231,74 +204,59 @@ static void
 edit_emails_result_fields(struct codec *codec,
 			  struct mailgroup_edit_emails_result *result)
 {
-	uint64_t count = result->count;
-
 	codec_bool(codec, &result->mismatch);
 	codec_var64(codec, &result->old_state);
 	emails_header_fields(codec, &result->header);
-	codec_var(codec, &count, EMAILS_EDITS_MAX);
-	result->count = (size_t)count;
+	result->count = codec_count(codec, result->count, EMAILS_EDITS_MAX);
 	for (size_t i = 0; i < result->count && !codec->err; i++)
 		outcome_fields(codec, &result->outcomes[i]);
 }
 
-MAILGROUP_RESULT_DEFINE(edit_emails)
+COMMAND_RESULT_DEFINE(mailgroup_edit_emails, edit_emails_result_fields)
 
 /* ---- UPLOAD ---- */
 
-static void upload_fields(struct codec *codec, struct mailgroup_upload *command)
+void mailgroup_upload_fields(struct codec *codec,
+			     struct mailgroup_upload *command)
 {
-	codec_var64(codec, &command->user);
+	codec_var64(shown_as(codec, "user"), &command->user);
 	codec_var64(codec, &command->quota);
 	mailgroup_holders_fields(codec, &command->holders);
-	codec_hash(codec, &command->hash);
-	codec_var(codec, &command->size, MAILGROUP_SIZE_MAX);
+	codec_hash(shown_as(codec, "hash"), &command->hash);
+	codec_var(shown_as(codec, "size"), &command->size, MAILGROUP_SIZE_MAX);
 	if (command->user == 0)
 		codec_fail(codec, ERR_INVALID);
 }
 
-MAILGROUP_CODEC_DEFINE(upload)
-
-enum err emails_upload_bodies(struct slice body, struct arena *arena,
-			      emails_each_body *each, void *arg)
+void mailgroup_upload_bodies(const struct mailgroup_upload *command,
+			     struct mailgroup_brought *brought)
 {
-	struct mailgroup_upload command;
-	enum err err = mailgroup_upload_decode(body, arena, &command);
-
-	if (!err)
-		each(arg, &command.hash);
-	return err;
+	mailgroup_bring(brought, &command->holders, &command->hash);
 }
 
 /* ---- SUBMIT ---- */
 
-static void submit_fields(struct codec *codec, struct mailgroup_submit *command)
+void mailgroup_submit_fields(struct codec *codec,
+			     struct mailgroup_submit *command)
 {
 	emails_key_fields(codec, &command->key);
 	outbox_owner_fields(codec, &command->owner);
 	mailgroup_holders_fields(codec, &command->holders);
-	codec_hash(codec, &command->hash);
-	codec_var(codec, &command->size, MAILGROUP_SIZE_MAX);
+	codec_hash(shown_as(codec, "hash"), &command->hash);
+	codec_var(shown_as(codec, "size"), &command->size, MAILGROUP_SIZE_MAX);
 	outbox_address_field(codec, &command->sender);
-	MAILGROUP_ARRAY_FIELDS(codec, struct slice, command->recipients,
-			       command->count, EMAILS_RECIPIENTS_MAX,
-			       outbox_address_field);
+	CODEC_ARRAY(codec, struct slice, command->recipients, command->count,
+		    EMAILS_RECIPIENTS_MAX, outbox_address_field);
 	codec_bytes(codec, &command->record, EMAILS_SUBMISSION_MAX);
 	if (command->count == 0)
 		codec_fail(codec, ERR_INVALID);
+	codec_show_number(codec, "recipients", command->count);
 }
 
-MAILGROUP_CODEC_DEFINE(submit)
-
-enum err emails_submit_bodies(struct slice body, struct arena *arena,
-			      emails_each_body *each, void *arg)
+void mailgroup_submit_bodies(const struct mailgroup_submit *command,
+			     struct mailgroup_brought *brought)
 {
-	struct mailgroup_submit command;
-	enum err err = mailgroup_submit_decode(body, arena, &command);
-
-	if (!err)
-		each(arg, &command.hash);
-	return err;
+	mailgroup_bring(brought, &command->holders, &command->hash);
 }
 
 static void submit_result_fields(struct codec *codec,
@@ -308,7 +266,7 @@ static void submit_result_fields(struct codec *codec,
 	emails_header_fields(codec, &result->header);
 }
 
-MAILGROUP_RESULT_DEFINE(submit)
+COMMAND_RESULT_DEFINE(mailgroup_submit, submit_result_fields)
 
 /* ---- EMAILS_STEP ---- */
 
@@ -336,24 +294,34 @@ static void check_rows(struct codec *codec, struct slice rows)
 		codec_fail(codec, ERR_LIMIT);
 }
 
-static void emails_step_fields(struct codec *codec,
-			       struct mailgroup_emails_step *command)
+void mailgroup_emails_step_fields(struct codec *codec,
+				  struct mailgroup_emails_step *command)
 {
-	unsigned action = command->action;
+	static const char *const actions[] = {
+		[EMAILS_DROP] = "drop",       [EMAILS_EXPIRE] = "expire",
+		[EMAILS_FORGET] = "forget",   [EMAILS_EXPECT] = "expect",
+		[EMAILS_RECEIVE] = "receive", [EMAILS_RECEIVED] = "received",
+		[EMAILS_SEAL] = "seal",
+	};
 
-	codec_choice(codec, &action, EMAILS_DROP, EMAILS_SEAL);
-	command->action = (enum emails_action)action;
-	if (action == EMAILS_EXPECT || action == EMAILS_RECEIVED)
+	command->action =
+		codec_enum(codec, command->action, EMAILS_DROP, EMAILS_SEAL);
+	codec_show_word(codec, "action", actions, command->action);
+	if (codec->json) {
+		codec_show_number(codec, "root", command->key.root);
+		codec_show_number(codec, "reader", command->key.reader);
+	} else if (command->action == EMAILS_EXPECT ||
+		   command->action == EMAILS_RECEIVED) {
 		mailgroup_mailbox_field(codec, &command->key.root);
-	else if (action != EMAILS_EXPIRE && action != EMAILS_SEAL)
+	} else if (command->action != EMAILS_EXPIRE &&
+		   command->action != EMAILS_SEAL) {
 		emails_key_fields(codec, &command->key);
-	codec_var64(codec, &command->anchor);
-	codec_var64(codec, &command->number);
+	}
+	codec_var64(shown_as(codec, "mailbox"), &command->anchor);
+	codec_var64(shown_as(codec, "number"), &command->number);
 	codec_var64(codec, &command->token);
-	if (action == EMAILS_SEAL && command->anchor == 0)
+	if (command->action == EMAILS_SEAL && command->anchor == 0)
 		codec_fail(codec, ERR_INVALID);
 	codec_bytes(codec, &command->rows, COMMAND_MAX);
 	check_rows(codec, command->rows);
 }
-
-MAILGROUP_CODEC_DEFINE(emails_step)

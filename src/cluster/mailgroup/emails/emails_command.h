@@ -266,14 +266,8 @@ struct emails_export {
 bool emails_export_next(struct store_txn *txn, struct emails_key key,
 			struct emails_export *export, struct buf *rows);
 
-/* The encoders and decoders of these commands, and of their results. */
-MAILGROUP_CODEC(index_emails);
-MAILGROUP_CODEC(edit_emails);
-MAILGROUP_CODEC(upload);
-MAILGROUP_CODEC(submit);
-MAILGROUP_CODEC(emails_step);
-MAILGROUP_RESULT(edit_emails);
-MAILGROUP_RESULT(submit);
+COMMAND_RESULT(mailgroup_edit_emails);
+COMMAND_RESULT(mailgroup_submit);
 
 /* ---- for the mail group's own files ---- */
 
@@ -288,25 +282,5 @@ struct emails_piece {
 };
 
 void emails_piece_fields(struct codec *codec, struct emails_piece *piece);
-
-/* For apply: these append the result to `payload`. */
-void mailgroup_edit_emails_result_encode(
-	const struct mailgroup_edit_emails_result *result, struct buf *payload);
-void mailgroup_submit_result_encode(
-	const struct mailgroup_submit_result *result, struct buf *payload);
-
-typedef void emails_each_body(void *arg, const struct sha256 *hash);
-
-/* For the table in mailgroup_command.c. */
-must_use enum err emails_edit_check(struct slice body, struct arena *arena,
-				    struct command_holders *none);
-must_use enum err emails_add_check(struct slice body, struct arena *arena,
-				   struct command_holders *holders_r);
-must_use enum err emails_add_bodies(struct slice body, struct arena *arena,
-				    emails_each_body *each, void *arg);
-must_use enum err emails_upload_bodies(struct slice body, struct arena *arena,
-				       emails_each_body *each, void *arg);
-must_use enum err emails_submit_bodies(struct slice body, struct arena *arena,
-				       emails_each_body *each, void *arg);
 
 #endif

@@ -476,43 +476,34 @@ static void make_edits(struct emails_writer *w,
 		emails_writer_close(w);
 }
 
-void mailgroup_apply_edit_emails(struct mailgroup_apply *a)
+enum err mailgroup_apply_edit_emails(struct mailgroup_apply *a,
+				     struct mailgroup_edit_emails *command)
 {
 	struct mailgroup_edit_emails_result *result =
 		ARENA_NEW(a->arena, struct mailgroup_edit_emails_result);
-	struct mailgroup_edit_emails command;
 	struct emails_source source;
 	struct emails_writer w;
-	enum err err = mailgroup_edit_emails_decode(a->command->body, a->arena,
-						    &command);
+	enum err err;
 
-	if (!err &&
-	    (emails_is_common(command.key) ||
-	     !emails_source_get(a->txn, command.key, &source) ||
-	     source.header.building || source.header.epoch != command.epoch ||
-	     !emails_writer_open(&w, a, source.key)))
-		err = ERR_STALE;
-	if (!err)
-		err = check_here(&w);
+	if (emails_is_common(command->key) ||
+	    !emails_source_get(a->txn, command->key, &source) ||
+	    source.header.building || source.header.epoch != command->epoch ||
+	    !emails_writer_open(&w, a, source.key))
+		return ERR_STALE;
+	err = check_here(&w);
 	if (!err) {
 		result->old_state = w.header.states[EMAILS_OF_EMAIL];
-		result->mismatch = command.conditional &&
-				   command.state != result->old_state &&
+		result->mismatch = command->conditional &&
+				   command->state != result->old_state &&
 				   !MUTANT("state_unchecked");
-		err = result->mismatch ? ERR_NONE : check_command(&w, &command);
+		err = result->mismatch ? ERR_NONE : check_command(&w, command);
 	}
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
+	if (err)
+		return err;
 	if (!result->mismatch)
-		make_edits(&w, &command, result);
-	if (emails_source_get(a->txn, command.key, &source))
+		make_edits(&w, command, result);
+	if (emails_source_get(a->txn, command->key, &source))
 		result->header = source.header;
 	mailgroup_edit_emails_result_encode(result, &a->result->payload);
-}
-
-void mailgroup_apply_add_emails(struct mailgroup_apply *a)
-{
-	mailgroup_apply_edit_emails(a);
+	return ERR_NONE;
 }

@@ -20,7 +20,6 @@
 /* A command within the edit, with the one or two mailboxes that it changes. */
 struct inner {
 	uint16_t kind;
-	void (*apply)(struct mailgroup_apply *a);
 	uint64_t mailboxes[2];
 	bool was_settled[2];
 	struct buf body;
@@ -30,7 +29,6 @@ struct inner {
 /* `encoded` is the result of the encoder. False: it was refused. */
 static bool run(struct editing *e, struct inner *inner, enum err encoded)
 {
-	struct command command = *e->w->a->command;
 	struct mailgroup_apply a = *e->w->a;
 	struct emails_folder folder;
 
@@ -40,15 +38,12 @@ static bool run(struct editing *e, struct inner *inner, enum err encoded)
 			emails_folder_get(a.txn, e->w->key, inner->mailboxes[i],
 					  &folder) &&
 			emails_is_settled(a.txn, &folder);
-	command.kind = inner->kind;
-	command.body = buf_slice(&inner->body);
-	a.command = &command;
-	a.result = &inner->result;
 	a.arena = &e->arena;
-	inner->result.refusal = encoded;
-	if (!encoded)
-		inner->apply(&a);
-	e->outcome->err = inner->result.refusal;
+	e->outcome->err =
+		encoded ? encoded
+			: mailgroup_apply_within(&a, inner->kind,
+						 buf_slice(&inner->body),
+						 &inner->result);
 	return !e->outcome->err;
 }
 
@@ -91,7 +86,6 @@ static void store(struct editing *e, struct emails_copy *copy,
 		.uids = { .ranges = &range, .count = 1 },
 	};
 	struct inner inner = { .kind = MAILGROUP_STORE,
-			       .apply = mailgroup_apply_store,
 			       .mailboxes = { copy->mailbox } };
 
 	if (keywords.len == 0 || e->outcome->err)
@@ -173,7 +167,6 @@ static void append(struct editing *e, uint64_t mailbox)
 		.count = 1,
 	};
 	struct inner inner = { .kind = MAILGROUP_APPEND,
-			       .apply = mailgroup_apply_append,
 			       .mailboxes = { mailbox } };
 	struct mailgroup_append_result result;
 	struct emails_copy copy;
@@ -223,7 +216,6 @@ static void copy_to(struct editing *e, const struct emails_copy *source,
 			      e->command->key.reader, true },
 	};
 	struct inner inner = { .kind = MAILGROUP_COPY,
-			       .apply = mailgroup_apply_copy,
 			       .mailboxes = { source->mailbox, mailbox } };
 	struct mailgroup_copy_result result = { 0 };
 	struct emails_copy made = { .uid = 0 };
@@ -260,8 +252,6 @@ static void expunge(struct editing *e, const struct emails_copy *copy)
 	bool keeps = command.keep_ms > 0;
 	struct inner inner = {
 		.kind = keeps ? MAILGROUP_EXPUNGE_KEEP : MAILGROUP_EXPUNGE,
-		.apply = keeps ? mailgroup_apply_expunge_keep
-			       : mailgroup_apply_expunge,
 		.mailboxes = { copy->mailbox },
 	};
 

@@ -181,33 +181,29 @@ static bool finish(struct emails_writer *w,
 	return follows;
 }
 
-void mailgroup_apply_index_emails(struct mailgroup_apply *a)
+enum err mailgroup_apply_index_emails(struct mailgroup_apply *a,
+				      struct mailgroup_index_emails *command)
 {
-	struct mailgroup_index_emails command;
 	struct emails_source source;
 	struct emails_writer w;
 	struct emails_note note;
 	struct codec result;
-	enum err err = mailgroup_index_emails_decode(a->command->body, a->arena,
-						     &command);
+	enum err err = open_index(&w, a, command);
 
-	if (!err)
-		err = open_index(&w, a, &command);
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
+	if (err)
+		return err;
 	/* The proposer finds no index afterwards, and repeats this. */
-	if (command.version == 0 && !emails_create(&w, command.epoch))
-		return;
-	while (emails_note_next(&command.notes, &note))
+	if (command->version == 0 && !emails_create(&w, command->epoch))
+		return ERR_NONE;
+	while (emails_note_next(&command->notes, &note))
 		apply_note(&w, &note);
-	if (command.reader != 0)
-		command.key.reader = command.reader;
-	if (!finish(&w, &command) ||
-	    !emails_source_get(a->txn, command.key, &source))
+	if (command->reader != 0)
+		command->key.reader = command->reader;
+	if (!finish(&w, command) ||
+	    !emails_source_get(a->txn, command->key, &source))
 		source.header = (struct emails_header){ 0 };
 	result = codec_encoder(&a->result->payload, COMMAND_RESULT_MAX);
 	emails_header_fields(&result, &source.header);
 	MUST(codec_end(&result) == ERR_NONE);
+	return ERR_NONE;
 }

@@ -100,8 +100,8 @@ bool emails_take_dated(struct slice rest, int64_t *date_s_r, struct slice *id_r)
 
 void emails_key_fields(struct codec *codec, struct emails_key *key)
 {
-	codec_var64(codec, &key->root);
-	codec_var64(codec, &key->reader);
+	codec_var64(shown_as(codec, "root"), &key->root);
+	codec_var64(shown_as(codec, "reader"), &key->reader);
 	if (key->root == 0 || key->reader == 0)
 		codec_fail(codec, ERR_INVALID);
 }
@@ -159,7 +159,7 @@ void emails_copy_fields(struct codec *codec, struct emails_copy *copy)
 	emails_id_field(codec, &copy->id);
 	codec_bool(codec, &copy->deleted);
 	emails_keywords_field(codec, &copy->keywords);
-	if (codec_decodes(codec) ? codec->in.rest.len == 0 : copy->modseq == 0)
+	if (!codec_has_more(codec, copy->modseq != 0))
 		return;
 	codec_var64(codec, &copy->modseq);
 	codec_u64(codec, &copy->sole_thread);
@@ -180,10 +180,8 @@ void emails_email_fields(struct codec *codec, struct emails_email *email)
 
 void emails_change_fields(struct codec *codec, struct emails_change *change)
 {
-	unsigned event = change->event;
-
-	codec_choice(codec, &event, EMAILS_CREATED, EMAILS_RECOUNTED);
-	change->event = (enum emails_event)event;
+	change->event = codec_enum(codec, change->event, EMAILS_CREATED,
+				   EMAILS_RECOUNTED);
 	codec_bytes(codec, &change->email, EMAIL_ID_SIZE);
 	codec_var64(codec, &change->number);
 }

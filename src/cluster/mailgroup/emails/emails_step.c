@@ -4,7 +4,6 @@
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/emails/emails_write.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
-#include "cluster/mailgroup/mailgroup_result.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/row.h"
 
@@ -82,24 +81,21 @@ static enum err open_live(struct emails_writer *w, struct mailgroup_apply *a,
 								    : ERR_STALE;
 }
 
-void mailgroup_apply_submit(struct mailgroup_apply *a)
+enum err mailgroup_apply_submit(struct mailgroup_apply *a,
+				struct mailgroup_submit *command)
 {
-	struct mailgroup_submit command;
 	struct emails_writer w;
-	enum err err =
-		mailgroup_submit_decode(a->command->body, a->arena, &command);
+	enum err err = open_live(&w, a, command->key, command->owner.inbox);
 
-	if (!err)
-		err = open_live(&w, a, command.key, command.owner.inbox);
-	/* The entries share one body, so it counts once here. */
-	if (!err && !outbox_has_room(a, command.owner.id,
-				     &(struct mailgroup_usage){
-					     command.size, command.count }))
-		err = ERR_OVERQUOTA;
 	if (err)
-		mailgroup_refuse(a, err);
-	else
-		submit(&w, &command);
+		return err;
+	/* The entries share one body, so it counts once here. */
+	if (!outbox_has_room(
+		    a, command->owner.id,
+		    &(struct mailgroup_usage){ command->size, command->count }))
+		return ERR_OVERQUOTA;
+	submit(&w, command);
+	return ERR_NONE;
 }
 
 /* ---- moving an index to another group ---- */
@@ -303,19 +299,15 @@ static enum err step(struct mailgroup_apply *a,
 	return err;
 }
 
-void mailgroup_apply_emails_step(struct mailgroup_apply *a)
+enum err mailgroup_apply_emails_step(struct mailgroup_apply *a,
+				     struct mailgroup_emails_step *command)
 {
 	struct mailgroup_more_result result = { .more = false };
-	struct mailgroup_emails_step command;
-	enum err err = mailgroup_emails_step_decode(a->command->body, a->arena,
-						    &command);
+	enum err err = step(a, command, &result.more);
 
 	if (!err)
-		err = step(a, &command, &result.more);
-	if (err)
-		mailgroup_refuse(a, err);
-	else
 		mailgroup_more_result_encode(&result, &a->result->payload);
+	return err;
 }
 
 /* ---- RECOVER ---- */

@@ -171,20 +171,18 @@ static void add_upload(struct mailgroup_apply *a,
 	mailgroup_mark(a->txn, MAILGROUP_TABLE_EMAILS, &expiry);
 }
 
-void mailgroup_apply_upload(struct mailgroup_apply *a)
+enum err mailgroup_apply_upload(struct mailgroup_apply *a,
+				struct mailgroup_upload *command)
 {
-	struct mailgroup_upload command;
 	struct mailgroup_box box;
-	enum err err =
-		mailgroup_upload_decode(a->command->body, a->arena, &command);
+	enum err err;
 
 	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
-	if (!err)
-		err = mailgroup_box_has_room(&box, 1);
-	if (!err && command.size > command.quota)
-		err = ERR_OVERQUOTA;
+	err = mailgroup_box_has_room(&box, 1);
 	if (err)
-		mailgroup_refuse(a, err);
-	else
-		add_upload(a, &command);
+		return err;
+	if (command->size > command->quota)
+		return ERR_OVERQUOTA;
+	add_upload(a, command);
+	return ERR_NONE;
 }

@@ -4,7 +4,6 @@
 #include "cluster/mailgroup/keywords/mailgroup_recent.h"
 
 #include "cluster/mailgroup/mailgroup_apply.h"
-#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 
 static void told_fields(struct codec *codec, struct mailgroup_told *told)
@@ -13,26 +12,18 @@ static void told_fields(struct codec *codec, struct mailgroup_told *told)
 	codec_var32(codec, &told->uidnext);
 }
 
-static void recent_fields(struct codec *codec, struct mailgroup_recent *command)
+void mailgroup_recent_fields(struct codec *codec,
+			     struct mailgroup_recent *command)
 {
-	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_told, command->told,
-			       command->count, MAILGROUP_ROWS_MAX, told_fields);
+	CODEC_ARRAY(codec, struct mailgroup_told, command->told, command->count,
+		    MAILGROUP_ROWS_MAX, told_fields);
 }
 
-MAILGROUP_CODEC_DEFINE(recent)
-
-void mailgroup_apply_recent(struct mailgroup_apply *a)
+enum err mailgroup_apply_recent(struct mailgroup_apply *a,
+				struct mailgroup_recent *command)
 {
-	struct mailgroup_recent command;
-	enum err err =
-		mailgroup_recent_decode(a->command->body, a->arena, &command);
-
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	for (size_t i = 0; i < command.count; i++) {
-		const struct mailgroup_told *told = &command.told[i];
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_told *told = &command->told[i];
 		struct mailgroup_mailbox row;
 
 		if (!mailgroup_mailbox_get(a->txn, told->mailbox, &row) ||
@@ -43,4 +34,5 @@ void mailgroup_apply_recent(struct mailgroup_apply *a)
 		row.recent = told->uidnext;
 		mailgroup_mailbox_put(a->txn, a->scratch, told->mailbox, &row);
 	}
+	return ERR_NONE;
 }

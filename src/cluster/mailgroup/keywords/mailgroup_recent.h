@@ -18,6 +18,4 @@ struct mailgroup_recent {
 	size_t count; /* at most MAILGROUP_ROWS_MAX */
 };
 
-MAILGROUP_CODEC(recent);
-
 #endif

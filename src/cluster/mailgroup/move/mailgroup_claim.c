@@ -167,23 +167,41 @@ static void claim_write(struct mailgroup_apply *a, struct claiming *c)
 	mailgroup_mailbox_put(a->txn, a->scratch, c->box.id, &c->box.row);
 }
 
-void mailgroup_apply_claim(struct mailgroup_apply *a)
+/* That of a claim's target: never the directory. */
+static void group_field(struct codec *codec, uint32_t *group)
+{
+	codec_var32(codec, group);
+	if (*group == 0)
+		codec_fail(codec, ERR_INVALID);
+}
+
+void mailgroup_claim_fields(struct codec *codec,
+			    struct mailgroup_claim *command)
+{
+	mailgroup_mailbox_field(shown_as(codec, "mailbox"), &command->source);
+	group_field(codec, &command->group);
+	mailgroup_target_fields(codec, &command->target);
+	codec_show_number(codec, "target", command->target.mailbox);
+	codec_show_number(codec, "target_group", command->group);
+	codec_var64(codec, &command->user);
+	codec_uids(shown_as(codec, "uids"), &command->uids, MAILGROUP_ROWS_MAX);
+	mailgroup_left_out_field(codec, &command->left_out);
+}
+
+enum err mailgroup_apply_claim(struct mailgroup_apply *a,
+			       struct mailgroup_claim *command)
 {
 	struct claiming *c = ARENA_NEW(a->arena, struct claiming);
-	enum err err =
-		mailgroup_claim_decode(a->command->body, a->arena, &c->command);
+	enum err err;
 
-	if (err == ERR_NONE)
-		err = claim_look(a, c);
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
-	} else {
-		if (c->result.uids.count > 0)
-			claim_write(a, c);
+	c->command = *command;
+	err = claim_look(a, c);
+	if (!err && c->result.uids.count > 0)
+		claim_write(a, c);
+	if (!err)
 		mailgroup_claim_result_encode(&c->result, &a->result->payload);
-	}
 	uidset_fini(&c->result.uids);
-	uidset_fini(&c->command.uids);
+	return err;
 }
 
 /* ---- CLAIM_END ---- */
@@ -249,22 +267,38 @@ static void end_write(struct mailgroup_apply *a,
 	tell(a, command, row, box.modseq);
 }
 
-void mailgroup_apply_claim_end(struct mailgroup_apply *a)
+void mailgroup_claim_end_fields(struct codec *codec,
+				struct mailgroup_claim_end *command)
 {
-	struct mailgroup_claim_end command;
-	struct mailgroup_claim_row row;
-	enum err err = mailgroup_claim_end_decode(a->command->body, a->arena,
-						  &command);
-
-	if (err != ERR_NONE) {
-		mailgroup_refuse(a, err);
+	group_field(shown_as(codec, "target_group"), &command->group);
+	codec_var32(codec, &command->slot);
+	codec_var64(codec, &command->turn);
+	command->refusal = codec_enum(codec, command->refusal, 0, UINT8_MAX);
+	codec_var32(codec, &command->first_uid);
+	if (command->slot >= COMMAND_SLOTS)
+		codec_fail(codec, ERR_INVALID);
+	if (!codec->json)
 		return;
-	}
+	json_object_begin(codec->json, "claim");
+	json_number(codec->json, "slot", command->slot);
+	json_number(codec->json, "turn", command->turn);
+	json_object_end(codec->json);
+	json_text(codec->json, "refusal",
+		  slice_str(err_name(command->refusal)));
+	json_number(codec->json, "first_uid", command->first_uid);
+}
+
+enum err mailgroup_apply_claim_end(struct mailgroup_apply *a,
+				   struct mailgroup_claim_end *command)
+{
+	struct mailgroup_claim_row row;
+
 	/* Else model step M9: dropped, which says nothing of how it ended. */
-	if (mailgroup_claim_get(a->txn, command.group, command.slot, &row) &&
-	    row.open && row.turn == command.turn)
-		end_write(a, &command, &row);
+	if (mailgroup_claim_get(a->txn, command->group, command->slot, &row) &&
+	    row.open && row.turn == command->turn)
+		end_write(a, command, &row);
 	uidset_fini(&row.uids);
+	return ERR_NONE;
 }
 
 /* ---- RECOVER ---- */

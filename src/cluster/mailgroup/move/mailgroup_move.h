@@ -193,16 +193,4 @@ struct mailgroup_move_rows {
 	struct slice items;
 };
 
-MAILGROUP_CODEC(move_step);
-MAILGROUP_CODEC(move_rows);
-
-/* For the table in mailgroup_command.c. */
-must_use enum err mailgroup_move_rows_check(struct slice body,
-					    struct arena *arena,
-					    struct command_holders *holders_r);
-must_use enum err
-mailgroup_move_rows_bodies(struct slice body, struct arena *arena,
-			   void (*each)(void *arg, const struct sha256 *),
-			   void *arg);
-
 #endif

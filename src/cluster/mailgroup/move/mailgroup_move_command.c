@@ -4,17 +4,12 @@
  */
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
+#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "store/objects/object_head.h"
 
 #define ITEM_BYTES_MAX (32 * 1024) /* a row of keywords or of expunged UIDs */
-
-static void want(struct codec *codec, bool holds)
-{
-	if (!holds)
-		codec_fail(codec, ERR_INVALID);
-}
 
 /* ---- MOVE_STEP ---- */
 
@@ -35,7 +30,7 @@ static void mailboxes_fields(struct codec *codec,
 		uint64_t step = ids ? 0 : command->mailboxes[i] - last;
 
 		codec_var64(codec, &step);
-		want(codec, last + step > last);
+		codec_want(codec, last + step > last);
 		last += step;
 		if (ids)
 			ids[i] = last;
@@ -44,38 +39,27 @@ static void mailboxes_fields(struct codec *codec,
 		command->mailboxes = ids;
 }
 
-static void move_step_fields(struct codec *codec,
-			     struct mailgroup_move_step *command)
+void mailgroup_move_step_fields(struct codec *codec,
+				struct mailgroup_move_step *command)
 {
-	unsigned action = command->action;
+	static const char *const actions[] = {
+		[MAILGROUP_MOVE_OPEN] = "open",
+		[MAILGROUP_MOVE_RESET] = "reset",
+		[MAILGROUP_MOVE_FREEZE] = "freeze",
+		[MAILGROUP_MOVE_LEAVE] = "leave",
+		[MAILGROUP_MOVE_ARRIVE] = "arrive",
+		[MAILGROUP_MOVE_CANCEL] = "cancel",
+		[MAILGROUP_MOVE_CLEAN] = "clean",
+	};
 
-	codec_var64(codec, &command->move);
-	codec_var32(codec, &command->attempt);
-	codec_choice(codec, &action, MAILGROUP_MOVE_OPEN, MAILGROUP_MOVE_CLEAN);
-	command->action = (enum mailgroup_move_action)action;
+	codec_show_word(codec, "action", actions, command->action);
+	codec_var64(shown_as(codec, "intent"), &command->move);
+	codec_var32(shown_as(codec, "attempt"), &command->attempt);
+	command->action = codec_enum(codec, command->action,
+				     MAILGROUP_MOVE_OPEN, MAILGROUP_MOVE_CLEAN);
 	codec_var32(codec, &command->expected);
 	mailboxes_fields(codec, command);
 	codec_added_flag(codec, &command->leaves_user);
-}
-
-enum err mailgroup_move_step_encode(const struct mailgroup_move_step *command,
-				    struct buf *out)
-{
-	struct mailgroup_move_step fields = *command;
-	struct codec codec = codec_encoder(out, COMMAND_MAX);
-
-	move_step_fields(&codec, &fields);
-	return codec_end(&codec);
-}
-
-enum err mailgroup_move_step_decode(struct slice body, struct arena *arena,
-				    struct mailgroup_move_step *command_r)
-{
-	struct codec codec = codec_decoder(body, arena);
-
-	*command_r = (struct mailgroup_move_step){ 0 };
-	move_step_fields(&codec, command_r);
-	return codec_end(&codec);
 }
 
 /* ---- items ---- */
@@ -83,7 +67,7 @@ enum err mailgroup_move_step_decode(struct slice body, struct arena *arena,
 static void uid_field(struct codec *codec, uint32_t *uid)
 {
 	codec_var32(codec, uid);
-	want(codec, *uid > 0);
+	codec_want(codec, *uid > 0);
 }
 
 /* A claim does not move: none is open when the source is frozen. */
@@ -92,11 +76,11 @@ static void state_fields(struct codec *codec, struct mailgroup_state *state)
 	const uint8_t has_more = MAILGROUP_SEEN; /* which no state has */
 	uint8_t bits = state->flags;
 
-	want(codec, !(bits & has_more));
+	codec_want(codec, !(bits & has_more));
 	if (state->keywords.more_count > 0)
 		bits |= has_more;
 	codec_var(codec, &state->modseq, INT64_MAX);
-	want(codec, state->modseq > 0);
+	codec_want(codec, state->modseq > 0);
 	codec_bits(codec, &bits, MAILGROUP_FLAGS_ALL);
 	state->flags = bits & (uint8_t)~has_more;
 	for (size_t i = 0; i < ARRAY_LEN(state->keywords.words); i++)
@@ -111,7 +95,7 @@ static void fixed_fields(struct codec *codec, struct mailgroup_fixed *fixed)
 
 	codec_signed(codec, &fixed->date_s);
 	codec_signed(codec, &zone_min);
-	want(codec, zone_min >= INT16_MIN && zone_min <= INT16_MAX);
+	codec_want(codec, zone_min >= INT16_MIN && zone_min <= INT16_MAX);
 	fixed->zone_min = (int16_t)zone_min;
 	mailgroup_saved_fields(codec, fixed);
 	codec_var(codec, &fixed->size, MAILGROUP_SIZE_MAX);
@@ -129,7 +113,7 @@ static void message_fields(struct codec *codec, struct mailgroup_item *item)
 	if (item->kind != MAILGROUP_ITEM_PLACED)
 		return;
 	object_id_fields(codec, &object->id);
-	want(codec, !object_id_is_none(&object->id));
+	codec_want(codec, !object_id_is_none(&object->id));
 	codec_u64(codec, &object->key);
 	codec_var(codec, &object->size, MAILGROUP_OBJECT_SIZE_MAX);
 	object_range_fields(codec, &item->place.offset, &item->place.length,
@@ -152,7 +136,8 @@ static void header_fields(struct codec *codec, struct mailgroup_item *item)
 	codec_var64(codec, &row->deleted_size);
 	codec_var32(codec, &row->vanished);
 	codec_var64(codec, &row->vanished_floor);
-	want(codec, row->exists < row->uidnext && row->deleted <= row->exists);
+	codec_want(codec,
+		   row->exists < row->uidnext && row->deleted <= row->exists);
 	codec_bool(codec, &item->sealed);
 	codec_var64(codec, &item->sealed_ms);
 	codec_bool(codec, &item->exact);
@@ -167,13 +152,11 @@ static void seen_fields(struct codec *codec, struct mailgroup_mailbox *row)
 static void item_fields(struct codec *codec, struct mailgroup_item *item)
 {
 	bool has_seen = item->row.shared_seen.version != 0;
-	unsigned kind = item->kind;
 
-	codec_choice(codec, &kind, MAILGROUP_ITEM_MESSAGE,
-		     MAILGROUP_ITEM_PLACED);
-	item->kind = (enum mailgroup_item_kind)kind;
+	item->kind = codec_enum(codec, item->kind, MAILGROUP_ITEM_MESSAGE,
+				MAILGROUP_ITEM_PLACED);
 	codec_var64(codec, &item->mailbox);
-	want(codec, item->mailbox > 0);
+	codec_want(codec, item->mailbox > 0);
 	if (codec->err)
 		return;
 	switch (item->kind) {
@@ -228,8 +211,8 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 	case MAILGROUP_ITEM_MORE_KEYWORDS:
 		codec_var32(codec, &item->number);
 		codec_bytes(codec, &item->bytes, ITEM_BYTES_MAX);
-		want(codec,
-		     more_keywords_page_is_valid(item->number, item->bytes));
+		codec_want(codec, more_keywords_page_is_valid(item->number,
+							      item->bytes));
 		break;
 	}
 }
@@ -260,15 +243,15 @@ bool mailgroup_item_next(struct slice *items, struct mailgroup_item *item_r)
 
 /* ---- MOVE_ROWS ---- */
 
-static void move_rows_fields(struct codec *codec,
-			     struct mailgroup_move_rows *command)
+void mailgroup_move_rows_fields(struct codec *codec,
+				struct mailgroup_move_rows *command)
 {
 	struct mailgroup_item item;
 	struct slice rest;
 	unsigned count = 0;
 
-	codec_var64(codec, &command->move);
-	codec_var32(codec, &command->attempt);
+	codec_var64(shown_as(codec, "intent"), &command->move);
+	codec_var32(shown_as(codec, "attempt"), &command->attempt);
 	mailgroup_holders_fields(codec, &command->holders);
 	codec_bytes(codec, &command->items, COMMAND_MAX);
 	rest = command->items;
@@ -280,54 +263,14 @@ static void move_rows_fields(struct codec *codec,
 		codec_fail(codec, ERR_LIMIT);
 }
 
-enum err mailgroup_move_rows_encode(const struct mailgroup_move_rows *command,
-				    struct buf *out)
+void mailgroup_move_rows_bodies(const struct mailgroup_move_rows *command,
+				struct mailgroup_brought *brought)
 {
-	struct mailgroup_move_rows fields = *command;
-	struct codec codec = codec_encoder(out, COMMAND_MAX);
-
-	move_rows_fields(&codec, &fields);
-	return codec_end(&codec);
-}
-
-enum err mailgroup_move_rows_decode(struct slice body, struct arena *arena,
-				    struct mailgroup_move_rows *command_r)
-{
-	struct codec codec = codec_decoder(body, arena);
-
-	*command_r = (struct mailgroup_move_rows){ 0 };
-	move_rows_fields(&codec, command_r);
-	return codec_end(&codec);
-}
-
-enum err mailgroup_move_rows_check(struct slice body, struct arena *arena,
-				   struct command_holders *holders_r)
-{
-	struct mailgroup_move_rows command;
+	struct slice items = command->items;
 	struct mailgroup_item item;
-	enum err err = mailgroup_move_rows_decode(body, arena, &command);
 
-	if (err)
-		return err;
-	while (mailgroup_item_next(&command.items, &item))
-		holders_r->needed |= item.kind == MAILGROUP_ITEM_MESSAGE;
-	holders_r->count = command.holders.count;
-	for (size_t i = 0; i < command.holders.count; i++)
-		holders_r->raft_ids[i] = command.holders.raft_ids[i];
-	return ERR_NONE;
-}
-
-enum err mailgroup_move_rows_bodies(struct slice body, struct arena *arena,
-				    void (*each)(void *arg,
-						 const struct sha256 *),
-				    void *arg)
-{
-	struct mailgroup_move_rows command;
-	struct mailgroup_item item;
-	enum err err = mailgroup_move_rows_decode(body, arena, &command);
-
-	while (!err && mailgroup_item_next(&command.items, &item))
+	while (mailgroup_item_next(&items, &item))
 		if (item.kind == MAILGROUP_ITEM_MESSAGE)
-			each(arg, &item.fixed.hash);
-	return err;
+			mailgroup_bring(brought, &command->holders,
+					&item.fixed.hash);
 }

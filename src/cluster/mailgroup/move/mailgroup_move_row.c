@@ -26,11 +26,9 @@ static struct store_key move_key(uint8_t tag, uint64_t move)
 
 static void marker_fields(struct codec *codec, struct mailgroup_marker *marker)
 {
-	unsigned state = marker->state;
-
-	codec_choice(codec, &state, MAILGROUP_MARKER_CLOSING,
-		     MAILGROUP_MARKER_COMPLETE);
-	marker->state = (enum mailgroup_marker_state)state;
+	marker->state =
+		codec_enum(codec, marker->state, MAILGROUP_MARKER_CLOSING,
+			   MAILGROUP_MARKER_COMPLETE);
 	codec_var64(codec, &marker->move);
 	codec_var32(codec, &marker->attempt);
 	codec_var32(codec, &marker->messages);

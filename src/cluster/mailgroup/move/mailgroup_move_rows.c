@@ -213,22 +213,17 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 	}
 }
 
-void mailgroup_apply_move_rows(struct mailgroup_apply *a)
+enum err mailgroup_apply_move_rows(struct mailgroup_apply *a,
+				   struct mailgroup_move_rows *command)
 {
 	struct receiving r = { .apply = a };
-	struct mailgroup_move_rows command;
 	struct mailgroup_item item;
 	bool has_bodies = false;
-	enum err err = mailgroup_move_rows_decode(a->command->body, a->arena,
-						  &command);
+	enum err err = check_items(a, command);
 
-	if (!err)
-		err = check_items(a, &command);
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	while (mailgroup_item_next(&command.items, &item)) {
+	if (err)
+		return err;
+	while (mailgroup_item_next(&command->items, &item)) {
 		select_mailbox(&r, item.mailbox);
 		put_item(&r, &item);
 		has_bodies |= item.kind == MAILGROUP_ITEM_MESSAGE ||
@@ -240,4 +235,5 @@ void mailgroup_apply_move_rows(struct mailgroup_apply *a)
 	mailgroup_more_result_encode(
 		&(struct mailgroup_more_result){ r.differs },
 		&a->result->payload);
+	return ERR_NONE;
 }

@@ -289,7 +289,8 @@ static enum err step_clean(struct stepping *s)
 	return ERR_NONE;
 }
 
-void mailgroup_apply_move_step(struct mailgroup_apply *a)
+enum err mailgroup_apply_move_step(struct mailgroup_apply *a,
+				   struct mailgroup_move_step *command)
 {
 	static enum err (*const steps[])(struct stepping * s) = {
 		[MAILGROUP_MOVE_OPEN] = step_open,
@@ -300,17 +301,13 @@ void mailgroup_apply_move_step(struct mailgroup_apply *a)
 		[MAILGROUP_MOVE_CANCEL] = step_cancel,
 		[MAILGROUP_MOVE_CLEAN] = step_clean,
 	};
-	struct stepping s = { .apply = a, .txn = a->txn };
-	enum err err = mailgroup_move_step_decode(a->command->body, a->arena,
-						  &s.command);
+	struct stepping s = { .apply = a, .txn = a->txn, .command = *command };
+	enum err err;
 
-	if (!err) {
-		s.row = mailgroup_move_row_get(a->txn, s.command.move);
-		err = steps[s.command.action](&s);
-	}
+	s.row = mailgroup_move_row_get(a->txn, s.command.move);
+	err = steps[s.command.action](&s);
 	buf_fini(&s.members);
-	if (err)
-		mailgroup_refuse(a, err);
-	else
+	if (!err)
 		mailgroup_more_result_encode(&s.result, &a->result->payload);
+	return err;
 }

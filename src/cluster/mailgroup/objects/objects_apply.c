@@ -174,39 +174,31 @@ void objects_adopt_place(struct mailgroup_apply *a,
 
 /* ---- commands ---- */
 
-void mailgroup_apply_object_prepare(struct mailgroup_apply *a)
+enum err
+mailgroup_apply_object_prepare(struct mailgroup_apply *a,
+			       struct mailgroup_object_prepare *command)
 {
-	struct mailgroup_object_prepare command;
 	struct mailgroup_more_result result;
-	enum err err = mailgroup_object_prepare_decode(a->command->body,
-						       a->arena, &command);
 
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	result.more = mailgroup_refs_fill(a, command.rows);
+	result.more = mailgroup_refs_fill(a, command->rows);
 	mailgroup_more_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }
 
-void mailgroup_apply_object_reserve(struct mailgroup_apply *a)
+enum err
+mailgroup_apply_object_reserve(struct mailgroup_apply *a,
+			       struct mailgroup_object_reserve *command)
 {
-	struct mailgroup_object_reserve command;
 	struct mailgroup_object object;
-	enum err err = mailgroup_object_reserve_decode(a->command->body,
-						       a->arena, &command);
 
-	if (!err && !mailgroup_refs_status(a->txn).filled)
-		err = ERR_END;
-	if (!err && mailgroup_object_find(a->txn, &command.id, &object))
-		err = ERR_EXISTS;
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	object.key = command.key;
+	if (!mailgroup_refs_status(a->txn).filled)
+		return ERR_END;
+	if (mailgroup_object_find(a->txn, &command->id, &object))
+		return ERR_EXISTS;
+	object.key = command->key;
 	object.dead_since_ms = a->command->proposed_at_ms;
 	object_row_put(a, &object);
+	return ERR_NONE;
 }
 
 /* Model step O4. False: it is skipped. */
@@ -239,27 +231,23 @@ static bool place_body(struct mailgroup_apply *a, const struct object_id *id,
 	return true;
 }
 
-void mailgroup_apply_object_place(struct mailgroup_apply *a)
+enum err mailgroup_apply_object_place(struct mailgroup_apply *a,
+				      struct mailgroup_object_place *command)
 {
 	struct mailgroup_object_place_result result = { 0 };
-	struct mailgroup_object_place command;
 	struct mailgroup_object object;
-	enum err err = mailgroup_object_place_decode(a->command->body, a->arena,
-						     &command);
 
-	if (!err && !mailgroup_object_find(a->txn, &command.id, &object))
-		err = ERR_NOTFOUND;
-	if (!err && object.size != 0 && object.size != command.size)
-		err = ERR_INVALID;
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	object.size = command.size;
+	if (!mailgroup_object_find(a->txn, &command->id, &object))
+		return ERR_NOTFOUND;
+	if (object.size != 0 && object.size != command->size)
+		return ERR_INVALID;
+	object.size = command->size;
 	object_row_put(a, &object);
-	for (size_t i = 0; i < command.count; i++)
-		result.placed += place_body(a, &command.id, &command.bodies[i]);
+	for (size_t i = 0; i < command->count; i++)
+		result.placed +=
+			place_body(a, &command->id, &command->bodies[i]);
 	mailgroup_object_place_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }
 
 static bool find_due(struct mailgroup_apply *a, uint64_t grace_ms,
@@ -292,21 +280,15 @@ static void forget_one_row(struct mailgroup_apply *a,
 }
 
 /* Model steps O5 and O6. */
-void mailgroup_apply_object_forget(struct mailgroup_apply *a)
+enum err mailgroup_apply_object_forget(struct mailgroup_apply *a,
+				       struct mailgroup_object_forget *command)
 {
 	struct mailgroup_object_forget_result result = { 0 };
-	struct mailgroup_object_forget command;
 	struct mailgroup_object object;
-	enum err err = mailgroup_object_forget_decode(a->command->body,
-						      a->arena, &command);
 
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	result.more = find_due(a, command.grace_ms, &object);
+	result.more = find_due(a, command->grace_ms, &object);
 	if (result.more &&
-	    mailgroup_has_unfinished_move(a->txn, command.first_move) &&
+	    mailgroup_has_unfinished_move(a->txn, command->first_move) &&
 	    !MUTANT("forget_during_move")) {
 		PROBE("objects: FORGET waits for a move");
 		result.waits_for_move = true;
@@ -314,17 +296,17 @@ void mailgroup_apply_object_forget(struct mailgroup_apply *a)
 	}
 	for (unsigned i = 0; result.more && i < MAILGROUP_ROWS_MAX; i++) {
 		forget_one_row(a, &object);
-		result.more = find_due(a, command.grace_ms, &object);
+		result.more = find_due(a, command->grace_ms, &object);
 	}
 	result.forgets = mailgroup_object_totals(a->txn).forgets;
 	mailgroup_object_forget_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }
 
 /* objects_recall_brought does the work, as for every command with bodies. */
-void mailgroup_apply_object_recall(struct mailgroup_apply *a)
+enum err mailgroup_apply_object_recall(struct mailgroup_apply *a unused_arg,
+				       struct mailgroup_object_recall *command
+					       unused_arg)
 {
-	struct mailgroup_object_recall command;
-
-	mailgroup_refuse(a, mailgroup_object_recall_decode(a->command->body,
-							   a->arena, &command));
+	return ERR_NONE;
 }

@@ -76,14 +76,8 @@ struct mailgroup_object_recall {
 	size_t count; /* 1 to MAILGROUP_ROWS_MAX */
 };
 
-/* Encoder and decoder of each command, and the decoders of results. */
-MAILGROUP_CODEC(object_prepare);
-MAILGROUP_CODEC(object_reserve);
-MAILGROUP_CODEC(object_place);
-MAILGROUP_CODEC(object_forget);
-MAILGROUP_CODEC(object_recall);
-MAILGROUP_RESULT(object_place);
-MAILGROUP_RESULT(object_forget);
+COMMAND_RESULT(mailgroup_object_place);
+COMMAND_RESULT(mailgroup_object_forget);
 
 /* ---- for the mail group's own files ---- */
 
@@ -95,19 +89,5 @@ void object_id_fields(struct codec *codec, struct object_id *id);
 /* A record that lies within an object of `size` bytes. */
 void object_range_fields(struct codec *codec, uint64_t *offset,
 			 uint64_t *length, uint64_t size);
-
-/* As in mailgroup_result.h. */
-void mailgroup_object_place_result_encode(
-	const struct mailgroup_object_place_result *result,
-	struct buf *payload);
-void mailgroup_object_forget_result_encode(
-	const struct mailgroup_object_forget_result *result,
-	struct buf *payload);
-
-/* For the table in mailgroup_command.c. */
-must_use enum err
-mailgroup_object_recall_bodies(struct slice body, struct arena *arena,
-			       void (*each)(void *arg, const struct sha256 *),
-			       void *arg);
 
 #endif

@@ -186,15 +186,6 @@ struct mailgroup_resource_result {
 		conflict; /* has the UID, or has the name and another UID */
 };
 
-MAILGROUP_CODEC(resource_put);
-MAILGROUP_CODEC(resource_delete);
-MAILGROUP_CODEC(resource_copy);
-MAILGROUP_RESULT(resource);
-
-/* For the table in mailgroup_command.c. */
-must_use enum err
-mailgroup_resource_put_bodies(struct slice body, struct arena *arena,
-			      void (*each)(void *arg, const struct sha256 *),
-			      void *arg);
+COMMAND_RESULT(mailgroup_resource);
 
 #endif

@@ -37,9 +37,8 @@ static enum err refuse(struct writing *w, enum resource_outcome outcome)
 	return ERR_CANNOT;
 }
 
-static void answer(struct writing *w, enum err err)
+static void answer(struct writing *w)
 {
-	mailgroup_refuse(w->apply, err);
 	if (w->result.outcome != 0)
 		mailgroup_resource_result_encode(&w->result,
 						 &w->apply->result->payload);
@@ -213,56 +212,52 @@ static int64_t now_s(const struct mailgroup_apply *a)
 	return (int64_t)(a->command->proposed_at_ms / 1000);
 }
 
-void mailgroup_apply_resource_put(struct mailgroup_apply *a)
+enum err mailgroup_apply_resource_put(struct mailgroup_apply *a,
+				      struct mailgroup_resource_put *command)
 {
 	struct writing *w = writing_new(a);
-	struct mailgroup_resource_put command;
-	enum err err = mailgroup_resource_put_decode(a->command->body, a->arena,
-						     &command);
+	enum err err;
 
-	w->resource = (struct resource){ .record = command.record,
-					 .hash = command.hash,
-					 .size = command.size,
+	w->resource = (struct resource){ .record = command->record,
+					 .hash = command->hash,
+					 .size = command->size,
 					 .modified_s = now_s(a) };
+	err = look_at_target(w, &command->target);
 	if (!err)
-		err = look_at_target(w, &command.target);
-	if (!err)
-		write_target(w, command.source);
-	answer(w, err);
+		write_target(w, command->source);
+	answer(w);
+	return err;
 }
 
-void mailgroup_apply_resource_delete(struct mailgroup_apply *a)
+enum err
+mailgroup_apply_resource_delete(struct mailgroup_apply *a,
+				struct mailgroup_resource_delete *command)
 {
 	struct writing *w = writing_new(a);
-	struct mailgroup_resource_delete command;
-	enum err err = mailgroup_resource_delete_decode(a->command->body,
-							a->arena, &command);
+	enum err err = look_at_source(w, command);
 
-	if (!err)
-		err = look_at_source(w, &command);
 	if (!err) {
-		if (command.keeps)
+		if (command->keeps)
 			resource_keep(a, w->source.id, w->resource.message);
 		write_source(w);
 		w->result.outcome = RESOURCE_DELETED;
 	}
-	answer(w, err);
+	answer(w);
+	return err;
 }
 
-void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
+enum err mailgroup_apply_resource_copy(struct mailgroup_apply *a,
+				       struct mailgroup_resource_copy *command)
 {
 	struct writing *w = writing_new(a);
-	struct mailgroup_resource_copy command;
-	enum err err = mailgroup_resource_copy_decode(a->command->body,
-						      a->arena, &command);
+	enum err err;
 
-	w->moves = command.move;
-	if (!err)
-		err = look_at_source(w, &command.source);
-	w->resource.record.name = command.name;
+	w->moves = command->move;
+	err = look_at_source(w, &command->source);
+	w->resource.record.name = command->name;
 	w->resource.modified_s = now_s(a);
 	if (!err)
-		err = look_at_target(w, &command.target);
+		err = look_at_target(w, &command->target);
 	if (!w->moves || w->source.row.root != w->target.row.root) {
 		w->resource.record.schedule_tag = 0;
 		w->resource.record.busy = 0;
@@ -275,5 +270,6 @@ void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
 		resource_keep(a, w->source.id, w->resource.message);
 	if (!err && w->moves && !moves_within(w))
 		write_source(w);
-	answer(w, err);
+	answer(w);
+	return err;
 }

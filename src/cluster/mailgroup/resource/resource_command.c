@@ -123,8 +123,8 @@ static void target_fields(struct codec *codec, struct resource_target *target)
 	codec_u8(codec, &target->kinds);
 }
 
-static void resource_put_fields(struct codec *codec,
-				struct mailgroup_resource_put *command)
+void mailgroup_resource_put_fields(struct codec *codec,
+				   struct mailgroup_resource_put *command)
 {
 	target_fields(codec, &command->target);
 	mailgroup_holders_fields(codec, &command->holders);
@@ -132,6 +132,9 @@ static void resource_put_fields(struct codec *codec,
 	codec_hash(codec, &command->hash);
 	codec_var(codec, &command->size, MAILGROUP_SIZE_MAX);
 	mailgroup_source_field(codec, &command->source);
+	codec_show_number(codec, "mailbox", command->target.mailbox.mailbox);
+	codec_show_text(codec, "name", command->record.name);
+	codec_show_number(codec, "size", command->size);
 }
 
 static void source_fields(struct codec *codec,
@@ -143,50 +146,45 @@ static void source_fields(struct codec *codec,
 }
 
 /* Without `keeps` it has the bytes that older releases know. */
-static void resource_delete_fields(struct codec *codec,
-				   struct mailgroup_resource_delete *command)
+void mailgroup_resource_delete_fields(struct codec *codec,
+				      struct mailgroup_resource_delete *command)
 {
 	source_fields(codec, command);
-	if (codec_decodes(codec) ? codec->in.rest.len > 0 : command->keeps) {
+	if (codec_has_more(codec, command->keeps)) {
 		codec_bool(codec, &command->keeps);
 		if (!command->keeps)
 			codec_fail(codec, ERR_INVALID);
 	}
+	codec_show_number(codec, "mailbox", command->mailbox);
+	codec_show_text(codec, "name", command->name);
 }
 
-static void resource_copy_fields(struct codec *codec,
-				 struct mailgroup_resource_copy *command)
+void mailgroup_resource_copy_fields(struct codec *codec,
+				    struct mailgroup_resource_copy *command)
 {
 	source_fields(codec, &command->source);
 	target_fields(codec, &command->target);
 	text_field(codec, &command->name, RESOURCE_NAME_MAX);
 	codec_bool(codec, &command->move);
+	codec_show_number(codec, "source", command->source.mailbox);
+	codec_show_text(codec, "from", command->source.name);
+	codec_show_number(codec, "mailbox", command->target.mailbox.mailbox);
+	codec_show_text(codec, "name", command->name);
+	codec_show_flag(codec, "move", command->move);
 }
 
 static void resource_result_fields(struct codec *codec,
 				   struct mailgroup_resource_result *result)
 {
-	unsigned outcome = result->outcome;
-
-	codec_choice(codec, &outcome, RESOURCE_CREATED, RESOURCE_WRONG_KIND);
-	result->outcome = (enum resource_outcome)outcome;
+	result->outcome = codec_enum(codec, result->outcome, RESOURCE_CREATED,
+				     RESOURCE_WRONG_KIND);
 	codec_bytes(codec, &result->conflict, RESOURCE_NAME_MAX);
 }
 
-MAILGROUP_CODEC_DEFINE(resource_put)
-MAILGROUP_CODEC_DEFINE(resource_delete)
-MAILGROUP_CODEC_DEFINE(resource_copy)
-MAILGROUP_RESULT_DEFINE(resource)
+COMMAND_RESULT_DEFINE(mailgroup_resource, resource_result_fields)
 
-enum err mailgroup_resource_put_bodies(struct slice body, struct arena *arena,
-				       void (*each)(void *arg,
-						    const struct sha256 *),
-				       void *arg)
+void mailgroup_resource_put_bodies(const struct mailgroup_resource_put *command,
+				   struct mailgroup_brought *brought)
 {
-	struct mailgroup_resource_put command;
-	enum err err = mailgroup_resource_put_decode(body, arena, &command);
-
-	if (!err)
-		each(arg, &command.hash);
-	return err;
+	mailgroup_bring(brought, &command->holders, &command->hash);
 }

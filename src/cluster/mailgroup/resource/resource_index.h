@@ -66,7 +66,4 @@ void resource_deletion_remove(struct store_txn *txn,
 void resource_verify(struct store_txn *txn, uint64_t mailbox,
 		     struct findings *findings);
 
-void mailgroup_resource_result_encode(
-	const struct mailgroup_resource_result *result, struct buf *payload);
-
 #endif

@@ -25,22 +25,14 @@ uint64_t schedule_version(struct store_txn *txn, struct slice calendars)
 static enum err apply_within(struct mailgroup_apply *a, struct slice body,
 			     bool deletes, struct slice *result_r)
 {
-	struct command_result result = { 0 };
-	struct command command = *a->command;
-	struct mailgroup_apply inner = *a;
-
-	command.kind =
+	uint16_t kind =
 		deletes ? MAILGROUP_RESOURCE_DELETE : MAILGROUP_RESOURCE_PUT;
-	command.body = body;
-	inner.command = &command;
-	inner.result = &result;
-	if (deletes)
-		mailgroup_apply_resource_delete(&inner);
-	else
-		mailgroup_apply_resource_put(&inner);
+	struct command_result result = { 0 };
+	enum err err = mailgroup_apply_within(a, kind, body, &result);
+
 	*result_r = arena_slice(a->arena, buf_slice(&result.payload));
 	buf_fini(&result.payload);
-	return result.refusal;
+	return err;
 }
 
 /* ---- the recipient's inbox ---- */
@@ -245,20 +237,14 @@ static enum err apply_change(struct mailgroup_apply *a,
 	return ERR_NONE;
 }
 
-void mailgroup_apply_schedule(struct mailgroup_apply *a)
+enum err mailgroup_apply_schedule(struct mailgroup_apply *a,
+				  struct mailgroup_schedule *command)
 {
-	struct mailgroup_schedule_result result = { 0 };
-	struct mailgroup_schedule command;
-	enum err err =
-		mailgroup_schedule_decode(a->command->body, a->arena, &command);
+	struct mailgroup_schedule_result result = { .count = command->count };
 
-	if (err) {
-		mailgroup_refuse(a, err);
-		return;
-	}
-	result.count = command.count;
-	for (size_t i = 0; i < command.count; i++)
-		result.outcomes[i].err = apply_change(a, &command.changes[i],
+	for (size_t i = 0; i < command->count; i++)
+		result.outcomes[i].err = apply_change(a, &command->changes[i],
 						      &result.outcomes[i]);
 	mailgroup_schedule_result_encode(&result, &a->result->payload);
+	return ERR_NONE;
 }

@@ -91,20 +91,6 @@ struct mailgroup_schedule_result {
 	size_t count;
 };
 
-MAILGROUP_CODEC(schedule);
-MAILGROUP_RESULT(schedule);
-
-/* ---- for the mail group's own files ---- */
-
-void mailgroup_schedule_result_encode(
-	const struct mailgroup_schedule_result *result, struct buf *payload);
-
-/* Also decodes the commands within. */
-must_use enum err
-mailgroup_schedule_bodies(struct slice body, struct arena *arena,
-			  void (*each)(void *arg, const struct sha256 *),
-			  void *arg);
-must_use enum err schedule_check(struct slice body, struct arena *arena,
-				 struct command_holders *holders_r);
+COMMAND_RESULT(mailgroup_schedule);
 
 #endif

@@ -11,18 +11,15 @@
 
 static void report_codec(struct codec *codec, struct placement_report *report)
 {
-	unsigned state = report->progress.state;
-	uint8_t version = REPORT_VERSION;
 	void *sizes = report->sizes;
 	size_t count;
 
-	codec_u8(codec, &version);
-	if (version != REPORT_VERSION)
-		codec_fail(codec, ERR_VERSION);
+	codec_version(codec, REPORT_VERSION);
 	codec_var64(codec, &report->used_bytes);
 	codec_var64(codec, &report->free_bytes);
-	codec_choice(codec, &state, PLACEMENT_UNKNOWN, PLACEMENT_ABANDONED);
-	report->progress.state = (enum placement_state)state;
+	report->progress.state =
+		codec_enum(codec, report->progress.state, PLACEMENT_UNKNOWN,
+			   PLACEMENT_ABANDONED);
 	codec_var32(codec, &report->progress.moves);
 	codec_var32(codec, &report->progress.under_way);
 	codec_var64(codec, &report->progress.bytes);

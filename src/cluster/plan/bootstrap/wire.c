@@ -94,32 +94,17 @@ bool bootstrap_unseal(const struct bootstrap_channel *channel,
 
 /* ---- payloads ---- */
 
-static void want(struct codec *codec, bool holds)
-{
-	if (!holds)
-		codec_fail(codec, ERR_INVALID);
-}
-
-static void version_fields(struct codec *codec)
-{
-	uint8_t version = WIRE_VERSION;
-
-	codec_u8(codec, &version);
-	if (version != WIRE_VERSION)
-		codec_fail(codec, ERR_VERSION);
-}
-
 static void request_fields(struct codec *codec,
 			   struct bootstrap_request *request)
 {
-	version_fields(codec);
+	codec_version(codec, WIRE_VERSION);
 	codec_bool(codec, &request->joins);
 	if (!request->joins)
 		codec_bool(codec, &request->reminds);
 	if (!request->joins && !request->reminds)
 		return;
 	codec_bytes(codec, &request->name, DIRECTORY_NODE_NAME_MAX);
-	want(codec, directory_node_name_ok(request->name));
+	codec_want(codec, directory_node_name_ok(request->name));
 	if (!request->joins)
 		return;
 	codec_bool(codec, &request->is_named);
@@ -129,11 +114,12 @@ static void request_fields(struct codec *codec,
 	codec_bytes(codec, &request->zone, DIRECTORY_ZONE_MAX);
 	codec_var32(codec, &request->feature_level);
 	codec_bool(codec, &request->is_guessed);
-	want(codec, request->address.len > 0);
-	want(codec, printable_span(request->address) == request->address.len);
-	want(codec, directory_zone_ok(request->zone));
-	want(codec, !(request->roles & DIRECTORY_ROLE_WITNESS) ||
-			    request->roles == ROLES_WITNESS);
+	codec_want(codec, request->address.len > 0);
+	codec_want(codec,
+		   printable_span(request->address) == request->address.len);
+	codec_want(codec, directory_zone_ok(request->zone));
+	codec_want(codec, !(request->roles & DIRECTORY_ROLE_WITNESS) ||
+				  request->roles == ROLES_WITNESS);
 }
 
 enum err bootstrap_request_encode(const struct bootstrap_request *request,
@@ -159,13 +145,16 @@ enum err bootstrap_request_decode(struct slice bytes,
 static void state_fields(struct codec *codec, struct bootstrap_state *state,
 			 struct slice *cluster)
 {
-	version_fields(codec);
-	codec_choice(codec, &state->phase, BOOTSTRAP_BLANK, BOOTSTRAP_ADMITS);
-	codec_choice(codec, &state->position, 0, BOOTSTRAP_MEMBERS_MAX);
+	codec_version(codec, WIRE_VERSION);
+	state->phase = codec_enum(codec, state->phase, BOOTSTRAP_BLANK,
+				  BOOTSTRAP_ADMITS);
+	state->position =
+		codec_enum(codec, state->position, 0, BOOTSTRAP_MEMBERS_MAX);
 	codec_hash(codec, &state->list);
 	codec_bytes(codec, cluster, BOOTSTRAP_CLUSTER_SIZE);
-	want(codec, printable_span(*cluster) == cluster->len);
-	want(codec, (cluster->len > 0) == (state->phase >= BOOTSTRAP_MEMBER));
+	codec_want(codec, printable_span(*cluster) == cluster->len);
+	codec_want(codec,
+		   (cluster->len > 0) == (state->phase >= BOOTSTRAP_MEMBER));
 }
 
 enum err bootstrap_state_encode(const struct bootstrap_state *state,

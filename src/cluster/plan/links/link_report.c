@@ -27,11 +27,7 @@ bool link_report_is_needed(const struct link_report *report)
 
 static void report_codec(struct codec *codec, struct link_report *report)
 {
-	uint8_t version = REPORT_VERSION;
-
-	codec_u8(codec, &version);
-	if (version != REPORT_VERSION)
-		codec_fail(codec, ERR_VERSION);
+	codec_version(codec, REPORT_VERSION);
 	codec_var32(codec, &report->unserved);
 	codec_var(codec, &report->count, WIRING_LINKS_MAX);
 	for (size_t i = 0; codec->err == ERR_NONE && i < report->count; i++) {

@@ -11,7 +11,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
-#include "cluster/mailgroup/mailgroup_result.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/node.h"
 
 enum {

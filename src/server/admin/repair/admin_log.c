@@ -16,7 +16,7 @@
  */
 #include "base/text/json.h"
 #include "base/mem.h"
-#include "cluster/plan/describe/describe.h"
+#include "cluster/plan/describe.h"
 #include "io/disk.h"
 #include "raft/replica/describe.h"
 #include "raft/apply/entry.h"

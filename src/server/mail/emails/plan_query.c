@@ -71,10 +71,8 @@ void emails_plan_request_fields(struct codec *codec,
 void emails_plan_answer_fields(struct codec *codec,
 			       struct emails_plan_answer *answer)
 {
-	unsigned verdict = answer->verdict;
-
-	codec_choice(codec, &verdict, EMAILS_CURRENT, EMAILS_MUST_DROP);
-	answer->verdict = (enum emails_verdict)verdict;
+	answer->verdict = codec_enum(codec, answer->verdict, EMAILS_CURRENT,
+				     EMAILS_MUST_DROP);
 	emails_header_fields(codec, &answer->header);
 	codec_var64(codec, &answer->anchor);
 	codec_bool(codec, &answer->complete);

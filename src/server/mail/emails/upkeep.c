@@ -13,7 +13,7 @@
 #include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
-#include "cluster/mailgroup/mailgroup_result.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "server/mail/emails/sync.h"

@@ -32,11 +32,9 @@ static void position_fields(struct codec *codec, struct resource_position *at)
 static void request_fields(struct codec *codec, struct store_request *request)
 {
 	struct vobject_scope *scope = &request->scope;
-	unsigned what = request->what;
-	unsigned kind = scope->kind;
 
-	codec_choice(codec, &what, STORE_MODSEQS, STORE_CHANGES);
-	request->what = (enum store_what)what;
+	request->what =
+		codec_enum(codec, request->what, STORE_MODSEQS, STORE_CHANGES);
 	codec_var64(codec, &request->changes.mailbox);
 	position_fields(codec, &request->changes.after);
 	codec_var64(codec, &request->changes.until);
@@ -44,8 +42,8 @@ static void request_fields(struct codec *codec, struct store_request *request)
 	codec_bool(codec, &request->initial);
 	codec_bytes(codec, &request->list, QUERY_REQUEST_MAX);
 	codec_bytes(codec, &request->after, RESOURCE_NAME_MAX);
-	codec_choice(codec, &kind, VOBJECT_NONE, RESOURCE_KIND_MAX);
-	scope->kind = (enum vobject_kind)kind;
+	scope->kind =
+		codec_enum(codec, scope->kind, VOBJECT_NONE, RESOURCE_KIND_MAX);
 	codec_bool(codec, &scope->has_range);
 	codec_signed(codec, &scope->range.start);
 	codec_signed(codec, &scope->range.end);

@@ -9,7 +9,7 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/mailgroup/mailgroup_result.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "jmap/ids.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"

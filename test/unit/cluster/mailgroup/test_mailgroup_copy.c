@@ -110,16 +110,13 @@ Test(copy, with_nothing_left_out_is_as_long_as_before)
 	cr_assert_eq(mailgroup_copy_encode(&command, &body), ERR_NONE);
 	cr_assert_eq(mailgroup_copy_decode(buf_slice(&body), &arena, &again),
 		     ERR_NONE);
-	uidset_fini(&again.uids);
 	buf_add(&body, "\0\0\1", 3);
 	cr_assert_eq(mailgroup_copy_decode(buf_slice(&body), &arena, &again),
 		     ERR_NONE);
 	cr_assert(again.left_out.names_user);
-	uidset_fini(&again.uids);
 	body.data[body.len - 1] = 0; /* without a user it says nothing */
 	cr_assert_eq(mailgroup_copy_decode(buf_slice(&body), &arena, &again),
 		     ERR_SYNTAX);
-	uidset_fini(&again.uids);
 	uidset_fini(&command.uids);
 	buf_fini(&body);
 	arena_fini(&arena);

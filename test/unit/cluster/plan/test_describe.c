@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cluster/plan/describe/describe.h"
+#include "cluster/plan/describe.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
@@ -149,6 +149,26 @@ Test(describe, the_secret_of_a_joiner_is_not_shown)
 
 	cr_assert_eq(directory_join_encode(&join, &body), ERR_NONE);
 	expect_text(DIRECTORY_JOIN, &body, "\"kind\":\"JOIN\",\"name\":\"n2\"");
+}
+
+Test(describe, the_password_of_a_backend_is_not_shown)
+{
+	struct directory_backend_put put = {
+		.backend = {
+			.name = SLICE_LIT("old"),
+			.imap = SLICE_LIT("old:143"),
+			.tls = DIRECTORY_BACKEND_TLS_NONE,
+			.lmtp_tls = DIRECTORY_BACKEND_TLS_NONE,
+			.user = SLICE_LIT("proxy"),
+			.password = SLICE_LIT("secret"),
+		},
+	};
+	struct buf body = { 0 };
+
+	cr_assert_eq(directory_backend_put_encode(&put, &body), ERR_NONE);
+	expect_text(DIRECTORY_BACKEND_PUT, &body,
+		    "\"kind\":\"BACKEND_PUT\",\"name\":\"old\","
+		    "\"imap\":\"old:143\",\"lmtp\":\"\",\"default\":false");
 }
 
 Test(describe, a_claim_names_both_sides)

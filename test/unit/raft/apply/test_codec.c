@@ -27,7 +27,7 @@ static void record_fields(struct codec *codec, struct record *r)
 	codec_u64(codec, &r->wide);
 	codec_var(codec, &r->small, 1000);
 	codec_signed(codec, &r->sign);
-	codec_choice(codec, &r->choice, 2, 4);
+	r->choice = codec_enum(codec, r->choice, 2, 4);
 	codec_bytes(codec, &r->text, 5);
 	codec_uids(codec, &r->uids, 10);
 	count = codec_array(codec, &r->count, 3, sizeof(*r->names), &array);
@@ -94,7 +94,6 @@ Test(codec, what_goes_in_comes_out)
 	cr_assert(uidset_eq(&out.uids, &in.uids));
 	cr_assert_eq(out.count, 2);
 	cr_assert(slice_eq(out.names[0], names[0]));
-	uidset_fini(&out.uids);
 	uidset_fini(&in.uids);
 	arena_fini(&arena);
 	buf_fini(&octets);
@@ -168,7 +167,6 @@ Test(codec, a_decoder_takes_only_what_an_encoder_makes)
 		cr_assert_neq(decode(slice_first(buf_slice(&octets), len),
 				     &arena, &out),
 			      ERR_NONE);
-		uidset_fini(&out.uids);
 		arena_fini(&arena);
 	}
 	for (size_t at = 0; at < octets.len; at++)
@@ -186,10 +184,32 @@ Test(codec, a_decoder_takes_only_what_an_encoder_makes)
 						   buf_slice(&octets)));
 			}
 			octets.data[at] ^= (uint8_t)(1u << bit);
-			uidset_fini(&out.uids);
 			buf_fini(&again);
 			arena_fini(&arena);
 		}
 	cr_assert_gt(taken, 50);
 	buf_fini(&octets);
+}
+
+Test(codec, a_printer_shows_only_what_is_marked)
+{
+	struct slice secret = SLICE_LIT("secret");
+	struct slice name = SLICE_LIT("john");
+	struct buf scratch = { 0 };
+	struct buf json = { 0 };
+	struct codec codec = codec_printer(&json, &scratch);
+	uint32_t number = 7;
+	bool yes = true;
+
+	codec_bytes(&codec, &secret, secret.len);
+	codec_bytes(shown_as(&codec, "name"), &name, name.len);
+	codec_bytes(&codec, &secret, secret.len);
+	codec_bool(shown_as(&codec, "yes"), &yes);
+	codec_var32(&codec, &number);
+	codec_var32(shown_as(&codec, "number"), &number);
+	codec_bytes(&codec, &secret, secret.len);
+	cr_expect_str_eq(buf_cstr(&json),
+			 "\"name\":\"john\",\"yes\":true,\"number\":7");
+	buf_fini(&scratch);
+	buf_fini(&json);
 }

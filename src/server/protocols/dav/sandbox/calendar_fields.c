@@ -11,8 +11,7 @@
 
 static unsigned choice(struct codec *codec, unsigned value, unsigned last)
 {
-	codec_choice(codec, &value, 0, last);
-	return value;
+	return codec_enum(codec, value, 0, last);
 }
 
 static bool flag(struct codec *codec, bool value)

@@ -24,10 +24,8 @@ struct search {
 
 void copy_request_fields(struct codec *codec, struct copy_request *request)
 {
-	unsigned lookup = request->lookup;
-
-	codec_choice(codec, &lookup, COPY_BY_UID, COPY_OF_DELETED);
-	request->lookup = (enum copy_lookup)lookup;
+	request->lookup = codec_enum(codec, request->lookup, COPY_BY_UID,
+				     COPY_OF_DELETED);
 	codec_bytes(codec, &request->calendars, QUERY_REQUEST_MAX);
 	codec_bytes(codec, &request->uid, RESOURCE_UID_MAX);
 	codec_var64(codec, &request->mailbox);

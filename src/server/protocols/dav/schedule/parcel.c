@@ -20,12 +20,11 @@ static void message_fields(struct codec *codec, struct parcel *parcel,
 {
 	struct parcel_message *message = &parcel->messages[at];
 	struct itip_message *itip = &message->itip;
-	unsigned method = itip->method;
 	uint64_t same =
 		codec_decodes(codec) ? 0 : first_with_text(parcel, itip->text);
 
-	codec_choice(codec, &method, ITIP_REQUEST, ITIP_CANCEL);
-	itip->method = (enum itip_method)method;
+	itip->method =
+		codec_enum(codec, itip->method, ITIP_REQUEST, ITIP_CANCEL);
 	codec_bytes(codec, &itip->from, PARCEL_MAX);
 	codec_bytes(codec, &itip->to, PARCEL_MAX);
 	codec_bool(codec, &itip->refresh);
@@ -54,9 +53,7 @@ void parcel_messages_fields(struct codec *codec, struct parcel *parcel)
 
 static void parcel_fields(struct codec *codec, struct parcel *parcel)
 {
-	unsigned version = PARCEL_VERSION;
-
-	codec_choice(codec, &version, PARCEL_VERSION, PARCEL_VERSION);
+	(void)codec_enum(codec, PARCEL_VERSION, PARCEL_VERSION, PARCEL_VERSION);
 	resource_record_fields(codec, &parcel->event);
 	codec_signed(codec, &parcel->made_s);
 	parcel_messages_fields(codec, parcel);
