@@ -18,9 +18,9 @@
 
 /* ---- the walk itself ---- */
 
-/* Rows whose key begins with `prefix`, from `from` on. */
-static void walk_begin(struct directory_walk *walk, struct store_txn *txn,
-		       unsigned table, struct slice prefix, struct slice from)
+void directory_walk_begin(struct directory_walk *walk, struct store_txn *txn,
+			  unsigned table, struct slice prefix,
+			  struct slice from)
 {
 	walk->txn = txn;
 	walk->started = false;
@@ -31,24 +31,12 @@ static void walk_begin(struct directory_walk *walk, struct store_txn *txn,
 	store_cursor_seek(&walk->cursor, from);
 }
 
-static bool walk_next(struct directory_walk *walk)
+bool directory_walk_step(struct directory_walk *walk)
 {
 	if (walk->started && walk->cursor.valid)
 		store_cursor_next(&walk->cursor);
 	walk->started = true;
 	return store_cursor_in(&walk->cursor, store_key_slice(&walk->prefix));
-}
-
-void directory_walk_begin(struct directory_walk *walk, struct store_txn *txn,
-			  unsigned table, struct slice prefix,
-			  struct slice from)
-{
-	walk_begin(walk, txn, table, prefix, from);
-}
-
-bool directory_walk_step(struct directory_walk *walk)
-{
-	return walk_next(walk);
 }
 
 void directory_walk_end(struct directory_walk *walk)
@@ -91,7 +79,7 @@ bool directory_is_below(struct store_txn *txn, struct slice name,
 static bool walk_next_name(struct directory_walk *walk, bool at_any_level)
 {
 	struct slice prefix = store_key_slice(&walk->prefix);
-	bool found = walk_next(walk);
+	bool found = directory_walk_step(walk);
 
 	if (!slice_has_suffix(prefix, SLICE_LIT(".")))
 		return found;
@@ -113,10 +101,10 @@ void directory_mailbox_walk(struct directory_walk *walk, struct store_txn *txn,
 {
 	struct store_key from = behind_name(after);
 
-	walk_begin(walk, txn, DIRECTORY_TABLE_MAILBOX, prefix,
-		   slice_cmp(store_key_slice(&from), prefix) > 0
-			   ? store_key_slice(&from)
-			   : prefix);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_MAILBOX, prefix,
+			     slice_cmp(store_key_slice(&from), prefix) > 0
+				     ? store_key_slice(&from)
+				     : prefix);
 }
 
 bool directory_mailbox_next(struct directory_walk *walk,
@@ -159,20 +147,14 @@ void directory_user_walk(struct directory_walk *walk, struct store_txn *txn,
 {
 	struct store_key from = behind_name(after);
 
-	walk_begin(walk, txn, DIRECTORY_TABLE_USER, SLICE_NONE,
-		   store_key_slice(&from));
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_USER, SLICE_NONE,
+			     store_key_slice(&from));
 }
 
 bool directory_user_next(struct directory_walk *walk,
 			 struct directory_user *user_r)
 {
-	return walk_next(walk) && directory_user_at(walk, user_r);
-}
-
-bool directory_user_next_name(struct directory_walk *walk, struct slice *name_r)
-{
-	return walk_next(walk) &&
-	       directory_name_of_row(walk->txn, &walk->cursor, name_r);
+	return directory_walk_step(walk) && directory_user_at(walk, user_r);
 }
 
 bool directory_user_at(struct directory_walk *walk,
@@ -203,8 +185,8 @@ void directory_subscription_walk(struct directory_walk *walk,
 	struct store_key name = behind_name(after);
 
 	store_key_raw(&from, store_key_slice(&name));
-	walk_begin(walk, txn, DIRECTORY_TABLE_SUBSCRIPTION,
-		   store_key_slice(&prefix), store_key_slice(&from));
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_SUBSCRIPTION,
+			     store_key_slice(&prefix), store_key_slice(&from));
 }
 
 bool directory_subscription_next(struct directory_walk *walk,
@@ -213,28 +195,19 @@ bool directory_subscription_next(struct directory_walk *walk,
 	struct slice key;
 	uint64_t user_id;
 
-	if (!walk_next(walk))
+	if (!directory_walk_step(walk))
 		return false;
 	key = walk->cursor.key;
-	if (store_key_take_u64(&key, &user_id) &&
-	    store_key_take_str(&key, name_r))
-		return true;
-	store_txn_fail(walk->txn, ERR_CORRUPT);
-	return false;
+	return row_want(walk->txn, store_key_take_u64(&key, &user_id) &&
+					   store_key_take_str(&key, name_r));
 }
 
 /* ---- members and groups ---- */
 
 void directory_member_walk(struct directory_walk *walk, struct store_txn *txn)
 {
-	walk_begin(walk, txn, DIRECTORY_TABLE_MEMBER, SLICE_NONE, SLICE_NONE);
-}
-
-bool directory_member_next(struct directory_walk *walk,
-			   struct directory_member *member_r)
-{
-	return walk_next(walk) &&
-	       directory_member_of_row(walk->txn, &walk->cursor, member_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_MEMBER, SLICE_NONE,
+			     SLICE_NONE);
 }
 
 bool directory_member_find_name(struct store_txn *txn, struct slice name,
@@ -253,38 +226,20 @@ bool directory_member_find_name(struct store_txn *txn, struct slice name,
 
 void directory_token_walk(struct directory_walk *walk, struct store_txn *txn)
 {
-	walk_begin(walk, txn, DIRECTORY_TABLE_TOKEN, SLICE_NONE, SLICE_NONE);
-}
-
-bool directory_token_next(struct directory_walk *walk,
-			  struct directory_token *token_r)
-{
-	return walk_next(walk) &&
-	       directory_token_of_row(walk->txn, &walk->cursor, token_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_TOKEN, SLICE_NONE,
+			     SLICE_NONE);
 }
 
 void directory_grant_walk(struct directory_walk *walk, struct store_txn *txn)
 {
-	walk_begin(walk, txn, DIRECTORY_TABLE_GRANT, SLICE_NONE, SLICE_NONE);
-}
-
-bool directory_grant_next(struct directory_walk *walk,
-			  struct directory_grant *grant_r)
-{
-	return walk_next(walk) &&
-	       directory_grant_of_row(walk->txn, &walk->cursor, grant_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_GRANT, SLICE_NONE,
+			     SLICE_NONE);
 }
 
 void directory_backend_walk(struct directory_walk *walk, struct store_txn *txn)
 {
-	walk_begin(walk, txn, DIRECTORY_TABLE_BACKEND, SLICE_NONE, SLICE_NONE);
-}
-
-bool directory_backend_next(struct directory_walk *walk,
-			    struct directory_backend *backend_r)
-{
-	return walk_next(walk) &&
-	       directory_backend_of_row(walk->txn, &walk->cursor, backend_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_BACKEND, SLICE_NONE,
+			     SLICE_NONE);
 }
 
 void directory_account_walk(struct directory_walk *walk, struct store_txn *txn,
@@ -292,15 +247,8 @@ void directory_account_walk(struct directory_walk *walk, struct store_txn *txn,
 {
 	struct store_key from = behind_name(after);
 
-	walk_begin(walk, txn, DIRECTORY_TABLE_ACCOUNT, SLICE_NONE,
-		   store_key_slice(&from));
-}
-
-bool directory_account_next(struct directory_walk *walk,
-			    struct directory_account *account_r)
-{
-	return walk_next(walk) &&
-	       directory_account_of_row(walk->txn, &walk->cursor, account_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_ACCOUNT, SLICE_NONE,
+			     store_key_slice(&from));
 }
 
 void directory_migration_walk(struct directory_walk *walk,
@@ -308,16 +256,8 @@ void directory_migration_walk(struct directory_walk *walk,
 {
 	struct store_key from = behind_name(after);
 
-	walk_begin(walk, txn, DIRECTORY_TABLE_MIGRATION, SLICE_NONE,
-		   store_key_slice(&from));
-}
-
-bool directory_migration_next(struct directory_walk *walk,
-			      struct directory_migration *migration_r)
-{
-	return walk_next(walk) &&
-	       directory_migration_of_row(walk->txn, &walk->cursor,
-					  migration_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_MIGRATION, SLICE_NONE,
+			     store_key_slice(&from));
 }
 
 void directory_staged_walk(struct directory_walk *walk, struct store_txn *txn,
@@ -325,27 +265,15 @@ void directory_staged_walk(struct directory_walk *walk, struct store_txn *txn,
 {
 	struct store_key prefix = directory_number_key(migration);
 
-	walk_begin(walk, txn, DIRECTORY_TABLE_STAGED, store_key_slice(&prefix),
-		   store_key_slice(&prefix));
-}
-
-bool directory_staged_next(struct directory_walk *walk,
-			   struct directory_staged *staged_r)
-{
-	return walk_next(walk) &&
-	       directory_staged_of_row(walk->txn, &walk->cursor, staged_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_STAGED,
+			     store_key_slice(&prefix),
+			     store_key_slice(&prefix));
 }
 
 void directory_group_walk(struct directory_walk *walk, struct store_txn *txn)
 {
-	walk_begin(walk, txn, DIRECTORY_TABLE_GROUP, SLICE_NONE, SLICE_NONE);
-}
-
-bool directory_group_next(struct directory_walk *walk,
-			  struct directory_group *group_r)
-{
-	return walk_next(walk) &&
-	       directory_group_of_row(walk->txn, &walk->cursor, group_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_GROUP, SLICE_NONE,
+			     SLICE_NONE);
 }
 
 static bool takes_homes(const struct directory_group *group)
@@ -429,20 +357,14 @@ void directory_intent_walk(struct directory_walk *walk, struct store_txn *txn,
 	struct store_key from = directory_number_key(after + 1);
 
 	MUST(after < UINT64_MAX);
-	walk_begin(walk, txn, DIRECTORY_TABLE_INTENT, SLICE_NONE,
-		   store_key_slice(&from));
-}
-
-bool directory_intent_next(struct directory_walk *walk,
-			   struct directory_intent *intent_r)
-{
-	return walk_next(walk) &&
-	       directory_intent_of_row(walk->txn, &walk->cursor, intent_r);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_INTENT, SLICE_NONE,
+			     store_key_slice(&from));
 }
 
 void directory_setting_walk(struct directory_walk *walk, struct store_txn *txn)
 {
-	walk_begin(walk, txn, DIRECTORY_TABLE_SETTING, SLICE_NONE, SLICE_NONE);
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_SETTING, SLICE_NONE,
+			     SLICE_NONE);
 }
 
 bool directory_setting_next(struct directory_walk *walk, struct slice *name_r,
@@ -450,7 +372,7 @@ bool directory_setting_next(struct directory_walk *walk, struct slice *name_r,
 {
 	struct slice key;
 
-	if (!walk_next(walk))
+	if (!directory_walk_step(walk))
 		return false;
 	key = walk->cursor.key;
 	if (store_key_take_str(&key, name_r))
@@ -467,8 +389,8 @@ void directory_change_walk(struct directory_walk *walk, struct store_txn *txn,
 	struct store_key from = directory_change_key(since + 1, 0, 0);
 
 	MUST(since < UINT64_MAX);
-	walk_begin(walk, txn, DIRECTORY_TABLE_CHANGE, SLICE_NONE,
-		   store_key_slice(&from));
+	directory_walk_begin(walk, txn, DIRECTORY_TABLE_CHANGE, SLICE_NONE,
+			     store_key_slice(&from));
 }
 
 /* A row may have several names. Each is taken off the cursor's value. */
@@ -480,7 +402,7 @@ bool directory_change_next(struct directory_walk *walk,
 	struct slice key;
 	struct codec codec;
 
-	if ((!in_row && !walk_next(walk)) ||
+	if ((!in_row && !directory_walk_step(walk)) ||
 	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
 		return false;
 	codec_bytes(&codec, &change_r->name, FOREIGN_NAME_MAX);

@@ -85,10 +85,7 @@ static struct slice single_key(void)
 static bool take_name(struct store_txn *txn, struct slice key,
 		      struct slice *name_r)
 {
-	if (store_key_take_str(&key, name_r) && key.len == 0)
-		return true;
-	store_txn_fail(txn, ERR_CORRUPT);
-	return false;
+	return row_want(txn, store_key_take_str(&key, name_r) && key.len == 0);
 }
 
 /* ---- mailboxes ---- */
@@ -130,54 +127,47 @@ static void mailbox_fields(struct codec *codec,
 	}
 }
 
-static bool mailbox_end(struct store_txn *txn, struct codec *codec,
-			struct slice name, struct directory_mailbox *mailbox_r)
+static bool mailbox_read(struct store_txn *txn, const struct store_value *value,
+			 struct slice name, struct directory_mailbox *mailbox_r)
 {
 	*mailbox_r = (struct directory_mailbox){
 		.name = name,
 		.is_collection = names_is_collection(name),
 	};
-	mailbox_fields(codec, mailbox_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, mailbox_fields, mailbox_r);
 }
 
 bool directory_mailbox_of_row(struct store_txn *txn,
 			      const struct store_cursor *cursor,
 			      struct directory_mailbox *mailbox_r)
 {
-	struct codec codec;
 	struct slice name;
 
 	return take_name(txn, cursor->key, &name) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       mailbox_end(txn, &codec, name, mailbox_r);
+	       mailbox_read(txn, &cursor->value, name, mailbox_r);
 }
 
 bool directory_mailbox_find(struct store_txn *txn, struct slice name,
 			    struct directory_mailbox *mailbox_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	if (foreign_name_check(name) != ERR_NONE)
 		return false;
 	key = directory_name_key(name);
-	return row_find(txn, DIRECTORY_TABLE_MAILBOX, store_key_slice(&key),
-			&codec) &&
-	       mailbox_end(txn, &codec, name, mailbox_r);
+	return store_get(txn, DIRECTORY_TABLE_MAILBOX, store_key_slice(&key),
+			 &value) &&
+	       mailbox_read(txn, &value, name, mailbox_r);
 }
 
 bool directory_mailbox_name_of(struct store_txn *txn, uint64_t id,
 			       struct slice *name_r)
 {
 	struct store_key key = directory_number_key(id);
-	struct codec codec;
 
-	if (!row_find(txn, DIRECTORY_TABLE_BY_ID, store_key_slice(&key),
-		      &codec))
-		return false;
-	codec_bytes(&codec, name_r, NAMES_MAILBOX_MAX);
-	return row_end(txn, &codec);
+	return row_bytes(txn, DIRECTORY_TABLE_BY_ID, store_key_slice(&key),
+			 NAMES_MAILBOX_MAX, name_r);
 }
 
 bool directory_mailbox_find_id(struct store_txn *txn, uint64_t id,
@@ -277,58 +267,52 @@ static void user_fields(struct codec *codec, struct directory_user *user)
 	codec_var64(codec, &user->created_index);
 }
 
-static bool user_end(struct store_txn *txn, struct codec *codec,
-		     struct slice name, struct directory_user *user_r)
+static bool user_read(struct store_txn *txn, const struct store_value *value,
+		      struct slice name, struct directory_user *user_r)
 {
 	*user_r = (struct directory_user){ .name = name };
-	user_fields(codec, user_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, user_fields, user_r);
 }
 
-bool directory_name_of_row(struct store_txn *txn,
-			   const struct store_cursor *cursor,
-			   struct slice *name_r)
+bool directory_user_next_name(struct directory_walk *walk, struct slice *name_r)
 {
-	return take_name(txn, cursor->key, name_r);
+	return directory_walk_step(walk) &&
+	       take_name(walk->txn, walk->cursor.key, name_r);
 }
 
 bool directory_user_of_row(struct store_txn *txn,
 			   const struct store_cursor *cursor,
 			   struct directory_user *user_r)
 {
-	struct codec codec;
 	struct slice name;
 
 	return take_name(txn, cursor->key, &name) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       user_end(txn, &codec, name, user_r);
+	       user_read(txn, &cursor->value, name, user_r);
 }
 
 bool directory_user_find(struct store_txn *txn, struct slice name,
 			 struct directory_user *user_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	if (name.len > NAMES_USER_MAX || slice_find(name, '\0') < name.len)
 		return false;
 	key = directory_name_key(name);
-	return row_find(txn, DIRECTORY_TABLE_USER, store_key_slice(&key),
-			&codec) &&
-	       user_end(txn, &codec, name, user_r);
+	return store_get(txn, DIRECTORY_TABLE_USER, store_key_slice(&key),
+			 &value) &&
+	       user_read(txn, &value, name, user_r);
 }
 
 void directory_user_put(struct store_txn *txn, struct buf *scratch,
 			const struct directory_user *user)
 {
 	struct store_key key = directory_name_key(user->name);
-	struct directory_user fields = *user;
-	struct codec codec = row_begin(scratch);
 
 	row_want(txn, user->id != 0);
 	row_want(txn, user->mailboxes <= DIRECTORY_TREE_MAX);
-	user_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_USER, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_USER, store_key_slice(&key),
+		user_fields, *user);
 }
 
 /* ---- intents ---- */
@@ -357,39 +341,35 @@ static void intent_fields(struct codec *codec, struct directory_intent *intent)
 	codec_u8(codec, &intent->special_use);
 }
 
-static bool intent_end(struct store_txn *txn, struct codec *codec, uint64_t id,
-		       struct directory_intent *intent_r)
+static bool intent_read(struct store_txn *txn, const struct store_value *value,
+			uint64_t id, struct directory_intent *intent_r)
 {
 	*intent_r = (struct directory_intent){ .id = id };
-	intent_fields(codec, intent_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, intent_fields, intent_r);
 }
 
-bool directory_intent_of_row(struct store_txn *txn,
-			     const struct store_cursor *cursor,
-			     struct directory_intent *intent_r)
+bool directory_intent_next(struct directory_walk *walk,
+			   struct directory_intent *intent_r)
 {
-	struct slice key = cursor->key;
-	struct codec codec;
+	struct slice key;
 	uint64_t id;
 
-	if (!store_key_take_u64(&key, &id)) {
-		store_txn_fail(txn, ERR_CORRUPT);
+	if (!directory_walk_step(walk))
 		return false;
-	}
-	return row_of_value(txn, &cursor->value, &codec) &&
-	       intent_end(txn, &codec, id, intent_r);
+	key = walk->cursor.key;
+	return row_want(walk->txn, store_key_take_u64(&key, &id)) &&
+	       intent_read(walk->txn, &walk->cursor.value, id, intent_r);
 }
 
 bool directory_intent_find(struct store_txn *txn, uint64_t id,
 			   struct directory_intent *intent_r)
 {
 	struct store_key key = directory_number_key(id);
-	struct codec codec;
+	struct store_value value;
 
-	return row_find(txn, DIRECTORY_TABLE_INTENT, store_key_slice(&key),
-			&codec) &&
-	       intent_end(txn, &codec, id, intent_r);
+	return store_get(txn, DIRECTORY_TABLE_INTENT, store_key_slice(&key),
+			 &value) &&
+	       intent_read(txn, &value, id, intent_r);
 }
 
 bool directory_intent_next_id(struct directory_intent *intent, uint64_t *id_r)
@@ -431,8 +411,6 @@ static void counters_fields(struct codec *codec,
 void directory_counters_get(struct store_txn *txn,
 			    struct directory_counters *counters_r)
 {
-	struct codec codec;
-
 	*counters_r = (struct directory_counters){
 		.next_id = 1,
 		.next_intent = 1,
@@ -440,35 +418,26 @@ void directory_counters_get(struct store_txn *txn,
 		.next_group = 1,
 		.feature_level = 1,
 	};
-	if (!row_find(txn, DIRECTORY_TABLE_COUNTER, single_key(), &codec))
-		return;
-	counters_fields(&codec, counters_r);
-	(void)row_end(txn, &codec);
+	(void)ROW_GET(txn, DIRECTORY_TABLE_COUNTER, single_key(),
+		      counters_fields, counters_r);
 }
 
 void directory_counters_put(struct store_txn *txn, struct buf *scratch,
 			    const struct directory_counters *counters)
 {
-	struct directory_counters fields = *counters;
-	struct codec codec = row_begin(scratch);
-
-	counters_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_COUNTER, single_key(), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_COUNTER, single_key(),
+		counters_fields, *counters);
 }
 
 bool directory_setting_find(struct store_txn *txn, struct slice name,
 			    struct slice *value_r)
 {
 	struct store_key key;
-	struct codec codec;
 
 	if (name.len > DIRECTORY_SETTING_NAME_MAX ||
 	    slice_find(name, '\0') < name.len)
 		return false;
 	key = directory_name_key(name);
-	if (!row_find(txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key),
-		      &codec))
-		return false;
-	codec_bytes(&codec, value_r, DIRECTORY_SETTING_VALUE_MAX);
-	return row_end(txn, &codec);
+	return row_bytes(txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key),
+			 DIRECTORY_SETTING_VALUE_MAX, value_r);
 }

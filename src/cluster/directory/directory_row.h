@@ -120,27 +120,9 @@ bool directory_mailbox_of_row(struct store_txn *txn,
 bool directory_mailbox_name_of(struct store_txn *txn, uint64_t id,
 			       struct slice *name_r);
 
-bool directory_name_of_row(struct store_txn *txn,
-			   const struct store_cursor *cursor,
-			   struct slice *name_r);
 bool directory_user_of_row(struct store_txn *txn,
 			   const struct store_cursor *cursor,
 			   struct directory_user *user_r);
-bool directory_member_of_row(struct store_txn *txn,
-			     const struct store_cursor *cursor,
-			     struct directory_member *member_r);
-bool directory_group_of_row(struct store_txn *txn,
-			    const struct store_cursor *cursor,
-			    struct directory_group *group_r);
-bool directory_token_of_row(struct store_txn *txn,
-			    const struct store_cursor *cursor,
-			    struct directory_token *token_r);
-bool directory_grant_of_row(struct store_txn *txn,
-			    const struct store_cursor *cursor,
-			    struct directory_grant *grant_r);
-bool directory_intent_of_row(struct store_txn *txn,
-			     const struct store_cursor *cursor,
-			     struct directory_intent *intent_r);
 
 /* Single rows; `scratch` is overwritten. Indexes are the caller's business. */
 void directory_mailbox_put(struct store_txn *txn, struct buf *scratch,

@@ -15,16 +15,14 @@ void directory_setting_write(struct directory_apply *a, struct slice name,
 			     struct slice value)
 {
 	struct store_key key = directory_name_key(name);
-	struct codec codec;
 
 	if (value.len == 0) {
 		store_del(a->txn, DIRECTORY_TABLE_SETTING,
 			  store_key_slice(&key));
 	} else {
-		codec = row_begin(a->scratch);
-		codec_bytes(&codec, &value, DIRECTORY_SETTING_VALUE_MAX);
-		row_put(a->txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key),
-			&codec);
+		row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_SETTING,
+			      store_key_slice(&key),
+			      DIRECTORY_SETTING_VALUE_MAX, value);
 	}
 	directory_event(a, DIRECTORY_EVENT_SETTING, 0, name);
 }

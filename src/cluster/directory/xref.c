@@ -53,12 +53,9 @@ static void build_fields(struct codec *codec, struct build *build)
 static struct build build_get(struct store_txn *txn)
 {
 	struct build build = { .phase = BUILD_NOT_BEGUN };
-	struct codec codec;
 
-	if (row_find(txn, DIRECTORY_TABLE_COUNTER, BUILD_KEY, &codec)) {
-		build_fields(&codec, &build);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, DIRECTORY_TABLE_COUNTER, BUILD_KEY, build_fields,
+		      &build);
 	return build;
 }
 
@@ -365,7 +362,6 @@ static void build_some(struct directory_apply *a, unsigned table,
 void xref_build_step(struct directory_apply *a)
 {
 	struct build build;
-	struct codec codec;
 
 	if (!level_has(a->counters.feature_level, FEATURE_XREF) ||
 	    a->at->position != 0)
@@ -379,9 +375,8 @@ void xref_build_step(struct directory_apply *a)
 		build_some(a, DIRECTORY_TABLE_INTENT, &build);
 	if (build.phase == BUILD_SUBSCRIPTIONS)
 		build_some(a, DIRECTORY_TABLE_SUBSCRIPTION, &build);
-	codec = row_begin(a->scratch);
-	build_fields(&codec, &build);
-	row_put(a->txn, DIRECTORY_TABLE_COUNTER, BUILD_KEY, &codec);
+	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_COUNTER, BUILD_KEY,
+		build_fields, build);
 }
 
 /* ---- verifying ---- */

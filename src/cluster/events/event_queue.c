@@ -164,12 +164,11 @@ static struct store_key number_key(uint8_t letter, const char *name,
 
 /* ---- reading ---- */
 
-static bool queue_read(struct store_txn *txn, struct codec *codec,
+static bool queue_read(struct store_txn *txn, const struct store_value *value,
 		       struct event_queue *queue_r)
 {
 	memset(queue_r, 0, sizeof(*queue_r));
-	queue_fields(codec, queue_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, queue_fields, queue_r);
 }
 
 size_t event_queues_get(const struct event_table *t,
@@ -177,7 +176,6 @@ size_t event_queues_get(const struct event_table *t,
 {
 	const struct slice prefix = SLICE_LIT("Q");
 	struct store_cursor cursor;
-	struct codec codec;
 	size_t count = 0;
 
 	if (store_count(t->txn, t->table) == 0)
@@ -187,8 +185,7 @@ size_t event_queues_get(const struct event_table *t,
 	for (bool on = store_cursor_seek(&cursor, prefix);
 	     on && count < EVENT_QUEUES_MAX && store_cursor_in(&cursor, prefix);
 	     on = store_cursor_next(&cursor))
-		count += row_of_value(t->txn, &cursor.value, &codec) &&
-			 queue_read(t->txn, &codec, &queues_r[count]);
+		count += queue_read(t->txn, &cursor.value, &queues_r[count]);
 	store_cursor_fini(&cursor);
 	return count;
 }
@@ -197,10 +194,10 @@ bool event_queue_find(const struct event_table *t, const char *name,
 		      struct event_queue *queue_r)
 {
 	struct store_key key = name_key('Q', name);
-	struct codec codec;
+	struct store_value value;
 
-	return row_find(t->txn, t->table, store_key_slice(&key), &codec) &&
-	       queue_read(t->txn, &codec, queue_r);
+	return store_get(t->txn, t->table, store_key_slice(&key), &value) &&
+	       queue_read(t->txn, &value, queue_r);
 }
 
 bool event_next(const struct event_table *t, const char *name, uint64_t after,
@@ -208,20 +205,12 @@ bool event_next(const struct event_table *t, const char *name, uint64_t after,
 {
 	struct store_key prefix = name_key('E', name);
 	struct store_key from = number_key('E', name, after + 1);
-	struct store_cursor cursor;
-	struct codec codec;
-	bool found;
+	struct store_value value;
 
 	*event_r = (struct queued_event){ .serial = 0 };
-	store_cursor_init(&cursor, t->txn, t->table);
-	store_cursor_bound(&cursor, store_key_slice(&prefix));
-	found = store_cursor_seek(&cursor, store_key_slice(&from)) &&
-		store_cursor_in(&cursor, store_key_slice(&prefix)) &&
-		row_of_value(t->txn, &cursor.value, &codec);
-	if (found)
-		event_fields(&codec, event_r);
-	store_cursor_fini(&cursor);
-	return found && row_end(t->txn, &codec) &&
+	return row_seek(t->txn, t->table, store_key_slice(&prefix),
+			store_key_slice(&from), &value) &&
+	       ROW_READ(t->txn, &value, event_fields, event_r) &&
 	       row_want(t->txn, event_r->serial > after);
 }
 
@@ -230,12 +219,9 @@ static struct event_load share_get(const struct event_table *t,
 {
 	struct store_key key = number_key('R', name, root);
 	struct event_load load = { 0 };
-	struct codec codec;
 
-	if (row_find(t->txn, t->table, store_key_slice(&key), &codec)) {
-		load_fields(&codec, &load);
-		(void)row_end(t->txn, &codec);
-	}
+	(void)ROW_GET(t->txn, t->table, store_key_slice(&key), load_fields,
+		      &load);
 	return load;
 }
 
@@ -245,11 +231,10 @@ static void share_put(const struct event_table *t, const char *name,
 		      uint64_t root, struct event_load load)
 {
 	struct store_key key = number_key('R', name, root);
-	struct codec codec = row_begin(t->scratch);
 
-	load_fields(&codec, &load);
 	if (load.events > 0)
-		row_put(t->txn, t->table, store_key_slice(&key), &codec);
+		ROW_PUT(t->txn, t->scratch, t->table, store_key_slice(&key),
+			load_fields, load);
 	else
 		store_del(t->txn, t->table, store_key_slice(&key));
 }
@@ -257,10 +242,9 @@ static void share_put(const struct event_table *t, const char *name,
 static void queue_put(const struct event_table *t, struct event_queue *queue)
 {
 	struct store_key key = name_key('Q', queue->wants.name);
-	struct codec codec = row_begin(t->scratch);
 
-	queue_fields(&codec, queue);
-	row_put(t->txn, t->table, store_key_slice(&key), &codec);
+	ROW_PUT(t->txn, t->scratch, t->table, store_key_slice(&key),
+		queue_fields, *queue);
 }
 
 static struct event_load load_with(struct event_load load,
@@ -297,7 +281,6 @@ bool event_add(const struct event_table *t, struct event_queue *queue,
 	struct event_load share =
 		load_with(share_get(t, name, event->root), event, 1);
 	struct store_key key;
-	struct codec codec;
 
 	if (!fits(queue, all, 1) || !fits(queue, share, EVENT_SHARES)) {
 		event_count_dropped(t, queue, 1);
@@ -308,9 +291,8 @@ bool event_add(const struct event_table *t, struct event_queue *queue,
 	row_put_number(t->txn, t->scratch, t->table, SLICE_LIT("N"),
 		       event->serial);
 	key = number_key('E', name, event->serial);
-	codec = row_begin(t->scratch);
-	event_fields(&codec, event);
-	row_put(t->txn, t->table, store_key_slice(&key), &codec);
+	ROW_PUT(t->txn, t->scratch, t->table, store_key_slice(&key),
+		event_fields, *event);
 	share_put(t, name, event->root, share);
 	queue->load = all;
 	queue_put(t, queue);

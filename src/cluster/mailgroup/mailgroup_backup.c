@@ -61,13 +61,11 @@ void mailgroup_note_moved(struct store_txn *txn, struct buf *scratch,
 			  uint64_t mailbox, uint32_t uidnext)
 {
 	struct store_key key = moved_key(mailbox);
-	struct codec codec;
 
 	if (!level_has(meta_feature_level(txn), FEATURE_BACKUP_CUTS))
 		return;
-	codec = row_begin(scratch);
-	codec_var32(&codec, &uidnext);
-	row_put(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_RECORD, store_key_slice(&key),
+		codec_var32, uidnext);
 }
 
 uint64_t mailgroup_counted_root(struct store_txn *txn, uint64_t mailbox)
@@ -129,13 +127,9 @@ struct mailgroup_departure mailgroup_departure_at(struct store_txn *txn,
 {
 	struct store_key key = ring_key(number);
 	struct mailgroup_departure departure = { 0 };
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_TIME, store_key_slice(&key),
-		     &codec)) {
-		departure_fields(&codec, &departure);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, MAILGROUP_TABLE_TIME, store_key_slice(&key),
+		      departure_fields, &departure);
 	return departure;
 }
 
@@ -144,15 +138,13 @@ static void departure_add(struct store_txn *txn, struct buf *scratch,
 {
 	uint64_t number = mailgroup_departures(txn);
 	struct store_key key = ring_key(number);
-	struct codec codec;
 
 	row_put_number(txn, scratch, MAILGROUP_TABLE_TIME, DEPARTURES_KEY,
 		       number);
 	if (!level_has(meta_feature_level(txn), FEATURE_DEPARTURE_SOURCES))
 		return;
-	codec = row_begin(scratch);
-	departure_fields(&codec, &departure);
-	row_put(txn, MAILGROUP_TABLE_TIME, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_TIME, store_key_slice(&key),
+		departure_fields, departure);
 }
 
 void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,

@@ -41,6 +41,7 @@ void mailgroup_target_fields(struct codec *codec,
 			     struct mailgroup_target *target);
 void mailgroup_keyword_list_fields(struct codec *codec,
 				   struct mailgroup_keyword_list *list);
+void mailgroup_usage_fields(struct codec *codec, struct mailgroup_usage *usage);
 void mailgroup_message_fields(struct codec *codec,
 			      struct mailgroup_message *message);
 

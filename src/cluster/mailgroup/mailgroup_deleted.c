@@ -36,36 +36,27 @@ static struct store_key key_of(enum row_kind kind, uint64_t id)
 static void deleted_fields(struct codec *codec, struct deleted *row)
 {
 	codec_var64(codec, &row->root);
-	codec_var64(codec, &row->stored.octets);
-	codec_var64(codec, &row->stored.messages);
-	codec_var64(codec, &row->usage.octets);
-	codec_var64(codec, &row->usage.messages);
-	codec_var64(codec, &row->limits.octets);
-	codec_var64(codec, &row->limits.messages);
+	mailgroup_usage_fields(codec, &row->stored);
+	mailgroup_usage_fields(codec, &row->usage);
+	mailgroup_usage_fields(codec, &row->limits);
 }
 
 static struct deleted get(struct store_txn *txn, struct store_key key)
 {
 	struct deleted row = { 0 };
-	struct codec codec;
 
-	if (row_find(txn, TABLE, store_key_slice(&key), &codec)) {
-		deleted_fields(&codec, &row);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, TABLE, store_key_slice(&key), deleted_fields, &row);
 	return row;
 }
 
 static void put(struct mailgroup_apply *a, struct store_key key,
 		struct deleted row)
 {
-	struct codec codec = row_begin(a->scratch);
-
-	deleted_fields(&codec, &row);
 	if (row.stored.messages == 0)
 		store_del(a->txn, TABLE, store_key_slice(&key));
 	else
-		row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+		ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+			deleted_fields, row);
 }
 
 static uint64_t larger(uint64_t a, uint64_t b)

@@ -62,8 +62,7 @@ void mailgroup_seal_fields(struct codec *codec, struct mailgroup_seal *command)
 	codec_added_flag(codec, &command->counts);
 	if (!command->counts)
 		return;
-	codec_var64(codec, &command->limits.octets);
-	codec_var64(codec, &command->limits.messages);
+	mailgroup_usage_fields(codec, &command->limits);
 }
 
 enum err mailgroup_apply_seal(struct mailgroup_apply *a,

@@ -120,19 +120,20 @@ static struct store_key due_key(const struct outbox_entry *entry)
 
 /* ---- reading ---- */
 
+static void count_fields(struct codec *codec, struct mailgroup_usage *count)
+{
+	codec_var64(codec, &count->messages);
+	codec_var64(codec, &count->octets);
+}
+
 static struct mailgroup_usage count_get(struct store_txn *txn, uint8_t letter,
 					uint64_t number)
 {
 	struct store_key key = outbox_key(letter, number);
 	struct mailgroup_usage count = { 0 };
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
-		     &codec)) {
-		codec_var64(&codec, &count.messages);
-		codec_var64(&codec, &count.octets);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
+		      count_fields, &count);
 	return count;
 }
 
@@ -150,14 +151,10 @@ bool outbox_find(struct store_txn *txn, uint64_t id,
 		 struct outbox_entry *entry_r)
 {
 	struct store_key key = outbox_key('E', id);
-	struct codec codec;
 
 	*entry_r = (struct outbox_entry){ .id = id };
-	if (!row_find(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
-		      &codec))
-		return false;
-	entry_fields(&codec, entry_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
+		       entry_fields, entry_r);
 }
 
 /* Keys with the letters 'D' and 'E' end with the id of an entry. */
@@ -208,15 +205,12 @@ static uint64_t count_add(struct mailgroup_apply *a, uint8_t letter,
 {
 	struct mailgroup_usage count = count_get(a->txn, letter, number);
 	struct store_key key = outbox_key(letter, number);
-	struct codec codec = row_begin(a->scratch);
 
 	count.messages += (uint64_t)messages;
 	count.octets += (uint64_t)bytes;
-	codec_var64(&codec, &count.messages);
-	codec_var64(&codec, &count.octets);
 	if (count.messages > 0)
-		row_put(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
-			&codec);
+		ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_OUTBOX,
+			store_key_slice(&key), count_fields, count);
 	else
 		store_del(a->txn, MAILGROUP_TABLE_OUTBOX,
 			  store_key_slice(&key));
@@ -237,11 +231,10 @@ static void entry_put(struct mailgroup_apply *a, struct outbox_entry *entry,
 {
 	struct store_key old = due_key(entry);
 	struct store_key key = outbox_key('E', entry->id);
-	struct codec codec = row_begin(a->scratch);
 
 	entry->due_ms = due_ms;
-	entry_fields(&codec, entry);
-	row_put(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_OUTBOX,
+		store_key_slice(&key), entry_fields, *entry);
 	store_del(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&old));
 	key = due_key(entry);
 	mailgroup_mark(a->txn, MAILGROUP_TABLE_OUTBOX, &key);

@@ -75,27 +75,18 @@ static struct summary summary_get(struct store_txn *txn, uint64_t mailbox)
 {
 	struct store_key key = key_of(mailbox, 'S');
 	struct summary summary = { 0 };
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key),
-		     &codec)) {
-		summary_fields(&codec, &summary);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key),
+		      summary_fields, &summary);
 	return summary;
 }
 
 static bool keyed_get(struct store_txn *txn, const struct store_key *key,
 		      struct keyed *keyed_r)
 {
-	struct codec codec;
-
 	*keyed_r = (struct keyed){ 0 };
-	if (!row_find(txn, MAILGROUP_TABLE_RECORD, store_key_slice(key),
-		      &codec))
-		return false;
-	keyed_fields(&codec, keyed_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_RECORD, store_key_slice(key),
+		       keyed_fields, keyed_r);
 }
 
 bool mailgroup_record_exists(struct store_txn *txn, uint64_t mailbox,
@@ -180,10 +171,9 @@ static void summary_put(struct mailgroup_apply *a, uint64_t mailbox,
 			struct summary *summary)
 {
 	struct store_key key = key_of(mailbox, 'S');
-	struct codec codec = row_begin(a->scratch);
 
-	summary_fields(&codec, summary);
-	row_put(a->txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_RECORD,
+		store_key_slice(&key), summary_fields, *summary);
 }
 
 void mailgroup_record_put(struct mailgroup_apply *a, uint64_t mailbox,
@@ -192,15 +182,13 @@ void mailgroup_record_put(struct mailgroup_apply *a, uint64_t mailbox,
 	struct summary summary = summary_get(a->txn, mailbox);
 	struct keyed keyed = { record->expires_ms, ++summary.serial };
 	struct store_key key = keyed_key(mailbox, record->kind, &record->key);
-	struct codec codec;
 
 	forget(a->txn, mailbox, record, &summary);
 	make_room(a, mailbox, record->kind, &summary);
 	summary.counts[record->kind]++;
 
-	codec = row_begin(a->scratch);
-	keyed_fields(&codec, &keyed);
-	row_put(a->txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_RECORD,
+		store_key_slice(&key), keyed_fields, keyed);
 
 	key = order_key(mailbox, record->kind, keyed.serial);
 	store_put(a->txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key),

@@ -43,13 +43,9 @@ static void fill_fields(struct codec *codec, struct fill *fill)
 /* False: the group has no index. */
 static bool fill_get(struct store_txn *txn, struct fill *fill_r)
 {
-	struct codec codec;
-
 	*fill_r = (struct fill){ 0 };
-	if (!row_find(txn, MAILGROUP_TABLE_TIME, FILL_KEY, &codec))
-		return false;
-	fill_fields(&codec, fill_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_TIME, FILL_KEY, fill_fields,
+		       fill_r);
 }
 
 static struct store_key ref_key(const struct sha256 *hash, uint64_t mailbox,
@@ -175,15 +171,13 @@ void mailgroup_index_bodies_fields(struct codec *codec,
 
 bool mailgroup_refs_fill(struct mailgroup_apply *a, unsigned rows)
 {
-	struct codec codec;
 	struct fill fill;
 
 	if (fill_get(a->txn, &fill) && fill.done)
 		return false;
 	fill.done = !mailgroup_bodies(a->txn, &fill.next, rows, index_row, a);
-	codec = row_begin(a->scratch);
-	fill_fields(&codec, &fill);
-	row_put(a->txn, MAILGROUP_TABLE_TIME, FILL_KEY, &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_TIME, FILL_KEY, fill_fields,
+		fill);
 	return !fill.done;
 }
 

@@ -93,22 +93,18 @@ struct store_key mailgroup_time_key(uint64_t time_ms, const struct sha256 *hash)
 bool mailgroup_take_message_key(struct store_txn *txn, struct slice key,
 				uint64_t *mailbox_r, uint32_t *uid_r)
 {
-	if (store_key_take_u64(&key, mailbox_r) &&
-	    store_key_take_u32(&key, uid_r) && key.len == 0)
-		return true;
-	store_txn_fail(txn, ERR_CORRUPT);
-	return false;
+	return row_want(txn, store_key_take_u64(&key, mailbox_r) &&
+				     store_key_take_u32(&key, uid_r) &&
+				     key.len == 0);
 }
 
 bool mailgroup_take_claim_key(struct store_txn *txn, struct slice key,
 			      uint32_t *group_r, uint32_t *slot_r)
 {
-	if (store_key_take_u32(&key, group_r) &&
-	    store_key_take_u32(&key, slot_r) && key.len == 0 && *group_r > 0 &&
-	    *slot_r < COMMAND_SLOTS)
-		return true;
-	store_txn_fail(txn, ERR_CORRUPT);
-	return false;
+	return row_want(txn, store_key_take_u32(&key, group_r) &&
+				     store_key_take_u32(&key, slot_r) &&
+				     key.len == 0 && *group_r > 0 &&
+				     *slot_r < COMMAND_SLOTS);
 }
 
 static struct slice time_key(void)
@@ -240,22 +236,18 @@ struct mailgroup_first mailgroup_first_get(struct store_txn *txn)
 {
 	static const struct mailgroup_first one = { 1, 1 };
 	struct mailgroup_first first = one;
-	struct codec codec;
 
-	if (!row_find(txn, MAILGROUP_TABLE_TIME, first_key(), &codec))
-		return one;
-	first_fields(&codec, &first);
-	return row_end(txn, &codec) ? first : one;
+	return ROW_GET(txn, MAILGROUP_TABLE_TIME, first_key(), first_fields,
+		       &first)
+		       ? first
+		       : one;
 }
 
 void mailgroup_first_put(struct store_txn *txn, struct buf *scratch,
 			 const struct mailgroup_first *first)
 {
-	struct mailgroup_first fields = *first;
-	struct codec codec = row_begin(scratch);
-
-	first_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_TIME, first_key(), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_TIME, first_key(), first_fields,
+		*first);
 }
 
 static void mailbox_empty(struct store_txn *txn,
@@ -275,15 +267,11 @@ bool mailgroup_mailbox_get(struct store_txn *txn, uint64_t mailbox,
 			   struct mailgroup_mailbox *row_r)
 {
 	struct store_key key = mailgroup_number_key(mailbox);
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_MAILBOX, store_key_slice(&key),
-		     &codec)) {
-		*row_r = (struct mailgroup_mailbox){ 0 };
-		mailbox_fields(&codec, row_r);
-		if (row_end(txn, &codec))
-			return true;
-	}
+	*row_r = (struct mailgroup_mailbox){ 0 };
+	if (ROW_GET(txn, MAILGROUP_TABLE_MAILBOX, store_key_slice(&key),
+		    mailbox_fields, row_r))
+		return true;
 	mailbox_empty(txn, row_r);
 	return false;
 }
@@ -293,14 +281,12 @@ void mailgroup_mailbox_put(struct store_txn *txn, struct buf *scratch,
 			   const struct mailgroup_mailbox *row)
 {
 	struct store_key key = mailgroup_number_key(mailbox);
-	struct mailgroup_mailbox fields = *row;
-	struct codec codec = row_begin(scratch);
 
 	row_want(txn, row->uidnext > 0 && row->exists < row->uidnext &&
 			      row->deleted <= row->exists &&
 			      row->claimed <= row->exists);
-	mailbox_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_MAILBOX, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_MAILBOX, store_key_slice(&key),
+		mailbox_fields, *row);
 }
 
 /* ---- messages: what changes ---- */
@@ -340,14 +326,9 @@ bool mailgroup_state_of_value(struct store_txn *txn,
 			      const struct store_value *value,
 			      struct mailgroup_state *state_r)
 {
-	struct codec codec;
-
 	memset(state_r, 0,
 	       offsetof(struct mailgroup_state, keywords) + KEYWORD_SET_HEAD);
-	if (!row_of_value(txn, value, &codec))
-		return false;
-	state_fields(&codec, state_r);
-	return row_end(txn, &codec);
+	return ROW_READ(txn, value, state_fields, state_r);
 }
 
 bool mailgroup_state_get(struct store_txn *txn, uint64_t mailbox, uint32_t uid,
@@ -367,12 +348,10 @@ void mailgroup_state_put(struct store_txn *txn, struct buf *scratch,
 			 const struct mailgroup_state *state)
 {
 	struct store_key key = mailgroup_message_key(mailbox, uid);
-	struct mailgroup_state fields = *state;
-	struct codec codec = row_begin(scratch);
 
 	row_want(txn, uid > 0 && state->modseq > 0);
-	state_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_STATE, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_STATE, store_key_slice(&key),
+		state_fields, *state);
 }
 
 /* ---- messages: what is written once ---- */
@@ -431,13 +410,8 @@ bool mailgroup_fixed_of_value(struct store_txn *txn,
 			      const struct store_value *value,
 			      struct mailgroup_fixed *fixed_r)
 {
-	struct codec codec;
-
 	*fixed_r = (struct mailgroup_fixed){ 0 };
-	if (!row_of_value(txn, value, &codec))
-		return false;
-	fixed_fields(&codec, fixed_r);
-	return row_end(txn, &codec);
+	return ROW_READ(txn, value, fixed_fields, fixed_r);
 }
 
 bool mailgroup_fixed_get(struct store_txn *txn, uint64_t mailbox, uint32_t uid,
@@ -457,11 +431,9 @@ void mailgroup_fixed_put(struct store_txn *txn, struct buf *scratch,
 			 const struct mailgroup_fixed *fixed)
 {
 	struct store_key key = mailgroup_message_key(mailbox, uid);
-	struct mailgroup_fixed fields = *fixed;
-	struct codec codec = row_begin(scratch);
 
-	fixed_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_FIXED, store_key_slice(&key),
+		fixed_fields, *fixed);
 }
 
 /* ---- counters ---- */
@@ -480,13 +452,11 @@ mailgroup_seen_row_get(struct store_txn *txn, uint64_t mailbox, uint64_t user)
 {
 	struct store_key key = mailgroup_seen_count_key(mailbox, user);
 	struct mailgroup_seen_row row = { 0 };
-	struct codec codec;
 
-	if (!row_find(txn, MAILGROUP_TABLE_SEEN_COUNT, store_key_slice(&key),
-		      &codec))
-		return row;
-	seen_row_fields(&codec, &row);
-	return row_end(txn, &codec) ? row : (struct mailgroup_seen_row){ 0 };
+	return ROW_GET(txn, MAILGROUP_TABLE_SEEN_COUNT, store_key_slice(&key),
+		       seen_row_fields, &row)
+		       ? row
+		       : (struct mailgroup_seen_row){ 0 };
 }
 
 uint32_t mailgroup_seen_count_get(struct store_txn *txn, uint64_t mailbox,
@@ -500,22 +470,19 @@ void mailgroup_seen_row_put(struct store_txn *txn, struct buf *scratch,
 			    struct mailgroup_seen_row row)
 {
 	struct store_key key = mailgroup_seen_count_key(mailbox, user);
-	struct codec codec = row_begin(scratch);
 
-	seen_row_fields(&codec, &row);
-	row_put(txn, MAILGROUP_TABLE_SEEN_COUNT, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_SEEN_COUNT, store_key_slice(&key),
+		seen_row_fields, row);
 }
 
 uint64_t mailgroup_private_span(struct store_txn *txn,
 				const struct store_value *value)
 {
-	struct codec codec;
 	uint64_t span = 0;
 
-	if (value->fields.len == 0 || !row_of_value(txn, value, &codec))
-		return 0;
-	codec_var64(&codec, &span);
-	return row_end(txn, &codec) ? span : 0;
+	return value->fields.len > 0 && ROW_READ(txn, value, codec_var64, &span)
+		       ? span
+		       : 0;
 }
 
 static void keywords_fields(struct codec *codec,
@@ -564,59 +531,56 @@ void mailgroup_keywords_put(struct store_txn *txn, struct buf *scratch,
 			    const struct mailgroup_keywords *keywords)
 {
 	struct store_key key = mailgroup_number_key(mailbox);
-	struct mailgroup_keywords fields = *keywords;
-	struct codec codec = row_begin(scratch);
 
-	keywords_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_KEYWORD, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_KEYWORD, store_key_slice(&key),
+		keywords_fields, *keywords);
+}
+
+void mailgroup_usage_fields(struct codec *codec, struct mailgroup_usage *usage)
+{
+	codec_var64(codec, &usage->octets);
+	codec_var64(codec, &usage->messages);
 }
 
 void mailgroup_usage_get(struct store_txn *txn, uint64_t root,
 			 struct mailgroup_usage *usage_r)
 {
 	struct store_key key = mailgroup_number_key(root);
-	struct codec codec;
 
 	*usage_r = (struct mailgroup_usage){ 0 };
-	if (!row_find(txn, MAILGROUP_TABLE_QUOTA, store_key_slice(&key),
-		      &codec))
-		return;
-	codec_var64(&codec, &usage_r->octets);
-	codec_var64(&codec, &usage_r->messages);
-	(void)row_end(txn, &codec);
+	(void)ROW_GET(txn, MAILGROUP_TABLE_QUOTA, store_key_slice(&key),
+		      mailgroup_usage_fields, usage_r);
 }
 
 void mailgroup_usage_put(struct store_txn *txn, struct buf *scratch,
 			 uint64_t root, const struct mailgroup_usage *usage)
 {
 	struct store_key key = mailgroup_number_key(root);
-	struct mailgroup_usage fields = *usage;
-	struct codec codec = row_begin(scratch);
 
 	if (usage->messages == 0) {
 		store_del(txn, MAILGROUP_TABLE_QUOTA, store_key_slice(&key));
 		return;
 	}
-	codec_var64(&codec, &fields.octets);
-	codec_var64(&codec, &fields.messages);
-	row_put(txn, MAILGROUP_TABLE_QUOTA, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_QUOTA, store_key_slice(&key),
+		mailgroup_usage_fields, *usage);
 }
 
 /* ---- sealed mailboxes ---- */
+
+static void sealed_fields(struct codec *codec, struct mailgroup_sealed *sealed)
+{
+	codec_var64(codec, &sealed->since_ms);
+	codec_bool(codec, &sealed->purging);
+}
 
 bool mailgroup_sealed_get(struct store_txn *txn, uint64_t mailbox,
 			  struct mailgroup_sealed *sealed_r)
 {
 	struct store_key key = mailgroup_number_key(mailbox);
-	struct codec codec;
 
 	*sealed_r = (struct mailgroup_sealed){ 0 };
-	if (!row_find(txn, MAILGROUP_TABLE_SEALED, store_key_slice(&key),
-		      &codec))
-		return false;
-	codec_var64(&codec, &sealed_r->since_ms);
-	codec_bool(&codec, &sealed_r->purging);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_SEALED, store_key_slice(&key),
+		       sealed_fields, sealed_r);
 }
 
 void mailgroup_sealed_put(struct store_txn *txn, struct buf *scratch,
@@ -624,12 +588,9 @@ void mailgroup_sealed_put(struct store_txn *txn, struct buf *scratch,
 			  const struct mailgroup_sealed *sealed)
 {
 	struct store_key key = mailgroup_number_key(mailbox);
-	struct mailgroup_sealed fields = *sealed;
-	struct codec codec = row_begin(scratch);
 
-	codec_var64(&codec, &fields.since_ms);
-	codec_bool(&codec, &fields.purging);
-	row_put(txn, MAILGROUP_TABLE_SEALED, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_SEALED, store_key_slice(&key),
+		sealed_fields, *sealed);
 }
 
 /* ---- claims ---- */
@@ -655,13 +616,8 @@ bool mailgroup_claim_of_value(struct store_txn *txn,
 			      const struct store_value *value,
 			      struct mailgroup_claim_row *row_r)
 {
-	struct codec codec;
-
 	*row_r = (struct mailgroup_claim_row){ 0 };
-	if (!row_of_value(txn, value, &codec))
-		return false;
-	claim_fields(&codec, row_r);
-	return row_end(txn, &codec);
+	return ROW_READ(txn, value, claim_fields, row_r);
 }
 
 bool mailgroup_claim_get(struct store_txn *txn, uint32_t group, uint32_t slot,
@@ -681,12 +637,10 @@ void mailgroup_claim_put(struct store_txn *txn, struct buf *scratch,
 			 const struct mailgroup_claim_row *row)
 {
 	struct store_key key = mailgroup_claim_key(group, slot);
-	struct mailgroup_claim_row fields = *row;
-	struct codec codec = row_begin(scratch);
 
 	row_want(txn, row->turn > 0 && slot < COMMAND_SLOTS);
-	claim_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_CLAIM, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_CLAIM, store_key_slice(&key),
+		claim_fields, *row);
 }
 
 /* ---- deliveries ---- */
@@ -703,14 +657,10 @@ bool mailgroup_delivered_get(struct store_txn *txn, const struct sha256 *key,
 			     struct mailgroup_delivered_row *row_r)
 {
 	struct store_key at = mailgroup_hash_key(key);
-	struct codec codec;
 
 	*row_r = (struct mailgroup_delivered_row){ 0 };
-	if (!row_find(txn, MAILGROUP_TABLE_DELIVERED, store_key_slice(&at),
-		      &codec))
-		return false;
-	delivered_fields(&codec, row_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_DELIVERED, store_key_slice(&at),
+		       delivered_fields, row_r);
 }
 
 void mailgroup_delivered_put(struct store_txn *txn, struct buf *scratch,
@@ -718,11 +668,9 @@ void mailgroup_delivered_put(struct store_txn *txn, struct buf *scratch,
 			     const struct mailgroup_delivered_row *row)
 {
 	struct store_key at = mailgroup_hash_key(key);
-	struct mailgroup_delivered_row fields = *row;
-	struct codec codec = row_begin(scratch);
 
-	delivered_fields(&codec, &fields);
-	row_put(txn, MAILGROUP_TABLE_DELIVERED, store_key_slice(&at), &codec);
+	ROW_PUT(txn, scratch, MAILGROUP_TABLE_DELIVERED, store_key_slice(&at),
+		delivered_fields, *row);
 }
 
 uint64_t mailgroup_time_get(struct store_txn *txn)

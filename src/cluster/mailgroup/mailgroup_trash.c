@@ -28,10 +28,8 @@ static struct store_key key_of(uint64_t root)
 
 static void trashed_fields(struct codec *codec, struct trashed *row)
 {
-	codec_var64(codec, &row->base.octets);
-	codec_var64(codec, &row->base.messages);
-	codec_var64(codec, &row->usage.octets);
-	codec_var64(codec, &row->usage.messages);
+	mailgroup_usage_fields(codec, &row->base);
+	mailgroup_usage_fields(codec, &row->usage);
 }
 
 /* Growth since the last copy adds to the base. A loss takes copies first. */
@@ -51,12 +49,8 @@ struct mailgroup_usage trash_base(struct store_txn *txn, uint64_t root,
 	const struct store_key key = key_of(root);
 	struct trashed row = { .base.octets = 0 };
 	struct mailgroup_usage usage;
-	struct codec codec;
 
-	if (row_find(txn, TABLE, store_key_slice(&key), &codec)) {
-		trashed_fields(&codec, &row);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, TABLE, store_key_slice(&key), trashed_fields, &row);
 	mailgroup_usage_get(txn, root, &usage);
 	return (struct mailgroup_usage){
 		base_now(row.base.octets, row.usage.octets, usage.octets,
@@ -101,15 +95,14 @@ void trash_note_copies(const struct mailgroup_box *box)
 	const struct store_key key = key_of(box->row.root);
 	struct trashed row = { .base = base_of(box) };
 	struct mailgroup_apply *a = box->apply;
-	struct codec codec = row_begin(a->scratch);
 
 	mailgroup_usage_get(a->txn, box->row.root, &row.usage);
 	row.usage.octets += box->gained.octets;
 	row.usage.messages += box->gained.messages;
-	trashed_fields(&codec, &row);
 	if (is_within(row.usage.octets, box->limits.octets / 2) &&
 	    is_within(row.usage.messages, box->limits.messages / 2))
 		store_del(a->txn, TABLE, store_key_slice(&key));
 	else
-		row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+		ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+			trashed_fields, row);
 }

@@ -13,12 +13,6 @@ void mailgroup_read_usage_fields(struct codec *codec,
 		    MAILGROUP_USAGE_ROOTS_MAX, codec_var64);
 }
 
-static void usage_fields(struct codec *codec, struct mailgroup_usage *usage)
-{
-	codec_var64(codec, &usage->octets);
-	codec_var64(codec, &usage->messages);
-}
-
 enum err mailgroup_read_usage_result(struct slice payload,
 				     struct mailgroup_usage *usages_r,
 				     size_t count)
@@ -26,7 +20,7 @@ enum err mailgroup_read_usage_result(struct slice payload,
 	struct codec codec = codec_decoder(payload, NULL);
 
 	for (size_t i = 0; i < count; i++)
-		usage_fields(&codec, &usages_r[i]);
+		mailgroup_usage_fields(&codec, &usages_r[i]);
 	return codec_end(&codec);
 }
 
@@ -40,7 +34,7 @@ enum err mailgroup_apply_read_usage(struct mailgroup_apply *a,
 		struct mailgroup_usage usage;
 
 		mailgroup_usage_get(a->txn, command->roots[i], &usage);
-		usage_fields(&codec, &usage);
+		mailgroup_usage_fields(&codec, &usage);
 	}
 	MUST(codec_end(&codec) == ERR_NONE);
 	return ERR_NONE;

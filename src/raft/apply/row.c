@@ -50,22 +50,51 @@ void row_put(struct store_txn *txn, unsigned table, struct slice key,
 	store_put(txn, table, key, ROW_VERSION, buf_slice(codec->out));
 }
 
+bool row_seek(struct store_txn *txn, unsigned table, struct slice prefix,
+	      struct slice from, struct store_value *value_r)
+{
+	struct store_cursor cursor;
+	bool found;
+
+	store_cursor_init(&cursor, txn, table);
+	store_cursor_bound(&cursor, prefix);
+	found = store_cursor_seek(&cursor, from) &&
+		store_cursor_in(&cursor, prefix);
+	if (found)
+		*value_r = cursor.value;
+	store_cursor_fini(&cursor);
+	return found;
+}
+
 uint64_t row_number(struct store_txn *txn, unsigned table, struct slice key)
 {
 	uint64_t number = 0;
-	struct codec codec;
 
-	if (!row_find(txn, table, key, &codec))
-		return 0;
-	codec_var64(&codec, &number);
-	return row_end(txn, &codec) ? number : 0;
+	return ROW_GET(txn, table, key, codec_var64, &number) ? number : 0;
 }
 
 void row_put_number(struct store_txn *txn, struct buf *scratch, unsigned table,
 		    struct slice key, uint64_t number)
 {
+	ROW_PUT(txn, scratch, table, key, codec_var64, number);
+}
+
+bool row_bytes(struct store_txn *txn, unsigned table, struct slice key,
+	       size_t max, struct slice *bytes_r)
+{
+	struct codec codec;
+
+	if (!row_find(txn, table, key, &codec))
+		return false;
+	codec_bytes(&codec, bytes_r, max);
+	return row_end(txn, &codec);
+}
+
+void row_put_bytes(struct store_txn *txn, struct buf *scratch, unsigned table,
+		   struct slice key, size_t max, struct slice bytes)
+{
 	struct codec codec = row_begin(scratch);
 
-	codec_var64(&codec, &number);
+	codec_bytes(&codec, &bytes, max);
 	row_put(txn, table, key, &codec);
 }

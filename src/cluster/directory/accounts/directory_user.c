@@ -131,14 +131,11 @@ static void note_hash(struct directory_apply *a,
 	const struct slice name = SLICE_LIT(DIRECTORY_SETTING_HASHES);
 	struct store_key key = directory_name_key(name);
 	struct slice value;
-	struct codec codec;
 
-	if (keys->hash.len == 0 || directory_setting_find(a->txn, name, &value))
-		return;
-	value = SLICE_LIT("yes");
-	codec = row_begin(a->scratch);
-	codec_bytes(&codec, &value, DIRECTORY_SETTING_VALUE_MAX);
-	row_put(a->txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key), &codec);
+	if (keys->hash.len > 0 && !directory_setting_find(a->txn, name, &value))
+		row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_SETTING,
+			      store_key_slice(&key),
+			      DIRECTORY_SETTING_VALUE_MAX, SLICE_LIT("yes"));
 }
 
 /* ---- USER_ADD, LOGIN_ADD ---- */

@@ -70,15 +70,12 @@ void guest_note_new_user(struct directory_apply *a, struct slice user)
 		return;
 	add_mark_name(domain, &name);
 	key = directory_name_key(buf_slice(&name));
-	if (marks) {
-		struct codec codec = row_begin(a->scratch);
-
-		codec_bytes(&codec, &domain, DIRECTORY_SETTING_VALUE_MAX);
-		row_put(a->txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key),
-			&codec);
-	} else if (hosts && guest_domain_is_marked(a->txn, domain)) {
+	if (marks)
+		row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_SETTING,
+			      store_key_slice(&key),
+			      DIRECTORY_SETTING_VALUE_MAX, domain);
+	else if (hosts && guest_domain_is_marked(a->txn, domain))
 		store_del(a->txn, DIRECTORY_TABLE_SETTING,
 			  store_key_slice(&key));
-	}
 	buf_fini(&name);
 }

@@ -92,13 +92,9 @@ size_t password_index_add_user(struct directory_apply *a,
 
 static bool find_position(struct store_txn *txn, struct slice *last_r)
 {
-	struct codec codec;
-
 	*last_r = SLICE_NONE;
-	if (!row_find(txn, DIRECTORY_TABLE_COUNTER, FILL_KEY, &codec))
-		return false;
-	codec_bytes(&codec, last_r, NAMES_USER_MAX);
-	return row_end(txn, &codec);
+	return row_bytes(txn, DIRECTORY_TABLE_COUNTER, FILL_KEY, NAMES_USER_MAX,
+			 last_r);
 }
 
 bool password_index_is_filling(struct store_txn *txn)
@@ -113,7 +109,6 @@ void password_index_fill(struct directory_apply *a)
 	uint64_t budget = TUNED(password_index_step, PASSWORD_INDEX_STEP);
 	struct directory_user user;
 	struct directory_walk walk;
-	struct codec codec;
 	struct slice last;
 	uint64_t cost = 0;
 
@@ -129,9 +124,8 @@ void password_index_fill(struct directory_apply *a)
 		store_del(a->txn, DIRECTORY_TABLE_COUNTER, FILL_KEY);
 		return;
 	}
-	codec = row_begin(a->scratch);
-	codec_bytes(&codec, &last, NAMES_USER_MAX);
-	row_put(a->txn, DIRECTORY_TABLE_COUNTER, FILL_KEY, &codec);
+	row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_COUNTER, FILL_KEY,
+		      NAMES_USER_MAX, last);
 }
 
 void password_index_drop(struct store_txn *txn, uint64_t user_id, uint64_t id)

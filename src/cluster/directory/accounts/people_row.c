@@ -92,15 +92,14 @@ static uint8_t sources_in(struct store_txn *txn, unsigned table,
 {
 	struct roster_entry entry = *wanted;
 	struct store_key key;
-	struct codec codec;
 
 	if (!fits_key(entry.name) || !fits_key(entry.user))
 		return 0;
 	key = entry_key(table, &entry);
-	if (!row_find(txn, table, store_key_slice(&key), &codec))
-		return 0;
-	roster_entry_fields(&codec, &entry);
-	return row_end(txn, &codec) ? entry.sources : 0;
+	return ROW_GET(txn, table, store_key_slice(&key), roster_entry_fields,
+		       &entry)
+		       ? entry.sources
+		       : 0;
 }
 
 uint8_t roster_sources(struct store_txn *txn, enum roster_kind kind,
@@ -122,16 +121,13 @@ static void put_in(struct store_txn *txn, struct buf *scratch, unsigned table,
 		   const struct roster_entry *entry)
 {
 	struct store_key key = entry_key(table, entry);
-	struct roster_entry fields = *entry;
-	struct codec codec;
 
 	if (entry->sources == 0) {
 		store_del(txn, table, store_key_slice(&key));
 		return;
 	}
-	codec = row_begin(scratch);
-	roster_entry_fields(&codec, &fields);
-	row_put(txn, table, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, table, store_key_slice(&key), roster_entry_fields,
+		*entry);
 }
 
 void roster_row_put(struct store_txn *txn, struct buf *scratch,
@@ -199,14 +195,12 @@ void roster_walk_user(struct directory_walk *walk, struct store_txn *txn,
 bool roster_next(struct directory_walk *walk, struct roster_entry *entry_r)
 {
 	struct store_key key;
-	struct codec codec;
 
-	if (!directory_walk_step(walk) ||
-	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
+	if (!directory_walk_step(walk))
 		return false;
 	*entry_r = (struct roster_entry){ .kind = ROSTER_ALIAS };
-	roster_entry_fields(&codec, entry_r);
-	if (!row_end(walk->txn, &codec))
+	if (!ROW_READ(walk->txn, &walk->cursor.value, roster_entry_fields,
+		      entry_r))
 		return false;
 	key = entry_key(walk->cursor.table, entry_r);
 	return row_want(walk->txn,
@@ -306,14 +300,10 @@ void directory_history_get(struct store_txn *txn, uint64_t user_id,
 {
 	struct store_key key = directory_number_key(user_id);
 	struct directory_history history = { 0 };
-	struct codec codec;
 
 	*history_r = history;
-	if (!row_find(txn, DIRECTORY_TABLE_HISTORY, store_key_slice(&key),
-		      &codec))
-		return;
-	history_fields(&codec, &history);
-	if (row_end(txn, &codec))
+	if (ROW_GET(txn, DIRECTORY_TABLE_HISTORY, store_key_slice(&key),
+		    history_fields, &history))
 		*history_r = history;
 }
 
@@ -322,11 +312,9 @@ void directory_history_put(struct store_txn *txn, struct buf *scratch,
 			   const struct directory_history *history)
 {
 	struct store_key key = directory_number_key(user_id);
-	struct directory_history fields = *history;
-	struct codec codec = row_begin(scratch);
 
-	history_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_HISTORY, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_HISTORY, store_key_slice(&key),
+		history_fields, *history);
 }
 
 /* ---- verify ---- */

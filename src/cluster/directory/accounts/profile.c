@@ -55,13 +55,10 @@ bool profile_find(struct store_txn *txn, uint64_t user_id,
 		  struct profile *profile_r)
 {
 	struct store_key key = key_of(user_id, 0);
-	struct codec codec;
 
 	*profile_r = (struct profile){ .full_name = SLICE_NONE };
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return false;
-	profile_fields(&codec, profile_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, TABLE, store_key_slice(&key), profile_fields,
+		       profile_r);
 }
 
 uint64_t credential_id(const struct sha256 *hash)
@@ -91,13 +88,10 @@ bool credential_find(struct store_txn *txn, uint64_t user_id, uint64_t id,
 		     struct credential *credential_r)
 {
 	struct store_key key = key_of(user_id, id);
-	struct codec codec;
 
 	*credential_r = (struct credential){ .name = SLICE_NONE };
-	if (id == 0 || !row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return false;
-	credential_fields(&codec, credential_r);
-	return row_end(txn, &codec);
+	return id != 0 && ROW_GET(txn, TABLE, store_key_slice(&key),
+				  credential_fields, credential_r);
 }
 
 void credential_walk(struct directory_walk *walk, struct store_txn *txn,
@@ -113,14 +107,10 @@ void credential_walk(struct directory_walk *walk, struct store_txn *txn,
 bool credential_next(struct directory_walk *walk,
 		     struct credential *credential_r)
 {
-	struct codec codec;
-
 	*credential_r = (struct credential){ .name = SLICE_NONE };
-	if (!directory_walk_step(walk) ||
-	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
-		return false;
-	credential_fields(&codec, credential_r);
-	return row_end(walk->txn, &codec);
+	return directory_walk_step(walk) &&
+	       ROW_READ(walk->txn, &walk->cursor.value, credential_fields,
+			credential_r);
 }
 
 bool credential_find_name(struct store_txn *txn, uint64_t user_id,
@@ -140,10 +130,9 @@ static void credential_put(struct directory_apply *a, uint64_t user_id,
 			   struct credential row)
 {
 	struct store_key key = key_of(user_id, credential_id(&row.hash));
-	struct codec codec = row_begin(a->scratch);
 
-	credential_fields(&codec, &row);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+		credential_fields, row);
 }
 
 static void credential_drop(struct store_txn *txn, uint64_t user_id,
@@ -295,10 +284,9 @@ void profile_add(struct directory_apply *a, uint64_t user,
 				   .disabled = add->disabled,
 				   .is_set = true };
 	struct store_key key = key_of(user, 0);
-	struct codec codec = row_begin(a->scratch);
 
-	profile_fields(&codec, &profile);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+		profile_fields, profile);
 }
 
 /* An empty profile keeps its row, so that a restore does not refill it. */
@@ -306,7 +294,6 @@ static enum err set_profile(struct directory_apply *a,
 			    const struct directory_profile_edit *edit)
 {
 	struct store_key key = key_of(edit->owner.id, 0);
-	struct codec codec = row_begin(a->scratch);
 	struct profile profile;
 	uint64_t identity;
 
@@ -333,8 +320,8 @@ static enum err set_profile(struct directory_apply *a,
 	} else if (profile.restore_s == edit->used_s) {
 		profile.restore_s = 0;
 	}
-	profile_fields(&codec, &profile);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+		profile_fields, profile);
 	if (profile.identity != identity)
 		standing_reset(
 			a,

@@ -104,7 +104,6 @@ static void update(struct directory_apply *a,
 	struct store_key key = key_of(&command->key, user);
 	struct store_key expiry = expiry_key(expiry_of(a->txn, &key), &key);
 	uint64_t expires_ms = command->expires_ms;
-	struct codec codec = row_begin(a->scratch);
 
 	store_del(a->txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(&expiry));
 	if (command->final) {
@@ -112,8 +111,8 @@ static void update(struct directory_apply *a,
 			  store_key_slice(&key));
 		return;
 	}
-	codec_var64(&codec, &expires_ms);
-	row_put(a->txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(&key), &codec);
+	row_put_number(a->txn, a->scratch, DIRECTORY_TABLE_RECEIPT,
+		       store_key_slice(&key), expires_ms);
 	expiry = expiry_key(expires_ms, &key);
 	store_put(a->txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(&expiry),
 		  ROW_VERSION, SLICE_NONE);

@@ -34,18 +34,11 @@ bool removal_progress_next(struct store_txn *txn, uint64_t after,
 			   struct removal_progress *progress_r)
 {
 	struct store_key from = key_of(after + 1);
-	struct directory_walk walk;
-	struct codec codec;
-	bool found;
+	struct store_value value;
 
 	*progress_r = (struct removal_progress){ 0 };
-	directory_walk_begin(&walk, txn, TABLE, PREFIX, store_key_slice(&from));
-	found = directory_walk_step(&walk) &&
-		row_of_value(txn, &walk.cursor.value, &codec);
-	if (found)
-		fields(&codec, progress_r);
-	directory_walk_end(&walk);
-	return found && row_end(txn, &codec);
+	return row_seek(txn, TABLE, PREFIX, store_key_slice(&from), &value) &&
+	       ROW_READ(txn, &value, fields, progress_r);
 }
 
 struct removal_progress removal_progress_get(struct store_txn *txn,
@@ -63,10 +56,9 @@ void removal_progress_put(struct directory_apply *a,
 			  struct removal_progress progress)
 {
 	struct store_key key = key_of(progress.user);
-	struct codec codec = row_begin(a->scratch);
 
-	fields(&codec, &progress);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), fields,
+		progress);
 }
 
 void removal_progress_del(struct directory_apply *a, uint64_t user)

@@ -70,25 +70,21 @@ static struct slice active_name(struct store_txn *txn, uint64_t user_id)
 {
 	struct store_key key = kind_key(user_id, KEY_ACTIVE);
 	struct slice name = SLICE_NONE;
-	struct codec codec;
 
-	if (!row_find(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
-		      &codec))
-		return SLICE_NONE;
-	codec_bytes(&codec, &name, SCRIPT_NAME_MAX);
-	return row_end(txn, &codec) ? name : SLICE_NONE;
+	return row_bytes(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
+			 SCRIPT_NAME_MAX, &name)
+		       ? name
+		       : SLICE_NONE;
 }
 
 static void set_active(struct directory_apply *a, uint64_t user_id,
 		       struct slice name)
 {
 	struct store_key key = kind_key(user_id, KEY_ACTIVE);
-	struct codec codec = row_begin(a->scratch);
 
-	codec_bytes(&codec, &name, SCRIPT_NAME_MAX);
 	if (name.len > 0)
-		row_put(a->txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
-			&codec);
+		row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_SCRIPT,
+			      store_key_slice(&key), SCRIPT_NAME_MAX, name);
 	else
 		store_del(a->txn, DIRECTORY_TABLE_SCRIPT,
 			  store_key_slice(&key));
@@ -126,19 +122,17 @@ static bool find_row(struct store_txn *txn, uint64_t user_id, uint32_t kind,
 		     struct slice name, struct script *script_r)
 {
 	struct store_key key;
-	struct codec codec;
 
 	if (script_name_check(name))
 		return false;
 	key = script_key(user_id, kind, name);
-	if (!row_find(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
-		      &codec))
+	if (!ROW_GET(txn, DIRECTORY_TABLE_SCRIPT, store_key_slice(&key),
+		     script_fields, script_r))
 		return false;
 	script_r->name = name;
 	script_r->active = kind == KEY_ATTACHED ||
 			   slice_eq(name, active_name(txn, user_id));
-	script_fields(&codec, script_r);
-	return row_end(txn, &codec);
+	return true;
 }
 
 bool script_find(struct store_txn *txn, uint64_t user_id, struct slice name,

@@ -38,13 +38,10 @@ bool standing_find(struct store_txn *txn, uint64_t user_id,
 		   struct standing *standing_r)
 {
 	struct store_key key = directory_number_key(user_id);
-	struct codec codec;
 
 	*standing_r = (struct standing){ .successor = SLICE_NONE };
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return false;
-	standing_fields(&codec, standing_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, TABLE, store_key_slice(&key), standing_fields,
+		       standing_r);
 }
 
 bool standing_is_same(const struct standing *a, const struct standing *b)
@@ -186,7 +183,6 @@ void standing_put(struct directory_apply *a, const struct directory_user *user,
 	struct store_key key = directory_number_key(user->id);
 	struct store_key keys[INDEXES];
 	struct standing old;
-	struct codec codec;
 
 	(void)standing_find(a->txn, user->id, &old);
 	/* The user's sessions check their login again. */
@@ -198,9 +194,8 @@ void standing_put(struct directory_apply *a, const struct directory_user *user,
 	for (size_t i = index_keys(user->id, &standing, keys); i-- > 0;)
 		store_put(a->txn, TABLE, store_key_slice(&keys[i]), ROW_VERSION,
 			  SLICE_NONE);
-	codec = row_begin(a->scratch);
-	standing_fields(&codec, &standing);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+		standing_fields, standing);
 }
 
 void standing_reset(struct directory_apply *a,

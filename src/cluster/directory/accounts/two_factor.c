@@ -46,23 +46,19 @@ bool two_factor_find(struct store_txn *txn, uint64_t user_id,
 		     struct two_factor *factor_r)
 {
 	struct store_key key = two_factor_key(user_id);
-	struct codec codec;
 
 	*factor_r = (struct two_factor){ .secret = SLICE_NONE };
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return false;
-	two_factor_fields(&codec, factor_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, TABLE, store_key_slice(&key), two_factor_fields,
+		       factor_r);
 }
 
 void two_factor_put(struct directory_apply *a, uint64_t user_id,
 		    struct two_factor factor)
 {
 	struct store_key key = two_factor_key(user_id);
-	struct codec codec = row_begin(a->scratch);
 
-	two_factor_fields(&codec, &factor);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+		two_factor_fields, factor);
 }
 
 bool two_factor_is_on(struct store_txn *txn, uint64_t user_id)

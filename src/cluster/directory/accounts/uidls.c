@@ -18,13 +18,9 @@ bool uidls_find(struct store_txn *txn, uint64_t user_id, uint32_t number,
 		struct slice *part_r)
 {
 	struct store_key key = part_key(user_id, number);
-	struct codec codec;
 
-	if (!row_find(txn, DIRECTORY_TABLE_UIDLS, store_key_slice(&key),
-		      &codec))
-		return false;
-	codec_bytes(&codec, part_r, UIDLS_PART_MAX);
-	return row_end(txn, &codec);
+	return row_bytes(txn, DIRECTORY_TABLE_UIDLS, store_key_slice(&key),
+			 UIDLS_PART_MAX, part_r);
 }
 
 uint64_t uidls_count(struct store_txn *txn, uint64_t user_id)
@@ -63,10 +59,8 @@ uint64_t uidls_digest(struct store_txn *txn, uint64_t user_id)
 static void part_put(struct directory_apply *a, const struct store_key *key,
 		     struct slice part)
 {
-	struct codec codec = row_begin(a->scratch);
-
-	codec_bytes(&codec, &part, UIDLS_PART_MAX);
-	row_put(a->txn, DIRECTORY_TABLE_UIDLS, store_key_slice(key), &codec);
+	row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_UIDLS,
+		      store_key_slice(key), UIDLS_PART_MAX, part);
 }
 
 uint32_t uidls_uidvalidity(struct store_txn *txn, uint64_t user_id)

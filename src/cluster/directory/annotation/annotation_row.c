@@ -63,18 +63,14 @@ bool annotation_row_find(struct store_txn *txn, const struct annotation *key,
 			 struct annotation *entry_r)
 {
 	struct store_key at;
-	struct codec codec;
 
 	if (key->name.len > ANNOTATION_NAME_MAX ||
 	    (key->name.len > 0 && memchr(key->name.data, 0, key->name.len)))
 		return false;
 	at = entry_key(key);
 	*entry_r = *key;
-	if (!row_find(txn, DIRECTORY_TABLE_ANNOTATION, store_key_slice(&at),
-		      &codec))
-		return false;
-	value_fields(&codec, entry_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, DIRECTORY_TABLE_ANNOTATION, store_key_slice(&at),
+		       value_fields, entry_r);
 }
 
 bool annotation_find(struct store_txn *txn, uint64_t mailbox, uint64_t user,
@@ -120,15 +116,10 @@ void annotation_walk_mailbox(struct directory_walk *walk, struct store_txn *txn,
 
 bool annotation_next(struct directory_walk *walk, struct annotation *entry_r)
 {
-	struct codec codec;
-
 	*entry_r = (struct annotation){ 0 };
-	if (!directory_walk_step(walk) ||
-	    !row_want(walk->txn, take_entry_key(walk->cursor.key, entry_r)) ||
-	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
-		return false;
-	value_fields(&codec, entry_r);
-	return row_end(walk->txn, &codec);
+	return directory_walk_step(walk) &&
+	       row_want(walk->txn, take_entry_key(walk->cursor.key, entry_r)) &&
+	       ROW_READ(walk->txn, &walk->cursor.value, value_fields, entry_r);
 }
 
 uint64_t annotation_written(struct store_txn *txn, uint64_t user)
@@ -186,14 +177,10 @@ void annotation_row_put(struct directory_apply *a,
 {
 	struct store_key index = index_key(entry);
 	struct store_key at = entry_key(entry);
-	struct annotation fields = *entry;
-	struct codec codec;
 
 	annotation_row_del(a, entry);
-	codec = row_begin(a->scratch);
-	value_fields(&codec, &fields);
-	row_put(a->txn, DIRECTORY_TABLE_ANNOTATION, store_key_slice(&at),
-		&codec);
+	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_ANNOTATION,
+		store_key_slice(&at), value_fields, *entry);
 	if (entry->writer == 0)
 		return;
 	store_put(a->txn, DIRECTORY_TABLE_ANNOTATED, store_key_slice(&index),

@@ -353,11 +353,9 @@ static void by_id_put(struct directory_apply *a,
 		      const struct directory_mailbox *mailbox)
 {
 	struct store_key key = directory_number_key(mailbox->id);
-	struct slice name = mailbox->name;
-	struct codec codec = row_begin(a->scratch);
 
-	codec_bytes(&codec, &name, NAMES_MAILBOX_MAX);
-	row_put(a->txn, DIRECTORY_TABLE_BY_ID, store_key_slice(&key), &codec);
+	row_put_bytes(a->txn, a->scratch, DIRECTORY_TABLE_BY_ID,
+		      store_key_slice(&key), NAMES_MAILBOX_MAX, mailbox->name);
 }
 
 static void by_id_del(struct directory_apply *a,

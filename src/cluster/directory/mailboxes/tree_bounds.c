@@ -254,7 +254,6 @@ void tree_bounds_keep(struct directory_apply *a,
 		.is_top = names_is_root(mailbox->name),
 		.domain = names_domain(mailbox->name),
 	};
-	struct codec codec;
 
 	if (!is_counting(a))
 		return;
@@ -266,9 +265,8 @@ void tree_bounds_keep(struct directory_apply *a,
 	if (kept.is_top && kept.domain.len > 0 &&
 	    !names_is_personal(mailbox->name))
 		sum_add(a, domain_key(ROW_NAMES, kept.domain), 1);
-	codec = row_begin(a->scratch);
-	kept_fields(&codec, &kept);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), kept_fields,
+		kept);
 	count_kept(a, &kept, 1);
 }
 
@@ -276,13 +274,10 @@ void tree_bounds_release(struct directory_apply *a, uint64_t mailbox)
 {
 	struct store_key key = id_key(ROW_KEPT, mailbox);
 	struct kept kept = { 0 };
-	struct codec codec;
 
-	if (!row_find(a->txn, TABLE, store_key_slice(&key), &codec))
+	if (!ROW_GET(a->txn, TABLE, store_key_slice(&key), kept_fields, &kept))
 		return;
-	kept_fields(&codec, &kept);
-	if (row_end(a->txn, &codec))
-		count_kept(a, &kept, -1);
+	count_kept(a, &kept, -1);
 	store_del(a->txn, TABLE, store_key_slice(&key));
 }
 

@@ -19,16 +19,12 @@ static bool pair_find(struct store_txn *txn, uint32_t value, struct slice name,
 		      uint64_t *id_r)
 {
 	struct store_key key;
-	struct codec codec;
 
 	if (names_check_foreign(name) != ERR_NONE)
 		return false;
 	key = pair_key(value, name);
-	if (!row_find(txn, DIRECTORY_TABLE_ADOPTED, store_key_slice(&key),
-		      &codec))
-		return false;
-	codec_var64(&codec, id_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, DIRECTORY_TABLE_ADOPTED, store_key_slice(&key),
+		       codec_var64, id_r);
 }
 
 static void pair_put(struct directory_apply *a, uint32_t value,

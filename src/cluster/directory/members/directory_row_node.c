@@ -150,12 +150,11 @@ void directory_member_fields(struct codec *codec,
 	codec_var32(codec, &member->replicas);
 }
 
-static bool member_end(struct store_txn *txn, struct codec *codec,
-		       uint32_t node, struct directory_member *member_r)
+static bool member_read(struct store_txn *txn, const struct store_value *value,
+			uint32_t node, struct directory_member *member_r)
 {
 	*member_r = (struct directory_member){ .node = node };
-	directory_member_fields(codec, member_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, directory_member_fields, member_r);
 }
 
 /* A key that is one number; false: damaged. */
@@ -166,38 +165,34 @@ static bool take_number(struct store_txn *txn, struct slice key,
 			store_key_take_u32(&key, number_r) && key.len == 0);
 }
 
-bool directory_member_of_row(struct store_txn *txn,
-			     const struct store_cursor *cursor,
-			     struct directory_member *member_r)
+bool directory_member_next(struct directory_walk *walk,
+			   struct directory_member *member_r)
 {
-	struct codec codec;
 	uint32_t node;
 
-	return take_number(txn, cursor->key, &node) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       member_end(txn, &codec, node, member_r);
+	return directory_walk_step(walk) &&
+	       take_number(walk->txn, walk->cursor.key, &node) &&
+	       member_read(walk->txn, &walk->cursor.value, node, member_r);
 }
 
 bool directory_member_find(struct store_txn *txn, uint32_t node,
 			   struct directory_member *member_r)
 {
 	struct store_key key = directory_node_key(node);
-	struct codec codec;
+	struct store_value value;
 
-	return row_find(txn, DIRECTORY_TABLE_MEMBER, store_key_slice(&key),
-			&codec) &&
-	       member_end(txn, &codec, node, member_r);
+	return store_get(txn, DIRECTORY_TABLE_MEMBER, store_key_slice(&key),
+			 &value) &&
+	       member_read(txn, &value, node, member_r);
 }
 
 void directory_member_row_put(struct store_txn *txn, struct buf *scratch,
 			      const struct directory_member *member)
 {
 	struct store_key key = directory_node_key(member->node);
-	struct directory_member fields = *member;
-	struct codec codec = row_begin(scratch);
 
-	directory_member_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_MEMBER, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_MEMBER, store_key_slice(&key),
+		directory_member_fields, *member);
 }
 
 /* ---- tokens ---- */
@@ -221,49 +216,44 @@ void directory_token_fields(struct codec *codec, struct directory_token *token)
 	codec_var32(codec, &token->node);
 }
 
-static bool token_end(struct store_txn *txn, struct codec *codec,
-		      const struct sha256 *hash,
-		      struct directory_token *token_r)
+static bool token_read(struct store_txn *txn, const struct store_value *value,
+		       const struct sha256 *hash,
+		       struct directory_token *token_r)
 {
 	*token_r = (struct directory_token){ .hash = *hash };
-	directory_token_fields(codec, token_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, directory_token_fields, token_r);
 }
 
-bool directory_token_of_row(struct store_txn *txn,
-			    const struct store_cursor *cursor,
-			    struct directory_token *token_r)
+bool directory_token_next(struct directory_walk *walk,
+			  struct directory_token *token_r)
 {
 	struct sha256 hash;
-	struct codec codec;
 
-	if (!row_want(txn, cursor->key.len == SHA256_SIZE))
+	if (!directory_walk_step(walk) ||
+	    !row_want(walk->txn, walk->cursor.key.len == SHA256_SIZE))
 		return false;
-	memcpy(hash.octets, cursor->key.data, SHA256_SIZE);
-	return row_of_value(txn, &cursor->value, &codec) &&
-	       token_end(txn, &codec, &hash, token_r);
+	memcpy(hash.octets, walk->cursor.key.data, SHA256_SIZE);
+	return token_read(walk->txn, &walk->cursor.value, &hash, token_r);
 }
 
 bool directory_token_find(struct store_txn *txn, const struct sha256 *hash,
 			  struct directory_token *token_r)
 {
 	struct store_key key = directory_token_key(hash);
-	struct codec codec;
+	struct store_value value;
 
-	return row_find(txn, DIRECTORY_TABLE_TOKEN, store_key_slice(&key),
-			&codec) &&
-	       token_end(txn, &codec, hash, token_r);
+	return store_get(txn, DIRECTORY_TABLE_TOKEN, store_key_slice(&key),
+			 &value) &&
+	       token_read(txn, &value, hash, token_r);
 }
 
 void directory_token_row_put(struct store_txn *txn, struct buf *scratch,
 			     const struct directory_token *token)
 {
 	struct store_key key = directory_token_key(&token->hash);
-	struct directory_token fields = *token;
-	struct codec codec = row_begin(scratch);
 
-	directory_token_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_TOKEN, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_TOKEN, store_key_slice(&key),
+		directory_token_fields, *token);
 }
 
 /* ---- grants ---- */
@@ -282,50 +272,43 @@ void directory_grant_fields(struct codec *codec, struct directory_grant *grant)
 	codec_bool(codec, &grant->authoritative);
 }
 
-static bool grant_end(struct store_txn *txn, struct codec *codec,
-		      struct slice user, struct directory_grant *grant_r)
+static bool grant_read(struct store_txn *txn, const struct store_value *value,
+		       struct slice user, struct directory_grant *grant_r)
 {
 	*grant_r = (struct directory_grant){ .user = user };
-	directory_grant_fields(codec, grant_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, directory_grant_fields, grant_r);
 }
 
-bool directory_grant_of_row(struct store_txn *txn,
-			    const struct store_cursor *cursor,
-			    struct directory_grant *grant_r)
+bool directory_grant_next(struct directory_walk *walk,
+			  struct directory_grant *grant_r)
 {
-	struct slice key = cursor->key;
-	struct codec codec;
 	struct slice user;
 
-	return row_want(txn, store_key_take_str(&key, &user) && key.len == 0) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       grant_end(txn, &codec, user, grant_r);
+	return directory_user_next_name(walk, &user) &&
+	       grant_read(walk->txn, &walk->cursor.value, user, grant_r);
 }
 
 bool directory_grant_find(struct store_txn *txn, struct slice user,
 			  struct directory_grant *grant_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	if (names_check_user(user) != ERR_NONE)
 		return false;
 	key = directory_name_key(user);
-	return row_find(txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key),
-			&codec) &&
-	       grant_end(txn, &codec, user, grant_r);
+	return store_get(txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key),
+			 &value) &&
+	       grant_read(txn, &value, user, grant_r);
 }
 
 void directory_grant_row_put(struct store_txn *txn, struct buf *scratch,
 			     const struct directory_grant *grant)
 {
 	struct store_key key = directory_name_key(grant->user);
-	struct directory_grant fields = *grant;
-	struct codec codec = row_begin(scratch);
 
-	directory_grant_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_GRANT, store_key_slice(&key),
+		directory_grant_fields, *grant);
 }
 
 /* ---- groups ---- */
@@ -368,35 +351,32 @@ void directory_group_fields(struct codec *codec, struct directory_group *group)
 	codec_var64(codec, &group->homes);
 }
 
-static bool group_end(struct store_txn *txn, struct codec *codec,
-		      uint32_t number, struct directory_group *group_r)
+static bool group_read(struct store_txn *txn, const struct store_value *value,
+		       uint32_t number, struct directory_group *group_r)
 {
 	*group_r = (struct directory_group){ .group = number };
-	directory_group_fields(codec, group_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, directory_group_fields, group_r);
 }
 
-bool directory_group_of_row(struct store_txn *txn,
-			    const struct store_cursor *cursor,
-			    struct directory_group *group_r)
+bool directory_group_next(struct directory_walk *walk,
+			  struct directory_group *group_r)
 {
-	struct codec codec;
 	uint32_t number;
 
-	return take_number(txn, cursor->key, &number) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       group_end(txn, &codec, number, group_r);
+	return directory_walk_step(walk) &&
+	       take_number(walk->txn, walk->cursor.key, &number) &&
+	       group_read(walk->txn, &walk->cursor.value, number, group_r);
 }
 
 bool directory_group_find(struct store_txn *txn, uint32_t group,
 			  struct directory_group *group_r)
 {
 	struct store_key key = directory_node_key(group);
-	struct codec codec;
+	struct store_value value;
 
-	return row_find(txn, DIRECTORY_TABLE_GROUP, store_key_slice(&key),
-			&codec) &&
-	       group_end(txn, &codec, group, group_r);
+	return store_get(txn, DIRECTORY_TABLE_GROUP, store_key_slice(&key),
+			 &value) &&
+	       group_read(txn, &value, group, group_r);
 }
 
 struct directory_replica *directory_group_replica(struct directory_group *group,
@@ -412,9 +392,7 @@ void directory_group_row_put(struct store_txn *txn, struct buf *scratch,
 			     const struct directory_group *group)
 {
 	struct store_key key = directory_node_key(group->group);
-	struct directory_group fields = *group;
-	struct codec codec = row_begin(scratch);
 
-	directory_group_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_GROUP, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_GROUP, store_key_slice(&key),
+		directory_group_fields, *group);
 }

@@ -104,40 +104,38 @@ void directory_backend_fields(struct codec *codec,
 		codec_fail(codec, ERR_INVALID);
 }
 
-static bool backend_end(struct store_txn *txn, struct codec *codec,
-			struct directory_backend *backend_r)
+static bool backend_read(struct store_txn *txn, const struct store_value *value,
+			 struct directory_backend *backend_r)
 {
 	*backend_r = (struct directory_backend){ 0 };
-	directory_backend_fields(codec, backend_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, directory_backend_fields, backend_r);
 }
 
-bool directory_backend_of_row(struct store_txn *txn,
-			      const struct store_cursor *cursor,
-			      struct directory_backend *backend_r)
+bool directory_backend_next(struct directory_walk *walk,
+			    struct directory_backend *backend_r)
 {
 	struct store_key key;
-	struct codec codec;
 
-	if (!row_of_value(txn, &cursor->value, &codec) ||
-	    !backend_end(txn, &codec, backend_r))
+	if (!directory_walk_step(walk) ||
+	    !backend_read(walk->txn, &walk->cursor.value, backend_r))
 		return false;
 	key = backend_key(backend_r->name);
-	return row_want(txn, slice_eq(store_key_slice(&key), cursor->key));
+	return row_want(walk->txn,
+			slice_eq(store_key_slice(&key), walk->cursor.key));
 }
 
 bool directory_backend_find(struct store_txn *txn, struct slice name,
 			    struct directory_backend *backend_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	if (!directory_backend_name_ok(name))
 		return false;
 	key = backend_key(name);
-	return row_find(txn, DIRECTORY_TABLE_BACKEND, store_key_slice(&key),
-			&codec) &&
-	       backend_end(txn, &codec, backend_r);
+	return store_get(txn, DIRECTORY_TABLE_BACKEND, store_key_slice(&key),
+			 &value) &&
+	       backend_read(txn, &value, backend_r);
 }
 
 bool directory_has_backends(struct store_txn *txn)
@@ -149,11 +147,9 @@ void directory_backend_row_put(struct store_txn *txn, struct buf *scratch,
 			       const struct directory_backend *backend)
 {
 	struct store_key key = backend_key(backend->name);
-	struct directory_backend fields = *backend;
-	struct codec codec = row_begin(scratch);
 
-	directory_backend_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_BACKEND, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_BACKEND, store_key_slice(&key),
+		directory_backend_fields, *backend);
 }
 
 void directory_backend_row_del(struct store_txn *txn, struct slice name)
@@ -185,44 +181,39 @@ void directory_account_fields(struct codec *codec,
 		directory_old_login_fields(codec, &account->old_login);
 }
 
-static bool account_end(struct store_txn *txn, struct codec *codec,
-			struct slice user, struct directory_account *account_r)
+static bool account_read(struct store_txn *txn, const struct store_value *value,
+			 struct slice user, struct directory_account *account_r)
 {
 	struct directory_account account = { .user = user };
 
-	directory_account_fields(codec, &account);
-	if (!row_end(txn, codec))
+	if (!ROW_READ(txn, value, directory_account_fields, &account))
 		return false;
 	*account_r = account;
 	return true;
 }
 
-bool directory_account_of_row(struct store_txn *txn,
-			      const struct store_cursor *cursor,
-			      struct directory_account *account_r)
+bool directory_account_next(struct directory_walk *walk,
+			    struct directory_account *account_r)
 {
-	struct slice key = cursor->key;
-	struct codec codec;
 	struct slice user;
 
-	return row_want(txn, store_key_take_str(&key, &user) && key.len == 0) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       account_end(txn, &codec, user, account_r);
+	return directory_user_next_name(walk, &user) &&
+	       account_read(walk->txn, &walk->cursor.value, user, account_r);
 }
 
 void directory_account_get(struct store_txn *txn, struct slice user,
 			   struct directory_account *account_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	*account_r = (struct directory_account){ .user = user };
 	if (user.len > NAMES_USER_MAX || slice_find(user, '\0') < user.len)
 		return;
 	key = directory_name_key(user);
-	if (row_find(txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key),
-		     &codec))
-		(void)account_end(txn, &codec, user, account_r);
+	if (store_get(txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key),
+		      &value))
+		(void)account_read(txn, &value, user, account_r);
 }
 
 bool directory_has_own_password(struct store_txn *txn,
@@ -240,17 +231,14 @@ void directory_account_row_put(struct store_txn *txn, struct buf *scratch,
 			       const struct directory_account *account)
 {
 	struct store_key key = directory_name_key(account->user);
-	struct directory_account fields = *account;
-	struct codec codec;
 
 	if (account->backend.len == 0 && !account->proxy && !account->admin &&
 	    account->learned == 0) {
 		store_del(txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));
 		return;
 	}
-	codec = row_begin(scratch);
-	directory_account_fields(&codec, &fields);
-	row_put(txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key),
+		directory_account_fields, *account);
 }
 
 /* ---- verify ---- */

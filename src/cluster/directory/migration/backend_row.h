@@ -17,14 +17,6 @@ void directory_old_login_fields(struct codec *codec,
 				struct directory_old_login *login);
 void directory_backend_name_field(struct codec *codec, struct slice *name);
 
-/* The row under a cursor. */
-bool directory_backend_of_row(struct store_txn *txn,
-			      const struct store_cursor *cursor,
-			      struct directory_backend *backend_r);
-bool directory_account_of_row(struct store_txn *txn,
-			      const struct store_cursor *cursor,
-			      struct directory_account *account_r);
-
 /* `scratch` is overwritten. */
 void directory_backend_row_put(struct store_txn *txn, struct buf *scratch,
 			       const struct directory_backend *backend);

@@ -30,52 +30,48 @@ static void migration_fields(struct codec *codec,
 	codec_var64(codec, &migration->held_until_ms);
 }
 
-static bool migration_end(struct store_txn *txn, struct codec *codec,
-			  struct slice top,
-			  struct directory_migration *migration_r)
+static bool migration_read(struct store_txn *txn,
+			   const struct store_value *value, struct slice top,
+			   struct directory_migration *migration_r)
 {
 	*migration_r = (struct directory_migration){ .top = top };
-	migration_fields(codec, migration_r);
-	return row_end(txn, codec);
+	return ROW_READ(txn, value, migration_fields, migration_r);
 }
 
-bool directory_migration_of_row(struct store_txn *txn,
-				const struct store_cursor *cursor,
-				struct directory_migration *migration_r)
+bool directory_migration_next(struct directory_walk *walk,
+			      struct directory_migration *migration_r)
 {
-	struct slice key = cursor->key;
-	struct codec codec;
+	struct slice key;
 	struct slice top;
 
-	return row_want(txn, store_key_take_str(&key, &top)) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       migration_end(txn, &codec, top, migration_r);
+	if (!directory_walk_step(walk))
+		return false;
+	key = walk->cursor.key;
+	return row_want(walk->txn, store_key_take_str(&key, &top)) &&
+	       migration_read(walk->txn, &walk->cursor.value, top, migration_r);
 }
 
 bool directory_migration_find(struct store_txn *txn, struct slice top,
 			      struct directory_migration *migration_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	if (names_check_foreign(top) != ERR_NONE)
 		return false;
 	key = directory_name_key(top);
-	return row_find(txn, DIRECTORY_TABLE_MIGRATION, store_key_slice(&key),
-			&codec) &&
-	       migration_end(txn, &codec, top, migration_r);
+	return store_get(txn, DIRECTORY_TABLE_MIGRATION, store_key_slice(&key),
+			 &value) &&
+	       migration_read(txn, &value, top, migration_r);
 }
 
 void directory_migration_put(struct directory_apply *a,
 			     const struct directory_migration *migration)
 {
 	struct store_key key = directory_name_key(migration->top);
-	struct directory_migration fields = *migration;
-	struct codec codec = row_begin(a->scratch);
 
-	migration_fields(&codec, &fields);
-	row_put(a->txn, DIRECTORY_TABLE_MIGRATION, store_key_slice(&key),
-		&codec);
+	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_MIGRATION,
+		store_key_slice(&key), migration_fields, *migration);
 }
 
 bool directory_tree_is_held(struct store_txn *txn, struct slice mailbox)
@@ -142,54 +138,56 @@ void directory_staged_fields(struct codec *codec,
 	codec_bool(codec, &staged->reuse);
 }
 
-static bool staged_end(struct store_txn *txn, struct codec *codec,
-		       struct slice name, struct directory_staged *staged_r)
+static void staged_row_fields(struct codec *codec,
+			      struct directory_staged *staged)
 {
-	*staged_r = (struct directory_staged){ .name = name };
-	codec_var64(codec, &staged_r->id);
-	directory_staged_fields(codec, staged_r);
-	return row_end(txn, codec);
+	codec_var64(codec, &staged->id);
+	directory_staged_fields(codec, staged);
 }
 
-bool directory_staged_of_row(struct store_txn *txn,
-			     const struct store_cursor *cursor,
-			     struct directory_staged *staged_r)
+static bool staged_read(struct store_txn *txn, const struct store_value *value,
+			struct slice name, struct directory_staged *staged_r)
 {
-	struct slice key = cursor->key;
-	struct codec codec;
+	*staged_r = (struct directory_staged){ .name = name };
+	return ROW_READ(txn, value, staged_row_fields, staged_r);
+}
+
+bool directory_staged_next(struct directory_walk *walk,
+			   struct directory_staged *staged_r)
+{
+	struct slice key;
 	struct slice name;
 	uint64_t migration;
 
-	return row_want(txn, store_key_take_u64(&key, &migration) &&
-				     store_key_take_str(&key, &name)) &&
-	       row_of_value(txn, &cursor->value, &codec) &&
-	       staged_end(txn, &codec, name, staged_r);
+	if (!directory_walk_step(walk))
+		return false;
+	key = walk->cursor.key;
+	return row_want(walk->txn, store_key_take_u64(&key, &migration) &&
+					   store_key_take_str(&key, &name)) &&
+	       staged_read(walk->txn, &walk->cursor.value, name, staged_r);
 }
 
 bool directory_staged_find(struct store_txn *txn, uint64_t migration,
 			   struct slice name, struct directory_staged *staged_r)
 {
 	struct store_key key;
-	struct codec codec;
+	struct store_value value;
 
 	if (names_check_foreign(name) != ERR_NONE)
 		return false;
 	key = staged_key(migration, name);
-	return row_find(txn, DIRECTORY_TABLE_STAGED, store_key_slice(&key),
-			&codec) &&
-	       staged_end(txn, &codec, name, staged_r);
+	return store_get(txn, DIRECTORY_TABLE_STAGED, store_key_slice(&key),
+			 &value) &&
+	       staged_read(txn, &value, name, staged_r);
 }
 
 void directory_staged_put(struct directory_apply *a, uint64_t migration,
 			  const struct directory_staged *staged)
 {
 	struct store_key key = staged_key(migration, staged->name);
-	struct directory_staged fields = *staged;
-	struct codec codec = row_begin(a->scratch);
 
-	codec_var64(&codec, &fields.id);
-	directory_staged_fields(&codec, &fields);
-	row_put(a->txn, DIRECTORY_TABLE_STAGED, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_STAGED,
+		store_key_slice(&key), staged_row_fields, *staged);
 }
 
 void directory_staged_del(struct directory_apply *a, uint64_t migration,

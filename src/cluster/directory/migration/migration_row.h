@@ -18,14 +18,6 @@
 void directory_staged_fields(struct codec *codec,
 			     struct directory_staged *staged);
 
-/* A row under the cursor. */
-bool directory_migration_of_row(struct store_txn *txn,
-				const struct store_cursor *cursor,
-				struct directory_migration *migration_r);
-bool directory_staged_of_row(struct store_txn *txn,
-			     const struct store_cursor *cursor,
-			     struct directory_staged *staged_r);
-
 /* Their slices must not be the transaction's. */
 void directory_migration_put(struct directory_apply *a,
 			     const struct directory_migration *migration);

@@ -104,13 +104,10 @@ static bool record_find(struct store_txn *txn, uint64_t root,
 			struct old_copy *copy_r)
 {
 	struct store_key key = number_key('C', root);
-	struct codec codec;
 
 	*copy_r = (struct old_copy){ .root = root };
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return false;
-	record_fields(&codec, copy_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, TABLE, store_key_slice(&key), record_fields,
+		       copy_r);
 }
 
 /* Its slices may be the transaction's. */
@@ -119,10 +116,9 @@ static void record_put(struct directory_apply *a, struct old_copy copy)
 	struct store_key top = name_key('T', copy.backend, copy.top);
 	struct store_key inbox = pair_key('I', copy.inbox_id, copy.root);
 	struct store_key key = number_key('C', copy.root);
-	struct codec codec = row_begin(a->scratch);
 
-	record_fields(&codec, &copy);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), record_fields,
+		copy);
 	if (copy.inbox_id != 0)
 		store_put(a->txn, TABLE, store_key_slice(&inbox), ROW_VERSION,
 			  SLICE_NONE);

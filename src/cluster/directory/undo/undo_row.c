@@ -53,13 +53,9 @@ static void row_fields(struct codec *codec, struct undo_row *row)
 bool undo_row_find(struct store_txn *txn, struct store_key key,
 		   struct undo_row *row_r)
 {
-	struct codec codec;
-
 	*row_r = (struct undo_row){ 0 };
-	if (!row_find(txn, DIRECTORY_TABLE_UNDO, store_key_slice(&key), &codec))
-		return false;
-	row_fields(&codec, row_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, DIRECTORY_TABLE_UNDO, store_key_slice(&key),
+		       row_fields, row_r);
 }
 
 void undo_row_put(struct directory_apply *a, struct store_key key,
@@ -82,14 +78,10 @@ void undo_row_del(struct directory_apply *a, struct store_key key)
 
 bool undo_row_step(struct directory_walk *walk, struct undo_row *row_r)
 {
-	struct codec codec;
-
-	if (!directory_walk_step(walk) ||
-	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
+	if (!directory_walk_step(walk))
 		return false;
 	*row_r = (struct undo_row){ 0 };
-	row_fields(&codec, row_r);
-	return row_end(walk->txn, &codec);
+	return ROW_READ(walk->txn, &walk->cursor.value, row_fields, row_r);
 }
 
 bool undo_row_next(struct store_txn *txn, struct store_key prefix,

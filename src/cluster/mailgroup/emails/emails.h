@@ -222,6 +222,7 @@ void emails_progress_fields(struct codec *codec, struct emails_progress *at);
 void emails_folder_fields(struct codec *codec, struct emails_folder *folder);
 void emails_copy_fields(struct codec *codec, struct emails_copy *copy);
 void emails_email_fields(struct codec *codec, struct emails_email *email);
+void emails_pair_fields(struct codec *codec, struct emails_pair *pair);
 void emails_change_fields(struct codec *codec, struct emails_change *change);
 void emails_id_field(struct codec *codec, struct slice *id);
 void emails_links_field(struct codec *codec, struct slice *links);

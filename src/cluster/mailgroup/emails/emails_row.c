@@ -178,6 +178,12 @@ void emails_email_fields(struct codec *codec, struct emails_email *email)
 	codec_bytes(codec, &email->keywords, STORE_VALUE_MAX);
 }
 
+void emails_pair_fields(struct codec *codec, struct emails_pair *pair)
+{
+	codec_var64(codec, &pair->emails);
+	codec_var64(codec, &pair->other);
+}
+
 void emails_change_fields(struct codec *codec, struct emails_change *change)
 {
 	change->event = codec_enum(codec, change->event, EMAILS_CREATED,
@@ -219,87 +225,65 @@ uint32_t emails_tally_of(struct slice tally, struct slice name)
 
 /* ---- single rows ---- */
 
-static bool find(struct store_txn *txn, struct store_key key,
-		 struct codec *codec_r)
-{
-	return row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
-			codec_r);
-}
-
 bool emails_header_get(struct store_txn *txn, struct emails_key key,
 		       struct emails_header *header_r)
 {
-	struct codec codec;
+	struct store_key at = emails_row_key(key, EMAILS_ROW_HEADER);
 
 	*header_r = (struct emails_header){ 0 };
-	if (!find(txn, emails_row_key(key, EMAILS_ROW_HEADER), &codec))
-		return false;
-	emails_header_fields(&codec, header_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&at),
+		       emails_header_fields, header_r);
 }
 
 bool emails_folder_get(struct store_txn *txn, struct emails_key key,
 		       uint64_t mailbox, struct emails_folder *folder_r)
 {
-	struct codec codec;
+	struct store_key at =
+		emails_number_key(key, EMAILS_ROW_FOLDER, mailbox);
 
 	*folder_r = (struct emails_folder){ .mailbox = mailbox };
-	if (!find(txn, emails_number_key(key, EMAILS_ROW_FOLDER, mailbox),
-		  &codec))
-		return false;
-	emails_folder_fields(&codec, folder_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&at),
+		       emails_folder_fields, folder_r);
 }
 
 bool emails_copy_get(struct store_txn *txn, struct emails_key key,
 		     uint64_t mailbox, uint32_t uid, struct emails_copy *copy_r)
 {
-	struct codec codec;
+	struct store_key at = emails_copy_key(key, mailbox, uid);
 
 	*copy_r = (struct emails_copy){ .mailbox = mailbox, .uid = uid };
-	if (!find(txn, emails_copy_key(key, mailbox, uid), &codec))
-		return false;
-	emails_copy_fields(&codec, copy_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&at),
+		       emails_copy_fields, copy_r);
 }
 
 bool emails_email_get(struct store_txn *txn, struct emails_key key,
 		      struct slice id, struct emails_email *email_r)
 {
-	struct codec codec;
+	struct store_key at = emails_id_key(key, EMAILS_ROW_EMAIL, id);
 
 	*email_r = (struct emails_email){ .size = 0 };
-	if (!find(txn, emails_id_key(key, EMAILS_ROW_EMAIL, id), &codec))
-		return false;
-	emails_email_fields(&codec, email_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&at),
+		       emails_email_fields, email_r);
 }
 
 bool emails_change_get(struct store_txn *txn, struct emails_key key,
 		       enum emails_type type, uint64_t number,
 		       struct emails_change *change_r)
 {
-	struct codec codec;
+	struct store_key at = emails_change_key(key, type, number);
 
 	*change_r = (struct emails_change){ .number = 0 };
-	if (!find(txn, emails_change_key(key, type, number), &codec))
-		return false;
-	emails_change_fields(&codec, change_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&at),
+		       emails_change_fields, change_r);
 }
 
 struct emails_pair emails_pair_get(struct store_txn *txn,
 				   const struct store_key *key)
 {
 	struct emails_pair pair = { 0 };
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(key),
-		     &codec)) {
-		codec_var64(&codec, &pair.emails);
-		codec_var64(&codec, &pair.other);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(key),
+		      emails_pair_fields, &pair);
 	return pair;
 }
 
@@ -380,16 +364,13 @@ bool emails_folder_next(struct emails_walk *walk,
 			struct emails_folder *folder_r)
 {
 	struct store_txn *txn = walk->cursor.txn;
-	struct codec codec;
 
 	*folder_r = (struct emails_folder){ .mailbox = 0 };
-	if (!emails_walk_next(walk) ||
-	    !row_want(txn,
-		      store_key_take_u64(&walk->rest, &folder_r->mailbox)) ||
-	    !row_of_value(txn, &walk->cursor.value, &codec))
-		return false;
-	emails_folder_fields(&codec, folder_r);
-	return row_end(txn, &codec);
+	return emails_walk_next(walk) &&
+	       row_want(txn,
+			store_key_take_u64(&walk->rest, &folder_r->mailbox)) &&
+	       ROW_READ(txn, &walk->cursor.value, emails_folder_fields,
+			folder_r);
 }
 
 void emails_copy_walk(struct emails_walk *walk, struct store_txn *txn,

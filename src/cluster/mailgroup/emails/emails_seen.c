@@ -180,7 +180,6 @@ static void list_range(struct counter *c, uint64_t mailbox,
 {
 	struct store_key after = { .len = 0 };
 	struct emails_walk walk;
-	struct codec codec;
 	uint32_t uid;
 
 	store_key_u32(&after, range.first - 1);
@@ -188,12 +187,12 @@ static void list_range(struct counter *c, uint64_t mailbox,
 			  emails_number_key(c->key, EMAILS_ROW_COPY, mailbox),
 			  store_key_slice(&after));
 	while (emails_walk_next(&walk) &&
-	       store_key_take_u32(&walk.rest, &uid) && uid <= range.last &&
-	       row_of_value(c->txn, &walk.cursor.value, &codec)) {
+	       store_key_take_u32(&walk.rest, &uid) && uid <= range.last) {
 		struct emails_copy copy = { .uid = uid };
 
-		emails_copy_fields(&codec, &copy);
-		if (!row_end(c->txn, &codec) || copy.deleted ||
+		if (!ROW_READ(c->txn, &walk.cursor.value, emails_copy_fields,
+			      &copy) ||
+		    copy.deleted ||
 		    emails_keywords_have(copy.keywords, EMAILS_DRAFT))
 			continue;
 		if (copy.sole_thread == 0)

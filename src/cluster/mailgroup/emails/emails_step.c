@@ -121,13 +121,9 @@ static struct incoming incoming_get(struct store_txn *txn, uint64_t root)
 {
 	struct store_key key = incoming_key(root);
 	struct incoming incoming = { 0, 0 };
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
-		     &codec)) {
-		incoming_fields(&codec, &incoming);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		      incoming_fields, &incoming);
 	return incoming;
 }
 

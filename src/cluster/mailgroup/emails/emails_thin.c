@@ -20,14 +20,11 @@ bool emails_sharing_get(struct store_txn *txn, struct emails_key key,
 			struct emails_sharing *sharing_r)
 {
 	struct store_key row = emails_row_key(key, EMAILS_ROW_SHARING);
-	struct codec codec;
 
 	*sharing_r = (struct emails_sharing){ 0 };
-	if (key.reader == key.root || !row_find(txn, MAILGROUP_TABLE_EMAILS,
-						store_key_slice(&row), &codec))
-		return false;
-	emails_sharing_fields(&codec, sharing_r);
-	return row_end(txn, &codec);
+	return key.reader != key.root &&
+	       ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&row),
+		       emails_sharing_fields, sharing_r);
 }
 
 struct slice emails_reader_name(struct store_txn *txn, struct emails_key key)
@@ -64,7 +61,6 @@ bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
 	struct emails_header header;
 	struct emails_walk walk;
 	uint64_t mailbox, version = 0;
-	struct codec codec;
 	bool may = emails_header_get(txn, common, &header);
 
 	(void)emails_sharing_get(txn, reader, &thin);
@@ -73,13 +69,11 @@ bool emails_may_inherit(struct store_txn *txn, struct emails_key reader,
 	emails_walk_begin(&walk, txn, emails_row_key(common, EMAILS_ROW_FILLED),
 			  SLICE_NONE);
 	while (may && emails_walk_next(&walk) &&
-	       row_want(txn, store_key_take_u64(&walk.rest, &mailbox)) &&
-	       row_of_value(txn, &walk.cursor.value, &codec)) {
-		codec_var64(&codec, &version);
-		may = row_end(txn, &codec) &&
+	       row_want(txn, store_key_take_u64(&walk.rest, &mailbox)))
+		may = ROW_READ(txn, &walk.cursor.value, codec_var64,
+			       &version) &&
 		      (version <= thin.known ||
 		       emails_is_readable(txn, reader, mailbox));
-	}
 	emails_walk_end(&walk);
 	return may;
 }
@@ -90,13 +84,11 @@ uint64_t emails_filled_at(struct store_txn *txn, struct emails_key common,
 	struct store_key key =
 		emails_number_key(common, EMAILS_ROW_FILLED, mailbox);
 	uint64_t version = 0;
-	struct codec codec;
 
-	if (!row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
-		      &codec))
-		return 0;
-	codec_var64(&codec, &version);
-	return row_end(txn, &codec) ? version : 0;
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		       codec_var64, &version)
+		       ? version
+		       : 0;
 }
 
 static void take_log(struct emails_header *header,

@@ -43,14 +43,10 @@ bool emails_upload_get(struct store_txn *txn, uint64_t user, struct slice id,
 		       struct emails_upload *upload_r)
 {
 	struct store_key key = upload_key(user, id);
-	struct codec codec;
 
 	*upload_r = (struct emails_upload){ .size = 0 };
-	if (!row_find(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
-		      &codec))
-		return false;
-	upload_fields(&codec, upload_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_EMAILS, store_key_slice(&key),
+		       upload_fields, upload_r);
 }
 
 uint64_t emails_uploaded_bytes(struct store_txn *txn, uint64_t user)

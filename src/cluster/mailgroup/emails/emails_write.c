@@ -44,8 +44,7 @@ static void pair_put(struct mailgroup_apply *a, const struct store_key *key,
 {
 	struct codec codec = emails_row_begin(a);
 
-	codec_var64(&codec, &pair.emails);
-	codec_var64(&codec, &pair.other);
+	emails_pair_fields(&codec, &pair);
 	if (pair.emails > 0)
 		emails_row_put(a, *key, &codec);
 	else

@@ -50,13 +50,10 @@ bool more_keyword_get(struct store_txn *txn, uint64_t mailbox, unsigned number,
 		      struct more_keyword *keyword_r)
 {
 	struct store_key key = number_key(mailbox, number);
-	struct codec codec;
 
 	*keyword_r = (struct more_keyword){ .number = number };
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return false;
-	keyword_fields(&codec, keyword_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, TABLE, store_key_slice(&key), keyword_fields,
+		       keyword_r);
 }
 
 bool more_keyword_find(struct store_txn *txn, uint64_t mailbox,
@@ -117,16 +114,13 @@ void more_keywords_each(struct store_txn *txn, uint64_t mailbox, unsigned first,
 	     store_cursor_next(&cursor)) {
 		struct slice rest = slice_from(cursor.key, prefix.len);
 		struct more_keyword keyword = { 0 };
-		struct codec codec;
 		uint32_t number;
 
 		if (!row_want(txn, store_key_take_u32(&rest, &number)) ||
-		    number >= end || !row_of_value(txn, &cursor.value, &codec))
+		    number >= end ||
+		    !ROW_READ(txn, &cursor.value, keyword_fields, &keyword))
 			break;
 		keyword.number = number;
-		keyword_fields(&codec, &keyword);
-		if (!row_end(txn, &codec))
-			break;
 		visit(arg, &keyword);
 	}
 	store_cursor_fini(&cursor);
@@ -163,9 +157,7 @@ void more_keyword_put(struct store_txn *txn, struct buf *scratch,
 		      uint64_t mailbox, const struct more_keyword *keyword)
 {
 	struct store_key key = number_key(mailbox, keyword->number);
-	struct more_keyword fields = *keyword;
 	struct more_keyword old;
-	struct codec codec;
 	bool existed = more_keyword_get(txn, mailbox, keyword->number, &old);
 	bool exists = keyword->messages > 0;
 	unsigned number;
@@ -178,9 +170,8 @@ void more_keyword_put(struct store_txn *txn, struct buf *scratch,
 		store_del(txn, TABLE, store_key_slice(&key));
 		return;
 	}
-	codec = row_begin(scratch);
-	keyword_fields(&codec, &fields);
-	row_put(txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(txn, scratch, TABLE, store_key_slice(&key), keyword_fields,
+		*keyword);
 	if (more_keyword_find(txn, mailbox, keyword->name, &number) &&
 	    number == keyword->number)
 		return;

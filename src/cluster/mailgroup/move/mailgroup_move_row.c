@@ -39,26 +39,24 @@ struct mailgroup_marker mailgroup_marker_get(struct store_txn *txn,
 {
 	struct store_key key = tagged_key(mailbox, 'm');
 	struct mailgroup_marker marker = { 0 };
-	struct codec codec;
 
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return marker;
-	marker_fields(&codec, &marker);
-	return row_end(txn, &codec) ? marker : (struct mailgroup_marker){ 0 };
+	return ROW_GET(txn, TABLE, store_key_slice(&key), marker_fields,
+		       &marker)
+		       ? marker
+		       : (struct mailgroup_marker){ 0 };
 }
 
 void mailgroup_marker_put(struct mailgroup_apply *a, uint64_t mailbox,
 			  struct mailgroup_marker marker)
 {
 	struct store_key key = tagged_key(mailbox, 'm');
-	struct codec codec = row_begin(a->scratch);
 
 	if (marker.state == MAILGROUP_MARKER_NONE) {
 		store_del(a->txn, TABLE, store_key_slice(&key));
 		return;
 	}
-	marker_fields(&codec, &marker);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), marker_fields,
+		marker);
 }
 
 /* ---- moves ---- */
@@ -74,22 +72,19 @@ struct mailgroup_move_row mailgroup_move_row_get(struct store_txn *txn,
 {
 	struct store_key key = move_key('M', move);
 	struct mailgroup_move_row row = { 0 };
-	struct codec codec;
 
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return row;
-	move_fields(&codec, &row);
-	return row_end(txn, &codec) ? row : (struct mailgroup_move_row){ 0 };
+	return ROW_GET(txn, TABLE, store_key_slice(&key), move_fields, &row)
+		       ? row
+		       : (struct mailgroup_move_row){ 0 };
 }
 
 void mailgroup_move_row_put(struct mailgroup_apply *a, uint64_t move,
 			    struct mailgroup_move_row row)
 {
 	struct store_key key = move_key('M', move);
-	struct codec codec = row_begin(a->scratch);
 
-	move_fields(&codec, &row);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), move_fields,
+		row);
 }
 
 bool mailgroup_move_is_open(struct store_txn *txn, uint64_t move,
@@ -128,12 +123,10 @@ bool mailgroup_has_unfinished_move(struct store_txn *txn, uint64_t first)
 	     !found && store_cursor_in(&cursor, store_key_slice(&moves));
 	     store_cursor_next(&cursor)) {
 		struct mailgroup_move_row row = { 0 };
-		struct codec codec;
 
-		if (!row_of_value(txn, &cursor.value, &codec))
+		if (!ROW_READ(txn, &cursor.value, move_fields, &row))
 			break;
-		move_fields(&codec, &row);
-		found = row_end(txn, &codec) && !row.ended;
+		found = !row.ended;
 	}
 	store_cursor_fini(&cursor);
 	return found;

@@ -26,12 +26,8 @@ static struct store_key head_key(uint64_t number, uint32_t row)
 static bool find_row(struct store_txn *txn, const struct store_key *key,
 		     struct slice *bytes_r)
 {
-	struct codec codec;
-
-	if (!row_find(txn, MAILGROUP_TABLE_HEAD, store_key_slice(key), &codec))
-		return false;
-	codec_bytes(&codec, bytes_r, ROW_BYTES);
-	return row_end(txn, &codec);
+	return row_bytes(txn, MAILGROUP_TABLE_HEAD, store_key_slice(key),
+			 ROW_BYTES, bytes_r);
 }
 
 /* Returns how many rows it has. */
@@ -76,11 +72,9 @@ uint64_t head_rows_add(struct mailgroup_apply *a, struct slice head)
 	for (uint32_t row = 0; head.len > 0; row++) {
 		const struct store_key key = head_key(number, row);
 		struct slice bytes = slice_first(head, ROW_BYTES);
-		struct codec codec = row_begin(a->scratch);
 
-		codec_bytes(&codec, &bytes, ROW_BYTES);
-		row_put(a->txn, MAILGROUP_TABLE_HEAD, store_key_slice(&key),
-			&codec);
+		row_put_bytes(a->txn, a->scratch, MAILGROUP_TABLE_HEAD,
+			      store_key_slice(&key), ROW_BYTES, bytes);
 		head = slice_from(head, ROW_BYTES);
 	}
 	return number;

@@ -69,22 +69,18 @@ static void totals_fields(struct codec *codec,
 struct mailgroup_object_totals mailgroup_object_totals(struct store_txn *txn)
 {
 	struct mailgroup_object_totals totals = { 0 };
-	struct codec codec;
 
-	if (!row_find(txn, MAILGROUP_TABLE_TIME, TOTALS_KEY, &codec))
-		return totals;
-	totals_fields(&codec, &totals);
-	return row_end(txn, &codec) ? totals
-				    : (struct mailgroup_object_totals){ 0 };
+	return ROW_GET(txn, MAILGROUP_TABLE_TIME, TOTALS_KEY, totals_fields,
+		       &totals)
+		       ? totals
+		       : (struct mailgroup_object_totals){ 0 };
 }
 
 static void totals_put(struct mailgroup_apply *a,
 		       struct mailgroup_object_totals totals)
 {
-	struct codec codec = row_begin(a->scratch);
-
-	totals_fields(&codec, &totals);
-	row_put(a->txn, MAILGROUP_TABLE_TIME, TOTALS_KEY, &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_TIME, TOTALS_KEY,
+		totals_fields, totals);
 }
 
 void object_row_count_forgets(struct mailgroup_apply *a, uint64_t count)
@@ -112,14 +108,10 @@ bool mailgroup_object_find(struct store_txn *txn, const struct object_id *id,
 			   struct mailgroup_object *object_r)
 {
 	struct store_key key = object_key(id);
-	struct codec codec;
 
 	*object_r = (struct mailgroup_object){ .id = *id };
-	if (!row_find(txn, MAILGROUP_TABLE_OBJECT, store_key_slice(&key),
-		      &codec))
-		return false;
-	object_fields(&codec, object_r);
-	return row_end(txn, &codec);
+	return ROW_GET(txn, MAILGROUP_TABLE_OBJECT, store_key_slice(&key),
+		       object_fields, object_r);
 }
 
 bool mailgroup_object_next(struct store_txn *txn, const struct object_id *after,
@@ -165,7 +157,6 @@ void object_row_put(struct mailgroup_apply *a,
 	struct mailgroup_object_totals totals = mailgroup_object_totals(a->txn);
 	struct store_key key = object_key(&object->id);
 	struct mailgroup_object row;
-	struct codec codec;
 
 	if (mailgroup_object_find(a->txn, &object->id, &row))
 		uncount(a->txn, &row, &totals);
@@ -175,9 +166,8 @@ void object_row_put(struct mailgroup_apply *a,
 	totals.live_bytes += row.live_bytes;
 	totals.live_bodies += row.live_bodies;
 	totals_put(a, totals);
-	codec = row_begin(a->scratch);
-	object_fields(&codec, &row);
-	row_put(a->txn, MAILGROUP_TABLE_OBJECT, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_OBJECT,
+		store_key_slice(&key), object_fields, row);
 	key = dead_key(&row);
 	if (row.live_bodies == 0)
 		mailgroup_mark(a->txn, MAILGROUP_TABLE_OBJECT_DEAD, &key);
@@ -252,31 +242,24 @@ static bool has_places(struct store_txn *txn)
 bool mailgroup_place_find(struct store_txn *txn, const struct sha256 *hash,
 			  struct mailgroup_place *place_r)
 {
-	struct codec codec;
-
 	*place_r = (struct mailgroup_place){ .hash = *hash };
-	if (!has_places(txn) || !row_find(txn, MAILGROUP_TABLE_PLACE,
-					  sha256_slice(&place_r->hash), &codec))
-		return false;
-	place_fields(&codec, place_r);
-	return row_end(txn, &codec);
+	return has_places(txn) &&
+	       ROW_GET(txn, MAILGROUP_TABLE_PLACE, sha256_slice(&place_r->hash),
+		       place_fields, place_r);
 }
 
 bool mailgroup_is_placed(struct store_txn *txn, const struct sha256 *hash)
 {
 	struct mailgroup_place place;
 	struct store_key key;
-	struct codec codec;
 
 	if (!mailgroup_place_find(txn, hash, &place))
 		return false;
 	key = packed_key(&place.object, place.offset);
-	if (!row_want(txn, row_find(txn, MAILGROUP_TABLE_PACKED,
-				    store_key_slice(&key), &codec)))
-		return false;
-	packed_fields(&codec, &place);
-	return row_end(txn, &codec) &&
-	       row_want(txn, sha256_eq(&place.hash, hash));
+	return row_want(txn,
+			ROW_GET(txn, MAILGROUP_TABLE_PACKED,
+				store_key_slice(&key), packed_fields, &place) &&
+				sha256_eq(&place.hash, hash));
 }
 
 bool mailgroup_place_next(struct store_txn *txn, const struct object_id *id,
@@ -285,7 +268,6 @@ bool mailgroup_place_next(struct store_txn *txn, const struct object_id *id,
 	const struct store_key prefix = object_key(id);
 	const struct store_key from = packed_key(id, offset);
 	struct store_cursor cursor;
-	struct codec codec;
 	bool found;
 
 	*place_r = (struct mailgroup_place){ .object = *id };
@@ -293,13 +275,11 @@ bool mailgroup_place_next(struct store_txn *txn, const struct object_id *id,
 	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	found = store_cursor_seek(&cursor, store_key_slice(&from)) &&
 		store_cursor_in(&cursor, store_key_slice(&prefix)) &&
-		row_of_value(txn, &cursor.value, &codec);
+		ROW_READ(txn, &cursor.value, packed_fields, place_r);
 	if (found) {
 		struct slice key = slice_from(cursor.key, prefix.len);
 
-		packed_fields(&codec, place_r);
-		found = row_end(txn, &codec) &&
-			row_want(txn,
+		found = row_want(txn,
 				 store_key_take_u64(&key, &place_r->offset));
 	}
 	store_cursor_fini(&cursor);
@@ -310,14 +290,11 @@ void place_rows_put(struct mailgroup_apply *a,
 		    const struct mailgroup_place *place)
 {
 	struct store_key key = packed_key(&place->object, place->offset);
-	struct mailgroup_place row = *place;
-	struct codec codec = row_begin(a->scratch);
 
-	place_fields(&codec, &row);
-	row_put(a->txn, MAILGROUP_TABLE_PLACE, sha256_slice(&row.hash), &codec);
-	codec = row_begin(a->scratch);
-	packed_fields(&codec, &row);
-	row_put(a->txn, MAILGROUP_TABLE_PACKED, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_PLACE,
+		sha256_slice(&place->hash), place_fields, *place);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_PACKED,
+		store_key_slice(&key), packed_fields, *place);
 }
 
 void place_rows_delete(struct mailgroup_apply *a,

@@ -50,13 +50,9 @@ static bool visit_row(struct store_cursor *cursor, uint64_t mailbox,
 {
 	struct store_txn *txn = cursor->txn;
 	struct resource resource;
-	struct codec codec;
 	uint32_t message = 0;
 
-	if (!row_of_value(txn, &cursor->value, &codec))
-		return false;
-	codec_var32(&codec, &message);
-	return row_end(txn, &codec) &&
+	return ROW_READ(txn, &cursor->value, codec_var32, &message) &&
 	       row_want(txn, resource_get(txn, mailbox, message, &resource)) &&
 	       visit(arg, &resource);
 }

@@ -74,20 +74,12 @@ static struct store_key duty_key(struct duty_id id)
 bool duty_seek(struct store_txn *txn, struct duty_id from, struct duty *duty_r)
 {
 	struct store_key key = duty_key(from);
-	struct store_cursor cursor;
-	struct codec codec;
-	bool found;
+	struct store_value value;
 
 	*duty_r = (struct duty){ 0 };
-	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_OUTBOX);
-	store_cursor_bound(&cursor, SLICE_LIT("Q"));
-	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
-		store_cursor_in(&cursor, SLICE_LIT("Q")) &&
-		row_of_value(txn, &cursor.value, &codec);
-	if (found)
-		duty_fields(&codec, duty_r);
-	store_cursor_fini(&cursor);
-	return found && row_end(txn, &codec);
+	return row_seek(txn, MAILGROUP_TABLE_OUTBOX, SLICE_LIT("Q"),
+			store_key_slice(&key), &value) &&
+	       ROW_READ(txn, &value, duty_fields, duty_r);
 }
 
 bool duty_next(struct store_txn *txn, struct duty *duty)
@@ -108,13 +100,9 @@ struct duty_load duty_load_get(struct store_txn *txn, uint64_t user)
 {
 	struct store_key key = outbox_key('S', user);
 	struct duty_load load = { 0 };
-	struct codec codec;
 
-	if (row_find(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
-		     &codec)) {
-		load_fields(&codec, &load);
-		(void)row_end(txn, &codec);
-	}
+	(void)ROW_GET(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
+		      load_fields, &load);
 	return load;
 }
 
@@ -150,14 +138,12 @@ static void count_duty(struct mailgroup_apply *a, const struct duty *duty,
 	for (size_t i = 0; i < ARRAY_LEN(users); i++) {
 		struct store_key key = outbox_key('S', users[i]);
 		struct duty_load load = load_today(a, users[i]);
-		struct codec codec = row_begin(a->scratch);
 
 		load.count += (uint64_t)sign;
 		load.bytes += (uint64_t)sign * duty->size;
 		load.sent += sent;
-		load_fields(&codec, &load);
-		row_put(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
-			&codec);
+		ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_OUTBOX,
+			store_key_slice(&key), load_fields, load);
 	}
 }
 
@@ -179,10 +165,9 @@ enum err duty_may_add(struct mailgroup_apply *a, const struct duty *duty,
 void duty_put(struct mailgroup_apply *a, struct duty *duty)
 {
 	struct store_key key = duty_key(duty->id);
-	struct codec codec = row_begin(a->scratch);
 
-	duty_fields(&codec, duty);
-	row_put(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key), &codec);
+	ROW_PUT(a->txn, a->scratch, MAILGROUP_TABLE_OUTBOX,
+		store_key_slice(&key), duty_fields, *duty);
 }
 
 uint32_t duty_add(struct mailgroup_apply *a, struct duty duty, uint32_t per_day)
