@@ -32,10 +32,10 @@
 #include "io/sandbox/serve.h"
 #include "node/clones/older.h"
 #include "node/core/node.h"
+#include "node/settings/config_schema.h"
 #include "server/core/conn/server.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/sandbox_jobs.h"
-#include "server/core/settings/config_schema.h"
 #include "upgrade/check/check.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 #include "io/root_files.h"
 #include "io/tls/tls.h"
 #include "io/user.h"

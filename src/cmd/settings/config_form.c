@@ -97,7 +97,12 @@ static bool check_word(struct slice text, struct buf *why)
 
 static bool check_host(struct slice text, struct buf *why)
 {
-	return is_ip_address(text) || has_only(text, OF_HOST, why);
+	if (is_ip_address(text))
+		return true;
+	if (slice_has_prefix(text, SLICE_LIT(".")) ||
+	    memmem(text.data, text.len, "..", 2))
+		return refuse(why, "has a dot with no name before it");
+	return has_only(text, OF_HOST, why);
 }
 
 static bool check_domain(struct slice text, struct buf *why)

@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 /*
  * Whether `text` has the form that the row names. If not, appends the reason to

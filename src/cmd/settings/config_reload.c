@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "cmd/settings/config_retired.h"
 #include "cmd/settings/confinement.h"
+#include "node/settings/config_schema.h"
 #include "server/core/settings/config_defaults.h"
-#include "server/core/settings/config_schema.h"
 
 struct config_version {
 	struct config_version *older;
@@ -55,12 +55,11 @@ static bool merge_row(const struct config_row *row,
 {
 	const void *from = (const char *)&version->file + row->offset;
 	void *to = (char *)&version->merged + row->offset;
-	size_t size = config_differs(row, &version->file, &version->merged);
 	enum settings_origin origin = config_origin(&version->file, row);
 	bool was_set_otherwise = origin != config_origin(&version->merged, row);
 	/* In an upgraded cluster, to write the default is a change. */
-	bool differs =
-		size > 0 || (was_set_otherwise && config_default_varies(row));
+	bool differs = config_differs(row, &version->file, &version->merged) ||
+		       (was_set_otherwise && config_default_varies(row));
 
 	if ((row->scope & CONFIG_RETIRED) || follows_data(row, version))
 		return false;
@@ -71,7 +70,7 @@ static bool merge_row(const struct config_row *row,
 	config_set_origin(&version->merged, row, origin);
 	if (!differs)
 		return was_set_otherwise;
-	memcpy(to, from, size);
+	memcpy(to, from, row->size);
 	buf_printf(&report->applied, "%s\n", row->key);
 	if (row->type == CONFIG_PATH)
 		check_readable(row->key, *(char *const *)from,

@@ -4,7 +4,7 @@
 #include "cmd/settings/config_retired.h"
 
 #include "base/log.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 #define IGNORED "this setting is retired, and false is ignored; remove "
 

@@ -98,20 +98,10 @@ static void read_text(const struct config_reader *reader,
 	buf_fini(&why);
 }
 
-/* What a row says of its bounds is known to be right. */
-static uint64_t bound(enum config_type type, const char *text)
+static bool is_in_range(const struct config_row *row, uint64_t value)
 {
-	uint64_t value = 0;
-	enum err err = ERR_NONE;
-
-	if (type == CONFIG_SIZE)
-		err = units_size(slice_str(text), &value);
-	else if (type == CONFIG_DURATION)
-		err = units_duration(slice_str(text), &value);
-	else
-		MUST(slice_to_u64(slice_str(text), UINT32_MAX, &value));
-	MUST(!err);
-	return value;
+	return value >= config_row_number(row, row->from) &&
+	       value <= config_row_number(row, row->to);
 }
 
 static bool get_number(const config_setting_t *at, uint64_t *value_r)
@@ -131,8 +121,7 @@ static void read_count(const struct config_reader *reader,
 {
 	uint64_t value;
 
-	if (!get_number(at, &value) || value < bound(row->type, row->from) ||
-	    value > bound(row->type, row->to))
+	if (!get_number(at, &value) || !is_in_range(row, value))
 		needs(reader, at, "a number from %s to %s", row->from, row->to);
 	else
 		*count = (unsigned)value;
@@ -171,8 +160,7 @@ static void read_unit(const struct config_reader *reader,
 			     "or T)"
 			   : "a duration like \"30s\" (a whole number of ms, "
 			     "s, m, h or d)");
-	else if (read < bound(row->type, row->from) ||
-		 read > bound(row->type, row->to))
+	else if (!is_in_range(row, read))
 		needs(reader, at, "a %s from \"%s\" to \"%s\"",
 		      size ? "size" : "duration", row->from, row->to);
 	else

@@ -7,7 +7,7 @@
 #include <libconfig.h>
 
 #include "base/buf.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 #include "node/settings/settings.h"
 
 #define CONFIG_SHOWN_MAX 100u /* bytes of a line in a message */

@@ -15,7 +15,7 @@
 #include "io/net/addr.h"
 #include "io/confine/confine.h"
 #include "io/sys.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 /* In the header of an SQLite file. */
 #define SQLITE_MODE_AT 18

@@ -6,23 +6,10 @@
 #include <strings.h>
 
 #include "base/buf.h"
-#include "base/mem.h"
 #include "io/net/http_client.h"
 
 #define HOST_NAME_LEN_MAX 253 /* RFC 1035 section 2.3.4 */
 #define LABEL_LEN_MAX 63
-
-void acme_settings_fini(struct settings *settings)
-{
-	struct settings_acme *acme = &settings->tls_acme;
-
-	for (unsigned i = 0; i < acme->names.count; i++)
-		mem_free(acme->names.at[i]);
-	mem_free(acme->names.at);
-	mem_free(acme->directory);
-	mem_free(acme->email);
-	mem_free(acme->ca);
-}
 
 static bool is_host_name(const char *name)
 {

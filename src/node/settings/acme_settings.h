@@ -8,8 +8,7 @@
 
 #define ACME_NAMES_MAX 32 /* they are validated one by one */
 
-/* Parts of settings_fini and settings_check. */
-void acme_settings_fini(struct settings *settings);
+/* For settings_check. */
 void acme_settings_check(const struct settings *settings, settings_fault *fault,
 			 void *arg);
 

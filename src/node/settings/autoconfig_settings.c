@@ -4,7 +4,6 @@
 #include "node/settings/autoconfig_settings.h"
 
 #include "base/buf.h"
-#include "base/mem.h"
 
 #define HOST_MAX 253 /* bytes (RFC 1035) */
 #define LABEL_MAX 63
@@ -79,13 +78,6 @@ autoconfig_find(const struct autoconfig_servers *servers,
 		if (servers->at[i].protocol == protocol)
 			return &servers->at[i];
 	return NULL;
-}
-
-void autoconfig_settings_fini(struct settings *settings)
-{
-	for (unsigned i = 0; i < settings->autoconfig_servers.count; i++)
-		mem_free(settings->autoconfig_servers.at[i]);
-	mem_free(settings->autoconfig_name);
 }
 
 void autoconfig_settings_check(const struct settings *settings,

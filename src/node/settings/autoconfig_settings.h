@@ -46,8 +46,7 @@ autoconfig_find(const struct autoconfig_servers *servers,
 /* Is it a DNS name of letters, digits and hyphens, without a final dot? */
 bool autoconfig_is_host(struct slice name);
 
-/* For settings_fini and settings_check. */
-void autoconfig_settings_fini(struct settings *settings);
+/* For settings_check. */
 void autoconfig_settings_check(const struct settings *settings,
 			       settings_fault *fault, void *arg);
 

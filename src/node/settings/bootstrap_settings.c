@@ -1,5 +1,5 @@
 /*
- * Defaults and checks of the section `bootstrap` (bootstrap_settings.h).
+ * Checks of the section `bootstrap` (bootstrap_settings.h).
  */
 #include "node/settings/bootstrap_settings.h"
 
@@ -176,19 +176,6 @@ void bootstrap_settings_complete(struct settings *settings)
 		settings->cluster_address = mem_dup(own, strlen(own));
 	else
 		settings->bootstrap.finds_address = true;
-}
-
-void bootstrap_settings_fini(struct settings *settings)
-{
-	struct settings_bootstrap *bootstrap = &settings->bootstrap;
-
-	for (unsigned i = 0; i < bootstrap->members.count; i++)
-		mem_free(bootstrap->members.at[i]);
-	for (unsigned i = 0; i < bootstrap->roles.count; i++)
-		mem_free(bootstrap->roles.at[i]);
-	mem_free(bootstrap->secret_file);
-	mem_free(bootstrap->name);
-	mem_free(bootstrap->zone);
 }
 
 /* ---- checks ---- */

@@ -8,9 +8,8 @@
 #include "base/digest.h"
 #include "node/settings/settings.h"
 
-/* For settings_complete, settings_fini and settings_check. */
+/* For settings_complete and settings_check. */
 void bootstrap_settings_complete(struct settings *settings);
-void bootstrap_settings_fini(struct settings *settings);
 void bootstrap_settings_check(const struct settings *settings,
 			      settings_fault *fault, void *arg);
 

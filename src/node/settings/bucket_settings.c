@@ -3,7 +3,6 @@
  */
 #include "node/settings/bucket_settings.h"
 
-#include "base/mem.h"
 #include "io/s3/s3.h"
 #include "node/settings/settings.h"
 
@@ -12,14 +11,6 @@ struct check {
 	settings_fault *fault;
 	void *arg;
 };
-
-void bucket_settings_fini(struct settings_bucket *bucket)
-{
-	mem_free(bucket->url);
-	mem_free(bucket->credentials_file);
-	mem_free(bucket->key_file);
-	mem_free(bucket->ca_file);
-}
 
 static void report(const struct check *check, const char *name,
 		   const char *text)

@@ -1,9 +1,8 @@
 /*
- * Defaults and checks of the settings in event_settings.h.
+ * Checks of the settings in event_settings.h.
  */
 #include "node/settings/event_settings.h"
 
-#include "base/mem.h"
 #include "cluster/events/event_queue.h"
 #include "io/net/http_client.h"
 #include "node/settings/settings.h"
@@ -12,33 +11,6 @@
 
 _Static_assert(SETTINGS_PERCENTS_MAX == EVENT_THRESHOLDS_MAX,
 	       "a queue stores them all");
-
-void event_settings_init(struct settings *settings)
-{
-	settings->domain_users = 10000;
-	settings->events = (struct settings_events){
-		.queue_max = 100000,
-		.lifetime_ms = 3ULL * 24 * 3600 * 1000,
-		.timeout_ms = 30ULL * 1000,
-	};
-}
-
-void event_settings_fini(struct settings *settings)
-{
-	struct settings_events *events = &settings->events;
-
-	for (unsigned i = 0; i < events->endpoints.count; i++) {
-		mem_free(events->endpoints.at[i].name);
-		mem_free(events->endpoints.at[i].url);
-		mem_free(events->endpoints.at[i].secret_file);
-	}
-	mem_free(events->ca);
-	mem_free(events->rspamd_url);
-	mem_free(events->rspamd_password_file);
-	mem_free(settings->quota.warning_from);
-	mem_free(settings->quota.warning_file);
-	mem_free(settings->quota.policy_reply);
-}
 
 uint32_t event_settings_types(const char *pattern)
 {

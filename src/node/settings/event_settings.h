@@ -1,6 +1,6 @@
 /*
- * The settings of events, spam training and quota warnings: parts of struct
- * settings. Strings are owned; NULL: not set.
+ * The endpoints of events, and the checks of the settings of events, spam
+ * training and quota warnings.
  */
 #ifndef NODE_EVENT_SETTINGS_H
 #define NODE_EVENT_SETTINGS_H
@@ -24,29 +24,9 @@ struct settings_endpoints {
 	unsigned count;
 };
 
-struct settings_events {
-	struct settings_endpoints endpoints;
-	char *ca;
-	unsigned queue_max; /* events for one receiver in one group */
-	uint64_t lifetime_ms;
-	uint64_t timeout_ms;
-
-	char *rspamd_url;
-	char *rspamd_password_file;
-};
-
-struct settings_quota {
-	uint8_t warn_at[SETTINGS_PERCENTS_MAX]; /* the unused ones are 0 */
-	char *warning_from;
-	char *warning_file;
-	char *policy_reply;
-};
-
 struct settings;
 
-/* For settings_init, settings_fini and settings_check. */
-void event_settings_init(struct settings *settings);
-void event_settings_fini(struct settings *settings);
+/* For settings_check. */
 void event_settings_check(const struct settings *settings,
 			  void (*fault)(void *arg, const char *key,
 					const char *text),

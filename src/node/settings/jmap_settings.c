@@ -1,33 +1,11 @@
 /*
- * Defaults and checks of the settings of JMAP (jmap_settings.h).
+ * Checks of the settings of JMAP (jmap_settings.h).
  */
 #include "node/settings/jmap_settings.h"
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text/printable.h"
-
-#define UPLOAD_QUOTA (1024ull * 1024 * 1024)
-
-void jmap_settings_init(struct settings *settings)
-{
-	settings->jmap_upload_quota = UPLOAD_QUOTA;
-}
-
-static void texts_fini(struct settings_texts *texts)
-{
-	for (unsigned i = 0; i < texts->count; i++)
-		mem_free(texts->at[i]);
-}
-
-void jmap_settings_fini(struct settings *settings)
-{
-	texts_fini(&settings->jmap_origins);
-	texts_fini(&settings->jmap_push_hosts);
-	mem_free(settings->jmap_push_ca);
-	mem_free(settings->jmap_url);
-}
 
 /* ---- shared addresses ---- */
 

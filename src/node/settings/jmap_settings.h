@@ -6,9 +6,7 @@
 
 #include "node/settings/settings.h"
 
-/* For settings_init, settings_fini and settings_check. */
-void jmap_settings_init(struct settings *settings);
-void jmap_settings_fini(struct settings *settings);
+/* For settings_check. */
 void jmap_settings_check(const struct settings *settings, settings_fault *fault,
 			 void *arg);
 

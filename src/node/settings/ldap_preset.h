@@ -4,7 +4,7 @@
 #ifndef NODE_LDAP_PRESET_H
 #define NODE_LDAP_PRESET_H
 
-#include "node/settings/login_settings.h"
+#include "node/settings/settings.h"
 
 #define LDAP_PRESET_NAMES "active-directory, freeipa, 389ds and openldap"
 

@@ -10,6 +10,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/settings/bootstrap_settings.h \
 	src/node/settings/bucket_settings.c \
 	src/node/settings/bucket_settings.h \
+	src/node/settings/config_differs.c \
+	src/node/settings/config_schema.c src/node/settings/config_schema.h \
 	src/node/settings/event_settings.c src/node/settings/event_settings.h \
 	src/node/settings/expire_settings.c \
 	src/node/settings/expire_settings.h \
@@ -21,6 +23,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/settings/restore_settings.c \
 	src/node/settings/restore_settings.h \
 	src/node/settings/settings.c src/node/settings/settings.h \
+	src/node/settings/settings.def \
 	src/node/settings/sieve_settings.c src/node/settings/sieve_settings.h \
 	src/node/settings/source_settings.c \
 	src/node/settings/source_settings.h \

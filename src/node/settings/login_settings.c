@@ -1,84 +1,15 @@
 /*
- * Defaults and checks of the settings of LDAP, PAM and OAuth.
+ * Checks of the settings of LDAP, PAM and OAuth.
  */
 #include "node/settings/login_settings.h"
 
 #include <string.h>
 
 #include "base/template/ldap_filter.h"
-#include "base/mem.h"
 #include "node/settings/ldap_preset.h"
 #include "node/settings/settings.h"
 #include "node/settings/sso_settings.h"
 #include "node/settings/source_settings.h"
-
-static char *copy(const char *text)
-{
-	return mem_dup(text, strlen(text));
-}
-
-void login_settings_init(struct settings *settings)
-{
-	source_settings_init(&settings->sources);
-	settings->ldap = (struct settings_ldap){
-		.tls = true,
-		.filter = copy("(uid=%u)"),
-		.name_attribute = copy("uid"),
-		.group_refresh_ms = UINT64_C(5) * 60 * 1000,
-		.timeout_ms = 5000,
-	};
-	/* Not every PAM module is safe in threads. */
-	settings->pam =
-		(struct settings_pam){ .first_uid = 1000, .threads = 1 };
-	settings->oauth = (struct settings_oauth){
-		.user_claim = copy("email"),
-		.timeout_ms = 5000,
-		.keys_refresh_ms = UINT64_C(15) * 60 * 1000,
-	};
-}
-
-static void texts_fini(struct settings_texts *texts)
-{
-	while (texts->count > 0)
-		mem_free(texts->at[--texts->count]);
-}
-
-void login_settings_fini(struct settings *settings)
-{
-	source_settings_fini(&settings->sources);
-	texts_fini(&settings->ldap.servers);
-	texts_fini(&settings->ldap.referral_servers);
-	mem_free(settings->ldap.preset);
-	mem_free(settings->ldap.ca);
-	mem_free(settings->ldap.bind_dn);
-	mem_free(settings->ldap.bind_password_file);
-	mem_free(settings->ldap.base);
-	mem_free(settings->ldap.filter);
-	mem_free(settings->ldap.name_attribute);
-	texts_fini(&settings->ldap.alias_attributes);
-	mem_free(settings->ldap.quota_attribute);
-	mem_free(settings->ldap.group_attribute);
-	mem_free(settings->ldap.group_base);
-	mem_free(settings->ldap.group_filter);
-	mem_free(settings->pam.service);
-	mem_free(settings->pam.config_dir);
-	mem_free(settings->oauth.keys_file);
-	mem_free(settings->oauth.issuer);
-	texts_fini(&settings->oauth.audience);
-	mem_free(settings->oauth.user_claim);
-	mem_free(settings->oauth.scope);
-	texts_fini(&settings->oauth.require);
-	mem_free(settings->oauth.keys_url);
-	mem_free(settings->oauth.introspection_url);
-	mem_free(settings->oauth.userinfo_url);
-	mem_free(settings->oauth.client_id);
-	mem_free(settings->oauth.client_secret_file);
-	mem_free(settings->oauth.ca);
-	mem_free(settings->kerberos.keytab);
-	mem_free(settings->kerberos.realm);
-	texts_fini(&settings->kerberos.domain_realms);
-	mem_free(settings->kerberos.map_file);
-}
 
 bool login_settings_are_external(const struct settings *settings)
 {

@@ -1,58 +1,12 @@
 /*
- * Defaults and checks of the settings of Sieve and of the SMTP relay.
+ * Checks of the settings of Sieve and of the SMTP relay.
  */
 #include "node/settings/sieve_settings.h"
 
-#include "base/mem.h"
 #include "cluster/directory/migration/backends.h"
 #include "io/net/addr.h"
 #include "node/settings/settings.h"
 #include "node/settings/user_path.h"
-
-void sieve_settings_init(struct settings *settings)
-{
-	settings->sieve = (struct settings_sieve){ .max_redirects = 4,
-						   .subscribe_folders = true };
-	/* RFC 5321 section 4.5.4.1 */
-	settings->smtp = (struct settings_smtp){ .lifetime_ms = 5ULL * 24 *
-								3600 * 1000 };
-}
-
-static void texts_fini(struct settings_texts *texts)
-{
-	for (unsigned i = 0; i < texts->count; i++)
-		mem_free(texts->at[i]);
-}
-
-static void scanner_fini(struct settings_scanner *scanner)
-{
-	mem_free(scanner->header);
-	mem_free(scanner->max);
-	texts_fini(&scanner->values);
-}
-
-void sieve_settings_fini(struct settings *settings)
-{
-	texts_fini(&settings->sieve.before);
-	texts_fini(&settings->sieve.after);
-	texts_fini(&settings->sieve.protected_headers);
-	scanner_fini(&settings->sieve.spam);
-	scanner_fini(&settings->sieve.virus);
-	mem_free(settings->sieve.user_before);
-	mem_free(settings->sieve.user_after);
-	mem_free(settings->sieve.default_script);
-	mem_free(settings->sieve.redirect_sender);
-	mem_free(settings->sieve.vacation_sender);
-	mem_free(settings->sieve.notify_sender);
-	mem_free(settings->sieve.recipient_header);
-	mem_free(settings->sieve.global_directory);
-	mem_free(settings->sieve.postmaster);
-	mem_free(settings->smtp.relay);
-	mem_free(settings->smtp.tls);
-	mem_free(settings->smtp.ca);
-	mem_free(settings->smtp.user);
-	mem_free(settings->smtp.password_file);
-}
 
 unsigned smtp_settings_tls(const struct settings_smtp *smtp)
 {

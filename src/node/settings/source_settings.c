@@ -1,48 +1,10 @@
 /*
- * Defaults and checks of the account sources (source_settings.h).
+ * Checks of the account sources (source_settings.h).
  */
 #include "node/settings/source_settings.h"
 
-#include "base/mem.h"
 #include "base/template/sql_query.h"
 #include "io/net/http_client.h"
-
-#define TIMEOUT_MS 5000
-#define CACHE_MS 5000
-
-void source_settings_init(struct settings_sources *sources)
-{
-	*sources = (struct settings_sources){
-		.sql = { .tls = true, .timeout_ms = TIMEOUT_MS },
-		.http.timeout_ms = TIMEOUT_MS,
-		.cache_ms = CACHE_MS,
-		.recheck_ms = 60 * 1000,
-	};
-}
-
-void source_settings_fini(struct settings_sources *sources)
-{
-	for (size_t i = 0; i < SETTINGS_TEXTS_MAX; i++) {
-		mem_free(sources->sql.servers.at[i]);
-		mem_free(sources->http.password_urls.at[i]);
-		mem_free(sources->http.user_urls.at[i]);
-	}
-	mem_free(sources->sql.driver);
-	mem_free(sources->sql.database);
-	mem_free(sources->sql.user);
-	mem_free(sources->sql.password_file);
-	mem_free(sources->sql.ca);
-	mem_free(sources->sql.password_query);
-	mem_free(sources->sql.user_query);
-	mem_free(sources->sql.identity_query);
-	mem_free(sources->sql.iterate_query);
-	mem_free(sources->sql.scheme);
-	mem_free(sources->passwd_file.path);
-	mem_free(sources->passwd_file.scheme);
-	mem_free(sources->http.token_file);
-	mem_free(sources->http.ca);
-	mem_free(sources->http.scheme);
-}
 
 bool source_settings_are_on(const struct settings *settings)
 {

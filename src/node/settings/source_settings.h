@@ -1,6 +1,6 @@
 /*
- * Defaults and checks of the settings of SQL, the passwd-file and the HTTP
- * lookup (docs/account-sources.md).
+ * Checks of the settings of SQL, the passwd-file and the HTTP lookup
+ * (docs/account-sources.md).
  */
 #ifndef NODE_SOURCE_SETTINGS_H
 #define NODE_SOURCE_SETTINGS_H
@@ -8,9 +8,7 @@
 #include "io/net/addr.h"
 #include "node/settings/settings.h"
 
-/* For the functions of the same names in login_settings.h. */
-void source_settings_init(struct settings_sources *sources);
-void source_settings_fini(struct settings_sources *sources);
+/* For login_settings_check. */
 void source_settings_check(const struct settings_sources *sources,
 			   settings_fault *fault, void *arg);
 

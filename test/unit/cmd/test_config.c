@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "io/net/addr.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 /* One file, what was read from it, and what it was told. */
 struct file {
@@ -411,6 +411,33 @@ Test(config, no_text_takes_quotes_or_control_characters)
 	}
 }
 
+Test(config, no_node_is_reached_at_a_wildcard_address)
+{
+	cr_expect(is_told("cluster_address", "0.0.0.0:2005", "can reach"));
+	cr_expect(is_told("cluster_address", "[::]:2005", "can reach"));
+	cr_expect(!is_told("cluster_address", "10.0.0.0:2005", "can reach"));
+}
+
+Test(config, each_default_is_within_its_range)
+{
+	struct settings settings;
+
+	settings_init(&settings);
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+		uint64_t value;
+
+		if (!row->to)
+			continue;
+		value = config_number(&settings, row);
+		cr_expect_geq(value, config_row_number(row, row->from), "%s",
+			      row->key);
+		cr_expect_leq(value, config_row_number(row, row->to), "%s",
+			      row->key);
+	}
+	settings_fini(&settings);
+}
+
 Test(config, a_label_may_have_quotes_and_a_pattern_a_tab)
 {
 	cr_expect(!is_told("autoconfig.name",
@@ -437,6 +464,8 @@ Test(config, a_text_needs_the_form_of_its_setting)
 		  "b.example" },
 		{ "hostname", "2001:db8::1", "https://a.example" },
 		{ "hostname", "a.example.", "a.example # b" },
+		{ "hostname", "a.org", "a..org" },
+		{ "hostname", "a", ".a.org" },
 		{ "smtp.relay", "[::1]:25", "a.example,b.example:25" },
 		{ "smtp.relay", "/run/a b", " a.example:25" },
 		{ "cluster_address", "[fe80::1%eth0]:2005", "<n1>:2005" },

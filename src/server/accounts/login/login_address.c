@@ -15,11 +15,11 @@
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node.h"
+#include "node/settings/config_schema.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/external/external_job.h"
 #include "server/accounts/login/login_request.h"
-#include "server/core/settings/config_schema.h"
 
 /* Separators at which a name may end, from the left. */
 #define CUTS_MAX 2

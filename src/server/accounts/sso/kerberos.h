@@ -9,7 +9,7 @@
 
 #include "auth/gssapi.h"
 #include "base/err.h"
-#include "node/settings/login_settings.h"
+#include "node/settings/settings.h"
 
 #define KERBEROS_PROOFS 256
 

@@ -6,7 +6,7 @@
 #define SERVER_SSO_OAUTH_H
 
 #include "io/net/http_client.h"
-#include "node/settings/login_settings.h"
+#include "node/settings/settings.h"
 #include "node/flow/flow.h"
 #include "server/accounts/external/accepted.h"
 

@@ -13,9 +13,9 @@
 #include "io/disk.h"
 #include "io/root_files.h"
 #include "io/tls/tls.h"
+#include "node/settings/config_schema.h"
 #include "node/settings/settings.h"
 #include "server/core/json/json_fields.h"
-#include "server/core/settings/config_schema.h"
 
 /* Bytes. A larger file is known by its size and time. */
 #define CONTENT_MAX ((size_t)16 * 1024 * 1024)

@@ -5,7 +5,7 @@
 #ifndef SERVER_SETTINGS_CONFIG_DEFAULTS_H
 #define SERVER_SETTINGS_CONFIG_DEFAULTS_H
 
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 /* Makes the values in force from those of the file. */
 void config_defaults_apply(struct settings *settings, uint32_t created);

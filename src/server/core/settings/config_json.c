@@ -324,8 +324,6 @@ json_t *config_json(const struct settings *settings,
 	case CONFIG_PERCENTS:
 		return percents_json(member);
 	case CONFIG_LEVEL:
-		return word_json("error warn info debug",
-				 (unsigned)*(const int *)member);
 	case CONFIG_CHOICE:
 		return word_json(row->from, *(const unsigned *)member);
 	case CONFIG_MECHANISMS:

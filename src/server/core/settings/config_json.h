@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 #define CONFIG_HIDDEN "***" /* in place of a secret */
 

@@ -8,7 +8,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "cluster/directory/directory_fsm.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 #define CONFIG_REPORT_PREFIX DIRECTORY_REPORT_PREFIX /* none is backed up */
 

@@ -3,13 +3,10 @@
 src_server_libserver_a_SOURCES += \
 	src/server/core/settings/config_defaults.c \
 	src/server/core/settings/config_defaults.h \
-	src/server/core/settings/config_differs.c \
 	src/server/core/settings/config_json.c \
 	src/server/core/settings/config_json.h \
 	src/server/core/settings/config_report.c \
 	src/server/core/settings/config_report.h \
-	src/server/core/settings/config_schema.c \
-	src/server/core/settings/config_schema.h \
 	src/server/core/settings/differences.c \
 	src/server/core/settings/differences.h \
 	src/server/core/settings/majority.c \

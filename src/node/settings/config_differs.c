@@ -5,7 +5,7 @@
 
 #include "base/panic.h"
 #include "io/net/network.h"
-#include "server/core/settings/config_schema.h"
+#include "node/settings/config_schema.h"
 
 static bool same_text(const char *a, const char *b)
 {
@@ -40,22 +40,24 @@ static bool same_networks(const struct settings_networks *a,
 	return a->count == b->count;
 }
 
-static bool same_texts(const struct settings_domains *a,
-		       const struct settings_domains *b)
+static bool same_texts(char *const *a, char *const *b, unsigned count)
 {
-	for (unsigned i = 0; i < a->count && i < b->count; i++)
-		if (!same_text(a->at[i], b->at[i]))
+	for (unsigned i = 0; i < count; i++)
+		if (!same_text(a[i], b[i]))
 			return false;
-	return a->count == b->count;
+	return true;
+}
+
+static bool same_domains(const struct settings_domains *a,
+			 const struct settings_domains *b)
+{
+	return a->count == b->count && same_texts(a->at, b->at, a->count);
 }
 
 static bool same_few_texts(const struct settings_texts *a,
 			   const struct settings_texts *b)
 {
-	for (unsigned i = 0; i < a->count && i < b->count; i++)
-		if (!same_text(a->at[i], b->at[i]))
-			return false;
-	return a->count == b->count;
+	return a->count == b->count && same_texts(a->at, b->at, a->count);
 }
 
 static bool same_pairs(const struct settings_certificates *a,
@@ -80,56 +82,41 @@ static bool same_endpoints(const struct settings_endpoints *a,
 	return a->count == b->count;
 }
 
-static size_t plain_difference(const void *a, const void *b, size_t size)
+static bool same_member(const struct config_row *row, const void *a,
+			const void *b)
 {
-	return memcmp(a, b, size) == 0 ? 0 : size;
-}
-
-/* 0 if the values are the same; else the size of one. */
-static size_t difference(enum config_type type, const void *a, const void *b)
-{
-	switch (type) {
+	switch (row->type) {
 	case CONFIG_TEXT:
 	case CONFIG_PATH:
-		return same_text(*(char *const *)a, *(char *const *)b)
-			       ? 0
-			       : sizeof(char *);
+		return same_texts(a, b, 1);
+	case CONFIG_LISTEN:
+		return same_listen(a, b);
+	case CONFIG_NETWORKS:
+		return same_networks(a, b);
+	case CONFIG_DOMAINS:
+		return same_domains(a, b);
+	case CONFIG_TEXTS:
+		return same_few_texts(a, b);
+	case CONFIG_ENDPOINTS:
+		return same_endpoints(a, b);
+	case CONFIG_PAIRS:
+		return same_pairs(a, b);
 	case CONFIG_BOOL:
-		return plain_difference(a, b, sizeof(bool));
 	case CONFIG_COUNT:
 	case CONFIG_LEVEL:
 	case CONFIG_CHOICE:
 	case CONFIG_MECHANISMS:
-		return plain_difference(a, b, sizeof(unsigned));
 	case CONFIG_SIZE:
 	case CONFIG_DURATION:
-		return plain_difference(a, b, sizeof(uint64_t));
 	case CONFIG_OCTET:
-		return plain_difference(a, b, sizeof(char));
-	case CONFIG_LISTEN:
-		return same_listen(a, b) ? 0 : sizeof(struct settings_listen);
-	case CONFIG_NETWORKS:
-		return same_networks(a, b) ? 0
-					   : sizeof(struct settings_networks);
-	case CONFIG_DOMAINS:
-		return same_texts(a, b) ? 0 : sizeof(struct settings_domains);
-	case CONFIG_TEXTS:
-		return same_few_texts(a, b) ? 0 : sizeof(struct settings_texts);
-	case CONFIG_ENDPOINTS:
-		return same_endpoints(a, b) ? 0
-					    : sizeof(struct settings_endpoints);
 	case CONFIG_PERCENTS:
-		return plain_difference(a, b, SETTINGS_PERCENTS_MAX);
-	case CONFIG_PAIRS:
-		return same_pairs(a, b) ? 0
-					: sizeof(struct settings_certificates);
+		return memcmp(a, b, row->size) == 0;
 	}
-	PANIC("setting of type %d", (int)type);
+	PANIC("setting of type %d", (int)row->type);
 }
 
-size_t config_differs(const struct config_row *row, const struct settings *a,
-		      const struct settings *b)
+bool config_differs(const struct config_row *row, const struct settings *a,
+		    const struct settings *b)
 {
-	return difference(row->type, config_member(a, row),
-			  config_member(b, row));
+	return !same_member(row, config_member(a, row), config_member(b, row));
 }

@@ -1,9 +1,9 @@
 /*
- * The table of settings: name, type, bounds, whether a reload applies it, and
- * whether it must be the same on all nodes (docs/design/settings.md).
+ * The rows of settings.def, for code that treats all settings alike
+ * (docs/design/settings.md).
  */
-#ifndef SERVER_SETTINGS_CONFIG_SCHEMA_H
-#define SERVER_SETTINGS_CONFIG_SCHEMA_H
+#ifndef NODE_SETTINGS_CONFIG_SCHEMA_H
+#define NODE_SETTINGS_CONFIG_SCHEMA_H
 
 #include <stddef.h>
 
@@ -25,8 +25,8 @@ enum config_type {
 	CONFIG_PAIRS,     /* a list of { certificate = ...; key = ...; } */
 	CONFIG_ENDPOINTS, /* a list of { name = ...; url = ...; ... } */
 	CONFIG_PERCENTS,  /* a number from 1 to 100, or a list of a few */
-	CONFIG_LEVEL,
-	CONFIG_CHOICE, /* one of the words in `from` -> its unsigned index */
+	CONFIG_LEVEL,     /* a choice whose member is an enum log_level */
+	CONFIG_CHOICE,    /* one of the words in `from` -> its unsigned index */
 	CONFIG_MECHANISMS, /* SASL names -> a set of enum auth_mechanism */
 };
 
@@ -88,11 +88,13 @@ enum config_scope {
 struct config_row {
 	const char *key; /* dotted path */
 	enum config_type type;
-	size_t offset; /* in struct settings */
+	size_t offset; /* of the member in struct settings */
+	size_t size;
 	enum config_change change;
-	unsigned scope;   /* of enum config_scope */
-	const char *from; /* the least number, size or duration */
-	const char *to;   /* the greatest */
+	unsigned scope;      /* of enum config_scope */
+	const char *initial; /* DEFAULT; NULL: the member is zeroed */
+	const char *from;    /* the start of RANGE; or ONE_OF, or FORM */
+	const char *to;      /* the end of RANGE */
 };
 
 extern const struct config_row config_schema[];
@@ -104,9 +106,21 @@ const struct config_row *config_row_find(const char *key);
 /* Does `name` stand for the row, as its key or its section? */
 bool config_row_is_named(const struct config_row *row, struct slice name);
 
-/* 0 if the row has the same value in both; else the size of its member. */
-size_t config_differs(const struct config_row *row, const struct settings *a,
-		      const struct settings *b);
+/* Does the row have different values in the two? */
+bool config_differs(const struct config_row *row, const struct settings *a,
+		    const struct settings *b);
+
+/* The number that `text`, the row's default or one of its bounds, stands for.
+ */
+uint64_t config_row_number(const struct config_row *row, const char *text);
+
+/* Sets the row's member, which is zeroed, to its default. */
+void config_member_init(struct settings *settings,
+			const struct config_row *row);
+
+/* Frees what the row's member owns. */
+void config_member_fini(struct settings *settings,
+			const struct config_row *row);
 
 /* The row's member of `settings`. */
 static inline const void *config_member(const struct settings *settings,
