@@ -81,7 +81,8 @@ AM_CFLAGS = -std=gnu11 -pthread -fmacro-prefix-map=$(top_srcdir)/= \
 AM_LDFLAGS = -pthread $(HARDEN_LDFLAGS) $(SANITIZE_FLAGS)
 
 # What each folder needs of the outside; the headers are in src/LAYERS.
-BASE_LIBS = $(CRYPTO_LIBS) $(SODIUM_LIBS) $(UNISTRING_LIBS) $(IDN_LIBS)
+BASE_LIBS = $(CRYPTO_LIBS) $(SODIUM_LIBS) $(UNISTRING_LIBS) $(IDN_LIBS) \
+	$(ICU_LIBS)
 IO_LIBS = $(UV_LIBS) $(SSL_LIBS) $(CRYPTO_LIBS) $(ZLIB_LIBS) $(CURL_LIBS) \
 	$(SECCOMP_LIBS)
 STORE_LIBS = $(LMDB_LIBS) $(ZSTD_LIBS)

@@ -87,6 +87,7 @@ MURDER_PKG([PCRE], [libpcre2-8 >= 10.30], [libpcre2-dev])
 MURDER_PKG([SQLITE], [sqlite3 >= 3.34], [libsqlite3-dev])
 MURDER_LIB([UNISTRING], [uninorm.h], [unistring], [u8_normalize],
 	[libunistring-dev])
+MURDER_PKG([ICU], [icu-uc], [libicu-dev])
 MURDER_LIB([CRYPT], [crypt.h], [crypt], [crypt_rn], [libcrypt-dev])
 murder_llhttp=no
 AC_CHECK_HEADER([llhttp.h],

@@ -7,8 +7,9 @@ murderd.conf - configuration file of murderd
 # DESCRIPTION
 
 *murderd*(8) reads _/etc/murder/murderd.conf_ at startup and at each reload.
-Every setting has a default, so the file may be empty or missing. It is UTF-8
-text of at most 1 MiB, whose lines end in LF, CRLF or CR.
+Every setting has a default, so the file may be empty or missing. It is text of
+at most 1 MiB, in UTF-8 or in UTF-16 with a byte order mark. Its lines end in
+LF, CRLF or CR.
 
 Unknown settings, wrong types, bad units and values out of range are errors. So
 is a text that cannot be what the setting needs, such as a domain or a host name.
@@ -339,7 +340,7 @@ replaces that member, unless mail would be lost.
 
 *bootstrap.secret_file*
 	A file with the same secret on all nodes: at least 32 random characters, such
-	as the output of *openssl rand -hex 32*. White space and a UTF-8 byte order
+	as the output of *openssl rand -hex 32*. White space and a byte order
 	mark are ignored. The file is read at each use. A member runs without it, but
 	then admits no node. Anyone with the secret can join the cluster. Required with
 	*bootstrap.members*.

@@ -13,12 +13,12 @@
 #include <libconfig.h>
 #include <limits.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "auth/hash.h"
 #include "base/slice.h"
+#include "io/text_file.h"
 #include "node/settings/ldap_preset.h"
 #include "server/core/outbound/master_link.h"
 #include "cmd/config_env.h"
@@ -171,21 +171,14 @@ static bool is_set(void *arg, const char *key)
 static enum err read_text_file(const char *path, struct buf *text,
 			       struct buf *problems)
 {
-	FILE *file = fopen(path, "re");
-	int errnum = file ? 0 : errno;
+	struct text_fault fault = text_file_read(path, CONFIG_FILE_MAX, text);
 	const char *why = NULL;
 
-	if (file) {
-		text->len = fread(buf_reserve(text, CONFIG_FILE_MAX + 1), 1,
-				  CONFIG_FILE_MAX + 1, file);
-		errnum = ferror(file) ? errno : 0;
-		(void)fclose(file);
+	if (fault.errnum && fault.errnum != EFBIG) {
+		buf_printf(problems, "%s: %s\n", path, fault.why);
+		return fault.errnum == ENOENT ? ERR_NOTFOUND : ERR_IO;
 	}
-	if (errnum) {
-		buf_printf(problems, "%s: %s\n", path, strerror(errnum));
-		return errnum == ENOENT ? ERR_NOTFOUND : ERR_IO;
-	}
-	if (text->len > CONFIG_FILE_MAX)
+	if (fault.errnum)
 		why = "larger than 1 MiB: this is not a configuration file";
 	else if (slice_find(buf_slice(text), '\0') < text->len)
 		why = "contains NUL bytes; if it is UTF-16, save it as UTF-8";

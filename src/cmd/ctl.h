@@ -173,6 +173,7 @@ void ctl_print_result(const struct ctl *ctl, const json_t *result,
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
 #define COMMAND(name, handler, flags, printer, ...) ctl_printer printer;
 #include "cmd/ctl_show.h"
+#include "io/text_file.h"
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
 
@@ -255,7 +256,8 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 			   const struct ctl_import_options *options,
 			   char *const *paths, int count);
 
-/* Appends a list of users; "-" is stdin. Returns NULL, or why it cannot. */
-const char *ctl_read_user_file(const char *path, struct buf *bytes);
+/* Reads a list of users; "-" is stdin. Returns NULL, or why it cannot. */
+const char *ctl_read_user_file(const char *path, struct buf *bytes,
+			       struct text_fault *fault_r);
 
 #endif

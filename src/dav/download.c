@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/digest.h"
+#include "base/text/unicode.h"
 #include "dav/request.h"
 #include "vobject/file.h"
 
@@ -19,8 +20,7 @@ static void write_page(struct dav_request *request)
 
 		if (dav_pause(request, write_page))
 			return;
-		if (slice_has_prefix(data, SLICE_LIT("\xef\xbb\xbf")))
-			data = slice_from(data, 3);
+		data = utf8_skip_bom(data);
 		buf_add_slice(&request->body, data);
 		if (!slice_has_suffix(data, SLICE_LIT("\n")))
 			buf_add_str(&request->body, "\r\n");

@@ -131,7 +131,7 @@ void folder_subscriptions(struct slice text, enum folder_list list,
 	struct listing listing = { .visit = visit, .arg = arg };
 	bool tabs;
 
-	text = sniff_skip_bom(text);
+	text = utf8_skip_bom(text);
 	tabs = slice_has_prefix(text, SLICE_LIT("V\t2"));
 	if (tabs)
 		slice_cut(&text, '\n');

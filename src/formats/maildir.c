@@ -3,6 +3,7 @@
  */
 #include "formats/maildir.h"
 
+#include "base/text/unicode.h"
 #include "formats/sniff.h"
 
 /* Ten digits, or nine before 2001: a shorter number is a counter. */
@@ -13,7 +14,7 @@ void maildir_keywords_parse(struct slice text,
 			    struct maildir_keywords *keywords_r)
 {
 	*keywords_r = (struct maildir_keywords){ 0 };
-	text = sniff_skip_bom(text);
+	text = utf8_skip_bom(text);
 	while (text.len > 0) {
 		struct slice line = slice_trim(slice_cut(&text, '\n'));
 		struct slice number = slice_cut(&line, ' ');
@@ -163,7 +164,7 @@ static uint32_t number_of(struct slice text)
 bool maildir_uidlist_head(struct slice *rest, uint32_t *uidvalidity_r,
 			  uint32_t *uidnext_r)
 {
-	struct slice after = sniff_skip_bom(*rest);
+	struct slice after = utf8_skip_bom(*rest);
 	struct slice line = slice_trim(slice_cut(&after, '\n'));
 	uint32_t version = number_of(slice_cut(&line, ' '));
 

@@ -3,6 +3,7 @@
  */
 #include "formats/mbox.h"
 
+#include "base/text/unicode.h"
 #include "formats/mbox_date.h"
 #include "formats/sniff.h"
 
@@ -72,7 +73,7 @@ static bool is_separator(struct slice text, bool after_empty_line)
 		return after_empty_line &&
 		       (date.has_zone || slice_find(line, '@') < line.len ||
 			slice_has_prefix(line, SLICE_LIT("From - ")));
-	return sniff_is_field(sniff_skip_bom(next));
+	return sniff_is_field(utf8_skip_bom(next));
 }
 
 bool mbox_begins(struct slice text)
@@ -106,7 +107,7 @@ static struct slice skip_filler(struct slice text)
 {
 	while (text.len > 0 && text.data[0] == '\0')
 		text = slice_from(text, 1);
-	return sniff_skip_bom(text);
+	return utf8_skip_bom(text);
 }
 
 /* ---- the end of a message ---- */
@@ -192,7 +193,7 @@ bool mbox_next(struct mbox *mbox, struct format_flags *flags,
 	       struct mbox_message *message_r)
 {
 	struct slice from_line = first_line(mbox->rest);
-	struct slice text = sniff_skip_bom(after_line(mbox->rest));
+	struct slice text = utf8_skip_bom(after_line(mbox->rest));
 	struct slice body = text;
 	bool has_body = skip_header(&body);
 	struct slice header = slice_first(text, text.len - body.len);

@@ -4,22 +4,16 @@
 #include "formats/sniff.h"
 
 #include "base/attr.h"
+#include "base/text/unicode.h"
 #include "formats/mbox.h"
 
 #define TAR_BLOCK 512
 #define TAR_SUM_AT 148
 #define TAR_SUM_SIZE 8
 
-struct slice sniff_skip_bom(struct slice text)
-{
-	struct slice bom = SLICE_LIT("\xef\xbb\xbf");
-
-	return slice_has_prefix(text, bom) ? slice_from(text, bom.len) : text;
-}
-
 struct slice sniff_skip_preamble(struct slice text)
 {
-	text = sniff_skip_bom(text);
+	text = utf8_skip_bom(text);
 	while (text.len > 0 && (text.data[0] == '\r' || text.data[0] == '\n'))
 		text = slice_from(text, 1);
 	return text;

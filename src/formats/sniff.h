@@ -34,9 +34,6 @@ enum sniff_kind {
 /* `head` is the whole file, or at least SNIFF_SIZE bytes of it. */
 enum sniff_kind sniff(struct slice head);
 
-/* The text after a UTF-8 byte order mark. */
-struct slice sniff_skip_bom(struct slice text);
-
 /* The text after a byte order mark and empty lines. */
 struct slice sniff_skip_preamble(struct slice text);
 

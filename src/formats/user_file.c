@@ -25,54 +25,38 @@ static bool is_blank(struct slice line)
 
 /* ---- the text ---- */
 
-static void add_utf8(struct slice bytes, struct buf *out)
+/* Line by line: files that have grown, or were joined, mix their habits. */
+static void add_line(struct slice line, struct mail_charsets *charsets,
+		     struct buf *text)
 {
-	struct mail_charsets charsets = { 0 };
-	const char *charset = utf8_valid(bytes) ? NULL : "windows-1252";
-
-	if (slice_has_prefix(bytes, SLICE_LIT("\xff\xfe")))
-		charset = "UTF-16LE";
-	if (slice_has_prefix(bytes, SLICE_LIT("\xfe\xff")))
-		charset = "UTF-16BE";
-	if (!charset) {
-		buf_add_slice(out, bytes);
-	} else if (charset[0] == 'U') {
-		(void)!mail_charset_decode(&charsets, slice_str(charset), bytes,
-					   out);
-	} else {
-		/* Line by line: files that have grown mix their charsets. */
-		while (bytes.len > 0) {
-			struct slice line = slice_cut(&bytes, '\n');
-
-			if (utf8_valid(line))
-				buf_add_slice(out, line);
-			else
-				(void)!mail_charset_decode(&charsets,
-							   slice_str(charset),
-							   line, out);
-			buf_add_octet(out, '\n');
-		}
-	}
-	mail_charsets_fini(&charsets);
+	line = utf8_skip_bom(line);
+	if (utf8_valid(line))
+		buf_add_slice(text, line);
+	else
+		(void)!mail_charset_decode(charsets, SLICE_LIT("windows-1252"),
+					   line, text);
 }
 
 static void normalise(struct slice bytes, struct buf *text)
 {
-	const struct slice bom = SLICE_LIT("\xef\xbb\xbf");
-	size_t len = 0;
+	struct mail_charsets charsets = { 0 };
 
-	add_utf8(bytes, text);
-	for (size_t i = 0; i < text->len; i++) {
-		uint8_t c = text->data[i];
+	while (bytes.len > 0) {
+		size_t len = 0;
 
-		/* Files that were joined have a byte order mark each. */
-		if (slice_has_prefix(slice_from(buf_slice(text), i), bom))
-			i += bom.len - 1;
-		else if (c != '\r' || i + 1 == text->len ||
-			 text->data[i + 1] != '\n')
-			text->data[len++] = c == '\r' ? '\n' : c;
+		while (len < bytes.len && bytes.data[len] != '\r' &&
+		       bytes.data[len] != '\n')
+			len++;
+		add_line(slice_first(bytes, len), &charsets, text);
+		bytes = slice_from(bytes, len);
+		if (bytes.len == 0)
+			break;
+		buf_add_octet(text, '\n');
+		bytes = slice_from(
+			bytes,
+			slice_has_prefix(bytes, SLICE_LIT("\r\n")) ? 2 : 1);
 	}
-	text->len = len;
+	mail_charsets_fini(&charsets);
 }
 
 /* ---- passwd-file and shadow ---- */

@@ -99,7 +99,7 @@ struct user_file {
 };
 
 /*
- * `bytes` is the whole file: UTF-8, UTF-16 with a byte order mark, or else
+ * `bytes` is the whole file: lines that are not UTF-8 are read as
  * Windows-1252. Returns NULL, or a sentence on why no line of it can be read.
  * Call user_file_close in either case.
  */

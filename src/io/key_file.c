@@ -1,33 +1,24 @@
 /*
- * The text is read into one buffer that never moves, so that wiping it leaves
- * no copy.
+ * Reads files with keys, and wipes their text (key_file.h).
  */
 #include "io/key_file.h"
 
 #include <errno.h>
-#include <stdio.h>
+
+#include "io/text_file.h"
 
 bool key_file_read_text(const char *path, struct buf *text_r, struct buf *why)
 {
-	FILE *file = fopen(path, "re");
-	bool good = false;
+	struct text_fault fault = text_file_read(path, KEY_FILE_MAX, text_r);
 
-	if (!file) {
-		buf_printf(why, "cannot open %s: %s", path, strerror(errno));
-		return false;
-	}
-	(void)setvbuf(file, NULL, _IONBF, 0);
-	text_r->len = fread(buf_reserve(text_r, KEY_FILE_MAX + 1), 1,
-			    KEY_FILE_MAX + 1, file);
-	if (ferror(file))
-		buf_printf(why, "cannot read %s: %s", path, strerror(errno));
-	else if (text_r->len > KEY_FILE_MAX)
+	if (fault.errnum == EFBIG)
 		buf_printf(why, "%s is larger than %u bytes", path,
 			   KEY_FILE_MAX);
-	else
-		good = true;
-	(void)fclose(file);
-	return good;
+	else if (fault.errnum == ENOENT || fault.errnum == EACCES)
+		buf_printf(why, "cannot open %s: %s", path, fault.why);
+	else if (fault.errnum)
+		buf_printf(why, "cannot read %s: %s", path, fault.why);
+	return !fault.errnum;
 }
 
 bool key_file_read(struct key_ring *ring, enum cipher_purpose purpose,

@@ -24,6 +24,7 @@ src_io_libio_a_SOURCES = \
 	src/io/root_files.c src/io/root_files.h \
 	src/io/spin.c src/io/spin.h \
 	src/io/sys.c src/io/sys.h \
+	src/io/text_file.c src/io/text_file.h \
 	src/io/thread.c src/io/thread.h \
 	src/io/usage.c src/io/usage.h \
 	src/io/user.c src/io/user.h \

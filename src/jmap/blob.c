@@ -240,8 +240,7 @@ bool jmap_is_message(struct slice bytes)
 
 	if (slice_has_prefix(line, SLICE_LIT("From ")))
 		line = slice_cut(&bytes, '\n');
-	if (slice_has_prefix(line, SLICE_LIT("\xef\xbb\xbf")))
-		line = slice_from(line, 3);
+	line = utf8_skip_bom(line);
 	return mail_header_split(line, &field) && ascii_only(field.name);
 }
 

@@ -9,7 +9,6 @@
  */
 #include "setup/conf.h"
 
-#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 #define KEY_CHARACTERS "_-./@!+"
 #define QUERY_KEY_MAX 32 /* bytes */
 
@@ -302,8 +301,6 @@ enum err conf_parse(struct conf *conf, const char *file, struct slice text,
 	};
 	const char *fault;
 
-	if (slice_has_prefix(text, SLICE_LIT(BYTE_ORDER_MARK)))
-		parser.rest = slice_from(text, strlen(BYTE_ORDER_MARK));
 	if (text.len > CONF_FILE_MAX)
 		fault = "larger than 1 MiB: this is not a configuration file";
 	else if (slice_find(text, '\0') < text.len)

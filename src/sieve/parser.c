@@ -3,10 +3,9 @@
  * in syntax.h, so an error can say what was expected.
  */
 #include "base/mem.h"
+#include "base/text/unicode.h"
 #include "sieve/compiler.h"
 #include "sieve/text.h"
-
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 bool sieve_refuse(struct sieve_compiler *c, uint32_t line, const char *fmt, ...)
 {
@@ -365,8 +364,7 @@ static bool parse_script(struct sieve_compiler *c)
 	if (c->rest.len > SIEVE_SCRIPT_MAX)
 		return sieve_exceed(c, 0, "the script is larger than %d bytes",
 				    SIEVE_SCRIPT_MAX);
-	if (slice_has_prefix(c->rest, SLICE_LIT(BYTE_ORDER_MARK)))
-		c->rest = slice_from(c->rest, strlen(BYTE_ORDER_MARK));
+	c->rest = utf8_skip_bom(c->rest);
 	if (!sieve_lex(c) || !parse_commands(c, &script->commands, 0))
 		return false;
 	if (c->token.kind != SIEVE_TOKEN_END)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/sandbox/planted.h"
+#include "base/text/unicode.h"
 
 #define FOLD_WIDTH 75 /* bytes, RFC 5545 3.1 */
 
@@ -42,8 +43,7 @@ bool vname_in(struct slice word, const char *words)
 struct vreader vreader_of(struct slice text)
 {
 	PLANTED_BUG("calendar", text);
-	if (slice_has_prefix(text, SLICE_LIT("\xef\xbb\xbf")))
-		text = slice_from(text, 3);
+	text = utf8_skip_bom(text);
 	return (struct vreader){ .rest = text };
 }
 

@@ -3,6 +3,7 @@
  */
 #include "vobject/repair.h"
 
+#include "base/text/typed_text.h"
 #include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "vobject/check.h"
@@ -10,28 +11,21 @@
 
 #define STRAY_BYTES_MAX 64 /* in a value that is otherwise UTF-8 */
 
-static const char *utf16_of(struct slice file)
+/* Some address books write UTF-16 without a mark. The first letter is ASCII. */
+static const char *unmarked_charset(struct slice file)
 {
-	if (file.len < 2)
-		return NULL;
-	if (file.data[1] == 0 || (file.data[0] == 0xff && file.data[1] == 0xfe))
+	if (file.len >= 2 && file.data[1] == 0)
 		return "UTF-16LE";
-	if (file.data[0] == 0 || (file.data[0] == 0xfe && file.data[1] == 0xff))
-		return "UTF-16BE";
-	return NULL;
+	return file.len >= 2 && file.data[0] == 0 ? "UTF-16BE" : "UTF-8";
 }
 
 void vrepair_init(struct vrepair *repair, struct arena *arena,
 		  struct slice file)
 {
-	const char *utf16 = utf16_of(file);
 	struct buf *copy = &repair->file;
 
 	*repair = (struct vrepair){ .arena = arena };
-	if (utf16 != NULL &&
-	    mail_charset_decode(&repair->charsets, slice_str(utf16), file,
-				copy) == ERR_NONE)
-		file = buf_slice(copy);
+	(void)typed_text_decode(&file, unmarked_charset(file), copy);
 	if (slice_find(file, '\n') == file.len) { /* classic Mac OS */
 		if (copy->len == 0)
 			buf_add_slice(copy, file);

@@ -6,7 +6,6 @@
 #include "base/panic.h"
 #include "base/text/base64.h"
 
-#define BOM SLICE_LIT("\xef\xbb\xbf")
 #define ADVICE                                                              \
 	"it needs 64 hexadecimal digits, as `openssl rand -hex 32` prints " \
 	"them"
@@ -35,8 +34,6 @@ bool key_ring_parse(struct key_ring *ring, enum cipher_purpose purpose,
 		    const char *path, struct slice text, struct buf *why)
 {
 	MUST(ring->count == 0);
-	if (slice_has_prefix(text, BOM))
-		text = slice_from(text, BOM.len);
 	for (unsigned number = 1; text.len > 0; number++) {
 		struct slice line = slice_cut(&text, '\n');
 

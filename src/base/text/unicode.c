@@ -11,6 +11,13 @@
 
 #include "base/panic.h"
 
+struct slice utf8_skip_bom(struct slice s)
+{
+	struct slice bom = SLICE_LIT("\xef\xbb\xbf");
+
+	return slice_has_prefix(s, bom) ? slice_from(s, bom.len) : s;
+}
+
 bool ascii_only(struct slice s)
 {
 	uint64_t word;

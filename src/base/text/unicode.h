@@ -22,6 +22,9 @@ size_t utf8_decode(struct slice s, uint32_t *c_r);
 /* Appends the character `c`, which is a Unicode scalar value. */
 void utf8_add(uint32_t c, struct buf *out);
 
+/* The text after a byte order mark, for what is stored as it came. */
+struct slice utf8_skip_bom(struct slice s);
+
 /* No octet above 127. */
 bool ascii_only(struct slice s);
 

@@ -17,10 +17,10 @@
 #include "cmd/ctl_printable.h"
 #include "formats/user_file.h"
 #include "io/clock.h"
+#include "io/text_file.h"
 #include "server/admin/admin_socket.h"
 #include "server/admin/admin_command.h"
 
-#define READ_STEP 65536
 #define DAY_MS (24 * 60 * 60 * 1000)
 
 struct import {
@@ -278,25 +278,13 @@ static void print_result(const struct import *import)
 		     "a disabled account: mail for such users bounces");
 }
 
-const char *ctl_read_user_file(const char *path, struct buf *bytes)
+const char *ctl_read_user_file(const char *path, struct buf *bytes,
+			       struct text_fault *fault_r)
 {
-	bool is_stdin = strcmp(path, "-") == 0;
-	FILE *file = is_stdin ? stdin : fopen(path, "rb");
-	const char *why = NULL;
-
-	if (!file)
-		return strerror(errno);
-	while (!why && !feof(file)) {
-		bytes->len += fread(buf_reserve(bytes, READ_STEP), 1, READ_STEP,
-				    file);
-		if (ferror(file))
-			why = strerror(errno);
-		else if (bytes->len > USER_FILE_MAX)
-			why = "the file is larger than 256 MiB";
-	}
-	if (!is_stdin)
-		(void)fclose(file);
-	return why;
+	*fault_r = text_file_read_argument(path, USER_FILE_MAX, bytes);
+	if (fault_r->errnum == EFBIG)
+		return "the file is larger than 256 MiB";
+	return fault_r->errnum ? fault_r->why : NULL;
 }
 
 static bool parse_format(const char *text, enum user_file_format *format_r)
@@ -397,11 +385,12 @@ enum ctl_status ctl_run_user_import(struct ctl *ctl,
 		.quota_unit = slice_str(unit ? unit : ""),
 	};
 	struct buf bytes = { 0 };
+	struct text_fault unread;
 	const char *why;
 
 	if (!parse_format(line->options[OPT_USER_FORMAT], &options.format))
 		return CTL_USAGE;
-	why = ctl_read_user_file(import.path, &bytes);
+	why = ctl_read_user_file(import.path, &bytes, &unread);
 	if (!why)
 		why = user_file_open(&import.file, buf_slice(&bytes), &options);
 	secret_fini(&bytes);

@@ -11,7 +11,6 @@
 #include "io/clock.h"
 #include "server/admin/backends/admin_cutover.h"
 
-#define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
 #define LIST_AGE_MAX_S 3600 /* of --users, if no source lists all users */
 #define LIST_SYSTEM_USERS \
 	"getent passwd | awk -F: '$3 >= 1000 && $3 != 65534 { print $1 }'"
@@ -23,8 +22,6 @@
 /* Returns 0, or the number of the first line that is no name. */
 static size_t parse_names(struct slice text, json_t *names)
 {
-	if (slice_has_prefix(text, BYTE_ORDER_MARK))
-		text = slice_from(text, BYTE_ORDER_MARK.len);
 	for (size_t number = 1; text.len > 0; number++) {
 		struct slice name = slice_trim(slice_cut(&text, '\n'));
 
@@ -50,6 +47,7 @@ bool cutover_read_users(struct cutover *run)
 {
 	const char *path = cutover_option(run, OPT_CUTOVER_USERS);
 	struct buf text = { 0 };
+	struct text_fault unread;
 	const char *why;
 	size_t bad_line;
 
@@ -57,7 +55,7 @@ bool cutover_read_users(struct cutover *run)
 		return true;
 	run->given = json_array();
 	run->is_given_outdated = is_outdated(path);
-	why = ctl_read_user_file(path, &text);
+	why = ctl_read_user_file(path, &text, &unread);
 	bad_line = why ? 0 : parse_names(buf_slice(&text), run->given);
 	if (bad_line > 0)
 		why = arena_printf(&run->arena, "line %zu is not a user's name",

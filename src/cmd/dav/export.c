@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text/unicode.h"
 #include "cmd/backup/export.h"
 #include "cmd/backup/export/omissions.h"
 #include "backup/files.h"
@@ -36,7 +37,7 @@ static void add_page(struct dav_export *e, const char *name, const json_t *page)
 	for (size_t i = 0; i < json_array_size(objects); i++) {
 		const json_t *object = json_array_get(objects, i);
 		struct slice text =
-			slice_trim(sniff_skip_bom(field_slice(object)));
+			slice_trim(utf8_skip_bom(field_slice(object)));
 
 		if (e->join == NULL) {
 			buf_add_slice(&e->file, text);

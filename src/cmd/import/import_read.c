@@ -2,6 +2,7 @@
  * Reads the messages, flags and dates from the files of one folder of an
  * import. A file that cannot be read is named and counted.
  */
+#include "base/text/unicode.h"
 #include "cmd/import/import_sender.h"
 
 #include <inttypes.h>
@@ -127,7 +128,7 @@ static bool open_stored(struct sender *sender, const struct plan_item *item,
 	    kind == SNIFF_MBOX || kind == SNIFF_EMPTY ||
 	    (item->kind == ITEM_LISTED &&
 	     (kind == SNIFF_TEXT || kind == SNIFF_CR_ONLY))) {
-		*text = sniff_skip_bom(*text);
+		*text = utf8_skip_bom(*text);
 		return true;
 	}
 	if (!sniff_is_control_file(item->file->name))

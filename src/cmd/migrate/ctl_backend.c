@@ -1,33 +1,15 @@
 /*
  * murderctl backend: reads the CA file, and prints the results.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cmd/ctl.h"
 #include "cmd/ctl_listing.h"
 #include "cmd/ctl_printable.h"
+#include "io/text_file.h"
 
 #define CA_FILE_MAX ((size_t)512 * 1024) /* bytes; the daemon takes less */
-
-/* Appends the file's content; returns 0 or an errno. */
-static int read_file(const char *path, struct buf *out)
-{
-	FILE *file = fopen(path, "re");
-	int error = 0;
-
-	if (!file)
-		return errno;
-	out->len = fread(buf_reserve(out, CA_FILE_MAX + 1), 1, CA_FILE_MAX + 1,
-			 file);
-	if (ferror(file))
-		error = errno;
-	else if (out->len > CA_FILE_MAX)
-		error = EFBIG;
-	(void)fclose(file);
-	return error;
-}
 
 /* A private key in the same file must not reach the directory. */
 static void add_certificates(const char *text, struct buf *out)
@@ -48,18 +30,21 @@ bool ctl_add_ca(json_t *args, const char *path)
 {
 	struct buf text = { 0 };
 	struct buf pem = { 0 };
-	int error = *path ? read_file(path, &text) : 0;
+	struct text_fault fault = { 0 };
 	json_t *value = NULL;
 
+	if (*path)
+		fault = text_file_read(path, CA_FILE_MAX, &text);
 	add_certificates(buf_cstr(&text), &pem);
-	if (!error && (pem.len > 0 || !*path))
+	if (!fault.errnum && (pem.len > 0 || !*path))
 		value = json_string(buf_cstr(&pem));
 	if (value)
 		field_set(args, "ca", value);
 	else
 		fprintf(stderr, "murderctl: --ca %s: %s\n", path,
-			error ? strerror(error)
-			      : "the file has no certificate in PEM format");
+			fault.errnum
+				? fault.why
+				: "the file has no certificate in PEM format");
 	buf_fini(&text);
 	buf_fini(&pem);
 	return value != NULL;

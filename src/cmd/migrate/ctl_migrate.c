@@ -23,7 +23,6 @@
 #define JOBS_DEFAULT 4
 #define JOBS_MAX 32 /* half of ADMIN_CONNECTIONS_MAX */
 #define NAME_LINE_MAX 1024
-#define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
 
 struct job {
 	struct admin_client client;
@@ -476,31 +475,34 @@ static bool add_name(struct run *run, bool shared, const char *name)
 
 static bool read_names(struct run *run, bool shared)
 {
-	char line[NAME_LINE_MAX];
+	struct buf text = { 0 }, name = { 0 };
+	struct text_fault unread;
+	const char *why = ctl_read_user_file("-", &text, &unread);
+	struct slice rest = buf_slice(&text);
+	bool good = !why;
 
-	for (size_t number = 1; fgets(line, sizeof(line), stdin); number++) {
-		struct slice name = slice_trim(slice_str(line));
+	if (why)
+		(void)fprintf(stderr,
+			      "murderctl: cannot read standard input: %s\n",
+			      why);
+	for (size_t number = 1; good && rest.len > 0; number++) {
+		struct slice line = slice_cut(&rest, '\n');
 
-		if (strchr(line, '\n') == NULL && !feof(stdin)) {
+		buf_clear(&name);
+		buf_add_slice(&name, utf8_skip_bom(slice_trim(line)));
+		good = line.len < NAME_LINE_MAX &&
+		       slice_find(line, 0) == line.len;
+		if (!good)
 			(void)fprintf(stderr,
 				      "murderctl: line %zu of standard input "
 				      "is not a name\n",
 				      number);
-			return false;
-		}
-		if (slice_has_prefix(name, BYTE_ORDER_MARK))
-			name = slice_from(name, BYTE_ORDER_MARK.len);
-		if (name.len == 0)
-			continue;
-		line[(const char *)name.data - line + (ptrdiff_t)name.len] = 0;
-		if (!add_name(run, shared, (const char *)name.data))
-			return false;
+		else if (name.len > 0)
+			good = add_name(run, shared, buf_cstr(&name));
 	}
-	if (!ferror(stdin))
-		return true;
-	(void)fprintf(stderr, "murderctl: cannot read standard input: %s\n",
-		      strerror(errno));
-	return false;
+	buf_fini(&text);
+	buf_fini(&name);
+	return good;
 }
 
 static enum ctl_status find_all(struct run *run, bool only_shared)

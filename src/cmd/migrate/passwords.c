@@ -84,7 +84,8 @@ json_t *migrate_passwords_read(const char *path)
 	struct user_file file = { 0 };
 	struct buf bytes = { 0 };
 	struct user_line line;
-	const char *why = ctl_read_user_file(path, &bytes);
+	struct text_fault unread;
+	const char *why = ctl_read_user_file(path, &bytes, &unread);
 	bool good = true;
 
 	if (!why)

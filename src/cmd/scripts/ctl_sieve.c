@@ -11,6 +11,7 @@
 #include "base/text/unicode.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "io/text_file.h"
 #include "mail/strip.h"
 
 /* In base64 both must fit one request. The daemon takes smaller scripts. */
@@ -22,13 +23,12 @@
 /* ---- files ---- */
 
 struct text {
-	struct buf start; /* at most `max` bytes */
+	struct buf start; /* at most MESSAGE_MAX bytes */
 	uint64_t size;    /* of all of it */
 };
 
-/* "-" is standard input. `crlf` converts line ends. False: why was printed. */
-static bool read_text(const char *path, size_t max, bool crlf,
-		      struct text *text)
+/* With CRLF; "-" is standard input. False: why was printed. */
+static bool read_message(const char *path, struct text *text)
 {
 	FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
 	int error = file ? 0 : errno;
@@ -38,15 +38,11 @@ static bool read_text(const char *path, size_t max, bool crlf,
 
 	while (file && (chunk.len = fread(buf_reserve(&chunk, CHUNK), 1, CHUNK,
 					  file)) > 0) {
-		struct slice piece = buf_slice(&chunk);
-
-		if (crlf) {
-			mail_strip_feed(&strip, piece, &converted);
-			piece = buf_slice(&converted);
-		}
-		text->size += piece.len;
+		mail_strip_feed(&strip, buf_slice(&chunk), &converted);
+		text->size += converted.len;
 		buf_add_slice(&text->start,
-			      slice_first(piece, max - text->start.len));
+			      slice_first(buf_slice(&converted),
+					  MESSAGE_MAX - text->start.len));
 		buf_clear(&chunk);
 		buf_clear(&converted);
 	}
@@ -72,18 +68,19 @@ static void set_base64(json_t *args, const char *key, struct slice bytes)
 
 static bool add_script(json_t *args, const char *path)
 {
-	struct text text = { 0 };
-	bool good = read_text(path, SCRIPT_FILE_MAX, false, &text);
+	struct buf text = { 0 };
+	struct text_fault fault =
+		text_file_read_argument(path, SCRIPT_FILE_MAX, &text);
 
-	if (good && text.size > SCRIPT_FILE_MAX) {
-		fprintf(stderr,
-			"murderctl: %s: a script may have at most 120 KiB\n",
-			path);
-		good = false;
-	}
-	set_base64(args, "text", buf_slice(&text.start));
-	buf_fini(&text.start);
-	return good;
+	if (fault.errnum)
+		fprintf(stderr, "murderctl: %s: %s\n", path,
+			fault.errnum == EFBIG
+				? "a script may have at most 120 KiB"
+				: fault.why);
+	else
+		set_base64(args, "text", buf_slice(&text));
+	buf_fini(&text);
+	return !fault.errnum;
 }
 
 /* `text` may be NULL. */
@@ -100,12 +97,13 @@ static bool add_text(json_t *args, const char *key, const char *text)
 
 bool ctl_sieve_read(const char *path, struct buf *out)
 {
-	struct text text = { 0 };
-	bool good = read_text(path, SIZE_MAX, false, &text);
+	struct text_fault fault;
 
-	buf_fini(out);
-	*out = text.start;
-	return good;
+	buf_clear(out);
+	fault = text_file_read_bytes(path, SIZE_MAX, out);
+	if (fault.errnum)
+		fprintf(stderr, "murderctl: %s: %s\n", path, fault.why);
+	return !fault.errnum;
 }
 
 /* ---- put ---- */
@@ -194,7 +192,7 @@ static void guess_sender(struct slice message, json_t *args)
 static bool add_message(json_t *args, const char *path)
 {
 	struct text text = { 0 };
-	bool good = read_text(path, MESSAGE_MAX, true, &text);
+	bool good = read_message(path, &text);
 
 	guess_sender(buf_slice(&text.start), args);
 	set_base64(args, "message", buf_slice(&text.start));

@@ -1,7 +1,6 @@
 /*
  * murderctl certificate: reads the files of `install`, and prints results.
  */
-#include <errno.h>
 #include <stdio.h>
 
 #include "base/digest.h"
@@ -9,6 +8,7 @@
 #include "base/text/base64.h"
 #include "cmd/ctl_command.h"
 #include "io/clock.h"
+#include "io/text_file.h"
 
 /* Two of them fit into a request, as base64. */
 #define PEM_FILE_MAX (256 * 1024)
@@ -79,39 +79,22 @@ void ctl_print_certificate(const json_t *result)
 		print_node(node);
 }
 
-static int read_file(const char *path, struct buf *out)
-{
-	FILE *file = fopen(path, "rbe");
-	int error = 0;
-
-	if (!file)
-		return errno;
-	out->len = fread(buf_reserve(out, PEM_FILE_MAX + 1), 1,
-			 PEM_FILE_MAX + 1, file);
-	if (ferror(file))
-		error = errno;
-	else if (out->len > PEM_FILE_MAX)
-		error = EFBIG;
-	(void)fclose(file);
-	return error;
-}
-
 /* False: the reason was printed. */
 static bool add_file(json_t *args, const char *key, const char *path)
 {
 	struct buf bytes = { 0 }, text = { 0 };
-	int error = read_file(path, &bytes);
+	struct text_fault fault = text_file_read(path, PEM_FILE_MAX, &bytes);
 
-	if (error) {
+	if (fault.errnum) {
 		fprintf(stderr, "murderctl: cannot read %s: %s\n", path,
-			strerror(error));
+			fault.why);
 	} else {
 		base64_encode(buf_slice(&bytes), &text);
 		field_set(args, key, buf_cstr(&text));
 	}
 	secret_fini(&bytes);
 	secret_fini(&text);
-	return !error;
+	return !fault.errnum;
 }
 
 enum ctl_status ctl_run_certificate_install(struct ctl *ctl,

@@ -268,13 +268,6 @@ static uint8_t copy_token(struct rewriter *r)
 	return first;
 }
 
-static struct slice without_mark(struct slice text)
-{
-	return slice_has_prefix(text, SLICE_LIT("\xef\xbb\xbf"))
-		       ? slice_from(text, 3)
-		       : text;
-}
-
 void config_text_unify_lines(struct slice text, struct buf *out)
 {
 	size_t returns = 0;
@@ -295,7 +288,7 @@ void config_text_rewrite(struct slice text, struct buf *out,
 			 struct config_hint *hint_r)
 {
 	struct rewriter r = {
-		.in = without_mark(text),
+		.in = text,
 		.out = out,
 		.hint = hint_r,
 		.line = 1,
@@ -355,7 +348,6 @@ struct slice config_text_line(struct slice text, unsigned number)
 {
 	struct slice line = SLICE_NONE;
 
-	text = without_mark(text);
 	for (unsigned i = 0; i < number; i++)
 		line = slice_cut(&text, '\n');
 	slice_cut_end(&line, '\r');

@@ -2,7 +2,6 @@
  * Rewrites a configuration file, as people write it, into libconfig's syntax.
  * Pure; every line keeps its number.
  *
- *   a byte order mark     is dropped
  *   tls.key = ...         becomes the name tls*key (CONFIG_TEXT_DOT)
  *   x = 100M; x = yes;    a value without quotes gets them
  *   x = 'text';           single quotes become double ones

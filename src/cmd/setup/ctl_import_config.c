@@ -10,36 +10,23 @@
 
 #include "base/text/printable.h"
 #include "cmd/config.h"
+#include "io/text_file.h"
 
 #define RESULT_NAME "murderd.conf"
 #define SIFT_MAX 16384 /* bytes of a list whose items are tried one by one */
 #define HEADER \
 	"# Written by `murderctl import-config`; see murderd.conf(5).\n\n"
 
-static bool read_file(const char *path, struct buf *text)
-{
-	bool is_stdin = strcmp(path, "-") == 0;
-	FILE *file = is_stdin ? stdin : fopen(path, "re");
-	int errnum = file ? 0 : errno;
-
-	if (file) {
-		text->len = fread(buf_reserve(text, CONF_FILE_MAX + 1), 1,
-				  CONF_FILE_MAX + 1, file);
-		errnum = ferror(file) ? errno : 0;
-		if (!is_stdin)
-			(void)fclose(file);
-	}
-	if (errnum)
-		fprintf(stderr, "murderctl: cannot read %s: %s\n", path,
-			strerror(errnum));
-	return !errnum;
-}
-
 bool conversion_add_file(struct conversion *conversion, const char *path)
 {
 	struct buf text = { 0 }, name = { 0 }, why = { 0 };
-	bool ok = read_file(path, &text);
+	struct text_fault fault =
+		text_file_read_argument(path, CONF_FILE_MAX, &text);
+	bool ok = !fault.errnum || fault.errnum == EFBIG; /* conf_parse tells */
 
+	if (!ok)
+		fprintf(stderr, "murderctl: cannot read %s: %s\n", path,
+			fault.why);
 	printable_add(slice_str(strcmp(path, "-") == 0 ? "stdin" : path),
 		      &name);
 	if (ok && conf_parse(&conversion->conf, buf_cstr(&name),

@@ -11,7 +11,6 @@
 #include "io/key_file.h"
 #include "io/s3/address.h"
 
-#define BOM SLICE_LIT("\xef\xbb\xbf")
 #define DEFAULT SLICE_LIT("default")
 #define KEY_ID "aws_access_key_id"
 #define SECRET "aws_secret_access_key"
@@ -32,11 +31,7 @@ struct reader {
 
 static struct reader reader_of(struct slice text)
 {
-	return (struct reader){
-		.rest = slice_from(text,
-				   slice_has_prefix(text, BOM) ? BOM.len : 0),
-		.profile = DEFAULT,
-	};
+	return (struct reader){ .rest = text, .profile = DEFAULT };
 }
 
 /* A comment starts a line or follows a space: a secret may contain '#'. */

@@ -10,43 +10,28 @@
 
 #include "io/root_files.h"
 #include "io/sys.h"
+#include "io/text_file.h"
 #include "io/tls/tls_ssl.h"
 
 /* Bytes. The bundle of all public roots has a quarter of this. */
 #define PEM_FILE_MAX ((size_t)1024 * 1024)
 
-/* Returns an errno. */
-static int read_all(int fd, struct buf *out)
-{
-	/* A buffer that grows would leave copies of a key behind. */
-	uint8_t *room = buf_reserve(out, PEM_FILE_MAX + 1);
-
-	while (out->len <= PEM_FILE_MAX) {
-		ssize_t got =
-			read(fd, room + out->len, PEM_FILE_MAX + 1 - out->len);
-
-		if (got == 0)
-			return 0;
-		if (got > 0)
-			out->len += (size_t)got;
-		else if (errno != EINTR)
-			return errno;
-	}
-	return EFBIG;
-}
-
 enum err tls_file_read(const char *what, const char *path, struct buf *why,
 		       struct buf *out)
 {
 	int fd = io_root_files_open(path);
-	int errnum = fd < 0 ? errno : read_all(fd, out);
+	struct text_fault fault;
 
-	if (fd >= 0)
+	if (fd < 0) {
+		fault = text_fault_of(errno);
+	} else {
+		fault = text_file_read_open(fd, PEM_FILE_MAX, out);
 		(void)close(fd);
-	if (errnum == 0)
+	}
+	if (!fault.errnum)
 		return ERR_NONE;
-	buf_printf(why, "cannot use %s %s: %s", what, path, sys_text(errnum));
-	return errnum == EFBIG ? ERR_INVALID : sys_err(errnum);
+	buf_printf(why, "cannot use %s %s: %s", what, path, fault.why);
+	return text_fault_err(&fault);
 }
 
 void tls_error_text(struct buf *out)

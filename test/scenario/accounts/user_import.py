@@ -183,6 +183,8 @@ def shadow_and_csv_files_are_recognised() -> None:
             load(node, ('Name;User name;Password\r\nJ. Ö;jö%d;"é;""x"\r\n;;'
                         % number).encode(encoding))
             assert works(node, "jö%d" % number, 'é;"x')
+        cut = "user,password\nkim,secret".encode("utf-16")[:-1]
+        assert "users: line 2 has damaged text" in load(node, cut)["stderr"]
         assert load(node, "user,password\n3 users in total")["bad"] == 1
         assert load(node, "user\nfrom-ldap")["without_password"] == 1
         assert "no header" in load(node, "joe,secret\n")["stderr"]

@@ -536,6 +536,8 @@ def files_are_read_as_people_save_them() -> None:
         assert convert(*sample(name)) == convert(*(
             b"\xef\xbb\xbf" + file.rstrip().replace(b"\n", b" \r\n")
             for file in sample(name)))
+        assert convert(*sample(name)) == convert(*(
+            file.decode().encode("utf-16") for file in sample(name)))
     result = convert(b'userprefix: a"; data = "\\x\x1b\xe9\n')
     assert "data" not in settings_in(result["config"])
     assert "\x1b" not in result["config"] + "".join(result["steps"])
@@ -548,7 +550,9 @@ def a_wrong_file_is_named_with_its_line() -> None:
             ([b"a: b\nsecret-word\n"], "1:2: expected name: value"),
             ([b"a: b\n", b"c = d\n"], "2:1: files of Dovecot and of Cyrus"),
             ([b"# nothing\n"], "has no settings"),
-            (["a: b".encode("utf-16")], "UTF-16"),
+            (["a: b".encode("utf-16-le")], "UTF-16"),
+            (["a: b\nc: \ud800\n".encode("utf-16", "surrogatepass")],
+             "1: line 2 has damaged text"),
             ([b"a {\n" * 100], "1:9: too many sections"),
             ([b"a = b\n" * 30000], "too many settings")):
         done = convert(*files, options=())

@@ -125,7 +125,7 @@ def check_passes_beside_the_running_daemon():
 def a_file_that_is_no_configuration_is_named():
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "murderd.conf")
-        with open(path, "w", encoding="utf-16") as out:
+        with open(path, "w", encoding="utf-16-le") as out:
             out.write('hostname = "mail";\n')
         done = run(MURDERD, "--config", path, "--check")
         assert done.returncode == 1 and "UTF-16" in done.stderr, done

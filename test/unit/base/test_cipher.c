@@ -74,8 +74,8 @@ Test(key_ring, an_ordinary_file_works)
 {
 	struct key_ring one = ring_of(CIPHER_OBJECTS, ONE);
 	struct key_ring ring =
-		ring_of(CIPHER_OBJECTS, "\xef\xbb\xbf# new\r\n" TWO
-					"\r\n\r\n " ONE " # old\r\n" TWO);
+		ring_of(CIPHER_OBJECTS,
+			"# new\r\n" TWO "\r\n\r\n " ONE " # old\r\n" TWO);
 
 	cr_assert_eq(ring.count, 2);
 	cr_assert_eq(key_ring_find(&ring, cipher_key_id(one.ciphers[0])),

@@ -16,6 +16,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_web_push.c \
 	test/unit/io/test_outq.c \
 	test/unit/io/test_process.c \
+	test/unit/io/test_text_file.c \
 	test/unit/io/test_usage.c \
 	test/unit/io/test_proxy_header.c \
 	test/unit/io/test_s3.c \

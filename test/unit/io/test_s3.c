@@ -178,7 +178,7 @@ Test(s3_credentials, ordinary_files_work)
 {
 	expect_credentials(KEYS, "id,hidden,,");
 	expect_credentials("[default]\nregion=x\n[mail]\n" KEYS, "id,hidden,,");
-	expect_credentials("\xef\xbb\xbf; note\r\n[other]\r\n" KEYS
+	expect_credentials("; note\r\n[other]\r\n" KEYS
 			   "[ default ] # ours\r\nAWS_ACCESS_KEY_ID=a\r\n"
 			   "aws_secret_access_key = \"b#=\" # note\r\n"
 			   "aws_session_token = c==\r\noutput = json\r\n"

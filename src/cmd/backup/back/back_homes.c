@@ -191,7 +191,8 @@ static json_t *read_homes(struct back *back, const char *path)
 	json_t *homes = json_object();
 	struct home_entry entry;
 	struct buf bytes = { 0 };
-	const char *why = ctl_read_user_file(path, &bytes);
+	struct text_fault unread;
+	const char *why = ctl_read_user_file(path, &bytes, &unread);
 	struct slice text = buf_slice(&bytes);
 	enum err err = why ? ERR_IO : ERR_NONE;
 

@@ -15,6 +15,7 @@
 #include "auth/principal.h"
 #include "base/text/base64.h"
 #include "base/mem.h"
+#include "io/text_file.h"
 #include "server/accounts/external/external_job.h"
 #include "server/accounts/sso/keytab.h"
 
@@ -124,18 +125,20 @@ static bool map_by_file(const char *path, struct slice principal,
 			struct buf *name, struct buf *why)
 {
 	struct buf file = { 0 };
-	int errnum = path ? external_read_file(path, &file) : 0;
+	struct text_fault fault =
+		path ? text_file_read(path, EXTERNAL_FILE_MAX, &file)
+		     : (struct text_fault){ 0 };
 	struct slice found;
 	unsigned bad_line = principal_map(buf_slice(&file), principal, &found);
 
 	buf_add_slice(name, found);
 	buf_fini(&file);
-	if (errnum)
-		buf_printf(why, "%s: %s", path, strerror(errnum));
+	if (fault.errnum)
+		buf_printf(why, "%s: %s", path, fault.why);
 	else if (bad_line)
 		buf_printf(why, "%s:%u: needs NAME@REALM and a user name", path,
 			   bad_line);
-	return !errnum && !bad_line;
+	return !fault.errnum && !bad_line;
 }
 
 /* Appends nothing if it is no user of ours. False: our realm is unknown. */

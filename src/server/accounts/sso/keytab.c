@@ -6,6 +6,7 @@
 #include "auth/keys.h"
 #include "auth/ticket.h"
 #include "base/digest.h"
+#include "io/text_file.h"
 #include "server/accounts/external/external_job.h"
 #include "server/accounts/sso/kerberos.h"
 
@@ -78,7 +79,9 @@ bool keytab_open(struct keytab *keytab, const char *path, const char *protocol,
 		 struct buf *why)
 {
 	struct buf content = { 0 };
-	int errnum = external_read_file(path, &content);
+	/* Only for a clear message: libkrb5 reads it by itself. */
+	struct text_fault fault =
+		text_file_read_bytes(path, EXTERNAL_FILE_MAX, &content);
 	krb5_error_code code;
 	const char *text;
 
@@ -87,8 +90,8 @@ bool keytab_open(struct keytab *keytab, const char *path, const char *protocol,
 		.path = path,
 		.service = strcmp(protocol, "pop3") == 0 ? "pop" : protocol,
 	};
-	if (errnum) {
-		buf_printf(why, "%s: %s", path, strerror(errnum));
+	if (fault.errnum) {
+		buf_printf(why, "%s: %s", path, fault.why);
 		return false;
 	}
 	code = make_copy(keytab);

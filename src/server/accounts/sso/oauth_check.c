@@ -6,6 +6,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
+#include "io/text_file.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/settings/sso_settings.h"
@@ -144,14 +145,14 @@ static enum err check_signature(struct flow *flow)
 	const char *path = request->settings->keys_file;
 	const char *why = "has no RSA or EC key for signatures";
 	enum err err = ERR_NONE;
-	int errnum = 0;
+	struct text_fault fault = { 0 };
 
 	if (path) {
 		buf_clear(&request->keys);
-		errnum = external_read_file(path, &request->keys);
+		fault = text_file_read(path, EXTERNAL_FILE_MAX, &request->keys);
 	}
-	if (errnum)
-		return fail(request, ERR_UNAVAILABLE, path, strerror(errnum));
+	if (fault.errnum)
+		return fail(request, ERR_UNAVAILABLE, path, fault.why);
 	buf_clear(&request->text);
 	if (!request->is_probe)
 		err = token_check(request->settings, buf_slice(&request->keys),
@@ -204,18 +205,13 @@ static enum err read_secret(struct flow *flow)
 {
 	struct token_request *request = flow->owner;
 	const char *path = request->settings->client_secret_file;
-	struct buf file = { 0 };
-	int errnum = external_read_file(path, &file);
-	struct slice lines = buf_slice(&file);
-	struct slice secret = slice_cut(&lines, '\n');
+	struct buf secret = { 0 };
+	struct text_fault fault = text_file_read_secret(path, &secret);
 
-	(void)slice_cut_end(&secret, '\r');
-	io_http_escape(secret, &request->secret);
-	secret_fini(&file);
-	if (errnum || secret.len == 0)
-		return fail(request, ERR_UNAVAILABLE, path,
-			    errnum ? strerror(errnum)
-				   : "the first line is empty");
+	io_http_escape(buf_slice(&secret), &request->secret);
+	secret_fini(&secret);
+	if (fault.errnum)
+		return fail(request, ERR_UNAVAILABLE, path, fault.why);
 	return ERR_NONE;
 }
 

@@ -9,8 +9,7 @@
 
 #include "base/fault.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
-#include "io/disk.h"
-#include "node/core/small_file.h"
+#include "io/text_file.h"
 #include "node/jobs/save.h"
 #include "server/mail/events/event_sender.h"
 
@@ -23,13 +22,20 @@
 enum err event_job_read_file(struct event_job *job, const char *key,
 			     const char *path)
 {
-	if (!path ||
-	    !small_file_read(io_disk(), "", path + 1, FILE_MAX, &job->file))
+	struct text_fault fault;
+
+	if (!path)
 		return ERR_NONE;
-	job->why = arena_printf(
-		&job->arena, "%s: cannot read %s: %s", key, path,
-		access(path, R_OK) != 0 ? strerror(errno)
-					: "not a file of at most 8 KiB");
+	buf_clear(&job->file);
+	fault = text_file_read(path, FILE_MAX, &job->file);
+	if (!fault.errnum)
+		return ERR_NONE;
+	buf_clear(&job->file);
+	job->why =
+		arena_printf(&job->arena, "%s: cannot read %s: %s", key, path,
+			     fault.errnum == EFBIG || fault.errnum == EISDIR
+				     ? "not a file of at most 8 KiB"
+				     : fault.why);
 	return ERR_INVALID;
 }
 

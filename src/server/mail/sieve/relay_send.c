@@ -13,9 +13,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "io/disk.h"
+#include "io/text_file.h"
 #include "io/tls/tls_ca.h"
-#include "node/core/small_file.h"
 #include "server/core/outbound/lmtp_dial.h"
 #include "server/mail/sieve/downgrade.h"
 
@@ -336,13 +335,12 @@ static void connect_relay(struct task *task)
 {
 	struct relay_send *send = send_of(task);
 	const struct settings_smtp *smtp = &send->settings->smtp;
-	struct slice password = buf_slice(&send->password);
 	struct directory_backend relay = {
 		.lmtp = slice_str(smtp->relay),
 		.lmtp_tls = smtp_settings_tls(smtp),
 		.ca = buf_slice(&send->ca),
 		.user = smtp->user ? slice_str(smtp->user) : SLICE_NONE,
-		.password = slice_cut(&password, '\n'),
+		.password = buf_slice(&send->password),
 	};
 	const struct lmtp_dial_options options = {
 		.backend = &relay,
@@ -359,23 +357,16 @@ static void connect_relay(struct task *task)
 		fail(send, buf_cstr(&send->problem));
 		return;
 	}
-	(void)slice_cut_end(&relay.password, '\r');
-	if (slice_has_prefix(relay.password, SLICE_LIT("\xef\xbb\xbf")))
-		relay.password = slice_from(relay.password, 3);
 	send->state = STATE_SETUP;
 	send->dial = lmtp_dial_open(send->order.node->main, &options);
 }
 
-static void read_file(struct relay_send *send, const char *key,
-		      const char *path, struct buf *out)
+static void note_fault(struct relay_send *send, const char *key,
+		       const char *path, struct text_fault fault)
 {
-	if (!path || send->problem.len > 0)
-		return;
-	if (access(path, R_OK) != 0)
+	if (fault.errnum && send->problem.len == 0)
 		buf_printf(&send->problem, "%s: cannot read %s: %s", key, path,
-			   strerror(errno));
-	else if (small_file_read(io_disk(), "", path + 1, FILE_MAX, out))
-		buf_printf(&send->problem, "%s: cannot read %s", key, path);
+			   fault.why);
 }
 
 static void read_files(struct task *task)
@@ -383,9 +374,13 @@ static void read_files(struct task *task)
 	struct relay_send *send = send_of(task);
 	const struct settings_smtp *smtp = &send->settings->smtp;
 
-	read_file(send, "smtp.password_file", smtp->password_file,
-		  &send->password);
-	read_file(send, "smtp.ca", smtp->ca, &send->ca);
+	if (smtp->password_file)
+		note_fault(send, "smtp.password_file", smtp->password_file,
+			   text_file_read_secret(smtp->password_file,
+						 &send->password));
+	if (smtp->ca)
+		note_fault(send, "smtp.ca", smtp->ca,
+			   text_file_read(smtp->ca, FILE_MAX, &send->ca));
 	if (smtp->ca && send->problem.len == 0 &&
 	    !io_tls_ca_is_valid(buf_slice(&send->ca)))
 		buf_printf(&send->problem,

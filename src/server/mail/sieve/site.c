@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "io/disk.h"
-#include "node/core/small_file.h"
+#include "io/text_file.h"
 #include "server/core/settings/config_report.h"
 #include "server/mail/sieve/user_file.h"
 
@@ -69,21 +69,18 @@ static void compile(struct loading *l, const char *path, struct slice name,
 static void load_file(struct loading *l, const char *path, struct slice name)
 {
 	struct buf text = { 0 };
-	enum err err;
+	struct text_fault fault;
 
 	if (l->list->count == l->max) {
 		report(l, "%s: there are more than %zu scripts", path, l->max);
 		return;
 	}
-	if (access(path, R_OK) != 0) {
-		report(l, "cannot read %s: %s", path, strerror(errno));
-		return;
-	}
-	err = small_file_read(io_disk(), "", path + 1, SIEVE_SCRIPT_MAX, &text);
-	if (err == ERR_CORRUPT)
+	/* Nodes compare digests of the bytes; the parser skips a mark. */
+	fault = text_file_read_bytes(path, SIEVE_SCRIPT_MAX, &text);
+	if (fault.errnum == EFBIG)
 		report(l, "%s is larger than %d bytes", path, SIEVE_SCRIPT_MAX);
-	else if (err)
-		report(l, "cannot read %s: %s", path, err_text(err));
+	else if (fault.errnum)
+		report(l, "cannot read %s: %s", path, fault.why);
 	else
 		compile(l, path, name, buf_slice(&text));
 	buf_fini(&text);

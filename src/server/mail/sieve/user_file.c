@@ -9,8 +9,7 @@
 
 #include "base/text/letter_case.h"
 #include "base/log.h"
-#include "io/disk.h"
-#include "node/core/small_file.h"
+#include "io/text_file.h"
 #include "node/settings/user_path.h"
 #include "sieve/sieve.h"
 
@@ -38,7 +37,7 @@ static enum err read_as(const char *pattern, struct slice user,
 			struct buf *path, struct buf *text)
 {
 	struct stat file;
-	enum err err;
+	struct text_fault fault;
 
 	buf_clear(path);
 	if (!user_path(pattern, user, path))
@@ -56,11 +55,10 @@ static enum err read_as(const char *pattern, struct slice user,
 		return defer(path, "it is not a file");
 	if (file.st_size == 0)
 		return ERR_NOTFOUND;
-	err = small_file_read(io_disk(), "", buf_cstr(path) + 1,
-			      SIEVE_SCRIPT_MAX, text);
-	if (err == ERR_CORRUPT)
+	fault = text_file_read(buf_cstr(path), SIEVE_SCRIPT_MAX, text);
+	if (fault.errnum == EFBIG)
 		return ERR_TOO_BIG;
-	return err ? defer(path, err_text(err)) : ERR_NONE;
+	return fault.errnum ? defer(path, fault.why) : ERR_NONE;
 }
 
 /* Panels write names in lower case, and know nothing of the default domain. */

@@ -14,17 +14,15 @@
 #include "base/mem.h"
 #include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
-#include "io/disk.h"
+#include "io/text_file.h"
 #include "node/core/admin_string.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
 #include "server/core/outbound/master_link.h"
-#include "node/core/small_file.h"
 
 #define LOOK_MS 500
-#define RETRY_MS 60000    /* after a failure */
-#define PASSWORD_MAX 4096 /* octets of its file */
-#define WHY_MAX 300       /* octets: the row has 4,096 */
+#define RETRY_MS 60000 /* after a failure */
+#define WHY_MAX 300    /* octets: the row has 4,096 */
 
 /* The directory's setting that has the last result. */
 #define SETTING SLICE_LIT("reconcile")
@@ -195,18 +193,11 @@ static const struct reconciling_ops ops = {
 
 enum err reconciler_password(const char *path, struct buf *out)
 {
-	const char *name = strrchr(path, '/');
-	struct buf folder = { 0 };
-	enum err err;
+	struct text_fault fault;
 
-	buf_add(&folder, path, (size_t)(name - path));
-	err = small_file_read(io_disk(), buf_cstr(&folder), name + 1,
-			      PASSWORD_MAX, out);
-	buf_fini(&folder);
-	out->len = slice_find(buf_slice(out), '\n');
-	if (out->len > 0 && out->data[out->len - 1] == '\r')
-		out->len--;
-	return !err && out->len == 0 ? ERR_INVALID : err;
+	buf_clear(out);
+	fault = text_file_read_secret(path, out);
+	return text_fault_err(&fault);
 }
 
 static enum err read_file(struct flow *flow)
