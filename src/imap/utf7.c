@@ -81,27 +81,18 @@ static void encode_code(struct encoder *enc, uint32_t code)
 	encode_unit(enc, 0xdc00 + ((code - 0x10000) & 0x3ff));
 }
 
-/* Cuts one character off well-formed UTF-8. */
-static uint32_t take_code(struct slice *utf8)
-{
-	uint8_t first = utf8->data[0];
-	size_t len = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-	uint32_t code = len == 1 ? first : first & (0x7fU >> len);
-
-	for (size_t i = 1; i < len; i++)
-		code = code << 6 | (utf8->data[i] & 0x3f);
-	*utf8 = slice_from(*utf8, len);
-	return code;
-}
-
 enum err imap_utf7_encode(struct slice utf8, struct buf *out)
 {
 	struct encoder enc = { .out = out };
 
 	if (!utf8_valid(utf8))
 		return ERR_SYNTAX;
-	while (utf8.len > 0)
-		encode_code(&enc, take_code(&utf8));
+	while (utf8.len > 0) {
+		uint32_t code = 0;
+
+		utf8 = slice_from(utf8, utf8_decode(utf8, &code));
+		encode_code(&enc, code);
+	}
 	encode_unshift(&enc);
 	return ERR_NONE;
 }
@@ -124,25 +115,6 @@ struct decoder {
 	uint32_t high;  /* first half of a surrogate pair, or 0 */
 };
 
-static void add_utf8(struct buf *out, uint32_t code)
-{
-	if (code < 0x80) {
-		buf_add_octet(out, (uint8_t)code);
-		return;
-	}
-	if (code < 0x800) {
-		buf_add_octet(out, (uint8_t)(0xc0 | code >> 6));
-	} else if (code < 0x10000) {
-		buf_add_octet(out, (uint8_t)(0xe0 | code >> 12));
-		buf_add_octet(out, (uint8_t)(0x80 | (code >> 6 & 0x3f)));
-	} else {
-		buf_add_octet(out, (uint8_t)(0xf0 | code >> 18));
-		buf_add_octet(out, (uint8_t)(0x80 | (code >> 12 & 0x3f)));
-		buf_add_octet(out, (uint8_t)(0x80 | (code >> 6 & 0x3f)));
-	}
-	buf_add_octet(out, (uint8_t)(0x80 | (code & 0x3f)));
-}
-
 static bool decode_unit(struct decoder *dec, uint32_t unit)
 {
 	bool is_low = unit >= 0xdc00 && unit <= 0xdfff;
@@ -156,7 +128,7 @@ static bool decode_unit(struct decoder *dec, uint32_t unit)
 	if (is_low)
 		unit = 0x10000 + ((dec->high - 0xd800) << 10) + unit - 0xdc00;
 	dec->high = 0;
-	add_utf8(dec->out, unit);
+	utf8_add(unit, dec->out);
 	return true;
 }
 

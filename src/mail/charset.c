@@ -282,53 +282,20 @@ static void converter_add_unknown(struct mail_converter *conv,
 
 /* ---- UTF-8 ---- */
 
-/*
- * Octets of the well-formed character at the front (RFC 3629 section 4); 0 if
- * there is none, -1 if what there is may become one.
- */
-static int utf8_char(struct slice in)
-{
-	uint8_t lead = in.data[0];
-	uint8_t low = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
-	uint8_t high = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
-	int len = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-
-	if ((lead >= 0x80 && lead < 0xc2) || lead > 0xf4)
-		return 0;
-	for (int i = 1; i < len; i++) {
-		if ((size_t)i == in.len)
-			return -1;
-		if (in.data[i] < low || in.data[i] > high)
-			return 0;
-		low = 0x80;
-		high = 0xbf;
-	}
-	return len;
-}
-
 /* Appends what is complete; returns what is left. */
 static struct slice converter_utf8(struct mail_converter *conv, struct slice in,
 				   struct buf *out)
 {
-	size_t good = 0; /* octets that are only to be copied */
+	for (;;) {
+		size_t good = utf8_span(in);
 
-	while (good < in.len) {
-		int len = utf8_char(slice_from(in, good));
-
-		if (len > 0) {
-			good += (size_t)len;
-			continue;
-		}
 		buf_add_slice(out, slice_first(in, good));
 		in = slice_from(in, good);
-		good = 0;
-		if (len < 0)
+		if (in.len == 0 || utf8_is_incomplete(in))
 			return in;
 		converter_add_unknown(conv, slice_first(in, 1), out);
 		in = slice_from(in, 1);
 	}
-	buf_add_slice(out, in);
-	return SLICE_NONE;
 }
 
 /* ---- conversion ---- */

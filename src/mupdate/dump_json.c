@@ -8,6 +8,7 @@
 
 #include "base/text/base64.h"
 #include "base/buf.h"
+#include "base/text/unicode.h"
 
 struct reader {
 	struct slice in;
@@ -33,20 +34,6 @@ static bool take(struct reader *reader, uint8_t octet)
 
 /* ---- strings ---- */
 
-static void add_utf8(unsigned code, struct buf *out)
-{
-	if (code < 0x80) {
-		buf_add_octet(out, (uint8_t)code);
-	} else if (code < 0x800) {
-		buf_add_octet(out, (uint8_t)(0xc0 | code >> 6));
-		buf_add_octet(out, (uint8_t)(0x80 | (code & 0x3f)));
-	} else {
-		buf_add_octet(out, (uint8_t)(0xe0 | code >> 12));
-		buf_add_octet(out, (uint8_t)(0x80 | (code >> 6 & 0x3f)));
-		buf_add_octet(out, (uint8_t)(0x80 | (code & 0x3f)));
-	}
-}
-
 /* "00e4"; nobody escapes what needs two of them. */
 static bool add_unicode(struct slice digits, struct buf *out)
 {
@@ -58,7 +45,7 @@ static bool add_unicode(struct slice digits, struct buf *out)
 	buf_fini(&octets);
 	if (code >= 0xd800 && code <= 0xdfff)
 		return false;
-	add_utf8(code, out);
+	utf8_add(code, out);
 	return true;
 }
 

@@ -34,8 +34,7 @@ bool ascii_only(struct slice s)
 	return true;
 }
 
-/* How many octets from the start are well-formed. */
-static size_t valid_prefix(struct slice s)
+size_t utf8_span(struct slice s)
 {
 	const uint8_t *bad = s.len > 0 ? u8_check(s.data, s.len) : NULL;
 
@@ -44,7 +43,7 @@ static size_t valid_prefix(struct slice s)
 
 bool utf8_valid(struct slice s)
 {
-	return ascii_only(s) || valid_prefix(s) == s.len;
+	return ascii_only(s) || utf8_span(s) == s.len;
 }
 
 size_t utf8_decode(struct slice s, uint32_t *c_r)
@@ -54,6 +53,13 @@ size_t utf8_decode(struct slice s, uint32_t *c_r)
 
 	*c_r = c;
 	return len > 0 ? (size_t)len : 0;
+}
+
+bool utf8_is_incomplete(struct slice s)
+{
+	ucs4_t c;
+
+	return s.len > 0 && u8_mbtoucr(&c, s.data, s.len) == -2;
 }
 
 void utf8_add(uint32_t c, struct buf *out)
@@ -133,7 +139,7 @@ static void casemap_utf8(struct slice s, struct buf *out)
 void unicode_casemap(struct slice s, struct buf *out)
 {
 	while (s.len > 0) {
-		size_t valid = valid_prefix(s);
+		size_t valid = utf8_span(s);
 		struct slice run = slice_first(s, valid);
 
 		if (ascii_only(run))

@@ -16,6 +16,12 @@
 /* Well-formed (RFC 3629): no surrogates, no overlong forms. NUL is allowed. */
 bool utf8_valid(struct slice s);
 
+/* How many octets from the start are well-formed. */
+size_t utf8_span(struct slice s);
+
+/* Is all of `s` the start of a character that more octets could complete? */
+bool utf8_is_incomplete(struct slice s);
+
 /* The length of the first character of `s`; 0: none, or not well-formed. */
 size_t utf8_decode(struct slice s, uint32_t *c_r);
 
