@@ -2,7 +2,9 @@
  * Splits ISO-2022-JP and EUC-JP into characters that iconv can convert.
  *
  * Windows adds circled digits, half-width kana and kanji for names to both.
- * glibc knows these only in CP932, so characters are respelled in that charset.
+ * glibc knows these only in CP932, so characters are respelled in that charset:
+ * each of its ISO-2022-JP variants refuses the digits and the kanji, and
+ * EUC-JP-MS reads those kanji as private use.
  */
 #ifndef MAIL_JIS_H
 #define MAIL_JIS_H
