@@ -68,6 +68,22 @@ needs(const struct config_reader *reader, const config_setting_t *at,
 	buf_fini(&text);
 }
 
+/* Item `i` of a list or group, or NULL. Any other value is a list of one. */
+static const config_setting_t *item(const config_setting_t *at, unsigned i)
+{
+	if (config_setting_is_aggregate(at))
+		return config_setting_get_elem(at, i);
+	return i == 0 ? at : NULL;
+}
+
+/* The same where the items may be groups, so that one group is a list too. */
+static const config_setting_t *element(const config_setting_t *at, unsigned i)
+{
+	if (config_setting_is_group(at))
+		return i == 0 ? at : NULL;
+	return item(at, i);
+}
+
 static void set_text(char **text, const char *value)
 {
 	mem_free(*text);
@@ -180,9 +196,10 @@ static bool address_ok(const char *text)
 }
 
 static void read_address(const struct config_reader *reader,
-			 const config_setting_t *at, const char *text,
+			 const config_setting_t *at,
 			 struct settings_listen *listen)
 {
+	const char *text = config_setting_get_string(at);
 	struct slice rest = slice_str(text ? text : "");
 	struct settings_socket socket = { 0 };
 	struct buf why = { 0 };
@@ -209,21 +226,6 @@ static void read_address(const struct config_reader *reader,
 	}
 	mem_free(address);
 	buf_fini(&why);
-}
-
-static void read_listen(const struct config_reader *reader,
-			const config_setting_t *at,
-			struct settings_listen *listen)
-{
-	int count = config_setting_length(at);
-
-	if (!config_setting_is_aggregate(at)) {
-		read_address(reader, at, config_setting_get_string(at), listen);
-		return;
-	}
-	for (int i = 0; i < count; i++)
-		read_address(reader, config_setting_get_elem(at, (unsigned)i),
-			     config_setting_get_string_elem(at, i), listen);
 }
 
 static void add_network(void *arg, const struct io_network *network)
@@ -264,17 +266,6 @@ static void read_network(const struct config_reader *reader,
 	}
 }
 
-static void read_networks(const struct config_reader *reader,
-			  const config_setting_t *at,
-			  struct settings_networks *networks)
-{
-	if (!config_setting_is_aggregate(at))
-		read_network(reader, at, networks);
-	for (int i = 0; i < config_setting_length(at); i++)
-		read_network(reader, config_setting_get_elem(at, (unsigned)i),
-			     networks);
-}
-
 static void read_domain(const struct config_reader *reader,
 			const struct config_row *row,
 			const config_setting_t *at,
@@ -293,33 +284,15 @@ static void read_domain(const struct config_reader *reader,
 	domains->at[domains->count++] = domain;
 }
 
-static void read_domains(const struct config_reader *reader,
-			 const struct config_row *row,
-			 const config_setting_t *at,
-			 struct settings_domains *domains)
-{
-	if (!config_setting_is_aggregate(at))
-		read_domain(reader, row, at, domains);
-	for (int i = 0; i < config_setting_length(at); i++)
-		read_domain(reader, row,
-			    config_setting_get_elem(at, (unsigned)i), domains);
-}
-
 static void read_texts(const struct config_reader *reader,
 		       const struct config_row *row, const config_setting_t *at,
 		       struct settings_texts *texts)
 {
-	bool is_list = config_setting_is_aggregate(at);
-	int count = is_list ? config_setting_length(at) : 1;
-
-	if (count > SETTINGS_TEXTS_MAX)
+	if (item(at, SETTINGS_TEXTS_MAX))
 		config_problem(reader, at, "%s has more than %d values",
 			       row->key, SETTINGS_TEXTS_MAX);
-	for (int i = 0; i < count && i < SETTINGS_TEXTS_MAX; i++) {
-		read_text(reader, row,
-			  is_list ? config_setting_get_elem(at, (unsigned)i)
-				  : at,
-			  &texts->at[texts->count]);
+	for (unsigned i = 0; item(at, i) && i < SETTINGS_TEXTS_MAX; i++) {
+		read_text(reader, row, item(at, i), &texts->at[texts->count]);
 		texts->count += texts->at[texts->count] != NULL;
 	}
 }
@@ -350,22 +323,6 @@ static void read_pair(const struct config_reader *reader,
 			.key = mem_dup(key, strlen(key)),
 		};
 	}
-}
-
-/* Element `i` of a list, or NULL. Any other value is a list of one. */
-static const config_setting_t *element(const config_setting_t *at, unsigned i)
-{
-	if (config_setting_is_aggregate(at) && !config_setting_is_group(at))
-		return config_setting_get_elem(at, i);
-	return i == 0 ? at : NULL;
-}
-
-static void read_pairs(const struct config_reader *reader,
-		       const config_setting_t *at,
-		       struct settings_certificates *pairs)
-{
-	for (unsigned i = 0; element(at, i); i++)
-		read_pair(reader, element(at, i), pairs);
 }
 
 static uint32_t read_event_types(const struct config_reader *reader,
@@ -474,32 +431,34 @@ static void read_octet(const struct config_reader *reader,
 		*octet = text[0];
 }
 
+/* The index of `text`, which may be NULL, among `words`; or -1. */
+static int find_word(const char *words, const char *text)
+{
+	struct slice rest = slice_str(words);
+
+	for (int i = 0; text && rest.len > 0; i++)
+		if (slice_eq_nocase(slice_cut(&rest, ' '), slice_str(text)))
+			return i;
+	return -1;
+}
+
 static void read_choice(const struct config_reader *reader,
 			const config_setting_t *at, const char *words,
 			unsigned *choice)
 {
-	const char *text = config_setting_get_string(at);
-	struct slice rest = slice_str(words);
+	int found = find_word(words, config_setting_get_string(at));
 
-	for (unsigned i = 0; text && rest.len > 0; i++) {
-		if (slice_eq_nocase(slice_cut(&rest, ' '), slice_str(text))) {
-			*choice = i;
-			return;
-		}
-	}
-	needs(reader, at, "one of these words in quotes: %s", words);
+	if (found < 0)
+		needs(reader, at, "one of these words in quotes: %s", words);
+	else
+		*choice = (unsigned)found;
 }
 
 static void read_mechanisms(const struct config_reader *reader,
 			    const config_setting_t *at, unsigned *set)
 {
-	bool is_list = config_setting_is_aggregate(at);
-	int count = is_list ? config_setting_length(at) : 1;
-
-	for (int i = 0; i < count; i++) {
-		const char *name = config_setting_get_string(
-			is_list ? config_setting_get_elem(at, (unsigned)i)
-				: at);
+	for (unsigned i = 0; item(at, i); i++) {
+		const char *name = config_setting_get_string(item(at, i));
 		enum auth_mechanism found =
 			auth_mechanism_find(slice_str(name ? name : ""));
 
@@ -515,64 +474,39 @@ static void read_mechanisms(const struct config_reader *reader,
 }
 
 static void read_level(const struct config_reader *reader,
-		       const config_setting_t *at, int *level)
+		       const config_setting_t *at, const char *words,
+		       int *level)
 {
-	static const char *const names[] = {
-		[LOG_LEVEL_ERROR] = "error",
-		[LOG_LEVEL_WARN] = "warn",
-		[LOG_LEVEL_INFO] = "info",
-		[LOG_LEVEL_DEBUG] = "debug",
-	};
 	const char *text = config_setting_get_string(at);
+	int found = find_word("warning", text) == 0 ? LOG_LEVEL_WARN
+						    : find_word(words, text);
 
-	if (text && slice_eq_nocase(slice_str(text), SLICE_LIT("warning")))
-		text = "warn";
-	for (size_t i = 0; text && i < ARRAY_LEN(names); i++) {
-		if (slice_eq_nocase(slice_str(text), slice_str(names[i]))) {
-			*level = (int)i;
-			return;
-		}
-	}
-	needs(reader, at, "\"error\", \"warn\", \"info\" or \"debug\"");
+	if (found < 0)
+		needs(reader, at, "\"error\", \"warn\", \"info\" or \"debug\"");
+	else
+		*level = found;
 }
 
 static void read_bool(const struct config_reader *reader,
 		      const config_setting_t *at, bool *value)
 {
-	static const char *const words[] = { "false", "true", "no",
-					     "yes",   "off",  "on" };
-	const char *text = config_setting_get_string(at);
+	int found = find_word("false true no yes off on",
+			      config_setting_get_string(at));
 
-	if (config_setting_type(at) == CONFIG_TYPE_BOOL) {
+	if (config_setting_type(at) == CONFIG_TYPE_BOOL)
 		*value = config_setting_get_bool(at) != 0;
-		return;
-	}
-	for (size_t i = 0; text && i < ARRAY_LEN(words); i++) {
-		if (slice_eq_nocase(slice_str(text), slice_str(words[i]))) {
-			*value = i % 2 == 1;
-			return;
-		}
-	}
-	needs(reader, at, "true or false");
+	else if (found >= 0)
+		*value = found % 2 == 1;
+	else
+		needs(reader, at, "true or false");
 }
 
-void config_read_row(struct config_reader *reader, const struct config_row *row,
-		     const config_setting_t *at)
+static void read_member(const struct config_reader *reader,
+			const struct config_row *row,
+			const config_setting_t *at)
 {
 	void *to = (char *)reader->settings + row->offset;
-	const config_setting_t **found = &reader->found[row - config_schema];
 
-	if (*found && variable_of(*found))
-		return; /* the environment overrides the file */
-	if (*found) {
-		config_problem(reader, at, "%s is already set in line %u",
-			       row->key,
-			       (unsigned)config_setting_source_line(*found));
-		return;
-	}
-	*found = at;
-	config_set_origin(reader->settings, row, SETTINGS_FROM_FILE);
-	reader->key = row->key;
 	switch (row->type) {
 	case CONFIG_TEXT:
 	case CONFIG_PATH:
@@ -589,13 +523,16 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 		read_unit(reader, row, at, to);
 		break;
 	case CONFIG_LISTEN:
-		read_listen(reader, at, to);
+		for (unsigned i = 0; item(at, i); i++)
+			read_address(reader, item(at, i), to);
 		break;
 	case CONFIG_NETWORKS:
-		read_networks(reader, at, to);
+		for (unsigned i = 0; item(at, i); i++)
+			read_network(reader, item(at, i), to);
 		break;
 	case CONFIG_DOMAINS:
-		read_domains(reader, row, at, to);
+		for (unsigned i = 0; item(at, i); i++)
+			read_domain(reader, row, item(at, i), to);
 		break;
 	case CONFIG_TEXTS:
 		read_texts(reader, row, at, to);
@@ -607,7 +544,8 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 		read_percents(reader, at, to);
 		break;
 	case CONFIG_PAIRS:
-		read_pairs(reader, at, to);
+		for (unsigned i = 0; element(at, i); i++)
+			read_pair(reader, element(at, i), to);
 		break;
 	case CONFIG_OCTET:
 		read_octet(reader, at, row->from, to);
@@ -619,7 +557,26 @@ void config_read_row(struct config_reader *reader, const struct config_row *row,
 		read_mechanisms(reader, at, to);
 		break;
 	case CONFIG_LEVEL:
-		read_level(reader, at, to);
+		read_level(reader, at, row->from, to);
 		break;
 	}
+}
+
+void config_read_row(struct config_reader *reader, const struct config_row *row,
+		     const config_setting_t *at)
+{
+	const config_setting_t **found = &reader->found[row - config_schema];
+
+	if (*found && variable_of(*found))
+		return; /* the environment overrides the file */
+	if (*found) {
+		config_problem(reader, at, "%s is already set in line %u",
+			       row->key,
+			       (unsigned)config_setting_source_line(*found));
+		return;
+	}
+	*found = at;
+	config_set_origin(reader->settings, row, SETTINGS_FROM_FILE);
+	reader->key = row->key;
+	read_member(reader, row, at);
 }
