@@ -6,33 +6,25 @@
 #include <inttypes.h>
 
 #include "base/digest.h"
-#include "base/mem.h"
 #include "base/panic.h"
 
 #define ESCAPE '\001'
 
-enum state {
-	STATE_VERSION, /* expects the client's VERSION */
-	STATE_READY,   /* expects AUTH, or CONT if there is an exchange */
-	STATE_ASKING,  /* waits for the driver */
-	STATE_DELAY,   /* waits to report a wrong password */
-};
-
 struct dovecot_auth_session {
+	struct mta_session head;
 	struct dovecot_auth_config config;
-	dovecot_auth_ask *ask;
-	void *owner;
-	enum state state;
-	bool closing;
-	const char *error;
-	uint64_t deadline_ms; /* of the delay, or else of the idle time */
-	struct buf line;      /* incomplete; may contain a password */
-	struct buf out;
+	bool has_version; /* the client has sent it */
+	struct buf line;  /* incomplete; may contain a password */
 
 	uint64_t id;
 	struct auth_exchange *exchange; /* NULL: none is under way */
 	struct dovecot_auth_request request;
 };
+
+static struct dovecot_auth_session *session_of(struct mta_session *head)
+{
+	return container_of(head, struct dovecot_auth_session, head);
+}
 
 /* ---- replies ---- */
 
@@ -52,12 +44,6 @@ static void add_user(struct buf *out, struct slice user)
 	}
 }
 
-static void end_exchange(struct dovecot_auth_session *session)
-{
-	auth_exchange_free(&session->exchange);
-	session->state = STATE_READY;
-}
-
 /* Postfix shows `reason`, which may be NULL, to its client. */
 static void reply_fail(struct dovecot_auth_session *session, const char *reason)
 {
@@ -65,35 +51,30 @@ static void reply_fail(struct dovecot_auth_session *session, const char *reason)
 				    ? auth_exchange_user(session->exchange)
 				    : SLICE_NONE;
 
-	buf_printf(&session->out, "FAIL\t%" PRIu64, session->id);
+	buf_printf(&session->head.out, "FAIL\t%" PRIu64, session->id);
 	if (user.len > 0)
-		add_user(&session->out, user);
+		add_user(&session->head.out, user);
 	if (reason)
-		buf_printf(&session->out, "\treason=%s", reason);
-	buf_add_octet(&session->out, '\n');
-	end_exchange(session);
+		buf_printf(&session->head.out, "\treason=%s", reason);
+	buf_add_octet(&session->head.out, '\n');
+	auth_exchange_free(&session->exchange);
 }
 
 static void reply_ok(struct dovecot_auth_session *session, struct slice user)
 {
 	MUST(user.len > 0);
-	buf_printf(&session->out, "OK\t%" PRIu64, session->id);
-	add_user(&session->out, user);
-	buf_add_octet(&session->out, '\n');
-	end_exchange(session);
+	buf_printf(&session->head.out, "OK\t%" PRIu64, session->id);
+	add_user(&session->head.out, user);
+	buf_add_octet(&session->head.out, '\n');
+	auth_exchange_free(&session->exchange);
 }
 
 static void reply_challenge(struct dovecot_auth_session *session)
 {
-	buf_printf(&session->out, "CONT\t%" PRIu64 "\t", session->id);
-	buf_add_slice(&session->out, auth_exchange_line(session->exchange));
-	buf_add_octet(&session->out, '\n');
-}
-
-static void refuse(struct dovecot_auth_session *session, const char *error)
-{
-	session->error = error;
-	session->closing = true;
+	buf_printf(&session->head.out, "CONT\t%" PRIu64 "\t", session->id);
+	buf_add_slice(&session->head.out,
+		      auth_exchange_line(session->exchange));
+	buf_add_octet(&session->head.out, '\n');
 }
 
 /* ---- the exchange ---- */
@@ -106,8 +87,7 @@ static void ask_driver(struct dovecot_auth_session *session,
 		.login = login,
 		.name = auth_exchange_user(session->exchange),
 	};
-	session->state = STATE_ASKING;
-	session->ask(session->owner, &session->request);
+	mta_session_ask(&session->head, &session->request);
 }
 
 static void advance(struct dovecot_auth_session *session, enum auth_next next)
@@ -142,27 +122,26 @@ static void reject(struct dovecot_auth_session *session, uint64_t now_ms)
 		reply_challenge(session);
 		return;
 	}
-	session->state = STATE_DELAY;
-	session->deadline_ms = now_ms + session->config.delay_ms;
+	mta_session_delay(&session->head, now_ms + session->config.delay_ms);
 }
 
-void dovecot_auth_session_answer(struct dovecot_auth_session *session,
-				 uint64_t now_ms,
-				 struct dovecot_auth_request *request)
+static void delayed(struct mta_session *head)
 {
+	reply_fail(session_of(head), NULL);
+}
+
+static void answered(struct mta_session *head, uint64_t now_ms)
+{
+	struct dovecot_auth_session *session = session_of(head);
+	const struct dovecot_auth_request *request = &session->request;
 	enum err err = request->err;
 
-	MUST(session->state == STATE_ASKING && request == &session->request);
-	session->state = STATE_READY;
-	session->deadline_ms = now_ms + session->config.idle_timeout_ms;
-	if (session->closing)
-		return;
 	if (err == ERR_DISABLED) {
 		reply_fail(session, "account is disabled");
 	} else if (err == ERR_DENIED) {
 		reply_fail(session, "permission denied");
 	} else if (err && err != ERR_AUTH) {
-		session->closing = true;
+		head->stopped = true;
 	} else if (err || (request->login && request->login->wrong)) {
 		reject(session, now_ms);
 	} else if (!request->login) {
@@ -218,7 +197,7 @@ static void run_auth(struct dovecot_auth_session *session, uint64_t id,
 		auth_mechanism_find(slice_cut(&fields, '\t'));
 	struct slice initial = read_fields(fields, &session->request.client);
 
-	end_exchange(session);
+	auth_exchange_free(&session->exchange);
 	session->id = id;
 	if (!(mechanism & session->config.mechanisms)) {
 		reply_fail(session, "unsupported mechanism");
@@ -242,7 +221,7 @@ static void run_cont(struct dovecot_auth_session *session, uint64_t id,
 		advance(session, auth_exchange_feed(session->exchange,
 						    slice_cut(&fields, '\t')));
 	else
-		buf_printf(&session->out,
+		buf_printf(&session->head.out,
 			   "FAIL\t%" PRIu64 "\treason=no such request\n", id);
 }
 
@@ -252,49 +231,44 @@ static void run_line(struct dovecot_auth_session *session, struct slice line)
 	uint64_t number = 0;
 
 	if (!slice_to_u64(slice_cut(&line, '\t'), UINT32_MAX, &number))
-		refuse(session, "not Dovecot's authentication protocol");
-	else if (session->state == STATE_VERSION &&
+		mta_session_refuse(&session->head,
+				   "not Dovecot's authentication protocol");
+	else if (!session->has_version &&
 		 slice_eq(command, SLICE_LIT("VERSION")) && number == 1)
-		session->state = STATE_READY;
-	else if (session->state == STATE_VERSION)
-		refuse(session, "expected VERSION 1");
+		session->has_version = true;
+	else if (!session->has_version)
+		mta_session_refuse(&session->head, "expected VERSION 1");
 	else if (slice_eq(command, SLICE_LIT("AUTH")))
 		run_auth(session, number, line);
 	else if (slice_eq(command, SLICE_LIT("CONT")))
 		run_cont(session, number, line);
 	else if (slice_eq(command, SLICE_LIT("CANCEL")) &&
 		 number == session->id)
-		end_exchange(session);
+		auth_exchange_free(&session->exchange);
 	else if (!slice_eq(command, SLICE_LIT("CANCEL")) &&
 		 !slice_eq(command, SLICE_LIT("CPID")))
-		refuse(session, "unknown command");
+		mta_session_refuse(&session->head, "unknown command");
 }
 
-size_t dovecot_auth_session_feed(struct dovecot_auth_session *session,
-				 uint64_t now_ms, struct slice in)
+static size_t take(struct mta_session *head, uint64_t now_ms, struct slice in)
 {
-	size_t taken = 0;
+	struct dovecot_auth_session *session = session_of(head);
+	size_t len = slice_find(in, '\n');
+	struct slice line;
 
-	while (taken < in.len && dovecot_auth_session_wants_input(session)) {
-		struct slice rest = slice_from(in, taken);
-		size_t len = slice_find(rest, '\n');
-		struct slice line;
-
-		if (session->line.len + len > DOVECOT_AUTH_LINE_MAX) {
-			refuse(session, "line too long");
-			return in.len;
-		}
-		buf_add_slice(&session->line, slice_first(rest, len));
-		if (len == rest.len)
-			return in.len;
-		taken += len + 1;
-		session->deadline_ms = now_ms + session->config.idle_timeout_ms;
-		line = buf_slice(&session->line);
-		(void)slice_cut_end(&line, '\r');
-		run_line(session, line);
-		secret_fini(&session->line);
+	if (session->line.len + len > DOVECOT_AUTH_LINE_MAX) {
+		mta_session_refuse(head, "line too long");
+		return in.len;
 	}
-	return taken;
+	buf_add_slice(&session->line, slice_first(in, len));
+	if (len == in.len)
+		return in.len;
+	mta_session_touch(head, now_ms);
+	line = buf_slice(&session->line);
+	(void)slice_cut_end(&line, '\r');
+	run_line(session, line);
+	secret_fini(&session->line);
+	return len + 1;
 }
 
 /* ---- the session ---- */
@@ -304,98 +278,47 @@ static void write_handshake(struct dovecot_auth_session *session)
 {
 	const struct dovecot_auth_config *config = &session->config;
 
-	buf_add_str(&session->out, "VERSION\t1\t2\n");
+	buf_add_str(&session->head.out, "VERSION\t1\t2\n");
 	for (unsigned bit = 1; bit && bit <= config->mechanisms; bit <<= 1)
 		if (config->mechanisms & bit)
 			buf_printf(
-				&session->out, "MECH\t%s\t%s\n",
+				&session->head.out, "MECH\t%s\t%s\n",
 				auth_mechanism_name((enum auth_mechanism)bit),
 				bit & (AUTH_SCRAM_SHA_256 | AUTH_GSSAPI)
 					? "mutual-auth"
 					: "plaintext");
 	/* The cookie is for Dovecot's own login processes. */
-	buf_printf(&session->out,
+	buf_printf(&session->head.out,
 		   "SPID\t%" PRIu32 "\nCUID\t%" PRIu32
 		   "\nCOOKIE\t%032d\nDONE\n",
 		   config->pid, config->connection, 0);
 }
 
-struct dovecot_auth_session *
-dovecot_auth_session_new(const struct dovecot_auth_config *config,
-			 dovecot_auth_ask *ask, void *owner, uint64_t now_ms)
+static void fini(struct mta_session *head)
 {
-	struct dovecot_auth_session *session = mem_zalloc(1, sizeof(*session));
+	struct dovecot_auth_session *session = session_of(head);
 
-	session->config = *config;
-	session->ask = ask;
-	session->owner = owner;
-	session->deadline_ms = now_ms + config->idle_timeout_ms;
-	write_handshake(session);
-	return session;
-}
-
-void dovecot_auth_session_free(struct dovecot_auth_session **sessionp)
-{
-	struct dovecot_auth_session *session = *sessionp;
-
-	*sessionp = NULL;
-	MUST(session->state != STATE_ASKING);
 	auth_exchange_free(&session->exchange);
 	secret_fini(&session->line);
-	buf_fini(&session->out);
-	mem_free(session);
 }
 
-bool dovecot_auth_session_wants_input(
-	const struct dovecot_auth_session *session)
-{
-	return !session->closing && (session->state == STATE_VERSION ||
-				     session->state == STATE_READY);
-}
+static const struct mta_protocol protocol = {
+	.size = sizeof(struct dovecot_auth_session),
+	.take = take,
+	.answered = answered,
+	.delayed = delayed,
+	.closes_at_once = true,
+	.fini = fini,
+};
 
-uint64_t dovecot_auth_session_tick(struct dovecot_auth_session *session,
-				   uint64_t now_ms)
+struct mta_session *
+dovecot_auth_session_new(const struct dovecot_auth_config *config, mta_ask *ask,
+			 void *owner, uint64_t now_ms)
 {
-	if (session->closing || session->state == STATE_ASKING)
-		return UINT64_MAX;
-	if (now_ms < session->deadline_ms)
-		return session->deadline_ms;
-	if (session->state != STATE_DELAY) {
-		session->closing = true;
-		return UINT64_MAX;
-	}
-	reply_fail(session, NULL);
-	session->deadline_ms = now_ms + session->config.idle_timeout_ms;
-	return session->deadline_ms;
-}
+	struct mta_session *head = mta_session_new(
+		&protocol, config->idle_timeout_ms, ask, owner, now_ms);
 
-void *dovecot_auth_session_owner(const struct dovecot_auth_session *session)
-{
-	return session->owner;
-}
-
-struct buf *dovecot_auth_session_output(struct dovecot_auth_session *session)
-{
-	return &session->out;
-}
-
-bool dovecot_auth_session_closing(const struct dovecot_auth_session *session)
-{
-	return session->closing;
-}
-
-const char *
-dovecot_auth_session_error(const struct dovecot_auth_session *session)
-{
-	return session->error;
-}
-
-bool dovecot_auth_session_busy(const struct dovecot_auth_session *session)
-{
-	return session->state == STATE_ASKING;
-}
-
-void dovecot_auth_session_shutdown(struct dovecot_auth_session *session)
-{
-	session->closing = true;
+	session_of(head)->config = *config;
+	write_handshake(session_of(head));
+	return head;
 }

@@ -19,12 +19,9 @@
 #ifndef MTA_DOVECOT_AUTH_H
 #define MTA_DOVECOT_AUTH_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "auth/exchange.h"
-#include "base/buf.h"
 #include "base/err.h"
+#include "mta/session.h"
 
 /* GSSAPI_LINE_MAX, and the other fields. */
 #define DOVECOT_AUTH_LINE_MAX (68 * 1024)
@@ -53,58 +50,15 @@ struct dovecot_auth_request {
 	const struct auth_login *login;
 	struct slice name;
 
-	/* The answer; borrowed during dovecot_auth_session_answer */
+	/* The answer; borrowed during mta_session_answer */
 	enum err err; /* as in server/accounts/login/login.h */
 	const struct auth_keys *keys;
 	struct slice user; /* as stored; not after an `early` login */
 };
 
-/* The answer comes later, never inside this call. */
-typedef void dovecot_auth_ask(void *owner,
-			      struct dovecot_auth_request *request);
-
-struct dovecot_auth_session;
-
 /* Copies `config`, and writes the handshake. */
-struct dovecot_auth_session *
-dovecot_auth_session_new(const struct dovecot_auth_config *config,
-			 dovecot_auth_ask *ask, void *owner, uint64_t now_ms);
-
-/* It is not busy. Wipes secrets; *sessionp becomes NULL. */
-void dovecot_auth_session_free(struct dovecot_auth_session **sessionp);
-
-/* As given to dovecot_auth_session_new. */
-void *dovecot_auth_session_owner(const struct dovecot_auth_session *session);
-
-/* Returns how many bytes it has taken. */
-size_t dovecot_auth_session_feed(struct dovecot_auth_session *session,
-				 uint64_t now_ms, struct slice in);
-bool dovecot_auth_session_wants_input(
-	const struct dovecot_auth_session *session);
-
-/* The driver has filled in the answer. */
-void dovecot_auth_session_answer(struct dovecot_auth_session *session,
-				 uint64_t now_ms,
-				 struct dovecot_auth_request *request);
-
-/* Does what is due. Returns when to call again; UINT64_MAX: no need. */
-uint64_t dovecot_auth_session_tick(struct dovecot_auth_session *session,
-				   uint64_t now_ms);
-
-/* The driver sends it, and drops what it has sent. */
-struct buf *dovecot_auth_session_output(struct dovecot_auth_session *session);
-
-/* Close the connection once the output is sent. */
-bool dovecot_auth_session_closing(const struct dovecot_auth_session *session);
-
-/* Static text, if the client has broken the protocol; else NULL. */
-const char *
-dovecot_auth_session_error(const struct dovecot_auth_session *session);
-
-/* A request waits for its answer. */
-bool dovecot_auth_session_busy(const struct dovecot_auth_session *session);
-
-/* Closes at once; a request must still be answered. */
-void dovecot_auth_session_shutdown(struct dovecot_auth_session *session);
+struct mta_session *
+dovecot_auth_session_new(const struct dovecot_auth_config *config, mta_ask *ask,
+			 void *owner, uint64_t now_ms);
 
 #endif

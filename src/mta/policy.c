@@ -3,41 +3,32 @@
  */
 #include "mta/policy.h"
 
-#include "base/mem.h"
-#include "base/panic.h"
+#include "base/attr.h"
 #include "base/text/printable.h"
 
 struct policy_session {
-	policy_ask *ask;
-	void *owner;
-	uint64_t idle_timeout_ms;
-	uint64_t deadline_ms;
-	bool asking;
-	bool closing;
-	const char *error;
+	struct mta_session head;
 	size_t request_len;
 	struct buf line; /* at most one byte more than POLICY_LINE_MAX */
 	struct buf recipient;
-	struct buf out;
 	struct policy_request request;
 };
+
+static struct policy_session *session_of(struct mta_session *head)
+{
+	return container_of(head, struct policy_session, head);
+}
 
 static void reply(struct policy_session *session, uint64_t now_ms)
 {
 	const char *refusal = session->request.refusal;
 
-	buf_printf(&session->out, "action=%s\n\n", refusal ? refusal : "DUNNO");
+	buf_printf(&session->head.out, "action=%s\n\n",
+		   refusal ? refusal : "DUNNO");
 	buf_clear(&session->recipient);
 	session->request = (struct policy_request){ .size = 0 };
 	session->request_len = 0;
-	session->asking = false;
-	session->deadline_ms = now_ms + session->idle_timeout_ms;
-}
-
-static void refuse(struct policy_session *session, const char *error)
-{
-	session->error = error;
-	session->closing = true;
+	mta_session_touch(&session->head, now_ms);
 }
 
 /* After DATA, Postfix names the recipient only if there is just one. */
@@ -50,8 +41,7 @@ static void run_request(struct policy_session *session, uint64_t now_ms)
 		return;
 	}
 	session->request.recipient = recipient;
-	session->asking = true;
-	session->ask(session->owner, &session->request);
+	mta_session_ask(&session->head, &session->request);
 }
 
 static void take_attribute(struct policy_session *session, struct slice value)
@@ -75,102 +65,47 @@ static void end_line(struct policy_session *session, uint64_t now_ms)
 	if (line.len == 0)
 		run_request(session, now_ms);
 	else if (slice_find(line, '=') == line.len)
-		refuse(session, "not the policy protocol");
+		mta_session_refuse(&session->head, "not the policy protocol");
 	else if (session->line.len <= POLICY_LINE_MAX)
 		take_attribute(session, line);
 	buf_clear(&session->line);
 }
 
-size_t policy_session_feed(struct policy_session *session, uint64_t now_ms,
-			   struct slice in)
+static size_t take(struct mta_session *head, uint64_t now_ms, struct slice in)
 {
-	size_t taken = 0;
+	struct policy_session *session = session_of(head);
 
-	while (taken < in.len && policy_session_wants_input(session)) {
-		uint8_t byte = in.data[taken++];
-
-		if (++session->request_len > POLICY_REQUEST_MAX)
-			refuse(session, "the request is too long");
-		else if (byte == '\n')
-			end_line(session, now_ms);
-		else if (session->line.len <= POLICY_LINE_MAX)
-			buf_add_octet(&session->line, byte);
-	}
-	return taken;
+	if (++session->request_len > POLICY_REQUEST_MAX)
+		mta_session_refuse(head, "the request is too long");
+	else if (in.data[0] == '\n')
+		end_line(session, now_ms);
+	else if (session->line.len <= POLICY_LINE_MAX)
+		buf_add_octet(&session->line, in.data[0]);
+	return 1;
 }
 
-void policy_session_answer(struct policy_session *session, uint64_t now_ms,
-			   struct policy_request *request)
+static void answered(struct mta_session *head, uint64_t now_ms)
 {
-	MUST(session->asking && request == &session->request);
-	reply(session, now_ms);
+	reply(session_of(head), now_ms);
 }
 
-struct policy_session *policy_session_new(uint64_t idle_timeout_ms,
-					  policy_ask *ask, void *owner,
-					  uint64_t now_ms)
+static void fini(struct mta_session *head)
 {
-	struct policy_session *session = mem_zalloc(1, sizeof(*session));
+	struct policy_session *session = session_of(head);
 
-	session->ask = ask;
-	session->owner = owner;
-	session->idle_timeout_ms = idle_timeout_ms;
-	session->deadline_ms = now_ms + idle_timeout_ms;
-	return session;
-}
-
-void policy_session_free(struct policy_session **sessionp)
-{
-	struct policy_session *session = *sessionp;
-
-	*sessionp = NULL;
-	MUST(!session->asking);
 	buf_fini(&session->recipient);
 	buf_fini(&session->line);
-	buf_fini(&session->out);
-	mem_free(session);
 }
 
-bool policy_session_wants_input(const struct policy_session *session)
-{
-	return !session->closing && !session->asking;
-}
+static const struct mta_protocol protocol = {
+	.size = sizeof(struct policy_session),
+	.take = take,
+	.answered = answered,
+	.fini = fini,
+};
 
-uint64_t policy_session_tick(struct policy_session *session, uint64_t now_ms)
+struct mta_session *policy_session_new(uint64_t idle_timeout_ms, mta_ask *ask,
+				       void *owner, uint64_t now_ms)
 {
-	if (!policy_session_wants_input(session))
-		return UINT64_MAX;
-	session->closing = now_ms >= session->deadline_ms;
-	return session->closing ? UINT64_MAX : session->deadline_ms;
-}
-
-void *policy_session_owner(const struct policy_session *session)
-{
-	return session->owner;
-}
-
-struct buf *policy_session_output(struct policy_session *session)
-{
-	return &session->out;
-}
-
-/* A request that is under way is answered first. */
-bool policy_session_closing(const struct policy_session *session)
-{
-	return session->closing && !session->asking;
-}
-
-const char *policy_session_error(const struct policy_session *session)
-{
-	return session->error;
-}
-
-bool policy_session_busy(const struct policy_session *session)
-{
-	return session->asking;
-}
-
-void policy_session_shutdown(struct policy_session *session)
-{
-	session->closing = true;
+	return mta_session_new(&protocol, idle_timeout_ms, ask, owner, now_ms);
 }

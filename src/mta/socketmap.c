@@ -3,30 +3,23 @@
  */
 #include "mta/socketmap.h"
 
-#include "base/mem.h"
-#include "base/panic.h"
+#include "base/attr.h"
 
 #define LENGTH_DIGITS_MAX 7
+#define MALFORMED "not the socketmap protocol"
 
 enum state {
 	STATE_LENGTH, /* expects a digit, or ':' after one */
 	STATE_DATA,   /* expects `left` more bytes */
 	STATE_COMMA,  /* expects ',' */
-	STATE_ASKING, /* waits for the driver */
 };
 
 struct socketmap_session {
-	socketmap_ask *ask;
-	void *owner;
-	uint64_t idle_timeout_ms;
-	uint64_t deadline_ms;
+	struct mta_session head;
 	enum state state;
-	bool closing;
-	const char *error;
 	unsigned digits;
 	size_t left;
 	struct buf data; /* at most one byte more than SOCKETMAP_REQUEST_MAX */
-	struct buf out;
 	struct socketmap_request request;
 };
 
@@ -37,22 +30,21 @@ static const char *const map_names[] = {
 	[SOCKETMAP_DOMAINS] = "domains",
 };
 
+static struct socketmap_session *session_of(struct mta_session *head)
+{
+	return container_of(head, struct socketmap_session, head);
+}
+
 static void reply(struct socketmap_session *session, const char *status,
 		  struct slice text)
 {
-	buf_printf(&session->out, "%zu:%s ", strlen(status) + 1 + text.len,
+	buf_printf(&session->head.out, "%zu:%s ", strlen(status) + 1 + text.len,
 		   status);
-	buf_add_slice(&session->out, text);
-	buf_add_octet(&session->out, ',');
+	buf_add_slice(&session->head.out, text);
+	buf_add_octet(&session->head.out, ',');
 	buf_clear(&session->data);
 	session->digits = 0;
 	session->state = STATE_LENGTH;
-}
-
-static void refuse(struct socketmap_session *session)
-{
-	session->error = "not the socketmap protocol";
-	session->closing = true;
 }
 
 static bool is_key(struct slice key)
@@ -85,19 +77,16 @@ static void run_request(struct socketmap_session *session)
 		session->request.err = ERR_NONE;
 		session->request.is_absent = false;
 		buf_clear(&session->request.value);
-		session->state = STATE_ASKING;
-		session->ask(session->owner, &session->request);
+		mta_session_ask(&session->head, &session->request);
 	}
 }
 
-void socketmap_session_answer(struct socketmap_session *session,
-			      uint64_t now_ms,
-			      struct socketmap_request *request)
+static void answered(struct mta_session *head, uint64_t now_ms unused_arg)
 {
+	struct socketmap_session *session = session_of(head);
+	const struct socketmap_request *request = &session->request;
 	struct slice value = buf_slice(&request->value);
 
-	MUST(session->state == STATE_ASKING && request == &session->request);
-	session->deadline_ms = now_ms + session->idle_timeout_ms;
 	if (!request->err && request->is_absent)
 		reply(session, "NOTFOUND", SLICE_NONE);
 	else if (value.len > SOCKETMAP_REPLY_MAX - strlen("TEMP "))
@@ -112,7 +101,7 @@ static void feed_length(struct socketmap_session *session, uint8_t byte)
 		session->state = session->left > 0 ? STATE_DATA : STATE_COMMA;
 	else if (byte < '0' || byte > '9' ||
 		 ++session->digits > LENGTH_DIGITS_MAX)
-		refuse(session);
+		mta_session_refuse(&session->head, MALFORMED);
 	else
 		session->left = session->left * 10 + (size_t)(byte - '0');
 }
@@ -129,100 +118,45 @@ static size_t feed_data(struct socketmap_session *session, struct slice in)
 	return in.len;
 }
 
-size_t socketmap_session_feed(struct socketmap_session *session,
-			      uint64_t now_ms, struct slice in)
+static size_t take(struct mta_session *head, uint64_t now_ms, struct slice in)
 {
-	size_t taken = 0;
+	struct socketmap_session *session = session_of(head);
 
-	while (taken < in.len && socketmap_session_wants_input(session)) {
-		switch (session->state) {
-		case STATE_LENGTH:
-			feed_length(session, in.data[taken++]);
-			break;
-		case STATE_DATA:
-			taken += feed_data(session, slice_from(in, taken));
-			break;
-		case STATE_COMMA:
-			session->deadline_ms =
-				now_ms + session->idle_timeout_ms;
-			if (in.data[taken++] == ',')
-				run_request(session);
-			else
-				refuse(session);
-			break;
-		case STATE_ASKING:
-			PANIC("input during a lookup");
-		}
+	switch (session->state) {
+	case STATE_LENGTH:
+		feed_length(session, in.data[0]);
+		break;
+	case STATE_DATA:
+		return feed_data(session, in);
+	case STATE_COMMA:
+		mta_session_touch(head, now_ms);
+		if (in.data[0] == ',')
+			run_request(session);
+		else
+			mta_session_refuse(head, MALFORMED);
+		break;
 	}
-	return taken;
+	return 1;
 }
 
-struct socketmap_session *socketmap_session_new(uint64_t idle_timeout_ms,
-						socketmap_ask *ask, void *owner,
-						uint64_t now_ms)
+static void fini(struct mta_session *head)
 {
-	struct socketmap_session *session = mem_zalloc(1, sizeof(*session));
+	struct socketmap_session *session = session_of(head);
 
-	session->ask = ask;
-	session->owner = owner;
-	session->idle_timeout_ms = idle_timeout_ms;
-	session->deadline_ms = now_ms + idle_timeout_ms;
-	return session;
-}
-
-void socketmap_session_free(struct socketmap_session **sessionp)
-{
-	struct socketmap_session *session = *sessionp;
-
-	*sessionp = NULL;
-	MUST(session->state != STATE_ASKING);
 	buf_fini(&session->request.value);
 	buf_fini(&session->data);
-	buf_fini(&session->out);
-	mem_free(session);
 }
 
-bool socketmap_session_wants_input(const struct socketmap_session *session)
-{
-	return !session->closing && session->state != STATE_ASKING;
-}
+static const struct mta_protocol protocol = {
+	.size = sizeof(struct socketmap_session),
+	.take = take,
+	.answered = answered,
+	.fini = fini,
+};
 
-uint64_t socketmap_session_tick(struct socketmap_session *session,
-				uint64_t now_ms)
+struct mta_session *socketmap_session_new(uint64_t idle_timeout_ms,
+					  mta_ask *ask, void *owner,
+					  uint64_t now_ms)
 {
-	if (!socketmap_session_wants_input(session))
-		return UINT64_MAX;
-	session->closing = now_ms >= session->deadline_ms;
-	return session->closing ? UINT64_MAX : session->deadline_ms;
-}
-
-void *socketmap_session_owner(const struct socketmap_session *session)
-{
-	return session->owner;
-}
-
-struct buf *socketmap_session_output(struct socketmap_session *session)
-{
-	return &session->out;
-}
-
-/* A lookup that is under way is answered first. */
-bool socketmap_session_closing(const struct socketmap_session *session)
-{
-	return session->closing && session->state != STATE_ASKING;
-}
-
-const char *socketmap_session_error(const struct socketmap_session *session)
-{
-	return session->error;
-}
-
-bool socketmap_session_busy(const struct socketmap_session *session)
-{
-	return session->state == STATE_ASKING;
-}
-
-void socketmap_session_shutdown(struct socketmap_session *session)
-{
-	session->closing = true;
+	return mta_session_new(&protocol, idle_timeout_ms, ask, owner, now_ms);
 }

@@ -12,9 +12,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void ask(void *owner, struct dovecot_auth_request *request)
+static void ask(void *owner, void *arg)
 {
-	*(struct dovecot_auth_request **)owner = request;
+	*(struct dovecot_auth_request **)owner = arg;
 }
 
 /* The length of the name decides. Returns whether an OK is due. */
@@ -62,32 +62,30 @@ static void run(struct slice in, size_t step, struct buf *out)
 		.idle_timeout_ms = IDLE_MS,
 	};
 	struct dovecot_auth_request *request = NULL;
-	struct dovecot_auth_session *session =
+	struct mta_session *session =
 		dovecot_auth_session_new(&config, ask, &request, 0);
 	unsigned accepted = 0;
 	uint64_t now_ms = 0;
 
-	while (!dovecot_auth_session_closing(session)) {
+	while (!mta_session_closing(session)) {
 		struct dovecot_auth_request *asked = request;
 
 		request = NULL;
 		if (asked) {
 			accepted += judge(asked);
-			dovecot_auth_session_answer(session, now_ms, asked);
-		} else if (in.len > 0 &&
-			   dovecot_auth_session_wants_input(session)) {
-			size_t taken = dovecot_auth_session_feed(
-				session, now_ms, slice_first(in, step));
+			mta_session_answer(session, now_ms);
+		} else if (in.len > 0 && mta_session_wants_input(session)) {
+			size_t taken = mta_session_feed(session, now_ms,
+							slice_first(in, step));
 
 			MUST(taken > 0);
 			in = slice_from(in, taken);
 		} else {
-			now_ms = dovecot_auth_session_tick(session, now_ms);
+			now_ms = mta_session_tick(session, now_ms);
 		}
 	}
-	MUST(add_lines(buf_slice(dovecot_auth_session_output(session)), out) ==
-	     accepted);
-	dovecot_auth_session_free(&session);
+	MUST(add_lines(buf_slice(&session->out), out) == accepted);
+	mta_session_free(&session);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -8,8 +8,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void ask(void *owner, struct policy_request *request)
+static void ask(void *owner, void *arg)
 {
+	struct policy_request *request = arg;
 	struct slice recipient = request->recipient;
 
 	MUST(recipient.len > 0 && recipient.len < POLICY_LINE_MAX);
@@ -23,22 +24,21 @@ static void ask(void *owner, struct policy_request *request)
 static void run(struct slice in, size_t step, struct buf *out)
 {
 	struct policy_request *request = NULL;
-	struct policy_session *session =
-		policy_session_new(1, ask, &request, 0);
+	struct mta_session *session = policy_session_new(1, ask, &request, 0);
 
-	while (in.len > 0 && policy_session_wants_input(session)) {
+	while (in.len > 0 && mta_session_wants_input(session)) {
 		size_t taken =
-			policy_session_feed(session, 0, slice_first(in, step));
+			mta_session_feed(session, 0, slice_first(in, step));
 
 		MUST(taken > 0);
 		in = slice_from(in, taken);
-		if (policy_session_busy(session))
-			policy_session_answer(session, 0, request);
+		if (session->wait == MTA_WAIT_DRIVER)
+			mta_session_answer(session, 0);
 	}
-	MUST(policy_session_tick(session, 1) == UINT64_MAX);
-	MUST(policy_session_closing(session));
-	buf_add_slice(out, buf_slice(policy_session_output(session)));
-	policy_session_free(&session);
+	MUST(mta_session_tick(session, 1) == UINT64_MAX);
+	MUST(mta_session_closing(session));
+	buf_add_slice(out, buf_slice(&session->out));
+	mta_session_free(&session);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

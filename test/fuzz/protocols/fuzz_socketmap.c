@@ -9,8 +9,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void ask(void *owner, struct socketmap_request *request)
+static void ask(void *owner, void *arg)
 {
+	struct socketmap_request *request = arg;
 	static const enum err errs[] = { ERR_NONE, ERR_NONE, ERR_UNAVAILABLE };
 
 	MUST(request->key.len > 0 && request->key.len < SOCKETMAP_REQUEST_MAX);
@@ -24,22 +25,22 @@ static void ask(void *owner, struct socketmap_request *request)
 static void run(struct slice in, size_t step, struct buf *out)
 {
 	struct socketmap_request *request = NULL;
-	struct socketmap_session *session =
+	struct mta_session *session =
 		socketmap_session_new(1, ask, &request, 0);
 
-	while (in.len > 0 && socketmap_session_wants_input(session)) {
-		size_t taken = socketmap_session_feed(session, 0,
-						      slice_first(in, step));
+	while (in.len > 0 && mta_session_wants_input(session)) {
+		size_t taken =
+			mta_session_feed(session, 0, slice_first(in, step));
 
 		MUST(taken > 0);
 		in = slice_from(in, taken);
-		if (socketmap_session_busy(session))
-			socketmap_session_answer(session, 0, request);
+		if (session->wait == MTA_WAIT_DRIVER)
+			mta_session_answer(session, 0);
 	}
-	MUST(socketmap_session_tick(session, 1) == UINT64_MAX);
-	MUST(socketmap_session_closing(session));
-	buf_add_slice(out, buf_slice(socketmap_session_output(session)));
-	socketmap_session_free(&session);
+	MUST(mta_session_tick(session, 1) == UINT64_MAX);
+	MUST(mta_session_closing(session));
+	buf_add_slice(out, buf_slice(&session->out));
+	mta_session_free(&session);
 }
 
 static void check_netstrings(struct slice text)

@@ -9,22 +9,22 @@
 #define IDLE_MS 60000
 #define JANE "resp=AGphbmUAcHc=" /* PLAIN: jane, pw */
 
-static struct dovecot_auth_session *session;
+static struct mta_session *session;
 static struct dovecot_auth_request *request;
 
-static void ask(void *owner unused_arg, struct dovecot_auth_request *asked)
+static void ask(void *owner unused_arg, void *arg)
 {
-	request = asked;
+	request = arg;
 }
 
 static size_t say(const char *text)
 {
-	return dovecot_auth_session_feed(session, 0, slice_str(text));
+	return mta_session_feed(session, 0, slice_str(text));
 }
 
 static void expect(const char *text)
 {
-	struct buf *out = dovecot_auth_session_output(session);
+	struct buf *out = &session->out;
 
 	cr_assert_str_eq(buf_cstr(out), text);
 	buf_clear(out);
@@ -32,10 +32,10 @@ static void expect(const char *text)
 
 static void answer(enum err err, const char *user)
 {
-	cr_assert(dovecot_auth_session_busy(session));
+	cr_assert(session->wait == MTA_WAIT_DRIVER);
 	request->err = err;
 	request->user = slice_str(user);
-	dovecot_auth_session_answer(session, 0, request);
+	mta_session_answer(session, 0);
 }
 
 static void start(void)
@@ -57,7 +57,7 @@ static void start(void)
 
 static void stop(void)
 {
-	dovecot_auth_session_free(&session);
+	mta_session_free(&session);
 }
 
 TestSuite(dovecot_auth, .init = start, .fini = stop);
@@ -77,11 +77,9 @@ Test(dovecot_auth, a_wrong_password_delays_the_reply_and_the_next_attempt)
 	(void)say("AUTH\t1\tPLAIN\t" JANE "\n");
 	answer(ERR_AUTH, "");
 	cr_assert_eq(say("AUTH\t2\tPLAIN\t" JANE "\n"), 0);
-	cr_assert_eq(dovecot_auth_session_tick(session, DELAY_MS - 1),
-		     DELAY_MS);
+	cr_assert_eq(mta_session_tick(session, DELAY_MS - 1), DELAY_MS);
 	expect("");
-	cr_assert_eq(dovecot_auth_session_tick(session, DELAY_MS),
-		     DELAY_MS + IDLE_MS);
+	cr_assert_eq(mta_session_tick(session, DELAY_MS), DELAY_MS + IDLE_MS);
 	expect("FAIL\t1\tuser=jane\n");
 }
 
@@ -90,8 +88,8 @@ Test(dovecot_auth, the_throttle_closes_without_a_verdict)
 	(void)say("AUTH\t1\tPLAIN\t" JANE "\n");
 	answer(ERR_LOCKED, "");
 	expect("");
-	cr_assert(dovecot_auth_session_closing(session));
-	cr_assert_null(dovecot_auth_session_error(session));
+	cr_assert(mta_session_closing(session));
+	cr_assert_null(session->error);
 }
 
 Test(dovecot_auth, a_new_exchange_replaces_the_old_one)
@@ -107,14 +105,14 @@ Test(dovecot_auth, a_line_has_a_limit)
 {
 	for (size_t i = 0; i < DOVECOT_AUTH_LINE_MAX; i++)
 		(void)say("A");
-	cr_assert_not(dovecot_auth_session_closing(session));
+	cr_assert_not(mta_session_closing(session));
 	(void)say("A");
-	cr_assert_str_eq(dovecot_auth_session_error(session), "line too long");
+	cr_assert_str_eq(session->error, "line too long");
 }
 
 Test(dovecot_auth, a_silent_client_is_closed)
 {
-	cr_assert_eq(dovecot_auth_session_tick(session, 0), IDLE_MS);
-	cr_assert_eq(dovecot_auth_session_tick(session, IDLE_MS), UINT64_MAX);
-	cr_assert(dovecot_auth_session_closing(session));
+	cr_assert_eq(mta_session_tick(session, 0), IDLE_MS);
+	cr_assert_eq(mta_session_tick(session, IDLE_MS), UINT64_MAX);
+	cr_assert(mta_session_closing(session));
 }

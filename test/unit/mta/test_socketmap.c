@@ -5,30 +5,30 @@
 
 #include "mta/socketmap.h"
 
-static struct socketmap_session *session;
+static struct mta_session *session;
 static struct socketmap_request *request;
 
-static void ask(void *owner unused_arg, struct socketmap_request *asked)
+static void ask(void *owner unused_arg, void *arg)
 {
-	request = asked;
+	request = arg;
 }
 
 static size_t feed(const char *text)
 {
-	return socketmap_session_feed(session, 0, slice_str(text));
+	return mta_session_feed(session, 0, slice_str(text));
 }
 
 static void answer_with(enum err err, struct slice value)
 {
-	cr_assert(socketmap_session_busy(session));
+	cr_assert(session->wait == MTA_WAIT_DRIVER);
 	request->err = err;
 	buf_add_slice(&request->value, value);
-	socketmap_session_answer(session, 0, request);
+	mta_session_answer(session, 0);
 }
 
 static const char *output(void)
 {
-	return buf_cstr(socketmap_session_output(session));
+	return buf_cstr(&session->out);
 }
 
 static void open_session(void)
@@ -38,7 +38,7 @@ static void open_session(void)
 
 static void close_session(void)
 {
-	socketmap_session_free(&session);
+	mta_session_free(&session);
 }
 
 TestSuite(socketmap, .init = open_session, .fini = close_session);
@@ -84,6 +84,6 @@ Test(socketmap, a_result_that_postfix_cannot_read_is_temporary)
 Test(socketmap, another_protocol_is_closed)
 {
 	(void)feed("get jane\n");
-	cr_assert(socketmap_session_closing(session));
-	cr_assert_not_null(socketmap_session_error(session));
+	cr_assert(mta_session_closing(session));
+	cr_assert_not_null(session->error);
 }

@@ -1,9 +1,8 @@
 /*
- * One connection to listen.auth: the driver of mta/dovecot_auth.h.
+ * listen.auth: answers the requests of mta/dovecot_auth.h.
  */
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "mta/dovecot_auth.h"
 #include "node/core/node.h"
 #include "server/core/conn/proxies.h"
@@ -12,7 +11,7 @@
 #include "server/protocols/mta/mta_service.h"
 
 struct auth_link {
-	struct dialog dialog;
+	struct mta_link mta;
 	/*
 	 * Stands for the MTA's client, whose address the login service
 	 * throttles and logs. It is in no list of the loop.
@@ -22,12 +21,10 @@ struct auth_link {
 	struct dovecot_auth_request *request;
 };
 
-/* ---- requests ---- */
-
 static void describe_client(struct auth_link *link,
 			    const struct dovecot_auth_client *given)
 {
-	const struct io_addr *mta = &link->dialog.head.client.addr;
+	const struct io_addr *mta = &link->mta.dialog.head.client.addr;
 	struct io_addr addr = proxies_parse_client(slice_str(given->address));
 	struct client *client = &link->smtp.client;
 
@@ -43,7 +40,7 @@ static void keys_found(void *owner, enum err err, const struct auth_keys *keys)
 
 	link->request->err = err;
 	link->request->keys = keys;
-	dialog_answer(&link->dialog, link->request);
+	dialog_answer(&link->mta.dialog, link->request);
 }
 
 static void checked(void *owner, enum err err, const struct login_user *user)
@@ -53,11 +50,12 @@ static void checked(void *owner, enum err err, const struct login_user *user)
 	link->request->err = err;
 	if (user)
 		link->request->user = user->name;
-	dialog_answer(&link->dialog, link->request);
+	dialog_answer(&link->mta.dialog, link->request);
 }
 
-static void ask(void *owner, struct dovecot_auth_request *request)
+static void ask(void *owner, void *arg)
 {
+	struct dovecot_auth_request *request = arg;
 	struct auth_link *link = owner;
 
 	link->request = request;
@@ -68,12 +66,10 @@ static void ask(void *owner, struct dovecot_auth_request *request)
 		login_keys(&link->login, request->name, keys_found, link);
 }
 
-/* ---- the session, for the dialog ---- */
-
-static void core_up(struct dialog *dialog, uint64_t now_ms)
+static struct mta_session *open_session(struct mta_link *mta, uint64_t now_ms)
 {
-	struct auth_link *link = container_of(dialog, struct auth_link, dialog);
-	const struct server_loop *loop = dialog->head.loop;
+	struct auth_link *link = container_of(mta, struct auth_link, mta);
+	struct server_loop *loop = mta->dialog.head.loop;
 	const struct settings *settings = loop->node->settings;
 	struct dovecot_auth_config config = {
 		.mechanisms = AUTH_PLAIN | AUTH_LOGIN,
@@ -92,68 +88,21 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		config.mechanisms |= AUTH_SCRAM_SHA_256;
 	config.mechanisms &=
 		~settings_disabled_mechanisms(settings, SETTINGS_SASL_AUTH);
-	dialog->session = dovecot_auth_session_new(&config, ask, link, now_ms);
-}
-
-DIALOG_SESSION(dovecot_auth)
-
-static void core_shutdown(void *session, uint64_t now_ms unused_arg,
-			  const char *why unused_arg)
-{
-	struct auth_link *link = dovecot_auth_session_owner(session);
-
-	atomic_store(&link->smtp.awaited, false);
-	if (!link->dialog.head.stream)
-		mta_log_error(&link->dialog,
-			      dovecot_auth_session_error(session));
-	dovecot_auth_session_shutdown(session);
-}
-
-static void core_ended(struct dialog *dialog)
-{
-	server_link_leave(&dialog->head);
-	mem_free(container_of(dialog, struct auth_link, dialog));
-}
-
-static const struct dialog_core core = {
-	.protocol = "auth",
-	.is_lookup = true,
-	.up = core_up,
-	.feed = core_feed,
-	.wants_input = core_wants_input,
-	.answer = core_answer,
-	.tick = core_tick,
-	.output = core_output,
-	.closing = core_closing,
-	.busy = core_busy,
-	.shutdown = core_shutdown,
-	.free = core_free,
-	.ended = core_ended,
-};
-
-static void accept_link(struct server *server, struct io_loop *io,
-			struct io_accepted *accepted, struct io_tls *tls)
-{
-	struct server_loop *loop = server_loop_of(server, io);
-	struct auth_link *link;
-
-	if (!mta_admit(loop, core.protocol, accepted))
-		return;
-	link = mem_zalloc(1, sizeof(*link));
 	link->smtp.loop = loop;
 	atomic_store(&link->smtp.awaited, true);
 	login_init(&link->login, &link->smtp, LOGIN_ROLE_SUBMISSION);
-	dialog_accept(&link->dialog, &core, loop, accepted, tls);
+	return dovecot_auth_session_new(&config, ask, link, now_ms);
 }
 
-void mta_auth_accept(void *arg, struct io_loop *io,
-		     struct io_accepted *accepted)
+static void cancel(struct mta_link *mta)
 {
-	accept_link(arg, io, accepted, NULL);
+	atomic_store(&container_of(mta, struct auth_link, mta)->smtp.awaited,
+		     false);
 }
 
-void mta_auth_accept_tls(void *arg, struct io_loop *io,
-			 struct io_accepted *accepted)
-{
-	accept_link(arg, io, accepted, ((struct server *)arg)->tls);
-}
+const struct mta_service mta_auth_service = {
+	.protocol = "auth",
+	.size = sizeof(struct auth_link),
+	.open = open_session,
+	.cancel = cancel,
+};

@@ -1,8 +1,9 @@
 /*
- * What the listeners for MTAs share (mta_service.h).
+ * The connections of MTAs, whatever they ask (mta_service.h).
  */
 #include "server/protocols/mta/mta_service.h"
 
+#include "base/mem.h"
 #include "node/core/node.h"
 #include "server/core/conn/proxies.h"
 
@@ -17,8 +18,97 @@ static void log_refusal(struct server_loop *loop, const struct client *client,
 	client_log_refusal(loop, &event);
 }
 
-bool mta_admit(struct server_loop *loop, const char *protocol,
-	       struct io_accepted *accepted)
+/* ---- the session, for the dialog ---- */
+
+static void core_up(struct dialog *dialog, uint64_t now_ms)
+{
+	struct mta_link *link = container_of(dialog, struct mta_link, dialog);
+
+	dialog->session = link->service->open(link, now_ms);
+}
+
+static size_t core_feed(void *session, uint64_t now_ms, struct slice in)
+{
+	return mta_session_feed(session, now_ms, in);
+}
+
+static bool core_wants_input(const void *session)
+{
+	return mta_session_wants_input(session);
+}
+
+static void core_answer(void *session, uint64_t now_ms, void *ask unused_arg)
+{
+	mta_session_answer(session, now_ms);
+}
+
+static uint64_t core_tick(void *session, uint64_t now_ms)
+{
+	return mta_session_tick(session, now_ms);
+}
+
+static struct buf *core_output(void *session)
+{
+	return &((struct mta_session *)session)->out;
+}
+
+static bool core_closing(const void *session)
+{
+	return mta_session_closing(session);
+}
+
+static bool core_busy(const void *session)
+{
+	return ((const struct mta_session *)session)->wait == MTA_WAIT_DRIVER;
+}
+
+static void core_shutdown(void *arg, uint64_t now_ms unused_arg,
+			  const char *why unused_arg)
+{
+	struct mta_session *session = arg;
+	struct mta_link *link = session->owner;
+	struct server_link *head = &link->dialog.head;
+
+	if (!head->stream && session->error)
+		log_refusal(head->loop, &head->client, session->error);
+	if (link->service->cancel)
+		link->service->cancel(link);
+	session->stopped = true;
+}
+
+static void core_free(void *arg)
+{
+	struct mta_session *session = arg;
+
+	mta_session_free(&session);
+}
+
+static void core_ended(struct dialog *dialog)
+{
+	server_link_leave(&dialog->head);
+	mem_free(container_of(dialog, struct mta_link, dialog));
+}
+
+static const struct dialog_core core = {
+	.is_lookup = true,
+	.up = core_up,
+	.feed = core_feed,
+	.wants_input = core_wants_input,
+	.answer = core_answer,
+	.tick = core_tick,
+	.output = core_output,
+	.closing = core_closing,
+	.busy = core_busy,
+	.shutdown = core_shutdown,
+	.free = core_free,
+	.ended = core_ended,
+};
+
+/* ---- the listeners ---- */
+
+/* False: the connection was dropped, and the reason logged. */
+static bool admit(struct server_loop *loop, const char *protocol,
+		  struct io_accepted *accepted)
 {
 	const struct io_addr *addr = io_accepted_peer(accepted);
 	struct io_addr via = io_accepted_proxied(accepted).via;
@@ -35,8 +125,55 @@ bool mta_admit(struct server_loop *loop, const char *protocol,
 	return false;
 }
 
-void mta_log_error(const struct dialog *dialog, const char *error)
+static void accept_link(const struct mta_service *service,
+			struct server *server, struct io_loop *io,
+			struct io_accepted *accepted, bool tls)
 {
-	if (error)
-		log_refusal(dialog->head.loop, &dialog->head.client, error);
+	struct server_loop *loop = server_loop_of(server, io);
+	struct mta_link *link;
+
+	if (!admit(loop, service->protocol, accepted))
+		return;
+	link = mem_zalloc(1, service->size);
+	link->service = service;
+	link->core = core;
+	link->core.protocol = service->protocol;
+	dialog_accept(&link->dialog, &link->core, loop, accepted,
+		      tls ? server->tls : NULL);
+}
+
+void mta_auth_accept(void *arg, struct io_loop *io,
+		     struct io_accepted *accepted)
+{
+	accept_link(&mta_auth_service, arg, io, accepted, false);
+}
+
+void mta_auth_accept_tls(void *arg, struct io_loop *io,
+			 struct io_accepted *accepted)
+{
+	accept_link(&mta_auth_service, arg, io, accepted, true);
+}
+
+void mta_policy_accept(void *arg, struct io_loop *io,
+		       struct io_accepted *accepted)
+{
+	accept_link(&mta_policy_service, arg, io, accepted, false);
+}
+
+void mta_policy_accept_tls(void *arg, struct io_loop *io,
+			   struct io_accepted *accepted)
+{
+	accept_link(&mta_policy_service, arg, io, accepted, true);
+}
+
+void mta_socketmap_accept(void *arg, struct io_loop *io,
+			  struct io_accepted *accepted)
+{
+	accept_link(&mta_socketmap_service, arg, io, accepted, false);
+}
+
+void mta_socketmap_accept_tls(void *arg, struct io_loop *io,
+			      struct io_accepted *accepted)
+{
+	accept_link(&mta_socketmap_service, arg, io, accepted, true);
 }

@@ -9,6 +9,7 @@
 #ifndef SERVER_MTA_SERVICE_H
 #define SERVER_MTA_SERVICE_H
 
+#include "mta/session.h"
 #include "server/core/conn/dialog.h"
 
 /* For the table of listeners (node_serve.c). */
@@ -16,13 +17,26 @@ io_listener_accept mta_auth_accept, mta_auth_accept_tls;
 io_listener_accept mta_policy_accept, mta_policy_accept_tls;
 io_listener_accept mta_socketmap_accept, mta_socketmap_accept_tls;
 
-/* ---- for the drivers ---- */
+/* ---- for the services ---- */
 
-/* False: the connection was dropped, and the reason logged. */
-must_use bool mta_admit(struct server_loop *loop, const char *protocol,
-			struct io_accepted *accepted);
+/* One connection; the first member of a service's state. */
+struct mta_link {
+	struct dialog dialog;
+	struct dialog_core core;
+	const struct mta_service *service;
+};
 
-/* Logs that the client has broken the protocol, unless `error` is NULL. */
-void mta_log_error(const struct dialog *dialog, const char *error);
+struct mta_service {
+	const char *protocol; /* for the log */
+	size_t size;          /* of its state, which is zeroed at first */
+	/* Makes the session, with the link as its owner. */
+	struct mta_session *(*open)(struct mta_link *link, uint64_t now_ms);
+	/* The session has stopped: hurry with the answer. May be NULL. */
+	void (*cancel)(struct mta_link *link);
+};
+
+extern const struct mta_service mta_auth_service;
+extern const struct mta_service mta_policy_service;
+extern const struct mta_service mta_socketmap_service;
 
 #endif

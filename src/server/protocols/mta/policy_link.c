@@ -1,5 +1,5 @@
 /*
- * One connection to listen.policy: the driver of mta/policy.h.
+ * listen.policy: answers the requests of mta/policy.h.
  *
  * A message is refused only if it is certain not to fit. After any failure the
  * answer is DUNNO: Postfix queues the message, and LMTP checks the quota.
@@ -36,8 +36,6 @@ struct check {
 	struct usage_sum usage;
 	enum bounce bounce;
 };
-
-/* ---- a request ---- */
 
 enum {
 	CHECK_DOMAIN,
@@ -235,10 +233,10 @@ static void answer(struct flow *flow)
 	mem_free(check);
 }
 
-static void ask(void *owner, struct policy_request *request)
+static void ask(void *owner, void *request)
 {
 	struct check *check = mem_zalloc(1, sizeof(*check));
-	struct dialog *dialog = owner;
+	struct dialog *dialog = &((struct mta_link *)owner)->dialog;
 
 	check->dialog = dialog;
 	check->request = request;
@@ -247,67 +245,15 @@ static void ask(void *owner, struct policy_request *request)
 	flow_start(&check->flow, &table, answer);
 }
 
-/* ---- the session, for the dialog ---- */
-
-static void core_up(struct dialog *dialog, uint64_t now_ms)
+static struct mta_session *open_session(struct mta_link *link, uint64_t now_ms)
 {
-	dialog->session = policy_session_new(
-		dialog->head.loop->node->settings->idle_timeout_ms, ask, dialog,
-		now_ms);
+	return policy_session_new(
+		link->dialog.head.loop->node->settings->idle_timeout_ms, ask,
+		link, now_ms);
 }
 
-DIALOG_SESSION(policy)
-
-static void core_shutdown(void *session, uint64_t now_ms unused_arg,
-			  const char *why unused_arg)
-{
-	struct dialog *dialog = policy_session_owner(session);
-
-	if (!dialog->head.stream)
-		mta_log_error(dialog, policy_session_error(session));
-	policy_session_shutdown(session);
-}
-
-static void core_ended(struct dialog *dialog)
-{
-	server_link_leave(&dialog->head);
-	mem_free(dialog);
-}
-
-static const struct dialog_core core = {
+const struct mta_service mta_policy_service = {
 	.protocol = "policy",
-	.is_lookup = true,
-	.up = core_up,
-	.feed = core_feed,
-	.wants_input = core_wants_input,
-	.answer = core_answer,
-	.tick = core_tick,
-	.output = core_output,
-	.closing = core_closing,
-	.busy = core_busy,
-	.shutdown = core_shutdown,
-	.free = core_free,
-	.ended = core_ended,
+	.size = sizeof(struct mta_link),
+	.open = open_session,
 };
-
-static void accept_link(struct server *server, struct io_loop *io,
-			struct io_accepted *accepted, struct io_tls *tls)
-{
-	struct server_loop *loop = server_loop_of(server, io);
-
-	if (mta_admit(loop, core.protocol, accepted))
-		dialog_accept(mem_zalloc(1, sizeof(struct dialog)), &core, loop,
-			      accepted, tls);
-}
-
-void mta_policy_accept(void *arg, struct io_loop *io,
-		       struct io_accepted *accepted)
-{
-	accept_link(arg, io, accepted, NULL);
-}
-
-void mta_policy_accept_tls(void *arg, struct io_loop *io,
-			   struct io_accepted *accepted)
-{
-	accept_link(arg, io, accepted, ((struct server *)arg)->tls);
-}

@@ -1,5 +1,5 @@
 /*
- * One connection to listen.socketmap: the driver of mta/socketmap.h.
+ * listen.socketmap: answers the requests of mta/socketmap.h.
  *
  * Every lookup waits for a read index, so NOTFOUND is as certain as LMTP's 550.
  */
@@ -20,7 +20,7 @@
 #define WHY_UNREADABLE "the directory cannot be read on this node"
 
 struct socketmap_link {
-	struct dialog dialog;
+	struct mta_link mta;
 	struct backend_probe probe;
 
 	/* the lookup under way */
@@ -31,13 +31,6 @@ struct socketmap_link {
 	enum bounce bounce; /* the answer, unless a step fails */
 	bool probing;
 };
-
-static struct node *node_of(const struct socketmap_link *link)
-{
-	return link->dialog.head.loop->node;
-}
-
-/* ---- a lookup ---- */
 
 enum {
 	REFRESH,
@@ -128,7 +121,7 @@ static struct flow_next find_users(struct flow *flow)
 {
 	struct socketmap_link *link = flow->owner;
 
-	login_recipient_exists(link->dialog.head.loop, link->request->key,
+	login_recipient_exists(link->mta.dialog.head.loop, link->request->key,
 			       link->request->map == SOCKETMAP_RECIPIENTS,
 			       users_found, link);
 	return flow_wait(TAKE_USERS);
@@ -174,7 +167,7 @@ static enum err add_route(struct flow *flow, struct store_txn *txn)
 	link->probing =
 		route.home == DIRECTORY_HOME_DEFAULT && !store_txn_error(txn);
 	if (link->probing)
-		backend_probe_start(&link->probe, link->dialog.head.loop,
+		backend_probe_start(&link->probe, link->mta.dialog.head.loop,
 				    &route.backend, address, probed);
 	arena_fini(&arena);
 	return ERR_NONE;
@@ -201,8 +194,8 @@ static struct flow_next take_probe(struct flow *flow)
 	if (flow->err || link->bounce != BOUNCE_UNKNOWN_USER)
 		return flow_end(flow, flow->err);
 	buf_clear(&link->request->value);
-	login_recipient_catch_all(link->dialog.head.loop, link->request->key,
-				  users_found, link);
+	login_recipient_catch_all(link->mta.dialog.head.loop,
+				  link->request->key, users_found, link);
 	return flow_wait(TAKE_USERS);
 }
 
@@ -245,88 +238,39 @@ static void answer(struct flow *flow)
 	link->request->is_absent = link->bounce != BOUNCE_NONE;
 	link->flow = NULL;
 	mem_free(flow);
-	dialog_answer(&link->dialog, link->request);
+	dialog_answer(&link->mta.dialog, link->request);
 }
 
-static void ask(void *owner, struct socketmap_request *request)
+static void ask(void *owner, void *request)
 {
 	struct socketmap_link *link = owner;
+	struct server_loop *loop = link->mta.dialog.head.loop;
 
 	link->request = request;
 	link->bounce = BOUNCE_NONE;
 	link->probing = false;
-	link->asked_with = node_of(link)->settings;
+	link->asked_with = loop->node->settings;
 	link->flow = mem_zalloc(1, sizeof(*link->flow));
-	flow_init(link->flow, node_of(link), link->dialog.head.loop->io, link);
+	flow_init(link->flow, loop->node, loop->io, link);
 	flow_start(link->flow, &table, answer);
 }
 
-/* ---- the session, for the dialog ---- */
-
-static void core_up(struct dialog *dialog, uint64_t now_ms)
+static struct mta_session *open_session(struct mta_link *link, uint64_t now_ms)
 {
-	struct socketmap_link *link =
-		container_of(dialog, struct socketmap_link, dialog);
-
-	dialog->session = socketmap_session_new(
-		node_of(link)->settings->idle_timeout_ms, ask, link, now_ms);
+	return socketmap_session_new(
+		link->dialog.head.loop->node->settings->idle_timeout_ms, ask,
+		link, now_ms);
 }
 
-DIALOG_SESSION(socketmap)
-
-static void core_shutdown(void *session, uint64_t now_ms unused_arg,
-			  const char *why unused_arg)
+static void cancel(struct mta_link *link)
 {
-	struct socketmap_link *link = socketmap_session_owner(session);
-
-	if (!link->dialog.head.stream)
-		mta_log_error(&link->dialog, socketmap_session_error(session));
-	backend_probe_cancel(&link->probe);
-	socketmap_session_shutdown(session);
+	backend_probe_cancel(
+		&container_of(link, struct socketmap_link, mta)->probe);
 }
 
-static void core_ended(struct dialog *dialog)
-{
-	server_link_leave(&dialog->head);
-	mem_free(container_of(dialog, struct socketmap_link, dialog));
-}
-
-static const struct dialog_core core = {
+const struct mta_service mta_socketmap_service = {
 	.protocol = "socketmap",
-	.is_lookup = true,
-	.up = core_up,
-	.feed = core_feed,
-	.wants_input = core_wants_input,
-	.answer = core_answer,
-	.tick = core_tick,
-	.output = core_output,
-	.closing = core_closing,
-	.busy = core_busy,
-	.shutdown = core_shutdown,
-	.free = core_free,
-	.ended = core_ended,
+	.size = sizeof(struct socketmap_link),
+	.open = open_session,
+	.cancel = cancel,
 };
-
-static void accept_link(struct server *server, struct io_loop *io,
-			struct io_accepted *accepted, struct io_tls *tls)
-{
-	struct server_loop *loop = server_loop_of(server, io);
-	struct socketmap_link *link;
-
-	if (!mta_admit(loop, core.protocol, accepted))
-		return;
-	link = mem_zalloc(1, sizeof(*link));
-	dialog_accept(&link->dialog, &core, loop, accepted, tls);
-}
-
-void mta_socketmap_accept(void *arg, struct io_loop *io,
-			  struct io_accepted *accepted)
-{
-	accept_link(arg, io, accepted, NULL);
-}
-
-void mta_socketmap_accept_tls(void *arg, struct io_loop *io,
-			      struct io_accepted *accepted)
-{
-	accept_link(arg, io, accepted, ((struct server *)arg)->tls);
-}
