@@ -6,6 +6,7 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/app_password.c \
 	src/auth/app_password.h \
 	src/auth/bearer.c src/auth/bearer.h \
+	src/auth/caller.c src/auth/caller.h \
 	src/auth/client.c src/auth/client.h \
 	src/auth/conversation.c src/auth/conversation.h \
 	src/auth/exchange.c src/auth/exchange.h \

@@ -20,7 +20,7 @@
 #include "base/slice.h"
 #include "io/text_file.h"
 #include "node/settings/ldap_preset.h"
-#include "server/core/outbound/master_link.h"
+#include "server/core/outbound/master_place.h"
 #include "cmd/config_env.h"
 #include "cmd/settings/config_value.h"
 #include "cmd/settings/config_text.h"

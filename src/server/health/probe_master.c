@@ -5,11 +5,13 @@
 #include "base/mem.h"
 #include "server/health/outside_probe.h"
 #include "server/migration/federation/reconciler.h"
-#include "server/core/outbound/master_link.h"
+#include "mupdate/caller.h"
+#include "server/core/outbound/caller_link.h"
+#include "server/core/outbound/master_place.h"
 
 struct master_probe {
 	struct outside_probe *probe;
-	struct master_link link;
+	struct caller_link link;
 	struct io_place place;
 	struct buf password;
 	bool logged_in;
@@ -49,16 +51,16 @@ static void finish(struct master_probe *master)
 	mem_free(master);
 }
 
-static void ready(struct mupdate_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct master_probe *master =
 		container_of(port, struct master_probe, link.port);
 
 	master->logged_in = true;
-	mupdate_caller_logout(master_link_caller(&master->link));
+	caller_logout(master->link.caller);
 }
 
-static void ended(struct master_link *link, enum err err)
+static void ended(struct caller_link *link, enum err err)
 {
 	struct master_probe *master =
 		container_of(link, struct master_probe, link);
@@ -67,9 +69,9 @@ static void ended(struct master_link *link, enum err err)
 	if (!master->logged_in)
 		outside_probe_fail(probe, "%s: %s",
 				   probe->settings->master_address,
-				   buf_cstr(&link->head.why));
+				   buf_cstr(&link->why));
 	probe->login_refused = err == ERR_AUTH;
-	caller_link_fini(&link->head);
+	caller_link_fini(link);
 	finish(master);
 }
 
@@ -83,17 +85,17 @@ static void start(struct outside_probe *probe)
 	}
 	master->link.port.ready = ready;
 	master->link.ended = ended;
-	master_link_open(&master->link, probe->node->main, &master->place,
-			 slice_str(probe->settings->master_user),
-			 buf_slice(&master->password),
-			 probe->settings->master_tls);
+	caller_link_open(
+		&master->link, &mupdate_caller_protocol, probe->node->main,
+		&master->place, slice_str(probe->settings->master_user),
+		buf_slice(&master->password), probe->settings->master_tls);
 }
 
 static void cancel(struct outside_probe *probe)
 {
 	struct master_probe *master = probe->state;
 
-	caller_link_close(&master->link.head);
+	caller_link_close(&master->link);
 }
 
 const struct outside_service outside_master = {

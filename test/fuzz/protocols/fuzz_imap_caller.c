@@ -22,8 +22,8 @@ enum choice {
 #define CALLS 8
 
 struct talk {
-	struct imap_caller_port port;
-	struct imap_caller *caller;
+	struct caller_port port;
+	struct caller *caller;
 	struct imap_call calls[CALLS];
 	unsigned asked;
 	unsigned done;
@@ -31,7 +31,7 @@ struct talk {
 	struct buf heard;
 };
 
-static void starttls(struct imap_caller_port *port)
+static void starttls(struct caller_port *port)
 {
 	container_of(port, struct talk, port)->shakes_hands = true;
 }
@@ -42,7 +42,7 @@ static void ask(struct talk *talk)
 			 SLICE_LIT("user.a"));
 }
 
-static void ready(struct imap_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct talk *talk = container_of(port, struct talk, port);
 	const struct imap_caller_space *space = imap_caller_space(talk->caller);
@@ -53,14 +53,16 @@ static void ready(struct imap_caller_port *port)
 		ask(talk);
 }
 
-static void done(struct imap_caller_port *port, struct imap_call *call)
+static void done(struct caller_port *port, struct caller_call *head,
+		 struct slice text unused_arg)
 {
+	struct imap_call *call = container_of(head, struct imap_call, head);
 	struct talk *talk = container_of(port, struct talk, port);
 
 	talk->done++;
 	buf_printf(&talk->heard, "%d %s %d\n", (int)(call - talk->calls),
-		   err_name(call->err), (int)call->found);
-	if (talk->asked < CALLS && imap_caller_takes(talk->caller))
+		   err_name(head->err), (int)call->found);
+	if (talk->asked < CALLS && caller_takes(talk->caller))
 		ask(talk);
 }
 
@@ -68,37 +70,35 @@ static void done(struct imap_caller_port *port, struct imap_call *call)
 static void play(struct talk *talk, uint8_t choice, struct slice text,
 		 size_t len)
 {
-	const struct imap_caller_config config = {
+	const struct caller_config config = {
 		.user = "murder",
 		.password = "pass",
 		.starttls = choice & CHOICE_STARTTLS,
 		.plain_without_tls = choice & CHOICE_PLAIN,
 	};
 	struct random_seeded random;
-	struct slice why;
 
 	random_seeded_init(&random, choice);
 	*talk = (struct talk){
 		.port = { .starttls = starttls, .ready = ready, .done = done },
 	};
-	talk->caller = imap_caller_new(&config, &talk->port, 0);
-	while (text.len && !imap_caller_closing(talk->caller)) {
+	talk->caller =
+		caller_new(&imap_caller_protocol, &config, &talk->port, 0);
+	while (text.len && talk->caller->phase != CALLER_CLOSED) {
 		size_t now =
 			len ? len : (size_t)random_range(&random.random, 1, 50);
 
-		text = slice_from(text,
-				  imap_caller_feed(talk->caller, 0,
-						   slice_first(text, now)));
+		text = slice_from(text, caller_feed(talk->caller, 0,
+						    slice_first(text, now)));
 		if (talk->shakes_hands)
-			imap_caller_tls_up(talk->caller, 0, SLICE_NONE);
+			caller_tls_up(talk->caller, 0, SLICE_NONE);
 		talk->shakes_hands = false;
 	}
-	imap_caller_lost(talk->caller, ERR_CLOSED);
+	caller_lost(talk->caller, ERR_CLOSED);
 	MUST(talk->done == talk->asked);
-	buf_printf(&talk->heard, "%s\n",
-		   err_name(imap_caller_error(talk->caller, &why)));
-	buf_add_slice(&talk->heard, why);
-	imap_caller_free(&talk->caller);
+	buf_printf(&talk->heard, "%s\n", err_name(talk->caller->err));
+	buf_add_slice(&talk->heard, buf_slice(&talk->caller->why));
+	caller_free(&talk->caller);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

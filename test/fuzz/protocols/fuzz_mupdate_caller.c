@@ -25,9 +25,9 @@ enum choice {
 #define CALLS 16
 
 struct talk {
-	struct mupdate_caller_port port;
-	struct mupdate_caller *caller;
-	struct mupdate_call calls[CALLS];
+	struct caller_port port;
+	struct caller *caller;
+	struct caller_call calls[CALLS];
 	unsigned asked;
 	unsigned done;
 	bool slave;
@@ -36,31 +36,31 @@ struct talk {
 	struct buf heard;
 };
 
-static struct mupdate_call *next_call(struct talk *talk)
+static struct caller_call *next_call(struct talk *talk)
 {
 	return &talk->calls[talk->asked++];
 }
 
-static void starttls(struct mupdate_caller_port *port)
+static void starttls(struct caller_port *port)
 {
 	container_of(port, struct talk, port)->shakes_hands = true;
 }
 
-static void compress(struct mupdate_caller_port *port)
+static void compress(struct caller_port *port)
 {
 	buf_add_str(&container_of(port, struct talk, port)->heard, "deflate\n");
 }
 
-static void ready(struct mupdate_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct talk *talk = container_of(port, struct talk, port);
-	struct mupdate_caller *caller = talk->caller;
+	struct caller *caller = talk->caller;
 	struct slice name = SLICE_LIT("user.a");
 
 	buf_add_str(&talk->heard, "ready\n");
 	if (talk->relays) {
-		mupdate_caller_relay(caller);
-		mupdate_caller_pass(caller, name);
+		caller_relay(caller);
+		caller_pass(caller, name);
 		return;
 	}
 	if (talk->slave) {
@@ -79,9 +79,10 @@ static void ready(struct mupdate_caller_port *port)
 	}
 }
 
-static void record(struct mupdate_caller_port *port, struct mupdate_call *call,
-		   const struct mupdate_record *record)
+static void record(struct caller_port *port, struct caller_call *call,
+		   const void *data)
 {
+	const struct mupdate_record *record = data;
 	struct talk *talk = container_of(port, struct talk, port);
 
 	buf_printf(&talk->heard, "%d %d %.*s %.*s %.*s\n",
@@ -90,7 +91,7 @@ static void record(struct mupdate_caller_port *port, struct mupdate_call *call,
 		   SLICE_FMT(record->acl));
 }
 
-static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
+static void done(struct caller_port *port, struct caller_call *call,
 		 struct slice text)
 {
 	struct talk *talk = container_of(port, struct talk, port);
@@ -98,19 +99,18 @@ static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
 	MUST(call == &talk->calls[talk->done++]);
 	buf_printf(&talk->heard, "%s %.*s\n", err_name(call->err),
 		   SLICE_FMT(text));
-	if (talk->slave && talk->asked < CALLS &&
-	    mupdate_caller_takes(talk->caller))
+	if (talk->slave && talk->asked < CALLS && caller_takes(talk->caller))
 		mupdate_caller_sync(talk->caller, 0, next_call(talk));
 }
 
-static void overheard(struct mupdate_caller_port *port, bool by_master,
+static void overheard(struct caller_port *port, bool by_master,
 		      struct slice line)
 {
 	buf_printf(&container_of(port, struct talk, port)->heard, "%d: %.*s\n",
 		   by_master, SLICE_FMT(line));
 }
 
-static void relayed(struct mupdate_caller_port *port, struct slice octets)
+static void relayed(struct caller_port *port, struct slice octets)
 {
 	buf_add_slice(&container_of(port, struct talk, port)->heard, octets);
 }
@@ -119,7 +119,7 @@ static void relayed(struct mupdate_caller_port *port, struct slice octets)
 static void play(struct talk *talk, uint8_t choice, struct slice text,
 		 size_t len)
 {
-	const struct mupdate_caller_config config = {
+	const struct caller_config config = {
 		.user = "murder",
 		.password = "pass",
 		.starttls = choice & CHOICE_STARTTLS,
@@ -127,7 +127,6 @@ static void play(struct talk *talk, uint8_t choice, struct slice text,
 		.plain_without_tls = true,
 	};
 	struct random_seeded random;
-	struct slice why;
 
 	random_seeded_init(&random, choice);
 	*talk = (struct talk){
@@ -141,24 +140,23 @@ static void play(struct talk *talk, uint8_t choice, struct slice text,
 		.slave = choice & CHOICE_SLAVE,
 		.relays = choice & CHOICE_RELAY,
 	};
-	talk->caller = mupdate_caller_new(&config, &talk->port, 0);
-	while (text.len && !mupdate_caller_closing(talk->caller)) {
+	talk->caller =
+		caller_new(&mupdate_caller_protocol, &config, &talk->port, 0);
+	while (text.len && talk->caller->phase != CALLER_CLOSED) {
 		size_t now =
 			len ? len : (size_t)random_range(&random.random, 1, 50);
 
-		text = slice_from(text,
-				  mupdate_caller_feed(talk->caller, 0,
-						      slice_first(text, now)));
+		text = slice_from(text, caller_feed(talk->caller, 0,
+						    slice_first(text, now)));
 		if (talk->shakes_hands)
-			mupdate_caller_tls_up(talk->caller, 0, SLICE_NONE);
+			caller_tls_up(talk->caller, 0, SLICE_NONE);
 		talk->shakes_hands = false;
 	}
-	mupdate_caller_lost(talk->caller, ERR_CLOSED);
+	caller_lost(talk->caller, ERR_CLOSED);
 	MUST(talk->done == talk->asked);
-	buf_printf(&talk->heard, "%s\n",
-		   err_name(mupdate_caller_error(talk->caller, &why)));
-	buf_add_slice(&talk->heard, why);
-	mupdate_caller_free(&talk->caller);
+	buf_printf(&talk->heard, "%s\n", err_name(talk->caller->err));
+	buf_add_slice(&talk->heard, buf_slice(&talk->caller->why));
+	caller_free(&talk->caller);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -18,20 +18,20 @@
 	"\".\"))\r\n"
 
 struct talk {
-	struct imap_caller_port port;
-	struct imap_caller_config config;
-	struct imap_caller *caller;
+	struct caller_port port;
+	struct caller_config config;
+	struct caller *caller;
 	struct imap_call calls[3];
 	size_t piece; /* octets at a time */
 	struct buf heard;
 };
 
-static void hear_starttls(struct imap_caller_port *port)
+static void hear_starttls(struct caller_port *port)
 {
 	buf_add_str(&container_of(port, struct talk, port)->heard, "starttls;");
 }
 
-static void hear_ready(struct imap_caller_port *port)
+static void hear_ready(struct caller_port *port)
 {
 	struct talk *t = container_of(port, struct talk, port);
 	const struct imap_caller_space *space = imap_caller_space(t->caller);
@@ -40,12 +40,14 @@ static void hear_ready(struct imap_caller_port *port)
 		   SLICE_FMT(space->others), SLICE_FMT(space->shared));
 }
 
-static void hear_done(struct imap_caller_port *port, struct imap_call *call)
+static void hear_done(struct caller_port *port, struct caller_call *head,
+		      struct slice text unused_arg)
 {
+	struct imap_call *call = container_of(head, struct imap_call, head);
 	struct talk *t = container_of(port, struct talk, port);
 
 	buf_printf(&t->heard, "%d %s;", (int)(call - t->calls),
-		   call->err     ? err_name(call->err)
+		   head->err     ? err_name(head->err)
 		   : call->found ? "found"
 				 : "none");
 }
@@ -62,7 +64,7 @@ static void talk_init(struct talk *t, size_t piece)
 			    .answer_timeout_ms = 30000 },
 		.piece = piece,
 	};
-	t->caller = imap_caller_new(&t->config, &t->port, 0);
+	t->caller = caller_new(&imap_caller_protocol, &t->config, &t->port, 0);
 }
 
 /* As in test/unit/mupdate/test_caller.c. */
@@ -75,8 +77,8 @@ static void talk_again(struct talk *t)
 {
 	size_t piece = t->piece;
 
-	imap_caller_lost(t->caller, ERR_CLOSED);
-	imap_caller_free(&t->caller);
+	caller_lost(t->caller, ERR_CLOSED);
+	caller_free(&t->caller);
 	buf_fini(&t->heard);
 	t->piece = 0;
 	if (piece < 1000)
@@ -89,8 +91,8 @@ static struct slice say(struct talk *t, const char *text)
 	struct slice in = slice_str(text);
 
 	while (in.len) {
-		size_t taken = imap_caller_feed(t->caller, 0,
-						slice_first(in, t->piece));
+		size_t taken =
+			caller_feed(t->caller, 0, slice_first(in, t->piece));
 
 		if (taken == 0)
 			break;
@@ -107,15 +109,15 @@ static void expect_buf(struct buf *buf, const char *want)
 
 static void expect_said(struct talk *t, const char *want)
 {
-	expect_buf(imap_caller_output(t->caller), want);
+	expect_buf(&t->caller->out, want);
 }
 
 static void expect_end(struct talk *t, enum err err, const char *want)
 {
-	struct slice text;
+	struct slice text = buf_slice(&t->caller->why);
 
-	cr_assert(imap_caller_closing(t->caller));
-	cr_assert_eq(imap_caller_error(t->caller, &text), err);
+	cr_assert(t->caller->phase == CALLER_CLOSED);
+	cr_assert_eq(t->caller->err, err);
 	cr_assert(slice_eq(text, slice_str(want)), "%.*s", SLICE_FMT(text));
 }
 
@@ -215,11 +217,11 @@ Test(imap_caller, takes_no_silence_for_an_answer)
 	}
 	for (talk_begin(&t); t.piece; talk_again(&t)) {
 		log_in(&t);
-		cr_assert_eq(imap_caller_tick(t.caller, 90000), UINT64_MAX);
+		cr_assert_eq(caller_tick(t.caller, 90000), UINT64_MAX);
 		imap_caller_look(t.caller, 90000, &t.calls[0],
 				 SLICE_LIT("user.a"));
-		cr_assert_eq(imap_caller_tick(t.caller, 90000), 120000);
-		imap_caller_tick(t.caller, 120000);
+		cr_assert_eq(caller_tick(t.caller, 90000), 120000);
+		caller_tick(t.caller, 120000);
 		expect_buf(&t.heard, "0 TIMEOUT;");
 	}
 }
@@ -230,7 +232,7 @@ Test(imap_caller, says_that_it_leaves)
 
 	for (talk_begin(&t); t.piece; talk_again(&t)) {
 		log_in(&t);
-		imap_caller_logout(t.caller);
+		caller_logout(t.caller);
 		expect_said(&t, "X4 LOGOUT\r\n");
 		expect_end(&t, ERR_NONE, "");
 	}
@@ -252,7 +254,7 @@ Test(imap_caller, begins_anew_under_tls)
 		cr_assert_eq(say(&t, "X2 OK Begin\r\n* CAPABILITY X\r\n").len,
 			     strlen("* CAPABILITY X\r\n"));
 		expect_buf(&t.heard, "starttls;");
-		imap_caller_tls_up(t.caller, 0, SLICE_NONE);
+		caller_tls_up(t.caller, 0, SLICE_NONE);
 		expect_said(&t, "X3 CAPABILITY\r\n");
 		say(&t, "* CAPABILITY IMAP4rev1\r\nX3 OK Completed\r\n");
 		expect_said(&t, "X4 LOGIN \"murder\" \"pass\"\r\n");
@@ -337,7 +339,7 @@ Test(imap_caller, reads_namespaces_of_any_kind)
 			say(&t, cases[i].said);
 			say(&t, "\r\nX3 OK Completed\r\n");
 			expect_buf(&t.heard, cases[i].heard);
-			cr_assert_eq(imap_caller_closing(t.caller),
+			cr_assert_eq(t.caller->phase == CALLER_CLOSED,
 				     cases[i].heard[0] == '\0');
 		}
 }
@@ -363,7 +365,7 @@ Test(imap_caller, hangs_up_on_nonsense)
 			log_in(&t);
 			ask(&t, 0, "user.a");
 			say(&t, cases[i].said);
-			cr_assert(imap_caller_closing(t.caller));
+			cr_assert(t.caller->phase == CALLER_CLOSED);
 			cr_assert(strncmp(buf_cstr(&t.heard), "0 ", 2) == 0);
 			cr_assert(!strstr(buf_cstr(&t.heard), "none"));
 		}

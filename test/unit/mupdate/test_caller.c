@@ -20,40 +20,40 @@
 	"AG11cmRlcgBwYXNz\r\n"
 
 struct talk {
-	struct mupdate_caller_port port;
-	struct mupdate_caller_config config;
-	struct mupdate_caller *caller;
-	struct mupdate_call calls[4];
+	struct caller_port port;
+	struct caller_config config;
+	struct caller *caller;
+	struct caller_call calls[4];
 	size_t piece; /* octets at a time */
 	uint64_t now_ms;
 	struct buf heard; /* by the port: a word for each event */
 };
 
-static void hear_starttls(struct mupdate_caller_port *port)
+static void hear_starttls(struct caller_port *port)
 {
 	struct talk *t = container_of(port, struct talk, port);
 
 	buf_add_str(&t->heard, "starttls;");
 }
 
-static void hear_compress(struct mupdate_caller_port *port)
+static void hear_compress(struct caller_port *port)
 {
 	struct talk *t = container_of(port, struct talk, port);
 
 	buf_add_str(&t->heard, "compress;");
 }
 
-static void hear_ready(struct mupdate_caller_port *port)
+static void hear_ready(struct caller_port *port)
 {
 	struct talk *t = container_of(port, struct talk, port);
 
 	buf_add_str(&t->heard, "ready;");
 }
 
-static void hear_record(struct mupdate_caller_port *port,
-			struct mupdate_call *call,
-			const struct mupdate_record *record)
+static void hear_record(struct caller_port *port, struct caller_call *call,
+			const void *data)
 {
+	const struct mupdate_record *record = data;
 	static const char *const states[] = {
 		[MUPDATE_GONE] = "gone",
 		[MUPDATE_RESERVED] = "reserved",
@@ -67,8 +67,8 @@ static void hear_record(struct mupdate_caller_port *port,
 		   SLICE_FMT(record->acl));
 }
 
-static void hear_done(struct mupdate_caller_port *port,
-		      struct mupdate_call *call, struct slice text)
+static void hear_done(struct caller_port *port, struct caller_call *call,
+		      struct slice text)
 {
 	struct talk *t = container_of(port, struct talk, port);
 
@@ -76,7 +76,7 @@ static void hear_done(struct mupdate_caller_port *port,
 		   err_name(call->err), SLICE_FMT(text));
 }
 
-static void hear_line(struct mupdate_caller_port *port, bool by_master,
+static void hear_line(struct caller_port *port, bool by_master,
 		      struct slice line)
 {
 	struct talk *t = container_of(port, struct talk, port);
@@ -85,7 +85,7 @@ static void hear_line(struct mupdate_caller_port *port, bool by_master,
 		   SLICE_FMT(line));
 }
 
-static void hear_relayed(struct mupdate_caller_port *port, struct slice octets)
+static void hear_relayed(struct caller_port *port, struct slice octets)
 {
 	struct talk *t = container_of(port, struct talk, port);
 
@@ -107,7 +107,8 @@ static void talk_init(struct talk *t, size_t piece)
 			    .heartbeat_ms = 10000 },
 		.piece = piece,
 	};
-	t->caller = mupdate_caller_new(&t->config, &t->port, 0);
+	t->caller =
+		caller_new(&mupdate_caller_protocol, &t->config, &t->port, 0);
 }
 
 /*
@@ -124,8 +125,8 @@ static void talk_again(struct talk *t)
 {
 	size_t piece = t->piece;
 
-	mupdate_caller_lost(t->caller, ERR_CLOSED);
-	mupdate_caller_free(&t->caller);
+	caller_lost(t->caller, ERR_CLOSED);
+	caller_free(&t->caller);
 	buf_fini(&t->heard);
 	t->piece = 0;
 	if (piece < 1000)
@@ -138,8 +139,8 @@ static struct slice say(struct talk *t, const char *text)
 	struct slice in = slice_str(text);
 
 	while (in.len) {
-		size_t taken = mupdate_caller_feed(t->caller, t->now_ms,
-						   slice_first(in, t->piece));
+		size_t taken = caller_feed(t->caller, t->now_ms,
+					   slice_first(in, t->piece));
 
 		if (taken == 0)
 			break;
@@ -156,7 +157,7 @@ static void expect_buf(struct buf *buf, const char *want)
 
 static void expect_said(struct talk *t, const char *want)
 {
-	expect_buf(mupdate_caller_output(t->caller), want);
+	expect_buf(&t->caller->out, want);
 }
 
 static void expect_heard(struct talk *t, const char *want)
@@ -166,10 +167,10 @@ static void expect_heard(struct talk *t, const char *want)
 
 static void expect_end(struct talk *t, enum err err, const char *want)
 {
-	struct slice text;
+	struct slice text = buf_slice(&t->caller->why);
 
-	cr_assert(mupdate_caller_closing(t->caller));
-	cr_assert_eq(mupdate_caller_error(t->caller, &text), err);
+	cr_assert(t->caller->phase == CALLER_CLOSED);
+	cr_assert_eq(t->caller->err, err);
 	cr_assert(slice_eq(text, slice_str(want)), "%.*s", SLICE_FMT(text));
 }
 
@@ -193,7 +194,7 @@ Test(mupdate_caller, compresses_behind_the_answer)
 		expect_said(&t, LOGIN);
 		say(&t, "A01 OK \"Authenticated\"\r\n");
 		expect_said(&t, "C01 COMPRESS \"DEFLATE\"\r\n");
-		cr_assert_not(mupdate_caller_takes(t.caller));
+		cr_assert_not(caller_takes(t.caller));
 		t.piece = 1000;
 		cr_assert_eq(say(&t, "C01 OK \"DEFLATE active\"\r\n").len, 0);
 		expect_heard(&t, "compress;ready;");
@@ -209,11 +210,11 @@ Test(mupdate_caller, leaves_what_is_deflated)
 		t.config.compress = true;
 		say(&t, BANNER);
 		say(&t, "A01 OK \"Authenticated\"\r\n");
-		cr_assert_eq(mupdate_caller_feed(
-				     t.caller, 0,
-				     SLICE_LIT("C01 OK \"DEFLATE active\"\r\n"
-					       "\xcb\x2a\x00")),
-			     strlen(answer));
+		cr_assert_eq(
+			caller_feed(t.caller, 0,
+				    SLICE_LIT("C01 OK \"DEFLATE active\"\r\n"
+					      "\xcb\x2a\x00")),
+			strlen(answer));
 	}
 }
 
@@ -247,7 +248,7 @@ Test(mupdate_caller, believes_the_banner_under_tls)
 		cr_assert_eq(say(&t, "S01 OK \"Begin\"\r\n* AUTH X\r\n").len,
 			     strlen("* AUTH X\r\n"));
 		expect_heard(&t, "starttls;");
-		mupdate_caller_tls_up(t.caller, 0, SLICE_NONE);
+		caller_tls_up(t.caller, 0, SLICE_NONE);
 		say(&t, BANNER);
 		expect_said(&t, LOGIN);
 	}
@@ -351,7 +352,7 @@ Test(mupdate_caller, does_not_know_what_was_not_answered)
 		log_in(&t);
 		write_user_a(&t);
 		say(&t, "X0 OK \"done\"\r\nX1 OK \"do");
-		mupdate_caller_lost(t.caller, ERR_CLOSED);
+		caller_lost(t.caller, ERR_CLOSED);
 		expect_heard(&t, "0 NONE done;"
 				 "1 CLOSED connection closed;"
 				 "2 CLOSED connection closed;"
@@ -392,7 +393,7 @@ Test(mupdate_caller, finds_and_lists)
 			"0 reserved <user.e><><>;"
 			"0 NONE list complete;"
 			"1 NONE Search completed;");
-		mupdate_caller_logout(t.caller);
+		caller_logout(t.caller);
 		expect_said(&t, "Q01 LOGOUT\r\n");
 		expect_end(&t, ERR_NONE, "");
 	}
@@ -452,18 +453,18 @@ Test(mupdate_caller, notices_a_master_that_is_silent)
 	struct talk t;
 
 	for (talk_begin(&t); t.piece; talk_again(&t)) {
-		cr_assert_eq(mupdate_caller_tick(t.caller, 0), 30000);
+		cr_assert_eq(caller_tick(t.caller, 0), 30000);
 		t.now_ms = 100000;
 		follow(&t);
-		cr_assert_eq(mupdate_caller_tick(t.caller, 109999), 110000);
+		cr_assert_eq(caller_tick(t.caller, 109999), 110000);
 		expect_said(&t, "");
-		cr_assert_eq(mupdate_caller_tick(t.caller, 110000), 140000);
+		cr_assert_eq(caller_tick(t.caller, 110000), 140000);
 		expect_said(&t, "X1 NOOP\r\n");
 		t.now_ms = 111000;
 		say(&t, "X1 OK \"Noop done\"\r\n");
 		expect_heard(&t, "");
-		cr_assert_eq(mupdate_caller_tick(t.caller, 121000), 151000);
-		cr_assert_eq(mupdate_caller_tick(t.caller, 151000), UINT64_MAX);
+		cr_assert_eq(caller_tick(t.caller, 121000), 151000);
+		cr_assert_eq(caller_tick(t.caller, 151000), UINT64_MAX);
 		expect_end(&t, ERR_TIMEOUT, "no answer in time");
 	}
 }
@@ -480,7 +481,7 @@ Test(mupdate_caller, is_overheard_but_for_secrets)
 		t.port.overheard = hear_line;
 		say(&t, "* STARTTLS\r\n* OK MUPDATE \"mu\"\r\n"
 			"S01 OK \"Begin\"\r\n");
-		mupdate_caller_tls_up(t.caller, 0, SLICE_NONE);
+		caller_tls_up(t.caller, 0, SLICE_NONE);
 		say(&t,
 		    "* AUTH SCRAM-SHA-256\r\n* COMPRESS \"DEFLATE\"\r\n?\r\n"
 		    "* OK MUPDATE \"mu\"\r\n");
@@ -513,9 +514,9 @@ Test(mupdate_caller, is_overheard_but_for_secrets)
 	}
 }
 
-static void take_over(struct mupdate_caller_port *port)
+static void take_over(struct caller_port *port)
 {
-	mupdate_caller_relay(container_of(port, struct talk, port)->caller);
+	caller_relay(container_of(port, struct talk, port)->caller);
 }
 
 /* Also what stands behind the answer that let him in, in one piece with it. */
@@ -530,13 +531,12 @@ Test(mupdate_caller, passes_on_what_others_say)
 		expect_said(&t, LOGIN);
 		say(&t, "A01 OK \"Authenticated\"\r\n* what\n\r\n{99+}\r\n ");
 		expect_heard(&t, "* what\n\r\n{99+}\r\n ");
-		mupdate_caller_pass(t.caller, SLICE_LIT("?\n"));
+		caller_pass(t.caller, SLICE_LIT("?\n"));
 		expect_said(&t, "?\n");
-		cr_assert_eq(mupdate_caller_tick(t.caller, 1000000),
-			     UINT64_MAX);
-		mupdate_caller_pass_last(t.caller, 1000000, SLICE_LIT("bye\n"));
+		cr_assert_eq(caller_tick(t.caller, 1000000), UINT64_MAX);
+		caller_pass_last(t.caller, 1000000, SLICE_LIT("bye\n"));
 		expect_said(&t, "bye\n");
-		cr_assert_eq(mupdate_caller_tick(t.caller, 1000000), 1030000);
+		cr_assert_eq(caller_tick(t.caller, 1000000), 1030000);
 		say(&t, "X0 OK\r\n");
 		expect_heard(&t, "X0 OK\r\n");
 	}
@@ -564,7 +564,7 @@ Test(mupdate_caller, ends_at_nonsense)
 			mupdate_caller_list(t.caller, 0, &t.calls[0],
 					    SLICE_NONE);
 			say(&t, lines[i]);
-			cr_assert(mupdate_caller_closing(t.caller), "%s",
+			cr_assert(t.caller->phase == CALLER_CLOSED, "%s",
 				  lines[i]);
 			cr_assert_eq(t.calls[0].err, ERR_CLOSED);
 		}

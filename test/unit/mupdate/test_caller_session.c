@@ -14,7 +14,7 @@
 
 #define WRITES 300
 
-static const struct mupdate_caller_config caller_config = {
+static const struct caller_config caller_config = {
 	.user = "murder",
 	.password = "pass",
 	.answer_timeout_ms = 30000,
@@ -22,20 +22,20 @@ static const struct mupdate_caller_config caller_config = {
 };
 
 struct joint {
-	struct mupdate_caller_port port;
-	struct mupdate_caller *caller;
+	struct caller_port port;
+	struct caller *caller;
 	struct fake_port session_port;
 	struct mupdate_session *session;
 	struct random *random;
 
 	/* the slave */
 	bool follows;
-	struct mupdate_call update;
-	struct mupdate_call sync;
+	struct caller_call update;
+	struct caller_call sync;
 	struct fake_master copy;
 
 	/* the backend */
-	struct mupdate_call writes[WRITES];
+	struct caller_call writes[WRITES];
 	unsigned asked;
 	unsigned answered;
 	unsigned unknown;
@@ -43,7 +43,7 @@ struct joint {
 
 /* ---- what a client hears ---- */
 
-static void hear_starttls(struct mupdate_caller_port *port unused_arg)
+static void hear_starttls(struct caller_port *port unused_arg)
 {
 	cr_assert_fail("nobody has asked for it");
 }
@@ -59,7 +59,7 @@ static void write_next(struct joint *j)
 			     SLICE_LIT("be1!default"), SLICE_LIT("a\tlr\t"));
 }
 
-static void hear_ready(struct mupdate_caller_port *port)
+static void hear_ready(struct caller_port *port)
 {
 	struct joint *j = container_of(port, struct joint, port);
 
@@ -69,10 +69,10 @@ static void hear_ready(struct mupdate_caller_port *port)
 		write_next(j);
 }
 
-static void hear_record(struct mupdate_caller_port *port,
-			struct mupdate_call *call,
-			const struct mupdate_record *record)
+static void hear_record(struct caller_port *port, struct caller_call *call,
+			const void *data)
 {
+	const struct mupdate_record *record = data;
 	struct joint *j = container_of(port, struct joint, port);
 
 	cr_assert_eq(call, &j->update);
@@ -86,8 +86,8 @@ static void hear_record(struct mupdate_caller_port *port,
 			record->name, record->location, record->acl);
 }
 
-static void hear_done(struct mupdate_caller_port *port,
-		      struct mupdate_call *call, struct slice text unused_arg)
+static void hear_done(struct caller_port *port, struct caller_call *call,
+		      struct slice text unused_arg)
 {
 	struct joint *j = container_of(port, struct joint, port);
 
@@ -98,7 +98,7 @@ static void hear_done(struct mupdate_caller_port *port,
 		j->unknown++;
 	else
 		j->answered++;
-	while (mupdate_caller_takes(j->caller) && j->asked < WRITES &&
+	while (caller_takes(j->caller) && j->asked < WRITES &&
 	       random_range(j->random, 1, 3) > 1)
 		write_next(j);
 }
@@ -121,13 +121,14 @@ static void joint_init(struct joint *j, struct fake_master *master,
 	fake_port_init(&j->session_port, master);
 	j->session = mupdate_session_new(&scene_config, &j->session_port.port,
 					 &transport, 0);
-	j->caller = mupdate_caller_new(&caller_config, &j->port, 0);
+	j->caller = caller_new(&mupdate_caller_protocol, &caller_config,
+			       &j->port, 0);
 }
 
 static void joint_fini(struct joint *j)
 {
-	mupdate_caller_lost(j->caller, ERR_CLOSED);
-	mupdate_caller_free(&j->caller);
+	caller_lost(j->caller, ERR_CLOSED);
+	caller_free(&j->caller);
 	if (j->session_port.asked)
 		fake_port_answer(&j->session_port, j->session, 0);
 	mupdate_session_free(&j->session);
@@ -137,7 +138,7 @@ static void joint_fini(struct joint *j)
 /* Some octets each way, perhaps an answer. False: nothing is left to do. */
 static bool move(struct joint *j)
 {
-	struct buf *up = mupdate_caller_output(j->caller);
+	struct buf *up = &j->caller->out;
 	struct buf *down = mupdate_session_output(j->session);
 	bool asked = j->session_port.asked != NULL;
 	bool busy = asked || up->len || down->len;
@@ -148,10 +149,10 @@ static bool move(struct joint *j)
 			     j->session, 0,
 			     slice_first(buf_slice(up),
 					 random_range(j->random, 1, 99))));
-	buf_drop(down, mupdate_caller_feed(
-			       j->caller, 0,
-			       slice_first(buf_slice(down),
-					   random_range(j->random, 1, 99))));
+	buf_drop(down,
+		 caller_feed(j->caller, 0,
+			     slice_first(buf_slice(down),
+					 random_range(j->random, 1, 99))));
 	mupdate_session_sent(j->session, 0);
 	return busy;
 }
@@ -207,7 +208,7 @@ Test(mupdate_caller_session, a_backend_knows_what_it_does_not_know)
 		moves = random_range(&random.random, 1, 500);
 		while (moves-- > 0)
 			(void)move(&backend);
-		mupdate_caller_lost(backend.caller, ERR_CLOSED);
+		caller_lost(backend.caller, ERR_CLOSED);
 		cr_assert_eq(backend.answered + backend.unknown, backend.asked);
 		cr_assert_geq(master.index, backend.answered);
 		cr_assert_leq(master.index, backend.asked);

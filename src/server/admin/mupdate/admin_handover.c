@@ -24,7 +24,8 @@
 #include "server/admin/mupdate/admin_migrate.h"
 #include "server/admin/admin_tell.h"
 #include "node/core/id_set.h"
-#include "server/core/outbound/master_link.h"
+#include "mupdate/caller.h"
+#include "server/core/outbound/caller_link.h"
 #include "server/protocols/mupdate/mupdate_op.h"
 #include "server/migration/federation/tally.h"
 
@@ -33,15 +34,15 @@
 
 /* One command. */
 struct put {
-	struct mupdate_call call;
+	struct caller_call call;
 	struct buf name;
 	bool goes_on; /* the name has another command behind this one */
 };
 
 struct handover {
 	struct admin_call *call;
-	struct master_link link;
-	struct mupdate_call list;
+	struct caller_link link;
+	struct caller_call list;
 	struct id_set same;  /* there as here */
 	struct id_set other; /* there, but not so */
 	struct buf extra;    /* names that are only there (base/pack.h) */
@@ -67,7 +68,7 @@ static void handover_fini(struct admin_call *call)
 {
 	struct handover *handover = call->state;
 
-	caller_link_fini(&handover->link.head);
+	caller_link_fini(&handover->link);
 	for (size_t i = 0; i < ARRAY_LEN(handover->puts); i++)
 		buf_fini(&handover->puts[i].name);
 	id_set_fini(&handover->same);
@@ -87,7 +88,7 @@ static void end(struct handover *handover, enum err err, const char *why)
 	handover->ending = true;
 	handover->err = err;
 	buf_add_str(&handover->why, why);
-	caller_link_close(&handover->link.head);
+	caller_link_close(&handover->link);
 }
 
 /* False: rows may have been missed, and the handover has failed. */
@@ -137,7 +138,7 @@ static void tell_change(struct handover *handover,
 	buf_fini(&line);
 	tell(handover);
 	if (admin_tell_is_full(&handover->tell))
-		caller_link_pause(&handover->link.head);
+		caller_link_pause(&handover->link);
 }
 
 /* ---- its list ---- */
@@ -173,10 +174,10 @@ static void note_extra(struct handover *handover,
 		pack_bytes(&handover->extra, record->name);
 }
 
-static void record(struct mupdate_caller_port *port,
-		   struct mupdate_call *call unused_arg,
-		   const struct mupdate_record *record)
+static void record(struct caller_port *port,
+		   struct caller_call *call unused_arg, const void *data)
 {
+	const struct mupdate_record *record = data;
 	struct handover *handover =
 		container_of(port, struct handover, link.port);
 	struct store_txn *txn = read_directory(handover);
@@ -208,7 +209,7 @@ static struct put *say(struct handover *handover, enum mupdate_write write,
 	handover->busy++;
 	buf_clear(&put->name);
 	buf_add_slice(&put->name, record->name);
-	mupdate_caller_write(master_link_caller(&handover->link),
+	mupdate_caller_write(handover->link.caller,
 			     admin_now_ms(handover->call), &put->call, write,
 			     record->name, record->location, record->acl);
 	put->goes_on = false;
@@ -311,19 +312,18 @@ static void look_further(struct admin_call *call)
 	if (handover->ending)
 		return;
 	go_on(handover);
-	caller_link_settle(&handover->link.head);
+	caller_link_settle(&handover->link);
 }
 
 /* ---- the other master ---- */
 
-static void ready(struct mupdate_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct handover *handover =
 		container_of(port, struct handover, link.port);
 
-	mupdate_caller_list(master_link_caller(&handover->link),
-			    admin_now_ms(handover->call), &handover->list,
-			    SLICE_NONE);
+	mupdate_caller_list(handover->link.caller, admin_now_ms(handover->call),
+			    &handover->list, SLICE_NONE);
 }
 
 static void take_answer(struct handover *handover, struct put *put)
@@ -340,7 +340,7 @@ static void take_answer(struct handover *handover, struct put *put)
 		tally_refuse(&handover->tally, buf_slice(&put->name));
 }
 
-static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
+static void done(struct caller_port *port, struct caller_call *call,
 		 struct slice text unused_arg)
 {
 	struct handover *handover =
@@ -355,17 +355,17 @@ static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
 	tell(handover);
 	/* Many names at a time cost one look at the directory. */
 	if (!handover->ending &&
-	    !mupdate_caller_closing(master_link_caller(&handover->link)) &&
+	    handover->link.caller->phase != CALLER_CLOSED &&
 	    handover->busy <= MUPDATE_PIPELINE_MAX / 2)
 		go_on(handover);
 }
 
-static void link_ended(struct master_link *link, enum err err)
+static void link_ended(struct caller_link *link, enum err err)
 {
 	struct handover *handover = container_of(link, struct handover, link);
 
 	if (err)
-		end(handover, err, buf_cstr(&link->head.why));
+		end(handover, err, buf_cstr(&link->why));
 	admin_tell_rest(&handover->tell);
 	if (handover->err && handover->unknown > 0) {
 		admin_outcome_unknown(handover->call);
@@ -398,7 +398,7 @@ static size_t take_word(struct admin_call *call, struct slice in)
 		return 0;
 	}
 	admin_tell_taken(&handover->tell);
-	caller_link_resume(&handover->link.head);
+	caller_link_resume(&handover->link);
 	if (handover->listed && !handover->ending)
 		admin_after(call, 0, look_further);
 	return in.len;

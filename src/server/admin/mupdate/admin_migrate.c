@@ -48,10 +48,10 @@ enum migrate_step {
 struct migrate {
 	struct admin_call *call;
 	enum migrate_step step;
-	struct master_link link;
+	struct caller_link link;
 	struct intake intake;
-	struct mupdate_call update;
-	struct mupdate_call sync;
+	struct caller_call update;
+	struct caller_call sync;
 	bool follows;
 	bool drops;
 	bool closed;  /* the link */
@@ -71,7 +71,7 @@ static void migrate_fini(struct admin_call *call)
 {
 	struct migrate *migrate = call->state;
 
-	caller_link_fini(&migrate->link.head);
+	caller_link_fini(&migrate->link);
 	heard_fini(&migrate->heard);
 	admin_tell_fini(&migrate->tell);
 	intake_fini(&migrate->intake);
@@ -110,7 +110,7 @@ static void end(struct migrate *migrate, enum err err, const char *why)
 	migrate->step = MIGRATE_END;
 	migrate->err = err;
 	buf_add_str(&migrate->why, why);
-	caller_link_close(&migrate->link.head);
+	caller_link_close(&migrate->link);
 }
 
 static void tell(struct migrate *migrate)
@@ -162,7 +162,7 @@ static void moved(struct intake *intake)
 
 	tell(migrate);
 	if (intake_has_room(intake))
-		caller_link_resume(&migrate->link.head);
+		caller_link_resume(&migrate->link);
 	look(migrate);
 }
 
@@ -187,33 +187,33 @@ static const struct intake_report dry_report = {
 
 /* ---- the other master ---- */
 
-static struct migrate *of_port(struct mupdate_caller_port *port)
+static struct migrate *of_port(struct caller_port *port)
 {
 	return container_of(port, struct migrate, link.port);
 }
 
-static void ready(struct mupdate_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct migrate *migrate = of_port(port);
 
 	migrate->known = true;
 	migrate->step = MIGRATE_LIST;
 	heard_list(&migrate->heard);
-	mupdate_caller_update(master_link_caller(&migrate->link),
-			      admin_now_ms(migrate->call), &migrate->update);
+	mupdate_caller_update(migrate->link.caller, admin_now_ms(migrate->call),
+			      &migrate->update);
 }
 
-static void record(struct mupdate_caller_port *port,
-		   struct mupdate_call *call unused_arg,
-		   const struct mupdate_record *record)
+static void record(struct caller_port *port,
+		   struct caller_call *call unused_arg, const void *data)
 {
+	const struct mupdate_record *record = data;
 	struct migrate *migrate = of_port(port);
 
 	if (migrate->follows && !heard_take(&migrate->heard, record))
 		return;
 	intake_add(&migrate->intake, record);
 	if (!intake_has_room(&migrate->intake))
-		caller_link_pause(&migrate->link.head);
+		caller_link_pause(&migrate->link);
 	if (migrate->step == MIGRATE_FOLLOW)
 		intake_flush(&migrate->intake);
 }
@@ -256,7 +256,7 @@ static void load(struct migrate *migrate)
 	intake_flush(&migrate->intake);
 }
 
-static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
+static void done(struct caller_port *port, struct caller_call *call,
 		 struct slice text unused_arg)
 {
 	struct migrate *migrate = of_port(port);
@@ -267,7 +267,7 @@ static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
 		end(migrate, call->err, err_text(call->err));
 	} else if (migrate->step == MIGRATE_LIST) {
 		migrate->step = MIGRATE_SYNC;
-		mupdate_caller_sync(master_link_caller(&migrate->link),
+		mupdate_caller_sync(migrate->link.caller,
 				    admin_now_ms(migrate->call),
 				    &migrate->sync);
 	} else if (migrate->step == MIGRATE_SYNC) {
@@ -299,11 +299,10 @@ static void try_again(struct migrate *migrate, enum err err, const char *why)
 	buf_fini(&text);
 }
 
-static void link_ended(struct master_link *link, enum err err)
+static void link_ended(struct caller_link *link, enum err err)
 {
 	struct migrate *migrate = container_of(link, struct migrate, link);
-	const char *why =
-		link->head.why.len ? buf_cstr(&link->head.why) : err_text(err);
+	const char *why = link->why.len ? buf_cstr(&link->why) : err_text(err);
 
 	migrate->closed = true;
 	if (err && migrate->follows && migrate->known &&
@@ -322,7 +321,7 @@ static void again(struct admin_call *call)
 
 	if (migrate->step == MIGRATE_END)
 		return;
-	caller_link_fini(&migrate->link.head);
+	caller_link_fini(&migrate->link);
 	migrate->closed = false;
 	MUST(admin_open_master(migrate->call, &migrate->link)); /* as before */
 }
@@ -337,7 +336,7 @@ static size_t take_word(struct admin_call *call, struct slice in)
 	if (in.len > 0) {
 		admin_tell_taken(&migrate->tell);
 		if (intake_has_room(&migrate->intake))
-			caller_link_resume(&migrate->link.head);
+			caller_link_resume(&migrate->link);
 		return in.len;
 	}
 	end(migrate, ERR_CLOSED, "the client has disconnected");
@@ -383,7 +382,7 @@ bool admin_take_master(struct admin_call *call, struct io_place *place_r,
 	       admin_text(call, "password", password_r);
 }
 
-bool admin_open_master(struct admin_call *call, struct master_link *link)
+bool admin_open_master(struct admin_call *call, struct caller_link *link)
 {
 	struct io_place place;
 	struct slice password;
@@ -391,8 +390,8 @@ bool admin_open_master(struct admin_call *call, struct master_link *link)
 
 	if (!admin_take_master(call, &place, &user, &password))
 		return false;
-	master_link_open(link, call->node->main, &place, user, password,
-			 admin_filled(call, "tls"));
+	caller_link_open(link, &mupdate_caller_protocol, call->node->main,
+			 &place, user, password, admin_filled(call, "tls"));
 	return true;
 }
 

@@ -8,7 +8,9 @@
 
 #include "base/attr.h"
 #include "server/admin/admin_call.h"
-#include "server/core/outbound/master_link.h"
+#include "mupdate/caller.h"
+#include "server/core/outbound/caller_link.h"
+#include "server/core/outbound/master_place.h"
 
 /*
  * What the arguments "address" (an MUPDATE URL, or "host:port"), "user" (if the
@@ -24,6 +26,6 @@ must_use bool admin_take_master(struct admin_call *call,
  * failed.
  */
 must_use bool admin_open_master(struct admin_call *call,
-				struct master_link *link);
+				struct caller_link *link);
 
 #endif

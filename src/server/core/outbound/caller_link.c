@@ -25,12 +25,8 @@ static struct timers *timers_of(const struct caller_link *link)
 static void set_tick(struct caller_link *link)
 {
 	uint64_t now = caller_link_now_ms(link);
-	uint64_t at;
+	uint64_t at = caller_tick(link->caller, now);
 
-	/* Who does not listen must not wonder at the silence. */
-	if (link->paused || !link->caller)
-		return;
-	at = link->core->tick(link->caller, now);
 	if (at == UINT64_MAX)
 		timer_stop(timers_of(link), &link->tick);
 	else
@@ -43,17 +39,23 @@ static void tick_fired(struct timer *timer)
 	caller_link_settle(container_of(timer, struct caller_link, tick));
 }
 
+static bool is_open(const struct caller_link *link)
+{
+	return link->state == CALLER_LINK_OPEN ||
+	       link->state == CALLER_LINK_PAUSED;
+}
+
 void caller_link_settle(struct caller_link *link)
 {
-	if (!link->stream || !link->caller || link->closing)
+	if (link->state ==
+	    CALLER_LINK_OPEN) /* if paused, the silence is ours */
+		set_tick(link);
+	if (!is_open(link)) /* also by who was told of a silence */
 		return;
-	set_tick(link);
-	if (link->closing) /* by who was told of a silence */
+	io_stream_write_buf(link->stream, &link->caller->out);
+	if (link->caller->phase != CALLER_CLOSED)
 		return;
-	io_stream_write_buf(link->stream, link->core->output(link->caller));
-	if (!link->core->closing(link->caller))
-		return;
-	link->closing = true;
+	link->state = CALLER_LINK_CLOSING;
 	io_stream_close(link->stream);
 }
 
@@ -64,15 +66,17 @@ static void stream_up(struct io_stream *stream)
 	struct caller_link *link = io_stream_owner(stream);
 	struct io_tls_info info = { 0 };
 
-	if (!link->caller) {
-		link->core->up(link, caller_link_now_ms(link));
+	if (link->state == CALLER_LINK_CONNECTING) {
+		link->state = CALLER_LINK_OPEN;
+		link->caller =
+			caller_new(link->protocol, &link->config, &link->port,
+				   caller_link_now_ms(link));
 	} else {
 		MUST(io_stream_tls(stream, &info));
-		link->core->tls_up(
-			link->caller, caller_link_now_ms(link),
-			slice_of(info.exporter, info.has_exporter
-							? sizeof(info.exporter)
-							: 0));
+		caller_tls_up(link->caller, caller_link_now_ms(link),
+			      slice_of(info.exporter,
+				       info.has_exporter ? sizeof(info.exporter)
+							 : 0));
 	}
 	caller_link_settle(link);
 }
@@ -80,8 +84,7 @@ static void stream_up(struct io_stream *stream)
 static size_t stream_input(struct io_stream *stream, struct slice in)
 {
 	struct caller_link *link = io_stream_owner(stream);
-	size_t taken =
-		link->core->feed(link->caller, caller_link_now_ms(link), in);
+	size_t taken = caller_feed(link->caller, caller_link_now_ms(link), in);
 
 	caller_link_settle(link);
 	return taken;
@@ -111,16 +114,18 @@ static void stream_closed(struct io_stream *stream, enum err err)
 
 	timer_stop(timers_of(link), &link->tick);
 	link->stream = NULL;
-	if (link->closing) {
-		err = link->core->error(link->caller, &text);
+	if (link->state == CALLER_LINK_CLOSING) {
+		err = link->caller->err;
+		text = buf_slice(&link->caller->why);
 	} else if (!err) {
 		err = ERR_CLOSED; /* by the server, in good order */
 		text = slice_str(err_text(err));
 	}
+	link->state = CALLER_LINK_CLOSED;
 	buf_add_slice(&link->why, text);
 	if (link->caller)
-		link->core->lost(link->caller, err ? err : ERR_CLOSED);
-	link->core->ended(link, err); /* may free it */
+		caller_lost(link->caller, err ? err : ERR_CLOSED);
+	link->ended(link, err); /* may free it */
 }
 
 static const struct io_stream_ops stream_ops = {
@@ -131,8 +136,9 @@ static const struct io_stream_ops stream_ops = {
 	.closed = stream_closed,
 };
 
-void caller_link_starttls(struct caller_link *link)
+static void starttls(struct caller_port *port)
 {
+	struct caller_link *link = container_of(port, struct caller_link, port);
 	const struct io_tls_peer peer = { .name = link->place.host };
 
 	if (!link->tls)
@@ -141,21 +147,39 @@ void caller_link_starttls(struct caller_link *link)
 	io_stream_starttls_client(link->stream, link->tls, &peer);
 }
 
-void caller_link_compress(struct caller_link *link)
+static void compress(struct caller_port *port)
 {
-	io_stream_write_buf(link->stream, link->core->output(link->caller));
+	struct caller_link *link = container_of(port, struct caller_link, port);
+
+	io_stream_write_buf(link->stream, &link->caller->out);
 	io_stream_compress(link->stream);
 }
 
 /* ---- life ---- */
 
-void caller_link_open(struct caller_link *link, const struct caller_core *core,
+void caller_link_open(struct caller_link *link,
+		      const struct caller_protocol *protocol,
 		      struct io_loop *loop, const struct io_place *place,
-		      struct slice user, struct slice password)
+		      struct slice user, struct slice password, bool tls)
 {
-	*link = (struct caller_link){ .core = core, .place = *place };
+	MUST(link->state == CALLER_LINK_CLOSED && !link->caller);
+	link->state = CALLER_LINK_CONNECTING;
+	link->protocol = protocol;
+	link->place = *place;
+	link->above = false;
+	link->port.starttls = starttls;
+	link->port.compress = compress;
 	buf_add_slice(&link->user, user);
 	buf_add_slice(&link->password, password);
+	link->config = (struct caller_config){
+		.user = buf_cstr(&link->user),
+		.password = buf_cstr(&link->password),
+		.starttls = tls,
+		.plain_without_tls = !tls,
+		.compress = true,
+		.answer_timeout_ms = CALLER_ANSWER_MS,
+		.heartbeat_ms = CALLER_HEARTBEAT_MS,
+	};
 	timer_init(&link->tick, tick_fired);
 	link->stream = cutoff_connect(loop, place, NULL, NULL, &stream_ops,
 				      link, &link->barred);
@@ -163,42 +187,39 @@ void caller_link_open(struct caller_link *link, const struct caller_core *core,
 
 void caller_link_pause(struct caller_link *link)
 {
-	if (!link->stream || link->closing || link->paused)
+	if (link->state != CALLER_LINK_OPEN)
 		return;
-	link->paused = true;
+	link->state = CALLER_LINK_PAUSED;
 	io_stream_pause(link->stream);
 	timer_stop(timers_of(link), &link->tick);
 }
 
 void caller_link_resume(struct caller_link *link)
 {
-	if (!link->stream || link->closing || !link->paused)
+	if (link->state != CALLER_LINK_PAUSED)
 		return;
-	link->paused = false;
+	link->state = CALLER_LINK_OPEN;
 	io_stream_resume(link->stream);
 	/* The silence was ours. */
-	(void)link->core->feed(link->caller, caller_link_now_ms(link),
-			       SLICE_NONE);
+	(void)caller_feed(link->caller, caller_link_now_ms(link), SLICE_NONE);
 	set_tick(link);
 }
 
 void caller_link_close(struct caller_link *link)
 {
-	if (!link->stream || link->closing)
-		return;
-	if (!link->caller) {
+	if (link->state == CALLER_LINK_CONNECTING) {
 		io_stream_abort(link->stream, ERR_CANCELLED);
-		return;
+	} else if (is_open(link)) {
+		caller_logout(link->caller);
+		caller_link_settle(link);
 	}
-	link->core->logout(link->caller);
-	caller_link_settle(link);
 }
 
 void caller_link_fini(struct caller_link *link)
 {
-	MUST(!link->stream);
+	MUST(link->state == CALLER_LINK_CLOSED);
 	if (link->caller)
-		link->core->free(link->caller);
+		caller_free(&link->caller);
 	io_tls_unref(&link->tls);
 	secret_fini(&link->password);
 	buf_fini(&link->user);

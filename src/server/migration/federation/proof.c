@@ -76,7 +76,8 @@ static void all_told(struct proof *proof)
 	       proof->failed ? RECONCILE_NO_ANSWER : reconcile_weigh(&word));
 }
 
-static void done(struct imap_caller_port *port, struct imap_call *call)
+static void done(struct caller_port *port, struct caller_call *call,
+		 struct slice text unused_arg)
 {
 	struct proof *proof = container_of(port, struct proof, link.port);
 
@@ -91,7 +92,7 @@ static void done(struct imap_caller_port *port, struct imap_call *call)
 static struct namespace_view view_of(const struct proof *proof)
 {
 	const struct imap_caller_space *space =
-		imap_caller_space(backend_link_caller(&proof->link));
+		imap_caller_space(proof->link.caller);
 	struct namespace_view view;
 
 	namespace_init(&view, proof->user);
@@ -156,16 +157,16 @@ static void ask(struct proof *proof)
 	}
 	for (size_t i = 0; i < ASKS; i++)
 		if (proof->asks[i].name.len > 0)
-			imap_caller_look(backend_link_caller(&proof->link),
-					 caller_link_now_ms(&proof->link.head),
+			imap_caller_look(proof->link.caller,
+					 caller_link_now_ms(&proof->link),
 					 &proof->asks[i].call,
 					 buf_slice(&proof->asks[i].name));
-	caller_link_settle(&proof->link.head);
+	caller_link_settle(&proof->link);
 }
 
 /* ---- the connection ---- */
 
-static void ready(struct imap_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct proof *proof = container_of(port, struct proof, link.port);
 
@@ -173,15 +174,15 @@ static void ready(struct imap_caller_port *port)
 	ask(proof);
 }
 
-static void ended(struct backend_link *link, enum err err unused_arg)
+static void ended(struct caller_link *link, enum err err unused_arg)
 {
 	struct proof *proof = container_of(link, struct proof, link);
 
 	if (!proof->ready && !proof->stopped)
 		LOG_INFO("cannot list the mailboxes of %s: %s",
-			 buf_cstr(&proof->server), buf_cstr(&link->head.why));
+			 buf_cstr(&proof->server), buf_cstr(&link->why));
 	proof->open = false;
-	caller_link_fini(&link->head);
+	caller_link_fini(link);
 	if (proof->held) {
 		proof->held = false;
 		go(proof);
@@ -209,8 +210,8 @@ static void connect(struct proof *proof)
 	proof->link.port.ready = ready;
 	proof->link.port.done = done;
 	proof->link.ended = ended;
-	backend_link_open(&proof->link, proof->loop, &place, proof->user,
-			  proof->password, proof->tls);
+	caller_link_open(&proof->link, &imap_caller_protocol, proof->loop,
+			 &place, proof->user, proof->password, proof->tls);
 }
 
 static void go(struct proof *proof)
@@ -222,12 +223,11 @@ static void go(struct proof *proof)
 		give_no_answer(proof);
 	} else if (!proof->open) {
 		connect(proof);
-	} else if (same &&
-		   imap_caller_takes(backend_link_caller(&proof->link))) {
+	} else if (same && caller_takes(proof->link.caller)) {
 		ask(proof);
 	} else {
 		proof->held = true;
-		caller_link_close(&proof->link.head);
+		caller_link_close(&proof->link);
 	}
 }
 
@@ -244,7 +244,7 @@ void proof_stop(struct proof *proof)
 {
 	proof->stopped = true;
 	if (proof->open)
-		caller_link_close(&proof->link.head);
+		caller_link_close(&proof->link);
 	else if (!proof->question)
 		give_no_answer(proof);
 }

@@ -16,8 +16,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "imap/caller.h"
 #include "mupdate/reconcile.h"
-#include "server/core/outbound/backend_link.h"
+#include "server/core/outbound/caller_link.h"
 
 struct proof;
 
@@ -46,7 +47,7 @@ struct proof {
 	proof_over *over;
 
 	/* its own */
-	struct backend_link link;
+	struct caller_link link;
 	bool open;         /* the link */
 	bool ready;        /* it takes questions, or did */
 	struct buf server; /* to which it leads */

@@ -18,7 +18,7 @@
 #include "node/core/admin_string.h"
 #include "node/core/node_read.h"
 #include "node/flow/flow.h"
-#include "server/core/outbound/master_link.h"
+#include "server/core/outbound/master_place.h"
 
 #define LOOK_MS 500
 #define RETRY_MS 60000 /* after a failure */

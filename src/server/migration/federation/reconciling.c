@@ -34,7 +34,7 @@ void reconciling_end(struct reconciling *run, enum err err, const char *why)
 	buf_add_str(&run->why, why);
 	reconciling_give_up(run);
 	proof_stop(&run->proof);
-	caller_link_close(&run->master.head);
+	caller_link_close(&run->master);
 }
 
 void reconciling_check(struct reconciling *run)
@@ -53,13 +53,13 @@ static void proof_ended(struct proof *proof)
 	reconciling_check(run);
 }
 
-static void link_ended(struct master_link *link, enum err err)
+static void link_ended(struct caller_link *link, enum err err)
 {
 	struct reconciling *run =
 		container_of(link, struct reconciling, master);
 
 	run->master_ended = true;
-	reconciling_end(run, err, buf_cstr(&link->head.why));
+	reconciling_end(run, err, buf_cstr(&link->why));
 	reconciling_check(run);
 }
 
@@ -190,9 +190,10 @@ static void compare(struct reconciling *run,
 		note_hidden(run, master);
 }
 
-static void record(struct mupdate_caller_port *port, struct mupdate_call *call,
-		   const struct mupdate_record *record)
+static void record(struct caller_port *port, struct caller_call *call,
+		   const void *data)
 {
+	const struct mupdate_record *record = data;
 	struct reconciling *run =
 		container_of(port, struct reconciling, master.port);
 	struct arena arena = { 0 };
@@ -230,17 +231,17 @@ static void listed(struct reconciling *run)
 
 /* ---- the master ---- */
 
-static void ready(struct mupdate_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct reconciling *run =
 		container_of(port, struct reconciling, master.port);
 
-	mupdate_caller_list(master_link_caller(&run->master),
-			    caller_link_now_ms(&run->master.head), &run->list,
+	mupdate_caller_list(run->master.caller,
+			    caller_link_now_ms(&run->master), &run->list,
 			    SLICE_NONE);
 }
 
-static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
+static void done(struct caller_port *port, struct caller_call *call,
 		 struct slice text)
 {
 	struct reconciling *run =
@@ -265,7 +266,8 @@ static void begin(struct read_index *read)
 	if (!run->ending && !read->err && node_read_begin(run->node, 0, &txn)) {
 		read_servers(run, txn);
 		store_end(&txn);
-		master_link_open(&run->master, run->node->main, &run->place,
+		caller_link_open(&run->master, &mupdate_caller_protocol,
+				 run->node->main, &run->place,
 				 buf_slice(&run->user),
 				 buf_slice(&run->password), run->tls);
 		return;
@@ -339,7 +341,7 @@ void reconciling_free(struct reconciling **runp)
 		arena_fini(&item->arenas[0]);
 		arena_fini(&item->arenas[1]);
 	}
-	caller_link_fini(&run->master.head);
+	caller_link_fini(&run->master);
 	proof_fini(&run->proof);
 	proposal_fini(&run->proposal);
 	id_set_fini(&run->same);

@@ -9,7 +9,8 @@
 #include "base/list.h"
 #include "raft/replica/replica.h"
 #include "node/core/id_set.h"
-#include "server/core/outbound/master_link.h"
+#include "mupdate/caller.h"
+#include "server/core/outbound/caller_link.h"
 #include "server/migration/federation/proof.h"
 #include "server/migration/federation/reconciling.h"
 
@@ -27,7 +28,7 @@ struct reconciling_item {
 	struct arena arenas[2];
 	unsigned arena;
 	enum mupdate_state before;
-	struct mupdate_call call;
+	struct caller_call call;
 	struct mupdate_record master;
 	struct buf refusal; /* what the master has said */
 	uint64_t id;        /* of the mailbox here */
@@ -51,13 +52,13 @@ struct reconciling {
 	bool ending;
 	enum err err; /* the first reason */
 	struct buf why;
-	struct master_link master;
+	struct caller_link master;
 	bool master_ended;
 	struct proof proof;
 	bool proof_over;
 
 	/* the master's list */
-	struct mupdate_call list;
+	struct caller_call list;
 	struct reconcile_count count;
 	struct id_set same; /* mailboxes here that it has as they are */
 	struct buf names;   /* to be looked at, first those that only it has */
@@ -123,9 +124,9 @@ void reconciling_go_on(struct reconciling *run);
 void reconciling_give_up(struct reconciling *run);
 
 /* What the master says of a name. */
-void reconciling_found(struct mupdate_call *call,
+void reconciling_found(struct caller_call *call,
 		       const struct mupdate_record *record);
-void reconciling_answered(struct mupdate_call *call, struct slice text);
+void reconciling_answered(struct caller_call *call, struct slice text);
 
 /* proof_done */
 void reconciling_proved(struct proof *proof, enum reconcile_proof answer);

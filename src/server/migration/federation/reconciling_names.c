@@ -32,18 +32,13 @@ static void stepped(struct reconciling *run)
 {
 	run->ops->moved(run->owner);
 	reconciling_go_on(run);
-	caller_link_settle(&run->master.head);
+	caller_link_settle(&run->master);
 	reconciling_check(run);
-}
-
-static struct mupdate_caller *master_of(const struct reconciling *run)
-{
-	return master_link_caller(&run->master);
 }
 
 static bool is_lost(const struct reconciling *run)
 {
-	return run->ending || !mupdate_caller_takes(master_of(run));
+	return run->ending || !caller_takes(run->master.caller);
 }
 
 /* ---- the end of a way ---- */
@@ -144,8 +139,8 @@ static void look(struct reconciling_item *item)
 	}
 	item->before = here.state;
 	item->master = (struct mupdate_record){ .name = here.name };
-	mupdate_caller_find(master_of(run),
-			    caller_link_now_ms(&run->master.head), &item->call,
+	mupdate_caller_find(run->master.caller,
+			    caller_link_now_ms(&run->master), &item->call,
 			    here.name);
 }
 
@@ -180,7 +175,7 @@ static void write_master(struct reconciling_item *item,
 		go(item);
 	} else {
 		mupdate_caller_write(
-			master_of(run), caller_link_now_ms(&run->master.head),
+			run->master.caller, caller_link_now_ms(&run->master),
 			&item->call, write, here.name, here.location, here.acl);
 	}
 }
@@ -356,7 +351,7 @@ static void go(struct reconciling_item *item)
 	}
 }
 
-void reconciling_found(struct mupdate_call *call,
+void reconciling_found(struct caller_call *call,
 		       const struct mupdate_record *record)
 {
 	struct reconciling_item *item =
@@ -368,7 +363,7 @@ void reconciling_found(struct mupdate_call *call,
 	item->master.acl = arena_slice(arena, record->acl);
 }
 
-void reconciling_answered(struct mupdate_call *call, struct slice text)
+void reconciling_answered(struct caller_call *call, struct slice text)
 {
 	struct reconciling_item *item =
 		container_of(call, struct reconciling_item, call);

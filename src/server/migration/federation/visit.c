@@ -18,7 +18,7 @@
 
 #define SHOW_OCTETS (64 * 1024) /* of a list, at a time */
 
-static struct visit *of_port(struct mupdate_caller_port *port)
+static struct visit *of_port(struct caller_port *port)
 {
 	return container_of(port, struct visit, link.port);
 }
@@ -33,7 +33,7 @@ static void leave(struct visit *visit, enum err err, struct slice why)
 		buf_add_slice(&visit->why, why);
 	}
 	visit->left = true;
-	caller_link_close(&visit->link.head);
+	caller_link_close(&visit->link);
 }
 
 static void end_if_over(struct visit *visit)
@@ -42,14 +42,14 @@ static void end_if_over(struct visit *visit)
 		visit->ended(visit, visit->err, buf_cstr(&visit->why));
 }
 
-static void link_ended(struct master_link *link, enum err err)
+static void link_ended(struct caller_link *link, enum err err)
 {
 	struct visit *visit = container_of(link, struct visit, link);
 
 	/* Who was asked to close does so as he likes. */
 	if (err && (!visit->left || err == ERR_TIMEOUT)) {
 		visit->err = err;
-		buf_add_slice(&visit->why, buf_slice(&link->head.why));
+		buf_add_slice(&visit->why, buf_slice(&link->why));
 	}
 	visit->closed = true;
 	if (visit->reads)
@@ -112,10 +112,10 @@ static void write_json(const struct mupdate_record *record, struct slice name,
 	buf_fini(&object);
 }
 
-static void record(struct mupdate_caller_port *port,
-		   struct mupdate_call *call unused_arg,
-		   const struct mupdate_record *record)
+static void record(struct caller_port *port,
+		   struct caller_call *call unused_arg, const void *data)
 {
+	const struct mupdate_record *record = data;
 	struct visit *visit = of_port(port);
 	struct arena arena = { 0 };
 	struct slice name;
@@ -136,7 +136,7 @@ static void record(struct mupdate_caller_port *port,
 		show(visit);
 }
 
-static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
+static void done(struct caller_port *port, struct caller_call *call,
 		 struct slice text)
 {
 	struct visit *visit = of_port(port);
@@ -163,7 +163,7 @@ static void done(struct mupdate_caller_port *port, struct mupdate_call *call,
 
 /* ---- a person talks ---- */
 
-static void overheard(struct mupdate_caller_port *port, bool by_master,
+static void overheard(struct caller_port *port, bool by_master,
 		      struct slice line)
 {
 	struct visit *visit = of_port(port);
@@ -175,7 +175,7 @@ static void overheard(struct mupdate_caller_port *port, bool by_master,
 	buf_fini(&text);
 }
 
-static void relayed(struct mupdate_caller_port *port, struct slice octets)
+static void relayed(struct caller_port *port, struct slice octets)
 {
 	struct visit *visit = of_port(port);
 
@@ -192,7 +192,7 @@ static bool is_logout(struct slice line)
 /* Lines end as the protocol has it, whatever they ended in. */
 static void pass_line(struct visit *visit, struct slice line)
 {
-	struct mupdate_caller *caller = master_link_caller(&visit->link);
+	struct caller *caller = visit->link.caller;
 	struct buf text = { 0 };
 
 	(void)slice_cut_end(&line, '\r');
@@ -200,11 +200,10 @@ static void pass_line(struct visit *visit, struct slice line)
 	buf_add_str(&text, "\r\n");
 	visit->left = is_logout(line);
 	if (visit->left)
-		mupdate_caller_pass_last(caller,
-					 caller_link_now_ms(&visit->link.head),
-					 buf_slice(&text));
+		caller_pass_last(caller, caller_link_now_ms(&visit->link),
+				 buf_slice(&text));
 	else
-		mupdate_caller_pass(caller, buf_slice(&text));
+		caller_pass(caller, buf_slice(&text));
 	buf_fini(&text);
 }
 
@@ -225,7 +224,7 @@ static void typed(void *owner, struct slice octets)
 		end_if_over(visit);
 		return;
 	}
-	if (mupdate_caller_closing(master_link_caller(&visit->link)))
+	if (visit->link.caller->phase == CALLER_CLOSED)
 		return;
 	buf_add_slice(&visit->typed, octets);
 	if (octets.len == 0)
@@ -238,14 +237,14 @@ static void typed(void *owner, struct slice octets)
 	buf_drop(&visit->typed, visit->typed.len - rest.len);
 	if (visit->typed.len > MUPDATE_COMMAND_MAX)
 		leave(visit, ERR_LIMIT, SLICE_LIT("the line is too long"));
-	caller_link_settle(&visit->link.head);
-	if (!visit->left && !visit->link.head.above)
+	caller_link_settle(&visit->link);
+	if (!visit->left && !visit->link.above)
 		read_on(visit);
 }
 
-static void below(struct caller_link *head)
+static void below(struct caller_link *link)
 {
-	struct visit *visit = container_of(head, struct visit, link.head);
+	struct visit *visit = container_of(link, struct visit, link);
 
 	if (!visit->left && !visit->reads)
 		read_on(visit);
@@ -253,15 +252,15 @@ static void below(struct caller_link *head)
 
 /* ---- the way there ---- */
 
-static void ready(struct mupdate_caller_port *port)
+static void ready(struct caller_port *port)
 {
 	struct visit *visit = of_port(port);
-	struct mupdate_caller *caller = master_link_caller(&visit->link);
-	uint64_t now = caller_link_now_ms(&visit->link.head);
+	struct caller *caller = visit->link.caller;
+	uint64_t now = caller_link_now_ms(&visit->link);
 
 	switch (visit->wish) {
 	case VISIT_TALK:
-		mupdate_caller_relay(caller);
+		caller_relay(caller);
 		read_on(visit);
 		break;
 	case VISIT_FIND:
@@ -318,9 +317,10 @@ void visit_start(struct visit *visit, struct io_loop *loop,
 	visit->link.port.done = done;
 	visit->link.port.relayed = relayed;
 	visit->link.ended = link_ended;
-	master_link_open(&visit->link, loop, &visit->place, visit->url.user,
-			 slice_str(password), visit->tls);
-	visit->link.head.below = below;
+	caller_link_open(&visit->link, &mupdate_caller_protocol, loop,
+			 &visit->place, visit->url.user, slice_str(password),
+			 visit->tls);
+	visit->link.below = below;
 }
 
 void visit_fini(struct visit *visit)
@@ -328,7 +328,7 @@ void visit_fini(struct visit *visit)
 	MUST(!visit->reads);
 	if (visit->input)
 		io_input_free(&visit->input);
-	caller_link_fini(&visit->link.head);
+	caller_link_fini(&visit->link);
 	buf_fini(&visit->typed);
 	buf_fini(&visit->out);
 	buf_fini(&visit->why);

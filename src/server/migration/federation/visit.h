@@ -11,7 +11,9 @@
 #include <stdbool.h>
 
 #include "io/input.h"
-#include "server/core/outbound/master_link.h"
+#include "mupdate/caller.h"
+#include "server/core/outbound/caller_link.h"
+#include "server/core/outbound/master_place.h"
 
 enum visit_wish {
 	VISIT_TALK,   /* passes on what comes in by `fd`, and what is said */
@@ -38,8 +40,8 @@ struct visit {
 	struct arena arena;
 	struct mupdate_url url;
 	struct io_place place;
-	struct master_link link;
-	struct mupdate_call call;
+	struct caller_link link;
+	struct caller_call call;
 	struct io_input *input;
 	struct buf typed; /* a line that is not whole yet */
 	struct buf out;
