@@ -4,6 +4,11 @@
 #include "server/accounts/login/login_backend.h"
 
 #include "base/mem.h"
+#include "base/panic.h"
+#include "server/core/conn/dialog.h"
+
+/* TCP finds out within this time that the backend's machine is gone. */
+#define BACKEND_DEAD_MS (90 * 1000)
 
 static void backend_free(struct login_backend *backend)
 {
@@ -13,11 +18,40 @@ static void backend_free(struct login_backend *backend)
 	mem_free(backend);
 }
 
-/* The stream keeps the bytes for its next owner. */
-static size_t stream_input(struct io_stream *stream unused_arg,
-			   struct slice in unused_arg)
+static size_t stream_input(struct io_stream *stream, struct slice in)
 {
-	return 0;
+	struct login_backend *backend = io_stream_owner(stream);
+
+	if (backend->state != LOGIN_BACKEND_RELAYED)
+		return 0; /* the stream keeps the bytes */
+	if (backend->dialog->above || backend->dialog->full) {
+		backend->paused = true;
+		io_stream_pause(stream);
+	}
+	backend->ops->input(backend->owner, in);
+	return in.len;
+}
+
+/* No reply can come any more, so nothing waits for the queue. */
+static void stream_input_end(struct io_stream *stream)
+{
+	io_stream_abort(stream, ERR_CLOSED);
+}
+
+static void stream_above(struct io_stream *stream)
+{
+	struct login_backend *backend = io_stream_owner(stream);
+
+	backend->above = true;
+}
+
+static void stream_below(struct io_stream *stream)
+{
+	struct login_backend *backend = io_stream_owner(stream);
+
+	backend->above = false;
+	if (backend->state == LOGIN_BACKEND_RELAYED)
+		dialog_settle(backend->dialog);
 }
 
 static void stream_closed(struct io_stream *stream, enum err err unused_arg)
@@ -25,12 +59,17 @@ static void stream_closed(struct io_stream *stream, enum err err unused_arg)
 	struct login_backend *backend = io_stream_owner(stream);
 
 	backend->stream = NULL;
-	if (backend->dropped)
+	if (backend->state == LOGIN_BACKEND_DROPPED)
 		backend_free(backend);
+	else if (backend->state == LOGIN_BACKEND_RELAYED)
+		backend->ops->closed(backend->owner);
 }
 
 static const struct io_stream_ops stream_ops = {
 	.input = stream_input,
+	.input_end = stream_input_end,
+	.above = stream_above,
+	.below = stream_below,
 	.closed = stream_closed,
 };
 
@@ -48,6 +87,29 @@ struct login_backend *login_backend_new(struct io_stream *stream,
 	return backend;
 }
 
+void login_backend_relay(struct login_backend *backend, struct dialog *dialog,
+			 const struct login_backend_ops *ops, void *owner)
+{
+	MUST(backend->state == LOGIN_BACKEND_HELD);
+	backend->state = LOGIN_BACKEND_RELAYED;
+	backend->dialog = dialog;
+	backend->ops = ops;
+	backend->owner = owner;
+	buf_fini(&backend->capabilities);
+	backend_view_fini(&backend->view);
+	if (!backend->stream)
+		return;
+	io_stream_set_dead(backend->stream, BACKEND_DEAD_MS);
+	io_stream_resume(backend->stream);
+}
+
+void login_backend_resume(struct login_backend *backend)
+{
+	if (backend->paused && backend->stream)
+		io_stream_resume(backend->stream);
+	backend->paused = false;
+}
+
 void login_backend_drop(struct login_backend **backendp)
 {
 	struct login_backend *backend = *backendp;
@@ -55,7 +117,7 @@ void login_backend_drop(struct login_backend **backendp)
 	*backendp = NULL;
 	if (!backend)
 		return;
-	backend->dropped = true;
+	backend->state = LOGIN_BACKEND_DROPPED;
 	if (backend->stream)
 		io_stream_abort(backend->stream, ERR_CANCELLED);
 	else

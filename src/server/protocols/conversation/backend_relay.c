@@ -1,6 +1,5 @@
 /*
  * Sends a conversation's commands to the backend, and passes the replies on.
- * The backend is read only while the client's queue is short.
  *
  * The login name may be a second name of an account that is being migrated.
  * Only IMAP shows that, so the first write waits for an IMAP login.
@@ -20,20 +19,15 @@
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/login_backend.h"
 
-/* TCP finds out within this time that the backend's machine is gone. */
-#define BACKEND_DEAD_MS (90 * 1000)
-
 #define BACKEND_LOST "the connection to the backend was lost"
 #define SECOND_NAME "the account has moved, and has another login name now"
 
 struct backend_relay {
-	struct dialog *dialog;    /* NULL: waits for the stream's `closed` */
-	struct io_stream *stream; /* NULL: closed */
-	struct buf name;
+	struct dialog *dialog;
+	struct login_backend *backend;
 	struct buf user; /* for the gate */
 	struct gate_pass pass;
 	struct slice command; /* that waits at the gate */
-	bool paused;
 
 	struct imap_dial *dial; /* asks whose INBOX the name opens */
 	struct fence fence;
@@ -41,13 +35,6 @@ struct backend_relay {
 };
 
 static void identified(void *owner, const struct imap_dial_result *result);
-
-static void release(struct backend_relay *relay)
-{
-	buf_fini(&relay->name);
-	buf_fini(&relay->user);
-	mem_free(relay);
-}
 
 /* ---- the route and the gate ---- */
 
@@ -67,9 +54,9 @@ static const char *fault_in(struct backend_relay *relay, struct store_txn *txn)
 	if (store_txn_error(txn))
 		return "the directory cannot be read";
 	if (!directory_home_has_backend(home) ||
-	    !slice_eq_nocase(backend.name, buf_slice(&relay->name)))
+	    !slice_eq_nocase(backend.name, buf_slice(&relay->backend->name)))
 		return BACKEND_RELAY_MOVED;
-	return relay->stream ? NULL : BACKEND_LOST;
+	return relay->backend->stream ? NULL : BACKEND_LOST;
 }
 
 static bool has_migrations(struct store_txn *txn)
@@ -175,7 +162,7 @@ void backend_relay_send(struct backend_relay *relay, struct slice command,
 		not_relayed(relay, why);
 		conversation_close(relay->dialog->session, why);
 	} else if (verdict == RELAY_GO) {
-		io_stream_write(relay->stream, command);
+		io_stream_write(relay->backend->stream, command);
 	}
 }
 
@@ -226,7 +213,7 @@ static void log_failure(struct backend_relay *relay, const char *name,
 	struct log_event event;
 
 	client_event(&link->client, name, &event);
-	log_event_text(&event, "backend", buf_slice(&relay->name));
+	log_event_text(&event, "backend", buf_slice(&relay->backend->name));
 	log_event_text(&event, "user", buf_slice(&relay->user));
 	log_event_text(&event, "reason", slice_str(failure_text(result)));
 	client_log_refusal(link->loop, &event);
@@ -250,7 +237,7 @@ static void identified(void *owner, const struct imap_dial_result *result)
 		return;
 	}
 	fence_init(&relay->fence, relay->dialog->head.loop,
-		   buf_slice(&relay->name),
+		   buf_slice(&relay->backend->name),
 		   result->err ? &unknown : result->view, fence_woke);
 	relay->identified = true;
 	send_again(relay, ERR_NONE);
@@ -275,51 +262,32 @@ static void give_up_command(struct backend_relay *relay)
 
 /* ---- the stream ---- */
 
-static size_t stream_input(struct io_stream *stream, struct slice in)
+static void backend_input(void *owner, struct slice in)
 {
-	struct backend_relay *relay = io_stream_owner(stream);
-	struct dialog *dialog = relay->dialog;
+	struct dialog *dialog = ((struct backend_relay *)owner)->dialog;
 
-	if (dialog->above || dialog->full) {
-		relay->paused = true;
-		io_stream_pause(stream);
-	}
 	conversation_from_backend(dialog->session, dialog_now_ms(dialog), in);
 	dialog_settle(dialog);
-	return in.len;
 }
 
-void backend_relay_resume(struct backend_relay *relay)
+static void backend_closed(void *owner)
 {
-	if (relay->paused && relay->stream)
-		io_stream_resume(relay->stream);
-	relay->paused = false;
-}
+	struct backend_relay *relay = owner;
 
-static void stream_input_end(struct io_stream *stream)
-{
-	io_stream_abort(stream, ERR_CLOSED);
-}
-
-static void stream_closed(struct io_stream *stream, enum err err unused_arg)
-{
-	struct backend_relay *relay = io_stream_owner(stream);
-
-	relay->stream = NULL;
-	if (!relay->dialog) {
-		release(relay);
-		return;
-	}
 	give_up_command(relay);
 	conversation_end(relay->dialog->session, BACKEND_LOST);
 	dialog_settle(relay->dialog);
 }
 
-static const struct io_stream_ops stream_ops = {
-	.input = stream_input,
-	.input_end = stream_input_end,
-	.closed = stream_closed,
+static const struct login_backend_ops backend_ops = {
+	.input = backend_input,
+	.closed = backend_closed,
 };
+
+void backend_relay_resume(struct backend_relay *relay)
+{
+	login_backend_resume(relay->backend);
+}
 
 /* ---- life ---- */
 
@@ -329,16 +297,10 @@ struct backend_relay *backend_relay_new(struct dialog *dialog,
 	struct backend_relay *relay = mem_zalloc(1, sizeof(*relay));
 
 	relay->dialog = dialog;
-	relay->stream = login->backend->stream;
-	buf_add_slice(&relay->name, buf_slice(&login->backend->name));
-	login->backend->stream = NULL;
-	login_backend_drop(&login->backend);
+	relay->backend = login->backend;
+	login->backend = NULL;
 	gate_pass_init(&relay->pass, dialog->head.loop, gate_woke);
-	if (relay->stream) {
-		io_stream_set_owner(relay->stream, &stream_ops, relay);
-		io_stream_set_dead(relay->stream, BACKEND_DEAD_MS);
-		io_stream_resume(relay->stream);
-	}
+	login_backend_relay(relay->backend, dialog, &backend_ops, relay);
 	return relay;
 }
 
@@ -350,14 +312,12 @@ void backend_relay_free(struct backend_relay **relayp)
 	if (!relay)
 		return;
 	give_up_command(relay);
-	relay->dialog = NULL;
-	if (relay->stream)
-		io_stream_abort(relay->stream, ERR_CANCELLED);
-	else
-		release(relay);
+	login_backend_drop(&relay->backend);
+	buf_fini(&relay->user);
+	mem_free(relay);
 }
 
 struct slice backend_relay_name(const struct backend_relay *relay)
 {
-	return buf_slice(&relay->name);
+	return buf_slice(&relay->backend->name);
 }

@@ -24,20 +24,14 @@
 #include "server/accounts/login/login_backend.h"
 #include "server/accounts/login/login_route.h"
 
-/* TCP finds out within this time that the backend's machine is gone. */
-#define BACKEND_DEAD_MS (90 * 1000)
-
 struct imap_relay {
-	struct imap_link *link; /* NULL: waits for the stream's `closed` */
+	struct imap_link *link;
 	struct relay *core;
 	struct relay_port port;
-	struct io_stream *stream; /* to the backend; NULL: closed */
-	struct buf backend;       /* its name */
+	struct login_backend *backend;
 	struct gate_pass pass;
 	struct fence fence;
 	bool behind_gate; /* a command waits until the pass has left */
-	bool paused;      /* the backend is not read */
-	bool above;       /* the backend's queue is long */
 };
 
 static struct client *client_of(const struct imap_relay *relay)
@@ -67,7 +61,7 @@ static bool check_route(struct imap_relay *relay, struct store_txn *txn,
 	if (store_txn_error(txn))
 		return true; /* the gate stays closed */
 	if (directory_home_has_backend(home) &&
-	    slice_eq_nocase(backend.name, buf_slice(&relay->backend)))
+	    slice_eq_nocase(backend.name, buf_slice(&relay->backend->name)))
 		return true;
 	if (home == DIRECTORY_HOME_LOCAL)
 		relay_move(relay->core);
@@ -199,12 +193,6 @@ static void port_compress(struct relay_port *port)
 
 /* ---- the end ---- */
 
-static void relay_release(struct imap_relay *relay)
-{
-	buf_fini(&relay->backend);
-	mem_free(relay);
-}
-
 /* What the backend has not taken belongs to commands without a reply. */
 static void core_free(void *session)
 {
@@ -213,11 +201,8 @@ static void core_free(void *session)
 	gate_leave(&relay->pass);
 	fence_fini(&relay->fence);
 	relay_free(&relay->core);
-	relay->link = NULL;
-	if (relay->stream)
-		io_stream_abort(relay->stream, ERR_CANCELLED);
-	else
-		relay_release(relay);
+	login_backend_drop(&relay->backend);
+	mem_free(relay);
 }
 
 /* Gives the dialog to a local session if the relay is ready for that. */
@@ -242,7 +227,7 @@ static void move_if_ready(struct imap_relay *relay)
 		return;
 	}
 	client_event(client_of(relay), "session_moved", &event);
-	log_event_text(&event, "backend", buf_slice(&relay->backend));
+	log_event_text(&event, "backend", buf_slice(&relay->backend->name));
 	log_event_text(&event, "user", user.name);
 	log_event_write(&event, LOG_LEVEL_INFO);
 	dialog_flush(&link->dialog);
@@ -252,60 +237,26 @@ static void move_if_ready(struct imap_relay *relay)
 
 /* ---- the backend's stream ---- */
 
-static size_t backend_input(struct io_stream *stream, struct slice in)
+static void backend_input(void *owner, struct slice in)
 {
-	struct imap_relay *relay = io_stream_owner(stream);
+	struct imap_relay *relay = owner;
 	struct dialog *dialog = &relay->link->dialog;
 
-	if (dialog->above || dialog->full) {
-		relay->paused = true;
-		io_stream_pause(stream);
-	}
 	relay_from_backend(relay->core, dialog_now_ms(dialog), in);
 	move_if_ready(relay);
 	dialog_settle(dialog);
-	return in.len;
 }
 
-static void backend_above(struct io_stream *stream)
+static void backend_closed(void *owner)
 {
-	struct imap_relay *relay = io_stream_owner(stream);
+	struct imap_relay *relay = owner;
 
-	relay->above = true;
-}
-
-static void backend_below(struct io_stream *stream)
-{
-	struct imap_relay *relay = io_stream_owner(stream);
-
-	relay->above = false;
-	dialog_settle(&relay->link->dialog);
-}
-
-/* No reply can come any more, so nothing waits for the queue. */
-static void backend_input_end(struct io_stream *stream)
-{
-	io_stream_abort(stream, ERR_CLOSED);
-}
-
-static void backend_closed(struct io_stream *stream, enum err err unused_arg)
-{
-	struct imap_relay *relay = io_stream_owner(stream);
-
-	relay->stream = NULL;
-	if (!relay->link) {
-		relay_release(relay);
-		return;
-	}
 	relay_backend_lost(relay->core);
 	dialog_settle(&relay->link->dialog);
 }
 
-static const struct io_stream_ops backend_ops = {
+static const struct login_backend_ops backend_ops = {
 	.input = backend_input,
-	.input_end = backend_input_end,
-	.above = backend_above,
-	.below = backend_below,
 	.closed = backend_closed,
 };
 
@@ -324,16 +275,12 @@ static bool core_wants_input(const void *session)
 {
 	const struct imap_relay *relay = session;
 
-	return !relay->above && relay_wants_input(relay->core);
+	return !relay->backend->above && relay_wants_input(relay->core);
 }
 
 static void core_sent(void *session, uint64_t now_ms unused_arg)
 {
-	struct imap_relay *relay = session;
-
-	if (relay->paused && relay->stream)
-		io_stream_resume(relay->stream);
-	relay->paused = false;
+	login_backend_resume(((struct imap_relay *)session)->backend);
 }
 
 static uint64_t core_tick(void *session, uint64_t now_ms)
@@ -341,10 +288,10 @@ static uint64_t core_tick(void *session, uint64_t now_ms)
 	struct imap_relay *relay = session;
 	struct buf *out = relay_to_backend(relay->core);
 
-	if (out->len > 0 && relay->stream)
-		io_stream_write_buf(relay->stream, out);
+	if (out->len > 0 && relay->backend->stream)
+		io_stream_write_buf(relay->backend->stream, out);
 	leave_gate_if_done(relay);
-	return relay_tick(relay->core, now_ms, relay->paused);
+	return relay_tick(relay->core, now_ms, relay->backend->paused);
 }
 
 static struct buf *core_output(void *session)
@@ -389,7 +336,7 @@ static void core_review(struct dialog *dialog)
 
 static struct slice core_backend(const void *session)
 {
-	return buf_slice(&((const struct imap_relay *)session)->backend);
+	return buf_slice(&((const struct imap_relay *)session)->backend->name);
 }
 
 /* It has no `up` and no `answer`: there is no STARTTLS, and no request. */
@@ -413,27 +360,14 @@ static const struct dialog_core core = {
 
 /* ---- the start ---- */
 
-static void take_backend(struct imap_relay *relay, struct login *login)
-{
-	relay->stream = login->backend->stream;
-	buf_add_slice(&relay->backend, buf_slice(&login->backend->name));
-	login->backend->stream = NULL;
-	login_backend_drop(&login->backend);
-	if (!relay->stream) {
-		relay_backend_lost(relay->core);
-		return;
-	}
-	io_stream_set_owner(relay->stream, &backend_ops, relay);
-	io_stream_set_dead(relay->stream, BACKEND_DEAD_MS);
-	io_stream_resume(relay->stream);
-}
-
 void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 {
 	struct imap_relay *relay = mem_zalloc(1, sizeof(*relay));
 	struct imap_session *session = link->dialog.session;
 
 	relay->link = link;
+	relay->backend = link->login.backend;
+	link->login.backend = NULL;
 	relay->port = (struct relay_port){
 		.admit = port_admit,
 		.finished = port_finished,
@@ -442,20 +376,21 @@ void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 		.compress = port_compress,
 	};
 	gate_pass_init(&relay->pass, link->loop, gate_woke);
-	relay->core = relay_new(link->loop->node->server->imap->relay,
-				&relay->port, imap_session_relayed_tag(session),
-				buf_slice(&link->login.backend->capabilities),
-				now_ms);
-	fence_init(&relay->fence, link->loop,
-		   buf_slice(&link->login.backend->name),
-		   &link->login.backend->view, fence_woke);
+	relay->core =
+		relay_new(link->loop->node->server->imap->relay, &relay->port,
+			  imap_session_relayed_tag(session),
+			  buf_slice(&relay->backend->capabilities), now_ms);
+	fence_init(&relay->fence, link->loop, buf_slice(&relay->backend->name),
+		   &relay->backend->view, fence_woke);
 	relay_set_fence(relay->core, port_fence);
 	dialog_flush(&link->dialog);
 	imap_cancel_fini(link);
 	imap_session_free(&session);
 	link->dialog.core = &core;
 	link->dialog.session = relay;
-	take_backend(relay, &link->login);
+	login_backend_relay(relay->backend, &link->dialog, &backend_ops, relay);
+	if (!relay->backend->stream)
+		relay_backend_lost(relay->core);
 	if (link->loop->stop)
 		relay_shutdown(relay->core, "server is stopping");
 	else
