@@ -21,18 +21,9 @@ enum step {
 	STEP_VIEW,
 };
 
-bool backend_capabilities_have(struct slice capabilities, const char *word)
-{
-	while (capabilities.len > 0)
-		if (slice_eq_nocase(slice_cut(&capabilities, ' '),
-				    slice_str(word)))
-			return true;
-	return false;
-}
-
 static bool offers(const struct backend_login *login, const char *word)
 {
-	return backend_capabilities_have(buf_slice(&login->capabilities), word);
+	return imap_words_have(buf_slice(&login->capabilities), word);
 }
 
 static bool is_word(struct slice word, const char *wanted)
@@ -40,7 +31,8 @@ static bool is_word(struct slice word, const char *wanted)
 	return slice_eq_nocase(word, slice_str(wanted));
 }
 
-static void fail(struct backend_login *login, enum err err, const char *why)
+void backend_login_fail(struct backend_login *login, enum err err,
+			const char *why)
 {
 	login->state = BACKEND_LOGIN_FAILED;
 	login->err = err;
@@ -52,7 +44,7 @@ static void give_up(struct backend_login *login, const char *why)
 {
 	buf_clear(&login->code);
 	buf_clear(&login->text);
-	fail(login, ERR_UNAVAILABLE, why);
+	backend_login_fail(login, ERR_UNAVAILABLE, why);
 }
 
 /* ---- commands ---- */
@@ -177,7 +169,7 @@ void backend_login_tls_up(struct backend_login *login)
 
 /* ---- responses ---- */
 
-static void set_text(struct buf *out, struct slice text, size_t max)
+void backend_set_text(struct buf *out, struct slice text, size_t max)
 {
 	buf_clear(out);
 	for (size_t i = 0; i < text.len && i < max; i++) {
@@ -199,13 +191,15 @@ static void take_status(struct backend_login *login, struct slice text)
 	}
 	arguments = code;
 	if (is_word(slice_cut(&arguments, ' '), "CAPABILITY")) {
-		set_text(&login->capabilities, slice_trim(arguments), SIZE_MAX);
+		backend_set_text(&login->capabilities, slice_trim(arguments),
+				 SIZE_MAX);
 		code = SLICE_NONE;
 	}
 	if (login->logged_in)
 		return; /* the text of the login stays */
-	set_text(&login->code, code, BACKEND_LOGIN_TEXT_MAX);
-	set_text(&login->text, slice_trim(text), BACKEND_LOGIN_TEXT_MAX);
+	backend_set_text(&login->code, code, BACKEND_LOGIN_TEXT_MAX);
+	backend_set_text(&login->text, slice_trim(text),
+			 BACKEND_LOGIN_TEXT_MAX);
 }
 
 /* RFC 5530. A refusal without a code is a wrong password in older servers. */
@@ -215,14 +209,15 @@ static void login_refused(struct backend_login *login, bool no)
 	struct slice code = slice_cut(&rest, ' ');
 
 	if (no && is_word(code, "AUTHORIZATIONFAILED"))
-		fail(login, ERR_DENIED,
-		     "the login for another user was refused");
+		backend_login_fail(login, ERR_DENIED,
+				   "the login for another user was refused");
 	else if (no && (code.len == 0 || is_word(code, "EXPIRED") ||
 			is_word(code, "AUTHENTICATIONFAILED") ||
 			is_word(code, "ALERT")))
-		fail(login, ERR_AUTH, "the login was refused");
+		backend_login_fail(login, ERR_AUTH, "the login was refused");
 	else
-		fail(login, ERR_UNAVAILABLE, "the login is not possible");
+		backend_login_fail(login, ERR_UNAVAILABLE,
+				   "the login is not possible");
 }
 
 static void take_tagged(struct backend_login *login, struct slice word,
@@ -234,11 +229,12 @@ static void take_tagged(struct backend_login *login, struct slice word,
 	if (login->step == STEP_STARTTLS && ok) {
 		login->state = BACKEND_LOGIN_TLS;
 	} else if (login->step == STEP_STARTTLS) {
-		fail(login, ERR_UNAVAILABLE, "STARTTLS was refused");
+		backend_login_fail(login, ERR_UNAVAILABLE,
+				   "STARTTLS was refused");
 	} else if (login->step == STEP_CAPABILITY &&
 		   login->capabilities.len == 0) {
-		fail(login, ERR_UNAVAILABLE,
-		     "the server lists no capabilities");
+		backend_login_fail(login, ERR_UNAVAILABLE,
+				   "the server lists no capabilities");
 	} else if (login->step == STEP_ID &&
 		   is_word(buf_slice(&login->code), IMAP_LOOP_ID_CODE)) {
 		give_up(login,
@@ -262,8 +258,8 @@ static void take_response(struct backend_login *login, struct slice line)
 	if (untagged && is_word(word, "BYE")) {
 		login->logged_in = false;
 		take_status(login, text);
-		fail(login, ERR_UNAVAILABLE,
-		     "the server closed the connection");
+		backend_login_fail(login, ERR_UNAVAILABLE,
+				   "the server closed the connection");
 	} else if (login->step == STEP_GREETING) {
 		bool ok = untagged && is_word(word, "OK");
 
@@ -272,13 +268,14 @@ static void take_response(struct backend_login *login, struct slice line)
 		if (ok)
 			next_step(login);
 		else
-			fail(login, ERR_UNAVAILABLE,
-			     "the greeting is not that of an IMAP server that "
-			     "asks for a login");
+			backend_login_fail(login, ERR_UNAVAILABLE,
+					   "the greeting is not that of an "
+					   "IMAP server that "
+					   "asks for a login");
 	} else if (untagged) {
 		if (is_word(word, "CAPABILITY"))
-			set_text(&login->capabilities, slice_trim(text),
-				 SIZE_MAX);
+			backend_set_text(&login->capabilities, slice_trim(text),
+					 SIZE_MAX);
 		else if (login->step == STEP_VIEW)
 			backend_view_take(&login->view,
 					  buf_slice(&login->target), line);
@@ -295,22 +292,29 @@ static void take_response(struct backend_login *login, struct slice line)
 
 size_t backend_login_feed(struct backend_login *login, struct slice in)
 {
+	bool is_imap = login->dialect == BACKEND_LOGIN_IMAP;
+	struct literal_frame *frame = &login->frame;
 	size_t before = in.len;
 
-	if (login->dialect != BACKEND_LOGIN_IMAP)
-		return line_login_feed(login, in);
 	while (in.len > 0 && login->state == BACKEND_LOGIN_BUSY) {
-		enum literal_feed event = literal_frame_feed(
-			&login->frame, &in,
-			login->step == STEP_VIEW ? BACKEND_LOGIN_ACL_MAX
-						 : BACKEND_LOGIN_RESPONSE_MAX);
+		size_t max = is_imap && login->step == STEP_VIEW
+				     ? BACKEND_LOGIN_ACL_MAX
+				     : BACKEND_LOGIN_RESPONSE_MAX;
+		enum literal_feed event =
+			login->dialect == BACKEND_LOGIN_POP3
+				? line_login_feed_pop3(frame, &in)
+				: literal_frame_feed(frame, &in, max);
 
 		if (event == LITERAL_FEED_TOO_LONG)
 			give_up(login, "response is too long");
 		if (event != LITERAL_FEED_DONE)
 			continue;
-		take_response(login, buf_slice(&login->frame.text));
-		literal_frame_clear(&login->frame);
+		if (is_imap)
+			take_response(login, buf_slice(&frame->text));
+		else
+			line_login_take(login,
+					slice_trim(buf_slice(&frame->text)));
+		literal_frame_clear(frame);
 	}
 	return before - in.len;
 }
@@ -401,7 +405,8 @@ void backend_login_init(struct backend_login *login,
 	/* It would shift the fields of PLAIN. */
 	if (has_nul(config->authzid) || has_nul(config->user) ||
 	    has_nul(config->password))
-		fail(login, ERR_AUTH, "the user or password has a NUL byte");
+		backend_login_fail(login, ERR_AUTH,
+				   "the user or password has a NUL byte");
 }
 
 void backend_login_fini(struct backend_login *login)

@@ -117,9 +117,6 @@ bool backend_login_was_refused(const struct backend_login *login);
 /* After a failure, or if the server has closed the connection. */
 enum backend_account backend_login_account(const struct backend_login *login);
 
-/* Whether a list that is separated by spaces has `word`, in any case. */
-bool backend_capabilities_have(struct slice capabilities, const char *word);
-
 /* Whether the server names a MUPDATE master, as those of a Cyrus murder do. */
 bool backend_capabilities_show_murder(struct slice words);
 

@@ -21,13 +21,6 @@ static bool is_pop3(const struct backend_login *login)
 	return login->dialect == BACKEND_LOGIN_POP3;
 }
 
-static void fail(struct backend_login *login, enum err err, const char *why)
-{
-	login->state = BACKEND_LOGIN_FAILED;
-	login->err = err;
-	login->why = why;
-}
-
 void line_login_init(struct backend_login *login,
 		     const struct backend_login_config *config)
 {
@@ -144,21 +137,20 @@ static void refused(struct backend_login *login, struct slice word,
 			 (has_code &&
 			  !slice_has_prefix_nocase(text, SLICE_LIT("[AUTH]")));
 
-	for (size_t i = 0; i < text.len && i < BACKEND_LOGIN_TEXT_MAX; i++)
-		buf_add_octet(&login->text,
-			      text.data[i] < ' ' || text.data[i] > '~'
-				      ? '?'
-				      : text.data[i]);
+	backend_set_text(&login->text, text, BACKEND_LOGIN_TEXT_MAX);
 	if (login->step == STEP_STARTTLS)
-		fail(login, ERR_UNAVAILABLE, "the server does not start TLS");
+		backend_login_fail(login, ERR_UNAVAILABLE,
+				   "the server does not start TLS");
 	else if (login->step != STEP_USER && login->step != STEP_LOGIN)
-		fail(login, ERR_UNAVAILABLE, "the server refuses the session");
+		backend_login_fail(login, ERR_UNAVAILABLE,
+				   "the server refuses the session");
 	else
-		fail(login, temporary ? ERR_UNAVAILABLE : ERR_AUTH,
-		     "the server refuses the login");
+		backend_login_fail(login,
+				   temporary ? ERR_UNAVAILABLE : ERR_AUTH,
+				   "the server refuses the login");
 }
 
-static void take_line(struct backend_login *login, struct slice text)
+void line_login_take(struct backend_login *login, struct slice text)
 {
 	struct slice word = slice_cut(&text, ' ');
 	const char *yes = login->step == STEP_AUTH ? "+" : "+OK";
@@ -177,8 +169,8 @@ static void take_line(struct backend_login *login, struct slice text)
 }
 
 /* POP3 has no literals. */
-static enum literal_feed feed_line(struct literal_frame *frame,
-				   struct slice *in)
+enum literal_feed line_login_feed_pop3(struct literal_frame *frame,
+				       struct slice *in)
 {
 	size_t len = slice_find(*in, '\n');
 	bool whole = len < in->len;
@@ -188,25 +180,4 @@ static enum literal_feed feed_line(struct literal_frame *frame,
 	buf_add_slice(&frame->text, slice_first(*in, len));
 	*in = slice_from(*in, whole ? len + 1 : len);
 	return whole ? LITERAL_FEED_DONE : LITERAL_FEED_MORE;
-}
-
-size_t line_login_feed(struct backend_login *login, struct slice in)
-{
-	size_t before = in.len;
-
-	while (in.len > 0 && login->state == BACKEND_LOGIN_BUSY) {
-		enum literal_feed event =
-			is_pop3(login) ? feed_line(&login->frame, &in)
-				       : literal_frame_feed(
-						 &login->frame, &in,
-						 BACKEND_LOGIN_RESPONSE_MAX);
-
-		if (event == LITERAL_FEED_TOO_LONG)
-			fail(login, ERR_UNAVAILABLE, "response is too long");
-		if (event != LITERAL_FEED_DONE)
-			continue;
-		take_line(login, slice_trim(buf_slice(&login->frame.text)));
-		literal_frame_clear(&login->frame);
-	}
-	return before - in.len;
 }

@@ -169,9 +169,6 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 					  : imap_dial_reason(result));
 		return;
 	}
-	if (is_imap)
-		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
-	io_stream_close(result->stream);
 	if (is_imap && !attempt->logs_in && attempt->backend.user.len > 0 &&
 	    backend_capabilities_show_murder(result->capabilities)) {
 		attempt->logs_in = true;
@@ -202,7 +199,6 @@ static void dial(struct attempt *attempt)
 		.user = attempt->user,
 		.cluster = node->identity.cluster,
 		.done = dialled,
-		.ops = &imap_dial_discard,
 		.owner = attempt,
 	};
 

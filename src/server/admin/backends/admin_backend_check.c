@@ -195,20 +195,10 @@ static void start_imap(struct probe *probe, struct slice user,
 		.user = user,
 		.cluster = node->identity.cluster,
 		.done = done,
-		.ops = &imap_dial_discard,
 		.owner = probe,
 	};
 
 	probe->imap_dial = migration_dial_start(node->main, &options);
-}
-
-static void log_out(struct probe *probe, const struct imap_dial_result *result)
-{
-	probe->imap_dial = NULL;
-	if (result->err)
-		return;
-	io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
-	io_stream_close(result->stream);
 }
 
 static void add_not_allowed(struct probe *probe,
@@ -233,7 +223,7 @@ static void own_login_done(void *owner, const struct imap_dial_result *result)
 {
 	struct probe *probe = owner;
 
-	log_out(probe, result);
+	probe->imap_dial = NULL;
 	if (result->err == ERR_AUTH)
 		buf_printf(&probe->imap.text,
 			   "wrong password for the proxy user \"%.*s\", or the "
@@ -253,7 +243,7 @@ static void imap_done(void *owner, const struct imap_dial_result *result)
 	struct buf *text = &probe->imap.text;
 	bool ok = !result->err;
 
-	log_out(probe, result);
+	probe->imap_dial = NULL;
 	if (result->err == ERR_AUTH) {
 		start_imap(probe, SLICE_NONE, own_login_done);
 		return;
@@ -383,13 +373,6 @@ static void greeted(void *owner, const struct imap_dial_result *result)
 	struct buf *text = &greeting->verdict.text;
 
 	greeting->dial = NULL;
-	if (!result->err) {
-		io_stream_write(result->stream,
-				greeting->protocol == BACKEND_POP3
-					? SLICE_LIT("QUIT\r\n")
-					: SLICE_LIT("LOGOUT\r\n"));
-		io_stream_close(result->stream);
-	}
 	if (result->err && !result->account)
 		buf_printf(text, "%s%s", imap_dial_reason(result),
 			   result->err == ERR_AUTH
@@ -419,7 +402,6 @@ static void start_greeting(struct probe *probe, struct greeting *greeting,
 		.proofs = node->server->proofs,
 		.user = probe->user,
 		.done = greeted,
-		.ops = &imap_dial_discard,
 		.owner = greeting,
 	};
 

@@ -53,13 +53,38 @@ static void finish(struct imap_dial *dial, struct imap_dial_result *result)
 	dial_free(dial);
 }
 
+static size_t drop_input(struct io_stream *stream unused_arg, struct slice in)
+{
+	return in.len;
+}
+
+static void ignore_closed(struct io_stream *stream unused_arg,
+			  enum err err unused_arg)
+{
+}
+
+/* Nobody waits for the answer. */
+static void log_out(struct imap_dial *dial)
+{
+	static const struct io_stream_ops ops = { .input = drop_input,
+						  .closed = ignore_closed };
+	static const char *const commands[] = {
+		[BACKEND_IMAP] = "Z LOGOUT\r\n",
+		[BACKEND_POP3] = "QUIT\r\n",
+		[BACKEND_SIEVE] = "LOGOUT\r\n",
+	};
+
+	io_stream_set_owner(dial->link.stream, &ops, NULL);
+	io_stream_write(dial->link.stream, slice_str(commands[dial->protocol]));
+	io_stream_close(dial->link.stream);
+}
+
 static void timer_fired(struct timer *timer)
 {
 	struct imap_dial *dial = container_of(timer, struct imap_dial, timer);
 	struct imap_dial_result result = {
 		.code = buf_slice(&dial->login.code),
 		.text = buf_slice(&dial->login.text),
-		.stream = dial->link.stream,
 		.capabilities = buf_slice(&dial->login.capabilities),
 		.view = &dial->login.view,
 	};
@@ -68,8 +93,13 @@ static void timer_fired(struct timer *timer)
 		io_stream_abort(dial->link.stream, ERR_TIMEOUT);
 		return;
 	}
-	io_stream_set_owner(result.stream, dial->ops, dial->owner);
-	io_stream_resume(result.stream);
+	io_stream_resume(dial->link.stream);
+	if (dial->ops) {
+		result.stream = dial->link.stream;
+		io_stream_set_owner(result.stream, dial->ops, dial->owner);
+	} else {
+		log_out(dial);
+	}
 	finish(dial, &result);
 }
 
@@ -291,19 +321,6 @@ void imap_dial_cancel(struct imap_dial **dialp)
 	timer_stop(dial->timers, &dial->timer);
 	io_stream_abort(dial->link.stream, ERR_CANCELLED);
 }
-
-static size_t drop_input(struct io_stream *stream unused_arg, struct slice in)
-{
-	return in.len;
-}
-
-static void ignore_closed(struct io_stream *stream unused_arg,
-			  enum err err unused_arg)
-{
-}
-
-const struct io_stream_ops imap_dial_discard = { .input = drop_input,
-						 .closed = ignore_closed };
 
 const char *imap_dial_reason(const struct imap_dial_result *result)
 {

@@ -8,7 +8,7 @@
 
 #include "cluster/directory/migration/backends.h"
 #include "io/net/stream.h"
-#include "proxy/backend_login.h" /* backend_capabilities_have */
+#include "proxy/backend_login.h"
 #include "server/core/outbound/backend_stream.h"
 
 #define IMAP_DIAL_TIMEOUT_MS 30000 /* from the start to the login */
@@ -44,7 +44,7 @@ struct imap_dial_result {
 	enum backend_account account;
 
 	/* On success: */
-	struct io_stream *stream;  /* now has `ops` and `owner` */
+	struct io_stream *stream;  /* now has `ops` and `owner`, or is NULL */
 	struct slice capabilities; /* after the login; separated by spaces */
 	const struct backend_view *view; /* empty without `reads_view` */
 };
@@ -77,7 +77,7 @@ struct imap_dial_options {
 
 	uint32_t timeout_ms; /* 0: IMAP_DIAL_TIMEOUT_MS */
 	imap_dial_done *done;
-	const struct io_stream_ops *ops;
+	const struct io_stream_ops *ops; /* NULL: it logs out at once */
 	void *owner;
 };
 
@@ -93,8 +93,5 @@ const char *imap_dial_reason(const struct imap_dial_result *result);
 
 /* Whether the server has refused the login, or calls the account disabled. */
 bool imap_dial_was_refused(const struct imap_dial_result *result);
-
-/* For an owner that only closes the stream. */
-extern const struct io_stream_ops imap_dial_discard;
 
 #endif

@@ -27,7 +27,7 @@ static void dial_free(struct migration_dial *dial)
 static void finish(struct migration_dial *dial,
 		   const struct imap_dial_result *result)
 {
-	if (!result->err)
+	if (result->stream)
 		io_stream_set_owner(result->stream, dial->options.ops,
 				    dial->options.owner);
 	dial->options.done(dial->options.owner, result);
@@ -42,7 +42,6 @@ static void log_in(struct migration_dial *dial,
 
 	options.backend = backend;
 	options.done = done;
-	options.ops = &imap_dial_discard;
 	options.owner = dial;
 	dial->dial = imap_dial_start(dial->loop, &options);
 }

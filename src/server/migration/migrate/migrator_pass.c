@@ -65,7 +65,7 @@ static enum pull_watch unfenced_folders(const struct migrator *migrator,
 					struct slice capabilities)
 {
 	if (migrator->old_copy.guesses ||
-	    backend_capabilities_have(capabilities, "ACL2=UNION"))
+	    imap_words_have(capabilities, "ACL2=UNION"))
 		return PULL_WATCH_ALL;
 	if (backend_address(&migrator->backend, BACKEND_POP3).len > 0)
 		return PULL_WATCH_INBOX;
@@ -80,9 +80,8 @@ static void identify(struct migrator *migrator)
 	migrator->limits.refused =
 		migrator->server.bypassed ? PROTOCOL_IMAP : 0;
 	migrator->old_copy.inbox_id = migrator->server.view.inbox_id;
-	migrator->old_copy.guesses =
-		migrator->old_copy.inbox_id == 0 &&
-		!backend_capabilities_have(capabilities, "ACL");
+	migrator->old_copy.guesses = migrator->old_copy.inbox_id == 0 &&
+				     !imap_words_have(capabilities, "ACL");
 	migrator->old_copy.watch = unfenced_folders(migrator, capabilities);
 }
 

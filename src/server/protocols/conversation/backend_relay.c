@@ -89,7 +89,6 @@ static bool identify(struct backend_relay *relay, struct store_txn *txn)
 		.reads_view = true,
 		.cluster = loop->node->identity.cluster,
 		.done = identified,
-		.ops = &imap_dial_discard,
 		.owner = relay,
 	};
 
@@ -225,12 +224,9 @@ static void identified(void *owner, const struct imap_dial_result *result)
 	struct backend_relay *relay = owner;
 
 	relay->dial = NULL;
-	if (!result->err) {
-		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
-		io_stream_close(result->stream);
-	} else if (may_skip_check(result)) {
+	if (result->err && may_skip_check(result)) {
 		log_failure(relay, "backend_unchecked", result);
-	} else {
+	} else if (result->err) {
 		log_failure(relay, "backend_failed", result);
 		not_relayed(relay, failure_text(result));
 		dialog_settle(relay->dialog);
