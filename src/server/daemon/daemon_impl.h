@@ -17,7 +17,8 @@ struct daemon {
 	struct node_stop *stop; /* NULL: not stopping */
 
 	bool listens_for_nodes;
-	struct seeker *seeker; /* of a node that started blank; or NULL */
+	struct entrance *entrances; /* one for each of server.listeners */
+	struct seeker *seeker;      /* of a node that started blank; or NULL */
 	uint64_t greeter_quiet_until_ms; /* no refusal is logged before */
 
 	/* Services that only events and the table in services.c reach */

@@ -4,10 +4,9 @@
 #ifndef SERVER_DAEMON_HTTP_SERVICES_H
 #define SERVER_DAEMON_HTTP_SERVICES_H
 
-#include "io/net/listener.h"
+#include "server/core/conn/listen.h"
 
-/* `arg` is the server. dav_jmap is for an address that both settings have. */
-io_listener_accept dav_accept, dav_accept_tls, jmap_accept, jmap_accept_tls,
-	dav_jmap_accept, dav_jmap_accept_tls, acme_accept;
+/* dav_jmap is for an address that both settings have. */
+listen_accept dav_accept, jmap_accept, dav_jmap_accept, acme_accept;
 
 #endif

@@ -15,22 +15,32 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/http_services.h"
 #include "server/protocols/dav/dav_link.h"
+#include "server/protocols/imap/imap_link.h"
 #include "server/protocols/imap/imap_service.h"
+#include "server/protocols/lmtp/lmtp_link.h"
 #include "server/protocols/lmtp/lmtp_service.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/protocols/managesieve/managesieve_link.h"
 #include "server/protocols/mta/mta_service.h"
+#include "server/protocols/mupdate/mupdate_link.h"
 #include "server/protocols/mupdate/mupdate_service.h"
 #include "server/protocols/pop3/pop3_link.h"
 #include "server/core/settings/settings_watch.h"
 
+/* Whether a connection begins with the handshake. */
+enum tls_first {
+	TLS_FIRST_NEVER,
+	TLS_FIRST_ALWAYS,
+	TLS_FIRST_BY_OPTION, /* at addresses with the option tls */
+};
+
 /* A protocol on the addresses of one setting. Only `accept` is required. */
 struct protocol {
 	const char *name;
-	size_t setting;             /* offset of its struct settings_listen */
-	io_listener_accept *accept; /* `arg` is the server */
-	io_listener_accept *accept_tls; /* for addresses with the option tls */
-	io_listener_accept *accept_shared; /* for those that JMAP has too */
+	size_t setting; /* offset of its struct settings_listen */
+	listen_accept *accept;
+	listen_accept *accept_shared; /* for addresses that JMAP has too */
+	enum tls_first tls_first;
 
 	/* Its state, which exists even if it has no address. */
 	void (*open)(struct server *server);
@@ -49,7 +59,7 @@ static const struct protocol protocols[] = {
 	{
 		.name = "imap",
 		.setting = offsetof(struct settings, imap),
-		.accept = imap_service_accept,
+		.accept = imap_link_accept,
 		.open = imap_service_open,
 		.configure = imap_service_configure,
 		.close = imap_service_close,
@@ -57,7 +67,8 @@ static const struct protocol protocols[] = {
 	{
 		.name = "imaps",
 		.setting = offsetof(struct settings, imaps),
-		.accept = imap_service_accept_tls,
+		.accept = imap_link_accept,
+		.tls_first = TLS_FIRST_ALWAYS,
 	},
 	{
 		.name = "pop3",
@@ -67,7 +78,8 @@ static const struct protocol protocols[] = {
 	{
 		.name = "pop3s",
 		.setting = offsetof(struct settings, pop3s),
-		.accept = pop3_accept_tls,
+		.accept = pop3_accept,
+		.tls_first = TLS_FIRST_ALWAYS,
 	},
 	{
 		.name = "sieve",
@@ -84,8 +96,9 @@ static const struct protocol protocols[] = {
 	{
 		.name = "davs",
 		.setting = offsetof(struct settings, davs),
-		.accept = dav_accept_tls,
-		.accept_shared = dav_jmap_accept_tls,
+		.accept = dav_accept,
+		.tls_first = TLS_FIRST_ALWAYS,
+		.accept_shared = dav_jmap_accept,
 	},
 	{
 		.name = "jmap",
@@ -95,7 +108,8 @@ static const struct protocol protocols[] = {
 	{
 		.name = "jmaps",
 		.setting = offsetof(struct settings, jmaps),
-		.accept = jmap_accept_tls,
+		.accept = jmap_accept,
+		.tls_first = TLS_FIRST_ALWAYS,
 	},
 	{
 		.name = "acme",
@@ -105,7 +119,7 @@ static const struct protocol protocols[] = {
 	{
 		.name = "lmtp",
 		.setting = offsetof(struct settings, lmtp),
-		.accept = lmtp_service_accept,
+		.accept = lmtp_link_accept,
 		.open = lmtp_service_open,
 		.configure = lmtp_service_configure,
 		.close = lmtp_service_close,
@@ -114,24 +128,24 @@ static const struct protocol protocols[] = {
 		.name = "auth",
 		.setting = offsetof(struct settings, auth),
 		.accept = mta_auth_accept,
-		.accept_tls = mta_auth_accept_tls,
+		.tls_first = TLS_FIRST_BY_OPTION,
 	},
 	{
 		.name = "socketmap",
 		.setting = offsetof(struct settings, socketmap),
 		.accept = mta_socketmap_accept,
-		.accept_tls = mta_socketmap_accept_tls,
+		.tls_first = TLS_FIRST_BY_OPTION,
 	},
 	{
 		.name = "policy",
 		.setting = offsetof(struct settings, policy),
 		.accept = mta_policy_accept,
-		.accept_tls = mta_policy_accept_tls,
+		.tls_first = TLS_FIRST_BY_OPTION,
 	},
 	{
 		.name = "mupdate",
 		.setting = offsetof(struct settings, mupdate),
-		.accept = mupdate_service_accept,
+		.accept = mupdate_link_accept,
 		.open = mupdate_service_open,
 		.configure = mupdate_service_configure,
 		.close = mupdate_service_close,
@@ -196,9 +210,57 @@ void node_protocols_close(struct node *node)
 
 /* ---- listeners ---- */
 
-static enum err listen_all(struct node *node,
-			   const struct listen_service *service,
-			   struct buf *why)
+/* How the clients of one address are served: the argument of its listener. */
+struct entrance {
+	struct server *server;
+	listen_accept *accept;
+	bool tls_first;
+};
+
+static void on_client(void *arg, struct io_loop *io,
+		      struct io_accepted *accepted)
+{
+	const struct entrance *entrance = arg;
+	const struct server *server = entrance->server;
+	struct server_loop *loop = server_loop_of(server, io);
+
+	if (loop->stop)
+		io_accepted_drop(accepted);
+	else
+		entrance->accept(loop, accepted,
+				 entrance->tls_first ? server->tls : NULL);
+}
+
+/* For the next listener, which is at the protocol's address `index`. */
+static struct entrance *make_entrance(struct node *node,
+				      const struct protocol *protocol,
+				      unsigned index)
+{
+	const struct settings_listen *listen =
+		addresses_of(protocol, node->settings);
+	struct daemon *daemon = daemon_of(node);
+	struct server *server = node->server;
+	struct entrance *entrance;
+
+	if (!daemon->entrances)
+		daemon->entrances =
+			mem_zalloc(server->address_count, sizeof(*entrance));
+	entrance = &daemon->entrances[server->listener_count];
+	*entrance = (struct entrance){
+		.server = server,
+		.accept = jmap_settings_share(node->settings, listen, index)
+				  ? protocol->accept_shared
+				  : protocol->accept,
+		.tls_first = protocol->tls_first == TLS_FIRST_ALWAYS ||
+			     (protocol->tls_first == TLS_FIRST_BY_OPTION &&
+			      (listen->options[index] & SETTINGS_TLS)),
+	};
+	return entrance;
+}
+
+/* `protocol` is NULL for the listeners of other nodes. */
+static enum err listen_all(struct node *node, struct listen_service *service,
+			   const struct protocol *protocol, struct buf *why)
 {
 	struct server *server = node->server;
 
@@ -211,6 +273,8 @@ static enum err listen_all(struct node *node,
 			continue;
 		}
 		MUST(server->listener_count < server->address_count);
+		if (protocol)
+			service->arg = make_entrance(node, protocol, i);
 		err = listen_open(node, service, i, why,
 				  &server->listeners[server->listener_count]);
 		if (err)
@@ -223,7 +287,7 @@ static enum err listen_all(struct node *node,
 enum err node_listen_nodes(struct node *node, struct buf *why)
 {
 	struct io_loop *loops[] = { peers_bulk_loop(node->peers) };
-	const struct listen_service service = {
+	struct listen_service service = {
 		.name = "cluster",
 		.listen = &node->settings->cluster,
 		.accept = node_peers_accept,
@@ -235,7 +299,7 @@ enum err node_listen_nodes(struct node *node, struct buf *why)
 
 	if (daemon_of(node)->listens_for_nodes) /* since its bootstrap began */
 		return ERR_NONE;
-	err = listen_all(node, &service, why);
+	err = listen_all(node, &service, NULL, why);
 	if (err)
 		node_unlisten(node);
 	daemon_of(node)->listens_for_nodes = !err;
@@ -247,13 +311,10 @@ static enum err listen_protocol(struct node *node,
 				struct buf *why)
 {
 	struct server *server = node->server;
-	const struct listen_service service = {
+	struct listen_service service = {
 		.name = protocol->name,
 		.listen = addresses_of(protocol, node->settings),
-		.accept = protocol->accept,
-		.accept_tls = protocol->accept_tls,
-		.accept_shared = protocol->accept_shared,
-		.arg = server,
+		.accept = on_client,
 		.gate = &server->capacity->gate,
 		.loops = server->io_loops,
 		.loop_count = server->loop_count,
@@ -261,7 +322,7 @@ static enum err listen_protocol(struct node *node,
 			   protocol->starts_closed(node),
 	};
 	unsigned first = server->listener_count;
-	enum err err = listen_all(node, &service, why);
+	enum err err = listen_all(node, &service, protocol, why);
 
 	if (!err && protocol->bound)
 		protocol->bound(node, &server->listeners[first],
@@ -313,4 +374,6 @@ void node_unlisten_free(struct node *node)
 	for (unsigned i = 0; i < node->server->listener_count; i++)
 		io_listener_free(&node->server->listeners[i]);
 	node->server->listener_count = 0;
+	mem_free(daemon_of(node)->entrances);
+	daemon_of(node)->entrances = NULL;
 }

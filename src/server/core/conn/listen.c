@@ -66,9 +66,7 @@ enum err listen_open(const struct node *node,
 		.gate = service->gate,
 		.refuses = service->refuses,
 		.proxy = options & SETTINGS_PROXY_PROTOCOL ? &proxy : NULL,
-		.accept = (options & SETTINGS_TLS) && service->accept_tls
-				  ? service->accept_tls
-				  : service->accept,
+		.accept = service->accept,
 		.arg = service->arg,
 	};
 	const char *note = config.proxy ? " (PROXY protocol)" : "";
@@ -76,8 +74,6 @@ enum err listen_open(const struct node *node,
 
 	if (err)
 		return err;
-	if (jmap_settings_share(node->settings, service->listen, index))
-		config.accept = service->accept_shared;
 	err = io_listener_open(node->main, service->loops, service->loop_count,
 			       &config, why, listener_r);
 	if (err)

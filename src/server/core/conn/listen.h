@@ -6,17 +6,24 @@
 
 #include "io/net/listener.h"
 
+struct io_tls;
 struct node;
+struct server_loop;
 struct settings;
 struct settings_listen;
+
+/*
+ * A protocol takes a client that has come to `loop`, which does not stop.
+ * `tls`: the handshake comes first; NULL: plain.
+ */
+typedef void listen_accept(struct server_loop *loop,
+			   struct io_accepted *accepted, struct io_tls *tls);
 
 /* What is offered at some addresses. */
 struct listen_service {
 	const char *name; /* static */
 	const struct settings_listen *listen;
 	io_listener_accept *accept;
-	io_listener_accept *accept_tls;    /* for the option tls; or NULL */
-	io_listener_accept *accept_shared; /* for DAV and JMAP; or NULL */
 	void *arg;
 	struct io_gate *gate; /* NULL: it bounds its connections itself */
 	struct io_loop *const *loops;

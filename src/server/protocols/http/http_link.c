@@ -147,18 +147,12 @@ static const struct dialog_core core = {
 	.ended = core_ended,
 };
 
-void http_link_accept(struct server *server, struct io_loop *io,
-		      struct io_accepted *accepted, struct io_tls *tls,
+void http_link_accept(struct server_loop *loop, struct io_accepted *accepted,
+		      struct io_tls *tls,
 		      const struct http_service *const *services)
 {
-	struct server_loop *loop = server_loop_of(server, io);
-	struct http_link *link;
+	struct http_link *link = mem_zalloc(1, sizeof(*link));
 
-	if (loop->stop) {
-		io_accepted_drop(accepted);
-		return;
-	}
-	link = mem_zalloc(1, sizeof(*link));
 	link->services = services;
 	link->core = core;
 	for (size_t i = 0; services[i]; i++)

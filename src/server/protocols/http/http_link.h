@@ -34,8 +34,8 @@ const struct settings *http_link_settings(struct http_host *host);
  * `tls` may be NULL. `services` is static, and ends with NULL. The last service
  * names the connection's protocol.
  */
-void http_link_accept(struct server *server, struct io_loop *io,
-		      struct io_accepted *accepted, struct io_tls *tls,
+void http_link_accept(struct server_loop *loop, struct io_accepted *accepted,
+		      struct io_tls *tls,
 		      const struct http_service *const *services);
 
 #endif

@@ -520,15 +520,10 @@ static const struct imap_port port_table = {
 };
 
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
-		      bool implicit_tls)
+		      struct io_tls *tls)
 {
-	struct imap_link *link;
+	struct imap_link *link = mem_zalloc(1, sizeof(*link));
 
-	if (loop->stop) {
-		io_accepted_drop(accepted);
-		return;
-	}
-	link = mem_zalloc(1, sizeof(*link));
 	link->port = port_table;
 	link->loop = loop;
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
@@ -536,6 +531,5 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 	link->access.client = &link->dialog.head.client;
 	mail_handle_init(&link->handle, &link->access);
 	imap_cancel_init(link);
-	dialog_accept(&link->dialog, &core, loop, accepted,
-		      implicit_tls ? loop->node->server->tls : NULL);
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
 }

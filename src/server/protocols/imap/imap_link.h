@@ -9,6 +9,7 @@
 
 #include "imap/session/session.h"
 #include "server/core/conn/dialog.h"
+#include "server/core/conn/listen.h"
 #include "server/core/conn/memory_shares.h"
 #include "server/accounts/login/client_login.h"
 #include "server/mail/mailbox/imap_op.h"
@@ -40,9 +41,7 @@ static inline struct imap_link *imap_link_of(struct mail_access *access)
 	return container_of(access, struct imap_link, access);
 }
 
-/* A client has arrived; `implicit_tls`: on a port where TLS comes first. */
-void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
-		      bool implicit_tls);
+listen_accept imap_link_accept;
 
 /* Puts a local session in the place of the link's relay (imap_relay.h). */
 void imap_link_resume(struct imap_link *link, const struct login_user *user,

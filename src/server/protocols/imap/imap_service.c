@@ -86,18 +86,6 @@ void imap_service_close(struct server *server)
 	server->imap = NULL;
 }
 
-void imap_service_accept(void *arg, struct io_loop *loop,
-			 struct io_accepted *accepted)
-{
-	imap_link_accept(server_loop_of(arg, loop), accepted, false);
-}
-
-void imap_service_accept_tls(void *arg, struct io_loop *loop,
-			     struct io_accepted *accepted)
-{
-	imap_link_accept(server_loop_of(arg, loop), accepted, true);
-}
-
 struct loopback *imap_service_loop_back(struct node *node)
 {
 	bool wanted = TUNED(channels, 0) != 0;

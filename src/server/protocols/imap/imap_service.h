@@ -23,7 +23,6 @@ struct imap_service {
 void imap_service_open(struct server *server);
 void imap_service_configure(struct server *server);
 void imap_service_close(struct server *server);
-io_listener_accept imap_service_accept, imap_service_accept_tls;
 
 /* NULL, unless a test wants all channels to lead to this node itself. */
 struct loopback *imap_service_loop_back(struct node *node);

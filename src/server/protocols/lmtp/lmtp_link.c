@@ -249,18 +249,14 @@ static const struct lmtp_port port_table = {
 	.interrupt = forward_interrupt,
 };
 
-void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)
+void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted,
+		      struct io_tls *tls)
 {
-	struct lmtp_link *link;
+	struct lmtp_link *link = mem_zalloc(1, sizeof(*link));
 
-	if (loop->stop) {
-		io_accepted_drop(accepted);
-		return;
-	}
-	link = mem_zalloc(1, sizeof(*link));
 	link->port = port_table;
 	link->port.connection_id = link->dialog.head.client.id;
 	link->loop = loop;
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_DELIVERY);
-	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
 }

@@ -6,6 +6,7 @@
 
 #include "lmtp/session.h"
 #include "server/core/conn/dialog.h"
+#include "server/core/conn/listen.h"
 #include "server/accounts/login/login.h"
 
 struct lmtp_link {
@@ -20,7 +21,7 @@ struct lmtp_link {
 	uint64_t began_us;                 /* when the message was complete */
 };
 
-void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted);
+listen_accept lmtp_link_accept;
 
 /* Gives an ask back to the session; on the link's loop, late. */
 void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask);

@@ -93,12 +93,6 @@ void lmtp_service_close(struct server *server)
 	server->forwards = NULL;
 }
 
-void lmtp_service_accept(void *arg, struct io_loop *loop,
-			 struct io_accepted *accepted)
-{
-	lmtp_link_accept(server_loop_of(arg, loop), accepted);
-}
-
 static uint64_t now_ms(struct io_loop *loop)
 {
 	return clock_mono_ms(io_loop_clock(loop));

@@ -11,7 +11,6 @@
 void lmtp_service_open(struct server *server);
 void lmtp_service_configure(struct server *server);
 void lmtp_service_close(struct server *server);
-io_listener_accept lmtp_service_accept;
 
 /* Whether the client is an MTA of the site. A refusal is kept for `status`. */
 bool lmtp_service_admits(struct server_loop *loop, const struct client *client);

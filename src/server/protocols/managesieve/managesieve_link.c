@@ -227,22 +227,16 @@ static const struct dialog_core core = {
 	DRIVER_CORE,
 };
 
-void managesieve_accept(void *arg, struct io_loop *io,
-			struct io_accepted *accepted)
+void managesieve_accept(struct server_loop *loop, struct io_accepted *accepted,
+			struct io_tls *tls)
 {
-	struct server_loop *loop = server_loop_of(arg, io);
-	struct link *link;
+	struct link *link = mem_zalloc(1, sizeof(*link));
 
-	if (loop->stop) {
-		io_accepted_drop(accepted);
-		return;
-	}
-	link = mem_zalloc(1, sizeof(*link));
 	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
 	link->login.protocol = BACKEND_SIEVE;
 	driver_init(&link->driver, &link->dialog, &link->login);
 	link->driver.port.ask = port_ask;
 	link->facts.owner = &link->dialog.head.client.user;
 	link->facts.redirects_max = loop->node->settings->sieve.max_redirects;
-	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
 }

@@ -4,9 +4,9 @@
 #ifndef SERVER_MANAGESIEVE_LINK_H
 #define SERVER_MANAGESIEVE_LINK_H
 
-#include "io/net/listener.h"
+#include "server/core/conn/listen.h"
 
-/* For listen.sieve; `arg` is the server. */
-io_listener_accept managesieve_accept;
+/* For listen.sieve. */
+listen_accept managesieve_accept;
 
 #endif

@@ -100,9 +100,15 @@ static void cancel(struct mta_link *mta)
 		     false);
 }
 
-const struct mta_service mta_auth_service = {
+static const struct mta_service service = {
 	.protocol = "auth",
 	.size = sizeof(struct auth_link),
 	.open = open_session,
 	.cancel = cancel,
 };
+
+void mta_auth_accept(struct server_loop *loop, struct io_accepted *accepted,
+		     struct io_tls *tls)
+{
+	mta_service_accept(&service, loop, accepted, tls);
+}

@@ -104,76 +104,24 @@ static const struct dialog_core core = {
 	.ended = core_ended,
 };
 
-/* ---- the listeners ---- */
-
-/* False: the connection was dropped, and the reason logged. */
-static bool admit(struct server_loop *loop, const char *protocol,
-		  struct io_accepted *accepted)
+void mta_service_accept(const struct mta_service *service,
+			struct server_loop *loop, struct io_accepted *accepted,
+			struct io_tls *tls)
 {
 	const struct io_addr *addr = io_accepted_peer(accepted);
 	struct io_addr via = io_accepted_proxied(accepted).via;
-	bool trusted = proxies_is_mta(loop->node->settings, addr, &via);
+	struct mta_link *link;
 	struct client client;
 
-	if (trusted && !loop->stop)
-		return true;
-	if (!trusted) {
-		client_init(&client, loop, protocol, addr);
+	if (!proxies_is_mta(loop->node->settings, addr, &via)) {
+		client_init(&client, loop, service->protocol, addr);
 		log_refusal(loop, &client, "mta.trusted_networks");
-	}
-	io_accepted_drop(accepted);
-	return false;
-}
-
-static void accept_link(const struct mta_service *service,
-			struct server *server, struct io_loop *io,
-			struct io_accepted *accepted, bool tls)
-{
-	struct server_loop *loop = server_loop_of(server, io);
-	struct mta_link *link;
-
-	if (!admit(loop, service->protocol, accepted))
+		io_accepted_drop(accepted);
 		return;
+	}
 	link = mem_zalloc(1, service->size);
 	link->service = service;
 	link->core = core;
 	link->core.protocol = service->protocol;
-	dialog_accept(&link->dialog, &link->core, loop, accepted,
-		      tls ? server->tls : NULL);
-}
-
-void mta_auth_accept(void *arg, struct io_loop *io,
-		     struct io_accepted *accepted)
-{
-	accept_link(&mta_auth_service, arg, io, accepted, false);
-}
-
-void mta_auth_accept_tls(void *arg, struct io_loop *io,
-			 struct io_accepted *accepted)
-{
-	accept_link(&mta_auth_service, arg, io, accepted, true);
-}
-
-void mta_policy_accept(void *arg, struct io_loop *io,
-		       struct io_accepted *accepted)
-{
-	accept_link(&mta_policy_service, arg, io, accepted, false);
-}
-
-void mta_policy_accept_tls(void *arg, struct io_loop *io,
-			   struct io_accepted *accepted)
-{
-	accept_link(&mta_policy_service, arg, io, accepted, true);
-}
-
-void mta_socketmap_accept(void *arg, struct io_loop *io,
-			  struct io_accepted *accepted)
-{
-	accept_link(&mta_socketmap_service, arg, io, accepted, false);
-}
-
-void mta_socketmap_accept_tls(void *arg, struct io_loop *io,
-			      struct io_accepted *accepted)
-{
-	accept_link(&mta_socketmap_service, arg, io, accepted, true);
+	dialog_accept(&link->dialog, &link->core, loop, accepted, tls);
 }

@@ -11,11 +11,10 @@
 
 #include "mta/session.h"
 #include "server/core/conn/dialog.h"
+#include "server/core/conn/listen.h"
 
 /* For the table of listeners (node_serve.c). */
-io_listener_accept mta_auth_accept, mta_auth_accept_tls;
-io_listener_accept mta_policy_accept, mta_policy_accept_tls;
-io_listener_accept mta_socketmap_accept, mta_socketmap_accept_tls;
+listen_accept mta_auth_accept, mta_policy_accept, mta_socketmap_accept;
 
 /* ---- for the services ---- */
 
@@ -35,8 +34,9 @@ struct mta_service {
 	void (*cancel)(struct mta_link *link);
 };
 
-extern const struct mta_service mta_auth_service;
-extern const struct mta_service mta_policy_service;
-extern const struct mta_service mta_socketmap_service;
+/* As listen_accept. A client that is not trusted is dropped, and logged. */
+void mta_service_accept(const struct mta_service *service,
+			struct server_loop *loop, struct io_accepted *accepted,
+			struct io_tls *tls);
 
 #endif

@@ -252,8 +252,14 @@ static struct mta_session *open_session(struct mta_link *link, uint64_t now_ms)
 		link, now_ms);
 }
 
-const struct mta_service mta_policy_service = {
+static const struct mta_service service = {
 	.protocol = "policy",
 	.size = sizeof(struct mta_link),
 	.open = open_session,
 };
+
+void mta_policy_accept(struct server_loop *loop, struct io_accepted *accepted,
+		       struct io_tls *tls)
+{
+	mta_service_accept(&service, loop, accepted, tls);
+}

@@ -268,9 +268,15 @@ static void cancel(struct mta_link *link)
 		&container_of(link, struct socketmap_link, mta)->probe);
 }
 
-const struct mta_service mta_socketmap_service = {
+static const struct mta_service service = {
 	.protocol = "socketmap",
 	.size = sizeof(struct socketmap_link),
 	.open = open_session,
 	.cancel = cancel,
 };
+
+void mta_socketmap_accept(struct server_loop *loop,
+			  struct io_accepted *accepted, struct io_tls *tls)
+{
+	mta_service_accept(&service, loop, accepted, tls);
+}

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "mupdate/session.h"
+#include "server/core/conn/dialog.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/protocols/mupdate/mupdate_client.h"
 #include "node/core/node.h"
@@ -152,16 +153,12 @@ static void port_compress(struct mupdate_port *port)
 	dialog_compress(dialog_of(port));
 }
 
-void mupdate_link_accept(struct server_loop *loop, struct io_accepted *accepted)
+void mupdate_link_accept(struct server_loop *loop, struct io_accepted *accepted,
+			 struct io_tls *tls)
 {
-	struct mupdate_link *link;
+	struct mupdate_link *link = mem_zalloc(1, sizeof(*link));
 
-	if (loop->stop) {
-		io_accepted_drop(accepted);
-		return;
-	}
-	link = mem_zalloc(1, sizeof(*link));
-	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
 	mupdate_client_init(&link->client, &link->dialog.head, client_answered,
 			    client_changed);
 	link->client.port.ask = port_ask;

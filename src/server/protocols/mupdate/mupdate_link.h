@@ -5,9 +5,8 @@
 #ifndef SERVER_MUPDATE_LINK_H
 #define SERVER_MUPDATE_LINK_H
 
-#include "server/core/conn/dialog.h"
+#include "server/core/conn/listen.h"
 
-void mupdate_link_accept(struct server_loop *loop,
-			 struct io_accepted *accepted);
+listen_accept mupdate_link_accept;
 
 #endif

@@ -49,9 +49,3 @@ void mupdate_service_close(struct server *server)
 	mem_free(server->mupdate);
 	server->mupdate = NULL;
 }
-
-void mupdate_service_accept(void *arg, struct io_loop *loop,
-			    struct io_accepted *accepted)
-{
-	mupdate_link_accept(server_loop_of(arg, loop), accepted);
-}

@@ -19,6 +19,5 @@ struct mupdate_service {
 void mupdate_service_open(struct server *server);
 void mupdate_service_configure(struct server *server);
 void mupdate_service_close(struct server *server);
-io_listener_accept mupdate_service_accept;
 
 #endif

@@ -502,16 +502,11 @@ static const struct dialog_core core = {
 	DRIVER_CORE,
 };
 
-static void accept_client(struct server_loop *loop,
-			  struct io_accepted *accepted, struct io_tls *tls)
+void pop3_accept(struct server_loop *loop, struct io_accepted *accepted,
+		 struct io_tls *tls)
 {
-	struct pop3_link *link;
+	struct pop3_link *link = mem_zalloc(1, sizeof(*link));
 
-	if (loop->stop) {
-		io_accepted_drop(accepted);
-		return;
-	}
-	link = mem_zalloc(1, sizeof(*link));
 	flow_init(&link->flow, loop->node, loop->io, link);
 	mail_access_init(&link->access, loop, &hooks);
 	link->access.client = &link->dialog.head.client;
@@ -522,17 +517,4 @@ static void accept_client(struct server_loop *loop,
 	link->driver.port.ask = port_ask;
 	link->driver.logged_in = logged_in;
 	dialog_accept(&link->dialog, &core, loop, accepted, tls);
-}
-
-void pop3_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
-{
-	accept_client(server_loop_of(arg, loop), accepted, NULL);
-}
-
-void pop3_accept_tls(void *arg, struct io_loop *loop,
-		     struct io_accepted *accepted)
-{
-	const struct server *server = arg;
-
-	accept_client(server_loop_of(server, loop), accepted, server->tls);
 }
