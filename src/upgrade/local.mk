@@ -7,7 +7,7 @@
 src_store_libstore_a_SOURCES += \
 	src/upgrade/bodies/body_convert.c src/upgrade/bodies/body_convert.h
 src_server_libserver_a_SOURCES += \
-	src/upgrade/structures/reparse.c src/upgrade/structures/reparse.h
+	src/upgrade/structures/reparse.c
 
 # Defaults of settings.
 src_node_libnode_a_SOURCES += \

@@ -265,8 +265,10 @@ static void begin_run(struct timer *timer)
 	job->err = ERR_NONE;
 	buf_clear(&job->why);
 	if (!is_wanted(job)) {
-		job->failures = 0;
-		buf_clear(&job->error);
+		if (job->asked_ms == NEVER) {
+			job->failures = 0;
+			buf_clear(&job->error);
+		}
 		await_run(job);
 		return;
 	}

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "io/disk.h"
 #include "io/tls/tls_seal.h"
 #include "node/core/node_peers.h"
@@ -23,6 +24,7 @@
 #include "node/core/small_file.h"
 #include "peer/frame.h"
 #include "server/certificate/holder_impl.h"
+#include "server/certificate/secrets/key_holder.h"
 #include "server/certificate/served.h"
 #include "server/core/conn/server.h"
 
@@ -48,7 +50,8 @@ enum {
 static void send_to(const struct certificate_holder *holder, uint32_t to,
 		    struct buf *message)
 {
-	node_peers_tell(holder->node, to, TOLD_CERTIFICATE, buf_slice(message));
+	node_peers_tell(holder->job.node, to, TOLD_CERTIFICATE,
+			buf_slice(message));
 	buf_fini(message);
 }
 
@@ -68,7 +71,6 @@ void certificate_survey(struct certificate_holder *holder)
 {
 	struct buf message = { 0 };
 
-	certificate_look(holder);
 	pack_u8(&message, SURVEY);
 	send_to(holder, 0, &message);
 }
@@ -85,18 +87,18 @@ own_holding(const struct certificate_holder *holder)
 {
 	struct buf text = { 0 };
 	struct certificate_holding own = {
-		.node = holder->node->identity.node,
-		.at_ms = certificate_now_ms(holder),
+		.node = holder->job.node->identity.node,
+		.at_ms = job_now_ms(&holder->job),
 		.holds = holder->held.pem.len > 0,
 		.digest = holder->held.digest,
-		.has_own_files =
-			!settings_has_own_certificate(holder->node->settings),
-		.expires_ms = io_tls_expires_ms(holder->node->server->tls),
+		.has_own_files = !settings_has_own_certificate(
+			holder->job.node->settings),
+		.expires_ms = io_tls_expires_ms(holder->job.node->server->tls),
 	};
 
-	certificate_describe_served(holder->node, IO_TLS_REFUSED, &text);
+	certificate_describe_served(holder->job.node, IO_TLS_REFUSED, &text);
 	own.is_refused = text.len > 0;
-	certificate_describe_served(holder->node,
+	certificate_describe_served(holder->job.node,
 				    IO_TLS_EXPIRING | IO_TLS_DOUBTFUL, &text);
 	keep_findings(&own, buf_slice(&text));
 	buf_fini(&text);
@@ -136,7 +138,7 @@ static void take_report(struct certificate_holder *holder, uint32_t from,
 			place = &holder->others[i];
 	*place = (struct certificate_holding){
 		.node = from,
-		.at_ms = certificate_now_ms(holder),
+		.at_ms = job_now_ms(&holder->job),
 		.holds = (flags & HOLDS) != 0,
 		.digest = digest,
 		.has_own_files = (flags & HAS_OWN_FILES) != 0,
@@ -149,7 +151,7 @@ static void take_report(struct certificate_holder *holder, uint32_t from,
 		keep_findings(place, findings);
 	}
 	if (place->holds && !certificate_is_held(holder, &digest))
-		certificate_look(holder);
+		job_run_within(&holder->job, 0);
 }
 
 bool certificate_find_holding(const struct certificate_holder *holder,
@@ -242,7 +244,7 @@ static bool may_have(const struct node *node, uint32_t member,
 static void take_request(struct certificate_holder *holder, uint32_t from,
 			 struct unpack *in)
 {
-	const struct sealer_key *key = sealer_key(&holder->node->sealer);
+	const struct sealer_key *key = sealer_key(&holder->job.node->sealer);
 	struct sha256 digest = unpack_digest(in);
 	struct slice public_key = unpack_bytes(in, IO_TLS_PUBLIC_KEY_MAX);
 	bool is_key = key && sha256_eq(&key->digest, &digest);
@@ -250,7 +252,7 @@ static void take_request(struct certificate_holder *holder, uint32_t from,
 
 	if (!unpack_ok(in) ||
 	    (!is_key && !certificate_is_held(holder, &digest)) ||
-	    !may_have(holder->node, from, &digest, public_key))
+	    !may_have(holder->job.node, from, &digest, public_key))
 		return;
 	pack_u8(&message, is_key ? KEY_OFFER : OFFER);
 	if (io_tls_seal(public_key,
@@ -262,12 +264,6 @@ static void take_request(struct certificate_holder *holder, uint32_t from,
 		send_to(holder, from, &message);
 }
 
-static void keep_offer(struct buf *kept, struct slice sealed)
-{
-	buf_clear(kept);
-	buf_add_slice(kept, sealed);
-}
-
 void certificate_take_message(struct node *node, uint32_t from,
 			      struct slice payload)
 {
@@ -276,7 +272,6 @@ void certificate_take_message(struct node *node, uint32_t from,
 
 	switch (unpack_u8(&in)) {
 	case SURVEY:
-		certificate_look(holder);
 		certificate_report(holder, from);
 		break;
 	case REPORT:
@@ -286,12 +281,12 @@ void certificate_take_message(struct node *node, uint32_t from,
 		take_request(holder, from, &in);
 		break;
 	case OFFER:
-		keep_offer(&holder->sealed, in.rest);
-		certificate_look(holder);
+		buf_clear(&holder->sealed);
+		buf_add_slice(&holder->sealed, in.rest);
+		job_run_within(&holder->job, 0);
 		break;
 	case KEY_OFFER:
-		keep_offer(&holder->secrets_key.sealed, in.rest);
-		(void)key_holder_look(&holder->secrets_key);
+		key_holder_take_offer(node, in.rest);
 		break;
 	default: /* of a later release */
 		break;

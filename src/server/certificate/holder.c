@@ -7,23 +7,22 @@
  * One round runs at a time, and only rounds change the certificate's files.
  * SWITCH follows a read index, because a stale directory could make a node
  * delete the only copy of a key. A round that fails changes nothing that
- * clients see, and the timer starts another.
+ * clients see, and another follows.
  */
 #include "server/certificate/holder.h"
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/roles.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/copy_settings.h"
 #include "server/certificate/files.h"
 #include "server/certificate/holder_impl.h"
+#include "server/certificate/secrets/key_holder.h"
+#include "server/core/conn/server.h"
 
-#define LOOK_MS 500
-#define HURRY_MS 50   /* while a request may wait for the secrets key */
-#define LACK_MS 10000 /* until that is a trouble */
+#define LOOK_MS 500   /* while there is something to do */
+#define LACK_MS 10000 /* until lacking it is a trouble */
 #define WHY_MS 5000   /* for which a failure outlasts rounds that only ask */
 
 /* ---- on a worker ---- */
@@ -248,14 +247,15 @@ static void keep_result(struct certificate_holder *holder)
 	holder->is_clean = round->duty.is_witness;
 	holder->has_leftovers = false;
 	holder->lacks_since_ms = 0;
-	if (record->exists && !round->duty.is_witness && !holder->stopped)
+	if (record->exists && !round->duty.is_witness &&
+	    !holder->job.is_stopped)
 		certificate_report(holder, 0);
 }
 
 static void keep_failure(struct certificate_holder *holder, enum err err)
 {
 	struct buf *why = &holder->round.why;
-	uint64_t now_ms = certificate_now_ms(holder);
+	uint64_t now_ms = job_now_ms(&holder->job);
 
 	if (!err && holder->round.transfer.public_key.len > 0 &&
 	    now_ms - holder->failed_ms < WHY_MS)
@@ -269,19 +269,18 @@ static void keep_failure(struct certificate_holder *holder, enum err err)
 	buf_add_slice(&holder->why, buf_slice(why));
 }
 
-static void start_round(struct certificate_holder *holder);
-
-static void round_ended(struct flow *flow)
+static void round_ended(struct job *job)
 {
-	struct certificate_holder *holder = flow->owner;
+	const struct flow *flow = &job->flow;
+	struct certificate_holder *holder = job->state;
 	struct certificate_round *round = &holder->round;
 	struct certificate_publication *publication = round->publication;
 
 	if (round->has_switched)
 		keep_result(holder);
 	keep_failure(holder, flow->err);
-	if (!holder->stopped)
-		transfer_request(holder->node, &round->transfer,
+	if (!holder->job.is_stopped)
+		transfer_request(holder->job.node, &round->transfer,
 				 &round->duty.record.digest);
 	if (publication && !round->is_published) {
 		publication->err = flow->err;
@@ -292,64 +291,68 @@ static void round_ended(struct flow *flow)
 	transfer_fini(&round->transfer);
 	buf_fini(&round->why);
 	*round = (struct certificate_round){ 0 };
-	if (holder->waiting)
-		start_round(holder);
-	else if (holder->sealed.len > 0)
-		certificate_look(holder);
 	if (publication)
 		publication->done(publication);
 }
 
-static void start_round(struct certificate_holder *holder)
+static void round_begins(struct job *job)
 {
+	struct certificate_holder *holder = job->state;
+
 	holder->round.publication = holder->waiting;
 	holder->round.transfer.sealed = holder->sealed;
 	holder->waiting = NULL;
 	holder->sealed = (struct buf){ 0 };
-	flow_start(&holder->flow, &table, round_ended);
 }
 
-void certificate_look(struct certificate_holder *holder)
+/* Does the local directory want something else? It also notes a lack. */
+static bool needs_round(struct job *job)
 {
+	struct certificate_holder *holder = job->state;
 	struct certificate_duty duty;
 	struct store_txn *txn;
-	enum err err;
+	enum err err = ERR_UNAVAILABLE;
 
-	if (holder->stopped || !node_read_begin(holder->node, 0, &txn))
-		return;
-	err = read_duty(holder->node, txn, &duty);
-	if (!node_read_end(&txn) || err)
-		return;
+	if (node_read_begin(job->node, 0, &txn)) {
+		err = read_duty(job->node, txn, &duty);
+		if (!node_read_end(&txn))
+			err = ERR_UNAVAILABLE;
+	}
+	if (err) {
+		job_run_within(job, LOOK_MS);
+		return holder->waiting != NULL;
+	}
 	holder->is_clean &= duty.is_witness;
 	if (!must_adopt(holder, &duty)) {
 		holder->lacks_since_ms = 0;
 		buf_fini(&holder->sealed);
 	} else if (holder->lacks_since_ms == 0) {
-		holder->lacks_since_ms = certificate_now_ms(holder);
+		holder->lacks_since_ms = job_now_ms(job);
 	}
-	if (!flow_is_active(&holder->flow) &&
-	    (must_adopt(holder, &duty) || must_drop(holder, &duty)))
-		start_round(holder);
+	if (!must_adopt(holder, &duty) && !must_drop(holder, &duty))
+		return holder->waiting != NULL;
+	job_run_within(job, LOOK_MS);
+	return true;
 }
 
 bool certificate_publish(struct certificate_holder *holder,
 			 struct certificate_publication *publication)
 {
-	if (holder->stopped || holder->waiting || holder->round.publication)
+	if (holder->job.is_stopped || holder->waiting ||
+	    holder->round.publication)
 		return false;
 	publication->err = ERR_NONE;
 	publication->is_unknown = false;
 	buf_clear(&publication->why);
 	holder->waiting = publication;
-	if (!flow_is_active(&holder->flow))
-		start_round(holder);
+	job_run_within(&holder->job, 0);
 	return true;
 }
 
 static uint64_t lacked_ms(const struct certificate_holder *holder)
 {
 	return holder->lacks_since_ms
-		       ? certificate_now_ms(holder) - holder->lacks_since_ms
+		       ? job_now_ms(&holder->job) - holder->lacks_since_ms
 		       : 0;
 }
 
@@ -358,14 +361,15 @@ uint64_t certificate_unoffered_ms(const struct certificate_holder *holder)
 	return holder->why.len == 0 ? lacked_ms(holder) : 0;
 }
 
-bool certificate_is_coming(struct certificate_holder *holder)
+bool certificate_is_coming(const struct node *node)
 {
-	certificate_look(holder);
-	(void)key_holder_look(&holder->secrets_key);
-	if (key_holder_awaits(&holder->secrets_key))
+	struct certificate_holder *holder = node->server->certificate;
+
+	(void)needs_round(&holder->job);
+	if (key_holder_awaits(node))
 		return true;
 	return holder->held.pem.len == 0 && holder->lacks_since_ms != 0 &&
-	       settings_has_own_certificate(holder->node->settings) &&
+	       settings_has_own_certificate(holder->job.node->settings) &&
 	       lacked_ms(holder) <= TUNED(certificate_lack_ms, LACK_MS);
 }
 
@@ -382,46 +386,22 @@ void certificate_describe_lack(const struct certificate_holder *holder,
 		   SLICE_FMT(why));
 }
 
-void certificate_describe_secrets_key(const struct certificate_holder *holder,
-				      struct buf *out)
-{
-	key_holder_describe_lack(&holder->secrets_key, out);
-	if (out->len == 0 && holder->census.is_stuck)
-		buf_add_str(out, "the directory still has secrets in clear, as "
-				 "too few nodes have the key for them");
-}
-
-void certificate_describe_lost_secrets(const struct certificate_holder *holder,
-				       struct buf *out)
-{
-	buf_add_slice(out, buf_slice(&holder->census.lost));
-}
-
 /* ---- life ---- */
 
-static void tick(struct timer *timer)
+/*
+ * Blocks, before any client connects. A damaged copy does not stop the node: it
+ * is fetched again.
+ */
+static void serve_stored(struct job *job)
 {
-	struct certificate_holder *holder =
-		container_of(timer, struct certificate_holder, timer);
-
-	certificate_look(holder);
-	census_look(&holder->census);
-	if (key_holder_look(&holder->secrets_key))
-		timer_set(io_loop_timers(holder->node->main), timer, HURRY_MS);
-	else
-		timer_repeat(io_loop_timers(holder->node->main), timer,
-			     LOOK_MS);
-}
-
-/* A damaged copy does not stop the node: it is fetched again. */
-static void serve_stored(struct certificate_holder *holder)
-{
+	struct certificate_holder *holder = job->state;
 	struct buf why = { 0 }, next = { 0 };
-	enum err err = certificate_file_load(
-		holder->node, CERTIFICATE_FILE_CURRENT, &why, &holder->held);
+	enum err err = certificate_file_load(holder->job.node,
+					     CERTIFICATE_FILE_CURRENT, &why,
+					     &holder->held);
 
 	if (!err)
-		err = certificate_serve(holder->node,
+		err = certificate_serve(holder->job.node,
 					buf_slice(&holder->held.pem), &why);
 	if (err)
 		io_tls_bundle_fini(&holder->held);
@@ -429,48 +409,45 @@ static void serve_stored(struct certificate_holder *holder)
 		LOG_WARN("the cluster's certificate: %s", buf_cstr(&why));
 	holder->has_leftovers =
 		err != ERR_NOTFOUND ||
-		certificate_file_read(holder->node, CERTIFICATE_FILE_NEXT, &why,
-				      &next) != ERR_NOTFOUND;
+		certificate_file_read(holder->job.node, CERTIFICATE_FILE_NEXT,
+				      &why, &next) != ERR_NOTFOUND;
+	job->node->server->certificate = holder;
 	secret_fini(&next);
 	buf_fini(&why);
 }
 
-struct certificate_holder *certificate_holder_new(struct node *node)
+static void refuse_waiting(struct job *job)
 {
-	struct certificate_holder *holder = mem_zalloc(1, sizeof(*holder));
+	struct certificate_holder *holder = job->state;
+	struct certificate_publication *publication = holder->waiting;
 
-	holder->node = node;
-	flow_init(&holder->flow, node, node->main, holder);
-	serve_stored(holder);
-	key_holder_init(&holder->secrets_key, node);
-	census_init(&holder->census, node);
-	timer_init(&holder->timer, tick);
-	timer_set(io_loop_timers(node->main), &holder->timer, 0);
-	return holder;
+	if (!publication)
+		return;
+	holder->waiting = NULL;
+	publication->err = ERR_CANCELLED;
+	publication->done(publication);
 }
 
-void certificate_holder_stop(struct certificate_holder *holder)
+static void fini(struct job *job)
 {
-	holder->stopped = true;
-	timer_stop(io_loop_timers(holder->node->main), &holder->timer);
-}
+	struct certificate_holder *holder = job->state;
 
-bool certificate_holder_is_busy(const struct certificate_holder *holder)
-{
-	return flow_is_active(&holder->flow) ||
-	       flow_is_active(&holder->secrets_key.flow) ||
-	       flow_is_active(&holder->census.flow);
-}
-
-void certificate_holder_free(struct certificate_holder **holderp)
-{
-	struct certificate_holder *holder = *holderp;
-
-	*holderp = NULL;
 	io_tls_bundle_fini(&holder->held);
 	buf_fini(&holder->why);
 	buf_fini(&holder->sealed);
-	key_holder_fini(&holder->secrets_key);
-	census_fini(&holder->census);
-	mem_free(holder);
 }
+
+const struct job_type certificate_job = {
+	.name = "certificate",
+	JOB_STATE(struct certificate_holder),
+	.table = &table,
+	.is_wanted = needs_round,
+	.wakes = JOB_ON(DIRECTORY_ADVANCED),
+	.gather_ms = 100,
+	.finishes_run = true,
+	.init = serve_stored,
+	.begin = round_begins,
+	.end = round_ended,
+	.stop = refuse_waiting,
+	.fini = fini,
+};

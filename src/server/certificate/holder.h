@@ -1,7 +1,6 @@
 /*
  * Keeps this node's copy of the cluster's certificate as the directory wants it
- * (docs/design/certificate.md), and likewise the secrets key (secrets/). All
- * calls are made on the main loop.
+ * (docs/design/certificate.md). All calls are made on the main loop.
  */
 #ifndef SERVER_CERTIFICATE_HOLDER_H
 #define SERVER_CERTIFICATE_HOLDER_H
@@ -9,12 +8,6 @@
 #include "server/certificate/record.h"
 
 struct certificate_holder;
-
-/* Serves the stored copy at once, so it blocks. Before any client connects. */
-struct certificate_holder *certificate_holder_new(struct node *node);
-void certificate_holder_stop(struct certificate_holder *holder);
-bool certificate_holder_is_busy(const struct certificate_holder *holder);
-void certificate_holder_free(struct certificate_holder **holderp);
 
 /* The caller's, with the bundle, until `done` has run. */
 struct certificate_publication {
@@ -44,17 +37,11 @@ uint64_t certificate_unoffered_ms(const struct certificate_holder *holder);
  * True while this node has none, or lacks the secrets key, and can expect the
  * cluster's within seconds. Call it after a read index.
  */
-bool certificate_is_coming(struct certificate_holder *holder);
+bool certificate_is_coming(const struct node *node);
 
 /* Appends a sentence if this node has lacked it for too long. */
 void certificate_describe_lack(const struct certificate_holder *holder,
 			       struct buf *out);
-
-/* The sentences of the troubles secrets_key and secrets_lost, if they apply. */
-void certificate_describe_secrets_key(const struct certificate_holder *holder,
-				      struct buf *out);
-void certificate_describe_lost_secrets(const struct certificate_holder *holder,
-				       struct buf *out);
 
 /* What a node has. */
 struct certificate_holding {

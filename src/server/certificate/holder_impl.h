@@ -4,10 +4,9 @@
 #ifndef SERVER_CERTIFICATE_HOLDER_IMPL_H
 #define SERVER_CERTIFICATE_HOLDER_IMPL_H
 
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "server/certificate/holder.h"
-#include "server/certificate/secrets/census.h"
-#include "server/certificate/secrets/key_holder.h"
+#include "server/certificate/transfer.h"
 
 /* What the directory wants of this node. */
 struct certificate_duty {
@@ -28,9 +27,7 @@ struct certificate_round {
 };
 
 struct certificate_holder {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
+	struct job job;
 
 	struct io_tls_bundle held; /* stored, and served */
 	bool has_leftovers;        /* the start has found files */
@@ -41,20 +38,10 @@ struct certificate_holder {
 	struct buf sealed;         /* an offer for the next round */
 	struct certificate_publication *waiting; /* likewise */
 
-	struct flow flow;
 	struct certificate_round round;
 
 	struct certificate_holding others[PEERS_MAX];
-
-	struct key_holder secrets_key;
-	struct census census;
 };
-
-static inline uint64_t
-certificate_now_ms(const struct certificate_holder *holder)
-{
-	return clock_mono_ms(io_loop_clock(holder->node->main));
-}
 
 /* Is the stored certificate the one with this digest? */
 static inline bool certificate_is_held(const struct certificate_holder *holder,
@@ -63,9 +50,6 @@ static inline bool certificate_is_held(const struct certificate_holder *holder,
 	return holder->held.pem.len > 0 &&
 	       sha256_eq(&holder->held.digest, digest);
 }
-
-/* holder.c: starts a round if the local directory wants something else. */
-void certificate_look(struct certificate_holder *holder);
 
 /* exchange.c: reports what this node has to one node, or to all (0). */
 void certificate_report(struct certificate_holder *holder, uint32_t to);

@@ -11,20 +11,20 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text/units.h"
-#include "base/timer_repeat.h"
 #include "io/net/http_client.h"
 #include "io/tls/tls_key.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/certificate/files.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/schedule.h"
 #include "server/core/conn/server.h"
 #include "server/core/settings/majority.h"
 
-#define LOOK_MS 500
+#define LOOK_MS 500   /* while an order is due, or may be soon */
+#define IDLE_MS 10000 /* otherwise, as the time of day can jump */
 #define REQUEST_MS 30000
 #define AGAIN_MS 1000    /* after a failure of the directory */
 #define OVERDUE_MS 60000 /* until an order that does not begin is a trouble */
@@ -51,9 +51,7 @@ struct run {
 };
 
 struct acme_orderer {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
+	struct job job;
 	uint64_t started_ms; /* monotonic */
 
 	/* As of the last look */
@@ -62,15 +60,8 @@ struct acme_orderer {
 	uint64_t overdue_since_ms; /* monotonic; 0: no order is overdue */
 
 	struct io_http *http; /* NULL before the first order */
-	struct flow flow;
-	struct timer pause; /* unlike flow_delay, a stop ends it */
 	struct run run;
 };
-
-static uint64_t now_ms(const struct acme_orderer *orderer)
-{
-	return clock_mono_ms(io_loop_clock(orderer->node->main));
-}
 
 static struct run *run_of(const struct flow *flow)
 {
@@ -79,33 +70,13 @@ static struct run *run_of(const struct flow *flow)
 
 static bool leads(const struct node *node)
 {
-	struct replica_status status;
-
-	replica_get_status(node_directory(node), &status);
-	return status.leader && !node->is_witness;
+	return node_leads(node, 0) && !node->is_witness;
 }
 
 static bool wants_order(const struct node *node,
 			const struct acme_schedule *schedule)
 {
 	return !schedule->is_off && node_time_ms(node) >= schedule->next_ms;
-}
-
-static void pause_ended(struct timer *timer)
-{
-	flow_resume(&container_of(timer, struct acme_orderer, pause)->flow,
-		    ERR_NONE);
-}
-
-static struct flow_next pause_then(struct flow *flow, uint64_t ms,
-				   unsigned next)
-{
-	struct acme_orderer *orderer = flow->owner;
-
-	if (orderer->stopped)
-		return flow_end(flow, ERR_CLOSED);
-	timer_set(io_loop_timers(flow->loop), &orderer->pause, ms);
-	return flow_wait(next);
 }
 
 static struct flow_next give_up(struct flow *flow, const char *problem)
@@ -199,7 +170,8 @@ static struct flow_next next_request(struct flow *flow)
 	case ACME_SEND:
 		break;
 	}
-	if (now_ms(flow->owner) + order->request.delay_ms >= run->deadline_ms) {
+	if (job_now_ms(job_of(flow)) + order->request.delay_ms >=
+	    run->deadline_ms) {
 		run->retry_after_ms = order->request.delay_ms;
 		return give_up(flow, "the authority has not finished the order "
 				     "in time");
@@ -215,7 +187,7 @@ static struct flow_next next_request(struct flow *flow)
 
 static struct flow_next wait_to_send(struct flow *flow)
 {
-	return pause_then(flow, run_of(flow)->order.request.delay_ms, SEND);
+	return job_pause(flow, run_of(flow)->order.request.delay_ms, SEND);
 }
 
 static void responded(struct task *task)
@@ -234,7 +206,7 @@ static void responded(struct task *task)
 
 	acme_order_feed(&orderer->run.order, &response);
 	buf_fini(&http->body);
-	flow_resume(&orderer->flow, orderer->stopped ? ERR_CLOSED : ERR_NONE);
+	flow_resume(&orderer->job.flow, ERR_NONE);
 }
 
 static struct flow_next send_request(struct flow *flow)
@@ -287,8 +259,8 @@ static struct flow_next check_stored(struct flow *flow)
 
 	if (!result->err)
 		return flow_end(flow, ERR_NONE);
-	if (now_ms(flow->owner) < run->deadline_ms)
-		return pause_then(flow, AGAIN_MS, STORE);
+	if (job_now_ms(job_of(flow)) < run->deadline_ms)
+		return job_pause(flow, AGAIN_MS, STORE);
 	buf_printf(&run->problem, "cannot store the new certificate: %s",
 		   result->why.len ? buf_cstr(&result->why)
 				   : err_text(result->err));
@@ -334,6 +306,7 @@ static enum err read_schedule(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next read_directory(struct flow *flow)
 {
+	run_of(flow)->settings = &flow->node->settings->tls_acme;
 	return flow_read_directory(flow, read_schedule, BEGIN);
 }
 
@@ -342,10 +315,9 @@ static struct flow_next begin(struct flow *flow)
 	const struct node *node = flow->node;
 	struct run *run = run_of(flow);
 
-	if (node->stopping || !leads(node) ||
-	    !wants_order(node, &run->schedule))
+	if (!leads(node) || !wants_order(node, &run->schedule))
 		return flow_end(flow, ERR_NONE);
-	run->deadline_ms = now_ms(flow->owner) + ACME_ORDER_MS;
+	run->deadline_ms = job_now_ms(job_of(flow)) + ACME_ORDER_MS;
 	acme_schedule_begin(&run->schedule, node->identity.name,
 			    node_time_ms(node));
 	return acme_attempt_propose(flow, &run->schedule.attempt, ORDER);
@@ -374,6 +346,7 @@ static struct flow_next judge(struct flow *flow)
 			   err_text(flow->err));
 	acme_attempt_fail(attempt, time_ms, buf_cstr(&run->problem),
 			  run->retry_after_ms);
+	job_fail(job_of(flow), flow->err, "%s", attempt->problem);
 	if (!flow->node->stopping)
 		LOG_WARN("the order of a certificate has failed: %s",
 			 attempt->problem);
@@ -412,7 +385,7 @@ static struct flow_next check_recorded(struct flow *flow)
 {
 	if (!flow->err || flow->err == ERR_STALE || flow->err == ERR_DENIED)
 		return flow_end(flow, ERR_NONE);
-	return pause_then(flow, AGAIN_MS, REREAD);
+	return job_pause(flow, AGAIN_MS, REREAD);
 }
 
 static const struct flow_step steps[] = {
@@ -429,9 +402,9 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("a renewal", steps);
 
-static void attempt_ended(struct flow *flow)
+static void attempt_ended(struct job *job)
 {
-	struct run *run = run_of(flow);
+	struct run *run = run_of(&job->flow);
 
 	acme_order_fini(&run->order);
 	secret_fini(&run->account_key);
@@ -460,43 +433,90 @@ static bool peek(const struct node *node, const struct settings_acme *settings,
 static bool is_too_early(const struct acme_orderer *orderer)
 {
 	return !orderer->seen.attempt.is_requested &&
-	       now_ms(orderer) - orderer->started_ms <
+	       job_now_ms(&orderer->job) - orderer->started_ms <
 		       TUNED(acme_start_ms, START_MS);
 }
 
-static void look(struct timer *timer)
+/* Is an order overdue? */
+static bool look(struct acme_orderer *orderer)
 {
-	struct acme_orderer *orderer =
-		container_of(timer, struct acme_orderer, timer);
-	const struct node *node = orderer->node;
-	const struct settings_acme *settings = &node->settings->tls_acme;
+	const struct node *node = orderer->job.node;
 
-	timer_repeat(io_loop_timers(node->main), timer, LOOK_MS);
-	orderer->is_active = peek(node, settings, &orderer->seen);
+	orderer->is_active =
+		peek(node, &node->settings->tls_acme, &orderer->seen);
 	if (!orderer->is_active || !wants_order(node, &orderer->seen) ||
-	    is_too_early(orderer)) {
+	    is_too_early(orderer))
 		orderer->overdue_since_ms = 0;
-		return;
-	}
-	if (orderer->overdue_since_ms == 0)
-		orderer->overdue_since_ms = now_ms(orderer);
-	if (leads(node) && !flow_is_active(&orderer->flow)) {
-		orderer->run.settings = settings;
-		flow_start(&orderer->flow, &table, attempt_ended);
-	}
+	else if (orderer->overdue_since_ms == 0)
+		orderer->overdue_since_ms = job_now_ms(&orderer->job);
+	return orderer->overdue_since_ms != 0;
 }
 
-/* Only the leader reports a failure, so that `status` has it once. */
-void acme_describe_trouble(const struct acme_orderer *orderer, struct buf *out)
+static bool must_order(struct job *job)
 {
+	struct acme_orderer *orderer = job->state;
+	const struct node *node = job->node;
+	bool is_overdue = look(orderer);
+	bool is_far = orderer->is_active &&
+		      (orderer->seen.is_off ||
+		       orderer->seen.next_ms > node_time_ms(node) + IDLE_MS) &&
+		      certificate_unoffered_ms(node->server->certificate) == 0;
+
+	if (node->settings->tls_acme.directory)
+		job_run_within(job, is_far ? IDLE_MS : LOOK_MS);
+	return is_overdue && leads(node);
+}
+
+/* ---- life ---- */
+
+static void init(struct job *job)
+{
+	struct acme_orderer *orderer = job->state;
+
+	orderer->started_ms = job_now_ms(job);
+}
+
+static void stop(struct job *job)
+{
+	struct acme_orderer *orderer = job->state;
+
+	if (orderer->http)
+		io_http_stop(orderer->http);
+}
+
+static void fini(struct job *job)
+{
+	struct acme_orderer *orderer = job->state;
+
+	io_http_free(&orderer->http);
+}
+
+const struct job_type acme_job = {
+	.name = "acme",
+	JOB_STATE(struct acme_orderer),
+	.table = &table,
+	.is_wanted = must_order,
+	.first_ms = LOOK_MS,
+	.wakes = JOB_ON(DIRECTORY_ADVANCED) | JOB_ON(OUTBOUND_CHANGED),
+	.gather_ms = LOOK_MS / 2,
+	.init = init,
+	.end = attempt_ended,
+	.stop = stop,
+	.fini = fini,
+};
+
+/* Only the leader reports a failure, so that `status` has it once. */
+void acme_describe_trouble(const struct node *node, struct buf *out)
+{
+	struct acme_orderer *orderer = job_state(node, &acme_job);
 	const struct acme_schedule *seen = &orderer->seen;
-	const struct node *node = orderer->node;
 	uint64_t time_ms = node_time_ms(node);
 
+	(void)look(orderer);
 	if (!orderer->is_active || seen->is_off || !seen->is_due)
 		return;
 	if (orderer->overdue_since_ms > 0 &&
-	    now_ms(orderer) - orderer->overdue_since_ms >
+	    job_now_ms(&orderer->job) - orderer->overdue_since_ms >
 		    TUNED(acme_overdue_ms, OVERDUE_MS)) {
 		buf_add_str(out, "no node orders the certificate that is due "
 				 "(the directory's leader needs the same "
@@ -518,45 +538,4 @@ void acme_describe_trouble(const struct acme_orderer *orderer, struct buf *out)
 			out);
 		buf_add_octet(out, ')');
 	}
-}
-
-/* ---- life ---- */
-
-struct acme_orderer *acme_orderer_new(struct node *node)
-{
-	struct acme_orderer *orderer = mem_zalloc(1, sizeof(*orderer));
-
-	orderer->node = node;
-	orderer->started_ms = now_ms(orderer);
-	flow_init(&orderer->flow, node, node->main, orderer);
-	timer_init(&orderer->pause, pause_ended);
-	timer_init(&orderer->timer, look);
-	timer_set(io_loop_timers(node->main), &orderer->timer, LOOK_MS);
-	return orderer;
-}
-
-void acme_orderer_stop(struct acme_orderer *orderer)
-{
-	struct timers *timers = io_loop_timers(orderer->node->main);
-
-	orderer->stopped = true;
-	timer_stop(timers, &orderer->timer);
-	if (orderer->http)
-		io_http_stop(orderer->http);
-	if (timer_is_set(&orderer->pause)) {
-		timer_stop(timers, &orderer->pause);
-		flow_resume(&orderer->flow, ERR_CLOSED);
-	}
-}
-
-bool acme_orderer_is_busy(const struct acme_orderer *orderer)
-{
-	return flow_is_active(&orderer->flow);
-}
-
-void acme_orderer_free(struct acme_orderer **ordererp)
-{
-	io_http_free(&(*ordererp)->http);
-	mem_free(*ordererp);
-	*ordererp = NULL;
 }

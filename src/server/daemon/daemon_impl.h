@@ -26,10 +26,7 @@ struct daemon {
 	struct object_reads *object_reads;
 	struct copies *copies; /* drops abandoned mailbox copies */
 	struct lost_calls *lost_calls;
-	struct reminder *reminder;
-	struct reparse *reparse;
 	struct binder *binder; /* binds accounts to their users */
-	struct roles_upgrade *roles_upgrade;
 	struct second_opinions *second_opinions;
 	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct expirer *expirer;   /* expunges old mail */
@@ -40,12 +37,10 @@ struct daemon {
 	struct imports *imports;   /* catch-up of local replicas */
 	struct exports *exports;   /* catch-up of other nodes' replicas */
 	struct damage_watch *damage_watch;
-	struct upgrade_wait *upgrade_wait;
 	struct scrubber *scrubber; /* finds replicas that differ */
 	struct outbound *outbound; /* sets node->outbound_off */
 
-	struct cluster_clock *clock;  /* node->clock, once it runs */
-	struct settings_watch *watch; /* the server's, likewise */
+	struct cluster_clock *clock; /* node->clock, once it runs */
 };
 
 static inline struct daemon *daemon_of(const struct node *node)

@@ -48,45 +48,23 @@
 #include "server/placement/balancer.h"
 #include "server/placement/placement.h"
 #include "server/accounts/binding/second_opinion.h"
-#include "server/certificate/holder.h"
-#include "server/certificate/orderer.h"
-#include "server/core/conn/ticket_keys.h"
-#include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
-#include "server/daemon/upgrade_wait.h"
-#include "server/protocols/dav/schedule/scheduler.h"
-#include "server/mail/emails/upkeep.h"
-#include "server/mail/events/event_sender.h"
 #include "server/accounts/external/external.h"
-#include "server/migration/federation/reconciler.h"
 #include "server/accounts/foreign/gate.h"
 #include "server/admin/helpdesk/expirer.h"
-#include "server/protocols/imap/foreign_capabilities.h"
 #include "server/protocols/imap/imap_service.h"
-#include "upgrade/structures/reparse.h"
 #include "server/protocols/jmap/push/pusher.h"
-#include "server/mail/mailbox/sort_file.h"
 #include "server/core/settings/majority.h"
-#include "server/core/settings/settings_watch.h"
 #include "server/accounts/sso/oauth.h"
 #include "server/accounts/login/client_login.h"
-#include "server/accounts/login/group_watch.h"
-#include "server/accounts/login/last_logins.h"
-#include "server/accounts/login/login_guard.h"
-#include "server/accounts/login/source_watch.h"
-#include "server/web/monitor/frontends.h"
-#include "server/web/monitor/readiness.h"
 #include "server/core/outbound/authzid_check.h"
 #include "server/objects/bucket_watch.h"
 #include "server/objects/move_check.h"
 #include "server/objects/mover.h"
 #include "server/admin/runtime/sessions.h"
-#include "server/mail/search/search_index.h"
-#include "server/mail/sieve/sender.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/admin/sources/follower.h"
 #include "server/accounts/binding/binder.h"
-#include "upgrade/roles/roles_upgrade.h"
 
 static struct expiry *new_expiry(struct node *node)
 {
@@ -154,8 +132,6 @@ struct service {
 
 #define OWNER_node(node) (node)
 #define OWNER_server(node) ((node)->server)
-#define OWNER_mail(node) ((node)->server->mail)
-#define OWNER_imap(node) ((node)->server->imap)
 #define OWNER_daemon(node) daemon_of(node)
 
 /* Adapters, so that the compiler checks the types of each row. */
@@ -176,6 +152,9 @@ struct service {
 	{                                                    \
 		release(&OWNER_##owner(node)->name);         \
 	}
+
+/* A job that others look up is declared in its header too. */
+#pragma GCC diagnostic ignored "-Wredundant-decls"
 
 #define JOB(name) extern const struct job_type name##_job;
 #define BASIC ADAPTERS

@@ -9,27 +9,22 @@
 #include "server/daemon/upgrade_wait.h"
 
 #include "base/log.h"
-#include "base/mem.h"
 #include "cluster/plan/upgrade.h"
 #include "node/control/reports.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "server/health/troubles.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-
-#define LOOK_MS 100
 
 /* A group that elects no leader in this time does not hold up the others. */
 #define ELECTIONS_MS 10000
 
 struct upgrade_wait {
-	struct flow flow;
-	struct timer timer;
+	struct job job;
 	struct arena arena;
 	struct plan_cluster cluster;
 	uint64_t raised_ms; /* when the directory was first seen at the floor */
 	struct keeper_write write;
-	bool is_stopped;
 };
 
 bool upgrade_wait_is_needed(const struct node *node)
@@ -45,7 +40,7 @@ static void recorded(struct keeper_write *write unused_arg)
 
 static void record_floor(struct upgrade_wait *wait)
 {
-	struct node *node = wait->flow.node;
+	struct node *node = wait->job.node;
 
 	node->identity.served_level = SERVING_FLOOR;
 	keeper_write(node->keeper, &wait->write, recorded);
@@ -72,7 +67,6 @@ static enum err load(struct flow *flow, struct store_txn *txn)
 {
 	struct upgrade_wait *wait = flow->owner;
 
-	arena_clear(&wait->arena);
 	return plan_load(&wait->cluster, txn, &wait->arena);
 }
 
@@ -85,20 +79,21 @@ static struct flow_next judge(struct flow *flow)
 {
 	struct upgrade_wait *wait = flow->owner;
 	struct reports *reports = flow->node->reports;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(flow->loop));
+	uint64_t now_ms = job_now_ms(&wait->job);
 
 	if (wait->cluster.feature_level < SERVING_FLOOR)
-		return flow_end(flow, ERR_VERSION);
+		return flow_end(flow, ERR_END);
 	if (wait->raised_ms == 0)
 		wait->raised_ms = now_ms;
 	reports_now(reports);
 	reports_fill(reports, &wait->cluster,
 		     now_ms - reports_listened_ms(reports), &wait->arena);
-	return flow_end(flow, upgrade_groups_may_serve(
-				      &wait->cluster,
-				      now_ms - wait->raised_ms < ELECTIONS_MS)
-				      ? ERR_NONE
-				      : ERR_VERSION);
+	if (!upgrade_groups_may_serve(&wait->cluster,
+				      now_ms - wait->raised_ms < ELECTIONS_MS))
+		return flow_end(flow, ERR_END);
+	serve(flow->node);
+	record_floor(wait);
+	return flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step steps[] = {
@@ -109,71 +104,48 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the upgrade", steps);
 
-static void judged(struct flow *flow)
-{
-	struct upgrade_wait *wait = flow->owner;
-
-	if (wait->is_stopped)
-		return;
-	if (flow->err) {
-		timer_set(io_loop_timers(flow->loop), &wait->timer, LOOK_MS);
-		return;
-	}
-	arena_clear(&wait->arena);
-	serve(flow->node);
-	record_floor(wait);
-}
-
-static void look(struct timer *timer)
-{
-	struct upgrade_wait *wait =
-		container_of(timer, struct upgrade_wait, timer);
-
-	flow_start(&wait->flow, &table, judged);
-}
-
 /* A node that has joined learns its cluster's level only with its row. */
 static void on_row(void *arg, const struct node_event *event)
 {
 	struct upgrade_wait *wait = arg;
-	const struct node *node = wait->flow.node;
+	const struct node *node = wait->job.node;
 
-	if (!wait->is_stopped && !node->awaits_upgrade &&
+	if (!wait->job.is_stopped && !node->awaits_upgrade &&
 	    event->member.cluster_level >= SERVING_FLOOR &&
 	    node->identity.served_level < SERVING_FLOOR)
 		record_floor(wait);
 }
 
-struct upgrade_wait *upgrade_wait_new(struct node *node)
+static void init(struct job *job)
 {
-	struct upgrade_wait *wait = mem_zalloc(1, sizeof(*wait));
-
-	flow_init(&wait->flow, node, node->main, wait);
-	timer_init(&wait->timer, look);
-	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_row, wait);
-	if (node->awaits_upgrade) {
+	node_subscribe(&job->node->events, NODE_EVENT_OWN_ROW, on_row,
+		       job->state);
+	if (job->node->awaits_upgrade)
 		LOG_INFO("waiting for feature level %u before serving clients; "
 			 "see `murderctl status`",
 			 SERVING_FLOOR);
-		timer_set(io_loop_timers(node->main), &wait->timer, 0);
-	}
-	return wait;
 }
 
-void upgrade_wait_stop(struct upgrade_wait *wait)
+static bool awaits_upgrade(struct job *job)
 {
-	wait->is_stopped = true;
-	timer_stop(io_loop_timers(wait->flow.loop), &wait->timer);
+	return job->node->awaits_upgrade;
 }
 
-bool upgrade_wait_is_busy(const struct upgrade_wait *wait)
+static void forget_cluster(struct job *job)
 {
-	return flow_is_active(&wait->flow);
+	struct upgrade_wait *wait = job->state;
+
+	arena_fini(&wait->arena);
 }
 
-void upgrade_wait_free(struct upgrade_wait **waitp)
-{
-	arena_fini(&(*waitp)->arena);
-	mem_free(*waitp);
-	*waitp = NULL;
-}
+const struct job_type upgrade_wait_job = {
+	.name = "upgrade-wait",
+	JOB_STATE(struct upgrade_wait),
+	.table = &table,
+	.is_wanted = awaits_upgrade,
+	.first_ms = 1,
+	.every_ms = 100,
+	.is_basic = true,
+	.init = init,
+	.end = forget_cluster,
+};

@@ -6,8 +6,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/access/actor.h"
 #include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/directory_command.h"
@@ -15,13 +13,12 @@
 #include "cluster/directory/migration/backends.h"
 #include "cluster/plan/needs.h"
 #include "node/core/node_read.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 #include "server/core/settings/majority.h"
 #include "upgrade/defaults/created.h"
 
-#define ROUND_MS 1000
 #define REASONS_MAX 3000 /* bytes; further reasons are left out */
 
 /* From these levels on, `init` wrote "on" or "strict", and its own level. */
@@ -33,9 +30,7 @@
 	 1U << NEED_DAV | 1U << NEED_JMAP)
 
 struct roles_upgrade {
-	struct node *node;
-	struct timer timer;
-	struct flow flow;
+	struct job job;
 	struct buf reasons; /* to wait: a line for each */
 	struct buf change;  /* what the proposed command does, for the log */
 	uint16_t kind;      /* of that command */
@@ -166,8 +161,8 @@ static bool may_become_frontend(struct roles_upgrade *upgrade,
 	uint8_t listeners;
 	bool is_alike = true;
 
-	electorate_read(&electorate, upgrade->node, upgrade->node->settings,
-			txn);
+	electorate_read(&electorate, upgrade->job.node,
+			upgrade->job.node->settings, txn);
 	for (unsigned i = 0; i < electorate.count; i++)
 		if (electorate.voters[i].node == member->node)
 			digests = electorate.voters[i].parts[CONFIG_DIGESTS];
@@ -207,7 +202,8 @@ static bool check_member(struct roles_upgrade *upgrade, struct store_txn *txn,
 	    (member->roles & DIRECTORY_ROLE_FRONTEND) ||
 	    (!is_witness && roles_are_enforced(txn)))
 		return false;
-	troubles_get(upgrade->node->server->troubles, member->node, &report);
+	troubles_get(upgrade->job.node->server->troubles, member->node,
+		     &report);
 	if (report.offers == 0)
 		add_reason(upgrade, member->name,
 			   "has not reported its listeners; if it is down, "
@@ -227,7 +223,8 @@ static enum err put_setting(struct roles_upgrade *upgrade, const char *name,
 	const struct directory_setting_put put = { slice_str(name), value };
 
 	upgrade->kind = DIRECTORY_SETTING_PUT;
-	return directory_setting_put_encode(&put, flow_command(&upgrade->flow));
+	return directory_setting_put_encode(&put,
+					    flow_command(&upgrade->job.flow));
 }
 
 /* ERR_END: the directory has these reasons already. */
@@ -250,7 +247,8 @@ static enum err put_frontend(struct roles_upgrade *upgrade,
 		   "%.*s has the role frontend now, as users can log in there",
 		   SLICE_FMT(member->name));
 	upgrade->kind = DIRECTORY_MEMBER_SET;
-	return directory_member_set_encode(&set, flow_command(&upgrade->flow));
+	return directory_member_set_encode(&set,
+					   flow_command(&upgrade->job.flow));
 }
 
 static bool is_settled(struct store_txn *txn)
@@ -320,8 +318,6 @@ static struct flow_next refresh(struct flow *flow)
 {
 	struct roles_upgrade *upgrade = flow->owner;
 
-	if (flow->node->stopping)
-		return flow_end(flow, ERR_NONE);
 	buf_clear(&upgrade->reasons);
 	buf_clear(&upgrade->change);
 	return flow_read_index(flow, 0, CHECK_USERS);
@@ -370,68 +366,38 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("making roles strict", steps);
 
-/* ---- the service ---- */
-
-/* After a failure, the next round starts over. */
-static void round_ended(struct flow *flow unused_arg)
-{
-}
-
 /* Nodes report their listeners from a level that no older release has. */
-static bool has_work(const struct node *node)
+static bool has_work(struct job *job)
 {
+	const struct node *node = job->node;
 	struct store_txn *txn;
 	bool is_done;
 
-	if (!node->identity.ready || !node_has(node, FEATURE_STOP_LEASES) ||
-	    !node_read_begin(node, 0, &txn))
+	if (!node->identity.ready || !node_has(node, FEATURE_STOP_LEASES))
 		return false;
+	if (!node_read_begin(node, 0, &txn))
+		return true;
 	is_done = is_settled(txn) && roles_upgrade_reasons(txn).len == 0;
-	return node_read_end(&txn) && !is_done;
+	return !node_read_end(&txn) || !is_done;
 }
 
-static void tick(struct timer *timer)
+static void forget_texts(struct job *job)
 {
-	struct roles_upgrade *upgrade =
-		container_of(timer, struct roles_upgrade, timer);
-	struct node *node = upgrade->node;
-	struct replica_status status;
+	struct roles_upgrade *upgrade = job->state;
 
-	timer_repeat(io_loop_timers(node->main), timer, ROUND_MS);
-	if (flow_is_active(&upgrade->flow) || !has_work(node))
-		return;
-	replica_get_status(node_directory(node), &status);
-	if (status.leader)
-		flow_start(&upgrade->flow, &table, round_ended);
-}
-
-struct roles_upgrade *roles_upgrade_new(struct node *node)
-{
-	struct roles_upgrade *upgrade = mem_zalloc(1, sizeof(*upgrade));
-
-	upgrade->node = node;
-	flow_init(&upgrade->flow, node, node->main, upgrade);
-	timer_init(&upgrade->timer, tick);
-	timer_set(io_loop_timers(node->main), &upgrade->timer, ROUND_MS);
-	return upgrade;
-}
-
-void roles_upgrade_stop(struct roles_upgrade *upgrade)
-{
-	timer_stop(io_loop_timers(upgrade->node->main), &upgrade->timer);
-}
-
-bool roles_upgrade_is_busy(const struct roles_upgrade *upgrade)
-{
-	return flow_is_active(&upgrade->flow);
-}
-
-void roles_upgrade_free(struct roles_upgrade **upgradep)
-{
-	struct roles_upgrade *upgrade = *upgradep;
-
-	*upgradep = NULL;
 	buf_fini(&upgrade->reasons);
 	buf_fini(&upgrade->change);
-	mem_free(upgrade);
 }
+
+/* While it waits, reports can change without the directory. */
+const struct job_type roles_upgrade_job = {
+	.name = "strict-roles",
+	JOB_STATE(struct roles_upgrade),
+	.table = &table,
+	.scope = JOB_ON_DIRECTORY_LEADER,
+	.is_wanted = has_work,
+	.every_ms = 1000,
+	.wakes = JOB_ON(DIRECTORY_ADVANCED),
+	.gather_ms = 1000,
+	.end = forget_texts,
+};

@@ -6,27 +6,15 @@
  * users can log in without it. It waits while strict roles would take logins or
  * mail away, and records the reasons for `murderctl status`. Each step is one
  * command that it derives from the directory, so any leader can continue.
- *
- * On the main loop.
  */
 #ifndef UPGRADE_ROLES_UPGRADE_H
 #define UPGRADE_ROLES_UPGRADE_H
 
 #include <stdbool.h>
 
-struct node;
-struct roles_upgrade;
 struct store_txn;
 
 /* Will the roles in this directory be made strict? Any thread. */
 bool roles_upgrade_is_due(struct store_txn *txn);
-
-/* It does nothing until the level has risen, and only on the leader. */
-struct roles_upgrade *roles_upgrade_new(struct node *node);
-
-/* Starts no further round. Free it when it is no longer busy. */
-void roles_upgrade_stop(struct roles_upgrade *upgrade);
-bool roles_upgrade_is_busy(const struct roles_upgrade *upgrade);
-void roles_upgrade_free(struct roles_upgrade **upgradep);
 
 #endif

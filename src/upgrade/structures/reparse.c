@@ -1,5 +1,14 @@
 /*
- * The passes of reparse.h, over one group or mailbox at a time:
+ * Structures from before feature level 12 may lack parts (mail/structure.h).
+ * The leader of each mail group replaces them. Until then, each reader of such
+ * a message parses its body.
+ *
+ * Structures from before level 24 lack the listed fields
+ * (mail/listed_fields.h). The same pass adds them. Any node with a replica adds
+ * them sooner to a mailbox that clients use, and so also to old mail that
+ * reaches a finished group.
+ *
+ * A pass is over one group or mailbox:
  *
  *   rest -> find and parse on a worker -> propose a full batch -> rest ...
  *
@@ -7,22 +16,19 @@
  * parts marks the group as finished. Fields that it has missed are added when
  * their mailbox is used. A pass that cannot read a message is repeated later.
  */
-#include "upgrade/structures/reparse.h"
-
 #include <inttypes.h>
 
+#include "base/backoff.h"
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_structures.h"
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "io/clock.h"
 #include "io/crash/crashes.h"
 #include "mail/listed_fields.h"
-#include "node/core/node.h"
 #include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/ops/op_read.h"
 #include "upgrade/defaults/created.h"
@@ -30,8 +36,6 @@
 #define ROUND_MS 60000   /* between rounds over the groups */
 #define RETRY_MS 3600000 /* the same after a failure; it doubles */
 #define RETRY_MAX_MS (UINT64_C(30) * 24 * RETRY_MS)
-#define REST_FACTOR 3 /* times as long as the work before it */
-#define REST_MAX_MS 1000
 #define FILL_PERCENT_MAX 70           /* of the map; the rest is left to mail */
 #define BATCH_BYTES (COMMAND_MAX / 4) /* of structures; one more must fit */
 #define PROGRESS_MESSAGES 100000      /* between log lines */
@@ -58,7 +62,6 @@ struct pass {
 	struct mailgroup_structure first_unread;
 	bool parsed; /* a structure may have lacked parts */
 	uint64_t updated;
-	uint64_t worked_ms; /* in the last slice */
 
 	struct mailgroup_structure batch[MAILGROUP_STRUCTURES_MAX];
 	size_t count;
@@ -67,21 +70,16 @@ struct pass {
 };
 
 struct reparse {
-	struct node *node;
-	struct timer timer;
-	struct task task;
-	struct proposal proposal;
+	struct job job;
 	struct courier_fetch fetch;
-	bool busy;
-	bool stopped;
 	bool failed;           /* in this round */
 	unsigned place;        /* of the round's last group in node->groups */
 	unsigned slot;         /* the next one in mail_service.outdated */
 	uint64_t groups_at_ms; /* when the next round over them may begin */
 	uint64_t slots_at_ms;  /* likewise */
-	uint64_t retry_ms;
-	uint64_t warns_at_ms; /* of the next mailbox that fails */
-	struct pass of_group; /* waits for the other */
+	unsigned failures;     /* rounds over the groups, in a row */
+	uint64_t warns_at_ms;  /* of the next mailbox that fails */
+	struct pass of_group;  /* waits for the other */
 	struct pass of_mailbox;
 	struct pass *pass; /* the one that is at work */
 };
@@ -101,12 +99,7 @@ static bool is_whole(const struct node_group *group)
 
 static bool is_led_here(const struct node_group *group)
 {
-	struct replica_status status;
-
-	if (!is_whole(group))
-		return false;
-	replica_get_status(group->replica, &status);
-	return status.leader;
+	return is_whole(group) && replica_leads(group->replica);
 }
 
 /* Longer rows split their pages, which only a compaction fills again. */
@@ -274,48 +267,35 @@ static void repair_message(struct pass *pass, struct body_store *bodies)
 	pass->repair = REPAIR_NONE;
 }
 
-static void worked(struct task *task);
-
-static void work(struct task *task)
+static enum err work(struct flow *flow)
 {
-	struct reparse *reparse = container_of(task, struct reparse, task);
+	const struct reparse *reparse = flow->owner;
 	struct pass *pass = reparse->pass;
-	uint64_t start_ms = clock_mono_ms(io_clock());
-	uint64_t end_ms = start_ms + WORKER_SLICE_MS;
+	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
 
 	do {
 		if (pass->repair != REPAIR_NONE)
-			repair_message(pass, reparse->node->bodies);
+			repair_message(pass, flow->node->bodies);
 		else
 			find(pass, end_ms);
-		pass->worked_ms = clock_mono_ms(io_clock()) - start_ms;
 	} while (!batch_is_ready(pass) && !pass->must_fetch &&
-		 pass->worked_ms < WORKER_SLICE_MS);
-	task_post(io_loop_executor(reparse->node->main), task, worked);
+		 clock_mono_ms(io_clock()) < end_ms);
+	return ERR_NONE;
 }
 
 /* ---- on the main loop ---- */
 
-static void rest(struct reparse *reparse)
-{
-	uint64_t ms = REST_FACTOR * reparse->pass->worked_ms;
-
-	reparse->busy = false;
-	if (!reparse->stopped)
-		timer_set(io_loop_timers(reparse->node->main), &reparse->timer,
-			  ms < REST_MAX_MS ? ms : REST_MAX_MS);
-}
+enum {
+	WORK,
+	WORKED,
+	END_BATCH
+};
 
 static void pass_end(struct pass *pass)
 {
 	arena_fini(&pass->arena);
 	buf_fini(&pass->old);
 	*pass = (struct pass){ .group = NULL };
-}
-
-static uint64_t now_ms(const struct reparse *reparse)
-{
-	return clock_mono_ms(io_loop_clock(reparse->node->main));
 }
 
 static enum mailgroup_structures_state reached(const struct pass *pass)
@@ -329,10 +309,10 @@ static enum mailgroup_structures_state reached(const struct pass *pass)
 /* A mailbox fails again after each use, so few of those are reported. */
 static void report_failure(struct reparse *reparse, const struct pass *pass)
 {
-	if (pass->mailbox && now_ms(reparse) < reparse->warns_at_ms)
+	if (pass->mailbox && job_now_ms(&reparse->job) < reparse->warns_at_ms)
 		return;
 	if (pass->mailbox)
-		reparse->warns_at_ms = now_ms(reparse) + RETRY_MS;
+		reparse->warns_at_ms = job_now_ms(&reparse->job) + RETRY_MS;
 	if (pass->unread > 0)
 		LOG_WARN("group %u: cannot update the MIME structures of "
 			 "%" PRIu64 " messages, such as UID %u of mailbox "
@@ -347,14 +327,19 @@ static void report_failure(struct reparse *reparse, const struct pass *pass)
 			 pass->group->number, err_text(pass->err));
 }
 
-static void end_batch(struct reparse *reparse, enum err err)
+static struct flow_next end_batch(struct flow *flow)
 {
+	struct reparse *reparse = flow->owner;
 	struct pass *pass = reparse->pass;
+	enum err err = flow->err;
 
 	note_failure(pass, err);
 	reparse->failed |= pass->err && !pass->mailbox;
-	if (pass->err && (err || pass->ended))
+	if (pass->err && (err || pass->ended)) {
 		report_failure(reparse, pass);
+		job_fail(&reparse->job, pass->err, "group %u: %s",
+			 pass->group->number, err_text(pass->err));
+	}
 	if (pass->mailbox && pass->ended && !pass->err && pass->updated > 0)
 		LOG_INFO("group %u: cached the header fields of mailbox "
 			 "%" PRIu64,
@@ -362,38 +347,24 @@ static void end_batch(struct reparse *reparse, enum err err)
 	if (reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN) {
 		LOG_INFO("group %u: all MIME structures are up to date",
 			 pass->group->number);
-		reparse->retry_ms = RETRY_MS;
+		reparse->failures = 0;
 	}
 	if (err || pass->ended)
 		pass_end(pass);
-	rest(reparse);
+	return job_rest(flow, WORK);
 }
 
-static void proposed(struct proposal *proposal)
+static struct flow_next propose(struct flow *flow, struct pass *pass)
 {
-	enum err err = proposal->err;
-	struct reparse *reparse = proposal->owner;
-
-	proposal_fini(proposal);
-	end_batch(reparse, err);
-}
-
-static void propose(struct reparse *reparse)
-{
-	struct proposal *proposal = &reparse->proposal;
-	struct pass *pass = reparse->pass;
 	const struct mailgroup_structures command = { pass->batch, pass->count,
 						      (uint8_t)reached(pass) };
-	enum err err;
+	enum err err =
+		mailgroup_structures_encode(&command, flow_command(flow));
 
-	proposal_init(proposal, io_loop_executor(reparse->node->main), reparse);
-	proposal->kind = MAILGROUP_STRUCTURES;
-	proposal->version = MAILGROUP_COMMAND_VERSION;
-	err = mailgroup_structures_encode(&command, &proposal->body);
-	MUST(!err);
 	arena_clear(&pass->arena);
 	pass->count = pass->bytes = 0;
-	replica_propose(pass->group->replica, proposal, proposed);
+	return flow_propose(flow, pass->group->number, MAILGROUP_STRUCTURES,
+			    err, END_BATCH);
 }
 
 /* During an outage, each further message would only wait and fail too. */
@@ -407,37 +378,36 @@ static void fetched(struct courier_fetch *fetch)
 		note_failure(pass, fetch->err);
 		pass->ended = true;
 	}
-	worked(&reparse->task);
+	flow_resume(&reparse->job.flow, ERR_NONE);
 }
 
-static void fetch_body(struct reparse *reparse)
+static struct flow_next fetch_body(struct reparse *reparse)
 {
 	reparse->fetch = (struct courier_fetch){
-		.home = io_loop_executor(reparse->node->main),
+		.home = reparse->job.flow.home,
 		.owner = reparse,
 		.hash = reparse->pass->at.hash,
 		.group = reparse->pass->group->number,
 		.to_read = true,
 	};
-	courier_fetch(reparse->node->courier, &reparse->fetch, fetched);
+	courier_fetch(reparse->job.node->courier, &reparse->fetch, fetched);
+	return flow_wait(WORKED);
 }
 
-static void worked(struct task *task)
+static struct flow_next worked(struct flow *flow)
 {
-	struct reparse *reparse = container_of(task, struct reparse, task);
+	struct reparse *reparse = flow->owner;
 	struct pass *pass = reparse->pass;
 
-	if (reparse->stopped || !may_continue(pass))
+	if (!may_continue(pass))
 		pass_end(pass);
 	if (pass->must_fetch)
-		fetch_body(reparse);
-	else if (!batch_is_ready(pass))
-		rest(reparse);
-	else if (pass->count > 0 ||
-		 reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)
-		propose(reparse);
-	else
-		end_batch(reparse, ERR_NONE);
+		return fetch_body(reparse);
+	if (!batch_is_ready(pass))
+		return job_rest(flow, WORK);
+	if (pass->count > 0 || reached(pass) != MAILGROUP_STRUCTURES_UNKNOWN)
+		return propose(flow, pass);
+	return flow_go(flow, END_BATCH);
 }
 
 /* Whether the cluster was created below this level. */
@@ -454,7 +424,7 @@ static bool is_upgraded_to(const struct node *node, uint32_t level)
 
 static void begin_next_group(struct reparse *reparse)
 {
-	const struct node *node = reparse->node;
+	const struct node *node = reparse->job.node;
 	bool wants_parts = is_upgraded_to(
 		node, mailgroup_command_level(MAILGROUP_STRUCTURES));
 	bool wants_fields =
@@ -464,7 +434,7 @@ static void begin_next_group(struct reparse *reparse)
 	while ((wants_parts || wants_fields) && !pass->group &&
 	       ++reparse->place < node->group_count) {
 		struct node_group *group =
-			node_group(reparse->node, reparse->place);
+			node_group(reparse->job.node, reparse->place);
 		enum mailgroup_structures_state state;
 		struct store_txn *txn;
 
@@ -499,87 +469,79 @@ static struct node_group *group_of(struct node *node, uint64_t id)
 /* Each slot has its turn once a round, also during a long pass over a group. */
 static void begin_next_mailbox(struct reparse *reparse)
 {
-	struct mail_service *mail = reparse->node->server->mail;
+	struct mail_service *mail = reparse->job.node->server->mail;
 	struct pass *pass = &reparse->of_mailbox;
 
 	if (reparse->slot == MAIL_OUTDATED_MAX &&
-	    now_ms(reparse) >= reparse->slots_at_ms)
+	    job_now_ms(&reparse->job) >= reparse->slots_at_ms)
 		reparse->slot = 0;
 	if (reparse->slot == 0)
-		reparse->slots_at_ms =
-			now_ms(reparse) + TUNED(reparse_round_ms, ROUND_MS);
+		reparse->slots_at_ms = job_now_ms(&reparse->job) +
+				       TUNED(reparse_round_ms, ROUND_MS);
 	while (!pass->group && reparse->slot < MAIL_OUTDATED_MAX) {
 		uint64_t id =
 			atomic_exchange(&mail->outdated[reparse->slot++], 0);
 
-		pass->group = id ? group_of(reparse->node, id) : NULL;
+		pass->group = id ? group_of(reparse->job.node, id) : NULL;
 		pass->mailbox = pass->at.mailbox = id;
 		pass->adds_fields = true;
 	}
 }
 
-static void await_round(struct reparse *reparse)
+static struct flow_next work_on_next(struct flow *flow)
 {
-	timer_set(io_loop_timers(reparse->node->main), &reparse->timer,
-		  TUNED(reparse_round_ms, ROUND_MS));
-	if (reparse->failed) {
-		reparse->groups_at_ms = now_ms(reparse) + reparse->retry_ms;
-		reparse->retry_ms = reparse->retry_ms < RETRY_MAX_MS / 2
-					    ? 2 * reparse->retry_ms
-					    : RETRY_MAX_MS;
-	}
+	struct reparse *reparse = flow->owner;
+
+	if (!reparse->of_mailbox.group)
+		begin_next_mailbox(reparse);
+	if (!reparse->of_group.group &&
+	    job_now_ms(&reparse->job) >= reparse->groups_at_ms)
+		begin_next_group(reparse);
+	reparse->pass = reparse->of_mailbox.group ? &reparse->of_mailbox
+						  : &reparse->of_group;
+	return reparse->pass->group ? flow_on_pool(flow, work, WORKED)
+				    : flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[WORK] = { "parse some messages", work_on_next, THEN(WORKED) },
+	[WORKED] = { "fetch a body or store a batch", worked,
+		     THEN(WORK, WORKED, END_BATCH), WAITS_LONG },
+	[END_BATCH] = { "rest", end_batch, THEN(WORK), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("MIME structures", steps);
+
+static void end_round(struct job *job)
+{
+	struct reparse *reparse = job->state;
+
+	if (reparse->failed)
+		reparse->groups_at_ms =
+			job_now_ms(job) +
+			backoff_ms(++reparse->failures, RETRY_MS, RETRY_MAX_MS);
+	pass_end(&reparse->of_group);
+	pass_end(&reparse->of_mailbox);
 	reparse->place = 0; /* the directory */
 	reparse->slot = 0;
 	reparse->failed = false;
 }
 
-static void fired(struct timer *timer)
+static void init(struct job *job)
 {
-	struct reparse *reparse = container_of(timer, struct reparse, timer);
+	struct reparse *reparse = job->state;
 
-	if (!reparse->of_mailbox.group)
-		begin_next_mailbox(reparse);
-	if (!reparse->of_group.group &&
-	    now_ms(reparse) >= reparse->groups_at_ms)
-		begin_next_group(reparse);
-	reparse->pass = reparse->of_mailbox.group ? &reparse->of_mailbox
-						  : &reparse->of_group;
-	reparse->busy = reparse->pass->group != NULL;
-	if (reparse->busy)
-		task_post(io_pool_executor(reparse->node->pool), &reparse->task,
-			  work);
-	else
-		await_round(reparse);
-}
-
-struct reparse *reparse_new(struct node *node)
-{
-	struct reparse *reparse = mem_zalloc(1, sizeof(*reparse));
-
-	reparse->node = node;
 	reparse->groups_at_ms = TUNED(reparse_groups_at_ms, 0);
-	reparse->retry_ms = RETRY_MS;
-	timer_init(&reparse->timer, fired);
-	await_round(reparse);
-	return reparse;
 }
 
-void reparse_stop(struct reparse *reparse)
-{
-	reparse->stopped = true;
-	timer_stop(io_loop_timers(reparse->node->main), &reparse->timer);
-}
-
-bool reparse_is_busy(const struct reparse *reparse)
-{
-	return reparse->busy;
-}
-
-void reparse_free(struct reparse **reparsep)
-{
-	reparse_stop(*reparsep);
-	pass_end(&(*reparsep)->of_group);
-	pass_end(&(*reparsep)->of_mailbox);
-	mem_free(*reparsep);
-	*reparsep = NULL;
-}
+const struct job_type reparse_job = {
+	.name = "mime-structures",
+	JOB_STATE(struct reparse),
+	.table = &table,
+	.every_ms = ROUND_MS,
+	.knob = "reparse_round_ms",
+	.duty_percent = 25,
+	.longest_ms = 1000,
+	.init = init,
+	.end = end_round,
+};

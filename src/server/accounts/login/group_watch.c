@@ -1,32 +1,21 @@
 /*
- * The rounds of group_watch.h. A round is on one loop at a time:
+ * A job that keeps the LDAP groups of users with open sessions up to date. It
+ * closes the sessions of a user whose groups stay unknown, as a group may deny
+ * rights. A round is on one loop at a time:
  *
  *   COLLECT  on each session loop: the users whose groups are due
  *   READ     on the first: ask LDAP about each, and store what has changed
  *   SETTLE   on each: note the result in all sessions of those users
  */
-#include "server/accounts/login/group_watch.h"
-
-#include "base/fault.h"
-#include "base/mem.h"
 #include "base/slice_set.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/accounts/people.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "server/core/conn/dialog.h"
 #include "server/accounts/login/login_groups.h"
 
-#define TICK_MS 1000
+#define PAUSE_MIN_MS 1000
 #define ROUNDS_PER_REFRESH 20 /* at most, in one ldap.group_refresh */
 #define LANES (EXTERNAL_LDAP_CONNECTIONS / 2) /* logins need the others */
-
-struct group_watch {
-	struct node *node;
-	struct timer timer;
-	uint64_t began_ms; /* of the last round */
-	bool busy;
-	atomic_bool stopped;
-};
 
 struct lane {
 	struct round *round;
@@ -35,7 +24,7 @@ struct lane {
 };
 
 struct round {
-	struct group_watch *watch;
+	struct job job;
 	struct task task;
 	unsigned loop;         /* on which it is */
 	uint64_t stale_max_ms; /* 0: no limit */
@@ -50,13 +39,13 @@ struct round {
 
 static struct server_loop *loop_of(const struct round *round)
 {
-	return round->watch->node->server->loops[round->loop];
+	return round->job.node->server->loops[round->loop];
 }
 
 /* Runs `again` on the next loop. False: this was the last. */
 static bool visit_next_loop(struct round *round, task_run *again)
 {
-	if (++round->loop == round->watch->node->server->loop_count) {
+	if (++round->loop == round->job.node->server->loop_count) {
 		round->loop = 0;
 		return false;
 	}
@@ -75,18 +64,17 @@ static void round_end(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
 
-	round->watch->busy = false;
 	slice_set_fini(&round->due);
 	slice_set_fini(&round->failed);
 	slice_set_fini(&round->gone);
 	buf_fini(&round->users);
-	mem_free(round);
+	flow_resume(&round->job.flow, ERR_NONE);
 }
 
 static void settle_link(const struct round *round, struct server_link *link)
 {
 	uint64_t max_ms = round->stale_max_ms;
-	uint64_t began_ms = round->watch->began_ms;
+	uint64_t began_ms = round->job.began_ms;
 	struct client *client = &link->client;
 	struct slice user = buf_slice(&client->user);
 	const char *why = NULL;
@@ -109,14 +97,14 @@ static void settle(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
 
-	if (round->users.len > 0 && !atomic_load(&round->watch->stopped)) {
+	if (round->users.len > 0 && !round->job.node->stopping) {
 		LIST_FOREACH_SAFE (&loop_of(round)->links, it)
 			settle_link(round,
 				    LIST_ENTRY(it, struct server_link, link));
 		if (visit_next_loop(round, settle))
 			return;
 	}
-	task_post(io_loop_executor(round->watch->node->main), task, round_end);
+	task_post(io_loop_executor(round->job.node->main), task, round_end);
 }
 
 /* ---- READ ---- */
@@ -127,7 +115,7 @@ static void read_next(struct lane *lane)
 {
 	struct round *round = lane->round;
 
-	if (!atomic_load(&round->watch->stopped) &&
+	if (!round->job.node->stopping &&
 	    people_list_next(&round->unread, &lane->user)) {
 		lane->groups = (struct login_groups){ .for_sessions = true };
 		login_groups_read(&lane->groups, loop_of(round), lane->user,
@@ -166,8 +154,7 @@ static void read_all(struct task *task)
 static void collect(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
-	uint64_t refresh_ms =
-		round->watch->node->settings->ldap.group_refresh_ms;
+	uint64_t refresh_ms = round->job.node->settings->ldap.group_refresh_ms;
 
 	LIST_FOREACH (&loop_of(round)->links, it) {
 		const struct client *client =
@@ -175,7 +162,7 @@ static void collect(struct task *task)
 
 		if (reads_mail(client) &&
 		    client->groups_tried_ms + refresh_ms <=
-			    round->watch->began_ms &&
+			    round->job.began_ms &&
 		    slice_set_add(&round->due, buf_slice(&client->user)))
 			people_list_add(&round->users,
 					buf_slice(&client->user));
@@ -184,52 +171,38 @@ static void collect(struct task *task)
 		task_post(loop_of(round)->executor, task, read_all);
 }
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-static void tick(struct timer *timer)
+static struct flow_next begin_round(struct flow *flow)
 {
-	struct group_watch *watch =
-		container_of(timer, struct group_watch, timer);
-	const struct settings *settings = watch->node->settings;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(watch->node->main));
-	struct round *round;
+	const struct settings *settings = flow->node->settings;
+	uint64_t pause_ms =
+		settings->ldap.group_refresh_ms / ROUNDS_PER_REFRESH;
+	struct round *round = flow->owner;
 
-	timer_repeat(io_loop_timers(watch->node->main), timer, TICK_MS);
-	if (watch->busy || !login_settings_have_groups(settings) ||
-	    now_ms - watch->began_ms <
-		    settings->ldap.group_refresh_ms / ROUNDS_PER_REFRESH)
-		return;
-	watch->busy = true;
-	watch->began_ms = now_ms;
-	round = mem_zalloc(1, sizeof(*round));
-	round->watch = watch;
+	job_run_within(&round->job,
+		       pause_ms > PAUSE_MIN_MS ? pause_ms : PAUSE_MIN_MS);
+	round->loop = 0;
 	round->stale_max_ms = settings->ldap.group_stale_max_ms;
 	task_post(loop_of(round)->executor, &round->task, collect);
+	return flow_wait(FLOW_DONE);
 }
 
-struct group_watch *group_watch_new(struct node *node)
+static const struct flow_step steps[] = {
+	{ "visit the sessions", begin_round, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("LDAP groups", steps);
+
+static bool has_groups(struct job *job)
 {
-	struct group_watch *watch = mem_zalloc(1, sizeof(*watch));
-
-	watch->node = node;
-	timer_init(&watch->timer, tick);
-	timer_set(io_loop_timers(node->main), &watch->timer, TICK_MS);
-	return watch;
+	return login_settings_have_groups(job->node->settings);
 }
 
-void group_watch_stop(struct group_watch *watch)
-{
-	atomic_store(&watch->stopped, true);
-	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
-}
-
-bool group_watch_is_busy(const struct group_watch *watch)
-{
-	return watch->busy;
-}
-
-void group_watch_free(struct group_watch **watchp)
-{
-	mem_free(*watchp);
-	*watchp = NULL;
-}
+const struct job_type group_watch_job = {
+	.name = "session-groups",
+	JOB_STATE(struct round),
+	.table = &table,
+	.is_wanted = has_groups,
+	.wakes = JOB_ON(RELOADED) | JOB_ON(SETTINGS_CHANGED),
+};

@@ -1,30 +1,25 @@
 /*
- * Session loops add names to a list, and a timer of the main loop proposes it.
+ * Session loops add names to a list, and a job proposes it.
  */
 #include "server/accounts/login/last_logins.h"
 
 #include <pthread.h>
 
-#include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/slice_set.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/node.h"
 #include "node/core/node_read.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "server/accounts/login/login.h"
+#include "server/core/conn/server.h"
 
-#define PROPOSE_MS 1000
 #define USES_MAX 1000 /* of application passwords in one batch */
 
 struct last_logins {
-	struct node *node;
-	struct timer timer;
-	struct flow flow;
+	struct job job;
 	struct buf batch; /* the names that the flow stores */
 	struct buf batch_uses;
 	struct unpack unsent; /* of those */
@@ -64,6 +59,7 @@ void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 		logins->count++;
 	}
 	unlock(logins);
+	job_wake(&logins->job);
 }
 
 void last_logins_note_use(struct last_logins *logins,
@@ -73,14 +69,14 @@ void last_logins_note_use(struct last_logins *logins,
 		.owner = { user->name, user->id },
 		.action = PROFILE_NOTE_USE,
 		.id = user->credential,
-		.used_s = node_time_ms(logins->node) / 1000,
+		.used_s = node_time_ms(logins->job.node) / 1000,
 	};
 	struct buf command = { 0 };
 	struct credential row;
 	struct store_txn *txn;
 	bool is_due;
 
-	if (!node_read_begin(logins->node, 0, &txn))
+	if (!node_read_begin(logins->job.node, 0, &txn))
 		return;
 	is_due = credential_find(txn, user->id, edit.id, &row) &&
 		 !credential_is_session(&row) &&
@@ -92,6 +88,7 @@ void last_logins_note_use(struct last_logins *logins,
 		    slice_set_add(&logins->used, sha256_slice(&row.hash)))
 			pack_bytes(&logins->uses, buf_slice(&command));
 		unlock(logins);
+		job_wake(&logins->job);
 	}
 	buf_fini(&command);
 }
@@ -111,6 +108,8 @@ static struct flow_next propose(struct flow *flow)
 	enum err err =
 		directory_logins_note_encode(&command, flow_command(flow));
 
+	if (replica_is_leaderless(node_directory(flow->node)))
+		return flow_end(flow, ERR_END);
 	if (command.users.len == 0)
 		return flow_go(flow, USES);
 	return flow_propose(flow, 0, DIRECTORY_LOGINS_NOTE, err, USES);
@@ -122,9 +121,10 @@ static struct flow_next propose_use(struct flow *flow)
 	bool was_removed = flow->err == ERR_NOTFOUND ||
 			   flow->err == ERR_NONEXISTENT_PARENT;
 
-	if (logins->unsent.rest.len == 0 || flow->node->stopping ||
-	    (flow->err && !was_removed))
+	if (flow->err && !was_removed)
 		return flow_end(flow, flow->err);
+	if (logins->unsent.rest.len == 0 || logins->job.is_stopped)
+		return flow_end(flow, ERR_NONE);
 	buf_add_slice(flow_command(flow),
 		      unpack_bytes(&logins->unsent, COMMAND_MAX));
 	return flow_propose(flow, 0, DIRECTORY_PROFILE_EDIT, ERR_NONE, USES);
@@ -138,22 +138,10 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("a batch of logins", steps);
 
-static void drop_batch(struct flow *flow)
+static void take_batch(struct job *job)
 {
-	struct last_logins *logins = flow->owner;
+	struct last_logins *logins = job->state;
 
-	buf_fini(&logins->batch);
-	buf_fini(&logins->batch_uses);
-}
-
-static void tick(struct timer *timer)
-{
-	struct last_logins *logins =
-		container_of(timer, struct last_logins, timer);
-
-	timer_repeat(io_loop_timers(logins->node->main), timer, PROPOSE_MS);
-	if (flow_is_active(&logins->flow))
-		return;
 	lock(logins);
 	logins->batch = logins->users;
 	logins->users = (struct buf){ 0 };
@@ -163,43 +151,41 @@ static void tick(struct timer *timer)
 	slice_set_fini(&logins->used);
 	unlock(logins);
 	logins->unsent = unpack_of(buf_slice(&logins->batch_uses));
-	if (logins->batch.len + logins->batch_uses.len > 0 &&
-	    !replica_is_leaderless(node_directory(logins->node)))
-		flow_start(&logins->flow, &table, drop_batch);
-	else
-		drop_batch(&logins->flow);
 }
 
-struct last_logins *last_logins_new(struct node *node)
+static void drop_batch(struct job *job)
 {
-	struct last_logins *logins = mem_zalloc(1, sizeof(*logins));
+	struct last_logins *logins = job->state;
 
-	logins->node = node;
+	buf_fini(&logins->batch);
+	buf_fini(&logins->batch_uses);
+}
+
+static void init(struct job *job)
+{
+	struct last_logins *logins = job->state;
+
 	MUST(pthread_mutex_init(&logins->lock, NULL) == 0);
-	flow_init(&logins->flow, node, node->main, logins);
-	timer_init(&logins->timer, tick);
-	timer_set(io_loop_timers(node->main), &logins->timer, PROPOSE_MS);
-	return logins;
+	job->node->server->last_logins = logins;
 }
 
-void last_logins_stop(struct last_logins *logins)
+static void fini(struct job *job)
 {
-	timer_stop(io_loop_timers(logins->node->main), &logins->timer);
-}
+	struct last_logins *logins = job->state;
 
-bool last_logins_are_busy(const struct last_logins *logins)
-{
-	return flow_is_active(&logins->flow);
-}
-
-void last_logins_free(struct last_logins **loginsp)
-{
-	struct last_logins *logins = *loginsp;
-
-	*loginsp = NULL;
 	MUST(pthread_mutex_destroy(&logins->lock) == 0);
 	buf_fini(&logins->users);
 	buf_fini(&logins->uses);
 	slice_set_fini(&logins->used);
-	mem_free(logins);
 }
+
+const struct job_type last_logins_job = {
+	.name = "last-logins",
+	JOB_STATE(struct last_logins),
+	.table = &table,
+	.gather_ms = 1000,
+	.init = init,
+	.begin = take_batch,
+	.end = drop_batch,
+	.fini = fini,
+};

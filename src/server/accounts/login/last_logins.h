@@ -14,15 +14,8 @@
 
 #define LAST_LOGIN_STEP_S 3600
 
-struct node;
 struct last_logins;
 struct login_user;
-
-/* A service of the main loop (services.c). */
-struct last_logins *last_logins_new(struct node *node);
-void last_logins_stop(struct last_logins *logins);
-bool last_logins_are_busy(const struct last_logins *logins);
-void last_logins_free(struct last_logins **loginsp);
 
 /* `user` has logged in. `txn` reads the directory. Any thread. */
 void last_logins_note(struct last_logins *logins, struct store_txn *txn,

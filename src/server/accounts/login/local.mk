@@ -8,7 +8,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/login/source_watch.c \
 	src/server/accounts/login/source_watch.h \
 	src/server/accounts/login/group_watch.c \
-	src/server/accounts/login/group_watch.h \
 	src/server/accounts/login/last_logins.c \
 	src/server/accounts/login/last_logins.h \
 	src/server/accounts/login/login.h \

@@ -6,7 +6,6 @@
 #include <pthread.h>
 
 #include "auth/remember.h"
-#include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "server/core/conn/server.h"
@@ -18,8 +17,6 @@
 #include "node/core/restart/shown.h"
 #include "node/settings/user_names.h"
 
-#define SHARE_MS 50 /* results are collected for this long */
-
 #define IPV4_SIZE 4
 #define IPV6_NETWORK_SIZE 8 /* one host can use all addresses of its /64 */
 
@@ -30,23 +27,15 @@ struct sample {
 };
 
 struct login_guard {
-	struct node *node;
-	pthread_mutex_t lock; /* of the next five */
+	struct job job;       /* sends the throttle's notes to other nodes */
+	pthread_mutex_t lock; /* of the next four */
 	struct sample samples[LOGIN_SAMPLE_KINDS];
 	struct throttle *throttle;
 	struct remember *refuted;
 	struct login_lanes lanes;
-	bool holds_notes; /* their sending is arranged, or the node stops */
 
 	struct kerberos_proofs kerberos_proofs;
-	struct task share_task;
-	atomic_bool is_posted;
 	atomic_int paused;
-
-	/* the main loop's */
-	struct timer share_timer;
-	struct timer rekey_timer;
-	bool is_stopped;
 	struct login_grace *grace;
 };
 
@@ -91,40 +80,18 @@ static void send_notes(struct node *node, struct slice notes)
 	store_end(&txn);
 }
 
-static void share(struct timer *timer)
+static enum err share(struct job *job)
 {
-	struct login_guard *guard =
-		container_of(timer, struct login_guard, share_timer);
+	struct login_guard *guard = job->state;
 	struct buf notes;
 
 	lock(guard);
 	notes = throttle_take_notes(guard->throttle);
-	guard->holds_notes = false;
 	unlock(guard);
-	send_notes(guard->node, buf_slice(&notes));
+	if (notes.len > 0)
+		send_notes(job->node, buf_slice(&notes));
 	secret_fini(&notes);
-}
-
-static void set_share_timer(struct task *task)
-{
-	struct login_guard *guard =
-		container_of(task, struct login_guard, share_task);
-
-	atomic_store(&guard->is_posted, false);
-	if (!guard->is_stopped)
-		timer_set(io_loop_timers(guard->node->main),
-			  &guard->share_timer, SHARE_MS);
-}
-
-/* With the lock. */
-static void share_soon(struct login_guard *guard)
-{
-	if (guard->holds_notes || !throttle_has_notes(guard->throttle))
-		return;
-	guard->holds_notes = true;
-	atomic_store(&guard->is_posted, true);
-	task_post(io_loop_executor(guard->node->main), &guard->share_task,
-		  set_share_timer);
+	return ERR_NONE;
 }
 
 void login_guard_take_notes(struct node *node, uint32_t from,
@@ -167,11 +134,11 @@ static struct throttle_attempt attempt_of(const struct login_guard *guard,
 {
 	struct throttle_attempt made = { 0 };
 
-	user_names_add_key(guard->node->settings, attempt->user, key);
+	user_names_add_key(guard->job.node->settings, attempt->user, key);
 	made.user = buf_slice(key);
 	if (attempt->has_password)
 		made.password = &attempt->password;
-	if (!settings_trusts(guard->node->settings, attempt->from))
+	if (!settings_trusts(guard->job.node->settings, attempt->from))
 		made.address = address_of(attempt->from);
 	return made;
 }
@@ -194,7 +161,7 @@ enum err login_guard_enter(struct login_guard *guard,
 	enum err err;
 
 	if (attempt->place.lane || address_of(attempt->from).len == 0 ||
-	    settings_trusts(guard->node->settings, attempt->from))
+	    settings_trusts(guard->job.node->settings, attempt->from))
 		return ERR_NONE;
 	lock(guard);
 	err = login_lanes_enter(&guard->lanes,
@@ -261,7 +228,8 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 	else if (wait_ms == 0)
 		attempt->delay_ms =
 			throttle_failed(guard->throttle, now_ms, &counted);
-	share_soon(guard);
+	if (throttle_has_notes(guard->throttle))
+		job_wake(&guard->job);
 	unlock(guard);
 	buf_fini(&key);
 	return wait_ms;
@@ -288,21 +256,25 @@ void login_guard_refute(struct login_guard *guard, uint64_t now_ms,
 }
 
 /* A MAC whose key is gone says nothing of its password. */
-static void rekey(struct timer *timer)
+static enum err rekey(struct job *job)
 {
-	struct login_guard *guard =
-		container_of(timer, struct login_guard, rekey_timer);
-	struct node *node = guard->node;
+	struct node *node = job->node;
+	struct login_guard *guard = node->server->login_guard;
 
 	lock(guard);
-	throttle_rekey(guard->throttle,
-		       clock_mono_ms(io_loop_clock(node->main)), node->random);
+	throttle_rekey(guard->throttle, job_now_ms(job), node->random);
 	if (guard->refuted)
 		remember_free(&guard->refuted);
 	guard->refuted = remember_new(node->random, THROTTLE_WRONG_MS);
 	unlock(guard);
-	timer_set(io_loop_timers(node->main), timer, THROTTLE_WRONG_MS);
+	return ERR_NONE;
 }
+
+const struct job_type login_rekey_job = {
+	.name = "wrong-passwords",
+	.run = rekey,
+	.every_ms = THROTTLE_WRONG_MS,
+};
 
 /* ---- samples for the health probes ---- */
 
@@ -313,7 +285,7 @@ bool login_guard_is_stranger(struct login_guard *guard, uint64_t now_ms,
 
 	if (from->kind == IO_ADDR_NONE) /* all such clients look alike */
 		return true;
-	if (settings_trusts(guard->node->settings, from))
+	if (settings_trusts(guard->job.node->settings, from))
 		return false;
 	lock(guard);
 	is_known = throttle_knows_address(guard->throttle, now_ms,
@@ -327,7 +299,7 @@ void login_guard_keep_sample(struct login_guard *guard,
 			     struct slice text)
 {
 	struct sample *sample = &guard->samples[kind];
-	uint64_t end_ms = node_time_ms(guard->node) + LOGIN_SAMPLE_MS;
+	uint64_t end_ms = node_time_ms(guard->job.node) + LOGIN_SAMPLE_MS;
 
 	lock(guard);
 	sample->protocol = protocol;
@@ -341,7 +313,7 @@ const char *login_guard_sample(struct login_guard *guard,
 			       enum login_sample_kind kind, struct buf *text)
 {
 	const struct sample *sample = &guard->samples[kind];
-	uint64_t now_ms = node_time_ms(guard->node);
+	uint64_t now_ms = node_time_ms(guard->job.node);
 	const char *protocol = NULL;
 
 	lock(guard);
@@ -362,7 +334,7 @@ struct kerberos_proofs *login_guard_kerberos_proofs(struct login_guard *guard)
 
 bool login_guard_is_stale(const struct login_guard *guard)
 {
-	return !shown_allows_local(guard->node, 0) ||
+	return !shown_allows_local(guard->job.node, 0) ||
 	       login_grace_is_over(guard->grace);
 }
 
@@ -376,7 +348,7 @@ bool login_guard_lacks_majority(const struct login_guard *guard)
 static void configure(void *arg, const struct node_event *event unused_arg)
 {
 	struct login_guard *guard = arg;
-	const struct settings *settings = guard->node->settings;
+	const struct settings *settings = guard->job.node->settings;
 	const struct throttle_config config = {
 		.per_user = settings->login_failures_per_user,
 		.per_address = settings->login_failures_per_address,
@@ -387,53 +359,42 @@ static void configure(void *arg, const struct node_event *event unused_arg)
 	unlock(guard);
 }
 
-struct login_guard *login_guard_new(struct node *node)
+static void init(struct job *job)
 {
 	const struct throttle_config config = { 0 };
-	struct login_guard *guard = mem_zalloc(1, sizeof(*guard));
+	struct login_guard *guard = job->state;
+	struct server *server = job->node->server;
 
-	guard->node = node;
 	login_lanes_init(&guard->lanes);
 	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
-	guard->throttle = throttle_new(
-		&config, slice_of(node->server->fake_secret,
-				  sizeof(node->server->fake_secret)));
-	guard->grace = login_grace_new(node);
-	timer_init(&guard->share_timer, share);
-	timer_init(&guard->rekey_timer, rekey);
-	rekey(&guard->rekey_timer);
+	guard->throttle =
+		throttle_new(&config, slice_of(server->fake_secret,
+					       sizeof(server->fake_secret)));
+	guard->grace = job_state(job->node, &login_grace_job);
+	MUST(guard->grace);
+	server->login_guard = guard;
+	(void)rekey(job);
 	configure(guard, NULL);
-	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, guard);
-	return guard;
+	node_subscribe(&job->node->events, NODE_EVENT_RELOADED, configure,
+		       guard);
 }
 
-void login_guard_stop(struct login_guard *guard)
+static void fini(struct job *job)
 {
-	lock(guard);
-	guard->holds_notes = true;
-	unlock(guard);
-	guard->is_stopped = true;
-	timer_stop(io_loop_timers(guard->node->main), &guard->share_timer);
-	timer_stop(io_loop_timers(guard->node->main), &guard->rekey_timer);
-	login_grace_stop(guard->grace);
-}
+	struct login_guard *guard = job->state;
 
-bool login_guard_is_busy(const struct login_guard *guard)
-{
-	return login_grace_is_busy(guard->grace) ||
-	       atomic_load(&guard->is_posted);
-}
-
-void login_guard_free(struct login_guard **guardp)
-{
-	struct login_guard *guard = *guardp;
-
-	*guardp = NULL;
-	login_grace_free(&guard->grace);
 	throttle_free(&guard->throttle);
 	remember_free(&guard->refuted);
 	for (size_t i = 0; i < LOGIN_SAMPLE_KINDS; i++)
 		buf_fini(&guard->samples[i].text);
 	MUST(pthread_mutex_destroy(&guard->lock) == 0);
-	mem_free(guard);
 }
+
+const struct job_type login_guard_job = {
+	.name = "login-throttle",
+	JOB_STATE(struct login_guard),
+	.run = share,
+	.gather_ms = 50,
+	.init = init,
+	.fini = fini,
+};

@@ -24,12 +24,6 @@ struct kerberos_proofs;
 struct login_guard;
 struct node;
 
-/* On the main loop. It is freed after `stop`, when it is not busy. */
-struct login_guard *login_guard_new(struct node *node);
-void login_guard_stop(struct login_guard *guard);
-bool login_guard_is_busy(const struct login_guard *guard);
-void login_guard_free(struct login_guard **guardp);
-
 /* Counts the logins that another node has judged (TOLD_LOGINS). */
 void login_guard_take_notes(struct node *node, uint32_t from,
 			    struct slice notes);

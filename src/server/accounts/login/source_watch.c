@@ -11,12 +11,11 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "base/tree.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "node/settings/source_settings.h"
 #include "server/core/conn/dialog.h"
 #include "server/core/conn/proxies.h"
@@ -24,7 +23,7 @@
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_profile.h"
 
-#define TICK_MS 500
+#define PAUSE_MIN_MS 500
 #define SWEEPS_PER_RECHECK 20 /* at most */
 #define LANES 2               /* logins need the other connections */
 
@@ -68,11 +67,7 @@ struct lane {
 };
 
 struct source_watch {
-	struct node *node;
-	struct timer timer;
-	uint64_t began_ms; /* of the last sweep */
-	bool busy;
-	atomic_bool stopped;
+	struct job job;
 
 	/* of the sweep, on the loop that it visits */
 	struct task task;
@@ -238,7 +233,7 @@ void source_watch_remove(struct client *client)
 
 static struct server_loop *loop_of(const struct source_watch *watch)
 {
-	return watch->node->server->loops[watch->loop];
+	return watch->job.node->server->loops[watch->loop];
 }
 
 static int seek_recheck(const void *key, const struct tree_node *node)
@@ -263,13 +258,13 @@ static const char *settle_ticket(const struct source_watch *watch,
 	const struct tree_node *node;
 	const char *why;
 
-	if (ticket->checked_ms >= watch->began_ms)
+	if (ticket->checked_ms >= watch->job.began_ms)
 		return NULL;
 	node = tree_find(&watch->rechecks, &ticket->key, seek_recheck);
 	if (!node)
 		return NULL;
 	recheck = (const struct recheck *)node;
-	ticket->checked_ms = watch->began_ms;
+	ticket->checked_ms = watch->job.began_ms;
 	if (ticket->source != recheck->source)
 		set_source(ticket, recheck->source);
 	why = recheck->why;
@@ -281,7 +276,7 @@ static const char *settle_ticket(const struct source_watch *watch,
 		why = "the password was changed, or the user was replaced";
 	if (!why && ticket->identity != 0 && recheck->identity != 0 &&
 	    ticket->identity != recheck->identity &&
-	    watch->node->settings->check_identity)
+	    watch->job.node->settings->check_identity)
 		why = "the user was replaced";
 	return why;
 }
@@ -301,7 +296,8 @@ static void settle_link(const struct source_watch *watch,
 
 static void sweep_end(struct task *task)
 {
-	container_of(task, struct source_watch, task)->busy = false;
+	flow_resume(&container_of(task, struct source_watch, task)->job.flow,
+		    ERR_NONE);
 }
 
 static void collect(struct task *task);
@@ -310,7 +306,7 @@ static void settle(struct task *task)
 {
 	struct source_watch *watch =
 		container_of(task, struct source_watch, task);
-	bool stopped = atomic_load(&watch->stopped);
+	bool stopped = watch->job.node->stopping;
 
 	if (!stopped && !tree_empty(&watch->rechecks)) {
 		LIST_FOREACH_SAFE (&loop_of(watch)->links, it)
@@ -318,10 +314,11 @@ static void settle(struct task *task)
 				    LIST_ENTRY(it, struct server_link, link));
 	}
 	arena_fini(&watch->arena);
-	if (!stopped && ++watch->loop < watch->node->server->loop_count)
+	if (!stopped && ++watch->loop < watch->job.node->server->loop_count)
 		task_post(loop_of(watch)->executor, task, collect);
 	else
-		task_post(io_loop_executor(watch->node->main), task, sweep_end);
+		task_post(io_loop_executor(watch->job.node->main), task,
+			  sweep_end);
 }
 
 /* ---- ask ---- */
@@ -355,7 +352,7 @@ static void ask_next(struct lane *lane)
 	struct source_watch *watch = lane->watch;
 	struct recheck *recheck;
 
-	if (!watch->next || atomic_load(&watch->stopped)) {
+	if (!watch->next || watch->job.node->stopping) {
 		if (--watch->asking == 0)
 			task_post(loop_of(watch)->executor, &watch->task,
 				  settle);
@@ -381,9 +378,9 @@ static void ask_next(struct lane *lane)
 		.wants_identity = true,
 		.client = slice_str(lane->client),
 		.is_optional = true,
-		.enabled_at_s = node_time_ms(watch->node) / 1000,
+		.enabled_at_s = node_time_ms(watch->job.node) / 1000,
 	};
-	external_ask(watch->node, &lane->ask);
+	external_ask(watch->job.node, &lane->ask);
 }
 
 static void answered(struct task *task)
@@ -402,7 +399,7 @@ static void add_if_due(struct source_watch *watch,
 {
 	struct recheck *recheck;
 
-	if (ticket->checked_ms + watch->interval_ms > watch->began_ms ||
+	if (ticket->checked_ms + watch->interval_ms > watch->job.began_ms ||
 	    tree_find(&watch->rechecks, &ticket->key, seek_recheck))
 		return;
 	recheck = ARENA_NEW(&watch->arena, struct recheck);
@@ -438,51 +435,40 @@ static void collect(struct task *task)
 	}
 }
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-static void tick(struct timer *timer)
+static struct flow_next begin_sweep(struct flow *flow)
 {
-	struct source_watch *watch =
-		container_of(timer, struct source_watch, timer);
-	const struct settings *settings = watch->node->settings;
-	uint64_t interval_ms = settings->sources.recheck_ms;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(watch->node->main));
+	struct source_watch *watch = flow->owner;
+	uint64_t interval_ms = flow->node->settings->sources.recheck_ms;
+	uint64_t pause_ms = interval_ms / SWEEPS_PER_RECHECK;
 
-	timer_repeat(io_loop_timers(watch->node->main), timer, TICK_MS);
-	if (watch->busy || interval_ms == 0 ||
-	    !login_settings_are_external(settings) ||
-	    now_ms - watch->began_ms < interval_ms / SWEEPS_PER_RECHECK)
-		return;
-	watch->busy = true;
-	watch->began_ms = now_ms;
+	job_run_within(&watch->job,
+		       pause_ms > PAUSE_MIN_MS ? pause_ms : PAUSE_MIN_MS);
 	watch->interval_ms = interval_ms;
 	watch->loop = 0;
 	task_post(loop_of(watch)->executor, &watch->task, collect);
+	return flow_wait(FLOW_DONE);
 }
 
-struct source_watch *source_watch_new(struct node *node)
+static const struct flow_step steps[] = {
+	{ "visit the sessions", begin_sweep, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("a recheck", steps);
+
+static bool rechecks(struct job *job)
 {
-	struct source_watch *watch = mem_zalloc(1, sizeof(*watch));
+	const struct settings *settings = job->node->settings;
 
-	watch->node = node;
-	timer_init(&watch->timer, tick);
-	timer_set(io_loop_timers(node->main), &watch->timer, TICK_MS);
-	return watch;
+	return settings->sources.recheck_ms > 0 &&
+	       login_settings_are_external(settings);
 }
 
-void source_watch_stop(struct source_watch *watch)
-{
-	atomic_store(&watch->stopped, true);
-	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
-}
-
-bool source_watch_is_busy(const struct source_watch *watch)
-{
-	return watch->busy;
-}
-
-void source_watch_free(struct source_watch **watchp)
-{
-	mem_free(*watchp);
-	*watchp = NULL;
-}
+const struct job_type source_watch_job = {
+	.name = "session-accounts",
+	JOB_STATE(struct source_watch),
+	.table = &table,
+	.is_wanted = rechecks,
+	.wakes = JOB_ON(RELOADED) | JOB_ON(SETTINGS_CHANGED),
+};

@@ -36,10 +36,4 @@ uint64_t source_watch_state(const struct client *client);
 /* The login has ended. */
 void source_watch_remove(struct client *client);
 
-/* The service, on the main loop. */
-struct source_watch *source_watch_new(struct node *node);
-void source_watch_stop(struct source_watch *watch);
-bool source_watch_is_busy(const struct source_watch *watch);
-void source_watch_free(struct source_watch **watchp);
-
 #endif

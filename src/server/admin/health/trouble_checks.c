@@ -2,6 +2,8 @@
  * The finders of troubles.def, with the checks that only ask another part of
  * the node.
  */
+#include "server/certificate/secrets/census.h"
+#include "server/certificate/secrets/key_holder.h"
 #include "server/health/trouble_checks.h"
 
 #include <inttypes.h>
@@ -234,21 +236,23 @@ static void check_secrets_key(const struct node *node,
 			      const struct trouble_facts *facts unused_arg,
 			      struct buf *out)
 {
-	certificate_describe_secrets_key(node->server->certificate, out);
+	key_holder_describe_lack(node, out);
+	if (out->len == 0)
+		census_describe_clear(node, out);
 }
 
 static void check_secrets_lost(const struct node *node,
 			       const struct trouble_facts *facts unused_arg,
 			       struct buf *out)
 {
-	certificate_describe_lost_secrets(node->server->certificate, out);
+	census_describe_lost(node, out);
 }
 
 static void check_acme(const struct node *node,
 		       const struct trouble_facts *facts unused_arg,
 		       struct buf *out)
 {
-	acme_describe_trouble(node->server->acme, out);
+	acme_describe_trouble(node, out);
 }
 
 static void check_offsite(const struct node *node,

@@ -10,11 +10,6 @@
 
 #define WATCH_MS 100
 
-static struct search_index *index_of(const struct node *node)
-{
-	return node->server->mail->search_index;
-}
-
 json_t *admin_index_json(const struct node *node)
 {
 	static const char *const states[] = {
@@ -27,8 +22,8 @@ json_t *admin_index_json(const struct node *node)
 	struct search_index_status status = { .state = SEARCH_INDEX_OFF };
 	json_t *result;
 
-	if (index_of(node))
-		search_index_get_status(index_of(node), &status);
+	if (search_index_of(node))
+		search_index_get_status(search_index_of(node), &status);
 	result = FIELDS("state", states[status.state], "messages",
 			status.messages, "bytes", status.bytes, "files",
 			status.files, "searches", status.searches, "ruled_out",
@@ -62,7 +57,7 @@ static void watch_stop(struct admin_call *call)
 static void watch_look(struct admin_call *call)
 {
 	const uint64_t *ticket = call->state;
-	struct search_index *index = index_of(call->node);
+	struct search_index *index = search_index_of(call->node);
 	bool served = search_index_has_served(index, *ticket);
 	struct search_index_status status;
 
@@ -100,11 +95,12 @@ static void request(struct admin_call *call, bool rebuild)
 			   "a full node");
 		return;
 	}
-	if (!call->node->settings->search_index || !index_of(call->node)) {
+	if (!call->node->settings->search_index ||
+	    !search_index_of(call->node)) {
 		refuse_off(call);
 		return;
 	}
-	*ticket = search_index_request(index_of(call->node), rebuild);
+	*ticket = search_index_request(search_index_of(call->node), rebuild);
 	if (admin_is(call, "wait", "no")) {
 		admin_index_status(call);
 		return;

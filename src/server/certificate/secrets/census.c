@@ -7,7 +7,8 @@
 #include <inttypes.h>
 
 #include "base/log.h"
-#include "node/core/node.h"
+#include "cluster/directory/secrets/secrets.h"
+#include "node/flow/job.h"
 #include "node/flow/sealing.h"
 #include "upgrade/secrets/seal_clear.h"
 
@@ -17,10 +18,26 @@
 
 #define NAMES_FULL 120 /* bytes */
 
-static uint64_t now_ms(const struct census *census)
-{
-	return clock_mono_ms(io_loop_clock(census->flow.loop));
-}
+/* Of one kind of secret. */
+struct census_losses {
+	uint64_t count;
+	struct buf names; /* of the first few */
+};
+
+struct census {
+	struct job job;
+	uint64_t due_ms; /* monotonic */
+	struct buf lost; /* a sentence; or empty */
+	bool is_stuck;   /* secrets in clear could not be sealed */
+
+	/* Of a round. A worker uses them during its steps. */
+	struct secrets_key key;
+	uint64_t rows;
+	bool has_clear;
+	struct census_losses factors;
+	struct census_losses backends;
+	struct buf *command;
+};
 
 /* ---- on a worker ---- */
 
@@ -120,8 +137,6 @@ static struct flow_next plan(struct flow *flow)
 {
 	struct census *census = flow->owner;
 
-	if (flow->node->stopping)
-		return flow_end(flow, ERR_UNAVAILABLE);
 	census->command = flow_command(flow);
 	return flow_on_pool(flow, plan_work, SEAL);
 }
@@ -140,49 +155,65 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the secrets", steps);
 
-/* ERR_END: none is left in clear. */
-static void round_ended(struct flow *flow)
+static void round_ended(struct job *job)
 {
-	struct census *census = flow->owner;
+	struct census *census = job->state;
 
-	if (flow->err != ERR_END)
-		census->index = 0;
-	else if (census->has_clear)
+	if (census->has_clear && !job->err)
 		LOG_INFO(
 			"upgrade: the secrets in the directory are sealed now");
-	census->is_stuck = census->has_clear && flow->err == ERR_UNAVAILABLE;
-	census->due_ms = now_ms(census) + PAUSE_MS + census->rows / ROWS_A_MS;
+	census->is_stuck = census->has_clear && job->err == ERR_UNAVAILABLE;
+	census->due_ms = job_now_ms(job) + PAUSE_MS + census->rows / ROWS_A_MS;
 	census->has_clear = false;
 	census->factors.count = census->backends.count = 0;
 	buf_fini(&census->factors.names);
 	buf_fini(&census->backends.names);
 }
 
-void census_look(struct census *census)
+static bool is_due(struct job *job)
 {
-	struct node *node = census->flow.node;
-	struct replica_status status;
+	const struct census *census = job->state;
+	uint64_t now_ms = job_now_ms(job);
 
-	if (flow_is_active(&census->flow) || now_ms(census) < census->due_ms ||
-	    !node_has(node, FEATURE_SEALED_SECRETS))
-		return;
-	replica_get_status(node_directory(node), &status);
-	if (!status.leader) {
-		buf_fini(&census->lost);
-		census->is_stuck = false;
-		census->index = 0;
-	} else if (status.applied_index != census->index) {
-		census->index = status.applied_index;
-		flow_start(&census->flow, &table, round_ended);
-	}
+	if (now_ms < census->due_ms)
+		job_run_within(job, census->due_ms - now_ms);
+	return now_ms >= census->due_ms &&
+	       node_has(job->node, FEATURE_SEALED_SECRETS);
 }
 
-void census_init(struct census *census, struct node *node)
+static void fini(struct job *job)
 {
-	flow_init(&census->flow, node, node->main, census);
-}
+	struct census *census = job->state;
 
-void census_fini(struct census *census)
-{
 	buf_fini(&census->lost);
+}
+
+const struct job_type census_job = {
+	.name = "secrets",
+	JOB_STATE(struct census),
+	.table = &table,
+	.scope = JOB_ON_DIRECTORY_LEADER,
+	.is_wanted = is_due,
+	.wakes = JOB_ON(DIRECTORY_ADVANCED),
+	.gather_ms = 250,
+	.longest_ms = PAUSE_MS,
+	.end = round_ended,
+	.fini = fini,
+};
+
+void census_describe_clear(const struct node *node, struct buf *out)
+{
+	const struct census *census = job_state(node, &census_job);
+
+	if (census->is_stuck && node_leads(node, 0))
+		buf_add_str(out, "the directory still has secrets in clear, as "
+				 "too few nodes have the key for them");
+}
+
+void census_describe_lost(const struct node *node, struct buf *out)
+{
+	const struct census *census = job_state(node, &census_job);
+
+	if (node_leads(node, 0))
+		buf_add_slice(out, buf_slice(&census->lost));
 }

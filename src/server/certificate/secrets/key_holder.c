@@ -8,16 +8,42 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/directory/members/roles.h"
+#include "cluster/directory/secrets/secrets.h"
 #include "node/core/node_read.h"
 #include "node/core/secrets_file.h"
+#include "node/flow/job.h"
 #include "node/flow/sealing.h"
+#include "server/certificate/transfer.h"
 
+#define LOOK_MS 500   /* while there is something to do */
+#define HURRY_MS 50   /* while a request may wait for the key */
 #define LACK_MS 10000 /* until that is a trouble */
 #define ALL_MS 2000   /* for which a new key waits for more than enough nodes */
 
+/* What the directory says to this node. */
+struct key_duty {
+	struct secrets_key key; /* without `nodes` */
+	bool is_listed;         /* as a holder */
+	bool is_witness;
+};
+
+struct key_holder {
+	struct job job;
+	bool may_have_file;
+	uint64_t lacks_since_ms; /* monotonic; 0: it does not */
+	struct buf failure;      /* of the last round; or empty */
+	struct buf sealed;       /* an offer for the next round */
+
+	/* Of a round. A worker uses them during its steps. */
+	struct key_duty duty;
+	struct transfer transfer;
+	struct buf why;
+};
+
+/* Never 0. */
 static uint64_t now_ms(const struct key_holder *holder)
 {
-	return clock_mono_ms(io_loop_clock(holder->flow.loop)) | 1;
+	return job_now_ms(&holder->job) | 1;
 }
 
 static void read_duty(const struct node *node, struct store_txn *txn,
@@ -49,7 +75,7 @@ static bool others_hold(const struct key_duty *duty)
 
 static enum err store(struct key_holder *holder, struct slice key)
 {
-	struct node *node = holder->flow.node;
+	struct node *node = holder->job.node;
 	enum err err =
 		secrets_file_write(node->settings->data, key, &holder->why);
 
@@ -61,7 +87,7 @@ static enum err store(struct key_holder *holder, struct slice key)
 static enum err fetch(struct key_holder *holder)
 {
 	struct transfer *transfer = &holder->transfer;
-	enum err err = transfer_open(holder->flow.node, transfer, &holder->why);
+	enum err err = transfer_open(holder->job.node, transfer, &holder->why);
 	struct sha256 digest;
 
 	sha256(buf_slice(&transfer->offered), &digest);
@@ -73,7 +99,7 @@ static enum err fetch(struct key_holder *holder)
 
 static enum err create(struct key_holder *holder)
 {
-	struct random *random = holder->flow.node->random;
+	struct random *random = holder->job.node->random;
 	uint8_t key[CIPHER_KEY_SIZE];
 	enum err err;
 
@@ -197,9 +223,17 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the secrets key", steps);
 
-static void round_ended(struct flow *flow)
+static void round_begins(struct job *job)
 {
-	struct key_holder *holder = flow->owner;
+	struct key_holder *holder = job->state;
+
+	holder->transfer.sealed = holder->sealed;
+	holder->sealed = (struct buf){ 0 };
+}
+
+static void round_ended(struct job *job)
+{
+	struct key_holder *holder = job->state;
 	struct buf *why = &holder->why;
 
 	if (why->len > 0 &&
@@ -208,12 +242,10 @@ static void round_ended(struct flow *flow)
 	buf_fini(&holder->failure);
 	holder->failure = *why;
 	*why = (struct buf){ 0 };
-	if (!flow->node->stopping)
-		transfer_request(flow->node, &holder->transfer,
+	if (!job->is_stopped)
+		transfer_request(job->node, &holder->transfer,
 				 &holder->duty.key.digest);
 	transfer_fini(&holder->transfer);
-	if (holder->sealed.len > 0)
-		(void)key_holder_look(holder);
 }
 
 /* ---- when ---- */
@@ -223,7 +255,7 @@ static bool needs_round(const struct key_holder *holder,
 			const struct key_duty *duty)
 {
 	static const struct sha256 none;
-	const struct node *node = holder->flow.node;
+	const struct node *node = holder->job.node;
 
 	if (action_of(node, duty) != 0)
 		return true;
@@ -237,7 +269,7 @@ static bool needs_round(const struct key_holder *holder,
 static bool answer_waits(const struct key_holder *holder,
 			 const struct key_duty *duty)
 {
-	struct node *node = holder->flow.node;
+	struct node *node = holder->job.node;
 	uint64_t since_ms = atomic_load(&node->key_wanted_ms);
 	uint64_t at_ms = now_ms(holder);
 
@@ -253,58 +285,60 @@ static bool answer_waits(const struct key_holder *holder,
 	return at_ms <= since_ms + SEALING_WAIT_MS;
 }
 
-bool key_holder_look(struct key_holder *holder)
-{
-	const struct node *node = holder->flow.node;
-	struct store_txn *txn;
-	struct key_duty duty;
-
-	if (node->stopping || !node_has(node, FEATURE_SEALED_SECRETS) ||
-	    !node_read_begin(node, 0, &txn))
-		return false;
-	read_duty(node, txn, &duty);
-	if (!node_read_end(&txn))
-		return false;
-	if (duty.is_witness || duty.key.holders == 0 || has_key(node, &duty)) {
-		holder->lacks_since_ms = 0;
-		buf_fini(&holder->sealed);
-	} else if (holder->lacks_since_ms == 0) {
-		holder->lacks_since_ms = now_ms(holder);
-	}
-	if (!flow_is_active(&holder->flow) && needs_round(holder, &duty)) {
-		holder->transfer.sealed = holder->sealed;
-		holder->sealed = (struct buf){ 0 };
-		flow_start(&holder->flow, &table, round_ended);
-	}
-	return answer_waits(holder, &duty) || key_holder_awaits(holder);
-}
-
-bool key_holder_awaits(const struct key_holder *holder)
+static bool is_lacking_briefly(const struct key_holder *holder)
 {
 	return holder->lacks_since_ms != 0 &&
 	       now_ms(holder) - holder->lacks_since_ms <=
 		       TUNED(certificate_lack_ms, LACK_MS);
 }
 
-void key_holder_describe_lack(const struct key_holder *holder, struct buf *out)
+/* Also notes whether the node lacks the key. False: nothing could be read. */
+static bool look(struct key_holder *holder, struct key_duty *duty_r)
 {
-	struct slice why = buf_slice(&holder->failure);
+	const struct node *node = holder->job.node;
+	struct store_txn *txn;
 
-	if (holder->lacks_since_ms == 0 || key_holder_awaits(holder))
-		return;
-	if (why.len == 0)
-		why = SLICE_LIT("no node that has it answers");
-	buf_printf(out,
-		   "the node lacks the key for secrets (%.*s), so it cannot "
-		   "check a second factor or log in to a foreign backend",
-		   SLICE_FMT(why));
+	if (!node_read_begin(node, 0, &txn))
+		return false;
+	read_duty(node, txn, duty_r);
+	if (!node_read_end(&txn))
+		return false;
+	if (duty_r->is_witness || duty_r->key.holders == 0 ||
+	    has_key(node, duty_r)) {
+		holder->lacks_since_ms = 0;
+		buf_fini(&holder->sealed);
+	} else if (holder->lacks_since_ms == 0) {
+		holder->lacks_since_ms = now_ms(holder);
+	}
+	return true;
+}
+
+static bool is_wanted(struct job *job)
+{
+	struct key_holder *holder = job->state;
+	struct key_duty duty;
+	bool is_known;
+
+	if (!node_has(job->node, FEATURE_SEALED_SECRETS))
+		return false;
+	is_known = look(holder, &duty);
+	if (is_known &&
+	    (answer_waits(holder, &duty) || is_lacking_briefly(holder)))
+		job_run_within(job, HURRY_MS);
+	if (!is_known || needs_round(holder, &duty) ||
+	    job->node->key_wanted_ms != 0)
+		job_run_within(job, LOOK_MS);
+	return is_known && needs_round(holder, &duty);
 }
 
 /* ---- life ---- */
 
-void key_holder_init(struct key_holder *holder, struct node *node)
+/* Loads the stored key, so it blocks. */
+static void init(struct job *job)
 {
-	flow_init(&holder->flow, node, node->main, holder);
+	struct key_holder *holder = job->state;
+	struct node *node = job->node;
+
 	if (secrets_file_load(node->settings->data, &node->sealer,
 			      &holder->failure))
 		LOG_WARN("the key for secrets: %s", buf_cstr(&holder->failure));
@@ -312,8 +346,57 @@ void key_holder_init(struct key_holder *holder, struct node *node)
 		holder->failure.len > 0 || sealer_key(&node->sealer);
 }
 
-void key_holder_fini(struct key_holder *holder)
+static void fini(struct job *job)
 {
+	struct key_holder *holder = job->state;
+
 	buf_fini(&holder->failure);
 	buf_fini(&holder->sealed);
+}
+
+const struct job_type key_holder_job = {
+	.name = "secrets-key",
+	JOB_STATE(struct key_holder),
+	.table = &table,
+	.is_wanted = is_wanted,
+	.wakes = JOB_ON(DIRECTORY_ADVANCED) | JOB_ON(KEY_WANTED),
+	.gather_ms = HURRY_MS,
+	.init = init,
+	.begin = round_begins,
+	.end = round_ended,
+	.fini = fini,
+};
+
+void key_holder_take_offer(const struct node *node, struct slice sealed)
+{
+	struct key_holder *holder = job_state(node, &key_holder_job);
+
+	buf_clear(&holder->sealed);
+	buf_add_slice(&holder->sealed, sealed);
+	job_run_within(&holder->job, 0);
+}
+
+bool key_holder_awaits(const struct node *node)
+{
+	struct key_holder *holder = job_state(node, &key_holder_job);
+	struct key_duty duty;
+
+	if (node_has(node, FEATURE_SEALED_SECRETS))
+		(void)look(holder, &duty);
+	return is_lacking_briefly(holder);
+}
+
+void key_holder_describe_lack(const struct node *node, struct buf *out)
+{
+	const struct key_holder *holder = job_state(node, &key_holder_job);
+	struct slice why = buf_slice(&holder->failure);
+
+	if (holder->lacks_since_ms == 0 || is_lacking_briefly(holder))
+		return;
+	if (why.len == 0)
+		why = SLICE_LIT("no node that has it answers");
+	buf_printf(out,
+		   "the node lacks the key for secrets (%.*s), so it cannot "
+		   "check a second factor or log in to a foreign backend",
+		   SLICE_FMT(why));
 }

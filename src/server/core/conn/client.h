@@ -60,7 +60,7 @@ struct client {
 	struct buf user;
 	struct client_actor *actor; /* logged in for the user; or NULL */
 
-	/* group_watch.h; monotonic */
+	/* group_watch.c; monotonic */
 	uint64_t groups_tried_ms; /* the last attempt to read the LDAP groups */
 	uint64_t groups_read_ms;  /* the last success */
 

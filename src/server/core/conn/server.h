@@ -61,10 +61,8 @@ struct server {
 	/* Services; NULL until the groups are open */
 	struct login_guard *login_guard;
 	struct last_logins *last_logins;
-	struct group_watch *group_watch;
-	struct external *external;     /* the account sources */
-	struct source_watch *rechecks; /* of open sessions, in those */
-	struct follower *follower;     /* keeps accounts in step with those */
+	struct external *external; /* the account sources */
+	struct follower *follower; /* keeps accounts in step with those */
 	struct follower_port *follower_port; /* the same, for lower folders */
 	struct oauth *oauth;                 /* keys and introspection */
 	struct gate *gate;                   /* in front of foreign servers */
@@ -83,13 +81,10 @@ struct server {
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */
 	struct event_sender *event_sender;
-	struct scheduler *scheduler; /* delivers invitations */
-	struct emails_upkeep *emails_upkeep;
+	struct scheduler *scheduler;     /* delivers invitations */
 	struct jmap_pusher *jmap_pusher; /* serves push subscriptions */
 	struct frontends *frontends;
-	struct ticket_keys *ticket_keys;
 	struct certificate_holder *certificate; /* the cluster's */
-	struct acme_orderer *acme;              /* renews it */
 	struct offsite *offsite;                /* the continuous backup */
 	struct loopback *loopback; /* tests: channels lead to this node */
 

@@ -7,23 +7,13 @@
 #include "server/core/conn/ticket_keys.h"
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
-#include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/job.h"
 #include "server/core/conn/server.h"
 
-#define SEND_MS 2000
-
-struct ticket_keys {
-	struct node *node;
-	struct timer timer;
-};
-
-static void send_keys(struct timer *timer)
+static enum err send_keys(struct job *job)
 {
-	struct node *node =
-		container_of(timer, struct ticket_keys, timer)->node;
+	struct node *node = job->node;
 	struct buf keys = { 0 };
 
 	io_tls_export_tickets(node->server->tls, &keys);
@@ -31,32 +21,17 @@ static void send_keys(struct timer *timer)
 		node_peers_tell_later(node, 0, TOLD_TICKET_KEYS,
 				      buf_slice(&keys));
 	secret_fini(&keys);
-	timer_repeat(io_loop_timers(node->main), timer, SEND_MS);
+	return ERR_NONE;
 }
+
+const struct job_type ticket_keys_job = {
+	.name = "tls-ticket-keys",
+	.run = send_keys,
+	.every_ms = 2000,
+};
 
 void ticket_keys_take(struct node *node, uint32_t from, struct slice payload)
 {
 	if (io_tls_import_tickets(node->server->tls, payload) == ERR_SYNTAX)
 		LOG_WARN("node %u: its TLS ticket keys are malformed", from);
-}
-
-struct ticket_keys *ticket_keys_new(struct node *node)
-{
-	struct ticket_keys *keys = mem_zalloc(1, sizeof(*keys));
-
-	keys->node = node;
-	timer_init(&keys->timer, send_keys);
-	timer_set(io_loop_timers(node->main), &keys->timer, SEND_MS);
-	return keys;
-}
-
-void ticket_keys_stop(struct ticket_keys *keys)
-{
-	timer_stop(io_loop_timers(keys->node->main), &keys->timer);
-}
-
-void ticket_keys_free(struct ticket_keys **keysp)
-{
-	mem_free(*keysp);
-	*keysp = NULL;
 }

@@ -13,12 +13,6 @@
 #include "base/slice.h"
 
 struct node;
-struct ticket_keys;
-
-/* Sends this node's keys regularly. */
-struct ticket_keys *ticket_keys_new(struct node *node);
-void ticket_keys_stop(struct ticket_keys *keys);
-void ticket_keys_free(struct ticket_keys **keysp);
 
 /* The keys of node `from` have arrived. */
 void ticket_keys_take(struct node *node, uint32_t from, struct slice payload);

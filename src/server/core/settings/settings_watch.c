@@ -9,12 +9,12 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/members/roles.h"
 #include "node/core/keeper.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
+#include "node/flow/job.h"
 #include "server/core/conn/server.h"
 #include "server/core/settings/config_defaults.h"
 #include "server/core/settings/differences.h"
@@ -49,10 +49,8 @@ struct settings_watch {
 	bool writing;
 
 	bool running;
-	struct timer timer;
-	struct task wake;
-	atomic_bool waking; /* also while it does not run */
-	bool awaits_wake;   /* although it has stopped */
+	struct job *_Atomic job; /* NULL: it has not started */
+	atomic_bool is_outdated;
 };
 
 /* ---- what a start must know without the directory ---- */
@@ -238,6 +236,7 @@ void settings_watch_refresh(struct settings_watch *watch)
 		return;
 	resolve(watch);
 	note_in_identity(watch);
+	job_run_within(watch->job, TICK_MS);
 	if (watch->created != UINT32_MAX)
 		settings_report_start(&watch->report);
 	if (watch->node->settings != before)
@@ -255,6 +254,8 @@ void settings_watch_set_file(struct settings_watch *watch,
 {
 	watch->file = file;
 	watch->report.is_current = false;
+	if (watch->running)
+		job_run_within(watch->job, TICK_MS);
 	resolve(watch);
 }
 
@@ -302,36 +303,28 @@ struct config_files settings_watch_files(const struct settings_watch *watch)
 
 /* ---- when to look ---- */
 
-static void tick(struct timer *timer)
+static enum err look(struct job *job)
 {
-	struct settings_watch *watch =
-		container_of(timer, struct settings_watch, timer);
+	struct settings_watch *watch = job->node->server->settings_watch;
 
-	timer_repeat(io_loop_timers(watch->node->main), timer, TICK_MS);
-	if (!watch->has_read || !watch->report.is_current)
+	if (atomic_exchange(&watch->is_outdated, false) || !watch->has_read ||
+	    !watch->report.is_current)
 		settings_watch_refresh(watch);
 	else if (settings_report_polls(&watch->report))
 		settings_report_start(&watch->report);
-}
-
-static void woken(struct task *task)
-{
-	struct settings_watch *watch =
-		container_of(task, struct settings_watch, wake);
-
-	watch->awaits_wake = false;
-	if (!watch->running)
-		return;
-	atomic_store(&watch->waking, false);
-	settings_watch_refresh(watch);
+	if (settings_watch_is_reporting(watch))
+		job_run_within(job, TICK_MS);
+	return ERR_NONE;
 }
 
 /* Any thread. */
 static void wake(struct settings_watch *watch)
 {
-	if (!atomic_exchange(&watch->waking, true))
-		task_post(io_loop_executor(watch->node->main), &watch->wake,
-			  woken);
+	struct job *job = watch->job;
+
+	watch->is_outdated = true;
+	if (job)
+		job_wake(job);
 }
 
 void settings_watch_note_file(struct settings_watch *watch,
@@ -370,39 +363,49 @@ struct settings_watch *settings_watch_new(struct node *node)
 
 	watch->node = node;
 	watch->created = UINT32_MAX;
-	watch->waking = true;
 	for (size_t i = 0; i < config_schema_count; i++)
 		watch->agreed[i] = UINT64_MAX;
 	settings_report_init(&watch->report, node, &watch->own);
-	timer_init(&watch->timer, tick);
 	settings_watch_set_file(watch, node->settings);
 	return watch;
 }
 
-struct settings_watch *settings_watch_start(struct node *node)
+static void start(struct job *job)
 {
-	struct settings_watch *watch = node->server->settings_watch;
+	struct settings_watch *watch = job->node->server->settings_watch;
 
+	watch->job = job;
 	watch->running = true;
-	watch->waking = false;
-	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED, on_applied,
-		       watch);
-	tick(&watch->timer);
-	return watch;
+	node_subscribe(&job->node->events, NODE_EVENT_DIRECTORY_APPLIED,
+		       on_applied, watch);
+	settings_watch_refresh(watch);
 }
 
-void settings_watch_stop(struct settings_watch *watch)
+static void stop(struct job *job)
 {
-	if (watch->running)
-		watch->awaits_wake = atomic_exchange(&watch->waking, true);
-	watch->running = false;
-	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
+	job->node->server->settings_watch->running = false;
 }
 
-bool settings_watch_is_busy(const struct settings_watch *watch)
+static bool is_reporting(struct job *job)
 {
-	return watch->awaits_wake || settings_watch_is_reporting(watch);
+	return settings_watch_is_reporting(job->node->server->settings_watch);
 }
+
+static void forget_job(struct job *job)
+{
+	job->node->server->settings_watch->job = NULL;
+	stop(job);
+}
+
+const struct job_type settings_watch_job = {
+	.name = "settings",
+	.run = look,
+	.is_basic = true,
+	.init = start,
+	.stop = stop,
+	.is_busy = is_reporting,
+	.fini = forget_job,
+};
 
 void settings_watch_free(struct settings_watch **watchp)
 {

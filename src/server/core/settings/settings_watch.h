@@ -17,11 +17,6 @@ struct settings_watch *settings_watch_new(struct node *node);
 /* When no thread runs any more. It frees what node->settings points to. */
 void settings_watch_free(struct settings_watch **watchp);
 
-/* Follows the directory, once the groups are open. Returns the node's watch. */
-struct settings_watch *settings_watch_start(struct node *node);
-void settings_watch_stop(struct settings_watch *watch);
-bool settings_watch_is_busy(const struct settings_watch *watch);
-
 /* Reads the directory now, as before the first client is served. */
 void settings_watch_refresh(struct settings_watch *watch);
 

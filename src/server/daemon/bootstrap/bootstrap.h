@@ -17,7 +17,6 @@
 
 #define BOOTSTRAP_REMINDER_MS 1000 /* between two reminders */
 
-struct reminder;
 struct seeker;
 
 /* Zeroed; the caller then sets channel.secret and join.owner. */
@@ -60,12 +59,6 @@ void seeker_remind(struct seeker *seeker, struct slice member);
 void seeker_stop(struct seeker *seeker);
 bool seeker_is_busy(const struct seeker *seeker);
 void seeker_free(struct seeker **seekerp);
-
-/* A service of each member. */
-struct reminder *reminder_new(struct node *node);
-void reminder_stop(struct reminder *reminder);
-bool reminder_is_busy(const struct reminder *reminder);
-void reminder_free(struct reminder **reminderp);
 
 /* On the bulk loop. False: it is another kind of request. */
 bool greeter_take(struct node *node, struct peers_asked *asked);

@@ -7,12 +7,11 @@
  * data, the first then creates no other.
  */
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/copy_settings.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "node/settings/bootstrap_settings.h"
 #include "server/core/conn/server.h"
 #include "server/daemon/bootstrap/bootstrap.h"
@@ -22,7 +21,6 @@
 
 /* The calls to one listed address. */
 struct watch {
-	struct reminder *reminder;
 	unsigned index; /* in the list */
 	struct flow flow;
 	uint32_t member;      /* the one that last answered there; or 0 */
@@ -33,9 +31,7 @@ struct watch {
 };
 
 struct reminder {
-	struct node *node;
-	struct timer pause;
-	bool stopped;
+	struct job job;
 	struct watch watches[BOOTSTRAP_MEMBERS_MAX];
 };
 
@@ -121,7 +117,7 @@ static struct flow_next remind(struct flow *flow)
 		.name = watch->reminds ? buf_slice(&watch->name) : SLICE_NONE,
 	};
 
-	if (watch->reminder->stopped)
+	if (flow->node->stopping)
 		return flow_end(flow, ERR_CLOSED);
 	watch->call.join.owner = watch;
 	bootstrap_call(&watch->call, flow->node, address_of(watch), &request,
@@ -189,53 +185,61 @@ static bool is_due(struct watch *watch)
 	       (atomic_load(&node->server->rivals) & 1u << watch->index);
 }
 
-static void look(struct timer *timer)
+static enum err call_due(struct job *job)
 {
-	struct reminder *reminder = container_of(timer, struct reminder, pause);
-	struct node *node = reminder->node;
+	struct reminder *reminder = job->state;
 
-	for (unsigned i = 0; i < node->settings->bootstrap.members.count; i++)
+	for (unsigned i = 0; i < job->node->settings->bootstrap.members.count;
+	     i++)
 		if (is_due(&reminder->watches[i]))
 			flow_start(&reminder->watches[i].flow, &table, ended);
-	timer_set(io_loop_timers(node->main), timer, BOOTSTRAP_REMINDER_MS);
+	return ERR_NONE;
 }
 
-struct reminder *reminder_new(struct node *node)
+static bool has_list(struct job *job)
 {
-	struct reminder *reminder = mem_zalloc(1, sizeof(*reminder));
+	return bootstrap_is_set(job->node->settings) &&
+	       !job->node->identity.copy_of[0];
+}
 
-	reminder->node = node;
+static void init(struct job *job)
+{
+	struct reminder *reminder = job->state;
+
 	for (unsigned i = 0; i < BOOTSTRAP_MEMBERS_MAX; i++) {
 		struct watch *watch = &reminder->watches[i];
 
-		watch->reminder = reminder;
 		watch->index = i;
-		flow_init(&watch->flow, node, node->main, watch);
+		flow_init(&watch->flow, job->node, job->node->main, watch);
 	}
-	timer_init(&reminder->pause, look);
-	if (bootstrap_is_set(node->settings) && !node->identity.copy_of[0])
-		timer_set(io_loop_timers(node->main), &reminder->pause, 0);
-	return reminder;
 }
 
-void reminder_stop(struct reminder *reminder)
+static bool is_calling(struct job *job)
 {
-	reminder->stopped = true;
-	timer_stop(io_loop_timers(reminder->node->main), &reminder->pause);
-}
+	const struct reminder *reminder = job->state;
 
-bool reminder_is_busy(const struct reminder *reminder)
-{
 	for (unsigned i = 0; i < BOOTSTRAP_MEMBERS_MAX; i++)
 		if (flow_is_active(&reminder->watches[i].flow))
 			return true;
 	return false;
 }
 
-void reminder_free(struct reminder **reminderp)
+static void fini(struct job *job)
 {
+	struct reminder *reminder = job->state;
+
 	for (unsigned i = 0; i < BOOTSTRAP_MEMBERS_MAX; i++)
-		buf_fini(&(*reminderp)->watches[i].name);
-	mem_free(*reminderp);
-	*reminderp = NULL;
+		buf_fini(&reminder->watches[i].name);
 }
+
+const struct job_type reminder_job = {
+	.name = "bootstrap-list",
+	JOB_STATE(struct reminder),
+	.run = call_due,
+	.is_wanted = has_list,
+	.first_ms = 1,
+	.every_ms = BOOTSTRAP_REMINDER_MS,
+	.init = init,
+	.is_busy = is_calling,
+	.fini = fini,
+};

@@ -1,30 +1,29 @@
 /*
- * A round visits one group after another (upkeep.h). There it finds a task,
- * does it, and looks for the next. A task that fails waits for a later round.
+ * A job that expires uploads, finishes email indexes and deletes those that are
+ * of no use, in each mail group that this node leads. It finds a task, does it,
+ * and looks for the next. A task that fails waits for a later round.
  */
-#include "server/mail/emails/upkeep.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "server/mail/emails/sync.h"
 
 #define ROUND_MS 5000
-#define SWEEP_MS (3600 * 1000) /* between rounds that read every index */
-#define SWEEP_INDEXES 256      /* that one transaction reads */
-#define BUILD_IDLE_MS 3000     /* until then a request may be building it */
+/* Between rounds that read every index. */
+#define SWEEP_MS TUNED(emails_sweep_ms, UINT64_C(3600) * 1000)
+#define SWEEP_INDEXES 256  /* that one transaction reads */
+#define BUILD_IDLE_MS 3000 /* until then a request may be building it */
 
 /* Of a group's builds, after failures. */
-#define PAUSE_MAX_MS (10 * 60 * 1000)
+#define PAUSE_MAX_MS (UINT64_C(10) * 60 * 1000)
 
 #define SHARED_UNUSED_MS (90ull * 24 * 3600 * 1000)
 
@@ -39,12 +38,10 @@ enum task_kind {
 };
 
 struct emails_upkeep {
-	struct flow flow;
-	struct timer timer;
-	bool stopped;
-	unsigned place; /* in node->groups */
+	struct job job;
 	uint32_t group;
-	bool sweeps; /* in this round */
+	bool sweeps;   /* in this round */
+	bool has_rows; /* likewise: some group has, so time can make a task */
 	uint64_t sweep_at_ms;
 	uint64_t intents_after; /* for directory_moves */
 	/* The search goes on after this task. */
@@ -54,22 +51,18 @@ struct emails_upkeep {
 	uint64_t number; /* as in struct mailgroup_emails_step */
 	uint32_t indexed;
 	struct emails_sync sync;
-	/* A group without JMAP's rows is not read until its log has grown. */
-	struct visit {
-		uint32_t group;
-		uint64_t applied;
-	} visit, empty[NODE_GROUPS_MAX]; /* by place */
-	bool is_empty;
-	/* By place. Each round in which a build fails doubles the pause. */
+	bool is_empty; /* the group has none of JMAP's rows */
+	/* Each round in which a build fails doubles the group's pause. */
 	struct build_pause {
-		uint64_t ms;
+		unsigned failures;
+		bool has_failed; /* in the last round with builds */
 		uint64_t until_ms;
 	} pauses[NODE_GROUPS_MAX];
-	bool builds; /* in this visit */
-	bool build_has_failed;
+	bool builds; /* in this group */
 };
 
 enum {
+	VISIT,
 	FIND,
 	BEGIN,
 	PROPOSE,
@@ -77,11 +70,6 @@ enum {
 	BUILT,
 	MENDED
 };
-
-static uint64_t now_ms(const struct emails_upkeep *upkeep)
-{
-	return clock_mono_ms(io_loop_clock(upkeep->flow.loop));
-}
 
 /* ---- finding a task; on a worker ---- */
 
@@ -103,7 +91,7 @@ static bool has_live_folder(struct store_txn *txn, struct emails_key key)
 
 static bool find_expired(struct emails_upkeep *upkeep, struct store_txn *txn)
 {
-	upkeep->number = node_expiry_time_ms(upkeep->flow.node);
+	upkeep->number = node_expiry_time_ms(upkeep->job.node);
 	return emails_next_expiry_ms(txn) <= upkeep->number;
 }
 
@@ -131,7 +119,7 @@ static bool must_wait(struct store_txn *txn, struct emails_key key)
 
 static bool find_unfinished(struct emails_upkeep *upkeep, struct store_txn *txn)
 {
-	uint64_t time_ms = node_time_ms(upkeep->flow.node);
+	uint64_t time_ms = node_time_ms(upkeep->job.node);
 	struct emails_header header;
 	struct emails_folder all;
 
@@ -161,7 +149,7 @@ static bool is_useless(struct emails_upkeep *upkeep, struct store_txn *txn)
 	return !exists || !has_live_folder(txn, key) ||
 	       (key.reader != key.root &&
 		header.used_ms + SHARED_UNUSED_MS <=
-			node_expiry_time_ms(upkeep->flow.node));
+			node_expiry_time_ms(upkeep->job.node));
 }
 
 static bool needs_mending(struct emails_upkeep *upkeep, struct store_txn *txn)
@@ -257,20 +245,33 @@ static struct label label_of(struct emails_key key)
 	return label;
 }
 
+static struct build_pause *pause_of(struct emails_upkeep *upkeep)
+{
+	return &upkeep->pauses[upkeep->group % NODE_GROUPS_MAX];
+}
+
+static struct flow_next visit(struct flow *flow)
+{
+	struct emails_upkeep *upkeep = flow->owner;
+	struct build_pause *pause;
+
+	upkeep->group = upkeep->job.group->number;
+	upkeep->kind = TASK_EXPIRE;
+	pause = pause_of(upkeep);
+	upkeep->builds = job_now_ms(&upkeep->job) >= pause->until_ms;
+	if (upkeep->builds)
+		*pause = (struct build_pause){
+			pause->has_failed ? pause->failures : 0, false, 0
+		};
+	return flow_go(flow, FIND);
+}
+
 static struct flow_next find(struct flow *flow)
 {
 	struct emails_upkeep *upkeep = flow->owner;
-	const struct visit *empty = &upkeep->empty[upkeep->place];
-	struct replica *replica = node_replica(flow->node, upkeep->group);
-	struct replica_status status = { .leader = false };
 
-	if (replica)
-		replica_get_status(replica, &status);
-	if (!status.leader || upkeep->stopped ||
-	    (empty->group == upkeep->group &&
-	     empty->applied == status.applied_index))
+	if (upkeep->job.is_stopped || !node_leads(flow->node, upkeep->group))
 		return flow_end(flow, ERR_NONE);
-	upkeep->visit = (struct visit){ upkeep->group, status.applied_index };
 	return flow_on_pool(flow, find_work, BEGIN);
 }
 
@@ -294,9 +295,8 @@ static struct flow_next begin(struct flow *flow)
 {
 	struct emails_upkeep *upkeep = flow->owner;
 
-	if (upkeep->is_empty)
-		upkeep->empty[upkeep->place] = upkeep->visit;
-	if (upkeep->kind == TASK_NONE || upkeep->stopped)
+	upkeep->has_rows |= !upkeep->is_empty;
+	if (upkeep->kind == TASK_NONE || upkeep->job.is_stopped)
 		return flow_end(flow, ERR_NONE);
 	if (!upkeep->found)
 		return flow_go(flow, FIND);
@@ -329,7 +329,7 @@ static struct flow_next propose(struct flow *flow)
 		.number = upkeep->number,
 	};
 
-	if (!upkeep->found || upkeep->stopped)
+	if (!upkeep->found || upkeep->job.is_stopped)
 		return flow_go(flow, FIND);
 	return flow_propose(
 		flow, upkeep->group, MAILGROUP_EMAILS_STEP,
@@ -354,14 +354,27 @@ static struct flow_next proposed(struct flow *flow)
 	return flow_go(flow, FIND);
 }
 
+static void pause_builds(struct emails_upkeep *upkeep)
+{
+	struct build_pause *pause = pause_of(upkeep);
+
+	pause->failures += !pause->has_failed;
+	pause->has_failed = true;
+	pause->until_ms =
+		job_now_ms(&upkeep->job) +
+		backoff_ms(pause->failures,
+			   2 * TUNED(emails_upkeep_ms, ROUND_MS), PAUSE_MAX_MS);
+}
+
 static struct flow_next built(struct flow *flow)
 {
 	struct emails_upkeep *upkeep = flow->owner;
 	/* BUSY: its time is up, and the next round continues it. */
 	bool has_failed =
-		flow->err && flow->err != ERR_BUSY && !upkeep->stopped;
+		flow->err && flow->err != ERR_BUSY && !upkeep->job.is_stopped;
 
-	upkeep->build_has_failed |= has_failed;
+	if (has_failed)
+		pause_builds(upkeep);
 	if (has_failed)
 		LOG_WARN("group %u: cannot build the email index of %s: %s",
 			 upkeep->group, label_of(upkeep->key).text,
@@ -395,6 +408,7 @@ static struct flow_next mended(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
+	[VISIT] = { "begin with a group", visit, THEN(FIND) },
 	[FIND] = { "find a task", find, THEN(BEGIN) },
 	[BEGIN] = { "begin it", begin, THEN(FIND, PROPOSE, BUILT, MENDED),
 		    WAITS_LONG },
@@ -411,84 +425,44 @@ static const struct flow_table table =
 
 /* ---- rounds ---- */
 
-static void await_round(struct emails_upkeep *upkeep)
+static void begin_round(struct job *job)
 {
+	struct emails_upkeep *upkeep = job->state;
+
+	if (upkeep->sweep_at_ms == 0)
+		upkeep->sweep_at_ms = job->began_ms + SWEEP_MS;
+	upkeep->sweeps = job->began_ms >= upkeep->sweep_at_ms;
+	upkeep->has_rows = false;
+}
+
+static void end_round(struct job *job)
+{
+	struct emails_upkeep *upkeep = job->state;
+
 	if (upkeep->sweeps)
-		upkeep->sweep_at_ms =
-			now_ms(upkeep) + TUNED(emails_sweep_ms, SWEEP_MS);
-	timer_repeat(io_loop_timers(upkeep->flow.loop), &upkeep->timer,
-		     TUNED(emails_upkeep_ms, ROUND_MS));
+		upkeep->sweep_at_ms = job_now_ms(job) + SWEEP_MS;
+	if (upkeep->has_rows)
+		job_run_within(job, TUNED(emails_upkeep_ms, ROUND_MS));
 }
 
-static void pause_builds(struct emails_upkeep *upkeep)
+static void stop(struct job *job)
 {
-	struct build_pause *pause = &upkeep->pauses[upkeep->place];
-	uint64_t ms =
-		2 * (pause->ms ? pause->ms : TUNED(emails_upkeep_ms, ROUND_MS));
+	struct emails_upkeep *upkeep = job->state;
 
-	pause->ms = 0;
-	if (upkeep->build_has_failed)
-		pause->ms = ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
-	pause->until_ms = now_ms(upkeep) + pause->ms;
-}
-
-static void visit_next(struct flow *flow)
-{
-	struct emails_upkeep *upkeep = flow->owner;
-	struct node *node = flow->node;
-
-	if (upkeep->stopped)
-		return;
-	if (upkeep->builds)
-		pause_builds(upkeep);
-	upkeep->builds = upkeep->build_has_failed = false;
-	if (++upkeep->place >= node->group_count) {
-		await_round(upkeep);
-		return;
-	}
-	upkeep->group = node_group(node, upkeep->place)->number;
-	upkeep->kind = TASK_EXPIRE;
-	upkeep->builds =
-		now_ms(upkeep) >= upkeep->pauses[upkeep->place].until_ms;
-	flow_start(flow, &table, visit_next);
-}
-
-static void fired(struct timer *timer)
-{
-	struct emails_upkeep *upkeep =
-		container_of(timer, struct emails_upkeep, timer);
-
-	upkeep->place = 0; /* the directory */
-	upkeep->sweeps = now_ms(upkeep) >= upkeep->sweep_at_ms;
-	visit_next(&upkeep->flow);
-}
-
-struct emails_upkeep *emails_upkeep_new(struct node *node)
-{
-	struct emails_upkeep *upkeep = mem_zalloc(1, sizeof(*upkeep));
-
-	flow_init(&upkeep->flow, node, node->main, upkeep);
-	timer_init(&upkeep->timer, fired);
-	upkeep->sweeps = true; /* so the first is a whole interval away */
-	await_round(upkeep);
-	return upkeep;
-}
-
-void emails_upkeep_stop(struct emails_upkeep *upkeep)
-{
-	upkeep->stopped = true;
 	upkeep->sync.is_abandoned = true;
-	timer_stop(io_loop_timers(upkeep->flow.loop), &upkeep->timer);
 }
 
-bool emails_upkeep_is_busy(const struct emails_upkeep *upkeep)
-{
-	return flow_is_active(&upkeep->flow);
-}
-
-void emails_upkeep_free(struct emails_upkeep **upkeepp)
-{
-	emails_upkeep_stop(*upkeepp);
-	mem_free(*upkeepp);
-	*upkeepp = NULL;
-}
+const struct job_type emails_upkeep_job = {
+	.name = "jmap-indexes",
+	JOB_STATE(struct emails_upkeep),
+	.table = &table,
+	.scope = JOB_FOR_LED_MAIL_GROUPS,
+	.wakes = JOB_ON(MAIL_ADVANCED),
+	.gather_ms = ROUND_MS,
+	.knob = "emails_upkeep_ms",
+	.retry_ms = ROUND_MS,
+	.finishes_run = true,
+	.begin = begin_round,
+	.end = end_round,
+	.stop = stop,
+};

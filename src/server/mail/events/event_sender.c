@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/fault.h"
 #include "base/log_event.h"
 #include "base/mem.h"
@@ -16,6 +17,8 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/core/conn/server.h"
 #include "server/mail/events/event_job.h"
 
@@ -23,11 +26,10 @@
 #define RECEIVER_JOBS_MAX 4 /* at once, each for another group */
 
 #define SCAN_MS 200
-#define UNUSED_SCAN_MS 10000 /* without receivers, for queues that are left */
 
 /* Delays double from the first to the last. */
-#define RETRY_FIRST_MS 500U
-#define RETRY_DOUBLINGS_MAX 6U
+#define RETRY_FIRST_MS 500
+#define RETRY_LAST_MS 32000
 
 #define FAILURES_TO_REPORT 3
 #define FAILURES_TO_PROBE 4
@@ -56,14 +58,9 @@ struct lane_job {
 };
 
 struct event_sender {
-	struct node *node;
-	struct timer timer;
+	struct job job;
 	struct io_http *http; /* made for the first job */
-	struct task wake;
-	atomic_bool waking; /* `wake` is posted, or must no longer be */
-	bool awaits_wake;   /* it was posted before the stop */
-	bool stopped;
-	bool starved; /* a lane waits for RECEIVER_JOBS_MAX */
+	bool starved;         /* a lane waits for RECEIVER_JOBS_MAX */
 	uint64_t scans;
 	struct list lanes;
 	struct event_receiver receivers[RECEIVERS_MAX];
@@ -99,25 +96,13 @@ bool event_has_expired(struct node *node, const struct queued_event *event)
 	       event->time_ms + node->settings->events.lifetime_ms;
 }
 
-static uint64_t mono_ms(const struct event_sender *sender)
-{
-	return clock_mono_ms(io_loop_clock(sender->node->main));
-}
-
-static void scan_in(struct event_sender *sender, uint64_t ms)
-{
-	if (!sender->stopped)
-		timer_set(io_loop_timers(sender->node->main), &sender->timer,
-			  ms);
-}
-
 /* ---- receivers ---- */
 
 static struct event_receiver *add_receiver(struct event_sender *sender,
 					   const char *name, uint32_t types,
 					   const struct flow_table *table)
 {
-	const struct settings *settings = sender->node->settings;
+	const struct settings *settings = sender->job.node->settings;
 	struct event_receiver *added =
 		&sender->receivers[sender->receiver_count++];
 
@@ -138,7 +123,7 @@ static struct event_receiver *add_receiver(struct event_sender *sender,
 static void configure(void *arg, const struct node_event *event unused_arg)
 {
 	struct event_sender *sender = arg;
-	const struct settings *settings = sender->node->settings;
+	const struct settings *settings = sender->job.node->settings;
 	struct event_receiver *added;
 
 	sender->receiver_count = 0;
@@ -164,7 +149,7 @@ static void configure(void *arg, const struct node_event *event unused_arg)
 				   &quota_warning_table);
 	LIST_FOREACH (&sender->lanes, at)
 		LIST_ENTRY(at, struct lane, link)->retry_ms = 0;
-	scan_in(sender, 0);
+	job_run_within(&sender->job, 0);
 }
 
 static bool has_receiver(const struct event_sender *sender, const char *name)
@@ -192,7 +177,8 @@ static struct lane *lane_get(struct event_sender *sender, uint32_t group,
 	lane->sender = sender;
 	lane->group = group;
 	lane->logged_drops = queue->dropped;
-	lane->retry_ms = mono_ms(sender) + TUNED(event_first_job_ms, 0);
+	lane->retry_ms =
+		job_now_ms(&sender->job) + TUNED(event_first_job_ms, 0);
 	list_init(&lane->link);
 	list_append(&sender->lanes, &lane->link);
 	return lane;
@@ -220,7 +206,7 @@ static void lane_log(const struct lane *lane, const char *name, uint64_t count,
 
 static void log_overflow(struct lane *lane)
 {
-	uint64_t now_ms = mono_ms(lane->sender);
+	uint64_t now_ms = job_now_ms(&lane->sender->job);
 
 	if (now_ms < lane->next_log_ms)
 		return;
@@ -237,11 +223,8 @@ static void log_overflow(struct lane *lane)
 static void note_failure(struct lane *lane, const struct event_job *job)
 {
 	const char *why = job->why ? job->why : err_text(job->flow.err);
-	unsigned doublings = lane->failures < RETRY_DOUBLINGS_MAX
-				     ? lane->failures
-				     : RETRY_DOUBLINGS_MAX;
 
-	if (!lane->sender->stopped && !job->subscribes)
+	if (!lane->sender->job.is_stopped && !job->subscribes)
 		lane_log(lane, "events_deferred", lane->queue.load.events, why);
 	buf_clear(&lane->error);
 	buf_add_str(&lane->error, why);
@@ -251,8 +234,9 @@ static void note_failure(struct lane *lane, const struct event_job *job)
 	/* The probe follows at once, so that the receiver is in the same state.
 	 */
 	if (lane->suspicions != FAILURES_TO_PROBE)
-		lane->retry_ms =
-			mono_ms(lane->sender) + (RETRY_FIRST_MS << doublings);
+		lane->retry_ms = job_now_ms(&lane->sender->job) +
+				 backoff_ms(lane->failures, RETRY_FIRST_MS,
+					    RETRY_LAST_MS);
 }
 
 static void note_success(struct lane *lane, const struct event_job *job)
@@ -278,7 +262,7 @@ static void job_ended(struct flow *flow)
 	else
 		note_success(lane, &running->job);
 	if (running->job.has_more || lane->sender->starved)
-		scan_in(lane->sender, 0);
+		job_run_within(&lane->sender->job, 0);
 	lane->running = NULL;
 	event_job_fini(&running->job);
 	mem_free(running);
@@ -319,11 +303,19 @@ static void start_job(struct lane *lane, const struct event_receiver *receiver,
 	job->group = lane->group;
 	job->subscribes = subscribes;
 	job->probes = lane->suspicions == FAILURES_TO_PROBE;
-	flow_init(&job->flow, sender->node, sender->node->main, job);
+	flow_init(&job->flow, sender->job.node, sender->job.node->main, job);
 	event_job_start(job, job_ended);
 }
 
 /* ---- finding work ---- */
+
+/* Also of a provisional replica, which gets its queues first. */
+static bool begin_read(struct replica *replica, struct store_txn **txn_r)
+{
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+
+	return env && !store_read_begin(env, txn_r);
+}
 
 static uint32_t types_of(uint32_t group)
 {
@@ -355,33 +347,33 @@ static void scan_queue(struct event_sender *sender, uint32_t group, bool leads,
 	log_overflow(lane);
 	if (exists && queue.load.events == 0)
 		lane->failures = 0;
-	if (mono_ms(sender) < lane->retry_ms)
+	if (job_now_ms(&sender->job) < lane->retry_ms)
 		return;
 	if (!exists || !event_subscription_eq(&queue.wants, &receiver.wants))
 		start_job(lane, &receiver, true);
-	else if (!sender->node->outbound_off &&
+	else if (!sender->job.node->outbound_off &&
 		 event_next(table, queue.wants.name, 0, &first) &&
-		 (receiver.table || event_has_expired(sender->node, &first)))
+		 (receiver.table ||
+		  event_has_expired(sender->job.node, &first)))
 		start_job(lane, &receiver, false);
 }
 
-static void scan_group(struct event_sender *sender, struct node_group *group)
+/* False: the replica cannot tell yet. */
+static bool scan_group(struct event_sender *sender, struct node_group *group)
 {
 	struct event_queue queues[EVENT_QUEUES_MAX];
 	struct replica *replica = group->replica;
 	struct replica_status status;
 	struct event_table table;
-	struct store_env *env;
 	struct store_txn *txn;
 	size_t count;
 
 	if (!replica || !replica_is_whole(replica))
-		return;
+		return false;
 	replica_get_status(replica, &status);
-	env = replica_env(replica);
-	if ((!status.leader && status.leader_id == 0) || !env ||
-	    store_read_begin(env, &txn))
-		return;
+	if ((!status.leader && status.leader_id == 0) ||
+	    !begin_read(replica, &txn))
+		return false;
 	table = event_table_of(group->number, txn);
 	for (size_t i = 0; i < sender->receiver_count; i++)
 		scan_queue(sender, group->number, status.leader, &table,
@@ -392,33 +384,38 @@ static void scan_group(struct event_sender *sender, struct node_group *group)
 			scan_queue(sender, group->number, true, &table,
 				   (struct event_receiver){
 					   .wants = queues[i].wants });
-	store_end(&txn);
+	return node_read_end(&txn);
+}
+
+static bool is_at_rest(const struct lane *lane)
+{
+	return !lane->running && lane->queue.load.events == 0 &&
+	       lane->queue.dropped == lane->logged_drops &&
+	       lane->retry_ms <= lane->sender->job.began_ms;
 }
 
 /* Each scan begins at another group, so that none can take all jobs. */
-static void scan(struct timer *timer)
+static enum err scan(struct job *job)
 {
-	struct event_sender *sender =
-		container_of(timer, struct event_sender, timer);
-	struct node *node = sender->node;
-	unsigned count = node->group_count;
+	struct event_sender *sender = job->state;
+	struct node *node = job->node;
+	unsigned count = node->is_witness ? 0 : node->group_count;
 	struct event_counts totals = { 0 };
+	bool may_rest = true;
 
-	scan_in(sender,
-		sender->receiver_count > 0 || !list_empty(&sender->lanes)
-			? TUNED(event_scan_ms, SCAN_MS)
-			: UNUSED_SCAN_MS);
-	if (node->is_witness)
-		count = 0;
 	sender->scans++;
 	sender->starved = false;
 	for (unsigned i = 0; i < count; i++)
-		scan_group(sender,
-			   node_group(node,
-				      (unsigned)((sender->scans + i) % count)));
+		may_rest &=
+			scan_group(sender,
+				   node_group(node,
+					      (unsigned)((sender->scans + i) %
+							 count))) ||
+			sender->receiver_count == 0;
 	LIST_FOREACH_SAFE (&sender->lanes, at) {
 		struct lane *lane = LIST_ENTRY(at, struct lane, link);
 
+		may_rest &= is_at_rest(lane);
 		if (lane->scan == sender->scans) {
 			totals.queued += lane->queue.load.events;
 			totals.dropped += lane->queue.dropped;
@@ -428,39 +425,12 @@ static void scan(struct timer *timer)
 	}
 	atomic_store(&sender->queued, totals.queued);
 	atomic_store(&sender->dropped, totals.dropped);
-}
-
-static void woken(struct task *task)
-{
-	struct event_sender *sender =
-		container_of(task, struct event_sender, wake);
-
-	sender->awaits_wake = false;
-	if (sender->stopped)
-		return;
-	atomic_store(&sender->waking, false);
-	if (sender->receiver_count > 0)
-		scan(&sender->timer);
-}
-
-/* Any thread. A new group gets no users until it has its queues. */
-static void wake(void *arg, const struct node_event *event unused_arg)
-{
-	struct event_sender *sender = arg;
-
-	if (!atomic_exchange(&sender->waking, true))
-		task_post(io_loop_executor(sender->node->main), &sender->wake,
-			  woken);
+	if (!may_rest)
+		job_run_within(job, TUNED(event_scan_ms, SCAN_MS));
+	return ERR_NONE;
 }
 
 /* ---- new groups ---- */
-
-static bool begin_read(struct replica *replica, struct store_txn **txn_r)
-{
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	return env && !store_read_begin(env, txn_r);
-}
 
 bool event_queues_are_missing(const struct node_group *group)
 {
@@ -502,51 +472,56 @@ static bool holds_new_group(const struct node_group *group)
 	return is_new;
 }
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-struct event_sender *event_sender_new(struct node *node)
+static void init(struct job *job)
 {
-	struct event_sender *sender = mem_zalloc(1, sizeof(*sender));
+	struct event_sender *sender = job->state;
+	struct node *node = job->node;
 
-	sender->node = node;
 	list_init(&sender->lanes);
-	timer_init(&sender->timer, scan);
 	configure(sender, NULL);
 	reports_set_hold(node->reports, holds_new_group);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, sender);
 	node_subscribe(&node->events, NODE_EVENT_SETTINGS_CHANGED, configure,
 		       sender);
-	node_subscribe(&node->events, NODE_EVENT_LEADING, wake, sender);
-	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, wake, sender);
-	return sender;
+	node->server->event_sender = sender;
 }
 
-void event_sender_stop(struct event_sender *sender)
+static void stop(struct job *job)
 {
-	if (!sender->stopped)
-		sender->awaits_wake = atomic_exchange(&sender->waking, true);
-	sender->stopped = true;
-	timer_stop(io_loop_timers(sender->node->main), &sender->timer);
+	struct event_sender *sender = job->state;
+
 	if (sender->http)
 		io_http_stop(sender->http);
 }
 
-bool event_sender_is_busy(const struct event_sender *sender)
+static bool is_sending(struct job *job)
 {
-	return sender->awaits_wake || count_jobs(sender, NULL) > 0;
+	return count_jobs(job->state, NULL) > 0;
 }
 
-void event_sender_free(struct event_sender **senderp)
+static void fini(struct job *job)
 {
-	struct event_sender *sender = *senderp;
+	struct event_sender *sender = job->state;
 
-	*senderp = NULL;
-	event_sender_stop(sender);
 	io_http_free(&sender->http);
 	LIST_FOREACH_SAFE (&sender->lanes, at)
 		lane_free(LIST_ENTRY(at, struct lane, link));
-	mem_free(sender);
 }
+
+const struct job_type event_sender_job = {
+	.name = "events",
+	JOB_STATE(struct event_sender),
+	.run = scan,
+	.wakes = JOB_ON(MAIL_ADVANCED) | JOB_ON(DIRECTORY_ADVANCED) |
+		 JOB_ON(GROUPS_CHANGED) | JOB_ON(OWN_ROW),
+	.gather_ms = SCAN_MS / 2,
+	.init = init,
+	.stop = stop,
+	.is_busy = is_sending,
+	.fini = fini,
+};
 
 static void describe_lane(const struct lane *lane, struct buf *out)
 {
@@ -562,7 +537,7 @@ static void describe_lane(const struct lane *lane, struct buf *out)
 			   queue->wants.name,
 			   SLICE_FMT(buf_slice(&lane->error)));
 	if (queue->dropped > 0 &&
-	    clock_apart_ms(node_time_ms(lane->sender->node),
+	    clock_apart_ms(node_time_ms(lane->sender->job.node),
 			   queue->dropped_ms) < DROPS_REPORTED_MS)
 		buf_printf(out, "%sevents for %s were dropped in the last hour",
 			   out->len > 0 ? "; " : "", queue->wants.name);

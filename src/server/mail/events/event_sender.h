@@ -12,11 +12,6 @@
 struct event_sender;
 struct node_group;
 
-struct event_sender *event_sender_new(struct node *node);
-void event_sender_stop(struct event_sender *sender);
-bool event_sender_is_busy(const struct event_sender *sender);
-void event_sender_free(struct event_sender **senderp);
-
 /* Has the local replica yet to get a queue that the settings ask for? */
 bool event_queues_are_missing(const struct node_group *group);
 

@@ -26,12 +26,10 @@ struct mail_service {
 	struct cold_reads *cold_reads;
 	struct recent_marks *recent;
 	struct sort_cache *sort_cache;
-	struct sort_sweeper *sort_sweeper;
-	struct search_index *search_index;
 	struct foreign_shares *foreign_shares;
 
 	/*
-	 * Mailboxes in use whose structures need an update (reparse.h),
+	 * Mailboxes in use whose structures need an update (reparse.c),
 	 * by id modulo the size; 0: none. One that is overwritten returns with
 	 * its next use.
 	 */

@@ -14,13 +14,12 @@
 #include "cluster/mailgroup/mailgroup.h"
 #include "io/disk.h"
 #include "node/core/node_read.h"
+#include "node/flow/job.h"
 
 #define CHUNK ((size_t)1024 * 1024)
 
 /* Fewer new messages than this are quickly read again. */
 #define UNSAVED_MIN TUNED(sort_save_min, 2048)
-
-#define SWEEP_MS TUNED(sort_sweep_ms, (uint64_t)10 * 60 * 1000)
 
 struct header {
 	uint64_t origin; /* see origin_of */
@@ -255,14 +254,6 @@ bool sort_file_step(struct sort_file *file)
 
 /* ---- sweeping ---- */
 
-struct sort_sweeper {
-	struct node *node;
-	struct timer timer;
-	struct task task;
-	bool busy;
-	bool stopped;
-};
-
 static struct store_txn *read_group(struct node *node, uint32_t group)
 {
 	struct store_txn *txn;
@@ -325,62 +316,33 @@ static void sweep_file(void *arg, const char *name)
 	buf_fini(&path);
 }
 
-static void swept(struct task *task)
+static enum err sweep_folder(struct flow *flow)
 {
-	struct sort_sweeper *sweeper =
-		container_of(task, struct sort_sweeper, task);
-
-	sweeper->busy = false;
-	if (!sweeper->stopped)
-		timer_set(io_loop_timers(sweeper->node->main), &sweeper->timer,
-			  SWEEP_MS);
-}
-
-static void sweep(struct task *task)
-{
-	struct node *node = container_of(task, struct sort_sweeper, task)->node;
 	struct disk *disk = io_disk();
 	struct buf folder = { 0 };
 
-	add_folder(node, &folder);
-	if (disk->list(disk, buf_cstr(&folder), sweep_file, node))
+	add_folder(flow->node, &folder);
+	if (disk->list(disk, buf_cstr(&folder), sweep_file, flow->node))
 		PROBE("sort: there are no files of keys");
 	buf_fini(&folder);
-	task_post(io_loop_executor(node->main), task, swept);
+	return ERR_NONE;
 }
 
-static void sweep_due(struct timer *timer)
+static struct flow_next sweep(struct flow *flow)
 {
-	struct sort_sweeper *sweeper =
-		container_of(timer, struct sort_sweeper, timer);
-
-	sweeper->busy = true;
-	task_post(io_pool_executor(sweeper->node->pool), &sweeper->task, sweep);
+	return flow_on_pool(flow, sweep_folder, FLOW_DONE);
 }
 
-struct sort_sweeper *sort_sweeper_new(struct node *node)
-{
-	struct sort_sweeper *sweeper = mem_zalloc(1, sizeof(*sweeper));
+static const struct flow_step steps[] = {
+	{ "remove unused files", sweep, THEN_END, WAITS_LONG },
+};
 
-	sweeper->node = node;
-	timer_init(&sweeper->timer, sweep_due);
-	swept(&sweeper->task);
-	return sweeper;
-}
+static const struct flow_table sweep_table = FLOW_TABLE("sort keys", steps);
 
-void sort_sweeper_stop(struct sort_sweeper *sweeper)
-{
-	sweeper->stopped = true;
-	timer_stop(io_loop_timers(sweeper->node->main), &sweeper->timer);
-}
-
-bool sort_sweeper_is_busy(const struct sort_sweeper *sweeper)
-{
-	return sweeper->busy;
-}
-
-void sort_sweeper_free(struct sort_sweeper **sweeperp)
-{
-	mem_free(*sweeperp);
-	*sweeperp = NULL;
-}
+/* Removes the files of mailboxes that have gone or shrunk. */
+const struct job_type sort_sweeper_job = {
+	.name = "sort-keys",
+	.table = &sweep_table,
+	.every_ms = UINT64_C(10) * 60 * 1000,
+	.knob = "sort_sweep_ms",
+};

@@ -13,7 +13,6 @@
 
 struct node;
 struct sort_file;
-struct sort_sweeper;
 
 /* Whether enough was added to the table since it was saved. */
 bool sort_file_is_due(const struct sort_keys *keys);
@@ -33,11 +32,5 @@ bool sort_file_step(struct sort_file *file);
 
 /* At any time. Returns the table if one was loaded whole, else NULL. */
 struct sort_keys *sort_file_close(struct sort_file **filep);
-
-/* Removes the files of mailboxes that have gone or shrunk. The main loop's. */
-struct sort_sweeper *sort_sweeper_new(struct node *node);
-void sort_sweeper_stop(struct sort_sweeper *sweeper);
-bool sort_sweeper_is_busy(const struct sort_sweeper *sweeper);
-void sort_sweeper_free(struct sort_sweeper **sweeperp);
 
 #endif

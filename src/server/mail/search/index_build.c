@@ -51,7 +51,7 @@ static bool fetch_body(const struct build *build, const struct sha256 *hash)
 				       .to_read = true };
 
 	sys_waiter_init(&waiter);
-	courier_fetch(build->index->node->courier, &fetch, fetched);
+	courier_fetch(build->index->job.node->courier, &fetch, fetched);
 	sys_waiter_finish(&waiter, 1);
 	fetch.task.run(&fetch.task); /* the courier is busy until then */
 	return !fetch.err || courier_can_fetch(fetch.err);
@@ -96,7 +96,7 @@ static enum err add_batch(struct build *build)
 		.ahead = MAIL_TEXT_READ,
 		.result_max =
 			BATCH_BYTES * sizeof(uint32_t) + INDEX_JOB_RESULT_MAX,
-		.bodies = build->index->node->bodies,
+		.bodies = build->index->job.node->bodies,
 		.take = add_message,
 		.is_unwanted = is_interrupted,
 		.arg = build,

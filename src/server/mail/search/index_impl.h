@@ -9,6 +9,7 @@
 
 #include "base/fault.h"
 #include "node/core/node.h"
+#include "node/flow/job.h"
 #include "server/mail/search/search_index.h"
 #include "server/mail/search/segment.h"
 
@@ -25,14 +26,12 @@ struct index_totals {
 };
 
 struct search_index {
-	struct node *node;
+	struct job job;
 	char *root; /* <data>/search */
 
 	/* The main loop's */
 	struct io_thread *thread; /* NULL until there is work */
-	struct timer timer;
 	struct task task;
-	bool busy;
 	bool has_files;       /* perhaps */
 	unsigned group_count; /* of the node, at the last tick */
 	uint64_t pass_end_ms; /* monotonic; 0: there was no pass yet */
@@ -50,10 +49,9 @@ struct search_index {
 		bool complete;
 		bool skipped; /* a group or mailbox that could not be read */
 		enum err err;
-	} job;
+	} work;
 
 	/* Any thread's */
-	atomic_bool stopped;
 	atomic_bool erase_wanted;
 	atomic_bool pass_wanted; /* soon: something is left or unknown */
 	atomic_bool any_changed;
@@ -79,7 +77,8 @@ bool index_discard(struct search_index *index,
 /* A witness has no bodies to index. */
 static inline bool index_is_enabled(const struct search_index *index)
 {
-	return index->node->settings->search_index && !index->node->is_witness;
+	return index->job.node->settings->search_index &&
+	       !index->job.node->is_witness;
 }
 
 /* ---- on the index's thread ---- */
@@ -87,7 +86,7 @@ static inline bool index_is_enabled(const struct search_index *index)
 /* Whether the job should end now. */
 static inline bool index_is_interrupted(const struct search_index *index)
 {
-	return index->stopped || index->erase_wanted ||
+	return index->job.node->stopping || index->erase_wanted ||
 	       !index_is_enabled(index);
 }
 
@@ -95,7 +94,7 @@ static inline bool index_is_interrupted(const struct search_index *index)
 must_use enum err index_read_group(const struct search_index *index,
 				   uint32_t group, struct store_txn **txn_r);
 
-/* Runs index->job (index_job.c). */
+/* Runs index->work (index_job.c). */
 void index_run_job(struct search_index *index);
 
 /*

@@ -20,7 +20,7 @@
 enum err index_read_group(const struct search_index *index, uint32_t group,
 			  struct store_txn **txn_r)
 {
-	struct replica *replica = node_replica(index->node, group);
+	struct replica *replica = node_replica(index->job.node, group);
 	struct store_env *env = replica && replica_is_whole(replica)
 					? replica_env(replica)
 					: NULL;
@@ -58,7 +58,7 @@ static void list_folders(struct search_index *index, struct buf *ids)
 	enum err err = disk->list(disk, index->root, add_folder_name, ids);
 
 	if (err && err != ERR_NOTFOUND)
-		index->job.err = err;
+		index->work.err = err;
 }
 
 /* Goes on after the mailbox `after`. Returns where to go on; 0: the end. */
@@ -91,7 +91,7 @@ static void list_large_mailboxes(struct search_index *index, uint32_t group,
 		struct store_txn *txn;
 
 		if (index_read_group(index, group, &txn)) {
-			index->job.skipped = true;
+			index->work.skipped = true;
 			return;
 		}
 		after = list_some_mailboxes(index, txn, after, ids);
@@ -114,7 +114,8 @@ static void erase(struct search_index *index)
 	struct buf ids = { 0 };
 
 	list_folders(index, &ids);
-	for (size_t i = 0; i < id_count(&ids) && !index->stopped; i++)
+	for (size_t i = 0; i < id_count(&ids) && !index->job.node->stopping;
+	     i++)
 		index_remove_mailbox(index, id_at(&ids, i));
 	buf_fini(&ids);
 	/* tidy: allow rmdir: the table of files cannot remove folders */
@@ -129,12 +130,12 @@ static void visit(struct search_index *index, uint64_t mailbox,
 	enum err err = index_visit(index, mailbox, found);
 
 	if (err && err != ERR_CANCELLED)
-		index->job.err = err;
+		index->work.err = err;
 }
 
 static void pass(struct search_index *index)
 {
-	struct node *node = index->node;
+	struct node *node = index->job.node;
 	struct index_totals found = { .files = 0 };
 	struct buf ids = { 0 };
 	size_t count;
@@ -152,8 +153,8 @@ static void pass(struct search_index *index)
 		if (i == 0 || id_at(&ids, i) != id_at(&ids, i - 1))
 			visit(index, id_at(&ids, i), &found);
 	buf_fini(&ids);
-	index->job.complete = !index_is_interrupted(index);
-	if (index->job.complete)
+	index->work.complete = !index_is_interrupted(index);
+	if (index->work.complete)
 		set_totals(index, &found);
 }
 
@@ -172,9 +173,9 @@ static void visit_changed(struct search_index *index)
 
 void index_run_job(struct search_index *index)
 {
-	if (index->job.erase)
+	if (index->work.erase)
 		erase(index);
-	if (index->job.pass)
+	if (index->work.pass)
 		pass(index);
 	else
 		visit_changed(index);

@@ -130,7 +130,7 @@ static enum err find(struct visit *visit)
 	if (end_read(&txn))
 		return ERR_UNAVAILABLE;
 	if (visit->group == 0 ||
-	    !node_group_find(visit->index->node, visit->group))
+	    !node_group_find(visit->index->job.node, visit->group))
 		return ERR_NONE;
 	if (index_read_group(visit->index, visit->group, &txn))
 		return ERR_UNAVAILABLE;
@@ -149,7 +149,7 @@ static bool has_body(const struct visit *visit, struct store_txn *txn,
 
 	return mailgroup_row_find(txn, visit->folder.mailbox, 0, uid,
 				  MAILGROUP_FIXED, &row) &&
-	       !body_length(visit->index->node->bodies, &row.hash, &length);
+	       !body_length(visit->index->job.node->bodies, &row.hash, &length);
 }
 
 /* Has a message in the range no local copy? True if that is unknown. */
@@ -160,7 +160,7 @@ static bool has_placed(const struct visit *visit, struct uid_range range)
 	struct store_txn *txn;
 	bool found = false;
 
-	if (!visit->index->node->objects)
+	if (!visit->index->job.node->objects)
 		return false;
 	if (index_read_group(visit->index, visit->group, &txn))
 		return true;
@@ -223,7 +223,7 @@ static enum err purge(const struct visit *visit, const struct segment *segment,
 		err = trigram_table_new(&table);
 	if (!err)
 		err = trigram_table_copy(table, segment, &info.covered,
-					 &visit->index->stopped);
+					 &visit->index->job.node->stopping);
 	if (!err)
 		err = trigram_table_finish(table, &image);
 	if (!err)
@@ -250,7 +250,7 @@ static bool is_outdated(const struct visit *visit, struct store_txn *txn,
 		clock_apart_ms(clock_wall_ms(io_clock()), info->built_ms);
 	uint64_t covered = uidset_size(&info->covered);
 	uint64_t expunged = covered - uidset_size(live);
-	bool eager = visit->index->job.eager;
+	bool eager = visit->index->work.eager;
 	struct uidset skipped = { 0 };
 	bool arrived;
 
@@ -385,7 +385,7 @@ static size_t merge(struct visit *visit, size_t next, uint64_t messages)
 /* Mail has the first claim on the disk. */
 static enum err check_space(const struct visit *visit)
 {
-	const struct settings *settings = visit->index->node->settings;
+	const struct settings *settings = visit->index->job.node->settings;
 	struct disk *disk = visit->folder.disk;
 	uint64_t free_bytes;
 	enum err err = disk->free_space(disk, settings->data, &free_bytes);
@@ -472,6 +472,6 @@ enum err index_visit(struct search_index *index, uint64_t mailbox,
 	/* ERR_NOTFOUND: the folder was deleted while a file was written. */
 	if (err != ERR_UNAVAILABLE && err != ERR_BUSY && err != ERR_NOTFOUND)
 		return err;
-	index->job.skipped = true;
+	index->work.skipped = true;
 	return ERR_NONE;
 }

@@ -2,7 +2,7 @@
  * Schedules the jobs of the index's thread, one at a time. A job visits the
  * mailboxes that have changed, or makes a pass over all of them.
  *
- * A node that has never had an index starts no thread and no timer.
+ * A node that has never had an index starts no thread.
  */
 #include "server/mail/search/search_index.h"
 
@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "server/mail/search/index_impl.h"
 
-#define TICK_MS TUNED(search_index_tick_ms, 5000)
 #define PASS_MS TUNED(search_index_pass_ms, (uint64_t)3600 * 1000)
 #define PASS_SOON_MS TUNED(search_index_soon_ms, (uint64_t)300 * 1000)
 
@@ -90,11 +89,6 @@ static void on_groups_changed(void *arg,
 
 /* ---- jobs ---- */
 
-static uint64_t now_ms(const struct search_index *index)
-{
-	return clock_mono_ms(io_loop_clock(index->node->main));
-}
-
 static void note_trouble(struct search_index *index, enum err err)
 {
 	if (err == ERR_FULL && index->trouble != err)
@@ -106,15 +100,15 @@ static void note_trouble(struct search_index *index, enum err err)
 
 static void pass_completed(struct search_index *index)
 {
-	const struct index_job *job = &index->job;
+	const struct index_job *job = &index->work;
 
 	if (index->pass_end_ms == 0 && !job->err && !job->skipped)
 		LOG_INFO("search index: up to date, with %" PRId64
 			 " messages in %" PRId64 " bytes",
 			 index->totals.messages, index->totals.bytes);
-	index->pass_end_ms = now_ms(index) + 1;
+	index->pass_end_ms = job_now_ms(&index->job) + 1;
 	index->skipped = job->skipped;
-	if (!job->skipped || now_ms(index) >= index->patience_end_ms)
+	if (!job->skipped || job_now_ms(&index->job) >= index->patience_end_ms)
 		index->served = job->ticket;
 }
 
@@ -122,10 +116,8 @@ static void job_done(struct task *task)
 {
 	struct search_index *index =
 		container_of(task, struct search_index, task);
-	const struct index_job *job = &index->job;
-	uint64_t pause_ms = TICK_MS;
+	const struct index_job *job = &index->work;
 
-	index->busy = false;
 	if (job->err || (job->pass && job->complete))
 		note_trouble(index, job->err);
 	if (job->err || job->skipped)
@@ -134,11 +126,10 @@ static void job_done(struct task *task)
 		pass_completed(index);
 	else if (job->pass)
 		index->pass_end_ms = 0;
-	if (index->stopped)
-		return;
 	if (index->served < index->requested)
-		pause_ms = job->skipped ? AGAIN_MS : 0;
-	timer_set(io_loop_timers(index->node->main), &index->timer, pause_ms);
+		job_run_within(&index->job, job->skipped ? AGAIN_MS : 0);
+	flow_resume(&index->job.flow,
+		    job->err == ERR_CANCELLED ? ERR_NONE : job->err);
 }
 
 static void run_job(struct task *task)
@@ -151,10 +142,11 @@ static void run_job(struct task *task)
 	if (getpriority(PRIO_PROCESS, thread) < THREAD_NICE)
 		(void)setpriority(PRIO_PROCESS, thread, THREAD_NICE);
 	index_run_job(index);
-	task_post(io_loop_executor(index->node->main), task, job_done);
+	task_post(io_loop_executor(index->job.node->main), task, job_done);
 }
 
-static void start_job(struct search_index *index, struct index_job job)
+static struct flow_next start_job(struct search_index *index,
+				  struct index_job job)
 {
 	if (job.erase) {
 		index->pass_end_ms = 0;
@@ -162,9 +154,9 @@ static void start_job(struct search_index *index, struct index_job job)
 	}
 	if (!index->thread)
 		index->thread = io_thread_new("search-index");
-	index->job = job;
-	index->busy = true;
+	index->work = job;
 	task_post(io_thread_executor(index->thread), &index->task, run_job);
+	return flow_wait(FLOW_DONE);
 }
 
 static bool is_pass_due(const struct search_index *index)
@@ -172,71 +164,65 @@ static bool is_pass_due(const struct search_index *index)
 	uint64_t interval_ms = index->pass_wanted ? PASS_SOON_MS : PASS_MS;
 
 	return index->pass_end_ms == 0 || index->served < index->requested ||
-	       now_ms(index) >= index->pass_end_ms + interval_ms;
+	       job_now_ms(&index->job) >= index->pass_end_ms + interval_ms;
 }
 
-static void schedule(struct search_index *index)
+static struct flow_next schedule(struct flow *flow)
 {
+	struct search_index *index = flow->owner;
 	struct index_job job = { .ticket = index->requested,
 				 .eager = index->served < index->requested };
+	bool had_files = index->has_files;
 
-	if (index->busy || index->stopped)
-		return;
-	timer_stop(io_loop_timers(index->node->main), &index->timer);
+	index->work = (struct index_job){ 0 };
 	job.erase = atomic_exchange(&index->erase_wanted, false);
 	if (!index_is_enabled(index)) {
 		index->served = index->requested;
-		if (index->has_files)
-			start_job(index, (struct index_job){ .erase = true });
-		else if (index->node->settings
-				 ->search_index) /* a witness, for now */
-			timer_set(io_loop_timers(index->node->main),
-				  &index->timer, TICK_MS);
 		index->has_files = false;
-		return;
+		return had_files
+			       ? start_job(index,
+					   (struct index_job){ .erase = true })
+			       : flow_end(flow, ERR_NONE);
 	}
 	index->has_files = true;
 	/* A replica goes only some time after the event that announces it. */
-	if (index->group_count != index->node->group_count)
+	if (index->group_count != index->job.node->group_count)
 		index->pass_wanted = true;
-	index->group_count = index->node->group_count;
+	index->group_count = index->job.node->group_count;
 	job.pass = job.erase || is_pass_due(index);
-	if (job.pass || index->any_changed)
-		start_job(index, job);
-	else
-		timer_set(io_loop_timers(index->node->main), &index->timer,
-			  TICK_MS);
+	return job.pass || index->any_changed ? start_job(index, job)
+					      : flow_end(flow, ERR_NONE);
 }
 
-static void on_tick(struct timer *timer)
-{
-	schedule(container_of(timer, struct search_index, timer));
-}
+static const struct flow_step steps[] = {
+	{ "update it", schedule, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("the search index", steps);
 
 static void on_reloaded(void *arg, const struct node_event *event)
 {
 	struct search_index *index = arg;
 
-	if (index->node->settings->search_index ==
+	if (index->job.node->settings->search_index ==
 	    event->reload.before->search_index)
 		return;
 	index->erase_wanted = true; /* also ends a job that is running */
-	schedule(index);
+	job_run_within(&index->job, 0);
 }
 
-/* ---- the service ---- */
+/* ---- the life cycle ---- */
 
-struct search_index *search_index_new(struct node *node)
+static void init(struct job *job)
 {
-	struct search_index *index = mem_zalloc(1, sizeof(*index));
+	struct search_index *index = job->state;
+	struct node *node = job->node;
 	struct buf root = { 0 };
 
 	buf_printf(&root, "%s/search", node->settings->data);
-	index->node = node;
 	index->root = mem_dup(root.data, root.len);
 	buf_fini(&root);
 	index->has_files = access(index->root, F_OK) == 0;
-	timer_init(&index->timer, on_tick);
 	node_subscribe(&node->events, NODE_EVENT_MAIL_APPLIED, on_changed,
 		       index);
 	node_subscribe(&node->events, NODE_EVENT_NAMES_CHANGED, on_changed,
@@ -244,33 +230,40 @@ struct search_index *search_index_new(struct node *node)
 	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED,
 		       on_groups_changed, index);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, index);
-	/* The delay lets the groups replay their logs first. */
-	if (index->has_files || node->settings->search_index)
-		timer_set(io_loop_timers(node->main), &index->timer, TICK_MS);
-	return index;
 }
 
-void search_index_stop(struct search_index *index)
+static bool is_in_use(struct job *job)
 {
-	index->stopped = true;
-	timer_stop(io_loop_timers(index->node->main), &index->timer);
+	const struct search_index *index = job->state;
+
+	return job->node->settings->search_index || index->has_files ||
+	       index->served < index->requested;
 }
 
-bool search_index_is_busy(const struct search_index *index)
+static void fini(struct job *job)
 {
-	return index->busy;
-}
+	struct search_index *index = job->state;
 
-void search_index_free(struct search_index **indexp)
-{
-	struct search_index *index = *indexp;
-
-	*indexp = NULL;
-	search_index_stop(index);
 	if (index->thread)
 		io_thread_free(&index->thread);
 	mem_free(index->root);
-	mem_free(index);
+}
+
+/* The first period lets the groups replay their logs. */
+const struct job_type search_index_job = {
+	.name = "search-index",
+	JOB_STATE(struct search_index),
+	.table = &table,
+	.is_wanted = is_in_use,
+	.every_ms = 5000,
+	.knob = "search_index_tick_ms",
+	.init = init,
+	.fini = fini,
+};
+
+struct search_index *search_index_of(const struct node *node)
+{
+	return job_state(node, &search_index_job);
 }
 
 static enum search_index_state state_of(const struct search_index *index)
@@ -278,7 +271,7 @@ static enum search_index_state state_of(const struct search_index *index)
 	if (!index_is_enabled(index))
 		return SEARCH_INDEX_OFF;
 	if (index->pass_end_ms == 0 || index->served < index->requested ||
-	    (index->busy && index->job.pass))
+	    (index->job.phase == JOB_RUNNING && index->work.pass))
 		return SEARCH_INDEX_UPDATING;
 	if (index->trouble == ERR_FULL)
 		return SEARCH_INDEX_NO_SPACE;
@@ -316,10 +309,10 @@ uint64_t search_index_request(struct search_index *index, bool rebuild)
 {
 	uint64_t ticket = ++index->requested;
 
-	index->patience_end_ms = now_ms(index) + PATIENCE_MS;
+	index->patience_end_ms = job_now_ms(&index->job) + PATIENCE_MS;
 	if (rebuild)
 		index->erase_wanted = true;
-	schedule(index);
+	job_run_within(&index->job, 0);
 	return ticket;
 }
 

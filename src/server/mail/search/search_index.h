@@ -13,11 +13,8 @@
 struct node;
 struct search_index;
 
-/* The service; the main loop's, as is everything below. */
-struct search_index *search_index_new(struct node *node);
-void search_index_stop(struct search_index *index);
-bool search_index_is_busy(const struct search_index *index);
-void search_index_free(struct search_index **indexp);
+/* NULL: its job has not started. Any thread; all else is the main loop's. */
+struct search_index *search_index_of(const struct node *node);
 
 enum search_index_state {
 	SEARCH_INDEX_OFF,

@@ -1,24 +1,25 @@
 /*
- * The sender of outgoing mail (sender.h). A job is a flow for one entry.
+ * The sender of outgoing mail (sender.h). An attempt is a flow for one entry.
  *
- * A job that fails in between changes nothing more, and the entry is found
+ * An attempt that fails in between changes nothing more, and the entry is found
  * again. A redirect may then be sent twice. A reply is not: see may_repeat.
  *
- * A job takes its entry before the message can go anywhere. That fails if the
- * entry was deleted, and a taken entry cannot be deleted.
+ * An attempt takes its entry before the message can go anywhere. That fails if
+ * the entry was deleted, and a taken entry cannot be deleted.
  */
 #include "server/mail/sieve/sender.h"
 
 #include <inttypes.h>
 
+#include "base/backoff.h"
 #include "base/fault.h"
 #include "base/log_event.h"
-#include "base/mem.h"
 #include "base/panic.h"
-#include "base/timer_repeat.h"
 #include "cluster/access/actor.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/lmtp_dial.h"
 #include "server/core/settings/majority.h"
@@ -36,11 +37,11 @@
 
 /* Delays double from the first to the last. */
 #define RELAY_FIRST_MS 1000 /* the relay is down */
-#define RELAY_LAST_MS (60 * 1000)
+#define RELAY_LAST_MS 60000
 #define ENTRY_FIRST_MS (60 * 1000) /* it has deferred one message */
 #define ENTRY_LAST_MS (60 * 60 * 1000)
 
-struct job {
+struct attempt {
 	struct sender *sender; /* NULL: not in use */
 	struct node_group *group;
 	struct arena arena;
@@ -50,7 +51,7 @@ struct job {
 	enum relay_result relayed; /* its last result */
 	bool ending;  /* TAKE or the final dot is under way, or past */
 	bool taking;  /* TAKE is under way */
-	bool outdone; /* the entry is not this job's to change */
+	bool outdone; /* the entry is not this attempt's to change */
 	enum sender_count result;
 	const char *reason;
 	bool has_room; /* refused mail may stay in the queue */
@@ -62,11 +63,9 @@ struct job {
 };
 
 struct sender {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
-	unsigned place; /* in node->groups, of the group that was served last */
-	struct job jobs[SENDER_JOBS_MAX];
+	struct job job;
+	struct timer stop_timer; /* ends the wait for final dots */
+	struct attempt attempts[SENDER_ATTEMPTS_MAX];
 
 	uint64_t waiting; /* in the groups that this node leads */
 	struct {          /* the last entry that stayed after a refusal */
@@ -74,18 +73,11 @@ struct sender {
 		uint64_t id;
 		bool is_queued;
 	} held;
-	struct buf relay_error; /* empty: it was reached last time */
-	uint64_t relay_delay_ms;
-	uint64_t relay_next_ms; /* monotonic */
+	struct buf relay_error;  /* empty: it was reached last time */
+	unsigned relay_failures; /* in a row */
+	uint64_t relay_next_ms;  /* monotonic */
 	_Atomic uint64_t counts[SENDER_COUNTS];
 };
-
-static void scan(struct sender *sender);
-
-static uint64_t mono_ms(const struct sender *sender)
-{
-	return clock_mono_ms(io_loop_clock(sender->node->main));
-}
 
 /* The majority's relay may take what this node's does not. */
 static bool may_give_up(const struct node *node)
@@ -96,17 +88,17 @@ static bool may_give_up(const struct node *node)
 static bool is_expired(const struct sender *sender,
 		       const struct outbox_entry *entry)
 {
-	return node_expiry_time_ms(sender->node) >=
+	return node_expiry_time_ms(sender->job.node) >=
 		       entry->queued_ms +
-			       sender->node->settings->smtp.lifetime_ms &&
-	       may_give_up(sender->node);
+			       sender->job.node->settings->smtp.lifetime_ms &&
+	       may_give_up(sender->job.node);
 }
 
 /* A time beyond the longest delay comes from a clock that was ahead. */
 static bool is_due(const struct sender *sender,
 		   const struct outbox_entry *entry)
 {
-	uint64_t now_ms = node_time_ms(sender->node);
+	uint64_t now_ms = node_time_ms(sender->job.node);
 
 	return entry->due_ms <= now_ms ||
 	       entry->due_ms - now_ms > ENTRY_LAST_MS + TIME_TOLERANCE_MS;
@@ -116,9 +108,9 @@ static bool is_due(const struct sender *sender,
 static bool is_ready(const struct sender *sender,
 		     const struct outbox_entry *entry)
 {
-	return !sender->stopped && is_due(sender, entry) &&
+	return !sender->job.is_stopped && is_due(sender, entry) &&
 	       (entry->taken || is_expired(sender, entry) ||
-		mono_ms(sender) >= sender->relay_next_ms);
+		job_now_ms(&sender->job) >= sender->relay_next_ms);
 }
 
 /* Such mail is better sent twice than not at all. A reply is not. */
@@ -135,7 +127,7 @@ static bool has_cancel(const struct node *node)
 	return node_has(node, FEATURE_OUTBOX_CANCEL);
 }
 
-/* ---- a job ---- */
+/* ---- an attempt ---- */
 
 enum {
 	REFRESH,
@@ -152,102 +144,106 @@ enum {
 	CHANGED
 };
 
-static void log_result(struct job *job, bool returned)
+static void log_result(struct attempt *attempt, bool returned)
 {
-	const struct outbox_entry *entry = &job->entry;
+	const struct outbox_entry *entry = &attempt->entry;
 	struct log_event event;
 
 	log_event_begin(&event, "outgoing");
 	log_event_str(&event, "id",
-		      arena_printf(&job->arena, "%" PRIu32 "-%" PRIu64,
-				   job->group->number, entry->id));
+		      arena_printf(&attempt->arena, "%" PRIu32 "-%" PRIu64,
+				   attempt->group->number, entry->id));
 	log_event_str(&event, "kind", outbox_kind_name(entry->mail.kind));
-	log_event_str(&event, "result", sender_count_name(job->result));
+	log_event_str(&event, "result", sender_count_name(attempt->result));
 	log_event_text(&event, "user", entry->owner.name);
 	log_event_text(&event, "to", entry->mail.recipient);
 	if (returned)
 		log_event_str(&event, "stored", "INBOX");
-	log_event_str(&event, "reason", job->reason);
-	log_event_write(&event, job->result == SENDER_SENT ? LOG_LEVEL_INFO
-							   : LOG_LEVEL_WARN);
-	atomic_fetch_add(&job->sender->counts[job->result], 1);
+	log_event_str(&event, "reason", attempt->reason);
+	log_event_write(&event, attempt->result == SENDER_SENT
+					? LOG_LEVEL_INFO
+					: LOG_LEVEL_WARN);
+	atomic_fetch_add(&attempt->sender->counts[attempt->result], 1);
 }
 
-static struct flow_next propose(struct job *job, enum outbox_action action,
-				uint64_t delay_ms, unsigned next)
+static struct flow_next propose(struct attempt *attempt,
+				enum outbox_action action, uint64_t delay_ms,
+				unsigned next)
 {
 	struct mailgroup_outbox command = {
 		.action = action,
-		.id = job->entry.id,
-		.version = job->entry.version,
+		.id = attempt->entry.id,
+		.version = attempt->entry.version,
 		.delay_ms = (uint32_t)delay_ms,
-		.bounce = buf_slice(&job->bounce),
+		.bounce = buf_slice(&attempt->bounce),
 	};
 	enum err err;
 
 	if (action == OUTBOX_DEFER || action == OUTBOX_STALL)
-		command.error =
-			slice_first(slice_str(job->reason), OUTBOX_ERROR_MAX);
-	err = mailgroup_outbox_encode(&command, flow_command(&job->flow));
+		command.error = slice_first(slice_str(attempt->reason),
+					    OUTBOX_ERROR_MAX);
+	err = mailgroup_outbox_encode(&command, flow_command(&attempt->flow));
 	MUST(!err);
-	return flow_propose(&job->flow, job->group->number, MAILGROUP_OUTBOX,
-			    err, next);
+	return flow_propose(&attempt->flow, attempt->group->number,
+			    MAILGROUP_OUTBOX, err, next);
 }
 
-static struct flow_next remove_entry(struct job *job, bool returned)
+static struct flow_next remove_entry(struct attempt *attempt, bool returned)
 {
-	log_result(job, returned);
-	return propose(job, OUTBOX_REMOVE, 0, CHANGED);
+	log_result(attempt, returned);
+	return propose(attempt, OUTBOX_REMOVE, 0, CHANGED);
 }
 
 /* Step `next` calls note_taken. What may be repeated stays due. */
-static struct flow_next take_entry(struct job *job, unsigned next)
+static struct flow_next take_entry(struct attempt *attempt, unsigned next)
 {
-	bool repeats = may_repeat(&job->entry);
+	bool repeats = may_repeat(&attempt->entry);
 
-	if (job->entry.taken || (repeats && !has_cancel(job->flow.node)))
-		return flow_go(&job->flow, next);
-	job->taking = true;
-	return propose(job, OUTBOX_TAKE,
+	if (attempt->entry.taken ||
+	    (repeats && !has_cancel(attempt->flow.node)))
+		return flow_go(&attempt->flow, next);
+	attempt->taking = true;
+	return propose(attempt, OUTBOX_TAKE,
 		       repeats ? 0 : TUNED(outgoing_taken_ms, TAKEN_MS), next);
 }
 
-static void note_taken(struct job *job)
+static void note_taken(struct attempt *attempt)
 {
-	if (job->taking && !job->flow.err) {
+	if (attempt->taking && !attempt->flow.err) {
 		CRASH_POINT("outgoing_taken");
-		job->entry.version++;
-		job->entry.taken = true;
+		attempt->entry.version++;
+		attempt->entry.taken = true;
 	}
-	job->taking = false;
+	attempt->taking = false;
 }
 
 /* No message can be sent now. The waiting entries get the reason. */
-static struct flow_next stall(struct job *job)
+static struct flow_next stall(struct attempt *attempt)
 {
-	if (job->sender->stopped || !has_cancel(job->flow.node))
-		return flow_end(&job->flow, ERR_UNAVAILABLE);
-	return propose(job, OUTBOX_STALL, 0, CHANGED);
+	if (attempt->sender->job.is_stopped || !has_cancel(attempt->flow.node))
+		return flow_end(&attempt->flow, ERR_UNAVAILABLE);
+	return propose(attempt, OUTBOX_STALL, 0, CHANGED);
 }
 
 /* There will be no further attempt. */
-static struct flow_next settle_as(struct job *job, enum sender_count result)
+static struct flow_next settle_as(struct attempt *attempt,
+				  enum sender_count result)
 {
-	job->result = result;
-	return flow_go(&job->flow, SETTLE);
+	attempt->result = result;
+	return flow_go(&attempt->flow, SETTLE);
 }
 
 static struct flow_next refresh(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	return flow_read_index(flow, job->group->number, SEND);
+	return flow_read_index(flow, attempt->group->number, SEND);
 }
 
 static enum err read_entry(struct flow *flow, struct store_txn *txn)
 {
-	struct job *job = flow->owner;
-	struct outbox_entry *entry = &job->entry;
+	struct attempt *attempt = flow->owner;
+	struct outbox_entry *entry = &attempt->entry;
 	struct slice *const texts[] = { &entry->mail.sender,
 					&entry->mail.recipient,
 					&entry->mail.text, &entry->owner.name,
@@ -255,66 +251,63 @@ static enum err read_entry(struct flow *flow, struct store_txn *txn)
 	struct mailgroup_usage totals = outbox_totals(txn);
 	struct mailgroup_row row;
 
-	if (!outbox_first_due(txn, entry) || !is_ready(job->sender, entry))
+	if (!outbox_first_due(txn, entry) || !is_ready(attempt->sender, entry))
 		return ERR_NOTFOUND;
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		*texts[i] = arena_slice(&job->arena, *texts[i]);
+		*texts[i] = arena_slice(&attempt->arena, *texts[i]);
 	if (entry->uid != 0 &&
 	    mailgroup_row_find(txn, OUTBOX_MAILBOX, 0, entry->uid,
 			       MAILGROUP_FIXED, &row))
-		job->body = row.hash;
-	job->has_room = totals.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
-			totals.octets < OUTBOX_USER_BYTES_MAX / 2;
+		attempt->body = row.hash;
+	attempt->has_room = totals.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
+			    totals.octets < OUTBOX_USER_BYTES_MAX / 2;
 	return ERR_NONE;
 }
 
 static void note_relay(struct sender *sender, const char *error)
 {
-	uint64_t now_ms = mono_ms(sender);
+	uint64_t now_ms = job_now_ms(&sender->job);
 
 	buf_clear(&sender->relay_error);
 	if (!error) {
-		sender->relay_delay_ms = 0;
+		sender->relay_failures = 0;
 		sender->relay_next_ms = 0;
 		return;
 	}
 	buf_add_str(&sender->relay_error, error);
 	if (now_ms < sender->relay_next_ms)
-		return; /* another job has just failed too */
-	sender->relay_delay_ms = sender->relay_delay_ms
-					 ? 2 * sender->relay_delay_ms
-					 : RELAY_FIRST_MS;
-	if (sender->relay_delay_ms > RELAY_LAST_MS)
-		sender->relay_delay_ms = RELAY_LAST_MS;
+		return; /* another attempt has just failed too */
 	sender->relay_next_ms =
-		now_ms + TUNED(relay_retry_ms, sender->relay_delay_ms);
+		now_ms + TUNED(relay_retry_ms,
+			       backoff_ms(++sender->relay_failures,
+					  RELAY_FIRST_MS, RELAY_LAST_MS));
 }
 
 static void on_relay(void *owner, enum relay_result result, const char *text)
 {
-	struct job *job = owner;
+	struct attempt *attempt = owner;
 
-	job->relayed = result;
+	attempt->relayed = result;
 	if (result != RELAY_ENDING) {
-		job->send = NULL;
-		job->reason = arena_printf(&job->arena, "%s", text);
-		note_relay(job->sender, result == RELAY_DOWN ? text : NULL);
+		attempt->send = NULL;
+		attempt->reason = arena_printf(&attempt->arena, "%s", text);
+		note_relay(attempt->sender, result == RELAY_DOWN ? text : NULL);
 	}
-	flow_resume(&job->flow, ERR_NONE);
+	flow_resume(&attempt->flow, ERR_NONE);
 }
 
 /* A wrong relay that accepts a redirect may get the only copy. */
 static enum err check_relay(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
 	if (!settings->smtp.relay)
-		job->reason = NO_RELAY;
+		attempt->reason = NO_RELAY;
 	else if (!settings->local_addresses &&
 		 majority_opposes(flow->node, settings, NULL, CONFIG_RELAYS,
 				  txn))
-		job->reason = MAJORITY_DIFFERS;
+		attempt->reason = MAJORITY_DIFFERS;
 	return ERR_NONE;
 }
 
@@ -325,7 +318,8 @@ static enum err check_relay(struct flow *flow, struct store_txn *txn)
  */
 static enum err check_owner(struct flow *flow, struct store_txn *txn)
 {
-	const struct outbox_entry *entry = &((struct job *)flow->owner)->entry;
+	const struct outbox_entry *entry =
+		&((struct attempt *)flow->owner)->entry;
 	struct directory_user user;
 	bool has_name = directory_user_find(txn, entry->owner.name, &user) &&
 			user.id == entry->owner.id;
@@ -346,156 +340,156 @@ static enum err check_owner(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next send_entry(struct flow *flow)
 {
-	struct job *job = flow->owner;
-	enum err err = flow_read(flow, job->group->number, read_entry);
+	struct attempt *attempt = flow->owner;
+	enum err err = flow_read(flow, attempt->group->number, read_entry);
 
 	if (err)
 		return flow_end(flow, err);
-	if (job->entry.taken) {
-		job->reason = "the node that was sending it has failed";
-		return may_repeat(&job->entry)
-			       ? propose(job, OUTBOX_DEFER, 0, CHANGED)
-			       : settle_as(job, SENDER_UNKNOWN);
+	if (attempt->entry.taken) {
+		attempt->reason = "the node that was sending it has failed";
+		return may_repeat(&attempt->entry)
+			       ? propose(attempt, OUTBOX_DEFER, 0, CHANGED)
+			       : settle_as(attempt, SENDER_UNKNOWN);
 	}
-	if (is_expired(job->sender, &job->entry)) {
-		job->reason = "it was not sent within smtp.queue_lifetime";
-		return settle_as(job, SENDER_EXPIRED);
+	if (is_expired(attempt->sender, &attempt->entry)) {
+		attempt->reason = "it was not sent within smtp.queue_lifetime";
+		return settle_as(attempt, SENDER_EXPIRED);
 	}
 	err = flow_read(flow, 0, check_owner);
 	if (err == ERR_STALE) {
-		job->reason = "its user was renamed or removed";
-		job->result = SENDER_REFUSED;
-		return take_entry(job, RETURN);
+		attempt->reason = "its user was renamed or removed";
+		attempt->result = SENDER_REFUSED;
+		return take_entry(attempt, RETURN);
 	}
 	if (err == ERR_DISABLED) {
-		job->reason = "its user was removed";
+		attempt->reason = "its user was removed";
 		/* The only copy of a message waits for an undelete. */
-		return job->entry.uid != 0 && !job->entry.has_copy
+		return attempt->entry.uid != 0 && !attempt->entry.has_copy
 			       ? flow_go(flow, DEFER)
-			       : settle_as(job, SENDER_REFUSED);
+			       : settle_as(attempt, SENDER_REFUSED);
 	}
 	if (err == ERR_DENIED) {
-		job->reason = SENDER_NOT_ABLE;
-		return settle_as(job, SENDER_REFUSED);
+		attempt->reason = SENDER_NOT_ABLE;
+		return settle_as(attempt, SENDER_REFUSED);
 	}
 	if (!err)
 		err = flow_read(flow, 0, check_relay);
 	if (err)
 		return flow_end(flow, err);
-	if (job->reason) {
-		note_relay(job->sender, job->reason);
-		return stall(job);
+	if (attempt->reason) {
+		note_relay(attempt->sender, attempt->reason);
+		return stall(attempt);
 	}
-	job->send = relay_send_start(&(struct relay_order){
-		flow->node, job->group->number, &job->entry, job->body,
-		on_relay, job, false });
+	attempt->send = relay_send_start(&(struct relay_order){
+		flow->node, attempt->group->number, &attempt->entry,
+		attempt->body, on_relay, attempt, false });
 	return flow_wait(TAKE);
 }
 
 static struct flow_next take(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	if (job->relayed != RELAY_ENDING)
+	if (attempt->relayed != RELAY_ENDING)
 		return flow_go(flow, JUDGE);
 	CRASH_POINT("outgoing_before_dot");
-	job->ending = true;
+	attempt->ending = true;
 	flow->node->server->hiding++;
-	return take_entry(job, FINAL_DOT);
+	return take_entry(attempt, FINAL_DOT);
 }
 
 static struct flow_next final_dot(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	note_taken(job);
+	note_taken(attempt);
 	if (flow->err) {
-		job->outdone = true;
-		relay_send_cancel(job->send, err_text(flow->err));
+		attempt->outdone = true;
+		relay_send_cancel(attempt->send, err_text(flow->err));
 		return flow_wait(JUDGE);
 	}
-	relay_send_end(job->send);
+	relay_send_end(attempt->send);
 	return flow_wait(JUDGE);
 }
 
 static struct flow_next judge(struct flow *flow)
 {
-	struct job *job = flow->owner;
-	bool stopping = job->sender->stopped && !job->ending;
+	struct attempt *attempt = flow->owner;
+	bool stopping = attempt->sender->job.is_stopped && !attempt->ending;
 
-	if (job->outdone || stopping)
+	if (attempt->outdone || stopping)
 		return flow_end(flow, ERR_UNAVAILABLE);
-	if (job->relayed == RELAY_DOWN)
-		return stall(job);
-	if (job->relayed == RELAY_SENT) {
+	if (attempt->relayed == RELAY_DOWN)
+		return stall(attempt);
+	if (attempt->relayed == RELAY_SENT) {
 		CRASH_POINT("outgoing_sent");
-		return settle_as(job, SENDER_SENT);
+		return settle_as(attempt, SENDER_SENT);
 	}
-	if (job->relayed == RELAY_REFUSED && may_give_up(flow->node))
-		return settle_as(job, SENDER_REFUSED);
-	if (job->relayed == RELAY_UNKNOWN && !may_repeat(&job->entry))
-		return settle_as(job, SENDER_UNKNOWN);
+	if (attempt->relayed == RELAY_REFUSED && may_give_up(flow->node))
+		return settle_as(attempt, SENDER_REFUSED);
+	if (attempt->relayed == RELAY_UNKNOWN && !may_repeat(&attempt->entry))
+		return settle_as(attempt, SENDER_UNKNOWN);
 	return flow_go(flow, DEFER);
 }
 
 static void on_returned(struct redirect_return *back)
 {
-	flow_resume(&((struct job *)back->owner)->flow, back->err);
+	flow_resume(&((struct attempt *)back->owner)->flow, back->err);
 }
 
 /* A redirect that was not sent goes to INBOX; a user's own mail bounces. */
 static struct flow_next settle(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	if (job->result != SENDER_SENT &&
-	    (job->entry.owner.id == 0 ||
-	     job->entry.mail.kind == OUTBOX_INVITATION ||
-	     job->entry.mail.kind == OUTBOX_SUBMISSION))
+	if (attempt->result != SENDER_SENT &&
+	    (attempt->entry.owner.id == 0 ||
+	     attempt->entry.mail.kind == OUTBOX_INVITATION ||
+	     attempt->entry.mail.kind == OUTBOX_SUBMISSION))
 		return flow_go(flow, GROUP_MAIL);
-	if (job->result == SENDER_SENT || job->entry.uid == 0 ||
-	    job->entry.has_copy)
-		return remove_entry(job, false);
-	return take_entry(job, RETURN);
+	if (attempt->result == SENDER_SENT || attempt->entry.uid == 0 ||
+	    attempt->entry.has_copy)
+		return remove_entry(attempt, false);
+	return take_entry(attempt, RETURN);
 }
 
 static struct flow_next return_redirect(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	note_taken(job);
-	job->back = (struct redirect_return){
-		.node = job->sender->node,
-		.owner = job,
-		.group = job->group->number,
-		.entry = &job->entry,
-		.body = job->body,
+	note_taken(attempt);
+	attempt->back = (struct redirect_return){
+		.node = attempt->sender->job.node,
+		.owner = attempt,
+		.group = attempt->group->number,
+		.entry = &attempt->entry,
+		.body = attempt->body,
 	};
-	redirect_return_start(&job->back, on_returned);
+	redirect_return_start(&attempt->back, on_returned);
 	return flow_wait(RETURNED);
 }
 
 static struct flow_next returned(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
 	if (flow->err && flow->err != ERR_NOTFOUND) {
-		job->reason = arena_printf(
-			&job->arena,
+		attempt->reason = arena_printf(
+			&attempt->arena,
 			"%s; cannot store the message in INBOX: %s",
-			job->reason, err_text(flow->err));
+			attempt->reason, err_text(flow->err));
 		return flow_go(flow, DEFER);
 	}
 	CRASH_POINT("outgoing_returned");
-	return remove_entry(job, !flow->err);
+	return remove_entry(attempt, !flow->err);
 }
 
 static enum err compose_bounce(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	bounce_compose(flow->node, &job->entry, &job->body, job->reason,
-		       &job->bounce);
+	bounce_compose(flow->node, &attempt->entry, &attempt->body,
+		       attempt->reason, &attempt->bounce);
 	return ERR_NONE;
 }
 
@@ -505,46 +499,46 @@ static enum err compose_bounce(struct flow *flow)
  */
 static struct flow_next group_mail(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	if (job->entry.mail.sender.len > 0)
+	if (attempt->entry.mail.sender.len > 0)
 		return flow_on_pool(flow, compose_bounce, BOUNCE);
-	if (job->result != SENDER_REFUSED || !job->has_room)
-		return remove_entry(job, false);
-	job->sender->held.group = job->group;
-	job->sender->held.id = job->entry.id;
+	if (attempt->result != SENDER_REFUSED || !attempt->has_room)
+		return remove_entry(attempt, false);
+	attempt->sender->held.group = attempt->group;
+	attempt->sender->held.id = attempt->entry.id;
 	return flow_go(flow, DEFER);
 }
 
 static struct flow_next bounce(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	log_result(job, false);
-	return propose(job, OUTBOX_FAIL, 0, CHANGED);
+	log_result(attempt, false);
+	return propose(attempt, OUTBOX_FAIL, 0, CHANGED);
 }
 
 /* Waiting as long as the entry is old doubles the delay each time. */
 static struct flow_next defer(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 	uint64_t delay_ms = TUNED(outgoing_retry_ms, ENTRY_FIRST_MS);
 	uint64_t now_ms = node_time_ms(flow->node);
 
-	if (now_ms > job->entry.queued_ms + delay_ms)
-		delay_ms = now_ms - job->entry.queued_ms;
-	job->result = SENDER_DEFERRED;
-	log_result(job, false);
-	return propose(job, OUTBOX_DEFER,
+	if (now_ms > attempt->entry.queued_ms + delay_ms)
+		delay_ms = now_ms - attempt->entry.queued_ms;
+	attempt->result = SENDER_DEFERRED;
+	log_result(attempt, false);
+	return propose(attempt, OUTBOX_DEFER,
 		       delay_ms < ENTRY_LAST_MS ? delay_ms : ENTRY_LAST_MS,
 		       CHANGED);
 }
 
 static struct flow_next changed(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct attempt *attempt = flow->owner;
 
-	job->progress = flow->proposal.recorded;
+	attempt->progress = flow->proposal.recorded;
 	return flow_end(flow, flow->err);
 }
 
@@ -570,110 +564,119 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("outgoing mail", steps);
 
-/* Without progress, the next attempt waits for the timer. */
-static void job_end(struct flow *flow)
+/* Without progress, the next attempt waits for the next scan. */
+static void attempt_ended(struct flow *flow)
 {
-	struct job *job = flow->owner;
-	struct sender *sender = job->sender;
-	bool progress = job->progress;
+	struct attempt *attempt = flow->owner;
+	struct sender *sender = attempt->sender;
+	bool progress = attempt->progress;
 
-	sender->node->server->hiding -= job->ending;
-	arena_fini(&job->arena);
-	buf_fini(&job->bounce);
-	*job = (struct job){ .sender = NULL };
+	sender->job.node->server->hiding -= attempt->ending;
+	arena_fini(&attempt->arena);
+	buf_fini(&attempt->bounce);
+	*attempt = (struct attempt){ .sender = NULL };
 	if (progress)
-		scan(sender);
+		job_run_within(&sender->job, 0);
 }
 
 /* ---- finding work ---- */
 
-static void start_job(struct sender *sender, struct node_group *group)
+static void start_attempt(struct sender *sender, struct node_group *group)
 {
-	struct job *job = NULL;
+	struct attempt *attempt = NULL;
 
-	for (size_t i = 0; i < SENDER_JOBS_MAX; i++) {
-		if (sender->jobs[i].group == group)
+	for (size_t i = 0; i < SENDER_ATTEMPTS_MAX; i++) {
+		if (sender->attempts[i].group == group)
 			return;
-		if (!sender->jobs[i].sender)
-			job = &sender->jobs[i];
+		if (!sender->attempts[i].sender)
+			attempt = &sender->attempts[i];
 	}
-	if (!job)
+	if (!attempt)
 		return;
-	job->sender = sender;
-	job->group = group;
-	flow_init(&job->flow, sender->node, sender->node->main, job);
-	flow_start(&job->flow, &table, job_end);
+	attempt->sender = sender;
+	attempt->group = group;
+	flow_init(&attempt->flow, sender->job.node, sender->job.node->main,
+		  attempt);
+	flow_start(&attempt->flow, &table, attempt_ended);
 }
 
-static void scan_group(struct sender *sender, struct node_group *group)
+static void begin_scan(struct job *job)
 {
-	struct replica *replica = group->replica;
-	struct replica_status status;
+	struct sender *sender = job->state;
+
+	sender->waiting = 0;
+	sender->held.is_queued = false;
+}
+
+/* Only time makes a queued entry ready, so the scans go on while there is one.
+ */
+static enum err scan_group(struct job *job)
+{
+	struct sender *sender = job->state;
+	struct node_group *group = job->group;
 	struct outbox_entry entry;
-	struct store_env *env;
 	struct store_txn *txn;
+	bool has_entry;
 	bool ready;
 
-	if (group->number == 0 || !replica || !replica_is_whole(replica) ||
-	    group->node->is_witness || group->node->outbound_off)
-		return;
-	replica_get_status(replica, &status);
-	env = replica_env(replica);
-	if (!status.leader || !env || store_read_begin(env, &txn))
-		return;
+	if (job->node->outbound_off || job->node->is_witness ||
+	    !node_leads(job->node, group->number))
+		return ERR_NONE;
+	if (!replica_is_whole(group->replica) ||
+	    !node_read_begin(job->node, group->number, &txn))
+		return ERR_UNAVAILABLE;
 	sender->waiting += outbox_totals(txn).messages;
 	if (group == sender->held.group)
 		sender->held.is_queued =
 			outbox_find(txn, sender->held.id, &entry);
-	ready = outbox_first_due(txn, &entry) && is_ready(sender, &entry);
-	store_end(&txn);
+	has_entry = outbox_first_due(txn, &entry);
+	ready = has_entry && is_ready(sender, &entry);
+	if (!node_read_end(&txn))
+		return ERR_UNAVAILABLE;
+	if (has_entry)
+		job_run_within(job, SCAN_MS);
 	if (ready)
-		start_job(sender, group);
+		start_attempt(sender, group);
+	return ERR_NONE;
 }
 
-/* Each scan begins at another group, so that none can take all jobs. */
-static void scan(struct sender *sender)
+static void cancel_attempts(struct sender *sender, bool all)
 {
-	unsigned count = sender->node->group_count;
+	for (size_t i = 0; i < SENDER_ATTEMPTS_MAX; i++) {
+		struct attempt *attempt = &sender->attempts[i];
 
-	if (sender->stopped)
-		return;
-	sender->waiting = 0;
-	sender->held.is_queued = false;
-	sender->place++;
-	for (unsigned i = 0; i < count; i++)
-		scan_group(sender, node_group(sender->node,
-					      (sender->place + i) % count));
-}
-
-static void cancel_jobs(struct sender *sender, bool all)
-{
-	for (size_t i = 0; i < SENDER_JOBS_MAX; i++) {
-		struct job *job = &sender->jobs[i];
-
-		if (job->send && !job->taking && (all || !job->ending))
-			relay_send_cancel(job->send, "the node is stopping");
+		if (attempt->send && !attempt->taking &&
+		    (all || !attempt->ending))
+			relay_send_cancel(attempt->send,
+					  "the node is stopping");
 	}
 }
 
-static void fired(struct timer *timer)
+static bool is_sending(struct job *job)
 {
-	struct sender *sender = container_of(timer, struct sender, timer);
+	const struct sender *sender = job->state;
 
-	if (sender->stopped)
-		cancel_jobs(sender, true);
-	else
-		scan(sender);
-	if (!sender->stopped || sender_is_busy(sender))
-		timer_repeat(io_loop_timers(sender->node->main), timer,
-			     SCAN_MS);
+	for (size_t i = 0; i < SENDER_ATTEMPTS_MAX; i++)
+		if (sender->attempts[i].sender)
+			return true;
+	return false;
+}
+
+static void give_up_dots(struct timer *timer)
+{
+	struct sender *sender = container_of(timer, struct sender, stop_timer);
+
+	cancel_attempts(sender, true);
+	if (is_sending(&sender->job))
+		timer_set(io_loop_timers(sender->job.node->main), timer,
+			  SCAN_MS);
 }
 
 /* ---- life ---- */
 
 void sender_try_now(struct sender *sender)
 {
-	sender->relay_delay_ms = 0;
+	sender->relay_failures = 0;
 	sender->relay_next_ms = 0;
 }
 
@@ -683,50 +686,56 @@ static void on_reloaded(void *arg, const struct node_event *event unused_arg)
 	sender_try_now(arg);
 }
 
-struct sender *sender_new(struct node *node)
+static void init(struct job *job)
 {
-	struct sender *sender = mem_zalloc(1, sizeof(*sender));
+	struct sender *sender = job->state;
 
-	sender->node = node;
-	timer_init(&sender->timer, fired);
-	timer_set(io_loop_timers(node->main), &sender->timer, SCAN_MS);
-	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, sender);
-	return sender;
+	timer_init(&sender->stop_timer, give_up_dots);
+	node_subscribe(&job->node->events, NODE_EVENT_RELOADED, on_reloaded,
+		       sender);
+	job->node->server->sender = sender;
 }
 
-void sender_stop(struct sender *sender)
+/* Attempts end, but one that is at its final dot gets a few seconds. */
+static void stop(struct job *job)
 {
-	struct timers *timers = io_loop_timers(sender->node->main);
+	struct sender *sender = job->state;
 
-	sender->stopped = true;
-	cancel_jobs(sender, false);
-	if (sender_is_busy(sender))
-		timer_set(timers, &sender->timer, STOP_MS);
-	else
-		timer_stop(timers, &sender->timer);
+	cancel_attempts(sender, false);
+	if (is_sending(job))
+		timer_set(io_loop_timers(job->node->main), &sender->stop_timer,
+			  STOP_MS);
 }
 
-bool sender_is_busy(const struct sender *sender)
+static void fini(struct job *job)
 {
-	for (size_t i = 0; i < SENDER_JOBS_MAX; i++)
-		if (sender->jobs[i].sender)
-			return true;
-	return false;
-}
+	struct sender *sender = job->state;
 
-void sender_free(struct sender **senderp)
-{
-	struct sender *sender = *senderp;
-
-	*senderp = NULL;
-	timer_stop(io_loop_timers(sender->node->main), &sender->timer);
+	timer_stop(io_loop_timers(job->node->main), &sender->stop_timer);
 	buf_fini(&sender->relay_error);
-	mem_free(sender);
 }
+
+const struct job_type sender_job = {
+	.name = "outgoing-mail",
+	JOB_STATE(struct sender),
+	.run = scan_group,
+	.scope = JOB_FOR_MAIL_GROUPS,
+	.rotates = true,
+	.wakes = JOB_ON(MAIL_ADVANCED) | JOB_ON(OUTBOUND_CHANGED) |
+		 JOB_ON(OWN_ROW),
+	.gather_ms = SCAN_MS / 2,
+	.retry_ms = SCAN_MS,
+	.longest_ms = SCAN_MS,
+	.init = init,
+	.begin = begin_scan,
+	.stop = stop,
+	.is_busy = is_sending,
+	.fini = fini,
+};
 
 void sender_describe_trouble(const struct sender *sender, struct buf *out)
 {
-	bool has_relay = sender->node->settings->smtp.relay != NULL;
+	bool has_relay = sender->job.node->settings->smtp.relay != NULL;
 
 	if (sender->waiting == 0 ||
 	    (has_relay && sender->relay_error.len == 0)) {

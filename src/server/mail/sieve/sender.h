@@ -9,7 +9,8 @@
 
 #define SENDER_NOT_ABLE "the account is dormant or disabled"
 
-#define SENDER_JOBS_MAX 8 /* connections to the relay; one for each group */
+#define SENDER_ATTEMPTS_MAX 8 /* connections to the relay; one for each group \
+			       */
 
 /* What has become of attempts. */
 #define SENDER_COUNT_LIST(X)    \
@@ -28,18 +29,8 @@ enum sender_count {
 
 struct sender;
 
-/* The work begins by itself. */
-struct sender *sender_new(struct node *node);
-
 /* Ends the wait for a relay that was down. */
 void sender_try_now(struct sender *sender);
-
-/* Attempts end, but one that is at its final dot gets a few seconds. */
-void sender_stop(struct sender *sender);
-bool sender_is_busy(const struct sender *sender);
-
-/* After the main loop has ended. */
-void sender_free(struct sender **senderp);
 
 /* Appends why queued mail cannot leave this node, or nothing. */
 void sender_describe_trouble(const struct sender *sender, struct buf *out);

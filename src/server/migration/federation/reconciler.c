@@ -1,6 +1,5 @@
 /*
- * LOOK, twice a second: does this node lead, and is it time?
- * -> PASSWORD (worker) -> RUN (reconciling.h) -> NOTE (a command) -> LOOK ...
+ * PASSWORD (worker) -> RUN (reconciling.h) -> NOTE (a command)
  *
  * Failures: a run that failed is repeated soon, unless people have to look at
  * it. Removals above the limit are never done by this node's own will.
@@ -11,16 +10,14 @@
 
 #include "base/digest.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
 #include "io/text_file.h"
 #include "node/core/admin_string.h"
 #include "node/core/node_read.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
+#include "server/core/conn/server.h"
 #include "server/core/outbound/master_place.h"
 
-#define LOOK_MS 500
 #define RETRY_MS 60000 /* after a failure */
 #define WHY_MAX 300    /* octets: the row has 4,096 */
 
@@ -28,24 +25,16 @@
 #define SETTING SLICE_LIT("reconcile")
 
 struct reconciler {
-	struct node *node;
-	struct timer timer;
-	bool leads;
+	struct job job;
+	uint64_t term;    /* of the directory at the last run; or 0 */
 	uint64_t next_ms; /* monotonic: the next run */
 
-	struct flow start; /* reads the password */
 	struct buf password;
 	struct reconciling *run; /* NULL: none is under way */
 
 	struct flow note;
 	json_t *result; /* that it stores */
-	bool stopped;
 };
-
-static uint64_t now_ms(const struct reconciler *reconciler)
-{
-	return clock_mono_ms(io_loop_clock(reconciler->node->main));
-}
 
 /* ---- NOTE ---- */
 
@@ -96,10 +85,10 @@ void reconciler_note(struct reconciler *reconciler,
 		     const struct reconciling *run, enum err err,
 		     const char *why)
 {
-	struct node *node = reconciler->node;
+	struct node *node = reconciler->job.node;
 	json_t *json;
 
-	if (flow_is_active(&reconciler->note) || reconciler->stopped)
+	if (flow_is_active(&reconciler->note) || reconciler->job.is_stopped)
 		return;
 	json = reconciler_tally_json(reconciling_tally(run));
 	json_object_set_new(json, "at_ms",
@@ -122,7 +111,7 @@ json_t *reconciler_last(const struct reconciler *reconciler)
 	struct slice value;
 	json_t *json = NULL;
 
-	if (!node_read_begin(reconciler->node, 0, &txn))
+	if (!node_read_begin(reconciler->job.node, 0, &txn))
 		return NULL;
 	if (directory_setting_find(txn, SETTING, &value))
 		json = json_loadb((const char *)value.data, value.len, 0, NULL);
@@ -151,22 +140,13 @@ static void moved(void *owner unused_arg)
 {
 }
 
-/* What people have to look at is no better in a minute. */
-static uint64_t pause_ms(const struct reconciler *reconciler, enum err err)
-{
-	uint64_t interval = reconciler->node->settings->master_interval_ms;
-
-	return err && err != ERR_LIMIT && interval > RETRY_MS ? RETRY_MS
-							      : interval;
-}
-
 static void ended(void *owner, enum err err, const char *why)
 {
 	struct reconciler *reconciler = owner;
 	const struct reconciling_tally *tally =
 		reconciling_tally(reconciler->run);
 
-	if (err && !reconciler->stopped)
+	if (err && !reconciler->job.is_stopped)
 		LOG_WARN("reconcile: %s", why);
 	if (tally->activated)
 		LOG_INFO("reconcile: %llu names were activated at the master",
@@ -177,9 +157,10 @@ static void ended(void *owner, enum err err, const char *why)
 			 "--dry-run`",
 			 (unsigned long long)tally->left,
 			 (unsigned long long)tally->refused);
-	reconciler->next_ms = now_ms(reconciler) + pause_ms(reconciler, err);
 	reconciler_note(reconciler, reconciler->run, err, why);
+	job_fail(&reconciler->job, err, "%s", why);
 	reconciling_free(&reconciler->run);
+	flow_resume(&reconciler->job.flow, ERR_NONE);
 }
 
 static const struct reconciling_ops ops = {
@@ -208,22 +189,22 @@ static enum err read_file(struct flow *flow)
 				   &reconciler->password);
 }
 
-static struct flow_next read_password(struct flow *flow)
-{
-	return flow_on_pool(flow, read_file, FLOW_DONE);
-}
+/* ---- the job ---- */
 
-static const struct flow_step start_steps[] = {
-	{ "read master.password_file", read_password, THEN_END },
+enum {
+	PASSWORD,
+	RUN
 };
 
-static const struct flow_table start_table =
-	FLOW_TABLE("reconciliation", start_steps);
+static struct flow_next read_password(struct flow *flow)
+{
+	return flow_on_pool(flow, read_file, RUN);
+}
 
-static void begin(struct flow *flow)
+static struct flow_next reconcile(struct flow *flow)
 {
 	struct reconciler *reconciler = flow->owner;
-	const struct settings *settings = reconciler->node->settings;
+	const struct settings *settings = flow->node->settings;
 	struct reconciling_order order = {
 		.user = slice_str(settings->master_user),
 		.password = buf_slice(&reconciler->password),
@@ -231,79 +212,97 @@ static void begin(struct flow *flow)
 		.imap_port = (uint16_t)settings->master_imap_port,
 	};
 
-	reconciler->next_ms = now_ms(reconciler) + RETRY_MS;
 	if (flow->err)
 		LOG_ERROR("master.password_file: %s: %s",
 			  settings->master_password_file, err_text(flow->err));
-	else if (!reconciler->stopped &&
+	else if (!reconciler->job.is_stopped &&
 		 !master_place_parse(slice_str(settings->master_address),
 				     &order.master))
-		reconciler->run = reconciling_new(reconciler->node, &order,
-						  &ops, reconciler);
+		reconciler->run =
+			reconciling_new(flow->node, &order, &ops, reconciler);
 	secret_fini(&reconciler->password);
+	return reconciler->run
+		       ? flow_wait(FLOW_DONE)
+		       : flow_end(flow, flow->err ? flow->err : ERR_INVALID);
 }
 
-/* ---- LOOK ---- */
+static const struct flow_step steps[] = {
+	[PASSWORD] = { "read master.password_file", read_password, THEN(RUN) },
+	[RUN] = { "log in at the master", reconcile, THEN_END, TAKES_ERRORS,
+		  WAITS_LONG },
+};
 
-static bool is_due(struct reconciler *reconciler)
+static const struct flow_table table = FLOW_TABLE("reconciliation", steps);
+
+/* A new leader does not wait, nor one that may send again. */
+static bool is_due(struct job *job)
 {
+	const struct settings *settings = job->node->settings;
+	struct reconciler *reconciler = job->state;
 	struct replica_status status;
-	bool led = reconciler->leads;
 
-	replica_get_status(node_directory(reconciler->node), &status);
-	reconciler->leads = status.leader && !reconciler->node->outbound_off;
-	if (!led)
-		reconciler->next_ms = 0;
-	return reconciler->leads && now_ms(reconciler) >= reconciler->next_ms;
+	if (!settings->master_address || settings->master_interval_ms == 0 ||
+	    job->node->outbound_off) {
+		reconciler->term = 0;
+		return false;
+	}
+	replica_get_status(node_directory(job->node), &status);
+	if (status.term == reconciler->term &&
+	    job_now_ms(job) < reconciler->next_ms) {
+		job_run_within(job, reconciler->next_ms - job_now_ms(job));
+		return false;
+	}
+	reconciler->term = status.term;
+	return true;
 }
 
-static void look(struct timer *timer)
+/* What people have to look at is no better in a minute. */
+static void plan_next(struct job *job)
 {
-	struct reconciler *reconciler =
-		container_of(timer, struct reconciler, timer);
+	struct reconciler *reconciler = job->state;
+	uint64_t ms = job->node->settings->master_interval_ms;
 
-	timer_repeat(io_loop_timers(reconciler->node->main), timer, LOOK_MS);
-	if (reconciler->run || flow_is_active(&reconciler->start) ||
-	    !is_due(reconciler))
-		return;
-	flow_start(&reconciler->start, &start_table, begin);
+	if (job->err && job->err != ERR_LIMIT && ms > RETRY_MS)
+		ms = RETRY_MS;
+	reconciler->next_ms = job_now_ms(job) + ms;
+	job_run_within(job, ms);
 }
 
-/* ---- life ---- */
-
-struct reconciler *reconciler_new(struct node *node)
+static void init(struct job *job)
 {
-	const struct settings *settings = node->settings;
-	struct reconciler *reconciler = mem_zalloc(1, sizeof(*reconciler));
+	struct reconciler *reconciler = job->state;
 
-	reconciler->node = node;
-	flow_init(&reconciler->start, node, node->main, reconciler);
-	flow_init(&reconciler->note, node, node->main, reconciler);
-	timer_init(&reconciler->timer, look);
-	if (settings->master_address && settings->master_interval_ms > 0)
-		timer_set(io_loop_timers(node->main), &reconciler->timer,
-			  LOOK_MS);
-	return reconciler;
+	flow_init(&reconciler->note, job->node, job->node->main, reconciler);
+	job->node->server->reconciler = reconciler;
 }
 
-void reconciler_stop(struct reconciler *reconciler)
+static void stop(struct job *job)
 {
-	reconciler->stopped = true;
-	timer_stop(io_loop_timers(reconciler->node->main), &reconciler->timer);
+	struct reconciler *reconciler = job->state;
+
 	if (reconciler->run)
 		reconciling_stop(reconciler->run);
 }
 
-bool reconciler_is_busy(const struct reconciler *reconciler)
+static bool is_noting(struct job *job)
 {
-	return reconciler->run || flow_is_active(&reconciler->start) ||
-	       flow_is_active(&reconciler->note);
+	const struct reconciler *reconciler = job->state;
+
+	return flow_is_active(&reconciler->note);
 }
 
-void reconciler_free(struct reconciler **reconcilerp)
-{
-	struct reconciler *reconciler = *reconcilerp;
-
-	*reconcilerp = NULL;
-	mem_free(reconciler);
-}
+const struct job_type reconciler_job = {
+	.name = "reconcile",
+	JOB_STATE(struct reconciler),
+	.table = &table,
+	.scope = JOB_ON_DIRECTORY_LEADER,
+	.is_wanted = is_due,
+	.first_ms = 500,
+	.wakes = JOB_ON(LEADING) | JOB_ON(OUTBOUND_CHANGED),
+	.gather_ms = 250,
+	.retry_ms = RETRY_MS,
+	.init = init,
+	.end = plan_next,
+	.stop = stop,
+	.is_busy = is_noting,
+};

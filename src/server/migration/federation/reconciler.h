@@ -4,6 +4,7 @@
  * and then regularly (master.* in murderd.conf).
  *
  * What came of the last run stands in the directory, for `status` of any node.
+ * On the main loop.
  */
 #ifndef SERVER_RECONCILER_H
 #define SERVER_RECONCILER_H
@@ -18,9 +19,6 @@
 
 struct reconciler;
 
-/* On the main loop, as all that follows. */
-struct reconciler *reconciler_new(struct node *node);
-
 /* Keeps what came of a run that was not dry. */
 void reconciler_note(struct reconciler *reconciler,
 		     const struct reconciling *run, enum err err,
@@ -34,12 +32,5 @@ json_t *reconciler_tally_json(const struct reconciling_tally *tally);
 
 /* The first line of a file; on a worker. ERR_INVALID: it is empty. */
 must_use enum err reconciler_password(const char *path, struct buf *out);
-
-/* Begins nothing any more, and ends what is under way. */
-void reconciler_stop(struct reconciler *reconciler);
-bool reconciler_is_busy(const struct reconciler *reconciler);
-
-/* When no thread runs any more. */
-void reconciler_free(struct reconciler **reconcilerp);
 
 #endif

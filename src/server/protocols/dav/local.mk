@@ -43,10 +43,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/dav/schedule/edit.c \
 	src/server/protocols/dav/schedule/edit.h \
 	src/server/protocols/dav/schedule/edit_plan.c \
-	src/server/protocols/dav/schedule/job.c \
-	src/server/protocols/dav/schedule/job.h \
-	src/server/protocols/dav/schedule/job_cancel.c \
-	src/server/protocols/dav/schedule/job_send.c \
+	src/server/protocols/dav/schedule/duty_run.c \
+	src/server/protocols/dav/schedule/duty_run.h \
+	src/server/protocols/dav/schedule/duty_cancel.c \
+	src/server/protocols/dav/schedule/duty_send.c \
 	src/server/protocols/dav/schedule/op_schedule.c \
 	src/server/protocols/dav/schedule/op_schedule.h \
 	src/server/protocols/dav/schedule/parcel.c \

@@ -11,13 +11,13 @@
 #include "base/fault.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "imap/response.h"
 #include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/mail/mailbox/foreign_names.h"
 #include "server/core/outbound/imap_dial.h"
+#include "server/protocols/imap/imap_service.h"
 
-#define LOOK_MS 1000 /* at the directory's list of backends */
 #define RETRY_MS TUNED(capabilities_ms, 30000)
 #define REFRESH_MS TUNED(capabilities_ms, (uint64_t)10 * 60 * 1000)
 
@@ -72,21 +72,10 @@ struct probe {
 };
 
 struct foreign_capabilities {
-	struct node *node;
+	struct job job;
 	struct list probes;
-	struct timer timer;
 	atomic_uint lacks;
 };
-
-static uint64_t now_ms(const struct foreign_capabilities *all)
-{
-	return clock_mono_ms(io_loop_clock(all->node->main));
-}
-
-static void look_after(struct foreign_capabilities *all, uint64_t ms)
-{
-	timer_repeat(io_loop_timers(all->node->main), &all->timer, ms);
-}
 
 /* ---- one backend ---- */
 
@@ -100,8 +89,7 @@ static void stream_closed(struct io_stream *stream, enum err err unused_arg)
 	struct probe *probe = io_stream_owner(stream);
 
 	probe->stream = NULL;
-	if (timer_is_set(&probe->all->timer))
-		look_after(probe->all, 0);
+	job_run_within(&probe->all->job, 0);
 }
 
 static const struct io_stream_ops stream_ops = {
@@ -117,7 +105,8 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	probe->dial = NULL;
 	probe->logs_in = false;
 	if (result->err) {
-		probe->due_ms = now_ms(probe->all) + RETRY_MS;
+		probe->due_ms = job_now_ms(&probe->all->job) + RETRY_MS;
+		job_run_within(&probe->all->job, RETRY_MS);
 		return;
 	}
 	probe->stream = result->stream;
@@ -128,7 +117,7 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 		probe->logs_in = true;
 		return;
 	}
-	probe->due_ms = now_ms(probe->all) + REFRESH_MS;
+	probe->due_ms = job_now_ms(&probe->all->job) + REFRESH_MS;
 	probe->lacks = 0;
 	for (size_t i = 0; logged_in && i < ARRAY_LEN(passed); i++)
 		if (!imap_words_have(result->capabilities, passed[i].theirs))
@@ -143,7 +132,8 @@ static bool is_running(const struct probe *probe)
 static void start_if_due(struct probe *probe,
 			 const struct directory_backend *backend)
 {
-	struct node *node = probe->all->node;
+	struct node *node = probe->all->job.node;
+	uint64_t now_ms = job_now_ms(&probe->all->job);
 	struct imap_dial_options options = {
 		.backend = backend,
 		.sealer = &node->sealer,
@@ -160,8 +150,10 @@ static void start_if_due(struct probe *probe,
 		probe->due_ms = 0;
 		probe->logs_in = false;
 	}
-	if (now_ms(probe->all) < probe->due_ms)
+	if (now_ms < probe->due_ms) {
+		job_run_within(&probe->all->job, probe->due_ms - now_ms);
 		return;
+	}
 	options.login =
 		probe->logs_in ? IMAP_DIAL_PROXY_USER : IMAP_DIAL_NO_LOGIN;
 	probe->dial = imap_dial_start(node->main, &options);
@@ -216,30 +208,26 @@ static void visit_backends(struct foreign_capabilities *all,
 	directory_walk_end(&walk);
 }
 
-static void look(struct timer *timer)
+static enum err look(struct job *job)
 {
-	struct foreign_capabilities *all =
-		container_of(timer, struct foreign_capabilities, timer);
+	struct foreign_capabilities *all = job->state;
 	struct store_txn *txn;
-	struct list *next;
 	unsigned lacks = 0;
 
-	if (node_read_begin(all->node, 0, &txn)) {
-		visit_backends(all, txn);
-		store_end(&txn);
-	}
-	for (struct list *it = all->probes.next; it != &all->probes;
-	     it = next) {
+	if (!node_read_begin(job->node, 0, &txn))
+		return ERR_UNAVAILABLE;
+	visit_backends(all, txn);
+	store_end(&txn);
+	LIST_FOREACH_SAFE (&all->probes, it) {
 		struct probe *probe = LIST_ENTRY(it, struct probe, link);
 
-		next = it->next;
 		if (probe->recorded)
 			lacks |= probe->lacks;
 		else if (!is_running(probe))
 			probe_free(probe);
 	}
 	atomic_store(&all->lacks, lacks);
-	look_after(all, LOOK_MS);
+	return ERR_NONE;
 }
 
 bool foreign_capabilities_lack(const struct foreign_capabilities *all,
@@ -258,20 +246,18 @@ bool foreign_capabilities_lack(const struct foreign_capabilities *all,
 
 /* ---- life ---- */
 
-struct foreign_capabilities *foreign_capabilities_new(struct node *node)
+static void init(struct job *job)
 {
-	struct foreign_capabilities *all = mem_zalloc(1, sizeof(*all));
+	struct foreign_capabilities *all = job->state;
 
-	all->node = node;
 	list_init(&all->probes);
-	timer_init(&all->timer, look);
-	look_after(all, 0);
-	return all;
+	job->node->server->imap->foreign_capabilities = all;
 }
 
-void foreign_capabilities_stop(struct foreign_capabilities *all)
+static void stop(struct job *job)
 {
-	timer_stop(io_loop_timers(all->node->main), &all->timer);
+	struct foreign_capabilities *all = job->state;
+
 	LIST_FOREACH (&all->probes, it) {
 		struct probe *probe = LIST_ENTRY(it, struct probe, link);
 
@@ -281,20 +267,32 @@ void foreign_capabilities_stop(struct foreign_capabilities *all)
 	}
 }
 
-bool foreign_capabilities_is_busy(const struct foreign_capabilities *all)
+static bool is_probing(struct job *job)
 {
+	struct foreign_capabilities *all = job->state;
+
 	LIST_FOREACH (&all->probes, it)
 		if (is_running(LIST_ENTRY(it, struct probe, link)))
 			return true;
 	return false;
 }
 
-void foreign_capabilities_free(struct foreign_capabilities **allp)
+static void fini(struct job *job)
 {
-	struct foreign_capabilities *all = *allp;
+	struct foreign_capabilities *all = job->state;
 
-	*allp = NULL;
-	while (!list_empty(&all->probes))
-		probe_free(LIST_ENTRY(all->probes.next, struct probe, link));
-	mem_free(all);
+	LIST_FOREACH_SAFE (&all->probes, it)
+		probe_free(LIST_ENTRY(it, struct probe, link));
 }
+
+const struct job_type foreign_capabilities_job = {
+	.name = "backend-capabilities",
+	JOB_STATE(struct foreign_capabilities),
+	.run = look,
+	.wakes = JOB_ON(DIRECTORY_ADVANCED),
+	.gather_ms = 500,
+	.init = init,
+	.stop = stop,
+	.is_busy = is_probing,
+	.fini = fini,
+};

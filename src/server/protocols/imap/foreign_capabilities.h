@@ -10,14 +10,7 @@
 
 #include <stdbool.h>
 
-struct node;
 struct foreign_capabilities;
-
-/* On the main loop. Free it after it was stopped and is no longer busy. */
-struct foreign_capabilities *foreign_capabilities_new(struct node *node);
-void foreign_capabilities_stop(struct foreign_capabilities *all);
-bool foreign_capabilities_is_busy(const struct foreign_capabilities *all);
-void foreign_capabilities_free(struct foreign_capabilities **allp);
 
 /* On any thread: whether foreign mailboxes lack one of our capabilities. */
 bool foreign_capabilities_lack(const struct foreign_capabilities *all,

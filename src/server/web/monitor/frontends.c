@@ -5,12 +5,10 @@
  */
 #include "server/web/monitor/frontends.h"
 
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "io/net/network.h"
-#include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/job.h"
 #include "server/core/conn/server.h"
 #include "server/web/monitor/readiness.h"
 
@@ -24,22 +22,17 @@ struct frontend {
 };
 
 struct frontends {
-	struct node *node;
-	struct timer timer;
+	struct job job;
 	struct io_addr addresses[FRONTEND_PROTOCOLS];
 	bool reported; /* the last report had the address */
 	struct frontend others[PEERS_MAX];
 	size_t next; /* in `others` */
 };
 
-static uint64_t now_ms(const struct frontends *frontends)
+static void report(struct job *job)
 {
-	return clock_mono_ms(io_loop_clock(frontends->node->main));
-}
-
-static void report(struct frontends *frontends)
-{
-	struct node *node = frontends->node;
+	struct frontends *frontends = job->state;
+	struct node *node = job->node;
 	bool ready = !readiness_check(node, DIRECTORY_ROLE_FRONTEND);
 	char text[IO_ADDR_TEXT_MAX];
 	struct buf all = { 0 };
@@ -55,15 +48,6 @@ static void report(struct frontends *frontends)
 	frontends->reported = ready;
 	node_peers_tell_later(node, 0, TOLD_FRONTEND, buf_slice(&all));
 	buf_fini(&all);
-}
-
-static void on_timer(struct timer *timer)
-{
-	struct frontends *frontends =
-		container_of(timer, struct frontends, timer);
-
-	report(frontends);
-	timer_repeat(io_loop_timers(frontends->node->main), timer, REPORT_MS);
 }
 
 /* The node's entry, or else the one that expires first. */
@@ -92,7 +76,7 @@ void frontends_take(struct node *node, uint32_t from, struct slice payload)
 		if (io_addr_parse_with_port(slice_cut(&payload, ' '),
 					    &entry->addresses[i]))
 			entry->valid_until_ms =
-				now_ms(frontends) + REPORT_VALID_MS;
+				job_now_ms(&frontends->job) + REPORT_VALID_MS;
 		else
 			entry->addresses[i].kind = IO_ADDR_NONE;
 }
@@ -106,9 +90,9 @@ static bool choose_other(struct frontends *frontends,
 			&frontends->others[frontends->next];
 
 		frontends->next = (frontends->next + 1) % PEERS_MAX;
-		if (entry->valid_until_ms > now_ms(frontends) &&
+		if (entry->valid_until_ms > job_now_ms(&frontends->job) &&
 		    entry->addresses[protocol].kind != IO_ADDR_NONE &&
-		    peers_may_reach(frontends->node->peers, entry->node)) {
+		    peers_may_reach(frontends->job.node->peers, entry->node)) {
 			*address_r = entry->addresses[protocol];
 			return true;
 		}
@@ -121,7 +105,7 @@ bool frontends_choose(struct frontends *frontends,
 		      struct io_addr *address_r)
 {
 	const struct unready *unready =
-		readiness_check(frontends->node, DIRECTORY_ROLE_FRONTEND);
+		readiness_check(frontends->job.node, DIRECTORY_ROLE_FRONTEND);
 	bool has_address = frontends->addresses[protocol].kind != IO_ADDR_NONE;
 
 	*address_r = frontends->addresses[protocol];
@@ -131,32 +115,38 @@ bool frontends_choose(struct frontends *frontends,
 	       (has_address && unready->last_resort);
 }
 
-struct frontends *frontends_new(struct node *node)
+static void init(struct job *job)
 {
-	struct frontends *frontends = mem_zalloc(1, sizeof(*frontends));
+	struct frontends *frontends = job->state;
 	struct io_addr address;
 
-	frontends->node = node;
-	if (settings_nginx_address(node->settings, &address))
+	job->node->server->frontends = frontends;
+	if (settings_nginx_address(job->node->settings, &address))
 		frontends->addresses[FRONTEND_IMAP] = address;
-	if (settings_nginx_pop3_address(node->settings, &address))
+	if (settings_nginx_pop3_address(job->node->settings, &address))
 		frontends->addresses[FRONTEND_POP3] = address;
-	timer_init(&frontends->timer, on_timer);
-	if (frontends->addresses[FRONTEND_IMAP].kind != IO_ADDR_NONE ||
-	    frontends->addresses[FRONTEND_POP3].kind != IO_ADDR_NONE)
-		timer_set(io_loop_timers(node->main), &frontends->timer,
-			  REPORT_MS);
-	return frontends;
 }
 
-void frontends_stop(struct frontends *frontends)
+static bool has_any_address(struct job *job)
 {
-	timer_stop(io_loop_timers(frontends->node->main), &frontends->timer);
-	report(frontends);
+	const struct frontends *frontends = job->state;
+
+	return frontends->addresses[FRONTEND_IMAP].kind != IO_ADDR_NONE ||
+	       frontends->addresses[FRONTEND_POP3].kind != IO_ADDR_NONE;
 }
 
-void frontends_free(struct frontends **frontendsp)
+static enum err run(struct job *job)
 {
-	mem_free(*frontendsp);
-	*frontendsp = NULL;
+	report(job);
+	return ERR_NONE;
 }
+
+const struct job_type frontends_job = {
+	.name = "nginx-address",
+	JOB_STATE(struct frontends),
+	.run = run,
+	.is_wanted = has_any_address,
+	.every_ms = REPORT_MS,
+	.init = init,
+	.stop = report, /* withdraws the address */
+};

@@ -22,11 +22,6 @@ enum frontend_protocol {
 	FRONTEND_PROTOCOLS
 };
 
-/* A service. When it stops, it withdraws this node's address. */
-struct frontends *frontends_new(struct node *node);
-void frontends_stop(struct frontends *frontends);
-void frontends_free(struct frontends **frontendsp);
-
 /* A report has arrived from node `from`. */
 void frontends_take(struct node *node, uint32_t from, struct slice payload);
 

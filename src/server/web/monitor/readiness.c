@@ -6,26 +6,20 @@
  */
 #include "server/web/monitor/readiness.h"
 
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/members/roles.h"
 #include "node/control/topology.h"
 #include "node/core/node_read.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "server/health/outside.h"
 #include "server/health/troubles.h"
 #include "server/certificate/holder.h"
 #include "server/core/conn/server.h"
 
-#define PROBE_MS 500
-
 #define MAIL_ROLES (DIRECTORY_ROLE_FRONTEND | DIRECTORY_ROLE_BACKEND)
 
 struct readiness {
-	struct node *node;
-	struct timer timer;
-	struct flow flow;
+	struct job job;
 	bool probed; /* a read index has ended since the start */
 	bool has_majority;
 	bool has_started; /* it does not wait for the cluster's certificate */
@@ -220,11 +214,11 @@ bool readiness_is_last_resort(const struct node *node,
 	return is_last;
 }
 
-/* ---- the service ---- */
+/* ---- the probe ---- */
 
 static void note_trouble(struct readiness *readiness)
 {
-	const struct node *node = readiness->node;
+	const struct node *node = readiness->job.node;
 	const struct trouble_kind *worst;
 	struct trouble_list list;
 
@@ -239,57 +233,57 @@ static void note_trouble(struct readiness *readiness)
 		};
 }
 
-static void read_done(struct flow *flow)
+enum {
+	PROBE,
+	NOTE
+};
+
+static struct flow_next probe(struct flow *flow)
+{
+	if (!flow->node->server->listening)
+		return flow_end(flow, ERR_END);
+	note_trouble(flow->owner);
+	return flow_read_index(flow, 0, NOTE);
+}
+
+static struct flow_next note_majority(struct flow *flow)
 {
 	struct readiness *readiness = flow->owner;
 
 	readiness->probed = true;
 	if (!flow->err && !readiness->has_started)
-		readiness->has_started =
-			!certificate_is_coming(flow->node->server->certificate);
+		readiness->has_started = !certificate_is_coming(flow->node);
 	readiness->has_majority = flow->err == ERR_NONE;
+	return flow_end(flow, flow->err);
 }
 
-static void probe(struct timer *timer)
-{
-	struct readiness *readiness =
-		container_of(timer, struct readiness, timer);
-	struct node *node = readiness->node;
+static const struct flow_step steps[] = {
+	[PROBE] = { "ask for a read index", probe, THEN(NOTE), WAITS_LONG },
+	[NOTE] = { "reach a majority", note_majority, THEN_END, TAKES_ERRORS },
+};
 
-	timer_repeat(io_loop_timers(node->main), timer, PROBE_MS);
-	if (!node->server->listening)
-		return;
-	note_trouble(readiness);
-	if (!flow_is_active(&readiness->flow))
-		flow_start(&readiness->flow, &flow_majority_probe, read_done);
-}
+static const struct flow_table table = FLOW_TABLE("a probe", steps);
 
-struct readiness *readiness_new(struct node *node)
+static bool may_be_asked(struct job *job)
 {
-	struct readiness *readiness = mem_zalloc(1, sizeof(*readiness));
 	struct io_addr address;
 
-	readiness->node = node;
-	flow_init(&readiness->flow, node, node->main, readiness);
-	timer_init(&readiness->timer, probe);
-	if (node->settings->monitor.count > 0 ||
-	    settings_nginx_address(node->settings, &address))
-		timer_set(io_loop_timers(node->main), &readiness->timer, 0);
-	return readiness;
+	return job->node->settings->monitor.count > 0 ||
+	       settings_nginx_address(job->node->settings, &address);
 }
 
-void readiness_stop(struct readiness *readiness)
+static void init(struct job *job)
 {
-	timer_stop(io_loop_timers(readiness->node->main), &readiness->timer);
+	job->node->server->readiness = job->state;
 }
 
-bool readiness_is_busy(const struct readiness *readiness)
-{
-	return flow_is_active(&readiness->flow);
-}
-
-void readiness_free(struct readiness **readinessp)
-{
-	mem_free(*readinessp);
-	*readinessp = NULL;
-}
+const struct job_type readiness_job = {
+	.name = "readiness",
+	JOB_STATE(struct readiness),
+	.table = &table,
+	.is_wanted = may_be_asked,
+	.first_ms = 1,
+	.every_ms = 500,
+	.is_basic = true,
+	.init = init,
+};

@@ -9,7 +9,6 @@
 #include <stdbool.h>
 
 struct node;
-struct readiness;
 
 struct unready {
 	const char *reason; /* one word, for programs */
@@ -19,7 +18,7 @@ struct unready {
 
 /*
  * NULL: the node is ready. It must have one of `roles` (enum directory_role).
- * Allowed at any time, also before the service below has started.
+ * Allowed at any time, also before its job has started.
  */
 const struct unready *readiness_check(const struct node *node, unsigned roles);
 
@@ -35,12 +34,6 @@ const struct unready *readiness_trouble(const struct node *node);
 /* The node can still serve, and no other frontend is in a better state. */
 bool readiness_is_last_resort(const struct node *node,
 			      const struct unready *unready);
-
-/* The service that looks for a majority, if a load balancer may ask. */
-struct readiness *readiness_new(struct node *node);
-void readiness_stop(struct readiness *readiness);
-bool readiness_is_busy(const struct readiness *readiness);
-void readiness_free(struct readiness **readinessp);
 
 /*
  * Has the node been without a majority for some seconds? It must be serving.

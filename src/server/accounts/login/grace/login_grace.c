@@ -8,14 +8,12 @@
 #include "server/accounts/login/grace/login_grace.h"
 
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/pack.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/machine.h"
-#include "node/core/node.h"
 #include "node/core/small_file.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "server/accounts/login/client_login.h"
 
 #define GRACE_FILE "last_majority"
@@ -27,15 +25,12 @@
 #define PAUSE_AFTER_FAILURE_MS 1000
 
 struct login_grace {
-	struct node *node;
+	struct job job;
 	_Atomic uint64_t current_ms; /* as in the file; 0: unknown */
 	uint64_t boot;               /* 0: the file is yet to be read */
 	uint64_t asked_ms;
-	struct timer timer;
-	struct flow flow;
 	bool had_majority; /* ever, so the node is not just being set up */
 	atomic_bool has_expired;
-	bool is_stopped;
 };
 
 enum {
@@ -46,9 +41,9 @@ enum {
 
 bool login_grace_is_over(const struct login_grace *grace)
 {
-	uint64_t limit_ms = grace->node->settings->login_stale_max_ms;
+	uint64_t limit_ms = grace->job.node->settings->login_stale_max_ms;
 	uint64_t current_ms = atomic_load(&grace->current_ms);
-	struct replica *directory = node_directory(grace->node);
+	struct replica *directory = node_directory(grace->job.node);
 
 	if (limit_ms == 0 ||
 	    (directory && replica_is_fresh(directory, (uint32_t)limit_ms)))
@@ -118,8 +113,6 @@ static struct flow_next probe(struct flow *flow)
 {
 	struct login_grace *grace = flow->owner;
 
-	if (grace->is_stopped)
-		return flow_end(flow, ERR_NONE);
 	grace->asked_ms = clock_mono_ms(io_clock());
 	return flow_read_index(flow, 0, JUDGE);
 }
@@ -129,7 +122,7 @@ static struct flow_next judge(struct flow *flow)
 {
 	struct login_grace *grace = flow->owner;
 
-	if (grace->is_stopped)
+	if (grace->job.is_stopped)
 		return flow_end(flow, ERR_NONE);
 	if (!flow->err) {
 		atomic_store(&grace->current_ms, grace->asked_ms);
@@ -155,68 +148,30 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("a probe for logins", steps);
 
-static void ended(struct flow *flow)
+static void plan_next(struct job *job)
 {
-	struct login_grace *grace = flow->owner;
-	uint64_t limit_ms = flow->node->settings->login_stale_max_ms;
+	uint64_t limit_ms = job->node->settings->login_stale_max_ms;
 	uint64_t longest_ms =
-		flow->err ? PAUSE_AFTER_FAILURE_MS : PAUSE_LONGEST_MS;
+		job->err ? PAUSE_AFTER_FAILURE_MS : PAUSE_LONGEST_MS;
 	uint64_t pause_ms = limit_ms / PROBES_PER_LIMIT;
 
 	if (pause_ms > longest_ms)
 		pause_ms = longest_ms;
 	if (pause_ms < PAUSE_SHORTEST_MS)
 		pause_ms = PAUSE_SHORTEST_MS;
-	if (!grace->is_stopped)
-		timer_set(io_loop_timers(flow->node->main), &grace->timer,
-			  pause_ms);
+	job_run_within(job, pause_ms);
 }
 
-static void begin(struct timer *timer)
+static bool has_limit(struct job *job)
 {
-	struct login_grace *grace =
-		container_of(timer, struct login_grace, timer);
-
-	if (grace->node->settings->login_stale_max_ms > 0 &&
-	    !flow_is_active(&grace->flow))
-		flow_start(&grace->flow, &table, ended);
+	return job->node->settings->login_stale_max_ms > 0;
 }
 
-/* ---- life ---- */
-
-static void configure(void *arg, const struct node_event *event unused_arg)
-{
-	struct login_grace *grace = arg;
-
-	if (!grace->is_stopped)
-		timer_set(io_loop_timers(grace->node->main), &grace->timer, 0);
-}
-
-struct login_grace *login_grace_new(struct node *node)
-{
-	struct login_grace *grace = mem_zalloc(1, sizeof(*grace));
-
-	grace->node = node;
-	flow_init(&grace->flow, node, node->main, grace);
-	timer_init(&grace->timer, begin);
-	configure(grace, NULL);
-	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, grace);
-	return grace;
-}
-
-void login_grace_stop(struct login_grace *grace)
-{
-	grace->is_stopped = true;
-	timer_stop(io_loop_timers(grace->node->main), &grace->timer);
-}
-
-bool login_grace_is_busy(const struct login_grace *grace)
-{
-	return flow_is_active(&grace->flow);
-}
-
-void login_grace_free(struct login_grace **gracep)
-{
-	mem_free(*gracep);
-	*gracep = NULL;
-}
+const struct job_type login_grace_job = {
+	.name = "login-majority",
+	JOB_STATE(struct login_grace),
+	.table = &table,
+	.is_wanted = has_limit,
+	.wakes = JOB_ON(RELOADED),
+	.end = plan_next,
+};

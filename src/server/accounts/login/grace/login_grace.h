@@ -9,16 +9,11 @@
 #ifndef SERVER_LOGIN_GRACE_H
 #define SERVER_LOGIN_GRACE_H
 
-#include <stdbool.h>
+#include "node/flow/job.h"
 
+/* The state of this job. */
 struct login_grace;
-struct node;
-
-/* On the main loop. It is freed after `stop`, when it is not busy. */
-struct login_grace *login_grace_new(struct node *node);
-void login_grace_stop(struct login_grace *grace);
-bool login_grace_is_busy(const struct login_grace *grace);
-void login_grace_free(struct login_grace **gracep);
+extern const struct job_type login_grace_job;
 
 /* A limit is set, and has been reached. Any thread. */
 bool login_grace_is_over(const struct login_grace *grace);

@@ -30,6 +30,7 @@
 #include "server/mail/search/narrowing.h"
 #include "server/core/conn/memory_shares.h"
 #include "server/mail/mailbox/imap_lookup.h"
+#include "server/mail/search/search_index.h"
 
 #define SLICE_ROWS 2048
 
@@ -288,7 +289,7 @@ static bool narrow(struct search_op *op, struct store_txn *txn)
 
 	if (!op->narrowing) {
 		find_possible(op, txn);
-		op->narrowing = narrowing_new(node->server->mail->search_index,
+		op->narrowing = narrowing_new(search_index_of(node),
 					      ask->view->mailbox_id,
 					      ask->program, &op->possible);
 	}

@@ -7,13 +7,14 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/core/conn/server.h"
-#include "server/protocols/dav/schedule/job.h"
+#include "server/protocols/dav/schedule/duty_run.h"
 
-#define JOBS_MAX 64     /* of each kind: for new duties, and as the leader */
-#define USER_JOBS_MAX 8 /* of one sender */
+#define RUNS_MAX 64     /* of each kind: for new duties, and as the leader */
+#define USER_RUNS_MAX 8 /* of one sender */
 
 #define SCAN_MS 500
 #define SCAN_LANES_MAX 32 /* of one group in one scan */
@@ -41,7 +42,7 @@ struct group_state {
 	uint64_t stuck_now; /* in this pass */
 };
 
-/* A flow on another loop that waits for a job. */
+/* A flow on another loop that waits for a run. */
 struct waiter {
 	struct task task;
 	struct flow *flow;
@@ -51,30 +52,21 @@ struct waiter {
 
 struct running {
 	struct list link;
-	struct job job;
+	struct duty_run run;
 	struct waiter *waiter;
 	struct timer timer; /* ends its wait */
 };
 
 struct scheduler {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
-	unsigned scans;
-	struct list jobs;
+	struct job job;
+	struct list runs;
 	struct list groups;
 	uint64_t stuck;
+	uint64_t counted; /* duties, in this scan */
 	_Atomic uint64_t delivered;
 	_Atomic uint64_t failed;
 	_Atomic uint64_t queued;
 };
-
-static void scan_in(struct scheduler *scheduler, uint64_t ms)
-{
-	if (!scheduler->stopped)
-		timer_repeat(io_loop_timers(scheduler->node->main),
-			     &scheduler->timer, ms);
-}
 
 /* ---- groups ---- */
 
@@ -95,14 +87,14 @@ static struct group_state *group_get(struct scheduler *scheduler,
 	return group;
 }
 
-bool scheduler_may_try(const struct job *job, uint32_t group)
+bool scheduler_may_try(const struct duty_run *run, uint32_t group)
 {
-	struct group_state *state = group_get(job->scheduler, group);
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(job->flow.loop));
+	struct group_state *state = group_get(run->scheduler, group);
+	uint64_t now_ms = job_now_ms(&run->scheduler->job);
 
 	if (!state->err)
 		return true;
-	if (now_ms < state->tried_ms + (job->own ? AVOID_MS : PROBE_MS))
+	if (now_ms < state->tried_ms + (run->own ? AVOID_MS : PROBE_MS))
 		return false;
 	state->tried_ms = now_ms;
 	return true;
@@ -117,10 +109,10 @@ void scheduler_note_group(struct scheduler *scheduler, uint32_t group,
 		       err_outcome(err) == OUTCOME_UNKNOWN;
 
 	state->err = is_down ? err : ERR_NONE;
-	state->tried_ms = clock_mono_ms(io_loop_clock(scheduler->node->main));
+	state->tried_ms = job_now_ms(&scheduler->job);
 }
 
-/* ---- jobs ---- */
+/* ---- runs ---- */
 
 static void resume_waiter(struct task *task)
 {
@@ -141,67 +133,67 @@ static void release_waiter(struct timer *timer)
 		task_post(waiter->flow->home, &waiter->task, resume_waiter);
 }
 
-static void job_ended(struct flow *flow)
+static void run_ended(struct flow *flow)
 {
-	struct running *running = container_of(flow, struct running, job.flow);
+	struct running *running = container_of(flow, struct running, run.flow);
 
 	timer_stop(io_loop_timers(flow->loop), &running->timer);
 	release_waiter(&running->timer);
-	if (running->job.progressed && running->job.own == 0)
-		scan_in(running->job.scheduler, 0);
+	if (running->run.progressed && running->run.own == 0)
+		job_run_within(&running->run.scheduler->job, 0);
 	list_remove(&running->link);
-	job_fini(&running->job);
+	duty_run_fini(&running->run);
 	mem_free(running);
 }
 
-/* `id.parcel` is 0 for the leader's job, which leaves a busy lane alone. */
+/* `id.parcel` is 0 for the leader's run, which leaves a busy lane alone. */
 static bool has_room(const struct scheduler *scheduler, struct duty_id id)
 {
 	unsigned of_kind = 0;
 	unsigned of_user = 0;
 
-	LIST_FOREACH (&scheduler->jobs, at) {
-		const struct job *job =
-			&LIST_ENTRY(at, struct running, link)->job;
+	LIST_FOREACH (&scheduler->runs, at) {
+		const struct duty_run *run =
+			&LIST_ENTRY(at, struct running, link)->run;
 
-		if (id.parcel == 0 && job->at.user == id.user &&
-		    job->at.event == id.event)
+		if (id.parcel == 0 && run->at.user == id.user &&
+		    run->at.event == id.event)
 			return false;
-		if ((job->own == 0) != (id.parcel == 0))
+		if ((run->own == 0) != (id.parcel == 0))
 			continue;
 		of_kind++;
-		of_user += job->at.user == id.user;
+		of_user += run->at.user == id.user;
 	}
-	return !scheduler->stopped && of_kind < JOBS_MAX &&
-	       of_user < USER_JOBS_MAX;
+	return !scheduler->job.is_stopped && of_kind < RUNS_MAX &&
+	       of_user < USER_RUNS_MAX;
 }
 
-static void start_job(struct scheduler *scheduler, uint32_t group,
+static void start_run(struct scheduler *scheduler, uint32_t group,
 		      struct duty_id id, struct waiter *waiter)
 {
 	struct running *running = mem_zalloc(1, sizeof(*running));
 
-	running->job = (struct job){ .scheduler = scheduler,
-				     .group = group,
-				     .at = id,
-				     .own = id.parcel,
-				     .helps = waiter != NULL };
+	running->run = (struct duty_run){ .scheduler = scheduler,
+					  .group = group,
+					  .at = id,
+					  .own = id.parcel,
+					  .helps = waiter != NULL };
 	running->waiter = waiter;
 	list_init(&running->link);
-	list_append(&scheduler->jobs, &running->link);
+	list_append(&scheduler->runs, &running->link);
 	timer_init(&running->timer, release_waiter);
 	if (waiter)
-		timer_set(io_loop_timers(scheduler->node->main),
+		timer_set(io_loop_timers(scheduler->job.node->main),
 			  &running->timer,
 			  TUNED(schedule_wait_ms, SCHEDULE_WAIT_MS));
-	schedule_job_start(&running->job, scheduler->node, job_ended);
+	schedule_job_start(&running->run, scheduler->job.node, run_ended);
 }
 
 void scheduler_run(struct scheduler *scheduler, uint32_t group,
 		   struct duty_id id)
 {
 	if (has_room(scheduler, id))
-		start_job(scheduler, group, id, NULL);
+		start_run(scheduler, group, id, NULL);
 }
 
 static void run_for_waiter(struct task *task)
@@ -210,7 +202,7 @@ static void run_for_waiter(struct task *task)
 	struct scheduler *scheduler = waiter->flow->node->server->scheduler;
 
 	if (scheduler && has_room(scheduler, waiter->id))
-		start_job(scheduler, waiter->group, waiter->id, waiter);
+		start_run(scheduler, waiter->group, waiter->id, waiter);
 	else
 		task_post(waiter->flow->home, task, resume_waiter);
 }
@@ -256,96 +248,98 @@ static size_t list_lanes(struct node *node, struct group_state *group,
 	return count;
 }
 
-/* Returns how many duties the group has, if this node leads it. */
-static uint64_t scan_group(struct scheduler *scheduler,
-			   const struct node_group *group)
+static enum err scan_group(struct job *job)
 {
-	struct replica *replica = group->replica;
+	struct scheduler *scheduler = job->state;
+	uint32_t group = job->group->number;
 	struct duty_id lanes[SCAN_LANES_MAX];
-	struct replica_status status;
 	struct group_state *state;
-	struct store_env *env;
 	struct store_txn *txn;
-	uint64_t queued;
 	size_t count;
 	size_t first;
 
-	if (group->number == 0 || !replica || !replica_is_whole(replica))
-		return 0;
-	replica_get_status(replica, &status);
-	env = replica_env(replica);
-	if (!status.leader || !env || store_read_begin(env, &txn))
-		return 0;
-	state = group_get(scheduler, group->number);
-	queued = duty_load_get(txn, 0).count;
-	count = list_lanes(scheduler->node, state, txn, lanes);
-	store_end(&txn);
+	if (job->node->is_witness || !node_leads(job->node, group))
+		return ERR_NONE;
+	if (!replica_is_whole(job->group->replica) ||
+	    !node_read_begin(job->node, group, &txn))
+		return ERR_UNAVAILABLE;
+	state = group_get(scheduler, group);
+	scheduler->counted += duty_load_get(txn, 0).count;
+	count = list_lanes(job->node, state, txn, lanes);
+	if (!node_read_end(&txn))
+		return ERR_UNAVAILABLE;
 	scheduler->stuck += state->stuck;
-	/* In a fixed order, stuck lanes could take all jobs in every pass. */
+	/* In a fixed order, stuck lanes could take all runs in every pass. */
 	first = count > 0 ? (size_t)(edit_new_tag() / 2 % count) : 0;
 	for (size_t i = 0; i < count; i++)
-		scheduler_run(scheduler, group->number,
-			      lanes[(first + i) % count]);
-	return queued;
+		scheduler_run(scheduler, group, lanes[(first + i) % count]);
+	return ERR_NONE;
 }
 
-static void scan(struct timer *timer)
+static void begin_scan(struct job *job)
 {
-	struct scheduler *scheduler =
-		container_of(timer, struct scheduler, timer);
-	struct node *node = scheduler->node;
-	unsigned count = node->is_witness ? 0 : node->group_count;
-	uint64_t queued = 0;
+	struct scheduler *scheduler = job->state;
 
-	scan_in(scheduler, SCAN_MS);
-	scheduler->scans++;
 	scheduler->stuck = 0;
-	for (unsigned i = 0; i < count; i++)
-		queued += scan_group(
-			scheduler,
-			node_group(node, (scheduler->scans + i) % count));
-	atomic_store(&scheduler->queued, queued);
+	scheduler->counted = 0;
 }
 
-/* ---- the service ---- */
-
-struct scheduler *scheduler_new(struct node *node)
+/* A lane counts as stuck until a whole pass has not seen it. */
+static void end_scan(struct job *job)
 {
-	struct scheduler *scheduler = mem_zalloc(1, sizeof(*scheduler));
+	struct scheduler *scheduler = job->state;
 
-	scheduler->node = node;
-	list_init(&scheduler->jobs);
+	atomic_store(&scheduler->queued, scheduler->counted);
+	if (scheduler->counted > 0 || scheduler->stuck > 0)
+		job_run_within(job, SCAN_MS);
+}
+
+/* ---- the job ---- */
+
+static void init(struct job *job)
+{
+	struct scheduler *scheduler = job->state;
+
+	list_init(&scheduler->runs);
 	list_init(&scheduler->groups);
-	timer_init(&scheduler->timer, scan);
-	scan_in(scheduler, SCAN_MS);
-	return scheduler;
+	job->node->server->scheduler = scheduler;
 }
 
-void scheduler_stop(struct scheduler *scheduler)
+static bool has_runs(struct job *job)
 {
-	scheduler->stopped = true;
-	timer_stop(io_loop_timers(scheduler->node->main), &scheduler->timer);
+	const struct scheduler *scheduler = job->state;
+
+	return !list_empty(&scheduler->runs);
 }
+
+static void fini(struct job *job)
+{
+	struct scheduler *scheduler = job->state;
+
+	LIST_FOREACH_SAFE (&scheduler->groups, at)
+		mem_free(LIST_ENTRY(at, struct group_state, link));
+}
+
+const struct job_type scheduler_job = {
+	.name = "invitations",
+	JOB_STATE(struct scheduler),
+	.run = scan_group,
+	.scope = JOB_FOR_MAIL_GROUPS,
+	.rotates = true,
+	.wakes = JOB_ON(MAIL_ADVANCED) | JOB_ON(OWN_ROW),
+	.gather_ms = SCAN_MS,
+	.retry_ms = SCAN_MS,
+	.longest_ms = SCAN_MS,
+	.init = init,
+	.begin = begin_scan,
+	.end = end_scan,
+	.is_busy = has_runs,
+	.fini = fini,
+};
 
 bool scheduler_is_stopped(const struct scheduler *scheduler)
 {
-	return scheduler->stopped;
-}
-
-bool scheduler_is_busy(const struct scheduler *scheduler)
-{
-	return !list_empty(&scheduler->jobs);
-}
-
-void scheduler_free(struct scheduler **schedulerp)
-{
-	struct scheduler *scheduler = *schedulerp;
-
-	*schedulerp = NULL;
-	scheduler_stop(scheduler);
-	LIST_FOREACH_SAFE (&scheduler->groups, at)
-		mem_free(LIST_ENTRY(at, struct group_state, link));
-	mem_free(scheduler);
+	return scheduler->job.is_stopped;
 }
 
 void scheduler_describe_trouble(const struct scheduler *scheduler,

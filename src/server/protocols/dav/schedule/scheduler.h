@@ -1,5 +1,5 @@
 /*
- * Runs the jobs that deliver scheduling messages: at once for this node's
+ * Delivers scheduling messages (duty_run.h): at once for this node's
  * clients, and later for what is left in the groups that it leads. It is
  * node->server->scheduler. On the main loop.
  */
@@ -13,11 +13,6 @@
 #define SCHEDULE_WAIT_MS 3000
 
 struct scheduler;
-
-struct scheduler *scheduler_new(struct node *node);
-void scheduler_stop(struct scheduler *scheduler);
-bool scheduler_is_busy(const struct scheduler *scheduler);
-void scheduler_free(struct scheduler **schedulerp);
 
 /* A wait of a flow on any loop for a new duty. It never fails. */
 must_use struct flow_next scheduler_await(struct flow *flow, uint32_t group,

@@ -1,10 +1,11 @@
 /*
- * The duty of a deleted calendar (job.h). It is recorded before the directory
- * deletes the calendar, and acts once the mailbox is sealed: each meeting that
- * is not over then gets the duty that its own DELETE would have added.
+ * The duty of a deleted calendar (duty_run.h). It is recorded before the
+ * directory deletes the calendar, and acts once the mailbox is sealed: each
+ * meeting that is not over then gets the duty that its own DELETE would have
+ * added.
  */
 #include "base/fault.h"
-#include "server/protocols/dav/schedule/job.h"
+#include "server/protocols/dav/schedule/duty_run.h"
 #include "server/protocols/dav/schedule/op_schedule.h"
 
 /* By then the request that recorded the duty has ended. */
@@ -16,7 +17,7 @@ static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 	const struct copy *copy = &item->copy;
 	struct calendar_result plan;
 
-	item->change.progress = job_progress(
+	item->change.progress = duty_run_progress(
 		edit->owner, copy->reached ? SCHEDULE_CANCEL : SCHEDULE_FINISH);
 	item->change.progress.at = copy->reached;
 	if (copy->mailbox == 0 || copy->has_twin)
@@ -38,15 +39,15 @@ static enum err plan_cancel(struct edit *edit, struct edit_item *item)
 
 static enum err plan_abandon(struct edit *edit, struct edit_item *item)
 {
-	const struct job *job = edit->owner;
+	const struct duty_run *run = edit->owner;
 	struct directory_mailbox calendar;
 
-	item->change.progress = job_progress(job, SCHEDULE_FINISH);
-	if (directory_mailbox_find_id(edit->scope.txn, job->at.event,
+	item->change.progress = duty_run_progress(run, SCHEDULE_FINISH);
+	if (directory_mailbox_find_id(edit->scope.txn, run->at.event,
 				      &calendar) &&
 	    directory_is_live(&calendar))
 		return ERR_NONE;
-	return job_is_older(job, DUTY_LIFETIME_MS) ? ERR_NONE : ERR_END;
+	return duty_run_is_older(run, DUTY_LIFETIME_MS) ? ERR_NONE : ERR_END;
 }
 
 enum {
@@ -56,34 +57,34 @@ enum {
 
 static struct flow_next cancel(struct flow *flow)
 {
-	struct job *job = flow->owner;
-	const struct duty *duty = &job->work.duty;
+	struct duty_run *run = flow->owner;
+	const struct duty *duty = &run->work.duty;
 
-	job->edit = job_edit_new(job, 1, plan_cancel, job);
-	edit_add(job->edit, duty->sender)->request = (struct copy_request){
+	run->edit = duty_run_edit_new(run, 1, plan_cancel, run);
+	edit_add(run->edit, duty->sender)->request = (struct copy_request){
 		.lookup = COPY_OF_DELETED,
 		.mailbox = duty->id.event,
 		.after = duty->cancelled,
 		.range.start = (int64_t)(duty->queued_ms / 1000),
 	};
-	return edit_await(flow, job->edit, CANCELLED);
+	return edit_await(flow, run->edit, CANCELLED);
 }
 
 static struct flow_next cancelled(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct duty_run *run = flow->owner;
 	struct duty_id caused;
 
-	if (edit_added_duty(job->edit->items, &caused))
-		scheduler_run(job->scheduler, job->group, caused);
+	if (edit_added_duty(run->edit->items, &caused))
+		scheduler_run(run->scheduler, run->group, caused);
 	if (flow->err != ERR_EXISTS ||
-	    !job_is_older(job, TUNED(duty_abandoned_ms, ABANDONED_MS)))
+	    !duty_run_is_older(run, TUNED(duty_abandoned_ms, ABANDONED_MS)))
 		return flow_end(flow, flow->err);
-	edit_free(&job->edit);
-	job->edit = job_edit_new(job, 1, plan_abandon, job);
-	job->edit->skips_copies = true;
-	(void)edit_add(job->edit, job->work.duty.sender);
-	return edit_await(flow, job->edit, FLOW_DONE);
+	edit_free(&run->edit);
+	run->edit = duty_run_edit_new(run, 1, plan_abandon, run);
+	run->edit->skips_copies = true;
+	(void)edit_add(run->edit, run->work.duty.sender);
+	return edit_await(flow, run->edit, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {
@@ -91,5 +92,5 @@ static const struct flow_step steps[] = {
 	[CANCELLED] = { "read the result", cancelled, THEN_END, TAKES_ERRORS },
 };
 
-const struct flow_table job_cancel_table =
+const struct flow_table duty_cancel_table =
 	FLOW_TABLE("a deleted calendar", steps);

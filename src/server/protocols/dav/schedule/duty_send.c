@@ -1,21 +1,21 @@
 /*
- * Delivers the ready messages of a duty in batches (job.h): by recipients'
+ * Delivers the ready messages of a duty in batches (duty_run.h): by recipients'
  * group, and one for the outgoing queue. The batches run at the same time.
  */
 #include "server/protocols/dav/schedule/deliver.h"
-#include "server/protocols/dav/schedule/job.h"
+#include "server/protocols/dav/schedule/duty_run.h"
 
 /* ---- mail ---- */
 
 static enum err plan_mail(struct edit *edit, struct edit_item *item)
 {
-	const struct job *job = ((struct job_batch *)edit->owner)->job;
+	const struct duty_run *run = ((struct duty_batch *)edit->owner)->run;
 	struct schedule_progress *progress = &item->change.progress;
 	const struct itip_message *message = item->message;
 	const struct calendar_request request = { .op = CALENDAR_WRITE_MAIL,
 						  .message = *message,
 						  .made_s =
-							  job->parcel.made_s };
+							  run->parcel.made_s };
 	struct calendar_result mail;
 
 	if (item > edit->items && item[-1].outcome.err == ERR_UNAVAILABLE)
@@ -25,7 +25,7 @@ static enum err plan_mail(struct edit *edit, struct edit_item *item)
 		return mail.err;
 	if (mail.err)
 		return ERR_NONEXISTENT_PARENT;
-	*progress = job_progress(job, SCHEDULE_MAIL);
+	*progress = duty_run_progress(run, SCHEDULE_MAIL);
 	progress->at = item->index;
 	progress->mail = (struct outbox_mail){ .kind = OUTBOX_INVITATION,
 					       .sender = message->from,
@@ -39,35 +39,35 @@ static enum err plan_mail(struct edit *edit, struct edit_item *item)
 
 static void end_batch(struct edit *edit)
 {
-	struct job_batch *batch = edit->owner;
-	struct job *job = batch->job;
+	struct duty_batch *batch = edit->owner;
+	struct duty_run *run = batch->run;
 
 	edit_free(&batch->edit);
-	if (--job->running == 0)
-		flow_resume(&job->flow, ERR_NONE);
+	if (--run->running == 0)
+		flow_resume(&run->flow, ERR_NONE);
 }
 
 static enum err plan_settle(struct edit *edit, struct edit_item *item)
 {
-	const struct job_batch *batch = edit->owner;
+	const struct duty_batch *batch = edit->owner;
 
-	item->change.progress = job_progress(batch->job, SCHEDULE_SETTLE);
+	item->change.progress = duty_run_progress(batch->run, SCHEDULE_SETTLE);
 	item->change.progress.states = batch->states;
 	return ERR_NONE;
 }
 
 /* Later changes may reach these recipients while another batch still waits. */
-static void settle_early(struct job_batch *batch)
+static void settle_early(struct duty_batch *batch)
 {
-	struct job *job = batch->job;
+	struct duty_run *run = batch->run;
 
 	batch->states = arena_slice(
-		&job->arena, slice_of(job->states, job->work.duty.states.len));
+		&run->arena, slice_of(run->states, run->work.duty.states.len));
 	edit_free(&batch->edit);
-	batch->edit = job_edit_new(job, 1, plan_settle, batch);
+	batch->edit = duty_run_edit_new(run, 1, plan_settle, batch);
 	batch->edit->skips_copies = true;
-	(void)edit_add(batch->edit, job->work.duty.sender);
-	edit_start(batch->edit, job->flow.node, job->flow.loop, end_batch);
+	(void)edit_add(batch->edit, run->work.duty.sender);
+	edit_start(batch->edit, run->flow.node, run->flow.loop, end_batch);
 }
 
 static const char *reason_of(const struct edit_item *item)
@@ -85,12 +85,12 @@ static const char *reason_of(const struct edit_item *item)
 	return "the recipient's calendars cannot take the event";
 }
 
-static bool other_group_is_busy(const struct job_batch *batch)
+static bool other_group_is_busy(const struct duty_batch *batch)
 {
-	const struct job *job = batch->job;
+	const struct duty_run *run = batch->run;
 
-	for (size_t i = 0; i < job->batch_count; i++) {
-		const struct job_batch *other = &job->batches[i];
+	for (size_t i = 0; i < run->batch_count; i++) {
+		const struct duty_batch *other = &run->batches[i];
 
 		if (other->group != batch->group && other->edit &&
 		    other->edit->delivers)
@@ -101,20 +101,20 @@ static bool other_group_is_busy(const struct job_batch *batch)
 
 static void delivered(struct edit *edit)
 {
-	struct job_batch *batch = edit->owner;
-	struct job *job = batch->job;
+	struct duty_batch *batch = edit->owner;
+	struct duty_run *run = batch->run;
 	struct duty_id caused;
 
 	if (batch->group != 0)
-		scheduler_note_group(job->scheduler, batch->group,
+		scheduler_note_group(run->scheduler, batch->group,
 				     edit->flow.err);
 	for (size_t i = 0; i < edit->count; i++) {
 		const struct edit_item *item = &edit->items[i];
 
-		job_settle(job, item->index, deliver_state(item),
-			   reason_of(item));
+		duty_run_settle(run, item->index, deliver_state(item),
+				reason_of(item));
 		if (edit_added_duty(item, &caused))
-			scheduler_run(job->scheduler, edit->group, caused);
+			scheduler_run(run->scheduler, edit->group, caused);
 	}
 	if (edit->delivers && !edit->flow.err && other_group_is_busy(batch))
 		settle_early(batch);
@@ -125,15 +125,16 @@ static void delivered(struct edit *edit)
 /* ---- forming batches ---- */
 
 /* NULL: the message waits for the next round. */
-static struct job_batch *batch_for(struct job *job, size_t index, bool by_mail)
+static struct duty_batch *batch_for(struct duty_run *run, size_t index,
+				    bool by_mail)
 {
-	struct job_batch wanted = { .job = job,
-				    .group = job->groups[index],
-				    .is_single = job->singles[index] };
+	struct duty_batch wanted = { .run = run,
+				     .group = run->groups[index],
+				     .is_single = run->singles[index] };
 	size_t max = wanted.is_single ? 1 : SCHEDULE_CHANGES_MAX;
-	struct job_batch *batch = job->batches;
+	struct duty_batch *batch = run->batches;
 
-	for (; batch < job->batches + job->batch_count; batch++) {
+	for (; batch < run->batches + run->batch_count; batch++) {
 		if (batch->group != wanted.group || batch->is_single ||
 		    wanted.is_single)
 			continue;
@@ -142,26 +143,26 @@ static struct job_batch *batch_for(struct job *job, size_t index, bool by_mail)
 		if (by_mail) /* a second batch could overtake the first */
 			return NULL;
 	}
-	if (job->batch_count == JOB_BATCHES_MAX ||
-	    !scheduler_may_try(job, wanted.group))
+	if (run->batch_count == DUTY_BATCHES_MAX ||
+	    !scheduler_may_try(run, wanted.group))
 		return NULL;
-	job->batch_count++;
+	run->batch_count++;
 	*batch = wanted;
-	batch->edit = by_mail ? job_edit_new(job, max, plan_mail, batch)
-			      : deliver_new(max, &job->parcel.event, batch);
+	batch->edit = by_mail ? duty_run_edit_new(run, max, plan_mail, batch)
+			      : deliver_new(max, &run->parcel.event, batch);
 	batch->edit->skips_copies = by_mail;
-	batch->edit->share = job->at.user;
+	batch->edit->share = run->at.user;
 	if (!by_mail)
-		job_tell_owners(job, batch->edit);
+		duty_run_tell_owners(run, batch->edit);
 	return batch;
 }
 
-static void add_message(struct job *job, size_t index)
+static void add_message(struct duty_run *run, size_t index)
 {
-	const struct parcel_message *message = &job->parcel.messages[index];
-	const struct duty *duty = &job->work.duty;
+	const struct parcel_message *message = &run->parcel.messages[index];
+	const struct duty *duty = &run->work.duty;
 	bool by_mail = message->recipient.id == 0;
-	struct job_batch *batch = batch_for(job, index, by_mail);
+	struct duty_batch *batch = batch_for(run, index, by_mail);
 	struct buf identity = { 0 };
 	struct edit_item *item;
 
@@ -187,65 +188,65 @@ enum {
 /* Only a hint: each edit reads the directory again, after a read index. */
 static enum err find_groups(struct flow *flow, struct store_txn *txn)
 {
-	struct job *job = flow->owner;
+	struct duty_run *run = flow->owner;
 
-	for (size_t i = 0; i < job->parcel.count; i++) {
+	for (size_t i = 0; i < run->parcel.count; i++) {
 		struct calendar_user user = {
-			.who = job->parcel.messages[i].recipient
+			.who = run->parcel.messages[i].recipient
 		};
 
-		if (!job->work.ready.data[i] || user.who.id == 0)
+		if (!run->work.ready.data[i] || user.who.id == 0)
 			continue;
-		job->singles[i] = !calendar_user_load(flow->node->settings, txn,
-						      job->parcel.event.kind,
-						      &job->arena, &user) ||
+		run->singles[i] = !calendar_user_load(flow->node->settings, txn,
+						      run->parcel.event.kind,
+						      &run->arena, &user) ||
 				  user.is_room || user.missing.len > 0;
-		job->groups[i] = user.group;
+		run->groups[i] = user.group;
 	}
 	return ERR_NONE;
 }
 
 static enum err open_parcel(struct flow *flow)
 {
-	struct job *job = flow->owner;
-	size_t count = job->work.ready.len;
+	struct duty_run *run = flow->owner;
+	size_t count = run->work.ready.len;
 
-	if (parcel_decode(job->work.parcel, &job->arena, &job->parcel) ||
-	    job->parcel.count != count) {
-		job->parcel = (struct parcel){ 0 };
+	if (parcel_decode(run->work.parcel, &run->arena, &run->parcel) ||
+	    run->parcel.count != count) {
+		run->parcel = (struct parcel){ 0 };
 		return ERR_NONE;
 	}
-	job->groups = arena_zalloc(&job->arena, count, sizeof(*job->groups));
-	job->singles = arena_zalloc(&job->arena, count, sizeof(*job->singles));
+	run->groups = arena_zalloc(&run->arena, count, sizeof(*run->groups));
+	run->singles = arena_zalloc(&run->arena, count, sizeof(*run->singles));
 	return flow_read(flow, 0, find_groups);
 }
 
 static struct flow_next sort(struct flow *flow)
 {
-	const struct job *job = flow->owner;
+	const struct duty_run *run = flow->owner;
 
-	return flow_on_worker(flow, job->at.user, open_parcel, SEND);
+	return flow_on_worker(flow, run->at.user, open_parcel, SEND);
 }
 
 static struct flow_next send_batches(struct flow *flow)
 {
-	struct job *job = flow->owner;
+	struct duty_run *run = flow->owner;
 
-	job->batch_count = 0;
-	for (size_t i = 0; i < job->work.ready.len; i++) {
-		if (!job->work.ready.data[i])
+	run->batch_count = 0;
+	for (size_t i = 0; i < run->work.ready.len; i++) {
+		if (!run->work.ready.data[i])
 			continue;
-		if (job->parcel.count == 0)
-			job_settle(job, i, DUTY_FAILED,
-				   "no replica has the message");
+		if (run->parcel.count == 0)
+			duty_run_settle(run, i, DUTY_FAILED,
+					"no replica has the message");
 		else
-			add_message(job, i);
+			add_message(run, i);
 	}
-	job->running = job->batch_count;
-	for (size_t i = 0; i < job->batch_count; i++)
-		edit_start(job->batches[i].edit, flow->node, flow->loop,
+	run->running = run->batch_count;
+	for (size_t i = 0; i < run->batch_count; i++)
+		edit_start(run->batches[i].edit, flow->node, flow->loop,
 			   delivered);
-	return job->running ? flow_wait(FLOW_DONE) : flow_end(flow, ERR_NONE);
+	return run->running ? flow_wait(FLOW_DONE) : flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step steps[] = {
@@ -253,4 +254,4 @@ static const struct flow_step steps[] = {
 	[SEND] = { "deliver", send_batches, THEN_END, WAITS_LONG },
 };
 
-const struct flow_table job_send_table = FLOW_TABLE("invitations", steps);
+const struct flow_table duty_send_table = FLOW_TABLE("invitations", steps);
