@@ -144,7 +144,7 @@ static void load_search(struct site *site)
 	store_end(&txn);
 }
 
-static enum migrator_outcome run(struct site *site, enum job job)
+static enum migrator_outcome run(struct site *site, enum site_job job)
 {
 	time_t start = time(NULL);
 
@@ -170,7 +170,7 @@ static enum migrator_outcome run(struct site *site, enum job job)
 	return site->result.outcome;
 }
 
-enum migrator_outcome site_run(struct site *site, enum job job)
+enum migrator_outcome site_run(struct site *site, enum site_job job)
 {
 	const struct mishap *mishap = site->mishap;
 	unsigned commands = site->commands;
@@ -183,7 +183,7 @@ enum migrator_outcome site_run(struct site *site, enum job job)
 	return site->result.outcome;
 }
 
-enum migrator_outcome site_run_with_mishap(struct site *site, enum job job)
+enum migrator_outcome site_run_with_mishap(struct site *site, enum site_job job)
 {
 	(void)run(site, job);
 	cr_log_info("job %d, %s at %u: outcome %d after %u commands: %s %s",

@@ -12,7 +12,7 @@
 
 #define SITE_STOPPED "the test stops it"
 
-enum job {
+enum site_job {
 	JOB_MIGRATE,
 	JOB_VERIFY,
 	JOB_SEARCH, /* left_behind.h */
@@ -48,7 +48,7 @@ struct site {
 
 	/* private */
 	unsigned users;
-	enum job job;
+	enum site_job job;
 	struct task start;
 	struct task task;
 	void (*call)(struct site *site);
@@ -66,7 +66,7 @@ void site_next_user(struct site *site);
 void site_add_user(struct site *site);
 
 /* Returns when the job has ended, and has closed all of its connections. */
-enum migrator_outcome site_run(struct site *site, enum job job);
+enum migrator_outcome site_run(struct site *site, enum site_job job);
 
 /* For a hook. They return when the main loop has called, or stopped the job. */
 void site_call(struct site *site, void (*call)(struct site *site));
@@ -78,7 +78,7 @@ void site_stop(struct site *site);
  */
 void site_sweep(struct site *site, const struct mishap *mishap,
 		void (*attempt)(struct site *site));
-enum migrator_outcome site_run_with_mishap(struct site *site, enum job job);
+enum migrator_outcome site_run_with_mishap(struct site *site, enum site_job job);
 
 bool site_user_is_held(struct site *site);
 bool site_user_is_local(struct site *site);

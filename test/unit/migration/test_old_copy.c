@@ -27,7 +27,7 @@ static void add_namesake(struct site *site)
 	site->server.folders[0].count = 0;
 }
 
-static void expect_alarm(struct site *site, enum job job)
+static void expect_alarm(struct site *site, enum site_job job)
 {
 	enum migrator_outcome outcome = site_run_with_mishap(site, job);
 

@@ -22,6 +22,7 @@ test_unit_node_unit_node_SOURCES = \
 	test/unit/node/core/test_identity.c \
 	test/unit/node/core/test_roster.c \
 	test/unit/node/flow/test_flow.c \
+	test/unit/node/flow/test_job.c \
 	test/unit/node/jobs/test_copies.c \
 	test/unit/node/jobs/test_marks.c \
 	test/unit/node/mesh/peers_rig.c test/unit/node/mesh/peers_rig.h \
