@@ -811,6 +811,10 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	group is full, or after 10 minutes of failures. To cancel it, name the group
 	that the user is still in. *--no-wait* returns once the move has started.
 
+	Neither this command nor *rebalance* moves mail to a group that has fewer copies
+	than its present one, unless that group is set to one replica; *rebalance* only
+	if all are.
+
 *user remove* _name_ [*--yes*]
 	Remove a user with all mailboxes and close the user's connections. The mail
 	stays on disk for *store.keep_deleted*; see *mailbox deleted*. An account without
@@ -1431,6 +1435,11 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	a message that kept being moved may have been missed. Monitoring counts
 	neither snapshot.
 
+	If a mail group is down for a minute, the others are saved, and the exit status
+	is 1. Its mailboxes keep the mail of an earlier snapshot. A message that is moved
+	during the backup may be saved twice. A second backup into the same directory is
+	refused.
+
 	With *--every*, it keeps running and adds a snapshot each _time_, from 1s to 1d.
 	It prints a line for each, and tries again after a failure. The exit status is 0
 	after SIGTERM or SIGINT, and 1 if _dir_ cannot be used at the start. With *--json*,
@@ -1474,7 +1483,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	damage in every snapshot, nothing is deleted. A file is rewritten if
 	more than a fifth of it is unused; with *--compact*, if any of it is.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
-	wrong clock deletes nothing.
+	wrong clock deletes nothing. On a full disk, unused files are deleted first, and the
+	command says if it needs more space.
 
 	With *--thin*, these also stay up to _age_: all of the last day, one an hour for 7
 	days, one a day for 30 days, and then one a week. Small files are merged.
@@ -1510,7 +1520,12 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	adds snapshots, unless *--take-over* ends that site's backups. If _dir_ has two
 	histories, *--at* must name a snapshot.
 
-	Users' logins and mail are deferred until their folders are back.
+	Users' logins and mail are deferred until their folders are back. Messages keep
+	their UIDs; MODSEQs rise, SAVEDATE is new, and folders and JMAP accounts get new
+	ids. A folder gets a new UIDVALIDITY if it was restored, imported or migrated under
+	this name before, or has UIDs above about 30 million. *--merge* counts as the restore
+	of a whole site until the new cluster has completed one, and uses that restore's
+	snapshot unless *--at* is given.
 
 	API tokens, application passwords and recovery codes may have been revoked since
 	the snapshot. They are left out, with exit status 1, unless *--with-credentials* is given.
@@ -1536,12 +1551,28 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	the removed user returns under it.
 
 	*--to* restores only messages, into subfolders of this folder of an existing
-	account, or with *--mailbox* into the folder itself.
+	account, or with *--mailbox* into the folder itself. Calendars, address books and
+	quarantined folders are named and left out.
+
+	Renames since the snapshot are followed, and ACL entries of removed users and groups
+	are left out. An event or contact that has another name by now, or a meeting that is
+	in another of the user's calendars, is listed and skipped. To get the snapshot's
+	version, delete the present one first.
 
 *export* *--user* _user_ [*--format* _maildir_|_mbox_] _dir_
 	Write the user's folders and Sieve scripts to _dir_, which must be new or empty.
 	Dovecot opens them with the same UIDs. The default format is _maildir_. What else
-	the account has is listed, with *--json* as _not_exported_.
+	the account has is listed, with *--json* as _not_exported_. Folders are read one after
+	another, so export a user who is not moving mail.
+
+	A Maildir has the layout Maildir++, keeps POP3 UIDLs, and has the scripts in _sieve/_.
+	A dot, a backslash and a leading tilde in folder names are escaped as by Dovecot's
+	listescape plugin.
+
+	With _mbox_, lines end with LF, "From " lines are quoted as in mboxrd, and fields such
+	as Status and X-UID are replaced. A folder with subfolders is _NAME.mbox_, and the
+	scripts are in _.imap/.sieve/_. A dot is escaped only at the start of a name and in a
+	final ".mbox". Leave listescape off for this format.
 
 *salvage* [*--quarantine*] [*--user* _user_] _data_ _dir_
 	Export mail from _data_, the data directory of a stopped node. It needs no
@@ -1549,7 +1580,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	in _users/_ and _shared/_, and calendars and address books in _dav/_, all for
 	*import-salvaged* or *import*. _accounts.json_ has the users, their password
 	hashes and second factors. Mail without a known mailbox goes to _other/_. Deleted mailboxes
-	and expunged messages are counted and left out.
+	and expunged messages are counted and left out. If the node crashed and then lost its
+	log, messages of up to 16 KiB from its last minute may be missing.
 
 	Old mail in an object store is read from there, with the setting _objects_ of the
 	configuration file (*--config*). If that fails, each folder is reported with the
@@ -1570,7 +1602,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	Renamed users and folders are followed. No rights are granted, and ACLs, aliases
 	and passwords that differ are named. Mail is left out if another user has its
 	owner's name, or if more users can read its folder here than in the export. It
-	is named, and the exit status is then 1.
+	is named, and the exit status is then 1. Rename that folder and repeat, or use *import*.
+	A cluster that is unrelated to the export's matches users by their names only.
 
 *node forget-returned* _name_
 	End the report _node_returned_ or _volumes_replaced_ for this node. Its data
@@ -2130,6 +2163,10 @@ permanently, an administrator has to declare that.
 	It needs a majority of the group's voters, and is refused
 	if a running replica has applied the entry. It also asks without a terminal.
 	The JSON keys are _saved_ (the file) and _unreachable_ (names of nodes).
+
+	That file may contain small messages or password hashes. Under strict roles a
+	witness refuses the command; if only a witness reports the entry, start the
+	missing server or run *recover* first.
 
 *log dump*
 	Print every committed command in this node's retained log, in log order, as one

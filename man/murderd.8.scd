@@ -96,6 +96,11 @@ PAM modules run in children of the process _murderd-pam_, which is not confined.
 Turning PAM on takes a restart, and so does an SQLite database in WAL mode in a new
 directory. Such a reload is refused.
 
+If a message makes a job of _murder-sandbox_ fail, it is still stored. It is filed
+without the user's scripts and those of *sieve.after*, calendars ignore it, and the
+search index leaves it out. SEARCH, SORT, THREAD and FETCH may fail where they need its
+content. After three failures, the node does not try that job again until it restarts.
+
 # LOGINS
 
 A connection belongs to the account that logged in, not to its name. *murderctl

@@ -142,6 +142,42 @@ Every other setting is cluster-wide: it must be the same on all nodes that use i
 and a setting destroys or bounces mail only as far as a majority of those nodes
 supports it. See _docs/configuration.md_.
 
+Values are compared, not spellings. Of the site's Sieve scripts, *quota.warning_file*,
+*backup.key_file* and *kerberos.map_file* the content counts, and of a passwd-file the
+users' names. Other secrets, the rows of SQLite databases and the files of
+*sieve.user_before* and *sieve.user_after* are not compared.
+
+A node that is not with the majority behaves as follows:
+
+- It uses the majority's value instead of other rules of expiry; a shorter
+  *store.keep_expunged*, *store.keep_removed*, *store.keep_deleted*, *backup.keep*,
+  *smtp.queue_lifetime* or *events.queue_lifetime*; a smaller *message_max*,
+  *jmap.upload_quota*, *sieve.max_redirects* or *events.queue_max*; a longer
+  *lmtp.duplicate_window*; *lmtp.bounce_over_quota*, *acl.inherit_from_inbox* or
+  *acl.share_across_domains* on; and *sieve.restrict_from* off.
+- With other domains, detail separator, names of shared folders or account sources, it
+  defers mail for unknown or disabled recipients, and mail that might be another
+  user's, as for a catch-all. It takes no quotas from its source.
+- With another *quota.policy_reply*, it answers 452.
+- With other site scripts or spam settings, their _reject_ becomes 451. What they
+  discard, only redirect, or file as junk or trash is stored as if they had not.
+- It ignores names in *default_folders* and *special_use* that the majority lacks.
+- With another *smtp.relay*, it gives up no outgoing mail.
+
+If a majority shares another value, the node also leaves work to the others. In a
+pair, that applies to the server whose file has changed, while the other one runs
+and until a further restart.
+
+- With other account sources or LDAP settings, a first login or delivery, or a login
+  that would change a user's groups, may get a temporary error. Its own source still
+  decides the logins of existing accounts.
+- If it lacks one of the majority's site or global scripts, it answers all deliveries
+  to users with 451. With further site scripts, it does so if they redirect, notify,
+  edit a header, set \\Deleted or file into a folder of others. With other global
+  scripts or spam settings, that holds for every script.
+- With another *smtp.relay*, the queues of the groups that it leads wait.
+- With another *tls.acme.directory* or *tls.acme.names*, it orders no certificate.
+
 # GENERAL
 
 *data*
@@ -404,6 +440,7 @@ The last three have no effect on a member; use *murderctl node set*.
 If a proxy names no valid address, its client is _unknown_. Such a client is in
 no network, and all of them share the limits and the throttle of one address.
 Only *mta.trusted_networks* then goes by the proxy's address, for health checks.
+Account sources and foreign backends get 0.0.0.0 as its address.
 
 *proxy.trusted_networks*
 	The addresses or networks that may connect to listeners with
