@@ -142,6 +142,8 @@ Every other setting is cluster-wide: it must be the same on all nodes that use i
 and a setting destroys or bounces mail only as far as a majority of those nodes
 supports it. See _docs/configuration.md_.
 
+# DIFFERENCES BETWEEN NODES
+
 Values are compared, not spellings. Of the site's Sieve scripts, *quota.warning_file*,
 *backup.key_file* and *kerberos.map_file* the content counts, and of a passwd-file the
 users' names. Other secrets, the rows of SQLite databases and the files of
