@@ -689,6 +689,11 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	named on standard error and makes the exit status 1; the other lines are
 	imported. Users who exist are left alone, so the command can be repeated.
 
+	A passwd-file also gives quotas. With _nologin_ or a locked hash, the user gets
+	mail and cannot log in. Lines with _allow_nets_, or a field that changes the name,
+	are refused. From a shadow file, expired accounts are added as disabled; root and
+	accounts without a password are skipped.
+
 	CSV needs a header with the column _user_, and may have _domain_, _password_,
 	_hash_, _quota_, _enabled_ and _nologin_. With *--format csv* and no header, the
 	columns are name, password and quota. An ambiguous column is refused by name.
@@ -698,6 +703,10 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	NULL means that there is no password. A password that may be a hash or a
 	placeholder is refused, unless it follows {PLAIN} or *--scheme* is given.
+
+	A line is also refused for an empty _enabled_, or for an unused column that may
+	be a domain, a lock, an expiry date or part of a hash. The password _\*_, _!_
+	or _\*LK\*_ locks the user. CSV may have commas, semicolons or tabs.
 
 	*--dry-run* checks the file and changes nothing. *--scheme* is that of *user
 	add*; it applies to all passwords in a CSV file. *--update* sets the passwords
@@ -1030,7 +1039,7 @@ shared mailbox of that name exists.
 
 *mailbox rename* _name_ _new-name_
 	Rename a mailbox and all mailboxes below it. They keep their ACLs. In another
-	tree, the entries for _owner_ and _anyone_ can change; see _docs/users.md_.
+	tree, the entries for _owner_ and _anyone_ can change; see IMAP in *murderd*(8).
 
 *mailbox acl* _name_ [_identifier_ [_rights_]]
 	Show the access control list (ACL), or set the rights of _identifier_
@@ -1065,6 +1074,8 @@ empty. A single argument is a whole search.
 If some folders fail, the first 100 are named and the exit status is 1, or 3 if
 the outcome of a change is unknown. The JSON has *count*, *folders*,
 *incomplete* and *failures*.
+
+_$_ and THREADID are refused. UNSEEN is that of the folder's owner.
 
 *message search* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--uids*] _search_...
 	List the matching messages, or with *--uids* only the UIDs in each folder.
@@ -1313,6 +1324,10 @@ These commands are refused for a user on a foreign backend.
 	user's mailbox _#sieve_. A script with a rule that does not work here is
 	stored with a warning. The exit status is 1 if the active script is marked
 	but cannot be found.
+
+	In a home, scripts are looked for in _sieve_, _.sieve_, _sieve/scripts_,
+	_Maildir/sieve_ and _scripts_. The active one is found by a usual name, such as
+	_.dovecot.sieve_ or _defaultbc_, or else by any link to a script.
 
 ## Search index
 
@@ -1817,6 +1832,12 @@ use. The backend needs a proxy user, and is only read.
 	_kind_, _loss_ (true for an error), _folder_, _user_, _text_ and _cure_.
 	_kinds_ is the summary, with _kind_, _title_, _errors_, _warnings_, _names_
 	and _cures_.
+
+	A _kind_ is _wider-rights_, _narrower-rights_, _mail-left_, _left-out_, _doubled_,
+	_failed_, _limits_, _sieve_, _sharing_, _names_, _seen_, _quota_, _special-use_,
+	_subscriptions_, _messages_, _metadata_, _pop3_, _dav_, _acl_, _unchecked_ or
+	_other_. A Dovecot that may hide folders gives an _unchecked_ finding with
+	_site_wide_, and in *migrate verify* the key _may_hide_folders_.
 
 *migrate shared* _folder_... | *--all* [*--user* _name_] [_option_...]
 	The same for top-level shared folders and their subfolders. _folder_ is

@@ -722,6 +722,13 @@ Behaviour and limits that clients can notice:
   the user who gives the command. Within a tree they keep that of each user.
 - RENAME into another user's or a shared tree may have to copy the mail between
   nodes. The folder stays in use meanwhile.
+- Moving a folder out of another user's tree needs the right *x* on all its
+  subfolders. If it, or a public folder, goes to a user or another domain, each
+  also needs *r* or *a*. INBOX can be renamed only within its tree.
+- In the new tree, _owner_ gets all rights if the new owner could not read the
+  folder, until it leaves again. _anyone_ keeps only *p* if it could mean more
+  users there, also when a user is renamed. Other ACL entries stay.
+- A missing parent below a public or another user's folder is not created.
 - APPEND and LMTP store a bare LF as CRLF. A binary literal (RFC 3516) is stored
   unchanged. In LMTP's DATA only CRLF ends a line, so a dot after a bare LF is
   kept and never ends the message.
@@ -753,6 +760,31 @@ POP3 (RFC 1939) without APOP, with CAPA, TOP, UIDL, PIPELINING and RESP-CODES
 (2449), STLS (2595), AUTH-RESP-CODE (3206) and SASL (5034); see _docs/pop3.md_.
 ManageSieve (RFC 5804) without UNAUTHENTICATE; see _docs/sieve.md_. Both have the
 SASL mechanisms of IMAP, and are logged with *proto=pop3* and *proto=sieve*.
+
+## Sieve
+
+Sieve (RFC 5228) with the extensions that _docs/sieve.md_ lists.
+
+- *enotify* has the method mailto, and *mime* lacks *replace* and *enclose*. *regex*
+  is POSIX extended syntax with \\w, \\s, \\d, \\b, \\< and \\>, without back references.
+- *environment* has domain, host, location, name, phase and version. Dates are in the
+  node's time zone by default. A missing *include* fails only when the script runs.
+- Comparisons ignore the case of ASCII letters only, and *?* is one byte.
+  *body :text* reads HTML without its markup.
+- *duplicate* keeps ids for at most 7 days. The period of *vacation* is at most 90.
+- *reject* cannot be combined with *keep*, *fileinto*, *redirect* or *vacation*.
+- *reject* sends a notice if its reason is not one line of ASCII. Otherwise it
+  refuses with 550, like *ereject*. For a member of an alias, both send a notice.
+- *fileinto* also tries a name as modified UTF-7, and leaves out flags that the
+  user may not set.
+- Each action has the header edits that were made before it. Scripts cannot delete
+  Received and Auto-Submitted, or change X-Sieve-Redirected-From, which stops loops.
+- With *sieve.restrict_from*, a redirect fails if From, Sender or their Resent
+  forms were edited to another's address. So does one of a colleague's message with
+  an edited Subject or Reply-To.
+- For a relay without SMTPUTF8, domains are sent as A-labels. A recipient with a
+  non-ASCII local part needs that extension.
+- Nothing that a removed user's scripts have queued is sent.
 
 ## LMTP
 

@@ -636,8 +636,8 @@ same settings on all nodes.
 
 *ldap.servers*
 	Up to 8 URLs, each _ldap://host[:port]_, _ldaps://host[:port]_ or
-	_ldapi:///_. A node keeps to the last one that answered, and tries the others
-	when it fails. Default: none, which turns LDAP off.
+	_ldapi:///_. A node asks them in this order, and puts one that has failed
+	last. Default: none, which turns LDAP off.
 
 *ldap.preset*
 	Defaults for a kind of directory. A setting in the file wins. Every preset turns

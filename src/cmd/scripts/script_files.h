@@ -1,6 +1,6 @@
 /*
  * Finds a user's Sieve scripts, and the active one, among the files of Dovecot
- * or Cyrus. docs/sieve.md lists the layouts.
+ * or Cyrus. murderctl(8) lists the layouts.
  */
 #ifndef CMD_SCRIPTS_SCRIPT_FILES_H
 #define CMD_SCRIPTS_SCRIPT_FILES_H
