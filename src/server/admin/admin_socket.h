@@ -9,10 +9,9 @@
  *   {"v":1,"ok":false,"error":"EXISTS","text":"user john already exists"}
  *                                               and the end of the connection
  *
- * Long work sends {"v":1,"progress":{...}} lines before its answer. `import`
- * is followed by messages: a line {"size":n,"flags":[..],"date":..} and then n
- * octets each (admin_import.c), and `log.dump` by a line for each piece
- * that the peer has taken (server/admin/repair/admin_log.c).
+ * Long work sends {"v":1,"progress":{...}} lines before its answer. Some
+ * requests are followed by messages (import/ingest.h), and `log.dump` by a line
+ * for each piece that the peer has taken (server/admin/repair/admin_log.c).
  *
  * The line of a long listing is written as the client reads it. If the listing
  * fails midway, that line ends unfinished, and the error follows on the next.

@@ -77,12 +77,11 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/import/admin_import.c \
 	src/server/admin/import/import_target.c \
 	src/server/admin/import/import_target.h \
-	src/server/admin/import/import_uids.c \
-	src/server/admin/import/import_uids.h \
+	src/server/admin/import/ingest.c \
+	src/server/admin/import/ingest.h \
 	src/server/admin/import/inventory.c \
 	src/server/admin/import/inventory.h \
-	src/server/admin/import/maildir_name.c \
-	src/server/admin/import/maildir_name.h \
+	src/server/admin/import/restore_mail.c \
 	src/server/admin/mailboxes/admin_folder.c \
 	src/server/admin/mailboxes/admin_folder.h \
 	src/server/admin/mailboxes/admin_mailbox.c \

@@ -15,14 +15,14 @@ def users(node):
     return sorted(user["name"] for user in node.ctl("user", "list")["users"])
 
 
+IMPORT = b'{"v":1,"cmd":"import.folder","args":{"name":"%s"}}\n'
 INJECTED = (b'{"v":1,"cmd":"user.add","args":{"name":"mallory",'
             b'"password":"injected"}}\n' b'{"v":1,"cmd":"stop"}\n')
 
 
 def refused_import(head, name="user.john.Import"):
     """A request for an import that is going to fail, and a hostile message."""
-    return (b'{"v":1,"cmd":"import","args":{"name":"%s"}}\n' % name.encode()
-            + head + INJECTED * 3)
+    return IMPORT % name.encode() + head + INJECTED * 3
 
 
 @test
@@ -34,9 +34,9 @@ def octets_behind_a_refused_import_are_no_requests():
                        refused_import(b'{"size":-1}\n'),
                        refused_import(b'', name="user.nobody.Import"),
                        refused_import(b'', name="..no name"),
-                       b'{"v":1,"cmd":"import"}\n' + INJECTED,
+                       b'{"v":1,"cmd":"import.folder"}\n' + INJECTED,
                        b'{"v":1,"cmd":"imports"}\n' + INJECTED,
-                       b'{"v":9,"cmd":"import"}\n' + INJECTED,
+                       b'{"v":9,"cmd":"import.folder"}\n' + INJECTED,
                        b'[]\n' + INJECTED, b'\0\n' + INJECTED):
             admin = Admin(node)
             admin.try_send(octets)
@@ -95,14 +95,13 @@ def flags_of_an_import_that_are_no_keywords_are_refused():
                      "k\u00e4fer"):
             admin = Admin(node)
             head = json.dumps({"size": len(text), "flags": [flag]})
-            admin.try_send(
-                b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n'
-                + head.encode() + b"\n" + text + b'{"end":true}\n')
+            admin.try_send(IMPORT % b"user.john"
+                           + head.encode() + b"\n" + text + b'{"end":true}\n')
             assert admin.answers()[-1]["ok"] is False, flag
         admin = Admin(node)
         head = json.dumps({"size": len(text), "flags": ["$Junk", "\\Seen",
                                                          "$junk"]})
-        admin.try_send(b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n'
+        admin.try_send(IMPORT % b"user.john"
                        + head.encode() + b"\n" + text
                        + b'{"end":true}\n{"v":1,"cmd":"none"}\n')
         assert admin.answers()[-2]["ok"] is True

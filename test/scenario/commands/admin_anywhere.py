@@ -115,7 +115,8 @@ def a_batch_of_an_import_follows_the_user():
             socket.socket(socket.AF_UNIX) as sock:
         sock.connect(os.path.join(front.data, "admin.sock"))
         lines = map(json.loads, sock.makefile("rb"))
-        sock.sendall(b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n')
+        sock.sendall(
+            b'{"v":1,"cmd":"import.folder","args":{"name":"user.john"}}\n')
         assert next(lines)["progress"]["ready"]
         texts = [message(1, 100000), message(2)]
         for text in texts:
@@ -135,7 +136,7 @@ def a_delayed_batch_is_dropped_if_the_importer_has_gone():
         with socket.socket(socket.AF_UNIX) as sock:
             sock.connect(os.path.join(front.data, "admin.sock"))
             sock.sendall(
-                b'{"v":1,"cmd":"import","args":{"name":"user.john"}}\n')
+                b'{"v":1,"cmd":"import.folder","args":{"name":"user.john"}}\n')
             assert b"ready" in sock.recv(4096)
             back.process.send_signal(signal.SIGSTOP)
             os.waitid(os.P_PID, back.process.pid, os.WSTOPPED)

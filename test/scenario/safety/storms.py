@@ -107,7 +107,7 @@ def admin_client(node, rnd, number):
         b'{"v":1,"cmd":"status"}\n{"v":1,"cmd":"verify"}\n',
         b'{"v":1,"cmd":"sweep"}\n',
         b'{"v":1,"cmd":"user.list"}\n{"v":1,"cmd":"mailbox.list"}\n',
-        b'{"v":1,"cmd":"import","args":{"name":"user.john.Import"}}\n'
+        b'{"v":1,"cmd":"import.folder","args":{"name":"user.john.Import"}}\n'
         + (b'{"size":%d,"flags":["\\\\Seen","$Junk"]}\n' % len(body) + body)
         * 7 + b'{"end":true}\n',
         b'not json\n{"v":2,"cmd":"status"}\n[]\n{"v":1}\n',

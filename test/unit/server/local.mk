@@ -5,7 +5,6 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/cluster/machine.c test/unit/cluster/machine.h \
 	test/unit/cluster/scratch.c test/unit/cluster/scratch.h \
 	test/unit/server/admin/test_changes.c \
-	test/unit/server/admin/test_maildir_name.c \
 	test/unit/server/certificate/test_acme.c \
 	test/unit/server/certificate/test_schedule.c \
 	test/unit/server/conn/test_admission.c \

@@ -11,6 +11,16 @@ const char *const backup_flag_names[BACKUP_FLAGS] = {
 	"\\Seen", "\\Answered", "\\Flagged", "\\Deleted", "\\Draft",
 };
 
+unsigned backup_flag_number(struct slice name)
+{
+	unsigned n = 0;
+
+	while (n < BACKUP_FLAGS &&
+	       !slice_eq(name, slice_str(backup_flag_names[n])))
+		n++;
+	return n;
+}
+
 /* Takes over the text, which is ASCII. */
 static json_t *take_string(struct buf *text)
 {

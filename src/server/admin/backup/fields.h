@@ -37,6 +37,9 @@
 #define BACKUP_FLAGS 5
 extern const char *const backup_flag_names[BACKUP_FLAGS];
 
+/* The n of a name; BACKUP_FLAGS for a keyword. */
+unsigned backup_flag_number(struct slice name);
+
 /* Numbers above INT64_MAX are stored in two's complement. */
 static inline void field_set_number(json_t *object, const char *key,
 				    uint64_t number)

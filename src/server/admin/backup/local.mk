@@ -31,7 +31,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backup/absent.h \
 	src/server/admin/backup/admin_backup.h \
 	src/server/admin/backup/restore_body.c \
-	src/server/admin/backup/restore_mail.c \
 	src/server/admin/backup/restore_person.c \
 	src/server/admin/backup/restore_records.c \
 	src/server/admin/backup/sharee.c \

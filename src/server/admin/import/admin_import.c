@@ -1,99 +1,192 @@
 /*
- * import: messages into one mailbox, in batches of one command each.
+ * import.folder: messages from files into one mailbox.
  *
- *   request  {"cmd":"import","args":{"name":"user.john","folder":".Sent"}}
- *   answer   {"progress":{"ready":true}}
- *   then, as often as wanted, a line {"size":n,"flags":["\\Seen","$Junk"],
- *   "date":seconds} and n octets; {"end":true} ends it
+ *   request  import_target.h has its arguments
+ *   answer   what the mailbox holds, and {"progress":{"ready":true,...}}
+ *   input    messages as in ingest.h, and {"end":true}
  *   answer   {"ok":true,"result":{"messages":m,"empty":e}}
  *
- * A progress line follows each batch that is durable. Line ends are made CRLF
- * on the way (mail/strip.h). "import.folder", which murderctl uses, differs
- * only before "ready": import_target.h has the arguments of both.
- * Messages that keep their UIDs are handed to import_uids.h instead.
+ * This argument asks to keep the UIDs and the UIDVALIDITY of the source:
+ *
+ *   uids   {"validity":v,"next":n,"reuse":false,"salvaged":false}
+ *
+ * A mailbox that was never used is replaced when the last message has come. One
+ * that has the UIDVALIDITY already takes the messages at or above its UIDNEXT.
+ * In both cases "ready" has "uid_min", the lowest UID that can be kept, and
+ * each message needs a "uid", in rising order. Otherwise "ready" has
+ * "uids_lost", the reason, and the messages are appended.
  */
-#include <string.h>
-
-#include "cluster/mailgroup/mailgroup_command.h"
+#include "base/uid_floor.h"
 #include "imap/scan.h"
-#include "mail/strip.h"
 #include "node/core/cluster_clock.h"
-#include "node/jobs/adopt.h"
-#include "server/admin/admin_call.h"
 #include "server/admin/import/import_target.h"
-#include "server/admin/import/import_uids.h"
-#include "server/mail/mailbox/mail_save.h"
 
-#define BATCH_MESSAGES 100             /* one command of the log */
-#define BATCH_OCTETS (4 * 1024 * 1024) /* on their way to disk */
+#define USED "the mailbox has been used"
 
-struct message {
-	struct save_body *body;
-	uint32_t flags; /* enum mailgroup_flag */
-	struct slice *keywords;
-	size_t keyword_count;
-	int64_t date_s;
-	uint32_t uid; /* 0: none was given */
-};
-
-struct import {
-	struct import_target target; /* first: see import_target.h */
-	const char *what;            /* the subject of an error */
-	bool end;                    /* {"end":true} was seen */
-	uint64_t empty;              /* messages that were left out */
-
-	/* The batch. With given UIDs it has only the arriving message. */
-	struct save *save;
-	struct arena arena;
-	struct message messages[BATCH_MESSAGES];
-	size_t count; /* complete ones */
-	uint64_t octets;
-
-	/* The arriving message */
-	uint64_t left; /* octets still to come */
-	struct mail_strip strip;
-	struct buf chunk;
+struct folder_import {
+	struct import_target target; /* first */
+	const json_t *uids;          /* the argument */
+	uint32_t uidvalidity;        /* of the source; 0: it has none */
+	uint64_t uid_floor;          /* for salvaged mail; else 0 */
+	uint32_t uid_min;
+	const char *uids_lost;
+	bool is_ready;  /* the client was told to send messages */
+	uint64_t empty; /* messages that were left out */
 };
 
 enum {
 	OPEN,
-	INPUT,
-	HEAD,
-	BODY,
-	COMMIT,
-	FOLLOW,
+	LOOK,
+	DECIDE,
+	REPLACE,
+	STAGED,
+	MODSEQ,
+	READY,
+	UIDNEXT,
+	SWITCH,
 	REPORT
 };
 
 static struct flow_next open_mailbox(struct flow *flow)
 {
 	return flow_call(flow, &import_target_table,
-			 import_target_is_dry(flow->owner) ? FLOW_DONE : INPUT);
+			 admin_is(flow->owner, "dry", "check") ? FLOW_DONE
+							       : LOOK);
 }
 
-/* ---- a message ---- */
+/* ---- whether UIDs are kept ---- */
 
-static struct flow_next await_input(struct flow *flow)
+static uint32_t uid_field(const json_t *object, const char *key)
 {
-	const struct import *import = admin_state(flow);
-	const struct import_uids *uids = import->target.uids;
-	enum err err = ERR_NONE;
-	bool has_room = true;
+	uint64_t number = field_number(object, key);
 
-	if (uids) {
-		err = import_uids_err(uids);
-		has_room = import_uids_has_room(uids);
-	} else if (import->save) {
-		err = save_err(import->save);
-		has_room = import->left == 0 || save_has_room(import->save);
+	return number <= UINT32_MAX ? (uint32_t)number : 0;
+}
+
+static struct flow_next look(struct flow *flow)
+{
+	const struct admin_call *call = flow->owner;
+	struct folder_import *import = call->state;
+
+	import->uids = json_object_get(call->args, "uids");
+	import->uidvalidity = uid_field(import->uids, "validity");
+	if (import->uidvalidity == 0)
+		return flow_go(flow, READY);
+	/* It is an earlier state, so its UIDs go on as after a restore. */
+	if (field_flag(import->uids, "salvaged"))
+		import->uid_floor = uid_floor(node_time_ms(call->node), 1);
+	if (import->uid_floor > INT32_MAX)
+		import->uid_floor = INT32_MAX;
+	import->target.ingest.way = INGEST_ADD;
+	if (import->target.mailbox.id == 0) /* a dry run has not made it */
+		return flow_go(flow, REPLACE);
+	return ingest_mark(flow, 0, 0, DECIDE);
+}
+
+static struct flow_next lose_uids(struct flow *flow, const char *why)
+{
+	struct folder_import *import = admin_state(flow);
+
+	import->uids_lost = why;
+	if (import->target.ingest.way == INGEST_REPLACE)
+		return ingest_unstage(flow, READY);
+	import->target.ingest.way = INGEST_APPEND;
+	return flow_go(flow, READY);
+}
+
+static struct flow_next decide(struct flow *flow)
+{
+	struct folder_import *import = admin_state(flow);
+	const struct mailgroup_adopt_result *now =
+		&import->target.ingest.op.mail;
+	bool is_dry = import_target_is_dry(flow->owner);
+
+	if (is_dry && flow->unknown) { /* its only command has just read */
+		flow->unknown = ERR_NONE;
+		return flow_end(flow, ERR_UNAVAILABLE);
 	}
-	if (err)
-		return flow_end(flow, err);
-	if (!has_room)
-		return admin_await_event(flow, INPUT);
-	if (import->left > 0)
-		return admin_await_bytes(flow, import->left, BODY);
-	return admin_await_line(flow, HEAD);
+	if (flow->err)
+		return flow_end(flow, flow->err);
+	import->uid_min = now->uidnext;
+	if (import->target.mailbox.uidvalidity != import->uidvalidity)
+		return now->used ? lose_uids(flow, USED)
+				 : flow_go(flow, REPLACE);
+	return flow_go(flow, is_dry || now->used ? READY : MODSEQ);
+}
+
+static enum err find_obstacle(struct flow *flow, struct store_txn *txn)
+{
+	struct folder_import *import = admin_state(flow);
+	struct slice name = import->target.ingest.name;
+	struct directory_migration migration;
+
+	if (directory_migration_find(txn, names_root(name), &migration) &&
+	    migration.kind == DIRECTORY_MIGRATION_TREE)
+		import->uids_lost = "its owner is being migrated";
+	else if (!field_flag(import->uids, "reuse") &&
+		 directory_uidvalidity_was_used(txn, name, import->uidvalidity,
+						0))
+		import->uids_lost = "an earlier mailbox had this name and "
+				    "UIDVALIDITY; see --reuse-uidvalidity";
+	return ERR_NONE;
+}
+
+static struct flow_next replace(struct flow *flow)
+{
+	struct folder_import *import = admin_state(flow);
+	enum err err = flow_read(flow, 0, find_obstacle);
+
+	if (!err && import->uids_lost)
+		return lose_uids(flow, import->uids_lost);
+	import->uid_min = 1;
+	if (err || import_target_is_dry(flow->owner))
+		return flow_check(flow, err, READY);
+	return ingest_stage(flow, import->uidvalidity,
+			    field_flag(import->uids, "reuse"), STAGED);
+}
+
+static struct flow_next check_unused(struct flow *flow)
+{
+	const struct ingest *ingest = admin_state(flow);
+
+	return ingest->op.mail.used ? lose_uids(flow, USED)
+				    : flow_go(flow, MODSEQ);
+}
+
+/*
+ * The source's MODSEQs are not known, and clients remember them. Servers count
+ * changes, so the seconds since 1970 are above them all.
+ */
+static struct flow_next raise_modseq(struct flow *flow)
+{
+	return ingest_mark(flow, 0, node_time_ms(flow->node) / 1000, READY);
+}
+
+/* ---- messages ---- */
+
+static struct flow_next receive(struct flow *flow)
+{
+	struct folder_import *import = admin_state(flow);
+	struct import_target *target = &import->target;
+	bool keeps_uids = target->ingest.way != INGEST_APPEND;
+	/* An import leaves room for the keywords that clients set. */
+	json_t *line =
+		FIELDS("ready", json_true(), "name", target->ingest.name,
+		       "message_max", flow->node->settings->message_max,
+		       "hidden", target->hidden, "keywords",
+		       json_incref(target->keywords), "keywords_max",
+		       (uint64_t)MAILBOX_KEYWORDS_MAX - MAILGROUP_KEYWORDS_MAX,
+		       "uids_lost", import->uids_lost);
+
+	if (keeps_uids)
+		field_set(line, "uid_min", import->uid_min);
+	else
+		import_target_place(target); /* it may have been staged */
+	admin_progress(flow->owner, line);
+	import->is_ready = true;
+	if (import_target_is_dry(flow->owner))
+		return flow_end(flow, ERR_NONE);
+	return ingest_receive(flow, UIDNEXT);
 }
 
 static bool is_keyword(struct slice name)
@@ -104,304 +197,124 @@ static bool is_keyword(struct slice name)
 	return name.len > 0 && name.len <= MAILGROUP_KEYWORD_NAME_MAX;
 }
 
-/* False: no keyword can be called so. One that is there already is left out. */
-static bool add_keyword(struct import *import, struct slice name,
-			struct message *message)
+static enum err admit(struct flow *flow, uint64_t size,
+		      struct adopt_message *message)
 {
-	if (!is_keyword(name))
-		return false;
-	for (size_t i = 0; i < message->keyword_count; i++)
-		if (slice_eq_nocase(message->keywords[i], name))
-			return true;
-	message->keywords[message->keyword_count++] =
-		arena_slice(&import->arena, name);
-	return true;
-}
+	struct folder_import *import = admin_state(flow);
+	struct ingest *ingest = &import->target.ingest;
 
-static bool take_flags(struct import *import, const json_t *flags,
-		       struct message *message)
-{
-	static const struct {
-		const char *name;
-		uint32_t flag;
-	} known[] = {
-		{ "\\Seen", MAILGROUP_SEEN },
-		{ "\\Answered", MAILGROUP_ANSWERED },
-		{ "\\Flagged", MAILGROUP_FLAGGED },
-		{ "\\Deleted", MAILGROUP_DELETED },
-		{ "\\Draft", MAILGROUP_DRAFT },
-	};
-	size_t count = json_array_size(flags);
-
-	message->keywords = arena_zalloc(&import->arena, count + 1,
-					 sizeof(*message->keywords));
-	for (size_t i = 0; i < count; i++) {
-		const char *name = json_string_value(json_array_get(flags, i));
-		bool system = false;
-
-		for (size_t j = 0; name && j < ARRAY_LEN(known); j++)
-			if (strcmp(name, known[j].name) == 0) {
-				message->flags |= known[j].flag;
-				system = true;
-			}
-		if (!system &&
-		    (!name || !add_keyword(import, slice_str(name), message)))
-			return false;
-	}
-	return true;
-}
-
-static uint32_t uid_of(const json_t *head)
-{
-	json_int_t uid = json_integer_value(json_object_get(head, "uid"));
-
-	return uid > 0 && uid <= MAILGROUP_ADOPT_UID_MAX ? (uint32_t)uid : 0;
-}
-
-static void save_changed(struct save *save, void *call)
-{
-	admin_wake(call, save_err(save));
-}
-
-static enum err begin_message(struct flow *flow, const json_t *head)
-{
-	struct import *import = admin_state(flow);
-	struct message *message = &import->messages[import->count];
-	json_int_t size = json_integer_value(json_object_get(head, "size"));
-	const json_t *date = json_object_get(head, "date");
-
-	if (!json_is_object(head) || size < 0)
-		return ERR_SYNTAX;
-	if ((uint64_t)size > flow->node->settings->message_max)
+	if (size > flow->node->settings->message_max)
 		return ERR_TOO_BIG;
 	if (size == 0) {
 		import->empty++;
-		return ERR_NONE;
+		return ERR_END;
 	}
-	*message = (struct message){ .date_s = json_integer_value(date),
-				     .uid = uid_of(head) };
-	if (!json_is_integer(date))
+	if (!json_is_integer(json_object_get(ingest->line, "date")))
 		message->date_s = (int64_t)(node_time_ms(flow->node) / 1000);
-	if (!take_flags(import, json_object_get(head, "flags"), message)) {
-		import->what = "flag";
-		return ERR_INVALID;
-	}
-	import->strip = (struct mail_strip){ 0 };
-	import->left = (uint64_t)size;
-	if (import->target.uids) {
-		import_uids_begin(import->target.uids);
-		return ERR_NONE;
-	}
-	if (!import->save) {
-		import->save = mail_save_new(flow->node, flow->loop);
-		save_add_group(import->save, import->target.mailbox.group);
-		save_listen(import->save, save_changed, flow->owner);
-	}
-	message->body = save_begin(import->save, SAVE_UPLOAD);
+	for (size_t i = 0; i < message->keywords.count; i++)
+		if (!is_keyword(message->keywords.names[i])) {
+			ingest->what = "flag";
+			return ERR_INVALID;
+		}
 	return ERR_NONE;
 }
 
-static struct flow_next take_head(struct flow *flow)
+static struct flow_next raise_uidnext(struct flow *flow)
 {
-	struct admin_call *call = flow->owner;
-	struct import *import = admin_state(flow);
-	json_t *head =
-		json_loadb((const char *)call->input.data, call->input.len,
-			   JSON_REJECT_DUPLICATES, NULL);
-	enum err err;
+	const struct folder_import *import = admin_state(flow);
+	const struct ingest *ingest = &import->target.ingest;
+	uint32_t uidnext = uid_field(import->uids, "next");
 
-	import->end = field_flag(head, "end");
-	err = import->end ? ERR_NONE : begin_message(flow, head);
-	json_decref(head);
-	if (!import->end)
-		return flow_check(flow, err, INPUT);
-	if (import->target.uids)
-		return flow_call(flow, &import_uids_finish, FLOW_DONE);
-	return flow_go(flow, import->count > 0 ? COMMIT : FLOW_DONE);
+	if (!field_flag(ingest->line, "end"))
+		return flow_end(flow, ERR_SYNTAX);
+	if (ingest->way == INGEST_APPEND)
+		return flow_end(flow, ERR_NONE);
+	if (ingest->way == INGEST_ADD)
+		return ingest_mark(flow, uidnext, 0, REPORT);
+	if (uidnext < import->uid_floor)
+		uidnext = (uint32_t)import->uid_floor;
+	return ingest_mark(flow, uidnext, uid_floor_modseq(import->uid_floor),
+			   SWITCH);
 }
 
-static void add_numbered(struct import *import, const struct message *message)
+static struct flow_next switch_mailbox(struct flow *flow)
 {
-	const struct adopt_message whole = {
-		.uid = message->uid,
-		.date_s = message->date_s,
-		.flags = (uint8_t)message->flags,
-		.keywords = { message->keywords, message->keyword_count },
-	};
-
-	import_uids_add(import->target.uids, buf_slice(&import->chunk));
-	if (import->left > 0)
-		return;
-	import_uids_end(import->target.uids, &whole);
-	arena_clear(&import->arena);
-}
-
-static struct flow_next take_body(struct flow *flow)
-{
-	struct admin_call *call = flow->owner;
-	struct import *import = admin_state(flow);
-	const struct message *message = &import->messages[import->count];
-
-	buf_clear(&import->chunk);
-	mail_strip_feed(&import->strip, call->input, &import->chunk);
-	import->left -= call->input.len;
-	if (import->target.uids) {
-		add_numbered(import, message);
-		return flow_go(flow, INPUT);
-	}
-	import->octets += import->chunk.len;
-	(void)save_add(message->body, buf_slice(&import->chunk));
-	if (import->left > 0)
-		return flow_go(flow, INPUT);
-	save_end(message->body);
-	if (++import->count < BATCH_MESSAGES && import->octets < BATCH_OCTETS)
-		return flow_go(flow, INPUT);
-	return flow_go(flow, COMMIT);
-}
-
-/* ---- a batch ---- */
-
-static enum err encode(void *call, struct save_command *command)
-{
-	struct import *import = ((struct admin_call *)call)->state;
-	struct mailgroup_message messages[BATCH_MESSAGES];
-	const struct mailgroup_append append = {
-		.target = { .mailbox = import->target.mailbox.id,
-			    .root = import->target.mailbox.root },
-		.user = import->target.user_id,
-		.holders = command->holders,
-		.messages = messages,
-		.count = import->count,
-	};
-
-	for (size_t i = 0; i < import->count; i++) {
-		const struct message *from = &import->messages[i];
-
-		messages[i] = save_message(from->body);
-		messages[i].date_s = from->date_s;
-		messages[i].flags = (uint8_t)from->flags;
-		messages[i].keywords.names = from->keywords;
-		messages[i].keywords.count = from->keyword_count;
-	}
-	command->kind = MAILGROUP_APPEND;
-	return mailgroup_append_encode(&append, command->out);
-}
-
-static struct flow_next commit(struct flow *flow)
-{
-	struct import *import = admin_state(flow);
-
-	if (save_err(import->save))
-		return flow_end(flow, save_err(import->save));
-	if (!save_is_ready(import->save))
-		return admin_await_event(flow, COMMIT);
-	/* A new run on another node would not know of a delayed batch. */
-	if (admin_poll_gone(flow->owner))
-		return flow_end(flow, ERR_CLOSED);
-	import->what = "append";
-	return mail_save_commit(flow, import->save,
-				import->target.mailbox.group, encode, REPORT);
-}
-
-static struct flow_next follow(struct flow *flow)
-{
-	return flow_read_directory(flow, import_target_locate, COMMIT);
+	return ingest_switch(flow, REPORT);
 }
 
 static struct flow_next report(struct flow *flow)
 {
-	struct import *import = admin_state(flow);
+	const struct ingest *ingest = admin_state(flow);
 
-	import->target.imported += import->count;
-	admin_progress(flow->owner,
-		       FIELDS("messages", import->target.imported));
-	save_free(&import->save);
-	arena_clear(&import->arena);
-	import->count = 0;
-	import->octets = 0;
-	import->what = "message";
-	flow_forget_move(flow);
-	return flow_go(flow, import->end ? FLOW_DONE : INPUT);
+	admin_progress(flow->owner, FIELDS("messages", ingest->stored));
+	return flow_end(flow, ERR_NONE);
 }
 
 static const struct flow_step steps[] = {
-	[OPEN] = { "open the mailbox", open_mailbox, THEN(INPUT) },
-	[INPUT] = { "wait for room and input", await_input,
-		    THEN(INPUT, HEAD, BODY), WAITS_LONG },
-	[HEAD] = { "begin a message", take_head, THEN(INPUT, COMMIT) },
-	[BODY] = { "take its bytes", take_body, THEN(INPUT, COMMIT) },
-	[COMMIT] = { "store a batch", commit, THEN(COMMIT, REPORT),
-		     IF_MOVED(FOLLOW) },
-	[FOLLOW] = { "follow the user", follow, THEN(COMMIT) },
-	[REPORT] = { "report the count", report, THEN(INPUT) },
+	[OPEN] = { "open the mailbox", open_mailbox, THEN(LOOK) },
+	[LOOK] = { "look at its UIDs", look, THEN(DECIDE, REPLACE, READY) },
+	[DECIDE] = { "compare the UIDVALIDITY", decide,
+		     THEN(REPLACE, MODSEQ, READY), TAKES_ERRORS },
+	[REPLACE] = { "stage a replacement", replace, THEN(STAGED, READY) },
+	[STAGED] = { "check that it is unused", check_unused,
+		     THEN(MODSEQ, READY) },
+	[MODSEQ] = { "raise the MODSEQ", raise_modseq, THEN(READY) },
+	[READY] = { "ask for the messages", receive, THEN(UIDNEXT) },
+	[UIDNEXT] = { "set UIDNEXT", raise_uidnext, THEN(SWITCH, REPORT) },
+	[SWITCH] = { "show the staged mailbox", switch_mailbox, THEN(REPORT) },
+	[REPORT] = { "report the count", report, THEN_END },
 };
 
 /* ---- the call ---- */
 
-static void fail(struct admin_call *call, enum err err)
+static void report_failure(struct admin_call *call)
 {
-	struct import *import = call->state;
-	struct import_target *target = &import->target;
-	const char *doubt =
-		err_outcome(err) == OUTCOME_UNKNOWN
-			? "; whether the last step was done is unknown"
-			: "";
-	const char *why = target->uids ? adopt_err_text(err) : err_text(err);
+	const struct folder_import *import = call->state;
+	const struct ingest *ingest = &import->target.ingest;
+	bool keeps_uids = ingest->way != INGEST_APPEND;
+	enum err err = call->flow.err;
+	const char *why = keeps_uids ? adopt_err_text(err) : err_text(err);
+	const char *doubt = "";
 
-	if (*doubt)
+	if (err_outcome(err) == OUTCOME_UNKNOWN) {
 		admin_outcome_unknown(call);
-	if (target->uids && err == ERR_EXISTS)
+		doubt = "; whether the last step was done is unknown";
+	}
+	if (keeps_uids && err == ERR_EXISTS)
 		why = "new mail has taken one of its UIDs";
-	if (target->uids || !target->ready)
-		admin_fail(call, err, "cannot import into %s: %s%s",
-			   buf_cstr(&target->name), why, doubt);
+	if (keeps_uids || !import->is_ready)
+		admin_fail(call, err, "cannot import into %.*s: %s%s",
+			   SLICE_FMT(ingest->name), why, doubt);
 	else
 		admin_fail(
 			call, err, "%s: %s; %llu %s already imported%s",
-			import->what, why, (unsigned long long)target->imported,
-			target->imported == 1 ? "message was" : "messages were",
+			ingest->what, why, (unsigned long long)ingest->stored,
+			ingest->stored == 1 ? "message was" : "messages were",
 			doubt);
 }
 
 static void finish(struct admin_call *call)
 {
-	const struct import *import = call->state;
+	const struct folder_import *import = call->state;
 
 	if (call->flow.err)
-		fail(call, call->flow.err);
+		ingest_fail(call, report_failure);
 	else if (import_target_is_dry(call))
 		admin_ok(call, FIELDS("owner_id", import->target.user_id));
 	else
-		admin_ok(call, FIELDS("messages", import->target.imported,
+		admin_ok(call, FIELDS("messages", import->target.ingest.stored,
 				      "empty", import->empty));
-}
-
-static void import_fini(struct admin_call *call)
-{
-	struct import *import = call->state;
-
-	save_free(&import->save);
-	arena_fini(&import->arena);
-	import_target_fini(&import->target);
-	buf_fini(&import->chunk);
-}
-
-static void start(struct admin_call *call, bool repeatable)
-{
-	struct import *import =
-		admin_new_state(call, sizeof(*import), import_fini);
-
-	import->target.repeatable = repeatable;
-	import->what = "message";
-	admin_start(call, steps, ARRAY_LEN(steps), finish);
-}
-
-void admin_import(struct admin_call *call)
-{
-	start(call, false);
 }
 
 void admin_import_folder(struct admin_call *call)
 {
-	start(call, true);
+	static const struct ingest_source files = {
+		.admit = admit,
+		.fixes_line_ends = true,
+		.reports_progress = true,
+	};
+
+	admin_new_state(call, sizeof(struct folder_import), import_target_fini);
+	ingest_init(call, &files);
+	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

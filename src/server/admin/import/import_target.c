@@ -12,9 +12,6 @@
 #include "node/settings/inheritance.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/mailboxes/admin_folder.h"
-#include "server/admin/import/import_uids.h"
-#include "server/admin/import/inventory.h"
-#include "server/admin/import/maildir_name.h"
 #include "server/accounts/login/login_bind.h"
 
 #define WAIT_MS 50 /* between looks at another import into the mailbox */
@@ -27,9 +24,7 @@ enum {
 	SUBSCRIBE,
 	CREATE,
 	FIND_AGAIN,
-	TURN,
-	UIDS,
-	READY
+	TURN
 };
 
 bool import_target_is_dry(const struct admin_call *call)
@@ -42,8 +37,8 @@ struct flow_next import_target_refuse(struct flow *flow, enum err err,
 {
 	struct import_target *target = admin_state(flow);
 
-	return admin_refuse(flow, err, "cannot import into %s: %s",
-			    buf_cstr(&target->name), why);
+	return admin_refuse(flow, err, "cannot import into %.*s: %s",
+			    SLICE_FMT(target->ingest.name), why);
 }
 
 static struct flow_next refuse_name(struct flow *flow, enum err err,
@@ -56,24 +51,11 @@ static struct flow_next refuse_name(struct flow *flow, enum err err,
 			    SLICE_FMT(name), buf_cstr(&target->name_fault));
 }
 
-static enum err add_name(const struct admin_call *call, struct slice top,
-			 struct buf *out)
-{
-	const struct import_target *target = call->state;
-	struct slice folder = admin_text_or_none(call, "folder");
-
-	if (target->repeatable)
-		return admin_folder_below(
-			top, json_object_get(call->args, "path"), out);
-	buf_add_slice(out, top);
-	return !folder.len || maildir_name_add(folder, out) ? ERR_NONE
-							    : ERR_INVALID;
-}
-
 static struct flow_next take_name(struct flow *flow)
 {
 	struct import_target *target = admin_state(flow);
-	struct slice top = admin_text_or_none(flow->owner, "name");
+	const struct admin_call *call = flow->owner;
+	struct slice top = admin_text_or_none(call, "name");
 	struct buf *fault = &target->name_fault;
 	struct buf text = { 0 };
 	struct flow_next next;
@@ -83,9 +65,11 @@ static struct flow_next take_name(struct flow *flow)
 		return admin_refuse(flow, ERR_INVALID,
 				    "argument \"name\" is missing");
 	target->keywords = json_object();
-	err = add_name(flow->owner, top, &text);
+	err = admin_folder_below(top, json_object_get(call->args, "path"),
+				 &text);
 	if (!err)
 		err = unicode_nfc(buf_slice(&text), &target->name);
+	target->ingest.name = buf_slice(&target->name);
 	if (err)
 		buf_add_str(fault, "has a level that is empty or not valid");
 	else
@@ -122,6 +106,14 @@ static struct flow_next bound(struct flow *flow)
 	return flow_go(flow, FIND);
 }
 
+void import_target_place(struct import_target *target)
+{
+	target->ingest.place.target = (struct mailgroup_adopt_target){
+		.mailbox = target->mailbox.id,
+		.root = target->mailbox.root,
+	};
+}
+
 static enum err look_up(struct flow *flow, struct store_txn *txn)
 {
 	struct import_target *target = admin_state(flow);
@@ -144,6 +136,9 @@ static enum err look_up(struct flow *flow, struct store_txn *txn)
 	target->privacy = inheritance_privacy(flow->node->settings, name,
 					      INHERITANCE_SIDE_EFFECT);
 	target->found = found;
+	target->ingest.place.group = target->mailbox.group;
+	target->ingest.place.user = target->user_id;
+	import_target_place(target);
 	if (!found)
 		target->name_err =
 			name_rules_mailbox(txn, name, &target->name_fault);
@@ -192,14 +187,14 @@ static struct flow_next find(struct flow *flow)
 	if (id != 0 && id != target->user_id)
 		return import_target_refuse(flow, ERR_NOTFOUND,
 					    ADMIN_OTHER_USER);
-	if (slice_eq(admin_text_or_none(call, "dry"), SLICE_LIT("check")))
+	if (admin_is(call, "dry", "check"))
 		return flow_end(flow, ERR_NONE);
 	if (must_subscribe(call, found))
 		return flow_go(flow, SUBSCRIBE);
-	if (found && target->repeatable)
+	if (found)
 		return flow_go(flow, TURN);
-	if (found || import_target_is_dry(call))
-		return flow_go(flow, UIDS);
+	if (import_target_is_dry(call))
+		return flow_end(flow, ERR_NONE);
 	if (target->created)
 		return import_target_refuse(flow, ERR_NOTFOUND,
 					    "it was deleted meanwhile");
@@ -252,7 +247,7 @@ static bool fills_same_mailbox(const struct admin_call *call,
 	const struct import_target *ours = call->state;
 	const struct import_target *theirs = other->state;
 
-	return other->fini == call->fini && theirs->busy &&
+	return other->fini == call->fini && theirs->turn == TURN_TAKEN &&
 	       slice_eq(buf_slice(&theirs->name), buf_slice(&ours->name));
 }
 
@@ -261,57 +256,26 @@ static struct flow_next take_turn(struct flow *flow)
 {
 	struct admin_call *call = flow->owner;
 	struct import_target *target = admin_state(flow);
+	bool is_new = target->created && target->turn == TURN_NONE;
 
 	if (admin_is_gone(call))
 		return flow_end(flow, ERR_CLOSED);
 	if (!import_target_is_dry(call) &&
 	    admin_find_call(call, fills_same_mailbox)) {
-		if (!target->waited)
-			admin_progress(call, json_pack("{s:b}", "waiting", 1));
-		target->waited = true;
-		target->outdated = true;
+		if (target->turn == TURN_NONE)
+			admin_progress(call, FIELDS("waiting", json_true()));
+		target->turn = TURN_WAITING;
 		return flow_delay(flow, WAIT_MS, TURN);
 	}
-	if (target->outdated) {
-		target->outdated = false;
+	if (target->turn == TURN_WAITING) { /* it may have been replaced */
+		target->turn = TURN_WAITED;
 		return flow_go(flow, FIND_AGAIN);
 	}
-	target->busy = !import_target_is_dry(call);
-	if ((target->created && !target->waited) ||
-	    json_is_false(json_object_get(call->args, "list")))
-		return flow_go(flow, UIDS);
-	return flow_call(flow, &inventory_table, UIDS);
-}
-
-static struct flow_next open_uids(struct flow *flow)
-{
-	return flow_call(flow, &import_uids_open, READY);
-}
-
-static struct flow_next tell_ready(struct flow *flow)
-{
-	struct admin_call *call = flow->owner;
-	struct import_target *target = admin_state(flow);
-	json_t *line;
-
-	if (target->repeatable)
-		line = json_pack(
-			"{s:b, s:o, s:I, s:b, s:O}", "ready", 1, "name",
-			admin_string(buf_slice(&target->name)), "message_max",
-			(json_int_t)call->node->settings->message_max, "hidden",
-			target->hidden, "keywords", target->keywords);
-	else
-		line = json_pack("{s:b}", "ready", 1);
-	/* An import leaves room for the keywords that clients set by
-	 * themselves. */
-	if (target->repeatable)
-		field_set(line, "keywords_max",
-			  (uint64_t)MAILBOX_KEYWORDS_MAX -
-				  MAILGROUP_KEYWORDS_MAX);
-	import_uids_tell(target, line);
-	admin_progress(call, line);
-	target->ready = true;
-	return flow_end(flow, ERR_NONE);
+	if (!import_target_is_dry(call))
+		target->turn = TURN_TAKEN;
+	if (is_new || json_is_false(json_object_get(call->args, "list")))
+		return flow_end(flow, ERR_NONE);
+	return flow_call(flow, &inventory_table, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {
@@ -319,33 +283,24 @@ static const struct flow_step steps[] = {
 	[BIND] = { "bind the account", bind_owner, THEN(BOUND, FIND),
 		   WAITS_LONG },
 	[BOUND] = { "check the binding", bound, THEN(FIND), TAKES_ERRORS },
-	[FIND] = { "find the mailbox", find,
-		   THEN(SUBSCRIBE, CREATE, TURN, UIDS) },
+	[FIND] = { "find the mailbox", find, THEN(SUBSCRIBE, CREATE, TURN) },
 	[SUBSCRIBE] = { "subscribe the mailbox", subscribe, THEN(FIND_AGAIN) },
 	[CREATE] = { "create the mailbox", create, THEN(FIND_AGAIN) },
 	[FIND_AGAIN] = { "get a read index", find_again, THEN(FIND),
 			 TAKES_ERRORS },
 	[TURN] = { "list it after other imports", take_turn,
-		   THEN(TURN, FIND_AGAIN, UIDS) },
-	[UIDS] = { "prepare for given UIDs", open_uids, THEN(READY) },
-	[READY] = { "ask for the messages", tell_ready, THEN_END },
+		   THEN(TURN, FIND_AGAIN) },
 };
 
 const struct flow_table import_target_table = FLOW_TABLE("import", steps);
 
-enum err import_target_locate(struct flow *flow, struct store_txn *txn)
+void import_target_fini(struct admin_call *call)
 {
-	struct import_target *target = admin_state(flow);
+	struct import_target *target = call->state;
 
-	return admin_mail_locate(txn, target->mailbox.id,
-				 &target->mailbox.group);
-}
-
-void import_target_fini(struct import_target *target)
-{
-	import_uids_free(&target->uids);
+	ingest_fini(call);
 	buf_fini(&target->name);
 	buf_fini(&target->name_fault);
-	inventory_fini(&target->inventory);
+	admin_mail_fini(&target->inventory.mail);
 	json_decref(target->keywords);
 }

@@ -18,43 +18,18 @@ enum {
 	FOLLOW
 };
 
-static void add_row(struct inventory *inventory, uint32_t uid,
-		    const struct sha256 *hash)
-{
-	buf_add_slice(&inventory->hashes, sha256_slice(hash));
-	uidset_add(&inventory->uids, uid, uid);
-	inventory->last_row = uid;
-}
-
-static void send_rows(struct admin_call *call, struct inventory *inventory)
-{
-	struct buf text = { 0 };
-
-	if (inventory->hashes.len == 0)
-		return;
-	base64_encode(buf_slice(&inventory->hashes), &text);
-	admin_progress(call, FIELDS("held", buf_cstr(&text), "held_uids",
-				    field_of_uids(&inventory->uids)));
-	buf_fini(&text);
-	buf_clear(&inventory->hashes);
-	uidset_clear(&inventory->uids);
-}
-
 static struct flow_next read_page(struct flow *flow)
 {
 	struct import_target *target = admin_state(flow);
 	struct inventory *inventory = &target->inventory;
-	uint64_t last = inventory->has_keywords ? inventory->last_row
-						: inventory->last_state;
-	json_t *request;
+	json_t *request =
+		FIELDS("what", inventory->has_keywords ? "rows" : "state",
+		       "mailbox", target->mailbox.id, "first",
+		       (uint64_t)inventory->last_uid + 1, "last", UINT32_MAX);
 
 	inventory->mail.query.handler = &backup_query;
-	request = FIELDS("what", inventory->has_keywords ? "rows" : "state");
-	field_set_number(request, "mailbox", target->mailbox.id);
-	field_set_number(request, "first", last + 1);
-	field_set_number(request, "last", UINT32_MAX);
-	return admin_mail_read(flow, &inventory->mail, target->mailbox.group,
-			       request, CHECK);
+	return admin_mail_read(flow, &inventory->mail,
+			       target->ingest.place.group, request, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)
@@ -90,8 +65,7 @@ static struct flow_next take_keywords(struct flow *flow)
 			field_set(target->keywords, name, json_true());
 	}
 	inventory->has_keywords = next == 0;
-	if (next > 0)
-		inventory->last_state = (uint32_t)(next - 1);
+	inventory->last_uid = next > 0 ? (uint32_t)(next - 1) : 0;
 	return flow_go(flow, READ);
 }
 
@@ -100,6 +74,10 @@ static struct flow_next send_hashes(struct flow *flow)
 {
 	struct import_target *target = admin_state(flow);
 	struct inventory *inventory = &target->inventory;
+	struct uidset uids = { 0 };
+	struct buf hashes = { 0 };
+	struct buf text = { 0 };
+	enum err err = ERR_NONE;
 	const json_t *row;
 
 	if (json_array_size(inventory->mail.answer) == 0)
@@ -109,18 +87,27 @@ static struct flow_next send_hashes(struct flow *flow)
 			(uint32_t)json_integer_value(json_array_get(row, 0));
 		struct sha256 hash;
 
-		if (uid <= inventory->last_row ||
-		    !field_to_hash(json_array_get(row, 1), &hash))
-			return flow_end(flow, ERR_SYNTAX);
-		add_row(inventory, uid, &hash);
+		if (uid <= inventory->last_uid ||
+		    !field_to_hash(json_array_get(row, 1), &hash)) {
+			err = ERR_SYNTAX;
+			break;
+		}
+		buf_add_slice(&hashes, sha256_slice(&hash));
+		uidset_add(&uids, uid, uid);
+		inventory->last_uid = uid;
 	}
-	send_rows(flow->owner, inventory);
-	return flow_go(flow, READ);
+	base64_encode(buf_slice(&hashes), &text);
+	admin_progress(flow->owner, FIELDS("held", buf_slice(&text),
+					   "held_uids", field_of_uids(&uids)));
+	uidset_fini(&uids);
+	buf_fini(&hashes);
+	buf_fini(&text);
+	return flow_check(flow, err, READ);
 }
 
 static struct flow_next follow(struct flow *flow)
 {
-	return flow_read_directory(flow, import_target_locate, READ);
+	return flow_read_directory(flow, ingest_locate, READ);
 }
 
 static const struct flow_step steps[] = {
@@ -134,10 +121,3 @@ static const struct flow_step steps[] = {
 };
 
 const struct flow_table inventory_table = FLOW_TABLE("import", steps);
-
-void inventory_fini(struct inventory *inventory)
-{
-	admin_mail_fini(&inventory->mail);
-	buf_fini(&inventory->hashes);
-	uidset_fini(&inventory->uids);
-}
