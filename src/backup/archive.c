@@ -137,6 +137,16 @@ const char *archive_name(const struct archive *archive, size_t n)
 	return json_string_value(json_array_get(archive->snapshots, n));
 }
 
+size_t archive_number(const struct archive *archive, const char *name)
+{
+	size_t n = 0;
+
+	while (archive_name(archive, n) &&
+	       strcmp(archive_name(archive, n), name) != 0)
+		n++;
+	return n;
+}
+
 const char *archive_last(const struct archive *archive)
 {
 	return archive_name(archive, json_array_size(archive->snapshots) - 1);
@@ -166,9 +176,8 @@ const char *archive_choose(const struct archive *archive, const char *at)
 	uint64_t limit_ms = UINT64_MAX;
 	uint64_t time_ms;
 
-	for (size_t i = 0; at && i < n; i++)
-		if (strcmp(at, archive_name(archive, i)) == 0)
-			return archive_name(archive, i);
+	if (at && archive_find(archive, at))
+		return archive_find(archive, at);
 	if (at && !moment_parse(at, clock_wall_ms(io_clock()), &limit_ms))
 		n = 0;
 	while (n-- > 0)

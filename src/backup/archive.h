@@ -120,6 +120,16 @@ bool archive_is_misdated(const struct archive *archive, const char *name);
 /* The name of snapshot `n`. */
 const char *archive_name(const struct archive *archive, size_t n);
 
+/* The number of a snapshot; their count if there is no such. */
+size_t archive_number(const struct archive *archive, const char *name);
+
+/* The archive's copy of that name, or NULL. */
+static inline const char *archive_find(const struct archive *archive,
+				       const char *name)
+{
+	return archive_name(archive, archive_number(archive, name));
+}
+
 /*
  * The newest snapshot at the time `at`, or now if it is NULL; NULL: none. Those
  * of a bucket whose file is damaged are chosen only by name.

@@ -419,18 +419,6 @@ static bool write_inventory(struct archive *archive, size_t first,
 
 /* ---- opening ---- */
 
-static bool lists_last(const struct archive *archive, const json_t *inventory)
-{
-	const json_t *last = json_array_get(
-		archive->snapshots, json_array_size(archive->snapshots) - 1);
-	const json_t *name;
-
-	FIELD_EACH (json_object_get(inventory, "snapshots"), name)
-		if (json_equal(name, last))
-			return true;
-	return false;
-}
-
 /* In this order, a backup that runs meanwhile leaves nothing missing. */
 static bool load_directory(struct archive *archive, enum archive_use use)
 {
@@ -440,7 +428,9 @@ static bool load_directory(struct archive *archive, enum archive_use use)
 	json_t *inventory = read_json(archive, INVENTORY_FILE, NULL);
 	bool good = list_snapshots(archive, inventory);
 
-	archive->last_listed = lists_last(archive, inventory);
+	archive->last_listed =
+		archive_last(archive) &&
+		field_lists(inventory, "snapshots", archive_last(archive));
 	if (good && json_array_size(archive->snapshots) > 0 &&
 	    !json_is_array(json_object_get(inventory, "packs")))
 		archive->complete = tell("%s is missing or damaged", path);

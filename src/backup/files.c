@@ -30,22 +30,48 @@ bool file_read_at(int fd, uint64_t offset, void *out, size_t len)
 	return true;
 }
 
+bool file_read_fd(int fd, size_t max, struct buf *out)
+{
+	struct stat info;
+
+	errno = EFBIG;
+	if (fstat(fd, &info) != 0 || (uint64_t)info.st_size > max ||
+	    !file_read_at(fd, 0, buf_reserve(out, (size_t)info.st_size + 1),
+			  (size_t)info.st_size))
+		return false;
+	out->len += (size_t)info.st_size;
+	return true;
+}
+
 bool file_read(const char *path, size_t max, struct buf *out)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct stat info;
-	bool good;
+	bool good = fd >= 0 && file_read_fd(fd, max, out);
 
-	if (fd < 0)
-		return false;
-	errno = EFBIG;
-	good = fstat(fd, &info) == 0 && (uint64_t)info.st_size <= max &&
-	       file_read_at(fd, 0, buf_reserve(out, (size_t)info.st_size + 1),
-			    (size_t)info.st_size);
-	if (good)
-		out->len += (size_t)info.st_size;
-	close(fd);
+	if (fd >= 0)
+		close(fd);
 	return good;
+}
+
+const char *temporary_directory(void)
+{
+	const char *directory = getenv("TMPDIR");
+
+	return directory && *directory ? directory : "/var/tmp";
+}
+
+int file_open_temporary(void)
+{
+	struct buf path = { 0 };
+	int fd;
+
+	buf_printf(&path, "%s/murderctl-XXXXXX", temporary_directory());
+	buf_add_octet(&path, '\0');
+	fd = mkostemp((char *)path.data, O_CLOEXEC);
+	if (fd >= 0)
+		(void)unlink((char *)path.data);
+	buf_fini(&path);
+	return fd;
 }
 
 bool file_write(int fd, struct slice bytes, const char *path)

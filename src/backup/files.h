@@ -17,6 +17,15 @@ must_use bool file_read_at(int fd, uint64_t offset, void *out, size_t len);
 /* Appends a file of up to `max` bytes. Prints nothing, and sets errno. */
 must_use bool file_read(const char *path, size_t max, struct buf *out);
 
+/* The same for an open file. */
+must_use bool file_read_fd(int fd, size_t max, struct buf *out);
+
+/* $TMPDIR, or /var/tmp. */
+const char *temporary_directory(void);
+
+/* An unlinked file there. -1 with errno: it prints nothing. */
+int file_open_temporary(void);
+
 must_use bool file_write(int fd, struct slice bytes, const char *path);
 
 /* Syncs and closes the file, which is called `from`, and gives it its name. */

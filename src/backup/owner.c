@@ -24,11 +24,6 @@
 
 /* ---- makers ---- */
 
-static bool has_id(const json_t *maker, const char *id)
-{
-	return *id && strcmp(field_string(maker, "cluster"), id) == 0;
-}
-
 static json_t *maker_of(const json_t *object)
 {
 	json_t *maker =
@@ -42,10 +37,10 @@ static json_t *maker_of(const json_t *object)
 /* This cluster was restored or copied from it. */
 static bool is_ancestor(const json_t *maker, const json_t *info)
 {
-	return (has_id(maker, field_string(info, "cluster")) &&
+	return (site_has_cluster(maker, field_string(info, "cluster")) &&
 		field_number(maker, "era") < field_number(info, "era")) ||
-	       has_id(maker, field_string(info, "origin")) ||
-	       has_id(maker, field_string(info, "copy_of"));
+	       site_has_cluster(maker, field_string(info, "origin")) ||
+	       site_has_cluster(maker, field_string(info, "copy_of"));
 }
 
 /* From one of the sites, or from one that they follow. */

@@ -130,15 +130,13 @@ void rows_fini(struct rows *rows)
 	arena_fini(&rows->arena);
 }
 
-json_t *row_bytes_encode(struct slice bytes)
+struct sha256 row_identity(const struct row *row)
 {
-	struct buf hex = { 0 };
-	json_t *string;
+	struct sha256 hash = row->hash;
 
-	hex_encode(bytes, &hex);
-	string = json_string(buf_cstr(&hex));
-	buf_fini(&hex);
-	return string;
+	if (row->name.len > 0)
+		sha256(row->name, &hash);
+	return hash;
 }
 
 bool rows_decode(struct rows *rows, const json_t *document)
@@ -170,8 +168,8 @@ json_t *rows_encode(const struct rows *rows)
 			(json_int_t)row->date_s, (int)row->zone_min);
 
 		if (row->record.len > 0) {
-			field_append(fields, row_bytes_encode(row->name));
-			field_append(fields, row_bytes_encode(row->record));
+			field_append(fields, field_of_hex(row->name));
+			field_append(fields, field_of_hex(row->record));
 		}
 		field_append(document, fields);
 	}

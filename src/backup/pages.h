@@ -42,6 +42,12 @@ struct row {
 	struct slice record;
 };
 
+/*
+ * What makes two rows the same message: the hash of the body, but for a
+ * resource that of its name, so that one that was edited stays so.
+ */
+struct sha256 row_identity(const struct row *row);
+
 /* By rising UID. Zeroed: there is no row. */
 struct rows {
 	size_t count;
@@ -53,8 +59,5 @@ struct rows {
 must_use bool rows_decode(struct rows *rows, const json_t *document);
 json_t *rows_encode(const struct rows *rows);
 void rows_fini(struct rows *rows);
-
-/* A name or a record, in hexadecimal. */
-json_t *row_bytes_encode(struct slice bytes);
 
 #endif

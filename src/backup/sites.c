@@ -14,14 +14,14 @@
 #include "node/clones/home.h"
 #include "server/admin/backup/fields.h"
 
-static bool has_cluster(const json_t *maker, const char *id)
+bool site_has_cluster(const json_t *maker, const char *id)
 {
 	return *id && strcmp(field_string(maker, "cluster"), id) == 0;
 }
 
 bool site_is_same(const json_t *maker, const json_t *other)
 {
-	return has_cluster(maker, field_string(other, "cluster")) &&
+	return site_has_cluster(maker, field_string(other, "cluster")) &&
 	       field_number(maker, "era") == field_number(other, "era");
 }
 
@@ -130,10 +130,11 @@ enum descent {
 static bool is_kin(const json_t *child, const json_t *parent, enum descent how)
 {
 	if (how == BY_COPY)
-		return has_cluster(parent, field_string(child, "cluster")) &&
+		return site_has_cluster(parent,
+					field_string(child, "cluster")) &&
 		       field_number(parent, "era") < field_number(child, "era");
 	return how == BY_ORDER ||
-	       has_cluster(parent, field_string(child, "origin"));
+	       site_has_cluster(parent, field_string(child, "origin"));
 }
 
 /* Positive if snapshot `n` came after the site's base, and 0 if it is that. */

@@ -54,6 +54,9 @@ bool sites_have_ended(const struct sites *sites, const json_t *maker);
 /* The head with the newest snapshot; NULL: there is no site. */
 const struct site *sites_newest_head(const struct sites *sites);
 
+/* Is `id` that of its cluster, and not empty? */
+bool site_has_cluster(const json_t *maker, const char *id);
+
 bool site_is_same(const json_t *maker, const json_t *other);
 
 /* When it was restored or copied; 0: never, or it is not known. */

@@ -5,12 +5,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "backup/files.h"
 #include "backup/tell.h"
 
 struct spill_chunk {
@@ -24,18 +24,10 @@ struct spill_chunk {
 /* The space is reserved first: a write to a full disk would raise SIGBUS. */
 static void *map_file(size_t size)
 {
-	const char *directory = getenv("TMPDIR");
+	int fd = file_open_temporary();
 	void *bytes = MAP_FAILED;
-	struct buf path = { 0 };
-	int fd;
 
-	if (!directory || !*directory)
-		directory = "/var/tmp";
-	buf_printf(&path, "%s/murderctl.XXXXXX", directory);
-	buf_add_octet(&path, '\0');
-	fd = mkstemp((char *)path.data);
 	if (fd >= 0) {
-		(void)unlink((char *)path.data);
 		errno = posix_fallocate(fd, 0, (off_t)size);
 		if (errno == 0)
 			bytes = mmap(NULL, size, PROT_READ | PROT_WRITE,
@@ -44,10 +36,9 @@ static void *map_file(size_t size)
 	if (bytes == MAP_FAILED)
 		(void)tell("warning: cannot keep a table of %zu MiB in %s: %s; "
 			   "using memory instead. Set TMPDIR to avoid that",
-			   size >> 20, directory, strerror(errno));
+			   size >> 20, temporary_directory(), strerror(errno));
 	if (fd >= 0)
 		close(fd);
-	buf_fini(&path);
 	return bytes == MAP_FAILED ? NULL : bytes;
 }
 

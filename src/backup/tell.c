@@ -76,6 +76,15 @@ void progress_add(struct progress *progress, uint64_t messages,
 	buf_fini(&text);
 }
 
+void progress_draw(const struct ctl *ctl, uint64_t done, uint64_t all,
+		   uint64_t count, const char *what)
+{
+	char text[64];
+
+	(void)snprintf(text, sizeof(text), "%" PRIu64 " %s", count, what);
+	ctl_draw_progress(ctl, done, all, text);
+}
+
 void tell_counts(const json_t *counts)
 {
 	if (ctl_number(counts, "users") > 0)

@@ -34,6 +34,10 @@ struct progress {
 void progress_add(struct progress *progress, uint64_t messages,
 		  const char *where);
 
+/* ctl_draw_progress with a text such as "12 files found". */
+void progress_draw(const struct ctl *ctl, uint64_t done, uint64_t all,
+		   uint64_t count, const char *what);
+
 /* Prints "2 users, 5 mailboxes, 9 messages" from the keys of these names. */
 void tell_counts(const json_t *counts);
 

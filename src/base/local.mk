@@ -28,6 +28,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \
 	src/base/slice.c src/base/slice.h \
+	src/base/multiset.c src/base/multiset.h \
 	src/base/slice_set.c src/base/slice_set.h \
 	src/base/task.h \
 	src/base/read_back_pace.h \

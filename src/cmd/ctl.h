@@ -218,6 +218,7 @@ enum ctl_format {
 };
 
 struct ctl_invocation;
+struct multiset;
 struct source;
 struct source_file;
 
@@ -232,8 +233,8 @@ typedef bool ctl_import_divert(struct ctl *ctl,
 /* What the account has, for an import that adds no message to a second folder.
  */
 struct ctl_import_known {
-	struct buf hashes; /* of its messages, sorted */
-	json_t *folders;   /* by UIDVALIDITY: another path; false: left out */
+	const struct multiset *hashes; /* of its messages */
+	json_t *folders; /* by UIDVALIDITY: another path; false: left out */
 };
 
 struct ctl_import_options {
@@ -249,12 +250,6 @@ struct ctl_import_options {
 	const char *folder;      /* the top one of them; NULL: INBOX */
 	const char *owner; /* whose mail is taken from a Cyrus spool; or NULL */
 };
-
-/* Imports `count` paths into a mailbox by its internal name, or NULL for a
- * user. */
-enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
-			   const struct ctl_import_options *options,
-			   char *const *paths, int count);
 
 /* Reads a list of users; "-" is stdin. Returns NULL, or why it cannot. */
 const char *ctl_read_user_file(const char *path, struct buf *bytes,

@@ -123,11 +123,6 @@ extern const struct ctl_command ctl_commands[];
 /* The request for the arguments and options. NULL: the error was printed. */
 json_t *ctl_request_args(const struct ctl_invocation *line);
 
-/* The runner of `import` for mail. `divert` may be NULL. */
-enum ctl_status ctl_import_mail(struct ctl *ctl,
-				const struct ctl_invocation *line,
-				ctl_import_divert *divert);
-
 /* The words that are shown for it: "user" and "add". The verb may be empty. */
 struct slice ctl_command_noun(const struct ctl_command *command);
 struct slice ctl_command_verb(const struct ctl_command *command);

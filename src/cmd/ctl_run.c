@@ -292,30 +292,6 @@ enum ctl_status ctl_run_deleted_entries(struct ctl *ctl,
 	return CTL_USAGE;
 }
 
-enum ctl_status ctl_import_mail(struct ctl *ctl,
-				const struct ctl_invocation *line,
-				ctl_import_divert *divert)
-{
-	struct ctl_import_options options = {
-		.divert = has(line, OPT_USER) ? divert : NULL,
-		.line = line,
-		.no_folders = has(line, OPT_NO_FOLDERS),
-		.dry_run = has(line, OPT_DRY_RUN),
-		.reuse_uidvalidity = has(line, OPT_IMPORT_REUSE),
-		.user = line->options[OPT_USER],
-		.folder = line->options[OPT_FOLDER],
-		.owner = line->options[OPT_OWNER],
-		.uidl_format = line->options[OPT_UIDL_FORMAT],
-	};
-
-	if (!ctl_format_parse(line->options[OPT_FORMAT], &options.format))
-		return CTL_USAGE;
-	if (options.user)
-		return ctl_import(ctl, NULL, &options, line->args, line->count);
-	return ctl_import(ctl, line->args[0], &options, line->args + 1,
-			  line->count - 1);
-}
-
 /* Without arguments, the daemon's settings name the master and the login. */
 enum ctl_status ctl_run_reconcile(struct ctl *ctl,
 				  const struct ctl_invocation *line)

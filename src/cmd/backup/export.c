@@ -26,8 +26,7 @@ struct reading {
 	struct progress *progress;
 	uint64_t id;
 	struct page page;
-	struct rows rows;
-	struct uidset kept; /* of those rows: the writer has them */
+	struct uidset kept; /* of the current rows: the writer has them */
 };
 
 struct export
@@ -147,18 +146,20 @@ static bool body_end(struct body_sink *sink, const struct row *row,
 	return reading->format->end(folder, row, how == BODY_READ);
 }
 
-static void find_kept(struct reading *reading)
+static enum err write_rows(void *arg, struct rows *rows)
 {
+	struct reading *reading = arg;
+
 	uidset_clear(&reading->kept);
-	for (size_t i = 0; reading->format->keep && i < reading->rows.count;
-	     i++) {
-		const struct row *row = &reading->rows.at[i];
+	for (size_t i = 0; reading->format->keep && i < rows->count; i++) {
+		const struct row *row = &rows->at[i];
 		json_t *flags = flags_of(reading, row);
 
 		if (reading->format->keep(reading->folder, row, flags))
 			uidset_add(&reading->kept, row->uid, row->uid);
 		json_decref(flags);
 	}
+	return request_bodies(reading->ctl, reading->id, rows, &reading->sink);
 }
 
 /* ---- folders ---- */
@@ -167,22 +168,13 @@ typedef enum err page_visit(struct reading *reading);
 
 static enum err write_page(struct reading *reading)
 {
-	struct uid_range range = { 1, page_last(&reading->page) };
-	struct rows *rows = &reading->rows;
-	enum err err = ERR_NONE;
+	struct uid_range range = { .last = page_last(&reading->page) };
 
-	if (range.last > 0)
-		range.first = reading->page.uids.ranges[0].first;
-	while (!err && range.first <= range.last) {
-		err = request_rows(reading->ctl, reading->id, range, rows);
-		if (rows->count == 0)
-			break;
-		range.first = rows->at[rows->count - 1].uid + 1;
-		find_kept(reading);
-		err = request_bodies(reading->ctl, reading->id, rows,
-				     &reading->sink);
-	}
-	return err;
+	if (range.last == 0)
+		return ERR_NONE;
+	range.first = reading->page.uids.ranges[0].first;
+	return request_all_rows(reading->ctl, reading->id, range, write_rows,
+				reading);
 }
 
 static void note_reader(json_t *readers, const struct page_set *set)
@@ -253,32 +245,30 @@ static enum err visit_pages(struct reading *reading, page_visit *visit)
 enum err export_mail(struct ctl *ctl, const struct export_format *format,
 		     struct export_folder *folder, struct progress *progress)
 {
-	struct reading *reading = mem_zalloc(1, sizeof(*reading));
+	struct reading reading = {
+		.sink = { body_wanted, body_begin, body_add, body_end, NULL },
+		.ctl = ctl,
+		.format = format,
+		.folder = folder,
+		.progress = progress,
+		.id = field_number(folder->record, "id"),
+	};
 	enum err err;
 
-	reading->sink = (struct body_sink){ body_wanted, body_begin, body_add,
-					    body_end, NULL };
-	reading->ctl = ctl;
-	reading->format = format;
-	reading->folder = folder;
-	reading->progress = progress;
-	reading->id = field_number(folder->record, "id");
 	folder->uidvalidity =
 		(uint32_t)field_number(folder->record, "uidvalidity");
 	folder->keywords = json_object();
-	err = visit_pages(reading, survey_page);
+	err = visit_pages(&reading, survey_page);
 	if (!err) {
 		if (format->open(folder)) {
-			err = visit_pages(reading, write_page);
+			err = visit_pages(&reading, write_page);
 			folder->is_complete = !err;
 		}
 		folder->has_failed |= !format->close(folder);
 	}
 	json_decref(folder->keywords);
-	page_fini(&reading->page);
-	rows_fini(&reading->rows);
-	uidset_fini(&reading->kept);
-	mem_free(reading);
+	page_fini(&reading.page);
+	uidset_fini(&reading.kept);
 	return err;
 }
 
@@ -429,17 +419,6 @@ static bool finish(struct export *export)
 	return export_sync(top) && good;
 }
 
-static void report(const struct export *export)
-{
-	json_t *result = json_object();
-
-	field_set_number(result, "mailboxes", export->mailboxes);
-	field_set_number(result, "messages", export->progress.done);
-	field_set_number(result, "scripts", export->scripts);
-	field_set(result, "not_exported", export_omissions(export->tree));
-	export_report(export->ctl, result);
-}
-
 static bool run(struct export *export)
 {
 	const char *top = export->top;
@@ -464,7 +443,10 @@ static bool run(struct export *export)
 	check_backend(export);
 	if (export->incomplete)
 		ctl_shortfall(export->ctl, "the export is incomplete");
-	report(export);
+	export_report(export->ctl,
+		      FIELDS("mailboxes", export->mailboxes, "messages",
+			     export->progress.done, "scripts", export->scripts,
+			     "not_exported", export_omissions(export->tree)));
 	return true;
 }
 

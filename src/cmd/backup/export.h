@@ -41,7 +41,7 @@ struct export_folder {
 };
 
 struct export_message {
-	uint32_t uid;
+	uint32_t uid; /* first, for compare_u32 */
 	struct sha256 hash;
 	uint64_t size;
 	int64_t date_s;

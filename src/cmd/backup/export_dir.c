@@ -175,19 +175,12 @@ bool export_dir_read(const struct export_dir *dir, const char *name,
 		     struct buf *out)
 {
 	int fd = export_dir_open_file(dir, name);
-	struct stat info;
 	bool good;
 
 	if (fd < 0)
 		return errno == ENOENT || export_dir_fail(dir, "read", name);
-	errno = EFBIG;
-	good = fstat(fd, &info) == 0 && info.st_size <= EXPORT_FILE_MAX &&
-	       file_read_at(fd, 0, buf_reserve(out, (size_t)info.st_size + 1),
-			    (size_t)info.st_size);
-	if (good)
-		out->len += (size_t)info.st_size;
-	else
-		(void)export_dir_fail(dir, "read", name);
+	good = file_read_fd(fd, EXPORT_FILE_MAX, out) ||
+	       export_dir_fail(dir, "read", name);
 	close(fd);
 	return good;
 }

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/text/base64.h"
 #include "cmd/backup/export.h"
@@ -210,11 +211,11 @@ static char letter_of(struct export_folder *folder, const char *flag)
 {
 	static const char letters[BACKUP_FLAGS] = { 'S', 'R', 'F', 'T', 'D' };
 	json_t *known = ((struct maildir *)folder->state)->letters;
+	unsigned system = backup_flag_number(slice_str(flag));
 	size_t number = json_object_size(known);
 
-	for (unsigned i = 0; i < BACKUP_FLAGS; i++)
-		if (strcmp(flag, backup_flag_names[i]) == 0)
-			return letters[i];
+	if (system < BACKUP_FLAGS)
+		return letters[system];
 	if (json_object_get(known, flag))
 		number = (size_t)field_number(known, flag);
 	else
@@ -359,14 +360,6 @@ static bool end_message(struct export_folder *folder, const struct row *row,
 
 /* ---- closing ---- */
 
-static int by_uid(const void *one, const void *other)
-{
-	uint32_t a = ((const struct export_message *)one)->uid;
-	uint32_t b = ((const struct export_message *)other)->uid;
-
-	return (a > b) - (a < b);
-}
-
 static bool write_uidlist(struct export_folder *folder)
 {
 	struct maildir *maildir = folder->state;
@@ -377,7 +370,7 @@ static bool write_uidlist(struct export_folder *folder)
 	bool good;
 
 	if (count > 0)
-		qsort(all, count, sizeof(*all), by_uid);
+		qsort(all, count, sizeof(*all), compare_u32);
 	good = !folder->tree || strcmp(folder->name, "INBOX") != 0 ||
 	       export_uidls_load(folder, all, count, &maildrop);
 	buf_printf(&text, "3 V%" PRIu32 " N%" PRIu32, folder->uidvalidity,

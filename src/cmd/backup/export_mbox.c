@@ -183,11 +183,8 @@ static void add_flag_fields(const json_t *flags, struct buf *out)
 
 	FIELD_EACH (flags, flag) {
 		const char *name = json_string_value(flag);
-		unsigned n = 0;
+		unsigned n = backup_flag_number(field_slice(flag));
 
-		while (name && n < BACKUP_FLAGS &&
-		       strcmp(name, backup_flag_names[n]) != 0)
-			n++;
 		if (name && n == BACKUP_FLAGS)
 			buf_printf(&keywords, " %s", name);
 		else if (name && n == 0)

@@ -11,6 +11,7 @@
 #include "io/clock.h"
 
 #define PAUSE_MS 100
+#define SEND_BYTES 65536
 #define LOCAL_MS 10000 /* for the answer to request_if_local */
 
 /* tidy: allow globals: a signal handler sets it */
@@ -51,6 +52,48 @@ enum err request_answer(struct ctl *ctl, json_t **answer_r)
 	if (ctl_reconnect(ctl))
 		admin_client_close(&ctl->client);
 	return err_named(field_string(*answer_r, "error"));
+}
+
+static void send_input(struct request_input *input)
+{
+	if (!input->err)
+		input->err = admin_client_send(&input->ctl->client,
+					       buf_slice(&input->unsent));
+	buf_clear(&input->unsent);
+}
+
+void request_input_add(void *arg, struct slice bytes)
+{
+	struct request_input *input = arg;
+
+	buf_add_slice(&input->unsent, bytes);
+	if (input->unsent.len >= SEND_BYTES)
+		send_input(input);
+}
+
+void request_input_line(struct request_input *input, json_t *line)
+{
+	field_dump(line, &input->unsent);
+	request_input_add(input, SLICE_LIT("\n"));
+	json_decref(line);
+}
+
+/* A daemon that refuses a request answers before it closes the connection. */
+enum err request_once(struct ctl *ctl, const char *command, json_t *args,
+		      struct request_input *input, json_t **answer_r)
+{
+	enum err err = admin_client_request(&ctl->client, command, args);
+
+	*answer_r = NULL;
+	if (!input)
+		return err ? err : request_answer(ctl, answer_r);
+	input->ctl = ctl;
+	input->err = err;
+	input->has_failed = !input->write(input);
+	if (!input->has_failed)
+		send_input(input);
+	buf_fini(&input->unsent);
+	return input->has_failed ? ERR_CORRUPT : request_answer(ctl, answer_r);
 }
 
 static bool is_temporary(enum err err)
@@ -98,8 +141,8 @@ bool request_may_repeat(struct ctl *ctl, enum err err, const json_t *answer,
 	return false;
 }
 
-enum err request(struct ctl *ctl, const char *command, json_t *args,
-		 json_t **result_r)
+enum err request_with(struct ctl *ctl, const char *command, json_t *args,
+		      struct request_input *input, json_t **result_r)
 {
 	json_t *answer = NULL;
 	uint64_t since_ms = 0;
@@ -112,17 +155,21 @@ enum err request(struct ctl *ctl, const char *command, json_t *args,
 			err = ERR_CANCELLED;
 			break;
 		}
-		err = admin_client_request(&ctl->client, command,
-					   json_incref(args));
-		if (!err)
-			err = request_answer(ctl, &answer);
-	} while (err && err != ERR_GONE &&
+		err = request_once(ctl, command, json_incref(args), input,
+				   &answer);
+	} while (err && (input ? !input->has_failed : err != ERR_GONE) &&
 		 request_may_repeat(ctl, err, answer, &since_ms));
 	if (result_r)
 		*result_r = json_incref(json_object_get(answer, "result"));
 	json_decref(answer);
 	json_decref(args);
 	return err;
+}
+
+enum err request(struct ctl *ctl, const char *command, json_t *args,
+		 json_t **result_r)
+{
+	return request_with(ctl, command, args, NULL, result_r);
 }
 
 bool request_info(struct ctl *ctl, json_t *args, json_t **info_r)
@@ -193,6 +240,22 @@ enum err request_document(struct ctl *ctl, const char *command, json_t *args,
 	return err || *document_r ? err : request_malformed();
 }
 
+enum err request_tree(struct ctl *ctl, const char *root, const char *user,
+		      bool for_dovecot, json_t **tree_r)
+{
+	json_t *page;
+	enum err err =
+		request_document(ctl, "backup.directory",
+				 FIELDS("part", "tree", "name", root, "user",
+					user, "for_dovecot", for_dovecot),
+				 &page);
+
+	*tree_r =
+		json_incref(json_array_get(json_object_get(page, "trees"), 0));
+	json_decref(page);
+	return err;
+}
+
 /* ---- state and rows ---- */
 
 static json_t *range_args(const char *what, uint64_t mailbox,
@@ -240,6 +303,42 @@ enum err request_rows(struct ctl *ctl, uint64_t mailbox, struct uid_range range,
 	return err;
 }
 
+enum err request_all_rows(struct ctl *ctl, uint64_t mailbox,
+			  struct uid_range range, rows_visit *visit, void *arg)
+{
+	struct rows *rows = mem_zalloc(1, sizeof(*rows));
+	enum err err = ERR_NONE;
+	bool has_more = true;
+
+	while (!err && has_more) {
+		err = request_rows(ctl, mailbox, range, rows);
+		has_more = rows->count == BACKUP_ROWS_MAX;
+		if (has_more) /* now, as a visit may drop rows */
+			range.first = rows->at[rows->count - 1].uid + 1;
+		if (!err)
+			err = visit(arg, rows);
+	}
+	rows_fini(rows);
+	mem_free(rows);
+	return err;
+}
+
+static enum err add_identities(void *held, struct rows *rows)
+{
+	for (size_t i = 0; i < rows->count; i++) {
+		const struct sha256 identity = row_identity(&rows->at[i]);
+
+		multiset_add(held, &identity);
+	}
+	return ERR_NONE;
+}
+
+enum err request_identities(struct ctl *ctl, uint64_t mailbox,
+			    struct uid_range range, struct multiset *held)
+{
+	return request_all_rows(ctl, mailbox, range, add_identities, held);
+}
+
 /* ---- bodies ---- */
 
 struct body_reader {
@@ -275,10 +374,8 @@ static enum err try_pieces(struct ctl *ctl, json_t *args, struct buf *out)
 	enum err err = ERR_CANCELLED;
 
 	if (!requests_stopped)
-		err = admin_client_request(&ctl->client, "backup.read",
-					   json_incref(args));
-	if (!err)
-		err = request_answer(ctl, &answer);
+		err = request_once(ctl, "backup.read", json_incref(args), NULL,
+				   &answer);
 	if (!err &&
 	    !request_read_data(ctl, json_object_get(answer, "result"), out)) {
 		admin_client_close(&ctl->client);

@@ -11,6 +11,7 @@
 #include <signal.h>
 
 #include "backup/pages.h"
+#include "base/multiset.h"
 #include "cmd/ctl.h"
 
 #define REQUEST_PATIENCE_MS 60000
@@ -34,9 +35,41 @@ extern struct requests_escape requests_escape;
 must_use enum err request(struct ctl *ctl, const char *command, json_t *args,
 			  json_t **result_r);
 
+/* The bytes that follow a request. */
+struct request_input {
+	/* Adds all of them, for each try. False: it has printed a failure. */
+	bool (*write)(struct request_input *input);
+	void *arg;
+	bool has_failed; /* `write` has; the connection is of no more use */
+	enum err err;    /* of the sending; the answer has the reason */
+
+	/* private */
+	struct ctl *ctl;
+	struct buf unsent;
+};
+
+/* A blob_sink, whose `input` is a struct request_input. */
+void request_input_add(void *input, struct slice bytes);
+
+/* Takes over the line. */
+void request_input_line(struct request_input *input, json_t *line);
+
+/* The same as `request` with input. ERR_CORRUPT: its `write` has failed. */
+must_use enum err request_with(struct ctl *ctl, const char *command,
+			       json_t *args, struct request_input *input,
+			       json_t **result_r);
+
 /*
- * The same for "backup.info". It also fails if the daemon is too old to back up
- * or restore correctly with this program.
+ * One try of that, which prints nothing. `input` may be NULL. *answer_r is NULL
+ * if the connection is lost.
+ */
+must_use enum err request_once(struct ctl *ctl, const char *command,
+			       json_t *args, struct request_input *input,
+			       json_t **answer_r);
+
+/*
+ * The same as `request` for "backup.info". It also fails if the daemon is too
+ * old to back up or restore correctly with this program.
  */
 must_use bool request_info(struct ctl *ctl, json_t *args, json_t **info_r);
 
@@ -75,6 +108,14 @@ bool request_may_repeat(struct ctl *ctl, enum err err, const json_t *answer,
 /* Prints that an answer cannot be understood, and returns ERR_SYNTAX. */
 enum err request_malformed(void);
 
+/*
+ * A tree of "backup.directory" by its root, and its `user` unless it is shared.
+ * *tree_r is the caller's; NULL: the user does not exist.
+ */
+must_use enum err request_tree(struct ctl *ctl, const char *root,
+			       const char *user, bool for_dovecot,
+			       json_t **tree_r);
+
 /* ---- reading a mailbox ---- */
 
 /*
@@ -88,6 +129,20 @@ must_use enum err request_state(struct ctl *ctl, uint64_t mailbox,
 /* The first rows in `range`. */
 must_use enum err request_rows(struct ctl *ctl, uint64_t mailbox,
 			       struct uid_range range, struct rows *rows_r);
+
+#define ALL_UIDS ((struct uid_range){ 1, UINT32_MAX })
+
+typedef enum err rows_visit(void *arg, struct rows *rows);
+
+/* Visits all rows in `range`, some at a time, until a visit fails. */
+must_use enum err request_all_rows(struct ctl *ctl, uint64_t mailbox,
+				   struct uid_range range, rows_visit *visit,
+				   void *arg);
+
+/* Adds the row_identity of each message in `range`. */
+must_use enum err request_identities(struct ctl *ctl, uint64_t mailbox,
+				     struct uid_range range,
+				     struct multiset *held);
 
 enum body_end {
 	BODY_READ,     /* and it has the right hash */

@@ -32,7 +32,6 @@ static void add_page(struct dav_export *e, const char *name, const json_t *page)
 {
 	const json_t *objects = json_object_get(page, "objects");
 	const json_t *unreadable = json_object_get(page, "unreadable");
-	char what[48];
 
 	for (size_t i = 0; i < json_array_size(objects); i++) {
 		const json_t *object = json_array_get(objects, i);
@@ -53,9 +52,7 @@ static void add_page(struct dav_export *e, const char *name, const json_t *page)
 		e->incomplete =
 			!tell("%s: no node could read %s", name,
 			      json_string_value(json_array_get(unreadable, i)));
-	snprintf(what, sizeof(what), "%" PRIu64 " objects",
-		 e->objects + e->count);
-	ctl_draw_progress(e->ctl, 0, 0, what);
+	progress_draw(e->ctl, 0, 0, e->objects + e->count, "objects");
 }
 
 static enum ctl_status add_zone(struct dav_export *e, const char *name)

@@ -41,17 +41,11 @@ void import_note(struct import *import, const struct source_file *file,
 
 static void show_progress(struct import *import, size_t total)
 {
-	char what[48];
+	uint64_t done = import->text.len * ++import->file_objects / total;
 
-	import->file_objects++;
-	if (import->objects++ % 128 != 0)
-		return;
-	snprintf(what, sizeof(what), "%" PRIu64 " objects", import->objects);
-	ctl_draw_progress(import->ctl,
-			  import->bytes_done + import->text.len *
-						       import->file_objects /
-						       total,
-			  import->bytes, what);
+	if (import->objects++ % 128 == 0)
+		progress_draw(import->ctl, import->bytes_done + done,
+			      import->bytes, import->objects, "objects");
 }
 
 static bool take_object(void *arg, struct slice text,

@@ -5,21 +5,16 @@
  * Failures: what cannot be imported is named, the rest goes on, and the exit
  * status is 1. An import that ends early can simply be run again.
  */
-#include <stdio.h>
-
 #include "base/mem.h"
 #include "base/text/unicode.h"
-#include "cmd/ctl.h"
+#include "cmd/ctl_command.h"
 #include "cmd/import/import_plan.h"
 #include "cmd/import/import_uidls.h"
 
 static bool is_text(const char *name)
 {
-	if (!name || utf8_valid(slice_str(name)))
-		return true;
-	fprintf(stderr, "murderctl: the name of the user or mailbox is not "
-			"UTF-8\n");
-	return false;
+	return !name || utf8_valid(slice_str(name)) ||
+	       tell("the name of the user or mailbox is not UTF-8");
 }
 
 /* False: the paths were diverted, with the result *status_r. */
@@ -69,7 +64,7 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 	struct plan plan;
 
 	if (mailbox && options->folder) {
-		fprintf(stderr, "murderctl: --folder needs --user\n");
+		(void)tell("--folder needs --user");
 		return CTL_USAGE;
 	}
 	if (!is_text(mailbox) || !is_text(options->user) ||
@@ -99,8 +94,32 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 	if (status == CTL_DONE || !ctl->json)
 		import_report(&plan);
 	if (status != CTL_DONE)
-		fprintf(stderr, "murderctl: the import is incomplete; run it "
-				"again to add what is missing\n");
+		(void)tell("the import is incomplete; run it again to add what "
+			   "is missing");
 	plan_fini(&plan);
 	return status;
+}
+
+enum ctl_status ctl_import_mail(struct ctl *ctl,
+				const struct ctl_invocation *line,
+				ctl_import_divert *divert)
+{
+	struct ctl_import_options options = {
+		.divert = line->options[OPT_USER] ? divert : NULL,
+		.line = line,
+		.no_folders = line->options[OPT_NO_FOLDERS] != NULL,
+		.dry_run = line->options[OPT_DRY_RUN] != NULL,
+		.reuse_uidvalidity = line->options[OPT_IMPORT_REUSE] != NULL,
+		.user = line->options[OPT_USER],
+		.folder = line->options[OPT_FOLDER],
+		.owner = line->options[OPT_OWNER],
+		.uidl_format = line->options[OPT_UIDL_FORMAT],
+	};
+
+	if (!ctl_format_parse(line->options[OPT_FORMAT], &options.format))
+		return CTL_USAGE;
+	if (options.user)
+		return ctl_import(ctl, NULL, &options, line->args, line->count);
+	return ctl_import(ctl, line->args[0], &options, line->args + 1,
+			  line->count - 1);
 }

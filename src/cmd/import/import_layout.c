@@ -6,9 +6,6 @@
  */
 #include "cmd/import/import_layout.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "cmd/import/import_unpack.h"
 #include "formats/emlx.h"
 #include "formats/mbox.h"
@@ -113,17 +110,6 @@ static void classify_file(struct plan *plan, struct source_file *file)
 		file->role = ROLE_MESSAGE;
 }
 
-static void draw(struct layout *layout)
-{
-	char text[64];
-
-	if (++layout->inspected % FILES_PER_DRAW != 0)
-		return;
-	snprintf(text, sizeof(text), "%" PRIu64 " files examined",
-		 layout->inspected);
-	ctl_draw_progress(layout->plan->ctl, 0, 0, text);
-}
-
 /* What an export has besides its folders. */
 static bool is_beside_mboxes(const struct source_file *file)
 {
@@ -166,7 +152,9 @@ static void classify(struct layout *layout, struct source_file *file)
 	struct plan *plan = layout->plan;
 
 	source_inspect(&plan->source, file);
-	draw(layout);
+	if (++layout->inspected % FILES_PER_DRAW == 0)
+		progress_draw(plan->ctl, 0, 0, layout->inspected,
+			      "files examined");
 	if (file->type == SOURCE_FILE)
 		classify_file(plan, file);
 	/* Cyrus keeps what it is receiving in these two. */

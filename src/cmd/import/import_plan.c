@@ -247,8 +247,8 @@ void plan_warn(struct plan *plan, const struct source_file *file, bool serious,
 			    "text", plan_text(buf_slice(&text)));
 	if (!plan->restarted || !is_reported(plan, problem)) {
 		ctl_end_progress(plan->ctl);
-		fprintf(stderr, "murderctl: %s: %s\n",
-			ctl_text(problem, "path"), ctl_text(problem, "text"));
+		(void)tell("%s: %s", ctl_text(problem, "path"),
+			   ctl_text(problem, "text"));
 		json_array_append(plan->problems, problem);
 	}
 	json_decref(problem);

@@ -226,4 +226,17 @@ enum ctl_status import_send(struct plan *plan, struct plan_folder *folder);
 /* Prints the table, or the JSON object. */
 void import_report(const struct plan *plan);
 
+/* ---- all stages ---- */
+
+/* Imports `count` paths into a mailbox by its internal name, or NULL for a
+ * user. */
+enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
+			   const struct ctl_import_options *options,
+			   char *const *paths, int count);
+
+/* The runner of `import` for mail. `divert` may be NULL. */
+enum ctl_status ctl_import_mail(struct ctl *ctl,
+				const struct ctl_invocation *line,
+				ctl_import_divert *divert);
+
 #endif

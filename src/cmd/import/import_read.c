@@ -5,8 +5,6 @@
 #include "base/text/unicode.h"
 #include "cmd/import/import_sender.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <time.h>
 
 #include "cmd/import/import_inflate.h"
@@ -16,14 +14,12 @@
 
 #define MESSAGES_PER_DRAW 16
 
-static void draw(const struct plan *plan, uint64_t more)
+/* `more`: the bytes so far of the current file. */
+static void count_message(struct plan *plan, uint64_t more)
 {
-	char text[64];
-
-	snprintf(text, sizeof(text), "%" PRIu64 " messages",
-		 plan->messages_done);
-	ctl_draw_progress(plan->ctl, plan->bytes_done + more, plan->bytes,
-			  text);
+	if (++plan->messages_done % MESSAGES_PER_DRAW == 0)
+		progress_draw(plan->ctl, plan->bytes_done + more, plan->bytes,
+			      plan->messages_done, "messages");
 }
 
 static void reset_flags(struct sender *sender, const struct plan_item *item)
@@ -50,7 +46,7 @@ static bool take_former_of_mbox(struct sender *sender,
 				const struct mbox_message *message,
 				struct slice text)
 {
-	if (sender->held.len == 0 || text.len > sender->message_max)
+	if (sender->held.keys.len == 0 || text.len > sender->message_max)
 		return false;
 	buf_clear(&sender->former);
 	mbox_message_with_fields(message, &sender->former);
@@ -95,8 +91,7 @@ static void send_mbox(struct sender *sender, const struct plan_item *item)
 				     message.local_time
 					     ? from_local_time(date_s)
 					     : date_s);
-		if (++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
-			draw(sender->plan, all.len - mbox.rest.len);
+		count_message(sender->plan, all.len - mbox.rest.len);
 		reset_flags(sender, item);
 	}
 	if (file->error)
@@ -226,7 +221,7 @@ static bool take_former_of_file(struct sender *sender,
 	struct slice whole = sender->view.bytes;
 	enum sniff_kind kind;
 
-	if (sender->held.len == 0 || item->kind == ITEM_EMLX)
+	if (sender->held.keys.len == 0 || item->kind == ITEM_EMLX)
 		return false;
 	kind = sniff(whole);
 	return kind != SNIFF_GZIP && kind != SNIFF_COMPRESSED &&
@@ -250,9 +245,8 @@ static void send_file(struct sender *sender, const struct plan_item *item)
 		else
 			sender_offer(sender, item->file, 0, text, item->date_s);
 	}
-	if (is_due(sender, item) &&
-	    ++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
-		draw(sender->plan, 0);
+	if (is_due(sender, item))
+		count_message(sender->plan, 0);
 }
 
 void sender_read_items(struct sender *sender)

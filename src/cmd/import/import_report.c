@@ -65,12 +65,10 @@ static json_t *folder_json(const struct plan *plan,
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		if (folder->skipped[i])
 			field_set(why, reasons[i].key, folder->skipped[i]);
-	row = json_pack("{s:o, s:I, s:I, s:I, s:o, s:I}", "folder",
-			folder_name(plan, folder), "imported",
-			(json_int_t)folder->imported, "present",
-			(json_int_t)folder->present, "skipped",
-			(json_int_t)count_skipped(folder), "why", why,
-			"lost_keywords", (json_int_t)folder->lost_keywords);
+	row = FIELDS("folder", folder_name(plan, folder), "imported",
+		     folder->imported, "present", folder->present, "skipped",
+		     count_skipped(folder), "why", why, "lost_keywords",
+		     folder->lost_keywords);
 	add_uids(folder, row);
 	return row;
 }
@@ -163,22 +161,19 @@ static void print_uid_warnings(const json_t *row)
 	const char *name = ctl_text(row, "folder");
 
 	if (json_object_get(row, "uids_lost") && ctl_number(row, "imported"))
-		fprintf(stderr,
-			"murderctl: warning: %s: UIDs not kept, so clients "
-			"will download it again: %s\n",
-			name, ctl_text(row, "uids_lost"));
+		(void)tell("warning: %s: UIDs not kept, so clients will "
+			   "download it again: %s",
+			   name, ctl_text(row, "uids_lost"));
 	if (ctl_number(row, "renumbered"))
-		fprintf(stderr,
-			"murderctl: warning: %s: messages with a new UID, as "
-			"the mailbox is past their own: %" PRIu64 "\n",
-			name, ctl_number(row, "renumbered"));
+		(void)tell("warning: %s: messages with a new UID, as the "
+			   "mailbox is past their own: %" PRIu64,
+			   name, ctl_number(row, "renumbered"));
 	if (ctl_number(row, "uid_conflicts"))
-		fprintf(stderr,
-			"murderctl: warning: %s: UIDs that stand for another "
-			"message than in the source: %" PRIu64
-			"; clients of the old server must clear their cache of "
-			"this folder\n",
-			name, ctl_number(row, "uid_conflicts"));
+		(void)tell("warning: %s: UIDs that stand for another message "
+			   "than in the source: %" PRIu64
+			   "; clients of the old server must clear their cache "
+			   "of this folder",
+			   name, ctl_number(row, "uid_conflicts"));
 }
 
 static void print_warnings(const json_t *result)
@@ -186,17 +181,16 @@ static void print_warnings(const json_t *result)
 	const json_t *row;
 
 	FIELD_EACH (json_object_get(result, "refused"), row)
-		fprintf(stderr, "murderctl: %s: %s\n", ctl_text(row, "folder"),
-			ctl_text(row, "text"));
+		(void)tell("%s: %s", ctl_text(row, "folder"),
+			   ctl_text(row, "text"));
 	FIELD_EACH (json_object_get(result, "folders"), row) {
 		print_uid_warnings(row);
 		if (ctl_number(row, "lost_keywords"))
-			fprintf(stderr,
-				"murderctl: warning: %s: keywords left out, "
-				"being unnamed, invalid or too many for a "
-				"message or mailbox: %" PRIu64 "\n",
-				ctl_text(row, "folder"),
-				ctl_number(row, "lost_keywords"));
+			(void)tell("warning: %s: keywords left out, being "
+				   "unnamed, invalid or too many for a message "
+				   "or mailbox: %" PRIu64,
+				   ctl_text(row, "folder"),
+				   ctl_number(row, "lost_keywords"));
 	}
 }
 

@@ -6,8 +6,8 @@
  * Each of them stands for one message of the source, so two equal messages stay
  * two, and a second run sends only what is missing.
  *
- * If the daemon keeps the source's UIDs (import_uids.h), the messages that can
- * keep theirs go first, and the others follow in a second request.
+ * If the daemon keeps the source's UIDs, the messages that can keep theirs go
+ * first, and the others follow in a second request.
  *
  * Failures: a message that cannot be read or is too large is named and counted.
  * So is a folder that the daemon refuses. If the user moves to another group,
@@ -17,15 +17,10 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 
 #include "base/text/base64.h"
-#include "base/digest.h"
-#include "base/mem.h"
-#include "base/panic.h"
-#include "base/uidset.h"
+#include "cmd/backup/requests.h"
 #include "formats/mbox_date.h"
 #include "mail/strip.h"
 
@@ -67,10 +62,9 @@ static void take_ready(struct sender *sender, json_t *progress)
 		admit_keyword(sender, slice_str(name));
 	if (field_flag(progress, "hidden")) {
 		ctl_end_progress(sender->plan->ctl);
-		fprintf(stderr,
-			"murderctl: warning: %s is a shared mailbox that no "
-			"user can see; grant rights with `mailbox acl`\n",
-			ctl_text(progress, "name"));
+		(void)tell("warning: %s is a shared mailbox that no user can "
+			   "see; grant rights with `mailbox acl`",
+			   ctl_text(progress, "name"));
 	}
 }
 
@@ -78,7 +72,8 @@ static void take_list(struct sender *sender, const json_t *progress)
 {
 	struct uidset uids = { 0 };
 
-	if (base64_decode(slice_str(ctl_text(progress, "held")), &sender->held))
+	if (base64_decode(slice_str(ctl_text(progress, "held")),
+			  &sender->by_uid))
 		sender->err = ERR_SYNTAX;
 	if (json_object_get(progress, "held_uids") &&
 	    uidset_parse(&uids, slice_str(ctl_text(progress, "held_uids")),
@@ -98,8 +93,7 @@ static void take_progress(struct sender *sender, json_t *progress)
 		sender->folder->imported = sender->imported_before +
 					   ctl_number(progress, "messages");
 	else if (json_object_get(progress, "waiting"))
-		fprintf(stderr, "murderctl: waiting for another import into "
-				"the same mailbox\n");
+		(void)tell("waiting for another import into the same mailbox");
 	else
 		take_list(sender, progress);
 }
@@ -141,20 +135,14 @@ static void transmit(struct sender *sender, struct slice bytes)
 
 /* ---- what the mailbox holds ---- */
 
-static int by_hash(const void *a, const void *b)
-{
-	return memcmp(a, b, SHA256_SIZE);
-}
-
 static void sort_held(struct sender *sender)
 {
-	size_t count = sender->held.len / SHA256_SIZE;
-
-	if (sender->uid_min != 0)
-		buf_add_slice(&sender->by_uid, buf_slice(&sender->held));
-	if (count > 0)
-		qsort(sender->held.data, count, SHA256_SIZE, by_hash);
-	sender->used = mem_zalloc(count + 1, sizeof(*sender->used));
+	for (size_t at = 0; at + SHA256_SIZE <= sender->by_uid.len;
+	     at += SHA256_SIZE)
+		multiset_add(&sender->held, sender->by_uid.data + at);
+	multiset_sort(&sender->held);
+	if (sender->uid_min == 0)
+		buf_fini(&sender->by_uid);
 }
 
 /* Of the message as the daemon stores it, with CRLF. */
@@ -178,38 +166,10 @@ static void hash_message(struct sender *sender, struct slice text,
 /* True: the mailbox has a copy that no earlier message has accounted for. */
 static bool take_held(struct sender *sender, struct slice text)
 {
-	size_t count = sender->held.len / SHA256_SIZE;
-	size_t high = count;
-	struct sha256 hash;
-	size_t low = 0;
-	size_t next;
-
-	if (count == 0)
+	if (sender->held.keys.len == 0)
 		return false;
-	hash_message(sender, text, &hash);
-	sender->hash = hash;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (by_hash(sender->held.data + middle * SHA256_SIZE, &hash) <
-		    0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	next = low + sender->used[low];
-	if (next >= count ||
-	    by_hash(sender->held.data + next * SHA256_SIZE, &hash) != 0)
-		return false;
-	sender->used[low]++;
-	return true;
-}
-
-static bool has_hash(const struct buf *sorted, const struct sha256 *hash)
-{
-	return sorted->len > 0 &&
-	       bsearch(hash, sorted->data, sorted->len / SHA256_SIZE,
-		       SHA256_SIZE, by_hash);
+	hash_message(sender, text, &sender->hash);
+	return multiset_take(&sender->held, &sender->hash);
 }
 
 /* After take_held: only other folders of the account have the message. */
@@ -219,10 +179,10 @@ static bool was_moved(struct sender *sender, struct slice text)
 
 	if (!known)
 		return false;
-	if (sender->held.len == 0)
+	if (sender->held.keys.len == 0)
 		hash_message(sender, text, &sender->hash);
-	return has_hash(&known->hashes, &sender->hash) &&
-	       !has_hash(&sender->held, &sender->hash);
+	return multiset_has(known->hashes, &sender->hash) &&
+	       !multiset_has(&sender->held, &sender->hash);
 }
 
 bool sender_take_former(struct sender *sender, struct slice former,
@@ -250,7 +210,8 @@ static bool has_conflict(const struct sender *sender)
 		return false;
 	at = uidset_rank(&sender->held_uids, uid) * SHA256_SIZE;
 	return at < sender->by_uid.len &&
-	       by_hash(sender->by_uid.data + at, &sender->hash) != 0;
+	       !slice_has_prefix(slice_from(buf_slice(&sender->by_uid), at),
+				 sha256_slice(&sender->hash));
 }
 
 /* True: its UID is used up here, so it waits for the second request. */
@@ -268,15 +229,12 @@ static bool postpone(struct sender *sender)
 
 static json_t *flag_names(struct sender *sender)
 {
-	static const char *const system[] = {
-		"\\Seen", "\\Answered", "\\Flagged", "\\Deleted", "\\Draft",
-	};
 	struct slice rest = buf_slice(&sender->flags.keywords);
 	json_t *names = json_array();
 
-	for (size_t i = 0; i < ARRAY_LEN(system); i++)
+	for (size_t i = 0; i < BACKUP_FLAGS; i++)
 		if (sender->flags.system & 1u << i)
-			field_append(names, json_string(system[i]));
+			field_append(names, backup_flag_names[i]);
 	sender->folder->lost_keywords += sender->flags.lost;
 	while (rest.len > 0) {
 		struct slice name = slice_cut(&rest, ' ');
@@ -292,9 +250,7 @@ static json_t *flag_names(struct sender *sender)
 static void send_message(struct sender *sender, struct slice text,
 			 int64_t date_s)
 {
-	json_t *head = json_pack("{s:I, s:o}", "size", (json_int_t)text.len,
-				 "flags", flag_names(sender));
-	char *line;
+	json_t *head = FIELDS("size", text.len, "flags", flag_names(sender));
 
 	if (date_s <= 0)
 		date_s = mbox_date_of_header(slice_first(text, SNIFF_SIZE));
@@ -302,11 +258,9 @@ static void send_message(struct sender *sender, struct slice text,
 		field_set(head, "date", json_integer(date_s));
 	if (kept_uid(sender) != 0)
 		field_set(head, "uid", json_integer(kept_uid(sender)));
-	line = json_dumps(head, JSON_COMPACT);
-	MUST(line);
 	buf_clear(&sender->scratch);
-	buf_printf(&sender->scratch, "%s\n", line);
-	free(line); /* tidy: allow free: jansson's memory */
+	field_dump(head, &sender->scratch);
+	buf_add_octet(&sender->scratch, '\n');
 	json_decref(head);
 	if (!sender->sends) {
 		sender->folder->imported++;
@@ -377,10 +331,10 @@ static const json_t *known_target(const struct plan *plan,
 				  const struct plan_folder *folder)
 {
 	const struct ctl_import_known *known = plan->options->known;
-	char key[16];
 
-	(void)snprintf(key, sizeof(key), "%" PRIu32, folder->uidvalidity);
-	return known ? json_object_get(known->folders, key) : NULL;
+	return known ? json_object_get(known->folders,
+				       id_key_of(folder->uidvalidity).text)
+		     : NULL;
 }
 
 static struct slice path_of(const struct plan *plan,
@@ -416,7 +370,7 @@ static json_t *request_args(const struct plan *plan,
 
 static bool has_error(const struct sender *sender, enum err err)
 {
-	return strcmp(ctl_text(sender->answer, "error"), err_name(err)) == 0;
+	return field_is(sender->answer, "error", err_name(err));
 }
 
 /* After a refusal the daemon closes the connection. */
@@ -475,9 +429,8 @@ static enum ctl_status conclude(struct sender *sender)
 		ctl_print_failure(ctl, sender->answer);
 		return ctl_failure_status(sender->answer);
 	}
-	fprintf(stderr,
-		"murderctl: lost the connection to murderd; %s may not have "
-		"been imported\n",
+	(void)tell(
+		"lost the connection to murderd; %s may not have been imported",
 		sender->uid_min && !sender->second
 			? "the last folder"
 			: "some of the last 100 messages");
@@ -533,6 +486,7 @@ static enum ctl_status try_folder(struct plan *plan, struct plan_folder *folder,
 		.plan = plan,
 		.folder = folder,
 		.may_repeat = *repeat,
+		.held.key_size = SHA256_SIZE,
 		.keywords = json_object(),
 	};
 	enum ctl_status status;
@@ -550,8 +504,7 @@ static enum ctl_status try_folder(struct plan *plan, struct plan_folder *folder,
 	*repeat = must_repeat(&sender);
 	uidset_fini(&sender.held_uids);
 	buf_fini(&sender.by_uid);
-	buf_fini(&sender.held);
-	mem_free(sender.used);
+	multiset_fini(&sender.held);
 	json_decref(sender.keywords);
 	json_decref(sender.answer);
 	source_view_fini(&sender.view);
@@ -583,8 +536,7 @@ enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
 		nanosleep(&pause, NULL);
 		if (ctl_reconnect(plan->ctl)) {
 			ctl_end_progress(plan->ctl);
-			fprintf(stderr,
-				"murderctl: lost the connection to murderd\n");
+			(void)tell("lost the connection to murderd");
 			break;
 		}
 		if (folder->imported > 0)

@@ -6,6 +6,7 @@
 #define CMD_IMPORT_SENDER_H
 
 #include "base/digest.h"
+#include "base/multiset.h"
 #include "base/uidset.h"
 #include "cmd/import/import_plan.h"
 
@@ -16,9 +17,8 @@ struct sender {
 	uint64_t message_max;
 	bool may_repeat; /* ERR_MOVED is not reported */
 
-	struct buf held;  /* sorted hashes */
-	uint32_t *used;   /* of equal hashes, at the index of the first */
-	json_t *keywords; /* of the mailbox, in lower case */
+	struct multiset held; /* hashes */
+	json_t *keywords;     /* of the mailbox, in lower case */
 
 	uint32_t uid_min; /* the lowest that is kept; 0: none is */
 	bool second;      /* the request for the messages without a UID */

@@ -8,14 +8,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "backup/files.h"
 #include "base/text/units.h"
 
 #define COPY_MAX (1024 * 1024) /* bytes; larger files are mapped */
@@ -69,13 +67,8 @@ struct source_file *source_add(struct source *source,
 		file->depth = parent->depth + 1;
 		tree_insert(&parent->children, &file->node);
 	}
-	if (++source->count % FILES_PER_DRAW == 0) {
-		char text[64];
-
-		snprintf(text, sizeof(text), "%" PRIu64 " files found",
-			 source->count);
-		ctl_draw_progress(source->ctl, 0, 0, text);
-	}
+	if (++source->count % FILES_PER_DRAW == 0)
+		progress_draw(source->ctl, 0, 0, source->count, "files found");
 	return file;
 }
 
@@ -109,27 +102,11 @@ void source_path(const struct source_file *file, struct buf *out)
 
 /* ---- the spool ---- */
 
-static const char *spool_directory(void)
-{
-	const char *directory = getenv("TMPDIR");
-
-	return directory && *directory ? directory : "/var/tmp";
-}
-
 static const char *spool_error(struct source *source, int error)
 {
 	return arena_printf(&source->arena,
 			    "cannot be unpacked in %s: %s; set TMPDIR",
-			    spool_directory(), strerror(error));
-}
-
-static bool spool_open(struct source *source)
-{
-	char *path = arena_printf(&source->arena, "%s/murderctl-XXXXXX",
-				  spool_directory());
-
-	source->spool = mkostemp(path, O_CLOEXEC);
-	return source->spool >= 0 && unlink(path) == 0;
+			    temporary_directory(), strerror(error));
 }
 
 static bool spool_has_room(struct source *source)
@@ -152,7 +129,9 @@ static bool spool_has_room(struct source *source)
 
 const char *source_spool(struct source *source, struct slice bytes)
 {
-	if (source->spool < 0 && !spool_open(source))
+	if (source->spool < 0)
+		source->spool = file_open_temporary();
+	if (source->spool < 0)
 		return spool_error(source, errno);
 	if (!spool_has_room(source))
 		return spool_error(source, ENOSPC);
@@ -342,17 +321,12 @@ static const char *read_range(int fd, uint64_t offset, size_t size,
 	void *map;
 
 	buf_clear(&view->copy);
-	while (size <= COPY_MAX && view->copy.len < size) {
-		size_t left = size - view->copy.len;
-		ssize_t got = pread(fd, buf_reserve(&view->copy, left), left,
-				    (off_t)(offset + view->copy.len));
-
-		if (got <= 0)
-			return got < 0 ? strerror(errno)
-				       : "it changed while it was read";
-		view->copy.len += (size_t)got;
-	}
 	if (size <= COPY_MAX) {
+		if (!file_read_at(fd, offset,
+				  buf_reserve(&view->copy, size + 1), size))
+			return errno == ENODATA ? "it changed while it was read"
+						: strerror(errno);
+		view->copy.len = size;
 		view->bytes = buf_slice(&view->copy);
 		return NULL;
 	}

@@ -11,9 +11,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "backup/tell.h"
 #include "base/arena.h"
 #include "base/tree.h"
-#include "cmd/ctl.h"
 #include "formats/sniff.h"
 
 #define SOURCE_DEPTH_MAX \

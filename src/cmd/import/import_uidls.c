@@ -4,9 +4,8 @@
  */
 #include "cmd/import/import_uidls.h"
 
-#include <stdio.h>
-
 #include "base/text/base64.h"
+#include "cmd/backup/requests.h"
 #include "formats/maildir.h"
 #include "io/clock.h"
 #include "pop3/uidl.h"
@@ -38,7 +37,7 @@ bool import_uidls_check(const struct ctl_import_options *options)
 		fault = "needs a format with %u, %v, %f or %g, such as "
 			"%08Xu%08Xv, without spaces";
 	if (fault)
-		fprintf(stderr, "murderctl: --uidl-format %s\n", fault);
+		(void)tell("--uidl-format %s", fault);
 	buf_fini(&uidl);
 	return !fault;
 }
@@ -120,22 +119,18 @@ static size_t collect(struct plan *plan, const struct plan_folder *inbox,
 static const char *send_part(struct plan *plan, size_t number,
 			     const struct buf *part)
 {
-	struct admin_client *client = &plan->ctl->client;
-	const char *why = "the connection to murderd was lost";
+	const char *why = NULL;
 	struct buf text = { 0 };
-	json_t *answer = NULL;
+	json_t *answer;
 
 	base64_encode(buf_slice(part), &text);
-	if (!admin_client_request(client, "uidls.put",
-				  json_pack("{s:s, s:I, s:s}", "name",
-					    plan->options->user, "number",
-					    (json_int_t)number, "part",
-					    buf_cstr(&text))) &&
-	    !admin_client_read(client, true, &answer))
-		why = json_is_true(json_object_get(answer, "ok"))
-			      ? NULL
-			      : arena_printf(&plan->source.arena, "%s",
-					     ctl_text(answer, "text"));
+	if (request_once(plan->ctl, "uidls.put",
+			 FIELDS("name", plan->options->user, "number", number,
+				"part", buf_slice(&text)),
+			 NULL, &answer))
+		why = answer ? arena_printf(&plan->source.arena, "%s",
+					    ctl_text(answer, "text"))
+			     : "the connection to murderd was lost";
 	json_decref(answer);
 	buf_fini(&text);
 	return why;

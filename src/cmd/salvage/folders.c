@@ -22,8 +22,6 @@
 #include "cmd/backup/export.h"
 #include "backup/files.h"
 
-#define MAILDIR_KEYWORDS_MAX 26
-
 enum target {
 	TARGET_NONE,
 	TARGET_DELETED,
@@ -203,7 +201,8 @@ static void mailbox_end(struct writer *writer)
 	    !export_maildir.close(&writer->folder))
 		salvage->cannot_write = true;
 	export_dir_close(&writer->root);
-	if (json_object_size(writer->folder.keywords) > MAILDIR_KEYWORDS_MAX)
+	if (json_object_size(writer->folder.keywords) >
+	    EXPORT_MAILDIR_KEYWORDS_MAX)
 		SALVAGE_PROBLEM(salvage, "%s: some keywords were left out",
 				buf_cstr(&writer->label));
 	if (writer->unreached > 0)

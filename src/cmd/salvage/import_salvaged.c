@@ -8,13 +8,13 @@
  * the same for each shared mailbox, and lost bodies. Mail that is left out is
  * named, and the exit status is then 1.
  */
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "backup/files.h"
 #include "cmd/backup/requests.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "cmd/import/import_plan.h"
 #include "cmd/salvage/merge.h"
 #include "cmd/salvage/salvage.h"
 
@@ -47,79 +47,36 @@ static char *path_of(struct run *run, const char *kind, const char *name)
 	return (char *)run->path.data;
 }
 
-/* The names in a folder of the export, which need not exist. */
-static json_t *list(struct run *run, const char *kind)
-{
-	const char *path = path_of(run, kind, NULL);
-	json_t *names = access(path, F_OK) == 0 ? directory_list(path, "")
-						: json_array();
-
-	if (!names)
-		run->status = CTL_NOT_DONE;
-	return names;
-}
-
 /* ---- what the cluster has ---- */
-
-static enum err add_hashes(struct ctl *ctl, uint64_t mailbox,
-			   struct buf *hashes)
-{
-	struct uid_range range = { 1, UINT32_MAX };
-	struct rows rows = { 0 };
-	enum err err;
-
-	while (!(err = request_rows(ctl, mailbox, range, &rows)) &&
-	       rows.count > 0) {
-		for (size_t i = 0; i < rows.count; i++)
-			buf_add(hashes, &rows.at[i].hash, SHA256_SIZE);
-		if (rows.at[rows.count - 1].uid == UINT32_MAX)
-			break;
-		range.first = rows.at[rows.count - 1].uid + 1;
-	}
-	rows_fini(&rows);
-	return err == ERR_GONE ? ERR_NONE : err;
-}
-
-static int by_hash(const void *a, const void *b)
-{
-	return memcmp(a, b, SHA256_SIZE);
-}
 
 static enum err load_tree(struct merge *merge)
 {
-	json_t *page;
-	enum err err = request_document(merge->ctl, "backup.directory",
-					json_pack("{s:s, s:s, s:s*}", "part",
-						  "tree", "name", merge->root,
-						  "user", merge->user),
-					&page);
-
 	json_decref(merge->ours);
-	merge->ours =
-		json_incref(json_array_get(json_object_get(page, "trees"), 0));
-	json_decref(page);
-	return err;
+	return request_tree(merge->ctl, merge->root, merge->user, false,
+			    &merge->ours);
+}
+
+static bool add_hashes(struct ctl *ctl, uint64_t id, struct multiset *hashes)
+{
+	enum err err = request_identities(ctl, id, ALL_UIDS, hashes);
+
+	return !err || err == ERR_GONE;
 }
 
 /* Kept messages count too: they were expunged here. */
-static enum err load_hashes(const struct merge *merge, struct buf *hashes)
+static bool load_hashes(const struct merge *merge, struct multiset *hashes)
 {
 	const json_t *mailbox;
-	enum err err = ERR_NONE;
 
 	FIELD_EACH (json_object_get(merge->ours, "mailboxes"), mailbox) {
 		uint64_t id = field_number(mailbox, "id");
 
-		if (!err)
-			err = add_hashes(merge->ctl, id, hashes);
-		if (!err)
-			err = add_hashes(merge->ctl, id | BACKUP_KEPT_BIT,
-					 hashes);
+		if (!add_hashes(merge->ctl, id, hashes) ||
+		    !add_hashes(merge->ctl, id | BACKUP_KEPT_BIT, hashes))
+			return false;
 	}
-	if (hashes->len > 0)
-		qsort(hashes->data, hashes->len / SHA256_SIZE, SHA256_SIZE,
-		      by_hash);
-	return err;
+	multiset_sort(hashes);
+	return true;
 }
 
 /* ---- importing ---- */
@@ -190,7 +147,8 @@ static bool is_certain(const struct merge *merge, const char *path)
 static void import_tree(struct run *run, char *path)
 {
 	struct merge *merge = &run->merge;
-	struct ctl_import_known known = { .folders = json_object() };
+	struct multiset hashes = { .key_size = SHA256_SIZE };
+	const struct ctl_import_known known = { &hashes, json_object() };
 	const struct ctl_import_options options = { .known = &known,
 						    .dry_run = merge->dry,
 						    .user = merge->user };
@@ -198,7 +156,7 @@ static void import_tree(struct run *run, char *path)
 
 	if (load_tree(merge) || !is_certain(merge, path) ||
 	    merge_send(merge, records_of(merge, "two_factor"), false) ||
-	    load_hashes(merge, &known.hashes) ||
+	    !load_hashes(merge, &hashes) ||
 	    merge_place(merge, known.folders, &dav)) {
 		note(run, CTL_NOT_DONE);
 	} else {
@@ -215,7 +173,7 @@ static void import_tree(struct run *run, char *path)
 			merge_report(merge);
 	}
 	json_decref(known.folders);
-	buf_fini(&known.hashes);
+	multiset_fini(&hashes);
 }
 
 /*
@@ -296,9 +254,11 @@ static void import_shared(struct run *run, const json_t *tree)
 
 static void name_the_rest(struct run *run, const char *kind)
 {
-	json_t *names = list(run, kind);
+	json_t *names = directory_list(path_of(run, kind, NULL), "");
 	const json_t *name;
 
+	if (!names)
+		run->status = CTL_NOT_DONE;
 	FIELD_EACH (names, name) {
 		const char *path = path_of(run, kind, json_string_value(name));
 

@@ -12,7 +12,7 @@
 #include "cmd/salvage/salvage.h"
 #include "mail/strip.h"
 
-struct search {
+struct lost_bodies {
 	struct ctl *ctl;
 	bool dry;
 	json_t *lost; /* by hash: an array of groups */
@@ -22,7 +22,7 @@ struct search {
 
 static enum err note_lost(void *arg, json_int_t group, json_t *message)
 {
-	struct search *search = arg;
+	struct lost_bodies *search = arg;
 	const char *hash = field_string(message, "hash");
 	json_t *groups = json_object_get(search->lost, hash);
 	size_t count = json_array_size(groups);
@@ -35,48 +35,15 @@ static enum err note_lost(void *arg, json_int_t group, json_t *message)
 	return ERR_NONE;
 }
 
-static enum err list_lost(struct search *search)
+static bool write_body(struct request_input *input)
 {
-	const json_t *group;
-	json_t *status;
-	enum err err = request(search->ctl, "status", json_object(), &status);
-
-	FIELD_EACH (json_object_get(status, "cluster_groups"), group) {
-		json_int_t number = (json_int_t)field_number(group, "group");
-
-		if (!err && number != 0)
-			err = absent_bodies_each(search->ctl, number, true,
-						 note_lost, search);
-	}
-	json_decref(status);
-	return err;
+	request_input_add(input, *(const struct slice *)input->arg);
+	return true;
 }
 
-static enum err send_body(struct ctl *ctl, json_t *group, json_t *hash,
-			  struct slice body)
+static void offer(struct lost_bodies *search, struct slice body)
 {
-	uint64_t since_ms = 0;
-	enum err err;
-	bool again;
-
-	do {
-		json_t *answer;
-
-		/* If these fail, the answer has the reason. */
-		if (!admin_client_request(&ctl->client, "restore.body",
-					  json_pack("{s:O, s:O, s:I}", "group",
-						    group, "hash", hash, "size",
-						    (json_int_t)body.len)))
-			(void)!admin_client_send(&ctl->client, body);
-		err = request_answer(ctl, &answer);
-		again = err && request_may_repeat(ctl, err, answer, &since_ms);
-		json_decref(answer);
-	} while (again);
-	return err;
-}
-
-static void offer(struct search *search, struct slice body)
-{
+	struct request_input input = { .write = write_body, .arg = &body };
 	struct sha256 digest;
 	json_t *group;
 	json_t *hash;
@@ -85,7 +52,11 @@ static void offer(struct search *search, struct slice body)
 	hash = field_of_hash(&digest);
 	FIELD_EACH (json_object_get(search->lost, json_string_value(hash)),
 		    group) {
-		if (!search->dry && send_body(search->ctl, group, hash, body))
+		if (!search->dry &&
+		    request_with(search->ctl, "restore.body",
+				 FIELDS("group", json_incref(group), "hash",
+					json_incref(hash), "size", body.len),
+				 &input, NULL))
 			search->failed = true;
 		else
 			search->restored++;
@@ -95,7 +66,8 @@ static void offer(struct search *search, struct slice body)
 }
 
 /* A Maildir has LF where the cluster has CRLF. */
-static void offer_file(struct search *search, const char *path, size_t size)
+static void offer_file(struct lost_bodies *search, const char *path,
+		       size_t size)
 {
 	struct mail_strip strip = { 0 };
 	struct buf stored = { 0 };
@@ -113,7 +85,7 @@ static void offer_file(struct search *search, const char *path, size_t size)
 	buf_fini(&file);
 }
 
-static void search_folder(struct search *search, const char *folder)
+static void search_folder(struct lost_bodies *search, const char *folder)
 {
 	json_t *names = directory_list(folder, "");
 	struct buf path = { 0 };
@@ -141,11 +113,12 @@ static void search_folder(struct search *search, const char *folder)
 
 bool salvage_restore_bodies(struct ctl *ctl, const char *top, bool dry)
 {
-	struct search search = { .ctl = ctl,
-				 .dry = dry,
-				 .lost = json_object() };
+	struct lost_bodies search = { .ctl = ctl,
+				      .dry = dry,
+				      .lost = json_object() };
 
-	search.failed = list_lost(&search) != ERR_NONE;
+	search.failed =
+		absent_bodies_each(ctl, true, note_lost, &search) != ERR_NONE;
 	search_folder(&search, top);
 	ctl_end_progress(ctl);
 	if (search.restored > 0)

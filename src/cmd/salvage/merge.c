@@ -126,9 +126,7 @@ static bool is_collection(const json_t *folder)
 
 static bool is_top(const json_t *folder)
 {
-	struct slice name = text_of(folder, "name");
-
-	return names_root(name).len == name.len;
+	return names_is_root(text_of(folder, "name"));
 }
 
 static bool is_same(const struct merge *merge, const json_t *theirs,

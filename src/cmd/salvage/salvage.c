@@ -334,14 +334,12 @@ static void write_accounts(struct run *run)
 static void report(const struct run *run)
 {
 	const struct salvage *salvage = &run->salvage;
-	json_t *result = json_object();
 
-	field_set_number(result, "mailboxes", salvage->mailboxes);
-	field_set_number(result, "messages", salvage->progress.done);
-	field_set_number(result, "deleted", salvage->deleted);
-	field_set_number(result, "unreferenced", salvage->unreferenced);
-	field_set_number(result, "problems", salvage->problems);
-	export_report(salvage->progress.ctl, result);
+	export_report(run->ctl, FIELDS("mailboxes", salvage->mailboxes,
+				       "messages", salvage->progress.done,
+				       "deleted", salvage->deleted,
+				       "unreferenced", salvage->unreferenced,
+				       "problems", salvage->problems));
 	if (salvage->deleted > 0)
 		(void)tell("left out, because they were deleted: %" PRIu64
 			   " messages",

@@ -111,7 +111,12 @@ must_use bool back_copy(struct back *back, struct back_account *account);
  */
 must_use bool back_folders_match(struct back_pass *pass);
 
-/* Creates a directory, and stores its state. Takes nothing over. */
+/* export_dir_put in a directory of the Maildir, which it creates. */
+must_use bool back_folder_put(struct back_pass *pass, const char *directory,
+			      const char *name, struct slice bytes,
+			      bool *changed);
+
+/* The same for its state. Takes nothing over. */
 must_use bool back_folder_store(struct back_pass *pass, const char *directory,
 				const json_t *state);
 

@@ -15,18 +15,27 @@ json_t *back_folder_new_state(const struct back_pass *pass, uint64_t id)
 		      "id", id);
 }
 
+bool back_folder_put(struct back_pass *pass, const char *directory,
+		     const char *name, struct slice bytes, bool *changed)
+{
+	struct export_dir dir;
+	bool good = export_dir_enter(&pass->maildir, slice_str(directory),
+				     EXPORT_CREATE, &dir) &&
+		    export_dir_put(&dir, name, bytes, changed);
+
+	export_dir_close(&dir);
+	return good;
+}
+
 bool back_folder_store(struct back_pass *pass, const char *directory,
 		       const json_t *state)
 {
 	struct buf text = { 0 };
-	struct export_dir dir;
 	bool good;
 
 	field_dump(state, &text);
-	good = export_dir_enter(&pass->maildir, slice_str(directory),
-				EXPORT_CREATE, &dir) &&
-	       export_dir_put(&dir, BACK_STATE, buf_slice(&text), NULL);
-	export_dir_close(&dir);
+	good = back_folder_put(pass, directory, BACK_STATE, buf_slice(&text),
+			       NULL);
 	buf_fini(&text);
 	return good;
 }

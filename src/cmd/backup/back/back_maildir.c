@@ -51,25 +51,19 @@ static bool read_statuses(struct ctl *ctl, const json_t *records, size_t *first)
 
 static bool read_tree(struct back_pass *pass, const char *top)
 {
-	const char *user = pass->account->user;
 	const json_t *records;
-	json_t *page;
 	json_t *tree;
 	bool good = true;
 
-	if (request_document(pass->back->ctl, "backup.directory",
-			     FIELDS("part", "tree", "name", top, "user",
-				    user ? user : "", "for_dovecot",
-				    (bool)true),
-			     &page))
+	if (request_tree(pass->back->ctl, top, pass->account->user, true,
+			 &tree))
 		return false;
-	tree = json_array_get(json_object_get(page, "trees"), 0);
 	records = json_object_get(tree, "mailboxes");
 	for (size_t i = 0; good && i < json_array_size(records);)
 		good = read_statuses(pass->back->ctl, records, &i);
 	if (json_array_size(records) > 0)
 		json_array_append(pass->trees, tree);
-	json_decref(page);
+	json_decref(tree);
 	return good;
 }
 
@@ -180,19 +174,6 @@ static uint64_t stamp_of(const struct back_folder *folder)
 	return stamp;
 }
 
-static bool put_in(struct back_pass *pass, const struct back_folder *folder,
-		   const char *name, struct slice bytes, bool *changed)
-{
-	struct export_dir dir;
-	bool good =
-		export_dir_enter(&pass->maildir, slice_str(folder->directory),
-				 EXPORT_CREATE, &dir) &&
-		export_dir_put(&dir, name, bytes, changed);
-
-	export_dir_close(&dir);
-	return good;
-}
-
 /* Dovecot has these only in its binary indexes; `doveadm flags` sets them. */
 static bool write_read_marks(struct back_pass *pass, struct back_folder *folder,
 			     json_t *readers)
@@ -223,7 +204,8 @@ static bool write_read_marks(struct back_pass *pass, struct back_folder *folder,
 				   readers,
 				   id_key_of(field_number(reader, "id")).text));
 	field_set(folder->state, "readers", field_length(page, "records"));
-	good = good && put_in(pass, folder, READ_MARKS, buf_slice(&text), NULL);
+	good = good && back_folder_put(pass, folder->directory, READ_MARKS,
+				       buf_slice(&text), NULL);
 	buf_fini(&text);
 	json_decref(page);
 	json_decref(ids);
@@ -289,7 +271,8 @@ static bool write_folder(struct back_pass *pass, struct back_folder *folder)
 		if (!back_folder_store(pass, folder->directory, folder->state))
 			return false;
 	}
-	if (!put_in(pass, folder, "dovecot-acl",
+	if (!back_folder_put(
+		    pass, folder->directory, "dovecot-acl",
 		    field_text(folder->record, "dovecot_acl", &pass->arena),
 		    &acl_changed))
 		return false;

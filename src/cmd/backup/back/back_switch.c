@@ -102,13 +102,10 @@ static bool add_folder(struct back_pass *pass, const char *directory,
 		       const char *acl)
 {
 	json_t *state = back_folder_new_state(pass, 0);
-	struct export_dir dir = { 0 };
 	bool good = back_folder_store(pass, directory, state) &&
-		    export_dir_enter(&pass->maildir, slice_str(directory),
-				     EXPORT_CREATE, &dir) &&
-		    export_dir_put(&dir, "dovecot-acl", slice_str(acl), NULL);
+		    back_folder_put(pass, directory, "dovecot-acl",
+				    slice_str(acl), NULL);
 
-	export_dir_close(&dir);
 	json_decref(state);
 	return good;
 }

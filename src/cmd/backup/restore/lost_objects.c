@@ -62,9 +62,8 @@ struct objects_extent objects_extent(struct ctl *ctl)
 	struct objects_extent extent = { .is_partial = true };
 	json_t *answer = NULL;
 
-	if (!admin_client_request(&ctl->client, "objects.status",
-				  FIELDS("partial", "yes")) &&
-	    !request_answer(ctl, &answer)) {
+	if (!request_once(ctl, "objects.status", FIELDS("partial", "yes"), NULL,
+			  &answer)) {
 		const json_t *result = json_object_get(answer, "result");
 
 		extent.live_bytes = field_number(result, "live_bytes");

@@ -5,7 +5,6 @@
  *   lacks, and take it from the backup -> the same for lost objects -> wait
  *   until no node reports damage
  */
-#include <inttypes.h>
 #include <poll.h>
 
 #include "cmd/backup/restore/lost_objects.h"
@@ -66,39 +65,6 @@ static enum err repair_message(void *arg, json_int_t group, json_t *message)
 	ctl_end_progress(job->ctl);
 	(void)tell("%s: not repaired", field_string(message, "text"));
 	return ERR_NONE;
-}
-
-/* A group that cannot be read does not keep the others from being repaired. */
-static void repair_groups(struct repair_job *job)
-{
-	const json_t *groups;
-	json_t *status;
-	size_t count;
-
-	job->err = request(job->ctl, "status", json_object(), &status);
-	groups = json_object_get(status, "cluster_groups");
-	count = json_array_size(groups);
-	if (!job->err && count == 0) {
-		(void)tell("this node cannot read the list of groups; see "
-			   "`murderctl status`");
-		job->err = ERR_UNAVAILABLE;
-	}
-	for (size_t i = 0; i < count; i++) {
-		uint64_t group =
-			field_number(json_array_get(groups, i), "group");
-		enum err err = ERR_NONE;
-
-		ctl_draw_progress(job->ctl, i, count, "repairing groups");
-		if (group != 0)
-			err = absent_bodies_each(job->ctl, (json_int_t)group,
-						 job->fetches_failed,
-						 repair_message, job);
-		if (err)
-			job->err = err;
-		if (err == ERR_CORRUPT || err == ERR_CLOSED)
-			break; /* the connection is of no more use */
-	}
-	json_decref(status);
 }
 
 /* It reads the whole bucket, which is of no use without a backup. */
@@ -166,22 +132,17 @@ static bool await_nodes(struct repair_job *job)
 
 static void report(const struct repair_job *job, bool complete)
 {
-	json_t *result = json_pack("{s:b, s:O}", "complete", complete,
-				   "messages", job->listed);
+	json_t *result = FIELDS(
+		"complete", complete, "messages", json_incref(job->listed),
+		"found", job->found, "restored", job->restored, "unrepaired",
+		job->unreadable, "error", job->err ? err_name(job->err) : NULL);
 
-	field_set_number(result, "found", job->found);
-	field_set_number(result, "restored", job->restored);
-	field_set_number(result, "unrepaired", job->unreadable);
-	if (job->err)
-		json_object_set_new(result, "error",
-				    json_string(err_name(job->err)));
 	if (job->ctl->json)
 		ctl_print_json(result);
 	else
-		printf("damaged messages: %" PRIu64 " found on this node, "
-		       "%" PRIu64 " restored from a backup, %" PRIu64
-		       " not repaired\n",
-		       job->found, job->restored, job->unreadable);
+		ctl_show(result, "damaged messages: {#found} found on this "
+				 "node, {#restored} restored from a backup, "
+				 "{#unrepaired} not repaired\n");
 	json_decref(result);
 }
 
@@ -192,7 +153,8 @@ static enum ctl_status run(struct repair_job *job)
 
 	if (status != CTL_DONE)
 		return status;
-	repair_groups(job);
+	job->err = absent_bodies_each(job->ctl, job->fetches_failed,
+				      repair_message, job);
 	repair_objects(job);
 	ctl_end_progress(job->ctl);
 	if (job->err)

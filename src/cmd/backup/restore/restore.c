@@ -12,12 +12,12 @@
 
 #include "base/digest.h"
 #include "base/fault.h"
-#include "base/text/printable.h"
 #include "base/text/units.h"
 #include "backup/dates.h"
 #include "backup/moment.h"
 #include "cmd/backup/restore/restore_choice.h"
 #include "cmd/ctl_command.h"
+#include "cmd/ctl_printable.h"
 #include "io/clock.h"
 #include "node/core/trust/copy_settings.h"
 #include "node/settings/expire_settings.h"
@@ -36,22 +36,12 @@ static enum archive_use use_of(const struct choice *choice, bool dry)
 
 static bool knows_kinds(const struct restore *restore, const json_t *info)
 {
-	json_t *kinds = json_object_get(restore->root, "kinds");
-
-	FIELD_EACH_KEY (kinds, it) {
-		const char *kind = json_object_iter_key(it);
-		const json_t *known;
-		bool found = false;
-
-		FIELD_EACH (json_object_get(info, "kinds"), known)
-			found |= json_is_string(known) &&
-				 strcmp(json_string_value(known), kind) == 0;
-		if (!found)
+	FIELD_EACH_KEY (json_object_get(restore->root, "kinds"), it)
+		if (!field_lists(info, "kinds", json_object_iter_key(it)))
 			return tell("the snapshot has records of the kind "
 				    "\"%s\", which this release does not know; "
 				    "nothing was changed",
-				    kind);
-	}
+				    json_object_iter_key(it));
 	return true;
 }
 
@@ -94,36 +84,36 @@ enum err restore_pass_refusal(struct restore *restore, enum err err)
 	return ERR_NONE;
 }
 
-void restore_note_loss(struct restore *restore, const char *text)
+void restore_note_loss(struct restore *restore, const char *fmt, ...)
 {
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&text, fmt, args);
+	va_end(args);
 	ctl_end_progress(restore->ctl);
-	(void)tell("not restored: %s", text);
-	json_array_append_new(restore->losses, json_string(text));
+	(void)tell("not restored: %s", buf_cstr(&text));
+	field_append(restore->losses, json_string(buf_cstr(&text)));
+	buf_fini(&text);
 }
 
 void restore_note_plan(struct restore *restore, json_t *item)
 {
-	bool is_user = json_object_get(item, "user") != NULL;
-	uint64_t messages = field_number(item, "messages");
-	struct buf name = { 0 };
+	json_t *shown = ctl_printable_copy(item);
 
-	printable_add(
-		slice_str(field_string(item, is_user ? "user" : "mailbox")),
-		&name);
 	ctl_end_progress(restore->ctl);
-	if (restore->ctl->json) {
+	if (restore->ctl->json)
 		json_array_append(restore->plan, item);
-	} else if (is_user) {
-		printf("would add the user %s\n", buf_cstr(&name));
-	} else if (field_flag(item, "exists")) {
-		fputs("would add ", stdout);
-		ctl_print_count(messages, "message", "messages");
-		printf(" to %s\n", buf_cstr(&name));
-	} else {
-		printf("would create %s with ", buf_cstr(&name));
-		ctl_print_count(messages, "message\n", "messages\n");
-	}
-	buf_fini(&name);
+	else if (json_object_get(item, "user"))
+		ctl_show(shown, "would add the user {user}\n");
+	else if (field_flag(item, "exists"))
+		ctl_show(shown, "would add {#messages|message|messages} to "
+				"{mailbox}\n");
+	else
+		ctl_show(shown, "would create {mailbox} with "
+				"{#messages|message|messages}\n");
+	json_decref(shown);
 	json_decref(item);
 }
 
@@ -156,13 +146,12 @@ static enum err send_records(struct restore *restore, json_t *records,
 
 	if (moment_of_name(restore->snapshot, &time_ms))
 		field_set_number(args, "time_ms", time_ms);
-	if (restore->with_credentials)
-		json_object_set_new(args, "with_credentials", json_true());
+	field_mark(args, "with_credentials", restore->with_credentials);
 	field_mark(args, "only_data", restore_is_only_data(restore));
 	err = request(restore->ctl, "restore.records", args, &result);
 	losses = json_object_get(result, "not_restored");
 	FIELD_EACH_KEY (losses, it)
-		restore_note_loss(restore, json_object_iter_key(it));
+		restore_note_loss(restore, "%s", json_object_iter_key(it));
 	json_decref(result);
 	return err;
 }
@@ -195,7 +184,7 @@ static bool skips_expiry(const struct restore *restore, const json_t *record)
 	return true;
 }
 
-enum err restore_records(struct restore *restore, const json_t *records,
+enum err restore_records(struct restore *restore, json_t *records,
 			 bool overwrite)
 {
 	size_t count = restore->dry ? 0 : json_array_size(records);
@@ -217,18 +206,17 @@ enum err restore_records(struct restore *restore, const json_t *records,
 		else
 			json_decref(part);
 	}
+	json_decref(records);
 	return err;
 }
 
 enum err restore_setting(struct restore *restore, const char *name,
 			 const char *value)
 {
-	json_t *records = json_pack("[{s:s, s:s, s:s}]", "kind", "setting",
-				    "name", name, "value", value);
-	enum err err = restore_records(restore, records, true);
-
-	json_decref(records);
-	return err;
+	return restore_records(restore,
+			       json_pack("[{s:s, s:s, s:s}]", "kind", "setting",
+					 "name", name, "value", value),
+			       true);
 }
 
 /* "before" or "after". */
@@ -238,11 +226,10 @@ static enum err restore_part(struct restore *restore, const char *part)
 
 	FIELD_EACH (json_object_get(restore->root, part), hash) {
 		json_t *records = blobs_get(&restore->archive.blobs, hash);
-		enum err err =
-			restore_records(restore, records, restore->whole);
+		enum err err;
 
 		restore->lacks_records |= !records;
-		json_decref(records);
+		err = restore_records(restore, records, restore->whole);
 		if (restore_pass_refusal(restore, err))
 			return err;
 	}
@@ -411,17 +398,14 @@ static uint64_t snapshot_ms(const struct restore *restore)
 
 static void report(const struct restore *restore)
 {
-	json_t *result = json_pack("{s:s}", "snapshot", restore->snapshot);
+	json_t *result = FIELDS(
+		"snapshot", restore->snapshot, "time",
+		snapshot_ms(restore) / 1000, "users", restore->users,
+		"mailboxes", restore->mailboxes, "messages", restore->messages,
+		"repaired", restore->repaired, "new_uids", restore->renumbered,
+		"new_uidvalidity", restore->renewed, "refused",
+		restore->refused, "not_restored", json_incref(restore->losses));
 
-	field_set_number(result, "time", snapshot_ms(restore) / 1000);
-	field_set_number(result, "users", restore->users);
-	field_set_number(result, "mailboxes", restore->mailboxes);
-	field_set_number(result, "messages", restore->messages);
-	field_set_number(result, "repaired", restore->repaired);
-	field_set_number(result, "new_uids", restore->renumbered);
-	field_set_number(result, "new_uidvalidity", restore->renewed);
-	field_set_number(result, "refused", restore->refused);
-	json_object_set(result, "not_restored", restore->losses);
 	if (restore->dry)
 		json_object_set(result, "plan", restore->plan);
 	ctl_end_progress(restore->ctl);
@@ -439,13 +423,10 @@ static void report(const struct restore *restore)
 		       restore->snapshot);
 		tell_counts(result);
 		if (restore->renumbered > 0)
-			printf(" (%" PRIu64 " with new UIDs)",
-			       restore->renumbered);
-		if (restore->repaired > 0) {
-			fputs("; repaired ", stdout);
-			ctl_print_count(restore->repaired, "damaged message",
-					"damaged messages");
-		}
+			ctl_show(result, " ({#new_uids} with new UIDs)");
+		if (restore->repaired > 0)
+			ctl_show(result, "; repaired {#repaired|damaged "
+					 "message|damaged messages}");
 		putchar('\n');
 	}
 	json_decref(result);

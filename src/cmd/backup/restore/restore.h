@@ -5,6 +5,7 @@
 #define CMD_BACKUP_RESTORE_H
 
 #include "backup/check.h"
+#include "cluster/directory/mailboxes/names.h"
 #include "cmd/backup/requests.h"
 #include "node/settings/restore_settings.h"
 
@@ -67,9 +68,9 @@ struct restore {
 /* Do passwords, rights and memberships stay out (the daemon's records.h)? */
 bool restore_is_only_data(const struct restore *restore);
 
-/* Sends records to the daemon; its records.h explains `overwrite`. */
-must_use enum err restore_records(struct restore *restore,
-				  const json_t *records, bool overwrite);
+/* Sends the records, which it takes. The daemon's records.h has `overwrite`. */
+must_use enum err restore_records(struct restore *restore, json_t *records,
+				  bool overwrite);
 
 /* Restores one mailbox of the tree, whose owner exists. */
 must_use enum err restore_mailbox(struct restore *restore, const json_t *tree,
@@ -86,7 +87,8 @@ must_use enum err restore_setting(struct restore *restore, const char *name,
 				  const char *value);
 
 /* Reports something that cannot return. The restore goes on, and exits 1. */
-void restore_note_loss(struct restore *restore, const char *text);
+void restore_note_loss(struct restore *restore, const char *fmt, ...)
+	printf_like(2, 3);
 
 /* In a dry run, reports a user or mailbox that would change. Takes `item`. */
 void restore_note_plan(struct restore *restore, json_t *item);
@@ -238,6 +240,9 @@ must_use enum err restore_account(struct restore *restore, const json_t *tree,
 				  bool one_mailbox);
 
 /* For internal names. `acme.com!news` is not in the tree `acme`. */
-bool restore_is_in_tree(struct slice name, struct slice root);
+static inline bool restore_is_in_tree(struct slice name, struct slice root)
+{
+	return slice_eq(name, root) || names_is_below(name, root);
+}
 
 #endif

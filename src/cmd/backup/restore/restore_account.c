@@ -82,19 +82,6 @@ static void add_annotations(const json_t *user, const json_t *mailbox,
 	}
 }
 
-/* The mailboxes of these names are another person's. */
-static void skip_share(struct restore *restore, const json_t *user,
-		       json_t *tree)
-{
-	struct buf text = { 0 };
-
-	buf_printf(&text, "%s: rights in the folders of %s, who was removed",
-		   field_string(user, "user"), field_string(tree, "user"));
-	restore_note_loss(restore, buf_cstr(&text));
-	buf_fini(&text);
-	json_object_del(tree, "mailboxes");
-}
-
 static enum err restore_share(struct restore *restore, const json_t *user,
 			      const char *root)
 {
@@ -118,17 +105,23 @@ static enum err restore_share(struct restore *restore, const json_t *user,
 	}
 	progress_add(&restore->progress, 0, root);
 	err = restore_person(restore, entry->id, &owner);
-	if (field_flag(owner, "taken"))
-		skip_share(restore, user, tree);
-	else if (owner)
+	if (field_flag(owner, "taken")) {
+		/* The mailboxes of these names are another person's. */
+		restore_note_loss(
+			restore,
+			"%s: rights in the folders of %s, who was removed",
+			field_string(user, "user"), field_string(tree, "user"));
+		json_object_del(tree, "mailboxes");
+	} else if (owner) {
 		restore_rename_tree(tree, owner);
+	}
 	records = json_array();
 	FIELD_EACH (json_object_get(tree, "mailboxes"), mailbox) {
 		add_rights(restore, user, mailbox, records);
 		add_annotations(user, mailbox, records);
 	}
 	if (!err)
-		err = restore_records(restore, records, false);
+		err = restore_records(restore, json_incref(records), false);
 	json_decref(records);
 	json_decref(tree);
 	return err;
@@ -177,12 +170,10 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 
 		restore->shares_partial |= !tree;
 		if (!tree)
-			restore_note_loss(
-				restore,
-				arena_printf(&restore->archive.paths,
-					     "any rights in %s, which is "
-					     "damaged in the backup",
-					     root));
+			restore_note_loss(restore,
+					  "any rights in %s, which is "
+					  "damaged in the backup",
+					  root);
 		progress_add(&restore->progress, 0, root);
 		index_tree(restore, root, tree);
 		json_decref(tree);
@@ -197,7 +188,6 @@ static enum err complete_account(struct restore *restore, const json_t *tree)
 {
 	json_t *records = json_array();
 	json_t *record;
-	enum err err;
 
 	FIELD_EACH (json_object_get(tree, "records"), record) {
 		const char *kind = field_string(record, "kind");
@@ -210,30 +200,26 @@ static enum err complete_account(struct restore *restore, const json_t *tree)
 		    (strcmp(kind, "user") == 0 && !restore->into))
 			json_array_append(records, record);
 	}
-	err = restore_records(restore, records, false);
-	json_decref(records);
-	return err;
+	return restore_records(restore, records, false);
 }
 
 static enum err send_one(struct restore *restore, const json_t *records,
 			 size_t n, bool overwrite)
 {
-	json_t *one = json_pack("[O]", json_array_get(records, n));
-	enum err err = restore_records(restore, one, overwrite);
-
-	json_decref(one);
-	return err;
+	return restore_records(restore,
+			       json_pack("[O]", json_array_get(records, n)),
+			       overwrite);
 }
 
 /* Once the user exists, a refused record does not keep the others away. */
-static enum err send_all(struct restore *restore, const json_t *records)
+static enum err send_all(struct restore *restore, json_t *records)
 {
 	enum err err = send_one(restore, records, 0, true);
 
 	CRASH_POINT("restore_account_added");
 	if (err)
 		return err;
-	err = restore_records(restore, records, true);
+	err = restore_records(restore, json_incref(records), true);
 	if (!restore_is_refusal(err))
 		return err;
 	err = ERR_NONE;
@@ -245,7 +231,7 @@ static enum err send_all(struct restore *restore, const json_t *records)
 
 static enum err add_account(struct restore *restore, const json_t *tree)
 {
-	const json_t *records = json_object_get(tree, "records");
+	json_t *records = json_object_get(tree, "records");
 	const json_t *account = json_array_get(records, 0);
 	const char *user = field_string(tree, "user");
 	json_t *shares = shares_of(restore, tree);
@@ -289,7 +275,7 @@ static enum err add_account(struct restore *restore, const json_t *tree)
 enum err restore_account(struct restore *restore, const json_t *tree,
 			 bool one_mailbox)
 {
-	const json_t *records = json_object_get(tree, "records");
+	json_t *records = json_object_get(tree, "records");
 	const char *user = field_string(tree, "user");
 	uint64_t id = field_number(tree, "id");
 	struct id_key key = id_key_of(id);
@@ -315,8 +301,10 @@ enum err restore_account(struct restore *restore, const json_t *tree,
 	if (restore->whole && exists)
 		err = send_one(restore, records, 0, false);
 	if (!err)
-		err = restore->whole ? restore_records(restore, records, true)
-				     : add_account(restore, tree);
+		err = restore->whole
+			      ? restore_records(restore, json_incref(records),
+						true)
+			      : add_account(restore, tree);
 	if (err) /* the user may exist or not */
 		json_object_del(restore->people, key.text);
 	else

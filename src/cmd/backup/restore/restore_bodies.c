@@ -5,56 +5,46 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
-
 /* ---- one body ---- */
 
-struct sender {
-	struct ctl *ctl;
-	enum err err; /* the answer has the reason */
+bool restore_send_blob(struct blobs *blobs, const struct blob *blob,
+		       struct request_input *input)
+{
+	return blob_read(blobs, blob, request_input_add, input) ||
+	       tell("%s can no longer be read", buf_cstr(&blob->pack->path));
+}
+
+struct stored_body {
+	struct blobs *blobs;
+	struct blob blob;
 };
 
-static void send_piece(void *arg, struct slice bytes)
+static bool write_body(struct request_input *input)
 {
-	struct sender *sender = arg;
+	const struct stored_body *body = input->arg;
 
-	if (!sender->err)
-		sender->err = admin_client_send(&sender->ctl->client, bytes);
+	return restore_send_blob(body->blobs, &body->blob, input);
 }
 
 enum err restore_body(struct ctl *ctl, struct blobs *blobs,
 		      const struct sha256 *hash, json_t *where)
 {
-	enum err err = ERR_MISSING_BODY;
-	uint64_t since_ms = 0;
-	struct blob blob;
-	bool again = blob_find(blobs, hash, &blob) && check_blob(blobs, &blob);
+	struct stored_body body = { .blobs = blobs };
+	struct request_input input = { .write = write_body, .arg = &body };
 
-	while (again) {
-		struct sender sender = { .ctl = ctl };
-		json_t *answer;
-
-		json_object_set_new(where, "hash", field_of_hash(hash));
-		field_set_number(where, "size", blob.entry.size);
-		sender.err = admin_client_request(&ctl->client, "restore.body",
-						  json_incref(where));
-		if (!blob_read(blobs, &blob, send_piece, &sender)) {
-			(void)tell("%s can no longer be read",
-				   buf_cstr(&blob.pack->path));
-			err = ERR_CORRUPT;
-			break;
-		}
-		err = request_answer(ctl, &answer);
-		again = err && request_may_repeat(ctl, err, answer, &since_ms);
-		json_decref(answer);
+	if (!blob_find(blobs, hash, &body.blob) ||
+	    !check_blob(blobs, &body.blob)) {
+		json_decref(where);
+		return ERR_MISSING_BODY;
 	}
-	json_decref(where);
-	return err;
+	field_set(where, "hash", field_of_hash(hash));
+	field_set(where, "size", body.blob.entry.size);
+	return request_with(ctl, "restore.body", where, &input, NULL);
 }
 
-/* ---- a group ---- */
+/* ---- all groups ---- */
 
-enum err absent_bodies_each(struct ctl *ctl, json_int_t group, bool awaited,
+static enum err visit_group(struct ctl *ctl, json_int_t group, bool awaited,
 			    absent_visit *visit, void *arg)
 {
 	json_t *from = json_object();
@@ -80,6 +70,36 @@ enum err absent_bodies_each(struct ctl *ctl, json_int_t group, bool awaited,
 	return err;
 }
 
+enum err absent_bodies_each(struct ctl *ctl, bool awaited, absent_visit *visit,
+			    void *arg)
+{
+	json_t *status;
+	enum err last = request(ctl, "status", json_object(), &status);
+	const json_t *groups = json_object_get(status, "cluster_groups");
+	const json_t *group;
+
+	if (!last && json_array_size(groups) == 0) {
+		(void)tell("this node cannot read the list of groups; see "
+			   "`murderctl status`");
+		last = ERR_UNAVAILABLE;
+	}
+	FIELD_EACH (groups, group) {
+		json_int_t number = (json_int_t)field_number(group, "group");
+		enum err err = ERR_NONE;
+
+		ctl_draw_progress(ctl, group_at, json_array_size(groups),
+				  "repairing groups");
+		if (number != 0)
+			err = visit_group(ctl, number, awaited, visit, arg);
+		if (err)
+			last = err;
+		if (err == ERR_CORRUPT || err == ERR_CLOSED)
+			break; /* the connection is of no more use */
+	}
+	json_decref(status);
+	return last;
+}
+
 /* ---- a mailbox ---- */
 
 struct scan {
@@ -88,7 +108,6 @@ struct scan {
 	const char *name;
 	uint64_t mailbox;
 	enum err err; /* of restoring a body */
-	struct rows rows;
 };
 
 static bool scan_wants(struct body_sink *sink unused_arg,
@@ -135,20 +154,21 @@ static bool scan_end(struct body_sink *sink, const struct row *row,
 	return true;
 }
 
+static enum err scan_rows(void *arg, struct rows *rows)
+{
+	struct scan *scan = arg;
+
+	return request_bodies(scan->restore->ctl, scan->mailbox, rows,
+			      &scan->sink);
+}
+
 static enum err scan_mailbox(struct scan *scan, uint64_t mailbox)
 {
-	struct ctl *ctl = scan->restore->ctl;
-	struct uid_range range = { 1, UINT32_MAX };
 	enum err err;
 
 	scan->mailbox = mailbox;
-	while (!(err = request_rows(ctl, mailbox, range, &scan->rows)) &&
-	       scan->rows.count > 0) {
-		range.first = scan->rows.at[scan->rows.count - 1].uid + 1;
-		err = request_bodies(ctl, mailbox, &scan->rows, &scan->sink);
-		if (err)
-			break;
-	}
+	err = request_all_rows(scan->restore->ctl, mailbox, ALL_UIDS, scan_rows,
+			       scan);
 	if (scan->err)
 		return scan->err;
 	return err == ERR_GONE ? ERR_NONE : err;
@@ -156,22 +176,21 @@ static enum err scan_mailbox(struct scan *scan, uint64_t mailbox)
 
 enum err restore_bodies(struct restore *restore, const char *name)
 {
-	struct scan *scan = mem_zalloc(1, sizeof(*scan));
+	struct scan scan = {
+		.sink = { scan_wants, scan_begin, scan_discard, scan_end,
+			  NULL },
+		.restore = restore,
+		.name = name,
+	};
 	json_t *now;
 	enum err err = request(restore->ctl, "restore.look",
 			       json_pack("{s:s}", "name", name), &now);
 	uint64_t id = field_flag(now, "served") ? field_number(now, "id") : 0;
 
-	scan->sink = (struct body_sink){ scan_wants, scan_begin, scan_discard,
-					 scan_end, NULL };
-	scan->restore = restore;
-	scan->name = name;
 	if (!err && id)
-		err = scan_mailbox(scan, id);
+		err = scan_mailbox(&scan, id);
 	if (!err && id)
-		err = scan_mailbox(scan, id | BACKUP_KEPT_BIT);
+		err = scan_mailbox(&scan, id | BACKUP_KEPT_BIT);
 	json_decref(now);
-	rows_fini(&scan->rows);
-	mem_free(scan);
 	return err;
 }

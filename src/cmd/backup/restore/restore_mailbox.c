@@ -8,8 +8,6 @@
  *
  * The way is chosen from what the cluster has, so a restore can be repeated.
  */
-#include <stdlib.h>
-
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/pack.h"
@@ -29,12 +27,12 @@
 /* A MODSEQ from another server below this has room for the floor. */
 #define MODSEQ_RAISED_MAX (UINT64_C(1) << 62)
 
-#define SEND_BYTES 65536
 #define SEEN_LINE_MAX 1000 /* UIDs: the rows of one command */
 #define CONFLICTS_MAX 1000 /* times that a delivery takes a UID of a merge */
-#define PRESENT_BYTES 16   /* of a hash: enough to tell messages apart */
+#define IDENTITY_BYTES 16  /* of a hash: enough to tell messages apart */
 
-struct job {
+/* The restore of one mailbox. */
+struct transfer {
 	struct restore *restore;
 	const json_t *tree;
 	const json_t *record;
@@ -51,8 +49,7 @@ struct job {
 	struct uidset missing; /* merge: by their UIDs in the snapshot */
 
 	/* sending */
-	struct buf out;
-	enum err err;
+	struct request_input input;
 	uint64_t sent;
 	json_t *meetings;    /* the names of those among them */
 	json_t *readers;     /* of the current page */
@@ -65,7 +62,7 @@ struct job {
 /* ---- the alarms of sharees ---- */
 
 /* No request can be sent while messages are. Only collections have a '/'. */
-static enum err find_sharees(struct job *job)
+static enum err find_sharees(struct transfer *job)
 {
 	struct stored *stored;
 	enum err err = ERR_NONE;
@@ -84,7 +81,8 @@ static enum err find_sharees(struct job *job)
 	return err;
 }
 
-static const struct row *next_wanted(struct job *job, struct stored *stored)
+static const struct row *next_wanted(struct transfer *job,
+				     struct stored *stored)
 {
 	const struct row *row = stored_next(stored);
 
@@ -94,7 +92,7 @@ static const struct row *next_wanted(struct job *job, struct stored *stored)
 }
 
 /* next_wanted with today's user ids, and without the rows of removed users. */
-static const struct row *next_row(struct job *job, struct stored *stored)
+static const struct row *next_row(struct transfer *job, struct stored *stored)
 {
 	const struct row *row;
 	uint64_t today;
@@ -117,130 +115,44 @@ static const struct row *next_row(struct job *job, struct stored *stored)
 
 /* ---- which messages are missing ---- */
 
-struct present {
-	uint8_t hash[PRESENT_BYTES];
-	uint32_t matched; /* in the first of equal entries: how many were */
-};
-
-static int by_hash(const void *a, const void *b)
-{
-	return memcmp(a, b, PRESENT_BYTES);
-}
-
-/* A resource is known by its name, so that one that was edited stays so. */
-static struct sha256 identity_of(const struct row *row)
-{
-	struct sha256 hash = row->hash;
-
-	if (row->name.len > 0)
-		sha256(row->name, &hash);
-	return hash;
-}
-
-static enum err list_present(struct job *job, struct buf *all)
-{
-	struct uid_range range = { 1, job->uidnext - 1 };
-	struct rows *rows = mem_zalloc(1, sizeof(*rows));
-	enum err err;
-
-	do {
-		err = request_rows(job->restore->ctl, job->id, range, rows);
-		for (size_t i = 0; i < rows->count; i++) {
-			struct sha256 hash = identity_of(&rows->at[i]);
-			struct present one = { 0 };
-
-			memcpy(one.hash, hash.octets, PRESENT_BYTES);
-			buf_add(all, &one, sizeof(one));
-			range.first = rows->at[i].uid + 1;
-		}
-	} while (rows->count == BACKUP_ROWS_MAX);
-	rows_fini(rows);
-	mem_free(rows);
-	return err;
-}
-
 /* Each message in the mailbox stands for one equal message of the snapshot. */
-static bool match(struct present *all, size_t count, const struct row *row)
-{
-	struct sha256 hash = identity_of(row);
-	size_t low = 0;
-	size_t high = count;
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (by_hash(&all[middle], hash.octets) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	if (low == count || low + all[low].matched >= count ||
-	    by_hash(&all[low + all[low].matched], hash.octets) != 0 ||
-	    by_hash(&all[low], hash.octets) != 0)
-		return false;
-	all[low].matched++;
-	return true;
-}
-
-static enum err find_missing(struct job *job)
+static enum err find_missing(struct transfer *job)
 {
 	struct stored *stored =
 		stored_begin(&job->restore->archive.blobs, job->mail);
-	struct buf bytes = { 0 };
-	enum err err = list_present(job, &bytes);
-	struct present *all = (void *)bytes.data;
-	size_t count = bytes.len / sizeof(*all);
+	struct multiset held = { .key_size = IDENTITY_BYTES };
+	enum err err = request_identities(
+		job->restore->ctl, job->id,
+		(struct uid_range){ 1, job->uidnext - 1 }, &held);
 	const struct row *row;
 
+	multiset_sort(&held);
 	uidset_clear(&job->missing);
-	if (count > 0)
-		qsort(all, count, sizeof(*all), by_hash);
-	while (!err && (row = next_row(job, stored)))
-		if (!match(all, count, row))
+	while (!err && (row = next_row(job, stored))) {
+		const struct sha256 identity = row_identity(row);
+
+		if (!multiset_take(&held, &identity))
 			uidset_add(&job->missing, row->uid, row->uid);
+	}
 	stored_end(&stored);
-	buf_fini(&bytes);
+	multiset_fini(&held);
 	return err;
 }
 
-/* ---- sending (server/admin/backup/restore_mail.c) ---- */
+/* ---- sending (server/admin/import/restore_mail.c) ---- */
 
-static void flush(struct job *job)
-{
-	if (!job->err)
-		job->err = admin_client_send(&job->restore->ctl->client,
-					     buf_slice(&job->out));
-	buf_clear(&job->out);
-}
-
-static void send_bytes(void *arg, struct slice bytes)
-{
-	struct job *job = arg;
-
-	buf_add_slice(&job->out, bytes);
-	if (job->out.len >= SEND_BYTES)
-		flush(job);
-}
-
-/* Takes over the line. */
-static void send_line(struct job *job, json_t *line)
-{
-	field_dump(line, &job->out);
-	send_bytes(job, SLICE_LIT("\n"));
-	json_decref(line);
-}
-
-static void send_seen(struct job *job, size_t reader)
+static void send_seen(struct transfer *job, size_t reader)
 {
 	if (job->seen[reader].count > 0)
-		send_line(job,
-			  json_pack("{s:O, s:o}", "seen",
-				    json_array_get(job->readers, reader),
-				    "uids", field_of_uids(&job->seen[reader])));
+		request_input_line(
+			&job->input,
+			json_pack("{s:O, s:o}", "seen",
+				  json_array_get(job->readers, reader), "uids",
+				  field_of_uids(&job->seen[reader])));
 	uidset_fini(&job->seen[reader]);
 }
 
-static void end_page(struct job *job)
+static void end_page(struct transfer *job)
 {
 	for (size_t i = 0; i < json_array_size(job->readers); i++)
 		send_seen(job, i);
@@ -250,7 +162,7 @@ static void end_page(struct job *job)
 }
 
 /* No request can be sent while messages are. */
-static enum err find_readers(struct job *job)
+static enum err find_readers(struct transfer *job)
 {
 	enum err err = ERR_NONE;
 	const json_t *hash;
@@ -273,7 +185,7 @@ static enum err find_readers(struct job *job)
 }
 
 /* A reader's name is null for the owner, and for users who were removed. */
-static void begin_page(struct job *job, const struct page *page)
+static void begin_page(struct transfer *job, const struct page *page)
 {
 	end_page(job);
 	job->seen = mem_zalloc(page->reader_count + 1, sizeof(*job->seen));
@@ -290,8 +202,8 @@ static void begin_page(struct job *job, const struct page *page)
 	}
 }
 
-static void note_seen(struct job *job, const struct page *page, uint32_t uid,
-		      uint32_t new_uid)
+static void note_seen(struct transfer *job, const struct page *page,
+		      uint32_t uid, uint32_t new_uid)
 {
 	for (size_t i = 0; i < page->reader_count; i++) {
 		if (json_is_null(json_array_get(job->readers, i)) ||
@@ -304,7 +216,7 @@ static void note_seen(struct job *job, const struct page *page, uint32_t uid,
 }
 
 /* A damaged message gets here only with --skip-damaged. */
-static bool send_message(struct job *job, const struct page *page,
+static bool send_message(struct transfer *job, const struct page *page,
 			 const struct row *row)
 {
 	struct blobs *blobs = &job->restore->archive.blobs;
@@ -321,13 +233,12 @@ static bool send_message(struct job *job, const struct page *page,
 		(int)row->zone_min, "flags",
 		page_flags(page, row->uid, field_number(job->tree, "id")));
 	if (row->record.len > 0)
-		field_set(line, "resource", row_bytes_encode(row->record));
+		field_set(line, "resource", field_of_hex(row->record));
 	if (row == &job->personal)
 		field_set_number(line, "sharee", backup_sharee_of(row->name));
-	send_line(job, line);
-	if (!blob_read(blobs, &blob, send_bytes, job))
-		return tell("%s can no longer be read",
-			    buf_cstr(&blob.pack->path));
+	request_input_line(&job->input, line);
+	if (!restore_send_blob(blobs, &blob, &job->input))
+		return false;
 	note_seen(job, page, row->uid, uid);
 	job->sent++;
 	if (backup_is_meeting(row->record))
@@ -336,8 +247,9 @@ static bool send_message(struct job *job, const struct page *page,
 	return true;
 }
 
-static bool send_messages(struct job *job)
+static bool send_messages(struct request_input *input)
 {
+	struct transfer *job = input->arg;
 	struct restore *restore = job->restore;
 	struct stored *stored =
 		stored_begin(&restore->archive.blobs, job->mail);
@@ -345,8 +257,9 @@ static bool send_messages(struct job *job)
 	size_t page = 0;
 	bool good = true;
 
+	job->sent = 0;
 	stored->reads_bodies = true;
-	while (good && !job->err && (row = next_row(job, stored))) {
+	while (good && !input->err && (row = next_row(job, stored))) {
 		if (page != stored->pages_read)
 			begin_page(job, &stored->page);
 		page = stored->pages_read;
@@ -356,15 +269,14 @@ static bool send_messages(struct job *job)
 	}
 	stored_end(&stored);
 	if (!good)
-		job->err = ERR_CORRUPT; /* sends no more */
+		input->err = ERR_CORRUPT; /* sends no more */
 	end_page(job);
-	send_line(job, FIELDS("end", json_true()));
-	flush(job);
+	request_input_line(&job->input, FIELDS("end", json_true()));
 	return good;
 }
 
 /* Is the floor above all UIDs that the mailbox can have given out? */
-static bool floor_suffices(const struct job *job)
+static bool floor_suffices(const struct transfer *job)
 {
 	const struct restore *restore = job->restore;
 	uint64_t gap = UID_GAP;
@@ -377,7 +289,7 @@ static bool floor_suffices(const struct job *job)
 	       field_number(job->mail, "uidnext") + gap <= restore->uid_floor;
 }
 
-static uint32_t choose_uidvalidity(const struct job *job)
+static uint32_t choose_uidvalidity(const struct transfer *job)
 {
 	uint32_t old = (uint32_t)field_number(job->record, "uidvalidity");
 	uint32_t now_s = (uint32_t)(job->restore->began_ms / 1000);
@@ -389,7 +301,7 @@ static uint32_t choose_uidvalidity(const struct job *job)
 	return now_s == old ? now_s - 1 : now_s;
 }
 
-static uint32_t next_uid(const struct job *job)
+static uint32_t next_uid(const struct transfer *job)
 {
 	return (uint32_t)(floor_suffices(job)
 				  ? job->restore->uid_floor
@@ -397,7 +309,7 @@ static uint32_t next_uid(const struct job *job)
 }
 
 /* Above what clients know, so that they fetch all flags again. */
-static uint64_t next_modseq(const struct job *job)
+static uint64_t next_modseq(const struct transfer *job)
 {
 	uint64_t floor = job->restore->uid_floor;
 	uint64_t old =
@@ -409,30 +321,17 @@ static uint64_t next_modseq(const struct job *job)
 	return old < MODSEQ_RAISED_MAX ? old + floor : old + 1;
 }
 
-static json_t *mail_args(const struct job *job)
+static json_t *mail_args(const struct transfer *job)
 {
 	json_t *args = job->merges ? FIELDS("merge", job->id)
 				   : FIELDS("uidvalidity", job->uidvalidity);
 
+	json_object_set(args, "name", json_object_get(job->record, "name"));
 	if (!job->merges || job->is_behind) {
 		field_set_number(args, "uidnext", next_uid(job));
 		field_set_number(args, "modseq", next_modseq(job));
 	}
 	return args;
-}
-
-/* ERR_CORRUPT is printed; other failures are in *answer_r. */
-static enum err send_mail(struct job *job, json_t **answer_r)
-{
-	struct ctl *ctl = job->restore->ctl;
-	json_t *args = mail_args(job);
-
-	json_object_set(args, "name", json_object_get(job->record, "name"));
-	job->sent = 0;
-	job->err = admin_client_request(&ctl->client, "restore.mail", args);
-	if (!send_messages(job))
-		return ERR_CORRUPT;
-	return request_answer(ctl, answer_r);
 }
 
 /* ---- choosing the way ---- */
@@ -443,7 +342,7 @@ enum way {
 	WAY_NONE
 };
 
-static enum way way_for(const struct job *job, const json_t *now)
+static enum way way_for(const struct transfer *job, const json_t *now)
 {
 	bool used = job->uidnext > 1;
 	bool same = field_number(now, "uidvalidity") == job->uidvalidity &&
@@ -466,7 +365,7 @@ static enum way way_for(const struct job *job, const json_t *now)
 	return same ? WAY_NONE : WAY_MERGE;
 }
 
-static enum err look(struct job *job, enum way *way_r)
+static enum err look(struct transfer *job, enum way *way_r)
 {
 	struct ctl *ctl = job->restore->ctl;
 	json_t *status = NULL;
@@ -497,7 +396,7 @@ static enum err look(struct job *job, enum way *way_r)
 }
 
 /* POP3's UIDLs begin with the UIDVALIDITY for whose UIDs they are. */
-static json_t *uidls_for(const struct job *job, json_t *record)
+static json_t *uidls_for(const struct transfer *job, json_t *record)
 {
 	json_t *copy = json_copy(record);
 	struct arena arena = { 0 };
@@ -518,7 +417,7 @@ static json_t *uidls_for(const struct job *job, json_t *record)
 
 /* The name with its ACL and special use, and the owner's subscription. UIDLs go
  * with the UIDs of INBOX. */
-static enum err create(struct job *job)
+static enum err create(struct transfer *job)
 {
 	json_t *records = json_pack("[o]", json_deep_copy(job->record));
 	json_t *record;
@@ -527,16 +426,13 @@ static enum err create(struct job *job)
 	json_object_del(json_array_get(records, 0), "mail");
 	json_object_del(json_array_get(records, 0), "annotations");
 	json_object_del(json_array_get(records, 0), "vacation");
-	if (!job->restore->whole)
-		FIELD_EACH (json_object_get(job->tree, "records"), record)
-			if (!strcmp(field_string(record, "kind"),
-				    "subscription") &&
-			    !strcmp(field_string(record, "name"), job->name))
-				json_array_append(records, record);
-	if (!strcmp(job->name, field_string(job->tree, "name")))
-		FIELD_EACH (json_object_get(job->tree, "records"), record)
-			if (!strcmp(field_string(record, "kind"), "uidls"))
-				field_append(records, uidls_for(job, record));
+	FIELD_EACH (json_object_get(job->tree, "records"), record)
+		if (field_is(record, "kind", "subscription") &&
+		    field_is(record, "name", job->name) && !job->restore->whole)
+			json_array_append(records, record);
+		else if (field_is(record, "kind", "uidls") &&
+			 field_is(job->tree, "name", job->name))
+			field_append(records, uidls_for(job, record));
 	/* Another account's folder keeps its ACL, even if it is empty. */
 	if (job->restore->into_other && job->id != 0)
 		json_array_remove(records, 0);
@@ -544,13 +440,13 @@ static enum err create(struct job *job)
 		err = restore_rename_acl(job->restore,
 					 json_array_get(records, 0));
 	if (!err)
-		err = restore_records(job->restore, records, true);
+		err = restore_records(job->restore, json_incref(records), true);
 	json_decref(records);
 	return err;
 }
 
 /* Adds the missing ones. Those of users who are unknown are left out. */
-static enum err annotate(struct job *job)
+static enum err annotate(struct transfer *job)
 {
 	json_t *records = json_array();
 	json_t *record;
@@ -570,12 +466,13 @@ static enum err annotate(struct job *job)
 		json_array_append(records, record);
 	}
 	if (!err)
-		err = restore_records(job->restore, records, false);
+		err = restore_records(job->restore, json_incref(records),
+				      false);
 	json_decref(records);
 	return err;
 }
 
-static enum err restore_vacation(struct job *job)
+static enum err restore_vacation(struct transfer *job)
 {
 	const json_t *all = json_object_get(job->record, "vacation");
 	enum err err = ERR_NONE;
@@ -594,18 +491,8 @@ static enum err restore_vacation(struct job *job)
 	return err;
 }
 
-static enum err quarantine(struct job *job)
-{
-	json_t *records = json_pack("[{s:s, s:s}]", "kind", "quarantine",
-				    "name", job->name);
-	enum err err = restore_records(job->restore, records, true);
-
-	json_decref(records);
-	return err;
-}
-
 /* Prepares the sending. ERR_END: there is nothing to send. */
-static enum err prepare(struct job *job)
+static enum err prepare(struct transfer *job)
 {
 	enum way way = WAY_NONE;
 	enum err err = look(job, &way);
@@ -634,7 +521,7 @@ static enum err prepare(struct job *job)
 								  : err;
 }
 
-static void count(struct job *job, uint64_t messages, const json_t *answer)
+static void count(struct transfer *job, uint64_t messages, const json_t *answer)
 {
 	struct restore *restore = job->restore;
 
@@ -648,7 +535,7 @@ static void count(struct job *job, uint64_t messages, const json_t *answer)
 		 job->uidvalidity != field_number(job->record, "uidvalidity"));
 }
 
-static enum err transfer(struct job *job)
+static enum err send_mail(struct transfer *job)
 {
 	struct restore *restore = job->restore;
 	uint64_t first_missing = 0; /* a merge may take several tries */
@@ -669,13 +556,14 @@ static enum err transfer(struct job *job)
 			break;
 		if (first_missing == 0)
 			first_missing = uidset_size(&job->missing);
-		err = send_mail(job, &answer);
+		err = request_once(restore->ctl, "restore.mail", mail_args(job),
+				   &job->input, &answer);
 		if (!err)
 			count(job,
 			      job->sent + first_missing -
 				      uidset_size(&job->missing),
 			      answer);
-		again = err && job->err != ERR_CORRUPT &&
+		again = err && !job->input.has_failed &&
 			((err == ERR_EXISTS && ++conflicts < CONFLICTS_MAX) ||
 			 request_may_repeat(restore->ctl, err, answer,
 					    &since_ms));
@@ -685,8 +573,8 @@ static enum err transfer(struct job *job)
 	return err == ERR_END ? ERR_NONE : err;
 }
 
-/* In place of `transfer`. restore_records sends nothing in a dry run. */
-static enum err preview(struct job *job)
+/* In place of send_mail. restore_records sends nothing in a dry run. */
+static enum err preview(struct transfer *job)
 {
 	struct restore *restore = job->restore;
 	enum err err = prepare(job);
@@ -713,36 +601,25 @@ static enum err preview(struct job *job)
 	return ERR_NONE;
 }
 
-static void note_lost(const struct job *job)
-{
-	struct buf text = { 0 };
-
-	buf_printf(&text,
-		   "%s: %llu message(s) that the backup could not read; an "
-		   "earlier snapshot (--at) may have them",
-		   job->name,
-		   (unsigned long long)field_number(job->mail, "lost"));
-	restore_note_loss(job->restore, buf_cstr(&text));
-	buf_fini(&text);
-}
-
 enum err restore_mailbox(struct restore *restore, const json_t *tree,
 			 const json_t *record)
 {
-	struct job job = { .restore = restore,
-			   .tree = tree,
-			   .record = record,
-			   .mail = json_object_get(record, "mail"),
-			   .name = field_string(record, "name"),
-			   .meetings = json_array(),
-			   .readers = json_array() };
+	struct transfer job = { .restore = restore,
+				.tree = tree,
+				.record = record,
+				.input = { .write = send_messages,
+					   .arg = &job },
+				.mail = json_object_get(record, "mail"),
+				.name = field_string(record, "name"),
+				.meetings = json_array(),
+				.readers = json_array() };
 	enum err err = find_sharees(&job);
 
 	job.uidvalidity = choose_uidvalidity(&job);
 	if (!err)
 		err = restore_twins_find(restore, tree, record, &job.skipped);
 	if (!err)
-		err = restore->dry ? preview(&job) : transfer(&job);
+		err = restore->dry ? preview(&job) : send_mail(&job);
 	/* Last, because an added message may share a damaged body. */
 	if (!err && !restore->whole && !restore->dry)
 		err = restore_bodies(restore, job.name);
@@ -751,15 +628,22 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 	if (!err && !restore->dry)
 		err = restore_vacation(&job);
 	if (!err && !job.merges && field_flag(record, "quarantined"))
-		err = quarantine(&job);
+		err = restore_records(restore,
+				      json_pack("[{s:s, s:s}]", "kind",
+						"quarantine", "name", job.name),
+				      true);
 	if (!err && field_number(job.mail, "lost") > 0)
-		note_lost(&job);
+		restore_note_loss(
+			restore,
+			"%s: %llu message(s) that the backup could not read; "
+			"an earlier snapshot (--at) may have them",
+			job.name,
+			(unsigned long long)field_number(job.mail, "lost"));
 	restore_announce(restore, job.name, job.meetings);
 	if (err == ERR_GONE)
 		(void)tell("%s was deleted during the restore", job.name);
 	uidset_fini(&job.missing);
 	uidset_fini(&job.skipped);
-	buf_fini(&job.out);
 	buf_fini(&job.personal_record);
 	json_decref(job.readers);
 	json_decref(job.meetings);

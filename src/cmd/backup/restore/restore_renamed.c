@@ -18,15 +18,6 @@ static struct slice slice_field(const json_t *object, const char *key)
 	return slice_str(field_string(object, key));
 }
 
-bool restore_is_in_tree(struct slice name, struct slice root)
-{
-	if (!slice_has_prefix(name, root))
-		return false;
-	name = slice_from(name, root.len);
-	return name.len == 0 ||
-	       (name.data[0] == '.' && slice_find(name, '!') == name.len);
-}
-
 static void rename_mailbox(const struct renaming *renaming, json_t *record)
 {
 	struct slice name = slice_field(record, "name");
@@ -119,13 +110,11 @@ enum err restore_rename_acl(struct restore *restore, json_t *record)
 				   SLICE_FMT(entry.identifier),
 				   SLICE_FMT(entry.rights));
 		else if (!err)
-			restore_note_loss(
-				restore,
-				arena_printf(&arena,
-					     "%s: the rights of %.*s, as that "
-					     "user or group was removed",
-					     field_string(record, "name"),
-					     SLICE_FMT(entry.identifier)));
+			restore_note_loss(restore,
+					  "%s: the rights of %.*s, as that "
+					  "user or group was removed",
+					  field_string(record, "name"),
+					  SLICE_FMT(entry.identifier));
 		if (!err && id != 0 && !name && !entry.denied)
 			restore->harmless++;
 	}

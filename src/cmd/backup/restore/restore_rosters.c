@@ -6,17 +6,6 @@
 #include "base/text/letter_case.h"
 #include "cmd/backup/restore/restore.h"
 
-static bool lists(const json_t *names, const char *wanted)
-{
-	const json_t *name;
-
-	FIELD_EACH (names, name)
-		if (json_is_string(name) &&
-		    strcmp(json_string_value(name), wanted) == 0)
-			return true;
-	return false;
-}
-
 static bool was_member(struct restore *restore, uint64_t user, const char *kind,
 		       const char *name)
 {
@@ -27,9 +16,8 @@ static bool was_member(struct restore *restore, uint64_t user, const char *kind,
 
 	FIELD_EACH (json_object_get(tree, "records"), record)
 		if (strcmp(field_string(record, "of"), kind) == 0)
-			found = lists(json_object_get(record, "by_hand"),
-				      name) ||
-				lists(json_object_get(record, "by_sync"), name);
+			found = field_lists(record, "by_hand", name) ||
+				field_lists(record, "by_sync", name);
 	json_decref(tree);
 	return found;
 }
@@ -73,8 +61,7 @@ enum err restore_check_roster(struct restore *restore, const char *kind,
 
 	*replaced_r = false;
 	if (json_object_get(restore->summary, "index") ||
-	    !json_equal(json_object_get(restore->root, "cluster"),
-			json_object_get(restore->info, "cluster")))
+	    restore_is_foreign(restore))
 		return ERR_NONE;
 	buf_add_str(&key, kind);
 	letter_case_fold(name, &key);
@@ -107,11 +94,10 @@ static enum err check_names(struct restore *restore, const json_t *record,
 		if (err || !replaced)
 			continue;
 		restore_note_loss(restore,
-				  arena_printf(&arena,
-					       "%s: the %s %.*s, which has "
-					       "only other members now",
-					       field_string(record, "name"),
-					       kind, SLICE_FMT(name)));
+				  "%s: the %s %.*s, which has "
+				  "only other members now",
+				  field_string(record, "name"), kind,
+				  SLICE_FMT(name));
 		json_array_remove(names, n);
 	}
 	arena_fini(&arena);

@@ -51,10 +51,8 @@ static const char *choose_history(struct restore *restore, const char *name)
 	struct archive *archive = &restore->archive;
 	const struct site *own;
 	struct sites sites;
-	size_t n = 0;
+	size_t n = archive_number(archive, name);
 
-	while (strcmp(archive_name(archive, n), name) != 0)
-		n++;
 	sites_read(&sites, archive, n + 1);
 	own = sites_find(&sites, restore->info);
 	if (own && sites_maker(&sites, n)) {
@@ -75,15 +73,6 @@ static const char *choose_history(struct restore *restore, const char *name)
 	return name;
 }
 
-static const char *find_snapshot(const struct archive *archive,
-				 const char *name)
-{
-	for (size_t n = 0; archive_name(archive, n); n++)
-		if (strcmp(archive_name(archive, n), name) == 0)
-			return archive_name(archive, n);
-	return NULL;
-}
-
 static bool is_own_backup(struct restore *restore)
 {
 	struct sites sites;
@@ -100,11 +89,11 @@ static bool is_own_backup(struct restore *restore)
 static const char *choose_remembered(struct restore *restore)
 {
 	const char *name = field_string(restore->site, "snapshot");
-	const char *found = find_snapshot(&restore->archive, name);
+	const char *found = archive_find(&restore->archive, name);
 
 	if (restore->whole)
-		return find_snapshot(&restore->archive,
-				     field_string(restore->info, "restoring"));
+		return archive_find(&restore->archive,
+				    field_string(restore->info, "restoring"));
 	if (!restore->everybody ||
 	    !(field_is(restore->site, "lacks", "mail") ||
 	      (field_is(restore->site, "lacks", "credentials") &&
@@ -115,12 +104,10 @@ static const char *choose_remembered(struct restore *restore)
 			   "chooses another",
 			   found);
 	} else if (is_own_backup(restore)) {
-		restore_note_loss(
-			restore,
-			arena_printf(&restore->archive.paths,
-				     "what the restore of snapshot %s has "
-				     "left out, as that is no longer here",
-				     name));
+		restore_note_loss(restore,
+				  "what the restore of snapshot %s has "
+				  "left out, as that is no longer here",
+				  name);
 		json_object_del(restore->site, "lacks");
 	}
 	return found;
@@ -133,7 +120,7 @@ const char *restore_choose_snapshot(struct restore *restore, const char *at)
 	restore->site = json_object();
 	json_object_update(restore->site,
 			   json_object_get(restore->info, "site"));
-	name = at ? find_snapshot(&restore->archive, at)
+	name = at ? archive_find(&restore->archive, at)
 		  : choose_remembered(restore);
 	if (name)
 		return name;
@@ -194,7 +181,7 @@ static bool has_no_new_snapshot(struct archive *archive)
 			(int)(strlen(file) - strlen(query.suffix)), file);
 
 		if (good && archive_is_snapshot(name) &&
-		    !find_snapshot(archive, name))
+		    !archive_find(archive, name))
 			good = tell(
 				"the old site still runs: it has just added "
 				"snapshot %s to %s; nothing was changed. For a "

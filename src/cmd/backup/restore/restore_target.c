@@ -57,8 +57,6 @@ enum err restore_create_target(struct restore *restore, const json_t *tree,
 				    "kind", "mailbox", "name", name, "bare", 1,
 				    "kind", "subscription", "name", name,
 				    "user", field_string(tree, "user"));
-	enum err err = restore_records(restore, records, true);
 
-	json_decref(records);
-	return err;
+	return restore_records(restore, records, true);
 }

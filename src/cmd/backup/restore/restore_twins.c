@@ -6,7 +6,6 @@
  * UID of one in the snapshot, but is stored under another name or calendar.
  */
 #include "base/text/base64.h"
-#include "base/mem.h"
 #include "base/text/printable.h"
 #include "cmd/backup/restore/restore.h"
 #include "backup/stored.h"
@@ -31,39 +30,40 @@ static bool is_in(const json_t *twin, const json_t *mailbox)
 
 /* ---- what the user has today ---- */
 
-static void add_object(json_t *twins, const json_t *mailbox,
-		       const struct row *row)
+struct collection {
+	json_t *twins;
+	json_t *name;
+};
+
+static enum err add_objects(void *arg, struct rows *rows)
 {
-	json_t *twin = json_pack("{s:O, s:b}", "mailbox",
-				 json_object_get(mailbox, "name"), "tagged",
-				 backup_is_meeting(row->record));
+	const struct collection *collection = arg;
+	json_t *twins = collection->twins;
 	struct buf key = { 0 };
 
-	field_set_text(twin, "name", row->name);
-	if (!json_object_get(twins, key_of(row, &key)))
-		json_object_set_new(twins, buf_cstr(&key), json_array());
-	json_array_append_new(json_object_get(twins, buf_cstr(&key)), twin);
+	for (const struct row *row = rows->at; row < rows->at + rows->count;
+	     row++) {
+		if (backup_sharee_of(row->name) != 0)
+			continue;
+		if (!json_object_get(twins, key_of(row, &key)))
+			field_set(twins, buf_cstr(&key), json_array());
+		field_append(json_object_get(twins, buf_cstr(&key)),
+			     FIELDS("mailbox", json_incref(collection->name),
+				    "tagged", backup_is_meeting(row->record),
+				    "name", field_of_text(row->name)));
+	}
 	buf_fini(&key);
+	return ERR_NONE;
 }
 
 static enum err add_collection(struct restore *restore, const json_t *mailbox)
 {
-	struct uid_range range = { 1, UINT32_MAX };
-	struct rows *rows = mem_zalloc(1, sizeof(*rows));
-	enum err err;
+	struct collection collection = { restore->twins,
+					 json_object_get(mailbox, "name") };
+	enum err err =
+		request_all_rows(restore->ctl, field_number(mailbox, "id"),
+				 ALL_UIDS, add_objects, &collection);
 
-	do {
-		err = request_rows(restore->ctl, field_number(mailbox, "id"),
-				   range, rows);
-		for (size_t i = 0; !err && i < rows->count; i++) {
-			if (backup_sharee_of(rows->at[i].name) == 0)
-				add_object(restore->twins, mailbox,
-					   &rows->at[i]);
-			range.first = rows->at[i].uid + 1;
-		}
-	} while (!err && rows->count == BACKUP_ROWS_MAX);
-	rows_fini(rows);
-	mem_free(rows);
 	return err == ERR_GONE ? ERR_NONE : err;
 }
 
@@ -90,14 +90,9 @@ static void mark_old(struct restore *restore, const json_t *record)
 
 static enum err load(struct restore *restore, const json_t *tree)
 {
-	json_t *page;
-	enum err err = request_document(
-		restore->ctl, "backup.directory",
-		json_pack("{s:s, s:O, s:O*}", "part", "tree", "name",
-			  json_object_get(tree, "name"), "user",
-			  json_object_get(tree, "user")),
-		&page);
-	const json_t *now = json_array_get(json_object_get(page, "trees"), 0);
+	json_t *now;
+	enum err err = request_tree(restore->ctl, field_string(tree, "name"),
+				    field_string(tree, "user"), false, &now);
 	const json_t *record;
 
 	restore->twins = json_object();
@@ -110,7 +105,7 @@ static enum err load(struct restore *restore, const json_t *tree)
 		if (!err && json_object_size(restore->twins) > 0 &&
 		    backup_is_calendar(field_string(record, "name")))
 			mark_old(restore, record);
-	json_decref(page);
+	json_decref(now);
 	if (err)
 		restore_twins_forget(restore);
 	return err;
@@ -124,18 +119,13 @@ void restore_twins_forget(struct restore *restore)
 
 /* ---- what must stay out ---- */
 
-static void add_bytes(void *text, struct slice bytes)
-{
-	buf_add_slice(text, bytes);
-}
-
 /* A meeting has no Schedule-Tag if it was imported, or scheduling is off. */
 static bool has_organizer(struct blobs *blobs, const struct row *row)
 {
 	struct buf text = { 0 };
 	struct blob blob;
 	bool has = check_body(blobs, row, &blob) &&
-		   blob_read(blobs, &blob, add_bytes, &text) &&
+		   blobs_load_text(blobs, &row->hash, &text) &&
 		   vobject_has_organizer(buf_slice(&text));
 
 	buf_fini(&text);
@@ -184,7 +174,7 @@ static void report(struct restore *restore, const json_t *record,
 		   field_string(record, "name"), SLICE_FMT(row->name),
 		   field_string(twin, "name"), field_string(twin, "mailbox"));
 	printable_add(buf_slice(&text), &shown);
-	restore_note_loss(restore, buf_cstr(&shown));
+	restore_note_loss(restore, "%s", buf_cstr(&shown));
 	restore->harmless++;
 	buf_fini(&text);
 	buf_fini(&shown);
@@ -257,8 +247,7 @@ void restore_announce(struct restore *restore, const char *mailbox,
 
 	if (restore->whole || json_array_size(meetings) == 0)
 		return;
-	if (!field_is(restore->root, "cluster",
-		      field_string(restore->info, "cluster"))) {
+	if (restore_is_foreign(restore)) {
 		(void)tell("warning: the meetings in %s are from another "
 			   "cluster, so they invite nobody and book no room",
 			   mailbox);
@@ -273,12 +262,11 @@ void restore_announce(struct restore *restore, const char *mailbox,
 			    &answer) ||
 		    !field_flag(answer, "announced")) {
 			buf_clear(&text);
-			buf_printf(&text, "%s: the invitations and replies of ",
-				   mailbox);
-			printable_add(slice_str(json_string_value(name)),
-				      &text);
-			buf_add_str(&text, "; delete and undelete it");
-			restore_note_loss(restore, buf_cstr(&text));
+			printable_add(field_slice(name), &text);
+			restore_note_loss(restore,
+					  "%s: the invitations and replies of "
+					  "%s; delete and undelete it",
+					  mailbox, buf_cstr(&text));
 		}
 		json_decref(answer);
 	}

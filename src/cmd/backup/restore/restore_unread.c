@@ -16,12 +16,9 @@ static bool is_blank(const json_t *record)
 static void find_earlier(struct restore *restore)
 {
 	struct archive *archive = &restore->archive;
-	size_t n = 0;
+	size_t n = archive_number(archive, restore->snapshot);
 
 	restore->has_sought_earlier = true;
-	while (archive_name(archive, n) &&
-	       strcmp(archive_name(archive, n), restore->snapshot) != 0)
-		n++;
 	while (!restore->earlier && n-- > 0) {
 		const char *name = archive_name(archive, n);
 		json_t *summary = archive_peek(archive, name);
@@ -75,7 +72,6 @@ void restore_fill_unread(struct restore *restore, const json_t *tree,
 	struct check check = { .archive = &restore->archive,
 			       .reads = true,
 			       .progress.ctl = restore->ctl };
-	struct buf text = { 0 };
 	json_t *old;
 
 	if (field_number(restore->summary, "unread") == 0 || !is_blank(record))
@@ -90,12 +86,11 @@ void restore_fill_unread(struct restore *restore, const json_t *tree,
 	}
 	if (!old || !check_mailbox(&check, old)) {
 		field_set(record, "is_unknown", json_true());
-		buf_printf(&text,
-			   "%s: %s of its mail, as its group was down during "
-			   "the backup",
-			   field_string(record, "name"), old ? "some" : "all");
-		restore_note_loss(restore, buf_cstr(&text));
+		restore_note_loss(
+			restore,
+			"%s: %s of its mail, as its group was down during "
+			"the backup",
+			field_string(record, "name"), old ? "some" : "all");
 	}
 	json_decref(old);
-	buf_fini(&text);
 }

@@ -30,12 +30,23 @@ static json_t *take_string(struct buf *text)
 	return value;
 }
 
-static json_t *hex_string(struct slice bytes)
+json_t *field_of_hex(struct slice bytes)
 {
 	struct buf hex = { 0 };
 
 	hex_encode(bytes, &hex);
 	return take_string(&hex);
+}
+
+bool field_lists(const json_t *object, const char *key, const char *text)
+{
+	const json_t *item;
+
+	FIELD_EACH (json_object_get(object, key), item)
+		if (json_is_string(item) &&
+		    strcmp(json_string_value(item), text) == 0)
+			return true;
+	return false;
 }
 
 struct id_key id_key_of(uint64_t id)
@@ -54,7 +65,7 @@ json_t *field_of_text(struct slice text)
 		return json_string("");
 	if (slice_find(text, '\0') == text.len)
 		value = json_stringn((const char *)text.data, text.len);
-	return value ? value : FIELDS("hex", hex_string(text));
+	return value ? value : FIELDS("hex", field_of_hex(text));
 }
 
 void field_set_text(json_t *object, const char *key, struct slice text)
@@ -84,7 +95,7 @@ struct slice field_text(const json_t *object, const char *key,
 
 json_t *field_of_hash(const struct sha256 *hash)
 {
-	return hex_string(sha256_slice(hash));
+	return field_of_hex(sha256_slice(hash));
 }
 
 bool field_to_hash(const json_t *value, struct sha256 *hash_r)

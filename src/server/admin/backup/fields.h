@@ -47,6 +47,9 @@ static inline void field_set_number(json_t *object, const char *key,
 	field_set(object, key, number);
 }
 
+/* Has the array under `key` this string? */
+bool field_lists(const json_t *object, const char *key, const char *text);
+
 /* A number as the key of an object. */
 struct id_key {
 	char text[24];
@@ -61,7 +64,8 @@ struct slice field_to_text(const json_t *value, struct arena *arena);
 struct slice field_text(const json_t *object, const char *key,
 			struct arena *arena);
 
-/* A SHA-256 in hexadecimal. */
+/* Any bytes, and a SHA-256, in hexadecimal. */
+json_t *field_of_hex(struct slice bytes);
 json_t *field_of_hash(const struct sha256 *hash);
 bool field_to_hash(const json_t *value, struct sha256 *hash_r);
 

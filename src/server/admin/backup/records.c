@@ -29,6 +29,18 @@ json_t *record_add(json_t *records, const char *kind, struct slice name)
 	return record;
 }
 
+void record_report(struct record_step *step, const char *fmt, ...)
+{
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&text, fmt, args);
+	va_end(args);
+	field_set(step->losses, buf_cstr(&text), json_true());
+	buf_fini(&text);
+}
+
 void record_note_loss(struct record_step *step, struct slice subject,
 		      enum undo_loss loss, struct slice name)
 {
@@ -43,12 +55,10 @@ void record_note_loss(struct record_step *step, struct slice subject,
 void record_note_withheld(struct record_step *step, struct slice subject,
 			  const char *what)
 {
-	field_set(step->losses,
-		  arena_printf(step->arena,
-			       "%.*s: %s, which may have been withdrawn; see "
-			       "--with-credentials",
-			       SLICE_FMT(subject), what),
-		  json_true());
+	record_report(step,
+		      "%.*s: %s, which may have been withdrawn; see "
+		      "--with-credentials",
+		      SLICE_FMT(subject), what);
 }
 
 bool record_restores_credential(struct record_step *step, struct slice subject,
@@ -59,15 +69,12 @@ bool record_restores_credential(struct record_step *step, struct slice subject,
 	if (step->with_credentials &&
 	    (step->overwrite || step->source.is_origin))
 		return true;
-	if (step->with_credentials || step->overwrite) {
-		const char *text = arena_printf(
-			step->arena, "%.*s: %s, which may have been revoked%s",
-			SLICE_FMT(subject), what,
-			step->with_credentials ? ""
-					       : "; see --with-credentials");
-
-		json_object_set_new(step->losses, text, json_true());
-	}
+	if (step->with_credentials || step->overwrite)
+		record_report(step, "%.*s: %s, which may have been revoked%s",
+			      SLICE_FMT(subject), what,
+			      step->with_credentials
+				      ? ""
+				      : "; see --with-credentials");
 	return false;
 }
 
@@ -171,15 +178,12 @@ static enum directory_backend_tls tls_of(const json_t *record, const char *key)
 static void note_lost_password(struct record_step *step,
 			       const struct directory_backend *backend)
 {
-	field_set(
-		step->losses,
-		arena_printf(step->arena,
-			     "backend %.*s: the proxy password, which the "
-			     "backup has left out; run `murderctl backend set "
-			     "%.*s --user %.*s`",
-			     SLICE_FMT(backend->name), SLICE_FMT(backend->name),
-			     SLICE_FMT(backend->user)),
-		json_true());
+	record_report(step,
+		      "backend %.*s: the proxy password, which the "
+		      "backup has left out; run `murderctl backend set "
+		      "%.*s --user %.*s`",
+		      SLICE_FMT(backend->name), SLICE_FMT(backend->name),
+		      SLICE_FMT(backend->user));
 }
 
 /* A backend that exists stays as it is, but for a password that it has lost. */

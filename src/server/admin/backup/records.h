@@ -93,6 +93,10 @@ record_plan record_plan_rights;
 
 /* ---- records.c ---- */
 
+/* Reports something that is not restored, once. */
+void record_report(struct record_step *step, const char *fmt, ...)
+	printf_like(2, 3);
+
 /* Reports what a user or mailbox, the `subject`, does not get back. */
 void record_note_loss(struct record_step *step, struct slice subject,
 		      enum undo_loss loss, struct slice name);

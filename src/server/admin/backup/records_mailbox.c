@@ -108,12 +108,10 @@ static struct slice wanted_acl(struct record_step *step)
 static void note_unshared(struct record_step *step, struct slice name,
 			  struct slice identifier)
 {
-	field_set(step->losses,
-		  arena_printf(step->arena,
-			       "%.*s: the rights of %.*s, which may have been "
-			       "withdrawn; share it again if needed",
-			       SLICE_FMT(name), SLICE_FMT(identifier)),
-		  json_true());
+	record_report(step,
+		      "%.*s: the rights of %.*s, which may have been "
+		      "withdrawn; share it again if needed",
+		      SLICE_FMT(name), SLICE_FMT(identifier));
 }
 
 /* Of `acl`, what gives no other user more than the mailbox does now. */

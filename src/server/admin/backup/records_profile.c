@@ -169,13 +169,11 @@ static enum err plan_logins(struct record_step *step, struct slice name)
 
 static void note_lost_factor(struct record_step *step, struct slice name)
 {
-	field_set(step->losses,
-		  arena_printf(step->arena,
-			       "%.*s: the secret of two-factor login, so the "
-			       "account is locked; run `murderctl two-factor "
-			       "reset %.*s`",
-			       SLICE_FMT(name), SLICE_FMT(name)),
-		  json_true());
+	record_report(step,
+		      "%.*s: the secret of two-factor login, so the "
+		      "account is locked; run `murderctl two-factor "
+		      "reset %.*s`",
+		      SLICE_FMT(name), SLICE_FMT(name));
 }
 
 /*
@@ -213,13 +211,11 @@ enum err record_plan_two_factor(struct record_step *step)
 	if (step->with_credentials)
 		edit.factor.recovery = buf_slice(&recovery);
 	else if (recovery.len > 0)
-		field_set(step->losses,
-			  arena_printf(step->arena,
-				       "%.*s: the recovery codes, which may "
-				       "have been used; the user can get new "
-				       "ones",
-				       SLICE_FMT(edit.owner.name)),
-			  json_true());
+		record_report(step,
+			      "%.*s: the recovery codes, which may "
+			      "have been used; the user can get new "
+			      "ones",
+			      SLICE_FMT(edit.owner.name));
 	if (!err)
 		err = propose(step, &edit);
 	secret_fini(&secret);

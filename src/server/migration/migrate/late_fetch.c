@@ -135,7 +135,7 @@ void late_fetch_fini(struct late_mail *search)
 	buf_fini(&search->target.name);
 	buf_fini(&search->target.owner);
 	buf_fini(&search->scratch);
-	buf_fini(&search->known.prints);
+	multiset_fini(&search->known.prints);
 	buf_fini(&search->known.mailboxes);
 }
 

@@ -9,6 +9,7 @@
 #ifndef SERVER_MIGRATE_LATE_IMPL_H
 #define SERVER_MIGRATE_LATE_IMPL_H
 
+#include "base/multiset.h"
 #include "node/jobs/save.h"
 #include "server/mail/query/query.h"
 #include "server/migration/migrate/extras.h"
@@ -34,7 +35,7 @@ struct late_target {
 /* The messages that the tree had when the search began. */
 struct late_known {
 	bool is_read;
-	struct buf prints;    /* uint64_t, sorted: message_fingerprint */
+	struct multiset prints; /* message_fingerprint */
 	struct buf mailboxes; /* uint64_t: the ids that are still to be read */
 	uint32_t next_uid;    /* in the last of them */
 	struct query query;

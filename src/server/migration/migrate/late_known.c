@@ -2,9 +2,6 @@
  * The fingerprints of the messages in a tree here. They are read only for an
  * old folder whose UIDs and GUIDs do not show which of its messages are late.
  */
-#include <stdlib.h>
-
-#include "base/compare.h"
 #include "base/pack.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "server/migration/migrate/compare/message_query.h"
@@ -42,6 +39,7 @@ static enum err read_tree(struct flow *flow, struct store_txn *txn)
 		add_mailbox(search, &mailbox);
 	directory_walk_end(&walk);
 	search->known.next_uid = 1;
+	search->known.prints.key_size = sizeof(uint64_t);
 	return ERR_NONE;
 }
 
@@ -60,10 +58,7 @@ static struct flow_next query(struct flow *flow)
 	if (search->server.stopped)
 		return flow_end(flow, ERR_CANCELLED);
 	if (known->mailboxes.len == 0) {
-		if (known->prints.len > 0)
-			qsort(known->prints.data,
-			      known->prints.len / sizeof(id), sizeof(id),
-			      compare_u64);
+		multiset_sort(&known->prints);
 		known->is_read = true;
 		return flow_end(flow, ERR_NONE);
 	}
@@ -92,7 +87,7 @@ static struct flow_next take_answer(struct flow *flow)
 	while (in.rest.len > sizeof(uint64_t)) {
 		uint64_t print = unpack_u64(&in);
 
-		buf_add(&known->prints, &print, sizeof(print));
+		multiset_add(&known->prints, &print);
 	}
 	known->next_uid = unpack_u32(&in);
 	if (!err && !unpack_ok(&in))
@@ -119,10 +114,8 @@ const struct flow_table late_known_read =
 bool late_known_has(const struct late_mail *search,
 		    const struct mailgroup_message *message)
 {
-	const struct buf *prints = &search->known.prints;
 	uint64_t print = message_fingerprint(&message->hash, message->date_s);
 
-	return prints->len > 0 &&
-	       bsearch(&print, prints->data, prints->len / sizeof(print),
-		       sizeof(print), compare_u64);
+	return search->known.is_read &&
+	       multiset_has(&search->known.prints, &print);
 }
