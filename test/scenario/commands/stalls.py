@@ -3,12 +3,15 @@
 
 import concurrent.futures
 import contextlib
+import json
 import os
+import time
 from pathlib import Path
 from unittest import mock
 
 import cluster
 import murder
+from admin_client import Admin
 from migrations import pulling
 from line_clients import write_maildir
 from murder import message, ok
@@ -57,6 +60,27 @@ def an_interrupted_restore_is_trouble():
             is_guarded(old, "--user john", "forget-restores")
             old.ctl(*remedy)
             assert "restore_unfinished" not in str(old.status()["troubles"])
+
+
+@test
+def a_long_restore_of_one_mailbox_is_no_stall():
+    def has_lasted():
+        admin.send(b"x")
+        assert "migration_stalled" not in str(node.status()["troubles"])
+        return time.monotonic() > end
+
+    with murder.Node(settings=ROOMY, env=TUNE) as node:
+        node.user("john")
+        admin = Admin(node)
+        for line in ({"v": 1, "cmd": "restore.mail", "args": {
+                         "name": "user.john", "uidvalidity": 7, "uidnext": 2}},
+                     {"size": 100000, "uid": 1}):
+            admin.send(json.dumps(line) + "\n")
+        end = time.monotonic() + 6
+        until(has_lasted, "the end")
+        await_trouble(node, "migration_stalled")
+        admin.close()
+        await_well(node)
 
 
 def stalls_beside_an_import(node):
