@@ -6,12 +6,14 @@ import os
 import pathlib
 import re
 import shutil
+import time
 
 import backup_site
 import cluster
 import murder
 from backup_site import append, run
 from murder import ok
+from polling import until
 
 test = murder.Tests()
 FEW = "mail_groups = 1;"
@@ -246,7 +248,8 @@ def salvaged_mail_goes_on_above_an_earlier_restore():
             run(new, "restore", path)
             with new.imap("jane") as imap:
                 validity, *client.seen[validity] = client.counters(imap)
-        client.seen[validity][1] -= 1  # both may be in the same second
+        second = int(time.time())  # both take their counters from the clock
+        until(lambda: time.time() > second + 1, "the next second")
         with murder.Node(settings=FEW) as new:
             new.ctl("import-salvaged", node.folder + "/out")
             client.use(new)
