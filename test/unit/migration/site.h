@@ -78,7 +78,8 @@ void site_stop(struct site *site);
  */
 void site_sweep(struct site *site, const struct mishap *mishap,
 		void (*attempt)(struct site *site));
-enum migrator_outcome site_run_with_mishap(struct site *site, enum site_job job);
+enum migrator_outcome site_run_with_mishap(struct site *site,
+					   enum site_job job);
 
 bool site_user_is_held(struct site *site);
 bool site_user_is_local(struct site *site);

@@ -9,8 +9,9 @@
 
 #define SENDER_NOT_ABLE "the account is dormant or disabled"
 
-#define SENDER_ATTEMPTS_MAX 8 /* connections to the relay; one for each group \
-			       */
+#define SENDER_ATTEMPTS_MAX                               \
+	8 /* connections to the relay; one for each group \
+	   */
 
 /* What has become of attempts. */
 #define SENDER_COUNT_LIST(X)    \
