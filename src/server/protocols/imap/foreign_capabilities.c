@@ -106,7 +106,8 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	probe->logs_in = false;
 	if (result->err) {
 		probe->due_ms = job_now_ms(&probe->all->job) + RETRY_MS;
-		job_run_within(&probe->all->job, RETRY_MS);
+		/* The backend may have been changed meanwhile. */
+		job_run_within(&probe->all->job, 0);
 		return;
 	}
 	probe->stream = result->stream;
