@@ -111,6 +111,9 @@ def the_files_of_a_panel_are_read_at_each_delivery():
     for word in ("one", "two"):
         (home / "before.sieve").write_text(marks(word))
         assert ran(user) == ["site", word, "after"]
+    (home / "before.sieve").write_bytes(marks("cut").encode("utf-16")[:-1])
+    assert ran(user) == ["site", "after"]
+    await_event(NODE, r"event=sieve_error .*before\.sieve")
     attach(user, "before", marks("stored"))
     assert ran(user) == ["site", "stored", "after"]
 

@@ -58,6 +58,8 @@ static enum err read_as(const char *pattern, struct slice user,
 	fault = text_file_read(buf_cstr(path), SIEVE_SCRIPT_MAX, text);
 	if (fault.errnum == EFBIG)
 		return ERR_TOO_BIG;
+	if (fault.errnum == EILSEQ)
+		return ERR_SYNTAX;
 	return fault.errnum ? defer(path, fault.why) : ERR_NONE;
 }
 

@@ -357,6 +357,19 @@ static enum err read_user_file(const struct user_run *run, const char *pattern,
 	return err;
 }
 
+static struct sieve_error file_error(enum err err)
+{
+	struct sieve_error error = {
+		.line = 1,
+		.text = "it has damaged text; save it as UTF-8",
+	};
+
+	if (err == ERR_TOO_BIG)
+		(void)snprintf(error.text, sizeof(error.text),
+			       "it is larger than %d bytes", SIEVE_SCRIPT_MAX);
+	return error;
+}
+
 static enum err file_script(struct user_run *run, const char *pattern,
 			    struct sieve_script **script_r)
 {
@@ -366,12 +379,9 @@ static enum err file_script(struct user_run *run, const char *pattern,
 	struct script file = { .name = buf_slice(&path),
 			       .text = buf_slice(&text) };
 
-	if (err == ERR_TOO_BIG) {
+	if (err == ERR_TOO_BIG || err == ERR_SYNTAX) {
 		run->broken = arena_slice(&run->arena, file.name);
-		run->broken_error.line = 1;
-		(void)snprintf(run->broken_error.text,
-			       sizeof(run->broken_error.text),
-			       "it is larger than %d bytes", SIEVE_SCRIPT_MAX);
+		run->broken_error = file_error(err);
 	} else if (!err) {
 		sha256(file.text, &file.hash);
 		compile(run, &file, script_r);
