@@ -47,6 +47,12 @@ static inline bool sha256_eq(const struct sha256 *a, const struct sha256 *b)
 	return memcmp(a->octets, b->octets, SHA256_SIZE) == 0;
 }
 
+/* For qsort, bsearch and trees. */
+static inline int sha256_compare(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct sha256));
+}
+
 /*
  * PBKDF2 with HMAC-SHA-256 and one block of output (RFC 8018 section 5.2): Hi()
  * of SCRAM (RFC 5802 section 2.2). Takes 0.2 us an iteration; iterations > 0.

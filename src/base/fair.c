@@ -4,6 +4,7 @@
  */
 #include "base/fair.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -14,36 +15,16 @@ struct fair_owner {
 	uint64_t id;
 };
 
-/* The node is the first member of its owner. */
-static uint64_t id_of(const struct tree_node *node)
-{
-	return ((const struct fair_owner *)(const void *)node)->id;
-}
-
-static int owner_seek(const void *key, const struct tree_node *node)
-{
-	uint64_t id = *(const uint64_t *)key;
-	uint64_t other = id_of(node);
-
-	return (id > other) - (id < other);
-}
-
-static int owner_order(const struct tree_node *a, const struct tree_node *b)
-{
-	uint64_t id = id_of(a);
-
-	return owner_seek(&id, b);
-}
-
 void fair_queue_init(struct fair_queue *queue)
 {
-	tree_init(&queue->owners, owner_order);
+	tree_init(&queue->owners, compare_u64,
+		  TREE_KEY(struct fair_owner, node, id));
 	list_init(&queue->turns);
 }
 
 static struct fair_owner *owner_get(struct fair_queue *queue, uint64_t id)
 {
-	struct tree_node *node = tree_find(&queue->owners, &id, owner_seek);
+	struct tree_node *node = tree_find(&queue->owners, &id);
 	struct fair_owner *owner;
 
 	if (node)

@@ -9,9 +9,14 @@
 
 #include "base/panic.h"
 
-void tree_init(struct tree *tree, tree_order *order)
+void tree_init(struct tree *tree, tree_compare *compare, ptrdiff_t key_offset)
 {
-	*tree = (struct tree){ .order = order };
+	*tree = (struct tree){ .compare = compare, .key_offset = key_offset };
+}
+
+static const void *key_of(const struct tree *tree, const struct tree_node *node)
+{
+	return (const char *)node + tree->key_offset;
 }
 
 static int height_of(const struct tree_node *node)
@@ -93,7 +98,7 @@ struct tree_node *tree_insert(struct tree *tree, struct tree_node *node)
 	int side = 0;
 
 	while (at != NULL) {
-		int order = tree->order(node, at);
+		int order = tree->compare(key_of(tree, node), key_of(tree, at));
 
 		if (order == 0)
 			return at;
@@ -151,25 +156,24 @@ void tree_remove(struct tree *tree, struct tree_node *node)
 	balance_up(tree, changed);
 }
 
-struct tree_node *tree_find(const struct tree *tree, const void *key,
-			    tree_seek *seek)
+struct tree_node *tree_find(const struct tree *tree, const void *key)
 {
 	struct tree_node *at = tree->root;
 	int order;
 
-	while (at != NULL && (order = seek(key, at)) != 0)
+	while (at != NULL &&
+	       (order = tree->compare(key, key_of(tree, at))) != 0)
 		at = at->child[order > 0];
 	return at;
 }
 
-struct tree_node *tree_lower(const struct tree *tree, const void *key,
-			     tree_seek *seek)
+struct tree_node *tree_lower(const struct tree *tree, const void *key)
 {
 	struct tree_node *at = tree->root;
 	struct tree_node *best = NULL;
 
 	while (at != NULL) {
-		int behind = seek(key, at) > 0;
+		int behind = tree->compare(key, key_of(tree, at)) > 0;
 
 		if (!behind)
 			best = at;

@@ -12,6 +12,7 @@
 #include <stddef.h>
 
 #include "base/attr.h"
+#include "base/compare.h"
 
 struct tree_node {
 	struct tree_node *parent;
@@ -19,19 +20,25 @@ struct tree_node {
 	int height;                 /* of the subtree; a leaf has 1 */
 };
 
-/* <0, 0, >0: `a` stands before `b`, is equal, stands behind it. */
-typedef int tree_order(const struct tree_node *a, const struct tree_node *b);
-
-/* The same for a key of the caller's against a node. */
-typedef int tree_seek(const void *key, const struct tree_node *node);
+/* Compares two keys, as for qsort. compare.h has the usual ones. */
+typedef int tree_compare(const void *a, const void *b);
 
 struct tree {
 	struct tree_node *root;
 	size_t count;
-	tree_order *order;
+	tree_compare *compare;
+	ptrdiff_t key_offset; /* from an element's node */
 };
 
-void tree_init(struct tree *tree, tree_order *order);
+/* The key of a `type` is its member `key`, which must not change in a tree. */
+#define TREE_KEY(type, node, key) \
+	((ptrdiff_t)offsetof(type, key) - (ptrdiff_t)offsetof(type, node))
+
+/* The key is the whole element: the order depends on several members. */
+#define TREE_WHOLE(type, node) (-(ptrdiff_t)offsetof(type, node))
+
+/* tree_init(&users, compare_u64, TREE_KEY(struct user, node, id)) */
+void tree_init(struct tree *tree, tree_compare *compare, ptrdiff_t key_offset);
 
 /* NULL: inserted. Else nothing happened; the node that is equal comes back. */
 struct tree_node *tree_insert(struct tree *tree, struct tree_node *node);
@@ -40,12 +47,10 @@ struct tree_node *tree_insert(struct tree *tree, struct tree_node *node);
 void tree_remove(struct tree *tree, struct tree_node *node);
 
 /* NULL if there is none. */
-struct tree_node *tree_find(const struct tree *tree, const void *key,
-			    tree_seek *seek);
+struct tree_node *tree_find(const struct tree *tree, const void *key);
 
 /* The first node that does not stand before the key, or NULL. */
-struct tree_node *tree_lower(const struct tree *tree, const void *key,
-			     tree_seek *seek);
+struct tree_node *tree_lower(const struct tree *tree, const void *key);
 
 /* NULL at the end; a step takes constant time on average. */
 struct tree_node *tree_first(const struct tree *tree);

@@ -14,6 +14,7 @@
 
 #include <stdio.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -82,30 +83,9 @@ struct peer_stream {
 	bool told_end; /* and the owner knows */
 };
 
-static const struct peer_stream *stream_of(const struct tree_node *node)
-{
-	return (const struct peer_stream *)(const void *)node;
-}
-
-static int stream_order(const struct tree_node *a, const struct tree_node *b)
-{
-	uint32_t left = stream_of(a)->id;
-	uint32_t right = stream_of(b)->id;
-
-	return left < right ? -1 : left > right;
-}
-
-static int stream_seek(const void *key, const struct tree_node *node)
-{
-	uint32_t id = *(const uint32_t *)key;
-	uint32_t other = stream_of(node)->id;
-
-	return id < other ? -1 : id > other;
-}
-
 static struct peer_stream *stream_find(const struct peer_mux *mux, uint32_t id)
 {
-	struct tree_node *node = tree_find(&mux->streams, &id, stream_seek);
+	struct tree_node *node = tree_find(&mux->streams, &id);
 
 	return node ? TREE_ENTRY(node, struct peer_stream, node) : NULL;
 }
@@ -835,7 +815,8 @@ void peer_mux_init(struct peer_mux *mux, const struct peer_mux_config *config)
 		.config = *config,
 		.next_id = config->odd ? 1 : 2,
 	};
-	tree_init(&mux->streams, stream_order);
+	tree_init(&mux->streams, compare_u32,
+		  TREE_KEY(struct peer_stream, node, id));
 	list_init(&mux->opening);
 	fair_queue_init(&mux->ready);
 	list_init(&mux->resumed);

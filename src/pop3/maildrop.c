@@ -16,12 +16,12 @@ struct pop3_original {
 	uint32_t twins; /* the highest number so far */
 };
 
-static int by_content(const struct tree_node *one,
-		      const struct tree_node *other)
+static int by_content(const void *left, const void *right)
 {
-	return pop3_twins_compare(
-		((const struct pop3_original *)one)->message,
-		((const struct pop3_original *)other)->message);
+	const struct pop3_original *a = left;
+	const struct pop3_original *b = right;
+
+	return pop3_twins_compare(a->message, b->message);
 }
 
 /* Returns the original of a twin. Any other message becomes one, in `slot`. */
@@ -45,7 +45,8 @@ enum err pop3_maildrop_reserve(struct pop3_maildrop *maildrop, uint64_t count)
 		mem_zalloc(maildrop->room, sizeof(*maildrop->messages));
 	maildrop->originals = mem_zalloc(maildrop->room + maildrop->saved_count,
 					 sizeof(*maildrop->originals));
-	tree_init(&maildrop->by_content, by_content);
+	tree_init(&maildrop->by_content, by_content,
+		  TREE_WHOLE(struct pop3_original, node));
 	for (size_t i = 0; i < maildrop->saved_count; i++) {
 		struct pop3_message *saved = &maildrop->saved[i];
 		struct pop3_original *first =
@@ -96,7 +97,8 @@ void pop3_maildrop_end(struct pop3_maildrop *maildrop)
 {
 	mem_free(maildrop->originals);
 	maildrop->originals = NULL;
-	tree_init(&maildrop->by_content, by_content);
+	tree_init(&maildrop->by_content, by_content,
+		  TREE_WHOLE(struct pop3_original, node));
 }
 
 /* Clients store these: the form must never change. */

@@ -18,6 +18,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "disk_sim.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -56,26 +57,9 @@ static struct sector *sector_of(struct tree_node *node)
 	return node != NULL ? TREE_ENTRY(node, struct sector, node) : NULL;
 }
 
-static uint64_t number_of(const struct tree_node *node)
-{
-	return ((const struct sector *)(const void *)node)->number;
-}
-
-static int sector_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return (number_of(a) > number_of(b)) - (number_of(a) < number_of(b));
-}
-
-static int sector_seek(const void *key, const struct tree_node *node)
-{
-	uint64_t number = *(const uint64_t *)key;
-
-	return (number > number_of(node)) - (number < number_of(node));
-}
-
 static struct sector *sector_find(const struct sim_data *data, uint64_t number)
 {
-	return sector_of(tree_find(&data->sectors, &number, sector_seek));
+	return sector_of(tree_find(&data->sectors, &number));
 }
 
 static struct sector *sector_get(struct sim_data *data, uint64_t number)
@@ -141,7 +125,8 @@ static void sector_forget(struct sector *sector, size_t count)
 void sim_data_init(struct sim_data *data)
 {
 	*data = (struct sim_data){ .size = 0 };
-	tree_init(&data->sectors, sector_order);
+	tree_init(&data->sectors, compare_u64,
+		  TREE_KEY(struct sector, node, number));
 	list_init(&data->dirty);
 }
 
@@ -227,8 +212,7 @@ static uint64_t first_behind(uint64_t size)
 static void cut_behind(struct sim_data *data, uint64_t step, uint64_t size)
 {
 	uint64_t number = first_behind(size);
-	struct tree_node *node =
-		tree_lower(&data->sectors, &number, sector_seek);
+	struct tree_node *node = tree_lower(&data->sectors, &number);
 
 	for (; node != NULL; node = tree_next(node)) {
 		struct sector_state *state =
@@ -352,7 +336,7 @@ static void clear_behind(struct sim_data *data)
 	struct sector *last = sector_find(data, data->size / SECTOR);
 	size_t kept = data->size % SECTOR;
 
-	while ((node = tree_lower(&data->sectors, &number, sector_seek)))
+	while ((node = tree_lower(&data->sectors, &number)))
 		sector_free(data, sector_of(node));
 	if (kept > 0 && last != NULL)
 		memset(last->durable + kept, 0, SECTOR - kept);

@@ -12,9 +12,13 @@
  */
 #include "disk_sim_names.h"
 
+#include <limits.h>
+#include <stdio.h>
+
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include <stdio.h>
 
 struct entry {
 	struct tree_node tree;
@@ -40,24 +44,18 @@ static struct entry *entry_of(struct tree_node *node)
 	return node != NULL ? TREE_ENTRY(node, struct entry, tree) : NULL;
 }
 
-static struct slice name_of(const struct tree_node *node)
+static int entry_order(const void *a, const void *b)
 {
-	return slice_str(((const struct entry *)(const void *)node)->name);
-}
-
-static int entry_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return slice_cmp(name_of(a), name_of(b));
-}
-
-static int entry_seek(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key, name_of(node));
+	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 static struct entry *entry_find(const struct tree *entries, struct slice name)
 {
-	return entry_of(tree_find(entries, &name, entry_seek));
+	char text[PATH_MAX];
+	const char *key = text;
+
+	(void)snprintf(text, sizeof(text), "%.*s", SLICE_FMT(name));
+	return entry_of(tree_find(entries, &key));
 }
 
 void sim_node_ref(struct sim_node *node)
@@ -117,8 +115,9 @@ static struct sim_node *node_new(struct sim_names *names, bool is_dir)
 
 	node->is_dir = is_dir;
 	sim_data_init(&node->data);
-	tree_init(&node->now, entry_order);
-	tree_init(&node->durable, entry_order);
+	tree_init(&node->now, entry_order, TREE_KEY(struct entry, tree, name));
+	tree_init(&node->durable, entry_order,
+		  TREE_KEY(struct entry, tree, name));
 	list_append(&names->nodes, &node->link);
 	return node;
 }
@@ -284,6 +283,11 @@ void sim_names_sync(struct sim_names *names, const struct sim_node *dir)
 }
 
 /* ---- crash ---- */
+
+static struct slice name_of(const struct tree_node *node)
+{
+	return slice_str(((const struct entry *)(const void *)node)->name);
+}
 
 /* A directory is seen as it is durable. */
 static void dir_reload(struct sim_names *names, struct sim_node *dir)

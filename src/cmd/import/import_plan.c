@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/text/printable.h"
 #include "formats/folder.h"
@@ -23,15 +24,13 @@ static struct plan_folder *folder_of(const struct tree_node *node)
 		    : NULL;
 }
 
-static int by_path(const struct tree_node *a, const struct tree_node *b)
+static int by_path(const void *left, const void *right)
 {
-	const struct plan_folder *left = folder_of(a);
-	const struct plan_folder *right = folder_of(b);
-	int order = slice_cmp(left->path, right->path);
+	const struct plan_folder *a = left;
+	const struct plan_folder *b = right;
+	int order = slice_cmp(a->path, b->path);
 
-	return order ? order
-		     : (left->serial > right->serial) -
-			       (left->serial < right->serial);
+	return order ? order : compare_numbers(a->serial, b->serial);
 }
 
 void plan_init(struct plan *plan, struct ctl *ctl, const char *mailbox,
@@ -46,7 +45,8 @@ void plan_init(struct plan *plan, struct ctl *ctl, const char *mailbox,
 		.problems = json_array(),
 	};
 	source_init(&plan->source, ctl);
-	tree_init(&plan->folders, by_path);
+	tree_init(&plan->folders, by_path,
+		  TREE_WHOLE(struct plan_folder, node));
 	plan_folder(plan, SLICE_NONE, SLICE_NONE)->wanted = true;
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "backup/files.h"
+#include "base/compare.h"
 #include "base/text/units.h"
 
 #define COPY_MAX (1024 * 1024) /* bytes; larger files are mapped */
@@ -30,16 +31,6 @@ static struct source_file *file_of(const struct tree_node *node)
 {
 	return node ? TREE_ENTRY((uintptr_t)node, struct source_file, node)
 		    : NULL;
-}
-
-static int seek_name(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key, file_of(node)->name);
-}
-
-static int by_name(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_name(&file_of(a)->name, b);
 }
 
 void source_init(struct source *source, const struct ctl *ctl)
@@ -60,7 +51,8 @@ struct source_file *source_add(struct source *source,
 	struct source_file *file =
 		ARENA_NEW(&source->arena, struct source_file);
 
-	tree_init(&file->children, by_name);
+	tree_init(&file->children, compare_slices,
+		  TREE_KEY(struct source_file, node, name));
 	file->name = arena_slice(&source->arena, name);
 	file->parent = parent;
 	if (parent) {
@@ -85,7 +77,7 @@ struct source_file *source_next(const struct source_file *file)
 struct source_file *source_child(const struct source_file *directory,
 				 struct slice name)
 {
-	return file_of(tree_find(&directory->children, &name, seek_name));
+	return file_of(tree_find(&directory->children, &name));
 }
 
 void source_path(const struct source_file *file, struct buf *out)

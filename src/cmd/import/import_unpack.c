@@ -263,7 +263,8 @@ static void finish_tar(struct unpacking *unpacking)
 		for (size_t i = 0; i < piece.len && !more; i++)
 			more = piece.data[i] != 0;
 	if (inflater_error(unpacking->inflater) == ERR_CORRUPT) {
-		tree_init(&top->children, top->children.order);
+		tree_init(&top->children, top->children.compare,
+			  top->children.key_offset);
 		set_broken(top, DAMAGED);
 	} else if (inflater_error(unpacking->inflater)) {
 		top->error = TRUNCATED;

@@ -7,21 +7,13 @@
 
 #include "base/mem.h"
 
-static int order_marks(const struct tree_node *left,
-		       const struct tree_node *right)
+static int compare_marks(const void *left, const void *right)
 {
-	const struct email_marks *a =
-		const_container_of(left, struct email_marks, node);
-	const struct email_marks *b =
-		const_container_of(right, struct email_marks, node);
+	const struct email_marks *a = left;
+	const struct email_marks *b = right;
 	int order = slice_cmp(a->keywords, b->keywords);
 
 	return order ? order : slice_cmp(a->mailboxes, b->mailboxes);
-}
-
-static int seek_marks(const void *key, const struct tree_node *node)
-{
-	return order_marks(&((const struct email_marks *)key)->node, node);
 }
 
 struct email_table *email_table_new(uint64_t root,
@@ -31,7 +23,8 @@ struct email_table *email_table_new(uint64_t root,
 
 	table->root = root;
 	table->state = table->seen = states->numbers[JMAP_TYPE_EMAIL];
-	tree_init(&table->marks, order_marks);
+	tree_init(&table->marks, compare_marks,
+		  TREE_WHOLE(struct email_marks, node));
 	return table;
 }
 
@@ -57,7 +50,7 @@ static const struct email_marks *marks_of(struct email_table *table,
 {
 	const struct email_marks wanted = { .mailboxes = email->mailboxes,
 					    .keywords = email->keywords };
-	struct tree_node *node = tree_find(&table->marks, &wanted, seek_marks);
+	struct tree_node *node = tree_find(&table->marks, &wanted);
 	struct email_marks *marks;
 
 	if (node)

@@ -141,7 +141,7 @@ struct courier *courier_new(const struct courier_config *config)
 	list_init(&courier->receives);
 	list_init(&courier->batch_requests);
 	list_init(&courier->batch_queue);
-	tree_init(&courier->fetches, courier_fetch_order);
+	courier_fetch_init(courier);
 	timer_init(&courier->tick, tick);
 	if (bulk) {
 		bulk->accept(bulk, PEER_STREAM_BODY, courier_accept_body,

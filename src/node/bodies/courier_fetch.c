@@ -89,22 +89,10 @@ struct fetch_run {
 	struct task task;
 };
 
-static const struct fetch_run *run_of(const struct tree_node *node)
+void courier_fetch_init(struct courier *courier)
 {
-	return (const struct fetch_run *)(const void *)node;
-}
-
-int courier_fetch_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return memcmp(run_of(a)->hash.octets, run_of(b)->hash.octets,
-		      SHA256_SIZE);
-}
-
-static int fetch_seek(const void *key, const struct tree_node *node)
-{
-	const struct sha256 *hash = key;
-
-	return memcmp(hash->octets, run_of(node)->hash.octets, SHA256_SIZE);
+	tree_init(&courier->fetches, sha256_compare,
+		  TREE_KEY(struct fetch_run, node, hash));
 }
 
 static void next_source(struct fetch_run *run);
@@ -694,8 +682,7 @@ static void join_run(struct task *task)
 	struct courier_fetch *fetch =
 		container_of(task, struct courier_fetch, task);
 	struct courier *courier = fetch->courier;
-	struct tree_node *node =
-		tree_find(&courier->fetches, &fetch->hash, fetch_seek);
+	struct tree_node *node = tree_find(&courier->fetches, &fetch->hash);
 	struct fetch_run *run =
 		node ? TREE_ENTRY(node, struct fetch_run, node) : NULL;
 
@@ -730,9 +717,14 @@ void courier_fetch(struct courier *courier, struct courier_fetch *fetch,
 	task_post(courier->config.loop, &fetch->task, join_run);
 }
 
+static const struct fetch_run *run_of(const struct tree_node *node)
+{
+	return (const struct fetch_run *)(const void *)node;
+}
+
 bool courier_is_fetching(struct courier *courier, const struct sha256 *hash)
 {
-	struct tree_node *node = tree_find(&courier->fetches, hash, fetch_seek);
+	struct tree_node *node = tree_find(&courier->fetches, hash);
 
 	return node && run_of(node)->state == FETCH_OBJECT;
 }
@@ -795,7 +787,7 @@ void courier_fetch_tick(struct courier *courier, uint64_t now_ms)
 			node = tree_next(node);
 			continue;
 		}
-		node = tree_lower(&courier->fetches, &hash, fetch_seek);
+		node = tree_lower(&courier->fetches, &hash);
 		if (node && sha256_eq(&run_of(node)->hash, &hash))
 			node = tree_next(node);
 	}
@@ -816,7 +808,7 @@ void courier_fetch_stop(struct courier *courier)
 			run_end(run, ERR_UNAVAILABLE);
 		else if (run->state == FETCH_ASK && run->stream)
 			source_bad(run, ERR_UNAVAILABLE);
-		node = tree_lower(&courier->fetches, &hash, fetch_seek);
+		node = tree_lower(&courier->fetches, &hash);
 		if (node && sha256_eq(&run_of(node)->hash, &hash))
 			node = tree_next(node);
 	}

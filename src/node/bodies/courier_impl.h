@@ -160,7 +160,7 @@ void courier_spread_stop(struct courier *courier);
 /* On the loop: the body is on its way from an object. */
 bool courier_is_fetching(struct courier *courier, const struct sha256 *hash);
 
-int courier_fetch_order(const struct tree_node *a, const struct tree_node *b);
+void courier_fetch_init(struct courier *courier);
 
 /* ---- courier_bring.c ---- */
 

@@ -3,6 +3,7 @@
  */
 #include "store/bodies/body_damage.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "store/bodies/body_impl.h"
@@ -20,19 +21,14 @@ struct gap {
 	uint64_t size;   /* TAIL: what is left of the file */
 };
 
-static int gap_seek(const void *key, const struct tree_node *node)
+static int compare_gaps(const void *left, const void *right)
 {
-	const struct gap *a = key;
-	const struct gap *b = (const void *)node;
+	const struct gap *a = left;
+	const struct gap *b = right;
 
-	if (a->segment != b->segment)
-		return a->segment < b->segment ? -1 : 1;
-	return a->offset < b->offset ? -1 : a->offset > b->offset;
-}
-
-static int gap_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return gap_seek(a, b);
+	return a->segment != b->segment
+		       ? compare_numbers(a->segment, b->segment)
+		       : compare_numbers(a->offset, b->offset);
 }
 
 static struct gap *gap_find(struct body_store *store, uint64_t segment,
@@ -40,7 +36,7 @@ static struct gap *gap_find(struct body_store *store, uint64_t segment,
 {
 	const struct gap key = { .segment = segment, .offset = offset };
 
-	return (void *)tree_find(&store->gaps, &key, gap_seek);
+	return (void *)tree_find(&store->gaps, &key);
 }
 
 static struct gap *gap_get(struct body_store *store, uint64_t segment,
@@ -67,7 +63,7 @@ static void gap_remove(struct body_store *store, struct gap *gap)
 
 void body_gaps_init(struct body_store *store)
 {
-	tree_init(&store->gaps, gap_order);
+	tree_init(&store->gaps, compare_gaps, TREE_WHOLE(struct gap, node));
 }
 
 void body_gaps_clear(struct body_store *store, bool tails)

@@ -5,6 +5,7 @@
  */
 #include "store/bodies/body_files.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/bodies/segment_tree.h"
@@ -12,21 +13,6 @@
 static uint64_t segment_of(const struct tree_node *node)
 {
 	return ((const struct body_file *)(const void *)node)->segment;
-}
-
-static int order_of(uint64_t a, uint64_t b)
-{
-	return a < b ? -1 : a > b;
-}
-
-static int file_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return order_of(segment_of(a), segment_of(b));
-}
-
-static int file_seek(const void *key, const struct tree_node *node)
-{
-	return order_of(*(const uint64_t *)key, segment_of(node));
 }
 
 static void files_lock(struct body_files *files)
@@ -50,7 +36,8 @@ void body_files_init(struct body_files *files, struct disk *disk,
 	files->forgotten_count = 0;
 	files->idle_max = idle_max;
 	list_init(&files->idle);
-	tree_init(&files->open, file_order);
+	tree_init(&files->open, compare_u64,
+		  TREE_KEY(struct body_file, node, segment));
 	atomic_init(&files->cuts, 0);
 	MUST(pthread_cond_init(&files->released, NULL) == 0);
 	MUST(pthread_mutex_init(&files->lock, NULL) == 0);
@@ -81,7 +68,7 @@ void body_files_fini(struct body_files *files)
 /* Under the lock; NULL if it is not open. */
 static struct body_file *file_use(struct body_files *files, uint64_t segment)
 {
-	struct tree_node *node = tree_find(&files->open, &segment, file_seek);
+	struct tree_node *node = tree_find(&files->open, &segment);
 	struct body_file *file;
 
 	if (!node)
@@ -241,7 +228,7 @@ void body_files_forget_all(struct body_files *files)
 		const struct tree_node *node;
 
 		files_lock(files);
-		node = tree_lower(&files->open, &segment, file_seek);
+		node = tree_lower(&files->open, &segment);
 		if (node)
 			segment = segment_of(node);
 		files_unlock(files);

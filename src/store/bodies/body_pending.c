@@ -4,6 +4,7 @@
  */
 #include "store/bodies/body_pending.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -24,69 +25,36 @@ static const struct pending_segment *segment_of(const struct tree_node *node)
 	return (const struct pending_segment *)(const void *)node;
 }
 
-static int hash_cmp(const struct sha256 *a, const struct sha256 *b)
-{
-	return memcmp(a->octets, b->octets, SHA256_SIZE);
-}
-
-static int u64_cmp(uint64_t a, uint64_t b)
-{
-	return a < b ? -1 : a > b;
-}
-
 static int hold_cmp(const struct body_hold *a, const struct body_hold *b)
 {
 	if (a->group != b->group)
-		return u64_cmp(a->group, b->group);
+		return compare_numbers(a->group, b->group);
 	if (a->proposer != b->proposer)
-		return u64_cmp(a->proposer, b->proposer);
+		return compare_numbers(a->proposer, b->proposer);
 	if (a->slot != b->slot)
-		return u64_cmp(a->slot, b->slot);
-	return u64_cmp(a->turn, b->turn);
+		return compare_numbers(a->slot, b->slot);
+	return compare_numbers(a->turn, b->turn);
 }
 
-static int body_order(const struct tree_node *a, const struct tree_node *b)
+static int hold_order(const void *left, const void *right)
 {
-	return hash_cmp(&body_of(a)->hash, &body_of(b)->hash);
-}
+	const struct pending_hold *a = left;
+	const struct pending_hold *b = right;
+	int order = sha256_compare(&a->hash, &b->hash);
 
-static int body_seek(const void *key, const struct tree_node *node)
-{
-	return hash_cmp(key, &body_of(node)->hash);
-}
-
-static int hold_order(const struct tree_node *a, const struct tree_node *b)
-{
-	int order = hash_cmp(&hold_of(a)->hash, &hold_of(b)->hash);
-
-	return order ? order : hold_cmp(&hold_of(a)->hold, &hold_of(b)->hold);
-}
-
-/* By hash alone, and before all of its holds. */
-static int hold_seek(const void *key, const struct tree_node *node)
-{
-	int order = hash_cmp(key, &hold_of(node)->hash);
-
-	return order ? order : -1;
-}
-
-static int segment_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return u64_cmp(segment_of(a)->segment, segment_of(b)->segment);
-}
-
-static int segment_seek(const void *key, const struct tree_node *node)
-{
-	return u64_cmp(*(const uint64_t *)key, segment_of(node)->segment);
+	return order ? order : hold_cmp(&a->hold, &b->hold);
 }
 
 /* ---- life ---- */
 
 void body_pending_init(struct body_pending *pending)
 {
-	tree_init(&pending->bodies, body_order);
-	tree_init(&pending->holds, hold_order);
-	tree_init(&pending->segments, segment_order);
+	tree_init(&pending->bodies, sha256_compare,
+		  TREE_KEY(struct pending_body, node, hash));
+	tree_init(&pending->holds, hold_order,
+		  TREE_WHOLE(struct pending_hold, node));
+	tree_init(&pending->segments, compare_u64,
+		  TREE_KEY(struct pending_segment, node, segment));
 	pending->here = 0;
 	pending->here_octets = 0;
 	pending->here_raw = 0;
@@ -122,7 +90,7 @@ void body_pending_move(struct body_pending *to, struct body_pending *from)
 static struct pending_body *body_get(struct body_pending *pending,
 				     const struct sha256 *hash)
 {
-	struct tree_node *node = tree_find(&pending->bodies, hash, body_seek);
+	struct tree_node *node = tree_find(&pending->bodies, hash);
 	struct pending_body *body;
 
 	if (node)
@@ -179,8 +147,7 @@ void body_pending_hold(struct body_pending *pending, const struct sha256 *hash,
 void body_pending_note(struct body_pending *pending, uint64_t segment,
 		       uint64_t end, bool closed)
 {
-	struct tree_node *node =
-		tree_find(&pending->segments, &segment, segment_seek);
+	struct tree_node *node = tree_find(&pending->segments, &segment);
 	struct pending_segment *row;
 
 	if (node) {
@@ -198,8 +165,7 @@ void body_pending_note(struct body_pending *pending, uint64_t segment,
 const struct pending_body *body_pending_find(const struct body_pending *pending,
 					     const struct sha256 *hash)
 {
-	const struct tree_node *node =
-		tree_find(&pending->bodies, hash, body_seek);
+	const struct tree_node *node = tree_find(&pending->bodies, hash);
 
 	return node ? body_of(node) : NULL;
 }
@@ -208,8 +174,8 @@ const struct pending_hold *
 body_pending_first_hold(const struct body_pending *pending,
 			const struct sha256 *hash)
 {
-	const struct tree_node *node =
-		tree_lower(&pending->holds, hash, hold_seek);
+	const struct pending_hold least = { .hash = *hash };
+	const struct tree_node *node = tree_lower(&pending->holds, &least);
 
 	if (!node || !sha256_eq(&hold_of(node)->hash, hash))
 		return NULL;

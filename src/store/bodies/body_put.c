@@ -54,24 +54,9 @@ struct flush_item {
 	bool placed;
 };
 
-static const struct put *put_of(const struct tree_node *node)
-{
-	return (const struct put *)(const void *)node;
-}
-
-static int put_seek(const void *key, const struct tree_node *node)
-{
-	return memcmp(key, &put_of(node)->hash, SHA256_SIZE);
-}
-
-static int put_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return put_seek(&put_of(a)->hash, b);
-}
-
 static struct put *put_find(struct body_puts *puts, const struct sha256 *hash)
 {
-	struct tree_node *node = tree_find(&puts->bodies, hash, put_seek);
+	struct tree_node *node = tree_find(&puts->bodies, hash);
 
 	return node ? TREE_ENTRY(node, struct put, node) : NULL;
 }
@@ -87,7 +72,8 @@ static void put_forget(struct body_puts *puts, struct put *put)
 void body_puts_init(struct body_puts *puts)
 {
 	MUST(pthread_mutex_init(&puts->flush_lock, NULL) == 0);
-	tree_init(&puts->bodies, put_order);
+	tree_init(&puts->bodies, sha256_compare,
+		  TREE_KEY(struct put, node, hash));
 	list_init(&puts->waiting);
 	list_init(&puts->written);
 	puts->flush_at = TUNED(put_batch, PUT_BATCH);

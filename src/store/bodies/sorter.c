@@ -42,10 +42,10 @@ struct sorter {
 	struct tree heads;
 };
 
-static int run_order(const struct tree_node *a, const struct tree_node *b)
+static int run_order(const void *a, const void *b)
 {
-	const struct run *left = (const void *)a;
-	const struct run *right = (const void *)b;
+	const struct run *left = a;
+	const struct run *right = b;
 	int order =
 		memcmp(left->rest.data, right->rest.data, left->record_size);
 
@@ -61,7 +61,7 @@ struct sorter *sorter_new(const char *directory, size_t record_size)
 	sorter->directory = mem_dup(directory, strlen(directory));
 	sorter->record_size = record_size;
 	sorter->run_size = records * record_size;
-	tree_init(&sorter->heads, run_order);
+	tree_init(&sorter->heads, run_order, TREE_WHOLE(struct run, node));
 	return sorter;
 }
 

@@ -65,26 +65,11 @@ static void unlock(pthread_mutex_t *mutex)
 	MUST(pthread_mutex_unlock(mutex) == 0);
 }
 
-static const struct cached_body *body_of(const struct tree_node *node)
-{
-	return (const struct cached_body *)(const void *)node;
-}
-
-static int body_seek(const void *hash, const struct tree_node *node)
-{
-	return memcmp(hash, &body_of(node)->hash, SHA256_SIZE);
-}
-
-static int body_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return body_seek(&body_of(a)->hash, b);
-}
-
 /* Under the lock. */
 static struct cached_body *find(struct object_cache *cache,
 				const struct sha256 *hash)
 {
-	struct tree_node *node = tree_find(&cache->bodies, hash, body_seek);
+	struct tree_node *node = tree_find(&cache->bodies, hash);
 
 	return node ? TREE_ENTRY(node, struct cached_body, node) : NULL;
 }
@@ -532,7 +517,8 @@ object_cache_new(const struct object_cache_options *options)
 	buf_printf(&cache->path, "%s/" FILE_NAME, options->directory);
 	MUST(pthread_mutex_init(&cache->begin_lock, NULL) == 0);
 	MUST(pthread_mutex_init(&cache->lock, NULL) == 0);
-	tree_init(&cache->bodies, body_order);
+	tree_init(&cache->bodies, sha256_compare,
+		  TREE_KEY(struct cached_body, node, hash));
 	list_init(&cache->slabs);
 	return cache;
 }

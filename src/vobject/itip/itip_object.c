@@ -3,6 +3,7 @@
  */
 #include "vobject/itip/itip_object.h"
 
+#include "base/compare.h"
 #include "base/digest.h"
 #include "base/pack.h"
 #include "base/text/letter_case.h"
@@ -17,39 +18,12 @@ struct address {
 	struct slice roll;
 };
 
-static int seek_address(const void *key, const struct tree_node *node)
+static int compare_persons(const void *left, const void *right)
 {
-	return slice_cmp(*(const struct slice *)key,
-			 ((const struct address *)node)->text);
-}
+	const struct itip_person *const *a = left;
+	const struct itip_person *const *b = right;
 
-static int order_addresses(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_address(&((const struct address *)a)->text, b);
-}
-
-static int seek_part(const void *key, const struct tree_node *node)
-{
-	int64_t a = *(const int64_t *)key;
-	int64_t b = ((const struct itip_part *)node)->key;
-
-	return (a > b) - (a < b);
-}
-
-static int order_parts(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_part(&((const struct itip_part *)a)->key, b);
-}
-
-static int seek_attendee(const void *key, const struct tree_node *node)
-{
-	return (int)((const struct itip_person *)key)->number -
-	       (int)((const struct itip_attendee *)node)->person->number;
-}
-
-static int order_attendees(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_attendee(((const struct itip_attendee *)a)->person, b);
+	return compare_numbers((*a)->number, (*b)->number);
 }
 
 /* ---- the call and its persons ---- */
@@ -63,7 +37,8 @@ void itip_call_init(struct itip_call *call, const struct itip_context *context)
 		.messages_end = &call->messages,
 		.record.arena = &call->arena,
 	};
-	tree_init(&call->addresses, order_addresses);
+	tree_init(&call->addresses, compare_slices,
+		  TREE_KEY(struct address, node, text));
 }
 
 void itip_call_fini(struct itip_call *call)
@@ -121,8 +96,8 @@ struct itip_person *itip_person(struct itip_call *call, struct slice uri)
 {
 	const struct itip_context *context = call->context;
 	struct slice text = itip_address(&call->arena, uri);
-	struct address *address = (struct address *)tree_find(
-		&call->addresses, &text, seek_address);
+	struct address *address =
+		(struct address *)tree_find(&call->addresses, &text);
 	struct itip_party party;
 
 	if (address != NULL)
@@ -147,8 +122,8 @@ struct slice itip_roll_of(const struct itip_attendee *line)
 {
 	struct itip_call *call = line->part->object->call;
 	struct slice text = itip_address(&call->arena, line->prop->value);
-	const struct address *address = (const struct address *)tree_find(
-		&call->addresses, &text, seek_address);
+	const struct address *address =
+		(const struct address *)tree_find(&call->addresses, &text);
 
 	return address != NULL ? address->roll : SLICE_NONE;
 }
@@ -325,7 +300,8 @@ struct itip_part *itip_add_part(struct itip_object *object, struct vcomp *comp,
 	if (!slice_to_u64(vcomp_value(comp, "SEQUENCE"), INT64_MAX,
 			  &part->sequence))
 		part->sequence = 0;
-	tree_init(&part->by_person, order_attendees);
+	tree_init(&part->by_person, compare_persons,
+		  TREE_KEY(struct itip_attendee, node, person));
 	for (struct vprop *p = comp->props; p != NULL; p = p->next) {
 		if (VNAME_IS(p->name, "ATTENDEE"))
 			add_attendee(part, p, itip_person(call, p->value));
@@ -344,7 +320,7 @@ struct itip_part *itip_add_part(struct itip_object *object, struct vcomp *comp,
 
 struct itip_part *itip_part(const struct itip_object *object, int64_t key)
 {
-	return (struct itip_part *)tree_find(&object->by_key, &key, seek_part);
+	return (struct itip_part *)tree_find(&object->by_key, &key);
 }
 
 struct itip_attendee *itip_attendee(const struct itip_part *part,
@@ -352,8 +328,7 @@ struct itip_attendee *itip_attendee(const struct itip_part *part,
 {
 	if (part == NULL)
 		return NULL;
-	return (struct itip_attendee *)tree_find(&part->by_person, person,
-						 seek_attendee);
+	return (struct itip_attendee *)tree_find(&part->by_person, &person);
 }
 
 struct slice itip_answer_of(const struct itip_attendee *attendee)
@@ -450,7 +425,8 @@ static struct itip_object *new_object(struct itip_call *call)
 	call->objects = object;
 	object->call = call;
 	object->parts_end = &object->parts;
-	tree_init(&object->by_key, order_parts);
+	tree_init(&object->by_key, compare_i64,
+		  TREE_KEY(struct itip_part, node, key));
 	vcal_init(&object->cal, NULL);
 	return object;
 }

@@ -25,16 +25,9 @@ static int key_of(const struct tree_node *node)
 	return ((const struct item *)(const void *)node)->key;
 }
 
-static int by_key(const struct tree_node *a, const struct tree_node *b)
+static int by_key(const void *a, const void *b)
 {
-	return (key_of(a) > key_of(b)) - (key_of(a) < key_of(b));
-}
-
-static int seek_key(const void *key, const struct tree_node *node)
-{
-	int wanted = *(const int *)key;
-
-	return (wanted > key_of(node)) - (wanted < key_of(node));
+	return *(const int *)a - *(const int *)b;
 }
 
 static int lean_of(const struct tree_node *node)
@@ -72,11 +65,11 @@ Test(tree, an_empty_tree_has_no_nodes)
 	struct tree tree;
 	int key = 1;
 
-	tree_init(&tree, by_key);
+	tree_init(&tree, by_key, TREE_KEY(struct item, node, key));
 	cr_assert(tree_empty(&tree));
 	cr_assert_null(tree_first(&tree));
-	cr_assert_null(tree_find(&tree, &key, seek_key));
-	cr_assert_null(tree_lower(&tree, &key, seek_key));
+	cr_assert_null(tree_find(&tree, &key));
+	cr_assert_null(tree_lower(&tree, &key));
 }
 
 Test(tree, a_second_node_with_the_same_key_is_refused)
@@ -85,7 +78,7 @@ Test(tree, a_second_node_with_the_same_key_is_refused)
 	struct item b = { .key = 7 };
 	struct tree tree;
 
-	tree_init(&tree, by_key);
+	tree_init(&tree, by_key, TREE_KEY(struct item, node, key));
 	cr_assert_null(tree_insert(&tree, &a.node));
 	cr_assert_eq(tree_insert(&tree, &b.node), &a.node);
 	cr_assert_eq(tree.count, 1);
@@ -98,7 +91,7 @@ Test(tree, rising_keys_stay_balanced)
 	struct item items[1023] = { 0 };
 	struct tree tree;
 
-	tree_init(&tree, by_key);
+	tree_init(&tree, by_key, TREE_KEY(struct item, node, key));
 	for (int i = 0; i < 1023; i++) {
 		items[i].key = i;
 		tree_insert(&tree, &items[i].node);
@@ -112,13 +105,13 @@ Test(tree, lower_finds_the_first_that_is_not_before)
 	struct item items[10] = { 0 };
 	struct tree tree;
 
-	tree_init(&tree, by_key);
+	tree_init(&tree, by_key, TREE_KEY(struct item, node, key));
 	for (int i = 0; i < 10; i++) {
 		items[i].key = 2 * i;
 		tree_insert(&tree, &items[i].node);
 	}
 	for (int key = -1; key < 20; key++) {
-		struct item *at = item_of(tree_lower(&tree, &key, seek_key));
+		struct item *at = item_of(tree_lower(&tree, &key));
 		int want = key < 0 ? 0 : key + key % 2;
 
 		if (want <= 18)
@@ -135,13 +128,13 @@ Test(tree, behaves_as_a_sorted_array)
 	struct random_seeded random;
 	struct tree tree;
 
-	tree_init(&tree, by_key);
+	tree_init(&tree, by_key, TREE_KEY(struct item, node, key));
 	random_seeded_init(&random, 1);
 	for (int step = 0; step < 3000; step++) {
 		int key = (int)random_range(&random.random, 0, KEYS - 1);
 
 		items[key].key = key;
-		cr_assert_eq(tree_find(&tree, &key, seek_key),
+		cr_assert_eq(tree_find(&tree, &key),
 			     in[key] ? &items[key].node : NULL);
 		if (in[key])
 			tree_remove(&tree, &items[key].node);
@@ -151,5 +144,5 @@ Test(tree, behaves_as_a_sorted_array)
 		check(&tree);
 	}
 	for (int key = 0; key < KEYS; key++)
-		cr_assert_eq(tree_find(&tree, &key, seek_key) != NULL, in[key]);
+		cr_assert_eq(tree_find(&tree, &key) != NULL, in[key]);
 }

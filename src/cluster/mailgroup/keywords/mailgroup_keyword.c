@@ -9,6 +9,7 @@
  */
 #include <inttypes.h>
 
+#include "base/compare.h"
 #include "base/feature/feature.h"
 #include "base/log.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
@@ -24,43 +25,20 @@ struct met {
 	struct more_keyword keyword; /* its name is in the arena */
 };
 
-static int seek_number(const void *key, const struct tree_node *node)
-{
-	unsigned a = *(const unsigned *)key;
-	unsigned b =
-		const_container_of(node, struct met, by_number)->keyword.number;
-
-	return (a > b) - (a < b);
-}
-
-static int order_numbers(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_number(
-		&const_container_of(a, struct met, by_number)->keyword.number,
-		b);
-}
-
 static int small(uint8_t c)
 {
 	return c >= 'A' && c <= 'Z' ? c | 0x20 : c;
 }
 
-static int seek_name(const void *key, const struct tree_node *node)
+static int compare_names(const void *left, const void *right)
 {
-	struct slice a = *(const struct slice *)key;
-	struct slice b =
-		const_container_of(node, struct met, by_name)->keyword.name;
+	struct slice a = *(const struct slice *)left;
+	struct slice b = *(const struct slice *)right;
 
 	for (size_t i = 0; i < a.len && i < b.len; i++)
 		if (small(a.data[i]) != small(b.data[i]))
 			return small(a.data[i]) - small(b.data[i]);
-	return (a.len > b.len) - (a.len < b.len);
-}
-
-static int order_names(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_name(
-		&const_container_of(a, struct met, by_name)->keyword.name, b);
+	return compare_numbers(a.len, b.len);
 }
 
 static struct met *meet(struct mailgroup_apply *a,
@@ -78,7 +56,7 @@ static struct met *meet(struct mailgroup_apply *a,
 static bool find_more(const struct mailgroup_names *names, struct slice name,
 		      unsigned *n_r)
 {
-	struct tree_node *added = tree_find(&names->added, &name, seek_name);
+	struct tree_node *added = tree_find(&names->added, &name);
 
 	if (!added)
 		return more_keyword_find(names->table.txn, names->table.mailbox,
@@ -122,7 +100,7 @@ static bool add_more(struct mailgroup_apply *a, struct mailgroup_names *names,
 static uint32_t *messages_of_more(struct mailgroup_apply *a,
 				  struct mailgroup_names *names, unsigned n)
 {
-	struct tree_node *node = tree_find(&names->met, &n, seek_number);
+	struct tree_node *node = tree_find(&names->met, &n);
 	struct more_keyword keyword;
 
 	if (node)
@@ -146,8 +124,10 @@ void mailgroup_names_load(struct mailgroup_apply *a,
 	for (unsigned i = 0; i < table->count; i++)
 		table->names[i] = arena_slice(a->arena, table->names[i]);
 	memset(names->taken, 0, sizeof(names->taken));
-	tree_init(&names->met, order_numbers);
-	tree_init(&names->added, order_names);
+	tree_init(&names->met, compare_u32,
+		  TREE_KEY(struct met, by_number, keyword.number));
+	tree_init(&names->added, compare_names,
+		  TREE_KEY(struct met, by_name, keyword.name));
 	names->used = NULL;
 	names->left_out = SLICE_NONE;
 	names->loaded = true;

@@ -3,6 +3,7 @@
  */
 #include "server/accounts/login/login_lanes.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -16,32 +17,27 @@ struct login_lane {
 	struct list queue; /* login_place.task.link */
 };
 
-static int lane_seek(const void *key, const struct tree_node *node)
+static int compare_lanes(const void *left, const void *right)
 {
-	const struct login_lane *a = key;
-	const struct login_lane *b = (const void *)node;
+	const struct login_lane *a = left;
+	const struct login_lane *b = right;
 
-	if (a->address != b->address)
-		return a->address < b->address ? -1 : 1;
-	return (int)a->kind - (int)b->kind;
-}
-
-static int lane_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return lane_seek(a, b);
+	return a->address != b->address
+		       ? compare_numbers(a->address, b->address)
+		       : compare_numbers(a->kind, b->kind);
 }
 
 void login_lanes_init(struct login_lanes *lanes)
 {
-	tree_init(&lanes->lanes, lane_order);
+	tree_init(&lanes->lanes, compare_lanes,
+		  TREE_WHOLE(struct login_lane, node));
 }
 
 enum err login_lanes_enter(struct login_lanes *lanes, uint64_t address,
 			   enum login_lane_kind kind, struct login_place *place)
 {
 	const struct login_lane key = { .address = address, .kind = kind };
-	struct login_lane *lane =
-		(void *)tree_find(&lanes->lanes, &key, lane_seek);
+	struct login_lane *lane = (void *)tree_find(&lanes->lanes, &key);
 
 	MUST(!place->lane);
 	if (!lane) {

@@ -236,17 +236,6 @@ static struct server_loop *loop_of(const struct source_watch *watch)
 	return watch->job.node->server->loops[watch->loop];
 }
 
-static int seek_recheck(const void *key, const struct tree_node *node)
-{
-	return memcmp(key, &((const struct recheck *)node)->key,
-		      sizeof(struct sha256));
-}
-
-static int order_rechecks(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_recheck(&((const struct recheck *)a)->key, b);
-}
-
 /*
  * Returns why the session must end, or NULL. A login since the sweep began may
  * be newer than the answer.
@@ -260,7 +249,7 @@ static const char *settle_ticket(const struct source_watch *watch,
 
 	if (ticket->checked_ms >= watch->job.began_ms)
 		return NULL;
-	node = tree_find(&watch->rechecks, &ticket->key, seek_recheck);
+	node = tree_find(&watch->rechecks, &ticket->key);
 	if (!node)
 		return NULL;
 	recheck = (const struct recheck *)node;
@@ -400,7 +389,7 @@ static void add_if_due(struct source_watch *watch,
 	struct recheck *recheck;
 
 	if (ticket->checked_ms + watch->interval_ms > watch->job.began_ms ||
-	    tree_find(&watch->rechecks, &ticket->key, seek_recheck))
+	    tree_find(&watch->rechecks, &ticket->key))
 		return;
 	recheck = ARENA_NEW(&watch->arena, struct recheck);
 	recheck->key = ticket->key;
@@ -418,7 +407,8 @@ static void collect(struct task *task)
 	struct source_watch *watch =
 		container_of(task, struct source_watch, task);
 
-	tree_init(&watch->rechecks, order_rechecks);
+	tree_init(&watch->rechecks, sha256_compare,
+		  TREE_KEY(struct recheck, node, key));
 	LIST_FOREACH (&loop_of(watch)->links, it) {
 		const struct source_ticket *ticket =
 			LIST_ENTRY(it, struct server_link, link)

@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/tree.h"
@@ -74,11 +75,6 @@ static struct pool *pool_of(struct admission *admission,
 
 /* ---- orders ---- */
 
-static int compare(uint64_t a, uint64_t b)
-{
-	return a < b ? -1 : a > b;
-}
-
 static struct admission_ticket *oldest_of(const struct admission_queue *queue)
 {
 	if (queue->count == 0)
@@ -86,35 +82,28 @@ static struct admission_ticket *oldest_of(const struct admission_queue *queue)
 	return LIST_ENTRY(queue->tickets.next, struct admission_ticket, link);
 }
 
-static int victim_order(const struct tree_node *a, const struct tree_node *b)
+static int victim_order(const void *a, const void *b)
 {
-	const struct admission_queue *first = (const void *)a;
-	const struct admission_queue *second = (const void *)b;
+	const struct admission_queue *first = a;
+	const struct admission_queue *second = b;
 
 	MUST(first->count > 0 && second->count > 0);
 	if (first->trusted != second->trusted)
-		return compare(first->trusted, second->trusted);
+		return compare_numbers(first->trusted, second->trusted);
 	if (first->count != second->count)
-		return compare(second->count, first->count);
-	return compare(oldest_of(first)->serial, oldest_of(second)->serial);
+		return compare_numbers(second->count, first->count);
+	return compare_numbers(oldest_of(first)->serial,
+			       oldest_of(second)->serial);
 }
 
-static int host_order(const struct tree_node *a, const struct tree_node *b)
+static int host_order(const void *a, const void *b)
 {
-	const struct admission_host *first = (const void *)a;
-	const struct admission_host *second = (const void *)b;
+	const struct admission_host *first = a;
+	const struct admission_host *second = b;
 
 	if (first->trusted != second->trusted)
-		return compare(first->trusted, second->trusted);
+		return compare_numbers(first->trusted, second->trusted);
 	return io_network_compare(&first->network, &second->network);
-}
-
-static int user_order(const struct tree_node *a, const struct tree_node *b)
-{
-	const struct admission_user *first = (const void *)a;
-	const struct admission_user *second = (const void *)b;
-
-	return compare(first->id, second->id);
 }
 
 /* ---- hosts and users: each exists while it has a connection ---- */
@@ -415,11 +404,16 @@ struct admission *admission_new(const struct admission_limits *limits)
 
 	MUST(pthread_mutex_init(&admission->lock, NULL) == 0);
 	admission->limits = *limits;
-	tree_init(&admission->logins.hosts, host_order);
-	tree_init(&admission->logins.victims, victim_order);
-	tree_init(&admission->lmtp.hosts, host_order);
-	tree_init(&admission->lmtp.victims, victim_order);
-	tree_init(&admission->users, user_order);
+	tree_init(&admission->logins.hosts, host_order,
+		  TREE_WHOLE(struct admission_host, node));
+	tree_init(&admission->logins.victims, victim_order,
+		  TREE_WHOLE(struct admission_queue, node));
+	tree_init(&admission->lmtp.hosts, host_order,
+		  TREE_WHOLE(struct admission_host, node));
+	tree_init(&admission->lmtp.victims, victim_order,
+		  TREE_WHOLE(struct admission_queue, node));
+	tree_init(&admission->users, compare_u64,
+		  TREE_KEY(struct admission_user, node, id));
 	return admission;
 }
 

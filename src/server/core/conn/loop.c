@@ -6,29 +6,12 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/meters.h"
 #include "node/core/node.h"
-
-/* The node stands first in its mailbox. */
-static uint64_t id_of(const struct tree_node *node)
-{
-	return ((const struct watched_mailbox *)(const void *)node)->id;
-}
-
-static int order(const struct tree_node *a, const struct tree_node *b)
-{
-	return id_of(a) < id_of(b) ? -1 : id_of(a) > id_of(b);
-}
-
-static int seek(const void *key, const struct tree_node *node)
-{
-	uint64_t id = *(const uint64_t *)key;
-
-	return id < id_of(node) ? -1 : id > id_of(node);
-}
 
 static void read_directory(void *node, struct read_index *read,
 			   read_index_done *done)
@@ -62,7 +45,8 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	list_init(&loop->dials);
 	list_init(&loop->channels);
 	list_init(&loop->names.followers);
-	tree_init(&loop->mailboxes, order);
+	tree_init(&loop->mailboxes, compare_u64,
+		  TREE_KEY(struct watched_mailbox, node, id));
 	buf_fini(&name);
 	return loop;
 }
@@ -102,7 +86,7 @@ void server_link_leave(struct server_link *link)
 
 static struct watched_mailbox *find(struct server_loop *loop, uint64_t id)
 {
-	struct tree_node *node = tree_find(&loop->mailboxes, &id, seek);
+	struct tree_node *node = tree_find(&loop->mailboxes, &id);
 
 	return node ? TREE_ENTRY(node, struct watched_mailbox, node) : NULL;
 }
@@ -216,7 +200,7 @@ static void tell(struct server_loop *loop, struct watched_mailbox *mailbox,
 static struct watched_mailbox *above(struct server_loop *loop, uint64_t id)
 {
 	uint64_t next = id + 1;
-	struct tree_node *node = tree_lower(&loop->mailboxes, &next, seek);
+	struct tree_node *node = tree_lower(&loop->mailboxes, &next);
 
 	return node ? TREE_ENTRY(node, struct watched_mailbox, node) : NULL;
 }

@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
@@ -46,22 +47,9 @@ static void unlock(struct memory_shares *shares)
 
 /* ---- users ---- */
 
-static int user_seek(const void *key, const struct tree_node *node)
-{
-	uint64_t id = ((const struct memory_user *)(const void *)node)->id;
-	uint64_t wanted = *(const uint64_t *)key;
-
-	return (wanted > id) - (wanted < id);
-}
-
-static int user_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return user_seek(&((const struct memory_user *)(const void *)a)->id, b);
-}
-
 static struct memory_user *user_get(struct memory_shares *shares, uint64_t id)
 {
-	struct tree_node *node = tree_find(&shares->users, &id, user_seek);
+	struct tree_node *node = tree_find(&shares->users, &id);
 	struct memory_user *user;
 
 	if (node)
@@ -359,7 +347,8 @@ struct memory_shares *memory_shares_new(uint64_t budget)
 	struct memory_shares *shares = mem_zalloc(1, sizeof(*shares));
 
 	MUST(pthread_mutex_init(&shares->lock, NULL) == 0);
-	tree_init(&shares->users, user_order);
+	tree_init(&shares->users, compare_u64,
+		  TREE_KEY(struct memory_user, node, id));
 	shares->stats.budget = budget;
 	return shares;
 }

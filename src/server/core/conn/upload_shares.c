@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
@@ -35,14 +36,6 @@ static void lock(struct upload_shares *shares)
 static void unlock(struct upload_shares *shares)
 {
 	MUST(pthread_mutex_unlock(&shares->lock) == 0);
-}
-
-static int owner_order(const struct tree_node *a, const struct tree_node *b)
-{
-	const struct upload_owner *first = (const void *)a;
-	const struct upload_owner *second = (const void *)b;
-
-	return first->id < second->id ? -1 : first->id > second->id;
 }
 
 static struct upload_owner *owner_ref(struct upload_shares *shares, uint64_t id)
@@ -196,7 +189,8 @@ struct upload_shares *upload_shares_new(unsigned max, unsigned per_user)
 	shares->max = max;
 	shares->per_user = per_user;
 	list_init(&shares->tickets);
-	tree_init(&shares->owners, owner_order);
+	tree_init(&shares->owners, compare_u64,
+		  TREE_KEY(struct upload_owner, node, id));
 	return shares;
 }
 

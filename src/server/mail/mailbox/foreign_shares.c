@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/tree.h"
@@ -23,25 +24,13 @@ struct foreign_shares {
 
 struct entry {
 	struct tree_node node;
-	size_t len;
-	uint8_t key[]; /* the identifier's key, a 0 byte, the mailbox name */
+	struct slice key; /* the identifier's key, a 0 byte, the mailbox name */
+	uint8_t bytes[];
 };
 
 static struct slice key_of(const struct tree_node *node)
 {
-	const struct entry *entry = (const struct entry *)node;
-
-	return slice_of(entry->key, entry->len);
-}
-
-static int by_key(const struct tree_node *a, const struct tree_node *b)
-{
-	return slice_cmp(key_of(a), key_of(b));
-}
-
-static int seek_key(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key, key_of(node));
+	return ((const struct entry *)node)->key;
 }
 
 /* All spellings of a user have the same one. */
@@ -79,8 +68,8 @@ static void add_mailbox(struct foreign_shares *shares,
 	while (next_share(shares, mailbox->name, &acl, &key)) {
 		struct entry *entry = mem_zalloc(1, sizeof(*entry) + key.len);
 
-		entry->len = key.len;
-		memcpy(entry->key, key.data, key.len);
+		entry->key = slice_of(entry->bytes, key.len);
+		memcpy(entry->bytes, key.data, key.len);
 		if (tree_insert(&shares->entries, &entry->node))
 			mem_free(entry);
 	}
@@ -180,7 +169,7 @@ static void search(struct foreign_shares *shares, struct store_txn *txn,
 
 	set_prefix(shares, identifier, &text);
 	prefix = buf_slice(&text);
-	node = tree_lower(&shares->entries, &prefix, seek_key);
+	node = tree_lower(&shares->entries, &prefix);
 	while (node && slice_has_prefix(key_of(node), prefix)) {
 		struct slice name = slice_from(key_of(node), prefix.len);
 		struct tree_node *next = tree_next(node);
@@ -244,7 +233,8 @@ struct foreign_shares *foreign_shares_new(const struct settings *settings)
 
 	MUST(pthread_mutex_init(&shares->lock, NULL) == 0);
 	shares->settings = settings;
-	tree_init(&shares->entries, by_key);
+	tree_init(&shares->entries, compare_slices,
+		  TREE_KEY(struct entry, node, key));
 	return shares;
 }
 

@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 
+#include "base/compare.h"
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -24,22 +25,16 @@ struct sort_cache {
 	size_t bytes;
 };
 
-static int seek_slot(const void *key, const struct tree_node *node)
+static int compare_names(const void *left, const void *right)
 {
-	const struct sort_cache_name *a = key;
-	const struct sort_cache_name *b = &((const struct slot *)node)->name;
+	const struct sort_cache_name *a = left;
+	const struct sort_cache_name *b = right;
 
 	if (a->mailbox != b->mailbox)
-		return a->mailbox < b->mailbox ? -1 : 1;
-	if (a->reader != b->reader)
-		return a->reader < b->reader ? -1 : 1;
-	return (a->uidvalidity > b->uidvalidity) -
-	       (a->uidvalidity < b->uidvalidity);
-}
-
-static int order_slots(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_slot(&((const struct slot *)a)->name, b);
+		return compare_numbers(a->mailbox, b->mailbox);
+	return a->reader != b->reader
+		       ? compare_numbers(a->reader, b->reader)
+		       : compare_numbers(a->uidvalidity, b->uidvalidity);
 }
 
 static void lock(struct sort_cache *cache)
@@ -69,7 +64,8 @@ struct sort_cache *sort_cache_new(void)
 	struct sort_cache *cache = mem_zalloc(1, sizeof(*cache));
 
 	MUST(pthread_mutex_init(&cache->lock, NULL) == 0);
-	tree_init(&cache->slots, order_slots);
+	tree_init(&cache->slots, compare_names,
+		  TREE_KEY(struct slot, node, name));
 	list_init(&cache->idle);
 	return cache;
 }
@@ -91,7 +87,7 @@ bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
 	struct slot *slot;
 
 	lock(cache);
-	node = tree_find(&cache->slots, &name, seek_slot);
+	node = tree_find(&cache->slots, &name);
 	if (node) {
 		slot = TREE_ENTRY(node, struct slot, node);
 	} else {
@@ -149,7 +145,7 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 	struct slot *slot;
 
 	lock(cache);
-	node = tree_find(&cache->slots, &name, seek_slot);
+	node = tree_find(&cache->slots, &name);
 	MUST(node);
 	slot = TREE_ENTRY(node, struct slot, node);
 	slot->table = table;

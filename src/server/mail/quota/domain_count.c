@@ -38,30 +38,24 @@ struct keeper {
 	struct mailgroup_usage kept;
 };
 
-static int seek_keeper(const void *key, const struct tree_node *node)
+static int compare_roots(const void *left, const void *right)
 {
-	const struct domain_root *own = &((const struct keeper *)node)->root;
-	const struct domain_root *root = key;
+	const struct domain_root *a = left;
+	const struct domain_root *b = right;
 
-	if (root->group != own->group)
-		return root->group < own->group ? -1 : 1;
-	return compare_u64(&root->id, &own->id);
-}
-
-static int order_keepers(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_keeper(&((const struct keeper *)a)->root, b);
+	return a->group != b->group ? compare_numbers(a->group, b->group)
+				    : compare_numbers(a->id, b->id);
 }
 
 static void note_kept(void *arg, uint64_t id, struct mailgroup_usage kept)
 {
 	struct domain_count *count = arg;
 	const struct domain_root root = { id, count->sum.query.group };
-	struct keeper *keeper =
-		(void *)tree_find(&count->keepers, &root, seek_keeper);
+	struct keeper *keeper = (void *)tree_find(&count->keepers, &root);
 
 	if (tree_empty(&count->keepers))
-		tree_init(&count->keepers, order_keepers);
+		tree_init(&count->keepers, compare_roots,
+			  TREE_KEY(struct keeper, node, root));
 	if (!keeper) {
 		keeper = ARENA_NEW(&count->arena, struct keeper);
 		*keeper = (struct keeper){ .root = root };
@@ -81,8 +75,7 @@ static void add_but_largest(uint64_t value, uint64_t *sum, uint64_t *largest)
 /* One owner has a bound of its own, and must not stop the domain. */
 static void add_kept(struct domain_count *count, const struct domain_root *root)
 {
-	const struct keeper *keeper =
-		(void *)tree_find(&count->keepers, root, seek_keeper);
+	const struct keeper *keeper = (void *)tree_find(&count->keepers, root);
 
 	if (!keeper)
 		return;

@@ -3,6 +3,7 @@
  */
 #include "server/migration/federation/heard.h"
 
+#include "base/compare.h"
 #include "base/digest.h"
 #include "base/mem.h"
 
@@ -13,25 +14,11 @@ struct heard_name {
 	struct slice name; /* behind this struct */
 };
 
-static const struct heard_name *name_at(const struct tree_node *node)
-{
-	return (const struct heard_name *)(const void *)node;
-}
-
-static int order(const struct tree_node *a, const struct tree_node *b)
-{
-	return slice_cmp(name_at(a)->name, name_at(b)->name);
-}
-
-static int seek(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key, name_at(node)->name);
-}
-
 void heard_init(struct heard *heard)
 {
 	*heard = (struct heard){ 0 };
-	tree_init(&heard->names, order);
+	tree_init(&heard->names, compare_slices,
+		  TREE_KEY(struct heard_name, node, name));
 }
 
 static void forget(struct heard *heard, struct tree_node *node)
@@ -78,7 +65,7 @@ static struct heard_name *add(struct heard *heard, struct slice text)
 
 bool heard_take(struct heard *heard, const struct mupdate_record *record)
 {
-	struct tree_node *node = tree_find(&heard->names, &record->name, seek);
+	struct tree_node *node = tree_find(&heard->names, &record->name);
 	uint64_t digest = digest_of(record);
 	struct heard_name *name;
 	bool news;
@@ -94,6 +81,11 @@ bool heard_take(struct heard *heard, const struct mupdate_record *record)
 	name->digest = digest;
 	name->list = heard->lists;
 	return news;
+}
+
+static const struct heard_name *name_at(const struct tree_node *node)
+{
+	return (const struct heard_name *)(const void *)node;
 }
 
 uint64_t heard_missing(const struct heard *heard)

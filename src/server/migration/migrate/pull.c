@@ -17,28 +17,15 @@ static struct folder *folder_of(struct tree_node *by_name)
 	return by_name ? TREE_ENTRY(by_name, struct folder, by_name) : NULL;
 }
 
-static struct slice key_of(const struct tree_node *node)
-{
-	const struct folder *folder =
-		(const void *)((const char *)node -
-			       offsetof(struct folder, by_name));
-
-	return buf_slice(&folder->name);
-}
-
-static int seek_name(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key, key_of(node));
-}
-
-static int order_names(const struct tree_node *a, const struct tree_node *b)
-{
-	return slice_cmp(key_of(a), key_of(b));
-}
-
 struct folder *pull_folder_find(const struct pull *pull, struct slice name)
 {
-	return folder_of(tree_find(&pull->folders, &name, seek_name));
+	struct buf key = { 0 };
+	struct folder *folder;
+
+	buf_add_slice(&key, name);
+	folder = folder_of(tree_find(&pull->folders, &key));
+	buf_fini(&key);
+	return folder;
 }
 
 struct folder *pull_folder_get(struct pull *pull, struct slice name)
@@ -461,7 +448,8 @@ struct pull *pull_new(const struct pull_config *config, struct pull_port *port)
 
 	pull->config = *config;
 	pull->port = port;
-	tree_init(&pull->folders, order_names);
+	tree_init(&pull->folders, compare_bufs,
+		  TREE_KEY(struct folder, by_name, name));
 	return pull;
 }
 

@@ -127,6 +127,12 @@ struct folder {
 	struct uidset reader_seen;
 };
 
+/* Orders the trees of folders. */
+static inline int compare_bufs(const void *a, const void *b)
+{
+	return slice_cmp(buf_slice(a), buf_slice(b));
+}
+
 typedef void pull_step(struct pull *pull);
 typedef void pull_handler(struct pull *pull,
 			  const struct imap_response *response);

@@ -98,25 +98,6 @@ static struct folder *folder_of(struct tree_node *by_raw)
 	return by_raw ? TREE_ENTRY(by_raw, struct folder, by_raw) : NULL;
 }
 
-static struct slice key_of(const struct tree_node *node)
-{
-	const struct folder *folder =
-		(const void *)((const char *)node -
-			       offsetof(struct folder, by_raw));
-
-	return buf_slice(&folder->raw);
-}
-
-static int seek_raw(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key, key_of(node));
-}
-
-static int order_raws(const struct tree_node *a, const struct tree_node *b)
-{
-	return slice_cmp(key_of(a), key_of(b));
-}
-
 static struct slice raw_of(const struct imap_mailbox *mailbox)
 {
 	return slice_eq(mailbox->name, SLICE_LIT("INBOX")) ? mailbox->name
@@ -126,9 +107,13 @@ static struct slice raw_of(const struct imap_mailbox *mailbox)
 static struct folder *find_listed(const struct pull *pull,
 				  const struct imap_mailbox *mailbox)
 {
-	struct slice raw = raw_of(mailbox);
+	struct buf key = { 0 };
+	struct folder *folder;
 
-	return folder_of(tree_find(&pull->listed, &raw, seek_raw));
+	buf_add_slice(&key, raw_of(mailbox));
+	folder = folder_of(tree_find(&pull->listed, &key));
+	buf_fini(&key);
+	return folder;
 }
 
 void pull_begin_pass(struct pull *pull)
@@ -143,7 +128,8 @@ void pull_begin_pass(struct pull *pull)
 	arena_clear(&pull->arena);
 	list_init(&pull->altered);
 	pull->altered_count = 0;
-	tree_init(&pull->listed, order_raws);
+	tree_init(&pull->listed, compare_bufs,
+		  TREE_KEY(struct folder, by_raw, raw));
 	for (struct folder *folder = pull_folder_after(pull, NULL); folder;
 	     folder = pull_folder_after(pull, folder)) {
 		folder->listed = false;

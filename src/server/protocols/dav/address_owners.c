@@ -3,6 +3,7 @@
  */
 #include "server/protocols/dav/address_owners.h"
 
+#include "base/compare.h"
 #include "cluster/directory/accounts/people.h"
 #include "server/accounts/login/login_recipient.h"
 
@@ -14,24 +15,13 @@ struct owner_entry {
 	struct owner_entry *next_open;
 };
 
-static int seek_entry(const void *address, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)address,
-			 ((const struct owner_entry *)node)->address);
-}
-
-static int order_entries(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_entry(&((const struct owner_entry *)a)->address, b);
-}
-
 static struct owner_entry *find(struct address_owners *owners,
 				struct slice address)
 {
 	if (tree_empty(&owners->entries))
-		tree_init(&owners->entries, order_entries);
-	return (struct owner_entry *)tree_find(&owners->entries, &address,
-					       seek_entry);
+		tree_init(&owners->entries, compare_slices,
+			  TREE_KEY(struct owner_entry, node, address));
+	return (struct owner_entry *)tree_find(&owners->entries, &address);
 }
 
 static struct owner_entry *add(struct address_owners *owners,

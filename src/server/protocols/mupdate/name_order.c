@@ -68,14 +68,9 @@ static const struct moved_name *moved_of(const struct tree_node *node)
 	return (const struct moved_name *)(const void *)node;
 }
 
-static int in_order(const struct tree_node *a, const struct tree_node *b)
+static int in_order(const void *a, const void *b)
 {
-	return compare(moved_of(a)->name, moved_of(b)->name);
-}
-
-static int seek(const void *key, const struct tree_node *node)
-{
-	return compare(*(const struct slice *)key, moved_of(node)->name);
+	return compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
 /* ---- the order ---- */
@@ -83,7 +78,8 @@ static int seek(const void *key, const struct tree_node *node)
 void name_order_init(struct name_order *order)
 {
 	*order = (struct name_order){ 0 };
-	tree_init(&order->moved, in_order);
+	tree_init(&order->moved, in_order,
+		  TREE_KEY(struct moved_name, node, name));
 }
 
 void name_order_fini(struct name_order *order)
@@ -183,9 +179,8 @@ bool name_order_look(struct name_order *order, struct store_txn *txn)
 static bool is_moved(const struct name_order *order, struct slice name,
 		     struct slice high)
 {
-	return compare(name, high) <= 0 ||
-	       (find_low(name, 0) < name.len &&
-		tree_find(&order->moved, &name, seek));
+	return compare(name, high) <= 0 || (find_low(name, 0) < name.len &&
+					    tree_find(&order->moved, &name));
 }
 
 static void step(struct name_walk *walk)
@@ -207,7 +202,7 @@ void name_walk_begin(struct name_walk *walk, const struct name_order *order,
 	walk->behind = slice_first(place, end);
 	if (end < place.len)
 		walk->last = slice_from(place, end + 1);
-	walk->moved = moved_of(tree_lower(&order->moved, &walk->last, seek));
+	walk->moved = moved_of(tree_lower(&order->moved, &walk->last));
 	if (walk->moved && slice_eq(walk->moved->name, walk->last))
 		walk->moved = moved_of(tree_next(&walk->moved->node));
 	directory_mailbox_walk(&walk->walk, txn, SLICE_NONE, walk->behind);

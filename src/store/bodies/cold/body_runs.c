@@ -37,21 +37,12 @@ static const struct segment_runs *entry_of(const struct tree_node *node)
 	return (const void *)node;
 }
 
-static int entry_seek(const void *key, const struct tree_node *node)
-{
-	return compare_u64(key, &entry_of(node)->segment);
-}
-
-static int entry_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return entry_seek(&entry_of(a)->segment, b);
-}
-
 struct body_runs *body_runs_new(void)
 {
 	struct body_runs *runs = mem_zalloc(1, sizeof(*runs));
 
-	tree_init(&runs->segments, entry_order);
+	tree_init(&runs->segments, compare_u64,
+		  TREE_KEY(struct segment_runs, node, segment));
 	runs->mailbox = 1;
 	return runs;
 }
@@ -78,8 +69,7 @@ void body_runs_next_mailbox(struct body_runs *runs)
 
 static struct segment_runs *entry_get(struct body_runs *runs, uint64_t segment)
 {
-	struct tree_node *node =
-		tree_find(&runs->segments, &segment, entry_seek);
+	struct tree_node *node = tree_find(&runs->segments, &segment);
 	struct segment_runs *entry;
 
 	if (node)

@@ -40,10 +40,10 @@ static const struct finding *finding_of(const struct tree_node *node)
 	return &((const struct kept_finding *)node)->finding;
 }
 
-static int seek_finding(const void *key, const struct tree_node *node)
+static int compare_findings(const void *left, const void *right)
 {
-	const struct finding *a = key;
-	const struct finding *b = finding_of(node);
+	const struct finding *a = left;
+	const struct finding *b = right;
 	int order = (int)a->kind - (int)b->kind;
 
 	if (order == 0)
@@ -53,11 +53,6 @@ static int seek_finding(const void *key, const struct tree_node *node)
 	if (order == 0)
 		order = slice_cmp(a->user, b->user);
 	return order != 0 ? order : slice_cmp(a->text, b->text);
-}
-
-static int order_findings(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_finding(finding_of(a), b);
 }
 
 static void keep(struct finding_set *findings, struct finding finding)
@@ -81,10 +76,11 @@ void finding_set_vadd(struct finding_set *findings, struct finding finding,
 	struct buf text = { 0 };
 
 	if (tree_empty(&findings->sorted))
-		tree_init(&findings->sorted, order_findings);
+		tree_init(&findings->sorted, compare_findings,
+			  TREE_KEY(struct kept_finding, node, finding));
 	buf_vprintf(&text, format, args);
 	finding.text = buf_slice(&text);
-	if (!tree_find(&findings->sorted, &finding, seek_finding) &&
+	if (!tree_find(&findings->sorted, &finding) &&
 	    ++*count <= FINDING_SET_MAX)
 		keep(findings, finding);
 	buf_fini(&text);

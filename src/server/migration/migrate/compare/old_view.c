@@ -3,21 +3,11 @@
  */
 #include "server/migration/migrate/compare/old_view.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "imap/utf7.h"
 
 #define INBOX SLICE_LIT("INBOX")
-
-static int seek_name(const void *key, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)key,
-			 ((const struct old_name *)node)->text);
-}
-
-static int order_names(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_name(&((const struct old_name *)a)->text, b);
-}
 
 struct old_folder *old_folder_by_name(struct tree_node *node)
 {
@@ -34,9 +24,12 @@ struct old_view *old_view_new(struct slice user)
 	struct old_view *view = mem_zalloc(1, sizeof(*view));
 
 	view->source.user = arena_slice(&view->arena, user);
-	tree_init(&view->by_name, order_names);
-	tree_init(&view->by_raw, order_names);
-	tree_init(&view->owners, order_names);
+	tree_init(&view->by_name, compare_slices,
+		  TREE_KEY(struct old_name, node, text));
+	tree_init(&view->by_raw, compare_slices,
+		  TREE_KEY(struct old_name, node, text));
+	tree_init(&view->owners, compare_slices,
+		  TREE_KEY(struct old_name, node, text));
 	return view;
 }
 
@@ -62,7 +55,7 @@ void old_view_free(struct old_view **viewp)
 const struct old_folder *old_view_find(const struct old_view *view,
 				       struct slice name)
 {
-	return old_folder_by_name(tree_find(&view->by_name, &name, seek_name));
+	return old_folder_by_name(tree_find(&view->by_name, &name));
 }
 
 bool old_view_has_children(const struct old_view *view, struct slice name)
@@ -74,8 +67,7 @@ bool old_view_has_children(const struct old_view *view, struct slice name)
 	buf_add_slice(&prefix, name);
 	buf_add_octet(&prefix, '.');
 	start = buf_slice(&prefix);
-	first = old_folder_by_name(
-		tree_lower(&view->by_name, &start, seek_name));
+	first = old_folder_by_name(tree_lower(&view->by_name, &start));
 	while (first && slice_has_prefix(first->name.text, start) &&
 	       !names_is_below(first->name.text, name))
 		first = old_folder_by_name(tree_next(&first->name.node));
@@ -85,7 +77,7 @@ bool old_view_has_children(const struct old_view *view, struct slice name)
 
 bool old_view_lists_below(const struct old_view *view, struct slice prefix)
 {
-	struct tree_node *node = tree_lower(&view->by_raw, &prefix, seek_name);
+	struct tree_node *node = tree_lower(&view->by_raw, &prefix);
 
 	for (const struct old_folder *it = old_folder_by_raw(node);
 	     it && slice_has_prefix(it->raw.text, prefix);
@@ -102,7 +94,7 @@ struct old_folder *old_view_find_raw(const struct old_view *view,
 	struct slice raw =
 		slice_eq(mailbox->name, INBOX) ? INBOX : mailbox->raw;
 
-	return old_folder_by_raw(tree_find(&view->by_raw, &raw, seek_name));
+	return old_folder_by_raw(tree_find(&view->by_raw, &raw));
 }
 
 struct old_folder *old_view_get_raw(struct old_view *view,
@@ -165,7 +157,7 @@ static struct old_owner *get_owner(const struct guess *guess,
 				   struct slice shown)
 {
 	struct old_view *view = guess->view;
-	struct tree_node *node = tree_find(&view->owners, &shown, seek_name);
+	struct tree_node *node = tree_find(&view->owners, &shown);
 	struct old_owner *owner;
 	struct buf raw = { 0 };
 

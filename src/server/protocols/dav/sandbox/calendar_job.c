@@ -3,6 +3,7 @@
  */
 #include "server/protocols/dav/sandbox/calendar_job.h"
 
+#include "base/compare.h"
 #include "base/sandbox/job.h"
 #include "base/tree.h"
 #include "mail/structure.h"
@@ -57,17 +58,6 @@ static void ask_zone(void *arg, struct slice name, struct buf *out)
 	ask(arg, CALENDAR_ASK_ZONE, name, out);
 }
 
-static int seek_party(const void *address, const struct tree_node *node)
-{
-	return slice_cmp(*(const struct slice *)address,
-			 ((const struct known_party *)node)->address);
-}
-
-static int order_parties(const struct tree_node *a, const struct tree_node *b)
-{
-	return seek_party(&((const struct known_party *)a)->address, b);
-}
-
 static struct itip_party learn(struct work *w, struct slice address,
 			       struct codec *answer)
 {
@@ -75,7 +65,7 @@ static struct itip_party learn(struct work *w, struct slice address,
 
 	known->address = address;
 	calendar_party_fields(answer, &known->party);
-	if (!tree_find(&w->parties, &address, seek_party))
+	if (!tree_find(&w->parties, &address))
 		tree_insert(&w->parties, &known->node);
 	return known->party;
 }
@@ -83,8 +73,7 @@ static struct itip_party learn(struct work *w, struct slice address,
 static struct itip_party look_up(void *arg, struct slice address)
 {
 	struct work *w = arg;
-	const struct tree_node *known =
-		tree_find(&w->parties, &address, seek_party);
+	const struct tree_node *known = tree_find(&w->parties, &address);
 	struct buf answer = { 0 };
 	struct codec codec;
 
@@ -401,7 +390,8 @@ static void begin(struct work *w, struct codec *in)
 	calendar_setting_fields(in, &setting);
 	w->context = (struct itip_context){ &w->arena, setting.now_s,
 					    setting.owner, look_up, w };
-	tree_init(&w->parties, order_parties);
+	tree_init(&w->parties, compare_slices,
+		  TREE_KEY(struct known_party, node, address));
 	parties = codec_decoder(setting.parties, &w->arena);
 	while (parties.in.rest.len > 0 && unpack_ok(&parties.in))
 		(void)learn(w, unpack_bytes(&parties.in, SIZE_MAX), &parties);

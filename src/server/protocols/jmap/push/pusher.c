@@ -5,6 +5,7 @@
  */
 #include "server/protocols/jmap/push/pusher.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/timer_repeat.h"
 #include "cluster/directory/secrets/secrets.h"
@@ -77,23 +78,9 @@ void push_schedule(struct push_user *user, uint64_t delay_ms)
 
 /* ---- users ---- */
 
-static int seek(const void *key, const struct tree_node *node)
-{
-	uint64_t a = *(const uint64_t *)key;
-	uint64_t b = ((const struct push_user *)(const void *)node)->id;
-
-	return (a > b) - (a < b);
-}
-
-static int order(const struct tree_node *a, const struct tree_node *b)
-{
-	_Static_assert(offsetof(struct push_user, node) == 0, "it is cast");
-	return seek(&((const struct push_user *)(const void *)a)->id, b);
-}
-
 static struct push_user *find_user(struct jmap_pusher *pusher, uint64_t id)
 {
-	struct tree_node *node = tree_find(&pusher->users, &id, seek);
+	struct tree_node *node = tree_find(&pusher->users, &id);
 
 	return node ? TREE_ENTRY(node, struct push_user, node) : NULL;
 }
@@ -518,7 +505,8 @@ struct jmap_pusher *jmap_pusher_new(struct node *node)
 
 	pusher->node = node;
 	pusher->loop = node->server->loops[0];
-	tree_init(&pusher->users, order);
+	tree_init(&pusher->users, compare_u64,
+		  TREE_KEY(struct push_user, node, id));
 	push_watches_init(pusher);
 	list_init(&pusher->due);
 	list_init(&pusher->hosts);

@@ -1,6 +1,7 @@
 /*
  * The accounts of the users that this node pushes for (push.h).
  */
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "node/core/node.h"
@@ -150,33 +151,30 @@ static const struct push_account *account_at(const struct tree_node *node)
 	return (const struct push_account *)(const void *)node;
 }
 
-static int seek(const void *key, const struct tree_node *node)
+/* Many may watch one name. A key without a user comes before all of them. */
+static int compare_accounts(const void *left, const void *right)
 {
-	uint64_t a = *(const uint64_t *)key, b = account_at(node)->name_hash;
+	const struct push_account *a = left;
+	const struct push_account *b = right;
 
-	return (a > b) - (a < b);
-}
-
-static int order(const struct tree_node *a, const struct tree_node *b)
-{
-	int by_name = seek(&account_at(a)->name_hash, b);
-
-	return by_name ? by_name
-		       : ((uintptr_t)a > (uintptr_t)b) -
-				 ((uintptr_t)a < (uintptr_t)b);
+	if (a->name_hash != b->name_hash)
+		return compare_numbers(a->name_hash, b->name_hash);
+	return a->user ? compare_numbers((uintptr_t)a, (uintptr_t)b) : -1;
 }
 
 void push_watches_init(struct jmap_pusher *pusher)
 {
 	_Static_assert(offsetof(struct push_account, node) == 0, "account_at");
-	tree_init(&pusher->roots, order);
+	tree_init(&pusher->roots, compare_accounts,
+		  TREE_WHOLE(struct push_account, node));
 }
 
 void push_root_changed(struct jmap_pusher *pusher, uint64_t name_hash)
 {
-	for (struct tree_node *at =
-		     tree_lower(&pusher->roots, &name_hash, seek);
-	     at && seek(&name_hash, at) == 0; at = tree_next(at))
+	for (struct tree_node *at = tree_lower(
+		     &pusher->roots,
+		     &(struct push_account){ .name_hash = name_hash });
+	     at && account_at(at)->name_hash == name_hash; at = tree_next(at))
 		mark_stale(TREE_ENTRY(at, struct push_account, node));
 }
 
