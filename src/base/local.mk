@@ -24,6 +24,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/log_event.c src/base/log_event.h \
 	src/base/mem.c src/base/mem.h \
 	src/base/mem_large.c src/base/mem_large.h \
+	src/base/mutex.h \
 	src/base/pack.c src/base/pack.h \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \

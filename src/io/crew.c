@@ -21,6 +21,7 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/handoff.h"
 #include "io/sys.h"
@@ -77,16 +78,6 @@ struct io_crew {
 /* tidy: allow globals: task_post has no argument for the posting thread */
 static _Thread_local const struct io_crew *settling_for;
 
-static void crew_lock(struct io_crew *crew)
-{
-	MUST(pthread_mutex_lock(&crew->lock) == 0);
-}
-
-static void crew_unlock(struct io_crew *crew)
-{
-	MUST(pthread_mutex_unlock(&crew->lock) == 0);
-}
-
 static void watch_in(struct io_crew *crew, long ns)
 {
 	const struct itimerspec once = { .it_value.tv_nsec = ns };
@@ -114,7 +105,7 @@ static void dispatch_and_unlock(struct io_crew *crew, unsigned extra)
 		watch = !crew->watching;
 		crew->watching = true;
 	}
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	while ((link = list_take(&woken)))
 		MUST(sem_post(&LIST_ENTRY(link, struct worker, link)->woken) ==
 		     0);
@@ -126,7 +117,7 @@ static void crew_wake(struct io_sleeper *sleeper)
 {
 	struct io_crew *crew = container_of(sleeper, struct io_crew, sleeper);
 
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	dispatch_and_unlock(crew, 0);
 }
 
@@ -148,14 +139,14 @@ static void strand_post(struct executor *executor, struct task *task)
 	struct io_crew *crew = strand->crew;
 	bool wake = false;
 
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	list_append(&strand->tasks, &task->link);
 	if (!strand->active) {
 		strand_ready(strand);
 		/* A worker that visits a loop looks at the strands next. */
 		wake = settling_for != crew && !handoff_defer(&crew->sleeper);
 	}
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	if (wake)
 		handoff_wake(&crew->sleeper);
 }
@@ -192,7 +183,7 @@ static void worker_run(struct worker *worker, struct list *ready)
 	set_attending(worker, strand->kind == IO_STRAND_QUICK);
 	dispatch_and_unlock(crew, 0);
 	task->run(task);
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	if (!list_empty(&strand->tasks)) {
 		strand_ready(strand);
 		return;
@@ -207,11 +198,11 @@ static void worker_settle(struct worker *worker)
 
 	handoff_move(&worker->handoff, &crew->owed);
 	set_attending(worker, true);
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	settling_for = crew;
 	handoff_settle(&worker->handoff, true);
 	settling_for = NULL;
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 }
 
 /*
@@ -236,10 +227,10 @@ static void worker_sleep(struct worker *worker)
 
 	set_attending(worker, false);
 	list_prepend(&crew->idle, &worker->link);
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	while (sem_wait(&worker->woken) != 0)
 		MUST(errno == EINTR);
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	crew->waking--;
 }
 
@@ -249,7 +240,7 @@ static void *worker_main(void *arg)
 	struct io_crew *crew = worker->crew;
 
 	handoff_collect(&worker->handoff);
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	while (!crew->stopping) {
 		if (!list_empty(&crew->blocking)) {
 			worker_run(worker, &crew->blocking);
@@ -263,7 +254,7 @@ static void *worker_main(void *arg)
 			worker_sleep(worker);
 		}
 	}
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	return NULL;
 }
 
@@ -287,7 +278,7 @@ static void watch_tick(struct io_crew *crew)
 	crew->watching = false;
 	dispatch_and_unlock(crew, overdue);
 	handoff_settle(&owed, false);
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 }
 
 static void *watcher_main(void *arg)
@@ -295,15 +286,15 @@ static void *watcher_main(void *arg)
 	struct io_crew *crew = arg;
 	uint64_t count;
 
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	while (!crew->stopping) {
-		crew_unlock(crew);
+		mutex_unlock(&crew->lock);
 		while (read(crew->watch_fd, &count, sizeof(count)) < 0)
 			MUST(errno == EINTR);
-		crew_lock(crew);
+		mutex_lock(&crew->lock);
 		watch_tick(crew);
 	}
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	return NULL;
 }
 
@@ -316,7 +307,7 @@ struct io_crew *io_crew_new(const char *name)
 	(void)snprintf(crew->name, sizeof(crew->name), "%s", name);
 	crew->sleeper.wake = crew_wake;
 	crew->sleeper.deferrable = true;
-	MUST(pthread_mutex_init(&crew->lock, NULL) == 0);
+	mutex_init(&crew->lock);
 	crew->watch_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
 	MUST(crew->watch_fd >= 0);
 	MUST(pthread_cond_init(&crew->rested, NULL) == 0);
@@ -332,7 +323,7 @@ void io_crew_free(struct io_crew **crewp)
 	struct io_crew *crew = *crewp;
 
 	*crewp = NULL;
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	MUST(crew->strand_count == 0);
 	crew->stopping = true;
 	watch_in(crew, 1);
@@ -351,7 +342,7 @@ void io_crew_free(struct io_crew **crewp)
 	}
 	MUST(pthread_cond_destroy(&crew->rested) == 0);
 	MUST(close(crew->watch_fd) == 0);
-	MUST(pthread_mutex_destroy(&crew->lock) == 0);
+	mutex_fini(&crew->lock);
 	mem_free(crew);
 }
 
@@ -375,10 +366,10 @@ struct io_strand *io_strand_new(struct io_crew *crew, enum io_strand_kind kind)
 	strand->crew = crew;
 	strand->kind = kind;
 	list_init(&strand->tasks);
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	if (++crew->strand_count > crew->worker_count)
 		worker_add(crew);
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	return strand;
 }
 
@@ -387,11 +378,11 @@ void io_strand_free(struct io_strand **strandp)
 	struct io_strand *strand = *strandp;
 	struct io_crew *crew = strand->crew;
 
-	crew_lock(crew);
+	mutex_lock(&crew->lock);
 	while (strand->active)
 		MUST(pthread_cond_wait(&crew->rested, &crew->lock) == 0);
 	crew->strand_count--;
-	crew_unlock(crew);
+	mutex_unlock(&crew->lock);
 	mem_free(strand);
 	*strandp = NULL;
 }

@@ -25,6 +25,7 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/crew.h"
@@ -46,11 +47,11 @@ static void loop_wake(struct io_sleeper *sleeper)
 	struct io_loop *loop = container_of(sleeper, struct io_loop, sleeper);
 	bool wake;
 
-	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	mutex_lock(&loop->lock);
 	wake = loop->sleeps && !list_empty(&loop->posted);
 	if (wake)
 		loop->sleeps = false;
-	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	mutex_unlock(&loop->lock);
 	if (wake)
 		MUST(eventfd_write(loop->wakeup_fd, 1) == 0);
 }
@@ -60,11 +61,11 @@ static void loop_post(struct executor *executor, struct task *task)
 	struct io_loop *loop = container_of(executor, struct io_loop, executor);
 	bool wake;
 
-	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	mutex_lock(&loop->lock);
 	list_append(&loop->posted, &task->link);
 	wake = loop->sleeps && !io_loop_here(loop) &&
 	       !handoff_defer(&loop->sleeper);
-	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	mutex_unlock(&loop->lock);
 	if (wake)
 		handoff_wake(&loop->sleeper);
 }
@@ -73,19 +74,19 @@ static void loop_post(struct executor *executor, struct task *task)
 static void loop_take_tasks(struct io_loop *loop, struct list *tasks_r)
 {
 	list_init(tasks_r);
-	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	mutex_lock(&loop->lock);
 	list_splice(tasks_r, &loop->posted);
 	loop->sleeps = false;
-	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	mutex_unlock(&loop->lock);
 }
 
 static bool loop_has_tasks(struct io_loop *loop)
 {
 	bool tasks;
 
-	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	mutex_lock(&loop->lock);
 	tasks = !list_empty(&loop->posted);
-	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	mutex_unlock(&loop->lock);
 	return tasks;
 }
 
@@ -94,12 +95,12 @@ static bool loop_has_work(struct io_loop *loop)
 {
 	bool work;
 
-	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	mutex_lock(&loop->lock);
 	/* Hooks for the end of the turn: set before the first, in no turn. */
 	work = !list_empty(&loop->posted) || !list_empty(&loop->turn_next) ||
 	       !list_empty(&loop->turn_end);
 	loop->sleeps = !work;
-	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	mutex_unlock(&loop->lock);
 	return work;
 }
 
@@ -286,12 +287,12 @@ static void loop_wait(struct io_loop *loop, uint64_t began_us, bool spins)
 		return;
 	if (loop->hosting) {
 		loop->vacant = true;
-		MUST(pthread_mutex_unlock(&loop->baton) == 0);
+		mutex_unlock(&loop->baton);
 	}
 	if (!spins || !spin_poll(&loop->spin, began_us, has_event_now, &fd))
 		(void)has_event(fd, timeout_ms);
 	if (loop->hosting) {
-		MUST(pthread_mutex_lock(&loop->baton) == 0);
+		mutex_lock(&loop->baton);
 		loop->vacant = false;
 		atomic_store(&loop->runner, (uintptr_t)pthread_self());
 	}
@@ -370,7 +371,7 @@ void io_loop_run(struct io_loop *loop)
 {
 	struct handoff handoff = { 0 };
 
-	MUST(pthread_mutex_lock(&loop->baton) == 0);
+	mutex_lock(&loop->baton);
 	loop->hosting = loop->sleeper.visit != NULL;
 	handoff.visits_early = !loop->hosting;
 	handoff_collect(loop->sleeper.deferrable ? &handoff : NULL);
@@ -384,7 +385,7 @@ void io_loop_run(struct io_loop *loop)
 	handoff_collect(NULL);
 	loop->hosting = false;
 	atomic_store(&loop->runner, 0);
-	MUST(pthread_mutex_unlock(&loop->baton) == 0);
+	mutex_unlock(&loop->baton);
 }
 
 /* ---- guests ---- */
@@ -410,7 +411,7 @@ static void loop_visit(struct io_sleeper *sleeper)
 	if (pthread_mutex_trylock(&loop->baton) == 0) {
 		vacant = loop->vacant;
 		wake = vacant && loop_run_as_guest(loop);
-		MUST(pthread_mutex_unlock(&loop->baton) == 0);
+		mutex_unlock(&loop->baton);
 	}
 	if (!vacant)
 		loop_wake(sleeper);
@@ -522,8 +523,8 @@ struct io_loop *io_loop_new(const char *name)
 	list_init(&loop->turn_end);
 	list_init(&loop->turn_next);
 	loop->read_buf = mem_alloc(LOOP_READ_SIZE);
-	MUST(pthread_mutex_init(&loop->lock, NULL) == 0);
-	MUST(pthread_mutex_init(&loop->baton, NULL) == 0);
+	mutex_init(&loop->lock);
+	mutex_init(&loop->baton);
 	list_init(&loop->posted);
 	loop->sleeper.wake = loop_wake;
 	return loop;
@@ -554,8 +555,8 @@ void io_loop_free(struct io_loop **loopp)
 	MUST(list_empty(&loop->turn_next));
 	loop_close_handles(loop);
 	timers_fini(&loop->timers);
-	MUST(pthread_mutex_destroy(&loop->lock) == 0);
-	MUST(pthread_mutex_destroy(&loop->baton) == 0);
+	mutex_fini(&loop->lock);
+	mutex_fini(&loop->baton);
 	mem_free(loop->read_buf);
 	mem_free(loop);
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/attr.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 
 #define REQUEST_MAX ((size_t)2 * PATH_MAX)
@@ -117,12 +118,12 @@ int io_opener_ask(struct io_opener *opener, struct slice request)
 	int fd = -1;
 
 	reply_init(&reply);
-	MUST(pthread_mutex_lock(&opener->lock) == 0);
+	mutex_lock(&opener->lock);
 	len = send(opener->socket, request.data, request.len, MSG_NOSIGNAL);
 	if (len > 0)
 		len = TEMP_FAILURE_RETRY(recvmsg(opener->socket, &reply.header,
 						 MSG_CMSG_CLOEXEC));
-	MUST(pthread_mutex_unlock(&opener->lock) == 0);
+	mutex_unlock(&opener->lock);
 	control = len > 0 ? CMSG_FIRSTHDR(&reply.header) : NULL;
 	if (control)
 		memcpy(&fd, CMSG_DATA(control), sizeof(fd));

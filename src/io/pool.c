@@ -15,6 +15,7 @@
 #include "base/attr.h"
 #include "base/fair.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
 #include "io/sys.h"
@@ -74,30 +75,30 @@ static void pool_post(struct executor *executor, struct task *task)
 {
 	struct io_pool *pool = container_of(executor, struct io_pool, executor);
 
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	list_append(&pool->queue, &task->link);
 	pool_added(pool);
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 }
 
 void io_pool_post_login(struct io_pool *pool, uint64_t client,
 			struct task *task, task_run *run)
 {
 	task->run = run;
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	fair_queue_add(&pool->logins, client, task);
 	pool_added(pool);
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 }
 
 void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 		       task_run *run)
 {
 	task->run = run;
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	fair_queue_add(&pool->bulk, user, task);
 	pool_added(pool);
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 }
 
 /* An imported hash can take seconds. */
@@ -192,7 +193,7 @@ static void *pool_main(void *arg)
 {
 	struct io_pool *pool = arg;
 
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	for (;;) {
 		struct turn turn = { .pool = pool };
 		struct task *task = pool->running < pool->threads
@@ -211,14 +212,14 @@ static void *pool_main(void *arg)
 		/* What was held back may have become another thread's turn. */
 		if (pool->waiting > 0)
 			MUST(pthread_cond_signal(&pool->more) == 0);
-		MUST(pthread_mutex_unlock(&pool->lock) == 0);
+		mutex_unlock(&pool->lock);
 		own_turn = &turn;
 		task->run(task);
 		own_turn = NULL;
-		MUST(pthread_mutex_lock(&pool->lock) == 0);
+		mutex_lock(&pool->lock);
 		turn_leave(pool, &turn);
 	}
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	return NULL;
 }
 
@@ -230,7 +231,7 @@ bool io_pool_step_aside(void)
 
 	if (!pool || turn->is_aside || pool->threads == 1)
 		return true;
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	if (!pool->stopping && pool->aside_count < IO_POOL_ASIDE_MAX &&
 	    !(turn->is_bulk && is_held(pool, turn->user))) {
 		turn_leave(pool, turn);
@@ -247,7 +248,7 @@ bool io_pool_step_aside(void)
 	may_stay = turn->is_aside || turn->is_stuck;
 	if (!may_stay && pool->aside_count == IO_POOL_ASIDE_MAX)
 		fixed_pool_refuse(POOL_SPARE_THREADS);
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	return may_stay;
 }
 
@@ -258,10 +259,10 @@ bool io_pool_user_is_busy(void)
 
 	if (!turn || !turn->is_bulk)
 		return false;
-	MUST(pthread_mutex_lock(&turn->pool->lock) == 0);
+	mutex_lock(&turn->pool->lock);
 	is_busy =
 		count_aside(turn->pool, turn->user) > (unsigned)turn->is_aside;
-	MUST(pthread_mutex_unlock(&turn->pool->lock) == 0);
+	mutex_unlock(&turn->pool->lock);
 	return is_busy;
 }
 
@@ -279,7 +280,7 @@ static void *relief_main(void *arg)
 {
 	struct io_pool *pool = arg;
 
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	for (unsigned turn = 0; !pool->relief_ends; turn++) {
 		struct task *task =
 			pool->relieved ? relief_pick(pool, turn % 2) : NULL;
@@ -290,21 +291,21 @@ static void *relief_main(void *arg)
 			continue;
 		}
 		pool->waiting--;
-		MUST(pthread_mutex_unlock(&pool->lock) == 0);
+		mutex_unlock(&pool->lock);
 		task->run(task);
-		MUST(pthread_mutex_lock(&pool->lock) == 0);
+		mutex_lock(&pool->lock);
 	}
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	return NULL;
 }
 
 void io_pool_relieve(struct io_pool *pool, bool on)
 {
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	if (on && !pool->relieved)
 		MUST(pthread_cond_broadcast(&pool->more_relief) == 0);
 	pool->relieved = on;
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	while (on && pool->relief_count < IO_POOL_RELIEF_THREADS)
 		sys_thread_start(&pool->relief[pool->relief_count++], "relief",
 				 relief_main, pool);
@@ -313,11 +314,11 @@ void io_pool_relieve(struct io_pool *pool, bool on)
 /* Before the workers end, which run what a last task here posts. */
 static void relief_end(struct io_pool *pool)
 {
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	pool->relieved = false;
 	pool->relief_ends = true;
 	MUST(pthread_cond_broadcast(&pool->more_relief) == 0);
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	for (unsigned i = 0; i < pool->relief_count; i++)
 		sys_thread_join(pool->relief[i]);
 	MUST(pthread_cond_destroy(&pool->more_relief) == 0);
@@ -332,7 +333,7 @@ struct io_pool *io_pool_new(const char *name, unsigned threads)
 	pool->executor.post = pool_post;
 	pool->threads = pool->started = threads;
 	list_init(&pool->aside);
-	MUST(pthread_mutex_init(&pool->lock, NULL) == 0);
+	mutex_init(&pool->lock);
 	MUST(pthread_cond_init(&pool->more, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more_relief, NULL) == 0);
 	list_init(&pool->queue);
@@ -354,15 +355,15 @@ void io_pool_free(struct io_pool **poolp)
 
 	*poolp = NULL;
 	relief_end(pool);
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	pool->stopping = true;
 	MUST(pthread_cond_broadcast(&pool->more) == 0);
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	for (unsigned i = 0; i < pool->started; i++)
 		sys_thread_join(pool->thread[i]);
 	MUST(pool->waiting == 0);
 	MUST(pthread_cond_destroy(&pool->more) == 0);
-	MUST(pthread_mutex_destroy(&pool->lock) == 0);
+	mutex_fini(&pool->lock);
 	mem_free(pool);
 }
 
@@ -375,8 +376,8 @@ unsigned io_pool_waiting(struct io_pool *pool)
 {
 	unsigned waiting;
 
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	mutex_lock(&pool->lock);
 	waiting = pool->waiting;
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	mutex_unlock(&pool->lock);
 	return waiting;
 }

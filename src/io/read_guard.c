@@ -13,6 +13,7 @@
 #include <sys/uio.h>
 
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/disk.h"
@@ -78,16 +79,16 @@ static void read_run(struct task *task)
 		container_of(task, struct guarded_read, task);
 	struct io_read_guard *guard = read->guard;
 
-	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	mutex_lock(&guard->lock);
 	if (!read->abandoned) {
-		MUST(pthread_mutex_unlock(&guard->lock) == 0);
+		mutex_unlock(&guard->lock);
 		if (read->is_prefetch)
 			prefetch_run(read);
 		else
 			read->err = io_disk()->read(io_disk(), read->fd,
 						    read->offset, read->bytes,
 						    read->len);
-		MUST(pthread_mutex_lock(&guard->lock) == 0);
+		mutex_lock(&guard->lock);
 	}
 	list_remove(&read->link);
 	read->finished = true;
@@ -96,7 +97,7 @@ static void read_run(struct task *task)
 		read_free(read);
 	else
 		MUST(pthread_cond_signal(&read->changed) == 0);
-	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	mutex_unlock(&guard->lock);
 }
 
 static struct guarded_read *read_new(struct io_read_guard *guard, size_t len)
@@ -114,9 +115,9 @@ static bool run_and_wait(struct guarded_read *read)
 	struct io_read_guard *guard = read->guard;
 	bool finished;
 
-	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	mutex_lock(&guard->lock);
 	if (guard->abandoned >= guard->threads) {
-		MUST(pthread_mutex_unlock(&guard->lock) == 0);
+		mutex_unlock(&guard->lock);
 		read_free(read);
 		return false;
 	}
@@ -128,7 +129,7 @@ static bool run_and_wait(struct guarded_read *read)
 	finished = read->finished;
 	read->abandoned = !finished;
 	guard->abandoned += read->abandoned;
-	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	mutex_unlock(&guard->lock);
 	return finished;
 }
 
@@ -204,7 +205,7 @@ struct io_read_guard *io_read_guard_new(unsigned threads)
 					      guard_prefetch, guard_waits };
 	guard->threads = threads;
 	guard->readers = io_pool_new("reader", threads);
-	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
+	mutex_init(&guard->lock);
 	list_init(&guard->reads);
 	return guard;
 }
@@ -216,7 +217,7 @@ void io_read_guard_free(struct io_read_guard **guardp)
 	*guardp = NULL;
 	io_pool_free(&guard->readers);
 	MUST(list_empty(&guard->reads));
-	MUST(pthread_mutex_destroy(&guard->lock) == 0);
+	mutex_fini(&guard->lock);
 	mem_free(guard);
 }
 
@@ -234,14 +235,14 @@ uint64_t io_read_guard_wait_ms(struct io_read_guard *guard)
 {
 	uint64_t ms = 0;
 
-	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	mutex_lock(&guard->lock);
 	if (!list_empty(&guard->reads)) {
 		const struct guarded_read *oldest = LIST_ENTRY(
 			guard->reads.next, struct guarded_read, link);
 
 		ms = clock_mono_ms(io_clock()) - oldest->began_ms;
 	}
-	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	mutex_unlock(&guard->lock);
 	return ms;
 }
 
@@ -249,7 +250,7 @@ void io_read_guard_expire(struct io_read_guard *guard, uint64_t patience_ms)
 {
 	uint64_t now_ms = clock_mono_ms(io_clock());
 
-	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	mutex_lock(&guard->lock);
 	LIST_FOREACH (&guard->reads, it) {
 		struct guarded_read *read =
 			LIST_ENTRY(it, struct guarded_read, link);
@@ -259,5 +260,5 @@ void io_read_guard_expire(struct io_read_guard *guard, uint64_t patience_ms)
 		read->expired = true;
 		MUST(pthread_cond_signal(&read->changed) == 0);
 	}
-	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	mutex_unlock(&guard->lock);
 }

@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/crash/blame.h"
 #include "base/log_event.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/random.h"
 #include "io/crash/handler.h"
@@ -226,11 +227,11 @@ static void note_met(struct culprit *culprit, const struct in_hand *work)
 	struct log_event event;
 	bool is_known;
 
-	MUST(pthread_mutex_lock(&crashes.lock) == 0);
+	mutex_lock(&crashes.lock);
 	is_known = is_recent(culprit->met_s);
 	culprit->met_s = (uint64_t)time(NULL);
 	crashes.last_met = *work;
-	MUST(pthread_mutex_unlock(&crashes.lock) == 0);
+	mutex_unlock(&crashes.lock);
 	if (is_known)
 		return;
 	log_event_begin(&event, "set_aside");
@@ -258,10 +259,10 @@ unsigned crashes_count_set_aside(struct in_hand *last_r)
 {
 	unsigned count = 0;
 
-	MUST(pthread_mutex_lock(&crashes.lock) == 0);
+	mutex_lock(&crashes.lock);
 	for (size_t i = 0; i < crashes.culprit_count; i++)
 		count += is_recent(crashes.culprits[i].met_s);
 	*last_r = crashes.last_met;
-	MUST(pthread_mutex_unlock(&crashes.lock) == 0);
+	mutex_unlock(&crashes.lock);
 	return count;
 }

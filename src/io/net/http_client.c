@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
 #include "io/sys.h"
@@ -471,7 +472,7 @@ static int admit(struct io_http *http)
 	int64_t sleep_ms = IDLE_MS;
 	uint64_t now = now_ms();
 
-	MUST(pthread_mutex_lock(&http->lock) == 0);
+	mutex_lock(&http->lock);
 	LIST_FOREACH_SAFE (&http->waiting, it) {
 		struct transfer *next = LIST_ENTRY(it, struct transfer, link);
 		int64_t left_ms = (int64_t)next->deadline_ms - (int64_t)now;
@@ -493,7 +494,7 @@ static int admit(struct io_http *http)
 	}
 	if (http->stopped)
 		sleep_ms = -1;
-	MUST(pthread_mutex_unlock(&http->lock) == 0);
+	mutex_unlock(&http->lock);
 	finish_all(&late, ERR_TIMEOUT, "timed out waiting for a connection");
 	return (int)sleep_ms;
 }
@@ -546,7 +547,7 @@ struct io_http *io_http_new(const char *name, unsigned parallel)
 
 	MUST(parallel > 0);
 	MUST(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
-	MUST(pthread_mutex_init(&http->lock, NULL) == 0);
+	mutex_init(&http->lock);
 	http->name = name;
 	http->parallel = parallel;
 	list_init(&http->waiting);
@@ -556,11 +557,11 @@ struct io_http *io_http_new(const char *name, unsigned parallel)
 
 void io_http_stop(struct io_http *http)
 {
-	MUST(pthread_mutex_lock(&http->lock) == 0);
+	mutex_lock(&http->lock);
 	http->stopped = true;
 	if (http->multi)
 		(void)curl_multi_wakeup(http->multi);
-	MUST(pthread_mutex_unlock(&http->lock) == 0);
+	mutex_unlock(&http->lock);
 }
 
 void io_http_free(struct io_http **httpp)
@@ -574,7 +575,7 @@ void io_http_free(struct io_http **httpp)
 		sys_thread_join(http->thread);
 		(void)curl_multi_cleanup(http->multi);
 	}
-	MUST(pthread_mutex_destroy(&http->lock) == 0);
+	mutex_fini(&http->lock);
 	curl_global_cleanup();
 	mem_free(http);
 	*httpp = NULL;
@@ -601,7 +602,7 @@ static void enqueue(struct io_http *http, struct transfer *transfer)
 	enum err err = ERR_BUSY;
 	const char *why = NULL;
 
-	MUST(pthread_mutex_lock(&http->lock) == 0);
+	mutex_lock(&http->lock);
 	if (http->stopped) {
 		err = ERR_CLOSED;
 		why = "shutting down";
@@ -615,7 +616,7 @@ static void enqueue(struct io_http *http, struct transfer *transfer)
 		http->waiting_count++;
 		(void)curl_multi_wakeup(http->multi);
 	}
-	MUST(pthread_mutex_unlock(&http->lock) == 0);
+	mutex_unlock(&http->lock);
 	if (why)
 		finish(transfer, err, why);
 }

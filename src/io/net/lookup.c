@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/text/unicode.h"
 #include "io/clock.h"
@@ -75,9 +76,9 @@ static void release(struct lookup_query *query)
 {
 	bool is_last;
 
-	MUST(pthread_mutex_lock(&lock) == 0);
+	mutex_lock(&lock);
 	is_last = --query->users == 0;
-	MUST(pthread_mutex_unlock(&lock) == 0);
+	mutex_unlock(&lock);
 	if (!is_last)
 		return;
 	if (query->list)
@@ -88,7 +89,7 @@ static void release(struct lookup_query *query)
 /* It posts under the lock, so a failed lookup_cancel finds the task queued. */
 static void finish(struct lookup_query *query, const char *why)
 {
-	MUST(pthread_mutex_lock(&lock) == 0);
+	mutex_lock(&lock);
 	query->has_ended = true;
 	list_remove(&query->link);
 	while (!list_empty(&query->waiting)) {
@@ -100,7 +101,7 @@ static void finish(struct lookup_query *query, const char *why)
 		lookup->why = why;
 		task_post(lookup->home, &lookup->task, lookup->task.run);
 	}
-	MUST(pthread_mutex_unlock(&lock) == 0);
+	mutex_unlock(&lock);
 	release(query);
 }
 
@@ -142,7 +143,7 @@ void lookup_start(struct lookup *lookup, const struct io_place *place,
 	struct lookup_query *query;
 	bool is_new;
 
-	MUST(pthread_mutex_lock(&lock) == 0);
+	mutex_lock(&lock);
 	query = find_shared(place, now_ms);
 	is_new = !query;
 	if (is_new) {
@@ -158,7 +159,7 @@ void lookup_start(struct lookup *lookup, const struct io_place *place,
 				   .query = query };
 	list_append(&query->waiting, &lookup->link);
 	query->users++;
-	MUST(pthread_mutex_unlock(&lock) == 0);
+	mutex_unlock(&lock);
 	if (!is_new)
 		return;
 	if (ask(query, AI_NUMERICHOST) == 0)
@@ -171,11 +172,11 @@ bool lookup_cancel(struct lookup *lookup)
 {
 	bool waits;
 
-	MUST(pthread_mutex_lock(&lock) == 0);
+	mutex_lock(&lock);
 	waits = !lookup->query->has_ended;
 	if (waits)
 		list_remove(&lookup->link);
-	MUST(pthread_mutex_unlock(&lock) == 0);
+	mutex_unlock(&lock);
 	return waits;
 }
 

@@ -22,6 +22,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/random.h"
 #include "io/loop.h"
@@ -488,7 +489,7 @@ struct s3 *s3_open(const struct s3_config *config)
 		s3->config.stall_ms = (uint32_t)TUNED(s3_stall_ms, S3_STALL_MS);
 	MUST(!s3_address_parse(s3->config.url, &s3->address));
 	s3->listed = s3->address;
-	MUST(pthread_mutex_init(&s3->lock, NULL) == 0);
+	mutex_init(&s3->lock);
 	s3->loop = io_loop_new(config->name);
 	s3->http = io_http_new(config->name, config->parallel);
 	list_init(&s3->waiting);
@@ -498,11 +499,11 @@ struct s3 *s3_open(const struct s3_config *config)
 
 void s3_stop(struct s3 *s3)
 {
-	MUST(pthread_mutex_lock(&s3->lock) == 0);
+	mutex_lock(&s3->lock);
 	if (s3->started && !s3->stop_asked)
 		task_post(io_loop_executor(s3->loop), &s3->stop_task, stop);
 	s3->stop_asked = true;
-	MUST(pthread_mutex_unlock(&s3->lock) == 0);
+	mutex_unlock(&s3->lock);
 }
 
 void s3_close(struct s3 **s3p)
@@ -519,7 +520,7 @@ void s3_close(struct s3 **s3p)
 	MUST(s3->running_count == 0);
 	io_http_free(&s3->http);
 	io_loop_free(&s3->loop);
-	MUST(pthread_mutex_destroy(&s3->lock) == 0);
+	mutex_fini(&s3->lock);
 	buf_fini(&s3->named_region);
 	free_text(s3->config.url);
 	free_text(s3->config.credentials_file);
@@ -570,7 +571,7 @@ static bool enqueue(struct s3 *s3, struct job *job)
 {
 	bool is_open;
 
-	MUST(pthread_mutex_lock(&s3->lock) == 0);
+	mutex_lock(&s3->lock);
 	is_open = !s3->stop_asked;
 	if (is_open && !s3->started) {
 		io_loop_start(s3->loop);
@@ -578,7 +579,7 @@ static bool enqueue(struct s3 *s3, struct job *job)
 	}
 	if (is_open)
 		task_post(io_loop_executor(s3->loop), &job->task, arrived);
-	MUST(pthread_mutex_unlock(&s3->lock) == 0);
+	mutex_unlock(&s3->lock);
 	return is_open;
 }
 

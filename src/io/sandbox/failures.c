@@ -3,11 +3,11 @@
  */
 #include "io/sandbox/failures.h"
 
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
 #include "base/log_event.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/crash/crashes.h"
@@ -59,7 +59,7 @@ void job_failures_add(const struct in_hand *work, const char *reason,
 	struct log_event event;
 	struct failed_job *job;
 
-	MUST(pthread_mutex_lock(&failures.lock) == 0);
+	mutex_lock(&failures.lock);
 	job = find(work);
 	if (job)
 		job->mishaps += mishaps;
@@ -69,7 +69,7 @@ void job_failures_add(const struct in_hand *work, const char *reason,
 					     work->subject.mailbox, work->task,
 					     reason, mishaps };
 	show(work, reason);
-	MUST(pthread_mutex_unlock(&failures.lock) == 0);
+	mutex_unlock(&failures.lock);
 	log_event_begin(&event, "job_failed");
 	log_event_str(&event, "task", work->task);
 	log_event_str(&event, "reason", reason);
@@ -86,12 +86,12 @@ bool job_failures_forbid(const struct in_hand *work)
 		return true;
 	if (failures.added == 0)
 		return false;
-	MUST(pthread_mutex_lock(&failures.lock) == 0);
+	mutex_lock(&failures.lock);
 	job = find(work);
 	forbid = job && job->mishaps >= JOB_FAILURES_MAX * JOB_MISHAPS;
 	if (forbid)
 		show(work, job->reason);
-	MUST(pthread_mutex_unlock(&failures.lock) == 0);
+	mutex_unlock(&failures.lock);
 	return forbid;
 }
 
@@ -101,11 +101,11 @@ void job_failures_set_fault(struct slice fault)
 
 	fault = fault.len ? slice_first(fault, JOB_FAULT_SIZE - 1)
 			  : SLICE_LIT("");
-	MUST(pthread_mutex_lock(&failures.lock) == 0);
+	mutex_lock(&failures.lock);
 	is_new = !slice_eq(fault, slice_str(failures.shown.fault));
 	(void)snprintf(failures.shown.fault, JOB_FAULT_SIZE, "%.*s",
 		       SLICE_FMT(fault));
-	MUST(pthread_mutex_unlock(&failures.lock) == 0);
+	mutex_unlock(&failures.lock);
 	if (is_new && fault.len > 0)
 		LOG_ERROR("sandbox: %.*s", SLICE_FMT(fault));
 }
@@ -114,9 +114,9 @@ struct job_failures job_failures_get(void)
 {
 	struct job_failures copy;
 
-	MUST(pthread_mutex_lock(&failures.lock) == 0);
+	mutex_lock(&failures.lock);
 	copy = failures.shown;
 	copy.are_recent = clock_mono_ms(io_clock()) < failures.recent_until_ms;
-	MUST(pthread_mutex_unlock(&failures.lock) == 0);
+	mutex_unlock(&failures.lock);
 	return copy;
 }

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/resource.h>
@@ -16,6 +15,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/sandbox/sandbox.h"
@@ -187,7 +187,7 @@ struct worker *worker_take(bool is_demoted)
 	int nice = getpriority(PRIO_PROCESS, 0);
 	struct worker *worker = NULL;
 
-	MUST(pthread_mutex_lock(&workers.lock) == 0);
+	mutex_lock(&workers.lock);
 	for (struct list *at = workers.idle.prev;
 	     !worker && at != &workers.idle; at = at->prev) {
 		struct worker *idle = LIST_ENTRY(at, struct worker, link);
@@ -197,7 +197,7 @@ struct worker *worker_take(bool is_demoted)
 	}
 	if (worker)
 		list_remove(&worker->link);
-	MUST(pthread_mutex_unlock(&workers.lock) == 0);
+	mutex_unlock(&workers.lock);
 	return worker;
 }
 
@@ -217,9 +217,9 @@ void worker_put(struct worker *worker)
 	}
 	recycle(&worker->heard);
 	recycle(&worker->answer);
-	MUST(pthread_mutex_lock(&workers.lock) == 0);
+	mutex_lock(&workers.lock);
 	list_append(&workers.idle, &worker->link);
-	MUST(pthread_mutex_unlock(&workers.lock) == 0);
+	mutex_unlock(&workers.lock);
 }
 
 /* The one that has been idle longest, if its time is over. */
@@ -227,7 +227,7 @@ static struct worker *take_expired(uint64_t now_ms)
 {
 	struct worker *worker = NULL;
 
-	MUST(pthread_mutex_lock(&workers.lock) == 0);
+	mutex_lock(&workers.lock);
 	if (!list_empty(&workers.idle)) {
 		worker = LIST_ENTRY(workers.idle.next, struct worker, link);
 		if (now_ms >= worker->born_ms + LIFE_MS ||
@@ -238,7 +238,7 @@ static struct worker *take_expired(uint64_t now_ms)
 		else
 			worker = NULL;
 	}
-	MUST(pthread_mutex_unlock(&workers.lock) == 0);
+	mutex_unlock(&workers.lock);
 	return worker;
 }
 

@@ -15,11 +15,11 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <pthread.h>
 #include <stdatomic.h>
 
 #include "base/attr.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/sys.h"
@@ -471,8 +471,8 @@ static struct io_tls *tls_new(bool server, const struct io_tls_pair *pairs,
 	tls->server = server;
 	tls_set_paths(tls, pairs, count);
 	tls->tickets = tls_tickets_new();
-	MUST(pthread_mutex_init(&tls->lock, NULL) == 0);
-	MUST(pthread_mutex_init(&tls->reloading, NULL) == 0);
+	mutex_init(&tls->lock);
+	mutex_init(&tls->reloading);
 	return tls;
 }
 
@@ -496,8 +496,8 @@ void io_tls_unref(struct io_tls **tlsp)
 	mem_free(tls->client_ca);
 	secret_fini(&tls->substitute);
 	buf_fini(&tls->substituted);
-	MUST(pthread_mutex_destroy(&tls->reloading) == 0);
-	MUST(pthread_mutex_destroy(&tls->lock) == 0);
+	mutex_fini(&tls->reloading);
+	mutex_fini(&tls->lock);
 	mem_free(tls);
 }
 
@@ -510,10 +510,10 @@ static enum err tls_reload(struct io_tls *tls, struct buf *why)
 
 	if (err != ERR_NONE)
 		return err;
-	MUST(pthread_mutex_lock(&tls->lock) == 0);
+	mutex_lock(&tls->lock);
 	old = tls->set;
 	tls->set = set;
-	MUST(pthread_mutex_unlock(&tls->lock) == 0);
+	mutex_unlock(&tls->lock);
 	tls_set_unref(&old);
 	return ERR_NONE;
 }
@@ -522,9 +522,9 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 {
 	enum err err;
 
-	MUST(pthread_mutex_lock(&tls->reloading) == 0);
+	mutex_lock(&tls->reloading);
 	err = tls_reload(tls, why);
-	MUST(pthread_mutex_unlock(&tls->reloading) == 0);
+	mutex_unlock(&tls->reloading);
 	return err;
 }
 
@@ -533,14 +533,14 @@ uint64_t io_tls_expires_ms(struct io_tls *tls)
 	uint64_t first_ms = UINT64_MAX;
 
 	MUST(tls->server);
-	MUST(pthread_mutex_lock(&tls->lock) == 0);
+	mutex_lock(&tls->lock);
 	for (size_t i = 0; i < tls->set->count; i++) {
 		uint64_t ms = tls->set->identities[i].verdict.expires_ms;
 
 		if (ms < first_ms)
 			first_ms = ms;
 	}
-	MUST(pthread_mutex_unlock(&tls->lock) == 0);
+	mutex_unlock(&tls->lock);
 	return first_ms;
 }
 
@@ -550,14 +550,14 @@ unsigned io_tls_describe(struct io_tls *tls, uint64_t now_ms, unsigned findings,
 	unsigned found = 0;
 
 	MUST(tls->server);
-	MUST(pthread_mutex_lock(&tls->lock) == 0);
+	mutex_lock(&tls->lock);
 	for (size_t i = 0; i < tls->set->count; i++) {
 		const struct tls_identity *one = &tls->set->identities[i];
 
 		found |= io_tls_verdict_describe(&one->verdict, one->name,
 						 now_ms, findings, out);
 	}
-	MUST(pthread_mutex_unlock(&tls->lock) == 0);
+	mutex_unlock(&tls->lock);
 	return found;
 }
 
@@ -567,10 +567,10 @@ enum err io_tls_reload_pairs(struct io_tls *tls,
 {
 	enum err err;
 
-	MUST(pthread_mutex_lock(&tls->reloading) == 0);
+	mutex_lock(&tls->reloading);
 	tls_set_paths(tls, pairs, count);
 	err = tls_reload(tls, why);
-	MUST(pthread_mutex_unlock(&tls->reloading) == 0);
+	mutex_unlock(&tls->reloading);
 	return err;
 }
 
@@ -581,7 +581,7 @@ enum err io_tls_substitute(struct io_tls *tls, const char *cert_path,
 	bool is_used = false;
 
 	MUST(tls->server);
-	MUST(pthread_mutex_lock(&tls->reloading) == 0);
+	mutex_lock(&tls->reloading);
 	secret_fini(&tls->substitute);
 	buf_add_slice(&tls->substitute, pem);
 	buf_clear(&tls->substituted);
@@ -590,7 +590,7 @@ enum err io_tls_substitute(struct io_tls *tls, const char *cert_path,
 		is_used |= tls_is_substituted(tls, i);
 	if (is_used)
 		err = tls_reload(tls, why);
-	MUST(pthread_mutex_unlock(&tls->reloading) == 0);
+	mutex_unlock(&tls->reloading);
 	return err;
 }
 
@@ -657,10 +657,10 @@ SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r)
 	struct tls_set *set;
 	SSL *ssl;
 
-	MUST(pthread_mutex_lock(&tls->lock) == 0);
+	mutex_lock(&tls->lock);
 	set = tls->set;
 	atomic_fetch_add(&set->refs, 1);
-	MUST(pthread_mutex_unlock(&tls->lock) == 0);
+	mutex_unlock(&tls->lock);
 	ssl = SSL_new(set->ctx[0]);
 	MUST(ssl);
 	if (tls->server)

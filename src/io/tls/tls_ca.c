@@ -7,8 +7,8 @@
 #include <limits.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <pthread.h>
 
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/tls/tls_ssl.h"
 
@@ -81,7 +81,7 @@ struct io_tls *io_tls_client_trusting(struct slice pem)
 	struct sha256 hash;
 
 	sha256(pem, &hash);
-	MUST(pthread_mutex_lock(&cache.lock) == 0);
+	mutex_lock(&cache.lock);
 	for (unsigned i = 0; !tls && i < IO_TLS_CA_CACHED; i++)
 		if (cache.contexts[i] && sha256_eq(&cache.hashes[i], &hash))
 			tls = cache.contexts[i];
@@ -93,6 +93,6 @@ struct io_tls *io_tls_client_trusting(struct slice pem)
 		cache.next = (cache.next + 1) % IO_TLS_CA_CACHED;
 	}
 	tls = io_tls_ref(tls);
-	MUST(pthread_mutex_unlock(&cache.lock) == 0);
+	mutex_unlock(&cache.lock);
 	return tls;
 }

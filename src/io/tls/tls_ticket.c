@@ -12,12 +12,12 @@
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/params.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
 
 #include "base/attr.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/random.h"
@@ -68,7 +68,7 @@ struct tls_tickets *tls_tickets_new(void)
 	struct tls_tickets *tickets = mem_zalloc(1, sizeof(*tickets));
 
 	atomic_init(&tickets->refs, 1);
-	MUST(pthread_mutex_init(&tickets->lock, NULL) == 0);
+	mutex_init(&tickets->lock);
 	ticket_key_make(&tickets->current);
 	ticket_key_make(&tickets->before);
 	tickets->made_at_ms = clock_mono_ms(io_clock());
@@ -88,7 +88,7 @@ void tls_tickets_unref(struct tls_tickets **ticketsp)
 	*ticketsp = NULL;
 	if (atomic_fetch_sub(&tickets->refs, 1) > 1)
 		return;
-	MUST(pthread_mutex_destroy(&tickets->lock) == 0);
+	mutex_fini(&tickets->lock);
 	if (tickets->imports)
 		OPENSSL_cleanse(tickets->imports,
 				TICKET_IMPORTS_MAX * sizeof(*tickets->imports));
@@ -110,10 +110,10 @@ static struct ticket_key tickets_current(struct tls_tickets *tickets)
 {
 	struct ticket_key key;
 
-	MUST(pthread_mutex_lock(&tickets->lock) == 0);
+	mutex_lock(&tickets->lock);
 	tickets_rotate(tickets, clock_mono_ms(io_clock()));
 	key = tickets->current;
-	MUST(pthread_mutex_unlock(&tickets->lock) == 0);
+	mutex_unlock(&tickets->lock);
 	return key;
 }
 
@@ -163,7 +163,7 @@ void tls_tickets_export(struct tls_tickets *tickets, uint64_t now_ms,
 	/* A buffer that grew would leave a copy of a key behind. */
 	(void)buf_reserve(out, 1 + TICKET_EXPORT_KEYS *
 					       (4 + sizeof(struct ticket_key)));
-	MUST(pthread_mutex_lock(&tickets->lock) == 0);
+	mutex_lock(&tickets->lock);
 	tickets_rotate(tickets, now_ms);
 	(void)imports_find(tickets, NULL, now_ms);
 	left_ms = (uint32_t)(tickets->made_at_ms + TICKET_KEY_MS - now_ms);
@@ -172,7 +172,7 @@ void tls_tickets_export(struct tls_tickets *tickets, uint64_t now_ms,
 	buf_add(out, &tickets->current, sizeof(tickets->current));
 	pack_u32(out, left_ms);
 	buf_add(out, &tickets->before, sizeof(tickets->before));
-	MUST(pthread_mutex_unlock(&tickets->lock) == 0);
+	mutex_unlock(&tickets->lock);
 }
 
 enum err tls_tickets_import(struct tls_tickets *tickets, uint64_t now_ms,
@@ -190,10 +190,10 @@ enum err tls_tickets_import(struct tls_tickets *tickets, uint64_t now_ms,
 	}
 	if (!unpack_end(&in))
 		return ERR_SYNTAX;
-	MUST(pthread_mutex_lock(&tickets->lock) == 0);
+	mutex_lock(&tickets->lock);
 	for (size_t i = 0; i < TICKET_EXPORT_KEYS; i++)
 		imports_add(tickets, key[i], now_ms, left_ms[i]);
-	MUST(pthread_mutex_unlock(&tickets->lock) == 0);
+	mutex_unlock(&tickets->lock);
 	return ERR_NONE;
 }
 
@@ -213,7 +213,7 @@ static enum ticket_found tickets_find(struct tls_tickets *tickets,
 	enum ticket_found found = TICKET_UNKNOWN;
 	const struct ticket_import *import;
 
-	MUST(pthread_mutex_lock(&tickets->lock) == 0);
+	mutex_lock(&tickets->lock);
 	tickets_rotate(tickets, now_ms);
 	if (memcmp(name, tickets->current.name, TICKET_NAME_SIZE) == 0) {
 		*key_r = tickets->current;
@@ -225,7 +225,7 @@ static enum ticket_found tickets_find(struct tls_tickets *tickets,
 		*key_r = import->key;
 		found = TICKET_OLD;
 	}
-	MUST(pthread_mutex_unlock(&tickets->lock) == 0);
+	mutex_unlock(&tickets->lock);
 	return found;
 }
 

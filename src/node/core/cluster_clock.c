@@ -8,10 +8,9 @@
  */
 #include "node/core/cluster_clock.h"
 
-#include <pthread.h>
-
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/timer_repeat.h"
 #include "io/clock.h"
@@ -54,17 +53,6 @@ struct cluster_clock {
 	uint64_t saved_ms; /* steady time of the last attempt; 0: none */
 	struct buf file;   /* the worker's while saving */
 };
-
-static void lock(struct cluster_clock *clock)
-{
-	/* tidy: allow pthread_mutex_lock: held only for arithmetic */
-	MUST(pthread_mutex_lock(&clock->lock) == 0);
-}
-
-static void unlock(struct cluster_clock *clock)
-{
-	MUST(pthread_mutex_unlock(&clock->lock) == 0);
-}
 
 /* ---- the time ---- */
 
@@ -120,10 +108,10 @@ int64_t cluster_clock_get(struct cluster_clock *clock,
 {
 	uint64_t wall_ms;
 
-	lock(clock);
+	mutex_lock(&clock->lock);
 	wall_ms = update(clock, false);
 	*time_r = clock->time;
-	unlock(clock);
+	mutex_unlock(&clock->lock);
 	return (int64_t)(wall_ms - time_r->now_ms);
 }
 
@@ -234,14 +222,14 @@ void cluster_clock_take(struct cluster_clock *clock, uint32_t from,
 		LOG_WARN("node %u: its clock message is malformed", from);
 		return;
 	}
-	lock(clock);
+	mutex_lock(&clock->lock);
 	if (message.is_reply)
 		*sample_for(clock, from) =
 			(struct sample){ from, clock_mono_ms(io_clock()),
 					 message };
 	message.clock_ms = update(clock, false);
 	message.steady_ms = clock->time.confirmed ? clock->time.steady_ms : 0;
-	unlock(clock);
+	mutex_unlock(&clock->lock);
 	if (message.is_reply)
 		return;
 	message.is_reply = true;
@@ -322,9 +310,9 @@ static void load(struct cluster_clock *clock)
 
 void cluster_clock_set_members(struct cluster_clock *clock, unsigned count)
 {
-	lock(clock);
+	mutex_lock(&clock->lock);
 	clock->members = count;
-	unlock(clock);
+	mutex_unlock(&clock->lock);
 	if (clock->running)
 		refresh(clock);
 }
@@ -333,10 +321,10 @@ bool cluster_clock_accept(struct cluster_clock *clock)
 {
 	bool agreed;
 
-	lock(clock);
+	mutex_lock(&clock->lock);
 	(void)update(clock, true);
 	agreed = clock->time.agreed;
-	unlock(clock);
+	mutex_unlock(&clock->lock);
 	clock->saved_ms = 0;
 	refresh(clock);
 	return agreed;
@@ -359,7 +347,8 @@ struct cluster_clock *cluster_clock_new(struct node *node)
 	clock->node = node;
 	clock->for_log = (struct clock){ log_mono_ms, log_wall_ms };
 	clock->updated_ms = clock_mono_ms(io_clock());
-	MUST(pthread_mutex_init(&clock->lock, NULL) == 0);
+	/* tidy: allow mutex_init: held only for arithmetic */
+	mutex_init(&clock->lock);
 	timer_init(&clock->timer, tick);
 	load(clock);
 	(void)update(clock, false);
@@ -368,10 +357,10 @@ struct cluster_clock *cluster_clock_new(struct node *node)
 
 void cluster_clock_start(struct cluster_clock *clock)
 {
-	lock(clock);
+	mutex_lock(&clock->lock);
 	(void)update(clock, false);
 	clock->time.uptime_ms = 0; /* no peer could reply until now */
-	unlock(clock);
+	mutex_unlock(&clock->lock);
 	clock->running = true;
 	timer_set(io_loop_timers(clock->node->main), &clock->timer, 0);
 }
@@ -393,7 +382,7 @@ void cluster_clock_free(struct cluster_clock **clockp)
 	struct cluster_clock *clock = *clockp;
 
 	*clockp = NULL;
-	MUST(pthread_mutex_destroy(&clock->lock) == 0);
+	mutex_fini(&clock->lock);
 	buf_fini(&clock->file);
 	mem_free(clock);
 }

@@ -8,6 +8,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "io/key_file.h"
 
@@ -22,17 +23,6 @@ struct objects_keys {
 	struct key_ring ring;
 	struct objects_keys *older;
 };
-
-static void lock(struct objects *objects)
-{
-	/* tidy: allow pthread_mutex_lock: held for a few copies */
-	MUST(pthread_mutex_lock(&objects->lock) == 0);
-}
-
-static void unlock(struct objects *objects)
-{
-	MUST(pthread_mutex_unlock(&objects->lock) == 0);
-}
 
 /* ---- keys ---- */
 
@@ -67,10 +57,10 @@ static bool read_keys(struct objects *objects, struct buf *why)
 		key_ring_fini(&keys->ring);
 		mem_free(keys);
 	}
-	lock(objects);
+	mutex_lock(&objects->lock);
 	(void)snprintf(objects->health.keys_why, S3_WHY_SIZE, "%s",
 		       buf_cstr(why));
-	unlock(objects);
+	mutex_unlock(&objects->lock);
 	return ok;
 }
 
@@ -104,7 +94,8 @@ struct objects *objects_new(struct node *node)
 		return NULL;
 	objects = mem_zalloc(1, sizeof(*objects));
 	objects->node = node;
-	MUST(pthread_mutex_init(&objects->lock, NULL) == 0);
+	/* tidy: allow mutex_init: held for a few copies */
+	mutex_init(&objects->lock);
 	objects->jobs = s3_open(&config);
 	config.name = "object reads";
 	config.parallel = OBJECTS_READS_MAX;
@@ -146,7 +137,7 @@ void objects_free(struct objects **objectsp)
 		key_ring_fini(&keys->ring);
 		mem_free(keys);
 	}
-	MUST(pthread_mutex_destroy(&objects->lock) == 0);
+	mutex_fini(&objects->lock);
 	mem_free(objects);
 }
 
@@ -198,9 +189,9 @@ bool object_name_parse(struct slice name, struct object_id *id_r)
 void objects_get_health(struct objects *objects,
 			struct objects_health *health_r)
 {
-	lock(objects);
+	mutex_lock(&objects->lock);
 	*health_r = objects->health;
-	unlock(objects);
+	mutex_unlock(&objects->lock);
 }
 
 void objects_note_read(struct objects *objects, const struct s3_result *result,
@@ -217,7 +208,7 @@ void objects_note_read(struct objects *objects, const struct s3_result *result,
 	objects->counters.requests++;
 	objects->counters.failures += fails;
 	objects->counters.bytes += result->body.len;
-	lock(objects);
+	mutex_lock(&objects->lock);
 	was_failing = health->failing_since_ms != 0;
 	if (fails) {
 		health->failed_at_ms = now_ms;
@@ -229,7 +220,7 @@ void objects_note_read(struct objects *objects, const struct s3_result *result,
 	}
 	if (fails != was_failing)
 		health->failing_since_ms = fails ? now_ms : 0;
-	unlock(objects);
+	mutex_unlock(&objects->lock);
 	if (fails && !was_failing)
 		LOG_WARN("cannot read old mail: %s", result->why);
 	else if (!fails && was_failing)
@@ -261,13 +252,13 @@ void objects_note_lost(struct objects *objects, const struct objects_lost *lost)
 	size_t at;
 	bool is_new;
 
-	lock(objects);
+	mutex_lock(&objects->lock);
 	at = find_lost(objects, lost->group, &lost->id);
 	is_new = at == objects->lost_count;
 	if (!is_new || at == OBJECTS_LOST_MAX)
 		remove_lost(objects, is_new ? 0 : at);
 	objects->lost[objects->lost_count++] = *lost;
-	unlock(objects);
+	mutex_unlock(&objects->lock);
 	if (is_new)
 		LOG_ERROR("group %u: object %s is %s; `murderctl objects "
 			  "verify` lists the messages",
@@ -280,11 +271,11 @@ void objects_clear_lost(struct objects *objects, uint32_t group,
 {
 	size_t at;
 
-	lock(objects);
+	mutex_lock(&objects->lock);
 	at = find_lost(objects, group, id);
 	if (at < objects->lost_count)
 		remove_lost(objects, at);
-	unlock(objects);
+	mutex_unlock(&objects->lock);
 }
 
 size_t objects_list_lost(struct objects *objects,
@@ -292,9 +283,9 @@ size_t objects_list_lost(struct objects *objects,
 {
 	size_t count;
 
-	lock(objects);
+	mutex_lock(&objects->lock);
 	count = objects->lost_count;
 	memcpy(list, objects->lost, count * sizeof(*list));
-	unlock(objects);
+	mutex_unlock(&objects->lock);
 	return count;
 }

@@ -18,6 +18,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/timer_repeat.h"
 #include "raft/apply/missing_import.h"
@@ -402,7 +403,8 @@ static void replica_init(struct replica *replica)
 	replica->import.fd = -1;
 	replica->applying.fd = -1;
 	replica->draining.fd = -1;
-	MUST(pthread_mutex_init(&replica->lock, NULL) == 0);
+	/* tidy: allow mutex_init: seldom read, and more than a word */
+	mutex_init(&replica->lock);
 	timer_init(&replica->tick, tick_fire);
 	outbox_init(&replica->outbox, replica->options.net,
 		    replica->options.group, replica->options.raft_id,
@@ -660,7 +662,7 @@ void replica_close(struct replica **replicap)
 	deaths_close(&replica->draining);
 	if (replica->env != NULL)
 		store_env_close(&replica->env);
-	MUST(pthread_mutex_destroy(&replica->lock) == 0);
+	mutex_fini(&replica->lock);
 	mem_free(replica->tables);
 	mem_free(replica->address);
 	mem_free(replica->path);
@@ -755,11 +757,11 @@ void replica_get_status(struct replica *replica,
 		.slots_taken = atomic_load(&replica->proposer->slots_taken),
 	};
 	status_r->parked = status_r->parked_why != NULL;
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	status_r->importing = replica->reports.own.importing;
 	status_r->import_done = replica->reports.own.import_done;
 	status_r->import_total = replica->reports.own.import_total;
 	status_r->full = replica->reports.own.full;
 	status_r->stalls = atomic_load(&replica->yield.stalls);
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 }

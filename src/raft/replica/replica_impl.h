@@ -376,18 +376,6 @@ static inline bool replica_carries(const struct replica *replica)
 	return proposer_is_carried_by(replica->proposer, replica);
 }
 
-/* Managers and people read seldom, and what they read is more than a word. */
-static inline void replica_lock(struct replica *replica)
-{
-	/* tidy: allow pthread_mutex_lock: see above */
-	MUST(pthread_mutex_lock(&replica->lock) == 0);
-}
-
-static inline void replica_unlock(struct replica *replica)
-{
-	MUST(pthread_mutex_unlock(&replica->lock) == 0);
-}
-
 /* ---- replica.c ---- */
 
 /* Any executor; never comes back in production. */

@@ -16,11 +16,11 @@
  */
 #include "raft/replica/replica_member.h"
 
-#include <pthread.h>
 #include <string.h>
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/replica/replica_witness.h"
@@ -443,9 +443,9 @@ static void conf_publish(struct replica *replica,
 	if (ours->index == view->conf_index && ours->committed == committed)
 		return;
 	note_standbys(replica, view);
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	conf_copy(replica, view);
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 	if (committed && !first)
 		replica->member.cut_behind = view->conf_index;
 	if (hooks->changed != NULL)
@@ -454,9 +454,9 @@ static void conf_publish(struct replica *replica,
 
 void replica_get_conf(struct replica *replica, struct replica_conf *conf_r)
 {
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	*conf_r = replica->conf;
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 }
 
 /* A marker with the newest configuration is not written yet. */

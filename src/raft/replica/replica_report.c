@@ -10,11 +10,11 @@
  */
 #include "raft/replica/replica_report.h"
 
-#include <pthread.h>
 #include <string.h>
 
 #include "base/digest.h"
 #include "base/fault.h"
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "raft/replica/frame.h"
@@ -287,7 +287,7 @@ static void heard_put(struct replica *replica, uint64_t id,
 {
 	struct replica_heard *heard;
 
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	heard = heard_get(replica, id);
 	heard->report = *report;
 	heard->hash = hash_of(report);
@@ -295,7 +295,7 @@ static void heard_put(struct replica *replica, uint64_t id,
 	if (report->frontier > heard->best || report->witness ||
 	    (report->frontier == 0 && !report->parked))
 		heard->best = report->frontier;
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 }
 
 void replica_report_receive(struct replica *replica, uint64_t from,
@@ -318,9 +318,9 @@ bool replica_report_renew(struct replica *replica, struct replica_heard *heard,
 {
 	if (heard->hash != hash && !MUTANT("quiet_old_report"))
 		return false;
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	heard->at_ms = replica_now(replica);
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 	return true;
 }
 
@@ -420,9 +420,9 @@ void replica_report_tick(struct replica *replica)
 		reports->leader = leader;
 		send_out(replica, leader, &report);
 	}
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	reports->own = report;
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 	if (news && hooks->news != NULL)
 		hooks->news(hooks->arg, replica);
 }
@@ -456,13 +456,13 @@ unsigned replica_get_health(struct replica *replica,
 	bool leads = atomic_load(&replica->published.leader);
 	unsigned count = 0;
 
-	replica_lock(replica);
+	mutex_lock(&replica->lock);
 	for (unsigned i = 0; i < conf->count && count < max; i++) {
 		uint64_t id = conf->servers[i].raft_id;
 
 		if (leads || id == replica->options.raft_id)
 			health_of(replica, id, now, &list[count++]);
 	}
-	replica_unlock(replica);
+	mutex_unlock(&replica->lock);
 	return count;
 }

@@ -3,11 +3,10 @@
  */
 #include "store/bodies/body_cache.h"
 
-#include <pthread.h>
-
 #include "base/digest.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 
 #define SHARDS 8
@@ -50,8 +49,7 @@ static struct shard *shard_lock(struct body_cache *cache, uint64_t hash)
 {
 	struct shard *shard = &cache->shards[hash % SHARDS];
 
-	/* tidy: allow pthread_mutex_lock: bodies are read on all threads */
-	MUST(pthread_mutex_lock(&shard->lock) == 0);
+	mutex_lock(&shard->lock);
 	return shard;
 }
 
@@ -88,7 +86,8 @@ struct body_cache *body_cache_new(size_t bytes_max)
 	for (unsigned i = 0; i < SHARDS; i++) {
 		struct shard *shard = &cache->shards[i];
 
-		MUST(pthread_mutex_init(&shard->lock, NULL) == 0);
+		/* tidy: allow mutex_init: bodies are read on all threads */
+		mutex_init(&shard->lock);
 		list_init(&shard->by_use);
 	}
 	return cache;
@@ -101,7 +100,7 @@ void body_cache_free(struct body_cache **cachep)
 	*cachep = NULL;
 	for (unsigned i = 0; i < SHARDS; i++) {
 		shard_trim(&cache->shards[i], 0);
-		MUST(pthread_mutex_destroy(&cache->shards[i].lock) == 0);
+		mutex_fini(&cache->shards[i].lock);
 	}
 	mem_free(cache);
 }
@@ -118,7 +117,7 @@ bool body_cache_get(struct body_cache *cache, const struct body_cache_key *key,
 		list_remove(&entry->link);
 		list_append(&shard->by_use, &entry->link);
 	}
-	MUST(pthread_mutex_unlock(&shard->lock) == 0);
+	mutex_unlock(&shard->lock);
 	return found;
 }
 
@@ -163,5 +162,5 @@ void body_cache_offer(struct body_cache *cache,
 		shard_add(shard, key, frame);
 		shard_trim(shard, cache->shard_max);
 	}
-	MUST(pthread_mutex_unlock(&shard->lock) == 0);
+	mutex_unlock(&shard->lock);
 }

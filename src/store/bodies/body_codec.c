@@ -5,6 +5,7 @@
 
 #include <zstd.h>
 
+#include "base/mutex.h"
 #include "base/text/base64_lines.h"
 #include "base/mem.h"
 #include "base/pack.h"
@@ -246,15 +247,10 @@ bool body_split_decode(struct body_codec *codec, struct slice stored,
 
 /* ---- idle codecs ---- */
 
-static void codecs_lock(struct body_codecs *codecs)
-{
-	/* tidy: allow pthread_mutex_lock: bodies are read on all threads */
-	MUST(pthread_mutex_lock(&codecs->lock) == 0);
-}
-
 void body_codecs_init(struct body_codecs *codecs)
 {
-	MUST(pthread_mutex_init(&codecs->lock, NULL) == 0);
+	/* tidy: allow mutex_init: bodies are read on all threads */
+	mutex_init(&codecs->lock);
 	list_init(&codecs->idle);
 }
 
@@ -268,24 +264,24 @@ void body_codecs_fini(struct body_codecs *codecs)
 
 		body_codec_free(&codec);
 	}
-	MUST(pthread_mutex_destroy(&codecs->lock) == 0);
+	mutex_fini(&codecs->lock);
 }
 
 struct body_codec *body_codecs_take(struct body_codecs *codecs)
 {
 	struct list *link;
 
-	codecs_lock(codecs);
+	mutex_lock(&codecs->lock);
 	link = list_take(&codecs->idle);
-	MUST(pthread_mutex_unlock(&codecs->lock) == 0);
+	mutex_unlock(&codecs->lock);
 	return link ? LIST_ENTRY(link, struct body_codec, link)
 		    : body_codec_new();
 }
 
 void body_codecs_give(struct body_codecs *codecs, struct body_codec **codecp)
 {
-	codecs_lock(codecs);
+	mutex_lock(&codecs->lock);
 	list_prepend(&codecs->idle, &(*codecp)->link);
-	MUST(pthread_mutex_unlock(&codecs->lock) == 0);
+	mutex_unlock(&codecs->lock);
 	*codecp = NULL;
 }

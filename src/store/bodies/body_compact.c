@@ -29,6 +29,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
@@ -149,10 +150,10 @@ static void compact_end(struct body_compact *compact, enum err err)
 		round_undo(compact);
 	body_current_close(store, &compact->target, compact->indexed);
 	/* A sweep lets the conversion retry what it has passed over. */
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->convert_next =
 		compact->goal == BODY_COMPACT_OLD ? compact->next : 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	round_clear(compact);
 	mem_free(compact);
 	store->compacting = false;
@@ -655,9 +656,9 @@ static enum err round_index(struct body_compact *compact)
 	err = body_store_error(store, body_index_commit(&write, &totals));
 	if (err != ERR_NONE)
 		return err;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->totals = totals;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return ERR_NONE;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
@@ -70,7 +71,7 @@ void body_gaps_clear(struct body_store *store, bool tails)
 {
 	struct tree_node *node;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	node = tree_first(&store->gaps);
 	while (node) {
 		struct gap *gap = TREE_ENTRY(node, struct gap, node);
@@ -79,7 +80,7 @@ void body_gaps_clear(struct body_store *store, bool tails)
 		if (tails || gap->offset != TAIL)
 			gap_remove(store, gap);
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 uint64_t body_place_end(const struct body_place *place)
@@ -97,11 +98,11 @@ bool body_gaps_cover(struct body_store *store, const struct body_place *place)
 
 	if (!atomic_load(&store->had_gaps))
 		return false;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	tail = gap_find(store, place->segment, TAIL);
 	covered = (tail && body_place_end(place) > tail->size) ||
 		  gap_find(store, place->segment, place->offset);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return covered;
 }
 
@@ -110,10 +111,10 @@ uint64_t body_gaps_size(struct body_store *store, uint64_t segment)
 	const struct gap *tail;
 	uint64_t size;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	tail = gap_find(store, segment, TAIL);
 	size = tail ? tail->size : BODY_SEGMENT_WHOLE;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return size;
 }
 
@@ -122,13 +123,13 @@ void body_gaps_set_size(struct body_store *store, uint64_t segment,
 {
 	struct gap *tail;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	tail = gap_get(store, segment, TAIL);
 	store->news.widespread |= size < tail->size;
 	tail->size = size;
 	if (size == BODY_SEGMENT_WHOLE)
 		gap_remove(store, tail);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 void body_gaps_add(struct body_store *store, const struct sha256 *hash,
@@ -137,13 +138,13 @@ void body_gaps_add(struct body_store *store, const struct sha256 *hash,
 	struct body_sample *sample = &store->news.unreadable;
 	bool has_room;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	if (sample->count < BODY_SAMPLE_MAX)
 		sample->hashes[sample->count++] = *hash;
 	has_room = store->gaps.count < UNREADABLE_MAX;
 	if (has_room)
 		(void)gap_get(store, place->segment, place->offset);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (!has_room)
 		body_gaps_set_size(store, place->segment, place->offset);
 }
@@ -155,34 +156,34 @@ void body_suspect(struct body_store *store, const struct sha256 *hash,
 {
 	struct body_damage *news = &store->news;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->suspect_segment = place->segment;
 	if (news->count == BODY_SUSPECTS_MAX)
 		news->widespread = true;
 	else if (news->count == 0 ||
 		 !sha256_eq(&news->suspects[news->count - 1], hash))
 		news->suspects[news->count++] = *hash;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 bool body_damage_is_pending(struct body_store *store)
 {
 	bool pending;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	pending = store->news.widespread || store->news.count > 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return pending;
 }
 
 void body_damage_take(struct body_store *store, struct body_damage *damage_r)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	*damage_r = store->news;
 	store->news.widespread = false;
 	store->news.count = 0;
 	store->news.unreadable.count = 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 /* ---- fingerprints ---- */

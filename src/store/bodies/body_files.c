@@ -7,23 +7,13 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/segment_tree.h"
 
 static uint64_t segment_of(const struct tree_node *node)
 {
 	return ((const struct body_file *)(const void *)node)->segment;
-}
-
-static void files_lock(struct body_files *files)
-{
-	/* tidy: allow pthread_mutex_lock: bodies are read on all threads */
-	MUST(pthread_mutex_lock(&files->lock) == 0);
-}
-
-static void files_unlock(struct body_files *files)
-{
-	MUST(pthread_mutex_unlock(&files->lock) == 0);
 }
 
 void body_files_init(struct body_files *files, struct disk *disk,
@@ -40,7 +30,8 @@ void body_files_init(struct body_files *files, struct disk *disk,
 		  TREE_KEY(struct body_file, node, segment));
 	atomic_init(&files->cuts, 0);
 	MUST(pthread_cond_init(&files->released, NULL) == 0);
-	MUST(pthread_mutex_init(&files->lock, NULL) == 0);
+	/* tidy: allow mutex_init: bodies are read on all threads */
+	mutex_init(&files->lock);
 }
 
 static void file_close(struct body_files *files, struct body_file *file)
@@ -62,7 +53,7 @@ void body_files_fini(struct body_files *files)
 	}
 	MUST(tree_empty(&files->open));
 	MUST(pthread_cond_destroy(&files->released) == 0);
-	MUST(pthread_mutex_destroy(&files->lock) == 0);
+	mutex_fini(&files->lock);
 }
 
 /* Under the lock; NULL if it is not open. */
@@ -106,22 +97,22 @@ enum err body_files_get(struct body_files *files, uint64_t segment,
 	struct body_file *mine = NULL;
 	enum err err;
 
-	files_lock(files);
+	mutex_lock(&files->lock);
 	*file_r = file_use(files, segment);
-	files_unlock(files);
+	mutex_unlock(&files->lock);
 	if (*file_r)
 		return ERR_NONE;
 	err = file_open(files, segment, &mine);
 	if (err != ERR_NONE)
 		return err;
-	files_lock(files);
+	mutex_lock(&files->lock);
 	*file_r = file_use(files, segment);
 	if (!*file_r) {
 		MUST(!tree_insert(&files->open, &mine->node));
 		*file_r = mine;
 		mine = NULL;
 	}
-	files_unlock(files);
+	mutex_unlock(&files->lock);
 	if (mine)
 		file_close(files, mine);
 	return ERR_NONE;
@@ -144,7 +135,7 @@ void body_files_put(struct body_files *files, struct body_file *file)
 {
 	struct body_file *gone = NULL;
 
-	files_lock(files);
+	mutex_lock(&files->lock);
 	MUST(file->users > 0);
 	if (file->forgotten && file->users == 1 &&
 	    --files->forgotten_count == 0)
@@ -156,7 +147,7 @@ void body_files_put(struct body_files *files, struct body_file *file)
 		files->idle_count++;
 		gone = file_excess(files);
 	}
-	files_unlock(files);
+	mutex_unlock(&files->lock);
 	if (gone)
 		file_close(files, gone);
 }
@@ -172,9 +163,9 @@ enum err body_files_read(struct body_files *files, struct body_file *file,
 	if (!advice)
 		return files->disk->read(files->disk, file->fd, offset, out,
 					 len);
-	files_lock(files);
+	mutex_lock(&files->lock);
 	ahead.len = body_streak_add(&file->streak, offset, len, &ahead.offset);
-	files_unlock(files);
+	mutex_unlock(&files->lock);
 	if (ahead.len > 0)
 		advice->prefetch(advice, &ahead, 1);
 	waits = advice->waits(advice);
@@ -182,9 +173,9 @@ enum err body_files_read(struct body_files *files, struct body_file *file,
 	if (err == ERR_END)
 		atomic_store(&file->size, 0);
 	if (advice->waits(advice) != waits) {
-		files_lock(files);
+		mutex_lock(&files->lock);
 		file->streak.is_cold = true;
-		files_unlock(files);
+		mutex_unlock(&files->lock);
 	}
 	return err;
 }
@@ -207,7 +198,7 @@ void body_files_forget(struct body_files *files, uint64_t segment)
 	struct body_file *gone = NULL;
 	struct body_file *file;
 
-	files_lock(files);
+	mutex_lock(&files->lock);
 	file = file_use(files, segment);
 	if (file) {
 		tree_remove(&files->open, &file->node);
@@ -217,7 +208,7 @@ void body_files_forget(struct body_files *files, uint64_t segment)
 		else
 			files->forgotten_count++;
 	}
-	files_unlock(files);
+	mutex_unlock(&files->lock);
 	if (gone)
 		file_close(files, gone);
 }
@@ -227,11 +218,11 @@ void body_files_forget_all(struct body_files *files)
 	for (uint64_t segment = 0;; segment++) {
 		const struct tree_node *node;
 
-		files_lock(files);
+		mutex_lock(&files->lock);
 		node = tree_lower(&files->open, &segment);
 		if (node)
 			segment = segment_of(node);
-		files_unlock(files);
+		mutex_unlock(&files->lock);
 		if (!node)
 			return;
 		body_files_forget(files, segment);
@@ -242,9 +233,9 @@ void body_files_drain(struct body_files *files, uint64_t segment)
 {
 	atomic_fetch_add(&files->cuts, 1);
 	body_files_forget(files, segment);
-	files_lock(files);
+	mutex_lock(&files->lock);
 	while (files->forgotten_count > 0)
 		/* tidy: allow pthread_cond_wait: on a worker, for reads */
 		MUST(pthread_cond_wait(&files->released, &files->lock) == 0);
-	files_unlock(files);
+	mutex_unlock(&files->lock);
 }

@@ -214,17 +214,6 @@ struct body_store {
 	bool own_checkpointing;
 };
 
-static inline void body_lock(struct body_store *store)
-{
-	/* tidy: allow pthread_mutex_lock: see `lock` above */
-	MUST(pthread_mutex_lock(&store->lock) == 0);
-}
-
-static inline void body_unlock(struct body_store *store)
-{
-	MUST(pthread_mutex_unlock(&store->lock) == 0);
-}
-
 static inline bool body_packs(struct body_store *store)
 {
 	return atomic_load(&store->packs);

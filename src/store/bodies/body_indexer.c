@@ -11,6 +11,7 @@
  */
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/tables/checkpoint.h"
@@ -27,11 +28,11 @@ static bool indexing_begin(struct body_store *store)
 {
 	bool any;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	if (body_pending_count(&store->indexing) == 0)
 		body_pending_move(&store->indexing, &store->fresh);
 	any = body_pending_count(&store->indexing) > 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return any;
 }
 
@@ -55,13 +56,13 @@ static void indexing_end(struct body_store *store, enum err err,
 	struct body_pending done;
 
 	body_pending_init(&done);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->index_err = err;
 	if (err == ERR_NONE) {
 		store->totals = *totals;
 		body_pending_move(&done, &store->indexing);
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_pending_fini(&done);
 }
 
@@ -111,10 +112,10 @@ bool body_index_is_behind(struct body_store *store)
 {
 	bool behind;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	behind = body_pending_count(&store->fresh) >= BODY_PENDING_MAX / 4 ||
 		 (store->checkpoint && is_dirty(store));
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return behind;
 }
 
@@ -155,13 +156,13 @@ static void index_run(struct task *task)
 		checkpoint_if_dirty(store);
 		fan_out_keep_up(store);
 	}
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->index_posted = false;
 	store->index_at = next_try(store, err);
 	if (err == ERR_NONE)
 		body_indexer_wake(store);
 	body_writer_wake(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_background_end(store);
 }
 
@@ -192,10 +193,10 @@ static void checkpoint_end(struct body_store *store, enum err err)
 	struct body_checkpoint *checkpoint = store->checkpoint;
 
 	checkpoint->err = body_store_error(store, err);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->checkpoint = NULL;
 	checkpoint_next(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	task_post(checkpoint->home, &checkpoint->task, checkpoint_answer);
 	body_background_end(store);
 }
@@ -252,10 +253,10 @@ void body_store_checkpoint(struct body_store *store,
 {
 	checkpoint->store = store;
 	checkpoint->done = done;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	list_append(&store->checkpoints, &checkpoint->task.link);
 	checkpoint_next(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 struct store_env *body_store_index(struct body_store *store)
@@ -267,9 +268,9 @@ bool body_store_checkpoint_due(struct body_store *store, uint64_t age_ms)
 {
 	bool pending;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	pending = body_pending_count(&store->fresh) > 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (pending &&
 	    age_ms >= TUNED(checkpoint_age_ms, STORE_CHECKPOINT_AGE_MS))
 		return true;

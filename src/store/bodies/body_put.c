@@ -22,6 +22,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
@@ -71,7 +72,8 @@ static void put_forget(struct body_puts *puts, struct put *put)
 
 void body_puts_init(struct body_puts *puts)
 {
-	MUST(pthread_mutex_init(&puts->flush_lock, NULL) == 0);
+	/* tidy: allow mutex_init: a barrier flushes on its own thread */
+	mutex_init(&puts->flush_lock);
 	tree_init(&puts->bodies, sha256_compare,
 		  TREE_KEY(struct put, node, hash));
 	list_init(&puts->waiting);
@@ -86,21 +88,19 @@ void body_puts_fini(struct body_puts *puts)
 	while ((node = tree_first(&puts->bodies)) != NULL)
 		put_forget(puts, TREE_ENTRY(node, struct put, node));
 	mem_free(puts->tokens);
-	MUST(pthread_mutex_destroy(&puts->flush_lock) == 0);
+	mutex_fini(&puts->flush_lock);
 }
 
 void body_flush_lock(struct body_store *store)
 {
 	atomic_fetch_add(&store->puts.flush_waiters, 1);
-	/* tidy: allow pthread_mutex_lock: a barrier flushes on its own thread
-	 */
-	MUST(pthread_mutex_lock(&store->puts.flush_lock) == 0);
+	mutex_lock(&store->puts.flush_lock);
 	atomic_fetch_sub(&store->puts.flush_waiters, 1);
 }
 
 void body_flush_unlock(struct body_store *store)
 {
-	MUST(pthread_mutex_unlock(&store->puts.flush_lock) == 0);
+	mutex_unlock(&store->puts.flush_lock);
 }
 
 /* ---- open transactions ---- */
@@ -110,7 +110,7 @@ uint64_t body_puts_begin(struct body_store *store)
 	struct body_puts *puts = &store->puts;
 	uint64_t token;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	if (puts->token_count == puts->token_cap) {
 		puts->token_cap = puts->token_cap * 2 + 8;
 		puts->tokens = mem_realloc(
@@ -118,7 +118,7 @@ uint64_t body_puts_begin(struct body_store *store)
 	}
 	token = ++puts->last_token;
 	puts->tokens[puts->token_count++] = token;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return token;
 }
 
@@ -127,12 +127,12 @@ void body_puts_end(struct body_store *store, uint64_t token)
 	struct body_puts *puts = &store->puts;
 	size_t i = 0;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	while (i < puts->token_count && puts->tokens[i] != token)
 		i++;
 	MUST(i < puts->token_count);
 	puts->tokens[i] = puts->tokens[--puts->token_count];
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 /* Under the lock, like written_forget. */
@@ -173,9 +173,9 @@ bool body_keep(struct body_store *store, const struct sha256 *hash)
 	uint64_t length;
 
 	/* First the stamp: a drop either sees it, or is seen by the lookup. */
-	body_lock(store);
+	mutex_lock(&store->lock);
 	*kept_stamp(&store->puts, hash) = store->puts.last_token;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return body_length(store, hash, &length) == ERR_NONE;
 }
 
@@ -185,12 +185,12 @@ bool body_puts_protect(struct body_store *store, const struct sha256 *hash)
 	uint64_t *stamp = kept_stamp(puts, hash);
 	bool found;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	written_forget(puts);
 	if (*stamp < oldest_token(puts))
 		*stamp = 0;
 	found = *stamp != 0 || put_find(puts, hash) != NULL;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return found;
 }
 
@@ -206,10 +206,10 @@ void body_puts_seal(struct body_store *store)
 	struct body_current *segment = &store->puts.segment;
 
 	if (segment->open && segment->end > 0) {
-		body_lock(store);
+		mutex_lock(&store->lock);
 		body_pending_note(&store->fresh, segment->segment, segment->end,
 				  true);
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 	}
 	body_current_close(store, segment, true);
 	*segment = (struct body_current){ 0 };
@@ -223,7 +223,7 @@ static size_t batch_choose(struct body_store *store, struct flush_item *items,
 	size_t bytes = 0;
 	size_t count = 0;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	for (struct list *link = waiting->next;
 	     link != waiting && count < max && bytes < 2 * PUT_BATCH;
 	     link = link->next) {
@@ -232,7 +232,7 @@ static size_t batch_choose(struct body_store *store, struct flush_item *items,
 		items[count++] = (struct flush_item){ .put = put };
 		bytes += put->len;
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return count;
 }
 
@@ -266,9 +266,9 @@ static void flush_yield(struct body_store *store)
 
 	if (puts->flush_is_urgent || atomic_load(&puts->flush_waiters) > 0)
 		return;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	has_room = puts->memory < BODY_PUT_MEMORY_MAX / 2;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (has_room)
 		(void)sched_yield();
 }
@@ -372,7 +372,7 @@ static void batch_publish(struct body_store *store,
 {
 	struct body_puts *puts = &store->puts;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	for (size_t i = 0; i < count; i++) {
 		struct put *put = items[i].put;
 
@@ -388,7 +388,7 @@ static void batch_publish(struct body_store *store,
 	}
 	publish_places(store, items, count);
 	written_forget(puts);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 /* A parked store still flushes: it has accepted these bodies. */
@@ -396,11 +396,11 @@ static enum err flush_refusal(struct body_store *store)
 {
 	enum err err = (enum err)atomic_load(&store->failed);
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	if (err == ERR_NONE &&
 	    body_pending_count(&store->fresh) >= PUT_PENDING_MAX)
 		err = ERR_FULL;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (err == ERR_NONE && body_space_free(store) < BODY_BATCH_ALIGN)
 		err = ERR_FULL;
 	return err;
@@ -439,16 +439,16 @@ static enum err flush_all(struct body_store *store, bool urgent)
 
 	body_flush_lock(store);
 	store->puts.flush_is_urgent = urgent;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	count = store->puts.count;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (count > 0)
 		err = flush(store, count);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	/* After a failure, the next attempt waits for another batch. */
 	store->puts.flush_at = TUNED(put_batch, PUT_BATCH) +
 			       (err == ERR_NONE ? 0 : store->puts.memory);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_flush_unlock(store);
 	return err;
 }
@@ -470,9 +470,9 @@ static void flush_run(struct task *task)
 
 	/* The bodies keep waiting, and the next barrier reports the error. */
 	(void)!flush_all(store, false);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->puts.posted = false;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_background_end(store);
 }
 
@@ -520,9 +520,9 @@ enum err body_put_compressed(struct body_store *store,
 	bool known;
 
 	MUST(bytes.len <= length && length <= BODY_CHUNK);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	is_over = puts->memory >= BODY_PUT_MEMORY_MAX;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (err == ERR_NONE && is_over)
 		err = body_store_sync(store);
 	if (err != ERR_NONE)
@@ -532,14 +532,14 @@ enum err body_put_compressed(struct body_store *store,
 	copy = mem_alloc(bytes.len + 1);
 	if (bytes.len > 0)
 		memcpy(copy, bytes.data, bytes.len);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	put_add(puts, hash, copy, bytes.len, length, known);
 	if (!puts->posted && puts->memory >= puts->flush_at) {
 		puts->posted = true;
 		store->background++;
 		task_post(store->pool, &puts->task, flush_run);
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return ERR_NONE;
 }
 
@@ -555,11 +555,11 @@ bool body_puts_length(struct body_store *store, const struct sha256 *hash,
 	const struct put *put;
 	bool waits;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	put = put_find(&store->puts, hash);
 	waits = put && put->bytes;
 	*length_r = waits ? put->length : 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return waits;
 }
 
@@ -585,17 +585,17 @@ bool body_puts_read(struct body_store *store, struct body_piece *pieces,
 	uint8_t *raw;
 	bool whole;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	put = put_find(&store->puts, &pieces[0].hash);
 	if (!put || !put->bytes) {
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 		return false;
 	}
 	codec = body_codecs_take(&store->codecs);
 	memcpy(body_codec_stored_buffer(codec), put->bytes, put->len);
 	frame = slice_of(body_codec_stored_buffer(codec), put->len);
 	length = put->length;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	/* A bad frame is written like any other, then found damaged. */
 	raw = body_codec_raw_buffer(codec);
 	whole = body_frame_decode(codec, frame, raw, length);
@@ -619,9 +619,9 @@ static enum err write_unbuffered(struct body_store *store,
 	if (err == ERR_NONE && batch_decide(store, items, count))
 		err = batch_write(store, items, count);
 	if (err == ERR_NONE) {
-		body_lock(store);
+		mutex_lock(&store->lock);
 		publish_places(store, items, count);
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 	}
 	err = body_store_error(store, err);
 	body_flush_unlock(store);

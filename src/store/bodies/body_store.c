@@ -19,6 +19,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/tables/checkpoint.h"
@@ -44,27 +45,27 @@
 
 void body_background_begin(struct body_store *store)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->background++;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 void body_background_end(struct body_store *store)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	MUST(store->background > 0);
 	if (--store->background == 0)
 		MUST(pthread_cond_broadcast(&store->quiet) == 0);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 static void background_wait(struct body_store *store)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	while (store->background > 0)
 		/* tidy: allow pthread_cond_wait: at close only, which blocks */
 		MUST(pthread_cond_wait(&store->quiet, &store->lock) == 0);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 /* ---- errors ---- */
@@ -247,7 +248,7 @@ static bool locate_pending(struct body_store *store, const struct sha256 *hash,
 {
 	const struct pending_body *body;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	body = body_pending_find(&store->fresh, hash);
 	if (!body)
 		body = body_pending_find(&store->indexing, hash);
@@ -256,7 +257,7 @@ static bool locate_pending(struct body_store *store, const struct sha256 *hash,
 		*err_r = body->dropped || body->place.damaged ? ERR_MISSING_BODY
 							      : ERR_NONE;
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return body != NULL;
 }
 
@@ -341,7 +342,8 @@ static struct body_store *store_new(const struct body_options *options)
 	body_puts_init(&store->puts);
 	body_gaps_init(store);
 	serial_init(&store->serial, store->pool);
-	MUST(pthread_mutex_init(&store->lock, NULL) == 0);
+	/* tidy: allow mutex_init: see `lock` in body_impl.h */
+	mutex_init(&store->lock);
 	MUST(pthread_cond_init(&store->quiet, NULL) == 0);
 	return store;
 }
@@ -382,7 +384,7 @@ static void store_free(struct body_store **storep)
 	segment_list_fini(&store->fan_out.backlog);
 	mem_free(store->items);
 	MUST(pthread_cond_destroy(&store->quiet) == 0);
-	MUST(pthread_mutex_destroy(&store->lock) == 0);
+	mutex_fini(&store->lock);
 	mem_free(store->reserve);
 	mem_free(store->index_path);
 	mem_free(store->path);
@@ -583,7 +585,7 @@ void body_store_get_stats(struct body_store *store, struct body_stats *stats_r)
 		.full = body_store_is_full(store),
 		.parked = atomic_load(&store->parked),
 	};
-	body_lock(store);
+	mutex_lock(&store->lock);
 	stats_r->bodies = store->totals.bodies;
 	stats_r->holds = store->totals.holds;
 	stats_r->live_octets = store->totals.live;
@@ -604,5 +606,5 @@ void body_store_get_stats(struct body_store *store, struct body_stats *stats_r)
 	stats_r->damaged_hash = store->damaged_hash;
 	stats_r->damaged_segment = store->damaged_place.segment;
 	stats_r->damaged_offset = store->damaged_place.offset;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }

@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/flag_file.h"
 
@@ -283,7 +284,7 @@ bool body_damage_probe(struct body_store *store)
 	unsigned count = 0;
 	uint64_t suspect;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	suspect = store->suspect_segment;
 	TREE_FOREACH (&store->fresh.segments, it) {
 		const struct pending_segment *note =
@@ -293,7 +294,7 @@ bool body_damage_probe(struct body_store *store)
 			list[count++] = (struct extent){ note->segment,
 							 note->end, false };
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (any_changed(store, list, count))
 		return true;
 	if (!list_indexed(store, &suspect, list, 1, &count) &&
@@ -316,9 +317,9 @@ static void sample_advance(struct body_survey *survey)
 	uint64_t size = slices * SURVEY_SLICE;
 	uint64_t files;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	files = store->totals.segments;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (survey->lost > 0) {
 		survey->sample = false;
 		survey->next = 0;

@@ -18,6 +18,7 @@
 #include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 
@@ -184,9 +185,9 @@ static enum err holds_drop(struct body_sweep_run *run)
 	     i++)
 		defer(run->sweep, &run->resolved[i].hash);
 	run->sweep->holds += run->resolved_count;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->totals = totals;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return ERR_NONE;
 }
 
@@ -301,12 +302,12 @@ static bool is_pending(struct body_store *store, const struct sha256 *hash)
 {
 	bool pending;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	pending = body_pending_find(&store->fresh, hash) ||
 		  body_pending_find(&store->indexing, hash) ||
 		  body_pending_first_hold(&store->fresh, hash) ||
 		  body_pending_first_hold(&store->indexing, hash);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return pending;
 }
 
@@ -371,11 +372,11 @@ static bool drop_if_unused(struct body_sweep_run *run,
 		 !sweep->is_named(sweep->arg, hash);
 	if (unused) {
 		body_writer_release(store, hash);
-		body_lock(store);
+		mutex_lock(&store->lock);
 		unused = !body_puts_was_kept(store, hash);
 		if (unused)
 			body_pending_drop(&store->fresh, hash);
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 	}
 	body_flush_unlock(store);
 	return unused;

@@ -18,6 +18,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_stream.h"
@@ -108,10 +109,10 @@ static void upload_queue(struct body_upload *upload)
 {
 	struct body_store *store = upload->store;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	list_append(&store->writes, &upload->write->link);
 	body_writer_wake(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 /* The digest is complete: is it the one that was asked for? */

@@ -8,6 +8,7 @@
  * counted. A body that went away meanwhile is none of ours.
  */
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/cold/body_batch.h"
 
@@ -220,10 +221,10 @@ enum err body_holds(struct body_store *store, const struct sha256 *hash,
 	struct hold_list list = { 0 };
 	struct store_key key;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	holds_pending(&store->fresh, hash, &list);
 	holds_pending(&store->indexing, hash, &list);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	for (size_t i = 0; i < list.count; i++)
 		each(arg, &list.rows[i].hash, &list.rows[i].hold);
 	mem_free(list.rows);

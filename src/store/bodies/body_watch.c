@@ -3,10 +3,9 @@
  */
 #include "store/bodies/body_watch.h"
 
-#include <pthread.h>
-
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 
 struct body_watch {
@@ -18,22 +17,12 @@ struct body_watch {
 	bool incomplete;
 };
 
-static void lock(struct body_watch *watch)
-{
-	/* tidy: allow pthread_mutex_lock: a mark must precede its commit */
-	MUST(pthread_mutex_lock(&watch->lock) == 0);
-}
-
-static void unlock(struct body_watch *watch)
-{
-	MUST(pthread_mutex_unlock(&watch->lock) == 0);
-}
-
 struct body_watch *body_watch_new(void)
 {
 	struct body_watch *watch = mem_zalloc(1, sizeof(*watch));
 
-	MUST(pthread_mutex_init(&watch->lock, NULL) == 0);
+	/* tidy: allow mutex_init: a mark must precede its commit */
+	mutex_init(&watch->lock);
 	return watch;
 }
 
@@ -44,7 +33,7 @@ void body_watch_free(struct body_watch **watchp)
 	*watchp = NULL;
 	if (!watch)
 		return;
-	MUST(pthread_mutex_destroy(&watch->lock) == 0);
+	mutex_fini(&watch->lock);
 	buf_fini(&watch->added);
 	buf_fini(&watch->released);
 	buf_fini(&watch->queue);
@@ -56,11 +45,11 @@ static void record(struct body_watch *watch, struct buf *list,
 {
 	uint64_t prefix = body_prefix(hash);
 
-	lock(watch);
+	mutex_lock(&watch->lock);
 	buf_add(list, &prefix, sizeof(prefix));
 	if (watch->filter && !MUTANT("apply_unmarked"))
 		body_filter_add(watch->filter, prefix);
-	unlock(watch);
+	mutex_unlock(&watch->lock);
 }
 
 void body_watch_add(struct body_watch *watch, const struct sha256 *hash)
@@ -76,7 +65,7 @@ void body_watch_release(struct body_watch *watch, const struct sha256 *hash)
 
 void body_watch_end(struct body_watch *watch)
 {
-	lock(watch);
+	mutex_lock(&watch->lock);
 	if ((watch->queue.len + watch->released.len) / sizeof(uint64_t) >
 	    TUNED(released_max, BODY_WATCH_QUEUE_MAX))
 		watch->incomplete = true;
@@ -86,36 +75,36 @@ void body_watch_end(struct body_watch *watch)
 		buf_add_slice(&watch->queue, buf_slice(&watch->released));
 	buf_clear(&watch->added);
 	buf_clear(&watch->released);
-	unlock(watch);
+	mutex_unlock(&watch->lock);
 }
 
 void body_watch_set_incomplete(struct body_watch *watch)
 {
-	lock(watch);
+	mutex_lock(&watch->lock);
 	watch->incomplete = true;
-	unlock(watch);
+	mutex_unlock(&watch->lock);
 }
 
 void body_watch_attach(struct body_watch *watch, struct body_filter *filter)
 {
 	const uint64_t *added;
 
-	lock(watch);
+	mutex_lock(&watch->lock);
 	MUST(!filter || !watch->filter);
 	watch->filter = filter;
 	added = (const void *)watch->added.data;
 	for (size_t i = 0; filter && i < watch->added.len / sizeof(*added); i++)
 		body_filter_add(filter, added[i]);
-	unlock(watch);
+	mutex_unlock(&watch->lock);
 }
 
 size_t body_watch_queued(struct body_watch *watch)
 {
 	size_t count;
 
-	lock(watch);
+	mutex_lock(&watch->lock);
 	count = watch->queue.len / sizeof(uint64_t);
-	unlock(watch);
+	mutex_unlock(&watch->lock);
 	return count;
 }
 
@@ -124,12 +113,12 @@ bool body_watch_take(struct body_watch *watch, struct buf *prefixes)
 	struct buf queue;
 	bool complete;
 
-	lock(watch);
+	mutex_lock(&watch->lock);
 	queue = watch->queue;
 	complete = !watch->incomplete;
 	watch->queue = (struct buf){ 0 };
 	watch->incomplete = false;
-	unlock(watch);
+	mutex_unlock(&watch->lock);
 	buf_add_slice(prefixes, buf_slice(&queue));
 	buf_fini(&queue);
 	return complete;

@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
@@ -98,10 +99,10 @@ static void prepare_end(struct prepare *prepare)
 {
 	struct body_store *store = prepare->store;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->preparing = false;
 	store->spare = prepare->segment;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	mem_free(prepare);
 	body_background_end(store);
 }
@@ -156,13 +157,13 @@ static void prepare_if_due(struct body_store *store)
 	    store->current.end < store->current.size / 2)
 		return;
 	store->current.prepared = true;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	if (store->preparing || store->spare.open) {
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 		return;
 	}
 	store->preparing = true;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	prepare = mem_zalloc(1, sizeof(*prepare));
 	prepare->store = store;
 	body_background_begin(store);
@@ -193,10 +194,10 @@ static void current_seal(struct body_store *store)
 	if (!store->current.open)
 		return;
 	if (store->current.end > 0) {
-		body_lock(store);
+		mutex_lock(&store->lock);
 		body_pending_note(&store->fresh, store->current.segment,
 				  store->current.end, true);
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 	}
 	seal = mem_zalloc(1, sizeof(*seal));
 	seal->store = store;
@@ -209,10 +210,10 @@ static void current_seal(struct body_store *store)
 static enum err current_next(struct body_store *store)
 {
 	current_seal(store);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->current = store->spare;
 	store->spare = (struct body_current){ 0 };
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	if (store->current.open)
 		return ERR_NONE;
 	return body_store_error(store, current_make(store));
@@ -224,10 +225,10 @@ static void current_release(struct body_store *store)
 	struct body_current spare;
 
 	current_seal(store);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	spare = store->spare;
 	store->spare = (struct body_current){ 0 };
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_current_close(store, &spare, true);
 }
 
@@ -522,7 +523,7 @@ static unsigned batch_take(struct body_store *store, bool *room_r)
 {
 	unsigned count = 0;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	/* Puts may have used up the room since the writer was woken. */
 	*room_r = pending_has_room(store) || store->index_err == ERR_NONE;
 	while (count < BODY_BATCH_COUNT) {
@@ -532,7 +533,7 @@ static unsigned batch_take(struct body_store *store, bool *room_r)
 			break;
 		store->items[count++] = item;
 	}
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return count;
 }
 
@@ -556,7 +557,7 @@ static unsigned batch_fill(struct body_store *store, unsigned count, bool room)
 static void batch_publish(struct body_store *store, unsigned count,
 			  unsigned taken)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	for (unsigned i = 0; i < count; i++)
 		item_publish(store, &store->items[i]);
 	while (taken > count)
@@ -566,7 +567,7 @@ static void batch_publish(struct body_store *store, unsigned count,
 				  store->current.end, false);
 	store->writer_posted = false;
 	body_indexer_wake(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 void body_writer_run(struct task *task)
@@ -586,9 +587,9 @@ void body_writer_run(struct task *task)
 	for (unsigned i = 0; i < count; i++)
 		item_answer(store, &store->items[i]);
 	prepare_if_due(store);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	body_writer_wake(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_background_end(store);
 }
 
@@ -599,10 +600,10 @@ void body_have(struct body_store *store, struct body_have *have,
 	have->store = store;
 	have->done = done;
 	have->length = 0;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	list_append(&store->haves, &have->link);
 	body_writer_wake(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 /* ---- what readers found ---- */
@@ -625,12 +626,12 @@ static void damage_run(struct task *task)
 	if (body_locate(store, &damage->hash, &place) == ERR_NONE &&
 	    body_place_eq(&place, &damage->place)) {
 		place.damaged = true;
-		body_lock(store);
+		mutex_lock(&store->lock);
 		body_pending_put(&store->fresh, &damage->hash, &place);
 		store->damaged++;
 		store->damaged_hash = damage->hash;
 		store->damaged_place = place;
-		body_unlock(store);
+		mutex_unlock(&store->lock);
 		/* Again: an audit may have found it present meanwhile. */
 		body_suspect(store, &damage->hash, &place);
 	}

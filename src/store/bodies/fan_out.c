@@ -18,6 +18,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "store/bodies/body_impl.h"
 
@@ -170,9 +171,9 @@ static void round_end(struct round *round, enum err err)
 	segment_list_fini(&round->closed);
 	segment_list_fini(&round->dropped);
 	mem_free(round);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	fan->running = false;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	body_background_end(store);
 }
 
@@ -243,9 +244,9 @@ static enum err transact(struct round *round,
 		return err;
 	change(round, &write);
 	err = body_index_commit(&write, &totals);
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->totals = totals;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return err;
 }
 
@@ -416,14 +417,14 @@ void body_store_allow_fan_out(struct body_store *store)
 
 void body_store_fan_out(struct body_store *store)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	start_if_due(store, true);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }
 
 void fan_out_keep_up(struct body_store *store)
 {
-	body_lock(store);
+	mutex_lock(&store->lock);
 	start_if_due(store, false);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 }

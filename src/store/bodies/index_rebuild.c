@@ -10,6 +10,7 @@
 #include "store/bodies/index_rebuild.h"
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/tables/checkpoint.h"
 #include "store/tables/check.h"
@@ -43,9 +44,9 @@ static bool is_quiet(struct body_store *store)
 {
 	bool quiet;
 
-	body_lock(store);
+	mutex_lock(&store->lock);
 	quiet = store->background == 0;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return quiet && !store->compacting;
 }
 
@@ -68,7 +69,7 @@ static void take_over(struct body_store *store, struct store_env *index,
 {
 	store->old_indexes[store->old_index_count++] = store->index;
 	store->unremoved.count = 0; /* the new index may point into them */
-	body_lock(store);
+	mutex_lock(&store->lock);
 	store->index = index;
 	store->totals = *totals;
 	store->index_err = ERR_NONE;
@@ -79,7 +80,7 @@ static void take_over(struct body_store *store, struct store_env *index,
 	atomic_store(&store->index_bad, false);
 	body_indexer_wake(store);
 	body_writer_wake(store);
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	LOG_INFO("%s: the body index is rebuilt", store->path);
 }
 

@@ -5,10 +5,9 @@
  */
 #include "store/objects/object_cache.h"
 
-#include <pthread.h>
-
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/tree.h"
 #include "store/bodies/body_stream.h"
@@ -54,17 +53,6 @@ struct object_cache {
 	uint64_t unchecked; /* bytes since the disk was found to have room */
 };
 
-static void lock(pthread_mutex_t *mutex)
-{
-	/* tidy: allow pthread_mutex_lock: bodies are read on all threads */
-	MUST(pthread_mutex_lock(mutex) == 0);
-}
-
-static void unlock(pthread_mutex_t *mutex)
-{
-	MUST(pthread_mutex_unlock(mutex) == 0);
-}
-
 /* Under the lock. */
 static struct cached_body *find(struct object_cache *cache,
 				const struct sha256 *hash)
@@ -81,9 +69,9 @@ static void slab_unref(struct object_cache *cache, struct slab *slab)
 	struct list *link;
 	bool is_last;
 
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	is_last = --slab->refs == 0;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	if (!is_last)
 		return;
 	cache->options.disk->close(cache->options.disk, slab->fd);
@@ -134,12 +122,12 @@ static bool evict_one(struct object_cache *cache, uint64_t weight_max,
 {
 	struct slab *slab = NULL;
 
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	if (cache->weight > weight_max || cache->size > size_max)
 		slab = next_to_evict(cache);
 	if (slab)
 		evict(cache, slab);
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	if (!slab)
 		return false;
 	slab_unref(cache, slab);
@@ -156,12 +144,12 @@ static void shrink(struct object_cache *cache, uint64_t weight_max,
 /* Its file has failed, or is of no use. The caller has a reference. */
 static void discard(struct object_cache *cache, struct slab *slab)
 {
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	if (!slab->is_evicted) {
 		evict(cache, slab);
 		slab->refs--;
 	}
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 }
 
 /* Under the lock. */
@@ -183,7 +171,7 @@ static bool admits(struct object_cache *cache, uint64_t weight, uint64_t size)
 	if (options->disk->free_space(options->disk, options->directory,
 				      &free_bytes))
 		free_bytes = UINT64_MAX / 2;
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	LIST_FOREACH (&cache->slabs, it) {
 		const struct slab *slab = LIST_ENTRY(it, struct slab, link);
 
@@ -194,7 +182,7 @@ static bool admits(struct object_cache *cache, uint64_t weight, uint64_t size)
 			free_bytes += slab->size;
 		}
 	}
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	return weight <= options->bytes_max &&
 	       size + options->reserve <= free_bytes;
 }
@@ -272,11 +260,11 @@ static enum err find_room(struct object_cache *cache, struct cached_body *body)
 		weight = OBJECT_CACHE_WEIGHT_MIN;
 	if (weight > weight_max)
 		weight = weight_max;
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	if (!is_large && cache->current &&
 	    cache->current->weight + weight <= usual)
 		allot(cache, cache->current, body, weight);
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	if (body->slab)
 		return ERR_NONE;
 	/* The current slab may still grow to the usual size. */
@@ -287,12 +275,12 @@ static enum err find_room(struct object_cache *cache, struct cached_body *body)
 	err = slab_new(cache, &slab);
 	if (err)
 		return err;
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	allot(cache, slab, body, weight);
 	slab->is_filling = is_large;
 	if (!is_large)
 		cache->current = slab;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	return ERR_NONE;
 }
 
@@ -308,9 +296,9 @@ enum err object_cache_begin(struct object_cache *cache,
 	body->hash = *hash;
 	body->length = length;
 	list_init(&body->link);
-	lock(&cache->begin_lock);
+	mutex_lock(&cache->begin_lock);
 	err = find_room(cache, body);
-	unlock(&cache->begin_lock);
+	mutex_unlock(&cache->begin_lock);
 	if (err)
 		mem_free(body);
 	*body_r = err ? NULL : body;
@@ -327,10 +315,10 @@ static bool keeps_reserve(struct object_cache *cache, size_t len)
 	uint64_t free_bytes;
 	bool is_due;
 
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	cache->unchecked += len;
 	is_due = cache->unchecked > OBJECT_CACHE_UNCHECKED_MAX;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	if (!is_due)
 		return true;
 	while (!options->disk->free_space(options->disk, options->directory,
@@ -338,9 +326,9 @@ static bool keeps_reserve(struct object_cache *cache, size_t len)
 	       free_bytes < options->reserve + OBJECT_CACHE_UNCHECKED_MAX)
 		if (!evict_one(cache, 0, 0))
 			return false;
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	cache->unchecked = len;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	return true;
 }
 
@@ -369,11 +357,11 @@ void object_cache_commit(struct object_cache *cache, struct cached_body **bodyp,
 	struct cached_body *body = *bodyp;
 
 	MUST(body->written == body->length);
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	body->mark = mark;
 	body->is_listed = !body->slab->is_evicted &&
 			  !tree_insert(&cache->bodies, &body->node);
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	object_cache_abort(cache, bodyp);
 }
 
@@ -386,12 +374,12 @@ void object_cache_abort(struct object_cache *cache, struct cached_body **bodyp)
 	*bodyp = NULL;
 	if (!body)
 		return;
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	is_useless = body->slab->is_filling && !body->is_listed;
 	if (body->slab->is_filling && body->is_listed)
 		touch(cache, body->slab);
 	body->slab->is_filling = false;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	if (is_useless)
 		discard(cache, body->slab);
 	slab_unref(cache, body->slab);
@@ -445,7 +433,7 @@ static bool read_pieces(struct body_fallback *fallback,
 	void *mark = NULL;
 	bool ok = true;
 
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	body = find(cache, &pieces[0].hash);
 	if (body) {
 		body->slab->refs++;
@@ -453,7 +441,7 @@ static bool read_pieces(struct body_fallback *fallback,
 		mark = body->mark;
 		body->mark = NULL;
 	}
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	if (!body)
 		return false;
 	if (mark)
@@ -479,10 +467,10 @@ static bool find_length(struct body_fallback *fallback,
 		container_of(fallback, struct object_cache, fallback);
 	const struct cached_body *body;
 
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	body = find(cache, hash);
 	*length_r = body ? body->length : 0;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	return body != NULL;
 }
 
@@ -497,9 +485,9 @@ uint64_t object_cache_size(struct object_cache *cache)
 {
 	uint64_t size;
 
-	lock(&cache->lock);
+	mutex_lock(&cache->lock);
 	size = cache->size;
-	unlock(&cache->lock);
+	mutex_unlock(&cache->lock);
 	return size;
 }
 
@@ -515,8 +503,10 @@ object_cache_new(const struct object_cache_options *options)
 	buf_add_str(&cache->directory, options->directory);
 	cache->options.directory = buf_cstr(&cache->directory);
 	buf_printf(&cache->path, "%s/" FILE_NAME, options->directory);
-	MUST(pthread_mutex_init(&cache->begin_lock, NULL) == 0);
-	MUST(pthread_mutex_init(&cache->lock, NULL) == 0);
+	/* tidy: allow mutex_init: bodies are read on all threads */
+	mutex_init(&cache->begin_lock);
+	/* tidy: allow mutex_init: bodies are read on all threads */
+	mutex_init(&cache->lock);
 	tree_init(&cache->bodies, sha256_compare,
 		  TREE_KEY(struct cached_body, node, hash));
 	list_init(&cache->slabs);
@@ -529,8 +519,8 @@ void object_cache_free(struct object_cache **cachep)
 
 	*cachep = NULL;
 	shrink(cache, 0, 0);
-	MUST(pthread_mutex_destroy(&cache->begin_lock) == 0);
-	MUST(pthread_mutex_destroy(&cache->lock) == 0);
+	mutex_fini(&cache->begin_lock);
+	mutex_fini(&cache->lock);
 	buf_fini(&cache->directory);
 	buf_fini(&cache->path);
 	mem_free(cache);

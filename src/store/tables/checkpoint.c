@@ -22,6 +22,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/tables/checkpoint_file.h"
 #include "store/tables/compaction_impl.h"
@@ -467,9 +468,9 @@ enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
 {
 	enum err err;
 
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	err = begin_locked(env, index, term);
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	return err;
 }
 
@@ -491,11 +492,11 @@ enum err store_checkpoint_sync(struct store_env *env)
 	if (err != ERR_NONE)
 		return err;
 	CRASH_POINT("checkpoint_before_unpin");
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	older = env->durable;
 	env->durable = env->next;
 	env->next = (struct store_pin){ 0 };
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	store_pin_drop(&older);
 	store_checkpoint_prepare(env);
 	return ERR_NONE;
@@ -512,9 +513,9 @@ void store_checkpoint_cancel(struct store_env *env)
 void store_checkpoint_last(struct store_env *env,
 			   struct store_position *position_r)
 {
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	*position_r = env->durable.at;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 }
 
 enum err store_env_remove(struct disk *disk, const char *path)

@@ -20,6 +20,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "store/tables/layout.h"
 
 /* Pages of a copy that hold no rows: metas, the list of tables, free ones. */
@@ -141,11 +142,11 @@ static enum err begin_copying(struct store_compaction *compaction)
 	if (err != ERR_NONE)
 		return err;
 	compaction->place = (struct compaction_place){ 0 };
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	MUST(!env->compaction);
 	env->compaction = compaction;
 	compaction->state = COMPACTION_COPYING;
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	return ERR_NONE;
 }
 
@@ -227,9 +228,9 @@ static enum err step_copying(struct store_compaction *compaction)
 	if (disk_free(env) < compaction->options.reserve)
 		return ERR_FULL;
 	/* Before the snapshot begins: it must show the flush of each key. */
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	compaction_take_changed(compaction);
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	err = with_snapshot(compaction, compaction_copy);
 	if (err != ERR_NONE)
 		return err;
@@ -287,7 +288,7 @@ enum err store_compaction_step(struct store_compaction *compaction,
 	enum compaction_state state;
 	enum err err;
 
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	store_compaction_await_swap(env);
 	/* The checkpoint has passed it over: it catches up and tries again. */
 	if (compaction->state == COMPACTION_READY ||
@@ -295,7 +296,7 @@ enum err store_compaction_step(struct store_compaction *compaction,
 		compaction->state = COMPACTION_COPYING;
 	state = compaction->state;
 	err = compaction->err;
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	if (err == ERR_NONE)
 		err = step(compaction, state);
 	if (err != ERR_NONE || compaction->state == COMPACTION_ENDED)
@@ -303,9 +304,9 @@ enum err store_compaction_step(struct store_compaction *compaction,
 	*status_r = compaction->status;
 	if (state == COMPACTION_COPYING &&
 	    status_r->next == COMPACTION_NEXT_CHECKPOINT) {
-		store_write_lock(env);
+		mutex_lock(&env->write_lock);
 		compaction->state = COMPACTION_READY;
-		store_write_unlock(env);
+		mutex_unlock(&env->write_lock);
 	}
 	return err;
 }
@@ -320,11 +321,11 @@ store_compaction_new(struct store_env *env,
 	compaction->env = env;
 	compaction->options = *options;
 	compaction->deaths.fd = -1;
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->compactions++;
 	if (env->released)
 		compaction->err = ERR_UNAVAILABLE;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	return compaction;
 }
 
@@ -334,14 +335,14 @@ void store_compaction_free(struct store_compaction **compactionp)
 	struct store_env *env = compaction->env;
 
 	*compactionp = NULL;
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	store_compaction_await_swap(env);
 	env->compaction = NULL;
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	compaction_side_drop(compaction);
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->compactions--;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	deaths_close(&compaction->deaths);
 	buf_fini(&compaction->changed);
 	buf_fini(&compaction->stale);

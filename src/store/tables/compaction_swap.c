@@ -23,6 +23,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "store/tables/map_cursor.h"
 #include "store/tables/buffer.h"
 
@@ -295,7 +296,7 @@ static void take_over(struct store_compaction *compaction,
 		mdb_txn_abort(env->counter);
 	env->counter = NULL;
 	store_pin_drop(&env->next);
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	MUST(!env->replaced);
 	store_readers_drop_idle(env);
 	env->replaced = env->mdb;
@@ -306,7 +307,7 @@ static void take_over(struct store_compaction *compaction,
 		buffer_rebase(env->buffer, pin->number);
 	older = env->durable;
 	env->durable = *pin;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	store_pin_drop(&older);
 	compaction->mdb = NULL;
 	env->compaction = NULL;
@@ -322,7 +323,7 @@ static bool swap_begin(struct store_env *env)
 	MDB_envinfo info;
 	bool begun = false;
 
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	compaction = env->compaction;
 	if (compaction && compaction->state == COMPACTION_PINNED) {
 		MUST(mdb_env_info(env->mdb, &info) == 0);
@@ -331,7 +332,7 @@ static bool swap_begin(struct store_env *env)
 		compaction->state =
 			begun ? COMPACTION_SWAPPING : COMPACTION_READY;
 	}
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	return begun;
 }
 
@@ -354,7 +355,7 @@ enum err store_compaction_swap(struct store_env *env, bool *swapped_r)
 	if (err == ERR_NONE)
 		err = publish(compaction, &side, &pin);
 	lost = err != ERR_NONE && compaction->decided;
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	if (err == ERR_NONE)
 		take_over(compaction, &pin);
 	else
@@ -364,17 +365,17 @@ enum err store_compaction_swap(struct store_env *env, bool *swapped_r)
 	compaction->err = err;
 	compaction->state = err ? COMPACTION_COPYING : COMPACTION_SWAPPED;
 	MUST(pthread_cond_broadcast(&env->swap_ended) == 0);
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	*swapped_r = err == ERR_NONE;
 	return lost ? ERR_IO : ERR_NONE;
 }
 
 void store_compaction_unpinned(struct store_env *env)
 {
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	if (env->compaction && env->compaction->state == COMPACTION_PINNED)
 		env->compaction->state = COMPACTION_READY;
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 }
 
 /* ---- holding flushes back; all under the write lock ---- */
@@ -408,13 +409,13 @@ bool store_env_close_replaced(struct store_env *env)
 	MDB_env *mdb = NULL;
 	bool unused;
 
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	unused = env->replaced_users == 0;
 	if (unused) {
 		mdb = env->replaced;
 		env->replaced = NULL;
 	}
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	if (mdb)
 		mdb_env_close(mdb);
 	return unused;

@@ -21,6 +21,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/tables/buffer.h"
 #include "store/tables/compaction_impl.h"
@@ -331,8 +332,10 @@ static struct store_env *env_new(const struct store_env_options *options)
 	env->synced_arg = options->synced_arg;
 	env->journal = journal_new();
 	list_init(&env->idle);
-	MUST(pthread_mutex_init(&env->lock, NULL) == 0);
-	MUST(pthread_mutex_init(&env->write_lock, NULL) == 0);
+	/* tidy: allow mutex_init: see `lock` in env_impl.h */
+	mutex_init(&env->lock);
+	/* tidy: allow mutex_init: a snapshot for a peer flushes too */
+	mutex_init(&env->write_lock);
 	MUST(pthread_cond_init(&env->swap_ended, NULL) == 0);
 	return env;
 }
@@ -429,18 +432,18 @@ bool store_env_release(struct store_env *env)
 {
 	bool unused;
 
-	store_write_lock(env);
-	store_env_lock(env);
+	mutex_lock(&env->write_lock);
+	mutex_lock(&env->lock);
 	env->released = true;
 	store_readers_drop_idle(env);
 	unused = env->readers == 0 && env->copies == 0 &&
 		 env->replaced_users == 0 && env->compactions == 0;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	if (unused) {
 		atomic_store(&env->failed, (int)ERR_UNAVAILABLE);
 		close_files(env);
 	}
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	return unused;
 }
 
@@ -453,8 +456,8 @@ void store_env_close(struct store_env **envp)
 	store_readers_drop_idle(env);
 	close_files(env);
 	MUST(pthread_cond_destroy(&env->swap_ended) == 0);
-	MUST(pthread_mutex_destroy(&env->write_lock) == 0);
-	MUST(pthread_mutex_destroy(&env->lock) == 0);
+	mutex_fini(&env->write_lock);
+	mutex_fini(&env->lock);
 	journal_free(&env->journal);
 	mem_free(env->path);
 	mem_free(env);
@@ -478,9 +481,9 @@ bool store_env_is_damaged(const struct store_env *env)
 
 void store_env_get_damage(struct store_env *env, struct store_damage *damage_r)
 {
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	*damage_r = env->damage;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 }
 
 enum err store_env_copy(struct store_env *env, int fd)
@@ -494,21 +497,21 @@ enum err store_env_copy(struct store_env *env, int fd)
 		err = store_env_check_structure(env);
 	if (err != ERR_NONE)
 		return err;
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	mdb = env->released ? NULL : env->mdb;
 	env->copies += mdb != NULL;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	if (!mdb)
 		return ERR_UNAVAILABLE;
 	map_allow_read_ahead(env, mdb, true);
 	rc = mdb_env_copyfd2(mdb, fd, MDB_CP_COMPACT);
 	map_allow_read_ahead(env, mdb, false);
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	if (mdb == env->mdb)
 		env->copies--;
 	else
 		env->replaced_users--;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	return store_env_error(env, rc, "copy");
 }
 
@@ -548,9 +551,9 @@ int store_counter_begin(struct store_env *env)
 	if (rc != 0)
 		return rc;
 	env->counter_is_open = true;
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->newest = mdb_txn_id(env->counter);
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "base/mutex.h"
 #include "store/tables/compaction_impl.h"
 #include "store/tables/env_impl.h"
 
@@ -27,12 +28,12 @@ bool store_env_map_is_lost(struct store_env *env)
 	int fd = -1;
 
 	buf_printf(&path, "%s/data.mdb", env->path);
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	MUST(!env->mdb || mdb_env_get_fd(env->mdb, &fd) == 0);
 	/* A compaction renames its copy before it uses it. */
 	lost = !store_compaction_holds_flushes(env) &&
 	       !atomic_load(&env->failed) && is_other_file(fd, buf_cstr(&path));
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	buf_fini(&path);
 	return lost;
 }

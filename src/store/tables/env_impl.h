@@ -67,7 +67,10 @@ struct store_env {
 	void *synced_arg;
 	struct journal *journal;
 
-	/* Under `write_lock`: one write transaction or flush at a time. */
+	/*
+	 * Under `write_lock`: one write transaction or flush at a time. It is
+	 * taken before `lock`, and only by threads that may block.
+	 */
 	pthread_mutex_t write_lock;
 	struct store_txn writer;
 	struct store_gap *gaps[STORE_TABLES_MAX]; /* NULL: none is known */
@@ -112,29 +115,6 @@ struct store_env {
 	bool put_back; /* the state is that of the checkpoint's file */
 	struct store_damage damage;
 };
-
-static inline void store_env_lock(struct store_env *env)
-{
-	/* tidy: allow pthread_mutex_lock: see `lock` above */
-	MUST(pthread_mutex_lock(&env->lock) == 0);
-}
-
-static inline void store_env_unlock(struct store_env *env)
-{
-	MUST(pthread_mutex_unlock(&env->lock) == 0);
-}
-
-/* Taken before `lock`, and only by threads that may block. */
-static inline void store_write_lock(struct store_env *env)
-{
-	/* tidy: allow pthread_mutex_lock: a snapshot for a peer flushes too */
-	MUST(pthread_mutex_lock(&env->write_lock) == 0);
-}
-
-static inline void store_write_unlock(struct store_env *env)
-{
-	MUST(pthread_mutex_unlock(&env->write_lock) == 0);
-}
 
 static inline MDB_val store_val_of(struct slice s)
 {

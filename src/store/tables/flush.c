@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "store/tables/buffer.h"
 #include "store/tables/compaction_impl.h"
 #include "store/tables/deaths.h"
@@ -29,10 +30,10 @@
 /* What the last durable checkpoint needs must not be written again. */
 static void must_be_pinned(struct store_env *env)
 {
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	MUST(env->durable.txn);
 	MUST(mdb_txn_id(env->durable.txn) == env->durable.number);
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 }
 
 enum err store_map_begin(struct store_env *env, MDB_txn **txn_r)
@@ -183,9 +184,9 @@ enum err store_buffer_flush(struct store_env *env)
 	env->flush_retry_at = buffer_size(buffer).bytes + STORE_BUFFER_MAX;
 	if (err != ERR_NONE)
 		return err;
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->buffer = NULL;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	buffer_set_flushed(buffer);
 	atomic_store(&env->buffered, 0);
 	buffer_unref(&buffer);
@@ -197,10 +198,10 @@ enum err store_env_flush(struct store_env *env)
 {
 	enum err err;
 
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	store_compaction_await_swap(env);
 	err = store_buffer_flush(env);
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	return err;
 }
 
@@ -246,9 +247,9 @@ bool store_env_lacks_space(const struct store_env *env)
 
 void store_env_count_deaths(struct store_env *env, struct deaths *deaths)
 {
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	env->deaths = deaths;
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 }
 
 bool store_env_was_recovered(const struct store_env *env)

@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/random.h"
 #include "store/tables/env_impl.h"
@@ -36,22 +37,12 @@ struct journal {
 	uint64_t recent[RECENT_SLOTS]; /* offsets of entries, by their hash */
 };
 
-static void lock(struct journal *journal)
-{
-	/* tidy: allow pthread_mutex_lock: it is held for a bounded copy */
-	MUST(pthread_mutex_lock(&journal->lock) == 0);
-}
-
-static void unlock(struct journal *journal)
-{
-	MUST(pthread_mutex_unlock(&journal->lock) == 0);
-}
-
 struct journal *journal_new(void)
 {
 	struct journal *journal = mem_zalloc(1, sizeof(*journal));
 
-	MUST(pthread_mutex_init(&journal->lock, NULL) == 0);
+	/* tidy: allow mutex_init: it is held for a bounded copy */
+	mutex_init(&journal->lock);
 	return journal;
 }
 
@@ -60,7 +51,7 @@ void journal_free(struct journal **journalp)
 	struct journal *journal = *journalp;
 
 	*journalp = NULL;
-	MUST(pthread_mutex_destroy(&journal->lock) == 0);
+	mutex_fini(&journal->lock);
 	buf_fini(&journal->entries);
 	mem_free(journal);
 }
@@ -95,18 +86,18 @@ static bool take_entry(struct slice *entries, unsigned *table_r,
 
 void journal_begin(struct journal *journal)
 {
-	lock(journal);
+	mutex_lock(&journal->lock);
 	journal->writer_filter = journal->filter;
 	journal->misses_some = !journal->filter;
-	unlock(journal);
+	mutex_unlock(&journal->lock);
 }
 
 void journal_end(struct journal *journal)
 {
-	lock(journal);
+	mutex_lock(&journal->lock);
 	journal->ended = end_of(journal);
 	journal->misses_some = false;
-	unlock(journal);
+	mutex_unlock(&journal->lock);
 }
 
 static void stop(struct journal *journal)
@@ -181,12 +172,12 @@ void journal_add(struct journal *journal, unsigned table, struct slice key)
 	if (!journal->writer_filter || !journal->writer_filter(&table, &key))
 		return;
 	recent = &journal->recent[(xxh3(key) + table) % RECENT_SLOTS];
-	lock(journal);
+	mutex_lock(&journal->lock);
 	if (!is_entered(journal, *recent, table, key)) {
 		*recent = end_of(journal);
 		append(journal, table, key);
 	}
-	unlock(journal);
+	mutex_unlock(&journal->lock);
 }
 
 /* An earlier index that no write has followed serves as well. */
@@ -196,12 +187,12 @@ void store_journal_note_index(struct store_txn *txn, uint64_t index)
 
 	if (!journal->writer_filter)
 		return;
-	lock(journal);
+	mutex_lock(&journal->lock);
 	if (journal->entries.len == 0 || journal->noted != end_of(journal)) {
 		append(journal, INDEX_TABLE, slice_of(&index, sizeof(index)));
 		journal->noted = end_of(journal);
 	}
-	unlock(journal);
+	mutex_unlock(&journal->lock);
 }
 
 /* ---- reading ---- */
@@ -220,11 +211,11 @@ void store_journal_keep(struct store_txn *txn, store_journal_filter *filter,
 {
 	struct journal *journal = txn->env->journal;
 
-	lock(journal);
+	mutex_lock(&journal->lock);
 	journal->is_kept = is_kept;
 	if (is_kept)
 		start(journal, filter);
-	unlock(journal);
+	mutex_unlock(&journal->lock);
 }
 
 /* False: the journal does not reach back to that log index. */
@@ -256,7 +247,7 @@ bool store_journal_read(struct store_txn *txn, store_journal_filter *filter,
 	uint64_t offset = mark->offset;
 	bool is_known;
 
-	lock(journal);
+	mutex_lock(&journal->lock);
 	start(journal, filter);
 	is_known = mark->journal == journal->id && offset >= journal->first &&
 		   offset <= journal->ended;
@@ -268,7 +259,7 @@ bool store_journal_read(struct store_txn *txn, store_journal_filter *filter,
 	*mark = (struct store_mark){ journal->id, journal->ended, 0 };
 	if (journal->misses_some)
 		*mark = (struct store_mark){ 0 };
-	unlock(journal);
+	mutex_unlock(&journal->lock);
 	return is_known;
 }
 

@@ -15,6 +15,7 @@
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
@@ -36,7 +37,7 @@ static struct store_txn *reader_take(struct store_env *env, uint64_t *base_r)
 	struct store_txn *txn = NULL;
 	struct list *link;
 
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	link = env->released ? NULL : list_take(&env->idle);
 	if (link) {
 		txn = LIST_ENTRY(link, struct store_txn, link);
@@ -54,7 +55,7 @@ static struct store_txn *reader_take(struct store_env *env, uint64_t *base_r)
 		*base_r = buffer_base(txn->buffer);
 		buffer_ref(txn->buffer);
 	}
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	return txn;
 }
 
@@ -91,11 +92,11 @@ void store_snapshots_reset(struct store_env *env)
 	if (env->counter_is_open)
 		mdb_txn_reset(env->counter);
 	env->counter_is_open = false;
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->newest = 0;
 	LIST_FOREACH (&env->idle, it)
 		reader_reset(LIST_ENTRY(it, struct store_txn, link));
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 }
 
 /* Not kept for reuse if a compaction has replaced its file. */
@@ -103,7 +104,7 @@ static void reader_give(struct store_txn *txn)
 {
 	struct store_env *env = txn->env;
 
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	/* LMDB refuses all reads of a snapshot that has met a damaged page. */
 	if (txn->err == ERR_CORRUPT || env->newest == 0 ||
 	    mdb_txn_id(txn->mdb) != env->newest)
@@ -112,7 +113,7 @@ static void reader_give(struct store_txn *txn)
 		list_prepend(&env->idle, &txn->link);
 	else
 		reader_free(txn);
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 }
 
 /* A reader that could not be begun is no reader. */
@@ -121,9 +122,9 @@ static void reader_drop(struct store_txn *txn)
 	struct store_env *env = txn->env;
 
 	buffer_unref(&txn->buffer);
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	reader_free(txn);
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 }
 
 static enum err reader_begin(struct store_env *env, struct store_txn **txn_r)
@@ -194,9 +195,9 @@ static enum err writer_begin(struct store_env *env)
 	if (err != ERR_NONE || env->buffer)
 		return err;
 	buffer = buffer_new(mdb_txn_id(env->counter), env->table_count);
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->buffer = buffer;
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	return ERR_NONE;
 }
 
@@ -205,10 +206,10 @@ enum err store_write_begin(struct store_env *env, struct store_txn **txn_r)
 	enum err err;
 
 	*txn_r = NULL;
-	store_write_lock(env);
+	mutex_lock(&env->write_lock);
 	err = writer_begin(env);
 	if (err != ERR_NONE) {
-		store_write_unlock(env);
+		mutex_unlock(&env->write_lock);
 		return err;
 	}
 	env->writer = (struct store_txn){
@@ -262,7 +263,7 @@ static enum err writer_end(struct store_txn *txn, enum err err)
 		store_gaps_forget(env);
 	}
 	journal_end(env->journal);
-	store_write_unlock(env);
+	mutex_unlock(&env->write_lock);
 	return err;
 }
 
@@ -309,11 +310,11 @@ static void damage_note(const struct store_txn *txn, struct slice key)
 	for (size_t i = 0; i < key.len && i < DAMAGE_KEY_MAX; i++)
 		buf_printf(&text, "%s%02x", i == 0 ? ", key " : "",
 			   key.data[i]);
-	store_env_lock(env);
+	mutex_lock(&env->lock);
 	env->damage.count++;
 	snprintf(env->damage.where, sizeof(env->damage.where), "%s",
 		 buf_cstr(&text));
-	store_env_unlock(env);
+	mutex_unlock(&env->lock);
 	buf_fini(&text);
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_stream.h"
@@ -91,10 +92,10 @@ bool body_store_convert_due(struct body_store *store)
 
 	if (!body_packs(store) || body_store_refusal(store) != ERR_NONE)
 		return false;
-	body_lock(store);
+	mutex_lock(&store->lock);
 	due = store->totals.live > store->totals.packed &&
 	      store->convert_next != UINT64_MAX;
-	body_unlock(store);
+	mutex_unlock(&store->lock);
 	return due;
 }
 

@@ -3,8 +3,7 @@
  */
 #include "server/accounts/login/last_logins.h"
 
-#include <pthread.h>
-
+#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/slice_set.h"
@@ -31,17 +30,6 @@ struct last_logins {
 	struct slice_set used; /* the hashes of their passwords */
 };
 
-static void lock(struct last_logins *logins)
-{
-	/* tidy: allow pthread_mutex_lock: held only to copy a name */
-	MUST(pthread_mutex_lock(&logins->lock) == 0);
-}
-
-static void unlock(struct last_logins *logins)
-{
-	MUST(pthread_mutex_unlock(&logins->lock) == 0);
-}
-
 void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 		      struct slice user, uint64_t now_ms)
 {
@@ -53,12 +41,12 @@ void last_logins_note(struct last_logins *logins, struct store_txn *txn,
 	directory_history_get(txn, row.id, &history);
 	if (now_ms / 1000 < history.login_s + LAST_LOGIN_STEP_S)
 		return;
-	lock(logins);
+	mutex_lock(&logins->lock);
 	if (logins->count < PEOPLE_LIST_MAX) {
 		people_list_add(&logins->users, user);
 		logins->count++;
 	}
-	unlock(logins);
+	mutex_unlock(&logins->lock);
 	job_wake(&logins->job);
 }
 
@@ -83,11 +71,11 @@ void last_logins_note_use(struct last_logins *logins,
 		 edit.used_s >= row.used_s + LAST_LOGIN_STEP_S;
 	store_end(&txn);
 	if (is_due && !directory_profile_edit_encode(&edit, &command)) {
-		lock(logins);
+		mutex_lock(&logins->lock);
 		if (slice_set_count(&logins->used) < USES_MAX &&
 		    slice_set_add(&logins->used, sha256_slice(&row.hash)))
 			pack_bytes(&logins->uses, buf_slice(&command));
-		unlock(logins);
+		mutex_unlock(&logins->lock);
 		job_wake(&logins->job);
 	}
 	buf_fini(&command);
@@ -142,14 +130,14 @@ static void take_batch(struct job *job)
 {
 	struct last_logins *logins = job->state;
 
-	lock(logins);
+	mutex_lock(&logins->lock);
 	logins->batch = logins->users;
 	logins->users = (struct buf){ 0 };
 	logins->count = 0;
 	logins->batch_uses = logins->uses;
 	logins->uses = (struct buf){ 0 };
 	slice_set_fini(&logins->used);
-	unlock(logins);
+	mutex_unlock(&logins->lock);
 	logins->unsent = unpack_of(buf_slice(&logins->batch_uses));
 }
 
@@ -165,7 +153,8 @@ static void init(struct job *job)
 {
 	struct last_logins *logins = job->state;
 
-	MUST(pthread_mutex_init(&logins->lock, NULL) == 0);
+	/* tidy: allow mutex_init: held only to copy a name */
+	mutex_init(&logins->lock);
 	job->node->server->last_logins = logins;
 }
 
@@ -173,7 +162,7 @@ static void fini(struct job *job)
 {
 	struct last_logins *logins = job->state;
 
-	MUST(pthread_mutex_destroy(&logins->lock) == 0);
+	mutex_fini(&logins->lock);
 	buf_fini(&logins->users);
 	buf_fini(&logins->uses);
 	slice_set_fini(&logins->used);

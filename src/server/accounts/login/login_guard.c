@@ -3,9 +3,8 @@
  */
 #include "server/accounts/login/login_guard.h"
 
-#include <pthread.h>
-
 #include "auth/remember.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "server/core/conn/server.h"
@@ -27,8 +26,12 @@ struct sample {
 };
 
 struct login_guard {
-	struct job job;       /* sends the throttle's notes to other nodes */
-	pthread_mutex_t lock; /* of the next four */
+	struct job job; /* sends the throttle's notes to other nodes */
+	/*
+	 * Of the next four. A client's connections are spread over all loops,
+	 * and a task to one owner would cost each login four thread hops.
+	 */
+	pthread_mutex_t lock;
 	struct sample samples[LOGIN_SAMPLE_KINDS];
 	struct throttle *throttle;
 	struct remember *refuted;
@@ -38,21 +41,6 @@ struct login_guard {
 	atomic_int paused;
 	struct login_grace *grace;
 };
-
-/*
- * A client's connections are spread over all loops. The lock is held for a few
- * table lookups; a task to one owner would cost each login four thread hops.
- */
-static void lock(struct login_guard *guard)
-{
-	/* tidy: allow pthread_mutex_lock: counters that all loops share */
-	MUST(pthread_mutex_lock(&guard->lock) == 0);
-}
-
-static void unlock(struct login_guard *guard)
-{
-	MUST(pthread_mutex_unlock(&guard->lock) == 0);
-}
 
 /* ---- other nodes ---- */
 
@@ -85,9 +73,9 @@ static enum err share(struct job *job)
 	struct login_guard *guard = job->state;
 	struct buf notes;
 
-	lock(guard);
+	mutex_lock(&guard->lock);
 	notes = throttle_take_notes(guard->throttle);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	if (notes.len > 0)
 		send_notes(job->node, buf_slice(&notes));
 	secret_fini(&notes);
@@ -108,10 +96,10 @@ void login_guard_take_notes(struct node *node, uint32_t from,
 		 shares_logins(&member);
 	if (!node_read_end(&txn) || !counts)
 		return;
-	lock(guard);
+	mutex_lock(&guard->lock);
 	throttle_merge(guard->throttle,
 		       clock_mono_ms(io_loop_clock(node->main)), notes);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 }
 
 /* ---- the throttle ---- */
@@ -163,11 +151,11 @@ enum err login_guard_enter(struct login_guard *guard,
 	if (attempt->place.lane || address_of(attempt->from).len == 0 ||
 	    settings_trusts(guard->job.node->settings, attempt->from))
 		return ERR_NONE;
-	lock(guard);
+	mutex_lock(&guard->lock);
 	err = login_lanes_enter(&guard->lanes,
 				login_guard_client(attempt->from), kind,
 				&attempt->place);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	return err;
 }
 
@@ -176,9 +164,9 @@ void login_guard_leave(struct login_guard *guard, struct login_attempt *attempt,
 {
 	if (!attempt->place.lane)
 		return;
-	lock(guard);
+	mutex_lock(&guard->lock);
 	login_lanes_leave(&guard->lanes, &attempt->place, is_outage);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 }
 
 unsigned login_guard_count_paused(struct login_guard *guard, int change)
@@ -196,11 +184,11 @@ uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
 	if (attempt->has_turn)
 		return 0;
 	counted = attempt_of(guard, attempt, &key);
-	lock(guard);
+	mutex_lock(&guard->lock);
 	attempt->is_repeat =
 		throttle_is_repeat(guard->throttle, now_ms, &counted);
 	wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	buf_fini(&key);
 	return wait_ms;
 }
@@ -218,7 +206,7 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 	checked.is_costly = false;
 	if (waiting.password)
 		waiting.password = &checked;
-	lock(guard);
+	mutex_lock(&guard->lock);
 	attempt->is_repeat =
 		throttle_is_repeat(guard->throttle, now_ms, &counted);
 	if (!attempt->has_turn)
@@ -230,7 +218,7 @@ uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
 			throttle_failed(guard->throttle, now_ms, &counted);
 	if (throttle_has_notes(guard->throttle))
 		job_wake(&guard->job);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	buf_fini(&key);
 	return wait_ms;
 }
@@ -240,19 +228,19 @@ bool login_guard_is_refuted(struct login_guard *guard, uint64_t now_ms,
 {
 	bool is_refuted;
 
-	lock(guard);
+	mutex_lock(&guard->lock);
 	is_refuted = remember_has(guard->refuted, now_ms, sha256_slice(keys), 0,
 				  password);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	return is_refuted;
 }
 
 void login_guard_refute(struct login_guard *guard, uint64_t now_ms,
 			const struct sha256 *keys, struct slice password)
 {
-	lock(guard);
+	mutex_lock(&guard->lock);
 	remember_add(guard->refuted, now_ms, sha256_slice(keys), 0, password);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 }
 
 /* A MAC whose key is gone says nothing of its password. */
@@ -261,12 +249,12 @@ static enum err rekey(struct job *job)
 	struct node *node = job->node;
 	struct login_guard *guard = node->server->login_guard;
 
-	lock(guard);
+	mutex_lock(&guard->lock);
 	throttle_rekey(guard->throttle, job_now_ms(job), node->random);
 	if (guard->refuted)
 		remember_free(&guard->refuted);
 	guard->refuted = remember_new(node->random, THROTTLE_WRONG_MS);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	return ERR_NONE;
 }
 
@@ -287,10 +275,10 @@ bool login_guard_is_stranger(struct login_guard *guard, uint64_t now_ms,
 		return true;
 	if (settings_trusts(guard->job.node->settings, from))
 		return false;
-	lock(guard);
+	mutex_lock(&guard->lock);
 	is_known = throttle_knows_address(guard->throttle, now_ms,
 					  address_of(from));
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	return !is_known;
 }
 
@@ -301,12 +289,12 @@ void login_guard_keep_sample(struct login_guard *guard,
 	struct sample *sample = &guard->samples[kind];
 	uint64_t end_ms = node_time_ms(guard->job.node) + LOGIN_SAMPLE_MS;
 
-	lock(guard);
+	mutex_lock(&guard->lock);
 	sample->protocol = protocol;
 	sample->end_ms = end_ms;
 	buf_clear(&sample->text);
 	buf_add_slice(&sample->text, text);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 }
 
 const char *login_guard_sample(struct login_guard *guard,
@@ -316,12 +304,12 @@ const char *login_guard_sample(struct login_guard *guard,
 	uint64_t now_ms = node_time_ms(guard->job.node);
 	const char *protocol = NULL;
 
-	lock(guard);
+	mutex_lock(&guard->lock);
 	if (sample->end_ms > now_ms) {
 		protocol = sample->protocol;
 		buf_add_slice(text, buf_slice(&sample->text));
 	}
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 	return protocol;
 }
 
@@ -354,9 +342,9 @@ static void configure(void *arg, const struct node_event *event unused_arg)
 		.per_address = settings->login_failures_per_address,
 	};
 
-	lock(guard);
+	mutex_lock(&guard->lock);
 	throttle_configure(guard->throttle, &config);
-	unlock(guard);
+	mutex_unlock(&guard->lock);
 }
 
 static void init(struct job *job)
@@ -366,7 +354,8 @@ static void init(struct job *job)
 	struct server *server = job->node->server;
 
 	login_lanes_init(&guard->lanes);
-	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
+	/* tidy: allow mutex_init: counters that all loops share */
+	mutex_init(&guard->lock);
 	guard->throttle =
 		throttle_new(&config, slice_of(server->fake_secret,
 					       sizeof(server->fake_secret)));
@@ -387,7 +376,7 @@ static void fini(struct job *job)
 	remember_free(&guard->refuted);
 	for (size_t i = 0; i < LOGIN_SAMPLE_KINDS; i++)
 		buf_fini(&guard->samples[i].text);
-	MUST(pthread_mutex_destroy(&guard->lock) == 0);
+	mutex_fini(&guard->lock);
 }
 
 const struct job_type login_guard_job = {

@@ -7,10 +7,9 @@
  */
 #include "server/core/conn/admission.h"
 
-#include <pthread.h>
-
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/tree.h"
 #include "io/net/network.h"
@@ -54,17 +53,6 @@ struct admission {
 	struct tree users;
 	uint64_t serial;
 };
-
-static void lock(struct admission *admission)
-{
-	/* tidy: allow pthread_mutex_lock: the limits span all session loops */
-	MUST(pthread_mutex_lock(&admission->lock) == 0);
-}
-
-static void unlock(struct admission *admission)
-{
-	MUST(pthread_mutex_unlock(&admission->lock) == 0);
-}
 
 static struct pool *pool_of(struct admission *admission,
 			    const struct admission_ticket *ticket)
@@ -286,7 +274,7 @@ enum admission_verdict admission_enter(struct admission *admission,
 	enum admission_verdict verdict = ADMISSION_OK;
 	struct admission_host *host;
 
-	lock(admission);
+	mutex_lock(&admission->lock);
 	host = host_ref(pool, addr, ticket->trusted);
 	if (!exempt && host->count > admission->limits.per_address &&
 	    !evict_from_host(admission, host, now_ms))
@@ -300,19 +288,19 @@ enum admission_verdict admission_enter(struct admission *admission,
 	} else {
 		host_unref(pool, host);
 	}
-	unlock(admission);
+	mutex_unlock(&admission->lock);
 	return verdict;
 }
 
 void admission_touch(struct admission *admission,
 		     struct admission_ticket *ticket, uint64_t now_ms)
 {
-	lock(admission);
+	mutex_lock(&admission->lock);
 	if (ticket->queue) {
 		dequeue(admission, ticket);
 		enqueue(admission, &ticket->host->talking, ticket, now_ms);
 	}
-	unlock(admission);
+	mutex_unlock(&admission->lock);
 }
 
 /* `user->count` includes the connection that is logging in. */
@@ -356,29 +344,29 @@ enum admission_verdict admission_login(struct admission *admission,
 	enum admission_verdict verdict;
 
 	MUST(ticket->kind == ADMISSION_LOGIN);
-	lock(admission);
+	mutex_lock(&admission->lock);
 	verdict = login(admission, ticket, user_id);
-	unlock(admission);
+	mutex_unlock(&admission->lock);
 	return verdict;
 }
 
 void admission_leave(struct admission *admission,
 		     struct admission_ticket *ticket)
 {
-	lock(admission);
+	mutex_lock(&admission->lock);
 	if (ticket->host)
 		forget(admission, ticket);
-	unlock(admission);
+	mutex_unlock(&admission->lock);
 }
 
 bool admission_is_full(struct admission *admission, unsigned *limit_r)
 {
 	unsigned logged_in;
 
-	lock(admission);
+	mutex_lock(&admission->lock);
 	logged_in = admission->logins.count - admission->logins.waiting;
 	*limit_r = admission->limits.connections;
-	unlock(admission);
+	mutex_unlock(&admission->lock);
 	return logged_in >= *limit_r;
 }
 
@@ -387,7 +375,7 @@ bool admission_is_full(struct admission *admission, unsigned *limit_r)
 void admission_set_limits(struct admission *admission,
 			  const struct admission_limits *limits)
 {
-	lock(admission);
+	mutex_lock(&admission->lock);
 	admission->limits = *limits;
 	while (admission->logins.count > limits->connections)
 		if (!evict_from_pool(admission, &admission->logins))
@@ -395,14 +383,15 @@ void admission_set_limits(struct admission *admission,
 	while (room(admission) < 0)
 		if (!evict_any(admission))
 			break;
-	unlock(admission);
+	mutex_unlock(&admission->lock);
 }
 
 struct admission *admission_new(const struct admission_limits *limits)
 {
 	struct admission *admission = mem_zalloc(1, sizeof(*admission));
 
-	MUST(pthread_mutex_init(&admission->lock, NULL) == 0);
+	/* tidy: allow mutex_init: the limits span all session loops */
+	mutex_init(&admission->lock);
 	admission->limits = *limits;
 	tree_init(&admission->logins.hosts, host_order,
 		  TREE_WHOLE(struct admission_host, node));
@@ -424,6 +413,6 @@ void admission_free(struct admission **admissionp)
 	*admissionp = NULL;
 	MUST(admission->logins.count == 0 && admission->lmtp.count == 0);
 	MUST(tree_empty(&admission->users));
-	MUST(pthread_mutex_destroy(&admission->lock) == 0);
+	mutex_fini(&admission->lock);
 	mem_free(admission);
 }

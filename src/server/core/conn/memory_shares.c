@@ -4,10 +4,9 @@
  */
 #include "server/core/conn/memory_shares.h"
 
-#include <pthread.h>
-
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
 #include "base/tree.h"
@@ -33,17 +32,6 @@ struct memory_shares {
 	size_t reserved;
 	unsigned extra_turns; /* beyond the first of each user */
 };
-
-static void lock(struct memory_shares *shares)
-{
-	/* tidy: allow pthread_mutex_lock: the limit spans loops and workers */
-	MUST(pthread_mutex_lock(&shares->lock) == 0);
-}
-
-static void unlock(struct memory_shares *shares)
-{
-	MUST(pthread_mutex_unlock(&shares->lock) == 0);
-}
 
 /* ---- users ---- */
 
@@ -121,12 +109,12 @@ bool memory_shares_take_structure(struct memory_shares *shares,
 {
 	if (ticket->structure)
 		return true;
-	lock(shares);
+	mutex_lock(&shares->lock);
 	ticket_enter(shares, ticket, user_id);
 	ticket->structure = turn_take(shares, &ticket->user->structures,
 				      MEMORY_STRUCTURES_PER_USER);
 	ticket_leave_if_empty(shares, ticket);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return ticket->structure;
 }
 
@@ -135,11 +123,11 @@ void memory_shares_drop_structure(struct memory_shares *shares,
 {
 	if (!ticket->structure)
 		return;
-	lock(shares);
+	mutex_lock(&shares->lock);
 	ticket->structure = false;
 	turn_drop(shares, &ticket->user->structures);
 	ticket_leave_if_empty(shares, ticket);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 }
 
 bool memory_shares_begin_read(struct memory_shares *shares,
@@ -147,13 +135,13 @@ bool memory_shares_begin_read(struct memory_shares *shares,
 {
 	bool granted;
 
-	lock(shares);
+	mutex_lock(&shares->lock);
 	read->user = user_get(shares, user_id);
 	granted = list_empty(&read->user->waiting) &&
 		  turn_take(shares, &read->user->reads, MEMORY_READS_PER_USER);
 	if (!granted)
 		list_append(&read->user->waiting, &read->link);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return granted;
 }
 
@@ -162,7 +150,7 @@ void memory_shares_end_read(struct memory_shares *shares,
 {
 	struct memory_user *user = read->user;
 
-	lock(shares);
+	mutex_lock(&shares->lock);
 	turn_drop(shares, &user->reads);
 	while (!list_empty(&user->waiting) &&
 	       turn_take(shares, &user->reads, MEMORY_READS_PER_USER)) {
@@ -172,7 +160,7 @@ void memory_shares_end_read(struct memory_shares *shares,
 		next->granted(next);
 	}
 	user_put(shares, user);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 }
 
 /* ---- bytes ---- */
@@ -260,7 +248,7 @@ enum memory_verdict memory_shares_set_bytes(struct memory_shares *shares,
 
 	if (excess == ticket->excess && counted == ticket->counted)
 		return MEMORY_FITS;
-	lock(shares);
+	mutex_lock(&shares->lock);
 	ticket_enter(shares, ticket, user_id);
 	ticket->user->excess += (uint64_t)excess - ticket->excess;
 	account(shares, ticket, (uint64_t)counted - ticket->counted);
@@ -272,7 +260,7 @@ enum memory_verdict memory_shares_set_bytes(struct memory_shares *shares,
 		verdict = make_room(shares, ticket->user);
 	shares->stats.refusals += verdict != MEMORY_FITS;
 	ticket_leave_if_empty(shares, ticket);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return verdict;
 }
 
@@ -305,7 +293,7 @@ size_t memory_shares_reserve(struct memory_shares *shares,
 			     struct memory_ticket *ticket, uint64_t user_id,
 			     size_t bytes)
 {
-	lock(shares);
+	mutex_lock(&shares->lock);
 	ticket_enter(shares, ticket, user_id);
 	shares->reserved -= ticket->reserved;
 	ticket->user->reserved -= ticket->reserved;
@@ -319,7 +307,7 @@ size_t memory_shares_reserve(struct memory_shares *shares,
 	shares->reserved += bytes;
 	ticket->user->reserved += bytes;
 	ticket_leave_if_empty(shares, ticket);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return bytes;
 }
 
@@ -327,18 +315,18 @@ size_t memory_shares_reserve(struct memory_shares *shares,
 
 void memory_shares_set_budget(struct memory_shares *shares, uint64_t budget)
 {
-	lock(shares);
+	mutex_lock(&shares->lock);
 	shares->stats.budget = budget;
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 }
 
 struct memory_stats memory_shares_stats(struct memory_shares *shares)
 {
 	struct memory_stats stats;
 
-	lock(shares);
+	mutex_lock(&shares->lock);
 	stats = shares->stats;
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return stats;
 }
 
@@ -346,7 +334,8 @@ struct memory_shares *memory_shares_new(uint64_t budget)
 {
 	struct memory_shares *shares = mem_zalloc(1, sizeof(*shares));
 
-	MUST(pthread_mutex_init(&shares->lock, NULL) == 0);
+	/* tidy: allow mutex_init: the limit spans loops and workers */
+	mutex_init(&shares->lock);
 	tree_init(&shares->users, compare_u64,
 		  TREE_KEY(struct memory_user, node, id));
 	shares->stats.budget = budget;
@@ -359,6 +348,6 @@ void memory_shares_free(struct memory_shares **sharesp)
 
 	*sharesp = NULL;
 	MUST(tree_empty(&shares->users));
-	MUST(pthread_mutex_destroy(&shares->lock) == 0);
+	mutex_fini(&shares->lock);
 	mem_free(shares);
 }

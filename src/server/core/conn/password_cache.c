@@ -3,10 +3,9 @@
  */
 #include "server/core/conn/password_cache.h"
 
-#include <pthread.h>
-
 #include "auth/remember.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "server/core/conn/loop.h"
@@ -21,7 +20,8 @@ struct password_cache *password_cache_new(const struct node *node)
 {
 	struct password_cache *cache = mem_zalloc(1, sizeof(*cache));
 
-	MUST(pthread_mutex_init(&cache->lock, NULL) == 0);
+	/* tidy: allow mutex_init: held for one HMAC */
+	mutex_init(&cache->lock);
 	cache->table =
 		remember_new(node->random, node->settings->login_remember_ms);
 	return cache;
@@ -33,7 +33,7 @@ void password_cache_free(struct password_cache **cachep)
 
 	*cachep = NULL;
 	remember_free(&cache->table);
-	MUST(pthread_mutex_destroy(&cache->lock) == 0);
+	mutex_fini(&cache->lock);
 	mem_free(cache);
 }
 
@@ -41,14 +41,13 @@ static struct remember *lock(const struct node *node)
 {
 	struct password_cache *cache = node->server->passwords;
 
-	/* tidy: allow pthread_mutex_lock: held for one HMAC */
-	MUST(pthread_mutex_lock(&cache->lock) == 0);
+	mutex_lock(&cache->lock);
 	return cache->table;
 }
 
 static void unlock(const struct node *node)
 {
-	MUST(pthread_mutex_unlock(&node->server->passwords->lock) == 0);
+	mutex_unlock(&node->server->passwords->lock);
 }
 
 void password_cache_reload(const struct node *node)

@@ -4,10 +4,9 @@
  */
 #include "server/core/conn/upload_shares.h"
 
-#include <pthread.h>
-
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
 #include "base/tree.h"
@@ -26,17 +25,6 @@ struct upload_shares {
 	unsigned count;
 	struct tree owners;
 };
-
-static void lock(struct upload_shares *shares)
-{
-	/* tidy: allow pthread_mutex_lock: the limits span all session loops */
-	MUST(pthread_mutex_lock(&shares->lock) == 0);
-}
-
-static void unlock(struct upload_shares *shares)
-{
-	MUST(pthread_mutex_unlock(&shares->lock) == 0);
-}
 
 static struct upload_owner *owner_ref(struct upload_shares *shares, uint64_t id)
 {
@@ -155,7 +143,7 @@ bool upload_shares_enter(struct upload_shares *shares,
 	bool admitted;
 
 	atomic_store(&ticket->active_ms, now_ms);
-	lock(shares);
+	mutex_lock(&shares->lock);
 	MUST(!ticket->owner);
 	owner = owner_ref(shares, owner_id);
 	admitted = make_room(shares, owner, now_ms);
@@ -166,17 +154,17 @@ bool upload_shares_enter(struct upload_shares *shares,
 	} else {
 		owner_unref(shares, owner);
 	}
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return admitted;
 }
 
 void upload_shares_leave(struct upload_shares *shares,
 			 struct upload_ticket *ticket)
 {
-	lock(shares);
+	mutex_lock(&shares->lock);
 	if (ticket->owner)
 		forget(shares, ticket);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 }
 
 /* ---- life ---- */
@@ -185,7 +173,8 @@ struct upload_shares *upload_shares_new(unsigned max, unsigned per_user)
 {
 	struct upload_shares *shares = mem_zalloc(1, sizeof(*shares));
 
-	MUST(pthread_mutex_init(&shares->lock, NULL) == 0);
+	/* tidy: allow mutex_init: the limits span all session loops */
+	mutex_init(&shares->lock);
 	shares->max = max;
 	shares->per_user = per_user;
 	list_init(&shares->tickets);
@@ -197,10 +186,10 @@ struct upload_shares *upload_shares_new(unsigned max, unsigned per_user)
 void upload_shares_set_limits(struct upload_shares *shares, unsigned max,
 			      unsigned per_user)
 {
-	lock(shares);
+	mutex_lock(&shares->lock);
 	shares->max = max;
 	shares->per_user = per_user;
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 }
 
 void upload_shares_free(struct upload_shares **sharesp)
@@ -209,6 +198,6 @@ void upload_shares_free(struct upload_shares **sharesp)
 
 	*sharesp = NULL;
 	MUST(shares->count == 0);
-	MUST(pthread_mutex_destroy(&shares->lock) == 0);
+	mutex_fini(&shares->lock);
 	mem_free(shares);
 }

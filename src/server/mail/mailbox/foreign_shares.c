@@ -4,10 +4,9 @@
  */
 #include "server/mail/mailbox/foreign_shares.h"
 
-#include <pthread.h>
-
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/tree.h"
 #include "cluster/directory/accounts/roster.h"
@@ -88,17 +87,6 @@ static void drop_all(struct foreign_shares *shares)
 		drop(shares, tree_first(&shares->entries));
 }
 
-static void lock(struct foreign_shares *shares)
-{
-	/* tidy: allow pthread_mutex_lock: only workers take it */
-	MUST(pthread_mutex_lock(&shares->lock) == 0);
-}
-
-static void unlock(struct foreign_shares *shares)
-{
-	MUST(pthread_mutex_unlock(&shares->lock) == 0);
-}
-
 /* This can take seconds, so other workers must not wait for the lock. */
 static void build(struct foreign_shares *shares, struct store_txn *txn)
 {
@@ -106,13 +94,13 @@ static void build(struct foreign_shares *shares, struct store_txn *txn)
 	struct directory_walk walk;
 
 	shares->building = true;
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	drop_all(shares);
 	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
 	while (directory_mailbox_next(&walk, &mailbox))
 		add_mailbox(shares, &mailbox);
 	directory_walk_end(&walk);
-	lock(shares);
+	mutex_lock(&shares->lock);
 	shares->building = false;
 }
 
@@ -212,9 +200,9 @@ bool foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
 	struct meta meta;
 
 	meta_get(txn, &meta);
-	lock(shares);
+	mutex_lock(&shares->lock);
 	if (shares->building) {
-		unlock(shares);
+		mutex_unlock(&shares->lock);
 		return false;
 	}
 	if (meta.applied_index > shares->index)
@@ -223,7 +211,7 @@ bool foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
 	search(shares, judge, user, names);
 	search(shares, judge, SLICE_LIT("anyone"), names);
 	search_groups(shares, txn, judge, user, names);
-	unlock(shares);
+	mutex_unlock(&shares->lock);
 	return true;
 }
 
@@ -231,7 +219,8 @@ struct foreign_shares *foreign_shares_new(const struct settings *settings)
 {
 	struct foreign_shares *shares = mem_zalloc(1, sizeof(*shares));
 
-	MUST(pthread_mutex_init(&shares->lock, NULL) == 0);
+	/* tidy: allow mutex_init: only workers take it */
+	mutex_init(&shares->lock);
 	shares->settings = settings;
 	tree_init(&shares->entries, compare_slices,
 		  TREE_KEY(struct entry, node, key));
@@ -244,6 +233,6 @@ void foreign_shares_free(struct foreign_shares **sharesp)
 
 	*sharesp = NULL;
 	drop_all(shares);
-	MUST(pthread_mutex_destroy(&shares->lock) == 0);
+	mutex_fini(&shares->lock);
 	mem_free(shares);
 }

@@ -4,11 +4,11 @@
  */
 #include "server/mail/mailbox/recent_marks.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/uidset.h"
 #include "cluster/mailgroup/keywords/mailgroup_recent.h"
@@ -45,17 +45,6 @@ struct recent_marks {
 	} known[KNOWN_MAX];
 	uint64_t batches;
 };
-
-static void lock(struct recent_marks *marks)
-{
-	/* tidy: allow pthread_mutex_lock: held only to copy a mark */
-	MUST(pthread_mutex_lock(&marks->lock) == 0);
-}
-
-static void unlock(struct recent_marks *marks)
-{
-	MUST(pthread_mutex_unlock(&marks->lock) == 0);
-}
 
 /* ---- the main loop ---- */
 
@@ -118,7 +107,7 @@ static void send_unsent(struct recent_marks *marks)
 {
 	bool has_work;
 
-	lock(marks);
+	mutex_lock(&marks->lock);
 	has_work = marks->unsent.len > 0 && !marks->is_stopped;
 	marks->is_awake = has_work;
 	if (has_work) {
@@ -126,7 +115,7 @@ static void send_unsent(struct recent_marks *marks)
 		marks->unsent = (struct buf){ 0 };
 		marks->batches++;
 	}
-	unlock(marks);
+	mutex_unlock(&marks->lock);
 	if (!has_work)
 		return;
 	qsort(marks->batch.data, marks->batch.len / sizeof(struct mark),
@@ -175,7 +164,7 @@ uint32_t recent_marks_take(struct recent_marks *marks, uint32_t group,
 	uint32_t first = stored;
 	bool wakes = false;
 
-	lock(marks);
+	mutex_lock(&marks->lock);
 	if (known->told.mailbox == mailbox && known->told.uidnext > first)
 		first = known->told.uidnext;
 	if (takes_below > first && !marks->is_stopped) {
@@ -183,7 +172,7 @@ uint32_t recent_marks_take(struct recent_marks *marks, uint32_t group,
 		wakes = !marks->is_awake;
 		marks->is_awake = true;
 	}
-	unlock(marks);
+	mutex_unlock(&marks->lock);
 	if (wakes)
 		task_post(io_loop_executor(marks->node->main), &marks->wake,
 			  woken);
@@ -206,7 +195,8 @@ struct recent_marks *recent_marks_new(struct node *node)
 	struct recent_marks *marks = mem_zalloc(1, sizeof(*marks));
 
 	marks->node = node;
-	MUST(pthread_mutex_init(&marks->lock, NULL) == 0);
+	/* tidy: allow mutex_init: held only to copy a mark */
+	mutex_init(&marks->lock);
 	flow_init(&marks->flow, node, node->main, marks);
 	timer_init(&marks->pause, pause_ended);
 	return marks;
@@ -214,9 +204,9 @@ struct recent_marks *recent_marks_new(struct node *node)
 
 void recent_marks_stop(struct recent_marks *marks)
 {
-	lock(marks);
+	mutex_lock(&marks->lock);
 	marks->is_stopped = true;
-	unlock(marks);
+	mutex_unlock(&marks->lock);
 	if (timer_is_set(&marks->pause))
 		timer_set(io_loop_timers(marks->node->main), &marks->pause, 0);
 }
@@ -225,9 +215,9 @@ bool recent_marks_are_busy(struct recent_marks *marks)
 {
 	bool is_awake;
 
-	lock(marks);
+	mutex_lock(&marks->lock);
 	is_awake = marks->is_awake;
-	unlock(marks);
+	mutex_unlock(&marks->lock);
 	return is_awake;
 }
 
@@ -236,7 +226,7 @@ void recent_marks_free(struct recent_marks **marksp)
 	struct recent_marks *marks = *marksp;
 
 	*marksp = NULL;
-	MUST(pthread_mutex_destroy(&marks->lock) == 0);
+	mutex_fini(&marks->lock);
 	buf_fini(&marks->unsent);
 	mem_free(marks);
 }

@@ -3,11 +3,10 @@
  */
 #include "server/mail/mailbox/sort_cache.h"
 
-#include <pthread.h>
-
 #include "base/compare.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/tree.h"
 
@@ -37,17 +36,6 @@ static int compare_names(const void *left, const void *right)
 		       : compare_numbers(a->uidvalidity, b->uidvalidity);
 }
 
-static void lock(struct sort_cache *cache)
-{
-	/* tidy: allow pthread_mutex_lock: loops and workers share the cache */
-	MUST(pthread_mutex_lock(&cache->lock) == 0);
-}
-
-static void unlock(struct sort_cache *cache)
-{
-	MUST(pthread_mutex_unlock(&cache->lock) == 0);
-}
-
 static void free_slots(struct list *slots)
 {
 	LIST_FOREACH_SAFE (slots, it) {
@@ -63,7 +51,8 @@ struct sort_cache *sort_cache_new(void)
 {
 	struct sort_cache *cache = mem_zalloc(1, sizeof(*cache));
 
-	MUST(pthread_mutex_init(&cache->lock, NULL) == 0);
+	/* tidy: allow mutex_init: loops and workers share the cache */
+	mutex_init(&cache->lock);
 	tree_init(&cache->slots, compare_names,
 		  TREE_KEY(struct slot, node, name));
 	list_init(&cache->idle);
@@ -76,7 +65,7 @@ void sort_cache_free(struct sort_cache **cachep)
 
 	*cachep = NULL;
 	free_slots(&cache->idle);
-	MUST(pthread_mutex_destroy(&cache->lock) == 0);
+	mutex_fini(&cache->lock);
 	mem_free(cache);
 }
 
@@ -86,7 +75,7 @@ bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
 	struct tree_node *node;
 	struct slot *slot;
 
-	lock(cache);
+	mutex_lock(&cache->lock);
 	node = tree_find(&cache->slots, &name);
 	if (node) {
 		slot = TREE_ENTRY(node, struct slot, node);
@@ -100,7 +89,7 @@ bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
 	list_remove(&slot->link);
 	cache->bytes -= slot->table.bytes;
 	slot->table = (struct sort_cache_table){ 0 };
-	unlock(cache);
+	mutex_unlock(&cache->lock);
 	return !node || *data_r;
 }
 
@@ -144,7 +133,7 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 	struct tree_node *node;
 	struct slot *slot;
 
-	lock(cache);
+	mutex_lock(&cache->lock);
 	node = tree_find(&cache->slots, &name);
 	MUST(node);
 	slot = TREE_ENTRY(node, struct slot, node);
@@ -160,6 +149,6 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 		cache->slots.count > SORT_CACHE_MAILBOXES))
 		evict(cache, LIST_ENTRY(cache->idle.next, struct slot, link),
 		      &evicted);
-	unlock(cache);
+	mutex_unlock(&cache->lock);
 	free_slots(&evicted);
 }

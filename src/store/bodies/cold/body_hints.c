@@ -3,9 +3,8 @@
  */
 #include "store/bodies/cold/body_hints.h"
 
-#include <pthread.h>
-
 #include "base/mem.h"
+#include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_filter.h"
 
@@ -26,29 +25,24 @@ struct body_hints *body_hints_new(void)
 {
 	struct body_hints *hints = mem_zalloc(1, sizeof(*hints));
 
-	MUST(pthread_mutex_init(&hints->lock, NULL) == 0);
+	/* tidy: allow mutex_init: bodies are read on all threads */
+	mutex_init(&hints->lock);
 	return hints;
 }
 
 void body_hints_free(struct body_hints **hintsp)
 {
 	if (*hintsp)
-		MUST(pthread_mutex_destroy(&(*hintsp)->lock) == 0);
+		mutex_fini(&(*hintsp)->lock);
 	mem_free(*hintsp);
 	*hintsp = NULL;
 }
 
-static void hints_lock(struct body_hints *hints)
-{
-	/* tidy: allow pthread_mutex_lock: bodies are read on all threads */
-	MUST(pthread_mutex_lock(&hints->lock) == 0);
-}
-
 static void slot_set(struct body_hints *hints, struct hint hint)
 {
-	hints_lock(hints);
+	mutex_lock(&hints->lock);
 	hints->slots[hint.prefix % SLOTS] = hint;
-	MUST(pthread_mutex_unlock(&hints->lock) == 0);
+	mutex_unlock(&hints->lock);
 }
 
 void body_hints_put(struct body_hints *hints, uint64_t epoch,
@@ -69,9 +63,9 @@ bool body_hints_get(struct body_hints *hints, uint64_t epoch,
 	uint64_t prefix = body_prefix(hash);
 	struct hint hint;
 
-	hints_lock(hints);
+	mutex_lock(&hints->lock);
 	hint = hints->slots[prefix % SLOTS];
-	MUST(pthread_mutex_unlock(&hints->lock) == 0);
+	mutex_unlock(&hints->lock);
 	*place_r = hint.place;
 	return hint.prefix == prefix && hint.epoch == epoch &&
 	       hint.place.codec == BODY_CODEC_PACKED;
