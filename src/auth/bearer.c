@@ -27,7 +27,7 @@ bool auth_bearer_parse(struct slice message, bool is_xoauth2,
 	bool has_auth = false;
 
 	*bearer_r = (struct auth_bearer){ .user = SLICE_NONE };
-	if (slice_find(message, '\0') < message.len ||
+	if (slice_has(message, '\0') ||
 	    (!is_xoauth2 &&
 	     !parse_header(slice_cut(&message, PAIR_END), &bearer_r->user)))
 		return false;

@@ -283,8 +283,7 @@ void conversation_login(struct conversation *talk, struct slice user,
 
 	login.wrong = auth_user_prepare(user, &talk->user) != ERR_NONE;
 	if (login.wrong) {
-		buf_clear(&talk->user);
-		buf_add_slice(&talk->user, slice_first(user, AUTH_USER_MAX));
+		buf_set(&talk->user, slice_first(user, AUTH_USER_MAX));
 	}
 	buf_add_slice(&talk->password, password);
 	login.authcid = buf_slice(&talk->user);

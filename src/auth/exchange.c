@@ -75,8 +75,7 @@ static bool take_user(struct auth_exchange *exchange)
 	buf_clear(&exchange->user);
 	if (name.len == 0 || !auth_user_prepare(name, &exchange->user))
 		return true;
-	buf_clear(&exchange->user);
-	buf_add_slice(&exchange->user, name);
+	buf_set(&exchange->user, name);
 	return false;
 }
 

@@ -60,14 +60,6 @@ static const struct scheme {
 	{ "SSHA512", AUTH_HASH_DIGEST, "SHA512", 64, true },
 };
 
-static bool take_prefix(struct slice *text, const char *prefix)
-{
-	if (!slice_has_prefix(*text, slice_str(prefix)))
-		return false;
-	*text = slice_from(*text, strlen(prefix));
-	return true;
-}
-
 /* A decimal number above 0, up to the byte `end`. */
 static bool take_number(struct slice *text, uint8_t end, uint64_t *value_r)
 {
@@ -111,7 +103,8 @@ static const char *check_sha_crypt(struct slice text, size_t len)
 {
 	uint64_t rounds = 1;
 
-	if (take_prefix(&text, "rounds=") && !take_number(&text, '$', &rounds))
+	if (slice_cut_prefix(&text, SLICE_LIT("rounds=")) &&
+	    !take_number(&text, '$', &rounds))
 		return DAMAGED;
 	return rounds > AUTH_HASH_ROUNDS_MAX ? TOO_COSTLY
 					     : check_tail(text, 16, len);
@@ -164,18 +157,20 @@ static const char *check_scrypt(struct slice text)
 
 static const char *check_crypt(struct slice text)
 {
-	if (take_prefix(&text, "$1$"))
+	if (slice_cut_prefix(&text, SLICE_LIT("$1$")))
 		return check_tail(text, 8, 22);
-	if (take_prefix(&text, "$2a$") || take_prefix(&text, "$2b$") ||
-	    take_prefix(&text, "$2y$"))
+	if (slice_cut_prefix(&text, SLICE_LIT("$2a$")) ||
+	    slice_cut_prefix(&text, SLICE_LIT("$2b$")) ||
+	    slice_cut_prefix(&text, SLICE_LIT("$2y$")))
 		return check_bcrypt(text);
-	if (take_prefix(&text, "$5$"))
+	if (slice_cut_prefix(&text, SLICE_LIT("$5$")))
 		return check_sha_crypt(text, 43);
-	if (take_prefix(&text, "$6$"))
+	if (slice_cut_prefix(&text, SLICE_LIT("$6$")))
 		return check_sha_crypt(text, 86);
-	if (take_prefix(&text, "$7$"))
+	if (slice_cut_prefix(&text, SLICE_LIT("$7$")))
 		return check_scrypt(text);
-	if (take_prefix(&text, "$y$") || take_prefix(&text, "$gy$"))
+	if (slice_cut_prefix(&text, SLICE_LIT("$y$")) ||
+	    slice_cut_prefix(&text, SLICE_LIT("$gy$")))
 		return check_yescrypt(text);
 	if (slice_has_prefix(text, SLICE_LIT("$")))
 		return UNSUPPORTED;
@@ -202,15 +197,18 @@ static const char *check_argon2(struct slice text)
 	uint64_t passes;
 	uint64_t lanes;
 
-	if (!take_prefix(&text, "$argon2i$") &&
-	    !take_prefix(&text, "$argon2id$"))
+	if (!slice_cut_prefix(&text, SLICE_LIT("$argon2i$")) &&
+	    !slice_cut_prefix(&text, SLICE_LIT("$argon2id$")))
 		return UNSUPPORTED;
-	if (!take_prefix(&text, "v=19$"))
-		(void)take_prefix(&text, "v=16$");
-	if (!take_prefix(&text, "m=") || !take_number(&text, ',', &kib) ||
-	    !take_prefix(&text, "t=") || !take_number(&text, ',', &passes) ||
-	    !take_prefix(&text, "p=") || !take_number(&text, '$', &lanes) ||
-	    kib < 8 * lanes || !is_argon2_field(slice_cut(&text, '$'), 11) ||
+	if (!slice_cut_prefix(&text, SLICE_LIT("v=19$")))
+		(void)slice_cut_prefix(&text, SLICE_LIT("v=16$"));
+	if (!slice_cut_prefix(&text, SLICE_LIT("m=")) ||
+	    !take_number(&text, ',', &kib) ||
+	    !slice_cut_prefix(&text, SLICE_LIT("t=")) ||
+	    !take_number(&text, ',', &passes) ||
+	    !slice_cut_prefix(&text, SLICE_LIT("p=")) ||
+	    !take_number(&text, '$', &lanes) || kib < 8 * lanes ||
+	    !is_argon2_field(slice_cut(&text, '$'), 11) ||
 	    !is_argon2_field(text, 22))
 		return DAMAGED;
 	if (kib > AUTH_HASH_MEMORY_MAX / 1024 ||
@@ -275,12 +273,13 @@ static const char *parse_digest(const struct scheme *scheme, bool hex,
 static const char *parse_bcrypt_sha256(struct slice text,
 				       struct auth_hash *hash)
 {
-	bool keyed = take_prefix(&text, "v=2,t=2b,r=");
+	bool keyed = slice_cut_prefix(&text, SLICE_LIT("v=2,t=2b,r="));
 	struct slice salt;
 	uint64_t cost;
 	size_t salt_at;
 
-	if (!keyed && !take_prefix(&text, "2a,") && !take_prefix(&text, "2b,"))
+	if (!keyed && !slice_cut_prefix(&text, SLICE_LIT("2a,")) &&
+	    !slice_cut_prefix(&text, SLICE_LIT("2b,")))
 		return UNSUPPORTED;
 	if (!take_number(&text, '$', &cost) || cost < BCRYPT_COST_MIN)
 		return DAMAGED;
@@ -348,7 +347,7 @@ bool auth_hash_is_marked(struct slice text)
 	if (slice_has_prefix(text, SLICE_LIT(BCRYPT_SHA256)) ||
 	    auth_pbkdf2_is_marked(text))
 		return true;
-	return take_prefix(&head, "{") && slice_find(head, '}') < head.len;
+	return slice_cut_prefix(&head, SLICE_LIT("{")) && slice_has(head, '}');
 }
 
 const char *auth_hash_parse(struct slice text, struct slice scheme,
@@ -357,7 +356,8 @@ const char *auth_hash_parse(struct slice text, struct slice scheme,
 	const struct scheme *found;
 	bool hex;
 
-	if (auth_hash_is_marked(text) && take_prefix(&text, "{"))
+	if (auth_hash_is_marked(text) &&
+	    slice_cut_prefix(&text, SLICE_LIT("{")))
 		scheme = slice_cut(&text, '}');
 	found = find_scheme(scheme.len ? scheme : SLICE_LIT("CRYPT"), &hex);
 	if (!found)
@@ -380,7 +380,7 @@ const char *auth_hash_parse(struct slice text, struct slice scheme,
 	buf_add_slice(&hash->text, text);
 	if (hash->kind == AUTH_HASH_PLAIN)
 		return NULL;
-	if (take_prefix(&text, BCRYPT_SHA256))
+	if (slice_cut_prefix(&text, slice_str(BCRYPT_SHA256)))
 		return parse_bcrypt_sha256(text, hash);
 	return hash->kind == AUTH_HASH_CRYPT ? check_crypt(text)
 					     : check_argon2(text);

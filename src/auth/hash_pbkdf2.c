@@ -131,7 +131,7 @@ bool auth_pbkdf2_parse(struct slice text, struct auth_hash *hash)
 				   mark->salt_is_text, &fields);
 	} else if (slice_has_prefix(text, dovecot)) {
 		valid = read_dovecot(slice_from(text, dovecot.len), &fields);
-	} else if (slice_find(text, '$') < text.len) {
+	} else if (slice_has(text, '$')) {
 		valid = read_usual(text, false, &fields);
 	} else {
 		valid = read_packed(text, &fields);

@@ -5,6 +5,7 @@
 #include "auth/password_doubt.h"
 
 #include "base/attr.h"
+#include "base/text/ascii.h"
 
 #define DIGITS "0123456789"
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
@@ -19,28 +20,6 @@
 #define PADDED_MIN 12 /* 64 bits */
 #define DES_LEN 13
 #define BSDI_LEN 20
-
-static bool is_in(uint8_t c, const char *set)
-{
-	return c != 0 && strchr(set, c) != NULL;
-}
-
-static size_t span(struct slice text, const char *set)
-{
-	size_t len = 0;
-
-	while (len < text.len && is_in(text.data[len], set))
-		len++;
-	return len;
-}
-
-static bool has_any(struct slice text, const char *set)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (is_in(text.data[i], set))
-			return true;
-	return false;
-}
 
 /* What systems, SQL clients and spreadsheets write in place of a password. */
 #define MARKS                                                                  \
@@ -57,7 +36,8 @@ static bool has_any(struct slice text, const char *set)
 static bool spells(struct slice text, struct slice word)
 {
 	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] >= 0x80 || is_in(text.data[i], ALNUM)) {
+		if (text.data[i] >= 0x80 ||
+		    ascii_is_one_of(text.data[i], ALNUM)) {
 			if (word.len == 0 ||
 			    (text.data[i] | 0x20) != word.data[0])
 				return false;
@@ -76,7 +56,7 @@ static bool is_placeholder(struct slice text)
 			       "#NAME?",
 			       "##", /* passwd.adjunct */
 			       "\xe2\x80\xa2\xe2\x80\xa2" /* bullets */ };
-	size_t word = span(slice_from(text, 1), UPPER " _-");
+	size_t word = ascii_span_of(slice_from(text, 1), UPPER " _-");
 
 	for (struct slice rest = SLICE_LIT(MARKS); rest.len > 0;)
 		if (spells(text, slice_cut(&rest, ' ')))
@@ -84,23 +64,24 @@ static bool is_placeholder(struct slice text)
 	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
 		if (slice_has_prefix_nocase(text, slice_str(prefixes[i])))
 			return true;
-	if (spells(text, SLICE_NONE) || span(text, "xX") == text.len)
+	if (spells(text, SLICE_NONE) || ascii_span_of(text, "xX") == text.len)
 		return true;
 	/* "*WORD*", which may have a hash after it. */
 	return text.data[0] == '*' && word > 0 &&
-	       span(slice_from(text, 1 + word), "*") > 0;
+	       ascii_span_of(slice_from(text, 1 + word), "*") > 0;
 }
 
 /* A long run of hexadecimal or base 64, anywhere in the text. */
 static bool has_digest(struct slice text)
 {
 	for (; text.len >= HEX_MIN; text = slice_from(text, 1)) {
-		struct slice run = slice_first(text, span(text, ALNUM "+/."));
+		struct slice run =
+			slice_first(text, ascii_span_of(text, ALNUM "+/."));
 
-		if (span(text, DIGITS "abcdefABCDEF") >= HEX_MIN)
+		if (ascii_span_of(text, DIGITS "abcdefABCDEF") >= HEX_MIN)
 			return true;
-		if (run.len >= BASE64_MIN && has_any(run, UPPER) &&
-		    has_any(run, LOWER DIGITS))
+		if (run.len >= BASE64_MIN && ascii_has_any(run, UPPER) &&
+		    ascii_has_any(run, LOWER DIGITS))
 			return true;
 	}
 	return false;
@@ -112,10 +93,10 @@ static size_t count_changes(struct slice text)
 	size_t count = 0;
 
 	for (size_t i = 1; i < text.len; i++)
-		count += is_in(text.data[i], UPPER) !=
-				 is_in(text.data[i - 1], UPPER) ||
-			 is_in(text.data[i], DIGITS) !=
-				 is_in(text.data[i - 1], DIGITS);
+		count += ascii_is_one_of(text.data[i], UPPER) !=
+				 ascii_is_one_of(text.data[i - 1], UPPER) ||
+			 ascii_is_one_of(text.data[i], DIGITS) !=
+				 ascii_is_one_of(text.data[i - 1], DIGITS);
 	return count;
 }
 
@@ -125,37 +106,39 @@ static size_t count_changes(struct slice text)
  */
 static bool is_encoded(struct slice text)
 {
-	size_t len = span(text, ALNUM "+/-_");
+	size_t len = ascii_span_of(text, ALNUM "+/-_");
 
-	if (len + span(slice_from(text, len), "=") < text.len)
+	if (len + ascii_span_of(slice_from(text, len), "=") < text.len)
 		return false;
 	if (len < text.len && text.len >= PADDED_MIN && text.len % 4 == 0)
 		return true;
 	if (len == 22 || len == 27 || len == 43 || len == 86)
-		return has_any(text, UPPER);
+		return ascii_has_any(text, UPPER);
 	return len >= BASE32_MIN && count_changes(text) >= len / 5 &&
-	       (has_any(text, DIGITS) || !has_any(text, "-_"));
+	       (ascii_has_any(text, DIGITS) || !ascii_has_any(text, "-_"));
 }
 
 /* The bytes of a digest: raw, or in hexadecimal with separators or escapes. */
 static bool is_bytes(struct slice text)
 {
 	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] < ' ' && !is_in(text.data[i], "\t\n"))
+		if (text.data[i] < ' ' &&
+		    !ascii_is_one_of(text.data[i], "\t\n"))
 			return true;
 	return text.len >= HEX_BYTES_MIN &&
-	       span(text, DIGITS "abcdefABCDEF:-, \\x%") == text.len;
+	       ascii_span_of(text, DIGITS "abcdefABCDEF:-, \\x%") == text.len;
 }
 
 /* A spreadsheet turns a hash of digits into "1.23457E+31". */
 static bool is_rounded(struct slice text)
 {
-	size_t len = span(text, DIGITS ".,");
+	size_t len = ascii_span_of(text, DIGITS ".,");
 
 	return len > 0 &&
 	       slice_has_prefix_nocase(slice_from(text, len),
 				       SLICE_LIT("E+")) &&
-	       len + 2 + span(slice_from(text, len + 2), DIGITS) == text.len;
+	       len + 2 + ascii_span_of(slice_from(text, len + 2), DIGITS) ==
+		       text.len;
 }
 
 /* Domino's "(G...)". */
@@ -163,7 +146,7 @@ static bool is_domino(struct slice text)
 {
 	return text.len >= BASE64_MIN && text.data[0] == '(' &&
 	       text.data[text.len - 1] == ')' &&
-	       span(slice_from(text, 1), ALNUM "+/") == text.len - 2;
+	       ascii_span_of(slice_from(text, 1), ALNUM "+/") == text.len - 2;
 }
 
 /* The last digit of a DES checksum has only four bits. */
@@ -172,8 +155,9 @@ static bool is_des(struct slice text)
 	size_t start = text.len == BSDI_LEN && text.data[0] == '_';
 
 	return (start || text.len == DES_LEN) &&
-	       start + span(slice_from(text, start), ALNUM "./") == text.len &&
-	       is_in(text.data[text.len - 1], ".26AEIMQUYcgkosw");
+	       start + ascii_span_of(slice_from(text, start), ALNUM "./") ==
+		       text.len &&
+	       ascii_is_one_of(text.data[text.len - 1], ".26AEIMQUYcgkosw");
 }
 
 /* "$id$..." or "{SCHEME}...". */
@@ -181,18 +165,16 @@ static bool has_scheme(struct slice text)
 {
 	struct slice rest = slice_from(text, 1);
 
-	return (text.data[0] == '$' && has_any(rest, "$")) ||
-	       (text.data[0] == '{' && has_any(rest, "}"));
+	return (text.data[0] == '$' && ascii_has_any(rest, "$")) ||
+	       (text.data[0] == '{' && ascii_has_any(rest, "}"));
 }
 
 /* A hash may stand between its scheme, its salt and other fields. */
 static bool has_hash_field(struct slice text)
 {
 	while (text.len > 0) {
-		size_t len = 0;
+		size_t len = ascii_span_until(text, "$:,;|'");
 
-		while (len < text.len && !is_in(text.data[len], "$:,;|'"))
-			len++;
 		if (is_des(slice_first(text, len)) ||
 		    is_encoded(slice_first(text, len)))
 			return true;
@@ -220,7 +202,7 @@ const char *auth_password_doubt(struct slice text)
 	if (is_placeholder(text))
 		return "a mark for an account without a password";
 	/* A hash may be locked or quoted. A letter or digit is left. */
-	text = slice_from(text, span(text, "!*#' "));
+	text = slice_from(text, ascii_span_of(text, "!*#' "));
 	if (has_scheme(text) || has_digest(text) || has_hash_field(text) ||
 	    is_bytes(text) || is_rounded(text) || is_domino(text))
 		return "a hash";

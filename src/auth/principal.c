@@ -3,10 +3,7 @@
  */
 #include "auth/principal.h"
 
-static bool contains(struct slice text, uint8_t byte)
-{
-	return slice_find(text, byte) < text.len;
-}
+#include "base/text/ascii.h"
 
 bool principal_split_user(struct slice principal, struct slice *user_r,
 			  struct slice *realm_r)
@@ -14,8 +11,8 @@ bool principal_split_user(struct slice principal, struct slice *user_r,
 	*realm_r = principal;
 	*user_r = slice_cut(realm_r, '@');
 	return user_r->len > 0 && realm_r->len > 0 &&
-	       !contains(*realm_r, '@') && !contains(principal, '/') &&
-	       !contains(principal, '\\') && !contains(principal, '*');
+	       !slice_has(*realm_r, '@') && !slice_has(principal, '/') &&
+	       !slice_has(principal, '\\') && !slice_has(principal, '*');
 }
 
 void principal_add_address(struct slice user, struct slice realm,
@@ -23,11 +20,7 @@ void principal_add_address(struct slice user, struct slice realm,
 {
 	buf_add_slice(out, user);
 	buf_add_octet(out, '@');
-	for (size_t i = 0; i < realm.len; i++) {
-		uint8_t c = realm.data[i];
-
-		buf_add_octet(out, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-	}
+	ascii_add_lower(realm, out);
 }
 
 static struct slice cut_word(struct slice *line)
@@ -58,7 +51,7 @@ unsigned principal_map(struct slice file, struct slice principal,
 
 		if (ends_line(listed))
 			continue;
-		if (!contains(listed, '@') || ends_line(user) ||
+		if (!slice_has(listed, '@') || ends_line(user) ||
 		    !ends_line(cut_word(&line)))
 			return number;
 		if (found.len == 0 && slice_eq(listed, principal))

@@ -89,8 +89,7 @@ struct auth_server *auth_server_new(enum auth_mechanism mechanism,
 
 void auth_server_set_tls_unique(struct auth_server *server, struct slice unique)
 {
-	buf_clear(&server->unique);
-	buf_add_slice(&server->unique, unique);
+	buf_set(&server->unique, unique);
 }
 
 void auth_server_free(struct auth_server **serverp)
@@ -131,7 +130,7 @@ static enum auth_step challenge(struct auth_server *server, const char *text)
 static bool is_name(struct slice name, bool may_be_empty)
 {
 	return name.len <= AUTH_USER_MAX && (may_be_empty || name.len > 0) &&
-	       slice_find(name, '\0') == name.len;
+	       !slice_has(name, '\0');
 }
 
 /* message = [authzid] NUL authcid NUL passwd (RFC 4616 section 2) */
@@ -143,7 +142,7 @@ static enum auth_step plain_first(struct auth_server *server,
 
 	if (!is_name(authzid, true) || !is_name(authcid, false) ||
 	    message.len == 0 || message.len > AUTH_PASSWORD_MAX ||
-	    slice_find(message, '\0') != message.len)
+	    slice_has(message, '\0'))
 		return end(server, AUTH_STEP_BAD);
 	buf_add_slice(&server->authzid, authzid);
 	buf_add_slice(&server->authcid, authcid);
@@ -164,7 +163,7 @@ static enum auth_step login_password(struct auth_server *server,
 				     struct slice password)
 {
 	if (password.len == 0 || password.len > AUTH_PASSWORD_MAX ||
-	    slice_find(password, '\0') != password.len)
+	    slice_has(password, '\0'))
 		return end(server, AUTH_STEP_BAD);
 	buf_add_slice(&server->password, password);
 	return end(server, AUTH_STEP_PASSWORD);

@@ -14,6 +14,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/pack.h"
+#include "base/text/ascii.h"
 
 #define TABLE_WAYS 8
 #define TABLE_SETS 8192 /* allocated when first used; 1.5 MiB a full table */
@@ -152,11 +153,7 @@ static uint64_t name_of(struct slice user)
 {
 	struct buf name = { 0 };
 
-	for (size_t i = 0; i < user.len; i++) {
-		uint8_t c = user.data[i];
-
-		buf_add_octet(&name, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-	}
+	ascii_add_lower(user, &name);
 	return digest_of(&name);
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "base/text/percent.h"
 
 #define SECRET_TEXT_SIZE (TOTP_SECRET_SIZE * 8 / 5)
 #define RECOVERY_CHARACTERS 16
@@ -91,30 +92,17 @@ bool totp_secret_decode(struct slice text, struct buf *out)
 	return is_valid;
 }
 
-static void add_escaped(struct slice text, struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-
-		if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-		    (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_')
-			buf_add_octet(out, c);
-		else
-			buf_printf(out, "%%%02X", c);
-	}
-}
-
 void totp_uri(struct slice secret, struct slice issuer, struct slice user,
 	      struct buf *out)
 {
 	buf_add_str(out, "otpauth://totp/");
-	add_escaped(issuer, out);
+	percent_encode(issuer, "-._", out);
 	buf_add_octet(out, ':');
-	add_escaped(user, out);
+	percent_encode(user, "-._", out);
 	buf_add_str(out, "?secret=");
 	totp_secret_encode(secret, out);
 	buf_add_str(out, "&issuer=");
-	add_escaped(issuer, out);
+	percent_encode(issuer, "-._", out);
 }
 
 size_t totp_qr_code(const char *uri, struct buf *out)

@@ -149,6 +149,14 @@ struct slice arena_slice(struct arena *arena, struct slice s)
 	return slice_of(arena_dup(arena, s.data, s.len), s.len);
 }
 
+struct slice arena_take(struct arena *arena, struct buf *buf)
+{
+	struct slice copy = arena_slice(arena, buf_slice(buf));
+
+	buf_fini(buf);
+	return copy;
+}
+
 char *arena_printf(struct arena *arena, const char *fmt, ...)
 {
 	char line[128];

@@ -9,6 +9,7 @@
 #include <stdarg.h>
 
 #include "base/attr.h"
+#include "base/buf.h"
 #include "base/slice.h"
 
 struct arena_block;
@@ -37,6 +38,9 @@ void *arena_zalloc(struct arena *arena, size_t count, size_t size);
 char *arena_dup(struct arena *arena, const void *data, size_t len);
 struct slice arena_slice(struct arena *arena, struct slice s);
 char *arena_printf(struct arena *arena, const char *fmt, ...) printf_like(2, 3);
+
+/* A copy of what was built in `buf`, which is freed. */
+struct slice arena_take(struct arena *arena, struct buf *buf);
 
 /* Takes over `size` bytes from mem_alloc; they are freed with the rest. */
 void arena_adopt(struct arena *arena, void *memory, size_t size);

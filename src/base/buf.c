@@ -21,6 +21,12 @@ void buf_clear(struct buf *buf)
 	buf->len = 0;
 }
 
+void buf_set(struct buf *buf, struct slice s)
+{
+	buf_clear(buf);
+	buf_add_slice(buf, s);
+}
+
 static void buf_grow(struct buf *buf, size_t more)
 {
 	size_t cap = buf->cap > 0 ? buf->cap : BUF_CAP_MIN;

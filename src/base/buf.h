@@ -25,6 +25,9 @@ void buf_fini(struct buf *buf);
 /* Empty, memory kept. */
 void buf_clear(struct buf *buf);
 
+/* Replaces the content. `s` must not point into the buffer. */
+void buf_set(struct buf *buf, struct slice s);
+
 /* Room for `more` octets behind len; returns where they start. */
 uint8_t *buf_reserve(struct buf *buf, size_t more);
 

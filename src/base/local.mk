@@ -54,6 +54,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/template/ldap_filter.c src/base/template/ldap_filter.h \
 	src/base/template/sql_query.c src/base/template/sql_query.h \
 	src/base/template/variables.c src/base/template/variables.h \
+	src/base/text/ascii.c src/base/text/ascii.h \
 	src/base/text/base64.c src/base/text/base64.h \
 	src/base/text/base64_lines.c src/base/text/base64_lines.h \
 	src/base/text/idn.c src/base/text/idn.h \
@@ -61,6 +62,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/text/json_split.c src/base/text/json_split.h \
 	src/base/text/letter_case.c src/base/text/letter_case.h \
 	src/base/text/literal.c src/base/text/literal.h \
+	src/base/text/percent.c src/base/text/percent.h \
 	src/base/text/printable.c src/base/text/printable.h \
 	src/base/text/table.c src/base/text/table.h \
 	src/base/text/typed_text.c src/base/text/typed_text.h \

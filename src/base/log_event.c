@@ -8,6 +8,8 @@
 #include <unictype.h>
 #include <unistr.h>
 
+#include "base/text/ascii.h"
+
 #define CUT_MARK "..."
 #define ESCAPE_LEN 4 /* "\xNN" */
 
@@ -20,12 +22,7 @@ static void add(struct log_event *event, struct slice text)
 
 static bool needs_quotes(struct slice value)
 {
-	for (size_t i = 0; i < value.len; i++)
-		if (value.data[i] <= ' ' || value.data[i] > '~' ||
-		    value.data[i] == '"' || value.data[i] == '\\' ||
-		    value.data[i] == '=')
-			return true;
-	return value.len == 0;
+	return !ascii_is_word(value, "\"\\=");
 }
 
 static bool needs_escape(ucs4_t c, bool after_space)

@@ -6,6 +6,8 @@
  */
 #include "base/slice.h"
 
+#include "base/text/ascii.h"
+
 bool slice_eq(struct slice a, struct slice b)
 {
 	if (a.len != b.len)
@@ -13,19 +15,12 @@ bool slice_eq(struct slice a, struct slice b)
 	return a.len == 0 || memcmp(a.data, b.data, a.len) == 0;
 }
 
-static uint8_t lower(uint8_t octet)
-{
-	if (octet >= 'A' && octet <= 'Z')
-		return (uint8_t)(octet + ('a' - 'A'));
-	return octet;
-}
-
 bool slice_eq_nocase(struct slice a, struct slice b)
 {
 	if (a.len != b.len)
 		return false;
 	for (size_t i = 0; i < a.len; i++)
-		if (lower(a.data[i]) != lower(b.data[i]))
+		if (ascii_lower(a.data[i]) != ascii_lower(b.data[i]))
 			return false;
 	return true;
 }
@@ -84,16 +79,11 @@ bool slice_cut_end(struct slice *s, uint8_t octet)
 	return true;
 }
 
-static bool is_space(uint8_t octet)
-{
-	return octet == ' ' || octet == '\t' || octet == '\r' || octet == '\n';
-}
-
 struct slice slice_trim(struct slice s)
 {
-	while (s.len > 0 && is_space(s.data[0]))
+	while (s.len > 0 && ascii_is_space(s.data[0]))
 		s = slice_from(s, 1);
-	while (s.len > 0 && is_space(s.data[s.len - 1]))
+	while (s.len > 0 && ascii_is_space(s.data[s.len - 1]))
 		s.len--;
 	return s;
 }
@@ -116,5 +106,68 @@ bool slice_to_u64(struct slice s, uint64_t max, uint64_t *value_r)
 	if (value > max)
 		return false;
 	*value_r = value;
+	return true;
+}
+
+size_t slice_count(struct slice s, uint8_t octet)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < s.len; i++)
+		count += s.data[i] == octet;
+	return count;
+}
+
+bool slice_contains(struct slice s, struct slice part)
+{
+	return part.len == 0 || (s.len > 0 && memmem(s.data, s.len, part.data,
+						     part.len) != NULL);
+}
+
+bool slice_has_word(struct slice list, struct slice word)
+{
+	while (list.len > 0)
+		if (slice_eq(slice_cut(&list, ' '), word))
+			return true;
+	return false;
+}
+
+bool slice_has_word_nocase(struct slice list, struct slice word)
+{
+	while (list.len > 0)
+		if (slice_eq_nocase(slice_cut(&list, ' '), word))
+			return true;
+	return false;
+}
+
+struct slice slice_cut_line(struct slice *s)
+{
+	struct slice line = slice_cut(s, '\n');
+
+	(void)slice_cut_end(&line, '\r');
+	return line;
+}
+
+bool slice_cut_start(struct slice *s, uint8_t octet)
+{
+	if (s->len == 0 || s->data[0] != octet)
+		return false;
+	*s = slice_from(*s, 1);
+	return true;
+}
+
+bool slice_cut_prefix(struct slice *s, struct slice prefix)
+{
+	if (!slice_has_prefix(*s, prefix))
+		return false;
+	*s = slice_from(*s, prefix.len);
+	return true;
+}
+
+bool slice_cut_prefix_nocase(struct slice *s, struct slice prefix)
+{
+	if (!slice_has_prefix_nocase(*s, prefix))
+		return false;
+	*s = slice_from(*s, prefix.len);
 	return true;
 }

@@ -67,14 +67,36 @@ int slice_cmp(struct slice a, struct slice b);
 /* Index of the first `octet`, or s.len. */
 size_t slice_find(struct slice s, uint8_t octet);
 
+static inline bool slice_has(struct slice s, uint8_t octet)
+{
+	return slice_find(s, octet) < s.len;
+}
+
+size_t slice_count(struct slice s, uint8_t octet);
+
+/* True if `part` is empty. */
+bool slice_contains(struct slice s, struct slice part);
+
+/* Whether `word` is one of the words of `list`, which spaces separate. */
+bool slice_has_word(struct slice list, struct slice word);
+bool slice_has_word_nocase(struct slice list, struct slice word);
+
 /*
  * Cuts up to the next `octet`: returns what stands before it and moves `*s`
  * past it. Without one the whole is returned and `*s` becomes empty.
  */
 struct slice slice_cut(struct slice *s, uint8_t octet);
 
-/* Takes `octet` off the end; false: another one is there, or none. */
+/* The same up to the next LF. A CR at the end of the result is left out. */
+struct slice slice_cut_line(struct slice *s);
+
+/* Takes `octet` off that side; false: another one is there, or none. */
+bool slice_cut_start(struct slice *s, uint8_t octet);
 bool slice_cut_end(struct slice *s, uint8_t octet);
+
+/* Takes `prefix` off the start; false: it is not there. */
+bool slice_cut_prefix(struct slice *s, struct slice prefix);
+bool slice_cut_prefix_nocase(struct slice *s, struct slice prefix);
 
 /* Without leading and trailing SP, HTAB, CR, LF. */
 struct slice slice_trim(struct slice s);

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
@@ -90,16 +91,6 @@ static size_t ranges_find_behind(const struct uidset *set, uint32_t uid)
 	return at < set->count && set->ranges[at].first <= uid ? at + 1 : at;
 }
 
-static uint32_t lower_of(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
-
-static uint32_t higher_of(uint32_t a, uint32_t b)
-{
-	return a > b ? a : b;
-}
-
 /* `range` starts where the last one does or behind it: grow that, or append. */
 static void add_rising(struct uidset *set, struct uid_range range)
 {
@@ -111,7 +102,7 @@ static void add_rising(struct uidset *set, struct uid_range range)
 	}
 	end = &set->ranges[set->count - 1];
 	if (range.first - 1 <= end->last)
-		end->last = higher_of(end->last, range.last);
+		end->last = max_u32(end->last, range.last);
 	else
 		ranges_append(set, range);
 }
@@ -132,8 +123,8 @@ void uidset_add(struct uidset *set, uint32_t first, uint32_t last)
 	from = ranges_find(set, first - 1);
 	to = ranges_find_behind(set, last < UINT32_MAX ? last + 1 : last);
 	if (from < to) {
-		range.first = lower_of(first, set->ranges[from].first);
-		range.last = higher_of(last, set->ranges[to - 1].last);
+		range.first = min_u32(first, set->ranges[from].first);
+		range.last = max_u32(last, set->ranges[to - 1].last);
 	}
 	ranges_replace(set, from, to, &range, 1);
 }
@@ -228,8 +219,8 @@ void uidset_intersect(struct uidset *set, const struct uidset *other)
 	while (i < set->count && j < other->count) {
 		struct uid_range a = set->ranges[i];
 		struct uid_range b = other->ranges[j];
-		struct uid_range both = { higher_of(a.first, b.first),
-					  lower_of(a.last, b.last) };
+		struct uid_range both = { max_u32(a.first, b.first),
+					  min_u32(a.last, b.last) };
 
 		if (both.first <= both.last)
 			ranges_append(&result, both);
@@ -344,7 +335,7 @@ static bool parse_range(struct slice text, struct uid_range *range_r)
 	b = a;
 	if (colon < text.len && !parse_number(slice_from(text, colon + 1), &b))
 		return false;
-	*range_r = range_of(lower_of(a, b), higher_of(a, b));
+	*range_r = range_of(min_u32(a, b), max_u32(a, b));
 	return true;
 }
 

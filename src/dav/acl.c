@@ -2,6 +2,7 @@
  * WebDAV's privileges (RFC 3744) in terms of mailbox rights: the properties
  * that show them, and the ACL method.
  */
+#include "base/text/percent.h"
 #include "dav/request.h"
 #include "dav/sharing.h"
 
@@ -206,10 +207,9 @@ struct slice dav_sharee_of(const struct xml_node *href, struct arena *arena)
 
 	if (!slice_has_prefix_nocase(text, SLICE_LIT("mailto:")))
 		return identifier_of_url(text, arena);
-	is_valid = http_percent_decode(slice_from(text, strlen("mailto:")),
-				       &address);
-	text = arena_slice(arena, buf_slice(&address));
-	buf_fini(&address);
+	is_valid =
+		percent_decode(slice_from(text, strlen("mailto:")), &address);
+	text = arena_take(arena, &address);
 	return is_valid && !dav_is_reserved_name(text) ? text : SLICE_NONE;
 }
 

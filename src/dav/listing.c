@@ -309,7 +309,7 @@ static struct dav_url parse_href(struct dav_request *request, struct slice href)
 	struct buf path = { 0 };
 	struct dav_url url;
 
-	if (slice_find(href, '/') < href.len || href.len > HTTP_TARGET_MAX)
+	if (slice_has(href, '/') || href.len > HTTP_TARGET_MAX)
 		return dav_url_parse(href, arena);
 	url = request->url;
 	if (url.type == DAV_RESOURCE)

@@ -3,6 +3,7 @@
  */
 #include "dav/multistatus.h"
 
+#include "base/text/percent.h"
 #include "dav/properties.h"
 #include "http/request.h"
 #include "vobject/content.h"
@@ -53,7 +54,7 @@ static struct slice decode(struct arena *arena, struct slice text)
 {
 	struct buf plain = { 0 };
 
-	if (http_percent_decode(text, &plain) && plain.len > 0 &&
+	if (percent_decode(text, &plain) && plain.len > 0 &&
 	    slice_find(buf_slice(&plain), 0) == plain.len)
 		text = buf_slice(&plain);
 	text = arena_slice(arena, text);
@@ -77,15 +78,7 @@ struct dav_href multistatus_path(struct arena *arena, struct slice text)
 	if (!slice_has_prefix(text, SLICE_LIT("/")))
 		return href;
 	/* Some servers leave names unencoded. */
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-
-		buf_printf(&path,
-			   c <= ' ' || c > '~' || c == '#' || c == '?'
-				   ? "%%%02X"
-				   : "%c",
-			   c);
-	}
+	percent_encode_some(text, " #?", &path);
 	href.path = arena_dup(arena, path.data, path.len);
 	buf_fini(&path);
 	slice_cut_end(&text, '/');

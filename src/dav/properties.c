@@ -31,8 +31,7 @@ struct dav_wanted dav_wanted_of(const char *ns, const char *name,
 	wanted.start = arena_slice(arena, buf_slice(&tag));
 	buf_clear(&tag);
 	xml_add_end(ns, name, &tag);
-	wanted.end = arena_slice(arena, buf_slice(&tag));
-	buf_fini(&tag);
+	wanted.end = arena_take(arena, &tag);
 	return wanted;
 }
 
@@ -175,14 +174,13 @@ bool dav_is_own(const struct dav_collection *collection, struct slice user)
 static void add_stored_value(struct slice value, struct buf *out)
 {
 	struct buf trial = { 0 };
-	bool is_xml = slice_find(value, '<') < value.len ||
-		      slice_find(value, '&') < value.len;
+	bool is_xml = slice_has(value, '<') || slice_has(value, '&');
 
 	if (is_xml) {
 		XML_ADD(&trial, "<value>");
 		buf_add_slice(&trial, value);
 		XML_ADD(&trial, "</value>");
-		is_xml = slice_find(value, 0) == value.len &&
+		is_xml = !slice_has(value, 0) &&
 			 xml_is_element(buf_slice(&trial));
 	}
 	if (is_xml)

@@ -118,9 +118,7 @@ static void read_value(struct dav_request *request, const struct xml_node *node,
 		patch->timezone = change->property.remove
 					  ? SLICE_NONE
 					  : slice_trim(node->text);
-	change->property.value =
-		arena_slice(&request->arena, buf_slice(&value));
-	buf_fini(&value);
+	change->property.value = arena_take(&request->arena, &value);
 }
 
 /* The last instruction for a property counts. False: there are too many. */

@@ -3,6 +3,8 @@
  */
 #include "dav/url.h"
 
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 #include "base/text/unicode.h"
 #include "http/request.h"
 
@@ -107,11 +109,8 @@ bool dav_place_eq(const struct dav_place *a, const struct dav_place *b)
 
 static bool is_name(struct slice name)
 {
-	for (size_t i = 0; i < name.len; i++)
-		if (name.data[i] < ' ' || name.data[i] == 0x7f ||
-		    name.data[i] == '/')
-			return false;
-	return utf8_valid(name) && !slice_eq(name, SLICE_LIT(".")) &&
+	return !ascii_has_control(name) && !slice_has(name, '/') &&
+	       utf8_valid(name) && !slice_eq(name, SLICE_LIT(".")) &&
 	       !slice_eq(name, SLICE_LIT(".."));
 }
 
@@ -128,8 +127,7 @@ static size_t split(struct slice path, struct arena *arena,
 		buf_clear(&name);
 		if (raw.len == 0)
 			continue;
-		if (!http_percent_decode(raw, &name) ||
-		    !is_name(buf_slice(&name)))
+		if (!percent_decode(raw, &name) || !is_name(buf_slice(&name)))
 			count = SIZE_MAX;
 		else if (count++ < SEGMENTS_MAX)
 			segments[count - 1] =
@@ -241,31 +239,9 @@ struct dav_url dav_url_parse(struct slice text, struct arena *arena)
 
 /* ---- writing ---- */
 
-static bool is_plain(uint8_t byte)
+static void add_name(struct slice name, struct buf *out)
 {
-	return (byte >= 'a' && byte <= 'z') || (byte >= '@' && byte <= 'Z') ||
-	       (byte >= '0' && byte <= '9') || byte == '-' || byte == '.' ||
-	       byte == '_' || byte == '~';
-}
-
-void dav_url_add_name(struct slice name, struct buf *out)
-{
-	static const uint8_t digits[] = "0123456789ABCDEF";
-	uint8_t *to = buf_reserve(out, 3 * name.len);
-	size_t len = 0;
-
-	for (size_t i = 0; i < name.len; i++) {
-		uint8_t byte = name.data[i];
-
-		if (is_plain(byte)) {
-			to[len++] = byte;
-			continue;
-		}
-		to[len++] = '%';
-		to[len++] = digits[byte >> 4];
-		to[len++] = digits[byte & 15];
-	}
-	out->len += len;
+	percent_encode(name, PERCENT_UNRESERVED "@", out);
 }
 
 void dav_url_add(const struct dav_url *url, struct buf *out)
@@ -273,18 +249,18 @@ void dav_url_add(const struct dav_url *url, struct buf *out)
 	buf_add_str(out, url->folder);
 	if (url->type == DAV_FOLDER)
 		return;
-	dav_url_add_name(url->user, out);
+	add_name(url->user, out);
 	buf_add_octet(out, '/');
 	if (url->type == DAV_PROXY)
 		buf_printf(out, "%s/", dav_url_proxy_name(url->proxy_writes));
 	if (!(url->type & (DAV_COLLECTION | DAV_RESOURCE)))
 		return;
 	if (url->is_alias) {
-		dav_url_add_name(url->place.owner, out);
+		add_name(url->place.owner, out);
 		buf_add_octet(out, DAV_SHARED_MARK);
 	}
-	dav_url_add_name(url->place.name, out);
+	add_name(url->place.name, out);
 	buf_add_octet(out, '/');
 	if (url->type == DAV_RESOURCE)
-		dav_url_add_name(url->name, out);
+		add_name(url->name, out);
 }

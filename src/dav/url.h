@@ -69,9 +69,6 @@ const char *dav_url_subfolder(const char *folder, size_t index);
 /* Appends the path. It has no character that XML would have to escape. */
 void dav_url_add(const struct dav_url *url, struct buf *out);
 
-/* Appends one percent-encoded segment of a path. */
-void dav_url_add_name(struct slice name, struct buf *out);
-
 /* Whether the two are the same place, as far as their spelling shows. */
 bool dav_place_eq(const struct dav_place *a, const struct dav_place *b);
 

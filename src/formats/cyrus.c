@@ -35,21 +35,13 @@
 
 /* ---- names ---- */
 
-static bool cut_prefix(struct slice *text, struct slice prefix)
-{
-	if (!slice_has_prefix(*text, prefix))
-		return false;
-	*text = slice_from(*text, prefix.len);
-	return true;
-}
-
 void cyrus_name_split(struct slice name, struct cyrus_name *name_r)
 {
 	*name_r = (struct cyrus_name){ 0 };
-	if (slice_find(name, '!') < name.len)
+	if (slice_has(name, '!'))
 		name_r->domain = slice_cut(&name, '!');
-	name_r->deleted = cut_prefix(&name, SLICE_LIT("DELETED."));
-	name_r->personal = cut_prefix(&name, SLICE_LIT("user."));
+	name_r->deleted = slice_cut_prefix(&name, SLICE_LIT("DELETED."));
+	name_r->personal = slice_cut_prefix(&name, SLICE_LIT("user."));
 	name_r->top = slice_cut(&name, '.');
 	name_r->folder = name;
 }
@@ -74,27 +66,24 @@ struct list_reader {
 
 static bool take(struct list_reader *in, struct slice text)
 {
-	while (cut_prefix(&in->rest, SLICE_LIT(" ")))
+	while (slice_cut_prefix(&in->rest, SLICE_LIT(" ")))
 		;
 	in->bad |= in->rest.len == 0;
-	return cut_prefix(&in->rest, text);
+	return slice_cut_prefix(&in->rest, text);
 }
 
 static struct slice take_quoted(struct list_reader *in)
 {
 	struct buf text = { 0 };
-	struct slice copy;
 
 	while (in->rest.len > 0 && in->rest.data[0] != '"') {
 		if (in->rest.len > 1)
-			cut_prefix(&in->rest, SLICE_LIT("\\"));
+			slice_cut_prefix(&in->rest, SLICE_LIT("\\"));
 		buf_add_octet(&text, in->rest.data[0]);
 		in->rest = slice_from(in->rest, 1);
 	}
-	in->bad |= !cut_prefix(&in->rest, SLICE_LIT("\""));
-	copy = arena_slice(in->arena, buf_slice(&text));
-	buf_fini(&text);
-	return copy;
+	in->bad |= !slice_cut_prefix(&in->rest, SLICE_LIT("\""));
+	return arena_take(in->arena, &text);
 }
 
 /* An atom, a quoted string or a literal; NIL is empty. */
@@ -180,7 +169,7 @@ static bool parse_lines(struct slice text, struct arena *arena,
 	struct slice names;
 
 	slice_cut(&text, '\n');
-	if (slice_find(text, '\n') == text.len)
+	if (!slice_has(text, '\n'))
 		return false;
 	names = slice_cut(&text, '\n');
 	for (size_t n = 0; n < CYRUS_KEYWORDS && names.len > 0; n++)
@@ -198,7 +187,7 @@ enum err cyrus_header_parse(struct slice text, struct arena *arena,
 	*header_r = (struct cyrus_header){ .is_mail = true };
 	for (unsigned i = 0; i < HEADER_MAGIC_LINES; i++)
 		slice_cut(&in.rest, '\n');
-	if (good && cut_prefix(&in.rest, SLICE_LIT("%(")))
+	if (good && slice_cut_prefix(&in.rest, SLICE_LIT("%(")))
 		good = parse_list(&in, header_r);
 	else if (good)
 		good = parse_lines(in.rest, arena, header_r);

@@ -136,9 +136,8 @@ void folder_subscriptions(struct slice text, enum folder_list list,
 	if (tabs)
 		slice_cut(&text, '\n');
 	while (text.len > 0) {
-		struct slice line = slice_cut(&text, '\n');
+		struct slice line = slice_cut_line(&text);
 
-		slice_cut_end(&line, '\r');
 		if (line.len == 0)
 			continue;
 		if (list == FOLDER_LIST_CYRUS) {

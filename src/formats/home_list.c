@@ -5,19 +5,10 @@
 
 #define BLOCK_START SLICE_LIT("userdb: ")
 
-static struct slice take_line(struct slice *text)
-{
-	struct slice line = slice_cut(text, '\n');
-
-	if (slice_has_suffix(line, SLICE_LIT("\r")))
-		line.len--;
-	return line;
-}
-
 static void read_block(struct slice *text, struct home_entry *entry)
 {
 	while (slice_has_prefix(*text, SLICE_LIT(" "))) {
-		struct slice value = take_line(text);
+		struct slice value = slice_cut_line(text);
 		struct slice key = slice_trim(slice_cut(&value, ':'));
 
 		if (slice_eq(key, SLICE_LIT("home")))
@@ -31,7 +22,7 @@ static void read_block(struct slice *text, struct home_entry *entry)
 
 static void read_columns(struct slice line, struct home_entry *entry)
 {
-	bool has_tabs = slice_find(line, '\t') < line.len;
+	bool has_tabs = slice_has(line, '\t');
 
 	entry->user = slice_cut(&line, has_tabs ? '\t' : ' ');
 	entry->home = slice_trim(slice_cut(&line, '\t'));
@@ -41,7 +32,7 @@ static void read_columns(struct slice line, struct home_entry *entry)
 
 static bool is_text(struct slice field)
 {
-	return field.len > 0 && slice_find(field, '\0') == field.len;
+	return field.len > 0 && !slice_has(field, '\0');
 }
 
 enum err home_list_next(struct slice *text, struct home_entry *entry_r)
@@ -50,7 +41,7 @@ enum err home_list_next(struct slice *text, struct home_entry *entry_r)
 
 	*entry_r = (struct home_entry){ 0 };
 	while (text->len > 0 && (line.len == 0 || line.data[0] == '#'))
-		line = slice_trim(take_line(text));
+		line = slice_trim(slice_cut_line(text));
 	if (line.len == 0 || line.data[0] == '#')
 		return ERR_END;
 	if (slice_has_prefix(line, BLOCK_START)) {

@@ -3,6 +3,7 @@
  */
 #include "formats/maildir.h"
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "formats/sniff.h"
 
@@ -26,14 +27,6 @@ void maildir_keywords_parse(struct slice text,
 	}
 }
 
-static bool is_letters(struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if ((text.data[i] | 0x20) < 'a' || (text.data[i] | 0x20) > 'z')
-			return false;
-	return true;
-}
-
 /* Cuts a name at its last ":2,". False: it has none, and is all base. */
 static bool split_name(struct slice name, struct slice *base_r,
 		       struct slice *info_r)
@@ -54,7 +47,8 @@ static bool split_name(struct slice name, struct slice *base_r,
 			/* A host name may end in "_2", before ",S=size". */
 			if (!slice_has_suffix(slice_first(name, end),
 					      slice_str(marks[i])) ||
-			    (marks[i][0] == '_' && !is_letters(*info_r)))
+			    (marks[i][0] == '_' &&
+			     !ascii_all(*info_r, ascii_is_letter)))
 				continue;
 			*base_r = slice_first(name, end - strlen(marks[i]));
 			return true;
@@ -132,11 +126,9 @@ uint32_t maildir_name_uid(struct slice name)
 
 int64_t maildir_name_time(struct slice name)
 {
-	size_t len = 0;
+	size_t len = ascii_span(name, ascii_is_digit);
 	uint64_t seconds;
 
-	while (len < name.len && name.data[len] >= '0' && name.data[len] <= '9')
-		len++;
 	if (!slice_to_u64(slice_first(name, len), TIME_MAX_S, &seconds) ||
 	    seconds < TIME_MIN_S)
 		return 0;

@@ -3,6 +3,7 @@
  */
 #include "formats/mbox.h"
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "formats/mbox_date.h"
 #include "formats/sniff.h"
@@ -41,7 +42,7 @@ static bool could_be_from_line(struct slice line)
 	struct slice rest = slice_trim(slice_from(line, FROM.len));
 	unsigned digits = 0;
 
-	if (slice_find(rest, ' ') == rest.len)
+	if (!slice_has(rest, ' '))
 		return !slice_has_suffix(rest, SLICE_LIT(":"));
 	for (size_t i = 0; i < rest.len; i++)
 		digits += rest.data[i] >= '0' && rest.data[i] <= '9';
@@ -71,7 +72,7 @@ static bool is_separator(struct slice text, bool after_empty_line)
 		next = after_line(next);
 	if (next.len == 0 || is_empty_line(next))
 		return after_empty_line &&
-		       (date.has_zone || slice_find(line, '@') < line.len ||
+		       (date.has_zone || slice_has(line, '@') ||
 			slice_has_prefix(line, SLICE_LIT("From - ")));
 	return sniff_is_field(utf8_skip_bom(next));
 }
@@ -248,10 +249,8 @@ bool mbox_open(struct slice text, struct mbox *mbox_r)
 /* ">From " and ">>From " lose one '>'. */
 static struct slice unquote(struct slice line)
 {
-	size_t quotes = 0;
+	size_t quotes = ascii_span_of(line, ">");
 
-	while (quotes < line.len && line.data[quotes] == '>')
-		quotes++;
 	if (quotes && slice_has_prefix(slice_from(line, quotes), FROM))
 		return slice_from(line, 1);
 	return line;

@@ -163,7 +163,7 @@ static bool try_date_first(const struct words *words, int at,
 			return false;
 		parts.month = slice_of(months + (month - 1) * 3, 3);
 		parts.day = last;
-	} else if (slice_find(last, '-') < last.len) {
+	} else if (slice_has(last, '-')) {
 		parts.day = slice_cut(&last, '-');
 		parts.month = slice_cut(&last, '-');
 		parts.year = last;
@@ -219,7 +219,7 @@ int64_t mbox_date_of_header(struct slice message)
 	if (mail_header_find(message, SLICE_LIT("Received"), &field)) {
 		struct slice rest = field.value;
 
-		while (slice_find(rest, ';') < rest.len)
+		while (slice_has(rest, ';'))
 			slice_cut(&rest, ';');
 		if (mail_date_parse(rest, &date) == ERR_NONE)
 			return date.unix_s;

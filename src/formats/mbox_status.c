@@ -4,6 +4,7 @@
 #include "formats/mbox_status.h"
 
 #include "base/attr.h"
+#include "base/text/ascii.h"
 #include "mail/word.h"
 
 #define MOZILLA_READ 0x0001
@@ -26,18 +27,10 @@ static bool is(struct slice text, const char *name)
 	return slice_eq_nocase(text, slice_str(name));
 }
 
-static bool has(struct slice text, uint8_t letter)
-{
-	return slice_find(text, letter) < text.len;
-}
-
 /* "RO" or "AF"; "Status: Rejected" is the sender's field. */
 static bool is_letters(struct slice value)
 {
-	for (size_t i = 0; i < value.len; i++)
-		if (!has(SLICE_LIT("RONUADFTCSGP \t\r\n"), value.data[i]))
-			return false;
-	return true;
+	return ascii_has_only(value, "RONUADFTCSGP \t\r\n");
 }
 
 static uint32_t hex_value(struct slice text)
@@ -93,7 +86,7 @@ static void read_evolution(struct slice value, struct format_flags *flags)
 static void read_keywords(struct slice value, bool from_server,
 			  struct format_flags *flags)
 {
-	uint8_t separator = !from_server && has(value, ',') ? ',' : ' ';
+	uint8_t separator = !from_server && slice_has(value, ',') ? ',' : ' ';
 	struct buf text = { 0 };
 	struct slice rest;
 
@@ -162,12 +155,12 @@ static void read_field(const struct mail_header_field *field,
 	struct slice value = field->value;
 
 	if (is(field->name, "Status") && is_letters(value)) {
-		set_if(flags, has(value, 'R'), FORMAT_SEEN);
+		set_if(flags, slice_has(value, 'R'), FORMAT_SEEN);
 	} else if (is(field->name, "X-Status") && is_letters(value)) {
-		set_if(flags, has(value, 'A'), FORMAT_ANSWERED);
-		set_if(flags, has(value, 'F'), FORMAT_FLAGGED);
-		set_if(flags, has(value, 'T'), FORMAT_DRAFT);
-		set_if(flags, has(value, 'D'), FORMAT_DELETED);
+		set_if(flags, slice_has(value, 'A'), FORMAT_ANSWERED);
+		set_if(flags, slice_has(value, 'F'), FORMAT_FLAGGED);
+		set_if(flags, slice_has(value, 'T'), FORMAT_DRAFT);
+		set_if(flags, slice_has(value, 'D'), FORMAT_DELETED);
 	} else if (is(field->name, "X-Keywords") ||
 		   is(field->name, "X-Mozilla-Keys")) {
 		read_keywords(value, status->from_server, flags);

@@ -4,6 +4,7 @@
 #include "formats/sniff.h"
 
 #include "base/attr.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "formats/mbox.h"
 
@@ -14,9 +15,7 @@
 struct slice sniff_skip_preamble(struct slice text)
 {
 	text = utf8_skip_bom(text);
-	while (text.len > 0 && (text.data[0] == '\r' || text.data[0] == '\n'))
-		text = slice_from(text, 1);
-	return text;
+	return slice_from(text, ascii_span_of(text, "\r\n"));
 }
 
 /* ---- headers ---- */
@@ -86,10 +85,10 @@ static enum sniff_kind sniff_text(struct slice head)
 
 	if (slice_trim(text).len == 0)
 		return head.len < SNIFF_SIZE ? SNIFF_EMPTY : SNIFF_TEXT;
-	if (slice_find(first, '\0') < first.len && !sniff_is_field(text))
+	if (slice_has(first, '\0') && !sniff_is_field(text))
 		return SNIFF_BINARY;
 	if (first.len == text.len && slice_find(first, '\r') + 1 < first.len &&
-	    slice_find(first, '\0') == first.len)
+	    !slice_has(first, '\0'))
 		return SNIFF_CR_ONLY;
 	if (mbox_begins(text))
 		return SNIFF_MBOX;
@@ -102,7 +101,7 @@ static enum sniff_kind sniff_text(struct slice head)
 	/* One damaged line, such as ">From ...", may precede a header. */
 	if (sniff_mail_fields(rest) > 1)
 		return SNIFF_MESSAGE;
-	if (slice_find(text, '\0') < text.len)
+	if (slice_has(text, '\0'))
 		return SNIFF_BINARY;
 	return sniff_is_field(text) ? SNIFF_FIELDS : SNIFF_TEXT;
 }

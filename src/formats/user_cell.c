@@ -118,7 +118,7 @@ static bool is_about_customer(const char *title)
 const char *user_cell_doubt(const char *title, struct slice text,
 			    struct slice name)
 {
-	bool is_bare = slice_find(name, '@') == name.len;
+	bool is_bare = !slice_has(name, '@');
 
 	if (text.len == 0)
 		return is_about_account(title,

@@ -243,11 +243,6 @@ static struct slice unless_null(struct slice text)
 	return user_field_is_null(text) ? SLICE_NONE : text;
 }
 
-static bool has_domain(struct slice name)
-{
-	return slice_find(name, '@') < name.len;
-}
-
 static const char *about_column(const struct row *row, size_t position,
 				const char *text)
 {
@@ -274,11 +269,10 @@ static void read_name(const struct row *row)
 	row->line->name = name;
 	if (position == ABSENT || name.len == 0)
 		return;
-	if (slice_has_prefix(domain, SLICE_LIT("@")))
-		domain = slice_from(domain, 1);
+	(void)slice_cut_start(&domain, '@');
 	if (slice_to_u64(domain, UINT64_MAX, &id))
 		domain = SLICE_NONE;
-	if (has_domain(name)) {
+	if (slice_has(name, '@')) {
 		(void)slice_cut(&name, '@');
 		if (domain.len > 0 && !slice_eq_nocase(name, domain))
 			refuse(row, position,
@@ -316,10 +310,10 @@ static const char *objection(enum user_doubt doubt, struct slice text,
 	case USER_DOUBT_NAME:
 		return is_other_name(text, name) ? other : NULL;
 	case USER_DOUBT_FULL_NAME:
-		return has_domain(text) && is_other_name(text, name) ? other
-								     : NULL;
+		return slice_has(text, '@') && is_other_name(text, name) ? other
+									 : NULL;
 	case USER_DOUBT_DOMAIN:
-		return has_domain(name) ? NULL : domain;
+		return slice_has(name, '@') ? NULL : domain;
 	case USER_DOUBT_STATUS:
 		return user_field_rank(text, "active enabled ok yes true")
 			       ? NULL

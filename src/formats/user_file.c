@@ -71,10 +71,8 @@ static bool is_number_or_empty(struct slice field)
 
 static bool looks_like_shadow(struct slice line)
 {
-	unsigned colons = 0;
+	size_t colons = slice_count(line, ':');
 
-	for (size_t i = 0; i < line.len; i++)
-		colons += line.data[i] == ':';
 	(void)slice_cut(&line, ':');
 	(void)slice_cut(&line, ':');
 	while (line.len > 0)
@@ -155,8 +153,7 @@ static void read_pipe(struct user_file *file, struct slice text,
 	user_field_hash(slice_trim(slice_cut(&text, '|')), line);
 	user_field_extras(file, text, line);
 	/* It may be a table with other columns, such as a domain. */
-	if (text.len > 0 && slice_find(text, '=') == text.len &&
-	    !line->no_login)
+	if (text.len > 0 && !slice_has(text, '=') && !line->no_login)
 		line->error = "expected NAME|HASH; more columns need a header";
 }
 
@@ -173,7 +170,7 @@ static bool next_plain_line(struct user_file *file, uint64_t today,
 	}
 	if (is_blank(text))
 		return false;
-	if (slice_find(text, delimiter) == text.len) {
+	if (!slice_has(text, delimiter)) {
 		line->error =
 			is_pipe ? "expected NAME|HASH" : "expected NAME:HASH";
 		return true;
@@ -197,7 +194,7 @@ static bool take_quoted(struct user_file *file, struct slice *field_r)
 	struct buf field = { 0 };
 	bool closed = false;
 
-	while (!closed && slice_find(rest, '"') < rest.len) {
+	while (!closed && slice_has(rest, '"')) {
 		buf_add_slice(&field, slice_cut(&rest, '"'));
 		closed = !slice_has_prefix(rest, SLICE_LIT("\""));
 		if (!closed) {

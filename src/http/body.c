@@ -3,6 +3,8 @@
  */
 #include "http/body.h"
 
+#include "base/text/ascii.h"
+
 #define SIZE_DIGITS_MAX 15
 
 unsigned http_body_begin(struct http_body *body,
@@ -46,7 +48,7 @@ static bool take_size(struct http_body *body, struct slice line)
 	if (digits.len == 0 || digits.len > SIZE_DIGITS_MAX)
 		return false;
 	for (size_t i = 0; i < digits.len; i++) {
-		int value = http_hex_value(digits.data[i]);
+		int value = ascii_hex_value(digits.data[i]);
 
 		if (value < 0)
 			return false;
@@ -61,7 +63,7 @@ static bool end_line(struct http_body *body)
 	struct slice line = slice_of(body->line, body->line_len - 1);
 
 	body->line_len = 0;
-	if (!slice_cut_end(&line, '\r') || slice_find(line, '\r') < line.len)
+	if (!slice_cut_end(&line, '\r') || slice_has(line, '\r'))
 		return false;
 	if (body->state == HTTP_BODY_SIZE)
 		return take_size(body, line);

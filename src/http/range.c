@@ -7,7 +7,7 @@ unsigned http_range_parse(struct slice value, uint64_t size,
 			  struct http_range *range_r)
 {
 	struct slice unit = slice_cut(&value, '=');
-	bool has_dash = slice_find(value, '-') < value.len;
+	bool has_dash = slice_has(value, '-');
 	struct slice start = slice_trim(slice_cut(&value, '-'));
 	struct slice end = slice_trim(value);
 	uint64_t last = UINT64_MAX;

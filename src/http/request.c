@@ -203,34 +203,3 @@ bool http_request_field(const struct http_request *request, const char *name,
 		*value_r = SLICE_LIT("");
 	return found == 1;
 }
-
-int http_hex_value(uint8_t digit)
-{
-	unsigned lower = digit | 0x20U;
-
-	if (digit >= '0' && digit <= '9')
-		return digit - '0';
-	return lower >= 'a' && lower <= 'f' ? (int)(lower - 'a') + 10 : -1;
-}
-
-bool http_percent_decode(struct slice text, struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		int high;
-		int low;
-
-		if (text.data[i] != '%') {
-			buf_add_octet(out, text.data[i]);
-			continue;
-		}
-		if (text.len - i < 3)
-			return false;
-		high = http_hex_value(text.data[i + 1]);
-		low = http_hex_value(text.data[i + 2]);
-		if (high < 0 || low < 0)
-			return false;
-		buf_add_octet(out, (uint8_t)(high * 16 + low));
-		i += 2;
-	}
-	return true;
-}

@@ -42,10 +42,4 @@ must_use unsigned http_request_parse(struct slice head,
 bool http_request_field(const struct http_request *request, const char *name,
 			struct slice *value_r);
 
-/* The value of a hexadecimal digit, or -1. */
-int http_hex_value(uint8_t digit);
-
-/* Appends `text` with each %XX decoded. False: a % has no two hex digits. */
-must_use bool http_percent_decode(struct slice text, struct buf *out);
-
 #endif

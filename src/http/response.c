@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/panic.h"
+#include "base/text/percent.h"
 
 const char *http_phrase(unsigned status)
 {
@@ -72,14 +73,7 @@ static void add_field(const struct http_field *field, struct buf *out)
 {
 	buf_add_slice(out, field->name);
 	buf_add_str(out, ": ");
-	for (size_t i = 0; i < field->value.len; i++) {
-		uint8_t byte = field->value.data[i];
-
-		if (byte >= ' ' && byte <= '~')
-			buf_add_octet(out, byte);
-		else
-			buf_printf(out, "%%%02X", byte);
-	}
+	percent_encode_some(field->value, "", out);
 	buf_add_str(out, "\r\n");
 }
 

@@ -19,7 +19,7 @@ bool http_sender_basic(const struct http_request *request, struct buf *user,
 		return false;
 	ok = base64_decode(slice_trim(value), &pair) == ERR_NONE;
 	rest = buf_slice(&pair);
-	ok = ok && slice_find(rest, ':') < rest.len;
+	ok = ok && slice_has(rest, ':');
 	if (ok) {
 		buf_add_slice(user, slice_cut(&rest, ':'));
 		buf_add_slice(password, rest);
@@ -35,8 +35,7 @@ struct slice http_sender_host(const struct http_request *request)
 	uint64_t port;
 
 	(void)http_request_field(request, "Host", &rest);
-	if (slice_has_prefix(rest, SLICE_LIT("[")) &&
-	    slice_find(rest, ']') < rest.len) {
+	if (slice_has_prefix(rest, SLICE_LIT("[")) && slice_has(rest, ']')) {
 		host = slice_from(slice_cut(&rest, ']'), 1);
 		if (slice_cut(&rest, ':').len > 0)
 			return SLICE_NONE;

@@ -19,8 +19,7 @@ static void mark_copy(struct binary_mark *to, const struct binary_mark *from)
 {
 	struct buf wait = to->decoder.wait;
 
-	buf_clear(&wait);
-	buf_add_slice(&wait, buf_slice(&from->decoder.wait));
+	buf_set(&wait, buf_slice(&from->decoder.wait));
 	*to = *from;
 	to->decoder.wait = wait;
 }

@@ -261,8 +261,7 @@ static bool parse_string(struct search_parse *parse, struct slice *utf8_r)
 		if (mail_charset_decode(&parse->charsets, parse->charset,
 					*utf8_r, &utf8) != ERR_NONE)
 			parse->bad_charset = true;
-		*utf8_r = arena_slice(scan->arena, buf_slice(&utf8));
-		buf_fini(&utf8);
+		*utf8_r = arena_take(scan->arena, &utf8);
 	}
 	return utf8_r->len <= MAIL_NEEDLE_MAX ||
 	       imap_scan_fail(scan, "Search string too long");

@@ -495,7 +495,7 @@ static enum imap_feed step_literal(struct imap_parser *parser, struct slice *in)
 {
 	struct slice piece = take_left(parser, in);
 
-	if (!parser->binary && slice_find(piece, '\0') < piece.len)
+	if (!parser->binary && slice_has(piece, '\0'))
 		return refuse_nul(parser);
 	if (piece.len > 0)
 		buf_add_slice(&parser->text, piece);

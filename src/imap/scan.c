@@ -378,7 +378,7 @@ static void decode_mailbox(struct imap_scan *scan, struct imap_mailbox *mailbox)
 		return;
 	}
 	mailbox->valid = false;
-	if (!scan->utf8 && ascii_only(raw) && slice_find(raw, '&') < raw.len) {
+	if (!scan->utf8 && ascii_only(raw) && slice_has(raw, '&')) {
 		if (!decode_utf7(scan, raw, &mailbox->name))
 			return;
 	} else {

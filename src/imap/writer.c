@@ -120,7 +120,7 @@ void imap_write_mailbox(struct buf *out, bool utf8, struct slice name)
 {
 	struct buf utf7 = { 0 };
 
-	if (utf8 || (ascii_only(name) && slice_find(name, '&') == name.len)) {
+	if (utf8 || (ascii_only(name) && !slice_has(name, '&'))) {
 		imap_write_astring(out, utf8, name);
 		return;
 	}

@@ -6,6 +6,8 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 #include "base/text/unicode.h"
 #include "http/range.h"
 #include "jmap/message/parts.h"
@@ -249,10 +251,7 @@ bool jmap_is_message(struct slice bytes)
 /* The type is the client's, so it must not be able to break the field. */
 static const char *safe_type(struct jmap_job *job, struct slice type)
 {
-	for (size_t i = 0; i < type.len; i++)
-		if (type.data[i] < ' ' || type.data[i] > '~')
-			return DEFAULT_TYPE;
-	return slice_find(type, '/') < type.len
+	return ascii_all(type, ascii_is_printable) && slice_has(type, '/')
 		       ? arena_dup(&job->arena, type.data, type.len)
 		       : DEFAULT_TYPE;
 }
@@ -264,12 +263,7 @@ static struct slice disposition(struct jmap_job *job)
 
 	buf_add_str(text, name.len > 0 ? "attachment; filename*=UTF-8''"
 				       : "attachment");
-	for (size_t i = 0; i < name.len; i++)
-		if (name.data[i] == '.' ||
-		    jmap_is_id(slice_of(name.data + i, 1)))
-			buf_add_octet(text, name.data[i]);
-		else
-			buf_printf(text, "%%%02X", name.data[i]);
+	percent_encode(name, "-._", text);
 	return buf_slice(text);
 }
 

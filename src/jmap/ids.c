@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "jmap/limits.h"
 
@@ -23,24 +24,8 @@ static int digit_of(uint8_t c)
 /* Without leading zeroes. */
 static bool hex_number(struct slice text, uint64_t *number_r)
 {
-	*number_r = 0;
-	if (text.len == 0 || text.len > 2 * sizeof(*number_r) ||
-	    (text.len > 1 && text.data[0] == '0'))
-		return false;
-	for (size_t i = 0; i < text.len; i++) {
-		if (digit_of(text.data[i]) < 0)
-			return false;
-		*number_r = *number_r << 4 | (uint64_t)digit_of(text.data[i]);
-	}
-	return true;
-}
-
-static bool take_letter(struct slice *text, char letter)
-{
-	if (text->len == 0 || text->data[0] != (uint8_t)letter)
-		return false;
-	*text = slice_from(*text, 1);
-	return true;
+	return ascii_hex_number(text, number_r) &&
+	       (text.len == 1 || text.data[0] != '0');
 }
 
 struct jmap_id jmap_number_id(char letter, uint64_t number)
@@ -54,7 +39,8 @@ struct jmap_id jmap_number_id(char letter, uint64_t number)
 bool jmap_number_of(char letter, struct slice id, uint64_t *number_r)
 {
 	*number_r = 0;
-	return take_letter(&id, letter) && hex_number(id, number_r);
+	return slice_cut_start(&id, (uint8_t)letter) &&
+	       hex_number(id, number_r);
 }
 
 static void put_bytes(char *to, struct slice bytes)
@@ -91,7 +77,7 @@ struct jmap_id jmap_email_id(struct slice id)
 
 bool jmap_email_of(struct slice text, uint8_t id_r[JMAP_EMAIL_ID_SIZE])
 {
-	return take_letter(&text, 'M') && bytes_of(text, id_r);
+	return slice_cut_start(&text, 'M') && bytes_of(text, id_r);
 }
 
 struct jmap_id jmap_blob_id(uint32_t group, struct slice id)
@@ -112,12 +98,12 @@ bool jmap_blob_of(struct slice text, struct jmap_blob_name *name_r)
 	*name_r = (struct jmap_blob_name){ .group = 0 };
 	if (slice_has_suffix(text, SLICE_LIT("-")))
 		return false;
-	if (take_letter(&text, 'U')) {
+	if (slice_cut_start(&text, 'U')) {
 		if (!hex_number(slice_cut(&text, '_'), &number) ||
 		    number == 0 || number > UINT32_MAX)
 			return false;
 		name_r->group = (uint32_t)number;
-	} else if (!take_letter(&text, 'G')) {
+	} else if (!slice_cut_start(&text, 'G')) {
 		return false;
 	}
 	if (!bytes_of(slice_cut(&text, '-'), name_r->id))
@@ -134,14 +120,7 @@ bool jmap_blob_of(struct slice text, struct jmap_blob_name *name_r)
 
 bool jmap_is_id(struct slice text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i], lower = c | 0x20;
-
-		if (!(lower >= 'a' && lower <= 'z') &&
-		    !(c >= '0' && c <= '9') && c != '-' && c != '_')
-			return false;
-	}
-	return text.len > 0 && text.len <= JMAP_ID_MAX;
+	return ascii_is_name(text, "-_") && text.len <= JMAP_ID_MAX;
 }
 
 json_t *jmap_state_json(uint64_t epoch, uint64_t number)

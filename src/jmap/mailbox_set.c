@@ -26,7 +26,7 @@ struct change {
 static bool is_name(struct slice name)
 {
 	return name.len > 0 && name.len <= JMAP_MAILBOX_NAME_MAX &&
-	       slice_find(name, '/') == name.len;
+	       !slice_has(name, '/');
 }
 
 static bool is_within(const struct jmap_open *open,

@@ -10,14 +10,6 @@
 
 #define ADDRESS_MAX 254 /* bytes (RFC 5321 section 4.5.3.1.3) */
 
-static bool is_among(const char *names, struct slice name)
-{
-	for (struct slice rest = slice_str(names); rest.len > 0;)
-		if (slice_eq_nocase(slice_cut(&rest, ' '), name))
-			return true;
-	return false;
-}
-
 static json_t *address_json(const struct mail_address *address)
 {
 	struct buf text = { 0 };
@@ -48,7 +40,7 @@ json_t *jmap_plain_addresses(struct slice message, const char *name)
 	size_t count = 0;
 
 	while (is_plain && mail_header_next(&message, &field))
-		if (is_among(name, field.name))
+		if (slice_has_word_nocase(slice_str(name), field.name))
 			is_plain = ++count == 1 &&
 				   mail_address_parse_plain(field.value, &arena,
 							    &list);
@@ -83,7 +75,8 @@ void jmap_add_without_bcc(struct slice message, struct buf *out)
 	struct mail_header_field field;
 
 	while (mail_header_next(&message, &field)) {
-		if (!is_among("Bcc Resent-Bcc", field.name))
+		if (!slice_has_word_nocase(SLICE_LIT("Bcc Resent-Bcc"),
+					   field.name))
 			continue;
 		buf_add(out, from, (size_t)(field.whole.data - from));
 		from = field.whole.data + field.whole.len;
@@ -96,13 +89,11 @@ bool jmap_header_is_plain(struct slice message)
 	struct mail_header_field field;
 
 	for (bool is_first = true; message.len > 0; is_first = false) {
-		struct slice line = slice_cut(&message, '\n');
+		struct slice line = slice_cut_line(&message);
 
-		(void)slice_cut_end(&line, '\r');
 		if (line.len == 0)
 			return !is_first;
-		if (slice_find(line, '\r') < line.len ||
-		    slice_find(line, 0) < line.len)
+		if (slice_has(line, '\r') || slice_has(line, 0))
 			return false;
 		if (line.data[0] == ' ' || line.data[0] == '\t'
 			    ? is_first

@@ -3,7 +3,9 @@
  */
 #include "jmap/route.h"
 
+#include "base/text/ascii.h"
 #include "base/text/json.h"
+#include "base/text/percent.h"
 #include "http/sender.h"
 
 bool jmap_has_path(struct slice path)
@@ -18,7 +20,7 @@ static struct slice decoded(struct slice text, struct arena *arena)
 {
 	struct buf out = { 0 };
 
-	if (http_percent_decode(text, &out))
+	if (percent_decode(text, &out))
 		text = buf_slice(&out);
 	text = arena_slice(arena, text);
 	buf_fini(&out);
@@ -106,10 +108,8 @@ struct slice jmap_base_url(const struct http_request *request, bool has_tls,
 	if (http_sender_host(request).len == 0 ||
 	    !http_request_field(request, "Host", &host))
 		return SLICE_NONE;
-	for (size_t i = 0; i < host.len; i++)
-		if (host.data[i] <= ' ' || host.data[i] > '~' ||
-		    strchr("/?#@\\\"{}", host.data[i]))
-			return SLICE_NONE;
+	if (!ascii_is_word(host, "/?#@\\\"{}"))
+		return SLICE_NONE;
 	return slice_str(arena_printf(arena, "http%s://%.*s",
 				      has_tls ? "s" : "", SLICE_FMT(host)));
 }

@@ -53,14 +53,6 @@ static enum lmtp_client_event refused(struct lmtp_client *client,
 	return event;
 }
 
-static bool has_word(struct slice list, struct slice word)
-{
-	while (list.len > 0)
-		if (slice_eq_nocase(slice_cut(&list, ' '), word))
-			return true;
-	return false;
-}
-
 /* ---- the setup ---- */
 
 static enum lmtp_client_event send_lhlo(struct lmtp_client *client)
@@ -87,17 +79,16 @@ static void take_extension(struct lmtp_client *client, struct slice text)
 		if (slice_eq_nocase(name, slice_str(names[i])))
 			client->extensions |= 1U << i;
 	if (slice_eq_nocase(name, SLICE_LIT("AUTH")) &&
-	    has_word(text, SLICE_LIT("PLAIN")))
+	    slice_has_word_nocase(text, SLICE_LIT("PLAIN")))
 		client->extensions |= HAS_PLAIN;
 	if (client->smtp && slice_eq_nocase(name, SLICE_LIT("AUTH")) &&
-	    has_word(text, SLICE_LIT("LOGIN")))
+	    slice_has_word_nocase(text, SLICE_LIT("LOGIN")))
 		client->extensions |= HAS_LOGIN;
 	if (slice_eq_nocase(name, SLICE_LIT("SIZE")) &&
 	    !slice_to_u64(slice_trim(text), UINT64_MAX, &client->size_max))
 		client->size_max = 0;
 	if (slice_eq_nocase(name, SLICE_LIT("XCLIENT"))) {
-		buf_clear(&client->offered);
-		buf_add_slice(&client->offered, text);
+		buf_set(&client->offered, text);
 	}
 }
 
@@ -110,8 +101,9 @@ static bool send_xclient(struct lmtp_client *client)
 	while (rest.len > 0) {
 		struct slice pair = slice_cut(&rest, ' ');
 
-		if (!has_word(buf_slice(&client->offered),
-			      slice_first(pair, slice_find(pair, '='))))
+		if (!slice_has_word_nocase(
+			    buf_slice(&client->offered),
+			    slice_first(pair, slice_find(pair, '='))))
 			continue;
 		buf_printf(&client->out, "%s %.*s", any ? "" : "XCLIENT",
 			   SLICE_FMT(pair));
@@ -400,7 +392,7 @@ static void add_smtp_line(struct lmtp_client *client, struct slice line)
 	if (client->held_cr && line.len > 0)
 		buf_add_octet(&client->out, ' ');
 	client->held_cr = slice_cut_end(&line, '\r') && !ends;
-	while (slice_find(line, '\r') < line.len) {
+	while (slice_has(line, '\r')) {
 		buf_add_slice(&client->out, slice_cut(&line, '\r'));
 		buf_add_octet(&client->out, ' ');
 	}

@@ -11,6 +11,7 @@
 
 #include <stddef.h>
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 
 #define LOCAL_MAX 256  /* octets; RFC 5321 wants 64, lists use more */
@@ -40,12 +41,10 @@ static enum err read_name(struct slice rest, struct arena *arena,
 {
 	struct slice name = slice_trim(rest);
 
-	if (name.len == 0 || slice_find(name, ' ') != name.len ||
+	if (name.len == 0 || slice_has(name, ' ') || ascii_has_control(name) ||
 	    !utf8_valid(name))
 		return ERR_SYNTAX;
-	for (size_t i = 0; i < name.len; i++)
-		if (name.data[i] < 0x21 || name.data[i] == 0x7f)
-			return ERR_SYNTAX;
+
 	command->argument = arena_slice(arena, name);
 	return ERR_NONE;
 }
@@ -93,9 +92,7 @@ static bool read_local(struct slice *in, uint8_t *out, size_t *len_r)
 
 static bool is_domain_octet(uint8_t c)
 {
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-	       (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' ||
-	       c == '[' || c == ']' || c == ':' || c >= 0x80;
+	return ascii_is_alnum(c) || ascii_is_one_of(c, "-._[]:") || c >= 0x80;
 }
 
 /* "@domain", lower case; nothing is fine too: a local user. */
@@ -106,11 +103,8 @@ static bool read_domain(struct slice *in, uint8_t *out, size_t *len_r)
 	*len_r = 0;
 	if (in->len == 0 || in->data[0] != '@')
 		return true;
-	for (; at < in->len && is_domain_octet(in->data[at]); at++) {
-		uint8_t c = in->data[at];
-
-		out[at - 1] = c >= 'A' && c <= 'Z' ? (uint8_t)(c + 32) : c;
-	}
+	for (; at < in->len && is_domain_octet(in->data[at]); at++)
+		out[at - 1] = ascii_lower(in->data[at]);
 	*len_r = at - 1;
 	*in = slice_from(*in, at);
 	return *len_r > 0;

@@ -94,8 +94,7 @@ void lmtp_ask_port(struct lmtp_session *session, enum lmtp_ask_kind kind)
 static void do_lhlo(struct lmtp_session *session,
 		    const struct lmtp_command *command)
 {
-	buf_clear(&session->helo);
-	buf_add_slice(&session->helo, command->argument);
+	buf_set(&session->helo, command->argument);
 	lmtp_transaction_reset(session);
 	session->greeted = true;
 	buf_printf(&session->out,

@@ -10,6 +10,7 @@
 #include "mail/address.h"
 
 #include "base/sandbox/planted.h"
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 struct address_parser {
@@ -163,7 +164,7 @@ static void address_drop(struct address_parser *p)
 
 static bool address_is_name(uint8_t octet)
 {
-	return !mail_lex_is_blank(octet) && !address_is_stop(octet) &&
+	return !ascii_is_space(octet) && !address_is_stop(octet) &&
 	       octet != '(' && octet != '"';
 }
 
@@ -187,7 +188,7 @@ static struct slice address_phrase(struct address_parser *p)
 
 static bool address_is_local(uint8_t octet)
 {
-	return !mail_lex_is_blank(octet) && !memchr("@<>,;(\"", octet, 7);
+	return !ascii_is_space(octet) && !memchr("@<>,;(\"", octet, 7);
 }
 
 struct address_words {

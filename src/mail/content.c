@@ -5,6 +5,7 @@
 #include "mail/content.h"
 
 #include "base/attr.h"
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 #include "mail/param.h"
 
@@ -203,7 +204,7 @@ static struct slice content_boundary(const struct mail_content *content)
 
 	/* RFC 2046 section 5.1.1: it cannot end in blanks, lines can. */
 	while (boundary.len > 0 &&
-	       mail_lex_is_blank(boundary.data[boundary.len - 1]))
+	       ascii_is_space(boundary.data[boundary.len - 1]))
 		boundary.len--;
 	if (boundary.len == 0 || boundary.len > MIME_BOUNDARY_MAX)
 		return SLICE_NONE;

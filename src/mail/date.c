@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 #define MINUTE_S 60
@@ -126,31 +127,6 @@ static bool date_digits(struct slice *in, unsigned max, unsigned *value_r,
 	return count > 0;
 }
 
-static bool date_octet(struct slice *in, uint8_t octet)
-{
-	if (in->len == 0 || in->data[0] != octet)
-		return false;
-	*in = slice_from(*in, 1);
-	return true;
-}
-
-static bool date_is_letter(uint8_t octet)
-{
-	return (octet >= 'A' && octet <= 'Z') || (octet >= 'a' && octet <= 'z');
-}
-
-static struct slice date_letters(struct slice *in)
-{
-	size_t n = 0;
-	struct slice word;
-
-	while (n < in->len && date_is_letter(in->data[n]))
-		n++;
-	word = slice_first(*in, n);
-	*in = slice_from(*in, n);
-	return word;
-}
-
 /* Three letters, more of a full name are ignored; 0 if that is no month. */
 static unsigned date_month(struct slice word)
 {
@@ -213,16 +189,16 @@ static void date_skip(struct slice *in)
 static void date_skip_dash(struct slice *in)
 {
 	date_skip(in);
-	if (date_octet(in, '-'))
+	if (slice_cut_start(in, '-'))
 		date_skip(in);
 }
 
 static void date_parse_day_name(struct slice *in)
 {
 	date_skip(in);
-	date_letters(in);
+	ascii_cut(in, ascii_is_letter);
 	date_skip(in);
-	date_octet(in, ',');
+	slice_cut_start(in, ',');
 	date_skip(in);
 }
 
@@ -244,13 +220,13 @@ static bool date_parse_time(struct slice *in, struct date_fields *date)
 	if (!date_digits(in, 2, &date->hour, NULL))
 		return false;
 	date_skip(in);
-	if (!date_octet(in, ':'))
+	if (!slice_cut_start(in, ':'))
 		return false;
 	date_skip(in);
 	if (!date_digits(in, 2, &date->minute, NULL))
 		return false;
 	date_skip(in);
-	if (!date_octet(in, ':'))
+	if (!slice_cut_start(in, ':'))
 		return true;
 	date_skip(in);
 	return date_digits(in, 2, &date->second, NULL);
@@ -260,7 +236,8 @@ static void date_parse_zone(struct slice *in, struct date_fields *date)
 {
 	date_skip(in);
 	if (!date_zone(in, &date->zone_min))
-		date->zone_min = date_zone_by_name(date_letters(in));
+		date->zone_min =
+			date_zone_by_name(ascii_cut(in, ascii_is_letter));
 }
 
 enum err mail_date_parse(struct slice value, struct mail_date *date_r)
@@ -272,7 +249,7 @@ enum err mail_date_parse(struct slice value, struct mail_date *date_r)
 	if (!date_digits(&in, 2, &date.day, NULL))
 		return ERR_SYNTAX;
 	date_skip_dash(&in);
-	date.month = date_month(date_letters(&in));
+	date.month = date_month(ascii_cut(&in, ascii_is_letter));
 	if (date.month == 0)
 		return ERR_SYNTAX;
 	date_skip_dash(&in);
@@ -292,11 +269,11 @@ static bool date_parse_imap_day(struct slice *in, struct date_fields *date)
 	unsigned year_digits;
 	struct slice month;
 
-	if (!date_digits(in, 2, &date->day, NULL) || !date_octet(in, '-'))
+	if (!date_digits(in, 2, &date->day, NULL) || !slice_cut_start(in, '-'))
 		return false;
-	month = date_letters(in);
+	month = ascii_cut(in, ascii_is_letter);
 	date->month = date_month(month);
-	return month.len == 3 && date->month > 0 && date_octet(in, '-') &&
+	return month.len == 3 && date->month > 0 && slice_cut_start(in, '-') &&
 	       date_digits(in, 4, &date->year, &year_digits) &&
 	       year_digits == 4;
 }
@@ -311,7 +288,7 @@ static bool date_parse_two(struct slice *in, unsigned *value_r)
 /* Also the names of RFC 5322, and an offset of zero with too few digits. */
 static bool date_parse_imap_zone(struct slice *in, int32_t *zone_min_r)
 {
-	struct slice name = date_letters(in);
+	struct slice name = ascii_cut(in, ascii_is_letter);
 	struct slice rest = *in;
 	unsigned offset;
 
@@ -324,7 +301,7 @@ static bool date_parse_imap_zone(struct slice *in, int32_t *zone_min_r)
 		       slice_eq_nocase(name, SLICE_LIT("Z"));
 	if (date_zone(in, zone_min_r))
 		return true;
-	if (!date_octet(&rest, '+') && !date_octet(&rest, '-'))
+	if (!slice_cut_start(&rest, '+') && !slice_cut_start(&rest, '-'))
 		return false;
 	(void)date_digits(&rest, 4, &offset, NULL);
 	*in = rest;
@@ -336,11 +313,11 @@ enum err mail_date_parse_internal(struct slice text, struct mail_date *date_r)
 	struct date_fields date = { 0 };
 	struct slice in = text;
 
-	date_octet(&in, ' ');
-	if (!date_parse_imap_day(&in, &date) || !date_octet(&in, ' ') ||
-	    !date_parse_two(&in, &date.hour) || !date_octet(&in, ':') ||
-	    !date_parse_two(&in, &date.minute) || !date_octet(&in, ':') ||
-	    !date_parse_two(&in, &date.second) || !date_octet(&in, ' ') ||
+	slice_cut_start(&in, ' ');
+	if (!date_parse_imap_day(&in, &date) || !slice_cut_start(&in, ' ') ||
+	    !date_parse_two(&in, &date.hour) || !slice_cut_start(&in, ':') ||
+	    !date_parse_two(&in, &date.minute) || !slice_cut_start(&in, ':') ||
+	    !date_parse_two(&in, &date.second) || !slice_cut_start(&in, ' ') ||
 	    !date_parse_imap_zone(&in, &date.zone_min) || in.len > 0)
 		return ERR_SYNTAX;
 	return date_finish(&date, date_r);

@@ -5,6 +5,7 @@
  */
 #include "mail/decode.h"
 
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 enum mail_encoding mail_encoding_of(struct slice value)
@@ -132,22 +133,17 @@ static void base64_feed(struct mail_decoder *dec, struct slice in,
 
 /* ---- quoted-printable ---- */
 
-static bool quoted_is_blank(uint8_t octet)
-{
-	return octet == ' ' || octet == '\t';
-}
-
 /* Octet n may be padding: only what follows it tells. */
 static bool quoted_may_be_padding(struct slice in, size_t n)
 {
 	uint8_t next;
 
-	if (!quoted_is_blank(in.data[n]))
+	if (!ascii_is_blank(in.data[n]))
 		return false;
 	if (n + 1 == in.len)
 		return true;
 	next = in.data[n + 1];
-	return quoted_is_blank(next) || next == '\r' || next == '\n';
+	return ascii_is_blank(next) || next == '\r' || next == '\n';
 }
 
 /* How many octets at the front mean themselves. */
@@ -192,7 +188,7 @@ static bool quoted_text(struct mail_decoder *dec, uint8_t octet,
 {
 	if (octet == '=')
 		return quoted_wait(dec, octet, MAIL_QUOTED_EQUALS);
-	if (quoted_is_blank(octet))
+	if (ascii_is_blank(octet))
 		return quoted_wait(dec, octet, MAIL_QUOTED_BLANKS);
 	buf_add_octet(out, octet);
 	return true;
@@ -203,7 +199,7 @@ static bool quoted_blanks(struct mail_decoder *dec, uint8_t octet,
 {
 	if (dec->wait.len >= MAIL_QUOTED_WAIT_MAX)
 		quoted_flush(dec, out);
-	else if (quoted_is_blank(octet))
+	else if (ascii_is_blank(octet))
 		return quoted_wait(dec, octet, MAIL_QUOTED_BLANKS);
 	else if (octet == '\r')
 		return quoted_wait(dec, octet, MAIL_QUOTED_CR);
@@ -228,9 +224,9 @@ static bool quoted_cr(struct mail_decoder *dec, uint8_t octet, struct buf *out)
 static bool quoted_equals(struct mail_decoder *dec, uint8_t octet,
 			  struct buf *out)
 {
-	if (mail_lex_hex(octet) >= 0)
+	if (ascii_hex_value(octet) >= 0)
 		return quoted_wait(dec, octet, MAIL_QUOTED_HEX);
-	if (quoted_is_blank(octet))
+	if (ascii_is_blank(octet))
 		return quoted_wait(dec, octet, MAIL_QUOTED_SOFT);
 	if (octet == '\r')
 		return quoted_wait(dec, octet, MAIL_QUOTED_SOFT_CR);
@@ -244,8 +240,8 @@ static bool quoted_equals(struct mail_decoder *dec, uint8_t octet,
 
 static bool quoted_hex(struct mail_decoder *dec, uint8_t octet, struct buf *out)
 {
-	int high = mail_lex_hex(dec->wait.data[1]);
-	int low = mail_lex_hex(octet);
+	int high = ascii_hex_value(dec->wait.data[1]);
+	int low = ascii_hex_value(octet);
 
 	if (low < 0) {
 		quoted_flush(dec, out);
@@ -263,7 +259,7 @@ static bool quoted_soft(struct mail_decoder *dec, uint8_t octet,
 		quoted_flush(dec, out);
 		return false;
 	}
-	if (quoted_is_blank(octet))
+	if (ascii_is_blank(octet))
 		return quoted_wait(dec, octet, MAIL_QUOTED_SOFT);
 	if (octet == '\r')
 		return quoted_wait(dec, octet, MAIL_QUOTED_SOFT_CR);

@@ -129,13 +129,7 @@ static uint32_t find_in_runs(struct slice name)
 
 static bool is_legacy_capitals(struct slice name)
 {
-	static const char *const names[] = { "AMP", "COPY", "GT",
-					     "LT",  "QUOT", "REG" };
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (slice_eq(name, slice_str(names[i])))
-			return true;
-	return false;
+	return slice_has_word(SLICE_LIT("AMP COPY GT LT QUOT REG"), name);
 }
 
 uint32_t mail_entity(struct slice name, bool has_semicolon)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 /* More names in a filter than this are sorted, and found by binary search. */
@@ -40,7 +41,7 @@ static struct slice header_name(struct slice before_colon)
 {
 	struct slice name = before_colon;
 
-	while (name.len > 0 && mail_lex_is_blank(name.data[name.len - 1]))
+	while (name.len > 0 && ascii_is_space(name.data[name.len - 1]))
 		name.len--;
 	for (size_t i = 0; i < name.len; i++)
 		if (name.data[i] <= ' ' || name.data[i] == 0x7f)
@@ -128,7 +129,7 @@ struct slice mail_header_text(struct slice value, struct arena *arena)
 
 	mail_header_unfold(value, &line);
 	text = buf_slice(&line);
-	if (slice_find(text, 0) < text.len) {
+	if (slice_has(text, 0)) {
 		for (size_t i = 0; i < text.len; i++)
 			mail_lex_add(&clean, text.data[i]);
 		text = buf_slice(&clean);
@@ -141,11 +142,6 @@ struct slice mail_header_text(struct slice value, struct arena *arena)
 
 /* ---- the filter ---- */
 
-static int header_upper(uint8_t octet)
-{
-	return octet >= 'a' && octet <= 'z' ? octet - 'a' + 'A' : octet;
-}
-
 static int filter_order(const void *left, const void *right)
 {
 	const struct slice *a = left;
@@ -153,7 +149,7 @@ static int filter_order(const void *left, const void *right)
 	int order = (a->len > b->len) - (a->len < b->len);
 
 	for (size_t i = 0; order == 0 && i < a->len; i++)
-		order = header_upper(a->data[i]) - header_upper(b->data[i]);
+		order = ascii_upper(a->data[i]) - ascii_upper(b->data[i]);
 	return order;
 }
 

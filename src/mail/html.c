@@ -3,6 +3,7 @@
  */
 #include "mail/html.h"
 
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 #define CODE_POINT_MAX 0x10ffff
@@ -30,7 +31,7 @@ struct slice mail_html_after_tag(struct slice html, bool allows_blanks)
 		html = slice_from(html, 1);
 		if (previous == '=' && (c == '"' || c == '\''))
 			slice_cut(&html, c);
-		if (!allows_blanks || !mail_lex_is_blank(c))
+		if (!allows_blanks || !ascii_is_space(c))
 			previous = c;
 	}
 	return slice_from(html, html.len > 0);
@@ -44,7 +45,7 @@ bool mail_html_take_number(struct slice *html, uint32_t *c_r)
 	uint32_t c = 0;
 
 	for (; len < html->len; len++) {
-		int digit = mail_lex_hex(html->data[len]);
+		int digit = ascii_hex_value(html->data[len]);
 
 		if (digit < 0 || digit >= base)
 			break;

@@ -4,6 +4,7 @@
  */
 #include "mail/html_text.h"
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "mail/html.h"
 #include "mail/lex.h"
@@ -28,11 +29,6 @@ static const char blocks[] =
 	"li main menu nav ol optgroup option p pre rt script section select "
 	"style summary table tbody td textarea tfoot th thead title tr ul ";
 
-static bool is_letter(uint8_t c)
-{
-	return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
-}
-
 static struct slice slice_of_name(const struct mail_html_name *name)
 {
 	return slice_of(name->bytes, name->len);
@@ -54,8 +50,9 @@ static bool is_block(const struct mail_html_name *tag)
 	char word[sizeof(tag->bytes) + 2] = " ";
 
 	for (size_t i = 0; i < tag->len; i++)
-		word[i + 1] = (char)(tag->bytes[i] |
-				     (is_letter(tag->bytes[i]) ? 0x20 : 0));
+		word[i + 1] =
+			(char)(tag->bytes[i] |
+			       (ascii_is_letter(tag->bytes[i]) ? 0x20 : 0));
 	word[tag->len + 1] = ' ';
 	return memmem(blocks, sizeof(blocks) - 1, word, tag->len + 2) != NULL;
 }
@@ -83,7 +80,7 @@ static bool end_entity(struct mail_html_text *html, bool has_semicolon,
 static bool in_entity(struct mail_html_text *html, uint8_t c, struct buf *out)
 {
 	if (html->word.len < MAIL_ENTITY_NAME_MAX &&
-	    (is_letter(c) || (c >= '0' && c <= '9') ||
+	    (ascii_is_letter(c) || (c >= '0' && c <= '9') ||
 	     (c == '#' && html->word.len == 0))) {
 		add_to_name(&html->word, c);
 		return true;
@@ -98,8 +95,9 @@ static bool after_opening(struct mail_html_text *html, uint8_t c,
 	html->previous = 0;
 	html->tag.len = 0;
 	html->word.len = 0;
-	html->state =
-		is_letter(c) || c == '/' || c == '!' || c == '?' ? NAME : TEXT;
+	html->state = ascii_is_letter(c) || c == '/' || c == '!' || c == '?'
+			      ? NAME
+			      : TEXT;
 	if (html->state == TEXT)
 		buf_add_octet(out, '<');
 	return html->closes;
@@ -107,7 +105,7 @@ static bool after_opening(struct mail_html_text *html, uint8_t c,
 
 static bool in_name(struct mail_html_text *html, uint8_t c)
 {
-	if (c == '>' || c == '/' || mail_lex_is_blank(c)) {
+	if (c == '>' || c == '/' || ascii_is_space(c)) {
 		html->state = ATTRIBUTES;
 		return false;
 	}
@@ -137,8 +135,8 @@ static void in_attributes(struct mail_html_text *html, uint8_t c,
 		end_tag(html, out);
 	} else if (c == '=') {
 		html->state = ASSIGNED;
-	} else if (c != '/' && !mail_lex_is_blank(c)) {
-		if (html->previous == '/' || mail_lex_is_blank(html->previous))
+	} else if (c != '/' && !ascii_is_space(c)) {
+		if (html->previous == '/' || ascii_is_space(html->previous))
 			html->word.len = 0;
 		add_to_name(&html->word, c);
 	}
@@ -148,7 +146,7 @@ static void in_attributes(struct mail_html_text *html, uint8_t c,
 static bool before_value(struct mail_html_text *html, uint8_t c,
 			 struct buf *out)
 {
-	if (mail_lex_is_blank(c))
+	if (ascii_is_space(c))
 		return true;
 	html->state = VALUE;
 	html->quote = c == '"' || c == '\'' ? c : 0;
@@ -163,7 +161,7 @@ static bool before_value(struct mail_html_text *html, uint8_t c,
 static bool in_value(struct mail_html_text *html, uint8_t c, struct buf *out)
 {
 	if (html->quote != 0 ? c == html->quote
-			     : c == '>' || mail_lex_is_blank(c)) {
+			     : c == '>' || ascii_is_space(c)) {
 		html->state = ATTRIBUTES;
 		html->in_alt = false;
 		html->word.len = 0;

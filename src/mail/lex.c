@@ -5,6 +5,8 @@
  */
 #include "mail/lex.h"
 
+#include "base/text/ascii.h"
+
 /* Octets of words, before the specials are taken out. */
 static bool lex_is_visible(uint8_t octet)
 {
@@ -37,22 +39,6 @@ bool mail_lex_is_token(uint8_t octet)
 	if (octet == '/' || octet == '?' || octet == '=')
 		return false;
 	return octet == '.' || mail_lex_is_atext(octet);
-}
-
-bool mail_lex_is_blank(uint8_t octet)
-{
-	return octet == ' ' || octet == '\t' || octet == '\r' || octet == '\n';
-}
-
-int mail_lex_hex(uint8_t octet)
-{
-	if (octet >= '0' && octet <= '9')
-		return octet - '0';
-	if (octet >= 'A' && octet <= 'F')
-		return octet - 'A' + 10;
-	if (octet >= 'a' && octet <= 'f')
-		return octet - 'a' + 10;
-	return -1;
 }
 
 void mail_lex_add(struct buf *out, uint8_t octet)
@@ -117,7 +103,7 @@ static void lex_comment(struct mail_lex *lex)
 void mail_lex_skip(struct mail_lex *lex)
 {
 	while (lex->rest.len > 0) {
-		if (mail_lex_is_blank(lex->rest.data[0]))
+		if (ascii_is_space(lex->rest.data[0]))
 			lex_pass(lex, 1);
 		else if (lex->rest.data[0] == '(')
 			lex_comment(lex);

@@ -29,9 +29,6 @@ bool mail_lex_is_atext(uint8_t octet);
 /* A MIME token: all but blanks, controls and tspecials. */
 bool mail_lex_is_token(uint8_t octet);
 
-/* SP, HTAB, CR, LF. */
-bool mail_lex_is_blank(uint8_t octet);
-
 /* Passes blanks and comments; a comment without end takes the whole rest. */
 void mail_lex_skip(struct mail_lex *lex);
 
@@ -56,9 +53,6 @@ bool mail_lex_quoted(struct mail_lex *lex, struct buf *out);
 
 /* At '[': appends a domain literal and passes it; false if it is none. */
 bool mail_lex_domain_literal(struct mail_lex *lex, struct buf *out);
-
-/* The value of a hexadecimal digit, else -1. */
-int mail_lex_hex(uint8_t octet);
 
 /* Appends one octet, NUL as U+FFFD. */
 void mail_lex_add(struct buf *out, uint8_t octet);

@@ -12,6 +12,7 @@
 #include "mail/match.h"
 
 #include "base/mem.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "mail/fuzzy.h"
 
@@ -27,12 +28,6 @@ struct mail_needle {
 	uint32_t skip[256]; /* by octet at the end: step, 0 if it may be one */
 	uint8_t octets[];   /* folded, ASCII in capitals */
 };
-
-static uint8_t match_upper(uint8_t octet)
-{
-	return octet >= 'a' && octet <= 'z' ? (uint8_t)(octet - 'a' + 'A')
-					    : octet;
-}
 
 /* ---- the needle ---- */
 
@@ -61,7 +56,7 @@ static struct mail_needle *needle_of(struct slice folded)
 
 	needle->len = folded.len;
 	for (size_t i = 0; i < folded.len; i++)
-		needle->octets[i] = match_upper(folded.data[i]);
+		needle->octets[i] = ascii_upper(folded.data[i]);
 	if (needle->len > 0)
 		needle_compile(needle);
 	return needle;
@@ -131,7 +126,7 @@ void mail_needle_free(struct mail_needle **needlep)
 static bool needle_here(const struct mail_needle *needle, const uint8_t *text)
 {
 	for (size_t i = 0; i < needle->len; i++)
-		if (match_upper(text[i]) != needle->octets[i])
+		if (ascii_upper(text[i]) != needle->octets[i])
 			return false;
 	return true;
 }
@@ -165,7 +160,7 @@ static bool needle_find_long(const struct mail_needle *needle,
 	buf_clear(upper);
 	to = buf_reserve(upper, text.len);
 	for (size_t i = 0; i < text.len; i++)
-		to[i] = match_upper(text.data[i]);
+		to[i] = ascii_upper(text.data[i]);
 	return memmem(to, text.len, needle->octets, needle->len) != NULL;
 }
 

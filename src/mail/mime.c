@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/sandbox/planted.h"
+#include "base/text/ascii.h"
 #include "mail/content.h"
 #include "mail/envelope.h"
 #include "mail/header.h"
@@ -285,7 +286,7 @@ static struct slice mime_delimiter_text(struct slice line)
 	struct slice text =
 		slice_from(slice_first(line, MIME_DELIMITER_MAX), 2);
 
-	while (text.len > 0 && mail_lex_is_blank(text.data[text.len - 1]))
+	while (text.len > 0 && ascii_is_space(text.data[text.len - 1]))
 		text.len--;
 	return text;
 }

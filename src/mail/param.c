@@ -8,8 +8,13 @@
  */
 #include "mail/param.h"
 
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 #include "mail/lex.h"
 #include "mail/word.h"
+
+/* With letters and digits: attribute-char of RFC 2231 section 7. */
+#define ATTRIBUTE_MARKS "!#$&+-.^_`{|}~"
 
 /* A parameter as it stands, with its name taken apart. */
 struct param_raw {
@@ -42,7 +47,7 @@ const struct mail_param *mail_param_find(const struct mail_params *params,
 
 static bool param_is_value(uint8_t octet)
 {
-	return octet != ';' && !mail_lex_is_blank(octet);
+	return octet != ';' && !ascii_is_space(octet);
 }
 
 static bool param_is_name(uint8_t octet)
@@ -77,7 +82,7 @@ static bool param_goes_on(struct mail_lex *lex)
 {
 	size_t n = 0;
 
-	while (lex->rest.len > 0 && mail_lex_is_blank(lex->rest.data[0]))
+	while (lex->rest.len > 0 && ascii_is_space(lex->rest.data[0]))
 		lex->rest = slice_from(lex->rest, 1);
 	while (n < lex->rest.len && param_is_value(lex->rest.data[n]) &&
 	       lex->rest.data[n] != '=')
@@ -162,23 +167,6 @@ static void param_read_all(struct param_parser *p)
 
 /* ---- joining ---- */
 
-/* attribute-char of RFC 2231 section 7: need not be encoded. */
-static bool param_is_attribute(uint8_t octet)
-{
-	return octet < 0x80 && mail_lex_is_token(octet) && octet != '*' &&
-	       octet != '\'' && octet != '%';
-}
-
-static void param_encode(struct slice text, struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		if (param_is_attribute(text.data[i]))
-			buf_add_octet(out, text.data[i]);
-		else
-			buf_printf(out, "%%%02X", (unsigned)text.data[i]);
-	}
-}
-
 /*
  * Finds the sections 0, 1, .. that go with raw parameter `first` (section 0).
  * Returns how many there are, 0 if the set has a gap or a double.
@@ -225,7 +213,8 @@ static struct mail_param param_join(struct param_parser *p,
 	for (unsigned i = 0; i < count; i++) {
 		section[i]->joined = true;
 		if (encoded && !section[i]->encoded)
-			param_encode(section[i]->param.value, &p->word);
+			percent_encode(section[i]->param.value, ATTRIBUTE_MARKS,
+				       &p->word);
 		else
 			buf_add_slice(&p->word, section[i]->param.value);
 	}
@@ -332,26 +321,6 @@ bool mail_disposition_parse(struct slice value, struct arena *arena,
 
 /* ---- decoding ---- */
 
-/* "%e2" to its octet; a '%' that begins none stands for itself. */
-static void param_unescape(struct slice text, struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		int high = -1;
-		int low = -1;
-
-		if (text.data[i] == '%' && i + 2 < text.len) {
-			high = mail_lex_hex(text.data[i + 1]);
-			low = mail_lex_hex(text.data[i + 2]);
-		}
-		if (high < 0 || low < 0) {
-			buf_add_octet(out, text.data[i]);
-			continue;
-		}
-		buf_add_octet(out, (uint8_t)(high * 16 + low));
-		i += 2;
-	}
-}
-
 /* charset'language'text (RFC 2231 section 4). Returns the charset. */
 static struct slice param_split_extended(struct slice value, struct buf *octets)
 {
@@ -365,7 +334,7 @@ static struct slice param_split_extended(struct slice value, struct buf *octets)
 		rest = value; /* no charset, no language */
 		charset = SLICE_NONE;
 	}
-	param_unescape(rest, octets);
+	(void)percent_decode(rest, octets);
 	return charset;
 }
 
@@ -424,7 +393,6 @@ struct slice mail_param_boundary(const struct mail_params *params,
 	const struct mail_param *param =
 		mail_param_find(params, SLICE_LIT("boundary"));
 	struct buf octets = { 0 };
-	struct slice boundary;
 
 	if (param)
 		return param->value;
@@ -432,7 +400,5 @@ struct slice mail_param_boundary(const struct mail_params *params,
 	if (!param)
 		return SLICE_NONE;
 	(void)param_split_extended(param->value, &octets);
-	boundary = arena_slice(arena, buf_slice(&octets));
-	buf_fini(&octets);
-	return boundary;
+	return arena_take(arena, &octets);
 }

@@ -5,6 +5,7 @@
  */
 #include "mail/preview.h"
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/html.h"
@@ -154,16 +155,10 @@ static uint32_t cut_entity(struct slice *text)
 	return c;
 }
 
-static bool is_letter(uint8_t byte)
-{
-	return (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
-}
-
 static bool starts_tag(struct slice text)
 {
-	return text.len > 0 &&
-	       (is_letter(text.data[0]) || text.data[0] == '/' ||
-		text.data[0] == '!' || text.data[0] == '?');
+	return text.len > 0 && (ascii_is_letter(text.data[0]) ||
+				ascii_is_one_of(text.data[0], "/!?"));
 }
 
 /* After "<". `depth` counts the open blockquotes. */
@@ -171,15 +166,12 @@ static void take_tag(struct line *line, struct slice *text, unsigned *depth)
 {
 	bool closes = text->data[0] == '/';
 	struct slice name = slice_from(*text, closes);
-	size_t len = 0;
 
 	if (slice_has_prefix(*text, SLICE_LIT("!--"))) {
 		*text = mail_html_after(*text, "-->");
 		return;
 	}
-	while (len < name.len && is_letter(name.data[len]))
-		len++;
-	name.len = len;
+	name.len = ascii_span(name, ascii_is_letter);
 	*text = mail_html_after_tag(*text, false);
 	if (!closes && mail_html_is_hidden(name)) {
 		do

@@ -444,8 +444,7 @@ static struct slice decode_string(struct structure_reader *r)
 		return structure_words[tag / 2];
 	decode_must(r, !(tag & 1));
 	s = unpack_raw(&r->in, tag / 2);
-	decode_must(r,
-		    slice_find(s, 0) == s.len && slice_find(s, '\n') == s.len);
+	decode_must(r, !slice_has(s, 0) && !slice_has(s, '\n'));
 	return s.len > 0 && unpack_ok(&r->in) ? s : SLICE_LIT("");
 }
 

@@ -46,7 +46,7 @@ static bool text_next_form(struct slice value, struct mail_charsets *charsets,
 	if (!utf8_valid(value))
 		return mail_charset_decode(charsets, SLICE_LIT("us-ascii"),
 					   value, out) == ERR_NONE;
-	if (slice_find(value, '\t') < value.len) {
+	if (slice_has(value, '\t')) {
 		buf_add_slice(out, value);
 		for (size_t i = 0; i < out->len; i++)
 			if (out->data[i] == '\t')
@@ -71,7 +71,7 @@ static void text_retry_value(struct mail_text *text)
 		if (utf8_valid(text->at.whole))
 			return;
 	} else if (needle.len > 0 && ascii_only(needle) &&
-		   slice_find(needle, ' ') == needle.len) {
+		   !slice_has(needle, ' ')) {
 		return; /* One word of ASCII gains nothing from another form. */
 	}
 	if (!text_next_form(text->at.whole, &text->charsets, &form))
@@ -98,21 +98,9 @@ static bool text_step_value(struct mail_text *text)
 
 /* ---- headers ---- */
 
-static bool text_has_words(struct slice value)
-{
-	while (value.len > 1) {
-		value = slice_from(value, slice_find(value, '='));
-		if (value.len > 1 && value.data[1] == '?')
-			return true;
-		if (value.len > 0)
-			value = slice_from(value, 1);
-	}
-	return false;
-}
-
 static void text_decode_value(struct mail_text *text, struct slice value)
 {
-	if (slice_find(value, '\n') < value.len || text_has_words(value)) {
+	if (slice_has(value, '\n') || slice_contains(value, SLICE_LIT("=?"))) {
 		buf_clear(&text->utf8);
 		mail_word_decode(value, &text->charsets, &text->utf8);
 		value = buf_slice(&text->utf8);
@@ -195,8 +183,7 @@ static void text_step_field(struct mail_text *text)
 		text->at.stage = MAIL_TEXT_PART;
 		return;
 	}
-	buf_clear(&text->utf8);
-	buf_add_slice(&text->utf8, field.name);
+	buf_set(&text->utf8, field.name);
 	buf_add_str(&text->utf8, ": ");
 	mail_word_decode(field.value, &text->charsets, &text->utf8);
 	text_set_value(text, buf_slice(&text->utf8));

@@ -5,6 +5,7 @@
  */
 #include "mail/word.h"
 
+#include "base/text/ascii.h"
 #include "base/text/base64.h"
 #include "mail/decode.h"
 #include "mail/header.h"
@@ -82,8 +83,8 @@ static void word_decode_q(struct slice text, struct buf *out)
 		int low = -1;
 
 		if (text.data[i] == '=' && i + 2 < text.len) {
-			high = mail_lex_hex(text.data[i + 1]);
-			low = mail_lex_hex(text.data[i + 2]);
+			high = ascii_hex_value(text.data[i + 1]);
+			low = ascii_hex_value(text.data[i + 2]);
 		}
 		if (high >= 0 && low >= 0) {
 			buf_add_octet(out, (uint8_t)(high * 16 + low));

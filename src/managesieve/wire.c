@@ -3,6 +3,7 @@
  */
 #include "managesieve/wire.h"
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 
 #define QUOTED_MAX 1024 /* bytes between the quotes */
@@ -89,13 +90,7 @@ void managesieve_add_string(struct buf *out, struct slice string, bool client)
 		buf_add_slice(out, string);
 		return;
 	}
-	buf_add_octet(out, '"');
-	for (size_t i = 0; i < string.len; i++) {
-		if (string.data[i] == '"' || string.data[i] == '\\')
-			buf_add_octet(out, '\\');
-		buf_add_octet(out, string.data[i]);
-	}
-	buf_add_octet(out, '"');
+	ascii_add_quoted(string, out);
 }
 
 bool managesieve_is_status(struct slice line)

@@ -156,14 +156,6 @@ static void answered(struct mta_session *head, uint64_t now_ms)
 
 /* ---- commands ---- */
 
-static bool cut_name(struct slice *field, const char *name)
-{
-	if (!slice_has_prefix(*field, slice_str(name)))
-		return false;
-	*field = slice_from(*field, strlen(name));
-	return true;
-}
-
 /* Returns the initial response. What follows it may be the SMTP client's. */
 static struct slice read_fields(struct slice fields,
 				struct dovecot_auth_client *client_r)
@@ -173,17 +165,17 @@ static struct slice read_fields(struct slice fields,
 		struct slice field = slice_cut(&fields, '\t');
 		uint64_t port;
 
-		if (cut_name(&field, "resp="))
+		if (slice_cut_prefix(&field, SLICE_LIT("resp=")))
 			return field;
-		if (cut_name(&field, "rip=")) {
+		if (slice_cut_prefix(&field, SLICE_LIT("rip="))) {
 			field = slice_first(field, DOVECOT_AUTH_ADDRESS_MAX);
 			memcpy(client_r->address, field.data, field.len);
 			client_r->address[field.len] = '\0';
-		} else if (cut_name(&field, "rport=")) {
+		} else if (slice_cut_prefix(&field, SLICE_LIT("rport="))) {
 			if (slice_to_u64(field, UINT16_MAX, &port))
 				client_r->port = (uint16_t)port;
 		} else if (slice_eq(field, SLICE_LIT("secured")) ||
-			   cut_name(&field, "secured=")) {
+			   slice_cut_prefix(&field, SLICE_LIT("secured="))) {
 			client_r->secured = true;
 		}
 	}

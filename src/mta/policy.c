@@ -49,8 +49,7 @@ static void take_attribute(struct policy_session *session, struct slice value)
 	struct slice name = slice_cut(&value, '=');
 
 	if (slice_eq(name, SLICE_LIT("recipient"))) {
-		buf_clear(&session->recipient);
-		buf_add_slice(&session->recipient, value);
+		buf_set(&session->recipient, value);
 	} else if (slice_eq(name, SLICE_LIT("size")) &&
 		   !slice_to_u64(value, INT64_MAX, &session->request.size)) {
 		session->request.size = 0;
@@ -64,7 +63,7 @@ static void end_line(struct policy_session *session, uint64_t now_ms)
 	(void)slice_cut_end(&line, '\r');
 	if (line.len == 0)
 		run_request(session, now_ms);
-	else if (slice_find(line, '=') == line.len)
+	else if (!slice_has(line, '='))
 		mta_session_refuse(&session->head, "not the policy protocol");
 	else if (session->line.len <= POLICY_LINE_MAX)
 		take_attribute(session, line);

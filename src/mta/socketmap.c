@@ -4,6 +4,7 @@
 #include "mta/socketmap.h"
 
 #include "base/attr.h"
+#include "base/text/ascii.h"
 
 #define LENGTH_DIGITS_MAX 7
 #define MALFORMED "not the socketmap protocol"
@@ -49,10 +50,7 @@ static void reply(struct socketmap_session *session, const char *status,
 
 static bool is_key(struct slice key)
 {
-	for (size_t i = 0; i < key.len; i++)
-		if (key.data[i] < ' ' || key.data[i] == 0x7f)
-			return false;
-	return key.len > 0;
+	return key.len > 0 && !ascii_has_control(key);
 }
 
 static void run_request(struct socketmap_session *session)

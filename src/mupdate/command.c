@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "base/text/ascii.h"
 #include "base/text/literal.h"
 
 /* ATOM-CHAR (RFC 2244 section 8). */
@@ -18,10 +19,7 @@ static bool is_atom_char(uint8_t octet)
 
 static bool is_atom(struct slice word)
 {
-	for (size_t i = 0; i < word.len; i++)
-		if (!is_atom_char(word.data[i]))
-			return false;
-	return word.len > 0;
+	return word.len > 0 && ascii_all(word, is_atom_char);
 }
 
 /* Octets up to the quote that ends the string; text.len: there is none. */

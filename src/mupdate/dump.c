@@ -7,6 +7,7 @@
  */
 #include "mupdate/dump.h"
 
+#include "base/text/ascii.h"
 #include "base/text/json.h"
 #include "base/panic.h"
 #include "mupdate/dump_json.h"
@@ -43,28 +44,21 @@ static size_t word_len(struct slice text)
 
 static bool is_number(struct slice word)
 {
-	for (size_t i = 0; i < word.len; i++)
-		if (word.data[i] < '0' || word.data[i] > '9')
-			return false;
-	return word.len > 0;
+	return word.len > 0 && ascii_all(word, ascii_is_digit);
 }
 
 /* Editors and the clipboard drop the tab at the end of a line. */
 static struct slice with_last_tab(struct slice acl, struct arena *arena)
 {
 	if (acl.len == 0 || acl.data[acl.len - 1] == '\t' ||
-	    slice_find(acl, '\0') < acl.len)
+	    slice_has(acl, '\0'))
 		return acl;
 	return slice_str(arena_printf(arena, "%.*s\t", SLICE_FMT(acl)));
 }
 
 static bool is_in_pairs(struct slice acl)
 {
-	size_t tabs = 0;
-
-	for (size_t i = 0; i < acl.len; i++)
-		tabs += acl.data[i] == '\t';
-	return tabs % 2 == 0;
+	return slice_count(acl, '\t') % 2 == 0;
 }
 
 /* NULL, or what is wrong. */
@@ -301,8 +295,7 @@ static void write_acl(struct slice acl, struct buf *out)
 
 	json_object_begin(out, "acl");
 	while (acl.len) {
-		buf_clear(&who);
-		buf_add_slice(&who, slice_cut(&acl, '\t'));
+		buf_set(&who, slice_cut(&acl, '\t'));
 		json_text(out, buf_cstr(&who), slice_cut(&acl, '\t'));
 	}
 	json_object_end(out);

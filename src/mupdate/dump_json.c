@@ -79,8 +79,7 @@ static bool unescape(struct slice *string, struct arena *arena)
 		ok = add_escape(&in, &text);
 		buf_add_slice(&text, slice_cut(&in, '\\'));
 	}
-	*string = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
+	*string = arena_take(arena, &text);
 	return ok;
 }
 

@@ -241,12 +241,9 @@ static void set_transport(struct mupdate_session *session,
 	session->allows_plain = transport->allows_plain;
 	session->offers_gssapi = transport->offers_gssapi;
 	session->can_starttls = transport->can_starttls;
-	buf_clear(&session->exporter);
-	buf_add_slice(&session->exporter, transport->tls_exporter);
-	buf_clear(&session->tls_unique);
-	buf_add_slice(&session->tls_unique, transport->tls_unique);
-	buf_clear(&session->external);
-	buf_add_slice(&session->external, transport->external);
+	buf_set(&session->exporter, transport->tls_exporter);
+	buf_set(&session->tls_unique, transport->tls_unique);
+	buf_set(&session->external, transport->external);
 }
 
 /* RFC 3656 section 3.8; COMPRESS and PARTIAL-UPDATE are Cyrus's. */

@@ -92,8 +92,7 @@ static void list_answered(struct mupdate_session *session)
 		return;
 	}
 	MUST(slice_cmp(answer->after, buf_slice(&stream->after)) > 0);
-	buf_clear(&stream->after);
-	buf_add_slice(&stream->after, answer->after);
+	buf_set(&stream->after, answer->after);
 	master_go_on(session, list_ask);
 }
 

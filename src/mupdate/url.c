@@ -5,24 +5,15 @@
  */
 #include "mupdate/url.h"
 
-#include "base/text/base64.h"
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 
 #define SCHEME "mupdate://"
 #define AUTH ";AUTH="
 
-#define ALNUM                        \
-	"ABCDEFGHIJKLMNOPQRSTUVWXYZ" \
-	"abcdefghijklmnopqrstuvwxyz" \
-	"0123456789"
-
-/* What stands for itself (RFC 2192 section 11: achar, bchar) */
-#define USER_PLAIN ALNUM "$-_.+!*'(),&=~"
+/* With letters and digits: achar and bchar of RFC 2192 section 11. */
+#define USER_PLAIN "$-_.+!*'(),&=~"
 #define MAILBOX_PLAIN USER_PLAIN ":@/"
-
-static bool is_plain(uint8_t octet, const char *plain)
-{
-	return octet != '\0' && strchr(plain, octet);
-}
 
 /* ---- reading ---- */
 
@@ -30,26 +21,15 @@ static enum err decode(struct slice text, const char *plain,
 		       struct arena *arena, struct slice *decoded_r)
 {
 	struct buf decoded = { 0 };
-	enum err err = ERR_NONE;
+	bool is_valid = percent_decode(text, &decoded);
 
-	while (text.len > 0 && !err) {
-		bool coded = text.data[0] == '%';
-		struct slice one = slice_first(text, coded ? 3 : 1);
-
-		if (coded && one.len == 3)
-			err = hex_decode(slice_from(one, 1), &decoded);
-		else if (is_plain(one.data[0], plain))
-			buf_add_octet(&decoded, one.data[0]);
-		else
-			err = ERR_SYNTAX;
-		text = slice_from(text, one.len);
-	}
-	/* Some who read it would see its end there. */
-	if (slice_find(buf_slice(&decoded), '\0') < decoded.len)
-		err = ERR_SYNTAX;
-	*decoded_r = arena_slice(arena, buf_slice(&decoded));
-	buf_fini(&decoded);
-	return err;
+	*decoded_r = arena_take(arena, &decoded);
+	for (size_t i = 0; i < text.len; i++)
+		is_valid &= text.data[i] == '%' ||
+			    ascii_is_alnum(text.data[i]) ||
+			    ascii_is_one_of(text.data[i], plain);
+	/* Some who read it would see its end at a NUL. */
+	return is_valid && !slice_has(*decoded_r, '\0') ? ERR_NONE : ERR_SYNTAX;
 }
 
 /* "*" leaves the way to log in to us, which is all that we offer. */
@@ -68,10 +48,7 @@ static enum err read_user(struct slice text, struct arena *arena,
 
 static bool is_host(struct slice host, bool bare)
 {
-	for (size_t i = 0; i < host.len; i++)
-		if (!is_plain(host.data[i], bare ? ALNUM "-._" : ALNUM ":."))
-			return false;
-	return host.len > 0;
+	return ascii_is_name(host, bare ? "-._" : ":.");
 }
 
 /* "host", "host:port", "[v6]", "[v6]:port" */
@@ -83,7 +60,7 @@ static enum err read_place(struct slice text, struct mupdate_url *url)
 	if (bare) {
 		url->host = slice_first(text, slice_find(text, ':'));
 		text = slice_from(text, url->host.len);
-	} else if (slice_find(text, ']') < text.len) {
+	} else if (slice_has(text, ']')) {
 		url->host = slice_from(slice_cut(&text, ']'), 1);
 	}
 	if (!is_host(url->host, bare))
@@ -105,10 +82,9 @@ enum err mupdate_url_read(struct slice text, struct arena *arena,
 	enum err err;
 
 	*url_r = (struct mupdate_url){ .port = MUPDATE_PORT };
-	if (slice_has_prefix_nocase(text, SLICE_LIT(SCHEME)))
-		text = slice_from(text, strlen(SCHEME));
+	(void)slice_cut_prefix_nocase(&text, SLICE_LIT(SCHEME));
 	server = slice_cut(&text, '/');
-	if (slice_find(server, '@') < server.len) {
+	if (slice_has(server, '@')) {
 		user = slice_cut(&server, '@');
 		err = read_user(user, arena, &url_r->user);
 		if (err)
@@ -120,26 +96,17 @@ enum err mupdate_url_read(struct slice text, struct arena *arena,
 
 /* ---- writing ---- */
 
-static void encode(struct slice text, const char *plain, struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (is_plain(text.data[i], plain))
-			buf_add_octet(out, text.data[i]);
-		else
-			buf_printf(out, "%%%02X", text.data[i]);
-}
-
 void mupdate_url_write(const struct mupdate_url *url, struct buf *out)
 {
 	bool bare = slice_find(url->host, ':') == url->host.len;
 
 	buf_add_str(out, SCHEME);
-	encode(url->user, USER_PLAIN, out);
+	percent_encode(url->user, USER_PLAIN, out);
 	if (url->user.len > 0)
 		buf_add_octet(out, '@');
 	buf_printf(out, bare ? "%.*s" : "[%.*s]", SLICE_FMT(url->host));
 	if (url->port != MUPDATE_PORT)
 		buf_printf(out, ":%u", url->port);
 	buf_add_octet(out, '/');
-	encode(url->mailbox, MAILBOX_PLAIN, out);
+	percent_encode(url->mailbox, MAILBOX_PLAIN, out);
 }

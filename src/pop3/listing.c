@@ -90,7 +90,7 @@ static void take_line(struct pop3_listing *listing, struct slice line)
 void pop3_listing_feed(struct pop3_listing *listing, struct slice in)
 {
 	while (in.len > 0 && !listing->done) {
-		bool whole = slice_find(in, '\n') < in.len;
+		bool whole = slice_has(in, '\n');
 
 		buf_add_slice(&listing->line, slice_cut(&in, '\n'));
 		if (listing->line.len > LINE_MAX_BYTES) {

@@ -155,8 +155,7 @@ static void run_user(struct session *session)
 		refuse(&session->talk, ERR_LIMIT, "start TLS first");
 		return;
 	}
-	buf_clear(&session->user);
-	buf_add_slice(&session->user, session->text);
+	buf_set(&session->user, session->text);
 	session->has_user = true;
 	ok(session, "send PASS");
 }

@@ -7,20 +7,14 @@
 
 #include "base/mem.h"
 #include "base/pack.h"
+#include "base/text/ascii.h"
 
 #define RUN_BYTES_MAX (UIDL_MAX + 32)
 
-static bool is_printable(struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] <= ' ' || text.data[i] > '~')
-			return false;
-	return true;
-}
-
 bool uidl_is_valid(struct slice uidl)
 {
-	return uidl.len > 0 && uidl.len <= UIDL_MAX && is_printable(uidl);
+	return uidl.len > 0 && uidl.len <= UIDL_MAX &&
+	       ascii_all(uidl, ascii_is_visible);
 }
 
 struct digits {
@@ -141,8 +135,7 @@ bool uidl_writer_add(struct uidl_writer *writer, uint32_t uid,
 		return true;
 	}
 	write_run(writer);
-	buf_clear(&writer->text);
-	buf_add_slice(&writer->text, uidl);
+	buf_set(&writer->text, uidl);
 	*run = (struct uidl_run){ .first = uid,
 				  .last = uid,
 				  .prefix = buf_slice(&writer->text) };
@@ -197,7 +190,8 @@ enum err uidl_map_add(struct uidl_map *map, struct slice part)
 		run.prefix = unpack_bytes(&in, UIDL_MAX);
 		run.suffix = unpack_bytes(&in, UIDL_MAX);
 		if (!unpack_ok(&in) || run.first <= last ||
-		    !is_printable(run.prefix) || !is_printable(run.suffix) ||
+		    !ascii_all(run.prefix, ascii_is_visible) ||
+		    !ascii_all(run.suffix, ascii_is_visible) ||
 		    (run.digits == UIDL_DIGITS_NONE && run.prefix.len == 0))
 			return ERR_CORRUPT;
 		buf_add(&map->runs, &run, sizeof(run));

@@ -7,27 +7,19 @@
 #include "base/hash_digest.h"
 #include "pop3/uidl.h"
 
-static bool take(struct slice *format, uint8_t letter)
-{
-	if (format->len == 0 || format->data[0] != letter)
-		return false;
-	*format = slice_from(*format, 1);
-	return true;
-}
-
 static bool take_value(struct slice *format, const struct uidl_facts *facts,
 		       struct buf *value)
 {
-	const char *form = take(format, 'X') ? "x" : "u";
+	const char *form = slice_cut_start(format, 'X') ? "x" : "u";
 
-	if (take(format, 'u'))
+	if (slice_cut_start(format, 'u'))
 		buf_printf(value, *form == 'x' ? "%x" : "%u", facts->uid);
-	else if (take(format, 'v'))
+	else if (slice_cut_start(format, 'v'))
 		buf_printf(value, *form == 'x' ? "%x" : "%u",
 			   facts->uidvalidity);
-	else if (*form == 'u' && take(format, 'f'))
+	else if (*form == 'u' && slice_cut_start(format, 'f'))
 		buf_add_slice(value, facts->file);
-	else if (*form == 'u' && take(format, 'g'))
+	else if (*form == 'u' && slice_cut_start(format, 'g'))
 		buf_add_slice(value, facts->guid);
 	else
 		return false;
@@ -49,7 +41,7 @@ static bool hash_value(struct buf *value)
 static bool add_variable(struct slice *format, const struct uidl_facts *facts,
 			 struct buf *out)
 {
-	bool pads = take(format, '0');
+	bool pads = slice_cut_start(format, '0');
 	struct buf value = { 0 };
 	size_t width = 0;
 	bool hashed;
@@ -60,7 +52,7 @@ static bool add_variable(struct slice *format, const struct uidl_facts *facts,
 		width = width * 10 + (size_t)(format->data[0] - '0');
 		*format = slice_from(*format, 1);
 	}
-	hashed = take(format, 'M');
+	hashed = slice_cut_start(format, 'M');
 	good = width <= UIDL_MAX && take_value(format, facts, &value) &&
 	       (!hashed || hash_value(&value));
 	for (size_t i = value.len; good && pads && i < width; i++)
@@ -80,7 +72,7 @@ bool uidl_format(struct slice format, const struct uidl_facts *facts,
 		uint8_t letter = format.data[0];
 
 		format = slice_from(format, 1);
-		if (letter != '%' || take(&format, '%'))
+		if (letter != '%' || slice_cut_start(&format, '%'))
 			buf_add_octet(out, letter);
 		else if (add_variable(&format, facts, out))
 			has_variable = true;

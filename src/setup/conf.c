@@ -9,6 +9,8 @@
  */
 #include "setup/conf.h"
 
+#include "base/text/ascii.h"
+
 #define KEY_CHARACTERS "_-./@!+"
 #define QUERY_KEY_MAX 32 /* bytes */
 
@@ -25,11 +27,6 @@ struct parser {
 
 /* Takes one line; returns what is wrong with it, or NULL. */
 typedef const char *line_parser(struct parser *parser, struct slice line);
-
-static bool is_space(uint8_t c)
-{
-	return c == ' ' || c == '\t';
-}
 
 /* Its lines are joined by spaces, and a comment among them does not end it. */
 static bool is_query(struct slice line)
@@ -56,7 +53,8 @@ static struct slice next_line(struct parser *parser)
 		} else if (is_query(buf_slice(&parser->text))) {
 			if (slice_has_prefix(line, SLICE_LIT("#")))
 				continue;
-			if (!is_space(parser->text.data[parser->text.len - 1]))
+			if (!ascii_is_blank(
+				    parser->text.data[parser->text.len - 1]))
 				buf_add_octet(&parser->text, ' ');
 		}
 		continued = slice_cut_end(&line, '\\');
@@ -103,10 +101,11 @@ static const char *cut_value(struct parser *parser, struct slice *line,
 
 	for (; at < line->len; at++) {
 		uint8_t c = line->data[at];
-		bool comment =
-			c == '#' && (at == 0 || is_space(line->data[at - 1]));
+		bool comment = c == '#' &&
+			       (at == 0 || ascii_is_blank(line->data[at - 1]));
 
-		if (quoted ? c == '"' : comment || (one_word && is_space(c)))
+		if (quoted ? c == '"'
+			   : comment || (one_word && ascii_is_blank(c)))
 			break;
 		if (quoted && c == '\\' && at + 1 < line->len)
 			c = line->data[++at];
@@ -206,7 +205,7 @@ static const char *dovecot_line(struct parser *parser, struct slice line)
 		(void)add(parser, key, dovecot_value(parser, line));
 		return NULL;
 	}
-	if (key.len == 0 || slice_find(line, '{') == line.len)
+	if (key.len == 0 || !slice_has(line, '{'))
 		return "expected name = value, or a section with {";
 	name = slice_trim(slice_cut(&line, '{'));
 	if (open_section(parser, key, cut_value(parser, &name, false)))
@@ -303,7 +302,7 @@ enum err conf_parse(struct conf *conf, const char *file, struct slice text,
 
 	if (text.len > CONF_FILE_MAX)
 		fault = "larger than 1 MiB: this is not a configuration file";
-	else if (slice_find(text, '\0') < text.len)
+	else if (slice_has(text, '\0'))
 		fault = "contains NUL bytes; if it is UTF-16, save it as UTF-8";
 	else
 		fault = parse_lines(&parser);

@@ -105,7 +105,7 @@ static bool matches(struct slice name, const char *patterns)
 	struct slice rest = slice_str(patterns), tail;
 
 	while ((tail = conf_next_word(&rest)).len > 0) {
-		bool has_star = slice_find(tail, '*') < tail.len;
+		bool has_star = slice_has(tail, '*');
 		struct slice head = slice_cut(&tail, '*');
 
 		if (has_star ? slice_has_prefix_nocase(name, head) &&

@@ -35,7 +35,7 @@ static struct slice program_of(const char *command)
 	struct slice rest = slice_str(command);
 	struct slice program = conf_next_word(&rest);
 
-	while (slice_find(program, '/') < program.len)
+	while (slice_has(program, '/'))
 		(void)slice_cut(&program, '/');
 	return program;
 }

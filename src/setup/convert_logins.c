@@ -182,8 +182,7 @@ static bool convert_field(struct slice field, struct slice attribute,
 {
 	bool is_plain;
 
-	if (slice_has_prefix(field, SLICE_LIT("userdb_")))
-		field = slice_from(field, strlen("userdb_"));
+	(void)slice_cut_prefix(&field, SLICE_LIT("userdb_"));
 	if (conf_is_one_of(field, "password " STORE_FIELDS))
 		return true;
 	if (attribute.len == 0)
@@ -335,15 +334,14 @@ static struct slice last_argument(const char *arguments, const char *otherwise)
 	struct slice last = slice_str(otherwise);
 
 	while ((word = conf_next_word(&rest)).len > 0)
-		if (slice_find(word, '=') == word.len)
+		if (!slice_has(word, '='))
 			last = word;
 	return last;
 }
 
 static void use_pam(struct slice service, struct draft *draft)
 {
-	if (slice_find(service, '%') < service.len ||
-	    conf_is_one_of(service, "*"))
+	if (slice_has(service, '%') || conf_is_one_of(service, "*"))
 		service = SLICE_LIT("imap");
 	draft_set(draft, "pam.service", service);
 	draft_step(draft,
@@ -404,7 +402,7 @@ static void convert_file(struct conf_entry *passdb, const char *arguments,
 		     !conf_is_one_of(file, "/etc/shadow");
 
 	if (!slice_has_prefix(file, SLICE_LIT("/")) ||
-	    strstr(arguments, "/%") || slice_find(file, '%') < file.len) {
+	    strstr(arguments, "/%") || slice_has(file, '%')) {
 		passdb->reason =
 			"its path is not one file; put the users, with their "
 			"domains, into one for `murderctl user import FILE`";
@@ -661,8 +659,8 @@ static void add_role_steps(const struct conf_entry *top, const char *key,
 	struct slice rest = slice_str(conf_take(top, key, "")), name;
 
 	while (entry && (name = conf_next_word(&rest)).len > 0) {
-		if (name.data[0] == '-' || slice_find(name, ':') < name.len ||
-		    slice_find(name, '/') < name.len)
+		if (name.data[0] == '-' || slice_has(name, ':') ||
+		    slice_has(name, '/'))
 			entry->reason = "only users have roles, not groups or "
 					"Kerberos instances";
 		else

@@ -13,8 +13,7 @@ static void set_relay(struct draft *draft, struct slice host, const char *port)
 	struct buf text = { 0 };
 
 	buf_add_slice(&text, host);
-	if (slice_find(host, ':') == host.len ||
-	    slice_has_suffix(host, SLICE_LIT("]")))
+	if (!slice_has(host, ':') || slice_has_suffix(host, SLICE_LIT("]")))
 		buf_printf(&text, ":%s", port);
 	draft_set(draft, "smtp.relay", buf_slice(&text));
 	buf_fini(&text);
@@ -94,10 +93,8 @@ static void add_scripts(struct conf_entry *entry, struct draft *draft,
 	struct slice path = slice_cut(&rest, ';');
 	bool is_before = strcmp(to, "sieve.before") == 0;
 
-	if (slice_has_prefix(path, SLICE_LIT("file:")))
-		path = slice_from(path, strlen("file:"));
-	if (!slice_has_prefix(path, SLICE_LIT("/")) ||
-	    slice_find(path, '%') < path.len) {
+	(void)slice_cut_prefix(&path, SLICE_LIT("file:"));
+	if (!slice_has_prefix(path, SLICE_LIT("/")) || slice_has(path, '%')) {
 		if (is_before || strcmp(to, "sieve.after") == 0)
 			add_user_script(entry, path, draft, is_before);
 		else

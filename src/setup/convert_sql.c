@@ -66,7 +66,7 @@ static void set_servers(struct connection *c)
 		bool is_socket =
 			host.data[0] == '/' ||
 			(!is_postgres && conf_is_one_of(host, "localhost"));
-		bool is_v6 = slice_find(host, ':') < host.len;
+		bool is_v6 = slice_has(host, ':');
 
 		buf_clear(&server);
 		buf_printf(&server, is_v6 ? "[%.*s]" : "%.*s", SLICE_FMT(host));

@@ -101,8 +101,7 @@ static void add_item(struct draft *draft, const char *key, const char *open,
 void draft_set_items(struct draft_setting *setting, struct slice items)
 {
 	buf_clear(&setting->value);
-	buf_clear(&setting->items);
-	buf_add_slice(&setting->items, items);
+	buf_set(&setting->items, items);
 	while (items.len > 0) {
 		buf_add_str(&setting->value, setting->value.len ? ", " : "");
 		buf_add_slice(&setting->value, slice_cut(&items, '\n'));
@@ -139,7 +138,7 @@ void draft_add_words(struct draft *draft, const char *key, struct slice words)
 void draft_add_address(struct draft *draft, const char *key, struct slice host,
 		       const char *port, const char *options)
 {
-	bool bare = slice_find(host, ':') < host.len && host.data[0] != '[';
+	bool bare = slice_has(host, ':') && host.data[0] != '[';
 	struct buf text = { 0 };
 
 	buf_printf(&text, bare ? "[%.*s]:%s%s" : "%.*s:%s%s", SLICE_FMT(host),

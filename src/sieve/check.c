@@ -2,6 +2,7 @@
  * Checks of arguments at compile time. An argument with variables is checked
  * when the script runs.
  */
+#include "base/text/ascii.h"
 #include "sieve/compiler.h"
 #include "sieve/date.h"
 #include "sieve/mailto.h"
@@ -70,8 +71,7 @@ static bool is_envelope_part(struct slice text)
 
 static bool is_script_name(struct slice text)
 {
-	return sieve_mailbox_name_valid(text) &&
-	       slice_find(text, '/') == text.len;
+	return sieve_mailbox_name_valid(text) && !slice_has(text, '/');
 }
 
 static void enable(struct sieve_compiler *c, size_t extension)
@@ -294,7 +294,7 @@ static bool check_include(struct sieve_compiler *c,
 
 static bool is_importance(struct slice text)
 {
-	return text.len == 1 && sieve_among(text.data[0], "123");
+	return text.len == 1 && ascii_is_one_of(text.data[0], "123");
 }
 
 static bool is_old_method(struct slice text)

@@ -4,6 +4,7 @@
  */
 #include "sieve/compare.h"
 
+#include "base/text/ascii.h"
 #include "sieve/text.h"
 
 /* From this length of a value, a search pays for its table of shifts. */
@@ -11,7 +12,7 @@
 
 static inline uint8_t fold(enum sieve_comparator comparator, uint8_t c)
 {
-	return comparator == SIEVE_CASEMAP ? sieve_upper(c) : c;
+	return comparator == SIEVE_CASEMAP ? ascii_upper(c) : c;
 }
 
 /* How many of the first `len` bytes are equal. */
@@ -44,7 +45,7 @@ static bool significant_digits(struct slice *text, struct sieve_work *work)
 	size_t zeros = 0;
 	size_t len = 0;
 
-	for (; len < text->len && sieve_is_digit(text->data[len]); len++)
+	for (; len < text->len && ascii_is_digit(text->data[len]); len++)
 		zeros += zeros == len && text->data[len] == '0';
 	sieve_work_spend(work, len);
 	*text = slice_from(slice_first(*text, len), zeros);

@@ -6,6 +6,7 @@
  * in a body is quoted-printable unless it is plain, so it cannot contain the
  * boundary, which starts with "=_".
  */
+#include "base/text/ascii.h"
 #include "base/text/base64.h"
 #include "base/text/unicode.h"
 #include "mail/decode.h"
@@ -69,9 +70,8 @@ static void add_folded(struct slice text, size_t column, struct buf *out)
 static bool has_long_line(struct slice text)
 {
 	while (text.len > 0) {
-		struct slice line = slice_cut(&text, '\n');
+		struct slice line = slice_cut_line(&text);
 
-		slice_cut_end(&line, '\r');
 		if (line.len > LINE_BYTES_MAX)
 			return true;
 	}
@@ -113,10 +113,10 @@ static void add_display_name(struct slice name, struct buf *out)
 		return;
 	}
 	for (size_t i = 0; i < name.len; i++)
-		encoded &= !sieve_among(name.data[i], "()<>[]:;@\\,\"");
+		encoded &= !ascii_is_one_of(name.data[i], "()<>[]:;@\\,\"");
 	buf_add_str(out, encoded ? "" : "\"");
 	for (size_t i = 0; i < name.len; i++) {
-		if (sieve_among(name.data[i], "\"\\"))
+		if (ascii_is_one_of(name.data[i], "\"\\"))
 			buf_add_octet(out, '\\');
 		buf_add_octet(out, name.data[i]);
 	}
@@ -149,8 +149,8 @@ static void add_atom(struct slice text, const char *fallback, struct buf *out)
 	text = text.len > 0 ? slice_first(text, ID_MAX) : slice_str(fallback);
 	for (size_t i = 0; i < text.len; i++) {
 		uint8_t c = text.data[i];
-		bool fits = sieve_is_letter(c) || sieve_is_digit(c) ||
-			    sieve_among(c, "._+=");
+		bool fits = ascii_is_letter(c) || ascii_is_digit(c) ||
+			    ascii_is_one_of(c, "._+=");
 
 		buf_add_octet(out, fits ? c : '-');
 	}
@@ -175,7 +175,7 @@ static bool next_id(struct slice *rest, struct slice *id_r)
 
 		while (len < rest->len && rest->data[len] > ' ' &&
 		       rest->data[len] < 0x7f &&
-		       !sieve_among(rest->data[len], "<>"))
+		       !ascii_is_one_of(rest->data[len], "<>"))
 			len++;
 		*id_r = slice_first(*rest, len);
 		*rest = slice_from(*rest, len);
@@ -283,18 +283,10 @@ static void add_postmaster(const struct sieve_reply_env *env, struct buf *out)
 
 /* Bodies */
 
-static struct slice next_line(struct slice *text)
-{
-	struct slice line = slice_cut(text, '\n');
-
-	slice_cut_end(&line, '\r');
-	return line;
-}
-
 static bool is_plain(struct slice text)
 {
 	while (text.len > 0) {
-		struct slice line = next_line(&text);
+		struct slice line = slice_cut_line(&text);
 
 		if (line.len > LINE_BYTES_MAX ||
 		    slice_has_prefix(line, SLICE_LIT("--=_")))
@@ -336,9 +328,9 @@ static void add_body(struct slice text, struct buf *out)
 		   plain ? "7bit" : "quoted-printable");
 	while (text.len > 0) {
 		if (plain)
-			buf_add_slice(out, next_line(&text));
+			buf_add_slice(out, slice_cut_line(&text));
 		else
-			add_quoted_line(next_line(&text), out);
+			add_quoted_line(slice_cut_line(&text), out);
 		buf_add_str(out, "\r\n");
 	}
 }
@@ -355,7 +347,7 @@ static void add_text_part(struct slice text, struct buf *out)
 static void add_lines(struct slice text, struct buf *out)
 {
 	while (text.len > 0) {
-		struct slice line = next_line(&text);
+		struct slice line = slice_cut_line(&text);
 
 		do {
 			struct slice piece = sieve_cut(line, LINE_BYTES_MAX);
@@ -437,12 +429,12 @@ static struct slice cut_header(struct slice *entity)
 
 	while (entity->len > 0) {
 		struct slice rest = *entity;
-		struct slice line = next_line(&rest);
+		struct slice line = slice_cut_line(&rest);
 		bool is_last = slice_trim(line).len == 0;
 
 		if (!is_last && !mail_header_split(line, &field) &&
 		    (entity->len == whole.len ||
-		     !sieve_among(line.data[0], " \t")))
+		     !ascii_is_one_of(line.data[0], " \t")))
 			break;
 		*entity = rest;
 		if (is_last)
@@ -674,7 +666,7 @@ bool sieve_reject_text(const struct sieve_reject *reject, struct buf *out)
 
 		if (out->len - start == REPLY_TEXT_MAX)
 			return false;
-		if (sieve_among(c, " \t\r\n")) {
+		if (ascii_is_one_of(c, " \t\r\n")) {
 			if (out->len > start && out->data[out->len - 1] != ' ')
 				buf_add_octet(out, ' ');
 		} else if (c > ' ' && c <= '~') {

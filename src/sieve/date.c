@@ -3,6 +3,7 @@
  */
 #include "sieve/date.h"
 
+#include "base/text/ascii.h"
 #include "sieve/text.h"
 
 /* The Modified Julian Day and the weekday of 1970-01-01. */
@@ -49,12 +50,12 @@ static bool is_well_formed(struct slice text)
 {
 	struct slice time = slice_from(text, slice_find(text, ':'));
 
-	if (sieve_is_letter(text.data[0]) && slice_find(text, ',') == text.len)
+	if (ascii_is_letter(text.data[0]) && !slice_has(text, ','))
 		return false;
 	for (; slice_has_prefix(time, SLICE_LIT(":"));
 	     time = slice_from(time, 3)) {
-		if (time.len < 3 || (sieve_is_digit(time.data[1]) &&
-				     !sieve_is_digit(time.data[2])))
+		if (time.len < 3 || (ascii_is_digit(time.data[1]) &&
+				     !ascii_is_digit(time.data[2])))
 			return false;
 	}
 	return true;
@@ -132,7 +133,7 @@ bool sieve_zone_parse(struct slice text, int32_t *minutes_r)
 {
 	uint64_t hhmm;
 
-	if (text.len != 5 || !sieve_among(text.data[0], "+-") ||
+	if (text.len != 5 || !ascii_is_one_of(text.data[0], "+-") ||
 	    !slice_to_u64(slice_from(text, 1), 9959, &hhmm) || hhmm % 100 > 59)
 		return false;
 	*minutes_r = (int32_t)(hhmm / 100 * 60 + hhmm % 100);

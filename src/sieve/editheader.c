@@ -2,6 +2,7 @@
  * addheader and deleteheader (RFC 5293). Each edit makes a new text of the
  * header. The parts of the message are always those of the original.
  */
+#include "base/text/ascii.h"
 #include "sieve/run.h"
 #include "sieve/text.h"
 
@@ -45,7 +46,7 @@ static size_t insertion_point(const struct sieve_run *run, struct slice name,
 	if (slice_has_prefix(rest, SLICE_LIT("Return-Path:")) &&
 	    !slice_eq_nocase(name, SLICE_LIT("Return-Path")))
 		slice_cut(&rest, '\n');
-	while (rest.len > 0 && sieve_among(rest.data[0], " \t"))
+	while (rest.len > 0 && ascii_is_one_of(rest.data[0], " \t"))
 		slice_cut(&rest, '\n');
 	return header.len - rest.len;
 }

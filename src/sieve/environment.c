@@ -2,6 +2,7 @@
  * Tests of the server and not of the message: environment (RFC 5183),
  * mboxmetadata and servermetadata (RFC 5490).
  */
+#include "base/text/ascii.h"
 #include "sieve/run.h"
 #include "sieve/text.h"
 
@@ -26,7 +27,7 @@ static struct slice domain_of(struct slice host)
 	struct slice rest = host;
 
 	slice_cut(&rest, '.');
-	return slice_find(rest, '.') < rest.len ? rest : host;
+	return slice_has(rest, '.') ? rest : host;
 }
 
 bool sieve_test_environment(struct sieve_run *run,
@@ -64,7 +65,7 @@ static struct slice annotation(struct sieve_run *run, struct slice mailbox,
 		return SLICE_NONE;
 	buf_clear(&run->text);
 	for (size_t i = 0; i < name.len; i++)
-		buf_add_octet(&run->text, sieve_lower(name.data[i]));
+		buf_add_octet(&run->text, ascii_lower(name.data[i]));
 
 	enum err err = run->host->metadata(run->env->arg, mailbox,
 					   buf_slice(&run->text), &value);

@@ -2,6 +2,7 @@
  * The header of the message. It is split when a test first needs it, and each
  * field is decoded at most once.
  */
+#include "base/text/ascii.h"
 #include "mail/header.h"
 #include "mail/lex.h"
 #include "mail/mime.h"
@@ -147,7 +148,7 @@ static size_t count_words(struct slice text)
 
 		slice_cut(&rest, '?');
 		count += slice_cut_end(&before, '=') && rest.len > 1 &&
-			 sieve_among(rest.data[0], "BbQq") &&
+			 ascii_is_one_of(rest.data[0], "BbQq") &&
 			 rest.data[1] == '?';
 	}
 	return count;

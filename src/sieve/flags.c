@@ -5,6 +5,7 @@
  * Tests see all flags. Only an action is cut down to SIEVE_FLAGS_MAX.
  */
 #include "base/slice_set.h"
+#include "base/text/ascii.h"
 #include "sieve/run.h"
 #include "sieve/text.h"
 
@@ -56,7 +57,7 @@ static struct slice key_of(struct flag_set *set, struct slice flag)
 {
 	buf_clear(&set->key);
 	for (size_t i = 0; i < flag.len; i++)
-		buf_add_octet(&set->key, sieve_lower(flag.data[i]));
+		buf_add_octet(&set->key, ascii_lower(flag.data[i]));
 	return buf_slice(&set->key);
 }
 

@@ -5,6 +5,7 @@
 
 #include <libxml/HTMLparser.h>
 
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "mail/html.h"
 #include "mail/lex.h"
@@ -24,7 +25,7 @@ static uint32_t look_up(struct sieve_html *reading, struct slice name,
 	xmlChar key[REFERENCE_MAX + 1] = { 0 };
 
 	for (size_t i = 0; i < name.len; i++)
-		key[i] = lower ? sieve_lower(name.data[i]) : name.data[i];
+		key[i] = lower ? ascii_lower(name.data[i]) : name.data[i];
 
 	const htmlEntityDesc *entity = htmlEntityLookup(key);
 	uint32_t c = entity != NULL ? entity->value : 0;
@@ -40,7 +41,7 @@ static uint32_t look_up(struct sieve_html *reading, struct slice name,
 static size_t reference_len(struct slice html)
 {
 	for (size_t i = 0; i < html.len && i <= REFERENCE_MAX &&
-			   !mail_lex_is_blank(html.data[i]);
+			   !ascii_is_space(html.data[i]);
 	     i++) {
 		if (html.data[i] == ';')
 			return i + 1;
@@ -61,8 +62,7 @@ static struct slice add_reference(struct sieve_html *reading, struct slice html,
 		if (!mail_html_take_number(&rest, &c))
 			c = 0;
 		/* As in browsers, the ";" may be missing. */
-		if (slice_has_prefix(rest, SLICE_LIT(";")))
-			rest = slice_from(rest, 1);
+		(void)slice_cut_start(&rest, ';');
 	} else if (len > 1) {
 		c = look_up(reading, slice_first(html, len - 1), false);
 	}
@@ -107,7 +107,7 @@ static struct slice skip_markup(struct slice html, struct buf *out)
 	struct slice name = slice_first(html, sieve_identifier_len(html));
 
 	if (name.len == 0 &&
-	    (html.len == 0 || !sieve_among(html.data[0], "/!?"))) {
+	    (html.len == 0 || !ascii_is_one_of(html.data[0], "/!?"))) {
 		buf_add_octet(out, '<');
 		return html;
 	}
@@ -115,9 +115,9 @@ static struct slice skip_markup(struct slice html, struct buf *out)
 		return after_comment(html);
 	if (slice_has_prefix_nocase(html, SLICE_LIT("![CDATA[")))
 		return add_cdata(slice_from(html, strlen("![CDATA[")), out);
-	if (out->len > 0 && !mail_lex_is_blank(out->data[out->len - 1]))
+	if (out->len > 0 && !ascii_is_space(out->data[out->len - 1]))
 		buf_add_octet(out, ' ');
-	if (name.len < html.len && sieve_among(html.data[name.len], "/-:."))
+	if (name.len < html.len && ascii_is_one_of(html.data[name.len], "/-:."))
 		return mail_html_after_tag(html, true);
 	if (slice_eq_nocase(name, SLICE_LIT("script")))
 		html = mail_html_after(html, "</script");

@@ -2,6 +2,7 @@
  * The tokens of a script (RFC 5228 section 8.1). Lines end in CRLF or LF; in
  * strings both become CRLF.
  */
+#include "base/text/ascii.h"
 #include "sieve/compiler.h"
 #include "sieve/text.h"
 
@@ -51,7 +52,7 @@ static bool skip_hash_comment(struct sieve_compiler *c)
 
 	while (slice_cut_end(&line, '\r'))
 		continue;
-	if (slice_find(line, '\r') < line.len)
+	if (slice_has(line, '\r'))
 		return sieve_refuse(c, number,
 				    "a line ends in CR alone; save the script "
 				    "with LF or CRLF");
@@ -61,7 +62,7 @@ static bool skip_hash_comment(struct sieve_compiler *c)
 static bool skip_blanks(struct sieve_compiler *c)
 {
 	while (c->rest.len > 0) {
-		if (sieve_among(c->rest.data[0], " \t\r\n"))
+		if (ascii_is_one_of(c->rest.data[0], " \t\r\n"))
 			advance(c, 1);
 		else if (!at(c, "#") && !at(c, "/*"))
 			break;
@@ -129,13 +130,13 @@ static bool lex_number(struct sieve_compiler *c)
 	size_t len = 0;
 	unsigned shift = 0;
 
-	while (len < c->rest.len && sieve_is_digit(c->rest.data[len]))
+	while (len < c->rest.len && ascii_is_digit(c->rest.data[len]))
 		len++;
 
 	struct slice digits = slice_first(c->rest, len);
-	uint8_t unit = len < c->rest.len ? sieve_lower(c->rest.data[len]) : 0;
+	uint8_t unit = len < c->rest.len ? ascii_lower(c->rest.data[len]) : 0;
 
-	if (sieve_among(unit, "kmg")) {
+	if (ascii_is_one_of(unit, "kmg")) {
 		shift = unit == 'k' ? 10 : unit == 'm' ? 20 : 30;
 		len++;
 	}
@@ -195,13 +196,13 @@ bool sieve_lex(struct sieve_compiler *c)
 
 	if (first == '"')
 		return lex_quoted(c);
-	if (sieve_is_digit(first))
+	if (ascii_is_digit(first))
 		return lex_number(c);
 	if (slice_has_prefix_nocase(c->rest, SLICE_LIT("text:"))) {
 		advance(c, strlen("text:"));
 		return lex_multiline(c);
 	}
-	if (!sieve_among(first, ";,{}[]()"))
+	if (!ascii_is_one_of(first, ";,{}[]()"))
 		return lex_word(c);
 	c->token.kind = first;
 	c->token.text = slice_first(c->rest, 1);

@@ -3,30 +3,17 @@
  */
 #include "sieve/mailto.h"
 
+#include "base/text/percent.h"
 #include "mail/lex.h"
 #include "sieve/text.h"
 
-static bool percent_decode(struct slice *text, struct arena *arena)
+static bool decode(struct slice *text, struct arena *arena)
 {
-	uint8_t *out = arena_alloc(arena, text->len + 1);
-	size_t len = 0;
+	struct buf plain = { 0 };
+	bool is_valid = percent_decode(*text, &plain);
 
-	for (size_t i = 0; i < text->len; i++) {
-		const uint8_t *at = text->data + i;
-
-		if (*at != '%') {
-			out[len++] = *at;
-			continue;
-		}
-		if (i + 2 >= text->len || mail_lex_hex(at[1]) < 0 ||
-		    mail_lex_hex(at[2]) < 0)
-			return false;
-		out[len++] = (uint8_t)(16 * mail_lex_hex(at[1]) +
-				       mail_lex_hex(at[2]));
-		i += 2;
-	}
-	*text = slice_of(out, len);
-	return true;
+	*text = arena_take(arena, &plain);
+	return is_valid;
 }
 
 static bool add_recipients(struct sieve_mailto *mailto, struct slice list,
@@ -65,7 +52,7 @@ static bool add_field(struct sieve_mailto *mailto, struct slice value,
 {
 	struct slice name = slice_cut(&value, '=');
 
-	if (!percent_decode(&name, arena) || !percent_decode(&value, arena) ||
+	if (!decode(&name, arena) || !decode(&value, arena) ||
 	    !sieve_field_name_valid(name))
 		return false;
 	if (slice_eq_nocase(name, SLICE_LIT("to")))
@@ -93,7 +80,7 @@ bool sieve_mailto_parse(struct slice uri, struct arena *arena,
 
 	*mailto_r = (struct sieve_mailto){ .recipient_count = 0 };
 	if (!slice_eq_nocase(scheme, SLICE_LIT("mailto")) ||
-	    !percent_decode(&to, arena) || !add_recipients(mailto_r, to, false))
+	    !decode(&to, arena) || !add_recipients(mailto_r, to, false))
 		return false;
 	while (uri.len > 0) {
 		if (!add_field(mailto_r, slice_cut(&uri, '&'), arena))

@@ -90,10 +90,8 @@ static void feed_type(struct sieve_matcher *matcher, struct slice type,
 {
 	struct buf *text = &matcher->run->text;
 
-	buf_clear(text);
-	buf_add_slice(text, sieve_has(matcher->node, SIEVE_TAG_SUBTYPE)
-				    ? subtype
-				    : type);
+	buf_set(text,
+		sieve_has(matcher->node, SIEVE_TAG_SUBTYPE) ? subtype : type);
 	if (sieve_has(matcher->node, SIEVE_TAG_CONTENTTYPE) && subtype.len > 0)
 		buf_printf(text, "/%.*s", SLICE_FMT(subtype));
 	sieve_matcher_feed(matcher, buf_slice(text));

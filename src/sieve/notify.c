@@ -3,6 +3,7 @@
  * which Cyrus calls "notify". One that cannot be sent is reported, and never
  * changes where the message goes.
  */
+#include "base/text/percent.h"
 #include "sieve/mailto.h"
 #include "sieve/parts.h"
 #include "sieve/text.h"
@@ -84,8 +85,7 @@ static struct slice old_body(struct sieve_run *run, struct slice format)
 			format = rest;
 		}
 	}
-	format = arena_slice(&run->scratch, buf_slice(&text));
-	buf_fini(&text);
+	format = arena_take(&run->scratch, &text);
 	return format;
 }
 
@@ -107,7 +107,7 @@ static struct slice old_uri(struct sieve_run *run,
 		    !sieve_address_parse(given, &run->scratch, &address))
 			return given;
 		buf_add_str(&run->text, i == 0 ? "mailto:" : ",");
-		sieve_percent_encode(address, &run->text);
+		percent_encode(address, PERCENT_UNRESERVED, &run->text);
 	}
 	return arena_slice(&run->scratch, buf_slice(&run->text));
 }

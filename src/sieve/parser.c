@@ -3,6 +3,7 @@
  * in syntax.h, so an error can say what was expected.
  */
 #include "base/mem.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "sieve/compiler.h"
 #include "sieve/text.h"
@@ -197,15 +198,15 @@ static bool parse_arguments(struct sieve_compiler *c, struct sieve_node *node)
 
 	if (!parse_tags(c, node))
 		return false;
-	if (sieve_among((uint8_t)op->args[0], "sl") && op->args[1] != '\0')
+	if (ascii_is_one_of((uint8_t)op->args[0], "sl") && op->args[1] != '\0')
 		return parse_one_or_two(c, node);
 	for (size_t i = 0; op->args[i] != '\0'; i++) {
 		uint8_t type = (uint8_t)op->args[i];
 
-		if (sieve_among(type, "sl") && c->token.kind != '[' &&
+		if (ascii_is_one_of(type, "sl") && c->token.kind != '[' &&
 		    c->token.kind != SIEVE_TOKEN_STRING)
 			break;
-		if (!parse_value(c, sieve_upper(type), op->name, &node->args[i],
+		if (!parse_value(c, ascii_upper(type), op->name, &node->args[i],
 				 &node->number))
 			return false;
 	}

@@ -4,6 +4,7 @@
 #include "sieve/parts.h"
 
 #include "base/slice_set.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "sieve/html.h"
 #include "sieve/text.h"
@@ -102,7 +103,7 @@ const struct mime_part *sieve_part_next(const struct mime_part *part,
 
 bool sieve_part_has_type(const struct mime_part *part, struct slice wanted)
 {
-	bool full = slice_find(wanted, '/') < wanted.len;
+	bool full = slice_has(wanted, '/');
 
 	if (wanted.len == 0)
 		return true;
@@ -210,7 +211,7 @@ static struct slice cut_word(struct slice *text)
 	struct slice word = slice_first(*text, 0);
 
 	while (word.len < text->len &&
-	       !sieve_among(text->data[word.len], " \t\r\n"))
+	       !ascii_is_one_of(text->data[word.len], " \t\r\n"))
 		word.len++;
 	*text = slice_from(*text, word.len + 1);
 	return word;
@@ -274,7 +275,7 @@ struct slice sieve_part_text(struct sieve_run *run,
 
 	/* RFC 5703 section 7: what is not valid text gives the empty string. */
 	if (!utf8_valid(sieve_cut(text, max)) ||
-	    (!mime_part_is_text(part) && slice_find(text, 0) < text.len))
+	    (!mime_part_is_text(part) && slice_has(text, 0)))
 		text.len = 0;
 	if (text.len > SIEVE_VALUE_MAX)
 		sieve_fail(run,

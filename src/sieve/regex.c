@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "sieve/text.h"
 
 #define CALLOUT "(?C)"
@@ -69,7 +70,7 @@ static void begin_atom(struct translation *t)
 
 static void add_byte(struct translation *t, uint8_t c)
 {
-	if (sieve_is_letter(c) || sieve_is_digit(c))
+	if (ascii_is_letter(c) || ascii_is_digit(c))
 		buf_add_octet(&t->out, c);
 	else
 		buf_printf(&t->out, "\\x%02x", c);
@@ -94,11 +95,11 @@ static void translate_escape(struct translation *t)
 
 	if (c >= '1' && c <= '9') {
 		t->error = "back references are not supported";
-	} else if (sieve_among(c, "bB")) {
+	} else if (ascii_is_one_of(c, "bB")) {
 		add_mark(t, c == 'b' ? "\\b" : "\\B");
-	} else if (sieve_among(c, "<>")) {
+	} else if (ascii_is_one_of(c, "<>")) {
 		add_mark(t, c == '<' ? "\\b(?=\\w)" : "\\b(?<=\\w)");
-	} else if (sieve_among(c, "wWsSdD")) {
+	} else if (ascii_is_one_of(c, "wWsSdD")) {
 		begin_atom(t);
 		buf_printf(&t->out, "\\%c", c);
 	} else {
@@ -175,7 +176,7 @@ static void translate_interval(struct translation *t)
 {
 	bool closed = slice_find(t->in, '}') < t->in.len;
 	struct slice upper = slice_cut(&t->in, '}');
-	bool range = slice_find(upper, ',') < upper.len;
+	bool range = slice_has(upper, ',');
 	struct slice lower = slice_cut(&upper, ',');
 	uint64_t min = 0;
 	uint64_t max = 0;
@@ -235,9 +236,9 @@ static void translate_one(struct translation *t)
 	} else if (c == '|') {
 		add_mark(t, "|" CALLOUT);
 		t->alternatives = true;
-	} else if (sieve_among(c, "^$")) {
+	} else if (ascii_is_one_of(c, "^$")) {
 		add_mark(t, text);
-	} else if (sieve_among(c, "*+?")) {
+	} else if (ascii_is_one_of(c, "*+?")) {
 		add_repeat(t, text);
 	} else {
 		begin_atom(t);

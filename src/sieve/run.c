@@ -353,8 +353,7 @@ static bool run_stage(struct sieve_run *run, const struct sieve_script *script)
 	run->actions.len = stage->first_action * sizeof(struct sieve_action);
 	stage->kept = false;
 	run->retained = header;
-	buf_clear(&run->flags);
-	buf_add_slice(&run->flags, flags);
+	buf_set(&run->flags, flags);
 	return true;
 }
 

@@ -4,6 +4,7 @@
  */
 #include "sieve/salvage.h"
 
+#include "base/text/ascii.h"
 #include "mail/content.h"
 #include "mail/lex.h"
 #include "sieve/text.h"
@@ -56,8 +57,7 @@ static struct mime_part *add_leaf(struct sieve_salvage *salvage,
 
 static struct slice skip_quotes(struct slice value)
 {
-	while (value.len > 0 && sieve_among(value.data[0], "\"' \t\r\n"))
-		value = slice_from(value, 1);
+	value = slice_from(value, ascii_span_of(value, "\"' \t\r\n"));
 	return slice_first(value, slice_find(value, '\''));
 }
 
@@ -185,15 +185,13 @@ static bool find_delimiter(struct sieve_run *run, const struct mime_part *part,
 	       sieve_spend(run, SCAN_WORK * text.len)) {
 		struct slice rest = buf_slice(&text);
 
-		while (slice_find(rest, '\n') < rest.len &&
-		       sieve_spend(run, LINE_WORK)) {
+		while (slice_has(rest, '\n') && sieve_spend(run, LINE_WORK)) {
 			struct slice next = slice_cut(&rest, '\n');
 
 			found = begins_part(buf_slice(line), next);
 			if (found)
 				break;
-			buf_clear(line);
-			buf_add_slice(line, next);
+			buf_set(line, next);
 		}
 		buf_drop(&text, text.len - rest.len);
 		if (text.len > MIME_BOUNDARY_MAX)

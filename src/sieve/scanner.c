@@ -2,6 +2,7 @@
  * spamtest and virustest (RFC 5235), from a field that the site's scanner has
  * added. Scores are scaled as in Pigeonhole, so users' thresholds carry over.
  */
+#include "base/text/ascii.h"
 #include "sieve/run.h"
 #include "sieve/text.h"
 
@@ -16,13 +17,13 @@ static bool parse_decimal(struct slice text, double *value_r)
 	double unit = 1;
 	uint64_t whole;
 
-	if (text.len > 0 && sieve_among(text.data[0], "+-"))
+	if (text.len > 0 && ascii_is_one_of(text.data[0], "+-"))
 		text = slice_from(text, 1);
 	if (!slice_to_u64(slice_cut(&text, '.'), UINT64_MAX, &whole))
 		return false;
 	*value_r = (double)whole;
 	for (size_t i = 0; i < text.len; i++) {
-		if (!sieve_is_digit(text.data[i]))
+		if (!ascii_is_digit(text.data[i]))
 			return false;
 		unit /= 10;
 		*value_r += unit * (text.data[i] - '0');
@@ -42,7 +43,7 @@ static bool parse_score(struct slice text, double *value_r)
 			return false;
 	}
 	/* Rspamd and Exim draw zero as "/", and negative scores with "-". */
-	*value_r = text.len > 0 && sieve_among(text.data[0], "-/")
+	*value_r = text.len > 0 && ascii_is_one_of(text.data[0], "-/")
 			   ? 0
 			   : (double)text.len;
 	return true;
@@ -139,8 +140,8 @@ static bool check_source(const char *source, struct buf *why)
 	char error[SIEVE_REGEX_ERROR_MAX];
 
 	pattern = slice_trim(pattern);
-	if (!sieve_field_name_valid(name) || !sieve_is_letter(name.data[0]) ||
-	    (pattern.len > 0 && slice_find(pattern, '(') == pattern.len)) {
+	if (!sieve_field_name_valid(name) || !ascii_is_letter(name.data[0]) ||
+	    (pattern.len > 0 && !slice_has(pattern, '('))) {
 		buf_printf(why,
 			   "\"%s\" is not \"Name\" or \"Name: regex with a "
 			   "(group)\"",

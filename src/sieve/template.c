@@ -3,6 +3,7 @@
  * references to variables (RFC 5229 section 3). What only looks like one of
  * them is text.
  */
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "mail/lex.h"
 #include "sieve/compiler.h"
@@ -18,10 +19,10 @@ static size_t take_hex(struct slice *in, uint32_t *value_r)
 	size_t len = 0;
 
 	*value_r = 0;
-	for (; len < in->len && mail_lex_hex(in->data[len]) >= 0; len++) {
+	for (; len < in->len && ascii_hex_value(in->data[len]) >= 0; len++) {
 		if (*value_r <= UNICODE_LAST)
 			*value_r = *value_r * 16 +
-				   (uint32_t)mail_lex_hex(in->data[len]);
+				   (uint32_t)ascii_hex_value(in->data[len]);
 	}
 	*in = slice_from(*in, len);
 	return len;
@@ -45,7 +46,7 @@ static enum err take_encoded(struct slice *text, struct buf *out)
 	for (;; any = true) {
 		uint32_t value;
 
-		while (in.len > 0 && mail_lex_is_blank(in.data[0]))
+		while (in.len > 0 && ascii_is_space(in.data[0]))
 			in = slice_from(in, 1);
 		if (any && slice_has_prefix(in, SLICE_LIT("}")))
 			break;
@@ -111,7 +112,7 @@ static bool number_variable(struct sieve_compiler *c, uint32_t line,
 			slice_has_prefix_nocase(name, SLICE_LIT("global."));
 	struct slice bare = slice_from(name, prefixed ? strlen("global.") : 0);
 
-	if (!prefixed && slice_find(name, '.') < name.len)
+	if (!prefixed && slice_has(name, '.'))
 		return sieve_refuse(
 			c, line,
 			"the variable \"%.*s\" is in an unknown namespace",
@@ -176,14 +177,14 @@ static struct slice reference_name(struct slice text)
 
 		end += sieve_identifier_len(slice_from(text, start));
 		if (end == start) {
-			while (end < text.len && sieve_is_digit(text.data[end]))
+			while (end < text.len && ascii_is_digit(text.data[end]))
 				end++;
 		}
 		if (end == start || end == text.len)
 			return SLICE_NONE;
 		if (text.data[end] == '}')
 			return slice_first(text, end);
-		if (text.data[end] != '.' || sieve_is_digit(text.data[0]))
+		if (text.data[end] != '.' || ascii_is_digit(text.data[0]))
 			return SLICE_NONE;
 	}
 }
@@ -193,7 +194,7 @@ static bool compile_reference(struct sieve_compiler *c, struct slice name,
 {
 	uint64_t number;
 
-	if (!sieve_is_digit(name.data[0])) {
+	if (!ascii_is_digit(name.data[0])) {
 		piece->kind = SIEVE_VARIABLE;
 		return number_variable(c, c->token.line, name, &piece->number);
 	}

@@ -3,6 +3,7 @@
  */
 #include "sieve/text.h"
 
+#include "base/text/ascii.h"
 #include "base/text/printable.h"
 #include "mail/addresses/plain.h"
 #include "mail/lex.h"
@@ -21,8 +22,8 @@ size_t sieve_identifier_len(struct slice text)
 	size_t len = 0;
 
 	while (len < text.len &&
-	       (sieve_is_letter(text.data[len]) || text.data[len] == '_' ||
-		(len > 0 && sieve_is_digit(text.data[len]))))
+	       (ascii_is_letter(text.data[len]) || text.data[len] == '_' ||
+		(len > 0 && ascii_is_digit(text.data[len]))))
 		len++;
 	return len;
 }
@@ -85,8 +86,8 @@ static bool is_domain(struct slice domain)
 
 		if (c == '.' && (i == 0 || domain.data[i - 1] == '.'))
 			return false;
-		if (c < 0x80 && !sieve_is_letter(c) && !sieve_is_digit(c) &&
-		    !sieve_among(c, others))
+		if (c < 0x80 && !ascii_is_letter(c) && !ascii_is_digit(c) &&
+		    !ascii_is_one_of(c, others))
 			return false;
 	}
 	return domain.len > 0;
@@ -99,8 +100,7 @@ bool sieve_address_valid(struct slice address)
 
 	return address.len <= SIEVE_ADDRESS_MAX &&
 	       printable_span(address) == address.len &&
-	       slice_find(address, '<') == address.len &&
-	       slice_find(address, '>') == address.len &&
+	       !slice_has(address, '<') && !slice_has(address, '>') &&
 	       (is_plain_local(local) || is_quoted_local(local)) &&
 	       is_domain(domain);
 }
@@ -121,23 +121,12 @@ bool sieve_address_complete(const struct mail_address *address)
 	       !slice_eq(address->host, SLICE_LIT(MAIL_MISSING_HOST));
 }
 
-static void add_quoted(struct slice text, struct buf *out)
-{
-	buf_add_octet(out, '"');
-	for (size_t i = 0; i < text.len; i++) {
-		if (sieve_among(text.data[i], "\"\\"))
-			buf_add_octet(out, '\\');
-		buf_add_octet(out, text.data[i]);
-	}
-	buf_add_octet(out, '"');
-}
-
 void sieve_address_add(const struct mail_address *address, struct buf *out)
 {
 	if (is_plain_local(address->mailbox))
 		buf_add_slice(out, address->mailbox);
 	else
-		add_quoted(address->mailbox, out);
+		ascii_add_quoted(address->mailbox, out);
 	buf_add_octet(out, '@');
 	buf_add_slice(out, address->host);
 }
@@ -184,7 +173,7 @@ struct slice sieve_mailboxes_make_plain(struct slice text, struct arena *arena)
 		return text;
 	for (const struct mail_address *a = sieve_mailbox_list(text, arena);
 	     a != NULL; a = a->next) {
-		add_quoted(a->name, &plain);
+		ascii_add_quoted(a->name, &plain);
 		buf_add_octet(&plain, '<');
 		sieve_address_add(a, &plain);
 		buf_add_str(&plain, a->next != NULL ? ">," : ">");
@@ -208,14 +197,14 @@ bool sieve_is_bare_words(struct slice value)
 	for (size_t i = 0; i < value.len; i++) {
 		uint8_t c = value.data[i];
 
-		if (sieve_among(c, "<\"(:,"))
+		if (ascii_is_one_of(c, "<\"(:,"))
 			return false;
-		if (!mail_lex_is_blank(c)) {
-			found |= gap && !sieve_among(last, "@.") &&
-				 !sieve_among(c, "@.");
+		if (!ascii_is_space(c)) {
+			found |= gap && !ascii_is_one_of(last, "@.") &&
+				 !ascii_is_one_of(c, "@.");
 			last = c;
 		}
-		gap = mail_lex_is_blank(c);
+		gap = ascii_is_space(c);
 	}
 	return found;
 }
@@ -251,12 +240,7 @@ bool sieve_address_parse(struct slice text, struct arena *arena,
 
 bool sieve_field_name_valid(struct slice name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		if (name.data[i] <= ' ' || name.data[i] > '~' ||
-		    name.data[i] == ':')
-			return false;
-	}
-	return name.len > 0 && name.len <= SIEVE_FIELD_NAME_MAX;
+	return ascii_is_word(name, ":") && name.len <= SIEVE_FIELD_NAME_MAX;
 }
 
 struct slice sieve_first_characters(struct slice text, uint64_t count)
@@ -271,19 +255,6 @@ struct slice sieve_first_characters(struct slice text, uint64_t count)
 	return text;
 }
 
-void sieve_percent_encode(struct slice text, struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-
-		if (sieve_is_letter(c) || sieve_is_digit(c) ||
-		    sieve_among(c, "-._~"))
-			buf_add_octet(out, c);
-		else
-			buf_printf(out, "%%%02X", c);
-	}
-}
-
 bool sieve_mailbox_name_valid(struct slice name)
 {
 	return name.len > 0 && printable_span(name) == name.len;
@@ -291,13 +262,7 @@ bool sieve_mailbox_name_valid(struct slice name)
 
 bool sieve_atom_valid(struct slice atom)
 {
-	for (size_t i = 0; i < atom.len; i++) {
-		uint8_t c = atom.data[i];
-
-		if (c <= ' ' || c >= 0x7f || sieve_among(c, "(){%*\"\\]"))
-			return false;
-	}
-	return atom.len > 0;
+	return ascii_is_word(atom, "(){%*\"\\]");
 }
 
 bool sieve_special_use_valid(struct slice use)

@@ -11,32 +11,6 @@
 /* Bytes of an address that mail is sent to (RFC 5321 section 4.5.3.1.3). */
 #define SIEVE_ADDRESS_MAX 254
 
-static inline uint8_t sieve_lower(uint8_t c)
-{
-	return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;
-}
-
-static inline uint8_t sieve_upper(uint8_t c)
-{
-	return c >= 'a' && c <= 'z' ? (uint8_t)(c - ('a' - 'A')) : c;
-}
-
-static inline bool sieve_is_digit(uint8_t c)
-{
-	return c >= '0' && c <= '9';
-}
-
-static inline bool sieve_is_letter(uint8_t c)
-{
-	return sieve_lower(c) != sieve_upper(c);
-}
-
-/* `c` is in `set` and is not NUL. */
-static inline bool sieve_among(uint8_t c, const char *set)
-{
-	return c != 0 && strchr(set, c) != NULL;
-}
-
 /* The position of `word`, in any case, among `count` words; or `count`. */
 size_t sieve_lookup(struct slice word, const char *const *words, size_t count);
 
@@ -68,9 +42,6 @@ bool sieve_field_name_valid(struct slice name);
 
 /* The first `count` characters of UTF-8. */
 struct slice sieve_first_characters(struct slice text, uint64_t count);
-
-/* Appends the text, with %XX for all but the unreserved bytes of a URI. */
-void sieve_percent_encode(struct slice text, struct buf *out);
 
 /* An entry of a parsed header field that has both of its parts. */
 bool sieve_address_complete(const struct mail_address *address);

@@ -2,6 +2,7 @@
  * Whether a vacation reply is due (RFC 5230 sections 4.5 and 4.6, RFC 3834
  * section 2), and the key under which it is remembered.
  */
+#include "base/text/ascii.h"
 #include "base/text/idn.h"
 #include "mail/lex.h"
 #include "sieve/run.h"
@@ -288,7 +289,7 @@ static void make_key(struct sieve_run *run, const struct sieve_node *node,
 
 	buf_clear(&run->text);
 	for (size_t i = 0; i < sender.len; i++)
-		buf_add_octet(&run->text, sieve_lower(sender.data[i]));
+		buf_add_octet(&run->text, ascii_lower(sender.data[i]));
 
 	const struct slice parts[] = {
 		SLICE_LIT("vacation"),

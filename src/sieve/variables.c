@@ -2,6 +2,8 @@
  * Variables (RFC 5229), and the global ones of include (RFC 6609 section 3.4).
  */
 #include "base/mem.h"
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 #include "sieve/salvage.h"
 #include "sieve/text.h"
 
@@ -139,12 +141,12 @@ struct slice sieve_expand_option(struct sieve_run *run,
 static uint8_t change_case(const struct sieve_node *node, uint8_t c, bool first)
 {
 	if (first && sieve_has(node, SIEVE_TAG_LOWERFIRST))
-		return sieve_lower(c);
+		return ascii_lower(c);
 	if (first && sieve_has(node, SIEVE_TAG_UPPERFIRST))
-		return sieve_upper(c);
+		return ascii_upper(c);
 	if (sieve_has(node, SIEVE_TAG_LOWER))
-		return sieve_lower(c);
-	return sieve_has(node, SIEVE_TAG_UPPER) ? sieve_upper(c) : c;
+		return ascii_lower(c);
+	return sieve_has(node, SIEVE_TAG_UPPER) ? ascii_upper(c) : c;
 }
 
 static void add_modified(const struct sieve_node *node, struct slice value,
@@ -157,7 +159,7 @@ static void add_modified(const struct sieve_node *node, struct slice value,
 	else if (sieve_has(node, SIEVE_TAG_QUOTEREGEX))
 		quoted = "\\.[]{}()*+?^$|";
 	for (size_t i = 0; i < value.len; i++) {
-		if (sieve_among(value.data[i], quoted))
+		if (ascii_is_one_of(value.data[i], quoted))
 			buf_add_octet(out, '\\');
 		buf_add_octet(out, change_case(node, value.data[i], i == 0));
 	}
@@ -203,7 +205,7 @@ void sieve_set(struct sieve_run *run, const struct sieve_node *node)
 	    sieve_spend(run, 50 * value.len)) {
 		value = arena_slice(&run->scratch, value);
 		buf_clear(&run->text);
-		sieve_percent_encode(value, &run->text);
+		percent_encode(value, PERCENT_UNRESERVED, &run->text);
 		value = buf_slice(&run->text);
 	}
 	buf_clear(variable);

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "vobject/itip/itip_object.h"
@@ -55,7 +56,7 @@ struct booking *booking_new(const struct itip_context *context,
 	/* A span may be two days too long, for the sake of time zones. */
 	if (booking->range.end > context->now_s + (int64_t)2 * VDAY)
 		booking->range.start =
-			vmax(booking->range.start, context->now_s);
+			max_i64(booking->range.start, context->now_s);
 	return booking;
 }
 
@@ -169,8 +170,9 @@ static void collide(struct booking *booking, const struct buf *ours,
 static struct vobject_range within_horizon(const struct booking *booking,
 					   struct vobject_range range)
 {
-	range.end = vmin(range.end, vmax(range.start, booking->context->now_s) +
-					    BOOKING_HORIZON_S);
+	range.end = min_i64(range.end,
+			    max_i64(range.start, booking->context->now_s) +
+				    BOOKING_HORIZON_S);
 	return range;
 }
 
@@ -181,8 +183,8 @@ bool booking_compare(struct booking *booking, struct slice other)
 	struct buf ours = { 0 };
 	bool is_compared;
 
-	range.start = vmax(range.start, booking->range.start);
-	range.end = vmin(range.end, booking->range.end);
+	range.start = max_i64(range.start, booking->range.start);
+	range.end = min_i64(range.end, booking->range.end);
 	if (range.start >= range.end)
 		return true;
 	range = within_horizon(booking, range);

@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
+
 void vcal_init(struct vcal *cal, struct vzone *floating)
 {
 	*cal = (struct vcal){ .floating = floating,
@@ -26,7 +28,7 @@ bool vcal_defines(const struct vcomp *vtimezone, struct slice tzid)
 
 	if (slice_eq(id, tzid))
 		return true;
-	if (slice_find(id, '\\') == id.len)
+	if (!slice_has(id, '\\'))
 		return false;
 	vtext_unescape(id, &plain);
 	same = slice_eq(buf_slice(&plain), tzid);
@@ -136,7 +138,7 @@ bool vcal_period(struct vcal *cal, const struct vprop *prop, struct slice value,
 		range_r->end = vcal_utc(cal, end);
 	else
 		return false;
-	range_r->end = vmax(range_r->end, range_r->start);
+	range_r->end = max_i64(range_r->end, range_r->start);
 	return true;
 }
 

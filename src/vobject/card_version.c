@@ -60,19 +60,6 @@ static struct slice translate(const char *const table[][2], size_t count,
 	return word;
 }
 
-static bool contains(struct slice text, uint8_t byte)
-{
-	return slice_find(text, byte) < text.len;
-}
-
-static bool cut_prefix(struct slice *text, const char *prefix)
-{
-	if (!slice_has_prefix_nocase(*text, slice_str(prefix)))
-		return false;
-	*text = slice_from(*text, strlen(prefix));
-	return true;
-}
-
 static struct slice without(struct arena *arena, struct slice text,
 			    const char *bytes)
 {
@@ -102,7 +89,7 @@ static bool next_type(struct types *types, struct slice *type_r)
 			types->list = value.data == NULL ? name : value;
 	}
 	*type_r = slice_cut(&types->list, ',');
-	cut_prefix(type_r, "\"");
+	slice_cut_prefix_nocase(type_r, SLICE_LIT("\""));
 	slice_cut_end(type_r, '"');
 	return true;
 }
@@ -111,9 +98,11 @@ static bool next_type(struct types *types, struct slice *type_r)
 
 static struct slice guess_media_type(struct slice base64)
 {
-	return slice_str(cut_prefix(&base64, "/9j/")    ? "image/jpeg"
-			 : cut_prefix(&base64, "iVBOR") ? "image/png"
-			 : cut_prefix(&base64, "R0lGOD")
+	return slice_str(slice_cut_prefix_nocase(&base64, SLICE_LIT("/9j/"))
+				 ? "image/jpeg"
+			 : slice_cut_prefix_nocase(&base64, SLICE_LIT("iVBOR"))
+				 ? "image/png"
+			 : slice_cut_prefix_nocase(&base64, SLICE_LIT("R0lGOD"))
 				 ? "image/gif"
 				 : "application/octet-stream");
 }
@@ -127,7 +116,7 @@ static void binary_to_4(struct line *line)
 
 	while (next_type(&types, &type)) {
 		is_inline |= VNAME_IS(type, "BASE64");
-		if (contains(TRANSLATE(formats, type, true), '/')) {
+		if (slice_has(TRANSLATE(formats, type, true), '/')) {
 			line->format = type;
 			media = without(line->arena,
 					TRANSLATE(formats, type, true), "\":;");
@@ -157,7 +146,8 @@ static void binary_to_3(struct line *line)
 	    VNAME_IS(vprop_param(line->prop, "VALUE"), "text"))
 		return;
 	line->dropped = "MEDIATYPE VALUE";
-	if (cut_prefix(&head, "data:") && head.len >= 7 &&
+	if (slice_cut_prefix_nocase(&head, SLICE_LIT("data:")) &&
+	    head.len >= 7 &&
 	    VNAME_IS(slice_from(head, head.len - 7), ";base64")) {
 		media = head;
 		line->value = data;
@@ -208,11 +198,11 @@ static void date_to_3(struct line *line)
 static void convert_position(struct line *line)
 {
 	struct slice east = without(line->arena, line->value, "\\");
-	bool is_uri = cut_prefix(&east, "geo:");
+	bool is_uri = slice_cut_prefix_nocase(&east, SLICE_LIT("geo:"));
 	struct slice north = slice_cut(&east, is_uri ? ',' : ';');
 
-	if (is_uri != line->to_4 && east.len > 0 && !contains(east, ',') &&
-	    !contains(east, ';')) {
+	if (is_uri != line->to_4 && east.len > 0 && !slice_has(east, ',') &&
+	    !slice_has(east, ';')) {
 		line->dropped = "VALUE";
 		SET_VALUE(line, "%s%.*s%c%.*s", line->to_4 ? "geo:" : "",
 			  SLICE_FMT(north), line->to_4 ? ',' : ';',
@@ -252,7 +242,7 @@ static void convert_value(struct line *line)
 	else if (VNAME_IS(name, "TZ"))
 		convert_zone(line);
 	else if (!line->to_4 && VNAME_IS(name, "TEL") &&
-		 cut_prefix(&line->value, "tel:"))
+		 slice_cut_prefix_nocase(&line->value, SLICE_LIT("tel:")))
 		line->dropped = "VALUE";
 }
 
@@ -266,9 +256,9 @@ static void add_params(const struct line *line, struct buf *out)
 	bool preferred = VNAME_IS(rank, "1");
 
 	while (next_type(&types, &value)) {
-		const char *quote = contains(value, ':') || contains(value, ';')
-					    ? "\""
-					    : "";
+		const char *quote =
+			slice_has(value, ':') || slice_has(value, ';') ? "\""
+								       : "";
 
 		if (VNAME_IS(value, "pref"))
 			preferred = true;

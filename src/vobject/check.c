@@ -7,6 +7,7 @@
  */
 #include "vobject/check.h"
 
+#include "base/compare.h"
 #include "base/text/unicode.h"
 #include "vobject/calendar.h"
 
@@ -140,8 +141,9 @@ static bool extend(void *arg, const struct vinstance *instance)
 {
 	struct extent *extent = arg;
 
-	extent->range.start = vmin(extent->range.start, instance->reach.start);
-	extent->range.end = vmax(extent->range.end, instance->reach.end);
+	extent->range.start =
+		min_i64(extent->range.start, instance->reach.start);
+	extent->range.end = max_i64(extent->range.end, instance->reach.end);
 	return ++extent->count <= VOBJECT_INSTANCES_MAX;
 }
 

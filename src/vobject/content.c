@@ -31,13 +31,7 @@ bool vproblem(struct vobject_problem *problem, const char *precondition,
 
 bool vname_in(struct slice word, const char *words)
 {
-	struct slice rest = slice_str(words);
-
-	while (rest.len > 0) {
-		if (slice_eq_nocase(word, slice_cut(&rest, ' ')))
-			return true;
-	}
-	return false;
+	return slice_has_word_nocase(slice_str(words), word);
 }
 
 struct vreader vreader_of(struct slice text)
@@ -79,7 +73,7 @@ struct slice vline_unfold(struct arena *arena, struct slice folded)
 	uint8_t *copy;
 	size_t len = 0;
 
-	if (slice_find(folded, '\n') == folded.len)
+	if (!slice_has(folded, '\n'))
 		return folded;
 	copy = arena_alloc(arena, folded.len);
 	while (folded.len > 0) {

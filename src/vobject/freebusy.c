@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/digest.h"
 #include "base/pack.h"
 #include "vobject/availability.h"
@@ -32,8 +33,8 @@ struct collector {
 
 static bool add_period(struct collector *c, struct vobject_range time)
 {
-	struct period period = { { vmax(time.start, c->range.start),
-				   vmin(time.end, c->range.end) },
+	struct period period = { { max_i64(time.start, c->range.start),
+				   min_i64(time.end, c->range.end) },
 				 c->type };
 
 	if (period.time.start >= period.time.end)
@@ -144,7 +145,8 @@ static size_t merge(struct buf *list)
 		struct period period = periods[i], *open = last[period.type];
 
 		if (open != NULL && period.time.start <= open->time.end) {
-			open->time.end = vmax(open->time.end, period.time.end);
+			open->time.end =
+				max_i64(open->time.end, period.time.end);
 		} else {
 			periods[kept] = period;
 			last[period.type] = &periods[kept++];

@@ -7,13 +7,14 @@
  */
 #include "vobject/calendar.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 
 static struct vobject_range reach_of(const struct vitem *item,
 				     struct vobject_range time)
 {
 	struct vobject_range reach = { time.start,
-				       vmax(time.end, time.start + 1) };
+				       max_i64(time.end, time.start + 1) };
 
 	if (item->kind != VOBJECT_TODO)
 		return reach;
@@ -22,7 +23,7 @@ static struct vobject_range reach_of(const struct vitem *item,
 	if (item->has_duration)
 		reach.end = time.end + 1;
 	if (item->has_duration || item->end.form != VTIME_NONE)
-		reach.start = vmin(time.start, time.end - 1);
+		reach.start = min_i64(time.start, time.end - 1);
 	return reach;
 }
 
@@ -53,8 +54,8 @@ static struct vobject_range undated_todo(struct vcal *cal,
 					       VOBJECT_TIME_MAX };
 	if (!has_created)
 		created = completed;
-	return (struct vobject_range){ vmin(created, completed) - 1,
-				       vmax(created, completed) + 1 };
+	return (struct vobject_range){ min_i64(created, completed) - 1,
+				       max_i64(created, completed) + 1 };
 }
 
 struct walk {
@@ -135,11 +136,11 @@ static void add_sources(struct walk *walk, const struct vrule *rule,
 		source->head = (struct vdated){ .time = start, .seconds = -1 };
 		if (rule->until.form == VTIME_UTC && start.zone != NULL) {
 			source->until = rule->until.local;
-			to = vmin(to, source->until + walk->most);
+			to = min_i64(to, source->until + walk->most);
 		} else if (rule->until.form == VTIME_DATE) {
-			to = vmin(to, rule->until.local + VDAY - 1);
+			to = min_i64(to, rule->until.local + VDAY - 1);
 		} else if (rule->until.form != VTIME_NONE) {
-			to = vmin(to, rule->until.local);
+			to = min_i64(to, rule->until.local);
 		}
 		vrule_begin(&source->iter, rule, !excludes,
 			    walk->first + walk->least, to, &walk->cal->work);
@@ -226,7 +227,7 @@ static bool merge(struct walk *walk, int64_t after)
 		if (next.key > after && !is_excluded(walk, next.key) &&
 		    !offer_date(walk, next))
 			return false;
-		after = vmax(after, next.key);
+		after = max_i64(after, next.key);
 		if (from != NULL)
 			advance(walk, from);
 		else
@@ -250,12 +251,12 @@ static bool walk_series(struct walk *walk, int64_t after)
 	slack = 2 * (walk->most - walk->least) + 1;
 	walk->first = vtime_finite(walk->range.start) - walk->shift - slack -
 		      vduration_seconds(walk->item->length);
-	walk->first = vmax(walk->first, vtime_finite(after));
+	walk->first = max_i64(walk->first, vtime_finite(after));
 	walk->last = vtime_finite(walk->range.end) - walk->shift + slack;
 	for (const struct vitem *i = cal->items;
 	     i != NULL && vwork_spend(&cal->work, 1); i = i->next) {
 		if (i->and_future && i->key > after)
-			walk->last = vmin(walk->last, i->key);
+			walk->last = min_i64(walk->last, i->key);
 	}
 	if (cal->rule_count > 0)
 		walk->sources =

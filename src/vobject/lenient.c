@@ -114,7 +114,7 @@ static bool begins_property(struct slice text)
 		if ((c < 'A' || c > 'Z') && c != '-')
 			return false;
 	}
-	return name > 0 && name < text.len && slice_find(text, '=') < text.len;
+	return name > 0 && name < text.len && slice_has(text, '=');
 }
 
 static bool take_stray(struct lenient *l, struct slice text, unsigned line)
@@ -145,8 +145,7 @@ static bool take_line(struct lenient *l, struct slice text, unsigned line)
 	bool valid;
 
 	if (l->parser.depth == 0)
-		return slice_find(text, ':') == text.len ||
-		       feed(l, slice_trim(text), line);
+		return !slice_has(text, ':') || feed(l, slice_trim(text), line);
 	text = repair_line(&l->parser, text);
 	if (VNAME_IS(slice_trim(text), "AGENT:BEGIN:VCARD"))
 		return release(l) && feed(l, SLICE_LIT("AGENT:"), line) &&
@@ -156,7 +155,7 @@ static bool take_line(struct lenient *l, struct slice text, unsigned line)
 		return release(l) && feed(l, text, line);
 	if (l->lacks_value && l->was_full &&
 	    !(valid && vname_in(prop.name, NO_CONTINUATION))) {
-		l->lacks_value = slice_find(text, ':') == text.len;
+		l->lacks_value = !slice_has(text, ':');
 		hold(l, text, line);
 		return true;
 	}

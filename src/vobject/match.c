@@ -3,6 +3,7 @@
  */
 #include "vobject/query_state.h"
 
+#include "base/compare.h"
 #include "base/text/unicode.h"
 
 #define BYTES_PER_STEP 8 /* of text that is folded and searched */
@@ -173,7 +174,7 @@ static bool point_in_range(const struct point_search *s, int64_t time)
 	int64_t early = vtime_finite(s->range.start) - time;
 
 	if (early > 0 && s->repeat > 0)
-		time += vmin((early + s->pause - 1) / s->pause, s->repeat) *
+		time += min_i64((early + s->pause - 1) / s->pause, s->repeat) *
 			s->pause;
 	return in_range(time, s->range);
 }
@@ -215,7 +216,7 @@ static bool alarm_in_range(struct match *m, const struct vitem *item,
 	    vduration_parse(vcomp_value(alarm, "DURATION"), &duration) &&
 	    vduration_seconds(duration) > 0) {
 		s.pause = vduration_seconds(duration);
-		s.repeat = vmin((int64_t)repeat, VTIME_LAST / s.pause);
+		s.repeat = min_i64((int64_t)repeat, VTIME_LAST / s.pause);
 	}
 	if (vcal_prop_utc(&m->cal, alarm, "TRIGGER", &time))
 		return point_in_range(&s, time);

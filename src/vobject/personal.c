@@ -79,8 +79,7 @@ static struct personal personal_of(struct arena *arena,
 	for (const struct vcomp *c = comp->comps; c; c = c->next)
 		if (VNAME_IS(c->name, "VALARM"))
 			vcomp_write(c, &text);
-	personal.alarms = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
+	personal.alarms = arena_take(arena, &text);
 	return personal;
 }
 
@@ -242,9 +241,7 @@ static void write_redacted(const struct vprop *prop, struct buf *out)
 
 bool vobject_is_redacted(struct slice text)
 {
-	struct slice mark = SLICE_LIT("\n" REDACTED_MARK);
-
-	return text.len > 0 && memmem(text.data, text.len, mark.data, mark.len);
+	return slice_contains(text, SLICE_LIT("\n" REDACTED_MARK));
 }
 
 /* ---- an object with another user's personal data ---- */

@@ -94,8 +94,7 @@ static void write_time(struct render *r, const struct vobject_part *part,
 	if (time.zone != NULL)
 		time = (struct vtime){ .form = VTIME_UTC,
 				       .local = vcal_utc(&r->cal, time) };
-	buf_clear(line);
-	buf_add_slice(line, name);
+	buf_set(line, name);
 	buf_add_str(line, time.form == VTIME_DATE ? ";VALUE=DATE:" : ":");
 	vtime_write(time.form, time.local, line);
 	write_built(r, part);
@@ -133,16 +132,8 @@ static void write_end(struct render *r, const struct series *series,
 
 static bool is_replaced(struct slice name)
 {
-	static const char *const names[] = {
-		"DTSTART", "DTEND",  "DUE",    "DURATION",     "RRULE",
-		"RDATE",   "EXRULE", "EXDATE", "RECURRENCE-ID"
-	};
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
-		if (slice_eq_nocase(name, slice_str(names[i])))
-			return true;
-	}
-	return false;
+	return vname_in(name, "DTSTART DTEND DUE DURATION RRULE RDATE EXRULE "
+			      "EXDATE RECURRENCE-ID");
 }
 
 static void write_freebusy(struct render *r, const struct vobject_part *part,

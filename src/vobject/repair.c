@@ -104,12 +104,12 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 		} else if (line.len > 0 &&
 			   (line.data[0] == ' ' || line.data[0] == '\t')) {
 			line = slice_from(line, keeps_blank(repair) ? 0 : 1);
-		} else if (!base64 || slice_find(line, ':') < line.len) {
+		} else if (!base64 || slice_has(line, ':')) {
 			return;
 		}
 		buf_add_slice(raw, line);
 		repair->width = width;
-		in_value |= slice_find(line, ':') < line.len;
+		in_value |= slice_has(line, ':');
 		slice_cut(&reader->rest, '\n');
 		reader->lines++;
 	}
@@ -117,8 +117,7 @@ static void gather(struct vrepair *repair, bool quoted, bool base64)
 
 static bool has_replacement(struct slice text)
 {
-	return text.len > 0 &&
-	       memmem(text.data, text.len, "\xef\xbf\xbd", 3) != NULL;
+	return slice_contains(text, SLICE_LIT("\xef\xbf\xbd"));
 }
 
 static bool has_long_character(struct slice utf8)
@@ -128,15 +127,6 @@ static bool has_long_character(struct slice utf8)
 			return true;
 	}
 	return false;
-}
-
-static size_t count_characters(struct slice utf8)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < utf8.len; i++)
-		count += (utf8.data[i] & 0xc0) != 0x80;
-	return count;
 }
 
 /*
@@ -151,10 +141,10 @@ static bool is_as_declared(struct slice charset, struct slice bytes,
 		return slice_has_prefix_nocase(charset,
 					       SLICE_LIT("ISO-2022")) ||
 		       vname_in(charset, "UTF-7 HZ-GB-2312") ||
-		       slice_find(bytes, 0) < bytes.len;
+		       slice_has(bytes, 0);
 	return slice_eq(bytes, decoded) ||
 	       (!has_replacement(decoded) && !has_long_character(bytes) &&
-		count_characters(decoded) < bytes.len);
+		utf8_length(decoded) < bytes.len);
 }
 
 static void doubt_once(struct vrepair *repair, bool *reported, const char *text)

@@ -7,6 +7,8 @@
  */
 #include "vobject/rule.h"
 
+#include "base/compare.h"
+
 static const int64_t clock_unit[3] = { 3600, 60, 1 };
 
 static bool has_bit(const uint64_t *bits, int64_t n)
@@ -117,7 +119,7 @@ static void load_days(struct vrule_iter *iter, int64_t day, int64_t end)
 	iter->day_count = 0;
 	while (day < end) {
 		struct vdate date = vdate_of(day);
-		int64_t stop = vmin(
+		int64_t stop = min_i64(
 			end, day - date.day + 1 +
 				     vdate_month_length(date.year, date.month));
 
@@ -179,8 +181,8 @@ void vrule_begin(struct vrule_iter *iter, const struct vrule *rule,
 {
 	iter->rule = rule;
 	iter->work = work;
-	iter->from = vmax(from, rule->start);
-	iter->to = vmin(to, VTIME_LAST);
+	iter->from = max_i64(from, rule->start);
+	iter->to = min_i64(to, VTIME_LAST);
 	iter->left = rule->count > 0 ? rule->count - after_start : INT64_MAX;
 	iter->after = after_start ? rule->start : rule->start - 1;
 	iter->period = period_of(rule, rule->start);

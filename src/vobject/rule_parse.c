@@ -5,6 +5,7 @@
 #include <libical/ical.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "vobject/content.h"
 #include "vobject/rule.h"
 
@@ -45,7 +46,7 @@ static bool take_bounds(struct vrule *rule, struct slice text, struct buf *rest)
 		} else if (VNAME_IS(name, "INTERVAL")) {
 			if (!slice_to_u64(value, INT32_MAX, &number))
 				return false;
-			rule->interval = vmax((int64_t)number, 1);
+			rule->interval = max_i64((int64_t)number, 1);
 		} else if (VNAME_IS(name, "RSCALE")) {
 			rule->other_scale |= !VNAME_IS(value, "GREGORIAN");
 		} else if (VNAME_IS(name, "SKIP")) {
@@ -84,7 +85,8 @@ static void take_lists(struct vrule *rule, const struct icalrecurrencetype *r)
 	for (size_t i = 0; i < COUNT_OF(r->by_minute); i++)
 		rule->clock[1] |= bit_below(r->by_minute[i], 60);
 	for (size_t i = 0; i < COUNT_OF(r->by_second); i++)
-		rule->clock[2] |= bit_below((int)vmin(r->by_second[i], 59), 60);
+		rule->clock[2] |=
+			bit_below((int)min_i64(r->by_second[i], 59), 60);
 	for (size_t i = 0; i < COUNT_OF(r->by_month); i++)
 		rule->months |= (unsigned)bit_below(r->by_month[i], 14);
 	for (size_t i = 0; i < COUNT_OF(r->by_month_day); i++)

@@ -136,8 +136,7 @@ static struct slice embed_agent(struct split *s, struct slice text)
 	if (!slice_has_prefix_nocase(slice_trim(s->repair.reader.rest),
 				     SLICE_LIT("BEGIN:VCARD")))
 		return text;
-	buf_clear(&s->out);
-	buf_add_slice(&s->out, text);
+	buf_set(&s->out, text);
 	while (!VNAME_IS(text, "END:VCARD") &&
 	       vrepair_next(&s->repair, &text, &line)) {
 		vtext_escape(text, &s->out);

@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "base/compare.h"
 #include "vobject/fix.h"
 #include "vobject/vtime.h"
 
@@ -270,7 +271,7 @@ static bool add_trigger(const struct vcomp *item, struct slice text,
 
 		buf_printf(out, "TRIGGER%s:%sPT%" PRId64 "S",
 			   has_start ? "" : ";RELATED=END", lead > 0 ? "-" : "",
-			   vmax(lead, -lead));
+			   max_i64(lead, -lead));
 		return true;
 	}
 	buf_add_str(out, "TRIGGER;VALUE=DATE-TIME:");

@@ -3,6 +3,8 @@
  */
 #include "vobject/vtime.h"
 
+#include "base/compare.h"
+
 /* Years start in March here, which puts the leap day last. */
 #define DAYS_OF_400_YEARS 146097
 #define DAYS_BEFORE_1970 719468 /* since 0000-03-01 */
@@ -72,7 +74,7 @@ bool vtime_parse(struct slice text, struct vtime *time_r)
 	minute = digits(text, 11, 2, 59);
 	second = digits(text, 13, 2, 60);
 	time_r->form = utc ? VTIME_UTC : VTIME_LOCAL;
-	time_r->local += hour * 3600 + minute * 60 + vmin(second, 59);
+	time_r->local += hour * 3600 + minute * 60 + min_i64(second, 59);
 	return hour >= 0 && minute >= 0 && second >= 0;
 }
 
@@ -88,7 +90,7 @@ bool vobject_parse_utc(struct slice text, int64_t *time_r)
 
 void vtime_write(enum vtime_form form, int64_t local, struct buf *out)
 {
-	int64_t time = vmax(vmin(local, VTIME_LAST), VTIME_FIRST);
+	int64_t time = max_i64(min_i64(local, VTIME_LAST), VTIME_FIRST);
 	struct vdate date = vdate_of(vfloor(time, VDAY));
 	int second = (int)vmod(time, VDAY);
 
@@ -130,7 +132,7 @@ bool vduration_parse(struct slice text, struct vduration *duration_r)
 		uint8_t c = text.data[i];
 
 		if (c >= '0' && c <= '9' && count <= VTIME_LAST)
-			count = vmax(count, 0) * 10 + (c - '0');
+			count = max_i64(count, 0) * 10 + (c - '0');
 		else if (c == 'T' && count < 0)
 			after_t = true;
 		else if (count >= 0 && add_unit(&sum, count, c, after_t))

@@ -8,6 +8,7 @@
 #define VOBJECT_VTIME_H
 
 #include "base/buf.h"
+#include "base/compare.h"
 #include "vobject/vobject.h"
 
 #define VDAY INT64_C(86400)
@@ -26,20 +27,10 @@ static inline int64_t vmod(int64_t a, int64_t b)
 	return a - vfloor(a, b) * b;
 }
 
-static inline int64_t vmin(int64_t a, int64_t b)
-{
-	return a < b ? a : b;
-}
-
-static inline int64_t vmax(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
 /* Brings an open side of a range so near that arithmetic cannot overflow. */
 static inline int64_t vtime_finite(int64_t time)
 {
-	return vmax(vmin(time, 16 * VTIME_LAST), -16 * VTIME_LAST);
+	return max_i64(min_i64(time, 16 * VTIME_LAST), -16 * VTIME_LAST);
 }
 
 /* What is left of VOBJECT_STEPS_MAX. Negative: results are incomplete. */

@@ -6,6 +6,7 @@
  */
 #include "vobject/zone.h"
 
+#include "base/compare.h"
 #include "vobject/rule.h"
 
 #define INVALID "valid-calendar-data"
@@ -129,7 +130,7 @@ static int64_t last_onset(const struct observance *o)
 	int64_t last = o->rule != NULL ? o->until : o->start;
 
 	for (size_t i = 0; i < o->date_count; i++)
-		last = vmax(last, o->dates[i]);
+		last = max_i64(last, o->dates[i]);
 	return last;
 }
 
@@ -162,9 +163,9 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 		work->left -= o->rule != NULL ? 100 : 10;
 		o->next = zone->observances;
 		zone->observances = o;
-		zone->least = vmin(zone->least, vmin(o->from, o->to));
-		zone->most = vmax(zone->most, vmax(o->from, o->to));
-		zone->last = vmax(zone->last, last_onset(o));
+		zone->least = min_i64(zone->least, min_i64(o->from, o->to));
+		zone->most = max_i64(zone->most, max_i64(o->from, o->to));
+		zone->last = max_i64(zone->last, last_onset(o));
 		if (o->start < zone->first) {
 			zone->first = o->start;
 			zone->first_offset = o->from;
@@ -178,7 +179,7 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 /* The local times that a change skips keep the old offset. */
 static int64_t delay(const struct observance *o)
 {
-	return vmax(o->to - o->from, 0);
+	return max_i64(o->to - o->from, 0);
 }
 
 /* Narrows the stretch around `local` by one onset. True: it was before. */
@@ -187,7 +188,7 @@ static bool narrow(struct stretch *s, const struct observance *o, int64_t onset,
 {
 	onset += delay(o);
 	if (onset > local) {
-		s->end = vmin(s->end, onset);
+		s->end = min_i64(s->end, onset);
 		return false;
 	}
 	if (onset > s->start) {
@@ -200,19 +201,20 @@ static bool narrow(struct stretch *s, const struct observance *o, int64_t onset,
 static void narrow_by_rule(struct stretch *s, const struct observance *o,
 			   int64_t local, struct vwork *work)
 {
-	int64_t to = vmin(o->until, s->end), from = vmin(local, to);
+	int64_t to = min_i64(o->until, s->end), from = min_i64(local, to);
 	struct vrule_iter iter;
 
 	/* Look back a year; further only for a rule that skips years. */
 	for (int64_t back = VYEAR + 7 * VDAY; work->left >= 0; back *= 8) {
-		int64_t since = vmax(from - back, s->start - delay(o)), onset;
+		int64_t since = max_i64(from - back, s->start - delay(o)),
+			onset;
 		bool found = false;
 
 		vrule_begin(&iter, o->rule, true, since, to, work);
 		while ((onset = vrule_next(&iter)) != VOBJECT_TIME_MAX &&
 		       narrow(s, o, onset, local))
 			found = true;
-		if (found || since <= vmax(o->start, s->start))
+		if (found || since <= max_i64(o->start, s->start))
 			return;
 	}
 }
@@ -247,7 +249,7 @@ static void continue_by_system(struct vzone *zone, struct stretch *s,
 	struct stretch later;
 
 	if (local < horizon) {
-		s->end = vmin(s->end, horizon);
+		s->end = min_i64(s->end, horizon);
 		return;
 	}
 	if (!zone->looked_up) {
@@ -262,8 +264,8 @@ static void continue_by_system(struct vzone *zone, struct stretch *s,
 	if (zone->system == NULL)
 		return;
 	later = find_stretch(zone->system, local, work);
-	s->start = vmax(s->start, later.start);
-	s->end = vmin(s->end, later.end);
+	s->start = max_i64(s->start, later.start);
+	s->end = min_i64(s->end, later.end);
 	if (later.start >= horizon &&
 	    later.offset >= s->offset - DEVIATION_MAX &&
 	    later.offset <= s->offset + DEVIATION_MAX)

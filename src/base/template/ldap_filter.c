@@ -3,16 +3,7 @@
  */
 #include "base/template/ldap_filter.h"
 
-static bool is_one_of(uint8_t c, const char *set)
-{
-	return c != '\0' && strchr(set, c);
-}
-
-static bool is_alphanumeric(uint8_t c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-	       (c >= '0' && c <= '9');
-}
+#include "base/text/ascii.h"
 
 static bool is_one_filter(struct slice pattern)
 {
@@ -37,20 +28,16 @@ const char *ldap_filter_fault(struct slice pattern)
 	for (size_t i = 0; i + 1 < pattern.len; i++) {
 		if (pattern.data[i] != '%')
 			continue;
-		if (!is_one_of(pattern.data[++i], "und%"))
+		if (!ascii_is_one_of(pattern.data[++i], "und%"))
 			return "may have only %u, %n, %d and %%";
-		has_user |= is_one_of(pattern.data[i], "un");
+		has_user |= ascii_is_one_of(pattern.data[i], "un");
 	}
 	return has_user ? NULL : "needs %u or %n, for the user's name";
 }
 
 bool ldap_filter_is_attribute(struct slice name)
 {
-	for (size_t i = 0; i < name.len; i++)
-		if (!is_alphanumeric(name.data[i]) &&
-		    !is_one_of(name.data[i], "-.;_"))
-			return false;
-	return name.len > 0;
+	return ascii_is_name(name, "-.;_");
 }
 
 void ldap_filter_escape(struct slice value, struct buf *out)
@@ -58,7 +45,7 @@ void ldap_filter_escape(struct slice value, struct buf *out)
 	for (size_t i = 0; i < value.len; i++) {
 		uint8_t c = value.data[i];
 
-		if (is_alphanumeric(c) || is_one_of(c, "-.@_"))
+		if (ascii_is_alnum(c) || ascii_is_one_of(c, "-.@_"))
 			buf_add_octet(out, c);
 		else
 			buf_printf(out, "\\%02x", c);
@@ -165,7 +152,7 @@ bool ldap_filter_only_compares(struct slice pattern, struct slice attribute)
 bool ldap_filter_is_constant(struct slice pattern)
 {
 	return pattern.len > 0 && is_one_filter(pattern) &&
-	       slice_find(pattern, '%') == pattern.len;
+	       !slice_has(pattern, '%');
 }
 
 const char *ldap_dn_domain(const char *dn)

@@ -5,6 +5,7 @@
 #include "base/template/sql_query.h"
 
 #include "base/digest.h"
+#include "base/text/ascii.h"
 
 #define FAULT_NAME                                                         \
 	"has a variable in the name of a table or column; only %s and %c " \
@@ -37,8 +38,7 @@ enum sql_dialect sql_dialect_find(const char *driver)
 
 static bool is_name_byte(uint8_t c)
 {
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-	       (c >= '0' && c <= '9') || c == '_' || c == '$' || c == '.';
+	return ascii_is_alnum(c) || ascii_is_one_of(c, "_$.");
 }
 
 static bool take(struct binding *b, const char *prefix)

@@ -35,14 +35,6 @@ static bool starts_in(struct slice text, uint8_t first, uint8_t last)
 	return text.len > 0 && text.data[0] >= first && text.data[0] <= last;
 }
 
-static bool take_byte(struct slice *text, uint8_t byte)
-{
-	if (!starts_in(*text, byte, byte))
-		return false;
-	*text = slice_from(*text, 1);
-	return true;
-}
-
 static size_t take_number(struct slice *text)
 {
 	size_t number = 0;
@@ -89,15 +81,15 @@ static bool take_reference(struct slice *text, struct reference *reference)
 	bool known;
 
 	reference->width = take_number(text);
-	if (take_byte(text, '.')) {
+	if (slice_cut_start(text, '.')) {
 		reference->offset = reference->width;
 		reference->width = take_number(text);
 	}
-	if (take_byte(text, 'L'))
+	if (slice_cut_start(text, 'L'))
 		reference->letter_case = 'L';
-	else if (take_byte(text, 'U'))
+	else if (slice_cut_start(text, 'U'))
 		reference->letter_case = 'U';
-	if (!take_byte(text, '{')) {
+	if (!slice_cut_start(text, '{')) {
 		name = slice_first(*text, 1);
 		*text = slice_from(*text, 1);
 		return find_name(name, reference);
@@ -138,7 +130,7 @@ bool variables_next(struct slice *text, const struct variables *variables,
 	*used_r = 0;
 	*text = slice_from(*text, 1);
 	/* Dovecot 2.4 leaves a lone percent sign alone, as in LIKE '%@a'. */
-	if (first != '%' || take_byte(text, '%') ||
+	if (first != '%' || slice_cut_start(text, '%') ||
 	    !(starts_in(*text, 'a', 'z') || starts_in(*text, 'A', 'Z') ||
 	      starts_in(*text, '0', '9') || starts_in(*text, '{', '{'))) {
 		buf_add_octet(out, first);

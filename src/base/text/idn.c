@@ -108,7 +108,7 @@ static bool convert(struct slice domain, struct buf *out)
 	bool was_ascii = ascii_only(rest);
 
 	while (converted && rest.len > 0) {
-		bool last = slice_find(rest, '.') == rest.len;
+		bool last = !slice_has(rest, '.');
 		struct slice label = slice_cut(&rest, '.');
 
 		converted = was_ascii ? add_unicode_label(label, out)

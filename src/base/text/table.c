@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "base/text/unicode.h"
 
 #define GAP 2 /* spaces between columns */
 
@@ -68,20 +69,11 @@ static struct slice text_at(const struct table *table, size_t n)
 	return slice_of(table->text.data + at, len);
 }
 
-static unsigned characters(struct slice text)
-{
-	unsigned count = 0;
-
-	for (size_t i = 0; i < text.len; i++)
-		count += (text.data[i] & 0xc0) != 0x80;
-	return count;
-}
-
 static void fit_columns(struct table *table)
 {
 	for (size_t i = 0; i < cell_count(table); i++) {
 		unsigned column = cell_at(table, i).column;
-		unsigned wanted = characters(text_at(table, i));
+		unsigned wanted = (unsigned)utf8_length(text_at(table, i));
 		int *width = &table->widths[column];
 
 		if (wanted <= table->fits[column] && (int)wanted > abs(*width))
@@ -95,7 +87,7 @@ void table_flush(struct table *table, struct buf *out)
 	for (size_t i = 0; i < cell_count(table); i++) {
 		struct slice text = text_at(table, i);
 		int width = table->widths[cell_at(table, i).column];
-		int spare = abs(width) - (int)characters(text);
+		int spare = abs(width) - (int)(unsigned)utf8_length(text);
 		int padding = spare > 0 ? spare : 0;
 
 		buf_printf(out, "%*s", width > 0 ? padding : 0, "");

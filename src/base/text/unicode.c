@@ -70,6 +70,15 @@ void utf8_add(uint32_t c, struct buf *out)
 	out->len += (size_t)len;
 }
 
+size_t utf8_length(struct slice s)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < s.len; i++)
+		count += (s.data[i] & 0xc0) != 0x80;
+	return count;
+}
+
 /* `s` is well-formed, so only a lack of memory can make this fail. */
 static void add_normalized(uninorm_t form, struct slice s, struct buf *out)
 {

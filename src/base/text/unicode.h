@@ -31,6 +31,9 @@ void utf8_add(uint32_t c, struct buf *out);
 /* The text after a byte order mark, for what is stored as it came. */
 struct slice utf8_skip_bom(struct slice s);
 
+/* The number of characters, if `s` is well-formed. */
+size_t utf8_length(struct slice s);
+
 /* No octet above 127. */
 bool ascii_only(struct slice s);
 

@@ -3,6 +3,8 @@
  */
 #include "base/text/units.h"
 
+#include "base/text/ascii.h"
+
 struct unit {
 	const char *name;
 	uint64_t factor;
@@ -24,19 +26,10 @@ static const struct unit duration_units[] = {
 	{ "d", 24 * 60 * 60 * 1000 },
 };
 
-static size_t count_digits(struct slice text)
-{
-	size_t n = 0;
-
-	while (n < text.len && text.data[n] >= '0' && text.data[n] <= '9')
-		n++;
-	return n;
-}
-
 static enum err parse(struct slice text, const struct unit *units, size_t count,
 		      uint64_t *value_r)
 {
-	size_t digits = count_digits(text);
+	size_t digits = ascii_span(text, ascii_is_digit);
 	struct slice name = slice_from(text, digits);
 	uint64_t value;
 

@@ -3,42 +3,20 @@
  */
 #include "imap/append/url.h"
 
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 #include "base/text/unicode.h"
 #include "imap/grammar.h"
 
-static int hex_value(uint8_t byte)
-{
-	if (byte >= '0' && byte <= '9')
-		return byte - '0';
-	byte |= 'a' - 'A';
-	return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
 /* False: a bad escape, or a control character. */
-static bool percent_decode(struct slice text, struct arena *arena,
-			   struct slice *plain_r)
+static bool decode(struct slice text, struct arena *arena,
+		   struct slice *plain_r)
 {
-	uint8_t *plain = arena_alloc(arena, text.len + 1);
-	size_t len = 0;
+	struct buf plain = { 0 };
+	bool is_valid = percent_decode(text, &plain);
 
-	for (size_t i = 0; i < text.len; i++) {
-		int byte = text.data[i];
-
-		if (byte == '%') {
-			if (text.len - i < 3 ||
-			    hex_value(text.data[i + 1]) < 0 ||
-			    hex_value(text.data[i + 2]) < 0)
-				return false;
-			byte = 16 * hex_value(text.data[i + 1]) +
-			       hex_value(text.data[i + 2]);
-			i += 2;
-		}
-		if (byte < ' ' || byte == 0x7f)
-			return false;
-		plain[len++] = (uint8_t)byte;
-	}
-	*plain_r = slice_of(plain, len);
-	return true;
+	*plain_r = arena_take(arena, &plain);
+	return is_valid && !ascii_has_control(*plain_r);
 }
 
 /* Takes the text up to the next ";", without a "/" before that. */
@@ -86,7 +64,7 @@ static bool parse_section(struct slice text, struct arena *arena,
 {
 	struct imap_scan scan;
 
-	if (!percent_decode(text, arena, &text))
+	if (!decode(text, arena, &text))
 		return false;
 	scan = scan_of(
 		slice_str(arena_printf(arena, "[%.*s]", SLICE_FMT(text))),
@@ -117,7 +95,7 @@ const char *imap_url_parse(struct slice text, struct arena *arena,
 	    slice_has_prefix(text, SLICE_LIT("//")))
 		return "the URL must not name a server";
 	text = slice_from(text, text.data[0] == '/');
-	if (!percent_decode(take_value(&text), arena, &url_r->mailbox) ||
+	if (!decode(take_value(&text), arena, &url_r->mailbox) ||
 	    !utf8_valid(url_r->mailbox))
 		return "the mailbox name in the URL is not valid";
 	if (slice_eq_nocase(url_r->mailbox, SLICE_LIT("INBOX")))
@@ -140,13 +118,6 @@ const char *imap_url_parse(struct slice text, struct arena *arena,
 void imap_code_badurl(struct buf *out, struct slice text)
 {
 	buf_add_str(out, text.len > 0 ? "[BADURL " : "[BADURL \"\"");
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t byte = text.data[i];
-
-		if (byte <= ' ' || byte > '~' || byte == ']')
-			buf_printf(out, "%%%02X", byte);
-		else
-			buf_add_octet(out, byte);
-	}
+	percent_encode_some(text, " ]", out);
 	buf_add_str(out, "] ");
 }

@@ -168,8 +168,7 @@ enum err trigrams_step(struct trigrams *trigrams, mail_text_read *read,
 	if (err)
 		return err;
 	if (reads_header) {
-		buf_clear(&trigrams->header);
-		buf_add_slice(&trigrams->header, at->header);
+		buf_set(&trigrams->header, at->header);
 		trigrams->fields = buf_slice(&trigrams->header);
 	}
 	*done_r = trigrams->overflow ||

@@ -39,8 +39,7 @@ const struct job_kind imap_index_job = { "indexing", index_all };
 bool index_job_decode(struct slice result, struct buf *memory,
 		      struct trigram_list *list_r)
 {
-	buf_clear(memory);
-	buf_add_slice(memory, result);
+	buf_set(memory, result);
 	*list_r = (struct trigram_list){ (const void *)memory->data,
 					 result.len / sizeof(uint32_t),
 					 result.len == 1 };

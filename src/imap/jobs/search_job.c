@@ -63,8 +63,7 @@ static bool take_detail(struct searching *s, const struct inspect_item *item,
 	if (in.rest.len < SHA256_SIZE)
 		return false;
 	memcpy(row_r->body.octets, in.rest.data, SHA256_SIZE);
-	buf_clear(&s->verdicts);
-	buf_add_slice(&s->verdicts, slice_from(in.rest, SHA256_SIZE));
+	buf_set(&s->verdicts, slice_from(in.rest, SHA256_SIZE));
 	return true;
 }
 

@@ -4,6 +4,8 @@
  */
 #include "imap/session/session_internal.h"
 
+#include "base/text/ascii.h"
+
 /* ---- the METADATA response ---- */
 
 struct response {
@@ -35,7 +37,7 @@ static void write_entry(struct response *response,
 	response->begun = true;
 	imap_write_astring(out, utf8, entry->name);
 	buf_add_octet(out, ' ');
-	if (slice_find(value, 0) == value.len) {
+	if (!slice_has(value, 0)) {
 		imap_write_nstring(out, false, value);
 		return;
 	}
@@ -52,7 +54,7 @@ static bool is_below(struct slice name, struct slice top, uint32_t depth)
 	    !slice_has_prefix(name, top))
 		return false;
 	rest = slice_from(name, top.len + 1);
-	return depth > 1 || slice_find(rest, '/') == rest.len;
+	return depth > 1 || !slice_has(rest, '/');
 }
 
 /* `told` marks the entries that the response has, so that none comes twice. */
@@ -80,15 +82,12 @@ static void write_matches(struct response *response, struct slice name,
 static struct slice special_use_text(uint32_t uses, struct arena *arena)
 {
 	struct buf text = { 0 };
-	struct slice kept;
 
 	for (uint32_t use = 1; use <= uses; use <<= 1)
 		if (uses & use)
 			buf_printf(&text, "%s%s", text.len ? " " : "",
 				   imap_special_use_name(use));
-	kept = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
-	return kept;
+	return arena_take(arena, &text);
 }
 
 size_t session_write_metadata(struct imap_session *session,
@@ -144,12 +143,6 @@ void session_end_getmetadata(struct imap_session *session, size_t longest)
 	session_end_text(session, session_completed(session));
 }
 
-static bool has_wildcard(struct slice name)
-{
-	return slice_find(name, '*') < name.len ||
-	       slice_find(name, '%') < name.len;
-}
-
 /* Unless a mailbox has the name, it is a pattern, as in Dovecot and Cyrus. */
 static void got(struct imap_session *session)
 {
@@ -159,7 +152,8 @@ static void got(struct imap_session *session)
 	if (!err)
 		session_end_getmetadata(session,
 					session_write_metadata(session, args));
-	else if (err != ERR_UNAVAILABLE && has_wildcard(args->mailbox.name))
+	else if (err != ERR_UNAVAILABLE &&
+		 ascii_has_any(args->mailbox.name, "*%"))
 		session_list_metadata(session);
 	else
 		session_err(session, err, false);

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 
 /* A name that waits for names below it: the first `len` octets of the last. */
 struct waiting {
@@ -142,28 +143,14 @@ static bool is_recursive(const struct imap_list_walk *walk)
 	return (walk->list->select & IMAP_LIST_RECURSIVEMATCH) != 0;
 }
 
-static bool has_wildcard(struct slice text)
-{
-	return slice_find(text, '*') < text.len ||
-	       slice_find(text, '%') < text.len;
-}
-
 bool imap_list_walk_is_exact(const struct imap_list_walk *walk)
 {
 	const struct imap_list *list = walk->list;
 
 	return list->pattern_count == 1 && walk->pattern_count == 1 &&
-	       !has_wildcard(list->reference.name) &&
-	       !has_wildcard(list->patterns[0].name) && !is_recursive(walk);
-}
-
-static size_t count_of(struct slice text, char wanted)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < text.len; i++)
-		count += text.data[i] == (uint8_t)wanted;
-	return count;
+	       !ascii_has_any(list->reference.name, "*%") &&
+	       !ascii_has_any(list->patterns[0].name, "*%") &&
+	       !is_recursive(walk);
 }
 
 size_t imap_list_walk_depth(const struct imap_list_walk *walk)
@@ -172,18 +159,21 @@ size_t imap_list_walk_depth(const struct imap_list_walk *walk)
 	size_t most = 0;
 
 	/* RECURSIVEMATCH may need the special use of any deeper name. */
-	if (is_recursive(walk) || count_of(list->reference.name, '*') > 0)
+	if (is_recursive(walk) ||
+	    slice_count(list->reference.name, (uint8_t)'*') > 0)
 		return 0;
 	for (size_t i = 0; i < list->pattern_count; i++) {
 		struct slice pattern = list->patterns[i].name;
-		size_t separators = count_of(pattern, walk->separator);
+		size_t separators =
+			slice_count(pattern, (uint8_t)walk->separator);
 
-		if (count_of(pattern, '*') > 0)
+		if (slice_count(pattern, (uint8_t)'*') > 0)
 			return 0;
 		if (separators > most)
 			most = separators;
 	}
-	return count_of(list->reference.name, walk->separator) + most + 1;
+	return slice_count(list->reference.name, (uint8_t)walk->separator) +
+	       most + 1;
 }
 
 /* LSUB lists levels only for a final "%" (RFC 3501 sections 6.3.8, 6.3.9). */
@@ -357,8 +347,7 @@ void imap_list_walk_add(struct imap_list_walk *walk,
 	while (walk->count > 0 &&
 	       !waits_on(walk, walk->waiting[walk->count - 1].len, name))
 		tell(walk, &walk->waiting[--walk->count]);
-	buf_clear(&walk->last);
-	buf_add_slice(&walk->last, name);
+	buf_set(&walk->last, name);
 	add_parents(walk, name);
 	added = insert(walk, walk->count, name.len);
 	added->entry = *entry;

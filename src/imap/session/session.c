@@ -589,10 +589,8 @@ static void set_transport(struct imap_session *session,
 	session->offers_oauth = transport->offers_oauth;
 	session->offers_gssapi = transport->offers_gssapi;
 	session->disabled_mechanisms = transport->disabled_mechanisms;
-	buf_clear(&session->tls_unique);
-	buf_add_slice(&session->tls_unique, transport->tls_unique);
-	buf_clear(&session->exporter);
-	buf_add_slice(&session->exporter, transport->tls_exporter);
+	buf_set(&session->tls_unique, transport->tls_unique);
+	buf_set(&session->exporter, transport->tls_exporter);
 	mem_free(session->peer);
 	session->peer = mem_dup(transport->peer, strlen(transport->peer));
 }

@@ -20,8 +20,7 @@ static void logged_in(struct imap_session *session, struct slice user)
 	const char *names[SESSION_CAPABILITIES_MAX];
 	struct buf *line;
 
-	buf_clear(&session->user);
-	buf_add_slice(&session->user, user);
+	buf_set(&session->user, user);
 	session->state = IMAP_STATE_AUTH;
 	line = session_end_begin(session, IMAP_OK);
 	imap_code_capability(line, names, session_capabilities(session, names));

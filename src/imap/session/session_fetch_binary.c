@@ -10,16 +10,12 @@
  */
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "imap/session/session_fetch.h"
 
 /* Encoded bytes between two points that the next window can start from. */
 #define BINARY_STEP 4096
-
-static uint64_t lower_of(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 /* Puts the decoder at or before the start of the window. */
 static void seek(struct session_fetch *fetch)
@@ -30,7 +26,7 @@ static void seek(struct session_fetch *fetch)
 	mail_decoder_init(&at->decoder, binary->encoding);
 	at->decoded = 0;
 	if (binary->encoding == MAIL_ENCODING_IDENTITY)
-		at->decoded = lower_of(binary->begin, binary->range.len);
+		at->decoded = min_u64(binary->begin, binary->range.len);
 	at->offset = binary->range.offset + at->decoded;
 	if (binary->index)
 		binary_index_seek(binary->index, binary->begin, at);
@@ -46,10 +42,10 @@ static void take_step(struct imap_session *session)
 	uint64_t from = binary->at.decoded;
 
 	binary->at.decoded += text.len;
-	text.len = (size_t)lower_of(text.len, binary->end - from);
+	text.len = (size_t)min_u64(text.len, binary->end - from);
 	if (from < binary->begin)
 		text = slice_from(
-			text, (size_t)lower_of(text.len, binary->begin - from));
+			text, (size_t)min_u64(text.len, binary->begin - from));
 	if (fetch->stage == FETCH_DECODE) {
 		buf_add_slice(&session->out, text);
 	} else if (text.len > 0) {
@@ -83,7 +79,7 @@ static uint64_t read_max(const struct fetch_binary *binary)
 {
 	uint64_t left = binary->end - binary->at.decoded;
 
-	return 2 * lower_of(left, IMAP_READ_WIDE_MAX) + BINARY_STEP;
+	return 2 * min_u64(left, IMAP_READ_WIDE_MAX) + BINARY_STEP;
 }
 
 /* Decodes to the end of the window or of the part: FETCH_SUPPLY_END. */
@@ -173,8 +169,8 @@ static void set_window(struct fetch_binary *binary,
 	if (!item->partial)
 		return;
 	binary->begin = item->offset;
-	binary->end = item->offset +
-		      lower_of(item->length, UINT64_MAX - item->offset);
+	binary->end =
+		item->offset + min_u64(item->length, UINT64_MAX - item->offset);
 }
 
 bool fetch_binary_begin(struct imap_session *session,

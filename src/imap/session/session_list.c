@@ -360,9 +360,8 @@ static void names_answered(struct imap_session *session)
 	for (size_t i = 0; i < answer->count; i++)
 		imap_list_walk_add(session->list_walk, &answer->entries[i]);
 	if (answer->more && answer->count) {
-		buf_clear(&session->list_after);
-		buf_add_slice(&session->list_after,
-			      answer->entries[answer->count - 1].name);
+		buf_set(&session->list_after,
+			answer->entries[answer->count - 1].name);
 		ask_names(session);
 		return;
 	}

@@ -13,12 +13,9 @@
 static struct slice normal(struct imap_session *session, struct slice name)
 {
 	struct buf text = { 0 };
-	struct slice kept;
 
 	MUST(unicode_nfc(name, &text) == ERR_NONE); /* the parser saw to it */
-	kept = arena_slice(&session->arena, buf_slice(&text));
-	buf_fini(&text);
-	return kept;
+	return arena_take(&session->arena, &text);
 }
 
 void session_write_name(struct imap_session *session, struct slice name,

@@ -3,6 +3,7 @@
  */
 #include "imap/sort/fields.h"
 
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 /* ---- subjects ---- */
@@ -14,20 +15,12 @@ static void collapse_spaces(struct buf *text)
 	for (size_t i = 0; i < text->len; i++) {
 		uint8_t byte = text->data[i];
 
-		if (!mail_lex_is_blank(byte))
+		if (!ascii_is_space(byte))
 			text->data[len++] = byte;
 		else if (len > 0 && text->data[len - 1] != ' ')
 			text->data[len++] = ' ';
 	}
 	text->len = len;
-}
-
-static bool cut_prefix(struct slice *text, struct slice prefix)
-{
-	if (!slice_has_prefix_nocase(*text, prefix))
-		return false;
-	*text = slice_from(*text, prefix.len);
-	return true;
 }
 
 /* subj-blob */
@@ -51,13 +44,13 @@ static bool cut_reply_mark(struct slice *text)
 {
 	struct slice rest = *text;
 
-	if (!cut_prefix(&rest, SLICE_LIT("re")) &&
-	    !cut_prefix(&rest, SLICE_LIT("fwd")) &&
-	    !cut_prefix(&rest, SLICE_LIT("fw")))
+	if (!slice_cut_prefix_nocase(&rest, SLICE_LIT("re")) &&
+	    !slice_cut_prefix_nocase(&rest, SLICE_LIT("fwd")) &&
+	    !slice_cut_prefix_nocase(&rest, SLICE_LIT("fw")))
 		return false;
 	rest = slice_trim(rest);
 	(void)cut_blob(&rest);
-	if (!cut_prefix(&rest, SLICE_LIT(":")))
+	if (!slice_cut_prefix_nocase(&rest, SLICE_LIT(":")))
 		return false;
 	*text = slice_trim(rest);
 	return true;
@@ -95,7 +88,7 @@ struct slice sort_base_subject(struct buf *text, bool *is_reply_r)
 	base = buf_slice(text);
 	*is_reply_r = cut_ends(&base);
 	while (slice_has_suffix(base, SLICE_LIT("]")) &&
-	       cut_prefix(&base, SLICE_LIT("[fwd:"))) {
+	       slice_cut_prefix_nocase(&base, SLICE_LIT("[fwd:"))) {
 		base.len--;
 		(void)cut_ends(&base);
 		*is_reply_r = true;
@@ -120,7 +113,7 @@ static bool read_id(struct mail_lex *lex, struct buf *id)
 
 		if (byte == '>')
 			return true;
-		if (byte == '(' || mail_lex_is_blank(byte)) {
+		if (byte == '(' || ascii_is_space(byte)) {
 			mail_lex_skip(lex);
 			continue;
 		}

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 
 /* Items that are copied in the time of one comparison. */
@@ -44,17 +45,12 @@ static inline bool is_before(const struct merge *merge,
 	return a->key < b->key;
 }
 
-static size_t lower_of(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
 /* Goes on with the current pair of runs; returns the steps that it took. */
 static size_t merge_pair(struct merge *merge, size_t budget)
 {
-	size_t len = lower_of(2 * merge->width, merge->count - merge->start);
+	size_t len = min_size(2 * merge->width, merge->count - merge->start);
 	const struct merge_item *first = merge->items + merge->start;
-	const struct merge_item *middle = first + lower_of(merge->width, len);
+	const struct merge_item *middle = first + min_size(merge->width, len);
 	const struct merge_item *end = first + len;
 	const struct merge_item *a = first + merge->left;
 	const struct merge_item *b = middle + merge->right;
@@ -91,7 +87,7 @@ bool merge_run(struct merge *merge, size_t budget)
 	while (merge->width < merge->count && budget > 0) {
 		struct merge_item *merged = merge->spare;
 
-		budget -= lower_of(budget, merge_pair(merge, budget));
+		budget -= min_size(budget, merge_pair(merge, budget));
 		if (merge->start < merge->count)
 			continue;
 		merge->spare = merge->items;

@@ -3,12 +3,8 @@
  */
 #include "imap/sort/partial.h"
 
+#include "base/compare.h"
 #include "imap/scan.h"
-
-static size_t lower_of(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
 
 bool imap_scan_partial(struct imap_scan *scan, struct imap_partial *partial_r)
 {
@@ -42,8 +38,8 @@ void imap_partial_format(const struct imap_partial *partial, struct buf *out)
 struct imap_window imap_partial_window(const struct imap_partial *partial,
 				       size_t count)
 {
-	size_t near = lower_of(partial->first - 1, count);
-	size_t far = lower_of(partial->last, count);
+	size_t near = min_size(partial->first - 1, count);
+	size_t far = min_size(partial->last, count);
 
 	if (partial->from_end)
 		return (struct imap_window){ count - far, count - near };

@@ -179,9 +179,7 @@ static void take_names(struct imap_session *session)
 		names_complete(session);
 		return;
 	}
-	buf_clear(&session->list_after);
-	buf_add_slice(&session->list_after,
-		      answer->entries[answer->count - 1].name);
+	buf_set(&session->list_after, answer->entries[answer->count - 1].name);
 	ask_names(session);
 }
 

@@ -167,7 +167,7 @@ static bool place_cut(struct slice text, struct slice *host_r,
 
 static enum err place_parse_local(struct slice path, struct io_place *place_r)
 {
-	if (path.len > IO_PATH_MAX || slice_find(path, '\0') < path.len)
+	if (path.len > IO_PATH_MAX || slice_has(path, '\0'))
 		return ERR_SYNTAX;
 	place_r->local = true;
 	memcpy(place_r->host, path.data, path.len);
@@ -183,7 +183,7 @@ enum err io_place_parse(struct slice text, struct io_place *place_r)
 	if (text.len > 0 && text.data[0] == '/')
 		return place_parse_local(text, place_r);
 	if (!place_cut(text, &host, &port) || host.len == 0 ||
-	    host.len > IO_HOST_MAX || slice_find(host, '\0') < host.len)
+	    host.len > IO_HOST_MAX || slice_has(host, '\0'))
 		return ERR_SYNTAX;
 	if (!slice_to_u64(port, UINT16_MAX, &number))
 		return ERR_SYNTAX;

@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
+#include "base/text/ascii.h"
 #include "io/sys.h"
 
 #define IDLE_MS 60000 /* the longest sleep of the thread */
@@ -72,10 +73,7 @@ static uint64_t now_ms(void)
 
 static bool has_control(const char *text)
 {
-	for (; text && *text; text++)
-		if ((uint8_t)*text < ' ' || *text == 0x7f)
-			return true;
-	return false;
+	return text && ascii_has_control(slice_str(text));
 }
 
 static bool uses_tls(const char *url)

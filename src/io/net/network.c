@@ -33,8 +33,7 @@ static bool parse_address(struct slice text, struct io_network *host_r)
 	/* Postfix and Dovecot write an IPv6 address in brackets. */
 	if (slice_has_prefix(text, SLICE_LIT("[")) && slice_cut_end(&text, ']'))
 		text = slice_from(text, 1);
-	if (text.len == 0 || text.len >= sizeof(copy) ||
-	    slice_find(text, '\0') < text.len)
+	if (text.len == 0 || text.len >= sizeof(copy) || slice_has(text, '\0'))
 		return false;
 	memcpy(copy, text.data, text.len);
 	*host_r = (struct io_network){ IO_ADDR_IPV4, { 0 }, IPV4_BITS };

@@ -5,6 +5,7 @@
  */
 #include "io/net/outq.h"
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -139,11 +140,6 @@ void outq_prepend(struct outq *q, struct buf *buf)
 	*buf = (struct buf){ 0 };
 }
 
-static uint64_t outq_min(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 size_t outq_iov(const struct outq *q, uint64_t max, struct iovec *iov,
 		size_t count)
 {
@@ -157,7 +153,7 @@ size_t outq_iov(const struct outq *q, uint64_t max, struct iovec *iov,
 		/* sendmsg takes what it does not change as not const */
 		iov[used].iov_base =
 			(void *)(uintptr_t)(piece->data + piece->offset);
-		iov[used].iov_len = outq_min(piece->len, max);
+		iov[used].iov_len = min_u64(piece->len, max);
 		max -= iov[used++].iov_len;
 	}
 	return used;
@@ -170,7 +166,7 @@ static struct slice outq_gather(const struct outq *q, uint8_t *scratch,
 
 	LIST_FOREACH (&q->pieces, link) {
 		const struct out_piece *piece = outq_piece(link);
-		size_t part = outq_min(piece->len, max - len);
+		size_t part = min_u64(piece->len, max - len);
 
 		if (part == 0)
 			break;
@@ -187,7 +183,7 @@ struct slice outq_run(const struct outq *q, uint8_t *scratch, size_t max)
 
 	if (piece && (alone || piece->len >= max)) {
 		return slice_of(piece->data + piece->offset,
-				outq_min(piece->len, max));
+				min_u64(piece->len, max));
 	}
 	return outq_gather(q, scratch, max);
 }
@@ -201,7 +197,7 @@ void outq_sent(struct outq *q, uint64_t len)
 		uint64_t part;
 
 		MUST(piece);
-		part = outq_min(piece->len, len);
+		part = min_u64(piece->len, len);
 		piece->offset += part;
 		piece->len -= part;
 		len -= part;

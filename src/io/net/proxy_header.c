@@ -45,8 +45,7 @@ static enum proxy_header_result bad(struct proxy_header *header,
 
 static bool v1_address(struct slice text, bool v6, struct io_addr *addr_r)
 {
-	return (slice_find(text, ':') < text.len) == v6 &&
-	       io_addr_parse(text, addr_r);
+	return (slice_has(text, ':')) == v6 && io_addr_parse(text, addr_r);
 }
 
 static bool v1_port(struct slice text, uint16_t *port_r)

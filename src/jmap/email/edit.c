@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/text/ascii.h"
 #include "jmap/links.h"
 #include "jmap/mailbox.h"
 #include "jmap/message/dates.h"
@@ -20,11 +21,8 @@
 
 bool jmap_is_keyword(struct slice word)
 {
-	for (size_t i = 0; i < word.len; i++)
-		if (word.data[i] <= ' ' || word.data[i] > '~' ||
-		    strchr("(){]%*\"\\", word.data[i]))
-			return false;
-	return word.len > 0 && word.len <= JMAP_KEYWORD_MAX;
+	return ascii_is_word(word, "(){]%*\"\\") &&
+	       word.len <= JMAP_KEYWORD_MAX;
 }
 
 /* The four lists of an edit, while they are collected. */
@@ -43,9 +41,9 @@ static bool add_keyword(struct lists *l, const char *name, bool on)
 	struct buf *list = &l->keywords[on];
 
 	if (!jmap_is_keyword(word) ||
-	    jmap_has_keyword(buf_slice(&l->keywords[!on]), word))
+	    slice_has_word_nocase(buf_slice(&l->keywords[!on]), word))
 		return false;
-	if (jmap_has_keyword(buf_slice(list), word))
+	if (slice_has_word_nocase(buf_slice(list), word))
 		return true;
 	if (++l->keyword_count > JMAP_KEYWORDS_MAX) {
 		l->excess = "tooManyKeywords";
@@ -267,7 +265,7 @@ static bool add_patch(struct lists *l, const char *key, json_t *value)
 		return add_members(l, json_is_null(value) ? NULL : value, add);
 	}
 	/* Some clients send false for null. */
-	return slice_find(rest, '/') == rest.len &&
+	return !slice_has(rest, '/') &&
 	       jmap_pointer_next(&rest, &l->job->arena, &name) &&
 	       (json_is_boolean(value) || json_is_null(value)) &&
 	       add(l, name, json_is_true(value));

@@ -84,7 +84,7 @@ void jmap_thread_keywords_add(struct jmap_thread_keywords *keywords,
 	struct thread thread = { .id = email->thread };
 
 	for (size_t i = 0; i < keywords->count; i++)
-		if (jmap_has_keyword(email->keywords, keywords->words[i]))
+		if (slice_has_word_nocase(email->keywords, keywords->words[i]))
 			thread.all = thread.some |= 1u << i;
 	buf_add(keywords->threads, &thread, sizeof(thread));
 }
@@ -365,8 +365,8 @@ static bool passes(const struct jmap_filter *node, void *arg)
 		       (condition == NONE_IN_THREAD);
 	case HAS_KEYWORD:
 	case NOT_KEYWORD:
-		return jmap_has_keyword(email->keywords,
-					jmap_slice(node->value)) ==
+		return slice_has_word_nocase(email->keywords,
+					     jmap_slice(node->value)) ==
 		       (condition == HAS_KEYWORD);
 	case HAS_ATTACHMENT:
 		return jmap_has_attachment(s->root) ==

@@ -158,14 +158,6 @@ struct excerpt jmap_email_excerpt(const struct jmap_email *email,
 				 .mailbox = unpack_u64(&mailboxes) };
 }
 
-bool jmap_has_keyword(struct slice keywords, struct slice word)
-{
-	while (keywords.len > 0)
-		if (slice_eq_nocase(slice_cut(&keywords, ' '), word))
-			return true;
-	return false;
-}
-
 bool jmap_is_in_mailbox(const struct jmap_email *email, uint64_t mailbox)
 {
 	for (struct unpack in = unpack_of(email->mailboxes);

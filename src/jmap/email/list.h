@@ -51,7 +51,6 @@ const struct mime_part *jmap_email_root(const struct jmap_email *email,
 struct excerpt jmap_email_excerpt(const struct jmap_email *email,
 				  struct slice bytes);
 
-bool jmap_has_keyword(struct slice keywords, struct slice word);
 bool jmap_is_in_mailbox(const struct jmap_email *email, uint64_t mailbox);
 
 /* As the properties `keywords` and `mailboxIds`. */

@@ -84,8 +84,7 @@ static void add_hit(struct listing *l, const struct jmap_email *email)
 		listing_add_excerpt(l, &l->sort, email);
 	} else if (!l->sort.is_by_date) {
 		jmap_email_sort_add_key(&l->sort, email, &key);
-		hit.key = arena_slice(l->keys, buf_slice(&key));
-		buf_fini(&key);
+		hit.key = arena_take(l->keys, &key);
 	}
 	if (l->anchor.len > 0 &&
 	    slice_eq(l->anchor, slice_str(jmap_email_id(email->id).text))) {
@@ -433,8 +432,7 @@ static void got_newest(struct jmap_job *job)
 	}
 	l->states = job->open->states;
 	l->read_count = 0;
-	buf_clear(l->touched);
-	buf_add_slice(l->touched, job->open->newest);
+	buf_set(l->touched, job->open->newest);
 	jmap_pages_of_ids(job, &l->pages, buf_slice(l->touched),
 			  JMAP_DETAIL_ROW);
 	list_newest(job);

@@ -157,7 +157,7 @@ static void take_received_date(struct slice message, int64_t *date_s)
 
 	if (!mail_header_find(message, SLICE_LIT("Received"), &field))
 		return;
-	for (rest = field.value; slice_find(rest, ';') < rest.len;)
+	for (rest = field.value; slice_has(rest, ';');)
 		(void)slice_cut(&rest, ';');
 	if (!mail_date_parse(rest, &date) && jmap_is_imap_date(date.unix_s))
 		*date_s = date.unix_s;

@@ -108,7 +108,7 @@ int64_t jmap_email_sort_number(const struct jmap_email_sort *sort, size_t index,
 	if (by->property == SIZE)
 		return (int64_t)email->size;
 	if (by->property == HAS_KEYWORD)
-		return jmap_has_keyword(email->keywords, keyword_of(by));
+		return slice_has_word_nocase(email->keywords, keyword_of(by));
 	if (by->property > HAS_KEYWORD)
 		return jmap_thread_has_keyword(sort->threads, email->thread,
 					       sort->bits[index],

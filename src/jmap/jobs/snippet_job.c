@@ -140,7 +140,7 @@ void jmap_snippet_add_terms(const struct slice *terms, size_t count,
 /* Clients show a snippet as HTML. */
 static bool has_only_marks(struct slice html)
 {
-	while (slice_find(html, '<') < html.len) {
+	while (slice_has(html, '<')) {
 		(void)slice_cut(&html, '<');
 		if (!slice_has_prefix(html, SLICE_LIT("mark>")) &&
 		    !slice_has_prefix(html, SLICE_LIT("/mark>")))

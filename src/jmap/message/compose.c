@@ -3,6 +3,8 @@
  */
 #include "jmap/message/compose.h"
 
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
 #include "base/text/unicode.h"
 #include "jmap/message/dates.h"
 #include "mail/header.h"
@@ -18,39 +20,16 @@
 /* Bytes of a parameter's value on one line. */
 #define PARAM_SECTION_MAX 60
 
-static bool is_control(uint8_t byte)
-{
-	return byte < ' ' || byte == 0x7f;
-}
-
-static bool has_control(struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (is_control(text.data[i]))
-			return true;
-	return false;
-}
-
-bool jmap_is_word(struct slice text, const char *except)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] <= ' ' || text.data[i] > '~' ||
-		    strchr(except, text.data[i]))
-			return false;
-	return text.len > 0;
-}
-
 bool jmap_is_token(struct slice text)
 {
-	return jmap_is_word(text, "()<>@,;:\\\"/[]?=");
+	return ascii_is_word(text, "()<>@,;:\\\"/[]?=");
 }
 
 bool jmap_lines_fit(struct slice text)
 {
 	while (text.len > 0) {
-		struct slice line = slice_cut(&text, '\n');
+		struct slice line = slice_cut_line(&text);
 
-		slice_cut_end(&line, '\r');
 		if (line.len > JMAP_LINE_MAX)
 			return false;
 	}
@@ -87,11 +66,10 @@ static void add_folded(struct slice text, struct buf *out)
 		size_t blanks = 0;
 		size_t len;
 
-		while (blanks < text.len &&
-		       mail_lex_is_blank(text.data[blanks]))
+		while (blanks < text.len && ascii_is_space(text.data[blanks]))
 			blanks++;
 		len = blanks;
-		while (len < text.len && !mail_lex_is_blank(text.data[len]))
+		while (len < text.len && !ascii_is_space(text.data[len]))
 			len++;
 		if (blanks > 0 && len > blanks && needs_fold(out, len))
 			buf_add_str(out, "\r\n");
@@ -107,7 +85,8 @@ static void controls_to_spaces(struct slice text, bool keeps_tabs,
 {
 	for (size_t i = 0; i < text.len; i++) {
 		uint8_t byte = text.data[i];
-		bool keep = !is_control(byte) || (keeps_tabs && byte == '\t');
+		bool keep =
+			!ascii_is_control(byte) || (keeps_tabs && byte == '\t');
 
 		buf_add_octet(out, keep ? byte : ' ');
 	}
@@ -117,8 +96,8 @@ static void controls_to_spaces(struct slice text, bool keeps_tabs,
 static bool needs_encoding(struct slice text)
 {
 	return text.len > 0 &&
-	       (!ascii_only(text) || mail_lex_is_blank(text.data[0]) ||
-		memmem(text.data, text.len, "=?", 2));
+	       (!ascii_only(text) || ascii_is_space(text.data[0]) ||
+		slice_contains(text, SLICE_LIT("=?")));
 }
 
 /* `out` holds only this field. */
@@ -154,7 +133,7 @@ static bool add_name(const json_t *json, bool is_first, struct buf *out)
 	if (needs_encoding(name) || name.len > QUOTED_NAME_MAX)
 		mail_word_encode(name, &phrase);
 	else
-		jmap_add_quoted(name, &phrase);
+		ascii_add_quoted(name, &phrase);
 	if (name.len > 0)
 		add_item(buf_slice(&phrase), is_first, out);
 	buf_fini(&text);
@@ -191,7 +170,7 @@ static void add_addr_spec(struct slice email, struct buf *out)
 	    (local.len < email.len && is_whole(local, '"', mail_lex_quoted)))
 		buf_add_slice(out, local);
 	else
-		jmap_add_quoted(local, out);
+		ascii_add_quoted(local, out);
 	buf_add_slice(out, slice_from(email, local.len));
 }
 
@@ -212,7 +191,7 @@ static bool add_address(const json_t *address, bool is_first, struct buf *out)
 	bool has_name;
 
 	if (!is_named(address, json) || !json_is_string(json) ||
-	    has_control(email))
+	    ascii_has_control(email))
 		return false;
 	has_name = add_name(json_object_get(address, "name"), is_first, out);
 	buf_add_octet(&item, '<');
@@ -266,20 +245,9 @@ static bool add_groups(const json_t *list, struct buf *out)
 
 /* ---- other forms ---- */
 
-static void add_percent_encoded(struct slice text, const char *reserved,
-				struct buf *out)
-{
-	for (size_t i = 0; i < text.len; i++) {
-		if (jmap_is_word(slice_of(text.data + i, 1), reserved))
-			buf_add_octet(out, text.data[i]);
-		else
-			buf_printf(out, "%%%02X", (unsigned)text.data[i]);
-	}
-}
-
 void jmap_compose_uri(struct slice uri, struct buf *out)
 {
-	add_percent_encoded(uri, "<>", out);
+	percent_encode_some(uri, " <>", out);
 }
 
 static bool add_bracketed(const json_t *list, bool are_urls, struct buf *out)
@@ -290,7 +258,7 @@ static bool add_bracketed(const json_t *list, bool are_urls, struct buf *out)
 	for (size_t i = 0; valid && i < json_array_size(list); i++) {
 		struct slice text = jmap_string_slice(json_array_get(list, i));
 
-		valid = are_urls ? text.len > 0 : jmap_is_word(text, "<>(");
+		valid = are_urls ? text.len > 0 : ascii_is_word(text, "<>(");
 		if (are_urls && i > 0)
 			buf_add_octet(out, ',');
 		buf_clear(&item);
@@ -320,13 +288,12 @@ static bool is_raw_value(struct slice value)
 	for (size_t i = 0; i < value.len; i++) {
 		struct slice next = slice_from(value, i + 2);
 
-		if (!is_control(value.data[i]) || value.data[i] == '\t')
+		if (!ascii_is_control(value.data[i]) || value.data[i] == '\t')
 			continue;
 		if (!slice_has_prefix(slice_from(value, i), SLICE_LIT("\r\n")))
 			return false;
 		next = slice_cut(&next, '\r');
-		if (slice_trim(next).len == 0 ||
-		    !mail_lex_is_blank(next.data[0]))
+		if (slice_trim(next).len == 0 || !ascii_is_space(next.data[0]))
 			return false;
 		i++;
 	}
@@ -363,7 +330,7 @@ static bool add_raw(struct slice name, struct slice value, struct buf *out)
 		return false;
 	if (!ascii_only(value))
 		return add_reencoded(name, value, out);
-	if (value.len > 0 && !mail_lex_is_blank(value.data[0]))
+	if (value.len > 0 && !ascii_is_space(value.data[0]))
 		buf_add_octet(out, ' ');
 	buf_add_slice(out, value);
 	if (jmap_lines_fit(buf_slice(out)))
@@ -433,8 +400,8 @@ static void add_sections(struct slice name, struct slice value, struct buf *out)
 			size_t len = utf8_decode(value, &c);
 
 			len = len > 0 ? len : 1;
-			add_percent_encoded(slice_first(value, len),
-					    "()<>@,;:\\\"/[]?=*'%", &section);
+			percent_encode_some(slice_first(value, len),
+					    " ()<>@,;:\\\"/[]?=*'%", &section);
 			value = slice_from(value, len);
 		}
 		buf_printf(out, ";\r\n %.*s*", SLICE_FMT(name));
@@ -456,7 +423,7 @@ void jmap_compose_param(struct slice name, struct slice value, struct buf *out)
 		add_sections(name, value, out);
 	} else {
 		buf_printf(out, ";\r\n %.*s=", SLICE_FMT(name));
-		jmap_add_quoted(value, out);
+		ascii_add_quoted(value, out);
 	}
 	buf_fini(&clean);
 }

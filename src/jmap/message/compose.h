@@ -22,9 +22,6 @@ void jmap_compose_param(struct slice name, struct slice value, struct buf *out);
 /* Appends a URI, with blanks, brackets and non-ASCII bytes percent-encoded. */
 void jmap_compose_uri(struct slice uri, struct buf *out);
 
-/* Printable ASCII without spaces or any of `except`, and not empty. */
-bool jmap_is_word(struct slice text, const char *except);
-
 /* A MIME token in ASCII. */
 bool jmap_is_token(struct slice text);
 

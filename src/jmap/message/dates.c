@@ -6,23 +6,13 @@
 
 #include <ctype.h>
 
-static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+#include "base/text/ascii.h"
 
-/* A "0" in the pattern matches any digit. */
-static bool matches(struct slice text, const char *pattern)
-{
-	if (text.len != strlen(pattern))
-		return false;
-	for (size_t i = 0; i < text.len; i++)
-		if (pattern[i] == '0' ? !isdigit(text.data[i])
-				      : text.data[i] != (uint8_t)pattern[i])
-			return false;
-	return true;
-}
+static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
 
 static struct slice skip_fraction(struct slice text)
 {
-	if (!matches(slice_first(text, 2), ".0"))
+	if (!ascii_has_form(slice_first(text, 2), ".0"))
 		return text;
 	do
 		text = slice_from(text, 1);
@@ -41,8 +31,9 @@ bool jmap_date_parse(struct slice text, struct mail_date *date_r)
 
 	if (slice_eq(zone, SLICE_LIT("Z")))
 		zone = SLICE_LIT("+00:00");
-	if (!matches(slice_first(text, strlen(pattern)), pattern) ||
-	    !(matches(zone, "+00:00") || matches(zone, "-00:00")) ||
+	if (!ascii_has_form(slice_first(text, strlen(pattern)), pattern) ||
+	    !(ascii_has_form(zone, "+00:00") ||
+	      ascii_has_form(zone, "-00:00")) ||
 	    !slice_to_u64(slice_of(date + 5, 2), 12, &month) || month == 0)
 		return false;
 	buf_printf(&imap, "%.2s-%.3s-%.4s %.8s %.3s%.2s", date + 8,

@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "base/slice_set.h"
+#include "base/text/ascii.h"
 #include "jmap/message/compose.h"
 #include "jmap/message/draft_parts.h"
 #include "mail/content.h"
@@ -75,16 +76,6 @@ static const json_t *get(const json_t *object, const char *key)
 static json_t *iterable(const json_t *object)
 {
 	return (json_t *)(uintptr_t)object;
-}
-
-static bool is_one_of(const char *key, const char *words)
-{
-	struct slice rest = slice_str(words);
-
-	while (rest.len > 0)
-		if (slice_eq(slice_cut(&rest, ' '), slice_str(key)))
-			return true;
-	return false;
 }
 
 static bool is(struct slice value, const char *word)
@@ -219,10 +210,11 @@ static bool add_params(struct parser *parser, const struct mail_params *params,
 		buf_add_slice(&name, base);
 		jmap_lower_case(&name);
 		mail_param_decode(&one, base, &parser->charsets, &value);
-		valid = jmap_is_token(base) && jmap_is_word(base, "*'%") &&
+		valid = jmap_is_token(base) && ascii_is_word(base, "*'%") &&
 			base.len <= PARAM_NAME_MAX &&
 			value.len <= JMAP_DRAFT_NAME_MAX;
-		if (valid && !is_one_of(buf_cstr(&name), skipped))
+		if (valid && !slice_has_word(slice_str(skipped),
+					     slice_str(buf_cstr(&name))))
 			jmap_compose_param(base, buf_slice(&value), out);
 	}
 	buf_fini(&name);
@@ -254,8 +246,7 @@ static bool parse_media_type(struct parser *parser, struct slice value,
 		return false;
 	buf_printf(&text, "%.*s/%.*s", SLICE_FMT(type), SLICE_FMT(subtype));
 	jmap_lower_case(&text);
-	*type_r = arena_slice(parser->arena, buf_slice(&text));
-	buf_fini(&text);
+	*type_r = arena_take(parser->arena, &text);
 	return true;
 }
 
@@ -274,7 +265,7 @@ static void parse_type(struct object *object, struct jmap_draft_part *part,
 
 	part->type = slice_str(default_type(object, part));
 	if (charset.data && (!part->is_blob || object->type_key ||
-			     !jmap_is_word(charset, "\"\\?")))
+			     !ascii_is_word(charset, "\"\\?")))
 		reject_key(object, "charset");
 	else if (charset.data)
 		jmap_compose_param(SLICE_LIT("charset"), charset, &text);
@@ -328,7 +319,7 @@ static void parse_cid(struct object *object)
 		return;
 	if (cid.data[0] == '<' && slice_cut_end(&cid, '>'))
 		cid = slice_from(cid, 1);
-	if (jmap_is_word(cid, "<>") && claim(object, SLICE_LIT("Content-ID")))
+	if (ascii_is_word(cid, "<>") && claim(object, SLICE_LIT("Content-ID")))
 		buf_printf(&object->fields, "Content-ID: <%.*s>\r\n",
 			   SLICE_FMT(cid));
 	else
@@ -462,8 +453,11 @@ parse_part(struct parser *parser, const json_t *json, struct place place)
 	}
 	json_object_foreach(iterable(json), key, value)
 	{
-		if (!is_one_of(key, "partId blobId size name type charset cid "
-				    "disposition language location subParts") &&
+		if (!slice_has_word(
+			    slice_str(
+				    "partId blobId size name type charset cid "
+				    "disposition language location subParts"),
+			    slice_str(key)) &&
 		    !parse_part_field(&object, key, value))
 			reject_key(&object, key);
 	}
@@ -608,7 +602,8 @@ static void check_value(struct parser *parser, const char *id,
 		if (strcmp(key, "value") != 0 &&
 		    !slice_has_prefix(slice_str(key), SLICE_LIT("header:")) &&
 		    !(is_unset &&
-		      is_one_of(key, "isEncodingProblem isTruncated")))
+		      slice_has_word(SLICE_LIT("isEncodingProblem isTruncated"),
+				     slice_str(key))))
 			reject(parser, path, key);
 	}
 }
@@ -653,9 +648,12 @@ struct jmap_draft *jmap_draft_parse(const json_t *create, struct arena *arena,
 		return NULL;
 	json_object_foreach(iterable(create), key, value)
 	{
-		if (!is_one_of(key, "mailboxIds keywords receivedAt bodyValues "
+		if (!slice_has_word(
+			    slice_str(
+				    "mailboxIds keywords receivedAt bodyValues "
 				    "bodyStructure textBody htmlBody "
-				    "attachments") &&
+				    "attachments"),
+			    slice_str(key)) &&
 		    !parse_email_field(&email, key, value))
 			reject_key(&email, key);
 	}

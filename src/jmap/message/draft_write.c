@@ -54,7 +54,7 @@ static bool is_message_type(const struct jmap_draft_part *part)
 static void add_with_crlf(struct slice text, struct buf *out)
 {
 	while (text.len > 0) {
-		bool has_end = slice_find(text, '\n') < text.len;
+		bool has_end = slice_has(text, '\n');
 		struct slice line = slice_cut(&text, '\n');
 
 		if (has_end)
@@ -285,9 +285,8 @@ static bool contains_stem(const struct writer *writer,
 	for (const struct jmap_draft_part *at = part->child; at; at = at->next)
 		if (contains_stem(writer, at))
 			return true;
-	return (is_text(part) || is_message_type(part)) && content.len > 0 &&
-	       memmem(content.data, content.len, writer->stem.data,
-		      writer->stem.len);
+	return (is_text(part) || is_message_type(part)) &&
+	       slice_contains(content, buf_slice(&writer->stem));
 }
 
 static void choose_stem(struct writer *writer)

@@ -3,6 +3,7 @@
  */
 #include "jmap/message/forms.h"
 
+#include "base/text/ascii.h"
 #include "jmap/message/dates.h"
 #include "mail/address.h"
 #include "mail/lex.h"
@@ -117,7 +118,7 @@ static struct slice cut_run(struct slice *text, bool blank)
 	struct slice run = slice_first(*text, 0);
 
 	while (run.len < text->len &&
-	       mail_lex_is_blank(text->data[run.len]) == blank)
+	       ascii_is_space(text->data[run.len]) == blank)
 		run.len++;
 	*text = slice_from(*text, run.len);
 	return run;
@@ -138,8 +139,7 @@ static bool is_encoded_word(struct jmap_output *output, struct slice word)
 		return false;
 	if (!slice_eq_nocase(charset, buf_slice(&output->charset))) {
 		output->charset_changes++;
-		buf_clear(&output->charset);
-		buf_add_slice(&output->charset, charset);
+		buf_set(&output->charset, charset);
 	}
 	return true;
 }
@@ -214,17 +214,6 @@ bool jmap_is_dot_atom(struct slice text)
 	return !needs_atext;
 }
 
-void jmap_add_quoted(struct slice text, struct buf *out)
-{
-	buf_add_octet(out, '"');
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.data[i] == '"' || text.data[i] == '\\')
-			buf_add_octet(out, '\\');
-		buf_add_octet(out, text.data[i]);
-	}
-	buf_add_octet(out, '"');
-}
-
 static json_t *name_json(struct jmap_output *output, struct slice name)
 {
 	name = slice_trim(name);
@@ -242,7 +231,7 @@ static json_t *address_json(struct jmap_output *output,
 	if (slice_eq(local, SLICE_LIT(MAIL_MISSING_MAILBOX)))
 		local = SLICE_NONE;
 	if (has_host && local.len > 0 && !jmap_is_dot_atom(local))
-		jmap_add_quoted(local, &email);
+		ascii_add_quoted(local, &email);
 	else
 		buf_add_slice(&email, local);
 	if (has_host) {

@@ -51,7 +51,4 @@ json_t *jmap_form_json(struct jmap_output *output, enum jmap_form form,
 /* Whether a local part or a domain needs no quotes. */
 bool jmap_is_dot_atom(struct slice text);
 
-/* Appends a quoted-string. */
-void jmap_add_quoted(struct slice text, struct buf *out);
-
 #endif

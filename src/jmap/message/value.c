@@ -3,6 +3,7 @@
  */
 #include "jmap/message/value.h"
 
+#include "base/text/ascii.h"
 #include "mail/decode.h"
 #include "mail/html.h"
 
@@ -76,8 +77,7 @@ static void crlf_to_lf(struct buf *text)
 
 static bool starts_tag(uint8_t byte)
 {
-	return ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z') || byte == '/' ||
-	       byte == '!' || byte == '?';
+	return ascii_is_letter(byte) || ascii_is_one_of(byte, "/!?");
 }
 
 /* Moves `cut` back to the start of the tag that it would split. */

@@ -3,6 +3,8 @@
  */
 #include "jmap/push/url.h"
 
+#include "base/text/ascii.h"
+
 #define SCHEME "https://"
 #define DEFAULT_PORT 443
 
@@ -14,22 +16,14 @@ struct authority {
 	uint64_t port;
 };
 
-static bool has_only(struct slice text, const char *allowed)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] == 0 || !strchr(allowed, text.data[i]))
-			return false;
-	return true;
-}
-
 static bool is_host(struct slice host)
 {
 	if (host.len > 2 && host.data[0] == '[' &&
 	    host.data[host.len - 1] == ']')
-		return has_only(slice_of(host.data + 1, host.len - 2),
-				DIGITS "abcdefABCDEF:.");
+		return ascii_has_only(slice_of(host.data + 1, host.len - 2),
+				      DIGITS "abcdefABCDEF:.");
 	return host.len > 0 && host.data[host.len - 1] != '.' &&
-	       has_only(host, LETTERS DIGITS "-_.");
+	       ascii_has_only(host, LETTERS DIGITS "-_.");
 }
 
 static bool parse_authority(struct slice text, struct authority *authority_r)
@@ -49,7 +43,7 @@ static bool parse_authority(struct slice text, struct authority *authority_r)
 		return true;
 	port = slice_from(text, end + 1);
 	return text.data[end] == ':' && port.len > 0 && port.data[0] != '0' &&
-	       has_only(port, DIGITS) &&
+	       ascii_has_only(port, DIGITS) &&
 	       slice_to_u64(port, UINT16_MAX, &authority_r->port);
 }
 
@@ -65,8 +59,8 @@ const char *jmap_push_host_of(struct slice url, char *const *hosts,
 	url = slice_from(url, strlen(SCHEME));
 	end = slice_find(slice_first(url, slice_find(url, '/')), '?');
 	if (!parse_authority(slice_first(url, end), &wanted) ||
-	    !has_only(slice_from(url, end),
-		      LETTERS DIGITS "-._~!$&'()*+,;=:@/?%"))
+	    !ascii_has_only(slice_from(url, end),
+			    LETTERS DIGITS "-._~!$&'()*+,;=:@/?%"))
 		return NULL;
 	for (size_t i = 0; i < count; i++)
 		if (parse_authority(slice_str(hosts[i]), &allowed) &&

@@ -5,10 +5,7 @@
 
 bool jmap_is_among(const char *list, const char *word)
 {
-	for (struct slice rest = slice_str(list); rest.len > 0;)
-		if (slice_eq(slice_cut(&rest, ' '), slice_str(word)))
-			return true;
-	return false;
+	return slice_has_word(slice_str(list), slice_str(word));
 }
 
 json_t *jmap_distinct_ids(struct jmap_job *job, const char *name)

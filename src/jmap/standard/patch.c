@@ -29,7 +29,7 @@ static bool apply_one(struct jmap_job *job, json_t *object, const char *key,
 	const char *token;
 
 	for (;;) {
-		bool is_last = slice_find(pointer, '/') == pointer.len;
+		bool is_last = !slice_has(pointer, '/');
 
 		if (!json_is_object(object) ||
 		    !jmap_pointer_next(&pointer, &job->arena, &token))

@@ -143,8 +143,7 @@ struct slice jmap_object_key(struct jmap_job *job,
 		type->add_key(&sort->at[i], object, &text);
 	buf_add_octet(&text, (uint8_t)id.len);
 	buf_add_slice(&text, id);
-	key = arena_slice(&job->arena, buf_slice(&text));
-	buf_fini(&text);
+	key = arena_take(&job->arena, &text);
 	return key;
 }
 

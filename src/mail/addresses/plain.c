@@ -3,6 +3,7 @@
  */
 #include "mail/addresses/plain.h"
 
+#include "base/text/ascii.h"
 #include "mail/lex.h"
 
 struct reader {
@@ -34,7 +35,7 @@ static bool pass_blanks(struct reader *r)
 {
 	size_t before = r->lex.rest.len;
 
-	while (r->lex.rest.len > 0 && mail_lex_is_blank(r->lex.rest.data[0]))
+	while (r->lex.rest.len > 0 && ascii_is_space(r->lex.rest.data[0]))
 		r->lex.rest = slice_from(r->lex.rest, 1);
 	return r->lex.rest.len < before;
 }

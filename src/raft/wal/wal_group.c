@@ -165,10 +165,8 @@ static void marker_keep(struct wal_group *group,
 {
 	struct wal_marker *ours = &group->state.marker;
 
-	buf_clear(&group->conf);
-	buf_add_slice(&group->conf, marker->conf);
-	buf_clear(&group->data);
-	buf_add_slice(&group->data, marker->data);
+	buf_set(&group->conf, marker->conf);
+	buf_set(&group->data, marker->data);
 	*ours = *marker;
 	ours->conf = buf_slice(&group->conf);
 	ours->data = buf_slice(&group->data);

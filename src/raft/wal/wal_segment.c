@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 
 static const char magic[8] = { 'M', 'U', 'R', 'D', 'R', 'W', 'A', 'L' };
 
@@ -74,29 +75,9 @@ void wal_segment_name(uint64_t start, char name_r[WAL_SEGMENT_NAME_SIZE])
 	MUST(len == WAL_SEGMENT_NAME_SIZE - 1);
 }
 
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	return -1;
-}
-
 bool wal_segment_parse_name(const char *name, uint64_t *start_r)
 {
-	uint64_t start = 0;
-
-	if (strlen(name) != WAL_SEGMENT_NAME_SIZE - 1 ||
-	    strcmp(name + 16, ".wal") != 0)
-		return false;
-	for (unsigned i = 0; i < 16; i++) {
-		int digit = hex_digit(name[i]);
-
-		if (digit < 0)
-			return false;
-		start = start << 4 | (unsigned)digit;
-	}
-	*start_r = start;
-	return true;
+	return strlen(name) == WAL_SEGMENT_NAME_SIZE - 1 &&
+	       strcmp(name + 16, ".wal") == 0 &&
+	       ascii_hex_number(slice_of(name, 16), start_r);
 }

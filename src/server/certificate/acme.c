@@ -12,6 +12,7 @@
 
 #include "base/digest.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "base/text/base64.h"
 #include "io/tls/tls_key.h"
 
@@ -68,14 +69,7 @@ static json_t *encoded(struct slice bytes)
 
 static bool is_base64url(struct slice text, size_t max)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-
-		if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') &&
-		    !(c >= '0' && c <= '9') && c != '-' && c != '_')
-			return false;
-	}
-	return text.len > 0 && text.len <= max;
+	return ascii_is_name(text, "-_") && text.len <= max;
 }
 
 bool acme_is_token(struct slice text)
@@ -86,10 +80,8 @@ bool acme_is_token(struct slice text)
 /* The authority must not lead a node to a local service without TLS. */
 static bool is_url(const char *text)
 {
-	for (const char *c = text; *c; c++)
-		if (*c <= ' ' || *c > '~')
-			return false;
-	return slice_has_prefix_nocase(slice_str(text), SLICE_LIT("https://"));
+	return ascii_is_word(slice_str(text), "") &&
+	       slice_has_prefix_nocase(slice_str(text), SLICE_LIT("https://"));
 }
 
 /* ---- failures ---- */

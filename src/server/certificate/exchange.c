@@ -281,8 +281,7 @@ void certificate_take_message(struct node *node, uint32_t from,
 		take_request(holder, from, &in);
 		break;
 	case OFFER:
-		buf_clear(&holder->sealed);
-		buf_add_slice(&holder->sealed, in.rest);
+		buf_set(&holder->sealed, in.rest);
 		job_run_within(&holder->job, 0);
 		break;
 	case KEY_OFFER:

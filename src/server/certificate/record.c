@@ -37,8 +37,7 @@ void certificate_record_of(const struct io_tls_bundle *bundle,
 	};
 	hex_encode(sha256_slice(&bundle->fingerprint), &text);
 	COPY(record_r->fingerprint, buf_cstr(&text));
-	buf_clear(&text);
-	buf_add_slice(&text, buf_slice(&bundle->issuer));
+	buf_set(&text, buf_slice(&bundle->issuer));
 	COPY(record_r->issuer, buf_cstr(&text));
 	buf_fini(&text);
 	if (bundle->names.len > 0)

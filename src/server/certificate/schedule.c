@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/text/base64.h"
 #include "base/text/letter_case.h"
@@ -31,16 +32,6 @@
 #define CREDIT_MS (3 * COST_MS)
 
 #define COPY(to, from) (void)snprintf(to, sizeof(to), "%s", from)
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-static uint64_t most(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 static uint64_t first_retry_ms(void)
 {
@@ -173,7 +164,8 @@ enum err acme_schedule_read(const struct node *node,
 
 static uint64_t lifetime_ms(const struct certificate_record *record)
 {
-	return most(record->expires_ms, record->starts_ms) - record->starts_ms;
+	return max_u64(record->expires_ms, record->starts_ms) -
+	       record->starts_ms;
 }
 
 void acme_schedule_plan(struct acme_schedule *schedule, uint64_t now_ms,
@@ -184,7 +176,7 @@ void acme_schedule_plan(struct acme_schedule *schedule, uint64_t now_ms,
 	bool has_none = is_lost || strcmp(record->order, schedule->order) != 0;
 	uint64_t due_ms = record->expires_ms - lifetime_ms(record) / 3;
 	uint64_t free_ms = attempt->next_ms;
-	uint64_t budget_ms = most(attempt->paid_ms, CREDIT_MS) - CREDIT_MS;
+	uint64_t budget_ms = max_u64(attempt->paid_ms, CREDIT_MS) - CREDIT_MS;
 
 	if (has_none || attempt->is_requested)
 		due_ms = 0;
@@ -192,15 +184,15 @@ void acme_schedule_plan(struct acme_schedule *schedule, uint64_t now_ms,
 	 */
 	if (strcmp(attempt->order, schedule->order) != 0 ||
 	    (has_none && attempt->failures == 0))
-		free_ms =
-			least(free_ms, attempt->started_ms + first_retry_ms());
+		free_ms = min_u64(free_ms,
+				  attempt->started_ms + first_retry_ms());
 	schedule->asks_ms = strcmp(attempt->authority, schedule->authority) == 0
 				    ? attempt->retry_after_ms
 				    : 0;
 	/* Most limits are for one name or one set of names. */
 	if (strcmp(attempt->order, schedule->order) != 0)
-		schedule->asks_ms =
-			least(schedule->asks_ms, attempt->started_ms + HOUR_MS);
+		schedule->asks_ms = min_u64(schedule->asks_ms,
+					    attempt->started_ms + HOUR_MS);
 	/* A clock that was far ahead must not stop renewals. */
 	if (attempt->started_ms > now_ms + HOUR_MS)
 		free_ms = budget_ms = schedule->asks_ms = 0;
@@ -208,15 +200,15 @@ void acme_schedule_plan(struct acme_schedule *schedule, uint64_t now_ms,
 			       now_ms < attempt->started_ms + ACME_RETRY_MS;
 	schedule->is_due = now_ms >= due_ms;
 	schedule->is_over_budget = now_ms < budget_ms;
-	schedule->next_ms =
-		most(most(due_ms, budget_ms), most(free_ms, schedule->asks_ms));
+	schedule->next_ms = max_u64(max_u64(due_ms, budget_ms),
+				    max_u64(free_ms, schedule->asks_ms));
 }
 
 void acme_schedule_begin(struct acme_schedule *schedule, const char *node,
 			 uint64_t now_ms)
 {
 	struct acme_attempt *attempt = &schedule->attempt;
-	uint64_t waited_ms = most(attempt->next_ms, attempt->retry_after_ms);
+	uint64_t waited_ms = max_u64(attempt->next_ms, attempt->retry_after_ms);
 	uint64_t retry_ms = first_retry_ms();
 
 	if (strcmp(attempt->order, schedule->order) != 0 ||
@@ -232,9 +224,9 @@ void acme_schedule_begin(struct acme_schedule *schedule, const char *node,
 	COPY(attempt->authority, schedule->authority);
 	COPY(attempt->node, node);
 	attempt->started_ms = now_ms;
-	attempt->next_ms = now_ms + least(retry_ms, RETRY_MAX_MS);
+	attempt->next_ms = now_ms + min_u64(retry_ms, RETRY_MAX_MS);
 	attempt->retry_after_ms = 0;
-	attempt->paid_ms = least(attempt->paid_ms, now_ms + CREDIT_MS);
+	attempt->paid_ms = min_u64(attempt->paid_ms, now_ms + CREDIT_MS);
 	attempt->is_charged = false;
 	attempt->failures++;
 	attempt->is_unfinished = true;
@@ -243,7 +235,7 @@ void acme_schedule_begin(struct acme_schedule *schedule, const char *node,
 
 void acme_attempt_charge(struct acme_attempt *attempt, uint64_t now_ms)
 {
-	attempt->paid_ms = most(attempt->paid_ms, now_ms) + COST_MS;
+	attempt->paid_ms = max_u64(attempt->paid_ms, now_ms) + COST_MS;
 	attempt->is_charged = true;
 }
 
@@ -251,18 +243,19 @@ void acme_attempt_request(struct acme_attempt *attempt, uint64_t now_ms)
 {
 	attempt->is_requested = true;
 	attempt->next_ms = now_ms;
-	attempt->paid_ms = least(attempt->paid_ms, now_ms + CREDIT_MS);
+	attempt->paid_ms = min_u64(attempt->paid_ms, now_ms + CREDIT_MS);
 }
 
 /* The rest bounds the orders if new certificates seem old to this clock. */
 void acme_attempt_succeed(struct acme_attempt *attempt, uint64_t now_ms,
 			  const struct certificate_record *issued)
 {
-	attempt->next_ms = now_ms + least(lifetime_ms(issued) / 3, REST_MAX_MS);
+	attempt->next_ms =
+		now_ms + min_u64(lifetime_ms(issued) / 3, REST_MAX_MS);
 	/* An authority with short lifetimes expects more orders. */
 	if (attempt->is_charged)
 		attempt->paid_ms -=
-			COST_MS - least(lifetime_ms(issued) / 3, COST_MS);
+			COST_MS - min_u64(lifetime_ms(issued) / 3, COST_MS);
 	attempt->failures = 0;
 	attempt->is_unfinished = attempt->is_requested = false;
 	attempt->problem[0] = attempt->challenge[0] = '\0';
@@ -273,7 +266,7 @@ void acme_attempt_fail(struct acme_attempt *attempt, uint64_t now_ms,
 {
 	if (retry_after_ms > 0)
 		attempt->retry_after_ms =
-			now_ms + least(retry_after_ms, RETRY_AFTER_MAX_MS);
+			now_ms + min_u64(retry_after_ms, RETRY_AFTER_MAX_MS);
 	attempt->is_unfinished = false;
 	attempt->challenge[0] = '\0';
 	COPY(attempt->problem, problem);

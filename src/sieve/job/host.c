@@ -100,7 +100,7 @@ static enum err give_script(struct sieve_call *call, struct slice name,
 	struct sieve_error error = { 0 };
 	enum err err = ERR_NOTFOUND;
 
-	if (env->host->include && slice_find(name, 0) == name.len)
+	if (env->host->include && !slice_has(name, 0))
 		err = env->host->include(env->arg, name, global, &script,
 					 &error);
 	if (err == ERR_SYNTAX) {

@@ -162,16 +162,13 @@ static struct slice find_author(struct slice header, struct arena *arena)
 	struct mail_address **tail = &list;
 	struct mail_header_field field;
 	struct buf text = { 0 };
-	struct slice author;
 
 	while (mail_header_next(&header, &field) && (!list || !list->next))
 		if (slice_eq_nocase(field.name, SLICE_LIT("From")))
 			tail = mail_address_parse(field.value, arena, tail);
 	if (list && !list->next && sieve_address_complete(list))
 		sieve_address_add(list, &text);
-	author = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
-	return author;
+	return arena_take(arena, &text);
 }
 
 static void make_plain(struct sieve_action *action, struct arena *arena)

@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "store/bodies/body_packed.h"
 #include "store/bodies/body_stream.h"
 
@@ -29,32 +30,11 @@ const char *body_segment_path(const char *dir, uint64_t segment,
 	return buf_cstr(out);
 }
 
-static bool digit_value(char c, uint64_t *value_r)
-{
-	if (c >= '0' && c <= '9')
-		*value_r = (uint64_t)(c - '0');
-	else if (c >= 'a' && c <= 'f')
-		*value_r = (uint64_t)(c - 'a') + 10;
-	else
-		return false;
-	return true;
-}
-
 bool body_segment_number(const char *name, uint64_t *segment_r)
 {
-	uint64_t segment = 0;
-	uint64_t digit;
-
-	if (strlen(name) != NAME_DIGITS + strlen(NAME_SUFFIX) ||
-	    strcmp(name + NAME_DIGITS, NAME_SUFFIX) != 0)
-		return false;
-	for (unsigned i = 0; i < NAME_DIGITS; i++) {
-		if (!digit_value(name[i], &digit))
-			return false;
-		segment = segment << 4 | digit;
-	}
-	*segment_r = segment;
-	return true;
+	return strlen(name) == NAME_DIGITS + strlen(NAME_SUFFIX) &&
+	       strcmp(name + NAME_DIGITS, NAME_SUFFIX) == 0 &&
+	       ascii_hex_number(slice_of(name, NAME_DIGITS), segment_r);
 }
 
 enum err body_directory_make(struct disk *disk, const char *path)

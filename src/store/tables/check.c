@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "base/text/ascii.h"
 #include "store/tables/env_impl.h"
 #include "store/tables/guard.h"
 #include "store/tables/layout.h"
@@ -24,12 +25,10 @@ struct own_walk {
 
 static bool is_table_record(const MDB_val *key, const MDB_val *value)
 {
-	const uint8_t *name = key->mv_data;
-
-	for (size_t i = 0; i < key->mv_size; i++)
-		if (name[i] < ' ' || name[i] > '~')
-			return false;
-	return key->mv_size > 0 && value->mv_size == TABLE_RECORD_SIZE;
+	return key->mv_size > 0 &&
+	       ascii_all(slice_of(key->mv_data, key->mv_size),
+			 ascii_is_printable) &&
+	       value->mv_size == TABLE_RECORD_SIZE;
 }
 
 /* A count, and then that many page numbers. */

@@ -62,7 +62,7 @@ void store_key_raw(struct store_key *key, struct slice octets)
 
 void store_key_str(struct store_key *key, struct slice s)
 {
-	MUST(slice_find(s, 0) == s.len);
+	MUST(!slice_has(s, 0));
 	store_key_raw(key, s);
 	store_key_u8(key, 0);
 }

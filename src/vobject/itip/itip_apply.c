@@ -53,8 +53,7 @@ static struct slice as_resource(struct itip_call *call, struct slice text,
 				      SLICE_LIT("DTSTART:19700101T000000Z"));
 	}
 	vcomp_write(root, &out);
-	text = arena_slice(&call->arena, buf_slice(&out));
-	buf_fini(&out);
+	text = arena_take(&call->arena, &out);
 	return vobject_check_calendar(text, summary_r, &call->problem)
 		       ? SLICE_NONE
 		       : text;

@@ -27,11 +27,7 @@ static struct vprop **props_end(struct vcomp *comp)
 
 static bool has_unpaired_quote(struct slice text)
 {
-	bool open = false;
-
-	for (size_t i = 0; i < text.len; i++)
-		open ^= text.data[i] == '"';
-	return open;
+	return slice_count(text, '"') % 2 != 0;
 }
 
 void itip_write_head(const struct vprop *prop, const char *without,
@@ -51,9 +47,8 @@ void itip_write_head(const struct vprop *prop, const char *without,
 
 void itip_write_param(const char *name, struct slice value, struct buf *out)
 {
-	bool quoted = slice_find(value, ':') < value.len ||
-		      slice_find(value, ';') < value.len ||
-		      slice_find(value, ',') < value.len;
+	bool quoted = slice_has(value, ':') || slice_has(value, ';') ||
+		      slice_has(value, ',');
 
 	buf_printf(out, quoted ? ";%s=\"%.*s\"" : ";%s=%.*s", name,
 		   SLICE_FMT(value));
@@ -331,7 +326,6 @@ struct slice itip_write(const struct itip_object *object)
 			vcomp_write(part->comp, &out);
 	}
 	vcomp_write_end(root, &out);
-	text = arena_slice(object->call->context->arena, buf_slice(&out));
-	buf_fini(&out);
+	text = arena_take(object->call->context->arena, &out);
 	return text;
 }

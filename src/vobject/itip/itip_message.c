@@ -119,8 +119,7 @@ struct slice itip_text_for(const struct itip_message *message,
 	if (out.len == 0)
 		return message->text;
 	buf_add_slice(&out, unwritten);
-	text = arena_slice(arena, buf_slice(&out));
-	buf_fini(&out);
+	text = arena_take(arena, &out);
 	return text;
 }
 
@@ -168,7 +167,6 @@ static struct slice write_text(const struct itip_draft *draft)
 	const struct itip_object *object = draft->object;
 	bool makes_private = needs_class(draft);
 	struct buf out = { 0 };
-	struct slice text;
 
 	buf_printf(&out,
 		   "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:" VOBJECT_PRODID
@@ -187,9 +185,7 @@ static struct slice write_text(const struct itip_draft *draft)
 	}
 	buf_add_str(&out, "END:VCALENDAR\r\n");
 	itip_spend(object->call, out.len);
-	text = arena_slice(object->call->context->arena, buf_slice(&out));
-	buf_fini(&out);
-	return text;
+	return arena_take(object->call->context->arena, &out);
 }
 
 static bool have_same_text(const struct itip_draft *a,

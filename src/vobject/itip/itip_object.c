@@ -66,12 +66,10 @@ struct slice itip_address(struct arena *arena, struct slice uri)
 	uri = slice_trim(uri);
 	if (slice_has_prefix_nocase(uri, scheme))
 		uri = slice_from(uri, scheme.len);
-	else if (slice_find(uri, ':') < uri.len ||
-		 slice_has_prefix(uri, SLICE_LIT("/")))
+	else if (slice_has(uri, ':') || slice_has_prefix(uri, SLICE_LIT("/")))
 		return arena_slice(arena, uri);
 	letter_case_fold(uri, &folded);
-	uri = arena_slice(arena, buf_slice(&folded));
-	buf_fini(&folded);
+	uri = arena_take(arena, &folded);
 	return uri;
 }
 

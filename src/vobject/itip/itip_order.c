@@ -6,6 +6,7 @@
  * override without an entry is the owner's, or stands for a cancellation; it
  * has the version of its series.
  */
+#include "base/compare.h"
 #include "base/digest.h"
 #include "vobject/imip.h"
 #include "vobject/itip/itip_object.h"
@@ -65,7 +66,7 @@ static int64_t stamp_of(const struct itip_object *message)
 	ITIP_EACH_PART (message, part) {
 		if (vobject_parse_utc(vcomp_value(part->comp, "DTSTAMP"),
 				      &stamp_s))
-			latest_s = vmax(latest_s, stamp_s);
+			latest_s = max_i64(latest_s, stamp_s);
 	}
 	return latest_s > 0 && latest_s <= now_s + VDAY ? latest_s : now_s;
 }

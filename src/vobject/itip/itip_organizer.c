@@ -4,6 +4,7 @@
  * A user always gets all instances to which that user is invited, so the last
  * message alone determines the copy. Mail has only the changed ones if it can.
  */
+#include "base/compare.h"
 #include "vobject/itip/itip_object.h"
 #include "vobject/personal.h"
 
@@ -30,11 +31,6 @@ static const struct itip_attendee *invited(const struct itip_part *part,
 }
 
 /* ---- what is stored ---- */
-
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 static bool has_answered(const struct itip_attendee *attendee)
 {
@@ -90,7 +86,7 @@ static uint64_t above_cancellations(const struct change *change,
 	if (person->party.user != 0)
 		return 0;
 	if (invited(series, person) && !invited(change->after->master, person))
-		return higher(least, series->sequence + 2);
+		return max_u64(least, series->sequence + 2);
 	return invited(was, person) || invited(series, person) ? 0 : least;
 }
 
@@ -114,17 +110,17 @@ static void settle(const struct change *change, struct itip_part *part)
 		    a->person == change->after->organizer)
 			continue;
 		settle_params(a, itip_attendee(was, a->person));
-		least = higher(least,
-			       above_cancellations(change, was, a->person));
+		least = max_u64(least,
+				above_cancellations(change, was, a->person));
 		schedules = true;
 	}
 	if (was != NULL && schedules)
-		least = higher(least,
-			       was->sequence +
-				       (rescheduled ||
-					was->cancelled != part->cancelled ||
-					itip_recurrence(was) !=
-						itip_recurrence(part)));
+		least = max_u64(least,
+				was->sequence +
+					(rescheduled ||
+					 was->cancelled != part->cancelled ||
+					 itip_recurrence(was) !=
+						 itip_recurrence(part)));
 	if (part->sequence < least)
 		itip_set_sequence(part, least);
 }
@@ -148,9 +144,9 @@ static bool outdate_overrides(const struct change *change)
 
 		if (itip_part(change->after, was->key))
 			continue;
-		sequence = higher(sequence, was->sequence + moved);
-		oldest = higher(oldest, moved ? was->sequence + 1
-					      : itip_oldest_reply(was));
+		sequence = max_u64(sequence, was->sequence + moved);
+		oldest = max_u64(oldest, moved ? was->sequence + 1
+					       : itip_oldest_reply(was));
 	}
 	if (master->attendees != NULL)
 		itip_set_sequence(master, sequence);

@@ -169,13 +169,10 @@ struct slice itip_record_held(const struct itip_record *record,
 			      struct arena *arena)
 {
 	struct buf out = { 0 };
-	struct slice text;
 
 	ITIP_EACH_ENTRY (record, entry) {
 		buf_add_slice(&out, line_of(entry, record->arena));
 		buf_add_octet(&out, '\n');
 	}
-	text = arena_slice(arena, buf_slice(&out));
-	buf_fini(&out);
-	return text;
+	return arena_take(arena, &out);
 }

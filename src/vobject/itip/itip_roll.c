@@ -22,14 +22,6 @@ static uint64_t name_of(const struct itip_attendee *team)
 	return xxh3(itip_address(arena, team->prop->value));
 }
 
-static bool roll_has(struct slice roll, struct slice number)
-{
-	while (roll.len > 0)
-		if (slice_eq(slice_cut(&roll, ' '), number))
-			return true;
-	return false;
-}
-
 struct roll {
 	struct roll *next;
 	uint64_t name;
@@ -91,8 +83,9 @@ static enum history history_of(const struct itip_attendee *line,
 	if (user == 0 || !line->by_server || slice_eq(roll->numbers, present) ||
 	    itip_member_address(&former, user).len > 0)
 		return WAS_OWN;
-	return present.len > 0 && roll_has(roll->numbers, present) ? WAS_TEAM
-								   : WAS_OTHERS;
+	return present.len > 0 && slice_has_word(roll->numbers, present)
+		       ? WAS_TEAM
+		       : WAS_OTHERS;
 }
 
 static enum history add_former(const struct itip_attendee *team,
@@ -109,7 +102,7 @@ static enum history add_former(const struct itip_attendee *team,
 		struct slice number = slice_cut(&roll->rest, ' ');
 		struct slice question;
 
-		if (number.len == 0 || roll_has(present, number))
+		if (number.len == 0 || slice_has_word(present, number))
 			continue;
 		question = slice_str(arena_printf(&call->arena, "%c%.*s",
 						  ITIP_BY_NUMBER,

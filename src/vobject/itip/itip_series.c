@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/digest.h"
 #include "vobject/itip/itip_object.h"
 
@@ -144,15 +145,12 @@ struct slice itip_exdate(const struct itip_part *part)
 {
 	struct vprop id = *vcomp_prop(part->comp, "RECURRENCE-ID");
 	struct buf line = { 0 };
-	struct slice text;
 
 	id.name = SLICE_LIT("EXDATE");
 	itip_write_head(&id, "RANGE", &line);
 	buf_add_octet(&line, ':');
 	buf_add_slice(&line, id.value);
-	text = arena_slice(&part->object->call->arena, buf_slice(&line));
-	buf_fini(&line);
-	return text;
+	return arena_take(&part->object->call->arena, &line);
 }
 
 /* Rewrites an EXDATE without this key. False: it does not have the key. */
@@ -361,7 +359,8 @@ static bool adds_instances(const struct itip_part *was,
 			   const struct itip_part *master)
 {
 	struct buf old = { 0 }, now = { 0 };
-	int64_t until = vmin(list_starts(was, &old), list_starts(master, &now));
+	int64_t until =
+		min_i64(list_starts(was, &old), list_starts(master, &now));
 	const int64_t *starts = (const void *)now.data;
 	bool adds = false;
 

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "base/text/percent.h"
 #include "http/range.h"
 #include "http/sender.h"
 #include "http/route.h"
@@ -44,7 +45,7 @@ static void echo(void *owner, const struct http_request *request)
 
 	read_sender(request);
 	(void)http_request_field(request, "Say", &say);
-	if (!http_percent_decode(say, &said))
+	if (!percent_decode(say, &said))
 		buf_clear(&said);
 	field.value = buf_slice(&said);
 	http_exchange_respond(*session, &(struct http_response){

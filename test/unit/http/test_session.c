@@ -3,6 +3,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/text/percent.h"
 #include "http/route.h"
 #include "../../support/drivers.h"
 
@@ -24,7 +25,7 @@ static void echo(void *owner, const struct http_request *request)
 	bool decoded;
 
 	(void)http_request_field(request, "say", &say);
-	decoded = http_percent_decode(say, &said);
+	decoded = percent_decode(say, &said);
 	field.value = buf_slice(&said);
 	http_exchange_respond(server->session,
 			      &(struct http_response){

@@ -225,8 +225,7 @@ bool divergence_admits(struct replica *replica,
 		check->admitted = leader;
 		return true;
 	}
-	buf_clear(&check->held);
-	buf_add_slice(&check->held, check->frame);
+	buf_set(&check->held, check->frame);
 	check->held_from = leader.id;
 	return false;
 }

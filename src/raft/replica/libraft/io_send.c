@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -261,11 +262,6 @@ static struct replica_io_peer *peer_of_term(struct replica_io *io, uint64_t id,
 	return peer;
 }
 
-static uint64_t min_of(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* It believes no commit index beyond what it has stored when it hears of it. */
 static void note_told(struct replica_io *io, const struct raft_message *message)
 {
@@ -276,7 +272,7 @@ static void note_told(struct replica_io *io, const struct raft_message *message)
 	if (message->type != RAFT_IO_APPEND_ENTRIES)
 		return;
 	peer = peer_of_term(io, message->server_id, append->term);
-	told = min_of(append->leader_commit, peer->acked);
+	told = min_u64(append->leader_commit, peer->acked);
 	if (told > peer->told)
 		peer->told = told;
 }
@@ -293,13 +289,13 @@ static bool has_to_be_told(const struct replica_io *io,
 	return peer->term == v->term &&
 	       peer->acked >= io->rules.barrier_index &&
 	       peer->acked <= v->last_index &&
-	       peer->told < min_of(v->commit_index, peer->acked);
+	       peer->told < min_u64(v->commit_index, peer->acked);
 }
 
 static void push_one(struct replica_io *io, struct replica_io_peer *peer,
 		     const struct compat_view *v)
 {
-	uint64_t commit = min_of(v->commit_index, peer->acked);
+	uint64_t commit = min_u64(v->commit_index, peer->acked);
 	struct replica_io_request *request =
 		replica_io_request_new(io, REQUEST_SEND);
 	struct raft_message message;
@@ -411,11 +407,11 @@ static bool note_acked(struct replica_io *io, uint64_t from,
 	if (result->rejected != 0) {
 		bool is_first = !peer->has_rejected;
 		uint64_t kept =
-			min_of(result->last_log_index, result->rejected - 1);
+			min_u64(result->last_log_index, result->rejected - 1);
 
 		peer->has_rejected = true;
 		/* Less than it has acknowledged: it has lost entries. */
-		peer->acked = min_of(peer->acked, kept);
+		peer->acked = min_u64(peer->acked, kept);
 		compat_match_forget(io->options.raft, from, result->rejected,
 				    kept);
 		return is_first;
@@ -508,7 +504,7 @@ uint64_t replica_io_matched(const struct replica_io *io, uint64_t id)
 		return view.last_stored;
 	for (unsigned i = 0; i < io->peer_count; i++)
 		if (io->peers[i].id == id && io->peers[i].term == view.term)
-			return min_of(io->peers[i].acked, view.last_index);
+			return min_u64(io->peers[i].acked, view.last_index);
 	return 0;
 }
 

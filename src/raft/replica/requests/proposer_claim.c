@@ -93,9 +93,7 @@ static void answer_one(struct proposer *proposer, struct proposal *proposal,
 	case SLOTS_RESOLVED:
 		proposal->recorded = true;
 		proposal->index = index;
-		buf_clear(&proposal->result);
-		buf_add_slice(&proposal->result,
-			      buf_slice(&answer->result.payload));
+		buf_set(&proposal->result, buf_slice(&answer->result.payload));
 		leave(proposer, proposal, answer->result.refusal);
 		return;
 	case SLOTS_DROPPED:

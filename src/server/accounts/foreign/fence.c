@@ -218,7 +218,7 @@ static bool find_root_below(struct slice viewer, struct slice mailbox,
 	level = slice_from(mailbox, end + 1);
 	level = slice_first(level, slice_find(level, mailbox.data[end]));
 	user = slice_cut(&level, '@');
-	if (user.len == 0 || slice_find(domain, '@') < domain.len ||
+	if (user.len == 0 || slice_has(domain, '@') ||
 	    (level.len > 0 && !slice_eq_nocase(level, domain)))
 		return false;
 	buf_add_slice(&owner, user);

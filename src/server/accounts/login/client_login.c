@@ -174,8 +174,7 @@ const char *client_login_follow(struct server_link *link, struct store_txn *txn)
 	if (login_id_is_unrecorded(client->user_id) &&
 	    login_find_user(link->loop->node, txn, buf_slice(&client->user),
 			    &row)) {
-		buf_clear(&client->user);
-		buf_add_slice(&client->user, row.name);
+		buf_set(&client->user, row.name);
 		client->user_id = row.id;
 	}
 	return why_invalid(link->loop->node, txn, client);

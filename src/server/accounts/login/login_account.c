@@ -169,8 +169,7 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 		node_of(update)->settings, txn, user->name, &stored, &backend);
 	bool creates;
 
-	buf_clear(&stored);
-	buf_add_slice(&stored, user->name);
+	buf_set(&stored, user->name);
 	domain_respell_name(txn, default_domain(update), &stored);
 	add.name = buf_slice(&stored);
 	update->kind = is_guest(update, txn, user->name) ? DIRECTORY_GUEST_ADD

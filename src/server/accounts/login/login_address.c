@@ -42,11 +42,6 @@ static void split(struct slice address, struct slice *local_r,
 		(void)slice_cut_end(domain_r, '.');
 }
 
-static bool has_domain(struct slice name)
-{
-	return slice_find(name, '@') < name.len;
-}
-
 static struct slice name_of(const struct recipient *found)
 {
 	return found->alias.len > 0 ? found->alias : found->user.name;
@@ -78,7 +73,7 @@ static bool needs_records(const struct settings *settings,
 	return (found->alias.len == 0 &&
 		!directory_has_own_password(txn, &found->user)) ||
 	       found->detail.len > 0 ||
-	       (domain.len > 0 && !has_domain(name_of(found)) &&
+	       (domain.len > 0 && !slice_has(name_of(found), '@') &&
 		!idn_eq(domain, user_names_default_domain(settings)));
 }
 
@@ -136,7 +131,7 @@ static bool may_mean_others(const struct settings *settings,
 		return false;
 	if (directory_has_own_password(txn, &found->user))
 		return ldap_settings_have_addresses(&settings->ldap) &&
-		       !has_domain(found->user.name) &&
+		       !slice_has(found->user.name, '@') &&
 		       !name_wins(settings, domain);
 	return ldap_settings_have_addresses(&settings->ldap) ||
 	       !user_names_are_alike(found->user.name, address,
@@ -170,7 +165,7 @@ bool login_address_may_be_others(const struct settings *settings,
 {
 	const struct settings_ldap *ldap = &settings->ldap;
 
-	return has_domain(address) && !letter_case_eq(address, account) &&
+	return slice_has(address, '@') && !letter_case_eq(address, account) &&
 	       (!ldap_filter_only_compares(slice_str(ldap->filter),
 					   slice_str(ldap->name_attribute)) ||
 		(ldap->addresses_first && ldap->alias_attributes.count > 0));
@@ -215,7 +210,7 @@ static void add_names(struct making *m, size_t len, bool is_account)
 	struct slice qualified;
 
 	m->detail = slice_from(m->local, len + 1);
-	if (local.len == 0 || has_domain(local))
+	if (local.len == 0 || slice_has(local, '@'))
 		return;
 	if (m->domain.len == 0) {
 		if (!is_account)
@@ -311,7 +306,7 @@ void login_address_make_literal(const struct settings *settings,
 
 	login_address_make(settings, txn, address, NULL, arena, made_r);
 	for (size_t i = 0; i < question->count; i++) {
-		if (!has_domain(question->names[i].text))
+		if (!slice_has(question->names[i].text, '@'))
 			continue;
 		made_r->details[kept] = made_r->details[i];
 		question->names[kept++] = question->names[i];

@@ -127,8 +127,7 @@ static void take_foreign_user(struct check *check)
 {
 	const struct login_route *route = &check->foreign.route;
 
-	buf_clear(&check->name);
-	buf_add_slice(&check->name, route->user);
+	buf_set(&check->name, route->user);
 	check->user.name = buf_slice(&check->name);
 	check->user.id = route->id;
 	check->user.group = route->group;
@@ -452,13 +451,11 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	check->shown_by = has_credential && !check->request.login->resumes
 				  ? PROOF_APPLICATION
 				  : PROOF_LOGIN;
-	buf_clear(&check->actor);
-	buf_add_slice(&check->actor, found ? row.name : names.actor);
+	buf_set(&check->actor, found ? row.name : names.actor);
 	check->user = (struct login_user){ 0 };
 	check->attempt.user = names.actor;
 	if (check->known) {
-		buf_clear(&check->name);
-		buf_add_slice(&check->name, row.name);
+		buf_set(&check->name, row.name);
 		check->user = (struct login_user){
 			.name = buf_slice(&check->name),
 			.id = row.id,

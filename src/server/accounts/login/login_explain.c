@@ -31,8 +31,7 @@ static enum err note(struct login_explanation *e, enum err err,
 
 static void set_account(struct login_explanation *e, struct slice name)
 {
-	buf_clear(&e->account);
-	buf_add_slice(&e->account, name);
+	buf_set(&e->account, name);
 }
 
 static enum err check_account(struct login_explanation *e,

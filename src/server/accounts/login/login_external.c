@@ -263,7 +263,7 @@ struct flow_next login_external_ask(struct login_external *external,
 	ask->done = answered;
 	/* A C library would check a password only up to a 0 byte. */
 	if (!is_account_name(name) || password.len > AUTH_PASSWORD_MAX ||
-	    slice_find(password, '\0') < password.len) {
+	    slice_has(password, '\0')) {
 		ask->answer.err = ERR_NOTFOUND;
 		task_post(ask->home, &ask->task, answered);
 		return flow_wait(next);

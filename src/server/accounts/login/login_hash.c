@@ -83,7 +83,7 @@ static enum err check_digest(const struct auth_hash *hash,
 
 static enum err check(struct auth_hash *hash, struct slice password)
 {
-	if (password.len == 0 || slice_find(password, '\0') < password.len)
+	if (password.len == 0 || slice_has(password, '\0'))
 		return ERR_AUTH;
 	switch (hash->kind) {
 	case AUTH_HASH_CRYPT:

@@ -28,7 +28,7 @@ void login_request_init(struct login_request *request, struct login *login,
 bool login_find_user(const struct node *node, struct store_txn *txn,
 		     struct slice name, struct directory_user *user_r)
 {
-	return name.len > 0 && slice_find(name, '\0') == name.len &&
+	return name.len > 0 && !slice_has(name, '\0') &&
 	       user_names_resolve(node->settings, txn, name, user_r);
 }
 

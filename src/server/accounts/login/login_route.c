@@ -49,8 +49,7 @@ static enum login_way login_way_of(enum directory_home home,
  */
 static bool may_be_forwarded(struct slice name)
 {
-	return name.len > 0 && slice_find(name, '\0') == name.len &&
-	       slice_find(name, '*') == name.len;
+	return name.len > 0 && !slice_has(name, '\0') && !slice_has(name, '*');
 }
 
 static void read_record(const struct node *node, struct store_txn *txn,

@@ -330,7 +330,7 @@ static bool find_shared_in(struct store_txn *txn, struct slice folder,
 			   struct slice domain, struct arena *arena,
 			   struct directory_mailbox *mailbox_r)
 {
-	bool has_slash = slice_find(folder, '/') < folder.len;
+	bool has_slash = slice_has(folder, '/');
 	struct buf text = { 0 };
 	struct slice name;
 
@@ -345,8 +345,7 @@ static bool find_shared_in(struct store_txn *txn, struct slice folder,
 			c = c == '.' ? '^' : '.';
 		buf_add_octet(&text, c);
 	}
-	name = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
+	name = arena_take(arena, &text);
 	return !names_is_personal(name) &&
 	       directory_mailbox_find(txn, name, mailbox_r);
 }
@@ -371,7 +370,7 @@ bool recipient_find_shared(const struct settings *settings,
 	if (!slice_has_prefix(address, SLICE_LIT("+")))
 		return false;
 	names_split_user(slice_from(address, 1), &folder, &domain);
-	if (folder.len == 0 || slice_find(folder, '!') < folder.len)
+	if (folder.len == 0 || slice_has(folder, '!'))
 		return false;
 	return find_shared_in(txn, folder, domain, arena, mailbox_r) ||
 	       (recipient_accepts_domain(settings, txn, domain) &&

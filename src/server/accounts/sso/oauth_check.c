@@ -6,6 +6,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
+#include "base/text/ascii.h"
 #include "io/text_file.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
@@ -114,10 +115,8 @@ static struct flow_next take_documents(struct flow *flow)
 			flow, flow->err == ERR_BUSY
 				      ? "too many logins wait for OAuth keys"
 				      : oauth_failure(oauth_of(request)));
-	buf_clear(&request->keys);
-	buf_add_slice(&request->keys, buf_slice(&documents->keys));
-	buf_clear(&request->url);
-	buf_add_slice(&request->url, buf_slice(&documents->introspection_url));
+	buf_set(&request->keys, buf_slice(&documents->keys));
+	buf_set(&request->url, buf_slice(&documents->introspection_url));
 	return flow_go(flow, request->is_local ? VERIFY : PREPARE);
 }
 
@@ -215,14 +214,6 @@ static enum err read_secret(struct flow *flow)
 	return ERR_NONE;
 }
 
-static bool fits_in_header(struct slice token)
-{
-	for (size_t i = 0; i < token.len; i++)
-		if (token.data[i] <= ' ' || token.data[i] > '~')
-			return false;
-	return token.len > 0;
-}
-
 static struct flow_next prepare(struct flow *flow)
 {
 	struct token_request *request = flow->owner;
@@ -230,7 +221,7 @@ static struct flow_next prepare(struct flow *flow)
 	const char *url = settings->userinfo_url ? settings->userinfo_url
 						 : settings->introspection_url;
 
-	if (!fits_in_header(request->token))
+	if (!ascii_is_word(request->token, ""))
 		return flow_end(flow, fail(request, ERR_AUTH, NULL,
 					   "it is not a bearer token"));
 	if (url) {

@@ -42,14 +42,6 @@ static void add_amount(const struct queued_event *event, uint64_t amount,
 		units_format_size(amount, out);
 }
 
-static bool take(struct slice *text, const char *prefix)
-{
-	if (!slice_has_prefix(*text, slice_str(prefix)))
-		return false;
-	*text = slice_from(*text, strlen(prefix));
-	return true;
-}
-
 static void expand(const struct event_job *job, struct slice text,
 		   struct buf *out)
 {
@@ -57,13 +49,13 @@ static void expand(const struct event_job *job, struct slice text,
 	const struct queued_event *event = job->events;
 
 	while (text.len > 0) {
-		if (take(&text, "${user}")) {
+		if (slice_cut_prefix(&text, SLICE_LIT("${user}"))) {
 			buf_add_slice(out, warning->user);
-		} else if (take(&text, "${percent}")) {
+		} else if (slice_cut_prefix(&text, SLICE_LIT("${percent}"))) {
 			buf_add_u64(out, event->percent);
-		} else if (take(&text, "${used}")) {
+		} else if (slice_cut_prefix(&text, SLICE_LIT("${used}"))) {
 			add_amount(event, event->used, out);
-		} else if (take(&text, "${limit}")) {
+		} else if (slice_cut_prefix(&text, SLICE_LIT("${limit}"))) {
 			add_amount(event, event->limit, out);
 		} else {
 			buf_add_octet(out, text.data[0]);
@@ -96,7 +88,7 @@ static enum err compose_message(struct flow *flow)
 	if (event_job_read_file(job, "quota.warning_file",
 				settings->quota.warning_file))
 		return ERR_INVALID;
-	if (slice_find(to, '@') == to.len)
+	if (!slice_has(to, '@'))
 		to = slice_str(arena_printf(
 			&job->arena, "%.*s@%s", SLICE_FMT(to),
 			settings->default_domain ? settings->default_domain

@@ -40,7 +40,7 @@ static enum err add_user(struct flow *flow, struct store_txn *txn)
 	struct slice user;
 
 	(void)event_job_find(job, txn, job->events, &mailbox, &user);
-	if (slice_find(user, '@') < user.len)
+	if (slice_has(user, '@'))
 		domain = NULL;
 	if (user.len > 0)
 		job->request.headers[HEADER_USER].value =

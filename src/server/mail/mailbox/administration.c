@@ -104,12 +104,9 @@ static struct slice owner_of(const struct administration_command *out,
 			     struct slice inbox)
 {
 	struct buf owner = { 0 };
-	struct slice name;
 
 	(void)names_add_owner(inbox, &owner);
-	name = arena_slice(out->ask->arena, buf_slice(&owner));
-	buf_fini(&owner);
-	return name;
+	return arena_take(out->ask->arena, &owner);
 }
 
 /* SASLprep must not change the name: rights were checked for this one. */
@@ -142,7 +139,7 @@ static bool exceeds_domain(const struct administration_command *out,
 		permit_for_cluster(out->txn, &out->access->user.actor);
 	struct directory_user user;
 
-	return slice_find(name, '@') == name.len &&
+	return !slice_has(name, '@') &&
 	       !permit_allows(&cluster, ACTION_MANAGE_CLUSTER) &&
 	       !directory_user_find(out->txn, name, &user);
 }

@@ -26,8 +26,7 @@ void mail_access_set_plain_user(struct mail_access *access,
 {
 	struct mail_user *user = &access->user;
 
-	buf_clear(&user->name);
-	buf_add_slice(&user->name, from->name);
+	buf_set(&user->name, from->name);
 	user->id = from->id;
 	user->group = from->group;
 	user->actor =

@@ -17,7 +17,6 @@ enum err mail_find(const struct namespace_view *view, struct store_txn *txn,
 	enum err err = user_names_folder(view, txn, folder, &internal, &why);
 	struct slice name =
 		err ? SLICE_NONE : arena_slice(arena, buf_slice(&internal));
-
 	buf_fini(&internal);
 	buf_fini(&why);
 	if (!err && directory_mailbox_find(txn, name, mailbox_r) &&

@@ -187,8 +187,7 @@ struct flow_next usage_sum_await_kept(struct flow *flow, struct usage_sum *sum,
 				      uint32_t group, uint64_t after,
 				      unsigned next)
 {
-	buf_clear(&sum->request);
-	buf_add_slice(&sum->request, KEPT_PREFIX);
+	buf_set(&sum->request, KEPT_PREFIX);
 	pack_var(&sum->request, after);
 	return ask(flow, sum, group, next);
 }

@@ -69,7 +69,7 @@ static bool is_own_here(const struct authors *a, struct slice address,
 	if (!reaches_user(a, &found))
 		return false;
 	name = found.alias.len > 0 ? found.alias : found.user.name;
-	if (slice_find(name, '@') < name.len)
+	if (slice_has(name, '@'))
 		return true;
 	if (has_source && !recipient_is_main_domain(settings, domain))
 		return false;
@@ -91,8 +91,7 @@ static bool is_own(const struct authors *a, struct slice address,
 	    people_list_has(buf_slice(&verdicts->own), address))
 		return true;
 	if (people_list_has(buf_slice(&verdicts->foreign), address) ||
-	    slice_find(address, '\0') < address.len ||
-	    verdicts->count == AUTHORS_ASKED_MAX)
+	    slice_has(address, '\0') || verdicts->count == AUTHORS_ASKED_MAX)
 		return false;
 	if (verdicts->source_is_down ||
 	    !login_settings_are_external(settings) ||
@@ -156,9 +155,8 @@ static struct slice values_of(const struct authors *a, struct slice header,
 			continue;
 		buf_add_octet(&all, ',');
 		while (field.value.len > 0) {
-			struct slice line = slice_cut(&field.value, '\n');
+			struct slice line = slice_cut_line(&field.value);
 
-			(void)slice_cut_end(&line, '\r');
 			buf_add_slice(&all, line);
 		}
 	}

@@ -69,9 +69,8 @@ static void add_owner_line(struct slice line, struct buf *out)
 void downgrade_reply(struct slice message, struct buf *out)
 {
 	while (message.len > 0 && message.data[0] != '\r') {
-		struct slice line = slice_cut(&message, '\n');
+		struct slice line = slice_cut_line(&message);
 
-		slice_cut_end(&line, '\r');
 		if (ascii_only(line))
 			buf_add_slice(out, line);
 		else if (slice_has_prefix(line, SLICE_LIT("Auto-Submitted:")))

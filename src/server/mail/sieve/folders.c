@@ -131,7 +131,7 @@ enum err folders_find(const struct folders *folders, struct slice name,
 	struct buf decoded = { 0 };
 	struct folder other;
 
-	if (err == ERR_NOTFOUND && slice_find(name, '&') < name.len &&
+	if (err == ERR_NOTFOUND && slice_has(name, '&') &&
 	    !imap_utf7_decode(name, &decoded)) {
 		enum err found =
 			find_utf8(folders, buf_slice(&decoded), &other);

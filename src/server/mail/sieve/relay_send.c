@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text/unicode.h"
 #include "io/text_file.h"
 #include "io/tls/tls_ca.h"
 #include "server/core/outbound/lmtp_dial.h"
@@ -177,18 +178,10 @@ static void continue_body(struct relay_send *send)
 	send->order.notify(send->order.owner, RELAY_ENDING, "");
 }
 
-static bool is_ascii(struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] > 0x7f)
-			return false;
-	return true;
-}
-
 /* RFC 6152 section 3. A conversion to 7 bits would break DKIM signatures. */
 static void send_piece(struct relay_send *send, struct slice piece)
 {
-	if (!lmtp_dial_offers(send->dial).eight_bit && !is_ascii(piece)) {
+	if (!lmtp_dial_offers(send->dial).eight_bit && !ascii_only(piece)) {
 		conclude(send, RELAY_REFUSED,
 			 "554 5.6.3 the message has 8-bit data, and the relay "
 			 "does not offer 8BITMIME");
@@ -264,10 +257,10 @@ static void send_mail(struct relay_send *send)
 
 	struct lmtp_envelope envelope = {
 		.size = send->message.len + body_size(send),
-		.eight_bit =
-			entry->uid != 0 || !is_ascii(buf_slice(&send->message)),
-		.smtputf8 = !is_ascii(entry->mail.sender) ||
-			    !is_ascii(entry->mail.recipient),
+		.eight_bit = entry->uid != 0 ||
+			     !ascii_only(buf_slice(&send->message)),
+		.smtputf8 = !ascii_only(entry->mail.sender) ||
+			    !ascii_only(entry->mail.recipient),
 	};
 
 	send->state = STATE_MAIL;

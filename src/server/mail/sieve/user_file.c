@@ -74,7 +74,7 @@ enum err sieve_user_file_read(const char *pattern, struct slice user,
 	struct slice local;
 
 	letter_case_fold(user, &address);
-	if (slice_find(user, '@') == user.len && default_domain.len > 0) {
+	if (!slice_has(user, '@') && default_domain.len > 0) {
 		buf_add_octet(&address, '@');
 		letter_case_fold(default_domain, &address);
 	}

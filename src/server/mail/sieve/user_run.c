@@ -139,7 +139,7 @@ static enum err metadata(void *arg, struct slice mailbox, struct slice name,
 	uint64_t id = ANNOTATION_SERVER;
 
 	if ((!own && !slice_has_prefix(name, SLICE_LIT("/shared/"))) ||
-	    name.len > ANNOTATION_NAME_MAX || slice_find(name, 0) < name.len)
+	    name.len > ANNOTATION_NAME_MAX || slice_has(name, 0))
 		return ERR_NOTFOUND;
 	if (mailbox.len > 0) {
 		enum err err =
@@ -174,8 +174,7 @@ static size_t name_length(void *arg, struct slice local, struct slice domain)
 	struct buf address = { 0 };
 	size_t len = 0;
 
-	if (slice_find(local, '@') < local.len ||
-	    slice_find(domain, '@') < domain.len)
+	if (slice_has(local, '@') || slice_has(domain, '@'))
 		return 0;
 	buf_add_slice(&address, local);
 	if (domain.len > 0)
@@ -217,9 +216,9 @@ static struct slice with_domain(const struct user_run *run, struct slice name,
 	const struct settings *settings = run->node->settings;
 	struct slice domain = run->message.recipient;
 
-	if (slice_find(name, '@') < name.len)
+	if (slice_has(name, '@'))
 		return name;
-	while (slice_find(domain, '@') < domain.len)
+	while (slice_has(domain, '@'))
 		(void)slice_cut(&domain, '@');
 	if (domain.len == run->message.recipient.len)
 		domain = slice_str(settings->default_domain

@@ -14,7 +14,6 @@
 #include "node/core/node_read.h"
 #include "server/protocols/dav/address_owners.h"
 #include "server/protocols/dav/sandbox/calendar_call.h"
-#include "server/protocols/dav/schedule/arena_buf.h"
 #include "server/protocols/dav/schedule_address.h"
 #include "server/accounts/recipient/recipient.h"
 #include "vobject/availability.h"

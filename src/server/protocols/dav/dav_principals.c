@@ -170,12 +170,6 @@ static bool user_matches(struct search *search,
 	return found;
 }
 
-static void replace(struct buf *buf, struct slice text)
-{
-	buf_clear(buf);
-	buf_add_slice(buf, text);
-}
-
 static bool has_room(const struct search *search, unsigned rows)
 {
 	return rows < STEP_ROWS && search->ask->count < DAV_PAGE_COUNT;
@@ -195,7 +189,7 @@ static bool step_users(struct search *search)
 		    user_matches(search, &user))
 			add_user(search, &user);
 	search->in_groups = rows < STEP_ROWS;
-	replace(&search->after, search->in_groups ? SLICE_NONE : user.name);
+	buf_set(&search->after, search->in_groups ? SLICE_NONE : user.name);
 	directory_walk_end(&walk);
 	return true;
 }
@@ -213,10 +207,10 @@ static bool step_groups(struct search *search)
 	roster_walk(&walk, search->txn, ROSTER_GROUP,
 		    entry.name.len > 0 ? &entry : NULL);
 	for (; has_room(search, rows) && roster_next(&walk, &entry); rows++) {
-		replace(&search->member, entry.user);
+		buf_set(&search->member, entry.user);
 		if (slice_eq(entry.name, buf_slice(&search->after)))
 			continue;
-		replace(&search->after, entry.name);
+		buf_set(&search->after, entry.name);
 		if (matches(search, entry.name) &&
 		    group_is_visible(search, entry.name))
 			add(search, entry.name, true);

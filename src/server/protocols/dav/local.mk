@@ -29,7 +29,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/dav/sandbox/calendar_job.c \
 	src/server/protocols/dav/sandbox/calendar_job.h \
 	src/server/protocols/dav/op_write.c \
-	src/server/protocols/dav/schedule/arena_buf.h \
 	src/server/protocols/dav/schedule/calendar_user.c \
 	src/server/protocols/dav/schedule/calendar_user.h \
 	src/server/protocols/dav/schedule/copy_query.c \

@@ -14,7 +14,6 @@
 #include "server/protocols/dav/address_owners.h"
 #include "server/protocols/dav/busy_query.h"
 #include "server/protocols/dav/op.h"
-#include "server/protocols/dav/schedule/arena_buf.h"
 #include "server/protocols/dav/schedule_address.h"
 #include "server/accounts/login/ldap_addresses.h"
 #include "vobject/availability.h"

@@ -227,7 +227,7 @@ static enum err check_name(struct dav_op *op, struct slice name,
 	    internal.len > NAMES_MAILBOX_MAX)
 		return explain(op, ERR_INVALID,
 			       "The collection's name is empty or too long.");
-	if (slice_find(name, DAV_SHARED_MARK) < name.len ||
+	if (slice_has(name, DAV_SHARED_MARK) ||
 	    printable_span(name) < name.len || names_check(internal))
 		return explain(op, ERR_INVALID,
 			       "A collection's name cannot contain '~', '/' or "

@@ -41,8 +41,7 @@ struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,
 			       kind == DAV_CALENDAR ? NAMES_CALENDAR
 						    : NAMES_ADDRESSBOOK,
 			       name, &internal);
-	name = arena_slice(op->arena, buf_slice(&internal));
-	buf_fini(&internal);
+	name = arena_take(op->arena, &internal);
 	return name;
 }
 

@@ -81,8 +81,7 @@ struct dav_place dav_place_of(struct arena *arena, struct slice mailbox)
 	place.owner = arena_slice(arena, buf_slice(&text));
 	buf_clear(&text);
 	collection_add_name(mailbox, &text);
-	place.name = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
+	place.name = arena_take(arena, &text);
 	return place;
 }
 

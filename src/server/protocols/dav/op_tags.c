@@ -16,12 +16,9 @@ _Static_assert(DAV_ETAGS_MAX <= RESOURCE_TAGS_MAX, "a command takes all ETags");
 struct slice dav_etag_of(struct arena *arena, const struct sha256 *hash)
 {
 	struct buf text = { 0 };
-	struct slice etag;
 
 	hex_encode(slice_of(hash->octets, RESOURCE_TAG_SIZE), &text);
-	etag = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
-	return etag;
+	return arena_take(arena, &text);
 }
 
 static struct resource_tags tags_of(struct arena *arena,
@@ -43,8 +40,7 @@ static struct resource_tags tags_of(struct arena *arena,
 		if (!slice_eq(dav_etag_of(arena, &hash), from->etags[i]))
 			bytes.len = at;
 	}
-	tags.tags = arena_slice(arena, buf_slice(&bytes));
-	buf_fini(&bytes);
+	tags.tags = arena_take(arena, &bytes);
 	return tags;
 }
 

@@ -214,7 +214,6 @@ static struct slice deleter_of(struct jmap_request *request,
 			       const struct mailgroup_edit_emails *command)
 {
 	struct buf text = { 0 };
-	struct slice deleter;
 	bool expunges = false;
 
 	for (size_t i = 0; i < command->count; i++)
@@ -222,9 +221,7 @@ static struct slice deleter_of(struct jmap_request *request,
 	if (!expunges || command->keep_ms == 0)
 		return SLICE_NONE;
 	mail_log_deleter(&request->link->access, &text);
-	deleter = arena_slice(&request->scratch, buf_slice(&text));
-	buf_fini(&text);
-	return deleter;
+	return arena_take(&request->scratch, &text);
 }
 
 static enum err encode_edits(void *owner, struct save_command *out)

@@ -23,16 +23,13 @@ static struct slice join(struct arena *arena, struct slice name,
 			 struct slice tail, struct slice domain)
 {
 	struct buf text = { 0 };
-	struct slice joined;
 
 	buf_add_slice(&text, name);
 	buf_add_slice(&text, tail);
 	if (domain.len > 0)
 		buf_add_octet(&text, '@');
 	buf_add_slice(&text, domain);
-	joined = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
-	return joined;
+	return arena_take(arena, &text);
 }
 
 /* Whether the text can stand in a path without quotes. */
@@ -56,7 +53,7 @@ static void set_user(struct lookup *lookup, struct slice user,
 	route->owners[0] = arena_slice(lookup->arena, user);
 	names_split_user(user, &local, &domain);
 	route->stored = join(lookup->arena, local, tail, domain);
-	if (!is_plain(route->stored) || slice_find(tail, '@') < tail.len)
+	if (!is_plain(route->stored) || slice_has(tail, '@'))
 		route->stored = SLICE_NONE;
 }
 
@@ -124,7 +121,7 @@ static bool find_name(struct lookup *lookup,
 		    recipient_accepts_domain(lookup->settings, lookup->txn,
 					     lookup->domain);
 
-	if (slice_find(local, '@') < local.len)
+	if (slice_has(local, '@'))
 		return false;
 	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
 	     len--)

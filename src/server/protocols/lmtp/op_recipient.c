@@ -140,7 +140,7 @@ static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 	bool found = detail.len > 0 &&
 		     find_shown(settings, txn, user, detail, arena, mailbox_r);
 
-	if (!found && slice_find(detail, '&') < detail.len &&
+	if (!found && slice_has(detail, '&') &&
 	    imap_utf7_decode(detail, &name) == ERR_NONE)
 		found = find_shown(settings, txn, user, buf_slice(&name), arena,
 				   mailbox_r);

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "cluster/directory/mailboxes/foreign_limits.h"
 #include "imap/utf7.h"
 #include "server/protocols/mupdate/mupdate_op.h"
@@ -14,11 +15,7 @@
 /* Both forms are the same. */
 static bool is_plain(struct slice name)
 {
-	for (size_t i = 0; i < name.len; i++)
-		if (name.data[i] < ' ' || name.data[i] > '~' ||
-		    name.data[i] == '&')
-			return false;
-	return true;
+	return ascii_all(name, ascii_is_printable) && !slice_has(name, '&');
 }
 
 static struct slice copy_replacing(struct slice name, uint8_t from, uint8_t to,
@@ -56,7 +53,7 @@ struct slice mupdate_name_out(struct slice name, struct arena *arena)
 
 	if (is_plain(name))
 		return name;
-	if (slice_find(name, FOREIGN_NAME_SHIFT) < name.len)
+	if (slice_has(name, FOREIGN_NAME_SHIFT))
 		return copy_replacing(name, FOREIGN_NAME_SHIFT, '&', arena);
 	if (imap_utf7_encode(name, &wire) == ERR_NONE)
 		copy = arena_slice(arena, buf_slice(&wire));

@@ -56,8 +56,8 @@ static int compare(struct slice a, struct slice b)
 
 	while (at < len && a.data[at] == b.data[at])
 		at++;
-	if (is_simple(a, at) && is_simple(b, at) &&
-	    slice_find(a, '!') == a.len && slice_find(b, '!') == b.len)
+	if (is_simple(a, at) && is_simple(b, at) && !slice_has(a, '!') &&
+	    !slice_has(b, '!'))
 		return slice_cmp(slice_from(a, at), slice_from(b, at));
 	return compare_keys(a, b);
 }
@@ -236,12 +236,9 @@ bool name_walk_next(struct name_walk *walk, struct directory_mailbox *mailbox_r)
 struct slice name_walk_place(const struct name_walk *walk, struct arena *arena)
 {
 	struct buf place = { 0 };
-	struct slice copy;
 
 	buf_add_slice(&place, walk->behind);
 	buf_add_octet(&place, 0);
 	buf_add_slice(&place, walk->last);
-	copy = arena_slice(arena, buf_slice(&place));
-	buf_fini(&place);
-	return copy;
+	return arena_take(arena, &place);
 }

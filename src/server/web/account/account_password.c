@@ -3,6 +3,7 @@
  * for a user of an outside source would take the account away from that source.
  */
 #include "auth/app_password.h"
+#include "base/text/unicode.h"
 #include "server/web/account/account_call.h"
 #include "server/accounts/login/login_request.h"
 
@@ -24,15 +25,6 @@ static enum err check_owner(struct flow *flow, struct store_txn *txn)
 							  : ERR_CANNOT;
 }
 
-static size_t count_characters(struct slice utf8)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < utf8.len; i++)
-		count += (utf8.data[i] & 0xc0) != 0x80;
-	return count;
-}
-
 static struct flow_next check(struct flow *flow)
 {
 	const struct account_call *call = flow->owner;
@@ -47,7 +39,7 @@ static struct flow_next check(struct flow *flow)
 				      "system manages it.");
 	if (err)
 		return flow_end(flow, err);
-	if (count_characters(password) < least)
+	if (utf8_length(password) < least)
 		return account_refuse(
 			flow, 400,
 			"The new password needs at least %u characters.",

@@ -40,7 +40,7 @@ static struct flow_next ask(struct flow *flow)
 				      "available for this account.");
 	if (err)
 		return flow_end(flow, err);
-	if (slice_find(name, DAV_SHARED_MARK) < name.len)
+	if (slice_has(name, DAV_SHARED_MARK))
 		return account_refuse(
 			flow, 400,
 			"There is no such calendar or address book.");

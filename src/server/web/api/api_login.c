@@ -14,6 +14,7 @@
 #include "base/panic.h"
 #include "base/text/base64.h"
 #include "base/text/letter_case.h"
+#include "base/text/percent.h"
 #include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/migration/backends.h"
@@ -91,7 +92,7 @@ static enum err choose_domain(struct api_call *call, struct store_txn *txn,
 
 	buf_clear(wanted);
 	(void)http_request_field(call->request, API_DOMAIN_FIELD, &field);
-	if (http_percent_decode(field, wanted)) {
+	if (percent_decode(field, wanted)) {
 		domain_respell(txn, SLICE_NONE, wanted);
 		domain = find_domain(txn, actor->name, buf_slice(wanted));
 	}

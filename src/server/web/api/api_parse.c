@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/text/base64.h"
+#include "base/text/percent.h"
 #include "server/core/json/json_fields.h"
 
 struct parser {
@@ -45,7 +46,7 @@ static json_t *unescape(struct parser *p, struct slice text)
 	struct buf plain = { 0 };
 	json_t *value = NULL;
 
-	if (http_percent_decode(text, &plain))
+	if (percent_decode(text, &plain))
 		value = json_stringn(buf_cstr(&plain), plain.len);
 	buf_fini(&plain);
 	if (!value)

@@ -4,6 +4,7 @@
 #include "server/web/autoconfig/autoconfig.h"
 
 #include "base/mem.h"
+#include "base/text/percent.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "io/pool.h"
 #include "io/sandbox/sandbox.h"
@@ -46,7 +47,7 @@ static struct slice parameter(struct query *query, const char *name)
 
 		if (!slice_eq_nocase(slice_cut(&value, '='), slice_str(name)))
 			continue;
-		if (http_percent_decode(value, &plain))
+		if (percent_decode(value, &plain))
 			value = arena_slice(&query->arena, buf_slice(&plain));
 		buf_fini(&plain);
 		return value;

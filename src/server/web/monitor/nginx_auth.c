@@ -13,6 +13,7 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "base/text/percent.h"
 #include "base/text/printable.h"
 #include "cluster/directory/directory.h"
 #include "io/net/network.h"
@@ -153,10 +154,9 @@ static const char *read_attempt(const struct http_request *request,
 		       "login only, and pop3_auth to plain";
 	if (!io_addr_parse(field(request, "Client-IP"), &attempt->client))
 		return "Client-IP is not an IP address";
-	if (!http_percent_decode(field(request, "Auth-User"),
-				 &attempt->typed_user) ||
-	    !http_percent_decode(field(request, "Auth-Pass"),
-				 &attempt->password))
+	if (!percent_decode(field(request, "Auth-User"),
+			    &attempt->typed_user) ||
+	    !percent_decode(field(request, "Auth-Pass"), &attempt->password))
 		return "Auth-User or Auth-Pass has a % without two hex digits";
 	attempt->proxied.tls = field_is(request, "Auth-SSL", "on");
 	if (!slice_to_u64(field(request, "Auth-Login-Attempt"), UINT32_MAX,

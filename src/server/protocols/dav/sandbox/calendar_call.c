@@ -69,8 +69,7 @@ static bool take(void *arg, struct slice bytes)
 		return false;
 	call->steps = progress->steps;
 	if (call->joined) {
-		buf_clear(call->joined);
-		buf_add_slice(call->joined, progress->state);
+		buf_set(call->joined, progress->state);
 	}
 	if (call->busy && progress->state.len > 0)
 		batch->busy_err =

@@ -8,7 +8,6 @@
 #include "base/tree.h"
 #include "mail/structure.h"
 #include "server/protocols/dav/sandbox/calendar_fields.h"
-#include "server/protocols/dav/schedule/arena_buf.h"
 #include "vobject/accept.h"
 #include "vobject/booking.h"
 #include "vobject/file.h"
@@ -427,7 +426,7 @@ static void run_items(struct work *w, struct codec *in, struct buf *items)
 
 static struct calendar_progress end(struct work *w)
 {
-	int64_t left = vmax(w->query->work.left, -1);
+	int64_t left = max_i64(w->query->work.left, -1);
 	struct buf state = { 0 };
 
 	if (w->join)

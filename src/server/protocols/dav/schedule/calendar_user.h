@@ -6,7 +6,6 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
-#include "server/protocols/dav/schedule/arena_buf.h"
 
 struct settings;
 

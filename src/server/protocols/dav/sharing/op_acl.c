@@ -56,8 +56,7 @@ static enum err begin(struct acl_op *change, struct store_txn *txn,
 	change->mailbox.acl = arena_slice(op->arena, change->mailbox.acl);
 	change->done = 0;
 	buf_clear(&change->edits);
-	buf_clear(&change->acl);
-	buf_add_slice(&change->acl, change->mailbox.acl);
+	buf_set(&change->acl, change->mailbox.acl);
 	return ERR_NONE;
 }
 

@@ -48,8 +48,7 @@ struct dav_collection users_book_describe(struct dav_op *op)
 	buf_add_str(&text, domain.len > 0 ? "Users of " : "Users");
 	xml_add_text(domain, &text);
 	title->name = SLICE_LIT(DAV_DISPLAYNAME);
-	title->value = arena_slice(op->arena, buf_slice(&text));
-	buf_fini(&text);
+	title->value = arena_take(op->arena, &text);
 	return (struct dav_collection){
 		.place = { DAV_ADDRESSBOOK, op->found.owner,
 			   SLICE_LIT(DAV_USERS_BOOK) },

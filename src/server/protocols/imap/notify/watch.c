@@ -318,8 +318,7 @@ static void listed(struct mail_handle *handle, struct imap_ask *ask)
 		end_listing(watch, ask->err);
 		return;
 	}
-	buf_clear(&watch->after);
-	buf_add_slice(&watch->after, answer->entries[answer->count - 1].name);
+	buf_set(&watch->after, answer->entries[answer->count - 1].name);
 	ask_names(watch);
 }
 
