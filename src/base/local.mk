@@ -4,6 +4,7 @@ LIB_BASE = src/base/libbase.a
 noinst_LIBRARIES += $(LIB_BASE)
 src_base_libbase_a_SOURCES = \
 	src/base/arena.c src/base/arena.h \
+	src/base/array.h \
 	src/base/attr.h \
 	src/base/backoff.h \
 	src/base/bucket.c src/base/bucket.h \

@@ -6,10 +6,9 @@
  */
 #include "base/timer.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
-
-#define HEAP_CAP_MIN 16 /* timers */
 
 void timers_init(struct timers *timers, struct clock *clock)
 {
@@ -78,11 +77,7 @@ static void heap_down(struct timers *timers, size_t pos, struct timer *timer)
 
 static void heap_add(struct timers *timers, struct timer *timer)
 {
-	if (timers->count == timers->cap) {
-		timers->cap = timers->cap > 0 ? 2 * timers->cap : HEAP_CAP_MIN;
-		timers->heap = mem_realloc(timers->heap,
-					   timers->cap * sizeof(*timers->heap));
-	}
+	ARRAY_RESERVE(timers->heap, timers->cap, timers->count + 1);
 	timers->count++;
 	heap_up(timers, timers->count, timer);
 }

@@ -21,6 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/attr.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -366,11 +367,7 @@ static void disk_names_add(struct disk_names *list, const char *name)
 {
 	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		return;
-	if (list->count == list->cap) {
-		list->cap = list->cap ? list->cap * 2 : 64;
-		list->names = mem_realloc(list->names,
-					  list->cap * sizeof(*list->names));
-	}
+	ARRAY_RESERVE(list->names, list->cap, list->count + 1);
 	list->names[list->count++] = mem_dup(name, strlen(name));
 }
 

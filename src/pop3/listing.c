@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "pop3/maildrop.h"
 
@@ -43,12 +44,7 @@ static void add_size(struct pop3_listing *listing, uint64_t number,
 		fail(listing, "its reply to LIST is malformed");
 		return;
 	}
-	if (listing->count == listing->room) {
-		listing->room = 2 * listing->room + 256;
-		listing->messages =
-			mem_realloc(listing->messages,
-				    listing->room * sizeof(*listing->messages));
-	}
+	ARRAY_RESERVE(listing->messages, listing->room, listing->count + 1);
 	listing->messages[listing->count++] =
 		(struct pop3_listed){ .size = (uint32_t)size,
 				      .uid = (uint32_t)number };

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 
 void notify_tracker_init(struct notify_tracker *tracker,
@@ -120,11 +121,7 @@ void notify_listing_add(struct notify_tracker *tracker,
 				"more than 20000 mailbox names are followed");
 	if (tracker->overflow != NULL)
 		return;
-	if (listing->count == listing->cap) {
-		listing->cap = listing->cap > 0 ? 2 * listing->cap : 8;
-		listing->mailboxes = mem_realloc(
-			listing->mailboxes, listing->cap * sizeof(mailbox));
-	}
+	ARRAY_RESERVE(listing->mailboxes, listing->cap, listing->count + 1);
 	mailbox.listed.name = arena_slice(&listing->arena, entry->name);
 	listing->mailboxes[listing->count++] = mailbox;
 }

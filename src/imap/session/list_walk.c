@@ -9,6 +9,7 @@
  */
 #include "imap/list_match.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/text/ascii.h"
@@ -292,11 +293,7 @@ static struct waiting *insert(struct imap_list_walk *walk, size_t at,
 {
 	struct waiting *name;
 
-	if (walk->count == walk->cap) {
-		walk->cap = walk->cap == 0 ? 8 : walk->cap * 2;
-		walk->waiting = (struct waiting *)mem_realloc(
-			walk->waiting, walk->cap * sizeof(*walk->waiting));
-	}
+	ARRAY_RESERVE(walk->waiting, walk->cap, walk->count + 1);
 	name = &walk->waiting[at];
 	memmove(name + 1, name, (walk->count - at) * sizeof(*name));
 	walk->count++;

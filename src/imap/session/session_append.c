@@ -14,6 +14,7 @@
  */
 #include "imap/append/session_append.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/batch/batch.h"
@@ -215,12 +216,7 @@ static void uploaded(struct imap_session *session)
 		append_refuse_err(session, err);
 		return;
 	}
-	if (append->count == append->cap) {
-		append->cap = append->cap ? 2 * append->cap : 1;
-		append->messages =
-			mem_realloc(append->messages,
-				    append->cap * sizeof(*append->messages));
-	}
+	ARRAY_RESERVE(append->messages, append->cap, append->count + 1);
 	append->messages[append->count++] = (struct imap_append_message){
 		.upload = append->upload,
 		.flags = item->flags.flags,

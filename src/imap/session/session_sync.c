@@ -6,6 +6,7 @@
  * They are held back while FETCH, STORE or SEARCH count by position: the view
  * then grows by what is new and keeps what is gone.
  */
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/batch/batch.h"
@@ -93,11 +94,7 @@ void session_add_own(struct imap_session *session, const uint64_t *modseqs,
 {
 	struct session_own *own = &session->own;
 
-	if (own->count + count > own->cap) {
-		own->cap = 2 * (own->count + count);
-		own->modseqs = mem_realloc(own->modseqs,
-					   own->cap * sizeof(*own->modseqs));
-	}
+	ARRAY_RESERVE(own->modseqs, own->cap, own->count + count);
 	for (size_t i = 0; i < count; i++)
 		own->modseqs[own->count++] = modseqs[i];
 }

@@ -13,6 +13,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -41,11 +42,7 @@ struct wal_group *wal_find_group(struct wal *wal, uint32_t id)
 
 	if (at < wal->group_count && wal->groups[at]->id == id)
 		return wal->groups[at];
-	if (wal->group_count == wal->group_cap) {
-		wal->group_cap = wal->group_cap == 0 ? 8 : wal->group_cap * 2;
-		wal->groups = mem_realloc(wal->groups,
-					  wal->group_cap * sizeof(group));
-	}
+	ARRAY_RESERVE(wal->groups, wal->group_cap, wal->group_count + 1);
 	memmove(&wal->groups[at + 1], &wal->groups[at],
 		(wal->group_count - at) * sizeof(group));
 	group = mem_alloc(sizeof(*group));

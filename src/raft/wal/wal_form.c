@@ -13,6 +13,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -50,12 +51,7 @@ static struct wal_item *form_add(struct form *form, enum wal_record_type type,
 	struct wal_batch *batch = form->batch;
 	struct wal_item *item;
 
-	if (batch->item_count == batch->item_cap) {
-		batch->item_cap =
-			batch->item_cap == 0 ? 64 : batch->item_cap * 2;
-		batch->items = mem_realloc(batch->items,
-					   batch->item_cap * sizeof(*item));
-	}
+	ARRAY_RESERVE(batch->items, batch->item_cap, batch->item_count + 1);
 	item = &batch->items[batch->item_count++];
 	*item = (struct wal_item){
 		.record = {

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -70,11 +71,7 @@ static size_t run_search(const struct wal_group *group, uint64_t index)
 
 static void run_insert(struct wal_group *group, size_t at, struct wal_run run)
 {
-	if (group->run_count == group->run_cap) {
-		group->run_cap = group->run_cap == 0 ? 16 : group->run_cap * 2;
-		group->runs =
-			mem_realloc(group->runs, group->run_cap * sizeof(run));
-	}
+	ARRAY_RESERVE(group->runs, group->run_cap, group->run_count + 1);
 	if (at < group->run_count)
 		memmove(&group->runs[at + 1], &group->runs[at],
 			(group->run_count - at) * sizeof(run));
@@ -255,12 +252,8 @@ static struct wal_loaded *loaded_push(struct wal_group *group)
 {
 	struct wal_loaded *entry;
 
-	if (group->loaded_count == group->loaded_cap) {
-		group->loaded_cap =
-			group->loaded_cap == 0 ? 64 : group->loaded_cap * 2;
-		group->loaded = mem_realloc(group->loaded,
-					    group->loaded_cap * sizeof(*entry));
-	}
+	ARRAY_RESERVE(group->loaded, group->loaded_cap,
+		      group->loaded_count + 1);
 	entry = &group->loaded[group->loaded_count++];
 	*entry = (struct wal_loaded){ 0 };
 	return entry;

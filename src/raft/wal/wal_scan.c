@@ -17,6 +17,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -74,11 +75,7 @@ static void names_add(void *arg, const char *name)
 
 	if (!wal_segment_parse_name(name, &start))
 		return;
-	if (names->count == names->cap) {
-		names->cap = names->cap == 0 ? 64 : names->cap * 2;
-		names->starts =
-			mem_realloc(names->starts, names->cap * sizeof(start));
-	}
+	ARRAY_RESERVE(names->starts, names->cap, names->count + 1);
 	names->starts[names->count++] = start;
 }
 

@@ -14,6 +14,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "raft/wal/wal_internal.h"
@@ -68,11 +69,7 @@ static void add_name(void *arg, const char *name)
 
 	if (!wal_segment_parse_name(name, &start) || start < walk->from)
 		return;
-	if (walk->file_count == walk->file_cap) {
-		walk->file_cap = walk->file_cap ? walk->file_cap * 2 : 64;
-		walk->starts = mem_realloc(walk->starts,
-					   walk->file_cap * sizeof(start));
-	}
+	ARRAY_RESERVE(walk->starts, walk->file_cap, walk->file_count + 1);
 	walk->starts[walk->file_count++] = start;
 }
 
@@ -212,11 +209,7 @@ static struct read_group *find_group(struct wal_walk *walk, uint32_t id)
 	for (size_t i = 0; i < walk->group_count; i++)
 		if (walk->groups[i].id == id)
 			return &walk->groups[i];
-	if (walk->group_count == walk->group_cap) {
-		walk->group_cap = walk->group_cap ? walk->group_cap * 2 : 16;
-		walk->groups = mem_realloc(
-			walk->groups, walk->group_cap * sizeof(*walk->groups));
-	}
+	ARRAY_RESERVE(walk->groups, walk->group_cap, walk->group_count + 1);
 	walk->groups[walk->group_count] = (struct read_group){ .id = id };
 	return &walk->groups[walk->group_count++];
 }
@@ -228,11 +221,7 @@ static enum err note_rewind(struct read_group *group, uint64_t lsn,
 		return ERR_NONE;
 	if (group->count == WAL_REWINDS_MAX)
 		return ERR_LIMIT;
-	if (group->count == group->cap) {
-		group->cap = group->cap ? group->cap * 2 : 16;
-		group->rewinds = mem_realloc(
-			group->rewinds, group->cap * sizeof(*group->rewinds));
-	}
+	ARRAY_RESERVE(group->rewinds, group->cap, group->count + 1);
 	group->rewinds[group->count++] =
 		(struct rewind){ .lsn = lsn, .index = index };
 	group->last = index - 1;

@@ -26,6 +26,7 @@
  * has written. If the CHECKPOINT fails, the next compaction begins with it. A
  * record that is not whole is not copied; its segment then stays.
  */
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -411,12 +412,8 @@ static enum err target_add(struct body_compact *compact,
 static void move_add(struct body_compact *compact, const struct sha256 *hash,
 		     const struct body_place *from, const struct body_place *to)
 {
-	if (compact->move_count == compact->move_cap) {
-		compact->move_cap = compact->move_cap * 2 + 64;
-		compact->moves = mem_realloc(compact->moves,
-					     compact->move_cap *
-						     sizeof(*compact->moves));
-	}
+	ARRAY_RESERVE(compact->moves, compact->move_cap,
+		      compact->move_count + 1);
 	compact->moves[compact->move_count++] =
 		(struct move){ *hash, *from, *to };
 }

@@ -20,6 +20,7 @@
  */
 #include <sched.h>
 
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/mutex.h"
@@ -111,11 +112,7 @@ uint64_t body_puts_begin(struct body_store *store)
 	uint64_t token;
 
 	mutex_lock(&store->lock);
-	if (puts->token_count == puts->token_cap) {
-		puts->token_cap = puts->token_cap * 2 + 8;
-		puts->tokens = mem_realloc(
-			puts->tokens, puts->token_cap * sizeof(*puts->tokens));
-	}
+	ARRAY_RESERVE(puts->tokens, puts->token_cap, puts->token_count + 1);
 	token = ++puts->last_token;
 	puts->tokens[puts->token_count++] = token;
 	mutex_unlock(&store->lock);

@@ -7,6 +7,7 @@
  * bodies without one. What is damaged is forgotten as by any reader, and
  * counted. A body that went away meanwhile is none of ours.
  */
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/mutex.h"
 #include "store/bodies/body_impl.h"
@@ -170,11 +171,7 @@ struct hold_list {
 static void hold_list_add(struct hold_list *list, const struct sha256 *hash,
 			  const struct body_hold *hold)
 {
-	if (list->count == list->cap) {
-		list->cap = list->cap * 2 + 64;
-		list->rows = mem_realloc(list->rows,
-					 list->cap * sizeof(*list->rows));
-	}
+	ARRAY_RESERVE(list->rows, list->cap, list->count + 1);
 	list->rows[list->count].hash = *hash;
 	list->rows[list->count++].hold = *hold;
 }

@@ -6,12 +6,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "store/bodies/body_segment.h"
 
 #define FAN SEGMENT_LEAF_FILES /* also the leaves of one parent */
 #define TREE_DEPTH 2           /* levels of directories below seg/ */
-#define LIST_CAP_MIN 64
 
 /* ---- paths ---- */
 
@@ -88,10 +88,7 @@ static int number_order(const void *a, const void *b)
 
 void segment_list_add(struct segment_list *list, uint64_t segment)
 {
-	if (list->count == list->cap) {
-		list->cap = list->cap * 2 + LIST_CAP_MIN;
-		list->at = mem_realloc(list->at, list->cap * sizeof(*list->at));
-	}
+	ARRAY_RESERVE(list->at, list->cap, list->count + 1);
 	list->at[list->count++] = segment;
 }
 

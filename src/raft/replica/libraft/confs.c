@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 
 static void drop_last(struct confs *confs)
@@ -37,11 +38,7 @@ void confs_add(struct confs *confs, uint64_t index, struct slice octets)
 	struct conf_item *item;
 
 	confs_truncate(confs, index);
-	if (confs->count == confs->cap) {
-		confs->cap += 8; /* there are one or two */
-		confs->items =
-			mem_realloc(confs->items, confs->cap * sizeof(*item));
-	}
+	ARRAY_RESERVE(confs->items, confs->cap, confs->count + 1);
 	item = &confs->items[confs->count++];
 	*item = (struct conf_item){ .index = index };
 	buf_add_slice(&item->octets, octets);

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -267,11 +268,8 @@ static void held_put(struct rules *rules, const struct raft_message *message)
 		if (rules->held[i].id == message->server_id)
 			held = &rules->held[i];
 	if (held == NULL) {
-		if (rules->held_count == rules->held_cap) {
-			rules->held_cap += 8; /* voters, few at a time */
-			rules->held = mem_realloc(
-				rules->held, rules->held_cap * sizeof(*held));
-		}
+		ARRAY_RESERVE(rules->held, rules->held_cap,
+			      rules->held_count + 1);
 		held = &rules->held[rules->held_count++];
 		held->id = message->server_id;
 		held->address = mem_dup(message->server_address,

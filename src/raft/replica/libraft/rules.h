@@ -92,7 +92,7 @@ struct rules {
 
 	struct rules_held *held; /* newest of each peer */
 	unsigned held_count;
-	unsigned held_cap;
+	size_t held_cap;
 
 	uint64_t heard_ms; /* the last AppendEntries */
 	bool ticked;       /* the last tick was not skipped */

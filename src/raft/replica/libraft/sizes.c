@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
@@ -30,11 +31,7 @@ void sizes_add(struct sizes *sizes, uint64_t index, uint32_t octets)
 {
 	sizes_truncate(sizes, index);
 	MUST(index == sizes->first + sizes->count);
-	if (sizes->count == sizes->cap) {
-		sizes->cap = sizes->cap == 0 ? 64 : sizes->cap * 2;
-		sizes->octets =
-			mem_realloc(sizes->octets, sizes->cap * sizeof(octets));
-	}
+	ARRAY_RESERVE(sizes->octets, sizes->cap, sizes->count + 1);
 	sizes->octets[sizes->count++] = octets;
 	sizes->total += octets;
 }

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/access/access.h"
@@ -106,11 +107,7 @@ static struct listed *add(struct list_op *op, struct slice internal)
 
 	if (!has_prefix(op, internal))
 		return NULL;
-	if (list->count == list->cap) {
-		list->cap = list->cap ? 2 * list->cap : 64;
-		list->names = mem_realloc(list->names,
-					  list->cap * sizeof(*list->names));
-	}
+	ARRAY_RESERVE(list->names, list->cap, list->count + 1);
 	/* One snapshot cannot be read in slices. */
 	if (list->count == LIST_LONG_NAMES)
 		(void)io_pool_step_aside();
