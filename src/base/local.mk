@@ -52,6 +52,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/pools/fixed_pools.def \
 	src/base/sandbox/job.h \
 	src/base/sandbox/planted.c src/base/sandbox/planted.h \
+	src/base/time/calendar.c src/base/time/calendar.h \
 	src/base/template/ldap_filter.c src/base/template/ldap_filter.h \
 	src/base/template/sql_query.c src/base/template/sql_query.h \
 	src/base/template/variables.c src/base/template/variables.h \

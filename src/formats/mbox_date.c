@@ -8,6 +8,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
+#include "base/time/calendar.h"
 #include "mail/date.h"
 #include "mail/header.h"
 
@@ -151,7 +152,6 @@ static bool try_ctime(const struct words *words, int at, struct parts parts,
 static bool try_date_first(const struct words *words, int at,
 			   struct parts parts, struct mbox_date *date_r)
 {
-	static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
 	struct slice last = word(words, at - 1);
 	uint64_t month;
 
@@ -161,7 +161,7 @@ static bool try_date_first(const struct words *words, int at,
 		parts.year = slice_cut(&last, '-');
 		if (!slice_to_u64(slice_cut(&last, '-'), 12, &month) || !month)
 			return false;
-		parts.month = slice_of(months + (month - 1) * 3, 3);
+		parts.month = slice_of(calendar_month_name((int)month), 3);
 		parts.day = last;
 	} else if (slice_has(last, '-')) {
 		parts.day = slice_cut(&last, '-');

@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "base/text/percent.h"
+#include "base/time/calendar.h"
 
 const char *http_phrase(unsigned status)
 {
@@ -57,7 +58,6 @@ const char *http_phrase(unsigned status)
 void http_add_date(int64_t now_s, struct buf *out)
 {
 	static const char days[] = "SunMonTueWedThuFriSat";
-	static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
 	time_t seconds = (time_t)now_s;
 	struct tm utc;
 
@@ -65,7 +65,7 @@ void http_add_date(int64_t now_s, struct buf *out)
 		return;
 	buf_printf(out, "%.3s, %02d %.3s %04d %02d:%02d:%02d GMT",
 		   &days[(size_t)utc.tm_wday * 3], utc.tm_mday,
-		   &months[(size_t)utc.tm_mon * 3], utc.tm_year + 1900,
+		   calendar_month_name(utc.tm_mon + 1), utc.tm_year + 1900,
 		   utc.tm_hour, utc.tm_min, utc.tm_sec);
 }
 

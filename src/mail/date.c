@@ -6,7 +6,9 @@
 
 #include <stdbool.h>
 
+#include "base/compare.h"
 #include "base/text/ascii.h"
+#include "base/time/calendar.h"
 #include "mail/lex.h"
 
 #define MINUTE_S 60
@@ -26,68 +28,23 @@ struct date_fields {
 	int32_t zone_min;
 };
 
-static const char date_months[] = "janfebmaraprmayjunjulaugsepoctnovdec";
 static const char date_days[] = "ThuFriSatSunMonTueWed"; /* 1970-01-01 on */
 
 /* ---- the calendar (proleptic Gregorian) ---- */
 
-static bool date_leap(unsigned year)
-{
-	return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-}
-
-static unsigned date_month_days(unsigned year, unsigned month)
-{
-	static const uint8_t days[] = { 31, 28, 31, 30, 31, 30,
-					31, 31, 30, 31, 30, 31 };
-
-	return month == 2 && date_leap(year) ? 29 : days[month - 1];
-}
-
-/* Days from 0000-01-01 to the first of January. */
-static int32_t date_year_start(unsigned year)
-{
-	unsigned leap_days = 0;
-
-	if (year > 0)
-		leap_days = (year - 1) / 4 - (year - 1) / 100 +
-			    (year - 1) / 400 + 1; /* year 0 has one */
-	return (int32_t)(year * 365 + leap_days);
-}
-
-#define DATE_YEAR_1970 719528 /* date_year_start(1970) */
-
 /* Days since 1970-01-01. */
 static int32_t date_to_day(unsigned year, unsigned month, unsigned day)
 {
-	int32_t days = date_year_start(year) - DATE_YEAR_1970;
-
-	for (unsigned m = 1; m < month; m++)
-		days += (int32_t)date_month_days(year, m);
-	return days + (int32_t)day - 1;
-}
-
-/* The reverse, for years 0..9999. */
-static void date_from_day(int32_t day, struct date_fields *date)
-{
-	int32_t rest = day + DATE_YEAR_1970;
-	unsigned year = (unsigned)rest / 366;
-
-	while (year < 9999 && date_year_start(year + 1) <= rest)
-		year++;
-	rest -= date_year_start(year);
-	date->year = year;
-	date->month = 1;
-	while (rest >= (int32_t)date_month_days(year, date->month))
-		rest -= (int32_t)date_month_days(year, date->month++);
-	date->day = (unsigned)rest + 1;
+	return (int32_t)calendar_days(
+		(struct calendar_date){ (int)year, (int)month, (int)day });
 }
 
 static enum err date_finish(const struct date_fields *date,
 			    struct mail_date *date_r)
 {
 	if (date->day < 1 ||
-	    date->day > date_month_days(date->year, date->month))
+	    (int)date->day >
+		    calendar_month_length((int)date->year, (int)date->month))
 		return ERR_SYNTAX;
 	if (date->hour > 23 || date->minute > 59 || date->second > 60)
 		return ERR_SYNTAX;
@@ -131,8 +88,9 @@ static bool date_digits(struct slice *in, unsigned max, unsigned *value_r,
 static unsigned date_month(struct slice word)
 {
 	for (unsigned i = 0; i < 12 && word.len >= 3; i++)
-		if (slice_eq_nocase(slice_first(word, 3),
-				    slice_of(date_months + i * 3, 3)))
+		if (slice_eq_nocase(
+			    slice_first(word, 3),
+			    slice_of(calendar_month_name((int)i + 1), 3)))
 			return i + 1;
 	return 0;
 }
@@ -342,6 +300,7 @@ static void date_take_apart(struct mail_date in, struct date_fields *date_r)
 {
 	int64_t first_s = (int64_t)date_to_day(0, 1, 1) * DAY_S;
 	int64_t last_s = (int64_t)date_to_day(9999, 12, 31) * DAY_S + DAY_S - 1;
+	struct calendar_date day;
 	int64_t local_s;
 	unsigned second;
 
@@ -352,36 +311,29 @@ static void date_take_apart(struct mail_date in, struct date_fields *date_r)
 	if (in.unix_s > last_s + DAY_S)
 		in.unix_s = last_s;
 	local_s = in.unix_s + (int64_t)in.zone_min * MINUTE_S;
-	local_s = local_s < first_s ? first_s : local_s;
-	local_s = local_s > last_s ? last_s : local_s;
+	local_s = min_i64(max_i64(local_s, first_s), last_s);
 	second = (unsigned)((local_s - first_s) % DAY_S);
+	day = calendar_date_of((local_s - second) / DAY_S);
 	*date_r = (struct date_fields){
+		.year = (unsigned)day.year,
+		.month = (unsigned)day.month,
+		.day = (unsigned)day.day,
 		.hour = second / HOUR_S,
 		.minute = second % HOUR_S / MINUTE_S,
 		.second = second % MINUTE_S,
 		.zone_min = in.zone_min,
 	};
-	date_from_day((int32_t)((local_s - second) / DAY_S), date_r);
 }
 
-/* "Jul": the table has no capitals. */
-static void date_add_month(unsigned month, struct buf *out)
-{
-	const char *name = date_months + (month - 1) * 3;
-
-	buf_add_octet(out, (uint8_t)(name[0] - 'a' + 'A'));
-	buf_add(out, name + 1, 2);
-}
-
-static void date_add_time(const struct date_fields *date, struct buf *out)
+static void date_add_time(const struct date_fields *date, const char *gap,
+			  struct buf *out)
 {
 	unsigned zone_min = (unsigned)(date->zone_min < 0 ? -date->zone_min
 							  : date->zone_min);
 
-	buf_printf(out, "%04u %02u:%02u:%02u %c%02u%02u", date->year,
-		   date->hour, date->minute, date->second,
-		   date->zone_min < 0 ? '-' : '+', zone_min / 60,
-		   zone_min % 60);
+	buf_printf(out, "%02u:%02u:%02u%s%c%02u%02u", date->hour, date->minute,
+		   date->second, gap, date->zone_min < 0 ? '-' : '+',
+		   zone_min / 60, zone_min % 60);
 }
 
 void mail_date_format_internal(struct mail_date date, struct buf *out)
@@ -389,10 +341,9 @@ void mail_date_format_internal(struct mail_date date, struct buf *out)
 	struct date_fields fields;
 
 	date_take_apart(date, &fields);
-	buf_printf(out, "%2u-", fields.day);
-	date_add_month(fields.month, out);
-	buf_add_octet(out, '-');
-	date_add_time(&fields, out);
+	buf_printf(out, "%2u-%.3s-%04u ", fields.day,
+		   calendar_month_name((int)fields.month), fields.year);
+	date_add_time(&fields, " ", out);
 }
 
 void mail_date_format(struct mail_date date, struct buf *out)
@@ -403,8 +354,17 @@ void mail_date_format(struct mail_date date, struct buf *out)
 	date_take_apart(date, &fields);
 	day = date_to_day(fields.year, fields.month, fields.day);
 	buf_add(out, date_days + ((day % 7 + 7) % 7) * 3, 3);
-	buf_printf(out, ", %u ", fields.day);
-	date_add_month(fields.month, out);
-	buf_add_octet(out, ' ');
-	date_add_time(&fields, out);
+	buf_printf(out, ", %u %.3s %04u ", fields.day,
+		   calendar_month_name((int)fields.month), fields.year);
+	date_add_time(&fields, " ", out);
+}
+
+void mail_date_format_numeric(struct mail_date date, struct buf *out)
+{
+	struct date_fields fields;
+
+	date_take_apart(date, &fields);
+	buf_printf(out, "%04u-%02u-%02uT", fields.year, fields.month,
+		   fields.day);
+	date_add_time(&fields, "", out);
 }

@@ -48,4 +48,7 @@ must_use enum err mail_date_parse_day(struct slice text, int32_t *day_r);
 /* Appends RFC 5322's form: "Wed, 17 Jul 1996 02:44:25 -0700". */
 void mail_date_format(struct mail_date date, struct buf *out);
 
+/* Appends "1996-07-17T02:44:25-0700". */
+void mail_date_format_numeric(struct mail_date date, struct buf *out);
+
 #endif

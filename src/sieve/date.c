@@ -78,30 +78,11 @@ bool sieve_date_part_valid(struct slice part)
 	return sieve_lookup(part, part_names, PARTS) < PARTS;
 }
 
-/* Rearranges IMAP's "17-Jul-1996 02:44:25 -0700" into the form of `spans`. */
-static void add_numeric(struct mail_date date, struct buf *out)
-{
-	static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-	struct buf imap = { 0 };
-	size_t month = 0;
-
-	mail_date_format_internal(date, &imap);
-
-	const char *text = buf_cstr(&imap);
-
-	while (month < 11 && memcmp(months + 3 * month, text + 3, 3) != 0)
-		month++;
-	buf_printf(out, "%.4s-%02zu-%c%cT%.8s%.5s", text + 7, month + 1,
-		   text[0] == ' ' ? '0' : text[0], text[1], text + 12,
-		   text + 21);
-	buf_fini(&imap);
-}
-
 static void add_span(struct mail_date date, enum part part, struct buf *out)
 {
 	struct buf all = { 0 };
 
-	add_numeric(date, &all);
+	mail_date_format_numeric(date, &all);
 	if (part == ISO8601 && date.zone_min == 0) {
 		buf_printf(out, "%.*sZ", spans[ZONE].start, buf_cstr(&all));
 	} else {

@@ -3,6 +3,7 @@
  */
 #include "vobject/accept.h"
 
+#include "base/time/calendar.h"
 #include "vobject/calendar.h"
 #include "vobject/check.h"
 #include "vobject/fix.h"
@@ -40,8 +41,8 @@ static void add_time(struct slice word, struct buf *out)
 		return;
 	}
 	month = fields[0] * INT64_C(12) + fields[1] - 1;
-	days = vdate_days((struct vdate){ (int)(month / 12),
-					  (int)(month % 12) + 1, fields[2] });
+	days = calendar_days((struct calendar_date){
+		(int)(month / 12), (int)(month % 12) + 1, fields[2] });
 	vtime_write(count == 3 ? VTIME_DATE
 		    : utc      ? VTIME_UTC
 			       : VTIME_LOCAL,

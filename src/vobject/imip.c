@@ -8,6 +8,7 @@
 #include "base/text/printable.h"
 #include "base/sandbox/planted.h"
 #include "base/text/unicode.h"
+#include "base/time/calendar.h"
 #include "mail/date.h"
 #include "mail/decode.h"
 #include "mail/lex.h"
@@ -98,7 +99,7 @@ static void describe_time(const char *label, const struct vprop *prop,
 			  struct buf *out)
 {
 	struct vtime time;
-	struct vdate date;
+	struct calendar_date date;
 	struct slice zone;
 	int minutes;
 
@@ -106,7 +107,7 @@ static void describe_time(const char *label, const struct vprop *prop,
 		return;
 	if (time.form == VTIME_DATE && VNAME_IS(prop->name, "DTEND"))
 		time.local -= VDAY;
-	date = vdate_of(vfloor(time.local, VDAY));
+	date = calendar_date_of(vfloor(time.local, VDAY));
 	minutes = (int)(vmod(time.local, VDAY) / 60);
 	zone = time.form == VTIME_UTC ? SLICE_LIT("UTC")
 				      : vprop_param(prop, "TZID");

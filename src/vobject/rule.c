@@ -8,6 +8,7 @@
 #include "vobject/rule.h"
 
 #include "base/compare.h"
+#include "base/time/calendar.h"
 
 static const int64_t clock_unit[3] = { 3600, 60, 1 };
 
@@ -25,7 +26,7 @@ static bool has_ordinal(const struct vordinals *set, int64_t n, int64_t total)
 
 static int64_t new_year(int year)
 {
-	return vdate_days((struct vdate){ year, 1, 1 });
+	return calendar_days((struct calendar_date){ year, 1, 1 });
 }
 
 /* Days from the start of the week to `day`. Day 0 was a Thursday. */
@@ -38,17 +39,19 @@ static int64_t into_week(const struct vrule *rule, int64_t day)
 static bool week_passes(const struct vrule *rule, int64_t day)
 {
 	int64_t fourth = day - into_week(rule, day) + 3;
-	int year = vdate_of(fourth).year;
+	int year = calendar_date_of(fourth).year;
 	int64_t week = (fourth - new_year(year)) / 7 + 1;
 
 	return has_ordinal(&rule->weeks, week,
 			   week + (new_year(year + 1) - 1 - fourth) / 7);
 }
 
-static bool day_passes(const struct vrule *rule, int64_t day, struct vdate date)
+static bool day_passes(const struct vrule *rule, int64_t day,
+		       struct calendar_date date)
 {
 	const uint64_t *nth = rule->weekdays[vmod(day + 3, 7)];
-	int64_t n = date.day, total = vdate_month_length(date.year, date.month);
+	int64_t n = date.day,
+		total = calendar_month_length(date.year, date.month);
 	int64_t first;
 
 	if ((rule->by_weekday && (nth[0] | nth[1]) == 0) ||
@@ -81,13 +84,13 @@ static int64_t period_seconds(const struct vrule *rule)
 static int64_t period_of(const struct vrule *rule, int64_t time)
 {
 	int64_t day = vfloor(time, VDAY);
-	struct vdate date;
+	struct calendar_date date;
 
 	if (rule->freq <= VFREQ_DAILY)
 		return vfloor(time, period_seconds(rule));
 	if (rule->freq == VFREQ_WEEKLY)
 		return vfloor(day + 3 - rule->week_start, 7);
-	date = vdate_of(day);
+	date = calendar_date_of(day);
 	return rule->freq == VFREQ_YEARLY ? date.year
 					  : date.year * 12 + date.month - 1;
 }
@@ -100,8 +103,8 @@ static int64_t period_start(const struct vrule *rule, int64_t period)
 		return (period * 7 - 3 + rule->week_start) * VDAY;
 	if (rule->freq == VFREQ_YEARLY)
 		return new_year((int)period) * VDAY;
-	return VDAY * vdate_days((struct vdate){ (int)(period / 12),
-						 (int)(period % 12) + 1, 1 });
+	return VDAY * calendar_days((struct calendar_date){
+			      (int)(period / 12), (int)(period % 12) + 1, 1 });
 }
 
 /* Goes forward to the first used period that ends after `time`. */
@@ -118,10 +121,11 @@ static void load_days(struct vrule_iter *iter, int64_t day, int64_t end)
 {
 	iter->day_count = 0;
 	while (day < end) {
-		struct vdate date = vdate_of(day);
-		int64_t stop = min_i64(
-			end, day - date.day + 1 +
-				     vdate_month_length(date.year, date.month));
+		struct calendar_date date = calendar_date_of(day);
+		int64_t stop =
+			min_i64(end, day - date.day + 1 +
+					     calendar_month_length(date.year,
+								   date.month));
 
 		iter->work->left--;
 		if ((iter->rule->months >> date.month & 1) == 0)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/time/calendar.h"
 #include "vobject/content.h"
 #include "vobject/rule.h"
 
@@ -117,7 +118,7 @@ static void add_defaults(struct vrule *rule, bool all_day)
 		second = vmod(rule->start, VDAY);
 	const int64_t clock[3] = { second / 3600, second / 60 % 60,
 				   second % 60 };
-	struct vdate date = vdate_of(day);
+	struct calendar_date date = calendar_date_of(day);
 
 	rule->nth_in_month = rule->freq == VFREQ_MONTHLY || rule->months != 0;
 	if (!rule->by_weekday && !rule->month_days.any &&

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "base/compare.h"
+#include "base/time/calendar.h"
 #include "vobject/fix.h"
 #include "vobject/vtime.h"
 
@@ -223,8 +224,9 @@ static bool add_zone(struct arena *arena, struct vcomp *root)
 		return false;
 	buf_add_str(&text, "BEGIN:VTIMEZONE\nTZID:" TZID "\n");
 	add_observance("STANDARD",
-		       vdate_days((struct vdate){ 1601, 1, 1 }) * VDAY, offset,
-		       offset, &text);
+		       calendar_days((struct calendar_date){ 1601, 1, 1 }) *
+			       VDAY,
+		       offset, offset, &text);
 	for (const struct vprop *p = root->props; p != NULL; p = p->next) {
 		if (VNAME_IS(p->name, "DAYLIGHT"))
 			good = good && add_summer(p->value, offset, &text);

@@ -1,5 +1,5 @@
 /*
- * The Gregorian calendar, and the DATE, DATE-TIME and DURATION values.
+ * The DATE, DATE-TIME and DURATION values.
  *
  * A local time is a count of seconds: the Unix time that the same reading of
  * the clock would have in UTC.
@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/compare.h"
+#include "base/time/calendar.h"
 #include "vobject/vobject.h"
 
 #define VDAY INT64_C(86400)
@@ -43,16 +44,6 @@ static inline bool vwork_spend(struct vwork *work, int64_t steps)
 	work->left -= steps;
 	return work->left >= 0;
 }
-
-struct vdate {
-	int year, month, day; /* month and day from 1 */
-};
-
-/* To and from days since 1970-01-01. */
-int64_t vdate_days(struct vdate date);
-struct vdate vdate_of(int64_t days);
-
-int vdate_month_length(int year, int month);
 
 enum vtime_form {
 	VTIME_NONE,

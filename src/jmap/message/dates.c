@@ -7,8 +7,7 @@
 #include <ctype.h>
 
 #include "base/text/ascii.h"
-
-static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+#include "base/time/calendar.h"
 
 static struct slice skip_fraction(struct slice text)
 {
@@ -37,7 +36,7 @@ bool jmap_date_parse(struct slice text, struct mail_date *date_r)
 	    !slice_to_u64(slice_of(date + 5, 2), 12, &month) || month == 0)
 		return false;
 	buf_printf(&imap, "%.2s-%.3s-%.4s %.8s %.3s%.2s", date + 8,
-		   months + (month - 1) * 3, date, date + 11,
+		   calendar_month_name((int)month), date, date + 11,
 		   (const char *)zone.data, (const char *)zone.data + 4);
 	valid = mail_date_parse_internal(buf_slice(&imap), date_r) == ERR_NONE;
 	buf_fini(&imap);
@@ -56,24 +55,16 @@ bool jmap_utc_date_parse(struct slice text, int64_t *unix_s_r)
 
 json_t *jmap_date_json(struct mail_date date)
 {
-	struct buf imap = { 0 };
 	struct buf text = { 0 };
-	const char *from; /* "17-Jul-1996 02:44:25 -0700" */
-	size_t month = 0;
+	const char *zone;
 	json_t *json;
 
-	mail_date_format_internal(date, &imap);
-	from = buf_cstr(&imap);
-	while (month < 11 && memcmp(months + month * 3, from + 3, 3) != 0)
-		month++;
-	buf_printf(&text, "%.4s-%02zu-%c%cT%.8s", from + 7, month + 1,
-		   from[0] == ' ' ? '0' : from[0], from[1], from + 12);
-	if (strcmp(from + 22, "0000") == 0)
-		buf_add_octet(&text, 'Z');
+	mail_date_format_numeric(date, &text);
+	zone = buf_cstr(&text) + text.len - strlen("+0000");
+	if (strcmp(zone, "+0000") == 0)
+		json = json_sprintf("%.19sZ", buf_cstr(&text));
 	else
-		buf_printf(&text, "%.3s:%.2s", from + 21, from + 24);
-	json = json_string_nocheck(buf_cstr(&text));
-	buf_fini(&imap);
+		json = json_sprintf("%.22s:%s", buf_cstr(&text), zone + 3);
 	buf_fini(&text);
 	return json;
 }
