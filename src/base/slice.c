@@ -140,6 +140,16 @@ bool slice_has_word_nocase(struct slice list, struct slice word)
 	return false;
 }
 
+size_t slice_index_nocase(struct slice word, const char *const *words,
+			  size_t count)
+{
+	size_t i = 0;
+
+	while (i < count && !slice_eq_nocase(word, slice_str(words[i])))
+		i++;
+	return i;
+}
+
 struct slice slice_cut_line(struct slice *s)
 {
 	struct slice line = slice_cut(s, '\n');

@@ -81,6 +81,10 @@ bool slice_contains(struct slice s, struct slice part);
 bool slice_has_word(struct slice list, struct slice word);
 bool slice_has_word_nocase(struct slice list, struct slice word);
 
+/* The position of `word` among `count` words; or `count`. */
+size_t slice_index_nocase(struct slice word, const char *const *words,
+			  size_t count);
+
 /*
  * Cuts up to the next `octet`: returns what stands before it and moves `*s`
  * past it. Without one the whole is returned and `*s` becomes empty.

@@ -357,7 +357,7 @@ static enum err parse_ranges(struct uidset *list, struct slice text,
 	return ERR_NONE;
 }
 
-static int range_order(const void *a, const void *b)
+int uid_range_compare(const void *a, const void *b)
 {
 	const struct uid_range *left = a;
 	const struct uid_range *right = b;
@@ -374,7 +374,7 @@ enum err uidset_parse(struct uidset *set, struct slice text, size_t max_ranges)
 	uidset_clear(set);
 	if (err == ERR_NONE && list.count > 0) {
 		qsort(list.ranges, list.count, sizeof(*list.ranges),
-		      range_order);
+		      uid_range_compare);
 		for (size_t i = 0; i < list.count; i++)
 			add_rising(set, list.ranges[i]);
 	}

@@ -18,6 +18,9 @@ struct uid_range {
 	uint32_t last; /* included */
 };
 
+/* For qsort: by the first UID. */
+int uid_range_compare(const void *a, const void *b);
+
 struct uidset {
 	struct uid_range *ranges;
 	size_t count; /* ranges */

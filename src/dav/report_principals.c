@@ -61,8 +61,7 @@ static bool read_term(const struct xml_node *search, struct slice *text_r)
 	const struct xml_node *list = xml_child(search, NS_DAV, "prop");
 
 	*text_r = match ? slice_trim(match->text) : SLICE_NONE;
-	if (slice_has_prefix_nocase(*text_r, SLICE_LIT("mailto:")))
-		*text_r = slice_from(*text_r, strlen("mailto:"));
+	(void)slice_cut_prefix_nocase(text_r, SLICE_LIT("mailto:"));
 	return text_r->len <= TERM_MAX &&
 	       (xml_child(list, NS_DAV, "displayname") ||
 		xml_child(list, NS_CALDAV, "calendar-user-address-set") ||

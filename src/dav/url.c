@@ -90,9 +90,8 @@ const char *dav_url_subfolder(const char *folder, size_t index)
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
 		struct slice path = slice_str(folders[i]);
 
-		if (!slice_has_prefix(path, slice_str(folder)))
+		if (!slice_cut_prefix(&path, slice_str(folder)))
 			continue;
-		path = slice_from(path, strlen(folder));
 		if (slice_find(path, '/') + 1 == path.len && index-- == 0)
 			return folders[i];
 	}

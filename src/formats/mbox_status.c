@@ -109,9 +109,8 @@ static struct slice next_label(struct slice *rest)
 	struct slice label;
 
 	*rest = slice_trim(*rest);
-	if (!slice_has_prefix(*rest, SLICE_LIT("\"")))
+	if (!slice_cut_prefix(rest, SLICE_LIT("\"")))
 		return slice_trim(slice_cut(rest, ','));
-	*rest = slice_from(*rest, 1);
 	label = slice_cut(rest, '"');
 	slice_cut(rest, ',');
 	return label;

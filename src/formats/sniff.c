@@ -43,19 +43,13 @@ bool sniff_is_field(struct slice text)
 
 static bool is_mail_field(struct slice name)
 {
-	static const char *const names[] = {
-		"From",           "To",           "Cc",
-		"Subject",        "Date",         "Received",
-		"Message-ID",     "Return-Path",  "Delivered-To",
-		"MIME-Version",   "Content-Type", "Sender",
-		"Reply-To",       "In-Reply-To",  "References",
-		"DKIM-Signature",
-	};
+	struct slice known = SLICE_LIT(
+		"From To Cc Subject Date Received Message-ID Return-Path "
+		"Delivered-To MIME-Version Content-Type Sender Reply-To "
+		"In-Reply-To References DKIM-Signature");
 
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (slice_eq_nocase(name, slice_str(names[i])))
-			return true;
-	return slice_has_prefix_nocase(name, SLICE_LIT("X-")) ||
+	return slice_has_word_nocase(known, name) ||
+	       slice_has_prefix_nocase(name, SLICE_LIT("X-")) ||
 	       slice_has_prefix_nocase(name, SLICE_LIT("ARC-"));
 }
 

@@ -63,8 +63,7 @@ static bool is_about_account(const char *title, const char *words)
 	while (prefixes.len > 0) {
 		struct slice prefix = slice_cut(&prefixes, ' ');
 
-		if (slice_has_prefix(rest, prefix))
-			rest = slice_from(rest, prefix.len);
+		(void)slice_cut_prefix(&rest, prefix);
 	}
 	return user_field_rank(rest, words) != 0;
 }

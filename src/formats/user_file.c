@@ -233,9 +233,8 @@ static struct slice take_field(struct user_file *file,
 
 	while (slice_has_prefix(file->rest, SLICE_LIT(" ")))
 		file->rest = slice_from(file->rest, 1);
-	if (!slice_has_prefix(file->rest, SLICE_LIT("\"")))
+	if (!slice_cut_prefix(&file->rest, SLICE_LIT("\"")))
 		return slice_trim(take_bare(file));
-	file->rest = slice_from(file->rest, 1);
 	if (!take_quoted(file, &field))
 		record->error = "a quote is not closed";
 	if (slice_trim(take_bare(file)).len > 0 && !record->error)

@@ -26,12 +26,6 @@ static struct slice rest_of(const struct imap_scan *scan)
 	return slice_of(scan->pos, (size_t)(scan->end - scan->pos));
 }
 
-static void skip_spaces(struct imap_scan *scan)
-{
-	while (imap_scan_peek(scan) == ' ')
-		scan->pos++;
-}
-
 static bool is(struct slice word, const char *name)
 {
 	return slice_eq_nocase(word, slice_str(name));
@@ -84,7 +78,7 @@ static bool skip_value(struct imap_scan *scan)
 	bool ok = true;
 
 	do {
-		skip_spaces(scan);
+		imap_scan_skip_spaces(scan);
 		if (imap_scan_at_end(scan))
 			return depth > 0;
 		if (imap_scan_try(scan, '('))
@@ -263,8 +257,8 @@ bool imap_response_status(const struct imap_response *response,
 	    !imap_scan_try(&scan, '('))
 		return false;
 	values_r->name = mailbox_r->name;
-	for (skip_spaces(&scan); !imap_scan_try(&scan, ')');
-	     skip_spaces(&scan)) {
+	for (imap_scan_skip_spaces(&scan); !imap_scan_try(&scan, ')');
+	     imap_scan_skip_spaces(&scan)) {
 		uint32_t item = imap_status_item_find(scan_token(&scan));
 
 		if (!imap_scan_sp(&scan) ||
@@ -372,8 +366,8 @@ bool imap_response_fetch(const struct imap_response *response,
 	*fetched_r = (struct imap_fetched){ 0 };
 	if (!imap_scan_try(&scan, '('))
 		return false;
-	for (skip_spaces(&scan); !imap_scan_try(&scan, ')');
-	     skip_spaces(&scan)) {
+	for (imap_scan_skip_spaces(&scan); !imap_scan_try(&scan, ')');
+	     imap_scan_skip_spaces(&scan)) {
 		struct slice name;
 
 		if (imap_scan_at_end(&scan))
@@ -399,7 +393,8 @@ bool imap_response_acl(const struct imap_response *response,
 	*acl_r = (struct imap_acl_data){ 0 };
 	if (!imap_scan_mailbox(&scan, &acl_r->mailbox))
 		return false;
-	for (skip_spaces(&scan); !imap_scan_at_end(&scan); skip_spaces(&scan)) {
+	for (imap_scan_skip_spaces(&scan); !imap_scan_at_end(&scan);
+	     imap_scan_skip_spaces(&scan)) {
 		struct imap_granted *entry =
 			imap_scan_add(&scan, &entries, sizeof(*entry),
 				      IMAP_RESPONSE_ITEMS_MAX);
@@ -419,12 +414,12 @@ bool imap_response_acl(const struct imap_response *response,
 static bool scan_spaces(struct imap_scan *scan, enum imap_space_kind kind,
 			struct imap_vec *spaces)
 {
-	skip_spaces(scan);
+	imap_scan_skip_spaces(scan);
 	if (imap_scan_try_word(scan, "NIL"))
 		return true;
 	if (!imap_scan_try(scan, '('))
 		return false;
-	for (; imap_scan_try(scan, '('); skip_spaces(scan)) {
+	for (; imap_scan_try(scan, '('); imap_scan_skip_spaces(scan)) {
 		struct imap_space *space = imap_scan_add(
 			scan, spaces, sizeof(*space), IMAP_RESPONSE_ITEMS_MAX);
 
@@ -474,10 +469,11 @@ static bool scan_esearch(struct imap_scan *scan, struct uidset *numbers)
 {
 	if (imap_scan_peek(scan) == '(' && !skip_value(scan))
 		return false;
-	for (skip_spaces(scan); !imap_scan_at_end(scan); skip_spaces(scan)) {
+	for (imap_scan_skip_spaces(scan); !imap_scan_at_end(scan);
+	     imap_scan_skip_spaces(scan)) {
 		struct slice name = scan_token(scan);
 
-		skip_spaces(scan);
+		imap_scan_skip_spaces(scan);
 		if (is(name, "ALL"))
 			return uidset_parse(numbers, scan_token(scan),
 					    SIZE_MAX) == ERR_NONE;
@@ -496,7 +492,8 @@ bool imap_response_search(const struct imap_response *response,
 	uidset_clear(numbers);
 	if (imap_response_is(response, "ESEARCH"))
 		return scan_esearch(&scan, numbers);
-	for (skip_spaces(&scan); !imap_scan_at_end(&scan); skip_spaces(&scan)) {
+	for (imap_scan_skip_spaces(&scan); !imap_scan_at_end(&scan);
+	     imap_scan_skip_spaces(&scan)) {
 		if (imap_scan_peek(&scan) == '(') /* MODSEQ */
 			return true;
 		if (!scan_u32(&scan, &number) || number == 0)

@@ -114,14 +114,6 @@ static struct uid_range concrete(struct imap_seq_range range, uint32_t star)
 	return a <= b ? (struct uid_range){ a, b } : (struct uid_range){ b, a };
 }
 
-static int by_first(const void *a, const void *b)
-{
-	const struct uid_range *left = a;
-	const struct uid_range *right = b;
-
-	return (left->first > right->first) - (left->first < right->first);
-}
-
 /* Sorted first: adding ranges in falling order takes quadratic time. */
 void imap_seqset_numbers(const struct imap_seqset *set, uint32_t star,
 			 struct uidset *out)
@@ -135,7 +127,7 @@ void imap_seqset_numbers(const struct imap_seqset *set, uint32_t star,
 	ranges = mem_zalloc(set->count, sizeof(*ranges));
 	for (size_t i = 0; i < set->count; i++)
 		ranges[i] = concrete(set->ranges[i], star);
-	qsort(ranges, set->count, sizeof(*ranges), by_first);
+	qsort(ranges, set->count, sizeof(*ranges), uid_range_compare);
 	for (size_t i = 0; i < set->count; i++)
 		uidset_add(out, ranges[i].first, ranges[i].last);
 	mem_free(ranges);

@@ -23,6 +23,7 @@
 
 #include "base/array.h"
 #include "base/attr.h"
+#include "base/compare.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -352,11 +353,6 @@ static enum err disk_path_sync_dir(struct disk *disk, const char *path)
 	return err;
 }
 
-static int disk_name_cmp(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 struct disk_names {
 	char **names;
 	size_t count;
@@ -405,7 +401,7 @@ static enum err disk_path_list(unused_arg struct disk *disk, const char *path,
 		err = disk_failed(path, "read directory", rc);
 	} else if (list.count > 0) {
 		qsort(list.names, list.count, sizeof(*list.names),
-		      disk_name_cmp);
+		      compare_strings);
 		for (size_t i = 0; i < list.count; i++)
 			each(arg, list.names[i]);
 	}

@@ -61,9 +61,8 @@ static enum jmap_endpoint endpoint_of(struct slice *path)
 	if (slice_eq(*path, SLICE_LIT(JMAP_WELL_KNOWN)) ||
 	    slice_eq(*path, SLICE_LIT("/jmap")))
 		return JMAP_SESSION;
-	if (!slice_has_prefix(*path, SLICE_LIT(JMAP_ROOT)))
+	if (!slice_cut_prefix(path, SLICE_LIT(JMAP_ROOT)))
 		return JMAP_NOWHERE;
-	*path = slice_from(*path, strlen(JMAP_ROOT));
 	name = slice_cut(path, '/');
 	for (unsigned i = JMAP_SESSION; i < ARRAY_LEN(names); i++)
 		if (slice_eq(name, slice_str(names[i])) &&

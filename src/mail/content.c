@@ -36,16 +36,10 @@ static const char *const content_names[CONTENT_NONE] = {
 
 static enum content_field content_find(struct slice name)
 {
-	struct slice prefix = SLICE_LIT(CONTENT_PREFIX);
-	unsigned i;
-
-	if (!slice_has_prefix_nocase(name, prefix))
+	if (!slice_cut_prefix_nocase(&name, SLICE_LIT(CONTENT_PREFIX)))
 		return CONTENT_NONE;
-	name = slice_from(name, prefix.len);
-	for (i = 0; i < CONTENT_NONE; i++)
-		if (slice_eq_nocase(name, slice_str(content_names[i])))
-			break;
-	return (enum content_field)i;
+	return (enum content_field)slice_index_nocase(name, content_names,
+						      CONTENT_NONE);
 }
 
 bool mail_content_wants(struct slice name)

@@ -47,12 +47,8 @@ static const char *const id_prefixes[MAIL_ID_IRREGULAR + 1] = {
 
 static enum envelope_field envelope_find(struct slice name)
 {
-	unsigned i;
-
-	for (i = 0; i < ENVELOPE_NONE; i++)
-		if (slice_eq_nocase(name, slice_str(envelope_names[i])))
-			break;
-	return (enum envelope_field)i;
+	return (enum envelope_field)slice_index_nocase(name, envelope_names,
+						       ENVELOPE_NONE);
 }
 
 bool mail_envelope_wants(struct slice name)

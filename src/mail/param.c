@@ -82,8 +82,7 @@ static bool param_goes_on(struct mail_lex *lex)
 {
 	size_t n = 0;
 
-	while (lex->rest.len > 0 && ascii_is_space(lex->rest.data[0]))
-		lex->rest = slice_from(lex->rest, 1);
+	(void)ascii_cut(&lex->rest, ascii_is_space);
 	while (n < lex->rest.len && param_is_value(lex->rest.data[n]) &&
 	       lex->rest.data[n] != '=')
 		n++;

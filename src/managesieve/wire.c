@@ -10,8 +10,7 @@
 
 static void skip_spaces(struct slice *text)
 {
-	while (text->len > 0 && text->data[0] == ' ')
-		*text = slice_from(*text, 1);
+	*text = slice_from(*text, ascii_span_of(*text, " "));
 }
 
 struct slice managesieve_take_word(struct slice *text)

@@ -6,6 +6,7 @@
  */
 #include "mupdate/dump_json.h"
 
+#include "base/text/ascii.h"
 #include "base/text/base64.h"
 #include "base/buf.h"
 #include "base/text/unicode.h"
@@ -22,14 +23,8 @@ struct reader {
 /* The octet, behind white space. */
 static bool take(struct reader *reader, uint8_t octet)
 {
-	while (reader->in.len &&
-	       (reader->in.data[0] == ' ' || reader->in.data[0] == '\t' ||
-		reader->in.data[0] == '\r' || reader->in.data[0] == '\n'))
-		reader->in = slice_from(reader->in, 1);
-	if (!reader->in.len || reader->in.data[0] != octet)
-		return false;
-	reader->in = slice_from(reader->in, 1);
-	return true;
+	(void)ascii_cut(&reader->in, ascii_is_space);
+	return slice_cut_start(&reader->in, octet);
 }
 
 /* ---- strings ---- */
@@ -171,18 +166,13 @@ static bool mailbox_member(struct reader *reader, struct slice name)
 
 /* ---- the mailbox ---- */
 
-static bool has_letter(const struct reader *reader, uint8_t letter)
-{
-	return slice_find(reader->type, letter) < reader->type.len;
-}
-
 static void fill(struct reader *reader, struct mupdate_record *record)
 {
 	struct buf location = { 0 };
 
-	if (has_letter(reader, 'd') || has_letter(reader, 'i'))
+	if (slice_has(reader->type, 'd') || slice_has(reader->type, 'i'))
 		record->state = MUPDATE_GONE; /* deleted, or never there */
-	else if (has_letter(reader, 'z') || has_letter(reader, 'm'))
+	else if (slice_has(reader->type, 'z') || slice_has(reader->type, 'm'))
 		record->state = MUPDATE_RESERVED; /* or in mid-transfer */
 	else
 		record->state = MUPDATE_ACTIVE;

@@ -39,8 +39,7 @@ void convert_text(const struct conf_entry *section, const char *keys,
 
 static const char *find_use(const char *const keys[USES], struct slice use)
 {
-	if (slice_has_prefix(use, SLICE_LIT("\\")))
-		use = slice_from(use, 1);
+	(void)slice_cut_prefix(&use, SLICE_LIT("\\"));
 	for (size_t i = 0; i < USES; i++)
 		if (slice_eq_nocase(use, slice_str(strchr(keys[i], '.') + 1)))
 			return keys[i];

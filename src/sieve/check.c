@@ -66,7 +66,8 @@ static bool is_envelope_part(struct slice text)
 {
 	static const char *const parts[] = { "from", "to", "auth" };
 
-	return sieve_lookup(text, parts, ARRAY_LEN(parts)) < ARRAY_LEN(parts);
+	return slice_index_nocase(text, parts, ARRAY_LEN(parts)) <
+	       ARRAY_LEN(parts);
 }
 
 static bool is_script_name(struct slice text)
@@ -96,8 +97,8 @@ static bool check_require(struct sieve_compiler *c,
 	for (size_t i = 0; i < node->args[0].count; i++) {
 		const struct sieve_string *name = &node->args[0].items[i];
 		size_t extension =
-			sieve_lookup(name->text, sieve_extension_names,
-				     SIEVE_EXTENSION_COUNT);
+			slice_index_nocase(name->text, sieve_extension_names,
+					   SIEVE_EXTENSION_COUNT);
 
 		if (extension < SIEVE_EXTENSION_COUNT)
 			enable(c, extension);
@@ -117,8 +118,8 @@ static bool check_ihave(struct sieve_compiler *c, struct sieve_node *node)
 	for (size_t i = 0; i < node->args[0].count; i++) {
 		const struct sieve_string *name = &node->args[0].items[i];
 		size_t extension =
-			sieve_lookup(name->text, sieve_extension_names,
-				     SIEVE_EXTENSION_COUNT);
+			slice_index_nocase(name->text, sieve_extension_names,
+					   SIEVE_EXTENSION_COUNT);
 
 		if (name->pieces != NULL)
 			return sieve_refuse(
@@ -152,7 +153,7 @@ static bool check_comparator(struct sieve_compiler *c, struct sieve_node *node)
 		return true;
 
 	const struct sieve_string *name = option->list.items;
-	size_t found = sieve_lookup(name->text, names, ARRAY_LEN(names));
+	size_t found = slice_index_nocase(name->text, names, ARRAY_LEN(names));
 
 	c->unknown_name = found == ARRAY_LEN(names);
 	if (c->unknown_name)
@@ -186,7 +187,7 @@ static bool check_relation(struct sieve_compiler *c, struct sieve_node *node)
 		return true;
 
 	const struct sieve_string *name = option->list.items;
-	size_t found = sieve_lookup(name->text, names, ARRAY_LEN(names));
+	size_t found = slice_index_nocase(name->text, names, ARRAY_LEN(names));
 
 	if (found == ARRAY_LEN(names))
 		return sieve_refuse(

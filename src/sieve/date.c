@@ -75,7 +75,7 @@ bool sieve_date_of_field(struct slice value, struct mail_date *date_r)
 
 bool sieve_date_part_valid(struct slice part)
 {
-	return sieve_lookup(part, part_names, PARTS) < PARTS;
+	return slice_index_nocase(part, part_names, PARTS) < PARTS;
 }
 
 static void add_span(struct mail_date date, enum part part, struct buf *out)
@@ -97,7 +97,8 @@ static void add_span(struct mail_date date, enum part part, struct buf *out)
 void sieve_date_part_add(struct mail_date date, struct slice part,
 			 struct buf *out)
 {
-	enum part which = (enum part)sieve_lookup(part, part_names, PARTS);
+	enum part which =
+		(enum part)slice_index_nocase(part, part_names, PARTS);
 	int32_t day = mail_date_day(date);
 
 	if (which == STD11)

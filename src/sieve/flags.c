@@ -36,7 +36,7 @@ bool sieve_flag_normalize(struct slice *flag)
 	static const char *const system[] = { "\\Seen", "\\Answered",
 					      "\\Flagged", "\\Deleted",
 					      "\\Draft" };
-	size_t i = sieve_lookup(*flag, system, ARRAY_LEN(system));
+	size_t i = slice_index_nocase(*flag, system, ARRAY_LEN(system));
 
 	if (i == ARRAY_LEN(system))
 		return sieve_atom_valid(*flag);

@@ -42,7 +42,8 @@ static bool is_reserved(struct slice name)
 		"Sender",         "X-Priority"
 	};
 
-	return sieve_lookup(name, names, ARRAY_LEN(names)) < ARRAY_LEN(names) ||
+	return slice_index_nocase(name, names, ARRAY_LEN(names)) <
+		       ARRAY_LEN(names) ||
 	       slice_has_prefix_nocase(name, SLICE_LIT("Content-")) ||
 	       slice_has_prefix_nocase(name, SLICE_LIT("Resent-"));
 }

@@ -46,10 +46,7 @@ struct translation {
 
 static bool skip(struct translation *t, const char *text)
 {
-	if (!slice_has_prefix(t->in, slice_str(text)))
-		return false;
-	t->in = slice_from(t->in, strlen(text));
-	return true;
+	return slice_cut_prefix(&t->in, slice_str(text));
 }
 
 static uint8_t next(struct translation *t)

@@ -46,8 +46,7 @@ static enum err take_encoded(struct slice *text, struct buf *out)
 	for (;; any = true) {
 		uint32_t value;
 
-		while (in.len > 0 && ascii_is_space(in.data[0]))
-			in = slice_from(in, 1);
+		(void)ascii_cut(&in, ascii_is_space);
 		if (any && slice_has_prefix(in, SLICE_LIT("}")))
 			break;
 
@@ -169,9 +168,8 @@ bool sieve_variable_declare(struct sieve_compiler *c,
 /* The name in the ${name} that `text` starts with; empty if there is none. */
 static struct slice reference_name(struct slice text)
 {
-	if (!slice_has_prefix(text, SLICE_LIT("${")))
+	if (!slice_cut_prefix(&text, SLICE_LIT("${")))
 		return SLICE_NONE;
-	text = slice_from(text, 2);
 	for (size_t end = 0;; end++) {
 		size_t start = end;
 

@@ -8,15 +8,6 @@
 #include "mail/addresses/plain.h"
 #include "mail/lex.h"
 
-size_t sieve_lookup(struct slice word, const char *const *words, size_t count)
-{
-	size_t i = 0;
-
-	while (i < count && !slice_eq_nocase(word, slice_str(words[i])))
-		i++;
-	return i;
-}
-
 size_t sieve_identifier_len(struct slice text)
 {
 	size_t len = 0;

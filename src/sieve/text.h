@@ -11,9 +11,6 @@
 /* Bytes of an address that mail is sent to (RFC 5321 section 4.5.3.1.3). */
 #define SIEVE_ADDRESS_MAX 254
 
-/* The position of `word`, in any case, among `count` words; or `count`. */
-size_t sieve_lookup(struct slice word, const char *const *words, size_t count);
-
 /* The length of the identifier that `text` starts with; 0 if there is none. */
 size_t sieve_identifier_len(struct slice text);
 

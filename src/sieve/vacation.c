@@ -30,7 +30,8 @@ static bool is_program_name(struct slice name)
 					     "no-reply",      "donotreply",
 					     "do-not-reply" };
 
-	return sieve_lookup(name, names, ARRAY_LEN(names)) < ARRAY_LEN(names) ||
+	return slice_index_nocase(name, names, ARRAY_LEN(names)) <
+		       ARRAY_LEN(names) ||
 	       ends_with(name, "-request") || ends_with(name, "-bounces");
 }
 
@@ -64,8 +65,9 @@ static bool suppresses_replies(struct slice value)
 	static const char *const words[] = { "All", "OOF" };
 
 	while (value.len > 0) {
-		if (sieve_lookup(slice_trim(slice_cut(&value, ',')), words,
-				 ARRAY_LEN(words)) < ARRAY_LEN(words))
+		if (slice_index_nocase(slice_trim(slice_cut(&value, ',')),
+				       words,
+				       ARRAY_LEN(words)) < ARRAY_LEN(words))
 			return true;
 	}
 	return false;
@@ -101,7 +103,7 @@ static const char *automatic_mail(struct sieve_run *run)
 		return "the message was sent automatically";
 	while ((f = sieve_field_next(run, SLICE_LIT("Precedence"), f)) !=
 	       NULL) {
-		if (sieve_lookup(keyword(run, f), bulk, ARRAY_LEN(bulk)) <
+		if (slice_index_nocase(keyword(run, f), bulk, ARRAY_LEN(bulk)) <
 		    ARRAY_LEN(bulk))
 			return "the message is bulk mail";
 	}

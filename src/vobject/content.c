@@ -31,7 +31,15 @@ bool vproblem(struct vobject_problem *problem, const char *precondition,
 
 bool vname_in(struct slice word, const char *words)
 {
-	return slice_has_word_nocase(slice_str(words), word);
+	for (struct slice rest = slice_str(words); rest.len > 0;) {
+		struct slice one = slice_cut(&rest, ' ');
+
+		if (slice_cut_end(&one, '*')
+			    ? slice_has_prefix_nocase(word, one)
+			    : slice_eq_nocase(word, one))
+			return true;
+	}
+	return false;
 }
 
 struct vreader vreader_of(struct slice text)

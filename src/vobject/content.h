@@ -32,7 +32,7 @@ struct vcomp {
 
 #define VNAME_IS(name, literal) slice_eq_nocase(name, SLICE_LIT(literal))
 
-/* Ignores case. `words` are separated by spaces. */
+/* Ignores case. `words` are separated by spaces; "X-*" matches a prefix. */
 bool vname_in(struct slice word, const char *words);
 
 /* Fills in the problem, unless it has one already. Returns false. */

@@ -19,22 +19,6 @@
 #define PERSONAL_BEGIN "BEGIN:X-PERSONAL\r\n"
 #define PERSONAL_END "END:X-PERSONAL\r\n"
 
-/* `list` has words between spaces; a final '*' matches any rest. */
-static bool is_among(struct slice name, const char *list)
-{
-	struct slice words = slice_str(list);
-
-	while (words.len > 0) {
-		struct slice word = slice_cut(&words, ' ');
-
-		if (slice_cut_end(&word, '*')
-			    ? slice_has_prefix_nocase(name, word)
-			    : slice_eq_nocase(name, word))
-			return true;
-	}
-	return false;
-}
-
 static bool is_item(const struct vcomp *comp)
 {
 	enum vobject_kind kind = vobject_kind_of(comp->name);
@@ -44,7 +28,7 @@ static bool is_item(const struct vcomp *comp)
 
 static bool is_alarm_state(const struct vprop *prop)
 {
-	return is_among(prop->name, "ACKNOWLEDGED X-MOZ-LASTACK X-MOZ-SNOOZE-* "
+	return vname_in(prop->name, "ACKNOWLEDGED X-MOZ-LASTACK X-MOZ-SNOOZE-* "
 				    "X-APPLE-DEFAULT-ALARM");
 }
 
@@ -188,7 +172,7 @@ bool vobject_is_private(const struct vcomp *comp)
 	for (const struct vprop *p = comp->props; p; p = p->next) {
 		struct slice value = slice_trim(p->value);
 
-		if (is_among(p->name, "CLASS X-CALENDARSERVER-ACCESS") &&
+		if (vname_in(p->name, "CLASS X-CALENDARSERVER-ACCESS") &&
 		    value.len > 0 && !VNAME_IS(value, "PUBLIC"))
 			return true;
 	}
@@ -223,14 +207,14 @@ static void write_redacted(const struct vprop *prop, struct buf *out)
 	struct slice value;
 	struct slice name;
 
-	if (!is_among(prop->name,
+	if (!vname_in(prop->name,
 		      "UID DTSTAMP SEQUENCE DTSTART DTEND DUE DURATION RRULE "
 		      "RDATE EXRULE EXDATE RECURRENCE-ID STATUS TRANSP CLASS "
 		      "CREATED COMPLETED FREEBUSY"))
 		return;
 	buf_add_slice(&line, prop->name);
 	while (vparam_next(&params, &name, &value))
-		if (value.len > 0 && is_among(name, "TZID VALUE RANGE FBTYPE"))
+		if (value.len > 0 && vname_in(name, "TZID VALUE RANGE FBTYPE"))
 			buf_printf(&line, ";%.*s=%.*s", SLICE_FMT(name),
 				   SLICE_FMT(value));
 	buf_add_octet(&line, ':');
@@ -372,8 +356,8 @@ static uint64_t digest_of(uint64_t seed, struct slice text)
 /* Ignores what a client changes when it parses a line and writes it again. */
 static uint64_t digest_loosely(const struct vprop *prop)
 {
-	uint8_t separator = is_among(prop->name, "RRULE EXRULE") ? ';'
-			    : is_among(prop->name, "CATEGORIES EXDATE RDATE")
+	uint8_t separator = vname_in(prop->name, "RRULE EXRULE") ? ';'
+			    : vname_in(prop->name, "CATEGORIES EXDATE RDATE")
 				    ? ','
 				    : 0;
 	struct slice params = prop->params;
@@ -383,13 +367,13 @@ static uint64_t digest_loosely(const struct vprop *prop)
 	struct slice name;
 	uint64_t sum = 0;
 
-	if (is_among(prop->name, "SEQUENCE CREATED X-*") ||
-	    is_among(prop->text, "CLASS:PUBLIC PRIORITY:0"))
+	if (vname_in(prop->name, "SEQUENCE CREATED X-*") ||
+	    vname_in(prop->text, "CLASS:PUBLIC PRIORITY:0"))
 		return 0;
 	while (vparam_next(&params, &name, &value)) {
 		if (slice_cut_end(&value, '"'))
 			value = slice_from(value, 1);
-		if (!is_among(name, "VALUE X-*"))
+		if (!vname_in(name, "VALUE X-*"))
 			seed += digest_of(xxh3(name), value);
 	}
 	vtext_unescape(prop->value, &text);
@@ -409,11 +393,11 @@ static uint64_t digest(const struct vcomp *comp, bool loosely)
 
 	for (const struct vprop *p = comp->props; p; p = p->next)
 		if (!is_alarm_state(p) &&
-		    !is_among(p->name, "TRANSP DTSTAMP LAST-MODIFIED PRODID "
+		    !vname_in(p->name, "TRANSP DTSTAMP LAST-MODIFIED PRODID "
 				       "VERSION CALSCALE X-MOZ-GENERATION"))
 			sum += loosely ? digest_loosely(p) : xxh3(p->text);
 	for (const struct vcomp *c = comp->comps; c; c = c->next)
-		if (!is_among(c->name, loosely ? "VALARM VTIMEZONE" : "VALARM"))
+		if (!vname_in(c->name, loosely ? "VALARM VTIMEZONE" : "VALARM"))
 			sum += digest(c, loosely);
 	return digest_of(sum, comp->name);
 }

@@ -115,18 +115,10 @@ static bool can_nest(struct slice parent, struct slice child)
 
 static bool has_time(struct slice name)
 {
-	static const char *const names[] = {
-		"VEVENT",  "VTODO",        "VJOURNAL",      "VFREEBUSY",
-		"VALARM",  "COMPLETED",    "CREATED",       "DTEND",
-		"DTSTAMP", "DTSTART",      "DUE",           "LAST-MODIFIED",
-		"TRIGGER", "ACKNOWLEDGED", "RECURRENCE-ID",
-	};
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
-		if (slice_eq_nocase(name, slice_str(names[i])))
-			return true;
-	}
-	return slice_has_prefix_nocase(name, SLICE_LIT("X-"));
+	return vname_in(name, "VEVENT VTODO VJOURNAL VFREEBUSY VALARM "
+			      "COMPLETED CREATED DTEND DTSTAMP DTSTART DUE "
+			      "LAST-MODIFIED TRIGGER ACKNOWLEDGED "
+			      "RECURRENCE-ID X-*");
 }
 
 static bool check_node(struct filter_check *check,

@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "base/buf.h"
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include <stdio.h>
@@ -42,11 +43,6 @@ struct change {
 static struct entry *entry_of(struct tree_node *node)
 {
 	return node != NULL ? TREE_ENTRY(node, struct entry, tree) : NULL;
-}
-
-static int entry_order(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 static struct entry *entry_find(const struct tree *entries, struct slice name)
@@ -115,8 +111,9 @@ static struct sim_node *node_new(struct sim_names *names, bool is_dir)
 
 	node->is_dir = is_dir;
 	sim_data_init(&node->data);
-	tree_init(&node->now, entry_order, TREE_KEY(struct entry, tree, name));
-	tree_init(&node->durable, entry_order,
+	tree_init(&node->now, compare_strings,
+		  TREE_KEY(struct entry, tree, name));
+	tree_init(&node->durable, compare_strings,
 		  TREE_KEY(struct entry, tree, name));
 	list_append(&names->nodes, &node->link);
 	return node;

@@ -43,10 +43,7 @@ static bool is_name_byte(uint8_t c)
 
 static bool take(struct binding *b, const char *prefix)
 {
-	if (!slice_has_prefix(b->rest, slice_str(prefix)))
-		return false;
-	b->rest = slice_from(b->rest, strlen(prefix));
-	return true;
+	return slice_cut_prefix(&b->rest, slice_str(prefix));
 }
 
 /* Moves a byte or a variable to `value`. True: it is a client's text. */

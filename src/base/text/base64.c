@@ -7,6 +7,8 @@
  */
 #include "base/text/base64.h"
 
+#include "base/text/ascii.h"
+
 static const char base64_digits[] =
 	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -119,18 +121,6 @@ void hex_encode(struct slice octets, struct buf *out)
 	out->len += 2 * octets.len;
 }
 
-/* The value of a character, or 16. */
-static unsigned hex_value(uint8_t c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return (unsigned)(c - 'a') + 10;
-	if (c >= 'A' && c <= 'F')
-		return (unsigned)(c - 'A') + 10;
-	return 16;
-}
-
 enum err hex_decode(struct slice text, struct buf *out)
 {
 	uint8_t *octets;
@@ -139,10 +129,10 @@ enum err hex_decode(struct slice text, struct buf *out)
 		return ERR_SYNTAX;
 	octets = buf_reserve(out, text.len / 2);
 	for (size_t i = 0; i < text.len / 2; i++) {
-		unsigned high = hex_value(text.data[2 * i]);
-		unsigned low = hex_value(text.data[2 * i + 1]);
+		int high = ascii_hex_value(text.data[2 * i]);
+		int low = ascii_hex_value(text.data[2 * i + 1]);
 
-		if (high > 15 || low > 15)
+		if (high < 0 || low < 0)
 			return ERR_SYNTAX;
 		octets[i] = (uint8_t)(high << 4 | low);
 	}

@@ -34,9 +34,8 @@ static struct slice take_value(struct slice *rest)
 static bool take_parameter(struct slice *rest, const char *key,
 			   struct slice *value_r)
 {
-	if (!slice_has_prefix_nocase(*rest, slice_str(key)))
+	if (!slice_cut_prefix_nocase(rest, slice_str(key)))
 		return false;
-	*rest = slice_from(*rest, slice_str(key).len);
 	*value_r = take_value(rest);
 	return true;
 }

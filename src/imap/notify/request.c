@@ -32,13 +32,11 @@ static bool parse_event(struct parse *parse, struct notify_group *group)
 	struct imap_scan *scan = parse->scan;
 	struct notify_request *request = parse->request;
 	struct slice name;
-	size_t bit = 0;
+	size_t bit;
 
 	if (!imap_scan_atom(scan, &name))
 		return false;
-	while (bit < ARRAY_LEN(event_names) &&
-	       !slice_eq_nocase(name, slice_str(event_names[bit])))
-		bit++;
+	bit = slice_index_nocase(name, event_names, ARRAY_LEN(event_names));
 	group->events |= 1U << bit;
 	if (1U << bit != NOTIFY_MESSAGE_NEW || scan->end - scan->pos < 2 ||
 	    memcmp(scan->pos, " (", 2) != 0)

@@ -6,6 +6,7 @@
 #include "base/text/ascii.h"
 #include "base/text/percent.h"
 #include "base/text/unicode.h"
+#include "jmap/ids.h"
 #include "jmap/message/dates.h"
 #include "mail/header.h"
 #include "mail/lex.h"
@@ -128,7 +129,7 @@ static bool add_name(const json_t *json, bool is_first, struct buf *out)
 	struct buf phrase = { 0 };
 	struct slice name;
 
-	controls_to_spaces(jmap_string_slice(json), false, &text);
+	controls_to_spaces(jmap_slice(json), false, &text);
 	name = slice_trim(buf_slice(&text));
 	if (needs_encoding(name) || name.len > QUOTED_NAME_MAX)
 		mail_word_encode(name, &phrase);
@@ -186,7 +187,7 @@ static bool is_named(const json_t *object, const json_t *value)
 static bool add_address(const json_t *address, bool is_first, struct buf *out)
 {
 	const json_t *json = json_object_get(address, "email");
-	struct slice email = jmap_string_slice(json);
+	struct slice email = jmap_slice(json);
 	struct buf item = { 0 };
 	bool has_name;
 
@@ -256,7 +257,7 @@ static bool add_bracketed(const json_t *list, bool are_urls, struct buf *out)
 	bool valid = json_is_array(list);
 
 	for (size_t i = 0; valid && i < json_array_size(list); i++) {
-		struct slice text = jmap_string_slice(json_array_get(list, i));
+		struct slice text = jmap_slice(json_array_get(list, i));
 
 		valid = are_urls ? text.len > 0 : ascii_is_word(text, "<>(");
 		if (are_urls && i > 0)
@@ -310,7 +311,7 @@ static bool add_reencoded(struct slice name, struct slice value,
 
 	if (jmap_form_is_allowed(name, JMAP_FORM_TEXT)) {
 		json = jmap_form_json(&output, JMAP_FORM_TEXT, value);
-		add_text(jmap_string_slice(json), out);
+		add_text(jmap_slice(json), out);
 		valid = true;
 	} else if (jmap_form_is_allowed(name, JMAP_FORM_GROUPS)) {
 		json = jmap_form_json(&output, JMAP_FORM_GROUPS, value);
@@ -345,7 +346,7 @@ static bool add_raw(struct slice name, struct slice value, struct buf *out)
 static bool add_value(struct slice name, enum jmap_form form,
 		      const json_t *value, struct buf *out)
 {
-	struct slice text = jmap_string_slice(value);
+	struct slice text = jmap_slice(value);
 
 	switch (form) {
 	case JMAP_FORM_RAW:

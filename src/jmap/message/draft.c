@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "base/slice_set.h"
 #include "base/text/ascii.h"
+#include "jmap/ids.h"
 #include "jmap/message/compose.h"
 #include "jmap/message/draft_parts.h"
 #include "mail/content.h"
@@ -169,7 +170,7 @@ static struct slice get_string(struct object *object, const char *key)
 		reject_key(object, key);
 		return SLICE_NONE;
 	}
-	return jmap_string_slice(value);
+	return jmap_slice(value);
 }
 
 /*
@@ -189,7 +190,7 @@ static struct slice get_either(struct object *object, const char *key,
 		value = json_array_get(value, 0);
 	if (get(object->json, key) || !json_is_string(value))
 		reject_key(object, field_key);
-	return jmap_string_slice(value);
+	return jmap_slice(value);
 }
 
 /* Copies the parameters, except those in the list `skipped`. */
@@ -350,7 +351,7 @@ static bool parse_language(struct object *object, const json_t *tags)
 		return !tags || json_is_array(tags);
 	buf_add_str(&object->fields, "Content-Language:");
 	for (size_t i = 0; i < count; i++) {
-		struct slice tag = jmap_string_slice(json_array_get(tags, i));
+		struct slice tag = jmap_slice(json_array_get(tags, i));
 
 		if (!jmap_is_token(tag) || tag.len > JMAP_DRAFT_NAME_MAX)
 			return false;
@@ -383,7 +384,7 @@ static void parse_content(struct object *object, struct jmap_draft_part *part)
 		buf_add(&parser->blob_ids, &blob_id, sizeof(blob_id));
 	} else if (part_id.data) {
 		value = get(parser->values, (const char *)part_id.data);
-		part->text = jmap_string_slice(get(value, "value"));
+		part->text = jmap_slice(get(value, "value"));
 		parser->text_bytes += part->text.len;
 		if (!value || parser->text_bytes > JMAP_DRAFT_TEXT_MAX)
 			reject_key(object, "partId");
@@ -517,7 +518,7 @@ static bool is_embedded(const json_t *part)
 	const json_t *disposition = get(part, "disposition");
 
 	return json_string_length(get(part, "cid")) > 0 &&
-	       (!disposition || is(jmap_string_slice(disposition), "inline"));
+	       (!disposition || is(jmap_slice(disposition), "inline"));
 }
 
 /* mixed(alternative(text, related(html, embedded...)), attachments...) */

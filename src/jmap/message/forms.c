@@ -95,9 +95,7 @@ bool jmap_field_parse(struct slice property, struct jmap_field *field_r)
 	    slice_has_suffix(property, SLICE_LIT(":")))
 		return false;
 	*field_r = (struct jmap_field){ .name = slice_cut(&rest, ':') };
-	for (size_t i = 0; i < field_r->name.len; i++)
-		if (field_r->name.data[i] <= ' ' || field_r->name.data[i] > '~')
-			return false;
+
 	form = slice_first(rest, slice_find(rest, ':'));
 	for (size_t i = 0; i < ARRAY_LEN(form_names); i++) {
 		if (!slice_eq(form, slice_str(form_names[i])))
@@ -106,7 +104,8 @@ bool jmap_field_parse(struct slice property, struct jmap_field *field_r)
 		slice_cut(&rest, ':');
 	}
 	field_r->all = slice_eq(rest, SLICE_LIT("all"));
-	return field_r->name.len > 0 && (field_r->all || rest.len == 0) &&
+	return ascii_is_word(field_r->name, "") &&
+	       (field_r->all || rest.len == 0) &&
 	       jmap_form_is_allowed(field_r->name, field_r->form);
 }
 

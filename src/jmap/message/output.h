@@ -49,12 +49,6 @@ void jmap_utf8_normalize(struct slice text, struct buf *out);
 /* Converts the ASCII letters in place. */
 void jmap_lower_case(struct buf *text);
 
-/* Empty unless `json` is a string. */
-static inline struct slice jmap_string_slice(const json_t *json)
-{
-	return slice_of(json_string_value(json), json_string_length(json));
-}
-
 /* Neither missing nor null. */
 static inline bool jmap_is_given(const json_t *json)
 {

@@ -3,6 +3,8 @@
  */
 #include "jmap/message/wants.h"
 
+#include "jmap/ids.h"
+
 #define UNSIGNED_INT_MAX ((INT64_C(1) << 53) - 1)
 
 /* Bytes of a property name that an error repeats. */
@@ -149,9 +151,8 @@ static bool parse_properties(struct parser *parser, const char *key,
 
 		if (!json_is_string(name))
 			return refuse(parser, key, "an array of strings");
-		if (!add_property(set, rows, jmap_string_slice(name)))
-			return refuse_property(parser, key,
-					       jmap_string_slice(name));
+		if (!add_property(set, rows, jmap_slice(name)))
+			return refuse_property(parser, key, jmap_slice(name));
 	}
 	return true;
 }

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 
 #define PAGE 4096 /* entries of one read */
@@ -211,11 +212,6 @@ static uint32_t digest_of(const json_t *object)
 	return digest;
 }
 
-static int by_text(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 json_t *jmap_listing_state(json_t *objects)
 {
 	const char **ids = mem_zalloc(json_object_size(objects), sizeof(*ids));
@@ -226,7 +222,7 @@ json_t *jmap_listing_state(json_t *objects)
 
 	JMAP_EACH_MEMBER (objects, id, object)
 		ids[count++] = id;
-	qsort((void *)ids, count, sizeof(*ids), by_text);
+	qsort((void *)ids, count, sizeof(*ids), compare_strings);
 	buf_add_octet(&text, 'L');
 	for (size_t i = 0; i < count; i++)
 		buf_printf(&text, "-%s_%" PRIu32, ids[i],

@@ -35,8 +35,7 @@ static bool pass_blanks(struct reader *r)
 {
 	size_t before = r->lex.rest.len;
 
-	while (r->lex.rest.len > 0 && ascii_is_space(r->lex.rest.data[0]))
-		r->lex.rest = slice_from(r->lex.rest, 1);
+	(void)ascii_cut(&r->lex.rest, ascii_is_space);
 	return r->lex.rest.len < before;
 }
 

@@ -21,16 +21,6 @@
 /* Batches that gather after operations have overlapped. */
 #define GATHER_BATCHES 8
 
-static uint64_t segment_end(const struct wal_segment *segment)
-{
-	return segment->head.start + segment->head.size;
-}
-
-static uint64_t segment_first(const struct wal_segment *segment)
-{
-	return segment->head.start + WAL_BLOCK;
-}
-
 /* Where records go: from `lsn` on, below `limit`. */
 struct form {
 	struct wal *wal;
@@ -276,7 +266,7 @@ static void form_begin(struct form *form, struct wal *wal,
 		       struct wal_segment *segment, uint64_t start)
 {
 	struct wal_batch *batch = &wal->batch;
-	uint64_t end = segment_end(segment) - WAL_BLOCK;
+	uint64_t end = wal_segment_end(segment) - WAL_BLOCK;
 
 	if (end - start > WAL_BATCH_MAX)
 		end = start + WAL_BATCH_MAX;
@@ -289,7 +279,7 @@ static void form_begin(struct form *form, struct wal *wal,
 	batch->item_count = 0;
 	buf_clear(&batch->payloads);
 	for (size_t i = 0;
-	     start == segment_first(segment) && i < wal->group_count; i++)
+	     start == wal_segment_first(segment) && i < wal->group_count; i++)
 		add_state(form, wal->groups[i]);
 	form->ops = form->lsn;
 }
@@ -307,7 +297,7 @@ static bool switch_file(struct form *form)
 	wal->current = wal->next;
 	wal->next = NULL;
 	list_append(&wal->segments, &wal->current->link);
-	form_begin(form, wal, wal->current, segment_first(wal->current));
+	form_begin(form, wal, wal->current, wal_segment_first(wal->current));
 	return true;
 }
 
@@ -353,7 +343,7 @@ static void form_batch(struct wal *wal, bool mark)
 
 	batch->jump_from = NULL;
 	form_begin(&form, wal, wal->current, wal->at);
-	if (wal->next != NULL && wal->at > segment_first(wal->current) &&
+	if (wal->next != NULL && wal->at > wal_segment_first(wal->current) &&
 	    BUGGIFY(wal_next_file))
 		form.limit = 0;
 	fill(&form);

@@ -40,6 +40,16 @@ struct wal_segment {
 	bool direct; /* the writer's: `fd` bypasses the page cache */
 };
 
+static inline uint64_t wal_segment_first(const struct wal_segment *segment)
+{
+	return segment->head.start + WAL_BLOCK;
+}
+
+static inline uint64_t wal_segment_end(const struct wal_segment *segment)
+{
+	return segment->head.start + segment->head.size;
+}
+
 /* Where files are: borrowed by jobs on other executors, never changed. */
 struct wal_place {
 	struct disk *disk;

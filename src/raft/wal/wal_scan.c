@@ -213,16 +213,6 @@ static enum err evict_files(struct wal *wal)
 
 /* ---- what they say ---- */
 
-static uint64_t segment_end(const struct wal_segment *segment)
-{
-	return segment->head.start + segment->head.size;
-}
-
-static uint64_t segment_first(const struct wal_segment *segment)
-{
-	return segment->head.start + WAL_BLOCK;
-}
-
 static enum err load(struct scan *scan, struct wal_segment *segment)
 {
 	const struct wal_place *place = &scan->wal->place;
@@ -266,7 +256,7 @@ static enum err batch_check(const struct scan *scan, uint64_t *next_r)
 	size_t size;
 	enum err err;
 
-	while (lsn < segment_end(scan->segment)) {
+	while (lsn < wal_segment_end(scan->segment)) {
 		err = record_at(scan, lsn, &record, &size);
 		if (err == ERR_NOTFOUND && MUTANT("M10")) {
 			lsn += 8;
@@ -314,10 +304,10 @@ static bool next_is_sane(const struct scan *scan, uint64_t next)
 {
 	const struct wal_segment *segment = scan->segment;
 
-	if (next == segment_end(segment) + WAL_BLOCK)
+	if (next == wal_segment_end(segment) + WAL_BLOCK)
 		return segment->link.next != &scan->wal->segments;
 	return next > scan->at && next % WAL_BLOCK == 0 &&
-	       next < segment_end(segment);
+	       next < wal_segment_end(segment);
 }
 
 /* Replays until the log ends, at scan->at in scan->segment. */
@@ -328,7 +318,7 @@ static enum err replay_all(struct scan *scan)
 
 	if (err != ERR_NONE)
 		return err;
-	scan->at = segment_first(scan->segment);
+	scan->at = wal_segment_first(scan->segment);
 	for (;;) {
 		err = batch_check(scan, &next);
 		if (err == ERR_NOTFOUND)
@@ -343,7 +333,7 @@ static enum err replay_all(struct scan *scan)
 						"pointer to the next batch",
 						ERR_CORRUPT);
 		err = batch_replay(scan);
-		if (err == ERR_NONE && next > segment_end(scan->segment))
+		if (err == ERR_NONE && next > wal_segment_end(scan->segment))
 			err = load(scan, LIST_ENTRY(scan->segment->link.next,
 						    struct wal_segment, link));
 		if (err != ERR_NONE)
@@ -365,7 +355,8 @@ static void look_behind(const struct scan *scan, uint64_t from,
 	struct wal_record record;
 	size_t size;
 
-	for (uint64_t lsn = from; lsn < segment_end(scan->segment); lsn += 8) {
+	for (uint64_t lsn = from; lsn < wal_segment_end(scan->segment);
+	     lsn += 8) {
 		if (!wal_record_plausible(octets_at(scan, lsn), lsn))
 			continue;
 		if (record_at(scan, lsn, &record, &size) == ERR_NOTFOUND)
@@ -428,7 +419,7 @@ static enum err judge_end(struct scan *scan, bool *any_r)
 		err = load(scan, LIST_ENTRY(it, struct wal_segment, link));
 		if (err != ERR_NONE)
 			return err;
-		look_behind(scan, segment_first(scan->segment), &behind);
+		look_behind(scan, wal_segment_first(scan->segment), &behind);
 	}
 	scan->segment = last;
 	synced = here.synced > behind.synced ? here.synced : behind.synced;
@@ -528,7 +519,7 @@ static enum err scan_make(struct wal *wal)
 		return err;
 	wal->current = segment_new(&make.head, fd);
 	list_append(&wal->segments, &wal->current->link);
-	wal->at = segment_first(wal->current);
+	wal->at = wal_segment_first(wal->current);
 	wal->durable = wal->at;
 	return tell_witness(wal, wal->current, wal->at, false);
 }

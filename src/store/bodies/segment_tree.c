@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "base/compare.h"
 #include "base/mem.h"
 #include "store/bodies/body_segment.h"
 
@@ -78,14 +79,6 @@ enum err body_segment_open(struct disk *disk, const char *top, uint64_t segment,
 
 /* ---- lists ---- */
 
-static int number_order(const void *a, const void *b)
-{
-	uint64_t first = *(const uint64_t *)a;
-	uint64_t second = *(const uint64_t *)b;
-
-	return first < second ? -1 : first > second;
-}
-
 void segment_list_add(struct segment_list *list, uint64_t segment)
 {
 	ARRAY_RESERVE(list->at, list->cap, list->count + 1);
@@ -95,7 +88,7 @@ void segment_list_add(struct segment_list *list, uint64_t segment)
 bool segment_list_has(const struct segment_list *list, uint64_t segment)
 {
 	return list->count > 0 && bsearch(&segment, list->at, list->count,
-					  sizeof(*list->at), number_order);
+					  sizeof(*list->at), compare_u64);
 }
 
 void segment_list_fini(struct segment_list *list)
@@ -156,7 +149,7 @@ static void sort_unique(struct segment_list *list)
 
 	if (list->count == 0)
 		return;
-	qsort(list->at, list->count, sizeof(*list->at), number_order);
+	qsort(list->at, list->count, sizeof(*list->at), compare_u64);
 	for (size_t i = 1; i < list->count; i++)
 		if (list->at[i] != list->at[kept - 1])
 			list->at[kept++] = list->at[i];

@@ -369,7 +369,7 @@ enum itip_busy itip_busy_in(const struct itip_context *context,
 		tried++;
 		if (!is_owner(context, p->value))
 			continue;
-		if (itip_name_in(answer, "DECLINED DELEGATED"))
+		if (vname_in(answer, "DECLINED DELEGATED"))
 			return ITIP_FREE;
 		if (organizer.len > 0 && !is_owner(context, organizer))
 			return ITIP_BUSY_TENTATIVE;
@@ -392,7 +392,7 @@ enum itip_busy itip_busy_of(const struct itip_context *context,
 	     c != NULL && busy != ITIP_BUSY_UNKNOWN; c = c->next) {
 		if (VNAME_IS(c->name, "VEVENT") && events++ == 0)
 			busy = itip_busy_in(context, c);
-		else if (itip_name_in(c->name, "VEVENT VFREEBUSY"))
+		else if (vname_in(c->name, "VEVENT VFREEBUSY"))
 			busy = ITIP_BUSY_UNKNOWN;
 	}
 	arena_fini(&arena);

@@ -35,8 +35,8 @@ static struct slice as_resource(struct itip_call *call, struct slice text,
 	if (root == NULL)
 		return SLICE_NONE;
 	*method_r = ITIP_REQUEST;
-	while (!itip_name_in(vcomp_value(root, "METHOD"),
-			     itip_method_name(*method_r))) {
+	while (!vname_in(vcomp_value(root, "METHOD"),
+			 itip_method_name(*method_r))) {
 		if (*method_r == ITIP_CANCEL) {
 			vproblem(&call->problem, "valid-scheduling-message", 0,
 				 "METHOD is not REQUEST, REPLY or CANCEL");
@@ -142,7 +142,7 @@ static bool record_answer(struct arrival *a, struct itip_part *part,
 
 	if (given == NULL || stored == NULL ||
 	    reply->sequence < itip_oldest_reply(part) ||
-	    !itip_name_in(itip_answer_of(given), ANSWERS))
+	    !vname_in(itip_answer_of(given), ANSWERS))
 		return false;
 	differs =
 		!slice_eq_nocase(itip_answer_of(given), itip_answer_of(stored));

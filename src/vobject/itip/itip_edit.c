@@ -40,7 +40,7 @@ void itip_write_head(const struct vprop *prop, const char *without,
 		struct slice whole = slice_first(params, params.len - rest.len);
 
 		/* An open quote would swallow the parameters that follow. */
-		if (!itip_name_in(name, without) && !has_unpaired_quote(whole))
+		if (!vname_in(name, without) && !has_unpaired_quote(whole))
 			buf_add_slice(out, whole);
 	}
 }
@@ -168,13 +168,13 @@ void itip_add_line(struct itip_call *call, struct vcomp *comp,
 static void remove_some(struct vcomp *comp, const char *names, bool others)
 {
 	for (struct vprop **p = &comp->props; *p != NULL;) {
-		if (itip_name_in((*p)->name, names) != others)
+		if (vname_in((*p)->name, names) != others)
 			*p = (*p)->next;
 		else
 			p = &(*p)->next;
 	}
 	for (struct vcomp **c = &comp->comps; *c != NULL;) {
-		if (itip_name_in((*c)->name, names) != others)
+		if (vname_in((*c)->name, names) != others)
 			*c = (*c)->next;
 		else
 			c = &(*c)->next;
@@ -194,7 +194,7 @@ static void copy_some(struct itip_call *call, struct vcomp *to,
 
 	for (const struct vprop *p = from->props;
 	     p != NULL && itip_spend(call, 1); p = p->next) {
-		if (itip_name_in(p->name, names) == others ||
+		if (vname_in(p->name, names) == others ||
 		    !itip_spend(call, sizeof(*p) + p->text.len))
 			continue;
 		*props = ARENA_NEW(&call->arena, struct vprop);
@@ -206,7 +206,7 @@ static void copy_some(struct itip_call *call, struct vcomp *to,
 		comps = &(*comps)->next;
 	for (const struct vcomp *c = from->comps;
 	     c != NULL && itip_spend(call, 1); c = c->next) {
-		if (itip_name_in(c->name, names) == others ||
+		if (vname_in(c->name, names) == others ||
 		    !itip_spend(call, sizeof(*c) + 2 * c->name.len))
 			continue;
 		*comps = ARENA_NEW(&call->arena, struct vcomp);
@@ -318,7 +318,7 @@ struct slice itip_write(const struct itip_object *object)
 	for (const struct vprop *p = root->props; p != NULL; p = p->next)
 		vline_write(p->text, &out);
 	for (const struct vcomp *c = root->comps; c != NULL; c = c->next) {
-		if (!itip_name_in(c->name, "VEVENT VTODO"))
+		if (!vname_in(c->name, "VEVENT VTODO"))
 			vcomp_write(c, &out);
 	}
 	ITIP_EACH_PART (object, part) {

@@ -48,8 +48,8 @@ static void write_person(const struct vprop *prop, struct buf *out)
 static bool is_copied(const struct itip_draft *draft, struct slice name)
 {
 	if (draft->method == ITIP_REPLY)
-		return itip_name_in(name, IN_REPLY);
-	return !itip_name_in(name, REPLACED " " ITIP_PERSONAL) &&
+		return vname_in(name, IN_REPLY);
+	return !vname_in(name, REPLACED " " ITIP_PERSONAL) &&
 	       !(draft->method == ITIP_CANCEL && VNAME_IS(name, "STATUS"));
 }
 

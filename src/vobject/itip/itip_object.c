@@ -465,21 +465,6 @@ struct itip_object *itip_reload(const struct itip_object *object)
 
 /* ---- properties ---- */
 
-bool itip_name_in(struct slice name, const char *names)
-{
-	struct slice rest = slice_str(names);
-
-	while (rest.len > 0) {
-		struct slice word = slice_cut(&rest, ' ');
-
-		if (slice_cut_end(&word, '*')
-			    ? slice_has_prefix_nocase(name, word)
-			    : slice_eq_nocase(name, word))
-			return true;
-	}
-	return false;
-}
-
 static bool is_default(const struct vprop *prop, struct slice value)
 {
 	return value.len == 0 ||
@@ -497,8 +482,7 @@ uint64_t itip_digest(const struct vcomp *comp, const char *names, bool others)
 	for (const struct vprop *p = comp->props; p != NULL; p = p->next) {
 		struct slice value = slice_trim(p->value);
 
-		if (itip_name_in(p->name, names) == others ||
-		    is_default(p, value))
+		if (vname_in(p->name, names) == others || is_default(p, value))
 			continue;
 		buf_clear(&line);
 		letter_case_fold(p->name, &line);
@@ -507,7 +491,7 @@ uint64_t itip_digest(const struct vcomp *comp, const char *names, bool others)
 		sum += xxh3(buf_slice(&line));
 	}
 	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next) {
-		if (itip_name_in(c->name, names) != others)
+		if (vname_in(c->name, names) != others)
 			sum += 3 * itip_digest(c, "", true);
 	}
 	buf_fini(&line);

@@ -158,9 +158,6 @@ struct slice itip_answer_of(const struct itip_attendee *attendee);
 /* Whether the server schedules for this ATTENDEE or ORGANIZER. */
 bool itip_by_server(const struct vprop *prop);
 
-/* `names` are separated by blanks; one that ends in '*' is a prefix. */
-bool itip_name_in(struct slice name, const char *names);
-
 /* A digest of the values of these properties, or of all others. */
 uint64_t itip_digest(const struct vcomp *comp, const char *names, bool others);
 
@@ -245,7 +242,6 @@ bool itip_is_rescheduled(const struct itip_part *was,
 			 const struct itip_part *part);
 
 /* For a sorted list whose elements begin with their key. */
-int itip_compare_keys(const void *a, const void *b);
 bool itip_has_key(const struct buf *list, size_t size, int64_t key);
 
 /* Whether the master had an EXDATE or an override with this key. */

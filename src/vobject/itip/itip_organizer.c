@@ -155,8 +155,8 @@ static bool outdate_overrides(const struct change *change)
 
 static bool is_optional(const struct itip_attendee *attendee)
 {
-	return itip_name_in(vprop_param(attendee->prop, "ROLE"),
-			    "OPT-PARTICIPANT NON-PARTICIPANT");
+	return vname_in(vprop_param(attendee->prop, "ROLE"),
+			"OPT-PARTICIPANT NON-PARTICIPANT");
 }
 
 /* Whether a mark on the whole object or on the series covers the part. */

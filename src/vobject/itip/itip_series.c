@@ -123,17 +123,10 @@ void itip_align(struct itip_object *object, const struct itip_object *other)
 
 /* ---- exclusions ---- */
 
-int itip_compare_keys(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 bool itip_has_key(const struct buf *list, size_t size, int64_t key)
 {
-	return list->len > 0 && bsearch(&key, list->data, list->len / size,
-					size, itip_compare_keys);
+	return list->len > 0 &&
+	       bsearch(&key, list->data, list->len / size, size, compare_i64);
 }
 
 bool itip_excludes(const struct itip_object *object, int64_t key)
@@ -227,7 +220,7 @@ static uint64_t digest_of_rule(const struct vprop *prop)
 	while (rest.len > 0) {
 		struct slice piece = slice_cut(&rest, ';');
 
-		if (!itip_name_in(piece, "WKST=MO INTERVAL=1"))
+		if (!vname_in(piece, "WKST=MO INTERVAL=1"))
 			sum += xxh3(piece);
 	}
 	return xxh3(slice_of(&sum, sizeof(sum)));
@@ -260,9 +253,9 @@ uint64_t itip_recurrence(const struct itip_part *part)
 
 	for (const struct vprop *p = part->comp->props;
 	     p != NULL && part->key == ITIP_MASTER; p = p->next) {
-		if (itip_name_in(p->name, "RRULE EXRULE"))
+		if (vname_in(p->name, "RRULE EXRULE"))
 			sum += digest_of_rule(p);
-		else if (itip_name_in(p->name, "RDATE EXDATE"))
+		else if (vname_in(p->name, "RDATE EXDATE"))
 			sum += digest_of_dates(cal, p);
 	}
 	cal->work = saved;

@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "vobject/imip.h"
 #include "vobject/itip/itip_object.h"
 
@@ -137,7 +138,7 @@ static bool list_dates(struct itip_object *object, int64_t end,
 	cal->work = saved;
 	if (dates->count > 0)
 		qsort(dates->keys.data, dates->count, sizeof(int64_t),
-		      itip_compare_keys);
+		      compare_i64);
 	return is_whole;
 }
 

@@ -58,7 +58,8 @@ static void check_reply(struct slice reply)
 
 	check_lines(reply);
 	while (mail_header_next(&reply, &field)) {
-		size_t i = sieve_lookup(field.name, names, ARRAY_LEN(names));
+		size_t i =
+			slice_index_nocase(field.name, names, ARRAY_LEN(names));
 
 		if (slice_has_prefix_nocase(field.name, SLICE_LIT("Content-")))
 			continue;

@@ -5,6 +5,7 @@
 #include "../../unit/jmap/message/convert.h"
 #include "base/panic.h"
 #include "base/text/unicode.h"
+#include "jmap/ids.h"
 #include "jmap/message/compose.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -24,7 +25,7 @@ static void check_lines(struct slice message)
 /* Controls, noncharacters and text that is not in NFC are changed. */
 static bool survives(const json_t *string, bool is_body)
 {
-	struct slice text = jmap_string_slice(string);
+	struct slice text = jmap_slice(string);
 	struct buf normal = { 0 };
 	bool same;
 
@@ -77,7 +78,7 @@ static void check_email(const json_t *create, const json_t *email, bool is_text)
 	const json_t *structure = json_object_get(create, "bodyStructure");
 	const json_t *to = json_object_get(create, "to");
 	const json_t *name = first(create, "to", "name");
-	struct slice text = jmap_string_slice(name);
+	struct slice text = jmap_slice(name);
 
 	check_same(json_object_get(create, "subject"),
 		   json_object_get(email, "subject"), false);

@@ -5,6 +5,7 @@
 #include "../../unit/jmap/message/convert.h"
 #include "base/panic.h"
 #include "base/text/unicode.h"
+#include "jmap/ids.h"
 #include "jmap/message/output.h"
 #include "jmap/message/snippet.h"
 
@@ -14,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_strings(json_t *json)
 {
-	struct slice text = jmap_string_slice(json);
+	struct slice text = jmap_slice(json);
 
 	MUST(utf8_valid(text) && slice_find(text, 0) == text.len);
 	for (size_t i = 0; i < json_array_size(json); i++)

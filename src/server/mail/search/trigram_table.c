@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -345,19 +346,12 @@ struct table_copy {
 	struct buf words;    /* struct word */
 };
 
-static int compare_uids(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 /* The rows come in the order of their words. */
 static bool take_entry(struct table_copy *copy, sqlite3_stmt *select)
 {
 	uint32_t uid = (uint32_t)sqlite3_column_int64(select, 1);
 	const uint32_t *at = bsearch(&uid, copy->uids, copy->count, sizeof(uid),
-				     compare_uids);
+				     compare_u32);
 	const unsigned char *text = sqlite3_column_text(select, 0);
 	size_t len = (size_t)sqlite3_column_bytes(select, 0);
 	struct buf *words = &copy->words;

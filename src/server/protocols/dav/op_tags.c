@@ -73,9 +73,8 @@ bool sync_token_read(struct slice text, struct sync_token *token_r)
 	uint64_t message;
 
 	*token_r = (struct sync_token){ .at.message = RESOURCE_ALL };
-	if (!slice_has_prefix(text, SLICE_LIT(TOKEN_SCHEME)))
+	if (!slice_cut_prefix(&text, SLICE_LIT(TOKEN_SCHEME)))
 		return false;
-	text = slice_from(text, strlen(TOKEN_SCHEME));
 	if (!take_number(&text, UINT64_MAX, &token_r->incarnation) ||
 	    !take_number(&text, INT64_MAX, &token_r->at.modseq))
 		return false;
