@@ -72,9 +72,6 @@
 /* Octets of a tag; a longer one is answered without it. */
 #define IMAP_TAG_MAX 255
 
-/* Nesting of parentheses, NOT and OR. */
-#define IMAP_DEPTH_MAX 32
-
 enum imap_feed {
 	IMAP_FEED_MORE, /* all octets were taken; give more */
 	/*

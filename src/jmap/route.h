@@ -51,9 +51,6 @@ struct jmap_route jmap_route_of(const struct http_request *request,
 struct slice jmap_base_url(const struct http_request *request, bool has_tls,
 			   struct arena *arena);
 
-/* The fields that jmap_cors_fields may add. */
-#define JMAP_CORS_FIELDS_MAX 6
-
 /*
  * Adds the fields of CORS for a request from one of `origins`, which may have
  * "*". Returns their number.

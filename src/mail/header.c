@@ -51,10 +51,8 @@ static struct slice header_name(struct slice before_colon)
 
 static struct slice header_without_line_end(struct slice text)
 {
-	if (text.len > 0 && text.data[text.len - 1] == '\n')
-		text.len--;
-	if (text.len > 0 && text.data[text.len - 1] == '\r')
-		text.len--;
+	(void)slice_cut_end(&text, '\n');
+	(void)slice_cut_end(&text, '\r');
 	return text;
 }
 

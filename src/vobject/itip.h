@@ -32,7 +32,6 @@
 #define ITIP_NO_PRIVILEGE "3.8"
 #define ITIP_FAILED "5.1"
 #define ITIP_NO_ROUTE "5.2"
-#define ITIP_NOT_ALLOWED "5.3"
 
 /* The numbers are stored: do not change them. */
 enum itip_method {

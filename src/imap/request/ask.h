@@ -177,11 +177,9 @@ struct imap_list_entry {
 	bool has_children; /* visible ones */
 	bool no_inferiors; /* may not have children */
 	bool subscribed;
-	bool foreign;            /* on another server (imap/session/pass.h) */
-	bool shared_with_others; /* RFC 5258 does not need it; for clients'
-				    icons */
-	uint32_t special_use;    /* enum imap_special_use */
-	uint32_t rights;         /* the user's, to be shown */
+	bool foreign;         /* on another server (imap/session/pass.h) */
+	uint32_t special_use; /* enum imap_special_use */
+	uint32_t rights;      /* the user's, to be shown */
 	/* Of one that exists and is not foreign. */
 	uint64_t id;
 	uint32_t group;

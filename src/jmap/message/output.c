@@ -4,6 +4,7 @@
 #include "jmap/message/output.h"
 
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 
 #define REPLACEMENT 0xfffd
@@ -71,8 +72,7 @@ void jmap_utf8_normalize(struct slice text, struct buf *out)
 void jmap_lower_case(struct buf *text)
 {
 	for (size_t i = 0; i < text->len; i++)
-		if (text->data[i] >= 'A' && text->data[i] <= 'Z')
-			text->data[i] |= 0x20;
+		text->data[i] = ascii_lower(text->data[i]);
 }
 
 json_t *jmap_output_string(struct jmap_output *output, struct slice text)

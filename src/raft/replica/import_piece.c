@@ -9,7 +9,6 @@
 
 #define PIECE_VERSION 1
 #define PIECE_COUNT_AT 13 /* octets in front of the count */
-#define PIECE_HEAD (PIECE_COUNT_AT + 4)
 
 /* ---- writing ---- */
 

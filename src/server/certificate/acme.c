@@ -125,12 +125,6 @@ static void fail_with(struct acme_order *order, const char *what,
 
 /* ---- requests ---- */
 
-static void set_text(struct buf *to, const char *text)
-{
-	buf_clear(to);
-	buf_add_str(to, text);
-}
-
 /* The flattened JWS of section 6.2. */
 static void sign(struct acme_order *order)
 {
@@ -165,11 +159,11 @@ static void emit(struct acme_order *order)
 {
 	order->awaits_nonce = order->nonce.len == 0;
 	if (order->awaits_nonce) {
-		set_text(&order->request.url,
-			 text_of(order->directory, "newNonce"));
+		buf_set(&order->request.url,
+			slice_str(text_of(order->directory, "newNonce")));
 		return;
 	}
-	set_text(&order->request.url, buf_cstr(&order->url));
+	buf_set(&order->request.url, slice_str(buf_cstr(&order->url)));
 	sign(order);
 	buf_clear(&order->nonce);
 }
@@ -188,7 +182,7 @@ static void post(struct acme_order *order, enum phase phase, const char *url,
 	}
 	order->phase = phase;
 	order->repeats = 0;
-	set_text(&order->url, url);
+	buf_set(&order->url, slice_str(url));
 	emit(order);
 }
 
@@ -253,7 +247,7 @@ static void on_account(struct acme_order *order,
 	json_t *contacts = contacts_of(order->settings);
 	const json_t *known = json_object_get(body, "contact");
 
-	set_text(&order->account_url, response->location);
+	buf_set(&order->account_url, slice_str(response->location));
 	if (!is_url(response->location))
 		fail(order, "the authority has not named the account's URL");
 	else if (response->status == 200 && known &&
@@ -282,7 +276,7 @@ static void on_new_order(struct acme_order *order,
 			 const struct acme_response *response, json_t *body)
 {
 	order->order = json_incref(body);
-	set_text(&order->order_url, response->location);
+	buf_set(&order->order_url, slice_str(response->location));
 	authorize(order);
 }
 
@@ -312,7 +306,7 @@ static void answer(struct acme_order *order, const json_t *challenge)
 	add_json(order->jwk, &jwk);
 	sha256(buf_slice(&jwk), &thumbprint);
 	buf_fini(&jwk);
-	set_text(&order->challenge, text_of(challenge, "token"));
+	buf_set(&order->challenge, slice_str(text_of(challenge, "token")));
 	buf_add_octet(&order->challenge, '.');
 	base64url_encode(sha256_slice(&thumbprint), &order->challenge);
 	order->request.publishes = true;
@@ -447,7 +441,7 @@ void acme_order_feed(struct acme_order *order,
 	order->request.delay_ms = 0;
 	buf_clear(&order->request.body);
 	if (is_base64url(slice_str(response->nonce), NONCE_MAX))
-		set_text(&order->nonce, response->nonce);
+		buf_set(&order->nonce, slice_str(response->nonce));
 	if (response->status < 200 || response->status > 299)
 		take_error(order, response, body);
 	else if (order->awaits_nonce && order->nonce.len == 0)
@@ -479,7 +473,7 @@ void acme_order_init(struct acme_order *order,
 		"y",
 		encoded(slice_from(buf_slice(&point), IO_TLS_COORDINATE_SIZE)));
 	buf_fini(&point);
-	set_text(&order->request.url, settings->directory);
+	buf_set(&order->request.url, slice_str(settings->directory));
 }
 
 void acme_order_fini(struct acme_order *order)

@@ -22,6 +22,7 @@
 #include "base/mutex.h"
 #include "base/panic.h"
 #include "store/bodies/body_impl.h"
+#include "store/flag_file.h"
 #include "store/tables/checkpoint.h"
 #include "store/tables/deaths.h"
 
@@ -70,29 +71,13 @@ static void background_wait(struct body_store *store)
 
 /* ---- errors ---- */
 
-static void mark_path(const struct body_store *store, struct buf *out)
-{
-	buf_printf(out, "%s/" MARK_NAME, store->path);
-	buf_cstr(out);
-}
-
 /* The next start makes the index again. */
 static void mark_index_bad(struct body_store *store)
 {
-	struct disk *disk = store->disk;
-	struct buf path = { 0 };
-	int fd;
-	enum err err;
+	enum err err = flag_file_set(store->disk, store->path, MARK_NAME);
 
-	mark_path(store, &path);
-	err = disk->open(disk, (char *)path.data, DISK_CREATE, &fd);
-	if (err == ERR_NONE) {
-		disk->close(disk, fd);
-		err = disk->sync_dir(disk, store->path);
-	}
 	LOG_ERROR("%s: the body index is damaged: %s", store->path,
 		  err == ERR_NONE ? "it will be rebuilt" : err_text(err));
-	buf_fini(&path);
 }
 
 void body_store_check_volume(struct body_store *store)
@@ -434,18 +419,7 @@ static enum err index_open(struct body_store *store,
 
 static bool is_marked_bad(struct body_store *store)
 {
-	struct disk *disk = store->disk;
-	struct buf path = { 0 };
-	int fd;
-	bool marked;
-
-	mark_path(store, &path);
-	marked =
-		disk->open(disk, (char *)path.data, DISK_READ, &fd) == ERR_NONE;
-	if (marked)
-		disk->close(disk, fd);
-	buf_fini(&path);
-	return marked;
+	return flag_file_find(store->disk, store->path, MARK_NAME) == ERR_NONE;
 }
 
 enum err body_store_unmark_index(struct body_store *store)
@@ -454,8 +428,8 @@ enum err body_store_unmark_index(struct body_store *store)
 	struct buf path = { 0 };
 	enum err err;
 
-	mark_path(store, &path);
-	err = disk->unlink(disk, (char *)path.data);
+	buf_printf(&path, "%s/" MARK_NAME, store->path);
+	err = disk->unlink(disk, buf_cstr(&path));
 	buf_fini(&path);
 	return err == ERR_NOTFOUND ? ERR_NONE : err;
 }

@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mutex.h"
+#include "store/flag_file.h"
 #include "store/tables/map_cursor.h"
 #include "store/tables/buffer.h"
 
@@ -114,15 +115,7 @@ static enum err side_move(struct disk *disk, const char *side, const char *path)
 /* ERR_NOTFOUND: no swap was decided. */
 static enum err find_decision(struct disk *disk, const char *side)
 {
-	struct buf path = { 0 };
-	int fd;
-	enum err err = disk->open(disk, join(&path, side, CHECKPOINT_NAME),
-				  DISK_READ, &fd);
-
-	buf_fini(&path);
-	if (err == ERR_NONE)
-		disk->close(disk, fd);
-	return err;
+	return flag_file_find(disk, side, CHECKPOINT_NAME);
 }
 
 enum err store_compaction_settle(struct disk *disk, const char *path)

@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "store/flag_file.h"
 #include "store/tables/env_impl.h"
 
 #define SIDE_NAME "import"
@@ -328,25 +329,13 @@ static bool is_there(const char *path)
 	return stat(path, &st) == 0;
 }
 
-static enum err is_ready(struct disk *disk, const char *side)
-{
-	char *ready = join(side, READY_NAME);
-	int fd;
-	enum err err = disk->open(disk, ready, DISK_READ, &fd);
-
-	mem_free(ready);
-	if (err == ERR_NONE)
-		disk->close(disk, fd);
-	return err;
-}
-
 enum err store_side_settle(struct disk *disk, const char *path)
 {
 	char *side = store_side_path(path);
 	enum err err = ERR_NONE;
 
 	if (is_there(side)) {
-		err = is_ready(disk, side);
+		err = flag_file_find(disk, side, READY_NAME);
 		if (err == ERR_NONE) {
 			PROBE("store: an interrupted swap is ended");
 			err = store_side_swap(disk, path);
