@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/text/base64.h"
 #include "base/compare.h"
 #include "base/mem.h"
@@ -34,10 +35,7 @@ void tree_list_add(struct tree_list *list, const struct tree_entry *entry)
 
 	for (size_t i = 0; i < TREE_ORDERS; i++)
 		MUST(!list->sorted[i]);
-	if (list->count == list->room) {
-		list->room = 2 * list->room + 1;
-		list->at = mem_realloc(list->at, list->room * sizeof(*copy));
-	}
+	ARRAY_RESERVE(list->at, list->room, list->count + 1);
 	copy = &list->at[list->count++];
 	*copy = *entry;
 	copy->name = arena_printf(&list->names, "%s", entry->name);

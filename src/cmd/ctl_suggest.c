@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/text/printable.h"
 #include "cmd/ctl_command.h"
@@ -25,11 +26,6 @@ static const char *const synonyms[][2] = {
 	{ "move", "rename" },     { "mv", "rename" },
 	{ "restore", "release" }, { "restore", "undelete" },
 };
-
-static unsigned least(unsigned a, unsigned b)
-{
-	return a < b ? a : b;
-}
 
 /* 0 only for the word itself. */
 static unsigned word_distance(const char *text, struct slice word)
@@ -92,7 +88,7 @@ static void add_nearest(int count, char *const *words, struct buf *out)
 	unsigned best = UINT_MAX;
 
 	for (const struct ctl_command *row = ctl_commands; row->name; row++)
-		best = least(best, distance(row, count, words));
+		best = min_u32(best, distance(row, count, words));
 	buf_add_str(out, "unknown command \"");
 	printable_add(slice_str(words[0]), out);
 	if (count > 1 && is_noun(words[0])) {

@@ -3,10 +3,7 @@
  */
 #include "cmd/edit_distance.h"
 
-static unsigned least(unsigned a, unsigned b)
-{
-	return a < b ? a : b;
-}
+#include "base/compare.h"
 
 static bool same(struct slice a, unsigned i, struct slice b, unsigned j)
 {
@@ -27,13 +24,14 @@ unsigned edit_distance(struct slice typed, struct slice known)
 				d[i][j] = i + j;
 				continue;
 			}
-			d[i][j] = least(least(d[i - 1][j], d[i][j - 1]) + 1,
+			d[i][j] =
+				min_u32(min_u32(d[i - 1][j], d[i][j - 1]) + 1,
 					d[i - 1][j - 1] + !same(typed, i - 1,
 								known, j - 1));
 			if (i > 1 && j > 1 &&
 			    same(typed, i - 1, known, j - 2) &&
 			    same(typed, i - 2, known, j - 1))
-				d[i][j] = least(d[i][j], d[i - 2][j - 2] + 1);
+				d[i][j] = min_u32(d[i][j], d[i - 2][j - 2] + 1);
 		}
 	}
 	return d[typed.len][known.len];

@@ -88,14 +88,12 @@ void backend_view_take(struct backend_view *view, struct slice user,
 	if (!imap_response_split(line, &response))
 		return;
 	if (imap_response_is(&response, "NAMESPACE")) {
-		buf_clear(&view->namespaces);
-		buf_add_slice(&view->namespaces, line);
+		buf_set(&view->namespaces, line);
 	} else if (imap_response_is(&response, "STATUS")) {
 		view->inbox_id = inbox_id_of(response.args);
 	} else if (imap_response_is(&response, "ACL") &&
 		   imap_response_acl(&response, &arena, false, &acl)) {
-		buf_clear(&view->owner);
-		buf_add_slice(&view->owner, backend_inbox_owner(&acl, user));
+		buf_set(&view->owner, backend_inbox_owner(&acl, user));
 	}
 	arena_fini(&arena);
 }

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "proxy/pass_internal.h"
 
@@ -36,11 +37,7 @@ void pass_forget_marks(struct pass *pass)
 static void add_mark(struct marks *marks, struct slice name,
 		     const struct imap_listed *listed)
 {
-	if (marks->count == marks->cap) {
-		marks->cap = marks->cap ? 2 * marks->cap : 16;
-		marks->items = mem_realloc(marks->items,
-					   marks->cap * sizeof(*marks->items));
-	}
+	ARRAY_RESERVE(marks->items, marks->cap, marks->count + 1);
 	marks->items[marks->count++] = (struct pass_mark){
 		.name = arena_slice(&marks->arena, name),
 		.subscribed = listed->attrs & IMAP_ATTR_SUBSCRIBED,

@@ -117,8 +117,7 @@ static enum wire_event take_tagged(struct pass *pass, struct wire *wire)
 	wire->busy = false;
 	pass->reply.kind = REPLY_TAGGED;
 	pass->reply.word = response->status;
-	buf_clear(&pass->reply.args);
-	buf_add_slice(&pass->reply.args, response->args);
+	buf_set(&pass->reply.args, response->args);
 	return WIRE_REPLY;
 }
 

@@ -284,8 +284,7 @@ static void follow_xfer(struct pass *pass, struct slice backend)
 {
 	if (pass->selected.wire)
 		wire_close(pass, pass->selected.wire);
-	buf_clear(&pass->selected.backend);
-	buf_add_slice(&pass->selected.backend, backend);
+	buf_set(&pass->selected.backend, backend);
 }
 
 static enum err check_selected(struct pass *pass, struct arena *arena)

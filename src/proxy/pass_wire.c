@@ -167,8 +167,7 @@ static void add_space(struct pass_space *to, const struct imap_space *space)
 		return;
 	}
 	to->alternate |= prefix.len > 0 && !slice_eq(prefix, SLICE_LIT("user"));
-	buf_clear(out);
-	buf_add_slice(out, prefix);
+	buf_set(out, prefix);
 }
 
 static bool hear_namespace(struct pass *pass,

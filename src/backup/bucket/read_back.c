@@ -192,9 +192,8 @@ static void advance(struct read_back *read_back, struct archive *archive)
 			buf_clear(&read_back->after);
 		end_step(read_back, read_back->rest_ms);
 	} else if (!json_is_true(json_array_get(item, 2))) {
-		buf_clear(&read_back->after);
-		buf_add_slice(&read_back->after,
-			      field_slice(json_array_get(item, 0)));
+		buf_set(&read_back->after,
+			field_slice(json_array_get(item, 0)));
 	}
 }
 

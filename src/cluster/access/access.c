@@ -263,8 +263,7 @@ void access_add_group_identifiers(const struct access *access, struct buf *out)
 
 	roster_walk_user(&walk, access->txn, ROSTER_GROUP, access->user);
 	while (roster_next(&walk, &entry)) {
-		buf_clear(&identifier);
-		buf_add_slice(&identifier, GROUP);
+		buf_set(&identifier, GROUP);
 		buf_add_slice(&identifier, entry.name);
 		forms = user_name_forms(buf_slice(&identifier), SLICE_NONE,
 					&text);

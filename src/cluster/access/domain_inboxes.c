@@ -25,8 +25,7 @@ static void offer_range(void *arg, struct slice domain)
 		      slice_first(range->after, prefix.len)) >= 0 &&
 	    (range->prefix.len == 0 ||
 	     slice_cmp(buf_slice(&prefix), buf_slice(&range->prefix)) < 0)) {
-		buf_clear(&range->prefix);
-		buf_add_slice(&range->prefix, buf_slice(&prefix));
+		buf_set(&range->prefix, buf_slice(&prefix));
 	}
 	buf_fini(&prefix);
 }

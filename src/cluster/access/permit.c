@@ -297,10 +297,8 @@ struct permit permit_memo_get(struct permit_memo *memo, struct store_txn *txn,
 
 	if (last.name.len > 0 && access_is_alike(&last, mailbox))
 		return memo->permit;
-	buf_clear(&memo->name);
-	buf_add_slice(&memo->name, mailbox->name);
-	buf_clear(&memo->acl);
-	buf_add_slice(&memo->acl, mailbox->acl);
+	buf_set(&memo->name, mailbox->name);
+	buf_set(&memo->acl, mailbox->acl);
 	memo->permit = permit_for_mailbox(txn, actor, mailbox);
 	return memo->permit;
 }

@@ -4,6 +4,7 @@
  */
 #include "cluster/mailgroup/mailgroup_deleted.h"
 
+#include "base/compare.h"
 #include "cluster/mailgroup/mailgroup_trash.h"
 #include "raft/apply/row.h"
 
@@ -59,20 +60,15 @@ static void put(struct mailgroup_apply *a, struct store_key key,
 			deleted_fields, row);
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 static bool exceeds(const struct deleted *total, struct mailgroup_usage limits,
 		    unsigned quotas)
 {
 	return (limits.octets > 0 &&
 		total->usage.octets / quotas >
-			larger(limits.octets, total->limits.octets)) ||
+			max_u64(limits.octets, total->limits.octets)) ||
 	       (limits.messages > 0 &&
 		total->usage.messages / quotas >
-			larger(limits.messages, total->limits.messages));
+			max_u64(limits.messages, total->limits.messages));
 }
 
 /*
@@ -123,8 +119,8 @@ bool deleted_mail_add(struct mailgroup_apply *a,
 	total.stored.messages += box.exists;
 	total.usage.octets += usage.octets;
 	total.usage.messages += usage.messages;
-	total.limits.octets = larger(total.limits.octets, limits.octets);
-	total.limits.messages = larger(total.limits.messages, limits.messages);
+	total.limits.octets = max_u64(total.limits.octets, limits.octets);
+	total.limits.messages = max_u64(total.limits.messages, limits.messages);
 	put(a, key_of(ROW_ROOT, box.root), total);
 	return !exceeded && exceeds(&total, limits, DELETED_QUOTAS_MAX);
 }

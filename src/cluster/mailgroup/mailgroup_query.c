@@ -283,14 +283,6 @@ bool mailgroup_walk_next(struct mailgroup_walk *walk,
 
 /* ---- CONDSTORE and QRESYNC ---- */
 
-static int by_first(const void *a, const void *b)
-{
-	const struct uid_range *left = a;
-	const struct uid_range *right = b;
-
-	return (left->first > right->first) - (left->first < right->first);
-}
-
 /*
  * Adds ranges that were collected in any order: sorted first, because a set
  * grows in constant time only at its end.
@@ -302,7 +294,7 @@ static void add_ranges(struct buf *ranges, struct uidset *uids_r)
 
 	if (count == 0)
 		return;
-	qsort(ranges->data, count, sizeof(range), by_first);
+	qsort(ranges->data, count, sizeof(range), uid_range_compare);
 	for (size_t i = 0; i < count; i++) {
 		memcpy(&range, ranges->data + i * sizeof(range), sizeof(range));
 		uidset_add(uids_r, range.first, range.last);

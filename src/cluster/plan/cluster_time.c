@@ -25,11 +25,6 @@ struct agreement {
 	uint64_t earliest_ms; /* which all of them have reached */
 };
 
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 static struct agreement find_agreement(uint64_t *clocks_ms, unsigned count)
 {
 	uint64_t own_ms = clocks_ms[0];
@@ -96,7 +91,7 @@ static bool passes_guard(const struct cluster_time *time,
 	if (readings->needs_accept) /* even if it looks like downtime */
 		return readings->accept;
 	return readings->accept ||
-	       time->held_ms >= lesser(jump_ms, readings->hold_max_ms);
+	       time->held_ms >= min_u64(jump_ms, readings->hold_max_ms);
 }
 
 /*
@@ -133,8 +128,8 @@ void cluster_time_update(struct cluster_time *time,
 		time->median_ms = time->now_ms;
 		time->expiry_ms = time->confirmed
 					  ? time->steady_ms
-					  : lesser(time->steady_ms,
-						   readings->clocks_ms[0]);
+					  : min_u64(time->steady_ms,
+						    readings->clocks_ms[0]);
 		return;
 	}
 	time->confirmed =
@@ -148,7 +143,7 @@ void cluster_time_update(struct cluster_time *time,
 	time->jump_ms = (int64_t)best.time_ms - (int64_t)time->steady_ms;
 	time->now_ms = time->jump_ms > 0 ? best.time_ms : time->steady_ms;
 	time->median_ms = best.median_ms;
-	time->expiry_ms = lesser(time->steady_ms, best.earliest_ms);
+	time->expiry_ms = min_u64(time->steady_ms, best.earliest_ms);
 }
 
 bool cluster_time_has_jumped(const struct cluster_time *time)
@@ -173,8 +168,8 @@ void time_message_encode(const struct time_message *message, struct buf *out)
 	struct codec codec = codec_encoder(out, SIZE_MAX);
 	struct time_message fields = *message;
 
-	fields.clock_ms = lesser(fields.clock_ms, TIME_MAX_MS);
-	fields.steady_ms = lesser(fields.steady_ms, TIME_MAX_MS);
+	fields.clock_ms = min_u64(fields.clock_ms, TIME_MAX_MS);
+	fields.steady_ms = min_u64(fields.steady_ms, TIME_MAX_MS);
 	message_fields(&codec, &fields);
 	MUST(codec_end(&codec) == ERR_NONE);
 }

@@ -156,8 +156,7 @@ static void keep_worst(struct worst *worst, enum node_safety safety)
 {
 	if (safety > worst->safety) {
 		worst->safety = safety;
-		buf_clear(&worst->why);
-		buf_add_slice(&worst->why, buf_slice(&worst->next));
+		buf_set(&worst->why, buf_slice(&worst->next));
 	}
 	buf_clear(&worst->next);
 }

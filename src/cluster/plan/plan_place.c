@@ -11,6 +11,7 @@
  */
 #include "cluster/plan/plan_rules.h"
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "cluster/plan/plan_move.h"
 #include "cluster/plan/plan_readers.h"
@@ -210,17 +211,12 @@ static bool is_drained(const struct plan_work *work,
 		 member->weight == 0));
 }
 
-static unsigned min_of(unsigned a, unsigned b)
-{
-	return a < b ? a : b;
-}
-
 /* "all" of two backends is not enough: then who drains stays the third. */
 static unsigned wanted_of(const struct plan_group *group, unsigned willing)
 {
 	if (group->wanted != DIRECTORY_WANTED_ALL)
 		return group->wanted;
-	return willing < 3 ? 3 : min_of(willing, DIRECTORY_REPLICAS_MAX);
+	return willing < 3 ? 3 : min_u32(willing, DIRECTORY_REPLICAS_MAX);
 }
 
 static struct place place_of(const struct plan_work *work)
@@ -244,7 +240,7 @@ static struct place place_of(const struct plan_work *work)
 			place.serving++;
 	}
 	place.voters = plan_voters_of(
-		min_of(place.wanted, place.willing + place.drained));
+		min_u32(place.wanted, place.willing + place.drained));
 	place.more = place.fine > place.serving || has_candidate(work);
 	return place;
 }
@@ -259,7 +255,7 @@ unsigned plan_mail_voters(const struct plan_work *work)
 static bool add_replica(struct plan_work *work, const struct place *place)
 {
 	const struct plan_member *member = successor(work);
-	unsigned possible = min_of(place->wanted, place->willing);
+	unsigned possible = min_u32(place->wanted, place->willing);
 
 	if (place->fine >= possible)
 		return false;
@@ -319,7 +315,8 @@ static bool may_go(const struct plan_work *work, const struct place *place,
 {
 	const struct plan_member *member =
 		plan_member_find(work->cluster, replica->node);
-	bool complete = place->serving >= min_of(place->wanted, place->willing);
+	bool complete =
+		place->serving >= min_u32(place->wanted, place->willing);
 
 	switch (plan_fitness(work, replica)) {
 	case PLAN_OUT:
@@ -566,7 +563,7 @@ static void tell_lack(struct plan_work *work, const struct place *place)
 	if (place->voters < voters)
 		(void)plan_wait(
 			work, "only %u of %u replicas can be placed%s",
-			min_of(place->wanted, place->willing + place->drained),
+			min_u32(place->wanted, place->willing + place->drained),
 			place->wanted,
 			place->voters == 1 ? ": no failover" : "");
 }

@@ -45,19 +45,6 @@ static void token_codec(struct codec *codec, struct slice *secret,
 	text_codec(codec, address, WELCOME_ADDRESS_MAX);
 }
 
-/* '-' and '_' for '+' and '/', and no padding (RFC 4648 section 5). */
-static void to_url(struct buf *text, size_t from)
-{
-	for (size_t i = from; i < text->len; i++) {
-		if (text->data[i] == '+')
-			text->data[i] = '-';
-		else if (text->data[i] == '/')
-			text->data[i] = '_';
-	}
-	while (text->len > from && text->data[text->len - 1] == '=')
-		text->len--;
-}
-
 static void from_url(struct slice text, struct buf *out)
 {
 	for (size_t i = 0; i < text.len; i++) {
@@ -81,14 +68,11 @@ void welcome_token_write(const struct welcome_token *token, struct buf *out)
 	struct sha256 key_hash = token->key_hash;
 	struct buf octets = { 0 };
 	struct codec codec = codec_encoder(&octets, WELCOME_OCTETS_MAX);
-	size_t from;
 
 	token_codec(&codec, &secret, &key_hash, &name, &address);
 	buf_add_str(out, TOKEN_PREFIX);
-	from = out->len;
 	if (codec_end(&codec) == ERR_NONE)
-		base64_encode(buf_slice(&octets), out);
-	to_url(out, from);
+		base64url_encode(buf_slice(&octets), out);
 	buf_fini(&octets);
 }
 

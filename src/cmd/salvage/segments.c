@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "backup/tell.h"
 #include "io/disk.h"
@@ -107,12 +108,7 @@ static bool read_at(struct segments *segments, const struct sha256 *hash,
 static void add_found(struct segments *segments,
 		      const struct body_record *record)
 {
-	if (segments->count == segments->capacity) {
-		segments->capacity = 2 * segments->capacity + 1;
-		segments->found =
-			mem_realloc(segments->found,
-				    segments->capacity * sizeof(struct found));
-	}
+	ARRAY_RESERVE(segments->found, segments->capacity, segments->count + 1);
 	segments->found[segments->count++] = (struct found){
 		.hash = record->hash,
 		.segment = record->segment,
@@ -139,11 +135,6 @@ static void scan_file(struct segments *segments, uint64_t segment)
 	walk_close(&walk);
 }
 
-static int compare(const void *a, const void *b)
-{
-	return memcmp(a, b, SHA256_SIZE);
-}
-
 static void scan_once(struct segments *segments)
 {
 	const char *path = buf_cstr(&segments->path);
@@ -164,9 +155,9 @@ static void scan_once(struct segments *segments)
 	if (segments->count == 0)
 		return;
 	found = segments->found;
-	qsort(found, segments->count, sizeof(*found), compare);
+	qsort(found, segments->count, sizeof(*found), sha256_compare);
 	for (size_t i = 1; i < segments->count; i++)
-		if (compare(&found[kept - 1], &found[i]) != 0)
+		if (sha256_compare(&found[kept - 1], &found[i]) != 0)
 			found[kept++] = found[i];
 	segments->count = kept;
 }
@@ -178,7 +169,7 @@ static struct found *find_scanned(struct segments *segments,
 	if (segments->count == 0)
 		return NULL;
 	return bsearch(hash, segments->found, segments->count,
-		       sizeof(struct found), compare);
+		       sizeof(struct found), sha256_compare);
 }
 
 /* ---- the interface ---- */

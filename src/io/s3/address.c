@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "io/net/http_client.h"
 
 #define HETZNER SLICE_LIT(".your-objectstorage.com")
@@ -21,14 +22,7 @@ static const char *const providers[] = {
 
 bool s3_is_plain(struct slice text, const char *others)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i], lower = c | 0x20;
-
-		if (!(lower >= 'a' && lower <= 'z') &&
-		    !(c >= '0' && c <= '9') && !(c && strchr(others, c)))
-			return false;
-	}
-	return true;
+	return text.len == 0 || ascii_is_name(text, others);
 }
 
 static bool is_name(struct slice name)

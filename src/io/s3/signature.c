@@ -58,8 +58,7 @@ static void sign(struct slice secret, struct slice scope, struct slice text,
 	while (scope.len > 0) {
 		hmac_sha256(buf_slice(&key), slice_cut(&scope, '/'), mac_r);
 		secret_wipe(key.data, key.len);
-		buf_clear(&key);
-		buf_add_slice(&key, sha256_slice(mac_r));
+		buf_set(&key, sha256_slice(mac_r));
 	}
 	hmac_sha256(buf_slice(&key), text, mac_r);
 	secret_fini(&key);

@@ -42,8 +42,7 @@ void peer_frontiers_on_request(struct node *node, uint32_t from,
 	while (sent < reply.group_count) {
 		size_t encoded;
 
-		buf_clear(&out);
-		buf_add_slice(&out, payload);
+		buf_set(&out, payload);
 		encoded = report_encode(&reply, sent, &out);
 		MUST(encoded > 0);
 		sent += encoded;

@@ -223,9 +223,7 @@ static void list_done(struct task *task)
 
 	quarantine->busy = false;
 	if (!quarantine->err && !quarantine->overtaken) {
-		buf_clear(&quarantine->diverged);
-		buf_add_slice(&quarantine->diverged,
-			      buf_slice(&quarantine->found));
+		buf_set(&quarantine->diverged, buf_slice(&quarantine->found));
 	}
 	list_later(quarantine);
 }

@@ -163,8 +163,7 @@ static void written(struct task *task)
 		LOG_ERROR("%s/" ROSTER_FILE " was not updated: %s",
 			  roster->node->settings->data, err_text(roster->err));
 	} else {
-		buf_clear(&roster->durable);
-		buf_add_slice(&roster->durable, buf_slice(&roster->octets));
+		buf_set(&roster->durable, buf_slice(&roster->octets));
 	}
 	buf_fini(&roster->octets);
 	look_end(roster);

@@ -23,11 +23,6 @@ static uint64_t above(uint64_t value, uint64_t limit)
 	return value > limit ? value - limit : 0;
 }
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* What each of `sharers` of the disk may keep, whatever the quota is. */
 static struct mailgroup_usage
 space_share(const struct node *node, struct store_env *env, unsigned sharers)
@@ -45,7 +40,7 @@ space_share(const struct node *node, struct store_env *env, unsigned sharers)
 	store_env_fill(env, &used, &size);
 	return (struct mailgroup_usage){
 		bytes / KEPT_SPACE_PARTS,
-		smaller(bytes, above(size, used)) / KEPT_SPACE_PARTS /
+		min_u64(bytes, above(size, used)) / KEPT_SPACE_PARTS /
 			MESSAGE_ROW_BYTES,
 	};
 }
@@ -139,7 +134,7 @@ static uint64_t excess_of(uint64_t kept, uint64_t limit, uint64_t share)
 {
 	if (limit == 0 || kept / KEPT_QUOTAS_MAX < limit)
 		return 0;
-	return smaller(kept - KEPT_QUOTAS_MAX * limit, above(kept, share));
+	return min_u64(kept - KEPT_QUOTAS_MAX * limit, above(kept, share));
 }
 
 static struct mailgroup_usage

@@ -121,8 +121,7 @@ void admin_page_visit(struct admin_page *page, struct slice key, size_t bytes)
 	if (page->rows < ADMIN_PAGE_ROWS)
 		return;
 	page->is_full = true;
-	buf_clear(&page->last);
-	buf_add_slice(&page->last, key);
+	buf_set(&page->last, key);
 }
 
 void admin_page_skip(struct admin_page *page, struct slice key)
@@ -162,8 +161,7 @@ static struct flow_next send_page(struct flow *flow)
 				    err_text(flow->err));
 	if (!page->is_full || listing->count >= admin_list_limit(flow->owner))
 		return flow_end(flow, ERR_NONE);
-	buf_clear(&listing->after);
-	buf_add_slice(&listing->after, buf_slice(&page->last));
+	buf_set(&listing->after, buf_slice(&page->last));
 	page->after = buf_slice(&listing->after);
 	page->is_full = false;
 	page->rows = 0;

@@ -255,8 +255,7 @@ void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
 	entry->at_ms = now_ms(troubles);
 	entry->offers = list.offers;
 	entry->first_sign_ms = entry->last_sign_ms = 0;
-	buf_clear(&entry->list);
-	buf_add_slice(&entry->list, in);
+	buf_set(&entry->list, in);
 }
 
 void troubles_note_running(struct troubles *troubles, uint32_t node)

@@ -3,6 +3,7 @@
  */
 #include "server/objects/draft.h"
 
+#include "base/array.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -79,12 +80,7 @@ void object_draft_begin(struct object_draft *draft, const struct sha256 *hash,
 			uint64_t length, const struct object_id *from)
 {
 	MUST(!draft->is_open);
-	if (draft->count == draft->capacity) {
-		draft->capacity = 2 * draft->capacity + 64;
-		draft->records =
-			mem_realloc(draft->records,
-				    draft->capacity * sizeof(*draft->records));
-	}
+	ARRAY_RESERVE(draft->records, draft->capacity, draft->count + 1);
 	draft->records[draft->count] = (struct mailgroup_place){
 		.hash = *hash,
 		.object = from ? *from : (struct object_id){ 0 },

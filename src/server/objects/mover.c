@@ -138,9 +138,7 @@ static void take_report(struct mover *mover, struct buf *problem)
 	if (report->deleted > 0)
 		LOG_INFO("objects: deleted %" PRIu64 " unused objects",
 			 report->deleted);
-	buf_clear(problem);
-	buf_add_slice(problem,
-		      field_slice(json_array_get(report->problems, 0)));
+	buf_set(problem, field_slice(json_array_get(report->problems, 0)));
 	bucket_report_fini(&mover->own_report);
 	mover->report = &mover->own_report;
 }

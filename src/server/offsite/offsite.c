@@ -55,8 +55,7 @@ struct facts {
 
 static void set_problem(struct offsite *offsite, struct slice text)
 {
-	buf_clear(&offsite->problem);
-	buf_add_slice(&offsite->problem, text);
+	buf_set(&offsite->problem, text);
 }
 
 /* ---- the time of the last snapshot ---- */
@@ -221,8 +220,7 @@ static bool may_probe(const struct offsite *offsite)
 
 static void end_probe(struct offsite *offsite, struct slice failure)
 {
-	buf_clear(&offsite->unfit);
-	buf_add_slice(&offsite->unfit, failure);
+	buf_set(&offsite->unfit, failure);
 	offsite->probe_due_ms = offsite_now_ms(offsite) +
 				(failure.len > 0 ? BACKOFF_MAX_MS : PROBE_MS);
 }

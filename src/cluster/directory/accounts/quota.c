@@ -3,6 +3,8 @@
  */
 #include "cluster/directory/accounts/quota.h"
 
+#include "base/text/ascii.h"
+
 #define FRACTION_DIGITS_MAX 3
 
 static uint64_t default_of(struct store_txn *txn, struct slice setting)
@@ -72,18 +74,6 @@ static bool parse_word(struct slice text, uint64_t *stored_r)
 	return true;
 }
 
-/* Takes the digits off the front of `text`. */
-static struct slice take_digits(struct slice *text)
-{
-	struct slice all = *text;
-	size_t len = 0;
-
-	while (len < all.len && all.data[len] >= '0' && all.data[len] <= '9')
-		len++;
-	*text = slice_from(all, len);
-	return slice_first(all, len);
-}
-
 /* The bytes in one unit, or 0 if `text` is no unit. */
 static uint64_t parse_unit(struct slice text)
 {
@@ -124,10 +114,10 @@ enum err quota_parse_bytes(struct slice text, uint64_t *stored_r)
 	text = slice_trim(text);
 	if (parse_word(text, stored_r))
 		return ERR_NONE;
-	whole = take_digits(&text);
+	whole = ascii_cut(&text, ascii_is_digit);
 	if (slice_has_prefix(text, SLICE_LIT("."))) {
 		text = slice_from(text, 1);
-		fraction = take_digits(&text);
+		fraction = ascii_cut(&text, ascii_is_digit);
 		if (fraction.len == 0 || fraction.len > FRACTION_DIGITS_MAX)
 			return ERR_SYNTAX;
 	}
@@ -147,7 +137,7 @@ enum err quota_parse_messages(struct slice text, uint64_t *stored_r)
 	text = slice_trim(text);
 	if (parse_word(text, stored_r))
 		return ERR_NONE;
-	digits = take_digits(&text);
+	digits = ascii_cut(&text, ascii_is_digit);
 	if (digits.len == 0 || text.len > 0)
 		return ERR_SYNTAX;
 	return store_limit(digits, 1, 0, stored_r);

@@ -29,18 +29,13 @@ static struct slice domain_part(struct slice name)
 	return domain;
 }
 
-static bool has_at(struct slice name)
-{
-	return slice_find(name, '@') < name.len;
-}
-
 static struct slice without_default(struct slice name,
 				    struct slice default_domain)
 {
 	struct slice domain = domain_part(name);
 
 	if (domain.len > 0 && idn_eq(domain, default_domain) &&
-	    !has_at(local_part(name)))
+	    !slice_has(local_part(name), '@'))
 		return local_part(name);
 	return name;
 }
@@ -50,7 +45,7 @@ bool user_names_are_alike(struct slice a, struct slice b,
 {
 	a = without_default(a, default_domain);
 	b = without_default(b, default_domain);
-	return has_at(a) == has_at(b) &&
+	return slice_has(a, '@') == slice_has(b, '@') &&
 	       letter_case_eq(local_part(a), local_part(b)) &&
 	       idn_eq(domain_part(a), domain_part(b));
 }
@@ -69,8 +64,9 @@ void user_name_add_key(struct slice name, struct slice default_domain,
 bool user_names_differ_in_form(struct slice a, struct slice b,
 			       struct slice default_domain)
 {
-	return !letter_case_eq(has_at(a) ? domain_part(a) : default_domain,
-			       has_at(b) ? domain_part(b) : default_domain);
+	return !letter_case_eq(
+		slice_has(a, '@') ? domain_part(a) : default_domain,
+		slice_has(b, '@') ? domain_part(b) : default_domain);
 }
 
 /* Each is followed by a 0 byte. */
@@ -92,9 +88,10 @@ struct user_name_forms user_name_forms(struct slice name,
 				       struct buf *text)
 {
 	struct user_name_forms forms = { .at = { name }, .count = 1 };
-	struct slice domain = has_at(name) ? domain_part(name) : default_domain;
+	struct slice domain =
+		slice_has(name, '@') ? domain_part(name) : default_domain;
 	struct slice local = local_part(name);
-	bool lacks_bare = has_at(name) && !has_at(local);
+	bool lacks_bare = slice_has(name, '@') && !slice_has(local, '@');
 	struct idn_forms domains;
 	size_t start = 0;
 
@@ -103,7 +100,7 @@ struct user_name_forms user_name_forms(struct slice name,
 		return forms;
 	idn_forms_init(&domains, domain);
 	for (size_t i = 0; i < domains.count; i++) {
-		if (i > 0 || !has_at(name))
+		if (i > 0 || !slice_has(name, '@'))
 			add_form(&forms, text, local, domains.at[i]);
 		if (lacks_bare &&
 		    letter_case_eq(domains.at[i], default_domain)) {
@@ -305,8 +302,7 @@ void directory_mailbox_resolve(struct store_txn *txn,
 			      slice_from(typed, names_root(typed).len));
 	}
 	if (stored.len > 0) {
-		buf_clear(name);
-		buf_add_slice(name, buf_slice(&stored));
+		buf_set(name, buf_slice(&stored));
 	}
 	buf_fini(&owner);
 	buf_fini(&stored);

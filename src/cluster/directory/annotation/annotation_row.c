@@ -195,8 +195,7 @@ void annotation_row_put(struct directory_apply *a,
 /* Moves the entry's name and value into `copy`, so that writing may begin. */
 static void keep_entry(struct annotation *entry, struct buf *copy)
 {
-	buf_clear(copy);
-	buf_add_slice(copy, entry->name);
+	buf_set(copy, entry->name);
 	buf_add_slice(copy, entry->value);
 	entry->value = slice_from(buf_slice(copy), entry->name.len);
 	entry->name = slice_first(buf_slice(copy), entry->name.len);

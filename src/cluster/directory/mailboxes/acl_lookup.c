@@ -217,8 +217,7 @@ static struct slice respelled(struct store_txn *txn, struct slice typed,
 
 	buf_add_slice(&name, typed);
 	domain_respell_name(txn, default_domain, &name);
-	typed = arena_slice(arena, buf_slice(&name));
-	buf_fini(&name);
+	typed = arena_take(arena, &name);
 	return typed;
 }
 

@@ -8,6 +8,7 @@
 #include "cluster/directory/mailboxes/names.h"
 
 #include "base/feature/feature.h"
+#include "base/text/ascii.h"
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
 
@@ -222,15 +223,6 @@ static struct slice from_control(struct slice s)
 	return s;
 }
 
-/* None of `octets` is in `s`. */
-static bool has_none(struct slice s, const char *octets)
-{
-	for (; *octets != '\0'; octets++)
-		if (slice_find(s, (uint8_t)*octets) < s.len)
-			return false;
-	return true;
-}
-
 /* Runs of octets between dots, none of them empty. */
 static bool components_are_good(struct slice s)
 {
@@ -340,7 +332,8 @@ uint32_t names_level(struct slice name)
 {
 	if (names_is_collection(name))
 		return feature_level(FEATURE_COLLECTIONS);
-	return has_none(name, "%*") ? 0 : feature_level(FEATURE_PUNCTUATION);
+	return !ascii_has_any(name, "%*") ? 0
+					  : feature_level(FEATURE_PUNCTUATION);
 }
 
 enum err names_check_foreign(struct slice name)
@@ -361,7 +354,8 @@ enum err names_check_user(struct slice user)
 	if (user.len > NAMES_USER_MAX)
 		return ERR_LIMIT;
 	names_split_user(user, &local, &domain);
-	if (local.len == 0 || local.data[0] == '-' || !has_none(user, "^!") ||
+	if (local.len == 0 || local.data[0] == '-' ||
+	    ascii_has_any(user, "^!") ||
 	    (domain.len == 0 && local.len < user.len))
 		return ERR_INVALID;
 	names_add_inbox(user, &inbox);

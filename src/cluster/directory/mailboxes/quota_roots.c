@@ -153,8 +153,7 @@ bool domain_quota_next(struct store_txn *txn, struct buf *place,
 	if (!first_setting(txn, SLICE_LIT(LIMITS_PREFIX), buf_slice(place),
 			   &name, &value))
 		return false;
-	buf_clear(place);
-	buf_add_slice(place, name);
+	buf_set(place, name);
 	buf_add_octet(place, 1); /* after the 0 that ends the key */
 	(void)take_limits(&value);
 	*quota_r = domain_quota_get(txn, arena_slice(arena, value));

@@ -8,6 +8,7 @@
 #include "cluster/directory/mailboxes/rights.h"
 
 #include "base/attr.h"
+#include "base/text/ascii.h"
 #include "cluster/directory/mailboxes/names.h"
 
 #define LETTERS "lrswipkxtena" /* bit n is letter n */
@@ -95,10 +96,7 @@ enum err acl_check_identifier(struct slice identifier)
 		return ERR_LIMIT;
 	if (identifier.len == 0 || identifier.data[0] == '-')
 		return ERR_INVALID;
-	for (size_t i = 0; i < identifier.len; i++)
-		if (identifier.data[i] < 0x20 || identifier.data[i] == 0x7f)
-			return ERR_INVALID;
-	return ERR_NONE;
+	return ascii_has_control(identifier) ? ERR_INVALID : ERR_NONE;
 }
 
 enum err acl_check(struct slice acl)

@@ -7,6 +7,7 @@
 #include "cluster/directory/mailboxes/tree_bounds.h"
 
 #include "base/fault.h"
+#include "base/text/ascii.h"
 #include "cluster/directory/directory_apply.h"
 
 #define TABLE DIRECTORY_TABLE_COUNTER
@@ -62,11 +63,8 @@ static struct store_key domain_key(enum row_kind kind, struct slice domain)
 
 	store_key_init(&key);
 	store_key_u8(&key, (uint8_t)kind);
-	for (size_t i = 0; i < domain.len; i++) {
-		uint8_t c = domain.data[i];
-
-		store_key_u8(&key, c >= 'A' && c <= 'Z' ? c | 0x20U : c);
-	}
+	for (size_t i = 0; i < domain.len; i++)
+		store_key_u8(&key, ascii_lower(domain.data[i]));
 	return key;
 }
 
@@ -103,11 +101,9 @@ static bool is_counting(const struct directory_apply *a)
 
 uint64_t mailbox_weight(size_t name_len, struct slice acl)
 {
-	uint64_t tabs = 0; /* an entry has two */
+	uint64_t entries = slice_count(acl, '\t') / 2;
 
-	for (size_t i = 0; i < acl.len; i++)
-		tabs += acl.data[i] == '\t';
-	return MAILBOX_WEIGHT + name_len + acl.len + tabs / 2 * ENTRY_WEIGHT;
+	return MAILBOX_WEIGHT + name_len + acl.len + entries * ENTRY_WEIGHT;
 }
 
 /* It stops above TREE_WEIGHT_MAX. */

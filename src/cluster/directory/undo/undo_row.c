@@ -3,6 +3,8 @@
  */
 #include "cluster/directory/undo/undo_apply.h"
 
+#include "base/text/ascii.h"
+
 static struct store_key kind_key(enum undo_kind kind)
 {
 	struct store_key key;
@@ -32,13 +34,8 @@ struct store_key undo_text_key(enum undo_kind kind, struct slice text)
 {
 	struct store_key key = kind_key(kind);
 
-	for (size_t i = 0; i < text.len && i <= NAMES_IDENTIFIER_MAX; i++) {
-		uint8_t c = text.data[i];
-
-		store_key_u8(&key, c >= 'A' && c <= 'Z'
-					   ? (uint8_t)(c + 'a' - 'A')
-					   : c);
-	}
+	for (size_t i = 0; i < text.len && i <= NAMES_IDENTIFIER_MAX; i++)
+		store_key_u8(&key, ascii_lower(text.data[i]));
 	store_key_u8(&key, 0);
 	return key;
 }

@@ -3,6 +3,8 @@
  */
 #include "cluster/mailgroup/emails/emails_keywords.h"
 
+#include "base/text/ascii.h"
+
 static const struct {
 	const char *word;
 	uint8_t flag;
@@ -55,11 +57,7 @@ bool emails_keywords_have(struct slice list, struct slice word)
 
 static void add_word(struct slice word, struct buf *out)
 {
-	for (size_t i = 0; i < word.len; i++) {
-		uint8_t c = word.data[i];
-
-		buf_add_octet(out, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-	}
+	ascii_add_lower(word, out);
 	buf_add_octet(out, ' ');
 }
 
@@ -86,10 +84,7 @@ bool emails_keywords_eq(struct slice a, struct slice b)
 
 bool emails_keyword_is_shown(struct slice name)
 {
-	for (size_t i = 0; i < name.len; i++)
-		if (name.data[i] <= ' ' || name.data[i] > '~')
-			return false;
-	return name.len > 0 && !flag_of(name);
+	return ascii_is_word(name, "") && !flag_of(name);
 }
 
 void emails_keywords_of_row(const struct mailgroup_row *row,

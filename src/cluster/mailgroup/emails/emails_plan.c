@@ -381,8 +381,7 @@ static void add_mended(struct planner *p, struct slice after)
 	     n < NOTES_MAX && !is_full(p) && emails_walk_next(&walk) &&
 	     row_want(plan->txn, emails_take_dated(walk.rest, &date_s, &id));
 	     n++) {
-		buf_clear(&last);
-		buf_add_slice(&last, walk.rest);
+		buf_set(&last, walk.rest);
 		relink(p, id);
 	}
 	emails_walk_end(&walk);

@@ -217,13 +217,11 @@ static void count_copy(struct emails_writer *w, struct emails_email *email,
 	buf_add_slice(&tally, email->mailboxes);
 	tally_add(&tally, store_key_slice(&mailbox), change, SIZE_MAX);
 	email->mailboxes = arena_slice(&w->arena, buf_slice(&tally));
-	buf_clear(&tally);
-	buf_add_slice(&tally, email->keywords);
+	buf_set(&tally, email->keywords);
 	for (struct slice rest = copy->keywords; rest.len > 0;)
 		tally_add(&tally, slice_cut(&rest, ' '), change,
 			  EMAIL_KEYWORDS_MAX);
-	email->keywords = arena_slice(&w->arena, buf_slice(&tally));
-	buf_fini(&tally);
+	email->keywords = arena_take(&w->arena, &tally);
 }
 
 /* ---- what follows from an email's row ---- */
@@ -522,8 +520,7 @@ static struct slice without_seen(struct emails_writer *w, struct slice keywords)
 	struct buf rest = { 0 };
 
 	emails_keywords_add_except(keywords, EMAILS_SEEN, &rest);
-	keywords = arena_slice(&w->arena, buf_slice(&rest));
-	buf_fini(&rest);
+	keywords = arena_take(&w->arena, &rest);
 	return keywords;
 }
 

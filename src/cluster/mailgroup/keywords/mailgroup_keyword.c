@@ -12,6 +12,7 @@
 #include "base/compare.h"
 #include "base/feature/feature.h"
 #include "base/log.h"
+#include "base/text/ascii.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
@@ -25,19 +26,14 @@ struct met {
 	struct more_keyword keyword; /* its name is in the arena */
 };
 
-static int small(uint8_t c)
-{
-	return c >= 'A' && c <= 'Z' ? c | 0x20 : c;
-}
-
 static int compare_names(const void *left, const void *right)
 {
 	struct slice a = *(const struct slice *)left;
 	struct slice b = *(const struct slice *)right;
 
 	for (size_t i = 0; i < a.len && i < b.len; i++)
-		if (small(a.data[i]) != small(b.data[i]))
-			return small(a.data[i]) - small(b.data[i]);
+		if (ascii_lower(a.data[i]) != ascii_lower(b.data[i]))
+			return ascii_lower(a.data[i]) - ascii_lower(b.data[i]);
 	return compare_numbers(a.len, b.len);
 }
 

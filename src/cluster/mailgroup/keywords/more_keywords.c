@@ -3,6 +3,7 @@
  */
 #include "cluster/mailgroup/keywords/more_keywords.h"
 
+#include "base/text/ascii.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 
@@ -28,11 +29,8 @@ static struct store_key name_key(uint64_t mailbox, struct slice name)
 {
 	struct store_key key = key_of(mailbox, 'W');
 
-	for (size_t i = 0; i < name.len; i++) {
-		uint8_t c = name.data[i];
-
-		store_key_u8(&key, c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-	}
+	for (size_t i = 0; i < name.len; i++)
+		store_key_u8(&key, ascii_lower(name.data[i]));
 	return key;
 }
 

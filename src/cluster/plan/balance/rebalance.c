@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/directory_apply.h"
@@ -65,11 +66,7 @@ static void add_home(struct rebalance *plan, struct rebalance_home home)
 {
 	if (!group_of(plan, home.source))
 		return;
-	if (plan->home_count == plan->home_room) {
-		plan->home_room = 2 * plan->home_room + 64;
-		plan->homes = mem_realloc(plan->homes,
-					  plan->home_room * sizeof(home));
-	}
+	ARRAY_RESERVE(plan->homes, plan->home_room, plan->home_count + 1);
 	home.name = arena_slice(&plan->arena, home.name);
 	plan->homes[plan->home_count++] = home;
 }

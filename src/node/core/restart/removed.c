@@ -221,9 +221,8 @@ static bool find_peer(struct removed *removed)
 			continue;
 		found = true;
 		removed->key = member->keys[removed->calls % member->key_count];
-		buf_clear(&removed->address);
-		buf_add_slice(&removed->address,
-			      member->addresses[turn % member->address_count]);
+		buf_set(&removed->address,
+			member->addresses[turn % member->address_count]);
 	}
 	arena_fini(&arena);
 	return found;

@@ -175,8 +175,7 @@ static struct flow_next fetch_keys(struct flow *flow)
 
 	if (oauth->keys_url.len == 0)
 		return flow_end(flow, ERR_NONE);
-	buf_clear(&oauth->url);
-	buf_add_slice(&oauth->url, buf_slice(&oauth->keys_url));
+	buf_set(&oauth->url, buf_slice(&oauth->keys_url));
 	return fetch(oauth, READ_KEYS);
 }
 

@@ -314,8 +314,7 @@ static void read_name(struct row *row, struct store_txn *txn,
 	row->skipped = !admin_filled(row->call, "update");
 	row->quota = user.quota_octets;
 	row->quota_messages = user.quota_messages;
-	buf_clear(&row->name);
-	buf_add_slice(&row->name, user.name);
+	buf_set(&row->name, user.name);
 }
 
 /* False: new users would no longer reach their mail on the default backend. */

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/migration/way_back.h"
@@ -25,14 +26,6 @@ struct leaving_tree {
 	struct slice backend; /* to which the owner is assigned */
 	struct buf *ids;      /* uint64_t: its mail folders */
 };
-
-static int by_id(const void *one, const void *other)
-{
-	uint64_t a = *(const uint64_t *)one;
-	uint64_t b = *(const uint64_t *)other;
-
-	return (a > b) - (a < b);
-}
 
 static void add_mailbox(struct leaving_tree *tree,
 			const struct directory_mailbox *mailbox)
@@ -158,7 +151,7 @@ static void freeze(struct admin_call *call, const struct leaving_tree *tree)
 		admin_done(call);
 		return;
 	}
-	qsort(tree->ids->data, step.count, sizeof(uint64_t), by_id);
+	qsort(tree->ids->data, step.count, sizeof(uint64_t), compare_u64);
 	admin_try_propose(call, tree->group, MAILGROUP_MOVE_STEP,
 			  encode_step(call, tree->root, step), frozen);
 }

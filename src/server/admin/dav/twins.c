@@ -134,8 +134,7 @@ static enum err add_page(struct search *s, struct codec *out)
 		add_name(s, out, item.resource.record.name);
 	}
 	s->more = page.more;
-	buf_clear(&s->last);
-	buf_add_slice(&s->last, page.after);
+	buf_set(&s->last, page.after);
 	return err;
 }
 
@@ -202,8 +201,7 @@ static enum err next_copy(struct search *s)
 
 static void note_done(struct search *s, struct slice name)
 {
-	buf_clear(&s->after);
-	buf_add_slice(&s->after, name);
+	buf_set(&s->after, name);
 }
 
 static struct flow_next remove_copy(struct search *s)

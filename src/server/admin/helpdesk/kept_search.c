@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "server/core/json/json_fields.h"
 #include "server/admin/deleted/admin_query.h"
 
@@ -93,14 +94,6 @@ static const struct flow_step steps[] = {
 static const struct flow_table table =
 	FLOW_TABLE("the search for kept messages", steps);
 
-static int compare_ids(const void *left, const void *right)
-{
-	const uint64_t *a = left;
-	const uint64_t *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
-
 static void ended(struct flow *flow)
 {
 	struct kept_search *search = search_of(flow);
@@ -109,7 +102,7 @@ static void ended(struct flow *flow)
 	size_t distinct = 0;
 
 	if (count > 0)
-		qsort(ids, count, sizeof(*ids), compare_ids);
+		qsort(ids, count, sizeof(*ids), compare_u64);
 	for (size_t i = 0; i < count; i++)
 		if (distinct == 0 || ids[distinct - 1] != ids[i])
 			ids[distinct++] = ids[i];
@@ -133,7 +126,7 @@ bool kept_search_has(const struct kept_search *search, uint64_t mailbox)
 {
 	return search->ids.len > 0 && bsearch(&mailbox, search->ids.data,
 					      search->ids.len / sizeof(mailbox),
-					      sizeof(mailbox), compare_ids);
+					      sizeof(mailbox), compare_u64);
 }
 
 void kept_search_fini(struct kept_search *search)

@@ -34,8 +34,7 @@ void account_edit_load(struct account_edit *edit, const struct node *node,
 	struct profile profile;
 	bool is_local_user = login_is_judged_by_source(node, txn, user);
 
-	buf_clear(&edit->name);
-	buf_add_slice(&edit->name, user->name);
+	buf_set(&edit->name, user->name);
 	edit->id = user->id;
 	edit->bound = login_identity_bound(node, txn, user->name);
 	edit->is_judged = is_local_user || edit->bound != 0;
@@ -44,8 +43,7 @@ void account_edit_load(struct account_edit *edit, const struct node *node,
 			account_is_privileged(txn, user->name);
 	edit->has_standing = standing_find(txn, user->id, standing);
 	standing->state = standing_state(txn, standing);
-	buf_clear(&edit->successor);
-	buf_add_slice(&edit->successor, standing->successor);
+	buf_set(&edit->successor, standing->successor);
 	standing->successor = buf_slice(&edit->successor);
 	directory_history_get(txn, user->id, &history);
 	/* A principal of the map needs no user in a source. */

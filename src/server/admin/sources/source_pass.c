@@ -68,8 +68,7 @@ static enum err take_name(struct flow *flow, struct store_txn *txn)
 	}
 	if (name.len == 0)
 		return ERR_END;
-	buf_clear(&pass->after);
-	buf_add_slice(&pass->after, name);
+	buf_set(&pass->after, name);
 	buf_add_slice(&lane->name, name);
 	return ERR_NONE;
 }

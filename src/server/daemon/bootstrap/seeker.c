@@ -293,14 +293,12 @@ static void report(struct seeker *seeker)
 	struct buf *shown = &node->server->bootstrap_wait;
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
 
-	buf_clear(shown);
-	buf_add_slice(shown, buf_slice(&seeker->why));
+	buf_set(shown, buf_slice(&seeker->why));
 	if (slice_eq(buf_slice(shown), buf_slice(&seeker->logged)) ||
 	    now_ms < seeker->quiet_until_ms)
 		return;
 	LOG_WARN("bootstrap: %s", buf_cstr(shown));
-	buf_clear(&seeker->logged);
-	buf_add_slice(&seeker->logged, buf_slice(shown));
+	buf_set(&seeker->logged, buf_slice(shown));
 	seeker->quiet_until_ms = now_ms + LOG_PAUSE_MS;
 }
 
@@ -405,8 +403,7 @@ void seeker_remind(struct seeker *seeker, struct slice member)
 {
 	if (!seeker)
 		return;
-	buf_clear(&seeker->survivor);
-	buf_add_slice(&seeker->survivor, member);
+	buf_set(&seeker->survivor, member);
 	seeker->survey.survivor = buf_cstr(&seeker->survivor);
 }
 

@@ -265,8 +265,7 @@ static void look(struct intake *intake)
 	}
 	intake->looks = looked == LOOK_MAX;
 	if (intake->looks) {
-		buf_clear(&intake->after);
-		buf_add_slice(&intake->after, mailbox.name);
+		buf_set(&intake->after, mailbox.name);
 	}
 	directory_walk_end(&walk);
 	if (store_txn_error(txn))

@@ -638,8 +638,7 @@ uint32_t extras_script_checksum(const struct extras *extras)
 		const struct downloaded_script *script =
 			&extras->download.scripts[i];
 
-		buf_clear(&row);
-		buf_add_slice(&row, script->name);
+		buf_set(&row, script->name);
 		buf_add_octet(&row, script->active);
 		buf_add_u64(&row, xxh3(script->text));
 		sum += xxh3(buf_slice(&row));

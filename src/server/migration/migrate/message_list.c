@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "imap/scan.h"
 
@@ -17,11 +18,7 @@ void message_list_fini(struct message_list *list)
 void message_list_add(struct message_list *list,
 		      const struct listed_message *message)
 {
-	if (list->count == list->cap) {
-		list->cap += list->cap / 2 + 16;
-		list->items = mem_realloc(list->items,
-					  list->cap * sizeof(*list->items));
-	}
+	ARRAY_RESERVE(list->items, list->cap, list->count + 1);
 	list->items[list->count++] = *message;
 }
 

@@ -74,8 +74,7 @@ static void stage(struct pull_port *port, const struct directory_staged *wanted)
 	};
 
 	command.staged.reuse = migrator->request.reuse_uidvalidity;
-	buf_clear(&migrator->staging);
-	buf_add_slice(&migrator->staging, wanted->name);
+	buf_set(&migrator->staging, wanted->name);
 	migrator->storing = true;
 	adopt_stage(&migrator->op, &command, staged);
 }

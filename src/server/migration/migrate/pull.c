@@ -293,8 +293,7 @@ void pull_examine(struct pull *pull, struct slice raw, pull_step *next)
 
 static void keep_text(struct pull *pull, const struct imap_response *response)
 {
-	buf_clear(&pull->text);
-	buf_add_slice(&pull->text, slice_first(response->text, PULL_TEXT_MAX));
+	buf_set(&pull->text, slice_first(response->text, PULL_TEXT_MAX));
 }
 
 /* RFC 5530. An untagged INUSE only says that the server waits for a lock. */
@@ -408,8 +407,7 @@ const struct pull_counts *pull_counts(const struct pull *pull)
 
 void pull_connected(struct pull *pull, struct slice capabilities)
 {
-	buf_clear(&pull->capabilities);
-	buf_add_slice(&pull->capabilities, capabilities);
+	buf_set(&pull->capabilities, capabilities);
 }
 
 void pull_explain_loss(const struct pull *pull, struct buf *out)

@@ -161,8 +161,7 @@ void pull_fetch_missing(struct pull *pull)
 static void blame(struct pull *pull, struct listed_message *message)
 {
 	if (pull->text.len > 0) {
-		buf_clear(&pull->folder->why);
-		buf_add_slice(&pull->folder->why, buf_slice(&pull->text));
+		buf_set(&pull->folder->why, buf_slice(&pull->text));
 	}
 	pull->counts.progress++;
 	if (++message->failures >= PULL_FAILURES_MAX) {

@@ -74,8 +74,7 @@ static bool stage(struct pull *pull, uint32_t uidvalidity, pull_step *next)
 		.special_use = wanted.special_use,
 	};
 	folder->inherited = false;
-	buf_clear(&folder->staged_acl);
-	buf_add_slice(&folder->staged_acl, wanted.acl);
+	buf_set(&folder->staged_acl, wanted.acl);
 	pull->counts.changes++;
 	if (pull->config.dry_run)
 		return false;
@@ -160,8 +159,7 @@ static void folder_failed(struct pull *pull)
 {
 	struct folder *folder = pull->folder;
 
-	buf_clear(&folder->why);
-	buf_add_slice(&folder->why, buf_slice(&pull->text));
+	buf_set(&folder->why, buf_slice(&pull->text));
 	folder->compared = (struct folder_state){ 0 };
 	if (++folder->failures < PULL_FAILURES_MAX) {
 		pull->counts.changes++;

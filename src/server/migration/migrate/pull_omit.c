@@ -136,8 +136,7 @@ static void omit_link(struct pull *pull, struct folder *first,
 {
 	first->subscribed |= other->subscribed;
 	first->special_use |= other->special_use;
-	buf_clear(&other->same_as);
-	buf_add_slice(&other->same_as, buf_slice(&first->shown));
+	buf_set(&other->same_as, buf_slice(&first->shown));
 	pull_omit(pull, other, OMIT_LINK);
 }
 

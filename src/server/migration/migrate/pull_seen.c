@@ -53,8 +53,7 @@ static void list_folders(struct pull *pull)
 	for (size_t i = 0; i < pull->view.space_count; i++) {
 		if (pull->view.spaces[i].kind != kind)
 			continue;
-		buf_clear(&pattern);
-		buf_add_slice(&pattern, pull->view.spaces[i].prefix.raw);
+		buf_set(&pattern, pull->view.spaces[i].prefix.raw);
 		buf_add_octet(&pattern, '*');
 		pull_command(pull, "LIST \"\" ");
 		pull_add_string(pull, buf_slice(&pattern));
@@ -152,7 +151,6 @@ uint64_t pull_next_shared_seen(struct pull *pull, struct buf *after)
 	if (!folder)
 		return 0;
 	folder->staged_seen = true;
-	buf_clear(after);
-	buf_add_slice(after, buf_slice(&folder->name));
+	buf_set(after, buf_slice(&folder->name));
 	return folder->staged.id;
 }

@@ -4,11 +4,11 @@
  *   NAMESPACE, ENABLE -> leave the mailbox -> LIST of Cyrus's collections ->
  *   LIST -> LSUB -> STATUS, GETACL
  */
-#include <ctype.h>
 #include <stdlib.h>
 
 #include "base/compare.h"
 #include "base/mem.h"
+#include "base/text/ascii.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "proxy/backend_view.h"
 #include "server/migration/migrate/compare/courier_acl.h"
@@ -231,11 +231,9 @@ static void add_listed(struct pull *pull, const struct imap_listed *listed,
 
 	if (!slice_eq(buf_slice(&folder->raw), raw_of(mailbox))) {
 		pull_folder_forget_messages(pull, folder);
-		buf_clear(&folder->raw);
-		buf_add_slice(&folder->raw, raw_of(mailbox));
-		buf_clear(&folder->shown);
-		buf_add_slice(&folder->shown,
-			      mailbox->valid ? mailbox->name : mailbox->raw);
+		buf_set(&folder->raw, raw_of(mailbox));
+		buf_set(&folder->shown,
+			mailbox->valid ? mailbox->name : mailbox->raw);
 	}
 	folder->listed = true;
 	folder->altered = altered;
@@ -336,8 +334,7 @@ static void name_altered(struct pull *pull)
 
 		if (find_listed(pull, &altered->listed.mailbox))
 			continue;
-		buf_clear(&name);
-		buf_add_slice(&name, altered->name);
+		buf_set(&name, altered->name);
 		for (struct slice seed = altered->listed.mailbox.raw;
 		     pull_has_folder(pull, buf_slice(&name));
 		     seed = arena_slice(&pull->arena, buf_slice(&name)))
@@ -367,12 +364,7 @@ void pull_send_list(struct pull *pull, struct slice prefix, struct slice more,
 /* The start of a name that every server spells the same way. */
 static struct slice plain_start(struct slice name)
 {
-	size_t len = 0;
-
-	while (len < name.len && name.data[len] < 0x80 &&
-	       isalnum(name.data[len]))
-		len++;
-	return slice_first(name, len);
+	return ascii_cut(&name, ascii_is_alnum);
 }
 
 /*

@@ -11,6 +11,7 @@
  */
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/compare.h"
 #include "base/digest.h"
 #include "base/mem.h"
@@ -116,12 +117,7 @@ static void take_header(struct pull *pull, const struct imap_response *response)
 	    header.len < HEADER_MAX && view->count < PULL_MESSAGES_MAX &&
 	    imap_response_fetch(response, &pull->reader.arena, &items) &&
 	    items.uid > view->last_uid) {
-		if (view->count == view->room) {
-			view->room += view->room / 2 + 16;
-			view->digests = mem_realloc(
-				view->digests,
-				view->room * sizeof(*view->digests));
-		}
+		ARRAY_RESERVE(view->digests, view->room, view->count + 1);
 		view->digests[view->count++] = (struct message_digest){
 			.uid = items.uid,
 			.hash = xxh3(header) + items.size,

@@ -28,20 +28,6 @@ uint32_t source_acl_rights(struct slice letters, bool rfc4314)
 	return all;
 }
 
-static bool cut_prefix(struct slice *text, struct slice prefix)
-{
-	if (!slice_has_prefix(*text, prefix))
-		return false;
-	*text = slice_from(*text, prefix.len);
-	return true;
-}
-
-static void replace(struct buf *buf, struct slice text)
-{
-	buf_clear(buf);
-	buf_add_slice(buf, text);
-}
-
 void source_acl_put(struct source_acl *acl, const struct acl_entry *entry)
 {
 	struct buf changed = { 0 };
@@ -51,7 +37,7 @@ void source_acl_put(struct source_acl *acl, const struct acl_entry *entry)
 	if (acl_check_identifier(entry->identifier) == ERR_NONE &&
 	    acl_set(buf_slice(&acl->text), entry, ACL_ADD, &changed) ==
 		    ERR_NONE)
-		replace(&acl->text, buf_slice(&changed));
+		buf_set(&acl->text, buf_slice(&changed));
 	else if (entry->negative)
 		acl->wider = true;
 	else
@@ -67,14 +53,14 @@ void source_acl_add(struct source_acl *acl, const struct imap_granted *entry,
 	struct slice name = entry->identifier;
 	struct buf identifier = { 0 };
 
-	ours.negative = cut_prefix(&name, SLICE_LIT("-"));
+	ours.negative = slice_cut_prefix(&name, SLICE_LIT("-"));
 	if (slice_eq(name, SLICE_LIT("administrators"))) {
 		acl->had_administrators = true;
 		acl->wider |= ours.negative;
 		return;
 	}
-	if (cut_prefix(&name, SLICE_LIT("$")) ||
-	    cut_prefix(&name, SLICE_LIT("group=")))
+	if (slice_cut_prefix(&name, SLICE_LIT("$")) ||
+	    slice_cut_prefix(&name, SLICE_LIT("group=")))
 		buf_add_slice(&identifier, GROUP);
 	else if (slice_eq(name, SLICE_LIT("authenticated")))
 		name = SLICE_LIT("anyone");
@@ -92,7 +78,7 @@ void source_acl_add_cyrus(struct source_acl *acl,
 		.rights = source_acl_rights(entry->rights, rfc4314),
 	};
 
-	ours.negative = cut_prefix(&ours.identifier, SLICE_LIT("-"));
+	ours.negative = slice_cut_prefix(&ours.identifier, SLICE_LIT("-"));
 	source_acl_put(acl, &ours);
 }
 
@@ -106,9 +92,9 @@ void source_acl_correct(struct source_acl *acl,
 			struct slice corrected)
 {
 	if (correction->acl.len == 0)
-		replace(&correction->original, buf_slice(&acl->text));
-	replace(&correction->acl, corrected);
-	replace(&acl->text, corrected);
+		buf_set(&correction->original, buf_slice(&acl->text));
+	buf_set(&correction->acl, corrected);
+	buf_set(&acl->text, corrected);
 }
 
 void source_acl_apply_correction(struct source_acl *acl,
@@ -117,14 +103,14 @@ void source_acl_apply_correction(struct source_acl *acl,
 	if (!slice_eq(buf_slice(&acl->text), buf_slice(&correction->original)))
 		buf_clear(&correction->acl);
 	if (correction->acl.len > 0)
-		replace(&acl->text, buf_slice(&correction->acl));
+		buf_set(&acl->text, buf_slice(&correction->acl));
 }
 
 void source_acl_drop_correction(struct source_acl *acl,
 				struct acl_correction *correction)
 {
 	if (correction->acl.len > 0)
-		replace(&acl->text, buf_slice(&correction->original));
+		buf_set(&acl->text, buf_slice(&correction->original));
 	buf_fini(&correction->original);
 	buf_fini(&correction->acl);
 }

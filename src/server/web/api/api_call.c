@@ -210,8 +210,7 @@ static enum err check_token(struct api_call *call, struct store_txn *txn,
 		   call->login.is_offered ? "admin" : "api",
 		   SLICE_FMT(actor->name));
 	/* An administrator's rights may have changed since the first check. */
-	buf_clear(&call->domain);
-	buf_add_slice(&call->domain, actor->domain);
+	buf_set(&call->domain, actor->domain);
 	return api_scope_allows_route(scope_r) ? ERR_NONE : ERR_DENIED;
 }
 

@@ -39,21 +39,14 @@ struct effect {
 	uint32_t denies;
 };
 
-static bool cut_mark(struct slice *name, const char *mark)
-{
-	if (!slice_has_prefix(*name, slice_str(mark)))
-		return false;
-	*name = slice_from(*name, strlen(mark));
-	return true;
-}
-
 bool dovecot_acl_has_marks(const struct imap_acl_data *data)
 {
 	for (size_t i = 0; i < data->count; i++) {
 		struct slice name = data->entries[i].identifier;
 
-		(void)cut_mark(&name, "-");
-		if (cut_mark(&name, "#") || cut_mark(&name, "!$"))
+		(void)slice_cut_prefix(&name, SLICE_LIT("-"));
+		if (slice_cut_prefix(&name, SLICE_LIT("#")) ||
+		    slice_cut_prefix(&name, SLICE_LIT("!$")))
 			return true;
 	}
 	return false;
@@ -68,10 +61,10 @@ static struct rule parse_rule(const struct imap_granted *given,
 	struct slice name = given->identifier;
 	bool overrides;
 
-	rule.entry.negative = cut_mark(&name, "-");
-	rule.rank = cut_mark(&name, "#") ? RANK_GLOBAL : 0;
-	overrides = cut_mark(&name, "!$");
-	if (overrides || cut_mark(&name, "$")) {
+	rule.entry.negative = slice_cut_prefix(&name, SLICE_LIT("-"));
+	rule.rank = slice_cut_prefix(&name, SLICE_LIT("#")) ? RANK_GLOBAL : 0;
+	overrides = slice_cut_prefix(&name, SLICE_LIT("!$"));
+	if (overrides || slice_cut_prefix(&name, SLICE_LIT("$"))) {
 		rule.rank += overrides ? RANK_GROUP_OVERRIDE : RANK_GROUP;
 		name = slice_str(arena_printf(arena, ROSTER_GROUP_PREFIX "%.*s",
 					      SLICE_FMT(name)));

@@ -31,8 +31,7 @@ static void resolve_domain_first(struct store_txn *txn, struct buf *name)
 		buf_clear(&owner);
 		if (names_add_owner(buf_slice(&other), &owner) &&
 		    directory_user_find(txn, buf_slice(&owner), &user)) {
-			buf_clear(name);
-			buf_add_slice(name, buf_slice(&other));
+			buf_set(name, buf_slice(&other));
 		}
 	}
 	buf_fini(&owner);

@@ -89,8 +89,7 @@ static struct push_user *find_user(struct jmap_pusher *pusher, uint64_t id)
 static void touch(struct push_user *user, struct slice name)
 {
 	if (name.len > 0) {
-		buf_clear(&user->name);
-		buf_add_slice(&user->name, name);
+		buf_set(&user->name, name);
 	}
 	user->poll_at_ms = 0;
 	user->is_due_again |= user->round != NULL;
