@@ -7,6 +7,8 @@
  */
 #include "vobject/calendar.h"
 
+#include <stdlib.h>
+
 #include "base/compare.h"
 #include "base/mem.h"
 
@@ -151,18 +153,12 @@ static void add_sources(struct walk *walk, const struct vrule *rule,
 static bool is_excluded(struct walk *walk, int64_t key)
 {
 	const struct vdated *dates = (const void *)walk->cal->excluded.data;
-	size_t low = 0, high = walk->cal->excluded.len / sizeof(*dates);
+	size_t count = walk->cal->excluded.len / sizeof(*dates);
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (dates[middle].key == key)
-			return true;
-		if (dates[middle].key < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	_Static_assert(offsetof(struct vdated, key) == 0, "the key");
+	if (count > 0 &&
+	    bsearch(&key, dates, count, sizeof(*dates), compare_i64))
+		return true;
 	for (unsigned i = 0; i < walk->source_count; i++) {
 		struct source *source = &walk->sources[i];
 

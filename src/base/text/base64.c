@@ -7,105 +7,43 @@
  */
 #include "base/text/base64.h"
 
+#include <sodium.h>
+
 #include "base/text/ascii.h"
 
-static const char base64_digits[] =
-	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/* Three octets, or the last one or two of them, as four characters. */
-static void group_encode(const uint8_t *octets, size_t len, uint8_t *text)
+static void encode(struct slice octets, int variant, struct buf *out)
 {
-	uint32_t bits = (uint32_t)octets[0] << 16;
+	size_t size = sodium_base64_encoded_len(octets.len, variant);
 
-	if (len > 1)
-		bits |= (uint32_t)octets[1] << 8;
-	if (len > 2)
-		bits |= octets[2];
-	for (size_t i = 0; i < 4; i++) {
-		uint32_t digit = bits >> (18 - 6 * i) & 0x3f;
-
-		text[i] = (uint8_t)(i <= len ? base64_digits[digit] : '=');
-	}
+	(void)sodium_bin2base64((char *)buf_reserve(out, size), size,
+				octets.data, octets.len, variant);
+	out->len += size - 1; /* without the NUL */
 }
 
 void base64_encode(struct slice octets, struct buf *out)
 {
-	for (size_t at = 0; at < octets.len; at += 3) {
-		size_t left = octets.len - at;
-
-		group_encode(octets.data + at, left < 3 ? left : 3,
-			     buf_reserve(out, 4));
-		out->len += 4;
-	}
+	encode(octets, sodium_base64_VARIANT_ORIGINAL, out);
 }
 
 void base64url_encode(struct slice octets, struct buf *out)
 {
-	size_t at = out->len;
-
-	base64_encode(octets, out);
-	for (; at < out->len && out->data[at] != '='; at++)
-		if (out->data[at] == '+' || out->data[at] == '/')
-			out->data[at] = out->data[at] == '+' ? '-' : '_';
-	out->len = at;
-}
-
-/* The value of a character, or 64. */
-static uint32_t digit_value(uint8_t c)
-{
-	if (c >= 'A' && c <= 'Z')
-		return (uint32_t)(c - 'A');
-	if (c >= 'a' && c <= 'z')
-		return (uint32_t)(c - 'a' + 26);
-	if (c >= '0' && c <= '9')
-		return (uint32_t)(c - '0' + 52);
-	if (c == '+')
-		return 62;
-	return c == '/' ? 63 : 64;
-}
-
-/* `digits` characters of a group, 2 to 4, as `digits` - 1 octets. */
-static bool group_decode(const uint8_t *text, size_t digits, uint8_t *octets)
-{
-	uint32_t bits = 0;
-
-	for (size_t i = 0; i < 4; i++) {
-		uint32_t value = i < digits ? digit_value(text[i]) : 0;
-
-		if (value > 63)
-			return false;
-		bits = bits << 6 | value;
-	}
-	for (size_t i = 0; i < digits - 1; i++)
-		octets[i] = (uint8_t)(bits >> (16 - 8 * i));
-	return (bits & (0xffffffu >> 8 * (digits - 1)) & 0xffffff) == 0;
-}
-
-/* How many characters of the last group are no padding. */
-static size_t last_digits(struct slice text)
-{
-	if (text.data[text.len - 1] != '=')
-		return 4;
-	return text.data[text.len - 2] != '=' ? 3 : 2;
+	encode(octets, sodium_base64_VARIANT_URLSAFE_NO_PADDING, out);
 }
 
 enum err base64_decode(struct slice text, struct buf *out)
 {
-	size_t start = out->len;
+	size_t max = text.len / 4 * 3;
+	size_t len;
 
-	if (text.len % 4 != 0)
+	if (text.len == 0)
+		return ERR_NONE;
+	/* libsodium 1.0.18 takes bytes above 127 for "/". */
+	if (!ascii_all(text, ascii_is_visible) ||
+	    sodium_base642bin(buf_reserve(out, max + 1), max,
+			      (const char *)text.data, text.len, NULL, &len,
+			      NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
 		return ERR_SYNTAX;
-	for (size_t at = 0; at < text.len; at += 4) {
-		bool last = at + 4 == text.len;
-		size_t digits = last ? last_digits(text) : 4;
-
-		if (!group_decode(text.data + at, digits,
-				  buf_reserve(out, 3))) {
-			out->len = start;
-			return ERR_SYNTAX;
-		}
-		out->len += digits - 1;
-	}
+	out->len += len;
 	return ERR_NONE;
 }
 

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/plan/plan_rules.h"
@@ -32,20 +33,11 @@ void plan_limits_init(struct plan_limits *limits)
 const struct plan_member *plan_member_find(const struct plan_cluster *cluster,
 					   uint32_t node)
 {
-	size_t low = 0;
-	size_t high = cluster->member_count;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (cluster->members[mid].node == node)
-			return &cluster->members[mid];
-		if (cluster->members[mid].node < node)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return NULL;
+	_Static_assert(offsetof(struct plan_member, node) == 0, "the key");
+	if (cluster->member_count == 0)
+		return NULL;
+	return bsearch(&node, cluster->members, cluster->member_count,
+		       sizeof(*cluster->members), compare_u32);
 }
 
 const struct plan_member *
@@ -64,20 +56,11 @@ plan_member_find_name(const struct plan_cluster *cluster, struct slice name)
 struct plan_group *plan_group_find(const struct plan_cluster *cluster,
 				   uint32_t group)
 {
-	size_t low = 0;
-	size_t high = cluster->group_count;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (cluster->groups[mid].group == group)
-			return &cluster->groups[mid];
-		if (cluster->groups[mid].group < group)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return NULL;
+	_Static_assert(offsetof(struct plan_group, group) == 0, "the key");
+	if (cluster->group_count == 0)
+		return NULL;
+	return bsearch(&group, cluster->groups, cluster->group_count,
+		       sizeof(*cluster->groups), compare_u32);
 }
 
 struct plan_replica *plan_replica_get(struct plan_group *group,

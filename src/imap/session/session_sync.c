@@ -6,7 +6,10 @@
  * They are held back while FETCH, STORE or SEARCH count by position: the view
  * then grows by what is new and keeps what is gone.
  */
+#include <stdlib.h>
+
 #include "base/array.h"
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/batch/batch.h"
@@ -101,18 +104,8 @@ void session_add_own(struct imap_session *session, const uint64_t *modseqs,
 
 static bool is_own(const struct session_own *own, uint64_t modseq)
 {
-	size_t low = 0;
-	size_t high = own->count;
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (own->modseqs[middle] < modseq)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < own->count && own->modseqs[low] == modseq;
+	return own->count > 0 && bsearch(&modseq, own->modseqs, own->count,
+					 sizeof(modseq), compare_u64);
 }
 
 /*

@@ -251,23 +251,23 @@ static void add_health(struct exposition *text, const json_t *status)
 			  "1 for the cluster's state as this node sees it.");
 	for (size_t i = 0; i < ARRAY_LEN(states); i++) {
 		exposition_label(text, "state", states[i]);
-		exposition_number(text, strcmp(status_text(health, "state"),
+		exposition_number(text, strcmp(field_string(health, "state"),
 					       states[i]) == 0);
 	}
 	exposition_gauge(text, "murder_cluster_may_fail_nodes",
 			 "Nodes that can fail now without an outage.",
-			 status_number(health, "may_fail"));
+			 field_number(health, "may_fail"));
 	exposition_gauge(text, "murder_cluster_feature_level",
 			 "The feature level of the cluster.",
-			 status_number(status, "feature_level"));
+			 field_number(status, "feature_level"));
 	exposition_gauge(text, "murder_cluster_upgrade_held",
 			 "1 while the feature level is held.",
-			 status_flag(status, "upgrade_held"));
+			 field_flag(status, "upgrade_held"));
 	exposition_family(text, "murder_member_up", "gauge",
 			  "1 if this node hears from the member.");
 	for (size_t i = 0; (member = status_item(status, "members", i)); i++) {
-		exposition_label(text, "member", status_text(member, "name"));
-		exposition_number(text, status_flag(member, "reachable"));
+		exposition_label(text, "member", field_string(member, "name"));
+		exposition_number(text, field_flag(member, "reachable"));
 	}
 }
 
@@ -280,15 +280,15 @@ static void add_placement(struct exposition *text, const json_t *status)
 	exposition_family(text, "murder_zone_may_fail", "gauge",
 			  "1 if the zone can fail now without an outage.");
 	for (size_t i = 0; (zone = status_item(health, "zones", i)); i++) {
-		exposition_label(text, "zone", status_text(zone, "zone"));
-		exposition_number(text, status_flag(zone, "may_fail"));
+		exposition_label(text, "zone", field_string(zone, "zone"));
+		exposition_number(text, field_flag(zone, "may_fail"));
 	}
 	exposition_gauge(text, "murder_placement_pending_moves",
 			 "Moves of replicas that are planned or under way.",
-			 status_number(placement, "moves"));
+			 field_number(placement, "moves"));
 	exposition_gauge(text, "murder_placement_pending_bytes",
 			 "The size of those replicas.",
-			 status_number(placement, "bytes"));
+			 field_number(placement, "bytes"));
 }
 
 static bool has_trouble(const json_t *status, const char *kind)
@@ -296,9 +296,8 @@ static bool has_trouble(const json_t *status, const char *kind)
 	const json_t *one;
 
 	for (size_t i = 0; (one = status_item(status, "troubles", i)); i++)
-		if (status_number(one, "node") ==
-			    status_number(status, "node") &&
-		    strcmp(status_text(one, "kind"), kind) == 0)
+		if (field_number(one, "node") == field_number(status, "node") &&
+		    strcmp(field_string(one, "kind"), kind) == 0)
 			return true;
 	return false;
 }
@@ -337,7 +336,7 @@ static void add_replica_sample(struct exposition *text, const json_t *group,
 {
 	if (!value)
 		return;
-	exposition_label_number(text, "group", status_number(group, "group"));
+	exposition_label_number(text, "group", field_number(group, "group"));
 	exposition_number(text, json_is_true(value)
 					? 1
 					: (uint64_t)json_integer_value(value));
@@ -381,7 +380,7 @@ static const json_t *own_replica(const json_t *status, const json_t *group)
 	const json_t *one;
 
 	for (size_t i = 0; (one = status_item(group, "replicas", i)); i++)
-		if (status_number(one, "node") == status_number(status, "node"))
+		if (field_number(one, "node") == field_number(status, "node"))
 			return one;
 	return NULL;
 }
@@ -423,43 +422,43 @@ static void add_storage(struct exposition *text, const json_t *status,
 			  "Time until this witness is full, while it cannot "
 			  "release mail.");
 	if (json_object_get(witness, "disk_lasts_s"))
-		exposition_number(text, status_number(witness, "disk_lasts_s"));
+		exposition_number(text, field_number(witness, "disk_lasts_s"));
 	if (disk) {
 		exposition_gauge(text, "murder_disk_free_bytes",
 				 "Free space on the fullest volume.",
-				 status_number(disk, "free"));
+				 field_number(disk, "free"));
 		exposition_gauge(text, "murder_disk_reserved_bytes",
 				 "Free space below which new mail is refused.",
-				 status_number(disk, "reserved"));
+				 field_number(disk, "reserved"));
 		exposition_family(text, "murder_disk_latency_seconds", "gauge",
 				  "The latest probe of the disk, or the oldest "
 				  "unfinished read.");
 		exposition_seconds(text,
-				   status_number(disk, "latency_ms") * 1000);
+				   field_number(disk, "latency_ms") * 1000);
 		exposition_gauge(
 			text, "murder_disk_sick",
 			"1 while other nodes take over from this slow disk.",
-			status_flag(disk, "sick"));
+			field_flag(disk, "sick"));
 	}
 	exposition_gauge(text, "murder_replica_map_limit_bytes",
 			 "The size of a database at which additions are "
 			 "refused.",
 			 settings->map_size / 100 * settings->fill_limit);
 	exposition_gauge(text, "murder_bodies", "Message bodies on this node.",
-			 status_number(bodies, "bodies"));
+			 field_number(bodies, "bodies"));
 	exposition_gauge(text, "murder_bodies_bytes",
 			 "The stored size of the message bodies on this node.",
-			 status_number(bodies, "octets"));
+			 field_number(bodies, "octets"));
 	exposition_gauge(text, "murder_bodies_raw_bytes",
 			 "The size of these bodies before compression.",
-			 status_number(bodies, "raw_bytes"));
+			 field_number(bodies, "raw_bytes"));
 	exposition_gauge(text, "murder_bodies_unconverted_bytes",
 			 "The size of the bodies that are stored in an "
 			 "older format.",
-			 status_number(bodies, "unconverted_bytes"));
+			 field_number(bodies, "unconverted_bytes"));
 	exposition_family(text, "murder_bodies_damaged_total", "counter",
 			  "Reads that found a damaged body.");
-	exposition_number(text, status_number(bodies, "damaged"));
+	exposition_number(text, field_number(bodies, "damaged"));
 }
 
 static void add_search_index(struct exposition *text, const json_t *status)
@@ -484,13 +483,13 @@ static void add_search_index(struct exposition *text, const json_t *status)
 			  "1 for the state of this node's search index.");
 	for (size_t i = 0; i < ARRAY_LEN(states); i++) {
 		exposition_label(text, "state", states[i]);
-		exposition_number(text, strcmp(status_text(index, "state"),
+		exposition_number(text, strcmp(field_string(index, "state"),
 					       states[i]) == 0);
 	}
 	for (size_t i = 0; i < ARRAY_LEN(metrics); i++) {
 		exposition_family(text, metrics[i].name, metrics[i].type,
 				  metrics[i].help);
-		exposition_number(text, status_number(index, metrics[i].key));
+		exposition_number(text, field_number(index, metrics[i].key));
 	}
 }
 
@@ -532,7 +531,7 @@ static void add_backup(struct exposition *text, const json_t *status)
 	exposition_gauge(text, "murder_backup_last_success_timestamp_seconds",
 			 "When the last complete backup began, in Unix time; 0 "
 			 "if there was none.",
-			 status_number(status, "last_backup_ms") / 1000);
+			 field_number(status, "last_backup_ms") / 1000);
 	if (!offsite)
 		return;
 	exposition_gauge(text, "murder_offsite_backup_late",
@@ -542,7 +541,7 @@ static void add_backup(struct exposition *text, const json_t *status)
 		exposition_gauge(text, "murder_offsite_backup_at_risk_seconds",
 				 "The age of the last complete off-site "
 				 "snapshot: what a lost site would lose.",
-				 status_number(offsite, "at_risk_ms") / 1000);
+				 field_number(offsite, "at_risk_ms") / 1000);
 }
 
 static void add_clock(struct exposition *text, const json_t *status)
@@ -620,8 +619,8 @@ static void add_node(struct exposition *text, const struct observer *observer)
 
 	exposition_family(text, "murder_info", "gauge",
 			  "The release of this node, and its name.");
-	exposition_label(text, "version", status_text(status, "version"));
-	exposition_label(text, "member", status_text(status, "name"));
+	exposition_label(text, "version", field_string(status, "version"));
+	exposition_label(text, "member", field_string(status, "name"));
 	exposition_number(text, 1);
 	exposition_gauge(text, "murder_ready",
 			 "1 if the node should get new work in any role.",
@@ -634,8 +633,7 @@ static void add_node(struct exposition *text, const struct observer *observer)
 	exposition_gauge(text, "murder_certificate_expiry_timestamp_seconds",
 			 "When the first certificate for clients expires, in "
 			 "Unix time.",
-			 status_number(status, "certificate_expires_ms") /
-				 1000);
+			 field_number(status, "certificate_expires_ms") / 1000);
 	exposition_gauge(text, "murder_recent_crashes",
 			 "Crashes of this node in the last hour.",
 			 crashes_count_recent());

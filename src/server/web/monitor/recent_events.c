@@ -58,7 +58,7 @@ void recent_events_fini(struct recent_events *events)
 static const json_t *find(const json_t *status, const char *list,
 			  const char *key, const json_t *like)
 {
-	uint64_t wanted = status_number(like, key);
+	uint64_t wanted = field_number(like, key);
 	size_t end = json_array_size(json_object_get(status, list));
 	size_t first = 0;
 
@@ -66,9 +66,9 @@ static const json_t *find(const json_t *status, const char *list,
 		size_t middle = first + (end - first) / 2;
 		const json_t *item = status_item(status, list, middle);
 
-		if (status_number(item, key) == wanted)
+		if (field_number(item, key) == wanted)
 			return item;
-		if (status_number(item, key) < wanted)
+		if (field_number(item, key) < wanted)
 			first = middle + 1;
 		else
 			end = middle;
@@ -86,7 +86,7 @@ static bool differs(const json_t *a, const json_t *b, const char *key)
 static void compare_member(const struct change *change, const json_t *member)
 {
 	const json_t *old = find(change->before, "members", "node", member);
-	const char *name = status_text(member, "name");
+	const char *name = field_string(member, "name");
 
 	if (!old) {
 		ADD(change, EVENT_INFO, "%s joined the cluster", name);
@@ -94,12 +94,12 @@ static void compare_member(const struct change *change, const json_t *member)
 	}
 	if (differs(old, member, "state"))
 		ADD(change, EVENT_INFO, "%s is now %s", name,
-		    status_text(member, "state"));
+		    field_string(member, "state"));
 	if (differs(old, member, "roles"))
 		ADD(change, EVENT_INFO, "The roles of %s were changed", name);
 	if (!differs(old, member, "reachable"))
 		return;
-	if (status_flag(member, "reachable"))
+	if (field_flag(member, "reachable"))
 		ADD(change, EVENT_GOOD, "%s is reachable", name);
 	else
 		ADD(change, EVENT_WARNING, "%s is unreachable", name);
@@ -116,7 +116,7 @@ static void compare_members(const struct change *change)
 	     i++)
 		if (!find(change->after, "members", "node", one))
 			ADD(change, EVENT_INFO, "%s left the cluster",
-			    status_text(one, "name"));
+			    field_string(one, "name"));
 }
 
 /* ---- troubles ---- */
@@ -140,15 +140,16 @@ static void compare_troubles(const struct change *change)
 	     i++)
 		if (!has_trouble(change->before, one))
 			ADD(change, EVENT_WARNING, "%s: %s",
-			    status_text(one, "name"),
-			    status_text(one, "problem"));
+			    field_string(one, "name"),
+			    field_string(one, "problem"));
 	for (size_t i = 0; (one = status_item(change->before, "troubles", i));
 	     i++)
 		if (!has_trouble(change->after, one) &&
-		    status_flag(find(change->after, "members", "node", one),
-				"reachable"))
+		    field_flag(find(change->after, "members", "node", one),
+			       "reachable"))
 			ADD(change, EVENT_GOOD, "%s no longer reports %s",
-			    status_text(one, "name"), status_text(one, "kind"));
+			    field_string(one, "name"),
+			    field_string(one, "kind"));
 }
 
 /* ---- leaders ---- */
@@ -166,10 +167,10 @@ static bool describe_groups(const struct change *change, uint64_t node,
 
 	for (size_t i = 0;
 	     (group = status_item(change->after, "cluster_groups", i)); i++) {
-		uint64_t number = status_number(group, "group");
+		uint64_t number = field_number(group, "group");
 		const json_t *old;
 
-		if (status_number(group, "leader") != node)
+		if (field_number(group, "leader") != node)
 			continue;
 		old = find(change->before, "cluster_groups", "group", group);
 		if (!old || !differs(old, group, "leader"))
@@ -200,10 +201,10 @@ static void compare_leaders(const struct change *change)
 	for (size_t i = 0; (member = status_item(change->after, "members", i));
 	     i++) {
 		buf_clear(&groups);
-		if (describe_groups(change, status_number(member, "node"),
+		if (describe_groups(change, field_number(member, "node"),
 				    &groups))
 			ADD(change, EVENT_INFO, "%s now leads %s",
-			    status_text(member, "name"), buf_cstr(&groups));
+			    field_string(member, "name"), buf_cstr(&groups));
 	}
 	buf_fini(&groups);
 }
@@ -212,10 +213,10 @@ static void compare_leaders(const struct change *change)
 
 static void compare_health(const struct change *change)
 {
-	const char *was =
-		status_text(json_object_get(change->before, "health"), "state");
+	const char *was = field_string(
+		json_object_get(change->before, "health"), "state");
 	const char *is =
-		status_text(json_object_get(change->after, "health"), "state");
+		field_string(json_object_get(change->after, "health"), "state");
 
 	if (strcmp(was, is) == 0)
 		return;

@@ -54,10 +54,10 @@ static void observed(struct monitor_link *link)
 	bool any = false;
 
 	for (size_t i = 0; (member = status_item(status, "members", i)); i++) {
-		if (!status_flag(member, "caught_up"))
+		if (!field_flag(member, "caught_up"))
 			continue;
 		any |= is_frontend(member);
-		if (status_number(member, "node") ==
+		if (field_number(member, "node") ==
 		    monitor->node->identity.node)
 			monitor->has_caught_up = true;
 	}
