@@ -24,8 +24,8 @@ static int digit_of(uint8_t c)
 /* Without leading zeroes. */
 static bool hex_number(struct slice text, uint64_t *number_r)
 {
-	return ascii_hex_number(text, number_r) &&
-	       (text.len == 1 || text.data[0] != '0');
+	return (text.len < 2 || text.data[0] != '0') &&
+	       ascii_hex_number(text, number_r);
 }
 
 struct jmap_id jmap_number_id(char letter, uint64_t number)

@@ -1,6 +1,7 @@
 check_PROGRAMS += test/unit/base/unit_base
 test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_arena.c \
+	test/unit/base/test_ascii.c \
 	test/unit/base/test_base64.c \
 	test/unit/base/test_bucket.c \
 	test/unit/base/test_buf.c \

@@ -65,6 +65,14 @@ Test(base64, other_forms_are_refused_and_add_nothing)
 	buf_fini(&buf);
 }
 
+Test(base64, bytes_above_127_are_no_digits)
+{
+	struct buf buf = { 0 };
+
+	cr_assert_eq(base64_decode(SLICE_LIT("AA\xc3\xa9"), &buf), ERR_SYNTAX);
+	buf_fini(&buf);
+}
+
 Test(hex, both_cases_are_read_and_lower_case_is_written)
 {
 	struct buf buf = { 0 };
