@@ -25,7 +25,6 @@ src_base_libbase_a_SOURCES = \
 	src/base/log_event.c src/base/log_event.h \
 	src/base/mem.c src/base/mem.h \
 	src/base/mem_large.c src/base/mem_large.h \
-	src/base/mutex.h \
 	src/base/pack.c src/base/pack.h \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \
@@ -52,6 +51,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/pools/fixed_pools.def \
 	src/base/sandbox/job.h \
 	src/base/sandbox/planted.c src/base/sandbox/planted.h \
+	src/base/threads/mutex.h \
 	src/base/time/calendar.c src/base/time/calendar.h \
 	src/base/template/ldap_filter.c src/base/template/ldap_filter.h \
 	src/base/template/sql_query.c src/base/template/sql_query.h \

@@ -21,8 +21,8 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/handoff.h"
 #include "io/sys.h"
 

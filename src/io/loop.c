@@ -25,8 +25,8 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/crew.h"
 #include "io/loop_uv.h"

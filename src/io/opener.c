@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 
 #define REQUEST_MAX ((size_t)2 * PATH_MAX)
 

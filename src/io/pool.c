@@ -15,9 +15,9 @@
 #include "base/attr.h"
 #include "base/fair.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
+#include "base/threads/mutex.h"
 #include "io/sys.h"
 
 #define POOL_NAME_MAX 32 /* octets; the kernel shows 15 */

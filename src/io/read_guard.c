@@ -13,8 +13,8 @@
 #include <sys/uio.h>
 
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/pool.h"

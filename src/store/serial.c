@@ -5,8 +5,8 @@
  */
 #include "store/serial.h"
 
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 
 static void serial_turn(struct task *turn)
 {

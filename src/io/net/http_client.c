@@ -14,10 +14,10 @@
 #include <uv.h>
 
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
 #include "base/text/ascii.h"
+#include "base/threads/mutex.h"
 #include "io/sys.h"
 
 #define IDLE_MS 60000 /* the longest sleep of the thread */

@@ -9,9 +9,9 @@
 #include <uv.h>
 
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/text/unicode.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/sys.h"
 

@@ -22,9 +22,9 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "base/threads/mutex.h"
 #include "io/loop.h"
 #include "io/s3/credentials.h"
 #include "io/s3/payload.h"

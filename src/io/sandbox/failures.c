@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "base/log_event.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/crash/crashes.h"
 

@@ -15,8 +15,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/sandbox/sandbox.h"
 #include "io/sandbox/serve.h"

@@ -19,8 +19,8 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/sys.h"
 #include "io/tls/tls_bundle.h"

@@ -17,10 +17,10 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "base/threads/mutex.h"
 #include "io/clock.h"
 #include "io/tls/tls_ssl.h"
 

@@ -8,8 +8,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "io/key_file.h"
 
 /* A client waits for a read, so it fails well within COURIER_FETCH_MS. */

@@ -20,8 +20,8 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/replica/replica_witness.h"
 

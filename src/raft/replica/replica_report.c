@@ -14,9 +14,9 @@
 
 #include "base/digest.h"
 #include "base/fault.h"
-#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "raft/replica/frame.h"
 #include "raft/apply/missing.h"
 #include "raft/replica/replica_impl.h"

@@ -6,8 +6,8 @@
 #include "base/digest.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 
 #define SHARDS 8
 #define BUCKETS 4096 /* of a shard */

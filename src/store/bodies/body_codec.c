@@ -5,11 +5,11 @@
 
 #include <zstd.h>
 
-#include "base/mutex.h"
 #include "base/text/base64_lines.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body.h"
 
 /* Every message is compressed on arrival, so the level is a cheap one. */

@@ -5,8 +5,8 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/pack.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/segment_tree.h"
 
 static uint64_t segment_of(const struct tree_node *node)

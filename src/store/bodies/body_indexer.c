@@ -11,8 +11,8 @@
  */
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/tables/checkpoint.h"
 #include "store/tables/compaction.h"

@@ -10,7 +10,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/flag_file.h"
 

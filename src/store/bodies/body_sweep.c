@@ -18,8 +18,8 @@
 #include "base/compare.h"
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 
 /* Rows of one step. The indexer and the writer run between steps. */

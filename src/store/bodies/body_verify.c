@@ -9,7 +9,7 @@
  */
 #include "base/array.h"
 #include "base/mem.h"
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/cold/body_batch.h"
 

@@ -5,8 +5,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 
 struct body_watch {
 	pthread_mutex_t lock;

@@ -18,8 +18,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/pack.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 
 #define TOP_FILES_MAX 512     /* with fewer, nothing moves */

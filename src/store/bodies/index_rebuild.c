@@ -10,7 +10,7 @@
 #include "store/bodies/index_rebuild.h"
 
 #include "base/log.h"
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/tables/checkpoint.h"
 #include "store/tables/check.h"

@@ -20,7 +20,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/tables/layout.h"
 
 /* Pages of a copy that hold no rows: metas, the list of tables, free ones. */

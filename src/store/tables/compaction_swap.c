@@ -23,7 +23,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/flag_file.h"
 #include "store/tables/map_cursor.h"
 #include "store/tables/buffer.h"

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/tables/compaction_impl.h"
 #include "store/tables/env_impl.h"
 

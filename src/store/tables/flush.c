@@ -8,7 +8,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
+#include "base/threads/mutex.h"
 #include "store/tables/buffer.h"
 #include "store/tables/compaction_impl.h"
 #include "store/tables/deaths.h"

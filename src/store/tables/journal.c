@@ -12,9 +12,9 @@
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/random.h"
+#include "base/threads/mutex.h"
 #include "store/tables/env_impl.h"
 
 #define RECENT_SLOTS 64

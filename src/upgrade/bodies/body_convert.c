@@ -9,8 +9,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_stream.h"
 

@@ -3,10 +3,10 @@
  */
 #include "server/accounts/login/last_logins.h"
 
-#include "base/mutex.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "base/slice_set.h"
+#include "base/threads/mutex.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/cluster_clock.h"

@@ -4,8 +4,8 @@
 #include "server/accounts/login/login_guard.h"
 
 #include "auth/remember.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "cluster/directory/directory.h"
 #include "server/core/conn/server.h"
 #include "server/accounts/login/grace/login_grace.h"

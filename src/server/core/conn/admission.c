@@ -9,8 +9,8 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "base/tree.h"
 #include "io/net/network.h"
 

@@ -5,8 +5,8 @@
 
 #include "auth/remember.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "node/core/node.h"
 #include "server/core/conn/loop.h"
 #include "server/core/conn/server.h"

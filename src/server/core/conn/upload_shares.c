@@ -6,9 +6,9 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
+#include "base/threads/mutex.h"
 #include "base/tree.h"
 
 struct upload_owner {

@@ -6,8 +6,8 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "base/tree.h"
 #include "cluster/directory/accounts/roster.h"
 #include "node/settings/user_names.h"

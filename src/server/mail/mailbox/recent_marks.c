@@ -8,8 +8,8 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "base/uidset.h"
 #include "cluster/mailgroup/keywords/mailgroup_recent.h"
 #include "node/core/node.h"

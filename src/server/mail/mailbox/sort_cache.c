@@ -6,8 +6,8 @@
 #include "base/compare.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "base/tree.h"
 
 struct slot {

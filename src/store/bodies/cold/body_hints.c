@@ -4,8 +4,8 @@
 #include "store/bodies/cold/body_hints.h"
 
 #include "base/mem.h"
-#include "base/mutex.h"
 #include "base/panic.h"
+#include "base/threads/mutex.h"
 #include "store/bodies/body_filter.h"
 
 #define SLOTS 4096
