@@ -5,6 +5,7 @@
 
 #include "base/crash/in_hand.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "node/flow/flow_fault.h"
@@ -265,11 +266,17 @@ struct flow_next flow_on_worker(struct flow *flow, uint64_t user,
 	return flow_wait(next);
 }
 
-struct flow_next flow_on_pool(struct flow *flow, flow_work *work, unsigned next)
+struct flow_next flow_on(struct flow *flow, struct executor *executor,
+			 flow_work *work, unsigned next)
 {
 	flow->work = work;
-	task_post(io_pool_executor(flow->node->pool), &flow->task, work_run);
+	task_post(executor, &flow->task, work_run);
 	return flow_wait(next);
+}
+
+struct flow_next flow_on_pool(struct flow *flow, flow_work *work, unsigned next)
+{
+	return flow_on(flow, io_pool_executor(flow->node->pool), work, next);
 }
 
 struct flow_next flow_on_login_worker(struct flow *flow, uint64_t client,
@@ -277,5 +284,24 @@ struct flow_next flow_on_login_worker(struct flow *flow, uint64_t client,
 {
 	flow->work = work;
 	io_pool_post_login(flow->node->pool, client, &flow->task, work_run);
+	return flow_wait(next);
+}
+
+static void checkpointed(struct body_checkpoint *checkpoint)
+{
+	struct flow *flow = checkpoint->owner;
+	enum err err = checkpoint->err;
+
+	mem_free(checkpoint);
+	flow_resume(flow, err);
+}
+
+struct flow_next flow_checkpoint_bodies(struct flow *flow, unsigned next)
+{
+	struct body_checkpoint *checkpoint = mem_zalloc(1, sizeof(*checkpoint));
+
+	checkpoint->home = flow->home;
+	checkpoint->owner = flow;
+	body_store_checkpoint(flow->node->bodies, checkpoint, checkpointed);
 	return flow_wait(next);
 }

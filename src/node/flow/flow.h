@@ -29,6 +29,7 @@
 struct flow;
 struct io_loop;
 struct node;
+struct replica;
 struct store_txn;
 
 /* What a step returns. Only the functions below make one. */
@@ -127,6 +128,7 @@ struct flow {
 	flow_done *done;
 	flow_work *work;
 	flow_reader *reader;
+	uint32_t read_group;
 	struct task task;
 	struct timer timer;
 	uint64_t waits_since_ms;
@@ -210,6 +212,14 @@ must_use struct flow_next flow_on_login_worker(struct flow *flow,
 					       uint64_t client, flow_work *work,
 					       unsigned next);
 
+/* The same on another executor, such as the log loop. */
+must_use struct flow_next flow_on(struct flow *flow, struct executor *executor,
+				  flow_work *work, unsigned next);
+
+/* Waits for a checkpoint of the body index. */
+must_use struct flow_next flow_checkpoint_bodies(struct flow *flow,
+						 unsigned next);
+
 /* ---- Raft groups; the directory is group 0 ---- */
 
 /*
@@ -219,6 +229,10 @@ must_use struct flow_next flow_on_login_worker(struct flow *flow,
 must_use struct flow_next flow_read_index(struct flow *flow, uint32_t group,
 					  unsigned next);
 
+/* The same for this very replica, even if it is provisional. */
+must_use struct flow_next
+flow_read_index_of(struct flow *flow, struct replica *replica, unsigned next);
+
 /*
  * Calls `reader` in a transaction of the local replica, and returns its result.
  * ERR_UNAVAILABLE if storage has failed, whatever `reader` concluded. This is
@@ -226,6 +240,10 @@ must_use struct flow_next flow_read_index(struct flow *flow, uint32_t group,
  */
 must_use enum err flow_read(struct flow *flow, uint32_t group,
 			    flow_reader *reader);
+
+/* flow_read on the pool. */
+must_use struct flow_next flow_read_on_pool(struct flow *flow, uint32_t group,
+					    flow_reader *reader, unsigned next);
 
 /* flow_read_index and then flow_read, of the directory. */
 must_use struct flow_next
@@ -244,6 +262,15 @@ struct buf *flow_command(struct flow *flow);
 must_use struct flow_next flow_propose(struct flow *flow, uint32_t group,
 				       uint16_t kind, enum err encoded,
 				       unsigned next);
+
+/*
+ * The same through a local replica, for the node's own work, which a witness
+ * may do too (trust.h). ERR_UNAVAILABLE if `replica` is NULL.
+ */
+must_use struct flow_next flow_propose_at(struct flow *flow,
+					  struct replica *replica,
+					  uint16_t kind, enum err encoded,
+					  unsigned next);
 
 /* What the state machine has answered to it. */
 static inline struct slice flow_result(const struct flow *flow)

@@ -24,6 +24,19 @@ enum err flow_read(struct flow *flow, uint32_t group, flow_reader *reader)
 	return node_read_end(&txn) ? err : ERR_UNAVAILABLE;
 }
 
+static enum err read_group(struct flow *flow)
+{
+	return flow_read(flow, flow->read_group, flow->reader);
+}
+
+struct flow_next flow_read_on_pool(struct flow *flow, uint32_t group,
+				   flow_reader *reader, unsigned next)
+{
+	flow->read_group = group;
+	flow->reader = reader;
+	return flow_on_pool(flow, read_group, next);
+}
+
 static void index_read(struct read_index *read)
 {
 	struct flow *flow = read->owner;
@@ -36,11 +49,9 @@ static void index_read(struct read_index *read)
 			    reader ? flow_read(flow, 0, reader) : ERR_NONE);
 }
 
-static struct flow_next read_index(struct flow *flow, uint32_t group,
+static struct flow_next read_index(struct flow *flow, struct replica *replica,
 				   flow_reader *reader, unsigned next)
 {
-	struct replica *replica = node_replica(flow->node, group);
-
 	if (!replica)
 		return flow_check(flow, ERR_UNAVAILABLE, next);
 	flow->reader = reader;
@@ -56,13 +67,19 @@ static struct flow_next read_index(struct flow *flow, uint32_t group,
 struct flow_next flow_read_index(struct flow *flow, uint32_t group,
 				 unsigned next)
 {
-	return read_index(flow, group, NULL, next);
+	return read_index(flow, node_replica(flow->node, group), NULL, next);
+}
+
+struct flow_next flow_read_index_of(struct flow *flow, struct replica *replica,
+				    unsigned next)
+{
+	return read_index(flow, replica, NULL, next);
 }
 
 struct flow_next flow_read_directory(struct flow *flow, flow_reader *reader,
 				     unsigned next)
 {
-	return read_index(flow, 0, reader, next);
+	return read_index(flow, node_replica(flow->node, 0), reader, next);
 }
 
 static struct flow_next probe(struct flow *flow)
@@ -100,5 +117,17 @@ struct flow_next flow_propose(struct flow *flow, uint32_t group, uint16_t kind,
 	flow->proposal.kind = kind;
 	flow->proposal.version = MAILGROUP_COMMAND_VERSION;
 	trust_propose(flow->node, group, proposer, &flow->proposal, proposed);
+	return flow_wait(next);
+}
+
+struct flow_next flow_propose_at(struct flow *flow, struct replica *replica,
+				 uint16_t kind, enum err encoded, unsigned next)
+{
+	if (encoded || !replica)
+		return flow_check(flow, encoded ? encoded : ERR_UNAVAILABLE,
+				  next);
+	flow->proposal.kind = kind;
+	flow->proposal.version = MAILGROUP_COMMAND_VERSION;
+	replica_propose(replica, &flow->proposal, proposed);
 	return flow_wait(next);
 }

@@ -16,8 +16,6 @@
 #include "base/timer_repeat.h"
 #include "node/core/trust/trust.h"
 
-#define NEVER UINT64_MAX
-
 /* After these, a job that was not wanted may be. */
 #define ROUSING (JOB_ON(LEADING) | JOB_ON(RELOADED) | JOB_ON(SETTINGS_CHANGED))
 
@@ -73,7 +71,7 @@ static uint64_t delay_ms(const struct job *job)
 {
 	const struct job_type *type = job->type;
 	uint64_t every_ms = period_ms(type);
-	uint64_t ms = NEVER;
+	uint64_t ms = JOB_NEVER;
 
 	if (job->err && (type->retry_ms || !every_ms))
 		ms = backoff_ms(job->failures,
@@ -94,7 +92,7 @@ static void await_run(struct job *job)
 	uint64_t now_ms = job_now_ms(job);
 
 	job->phase = JOB_ASLEEP;
-	if (job->is_stopped || job->asked_ms == NEVER)
+	if (job->is_stopped || job->asked_ms == JOB_NEVER)
 		return;
 	job->phase = JOB_WAITING;
 	job->timer.fire = begin_run;
@@ -106,7 +104,7 @@ void job_run_within(struct job *job, uint64_t ms)
 {
 	uint64_t now_ms = job_now_ms(job);
 
-	if (ms >= NEVER - now_ms || now_ms + ms >= job->asked_ms)
+	if (ms >= JOB_NEVER - now_ms || now_ms + ms >= job->asked_ms)
 		return;
 	job->asked_ms = now_ms + ms;
 	if (job->phase != JOB_RUNNING)
@@ -259,13 +257,13 @@ static void begin_run(struct timer *timer)
 
 	MUST(job->phase == JOB_WAITING && !job->is_stopped);
 	job->phase = JOB_RUNNING;
-	job->asked_ms = NEVER;
+	job->asked_ms = JOB_NEVER;
 	job->is_unwanted = true;
-	(void)change_wake(job, JOB_WAKE_NOTED, JOB_CALM);
+	job->was_woken = change_wake(job, JOB_WAKE_NOTED, JOB_CALM);
 	job->err = ERR_NONE;
 	buf_clear(&job->why);
 	if (!is_wanted(job)) {
-		if (job->asked_ms == NEVER) {
+		if (job->asked_ms == JOB_NEVER) {
 			job->failures = 0;
 			buf_clear(&job->error);
 		}
@@ -343,7 +341,7 @@ struct job *job_start(struct node *node, const struct job_type *type)
 	job->type = type;
 	job->node = node;
 	job->state = job;
-	job->asked_ms = NEVER;
+	job->asked_ms = JOB_NEVER;
 	flow_init(&job->flow, node, node->main, job);
 	job_run_within(job, type->first_ms ? type->first_ms : period_ms(type));
 	if (type->init)

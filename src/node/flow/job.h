@@ -13,7 +13,8 @@
 #include "node/core/node.h"
 #include "node/flow/flow.h"
 
-#define JOB_RETRY_MS 1000 /* default of retry_ms without a period */
+#define JOB_NEVER UINT64_MAX /* as first_ms: only when it is woken */
+#define JOB_RETRY_MS 1000    /* default of retry_ms without a period */
 #define JOB_LONGEST_MS                                        \
 	60000 /* default of longest_ms, or the period if more \
 	       */
@@ -114,6 +115,7 @@ struct job {
 
 	/* Of the current run; between runs, of the last one */
 	uint64_t began_ms; /* monotonic */
+	bool was_woken;    /* by an event or job_wake */
 	enum err err;      /* the first failure */
 	struct buf why;    /* what job_fail has said about it */
 
