@@ -21,7 +21,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/witness.c src/node/jobs/witness.h \
 	src/node/jobs/upkeep/audit_file.c src/node/jobs/upkeep/audit_file.h \
 	src/node/jobs/upkeep/body_audit.c src/node/jobs/upkeep/body_audit.h \
-	src/node/jobs/upkeep/body_order.c src/node/jobs/upkeep/body_order.h \
 	src/node/jobs/upkeep/gatherer.c src/node/jobs/upkeep/gatherer.h \
 	src/node/jobs/upkeep/group_audit.c src/node/jobs/upkeep/group_audit.h \
 	src/node/jobs/upkeep/marks.c src/node/jobs/upkeep/marks.h \

@@ -1,6 +1,8 @@
 /*
- * Feeds body_gather.h from body_order.h. A failure costs only efficiency, so it
- * does not fail the sweep.
+ * Feeds body_gather.h with the bodies in the order of group, mailbox and UID. A
+ * body that several messages share belongs to the first of them; the few that a
+ * Bloom filter mistakes for repeats are left out. A failure costs only
+ * efficiency, so it does not fail the sweep.
  */
 #include "node/jobs/upkeep/gatherer.h"
 
@@ -12,9 +14,12 @@
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
-#include "node/jobs/upkeep/body_order.h"
+#include "node/jobs/upkeep/row_walk.h"
+#include "store/bodies/body_filter.h"
 #include "store/bodies/cold/body_gather.h"
 
+#define STEP_ROWS 512
+#define FILTER_SEED 1 /* each walk must leave out the same bodies */
 #define PROGRESS_MS 60000
 #define PAUSE_STEP_MS 100 /* a stop waits no longer */
 
@@ -41,16 +46,18 @@ struct gatherer {
 	bool lacked_space; /* a full disk sweeps often, but warns once */
 	unsigned surveys;  /* since `day` was taken */
 	unsigned days;     /* with copies, since `week` was taken */
-	struct buf day;    /* see body_order_uidnexts */
+	struct buf day;    /* see row_walk_take_uidnexts */
 	struct buf week;   /* likewise */
 	struct body_gather *backlog; /* has more to copy; or NULL */
 
 	/* this gathering */
 	enum scope scope;
 	bool stopped;
-	struct body_order *order;
+	struct row_walk *walk;
+	struct body_filter *given; /* NULL until the first row */
+	uint64_t mailbox;          /* of the last body that was given */
 	struct body_gather *gather;
-	bool more; /* in `order`, or to list in `gather` */
+	bool more; /* in `walk`, or to list in `gather` */
 	uint64_t rows;
 	uint64_t bodies;
 	uint64_t bytes;
@@ -187,7 +194,7 @@ static enum err begin_walk(struct flow *flow)
 		return err;
 	if (gatherer->scope == SCOPE_ALL)
 		body_gather_free(&gatherer->backlog);
-	gatherer->order = body_order_new(flow->node, since[gatherer->scope]);
+	gatherer->walk = row_walk_in_order(flow->node, since[gatherer->scope]);
 	gatherer->gather = body_gather_new(store, gatherer->scope == SCOPE_ALL,
 					   flow->home, step_done, flow);
 	gatherer->more = true;
@@ -208,7 +215,7 @@ static void note_surveyed(struct gatherer *gatherer)
 	if (gatherer->scope == SCOPE_DAY && !copies &&
 	    ++gatherer->surveys < SURVEYS_MAX)
 		return;
-	body_order_uidnexts(gatherer->order, &gatherer->day);
+	row_walk_take_uidnexts(gatherer->walk, &gatherer->day);
 	gatherer->surveys = 0;
 	gatherer->days += copies;
 	if (gatherer->scope == SCOPE_DAY)
@@ -218,24 +225,49 @@ static void note_surveyed(struct gatherer *gatherer)
 	buf_add_slice(&gatherer->week, buf_slice(&gatherer->day));
 }
 
-static void survey_body(void *arg, const struct sha256 *hash,
-			bool starts_mailbox)
+static void survey_row(struct gatherer *gatherer, const struct walked_row *row)
 {
-	body_gather_survey(arg, hash, starts_mailbox);
+	uint64_t prefix = body_prefix(&row->hash);
+
+	if (!gatherer->given) {
+		uint64_t expected = row_walk_expected(gatherer->walk);
+		struct body_stats stats;
+
+		body_store_get_stats(gatherer->flow.node->bodies, &stats);
+		if (gatherer->scope == SCOPE_ALL || expected > stats.bodies)
+			expected = stats.bodies;
+		gatherer->given = body_filter_new(expected, FILTER_SEED);
+	}
+	if (body_filter_has(gatherer->given, prefix))
+		return;
+	body_filter_add(gatherer->given, prefix);
+	body_gather_survey(gatherer->gather, &row->hash,
+			   row->mailbox != gatherer->mailbox);
+	gatherer->mailbox = row->mailbox;
+}
+
+static void end_walk(struct gatherer *gatherer)
+{
+	row_walk_free(&gatherer->walk);
+	if (gatherer->given)
+		body_filter_free(&gatherer->given);
 }
 
 static enum err survey_some(struct flow *flow)
 {
 	struct gatherer *gatherer = flow->owner;
-	enum err err = body_order_step(gatherer->order, survey_body,
-				       gatherer->gather, &gatherer->more);
+	struct walked_rows rows;
+	enum err err = row_walk_step(gatherer->walk, STEP_ROWS, &rows);
 
-	if (err || gatherer->more)
+	for (size_t i = 0; i < rows.count; i++)
+		survey_row(gatherer, &rows.at[i]);
+	gatherer->rows += rows.count;
+	gatherer->more = rows.more;
+	if (err || rows.more)
 		return err;
-	gatherer->rows = body_order_rows(gatherer->order);
 	body_gather_choose(gatherer->gather);
 	note_surveyed(gatherer);
-	body_order_free(&gatherer->order);
+	end_walk(gatherer);
 	return ERR_NONE;
 }
 
@@ -310,7 +342,7 @@ static enum err release(struct flow *flow)
 {
 	struct gatherer *gatherer = flow->owner;
 
-	body_order_free(&gatherer->order);
+	end_walk(gatherer);
 	body_gather_free(&gatherer->gather);
 	return ERR_NONE;
 }
@@ -332,7 +364,7 @@ static struct flow_next finish(struct flow *flow)
 			 " bodies by mailbox, %" PRIu64 " bytes (%" PRIu64
 			 " rows read)",
 			 gatherer->bodies, gatherer->bytes, gatherer->rows);
-	if (flow->err && flow->err != ERR_CANCELLED && !gatherer->order &&
+	if (flow->err && flow->err != ERR_CANCELLED && !gatherer->walk &&
 	    !(flow->err == ERR_FULL && gatherer->lacked_space))
 		LOG_WARN("sweep: cannot gather bodies by mailbox: %s",
 			 err_text(flow->err));
@@ -400,6 +432,8 @@ void gatherer_start(struct gatherer *gatherer)
 	else
 		gatherer->scope = SCOPE_DAY;
 	gatherer->stopped = false;
+	gatherer->mailbox = 0;
+	gatherer->rows = 0;
 	gatherer->bodies = 0;
 	gatherer->bytes = 0;
 	gatherer->progress_at_ms = now_ms(&gatherer->flow) + PROGRESS_MS;

@@ -1,10 +1,6 @@
 /*
  * The audit of one mail group (group_audit.h).
  *
- *   CATCH UP -> QUEUED -> CHECK (worker) -> RECORD (log loop) -> COMMITTED
- *                  ^                                                 |
- *                  '-------------------------------------------------'
- *
  * The read index comes first, because an older state has messages whose bodies
  * were rightly swept. After a failure the work is put back and tried again.
  */
@@ -14,7 +10,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/panic.h"
 #include "node/bodies/repair.h"
+#include "node/flow/flow.h"
 #include "node/jobs/upkeep/row_walk.h"
 #include "node/jobs/witness.h"
 #include "raft/apply/missing.h"
@@ -37,22 +35,32 @@ struct candidate {
 };
 
 struct audit_walk {
+	struct flow flow;
 	struct group_audit *audit;
-	struct node *node;
+	enum {
+		WALK_CATCHING_UP,
+		WALK_QUEUED,
+		WALK_HAS_TURN
+	} state;
 	struct audit_work work;
-	bool queued;
-	bool more;
-	bool found_damage;
-	enum err err;
 	uint64_t began_ms;
 	uint64_t began_index;
-	unsigned polls;
 	struct row_walk *rows;
-	struct buf hashes;  /* of this step's messages */
+
+	/* This step. */
+	bool more;
+	bool found_damage;
 	struct buf damaged; /* hashes to be recorded */
-	struct read_index read;
-	struct timer timer;
-	struct task task;
+	enum err err;
+	unsigned polls;
+};
+
+enum {
+	CATCH_UP,
+	QUEUE,
+	CHECK,
+	RECORD,
+	AWAIT_COMMIT
 };
 
 static uint64_t now_ms(const struct group_audit *audit)
@@ -119,50 +127,7 @@ void group_audit_add_all(struct group_audit *audit)
 	audit->next.suspects = true;
 }
 
-/* ---- the end ---- */
-
-static void walk_free(struct group_audit *audit)
-{
-	struct audit_walk *walk = audit->walk;
-
-	audit->walk = NULL;
-	if (walk->rows)
-		row_walk_free(&walk->rows);
-	buf_fini(&walk->work.candidates);
-	buf_fini(&walk->hashes);
-	buf_fini(&walk->damaged);
-	mem_free(walk);
-}
-
-static void walk_end(struct audit_walk *walk)
-{
-	struct group_audit *audit = walk->audit;
-	uint64_t now = now_ms(audit);
-
-	if (walk->err) {
-		audit->retry_at_ms = now + RETRY_MS;
-		if (walk->work.suspects)
-			group_audit_add_all(audit);
-	} else {
-		audit->rested_at_ms =
-			now + REST_FACTOR * (now - walk->began_ms);
-	}
-	walk_free(audit);
-}
-
-/* ---- CHECK ---- */
-
-static void collect(void *arg, const struct sha256 *hash,
-		    uint64_t mailbox unused_arg, uint32_t uid unused_arg)
-{
-	struct audit_walk *walk = arg;
-	struct candidate *candidate = candidate_find(&walk->work, hash);
-
-	if (candidate)
-		candidate->referenced = true;
-	if (walk->work.all || (candidate && candidate->is_damage))
-		buf_add(&walk->hashes, hash, sizeof(*hash));
-}
+/* ---- on a worker ---- */
 
 static enum err note_absent(struct audit_walk *walk, const struct sha256 *hash)
 {
@@ -188,82 +153,44 @@ static enum err note_absent(struct audit_walk *walk, const struct sha256 *hash)
 
 static enum err check_body(struct audit_walk *walk, const struct sha256 *hash)
 {
+	struct candidate *candidate = candidate_find(&walk->work, hash);
+	struct body_store *bodies = walk->flow.node->bodies;
 	uint64_t length;
 	enum err err;
 
-	body_index_read_around(walk->node->bodies, hash);
-	err = body_length(walk->node->bodies, hash, &length);
+	if (candidate)
+		candidate->referenced = true;
+	if (!walk->work.all && !(candidate && candidate->is_damage))
+		return ERR_NONE;
+	body_index_read_around(bodies, hash);
+	err = body_length(bodies, hash, &length);
 	return err == ERR_MISSING_BODY ? note_absent(walk, hash) : err;
 }
 
-static void record_run(struct task *task);
-
-static void check_run(struct task *task)
+/* What it has found before a failure is recorded too. */
+static enum err check_some(struct flow *flow)
 {
-	struct audit_walk *walk = container_of(task, struct audit_walk, task);
-	const struct sha256 *hashes;
+	struct audit_walk *walk = flow->owner;
+	struct walked_rows rows;
 
 	if (!walk->rows) {
 		candidates_sort(&walk->work);
 		walk->began_index = replica_applied(walk->audit->replica);
 		walk->rows = row_walk_new(walk->audit->group);
 	}
-	buf_clear(&walk->hashes);
 	buf_clear(&walk->damaged);
-	walk->err = row_walk_step(walk->rows, STEP_ROWS, collect, walk,
-				  &walk->more);
-	hashes = (const void *)walk->hashes.data;
-	for (size_t i = 0; !walk->err && i < walk->hashes.len / SHA256_SIZE;
-	     i++)
-		walk->err = check_body(walk, &hashes[i]);
-	task_post(io_loop_executor(walk->node->log), task, record_run);
+	walk->err = row_walk_step(walk->rows, STEP_ROWS, &rows);
+	walk->more = rows.more;
+	for (size_t i = 0; !walk->err && i < rows.count; i++)
+		walk->err = check_body(walk, &rows.at[i].hash);
+	return ERR_NONE;
 }
 
-/* ---- RECORD and COMMITTED ---- */
+/* ---- on the log loop ---- */
 
-static void step_end(struct audit_walk *walk)
+static enum err record_findings(struct flow *flow)
 {
-	struct group_audit *audit = walk->audit;
-	struct audit_turn *turn = audit->turn;
-
-	audit->found_damage |= walk->found_damage;
-	if (turn->stopped || walk->polls == COMMIT_POLLS_MAX ||
-	    node_group_find(walk->node, audit->group->number) != audit->group)
-		walk->err = ERR_UNAVAILABLE;
-	if (!walk->err && replica_damage_is_queued(audit->replica)) {
-		walk->polls++;
-		timer_set(io_loop_timers(walk->node->main), &walk->timer,
-			  COMMIT_POLL_MS);
-		return;
-	}
-	if (walk->damaged.len > 0 ||
-	    (walk->found_damage && walk->work.suspects && !walk->more))
-		repair_wake(walk->node->repair);
-	walk->polls = 0;
-	if (!walk->err && walk->more) {
-		task_post(io_pool_executor(walk->node->pool), &walk->task,
-			  check_run);
-		return;
-	}
-	walk_end(walk);
-	turn->taken = false;
-	turn->active--;
-	turn->ended(turn);
-}
-
-static void poll_commit(struct timer *timer)
-{
-	step_end(container_of(timer, struct audit_walk, timer));
-}
-
-static void record_done(struct task *task)
-{
-	step_end(container_of(task, struct audit_walk, task));
-}
-
-static void record_run(struct task *task)
-{
-	struct audit_walk *walk = container_of(task, struct audit_walk, task);
+	struct audit_walk *walk = flow->owner;
 	const struct candidate *list = (const void *)walk->work.candidates.data;
 	struct replica *replica = walk->audit->replica;
 
@@ -275,38 +202,115 @@ static void record_run(struct task *task)
 			if (!list[i].referenced)
 				replica_body_unnamed(replica, &list[i].hash,
 						     walk->began_index);
-	task_post(io_loop_executor(walk->node->main), task, record_done);
+	return ERR_NONE;
 }
 
-/* ---- CATCH UP and QUEUED ---- */
+/* ---- the steps ---- */
 
-static void caught_up(struct read_index *read)
+static struct flow_next catch_up(struct flow *flow)
 {
-	struct audit_walk *walk = read->owner;
+	struct audit_walk *walk = flow->owner;
+
+	walk->audit->turn->active++;
+	flow->read_deadline_ms = CATCH_UP_MS;
+	return flow_read_index_of(flow, walk->audit->replica, QUEUE);
+}
+
+/* take_turn ends this wait. */
+static struct flow_next queue(struct flow *flow)
+{
+	struct audit_walk *walk = flow->owner;
+
+	walk->audit->turn->active--;
+	walk->state = WALK_QUEUED;
+	group_audit_advance(walk->audit);
+	return flow_wait(CHECK);
+}
+
+static struct flow_next check(struct flow *flow)
+{
+	struct audit_walk *walk = flow->owner;
+
+	MUST(walk->state == WALK_HAS_TURN);
+	walk->polls = 0;
+	return flow_on_pool(flow, check_some, RECORD);
+}
+
+static struct flow_next record(struct flow *flow)
+{
+	return flow_on(flow, io_loop_executor(flow->node->log), record_findings,
+		       AWAIT_COMMIT);
+}
+
+static struct flow_next await_commit(struct flow *flow)
+{
+	struct audit_walk *walk = flow->owner;
 	struct group_audit *audit = walk->audit;
 
-	audit->turn->active--;
-	walk->queued = true;
-	if (read->err) {
-		audit->retry_at_ms = now_ms(audit) + RETRY_MS;
-		walk_free(audit);
-	}
-	group_audit_advance(audit);
+	audit->found_damage |= walk->found_damage;
+	if (audit->turn->stopped || walk->polls++ == COMMIT_POLLS_MAX ||
+	    node_group_find(flow->node, audit->group->number) != audit->group)
+		walk->err = ERR_UNAVAILABLE;
+	if (!walk->err && replica_damage_is_queued(audit->replica))
+		return flow_delay(flow, COMMIT_POLL_MS, AWAIT_COMMIT);
+	if (walk->damaged.len > 0 ||
+	    (walk->found_damage && walk->work.suspects && !walk->more))
+		repair_wake(flow->node->repair);
+	return flow_check(flow, walk->err, walk->more ? CHECK : FLOW_DONE);
 }
 
-static void catch_up(struct group_audit *audit)
-{
-	struct audit_walk *walk = mem_zalloc(1, sizeof(*walk));
+static const struct flow_step steps[] = {
+	[CATCH_UP] = { "catch up", catch_up, THEN(QUEUE) },
+	[QUEUE] = { "wait for the turn", queue, THEN(CHECK), WAITS_LONG },
+	[CHECK] = { "look for bodies", check, THEN(RECORD), WAITS_LONG },
+	[RECORD] = { "record the damage", record, THEN(AWAIT_COMMIT) },
+	[AWAIT_COMMIT] = { "wait until it is stored", await_commit,
+			   THEN(AWAIT_COMMIT, CHECK) },
+};
 
-	audit->walk = walk;
-	audit->turn->active++;
-	walk->audit = audit;
-	walk->node = audit->group->node;
-	walk->read.home = io_loop_executor(walk->node->main);
-	walk->read.owner = walk;
-	walk->read.deadline_ms = CATCH_UP_MS;
-	timer_init(&walk->timer, poll_commit);
-	replica_read_index(audit->replica, &walk->read, caught_up);
+static const struct flow_table table = FLOW_TABLE("the body audit", steps);
+
+/* ---- walks ---- */
+
+static void walk_free(struct group_audit *audit)
+{
+	struct audit_walk *walk = audit->walk;
+
+	audit->walk = NULL;
+	row_walk_free(&walk->rows);
+	buf_fini(&walk->work.candidates);
+	buf_fini(&walk->damaged);
+	mem_free(walk);
+}
+
+static void walk_ended(struct flow *flow)
+{
+	struct audit_walk *walk = flow->owner;
+	struct group_audit *audit = walk->audit;
+	uint64_t now = now_ms(audit);
+
+	if (flow->err)
+		audit->retry_at_ms = now + RETRY_MS;
+	else
+		audit->rested_at_ms =
+			now + REST_FACTOR * (now - walk->began_ms);
+	if (flow->err && walk->work.suspects)
+		group_audit_add_all(audit);
+	if (walk->state == WALK_HAS_TURN)
+		audit->turn->taken = false;
+	audit->turn->active--;
+	walk_free(audit);
+	audit->turn->ended(audit->turn);
+}
+
+static void walk_begin(struct group_audit *audit)
+{
+	struct node *node = audit->group->node;
+
+	audit->walk = mem_zalloc(1, sizeof(*audit->walk));
+	audit->walk->audit = audit;
+	flow_init(&audit->walk->flow, node, node->main, audit->walk);
+	flow_start(&audit->walk->flow, &table, walk_ended);
 }
 
 static void take_turn(struct group_audit *audit)
@@ -315,11 +319,11 @@ static void take_turn(struct group_audit *audit)
 
 	audit->turn->taken = true;
 	audit->turn->active++;
-	walk->queued = false;
+	walk->state = WALK_HAS_TURN;
 	walk->work = audit->next;
 	audit->next = (struct audit_work){ 0 };
 	walk->began_ms = now_ms(audit);
-	task_post(io_pool_executor(walk->node->pool), &walk->task, check_run);
+	flow_resume(&walk->flow, ERR_NONE);
 }
 
 static bool is_due(const struct group_audit *audit)
@@ -400,8 +404,9 @@ void group_audit_advance(struct group_audit *audit)
 	if (!audit->walk && !damaged)
 		audit->found_damage = false;
 	if (!audit->walk && is_due(audit))
-		catch_up(audit);
-	else if (audit->walk && audit->walk->queued && !audit->turn->taken)
+		walk_begin(audit);
+	else if (audit->walk && audit->walk->state == WALK_QUEUED &&
+		 !audit->turn->taken)
 		take_turn(audit);
 }
 

@@ -123,10 +123,8 @@ static bool pass_is_wanted(const struct read_check *check)
 
 /* ---- on a worker ---- */
 
-static void list_body(void *arg, const struct sha256 *hash,
-		      uint64_t mailbox unused_arg, uint32_t uid unused_arg)
+static void list_body(struct read_check *check, const struct sha256 *hash)
 {
-	struct read_check *check = arg;
 	struct pass *pass = &check->pass;
 	struct body_location at;
 	struct record record = { .hash = *hash };
@@ -147,10 +145,13 @@ static void list_body(void *arg, const struct sha256 *hash,
 static enum err list_some(struct read_check *check)
 {
 	struct pass *pass = &check->pass;
-	enum err err =
-		row_walk_step(pass->rows, pass->sorter ? LIST_ROWS : READ_ROWS,
-			      list_body, check, &pass->listing);
+	struct walked_rows rows;
+	enum err err = row_walk_step(
+		pass->rows, pass->sorter ? LIST_ROWS : READ_ROWS, &rows);
 
+	for (size_t i = 0; i < rows.count; i++)
+		list_body(check, &rows.at[i].hash);
+	pass->listing = rows.more;
 	pass->more = pass->listing || pass->sorter;
 	return err;
 }
@@ -305,8 +306,7 @@ static void pass_ended(struct flow *flow)
 			 "%s; it reads them in the order of the messages",
 			 check->group->number, err_text(flow->err));
 	check->unsorted = pass->sort_failed;
-	if (pass->rows)
-		row_walk_free(&pass->rows);
+	row_walk_free(&pass->rows);
 	sorter_free(&pass->sorter);
 	buf_fini(&pass->unread);
 	if (!flow->err)

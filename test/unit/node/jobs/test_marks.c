@@ -545,26 +545,18 @@ Test(marks, accept_a_mailbox_that_is_half_purged)
 	bench_free(b);
 }
 
-static void count_body(void *count, const struct sha256 *hash unused_arg,
-		       uint64_t mailbox unused_arg, uint32_t uid unused_arg)
-{
-	++*(unsigned *)count;
-}
-
 Test(marks, a_walk_by_the_index_gives_moved_bodies_once)
 {
 	struct bench *b = bench_with_candidates(100);
 	struct row_walk *walk = row_walk_new(&b->groups[1]);
-	unsigned count = 0;
-	bool more;
+	struct walked_rows rows;
+	size_t count;
 
-	cr_assert_eq(row_walk_step(walk, 7, count_body, &count, &more),
-		     ERR_NONE);
+	cr_assert_eq(row_walk_step(walk, 7, &rows), ERR_NONE);
 	copy(b, "3:50");
 	expunge(b, "3:30");
-	while (more)
-		cr_assert_eq(row_walk_step(walk, 7, count_body, &count, &more),
-			     ERR_NONE);
+	for (count = rows.count; rows.more; count += rows.count)
+		cr_assert_eq(row_walk_step(walk, 7, &rows), ERR_NONE);
 	cr_assert_eq(count, 49);
 	row_walk_free(&walk);
 	bench_free(b);
