@@ -47,6 +47,8 @@ enum node_event_kind {
 	NODE_EVENT_MIGRATIONS_CHANGED,
 	/* Main loop, `member`: this node's member row may have changed. */
 	NODE_EVENT_OWN_ROW,
+	/* Main loop: the file `welcome` may be outdated (roster.h). */
+	NODE_EVENT_ROSTER_WANTED,
 	/* Log loop: this node has become the leader of a group. */
 	NODE_EVENT_LEADING,
 	/* Log loop, `catch_up`: a local replica needs a snapshot transfer. */

@@ -89,6 +89,10 @@ struct node_message {
 	bool is_basic; /* also handled while the node awaits an upgrade */
 };
 
+struct directory_group;
+struct directory_move;
+struct flow;
+
 /* What the daemon does for the folders below it. */
 struct node_hooks {
 	/* node_stop, node_init and node_join */
@@ -99,6 +103,19 @@ struct node_hooks {
 		     struct slice token, node_done *done, void *arg);
 	/* On the bulk loop: another node asks to join the cluster. */
 	void (*admit)(struct node *node, struct peers_asked *asked);
+	/* Does it count when a member is full, or may its settings be why? */
+	bool (*counts_as_full)(const struct node *node, uint32_t member);
+	/* survey_is_halted */
+	bool (*is_halted)(const struct node *node,
+			  const struct directory_group *group);
+	/*
+	 * Makes sure that the target of a move can read what the source can,
+	 * after it has applied these items of MOVE_ROWS, of which some are
+	 * PLACED. It borrows its arguments until it resumes `flow`. ERR_FULL:
+	 * the target is. ERR_UNAVAILABLE: try again.
+	 */
+	void (*check_move)(struct flow *flow, const struct directory_move *move,
+			   struct slice items, const bool *stopped);
 	/* Indexed by enum told_kind. A kind without a handler is ignored. */
 	const struct node_message *messages;
 	size_t message_kinds;
@@ -183,13 +200,11 @@ struct node {
 	struct manager *manager; /* changes who has which replicas */
 	struct retire *retire;   /* takes out of service what it takes */
 	struct upkeep *upkeep;   /* sweeps and checkpoints of bodies */
-	struct claims *claims;   /* those left open are carried out */
 
 	struct objects *objects; /* old bodies; NULL without the setting */
 
-	struct witness *witness;     /* acts on the role witness */
-	struct body_audit *audit;    /* records damaged bodies */
-	struct compactor *compactor; /* shrinks the LMDB files */
+	struct witness *witness;  /* acts on the role witness */
+	struct body_audit *audit; /* records damaged bodies */
 
 	struct quarantine *quarantine; /* replicas that were set aside */
 	struct removed *removed;       /* the end of a node that was removed */

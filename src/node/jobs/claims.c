@@ -1,118 +1,53 @@
 /*
- * Carries out claims that are left open, on the main loop.
+ * The job that carries out claims that are left open (claims.h). It begins with
+ * a read index, because after a start the log is still being replayed.
  *
- * A round: for each mail group that this node leads: READ INDEX (after a start
- * the log is still being replayed) -> LOOK on a worker for the next claim that
- * is due -> RUN (claim_run.c) -> LOOK behind it ...
- *
- * Failures: a claim whose target does not answer is left open, and with it, for
- * this round, all others towards that group: a message is appended there once
- * or never, so there is no other way to find out. A round that left something
- * comes again soon, then less and less often; so does one that found a claim
- * whose proposer may live.
+ * A claim whose target does not answer is left open, and with it, for this run,
+ * all others towards that group: a message is appended there once or never, so
+ * there is no other way to find out.
  */
 #include "node/jobs/claims.h"
 
+#include "base/backoff.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/trust/trust.h"
+#include "node/flow/job.h"
 #include "raft/apply/slots.h"
 #include "node/jobs/claim_run.h"
 #include "node/core/id_set.h"
-#include "node/core/node.h"
 #include "node/core/node_peers.h"
 
-#define CLAIMS_FIRST_MS 500       /* after the start, or a first failure */
-#define CLAIMS_AGAIN_MS 10000     /* between rounds */
-#define CLAIMS_RETRY_MAX_MS 60000 /* of a target that is gone */
-#define CLAIMS_OLD_MS 30000       /* its own runner had time enough */
+#define CLAIMS_SOON_MS 500
+#define CLAIMS_AGAIN_MS 10000
+#define CLAIMS_OLD_MS 30000 /* its own runner had time enough */
+
+extern const struct job_type claims_job;
 
 struct claims {
-	struct node *node;
-	struct executor *home;
-	struct timer timer;
-	uint64_t retry_ms; /* to the next round, if this one fails */
-	struct task task;
-	struct task wake;
-	unsigned waking;       /* atomic: the task is posted */
+	struct job job;
 	struct id_set callers; /* nodes that wait for a claim of theirs */
-	bool busy;
-	bool again; /* woken meanwhile */
-	bool stopped;
+	unsigned waiting_runs; /* in a row, that have left young claims */
 
-	/* this round */
+	/* this run */
 	uint64_t now_ms;
-	bool failed;
-	bool waits;               /* there are claims that are not due yet */
-	struct id_set called;     /* `callers`, as of its beginning */
-	unsigned place;           /* in node->groups; others may change it */
-	struct node_group *group; /* being looked at */
-	uint32_t next_target;     /* where the look goes on */
+	bool waits;           /* there are claims that are not due yet */
+	struct id_set called; /* `callers`, as of its beginning */
+	uint32_t next_target; /* where the look goes on */
 	uint32_t next_slot;
-	bool found;
 	struct mailgroup_open_claim claim; /* without its set */
-	struct read_index read;
 	struct claim_run run;
 };
 
-static void group_next(struct claims *claims);
-static void look_on(struct claims *claims);
+enum {
+	CATCH_UP,
+	FIND,
+	RUN
+};
 
-/* The end of a round. */
-static void round_end(struct claims *claims)
-{
-	uint64_t wait_ms = TUNED(claims_again_ms, CLAIMS_AGAIN_MS);
-	bool left = claims->failed || claims->waits;
-
-	if (claims->failed || (claims->waits && claims->retry_ms < wait_ms))
-		wait_ms = claims->retry_ms;
-	claims->busy = false;
-	claims->retry_ms = left ? 2 * wait_ms : CLAIMS_FIRST_MS;
-	if (claims->retry_ms > CLAIMS_RETRY_MAX_MS)
-		claims->retry_ms = CLAIMS_RETRY_MAX_MS;
-	if (claims->again)
-		wait_ms = 0;
-	if (!claims->stopped)
-		timer_set(io_loop_timers(claims->node->main), &claims->timer,
-			  wait_ms);
-}
-
-/* ---- RUN ---- */
-
-static void ran(struct claim_run *run)
-{
-	struct claims *claims = run->owner;
-
-	if (run->err) {
-		claims->failed = true;
-		claims->next_target = run->group + 1;
-		claims->next_slot = 0;
-	}
-	look_on(claims);
-}
-
-static void run(struct claims *claims)
-{
-	claims->run = (struct claim_run){
-		.node = claims->node,
-		.home = claims->home,
-		.owner = claims,
-		.source_group = claims->group->number,
-		.group = claims->claim.group,
-		.slot = claims->claim.slot,
-		.turn = claims->claim.turn,
-	};
-	LOG_INFO("group %u: completing an interrupted MOVE to group %u (slot "
-		 "%u, turn %llu)",
-		 claims->run.source_group, claims->run.group, claims->run.slot,
-		 (unsigned long long)claims->run.turn);
-	claim_run_start(&claims->run, ran);
-}
-
-/* ---- LOOK ---- */
+/* ---- which are due ---- */
 
 /* Its client's node has no copy of the group. */
 static bool is_from_afar(const struct node *node, uint32_t group,
@@ -150,162 +85,154 @@ static bool is_due(const struct claims *claims, struct store_txn *txn,
 		   const struct mailgroup_open_claim *claim)
 {
 	uint64_t proposer = claim->op.proposer;
-	const struct node *node = claims->node;
+	const struct node *node = claims->job.node;
+	const struct node_group *group = claims->job.group;
 
 	/* An earlier life of this node; it may not be registered anew yet. */
 	if (proposer_node(proposer) == node->identity.node &&
 	    proposer_incarnation(proposer) <
-		    replica_incarnation(claims->group->replica))
+		    replica_incarnation(group->replica))
 		return true;
 	if (slots_registered(txn, proposer_node(proposer)) >
 		    proposer_incarnation(proposer) ||
 	    id_set_has(&claims->called, proposer_node(proposer)) ||
-	    is_from_afar(node, claims->group->number, proposer_node(proposer)))
+	    is_from_afar(node, group->number, proposer_node(proposer)))
 		return true;
 	return is_old(claims->now_ms, claim->since_ms);
 }
 
-static void look_at_all(struct claims *claims, struct store_txn *txn)
+static enum err find_due(struct flow *flow, struct store_txn *txn)
 {
-	while (!claims->found &&
-	       mailgroup_claim_next(txn, &claims->next_target,
+	struct claims *claims = flow->owner;
+
+	while (mailgroup_claim_next(txn, &claims->next_target,
 				    &claims->next_slot, &claims->claim)) {
-		claims->found = is_due(claims, txn, &claims->claim);
-		claims->waits |= !claims->found;
 		uidset_fini(&claims->claim.uids);
+		if (is_due(claims, txn, &claims->claim))
+			return ERR_NONE;
+		claims->waits = true;
 	}
+	return ERR_END;
 }
 
-static void looked(struct task *task)
-{
-	struct claims *claims = container_of(task, struct claims, task);
+/* ---- the job ---- */
 
-	if (claims->found && !claims->stopped) {
-		run(claims);
-		return;
-	}
-	group_next(claims);
+static struct flow_next catch_up(struct flow *flow)
+{
+	struct claims *claims = flow->owner;
+
+	claims->next_target = 0;
+	claims->next_slot = 0;
+	return flow_read_index_of(flow, claims->job.group->replica, FIND);
 }
 
-/* On a worker. */
-static void look(struct task *task)
+static struct flow_next find(struct flow *flow)
 {
-	struct claims *claims = container_of(task, struct claims, task);
-	struct store_env *env = replica_env(claims->group->replica);
-	struct store_txn *txn;
-
-	if (env && store_read_begin(env, &txn) == ERR_NONE) {
-		look_at_all(claims, txn);
-		claims->failed |= store_txn_error(txn) != ERR_NONE;
-		store_end(&txn);
-	} else {
-		claims->failed = true;
-	}
-	task_post(claims->home, task, looked);
+	return flow_read_on_pool(flow, job_of(flow)->group->number, find_due,
+				 RUN);
 }
 
-static void look_on(struct claims *claims)
+static void ran(struct claim_run *run)
 {
-	claims->found = false;
-	task_post(io_pool_executor(claims->node->pool), &claims->task, look);
-}
+	struct claims *claims = run->owner;
 
-/* ---- a round ---- */
-
-static void caught_up(struct read_index *read)
-{
-	struct claims *claims = read->owner;
-
-	if (!read->err) {
-		claims->next_target = 0;
+	if (run->err) {
+		job_fail(&claims->job, run->err,
+			 "cannot complete a MOVE to group %u: %s", run->group,
+			 err_text(run->err));
+		claims->next_target = run->group + 1;
 		claims->next_slot = 0;
-		look_on(claims);
-		return;
 	}
-	claims->failed = true;
-	group_next(claims);
+	flow_resume(&claims->job.flow, ERR_NONE);
 }
 
-static bool leads(const struct node_group *group)
+static struct flow_next run(struct flow *flow)
 {
-	struct replica_status status;
+	struct claims *claims = flow->owner;
 
-	replica_get_status(group->replica, &status);
-	return status.leader && !trust_only_votes(group->node);
-}
-
-/* The next one that this node leads. */
-static bool find_group(struct claims *claims)
-{
-	while (claims->place < claims->node->group_count) {
-		claims->group = node_group(claims->node, claims->place++);
-		if (leads(claims->group))
-			return true;
-	}
-	return false;
-}
-
-static void group_next(struct claims *claims)
-{
-	if (claims->stopped || !find_group(claims)) {
-		round_end(claims);
-		return;
-	}
-	claims->read = (struct read_index){
-		.home = claims->home,
+	claims->run = (struct claim_run){
+		.node = flow->node,
+		.home = flow->home,
 		.owner = claims,
+		.source_group = claims->job.group->number,
+		.group = claims->claim.group,
+		.slot = claims->claim.slot,
+		.turn = claims->claim.turn,
 	};
-	replica_read_index(claims->group->replica, &claims->read, caught_up);
+	LOG_INFO("group %u: completing an interrupted MOVE to group %u (slot "
+		 "%u, turn %llu)",
+		 claims->run.source_group, claims->run.group, claims->run.slot,
+		 (unsigned long long)claims->run.turn);
+	claim_run_start(&claims->run, ran);
+	return flow_wait(FIND);
 }
 
-static void round_begin(struct claims *claims)
+static const struct flow_step steps[] = {
+	[CATCH_UP] = { "catch up", catch_up, THEN(FIND) },
+	[FIND] = { "find a claim", find, THEN(RUN) },
+	[RUN] = { "carry it out", run, THEN(FIND), WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("an open claim", steps);
+
+static void begin(struct job *job)
 {
-	claims->busy = true;
-	claims->again = false;
-	claims->failed = false;
+	struct claims *claims = job->state;
+
 	claims->waits = false;
 	id_set_fini(&claims->called);
 	claims->called = claims->callers;
 	claims->callers = (struct id_set){ 0 };
-	claims->now_ms = node_time_ms(claims->node);
-	claims->place = 1; /* behind the directory */
-	group_next(claims);
+	claims->now_ms = node_time_ms(job->node);
 }
 
-static void fired(struct timer *timer)
+/* The proposer of a young claim may die at any moment. */
+static void end(struct job *job)
 {
-	struct claims *claims = container_of(timer, struct claims, timer);
+	struct claims *claims = job->state;
 
-	if (!claims->stopped && !claims->busy)
-		round_begin(claims);
+	claims->waiting_runs = claims->waits ? claims->waiting_runs + 1 : 0;
+	if (claims->waits && !job->err)
+		job_run_within(job, backoff_ms(claims->waiting_runs,
+					       CLAIMS_SOON_MS, JOB_LONGEST_MS));
 }
 
-static void woken(struct task *task)
+static void fini(struct job *job)
 {
-	struct claims *claims = container_of(task, struct claims, wake);
+	struct claims *claims = job->state;
 
-	__atomic_store_n(&claims->waking, 0u, __ATOMIC_SEQ_CST);
-	claims->again = claims->busy;
-	if (claims->stopped || claims->busy)
-		return;
-	timer_stop(io_loop_timers(claims->node->main), &claims->timer);
-	round_begin(claims);
+	id_set_fini(&claims->callers);
+	id_set_fini(&claims->called);
 }
 
-void claims_wake(struct claims *claims)
-{
-	if (__atomic_exchange_n(&claims->waking, 1u, __ATOMIC_SEQ_CST))
-		return;
-	task_post(claims->home, &claims->wake, woken);
-}
-
-void claims_called(struct claims *claims, uint32_t node)
-{
-	id_set_add(&claims->callers, node);
-	claims_wake(claims);
-}
+const struct job_type claims_job = {
+	.name = "interrupted-moves",
+	JOB_STATE(struct claims),
+	.table = &table,
+	.scope = JOB_FOR_LED_MAIL_GROUPS,
+	.first_ms = CLAIMS_SOON_MS,
+	.every_ms = CLAIMS_AGAIN_MS,
+	.knob = "claims_again_ms",
+	.wakes = JOB_ON(LEADING),
+	.retry_ms = CLAIMS_SOON_MS,
+	.begin = begin,
+	.end = end,
+	.fini = fini,
+};
 
 /* ---- calling others ---- */
+
+void claims_called(struct node *node, uint32_t caller)
+{
+	struct job *job = job_find(node, &claims_job);
+	struct claims *claims;
+
+	if (!job)
+		return;
+	claims = job->state;
+	id_set_add(&claims->callers, caller);
+	job_wake(job);
+}
 
 struct call {
 	struct task task;
@@ -318,8 +245,8 @@ static void call_own(struct task *task)
 	struct call *call = container_of(task, struct call, task);
 	struct node *node = call->node;
 
-	if (!node->stopping && node->claims)
-		claims_called(node->claims, node->identity.node);
+	if (!node->stopping)
+		claims_called(node, node->identity.node);
 	mem_free(call);
 }
 
@@ -330,48 +257,6 @@ void claims_call(struct node *node)
 	call->node = node;
 	node_peers_tell(node, 0, TOLD_CLAIM, SLICE_NONE);
 	task_post(io_loop_executor(node->main), &call->task, call_own);
-}
-
-/* ---- life ---- */
-
-static void on_leading(void *arg, const struct node_event *event unused_arg)
-{
-	claims_wake(arg);
-}
-
-struct claims *claims_new(struct node *node)
-{
-	struct claims *claims = mem_zalloc(1, sizeof(*claims));
-
-	claims->node = node;
-	claims->home = io_loop_executor(node->main);
-	claims->retry_ms = CLAIMS_FIRST_MS;
-	timer_init(&claims->timer, fired);
-	timer_set(io_loop_timers(node->main), &claims->timer, CLAIMS_FIRST_MS);
-	node_subscribe(&node->events, NODE_EVENT_LEADING, on_leading, claims);
-	return claims;
-}
-
-void claims_stop(struct claims *claims)
-{
-	claims->stopped = true;
-	timer_stop(io_loop_timers(claims->node->main), &claims->timer);
-}
-
-bool claims_is_busy(const struct claims *claims)
-{
-	return claims->busy;
-}
-
-void claims_free(struct claims **claimsp)
-{
-	struct claims *claims = *claimsp;
-
-	*claimsp = NULL;
-	claims_stop(claims);
-	id_set_fini(&claims->callers);
-	id_set_fini(&claims->called);
-	mem_free(claims);
 }
 
 /* ---- for people ---- */

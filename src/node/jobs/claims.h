@@ -14,7 +14,6 @@
 #ifndef SERVER_CLAIMS_H
 #define SERVER_CLAIMS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/tables/env.h"
@@ -22,29 +21,13 @@
 /* A claim that is open for so long is shown by `status`. */
 #define CLAIMS_LONG_MS 60000
 
-struct claims;
 struct node;
 
-/* On the main loop; the work begins by itself. */
-struct claims *claims_new(struct node *node);
-
-/* There may be something to do: a replica leads. Any thread. */
-void claims_wake(struct claims *claims);
-
-/* `node` waits for a claim of its own that it cannot run. On the main loop. */
-void claims_called(struct claims *claims, uint32_t node);
+/* `caller` waits for a claim of its own that it cannot run. Main loop. */
+void claims_called(struct node *node, uint32_t caller);
 
 /* On the way to whoever leads: a claim waits that this node cannot run. */
 void claims_call(struct node *node);
-
-/* No new step begins; on the main loop. */
-void claims_stop(struct claims *claims);
-
-/* A step is under way: the groups cannot be closed yet. */
-bool claims_is_busy(const struct claims *claims);
-
-/* After the main loop has ended. */
-void claims_free(struct claims **claimsp);
 
 /* For people: how many claims are open, and how many of them for long. */
 struct claims_count {

@@ -1,7 +1,5 @@
 /*
- * A pass over the node's LMDB files (compactor.h). For each file:
- *
- *   STEP on a worker -> (a CHECKPOINT | WAIT for snapshots) -> STEP ... -> FREE
+ * The job that makes passes over the node's LMDB files (compactor.h).
  *
  * The store decides whether a file is worth compacting. A file that fails is
  * reported and left as it is, and the pass goes on.
@@ -13,8 +11,9 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_row.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "raft/replica/replica_checkpoint.h"
 #include "store/tables/compaction.h"
 
@@ -33,22 +32,20 @@ struct pause {
 	uint64_t until_ms;
 };
 
+extern const struct job_type compactor_job;
+
 struct compactor {
-	struct node *node;
-	struct timer look;
-	bool stopped;
+	struct job job;
 	struct compactor_client client; /* `done` is NULL if there is none */
 	struct pause *pauses;
 	unsigned pause_count;
 	uint64_t read_at_ms; /* the next careful pass */
 
 	/* The pass. */
-	bool running;
 	bool thorough; /* for the client */
 	bool careful;
 	uint64_t next_file;
 	struct compactor_result result;
-	struct buf failure;
 
 	/* The current file. */
 	uint64_t file;
@@ -58,33 +55,18 @@ struct compactor {
 	struct store_compaction *compaction;
 	struct store_compaction_status status;
 	enum err err;
-	struct task task;
-	struct timer wait;
 	unsigned waited_ms;
 	uint64_t progress_at_ms;
 	struct replica_checkpoint group_checkpoint;
-	struct body_checkpoint index_checkpoint;
 };
 
-static void next_file(struct compactor *compactor);
-static void step(struct compactor *compactor);
-
-static uint64_t now_ms(const struct compactor *compactor)
-{
-	return clock_mono_ms(io_loop_clock(compactor->node->main));
-}
-
-static void on_pool(struct compactor *compactor, task_run *run)
-{
-	task_post(io_pool_executor(compactor->node->pool), &compactor->task,
-		  run);
-}
-
-static void on_main(struct compactor *compactor, task_run *run)
-{
-	task_post(io_loop_executor(compactor->node->main), &compactor->task,
-		  run);
-}
+enum {
+	NEXT_FILE,
+	STEP,
+	STEPPED,
+	FREE,
+	REPORT
+};
 
 /* ---- pauses ---- */
 
@@ -129,22 +111,20 @@ static void note_failure(struct compactor *compactor)
 	if (compactor->err != ERR_CANCELLED &&
 	    compactor->err != ERR_UNAVAILABLE)
 		LOG_WARN("cannot compact %s: %s", name, text);
-	if (compactor->result.failures++ > 0)
-		return;
-	buf_clear(&compactor->failure);
-	buf_printf(&compactor->failure, "cannot compact %s: %s", name, text);
-	compactor->result.failure = buf_cstr(&compactor->failure);
+	job_fail(&compactor->job, compactor->err, "cannot compact %s: %s", name,
+		 text);
+	compactor->result.failures++;
+	compactor->result.failure = buf_cstr(&compactor->job.why);
 }
 
-static void file_freed(struct task *task)
+static struct flow_next report(struct flow *flow)
 {
-	struct compactor *compactor =
-		container_of(task, struct compactor, task);
+	struct compactor *compactor = flow->owner;
 	const struct store_compaction_status *status = &compactor->status;
 
 	if (status->copied || compactor->err != ERR_NONE)
 		pause_of(compactor, compactor->file)->until_ms =
-			now_ms(compactor) +
+			job_now_ms(&compactor->job) +
 			TUNED(compaction_pause_ms, COMPACTOR_PAUSE_MS);
 	if (status->swapped) {
 		LOG_INFO("compacted %s from %" PRIu64 " to %" PRIu64 " bytes",
@@ -157,85 +137,31 @@ static void file_freed(struct task *task)
 	} else if (compactor->err != ERR_NONE) {
 		note_failure(compactor);
 	}
-	next_file(compactor);
+	return flow_go(flow, NEXT_FILE);
 }
 
-static void file_free(struct task *task)
+static enum err free_compaction(struct flow *flow)
 {
-	struct compactor *compactor =
-		container_of(task, struct compactor, task);
+	struct compactor *compactor = flow->owner;
 
 	store_compaction_free(&compactor->compaction);
-	on_main(compactor, file_freed);
+	return ERR_NONE;
 }
 
-static void file_end(struct compactor *compactor, enum err err)
+static struct flow_next free_file(struct flow *flow)
 {
-	compactor->err = err;
-	on_pool(compactor, file_free);
+	struct compactor *compactor = flow->owner;
+
+	compactor->err = flow->err;
+	return flow_on_pool(flow, free_compaction, REPORT);
 }
 
-/* ---- between two steps ---- */
-
-static void checkpoint_ended(struct compactor *compactor, enum err err)
-{
-	if (err != ERR_NONE)
-		file_end(compactor, err);
-	else
-		step(compactor);
-}
-
-static void group_checkpointed(struct task *task)
-{
-	struct compactor *compactor =
-		container_of(task, struct compactor, group_checkpoint.task);
-
-	checkpoint_ended(compactor, compactor->group_checkpoint.err);
-}
-
-static void index_checkpointed(struct body_checkpoint *checkpoint)
-{
-	checkpoint_ended(checkpoint->owner, checkpoint->err);
-}
-
-static void checkpoint(struct compactor *compactor)
-{
-	struct executor *home = io_loop_executor(compactor->node->main);
-
-	if (compactor->replica) {
-		compactor->group_checkpoint.home = home;
-		replica_checkpoint_request(compactor->replica,
-					   &compactor->group_checkpoint,
-					   group_checkpointed);
-		return;
-	}
-	compactor->index_checkpoint = (struct body_checkpoint){
-		.home = home,
-		.owner = compactor,
-	};
-	body_store_checkpoint(compactor->node->bodies,
-			      &compactor->index_checkpoint, index_checkpointed);
-}
-
-static void waited(struct timer *timer)
-{
-	step(container_of(timer, struct compactor, wait));
-}
-
-static void wait_for_snapshots(struct compactor *compactor)
-{
-	compactor->waited_ms += WAIT_STEP_MS;
-	if (compactor->waited_ms <= WAIT_MAX_MS)
-		timer_set(io_loop_timers(compactor->node->main),
-			  &compactor->wait, WAIT_STEP_MS);
-	else
-		file_end(compactor, compactor->thorough ? ERR_BUSY : ERR_NONE);
-}
+/* ---- the steps of a file ---- */
 
 static void report_progress(struct compactor *compactor)
 {
 	const struct store_compaction_status *status = &compactor->status;
-	uint64_t now = now_ms(compactor);
+	uint64_t now = job_now_ms(&compactor->job);
 
 	if (!compactor->client.done || !status->copied ||
 	    now < compactor->progress_at_ms)
@@ -247,55 +173,72 @@ static void report_progress(struct compactor *compactor)
 		status->total);
 }
 
-/* ---- a step ---- */
+static enum err compact_some(struct flow *flow)
+{
+	struct compactor *compactor = flow->owner;
 
-static void stepped(struct task *task)
+	return store_compaction_step(compactor->compaction, &compactor->status);
+}
+
+static bool is_in_service(const struct compactor *compactor)
+{
+	const struct node *node = compactor->job.node;
+	struct replica *replica = compactor->replica;
+
+	if (!replica)
+		return body_store_index(node->bodies) == compactor->env;
+	return replica_env(replica) == compactor->env &&
+	       node_replica(node, (uint32_t)compactor->file) == replica;
+}
+
+static struct flow_next step(struct flow *flow)
+{
+	const struct compactor *compactor = flow->owner;
+
+	MUST(compactor->compaction);
+	if (flow->err)
+		return flow_check(flow, flow->err, FREE);
+	if (compactor->job.is_stopped)
+		return flow_check(flow, ERR_CANCELLED, FREE);
+	if (!is_in_service(compactor))
+		return flow_check(flow, ERR_UNAVAILABLE, FREE);
+	return flow_on_pool(flow, compact_some, STEPPED);
+}
+
+static void group_checkpointed(struct task *task)
 {
 	struct compactor *compactor =
-		container_of(task, struct compactor, task);
+		container_of(task, struct compactor, group_checkpoint.task);
+
+	flow_resume(&compactor->job.flow, compactor->group_checkpoint.err);
+}
+
+static struct flow_next stepped(struct flow *flow)
+{
+	struct compactor *compactor = flow->owner;
 
 	switch (compactor->status.next) {
 	case COMPACTION_NEXT_STEP:
 		report_progress(compactor);
-		step(compactor);
-		return;
+		return flow_go(flow, STEP);
 	case COMPACTION_NEXT_CHECKPOINT:
-		checkpoint(compactor);
-		return;
+		if (!compactor->replica)
+			return flow_checkpoint_bodies(flow, STEP);
+		compactor->group_checkpoint.home = flow->home;
+		replica_checkpoint_request(compactor->replica,
+					   &compactor->group_checkpoint,
+					   group_checkpointed);
+		return flow_wait(STEP);
 	case COMPACTION_NEXT_WAIT:
-		wait_for_snapshots(compactor);
-		return;
+		compactor->waited_ms += WAIT_STEP_MS;
+		if (compactor->waited_ms <= WAIT_MAX_MS)
+			return flow_delay(flow, WAIT_STEP_MS, STEP);
+		return flow_check(
+			flow, compactor->thorough ? ERR_BUSY : ERR_NONE, FREE);
 	case COMPACTION_NEXT_END:
-		file_end(compactor, compactor->err);
-		return;
+		break;
 	}
-}
-
-static void step_run(struct task *task)
-{
-	struct compactor *compactor =
-		container_of(task, struct compactor, task);
-
-	compactor->err = store_compaction_step(compactor->compaction,
-					       &compactor->status);
-	on_main(compactor, stepped);
-}
-
-static void step(struct compactor *compactor)
-{
-	struct replica *replica = compactor->replica;
-
-	if (compactor->stopped)
-		file_end(compactor, ERR_CANCELLED);
-	else if (!replica
-			 ? body_store_index(compactor->node->bodies) !=
-				   compactor->env
-			 : (replica_env(replica) != compactor->env ||
-			    node_replica(compactor->node,
-					 (uint32_t)compactor->file) != replica))
-		file_end(compactor, ERR_UNAVAILABLE);
-	else
-		on_pool(compactor, step_run);
+	return flow_check(flow, flow->err, FREE);
 }
 
 /* ---- a pass ---- */
@@ -317,10 +260,10 @@ static uint64_t first_file_from(const struct node *node, uint64_t from)
 /* False: the file is left out of this pass. */
 static bool choose(struct compactor *compactor, uint64_t file)
 {
-	struct node *node = compactor->node;
+	struct node *node = compactor->job.node;
 
 	if (!compactor->thorough && !compactor->careful &&
-	    now_ms(compactor) < pause_of(compactor, file)->until_ms)
+	    job_now_ms(&compactor->job) < pause_of(compactor, file)->until_ms)
 		return false;
 	compactor->file = file;
 	buf_clear(&compactor->name);
@@ -340,40 +283,6 @@ static bool choose(struct compactor *compactor, uint64_t file)
 	return compactor->env != NULL;
 }
 
-static void pass_run(struct task *task)
-{
-	struct compactor *compactor =
-		container_of(task, struct compactor, task);
-
-	compactor->thorough = compactor->client.done != NULL;
-	compactor->careful = now_ms(compactor) >= compactor->read_at_ms;
-	if (compactor->careful)
-		compactor->read_at_ms = now_ms(compactor) + COMPACTOR_READ_MS;
-	compactor->next_file = 0;
-	compactor->result = (struct compactor_result){ 0 };
-	next_file(compactor);
-}
-
-static void pass_begin(struct compactor *compactor)
-{
-	compactor->running = true;
-	on_main(compactor, pass_run);
-}
-
-static void pass_end(struct compactor *compactor)
-{
-	struct compactor_client client = compactor->client;
-
-	if (client.done && !compactor->thorough) {
-		pass_begin(compactor);
-		return;
-	}
-	compactor->running = false;
-	compactor->client.done = NULL;
-	if (client.done)
-		client.done(client.arg, &compactor->result);
-}
-
 static enum store_compaction_kind kind_for(const struct compactor *compactor)
 {
 	if (compactor->thorough)
@@ -384,18 +293,19 @@ static enum store_compaction_kind kind_for(const struct compactor *compactor)
 	return COMPACTION_QUICK;
 }
 
-static void next_file(struct compactor *compactor)
+static struct flow_next next_file(struct flow *flow)
 {
+	struct compactor *compactor = flow->owner;
 	struct store_compaction_options options = {
-		.reserve = compactor->node->settings->space_min,
+		.reserve = compactor->job.node->settings->space_min,
 		.scanned_table = MAILGROUP_TABLE_FIXED,
 	};
 
 	/* An automatic pass makes way for a client's. */
 	while (compactor->next_file <= BODY_INDEX &&
 	       (compactor->thorough || !compactor->client.done)) {
-		uint64_t file =
-			first_file_from(compactor->node, compactor->next_file);
+		uint64_t file = first_file_from(compactor->job.node,
+						compactor->next_file);
 
 		compactor->next_file = file + 1;
 		if (!choose(compactor, file))
@@ -406,75 +316,111 @@ static void next_file(struct compactor *compactor)
 			store_compaction_new(compactor->env, &options);
 		compactor->status = (struct store_compaction_status){ 0 };
 		compactor->waited_ms = 0;
-		compactor->progress_at_ms = now_ms(compactor) + PROGRESS_MS;
-		step(compactor);
-		return;
+		compactor->progress_at_ms =
+			job_now_ms(&compactor->job) + PROGRESS_MS;
+		return flow_go(flow, STEP);
 	}
-	pass_end(compactor);
+	return flow_end(flow, ERR_NONE);
 }
 
-static void look_later(struct compactor *compactor)
+static const struct flow_step steps[] = {
+	[NEXT_FILE] = { "choose a file", next_file, THEN(STEP) },
+	[STEP] = { "copy it", step, THEN(STEPPED, FREE), TAKES_ERRORS,
+		   WAITS_LONG },
+	[STEPPED] = { "checkpoint it, or wait for snapshots", stepped,
+		      THEN(STEP, FREE), TAKES_ERRORS, WAITS_LONG },
+	[FREE] = { "close it", free_file, THEN(REPORT), TAKES_ERRORS,
+		   WAITS_LONG },
+	[REPORT] = { "report the result", report, THEN(NEXT_FILE) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a compaction", steps);
+
+/* ---- the job ---- */
+
+static void init(struct job *job)
 {
-	timer_set(io_loop_timers(compactor->node->main), &compactor->look,
-		  TUNED(compaction_look_ms, COMPACTOR_LOOK_MS));
-}
+	struct compactor *compactor = job->state;
+	uint64_t turn = job->node->identity.node % COMPACTOR_TURNS;
 
-static void look(struct timer *timer)
-{
-	struct compactor *compactor =
-		container_of(timer, struct compactor, look);
-
-	look_later(compactor);
-	if (!compactor->running)
-		pass_begin(compactor);
-}
-
-enum err compactor_run(struct compactor *compactor,
-		       const struct compactor_client *client)
-{
-	if (compactor->stopped || compactor->client.done)
-		return ERR_BUSY;
-	compactor->client = *client;
-	if (!compactor->running)
-		pass_begin(compactor);
-	return ERR_NONE;
-}
-
-struct compactor *compactor_new(struct node *node)
-{
-	struct compactor *compactor = mem_zalloc(1, sizeof(*compactor));
-	uint64_t turn = node->identity.node % COMPACTOR_TURNS;
-
-	compactor->node = node;
 	compactor->read_at_ms =
-		now_ms(compactor) +
+		job_now_ms(job) +
 		TUNED(compaction_read_ms,
 		      COMPACTOR_READ_FIRST_MS + turn * COMPACTOR_TURN_MS);
-	timer_init(&compactor->look, look);
-	timer_init(&compactor->wait, waited);
-	look_later(compactor);
-	return compactor;
 }
 
-void compactor_stop(struct compactor *compactor)
+static void begin(struct job *job)
 {
-	compactor->stopped = true;
-	timer_stop(io_loop_timers(compactor->node->main), &compactor->look);
+	struct compactor *compactor = job->state;
+
+	compactor->thorough = compactor->client.done != NULL;
+	compactor->careful = job->began_ms >= compactor->read_at_ms;
+	if (compactor->careful)
+		compactor->read_at_ms = job->began_ms + COMPACTOR_READ_MS;
+	compactor->next_file = 0;
+	compactor->result = (struct compactor_result){ 0 };
 }
 
-bool compactor_is_busy(const struct compactor *compactor)
+static void answer(struct compactor *compactor,
+		   const struct compactor_result *result)
 {
-	return compactor->running;
+	struct compactor_client client = compactor->client;
+
+	compactor->client.done = NULL;
+	compactor->thorough = false;
+	client.done(client.arg, result);
 }
 
-void compactor_free(struct compactor **compactorp)
+static void end(struct job *job)
 {
-	struct compactor *compactor = *compactorp;
+	struct compactor *compactor = job->state;
 
-	*compactorp = NULL;
-	compactor_stop(compactor);
+	if (compactor->thorough)
+		answer(compactor, &compactor->result);
+}
+
+/* The pass of a client that still waits will not begin. */
+static void stop(struct job *job)
+{
+	struct compactor *compactor = job->state;
+	const struct compactor_result refused = {
+		.failures = 1,
+		.failure = "cannot compact the directory: the node is stopping",
+	};
+
+	if (compactor->client.done && !compactor->thorough)
+		answer(compactor, &refused);
+}
+
+static void fini(struct job *job)
+{
+	struct compactor *compactor = job->state;
+
 	buf_fini(&compactor->name);
-	buf_fini(&compactor->failure);
 	mem_free(compactor->pauses);
-	mem_free(compactor);
+}
+
+const struct job_type compactor_job = {
+	.name = "compaction",
+	JOB_STATE(struct compactor),
+	.table = &table,
+	.every_ms = COMPACTOR_LOOK_MS,
+	.knob = "compaction_look_ms",
+	.finishes_run = true,
+	.init = init,
+	.begin = begin,
+	.end = end,
+	.stop = stop,
+	.fini = fini,
+};
+
+enum err compactor_run(struct node *node, const struct compactor_client *client)
+{
+	struct compactor *compactor = job_find(node, &compactor_job)->state;
+
+	if (compactor->job.is_stopped || compactor->client.done)
+		return ERR_BUSY;
+	compactor->client = *client;
+	job_run_within(&compactor->job, 0);
+	return ERR_NONE;
 }

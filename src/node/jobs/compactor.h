@@ -6,7 +6,6 @@
 #ifndef NODE_JOBS_COMPACTOR_H
 #define NODE_JOBS_COMPACTOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -26,7 +25,6 @@
 #define COMPACTOR_PAUSE_MS (3600u * 1000)
 
 struct node;
-struct compactor;
 
 struct compactor_result {
 	unsigned files;      /* that were compacted */
@@ -43,19 +41,12 @@ struct compactor_client {
 	void (*done)(void *arg, const struct compactor_result *result);
 };
 
-struct compactor *compactor_new(struct node *node);
-
 /*
  * Compacts every file that is worth it (a thorough compaction), after the
  * automatic compaction that may be running. The callbacks run later.
  * ERR_BUSY: another client is waiting, or the node is stopping.
  */
-must_use enum err compactor_run(struct compactor *compactor,
+must_use enum err compactor_run(struct node *node,
 				const struct compactor_client *client);
-
-/* Gives up the current compaction, and begins no more. */
-void compactor_stop(struct compactor *compactor);
-bool compactor_is_busy(const struct compactor *compactor);
-void compactor_free(struct compactor **compactorp);
 
 #endif

@@ -1,51 +1,32 @@
 /*
- * Drops abandoned copies, on the main loop, now and then.
- *
- * For each mail group: READ INDEX (after a start the log is still being
- * replayed) -> LOOK on a worker for the next one -> DROP until nothing is left
- * of it -> LOOK behind it ...
- *
- * A group that does not answer, and a DROP that is refused, are left to the
- * next round, which then comes soon: right after a start a group may just have
- * no leader yet. Each failure doubles the time to the next round, for a round
- * walks through all mailboxes.
+ * The job that drops abandoned copies (copies.h). It begins with a read index,
+ * because after a start the log is still being replayed.
  */
 #include "node/jobs/copies.h"
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/panic.h"
+#include "base/time_units.h"
 #include "cluster/mailgroup/mailgroup_command.h"
-#include "node/core/node.h"
-#include "node/core/trust/trust.h"
+#include "node/flow/job.h"
 
-#define COPIES_FIRST_MS 1000         /* after the start, or a first failure */
-#define COPIES_AGAIN_MS (600 * 1000) /* between rounds */
-#define COPIES_OLD_MS (3600 * 1000)  /* no COPY takes so long */
-#define COPIES_SLICE 10000           /* mailboxes of one transaction */
+#define COPIES_SOON_MS 1000         /* after the start, or a first failure */
+#define COPIES_OLD_MS (3600 * 1000) /* no COPY takes so long */
+#define COPIES_SLICE 10000          /* mailboxes of one transaction */
 
 struct copies {
-	struct node *node;
-	struct executor *home;
-	struct timer timer;
-	uint64_t retry_ms; /* to the next round, if this one fails */
-	struct task task;
-	bool busy;
-	bool stopped;
-
+	struct job job;
 	struct copies_seen seen;
+	uint64_t mailbox;  /* the last that was looked at */
+	struct op_id copy; /* what was found there; turn 0: nothing */
+};
 
-	/* this round */
-	uint64_t now_ms; /* monotonic */
-	bool failed;
-	unsigned place;           /* in node->groups; others may change it */
-	struct node_group *group; /* being looked at */
-	uint64_t mailbox;
-	bool has_more;     /* mailboxes after that one */
-	struct op_id copy; /* what the look has found; turn 0: nothing */
-	struct proposal proposal;
-	struct read_index read;
+enum {
+	CATCH_UP,
+	FIND,
+	FOUND,
+	DROP,
+	DROPPED
 };
 
 /* ---- which are abandoned ---- */
@@ -94,220 +75,120 @@ void copies_seen_all(struct copies_seen *seen, uint32_t group)
 	seen->count = kept;
 }
 
-static struct replica *replica_of(const struct copies *copies)
-{
-	return copies->group->replica;
-}
-
 /* Nobody goes on with what this node began before its last start. */
-static bool is_of_earlier_life(const struct copies *copies,
-			       const struct op_id *copy)
+static bool is_of_earlier_life(const struct job *job, const struct op_id *copy)
 {
-	return copy->proposer >> 32 == copies->node->identity.node &&
+	return copy->proposer >> 32 == job->node->identity.node &&
 	       (uint32_t)copy->proposer <
-		       replica_incarnation(replica_of(copies));
+		       replica_incarnation(job->group->replica);
 }
 
-/* ---- rounds ---- */
-
-/* The end of a round. */
-static void round_end(struct copies *copies)
+/* Up to the next abandoned copy, or the end of a slice of the mailboxes. */
+static enum err find_abandoned(struct flow *flow, struct store_txn *txn)
 {
-	uint64_t wait_ms = copies->failed ? copies->retry_ms : COPIES_AGAIN_MS;
-
-	copies->busy = false;
-	copies->retry_ms = copies->failed ? 2 * wait_ms : COPIES_FIRST_MS;
-	if (copies->retry_ms > COPIES_AGAIN_MS)
-		copies->retry_ms = COPIES_AGAIN_MS;
-	if (!copies->stopped)
-		timer_set(io_loop_timers(copies->node->main), &copies->timer,
-			  wait_ms);
-}
-
-static void group_next(struct copies *copies);
-
-/* ---- LOOK ---- */
-
-/* A slice of the group's mailboxes; false: there are no more. */
-static bool look_at_some(struct copies *copies, struct store_txn *txn)
-{
+	struct copies *copies = flow->owner;
+	const struct job *job = &copies->job;
 	uint64_t since_ms; /* by its maker's clock: not to be relied on */
 	struct op_id copy;
 
-	for (unsigned i = 0; i < COPIES_SLICE; i++) {
+	copies->copy = (struct op_id){ 0 };
+	for (unsigned i = 0; i < COPIES_SLICE && copies->copy.turn == 0; i++) {
 		copies->mailbox = mailgroup_mailbox_next(txn, copies->mailbox);
 		if (!copies->mailbox)
-			return false;
-		if (!mailgroup_copying(txn, copies->mailbox, &copy,
-				       &since_ms) ||
-		    (!is_of_earlier_life(copies, &copy) &&
-		     !copies_see(&copies->seen, copies->group->number, &copy,
-				 copies->now_ms)))
-			continue;
-		copies->copy = copy;
-		return true;
+			break;
+		if (mailgroup_copying(txn, copies->mailbox, &copy, &since_ms) &&
+		    (is_of_earlier_life(job, &copy) ||
+		     copies_see(&copies->seen, job->group->number, &copy,
+				job->began_ms)))
+			copies->copy = copy;
 	}
-	return true;
+	return ERR_NONE;
 }
 
-static void looked(struct task *task);
+/* ---- the job ---- */
 
-/* On a worker: up to the next abandoned copy, or the end of a slice. */
-static void look(struct task *task)
+static struct flow_next catch_up(struct flow *flow)
 {
-	struct copies *copies = container_of(task, struct copies, task);
-	struct store_env *env = replica_env(replica_of(copies));
-	struct store_txn *txn;
-	bool good = env && store_read_begin(env, &txn) == ERR_NONE;
-	bool more = false;
+	struct copies *copies = flow->owner;
 
-	if (good) {
-		more = look_at_some(copies, txn);
-		good = store_txn_error(txn) == ERR_NONE;
-		store_end(&txn);
+	copies->mailbox = 0;
+	return flow_read_index_of(flow, copies->job.group->replica, FIND);
+}
+
+static struct flow_next find_next(struct flow *flow)
+{
+	return flow_read_on_pool(flow, job_of(flow)->group->number,
+				 find_abandoned, FOUND);
+}
+
+static struct flow_next found(struct flow *flow)
+{
+	struct copies *copies = flow->owner;
+	uint32_t group = copies->job.group->number;
+
+	if (copies->mailbox == 0) {
+		copies_seen_all(&copies->seen, group);
+		return flow_end(flow, ERR_NONE);
 	}
-	copies->has_more = good && more;
-	copies->failed |= env && !good;
-	if (good && !more)
-		copies_seen_all(&copies->seen, copies->group->number);
-	task_post(copies->home, task, looked);
+	if (copies->copy.turn == 0)
+		return flow_go(flow, FIND);
+	LOG_INFO("group %u: discarding an interrupted large COPY into mailbox "
+		 "%llx",
+		 group, (unsigned long long)copies->mailbox);
+	return flow_go(flow, DROP);
 }
 
-static void look_on(struct copies *copies)
+static struct flow_next drop(struct flow *flow)
 {
-	copies->copy = (struct op_id){ 0 };
-	task_post(io_pool_executor(copies->node->pool), &copies->task, look);
-}
-
-/* ---- DROP ---- */
-
-static void drop(struct copies *copies);
-
-static void dropped(struct proposal *proposal)
-{
-	struct copies *copies = proposal->owner;
-	struct mailgroup_more_result result = { 0 };
-	enum err err = proposal->err;
-
-	if (!err)
-		err = mailgroup_more_result(buf_slice(&proposal->result),
-					    &result);
-	copies->failed |= err != ERR_NONE;
-	if (!err && result.more && !copies->stopped)
-		drop(copies);
-	else
-		look_on(copies);
-}
-
-static void drop(struct copies *copies)
-{
-	struct mailgroup_copy_drop command = {
+	const struct copies *copies = flow->owner;
+	const struct mailgroup_copy_drop command = {
 		.copy = copies->copy,
 		.mailbox = copies->mailbox,
 	};
 
-	proposal_fini(&copies->proposal);
-	proposal_init(&copies->proposal, copies->home, copies);
-	MUST(mailgroup_copy_drop_encode(&command, &copies->proposal.body) ==
-	     ERR_NONE);
-	copies->proposal.kind = MAILGROUP_COPY_DROP;
-	copies->proposal.version = MAILGROUP_COMMAND_VERSION;
-	replica_propose(replica_of(copies), &copies->proposal, dropped);
+	return flow_propose_at(
+		flow, copies->job.group->replica, MAILGROUP_COPY_DROP,
+		mailgroup_copy_drop_encode(&command, flow_command(flow)),
+		DROPPED);
 }
 
-static void looked(struct task *task)
+/* A refusal concerns one mailbox. */
+static struct flow_next dropped(struct flow *flow)
 {
-	struct copies *copies = container_of(task, struct copies, task);
+	struct mailgroup_more_result result = { 0 };
+	enum err err = flow->err;
 
-	if (copies->copy.turn == 0 && copies->has_more && !copies->stopped) {
-		look_on(copies);
-		return;
-	}
-	if (copies->copy.turn == 0 || copies->stopped) {
-		group_next(copies);
-		return;
-	}
-	LOG_INFO("group %u: discarding an interrupted large COPY into mailbox "
-		 "%llx",
-		 copies->group->number, (unsigned long long)copies->mailbox);
-	drop(copies);
+	if (job_of(flow)->is_stopped)
+		return flow_end(flow, ERR_CANCELLED);
+	if (!err)
+		err = mailgroup_more_result(flow_result(flow), &result);
+	job_fail(job_of(flow), err, "cannot discard a COPY: %s", err_text(err));
+	return flow_go(flow, !err && result.more ? DROP : FIND);
 }
 
-/* ---- a round ---- */
+static const struct flow_step steps[] = {
+	[CATCH_UP] = { "catch up", catch_up, THEN(FIND) },
+	[FIND] = { "read the mailboxes", find_next, THEN(FOUND), WAITS_LONG },
+	[FOUND] = { "choose a copy", found, THEN(FIND, DROP) },
+	[DROP] = { "discard it", drop, THEN(DROPPED) },
+	[DROPPED] = { "read the result", dropped, THEN(DROP, FIND),
+		      TAKES_ERRORS },
+};
 
-static void caught_up(struct read_index *read)
+static const struct flow_table table = FLOW_TABLE("an abandoned copy", steps);
+
+static void init(struct job *job)
 {
-	struct copies *copies = read->owner;
-
-	if (!read->err) {
-		copies->mailbox = 0;
-		look_on(copies);
-		return;
-	}
-	copies->failed = true;
-	group_next(copies);
+	job_run_within(job, TUNED(copies_first_ms, COPIES_SOON_MS));
 }
 
-static void group_next(struct copies *copies)
-{
-	if (copies->stopped || copies->place >= copies->node->group_count ||
-	    trust_only_votes(copies->node)) {
-		round_end(copies);
-		return;
-	}
-	copies->group = node_group(copies->node, copies->place++);
-	copies->read = (struct read_index){
-		.home = copies->home,
-		.owner = copies,
-	};
-	replica_read_index(replica_of(copies), &copies->read, caught_up);
-}
-
-static void fired(struct timer *timer)
-{
-	struct copies *copies = container_of(timer, struct copies, timer);
-	struct node *node = copies->node;
-
-	copies->busy = true;
-	copies->failed = false;
-	copies->now_ms = clock_mono_ms(io_loop_clock(node->main));
-	copies->place = 1; /* behind the directory */
-	group_next(copies);
-}
-
-/* ---- life ---- */
-
-struct copies *copies_new(struct node *node)
-{
-	struct copies *copies = mem_zalloc(1, sizeof(*copies));
-
-	copies->node = node;
-	copies->home = io_loop_executor(node->main);
-	copies->retry_ms = COPIES_FIRST_MS;
-	proposal_init(&copies->proposal, copies->home, copies);
-	timer_init(&copies->timer, fired);
-	timer_set(io_loop_timers(node->main), &copies->timer,
-		  TUNED(copies_first_ms, COPIES_FIRST_MS));
-	return copies;
-}
-
-void copies_stop(struct copies *copies)
-{
-	copies->stopped = true;
-	timer_stop(io_loop_timers(copies->node->main), &copies->timer);
-}
-
-bool copies_is_busy(const struct copies *copies)
-{
-	return copies->busy;
-}
-
-void copies_free(struct copies **copiesp)
-{
-	struct copies *copies = *copiesp;
-
-	*copiesp = NULL;
-	copies_stop(copies);
-	proposal_fini(&copies->proposal);
-	mem_free(copies);
-}
+const struct job_type copies_job = {
+	.name = "interrupted-copies",
+	JOB_STATE(struct copies),
+	.table = &table,
+	.scope = JOB_FOR_MAIL_GROUPS,
+	.first_ms = JOB_NEVER,
+	.every_ms = HOUR_MS / 6,
+	.retry_ms = COPIES_SOON_MS,
+	.init = init,
+};

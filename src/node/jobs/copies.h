@@ -18,23 +18,6 @@
 
 #include "raft/apply/command.h"
 
-struct copies;
-struct node;
-
-/* On the main loop; the work begins by itself. */
-struct copies *copies_new(struct node *node);
-
-/* No new step begins; on the main loop. */
-void copies_stop(struct copies *copies);
-
-/* A step is under way: the groups cannot be closed yet. */
-bool copies_is_busy(const struct copies *copies);
-
-/* After the main loop has ended. */
-void copies_free(struct copies **copiesp);
-
-/* ---- which are abandoned; pure ---- */
-
 /* At a time; what is beyond has its turn when others are dropped. */
 #define COPIES_SEEN_MAX 256
 

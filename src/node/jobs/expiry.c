@@ -1,29 +1,23 @@
 /*
- * Destroys kept expunged messages (expiry.h).
- *
- * For each group that is due: FIND a batch on a worker -> EXPUNGE it -> FIND
- * ...
+ * A job that destroys kept expunged messages (mailgroup_kept.h): those whose
+ * time is over, and all of a group's when it has no space left.
  *
  * The leader handles expiry, the bound of each owner, and a lack of space that
  * blocks the group. UIDs are never reused, so a batch from a stale replica does
  * no harm. After a failure the next round tries again.
  */
-#include "node/jobs/expiry.h"
-
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/panic.h"
 #include "base/timer_repeat.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/node.h"
-#include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "node/jobs/kept_excess.h"
+#include "node/jobs/shortage.h"
 
-#define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
+#define EXPIRY_SPACE_MS 2000        /* between passes while mail is kept */
 #define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
 #define EXPIRY_VISITS_MAX 5000      /* mailboxes or rows of one transaction */
 
@@ -38,14 +32,7 @@
 #define EXPIRY_SKEW_MS (3600 * 1000)
 
 struct expiry {
-	struct node *node;
-	shortage_counts *counts;
-	struct executor *home;
-	struct timer timer;
-	struct task task;
-	struct proposal proposal;
-	bool busy;
-	bool stopped;
+	struct job job;
 	uint64_t next_round_ms; /* monotonic */
 	uint64_t paced_ms; /* the round's start, plus the time of its mailboxes
 			    */
@@ -56,11 +43,10 @@ struct expiry {
 	bool weighs;      /* the kept mail of each owner */
 	bool blocked;     /* some group lacks space */
 	bool was_blocked; /* in the previous pass */
+	bool has_kept;    /* some group may have kept mail */
 	uint64_t now_ms;  /* wall clock */
-	unsigned place;   /* of the next group in node->groups */
 
 	/* this group */
-	struct node_group *group;
 	bool full;
 	bool unweighed;
 	struct buf excess;   /* struct kept_excess, taken from the end */
@@ -73,16 +59,20 @@ struct expiry {
 	uint64_t destroyed;
 };
 
-static void next_group(struct expiry *expiry);
-static void find_batch(struct expiry *expiry);
+enum {
+	CHOOSE,
+	FIND,
+	EXPUNGE,
+	EXPUNGED
+};
 
-/* ---- FIND ---- */
+/* ---- finding a batch, on a worker ---- */
 
 /* The longer period wins, so that a node that lacks the setting destroys none.
  */
 static uint64_t period_ms(const struct expiry *expiry, struct store_txn *txn)
 {
-	uint64_t own = expiry->node->settings->keep_expunged_ms;
+	uint64_t own = expiry->job.node->settings->keep_expunged_ms;
 	uint64_t latest = mailgroup_kept_period(txn);
 
 	return own > latest ? own : latest;
@@ -92,7 +82,7 @@ static uint64_t period_ms(const struct expiry *expiry, struct store_txn *txn)
 static uint64_t shortest_period_ms(const struct expiry *expiry,
 				   uint64_t clients_ms)
 {
-	uint64_t own_ms = expiry->node->settings->keep_removed_ms;
+	uint64_t own_ms = expiry->job.node->settings->keep_removed_ms;
 
 	if (clients_ms == 0)
 		return own_ms > 0 ? own_ms : UINT64_MAX;
@@ -127,7 +117,7 @@ static unsigned find_in_mailbox(struct expiry *expiry, struct store_txn *txn)
 			break;
 		}
 		if (resource_record_decode(row.structure, &record))
-			keep_ms = expiry->node->settings->keep_deleted_ms;
+			keep_ms = expiry->job.node->settings->keep_deleted_ms;
 		if (expiry->full ||
 		    (row.saved_ms <= now_ms && age_ms >= keep_ms))
 			uidset_add(&expiry->batch, row.uid, row.uid);
@@ -192,14 +182,19 @@ static void find_excess(struct expiry *expiry, struct store_txn *txn)
 	expiry->excess_uid = 0;
 }
 
-static void find_any(struct expiry *expiry, struct store_env *env,
-		     struct store_txn *txn)
+static enum err find_batch(struct flow *flow, struct store_txn *txn)
 {
+	struct expiry *expiry = flow->owner;
+	struct store_env *env = replica_env(expiry->job.group->replica);
+
+	uidset_clear(&expiry->batch);
+	expiry->ended = true;
+	if (!env)
+		return ERR_UNAVAILABLE;
 	if (expiry->unweighed)
 		expiry->next_weighing_ms +=
-			EXPIRY_MAILBOX_MS * kept_excess_find(expiry->node, env,
-							     txn,
-							     &expiry->excess);
+			EXPIRY_MAILBOX_MS *
+			kept_excess_find(flow->node, env, txn, &expiry->excess);
 	expiry->unweighed = false;
 	if (expiry->excess.len > 0) {
 		find_excess(expiry, txn);
@@ -207,151 +202,120 @@ static void find_any(struct expiry *expiry, struct store_env *env,
 		find_in_group(expiry, txn);
 		expiry->batch_mailbox = expiry->mailbox;
 	}
+	return ERR_NONE;
 }
 
-static void found(struct task *task);
+/* ---- the job ---- */
 
-/* On a worker. */
-static void find(struct task *task)
+static enum err require_kept_mail(struct flow *flow unused_arg,
+				  struct store_txn *txn)
 {
-	struct expiry *expiry = container_of(task, struct expiry, task);
-	struct store_env *env = replica_env(expiry->group->replica);
-	struct store_txn *txn;
+	struct mailgroup_usage usage;
 
-	uidset_clear(&expiry->batch);
-	expiry->ended = true;
-	if (env && !store_read_begin(env, &txn)) {
-		find_any(expiry, env, txn);
-		expiry->ended |= store_txn_error(txn) != ERR_NONE;
-		store_end(&txn);
-	}
-	task_post(expiry->home, task, found);
+	mailgroup_usage_get(txn, MAILGROUP_KEPT_ROOT, &usage);
+	return usage.messages > 0 ? ERR_NONE : ERR_END;
 }
 
-static void find_batch(struct expiry *expiry)
+static struct flow_next choose(struct flow *flow)
 {
-	task_post(io_pool_executor(expiry->node->pool), &expiry->task, find);
+	struct expiry *expiry = flow->owner;
+	const struct node_group *group = expiry->job.group;
+	bool blocked;
+
+	/* The settings of a witness need not be those of the site. */
+	if (flow->node->is_witness)
+		return flow_end(flow, ERR_NONE);
+	if (flow_read(flow, group->number, require_kept_mail) == ERR_END)
+		return flow_end(flow, ERR_NONE);
+	expiry->has_kept = true;
+	if (!replica_is_whole(group->replica))
+		return flow_end(flow, ERR_NONE);
+	/* The retained log and the sweep get the time of one pass first. */
+	blocked = shortage_blocks_group(flow->node, group->replica);
+	expiry->blocked |= blocked;
+	expiry->full = blocked && expiry->was_blocked;
+	expiry->mailbox = MAILGROUP_KEPT_BIT;
+	expiry->uid = 0;
+	expiry->destroyed = 0;
+	expiry->unweighed = expiry->weighs && !expiry->full;
+	expiry->excess_uid = 0;
+	buf_clear(&expiry->excess);
+	if (!expiry->full && !expiry->unweighed && !expiry->expires)
+		return flow_end(flow, ERR_NONE);
+	return flow_go(flow, FIND);
 }
 
-/* ---- EXPUNGE ---- */
-
-static void end_group(struct expiry *expiry)
+static struct flow_next end_group(struct flow *flow, enum err err)
 {
+	const struct expiry *expiry = flow->owner;
+
 	if (expiry->full && expiry->destroyed > 0)
 		LOG_WARN("group %u: destroyed %llu expunged messages before "
 			 "their time was over, because the group has "
 			 "no space left",
-			 expiry->group->number,
+			 expiry->job.group->number,
 			 (unsigned long long)expiry->destroyed);
-	next_group(expiry);
+	return flow_end(flow, err);
 }
 
-static void expunged(struct proposal *proposal)
+static struct flow_next find(struct flow *flow)
 {
-	struct expiry *expiry = proposal->owner;
+	return flow_read_on_pool(flow, job_of(flow)->group->number, find_batch,
+				 EXPUNGE);
+}
+
+static struct flow_next expunge(struct flow *flow)
+{
+	const struct expiry *expiry = flow->owner;
+	const struct mailgroup_expunge command = {
+		.mailbox = expiry->batch_mailbox,
+		.uids = expiry->batch,
+	};
+
+	if (flow->err || expiry->ended || expiry->job.is_stopped)
+		return end_group(flow, flow->err);
+	if (expiry->batch.count == 0)
+		return flow_go(flow, FIND);
+	return flow_propose_at(
+		flow, expiry->job.group->replica, MAILGROUP_EXPUNGE,
+		mailgroup_expunge_encode(&command, flow_command(flow)),
+		EXPUNGED);
+}
+
+/* A refusal concerns one mailbox; other failures, the whole group. */
+static struct flow_next expunged(struct flow *flow)
+{
+	struct expiry *expiry = flow->owner;
 	struct mailgroup_expunge_result result = { 0 };
 
-	if (!proposal->err &&
-	    !mailgroup_expunge_result(buf_slice(&proposal->result), &result))
+	if (!flow->err && !mailgroup_expunge_result(flow_result(flow), &result))
 		expiry->destroyed += uidset_size(&result.expunged);
 	uidset_fini(&result.expunged);
-	/* A refusal concerns one mailbox; other failures, the whole group. */
-	if (expiry->stopped || (proposal->err && !proposal->recorded))
-		end_group(expiry);
-	else
-		find_batch(expiry);
+	if (expiry->job.is_stopped || (flow->err && !flow->proposal.recorded))
+		return end_group(flow, flow->err);
+	return flow_go(flow, FIND);
 }
 
-static void found(struct task *task)
+static const struct flow_step steps[] = {
+	[CHOOSE] = { "choose the work", choose, THEN(FIND) },
+	[FIND] = { "find a batch", find, THEN(EXPUNGE), WAITS_LONG },
+	[EXPUNGE] = { "destroy it", expunge, THEN(FIND, EXPUNGED),
+		      TAKES_ERRORS },
+	[EXPUNGED] = { "destroy a batch", expunged, THEN(FIND), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("kept mail", steps);
+
+static void begin(struct job *job)
 {
-	struct expiry *expiry = container_of(task, struct expiry, task);
-	struct mailgroup_expunge command = { .mailbox = expiry->batch_mailbox,
-					     .uids = expiry->batch };
-	enum err err;
+	struct expiry *expiry = job->state;
+	uint64_t mono_ms = job->began_ms;
 
-	if (expiry->ended || expiry->stopped) {
-		end_group(expiry);
-		return;
-	}
-	if (expiry->batch.count == 0) {
-		find_batch(expiry);
-		return;
-	}
-	proposal_fini(&expiry->proposal);
-	proposal_init(&expiry->proposal, expiry->home, expiry);
-	err = mailgroup_expunge_encode(&command, &expiry->proposal.body);
-	MUST(!err);
-	expiry->proposal.kind = MAILGROUP_EXPUNGE;
-	expiry->proposal.version = MAILGROUP_COMMAND_VERSION;
-	replica_propose(expiry->group->replica, &expiry->proposal, expunged);
-}
-
-/* ---- groups ---- */
-
-/* Spares an idle node the work for its pool. */
-static bool has_kept_mail(const struct node *node, uint32_t group)
-{
-	struct mailgroup_usage usage;
-	struct store_txn *txn;
-
-	if (!node_read_begin(node, group, &txn))
-		return false;
-	mailgroup_usage_get(txn, MAILGROUP_KEPT_ROOT, &usage);
-	return node_read_end(&txn) && usage.messages > 0;
-}
-
-static bool begin_group(struct expiry *expiry, struct node_group *group)
-{
-	struct replica_status status;
-	bool blocked;
-
-	/* The settings of a witness need not be those of the site. */
-	if (!group->replica || !replica_is_whole(group->replica) ||
-	    expiry->node->is_witness)
-		return false;
-	replica_get_status(group->replica, &status);
-	/* The retained log and the sweep get the time of one pass first. */
-	blocked = shortage_blocks_group(expiry->node, group->replica,
-					expiry->counts);
-	expiry->blocked |= blocked;
-	expiry->full = blocked && expiry->was_blocked;
-	expiry->group = group;
-	expiry->mailbox = MAILGROUP_KEPT_BIT;
-	expiry->uid = 0;
-	expiry->destroyed = 0;
-	expiry->unweighed = expiry->weighs && !expiry->full && status.leader &&
-			    has_kept_mail(expiry->node, group->number);
-	expiry->excess_uid = 0;
-	buf_clear(&expiry->excess);
-	return expiry->full || expiry->unweighed ||
-	       (expiry->expires && status.leader);
-}
-
-static void next_group(struct expiry *expiry)
-{
-	struct node *node = expiry->node;
-
-	while (!expiry->stopped && expiry->place < node->group_count) {
-		if (begin_group(expiry, node_group(node, expiry->place++))) {
-			find_batch(expiry);
-			return;
-		}
-	}
-	expiry->busy = false;
-	if (!expiry->stopped)
-		timer_repeat(io_loop_timers(node->main), &expiry->timer,
-			     EXPIRY_SPACE_MS);
-}
-
-static void fired(struct timer *timer)
-{
-	struct expiry *expiry = container_of(timer, struct expiry, timer);
-	struct clock *clock = io_loop_clock(expiry->node->main);
-	uint64_t mono_ms = clock_mono_ms(clock);
-
-	expiry->busy = true;
-	expiry->was_blocked = expiry->blocked;
+	/* The job may have slept since its last pass. */
+	expiry->was_blocked = expiry->blocked &&
+			      mono_ms - job->ended_ms < 5 * EXPIRY_SPACE_MS;
 	expiry->blocked = false;
+	expiry->has_kept = false;
 	expiry->expires =
 		mono_ms >= expiry->next_round_ms && mono_ms >= expiry->paced_ms;
 	if (expiry->expires) {
@@ -362,45 +326,36 @@ static void fired(struct timer *timer)
 	expiry->weighs = mono_ms >= expiry->next_weighing_ms;
 	if (expiry->weighs)
 		expiry->next_weighing_ms = mono_ms;
-	expiry->now_ms = node_expiry_time_ms(expiry->node);
-	expiry->place = 1; /* after the directory */
-	next_group(expiry);
+	expiry->now_ms = node_expiry_time_ms(job->node);
 }
 
-/* ---- life ---- */
-
-struct expiry *expiry_new(struct node *node, shortage_counts *counts)
+static void end(struct job *job)
 {
-	struct expiry *expiry = mem_zalloc(1, sizeof(*expiry));
+	const struct expiry *expiry = job->state;
 
-	expiry->node = node;
-	expiry->counts = counts;
-	expiry->home = io_loop_executor(node->main);
-	proposal_init(&expiry->proposal, expiry->home, expiry);
-	timer_init(&expiry->timer, fired);
-	timer_set(io_loop_timers(node->main), &expiry->timer, EXPIRY_SPACE_MS);
-	return expiry;
+	if (expiry->has_kept)
+		job_run_within(
+			job, timer_repeat_ms(job_now_ms(job), EXPIRY_SPACE_MS));
 }
 
-void expiry_stop(struct expiry *expiry)
+static void fini(struct job *job)
 {
-	expiry->stopped = true;
-	timer_stop(io_loop_timers(expiry->node->main), &expiry->timer);
-}
+	struct expiry *expiry = job->state;
 
-bool expiry_is_busy(const struct expiry *expiry)
-{
-	return expiry->busy;
-}
-
-void expiry_free(struct expiry **expiryp)
-{
-	struct expiry *expiry = *expiryp;
-
-	*expiryp = NULL;
-	expiry_stop(expiry);
-	proposal_fini(&expiry->proposal);
 	uidset_fini(&expiry->batch);
 	buf_fini(&expiry->excess);
-	mem_free(expiry);
 }
+
+const struct job_type expiry_job = {
+	.name = "kept-mail",
+	JOB_STATE(struct expiry),
+	.table = &table,
+	.scope = JOB_FOR_LED_MAIL_GROUPS,
+	.first_ms = EXPIRY_SPACE_MS,
+	.every_ms = EXPIRY_ROUND_MS,
+	.wakes = JOB_ON(MAIL_APPLIED) | JOB_ON(LEADING),
+	.gather_ms = EXPIRY_SPACE_MS,
+	.begin = begin,
+	.end = end,
+	.fini = fini,
+};

@@ -1,28 +1,22 @@
 /*
- * Each round closes or opens at most one group (fill_watch.h).
+ * Each run closes or opens at most one group (fill_watch.h).
  *
- * A round needs no read index and ignores failures. If a stale node overwrites
- * or deletes another replica's setting, a later round corrects that.
+ * A run needs no read index and ignores failures. If a stale node overwrites
+ * or deletes another replica's setting, a later run corrects that.
  */
 #include "node/jobs/fill_watch.h"
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/directory_command.h"
-#include "node/core/node.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 
-#define ROUND_MS 1000
+#define WATCH_MS 1000 /* while a group is closed or a replica is parked */
 
 struct fill_watch {
-	struct flow flow;
-	struct timer timer;
-	fill_watch_test *is_halted;
-	bool stopped;
+	struct job job;
 
-	/* the change of this round */
+	/* the change of this run */
 	uint32_t group;     /* 0: none */
 	uint64_t closed_by; /* 0: it is opened */
 	bool for_halt;      /* and not for its size */
@@ -57,19 +51,19 @@ static bool halt_has_changed(const struct fill_watch *watch,
 			     const struct directory_group *group,
 			     struct replica *replica, bool is_marked)
 {
-	const struct node *node = watch->flow.node;
+	const struct node *node = watch->job.node;
 	struct replica_status status;
 
 	replica_get_status(replica, &status);
 	if (is_marked)
 		return status.leader;
-	return status.parked && watch->is_halted(node, group);
+	return status.parked && node->hooks->is_halted(node, group);
 }
 
 static void check_group(struct fill_watch *watch, struct store_txn *txn,
 			const struct directory_group *group)
 {
-	const struct node *node = watch->flow.node;
+	const struct node *node = watch->job.node;
 	struct replica *replica = node_replica(node, group->group);
 	uint64_t closed_by;
 	uint64_t own = 0;
@@ -81,6 +75,9 @@ static void check_group(struct fill_watch *watch, struct store_txn *txn,
 	if (group->group == 0 || own == 0 || !replica)
 		return;
 	is_marked = group_is_halted(txn, group);
+	closed_by = closed_group_by(txn, group);
+	if (is_marked || closed_by != 0 || !replica_is_whole(replica))
+		job_run_within(&watch->job, WATCH_MS);
 	watch->for_halt = halt_has_changed(watch, group, replica, is_marked);
 	if (watch->for_halt) {
 		watch->group = group->group;
@@ -88,7 +85,6 @@ static void check_group(struct fill_watch *watch, struct store_txn *txn,
 	}
 	if (watch->for_halt || is_marked || !replica_is_whole(replica))
 		return;
-	closed_by = closed_group_by(txn, group);
 	if (closed_by == 0 && fill_watch_is_near(node, replica)) {
 		watch->group = group->group;
 		watch->closed_by = own;
@@ -163,48 +159,15 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the fill watch", steps);
 
-static void schedule(struct flow *flow)
-{
-	struct fill_watch *watch = flow->owner;
-
-	if (!watch->stopped)
-		timer_repeat(io_loop_timers(flow->loop), &watch->timer,
-			     ROUND_MS);
-}
-
-static void begin_round(struct timer *timer)
-{
-	struct fill_watch *watch =
-		container_of(timer, struct fill_watch, timer);
-
-	flow_start(&watch->flow, &table, schedule);
-}
-
-struct fill_watch *fill_watch_new(struct node *node, fill_watch_test *is_halted)
-{
-	struct fill_watch *watch = mem_zalloc(1, sizeof(*watch));
-
-	watch->is_halted = is_halted;
-	flow_init(&watch->flow, node, node->main, watch);
-	timer_init(&watch->timer, begin_round);
-	schedule(&watch->flow);
-	return watch;
-}
-
-void fill_watch_stop(struct fill_watch *watch)
-{
-	watch->stopped = true;
-	timer_stop(io_loop_timers(watch->flow.loop), &watch->timer);
-}
-
-bool fill_watch_is_busy(const struct fill_watch *watch)
-{
-	return flow_is_active(&watch->flow);
-}
-
-void fill_watch_free(struct fill_watch **watchp)
-{
-	fill_watch_stop(*watchp);
-	mem_free(*watchp);
-	*watchp = NULL;
-}
+const struct job_type fill_watch_job = {
+	.name = "group-fill",
+	JOB_STATE(struct fill_watch),
+	.table = &table,
+	.first_ms = WATCH_MS,
+	.every_ms = 60000,
+	.wakes = JOB_ON(MAIL_APPLIED) | JOB_ON(DIRECTORY_APPLIED) |
+		 JOB_ON(REPORT_WANTED) | JOB_ON(REPLICA_LOST) |
+		 JOB_ON(RELOADED) | JOB_ON(SETTINGS_CHANGED),
+	.gather_ms = WATCH_MS,
+	.retry_ms = WATCH_MS,
+};

@@ -13,22 +13,10 @@
 #define FILL_CLOSE_PERCENT 75
 #define FILL_REOPEN_PERCENT 70
 
-struct directory_group;
-struct fill_watch;
 struct node;
 struct replica;
 
 /* Whether the replica nears its limit or is above it. It reads no table. */
 bool fill_watch_is_near(const struct node *node, struct replica *replica);
-
-typedef bool fill_watch_test(const struct node *node,
-			     const struct directory_group *group);
-
-/* On the main loop. */
-struct fill_watch *fill_watch_new(struct node *node,
-				  fill_watch_test *is_halted);
-void fill_watch_stop(struct fill_watch *watch);
-bool fill_watch_is_busy(const struct fill_watch *watch);
-void fill_watch_free(struct fill_watch **watchp);
 
 #endif

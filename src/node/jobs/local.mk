@@ -7,7 +7,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/claims.c src/node/jobs/claims.h \
 	src/node/jobs/compactor.c src/node/jobs/compactor.h \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
-	src/node/jobs/expiry.c src/node/jobs/expiry.h \
+	src/node/jobs/expiry.c \
 	src/node/jobs/fill_watch.c src/node/jobs/fill_watch.h \
 	src/node/jobs/holds.c \
 	src/node/jobs/intents.c src/node/jobs/intents.h \

@@ -17,8 +17,7 @@ static bool is_voter(const struct replica_conf *conf, uint64_t raft_id)
 	return false;
 }
 
-bool shortage_blocks_group(const struct node *node, struct replica *replica,
-			   shortage_counts *counts)
+bool shortage_blocks_group(const struct node *node, struct replica *replica)
 {
 	struct replica_health health[COMPAT_SERVERS_MAX];
 	unsigned count = replica_get_health(replica, health, ARRAY_LEN(health));
@@ -39,7 +38,8 @@ bool shortage_blocks_group(const struct node *node, struct replica *replica,
 		voters++;
 		if (health[i].age_ms > REPORT_AGE_MAX_MS ||
 		    !(report->full || report->refuses_bodies) ||
-		    !counts(node, (uint32_t)(health[i].raft_id >> 32)))
+		    !node->hooks->counts_as_full(
+			    node, (uint32_t)(health[i].raft_id >> 32)))
 			continue;
 		any_full |= report->full;
 		refusing++;

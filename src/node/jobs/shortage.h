@@ -5,19 +5,14 @@
 #define NODE_SHORTAGE_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
 struct node;
 struct replica;
-
-/* Does it count when that member is full, or may its settings be the cause? */
-typedef bool shortage_counts(const struct node *node, uint32_t member);
 
 /*
  * True if `replica` leads, and so many voters are out of space that the others
  * are no majority. A voter that is down does not count as out of space.
  */
-bool shortage_blocks_group(const struct node *node, struct replica *replica,
-			   shortage_counts *counts);
+bool shortage_blocks_group(const struct node *node, struct replica *replica);
 
 #endif

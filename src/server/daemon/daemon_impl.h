@@ -24,14 +24,10 @@ struct daemon {
 	/* Services that only events and the table in services.c reach */
 	struct intents *intents; /* work that follows a directory change */
 	struct object_reads *object_reads;
-	struct copies *copies; /* drops abandoned mailbox copies */
 	struct lost_calls *lost_calls;
 	struct binder *binder; /* binds accounts to their users */
 	struct second_opinions *second_opinions;
-	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct expirer *expirer;   /* expunges old mail */
-	struct fill_watch *fill;   /* closes groups that near their limit */
-	struct user_moves *moves;  /* moves users between groups */
 	struct replicas *replicas; /* opens replicas assigned to this node */
 	struct own_row *own_row;   /* updates this node's member row */
 	struct imports *imports;   /* catch-up of local replicas */

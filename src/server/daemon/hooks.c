@@ -8,6 +8,7 @@
 #include "node/control/manager.h"
 #include "node/control/peer_frontiers.h"
 #include "node/control/reports.h"
+#include "node/control/survey.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/node_peers.h"
@@ -20,8 +21,10 @@
 #include "server/health/troubles.h"
 #include "server/placement/placement.h"
 #include "server/accounts/binding/second_opinion.h"
+#include "server/objects/move_check.h"
 #include "server/certificate/holder.h"
 #include "server/core/conn/ticket_keys.h"
+#include "server/core/settings/majority.h"
 #include "server/daemon/bootstrap/bootstrap.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/accounts/login/login_guard.h"
@@ -45,7 +48,7 @@ static void on_order(struct node *node, uint32_t from, struct slice payload)
 static void on_claim(struct node *node, uint32_t from,
 		     struct slice payload unused_arg)
 {
-	claims_called(node->claims, from);
+	claims_called(node, from);
 }
 
 static void on_key_asked(struct node *node, uint32_t from, struct slice payload)
@@ -141,6 +144,9 @@ const struct node_hooks daemon_hooks = {
 	.init = daemon_init,
 	.join = daemon_join,
 	.admit = on_ask,
+	.counts_as_full = majority_calls_full,
+	.is_halted = survey_is_halted,
+	.check_move = move_check_start,
 	.messages = messages,
 	.message_kinds = ARRAY_LEN(messages),
 };

@@ -14,7 +14,6 @@
 #include "node/control/reports.h"
 #include "node/control/retire.h"
 #include "node/control/scrubber.h"
-#include "node/control/survey.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
@@ -25,14 +24,8 @@
 #include "node/core/roster.h"
 #include "node/flow/job.h"
 #include "node/jobs/upkeep/body_audit.h"
-#include "node/jobs/claims.h"
-#include "node/jobs/compactor.h"
-#include "node/jobs/copies.h"
-#include "node/jobs/expiry.h"
-#include "node/jobs/fill_watch.h"
 #include "node/jobs/intents.h"
 #include "node/jobs/upkeep/upkeep.h"
-#include "node/jobs/user_move/user_moves.h"
 #include "node/jobs/witness.h"
 #include "node/mesh/loopback.h"
 #include "node/objects/object_reads.h"
@@ -54,32 +47,15 @@
 #include "server/admin/helpdesk/expirer.h"
 #include "server/protocols/imap/imap_service.h"
 #include "server/protocols/jmap/push/pusher.h"
-#include "server/core/settings/majority.h"
 #include "server/accounts/sso/oauth.h"
 #include "server/accounts/login/client_login.h"
 #include "server/core/outbound/authzid_check.h"
 #include "server/objects/bucket_watch.h"
-#include "server/objects/move_check.h"
 #include "server/objects/mover.h"
 #include "server/admin/runtime/sessions.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/admin/sources/follower.h"
 #include "server/accounts/binding/binder.h"
-
-static struct expiry *new_expiry(struct node *node)
-{
-	return expiry_new(node, majority_calls_full);
-}
-
-static struct fill_watch *new_fill_watch(struct node *node)
-{
-	return fill_watch_new(node, survey_is_halted);
-}
-
-static struct user_moves *new_user_moves(struct node *node)
-{
-	return user_moves_new(node, move_check_start);
-}
 
 static void no_stop(const void *service unused_arg)
 {

@@ -6,8 +6,10 @@
 #ifndef SERVER_OBJECTS_MOVE_CHECK_H
 #define SERVER_OBJECTS_MOVE_CHECK_H
 
-#include "node/jobs/user_move/user_move_run.h"
+#include "cluster/directory/members/directory_move.h"
+#include "node/flow/flow.h"
 
-user_move_check move_check_start;
+void move_check_start(struct flow *parent, const struct directory_move *move,
+		      struct slice items, const bool *stopped);
 
 #endif

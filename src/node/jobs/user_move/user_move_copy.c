@@ -343,8 +343,8 @@ static struct flow_next check_places(struct flow *flow)
 	struct user_move_run *run = flow->owner;
 
 	run->again_at = CHECK;
-	run->check(flow, &run->move, buf_slice(&run->batch.items),
-		   &run->stopped);
+	flow->node->hooks->check_move(
+		flow, &run->move, buf_slice(&run->batch.items), &run->stopped);
 	return flow_wait(ACCEPT);
 }
 

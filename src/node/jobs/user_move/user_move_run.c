@@ -386,7 +386,6 @@ static void emails_done(void *flow, enum err err)
 
 struct user_move_run *user_move_run_start(struct node *node,
 					  const struct directory_move *move,
-					  user_move_check *check,
 					  user_move_run_ended *ended, void *arg)
 {
 	struct user_move_run *run = mem_zalloc(1, sizeof(*run));
@@ -394,7 +393,6 @@ struct user_move_run *user_move_run_start(struct node *node,
 	flow_init(&run->flow, node, node->main, run);
 	run->source = node_replica(node, move->source);
 	run->move = *move;
-	run->check = check;
 	run->ended = ended;
 	run->arg = arg;
 	run->retry_ms = RETRY_FIRST_MS;

@@ -11,26 +11,15 @@
 
 #include "cluster/directory/members/directory_move.h"
 
-struct flow;
 struct node;
 struct user_move_run;
 
 /* The runner has been freed. The move may need another one. */
 typedef void user_move_run_ended(void *arg, uint64_t move);
 
-/*
- * Makes sure that the target can read what the source can, after it has applied
- * these items of MOVE_ROWS, of which some are PLACED. It borrows its arguments
- * until it resumes `flow`. ERR_FULL: the target is. ERR_UNAVAILABLE: try again.
- */
-typedef void user_move_check(struct flow *flow,
-			     const struct directory_move *move,
-			     struct slice items, const bool *stopped);
-
 /* `move` is copied. `ended` runs once, from a later turn of the loop. */
 struct user_move_run *user_move_run_start(struct node *node,
 					  const struct directory_move *move,
-					  user_move_check *check,
 					  user_move_run_ended *ended,
 					  void *arg);
 

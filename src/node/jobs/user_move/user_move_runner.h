@@ -16,7 +16,6 @@ struct user_move_run {
 	struct flow flow;
 	struct replica *source;
 	struct directory_move move;
-	user_move_check *check;
 	user_move_run_ended *ended;
 	void *arg;
 	bool stopped;

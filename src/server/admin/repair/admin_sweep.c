@@ -56,7 +56,7 @@ static void compact(struct admin_call *call, const struct upkeep_result *sweep)
 	struct upkeep_result *kept = admin_new_state(call, sizeof(*kept), NULL);
 
 	*kept = *sweep;
-	if (compactor_run(call->node->compactor, &client) != ERR_NONE)
+	if (compactor_run(call->node, &client) != ERR_NONE)
 		compacted(call, &refused);
 }
 
