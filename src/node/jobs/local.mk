@@ -21,8 +21,10 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/witness.c src/node/jobs/witness.h \
 	src/node/jobs/upkeep/audit_file.c src/node/jobs/upkeep/audit_file.h \
 	src/node/jobs/upkeep/body_audit.c src/node/jobs/upkeep/body_audit.h \
+	src/node/jobs/upkeep/body_formats.c \
 	src/node/jobs/upkeep/gatherer.c src/node/jobs/upkeep/gatherer.h \
 	src/node/jobs/upkeep/group_audit.c src/node/jobs/upkeep/group_audit.h \
+	src/node/jobs/upkeep/index_checkpoint.c \
 	src/node/jobs/upkeep/marks.c src/node/jobs/upkeep/marks.h \
 	src/node/jobs/upkeep/quarantine_bodies.c \
 	src/node/jobs/upkeep/quarantine_bodies.h \
@@ -38,5 +40,4 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/user_move/user_move_run.c \
 	src/node/jobs/user_move/user_move_run.h \
 	src/node/jobs/user_move/user_move_runner.h \
-	src/node/jobs/user_move/user_moves.c \
-	src/node/jobs/user_move/user_moves.h
+	src/node/jobs/user_move/user_moves.c

@@ -1,5 +1,5 @@
 /*
- * The service of a witness (witness.h). "Model step" is a step of
+ * The job of a witness (witness.h). "Model step" is a step of
  * test/model/bodies.c.
  */
 #include "node/jobs/witness.h"
@@ -9,11 +9,10 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/plan/report.h"
-#include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/group_audit.h"
 #include "raft/replica/replica_member.h"
 #include "raft/replica/replica_witness.h"
@@ -69,9 +68,7 @@ struct store_sample {
 };
 
 struct witness {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
+	struct job job;
 	uint64_t nonce; /* new each time that the node becomes a witness */
 	struct watched_group *groups; /* by number; NULL: never a witness */
 
@@ -84,15 +81,10 @@ struct witness {
 	struct store_sample base;
 };
 
-static uint64_t now_ms(const struct witness *witness)
-{
-	return clock_mono_ms(io_loop_clock(witness->node->main));
-}
-
 static struct watched_group *watched_at(const struct witness *witness,
 					unsigned place)
 {
-	uint32_t number = node_group(witness->node, place)->number;
+	uint32_t number = node_group(witness->job.node, place)->number;
 
 	MUST(number <= DIRECTORY_GROUPS_MAX);
 	return &witness->groups[number];
@@ -102,13 +94,14 @@ static uint64_t stored_bytes(const struct witness *witness)
 {
 	struct body_stats stats;
 
-	body_store_get_stats(witness->node->bodies, &stats);
+	body_store_get_stats(witness->job.node->bodies, &stats);
 	return stats.live_octets + stats.fresh_octets;
 }
 
 static void sample_store(struct witness *witness)
 {
-	struct store_sample now = { stored_bytes(witness), now_ms(witness) };
+	struct store_sample now = { stored_bytes(witness),
+				    job_now_ms(&witness->job) };
 
 	if (witness->last.ms == 0 || now.bytes < witness->base.bytes)
 		witness->base = now;
@@ -151,7 +144,7 @@ void witness_take_frontiers(struct node *node, uint32_t from,
 		voter = voter_find(&witness->groups[row->group], row->raft_id);
 		if (voter) {
 			voter->frontier = row->frontier;
-			voter->replied_ms = now_ms(witness);
+			voter->replied_ms = job_now_ms(&witness->job);
 		}
 	}
 	arena_fini(&arena);
@@ -253,7 +246,7 @@ static void ask_to_read(struct witness *witness,
 		if (group->voters[i].has_read)
 			continue;
 		unread = true;
-		node_peers_tell(witness->node,
+		node_peers_tell(witness->job.node,
 				(uint32_t)(group->voters[i].raft_id >> 32),
 				TOLD_LAST_COPY_ASKED, buf_slice(&request));
 	}
@@ -263,10 +256,10 @@ static void ask_to_read(struct witness *witness,
 
 static unsigned count_waiting(const struct witness *witness)
 {
-	uint64_t now = now_ms(witness);
+	uint64_t now = job_now_ms(&witness->job);
 	unsigned count = 0;
 
-	for (unsigned i = 1; i < witness->node->group_count; i++) {
+	for (unsigned i = 1; i < witness->job.node->group_count; i++) {
 		uint64_t since = watched_at(witness, i)->awaited_ms;
 
 		count += since > 0 && now - since >= WAITING_MS;
@@ -274,16 +267,17 @@ static unsigned count_waiting(const struct witness *witness)
 	return count;
 }
 
-static void tick(struct timer *timer)
+static enum err tick(struct job *job)
 {
-	struct witness *witness = container_of(timer, struct witness, timer);
-	struct node *node = witness->node;
+	struct witness *witness = job->state;
+	struct node *node = witness->job.node;
 	struct buf request = { 0 };
 	bool confirmed = true;
 
 	for (unsigned i = 1; i < node->group_count; i++) {
 		confirmed &= update_group(watched_at(witness, i),
-					  node_group(node, i), now_ms(witness));
+					  node_group(node, i),
+					  job_now_ms(&witness->job));
 		ask_to_read(witness, watched_at(witness, i),
 			    node_group(node, i));
 	}
@@ -294,7 +288,7 @@ static void tick(struct timer *timer)
 	pack_u64(&request, witness->nonce);
 	node_peers_tell(node, 0, TOLD_FRONTIERS_ASKED, buf_slice(&request));
 	buf_fini(&request);
-	timer_repeat(io_loop_timers(node->main), timer, TICK_MS);
+	return ERR_NONE;
 }
 
 uint64_t witness_frontier(const struct witness *witness, uint32_t group)
@@ -306,25 +300,27 @@ uint64_t witness_frontier(const struct witness *witness, uint32_t group)
 
 static bool can_release(const struct witness *witness, unsigned place)
 {
-	const struct node *node = witness->node;
+	const struct node *node = witness->job.node;
 	const struct group_audit *audit = node_group(node, place)->audit;
 
 	return node->is_witness && audit && !audit->unread &&
 	       replica_get_witness(node_group(node, place)->replica) ==
 		       WITNESS_ON &&
 	       watched_at(witness, place)->frontier > 0 &&
-	       now_ms(witness) - watched_at(witness, place)->awaited_ms <
+	       job_now_ms(&witness->job) -
+			       watched_at(witness, place)->awaited_ms <
 		       LAG_MAX_MS;
 }
 
 /* Holds and false positives of the marks can leave bodies in an idle group. */
 bool witness_wants_sweep(const struct witness *witness)
 {
-	uint64_t rested = now_ms(witness) - witness->sweep_ended_ms;
+	uint64_t rested = job_now_ms(&witness->job) - witness->sweep_ended_ms;
 	uint64_t took = witness->sweep_ended_ms - witness->sweep_began_ms;
 
-	for (unsigned i = 1; i < witness->node->group_count; i++) {
-		struct replica *replica = node_group(witness->node, i)->replica;
+	for (unsigned i = 1; i < witness->job.node->group_count; i++) {
+		struct replica *replica =
+			node_group(witness->job.node, i)->replica;
 
 		if (!can_release(witness, i) || (stored_bytes(witness) == 0 &&
 						 replica_missing(replica) == 0))
@@ -341,8 +337,8 @@ bool witness_release_begin(struct witness *witness)
 {
 	bool any = false;
 
-	witness->sweep_began_ms = now_ms(witness);
-	for (unsigned i = 1; i < witness->node->group_count; i++) {
+	witness->sweep_began_ms = job_now_ms(&witness->job);
+	for (unsigned i = 1; i < witness->job.node->group_count; i++) {
 		struct watched_group *group;
 
 		if (!can_release(witness, i))
@@ -363,7 +359,7 @@ bool witness_releases(const struct witness *witness, uint32_t group)
 
 enum witness_verdict witness_release_confirm(struct witness *witness)
 {
-	const struct node *node = witness->node;
+	const struct node *node = witness->job.node;
 	enum witness_verdict verdict = WITNESS_CONFIRMED;
 
 	for (unsigned i = 1; i < node->group_count; i++) {
@@ -385,7 +381,7 @@ enum witness_verdict witness_release_confirm(struct witness *witness)
 
 void witness_release_end(struct witness *witness, bool complete)
 {
-	witness->sweep_ended_ms = now_ms(witness);
+	witness->sweep_ended_ms = job_now_ms(&witness->job);
 	sample_store(witness);
 	for (unsigned i = 0; witness->groups && i <= DIRECTORY_GROUPS_MAX;
 	     i++) {
@@ -401,21 +397,22 @@ struct witness_status witness_get_status(const struct witness *witness,
 					 uint64_t free_bytes)
 {
 	struct witness_status status = { .lasts_ms = UINT64_MAX };
-	uint64_t reserved = witness->node->settings->space_min;
+	uint64_t reserved = witness->job.node->settings->space_min;
 	double lasts_ms;
 
-	if (!witness->node->is_witness)
+	if (!witness->job.node->is_witness)
 		return status;
 	status.waiting_groups = count_waiting(witness);
 	status.stored_bytes = stored_bytes(witness);
 	if (free_bytes <= reserved ||
-	    body_store_is_full(witness->node->bodies)) {
+	    body_store_is_full(witness->job.node->bodies)) {
 		status.lasts_ms = 0;
 	} else if (status.waiting_groups > 0 && free_bytes != UINT64_MAX &&
 		   status.stored_bytes > witness->base.bytes) {
-		lasts_ms = (double)(free_bytes - reserved) /
-			   (double)(status.stored_bytes - witness->base.bytes) *
-			   (double)(now_ms(witness) - witness->base.ms);
+		lasts_ms =
+			(double)(free_bytes - reserved) /
+			(double)(status.stored_bytes - witness->base.bytes) *
+			(double)(job_now_ms(&witness->job) - witness->base.ms);
 		status.lasts_ms = lasts_ms < (double)LASTS_MAX_MS
 					  ? (uint64_t)lasts_ms
 					  : LASTS_MAX_MS;
@@ -431,8 +428,6 @@ struct witness_status witness_get_status(const struct witness *witness,
  */
 static void begin(struct witness *witness)
 {
-	struct node *node = witness->node;
-
 	if (!witness->groups)
 		witness->groups = mem_zalloc(DIRECTORY_GROUPS_MAX + 1,
 					     sizeof(*witness->groups));
@@ -442,18 +437,18 @@ static void begin(struct witness *witness)
 		witness->groups[i].awaited_ms = 0;
 	}
 	witness->last.ms = 0;
-	witness->nonce = random_u64(node->random);
-	timer_set(io_loop_timers(node->main), &witness->timer, 0);
+	witness->nonce = random_u64(witness->job.node->random);
+	job_run_within(&witness->job, 0);
 }
 
 /* The audit converts the replicas of the mail groups (group_audit.c). */
 static void on_own_row(void *arg, const struct node_event *event)
 {
 	struct witness *witness = arg;
-	struct node *node = witness->node;
+	struct node *node = witness->job.node;
 	bool is_witness = event->member.row->roles == ROLES_WITNESS;
 
-	if (witness->stopped || is_witness == node->is_witness)
+	if (witness->job.is_stopped || is_witness == node->is_witness)
 		return;
 	node->is_witness = is_witness;
 	replica_set_witness(node_directory(node),
@@ -466,31 +461,38 @@ static void on_own_row(void *arg, const struct node_event *event)
 	} else {
 		LOG_INFO("this node is no longer a witness: it fetches all "
 			 "messages of its groups");
-		timer_stop(io_loop_timers(node->main), &witness->timer);
 	}
 }
 
-struct witness *witness_new(struct node *node)
+static bool is_wanted(struct job *job)
 {
-	struct witness *witness = mem_zalloc(1, sizeof(*witness));
+	return job->node->is_witness;
+}
 
-	witness->node = node;
-	timer_init(&witness->timer, tick);
-	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_own_row, witness);
+static void init(struct job *job)
+{
+	struct node *node = job->node;
+
+	node->witness = job->state;
+	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_own_row, job);
 	if (node->is_witness)
-		begin(witness);
-	return witness;
+		begin(job->state);
 }
 
-void witness_stop(struct witness *witness)
+static void fini(struct job *job)
 {
-	witness->stopped = true;
-	timer_stop(io_loop_timers(witness->node->main), &witness->timer);
+	struct witness *witness = job->state;
+
+	mem_free(witness->groups);
 }
 
-void witness_free(struct witness **witnessp)
-{
-	mem_free((*witnessp)->groups);
-	mem_free(*witnessp);
-	*witnessp = NULL;
-}
+const struct job_type witness_job = {
+	.name = "witness",
+	JOB_STATE(struct witness),
+	.run = tick,
+	.is_wanted = is_wanted,
+	.every_ms = TICK_MS,
+	.is_basic = true,
+	.init = init,
+	.fini = fini,
+};

@@ -1,7 +1,7 @@
 /*
  * A node with the role witness (docs/design/witness.md): it follows how far the
  * other voters store the bodies of each group, and tells the sweep which groups
- * need none of its own. On other nodes the service is idle.
+ * need none of its own. On other nodes the job sleeps.
  *
  * All calls are made on the main loop.
  */
@@ -15,10 +15,6 @@
 
 struct node;
 struct witness;
-
-struct witness *witness_new(struct node *node);
-void witness_stop(struct witness *witness);
-void witness_free(struct witness **witnessp);
 
 /* The handler of TOLD_FRONTIERS (node/control/peer_frontiers.h). */
 void witness_take_frontiers(struct node *node, uint32_t from,

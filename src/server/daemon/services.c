@@ -23,10 +23,7 @@
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 #include "node/flow/job.h"
-#include "node/jobs/upkeep/body_audit.h"
 #include "node/jobs/intents.h"
-#include "node/jobs/upkeep/upkeep.h"
-#include "node/jobs/witness.h"
 #include "node/mesh/loopback.h"
 #include "node/objects/object_reads.h"
 #include "node/objects/objects.h"
@@ -224,7 +221,6 @@ void services_start_rest(struct node *node)
 		if (!is_basic(&services[i]))
 			start(node, &services[i]);
 	node->awaits_upgrade = false;
-	upkeep_allow_formats(node->upkeep);
 	admit_clients(node);
 	/* The new services have missed these. */
 	node_peers_wake(node);

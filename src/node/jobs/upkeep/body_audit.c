@@ -2,8 +2,8 @@
  * The audit of a node's bodies (body_audit.h). This file watches the store, and
  * gives each group (group_audit.h) its work.
  *
- *   LOAD -> SURVEY -> idle
- *   news, or every PROBE_MS: PROBE -> SURVEY -> CHECKPOINT -> idle
+ * The job advances the groups. A flow beside it looks at the store, which may
+ * take long: at the start, after news, and every PROBE_MS.
  *
  * SURVEY runs if a file has changed, and CHECKPOINT if a body is damaged: the
  * index must still know that after a crash. A step that fails is repeated after
@@ -18,10 +18,8 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "node/core/body_volume.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/audit_file.h"
 #include "node/jobs/upkeep/group_audit.h"
 #include "node/jobs/upkeep/read_check.h"
@@ -37,13 +35,11 @@
 #define OWN_TOKEN (1ull << 63)
 
 struct body_audit {
-	struct node *node;
-	struct timer timer;
+	struct job job;
 	struct list groups; /* struct group_audit, of retired replicas too */
 	struct audit_turn turn;
 	struct read_check *reads;
-	bool stopped;
-	bool busy; /* one of the steps is under way */
+	struct flow flow; /* looks at the store */
 	bool loaded;
 	bool suspicious; /* of all groups, until the steps have ended */
 	bool survey_due;
@@ -61,17 +57,19 @@ struct body_audit {
 	bool sample_repaired;      /* before this probe began */
 	bool sample_fails;
 
-	struct task task;
 	struct body_survey survey;
-	struct body_checkpoint checkpoint;
+};
+
+enum {
+	READ,
+	LOADED,
+	PROBED,
+	SURVEY,
+	CHECKPOINT,
+	CHECKPOINTED
 };
 
 static void advance(struct body_audit *audit);
-
-static struct executor *home_of(const struct body_audit *audit)
-{
-	return io_loop_executor(audit->node->main);
-}
 
 /* ---- the groups ---- */
 
@@ -87,7 +85,7 @@ static struct group_audit *audit_of(struct body_audit *audit,
 
 static struct group_audit *audit_at(struct body_audit *audit, unsigned place)
 {
-	return audit_of(audit, node_group(audit->node, place));
+	return audit_of(audit, node_group(audit->job.node, place));
 }
 
 static bool store_is_suspect(const struct body_audit *audit)
@@ -96,9 +94,9 @@ static bool store_is_suspect(const struct body_audit *audit)
 
 	if (MUTANT("damage_unrecorded"))
 		return false;
-	body_store_get_stats(audit->node->bodies, &stats);
+	body_store_get_stats(audit->job.node->bodies, &stats);
 	return audit->suspicious || stats.parked ||
-	       body_damage_is_pending(audit->node->bodies);
+	       body_damage_is_pending(audit->job.node->bodies);
 }
 
 /* One of two voters reads its bodies (replica_report.h). */
@@ -115,13 +113,13 @@ static void check_for_replica(struct body_audit *audit,
 
 static void advance_groups(struct body_audit *audit)
 {
-	bool suspect = body_census_is_pending(audit->node->bodies) ||
+	bool suspect = body_census_is_pending(audit->job.node->bodies) ||
 		       store_is_suspect(audit) || audit->reads_unproven;
 
-	for (unsigned i = 1; i < audit->node->group_count; i++) {
+	for (unsigned i = 1; i < audit->job.node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);
 
-		if (!index_is_absent(audit->node->bodies))
+		if (!index_is_absent(audit->job.node->bodies))
 			group_audit_advance(group);
 		replica_set_unverified(group->replica,
 				       suspect || group_audit_suspects(group));
@@ -145,7 +143,8 @@ static void fetch_failed(void *arg, const struct courier_fetch *fetch,
 			 bool scrub)
 {
 	struct body_audit *audit = arg;
-	struct node_group *group = node_group_find(audit->node, fetch->group);
+	struct node_group *group =
+		node_group_find(audit->job.node, fetch->group);
 
 	if (!group)
 		return;
@@ -159,60 +158,9 @@ static void fetch_failed(void *arg, const struct courier_fetch *fetch,
 
 /* ---- the steps ---- */
 
-static void steps_end(struct body_audit *audit)
-{
-	audit->busy = false;
-	audit->suspicious = audit->survey_due;
-	advance(audit);
-}
-
-static void checkpoint_done(struct body_checkpoint *checkpoint)
-{
-	struct body_audit *audit = checkpoint->owner;
-
-	audit->checkpoint_due = checkpoint->err != ERR_NONE;
-	steps_end(audit);
-}
-
-static void checkpoint_if_due(struct body_audit *audit)
-{
-	if (!audit->checkpoint_due || audit->stopped) {
-		steps_end(audit);
-		return;
-	}
-	audit->checkpoint = (struct body_checkpoint){ .home = home_of(audit),
-						      .owner = audit };
-	body_store_checkpoint(audit->node->bodies, &audit->checkpoint,
-			      checkpoint_done);
-}
-
-static void survey_done(struct body_survey *survey)
-{
-	struct body_audit *audit = survey->owner;
-
-	audit->survey_due = survey->err != ERR_NONE;
-	if (audit->files_changed) /* a file may also have come back */
-		repair_wake(audit->node->repair);
-	checkpoint_if_due(audit);
-}
-
-static void survey_if_due(struct body_audit *audit)
-{
-	if (!audit->survey_due || audit->stopped) {
-		checkpoint_if_due(audit);
-		return;
-	}
-	audit->survey = (struct body_survey){
-		.home = home_of(audit),
-		.owner = audit,
-		.sample = !audit->survey.owner, /* the first since the start */
-	};
-	body_survey(audit->node->bodies, &audit->survey, survey_done);
-}
-
 static bool is_repaired(struct body_audit *audit)
 {
-	for (unsigned i = 1; i < audit->node->group_count; i++)
+	for (unsigned i = 1; i < audit->job.node->group_count; i++)
 		if (group_audit_suspects(audit_at(audit, i)) ||
 		    replica_has_damage(audit_at(audit, i)->replica))
 			return false;
@@ -236,18 +184,18 @@ static void sample_prepare(struct body_audit *audit)
 static bool sample_fails(const struct body_audit *audit)
 {
 	for (unsigned i = 0; i < audit->sample.count; i++)
-		if (body_read_fails(audit->node->bodies,
+		if (body_read_fails(audit->job.node->bodies,
 				    &audit->sample.hashes[i]))
 			return true;
 	return false;
 }
 
-static void probe_done(struct task *task)
+static struct flow_next probed(struct flow *flow)
 {
-	struct body_audit *audit = container_of(task, struct body_audit, task);
+	struct body_audit *audit = flow->owner;
 	const struct body_damage *damage = &audit->damage;
 
-	for (unsigned i = 1; i < audit->node->group_count; i++) {
+	for (unsigned i = 1; i < audit->job.node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);
 
 		if (damage->widespread)
@@ -261,14 +209,14 @@ static void probe_done(struct task *task)
 		audit->reads_unproven = false;
 	audit->survey_due |= audit->files_changed;
 	audit->checkpoint_due |= damage->widespread || damage->count > 0;
-	survey_if_due(audit);
+	return flow_go(flow, SURVEY);
 }
 
 /* A suspect may have been fetched since, or its read error has passed. */
-static void probe_run(struct task *task)
+static enum err probe(struct flow *flow)
 {
-	struct body_audit *audit = container_of(task, struct body_audit, task);
-	struct body_store *store = audit->node->bodies;
+	struct body_audit *audit = flow->owner;
+	struct body_store *store = audit->job.node->bodies;
 	struct body_damage *damage = &audit->damage;
 	unsigned kept = 0;
 
@@ -279,8 +227,8 @@ static void probe_run(struct task *task)
 	audit->sample_fails = sample_fails(audit);
 	audit->files_changed = body_damage_probe(store);
 	if (audit->saves)
-		audit_file_write(audit->node, &audit->file);
-	task_post(home_of(audit), task, probe_done);
+		audit_file_write(audit->job.node, &audit->file);
+	return ERR_NONE;
 }
 
 /* Until the file says so, each start as a witness counts as the first. */
@@ -288,7 +236,7 @@ static bool was_witness(struct body_audit *audit)
 {
 	bool any = false;
 
-	for (unsigned i = 1; i < audit->node->group_count; i++) {
+	for (unsigned i = 1; i < audit->job.node->group_count; i++) {
 		if (audit_at(audit, i)->unread)
 			return false;
 		any |= audit_at(audit, i)->was_witness;
@@ -296,35 +244,49 @@ static bool was_witness(struct body_audit *audit)
 	return any;
 }
 
-static void probe_if_due(struct body_audit *audit)
+static bool probe_is_due(struct body_audit *audit)
 {
-	struct node *node = audit->node;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
-	uint64_t checked = audit->file.scrub.checked;
-	bool sample_due = audit->reads_unproven && !audit->reads_fail &&
-			  is_repaired(audit);
-	bool role_changed = audit->file.was_witness != was_witness(audit);
+	return job_now_ms(&audit->job) >= audit->probe_at_ms ||
+	       (audit->reads_unproven && !audit->reads_fail &&
+		is_repaired(audit)) ||
+	       audit->file.was_witness != was_witness(audit) ||
+	       body_damage_is_pending(audit->job.node->bodies);
+}
 
-	if (now_ms < audit->probe_at_ms && !sample_due && !role_changed &&
-	    !body_damage_is_pending(node->bodies))
-		return;
-	audit->busy = true;
-	audit->probe_at_ms = now_ms + TUNED(body_probe_ms, PROBE_MS);
+static enum err load(struct flow *flow)
+{
+	struct body_audit *audit = flow->owner;
+
+	audit_file_read(flow->node, &audit->file);
+	return ERR_NONE;
+}
+
+static struct flow_next load_or_probe(struct flow *flow)
+{
+	struct body_audit *audit = flow->owner;
+	struct node *node = flow->node;
+	const struct audit_file before = audit->file;
+
+	if (!audit->loaded)
+		return flow_on_pool(flow, load, LOADED);
+	audit->probe_at_ms =
+		job_now_ms(&audit->job) + TUNED(body_probe_ms, PROBE_MS);
 	body_damage_take(node->bodies, &audit->damage);
 	audit->suspicious |=
 		audit->damage.widespread || audit->damage.count > 0;
 	sample_prepare(audit);
 	audit->file.scrub = repair_scrub_progress(node->repair);
 	audit->file.was_witness = was_witness(audit);
-	audit->saves = role_changed || (!node->awaits_upgrade &&
-					audit->file.scrub.checked != checked);
-	task_post(io_pool_executor(node->pool), &audit->task, probe_run);
+	audit->saves = audit->file.was_witness != before.was_witness ||
+		       (!node->awaits_upgrade &&
+			audit->file.scrub.checked != before.scrub.checked);
+	return flow_on_pool(flow, probe, PROBED);
 }
 
-static void load_done(struct task *task)
+static struct flow_next loaded(struct flow *flow)
 {
-	struct body_audit *audit = container_of(task, struct body_audit, task);
-	struct node *node = audit->node;
+	struct body_audit *audit = flow->owner;
+	struct node *node = flow->node;
 	struct audit_file *file = &audit->file;
 
 	audit->loaded = true;
@@ -346,45 +308,87 @@ static void load_done(struct task *task)
 			group_audit_add_all(group);
 	}
 	repair_scrub_resume(node->repair, &file->scrub);
-	survey_if_due(audit);
+	return flow_go(flow, SURVEY);
 }
 
-static void load_run(struct task *task)
+static void surveyed(struct body_survey *survey)
 {
-	struct body_audit *audit = container_of(task, struct body_audit, task);
+	struct body_audit *audit = survey->owner;
 
-	audit_file_read(audit->node, &audit->file);
-	task_post(home_of(audit), task, load_done);
+	audit->survey_due = survey->err != ERR_NONE;
+	if (audit->files_changed) /* a file may also have come back */
+		repair_wake(audit->job.node->repair);
+	flow_resume(&audit->flow, ERR_NONE);
+}
+
+static struct flow_next survey(struct flow *flow)
+{
+	struct body_audit *audit = flow->owner;
+
+	if (!audit->survey_due || audit->job.is_stopped)
+		return flow_go(flow, CHECKPOINT);
+	audit->survey = (struct body_survey){
+		.home = flow->home,
+		.owner = audit,
+		.sample = !audit->survey.owner, /* the first since the start */
+	};
+	body_survey(flow->node->bodies, &audit->survey, surveyed);
+	return flow_wait(CHECKPOINT);
+}
+
+static struct flow_next checkpoint(struct flow *flow)
+{
+	const struct body_audit *audit = flow->owner;
+
+	if (!audit->checkpoint_due || audit->job.is_stopped)
+		return flow_end(flow, ERR_NONE);
+	return flow_checkpoint_bodies(flow, CHECKPOINTED);
+}
+
+static struct flow_next checkpointed(struct flow *flow)
+{
+	struct body_audit *audit = flow->owner;
+
+	audit->checkpoint_due = false;
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[READ] = { "read the store", load_or_probe, THEN(LOADED, PROBED),
+		   WAITS_LONG },
+	[LOADED] = { "judge the last stop", loaded, THEN(SURVEY) },
+	[PROBED] = { "hand out the damage", probed, THEN(SURVEY) },
+	[SURVEY] = { "survey the files", survey, THEN(CHECKPOINT), WAITS_LONG },
+	[CHECKPOINT] = { "checkpoint the index", checkpoint, THEN(CHECKPOINTED),
+			 WAITS_LONG },
+	[CHECKPOINTED] = { "note that", checkpointed, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("the body audit", steps);
+
+static void steps_ended(struct flow *flow)
+{
+	struct body_audit *audit = flow->owner;
+
+	audit->suspicious = audit->survey_due;
+	advance(audit);
 }
 
 static void advance(struct body_audit *audit)
 {
-	if (audit->stopped)
+	if (audit->turn.stopped)
 		return;
-	if (!audit->busy && audit->loaded) {
-		probe_if_due(audit);
-	} else if (!audit->busy) {
-		audit->busy = true;
-		task_post(io_pool_executor(audit->node->pool), &audit->task,
-			  load_run);
-	}
+	if (!flow_is_active(&audit->flow) &&
+	    (!audit->loaded || probe_is_due(audit)))
+		flow_start(&audit->flow, &table, steps_ended);
 	advance_groups(audit);
-}
-
-static void tick(struct timer *timer)
-{
-	struct body_audit *audit =
-		container_of(timer, struct body_audit, timer);
-
-	advance(audit);
-	timer_repeat(io_loop_timers(audit->node->main), timer, TICK_MS);
 }
 
 /* ---- for other services ---- */
 
 void body_audit_request(struct body_audit *audit, uint32_t group)
 {
-	struct node_group *found = node_group_find(audit->node, group);
+	struct node_group *found = node_group_find(audit->job.node, group);
 
 	if (found)
 		group_audit_add_all(audit_of(audit, found));
@@ -394,14 +398,14 @@ void body_audit_request(struct body_audit *audit, uint32_t group)
 uint64_t body_audit_read_index(struct body_audit *audit, uint32_t group,
 			       uint64_t token)
 {
-	struct node_group *found = node_group_find(audit->node, group);
+	struct node_group *found = node_group_find(audit->job.node, group);
 	struct group_audit *own;
 	uint64_t index;
 
 	if (!found || group == 0)
 		return 0;
 	own = audit_of(audit, found);
-	if (own->was_witness || audit->node->is_witness)
+	if (own->was_witness || audit->job.node->is_witness)
 		return 0;
 	index = read_check_ask(audit->reads, found, token);
 	if (store_is_suspect(audit) || group_audit_suspects(own) ||
@@ -414,7 +418,7 @@ bool body_audit_is_checking(const struct body_audit *audit,
 			    const struct node_group *group,
 			    unsigned *permille_r)
 {
-	if (group->number != 0 && audit->node->is_witness)
+	if (group->number != 0 && audit->job.node->is_witness)
 		return group->audit ? group->audit->unread : group->reopened;
 	return read_check_progress(audit->reads, group, permille_r);
 }
@@ -422,7 +426,7 @@ bool body_audit_is_checking(const struct body_audit *audit,
 bool body_audit_is_settled(struct body_audit *audit)
 {
 	advance(audit);
-	for (unsigned i = 1; i < audit->node->group_count; i++)
+	for (unsigned i = 1; i < audit->job.node->group_count; i++)
 		if (group_audit_suspects(audit_at(audit, i)))
 			return false;
 	return !store_is_suspect(audit);
@@ -436,12 +440,12 @@ bool body_audit_has_damage(struct body_audit *audit)
 
 bool body_audit_is_working(const struct body_audit *audit)
 {
-	return audit->busy || audit->turn.taken;
+	return flow_is_active(&audit->flow) || audit->turn.taken;
 }
 
 uint64_t body_audit_count(const struct body_audit *audit)
 {
-	const struct node *node = audit->node;
+	const struct node *node = audit->job.node;
 	struct repair_status repair;
 	uint64_t count = 0;
 
@@ -464,7 +468,7 @@ void body_audit_describe(const struct body_audit *audit, struct buf *out)
 	uint64_t count = body_audit_count(audit);
 	struct buf path = { 0 };
 
-	body_volume_path(audit->node->settings, &path);
+	body_volume_path(audit->job.node->settings, &path);
 	if (count > 0)
 		buf_printf(out,
 			   "message bodies are missing or damaged (%" PRIu64
@@ -478,36 +482,44 @@ void body_audit_describe(const struct body_audit *audit, struct buf *out)
 	buf_fini(&path);
 }
 
-/* ---- life ---- */
+/* ---- the job ---- */
 
-struct body_audit *body_audit_new(struct node *node)
+static enum err tick(struct job *job)
 {
-	struct body_audit *audit = mem_zalloc(1, sizeof(*audit));
+	advance(job->state);
+	return ERR_NONE;
+}
 
-	audit->node = node;
+static void init(struct job *job)
+{
+	struct body_audit *audit = job->state;
+	struct node *node = job->node;
+
+	node->audit = audit;
 	audit->suspicious = true;
 	audit->survey_due = true;
 	audit->turn.ended = turn_ended;
 	audit->reads = read_check_new(node, reads_ended, audit);
 	list_init(&audit->groups);
+	flow_init(&audit->flow, node, node->main, audit);
 	repair_on_failure(node->repair, fetch_failed, audit);
-	timer_init(&audit->timer, tick);
-	timer_set(io_loop_timers(node->main), &audit->timer, 0);
-	return audit;
+	job_run_within(job, 0);
 }
 
-void body_audit_stop(struct body_audit *audit)
+static void stop(struct job *job)
 {
-	audit->stopped = true;
+	struct body_audit *audit = job->state;
+
 	audit->turn.stopped = true;
 	audit->survey.stop = true;
 	read_check_stop(audit->reads);
-	timer_stop(io_loop_timers(audit->node->main), &audit->timer);
 }
 
-bool body_audit_is_busy(const struct body_audit *audit)
+static bool is_busy(struct job *job)
 {
-	return audit->busy || audit->turn.active > 0 ||
+	const struct body_audit *audit = job->state;
+
+	return flow_is_active(&audit->flow) || audit->turn.active > 0 ||
 	       read_check_is_busy(audit->reads);
 }
 
@@ -522,7 +534,7 @@ static bool has_witness_replica(const struct node *node)
 
 static void save(struct body_audit *audit)
 {
-	struct node *node = audit->node;
+	struct node *node = audit->job.node;
 	struct audit_file *file = &audit->file;
 
 	if (node->awaits_upgrade)
@@ -534,17 +546,26 @@ static void save(struct body_audit *audit)
 	audit_file_write(node, file);
 }
 
-void body_audit_free(struct body_audit **auditp)
+static void fini(struct job *job)
 {
-	struct body_audit *audit = *auditp;
+	struct body_audit *audit = job->state;
 	struct list *link;
 
-	*auditp = NULL;
-	body_audit_stop(audit);
-	if (audit->loaded && audit->node->stopped)
+	if (audit->loaded && audit->job.node->stopped)
 		save(audit);
 	while ((link = list_take(&audit->groups)))
 		group_audit_free(LIST_ENTRY(link, struct group_audit, link));
 	read_check_free(&audit->reads);
-	mem_free(audit);
 }
+
+const struct job_type body_audit_job = {
+	.name = "body-audit",
+	JOB_STATE(struct body_audit),
+	.run = tick,
+	.every_ms = TICK_MS,
+	.is_basic = true,
+	.init = init,
+	.stop = stop,
+	.is_busy = is_busy,
+	.fini = fini,
+};

@@ -20,14 +20,6 @@ struct body_audit;
 struct node;
 struct node_group;
 
-/* Needs node->repair. */
-struct body_audit *body_audit_new(struct node *node);
-void body_audit_stop(struct body_audit *audit);
-bool body_audit_is_busy(const struct body_audit *audit);
-
-/* When the loops have ended. Blocking: it saves its state. */
-void body_audit_free(struct body_audit **auditp);
-
 /* Some message of the group lacks its body, and the table does not say so. */
 void body_audit_request(struct body_audit *audit, uint32_t group);
 

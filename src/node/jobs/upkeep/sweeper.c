@@ -491,16 +491,11 @@ struct sweeper *sweeper_new(struct node *node, upkeep_done *done, void *arg)
 
 void sweeper_stop(struct sweeper *sweeper)
 {
-	if (!sweeper->stopped && sweeper_is_busy(sweeper)) /* ends DROP early */
+	if (flow_is_active(&sweeper->flow) ||
+	    gatherer_is_busy(sweeper->gatherer)) /* ends DROP early */
 		body_store_caught_up(sweeper->node->bodies, false);
 	sweeper->stopped = true;
 	sweeper_hurry(sweeper);
-}
-
-bool sweeper_is_busy(const struct sweeper *sweeper)
-{
-	return flow_is_active(&sweeper->flow) ||
-	       gatherer_is_busy(sweeper->gatherer);
 }
 
 void sweeper_free(struct sweeper **sweeperp)

@@ -5,14 +5,16 @@
 #ifndef NODE_JOBS_SWEEPER_H
 #define NODE_JOBS_SWEEPER_H
 
+#include <stdbool.h>
+
 #include "node/jobs/upkeep/upkeep.h"
 
+struct node;
 struct sweeper;
 
 /* `done` runs after each sweep. */
 struct sweeper *sweeper_new(struct node *node, upkeep_done *done, void *arg);
 void sweeper_stop(struct sweeper *sweeper);
-bool sweeper_is_busy(const struct sweeper *sweeper);
 void sweeper_free(struct sweeper **sweeperp);
 
 /* Makes the next sweep a full one. */

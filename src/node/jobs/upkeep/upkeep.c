@@ -1,12 +1,6 @@
 /*
- * Upkeep of the bodies, on the main loop.
- *
- * Every UPKEEP_MS: a checkpoint of the index if one is due, a step of
- * converting old bodies, a sweep if the last one was long ago. Until it is
- * true: has every local group answered a read-index round begun after the
- * start?
- *
- * Sweep: WAIT until it is -> sweeper.h -> done, or WAIT if the groups changed
+ * The job of the sweep (upkeep.h). Each run first makes sure that every local
+ * group has answered a read index since the start, or since the groups changed.
  *
  * What a sweep has seen also tells which bodies are missed for nothing
  * (unnamed.h): so one comes earlier if the repair finds bodies nowhere.
@@ -15,18 +9,12 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
-#include "node/core/keeper.h"
-#include "node/core/node.h"
+#include "base/panic.h"
 #include "node/bodies/repair.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/sweeper.h"
 #include "node/jobs/witness.h"
-#include "store/bodies/body_codec.h"
-#include "store/bodies/fan_out.h"
-#include "upgrade/bodies/body_convert.h"
 
-#define UPKEEP_MS 5000
 #define UPKEEP_SWEEP_FIRST_MS (3600ull * 1000) /* after the start */
 #define UPKEEP_SWEEP_MS (24ull * 3600 * 1000)
 #define UPKEEP_MISSED_MS (600ull * 1000) /* if bodies are found nowhere */
@@ -42,40 +30,31 @@
 
 #define UPKEEP_ATTEMPTS 3 /* of a sweep during which the groups change */
 
+/* For whom the job sweeps, or waits for the groups. */
+enum demand {
+	DEMAND_NONE,
+	DEMAND_AUTOMATIC,
+	DEMAND_CLIENT,
+};
+
 struct upkeep {
-	struct node *node;
-	struct executor *home;
-	struct timer timer;
-	bool stopped;
-
-	struct body_checkpoint checkpoint;
-	bool checkpointing;
-	uint64_t checkpoint_at_ms; /* when the last one began */
-
-	struct body_convert convert;
-	bool converting;
-
-	struct keeper_write fence; /* of identity.fans_out */
-
-	struct read_index read;
-	bool reading;
-	bool anew;          /* the groups have changed meanwhile */
-	unsigned caught_up; /* groups that have answered, in order */
-
-	bool waiting; /* a sweep, for the groups */
-	struct timer patience;
-
+	struct job job;
 	struct sweeper *sweeper;
-	struct upkeep_result result; /* of all attempts */
-	unsigned attempts;
-	upkeep_done *done;
+	unsigned caught_up; /* groups that have answered, in order */
+	bool anew;          /* the groups have changed during the read index */
+
+	upkeep_done *done; /* of the client; NULL: there is none */
 	void *done_arg;
+
+	/* The current sweep. */
+	enum demand demand;
+	uint64_t give_up_ms; /* of the wait for the groups */
+	unsigned attempts;
+	struct upkeep_result result; /* of all attempts */
+
 	uint64_t sweep_count;
 	uint64_t sweep_at_ms;  /* the next one */
 	uint64_t missed_at_ms; /* or then, if bodies are found nowhere */
-
-	upkeep_done *next_done; /* of a sweep that waits for an automatic one */
-	void *next_arg;
 
 	uint64_t began_ms;      /* of the last sweep */
 	uint64_t swept_changes; /* count_changes() then; 0 if work is left */
@@ -86,139 +65,14 @@ struct upkeep {
 	uint64_t rested_at_ms; /* no sweep for them before */
 };
 
-static void again(struct upkeep *upkeep)
-{
-	if (!upkeep->stopped)
-		timer_repeat(io_loop_timers(upkeep->node->main), &upkeep->timer,
-			     TUNED(upkeep_ms, UPKEEP_MS));
-}
+enum {
+	CATCH_UP,
+	ANSWERED,
+	SWEEP,
+	SWEPT
+};
 
-/* ---- caught up ---- */
-
-static void next_group(struct upkeep *upkeep);
-static void sweep_begin(struct upkeep *upkeep);
-
-static void group_answered(struct read_index *read)
-{
-	struct upkeep *upkeep = read->owner;
-
-	upkeep->reading = false;
-	if (read->err) { /* tried again at the next tick */
-		if (upkeep->waiting)
-			timer_set(io_loop_timers(upkeep->node->main),
-				  &upkeep->timer, UPKEEP_ASK_MS);
-		return;
-	}
-	if (!upkeep->anew)
-		upkeep->caught_up++;
-	upkeep->anew = false;
-	next_group(upkeep);
-}
-
-static void next_group(struct upkeep *upkeep)
-{
-	struct node *node = upkeep->node;
-
-	if (upkeep->stopped || upkeep->reading)
-		return;
-	if (upkeep->caught_up == node->group_count) {
-		body_store_caught_up(node->bodies, true);
-		if (upkeep->waiting)
-			sweep_begin(upkeep);
-		return;
-	}
-	upkeep->reading = true;
-	upkeep->read = (struct read_index){
-		.home = upkeep->home,
-		.owner = upkeep,
-	};
-	replica_read_index(node_group(node, upkeep->caught_up)->replica,
-			   &upkeep->read, group_answered);
-}
-
-/* ---- checkpoints ---- */
-
-static void checkpointed(struct body_checkpoint *checkpoint)
-{
-	struct upkeep *upkeep = checkpoint->owner;
-
-	upkeep->checkpointing = false;
-	if (checkpoint->err)
-		LOG_WARN("cannot checkpoint the body index: %s",
-			 err_text(checkpoint->err));
-}
-
-static void checkpoint_if_due(struct upkeep *upkeep)
-{
-	struct node *node = upkeep->node;
-	uint64_t now = clock_mono_ms(io_loop_clock(node->main));
-
-	if (upkeep->checkpointing ||
-	    !body_store_checkpoint_due(node->bodies,
-				       now - upkeep->checkpoint_at_ms))
-		return;
-	upkeep->checkpointing = true;
-	upkeep->checkpoint_at_ms = now;
-	upkeep->checkpoint = (struct body_checkpoint){
-		.home = upkeep->home,
-		.owner = upkeep,
-	};
-	body_store_checkpoint(node->bodies, &upkeep->checkpoint, checkpointed);
-}
-
-/* ---- moving segments into subdirectories ---- */
-
-static void fence_written(struct keeper_write *write)
-{
-	struct node *node = write->owner;
-
-	if (write->err)
-		node->identity.fans_out = false;
-	else
-		body_store_allow_fan_out(node->bodies);
-}
-
-/* Before the first move, the identity file must stop older releases. */
-static void allow_fan_out(void *arg, const struct node_event *event unused_arg)
-{
-	struct upkeep *upkeep = arg;
-	struct node *node = upkeep->node;
-
-	if (!upkeep->stopped && !node->awaits_upgrade &&
-	    !node->identity.fans_out) {
-		node->identity.fans_out = true;
-		upkeep->fence.owner = node;
-		keeper_write(node->keeper, &upkeep->fence, fence_written);
-	}
-}
-
-/* ---- compressing older bodies ---- */
-
-static void converted(struct body_convert *convert)
-{
-	struct upkeep *upkeep = convert->owner;
-
-	upkeep->converting = false;
-	if (convert->err)
-		LOG_WARN("cannot compress older bodies: %s",
-			 err_text(convert->err));
-}
-
-static void convert_if_due(struct upkeep *upkeep)
-{
-	struct node *node = upkeep->node;
-
-	if (upkeep->converting || !body_store_convert_due(node->bodies))
-		return;
-	upkeep->converting = true;
-	upkeep->convert = (struct body_convert){
-		.home = upkeep->home,
-		.owner = upkeep,
-	};
-	body_store_convert(node->bodies, &upkeep->convert, converted);
-}
-
-/* ---- the sweep ---- */
+/* ---- when to sweep ---- */
 
 /* Grows with each command that a mail group applies here. Never 0. */
 static uint64_t count_changes(const struct node *node)
@@ -230,65 +84,26 @@ static uint64_t count_changes(const struct node *node)
 	return count;
 }
 
-/* Sweeps on a full disk take at most half of the time. */
-static void reclaim_pause(struct upkeep *upkeep, enum err err)
+/* One that is parked never catches up. */
+static bool some_is_parked(const struct node *node)
 {
-	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
+	for (unsigned i = 0; i < node->group_count; i++) {
+		struct replica_status status;
 
-	upkeep->reclaim_at_ms = now + (now - upkeep->began_ms);
-	if (!err)
-		return;
-	upkeep->swept_changes = 0;
-	upkeep->reclaim_at_ms = now + UPKEEP_MS;
-}
-
-static void sweep_next(struct upkeep *upkeep)
-{
-	const struct upkeep_result refused = { .err = ERR_UNAVAILABLE };
-	upkeep_done *done = upkeep->next_done;
-
-	upkeep->next_done = NULL;
-	if (done && upkeep_sweep(upkeep, done, upkeep->next_arg))
-		done(upkeep->next_arg, &refused);
-}
-
-static void sweep_end(struct upkeep *upkeep, enum err err)
-{
-	struct upkeep_result result = upkeep->result;
-	upkeep_done *done = upkeep->done;
-
-	result.err = err;
-	upkeep->done = NULL;
-	if (err)
-		LOG_WARN("cannot sweep unused bodies: %s", err_text(err));
-	else
-		upkeep->sweep_count++;
-	reclaim_pause(upkeep, err);
-	if (done)
-		done(upkeep->done_arg, &result);
-	else
-		sweep_next(upkeep);
-}
-
-static void wait_begin(struct upkeep *upkeep)
-{
-	upkeep->waiting = true;
-	timer_set(io_loop_timers(upkeep->node->main), &upkeep->patience,
-		  TUNED(sweep_wait_ms, UPKEEP_WAIT_MS));
-	next_group(upkeep);
-}
-
-static void wait_end(struct upkeep *upkeep)
-{
-	upkeep->waiting = false;
-	timer_stop(io_loop_timers(upkeep->node->main), &upkeep->patience);
+		replica_get_status(node_group(node, i)->replica, &status);
+		if (status.parked)
+			return true;
+	}
+	return false;
 }
 
 static void count_placed(struct upkeep *upkeep, uint64_t now)
 {
-	for (unsigned i = 1; i < upkeep->node->group_count; i++) {
+	const struct node *node = upkeep->job.node;
+
+	for (unsigned i = 1; i < node->group_count; i++) {
 		uint64_t bytes = atomic_exchange(
-			&node_group(upkeep->node, i)->fsm.mail.placed_bytes, 0);
+			&node_group(node, i)->fsm.mail.placed_bytes, 0);
 
 		upkeep->placed_bytes += bytes;
 		if (bytes > 0)
@@ -305,87 +120,175 @@ static bool placed_are_due(struct upkeep *upkeep, uint64_t now)
 			TUNED(sweep_placed_ms, UPKEEP_PLACED_QUIET_MS));
 }
 
-static void sweep_begin(struct upkeep *upkeep)
+static bool is_due(struct upkeep *upkeep)
 {
-	struct node *node = upkeep->node;
-	uint64_t now = clock_mono_ms(io_loop_clock(node->main));
+	const struct node *node = upkeep->job.node;
+	uint64_t now = job_now_ms(&upkeep->job);
+	struct repair_status repair;
 
-	wait_end(upkeep);
+	repair_get_status(node->repair, &repair);
+	if (now >= upkeep->missed_at_ms && repair.missing.failed > 0)
+		upkeep_sweep_soon(upkeep);
+	return (now >= upkeep->sweep_at_ms || placed_are_due(upkeep, now) ||
+		sweeper_has_backlog(upkeep->sweeper) ||
+		witness_wants_sweep(node->witness)) &&
+	       !some_is_parked(node);
+}
+
+static void await_groups(struct upkeep *upkeep)
+{
+	upkeep->give_up_ms =
+		job_now_ms(&upkeep->job) + TUNED(sweep_wait_ms, UPKEEP_WAIT_MS);
+}
+
+static void demand(struct upkeep *upkeep, enum demand whose)
+{
+	MUST(upkeep->demand == DEMAND_NONE);
+	upkeep->demand = whose;
+	upkeep->result = (struct upkeep_result){ 0 };
+	upkeep->attempts = 0;
+	if (whose == DEMAND_CLIENT)
+		sweeper_want_full(upkeep->sweeper);
+	await_groups(upkeep);
+}
+
+/* ---- the steps ---- */
+
+static void answer(struct upkeep *upkeep, struct upkeep_result result)
+{
+	upkeep_done *done = upkeep->done;
+
+	upkeep->done = NULL;
+	done(upkeep->done_arg, &result);
+}
+
+static struct flow_next end_sweep(struct flow *flow, enum err err)
+{
+	struct upkeep *upkeep = flow->owner;
+	enum demand whose = upkeep->demand;
+	uint64_t now = job_now_ms(&upkeep->job);
+
+	if (whose == DEMAND_NONE)
+		return flow_end(flow, err);
+	upkeep->demand = DEMAND_NONE;
+	upkeep->result.err = err;
+	if (err) {
+		LOG_WARN("cannot sweep unused bodies: %s", err_text(err));
+		upkeep->swept_changes = 0;
+	}
+	upkeep->sweep_count += !err;
+	/* Sweeps on a full disk take at most half of the time. */
+	upkeep->reclaim_at_ms =
+		now + (err ? UPKEEP_MS : now - upkeep->began_ms);
+	if (whose == DEMAND_CLIENT)
+		answer(upkeep, upkeep->result);
+	else if (upkeep->done)
+		job_run_within(&upkeep->job, 0);
+	return flow_end(flow, err);
+}
+
+static struct flow_next catch_up(struct flow *flow)
+{
+	struct upkeep *upkeep = flow->owner;
+	struct node *node = flow->node;
+	uint64_t now = job_now_ms(&upkeep->job);
+
+	if (upkeep->job.is_stopped)
+		return end_sweep(flow, ERR_UNAVAILABLE);
+	if (upkeep->demand == DEMAND_NONE && upkeep->done)
+		demand(upkeep, DEMAND_CLIENT);
+	if (upkeep->caught_up == node->group_count)
+		return flow_go(flow, SWEEP);
+	if (upkeep->demand != DEMAND_NONE && now >= upkeep->give_up_ms)
+		return end_sweep(flow, ERR_UNAVAILABLE);
+	upkeep->anew = false;
+	return flow_read_index_of(
+		flow, node_group(node, upkeep->caught_up)->replica, ANSWERED);
+}
+
+static struct flow_next answered(struct flow *flow)
+{
+	struct upkeep *upkeep = flow->owner;
+
+	if (flow->err && upkeep->demand == DEMAND_NONE)
+		return flow_end(flow, flow->err);
+	if (flow->err)
+		return flow_delay(flow, UPKEEP_ASK_MS, CATCH_UP);
+	upkeep->caught_up += !upkeep->anew;
+	return flow_go(flow, CATCH_UP);
+}
+
+static struct flow_next sweep(struct flow *flow)
+{
+	struct upkeep *upkeep = flow->owner;
+	uint64_t now = job_now_ms(&upkeep->job);
+
+	body_store_caught_up(flow->node->bodies, true);
+	if (upkeep->demand == DEMAND_NONE && is_due(upkeep))
+		demand(upkeep, DEMAND_AUTOMATIC);
+	if (upkeep->demand == DEMAND_NONE)
+		return flow_end(flow, ERR_NONE);
 	count_placed(upkeep, now);
 	upkeep->placed_bytes = 0;
 	upkeep->began_ms = now;
-	upkeep->swept_changes = count_changes(node);
+	upkeep->swept_changes = count_changes(flow->node);
 	upkeep->sweep_at_ms = now + TUNED(sweep_ms, UPKEEP_SWEEP_MS);
 	sweeper_start(upkeep->sweeper);
+	return flow_wait(SWEPT);
 }
 
-static void waited_enough(struct timer *timer)
-{
-	struct upkeep *upkeep = container_of(timer, struct upkeep, patience);
-
-	wait_end(upkeep);
-	sweep_end(upkeep, ERR_UNAVAILABLE);
-}
-
-/* One that is parked never catches up. */
-static bool some_is_parked(const struct node *node)
-{
-	for (unsigned i = 0; i < node->group_count; i++) {
-		struct replica_status status;
-
-		replica_get_status(node_group(node, i)->replica, &status);
-		if (status.parked)
-			return true;
-	}
-	return false;
-}
-
-static void swept(void *arg, const struct upkeep_result *result)
+static void sweeper_ended(void *arg, const struct upkeep_result *result)
 {
 	struct upkeep *upkeep = arg;
-	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
 
-	upkeep->missed_at_ms = now + (now - upkeep->began_ms) +
-			       TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
-	upkeep->rested_at_ms =
-		now + UPKEEP_PLACED_REST_FACTOR * (now - upkeep->began_ms);
-	if (sweeper_left_uploads(upkeep->sweeper))
-		upkeep->swept_changes = 0;
 	upkeep->result.bodies += result->bodies;
 	upkeep->result.holds += result->holds;
 	upkeep->result.octets += result->octets;
-	if (result->err != ERR_STALE) {
-		sweep_end(upkeep, result->err);
-	} else if (upkeep->stopped || some_is_parked(upkeep->node) ||
-		   ++upkeep->attempts == UPKEEP_ATTEMPTS) {
-		sweep_end(upkeep, ERR_UNAVAILABLE);
-	} else {
-		upkeep_groups_changed(upkeep);
-		wait_begin(upkeep);
-	}
+	flow_resume(&upkeep->job.flow, result->err);
 }
+
+static struct flow_next swept(struct flow *flow)
+{
+	struct upkeep *upkeep = flow->owner;
+	uint64_t now = job_now_ms(&upkeep->job);
+	uint64_t took_ms = now - upkeep->began_ms;
+
+	upkeep->missed_at_ms =
+		now + took_ms + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
+	upkeep->rested_at_ms = now + UPKEEP_PLACED_REST_FACTOR * took_ms;
+	if (sweeper_left_uploads(upkeep->sweeper))
+		upkeep->swept_changes = 0;
+	if (flow->err != ERR_STALE)
+		return end_sweep(flow, flow->err);
+	if (some_is_parked(flow->node) || ++upkeep->attempts == UPKEEP_ATTEMPTS)
+		return end_sweep(flow, ERR_UNAVAILABLE);
+	upkeep_groups_changed(upkeep);
+	await_groups(upkeep);
+	return flow_go(flow, CATCH_UP);
+}
+
+static const struct flow_step steps[] = {
+	[CATCH_UP] = { "wait for the groups", catch_up, THEN(ANSWERED, SWEEP) },
+	[ANSWERED] = { "catch up", answered, THEN(CATCH_UP), TAKES_ERRORS },
+	[SWEEP] = { "sweep", sweep, THEN(SWEPT), WAITS_LONG },
+	[SWEPT] = { "drop unused bodies", swept, THEN(CATCH_UP), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("the sweep", steps);
+
+/* ---- for other services ---- */
 
 enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 {
-	if (upkeep->stopped)
+	MUST(done);
+	if (upkeep->job.is_stopped || upkeep->done)
 		return ERR_BUSY;
-	if (sweeper_is_busy(upkeep->sweeper) || upkeep->waiting) {
-		if (!done || upkeep->done || upkeep->next_done)
-			return ERR_BUSY;
-		upkeep->next_done = done;
-		upkeep->next_arg = arg;
-		sweeper_hurry(upkeep->sweeper);
-		return ERR_NONE;
-	}
-	if (some_is_parked(upkeep->node))
+	if (some_is_parked(upkeep->job.node))
 		return ERR_UNAVAILABLE;
-	if (done)
-		sweeper_want_full(upkeep->sweeper);
-	upkeep->result = (struct upkeep_result){ 0 };
-	upkeep->attempts = 0;
 	upkeep->done = done;
 	upkeep->done_arg = arg;
-	wait_begin(upkeep);
+	sweeper_hurry(upkeep->sweeper);
+	job_run_within(&upkeep->job, 0);
 	return ERR_NONE;
 }
 
@@ -408,120 +311,67 @@ void upkeep_trust_bucket(struct upkeep *upkeep, uint64_t ms)
 
 void upkeep_reclaim(struct upkeep *upkeep)
 {
-	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
+	const struct node *node = upkeep->job.node;
 
-	body_store_doubt_space(upkeep->node->bodies);
+	body_store_doubt_space(node->bodies);
 	sweeper_hurry(upkeep->sweeper);
-	if (now >= upkeep->reclaim_at_ms &&
-	    count_changes(upkeep->node) != upkeep->swept_changes)
-		(void)!upkeep_sweep(upkeep, NULL, NULL);
+	if (upkeep->demand != DEMAND_NONE || some_is_parked(node) ||
+	    job_now_ms(&upkeep->job) < upkeep->reclaim_at_ms ||
+	    count_changes(node) == upkeep->swept_changes)
+		return;
+	demand(upkeep, DEMAND_AUTOMATIC);
+	job_run_within(&upkeep->job, 0);
 }
 
 void upkeep_groups_changed(struct upkeep *upkeep)
 {
-	body_store_caught_up(upkeep->node->bodies, false);
+	body_store_caught_up(upkeep->job.node->bodies, false);
 	upkeep->caught_up = 0;
-	upkeep->anew = upkeep->reading;
-	if (upkeep->stopped)
-		return;
-	timer_set(io_loop_timers(upkeep->node->main), &upkeep->timer,
-		  UPKEEP_ASK_MS);
+	upkeep->anew = true;
+	job_run_within(&upkeep->job, UPKEEP_ASK_MS);
 }
 
-bool upkeep_is_busy(const struct upkeep *upkeep)
+/* ---- the job ---- */
+
+static void init(struct job *job)
 {
-	return sweeper_is_busy(upkeep->sweeper) || upkeep->checkpointing ||
-	       upkeep->converting || upkeep->reading;
-}
+	struct upkeep *upkeep = job->state;
+	uint64_t now = job_now_ms(job);
 
-static bool misses_in_vain(const struct upkeep *upkeep)
-{
-	struct repair_status status;
-
-	repair_get_status(upkeep->node->repair, &status);
-	return status.missing.failed > 0;
-}
-
-static void sweep_if_due(struct upkeep *upkeep)
-{
-	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
-
-	if (upkeep->caught_up != upkeep->node->group_count ||
-	    sweeper_is_busy(upkeep->sweeper))
-		return;
-	if (now >= upkeep->missed_at_ms && misses_in_vain(upkeep))
-		upkeep_sweep_soon(upkeep);
-	if (now >= upkeep->sweep_at_ms || placed_are_due(upkeep, now) ||
-	    sweeper_has_backlog(upkeep->sweeper) ||
-	    witness_wants_sweep(upkeep->node->witness))
-		(void)!upkeep_sweep(upkeep, NULL, NULL);
-}
-
-static void tick(struct timer *timer)
-{
-	struct upkeep *upkeep = container_of(timer, struct upkeep, timer);
-
-	checkpoint_if_due(upkeep);
-	if (!upkeep->node->awaits_upgrade) {
-		allow_fan_out(upkeep, NULL);
-		body_store_fan_out(upkeep->node->bodies);
-		convert_if_due(upkeep);
-	}
-	if (upkeep->caught_up < upkeep->node->group_count)
-		next_group(upkeep);
-	sweep_if_due(upkeep);
-	again(upkeep);
-}
-
-void upkeep_allow_formats(struct upkeep *upkeep)
-{
-	struct node *node = upkeep->node;
-
-	body_store_allow_packing(node->bodies);
-	body_store_allow_splitting(node->bodies);
-	if (node->identity.fans_out)
-		body_store_allow_fan_out(node->bodies);
-}
-
-struct upkeep *upkeep_new(struct node *node)
-{
-	struct upkeep *upkeep = mem_zalloc(1, sizeof(*upkeep));
-	uint64_t now = clock_mono_ms(io_loop_clock(node->main));
-
-	upkeep->node = node;
-	upkeep->home = io_loop_executor(node->main);
-	upkeep->sweeper = sweeper_new(node, swept, upkeep);
+	job->node->upkeep = upkeep;
+	upkeep->sweeper = sweeper_new(job->node, sweeper_ended, upkeep);
 	/* The first one early: a node that is started daily sweeps as well. */
 	upkeep->sweep_at_ms =
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
 	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
-	if (!node->awaits_upgrade)
-		upkeep_allow_formats(upkeep);
-	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, allow_fan_out,
-		       upkeep);
-	timer_init(&upkeep->timer, tick);
-	timer_init(&upkeep->patience, waited_enough);
-	again(upkeep);
-	return upkeep;
 }
 
-void upkeep_stop(struct upkeep *upkeep)
+static void stop(struct job *job)
 {
-	upkeep->stopped = true;
+	struct upkeep *upkeep = job->state;
+
 	sweeper_stop(upkeep->sweeper);
-	timer_stop(io_loop_timers(upkeep->node->main), &upkeep->timer);
-	if (upkeep->waiting) {
-		wait_end(upkeep);
-		sweep_end(upkeep, ERR_UNAVAILABLE);
-	}
+	if (upkeep->done && upkeep->demand != DEMAND_CLIENT)
+		answer(upkeep,
+		       (struct upkeep_result){ .err = ERR_UNAVAILABLE });
 }
 
-void upkeep_free(struct upkeep **upkeepp)
+static void fini(struct job *job)
 {
-	struct upkeep *upkeep = *upkeepp;
+	struct upkeep *upkeep = job->state;
 
-	*upkeepp = NULL;
-	upkeep_stop(upkeep);
 	sweeper_free(&upkeep->sweeper);
-	mem_free(upkeep);
 }
+
+const struct job_type upkeep_job = {
+	.name = "sweep",
+	JOB_STATE(struct upkeep),
+	.table = &table,
+	.every_ms = UPKEEP_MS,
+	.knob = "upkeep_ms",
+	.is_basic = true,
+	.finishes_run = true,
+	.init = init,
+	.stop = stop,
+	.fini = fini,
+};

@@ -1,5 +1,5 @@
 /*
- * Upkeep of the bodies: checkpoints of their index, and the sweep.
+ * The job that decides when the bodies are swept.
  *
  * A sweep drops what no hold and no row of any local group names. It runs an
  * hour after the start, then once a day, when `murderctl sweep` asks, and on a
@@ -9,12 +9,12 @@
 #ifndef SERVER_UPKEEP_H
 #define SERVER_UPKEEP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
 
-struct node;
+#define UPKEEP_MS 5000 /* the period of the jobs on the body store */
+
 struct upkeep;
 
 struct upkeep_result {
@@ -26,19 +26,10 @@ struct upkeep_result {
 
 typedef void upkeep_done(void *arg, const struct upkeep_result *result);
 
-/* On the main loop. */
-struct upkeep *upkeep_new(struct node *node);
-
-/*
- * When node->awaits_upgrade ends. Until then no body is converted or moved, and
- * the store keeps to its formats.
- */
-void upkeep_allow_formats(struct upkeep *upkeep);
-
 /*
  * Sweeps as soon as all groups have caught up, for which it waits up to half a
  * minute; `done` runs later, on the main loop. If an automatic sweep is under
- * way, this one follows it. With `done`, it is a full sweep.
+ * way, this one follows it. It is a full sweep.
  * ERR_BUSY: another caller's sweep is under way, ERR_UNAVAILABLE: a group is
  * parked; `done` will not run.
  */
@@ -68,14 +59,5 @@ void upkeep_reclaim(struct upkeep *upkeep);
  * all that are here have caught up. On the main loop.
  */
 void upkeep_groups_changed(struct upkeep *upkeep);
-
-/* Begins nothing any more; on the main loop. */
-void upkeep_stop(struct upkeep *upkeep);
-
-/* Something is under way: the bodies cannot be closed yet. */
-bool upkeep_is_busy(const struct upkeep *upkeep);
-
-/* After the main loop has ended. */
-void upkeep_free(struct upkeep **upkeepp);
 
 #endif
