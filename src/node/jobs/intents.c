@@ -1,8 +1,7 @@
 /*
- * The runner of intents: one step at a time, on the main loop.
- *
- *   LOOK: the next intent that has something to do now -> STEP: a command in
- *   its group -> (more: again) -> INTENT_STEP in the directory -> LOOK
+ * The job that carries out intents (intents.h), one at a time: commands in the
+ * intent's group, and then INTENT_STEP in the directory. It also finishes the
+ * removals of users whose proposer has failed (docs/design/bounds.md).
  *
  * Every step may be repeated without harm: SEAL of a sealed mailbox, PURGE of
  * an empty one. A step that is refused for now stands back for the others and
@@ -12,8 +11,11 @@
  */
 #include "node/jobs/intents.h"
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/accounts/removal_progress.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
@@ -23,34 +25,39 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/share_seen.h"
 #include "node/core/trust/trust.h"
+#include "node/flow/job.h"
+#include "node/flow/user_removal.h"
 #include "raft/apply/slots.h"
-#include "node/core/node.h"
 #include "node/settings/user_names.h"
-#include "node/jobs/stalled_removals.h"
 
 #define INTENTS_RETRY_MS 5000   /* the next round, after a refusal */
 #define INTENTS_LOOK_MS 60000   /* for those whose time has not come yet */
 #define INTENTS_VISITS_MAX 2000 /* in one turn of the loop */
+#define REMOVAL_STALLED_MS 30000
+
+extern const struct job_type intents_job;
 
 struct intents {
-	struct node *node;
-	struct executor *home;
-	struct timer retry;
-	struct task wake;
-	unsigned waking; /* atomic: the task is posted */
-	bool busy;       /* a step is under way */
-	bool again;      /* woken meanwhile */
-	bool stopped;
-	uint64_t after;     /* this round has looked at all up to this id */
-	bool refused;       /* a step of this round */
+	struct job job;
 	uint64_t proposals; /* so far */
-	bool proposing;
 	struct intents_failure failing;
-	bool failed_again; /* in this round */
-	uint64_t warned;   /* the last intent whose late mail was logged */
-	struct stalled_removals removals;
+	uint64_t warned;  /* the last intent whose late mail was logged */
+	uint64_t removed; /* the user whose removal had the last turn */
 
-	/* the step under way */
+	/* this round, which may take several runs */
+	uint64_t next_round_ms;
+	uint64_t after;    /* it has looked at all up to this id */
+	bool refused;      /* so the next one comes soon */
+	bool failed_again; /* `failing` has */
+
+	enum {
+		FOUND_NOTHING,
+		FOUND_NOTHING_YET,
+		FOUND_INTENT,
+		FOUND_REMOVAL, /* its command is encoded */
+	} found;
+
+	/* the intent that was found */
 	struct directory_intent intent; /* without its slices */
 	struct buf name;
 	struct buf ids;
@@ -58,135 +65,101 @@ struct intents {
 	size_t next;            /* octet in `ids` */
 	struct mailgroup_share_seen share_seen;
 	struct mailgroup_seal seal;
-	struct proposal proposal;
-	struct read_index read;
 };
 
-static void look(struct intents *intents);
-
-/* The next round begins at the first intent; who is woken does not delay it. */
-static void round_end(struct intents *intents)
-{
-	struct io_loop *loop = intents->node->main;
-	uint64_t ms = intents->refused ? INTENTS_RETRY_MS : INTENTS_LOOK_MS;
-	uint64_t at = clock_mono_ms(io_loop_clock(loop)) + ms;
-
-	intents->busy = false;
-	if (!intents->failed_again)
-		intents->failing.id = 0;
-	if (!intents->stopped &&
-	    (!timer_is_set(&intents->retry) || intents->retry.at_ms > at))
-		timer_set(io_loop_timers(loop), &intents->retry, ms);
-}
-
-/* The step is refused for now: the others have their turn. */
-static void stand_back(struct intents *intents)
-{
-	const struct directory_intent *intent = &intents->intent;
-	enum err err = intents->proposal.err;
-
-	if (intents->failing.id == 0 || intents->failing.id == intent->id) {
-		intents->failing =
-			(struct intents_failure){ intent->id, intent->group,
-						  err ? err : ERR_UNAVAILABLE,
-						  0 };
-		intents->failed_again = true;
-	}
-	intents->refused = true;
-	look(intents);
-}
-
-static void fired(struct timer *timer)
-{
-	struct intents *intents = container_of(timer, struct intents, retry);
-
-	if (intents->stopped)
-		return;
-	if (intents->busy) {
-		timer_set(io_loop_timers(intents->node->main), timer,
-			  INTENTS_RETRY_MS);
-		return;
-	}
-	intents->after = 0;
-	intents->refused = false;
-	intents->failed_again = false;
-	look(intents);
-}
-
-static void woken(struct task *task)
-{
-	struct intents *intents = container_of(task, struct intents, wake);
-
-	__atomic_store_n(&intents->waking, 0u, __ATOMIC_SEQ_CST);
-	if (intents->busy)
-		intents->again = true;
-	else if (!intents->stopped)
-		look(intents);
-}
-
-void intents_wake(struct intents *intents)
-{
-	if (__atomic_exchange_n(&intents->waking, 1u, __ATOMIC_SEQ_CST))
-		return;
-	task_post(intents->home, &intents->wake, woken);
-}
+/* The steps of one intent. */
+enum {
+	BEGIN,
+	SEAL,
+	SEALED,
+	PURGE,
+	PURGED,
+	CHECKED,
+	UNDELETED,
+	RESTORED,
+	SEEN_SHARED,
+	FORGET,
+	FORGOTTEN,
+	FINISH,
+	RECORDED
+};
 
 /* ---- proposing ---- */
 
-static struct buf *body_of(struct intents *intents)
+static struct flow_next propose(struct flow *flow, uint32_t group,
+				uint16_t kind, enum err encoded, unsigned next)
 {
-	proposal_fini(&intents->proposal);
-	proposal_init(&intents->proposal, intents->home, intents);
-	return &intents->proposal.body;
-}
+	struct intents *intents = flow->owner;
 
-static void propose(struct intents *intents, uint32_t group, uint16_t kind,
-		    enum err err, proposal_done *done)
-{
-	struct replica *replica = node_replica(intents->node, group);
-
-	if (err || !replica || intents->stopped) {
-		stand_back(intents);
-		return;
-	}
-	intents->proposal.kind = kind;
-	intents->proposal.version = 1;
+	if (intents->job.is_stopped)
+		return flow_end(flow, ERR_CANCELLED);
 	intents->proposals++;
-	intents->proposing = true;
-	replica_propose(replica, &intents->proposal, done);
+	return flow_propose_at(flow, node_replica(flow->node, group), kind,
+			       encoded, next);
 }
 
-static void ended(struct proposal *proposal)
+static struct flow_next propose_in_group(struct flow *flow, uint16_t kind,
+					 enum err encoded, unsigned next)
 {
-	struct intents *intents = proposal->owner;
-	enum err err = proposal->err;
+	const struct intents *intents = flow->owner;
 
-	/* Somebody else has done the step: STALE, NOTFOUND. */
-	if (err && err != ERR_STALE && err != ERR_NOTFOUND) {
-		stand_back(intents);
-		return;
-	}
-	/* Its next step may be due already. */
-	intents->after = intents->intent.id - 1;
-	look(intents);
+	return propose(flow, intents->intent.group, kind, encoded, next);
 }
 
-static void step_done(struct intents *intents, uint8_t to, bool end)
+static struct flow_next repeat(struct flow *flow, uint32_t group, unsigned next)
 {
-	struct directory_intent_step command = {
+	uint16_t kind = flow->proposal.kind;
+	struct buf body = { 0 };
+
+	buf_add_slice(&body, buf_slice(&flow->proposal.body));
+	*flow_command(flow) = body;
+	return propose(flow, group, kind, ERR_NONE, next);
+}
+
+/* Repeats a mail group's command, and then this step, while it has more. */
+static struct flow_next repeat_while_more(struct flow *flow, unsigned again,
+					  unsigned next)
+{
+	const struct intents *intents = flow->owner;
+	struct mailgroup_more_result result;
+	enum err err = mailgroup_more_result(flow_result(flow), &result);
+
+	return !err && result.more ? repeat(flow, intents->intent.group, again)
+				   : flow_check(flow, err, next);
+}
+
+static struct flow_next record(struct flow *flow, uint8_t to, bool end)
+{
+	const struct intents *intents = flow->owner;
+	const struct directory_intent_step command = {
 		.id = intents->intent.id,
 		.from = intents->intent.step,
 		.to = to,
 		.end = end,
 	};
-	enum err err = directory_intent_step_encode(&command, body_of(intents));
 
-	propose(intents, 0, DIRECTORY_INTENT_STEP, err, ended);
+	return propose(
+		flow, 0, DIRECTORY_INTENT_STEP,
+		directory_intent_step_encode(&command, flow_command(flow)),
+		RECORDED);
 }
 
-/* ---- PURGE ---- */
+static struct flow_next finish(struct flow *flow)
+{
+	return record(flow, 0, true);
+}
 
-static void purge_next(struct intents *intents);
+static struct flow_next recorded(struct flow *flow)
+{
+	struct intents *intents = flow->owner;
+
+	/* Another node has done the step: STALE, NOTFOUND. */
+	if (flow->err && flow->err != ERR_STALE && flow->err != ERR_NOTFOUND)
+		return flow_end(flow, flow->err);
+	/* Its next step may be due already. */
+	intents->after = intents->intent.id - 1;
+	return flow_end(flow, ERR_NONE);
+}
 
 static bool next_id(struct intents *intents, uint64_t *id_r)
 {
@@ -199,6 +172,8 @@ static bool next_id(struct intents *intents, uint64_t *id_r)
 	return true;
 }
 
+/* ---- PURGE ---- */
+
 static void plan_seal(struct intents *intents, struct store_txn *txn)
 {
 	struct mailgroup_seal *seal = &intents->seal;
@@ -206,81 +181,91 @@ static void plan_seal(struct intents *intents, struct store_txn *txn)
 	*seal = (struct mailgroup_seal){ .counts = false };
 	if (intents->intent.not_before_ms == 0)
 		return;
-	quota_for_command(account_limits(intents->node->settings, txn,
+	quota_for_command(account_limits(intents->job.node->settings, txn,
 					 buf_slice(&intents->name)),
 			  &seal->limits.octets, &seal->limits.messages);
 	seal->counts = seal->limits.octets > 0 || seal->limits.messages > 0;
 }
 
-static void sealed(struct proposal *proposal)
+static struct flow_next seal(struct flow *flow)
 {
-	struct intents *intents = proposal->owner;
+	struct intents *intents = flow->owner;
+
+	if (!next_id(intents, &intents->seal.mailbox))
+		return record(flow, DIRECTORY_PURGE_WAIT, false);
+	return propose_in_group(
+		flow, MAILGROUP_SEAL,
+		mailgroup_seal_encode(&intents->seal, flow_command(flow)),
+		SEALED);
+}
+
+static struct flow_next sealed(struct flow *flow)
+{
+	const struct intents *intents = flow->owner;
 	struct mailgroup_more_result exceeds;
 
-	if (!proposal->err && intents->seal.counts &&
-	    !mailgroup_more_result(buf_slice(&proposal->result), &exceeds) &&
-	    exceeds.more)
+	if (!flow->err && intents->seal.counts &&
+	    !mailgroup_more_result(flow_result(flow), &exceeds) && exceeds.more)
 		LOG_WARN("clients cannot add mail to %.*s: its deleted folders "
 			 "hold several times its quota; wait until they "
 			 "expire, or use murderctl mailbox purge",
 			 SLICE_FMT(names_root(buf_slice(&intents->name))));
-	if (proposal->err && proposal->err != ERR_GONE)
-		stand_back(intents);
-	else
-		purge_next(intents);
+	return flow_check(flow, flow->err == ERR_GONE ? ERR_NONE : flow->err,
+			  SEAL);
 }
 
-static void purged(struct proposal *proposal)
+static struct flow_next purge(struct flow *flow)
 {
-	struct intents *intents = proposal->owner;
-	struct mailgroup_more_result result = { 0 };
-	enum err err = proposal->err;
-	struct buf body = { 0 };
+	struct mailgroup_purge command = { 0 };
 
-	if (!err)
-		err = mailgroup_more_result(buf_slice(&proposal->result),
-					    &result);
-	if (err) {
-		stand_back(intents);
-	} else if (result.more) {
-		buf_add_slice(&body, buf_slice(&proposal->body));
-		*body_of(intents) = body;
-		propose(intents, intents->intent.group, MAILGROUP_PURGE,
-			ERR_NONE, purged);
-	} else {
-		purge_next(intents);
-	}
+	if (!next_id(flow->owner, &command.mailbox))
+		return record(flow, DIRECTORY_PURGE_WAIT, true);
+	return propose_in_group(
+		flow, MAILGROUP_PURGE,
+		mailgroup_purge_encode(&command, flow_command(flow)), PURGED);
 }
 
-static void purge_next(struct intents *intents)
+static struct flow_next purged(struct flow *flow)
 {
-	uint64_t id;
-	enum err err;
-
-	if (!next_id(intents, &id)) {
-		step_done(intents, DIRECTORY_PURGE_WAIT,
-			  intents->intent.step != DIRECTORY_PURGE_SEAL);
-		return;
-	}
-	if (intents->intent.step == DIRECTORY_PURGE_SEAL) {
-		intents->seal.mailbox = id;
-		err = mailgroup_seal_encode(&intents->seal, body_of(intents));
-		propose(intents, intents->intent.group, MAILGROUP_SEAL, err,
-			sealed);
-	} else {
-		struct mailgroup_purge purge = { .mailbox = id };
-
-		err = mailgroup_purge_encode(&purge, body_of(intents));
-		propose(intents, intents->intent.group, MAILGROUP_PURGE, err,
-			purged);
-	}
+	return repeat_while_more(flow, PURGED, PURGE);
 }
 
-static void brought_back(struct proposal *proposal)
+/* Seals the mailbox, and asks whether it is still empty. */
+static struct flow_next check(struct flow *flow)
 {
-	struct intents *intents = proposal->owner;
+	struct mailgroup_emails_step command = { .action = EMAILS_SEAL };
+
+	if (!next_id(flow->owner, &command.anchor))
+		return flow_end(flow, ERR_CORRUPT);
+	return propose_in_group(
+		flow, MAILGROUP_EMAILS_STEP,
+		mailgroup_emails_step_encode(&command, flow_command(flow)),
+		CHECKED);
+}
+
+static struct flow_next checked(struct flow *flow)
+{
+	const struct intents *intents = flow->owner;
+	const struct directory_undelete command = {
+		.intent = intents->intent.id,
+	};
+	struct mailgroup_more_result has_mail;
+	enum err err = mailgroup_more_result(flow_result(flow), &has_mail);
+
+	if (err)
+		return flow_end(flow, err);
+	if (!has_mail.more)
+		return record(flow, DIRECTORY_PURGE_WAIT, false);
+	return propose(flow, 0, DIRECTORY_UNDELETE,
+		       directory_undelete_encode(&command, flow_command(flow)),
+		       UNDELETED);
+}
+
+static struct flow_next undeleted(struct flow *flow)
+{
+	struct intents *intents = flow->owner;
 	struct slice name = buf_slice(&intents->name);
-	enum err err = proposal->err;
+	enum err err = flow->err;
 
 	if (!err) {
 		LOG_INFO("undeleting %.*s: mail arrived in it while it was "
@@ -296,73 +281,32 @@ static void brought_back(struct proposal *proposal)
 	}
 	/* Its owner has been removed, and may be undeleted too. */
 	if (err != ERR_NONEXISTENT_PARENT)
-		ended(proposal);
-	else if (node_expiry_time_ms(intents->node) <
-		 intents->intent.not_before_ms)
-		look(intents);
-	else
-		step_done(intents, DIRECTORY_PURGE_WAIT, false);
-}
-
-static void checked(struct proposal *proposal)
-{
-	struct intents *intents = proposal->owner;
-	const struct directory_undelete command = {
-		.intent = intents->intent.id,
-	};
-	struct mailgroup_more_result has_mail;
-
-	if (proposal->err ||
-	    mailgroup_more_result(buf_slice(&proposal->result), &has_mail))
-		stand_back(intents);
-	else if (has_mail.more)
-		propose(intents, 0, DIRECTORY_UNDELETE,
-			directory_undelete_encode(&command, body_of(intents)),
-			brought_back);
-	else
-		step_done(intents, DIRECTORY_PURGE_WAIT, false);
-}
-
-/* Seals the mailbox, and asks whether it is still empty. */
-static void check(struct intents *intents)
-{
-	struct mailgroup_emails_step command = { .action = EMAILS_SEAL };
-	enum err err = next_id(intents, &command.anchor)
-			       ? mailgroup_emails_step_encode(&command,
-							      body_of(intents))
-			       : ERR_CORRUPT;
-
-	propose(intents, intents->intent.group, MAILGROUP_EMAILS_STEP, err,
-		checked);
+		return flow_check(flow, err, RECORDED);
+	if (node_expiry_time_ms(flow->node) < intents->intent.not_before_ms)
+		return flow_end(flow, ERR_NONE);
+	return record(flow, DIRECTORY_PURGE_WAIT, false);
 }
 
 /* The directory decides between the end of the retention and an UNDELETE. */
-static void purge_begin(struct intents *intents)
+static struct flow_next begin_purge(struct flow *flow)
 {
-	if (intents->intent.step == DIRECTORY_PURGE_CHECK)
-		check(intents);
-	else if (intents->intent.step == DIRECTORY_PURGE_WAIT &&
-		 intents->intent.not_before_ms != 0)
-		step_done(intents, DIRECTORY_PURGE_BEGUN, false);
-	else
-		purge_next(intents);
+	const struct intents *intents = flow->owner;
+	uint8_t step = intents->intent.step;
+
+	if (step == DIRECTORY_PURGE_CHECK)
+		return check(flow);
+	if (step == DIRECTORY_PURGE_WAIT && intents->intent.not_before_ms != 0)
+		return record(flow, DIRECTORY_PURGE_BEGUN, false);
+	return flow_go(flow, step == DIRECTORY_PURGE_SEAL ? SEAL : PURGE);
 }
 
 /* ---- RESTORE: SEAL the source -> RESTORE ... -> PURGE the source ... ---- */
 
-static void restore_answered(struct proposal *proposal);
-
-static uint16_t restore_kind(const struct intents *intents)
+static struct flow_next restore(struct flow *flow, uint16_t kind)
 {
-	return intents->intent.step == UNDO_STEP_SAME_UIDS
-		       ? MAILGROUP_RESTORE_UIDS
-		       : MAILGROUP_RESTORE_ALL;
-}
-
-static void restore_propose(struct intents *intents, uint16_t kind)
-{
+	struct intents *intents = flow->owner;
 	struct mailgroup_restore command = { .root = intents->intent.root };
-	struct buf *body = body_of(intents);
+	struct buf *body = flow_command(flow);
 	enum err err;
 
 	intents->next = 0;
@@ -378,50 +322,31 @@ static void restore_propose(struct intents *intents, uint16_t kind)
 			&(struct mailgroup_purge){ command.source }, body);
 	else
 		err = mailgroup_restore_encode(&command, body);
-	propose(intents, intents->intent.group, kind, err, restore_answered);
+	return propose_in_group(flow, kind, err, RESTORED);
 }
 
-static void restore_answered(struct proposal *proposal)
+static struct flow_next restored(struct flow *flow)
 {
-	struct intents *intents = proposal->owner;
-	struct mailgroup_more_result result = { 0 };
-	uint16_t kind = proposal->kind;
-	enum err err = proposal->err;
+	const struct intents *intents = flow->owner;
+	struct mailgroup_more_result result;
+	uint16_t kind = flow->proposal.kind;
+	enum err err;
 
-	if (!err && kind != MAILGROUP_SEAL)
-		err = mailgroup_more_result(buf_slice(&proposal->result),
-					    &result);
-	if (err)
-		stand_back(intents);
-	else if (result.more)
-		restore_propose(intents, kind);
-	else if (kind == MAILGROUP_SEAL)
-		restore_propose(intents, restore_kind(intents));
-	else if (kind != MAILGROUP_PURGE)
-		restore_propose(intents, MAILGROUP_PURGE);
-	else
-		step_done(intents, 0, true);
-}
-
-static void restore_begin(struct intents *intents)
-{
-	restore_propose(intents, MAILGROUP_SEAL);
+	if (kind == MAILGROUP_SEAL)
+		return restore(flow, intents->intent.step == UNDO_STEP_SAME_UIDS
+					     ? MAILGROUP_RESTORE_UIDS
+					     : MAILGROUP_RESTORE_ALL);
+	err = mailgroup_more_result(flow_result(flow), &result);
+	if (err || (!result.more && kind == MAILGROUP_PURGE))
+		return flow_check(flow, err, FINISH);
+	return restore(flow, result.more ? kind : MAILGROUP_PURGE);
 }
 
 /* ---- REROOT ---- */
 
-static void rerooted(struct proposal *proposal)
+static struct flow_next reroot(struct flow *flow)
 {
-	struct intents *intents = proposal->owner;
-
-	if (proposal->err)
-		stand_back(intents);
-	else
-		step_done(intents, 0, true);
-}
-
-static void reroot(struct intents *intents)
-{
+	struct intents *intents = flow->owner;
 	uint64_t *ids = mem_zalloc(DIRECTORY_INTENT_IDS_MAX, sizeof(*ids));
 	struct mailgroup_reroot command = {
 		.root = intents->intent.root,
@@ -432,10 +357,9 @@ static void reroot(struct intents *intents)
 	while (command.count < DIRECTORY_INTENT_IDS_MAX &&
 	       next_id(intents, &ids[command.count]))
 		command.count++;
-	err = mailgroup_reroot_encode(&command, body_of(intents));
+	err = mailgroup_reroot_encode(&command, flow_command(flow));
 	mem_free(ids);
-	propose(intents, intents->intent.group, MAILGROUP_REROOT, err,
-		rerooted);
+	return propose_in_group(flow, MAILGROUP_REROOT, err, FINISH);
 }
 
 /* ---- SHARE_SEEN ---- */
@@ -457,112 +381,138 @@ static void share_seen_find(struct intents *intents, struct store_txn *txn,
 	intents->share_seen.state.version = intent->id;
 }
 
-static void share_seen(struct intents *intents);
-
-static void seen_shared(struct proposal *proposal)
+static struct flow_next share_seen(struct flow *flow)
 {
-	struct intents *intents = proposal->owner;
-	struct mailgroup_more_result result = { 0 };
+	const struct intents *intents = flow->owner;
 
-	if (proposal->err ||
-	    mailgroup_more_result(buf_slice(&proposal->result), &result))
-		stand_back(intents);
-	else if (result.more)
-		share_seen(intents);
-	else
-		step_done(intents, 0, true);
+	if (intents->intent.group == 0)
+		return finish(flow);
+	return propose_in_group(
+		flow, MAILGROUP_SHARE_SEEN,
+		mailgroup_share_seen_encode(&intents->share_seen,
+					    flow_command(flow)),
+		SEEN_SHARED);
 }
 
-static void share_seen(struct intents *intents)
+static struct flow_next seen_shared(struct flow *flow)
 {
-	if (intents->intent.group == 0)
-		step_done(intents, 0, true);
-	else
-		propose(intents, intents->intent.group, MAILGROUP_SHARE_SEEN,
-			mailgroup_share_seen_encode(&intents->share_seen,
-						    body_of(intents)),
-			seen_shared);
+	return repeat_while_more(flow, SEEN_SHARED, FINISH);
 }
 
 /* ---- FORGET ---- */
 
-static void forget(struct intents *intents);
-
-static void forgotten(struct proposal *proposal)
-{
-	struct intents *intents = proposal->owner;
-	struct directory_user_forget_result result = { 0 };
-	enum err err = proposal->err;
-
-	if (!err)
-		err = directory_user_forget_result(buf_slice(&proposal->result),
-						   &result);
-	if (err) {
-		stand_back(intents);
-		return;
-	}
-	if (!result.more)
-		buf_drop(&intents->identifiers,
-			 slice_find(buf_slice(&intents->identifiers), 0) + 1);
-	forget(intents);
-}
-
 /* USER_FORGET leaves an identifier that is the exact name of another user. */
-static void forget(struct intents *intents)
+static struct flow_next forget(struct flow *flow)
 {
+	const struct intents *intents = flow->owner;
 	struct slice rest = buf_slice(&intents->identifiers);
 	struct directory_user_forget command = { 0 };
-	enum err err;
+	struct directory_rights_park park;
 
 	/* The directory decides between a rollback and the undelete's next
 	 * step. */
-	if (intents->intent.step == UNDO_STEP_RETURNING) {
-		step_done(intents, 0, false);
-		return;
-	}
-	if (rest.len == 0) {
-		step_done(intents, 0, true);
-		return;
-	}
+	if (intents->intent.step == UNDO_STEP_RETURNING)
+		return record(flow, 0, false);
+	if (rest.len == 0)
+		return finish(flow);
 	command.identifier = slice_cut(&rest, 0);
 	/* An intent may lack the user's id. */
-	if (intents->intent.root != 0) {
-		const struct directory_rights_park park = {
-			command.identifier, intents->intent.root
-		};
+	if (intents->intent.root == 0)
+		return propose(flow, 0, DIRECTORY_USER_FORGET,
+			       directory_user_forget_encode(&command,
+							    flow_command(flow)),
+			       FORGOTTEN);
+	park = (struct directory_rights_park){ command.identifier,
+					       intents->intent.root };
+	return propose(flow, 0, DIRECTORY_RIGHTS_PARK,
+		       directory_rights_park_encode(&park, flow_command(flow)),
+		       FORGOTTEN);
+}
 
-		err = directory_rights_park_encode(&park, body_of(intents));
-		propose(intents, 0, DIRECTORY_RIGHTS_PARK, err, forgotten);
-		return;
-	}
-	err = directory_user_forget_encode(&command, body_of(intents));
-	propose(intents, 0, DIRECTORY_USER_FORGET, err, forgotten);
+static struct flow_next forgotten(struct flow *flow)
+{
+	struct intents *intents = flow->owner;
+	struct directory_user_forget_result result = { 0 };
+	enum err err = directory_user_forget_result(flow_result(flow), &result);
+
+	if (!err && !result.more)
+		buf_drop(&intents->identifiers,
+			 slice_find(buf_slice(&intents->identifiers), 0) + 1);
+	return flow_check(flow, err, FORGET);
 }
 
 /* ---- FENCE ---- */
 
-static void fenced(struct proposal *proposal)
-{
-	struct intents *intents = proposal->owner;
-
-	if (proposal->err)
-		stand_back(intents);
-	else
-		step_done(intents, 0, true);
-}
-
 /* No start count of the removed node is left: model step P13. */
-static void fence(struct intents *intents)
+static struct flow_next fence(struct flow *flow)
 {
-	uint64_t node = 0;
-	enum err err = next_id(intents, &node) ? ERR_NONE : ERR_CORRUPT;
+	uint64_t node;
 
+	if (!next_id(flow->owner, &node))
+		return flow_end(flow, ERR_CORRUPT);
 	slots_fence_body(proposer_of((uint32_t)node, UINT32_MAX),
-			 body_of(intents));
-	propose(intents, intents->intent.group, COMMAND_FENCE, err, fenced);
+			 flow_command(flow));
+	return propose_in_group(flow, COMMAND_FENCE, ERR_NONE, FINISH);
 }
 
-/* ---- looking ---- */
+/* ---- any intent ---- */
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct intents *intents = flow->owner;
+
+	switch (intents->intent.kind) {
+	case DIRECTORY_INTENT_PURGE:
+		return begin_purge(flow);
+	case DIRECTORY_INTENT_RESTORE:
+		return restore(flow, MAILGROUP_SEAL);
+	case DIRECTORY_INTENT_REROOT:
+		return reroot(flow);
+	case DIRECTORY_INTENT_SHARE_SEEN:
+		return share_seen(flow);
+	case DIRECTORY_INTENT_FORGET:
+		/* This round may have passed ids that the removal reserved. */
+		intents->refused = true;
+		return flow_go(flow, FORGET);
+	case DIRECTORY_INTENT_FENCE:
+		return fence(flow);
+	case DIRECTORY_INTENT_MOVE:
+		break;
+	}
+	PANIC("intent of kind %u is never due", intents->intent.kind);
+}
+
+static const struct flow_step intent_steps[] = {
+	[BEGIN] = { "begin", begin,
+		    .then = UINT32_MAX /* the kind's first step */ },
+	[SEAL] = { "seal a mailbox", seal, THEN(SEALED, RECORDED) },
+	[SEALED] = { "read the result", sealed, THEN(SEAL), TAKES_ERRORS },
+	[PURGE] = { "purge a mailbox", purge, THEN(PURGED, RECORDED) },
+	[PURGED] = { "purge more of it", purged, THEN(PURGED, PURGE) },
+	[CHECKED] = { "undelete a mailbox", checked,
+		      THEN(UNDELETED, RECORDED) },
+	[UNDELETED] = { "read the result", undeleted, THEN(RECORDED),
+			TAKES_ERRORS },
+	[RESTORED] = { "restore a mailbox", restored, THEN(RESTORED, FINISH) },
+	[SEEN_SHARED] = { "share more flags", seen_shared,
+			  THEN(SEEN_SHARED, FINISH) },
+	[FORGET] = { "remove rights", forget, THEN(FORGOTTEN, RECORDED) },
+	[FORGOTTEN] = { "read the result", forgotten, THEN(FORGET) },
+	[FINISH] = { "end the intent", finish, THEN(RECORDED) },
+	[RECORDED] = { "read the result", recorded, THEN_END, TAKES_ERRORS },
+};
+
+static const struct flow_table intent_table =
+	FLOW_TABLE("an intent", intent_steps);
+
+/* ---- finding work ---- */
+
+/* The proposer's clock may have been ahead. */
+static bool proposer_has_stalled(const struct node *node, uint64_t last_step_ms)
+{
+	return clock_apart_ms(node_time_ms(node), last_step_ms) >=
+	       TUNED(removal_stalled_ms, REMOVAL_STALLED_MS);
+}
 
 /*
  * Only who has a replica of the group can do something there; others leave the
@@ -591,181 +541,224 @@ static bool is_due(const struct node *node,
 	return false;
 }
 
-/* Copies the first due intent; false: none, or none yet if it sets `again`. */
-static bool find_due(struct intents *intents, struct store_txn *txn)
+static void take_intent(struct intents *intents, struct store_txn *txn,
+			const struct directory_intent *intent)
 {
-	uint64_t now = node_expiry_time_ms(intents->node);
-	uint64_t unconfirmed = node_time_ms(intents->node);
+	intents->found = FOUND_INTENT;
+	intents->intent = *intent;
+	buf_clear(&intents->name);
+	buf_add_slice(&intents->name, intent->name);
+	buf_clear(&intents->ids);
+	buf_add_slice(&intents->ids, intent->ids);
+	intents->next = 0;
+	buf_clear(&intents->identifiers);
+	if (intent->kind == DIRECTORY_INTENT_PURGE)
+		plan_seal(intents, txn);
+	if (intent->kind == DIRECTORY_INTENT_FORGET)
+		acl_add_forgotten(
+			txn, intent->name,
+			user_names_default_domain(intents->job.node->settings),
+			&intents->identifiers);
+}
+
+static void find_intent(struct intents *intents, struct store_txn *txn)
+{
+	const struct node *node = intents->job.node;
+	uint64_t now = node_expiry_time_ms(node);
+	uint64_t unconfirmed = node_time_ms(node);
 	struct directory_intent intent;
 	struct directory_walk walk;
 	unsigned visits = 0;
-	bool found = false;
 
 	directory_intent_walk(&walk, txn, intents->after);
-	while (!found && directory_intent_next(&walk, &intent)) {
-		if (visits++ == INTENTS_VISITS_MAX) {
-			intents->again = true;
-			break;
-		}
+	while (intents->found == FOUND_NOTHING &&
+	       directory_intent_next(&walk, &intent)) {
+		intents->after = intent.id;
 		if (intent.kind == DIRECTORY_INTENT_SHARE_SEEN)
 			share_seen_find(intents, txn, &intent);
-		found = is_due(intents->node, &intent, now);
+		if (is_due(node, &intent, now)) {
+			take_intent(intents, txn, &intent);
+			break;
+		}
 		/* Soon a proposer may stall, or the time be confirmed. */
-		if (!found && (intent.kind == DIRECTORY_INTENT_FORGET ||
-			       is_due(intents->node, &intent, unconfirmed)))
-			intents->refused = true;
-		intents->after = intent.id;
+		intents->refused |= intent.kind == DIRECTORY_INTENT_FORGET ||
+				    is_due(node, &intent, unconfirmed);
+		if (++visits == INTENTS_VISITS_MAX)
+			intents->found = FOUND_NOTHING_YET;
 	}
-	if (found) {
-		intents->intent = intent;
-		buf_clear(&intents->name);
-		buf_add_slice(&intents->name, intent.name);
-		buf_clear(&intents->ids);
-		buf_add_slice(&intents->ids, intent.ids);
-		intents->next = 0;
-		buf_clear(&intents->identifiers);
-	}
-	if (found && intent.kind == DIRECTORY_INTENT_PURGE)
-		plan_seal(intents, txn);
-	if (found && intent.kind == DIRECTORY_INTENT_FORGET)
-		acl_add_forgotten(
-			txn, intent.name,
-			user_names_default_domain(intents->node->settings),
-			&intents->identifiers);
 	directory_walk_end(&walk);
-	return found;
 }
 
-static void begin(struct intents *intents)
+static void find_removal(struct intents *intents, struct store_txn *txn)
 {
-	switch (intents->intent.kind) {
-	case DIRECTORY_INTENT_PURGE:
-		purge_begin(intents);
-		break;
-	case DIRECTORY_INTENT_RESTORE:
-		restore_begin(intents);
-		break;
-	case DIRECTORY_INTENT_REROOT:
-		reroot(intents);
-		break;
-	case DIRECTORY_INTENT_SHARE_SEEN:
-		share_seen(intents);
-		break;
-	case DIRECTORY_INTENT_FORGET:
-		/* This round may have passed ids that the removal reserved. */
-		intents->refused = true;
-		forget(intents);
-		break;
-	case DIRECTORY_INTENT_FENCE:
-		fence(intents);
-		break;
-	case DIRECTORY_INTENT_MOVE:
-		break;
+	struct flow *flow = &intents->job.flow;
+	struct removal_progress progress;
+	struct directory_user user;
+
+	intents->refused |= removal_progress_next(txn, 0, &progress);
+	while (intents->found == FOUND_NOTHING &&
+	       removal_progress_next(txn, intents->removed, &progress)) {
+		intents->removed = progress.user;
+		if (proposer_has_stalled(flow->node, progress.last_step_ms) &&
+		    undo_user_find(txn, progress.user, &user) &&
+		    !directory_user_remove_encode(
+			    &(struct directory_user_remove){ user.name,
+							     progress.keep_ms,
+							     true, user.id },
+			    flow_command(flow)))
+			intents->found = FOUND_REMOVAL;
 	}
 }
 
-/* A witness that leads the directory may be the only node that is left. */
-static bool may_work(const struct node *node)
+static enum err find_work(struct flow *flow, struct store_txn *txn)
 {
-	struct replica_status status;
+	struct intents *intents = flow->owner;
 
-	replica_get_status(node_directory(node), &status);
-	return status.leader || !trust_only_votes(node);
+	MUST(intents->found == FOUND_NOTHING);
+	/* A witness that leads the directory may be the only node left. */
+	if (trust_only_votes(flow->node) && !node_leads(flow->node, 0))
+		return ERR_NONE;
+	find_intent(intents, txn);
+	if (intents->found == FOUND_NOTHING)
+		find_removal(intents, txn);
+	return ERR_NONE;
 }
 
-static void looked(struct read_index *read)
-{
-	struct intents *intents = read->owner;
-	struct store_env *env = replica_env(node_directory(intents->node));
-	struct store_txn *txn;
-	bool found;
+/* ---- the job ---- */
 
-	if (read->err || !env || store_read_begin(env, &txn)) {
-		intents->refused = true;
-		round_end(intents);
+enum {
+	FIND,
+	WORK,
+	INTENT_ENDED,
+	REMOVED
+};
+
+static struct flow_next find(struct flow *flow)
+{
+	struct intents *intents = flow->owner;
+
+	intents->found = FOUND_NOTHING;
+	if (intents->job.is_stopped)
+		return flow_end(flow, ERR_CANCELLED);
+	return flow_read_directory(flow, find_work, WORK);
+}
+
+static struct flow_next work(struct flow *flow)
+{
+	const struct intents *intents = flow->owner;
+
+	switch (intents->found) {
+	case FOUND_NOTHING_YET:
+		return flow_go(flow, FIND);
+	case FOUND_INTENT:
+		return flow_call(flow, &intent_table, INTENT_ENDED);
+	case FOUND_REMOVAL:
+		return propose(flow, 0, DIRECTORY_USER_REMOVE, ERR_NONE,
+			       REMOVED);
+	case FOUND_NOTHING:
+		break;
+	}
+	return flow_end(flow, ERR_NONE);
+}
+
+/* An intent that is refused for now stands back for the others. */
+static struct flow_next intent_ended(struct flow *flow)
+{
+	struct intents *intents = flow->owner;
+	const struct directory_intent *intent = &intents->intent;
+
+	flow->unknown = ERR_NONE;
+	if (!flow->err)
+		return flow_go(flow, FIND);
+	job_fail(&intents->job, flow->err,
+		 "cannot finish a change in group %u: %s", intent->group,
+		 err_text(flow->err));
+	if (intents->failing.id == 0 || intents->failing.id == intent->id) {
+		intents->failing =
+			(struct intents_failure){ intent->id, intent->group,
+						  flow->err, 0 };
+		intents->failed_again = true;
+	}
+	intents->refused = true;
+	return flow_go(flow, FIND);
+}
+
+static struct flow_next removed(struct flow *flow)
+{
+	return user_removal_has_more(flow) ? repeat(flow, 0, REMOVED)
+					   : flow_go(flow, FIND);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "read the directory", find, THEN(WORK) },
+	[WORK] = { "begin the work", work, THEN(FIND, INTENT_ENDED, REMOVED) },
+	[INTENT_ENDED] = { "note the result", intent_ended, THEN(FIND),
+			   TAKES_ERRORS },
+	[REMOVED] = { "remove a user", removed, THEN(REMOVED, FIND),
+		      TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("intents", steps);
+
+static void begin_run(struct job *job)
+{
+	struct intents *intents = job->state;
+
+	intents->removed = 0;
+	if (job->began_ms < intents->next_round_ms)
 		return;
-	}
-	found = may_work(intents->node) && find_due(intents, txn);
-	if (!found && may_work(intents->node) &&
-	    stalled_removals_check(&intents->removals, txn))
-		intents->refused = true;
-	if (store_txn_error(txn))
-		found = false;
-	store_end(&txn);
-	if (found)
-		begin(intents);
-	else if (intents->again)
-		look(intents);
-	else
-		round_end(intents);
+	intents->next_round_ms = UINT64_MAX;
+	intents->after = 0;
+	intents->refused = false;
+	intents->failed_again = false;
 }
 
-static void look(struct intents *intents)
+/* The next round begins at the first intent; a wake does not delay it. */
+static void end_run(struct job *job)
 {
-	intents->proposing = false;
-	if (intents->stopped) {
-		intents->busy = false;
-		return;
-	}
-	intents->busy = true;
-	intents->again = false;
-	intents->read = (struct read_index){
-		.home = intents->home,
-		.owner = intents,
-	};
-	replica_read_index(node_directory(intents->node), &intents->read,
-			   looked);
+	struct intents *intents = job->state;
+	uint64_t now = job_now_ms(job);
+	uint64_t at = now + (intents->refused || job->err ? INTENTS_RETRY_MS
+							  : INTENTS_LOOK_MS);
+
+	intents->found = FOUND_NOTHING;
+	if (!intents->failed_again)
+		intents->failing.id = 0;
+	if (intents->next_round_ms < now)
+		intents->next_round_ms = now;
+	if (intents->next_round_ms > at)
+		intents->next_round_ms = at;
+	job_run_within(job, intents->next_round_ms - now);
 }
 
-/* ---- life ---- */
-
-static void on_intents(void *arg, const struct node_event *event unused_arg)
+static void fini(struct job *job)
 {
-	intents_wake(arg);
+	struct intents *intents = job->state;
+
+	buf_fini(&intents->name);
+	buf_fini(&intents->ids);
+	buf_fini(&intents->identifiers);
 }
 
-struct intents *intents_new(struct node *node)
-{
-	struct intents *intents = mem_zalloc(1, sizeof(*intents));
+const struct job_type intents_job = {
+	.name = "intents",
+	JOB_STATE(struct intents),
+	.table = &table,
+	.wakes = JOB_ON(INTENTS_CHANGED),
+	.retry_ms = INTENTS_RETRY_MS,
+	.begin = begin_run,
+	.end = end_run,
+	.fini = fini,
+};
 
-	intents->node = node;
-	intents->home = io_loop_executor(node->main);
-	stalled_removals_init(&intents->removals, node);
-	timer_init(&intents->retry, fired);
-	proposal_init(&intents->proposal, intents->home, intents);
-	intents_wake(intents);
-	node_subscribe(&node->events, NODE_EVENT_INTENTS_CHANGED, on_intents,
-		       intents);
-	return intents;
-}
-
-struct intents_failure intents_failing(const struct intents *intents)
+struct intents_failure intents_failing(const struct node *node)
 {
-	if (intents->failing.id == 0 && intents->proposing)
+	const struct intents *intents = job_find(node, &intents_job)->state;
+
+	if (intents->failing.id == 0 && intents->found == FOUND_INTENT)
 		return (struct intents_failure){ intents->intent.id,
 						 intents->intent.group,
 						 ERR_TIMEOUT,
 						 intents->proposals };
 	return intents->failing;
-}
-
-void intents_stop(struct intents *intents)
-{
-	intents->stopped = true;
-	intents->removals.stopped = true;
-	timer_stop(io_loop_timers(intents->node->main), &intents->retry);
-}
-
-void intents_free(struct intents **intentsp)
-{
-	struct intents *intents = *intentsp;
-
-	*intentsp = NULL;
-	intents_stop(intents);
-	proposal_fini(&intents->proposal);
-	stalled_removals_fini(&intents->removals);
-	buf_fini(&intents->name);
-	buf_fini(&intents->ids);
-	buf_fini(&intents->identifiers);
-	mem_free(intents);
 }

@@ -15,14 +15,7 @@
 
 #include "base/err.h"
 
-struct intents;
 struct node;
-
-/* On the main loop; the work begins by itself. */
-struct intents *intents_new(struct node *node);
-
-/* There may be new ones. Any thread. */
-void intents_wake(struct intents *intents);
 
 struct intents_failure {
 	uint64_t id; /* of the intent; 0: none */
@@ -35,12 +28,6 @@ struct intents_failure {
  * An intent that has failed in each round since it first did, or else the one
  * that waits for its group. On the main loop.
  */
-struct intents_failure intents_failing(const struct intents *intents);
-
-/* No new step begins; on the main loop. */
-void intents_stop(struct intents *intents);
-
-/* After the log loop has ended. */
-void intents_free(struct intents **intentsp);
+struct intents_failure intents_failing(const struct node *node);
 
 #endif

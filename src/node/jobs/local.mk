@@ -16,7 +16,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/ref_indexer.c \
 	src/node/jobs/save.c src/node/jobs/save.h \
 	src/node/jobs/shortage.c src/node/jobs/shortage.h \
-	src/node/jobs/stalled_removals.c src/node/jobs/stalled_removals.h \
 	src/node/jobs/user_budget.c src/node/jobs/user_budget.h \
 	src/node/jobs/witness.c src/node/jobs/witness.h \
 	src/node/jobs/upkeep/audit_file.c src/node/jobs/upkeep/audit_file.h \

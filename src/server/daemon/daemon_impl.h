@@ -22,7 +22,6 @@ struct daemon {
 	uint64_t greeter_quiet_until_ms; /* no refusal is logged before */
 
 	/* Services that only events and the table in services.c reach */
-	struct intents *intents; /* work that follows a directory change */
 	struct object_reads *object_reads;
 	struct lost_calls *lost_calls;
 	struct binder *binder; /* binds accounts to their users */

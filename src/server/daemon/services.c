@@ -23,7 +23,6 @@
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 #include "node/flow/job.h"
-#include "node/jobs/intents.h"
 #include "node/mesh/loopback.h"
 #include "node/objects/object_reads.h"
 #include "node/objects/objects.h"
@@ -77,11 +76,6 @@ static struct cluster_clock *run_clock(struct node *node)
 static struct offsite *run_offsite(struct node *node)
 {
 	return offsite_new(node, changes_keep);
-}
-
-static struct stalls *watch_stalls(struct node *node)
-{
-	return stalls_new(node, daemon_of(node)->intents);
 }
 
 /* Tests lead channels and queries to this node itself. */

@@ -31,7 +31,6 @@
 
 struct stalls {
 	struct node *node;
-	const struct intents *intents;
 	struct timer timer;
 	struct task task;
 	bool busy;
@@ -167,7 +166,7 @@ static void read_tables(struct task *task)
 
 static void note_intents(struct stalls *stalls)
 {
-	const struct intents_failure failure = intents_failing(stalls->intents);
+	const struct intents_failure failure = intents_failing(stalls->node);
 	const struct progress_change change = {
 		.kind = PROGRESS_CLEANUP,
 		.id = failure.id,
@@ -248,12 +247,11 @@ STALL_CHECK(cleanup, PROGRESS_CLEANUP,
 
 /* ---- the service ---- */
 
-struct stalls *stalls_new(struct node *node, const struct intents *intents)
+struct stalls *stalls_new(struct node *node)
 {
 	struct stalls *stalls = mem_zalloc(1, sizeof(*stalls));
 
 	stalls->node = node;
-	stalls->intents = intents;
 	timer_init(&stalls->timer, begin_round);
 	timer_set(io_loop_timers(node->main), &stalls->timer, ROUND_MS);
 	return stalls;

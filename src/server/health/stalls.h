@@ -8,11 +8,10 @@
 #include "server/health/trouble_checks.h"
 
 struct directory_move;
-struct intents;
 struct stalls;
 struct store_txn;
 
-struct stalls *stalls_new(struct node *node, const struct intents *intents);
+struct stalls *stalls_new(struct node *node);
 void stalls_stop(struct stalls *stalls);
 bool stalls_is_busy(const struct stalls *stalls);
 void stalls_free(struct stalls **stallsp);
