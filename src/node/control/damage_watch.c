@@ -1,21 +1,19 @@
 /*
- * The watch for damaged LMDB files (damage_watch.h).
+ * The job that watches for damaged LMDB files (damage_watch.h).
  *
- * Each tick starts the rebuilds that are possible. One worker at a time brings
- * the file `damaged` of a group in line with what is known; if that fails, a
- * later tick tries again.
+ * Each run of the watch starts the rebuilds that are possible. Beside it, one
+ * worker at a time brings the file `damaged` of a group in line with what is
+ * known; if that fails, a later run tries again.
  */
 #include "node/control/damage_watch.h"
 
 #include "base/arena.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
 #include "node/control/reports.h"
-#include "node/core/node.h"
 #include "node/core/node_groups.h"
+#include "node/flow/job.h"
 #include "raft/replica/replica_import.h"
 #include "store/tables/check.h"
 #include "store/bodies/index_rebuild.h"
@@ -25,9 +23,8 @@
 #define SOURCE_HEARD_MS 3000 /* an older report does not show a source */
 
 struct damage_watch {
-	struct node *node;
-	struct timer timer;
-	atomic_bool stopped;
+	struct job job;
+	atomic_bool stopped; /* for the workers */
 
 	struct index_rebuild index; /* under way while its store is set */
 	uint64_t index_retry_ms;
@@ -68,20 +65,6 @@ bool damage_watch_suspects(const struct node_group *group)
 
 /* ---- rebuilding ---- */
 
-struct rebuild {
-	struct task task;
-	struct replica *replica;
-	void (*act)(struct replica *replica);
-};
-
-static void rebuild_run(struct task *task)
-{
-	struct rebuild *rebuild = container_of(task, struct rebuild, task);
-
-	rebuild->act(rebuild->replica);
-	mem_free(rebuild);
-}
-
 /*
  * A rebuild ends all local reads, so it runs only while it can succeed. A
  * replica that is damaged itself reports no frontier.
@@ -110,17 +93,6 @@ static bool has_source(const struct node_group *group)
 	return found;
 }
 
-static void rebuild_post(const struct node_group *group,
-			 void (*act)(struct replica *replica))
-{
-	struct rebuild *rebuild = mem_zalloc(1, sizeof(*rebuild));
-
-	rebuild->act = act;
-	rebuild->replica = atomic_load(&group->replica);
-	task_post(io_loop_executor(group->node->log), &rebuild->task,
-		  rebuild_run);
-}
-
 /* ---- the body index ---- */
 
 static void index_done(struct task *task)
@@ -135,17 +107,15 @@ static void index_done(struct task *task)
 	LOG_ERROR("cannot rebuild the body index: %s; check the disk and "
 		  "restart murderd",
 		  err_text(err));
-	watch->index_retry_ms =
-		clock_mono_ms(io_loop_clock(watch->node->main)) +
-		INDEX_RETRY_MS;
+	watch->index_retry_ms = job_now_ms(&watch->job) + INDEX_RETRY_MS;
 }
 
 static void index_look(struct damage_watch *watch)
 {
-	struct node *node = watch->node;
+	struct node *node = watch->job.node;
 
 	if (watch->index.store != NULL || !index_rebuild_is_due(node->bodies) ||
-	    clock_mono_ms(io_loop_clock(node->main)) < watch->index_retry_ms)
+	    job_now_ms(&watch->job) < watch->index_retry_ms)
 		return;
 	watch->index = (struct index_rebuild){
 		.store = node->bodies,
@@ -201,16 +171,16 @@ static void mark_run(struct task *task)
 		container_of(task, struct damage_watch, task);
 	struct buf path = { 0 };
 
-	node_group_path(watch->node, watch->group->number, &path);
+	node_group_path(watch->job.node, watch->group->number, &path);
 	buf_add_str(&path, "/damaged");
 	watch->mark = mark_update(watch, buf_cstr(&path));
 	buf_fini(&path);
-	task_post(io_loop_executor(watch->node->main), task, mark_done);
+	task_post(io_loop_executor(watch->job.node->main), task, mark_done);
 }
 
 static void mark_next(struct damage_watch *watch)
 {
-	struct node *node = watch->node;
+	struct node *node = watch->job.node;
 
 	for (unsigned i = 0; i < node->group_count && !watch->group; i++) {
 		struct node_group *group = node_group(node, i);
@@ -228,13 +198,12 @@ static void mark_next(struct damage_watch *watch)
 	}
 }
 
-/* ---- life ---- */
+/* ---- the job ---- */
 
-static void tick(struct timer *timer)
+static enum err tick(struct job *job)
 {
-	struct damage_watch *watch =
-		container_of(timer, struct damage_watch, timer);
-	struct node *node = watch->node;
+	struct damage_watch *watch = job->state;
+	struct node *node = watch->job.node;
 
 	mark_next(watch);
 	index_look(watch);
@@ -242,37 +211,35 @@ static void tick(struct timer *timer)
 		const struct node_group *group = node_group(node, i);
 
 		if (is_damaged(group) && has_source(group))
-			rebuild_post(group, replica_rebuild);
+			node_group_post(group, replica_rebuild);
 		else if (is_rebuilding(group) && !has_source(group))
-			rebuild_post(group, replica_rebuild_cancel);
+			node_group_post(group, replica_rebuild_cancel);
 	}
-	timer_repeat(io_loop_timers(node->main), timer, WATCH_MS);
+	return ERR_NONE;
 }
 
-struct damage_watch *damage_watch_new(struct node *node)
+static void stop(struct job *job)
 {
-	struct damage_watch *watch = mem_zalloc(1, sizeof(*watch));
+	struct damage_watch *watch = job->state;
 
-	watch->node = node;
-	timer_init(&watch->timer, tick);
-	timer_set(io_loop_timers(node->main), &watch->timer, 0);
-	return watch;
-}
-
-void damage_watch_stop(struct damage_watch *watch)
-{
 	atomic_store(&watch->stopped, true);
-	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
-	mark_next(watch); /* damage that was met since the last tick */
+	mark_next(watch); /* damage that was met since the last run */
 }
 
-bool damage_watch_is_busy(const struct damage_watch *watch)
+static bool is_busy(struct job *job)
 {
+	const struct damage_watch *watch = job->state;
+
 	return watch->group != NULL || watch->index.store != NULL;
 }
 
-void damage_watch_free(struct damage_watch **watchp)
-{
-	mem_free(*watchp);
-	*watchp = NULL;
-}
+const struct job_type damage_watch_job = {
+	.name = "damaged-tables",
+	JOB_STATE(struct damage_watch),
+	.run = tick,
+	.first_ms = 1,
+	.every_ms = WATCH_MS,
+	.is_basic = true,
+	.stop = stop,
+	.is_busy = is_busy,
+};

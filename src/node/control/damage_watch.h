@@ -13,15 +13,7 @@
 
 #include <stdbool.h>
 
-struct damage_watch;
-struct node;
 struct node_group;
-
-/* The life cycle of a service (services.c). */
-struct damage_watch *damage_watch_new(struct node *node);
-void damage_watch_stop(struct damage_watch *watch);
-bool damage_watch_is_busy(const struct damage_watch *watch);
-void damage_watch_free(struct damage_watch **watchp);
 
 /* The replica's file is damaged, and not yet replaced and checked. */
 bool damage_watch_suspects(const struct node_group *group);

@@ -12,17 +12,17 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/last_copy.c src/node/control/last_copy.h \
 	src/node/control/manager.c src/node/control/manager.h \
 	src/node/control/orders.c src/node/control/orders.h \
-	src/node/control/own_row.c src/node/control/own_row.h \
+	src/node/control/own_row.c \
 	src/node/control/peer_frontiers.c \
 	src/node/control/peer_frontiers.h \
 	src/node/control/purge.c src/node/control/purge.h \
 	src/node/control/recover.c src/node/control/recover.h \
-	src/node/control/replicas.c src/node/control/replicas.h \
+	src/node/control/replicas.c \
 	src/node/control/reports.c src/node/control/reports.h \
 	src/node/control/retire.c src/node/control/retire.h \
-	src/node/control/lost_calls.c src/node/control/lost_calls.h \
+	src/node/control/lost_calls.c \
 	src/node/control/returned.c src/node/control/returned.h \
-	src/node/control/scrubber.c src/node/control/scrubber.h \
+	src/node/control/scrubber.c \
 	src/node/control/survey.c src/node/control/survey.h \
 	src/node/control/topology.c src/node/control/topology.h \
 	src/node/control/topology_impl.h \

@@ -1,16 +1,16 @@
 /*
- * Calls to the nodes that were given up (lost_calls.h), one at a time and in
- * turn. A failed call is the usual case, and is not logged.
+ * After `recover` on both sides of a partition, each side has removed the
+ * other, and no link is dialled again. So this job of the directory's leader
+ * calls the nodes that were given up as lost, as a removed node does
+ * (returned.h). The side that answers reports the caller.
+ *
+ * It calls one at a time and in turn. A failed call is the usual case.
  */
-#include "node/control/lost_calls.h"
-
 #include <string.h>
 
-#include "base/mem.h"
 #include "cluster/directory/undo/lost_nodes.h"
-#include "node/core/node.h"
-#include "node/core/node_read.h"
 #include "node/core/restart/removed.h"
+#include "node/flow/job.h"
 
 /* The pause grows with the time since the first call. */
 #define PAUSE_MIN_MS 2000
@@ -18,12 +18,9 @@
 #define PAUSE_DIVISOR 20
 
 struct lost_calls {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
-	uint64_t since_ms; /* 0: nothing to call at the last look */
-	uint32_t last;     /* the node that was called last */
-	unsigned round;    /* chooses one of its addresses */
+	struct job job;
+	uint32_t last;  /* the node that was called last */
+	unsigned round; /* chooses one of its addresses */
 
 	struct buf address;
 	struct sha256 key;
@@ -61,94 +58,89 @@ static bool choose_after(struct lost_calls *calls, struct store_txn *txn,
 	return found;
 }
 
-static bool choose(struct lost_calls *calls)
+static enum err choose(struct flow *flow, struct store_txn *txn)
 {
-	struct node *node = calls->node;
-	struct replica_status status;
-	struct store_txn *txn;
-	bool found;
+	struct lost_calls *calls = flow->owner;
 
-	if (!node->serving || !node_directory(node) ||
-	    node->identity.copy_of[0] || atomic_load(&node->outbound_off))
-		return false;
-	replica_get_status(node_directory(node), &status);
-	if (!status.leader || !node_read_begin(node, 0, &txn))
-		return false;
-	found = choose_after(calls, txn, calls->last);
-	if (!found) {
-		calls->round++;
-		found = choose_after(calls, txn, 0);
-	}
-	store_end(&txn);
-	return found;
+	if (choose_after(calls, txn, calls->last))
+		return ERR_NONE;
+	calls->round++;
+	return choose_after(calls, txn, 0) ? ERR_NONE : ERR_END;
 }
 
-static uint64_t now_ms(const struct lost_calls *calls)
+static bool is_wanted(struct job *job)
 {
-	return clock_mono_ms(io_loop_clock(calls->node->main));
+	const struct node *node = job->node;
+
+	return node_leads(node, 0) && !node->identity.copy_of[0] &&
+	       !atomic_load(&node->outbound_off);
 }
 
-static void wait_for_next(struct lost_calls *calls)
-{
-	uint64_t ms = PAUSE_MIN_MS;
-
-	if (calls->since_ms != 0)
-		ms += (now_ms(calls) - calls->since_ms) / PAUSE_DIVISOR;
-	timer_set(io_loop_timers(calls->node->main), &calls->timer,
-		  ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS);
-}
+enum {
+	CALL,
+	PAUSE
+};
 
 static void called(struct peers_join *join)
 {
-	struct lost_calls *calls = join->owner;
-
 	buf_fini(&join->answer);
-	if (!calls->stopped)
-		wait_for_next(calls);
+	flow_resume(join->owner, ERR_NONE);
 }
 
-static void call(struct timer *timer)
+/* A call ends with the links, when the node stops. */
+static struct flow_next call(struct flow *flow)
 {
-	struct lost_calls *calls =
-		container_of(timer, struct lost_calls, timer);
+	struct lost_calls *calls = flow->owner;
+	enum err err = ERR_END;
 
-	if (!choose(calls)) {
-		calls->since_ms = 0;
-		wait_for_next(calls);
-		return;
-	}
-	if (calls->since_ms == 0)
-		calls->since_ms = now_ms(calls);
+	if (is_wanted(&calls->job))
+		err = flow->node->serving ? flow_read(flow, 0, choose)
+					  : ERR_UNAVAILABLE;
+	if (err)
+		return flow_end(flow, err);
 	calls->call = (struct peers_join){
 		.address = buf_cstr(&calls->address),
 		.pin = &calls->key,
 		.ask = SLICE_LIT(REMOVED_CALL),
-		.home = io_loop_executor(calls->node->main),
-		.owner = calls,
+		.home = flow->home,
+		.owner = flow,
 	};
-	peers_join(calls->node->peers, &calls->call, called);
+	peers_join(flow->node->peers, &calls->call, called);
+	return flow_wait(PAUSE);
 }
 
-struct lost_calls *lost_calls_new(struct node *node)
+static struct flow_next pause_calls(struct flow *flow)
 {
-	struct lost_calls *calls = mem_zalloc(1, sizeof(*calls));
+	const struct job *job = job_of(flow);
+	uint64_t ms = PAUSE_MIN_MS +
+		      (job_now_ms(job) - job->began_ms) / PAUSE_DIVISOR;
 
-	calls->node = node;
-	timer_init(&calls->timer, call);
-	wait_for_next(calls);
-	return calls;
+	return job_pause(flow, ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS, CALL);
 }
 
-void lost_calls_stop(struct lost_calls *calls)
+static const struct flow_step steps[] = {
+	[CALL] = { "call one", call, THEN(PAUSE), WAITS_LONG },
+	[PAUSE] = { "pause", pause_calls, THEN(CALL) },
+};
+
+static const struct flow_table table = FLOW_TABLE("lost nodes", steps);
+
+static void fini(struct job *job)
 {
-	calls->stopped = true;
-	timer_stop(io_loop_timers(calls->node->main), &calls->timer);
+	struct lost_calls *calls = job->state;
+
+	buf_fini(&calls->address);
 }
 
-void lost_calls_free(struct lost_calls **callsp)
-{
-	if (*callsp)
-		buf_fini(&(*callsp)->address);
-	mem_free(*callsp);
-	*callsp = NULL;
-}
+const struct job_type lost_calls_job = {
+	.name = "lost-nodes",
+	JOB_STATE(struct lost_calls),
+	.table = &table,
+	.is_wanted = is_wanted,
+	.first_ms = PAUSE_MIN_MS,
+	.wakes = JOB_ON(DIRECTORY_APPLIED) | JOB_ON(LEADING) |
+		 JOB_ON(OUTBOUND_CHANGED),
+	.gather_ms = PAUSE_MIN_MS,
+	.is_basic = true,
+	.fini = fini,
+};

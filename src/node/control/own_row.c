@@ -1,58 +1,31 @@
 /*
- * The own row (own_row.h).
+ * A job that keeps this node's member row true: what its program can, which
+ * changes when another release is started, and where other nodes reach it.
  *
- * LOOK: does it say what is? -> SET: a command under the row's epoch -> the row
- * changes, and with it comes the next look
+ * The cluster's feature level follows when all members can more (plan.h). It
+ * never sinks: a program that cannot what the cluster does must not take part,
+ * as it would meet commands that it does not know.
  *
- * Failures: a command that was refused or not taken is tried again after a
- * while, by a look at the directory.
+ * While the level is held, the row has the cluster's level (upgrade.h).
  */
-#include "node/control/own_row.h"
-
-#include <string.h>
-
-#include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/upgrade.h"
-#include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/core/node_read.h"
+#include "node/flow/job.h"
 
 #define OWN_ROW_RETRY_MS 5000
 
 struct own_row {
-	struct node *node;
-	struct timer retry;
-	struct proposal proposal;
+	struct job job;
+	struct buf command; /* that the last look at the row has called for */
 	/*
 	 * The row has had cluster_address since this start. Another address
 	 * after that is the operator's (`murderctl node set`), and stays.
 	 */
 	bool address_was_set;
-	bool busy;
-	bool stopped;
 };
-
-static void retry(struct timer *timer)
-{
-	node_peers_wake(container_of(timer, struct own_row, retry)->node);
-}
-
-static void was_set(struct proposal *proposal)
-{
-	struct own_row *own = proposal->owner;
-
-	own->busy = false;
-	if (own->stopped)
-		return;
-	/* Done, or somebody was faster: its row has changed since. */
-	if (!proposal->err || proposal->err == ERR_STALE)
-		node_peers_wake(own->node);
-	else
-		timer_set(io_loop_timers(own->node->main), &own->retry,
-			  OWN_ROW_RETRY_MS);
-}
 
 static bool has_address(const struct directory_member *row, struct slice own)
 {
@@ -71,21 +44,17 @@ static uint32_t offered_level(struct own_row *own,
 			      const struct directory_member *row,
 			      uint32_t cluster_level)
 {
-	struct store_env *env = replica_env(node_directory(own->node));
 	struct store_txn *txn;
 
 	if (cluster_level == own_feature_level())
 		return cluster_level;
-	if (env && !store_read_begin(env, &txn)) {
+	if (node_read_begin(own->job.node, 0, &txn)) {
 		bool held = upgrade_is_held(txn);
-		enum err err = store_txn_error(txn);
 
-		store_end(&txn);
-		if (!err)
+		if (node_read_end(&txn))
 			return held ? cluster_level : own_feature_level();
 	}
-	timer_set(io_loop_timers(own->node->main), &own->retry,
-		  OWN_ROW_RETRY_MS);
+	job_run_within(&own->job, OWN_ROW_RETRY_MS);
 	return row->feature_level;
 }
 
@@ -93,7 +62,7 @@ static uint32_t offered_level(struct own_row *own,
 static uint8_t differs(const struct own_row *own,
 		       const struct directory_member *row, uint32_t level)
 {
-	const struct settings *settings = own->node->settings;
+	const struct settings *settings = own->job.node->settings;
 	uint8_t fields = 0;
 
 	if (row->feature_level != level)
@@ -103,11 +72,11 @@ static uint8_t differs(const struct own_row *own,
 	return fields;
 }
 
-static void set(struct own_row *own, const struct directory_member *row,
-		uint32_t level)
+static void plan_change(struct own_row *own, const struct directory_member *row,
+			uint32_t level)
 {
 	uint8_t fields = differs(own, row, level);
-	struct node *node = own->node;
+	struct node *node = own->job.node;
 	struct directory_member_set command = {
 		.fields = fields,
 		.member = *row,
@@ -122,73 +91,87 @@ static void set(struct own_row *own, const struct directory_member *row,
 			slice_str(node->settings->cluster_address);
 		command.member.address_count = 1;
 	}
-	proposal_fini(&own->proposal);
-	proposal_init(&own->proposal, io_loop_executor(node->main), own);
-	err = directory_member_set_encode(&command, &own->proposal.body);
-	if (err) {
-		LOG_ERROR("cannot update this node's member record: %s",
-			  err_text(err));
+	err = directory_member_set_encode(&command, &own->command);
+	if (!err) {
+		job_run_within(&own->job, 0);
 		return;
 	}
-	own->busy = true;
-	own->proposal.kind = DIRECTORY_MEMBER_SET;
-	own->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(node), &own->proposal, was_set);
+	buf_clear(&own->command);
+	LOG_ERROR("cannot update this node's member record: %s", err_text(err));
 }
 
 /* An address that `bootstrap` has found beats a default cluster_address. */
-void own_row_look(struct own_row *own, const struct directory_member *row,
-		  uint32_t cluster_level)
+static void look(void *arg, const struct node_event *event)
 {
-	if (has_address(row, slice_str(own->node->settings->cluster_address)) ||
-	    (own->node->settings->bootstrap.finds_address &&
-	     row->address_count > 0))
+	struct own_row *own = arg;
+	const struct directory_member *row = event->member.row;
+	const struct settings *settings = own->job.node->settings;
+	uint32_t cluster_level = event->member.cluster_level;
+
+	if (has_address(row, slice_str(settings->cluster_address)) ||
+	    (settings->bootstrap.finds_address && row->address_count > 0))
 		own->address_was_set = true;
-	if (own->busy || own->stopped)
+	if (own->job.phase == JOB_RUNNING || own->job.is_stopped)
 		return;
+	buf_clear(&own->command);
 	if (cluster_level > own_feature_level()) {
 		LOG_ERROR("this release is too old: the cluster has feature "
 			  "level %u and this murderd supports up to %u; "
 			  "stopping; upgrade it",
 			  cluster_level, own_feature_level());
-		node_stop(own->node);
+		node_stop(own->job.node);
 	} else {
-		set(own, row, offered_level(own, row, cluster_level));
+		plan_change(own, row, offered_level(own, row, cluster_level));
 	}
 }
 
-static void on_row(void *arg, const struct node_event *event)
+/* After a failure there is no command: the row is looked at again first. */
+static struct flow_next set(struct flow *flow)
 {
-	own_row_look(arg, event->member.row, event->member.cluster_level);
+	struct own_row *own = flow->owner;
+
+	if (own->command.len == 0)
+		return flow_end(flow, ERR_NONE);
+	buf_add_slice(flow_command(flow), buf_slice(&own->command));
+	buf_clear(&own->command);
+	return flow_propose_at(flow, node_directory(flow->node),
+			       DIRECTORY_MEMBER_SET, ERR_NONE, FLOW_DONE);
 }
 
-struct own_row *own_row_new(struct node *node)
-{
-	struct own_row *own = mem_zalloc(1, sizeof(*own));
+static const struct flow_step steps[] = {
+	{ "update the member record", set, THEN_END, WAITS_LONG },
+};
 
-	own->node = node;
-	timer_init(&own->retry, retry);
-	proposal_init(&own->proposal, io_loop_executor(node->main), own);
-	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_row, own);
-	return own;
+static const struct flow_table table = FLOW_TABLE("this node's row", steps);
+
+static void init(struct job *job)
+{
+	node_subscribe(&job->node->events, NODE_EVENT_OWN_ROW, look, job);
 }
 
-void own_row_stop(struct own_row *own)
+/* ERR_STALE: the row has changed since the look. */
+static void look_again(struct job *job)
 {
-	own->stopped = true;
-	timer_stop(io_loop_timers(own->node->main), &own->retry);
+	if (!job->is_stopped && (!job->err || job->err == ERR_STALE))
+		node_peers_wake(job->node);
 }
 
-bool own_row_is_busy(const struct own_row *own)
+static void fini(struct job *job)
 {
-	return own->busy;
+	struct own_row *own = job->state;
+
+	buf_fini(&own->command);
 }
 
-void own_row_free(struct own_row **ownp)
-{
-	struct own_row *own = *ownp;
-
-	*ownp = NULL;
-	proposal_fini(&own->proposal);
-	mem_free(own);
-}
+const struct job_type own_row_job = {
+	.name = "member-record",
+	JOB_STATE(struct own_row),
+	.table = &table,
+	.first_ms = JOB_NEVER,
+	.retry_ms = OWN_ROW_RETRY_MS,
+	.longest_ms = OWN_ROW_RETRY_MS,
+	.is_basic = true,
+	.init = init,
+	.end = look_again,
+	.fini = fini,
+};

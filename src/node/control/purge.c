@@ -1,6 +1,7 @@
 /*
- * The queue of retired replicas (purge.h). A worker takes one at a time. One
- * that is still being read, or cannot be deleted, is queued again.
+ * The job on the queue of retired replicas (purge.h). It begins with what
+ * earlier processes have left. One that is still being read, or cannot be
+ * deleted, is queued again.
  */
 #include "node/control/purge.h"
 
@@ -13,10 +14,12 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "io/disk.h"
 #include "node/core/node_read.h"
 #include "node/core/quarantine.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"
@@ -35,16 +38,19 @@ struct leftover {
 	struct buf path;
 	uint64_t sweeps;
 	uint64_t due_ms;
-	bool done;
 };
 
+extern const struct job_type purge_job;
+
 struct purge {
-	struct node *node;
+	struct job job;
 	struct list queue;
-	struct leftover *current; /* the worker's */
-	struct timer timer;
-	struct task task;
-	bool stopped;
+	struct leftover *current; /* the first of it */
+};
+
+enum {
+	DELETE,
+	DELETED
 };
 
 /* ---- on a worker ---- */
@@ -87,55 +93,29 @@ static bool delete_if_flagged(const char *path)
 	return true;
 }
 
-static void worked(struct task *task);
-
-static void work(struct task *task)
+static enum err delete_current(struct flow *flow)
 {
-	struct purge *purge = container_of(task, struct purge, task);
-	struct leftover *leftover = purge->current;
+	struct leftover *leftover = ((struct purge *)flow->owner)->current;
 
-	leftover->done = (!leftover->replica ||
-			  replica_release_files(leftover->replica)) &&
-			 delete_if_flagged(buf_cstr(&leftover->path));
-	task_post(io_loop_executor(purge->node->main), task, worked);
+	if (leftover->replica && !replica_release_files(leftover->replica))
+		return ERR_INUSE;
+	return delete_if_flagged(buf_cstr(&leftover->path)) ? ERR_NONE : ERR_IO;
 }
 
 /* ---- the queue ---- */
 
-static uint64_t now_ms(const struct purge *purge)
-{
-	return clock_mono_ms(io_loop_clock(purge->node->main));
-}
-
-static void schedule(struct purge *purge)
-{
-	if (!purge->stopped && !purge->current && !list_empty(&purge->queue))
-		timer_set(io_loop_timers(purge->node->main), &purge->timer,
-			  LOOK_MS);
-}
-
 static void enqueue(struct purge *purge, struct leftover *leftover)
 {
-	leftover->due_ms = now_ms(purge) + TUNED(purge_grace_ms, GRACE_MS);
+	leftover->due_ms =
+		job_now_ms(&purge->job) + TUNED(purge_grace_ms, GRACE_MS);
 	list_append(&purge->queue, &leftover->link);
+	job_run_within(&purge->job, LOOK_MS);
 }
 
 static void leftover_free(struct leftover *leftover)
 {
 	buf_fini(&leftover->path);
 	mem_free(leftover);
-}
-
-static void worked(struct task *task)
-{
-	struct purge *purge = container_of(task, struct purge, task);
-
-	if (purge->current->done)
-		leftover_free(purge->current);
-	else
-		enqueue(purge, purge->current);
-	purge->current = NULL;
-	schedule(purge);
 }
 
 /* The sweep then keeps the bodies of all replicas (quarantine_bodies.c). */
@@ -150,23 +130,39 @@ static bool has_diverged(const struct node *node)
 	return found;
 }
 
-static void look(struct timer *timer)
+static struct flow_next delete_if_due(struct flow *flow)
 {
-	struct purge *purge = container_of(timer, struct purge, timer);
+	struct purge *purge = flow->owner;
 	struct leftover *first =
 		LIST_ENTRY(purge->queue.next, struct leftover, link);
-	struct node *node = purge->node;
 
-	if (now_ms(purge) < first->due_ms ||
-	    upkeep_sweep_count(node->upkeep) == first->sweeps ||
-	    has_diverged(node)) {
-		schedule(purge);
-		return;
-	}
-	list_remove(&first->link);
+	MUST(!list_empty(&purge->queue));
+	if (purge->job.began_ms < first->due_ms ||
+	    upkeep_sweep_count(flow->node->upkeep) == first->sweeps ||
+	    has_diverged(flow->node))
+		return flow_end(flow, ERR_NONE);
 	purge->current = first;
-	task_post(io_pool_executor(node->pool), &purge->task, work);
+	return flow_on_pool(flow, delete_current, DELETED);
 }
+
+static struct flow_next deleted(struct flow *flow)
+{
+	struct purge *purge = flow->owner;
+
+	list_remove(&purge->current->link);
+	if (flow->err)
+		enqueue(purge, purge->current);
+	else
+		leftover_free(purge->current);
+	return flow_end(flow, flow->err);
+}
+
+static const struct flow_step steps[] = {
+	[DELETE] = { "delete one", delete_if_due, THEN(DELETED), WAITS_LONG },
+	[DELETED] = { "delete a replica", deleted, THEN_END, TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("retired replicas", steps);
 
 bool purge_is_allowed(const struct node *node)
 {
@@ -180,8 +176,8 @@ bool purge_is_allowed(const struct node *node)
 	return node_read_end(&txn) && allowed;
 }
 
-void purge_add(struct purge *purge, struct replica *replica, const char *path,
-	       uint64_t sweeps)
+static void add(struct purge *purge, struct replica *replica, const char *path,
+		uint64_t sweeps)
 {
 	struct leftover *leftover = mem_zalloc(1, sizeof(*leftover));
 
@@ -189,48 +185,57 @@ void purge_add(struct purge *purge, struct replica *replica, const char *path,
 	leftover->sweeps = sweeps;
 	buf_add_str(&leftover->path, path);
 	enqueue(purge, leftover);
-	schedule(purge);
 }
 
-/* ---- the life cycle ---- */
+void purge_add(struct node *node, struct replica *replica, const char *path,
+	       uint64_t sweeps)
+{
+	add(job_find(node, &purge_job)->state, replica, path, sweeps);
+}
+
+/* ---- the job ---- */
 
 static enum err add_listed(void *arg, const struct quarantine_entry *entry)
 {
-	purge_add(arg, NULL, entry->path, 0);
+	add(arg, NULL, entry->path, 0);
 	return ERR_NONE;
 }
 
-struct purge *purge_new(struct node *node)
+static void init(struct job *job)
 {
-	struct purge *purge = mem_zalloc(1, sizeof(*purge));
+	struct purge *purge = job->state;
+	const struct node *node = job->node;
 
-	purge->node = node;
 	list_init(&purge->queue);
-	timer_init(&purge->timer, look);
 	if (!node->init && !node->join &&
 	    quarantine_list(node->settings->data, add_listed, purge))
 		LOG_WARN("cannot list " QUARANTINE_NAME
 			 "/; its replicas stay until the next start");
-	return purge;
 }
 
-void purge_stop(struct purge *purge)
+static bool is_wanted(struct job *job)
 {
-	purge->stopped = true;
-	timer_stop(io_loop_timers(purge->node->main), &purge->timer);
+	const struct purge *purge = job->state;
+
+	return !list_empty(&purge->queue);
 }
 
-bool purge_is_busy(const struct purge *purge)
+static void fini(struct job *job)
 {
-	return purge->current != NULL;
-}
-
-void purge_free(struct purge **purgep)
-{
+	struct purge *purge = job->state;
 	struct list *link;
 
-	while ((link = list_take(&(*purgep)->queue)) != NULL)
+	while ((link = list_take(&purge->queue)) != NULL)
 		leftover_free(LIST_ENTRY(link, struct leftover, link));
-	mem_free(*purgep);
-	*purgep = NULL;
 }
+
+const struct job_type purge_job = {
+	.name = "retired-replicas",
+	JOB_STATE(struct purge),
+	.table = &table,
+	.is_wanted = is_wanted,
+	.every_ms = LOOK_MS,
+	.is_basic = true,
+	.init = init,
+	.fini = fini,
+};

@@ -16,23 +16,16 @@
 #define PURGE_FLAG_FILE "moved"
 
 struct node;
-struct purge;
 struct replica;
 
 /* In a new cluster; in an upgraded one only after `placement on`. */
 bool purge_is_allowed(const struct node *node);
 
-/* All on the main loop. It begins with what earlier runs have left. */
-struct purge *purge_new(struct node *node);
-void purge_stop(struct purge *purge);
-bool purge_is_busy(const struct purge *purge);
-void purge_free(struct purge **purgep);
-
 /*
  * `replica` is stopped, and its tables are in `path`. `sweeps` is the
- * upkeep_sweep_count from when it went out of service.
+ * upkeep_sweep_count from when it went out of service. On the main loop.
  */
-void purge_add(struct purge *purge, struct replica *replica, const char *path,
+void purge_add(struct node *node, struct replica *replica, const char *path,
 	       uint64_t sweeps);
 
 #endif

@@ -1,12 +1,6 @@
 /*
- * Replicas that the directory gives to this node, or takes away.
- *
- * FRESH: the directory, by a read index -> LOOK (worker):
- *     a replica here that has created its group -> MADE: the identity, durable
- *     a replica here that its group's row does not name -> RETIRE (retire.h)
- *     a row that names one which is not open here -> WRITE: the identity with
- *         its raft id, durable -> OPEN (worker) -> published, started
- * -> FRESH, until there is no difference
+ * A job that makes this node's replicas follow the directory, one at a time. A
+ * new replica begins empty, and takes part as soon as its leader adds it.
  *
  * A copy of the directory that is behind must not be believed: after a start it
  * may be one from before a replica came, or from before it went.
@@ -15,8 +9,6 @@
  * its next start, under the id that the directory has given. A failed write is
  * tried again later; a disk that cannot make the files ends the process (R5).
  */
-#include "node/control/replicas.h"
-
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -29,6 +21,7 @@
 #include "node/core/remotes.h"
 #include "node/control/reports.h"
 #include "node/control/retire.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
 
 /* Free bytes without which no replica is added. */
@@ -37,31 +30,30 @@
 #define REPLICAS_RETRY_MS 1000 /* after a failure */
 
 struct replicas {
-	struct node *node;
-	struct executor *home;
-	struct timer retry;
-	struct task wake;
-	unsigned waking; /* atomic: the task is posted */
-	bool no_room;    /* on the disk, for the files of a new replica */
-	bool busy;
-	bool again; /* woken meanwhile */
-	bool stopped;
+	struct job job;
 	uint64_t delays; /* for tests: changes that were put off */
 
-	/* the step under way */
-	struct task task;
-	struct read_index read;
+	/* What the last look has found; at most one of the three. */
 	struct node_group *made; /* its `make` is to be cleared */
 	struct node_group *unwanted;
 	struct identity_replica wanted; /* raft_id 0: nothing is missing */
+	bool no_room; /* on the disk, for the files of a new replica */
+
 	struct keeper_write write;
-	struct node_group *group;
-	enum err err;
+	struct node_group *opened;
 };
 
-static void look(struct replicas *replicas);
+enum {
+	CATCH_UP,
+	COMPARE,
+	CHANGE,
+	MADE,
+	PREPARE,
+	OPEN,
+	PUBLISH
+};
 
-/* ---- LOOK ---- */
+/* ---- comparing, on a worker ---- */
 
 /* The replica of this node that the row names; NULL: none. */
 static const struct directory_replica *ours(const struct directory_group *row,
@@ -86,7 +78,7 @@ static bool is_new(const struct directory_group *row,
 static bool differs(struct replicas *replicas,
 		    const struct directory_group *row)
 {
-	const struct node *node = replicas->node;
+	const struct node *node = replicas->job.node;
 	const struct directory_replica *replica =
 		ours(row, node->identity.node);
 	struct node_group *here = node_group_find(node, row->group);
@@ -125,101 +117,54 @@ static struct node_group *find_dissolved(const struct node *node,
 	return NULL;
 }
 
-static void find_difference(struct replicas *replicas, struct store_txn *txn)
+static enum err find_difference(struct flow *flow, struct store_txn *txn)
 {
+	struct replicas *replicas = flow->owner;
 	struct directory_group *row = mem_zalloc(1, sizeof(*row));
 	struct directory_walk walk;
 
-	replicas->unwanted = find_dissolved(replicas->node, txn);
+	replicas->no_room = volumes_lack(flow->node, REPLICAS_ROOM_MIN);
+	replicas->made = NULL;
+	replicas->wanted = (struct identity_replica){ 0 };
+	replicas->unwanted = find_dissolved(flow->node, txn);
 	directory_group_walk(&walk, txn);
 	while (!replicas->unwanted && directory_group_next(&walk, row) &&
 	       !differs(replicas, row))
 		;
 	directory_walk_end(&walk);
 	mem_free(row);
+	return replicas->made || replicas->unwanted || replicas->wanted.raft_id
+		       ? ERR_NONE
+		       : ERR_END;
 }
 
-static void looked(struct task *task);
+/* ---- the steps ---- */
 
-static void look_run(struct task *task)
+static struct flow_next catch_up(struct flow *flow)
 {
-	struct replicas *replicas = container_of(task, struct replicas, task);
-	struct replica *directory = node_directory(replicas->node);
-	struct store_env *env = replica_env(directory);
-	struct store_txn *txn;
-
-	replicas->no_room = volumes_lack(replicas->node, REPLICAS_ROOM_MIN);
-	replicas->made = NULL;
-	replicas->unwanted = NULL;
-	replicas->wanted = (struct identity_replica){ 0 };
-	replicas->err = ERR_UNAVAILABLE;
-	if (env && store_read_begin(env, &txn) == ERR_NONE) {
-		find_difference(replicas, txn);
-		replicas->err = store_txn_error(txn);
-		store_end(&txn);
-	}
-	task_post(replicas->home, task, looked);
+	return flow_read_index(flow, 0, COMPARE);
 }
 
-static void round_end(struct replicas *replicas, enum err err)
+static struct flow_next compare(struct flow *flow)
 {
-	struct timers *timers = io_loop_timers(replicas->node->main);
-
-	replicas->busy = false;
-	if (replicas->stopped)
-		return;
-	if (err)
-		timer_set(timers, &replicas->retry, REPLICAS_RETRY_MS);
-	else if (replicas->again)
-		look(replicas);
+	return flow_read_on_pool(flow, 0, find_difference, CHANGE);
 }
 
-/* ---- FRESH ---- */
-
-static void is_fresh(struct read_index *read)
+static void written(struct keeper_write *write)
 {
-	struct replicas *replicas = read->owner;
-
-	if (read->err)
-		round_end(replicas, read->err);
-	else
-		task_post(io_pool_executor(replicas->node->pool),
-			  &replicas->task, look_run);
+	flow_resume(write->owner, write->err);
 }
 
-static void look(struct replicas *replicas)
+static struct flow_next put_in_identity(struct flow *flow,
+					const struct identity_replica *replica,
+					unsigned next)
 {
-	replicas->again = false;
-	replicas->busy = true;
-	replicas->read = (struct read_index){
-		.home = replicas->home,
-		.owner = replicas,
-	};
-	replica_read_index(node_directory(replicas->node), &replicas->read,
-			   is_fresh);
-}
+	struct replicas *replicas = flow->owner;
 
-/* ---- RETIRE ---- */
-
-static void retired(void *arg, enum err err)
-{
-	struct replicas *replicas = arg;
-
-	if (err || replicas->stopped)
-		round_end(replicas, err);
-	else
-		look(replicas);
-}
-
-/* ---- MADE ---- */
-
-static void made_written(struct keeper_write *write)
-{
-	struct replicas *replicas = write->owner;
-
-	if (!write->err)
-		replicas->made->make = false;
-	retired(replicas, write->err);
+	identity_put_replica(&flow->node->identity, replica);
+	replicas->write.owner = flow;
+	keeper_write(flow->node->keeper, &replicas->write, written);
+	return flow_wait(next);
 }
 
 /*
@@ -228,177 +173,121 @@ static void made_written(struct keeper_write *write)
  * leader. So this is durable before the replica can be retired. A provisional
  * one keeps `make`, or it would serve after a crash during its retirement.
  */
-static void clear_make(struct replicas *replicas)
+static struct flow_next clear_make(struct flow *flow)
 {
+	const struct replicas *replicas = flow->owner;
 	const struct identity_replica replica = {
 		.group = replicas->made->number,
 		.raft_id = replicas->made->raft_id,
 	};
 
-	identity_put_replica(&replicas->node->identity, &replica);
-	replicas->write.owner = replicas;
-	keeper_write(replicas->node->keeper, &replicas->write, made_written);
+	return put_in_identity(flow, &replica, MADE);
 }
 
-/* ---- OPEN ---- */
-
-static void opened(struct task *task)
+static struct flow_next change(struct flow *flow)
 {
-	struct replicas *replicas = container_of(task, struct replicas, task);
-	struct node *node = replicas->node;
-	struct node_group *group = replicas->group;
+	struct replicas *replicas = flow->owner;
+	struct node *node = flow->node;
 
-	if (replicas->err)
-		fail_stop("cannot create a replica: %s",
-			  err_text(replicas->err));
+	if (replicas->delays != TUNED(replicas_delays, 0)) {
+		replicas->delays++;
+		return flow_end(flow, ERR_BUSY);
+	}
+	if (replicas->made)
+		return clear_make(flow);
+	if (replicas->unwanted) {
+		retire_begin(node->retire, replicas->unwanted, flow);
+		upkeep_groups_changed(node->upkeep);
+		return flow_wait(CATCH_UP);
+	}
+	if (atomic_load(&node->group_count) == NODE_GROUPS_MAX) {
+		LOG_ERROR("group %u: cannot add a local replica: this node has "
+			  "reached the limit of %u groups",
+			  replicas->wanted.group, NODE_GROUPS_MAX);
+		return flow_end(flow, ERR_LIMIT);
+	}
+	if (replicas->no_room)
+		return flow_end(flow, ERR_FULL);
+	return put_in_identity(flow, &replicas->wanted, PREPARE);
+}
+
+static struct flow_next made(struct flow *flow)
+{
+	struct replicas *replicas = flow->owner;
+
+	replicas->made->make = false;
+	return flow_go(flow, CATCH_UP);
+}
+
+static enum err open_proposer(struct flow *flow)
+{
+	const struct replicas *replicas = flow->owner;
+
+	(void)remotes_open(flow->node->remotes, replicas->wanted.group);
+	return ERR_NONE;
+}
+
+/* Proposers belong to the log loop. */
+static struct flow_next prepare(struct flow *flow)
+{
+	return flow_on(flow, io_loop_executor(flow->node->log), open_proposer,
+		       OPEN);
+}
+
+static enum err open_files(struct flow *flow)
+{
+	struct replicas *replicas = flow->owner;
+
+	CRASH_POINT("replica_open");
+	return node_group_open(flow->node, &replicas->wanted,
+			       &replicas->opened);
+}
+
+static struct flow_next open_replica(struct flow *flow)
+{
+	return flow_on_pool(flow, open_files, PUBLISH);
+}
+
+static struct flow_next publish(struct flow *flow)
+{
+	const struct replicas *replicas = flow->owner;
+	struct node *node = flow->node;
+	struct node_group *group = replicas->opened;
+
+	if (flow->err)
+		fail_stop("cannot create a replica: %s", err_text(flow->err));
 	CRASH_POINT("replica_opened");
 	/* A sweep must not drop what its rows will name (model step B8). */
 	upkeep_groups_changed(node->upkeep);
 	node_group_publish(node, group);
 	LOG_INFO("group %u: added a local replica (raft id %llx)",
 		 group->number, (unsigned long long)group->raft_id);
-	if (replicas->stopped) { /* the next start begins with it */
-		round_end(replicas, ERR_NONE);
-		return;
-	}
+	if (replicas->job.is_stopped) /* the next start begins with it */
+		return flow_end(flow, ERR_NONE);
 	node_group_start(group);
 	reports_hurry(node->reports);
-	look(replicas);
+	return flow_go(flow, CATCH_UP);
 }
 
-/* On a worker. */
-static void open_run(struct task *task)
-{
-	struct replicas *replicas = container_of(task, struct replicas, task);
+static const struct flow_step steps[] = {
+	[CATCH_UP] = { "catch up", catch_up, THEN(COMPARE) },
+	[COMPARE] = { "read the groups", compare, THEN(CHANGE) },
+	[CHANGE] = { "add or remove a replica", change,
+		     THEN(MADE, CATCH_UP, PREPARE), WAITS_LONG },
+	[MADE] = { "note that its group exists", made, THEN(CATCH_UP) },
+	[PREPARE] = { "make its proposer", prepare, THEN(OPEN) },
+	[OPEN] = { "open it", open_replica, THEN(PUBLISH) },
+	[PUBLISH] = { "start it", publish, THEN(CATCH_UP), TAKES_ERRORS },
+};
 
-	CRASH_POINT("replica_open");
-	replicas->err = node_group_open(replicas->node, &replicas->wanted,
-					&replicas->group);
-	task_post(replicas->home, task, opened);
-}
+static const struct flow_table table = FLOW_TABLE("the replicas", steps);
 
-/* On the log loop, to which proposers belong. */
-static void propose_run(struct task *task)
-{
-	struct replicas *replicas = container_of(task, struct replicas, task);
-	struct node *node = replicas->node;
-
-	(void)remotes_open(node->remotes, replicas->wanted.group);
-	task_post(io_pool_executor(node->pool), task, open_run);
-}
-
-/* ---- WRITE ---- */
-
-static void written(struct keeper_write *write)
-{
-	struct replicas *replicas = write->owner;
-
-	if (write->err || replicas->stopped) {
-		round_end(replicas, write->err);
-		return;
-	}
-	task_post(io_loop_executor(replicas->node->log), &replicas->task,
-		  propose_run);
-}
-
-static void looked(struct task *task)
-{
-	struct replicas *replicas = container_of(task, struct replicas, task);
-	struct node *node = replicas->node;
-
-	if (replicas->err || replicas->stopped ||
-	    (!replicas->made && !replicas->unwanted &&
-	     !replicas->wanted.raft_id)) {
-		round_end(replicas, replicas->err);
-		return;
-	}
-	if (replicas->delays != TUNED(replicas_delays, 0)) {
-		replicas->delays++;
-		round_end(replicas, ERR_BUSY);
-		return;
-	}
-	if (replicas->made) {
-		clear_make(replicas);
-		return;
-	}
-	if (replicas->unwanted) {
-		retire_begin(node->retire, replicas->unwanted, retired,
-			     replicas);
-		upkeep_groups_changed(node->upkeep);
-		return;
-	}
-	if (atomic_load(&node->group_count) == NODE_GROUPS_MAX) {
-		LOG_ERROR("group %u: cannot add a local replica: this node has "
-			  "reached the limit of %u groups",
-			  replicas->wanted.group, NODE_GROUPS_MAX);
-		round_end(replicas, ERR_LIMIT);
-		return;
-	}
-	if (replicas->no_room) {
-		round_end(replicas, ERR_FULL);
-		return;
-	}
-	identity_put_replica(&node->identity, &replicas->wanted);
-	replicas->write.owner = replicas;
-	keeper_write(node->keeper, &replicas->write, written);
-}
-
-/* ---- life ---- */
-
-static void wake_run(struct task *task)
-{
-	struct replicas *replicas = container_of(task, struct replicas, wake);
-
-	__atomic_store_n(&replicas->waking, 0u, __ATOMIC_SEQ_CST);
-	if (replicas->stopped)
-		return;
-	replicas->again = true;
-	timer_stop(io_loop_timers(replicas->node->main), &replicas->retry);
-	if (!replicas->busy)
-		look(replicas);
-}
-
-void replicas_wake(struct replicas *replicas)
-{
-	if (!__atomic_exchange_n(&replicas->waking, 1u, __ATOMIC_SEQ_CST))
-		task_post(replicas->home, &replicas->wake, wake_run);
-}
-
-static void retry(struct timer *timer)
-{
-	look(container_of(timer, struct replicas, retry));
-}
-
-static void on_groups(void *arg, const struct node_event *event unused_arg)
-{
-	replicas_wake(arg);
-}
-
-struct replicas *replicas_new(struct node *node)
-{
-	struct replicas *replicas = mem_zalloc(1, sizeof(*replicas));
-
-	replicas->node = node;
-	replicas->home = io_loop_executor(node->main);
-	timer_init(&replicas->retry, retry);
-	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, on_groups,
-		       replicas);
-	return replicas;
-}
-
-void replicas_stop(struct replicas *replicas)
-{
-	replicas->stopped = true;
-	timer_stop(io_loop_timers(replicas->node->main), &replicas->retry);
-}
-
-bool replicas_is_busy(const struct replicas *replicas)
-{
-	return replicas->busy;
-}
-
-void replicas_free(struct replicas **replicasp)
-{
-	mem_free(*replicasp);
-	*replicasp = NULL;
-}
+const struct job_type replicas_job = {
+	.name = "replicas",
+	JOB_STATE(struct replicas),
+	.table = &table,
+	.wakes = JOB_ON(GROUPS_CHANGED),
+	.retry_ms = REPLICAS_RETRY_MS,
+	.longest_ms = REPLICAS_RETRY_MS,
+	.is_basic = true,
+};

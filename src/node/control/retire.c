@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
+#include "node/flow/flow.h"
 #include "raft/replica/replica_discard.h"
 #include "node/control/purge.h"
 #include "node/core/node.h"
@@ -24,8 +25,7 @@
 struct retire {
 	struct node *node;
 	struct node_group *group;
-	retire_done *done;
-	void *arg;
+	struct flow *flow;
 	struct buf path;
 	struct buf parent; /* of the quarantined */
 	struct buf quarantine;
@@ -35,7 +35,6 @@ struct retire {
 	enum err err;
 	const char *flag; /* the file that marks its tables, or NULL */
 	uint64_t sweeps;
-	struct purge *purge;
 
 	/* the log loop's */
 	bool leaving;
@@ -49,7 +48,7 @@ static void written(struct keeper_write *write)
 {
 	struct retire *retire = write->owner;
 
-	retire->done(retire->arg, write->err);
+	flow_resume(retire->flow, write->err);
 }
 
 static void left(struct task *task)
@@ -61,8 +60,8 @@ static void left(struct task *task)
 	/* For sessions that it has still answered while it stopped. */
 	node_announce(&node->events, NODE_EVENT_REPLICA_LOST);
 	quarantine_move_end(node->quarantine);
-	purge_add(retire->purge, retire->group->replica,
-		  buf_cstr(&retire->quarantine), retire->sweeps);
+	purge_add(node, retire->group->replica, buf_cstr(&retire->quarantine),
+		  retire->sweeps);
 	identity_drop_replica(&node->identity, retire->group->number);
 	retire->write.owner = retire;
 	keeper_write(node->keeper, &retire->write, written);
@@ -152,7 +151,7 @@ static void leave_run(struct task *task)
 }
 
 void retire_begin(struct retire *retire, struct node_group *group,
-		  retire_done *done, void *arg)
+		  struct flow *flow)
 {
 	struct replica_status status;
 
@@ -169,8 +168,7 @@ void retire_begin(struct retire *retire, struct node_group *group,
 	shown_note(retire->node, group->number, status.applied_index);
 	node_group_retire(retire->node, group);
 	retire->group = group;
-	retire->done = done;
-	retire->arg = arg;
+	retire->flow = flow;
 	node_group_path(retire->node, group->number, &retire->path);
 	task_post(io_loop_executor(retire->node->log), &retire->task,
 		  leave_run);
@@ -194,18 +192,7 @@ struct retire *retire_new(struct node *node)
 	struct retire *retire = mem_zalloc(1, sizeof(*retire));
 
 	retire->node = node;
-	retire->purge = purge_new(node);
 	return retire;
-}
-
-void retire_stop(struct retire *retire)
-{
-	purge_stop(retire->purge);
-}
-
-bool retire_is_busy(const struct retire *retire)
-{
-	return purge_is_busy(retire->purge);
 }
 
 void retire_free(struct retire **retirep)
@@ -215,7 +202,6 @@ void retire_free(struct retire **retirep)
 	*retirep = NULL;
 	if (!retire)
 		return;
-	purge_free(&retire->purge);
 	buf_fini(&retire->path);
 	buf_fini(&retire->parent);
 	buf_fini(&retire->quarantine);

@@ -12,28 +12,24 @@
 
 #include <stdbool.h>
 
-#include "base/err.h"
-
+struct flow;
 struct node;
 struct node_group;
 struct retire;
 
 /* One a node; on the main loop. */
 struct retire *retire_new(struct node *node);
-void retire_stop(struct retire *retire);
-bool retire_is_busy(const struct retire *retire);
 
 /* When no thread runs any more. */
 void retire_free(struct retire **retirep);
 
 /*
  * On the main loop, one at a time, of a mail group: nobody finds it any more.
- * `done` runs there when another replica of the group may be opened; an error
- * is one of writing the identity.
+ * `flow` is resumed when another replica of the group may be opened; an
+ * error is one of writing the identity.
  */
-typedef void retire_done(void *arg, enum err err);
 void retire_begin(struct retire *retire, struct node_group *group,
-		  retire_done *done, void *arg);
+		  struct flow *flow);
 
 /*
  * On the log loop: calls back there when the replica that is leaving needs the

@@ -1,17 +1,17 @@
 /*
- * The scrub of states (scrubber.h).
+ * A job that compares the states of this node's replicas with those of others,
+ * and gives up a copy that most others have not.
  *
- * LOOK: is the state of a replica here wrong? -> the next group that wants a
- * command: a round is running that this node leads, or one is due -> the
- * command is applied -> LOOK, soon
+ * About once a day and group whoever leads has all replicas hash what they have
+ * (scrub.h), a few rows at a time; sooner where somebody has met a damaged
+ * row, as this is how it is mended. Each node reports its results and judges
+ * its own by those of the others (cluster/plan/sameness.h).
  *
  * Where a round stands is in the group's state, so the next leader goes on with
  * it. Remembered is only how often a state here was wrong. Failures: a command
  * that was refused or not taken is tried again after a while, from the state as
  * it is then.
  */
-#include "node/control/scrubber.h"
-
 #include <inttypes.h>
 
 #include "base/arena.h"
@@ -22,7 +22,8 @@
 #include "node/core/cluster_clock.h"
 #include "raft/replica/replica_member.h"
 #include "raft/apply/scrub.h"
-#include "node/core/node.h"
+#include "node/core/node_groups.h"
+#include "node/flow/job.h"
 #include "node/control/reports.h"
 #include "store/bodies/body.h"
 
@@ -62,12 +63,8 @@ struct progress {
 };
 
 struct scrubber {
-	struct node *node;
-	struct timer timer;
-	struct proposal proposal;
-	bool busy;
-	bool stopped;
-	uint64_t began_ms;
+	struct job job;
+	uint64_t started_ms;
 	uint64_t judged_ms;
 	uint64_t proposed_ms;
 	struct progress progress;
@@ -77,41 +74,16 @@ struct scrubber {
 	struct replica_conf conf; /* scratch: it is large */
 };
 
-static uint64_t now_ms(const struct scrubber *scrubber)
-{
-	return clock_mono_ms(io_loop_clock(scrubber->node->main));
-}
-
-static void look_in(struct scrubber *scrubber, uint64_t ms)
-{
-	if (!scrubber->stopped)
-		timer_set(io_loop_timers(scrubber->node->main),
-			  &scrubber->timer, ms);
-}
+enum {
+	PROPOSE,
+	PROPOSED
+};
 
 /* ---- judging ---- */
 
-struct sentence {
-	struct task task;
-	struct replica *replica;
-};
-
-static void condemn_run(struct task *task)
+static void condemn(struct replica *replica)
 {
-	struct sentence *sentence = container_of(task, struct sentence, task);
-
-	replica_condemn(sentence->replica,
-			"the state differs from the other replicas");
-	mem_free(sentence);
-}
-
-static void condemn(const struct node_group *group)
-{
-	struct sentence *sentence = mem_zalloc(1, sizeof(*sentence));
-
-	sentence->replica = atomic_load(&group->replica);
-	task_post(io_loop_executor(group->node->log), &sentence->task,
-		  condemn_run);
+	replica_condemn(replica, "the state differs from the other replicas");
 }
 
 static struct sameness_past *past_of(struct scrubber *scrubber, uint32_t group)
@@ -167,19 +139,19 @@ static void judge(struct scrubber *scrubber, struct node_group *group,
 			continue;
 		}
 		PROBE("scrub: a state is not that of the others");
-		condemn(group);
+		node_group_post(group, condemn);
 	}
 }
 
 /* By what is reported; this node's own is of now. */
 static void judge_all(struct scrubber *scrubber)
 {
-	struct node *node = scrubber->node;
+	struct node *node = scrubber->job.node;
 	unsigned count = atomic_load(&node->group_count);
 	struct plan_cluster cluster = { .group_count = count };
 	struct arena arena = { 0 };
 
-	scrubber->judged_ms = now_ms(scrubber);
+	scrubber->judged_ms = job_now_ms(&scrubber->job);
 	cluster.groups = arena_zalloc(&arena, count, sizeof(*cluster.groups));
 	for (unsigned i = 0; i < count; i++)
 		cluster.groups[i].group = node_group(node, i)->number;
@@ -197,8 +169,8 @@ static uint64_t interval_ms(const struct scrubber *scrubber)
 	struct body_stats stats = { 0 };
 	uint64_t days;
 
-	if (scrubber->node->bodies)
-		body_store_get_stats(scrubber->node->bodies, &stats);
+	if (scrubber->job.node->bodies)
+		body_store_get_stats(scrubber->job.node->bodies, &stats);
 	days = 1 + stats.bodies / BODIES_PER_DAY;
 	return TUNED(scrub_every_ms, EVERY_MS) *
 	       (days < DAYS_MAX ? days : DAYS_MAX);
@@ -209,16 +181,17 @@ static bool is_due(struct scrubber *scrubber, struct replica *replica,
 		   bool leads, const struct scrub *scrub)
 {
 	/* It ended by another one's clock: what is days ahead is old, too. */
-	uint64_t age_ms = clock_apart_ms(node_time_ms(scrubber->node),
+	uint64_t age_ms = clock_apart_ms(node_time_ms(scrubber->job.node),
 					 scrub->last.ended_ms);
 	struct store_env *env = replica_env(replica);
 	struct store_damage damage = { 0 };
 
 	if (env)
 		store_env_get_damage(env, &damage);
-	if (damage.count == 0 && (!leads || age_ms < interval_ms(scrubber) ||
-				  now_ms(scrubber) - scrubber->began_ms <
-					  TUNED(scrub_first_ms, FIRST_MS)))
+	if (damage.count == 0 &&
+	    (!leads || age_ms < interval_ms(scrubber) ||
+	     job_now_ms(&scrubber->job) - scrubber->started_ms <
+		     TUNED(scrub_first_ms, FIRST_MS)))
 		return false;
 	if (age_ms < TUNED(scrub_damaged_ms, DAMAGED_MS))
 		return false;
@@ -235,7 +208,7 @@ static void log_progress(struct scrubber *scrubber,
 						? &group->fsm.mail.fsm
 						: &group->fsm.directory.fsm;
 	unsigned tables = REPLICA_TABLE_COUNT + fsm->table_count;
-	uint64_t now = now_ms(scrubber);
+	uint64_t now = job_now_ms(&scrubber->job);
 
 	if (progress->group != group->number || progress->round != scrub->round)
 		*progress = (struct progress){ .group = group->number,
@@ -286,7 +259,7 @@ static bool wants(struct scrubber *scrubber, const struct node_group *group,
 /* The group's writes wait while a command is applied. */
 static void adjust_rows(struct scrubber *scrubber)
 {
-	bool slow = now_ms(scrubber) - scrubber->proposed_ms >
+	bool slow = job_now_ms(&scrubber->job) - scrubber->proposed_ms >
 		    TUNED(scrub_command_ms, SLOW_MS);
 
 	scrubber->rows =
@@ -297,105 +270,80 @@ static void adjust_rows(struct scrubber *scrubber)
 		scrubber->rows = COMMAND_ROWS_MAX;
 }
 
-static void proposed(struct proposal *proposal)
-{
-	struct scrubber *scrubber = proposal->owner;
-
-	scrubber->busy = false;
-	if (!proposal->err)
-		scrubber->progress.rows += scrubber->rows;
-	adjust_rows(scrubber);
-	if (proposal->err) /* it may be full or have no leader for long */
-		scrubber->place++;
-	look_in(scrubber,
-		proposal->err ? TUNED(scrub_look_ms, LOOK_MS) : PAUSE_MS);
-}
-
-static void propose(struct scrubber *scrubber, const struct node_group *group,
-		    const struct scrub_command *command)
-{
-	struct proposal *proposal = &scrubber->proposal;
-
-	proposal_fini(proposal);
-	proposal_init(proposal, io_loop_executor(scrubber->node->main),
-		      scrubber);
-	proposal->kind = COMMAND_SCRUB;
-	scrub_encode(command, &proposal->body);
-	scrubber->busy = true;
-	scrubber->proposed_ms = now_ms(scrubber);
-	replica_propose(atomic_load(&group->replica), proposal, proposed);
-}
-
 /*
- * One group after the other: who has a round running keeps its turn, unless it
- * is refused.
+ * One group after the other: one that has a round running keeps its turn,
+ * unless it refuses.
  */
-static bool propose_next(struct scrubber *scrubber)
+static struct flow_next propose(struct flow *flow)
 {
-	struct node *node = scrubber->node;
-	unsigned count = atomic_load(&node->group_count);
+	struct scrubber *scrubber = flow->owner;
+	unsigned count = atomic_load(&flow->node->group_count);
 
+	if (scrubber->job.began_ms - scrubber->judged_ms >=
+	    TUNED(scrub_look_ms, LOOK_MS) / 2)
+		judge_all(scrubber);
 	for (unsigned i = 0; i < count; i++) {
 		unsigned place = (scrubber->place + i) % count;
+		const struct node_group *group = node_group(flow->node, place);
 		struct scrub_command command;
 
-		if (!wants(scrubber, node_group(node, place), &command))
+		if (!wants(scrubber, group, &command))
 			continue;
 		scrubber->place = place;
-		propose(scrubber, node_group(node, place), &command);
-		return true;
+		scrubber->proposed_ms = job_now_ms(&scrubber->job);
+		scrub_encode(&command, flow_command(flow));
+		return flow_propose_at(flow, group->replica, COMMAND_SCRUB,
+				       ERR_NONE, PROPOSED);
 	}
-	return false;
+	return flow_end(flow, ERR_NONE);
 }
 
-static void look(struct timer *timer)
+static struct flow_next proposed(struct flow *flow)
 {
-	struct scrubber *scrubber = container_of(timer, struct scrubber, timer);
-	uint64_t look_ms = TUNED(scrub_look_ms, LOOK_MS);
+	struct scrubber *scrubber = flow->owner;
 
-	if (now_ms(scrubber) - scrubber->judged_ms >= look_ms)
-		judge_all(scrubber);
-	if (!propose_next(scrubber))
-		look_in(scrubber, look_ms);
+	if (flow->err) { /* it may be full or have no leader for long */
+		scrubber->place++;
+	} else {
+		scrubber->progress.rows += scrubber->rows;
+		job_run_within(&scrubber->job, PAUSE_MS);
+	}
+	adjust_rows(scrubber);
+	return flow_end(flow, flow->err);
 }
 
-/* ---- life ---- */
+static const struct flow_step steps[] = {
+	[PROPOSE] = { "propose", propose, THEN(PROPOSED), WAITS_LONG },
+	[PROPOSED] = { "hash rows", proposed, THEN_END, TAKES_ERRORS },
+};
 
-struct scrubber *scrubber_new(struct node *node)
+static const struct flow_table table = FLOW_TABLE("the state scrub", steps);
+
+static void init(struct job *job)
 {
-	struct scrubber *scrubber = mem_zalloc(1, sizeof(*scrubber));
+	struct scrubber *scrubber = job->state;
 
-	scrubber->node = node;
 	scrubber->rows = SCRUB_ROWS;
 	list_init(&scrubber->pasts);
-	scrubber->began_ms = now_ms(scrubber);
-	scrubber->judged_ms = scrubber->began_ms;
-	timer_init(&scrubber->timer, look);
-	proposal_init(&scrubber->proposal, io_loop_executor(node->main),
-		      scrubber);
-	look_in(scrubber, TUNED(scrub_look_ms, LOOK_MS));
-	return scrubber;
+	scrubber->started_ms = job_now_ms(job);
+	scrubber->judged_ms = scrubber->started_ms;
 }
 
-void scrubber_stop(struct scrubber *scrubber)
+static void fini(struct job *job)
 {
-	scrubber->stopped = true;
-	timer_stop(io_loop_timers(scrubber->node->main), &scrubber->timer);
-}
-
-bool scrubber_is_busy(const struct scrubber *scrubber)
-{
-	return scrubber->busy;
-}
-
-void scrubber_free(struct scrubber **scrubberp)
-{
-	struct scrubber *scrubber = *scrubberp;
+	struct scrubber *scrubber = job->state;
 	struct list *link;
 
-	*scrubberp = NULL;
 	while ((link = list_take(&scrubber->pasts)))
 		mem_free(LIST_ENTRY(link, struct past, link));
-	proposal_fini(&scrubber->proposal);
-	mem_free(scrubber);
 }
+
+const struct job_type scrubber_job = {
+	.name = "state-scrub",
+	JOB_STATE(struct scrubber),
+	.table = &table,
+	.every_ms = LOOK_MS,
+	.knob = "scrub_look_ms",
+	.init = init,
+	.fini = fini,
+};

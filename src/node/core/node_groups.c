@@ -509,6 +509,30 @@ static void group_start(struct task *task)
 		presence_seek(group);
 }
 
+struct replica_act {
+	struct task task;
+	struct replica *replica;
+	void (*act)(struct replica *replica);
+};
+
+static void act_run(struct task *task)
+{
+	struct replica_act *post = container_of(task, struct replica_act, task);
+
+	post->act(post->replica);
+	mem_free(post);
+}
+
+void node_group_post(const struct node_group *group,
+		     void (*act)(struct replica *replica))
+{
+	struct replica_act *post = mem_zalloc(1, sizeof(*post));
+
+	post->act = act;
+	post->replica = atomic_load(&group->replica);
+	task_post(io_loop_executor(group->node->log), &post->task, act_run);
+}
+
 void node_group_start(struct node_group *group)
 {
 	task_post(io_loop_executor(group->node->log), &group->task,

@@ -39,6 +39,10 @@ void node_group_retire(struct node *node, struct node_group *group);
  */
 void node_groups_confirm(const struct node *node);
 
+/* Calls `act` for its replica, on the log loop. Any thread. */
+void node_group_post(const struct node_group *group,
+		     void (*act)(struct replica *replica));
+
 /* Begins to take part in it; any thread. */
 void node_group_start(struct node_group *group);
 

@@ -23,16 +23,11 @@ struct daemon {
 
 	/* Services that only events and the table in services.c reach */
 	struct object_reads *object_reads;
-	struct lost_calls *lost_calls;
 	struct binder *binder; /* binds accounts to their users */
 	struct second_opinions *second_opinions;
-	struct expirer *expirer;   /* expunges old mail */
-	struct replicas *replicas; /* opens replicas assigned to this node */
-	struct own_row *own_row;   /* updates this node's member row */
-	struct imports *imports;   /* catch-up of local replicas */
-	struct exports *exports;   /* catch-up of other nodes' replicas */
-	struct damage_watch *damage_watch;
-	struct scrubber *scrubber; /* finds replicas that differ */
+	struct expirer *expirer; /* expunges old mail */
+	struct imports *imports; /* catch-up of local replicas */
+	struct exports *exports; /* catch-up of other nodes' replicas */
 	struct outbound *outbound; /* sets node->outbound_off */
 
 	struct cluster_clock *clock; /* node->clock, once it runs */
