@@ -5,6 +5,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/damage_watch.c src/node/control/damage_watch.h \
 	src/node/control/export.c src/node/control/export.h \
 	src/node/control/export_copy.c src/node/control/export_copy.h \
+	src/node/control/file_watch.c src/node/control/file_watch.h \
 	src/node/control/import.c src/node/control/import.h \
 	src/node/control/import_copy.c \
 	src/node/control/import_impl.h \

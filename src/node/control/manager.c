@@ -1,9 +1,7 @@
 /*
- * From plans to changes, one round after another.
- *
- * LOOK (worker): what is recorded -> what is reported -> the plan -> for each
- * step in turn: RECORD: a command of the directory, or ORDER: a message to the
- * group's leader, which may be this node -> the round ends
+ * The planner's job (manager.h). A run makes a plan from what is recorded and
+ * reported. Each step of that is a command of the directory, or an order to the
+ * group's leader, which may be this node.
  *
  * Failures: a command that is refused (somebody was faster) and an order that
  * is lost or refused leave things as they are: the next round sees it. An
@@ -11,20 +9,17 @@
  */
 #include "node/control/manager.h"
 
-#include <string.h>
-
 #include "base/arena.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/password_index.h"
 #include "cluster/plan/order.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/report.h"
 #include "node/control/last_copy.h"
+#include "node/flow/job.h"
 #include "raft/replica/replica_member.h"
-#include "node/core/node.h"
 #include "node/control/orders.h"
 #include "node/control/reports.h"
 
@@ -58,29 +53,20 @@ struct pending_order {
 };
 
 struct manager {
-	struct node *node;
-	struct executor *home;
-	struct timer timer;
-	struct task task;
-	bool busy;
-	bool stopped;
+	struct job job;
 	bool leads;
 	uint64_t leads_since_ms;
 	uint64_t term;         /* of the directory, when the round began */
 	uint64_t current_term; /* the last in which the tables were confirmed */
-	struct read_index read;
-	bool hurried; /* the next round does not wait for MANAGER_MS */
-	uint64_t ended_ms;
+	bool hurried;          /* the next round does not wait for MANAGER_MS */
 	uint64_t alert_until_ms;
 
 	/* this round */
 	struct arena arena;
 	struct plan_cluster cluster;
 	struct plan plan;
-	enum err err;
 	unsigned next; /* step */
 	bool fills;    /* the index of application passwords is unfinished */
-	struct proposal proposal;
 
 	struct pending_order *pending;
 	size_t pending_count;
@@ -88,46 +74,41 @@ struct manager {
 	struct last_copy_replies last_copies;
 };
 
-static uint64_t now_ms(const struct manager *manager)
-{
-	return clock_mono_ms(io_loop_clock(manager->node->main));
-}
+enum {
+	CONFIRM,
+	LOAD,
+	PLAN,
+	ACT,
+	RECORDED,
+	FILLED
+};
 
 /* ---- when a round starts ---- */
 
-static void schedule(struct manager *manager)
+static void run_after_gap(struct manager *manager, uint64_t rested_ms)
 {
-	uint64_t since = now_ms(manager) - manager->ended_ms;
 	uint64_t gap = MANAGER_GAP_MS + manager->plan.count;
 
-	if (manager->stopped || manager->busy)
-		return;
-	if (!manager->hurried || gap > MANAGER_MS)
-		gap = timer_repeat_ms(manager->ended_ms, MANAGER_MS);
-	timer_set(io_loop_timers(manager->node->main), &manager->timer,
-		  since < gap ? gap - since : 0);
-}
-
-static void round_end(struct manager *manager)
-{
-	manager->busy = false;
-	manager->ended_ms = now_ms(manager);
-	schedule(manager);
+	job_run_within(&manager->job, rested_ms < gap ? gap - rested_ms : 0);
 }
 
 static void stay_alert(struct manager *manager)
 {
-	manager->alert_until_ms = now_ms(manager) + MANAGER_ALERT_MS;
+	manager->alert_until_ms = job_now_ms(&manager->job) + MANAGER_ALERT_MS;
 }
 
 void manager_notify(struct manager *manager, bool news)
 {
 	if (news)
 		stay_alert(manager);
-	if (manager->hurried || now_ms(manager) >= manager->alert_until_ms)
+	if (!manager->leads ||
+	    job_now_ms(&manager->job) >= manager->alert_until_ms)
 		return;
-	manager->hurried = true;
-	schedule(manager);
+	if (manager->job.phase == JOB_RUNNING)
+		manager->hurried = true;
+	else
+		run_after_gap(manager, job_now_ms(&manager->job) -
+					       manager->job.ended_ms);
 }
 
 /* ---- orders that are under way ---- */
@@ -156,7 +137,7 @@ static void pending_put(struct manager *manager, const struct plan_step *step)
 	*pending = (struct pending_order){
 		.group = step->group,
 		.config_index = step->config_index,
-		.given_ms = now_ms(manager),
+		.given_ms = job_now_ms(&manager->job),
 		.kind = step->kind,
 		.raft_id = step->raft_id,
 		.level = step->level,
@@ -169,7 +150,7 @@ static bool pending_is_over(struct manager *manager,
 {
 	const struct plan_group *group =
 		plan_group_find(&manager->cluster, pending->group);
-	uint64_t age = now_ms(manager) - pending->given_ms;
+	uint64_t age = job_now_ms(&manager->job) - pending->given_ms;
 
 	if (age >= ORDER_PATIENCE_MS || !group)
 		return true;
@@ -199,45 +180,7 @@ static void mark_pending(struct manager *manager)
 	manager->pending_count = kept;
 }
 
-/* ---- steps ---- */
-
-static void step_next(struct manager *manager);
-
-static void recorded(struct proposal *proposal)
-{
-	struct manager *manager = proposal->owner;
-	const struct plan_step *step = &manager->plan.steps[manager->next];
-
-	if (proposal->err)
-		LOG_INFO(
-			"planner: %s of group %u, node %u did not complete: %s",
-			plan_kind_name(step->kind), step->group, step->node,
-			err_text(proposal->err));
-	else
-		manager_notify(manager, true);
-	manager->next++;
-	step_next(manager);
-}
-
-static struct buf *body_of(struct manager *manager)
-{
-	proposal_fini(&manager->proposal);
-	proposal_init(&manager->proposal, manager->home, manager);
-	return &manager->proposal.body;
-}
-
-static void record(struct manager *manager, uint16_t kind, enum err err)
-{
-	manager->proposal.kind = kind;
-	manager->proposal.version = DIRECTORY_COMMAND_VERSION;
-	if (!err) {
-		replica_propose(node_directory(manager->node),
-				&manager->proposal, recorded);
-		return;
-	}
-	LOG_INFO("planner: cannot encode a step: %s", err_text(err));
-	round_end(manager);
-}
+/* ---- commands of the directory ---- */
 
 /* The row as this node has it, changed as the step says. */
 static enum err change_row(const struct plan_step *step,
@@ -268,34 +211,27 @@ static enum err change_row(const struct plan_step *step,
 	return ERR_NONE;
 }
 
-static void record_group(struct manager *manager, const struct plan_step *step)
+static enum err encode_change(struct flow *flow, struct store_txn *txn)
 {
+	const struct manager *manager = flow->owner;
+	const struct plan_step *step = &manager->plan.steps[manager->next];
 	struct directory_group_put *command = mem_zalloc(1, sizeof(*command));
-	struct store_env *env = replica_env(node_directory(manager->node));
-	struct store_txn *txn;
-	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	enum err err = ERR_STALE;
 
-	if (!err) {
-		if (!directory_group_find(txn, step->group, &command->group) ||
-		    command->group.epoch != step->epoch)
-			err = ERR_STALE;
-		if (!err)
-			err = change_row(step, &command->group);
-		if (!err)
-			err = directory_group_put_encode(command,
-							 body_of(manager));
-		store_end(&txn);
-	}
+	if (directory_group_find(txn, step->group, &command->group) &&
+	    command->group.epoch == step->epoch)
+		err = change_row(step, &command->group);
+	if (!err)
+		err = directory_group_put_encode(command, flow_command(flow));
 	mem_free(command);
-	record(manager, DIRECTORY_GROUP_PUT, err);
+	return err;
 }
 
-static void record_new_group(struct manager *manager,
-			     const struct plan_step *step)
+static enum err encode_new_group(const struct plan_limits *limits,
+				 const struct plan_step *step, struct buf *out)
 {
 	struct directory_group_put *command = mem_zalloc(1, sizeof(*command));
 	struct directory_group *group = &command->group;
-	const struct plan_limits *limits = &manager->cluster.limits;
 	enum err err;
 
 	command->add = true;
@@ -308,65 +244,64 @@ static void record_new_group(struct manager *manager,
 		.role = DIRECTORY_REPLICA_VOTER,
 		.state = DIRECTORY_REPLICA_JOINING,
 	};
-	err = directory_group_put_encode(command, body_of(manager));
+	err = directory_group_put_encode(command, out);
 	mem_free(command);
-	record(manager, DIRECTORY_GROUP_PUT, err);
+	return err;
 }
 
-static void record_removed(struct manager *manager,
-			   const struct plan_step *step)
+static struct flow_next record(struct flow *flow, const struct plan_step *step)
 {
-	struct directory_member_set command = {
+	const struct manager *manager = flow->owner;
+	const struct directory_feature_raise raise = { .level = step->level };
+	const struct directory_member_set removal = {
 		.fields = DIRECTORY_MEMBER_STATE,
-		.member = {
-			.node = step->node,
-			.epoch = step->epoch,
-			.state = DIRECTORY_MEMBER_REMOVED,
-		},
+		.member.node = step->node,
+		.member.epoch = step->epoch,
+		.member.state = DIRECTORY_MEMBER_REMOVED,
 	};
+	uint16_t kind = DIRECTORY_GROUP_PUT;
+	enum err err;
 
-	record(manager, DIRECTORY_MEMBER_SET,
-	       directory_member_set_encode(&command, body_of(manager)));
-}
-
-static void raise_level(struct manager *manager, const struct plan_step *step)
-{
-	struct directory_feature_raise command = { .level = step->level };
-
-	record(manager, DIRECTORY_FEATURE_RAISE,
-	       directory_feature_raise_encode(&command, body_of(manager)));
-}
-
-static void filled(struct proposal *proposal)
-{
-	struct manager *manager = proposal->owner;
-
-	if (!proposal->err)
-		manager_notify(manager, true);
-	round_end(manager);
+	if (step->kind == PLAN_MEMBER_REMOVED) {
+		kind = DIRECTORY_MEMBER_SET;
+		err = directory_member_set_encode(&removal, flow_command(flow));
+	} else if (step->kind == PLAN_FEATURE_RAISE) {
+		kind = DIRECTORY_FEATURE_RAISE;
+		err = directory_feature_raise_encode(&raise,
+						     flow_command(flow));
+	} else if (step->kind == PLAN_GROUP_NEW) {
+		err = encode_new_group(&manager->cluster.limits, step,
+				       flow_command(flow));
+	} else {
+		err = flow_read(flow, 0, encode_change);
+	}
+	if (!err)
+		return flow_propose_at(flow, node_directory(flow->node), kind,
+				       err, RECORDED);
+	LOG_INFO("planner: cannot encode a step: %s", err_text(err));
+	return flow_end(flow, err);
 }
 
 /*
  * Ends the round. A full directory accepts FEATURE_RAISE, so it is here that
  * the fill waits for space.
  */
-static void fill_password_index(struct manager *manager)
+static struct flow_next fill_password_index(struct flow *flow)
 {
+	const struct manager *manager = flow->owner;
 	const struct directory_feature_raise command = {
 		.level = manager->cluster.feature_level
 	};
-	struct replica *directory = node_directory(manager->node);
+	struct replica *directory = node_directory(flow->node);
 	struct replica_status status;
 
 	replica_get_status(directory, &status);
-	if (status.full ||
-	    directory_feature_raise_encode(&command, body_of(manager))) {
-		round_end(manager);
-		return;
-	}
-	manager->proposal.kind = DIRECTORY_FEATURE_RAISE;
-	manager->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(directory, &manager->proposal, filled);
+	if (!manager->fills || status.full)
+		return flow_end(flow, ERR_NONE);
+	return flow_propose_at(
+		flow, directory, DIRECTORY_FEATURE_RAISE,
+		directory_feature_raise_encode(&command, flow_command(flow)),
+		FILLED);
 }
 
 /* ---- orders ---- */
@@ -432,58 +367,18 @@ static void give_order(struct manager *manager, const struct plan_step *step)
 
 	pending_put(manager, step);
 	stay_alert(manager);
-	if (leader == manager->node->identity.node)
+	if (leader == manager->job.node->identity.node)
 		orders_take(manager->orders, &order);
 	else if (leader)
 		orders_send(manager->orders, leader, &order);
 }
 
-static bool is_order(enum plan_kind kind)
-{
-	return kind >= PLAN_RAFT_ADD;
-}
-
-static void step_run(struct manager *manager, const struct plan_step *step)
-{
-	if (step->kind == PLAN_GROUP_NEW)
-		record_new_group(manager, step);
-	else if (step->kind == PLAN_MEMBER_REMOVED)
-		record_removed(manager, step);
-	else if (step->kind == PLAN_FEATURE_RAISE)
-		raise_level(manager, step);
-	else
-		record_group(manager, step);
-}
-
-static void step_next(struct manager *manager)
-{
-	while (manager->next < manager->plan.count && !manager->stopped) {
-		const struct plan_step *step =
-			&manager->plan.steps[manager->next];
-
-		if (step->kind != PLAN_NOTHING)
-			LOG_INFO("planner: %s: %s", plan_kind_name(step->kind),
-				 step->why);
-		if (step->kind != PLAN_NOTHING && !is_order(step->kind)) {
-			step_run(manager, step); /* goes on here */
-			return;
-		}
-		if (step->kind != PLAN_NOTHING)
-			give_order(manager, step);
-		manager->next++;
-	}
-	if (manager->fills && !manager->stopped)
-		fill_password_index(manager);
-	else
-		round_end(manager);
-}
-
-/* ---- LOOK ---- */
+/* ---- a round ---- */
 
 static void hold_last_copies(struct manager *manager)
 {
 	for (unsigned i = 0; i < manager->plan.count; i++)
-		if (!last_copy_allows(manager->node, &manager->last_copies,
+		if (!last_copy_allows(manager->job.node, &manager->last_copies,
 				      &manager->cluster,
 				      &manager->plan.steps[i]))
 			manager->plan.steps[i].kind = PLAN_NOTHING;
@@ -496,102 +391,107 @@ void manager_on_last_copy(struct node *node, uint32_t from,
 	last_copy_take_reply(&node->manager->last_copies, from, payload);
 }
 
-static void loaded(struct task *task)
+/*
+ * A new leader may not have applied the entries of earlier terms yet. After a
+ * crash its tables can be as old as the last checkpoint.
+ */
+static struct flow_next confirm(struct flow *flow)
 {
-	struct manager *manager = container_of(task, struct manager, task);
+	const struct manager *manager = flow->owner;
 
-	if (manager->err || manager->stopped) {
-		round_end(manager);
-		return;
-	}
-	reports_fill(manager->node->reports, &manager->cluster,
+	/* `init` records the first groups one by one: none of them is missing.
+	 */
+	if (!flow->node->identity.ready)
+		return flow_end(flow, ERR_NONE);
+	if (manager->current_term == manager->term)
+		return flow_go(flow, LOAD);
+	return flow_read_index(flow, 0, LOAD);
+}
+
+static enum err load_cluster(struct flow *flow, struct store_txn *txn)
+{
+	struct manager *manager = flow->owner;
+
+	manager->fills = password_index_is_filling(txn);
+	return plan_load(&manager->cluster, txn, &manager->arena);
+}
+
+static struct flow_next load(struct flow *flow)
+{
+	struct manager *manager = flow->owner;
+
+	manager->current_term = manager->term;
+	arena_clear(&manager->arena);
+	return flow_read_on_pool(flow, 0, load_cluster, PLAN);
+}
+
+static struct flow_next make_plan(struct flow *flow)
+{
+	struct manager *manager = flow->owner;
+
+	reports_fill(flow->node->reports, &manager->cluster,
 		     manager->leads_since_ms, &manager->arena);
 	mark_pending(manager);
 	plan_make(&manager->cluster, &manager->plan, &manager->arena);
 	hold_last_copies(manager);
 	manager->next = 0;
-	step_next(manager);
+	return flow_go(flow, ACT);
 }
 
-static void load(struct task *task)
+static struct flow_next act(struct flow *flow)
 {
-	struct manager *manager = container_of(task, struct manager, task);
-	struct store_env *env = replica_env(node_directory(manager->node));
-	struct store_txn *txn;
+	struct manager *manager = flow->owner;
 
-	manager->err = ERR_UNAVAILABLE;
-	if (env && store_read_begin(env, &txn) == ERR_NONE) {
-		manager->err =
-			plan_load(&manager->cluster, txn, &manager->arena);
-		manager->fills = password_index_is_filling(txn);
-		store_end(&txn);
+	if (manager->job.is_stopped)
+		return flow_end(flow, ERR_CANCELLED);
+	for (; manager->next < manager->plan.count; manager->next++) {
+		const struct plan_step *step =
+			&manager->plan.steps[manager->next];
+
+		if (step->kind == PLAN_NOTHING)
+			continue;
+		LOG_INFO("planner: %s: %s", plan_kind_name(step->kind),
+			 step->why);
+		if (step->kind < PLAN_RAFT_ADD) /* the others are orders */
+			return record(flow, step);
+		give_order(manager, step);
 	}
-	task_post(manager->home, task, loaded);
+	return fill_password_index(flow);
 }
 
-/* `init` records the first groups one by one: none of them is missing. */
-static bool leads_directory(struct manager *manager)
+static struct flow_next recorded(struct flow *flow)
 {
-	struct replica_status status;
+	struct manager *manager = flow->owner;
+	const struct plan_step *step = &manager->plan.steps[manager->next++];
 
-	if (!manager->node->identity.ready)
-		return false;
-	replica_get_status(node_directory(manager->node), &status);
-	if (status.leader && !manager->leads)
-		manager->leads_since_ms = now_ms(manager);
-	manager->leads = status.leader;
-	manager->term = status.term;
-	return manager->leads;
-}
-
-static void look(struct manager *manager)
-{
-	arena_clear(&manager->arena);
-	task_post(io_pool_executor(manager->node->pool), &manager->task, load);
-}
-
-static void confirmed(struct read_index *read)
-{
-	struct manager *manager = read->owner;
-
-	if (read->err || manager->stopped) {
-		round_end(manager);
-		return;
-	}
-	manager->current_term = manager->term;
-	look(manager);
-}
-
-/*
- * A new leader may not have applied the entries of earlier terms yet. After a
- * crash its tables can be as old as the last checkpoint.
- */
-static void confirm(struct manager *manager)
-{
-	manager->read =
-		(struct read_index){ .home = manager->home, .owner = manager };
-	replica_read_index(node_directory(manager->node), &manager->read,
-			   confirmed);
-}
-
-static void fired(struct timer *timer)
-{
-	struct manager *manager = container_of(timer, struct manager, timer);
-
-	manager->hurried = false;
-	if (!leads_directory(manager)) {
-		manager->pending_count = 0;
-		round_end(manager);
-		return;
-	}
-	manager->busy = true;
-	if (manager->current_term == manager->term)
-		look(manager);
+	if (flow->err)
+		LOG_INFO(
+			"planner: %s of group %u, node %u did not complete: %s",
+			plan_kind_name(step->kind), step->group, step->node,
+			err_text(flow->err));
 	else
-		confirm(manager);
+		manager_notify(manager, true);
+	return flow_go(flow, ACT);
 }
 
-/* ---- life ---- */
+static struct flow_next filled(struct flow *flow)
+{
+	manager_notify(flow->owner, true);
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[CONFIRM] = { "confirm the lead", confirm, THEN(LOAD) },
+	[LOAD] = { "read the directory", load, THEN(PLAN) },
+	[PLAN] = { "make a plan", make_plan, THEN(ACT) },
+	[ACT] = { "carry out a step", act, THEN(RECORDED, FILLED), WAITS_LONG },
+	[RECORDED] = { "read the result", recorded, THEN(ACT), TAKES_ERRORS },
+	[FILLED] = { "go on with the index", filled, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("the planner", steps);
+
+/* ---- orders of other nodes ---- */
 
 /* Who has no vote in the directory cannot lead it, so he manages nothing. */
 static bool may_order(const struct manager *manager, uint32_t node)
@@ -599,7 +499,7 @@ static bool may_order(const struct manager *manager, uint32_t node)
 	struct replica_conf *conf = mem_zalloc(1, sizeof(*conf));
 	bool may = false;
 
-	replica_get_conf(node_directory(manager->node), conf);
+	replica_get_conf(node_directory(manager->job.node), conf);
 	for (unsigned i = 0; i < conf->count; i++)
 		may |= conf->servers[i].raft_id >> 32 == node &&
 		       conf->servers[i].role == REPLICA_VOTER;
@@ -611,7 +511,7 @@ void manager_order(struct manager *manager, uint32_t node, struct slice octets)
 {
 	struct order order;
 
-	if (manager->stopped)
+	if (manager->job.is_stopped)
 		return;
 	if (!may_order(manager, node))
 		LOG_WARN("ignoring a planner request from node %u: it is not a "
@@ -623,40 +523,68 @@ void manager_order(struct manager *manager, uint32_t node, struct slice octets)
 		LOG_WARN("cannot decode a planner request from node %u", node);
 }
 
-struct manager *manager_new(struct node *node)
-{
-	struct manager *manager = mem_zalloc(1, sizeof(*manager));
+/* ---- the job ---- */
 
-	manager->node = node;
-	manager->home = io_loop_executor(node->main);
-	manager->orders = orders_new(node);
-	manager->ended_ms = now_ms(manager);
-	proposal_init(&manager->proposal, manager->home, manager);
-	timer_init(&manager->timer, fired);
-	timer_set(io_loop_timers(node->main), &manager->timer, MANAGER_MS);
-	return manager;
+/* A witness may lead the directory, and then plans too. */
+static bool leads_directory(struct job *job)
+{
+	struct manager *manager = job->state;
+	struct replica_status status;
+
+	replica_get_status(node_directory(job->node), &status);
+	if (status.leader && !manager->leads)
+		manager->leads_since_ms = job_now_ms(job);
+	if (!status.leader)
+		manager->pending_count = 0;
+	manager->leads = status.leader;
+	manager->term = status.term;
+	return manager->leads;
 }
 
-void manager_stop(struct manager *manager)
+static void init(struct job *job)
 {
-	manager->stopped = true;
-	timer_stop(io_loop_timers(manager->node->main), &manager->timer);
+	struct manager *manager = job->state;
+
+	job->node->manager = manager;
+	manager->orders = orders_new(job->node);
 }
 
-bool manager_is_busy(const struct manager *manager)
+static void end(struct job *job)
 {
-	return manager->busy || orders_are_busy(manager->orders);
+	struct manager *manager = job->state;
+
+	if (manager->hurried)
+		run_after_gap(manager, 0);
+	manager->hurried = false;
 }
 
-void manager_free(struct manager **managerp)
+static bool has_orders(struct job *job)
 {
-	struct manager *manager = *managerp;
+	const struct manager *manager = job->state;
 
-	*managerp = NULL;
+	return orders_are_busy(manager->orders);
+}
+
+static void fini(struct job *job)
+{
+	struct manager *manager = job->state;
+
 	orders_free(&manager->orders);
-	proposal_fini(&manager->proposal);
 	arena_fini(&manager->arena);
 	last_copy_forget(&manager->last_copies);
 	mem_free(manager->pending);
-	mem_free(manager);
 }
+
+const struct job_type manager_job = {
+	.name = "planner",
+	JOB_STATE(struct manager),
+	.table = &table,
+	.is_wanted = leads_directory,
+	.first_ms = 1,
+	.every_ms = MANAGER_MS,
+	.is_basic = true,
+	.init = init,
+	.end = end,
+	.is_busy = has_orders,
+	.fini = fini,
+};

@@ -2,7 +2,8 @@
  * The managers at work: the node that leads the directory looks twice a second
  * at what is recorded and reported, and does the next step of each group
  * (plan.h). It also looks as soon as a step is done or a report has news.
- * On every node: the group's leader carries out what it is asked to.
+ * On every node: the group's leader carries out what it is asked to. All calls
+ * are made on the main loop.
  */
 #ifndef SERVER_MANAGER_H
 #define SERVER_MANAGER_H
@@ -15,18 +16,8 @@
 struct manager;
 struct node;
 
-/* On the main loop, as all that follows. */
-struct manager *manager_new(struct node *node);
-void manager_stop(struct manager *manager);
-
 /* A report or a record has changed. `news`: in more than its indexes. */
 void manager_notify(struct manager *manager, bool news);
-
-/* A look, a step or a change is under way. */
-bool manager_is_busy(const struct manager *manager);
-
-/* When no thread runs any more. */
-void manager_free(struct manager **managerp);
 
 /*
  * An order has come from `node`, as its link proves. It is carried out if that

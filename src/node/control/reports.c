@@ -1,7 +1,7 @@
 /*
  * Reports: this node's own, and those of the others.
  *
- * Happy path: a timer fires, the state of each replica here is put together
+ * Happy path: the job runs, the state of each replica here is put together
  * (of those that lead with the configuration of their group), encoded into as
  * many messages as it takes, told to all from the log loop; what comes is kept
  * by node and group, with the time at which it came.
@@ -15,18 +15,16 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "base/version.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/report.h"
+#include "node/control/file_watch.h"
+#include "node/flow/job.h"
 #include "raft/replica/replica_member.h"
 #include "raft/replica/replica_report.h"
 #include "raft/apply/scrub.h"
 #include "raft/apply/slots.h"
 #include "node/control/damage_watch.h"
-#include "node/core/health/disk_health.h"
-#include "node/core/health/file_watch.h"
-#include "node/core/node.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_import.h"
 #include "node/core/node_peers.h"
@@ -65,23 +63,14 @@ struct kept_node {
 };
 
 struct reports {
-	struct node *node;
+	struct job job;
 	reports_hold *holds; /* may be NULL */
-	struct timer timer;
-	bool stopped;
-	struct task wake;
-	atomic_bool waking; /* the task is posted */
-	bool hurried;       /* the timer is set for a change */
+	bool has_news;       /* that the next report carries */
 	uint64_t sent_ms;
 	uint64_t began_ms;
 	struct kept_node *nodes;
 	size_t count;
 };
-
-static uint64_t now_ms(const struct reports *reports)
-{
-	return clock_mono_ms(io_loop_clock(reports->node->main));
-}
 
 /* ---- keeping ---- */
 
@@ -135,7 +124,7 @@ static bool is_news(const struct report_group *before,
 static void keep(struct reports *reports, const struct report *report)
 {
 	struct kept_node *node = node_get(reports, report->node);
-	uint64_t now = now_ms(reports);
+	uint64_t now = job_now_ms(&reports->job);
 	bool news = false;
 
 	if (!node)
@@ -159,7 +148,7 @@ static void keep(struct reports *reports, const struct report *report)
 			memcpy(kept->report.servers, from->servers, octets);
 		kept->at_ms = now;
 	}
-	manager_notify(reports->node->manager, news);
+	manager_notify(reports->job.node->manager, news);
 }
 
 void reports_take(struct reports *reports, uint32_t node, struct slice octets)
@@ -273,13 +262,6 @@ static bool must_stay(const struct node_group *group)
 	       (divergence == DIVERGENCE_SAVED && group->number == 0);
 }
 
-static bool has_lost_files(const struct node *node)
-{
-	const struct disk_health *health = node->disk_health;
-
-	return health && file_watch_problem(disk_health_files(health)).len > 0;
-}
-
 void reports_set_hold(struct reports *reports, reports_hold *holds)
 {
 	reports->holds = holds;
@@ -316,7 +298,8 @@ static void add_group(const struct reports *reports,
 	if (!(out->flags & REPORT_IMPORTING) &&
 	    body_audit_is_checking(group->node->audit, group, &out->permille))
 		out->permille++;
-	if (damage_watch_suspects(group) || has_lost_files(group->node))
+	if (damage_watch_suspects(group) ||
+	    file_watch_problem(group->node).len > 0)
 		out->frontier = 0; /* it is no complete copy */
 	if (!status.leader || (reports->holds && reports->holds(group)))
 		return;
@@ -336,7 +319,7 @@ static void send(struct reports *reports, const struct report *report,
 	do {
 		size_t count = report_encode(report, first, &octets);
 
-		tell(reports->node, 0, TOLD_REPORT, buf_slice(&octets));
+		tell(reports->job.node, 0, TOLD_REPORT, buf_slice(&octets));
 		buf_clear(&octets);
 		first += count ? count : report->group_count;
 	} while (first < report->group_count);
@@ -345,7 +328,7 @@ static void send(struct reports *reports, const struct report *report,
 
 static void report_by(struct reports *reports, tell_peers *tell)
 {
-	struct node *node = reports->node;
+	struct node *node = reports->job.node;
 	unsigned count = atomic_load(&node->group_count);
 	struct arena arena = { 0 };
 	struct report report = {
@@ -372,7 +355,7 @@ void reports_now(struct reports *reports)
 
 uint64_t reports_leader(const struct reports *reports, uint32_t group)
 {
-	uint64_t now = now_ms(reports);
+	uint64_t now = job_now_ms(&reports->job);
 	uint64_t leader = 0;
 	uint64_t term = 0;
 
@@ -396,14 +379,15 @@ uint64_t reports_leader(const struct reports *reports, uint32_t group)
 
 uint64_t reports_listened_ms(const struct reports *reports)
 {
-	return now_ms(reports) - reports->began_ms;
+	return job_now_ms(&reports->job) - reports->began_ms;
 }
 
 uint64_t reports_age_ms(const struct reports *reports, uint32_t node)
 {
 	for (size_t i = 0; i < reports->count; i++)
 		if (reports->nodes[i].node == node)
-			return now_ms(reports) - reports->nodes[i].at_ms;
+			return job_now_ms(&reports->job) -
+			       reports->nodes[i].at_ms;
 	return UINT64_MAX;
 }
 
@@ -462,7 +446,7 @@ static void fill_leader(const struct report_group *report,
 static const struct kept_group *kept_find(const struct reports *reports,
 					  uint32_t group, uint64_t raft_id)
 {
-	uint64_t now = now_ms(reports);
+	uint64_t now = job_now_ms(&reports->job);
 
 	for (size_t n = 0; n < reports->count; n++) {
 		const struct kept_node *node = &reports->nodes[n];
@@ -509,7 +493,8 @@ static void fill_group(const struct reports *reports, struct plan_group *group,
 		fill_replica(kept, &group->replicas[i]);
 		if (leader == 0 && kept->resigned_ms != 0 &&
 		    !group->replicas[i].parked &&
-		    now_ms(reports) - kept->resigned_ms < HAND_OVER_MS)
+		    job_now_ms(&reports->job) - kept->resigned_ms <
+			    HAND_OVER_MS)
 			group->hands_over = true;
 	}
 }
@@ -529,7 +514,7 @@ static void fill_release(const struct reports *reports,
 void reports_fill(const struct reports *reports, struct plan_cluster *cluster,
 		  uint64_t since_ms, struct arena *arena)
 {
-	uint64_t watched = now_ms(reports) - since_ms;
+	uint64_t watched = job_now_ms(&reports->job) - since_ms;
 
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		struct plan_member *member = &cluster->members[i];
@@ -537,85 +522,68 @@ void reports_fill(const struct reports *reports, struct plan_cluster *cluster,
 
 		member->silent_ms = age < watched ? age : watched;
 		fill_release(reports, member, arena);
-		member->links = topology_copy_report(reports->node->topology,
-						     member->node, arena);
+		member->links = topology_copy_report(
+			reports->job.node->topology, member->node, arena);
 	}
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		fill_group(reports, &cluster->groups[i], arena);
 }
 
-/* ---- life ---- */
+/* ---- the job ---- */
 
-static void fired(struct timer *timer)
+static enum err report_if_due(struct job *job)
 {
-	struct reports *reports = container_of(timer, struct reports, timer);
-	bool has_news = reports->hurried;
+	struct reports *reports = job->state;
+	uint64_t since = job->began_ms - reports->sent_ms;
+	uint64_t gap = REPORTS_GAP_MS + atomic_load(&job->node->group_count);
 
-	reports->hurried = false;
-	reports->sent_ms = now_ms(reports);
-	report_by(reports, has_news ? node_peers_tell : node_peers_tell_later);
-	timer_repeat(io_loop_timers(reports->node->main), timer, REPORTS_MS);
+	if (gap > REPORTS_MS)
+		gap = REPORTS_MS;
+	reports->has_news |= job->was_woken;
+	if (reports->has_news && since < gap) {
+		job_run_within(job, gap - since);
+		return ERR_NONE;
+	}
+	reports->sent_ms = job->began_ms;
+	report_by(reports,
+		  reports->has_news ? node_peers_tell : node_peers_tell_later);
+	reports->has_news = false;
+	return ERR_NONE;
 }
 
 void reports_hurry(struct reports *reports)
 {
-	uint64_t since = now_ms(reports) - reports->sent_ms;
-	uint64_t gap =
-		REPORTS_GAP_MS + atomic_load(&reports->node->group_count);
-
-	if (reports->stopped || reports->hurried || gap >= REPORTS_MS)
-		return;
-	reports->hurried = true;
-	timer_set(io_loop_timers(reports->node->main), &reports->timer,
-		  since < gap ? gap - since : 0);
+	job_wake(&reports->job);
 }
 
-static void woken(struct task *task)
+static void init(struct job *job)
 {
-	struct reports *reports = container_of(task, struct reports, wake);
+	struct reports *reports = job->state;
 
-	atomic_store(&reports->waking, false);
-	reports_hurry(reports);
+	job->node->reports = reports;
+	reports->began_ms = job_now_ms(job);
+	job_run_within(job, 0);
 }
 
-static void on_wanted(void *arg, const struct node_event *event unused_arg)
+static void fini(struct job *job)
 {
-	struct reports *reports = arg;
+	struct reports *reports = job->state;
 
-	if (!atomic_exchange(&reports->waking, true))
-		task_post(io_loop_executor(reports->node->main), &reports->wake,
-			  woken);
-}
-
-struct reports *reports_new(struct node *node)
-{
-	struct reports *reports = mem_zalloc(1, sizeof(*reports));
-
-	reports->node = node;
-	reports->began_ms = now_ms(reports);
-	timer_init(&reports->timer, fired);
-	timer_set(io_loop_timers(node->main), &reports->timer, 0);
-	node_subscribe(&node->events, NODE_EVENT_REPORT_WANTED, on_wanted,
-		       reports);
-	return reports;
-}
-
-void reports_stop(struct reports *reports)
-{
-	reports->stopped = true;
-	timer_stop(io_loop_timers(reports->node->main), &reports->timer);
-}
-
-void reports_free(struct reports **reportsp)
-{
-	struct reports *reports = *reportsp;
-
-	*reportsp = NULL;
 	for (size_t n = 0; n < reports->count; n++) {
 		for (size_t i = 0; i < reports->nodes[n].count; i++)
 			mem_free(reports->nodes[n].groups[i].report.servers);
 		mem_free(reports->nodes[n].groups);
 	}
 	mem_free(reports->nodes);
-	mem_free(reports);
 }
+
+const struct job_type reports_job = {
+	.name = "replica-reports",
+	JOB_STATE(struct reports),
+	.run = report_if_due,
+	.every_ms = REPORTS_MS,
+	.wakes = JOB_ON(REPORT_WANTED),
+	.is_basic = true,
+	.init = init,
+	.fini = fini,
+};

@@ -2,7 +2,8 @@
  * What the nodes tell each other of their replicas (report.h): this
  * node's own reports go out twice a second and after a change, those of the
  * others are kept here, the newest of each replica. Who leads a group is known
- * from them everywhere (architecture.md S8: gossip, not state).
+ * from them everywhere (architecture.md S8: gossip, not state). All calls are
+ * made on the main loop.
  */
 #ifndef SERVER_REPORTS_H
 #define SERVER_REPORTS_H
@@ -20,13 +21,6 @@ struct reports;
 
 #define REPORTS_MS 500           /* between two reports of a node */
 #define REPORTS_BELIEVED_MS 3000 /* age at which one no longer counts */
-
-/* On the main loop, as all that follows. */
-struct reports *reports_new(struct node *node);
-void reports_stop(struct reports *reports);
-
-/* When no thread runs any more. */
-void reports_free(struct reports **reportsp);
 
 /*
  * While `holds` is true for a group, this node does not report that it leads

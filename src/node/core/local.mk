@@ -28,7 +28,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/health/disk_probe.c src/node/core/health/disk_probe.h \
 	src/node/core/secrets_file.c src/node/core/secrets_file.h \
 	src/node/core/health/disk_score.c src/node/core/health/disk_score.h \
-	src/node/core/health/file_watch.c src/node/core/health/file_watch.h \
 	src/node/core/restart/removed.c src/node/core/restart/removed.h \
 	src/node/core/restart/shown.c src/node/core/restart/shown.h \
 	src/node/core/trust/certificate_settings.h \

@@ -6,8 +6,6 @@
 #include "node/clones/clones.h"
 #include "node/control/export.h"
 #include "node/control/import.h"
-#include "node/control/manager.h"
-#include "node/control/reports.h"
 #include "node/control/retire.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"

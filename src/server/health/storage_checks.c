@@ -8,11 +8,11 @@
 #include "base/mem.h"
 #include "base/text/units.h"
 #include "node/control/damage_watch.h"
+#include "node/control/file_watch.h"
 #include "node/control/reports.h"
 #include "node/control/survey.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/health/disk_score.h"
-#include "node/core/health/file_watch.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/quarantine.h"
@@ -312,8 +312,7 @@ static bool is_damaged(const struct node *node, struct replica *replica,
 void check_files(const struct node *node,
 		 const struct trouble_facts *facts unused_arg, struct buf *out)
 {
-	buf_add_slice(out,
-		      file_watch_problem(disk_health_files(node->disk_health)));
+	buf_add_slice(out, file_watch_problem(node));
 }
 
 void check_state_damaged(const struct node *node,

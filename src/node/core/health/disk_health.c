@@ -14,7 +14,6 @@
 #include "io/read_guard.h"
 #include "node/core/health/disk_probe.h"
 #include "node/core/health/disk_score.h"
-#include "node/core/health/file_watch.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "raft/replica/replica_quiet.h"
@@ -41,7 +40,6 @@ struct disk_health {
 	struct node *node;
 	struct timer timer;
 	struct disk_probe *probe;
-	struct file_watch *files;
 	struct disk_score score;
 	uint32_t latency_ms;
 	uint32_t stalled_steps; /* in a row */
@@ -365,16 +363,10 @@ static void step(struct timer *timer)
 	route(health);
 	report(health);
 	update_avoided(health);
-	file_watch_poll(health->files);
 	timer_repeat(io_loop_timers(health->node->main), timer, DISK_STEP_MS);
 }
 
 /* ---- for status ---- */
-
-struct file_watch *disk_health_files(const struct disk_health *health)
-{
-	return health->files;
-}
 
 uint32_t disk_health_latency_ms(const struct disk_health *health)
 {
@@ -422,7 +414,6 @@ struct disk_health *disk_health_new(struct node *node)
 	health->node = node;
 	health->probe =
 		disk_probe_new(node->settings, io_loop_executor(node->main));
-	health->files = file_watch_new(node);
 	timer_init(&health->timer, step);
 	timer_set(io_loop_timers(node->main), &health->timer, DISK_STEP_MS);
 	return health;
@@ -436,8 +427,7 @@ void disk_health_stop(struct disk_health *health)
 bool disk_health_is_busy(const struct disk_health *health)
 {
 	return atomic_load(&health->posted) ||
-	       disk_probe_is_busy(health->probe) ||
-	       file_watch_is_busy(health->files);
+	       disk_probe_is_busy(health->probe);
 }
 
 void disk_health_free(struct disk_health *_Atomic *healthp)
@@ -445,6 +435,5 @@ void disk_health_free(struct disk_health *_Atomic *healthp)
 	struct disk_health *health = atomic_exchange(healthp, NULL);
 
 	disk_probe_free(&health->probe);
-	file_watch_free(&health->files);
 	mem_free(health);
 }

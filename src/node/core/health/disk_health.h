@@ -15,7 +15,6 @@
 #include "base/slice.h"
 
 struct disk_health;
-struct file_watch;
 struct node;
 
 struct disk_health *disk_health_new(struct node *node);
@@ -33,7 +32,6 @@ void disk_health_take(struct node *node, uint32_t from, struct slice payload);
  */
 bool disk_health_avoids(const struct node *node, uint32_t peer);
 
-struct file_watch *disk_health_files(const struct disk_health *health);
 uint32_t disk_health_latency_ms(const struct disk_health *health);
 bool disk_health_is_sick(const struct disk_health *health);
 

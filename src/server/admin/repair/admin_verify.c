@@ -14,9 +14,8 @@
 #include "cluster/directory/mailboxes/names_verify.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
+#include "node/control/file_watch.h"
 #include "node/control/reports.h"
-#include "node/core/health/disk_health.h"
-#include "node/core/health/file_watch.h"
 #include "node/settings/user_names.h"
 #include "node/jobs/upkeep/body_audit.h"
 #include "raft/apply/missing.h"
@@ -345,7 +344,6 @@ static void await_node_files(struct admin_call *call)
 {
 	struct verify *verify = call->state;
 	struct node *node = call->node;
-	const struct file_watch *watch = disk_health_files(node->disk_health);
 
 	if (node->stopping || admin_is_gone(call)) {
 		admin_fail(call, ERR_UNAVAILABLE,
@@ -358,12 +356,12 @@ static void await_node_files(struct admin_call *call)
 			   "when `murderctl status` no longer reports that");
 		return;
 	}
-	if (!file_watch_has_finished(watch, verify->round)) {
+	if (!file_watch_has_finished(node, verify->round)) {
 		admin_after(call, PUBLISH_POLL_MS, await_node_files);
 		return;
 	}
-	if (file_watch_problem(watch).len > 0)
-		add_node_finding(verify, file_watch_problem(watch));
+	if (file_watch_problem(node).len > 0)
+		add_node_finding(verify, file_watch_problem(node));
 	body_survey(node->bodies, &verify->files, files_done);
 }
 
@@ -376,7 +374,6 @@ void admin_verify(struct admin_call *call)
 	verify->files.home = io_loop_executor(call->node->main);
 	verify->files.owner = verify;
 	verify->files.retry = true;
-	verify->round =
-		file_watch_request(disk_health_files(call->node->disk_health));
+	verify->round = file_watch_request(call->node);
 	await_node_files(call);
 }

@@ -11,7 +11,7 @@
 #include "cluster/directory/directory_command.h"
 #include "../master.h"
 #include "mupdate/order.h"
-#include "node/control/manager.h"
+#include "node/flow/job.h"
 #include "raft/replica/replica_impl.h"
 #include "server/protocols/mupdate/moment.h"
 #include "../../../support/drivers.h"
@@ -852,8 +852,10 @@ struct planner_stop {
 /* The planner would take the replica of change_first away again. */
 static void stop_planner(struct task *task)
 {
-	manager_stop(
-		container_of(task, struct planner_stop, task)->node->manager);
+	extern const struct job_type manager_job;
+
+	job_stop(job_find(container_of(task, struct planner_stop, task)->node,
+			  &manager_job));
 }
 
 Test(mupdate, a_stream_begins_anew_when_locations_have_changed)
