@@ -19,6 +19,7 @@
 #include "node/core/admin_string.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "node/mesh/peers_claims.h"
 
 /* Further claimants stay refused, and try again. */
@@ -49,19 +50,13 @@ struct sighting {
 };
 
 struct clones {
-	struct node *node;
-	bool stopped;
+	struct job job; /* the roll calls */
 
 	struct home home;
-	struct home stored; /* the file; a worker's while `writing` */
-	bool writing;
-	enum err write_err;
-	struct task write;
-	struct timer write_again;
+	struct home stored; /* the file; a worker's while it is written */
 
 	struct claim claims[CLAIMS_MAX];
 	unsigned claim_count;
-	struct timer call;
 
 	/* Homes that have inquired here, and so know how long to wait. */
 	uint64_t inquirers[PEERS_MAX];
@@ -70,55 +65,45 @@ struct clones {
 	struct sighting sightings[SIGHTINGS_MAX];
 };
 
-static uint64_t now_ms(const struct clones *clones)
-{
-	return clock_mono_ms(io_loop_clock(clones->node->main));
-}
-
 /* ---- the file ---- */
 
-static void store_home(struct clones *clones);
-
-static void home_written(struct task *task)
+static enum err write_home(struct flow *flow)
 {
-	struct clones *clones = container_of(task, struct clones, write);
+	struct home *stored = &flow->node->clones->stored;
+	const char *data = flow->node->settings->data;
+	enum err err = home_write(data, stored);
 
-	clones->writing = false;
-	if (!clones->write_err) {
-		store_home(clones);
-		return;
+	if (err) {
+		LOG_WARN("cannot write %s/home: %s", data, err_text(err));
+		stored->id = 0;
 	}
-	LOG_WARN("cannot write %s/home: %s", clones->node->settings->data,
-		 err_text(clones->write_err));
-	clones->stored.id = 0;
-	if (!clones->stopped)
-		timer_set(io_loop_timers(clones->node->main),
-			  &clones->write_again, WRITE_RETRY_MS);
+	return err;
 }
 
-static void write_home(struct task *task)
+static struct flow_next store_home(struct flow *flow)
 {
-	struct clones *clones = container_of(task, struct clones, write);
+	struct clones *clones = flow->node->clones;
 
-	clones->write_err =
-		home_write(clones->node->settings->data, &clones->stored);
-	task_post(io_loop_executor(clones->node->main), task, home_written);
-}
-
-static void store_home(struct clones *clones)
-{
-	if (clones->writing || home_eq(&clones->home, &clones->stored))
-		return;
-	clones->writing = true;
+	if (home_eq(&clones->home, &clones->stored))
+		return flow_end(flow, ERR_NONE);
 	clones->stored = clones->home;
-	task_post(io_pool_executor(clones->node->pool), &clones->write,
-		  write_home);
+	return flow_on_pool(flow, write_home, 0);
 }
 
-static void write_again(struct timer *timer)
-{
-	store_home(container_of(timer, struct clones, write_again));
-}
+static const struct flow_step home_steps[] = {
+	{ "write it", store_home, THEN(0) },
+};
+
+static const struct flow_table home_table =
+	FLOW_TABLE("the file home", home_steps);
+
+const struct job_type home_file_job = {
+	.name = "home-file",
+	.table = &home_table,
+	.retry_ms = WRITE_RETRY_MS,
+	.is_basic = true,
+	.finishes_run = true,
+};
 
 /* ---- rulings ---- */
 
@@ -159,7 +144,7 @@ static void publish(const struct clones *clones)
 		ruling->copy_start = claim->by.start;
 		ruling->original_home = claim->rival_home;
 	}
-	peers_set_rulings(clones->node->peers, &rulings);
+	peers_set_rulings(clones->job.node->peers, &rulings);
 }
 
 /* ---- sightings ---- */
@@ -170,7 +155,8 @@ static void send_call(struct clones *clones, uint32_t to,
 	struct buf payload = { 0 };
 
 	roll_call_encode(call, &payload);
-	node_peers_tell(clones->node, to, TOLD_ROLL_CALL, buf_slice(&payload));
+	node_peers_tell(clones->job.node, to, TOLD_ROLL_CALL,
+			buf_slice(&payload));
 	buf_fini(&payload);
 }
 
@@ -191,7 +177,7 @@ static void note_sighting(struct clones *clones, const struct roll_call *call)
 	}
 	entry->node = call->node;
 	entry->is_former = call->where.home != 0;
-	entry->at_ms = now_ms(clones);
+	entry->at_ms = job_now_ms(&clones->job);
 	(void)snprintf(entry->host, sizeof(entry->host), "%s", call->host);
 }
 
@@ -199,7 +185,7 @@ static void report_copy(struct clones *clones, struct claim *claim)
 {
 	struct roll_call call = {
 		.kind = ROLL_CALL_REFUSED,
-		.caller = clones->node->identity.node,
+		.caller = clones->job.node->identity.node,
 		.node = claim->by.node,
 	};
 
@@ -241,17 +227,17 @@ json_t *clones_json(const struct clones *clones)
 
 	for (unsigned i = 0; i < SIGHTINGS_MAX; i++) {
 		const struct sighting *seen = &clones->sightings[i];
-		uint64_t age_ms = now_ms(clones) - seen->at_ms;
+		uint64_t age_ms = job_now_ms(&clones->job) - seen->at_ms;
 
 		if (seen->node == 0 || age_ms >= SIGHTING_MS)
 			continue;
 		json_array_append_new(
-			list,
-			json_pack("{s:I, s:o, s:s, s:I, s:b}", "node",
-				  (json_int_t)seen->node, "name",
-				  name_json(clones->node, seen->node), "host",
-				  seen->host, "age_ms", (json_int_t)age_ms,
-				  "former", seen->is_former));
+			list, json_pack("{s:I, s:o, s:s, s:I, s:b}", "node",
+					(json_int_t)seen->node, "name",
+					name_json(clones->job.node, seen->node),
+					"host", seen->host, "age_ms",
+					(json_int_t)age_ms, "former",
+					seen->is_former));
 	}
 	return list;
 }
@@ -270,7 +256,7 @@ static bool has_inquired(const struct clones *clones, uint64_t home)
 static bool original_is_gone(const struct clones *clones,
 			     const struct claim *claim)
 {
-	const struct node *node = clones->node;
+	const struct node *node = clones->job.node;
 	uint64_t silent_ms = reports_age_ms(node->reports, claim->by.node);
 
 	if (silent_ms == UINT64_MAX)
@@ -290,7 +276,7 @@ static void admit(struct clones *clones, const struct claim *claim)
 	LOG_INFO("node %u: its data directory has moved; admitting it from %s",
 		 by->node, by->host);
 	home_set_member(&clones->home, by->node, by->where.home);
-	store_home(clones);
+	job_wake(job_find(clones->job.node, &home_file_job));
 	publish(clones);
 }
 
@@ -320,7 +306,7 @@ static void call_member(struct clones *clones, const struct claim *claim)
 {
 	const struct roll_call call = {
 		.kind = ROLL_CALL_ASK,
-		.caller = clones->node->identity.node,
+		.caller = clones->job.node->identity.node,
 		.node = claim->by.node,
 		.nonce = claim->nonce,
 	};
@@ -329,16 +315,17 @@ static void call_member(struct clones *clones, const struct claim *claim)
 		send_call(clones, 0, &call);
 }
 
-static void call_all(struct timer *timer)
+static enum err call_all(struct job *job)
 {
-	struct clones *clones = container_of(timer, struct clones, call);
+	struct clones *clones = job->state;
 	bool rulings_end = false;
 	unsigned kept = 0;
 
 	for (unsigned i = 0; i < clones->claim_count; i++) {
 		const struct claim *claim = &clones->claims[i];
 
-		if (now_ms(clones) - claim->renewed_ms < PEERS_REFUSAL_MS)
+		if (job_now_ms(&clones->job) - claim->renewed_ms <
+		    PEERS_REFUSAL_MS)
 			clones->claims[kept++] = *claim;
 		else
 			rulings_end |= claim->is_copy;
@@ -352,7 +339,8 @@ static void call_all(struct timer *timer)
 		call_member(clones, &clones->claims[i]);
 	}
 	if (kept > 0)
-		timer_set(io_loop_timers(clones->node->main), timer, CALL_MS);
+		job_run_within(job, CALL_MS);
+	return ERR_NONE;
 }
 
 static void take_answer(struct clones *clones, const struct roll_call *call)
@@ -416,7 +404,7 @@ static struct claim *renew_claim(struct clones *clones,
 		    claim->inquires != inquires)
 			continue;
 		claim->by.dialled |= by->dialled;
-		claim->renewed_ms = now_ms(clones);
+		claim->renewed_ms = job_now_ms(&clones->job);
 		return claim;
 	}
 	if (clones->claim_count == CLAIMS_MAX)
@@ -425,13 +413,11 @@ static struct claim *renew_claim(struct clones *clones,
 	*claim = (struct claim){
 		.by = *by,
 		.inquires = inquires,
-		.nonce = random_u64(clones->node->random),
-		.renewed_ms = now_ms(clones),
+		.nonce = random_u64(clones->job.node->random),
+		.renewed_ms = job_now_ms(&clones->job),
 	};
 	call_member(clones, claim);
-	if (!timer_is_set(&clones->call))
-		timer_set(io_loop_timers(clones->node->main), &clones->call,
-			  CALL_MS);
+	job_run_within(&clones->job, CALL_MS);
 	return claim;
 }
 
@@ -489,7 +475,7 @@ static bool look_up(const struct notice *notice, uint32_t *start_r)
 static void answer_inquiry(struct clones *clones, const struct notice *notice,
 			   struct inquiry_answer *answer)
 {
-	const struct node *node = clones->node;
+	const struct node *node = clones->job.node;
 	struct claim *claim = renew_claim(clones, &notice->claim, true);
 	uint64_t home = notice->claim.where.home;
 	struct buf bytes = { 0 };
@@ -600,45 +586,34 @@ static void on_called_copy(void *arg, const struct node_event *event)
 	     called_copy);
 }
 
-/* ---- life ---- */
+/* ---- the job ---- */
 
-struct clones *clones_new(struct node *node)
+/* It reads the file, and blocks for that. */
+static void init(struct job *job)
 {
-	struct clones *clones = mem_zalloc(1, sizeof(*clones));
+	struct clones *clones = job->state;
+	struct node *node = job->node;
 
-	clones->node = node;
-	timer_init(&clones->call, call_all);
-	timer_init(&clones->write_again, write_again);
+	node->clones = clones;
 	(void)home_read(node->settings->data, &clones->stored);
 	clones->home = clones->stored;
 	home_settle(&clones->home, node->settings);
-	store_home(clones);
 	publish(clones);
 	node_subscribe(&node->events, NODE_EVENT_CLAIMED, on_claim, node);
 	node_subscribe(&node->events, NODE_EVENT_CALLED_COPY, on_called_copy,
 		       node);
-	return clones;
 }
+
+const struct job_type clones_job = {
+	.name = "roll-calls",
+	JOB_STATE(struct clones),
+	.run = call_all,
+	.first_ms = JOB_NEVER,
+	.is_basic = true,
+	.init = init,
+};
 
 uint64_t clones_era(const struct clones *clones)
 {
 	return clones->home.era;
-}
-
-void clones_stop(struct clones *clones)
-{
-	clones->stopped = true;
-	timer_stop(io_loop_timers(clones->node->main), &clones->call);
-	timer_stop(io_loop_timers(clones->node->main), &clones->write_again);
-}
-
-bool clones_is_busy(const struct clones *clones)
-{
-	return clones->writing;
-}
-
-void clones_free(struct clones **clonesp)
-{
-	mem_free(*clonesp);
-	*clonesp = NULL;
 }

@@ -16,12 +16,6 @@
 
 struct clones;
 
-/* Reads the file, and blocks for that. */
-struct clones *clones_new(struct node *node);
-void clones_stop(struct clones *clones);
-bool clones_is_busy(const struct clones *clones);
-void clones_free(struct clones **clonesp);
-
 /* On the bulk loop. False: it is no inquiry, and stays the caller's. */
 bool clones_take_inquiry(struct node *node, struct peers_asked *asked);
 

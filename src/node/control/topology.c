@@ -16,13 +16,12 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/plan/wiring.h"
 #include "node/control/reports.h"
-#include "node/core/node.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
+#include "node/core/node_read.h"
 #include "node/core/roster.h"
 #include "node/jobs/upkeep/upkeep.h"
 
@@ -30,7 +29,7 @@ _Static_assert(WIRING_LINKS_MAX == PEERS_MAX, "each peer has a route");
 
 static bool directory_is_current(const struct topology *topology)
 {
-	return replica_is_fresh(node_directory(topology->node), UINT32_MAX);
+	return replica_is_fresh(node_directory(topology->job.node), UINT32_MAX);
 }
 
 /* Is there a path from this node over `via` to `node`? */
@@ -38,7 +37,7 @@ static bool leads_to(const struct topology *topology,
 		     const struct neighbour *via, uint32_t node)
 {
 	return via->linked &&
-	       now_ms(topology) - via->links_ms < LINKS_BELIEVED_MS &&
+	       job_now_ms(&topology->job) - via->links_ms < LINKS_BELIEVED_MS &&
 	       wiring_links_has(&via->links, node);
 }
 
@@ -48,7 +47,7 @@ static void rewire(struct topology *topology)
 {
 	struct wiring_peer peers[WIRING_LINKS_MAX];
 	unsigned count = wiring_of(&topology->cluster,
-				   topology->node->identity.node, peers);
+				   topology->job.node->identity.node, peers);
 	struct neighbour *all = mem_zalloc(count + 1, sizeof(*all));
 
 	for (unsigned i = 0; i < count; i++) {
@@ -60,9 +59,9 @@ static void rewire(struct topology *topology)
 		else
 			all[i].joining = directory_is_current(topology);
 		if (!known || !is_direct(known)) {
-			all[i].linked_ms = now_ms(topology);
+			all[i].linked_ms = job_now_ms(&topology->job);
 			all[i].judge = (struct link_judge){
-				.changed_ms = now_ms(topology),
+				.changed_ms = job_now_ms(&topology->job),
 			};
 		}
 		all[i].wiring = peers[i];
@@ -75,13 +74,12 @@ static void rewire(struct topology *topology)
 /* A directory that cannot be read leaves the wiring as it is. */
 static void load_directory(struct topology *topology)
 {
-	struct store_env *env = replica_env(node_directory(topology->node));
 	struct arena arena = { 0 };
 	struct plan_cluster cluster;
 	struct store_txn *txn;
-	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	enum err err = ERR_UNAVAILABLE;
 
-	if (!err) {
+	if (node_read_begin(topology->job.node, 0, &txn)) {
 		err = plan_load(&cluster, txn, &arena);
 		store_end(&txn);
 	}
@@ -137,12 +135,12 @@ static void note_links(struct topology *topology, struct neighbour *neighbour)
 	if (neighbour->linked || is_long_ago(topology, neighbour->linked_ms))
 		neighbour->joining = false;
 	if (neighbour->linked)
-		neighbour->linked_ms = now_ms(topology);
-	if (up > 0 || !roster_is_unknown_to(topology->node->roster,
+		neighbour->linked_ms = job_now_ms(&topology->job);
+	if (up > 0 || !roster_is_unknown_to(topology->job.node->roster,
 					    neighbour->wiring.node))
 		neighbour->refused_ms = 0;
 	else if (neighbour->refused_ms == 0)
-		neighbour->refused_ms = now_ms(topology);
+		neighbour->refused_ms = job_now_ms(&topology->job);
 }
 
 static void note_missing(struct topology *topology, struct neighbour *neighbour)
@@ -155,17 +153,17 @@ static void note_missing(struct topology *topology, struct neighbour *neighbour)
 	if (!missing || neighbour->linked || !is_direct(neighbour))
 		neighbour->missing_ms = 0;
 	else if (neighbour->missing_ms == 0)
-		neighbour->missing_ms = now_ms(topology);
+		neighbour->missing_ms = job_now_ms(&topology->job);
 }
 
 static void note_leader(struct topology *topology)
 {
-	const struct node *node = topology->node;
+	const struct node *node = topology->job.node;
 	uint32_t leader = (uint32_t)(reports_leader(node->reports, 0) >> 32);
 	const struct neighbour *neighbour = neighbour_find(topology, leader);
 
 	if (leader == node->identity.node || (neighbour && neighbour->linked))
-		topology->led_ms = now_ms(topology);
+		topology->led_ms = job_now_ms(&topology->job);
 }
 
 /* ---- routes ---- */
@@ -220,7 +218,8 @@ static bool wants_via(const struct neighbour *target)
 static uint32_t choose_via(const struct topology *topology,
 			   const struct neighbour *target)
 {
-	unsigned first = topology->node->identity.node + target->wiring.node;
+	unsigned first =
+		topology->job.node->identity.node + target->wiring.node;
 	/* An unreliable link of its own is no worse than two. */
 	enum via_rank best = target->judge.state == LINK_RECOVERING
 				     ? VIA_UNRELIABLE
@@ -281,7 +280,8 @@ static struct peers_route route_of(const struct topology *topology,
 static void set_routes(const struct topology *topology)
 {
 	const struct plan_cluster *cluster = &topology->cluster;
-	bool member = plan_member_find(cluster, topology->node->identity.node);
+	bool member =
+		plan_member_find(cluster, topology->job.node->identity.node);
 	bool open = member && !cluster->roles_enforced;
 	bool current = directory_is_current(topology);
 	/* Just after a start the roles may be old ones, or not known yet. */
@@ -296,7 +296,7 @@ static void set_routes(const struct topology *topology)
 	for (unsigned i = 0; i < topology->count; i++)
 		routes.at[i] =
 			route_of(topology, &topology->neighbours[i], doubts);
-	peers_set_routes(topology->node->peers, &routes);
+	peers_set_routes(topology->job.node->peers, &routes);
 }
 
 static void send_links(struct topology *topology)
@@ -310,35 +310,28 @@ static void send_links(struct topology *topology)
 			links.nodes[links.count++] =
 				topology->neighbours[i].wiring.node;
 	is_same = memcmp(&links, &topology->sent, sizeof(links)) == 0;
-	if (is_same && now_ms(topology) - topology->sent_ms < ROUND_MS / 2)
+	if (is_same &&
+	    job_now_ms(&topology->job) - topology->sent_ms < ROUND_MS / 2)
 		return;
 	topology->sent = links;
-	topology->sent_ms = now_ms(topology);
+	topology->sent_ms = job_now_ms(&topology->job);
 	wiring_links_encode(&links, &payload);
 	for (size_t i = 0; i < links.count; i++)
 		(is_same ? node_peers_tell_later
-			 : node_peers_tell)(topology->node, links.nodes[i],
+			 : node_peers_tell)(topology->job.node, links.nodes[i],
 					    TOLD_LINKS, buf_slice(&payload));
 	buf_fini(&payload);
 }
 
 /* ---- a member that does not know the leader ---- */
 
-static void transfer_done(struct task *task)
-{
-	container_of(task, struct topology, transfer)->transferring = false;
-}
-
 /* On the log loop. */
-static void transfer_run(struct task *task)
+static enum err hand_over(struct flow *flow)
 {
-	const struct node *node =
-		container_of(task, struct topology, transfer)->node;
-
-	if (replica_hand_over(node_directory(node)))
+	if (replica_hand_over(node_directory(flow->node)))
 		LOG_INFO("a member connects only to older masters: "
 			 "transferring leadership of the directory to one");
-	task_post(io_loop_executor(node->main), task, transfer_done);
+	return ERR_NONE;
 }
 
 static bool older_master_reaches(const struct topology *topology, uint32_t node)
@@ -346,7 +339,7 @@ static bool older_master_reaches(const struct topology *topology, uint32_t node)
 	for (unsigned i = 0; i < topology->count; i++) {
 		const struct neighbour *via = &topology->neighbours[i];
 
-		if (via->wiring.node < topology->node->identity.node &&
+		if (via->wiring.node < topology->job.node->identity.node &&
 		    (via->wiring.roles & DIRECTORY_ROLE_MASTER) != 0 &&
 		    leads_to(topology, via, node))
 			return true;
@@ -359,15 +352,14 @@ static bool older_master_reaches(const struct topology *topology, uint32_t node)
  * firewall may keep this master from dialling back. Only another leader can
  * then send the member this master's row.
  */
-static void yield_if_unknown(struct topology *topology)
+static bool should_yield(const struct topology *topology)
 {
-	const struct node *node = topology->node;
+	const struct node *node = topology->job.node;
 	bool unknown = false;
 
-	if (topology->transferring ||
-	    reports_leader(node->reports, 0) >> 32 != node->identity.node ||
+	if (reports_leader(node->reports, 0) >> 32 != node->identity.node ||
 	    !is_long_ago(topology, topology->transferred_ms))
-		return;
+		return false;
 	for (unsigned i = 0; i < topology->count; i++) {
 		const struct neighbour *neighbour = &topology->neighbours[i];
 
@@ -376,12 +368,7 @@ static void yield_if_unknown(struct topology *topology)
 			is_missed(topology, neighbour) &&
 			older_master_reaches(topology, neighbour->wiring.node);
 	}
-	if (!unknown)
-		return;
-	topology->transferring = true;
-	topology->transferred_ms = now_ms(topology);
-	task_post(io_loop_executor(node->log), &topology->transfer,
-		  transfer_run);
+	return unknown;
 }
 
 /* ---- a node that is no longer a backend ---- */
@@ -392,7 +379,7 @@ static void yield_if_unknown(struct topology *topology)
  */
 static void drop_mail(struct topology *topology)
 {
-	struct node *node = topology->node;
+	struct node *node = topology->job.node;
 	const struct plan_member *own =
 		plan_member_find(&topology->cluster, node->identity.node);
 	struct body_stats stats;
@@ -403,12 +390,13 @@ static void drop_mail(struct topology *topology)
 		topology->sweep_gap_ms = 0;
 		return;
 	}
-	if (now_ms(topology) < topology->sweep_at_ms ||
+	if (job_now_ms(&topology->job) < topology->sweep_at_ms ||
 	    !topology->cluster.roles_enforced ||
 	    !directory_is_current(topology))
 		return;
 	topology->sweep_gap_ms = 2 * topology->sweep_gap_ms + PATIENCE_MS;
-	topology->sweep_at_ms = now_ms(topology) + topology->sweep_gap_ms;
+	topology->sweep_at_ms =
+		job_now_ms(&topology->job) + topology->sweep_gap_ms;
 	body_store_get_stats(node->bodies, &stats);
 	if (stats.bodies + stats.fresh_bodies > 0)
 		upkeep_sweep_soon(node->upkeep);
@@ -416,14 +404,31 @@ static void drop_mail(struct topology *topology)
 
 /* ---- rounds ---- */
 
+enum {
+	POLL,
+	ROUTE
+};
+
 static void polled(struct peers_status *status)
 {
-	struct topology *topology = status->owner;
+	flow_resume(status->owner, ERR_NONE);
+}
+
+static struct flow_next poll_links(struct flow *flow)
+{
+	struct topology *topology = flow->owner;
+
+	topology->status.home = flow->home;
+	topology->status.owner = flow;
+	peers_get_status(flow->node->peers, &topology->status, polled);
+	return flow_wait(ROUTE);
+}
+
+static struct flow_next route(struct flow *flow)
+{
+	struct topology *topology = flow->owner;
 	bool has_new_detour;
 
-	topology->polling = false;
-	if (topology->stopped)
-		return;
 	if (atomic_exchange(&topology->outdated, false))
 		load_directory(topology);
 	for (unsigned i = 0; i < topology->count; i++)
@@ -437,58 +442,25 @@ static void polled(struct peers_status *status)
 	set_routes(topology);
 	if (has_new_detour) { /* as when a link comes up */
 		PROBE("a link gets a detour");
-		node_run_repair(topology->node);
-		reports_hurry(topology->node->reports);
+		node_run_repair(topology->job.node);
+		reports_hurry(topology->job.node->reports);
 	}
 	send_links(topology);
 	topology_send_report(topology, topology_note_reach(topology));
-	yield_if_unknown(topology);
 	drop_mail(topology);
-	timer_repeat(io_loop_timers(topology->node->main), &topology->timer,
-		     topology->again ? 0 : ROUND_MS);
+	if (!should_yield(topology))
+		return flow_end(flow, ERR_NONE);
+	topology->transferred_ms = job_now_ms(&topology->job);
+	return flow_on(flow, io_loop_executor(flow->node->log), hand_over,
+		       FLOW_DONE);
 }
 
-static void round_begin(struct timer *timer)
-{
-	struct topology *topology = container_of(timer, struct topology, timer);
+static const struct flow_step steps[] = {
+	[POLL] = { "read their state", poll_links, THEN(ROUTE) },
+	[ROUTE] = { "set the routes", route, THEN_END },
+};
 
-	topology->polling = true;
-	topology->again = false;
-	peers_get_status(topology->node->peers, &topology->status, polled);
-}
-
-void topology_round_soon(struct topology *topology)
-{
-	topology->again = true;
-	if (!topology->polling && !topology->stopped)
-		timer_set(io_loop_timers(topology->node->main),
-			  &topology->timer, 0);
-}
-
-static void woken(struct task *task)
-{
-	struct topology *topology = container_of(task, struct topology, wake);
-
-	atomic_store(&topology->woken, false);
-	topology_round_soon(topology);
-}
-
-static void on_links(void *arg, const struct node_event *event unused_arg)
-{
-	struct topology *topology = arg;
-
-	if (!atomic_exchange(&topology->woken, true))
-		task_post(io_loop_executor(topology->node->main),
-			  &topology->wake, woken);
-}
-
-static void on_directory(void *arg, const struct node_event *event)
-{
-	struct topology *topology = arg;
-
-	atomic_store(&topology->outdated, true);
-	on_links(topology, event);
-}
+static const struct flow_table table = FLOW_TABLE("the links", steps);
 
 void topology_take_links(struct topology *topology, uint32_t from,
 			 struct slice payload)
@@ -503,53 +475,55 @@ void topology_take_links(struct topology *topology, uint32_t from,
 	if (!neighbour)
 		return;
 	if (memcmp(&links, &neighbour->links, sizeof(links)) != 0 ||
-	    now_ms(topology) - neighbour->links_ms >= LINKS_BELIEVED_MS)
-		topology_round_soon(topology);
+	    job_now_ms(&topology->job) - neighbour->links_ms >=
+		    LINKS_BELIEVED_MS)
+		job_run_within(&topology->job, 0);
 	neighbour->links = links;
-	neighbour->links_ms = now_ms(topology);
+	neighbour->links_ms = job_now_ms(&topology->job);
 }
 
-/* ---- life ---- */
+/* ---- the job ---- */
 
-struct topology *topology_new(struct node *node)
+static void on_directory(void *arg, const struct node_event *event unused_arg)
 {
-	struct topology *topology = mem_zalloc(1, sizeof(*topology));
+	struct topology *topology = arg;
 
-	topology->node = node;
-	topology->started_ms = now_ms(topology);
+	atomic_store(&topology->outdated, true);
+	job_wake(&topology->job);
+}
+
+static void init(struct job *job)
+{
+	struct topology *topology = job->state;
+	struct node *node = job->node;
+
+	node->topology = topology;
+	topology->started_ms = job_now_ms(job);
 	topology->led_ms = topology->started_ms;
-	topology->status.home = io_loop_executor(node->main);
-	topology->status.owner = topology;
-	timer_init(&topology->timer, round_begin);
-	node_subscribe(&node->events, NODE_EVENT_LINKS_CHANGED, on_links,
-		       topology);
 	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, on_directory,
 		       topology);
 	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_directory,
 		       topology);
 	load_directory(topology);
 	set_routes(topology);
-	topology_round_soon(topology);
-	return topology;
+	job_run_within(job, 0);
 }
 
-void topology_stop(struct topology *topology)
+static void fini(struct job *job)
 {
-	topology->stopped = true;
-	timer_stop(io_loop_timers(topology->node->main), &topology->timer);
-}
+	struct topology *topology = job->state;
 
-bool topology_is_busy(const struct topology *topology)
-{
-	return topology->polling || topology->transferring;
-}
-
-void topology_free(struct topology **topologyp)
-{
-	struct topology *topology = *topologyp;
-
-	*topologyp = NULL;
 	arena_fini(&topology->arena);
 	mem_free(topology->neighbours);
-	mem_free(topology);
 }
+
+const struct job_type topology_job = {
+	.name = "links",
+	JOB_STATE(struct topology),
+	.table = &table,
+	.every_ms = ROUND_MS,
+	.wakes = JOB_ON(LINKS_CHANGED),
+	.is_basic = true,
+	.init = init,
+	.fini = fini,
+};

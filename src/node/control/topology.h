@@ -20,12 +20,6 @@ struct link_report;
 struct node;
 struct topology;
 
-/* After the reports and before the links start. */
-struct topology *topology_new(struct node *node);
-void topology_stop(struct topology *topology);
-bool topology_is_busy(const struct topology *topology);
-void topology_free(struct topology **topologyp);
-
 /* Node `from` has sent the list of its links (TOLD_LINKS). */
 void topology_take_links(struct topology *topology, uint32_t from,
 			 struct slice payload);

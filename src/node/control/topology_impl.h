@@ -11,7 +11,7 @@
 #include "base/fault.h"
 #include "cluster/plan/links/link_report.h"
 #include "node/control/topology.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 
 #define ROUND_MS 1000
 #define LINKS_BELIEVED_MS 5000 /* age at which a list of links is dropped */
@@ -40,14 +40,8 @@ struct neighbour {
 };
 
 struct topology {
-	struct node *node;
-	struct timer timer;
-	atomic_bool woken;
+	struct job job;
 	atomic_bool outdated; /* `cluster` is older than the directory */
-	struct task wake;
-	bool polling; /* `status` is with the mesh */
-	bool again;   /* woken meanwhile */
-	bool stopped;
 	struct peers_status status;
 
 	struct arena arena;
@@ -67,21 +61,13 @@ struct topology {
 		outdone_ms; /* since when another node reaches more, likewise */
 	uint64_t sweep_at_ms; /* see drop_mail */
 	uint64_t sweep_gap_ms;
-
-	struct task transfer;
-	bool transferring;
-	uint64_t transferred_ms;
+	uint64_t transferred_ms; /* see should_yield */
 };
-
-static inline uint64_t now_ms(const struct topology *topology)
-{
-	return clock_mono_ms(io_loop_clock(topology->node->main));
-}
 
 static inline bool is_long_ago(const struct topology *topology,
 			       uint64_t then_ms)
 {
-	return now_ms(topology) - then_ms >=
+	return job_now_ms(&topology->job) - then_ms >=
 	       (uint64_t)TUNED(link_patience_ms, PATIENCE_MS);
 }
 
@@ -105,11 +91,6 @@ static inline bool is_missed(const struct topology *topology,
 	return neighbour->missing_ms != 0 &&
 	       is_long_ago(topology, neighbour->missing_ms);
 }
-
-/* ---- topology.c ---- */
-
-/* The next round begins as soon as it can. */
-void topology_round_soon(struct topology *topology);
 
 /* ---- topology_links.c ---- */
 

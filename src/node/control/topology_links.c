@@ -17,7 +17,7 @@ static bool peer_agrees(const struct topology *topology,
 {
 	const struct link_entry *link =
 		link_report_find(topology_report_of(topology, neighbour),
-				 topology->node->identity.node);
+				 topology->job.node->identity.node);
 
 	/* An older report may be from a process that has died since. */
 	return link && link->state != LINK_WORKS && !neighbour->judge.carries &&
@@ -37,7 +37,7 @@ void topology_judge(struct topology *topology, struct neighbour *neighbour)
 	neighbour->facts.peer_agrees = peer_agrees(topology, neighbour);
 	neighbour->facts.long_missed =
 		is_missed(topology, neighbour) || neighbour->narrow;
-	link_judge_update(judge, &neighbour->facts, now_ms(topology));
+	link_judge_update(judge, &neighbour->facts, job_now_ms(&topology->job));
 	if (judge->blamed && !was_blamed)
 		LOG_WARN(
 			"node %u runs, but the link to it fails: it is avoided "
@@ -62,8 +62,8 @@ enum link_state topology_link_state(const struct topology *topology,
 const struct link_report *topology_report_of(const struct topology *topology,
 					     const struct neighbour *neighbour)
 {
-	bool is_fresh =
-		now_ms(topology) - neighbour->report_ms < REPORTS_BELIEVED_MS;
+	bool is_fresh = job_now_ms(&topology->job) - neighbour->report_ms <
+			REPORTS_BELIEVED_MS;
 
 	return is_fresh && link_report_is_needed(&neighbour->report)
 		       ? &neighbour->report
@@ -91,11 +91,11 @@ void topology_send_report(struct topology *topology, uint32_t unserved)
 	topology->report = report;
 	if ((!was_needed && !link_report_is_needed(&report)) ||
 	    (!has_changed &&
-	     now_ms(topology) - topology->reported_ms < ROUND_MS / 2))
+	     job_now_ms(&topology->job) - topology->reported_ms < ROUND_MS / 2))
 		return;
-	topology->reported_ms = now_ms(topology);
+	topology->reported_ms = job_now_ms(&topology->job);
 	link_report_encode(&report, &payload);
-	node_peers_tell(topology->node, 0, TOLD_LINK_REPORT,
+	node_peers_tell(topology->job.node, 0, TOLD_LINK_REPORT,
 			buf_slice(&payload));
 	buf_fini(&payload);
 }
@@ -115,9 +115,9 @@ void topology_take_report(struct node *node, uint32_t from,
 		return;
 	if (memcmp(report.links, neighbour->report.links,
 		   sizeof(report.links)) != 0)
-		topology_round_soon(topology);
+		job_run_within(&topology->job, 0);
 	neighbour->report = report;
-	neighbour->report_ms = now_ms(topology);
+	neighbour->report_ms = job_now_ms(&topology->job);
 }
 
 const struct link_report *topology_copy_report(const struct topology *topology,
@@ -130,7 +130,7 @@ const struct link_report *topology_copy_report(const struct topology *topology,
 
 	if (neighbour)
 		report = topology_report_of(topology, neighbour);
-	else if (node == topology->node->identity.node &&
+	else if (node == topology->job.node->identity.node &&
 		 link_report_is_needed(&topology->report))
 		report = &topology->report;
 	if (!report)
@@ -149,7 +149,7 @@ static struct slice name_of(const struct topology *topology, uint32_t node)
 
 static bool describe_refusal(const struct topology *topology, struct buf *out)
 {
-	const struct roster *roster = topology->node->roster;
+	const struct roster *roster = topology->job.node->roster;
 
 	for (unsigned i = 0; i < topology->count; i++) {
 		const struct neighbour *neighbour = &topology->neighbours[i];
@@ -185,7 +185,7 @@ static void describe_reason(const struct topology *topology,
 	else
 		buf_printf(out, "%.*s does not connect to this node at %s",
 			   SLICE_FMT(member->name),
-			   topology->node->settings->cluster_address);
+			   topology->job.node->settings->cluster_address);
 }
 
 /* The fault that says most about its cause; NULL: none. */

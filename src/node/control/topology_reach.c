@@ -13,7 +13,7 @@ static bool reaches(const struct topology *topology, uint32_t node)
 {
 	const struct neighbour *neighbour = neighbour_find(topology, node);
 
-	return node == topology->node->identity.node ||
+	return node == topology->job.node->identity.node ||
 	       (neighbour && (neighbour->linked || neighbour->via));
 }
 
@@ -24,7 +24,7 @@ static bool is_usable(const struct topology *topology,
 	struct report_group report;
 
 	return reaches(topology, replica->node) &&
-	       reports_find(topology->node->reports, group->group,
+	       reports_find(topology->job.node->reports, group->group,
 			    replica->raft_id, &report) &&
 	       !(report.flags & REPORT_PARKED);
 }
@@ -33,7 +33,8 @@ static bool is_usable(const struct topology *topology,
 static bool can_serve(const struct topology *topology,
 		      const struct plan_group *group)
 {
-	uint64_t leader = reports_leader(topology->node->reports, group->group);
+	uint64_t leader =
+		reports_leader(topology->job.node->reports, group->group);
 	bool has_leader = leader && reaches(topology, (uint32_t)(leader >> 32));
 	bool has_full = false;
 	unsigned voters = 0;
@@ -87,7 +88,7 @@ static bool stands_in(const struct plan_member *other,
 
 static bool is_outdone(const struct topology *topology, uint32_t unserved)
 {
-	const struct node *node = topology->node;
+	const struct node *node = topology->job.node;
 	const struct plan_member *own =
 		plan_member_find(&topology->cluster, node->identity.node);
 
@@ -119,15 +120,17 @@ uint32_t topology_note_reach(struct topology *topology)
 {
 	uint32_t unserved = count_unserved(topology);
 
-	note_since(&topology->unserved_ms, unserved > 0, now_ms(topology));
+	note_since(&topology->unserved_ms, unserved > 0,
+		   job_now_ms(&topology->job));
 	note_since(&topology->outdone_ms, is_outdone(topology, unserved),
-		   now_ms(topology));
+		   job_now_ms(&topology->job));
 	return unserved;
 }
 
 static bool lasts(const struct topology *topology, uint64_t since_ms)
 {
-	return since_ms != 0 && now_ms(topology) - since_ms >= LASTING_MS;
+	return since_ms != 0 &&
+	       job_now_ms(&topology->job) - since_ms >= LASTING_MS;
 }
 
 enum topology_reach topology_get_reach(const struct topology *topology)

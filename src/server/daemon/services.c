@@ -3,11 +3,9 @@
  */
 #include "base/panic.h"
 #include "node/bodies/repair.h"
-#include "node/clones/clones.h"
 #include "node/control/export.h"
 #include "node/control/import.h"
 #include "node/control/retire.h"
-#include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
