@@ -23,6 +23,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/retire.c src/node/control/retire.h \
 	src/node/control/lost_calls.c \
 	src/node/control/returned.c src/node/control/returned.h \
+	src/node/control/roster_writer.c src/node/control/roster_writer.h \
 	src/node/control/scrubber.c \
 	src/node/control/survey.c src/node/control/survey.h \
 	src/node/control/topology.c src/node/control/topology.h \

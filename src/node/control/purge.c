@@ -20,6 +20,7 @@
 #include "node/core/node_read.h"
 #include "node/core/quarantine.h"
 #include "node/flow/job.h"
+#include "node/jobs/quarantine_watch.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"

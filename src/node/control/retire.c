@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "io/disk.h"
 #include "node/flow/flow.h"
+#include "node/jobs/quarantine_watch.h"
 #include "raft/replica/replica_discard.h"
 #include "node/control/purge.h"
 #include "node/core/node.h"

@@ -389,7 +389,7 @@ static void set_members(struct node *node, struct peers_member *members,
 		return;
 	}
 	node_publish(&node->events, &event);
-	roster_look(node->roster);
+	node_announce(&node->events, NODE_EVENT_ROSTER_WANTED);
 }
 
 /* Of those that were removed the newest come last, and stay. */
@@ -475,7 +475,8 @@ static void look_at_members(struct task *task)
 	if (node->stopping || !env)
 		return;
 	if (!is_believed(node, directory)) {
-		roster_look(node->roster); /* wakes us when it has */
+		/* Its writer wakes this when the replica has caught up. */
+		node_announce(&node->events, NODE_EVENT_ROSTER_WANTED);
 		return;
 	}
 	if (store_read_begin(env, &txn))

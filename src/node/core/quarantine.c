@@ -1,24 +1,17 @@
 /*
- * The quarantine (quarantine.h). While it has diverged replicas, a worker lists
- * it every second, so the trouble ends when the operator deletes them.
+ * The files of the quarantine (quarantine.h).
  */
 #include "node/core/quarantine.h"
 
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "io/disk.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
-#include "node/core/restart/removed.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/replica_discard.h"
 #include "store/flag_file.h"
-
-#define LIST_EVERY_MS 1000
-
-/* ---- the files ---- */
 
 struct listing {
 	const char *parent;
@@ -182,153 +175,4 @@ enum err quarantine_directory(struct node *node, struct buf *why)
 			   buf_cstr(&path), err_text(err));
 	buf_fini(&path);
 	return err;
-}
-
-/* ---- the service ---- */
-
-struct quarantine {
-	struct node *node;
-	struct timer timer;
-	struct buf diverged; /* their names, each after a space */
-	atomic_bool moving;
-	bool overtaken; /* a move has overlapped the listing */
-	bool stopped;
-	bool busy;
-
-	/* The worker's, while `busy`. */
-	struct task task;
-	struct buf found;
-	enum err err;
-};
-
-static enum err add_diverged(void *arg, const struct quarantine_entry *entry)
-{
-	if (entry->diverged)
-		buf_printf(arg, " " QUARANTINE_NAME "/%s", entry->name);
-	return ERR_NONE;
-}
-
-static void list_later(struct quarantine *quarantine)
-{
-	if (!quarantine->stopped && !quarantine->busy &&
-	    (quarantine->diverged.len > 0 || quarantine->err))
-		timer_set(io_loop_timers(quarantine->node->main),
-			  &quarantine->timer, LIST_EVERY_MS);
-}
-
-static void list_done(struct task *task)
-{
-	struct quarantine *quarantine =
-		container_of(task, struct quarantine, task);
-
-	quarantine->busy = false;
-	if (!quarantine->err && !quarantine->overtaken) {
-		buf_set(&quarantine->diverged, buf_slice(&quarantine->found));
-	}
-	list_later(quarantine);
-}
-
-static void list_run(struct task *task)
-{
-	struct quarantine *quarantine =
-		container_of(task, struct quarantine, task);
-	const struct node *node = quarantine->node;
-
-	buf_clear(&quarantine->found);
-	quarantine->err = quarantine_list(node->settings->data, add_diverged,
-					  &quarantine->found);
-	task_post(io_loop_executor(node->main), task, list_done);
-}
-
-static void list_begin(struct timer *timer)
-{
-	struct quarantine *quarantine =
-		container_of(timer, struct quarantine, timer);
-
-	quarantine->busy = true;
-	quarantine->overtaken = quarantine_is_moving(quarantine);
-	task_post(io_pool_executor(quarantine->node->pool), &quarantine->task,
-		  list_run);
-}
-
-static void add_if_diverged(const struct node_group *group, struct buf *out)
-{
-	struct replica *replica = atomic_load(&group->replica);
-
-	if (!replica || replica_divergence(replica) == DIVERGENCE_NONE)
-		return;
-	if (group->number == 0)
-		buf_add_str(out, " directory");
-	else
-		buf_printf(out, " g%" PRIu32, group->number);
-}
-
-void quarantine_move_begin(struct quarantine *quarantine,
-			   const struct node_group *group)
-{
-	atomic_store(&quarantine->moving, true);
-	quarantine->overtaken = true;
-	add_if_diverged(group, &quarantine->diverged);
-}
-
-void quarantine_move_end(struct quarantine *quarantine)
-{
-	atomic_store(&quarantine->moving, false);
-	list_later(quarantine);
-}
-
-bool quarantine_is_moving(const struct quarantine *quarantine)
-{
-	return quarantine && atomic_load(&quarantine->moving);
-}
-
-void quarantine_describe(const struct quarantine *quarantine, struct buf *out)
-{
-	const struct node *node = quarantine->node;
-	struct buf names = { 0 };
-
-	for (unsigned i = 0; i < node->group_count; i++)
-		add_if_diverged(node_group(node, i), &names);
-	buf_add_slice(&names, buf_slice(&quarantine->diverged));
-	if (names.len > 0 && !removed_has_begun(node->removed))
-		buf_printf(out,
-			   "the cluster has lost acknowledged changes that "
-			   "this node still has; another node was probably "
-			   "reverted to an older copy of its disk (in %s:%s)",
-			   node->settings->data, buf_cstr(&names));
-	buf_fini(&names);
-}
-
-struct quarantine *quarantine_new(struct node *node)
-{
-	struct quarantine *quarantine = mem_zalloc(1, sizeof(*quarantine));
-
-	quarantine->node = node;
-	timer_init(&quarantine->timer, list_begin);
-	/* Not on a worker: the very first status must have the trouble. */
-	if (!node->init && !node->join)
-		quarantine->err =
-			quarantine_list(node->settings->data, add_diverged,
-					&quarantine->diverged);
-	list_later(quarantine);
-	return quarantine;
-}
-
-void quarantine_stop(struct quarantine *quarantine)
-{
-	quarantine->stopped = true;
-	timer_stop(io_loop_timers(quarantine->node->main), &quarantine->timer);
-}
-
-bool quarantine_is_busy(const struct quarantine *quarantine)
-{
-	return quarantine->busy;
-}
-
-void quarantine_free(struct quarantine **quarantinep)
-{
-	buf_fini(&(*quarantinep)->diverged);
-	buf_fini(&(*quarantinep)->found);
-	mem_free(*quarantinep);
-	*quarantinep = NULL;
 }

@@ -3,7 +3,7 @@
  *
  * A replica that was parked may have mail that no other has, so the sweep keeps
  * its bodies. One that has diverged is also reported as a trouble. Both last
- * until the operator deletes its directory.
+ * until the operator deletes its directory. The functions block.
  */
 #ifndef NODE_QUARANTINE_H
 #define NODE_QUARANTINE_H
@@ -20,10 +20,6 @@
 #define QUARANTINE_PARKED_FILE "parked"
 
 struct node;
-struct node_group;
-struct quarantine;
-
-/* ---- the files: these block ---- */
 
 struct quarantine_entry {
 	const char *path; /* borrowed for the call, like `name` */
@@ -51,24 +47,5 @@ must_use enum err quarantine_place(const char *data, uint32_t group,
  * that has diverged here. The node then catches up as if it had lost its log.
  */
 must_use enum err quarantine_directory(struct node *node, struct buf *why);
-
-/* ---- the service, on the main loop ---- */
-
-/* Its life cycle (services.c). */
-struct quarantine *quarantine_new(struct node *node);
-void quarantine_stop(struct quarantine *quarantine);
-bool quarantine_is_busy(const struct quarantine *quarantine);
-void quarantine_free(struct quarantine **quarantinep);
-
-/* Around the move of a parked replica, during which it is listed nowhere. */
-void quarantine_move_begin(struct quarantine *quarantine,
-			   const struct node_group *group);
-void quarantine_move_end(struct quarantine *quarantine);
-
-/* Any thread. */
-bool quarantine_is_moving(const struct quarantine *quarantine);
-
-/* Appends the trouble if this node has diverged replicas, here or in place. */
-void quarantine_describe(const struct quarantine *quarantine, struct buf *out);
 
 #endif

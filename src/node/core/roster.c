@@ -1,22 +1,11 @@
 /*
  * The file <data>/welcome (roster.h).
- *
- * FRESH: the directory, by a read index -> WRITE (worker): the file, if it says
- * something else than the rows -> done, or FRESH again, if they have changed
- *
- * A copy of the directory that is behind must not be believed: after a start,
- * or while it is brought up, it may know fewer members than the file.
- *
- * Failures: without a read index it is tried again soon; a file that cannot be
- * written stays as it was until the next change, or until a node asks for its
- * new key.
  */
 #include "node/core/roster.h"
 
 #include <string.h>
 
 #include "base/arena.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/welcome.h"
@@ -26,9 +15,7 @@
 #include "node/core/node_peers.h"
 #include "node/core/small_file.h"
 
-#define ROSTER_FILE "welcome"
 #define ROSTER_FILE_MAX 65536 /* octets: no welcome is longer */
-#define ROSTER_RETRY_MS 5000  /* after a directory that does not answer */
 
 struct refusal {
 	uint32_t peer;
@@ -37,18 +24,6 @@ struct refusal {
 
 struct roster {
 	struct node *node;
-	struct timer retry;
-	bool caught_up; /* the directory here has, since the start */
-	bool busy;
-	bool again; /* rows have changed meanwhile */
-	bool stopped;
-	struct buf durable; /* the file; empty until the first look has ended */
-
-	/* the look under way */
-	struct read_index read;
-	struct task task;
-	struct buf octets;
-	enum err err; /* until its end, that of the look before */
 
 	/* a new key of this node, and the others whose files have it */
 	struct sha256 key;
@@ -144,110 +119,6 @@ enum err roster_encode(const struct node *node, struct store_txn *txn,
 	return err;
 }
 
-/* ---- WRITE ---- */
-
-static void look(struct roster *roster);
-
-static void look_end(struct roster *roster)
-{
-	roster->busy = false;
-	if (roster->again && !roster->stopped)
-		look(roster);
-}
-
-static void written(struct task *task)
-{
-	struct roster *roster = container_of(task, struct roster, task);
-
-	if (roster->err) {
-		LOG_ERROR("%s/" ROSTER_FILE " was not updated: %s",
-			  roster->node->settings->data, err_text(roster->err));
-	} else {
-		buf_set(&roster->durable, buf_slice(&roster->octets));
-	}
-	buf_fini(&roster->octets);
-	look_end(roster);
-}
-
-static enum err encode_own(const struct node *node, struct buf *out)
-{
-	struct store_env *env = replica_env(node_directory(node));
-	struct store_txn *txn;
-	enum err err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
-
-	if (err)
-		return err;
-	err = roster_encode(node, txn, node->identity.node,
-			    node_raft_id(node, 0), out);
-	store_end(&txn);
-	return err;
-}
-
-static bool file_says(const struct node *node, struct slice octets)
-{
-	struct buf file = { 0 };
-	bool says = roster_read(node, &file) == ERR_NONE &&
-		    slice_eq(buf_slice(&file), octets);
-
-	buf_fini(&file);
-	return says;
-}
-
-/* What a write that failed has left may look right, and not be durable. */
-static void write_run(struct task *task)
-{
-	struct roster *roster = container_of(task, struct roster, task);
-	const struct node *node = roster->node;
-	bool doubted = roster->err != ERR_NONE;
-	struct slice octets;
-
-	roster->err = encode_own(node, &roster->octets);
-	octets = buf_slice(&roster->octets);
-	if (!roster->err && (doubted || !file_says(node, octets)))
-		roster->err = roster_write(node, octets);
-	task_post(io_loop_executor(node->main), task, written);
-}
-
-/* ---- FRESH ---- */
-
-static void is_fresh(struct read_index *read)
-{
-	struct roster *roster = read->owner;
-	struct node *node = roster->node;
-
-	if (!read->err) {
-		if (!roster->caught_up)
-			node_peers_wake(node);
-		roster->caught_up = true;
-		task_post(io_pool_executor(node->pool), &roster->task,
-			  write_run);
-		return;
-	}
-	if (!roster->stopped)
-		timer_set(io_loop_timers(node->main), &roster->retry,
-			  ROSTER_RETRY_MS);
-	look_end(roster);
-}
-
-static void look(struct roster *roster)
-{
-	roster->again = false;
-	roster->busy = true;
-	roster->read = (struct read_index){
-		.home = io_loop_executor(roster->node->main),
-		.owner = roster,
-	};
-	replica_read_index(node_directory(roster->node), &roster->read,
-			   is_fresh);
-}
-
-void roster_look(struct roster *roster)
-{
-	roster->again = true;
-	if (!roster->busy && !roster->stopped)
-		look(roster);
-}
-
 /* ---- new keys ---- */
 
 bool roster_poll_key(struct roster *roster, uint32_t peer,
@@ -261,34 +132,6 @@ bool roster_poll_key(struct roster *roster, uint32_t peer,
 		return true;
 	node_peers_tell(roster->node, peer, TOLD_KEY_ASKED, sha256_slice(key));
 	return false;
-}
-
-static bool has_key(const struct welcome *welcome, uint32_t node,
-		    struct slice key)
-{
-	for (size_t i = 0; i < welcome->member_count; i++) {
-		const struct welcome_member *member = &welcome->members[i];
-
-		for (size_t k = 0; k < member->key_count; k++)
-			if (member->node == node &&
-			    slice_eq(sha256_slice(&member->keys[k]), key))
-				return true;
-	}
-	return false;
-}
-
-void roster_key_asked(struct roster *roster, uint32_t from, struct slice key)
-{
-	struct arena arena = { 0 };
-	struct welcome file;
-	enum err err =
-		welcome_decode(buf_slice(&roster->durable), &arena, &file);
-
-	if (!err && has_key(&file, from, key))
-		node_peers_tell(roster->node, from, TOLD_KEY_KNOWN, key);
-	else
-		roster_look(roster);
-	arena_fini(&arena);
 }
 
 void roster_key_known(struct roster *roster, uint32_t from, struct slice key)
@@ -338,34 +181,16 @@ void roster_describe_refusal(const struct roster *roster, struct slice name,
 
 /* ---- life ---- */
 
-static void retry(struct timer *timer)
-{
-	roster_look(container_of(timer, struct roster, retry));
-}
-
 struct roster *roster_new(struct node *node)
 {
 	struct roster *roster = mem_zalloc(1, sizeof(*roster));
 
 	roster->node = node;
-	timer_init(&roster->retry, retry);
 	return roster;
-}
-
-void roster_stop(struct roster *roster)
-{
-	roster->stopped = true;
-	timer_stop(io_loop_timers(roster->node->main), &roster->retry);
-}
-
-bool roster_is_busy(const struct roster *roster)
-{
-	return roster->busy;
 }
 
 void roster_free(struct roster **rosterp)
 {
-	buf_fini(&(*rosterp)->durable);
 	id_set_fini(&(*rosterp)->knowers);
 	mem_free(*rosterp);
 	*rosterp = NULL;

@@ -5,7 +5,7 @@
  * at its start needs the others for a new one, so it must know who they are
  * from elsewhere. The file is what the node was told when it joined, and then
  * follows the directory: it always says what the node would be told if it
- * joined now (cluster/plan/welcome.h).
+ * joined now (cluster/plan/welcome.h). roster_writer.h sees to that.
  *
  * On the main loop, but for the functions that say that they block.
  */
@@ -24,13 +24,9 @@
 struct node;
 struct roster;
 
-struct roster *roster_new(struct node *node);
+#define ROSTER_FILE "welcome"
 
-/*
- * The rows of members may have changed: the file is written anew if it says
- * something else. One look at a time; what changes meanwhile leads to another.
- */
-void roster_look(struct roster *roster);
+struct roster *roster_new(struct node *node);
 
 /*
  * Has `peer` said that its file has `key` as one of this node's? Then it takes
@@ -40,8 +36,7 @@ void roster_look(struct roster *roster);
 bool roster_poll_key(struct roster *roster, uint32_t peer,
 		     const struct sha256 *key);
 
-/* That question has come from node `from`, or its answer; `key` is borrowed. */
-void roster_key_asked(struct roster *roster, uint32_t from, struct slice key);
+/* Its answer has come from node `from`; `key` is borrowed. */
 void roster_key_known(struct roster *roster, uint32_t from, struct slice key);
 
 /*
@@ -55,9 +50,6 @@ bool roster_is_unknown_to(const struct roster *roster, uint32_t peer);
 void roster_describe_refusal(const struct roster *roster, struct slice name,
 			     struct buf *out);
 
-/* No new look begins; one that is under way comes to its end. */
-void roster_stop(struct roster *roster);
-bool roster_is_busy(const struct roster *roster);
 void roster_free(struct roster **rosterp);
 
 /*

@@ -13,6 +13,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/kept_excess.c src/node/jobs/kept_excess.h \
 	src/node/jobs/late_structures.c src/node/jobs/late_structures.h \
+	src/node/jobs/quarantine_watch.c src/node/jobs/quarantine_watch.h \
 	src/node/jobs/ref_indexer.c \
 	src/node/jobs/save.c src/node/jobs/save.h \
 	src/node/jobs/shortage.c src/node/jobs/shortage.h \

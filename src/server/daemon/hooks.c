@@ -8,6 +8,7 @@
 #include "node/control/manager.h"
 #include "node/control/peer_frontiers.h"
 #include "node/control/reports.h"
+#include "node/control/roster_writer.h"
 #include "node/control/survey.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
@@ -49,11 +50,6 @@ static void on_claim(struct node *node, uint32_t from,
 		     struct slice payload unused_arg)
 {
 	claims_called(node, from);
-}
-
-static void on_key_asked(struct node *node, uint32_t from, struct slice payload)
-{
-	roster_key_asked(node->roster, from, payload);
 }
 
 static void on_key_known(struct node *node, uint32_t from, struct slice payload)
@@ -122,7 +118,7 @@ static const struct node_message messages[] = {
 	[TOLD_PLACEMENT] = { placement_take_report, BASIC },
 	[TOLD_ORDER] = { on_order, BASIC },
 	[TOLD_CLAIM] = { on_claim },
-	[TOLD_KEY_ASKED] = { on_key_asked, BASIC },
+	[TOLD_KEY_ASKED] = { roster_key_asked, BASIC },
 	[TOLD_KEY_KNOWN] = { on_key_known, BASIC },
 	[TOLD_TROUBLES] = { on_troubles, BASIC },
 	[TOLD_SWEEP] = { on_sweep, BASIC },

@@ -10,7 +10,6 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
-#include "node/core/quarantine.h"
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
 #include "node/flow/job.h"

@@ -12,6 +12,7 @@
 #include "cluster/mailgroup/mailgroup_salvage.h"
 #include "node/core/node.h"
 #include "node/core/quarantine.h"
+#include "node/jobs/quarantine_watch.h"
 #include "raft/apply/tables.h"
 
 struct scan {

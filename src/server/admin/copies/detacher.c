@@ -347,7 +347,7 @@ static struct flow_next change(struct flow *flow)
 	if (!detacher->plan)
 		return flow_end(flow, ERR_NONE);
 	wait_for(detacher, "the key is being replaced");
-	roster_look(flow->node->roster);
+	node_announce(&flow->node->events, NODE_EVENT_ROSTER_WANTED);
 	return flow_on_pool(flow, check_roster, ROTATE);
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/plan/welcome.h"
 #include "io/disk.h"
 #include "../../server/rig.h"
+#include "node/control/roster_writer.h"
 #include "node/core/roster.h"
 #include "node/core/small_file.h"
 
@@ -216,8 +217,9 @@ struct busy_ask {
 static void busy_tell(struct task *task)
 {
 	struct busy_ask *ask = container_of(task, struct busy_ask, task);
+	const struct job *job = job_find(ask->node, &roster_writer_job);
 
-	ask->busy = roster_is_busy(ask->node->roster);
+	ask->busy = job->phase == JOB_RUNNING || job->wake != JOB_CALM;
 	MUST(sem_post(&ask->told) == 0);
 }
 
