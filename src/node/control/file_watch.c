@@ -275,7 +275,7 @@ bool file_watch_has_finished(const struct node *node, uint64_t round)
 
 struct slice file_watch_problem(const struct node *node)
 {
-	const struct file_watch *watch = job_find(node, &file_watch_job)->state;
+	const struct file_watch *watch = job_state(node, &file_watch_job);
 
 	return buf_slice(&watch->problem);
 }

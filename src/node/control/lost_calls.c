@@ -138,8 +138,7 @@ const struct job_type lost_calls_job = {
 	.table = &table,
 	.is_wanted = is_wanted,
 	.first_ms = PAUSE_MIN_MS,
-	.wakes = JOB_ON(DIRECTORY_APPLIED) | JOB_ON(LEADING) |
-		 JOB_ON(OUTBOUND_CHANGED),
+	.wakes = JOB_ON(DIRECTORY_ADVANCED) | JOB_ON(OUTBOUND_CHANGED),
 	.gather_ms = PAUSE_MIN_MS,
 	.is_basic = true,
 	.fini = fini,

@@ -191,7 +191,7 @@ static void add(struct purge *purge, struct replica *replica, const char *path,
 void purge_add(struct node *node, struct replica *replica, const char *path,
 	       uint64_t sweeps)
 {
-	add(job_find(node, &purge_job)->state, replica, path, sweeps);
+	add(job_state(node, &purge_job), replica, path, sweeps);
 }
 
 /* ---- the job ---- */

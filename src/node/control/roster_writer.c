@@ -122,8 +122,7 @@ static bool has_key(const struct welcome *welcome, uint32_t node,
 
 void roster_key_asked(struct node *node, uint32_t from, struct slice key)
 {
-	struct roster_writer *writer =
-		job_find(node, &roster_writer_job)->state;
+	struct roster_writer *writer = job_state(node, &roster_writer_job);
 	struct arena arena = { 0 };
 	struct welcome file;
 	enum err err =

@@ -224,14 +224,12 @@ const struct job_type claims_job = {
 
 void claims_called(struct node *node, uint32_t caller)
 {
-	struct job *job = job_find(node, &claims_job);
-	struct claims *claims;
+	struct claims *claims = job_state(node, &claims_job);
 
-	if (!job)
+	if (!claims)
 		return;
-	claims = job->state;
 	id_set_add(&claims->callers, caller);
-	job_wake(job);
+	job_wake(&claims->job);
 }
 
 struct call {

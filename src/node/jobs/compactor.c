@@ -416,7 +416,7 @@ const struct job_type compactor_job = {
 
 enum err compactor_run(struct node *node, const struct compactor_client *client)
 {
-	struct compactor *compactor = job_find(node, &compactor_job)->state;
+	struct compactor *compactor = job_state(node, &compactor_job);
 
 	if (compactor->job.is_stopped || compactor->client.done)
 		return ERR_BUSY;

@@ -164,10 +164,8 @@ const struct job_type fill_watch_job = {
 	JOB_STATE(struct fill_watch),
 	.table = &table,
 	.first_ms = WATCH_MS,
-	.every_ms = 60000,
-	.wakes = JOB_ON(MAIL_APPLIED) | JOB_ON(DIRECTORY_APPLIED) |
+	.wakes = JOB_ON(MAIL_ADVANCED) | JOB_ON(DIRECTORY_ADVANCED) |
 		 JOB_ON(REPORT_WANTED) | JOB_ON(REPLICA_LOST) |
 		 JOB_ON(RELOADED) | JOB_ON(SETTINGS_CHANGED),
 	.gather_ms = WATCH_MS,
-	.retry_ms = WATCH_MS,
 };

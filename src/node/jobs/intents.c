@@ -753,7 +753,7 @@ const struct job_type intents_job = {
 
 struct intents_failure intents_failing(const struct node *node)
 {
-	const struct intents *intents = job_find(node, &intents_job)->state;
+	const struct intents *intents = job_state(node, &intents_job);
 
 	if (intents->failing.id == 0 && intents->found == FOUND_INTENT)
 		return (struct intents_failure){ intents->intent.id,
