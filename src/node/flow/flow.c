@@ -10,7 +10,7 @@
 #include "node/core/node.h"
 #include "node/flow/flow_fault.h"
 
-static uint64_t now_ms(const struct flow *flow)
+uint64_t flow_now_ms(const struct flow *flow)
 {
 	return clock_mono_ms(io_loop_clock(flow->loop));
 }
@@ -63,6 +63,14 @@ static struct flow_next enter(struct flow *flow, const struct flow_table *table)
 	return run_step(flow, 0);
 }
 
+static struct flow_next return_to_caller(struct flow *flow)
+{
+	if (top(flow)->owner)
+		flow->owner = top(flow)->owner;
+	top(flow)->owner = NULL;
+	return flow_check(flow, flow->err, top(flow)->next);
+}
+
 /* Runs steps until one has to wait (false) or the flow has ended (true). */
 static bool advance(struct flow *flow, struct flow_next next)
 {
@@ -73,7 +81,7 @@ static bool advance(struct flow *flow, struct flow_next next)
 		frame->next = next.step;
 		if (next.how == FLOW_WAIT && flow->state != FLOW_RESUMED) {
 			flow->state = FLOW_WAITING;
-			flow->waits_since_ms = now_ms(flow);
+			flow->waits_since_ms = flow_now_ms(flow);
 			return false;
 		}
 		flow->state = FLOW_RUNNING;
@@ -86,7 +94,7 @@ static bool advance(struct flow *flow, struct flow_next next)
 			  frame->table->steps[next.step].takes_errors))
 			next = run_step(flow, next.step);
 		else if (--flow->depth > 0)
-			next = flow_check(flow, flow->err, top(flow)->next);
+			next = return_to_caller(flow);
 		else
 			return true;
 	}
@@ -128,7 +136,7 @@ void flow_start(struct flow *flow, const struct flow_table *table,
 static void log_if_slow(struct flow *flow)
 {
 	_Atomic uint64_t *quiet_until_ms = &flow->node->slow_log_until_ms;
-	uint64_t now = now_ms(flow);
+	uint64_t now = flow_now_ms(flow);
 	uint64_t waited_ms = now - flow->waits_since_ms;
 
 	if (waited_ms < FLOW_SLOW_MS || current_step(flow)->waits_long ||
@@ -195,6 +203,16 @@ struct flow_next flow_call(struct flow *flow, const struct flow_table *table,
 	return (struct flow_next){ FLOW_CALL, next, table };
 }
 
+struct flow_next flow_call_for(struct flow *flow,
+			       const struct flow_table *table, void *owner,
+			       unsigned next)
+{
+	MUST(flow->owner);
+	top(flow)->owner = flow->owner;
+	flow->owner = owner;
+	return flow_call(flow, table, next);
+}
+
 struct flow_next flow_wait(unsigned next)
 {
 	return (struct flow_next){ .how = FLOW_WAIT, .step = next };
@@ -217,7 +235,8 @@ static void delay_ended(struct timer *timer)
 {
 	struct flow *flow = container_of(timer, struct flow, timer);
 
-	flow->waits_since_ms = now_ms(flow); /* it was meant to take so long */
+	flow->waits_since_ms =
+		flow_now_ms(flow); /* it was meant to take so long */
 	flow_resume(flow, ERR_NONE);
 }
 
@@ -231,8 +250,8 @@ struct flow_next flow_delay(struct flow *flow, uint64_t ms, unsigned next)
 struct flow_next flow_await_move(struct flow *flow, unsigned next)
 {
 	if (flow->moved_delay_ms == 0)
-		flow->moved_until_ms = now_ms(flow) + NODE_MOVED_WAIT_MS;
-	if (now_ms(flow) >= flow->moved_until_ms || flow->node->stopping)
+		flow->moved_until_ms = flow_now_ms(flow) + NODE_MOVED_WAIT_MS;
+	if (flow_now_ms(flow) >= flow->moved_until_ms || flow->node->stopping)
 		return flow_check(flow, ERR_UNAVAILABLE, next);
 	if (flow->moved_delay_ms < NODE_MOVED_AGAIN_MAX_MS)
 		flow->moved_delay_ms += NODE_MOVED_AGAIN_MS;

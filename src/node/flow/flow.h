@@ -116,6 +116,7 @@ struct flow {
 		const struct flow_table *table;
 		unsigned step;
 		unsigned next;
+		void *owner; /* during flow_call_for */
 	} frames[FLOW_DEPTH_MAX];
 	unsigned depth;
 	const char *last_step;
@@ -150,6 +151,9 @@ static inline bool flow_is_active(const struct flow *flow)
 	return flow->state != FLOW_IDLE;
 }
 
+/* The monotonic time of its loop. */
+uint64_t flow_now_ms(const struct flow *flow);
+
 /* The name of the step that has run last. */
 static inline const char *flow_last_step(const struct flow *flow)
 {
@@ -170,6 +174,11 @@ must_use struct flow_next flow_end(struct flow *flow, enum err err);
 /* Runs another table in this flow, and waits for its result. */
 must_use struct flow_next
 flow_call(struct flow *flow, const struct flow_table *table, unsigned next);
+
+/* The same for a table whose steps have another `flow->owner`. */
+must_use struct flow_next flow_call_for(struct flow *flow,
+					const struct flow_table *table,
+					void *owner, unsigned next);
 
 /*
  * Waits for something that the step has started itself. Its callback calls

@@ -38,7 +38,6 @@ struct body_audit {
 	struct job job;
 	struct list groups; /* struct group_audit, of retired replicas too */
 	struct audit_turn turn;
-	struct read_check *reads;
 	struct flow flow; /* looks at the store */
 	bool loaded;
 	bool suspicious; /* of all groups, until the steps have ended */
@@ -105,8 +104,7 @@ static void check_for_replica(struct body_audit *audit,
 {
 	uint64_t due = replica_read_check_due(group->replica);
 
-	if (due &&
-	    read_check_ask(audit->reads, group->group, due | OWN_TOKEN) &&
+	if (due && read_check_ask(group->group, due | OWN_TOKEN) &&
 	    !store_is_suspect(audit) && !group_audit_suspects(group))
 		replica_read_check_done(group->replica, due);
 }
@@ -132,11 +130,13 @@ static void turn_ended(struct audit_turn *turn)
 	advance(container_of(turn, struct body_audit, turn));
 }
 
-static void reads_ended(void *arg, struct node_group *group, bool lacks)
+void body_audit_reads_ended(struct node_group *group, bool lacks)
 {
+	struct body_audit *audit = group->node->audit;
+
 	if (lacks)
-		group_audit_add_all(audit_of(arg, group));
-	advance(arg);
+		group_audit_add_all(audit_of(audit, group));
+	advance(audit);
 }
 
 static void fetch_failed(void *arg, const struct courier_fetch *fetch,
@@ -407,7 +407,7 @@ uint64_t body_audit_read_index(struct body_audit *audit, uint32_t group,
 	own = audit_of(audit, found);
 	if (own->was_witness || audit->job.node->is_witness)
 		return 0;
-	index = read_check_ask(audit->reads, found, token);
+	index = read_check_ask(found, token);
 	if (store_is_suspect(audit) || group_audit_suspects(own) ||
 	    replica_has_damage(own->replica))
 		return 0;
@@ -420,7 +420,7 @@ bool body_audit_is_checking(const struct body_audit *audit,
 {
 	if (group->number != 0 && audit->job.node->is_witness)
 		return group->audit ? group->audit->unread : group->reopened;
-	return read_check_progress(audit->reads, group, permille_r);
+	return read_check_progress(group, permille_r);
 }
 
 bool body_audit_is_settled(struct body_audit *audit)
@@ -499,7 +499,6 @@ static void init(struct job *job)
 	audit->suspicious = true;
 	audit->survey_due = true;
 	audit->turn.ended = turn_ended;
-	audit->reads = read_check_new(node, reads_ended, audit);
 	list_init(&audit->groups);
 	flow_init(&audit->flow, node, node->main, audit);
 	repair_on_failure(node->repair, fetch_failed, audit);
@@ -512,15 +511,13 @@ static void stop(struct job *job)
 
 	audit->turn.stopped = true;
 	audit->survey.stop = true;
-	read_check_stop(audit->reads);
 }
 
 static bool is_busy(struct job *job)
 {
 	const struct body_audit *audit = job->state;
 
-	return flow_is_active(&audit->flow) || audit->turn.active > 0 ||
-	       read_check_is_busy(audit->reads);
+	return flow_is_active(&audit->flow) || audit->turn.active > 0;
 }
 
 /* The node may be a full one at its next start, and must then be audited. */
@@ -555,7 +552,6 @@ static void fini(struct job *job)
 		save(audit);
 	while ((link = list_take(&audit->groups)))
 		group_audit_free(LIST_ENTRY(link, struct group_audit, link));
-	read_check_free(&audit->reads);
 }
 
 const struct job_type body_audit_job = {

@@ -23,6 +23,9 @@ struct node_group;
 /* Some message of the group lacks its body, and the table does not say so. */
 void body_audit_request(struct body_audit *audit, uint32_t group);
 
+/* A read check has ended. `lacks`: the store has no entry for some body. */
+void body_audit_reads_ended(struct node_group *group, bool lacks);
+
 /*
  * read_check_ask for a mail group. It also returns 0 while any damage is
  * suspected or not yet repaired.

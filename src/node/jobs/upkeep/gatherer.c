@@ -11,9 +11,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/panic.h"
 #include "node/core/node.h"
-#include "node/flow/flow.h"
 #include "node/jobs/upkeep/row_walk.h"
 #include "store/bodies/body_filter.h"
 #include "store/bodies/cold/body_gather.h"
@@ -37,10 +35,6 @@ enum scope {
 };
 
 struct gatherer {
-	struct flow flow;
-	gatherer_done *done;
-	void *arg;
-
 	/* from one gathering to the next */
 	bool wants_all;
 	bool lacked_space; /* a full disk sweeps often, but warns once */
@@ -65,11 +59,6 @@ struct gatherer {
 	uint64_t pause_until_ms;
 	uint64_t progress_at_ms;
 };
-
-static uint64_t now_ms(const struct flow *flow)
-{
-	return clock_mono_ms(io_loop_clock(flow->node->main));
-}
 
 /* ---- one batch: copies the segments that `gather` has chosen ---- */
 
@@ -105,7 +94,7 @@ static struct flow_next copy(struct flow *flow)
 		return flow_end(flow, ERR_CANCELLED);
 	if (gatherer->more && !body_gather_status(gatherer->gather).is_full)
 		return flow_go(flow, LIST);
-	gatherer->copy_began_ms = now_ms(flow);
+	gatherer->copy_began_ms = flow_now_ms(flow);
 	body_gather_copy(gatherer->gather);
 	return flow_wait(COPIED);
 }
@@ -114,7 +103,7 @@ static struct flow_next copy(struct flow *flow)
 static struct flow_next copied(struct flow *flow)
 {
 	struct gatherer *gatherer = flow->owner;
-	uint64_t now = now_ms(flow);
+	uint64_t now = flow_now_ms(flow);
 
 	PROBE("gather: bodies were copied");
 	CRASH_POINT("gather_copied");
@@ -132,7 +121,7 @@ static struct flow_next pause_copying(struct flow *flow)
 {
 	const struct gatherer *gatherer = flow->owner;
 
-	if (gatherer->stopped || now_ms(flow) >= gatherer->pause_until_ms)
+	if (gatherer->stopped || flow_now_ms(flow) >= gatherer->pause_until_ms)
 		return flow_go(flow, LIST);
 	return flow_delay(flow, PAUSE_STEP_MS, PAUSE);
 }
@@ -225,15 +214,16 @@ static void note_surveyed(struct gatherer *gatherer)
 	buf_add_slice(&gatherer->week, buf_slice(&gatherer->day));
 }
 
-static void survey_row(struct gatherer *gatherer, const struct walked_row *row)
+static void survey_row(struct flow *flow, const struct walked_row *row)
 {
+	struct gatherer *gatherer = flow->owner;
 	uint64_t prefix = body_prefix(&row->hash);
 
 	if (!gatherer->given) {
 		uint64_t expected = row_walk_expected(gatherer->walk);
 		struct body_stats stats;
 
-		body_store_get_stats(gatherer->flow.node->bodies, &stats);
+		body_store_get_stats(flow->node->bodies, &stats);
 		if (gatherer->scope == SCOPE_ALL || expected > stats.bodies)
 			expected = stats.bodies;
 		gatherer->given = body_filter_new(expected, FILTER_SEED);
@@ -260,7 +250,7 @@ static enum err survey_some(struct flow *flow)
 	enum err err = row_walk_step(gatherer->walk, STEP_ROWS, &rows);
 
 	for (size_t i = 0; i < rows.count; i++)
-		survey_row(gatherer, &rows.at[i]);
+		survey_row(flow, &rows.at[i]);
 	gatherer->rows += rows.count;
 	gatherer->more = rows.more;
 	if (err || rows.more)
@@ -386,22 +376,12 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("gathering bodies", steps);
 
-static void ended(struct flow *flow)
-{
-	const struct gatherer *gatherer = flow->owner;
+/* ---- for upkeep.c ---- */
 
-	gatherer->done(gatherer->arg);
-}
-
-/* ---- for the sweeper ---- */
-
-struct gatherer *gatherer_new(struct node *node, gatherer_done *done, void *arg)
+struct gatherer *gatherer_new(void)
 {
 	struct gatherer *gatherer = mem_zalloc(1, sizeof(*gatherer));
 
-	flow_init(&gatherer->flow, node, node->main, gatherer);
-	gatherer->done = done;
-	gatherer->arg = arg;
 	gatherer->wants_all = true;
 	return gatherer;
 }
@@ -417,13 +397,14 @@ void gatherer_free(struct gatherer **gathererp)
 	mem_free(gatherer);
 }
 
-void gatherer_want_all(struct gatherer *gatherer)
+void gatherer_prepare(struct gatherer *gatherer, bool is_full)
 {
-	MUST(!gatherer_is_busy(gatherer));
-	gatherer->wants_all = true;
+	gatherer->wants_all |= is_full;
+	gatherer->stopped = false;
 }
 
-void gatherer_start(struct gatherer *gatherer)
+struct flow_next gatherer_run(struct flow *flow, struct gatherer *gatherer,
+			      unsigned next)
 {
 	if (gatherer->wants_all)
 		gatherer->scope = SCOPE_ALL;
@@ -431,18 +412,12 @@ void gatherer_start(struct gatherer *gatherer)
 		gatherer->scope = SCOPE_WEEK;
 	else
 		gatherer->scope = SCOPE_DAY;
-	gatherer->stopped = false;
 	gatherer->mailbox = 0;
 	gatherer->rows = 0;
 	gatherer->bodies = 0;
 	gatherer->bytes = 0;
-	gatherer->progress_at_ms = now_ms(&gatherer->flow) + PROGRESS_MS;
-	flow_start(&gatherer->flow, &table, ended);
-}
-
-bool gatherer_is_busy(const struct gatherer *gatherer)
-{
-	return flow_is_active(&gatherer->flow);
+	gatherer->progress_at_ms = flow_now_ms(flow) + PROGRESS_MS;
+	return flow_call_for(flow, &table, gatherer, next);
 }
 
 void gatherer_stop(struct gatherer *gatherer)

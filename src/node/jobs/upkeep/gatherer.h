@@ -6,25 +6,22 @@
 #ifndef NODE_JOBS_GATHERER_H
 #define NODE_JOBS_GATHERER_H
 
-#include <stdbool.h>
+#include "node/flow/flow.h"
 
 struct gatherer;
-struct node;
 
-typedef void gatherer_done(void *arg);
-
-/* `done` runs after each gathering, and never inside gatherer_start. */
-struct gatherer *gatherer_new(struct node *node, gatherer_done *done,
-			      void *arg);
+struct gatherer *gatherer_new(void);
 void gatherer_free(struct gatherer **gathererp);
 
-/* Makes the next gathering cover all mail instead of the recent mail. */
-void gatherer_want_all(struct gatherer *gatherer);
+/* A sweep begins. After a full one, all mail is gathered, not only the recent.
+ */
+void gatherer_prepare(struct gatherer *gatherer, bool is_full);
 
-void gatherer_start(struct gatherer *gatherer);
-bool gatherer_is_busy(const struct gatherer *gatherer);
+/* The steps of one gathering. It never fails. */
+must_use struct flow_next
+gatherer_run(struct flow *flow, struct gatherer *gatherer, unsigned next);
 
-/* Ends the current gathering after its step, and forgets what is left. */
+/* Ends this sweep's gathering after its step, and forgets what is left. */
 void gatherer_stop(struct gatherer *gatherer);
 
 #endif

@@ -1,15 +1,15 @@
 /*
- * The read check (read_check.h). One pass runs at a time. It lists the group's
- * bodies, and reads them in disk order. If the list cannot be sorted, the next
- * pass reads each body as it is listed.
+ * The read check (read_check.h). Each run of the job is a pass. It lists the
+ * group's bodies, and reads them in disk order. If the list cannot be sorted,
+ * the next pass reads each body as it is listed.
  */
 #include "node/jobs/upkeep/read_check.h"
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
-#include "node/core/node.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
+#include "node/jobs/upkeep/body_audit.h"
 #include "node/jobs/upkeep/row_walk.h"
 #include "store/bodies/body_bulk.h"
 #include "store/bodies/sorter.h"
@@ -61,15 +61,13 @@ struct pass {
 	uint64_t taken; /* from the sorter */
 };
 
+extern const struct job_type read_check_job;
+
 struct read_check {
-	struct node *node;
-	read_check_ended *ended;
-	void *arg;
+	struct job job;
 	struct list requests;
-	bool stopped;
 	bool unsorted; /* the next pass */
 
-	struct flow flow;
 	struct node_group *group; /* of the pass */
 	unsigned permille;
 	struct pass pass;
@@ -82,18 +80,13 @@ enum {
 	WORKED
 };
 
-static uint64_t now_ms(const struct read_check *check)
-{
-	return clock_mono_ms(io_loop_clock(check->node->main));
-}
-
 /* ---- requests ---- */
 
 static bool is_live(const struct read_check *check,
 		    const struct request *request)
 {
-	return now_ms(check) < request->expires_ms &&
-	       node_group_find(check->node, request->group->number) ==
+	return job_now_ms(&check->job) < request->expires_ms &&
+	       node_group_find(check->job.node, request->group->number) ==
 		       request->group;
 }
 
@@ -116,7 +109,7 @@ static bool pass_is_wanted(const struct read_check *check)
 		struct request *request = LIST_ENTRY(it, struct request, link);
 
 		if (request->running && is_live(check, request))
-			return !check->stopped;
+			return true;
 	}
 	return false;
 }
@@ -131,7 +124,7 @@ static void list_body(struct read_check *check, const struct sha256 *hash)
 	bool located;
 
 	pass->listed++;
-	located = body_find_location(check->node->bodies, hash, &at);
+	located = body_find_location(check->job.node->bodies, hash, &at);
 	pass->lacks |= !located;
 	if (located && pass->sorter) {
 		record.segment = sorter_big_endian(at.segment);
@@ -184,7 +177,7 @@ static void read_some(struct read_check *check)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < unread->len / SHA256_SIZE; i++) {
-		enum err err = body_check(check->node->bodies, &hashes[i]);
+		enum err err = body_check(check->job.node->bodies, &hashes[i]);
 
 		if (err && err != ERR_CORRUPT && err != ERR_MISSING_BODY)
 			hashes[kept++] = hashes[i];
@@ -282,20 +275,18 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the read check", steps);
 
-/* ---- passes ---- */
-
-static void start_next(struct read_check *check);
+/* ---- the job ---- */
 
 /* A failure ends the requests. They go last when they are repeated. */
-static void pass_ended(struct flow *flow)
+static void end_pass(struct job *job)
 {
-	struct read_check *check = flow->owner;
+	struct read_check *check = job->state;
 	struct pass *pass = &check->pass;
 
 	LIST_FOREACH (&check->requests, it) {
 		struct request *request = LIST_ENTRY(it, struct request, link);
 
-		if (request->running && flow->err)
+		if (request->running && job->err)
 			request->expires_ms = 0;
 		else if (request->running)
 			request->index = pass->index;
@@ -304,22 +295,21 @@ static void pass_ended(struct flow *flow)
 	if (pass->sort_failed)
 		LOG_WARN("group %u: cannot sort the bodies for the read check: "
 			 "%s; it reads them in the order of the messages",
-			 check->group->number, err_text(flow->err));
+			 check->group->number, err_text(job->err));
 	check->unsorted = pass->sort_failed;
 	row_walk_free(&pass->rows);
 	sorter_free(&pass->sorter);
 	buf_fini(&pass->unread);
-	if (!flow->err)
-		check->ended(check->arg, check->group, pass->lacks);
-	start_next(check);
+	if (!job->err)
+		body_audit_reads_ended(check->group, pass->lacks);
+	job_run_within(job, 0);
 }
 
-static void start_next(struct read_check *check)
+static bool choose_group(struct job *job)
 {
+	struct read_check *check = job->state;
 	struct node_group *group = NULL;
 
-	if (check->stopped || flow_is_active(&check->flow))
-		return;
 	forget_expired(check);
 	LIST_FOREACH (&check->requests, it) {
 		struct request *request = LIST_ENTRY(it, struct request, link);
@@ -329,13 +319,40 @@ static void start_next(struct read_check *check)
 		group = request->group;
 		request->running = true;
 	}
-	if (!group)
-		return;
 	check->group = group;
 	check->permille = 0;
 	check->pass = (struct pass){ 0 };
-	flow_start(&check->flow, &table, pass_ended);
+	return group != NULL;
 }
+
+static void init(struct job *job)
+{
+	struct read_check *check = job->state;
+
+	list_init(&check->requests);
+}
+
+static void fini(struct job *job)
+{
+	struct read_check *check = job->state;
+	struct list *link;
+
+	while ((link = list_take(&check->requests)))
+		mem_free(LIST_ENTRY(link, struct request, link));
+}
+
+const struct job_type read_check_job = {
+	.name = "read-check",
+	JOB_STATE(struct read_check),
+	.table = &table,
+	.is_wanted = choose_group,
+	.is_basic = true,
+	.init = init,
+	.end = end_pass,
+	.fini = fini,
+};
+
+/* ---- for the audit ---- */
 
 static struct request *request_get(struct read_check *check,
 				   struct node_group *group, uint64_t token)
@@ -360,25 +377,28 @@ static struct request *request_get(struct read_check *check,
 	return request;
 }
 
-uint64_t read_check_ask(struct read_check *check, struct node_group *group,
-			uint64_t token)
+uint64_t read_check_ask(struct node_group *group, uint64_t token)
 {
+	struct read_check *check = job_state(group->node, &read_check_job);
 	struct request *request;
 	uint64_t index;
 
 	forget_expired(check);
 	request = request_get(check, group, token);
 	index = request->index;
-	request->asked_ms = now_ms(check);
+	request->asked_ms = job_now_ms(&check->job);
 	request->expires_ms =
 		request->asked_ms + (index > 0 ? DONE_KEPT_MS : OPEN_KEPT_MS);
-	start_next(check);
+	if (index == 0)
+		job_run_within(&check->job, 0);
 	return index;
 }
 
-bool read_check_progress(const struct read_check *check,
-			 const struct node_group *group, unsigned *permille_r)
+bool read_check_progress(const struct node_group *group, unsigned *permille_r)
 {
+	const struct read_check *check =
+		job_state(group->node, &read_check_job);
+
 	LIST_FOREACH (&check->requests, it) {
 		struct request *request = LIST_ENTRY(it, struct request, link);
 
@@ -389,39 +409,4 @@ bool read_check_progress(const struct read_check *check,
 		return true;
 	}
 	return false;
-}
-
-/* ---- life ---- */
-
-struct read_check *read_check_new(struct node *node, read_check_ended *ended,
-				  void *arg)
-{
-	struct read_check *check = mem_zalloc(1, sizeof(*check));
-
-	check->node = node;
-	check->ended = ended;
-	check->arg = arg;
-	list_init(&check->requests);
-	flow_init(&check->flow, node, node->main, check);
-	return check;
-}
-
-void read_check_stop(struct read_check *check)
-{
-	check->stopped = true;
-}
-
-bool read_check_is_busy(const struct read_check *check)
-{
-	return flow_is_active(&check->flow);
-}
-
-void read_check_free(struct read_check **checkp)
-{
-	struct list *link;
-
-	while ((link = list_take(&(*checkp)->requests)))
-		mem_free(LIST_ENTRY(link, struct request, link));
-	mem_free(*checkp);
-	*checkp = NULL;
 }

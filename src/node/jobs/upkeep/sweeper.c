@@ -13,9 +13,8 @@
 #include "base/mem.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
-#include "node/core/node.h"
-#include "node/flow/flow.h"
-#include "node/jobs/upkeep/gatherer.h"
+#include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/marks.h"
 #include "node/jobs/upkeep/unnamed.h"
 #include "node/jobs/witness.h"
@@ -38,9 +37,6 @@ struct known_moves {
 
 struct sweeper {
 	struct node *node;
-	upkeep_done *done;
-	void *arg;
-	bool stopped;
 
 	/* from one sweep to the next */
 	uint64_t full_at_ms;
@@ -50,10 +46,8 @@ struct sweeper {
 	uint64_t trusts_until_ms;     /* in the bucket */
 	_Atomic bool has_kept_placed; /* for lack of that trust */
 	struct body_watch *deferred;  /* only its queue is used */
-	struct gatherer *gatherer;    /* runs after the flow */
 
 	/* this sweep */
-	struct flow flow;
 	struct buf candidates; /* prefixes, if it is partial */
 	struct marks *marks;
 	bool more;
@@ -64,12 +58,9 @@ struct sweeper {
 	struct replica_checkpoint checkpoint;
 	struct known_moves moves;
 	struct body_sweep sweep;
-	bool is_awaited; /* by the next sweep */
-	struct upkeep_result result;
 };
 
 enum {
-	CHOOSE,
 	MARK,
 	MARKED,
 	SAVE_PLACES,
@@ -99,22 +90,17 @@ static struct body_stats stats_of(const struct sweeper *sweeper)
  */
 static bool user_moves(struct sweeper *sweeper, uint32_t group)
 {
-	struct replica *directory = node_directory(sweeper->node);
-	uint64_t applied = replica_applied(directory);
+	uint64_t applied = replica_applied(node_directory(sweeper->node));
 	struct known_moves *moves = &sweeper->moves;
 
 	if (applied != moves->applied) {
-		struct store_env *env = replica_env(directory);
 		struct store_txn *txn;
-		enum err err;
 
-		if (!env || store_read_begin(env, &txn))
+		if (!node_read_begin(sweeper->node, 0, &txn))
 			return true;
 		moves->count = directory_moves(txn, &moves->intents_after,
 					       moves->list);
-		err = store_txn_error(txn);
-		store_end(&txn);
-		if (err)
+		if (!node_read_end(&txn))
 			return true;
 		moves->applied = applied;
 	}
@@ -218,16 +204,15 @@ static bool take_candidates(struct sweeper *sweeper)
 	return complete;
 }
 
-static struct flow_next choose(struct flow *flow)
+bool sweeper_begin(struct sweeper *sweeper)
 {
-	struct sweeper *sweeper = flow->owner;
 	uint64_t now = now_ms(sweeper);
 	bool partial = take_candidates(sweeper) && now < sweeper->full_at_ms;
 	struct marks_options options = { .seed = now };
 
-	sweeper->releases = witness_release_begin(flow->node->witness);
+	sweeper->releases = witness_release_begin(sweeper->node->witness);
 	if (sweeper->releases) {
-		options.witness = flow->node->witness;
+		options.witness = sweeper->node->witness;
 		partial = false;
 	}
 	if (partial) {
@@ -237,16 +222,14 @@ static struct flow_next choose(struct flow *flow)
 		buf_fini(&sweeper->candidates);
 		options.expected = stats_of(sweeper).bodies;
 		sweeper->full_at_ms = now + FULL_MS;
-		gatherer_want_all(sweeper->gatherer);
 	}
-	sweeper->marks = marks_new(flow->node, &options);
+	sweeper->marks = marks_new(sweeper->node, &options);
 	sweeper->progress_at_ms = now + PROGRESS_MS;
 	sweeper->next_group = 1;
 	sweeper->keeps_placed = false;
 	sweeper->moves = (struct known_moves){ 0 };
 	sweeper->sweep = (struct body_sweep){
-		.home = flow->home,
-		.owner = flow,
+		.home = io_loop_executor(sweeper->node->main),
 		.is_resolved = is_resolved,
 		.is_named = is_named,
 		.defer = defer,
@@ -254,7 +237,7 @@ static struct flow_next choose(struct flow *flow)
 		.partial = partial,
 		.new_segments = sweeper->new_segments,
 	};
-	return flow_go(flow, MARK);
+	return !partial;
 }
 
 static enum err mark_some(struct flow *flow)
@@ -274,7 +257,7 @@ static struct flow_next marked(struct flow *flow)
 	struct sweeper *sweeper = flow->owner;
 	struct marks_status status = marks_status(sweeper->marks);
 
-	if (sweeper->stopped)
+	if (job_of(flow)->is_stopped)
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (now_ms(sweeper) >= sweeper->progress_at_ms) {
 		sweeper->progress_at_ms = now_ms(sweeper) + PROGRESS_MS;
@@ -291,7 +274,7 @@ static void places_saved(struct task *task)
 		container_of(task, struct sweeper, checkpoint.task);
 	enum err err = sweeper->checkpoint.err;
 
-	flow_resume(&sweeper->flow, err == ERR_FULL ? ERR_NONE : err);
+	flow_resume(sweeper->sweep.owner, err == ERR_FULL ? ERR_NONE : err);
 }
 
 static enum err want_no_places(struct flow *flow unused_arg,
@@ -309,7 +292,7 @@ static struct flow_next save_places(struct flow *flow)
 	struct sweeper *sweeper = flow->owner;
 	const struct node_group *group;
 
-	if (sweeper->stopped)
+	if (job_of(flow)->is_stopped)
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (sweeper->next_group >= flow->node->group_count ||
 	    flow->node->is_witness)
@@ -330,7 +313,7 @@ static struct flow_next confirm(struct flow *flow)
 	struct sweeper *sweeper = flow->owner;
 	enum witness_verdict verdict = WITNESS_CONFIRMED;
 
-	if (sweeper->stopped)
+	if (job_of(flow)->is_stopped)
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (sweeper->releases)
 		verdict = witness_release_confirm(flow->node->witness);
@@ -370,7 +353,6 @@ static struct flow_next drop(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[CHOOSE] = { "choose the bodies", choose, THEN(MARK) },
 	[MARK] = { "mark", mark, THEN(MARKED), WAITS_LONG },
 	[MARKED] = { "report progress", marked, THEN(MARK, SAVE_PLACES) },
 	[SAVE_PLACES] = { "checkpoint the places", save_places,
@@ -383,68 +365,45 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the sweep", steps);
 
-static void gathered(void *arg)
+struct flow_next sweeper_run(struct flow *flow, struct sweeper *sweeper,
+			     unsigned next)
 {
-	struct sweeper *sweeper = arg;
-	const struct upkeep_result result = sweeper->result;
-
-	sweeper->done(sweeper->arg, &result);
+	sweeper->sweep.owner = flow;
+	return flow_call_for(flow, &table, sweeper, next);
 }
 
-static void ended(struct flow *flow)
+void sweeper_end(struct sweeper *sweeper, enum err err,
+		 struct upkeep_result *result)
 {
-	struct sweeper *sweeper = flow->owner;
+	const struct body_sweep *sweep = &sweeper->sweep;
 	struct marks_status status = marks_status(sweeper->marks);
 	bool stale = status.spoiled ||
-		     sweeper->group_changes != flow->node->group_changes;
-	const struct upkeep_result result = {
-		.err = stale ? ERR_STALE : flow->err,
-		.bodies = sweeper->sweep.bodies,
-		.holds = sweeper->sweep.holds,
-		.octets = sweeper->sweep.octets,
-	};
+		     sweeper->group_changes != sweeper->node->group_changes;
 
+	result->err = stale ? ERR_STALE : err;
+	result->bodies += sweep->bodies;
+	result->holds += sweep->holds;
+	result->octets += sweep->octets;
 	marks_free(&sweeper->marks);
-	witness_release_end(flow->node->witness, !result.err);
+	witness_release_end(sweeper->node->witness, !result->err);
 	buf_fini(&sweeper->candidates);
-	sweeper->new_segments = sweeper->sweep.new_segments;
+	sweeper->new_segments = sweep->new_segments;
 	sweeper->holds_left = stats_of(sweeper).holds;
 	/* Deleting a quarantined replica queues nothing. */
-	if (result.err || status.quarantine || !status.any_index)
+	if (result->err || status.quarantine || !status.any_index)
 		sweeper_want_full(sweeper);
-	if (result.bodies > 0 && sweeper->sweep.partial)
+	if (sweep->bodies > 0 && sweep->partial)
 		PROBE("sweep: a partial one drops a body");
-	if (result.bodies > 0 && sweeper->releases)
+	if (sweep->bodies > 0 && sweeper->releases)
 		PROBE("sweep: a witness releases a body");
-	else if (result.bodies > 0)
+	else if (sweep->bodies > 0)
 		LOG_INFO("sweep: %" PRIu64 " bodies dropped, %" PRIu64
 			 " bytes freed (%s, %" PRIu64 " rows read)",
-			 result.bodies, result.octets,
-			 sweeper->sweep.partial ? "partial" : "full",
-			 status.read);
-	sweeper->result = result;
-	if (result.err || sweeper->stopped || flow->node->is_witness) {
-		sweeper->done(sweeper->arg, &result);
-		return;
-	}
-	gatherer_start(sweeper->gatherer);
-	if (sweeper->is_awaited) /* it only frees its temporary file */
-		gatherer_stop(sweeper->gatherer);
+			 sweep->bodies, sweep->octets,
+			 sweep->partial ? "partial" : "full", status.read);
 }
 
-/* ---- for upkeep.c ---- */
-
-void sweeper_start(struct sweeper *sweeper)
-{
-	sweeper->is_awaited = false;
-	flow_start(&sweeper->flow, &table, ended);
-}
-
-void sweeper_hurry(struct sweeper *sweeper)
-{
-	sweeper->is_awaited = true;
-	gatherer_stop(sweeper->gatherer);
-}
+/* ---- between sweeps ---- */
 
 void sweeper_want_full(struct sweeper *sweeper)
 {
@@ -476,32 +435,18 @@ bool sweeper_has_backlog(struct sweeper *sweeper)
 		stats_of(sweeper).holds >= sweeper->holds_left + BACKLOG);
 }
 
-struct sweeper *sweeper_new(struct node *node, upkeep_done *done, void *arg)
+struct sweeper *sweeper_new(struct node *node)
 {
 	struct sweeper *sweeper = mem_zalloc(1, sizeof(*sweeper));
 
 	sweeper->node = node;
-	sweeper->done = done;
-	sweeper->arg = arg;
 	sweeper->deferred = body_watch_new();
-	sweeper->gatherer = gatherer_new(node, gathered, sweeper);
-	flow_init(&sweeper->flow, node, node->main, sweeper);
 	return sweeper;
-}
-
-void sweeper_stop(struct sweeper *sweeper)
-{
-	if (flow_is_active(&sweeper->flow) ||
-	    gatherer_is_busy(sweeper->gatherer)) /* ends DROP early */
-		body_store_caught_up(sweeper->node->bodies, false);
-	sweeper->stopped = true;
-	sweeper_hurry(sweeper);
 }
 
 void sweeper_free(struct sweeper **sweeperp)
 {
 	body_watch_free(&(*sweeperp)->deferred);
-	gatherer_free(&(*sweeperp)->gatherer);
 	mem_free(*sweeperp);
 	*sweeperp = NULL;
 }

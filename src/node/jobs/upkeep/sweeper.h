@@ -5,16 +5,12 @@
 #ifndef NODE_JOBS_SWEEPER_H
 #define NODE_JOBS_SWEEPER_H
 
-#include <stdbool.h>
-
+#include "node/flow/flow.h"
 #include "node/jobs/upkeep/upkeep.h"
 
-struct node;
 struct sweeper;
 
-/* `done` runs after each sweep. */
-struct sweeper *sweeper_new(struct node *node, upkeep_done *done, void *arg);
-void sweeper_stop(struct sweeper *sweeper);
+struct sweeper *sweeper_new(struct node *node);
 void sweeper_free(struct sweeper **sweeperp);
 
 /* Makes the next sweep a full one. */
@@ -29,13 +25,18 @@ bool sweeper_left_uploads(const struct sweeper *sweeper);
 /* A partial sweep should run now, before a queue overflows. */
 bool sweeper_has_backlog(struct sweeper *sweeper);
 
-/*
- * All groups must have caught up. The result is ERR_STALE if a group was added,
- * removed or replaced meanwhile: some garbage may be left then.
- */
-void sweeper_start(struct sweeper *sweeper);
+/* All groups must have caught up. Returns whether it is a full sweep. */
+bool sweeper_begin(struct sweeper *sweeper);
 
-/* Another sweep is wanted: this one leaves the gathering to it. */
-void sweeper_hurry(struct sweeper *sweeper);
+/* Its steps, in the flow of a job. */
+must_use struct flow_next sweeper_run(struct flow *flow,
+				      struct sweeper *sweeper, unsigned next);
+
+/*
+ * Adds to `result`, given the result of the steps. Its `err` is ERR_STALE if a
+ * group was added, removed or replaced meanwhile: some garbage may be left.
+ */
+void sweeper_end(struct sweeper *sweeper, enum err err,
+		 struct upkeep_result *result);
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "node/bodies/repair.h"
 #include "node/flow/job.h"
+#include "node/jobs/upkeep/gatherer.h"
 #include "node/jobs/upkeep/sweeper.h"
 #include "node/jobs/witness.h"
 
@@ -40,6 +41,7 @@ enum demand {
 struct upkeep {
 	struct job job;
 	struct sweeper *sweeper;
+	struct gatherer *gatherer;
 	unsigned caught_up; /* groups that have answered, in order */
 	bool anew;          /* the groups have changed during the read index */
 
@@ -69,6 +71,7 @@ enum {
 	CATCH_UP,
 	ANSWERED,
 	SWEEP,
+	GATHER,
 	SWEPT
 };
 
@@ -233,18 +236,19 @@ static struct flow_next sweep(struct flow *flow)
 	upkeep->began_ms = now;
 	upkeep->swept_changes = count_changes(flow->node);
 	upkeep->sweep_at_ms = now + TUNED(sweep_ms, UPKEEP_SWEEP_MS);
-	sweeper_start(upkeep->sweeper);
-	return flow_wait(SWEPT);
+	gatherer_prepare(upkeep->gatherer, sweeper_begin(upkeep->sweeper));
+	return sweeper_run(flow, upkeep->sweeper, GATHER);
 }
 
-static void sweeper_ended(void *arg, const struct upkeep_result *result)
+static struct flow_next gather(struct flow *flow)
 {
-	struct upkeep *upkeep = arg;
+	struct upkeep *upkeep = flow->owner;
 
-	upkeep->result.bodies += result->bodies;
-	upkeep->result.holds += result->holds;
-	upkeep->result.octets += result->octets;
-	flow_resume(&upkeep->job.flow, result->err);
+	sweeper_end(upkeep->sweeper, flow->err, &upkeep->result);
+	if (upkeep->result.err || upkeep->job.is_stopped ||
+	    flow->node->is_witness)
+		return flow_go(flow, SWEPT);
+	return gatherer_run(flow, upkeep->gatherer, SWEPT);
 }
 
 static struct flow_next swept(struct flow *flow)
@@ -258,8 +262,8 @@ static struct flow_next swept(struct flow *flow)
 	upkeep->rested_at_ms = now + UPKEEP_PLACED_REST_FACTOR * took_ms;
 	if (sweeper_left_uploads(upkeep->sweeper))
 		upkeep->swept_changes = 0;
-	if (flow->err != ERR_STALE)
-		return end_sweep(flow, flow->err);
+	if (upkeep->result.err != ERR_STALE)
+		return end_sweep(flow, upkeep->result.err);
 	if (some_is_parked(flow->node) || ++upkeep->attempts == UPKEEP_ATTEMPTS)
 		return end_sweep(flow, ERR_UNAVAILABLE);
 	upkeep_groups_changed(upkeep);
@@ -270,8 +274,9 @@ static struct flow_next swept(struct flow *flow)
 static const struct flow_step steps[] = {
 	[CATCH_UP] = { "wait for the groups", catch_up, THEN(ANSWERED, SWEEP) },
 	[ANSWERED] = { "catch up", answered, THEN(CATCH_UP), TAKES_ERRORS },
-	[SWEEP] = { "sweep", sweep, THEN(SWEPT), WAITS_LONG },
-	[SWEPT] = { "drop unused bodies", swept, THEN(CATCH_UP), TAKES_ERRORS },
+	[SWEEP] = { "sweep", sweep, THEN(GATHER) },
+	[GATHER] = { "gather", gather, THEN(SWEPT), TAKES_ERRORS },
+	[SWEPT] = { "drop unused bodies", swept, THEN(CATCH_UP) },
 };
 
 static const struct flow_table table = FLOW_TABLE("the sweep", steps);
@@ -287,7 +292,7 @@ enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 		return ERR_UNAVAILABLE;
 	upkeep->done = done;
 	upkeep->done_arg = arg;
-	sweeper_hurry(upkeep->sweeper);
+	gatherer_stop(upkeep->gatherer);
 	job_run_within(&upkeep->job, 0);
 	return ERR_NONE;
 }
@@ -314,7 +319,7 @@ void upkeep_reclaim(struct upkeep *upkeep)
 	const struct node *node = upkeep->job.node;
 
 	body_store_doubt_space(node->bodies);
-	sweeper_hurry(upkeep->sweeper);
+	gatherer_stop(upkeep->gatherer);
 	if (upkeep->demand != DEMAND_NONE || some_is_parked(node) ||
 	    job_now_ms(&upkeep->job) < upkeep->reclaim_at_ms ||
 	    count_changes(node) == upkeep->swept_changes)
@@ -339,7 +344,8 @@ static void init(struct job *job)
 	uint64_t now = job_now_ms(job);
 
 	job->node->upkeep = upkeep;
-	upkeep->sweeper = sweeper_new(job->node, sweeper_ended, upkeep);
+	upkeep->sweeper = sweeper_new(job->node);
+	upkeep->gatherer = gatherer_new();
 	/* The first one early: a node that is started daily sweeps as well. */
 	upkeep->sweep_at_ms =
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
@@ -350,7 +356,9 @@ static void stop(struct job *job)
 {
 	struct upkeep *upkeep = job->state;
 
-	sweeper_stop(upkeep->sweeper);
+	if (upkeep->demand != DEMAND_NONE) /* this ends the dropping early */
+		body_store_caught_up(job->node->bodies, false);
+	gatherer_stop(upkeep->gatherer);
 	if (upkeep->done && upkeep->demand != DEMAND_CLIENT)
 		answer(upkeep,
 		       (struct upkeep_result){ .err = ERR_UNAVAILABLE });
@@ -361,6 +369,7 @@ static void fini(struct job *job)
 	struct upkeep *upkeep = job->state;
 
 	sweeper_free(&upkeep->sweeper);
+	gatherer_free(&upkeep->gatherer);
 }
 
 const struct job_type upkeep_job = {
