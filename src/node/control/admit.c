@@ -7,10 +7,9 @@
  */
 #include "node/control/admit.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/welcome.h"
 #include "node/control/returned.h"
@@ -18,33 +17,34 @@
 #include "node/core/node.h"
 #include "node/core/restart/removed.h"
 #include "node/core/roster.h"
+#include "node/flow/flow.h"
 
 /* Others change the record meanwhile: so often it is looked at again. */
 #define ADMIT_TRIES 20
 
 struct admit {
-	struct node *node;
-	struct peers_asked *asked;
-	struct welcome_ask ask;
-	uint32_t joiner; /* its node id */
-	uint64_t raft_id;
-	unsigned tries;
-	struct proposal proposal;
-	struct read_index read;
+	struct flow flow;
 	struct task task;
+	struct peers_asked *asked;
+	struct welcome_ask ask; /* borrowed until JOIN is encoded */
+	uint32_t joiner;        /* its node id */
+	unsigned tries;
+	struct buf answer;
+	const char *refusal; /* NULL: the error tells */
 };
 
-static void admit_free(struct admit *admit)
-{
-	proposal_fini(&admit->proposal);
-	mem_free(admit);
-}
+enum {
+	JOIN,
+	JOINED,
+	LOOK,
+	RECORD,
+	RECORDED
+};
 
 static void refuse(struct admit *admit, const char *text)
 {
 	LOG_WARN("refused a join request: %s", text);
-	peers_refuse(admit->node->peers, admit->asked, text);
-	admit_free(admit);
+	peers_refuse(admit->flow.node->peers, admit->asked, text);
 }
 
 static const char *refusal_text(enum err err)
@@ -70,71 +70,65 @@ static const char *refusal_text(enum err err)
 	}
 }
 
-static void look(struct admit *admit);
-
-static void propose(struct admit *admit, uint16_t kind, enum err err,
-		    proposal_done *done)
+static struct flow_next join(struct flow *flow)
 {
-	if (err) {
-		refuse(admit, err_text(err));
-		return;
-	}
-	if (kind == DIRECTORY_JOIN) /* its time decides on the token */
-		admit->proposal.time_ms = node_guarded_time_ms(admit->node);
-	admit->proposal.kind = kind;
-	admit->proposal.version = DIRECTORY_COMMAND_VERSION;
-	replica_propose(node_directory(admit->node), &admit->proposal, done);
+	struct admit *admit = flow->owner;
+	const struct welcome_ask *ask = &admit->ask;
+	struct directory_join command = {
+		.secret = ask->secret,
+		.name = ask->name,
+		.key_hash = sha256_slice(&admit->asked->key_hash),
+		.address_count = ask->address_count,
+		.feature_level = ask->feature_level,
+	};
+	enum err err;
+
+	if (admit->joiner)
+		return flow_go(flow, LOOK);
+	for (unsigned i = 0; i < ask->address_count; i++)
+		command.addresses[i] = ask->addresses[i];
+	err = directory_join_encode(&command, flow_command(flow));
+	if (err)
+		admit->refusal = err_text(err);
+	/* Its time decides on the token. */
+	flow->proposal.time_ms = node_guarded_time_ms(flow->node);
+	return flow_propose_at(flow, node_directory(flow->node), DIRECTORY_JOIN,
+			       err, JOINED);
 }
 
-static struct buf *body_of(struct admit *admit)
+static struct flow_next joined(struct flow *flow)
 {
-	proposal_fini(&admit->proposal);
-	proposal_init(&admit->proposal, io_loop_executor(admit->node->main),
-		      admit);
-	return &admit->proposal.body;
+	struct admit *admit = flow->owner;
+	struct directory_join_result result;
+
+	if (directory_join_result(flow_result(flow), &result))
+		return flow_end(flow, ERR_UNAVAILABLE);
+	admit->joiner = result.node;
+	return flow_go(flow, LOOK);
 }
 
-/* ---- the answer ---- */
-
-static void answer(struct admit *admit, struct store_txn *txn)
+/* Encodes the answer, or else the command that gives the joiner a replica. */
+static enum err answer_or_place(struct flow *flow, struct store_txn *txn)
 {
-	struct node *node = admit->node;
-	struct buf octets = { 0 };
-	enum err err = roster_encode(node, txn, admit->joiner, admit->raft_id,
-				     &octets);
-
-	store_end(&txn);
-	if (err) {
-		refuse(admit, err == ERR_LIMIT ? "the reply is too large"
-					       : refusal_text(err));
-	} else {
-		LOG_INFO("node %u is joining", admit->joiner);
-		peers_answer(node->peers, admit->asked, buf_slice(&octets));
-		admit_free(admit);
-	}
-	buf_fini(&octets);
-}
-
-/* ---- RECORD ---- */
-
-static void recorded(struct proposal *proposal)
-{
-	struct admit *admit = proposal->owner;
-	enum err err = proposal->err;
-
-	/* Somebody else was faster, perhaps with the very same. */
-	if (err == ERR_NONE || err == ERR_STALE || err == ERR_CANNOT)
-		look(admit);
-	else
-		refuse(admit, refusal_text(ERR_UNAVAILABLE));
-}
-
-static void record(struct admit *admit, struct directory_group *row)
-{
-	struct directory_group_put command = { .group = *row };
+	struct admit *admit = flow->owner;
+	struct directory_group_put command = { 0 };
 	struct directory_group *group = &command.group;
 	enum err err = ERR_LIMIT;
 
+	if (!directory_group_find(txn, 0, group)) {
+		admit->refusal =
+			"the directory has no placement record yet: try again";
+		return ERR_NOTFOUND;
+	}
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		if (group->replicas[i].node != admit->joiner)
+			continue;
+		err = roster_encode(flow->node, txn, admit->joiner,
+				    group->replicas[i].raft_id, &admit->answer);
+		if (err == ERR_LIMIT)
+			admit->refusal = "the reply is too large";
+		return err;
+	}
 	if (group->replica_count < DIRECTORY_REPLICAS_MAX) {
 		group->replicas[group->replica_count++] =
 			(struct directory_replica){
@@ -142,127 +136,94 @@ static void record(struct admit *admit, struct directory_group *row)
 				.role = DIRECTORY_REPLICA_STANDBY,
 				.state = DIRECTORY_REPLICA_JOINING,
 			};
-		err = directory_group_put_encode(&command, body_of(admit));
+		err = directory_group_put_encode(&command, flow_command(flow));
 	}
-	propose(admit, DIRECTORY_GROUP_PUT, err, recorded);
+	if (err)
+		admit->refusal = err_text(err);
+	return err;
 }
 
-/* ---- LOOK ---- */
-
-static uint64_t raft_id_of(const struct directory_group *row, uint32_t node)
+static struct flow_next look(struct flow *flow)
 {
-	for (unsigned i = 0; i < row->replica_count; i++)
-		if (row->replicas[i].node == node)
-			return row->replicas[i].raft_id;
-	return 0;
+	struct admit *admit = flow->owner;
+
+	if (admit->tries++ == ADMIT_TRIES)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return flow_read_directory(flow, answer_or_place, RECORD);
 }
 
-static void looked(struct read_index *read)
+static struct flow_next record(struct flow *flow)
 {
-	struct admit *admit = read->owner;
-	struct store_env *env = replica_env(node_directory(admit->node));
-	struct directory_group *row;
-	struct store_txn *txn;
+	const struct admit *admit = flow->owner;
 
-	if (read->err || !env || store_read_begin(env, &txn)) {
-		refuse(admit, refusal_text(ERR_UNAVAILABLE));
-		return;
-	}
-	row = mem_zalloc(1, sizeof(*row));
-	if (!directory_group_find(txn, 0, row)) {
-		store_end(&txn);
-		refuse(admit,
-		       "the directory has no placement record yet: try again");
-	} else if ((admit->raft_id = raft_id_of(row, admit->joiner))) {
-		answer(admit, txn);
+	if (admit->answer.len > 0)
+		return flow_end(flow, ERR_NONE);
+	return flow_propose_at(flow, node_directory(flow->node),
+			       DIRECTORY_GROUP_PUT, ERR_NONE, RECORDED);
+}
+
+/* Another node may have been faster, perhaps with the very same change. */
+static struct flow_next recorded(struct flow *flow)
+{
+	if (flow->err && flow->err != ERR_STALE && flow->err != ERR_CANNOT)
+		return flow_end(flow, ERR_UNAVAILABLE);
+	return flow_go(flow, LOOK);
+}
+
+static const struct flow_step steps[] = {
+	[JOIN] = { "add the member", join, THEN(JOINED, LOOK) },
+	[JOINED] = { "read its id", joined, THEN(LOOK) },
+	[LOOK] = { "find its replica", look, THEN(RECORD) },
+	[RECORD] = { "record a replica", record, THEN(RECORDED) },
+	[RECORDED] = { "read the result", recorded, THEN(LOOK), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a join request", steps);
+
+static void ended(struct flow *flow)
+{
+	struct admit *admit = flow->owner;
+
+	if (flow->err) {
+		refuse(admit, admit->refusal ? admit->refusal
+					     : refusal_text(flow->err));
 	} else {
-		record(admit, row); /* encoded before its slices go */
-		store_end(&txn);
+		LOG_INFO("node %u is joining", admit->joiner);
+		peers_answer(flow->node->peers, admit->asked,
+			     buf_slice(&admit->answer));
 	}
-	mem_free(row);
-}
-
-static void look(struct admit *admit)
-{
-	if (admit->tries++ == ADMIT_TRIES) {
-		refuse(admit, refusal_text(ERR_UNAVAILABLE));
-		return;
-	}
-	admit->read = (struct read_index){
-		.home = io_loop_executor(admit->node->main),
-		.owner = admit,
-	};
-	replica_read_index(node_directory(admit->node), &admit->read, looked);
-}
-
-/* ---- JOIN ---- */
-
-static void joined(struct proposal *proposal)
-{
-	struct admit *admit = proposal->owner;
-	struct directory_join_result result;
-
-	if (proposal->err) {
-		refuse(admit, refusal_text(proposal->err));
-		return;
-	}
-	if (directory_join_result(buf_slice(&proposal->result), &result)) {
-		refuse(admit, refusal_text(ERR_UNAVAILABLE));
-		return;
-	}
-	admit->joiner = result.node;
-	look(admit);
-}
-
-static void join(struct admit *admit, const struct welcome_ask *ask)
-{
-	struct directory_join command = {
-		.secret = ask->secret,
-		.name = ask->name,
-		.key_hash =
-			slice_of(admit->asked->key_hash.octets, SHA256_SIZE),
-		.address_count = ask->address_count,
-		.feature_level = ask->feature_level,
-	};
-
-	for (unsigned i = 0; i < ask->address_count; i++)
-		command.addresses[i] = ask->addresses[i];
-	propose(admit, DIRECTORY_JOIN,
-		directory_join_encode(&command, body_of(admit)), joined);
-}
-
-static void pass_on(struct admit *admit)
-{
-	returned_answer(admit->node, admit->asked);
-	admit_free(admit);
+	buf_fini(&admit->answer);
+	mem_free(admit);
 }
 
 static void begin(struct task *task)
 {
 	struct admit *admit = container_of(task, struct admit, task);
-	struct node *node = admit->node;
+	struct node *node = admit->flow.node;
 
-	if (!node->serving || !node->identity.ready || node->stopping)
+	if (!node->serving || !node->identity.ready || node->stopping) {
 		refuse(admit, "the contacted node is not a serving member");
-	else if (slice_eq(admit->asked->ask, SLICE_LIT(REMOVED_CALL)))
-		pass_on(admit);
-	else if (node->awaits_upgrade)
+	} else if (slice_eq(admit->asked->ask, SLICE_LIT(REMOVED_CALL))) {
+		returned_answer(node, admit->asked);
+	} else if (node->awaits_upgrade) {
 		refuse(admit, "the cluster's upgrade has not ended; see "
 			      "`murderctl status` there");
-	else if (welcome_ask_decode(admit->asked->ask, &admit->ask))
+	} else if (welcome_ask_decode(admit->asked->ask, &admit->ask)) {
 		refuse(admit,
 		       "the join request is from an incompatible release");
-	else
-		join(admit, &admit->ask);
+	} else {
+		flow_start(&admit->flow, &table, ended);
+		return;
+	}
+	mem_free(admit);
 }
 
 static struct admit *admit_new(struct node *node, struct peers_asked *asked)
 {
 	struct admit *admit = mem_zalloc(1, sizeof(*admit));
 
-	admit->node = node;
+	flow_init(&admit->flow, node, node->main, admit);
 	admit->asked = asked;
-	proposal_init(&admit->proposal, io_loop_executor(node->main), admit);
 	return admit;
 }
 
@@ -275,13 +236,17 @@ void admit_ask(struct node *node, struct peers_asked *asked)
 void admit_join(struct node *node, struct peers_asked *asked,
 		const struct welcome_ask *ask)
 {
-	join(admit_new(node, asked), ask);
+	struct admit *admit = admit_new(node, asked);
+
+	admit->ask = *ask;
+	flow_start(&admit->flow, &table, ended);
 }
 
 void admit_again(struct node *node, struct peers_asked *asked, uint32_t joiner)
 {
 	struct admit *admit = admit_new(node, asked);
 
+	MUST(joiner != 0);
 	admit->joiner = joiner;
-	look(admit);
+	flow_start(&admit->flow, &table, ended);
 }

@@ -1,9 +1,8 @@
 /*
  * A node asks to join, and this one, a member, answers (architecture.md 10).
  *
- *   JOIN: the directory takes the token and makes it a member -> LOOK: has the
- *   directory's own group a replica on it? -> (RECORD: one is put there) ->
- *   LOOK -> the answer: cluster, node id, replica, members
+ * The directory takes the token and makes the node a member. Its own group gets
+ * a replica there. The answer has the cluster, node id, replica and members.
  *
  * Whatever is lost on the way: who asks again with the same key and token gets
  * the same answer.

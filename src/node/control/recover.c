@@ -1,11 +1,9 @@
 /*
  * Going on with what is left (recover.h).
  *
- * GROUP 0, if it is lost -> MASTER: this node may vote in it -> MEMBERS: who is
- * silent is removed, one after the other -> GROUP n .. -> done
- *
- * GROUP is: LEAD (log loop) -> WAIT until the replica serves as the leader. The
- * directory comes first, as all others need its records.
+ * The directory comes first, as all other groups need its records. Then this
+ * node becomes a master, the silent members are removed, and the mail groups
+ * follow.
  *
  * Failures: a step that fails ends it with the reason; nothing has to be
  * undone, and whoever begins it anew finds less to do.
@@ -19,6 +17,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "node/core/trust/trust.h"
+#include "node/flow/flow.h"
 #include "raft/replica/replica_recover.h"
 #include "node/core/node.h"
 #include "node/core/roster.h"
@@ -30,7 +29,7 @@
 #define RECOVER_WAIT_MS 30000 /* an election, and a slow disk */
 
 struct recover {
-	struct node *node;
+	struct flow flow;
 	recover_done *done;
 	void *arg;
 	struct recover_plan plan;
@@ -41,15 +40,20 @@ struct recover {
 	struct survey survey;
 	uint64_t left[COMPAT_SERVERS_MAX];
 	struct replica_recovery recovery;
-	struct timer look;
-	struct timer again;
 	bool ends_catch_up;
 	uint64_t until_ms;
-	struct task task;
-	enum err err;
 
-	struct proposal proposal;
+	uint16_t kind; /* of the command for the members */
 	struct buf why;
+};
+
+enum {
+	NEXT_GROUP,
+	LEAD,
+	LED,
+	AWAIT_LEAD,
+	MEMBERS,
+	MEMBER_SET
 };
 
 /* ---- looking ---- */
@@ -196,111 +200,15 @@ enum err recover_look(const struct node *node, struct recover_plan *plan_r,
 	return err ? err : check_refusals(node, plan_r, why);
 }
 
-/* ---- the end ---- */
+/* ---- one group ---- */
 
-static void finish(struct recover *recover, enum err err)
-{
-	struct node *node = recover->node;
-
-	node->recover = NULL;
-	if (err)
-		LOG_ERROR("recover: %s: %s", buf_cstr(&recover->why),
-			  err_text(err));
-	recover->done(recover->arg, err, buf_cstr(&recover->why));
-	proposal_fini(&recover->proposal);
-	buf_fini(&recover->why);
-	mem_free(recover);
-	if (node->stop_asked)
-		node_stop(node);
-}
-
-/* ---- GROUP ---- */
-
-static void group_next(struct recover *recover);
-static void members_begin(struct recover *recover);
-
-static void group_done(struct recover *recover)
-{
-	bool was_directory = recover->survey.group == 0;
-
-	recover->place++;
-	if (was_directory)
-		members_begin(recover);
-	else
-		group_next(recover);
-}
-
-static uint64_t now_ms(const struct recover *recover)
-{
-	return clock_mono_ms(io_loop_clock(recover->node->main));
-}
-
-static void look(struct timer *timer)
-{
-	struct recover *recover = container_of(timer, struct recover, look);
-	struct replica_status status;
-
-	replica_get_status(node_replica(recover->node, recover->survey.group),
-			   &status);
-	if (status.leader) {
-		group_done(recover);
-	} else if (now_ms(recover) >= recover->until_ms ||
-		   recover->node->stop_asked) {
-		buf_printf(&recover->why, "group %u has no leader yet",
-			   recover->survey.group);
-		finish(recover, ERR_TIMEOUT);
-	} else {
-		timer_set(io_loop_timers(recover->node->main), timer,
-			  RECOVER_LOOK_MS);
-	}
-}
-
-static void led(struct task *task)
-{
-	struct recover *recover = container_of(task, struct recover, task);
-
-	recover->ends_catch_up |= recover->err == ERR_BUSY;
-	if (recover->ends_catch_up &&
-	    (recover->err == ERR_BUSY || recover->err == ERR_INUSE) &&
-	    now_ms(recover) < recover->until_ms && !recover->node->stop_asked) {
-		timer_set(io_loop_timers(recover->node->main), &recover->again,
-			  RECOVER_LOOK_MS);
-		return;
-	}
-	if (recover->err) {
-		buf_printf(&recover->why, "group %u", recover->survey.group);
-		finish(recover, recover->err);
-		return;
-	}
-	recover->until_ms = now_ms(recover) + RECOVER_WAIT_MS;
-	timer_set(io_loop_timers(recover->node->main), &recover->look,
-		  RECOVER_LOOK_MS);
-}
-
-static void lead(struct task *task)
-{
-	struct recover *recover = container_of(task, struct recover, task);
-	struct node *node = recover->node;
-
-	recover->err = replica_recover(
-		node_replica(node, recover->survey.group), &recover->recovery);
-	task_post(io_loop_executor(node->main), task, led);
-}
-
-static void lead_again(struct timer *timer)
-{
-	struct recover *recover = container_of(timer, struct recover, again);
-
-	task_post(io_loop_executor(recover->node->log), &recover->task, lead);
-}
-
-static void group_lead(struct recover *recover)
+static void plan_lead(struct recover *recover)
 {
 	const struct survey *survey = &recover->survey;
 	struct replica_recovery *recovery = &recover->recovery;
 
 	recover->ends_catch_up = false;
-	recover->until_ms = now_ms(recover) + RECOVER_WAIT_MS;
+	recover->until_ms = flow_now_ms(&recover->flow) + RECOVER_WAIT_MS;
 	*recovery = (struct replica_recovery){
 		.left = recover->left,
 		.deposes = survey_goes_back(survey),
@@ -311,84 +219,112 @@ static void group_lead(struct recover *recover)
 		if (server->term > recovery->term)
 			recovery->term = server->term;
 		if (server->votes &&
-		    survey_node(server) != recover->node->identity.node)
+		    survey_node(server) != recover->flow.node->identity.node)
 			recover->left[recovery->left_count++] = server->raft_id;
 	}
-	task_post(io_loop_executor(recover->node->log), &recover->task, lead);
 }
 
-static void group_next(struct recover *recover)
+static struct flow_next next_group(struct flow *flow)
 {
-	struct node *node = recover->node;
+	struct recover *recover = flow->owner;
+	struct node *node = flow->node;
 
-	for (; recover->place < atomic_load(&node->group_count);
-	     recover->place++) {
-		uint32_t group = node_group(node, recover->place)->number;
+	if (node->recover != recover) {
+		buf_add_str(&recover->why, "another recovery is in progress");
+		return flow_end(flow, ERR_INUSE);
+	}
+	while (recover->place < atomic_load(&node->group_count)) {
+		uint32_t group = node_group(node, recover->place++)->number;
 
 		if (survey_group(node, group, &recover->survey) &&
 		    recover->survey.verdict == SURVEY_LOST) {
-			group_lead(recover);
-			return;
+			plan_lead(recover);
+			return flow_go(flow, LEAD);
 		}
+		if (group == 0)
+			return flow_go(flow, MEMBERS);
 	}
-	finish(recover, ERR_NONE);
+	return flow_end(flow, ERR_NONE);
 }
 
-/* ---- MASTER, MEMBERS ---- */
-
-static void member_next(struct recover *recover);
-
-static void member_set(struct proposal *proposal)
+static enum err take_lead(struct flow *flow)
 {
-	struct recover *recover = proposal->owner;
+	struct recover *recover = flow->owner;
 
-	/* Somebody was faster: its row is looked at again. */
-	if (proposal->err && proposal->err != ERR_STALE) {
-		buf_add_str(&recover->why, "cannot update a member record");
-		finish(recover, proposal->err);
-	} else {
-		member_next(recover);
+	return replica_recover(node_replica(flow->node, recover->survey.group),
+			       &recover->recovery);
+}
+
+static struct flow_next lead(struct flow *flow)
+{
+	return flow_on(flow, io_loop_executor(flow->node->log), take_lead, LED);
+}
+
+static bool may_wait(const struct recover *recover)
+{
+	return flow_now_ms(&recover->flow) < recover->until_ms &&
+	       !recover->flow.node->stop_asked;
+}
+
+static struct flow_next led(struct flow *flow)
+{
+	struct recover *recover = flow->owner;
+	enum err err = flow->err;
+
+	recover->ends_catch_up |= err == ERR_BUSY;
+	if (recover->ends_catch_up && (err == ERR_BUSY || err == ERR_INUSE) &&
+	    may_wait(recover))
+		return flow_delay(flow, RECOVER_LOOK_MS, LEAD);
+	if (err) {
+		buf_printf(&recover->why, "group %u", recover->survey.group);
+		return flow_end(flow, err);
 	}
+	recover->until_ms = flow_now_ms(flow) + RECOVER_WAIT_MS;
+	return flow_delay(flow, RECOVER_LOOK_MS, AWAIT_LEAD);
 }
 
-static struct buf *command_of(struct recover *recover, uint16_t kind)
+static struct flow_next await_lead(struct flow *flow)
 {
-	proposal_fini(&recover->proposal);
-	proposal_init(&recover->proposal, io_loop_executor(recover->node->main),
-		      recover);
-	recover->proposal.kind = kind;
-	recover->proposal.version = DIRECTORY_COMMAND_VERSION;
-	return &recover->proposal.body;
+	struct recover *recover = flow->owner;
+	uint32_t group = recover->survey.group;
+
+	if (node_leads(flow->node, group))
+		return flow_go(flow, group == 0 ? MEMBERS : NEXT_GROUP);
+	if (may_wait(recover))
+		return flow_delay(flow, RECOVER_LOOK_MS, AWAIT_LEAD);
+	buf_printf(&recover->why, "group %u has no leader yet", group);
+	return flow_end(flow, ERR_TIMEOUT);
 }
 
-static void member_change(struct recover *recover,
-			  struct directory_member_set *command)
+/* ---- the members; ERR_END: no such change is left ---- */
+
+static enum err set_member(struct recover *recover,
+			   const struct directory_member_set *command)
 {
-	recover->err = directory_member_set_encode(
-		command, command_of(recover, DIRECTORY_MEMBER_SET));
+	recover->kind = DIRECTORY_MEMBER_SET;
+	return directory_member_set_encode(command,
+					   flow_command(&recover->flow));
 }
 
 /* Somebody must be left who votes in the directory. */
-static bool change_self(struct recover *recover, struct store_txn *txn)
+static enum err change_self(struct recover *recover, struct store_txn *txn)
 {
 	struct directory_member_set command = {
 		.fields = DIRECTORY_MEMBER_ROLES,
 	};
-	const struct node *node = recover->node;
-	struct replica_status status;
+	const struct node *node = recover->flow.node;
 
-	replica_get_status(node_directory(node), &status);
-	if (!status.leader && trust_of(node, node->identity.node) != TRUST_FULL)
-		return false; /* a master is left, and would refuse it */
+	if (!node_leads(node, 0) &&
+	    trust_of(node, node->identity.node) != TRUST_FULL)
+		return ERR_END; /* a master is left, and would refuse it */
 	if (!directory_member_find(txn, node->identity.node, &command.member) ||
 	    (command.member.roles & DIRECTORY_ROLE_MASTER) != 0)
-		return false;
+		return ERR_END;
 	command.member.roles |= DIRECTORY_ROLE_MASTER;
-	member_change(recover, &command);
-	return true;
+	return set_member(recover, &command);
 }
 
-static bool change_lost(struct recover *recover, struct store_txn *txn)
+static enum err change_lost(struct recover *recover, struct store_txn *txn)
 {
 	struct directory_member_set command = {
 		.fields = DIRECTORY_MEMBER_STATE,
@@ -401,64 +337,80 @@ static bool change_lost(struct recover *recover, struct store_txn *txn)
 		    command.member.state == DIRECTORY_MEMBER_REMOVED)
 			continue;
 		if (lost_node_get(txn, node) == LOST_NODE_NONE) {
-			recover->err = lost_node_encode(
-				node, LOST_NODE_LOST,
-				command_of(recover, DIRECTORY_SETTING_PUT));
-			return true;
+			recover->kind = DIRECTORY_SETTING_PUT;
+			return lost_node_encode(node, LOST_NODE_LOST,
+						flow_command(&recover->flow));
 		}
 		command.member.state = DIRECTORY_MEMBER_REMOVED;
 		command.member.successor = 0;
-		member_change(recover, &command);
-		return true;
+		return set_member(recover, &command);
 	}
-	return false;
+	return ERR_END;
 }
 
-static void member_next(struct recover *recover)
+static enum err find_change(struct flow *flow, struct store_txn *txn)
 {
-	struct replica *directory = node_directory(recover->node);
-	struct store_env *env = replica_env(directory);
-	struct store_txn *txn;
-	bool more;
+	enum err err = change_self(flow->owner, txn);
 
-	recover->err = ERR_NONE;
-	if (!env || store_read_begin(env, &txn)) {
+	return err == ERR_END ? change_lost(flow->owner, txn) : err;
+}
+
+static struct flow_next change_members(struct flow *flow)
+{
+	struct recover *recover = flow->owner;
+	enum err err = flow_read(flow, 0, find_change);
+
+	if (err == ERR_END)
+		return flow_go(flow, NEXT_GROUP);
+	if (err == ERR_UNAVAILABLE)
 		buf_add_str(&recover->why, "cannot read the directory");
-		finish(recover, ERR_UNAVAILABLE);
-		return;
-	}
-	more = change_self(recover, txn) || change_lost(recover, txn);
-	store_end(&txn);
-	if (recover->err) {
-		finish(recover, recover->err);
-		return;
-	}
-	if (!more) {
-		group_next(recover);
-		return;
-	}
-	replica_propose(directory, &recover->proposal, member_set);
+	if (err)
+		return flow_end(flow, err);
+	return flow_propose_at(flow, node_directory(flow->node), recover->kind,
+			       ERR_NONE, MEMBER_SET);
 }
 
-static void members_begin(struct recover *recover)
+/* ERR_STALE: the row has changed meanwhile, and is read again. */
+static struct flow_next member_set(struct flow *flow)
 {
-	recover->next_lost = 0;
-	member_next(recover);
+	struct recover *recover = flow->owner;
+
+	if (!flow->err || flow->err == ERR_STALE)
+		return flow_go(flow, MEMBERS);
+	buf_add_str(&recover->why, "cannot update a member record");
+	return flow_end(flow, flow->err);
 }
 
-/* ---- the beginning ---- */
+static const struct flow_step steps[] = {
+	[NEXT_GROUP] = { "find a lost group", next_group, THEN(LEAD, MEMBERS) },
+	[LEAD] = { "become its only voter", lead, THEN(LED) },
+	[LED] = { "read the result", led, THEN(LEAD, AWAIT_LEAD),
+		  TAKES_ERRORS },
+	[AWAIT_LEAD] = { "wait for the election", await_lead,
+			 THEN(AWAIT_LEAD, MEMBERS, NEXT_GROUP) },
+	[MEMBERS] = { "change a member", change_members,
+		      THEN(MEMBER_SET, NEXT_GROUP) },
+	[MEMBER_SET] = { "read the result", member_set, THEN(MEMBERS),
+			 TAKES_ERRORS },
+};
 
-static void begin(struct task *task)
+static const struct flow_table table = FLOW_TABLE("the recovery", steps);
+
+static void ended(struct flow *flow)
 {
-	struct recover *recover = container_of(task, struct recover, task);
+	struct recover *recover = flow->owner;
+	struct node *node = flow->node;
 
-	if (recover->err)
-		finish(recover, recover->err);
-	else if (survey_group(recover->node, 0, &recover->survey) &&
-		 recover->survey.verdict == SURVEY_LOST)
-		group_lead(recover);
-	else
-		group_done(recover); /* the directory is well */
+	if (node->recover == recover)
+		node->recover = NULL;
+	if (flow->err)
+		LOG_ERROR("recover: %s: %s", buf_cstr(&recover->why),
+			  err_text(flow->err));
+	recover->done(recover->arg, flow->err, buf_cstr(&recover->why));
+	buf_fini(&recover->why);
+	mem_free(recover);
+	if (node->stop_asked)
+		node_stop(node);
 }
 
 void recover_begin(struct node *node, const struct recover_plan *plan,
@@ -466,19 +418,11 @@ void recover_begin(struct node *node, const struct recover_plan *plan,
 {
 	struct recover *recover = mem_zalloc(1, sizeof(*recover));
 
-	recover->node = node;
 	recover->plan = *plan;
 	recover->done = done;
 	recover->arg = arg;
-	timer_init(&recover->again, lead_again);
-	timer_init(&recover->look, look);
-	proposal_init(&recover->proposal, io_loop_executor(node->main),
-		      recover);
-	if (node->recover) {
-		buf_add_str(&recover->why, "another recovery is in progress");
-		recover->err = ERR_INUSE;
-	} else {
+	if (!node->recover)
 		node->recover = recover;
-	}
-	task_post(io_loop_executor(node->main), &recover->task, begin);
+	flow_init(&recover->flow, node, node->main, recover);
+	flow_start(&recover->flow, &table, ended);
 }
