@@ -371,15 +371,15 @@ static void want_run(struct task *task)
 	mem_free(wanting);
 }
 
-void imports_want(struct imports *imports, uint32_t group,
-		  struct replica *replica, const struct replica_want *want)
+static void on_wanted(void *arg, const struct node_event *event)
 {
+	struct imports *imports = arg;
 	struct wanting *wanting = mem_zalloc(1, sizeof(*wanting));
 
 	wanting->imports = imports;
-	wanting->group = group;
-	wanting->replica = replica;
-	wanting->want = *want;
+	wanting->group = event->catch_up.group;
+	wanting->replica = event->catch_up.replica;
+	wanting->want = *event->catch_up.want;
 	task_post(io_loop_executor(peers_bulk_loop(imports->node->peers)),
 		  &wanting->task, want_run);
 }
@@ -389,12 +389,6 @@ void imports_want(struct imports *imports, uint32_t group,
 bool imports_are_busy(const struct imports *imports)
 {
 	return __atomic_load_n(&imports->count, __ATOMIC_SEQ_CST) > 0;
-}
-
-static void on_wanted(void *arg, const struct node_event *event)
-{
-	imports_want(arg, event->catch_up.group, event->catch_up.replica,
-		     event->catch_up.want);
 }
 
 struct imports *imports_new(struct node *node)

@@ -13,18 +13,11 @@
 
 #include <stdbool.h>
 
-#include "raft/replica/replica.h"
-#include "raft/replica/replica_import.h"
-
 struct imports;
 struct node;
 
 /* On the main loop, before the links start. */
 struct imports *imports_new(struct node *node);
-
-/* The hook want_import of a replica: on the log loop. */
-void imports_want(struct imports *imports, uint32_t group,
-		  struct replica *replica, const struct replica_want *want);
 
 /* Some are under way, here or to a peer. Any thread. */
 bool imports_are_busy(const struct imports *imports);

@@ -14,6 +14,7 @@
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/flow.h"
 #include "node/control/reports.h"
 
 /* Carried out at a time: one of each group that a node may lead. */
@@ -36,19 +37,22 @@ struct orders {
 };
 
 struct order_run {
+	struct flow flow;
 	struct orders *orders;
-	uint32_t group;
-	enum order_kind kind;
-	uint64_t raft_id;
-	uint64_t replaces;
+	struct order order; /* without its address */
 	char address[ORDER_ADDRESS_MAX + 1];
 	struct replica *replica;
 	struct replica_change change;
-	struct proposal proposal;
-	struct task task;
-	struct timer retry;
 	unsigned tries;
-	enum err err;
+};
+
+enum {
+	BEGIN,
+	PROMOTED,
+	DEMOTE,
+	DEMOTED,
+	TRANSFER,
+	TRANSFERRED
 };
 
 static const char *const kind_texts[] = {
@@ -60,72 +64,7 @@ static const char *const kind_texts[] = {
 	[ORDER_SWAP] = "passing a vote to replica",
 };
 
-static void log_result(const struct order_run *run, enum err err,
-		       const char *why)
-{
-	struct buf step = { 0 };
-
-	buf_printf(&step, "group %u: %s", run->group, kind_texts[run->kind]);
-	if (run->kind != ORDER_LEVEL)
-		buf_printf(&step, " %llx", (unsigned long long)run->raft_id);
-	if (err)
-		LOG_INFO("%s did not complete: %s", buf_cstr(&step),
-			 why ? why : err_text(err));
-	else
-		LOG_INFO("%s completed", buf_cstr(&step));
-	buf_fini(&step);
-}
-
-static void run_end(struct order_run *run, enum err err, const char *why)
-{
-	struct node *node = run->orders->node;
-
-	log_result(run, err, why);
-	run->orders->count--;
-	reports_hurry(node->reports);
-	mem_free(run);
-}
-
 /* ---- changes of the configuration ---- */
-
-static void changed(struct replica_change *change)
-{
-	run_end(change->owner, change->err, change->why);
-}
-
-static void demoted(struct replica_change *change)
-{
-	struct order_run *run = change->owner;
-
-	if (change->err != ERR_MISSING_BODY || ++run->tries == SWAP_TRIES)
-		changed(change);
-	else
-		timer_set(io_loop_timers(run->orders->node->main), &run->retry,
-			  SWAP_RETRY_MS);
-}
-
-static void demote(struct timer *timer)
-{
-	struct order_run *run = container_of(timer, struct order_run, retry);
-
-	replica_change(run->replica, &run->change, demoted);
-}
-
-/* Any other change after the promotion makes the demotion stale. */
-static void promoted(struct replica_change *change)
-{
-	struct order_run *run = change->owner;
-
-	if (change->err) {
-		changed(change);
-		return;
-	}
-	change->conf_index = change->index;
-	change->raft_id = run->replaces;
-	change->role = REPLICA_STANDBY;
-	timer_init(&run->retry, demote);
-	demote(&run->retry);
-}
 
 static enum replica_role role_of(unsigned vote)
 {
@@ -134,14 +73,20 @@ static enum replica_role role_of(unsigned vote)
 	return vote == REPORT_VOTE_STANDBY ? REPLICA_STANDBY : REPLICA_SPARE;
 }
 
-static void change(struct order_run *run, const struct order *order)
+static void changed(struct replica_change *change)
 {
-	struct node *node = run->orders->node;
+	flow_resume(change->owner, change->err);
+}
+
+static struct flow_next change(struct flow *flow)
+{
+	struct order_run *run = flow->owner;
+	const struct order *order = &run->order;
 	bool swaps = order->kind == ORDER_SWAP;
 
 	run->change = (struct replica_change){
-		.home = io_loop_executor(node->main),
-		.owner = run,
+		.home = flow->home,
+		.owner = flow,
 		.kind = order->kind == ORDER_ADD      ? REPLICA_ADD
 			: order->kind == ORDER_REMOVE ? REPLICA_REMOVE
 						      : REPLICA_ASSIGN,
@@ -150,71 +95,119 @@ static void change(struct order_run *run, const struct order *order)
 		.address = run->address,
 		.role = swaps ? REPLICA_VOTER : role_of(order->vote),
 	};
-	replica_change(run->replica, &run->change, swaps ? promoted : changed);
+	replica_change(run->replica, &run->change, changed);
+	return flow_wait(swaps ? PROMOTED : FLOW_DONE);
+}
+
+/* Any other change after the promotion makes the demotion stale. */
+static struct flow_next promoted(struct flow *flow)
+{
+	struct order_run *run = flow->owner;
+
+	run->change.conf_index = run->change.index;
+	run->change.raft_id = run->order.replaces;
+	run->change.role = REPLICA_STANDBY;
+	return flow_go(flow, DEMOTE);
+}
+
+static struct flow_next demote(struct flow *flow)
+{
+	struct order_run *run = flow->owner;
+
+	replica_change(run->replica, &run->change, changed);
+	return flow_wait(DEMOTED);
+}
+
+static struct flow_next demoted(struct flow *flow)
+{
+	struct order_run *run = flow->owner;
+
+	if (flow->err != ERR_MISSING_BODY || ++run->tries == SWAP_TRIES)
+		return flow_end(flow, flow->err);
+	return flow_delay(flow, SWAP_RETRY_MS, DEMOTE);
 }
 
 /* ---- transfer ---- */
 
-static void transfer(struct task *task);
-
-static void transfer_again(struct timer *timer)
+static enum err hand_over(struct flow *flow)
 {
-	struct order_run *run = container_of(timer, struct order_run, retry);
-	struct node *node = run->orders->node;
+	const struct order_run *run = flow->owner;
 
-	if (node_replica(node, run->group) == run->replica)
-		task_post(io_loop_executor(node->log), &run->task, transfer);
-	else
-		run_end(run, ERR_NOT_LEADER, NULL);
+	return replica_transfer(run->replica, run->order.raft_id);
 }
 
-static void transferred(struct task *task)
+static struct flow_next transfer(struct flow *flow)
 {
-	struct order_run *run = container_of(task, struct order_run, task);
+	const struct order_run *run = flow->owner;
 
-	if (run->err != ERR_BUSY || ++run->tries == TRANSFER_TRIES) {
-		run_end(run, run->err, NULL);
-		return;
-	}
-	timer_init(&run->retry, transfer_again);
-	timer_set(io_loop_timers(run->orders->node->main), &run->retry,
-		  TRANSFER_RETRY_MS);
+	if (node_replica(flow->node, run->order.group) != run->replica)
+		return flow_end(flow, ERR_NOT_LEADER);
+	return flow_on(flow, io_loop_executor(flow->node->log), hand_over,
+		       TRANSFERRED);
 }
 
-static void transfer(struct task *task)
+static struct flow_next transferred(struct flow *flow)
 {
-	struct order_run *run = container_of(task, struct order_run, task);
+	struct order_run *run = flow->owner;
 
-	run->err = replica_transfer(run->replica, run->raft_id);
-	task_post(io_loop_executor(run->orders->node->main), &run->task,
-		  transferred);
-}
-
-/* ---- feature level ---- */
-
-static void raised(struct proposal *proposal)
-{
-	struct order_run *run = proposal->owner;
-	enum err err = proposal->err;
-
-	proposal_fini(&run->proposal);
-	run_end(run, err, NULL);
-}
-
-static void raise_level(struct order_run *run, uint32_t level)
-{
-	proposal_init(&run->proposal, io_loop_executor(run->orders->node->main),
-		      run);
-	slots_feature_level_body(level, &run->proposal.body);
-	run->proposal.kind = COMMAND_FEATURE_LEVEL;
-	replica_propose(run->replica, &run->proposal, raised);
+	if (flow->err != ERR_BUSY || ++run->tries == TRANSFER_TRIES)
+		return flow_end(flow, flow->err);
+	return flow_delay(flow, TRANSFER_RETRY_MS, TRANSFER);
 }
 
 /* ---- all ---- */
 
+static struct flow_next begin(struct flow *flow)
+{
+	const struct order_run *run = flow->owner;
+
+	if (run->order.kind == ORDER_TRANSFER)
+		return flow_go(flow, TRANSFER);
+	if (run->order.kind != ORDER_LEVEL)
+		return change(flow);
+	slots_feature_level_body(run->order.level, flow_command(flow));
+	return flow_propose_at(flow, run->replica, COMMAND_FEATURE_LEVEL,
+			       ERR_NONE, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[BEGIN] = { "change the group", begin, THEN(PROMOTED, TRANSFER),
+		    WAITS_LONG },
+	[PROMOTED] = { "choose the old voter", promoted, THEN(DEMOTE) },
+	[DEMOTE] = { "demote it", demote, THEN(DEMOTED), WAITS_LONG },
+	[DEMOTED] = { "wait", demoted, THEN(DEMOTE), TAKES_ERRORS },
+	[TRANSFER] = { "transfer leadership", transfer, THEN(TRANSFERRED) },
+	[TRANSFERRED] = { "wait", transferred, THEN(TRANSFER), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a planner request", steps);
+
+static void ended(struct flow *flow)
+{
+	struct order_run *run = flow->owner;
+	const struct order *order = &run->order;
+	const char *why = run->change.why;
+	struct buf step = { 0 };
+
+	buf_printf(&step, "group %u: %s", order->group,
+		   kind_texts[order->kind]);
+	if (order->kind != ORDER_LEVEL)
+		buf_printf(&step, " %llx", (unsigned long long)order->raft_id);
+	if (flow->err)
+		LOG_INFO("%s did not complete: %s", buf_cstr(&step),
+			 why ? why : err_text(flow->err));
+	else
+		LOG_INFO("%s completed", buf_cstr(&step));
+	buf_fini(&step);
+	run->orders->count--;
+	reports_hurry(flow->node->reports);
+	mem_free(run);
+}
+
 void orders_take(struct orders *orders, const struct order *order)
 {
-	struct replica *replica = node_replica(orders->node, order->group);
+	struct node *node = orders->node;
+	struct replica *replica = node_replica(node, order->group);
 	struct order_run *run;
 
 	if (!replica || orders->count == ORDERS_MAX)
@@ -222,20 +215,12 @@ void orders_take(struct orders *orders, const struct order *order)
 	run = mem_zalloc(1, sizeof(*run));
 	orders->count++;
 	run->orders = orders;
-	run->group = order->group;
-	run->kind = order->kind;
-	run->raft_id = order->raft_id;
-	run->replaces = order->replaces;
+	run->order = *order;
 	run->replica = replica;
 	if (order->address.len)
 		memcpy(run->address, order->address.data, order->address.len);
-	if (order->kind == ORDER_TRANSFER)
-		task_post(io_loop_executor(orders->node->log), &run->task,
-			  transfer);
-	else if (order->kind == ORDER_LEVEL)
-		raise_level(run, order->level);
-	else
-		change(run, order);
+	flow_init(&run->flow, node, node->main, run);
+	flow_start(&run->flow, &table, ended);
 }
 
 void orders_send(struct orders *orders, uint32_t node,

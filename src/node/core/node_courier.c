@@ -16,6 +16,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "node/core/health/disk_health.h"
+#include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "raft/apply/missing.h"
 #include "node/bodies/batch_wire.h"
@@ -30,19 +31,6 @@
 #define STANDBYS_MAX 4
 
 #define VOTERS_MAX 5
-
-/* False: there is no replica, it is parked, or it cannot be read. */
-static bool begin_read(struct replica *replica, struct store_txn **txn_r)
-{
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
-}
-
-static bool directory_read(const struct node *node, struct store_txn **txn_r)
-{
-	return begin_read(node_directory(node), txn_r);
-}
 
 static bool is_gone(struct store_txn *txn, uint32_t node)
 {
@@ -103,7 +91,7 @@ static enum err find_targets(void *arg, uint32_t group,
 	enum err err = ERR_NONE;
 
 	targets_r->count = 0;
-	if (!directory_read(node, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return ERR_UNAVAILABLE;
 	if (directory_group_find(txn, group, &row))
 		fill(node, txn, &row, targets_r);
@@ -129,7 +117,7 @@ static bool may(void *arg, uint32_t peer, enum courier_right right)
 	if (right != COURIER_MAY_READ_HELD &&
 	    trust_of(arg, peer) == TRUST_WITNESS)
 		return false;
-	if (!directory_read(arg, &txn))
+	if (!node_read_begin(arg, 0, &txn))
 		return false;
 	allowed = directory_member_find(txn, peer, &member) &&
 		  member.state != DIRECTORY_MEMBER_REMOVED &&
@@ -151,7 +139,7 @@ static bool awaits(void *arg, const struct body_hold *hold)
 	struct store_txn *txn;
 	bool is_open;
 
-	if (!begin_read(replica, &txn))
+	if (!replica || !node_read_begin(arg, hold->group, &txn))
 		return false;
 	is_open = !replica_op_resolved(replica, txn, &op) &&
 		  !store_txn_error(txn);
@@ -193,7 +181,7 @@ static void read_spilled(void *arg, uint32_t group, const struct sha256 *hash,
 {
 	struct store_txn *txn;
 
-	if (!begin_read(node_replica(arg, group), &txn))
+	if (!node_read_begin(arg, group, &txn))
 		return;
 	buf_add_slice(out, missing_spilled(txn, hash));
 	store_end(&txn);
@@ -373,7 +361,7 @@ static bool is_missing(void *arg, uint32_t group, const struct sha256 *hash)
 	enum missing_state state;
 	struct store_txn *txn;
 
-	if (!begin_read(node_replica(arg, group), &txn))
+	if (!node_read_begin(arg, group, &txn))
 		return false;
 	state = missing_state_of(txn, hash);
 	store_end(&txn);

@@ -19,11 +19,6 @@ enum {
 	GAVE_UP
 };
 
-static uint64_t now_ms(const struct flow *flow)
-{
-	return clock_mono_ms(io_loop_clock(flow->loop));
-}
-
 static struct flow_next begin(struct flow *flow)
 {
 	struct folder_move_wait *wait = flow->owner;
@@ -43,7 +38,7 @@ static struct flow_next begun(struct flow *flow)
 	flow->unknown = ERR_TIMEOUT;
 	wait->move = (struct directory_move){ .step = DIRECTORY_MOVE_COPYING };
 	wait->done = 0;
-	wait->advanced_ms = now_ms(flow);
+	wait->advanced_ms = flow_now_ms(flow);
 	return flow_check(
 		flow,
 		directory_move_folders_result(flow_result(flow), &wait->begun),
@@ -114,9 +109,9 @@ static struct flow_next judge(struct flow *flow)
 
 	if (wait->move.done != wait->done) {
 		wait->done = wait->move.done;
-		wait->advanced_ms = now_ms(flow);
+		wait->advanced_ms = flow_now_ms(flow);
 	}
-	is_late = now_ms(flow) - wait->advanced_ms >=
+	is_late = flow_now_ms(flow) - wait->advanced_ms >=
 		  TUNED(folder_move_idle_ms, FOLDER_MOVE_IDLE_MS);
 	if (wait->move.step == DIRECTORY_MOVE_ABORTED)
 		return rolled_back(flow, wait->move.reason);

@@ -74,7 +74,7 @@ static enum err read_key(struct flow *flow, struct store_txn *txn)
 static struct flow_next look(struct flow *flow)
 {
 	struct node *node = flow->node;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(flow->loop)) | 1;
+	uint64_t now_ms = flow_now_ms(flow) | 1;
 	uint64_t since_ms = atomic_load(&node->key_wanted_ms);
 	enum err err;
 

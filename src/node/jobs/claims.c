@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
 #include "node/flow/job.h"
 #include "raft/apply/slots.h"
 #include "node/jobs/claim_run.h"
@@ -53,12 +54,11 @@ enum {
 static bool is_from_afar(const struct node *node, uint32_t group,
 			 uint32_t proposer)
 {
-	struct store_env *env = replica_env(node_directory(node));
 	struct directory_group *row;
 	struct store_txn *txn;
 	bool has = false;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_begin(node, 0, &txn))
 		return false;
 	row = mem_zalloc(1, sizeof(*row));
 	if (directory_group_find(txn, group, row))

@@ -415,7 +415,7 @@ static struct flow_next end_pass(struct flow *flow)
 		return move_run_pause(flow, CLOSING_MS, CATCH_UP);
 	run->passes = 0;
 	run->frozen = true;
-	run->frozen_since_ms = move_run_now_ms(run);
+	run->frozen_since_ms = flow_now_ms(&run->flow);
 	return flow_go(flow, FREEZE);
 }
 
@@ -437,7 +437,7 @@ static struct flow_next freeze(struct flow *flow)
 static struct flow_next frozen(struct flow *flow)
 {
 	struct user_move_run *run = flow->owner;
-	uint64_t spent_ms = move_run_now_ms(run) - run->frozen_since_ms;
+	uint64_t spent_ms = flow_now_ms(&run->flow) - run->frozen_since_ms;
 	uint64_t left_ms =
 		spent_ms < run->freeze_ms ? run->freeze_ms - spent_ms : 0;
 	bool has_claim;

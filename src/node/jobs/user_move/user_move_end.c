@@ -55,7 +55,7 @@ static struct flow_next arrived(struct flow *flow)
 			 "paused for %llu ms",
 			 directory_move_noun(&run->move), run->move.user,
 			 run->move.source, run->move.target,
-			 (unsigned long long)(move_run_now_ms(run) -
+			 (unsigned long long)(flow_now_ms(&run->flow) -
 					      run->frozen_since_ms));
 	else
 		LOG_INFO("%s %s moved from group %u to group %u",

@@ -29,11 +29,6 @@ static struct timers *timers_of(const struct user_move_run *run)
 	return io_loop_timers(run->flow.loop);
 }
 
-uint64_t move_run_now_ms(const struct user_move_run *run)
-{
-	return clock_mono_ms(io_loop_clock(run->flow.loop));
-}
-
 /* ---- waits ---- */
 
 static void pause_ended(struct timer *timer)
@@ -182,7 +177,7 @@ enum {
 static struct flow_next send_report(struct flow *flow)
 {
 	struct user_move_run *run = flow->owner;
-	uint64_t now = move_run_now_ms(run);
+	uint64_t now = flow_now_ms(&run->flow);
 
 	if (run->frozen || now < run->reported_ms + PROGRESS_MS)
 		return flow_end(flow, ERR_NONE);
@@ -275,7 +270,7 @@ static enum directory_move_reason final_reason(enum err err)
 
 static bool is_stuck(struct user_move_run *run)
 {
-	uint64_t now = move_run_now_ms(run);
+	uint64_t now = flow_now_ms(&run->flow);
 
 	if (!run->stuck_since_ms)
 		run->stuck_since_ms = now;

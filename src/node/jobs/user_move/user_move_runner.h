@@ -58,8 +58,6 @@ extern const struct flow_table move_run_ending;
 /* Tells operators how far the move is, now and then. ERR_STALE: it is over. */
 extern const struct flow_table move_run_reporting;
 
-uint64_t move_run_now_ms(const struct user_move_run *run);
-
 /* Thaws the source in `ms`, unless `frozen` ends first. */
 void move_run_limit_freeze(struct user_move_run *run, uint64_t ms);
 

@@ -142,7 +142,7 @@ static void put_member(struct detacher *detacher,
 		command, flow_command(&detacher->flow));
 }
 
-/* Unlike own_row.h, this also clears it, and drops further addresses. */
+/* Unlike own_row.c, this also clears it, and drops further addresses. */
 static bool change_own_address(struct detacher *detacher, struct store_txn *txn)
 {
 	const struct settings *settings = detacher->node->settings;

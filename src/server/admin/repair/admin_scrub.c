@@ -1,6 +1,6 @@
 /*
  * `murderctl scrub`: begins a round in one group or in all; their leaders go on
- * with it (scrubber.h), and `status` has the outcome.
+ * with it (scrubber.c), and `status` has the outcome.
  *
  * LOOK: which groups are there -> a command into each, one after the other
  */
