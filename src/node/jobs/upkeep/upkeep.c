@@ -1,6 +1,7 @@
 /*
- * The job of the sweep (upkeep.h). Each run first makes sure that every local
- * group has answered a read index since the start, or since the groups changed.
+ * The job of the sweep (upkeep.h). Every local group must first have answered a
+ * read index since the start, or since the groups changed. No run waits for
+ * that, so a client gets its answer in time even if the log loop is stuck.
  *
  * What a sweep has seen also tells which bodies are missed for nothing
  * (unnamed.h): so one comes earlier if the repair finds bodies nowhere.
@@ -42,14 +43,21 @@ struct upkeep {
 	struct job job;
 	struct sweeper *sweeper;
 	struct gatherer *gatherer;
+
 	unsigned caught_up; /* groups that have answered, in order */
-	bool anew;          /* the groups have changed during the read index */
+	struct read_index read;
+	enum {
+		READ_NONE,
+		READ_UNDER_WAY,
+		READ_OUTDATED, /* the groups have changed meanwhile */
+	} reading;
 
 	upkeep_done *done; /* of the client; NULL: there is none */
 	void *done_arg;
 
 	/* The current sweep. */
 	enum demand demand;
+	bool has_begun;      /* it no longer waits for the groups */
 	uint64_t give_up_ms; /* of the wait for the groups */
 	unsigned attempts;
 	struct upkeep_result result; /* of all attempts */
@@ -69,7 +77,6 @@ struct upkeep {
 
 enum {
 	CATCH_UP,
-	ANSWERED,
 	SWEEP,
 	GATHER,
 	SWEPT
@@ -155,7 +162,7 @@ static void demand(struct upkeep *upkeep, enum demand whose)
 	await_groups(upkeep);
 }
 
-/* ---- the steps ---- */
+/* ---- the end of a sweep ---- */
 
 static void answer(struct upkeep *upkeep, struct upkeep_result result)
 {
@@ -165,14 +172,13 @@ static void answer(struct upkeep *upkeep, struct upkeep_result result)
 	done(upkeep->done_arg, &result);
 }
 
-static struct flow_next end_sweep(struct flow *flow, enum err err)
+/* Returns `err`. */
+static enum err end_sweep(struct upkeep *upkeep, enum err err)
 {
-	struct upkeep *upkeep = flow->owner;
 	enum demand whose = upkeep->demand;
 	uint64_t now = job_now_ms(&upkeep->job);
 
-	if (whose == DEMAND_NONE)
-		return flow_end(flow, err);
+	MUST(whose != DEMAND_NONE && !upkeep->has_begun);
 	upkeep->demand = DEMAND_NONE;
 	upkeep->result.err = err;
 	if (err) {
@@ -187,38 +193,43 @@ static struct flow_next end_sweep(struct flow *flow, enum err err)
 		answer(upkeep, upkeep->result);
 	else if (upkeep->done)
 		job_run_within(&upkeep->job, 0);
-	return flow_end(flow, err);
+	return err;
+}
+
+/* ---- the steps ---- */
+
+static void group_answered(struct read_index *read)
+{
+	struct upkeep *upkeep = read->owner;
+
+	upkeep->caught_up += !read->err && upkeep->reading == READ_UNDER_WAY;
+	upkeep->reading = READ_NONE;
+	if (!read->err)
+		job_run_within(&upkeep->job, 0);
 }
 
 static struct flow_next catch_up(struct flow *flow)
 {
 	struct upkeep *upkeep = flow->owner;
 	struct node *node = flow->node;
-	uint64_t now = job_now_ms(&upkeep->job);
 
-	if (upkeep->job.is_stopped)
-		return end_sweep(flow, ERR_UNAVAILABLE);
 	if (upkeep->demand == DEMAND_NONE && upkeep->done)
 		demand(upkeep, DEMAND_CLIENT);
 	if (upkeep->caught_up == node->group_count)
 		return flow_go(flow, SWEEP);
-	if (upkeep->demand != DEMAND_NONE && now >= upkeep->give_up_ms)
-		return end_sweep(flow, ERR_UNAVAILABLE);
-	upkeep->anew = false;
-	return flow_read_index_of(
-		flow, node_group(node, upkeep->caught_up)->replica, ANSWERED);
-}
-
-static struct flow_next answered(struct flow *flow)
-{
-	struct upkeep *upkeep = flow->owner;
-
-	if (flow->err && upkeep->demand == DEMAND_NONE)
-		return flow_end(flow, flow->err);
-	if (flow->err)
-		return flow_delay(flow, UPKEEP_ASK_MS, CATCH_UP);
-	upkeep->caught_up += !upkeep->anew;
-	return flow_go(flow, CATCH_UP);
+	if (upkeep->reading == READ_NONE) {
+		upkeep->reading = READ_UNDER_WAY;
+		upkeep->read = (struct read_index){ .home = flow->home,
+						    .owner = upkeep };
+		replica_read_index(node_group(node, upkeep->caught_up)->replica,
+				   &upkeep->read, group_answered);
+	}
+	if (upkeep->demand == DEMAND_NONE)
+		return flow_end(flow, ERR_NONE);
+	if (job_now_ms(&upkeep->job) >= upkeep->give_up_ms)
+		return flow_end(flow, end_sweep(upkeep, ERR_UNAVAILABLE));
+	job_run_within(&upkeep->job, UPKEEP_ASK_MS);
+	return flow_end(flow, ERR_NONE);
 }
 
 static struct flow_next sweep(struct flow *flow)
@@ -233,6 +244,7 @@ static struct flow_next sweep(struct flow *flow)
 		return flow_end(flow, ERR_NONE);
 	count_placed(upkeep, now);
 	upkeep->placed_bytes = 0;
+	upkeep->has_begun = true;
 	upkeep->began_ms = now;
 	upkeep->swept_changes = count_changes(flow->node);
 	upkeep->sweep_at_ms = now + TUNED(sweep_ms, UPKEEP_SWEEP_MS);
@@ -257,23 +269,24 @@ static struct flow_next swept(struct flow *flow)
 	uint64_t now = job_now_ms(&upkeep->job);
 	uint64_t took_ms = now - upkeep->began_ms;
 
+	upkeep->has_begun = false;
 	upkeep->missed_at_ms =
 		now + took_ms + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
 	upkeep->rested_at_ms = now + UPKEEP_PLACED_REST_FACTOR * took_ms;
 	if (sweeper_left_uploads(upkeep->sweeper))
 		upkeep->swept_changes = 0;
 	if (upkeep->result.err != ERR_STALE)
-		return end_sweep(flow, upkeep->result.err);
-	if (some_is_parked(flow->node) || ++upkeep->attempts == UPKEEP_ATTEMPTS)
-		return end_sweep(flow, ERR_UNAVAILABLE);
+		return flow_end(flow, end_sweep(upkeep, upkeep->result.err));
+	if (upkeep->job.is_stopped || some_is_parked(flow->node) ||
+	    ++upkeep->attempts == UPKEEP_ATTEMPTS)
+		return flow_end(flow, end_sweep(upkeep, ERR_UNAVAILABLE));
 	upkeep_groups_changed(upkeep);
 	await_groups(upkeep);
 	return flow_go(flow, CATCH_UP);
 }
 
 static const struct flow_step steps[] = {
-	[CATCH_UP] = { "wait for the groups", catch_up, THEN(ANSWERED, SWEEP) },
-	[ANSWERED] = { "catch up", answered, THEN(CATCH_UP), TAKES_ERRORS },
+	[CATCH_UP] = { "wait for the groups", catch_up, THEN(SWEEP) },
 	[SWEEP] = { "sweep", sweep, THEN(GATHER) },
 	[GATHER] = { "gather", gather, THEN(SWEPT), TAKES_ERRORS },
 	[SWEPT] = { "drop unused bodies", swept, THEN(CATCH_UP) },
@@ -332,7 +345,8 @@ void upkeep_groups_changed(struct upkeep *upkeep)
 {
 	body_store_caught_up(upkeep->job.node->bodies, false);
 	upkeep->caught_up = 0;
-	upkeep->anew = true;
+	if (upkeep->reading == READ_UNDER_WAY)
+		upkeep->reading = READ_OUTDATED;
 	job_run_within(&upkeep->job, UPKEEP_ASK_MS);
 }
 
@@ -356,12 +370,21 @@ static void stop(struct job *job)
 {
 	struct upkeep *upkeep = job->state;
 
-	if (upkeep->demand != DEMAND_NONE) /* this ends the dropping early */
+	if (upkeep->has_begun) /* this ends the dropping early */
 		body_store_caught_up(job->node->bodies, false);
+	else if (upkeep->demand != DEMAND_NONE)
+		(void)end_sweep(upkeep, ERR_UNAVAILABLE);
 	gatherer_stop(upkeep->gatherer);
 	if (upkeep->done && upkeep->demand != DEMAND_CLIENT)
 		answer(upkeep,
 		       (struct upkeep_result){ .err = ERR_UNAVAILABLE });
+}
+
+static bool is_reading(struct job *job)
+{
+	const struct upkeep *upkeep = job->state;
+
+	return upkeep->reading != READ_NONE;
 }
 
 static void fini(struct job *job)
@@ -382,5 +405,6 @@ const struct job_type upkeep_job = {
 	.finishes_run = true,
 	.init = init,
 	.stop = stop,
+	.is_busy = is_reading,
 	.fini = fini,
 };
