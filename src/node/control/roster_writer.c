@@ -72,8 +72,7 @@ static struct flow_next written(struct flow *flow)
 		LOG_ERROR("%s/" ROSTER_FILE " was not updated: %s",
 			  flow->node->settings->data, err_text(flow->err));
 	} else {
-		buf_clear(&writer->durable);
-		buf_add_slice(&writer->durable, buf_slice(&writer->wanted));
+		buf_set(&writer->durable, buf_slice(&writer->wanted));
 	}
 	return flow_end(flow, flow->err);
 }

@@ -546,10 +546,8 @@ static void take_intent(struct intents *intents, struct store_txn *txn,
 {
 	intents->found = FOUND_INTENT;
 	intents->intent = *intent;
-	buf_clear(&intents->name);
-	buf_add_slice(&intents->name, intent->name);
-	buf_clear(&intents->ids);
-	buf_add_slice(&intents->ids, intent->ids);
+	buf_set(&intents->name, intent->name);
+	buf_set(&intents->ids, intent->ids);
 	intents->next = 0;
 	buf_clear(&intents->identifiers);
 	if (intent->kind == DIRECTORY_INTENT_PURGE)

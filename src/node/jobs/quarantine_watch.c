@@ -58,9 +58,7 @@ static struct flow_next listed(struct flow *flow)
 
 	quarantine->is_listed = true;
 	if (!quarantine->overtaken) {
-		buf_clear(&quarantine->diverged);
-		buf_add_slice(&quarantine->diverged,
-			      buf_slice(&quarantine->found));
+		buf_set(&quarantine->diverged, buf_slice(&quarantine->found));
 	}
 	return flow_end(flow, ERR_NONE);
 }
