@@ -25,9 +25,9 @@ struct daemon {
 	struct object_reads *object_reads;
 	struct binder *binder; /* binds accounts to their users */
 	struct second_opinions *second_opinions;
-	struct expirer *expirer; /* expunges old mail */
-	struct imports *imports; /* catch-up of local replicas */
-	struct exports *exports; /* catch-up of other nodes' replicas */
+	struct expirer *expirer;   /* expunges old mail */
+	struct imports *imports;   /* catch-up of local replicas */
+	struct exports *exports;   /* catch-up of other nodes' replicas */
 	struct outbound *outbound; /* sets node->outbound_off */
 
 	struct cluster_clock *clock; /* node->clock, once it runs */
