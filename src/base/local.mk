@@ -26,6 +26,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/mem.c src/base/mem.h \
 	src/base/mem_large.c src/base/mem_large.h \
 	src/base/pack.c src/base/pack.h \
+	src/base/codec/codec.c src/base/codec/codec.h \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \
 	src/base/slice.c src/base/slice.h \

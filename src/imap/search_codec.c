@@ -10,9 +10,7 @@
  */
 #include "imap/search_codec.h"
 
-#include <string.h>
-
-#include "base/pack.h"
+#include "base/codec/codec.h"
 #include "base/panic.h"
 #include "imap/search_program.h"
 #include "mail/text.h"
@@ -118,7 +116,11 @@ static const struct {
 /* Texts and ids come from a line or a literal of the parser. */
 #define CODEC_TEXT_MAX (64 * 1024) /* octets */
 
-/* ---- encoding ---- */
+struct walk {
+	struct codec codec;
+	struct imap_search *decoded; /* NULL: encoding */
+	unsigned depth;
+};
 
 static size_t form_of(enum search_key key)
 {
@@ -128,262 +130,146 @@ static size_t form_of(enum search_key key)
 	PANIC("search key %d", (int)key);
 }
 
-static void encode_uids(const struct uidset *uids, struct buf *out)
-{
-	struct buf packed = { 0 };
-
-	uidset_pack(uids, &packed);
-	pack_bytes(out, buf_slice(&packed));
-	buf_fini(&packed);
-}
-
-static void encode_node(const struct search_node *node, struct buf *out);
-
-static void encode_nodes(const struct search_node *parent, struct buf *out)
-{
-	uint64_t count = 0;
-
-	for (const struct search_node *node = parent->child; node;
-	     node = node->next)
-		count++;
-	pack_var(out, count);
-	for (const struct search_node *node = parent->child; node;
-	     node = node->next)
-		encode_node(node, out);
-}
-
-/* Depth: CODEC_DEPTH_MAX. */
-static void encode_node(const struct search_node *node, struct buf *out)
+static enum wire_form encode_key(struct codec *codec,
+				 const struct search_node *node)
 {
 	size_t at = form_of(node->key);
 
 	if (forms[at].form == FORM_TEXT && node->text.is_fuzzy)
-		pack_u8(out, WIRE_FUZZY);
-	pack_u8(out, (uint8_t)forms[at].wire);
-	switch (forms[at].form) {
+		pack_u8(codec->out, WIRE_FUZZY);
+	pack_u8(codec->out, (uint8_t)forms[at].wire);
+	return forms[at].form;
+}
+
+/* It also sets what follows from the key, in the node and in the program. */
+static enum wire_form decode_key(struct walk *walk, struct search_node *node)
+{
+	struct imap_search *search = walk->decoded;
+	uint8_t wire = unpack_u8(&walk->codec.in);
+	bool is_fuzzy = wire == WIRE_FUZZY;
+	size_t at = 0;
+
+	if (search->keys++ == IMAP_SEARCH_KEYS_MAX)
+		codec_fail(&walk->codec, ERR_LIMIT);
+	if (is_fuzzy)
+		wire = unpack_u8(&walk->codec.in);
+	while (at < ARRAY_LEN(forms) && forms[at].wire != wire)
+		at++;
+	if (at == ARRAY_LEN(forms) ||
+	    (is_fuzzy && forms[at].form != FORM_TEXT)) {
+		codec_fail(&walk->codec, ERR_SYNTAX);
+		return FORM_NOTHING;
+	}
+	node->key = forms[at].key;
+	node->grade = search_grade_of(node->key);
+	search->wants |= search_wants_of(node->key);
+	search->has_modseq |= node->key == SEARCH_MODSEQ;
+	if (forms[at].form == FORM_KEYWORD)
+		node->keyword.index = search->keywords++;
+	if (forms[at].form == FORM_TEXT || forms[at].form == FORM_HEADER) {
+		node->text.index = search->needles++;
+		node->text.is_fuzzy = is_fuzzy;
+	}
+	return forms[at].form;
+}
+
+static void node_fields(struct walk *walk, struct search_node **nodep);
+
+static void operand_fields(struct walk *walk, struct search_node *parent)
+{
+	struct search_node **next = &parent->child;
+	size_t count = 0;
+
+	for (const struct search_node *node = *next; node; node = node->next)
+		count++;
+	count = codec_count(&walk->codec, count, IMAP_SEARCH_KEYS_MAX);
+	codec_want(&walk->codec, parent->key != SEARCH_NOT || count == 1);
+	if (++walk->depth == CODEC_DEPTH_MAX && count > 0)
+		codec_fail(&walk->codec, ERR_LIMIT);
+	for (; count > 0 && codec_is_ok(&walk->codec); count--) {
+		node_fields(walk, next);
+		if (walk->decoded && (*next)->grade > parent->grade)
+			parent->grade = (*next)->grade;
+		next = &(*next)->next;
+	}
+	walk->depth--;
+}
+
+/* Recursion ends at CODEC_DEPTH_MAX. */
+static void node_fields(struct walk *walk, struct search_node **nodep)
+{
+	struct codec *codec = &walk->codec;
+	struct search_node *node;
+
+	if (walk->decoded)
+		*nodep = ARENA_NEW(codec->arena, struct search_node);
+	node = *nodep;
+	switch (walk->decoded ? decode_key(walk, node)
+			      : encode_key(codec, node)) {
 	case FORM_NOTHING:
 		break;
 	case FORM_NODES:
-		encode_nodes(node, out);
+		operand_fields(walk, node);
 		break;
 	case FORM_FLAG:
-		pack_u8(out, node->flag.set);
-		pack_u32(out, node->flag.flag);
+		codec_bool(codec, &node->flag.set);
+		codec_u32(codec, &node->flag.flag);
 		break;
 	case FORM_KEYWORD:
-		pack_u8(out, node->keyword.set);
-		pack_bytes(out, node->keyword.name);
+		codec_bool(codec, &node->keyword.set);
+		codec_bytes(codec, &node->keyword.name, CODEC_TEXT_MAX);
 		break;
 	case FORM_UIDS:
-		encode_uids(&node->set.uids, out);
+		codec_uids_any(codec, &node->set.uids, UINT32_MAX);
 		break;
 	case FORM_NUMBER:
-		pack_u64(out, node->number);
+		codec_u64(codec, &node->number);
+		codec_want(codec, node->number <= INT64_MAX);
 		break;
 	case FORM_DAY:
-		pack_u32(out, (uint32_t)node->day);
+		codec_u32(codec, (uint32_t *)&node->day);
 		break;
 	case FORM_ID:
-		pack_bytes(out, node->id);
+		codec_bytes(codec, &node->id, CODEC_TEXT_MAX);
 		break;
 	case FORM_HEADER:
-		pack_bytes(out, node->text.field);
-		pack_bytes(out, node->text.needle);
+		codec_bytes(codec, &node->text.field, CODEC_TEXT_MAX);
+		codec_bytes(codec, &node->text.needle, MAIL_NEEDLE_MAX);
 		break;
 	case FORM_TEXT:
-		pack_bytes(out, node->text.needle);
+		codec_bytes(codec, &node->text.needle, MAIL_NEEDLE_MAX);
 		break;
 	}
+}
+
+static enum err program_fields(struct walk *walk, struct imap_search *search)
+{
+	codec_u64(&walk->codec, (uint64_t *)&search->now_s);
+	codec_want(&walk->codec,
+		   search->now_s >= 0 && search->now_s <= CODEC_NOW_MAX);
+	node_fields(walk, &search->root);
+	return codec_end(&walk->codec);
 }
 
 void imap_search_encode(const struct imap_search *search, struct buf *out)
 {
+	struct walk walk = { .codec = codec_encoder(out, SIZE_MAX) };
+	struct imap_search copy = *search;
+
 	MUST(search->bound);
-	pack_u64(out, (uint64_t)search->now_s);
-	encode_node(search->root, out);
-}
-
-/* ---- decoding ---- */
-
-struct decode {
-	struct unpack in;
-	struct arena *arena;
-	struct imap_search *search;
-	unsigned depth;
-	enum err err;
-};
-
-static struct search_node *fail(struct decode *decode, enum err err)
-{
-	if (!decode->err)
-		decode->err = err;
-	return NULL;
-}
-
-static bool decode_uids(struct decode *decode, struct search_node *node)
-{
-	struct slice octets = unpack_bytes(&decode->in, SIZE_MAX);
-	struct uidset uids = { 0 };
-	size_t size;
-	void *ranges;
-
-	/* A range takes at least two octets. */
-	if (uidset_unpack(&uids, octets, octets.len)) {
-		uidset_fini(&uids);
-		return false;
-	}
-	size = uids.count * sizeof(*uids.ranges);
-	ranges = arena_alloc(decode->arena, size);
-	if (size > 0)
-		memcpy(ranges, uids.ranges, size);
-	node->set.uids =
-		(struct uidset){ .ranges = ranges, .count = uids.count };
-	uidset_fini(&uids);
-	return true;
-}
-
-static bool decode_text(struct decode *decode, struct search_node *node)
-{
-	node->text.needle = unpack_bytes(&decode->in, MAIL_NEEDLE_MAX);
-	node->text.index = decode->search->needles++;
-	return true;
-}
-
-static bool decode_header(struct decode *decode, struct search_node *node)
-{
-	node->text.field = unpack_bytes(&decode->in, CODEC_TEXT_MAX);
-	return decode_text(decode, node);
-}
-
-static bool decode_flag(struct decode *decode, struct search_node *node)
-{
-	uint8_t set = unpack_u8(&decode->in);
-
-	node->flag.set = set == 1;
-	node->flag.flag = unpack_u32(&decode->in);
-	return set <= 1;
-}
-
-static bool decode_keyword(struct decode *decode, struct search_node *node)
-{
-	uint8_t set = unpack_u8(&decode->in);
-
-	node->keyword.set = set == 1;
-	node->keyword.name = unpack_bytes(&decode->in, CODEC_TEXT_MAX);
-	node->keyword.index = decode->search->keywords++;
-	return set <= 1;
-}
-
-static struct search_node *decode_node(struct decode *decode);
-
-static bool decode_nodes(struct decode *decode, struct search_node *parent)
-{
-	struct search_node **tail = &parent->child;
-	uint64_t count = unpack_var(&decode->in, IMAP_SEARCH_KEYS_MAX);
-
-	if (parent->key == SEARCH_NOT && count != 1)
-		return false;
-	for (uint64_t i = 0; i < count; i++) {
-		*tail = decode_node(decode);
-		if (!*tail)
-			return false;
-		if ((*tail)->grade > parent->grade)
-			parent->grade = (*tail)->grade;
-		tail = &(*tail)->next;
-	}
-	return true;
-}
-
-static bool decode_form(struct decode *decode, enum wire_form form,
-			struct search_node *node)
-{
-	switch (form) {
-	case FORM_NOTHING:
-		return true;
-	case FORM_NODES:
-		return decode_nodes(decode, node);
-	case FORM_FLAG:
-		return decode_flag(decode, node);
-	case FORM_KEYWORD:
-		return decode_keyword(decode, node);
-	case FORM_UIDS:
-		return decode_uids(decode, node);
-	case FORM_NUMBER:
-		node->number = unpack_u64(&decode->in);
-		return node->number <= INT64_MAX;
-	case FORM_DAY:
-		node->day = (int32_t)unpack_u32(&decode->in);
-		return true;
-	case FORM_ID:
-		node->id = unpack_bytes(&decode->in, CODEC_TEXT_MAX);
-		return true;
-	case FORM_HEADER:
-		return decode_header(decode, node);
-	case FORM_TEXT:
-		return decode_text(decode, node);
-	}
-	PANIC("form %d", (int)form);
-}
-
-static struct search_node *decode_key(struct decode *decode, uint8_t wire)
-{
-	struct imap_search *search = decode->search;
-	struct search_node *node;
-	bool is_fuzzy = wire == WIRE_FUZZY;
-	size_t at = 0;
-
-	if (is_fuzzy)
-		wire = unpack_u8(&decode->in);
-	while (at < ARRAY_LEN(forms) && forms[at].wire != wire)
-		at++;
-	if (at == ARRAY_LEN(forms) || (is_fuzzy && forms[at].form != FORM_TEXT))
-		return fail(decode, ERR_SYNTAX);
-	node = ARENA_NEW(decode->arena, struct search_node);
-	node->key = forms[at].key;
-	if (is_fuzzy)
-		node->text.is_fuzzy = true;
-	node->grade = search_grade_of(node->key);
-	search->wants |= search_wants_of(node->key);
-	search->has_modseq |= node->key == SEARCH_MODSEQ;
-	if (!decode_form(decode, forms[at].form, node) ||
-	    !unpack_ok(&decode->in))
-		return fail(decode, ERR_SYNTAX);
-	return node;
-}
-
-/* Recursion ends at CODEC_DEPTH_MAX. */
-static struct search_node *decode_node(struct decode *decode)
-{
-	struct search_node *node;
-
-	if (decode->depth == CODEC_DEPTH_MAX ||
-	    decode->search->keys == IMAP_SEARCH_KEYS_MAX)
-		return fail(decode, ERR_LIMIT);
-	decode->search->keys++;
-	decode->depth++;
-	node = decode_key(decode, unpack_u8(&decode->in));
-	decode->depth--;
-	return node;
+	(void)program_fields(&walk, &copy);
 }
 
 enum err imap_search_decode(struct slice in, struct arena *arena,
 			    struct imap_search **search_r)
 {
-	struct imap_search *search = ARENA_NEW(arena, struct imap_search);
-	struct decode decode = {
-		.in = unpack_of(in),
-		.arena = arena,
-		.search = search,
-	};
+	struct walk walk = { .codec = codec_decoder(in, arena),
+			     .decoded = ARENA_NEW(arena, struct imap_search) };
+	enum err err = program_fields(&walk, walk.decoded);
 
-	search->now_s = (int64_t)unpack_u64(&decode.in);
-	search->root = decode_node(&decode);
-	if (!search->root)
-		return decode.err;
-	if (!unpack_end(&decode.in) || search->now_s < 0 ||
-	    search->now_s > CODEC_NOW_MAX)
-		return ERR_SYNTAX;
-	search->bound = true;
-	*search_r = search;
+	if (err)
+		return err == ERR_LIMIT ? err : ERR_SYNTAX;
+	walk.decoded->bound = true;
+	*search_r = walk.decoded;
 	return ERR_NONE;
 }

@@ -11,7 +11,7 @@
 
 #include "imap/search.h"
 
-/* Appends the program, which is bound. */
+/* Appends the program, which is bound; nothing if a decoder would refuse it. */
 void imap_search_encode(const struct imap_search *search, struct buf *out);
 
 /*

@@ -133,7 +133,10 @@ struct channel_ask {
 	bool takes_old; /* nobody has a majority: a copy as it is will do */
 };
 
-/* Appends an ASK; only PROXY_WAY_COPY. */
+/*
+ * Appends an ASK; only PROXY_WAY_COPY. One beyond a limit becomes an empty
+ * frame, which the far end refuses.
+ */
 void channel_ask_encode(struct imap_ask *ask, const struct channel_ask *with,
 			struct buf *out);
 
@@ -156,9 +159,7 @@ struct channel_asked {
 		struct imap_ask_changes changes;
 		struct imap_ask_quota quota;
 	} ask;
-	/* owned: what the ask borrows */
-	struct uidset uids;
-	struct imap_view *view;
+	struct imap_view *view; /* owned; the ask borrows it */
 };
 
 /*

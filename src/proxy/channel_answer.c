@@ -10,410 +10,315 @@
  */
 #include "proxy/channel.h"
 
-#include "base/panic.h"
 #include "imap/words.h"
 #include "proxy/channel_fields.h"
 
 #define AS(ask, type) container_of(ask, struct type, ask)
 
-/* ---- encoding ---- */
+#define ROW_MIN 5               /* bytes of the shortest */
+#define ROW_HAS_MORE (1u << 31) /* among the flags */
+#define PIECE_HEAD_MAX 7        /* bytes: the error and the length */
 
-/* A flag, and a UID unless it is 0. */
-static void pack_with_recent(struct buf *out, bool flag, uint32_t recent)
+/* An error of a later release is one that is not understood here. */
+static void err_field(struct codec *codec, enum err *err)
 {
-	pack_u8(out, (uint8_t)(flag | (recent != 0) << 1));
-	if (recent != 0)
-		pack_var(out, recent);
+	uint16_t number = (uint16_t)*err;
+
+	codec_u16(codec, &number);
+	*err = (enum err)number;
 }
 
-static void pack_open(const struct imap_ask_open *open, struct buf *out)
+/* Bytes that must outlive the frame, so a decoder copies them to the arena. */
+static void kept_bytes(struct codec *codec, struct slice *bytes, size_t max)
 {
-	pack_var(out, open->view->modseq);
-	pack_var(out, open->view->uidnext);
-	channel_pack_uids(out, &open->view->uids);
-	pack_with_recent(out, open->degraded, open->recent);
-	pack_var(out, open->first_unseen);
-	channel_pack_keywords(out, open->keywords, open->keyword_count);
-	if (open->wants_directory_index)
-		pack_var(out, open->directory_index);
+	codec_bytes(codec, bytes, max);
+	if (codec_decodes(codec))
+		*bytes = arena_slice(codec->arena, *bytes);
 }
 
-static void pack_difference(struct buf *out, const struct uidset *from,
-			    const struct uidset *without)
+/* A flag, which is returned, and a UID unless it is 0. */
+static bool flag_and_recent(struct codec *codec, bool flag, uint32_t *recent)
 {
-	struct uidset rest = { 0 };
+	uint8_t bits = (uint8_t)(flag | (*recent != 0) << 1);
 
-	uidset_copy(&rest, from);
-	uidset_remove_set(&rest, without);
-	channel_pack_uids(out, &rest);
-	uidset_fini(&rest);
+	codec_bits(codec, &bits, 3);
+	*recent = bits & 2 ? (uint32_t)codec_number(codec, *recent, UINT32_MAX)
+			   : 0;
+	codec_want(codec, !(bits & 2) || *recent != 0);
+	return bits & 1;
 }
 
-static void pack_sync(const struct imap_ask_sync *sync, struct buf *out)
+/* A decoded array is not NULL, even if it is empty. */
+static void keywords_fields(struct codec *codec, struct slice **names,
+			    size_t *count)
 {
-	const struct imap_view *now = sync->now;
+	size_t length = codec_count(codec, *count, IMAP_KEYWORDS_MAX);
 
-	pack_var(out, now->modseq);
-	pack_var(out, now->uidnext);
-	pack_difference(out, &sync->view->uids, &now->uids);
-	pack_difference(out, &now->uids, &sync->view->uids);
-	/* Without keywords nothing has changed since the view. */
-	pack_with_recent(out, sync->keywords != NULL, sync->recent);
-	if (!sync->keywords)
+	if (codec_decodes(codec)) {
+		*count = length;
+		*names =
+			arena_zalloc(codec->arena, length + 1, sizeof(**names));
+	}
+	for (size_t i = 0; i < length; i++)
+		kept_bytes(codec, &(*names)[i], CHANNEL_TEXT_MAX);
+}
+
+/* Inline, as a FETCH of many rows spends its time here. Returns the number. */
+static inline uint64_t row_number(struct codec *codec, uint64_t value,
+				  uint64_t max)
+{
+	if (codec_decodes(codec))
+		return unpack_var(&codec->in, max);
+	pack_var(codec->out, value);
+	return value;
+}
+
+static void row_fields(struct codec *codec, struct imap_row *row, uint32_t want)
+{
+	uint32_t flags = row->flags | (row->more_keywords ? ROW_HAS_MORE : 0);
+
+	row->uid = (uint32_t)row_number(codec, row->uid, UINT32_MAX);
+	flags = (uint32_t)row_number(codec, flags, UINT32_MAX);
+	row->flags = flags & ~ROW_HAS_MORE;
+	row->keywords[0] = row_number(codec, row->keywords[0], UINT64_MAX);
+	row->keywords[1] = row_number(codec, row->keywords[1], UINT64_MAX);
+	if (flags & ROW_HAS_MORE) {
+		imap_row_more_fields(codec, row);
+		codec_want(codec, row->more_keywords != NULL);
+	}
+	row->modseq = row_number(codec, row->modseq, UINT64_MAX);
+	if (want == 0)
 		return;
-	channel_pack_keywords(out, sync->keywords, sync->keyword_count);
-	channel_pack_rows(out, sync->changed, sync->changed_count, 0);
-	if (sync->changed_uids.count > 0)
-		channel_pack_uids(out, &sync->changed_uids);
+	codec_u64(codec, (uint64_t *)&row->internal_date_s);
+	codec_u32(codec, (uint32_t *)&row->internal_zone_min);
+	row->size = row_number(codec, row->size, UINT64_MAX);
+	codec_hash(codec, &row->body);
+	if (want & IMAP_ROWS_SAVED)
+		codec_u64(codec, (uint64_t *)&row->save_date_s);
+	if (want & IMAP_ROWS_STRUCTURE)
+		kept_bytes(codec, &row->structure, IMAP_ROWS_OCTETS_MAX);
 }
 
-static void pack_status(const struct imap_ask_status *status, struct buf *out)
+/* The input bounds the count, so a short frame cannot cost much memory. */
+static void rows_fields(struct codec *codec, struct imap_row **rows,
+			size_t *count, uint32_t want)
 {
-	pack_var(out, status->messages);
-	pack_var(out, status->unseen);
-	pack_var(out, status->deleted);
-	pack_var(out, status->size);
-	pack_var(out, status->highestmodseq);
-	pack_var(out, status->uidnext);
-	if (status->items & IMAP_STATUS_DELETED_STORAGE)
-		pack_var(out, status->deleted_size);
-	if (status->wants_directory_index)
-		pack_var(out, status->directory_index);
-	if (status->items & IMAP_STATUS_RECENT)
-		pack_var(out, status->recent);
+	bool decodes = codec_decodes(codec);
+	size_t length =
+		codec_count(codec, *count,
+			    decodes ? codec->in.rest.len / ROW_MIN : SIZE_MAX);
+
+	if (decodes) {
+		*count = length;
+		*rows = arena_zalloc(codec->arena, length + 1, sizeof(**rows));
+	}
+	for (size_t i = 0; i < length && codec_is_ok(codec); i++)
+		row_fields(codec, &(*rows)[i], want);
 }
 
-static void pack_statuses(const struct imap_ask_statuses *statuses,
-			  struct buf *out)
+static void open_fields(struct codec *codec, struct imap_ask_open *open)
 {
-	for (size_t i = 0; i < statuses->count; i++) {
-		pack_u16(out, (uint16_t)statuses->entries[i].ask.err);
-		if (!statuses->entries[i].ask.err)
-			pack_status(&statuses->entries[i], out);
+	channel_view(codec, &open->view, open->mailbox_id);
+	open->degraded = flag_and_recent(codec, open->degraded, &open->recent);
+	codec_var32(codec, &open->first_unseen);
+	keywords_fields(codec, &open->keywords, &open->keyword_count);
+	if (open->wants_directory_index)
+		codec_var64(codec, &open->directory_index);
+}
+
+/* The view `*now`, by the UIDs that have gone and come since `then`. */
+static void difference_fields(struct codec *codec, const struct imap_view *then,
+			      struct imap_view **now)
+{
+	struct imap_view read = { 0 };
+	struct imap_view *fields = codec_decodes(codec) ? &read : *now;
+	struct uidset gone = { 0 };
+	struct uidset come = { 0 };
+
+	if (!codec_decodes(codec)) {
+		uidset_copy(&gone, &then->uids);
+		uidset_remove_set(&gone, &fields->uids);
+		uidset_copy(&come, &fields->uids);
+		uidset_remove_set(&come, &then->uids);
+	}
+	codec_var64(codec, &fields->modseq);
+	codec_var32(codec, &fields->uidnext);
+	channel_owned_uids(codec, &gone);
+	channel_owned_uids(codec, &come);
+	if (codec_decodes(codec)) {
+		uidset_copy(&read.uids, &then->uids);
+		uidset_remove_set(&read.uids, &gone);
+		uidset_add_set(&read.uids, &come);
+		*now = imap_view_new(then->mailbox_id, read.modseq,
+				     read.uidnext, &read.uids);
+	}
+	uidset_fini(&gone);
+	uidset_fini(&come);
+}
+
+static void sync_fields(struct codec *codec, struct imap_ask_sync *sync)
+{
+	difference_fields(codec, sync->view, &sync->now);
+	/* Without keywords nothing has changed since the view. */
+	if (!flag_and_recent(codec, sync->keywords != NULL, &sync->recent))
+		return;
+	keywords_fields(codec, &sync->keywords, &sync->keyword_count);
+	rows_fields(codec, &sync->changed, &sync->changed_count, 0);
+	if (codec_has_more(codec, sync->changed_uids.count > 0)) {
+		codec_want(codec, sync->changed_count == 0);
+		codec_uids(codec, &sync->changed_uids, UINT32_MAX);
 	}
 }
 
-#define PIECE_HEAD_MAX 7 /* bytes: the error and the length */
-
-static void reserve_pieces(const struct imap_ask_read *read, struct buf *out)
+static void status_fields(struct codec *codec, struct imap_ask_status *status)
 {
-	size_t size = 0;
+	codec_var64(codec, &status->messages);
+	codec_var64(codec, &status->unseen);
+	codec_var64(codec, &status->deleted);
+	codec_var64(codec, &status->size);
+	codec_var64(codec, &status->highestmodseq);
+	codec_var32(codec, &status->uidnext);
+	if (status->items & IMAP_STATUS_DELETED_STORAGE)
+		codec_var64(codec, &status->deleted_size);
+	if (status->wants_directory_index)
+		codec_var64(codec, &status->directory_index);
+	if (status->items & IMAP_STATUS_RECENT)
+		codec_var32(codec, &status->recent);
+}
+
+static void statuses_fields(struct codec *codec, struct imap_ask_statuses *all)
+{
+	for (size_t i = 0; i < all->count && codec_is_ok(codec); i++) {
+		err_field(codec, &all->entries[i].ask.err);
+		if (!all->entries[i].ask.err)
+			status_fields(codec, &all->entries[i]);
+	}
+}
+
+static void page_fields(struct codec *codec, struct imap_ask_rows *page)
+{
+	codec_var32(codec, &page->next);
+	keywords_fields(codec, &page->keywords, &page->keyword_count);
+	rows_fields(codec, &page->rows, &page->count, page->want);
+}
+
+static void read_fields(struct codec *codec, struct imap_ask_read *read)
+{
+	size_t room = 0;
+	size_t bytes = 0;
 
 	for (size_t i = 0; i < read->count; i++)
-		size += PIECE_HEAD_MAX + read->pieces[i].len;
-	(void)buf_reserve(out, size);
-}
+		room += PIECE_HEAD_MAX + read->pieces[i].len;
+	if (!codec_decodes(codec))
+		(void)buf_reserve(codec->out, room);
+	for (size_t i = 0; i < read->count && codec_is_ok(codec); i++) {
+		struct imap_read_piece *piece = &read->pieces[i];
 
-static void pack_read(const struct imap_ask_read *read, struct buf *out)
-{
-	reserve_pieces(read, out);
-	for (size_t i = 0; i < read->count; i++) {
-		pack_u16(out, (uint16_t)read->pieces[i].err);
-		if (!read->pieces[i].err)
-			pack_bytes(out, read->pieces[i].octets);
+		bytes += piece->len;
+		if (!codec_has_more(codec, true) &&
+		    bytes > IMAP_READ_OCTETS_MAX) {
+			read->count = i;
+			return;
+		}
+		err_field(codec, &piece->err);
+		if (piece->err)
+			continue;
+		codec_bytes(codec, &piece->octets, piece->len);
+		codec_want(codec, piece->octets.len == piece->len);
 	}
 }
 
-static void pack_search(const struct imap_ask_search *search, struct buf *out)
+static void search_fields(struct codec *codec, struct imap_ask_search *search)
 {
-	channel_pack_uids(out, &search->matches);
-	pack_var(out, search->max_modseq);
-	pack_var(out, search->first_modseq);
-	pack_var(out, search->last_modseq);
+	channel_owned_uids(codec, &search->matches);
+	codec_var64(codec, &search->max_modseq);
+	codec_var64(codec, &search->first_modseq);
+	codec_var64(codec, &search->last_modseq);
 }
 
-static void pack_kind(struct imap_ask *ask, struct buf *out)
+static void sort_fields(struct codec *codec, struct imap_ask_sort *sort)
 {
-	const struct imap_ask_rows *rows;
+	sort_result_fields(codec, &sort->order, sort->uids, &sort->result);
+}
 
+static void kind_fields(struct codec *codec, struct imap_ask *ask)
+{
 	switch (channel_kind_of(ask->kind)) {
 	case CHANNEL_OPEN:
-		pack_open(AS(ask, imap_ask_open), out);
+		open_fields(codec, AS(ask, imap_ask_open));
 		break;
 	case CHANNEL_SYNC:
-		pack_sync(AS(ask, imap_ask_sync), out);
+		sync_fields(codec, AS(ask, imap_ask_sync));
 		break;
 	case CHANNEL_STATUS:
-		pack_status(AS(ask, imap_ask_status), out);
+		status_fields(codec, AS(ask, imap_ask_status));
 		break;
 	case CHANNEL_STATUSES:
-		pack_statuses(AS(ask, imap_ask_statuses), out);
+		statuses_fields(codec, AS(ask, imap_ask_statuses));
 		break;
 	case CHANNEL_QUOTA:
-		pack_var(out, AS(ask, imap_ask_quota)->usage.bytes);
-		pack_var(out, AS(ask, imap_ask_quota)->usage.messages);
+		codec_var64(codec, &AS(ask, imap_ask_quota)->usage.bytes);
+		codec_var64(codec, &AS(ask, imap_ask_quota)->usage.messages);
 		break;
 	case CHANNEL_ROWS:
-		rows = AS(ask, imap_ask_rows);
-		pack_var(out, rows->next);
-		channel_pack_keywords(out, rows->keywords, rows->keyword_count);
-		channel_pack_rows(out, rows->rows, rows->count, rows->want);
+		page_fields(codec, AS(ask, imap_ask_rows));
 		break;
 	case CHANNEL_READ:
-		pack_read(AS(ask, imap_ask_read), out);
+		read_fields(codec, AS(ask, imap_ask_read));
 		break;
 	case CHANNEL_STRUCTURE:
-		pack_bytes(out, AS(ask, imap_ask_structure)->structure);
+		kept_bytes(codec, &AS(ask, imap_ask_structure)->structure,
+			   CHANNEL_FRAME_MAX);
 		break;
 	case CHANNEL_SORT:
-		sort_result_pack(&AS(ask, imap_ask_sort)->result, out);
+		sort_fields(codec, AS(ask, imap_ask_sort));
 		break;
 	case CHANNEL_SEARCH:
 	case CHANNEL_SEARCH_IN:
-		pack_search(AS(ask, imap_ask_search), out);
+		search_fields(codec, AS(ask, imap_ask_search));
 		break;
 	case CHANNEL_CHANGES:
-		channel_pack_uids(out, &AS(ask, imap_ask_changes)->vanished);
+		channel_owned_uids(codec, &AS(ask, imap_ask_changes)->vanished);
 		break;
 	}
 }
 
-static void pack_head(const struct imap_ask *ask, enum err err,
-		      const struct channel_answer *with, struct buf *out)
+static void head_fields(struct codec *codec, const struct imap_ask *ask,
+			struct channel_answer *with, enum err *err)
 {
-	pack_u8(out, (uint8_t)channel_kind_of(ask->kind));
-	pack_u8(out, with->changed);
-	pack_var(out, with->applied);
-	pack_u16(out, (uint16_t)err);
-}
-
-static void encode(struct imap_ask *ask, enum err err,
-		   const struct channel_answer *with, struct buf *out)
-{
-	pack_head(ask, err, with, out);
-	if (!err)
-		pack_kind(ask, out);
+	codec_version(codec, (uint8_t)channel_kind_of(ask->kind));
+	codec_bool(codec, &with->changed);
+	codec_var64(codec, &with->applied);
+	err_field(codec, err);
 }
 
 void channel_answer_encode(struct imap_ask *ask,
 			   const struct channel_answer *with, struct buf *out)
 {
 	size_t at = channel_frame_begin(out, CHANNEL_ANSWER);
+	struct codec codec = codec_encoder(out, CHANNEL_FRAME_MAX);
+	struct channel_answer head = *with;
 
-	encode(ask, ask->err, with, out);
-	if (out->len - at - CHANNEL_HEAD > CHANNEL_FRAME_MAX) {
-		out->len = at + CHANNEL_HEAD;
-		encode(ask, ERR_LIMIT, with, out);
+	head_fields(&codec, ask, &head, &ask->err);
+	if (!ask->err)
+		kind_fields(&codec, ask);
+	if (codec_end(&codec)) {
+		codec = codec_encoder(out, CHANNEL_FRAME_MAX);
+		head_fields(&codec, ask, &head, &(enum err){ ERR_LIMIT });
 	}
 	channel_frame_end(out, at);
-}
-
-/* ---- decoding ---- */
-
-static bool unpack_with_recent(struct unpack *in, uint32_t *recent_r)
-{
-	uint8_t bits = unpack_u8(in);
-
-	*recent_r = bits & 2 ? (uint32_t)unpack_var(in, UINT32_MAX) : 0;
-	in->bad |= bits > 3 || ((bits & 2) && *recent_r == 0);
-	return bits & 1;
-}
-
-static void unpack_open(struct unpack *in, struct imap_ask_open *open)
-{
-	struct uidset uids = { 0 };
-	uint64_t modseq = unpack_var(in, UINT64_MAX);
-	uint32_t uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
-
-	channel_unpack_uids(in, &uids);
-	open->degraded = unpack_with_recent(in, &open->recent);
-	open->first_unseen = (uint32_t)unpack_var(in, UINT32_MAX);
-	channel_unpack_keywords(in, open->ask.arena, &open->keywords,
-				&open->keyword_count);
-	if (open->wants_directory_index)
-		open->directory_index = unpack_var(in, UINT64_MAX);
-	if (unpack_end(in))
-		open->view =
-			imap_view_new(open->mailbox_id, modseq, uidnext, &uids);
-	uidset_fini(&uids);
-}
-
-/* The UIDs now: those of the question, without some, with others. */
-static void unpack_uids_now(struct unpack *in, const struct uidset *then,
-			    struct uidset *now)
-{
-	struct uidset part = { 0 };
-
-	uidset_copy(now, then);
-	channel_unpack_uids(in, &part);
-	uidset_remove_set(now, &part);
-	channel_unpack_uids(in, &part);
-	uidset_add_set(now, &part);
-	uidset_fini(&part);
-}
-
-static void unpack_changed_uids(struct unpack *in, struct imap_ask_sync *sync)
-{
-	struct uidset uids = { 0 };
-
-	channel_unpack_uids(in, &uids);
-	in->bad |= uids.count == 0;
-	sync->changed_uids = imap_uids_in_arena(sync->ask.arena, &uids);
-	uidset_fini(&uids);
-}
-
-static void unpack_sync(struct unpack *in, struct imap_ask_sync *sync)
-{
-	struct arena *arena = sync->ask.arena;
-	struct uidset uids = { 0 };
-	uint64_t modseq = unpack_var(in, UINT64_MAX);
-	uint32_t uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
-
-	unpack_uids_now(in, &sync->view->uids, &uids);
-	if (unpack_with_recent(in, &sync->recent)) {
-		channel_unpack_keywords(in, arena, &sync->keywords,
-					&sync->keyword_count);
-		channel_unpack_rows(in, arena, 0, &sync->changed,
-				    &sync->changed_count);
-		if (sync->changed_count == 0 && in->rest.len > 0)
-			unpack_changed_uids(in, sync);
-	}
-	if (unpack_end(in))
-		sync->now = imap_view_new(sync->view->mailbox_id, modseq,
-					  uidnext, &uids);
-	uidset_fini(&uids);
-}
-
-static void unpack_status(struct unpack *in, struct imap_ask_status *status)
-{
-	status->messages = unpack_var(in, UINT64_MAX);
-	status->unseen = unpack_var(in, UINT64_MAX);
-	status->deleted = unpack_var(in, UINT64_MAX);
-	status->size = unpack_var(in, UINT64_MAX);
-	status->highestmodseq = unpack_var(in, UINT64_MAX);
-	status->uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
-	if (status->items & IMAP_STATUS_DELETED_STORAGE)
-		status->deleted_size = unpack_var(in, UINT64_MAX);
-	if (status->wants_directory_index)
-		status->directory_index = unpack_var(in, UINT64_MAX);
-	if (status->items & IMAP_STATUS_RECENT)
-		status->recent = (uint32_t)unpack_var(in, UINT32_MAX);
-}
-
-static void unpack_usage(struct unpack *in, struct imap_quota *usage)
-{
-	usage->bytes = unpack_var(in, UINT64_MAX);
-	usage->messages = unpack_var(in, UINT64_MAX);
-}
-
-/* An error of a later release is one that is not understood here. */
-static enum err unpack_err(struct unpack *in)
-{
-	return (enum err)unpack_u16(in);
-}
-
-static void unpack_statuses(struct unpack *in,
-			    struct imap_ask_statuses *statuses)
-{
-	for (size_t i = 0; i < statuses->count && unpack_ok(in); i++) {
-		statuses->entries[i].ask.err = unpack_err(in);
-		if (!statuses->entries[i].ask.err)
-			unpack_status(in, &statuses->entries[i]);
-	}
-}
-
-static void unpack_read(struct unpack *in, struct imap_ask_read *read)
-{
-	size_t bytes = 0;
-
-	for (size_t i = 0; i < read->count && unpack_ok(in); i++) {
-		struct imap_read_piece *piece = &read->pieces[i];
-
-		bytes += piece->len;
-		if (in->rest.len == 0 && bytes > IMAP_READ_OCTETS_MAX) {
-			read->count = i;
-			return;
-		}
-		piece->err = unpack_err(in);
-		if (piece->err)
-			continue;
-		piece->octets = unpack_bytes(in, piece->len);
-		in->bad |= piece->octets.len != piece->len;
-	}
-}
-
-static void unpack_search(struct unpack *in, struct imap_ask_search *search)
-{
-	channel_unpack_uids(in, &search->matches);
-	search->max_modseq = unpack_var(in, UINT64_MAX);
-	search->first_modseq = unpack_var(in, UINT64_MAX);
-	search->last_modseq = unpack_var(in, UINT64_MAX);
-	if (!unpack_end(in))
-		uidset_fini(&search->matches);
-}
-
-static void unpack_sort(struct unpack *in, struct imap_ask_sort *sort)
-{
-	sort_result_unpack(in, &sort->order, sort->uids, sort->ask.arena,
-			   &sort->result);
-}
-
-static void unpack_changes(struct unpack *in, struct imap_ask_changes *changes)
-{
-	channel_unpack_uids(in, &changes->vanished);
-	if (!unpack_end(in))
-		uidset_fini(&changes->vanished);
-}
-
-static void unpack_kind(struct unpack *in, struct imap_ask *ask)
-{
-	struct imap_ask_rows *rows;
-
-	switch (channel_kind_of(ask->kind)) {
-	case CHANNEL_OPEN:
-		unpack_open(in, AS(ask, imap_ask_open));
-		break;
-	case CHANNEL_SYNC:
-		unpack_sync(in, AS(ask, imap_ask_sync));
-		break;
-	case CHANNEL_STATUS:
-		unpack_status(in, AS(ask, imap_ask_status));
-		break;
-	case CHANNEL_STATUSES:
-		unpack_statuses(in, AS(ask, imap_ask_statuses));
-		break;
-	case CHANNEL_QUOTA:
-		unpack_usage(in, &AS(ask, imap_ask_quota)->usage);
-		break;
-	case CHANNEL_ROWS:
-		rows = AS(ask, imap_ask_rows);
-		rows->next = (uint32_t)unpack_var(in, UINT32_MAX);
-		channel_unpack_keywords(in, ask->arena, &rows->keywords,
-					&rows->keyword_count);
-		channel_unpack_rows(in, ask->arena, rows->want, &rows->rows,
-				    &rows->count);
-		break;
-	case CHANNEL_READ:
-		unpack_read(in, AS(ask, imap_ask_read));
-		break;
-	case CHANNEL_STRUCTURE:
-		AS(ask, imap_ask_structure)->structure = arena_slice(
-			ask->arena, unpack_bytes(in, CHANNEL_FRAME_MAX));
-		break;
-	case CHANNEL_SORT:
-		unpack_sort(in, AS(ask, imap_ask_sort));
-		break;
-	case CHANNEL_SEARCH:
-	case CHANNEL_SEARCH_IN:
-		unpack_search(in, AS(ask, imap_ask_search));
-		break;
-	case CHANNEL_CHANGES:
-		unpack_changes(in, AS(ask, imap_ask_changes));
-		break;
-	}
 }
 
 enum err channel_answer_decode(struct slice in, struct imap_ask *ask,
 			       struct channel_answer *with_r)
 {
-	struct unpack fields = unpack_of(in);
+	struct codec codec = codec_decoder(in, ask->arena);
 
-	if (unpack_u8(&fields) != (uint8_t)channel_kind_of(ask->kind))
-		return ERR_SYNTAX;
-	with_r->changed = channel_unpack_bool(&fields);
-	with_r->applied = unpack_var(&fields, UINT64_MAX);
-	ask->err = unpack_err(&fields);
-	if (!ask->err)
-		unpack_kind(&fields, ask);
-	return unpack_end(&fields) ? ERR_NONE : ERR_SYNTAX;
+	head_fields(&codec, ask, with_r, &ask->err);
+	if (codec_is_ok(&codec) && !ask->err) {
+		kind_fields(&codec, ask);
+		if (codec_end(&codec))
+			channel_answer_fini(ask);
+	}
+	return codec_end(&codec) ? ERR_SYNTAX : ERR_NONE;
 }

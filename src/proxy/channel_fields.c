@@ -1,15 +1,9 @@
 /*
  * Fields of asks and answers.
- *
- * Counts are checked against the octets that are left before an array is made
- * for them: a frame cannot cost more memory than some times its own length.
  */
 #include "proxy/channel_fields.h"
 
-#include <string.h>
-
 #include "base/panic.h"
-#include "imap/words.h"
 
 static const struct {
 	enum imap_ask_kind ask;
@@ -85,137 +79,42 @@ bool channel_ask_watches(enum imap_ask_kind kind)
 	return false;
 }
 
-bool channel_unpack_bool(struct unpack *in)
+void channel_owned_uids(struct codec *codec, struct uidset *uids)
 {
-	uint8_t value = unpack_u8(in);
+	struct arena *arena = codec->arena;
 
-	in->bad |= value > 1;
-	return value == 1;
+	if (codec_decodes(codec))
+		uidset_fini(uids);
+	codec->arena = NULL;
+	codec_uids_any(codec, uids, UINT32_MAX);
+	codec->arena = arena;
 }
 
-void channel_pack_sha256(struct buf *out, const struct sha256 *hash)
+void channel_view(struct codec *codec, struct imap_view **view,
+		  uint64_t mailbox)
 {
-	buf_add(out, hash->octets, SHA256_SIZE);
+	struct imap_view read = { 0 };
+	struct imap_view *fields = codec_decodes(codec) ? &read : *view;
+
+	codec_var64(codec, &fields->modseq);
+	codec_var32(codec, &fields->uidnext);
+	channel_owned_uids(codec, &fields->uids);
+	if (codec_decodes(codec))
+		*view = imap_view_new(mailbox, read.modseq, read.uidnext,
+				      &read.uids);
 }
 
-void channel_unpack_sha256(struct unpack *in, struct sha256 *hash_r)
+void channel_answer_fini(struct imap_ask *ask)
 {
-	struct slice octets = unpack_raw(in, SHA256_SIZE);
+	struct imap_view **view = channel_answer_view(ask);
 
-	*hash_r = (struct sha256){ 0 };
-	if (octets.len == SHA256_SIZE)
-		memcpy(hash_r->octets, octets.data, SHA256_SIZE);
-}
-
-void channel_pack_uids(struct buf *out, const struct uidset *uids)
-{
-	struct buf packed = { 0 };
-
-	uidset_pack(uids, &packed);
-	pack_bytes(out, buf_slice(&packed));
-	buf_fini(&packed);
-}
-
-void channel_unpack_uids(struct unpack *in, struct uidset *uids)
-{
-	struct slice octets = unpack_bytes(in, SIZE_MAX);
-
-	uidset_clear(uids);
-	/* A range takes two octets, so the octets bound their number. */
-	if (unpack_ok(in) && uidset_unpack(uids, octets, octets.len))
-		in->bad = true;
-}
-
-/* ---- keywords ---- */
-
-void channel_pack_keywords(struct buf *out, const struct slice *names,
-			   size_t count)
-{
-	MUST(count <= IMAP_KEYWORDS_MAX);
-	pack_var(out, count);
-	for (size_t i = 0; i < count; i++)
-		pack_bytes(out, names[i]);
-}
-
-void channel_unpack_keywords(struct unpack *in, struct arena *arena,
-			     struct slice **names_r, size_t *count_r)
-{
-	uint64_t count = unpack_var(in, IMAP_KEYWORDS_MAX);
-
-	*count_r = 0;
-	*names_r = arena_zalloc(arena, (size_t)count + 1, sizeof(**names_r));
-	for (uint64_t i = 0; i < count && unpack_ok(in); i++)
-		(*names_r)[(*count_r)++] =
-			arena_slice(arena, unpack_bytes(in, CHANNEL_TEXT_MAX));
-}
-
-/* ---- rows ---- */
-
-#define ROW_MIN 5               /* octets of the shortest */
-#define ROW_HAS_MORE (1u << 31) /* among the flags */
-
-static void pack_row(struct buf *out, const struct imap_row *row, uint32_t want)
-{
-	pack_var(out, row->uid);
-	pack_var(out, row->flags | (row->more_keywords ? ROW_HAS_MORE : 0));
-	pack_var(out, row->keywords[0]);
-	pack_var(out, row->keywords[1]);
-	if (row->more_keywords)
-		imap_row_pack_more(row, out);
-	pack_var(out, row->modseq);
-	if (want == 0)
-		return;
-	pack_u64(out, (uint64_t)row->internal_date_s);
-	pack_u32(out, (uint32_t)row->internal_zone_min);
-	pack_var(out, row->size);
-	channel_pack_sha256(out, &row->body);
-	if (want & IMAP_ROWS_SAVED)
-		pack_u64(out, (uint64_t)row->save_date_s);
-	if (want & IMAP_ROWS_STRUCTURE)
-		pack_bytes(out, row->structure);
-}
-
-static void unpack_row(struct unpack *in, struct arena *arena, uint32_t want,
-		       struct imap_row *row)
-{
-	row->uid = (uint32_t)unpack_var(in, UINT32_MAX);
-	row->flags = (uint32_t)unpack_var(in, UINT32_MAX);
-	row->keywords[0] = unpack_var(in, UINT64_MAX);
-	row->keywords[1] = unpack_var(in, UINT64_MAX);
-	if (row->flags & ROW_HAS_MORE) {
-		imap_row_unpack_more(in, arena, row);
-		in->bad |= !row->more_keywords;
-		row->flags &= ~ROW_HAS_MORE;
-	}
-	row->modseq = unpack_var(in, UINT64_MAX);
-	if (want == 0)
-		return;
-	row->internal_date_s = (int64_t)unpack_u64(in);
-	row->internal_zone_min = (int32_t)unpack_u32(in);
-	row->size = unpack_var(in, UINT64_MAX);
-	channel_unpack_sha256(in, &row->body);
-	if (want & IMAP_ROWS_SAVED)
-		row->save_date_s = (int64_t)unpack_u64(in);
-	if (want & IMAP_ROWS_STRUCTURE)
-		row->structure = arena_slice(
-			arena, unpack_bytes(in, IMAP_ROWS_OCTETS_MAX));
-}
-
-void channel_pack_rows(struct buf *out, const struct imap_row *rows,
-		       size_t count, uint32_t want)
-{
-	pack_var(out, count);
-	for (size_t i = 0; i < count; i++)
-		pack_row(out, &rows[i], want);
-}
-
-void channel_unpack_rows(struct unpack *in, struct arena *arena, uint32_t want,
-			 struct imap_row **rows_r, size_t *count_r)
-{
-	uint64_t count = unpack_var(in, in->rest.len / ROW_MIN);
-
-	*count_r = 0;
-	*rows_r = arena_zalloc(arena, (size_t)count + 1, sizeof(**rows_r));
-	for (uint64_t i = 0; i < count && unpack_ok(in); i++)
-		unpack_row(in, arena, want, &(*rows_r)[(*count_r)++]);
+	if (view)
+		imap_view_unref(view);
+	else if (ask->kind == IMAP_ASK_SEARCH ||
+		 ask->kind == IMAP_ASK_SEARCH_IN)
+		uidset_fini(&container_of(ask, struct imap_ask_search, ask)
+				     ->matches);
+	else if (ask->kind == IMAP_ASK_CHANGES)
+		uidset_fini(&container_of(ask, struct imap_ask_changes, ask)
+				     ->vanished);
 }

@@ -1,12 +1,10 @@
 /*
- * What asks and answers of a channel have in common: sets, views, rows.
+ * What asks and answers of a channel have in common: kinds, sets and views.
  */
 #ifndef PROXY_CHANNEL_FIELDS_H
 #define PROXY_CHANNEL_FIELDS_H
 
-#include "base/arena.h"
-#include "base/pack.h"
-#include "base/uidset.h"
+#include "base/codec/codec.h"
 #include "imap/request/ask.h"
 
 /* On the wire; numbers are never used again. */
@@ -40,27 +38,15 @@ struct imap_view **channel_answer_view(struct imap_ask *ask);
 /* Whether the serving end reports changes to the mailbox after this request. */
 bool channel_ask_watches(enum imap_ask_kind kind);
 
-/* 0 or 1; else the reader is bad. */
-bool channel_unpack_bool(struct unpack *in);
+/* A decoded set is not in the arena: the caller frees it, after an error too.
+ */
+void channel_owned_uids(struct codec *codec, struct uidset *uids);
 
-/* 32 octets; of a bad reader zeroes. */
-void channel_pack_sha256(struct buf *out, const struct sha256 *hash);
-void channel_unpack_sha256(struct unpack *in, struct sha256 *hash_r);
+/* Decoding makes a view of `mailbox`, after an error too. */
+void channel_view(struct codec *codec, struct imap_view **view,
+		  uint64_t mailbox);
 
-/* A set that the reader cannot take makes it bad and leaves `uids` empty. */
-void channel_pack_uids(struct buf *out, const struct uidset *uids);
-void channel_unpack_uids(struct unpack *in, struct uidset *uids);
-
-/* Names of keywords; the array is in the arena, as are the names. */
-void channel_pack_keywords(struct buf *out, const struct slice *names,
-			   size_t count);
-void channel_unpack_keywords(struct unpack *in, struct arena *arena,
-			     struct slice **names_r, size_t *count_r);
-
-/* Rows as `want` says (enum imap_rows_want). */
-void channel_pack_rows(struct buf *out, const struct imap_row *rows,
-		       size_t count, uint32_t want);
-void channel_unpack_rows(struct unpack *in, struct arena *arena, uint32_t want,
-			 struct imap_row **rows_r, size_t *count_r);
+/* Frees the view or the set that an answer owns. */
+void channel_answer_fini(struct imap_ask *ask);
 
 #endif

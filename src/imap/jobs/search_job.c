@@ -3,7 +3,7 @@
  */
 #include "imap/jobs/search_job.h"
 
-#include "base/pack.h"
+#include "base/codec/codec.h"
 #include "imap/search_codec.h"
 #include "imap/search_program.h"
 #include "mail/inspect.h"
@@ -28,43 +28,41 @@ void search_job_common(const struct imap_search *search,
 	imap_search_encode(search, out);
 }
 
+/* The verdicts of earlier passes follow these fields. */
+static void detail_fields(struct codec *codec, size_t *keys,
+			  struct imap_row *row)
+{
+	*keys = codec_count(codec, *keys, SIZE_MAX);
+	codec_u32(codec, &row->uid);
+	codec_u32(codec, &row->flags);
+	for (size_t i = 0; i < ARRAY_LEN(row->keywords); i++)
+		codec_u64(codec, &row->keywords[i]);
+	imap_row_more_fields(codec, row);
+	codec_u64(codec, &row->modseq);
+	codec_u64(codec, (uint64_t *)&row->internal_date_s);
+	codec_u32(codec, (uint32_t *)&row->internal_zone_min);
+	codec_u64(codec, (uint64_t *)&row->save_date_s);
+	codec_hash(codec, &row->body);
+}
+
 void search_job_detail(const struct imap_row *row, size_t keys, struct buf *out)
 {
-	pack_var(out, keys);
-	pack_u32(out, row->uid);
-	pack_u32(out, row->flags);
-	for (size_t i = 0; i < ARRAY_LEN(row->keywords); i++)
-		pack_u64(out, row->keywords[i]);
-	imap_row_pack_more(row, out);
-	pack_u64(out, row->modseq);
-	pack_u64(out, (uint64_t)row->internal_date_s);
-	pack_u32(out, (uint32_t)row->internal_zone_min);
-	pack_u64(out, (uint64_t)row->save_date_s);
-	buf_add_slice(out, sha256_slice(&row->body));
+	struct codec codec = codec_encoder(out, SIZE_MAX);
+	struct imap_row copy = *row;
+
+	detail_fields(&codec, &keys, &copy);
 }
 
 static bool take_detail(struct searching *s, const struct inspect_item *item,
 			struct imap_row *row_r)
 {
-	struct unpack in = unpack_of(item->detail);
+	struct codec codec = codec_decoder(item->detail, &s->arena);
 
-	s->keys = (size_t)unpack_var(&in, SIZE_MAX);
-	row_r->uid = unpack_u32(&in);
-	row_r->flags = unpack_u32(&in);
-	for (size_t i = 0; i < ARRAY_LEN(row_r->keywords); i++)
-		row_r->keywords[i] = unpack_u64(&in);
-	imap_row_unpack_more(&in, &s->arena, row_r);
-	row_r->modseq = unpack_u64(&in);
-	row_r->internal_date_s = (int64_t)unpack_u64(&in);
-	row_r->internal_zone_min = (int32_t)unpack_u32(&in);
-	row_r->save_date_s = (int64_t)unpack_u64(&in);
-	row_r->size = item->size;
-	row_r->structure = item->structure;
-	if (in.rest.len < SHA256_SIZE)
-		return false;
-	memcpy(row_r->body.octets, in.rest.data, SHA256_SIZE);
-	buf_set(&s->verdicts, slice_from(in.rest, SHA256_SIZE));
-	return true;
+	*row_r = (struct imap_row){ .size = item->size,
+				    .structure = item->structure };
+	detail_fields(&codec, &s->keys, row_r);
+	buf_set(&s->verdicts, codec.in.rest);
+	return codec_is_ok(&codec);
 }
 
 size_t search_job_passes(const struct imap_search *search)

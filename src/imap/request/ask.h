@@ -366,11 +366,9 @@ bool imap_row_next_keyword(const struct imap_row *row, unsigned *n);
 
 size_t imap_row_keyword_count(const struct imap_row *row);
 
-/* The higher numbers as bytes. Unpacking sets `in->bad` if they are invalid. */
-struct unpack;
-void imap_row_pack_more(const struct imap_row *row, struct buf *out);
-void imap_row_unpack_more(struct unpack *in, struct arena *arena,
-			  struct imap_row *row);
+/* The numbers of `more_keywords`; decoded ones are in the arena. */
+struct codec;
+void imap_row_more_fields(struct codec *codec, struct imap_row *row);
 
 /*
  * What happened since `view`: the session compares the UIDs itself. With

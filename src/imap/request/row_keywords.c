@@ -1,7 +1,7 @@
 /*
  * The keywords of a row (ask.h).
  */
-#include "base/pack.h"
+#include "base/codec/codec.h"
 #include "imap/request/ask.h"
 
 bool imap_row_next_keyword(const struct imap_row *row, unsigned *n)
@@ -32,32 +32,26 @@ size_t imap_row_keyword_count(const struct imap_row *row)
 	return count;
 }
 
-void imap_row_pack_more(const struct imap_row *row, struct buf *out)
+void imap_row_more_fields(struct codec *codec, struct imap_row *row)
 {
+	const uint16_t *given = row->more_keywords;
+	uint16_t last = IMAP_KEYWORD_BITS - 1;
+	uint16_t *made = NULL;
 	size_t count = 0;
 
-	while (row->more_keywords && row->more_keywords[count] != 0)
+	while (given && given[count] != 0)
 		count++;
-	pack_var(out, count);
-	for (size_t i = 0; i < count; i++)
-		pack_var(out, row->more_keywords[i]);
-}
-
-void imap_row_unpack_more(struct unpack *in, struct arena *arena,
-			  struct imap_row *row)
-{
-	size_t count = (size_t)unpack_var(in, IMAP_KEYWORD_BITS);
-	uint16_t last = IMAP_KEYWORD_BITS - 1;
-	uint16_t *numbers;
-
-	row->more_keywords = NULL;
-	if (count == 0)
-		return;
-	numbers = arena_zalloc(arena, count + 1, sizeof(*numbers));
+	count = codec_count(codec, count, IMAP_KEYWORD_BITS);
+	if (codec_decodes(codec) && count > 0)
+		row->more_keywords = made =
+			arena_zalloc(codec->arena, count + 1, sizeof(*made));
 	for (size_t i = 0; i < count; i++) {
-		numbers[i] = (uint16_t)unpack_var(in, IMAP_KEYWORDS_MAX - 1);
-		in->bad |= numbers[i] <= last;
-		last = numbers[i];
+		uint16_t number = (uint16_t)codec_number(
+			codec, row->more_keywords[i], IMAP_KEYWORDS_MAX - 1);
+
+		codec_want(codec, number > last);
+		last = number;
+		if (made)
+			made[i] = number;
 	}
-	row->more_keywords = numbers;
 }

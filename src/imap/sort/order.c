@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/codec/codec.h"
 #include "base/compare.h"
 #include "base/mem.h"
 
@@ -21,40 +22,26 @@ void sort_order_add(struct sort_order *order, enum sort_key key, bool reverse)
 		(struct sort_criterion){ key, reverse };
 }
 
-void sort_order_pack(const struct sort_order *order, struct buf *out)
+void sort_order_fields(struct codec *codec, struct sort_order *order)
 {
-	pack_var(out, order->method);
-	pack_var(out, order->count);
-	for (unsigned i = 0; i < order->count; i++)
-		pack_var(out, (uint64_t)order->criteria[i].key * 2 +
-				      order->criteria[i].reverse);
-}
+	struct sort_order read = { 0 };
+	size_t count;
 
-void sort_order_unpack(struct unpack *in, struct sort_order *order_r)
-{
-	uint64_t method = unpack_var(in, SORT_REFERENCES);
-	uint64_t count = unpack_var(in, SORT_KEYS);
+	read.method = codec_enum(codec, order->method, SORT_UNSORTED + 1,
+				 SORT_REFERENCES);
+	count = codec_count(codec, order->count, SORT_KEYS);
+	for (size_t i = 0; i < count; i++) {
+		struct sort_criterion given = order->criteria[i];
+		uint64_t both = codec_number(
+			codec, (uint64_t)given.key * 2 + given.reverse,
+			SORT_KEYS * 2 - 1);
 
-	*order_r = (struct sort_order){ .method = (enum sort_method)method };
-	for (uint64_t i = 0; i < count; i++) {
-		uint64_t criterion = unpack_var(in, SORT_KEYS * 2 - 1);
-
-		sort_order_add(order_r, (enum sort_key)(criterion / 2),
-			       criterion % 2);
+		sort_order_add(&read, (enum sort_key)(both / 2), both % 2);
 	}
-	in->bad |= method == SORT_UNSORTED || order_r->count != count ||
-		   (method == SORT_BY_KEYS) != (count > 0);
-}
-
-void sort_result_pack(const struct sort_result *result, struct buf *out)
-{
-	pack_var(out, result->count);
-	for (size_t i = 0; i < result->count; i++) {
-		pack_var(out, result->uids[i]);
-		if (result->nesting)
-			pack_var(out, (uint64_t)result->nesting[i].closes * 4 +
-					      result->nesting[i].opens);
-	}
+	codec_want(codec, read.count == count &&
+				  (read.method == SORT_BY_KEYS) == (count > 0));
+	if (codec_decodes(codec))
+		*order = read;
 }
 
 static bool is_balanced(const struct sort_result *result)
@@ -74,33 +61,45 @@ static bool is_balanced(const struct sort_result *result)
 	return depth == 0;
 }
 
-void sort_result_unpack(struct unpack *in, const struct sort_order *order,
-			const struct uidset *asked, struct arena *arena,
-			struct sort_result *result_r)
+static void nesting_fields(struct codec *codec, struct sort_nesting *nesting)
 {
-	size_t count = (size_t)unpack_var(in, in->rest.len);
-	struct sort_result result = {
-		.uids = arena_zalloc(arena, count + 1, sizeof(*result.uids)),
-		.count = count,
-	};
+	uint64_t both = codec_number(
+		codec, (uint64_t)nesting->closes * 4 + nesting->opens,
+		UINT32_MAX);
 
-	if (sort_order_is_thread(order))
-		result.nesting =
-			arena_zalloc(arena, count + 1, sizeof(*result.nesting));
-	for (size_t i = 0; i < count && unpack_ok(in); i++) {
-		uint64_t nesting;
+	nesting->opens = both & 3;
+	nesting->closes = both >> 2 & 0x3fffffff;
+}
 
-		result.uids[i] = (uint32_t)unpack_var(in, UINT32_MAX);
-		in->bad |= !uidset_has(asked, result.uids[i]);
-		if (!result.nesting)
-			continue;
-		nesting = unpack_var(in, UINT32_MAX);
-		result.nesting[i].opens = nesting & 3;
-		result.nesting[i].closes = nesting >> 2 & 0x3fffffff;
+void sort_result_fields(struct codec *codec, const struct sort_order *order,
+			const struct uidset *asked, struct sort_result *result)
+{
+	bool decodes = codec_decodes(codec);
+	size_t count = codec_count(codec, result->count,
+				   decodes ? codec->in.rest.len : SIZE_MAX);
+
+	if (decodes) {
+		*result = (struct sort_result){ .count = count };
+		result->uids =
+			arena_zalloc(codec->arena, count + 1, sizeof(uint32_t));
+		if (sort_order_is_thread(order))
+			result->nesting =
+				arena_zalloc(codec->arena, count + 1,
+					     sizeof(*result->nesting));
 	}
-	in->bad |= count > uidset_size(asked) ||
-		   (result.nesting && !is_balanced(&result));
-	*result_r = unpack_ok(in) ? result : (struct sort_result){ 0 };
+	for (size_t i = 0; i < count && codec_is_ok(codec); i++) {
+		codec_var32(codec, &result->uids[i]);
+		codec_want(codec,
+			   !decodes || uidset_has(asked, result->uids[i]));
+		if (result->nesting)
+			nesting_fields(codec, &result->nesting[i]);
+	}
+	if (!decodes)
+		return;
+	codec_want(codec, count <= uidset_size(asked) &&
+				  (!result->nesting || is_balanced(result)));
+	if (!codec_is_ok(codec))
+		*result = (struct sort_result){ 0 };
 }
 
 void sort_uids_to_set(const uint32_t *uids, size_t count, struct uidset *set)

@@ -66,15 +66,11 @@ static inline bool sort_order_is_thread(const struct sort_order *order)
 /* Appends a criterion. A repeated key changes no order and is left out. */
 void sort_order_add(struct sort_order *order, enum sort_key key, bool reverse);
 
-/* For channels. Invalid input makes the reader bad. */
-void sort_order_pack(const struct sort_order *order, struct buf *out);
-void sort_order_unpack(struct unpack *in, struct sort_order *order_r);
-void sort_result_pack(const struct sort_result *result, struct buf *out);
-
-/* Accepts only UIDs of `asked`, and balanced parentheses. */
-void sort_result_unpack(struct unpack *in, const struct sort_order *order,
-			const struct uidset *asked, struct arena *arena,
-			struct sort_result *result_r);
+/* For channels. A result has only UIDs of `asked`, and balanced parentheses. */
+struct codec;
+void sort_order_fields(struct codec *codec, struct sort_order *order);
+void sort_result_fields(struct codec *codec, const struct sort_order *order,
+			const struct uidset *asked, struct sort_result *result);
 
 /* Adds `count` UIDs, which may be in any order, to the empty `set`. */
 void sort_uids_to_set(const uint32_t *uids, size_t count, struct uidset *set);

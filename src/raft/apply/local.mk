@@ -2,7 +2,7 @@
 
 src_raft_libraft_murder_a_SOURCES += \
 	src/raft/apply/applier.c src/raft/apply/applier.h \
-	src/raft/apply/codec.c src/raft/apply/codec.h \
+	src/raft/apply/codec.h \
 	src/raft/apply/command.h \
 	src/raft/apply/entry.c src/raft/apply/entry.h \
 	src/raft/apply/fatal_entry.c src/raft/apply/fatal_entry.h \

@@ -4,6 +4,7 @@
  *
  * The input is messages with a form feed between them.
  */
+#include "base/codec/codec.h"
 #include "base/panic.h"
 #include "base/text/unicode.h"
 #include "../../support/sort_give.h"
@@ -49,7 +50,7 @@ static void check_order(struct sort_keys *keys, const struct sort_order *order,
 	struct buf packed = { 0 };
 	struct sort_result result;
 	enum sort_state state;
-	struct unpack in;
+	struct codec codec;
 
 	while ((state = sort_job_step(job)) != SORT_DONE) {
 		struct sort_row row = { .read = read_start };
@@ -62,10 +63,11 @@ static void check_order(struct sort_keys *keys, const struct sort_order *order,
 		sort_give_wanted(job, &row);
 	}
 	result = sort_job_result(job, arena);
-	sort_result_pack(&result, &packed);
-	in = unpack_of(buf_slice(&packed));
-	sort_result_unpack(&in, order, uids, arena, &result);
-	MUST(unpack_end(&in));
+	codec = codec_encoder(&packed, SIZE_MAX);
+	sort_result_fields(&codec, order, uids, &result);
+	codec = codec_decoder(buf_slice(&packed), arena);
+	sort_result_fields(&codec, order, uids, &result);
+	MUST(codec_end(&codec) == ERR_NONE);
 	sort_uids_to_set(result.uids, result.count, &seen);
 	MUST(uidset_eq(&seen, uids));
 	uidset_fini(&seen);

@@ -9,11 +9,11 @@
  */
 #include "server/mail/mailbox/ops/op_locate.h"
 
+#include "base/codec/codec.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "imap/append/url.h"
 #include "node/bodies/inspection.h"
-#include "proxy/channel_fields.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "server/mail/query/query_bodies.h"
 
@@ -110,7 +110,7 @@ static enum err locate_run(struct query_run *run)
 	mailgroup_walk_end(&walk);
 	if (err)
 		return err;
-	channel_pack_sha256(run->answer, &row.hash);
+	buf_add_slice(run->answer, sha256_slice(&row.hash));
 	pack_var(run->answer, range.offset);
 	pack_var(run->answer, range.len);
 	return ERR_NONE;
@@ -216,13 +216,13 @@ static struct flow_next report(struct flow *flow)
 {
 	struct locate_op *op = flow->owner;
 	struct imap_ask_locate *ask = locate_ask(&op->op);
-	struct unpack in = unpack_of(buf_slice(&op->query.answer));
+	struct codec in = codec_decoder(buf_slice(&op->query.answer), NULL);
 
 	ask->found.place = op->query.group;
-	channel_unpack_sha256(&in, &ask->found.body);
-	ask->found.range.offset = unpack_var(&in, MAILGROUP_SIZE_MAX);
-	ask->found.range.len = unpack_var(&in, MAILGROUP_SIZE_MAX);
-	return flow_end(flow, unpack_ok(&in) ? ERR_NONE : ERR_UNAVAILABLE);
+	codec_hash(&in, &ask->found.body);
+	codec_var(&in, &ask->found.range.offset, MAILGROUP_SIZE_MAX);
+	codec_var(&in, &ask->found.range.len, MAILGROUP_SIZE_MAX);
+	return flow_end(flow, codec_is_ok(&in) ? ERR_NONE : ERR_UNAVAILABLE);
 }
 
 static const struct flow_step locate_steps[] = {

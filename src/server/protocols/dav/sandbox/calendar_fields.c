@@ -14,12 +14,6 @@ static unsigned choice(struct codec *codec, unsigned value, unsigned last)
 	return codec_enum(codec, value, 0, last);
 }
 
-static bool flag(struct codec *codec, bool value)
-{
-	codec_bool(codec, &value);
-	return value;
-}
-
 /* Returns `node`, which may be NULL; when decoding, a zeroed one or NULL. */
 static void *optional(struct codec *codec, const void *node, size_t size)
 {
@@ -28,7 +22,7 @@ static void *optional(struct codec *codec, const void *node, size_t size)
 		void *fields;
 	} same = { node };
 
-	if (!flag(codec, node != NULL))
+	if (!codec_flag(codec, node != NULL))
 		return NULL;
 	return codec_decodes(codec) ? arena_zalloc(codec->arena, 1, size)
 				    : same.fields;
@@ -255,7 +249,7 @@ static void result_fields(struct codec *codec, struct calendar_item *item)
 	result->err = choice(codec, result->err, ERR_TOO_BIG);
 	if (result->err)
 		problem_fields(codec, &result->problem);
-	if (flag(codec, slice_eq(result->text, item->text)))
+	if (codec_flag(codec, slice_eq(result->text, item->text)))
 		result->text = item->text;
 	else
 		codec_bytes(codec, &result->text, SIZE_MAX);

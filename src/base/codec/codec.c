@@ -5,7 +5,7 @@
  * Failures: a value above its limit (ERR_LIMIT, ERR_INVALID), octets that no
  * encoder makes (ERR_SYNTAX).
  */
-#include "raft/apply/codec.h"
+#include "base/codec/codec.h"
 
 #include "base/fault.h"
 #include "base/text/base64.h"
@@ -99,16 +99,41 @@ void codec_u8(struct codec *codec, uint8_t *value)
 	octet_field(codec, value);
 }
 
-void codec_bool(struct codec *codec, bool *value)
+bool codec_flag(struct codec *codec, bool value)
 {
-	uint8_t octet = *value ? 1 : 0;
+	uint8_t octet = value;
 
 	if (codec->key)
-		codec_show_flag(codec, take_key(codec), *value);
+		codec_show_flag(codec, take_key(codec), value);
 	octet_field(codec, &octet);
 	if (octet > 1)
 		codec_fail(codec, ERR_SYNTAX);
-	*value = octet == 1;
+	return octet == 1;
+}
+
+/* An encoder does not write to a field: other threads may be reading it. */
+void codec_bool(struct codec *codec, bool *value)
+{
+	if (codec->out)
+		(void)codec_flag(codec, *value);
+	else
+		*value = codec_flag(codec, false);
+}
+
+void codec_u16(struct codec *codec, uint16_t *value)
+{
+	if (codec->out)
+		pack_u16(codec->out, *value);
+	else
+		*value = goes_on(codec) ? unpack_u16(&codec->in) : 0;
+}
+
+void codec_u32(struct codec *codec, uint32_t *value)
+{
+	if (codec->out)
+		pack_u32(codec->out, *value);
+	else
+		*value = goes_on(codec) ? unpack_u32(&codec->in) : 0;
 }
 
 void codec_u64(struct codec *codec, uint64_t *value)
@@ -147,7 +172,14 @@ void codec_var32(struct codec *codec, uint32_t *value)
 	uint64_t wide = *value;
 
 	var_field(codec, &wide, UINT32_MAX);
-	*value = (uint32_t)wide;
+	if (!codec->out)
+		*value = (uint32_t)wide;
+}
+
+uint64_t codec_number(struct codec *codec, uint64_t value, uint64_t max)
+{
+	var_field(codec, &value, max);
+	return value;
 }
 
 void codec_var64(struct codec *codec, uint64_t *value)
@@ -233,13 +265,6 @@ void codec_hash(struct codec *codec, struct sha256 *hash)
 	*hash = (struct sha256){ { 0 } };
 	if (octets.len == SHA256_SIZE)
 		memcpy(hash->octets, octets.data, SHA256_SIZE);
-}
-
-void codec_op(struct codec *codec, struct op_id *op)
-{
-	codec_u64(codec, &op->proposer);
-	codec_var32(codec, &op->slot);
-	codec_var64(codec, &op->turn);
 }
 
 /* The packed form of `max` lonely numbers: two LEB128 of 5 octets each. */
