@@ -30,11 +30,9 @@ struct lookup {
 	login_recipient_done *done;         /* one of the two is set */
 	login_recipient_provided *provided; /* it creates accounts */
 	void *owner;
-	bool needs_no_users;
+	enum recipient_question question;
 	bool needs_read_index;
-	bool only_catch_all;
 	bool only_hosted;
-	bool refuses_contacts;
 	bool wants_owners;
 	bool is_stuck;      /* ERR_UNAVAILABLE until an administrator acts */
 	enum bounce bounce; /* the answer, unless a step fails */
@@ -205,7 +203,7 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 	lookup->ask.question = lookup->names.question;
 	lookup->ask.question.is_optional =
 		lookup->names.only_checks_id ||
-		(lookup->needs_no_users && found &&
+		(lookup->question == RECIPIENT_EXISTS && found &&
 		 (lookup->names.is_alias ||
 		  (account_is_able(txn, &recipient.user, ACCOUNT_RECEIVES) &&
 		   recipient.user.mailboxes > 0)));
@@ -355,7 +353,7 @@ static struct flow_next begin(struct flow *flow)
 {
 	struct lookup *lookup = flow->owner;
 
-	if (lookup->only_catch_all)
+	if (lookup->question == RECIPIENT_CATCH_ALL)
 		return flow_end(flow, flow_read(flow, 0, find_catch_all));
 	if (lookup->needs_read_index)
 		return flow_read_index(flow, 0, ASK);
@@ -411,7 +409,8 @@ static struct flow_next released(struct flow *flow)
 	if (lookup->is_released)
 		note(lookup, "a source has a new user of the kept address ",
 		     lookup->kept);
-	if (flow->err && flow->err != ERR_EXISTS && !lookup->needs_no_users)
+	if (flow->err && flow->err != ERR_EXISTS &&
+	    lookup->question != RECIPIENT_EXISTS)
 		return flow_end(flow, flow->err);
 	return flow_go(flow, ASK);
 }
@@ -526,7 +525,7 @@ static void finish(struct flow *flow)
 			lookup->owner, flow->err, bounce, users,
 			lookup->ask.answer.contacts,
 			lookup->names.details[lookup->ask.answer.name]);
-	else if (has_users && lookup->refuses_contacts &&
+	else if (has_users && lookup->question == RECIPIENT_ALL &&
 		 !lookup->is_accounts && lookup->ask.answer.contacts.len > 0)
 		lookup->done(lookup->owner, ERR_NONE, BOUNCE_TOO_MANY_MEMBERS,
 			     SLICE_NONE);
@@ -555,56 +554,17 @@ static struct lookup *lookup_on(struct node *node, struct io_loop *loop,
 	return lookup;
 }
 
-static struct lookup *lookup_new(struct server_loop *loop, struct slice address,
-				 void *owner)
+void login_recipient_ask(struct server_loop *loop,
+			 enum recipient_question question, struct slice address,
+			 login_recipient_done *done, void *owner)
 {
 	struct lookup *lookup = lookup_on(loop->node, loop->io, address, owner);
 
 	lookup->loop = loop;
-	return lookup;
-}
-
-void login_recipient_exists(struct server_loop *loop, struct slice address,
-			    bool needs_no_users, login_recipient_done *done,
-			    void *owner)
-{
-	struct lookup *lookup = lookup_new(loop, address, owner);
-
 	lookup->done = done;
-	lookup->needs_no_users = needs_no_users;
+	lookup->question = question;
 	lookup->needs_read_index = true;
-	flow_start(&lookup->flow, &table, finish);
-}
-
-void login_recipient_senders(struct server_loop *loop, struct slice address,
-			     login_recipient_done *done, void *owner)
-{
-	struct lookup *lookup = lookup_new(loop, address, owner);
-
-	lookup->done = done;
-	lookup->only_hosted = true;
-	lookup->needs_read_index = true;
-	flow_start(&lookup->flow, &table, finish);
-}
-
-void login_recipient_all(struct server_loop *loop, struct slice address,
-			 login_recipient_done *done, void *owner)
-{
-	struct lookup *lookup = lookup_new(loop, address, owner);
-
-	lookup->done = done;
-	lookup->refuses_contacts = true;
-	lookup->needs_read_index = true;
-	flow_start(&lookup->flow, &table, finish);
-}
-
-void login_recipient_catch_all(struct server_loop *loop, struct slice address,
-			       login_recipient_done *done, void *owner)
-{
-	struct lookup *lookup = lookup_new(loop, address, owner);
-
-	lookup->done = done;
-	lookup->only_catch_all = true;
+	lookup->only_hosted = question == RECIPIENT_SENDERS;
 	flow_start(&lookup->flow, &table, finish);
 }
 
@@ -627,15 +587,16 @@ void login_recipient_owners(struct node *node, struct io_loop *loop,
 
 	lookup->done = done;
 	lookup->wants_owners = true;
-	lookup->refuses_contacts = true;
+	lookup->question = RECIPIENT_ALL;
 	flow_start(&lookup->flow, &table, finish);
 }
 
 void login_recipient_provide(struct server_loop *loop, struct slice address,
 			     login_recipient_provided *done, void *owner)
 {
-	struct lookup *lookup = lookup_new(loop, address, owner);
+	struct lookup *lookup = lookup_on(loop->node, loop->io, address, owner);
 
+	lookup->loop = loop;
 	lookup->provided = done;
 	flow_start(&lookup->flow, &table, finish);
 }

@@ -31,37 +31,33 @@ struct server_loop;
 typedef void login_recipient_done(void *owner, enum err err, enum bounce bounce,
 				  struct slice users);
 
-/*
- * `address` has no <> and no quotes. It creates no account.
- *
- * With `needs_no_users`, an address that looks like an account's name exists
- * even while LDAP is down. `users` is then that account, which is a guess.
- */
-void login_recipient_exists(struct server_loop *loop, struct slice address,
-			    bool needs_no_users, login_recipient_done *done,
-			    void *owner);
+enum recipient_question {
+	RECIPIENT_USERS, /* who gets its mail? */
 
-/*
- * Who may send as the address, as in the MTA's map `senders`: those who get its
- * mail, if its domain is one of this cluster's.
- */
-void login_recipient_senders(struct server_loop *loop, struct slice address,
-			     login_recipient_done *done, void *owner);
+	/*
+	 * The same, but an address that looks like an account's name exists
+	 * even while LDAP is down. `users` is then that account, as a guess.
+	 */
+	RECIPIENT_EXISTS,
 
-/*
- * As login_recipient_exists, but `users` are all who get the mail. With
- * contacts it has too many members.
- */
-void login_recipient_all(struct server_loop *loop, struct slice address,
+	/* As USERS, but a group with contacts has too many members. */
+	RECIPIENT_ALL,
+
+	/* Who may send as it: its users, if the domain is this cluster's. */
+	RECIPIENT_SENDERS,
+
+	/* The last step, for an address that the default backend lacks. */
+	RECIPIENT_CATCH_ALL,
+};
+
+/* `address` has no <> and no quotes. It creates no account. */
+void login_recipient_ask(struct server_loop *loop,
+			 enum recipient_question question, struct slice address,
 			 login_recipient_done *done, void *owner);
 
-/* Its last step, for an address that the default backend does not know. */
-void login_recipient_catch_all(struct server_loop *loop, struct slice address,
-			       login_recipient_done *done, void *owner);
-
 /*
- * login_recipient_exists on the main loop, after a read index. It appends what
- * it does to the list `steps`.
+ * RECIPIENT_USERS on the main loop, after a read index. It appends what it does
+ * to the list `steps`.
  */
 void login_recipient_explain(struct node *node, struct slice address,
 			     struct buf *steps, login_recipient_done *done,

@@ -21,7 +21,7 @@ struct authors_verdicts {
 	bool source_is_down; /* the directory alone decides the rest */
 };
 
-/* Answers the question with the result of login_recipient_senders. */
+/* Answers the question with the result of RECIPIENT_SENDERS. */
 void authors_take_answer(struct authors_verdicts *verdicts, struct slice user,
 			 enum err err, struct slice senders);
 void authors_verdicts_fini(struct authors_verdicts *verdicts);

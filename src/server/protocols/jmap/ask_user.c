@@ -210,9 +210,9 @@ static struct flow_next find_senders(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 
-	login_recipient_senders(request->link->dialog->head.loop,
-				request->ask->sender.address, found_senders,
-				request);
+	login_recipient_ask(request->link->dialog->head.loop, RECIPIENT_SENDERS,
+			    request->ask->sender.address, found_senders,
+			    request);
 	return flow_wait(FLOW_DONE);
 }
 

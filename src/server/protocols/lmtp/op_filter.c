@@ -350,9 +350,9 @@ static struct flow_next find_senders(struct flow *flow)
 	struct filter_op *op = op_of(flow);
 	const struct filing *filing = &op->batch[0]->filing;
 
-	login_recipient_senders(op->deliver->link->loop,
-				buf_slice(&filing->senders.question),
-				senders_found, flow);
+	login_recipient_ask(op->deliver->link->loop, RECIPIENT_SENDERS,
+			    buf_slice(&filing->senders.question), senders_found,
+			    flow);
 	return flow_wait(CHOOSE);
 }
 

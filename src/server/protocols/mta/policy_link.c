@@ -78,8 +78,8 @@ static struct flow_next find_users(struct flow *flow)
 {
 	struct check *check = flow->owner;
 
-	login_recipient_all(check->dialog->head.loop, check->request->recipient,
-			    users_found, check);
+	login_recipient_ask(check->dialog->head.loop, RECIPIENT_ALL,
+			    check->request->recipient, users_found, check);
 	return flow_wait(READ_USAGE);
 }
 

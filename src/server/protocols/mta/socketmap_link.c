@@ -121,9 +121,11 @@ static struct flow_next find_users(struct flow *flow)
 {
 	struct socketmap_link *link = flow->owner;
 
-	login_recipient_exists(link->mta.dialog.head.loop, link->request->key,
-			       link->request->map == SOCKETMAP_RECIPIENTS,
-			       users_found, link);
+	login_recipient_ask(link->mta.dialog.head.loop,
+			    link->request->map == SOCKETMAP_RECIPIENTS
+				    ? RECIPIENT_EXISTS
+				    : RECIPIENT_USERS,
+			    link->request->key, users_found, link);
 	return flow_wait(TAKE_USERS);
 }
 
@@ -194,8 +196,8 @@ static struct flow_next take_probe(struct flow *flow)
 	if (flow->err || link->bounce != BOUNCE_UNKNOWN_USER)
 		return flow_end(flow, flow->err);
 	buf_clear(&link->request->value);
-	login_recipient_catch_all(link->mta.dialog.head.loop,
-				  link->request->key, users_found, link);
+	login_recipient_ask(link->mta.dialog.head.loop, RECIPIENT_CATCH_ALL,
+			    link->request->key, users_found, link);
 	return flow_wait(TAKE_USERS);
 }
 
