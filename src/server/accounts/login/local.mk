@@ -47,11 +47,13 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/login/login_actor.h \
 	src/server/accounts/login/login_backend.c \
 	src/server/accounts/login/login_backend.h \
-	src/server/accounts/login/login_check.c \
-	src/server/accounts/login/login_check_impl.h \
-	src/server/accounts/login/login_check_backend.c \
-	src/server/accounts/login/login_check_foreign.c \
-	src/server/accounts/login/login_check_load.c \
+	src/server/accounts/login/check/login_check.c \
+	src/server/accounts/login/check/login_check_steps.h \
+	src/server/accounts/login/check/login_check_password.c \
+	src/server/accounts/login/check/login_check_impl.h \
+	src/server/accounts/login/check/login_check_backend.c \
+	src/server/accounts/login/check/login_check_foreign.c \
+	src/server/accounts/login/check/login_check_load.c \
 	src/server/accounts/login/login_foreign.c \
 	src/server/accounts/login/login_foreign.h \
 	src/server/accounts/login/login_route.c \

@@ -7,7 +7,7 @@
 #include "cluster/directory/directory_command.h"
 #include "node/core/node.h"
 #include "server/core/conn/server.h"
-#include "server/accounts/login/login_check_impl.h"
+#include "server/accounts/login/check/login_check_impl.h"
 #include "server/core/outbound/imap_dial.h"
 
 /* How often a dial checks whether its client or the node is gone. */

@@ -2,7 +2,7 @@
  * The steps after an accepted login of a user who lives on a foreign backend.
  */
 #include "server/accounts/login/client_login.h"
-#include "server/accounts/login/login_check_impl.h"
+#include "server/accounts/login/check/login_check_impl.h"
 
 enum {
 	ROUTE,

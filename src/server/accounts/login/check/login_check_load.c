@@ -9,7 +9,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_actor.h"
-#include "server/accounts/login/login_check_impl.h"
+#include "server/accounts/login/check/login_check_impl.h"
 #include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_owner.h"

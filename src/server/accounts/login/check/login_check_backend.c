@@ -5,7 +5,7 @@
  * also any password of an account that was disabled after the migration. Only
  * in the first case does it still admit the proxy user for that account.
  */
-#include "server/accounts/login/login_check_impl.h"
+#include "server/accounts/login/check/login_check_impl.h"
 
 enum {
 	DIAL,

@@ -10,11 +10,9 @@
  * an administrator, a server or a sender of mail is let in. An unknown user
  * costs the same time as a wrong password.
  */
-#include "base/text/letter_case.h"
 #include "base/mem.h"
 #include "base/pools/fixed_pool.h"
 #include "io/pool.h"
-#include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/sso_settings.h"
 #include "node/settings/user_names.h"
@@ -23,12 +21,10 @@
 #include "server/accounts/login/login_follower.h"
 #include "server/core/conn/dialog.h"
 #include "server/core/conn/dialog_limits.h"
-#include "server/core/conn/password_cache.h"
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/last_logins.h"
 #include "server/accounts/login/login_account.h"
-#include "server/accounts/login/login_check_impl.h"
-#include "server/accounts/login/login_hash.h"
+#include "server/accounts/login/check/login_check_steps.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/source_watch.h"
 #include "server/accounts/recipient/restore_guard.h"
@@ -43,49 +39,9 @@
 #define WHY_BARRED \
 	"two-factor login is on; use an application password, without SCRAM"
 
-enum {
-	TOKEN,
-	TAKE_TOKEN,
-	RESOLVE,
-	BEGIN,
-	TAKE_INDEX,
-	LOOK,
-	RELOAD,
-	VERIFY,
-	TAKE_PLACE,
-	REMEMBER,
-	JUDGE,
-	UPDATE,
-	TAKE_TARGET,
-	DECIDE,
-	RECONSIDER,
-	GROUPS,
-	ADMIT,
-	CHECK_GRANT,
-	BIND,
-	DELAY
-};
-
-static struct login_guard *guard_of(const struct check *check)
-{
-	return node_of(check)->server->login_guard;
-}
-
 static struct server_link *link_of(const struct check *check)
 {
 	return check->request.login->link;
-}
-
-static uint64_t now_ms(const struct check *check)
-{
-	return clock_mono_ms(io_loop_clock(check->request.loop->io));
-}
-
-/* An OAuth token or a Kerberos ticket. */
-static bool has_token(const struct check *check)
-{
-	return auth_mechanism_has_token(check->credentials.mechanism) ||
-	       check->credentials.gssapi;
 }
 
 static bool is_abandoned(const struct check *check)
@@ -128,9 +84,8 @@ static void woken(struct task *task)
 	flow_resume(&check->request.flow, ERR_NONE);
 }
 
-/* False: the step must return `*next_r`. */
-static bool has_place(struct check *check, enum login_lane_kind kind,
-		      struct flow_next *next_r)
+bool check_has_place(struct check *check, enum login_lane_kind kind,
+		     struct flow_next *next_r)
 {
 	enum err err = ERR_NONE;
 
@@ -140,7 +95,7 @@ static bool has_place(struct check *check, enum login_lane_kind kind,
 	return !err;
 }
 
-static void leave_place(struct check *check)
+void check_leave_place(struct check *check)
 {
 	login_guard_leave(
 		guard_of(check), &check->attempt,
@@ -148,21 +103,12 @@ static void leave_place(struct check *check)
 			external_is_outage(&check->external_target.ask.answer));
 }
 
-/* A backend has its own limit, and must not delay the users of others. */
-static struct flow_next ask_backend(struct check *check)
-{
-	leave_place(check);
-	if (check->is_barred)
-		return flow_go(&check->request.flow, JUDGE);
-	return flow_call(&check->request.flow, &login_check_backend, JUDGE);
-}
-
 /* ---- delays and refusals ---- */
 
 static struct flow_next wait_for(struct check *check, uint64_t ms,
 				 enum err refusal)
 {
-	leave_place(check);
+	check_leave_place(check);
 	check->wait_until_ms = now_ms(check) + ms;
 	check->refusal = refusal;
 	return flow_go(&check->request.flow, DELAY);
@@ -197,23 +143,14 @@ static struct flow_next fail(struct check *check, enum err err,
 	return wait_for(check, check->attempt.delay_ms, err);
 }
 
-/* The password was not judged, so the throttle does not count it. */
-static struct flow_next unavailable(struct check *check, const char *why)
+struct flow_next check_unavailable(struct check *check, const char *why)
 {
 	client_login_unavailable(link_of(check), check->credentials.authcid,
 				 check->credentials.mechanism, why);
 	return flow_end(&check->request.flow, ERR_UNAVAILABLE);
 }
 
-static bool is_unanswered_guess(const struct check *check)
-{
-	return check->external.unavailable &&
-	       check->external.ask.answer.err == ERR_UNAVAILABLE &&
-	       check->external.ask.answer.was_guess;
-}
-
-/* The right password would have been accepted, so this is a failed login. */
-static struct flow_next fail_guess(struct check *check)
+struct flow_next check_fail_guess(struct check *check)
 {
 	uint64_t wait_ms = login_guard_judge(guard_of(check), now_ms(check),
 					     &check->attempt, false);
@@ -231,8 +168,9 @@ static struct flow_next take_place(struct flow *flow)
 	if (is_abandoned(check))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (check->attempt.place.met_outage)
-		return unavailable(check, "an account source has not answered "
-					  "the logins before this one");
+		return check_unavailable(check,
+					 "an account source has not answered "
+					 "the logins before this one");
 	if (check->token_waits)
 		return flow_go(flow, TOKEN);
 	return flow_go(flow, check->is_resolved ? BEGIN : RESOLVE);
@@ -260,8 +198,9 @@ static struct flow_next token(struct flow *flow)
 	check->token_waits = true;
 	if (wait_ms > 0)
 		return hold_back(check, wait_ms);
-	if (!has_place(check, gssapi ? LOGIN_LANE_KERBEROS : LOGIN_LANE_OAUTH,
-		       &wait))
+	if (!check_has_place(check,
+			     gssapi ? LOGIN_LANE_KERBEROS : LOGIN_LANE_OAUTH,
+			     &wait))
 		return wait;
 	check->token_waits = false;
 	if (gssapi)
@@ -280,7 +219,7 @@ static struct flow_next take_token(struct flow *flow)
 	login_guard_leave(guard_of(check), &check->attempt,
 			  check->external.unavailable);
 	if (check->external.unavailable)
-		return unavailable(check, check->external.why);
+		return check_unavailable(check, check->external.why);
 	if (credentials->early && !check->external.why)
 		return flow_end(flow, ERR_NONE); /* GSSAPI has a challenge */
 	credentials->password = SLICE_NONE;
@@ -301,7 +240,7 @@ static struct flow_next resolve(struct flow *flow)
 		&check->external, &check->external_target, &check->credentials);
 	struct flow_next wait;
 
-	if (unclear && !has_place(check, LOGIN_LANE_SOURCE, &wait))
+	if (unclear && !check_has_place(check, LOGIN_LANE_SOURCE, &wait))
 		return wait;
 	check->is_resolved = true;
 	return unclear ? login_external_resolve(unclear, BEGIN)
@@ -313,9 +252,9 @@ static struct flow_next begin(struct flow *flow)
 	struct check *check = flow->owner;
 
 	if (check->external.unavailable)
-		return unavailable(check, check->external.why);
+		return check_unavailable(check, check->external.why);
 	if (check->external_target.unavailable)
-		return unavailable(check, check->external_target.why);
+		return check_unavailable(check, check->external_target.why);
 	if (!needs_majority(check))
 		return flow_go(flow, LOOK);
 	return flow_read_index(flow, 0, TAKE_INDEX);
@@ -369,9 +308,9 @@ static struct flow_next look(struct flow *flow)
 	if (flow_read(flow, 0, login_check_load))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	if (check->awaits_backend && check->refreshed)
-		return unavailable(check, MOVE_GUARD_WHY);
+		return check_unavailable(check, MOVE_GUARD_WHY);
 	if (check->awaits_restore && check->refreshed)
-		return unavailable(check, RESTORE_GUARD_WHY);
+		return check_unavailable(check, RESTORE_GUARD_WHY);
 	if (check->awaits_backend || check->awaits_restore) {
 		check->refreshed = true;
 		return flow_read_index(flow, 0, LOOK);
@@ -390,235 +329,10 @@ static struct flow_next reload(struct flow *flow)
 
 	check->has_new_keys = false;
 	if (check->external_identity.unavailable)
-		return unavailable(check, check->external_identity.why);
+		return check_unavailable(check, check->external_identity.why);
 	if (check->external.unavailable && !is_unanswered_guess(check))
-		return unavailable(check, check->external.why);
+		return check_unavailable(check, check->external.why);
 	return flow_check(flow, flow_read(flow, 0, login_check_load), VERIFY);
-}
-
-/* ---- the password ---- */
-
-/* What the password was checked against: a name or an id can return. */
-static struct slice remember_key(const struct check *check)
-{
-	return check->hash.len > 0 ? buf_slice(&check->hash)
-				   : sha256_slice(&check->keys.stored_key);
-}
-
-/* A SCRAM proof is for the keys of the exchange's start, which may be gone. */
-static bool is_proved(const struct check *check)
-{
-	const struct login *login = check->request.login;
-
-	if (!check->known || !check->credentials.proved)
-		return false;
-	return !is_scram(&check->credentials) ||
-	       (login->scram.user_id == check->user.id &&
-		login->scram.key_version == check->user.key_version);
-}
-
-/* With a token, a source says whether the user exists, and by which name. */
-static bool must_ask(const struct check *check)
-{
-	const struct settings *settings = node_of(check)->settings;
-	const struct auth_login *credentials = &check->credentials;
-
-	if (check->external.asked || credentials->wrong || credentials->proved)
-		return false;
-	/* jane@example.org may be the address of another than the user jane. */
-	if (has_token(check))
-		return login_external_finds_users(settings) &&
-		       (!check->has_password ||
-			!letter_case_eq(credentials->authcid,
-					check->user.name));
-	return !check->has_password && login_settings_are_external(settings) &&
-	       credentials->password.len > 0 &&
-	       (check->foreign.route.way == LOGIN_WAY_LOCAL ||
-		check->distrusts_backend);
-}
-
-/*
- * An account with a password of its own is not the namesake in LDAP or PAM. A
- * token is good for it, unless it is an administrator, a proxy or a server of
- * a murder. Those need a line in kerberos.map_file.
- */
-static bool is_vouched_for(const struct check *check)
-{
-	bool is_plain_user = !check->privileged &&
-			     check->request.login->role != LOGIN_ROLE_SERVER;
-
-	return check->external.vouches &&
-	       (!check->has_password || check->external.ticket.is_mapped ||
-		(has_token(check) && is_plain_user));
-}
-
-/* The keys of an unknown user are hashed too. */
-static enum err hash_password(struct flow *flow)
-{
-	struct check *check = flow->owner;
-	struct slice password = check->credentials.password;
-	enum err err;
-
-	if (check->hash.len > 0)
-		err = login_hash_check(buf_slice(&check->hash), password,
-				       flow->node->random, &check->keys);
-	else
-		err = auth_keys_check(&check->keys, password);
-	check->right = !err && check->has_password && !check->is_barred;
-	check->upgrades = check->hash.len > 0 && check->keys.iterations > 0;
-	return err;
-}
-
-/* Has hash_password already refused this password, with the same inputs? */
-static bool is_refuted(struct check *check)
-{
-	struct buf inputs = { 0 };
-
-	buf_add_octet(&inputs, check->has_password && !check->is_barred);
-	buf_add_slice(&inputs, remember_key(check));
-	buf_add_slice(&inputs, buf_slice(&check->password_user));
-	sha256(buf_slice(&inputs), &check->hashed_with);
-	secret_fini(&inputs);
-	return login_guard_is_refuted(guard_of(check), now_ms(check),
-				      &check->hashed_with,
-				      check->credentials.password);
-}
-
-static uint64_t current_stamp(const struct check *check)
-{
-	uint64_t state = login_source_state(&check->external.ask.answer,
-					    check->request.login->resumes);
-
-	return login_credential_stamp(state, check->credentials.password);
-}
-
-/*
- * The source of the user's password never sees an application password, so
- * cannot count it as a failure. It must still have the same user, enabled.
- */
-static struct flow_next verify_credential(struct flow *flow)
-{
-	struct check *check = flow->owner;
-	struct login_external *external = &check->external;
-	bool is_valid = check->user.credential != 0;
-	bool needs_source = !check->has_password &&
-			    login_settings_are_external(flow->node->settings);
-	struct flow_next wait;
-
-	if (needs_source && !external->asked &&
-	    (is_valid || !check->has_account)) {
-		if (!has_place(check, LOGIN_LANE_SOURCE, &wait))
-			return wait;
-		external->now_s = node_time_ms(flow->node) / 1000;
-		return login_external_ask(external, buf_slice(&check->actor),
-					  SLICE_NONE, RELOAD);
-	}
-	check->right = is_valid && (!needs_source || external->vouches);
-	if (check->right && needs_source &&
-	    (check->stamp == 0 || check->stamp != current_stamp(check))) {
-		check->right = false;
-		external->why = "the source has a new password or a new user "
-				"under this name";
-	}
-	/* Only the source can tell whether a stamped credential has ended. */
-	if (!needs_source && check->stamp != 0)
-		check->right = false;
-	check->by_backend = false;
-	leave_place(check);
-	return flow_go(flow, JUDGE);
-}
-
-/* SQL has no row for a disabled user, so a mapped principal needs one too. */
-static bool needs_no_source(const struct check *check)
-{
-	return check->has_password ||
-	       (check->external.ticket.is_mapped &&
-		(check->request.login->role == LOGIN_ROLE_SERVER ||
-		 !source_settings_find_users(node_of(check)->settings)));
-}
-
-/*
- * A barred password is not passed on, as a source answers right ones faster. So
- * the account behind a name that has none is looked up first.
- */
-static struct flow_next ask_source(struct check *check)
-{
-	struct flow_next wait;
-
-	if (!has_place(check, LOGIN_LANE_SOURCE, &wait))
-		return wait;
-	if (check->may_be_alias && !check->external_alias.asked &&
-	    !has_token(check))
-		return login_external_ask(&check->external_alias,
-					  buf_slice(&check->actor), SLICE_NONE,
-					  RELOAD);
-	check->external.is_optional = needs_no_source(check);
-	check->withholds |= check->is_barred;
-	return login_external_ask(
-		&check->external, buf_slice(&check->actor),
-		check->is_barred ? SLICE_NONE : check->credentials.password,
-		RELOAD);
-}
-
-static struct flow_next verify(struct flow *flow)
-{
-	struct check *check = flow->owner;
-	const struct auth_login *credentials = &check->credentials;
-	bool has_password = !credentials->proved && !credentials->wrong &&
-			    !has_token(check);
-	struct flow_next wait;
-
-	check->upgrades = false;
-	if (is_unanswered_guess(check))
-		return fail_guess(check);
-	if (check->by_credential)
-		return verify_credential(flow);
-	/* The source has vouched for the user, but not for the password. */
-	if (check->withholds && !check->is_barred)
-		return unavailable(check,
-				   "two-factor login was just turned off");
-	if (must_ask(check))
-		return ask_source(check);
-	if (check->is_barred)
-		check->right = false;
-	else if (is_vouched_for(check))
-		check->right = true;
-	else if (has_password)
-		check->right = check->has_password &&
-			       password_cache_has(check->request.loop,
-						  remember_key(check),
-						  check->user.key_version,
-						  credentials->password);
-	else
-		check->right = is_proved(check);
-	if (check->right || !has_password)
-		return ask_backend(check);
-	if (!check->has_password)
-		login_fake_keys(flow->node, credentials->authcid, &check->keys);
-	if (is_refuted(check))
-		return ask_backend(check);
-	if (!has_place(check, LOGIN_LANE_STORED, &wait))
-		return wait;
-	return flow_on_login_worker(flow, check->request.client, hash_password,
-				    REMEMBER);
-}
-
-static struct flow_next remember(struct flow *flow)
-{
-	struct check *check = flow->owner;
-
-	if (flow->err == ERR_UNAVAILABLE)
-		return unavailable(check,
-				   "the imported hash cannot be computed");
-	if (check->right)
-		password_cache_add(check->request.loop, remember_key(check),
-				   check->user.key_version,
-				   check->credentials.password);
-	else if (!flow->err || flow->err == ERR_AUTH)
-		login_guard_refute(guard_of(check), now_ms(check),
-				   &check->hashed_with,
-				   check->credentials.password);
-	return ask_backend(check);
 }
 
 /* The throttle counts the result, or drops it and makes the attempt wait. */
@@ -662,12 +376,13 @@ static struct flow_next update(struct flow *flow)
 
 	if (!check->right)
 		return flow_go(flow, DECIDE);
-	if (is_vouched_for(check) && !check->external.provided)
+	if (check_is_vouched_for(check) && !check->external.provided)
 		return login_external_provide(&check->external, RELOAD);
 	if (!check->known && check->foreign.route.way == LOGIN_WAY_LOCAL)
-		return unavailable(check, "the account cannot be created now");
+		return check_unavailable(check,
+					 "the account cannot be created now");
 	if (check->awaits_follower)
-		return unavailable(check, LOGIN_FOLLOWER_UNJUDGED);
+		return check_unavailable(check, LOGIN_FOLLOWER_UNJUDGED);
 	if (check->lacks_identity && !check->external_identity.asked)
 		return login_external_ask(&check->external_identity,
 					  buf_slice(&check->actor), SLICE_NONE,
@@ -690,7 +405,7 @@ static struct flow_next take_target(struct flow *flow)
 	struct login_external *target = &check->external_target;
 
 	if (target->unavailable)
-		return unavailable(check, target->why);
+		return check_unavailable(check, target->why);
 	if (target->vouches && check->target_is_new)
 		return login_external_provide(target, RELOAD);
 	return flow_go(flow,
@@ -720,7 +435,7 @@ static struct flow_next decide(struct flow *flow)
 	    !check->refreshed)
 		return flow_read_index(flow, 0, RECONSIDER);
 	if (check->awaits_restore)
-		return unavailable(check, RESTORE_GUARD_WHY);
+		return check_unavailable(check, RESTORE_GUARD_WHY);
 	if (!check->right)
 		return fail(check, ERR_AUTH, "credentials");
 	if (!check->enabled)
@@ -733,7 +448,7 @@ static struct flow_next decide(struct flow *flow)
 		return flow_end(flow, check->forbidden);
 	}
 	if (check->is_guarded)
-		return unavailable(check, MOVE_GUARD_WHY);
+		return check_unavailable(check, MOVE_GUARD_WHY);
 	if (check->user.credential != 0)
 		last_logins_note_use(flow->node->server->last_logins,
 				     &check->user);
@@ -815,7 +530,7 @@ static struct flow_next admit(struct flow *flow)
 	enum login_role role = check->request.login->role;
 
 	if (check->groups.stale)
-		return unavailable(check, check->groups.stale);
+		return check_unavailable(check, check->groups.stale);
 	if (check->target.id != 0)
 		become_target(check);
 	if (role == LOGIN_ROLE_SUBMISSION) {
@@ -918,11 +633,11 @@ static const struct flow_step steps[] = {
 	[LOOK] = { "read the user", look, THEN(LOOK, VERIFY, DELAY),
 		   TAKES_ERRORS },
 	[RELOAD] = { "read the user again", reload, THEN(VERIFY) },
-	[VERIFY] = { "check the password", verify,
+	[VERIFY] = { "check the password", check_verify,
 		     THEN(RELOAD, TAKE_PLACE, REMEMBER, JUDGE, DELAY) },
 	[TAKE_PLACE] = { "go on after other logins", take_place,
 			 THEN(TOKEN, RESOLVE, BEGIN) },
-	[REMEMBER] = { "cache the result", remember, THEN(JUDGE),
+	[REMEMBER] = { "cache the result", check_remember, THEN(JUDGE),
 		       TAKES_ERRORS },
 	[JUDGE] = { "count the attempt", judge, THEN(RELOAD, UPDATE, DELAY) },
 	[UPDATE] = { "update the account", update,
@@ -949,7 +664,7 @@ static void finish(struct flow *flow)
 	struct check *check = flow->owner;
 	bool bound = !flow->err && !check->credentials.early;
 
-	leave_place(check);
+	check_leave_place(check);
 	if (!bound)
 		login_backend_drop(&check->request.login->backend);
 	check->done(check->owner, flow->err, bound ? &check->user : NULL);
