@@ -6,7 +6,7 @@
 #include "imap/caller.h"
 
 #include "base/panic.h"
-#include "imap/scan.h"
+#include "imap/response.h"
 #include "imap/writer.h"
 
 #define PIPELINE_MAX 100 /* questions under way */
@@ -149,102 +149,51 @@ static void take_capabilities(struct caller *caller, struct slice text)
 	}
 }
 
-/* Behind a "(": to the ")" that closes it. */
-static bool skip_list(struct imap_scan *scan)
+/* The first namespace of each kind counts (RFC 2342 section 5). */
+static void take_namespace(struct caller *caller,
+			   const struct imap_response *response)
 {
-	struct slice string;
-	unsigned depth = 1;
+	struct imap_caller *imap = imap_of(caller);
+	const struct imap_space *spaces;
+	size_t count;
+	bool is_valid = imap_response_namespace(response, &caller->arena, false,
+						&spaces, &count);
 
-	while (depth > 0 && !imap_scan_at_end(scan)) {
-		if (imap_scan_peek(scan) == '"') {
-			if (!imap_scan_string(scan, &string))
-				return false;
+	for (size_t i = 0; is_valid && i < count; i++) {
+		struct slice prefix = spaces[i].prefix.name;
+
+		if (i > 0 && spaces[i].kind == spaces[i - 1].kind)
 			continue;
-		}
-		depth += imap_scan_peek(scan) == '(';
-		depth -= imap_scan_peek(scan) == ')';
-		scan->pos++;
+		is_valid = spaces[i].prefix.valid;
+		if (spaces[i].separator)
+			imap->space.separator = spaces[i].separator;
+		if (spaces[i].kind == IMAP_SPACE_OTHERS)
+			imap->space.others = arena_slice(&imap->names, prefix);
+		else if (spaces[i].kind == IMAP_SPACE_SHARED)
+			imap->space.shared = arena_slice(&imap->names, prefix);
 	}
-	return depth == 0;
-}
-
-/* `(("user/" "/") ...)` or NIL: the first one's prefix (RFC 2342 section 5). */
-static bool read_space(struct imap_scan *scan, struct arena *names,
-		       struct slice *prefix_r, char *separator)
-{
-	struct imap_mailbox prefix;
-	struct slice mark;
-
-	*prefix_r = SLICE_NONE;
-	if (imap_scan_try_word(scan, "NIL"))
-		return true;
-	if (!imap_scan_try(scan, '(') || !imap_scan_try(scan, '(') ||
-	    !imap_scan_mailbox(scan, &prefix) || !prefix.valid ||
-	    !imap_scan_sp(scan) || !imap_scan_nstring(scan, &mark))
-		return false;
-	*prefix_r = arena_slice(names, prefix.name);
-	if (mark.len == 1)
-		*separator = (char)mark.data[0];
-	return skip_list(scan) && skip_list(scan);
-}
-
-static void take_namespace(struct caller *caller, struct imap_scan *scan)
-{
-	struct imap_caller_space *space = &imap_of(caller)->space;
-	struct arena *names = &imap_of(caller)->names;
-	struct slice own;
-
-	if (!read_space(scan, names, &own, &space->separator) ||
-	    !imap_scan_sp(scan) ||
-	    !read_space(scan, names, &space->others, &space->separator) ||
-	    !imap_scan_sp(scan) ||
-	    !read_space(scan, names, &space->shared, &space->separator))
+	if (!is_valid)
 		caller_end(caller, ERR_SYNTAX,
 			   SLICE_LIT("malformed NAMESPACE response"));
 }
 
-/* "(\HasNoChildren \NonExistent)" (RFC 9051 section 7.3.1) */
-static bool read_attributes(struct imap_scan *scan, bool *is_mailbox_r)
+static void take_list(struct caller *caller,
+		      const struct imap_response *response)
 {
-	struct slice rest =
-		slice_of(scan->pos, (size_t)(scan->end - scan->pos));
-	size_t len = slice_find(rest, ')');
-	struct slice words = slice_first(rest, len);
+	struct imap_listed listed;
 
-	if (!imap_scan_try(scan, '(') || len == rest.len)
-		return false;
-	scan->pos = rest.data + len + 1;
-	(void)slice_cut(&words, '(');
-	*is_mailbox_r = true;
-	while (words.len) {
-		struct slice word = slice_cut(&words, ' ');
-
-		if (slice_eq_nocase(word, SLICE_LIT("\\Noselect")) ||
-		    slice_eq_nocase(word, SLICE_LIT("\\NonExistent")))
-			*is_mailbox_r = false;
-	}
-	return true;
-}
-
-static void take_list(struct caller *caller, struct imap_scan *scan)
-{
-	struct imap_mailbox mailbox;
-	struct slice separator;
-	bool is_mailbox;
-
-	if (!read_attributes(scan, &is_mailbox) || !imap_scan_sp(scan) ||
-	    !imap_scan_nstring(scan, &separator) || !imap_scan_sp(scan) ||
-	    !imap_scan_mailbox(scan, &mailbox)) {
+	if (!imap_response_list(response, &caller->arena, false, &listed)) {
 		caller_end(caller, ERR_SYNTAX,
 			   SLICE_LIT("malformed LIST response"));
 		return;
 	}
+	if (listed.attrs & (IMAP_ATTR_NOSELECT | IMAP_ATTR_NONEXISTENT))
+		return;
 	LIST_FOREACH (&caller->calls, it) {
 		struct imap_call *call =
 			LIST_ENTRY(it, struct imap_call, head.link);
 
-		if (slice_eq(call->name, mailbox.name))
-			call->found |= is_mailbox;
+		call->found |= slice_eq(call->name, listed.mailbox.name);
 	}
 }
 
@@ -257,11 +206,7 @@ static void take_untagged(struct caller *caller, struct slice word,
 			  struct slice text)
 {
 	bool greets = imap_of(caller)->step == STEP_GREETING;
-	struct imap_scan scan = {
-		.pos = text.data,
-		.end = text.data + text.len,
-		.arena = &caller->arena,
-	};
+	const struct imap_response response = { .name = word, .args = text };
 
 	if (slice_eq_nocase(word, SLICE_LIT("BYE")))
 		caller_end(caller, ERR_CLOSED, text);
@@ -273,9 +218,9 @@ static void take_untagged(struct caller *caller, struct slice word,
 	else if (slice_eq_nocase(word, SLICE_LIT("CAPABILITY")))
 		take_capabilities(caller, text);
 	else if (slice_eq_nocase(word, SLICE_LIT("NAMESPACE")))
-		take_namespace(caller, &scan);
+		take_namespace(caller, &response);
 	else if (slice_eq_nocase(word, SLICE_LIT("LIST")))
-		take_list(caller, &scan);
+		take_list(caller, &response);
 }
 
 /* ---- answers ---- */
