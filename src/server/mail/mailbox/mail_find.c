@@ -3,6 +3,7 @@
  */
 #include "server/mail/mailbox/mail_find.h"
 
+#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
 #include "node/core/account_bounds.h"
 #include "node/settings/inheritance.h"
@@ -36,6 +37,34 @@ bool mail_find_parent(const struct settings *settings, struct store_txn *txn,
 		if (directory_mailbox_find(txn, name, parent_r))
 			return true;
 	return false;
+}
+
+/* One walk takes only so many identifiers. */
+void mail_find_shares(const struct access *access, struct arena *arena,
+		      mail_share_visit *visit, void *arg)
+{
+	struct slice others[IDENTITY_GROUPS_MAX];
+	struct identity who = { .user = access->user, .groups = others };
+	struct directory_shared_walk walk;
+	struct buf groups = { 0 };
+	bool wants_more = true;
+	struct slice rest;
+	struct slice name;
+
+	who.group_count = acl_other_spellings(
+		access->txn, who.user, access->default_domain, arena, others);
+	access_add_group_identifiers(access, &groups);
+	rest = buf_slice(&groups);
+	do {
+		while (rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX)
+			others[who.group_count++] = slice_cut(&rest, 0);
+		directory_shared_walk(&walk, access->txn, &who, 0);
+		while (wants_more && directory_shared_next(&walk, &name))
+			wants_more = visit(arg, access, name);
+		directory_shared_walk_end(&walk);
+		who.group_count = 0;
+	} while (wants_more && rest.len > 0);
+	buf_fini(&groups);
 }
 
 bool mail_is_junk(struct slice name, uint8_t uses)

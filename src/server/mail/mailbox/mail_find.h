@@ -6,6 +6,7 @@
 #define SERVER_MAILBOX_MAIL_FIND_H
 
 #include "base/arena.h"
+#include "cluster/access/access.h"
 #include "cluster/access/permit.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/mailboxes/namespace.h"
@@ -32,6 +33,16 @@ must_use bool mail_find_parent(const struct settings *settings,
 			       struct store_txn *txn, struct slice name,
 			       struct slice user,
 			       struct directory_mailbox *parent_r);
+
+/*
+ * Visits the internal names that are shared with the user in any spelling, with
+ * the user's groups, or with anyone, until `visit` returns false. A name may be
+ * the user's own, and may come twice.
+ */
+typedef bool mail_share_visit(void *arg, const struct access *access,
+			      struct slice name);
+void mail_find_shares(const struct access *access, struct arena *arena,
+		      mail_share_visit *visit, void *arg);
 
 /* A folder for spam, by its special uses or its usual name. */
 bool mail_is_junk(struct slice name, uint8_t uses);

@@ -7,13 +7,13 @@
 #include "base/compare.h"
 #include "base/fault.h"
 #include "cluster/access/access.h"
-#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "jmap/ids.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
 #include "raft/apply/meta.h"
+#include "server/mail/mailbox/mail_find.h"
 #include "server/protocols/jmap/request.h"
 
 /* ---- ACCOUNTS ---- */
@@ -49,6 +49,14 @@ static void add_account(struct jmap_link *link, struct store_txn *txn,
 	buf_fini(&text);
 }
 
+static bool add_share(void *link, const struct access *access,
+		      struct slice name)
+{
+	if (!names_is_owner(name, access->user))
+		add_account(link, access->txn, name);
+	return true;
+}
+
 /* What others share with the user, in any spelling, or with its groups. */
 static void add_shared(struct jmap_link *link, struct store_txn *txn)
 {
@@ -56,27 +64,8 @@ static void add_shared(struct jmap_link *link, struct store_txn *txn)
 		txn, buf_slice(&link->access.user.name),
 		user_names_default_domain(link->access.loop->node->settings)
 	};
-	struct slice others[IDENTITY_GROUPS_MAX], rest, name;
-	struct identity who = { .user = access.user, .groups = others };
-	struct directory_shared_walk walk;
-	struct buf groups = { 0 };
 
-	who.group_count =
-		acl_other_spellings(txn, who.user, access.default_domain,
-				    &link->accounts.arena, others);
-	access_add_group_identifiers(&access, &groups);
-	rest = buf_slice(&groups);
-	do {
-		while (rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX)
-			others[who.group_count++] = slice_cut(&rest, 0);
-		directory_shared_walk(&walk, txn, &who, 0);
-		while (directory_shared_next(&walk, &name))
-			if (!names_is_owner(name, who.user))
-				add_account(link, txn, name);
-		directory_shared_walk_end(&walk);
-		who.group_count = 0;
-	} while (rest.len > 0);
-	buf_fini(&groups);
+	mail_find_shares(&access, &link->accounts.arena, add_share, link);
 }
 
 static void list_accounts(struct jmap_link *link, struct store_txn *txn)

@@ -268,41 +268,23 @@ static void collect_all(struct list_op *op, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
-static void collect_shared_with(struct list_op *op, struct store_txn *txn,
-				const struct identity *who)
+static bool collect_share(void *arg, const struct access *access,
+			  struct slice name)
 {
-	struct directory_shared_walk walk;
-	struct slice name;
+	struct list_op *op = arg;
 
-	directory_shared_walk(&walk, txn, who, 0);
-	while (wants_more(op) && directory_shared_next(&walk, &name))
-		if (!names_is_owner(name, who->user) && has_prefix(op, name))
-			collect_name(op, txn, name);
-	directory_shared_walk_end(&walk);
+	if (!names_is_owner(name, access->user) && has_prefix(op, name))
+		collect_name(op, access->txn, name);
+	return wants_more(op);
 }
 
-/* What others share with the user, in any spelling, or with its groups. */
+/* What others share with the user. */
 static void collect_shared(struct list_op *op, struct store_txn *txn)
 {
 	const struct access access = administration_access(op->op.access, txn);
-	struct slice others[IDENTITY_GROUPS_MAX];
-	struct identity who = { .user = access.user, .groups = others };
-	struct buf groups = { 0 };
-	struct slice rest;
 
-	if (!op->scope.shared)
-		return;
-	who.group_count = acl_other_spellings(
-		txn, who.user, access.default_domain, &op->list->arena, others);
-	access_add_group_identifiers(&access, &groups);
-	rest = buf_slice(&groups);
-	do {
-		while (rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX)
-			others[who.group_count++] = slice_cut(&rest, 0);
-		collect_shared_with(op, txn, &who);
-		who.group_count = 0;
-	} while (rest.len > 0);
-	buf_fini(&groups);
+	if (op->scope.shared && wants_more(op))
+		mail_find_shares(&access, &op->list->arena, collect_share, op);
 }
 
 /* The same on backends. */

@@ -3,8 +3,8 @@
  */
 #include "server/protocols/dav/sharing/shares.h"
 
-#include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/migration/backends.h"
+#include "server/mail/mailbox/mail_find.h"
 
 bool shares_is_by_name(const struct access *access,
 		       const struct directory_mailbox *mailbox,
@@ -47,42 +47,27 @@ static bool owner_is_local(struct store_txn *txn, struct slice name)
 	return is_local;
 }
 
-static void list_shared_with(struct dav_op *op, struct store_txn *txn,
-			     const struct identity *who, struct buf *names)
-{
-	enum names_collection kind = names_collection_of(op->found.name);
-	struct directory_shared_walk walk;
-	struct slice name;
+struct share_list {
+	enum names_collection kind;
+	struct buf *names;
+};
 
-	directory_shared_walk(&walk, txn, who, 0);
-	while (directory_shared_next(&walk, &name))
-		if (names_collection_of(name) == kind &&
-		    owner_is_local(txn, name))
-			buf_add(names, &name, sizeof(name));
-	directory_shared_walk_end(&walk);
+static bool add_share(void *arg, const struct access *access, struct slice name)
+{
+	const struct share_list *list = arg;
+
+	if (names_collection_of(name) == list->kind &&
+	    owner_is_local(access->txn, name))
+		buf_add(list->names, &name, sizeof(name));
+	return true;
 }
 
-/* With the user in any spelling, with the user's groups, or with anyone. */
 void shares_list(struct dav_op *op, struct store_txn *txn, struct buf *names)
 {
+	struct share_list list = { names_collection_of(op->found.name), names };
 	struct access access = dav_op_access(op, txn);
-	struct slice others[IDENTITY_GROUPS_MAX];
-	struct identity who = { .user = access.user, .groups = others };
-	struct buf groups = { 0 };
-	struct slice rest;
 
-	who.group_count = acl_other_spellings(
-		txn, who.user, access.default_domain, op->arena, others);
-	access_add_group_identifiers(&access, &groups);
-	for (rest = buf_slice(&groups);; who.group_count = 0) {
-		for (; rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX;
-		     who.group_count++)
-			others[who.group_count] = slice_cut(&rest, 0);
-		list_shared_with(op, txn, &who, names);
-		if (rest.len == 0)
-			break;
-	}
-	buf_fini(&groups);
+	mail_find_shares(&access, op->arena, add_share, &list);
 }
 
 /* ---- writing ---- */
