@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "node/core/node_read.h"
 
 static struct query *query_of(struct task *task)
 {
@@ -124,8 +125,6 @@ static void worked(struct task *task)
 
 static enum err run_handler(struct query *query)
 {
-	struct replica *replica = node_replica(query->node, query->group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct query_run run = { .node = query->node,
 				 .group = query->group,
 				 .request = query->request,
@@ -133,7 +132,7 @@ static enum err run_handler(struct query *query)
 				 .query = query };
 	enum err err;
 
-	if (!env || store_read_begin(env, &run.txn))
+	if (!node_read_begin(query->node, query->group, &run.txn))
 		return ERR_UNAVAILABLE;
 	buf_clear(&query->answer);
 	query->unreadable = false;

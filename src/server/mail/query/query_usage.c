@@ -45,72 +45,56 @@ static enum err list_kept(struct query_run *run)
 	return ERR_NONE;
 }
 
-static enum err add_up_extras(struct query_run *run)
+enum sum_of {
+	SUM_OF_ROOTS,
+	SUM_OF_EXTRAS,
+	SUM_OF_MAILBOXES,
+};
+
+static struct mailgroup_usage usage_of(struct store_txn *txn, enum sum_of what,
+				       uint64_t id)
 {
-	struct usage_extras total = { .uploaded = 0 };
-	struct mailgroup_read_usage request;
-	struct arena arena = { 0 };
-	enum err err = mailgroup_read_usage_decode(
-		slice_from(run->request, EXTRAS_PREFIX.len), &arena, &request);
+	struct mailgroup_status status;
+	struct mailgroup_usage usage;
 
-	for (size_t i = 0; !err && i < request.count; i++) {
-		uint64_t root = request.roots[i];
-		struct mailgroup_usage deleted =
-			deleted_mail_stored(run->txn, root);
-
-		total.deleted.octets += deleted.octets;
-		total.deleted.messages += deleted.messages;
-		total.uploaded += emails_uploaded_bytes(run->txn, root);
+	if (what == SUM_OF_EXTRAS)
+		return deleted_mail_stored(txn, id);
+	if (what == SUM_OF_ROOTS) {
+		mailgroup_usage_get(txn, id, &usage);
+		return usage;
 	}
-	arena_fini(&arena);
-	pack_var(run->answer, total.deleted.octets);
-	pack_var(run->answer, total.deleted.messages);
-	pack_var(run->answer, total.uploaded);
-	return err;
+	mailgroup_status_get(txn, id, 0, &status);
+	return (struct mailgroup_usage){ .octets = status.size,
+					 .messages = status.exists };
 }
 
-static enum err add_up_mailboxes(struct query_run *run)
+static enum err add_up(struct query_run *run, enum sum_of what,
+		       struct slice prefix)
 {
 	struct mailgroup_usage total = { 0 };
 	struct mailgroup_read_usage request;
 	struct arena arena = { 0 };
+	uint64_t uploaded = 0;
 	enum err err = mailgroup_read_usage_decode(
-		slice_from(run->request, MAILBOXES_PREFIX.len), &arena,
-		&request);
+		slice_from(run->request, prefix.len), &arena, &request);
 
 	for (size_t i = 0; !err && i < request.count; i++) {
-		struct mailgroup_status status;
+		uint64_t id = request.roots[i];
+		struct mailgroup_usage usage = usage_of(run->txn, what, id);
 
-		if (mailgroup_is_absent(run->txn, request.roots[i]))
-			err = ERR_MOVED;
-		mailgroup_status_get(run->txn, request.roots[i], 0, &status);
-		total.octets += status.size;
-		total.messages += status.exists;
-	}
-	arena_fini(&arena);
-	pack_var(run->answer, total.octets);
-	pack_var(run->answer, total.messages);
-	return err;
-}
-
-static enum err add_up(struct query_run *run)
-{
-	struct mailgroup_usage total = { 0 };
-	struct mailgroup_read_usage request;
-	struct arena arena = { 0 };
-	enum err err =
-		mailgroup_read_usage_decode(run->request, &arena, &request);
-
-	for (size_t i = 0; !err && i < request.count; i++) {
-		struct mailgroup_usage usage;
-
-		mailgroup_usage_get(run->txn, request.roots[i], &usage);
 		total.octets += usage.octets;
 		total.messages += usage.messages;
+		if (what == SUM_OF_EXTRAS)
+			uploaded += emails_uploaded_bytes(run->txn, id);
+		if (what == SUM_OF_MAILBOXES &&
+		    mailgroup_is_absent(run->txn, id))
+			err = ERR_MOVED;
 	}
 	arena_fini(&arena);
 	pack_var(run->answer, total.octets);
 	pack_var(run->answer, total.messages);
+	if (what == SUM_OF_EXTRAS)
+		pack_var(run->answer, uploaded);
 	return err;
 }
 
@@ -119,10 +103,10 @@ static enum err run_query(struct query_run *run)
 	if (slice_has_prefix(run->request, KEPT_PREFIX))
 		return list_kept(run);
 	if (slice_has_prefix(run->request, MAILBOXES_PREFIX))
-		return add_up_mailboxes(run);
-	return slice_has_prefix(run->request, EXTRAS_PREFIX)
-		       ? add_up_extras(run)
-		       : add_up(run);
+		return add_up(run, SUM_OF_MAILBOXES, MAILBOXES_PREFIX);
+	if (slice_has_prefix(run->request, EXTRAS_PREFIX))
+		return add_up(run, SUM_OF_EXTRAS, EXTRAS_PREFIX);
+	return add_up(run, SUM_OF_ROOTS, SLICE_NONE);
 }
 
 const struct query_handler usage_query = {

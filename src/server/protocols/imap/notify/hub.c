@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_fsm.h"
+#include "node/core/node_read.h"
 #include "server/protocols/imap/imap_service.h"
 #include "server/mail/mailbox/feeds.h"
 #include "server/mail/mailbox/mail_service.h"
@@ -173,13 +174,11 @@ static void pass_batch(struct task *task)
 {
 	struct batch *batch = container_of(task, struct batch, task);
 	struct hub *hub = batch->hub;
-	struct replica *directory = node_directory(hub->service->node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	bool many = batch->mailbox_events > MAILBOX_EVENTS_MAX;
 	struct change change = { .txn = NULL };
 
-	if (list_empty(&hub->watches) || !env ||
-	    store_read_begin(env, &change.txn))
+	if (list_empty(&hub->watches) ||
+	    !node_read_begin(hub->service->node, 0, &change.txn))
 		change.txn = NULL;
 	for (size_t i = 0; i < batch->count; i++) {
 		change.event = &batch->events[i];
