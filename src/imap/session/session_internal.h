@@ -448,6 +448,9 @@ void session_run_unselect(struct imap_session *session);
 /* Selects the mailbox that OPEN has answered with; writes nothing. */
 void session_take_mailbox(struct imap_session *session);
 
+/* The flags for which the user has the right (RFC 4314 section 5.1.1). */
+uint32_t session_changeable_flags(const struct session_mailbox *mailbox);
+
 /* Leaves the selected mailbox without a word; nothing if there is none. */
 void session_unselect(struct imap_session *session);
 

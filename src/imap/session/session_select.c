@@ -72,23 +72,6 @@ bool session_set_keywords(struct imap_session *session,
 	(IMAP_FLAG_ANSWERED | IMAP_FLAG_FLAGGED | IMAP_FLAG_DELETED | \
 	 IMAP_FLAG_SEEN | IMAP_FLAG_DRAFT)
 
-/* Flags that the user may change for good (RFC 4314 section 5.1.1). */
-static uint32_t permanent_flags(const struct session_mailbox *mailbox)
-{
-	uint32_t flags = 0;
-
-	if (mailbox->read_only)
-		return 0;
-	if (mailbox->rights & IMAP_RIGHT_SEEN)
-		flags |= IMAP_FLAG_SEEN;
-	if (mailbox->rights & IMAP_RIGHT_DELETE_MESSAGE)
-		flags |= IMAP_FLAG_DELETED;
-	if (mailbox->rights & IMAP_RIGHT_WRITE)
-		flags |= IMAP_FLAG_ANSWERED | IMAP_FLAG_FLAGGED |
-			 IMAP_FLAG_DRAFT;
-	return flags;
-}
-
 /* A number without a name can be given to a new keyword (imap/request/ask.h).
  */
 static bool has_room_for_keyword(const struct imap_session *session)
@@ -110,10 +93,11 @@ void session_write_flags(struct imap_session *session)
 	imap_write_flags_line(&session->out, FLAGS_ALL, mailbox->keywords,
 			      mailbox->keyword_count);
 	imap_begin_untagged(&session->out, IMAP_OK);
-	imap_code_permanentflags(&session->out, permanent_flags(mailbox),
-				 mailbox->keywords,
-				 may_write ? mailbox->keyword_count : 0,
-				 may_write && has_room_for_keyword(session));
+	imap_code_permanentflags(
+		&session->out,
+		mailbox->read_only ? 0 : session_changeable_flags(mailbox),
+		mailbox->keywords, may_write ? mailbox->keyword_count : 0,
+		may_write && has_room_for_keyword(session));
 	imap_end_text(&session->out, "flags that can be kept");
 }
 

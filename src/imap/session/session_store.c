@@ -24,7 +24,7 @@ static void refuse_read_only(struct imap_session *session)
 /* ---- STORE ---- */
 
 /* RFC 4314 section 4: a flag without its right is left out of the change. */
-static uint32_t may_change(const struct session_mailbox *mailbox)
+uint32_t session_changeable_flags(const struct session_mailbox *mailbox)
 {
 	uint32_t flags = 0;
 
@@ -132,7 +132,7 @@ bool session_fill_store(const struct imap_session *session,
 			const struct imap_store *args,
 			struct imap_ask_store *ask)
 {
-	uint32_t allowed = may_change(&session->mailbox);
+	uint32_t allowed = session_changeable_flags(&session->mailbox);
 	bool keywords = allowed & IMAP_FLAG_FLAGGED; /* go with "w" */
 
 	ask->mailbox_id = session->mailbox.id;
