@@ -22,6 +22,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "auth/exchange.h"
+#include "auth/keys.h"
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/digest.h"
@@ -139,10 +141,7 @@ struct imap_ask_user_keys {
 	struct imap_ask ask;
 	struct slice user; /* authentication identity, SASLprepped */
 	/* answer */
-	uint32_t iterations;
-	struct slice salt;       /* raw octets */
-	struct slice stored_key; /* 32 octets */
-	struct slice server_key; /* 32 octets */
+	struct auth_keys keys;
 };
 
 /*
@@ -153,14 +152,7 @@ struct imap_ask_user_keys {
  */
 struct imap_ask_password {
 	struct imap_ask ask;
-	struct slice authcid;
-	struct slice authzid;  /* empty: the same as authcid */
-	struct slice password; /* empty after SCRAM: only the rights */
-	bool proved;           /* SCRAM has proved the password already */
-	unsigned mechanism;    /* enum auth_mechanism; 0: the LOGIN command */
-	bool wrong;            /* it has failed already */
-	bool early;            /* only the verdict: see struct auth_login */
-	struct auth_gssapi *gssapi;
+	struct auth_login login; /* mechanism 0: the LOGIN command */
 	/* answer */
 	struct slice user; /* whom the session serves: normalised name */
 	bool relayed;      /* a foreign backend serves that user */

@@ -8,8 +8,6 @@
  * Every refusal of credentials takes login_delay_ms and looks the same. The
  * port hears of each attempt before the client learns its result.
  */
-#include <string.h>
-
 #include "base/panic.h"
 #include "imap/session/session_internal.h"
 
@@ -94,9 +92,9 @@ static void password_answered(struct imap_session *session)
 		write_challenge(session);
 	else if (answer->ask.err)
 		refuse(session, answer->ask.err);
-	else if (answer->wrong)
+	else if (answer->login.wrong)
 		refuse(session, ERR_AUTH);
-	else if (answer->early)
+	else if (answer->login.early)
 		write_challenge(session);
 	else if (answer->relayed)
 		leave_to_relay(session);
@@ -116,15 +114,9 @@ static void ask_password(struct imap_session *session,
 			 const struct auth_login *login)
 {
 	session_ask_new(session, IMAP_ASK_PASSWORD);
-	session->ask.password.authcid =
+	session->ask.password.login = *login;
+	session->ask.password.login.authcid =
 		arena_slice(&session->arena, login->authcid);
-	session->ask.password.authzid = login->authzid;
-	session->ask.password.password = login->password;
-	session->ask.password.proved = login->proved;
-	session->ask.password.mechanism = login->mechanism;
-	session->ask.password.wrong = login->wrong;
-	session->ask.password.early = login->early;
-	session->ask.password.gssapi = login->gssapi;
 	session_ask(session, password_answered);
 }
 
@@ -158,20 +150,12 @@ static void go_on(struct imap_session *session, enum auth_next next);
 static void keys_answered(struct imap_session *session)
 {
 	const struct imap_ask_user_keys *answer = &session->ask.user_keys;
-	struct auth_keys keys = { .iterations = answer->iterations };
 
-	if (answer->ask.err) {
+	if (answer->ask.err)
 		refuse(session, answer->ask.err);
-		return;
-	}
-	MUST(answer->salt.len <= AUTH_SALT_MAX);
-	MUST(answer->stored_key.len == SHA256_SIZE);
-	MUST(answer->server_key.len == SHA256_SIZE);
-	keys.salt_len = answer->salt.len;
-	memcpy(keys.salt, answer->salt.data, answer->salt.len);
-	memcpy(keys.stored_key.octets, answer->stored_key.data, SHA256_SIZE);
-	memcpy(keys.server_key.octets, answer->server_key.data, SHA256_SIZE);
-	go_on(session, auth_exchange_keys(session->auth, &keys));
+	else
+		go_on(session,
+		      auth_exchange_keys(session->auth, &answer->keys));
 }
 
 static void ask_keys(struct imap_session *session)

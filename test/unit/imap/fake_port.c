@@ -24,7 +24,6 @@ static enum err user_keys(struct fake_port *port,
 {
 	const struct fake_user *user = fake_user_find(port->store, ask->user);
 	struct random_seeded random;
-	struct arena *arena = ask->ask.arena;
 	struct auth_keys keys;
 
 	random_seeded_init(&random, xxh3(ask->user));
@@ -33,28 +32,26 @@ static enum err user_keys(struct fake_port *port,
 	else
 		MUST(auth_keys_make(&keys, user->password, &random.random) ==
 		     ERR_NONE);
-	ask->iterations = keys.iterations;
-	ask->salt = arena_slice(arena, slice_of(keys.salt, keys.salt_len));
-	ask->stored_key = arena_slice(
-		arena, slice_of(keys.stored_key.octets, SHA256_SIZE));
-	ask->server_key = arena_slice(
-		arena, slice_of(keys.server_key.octets, SHA256_SIZE));
+	ask->keys = keys;
 	return ERR_NONE;
 }
 
 /* "admin" may act for others. */
 static enum err password(struct fake_port *port, struct imap_ask_password *ask)
 {
-	struct fake_user *user = fake_user_find(port->store, ask->authcid);
+	struct fake_user *user =
+		fake_user_find(port->store, ask->login.authcid);
 
-	if (!user || (!ask->proved && !slice_eq(user->password, ask->password)))
+	if (!user || (!ask->login.proved &&
+		      !slice_eq(user->password, ask->login.password)))
 		return ERR_AUTH;
 	if (user->disabled)
 		return ERR_DISABLED;
-	if (ask->authzid.len && !slice_eq(ask->authzid, ask->authcid)) {
+	if (ask->login.authzid.len &&
+	    !slice_eq(ask->login.authzid, ask->login.authcid)) {
 		if (!slice_eq(user->name, SLICE_LIT("admin")))
 			return ERR_DENIED;
-		user = fake_user_find(port->store, ask->authzid);
+		user = fake_user_find(port->store, ask->login.authzid);
 		if (!user)
 			return ERR_DENIED;
 	}

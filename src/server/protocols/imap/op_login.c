@@ -10,19 +10,10 @@ static void keys_done(void *owner, enum err err, const struct auth_keys *keys)
 {
 	struct flow *flow = owner;
 	struct imap_op *op = flow->owner;
-	struct imap_ask_user_keys *ask =
-		container_of(op->ask, struct imap_ask_user_keys, ask);
-	struct arena *arena = ask->ask.arena;
 
-	if (keys) {
-		ask->iterations = keys->iterations;
-		ask->salt = arena_slice(arena,
-					slice_of(keys->salt, keys->salt_len));
-		ask->stored_key = arena_slice(
-			arena, slice_of(keys->stored_key.octets, SHA256_SIZE));
-		ask->server_key = arena_slice(
-			arena, slice_of(keys->server_key.octets, SHA256_SIZE));
-	}
+	if (keys)
+		container_of(op->ask, struct imap_ask_user_keys, ask)->keys =
+			*keys;
 	flow_resume(flow, err);
 }
 
@@ -69,18 +60,8 @@ static struct flow_next check_password(struct flow *flow)
 	struct imap_op *op = flow->owner;
 	struct imap_ask_password *ask =
 		container_of(op->ask, struct imap_ask_password, ask);
-	const struct auth_login credentials = {
-		.authcid = ask->authcid,
-		.authzid = ask->authzid,
-		.password = ask->password,
-		.mechanism = (enum auth_mechanism)ask->mechanism,
-		.proved = ask->proved,
-		.wrong = ask->wrong,
-		.early = ask->early,
-		.gssapi = ask->gssapi,
-	};
 
-	login_check(&imap_link_of(op->access)->login, &credentials,
+	login_check(&imap_link_of(op->access)->login, &ask->login,
 		    password_done, flow);
 	return flow_wait(FLOW_DONE);
 }
