@@ -133,9 +133,9 @@ Test(stopping, ends_an_import_that_waits_for_octets)
 	struct rig *rig = rig_new();
 	struct talk admin = talk_admin(rig);
 
-	talk_say(&admin, "{\"v\":1,\"cmd\":\"import\",\"args\":"
+	talk_say(&admin, "{\"v\":1,\"cmd\":\"import.folder\",\"args\":"
 			 "{\"name\":\"user.john\"}}\n");
-	talk_expect(&admin, "{\"v\":1,\"progress\":{\"ready\":true}}");
+	talk_until(&admin, "{\"v\":1,\"progress\":{\"ready\":true", NULL);
 	talk_say(&admin, "{\"size\":100000,\"flags\":[]}\nSubject: h");
 	rig_stop(rig);
 	talk_end(&admin);
@@ -204,9 +204,9 @@ static void import_gone(const char *text, bool body_stalls, bool wal_stalls)
 	struct stall bodies;
 	struct stall wal;
 
-	talk_say(&admin, "{\"v\":1,\"cmd\":\"import\",\"args\":"
+	talk_say(&admin, "{\"v\":1,\"cmd\":\"import.folder\",\"args\":"
 			 "{\"name\":\"user.john\"}}\n");
-	talk_expect(&admin, "{\"v\":1,\"progress\":{\"ready\":true}}");
+	talk_until(&admin, "{\"v\":1,\"progress\":{\"ready\":true", NULL);
 	if (body_stalls)
 		rig_stall_bodies(rig, &bodies);
 	if (wal_stalls)
@@ -243,9 +243,9 @@ static void import_refused(const char *text, const char *error)
 	struct talk admin = talk_admin(rig);
 	struct buf want = { 0 };
 
-	talk_say(&admin, "{\"v\":1,\"cmd\":\"import\",\"args\":"
+	talk_say(&admin, "{\"v\":1,\"cmd\":\"import.folder\",\"args\":"
 			 "{\"name\":\"user.john\"}}\n");
-	talk_expect(&admin, "{\"v\":1,\"progress\":{\"ready\":true}}");
+	talk_until(&admin, "{\"v\":1,\"progress\":{\"ready\":true", NULL);
 	buf_printf(&want, "{\"v\":1,\"ok\":false,\"error\":\"%s\"", error);
 	talk_say(&admin, text);
 	talk_expect(&admin, buf_cstr(&want));
