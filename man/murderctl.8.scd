@@ -41,9 +41,9 @@ replica
 body
 	The stored bytes of a message.
 
-parked
-	A replica that has stopped because of an error, while its node keeps
-	running.
+stopped replica
+	A replica that is out of service because of an error, while its node keeps
+	running. The output calls it _parked_.
 
 feature level
 	The version of the replicated formats that the cluster uses. It rises once
@@ -305,7 +305,7 @@ These commands need no running daemon.
 	Delete the bodies that no message refers to. A sweep also runs automatically
 	once a day, and immediately when the disk is full. Right after startup it
 	waits up to 30 seconds for all groups to become readable. It deletes nothing
-	while a group is parked.
+	while a replica on this node is stopped.
 
 	The command examines all stored mail. On a large node, most automatic sweeps
 	examine only what was expunged. On a node with 100 million messages, the
@@ -692,7 +692,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	A passwd-file also gives quotas. With _nologin_ or a locked hash, the user gets
 	mail and cannot log in. Lines with _allow_nets_, or a field that changes the name,
 	are refused. From a shadow file, expired accounts are added as disabled; root and
-	accounts without a password are skipped.
+	accounts without a password are skipped. A password that is past its inactivity period
+	does not log in.
 
 	CSV needs a header with the column _user_, and may have _domain_, _password_,
 	_hash_, _quota_, _enabled_ and _nologin_. With *--format csv* and no header, the
@@ -1461,7 +1462,8 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	each round prints an object with *complete*, and a long one also prints objects with
 	*progress*. *listed* counts how often a round has listed a user or a shared
 	tree. A new process goes on from the newest snapshot.
-	Monitoring learns of one snapshot an hour.
+	Monitoring learns of one snapshot an hour. Only in a directory that it has created
+	does a snapshot write just the changed users; otherwise it writes about 80 bytes for each user.
 
 	Expunged messages, deleted mailboxes and removed users are not backed up,
 	even while the cluster still keeps them.
@@ -1929,6 +1931,8 @@ use. The backend needs a proxy user, and is only read.
 
 	*--public* _path_
 		The Maildir of the public folders, below _dir_. The default is _public_.
+		Those of a domain go to _path_/_domain_, or where *%d* says; Dovecot's location
+		then needs *%d* too.
 
 	*--owner* _user_
 		Who gets the files; also _uid_:_gid_. The default is the owner of _dir_.
@@ -2227,14 +2231,14 @@ permanently, an administrator has to declare that.
   states differ.
 . The local node: its release, its connections, including those of other nodes,
   and its stored bodies.
-. Problems of the local node: parked groups with the reason, damaged rows and
+. Problems of the local node: stopped replicas with the reason, damaged rows and
   bodies, and MOVEs that have waited more than a minute for another group. The
   messages of such a MOVE can be read but not changed.
 
 In the table of groups, a mark after a node's name describes its replica:
 
 - _?_ the node is unreachable or does not report the replica
-- _!_ the replica is parked
+- _!_ the replica has stopped because of an error
 - _+_ the replica is joining; its progress follows
 - _:_ the replica is catching up from a snapshot; its progress follows
 - _-_ the replica is being removed
@@ -2246,13 +2250,13 @@ A replica whose state differs from the majority is rebuilt automatically. Withou
 majority for one state, nothing is rebuilt. Run *verify* on each node to find the
 damaged one, then take that node out with *leave* or *node remove*.
 
-## Parked groups
+## Stopped replicas
 
-Besides damage, a group is also parked after it has crashed the daemon three times.
+Besides damage, a replica also stops after it has crashed the daemon three times.
 To retry it, delete the files _opening_, _draining_ and _applying_ from the group's
 directory.
 
-A node whose directory (group 0) is parked serves no clients. *node remove* it, move its
+A node whose directory (group 0) has stopped serves no clients. *node remove* it, move its
 data directory aside, and let it join again.
 
 ## JSON
@@ -2265,7 +2269,7 @@ _health_
 
 	- _well_: nothing needs to change, or nothing more can be done
 	- _changing_: replicas or votes are being moved, or stored mail is being checked
-	- _trouble_: a node is unreachable or refuses normal work, a replica is parked
+	- _trouble_: a node is unreachable or refuses normal work, a replica has stopped
 	  or differs, or reconciling needs an administrator
 	- _stopped_: a group has no leader or no majority, or no running node serves
 	  clients or one of their protocols

@@ -373,8 +373,8 @@ limit they are dropped, and an error line later says how many.
 	*source_unavailable* means that an account source, OAuth or Kerberos gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
 	of their users gets no account, because an alias has the name, and
-	*settings_differ* that this node is outvoted on its sources. *maybe_renamed*
-	means that another account may be the user's. *ldap_members*
+	*settings_differ* that a majority has other account sources than this node.
+	*maybe_renamed* means that another account may be the user's. *ldap_members*
 	means that an LDAP address has no users, or too many.
 
 	A login on a foreign *backend* is refused with one of these reasons, and
@@ -785,6 +785,13 @@ Sieve (RFC 5228) with the extensions that _docs/sieve.md_ lists.
 - For a relay without SMTPUTF8, domains are sent as A-labels. A recipient with a
   non-ASCII local part needs that extension.
 - Nothing that a removed user's scripts have queued is sent.
+- A removed user's redirect waits in the queue for an undelete, until it expires, if it is
+  the only copy of its message.
+- *notify* takes up to 8 addresses, and sends nothing for mail with Auto-Submitted.
+- *body :contains* searches parts of any size. Other matches, and the text of HTML, take
+  up to 16 MiB; beyond that the script fails, and the message is kept.
+- In a script that was stored with a warning, an invalid *:zone* or *:from* counts as
+  the local zone or the user's address, and a test of an unknown date part is false.
 
 ## LMTP
 
