@@ -9,6 +9,8 @@
 #include <stdio.h>
 
 #include "cmd/admin_client.h"
+#include "cmd/ctl_show.h"
+#include "io/text_file.h"
 
 /* Exit status: see murderctl(8). */
 enum ctl_status {
@@ -168,30 +170,40 @@ typedef void ctl_printer(const json_t *result);
 void ctl_print_result(const struct ctl *ctl, const json_t *result,
 		      ctl_printer *print);
 
-/* The printers that the table of commands names. */
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
-#define COMMAND(name, handler, flags, printer, ...) ctl_printer printer;
-#include "cmd/ctl_show.h"
-#include "io/text_file.h"
-#include "server/admin/admin_commands.def"
-#pragma GCC diagnostic pop
+/* The same with a template. */
+void ctl_show_result(const struct ctl *ctl, const json_t *result,
+		     const char *form);
 
-/* Its user and folder, or else its internal name. */
-void ctl_put_mailbox(const json_t *item, FILE *to);
+/* Those that need more than a template. The others stand in their rows. */
+ctl_printer ctl_print_certificate;
+ctl_printer ctl_print_collections;
+ctl_printer ctl_print_config;
+ctl_printer ctl_print_deleted_entries;
+ctl_printer ctl_print_dns;
+ctl_printer ctl_print_explanation;
+ctl_printer ctl_print_loaded;
+ctl_printer ctl_print_nothing;
+ctl_printer ctl_print_reload;
+ctl_printer ctl_print_script;
+ctl_printer ctl_print_scripts;
+ctl_printer ctl_print_unexpunged;
+ctl_printer ctl_print_user;
+ctl_printer ctl_print_verify;
 
 /* The "failures" of a result, on standard error. */
 ctl_printer ctl_print_failed_folders;
 
-/* The printers of commands that have a runner of their own. */
-ctl_printer ctl_print_unexpunged;
-ctl_printer ctl_print_deleted_entries;
-ctl_printer ctl_print_undeleted_entries;
+/* Parts of templates that several files share. */
+#define CTL_MAILBOX "{if has:user}{user} {folder}{else}{name}{end}"
+#define CTL_UNRECONCILED                                                    \
+	"{if quarantined}, {#quarantined} quarantined in this cluster{end}" \
+	"{if left}, {#left} left unresolved{end}"                           \
+	"{if refused}, {#refused} refused{end}"
+#define CTL_USER_MOVE                                                      \
+	"{?shared|shared folder }{name} from group {#from} to group {#to}" \
+	"{if has:bytes} ({size:bytes}){end}\n"
 
 /* ---- Cyrus's list of mailboxes ---- */
-
-/* Runs a reconciliation, and prints what came of it; takes `args` over. */
-enum ctl_status ctl_reconcile(struct ctl *ctl, json_t *args);
 
 #define CTL_WORDS_MAX 8 /* its name, a file, a command, options */
 

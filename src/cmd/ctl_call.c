@@ -21,9 +21,7 @@
 
 const char *ctl_text(const json_t *object, const char *key)
 {
-	const char *value = json_string_value(json_object_get(object, key));
-
-	return value ? value : "";
+	return field_string(object, key);
 }
 
 uint64_t ctl_number(const json_t *object, const char *key)
@@ -82,6 +80,15 @@ void ctl_print_result(const struct ctl *ctl, const json_t *result,
 		ctl_print_marked(ctl, result);
 	else
 		print(result);
+}
+
+void ctl_show_result(const struct ctl *ctl, const json_t *result,
+		     const char *form)
+{
+	if (ctl->json)
+		ctl_print_marked(ctl, result);
+	else
+		ctl_show(result, form);
 }
 
 void ctl_print_warning(const json_t *result)

@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-#include "server/admin/admin_command.h"
+#include "base/panic.h"
+#include "server/admin/admin_row.h"
 
 /* Rows leave out the fields that they do not need. */
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers"
@@ -13,7 +14,7 @@
 const struct ctl_option ctl_options[OPT_COUNT] = {
 #define OPTION(id, long_name, ...) \
 	[OPT_##id] = { .name = (long_name), __VA_ARGS__ },
-#include "server/admin/admin_commands.def"
+#include "server/admin/table/options.def"
 };
 
 /* A row without one of these in its column `undo` does not compile. */
@@ -24,21 +25,9 @@ const struct ctl_option ctl_options[OPT_COUNT] = {
 #define UNDO_NEEDS_YES CTL_NEEDS_YES
 #define UNDO_ASKS_ITSELF CTL_ASKS_ITSELF
 
-#define COUNT_OF(...) (int)ARRAY_LEN(((const char *[]){ __VA_ARGS__ }))
-#define ARGS_FROM(least, text, ...)                                    \
-	.usage = (text), .min = (least), .max = COUNT_OF(__VA_ARGS__), \
-	.keys = { __VA_ARGS__ }
-#define ARGS(text, ...) ARGS_FROM(COUNT_OF(__VA_ARGS__), text, __VA_ARGS__)
-
 const struct ctl_command ctl_commands[] = {
-#define CLIENT(words, runner, rule, ...) \
-	{ .name = (words),               \
-	  .run = (runner),               \
-	  .undo = { UNDO_##rule },       \
-	  __VA_ARGS__ },
-#define COMMAND(words, handler, admin_flags, printer, rule, ...)     \
-	CLIENT(words, ctl_run_request, rule, .flags = (admin_flags), \
-	       .print = (printer), __VA_ARGS__)
+#define CLIENT(name, runner, undo, summary, help, ...) \
+	{ name, runner, { UNDO_##undo }, summary, help, __VA_ARGS__ },
 #include "server/admin/admin_commands.def"
 	{ .name = NULL },
 };
@@ -122,31 +111,56 @@ const struct ctl_command *ctl_command_next_form(const struct ctl_command *form)
 	return next->name && strcmp(next->name, form->name) == 0 ? next : NULL;
 }
 
+const struct ctl_command *ctl_command_first_form(const struct ctl_command *form)
+{
+	while (form > ctl_commands && ctl_command_next_form(form - 1) == form)
+		form--;
+	return form;
+}
+
+/* ---- arguments ---- */
+
+const struct admin_arg *ctl_command_word(const struct ctl_command *command,
+					 int position)
+{
+	for (const struct admin_arg *arg = command->args; arg->kind == ARG_WORD;
+	     arg++)
+		if (position-- == 0 || (arg->flags & ARG_MANY))
+			return arg;
+	return NULL;
+}
+
+int ctl_command_least(const struct ctl_command *command)
+{
+	int count = 0;
+
+	for (const struct admin_arg *arg = command->args; arg->kind == ARG_WORD;
+	     arg++)
+		count += !(arg->flags & ARG_OPTIONAL);
+	return count;
+}
+
 bool ctl_command_lists_option(const struct ctl_command *command,
 			      enum ctl_option_id id)
 {
-	while (command > ctl_commands &&
-	       ctl_command_next_form(command - 1) == command)
-		command--;
-	for (const struct ctl_option_use *use = command->options; use->id;
-	     use++)
-		if (use->id == id)
+	command = ctl_command_first_form(command);
+	for (const struct admin_arg *arg = command->args; arg->kind; arg++)
+		if (arg->id == id)
 			return true;
 	return false;
 }
 
-const struct ctl_option_use *
-ctl_command_option_at(const struct ctl_command *command, unsigned index)
+const struct admin_arg *ctl_command_option_at(const struct ctl_command *command,
+					      unsigned index)
 {
-	static const struct ctl_option_use implied[] = {
-		{ OPT_DRY_RUN, "Show what it would do, and change nothing." },
-		{ OPT_YES, "Do not ask for confirmation." },
+	static const struct admin_arg implied[] = {
+		USE(DRY_RUN, "Show what it would do, and change nothing."),
+		USE(YES, "Do not ask for confirmation."),
 	};
 
-	for (const struct ctl_option_use *use = command->options; use->id;
-	     use++)
-		if (index-- == 0)
-			return use;
+	for (const struct admin_arg *arg = command->args; arg->kind; arg++)
+		if (arg->kind == ARG_OPTION && index-- == 0)
+			return arg;
 	if (command->undo.kind == CTL_REVERSIBLE || !command->summary)
 		return NULL;
 	for (size_t i = 0; i < ARRAY_LEN(implied); i++)
@@ -156,44 +170,98 @@ ctl_command_option_at(const struct ctl_command *command, unsigned index)
 	return NULL;
 }
 
+struct ctl_option ctl_option_of(const struct admin_arg *arg)
+{
+	struct ctl_option option = {
+		.name = arg->option,
+		.value = arg->value,
+		.choices = arg->choices,
+		.negative = arg->flags & ARG_NEGATIVE,
+	};
+
+	MUST(arg->kind == ARG_OPTION);
+	if (arg->id)
+		option = ctl_options[arg->id];
+	if (admin_arg_key(arg))
+		option.key = admin_arg_key(arg);
+	return option;
+}
+
 bool ctl_command_has_option(const struct ctl_command *command,
-			    enum ctl_option_id id)
+			    const struct ctl_option *option)
 {
-	const struct ctl_option_use *use;
+	const struct admin_arg *arg;
 
-	for (unsigned i = 0; (use = ctl_command_option_at(command, i)); i++)
-		if (use->id == id)
+	for (unsigned i = 0; (arg = ctl_command_option_at(command, i)); i++)
+		if (strcmp(ctl_option_of(arg).name, option->name) == 0)
 			return true;
-	return ctl_options[id].general != NULL;
+	return option->general != NULL;
 }
 
-struct slice ctl_option_noun(int count, char *const *words)
-{
-	return slice_str(count > 0 ? words[0] : "");
-}
+/* ---- the options of a noun ---- */
 
 /* `cutover` runs the commands of two other nouns, with their options. */
-static bool belongs_to(const struct ctl_option *option, struct slice noun)
+static bool belongs_to(struct slice owner, struct slice noun)
 {
-	if (!option->noun)
-		return false;
-	return slice_eq(slice_str(option->noun), noun) ||
+	return slice_eq(owner, noun) ||
 	       (slice_eq(noun, SLICE_LIT("cutover")) &&
-		(strcmp(option->noun, "backend") == 0 ||
-		 strcmp(option->noun, "migrate") == 0));
+		admin_is_choice("backend migrate", owner));
 }
 
-bool ctl_option_is_known(enum ctl_option_id id, struct slice noun)
+int ctl_options_find(const struct ctl_known_options *known, const char *name)
 {
-	const struct ctl_option *option = &ctl_options[id];
+	for (int i = OPT_NONE + 1; i < known->count; i++)
+		if (known->at[i].name && strcmp(known->at[i].name, name) == 0)
+			return i;
+	return OPT_NONE;
+}
 
-	if (option->noun)
-		return belongs_to(option, noun);
-	for (int i = OPT_NONE + 1; i < OPT_COUNT; i++)
-		if (belongs_to(&ctl_options[i], noun) &&
-		    strcmp(ctl_options[i].name, option->name) == 0)
-			return false;
-	return true;
+static void collect_row(const struct ctl_command *row,
+			struct ctl_known_options *known)
+{
+	for (const struct admin_arg *arg = row->args; arg->kind; arg++) {
+		if (!arg->option || ctl_options_find(known, arg->option))
+			continue;
+		MUST(known->count < CTL_OPTIONS_MAX);
+		known->at[known->count++] = ctl_option_of(arg);
+	}
+}
+
+/* The noun's own options come first, as they replace others of their name. */
+void ctl_options_collect(int count, char *const *words,
+			 struct ctl_known_options *known_r)
+{
+	struct slice noun = slice_str(count > 0 ? words[0] : "");
+
+	*known_r = (struct ctl_known_options){ .count = OPT_COUNT };
+	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++)
+		if (ctl_options[id].noun &&
+		    belongs_to(slice_str(ctl_options[id].noun), noun))
+			known_r->at[id] = ctl_options[id];
+	for (const struct ctl_command *row = ctl_commands; row->name; row++)
+		if (belongs_to(ctl_command_noun(row), noun) ||
+		    ctl_command_match(row, count, words))
+			collect_row(row, known_r);
+	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++)
+		if (!ctl_options[id].noun &&
+		    !ctl_options_find(known_r, ctl_options[id].name))
+			known_r->at[id] = ctl_options[id];
+}
+
+/* ---- usage ---- */
+
+/* " USER [NAME [FILE...]]" */
+static void add_words(const struct admin_arg *arg, struct buf *out)
+{
+	unsigned open = 0;
+
+	for (; arg->kind == ARG_WORD; arg++) {
+		open += (arg->flags & ARG_OPTIONAL) != 0;
+		buf_printf(out, " %s%s%s", arg->flags & ARG_OPTIONAL ? "[" : "",
+			   arg->value, arg->flags & ARG_MANY ? "..." : "");
+	}
+	while (open-- > 0)
+		buf_add_octet(out, ']');
 }
 
 void ctl_command_synopsis(const struct ctl_command *command, struct buf *out)
@@ -205,23 +273,25 @@ void ctl_command_synopsis(const struct ctl_command *command, struct buf *out)
 	}
 	if (command->usage)
 		buf_printf(out, " %s", command->usage);
+	else
+		add_words(command->args, out);
 }
 
 void ctl_command_usage(const struct ctl_command *command, struct buf *out)
 {
-	const struct ctl_option_use *use;
+	const struct admin_arg *arg;
 
 	ctl_command_synopsis(command, out);
-	for (unsigned i = 0; (use = ctl_command_option_at(command, i)); i++) {
-		const struct ctl_option *option = &ctl_options[use->id];
+	for (unsigned i = 0; (arg = ctl_command_option_at(command, i)); i++) {
+		struct ctl_option option = ctl_option_of(arg);
 
-		if (use->in_usage)
+		if (arg->flags & ARG_IN_USAGE)
 			continue;
-		if (option->value)
-			buf_printf(out, " [--%s %s]", option->name,
-				   option->value);
+		if (option.value)
+			buf_printf(out, " [--%s %s]", option.name,
+				   option.value);
 		else
-			buf_printf(out, " [--%s]", option->name);
+			buf_printf(out, " [--%s]", option.name);
 	}
 }
 

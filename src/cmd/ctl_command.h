@@ -5,29 +5,23 @@
 #ifndef CMD_CTL_COMMAND_H
 #define CMD_CTL_COMMAND_H
 
-#include <limits.h>
 #include <stdbool.h>
 
 #include "base/buf.h"
 #include "base/slice.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_listing.h"
+#include "server/admin/admin_arg.h"
 
 #define CTL_DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
-#define CTL_KEYS_MAX 4       /* arguments that go into a request */
-#define CTL_USES_MAX 28      /* options of one command */
-#define CTL_EXCLUDES_MAX 64  /* times that --exclude may be given */
-#define CTL_LETTERS_MAX 2    /* short spellings of one option */
-#define CTL_ARGS_ANY INT_MAX /* as `max`: no limit */
+#define CTL_EXCLUDES_MAX 64 /* times that --exclude may be given */
+#define CTL_LETTERS_MAX 2   /* short spellings of one option */
 
-enum ctl_option_id {
-	OPT_NONE,
-#define OPTION(id, ...) OPT_##id,
-#include "server/admin/admin_commands.def"
-	OPT_COUNT
-};
+/* Those of options.def, and those in the rows of one noun. */
+#define CTL_OPTIONS_MAX (OPT_COUNT + 64)
 
+/* A row of options.def. */
 struct ctl_option {
 	const char *name; /* without "--" */
 	/*
@@ -44,11 +38,13 @@ struct ctl_option {
 	bool negative;       /* without a value it is sent as "no", not "yes" */
 };
 
-/* An option of one command. */
-struct ctl_option_use {
-	enum ctl_option_id id; /* OPT_NONE ends the list */
-	const char *help;
-	bool in_usage; /* the command's `usage` already shows it */
+/*
+ * The options that a command line with one noun can have. Those of options.def
+ * have their id as index, and no name if they are not among them.
+ */
+struct ctl_known_options {
+	struct ctl_option at[CTL_OPTIONS_MAX];
+	int count;
 };
 
 /* The column `undo` of the table, which explains these. */
@@ -68,8 +64,9 @@ struct ctl_command;
 /* A parsed command line. */
 struct ctl_invocation {
 	const struct ctl_command *command;
-	/* The value, "yes" or "no"; NULL: the option was not given. */
-	const char *options[OPT_COUNT];
+	const struct ctl_known_options *known;
+	/* For each of those: its value, "yes" or "no"; NULL: not given. */
+	const char *options[CTL_OPTIONS_MAX];
 	const char *excludes[CTL_EXCLUDES_MAX]; /* each value of --exclude */
 	size_t exclude_count;
 	const char *repeated; /* an option that has lost a value, or NULL */
@@ -82,29 +79,29 @@ typedef enum ctl_status ctl_runner(struct ctl *ctl,
 				   const struct ctl_invocation *line);
 
 struct ctl_command {
-	const char *name;       /* "user.add" */
-	const char *short_name; /* "leave" for "node.leave"; mostly NULL */
+	const char *name; /* "user.add" */
 	ctl_runner *run;
 	struct ctl_undo_rule undo;
+	const char *summary; /* a line for the list of commands */
+	const char *help;    /* a paragraph */
+	const struct admin_arg *args;
+	unsigned flags; /* enum admin_flag */
+
+	/* ctl_run_request prints the result with one of these. */
+	const char *show; /* a template (ctl_show.h) */
+	const struct ctl_listing *listing;
 	ctl_printer *print;
-	const struct ctl_listing *listing; /* in place of `print`, or NULL */
-	unsigned flags;                    /* enum admin_flag */
-	const char *usage; /* its arguments, for help; NULL: none */
-	int min;           /* number of arguments */
-	int max;
-	const char *keys[CTL_KEYS_MAX];    /* their names in the request */
-	const char *choices[CTL_KEYS_MAX]; /* words to complete for each */
-	bool files;                        /* its arguments are paths */
+
+	const char *short_name; /* "leave" for "node.leave"; mostly NULL */
+	const char *usage;      /* in place of the one that its words make */
+	bool files;             /* its arguments are paths */
 	bool names_from_stdin; /* the argument "-" stands for a list of names */
 	bool password;         /* the request needs one */
 	bool needs_user;       /* this form is the one for --user */
 	bool in_part;          /* the daemon may report a shortfall */
 	bool local;            /* it needs no daemon */
-	bool may_connect;    /* yet it gets the socket's path, if it is known */
-	bool awaits_start;   /* scripts run it right after starting murderd */
-	const char *summary; /* a line for the list of commands */
-	const char *help;    /* a paragraph */
-	struct ctl_option_use options[CTL_USES_MAX + 1];
+	bool may_connect;  /* yet it gets the socket's path, if it is known */
+	bool awaits_start; /* scripts run it right after starting murderd */
 };
 
 /* Indexed by enum ctl_option_id, from OPT_NONE + 1. */
@@ -122,6 +119,10 @@ extern const struct ctl_command ctl_commands[];
 
 /* The request for the arguments and options. NULL: the error was printed. */
 json_t *ctl_request_args(const struct ctl_invocation *line);
+
+/* Sends the command's request, and prints the result. Takes over `args`. */
+enum ctl_status ctl_send(struct ctl *ctl, const struct ctl_command *command,
+			 json_t *args);
 
 /* The words that are shown for it: "user" and "add". The verb may be empty. */
 struct slice ctl_command_noun(const struct ctl_command *command);
@@ -143,15 +144,27 @@ int ctl_command_match(const struct ctl_command *command, int count,
  */
 const struct ctl_command *ctl_command_find(int count, char *const *words);
 
-/* The next form of the same command; NULL after the last. */
+/* The first and the next form of the same command; NULL after the last. */
+const struct ctl_command *
+ctl_command_first_form(const struct ctl_command *form);
 const struct ctl_command *ctl_command_next_form(const struct ctl_command *form);
+
+/* Its word at this position; NULL: it has none there. */
+const struct admin_arg *ctl_command_word(const struct ctl_command *command,
+					 int position);
+
+/* The number of words that it needs. */
+int ctl_command_least(const struct ctl_command *command);
 
 /*
  * The options of `command`, a first form: those of its row, and then those that
  * its column `undo` adds. NULL after the last.
  */
-const struct ctl_option_use *
-ctl_command_option_at(const struct ctl_command *command, unsigned index);
+const struct admin_arg *ctl_command_option_at(const struct ctl_command *command,
+					      unsigned index);
+
+/* Such an option, wherever it is declared. */
+struct ctl_option ctl_option_of(const struct admin_arg *arg);
 
 /* Whether a row of this command lists the option. */
 bool ctl_command_lists_option(const struct ctl_command *command,
@@ -159,13 +172,14 @@ bool ctl_command_lists_option(const struct ctl_command *command,
 
 /* Whether the option is general or belongs to `command`, a first form. */
 bool ctl_command_has_option(const struct ctl_command *command,
-			    enum ctl_option_id id);
+			    const struct ctl_option *option);
 
-/* The `noun` of the options for a command line that starts with `words`. */
-struct slice ctl_option_noun(int count, char *const *words);
+/* Those for a command line that starts with `words`. */
+void ctl_options_collect(int count, char *const *words,
+			 struct ctl_known_options *known_r);
 
-/* Whether a command line with that noun can have the option. */
-bool ctl_option_is_known(enum ctl_option_id id, struct slice noun);
+/* The index of the option with this name; OPT_NONE if there is none. */
+int ctl_options_find(const struct ctl_known_options *known, const char *name);
 
 /* Appends the name and arguments: "user add NAME". */
 void ctl_command_synopsis(const struct ctl_command *command, struct buf *out);

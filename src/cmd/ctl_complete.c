@@ -12,20 +12,21 @@
 
 /* What the words before the cursor mean. */
 struct context {
-	char *words[NAME_WORDS_MAX]; /* the first ones that are no options */
-	int count;                   /* all that are no options */
+	char *words[NAME_WORDS_MAX];    /* the first ones that are no options */
+	int count;                      /* all that are no options */
+	struct ctl_known_options known; /* for those words */
 	const struct ctl_option *pending; /* its value comes next; or NULL */
 	bool options_ended;               /* by "--" */
 };
 
 /* The option that `word` ends with, if its value is the next word. */
-static const struct ctl_option *option_with_value(const char *word,
-						  struct slice noun)
+static const struct ctl_option *
+option_with_value(const struct ctl_known_options *known, const char *word)
 {
-	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
-		const struct ctl_option *option = &ctl_options[id];
+	for (int i = 0; i < known->count; i++) {
+		const struct ctl_option *option = &known->at[i];
 
-		if (!option->value || !ctl_option_is_known(id, noun))
+		if (!option->value)
 			continue;
 		if (word[1] == '-'
 			    ? strcmp(word + 2, option->name) == 0
@@ -43,6 +44,7 @@ static bool is_separator(const char *word)
 
 static void read_context(struct context *context, int count, char *const *words)
 {
+	ctl_options_collect(0, NULL, &context->known);
 	for (int i = 0; i < count; i++) {
 		char *word = words[i];
 
@@ -55,11 +57,12 @@ static void read_context(struct context *context, int count, char *const *words)
 			context->options_ended = true;
 		} else if (!context->options_ended && word[0] == '-' &&
 			   word[1]) {
-			context->pending = option_with_value(
-				word, ctl_option_noun(context->count,
-						      context->words));
+			context->pending =
+				option_with_value(&context->known, word);
 		} else if (context->count++ < NAME_WORDS_MAX) {
 			context->words[context->count - 1] = word;
+			ctl_options_collect(context->count, context->words,
+					    &context->known);
 		}
 	}
 }
@@ -78,16 +81,20 @@ static void offer_choices(const char *typed, const char *choices)
 		offer(typed, slice_cut(&rest, ' '));
 }
 
-static void offer_options(const char *typed, const struct ctl_command *command)
+static void offer_options(const char *typed, const struct context *context,
+			  const struct ctl_command *command)
 {
 	struct buf word = { 0 };
 
-	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
-		if (command ? !ctl_command_has_option(command, id)
-			    : !ctl_options[id].general)
+	for (int i = 0; i < context->known.count; i++) {
+		const struct ctl_option *option = &context->known.at[i];
+
+		if (!option->name ||
+		    !(command ? ctl_command_has_option(command, option)
+			      : option->general != NULL))
 			continue;
 		buf_clear(&word);
-		buf_printf(&word, "--%s", ctl_options[id].name);
+		buf_printf(&word, "--%s", option->name);
 		offer(typed, buf_slice(&word));
 	}
 	buf_fini(&word);
@@ -111,6 +118,7 @@ static void offer_names(const char *typed, int count, char *const *words)
 static void offer_arguments(const char *typed, const struct context *context,
 			    const struct ctl_command *command)
 {
+	const struct admin_arg *word;
 	int position;
 
 	offer_names(typed, context->count, context->words);
@@ -120,8 +128,9 @@ static void offer_arguments(const char *typed, const struct context *context,
 		   ctl_command_match(command, context->count, context->words);
 	if (command->run == ctl_run_help)
 		offer_names(typed, position, context->words + 1);
-	if (position < CTL_KEYS_MAX)
-		offer_choices(typed, command->choices[position]);
+	word = ctl_command_word(command, position);
+	if (word && word - command->args == position)
+		offer_choices(typed, word->choices);
 }
 
 void ctl_complete(int count, char *const *words)
@@ -138,7 +147,7 @@ void ctl_complete(int count, char *const *words)
 			      context.pending->choices);
 	} else if (typed[0] == '-' && !context.options_ended) {
 		puts("words");
-		offer_options(typed, command);
+		offer_options(typed, &context, command);
 	} else if (command && command->files) {
 		puts("files");
 	} else {

@@ -27,7 +27,6 @@ static const char *const common[] = {
 static const char *const outline[] = {
 #define SECTION(title) title,
 #define CLIENT(...) NULL,
-#define COMMAND(...) NULL,
 #include "server/admin/admin_commands.def"
 };
 
@@ -77,9 +76,9 @@ static void print_entry(FILE *to, const char *term, size_t column,
 	print_wrapped(to, column, description);
 }
 
-static void print_option(FILE *to, enum ctl_option_id id, const char *help)
+static void print_option(FILE *to, const struct ctl_option *option,
+			 const char *help)
 {
-	const struct ctl_option *option = &ctl_options[id];
 	struct buf term = { 0 };
 
 	for (const char *letter = option->letters; *letter; letter++)
@@ -180,7 +179,8 @@ static void print_all(FILE *to)
 	fputs("\nOptions of every command:\n", to);
 	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++)
 		if (ctl_options[id].general)
-			print_option(to, id, ctl_options[id].general);
+			print_option(to, &ctl_options[id],
+				     ctl_options[id].general);
 	fputs("\nRun `murderctl help COMMAND` for the options of a command, "
 	      "or see murderctl(8).\n",
 	      to);
@@ -188,7 +188,7 @@ static void print_all(FILE *to)
 
 static void print_command(const struct ctl_command *command)
 {
-	const struct ctl_option_use *use;
+	const struct admin_arg *arg;
 	struct buf usage = { 0 };
 
 	for (const struct ctl_command *form = command; form;
@@ -203,8 +203,11 @@ static void print_command(const struct ctl_command *command)
 	print_wrapped(stdout, 0, command->help);
 	if (ctl_command_option_at(command, 0))
 		printf("\nOptions:\n");
-	for (unsigned i = 0; (use = ctl_command_option_at(command, i)); i++)
-		print_option(stdout, use->id, use->help);
+	for (unsigned i = 0; (arg = ctl_command_option_at(command, i)); i++) {
+		struct ctl_option option = ctl_option_of(arg);
+
+		print_option(stdout, &option, arg->help);
+	}
 }
 
 /* Lists the two-word commands that start with `noun`. False: there are none. */

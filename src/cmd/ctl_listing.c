@@ -59,9 +59,9 @@ static void print_as_text(struct printing *printing, const json_t *item)
 	if (listing->take)
 		listing->take(listing->state, item);
 	else if (printing->is_dry && listing->dry_item)
-		listing->dry_item(item);
+		ctl_show(item, listing->dry_item);
 	else if (listing->item)
-		listing->item(item);
+		ctl_show(item, listing->item);
 }
 
 static enum err take_item(struct printing *printing)
@@ -138,6 +138,8 @@ static void finish_text(struct printing *printing, const json_t *result)
 		print_as_text(printing, json_array_get(items, i));
 	if (printing->count == 0 && listing->if_empty)
 		puts(listing->if_empty);
+	if (listing->after)
+		ctl_show(result, listing->after);
 	if (listing->end)
 		listing->end(result, printing->count);
 	(void)fflush(stdout);

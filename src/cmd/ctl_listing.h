@@ -12,37 +12,30 @@ struct ctl_listing {
 	const char *key;                  /* of the array in the result */
 	const char *if_empty;             /* a line */
 	const struct ctl_column *columns; /* of a table with fixed widths */
-	ctl_printer *item;     /* after its row, if there are columns */
-	ctl_printer *dry_item; /* in its place with --dry-run */
-	/* In place of both, for a printer with a state. */
+	/* Templates (ctl_show.h). */
+	const char *item;     /* after its row, if there are columns */
+	const char *dry_item; /* in its place with --dry-run */
+	const char *after;    /* of the result, after the items */
+	/* In place of `item`, for a printer with a state. */
 	void (*take)(void *state, const json_t *item);
 	void *state;
 	/* After `count` items, which the result need not have any more. */
 	void (*end)(const json_t *result, uint64_t count);
 };
 
+/* For rows: LISTING(key, fields...), or TABLE(key, if_empty, columns...). */
+#define TABLE(name, none, ...) \
+	LISTING(name, .if_empty = (none), .columns = COLUMNS(__VA_ARGS__))
+#define LISTING(...) (&(const struct ctl_listing){ .key = __VA_ARGS__ })
+
 /* Like ctl_call, but it also prints the result, as text or JSON. */
 enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 			 const struct ctl_listing *listing, json_t **result_r);
 
-extern const struct ctl_listing ctl_listing_acl_groups;
-extern const struct ctl_listing ctl_listing_aliases;
-extern const struct ctl_listing ctl_listing_source_users;
-extern const struct ctl_listing ctl_listing_api_tokens;
-extern const struct ctl_listing ctl_listing_app_passwords;
-extern const struct ctl_listing ctl_listing_backends;
+/* Those that need a function. The others stand in their command's row. */
 extern const struct ctl_listing ctl_listing_deleted;
-extern const struct ctl_listing ctl_listing_domains;
-extern const struct ctl_listing ctl_listing_grants;
 extern const struct ctl_listing ctl_listing_kicked;
-extern const struct ctl_listing ctl_listing_mailboxes;
-extern const struct ctl_listing ctl_listing_metadata;
-extern const struct ctl_listing ctl_listing_migrations;
 extern const struct ctl_listing ctl_listing_moves;
-extern const struct ctl_listing ctl_listing_queue;
-extern const struct ctl_listing ctl_listing_quotas;
 extern const struct ctl_listing ctl_listing_sessions;
-extern const struct ctl_listing ctl_listing_tokens;
-extern const struct ctl_listing ctl_listing_users;
 
 #endif

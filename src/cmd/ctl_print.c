@@ -1,5 +1,5 @@
 /*
- * Results of murderctl as text: tables for people.
+ * Results as text, where a template in the command's row is not enough.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,156 +22,105 @@ void ctl_print_size(const char *before, uint64_t octets, const char *after)
 	buf_fini(&size);
 }
 
-static void add_user_state(const json_t *user, struct buf *out)
+/* ---- mailbox deleted ---- */
+
+static void add_deleted_name(const json_t *mailbox, struct buf *out)
 {
-	(void)ctl_expand(user,
-			 "{?enabled||disabled}{?no_login| no-login}"
-			 "{?dormant| dormant}{?proxy| proxy}{?admin| admin}",
+	uint64_t count = ctl_number(mailbox, "mailboxes");
+
+	(void)ctl_expand(mailbox, "{if has:folder}{folder}{else}{name}{end}",
 			 out);
-	if (*ctl_text(user, "backend"))
-		buf_printf(out, " on backend %s", ctl_text(user, "backend"));
-	if (field_is(user, "source_state", "gone"))
-		buf_add_str(out, " gone from the source");
-	else if (field_is(user, "source_state", "replaced"))
-		buf_add_str(out, " held: the name may be another person's");
-	else if (field_is(user, "source_state", "renamed"))
-		buf_printf(out, " held: perhaps renamed to %s",
-			   ctl_text(user, "source_name"));
+	if (count > 1)
+		buf_printf(out, " and %" PRIu64 " more", count - 1);
+	if (json_object_get(mailbox, "former_user"))
+		buf_add_str(out, " (of an earlier user of this name)");
 }
 
-static const struct ctl_column user_columns[] = {
-	{ "user", -32, .text = "{name}" },
-	{ "group", 6, .text = "{#group}" },
-	{ "mailboxes", 9, .text = "{#mailboxes}" },
-	{ "", .format = add_user_state },
+static const struct ctl_column deleted_columns[] = {
+	{ "id", 6, .text = "{#id}" },
+	{ "deleted", -16, .text = "{minute:deleted_ms}" },
+	{ "kept until", -16, .text = "{minute:expires_ms}" },
+	{ "messages", 8, .text = "{#messages}", .if_none = "-" },
+	{ "size", 11, .text = "{size:octets}", .if_none = "-" },
+	{ "mailbox", .format = add_deleted_name },
 	{ 0 },
 };
 
-const struct ctl_listing ctl_listing_users = {
-	.key = "users",
-	.if_empty = "no users",
-	.columns = user_columns,
-};
-
-static void add_mailbox_name(const json_t *mailbox, struct buf *out)
-{
-	if (!ctl_expand(mailbox, "{folder}", out))
-		buf_add_str(out, ctl_text(mailbox, "name"));
-}
-
-static void add_mailbox_state(const json_t *mailbox, struct buf *out)
-{
-	const char *identifier;
-	json_t *rights;
-
-	(void)ctl_expand(mailbox,
-			 ctl_number(mailbox, "group") ? "group {#group} "
-						      : "{location} ",
-			 out);
-	(void)ctl_expand(mailbox, "{?quarantined|in quarantine }", out);
-	json_object_foreach(json_object_get(mailbox, "acl"), identifier, rights)
-		buf_printf(out, "  %s %s", identifier,
-			   json_string_value(rights));
-}
-
-static const struct ctl_column mailbox_columns[] = {
-	{ .width = -40, .format = add_mailbox_name },
-	{ .format = add_mailbox_state },
-	{ 0 },
-};
-
-const struct ctl_listing ctl_listing_mailboxes = {
+const struct ctl_listing ctl_listing_deleted = {
 	.key = "mailboxes",
-	.columns = mailbox_columns,
+	.if_empty = "no deleted mailboxes",
+	.columns = deleted_columns,
 };
 
-void ctl_print_seen(const json_t *result)
-{
-	puts(ctl_text(result, "seen"));
-}
+/* ---- calendar list, addressbook list ---- */
 
-void ctl_print_acl(const json_t *result)
-{
-	const char *identifier;
-	json_t *rights;
-
-	json_object_foreach(json_object_get(result, "acl"), identifier, rights)
-		printf("%s %s\n", identifier, json_string_value(rights));
-}
-
-static const struct ctl_column grants_columns[] = {
-	{ .width = -32, .text = "{name}" },
-	{ .text = "{servers}", .if_none = "read-only" },
-	{ .text = "{?authoritative|authoritative}", .optional = true },
+static const struct ctl_column collection_columns[] = {
+	{ "name", -24, .text = "{name}" },
+	{ "title", -24, .text = "{title}", .if_none = "-" },
+	{ "shared with", .text = "{each shares|, }{with} ({access}){else}-{end}"
+				 "{?published|; published}" },
 	{ 0 },
 };
 
-const struct ctl_listing ctl_listing_grants = {
-	.key = "grants",
-	.if_empty = "no grants",
-	.columns = grants_columns,
-};
-
-static void print_finding(const json_t *finding)
+void ctl_print_collections(const json_t *result)
 {
-	if (json_object_get(finding, "store"))
-		printf("  bodies: ");
-	else if (json_object_get(finding, "files"))
-		printf("  ");
-	else
-		printf("  group %" PRIu64 ": ", ctl_number(finding, "group"));
-	puts(ctl_text(finding, "text"));
+	ctl_show_table(result, "collections", collection_columns);
 }
+
+/* ---- this node ---- */
 
 void ctl_print_verify(const json_t *result)
 {
-	const json_t *told = json_object_get(result, "told");
 	uint64_t findings = ctl_number(result, "findings");
-	const json_t *one;
+	size_t told = field_length(result, "told");
 
-	ctl_show(result, "{#messages|message|messages}, {#bodies|body|bodies}, "
-			 "{size:octets} read\n");
-	FIELD_EACH (told, one)
-		print_finding(one);
-	if (findings > json_array_size(told))
-		printf("  and %" PRIu64 " more\n",
-		       findings - json_array_size(told));
-	if (findings)
-		ctl_print_count(findings, "error found\n", "errors found\n");
-	else
-		printf("no errors found\n");
+	ctl_show(result,
+		 "{#messages|message|messages}, {#bodies|body|bodies}, "
+		 "{size:octets} read\n"
+		 "{each told}  "
+		 "{if has:store}bodies: {elif !has:files}group {#group}: {end}"
+		 "{text}\n{end}");
+	if (findings > told)
+		printf("  and %" PRIu64 " more\n", findings - told);
+	ctl_show(result, "{if findings}{#findings|error|errors}"
+			 "{else}no errors{end} found\n");
 }
 
-void ctl_print_routes(const json_t *result)
+/* The lines of a zone file. */
+void ctl_print_dns(const json_t *result)
 {
-	fputs(ctl_text(result, "routes"), stdout);
+	const json_t *record;
+
+	FIELD_EACH (json_object_get(result, "records"), record)
+		printf("%-36s IN %-5s %s\n", ctl_text(record, "name"),
+		       ctl_text(record, "type"), ctl_text(record, "data"));
 }
 
-void ctl_print_scrub(const json_t *result)
+#define PROBLEMS "{each problems}murderctl: {value}\n{end}"
+#define VALUE "{if has:value}{json:value}{else}(none){end}"
+
+void ctl_print_reload(const json_t *result)
 {
-	ctl_show(result, "scrub started in {#groups|group|groups}; `murderctl "
-			 "status` reports replicas that differ\n");
+	ctl_show_on(stderr, result, PROBLEMS);
+	ctl_show(result,
+		 "{if applied}applied: {list:applied}\n{end}"
+		 "{each files}{change}: {path} ({setting})\n{end}"
+		 "{if dropped_keys}dropped keys: {list:dropped_keys}\n{end}"
+		 "{if needs_restart}needs a restart: {list:needs_restart}\n"
+		 "{elif !refused !applied !files !problems}"
+		 "the settings are unchanged\n{end}");
+	ctl_show_on(stderr, result,
+		    "{?refused|murderctl: no setting was changed\n}");
 }
 
-void ctl_print_log_skip(const json_t *result)
-{
-	const json_t *names = json_object_get(result, "unreachable");
-
-	printf("the entry is saved in %s\n", ctl_text(result, "saved"));
-	for (size_t i = 0; i < json_array_size(names); i++)
-		printf("%s is unreachable, and follows when it returns\n",
-		       json_string_value(json_array_get(names, i)));
-	puts("now restart murderd on the nodes that `murderctl status` names, "
-	     "one at a time");
-}
-
-void ctl_print_sweep(const json_t *result)
+void ctl_print_config(const json_t *result)
 {
 	ctl_show(result,
-		 "{#bodies|body|bodies} dropped, {size:octets} freed\n");
-	if (ctl_number(result, "compacted_files") == 0)
-		return;
-	ctl_show(result,
-		 "{#compacted_files|database file|database files} compacted, "
-		 "{size:compacted_bytes} freed\n");
+		 "{each settings}{name} = " VALUE "  # "
+		 "{if source=created_level}default of an upgraded cluster"
+		 "{else}{source}{end}; "
+		 "{if scope=all_or_none}local, but set on all nodes or none"
+		 "{elif scope=local}local{else}cluster-wide{end}"
+		 "{with pending}; after a {needs}: " VALUE "{end}\n{end}");
+	ctl_show_on(stderr, result, PROBLEMS);
 }

@@ -60,16 +60,19 @@ static bool add_hash(json_t *args)
 	return ok;
 }
 
-static bool add_arg(json_t *args, const char *name, const char *text)
+/* NULL: the error was printed. */
+static json_t *text_value(const char *text)
 {
 	json_t *value = json_string(text);
 
-	if (!value) {
+	if (!value)
 		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", text);
-		return false;
-	}
-	field_set(args, name, value);
-	return true;
+	return value;
+}
+
+static bool add_arg(json_t *args, const char *name, const char *text)
+{
+	return field_set(args, name, text_value(text)) == 0;
 }
 
 /* With --user the name is a folder's (server/admin/mailboxes/admin_folder.h).
@@ -85,16 +88,60 @@ static bool add_user(json_t *args, const char *user)
 	return add_arg(args, "user", user);
 }
 
+static bool add_words(json_t *args, const struct ctl_invocation *line)
+{
+	const struct admin_arg *many = ctl_command_word(line->command, INT_MAX);
+
+	if (many)
+		field_set(args, many->key, json_array());
+	for (int i = 0; i < line->count; i++) {
+		const struct admin_arg *arg =
+			ctl_command_word(line->command, i);
+		json_t *value = text_value(line->args[i]);
+
+		if (!value)
+			return false;
+		if (arg == many)
+			field_append(json_object_get(args, arg->key), value);
+		else
+			field_set(args, arg->key, value);
+	}
+	return true;
+}
+
+static bool add_option(json_t *args, const struct admin_arg *arg,
+		       const struct ctl_invocation *line)
+{
+	struct ctl_option option = ctl_option_of(arg);
+	const char *text =
+		line->options[ctl_options_find(line->known, option.name)];
+	uint64_t ms;
+
+	/* Of --admin and --no-admin, the latter wins. */
+	if (!text || !option.key ||
+	    (!option.value && field_is(args, option.key, "no")))
+		return true;
+	if (!(arg->flags & ARG_TIME))
+		return add_arg(args, option.key, text);
+	if (!ctl_time_parse(text, &ms)) {
+		fprintf(stderr, "murderctl: --%s takes " CTL_TIME_FORMS "\n",
+			option.name);
+		return false;
+	}
+	field_set(args, option.key, ms);
+	return true;
+}
+
 static bool add_args(json_t *args, const struct ctl_invocation *line)
 {
-	const struct ctl_command *command = line->command;
+	const struct ctl_command *command =
+		ctl_command_first_form(line->command);
+	const struct admin_arg *arg;
 
-	for (int i = 0; i < line->count; i++)
-		if (!add_arg(args, command->keys[i], line->args[i]))
-			return false;
-	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++)
-		if (line->options[id] && ctl_options[id].key &&
-		    !add_arg(args, ctl_options[id].key, line->options[id]))
+	if (!add_words(args, line))
+		return false;
+	for (unsigned i = 0; (arg = ctl_command_option_at(command, i)); i++)
+		if (!add_option(args, arg, line))
 			return false;
 	if (has(line, OPT_USER) && (command->flags & ADMIN_MAILBOX_NAMES))
 		return add_user(args, line->options[OPT_USER]);
@@ -157,14 +204,16 @@ static enum ctl_status call_and_print(struct ctl *ctl,
 		      stderr);
 	} else {
 		ctl_print_warning(*result_r);
-		command->print(*result_r);
+		if (command->print)
+			command->print(*result_r);
+		else
+			ctl_show(*result_r, command->show);
 	}
 	return CTL_DONE;
 }
 
-/* Takes over `args`. */
-static enum ctl_status
-send_request(struct ctl *ctl, const struct ctl_command *command, json_t *args)
+enum ctl_status ctl_send(struct ctl *ctl, const struct ctl_command *command,
+			 json_t *args)
 {
 	json_t *result;
 	enum ctl_status status = call_and_print(ctl, command, args, &result);
@@ -184,73 +233,27 @@ enum ctl_status ctl_run_request(struct ctl *ctl,
 	enum ctl_status status =
 		make_args(line, line->command->password, &args);
 
-	return status == CTL_DONE ? send_request(ctl, line->command, args)
-				  : status;
+	return status == CTL_DONE ? ctl_send(ctl, line->command, args) : status;
 }
 
-/* The same, with --yes, the file of --ca, and --user with its password. */
-enum ctl_status ctl_run_with_options(struct ctl *ctl,
-				     const struct ctl_invocation *line)
+/* ---- commands that do more ---- */
+
+/* It also sends the file of --ca, and --user with its password. */
+enum ctl_status ctl_run_backend(struct ctl *ctl,
+				const struct ctl_invocation *line)
 {
 	const char *user = line->options[OPT_USER];
-	json_t *args;
-	enum ctl_status status = make_args(line, false, &args);
+	json_t *args = ctl_request_args(line);
 
-	if (status != CTL_DONE)
-		return status;
-	if (!ctl_command_has_option(line->command, OPT_USER))
-		user = NULL;
-	if (has(line, OPT_YES))
-		field_set(args, "yes", "yes");
+	if (!args)
+		return CTL_USAGE;
 	if ((has(line, OPT_CA) && !ctl_add_ca(args, line->options[OPT_CA])) ||
 	    (user && !add_arg(args, "user", user)) ||
 	    (user && *user && !add_password(args, line))) {
 		json_decref(args);
 		return CTL_NOT_DONE;
 	}
-	return send_request(ctl, line->command, args);
-}
-
-/* The first argument is "name"; the others are the array "users". */
-enum ctl_status ctl_run_with_users(struct ctl *ctl,
-				   const struct ctl_invocation *line)
-{
-	json_t *args = json_pack("{s:[]}", "users");
-	json_t *users = json_object_get(args, "users");
-
-	for (int i = line->count - 1; i >= 0; i--) {
-		if (!add_arg(args, "name", line->args[i])) {
-			json_decref(args);
-			return CTL_USAGE;
-		}
-		if (i > 0)
-			json_array_insert(users, 0,
-					  json_object_get(args, "name"));
-	}
-	if (has(line, OPT_ALIAS_FORCE))
-		field_set(args, "force", "yes");
-	return send_request(ctl, line->command, args);
-}
-
-/* ---- commands that do more ---- */
-
-/* `text` is the value of the option, or NULL. False: why was printed. */
-static bool add_time(json_t *args, const char *option, const char *text)
-{
-	struct buf key = { 0 };
-	uint64_t ms;
-
-	if (!text)
-		return true;
-	if (!ctl_time_parse(text, &ms)) {
-		fprintf(stderr, "murderctl: --%s takes " CTL_TIME_FORMS "\n",
-			option);
-		return false;
-	}
-	buf_printf(&key, "%s_ms", option);
-	field_set(args, buf_cstr(&key), ms);
-	buf_fini(&key);
-	return true;
+	return ctl_send(ctl, line->command, args);
 }
 
 enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
@@ -265,38 +268,21 @@ enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
 		return CTL_USAGE;
 	}
 	args = ctl_request_args(line);
-	if (!args || !add_time(args, "since", line->options[OPT_KEPT_SINCE]) ||
-	    !add_time(args, "until", line->options[OPT_KEPT_UNTIL])) {
-		json_decref(args);
+	if (!args)
 		return CTL_USAGE;
-	}
 	if (mailbox && !has(line, OPT_ALL)) {
 		json_object_set(args, has(line, OPT_USER) ? "folder" : "name",
 				json_object_get(args, "mailbox"));
 		json_object_del(args, "mailbox");
 	}
-	return send_request(ctl, line->command, args);
-}
-
-enum ctl_status ctl_run_deleted_entries(struct ctl *ctl,
-					const struct ctl_invocation *line)
-{
-	const char *since = line->options[OPT_CALENDAR_SINCE];
-	json_t *args = ctl_request_args(line);
-
-	if (args &&
-	    add_time(args, "since",
-		     since ? since : line->options[OPT_ADDRESSBOOK_SINCE]))
-		return send_request(ctl, line->command, args);
-	json_decref(args);
-	return CTL_USAGE;
+	return ctl_send(ctl, line->command, args);
 }
 
 /* Without arguments, the daemon's settings name the master and the login. */
 enum ctl_status ctl_run_reconcile(struct ctl *ctl,
 				  const struct ctl_invocation *line)
 {
-	json_t *args;
+	json_t *args, *result;
 	enum ctl_status status = make_args(line, line->count > 0, &args);
 
 	if (status != CTL_DONE)
@@ -305,12 +291,9 @@ enum ctl_status ctl_run_reconcile(struct ctl *ctl,
 		field_set(args, "mode", "authoritative");
 	else if (has(line, OPT_NO_QUARANTINE))
 		field_set(args, "mode", "warn");
-	if (has(line, OPT_INTERACTIVE))
-		field_set(args, "ask", "yes");
-	if (has(line, OPT_YES))
-		field_set(args, "much", "yes");
-	if (has(line, OPT_IMAP_PORT))
-		field_set(args, "imap-port",
-			  json_string(line->options[OPT_IMAP_PORT]));
-	return ctl_reconcile(ctl, args);
+	status = ctl_call(ctl, "reconcile", args, &result);
+	if (status == CTL_DONE)
+		ctl_show_result(ctl, result, line->command->show);
+	json_decref(result);
+	return status;
 }

@@ -4,17 +4,40 @@
  * A template is text in which these stand for the values of one JSON object:
  *
  *   {name}                  a string
- *   {#count}                a number
+ *   {#count}                a number, or the length of an array
  *   {#count|body|bodies}    "1 body", "2 bodies"
  *   {?enabled|on|off}       by a flag; the second word may be left out
  *   {size:bytes}            "12.0 KiB"
+ *   {duration:age_ms}       "90s"
  *   {time:since_ms}         "2026-12-24 18:00:00", in local time
  *   {minute:since_ms}       the same without the seconds
+ *   {seconds:expires}       like time, of seconds since 1970
+ *   {date:created}          "2026-12-24 18:00 CET", of seconds; absent if 0
  *   {list:users}            an array of strings: "jane, john"
  *   {list:roles|,}          the same with another separator
+ *   {json:value}            any value, as JSON
+ *
+ * "account.name" is a key of the object "account". These choose and repeat:
+ *
+ *   {if TEST}...{end}
+ *   {with account}...{end}  if there is that object, and with its values
+ *   {each users}...{end}    with the values of each item; an item that is no
+ *                           object is {value}; an object has {key} and {value}
+ *   {each users|, }...{end} the same with a separator
+ *
+ * Before {end}, each may have {elif TEST} and {else}. Several tests, separated
+ * by spaces, must all hold:
+ *
+ *   name                    it is not absent, null, false, 0 or empty
+ *   has:name                it is not absent or null
+ *   state=off               it is this string, or true or false
+ *   percent>99              it is a larger number
+ *   !TEST                   the opposite
  */
 #ifndef CMD_CTL_SHOW_H
 #define CMD_CTL_SHOW_H
+
+#include <stdio.h>
 
 #include "base/text/table.h"
 #include "server/core/json/json_fields.h"
@@ -24,6 +47,9 @@ bool ctl_expand(const json_t *object, const char *form, struct buf *out);
 
 /* Prints it on standard output. */
 void ctl_show(const json_t *object, const char *form);
+
+/* The same on another file. */
+void ctl_show_on(FILE *to, const json_t *object, const char *form);
 
 /* A list of columns ends with { 0 }. */
 struct ctl_column {
@@ -36,6 +62,8 @@ struct ctl_column {
 	void (*format)(const json_t *item, struct buf *out);
 	bool optional; /* a row without a value ends before this column */
 };
+
+#define COLUMNS(...) ((const struct ctl_column[]){ __VA_ARGS__, { 0 } })
 
 /* Adds the columns to a zeroed table, and adds an item as a row. */
 void ctl_table_begin(struct table *table, const struct ctl_column *columns);

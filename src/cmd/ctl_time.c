@@ -66,3 +66,14 @@ void ctl_time_format_minute(uint64_t ms, struct buf *out)
 {
 	add_local(ms, (int)strlen("2026-12-24 18:00"), out);
 }
+
+void ctl_time_format_zoned(uint64_t seconds, struct buf *out)
+{
+	time_t at = (time_t)seconds;
+	char text[48] = "";
+	struct tm local;
+
+	if (at > 0 && localtime_r(&at, &local))
+		(void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M %Z", &local);
+	buf_add_str(out, text);
+}

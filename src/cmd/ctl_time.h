@@ -28,4 +28,7 @@ void ctl_time_format(uint64_t ms, struct buf *out);
 /* The same without the seconds. */
 void ctl_time_format_minute(uint64_t ms, struct buf *out);
 
+/* The same with the zone, of seconds since 1970. Nothing for 0. */
+void ctl_time_format_zoned(uint64_t seconds, struct buf *out);
+
 #endif

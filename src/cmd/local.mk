@@ -12,7 +12,6 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_command.c src/cmd/ctl_command.h \
 	src/cmd/ctl_complete.c \
-	src/cmd/ctl_deleted.c \
 	src/cmd/upgrade_check.c src/cmd/upgrade_check.h \
 	src/cmd/ctl_help.c src/cmd/ctl_help.h \
 	src/cmd/ctl_listing.c src/cmd/ctl_listing.h \
@@ -26,22 +25,17 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_visit.c \
 	src/cmd/edit_distance.c src/cmd/edit_distance.h \
 	src/cmd/privileges.c src/cmd/privileges.h \
-	src/cmd/accounts/ctl_api_token.c \
 	src/cmd/accounts/ctl_password.c \
-	src/cmd/accounts/ctl_quota.c \
 	src/cmd/accounts/ctl_sessions.c \
 	src/cmd/accounts/ctl_user_import.c \
 	src/cmd/accounts/ctl_user_move.c \
 	src/cmd/accounts/ctl_users.c \
 	src/cmd/cluster/ctl_check.c src/cmd/cluster/ctl_check.h \
-	src/cmd/cluster/ctl_cluster.c \
 	src/cmd/cluster/ctl_log.c \
 	src/cmd/cluster/ctl_nodes.c \
 	src/cmd/cluster/ctl_recover.c \
-	src/cmd/cluster/ctl_reload.c \
 	src/cmd/cluster/ctl_remove.c \
 	src/cmd/cluster/ctl_status.c \
-	src/cmd/cluster/ctl_upgrade.c \
 	src/cmd/confirm/ctl_confirm.c src/cmd/confirm/ctl_confirm.h \
 	src/cmd/confirm/replay.c src/cmd/confirm/replay.h \
 	src/cmd/helpdesk/ctl_fetch.c \
@@ -66,11 +60,6 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/scripts/script_files.c src/cmd/scripts/script_files.h \
 	src/cmd/scripts/sieve_import.c \
 	src/cmd/services/ctl_certificate.c \
-	src/cmd/services/ctl_dns.c \
-	src/cmd/services/ctl_events.c \
-	src/cmd/services/ctl_index.c \
-	src/cmd/services/ctl_objects.c \
-	src/cmd/services/ctl_queue.c \
 	src/cmd/setup/ctl_import_config.c src/cmd/setup/ctl_import_config.h \
 	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
 	src/cmd/setup/ctl_setup_ask.c

@@ -29,24 +29,25 @@
 
 /* The options in the form that getopt_long takes. */
 struct getopt_table {
-	struct option names[OPT_COUNT];
+	struct option names[CTL_OPTIONS_MAX];
 	char letters[OPT_COUNT * CTL_LETTERS_MAX * 2];
 };
 
-static void getopt_table_init(struct getopt_table *table, struct slice noun)
+static void getopt_table_init(struct getopt_table *table,
+			      const struct ctl_known_options *known)
 {
 	struct option *name = table->names;
 	char *out = table->letters;
 
 	memset(table, 0, sizeof(*table));
-	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
-		const struct ctl_option *option = &ctl_options[id];
+	for (int id = 0; id < known->count; id++) {
+		const struct ctl_option *option = &known->at[id];
 
-		if (!ctl_option_is_known(id, noun))
+		if (!option->name)
 			continue;
 		name->name = option->name;
 		name->has_arg = option->value ? required_argument : no_argument;
-		name->val = LONG_OPTION_BASE + (int)id;
+		name->val = LONG_OPTION_BASE + id;
 		name++;
 		for (const char *letter = option->letters; *letter; letter++) {
 			*out++ = *letter;
@@ -64,11 +65,13 @@ struct first_words {
 
 static struct first_words find_first_words(int argc, char **argv)
 {
+	struct ctl_known_options known;
 	struct getopt_table table;
 	char letters[sizeof(table.letters) + 2];
 	struct first_words words = { 0 };
 
-	getopt_table_init(&table, SLICE_NONE);
+	ctl_options_collect(0, NULL, &known);
+	getopt_table_init(&table, &known);
 	/* Stop at each word, and print no errors. */
 	(void)snprintf(letters, sizeof(letters), "+:%s", table.letters);
 	while (words.count < (int)ARRAY_LEN(words.at) && optind < argc)
@@ -102,7 +105,7 @@ static void note_repeated(struct ctl_invocation *line,
 /* Exit status, or -1: go on. */
 static int take_option(struct ctl_invocation *line, int id)
 {
-	const struct ctl_option *option = &ctl_options[id];
+	const struct ctl_option *option = &line->known->at[id];
 	enum ctl_format format;
 
 	if (id == OPT_NONE) {
@@ -138,13 +141,15 @@ static int take_option(struct ctl_invocation *line, int id)
 }
 
 /* Exit status, or -1: go on. */
-static int read_options(int argc, char **argv, struct ctl_invocation *line)
+static int read_options(int argc, char **argv, struct ctl_known_options *known,
+			struct ctl_invocation *line)
 {
 	const struct first_words words = find_first_words(argc, argv);
 	struct getopt_table table;
 	int found;
 
-	getopt_table_init(&table, ctl_option_noun(words.count, words.at));
+	ctl_options_collect(words.count, words.at, known);
+	getopt_table_init(&table, known);
 	while ((found = getopt_long(argc, argv, table.letters, table.names,
 				    NULL)) != -1) {
 		int status;
@@ -167,13 +172,16 @@ static int read_options(int argc, char **argv, struct ctl_invocation *line)
 static bool options_fit(const struct ctl_command *command,
 			const struct ctl_invocation *line)
 {
-	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
-		if (!line->options[id] || ctl_command_has_option(command, id))
+	for (int id = 0; id < line->known->count; id++) {
+		const struct ctl_option *option = &line->known->at[id];
+
+		if (!line->options[id] ||
+		    ctl_command_has_option(command, option))
 			continue;
 		fprintf(stderr,
 			"murderctl: this command has no option --%s; nothing "
 			"was done\n",
-			ctl_options[id].name);
+			option->name);
 		return false;
 	}
 	return true;
@@ -195,8 +203,9 @@ static bool read_command(int count, char *const *words,
 		line->command = command;
 		line->args = words + length;
 		line->count = count - length;
-		if (line->count >= command->min &&
-		    line->count <= command->max &&
+		if (line->count >= ctl_command_least(command) &&
+		    (line->count == 0 ||
+		     ctl_command_word(command, line->count - 1)) &&
 		    (!command->needs_user || line->options[OPT_USER]))
 			return true;
 	}
@@ -312,7 +321,8 @@ static bool is_called(const char *path, const char *name)
 
 int main(int argc, char **argv)
 {
-	struct ctl_invocation line = { 0 };
+	struct ctl_known_options known;
+	struct ctl_invocation line = { .known = &known };
 	struct ctl_words words;
 	int status;
 
@@ -328,7 +338,7 @@ int main(int argc, char **argv)
 		ctl_complete(argc - 2, argv + 2);
 		return CTL_DONE;
 	}
-	status = read_options(argc, argv, &line);
+	status = read_options(argc, argv, &known, &line);
 	if (status >= 0)
 		return status;
 	if (line.options[OPT_HELP]) {

@@ -42,7 +42,7 @@ static struct slice keep_text(const json_t *session, const char *key)
 	return arena_slice(&table.texts, slice_str(ctl_text(session, key)));
 }
 
-static void keep_session(const json_t *session)
+static void keep_session(void *state unused_arg, const json_t *session)
 {
 	uint64_t s = ctl_number(session, "seconds");
 	struct buf rest = { 0 };
@@ -57,11 +57,10 @@ static void keep_session(const json_t *session)
 	buf_printf(&rest, "%-3s  %3" PRIu64 ":%02" PRIu64 ":%02" PRIu64 "  %s",
 		   field_flag(session, "tls") ? "yes" : "no", s / 3600,
 		   s / 60 % 60, s % 60, ctl_text(session, "id"));
-	if (*ctl_text(session, "by"))
-		buf_printf(&rest, "  by %s", ctl_text(session, "by"));
-	if (*ctl_text(session, "backend"))
-		buf_printf(&rest, "  relayed to %s",
-			   ctl_text(session, "backend"));
+	(void)ctl_expand(session,
+			 "{if by}  by {by}{end}"
+			 "{if backend}  relayed to {backend}{end}",
+			 &rest);
 	row.rest = arena_slice(&table.texts, buf_slice(&rest));
 	buf_add(&table.rows, &row, sizeof(row));
 	buf_fini(&rest);
@@ -112,7 +111,7 @@ static void print_sessions(const json_t *result, uint64_t count)
 const struct ctl_listing ctl_listing_sessions = {
 	.key = "sessions",
 	.if_empty = "no sessions",
-	.item = keep_session,
+	.take = keep_session,
 	.end = print_sessions,
 };
 

@@ -1,62 +1,10 @@
 /*
- * The results of `user move` and `rebalance` as text.
+ * The result of `rebalance` as text.
  */
-#include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "cmd/ctl.h"
 #include "cmd/ctl_listing.h"
-
-static void print_move(const char *verb, const json_t *move)
-{
-	fputs(verb, stdout);
-	ctl_show(move, " {?shared|shared folder }{name} from group {#from} to "
-		       "group {#to}");
-	if (json_object_get(move, "bytes"))
-		ctl_print_size(" (", ctl_number(move, "bytes"), ")");
-	printf("\n");
-}
-
-void ctl_print_user_move(const json_t *result)
-{
-	const char *state = ctl_text(result, "state");
-
-	if (strcmp(state, "unchanged") == 0)
-		ctl_show(result, "{name} is already in group {#to}\n");
-	else if (strcmp(state, "cancelled") == 0)
-		ctl_show(result, "the move is cancelled; {name} stays in group "
-				 "{#to}\n");
-	else
-		print_move(strcmp(state, "moved") == 0 ? "moved" : "moving",
-			   result);
-}
-
-static void print_moved(const json_t *move)
-{
-	print_move("moved", move);
-}
-
-static void print_planned(const json_t *move)
-{
-	print_move("would move", move);
-}
-
-static void print_replica_move(const json_t *move)
-{
-	const char *to = ctl_text(move, "to");
-
-	printf("would %s a %s of ", *to ? "move" : "remove",
-	       field_flag(move, "vote_only") ? "vote" : "replica");
-	if (ctl_number(move, "group") == 0)
-		printf("the directory");
-	else
-		printf("group %" PRIu64, ctl_number(move, "group"));
-	printf(" from %s%s%s", ctl_text(move, "from"), *to ? " to " : "", to);
-	if (!field_flag(move, "vote_only"))
-		ctl_print_size(" (", ctl_number(move, "bytes"), ")");
-	printf(": %s\n", ctl_text(move, "reason"));
-}
 
 /* `before` and `after` count a group's homes, or a node's replicas. */
 static void print_table(const json_t *result, const char *key, const char *what,
@@ -80,8 +28,6 @@ static void print_summary(const json_t *result, uint64_t moves)
 {
 	const json_t *replicas = json_object_get(result, "replica_moves");
 
-	for (size_t i = 0; i < json_array_size(replicas); i++)
-		print_replica_move(json_array_get(replicas, i));
 	if (moves > 0)
 		print_table(result, "groups", "group", "{#group}");
 	if (field_length(result, "nodes") > 1)
@@ -94,7 +40,13 @@ static void print_summary(const json_t *result, uint64_t moves)
 const struct ctl_listing ctl_listing_moves = {
 	.key = "moves",
 	.if_empty = "no user needs to move",
-	.item = print_moved,
-	.dry_item = print_planned,
+	.item = "moved " CTL_USER_MOVE,
+	.dry_item = "would move " CTL_USER_MOVE,
+	.after = "{each replica_moves}"
+		 "would {if to}move{else}remove{end} a "
+		 "{?vote_only|vote|replica} "
+		 "of {if group}group {#group}{else}the directory{end} "
+		 "from {from}{if to} to {to}{end}"
+		 "{if !vote_only} ({size:bytes}){end}: {reason}\n{end}",
 	.end = print_summary,
 };

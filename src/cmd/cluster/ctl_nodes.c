@@ -5,17 +5,11 @@
 
 #include "cmd/ctl_command.h"
 
-static void add_state(const json_t *member, struct buf *out)
-{
-	if (!ctl_expand(member, "{state}", out))
-		buf_add_octet(out, '-');
-	if (json_is_false(json_object_get(member, "reachable")))
-		buf_add_str(out, ",unreachable");
-}
-
 static const struct ctl_column columns[] = {
 	{ "NAME", 0, TABLE_FIT_ALL, .text = "{name}" },
-	{ "STATE", 0, TABLE_FIT_ALL, .format = add_state },
+	{ "STATE", 0, TABLE_FIT_ALL,
+	  .text = "{if state}{state}{else}-{end}"
+		  "{if reachable=false},unreachable{end}" },
 	{ "ROLES", 0, TABLE_FIT_ALL, "{list:roles|,}", .if_none = "-" },
 	{ "ZONE", 0, TABLE_FIT_ALL, "{zone}", .if_none = "-" },
 	{ "WEIGHT", 0, TABLE_FIT_ALL, .text = "{#weight}" },

@@ -60,77 +60,44 @@ static enum ctl_status take_look(struct ctl *ctl, json_t **look_r)
 }
 
 /* What can be done about a group that stands still. */
-static void print_state(FILE *out, const json_t *group)
-{
-	const char *state = ctl_text(group, "state");
+static const char advice[] =
+	"{if has:goes_back}can be recovered from this node, but GOES BACK to "
+	"its older state"
+	"{elif state=lost}can be recovered from this node"
+	"{elif state=elsewhere}{newest} has a newer replica: run this command "
+	"there"
+	"{elif state=waits}a majority is reachable and will elect a leader"
+	"{elif state=gone}no reachable node has a replica of it; see \"A group "
+	"has no replica left\" in the operations guide"
+	"{else}the replica on this node is parked, has no tables, or is "
+	"catching up from a node that is still reachable{end}\n";
 
-	if (json_object_get(group, "goes_back"))
-		fprintf(out, "can be recovered from this node, but GOES BACK "
-			     "to its older state\n");
-	else if (strcmp(state, "lost") == 0)
-		fprintf(out, "can be recovered from this node\n");
-	else if (strcmp(state, "elsewhere") == 0)
-		fprintf(out, "%s has a newer replica: run this command there\n",
-			ctl_text(group, "newest"));
-	else if (strcmp(state, "waits") == 0)
-		fprintf(out,
-			"a majority is reachable and will elect a leader\n");
-	else if (strcmp(state, "gone") == 0)
-		fprintf(out,
-			"no reachable node has a replica of it; see \"A group "
-			"has no replica left\" in the operations guide\n");
-	else
-		fprintf(out,
-			"the replica on this node is parked, has no tables, or "
-			"is catching up from a node that is still reachable\n");
-}
+static const char consequences[] =
+	"{if possible}\nThese nodes will be removed, and data that only they "
+	"store will be lost:{each lost|,} {name}{end}\n"
+	"Writes acknowledged after the entries above will be lost; repair one "
+	"of these\n"
+	"nodes instead if you can. If a removed node returns, keep its data "
+	"directory:\n"
+	"`murderctl status` then says how to bring its mail back.\n{end}"
+	"{if witness}\nThis node is a witness: it has the folders and flags, "
+	"but hardly any message\n"
+	"bodies. Without a full node, they can only come from a backup.\n{end}";
 
-static void print_replica(const json_t *replica)
-{
-	printf("%s ", ctl_text(replica, "name"));
-	if (json_object_get(replica, "last_index"))
-		ctl_show(replica, "{#last_index}/{#last_term}");
-	else if (field_flag(replica, "alive"))
-		printf("unusable");
-	else
-		printf("UNREACHABLE");
-}
-
-/* "  group 7    n1 21/2, n2 SILENT, n3 SILENT: it can go on from here" */
+/* "  group 7    n1 21/2, n2 UNREACHABLE: can be recovered from this node" */
 static void print_group(const json_t *group)
 {
 	char name[24] = "directory";
-	const json_t *replica;
-	size_t index;
 
 	if (ctl_number(group, "group"))
 		snprintf(name, sizeof(name), "group %" PRIu64,
 			 ctl_number(group, "group"));
 	printf("  %-10s ", name);
-	json_array_foreach(json_object_get(group, "replicas"), index, replica)
-	{
-		if (index)
-			printf(", ");
-		print_replica(replica);
-	}
-	printf(json_object_get(group, "replicas") ? ": " : "none here: ");
-	print_state(stdout, group);
-}
-
-static void print_lost(const json_t *lost)
-{
-	const json_t *node;
-	size_t index;
-
-	printf("\nThese nodes will be removed, and data that only they store "
-	       "will be lost:");
-	json_array_foreach(lost, index, node)
-		printf("%s %s", index ? "," : "", ctl_text(node, "name"));
-	printf("\nWrites acknowledged after the entries above will be lost; "
-	       "repair one of these\n"
-	       "nodes instead if you can. If a removed node returns, keep "
-	       "its data directory:\n"
-	       "`murderctl status` then says how to bring its mail back.\n");
+	ctl_show(group, "{each replicas|, }{name} "
+			"{if has:last_index}{#last_index}/{#last_term}"
+			"{else}{?alive|unusable|UNREACHABLE}{end}{end}"
+			"{if !has:replicas}none here{end}: ");
+	ctl_show(group, advice);
 }
 
 static void print_look(const json_t *look)
@@ -151,13 +118,7 @@ static void print_look(const json_t *look)
 		print_group(group);
 	if (well)
 		printf("  %u groups are healthy\n", well);
-	if (field_flag(look, "possible"))
-		print_lost(json_object_get(look, "lost"));
-	if (field_flag(look, "witness"))
-		printf("\nThis node is a witness: it has the folders and "
-		       "flags, but hardly any message\n"
-		       "bodies. Without a full node, they can only come from a "
-		       "backup.\n");
+	ctl_show(look, consequences);
 }
 
 /* ---- asking ---- */
@@ -212,7 +173,7 @@ static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
 		fprintf(stderr,
 			"murderctl: recover: group %" PRIu64 " is still down: ",
 			ctl_number(group, "group"));
-		print_state(stderr, group);
+		ctl_show_on(stderr, group, advice);
 		if (strcmp(state, "elsewhere") != 0)
 			status = CTL_NOT_DONE;
 	}
@@ -270,39 +231,20 @@ enum ctl_status ctl_run_recover(struct ctl *ctl,
 
 /* ---- bodies ---- */
 
-static void print_bodies(const json_t *result)
-{
-	uint64_t unchecked = ctl_number(result, "unchecked_groups");
-	uint64_t lost = ctl_number(result, "lost");
-
-	if (ctl_number(result, "waiting"))
-		ctl_show(result,
-			 "{#waiting} not lost, but waiting for this node's "
-			 "body store to accept writes: check its disk\n");
-	if (unchecked)
-		printf("%" PRIu64
-		       " groups could not be checked: their replicas on this "
-		       "node are damaged or catching up\n",
-		       unchecked);
-	if (!ctl_number(result, "missing")) {
-		if (!unchecked)
-			printf("no message bodies are missing on this node\n");
-		return;
-	}
-	printf("%" PRIu64 " bodies were missing on this node: %" PRIu64
-	       " fetched from other nodes, %" PRIu64 " not found on any node\n",
-	       ctl_number(result, "missing"), ctl_number(result, "brought"),
-	       lost);
-	if (ctl_number(result, "unasked"))
-		ctl_show(result, "{#unasked} may be on unreachable nodes\n");
-	if (ctl_number(result, "declared"))
-		ctl_show(result,
-			 "{#declared} were declared lost: `murderctl verify` "
-			 "lists their messages\n");
-	else if (lost)
-		printf("no replica can become a voter until they are declared "
-		       "lost: run this command again with --yes\n");
-}
+static const char hunted[] =
+	"{if waiting}{#waiting} not lost, but waiting for this node's body "
+	"store to accept writes: check its disk\n{end}"
+	"{if unchecked_groups}{#unchecked_groups} groups could not be checked: "
+	"their replicas on this node are damaged or catching up\n{end}"
+	"{if missing}{#missing} bodies were missing on this node: {#brought} "
+	"fetched from other nodes, {#lost} not found on any node\n"
+	"{if unasked}{#unasked} may be on unreachable nodes\n{end}"
+	"{if declared}{#declared} were declared lost: `murderctl verify` lists "
+	"their messages\n"
+	"{elif lost}no replica can become a voter until they are declared "
+	"lost: run this command again with --yes\n{end}"
+	"{elif !unchecked_groups}no message bodies are missing on this "
+	"node\n{end}";
 
 static enum ctl_status hunt(struct ctl *ctl, bool declares, json_t **result_r)
 {
@@ -329,7 +271,7 @@ enum ctl_status ctl_run_recover_bodies(struct ctl *ctl,
 	}
 	if (status != CTL_DONE)
 		return status;
-	ctl_print_result(ctl, result, print_bodies);
+	ctl_show_result(ctl, result, hunted);
 	json_decref(result);
 	return status;
 }

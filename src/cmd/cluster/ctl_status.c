@@ -2,149 +2,101 @@
  * `murderctl status`: the page that the daemon writes of the whole cluster, and
  * below it what concerns the node that was asked.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/text/units.h"
 #include "cmd/ctl_command.h"
 
 #define WATCH_S 1 /* between two pages */
 
-/* ---- this node ---- */
+/* ---- the text ---- */
+
+static const char outsider[] =
+	"murderd {version}: not a member of a cluster yet: "
+	"{if has:bootstrap}{bootstrap}"
+	"{else}run `murderctl init` or `murderctl join`{end}\n";
+
+static const char cluster[] =
+	"{page}\n"
+	"{if has:copy_of}THIS IS A TEST COPY of the cluster {copy_of}\n{end}"
+	"{if has:detaching}it is still being detached: {detaching}\n{end}"
+	"{if outbound=false}outbound connections are off: no mail or event is "
+	"sent; see `murderctl outbound enable`\n{end}";
+
+static const char moves[] =
+	"{each user_moves}moving {?shared|shared folder|user} {text}\n{end}";
+
+static const char node[] =
+	"this node ({name}): murderd {version}, start {#starts}, "
+	"{#network.connections|connection|connections}, ";
+
+static const char damage[] =
+	"{if bodies.damaged}  "
+	"{#bodies.damaged|damaged body was|damaged bodies were} found, last in "
+	"{bodies.damaged_last}: run `murderctl verify`\n{end}"
+	"{if repair.lacked}  {#repair.lacked|body was|bodies were} missing: "
+	"{#repair.mended} repaired, {#repair.failed} currently "
+	"unavailable\n{end}"
+	"{if scrub.lacked}  {#scrub.lacked|body was|bodies were} damaged: "
+	"{#scrub.mended} repaired, {#scrub.failed} currently unavailable\n{end}"
+	"{with log_end}  the last batch of the log was {found} at startup: "
+	"{place}\n{end}";
 
 /* Nothing, as long as nothing is wrong. */
-static void print_group(const json_t *group)
-{
-	if (field_flag(group, "parked"))
-		ctl_show(group, "  group {#group} is parked on this node: "
-				"{parked_why}\n");
-	if (field_flag(group, "wrong_again"))
-		ctl_show(group,
-			 "  group {#group}: THIS REPLICA DIFFERS AGAIN after "
-			 "a rebuild: test this node's memory, or report a "
-			 "bug\n");
-	if (ctl_number(group, "claims_long"))
-		ctl_show(group, "  group {#group}: "
-				"{#claims_long|MOVE to another group has|MOVEs "
-				"to other groups have} "
-				"been open for more than a minute\n");
-	if (ctl_number(group, "outgoing"))
-		ctl_show(group,
-			 "  group {#group}: "
-			 "{#outgoing|message waits|messages wait} for the "
-			 "SMTP relay: see `murderctl queue list`\n");
-	if (ctl_number(group, "damaged"))
-		ctl_show(group,
-			 "  group {#group}: damaged rows were found "
-			 "{#damaged|time|times}, last in {damaged_last}: run "
-			 "`murderctl verify`\n");
-}
+static const char groups[] =
+	"{each groups}"
+	"{if parked}  group {#group} is parked on this node: "
+	"{parked_why}\n{end}"
+	"{if wrong_again}  group {#group}: THIS REPLICA DIFFERS AGAIN after a "
+	"rebuild: test this node's memory, or report a bug\n{end}"
+	"{if claims_long}  group {#group}: "
+	"{#claims_long|MOVE to another group has|MOVEs to other groups have} "
+	"been open for more than a minute\n{end}"
+	"{if outgoing}  group {#group}: {#outgoing|message waits|messages "
+	"wait} "
+	"for the SMTP relay: see `murderctl queue list`\n{end}"
+	"{if damaged}  group {#group}: damaged rows were found "
+	"{#damaged|time|times}, last in {damaged_last}: run `murderctl "
+	"verify`\n{end}"
+	"{end}";
 
-static void print_repair(const json_t *round, const char *what)
-{
-	if (!ctl_number(round, "lacked"))
-		return;
-	ctl_show(round, "  {#lacked|body was|bodies were} ");
-	fputs(what, stdout);
-	ctl_show(round,
-		 ": {#mended} repaired, {#failed} currently unavailable\n");
-}
-
-static void print_bodies(const json_t *bodies)
-{
-	ctl_show(bodies, "{#bodies|body|bodies} ({size:octets}");
-	if (ctl_number(bodies, "raw_bytes") > ctl_number(bodies, "octets"))
-		ctl_show(bodies, ", compressed from {size:raw_bytes}");
-	if (ctl_number(bodies, "unconverted_bytes") > 0)
-		ctl_show(bodies, "; {size:unconverted_bytes} still to convert");
-	printf(")\n");
-	if (!ctl_number(bodies, "damaged"))
-		return;
-	ctl_show(bodies,
-		 "  {#damaged|damaged body was|damaged bodies were} found, "
-		 "last in {damaged_last}: run `murderctl verify`\n");
-}
-
-static void print_log_end(const json_t *end)
-{
-	if (end)
-		ctl_show(end, "  the last batch of the log was {found} at "
-			      "startup: {place}\n");
-}
-
-static void print_node(const json_t *result)
-{
-	const json_t *groups = json_object_get(result, "groups");
-	const json_t *group;
-
-	ctl_show(result,
-		 "this node ({name}): murderd {version}, start {#starts}, ");
-	ctl_show(json_object_get(result, "network"),
-		 "{#connections|connection|connections}, ");
-	print_bodies(json_object_get(result, "bodies"));
-	print_repair(json_object_get(result, "repair"), "missing");
-	print_repair(json_object_get(result, "scrub"), "damaged");
-	print_log_end(json_object_get(result, "log_end"));
-	FIELD_EACH (groups, group)
-		print_group(group);
-}
+static const char offsite[] =
+	"{with offsite}off-site backup: "
+	"{if state=copy}off, as this is a test copy"
+	"{elif has:last_ms}the last {duration:at_risk_ms} would be lost now"
+	"{else}no complete snapshot of this cluster yet{end}"
+	"{if has:node}; runs on {node}{end}\n"
+	"{if pruning=denied}  its credentials cannot delete, so run `murderctl "
+	"backup prune` elsewhere\n"
+	"{elif pruning=fails}  old snapshots could not be pruned: see that "
+	"node's log\n{end}"
+	"{end}";
 
 /* What the master of a murder was told, by whichever node. */
-static void print_reconcile(const json_t *last)
-{
-	static const struct {
-		const char *key;
-		const char *what;
-	} counts[] = {
-		{ "quarantined", "quarantined in this cluster" },
-		{ "left", "left unresolved" },
-		{ "refused", "refused" },
-	};
+static const char reconciled[] =
+	"{with reconcile}"
+	"reconciled with the MUPDATE master at {time:at_ms} by {node}: "
+	"{if has:error}{text}"
+	"{else}{#names|name|names}" CTL_UNRECONCILED "{end}\n"
+	"{end}";
 
-	if (!last)
-		return;
-	ctl_show(last, "reconciled with the MUPDATE master at {time:at_ms} by "
-		       "{node}: ");
-	if (json_object_get(last, "error")) {
-		printf("%s\n", ctl_text(last, "text"));
-		return;
-	}
-	ctl_print_count(ctl_number(last, "names"), "name", "names");
-	for (size_t i = 0; i < ARRAY_LEN(counts); i++)
-		if (ctl_number(last, counts[i].key))
-			printf(", %" PRIu64 " %s",
-			       ctl_number(last, counts[i].key), counts[i].what);
-	printf("\n");
-}
+static const char migrations[] =
+	"{with migrations}"
+	"{if unfinished}{#unfinished|migration is|migrations are} running or "
+	"unfinished: see `murderctl migrate list`\n{end}"
+	"{each held}  {value} is held for the last pass\n{end}"
+	"{if imports}{#imports|folder is|folders are} being imported, or left "
+	"unfinished by an import\n{end}"
+	"{end}";
 
-static void print_migrations(const json_t *migrations)
-{
-	const json_t *name;
-
-	if (ctl_number(migrations, "unfinished"))
-		ctl_show(migrations,
-			 "{#unfinished|migration is|migrations are} running "
-			 "or unfinished: see `murderctl migrate list`\n");
-	FIELD_EACH (json_object_get(migrations, "held"), name)
-		printf("  %s is held for the last pass\n",
-		       json_string_value(name));
-	if (ctl_number(migrations, "imports"))
-		ctl_show(migrations,
-			 "{#imports|folder is|folders are} being imported, "
-			 "or left unfinished by an import\n");
-}
-
-static void print_user_moves(const json_t *moves)
-{
-	const json_t *move;
-
-	FIELD_EACH (moves, move)
-		printf("moving %s %s\n",
-		       field_flag(move, "shared") ? "shared folder" : "user",
-		       ctl_text(move, "text"));
-}
+static const char accounts[] =
+	"{with accounts}"
+	"{if gone}{#gone|account has|accounts have} no user in the source: see "
+	"`murderctl user list --gone`\n{end}"
+	"{if held}{#held|account is|accounts are} held: see `murderctl user "
+	"list --held`\n{end}"
+	"{end}";
 
 static void print_refused_copies(const json_t *copies)
 {
@@ -166,77 +118,33 @@ static void print_refused_copies(const json_t *copies)
 	}
 }
 
-static void print_copy(const json_t *result)
+static void print_bodies(const json_t *bodies)
 {
-	if (json_object_get(result, "copy_of"))
-		ctl_show(result,
-			 "THIS IS A TEST COPY of the cluster {copy_of}\n");
-	if (json_object_get(result, "detaching"))
-		ctl_show(result, "it is still being detached: {detaching}\n");
-	if (json_is_false(json_object_get(result, "outbound")))
-		printf("outbound connections are off: no mail or event is "
-		       "sent; see `murderctl outbound enable`\n");
-}
-
-static void print_accounts(const json_t *accounts)
-{
-	if (ctl_number(accounts, "gone"))
-		ctl_show(accounts,
-			 "{#gone|account has|accounts have} no user in the "
-			 "source: see `murderctl user list --gone`\n");
-	if (ctl_number(accounts, "held"))
-		ctl_show(accounts, "{#held|account is|accounts are} held: see "
-				   "`murderctl user list --held`\n");
-}
-
-static void print_offsite(const json_t *offsite)
-{
-	struct buf age = { 0 };
-
-	if (!offsite)
-		return;
-	units_format_duration(ctl_number(offsite, "at_risk_ms"), &age);
-	printf("off-site backup: ");
-	if (field_is(offsite, "state", "copy"))
-		printf("off, as this is a test copy");
-	else if (json_object_get(offsite, "last_ms"))
-		printf("the last %s would be lost now", buf_cstr(&age));
-	else
-		printf("no complete snapshot of this cluster yet");
-	if (json_object_get(offsite, "node"))
-		ctl_show(offsite, "; runs on {node}");
-	printf("\n");
-	if (field_is(offsite, "pruning", "denied"))
-		printf("  its credentials cannot delete, so run `murderctl "
-		       "backup prune` elsewhere\n");
-	if (field_is(offsite, "pruning", "fails"))
-		printf("  old snapshots could not be pruned: see that node's "
-		       "log\n");
-	buf_fini(&age);
+	ctl_show(bodies, "{#bodies|body|bodies} ({size:octets}");
+	if (ctl_number(bodies, "raw_bytes") > ctl_number(bodies, "octets"))
+		ctl_show(bodies, ", compressed from {size:raw_bytes}");
+	ctl_show(bodies, "{if unconverted_bytes}; {size:unconverted_bytes} "
+			 "still to convert{end})\n");
 }
 
 static void print_status(const json_t *result)
 {
-	if (json_object_get(result, "bootstrap")) {
-		ctl_show(result, "murderd {version}: not a member of a cluster "
-				 "yet: {bootstrap}\n");
+	if (json_object_get(result, "bootstrap") ||
+	    !field_flag(result, "initialised")) {
+		ctl_show(result, outsider);
 		return;
 	}
-	if (!field_flag(result, "initialised")) {
-		ctl_show(result,
-			 "murderd {version}: not a member of a cluster yet: "
-			 "run `murderctl init` or `murderctl join`\n");
-		return;
-	}
-	printf("%s\n", ctl_text(result, "page"));
-	print_copy(result);
+	ctl_show(result, cluster);
 	print_refused_copies(json_object_get(result, "refused_copies"));
-	print_user_moves(json_object_get(result, "user_moves"));
-	print_node(result);
-	print_offsite(json_object_get(result, "offsite"));
-	print_reconcile(json_object_get(result, "reconcile"));
-	print_migrations(json_object_get(result, "migrations"));
-	print_accounts(json_object_get(result, "accounts"));
+	ctl_show(result, moves);
+	ctl_show(result, node);
+	print_bodies(json_object_get(result, "bodies"));
+	ctl_show(result, damage);
+	ctl_show(result, groups);
+	ctl_show(result, offsite);
+	ctl_show(result, reconciled);
+	ctl_show(result, migrations);
+	ctl_show(result, accounts);
 }
 
 /* ---- the command ---- */

@@ -77,36 +77,14 @@ bool ctl_lacks_preview(struct ctl *ctl, const json_t *answer)
 	return true;
 }
 
-/* ---- showing a preview ---- */
-
-static void print_object(const json_t *object)
-{
-	printf("  %s", ctl_text(object, "name"));
-	if (json_object_get(object, "text"))
-		printf(", %s", ctl_text(object, "text"));
-	if (json_object_get(object, "messages"))
-		ctl_show(object,
-			 ": {#messages|message|messages} ({size:bytes})");
-	putchar('\n');
-}
-
-static void print_preview(const json_t *preview)
-{
-	const json_t *actions = json_object_get(preview, "actions");
-	const json_t *objects = json_object_get(preview, "objects");
-
-	for (size_t i = 0; i < json_array_size(actions); i++)
-		printf("would %s\n",
-		       json_string_value(json_array_get(actions, i)));
-	for (size_t i = 0; i < json_array_size(objects); i++)
-		print_object(json_array_get(objects, i));
-	if (ctl_number(preview, "unlisted") > 0)
-		ctl_show(preview, "  and {#unlisted} more\n");
-	if (json_object_get(preview, "note"))
-		puts(ctl_text(preview, "note"));
-	if (is_final(preview))
-		puts("this cannot be undone");
-}
+static const char preview_text[] =
+	"{each actions}would {value}\n{end}"
+	"{each objects}  {name}{if has:text}, {text}{end}"
+	"{if has:messages}: {#messages|message|messages} ({size:bytes}){end}\n"
+	"{end}"
+	"{if unlisted}  and {#unlisted} more\n{end}"
+	"{if has:note}{note}\n{end}"
+	"{if final}this cannot be undone\n{end}";
 
 /* ---- the dry run ---- */
 
@@ -130,7 +108,7 @@ static enum ctl_status show(struct ctl *ctl, const struct ctl_invocation *line)
 	if (!ctl->dry.preview)
 		return status;
 	if (!ctl->json)
-		print_preview(ctl->dry.preview);
+		ctl_show(ctl->dry.preview, preview_text);
 	else if (status == CTL_DONE)
 		ctl_print_marked(ctl, ctl->dry.preview);
 	return ctl_flush_output() ? status : CTL_NOT_DONE;
@@ -146,7 +124,7 @@ static void judge_preview(struct ctl *ctl, enum ctl_undo undo)
 		ctl_would_keep_all(ctl);
 		return;
 	}
-	print_preview(preview);
+	ctl_show(preview, preview_text);
 	ctl_would(ctl, "%s",
 		  json_array_size(actions) == 1
 			  ? json_string_value(json_array_get(actions, 0))

@@ -82,7 +82,8 @@ static bool record_args(struct replay *replay, struct ctl_invocation *line)
 
 	for (int i = 0; i < line->count; i++) {
 		/* Names come before the files. */
-		bool is_file = command->files && i >= command->min - 1;
+		bool is_file =
+			command->files && i >= ctl_command_least(command) - 1;
 
 		args[i] = line->args[i];
 		if (strcmp(args[i], "-") != 0 && is_file)

@@ -194,7 +194,7 @@ static void add_options(const struct cutover *run, const char *verb,
 		const struct ctl_option *option = &ctl_options[passed[i]];
 		const char *value = cutover_option(run, passed[i]);
 
-		if (!value || !ctl_command_has_option(command, passed[i]) ||
+		if (!value || !ctl_command_has_option(command, option) ||
 		    is_withheld(passed[i], verb))
 			continue;
 		field_append(words, json_sprintf("--%s", option->name));
@@ -202,7 +202,7 @@ static void add_options(const struct cutover *run, const char *verb,
 			field_append(words, value);
 	}
 	for (size_t i = 0; i < run->line->exclude_count &&
-			   ctl_command_has_option(command, OPT_EXCLUDE);
+			   ctl_command_lists_option(command, OPT_EXCLUDE);
 	     i++) {
 		field_append(words, "--exclude");
 		field_append(words, run->line->excludes[i]);

@@ -1,6 +1,5 @@
 /*
- * Options and requests of the commands for calendars and address books, and
- * their list.
+ * Options and requests of the commands for calendars and address books.
  */
 #include "cmd/dav/ctl_dav.h"
 
@@ -148,55 +147,4 @@ enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
 	}
 	json_decref(answer);
 	return status;
-}
-
-void ctl_print_calendar_type(const json_t *result)
-{
-	puts(ctl_text(result, "type"));
-}
-
-static void add_shares(const json_t *item, struct buf *out)
-{
-	const json_t *share;
-
-	if (field_length(item, "shares") == 0)
-		buf_add_octet(out, '-');
-	FIELD_EACH (json_object_get(item, "shares"), share) {
-		buf_add_str(out, share_at > 0 ? ", " : "");
-		(void)ctl_expand(share, "{with} ({access})", out);
-	}
-	(void)ctl_expand(item, "{?published|; published}", out);
-}
-
-static const struct ctl_column columns[] = {
-	{ "name", -24, .text = "{name}" },
-	{ "title", -24, .text = "{title}", .if_none = "-" },
-	{ "shared with", .format = add_shares },
-	{ 0 },
-};
-
-void ctl_print_collections(const json_t *result)
-{
-	ctl_show_table(result, "collections", columns);
-}
-
-static void print_people(const char *label, const json_t *people)
-{
-	printf("%s:%s", label, json_array_size(people) == 0 ? " -" : "");
-	for (size_t i = 0; i < json_array_size(people); i++)
-		printf("%s %s (%s)", i > 0 ? "," : "",
-		       ctl_text(json_array_get(people, i), "name"),
-		       ctl_text(json_array_get(people, i), "access"));
-	putchar('\n');
-}
-
-void ctl_print_delegates(const json_t *result)
-{
-	print_people("delegates", json_object_get(result, "delegates"));
-	print_people("acts for", json_object_get(result, "acts_for"));
-}
-
-void ctl_print_calendar_link(const json_t *result)
-{
-	puts(ctl_text(result, "path"));
 }

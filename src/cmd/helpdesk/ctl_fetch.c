@@ -57,8 +57,7 @@ static void begin_message(struct output *output, const json_t *item)
 	}
 	fprintf(log, "%s ",
 		output->directory ? buf_cstr(&output->path) : "==>");
-	ctl_put_mailbox(item, log);
-	fprintf(log, ", UID %" PRIu64 "\n", ctl_number(item, "uid"));
+	ctl_show_on(log, item, CTL_MAILBOX ", UID {#uid}\n");
 }
 
 /* A message must not drive the terminal. */

@@ -76,7 +76,7 @@ static json_t *args_of(const struct ctl_invocation *line)
 			line->repeated);
 		return NULL;
 	}
-	if (line->command->max != CTL_ARGS_ANY)
+	if (!ctl_command_word(line->command, INT_MAX))
 		return ctl_request_args(line);
 	for (int i = 0; i < line->count; i++) {
 		if (line->args[i][0] != '\0' &&
@@ -100,12 +100,10 @@ static json_t *args_of(const struct ctl_invocation *line)
 
 /* ---- the output ---- */
 
-static void add_folder(const json_t *item, struct buf *out)
-{
-	buf_add_str(out,
-		    ctl_text(item, json_object_get(item, "user") ? "folder"
-								 : "name"));
-}
+#define FOLDER "{if has:user}{folder}{else}{name}{end}"
+#define TOTAL                                                             \
+	"{#count|message|messages}{if has:bytes} ({size:bytes}){end} in " \
+	"{#folders|folder|folders}\n"
 
 /* A date before 1970 is negative. */
 static void add_received(const json_t *item, struct buf *out)
@@ -117,7 +115,7 @@ static void add_received(const json_t *item, struct buf *out)
 
 static const struct ctl_column message_columns[] = {
 	{ "user", -24, .text = "{user}", .if_none = "-" },
-	{ "folder", -16, .format = add_folder },
+	{ "folder", -16, .text = FOLDER },
 	{ "uid", 7, .text = "{#uid}" },
 	{ "received", -16, .format = add_received },
 	{ "size", 10, .text = "{size:bytes}" },
@@ -128,32 +126,18 @@ static const struct ctl_column message_columns[] = {
 
 static const struct ctl_column uid_columns[] = {
 	{ .width = -24, .text = "{user}", .if_none = "-" },
-	{ .width = -16, .format = add_folder },
+	{ .width = -16, .text = FOLDER },
 	{ .text = "{uids}" },
 	{ 0 },
 };
 
 static const struct ctl_column size_columns[] = {
 	{ "user", -24, .text = "{user}", .if_none = "-" },
-	{ "folder", -16, .format = add_folder },
+	{ "folder", -16, .text = FOLDER },
 	{ "messages", 9, .text = "{#messages}" },
 	{ "size", 10, .text = "{size:bytes}" },
 	{ 0 },
 };
-
-static void print_count(const json_t *item)
-{
-	ctl_put_mailbox(item, stdout);
-	ctl_show(item, ": {#messages|message|messages}\n");
-}
-
-static void print_total(const json_t *result, uint64_t count unused_arg)
-{
-	ctl_print_count(ctl_number(result, "count"), "message", "messages");
-	if (json_object_get(result, "bytes"))
-		ctl_print_size(" (", ctl_number(result, "bytes"), ")");
-	ctl_show(result, " in {#folders|folder|folders}\n");
-}
 
 /* Takes `args`. */
 static enum ctl_status call(struct ctl *ctl, const char *command, json_t *args,
@@ -191,7 +175,7 @@ enum ctl_status ctl_run_search(struct ctl *ctl,
 	static const struct ctl_listing messages = {
 		.key = "messages",
 		.columns = message_columns,
-		.end = print_total,
+		.after = TOTAL,
 	};
 	static const struct ctl_listing uids = { .key = "mailboxes",
 						 .columns = uid_columns };
@@ -206,7 +190,7 @@ enum ctl_status ctl_run_mailbox_sizes(struct ctl *ctl,
 	static const struct ctl_listing sizes = {
 		.key = "mailboxes",
 		.columns = size_columns,
-		.end = print_total,
+		.after = TOTAL,
 	};
 
 	return ctl_helpdesk_read(ctl, line, &sizes);
@@ -214,8 +198,10 @@ enum ctl_status ctl_run_mailbox_sizes(struct ctl *ctl,
 
 /* ---- commands that change mail ---- */
 
-static const struct ctl_listing counts = { .key = "mailboxes",
-					   .item = print_count };
+static const struct ctl_listing counts = {
+	.key = "mailboxes",
+	.item = CTL_MAILBOX ": {#messages|message|messages}\n",
+};
 static const struct ctl_listing silent = { .key = "mailboxes" };
 
 /* The real request then leaves out any later mail. */
@@ -256,7 +242,7 @@ enum ctl_status ctl_run_mail_change(struct ctl *ctl,
 		prepare_question(ctl, line, result);
 	} else if (result && !ctl->json) {
 		printf(is_dry ? "would %.*s " : "%.*sd ", SLICE_FMT(verb));
-		print_total(result, 0);
+		ctl_show(result, TOTAL);
 	}
 	json_decref(result);
 	return status;

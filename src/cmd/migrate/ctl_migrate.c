@@ -725,17 +725,3 @@ enum ctl_status ctl_run_migrate_late(struct ctl *ctl,
 {
 	return migrate(ctl, line, MODE_LATE, NULL);
 }
-
-/* ---- migrate list ---- */
-
-static void print_migration(const json_t *one)
-{
-	ctl_show(one,
-		 "{name}{?shared| (shared)}: {state}, from {from}, last run "
-		 "on {node}\n");
-}
-
-const struct ctl_listing ctl_listing_migrations = {
-	.key = "migrations",
-	.item = print_migration,
-};

@@ -6,6 +6,5 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/migrate/ctl_mboxlist.c \
 	src/cmd/migrate/ctl_migrate.c \
 	src/cmd/migrate/ctl_mupdate.c \
-	src/cmd/migrate/ctl_reconcile.c \
 	src/cmd/migrate/passwords.c src/cmd/migrate/passwords.h \
 	src/cmd/migrate/summary.c src/cmd/migrate/summary.h

@@ -13,24 +13,20 @@
 /* Two of them fit into a request, as base64. */
 #define PEM_FILE_MAX (256 * 1024)
 
-static const char *state_text(const char *state)
-{
-	static const char *const texts[][2] = {
-		{ "serving", "serves it" },
-		{ "own_files", "serves its own tls.certificate" },
-		{ "self_signed", "serves its self-signed certificate" },
-		{ "missing", "LACKS IT; see `murderctl status`" },
-		{ "not_deleted", "HAS NOT DELETED THE OLD ONE; see its log" },
-		{ "unreachable",
-		  "does not answer, and follows when it returns" },
-		{ "witness", "is a witness, and never gets the key" },
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		if (strcmp(state, texts[i][0]) == 0)
-			return texts[i][1];
-	return state;
-}
+static const char nodes[] =
+	"{each nodes}{name} "
+	"{if state=serving}serves it"
+	"{elif state=own_files}serves its own tls.certificate"
+	"{elif state=self_signed}serves its self-signed certificate"
+	"{elif state=missing}LACKS IT; see `murderctl status`"
+	"{elif state=not_deleted}HAS NOT DELETED THE OLD ONE; see its log"
+	"{elif state=unreachable}does not answer, and follows when it returns"
+	"{elif state=witness}is a witness, and never gets the key"
+	"{else}{state}{end}\n"
+	"{if state=own_files has:expires_ms}  expires  {time:expires_ms}\n{end}"
+	"{if has:problem}  PROBLEM  {problem}\n{end}"
+	"{if has:warning}  warning  {warning}\n{end}"
+	"{end}";
 
 static void print_acme(const json_t *acme)
 {
@@ -48,35 +44,17 @@ static void print_acme(const json_t *acme)
 		ctl_show(acme, "failure  {problem}\n");
 }
 
-static void print_node(const json_t *node)
-{
-	printf("%s %s\n", ctl_text(node, "name"),
-	       state_text(ctl_text(node, "state")));
-	if (field_is(node, "state", "own_files") &&
-	    json_object_get(node, "expires_ms"))
-		ctl_show(node, "  expires  {time:expires_ms}\n");
-	if (json_object_get(node, "problem"))
-		ctl_show(node, "  PROBLEM  {problem}\n");
-	if (json_object_get(node, "warning"))
-		ctl_show(node, "  warning  {warning}\n");
-}
-
 void ctl_print_certificate(const json_t *result)
 {
-	const json_t *certificate = json_object_get(result, "certificate");
-	const json_t *node;
-
-	if (json_is_object(certificate))
-		ctl_show(certificate, "names    {list:names}\n"
-				      "issuer   {issuer}\n"
-				      "expires  {time:expires_ms}\n"
-				      "SHA-256  {sha256}\n");
-	else
-		puts("the cluster has no certificate");
+	ctl_show(result, "{with certificate}"
+			 "names    {list:names}\n"
+			 "issuer   {issuer}\n"
+			 "expires  {time:expires_ms}\n"
+			 "SHA-256  {sha256}\n"
+			 "{else}the cluster has no certificate\n{end}");
 	if (json_object_get(result, "acme"))
 		print_acme(json_object_get(result, "acme"));
-	FIELD_EACH (json_object_get(result, "nodes"), node)
-		print_node(node);
+	ctl_show(result, nodes);
 }
 
 /* False: the reason was printed. */
@@ -102,20 +80,11 @@ enum ctl_status ctl_run_certificate_install(struct ctl *ctl,
 {
 	json_t *args = FIELDS("chain_file", slice_str(line->args[0]),
 			      "key_file", slice_str(line->args[1]));
-	enum ctl_status status;
-	json_t *result = NULL;
 
 	if (!add_file(args, "chain", line->args[0]) ||
 	    !add_file(args, "key", line->args[1])) {
 		json_decref(args);
 		return CTL_NOT_DONE;
 	}
-	status = ctl_call(ctl, "certificate.install", args, &result);
-	if (status != CTL_DONE)
-		return status;
-	if (!ctl->json)
-		ctl_print_warning(result);
-	ctl_print_result(ctl, result, ctl_print_certificate);
-	json_decref(result);
-	return status;
+	return ctl_send(ctl, line->command, args);
 }

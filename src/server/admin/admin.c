@@ -17,9 +17,9 @@
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/admin_command.h"
 #include "server/admin/admin_existing.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/admin_row.h"
 #include "server/admin/admin_socket.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/core/conn/server.h"
@@ -36,7 +36,7 @@ struct admin_buf {
 };
 
 static const struct admin_command commands[] = {
-#define REQUEST(name, handler, flags) { name, handler, flags },
+#define REQUEST(name, handler, ...) { name, handler, .flags = __VA_ARGS__ },
 #include "server/admin/admin_commands.def"
 };
 
@@ -116,17 +116,51 @@ static void respell_domain(struct admin_call *call)
 	field_set(call->args, "domain", buf_slice(domain));
 }
 
-/* Does what the flags of the row ask for, and then runs the handler. */
+static bool is_needed(const struct admin_call *call,
+		      const struct admin_arg *arg)
+{
+	if (arg->kind != ARG_WORD)
+		return arg->flags & ARG_NEEDED;
+	/* admin_folder_resolve makes the name of "folder". */
+	if ((call->command->flags & ADMIN_MAILBOX_NAMES) &&
+	    strcmp(arg->key, "name") == 0 && admin_filled(call, "folder"))
+		return false;
+	return !(arg->flags & (ARG_OPTIONAL | ARG_MANY | ARG_EMPTY));
+}
+
+/* False: the call has failed. */
+static bool check_arg(struct admin_call *call, const struct admin_arg *arg)
+{
+	const char *key = admin_arg_key(arg);
+	struct slice text = admin_text_or_none(call, key);
+	uint64_t number;
+	bool is_valid;
+
+	if (is_needed(call, arg) && !admin_text(call, key, &text))
+		return false;
+	if (!arg->refusal || !text.data ||
+	    (text.len == 0 && (arg->flags & ARG_EMPTY)))
+		return true;
+	if (arg->choices)
+		is_valid = admin_is_choice(arg->choices, text);
+	else
+		is_valid = slice_to_u64(text, arg->max, &number) &&
+			   number >= arg->min;
+	return is_valid || admin_fail(call, ERR_INVALID, "%s", arg->refusal);
+}
+
+/* Does what the row asks for, and then runs the handler. */
 static void dispatch(struct admin_call *call)
 {
 	const struct admin_command *command = call->command;
 	admin_step *handler = admin_accepts_existing(call)
 				      ? admin_unless_existing
 				      : command->handler;
-	struct slice name;
 
-	if ((command->flags & ADMIN_NAME) && !admin_text(call, "name", &name))
-		return;
+	for (const struct admin_arg *arg = command->args;
+	     arg && arg->kind != ARG_END; arg++)
+		if (admin_arg_key(arg) && !check_arg(call, arg))
+			return;
 	respell_domain(call);
 	if (!admin_user_name_keep(call))
 		return;
@@ -281,6 +315,8 @@ static void end(struct admin_call *call, struct admin_reply *reply)
 	timer_stop(io_loop_timers(call->node->main), &call->timer);
 	if (call->fini)
 		call->fini(call);
+	if (call->view)
+		arena_fini(&call->view->arena);
 	if (call->preview)
 		admin_preview_free(&call->preview);
 	buf_fini(&call->proposal.body);

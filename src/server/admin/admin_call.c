@@ -23,6 +23,15 @@ struct slice admin_name(const struct admin_call *call)
 	return admin_text_or_none(call, "name");
 }
 
+uint64_t admin_number(const struct admin_call *call, const char *name,
+		      uint64_t otherwise)
+{
+	struct slice text = admin_text_or_none(call, name);
+	uint64_t number;
+
+	return slice_to_u64(text, UINT64_MAX, &number) ? number : otherwise;
+}
+
 bool admin_given(const struct admin_call *call, const char *name)
 {
 	return json_is_string(json_object_get(call->args, name));

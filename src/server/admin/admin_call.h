@@ -192,15 +192,19 @@ struct buf *admin_buf(struct admin_call *call);
 /* Takes over `value`, which may be NULL, and lends it. */
 json_t *admin_keep(struct admin_call *call, json_t *value);
 
-/* ---- arguments ---- */
+/* ---- arguments; they have passed the checks of the row (admin_arg.h) ---- */
 
-/* Text argument; fails the call and gives false if it is missing. */
+/* SLICE_NONE if it is absent, which "" is not. */
+struct slice admin_text_or_none(const struct admin_call *call,
+				const char *name);
+
+/* For one that is not always needed. False: the call has failed without it. */
 must_use bool admin_text(struct admin_call *call, const char *name,
 			 struct slice *text_r);
 
-/* The same, but may be absent: SLICE_NONE, which "" is not. */
-struct slice admin_text_or_none(const struct admin_call *call,
-				const char *name);
+/* One that the row checks with NUMBER, or `otherwise` if it is absent. */
+uint64_t admin_number(const struct admin_call *call, const char *name,
+		      uint64_t otherwise);
 
 /* That of the argument "name". */
 struct slice admin_name(const struct admin_call *call);
@@ -341,10 +345,9 @@ struct admin_view {
 	enum err err; /* of reading the directory: the rest is empty */
 };
 
-/* Makes it anew and goes on at `next`; `view` may be used again. */
+/* Makes it anew and goes on at `next`. A call has one view, and frees it. */
 void admin_look(struct admin_call *call, struct admin_view *view,
 		admin_step *next);
-void admin_view_fini(struct admin_view *view);
 
 /*
  * Changes the row of the member that the argument "name" names, or of this node
@@ -363,11 +366,7 @@ void admin_await_empty(struct admin_call *call, struct slice name, bool leaves);
 /* ["master", ..] of enum directory_role. */
 json_t *admin_roles_json(uint8_t roles);
 
-/* The option "weight", or `otherwise`; false: the call has failed. */
-must_use bool admin_weight(struct admin_call *call, uint32_t otherwise,
-			   uint32_t *weight_r);
-
-/* The same of "replicas": directory_group's `wanted`. */
+/* The option "replicas", or `otherwise`; false: the call has failed. */
 must_use bool admin_wanted(struct admin_call *call, uint8_t otherwise,
 			   uint8_t *wanted_r);
 
@@ -403,7 +402,7 @@ struct admin_call *admin_find_call(const struct admin_call *call,
 /* The handlers that the table names. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
-#define REQUEST(name, handler, flags) admin_step handler;
+#define REQUEST(name, handler, ...) admin_step handler;
 #include "server/admin/admin_commands.def"
 #include "server/core/json/json_fields.h"
 #pragma GCC diagnostic pop

@@ -4,8 +4,7 @@
 #ifndef SERVER_ADMIN_COMMAND_H
 #define SERVER_ADMIN_COMMAND_H
 
-#include <stdint.h>
-
+struct admin_arg;
 struct admin_call;
 
 /* In one request of `user import`: each takes one of 1024 proposal slots. */
@@ -31,26 +30,25 @@ enum admin_flag {
 	ADMIN_READS_WITHOUT_QUOTA = 1 << 5,
 	/* Its handler can show what it would do: see admin_preview.h. */
 	ADMIN_PREVIEWS = 1 << 6,
-	/* It fails without the argument "name". */
-	ADMIN_NAME = 1 << 7,
 	/* "name" is a user who exists: see admin_user_name_find. */
-	ADMIN_USER = 1 << 8,
+	ADMIN_USER = 1 << 7,
 	/*
 	 * Its handler starts as a step of admin_read_directory, with call->txn.
 	 * ADMIN_MAILBOX_NAMES and ADMIN_USER imply this.
 	 */
-	ADMIN_DIRECTORY = 1 << 9,
+	ADMIN_DIRECTORY = 1 << 8,
 	/*
 	 * Also works while the node awaits an upgrade, as ADMIN_BEFORE_INIT
 	 * does. Its handler uses only the BASIC rows of services.c.
 	 */
-	ADMIN_BASIC = 1 << 10,
+	ADMIN_BASIC = 1 << 9,
 };
 
 struct admin_command {
 	const char *name; /* on the socket: "user.add" */
 	void (*handler)(struct admin_call *call);
-	unsigned flags; /* enum admin_flag */
+	unsigned flags;               /* enum admin_flag */
+	const struct admin_arg *args; /* may be NULL */
 };
 
 /* NULL: the table has no such row. */

@@ -2,15 +2,24 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/admin/admin.c src/server/admin/admin.h \
+	src/server/admin/admin_arg.h src/server/admin/api_field.h \
 	src/server/admin/admin_audit.c src/server/admin/admin_audit.h \
 	src/server/admin/admin_call.c src/server/admin/admin_call.h \
 	src/server/admin/admin_command.h \
 	src/server/admin/admin_commands.def \
+	src/server/admin/table/backup.def src/server/admin/table/cluster.def \
+	src/server/admin/table/dav.def src/server/admin/table/login.def \
+	src/server/admin/table/mail.def src/server/admin/table/migration.def \
+	src/server/admin/table/node.def src/server/admin/table/options.def \
+	src/server/admin/table/recovery.def src/server/admin/table/rosters.def \
+	src/server/admin/table/services.def src/server/admin/table/sieve.def \
+	src/server/admin/table/users.def \
 	src/server/admin/admin_existing.c src/server/admin/admin_existing.h \
 	src/server/admin/admin_input.c \
 	src/server/admin/admin_list.c src/server/admin/admin_list.h \
 	src/server/admin/admin_mail.c src/server/admin/admin_mail.h \
 	src/server/admin/admin_preview.c src/server/admin/admin_preview.h \
+	src/server/admin/admin_row.h \
 	src/server/admin/admin_socket.c src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
 	src/server/admin/group_probe.c src/server/admin/group_probe.h \

@@ -18,7 +18,7 @@ static void remove_listed(const struct api_route *route, json_t *args)
 	struct api_inputs inputs = api_route_inputs(route);
 
 	for (size_t i = 0; i < inputs.count; i++) {
-		const struct api_field *field = inputs.at[i].field;
+		const struct api_field *field = &inputs.at[i].field;
 		const json_t *value =
 			json_object_get(args, api_field_key(field));
 

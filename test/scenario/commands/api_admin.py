@@ -163,7 +163,8 @@ def no_route_shows_or_changes_another_domain():
 
 def harmless_requests(user):
     """With the row of each. None removes an account or changes its powers."""
-    routes = (TABLE.parents[2] / "server/web/api/api_routes.c").read_text()
+    routes = "".join(path.read_text() for path in
+                     TABLE.parents[2].glob("server/admin/table/*.def"))
     actions = dict(re.findall(r'^ROUTE\("(\w+)",(?:[^,]+,){3}\s+(\w+)', routes,
                               re.M))
     for name, _, (method, path, body) in every_request(user=user, owner=user):

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The table of admin commands: help, man page, completion and dispatch."""
 
+import glob
 import json
 import os
 import pty
@@ -26,10 +27,11 @@ def read(path):
         return file.read()
 
 
-TABLE = read("src/server/admin/admin_commands.def")
-OPTIONS = dict(re.findall(r'^OPTION\((\w+), "([^"]+)"', TABLE, re.M))
+TABLE = "".join(map(read, glob.glob("src/server/admin/table/*.def",
+                                    root_dir=ROOT)))
+OPTIONS = re.findall(r'\b(?:OPTION\(\w+, |OPT\(|FLAG\()"([^"]+)"', TABLE)
 COMMANDS = sorted({name.replace(".", " ") for name in re.findall(
-    r'^(?:COMMAND|CLIENT)\("([^"]+)"', TABLE, re.M)})
+    r'^(?:COMMAND|COMMAND_BY|CLIENT)\("([^"]+)"', TABLE, re.M)})
 assert "user add" in COMMANDS and "status" in COMMANDS
 
 
@@ -84,7 +86,7 @@ def every_command_has_help_and_is_in_the_man_page():
                 continue
             assert "*%s*" % option in entries[command], (command, option)
         shown |= options_in(page)
-    assert shown == {"--" + name for name in OPTIONS.values()}
+    assert shown == {"--" + name for name in OPTIONS}
 
 
 @test
@@ -132,6 +134,17 @@ def node_list_shows_the_members():
             "ROLES": "master,frontend,backend", "VERSION": member["version"],
             "WEIGHT": str(member["weight"]),
             "ADDRESS": member["address"] or "-"}
+
+
+@test
+def an_empty_name_does_not_stand_for_this_node():
+    with murder.Node() as node:
+        for words in (("set", "", "--zone", "a"), ("set-roles", "", "master"),
+                      ("promote", ""), ("demote", ""),
+                      ("replace", "", "n2", "--yes")):
+            status, answer = node.try_ctl("node", *words)
+            assert (status, answer.get("text")) == (
+                1, 'argument "name" is missing'), (words, answer)
 
 
 @test

@@ -139,6 +139,7 @@ def a_shared_tree_has_one_quota():
         front.ctl("mailbox", "acl", name, "anyone", "lrswipa")
     for name in "news.old", "user.sam", "none", "":
         assert front.try_ctl("quota", "shared", name, "1K")[0] != 0, name
+    assert front.try_ctl("quota", "shared", "news", "much")[0] == 1
     front.ctl("quota", "shared", "news", "10K")
     imap, top = front.imap("sam"), '"Shared Folders/news"'
     fill(imap, '"Shared Folders/news/old"', [1], 8000)

@@ -295,10 +295,10 @@ static const struct flow_step folder_steps[] = {
 
 void admin_quota_shared(struct admin_call *call)
 {
+	struct slice name = admin_name(call);
 	struct job *job = job_begin(call);
-	struct slice name;
 
-	if (!job || !admin_text(call, "name", &name))
+	if (!job)
 		return;
 	if (unicode_nfc(name, &job->name) || names_check(buf_slice(&job->name)))
 		admin_fail(call, ERR_INVALID,

@@ -326,21 +326,10 @@ static void move_named(struct admin_call *call)
 
 void admin_user_move(struct admin_call *call)
 {
-	struct moving *m;
-	struct slice text;
-	uint64_t group;
+	struct moving *m = admin_new_state(call, sizeof(*m), NULL);
 
-	if (!admin_text(call, "group", &text))
-		return;
-	if (!slice_to_u64(text, DIRECTORY_GROUPS_MAX, &group) || group == 0) {
-		admin_fail(call, ERR_INVALID,
-			   "GROUP must be the number of a mail group, from 1; "
-			   "`murderctl status` lists the groups");
-		return;
-	}
-	m = admin_new_state(call, sizeof(*m), NULL);
 	m->call = call;
 	call->what = "user move";
-	m->wanted.target = (uint32_t)group;
+	m->wanted.target = (uint32_t)admin_number(call, "group", 0);
 	admin_user_name_find(call, move_named);
 }

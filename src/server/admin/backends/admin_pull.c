@@ -75,17 +75,11 @@ static void send_summary(struct admin_call *call)
 	admin_ok(call, json_incref(call->state));
 }
 
-static size_t ignore_input(struct admin_call *call unused_arg, struct slice in)
-{
-	return in.len;
-}
-
 /* The old server was asked, and has no mail for the user. */
 static void settle_user(struct admin_call *call, json_t *summary)
 {
 	call->state = admin_keep(call, summary);
 	call->stop = NULL;
-	admin_set_raw(call, ignore_input);
 	admin_cutover_settle_user(call, send_summary);
 }
 
@@ -142,30 +136,32 @@ static const struct migrator_events events = {
 	.done = send_result,
 };
 
-static void node_stops(struct admin_call *call)
-{
-	migrator_stop(call->state, "murderd is stopping");
-}
-
 static size_t watch_connection(struct admin_call *call, struct slice in)
 {
-	if (admin_is_gone(call))
-		migrator_stop(call->state, "murderctl was interrupted");
+	if (call->stop && admin_is_gone(call))
+		call->stop(call);
 	return in.len;
 }
 
-static void start_migrator(struct admin_call *call,
-			   struct migrator_request *request)
+/* The job becomes the call's state. It stops when the caller hangs up. */
+static void watch(struct admin_call *call, void *job, admin_step *stop)
 {
-	request->name = admin_name(call);
-	call->state = migrator_start(call->node, request, &events, call);
-	call->stop = node_stops;
+	call->state = job;
+	call->stop = stop;
 	admin_set_raw(call, watch_connection);
+}
+
+static void stop_migrator(struct admin_call *call)
+{
+	migrator_stop(call->state, admin_is_gone(call)
+					   ? "murderctl was interrupted"
+					   : "murderd is stopping");
 }
 
 void admin_migrate_tree(struct admin_call *call)
 {
 	struct migrator_request request = {
+		.name = admin_name(call),
 		.shared = admin_is(call, "shared", "yes"),
 		.from = admin_text_or_none(call, "from"),
 		.reader = admin_text_or_none(call, "user"),
@@ -181,20 +177,23 @@ void admin_migrate_tree(struct admin_call *call)
 		.no_password = admin_is(call, "no-password", "yes"),
 	};
 
-	start_migrator(call, &request);
+	watch(call, migrator_start(call->node, &request, &events, call),
+	      stop_migrator);
 }
 
 /* One user of `migrate assign`. */
 void admin_migrate_claim(struct admin_call *call)
 {
 	struct migrator_request request = {
+		.name = admin_name(call),
 		.assign_only = true,
 		.from = admin_text_or_none(call, "from"),
 		.password = admin_text_or_none(call, "password"),
 		.accept_unchecked = admin_is(call, "accept-unchecked", "yes"),
 	};
 
-	start_migrator(call, &request);
+	watch(call, migrator_start(call->node, &request, &events, call),
+	      stop_migrator);
 }
 
 /* ---- migrate.compare: one user of `migrate verify` ---- */
@@ -202,13 +201,6 @@ void admin_migrate_claim(struct admin_call *call)
 static void stop_verifier(struct admin_call *call)
 {
 	verifier_stop(call->state, "the comparison was interrupted");
-}
-
-static size_t watch_verifier(struct admin_call *call, struct slice in)
-{
-	if (admin_is_gone(call))
-		stop_verifier(call);
-	return in.len;
 }
 
 static void start_verifier(struct admin_call *call)
@@ -221,9 +213,8 @@ static void start_verifier(struct admin_call *call)
 		.accept_unchecked = admin_is(call, "accept-unchecked", "yes"),
 	};
 
-	call->state = verifier_start(call->node, &request, &events, call);
-	call->stop = stop_verifier;
-	admin_set_raw(call, watch_verifier);
+	watch(call, verifier_start(call->node, &request, &events, call),
+	      stop_verifier);
 	if (admin_is_gone(call))
 		stop_verifier(call);
 }
@@ -240,13 +231,6 @@ static void stop_fetch(struct admin_call *call)
 	late_job_stop(call->state);
 }
 
-static size_t watch_fetch(struct admin_call *call, struct slice in)
-{
-	if (admin_is_gone(call))
-		stop_fetch(call);
-	return in.len;
-}
-
 void admin_migrate_fetch(struct admin_call *call)
 {
 	const struct migrator_request request = {
@@ -258,9 +242,8 @@ void admin_migrate_fetch(struct admin_call *call)
 		.merge = admin_is(call, "merge", "yes"),
 	};
 
-	call->state = late_job_start(call->node, &request, &events, call);
-	call->stop = stop_fetch;
-	admin_set_raw(call, watch_fetch);
+	watch(call, late_job_start(call->node, &request, &events, call),
+	      stop_fetch);
 }
 
 /* ---- migrate.candidates: what --all means ---- */

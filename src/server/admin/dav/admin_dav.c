@@ -7,6 +7,8 @@
 #include "cluster/directory/mailboxes/collection.h"
 #include "dav/xml_write.h"
 #include "node/settings/user_names.h"
+#include "server/admin/admin_arg.h"
+#include "server/admin/admin_command.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/accounts/admin_bind.h"
 
@@ -34,6 +36,18 @@ static const char *noun_of(enum dav_kind kind)
 	return kind == DAV_CALENDAR ? "calendar" : "address book";
 }
 
+/* From the name of the command, or else from the argument "kind". */
+static enum dav_kind kind_of(const struct admin_call *call)
+{
+	struct slice name = slice_str(call->command->name);
+	struct slice noun = slice_cut(&name, '.');
+
+	if (!admin_is_choice("calendar addressbook", noun))
+		noun = admin_text_or_none(call, "kind");
+	return slice_eq(noun, SLICE_LIT("addressbook")) ? DAV_ADDRESSBOOK
+							: DAV_CALENDAR;
+}
+
 /* ---- shared with admin_dav_data.c ---- */
 
 static bool is_plain(struct slice text)
@@ -51,11 +65,11 @@ static bool is_name(struct slice text)
 	       slice_find(text, '/') == text.len;
 }
 
-void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
-		      const char *verb, bool named)
+void *admin_dav_begin(struct admin_call *call, size_t size, const char *verb,
+		      bool named)
 {
 	uint64_t user_id = field_number(call->args, "as_user_id");
-	struct dav_place place = { .kind = kind };
+	struct dav_place place = { .kind = kind_of(call) };
 	struct admin_dav *dav;
 
 	if (!admin_text(call, "user", &place.owner) ||
@@ -66,7 +80,7 @@ void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
 			call, ERR_INVALID,
 			"the name of a user or %s cannot be empty or contain "
 			"\"/\" or a control character",
-			noun_of(kind));
+			noun_of(place.kind));
 		return NULL;
 	}
 	dav = admin_new_state(call, size, admin_dav_fini);
@@ -85,12 +99,6 @@ void admin_dav_fini(struct admin_call *call)
 	struct admin_dav *dav = call->state;
 
 	arena_fini(&dav->arena);
-}
-
-enum dav_kind admin_dav_kind(const struct admin_call *call)
-{
-	return admin_is(call, "kind", "addressbook") ? DAV_ADDRESSBOOK
-						     : DAV_CALENDAR;
 }
 
 void *admin_dav_ask(struct admin_call *call, enum dav_ask_kind kind,
@@ -298,10 +306,10 @@ static void listed(struct admin_call *call)
 	admin_dav_run(call, listed);
 }
 
-static void list(struct admin_call *call, enum dav_kind kind)
+void admin_dav_list(struct admin_call *call)
 {
 	struct collection_call *state =
-		admin_dav_begin(call, sizeof(*state), kind, "list", false);
+		admin_dav_begin(call, sizeof(*state), "list", false);
 
 	if (state == NULL)
 		return;
@@ -340,7 +348,7 @@ static void send_create(struct admin_call *call)
 	admin_dav_run(call, admin_dav_finish);
 }
 
-static void create(struct admin_call *call, enum dav_kind kind)
+void admin_dav_create(struct admin_call *call)
 {
 	struct slice color = admin_text_or_none(call, "color");
 
@@ -351,7 +359,7 @@ static void create(struct admin_call *call, enum dav_kind kind)
 	else if (!is_plain(admin_text_or_none(call, "title")))
 		admin_fail(call, ERR_INVALID,
 			   "--title has a control character");
-	else if (admin_dav_begin(call, sizeof(struct admin_dav), kind, "create",
+	else if (admin_dav_begin(call, sizeof(struct admin_dav), "create",
 				 true) != NULL)
 		send_create(call);
 }
@@ -382,8 +390,8 @@ static void bind_owner(struct admin_call *call)
 /* For imports. A title or color from a file that is not valid is ignored. */
 void admin_dav_prepare(struct admin_call *call)
 {
-	if (admin_dav_begin(call, sizeof(struct admin_dav),
-			    admin_dav_kind(call), "import into", true) == NULL)
+	if (admin_dav_begin(call, sizeof(struct admin_dav), "import into",
+			    true) == NULL)
 		return;
 	admin_read_index(call, 0, bind_owner);
 }
@@ -399,10 +407,10 @@ static void describe_deletion(struct admin_call *call,
 	admin_preview_collection(call, mailbox->group, mailbox->id);
 }
 
-static void destroy(struct admin_call *call, enum dav_kind kind)
+void admin_dav_delete(struct admin_call *call)
 {
-	if (admin_dav_begin(call, sizeof(struct admin_dav), kind, "delete",
-			    true) == NULL)
+	if (admin_dav_begin(call, sizeof(struct admin_dav), "delete", true) ==
+	    NULL)
 		return;
 	if (admin_is_preview(call)) {
 		admin_dav_preview(call, describe_deletion);
@@ -415,34 +423,33 @@ static void destroy(struct admin_call *call, enum dav_kind kind)
 /* ---- shares and delegates ---- */
 
 /* Without a name, the rights are those in all calendars. */
-static void set_rights(struct admin_call *call, enum dav_kind kind, bool named,
-		       uint32_t rights)
+static void set_rights(struct admin_call *call, bool named, uint32_t rights)
 {
 	struct dav_ask_set_acl *ask;
 	struct dav_ace *ace;
-	struct slice who;
 
-	if (!admin_dav_begin(call, sizeof(struct admin_dav), kind,
-			     rights != 0 ? "share" : "unshare", named) ||
-	    !admin_text(call, "identifier", &who))
+	if (!admin_dav_begin(call, sizeof(struct admin_dav),
+			     rights != 0 ? "share" : "unshare", named))
 		return;
 	ask = admin_dav_ask(call, DAV_ASK_SET_ACL, sizeof(*ask));
 	ace = ARENA_NEW(ask->ask.arena, struct dav_ace);
-	*ace = (struct dav_ace){ .identifier = who, .rights = rights };
+	ace->identifier = admin_text_or_none(call, "identifier");
+	ace->rights = rights;
 	ask->acl = ace;
 	ask->count = 1;
 	ask->edits = true;
 	admin_dav_run(call, admin_dav_finish);
 }
 
-static void share(struct admin_call *call, enum dav_kind kind)
+void admin_dav_share(struct admin_call *call)
 {
 	struct slice word = admin_text_or_none(call, "rights");
+	enum dav_kind kind = kind_of(call);
 
 	for (size_t i = kind == DAV_CALENDAR ? 0 : 1;
 	     i < sizeof(levels) / sizeof(*levels); i++) {
 		if (slice_eq_nocase(word, slice_str(levels[i].word))) {
-			set_rights(call, kind, true, levels[i].rights);
+			set_rights(call, true, levels[i].rights);
 			return;
 		}
 	}
@@ -451,9 +458,9 @@ static void share(struct admin_call *call, enum dav_kind kind)
 		   kind == DAV_CALENDAR ? "free-busy, " : "", SLICE_FMT(word));
 }
 
-static void unshare_with(struct admin_call *call, enum dav_kind kind)
+void admin_dav_unshare(struct admin_call *call)
 {
-	set_rights(call, kind, true, 0);
+	set_rights(call, true, 0);
 }
 
 void admin_calendar_delegate(struct admin_call *call)
@@ -461,9 +468,9 @@ void admin_calendar_delegate(struct admin_call *call)
 	struct slice word = admin_text_or_none(call, "rights");
 
 	if (slice_eq_nocase(word, SLICE_LIT("read")))
-		set_rights(call, DAV_CALENDAR, false, DAV_SHARE_READ);
+		set_rights(call, false, DAV_SHARE_READ);
 	else if (slice_eq_nocase(word, SLICE_LIT("write")))
-		set_rights(call, DAV_CALENDAR, false, DAV_SHARE_WRITE);
+		set_rights(call, false, DAV_SHARE_WRITE);
 	else
 		admin_fail(call, ERR_INVALID,
 			   "the access must be read or write, not \"%.*s\"",
@@ -472,21 +479,5 @@ void admin_calendar_delegate(struct admin_call *call)
 
 void admin_calendar_undelegate(struct admin_call *call)
 {
-	set_rights(call, DAV_CALENDAR, false, 0);
+	set_rights(call, false, 0);
 }
-
-#define FOR_BOTH_KINDS(verb, function)                         \
-	void admin_calendar_##verb(struct admin_call *call)    \
-	{                                                      \
-		function(call, DAV_CALENDAR);                  \
-	}                                                      \
-	void admin_addressbook_##verb(struct admin_call *call) \
-	{                                                      \
-		function(call, DAV_ADDRESSBOOK);               \
-	}
-
-FOR_BOTH_KINDS(list, list)
-FOR_BOTH_KINDS(create, create)
-FOR_BOTH_KINDS(delete, destroy)
-FOR_BOTH_KINDS(share, share)
-FOR_BOTH_KINDS(unshare, unshare_with)

@@ -24,14 +24,11 @@ struct admin_dav {
 };
 
 /* Allocates `size` zeroed bytes of state. NULL: the call has failed. */
-void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
-		      const char *verb, bool named);
+void *admin_dav_begin(struct admin_call *call, size_t size, const char *verb,
+		      bool named);
 
 /* call->fini, unless the command has one that ends by calling it. */
 admin_step admin_dav_fini;
-
-/* From the argument "kind". */
-enum dav_kind admin_dav_kind(const struct admin_call *call);
 
 /* A zeroed request of `size` bytes about the call's place. */
 void *admin_dav_ask(struct admin_call *call, enum dav_ask_kind kind,

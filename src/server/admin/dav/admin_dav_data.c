@@ -222,8 +222,7 @@ void admin_dav_put(struct admin_call *call)
 		admin_fail(call, ERR_INVALID, "\"size\" is out of range");
 		return;
 	}
-	batch = admin_dav_begin(call, sizeof(*batch), admin_dav_kind(call),
-				"import into", true);
+	batch = admin_dav_begin(call, sizeof(*batch), "import into", true);
 	if (batch == NULL)
 		return;
 	call->fini = batch_fini;
@@ -283,8 +282,7 @@ void admin_dav_read(struct admin_call *call)
 	if (hex_decode(admin_text_or_none(call, "cursor"), cursor) !=
 	    ERR_NONE) {
 		admin_fail(call, ERR_SYNTAX, "\"cursor\" is malformed");
-	} else if (admin_dav_begin(call, sizeof(struct admin_dav),
-				   admin_dav_kind(call), "export",
+	} else if (admin_dav_begin(call, sizeof(struct admin_dav), "export",
 				   true) != NULL) {
 		ask = admin_dav_ask(call, DAV_ASK_LIST, sizeof(*ask));
 		ask->cursor = arena_slice(ask->ask.arena, buf_slice(cursor));
@@ -316,8 +314,7 @@ void admin_dav_get(struct admin_call *call)
 			   DAV_PAGE_COUNT);
 		return;
 	}
-	if (!admin_dav_begin(call, sizeof(struct admin_dav),
-			     admin_dav_kind(call), "read", true))
+	if (!admin_dav_begin(call, sizeof(struct admin_dav), "read", true))
 		return;
 	ask = admin_dav_ask(call, DAV_ASK_GET, sizeof(*ask));
 	names = arena_zalloc(ask->ask.arena, count, sizeof(*names));

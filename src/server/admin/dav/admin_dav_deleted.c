@@ -299,7 +299,7 @@ static void finish(struct admin_call *call)
 				      json_incref(job->entries)));
 }
 
-static void start(struct admin_call *call, enum dav_kind kind, bool restores)
+static void start(struct admin_call *call, bool restores)
 {
 	struct slice entry = admin_text_or_none(call, "entry");
 	const json_t *since = json_object_get(call->args, "since_ms");
@@ -311,7 +311,7 @@ static void start(struct admin_call *call, enum dav_kind kind, bool restores)
 			   "give either an ENTRY, or --since or --all");
 		return;
 	}
-	job = admin_dav_begin(call, sizeof(*job), kind,
+	job = admin_dav_begin(call, sizeof(*job),
 			      restores ? "bring back entries of"
 				       : "list deleted entries of",
 			      true);
@@ -326,22 +326,12 @@ static void start(struct admin_call *call, enum dav_kind kind, bool restores)
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 
-void admin_calendar_deleted(struct admin_call *call)
+void admin_dav_deleted(struct admin_call *call)
 {
-	start(call, DAV_CALENDAR, false);
+	start(call, false);
 }
 
-void admin_calendar_undelete(struct admin_call *call)
+void admin_dav_undelete(struct admin_call *call)
 {
-	start(call, DAV_CALENDAR, true);
-}
-
-void admin_addressbook_deleted(struct admin_call *call)
-{
-	start(call, DAV_ADDRESSBOOK, false);
-}
-
-void admin_addressbook_undelete(struct admin_call *call)
-{
-	start(call, DAV_ADDRESSBOOK, true);
+	start(call, true);
 }

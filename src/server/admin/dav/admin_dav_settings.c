@@ -15,8 +15,7 @@
 
 static bool begin(struct admin_call *call, const char *verb)
 {
-	return admin_dav_begin(call, sizeof(struct admin_dav),
-			       admin_dav_kind(call), verb,
+	return admin_dav_begin(call, sizeof(struct admin_dav), verb,
 			       json_object_get(call->args, "name") != NULL) !=
 	       NULL;
 }
@@ -156,13 +155,11 @@ static json_t *known_identifiers(const struct admin_call *call,
 
 void admin_dav_resolve(struct admin_call *call)
 {
-	struct slice name, login, local, domain;
+	struct slice name = admin_text_or_none(call, "user");
+	struct slice login = name, local, domain;
 	struct directory_user user;
 	struct old_copy copy;
 
-	if (!admin_text(call, "user", &name))
-		return;
-	login = name;
 	if (user_names_resolve(call->node->settings, call->txn, name, &user)) {
 		name = user.name;
 		login = old_copy_find(call->txn, user.id, &copy) &&

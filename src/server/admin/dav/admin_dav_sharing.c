@@ -35,7 +35,7 @@ static void report_delegates(struct admin_call *call)
 
 void admin_calendar_delegates(struct admin_call *call)
 {
-	if (!admin_dav_begin(call, sizeof(struct admin_dav), DAV_CALENDAR,
+	if (!admin_dav_begin(call, sizeof(struct admin_dav),
 			     "list the delegates for", false))
 		return;
 	admin_dav_ask(call, DAV_ASK_DELEGATES,
@@ -71,7 +71,7 @@ static void publish(struct admin_call *call, bool revokes)
 {
 	struct dav_ask_publish *ask;
 
-	if (!admin_dav_begin(call, sizeof(struct admin_dav), DAV_CALENDAR,
+	if (!admin_dav_begin(call, sizeof(struct admin_dav),
 			     revokes ? "unpublish" : "publish", true))
 		return;
 	if (admin_is_preview(call)) {
@@ -98,13 +98,13 @@ void admin_calendar_unpublish(struct admin_call *call)
 void admin_dav_leave(struct admin_call *call)
 {
 	bool returns = admin_filled(call, "returns");
-	struct admin_dav *dav =
-		admin_dav_begin(call, sizeof(*dav), admin_dav_kind(call),
-				returns ? "show" : "leave", true);
+	struct admin_dav *dav = admin_dav_begin(
+		call, sizeof(*dav), returns ? "show" : "leave", true);
 	struct dav_ask_leave *ask;
 
-	if (!dav || !admin_text(call, "owner", &dav->place.owner))
+	if (!dav)
 		return;
+	dav->place.owner = admin_text_or_none(call, "owner");
 	ask = admin_dav_ask(call, DAV_ASK_LEAVE, sizeof(*ask));
 	ask->returns = returns;
 	admin_dav_run(call, admin_dav_finish);

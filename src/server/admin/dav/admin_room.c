@@ -69,7 +69,7 @@ void admin_calendar_type(struct admin_call *call)
 	while (at < ARRAY_LEN(types) &&
 	       !slice_eq_nocase(word, slice_str(types[at].word)))
 		at++;
-	if (!admin_dav_begin(call, sizeof(struct admin_dav), DAV_CALENDAR,
+	if (!admin_dav_begin(call, sizeof(struct admin_dav),
 			     word.data ? "change" : "read", false))
 		return;
 	if (!word.data)

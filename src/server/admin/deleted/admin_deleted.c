@@ -637,7 +637,6 @@ static void finish(struct admin_call *call)
 /* Returns what is wrong with them, or NULL. */
 static const char *take_arguments(struct admin_call *call, struct job *job)
 {
-	struct slice id = admin_text_or_none(call, "id");
 	bool all = admin_filled(call, "all");
 	bool named;
 
@@ -646,9 +645,7 @@ static const char *take_arguments(struct admin_call *call, struct job *job)
 		return "a name is not valid UTF-8";
 	if (job->to.len && names_check(buf_slice(&job->to)))
 		return "the new name is not a valid mailbox name";
-	if (id.data &&
-	    (!slice_to_u64(id, UINT64_MAX, &job->id) || job->id == 0))
-		return "--id takes a number from `murderctl mailbox deleted`";
+	job->id = admin_number(call, "id", 0);
 	named = job->name.len || job->id;
 	if (all && (named || !job->purges))
 		return "--all is for `mailbox purge`, without a name or --id";

@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "base/panic.h"
 #include "cluster/plan/needs.h"
 #include "cluster/plan/node_safety.h"
 #include "cluster/plan/overview.h"
@@ -27,13 +28,6 @@ struct cluster_state {
 	struct admin_view view;
 	struct peers_status links;
 };
-
-static void state_fini(struct admin_call *call)
-{
-	struct cluster_state *state = call->state;
-
-	admin_view_fini(&state->view);
-}
 
 /* ---- LOOK ---- */
 
@@ -68,15 +62,11 @@ static void view_loaded(struct admin_call *call)
 void admin_look(struct admin_call *call, struct admin_view *view,
 		admin_step *next)
 {
+	MUST(!call->view || call->view == view);
 	arena_clear(&view->arena);
 	call->view = view;
 	view->next = next;
 	admin_on_status_thread(call, view_load, view_loaded);
-}
-
-void admin_view_fini(struct admin_view *view)
-{
-	arena_fini(&view->arena);
 }
 
 /* ---- members ---- */
@@ -463,7 +453,7 @@ static void looked(struct admin_call *call)
 void admin_cluster(struct admin_call *call, json_t *result)
 {
 	struct cluster_state *state =
-		admin_new_state(call, sizeof(*state), state_fini);
+		admin_new_state(call, sizeof(*state), NULL);
 
 	state->result = admin_keep(call, result);
 	admin_look(call, &state->view, looked);

@@ -32,11 +32,9 @@ static bool take_name(struct admin_call *call, const char *argument,
 {
 	struct buf *name = admin_buf(call);
 	struct buf *why = admin_buf(call);
-	struct slice text;
+	struct slice text = admin_text_or_none(call, argument);
 	enum err err;
 
-	if (!admin_text(call, argument, &text))
-		return false;
 	if (unicode_nfc(text, name))
 		buf_add_slice(name, text);
 	*name_r = buf_slice(name);

@@ -50,9 +50,9 @@ static void change_entry(struct admin_call *call, bool removes)
 	struct buf *changes = admin_buf(call);
 	const char *why;
 
-	if (!admin_text(call, "entry", &change.name) ||
-	    (!removes && !admin_text(call, "value", &change.value)))
-		return;
+	change.name = admin_text_or_none(call, "entry");
+	if (!removes)
+		change.value = admin_text_or_none(call, "value");
 	why = add_change(&change, &call->arena, changes);
 	command.changes = buf_slice(changes);
 	call->explain = explain;

@@ -89,19 +89,12 @@ static void find(struct admin_call *call, struct slice name)
 void admin_mailbox_seen(struct admin_call *call)
 {
 	struct buf *stored = admin_buf(call);
-	struct slice name;
+	struct slice name = admin_name(call);
 
-	if (!admin_text(call, "name", &name))
-		return;
 	if (unicode_nfc(name, stored) || names_check(buf_slice(stored)))
 		admin_fail(call, ERR_INVALID,
 			   "\"%.*s\" is not a valid mailbox name",
 			   SLICE_FMT(name));
-	else if (admin_filled(call, "mode") &&
-		 !admin_is(call, "mode", "shared") &&
-		 !admin_is(call, "mode", "private"))
-		admin_fail(call, ERR_INVALID,
-			   "the mode must be shared or private");
 	else
 		find(call, buf_slice(stored));
 }

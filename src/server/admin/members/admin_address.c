@@ -58,10 +58,8 @@ void admin_address_try(struct admin_call *call, admin_step *next)
 {
 	struct slice address = admin_text_or_none(call, "address");
 	struct node *node = call->node;
-	struct slice name;
+	struct slice name = admin_name(call);
 
-	if (!admin_text(call, "name", &name))
-		return;
 	if (!is_address(address)) {
 		admin_fail(call, ERR_INVALID,
 			   "--address needs \"host:port\", as in "

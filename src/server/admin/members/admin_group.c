@@ -72,9 +72,8 @@ static bool take_groups(struct admin_call *call, struct group_state *state)
 static bool check_fields(struct admin_call *call)
 {
 	uint8_t wanted;
-	uint32_t weight;
 
-	if (!admin_wanted(call, 0, &wanted) || !admin_weight(call, 0, &weight))
+	if (!admin_wanted(call, 0, &wanted))
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
 		if (admin_given(call, fields[i].option))
@@ -121,8 +120,8 @@ static bool edit(struct admin_call *call, struct directory_group *group)
 
 	if (zones.data)
 		group->zone = zones;
-	return admin_wanted(call, group->wanted, &group->wanted) &&
-	       admin_weight(call, group->weight, &group->weight);
+	group->weight = (uint32_t)admin_number(call, "weight", group->weight);
+	return admin_wanted(call, group->wanted, &group->wanted);
 }
 
 static void put_group(struct admin_call *call)
@@ -244,8 +243,5 @@ void admin_change_groups(struct admin_call *call, admin_step *next)
 
 void admin_group_set(struct admin_call *call)
 {
-	struct slice group;
-
-	if (admin_text(call, "group", &group))
-		admin_change_groups(call, admin_done);
+	admin_change_groups(call, admin_done);
 }

@@ -42,7 +42,6 @@ static void state_fini(struct admin_call *call)
 {
 	struct may_stop *state = call->state;
 
-	admin_view_fini(&state->view);
 	buf_fini(&state->why);
 }
 

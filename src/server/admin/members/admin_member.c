@@ -53,22 +53,6 @@ static bool take_roles(struct admin_call *call, uint8_t otherwise,
 			  "frontend and backend, or witness alone");
 }
 
-bool admin_weight(struct admin_call *call, uint32_t otherwise,
-		  uint32_t *weight_r)
-{
-	struct slice text = admin_text_or_none(call, "weight");
-	uint64_t number;
-
-	*weight_r = otherwise;
-	if (!text.data)
-		return true;
-	if (!slice_to_u64(text, 1000000, &number))
-		return admin_fail(call, ERR_INVALID,
-				  "--weight needs a number up to 1000000");
-	*weight_r = (uint32_t)number;
-	return true;
-}
-
 static bool take_zone(struct admin_call *call, struct slice otherwise,
 		      struct slice *zone_r)
 {
@@ -135,10 +119,10 @@ static void create_token(struct admin_call *call)
 	uint64_t life_ms;
 	enum err err;
 
-	if (!admin_text(call, "name", &token->name) ||
-	    !take_roles(call, DIRECTORY_ROLES_ALL, &token->roles) ||
+	token->name = admin_name(call);
+	token->weight = (uint32_t)admin_number(call, "weight", 1);
+	if (!take_roles(call, DIRECTORY_ROLES_ALL, &token->roles) ||
 	    !take_zone(call, SLICE_NONE, &token->zone) ||
-	    !admin_weight(call, 1, &token->weight) ||
 	    !take_life(call, &life_ms))
 		return;
 	if (!directory_node_name_ok(token->name)) {
@@ -215,11 +199,8 @@ static void join_done(void *arg, enum err err, const char *why)
 
 void admin_join(struct admin_call *call)
 {
-	struct slice token;
-
-	if (admin_text(call, "token", &token))
-		node_join(call->node, admin_text_or_none(call, "address"),
-			  token, join_done, call);
+	node_join(call->node, admin_text_or_none(call, "address"),
+		  admin_text_or_none(call, "token"), join_done, call);
 }
 
 /* ---- changes of one member ---- */
@@ -400,11 +381,9 @@ static bool to_leaving(struct admin_call *call,
 static bool to_replaced(struct admin_call *call,
 			struct directory_member_set *command)
 {
+	struct slice by = admin_text_or_none(call, "by");
 	struct directory_member next;
-	struct slice by;
 
-	if (!admin_text(call, "by", &by))
-		return false;
 	if (!directory_member_find_name(call->txn, by, &next) ||
 	    next.state != DIRECTORY_MEMBER_ACTIVE ||
 	    next.node == command->member.node)
@@ -487,6 +466,7 @@ static bool set_fields(struct admin_call *call,
 
 	command->fields = DIRECTORY_MEMBER_ROLES | DIRECTORY_MEMBER_ZONE |
 			  DIRECTORY_MEMBER_WEIGHT;
+	member->weight = (uint32_t)admin_number(call, "weight", member->weight);
 	if (address.data) {
 		command->fields |= DIRECTORY_MEMBER_ADDRESSES;
 		member->addresses[0] = address;
@@ -494,7 +474,6 @@ static bool set_fields(struct admin_call *call,
 	}
 	return take_roles(call, roles, &member->roles) &&
 	       take_zone(call, member->zone, &member->zone) &&
-	       admin_weight(call, member->weight, &member->weight) &&
 	       (member->roles != ROLES_WITNESS || roles == ROLES_WITNESS ||
 		may_become_witness(call, member)) &&
 	       can_lose(call, member,

@@ -68,7 +68,6 @@ static void remove_fini(struct admin_call *call)
 {
 	struct remove_state *state = call->state;
 
-	admin_view_fini(&state->view);
 	admin_hunt_fini(&state->hunt);
 	admin_loss_fini(&state->loss);
 }
@@ -490,15 +489,11 @@ static void looked(struct admin_call *call)
 
 /* ---- the commands ---- */
 
-/* Whom nobody names is not removed by mistake. */
 static void begin(struct admin_call *call, bool only_look)
 {
-	struct remove_state *state;
-	struct slice name;
+	struct remove_state *state =
+		admin_new_state(call, sizeof(*state), remove_fini);
 
-	if (!admin_text(call, "name", &name))
-		return;
-	state = admin_new_state(call, sizeof(*state), remove_fini);
 	state->call = call;
 	state->only_look = only_look;
 	/* A caller that knows the member's id is safe from a namesake. */

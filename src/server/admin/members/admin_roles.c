@@ -28,17 +28,7 @@ static void read_state(struct admin_call *call)
 /* The choice is recorded first, so that no upgrade overrides it. */
 void admin_enforce_roles(struct admin_call *call)
 {
-	struct slice state;
-
-	if (!admin_text(call, "state", &state))
-		return;
-	if (slice_eq(state, SLICE_LIT("strict")) ||
-	    slice_eq(state, SLICE_LIT("on")) ||
-	    slice_eq(state, SLICE_LIT("off")))
-		admin_put_setting(call, ROLES_SETTING_CHOSEN,
-				  SLICE_LIT(ROLES_SETTING_ON),
-				  "node enforce-roles", read_state);
-	else
-		admin_fail(call, ERR_INVALID,
-			   "enforce-roles needs strict, on or off");
+	admin_put_setting(call, ROLES_SETTING_CHOSEN,
+			  SLICE_LIT(ROLES_SETTING_ON), "node enforce-roles",
+			  read_state);
 }

@@ -211,17 +211,9 @@ static void finish_stop(struct admin_call *call)
 		finish->view.next(call);
 }
 
-static void finish_free(struct admin_call *call)
-{
-	struct finish *finish = call->state;
-
-	admin_view_fini(&finish->view);
-}
-
 void admin_upgrade_finish(struct admin_call *call)
 {
-	struct finish *finish =
-		admin_new_state(call, sizeof(*finish), finish_free);
+	struct finish *finish = admin_new_state(call, sizeof(*finish), NULL);
 
 	call->stop = finish_stop;
 	admin_read_index(call, 0, finish_look);

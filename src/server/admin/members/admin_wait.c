@@ -30,13 +30,6 @@ struct wait_state {
 	unsigned most; /* that it had */
 };
 
-static void wait_fini(struct admin_call *call)
-{
-	struct wait_state *state = call->state;
-
-	admin_view_fini(&state->view);
-}
-
 /* ---- what is left ---- */
 
 /* In the directory everybody has a copy; only a vote has to be given away. */
@@ -195,7 +188,7 @@ void admin_await_empty(struct admin_call *call, struct slice name, bool leaves)
 		admin_ok(call, NULL);
 		return;
 	}
-	state = admin_new_state(call, sizeof(*state), wait_fini);
+	state = admin_new_state(call, sizeof(*state), NULL);
 	memcpy(state->name, name.data, name.len);
 	state->call = call;
 	state->leaves = leaves;

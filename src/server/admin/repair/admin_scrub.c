@@ -15,13 +15,6 @@ struct scrub_state {
 	unsigned begun;
 };
 
-static void state_fini(struct admin_call *call)
-{
-	struct scrub_state *state = call->state;
-
-	admin_view_fini(&state->view);
-}
-
 static void next_group(struct admin_call *call);
 
 static void answered(struct admin_call *call)
@@ -76,7 +69,7 @@ void admin_scrub(struct admin_call *call)
 			   "the group must be a number or \"directory\"");
 		return;
 	}
-	state = admin_new_state(call, sizeof(*state), state_fini);
+	state = admin_new_state(call, sizeof(*state), NULL);
 	state->all = group.len == 0;
 	state->group = number;
 	admin_look(call, &state->view, next_group);

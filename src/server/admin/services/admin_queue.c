@@ -354,12 +354,9 @@ void admin_queue_remove(struct admin_call *call)
 	static const struct flow_step step = { "find the message", read_entry,
 					       THEN_END };
 	struct visit *visit = visit_new(call);
-	struct slice id;
 	uint64_t group;
 
-	if (!admin_text(call, "id", &id))
-		return;
-	if (!parse_id(id, &group, &visit->id) ||
+	if (!parse_id(admin_text_or_none(call, "id"), &group, &visit->id) ||
 	    !node_proposer(call->node, (uint32_t)group)) {
 		fail_unknown_id(call);
 		return;

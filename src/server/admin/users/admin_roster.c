@@ -47,12 +47,9 @@ static bool prepare_name(struct admin_call *call, enum roster_kind kind,
 			 struct buf *name)
 {
 	struct buf *why = admin_buf(call);
-	struct slice typed;
-	enum err err;
+	struct slice typed = admin_name(call);
+	enum err err = resolve(call, call->txn, kind, typed, name, why);
 
-	if (!admin_text(call, "name", &typed))
-		return false;
-	err = resolve(call, call->txn, kind, typed, name, why);
 	return !err || admin_fail(call, err, "the %s name \"%.*s\" %s",
 				  roster_kind_name(kind), SLICE_FMT(typed),
 				  buf_cstr(why));
@@ -690,35 +687,27 @@ static void list_domains(struct admin_call *call, struct store_txn *txn,
 static bool prepare_filter(struct admin_call *call, enum roster_kind kind)
 {
 	struct buf *name = admin_buf(call);
+	struct slice typed;
 
 	if (!admin_given(call, "name"))
 		return true;
-	if (!prepare_name(call, kind, name))
+	if (!admin_text(call, "name", &typed) ||
+	    !prepare_name(call, kind, name))
 		return false;
 	field_set(call->args, "name", buf_slice(name));
 	return true;
 }
 
-static void begin_aliases(struct admin_call *call)
+void admin_alias_list(struct admin_call *call)
 {
 	if (prepare_filter(call, ROSTER_ALIAS) && admin_read_end(call))
 		admin_list(call, "aliases", list_aliases);
 }
 
-void admin_alias_list(struct admin_call *call)
-{
-	admin_read_directory(call, begin_aliases);
-}
-
-static void begin_groups(struct admin_call *call)
+void admin_acl_group_list(struct admin_call *call)
 {
 	if (prepare_filter(call, ROSTER_GROUP) && admin_read_end(call))
 		admin_list(call, "groups", list_groups);
-}
-
-void admin_acl_group_list(struct admin_call *call)
-{
-	admin_read_directory(call, begin_groups);
 }
 
 void admin_domain_list(struct admin_call *call)

@@ -22,9 +22,10 @@ static void check_routes(void)
 		unsigned reads = ADMIN_READS |
 				 (route->in ? 0 : ADMIN_READS_WITHOUT_QUOTA);
 
+		MUST(command || route->login);
+		(void)api_route_inputs(route); /* panics at an unknown one */
 		if (route->login)
 			continue;
-		MUST(command);
 		MUST((api_route_only_reads(route) &&
 		      !(route->flags & API_AUDITED)) ==
 		     ((command->flags & reads) != 0));

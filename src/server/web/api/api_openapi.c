@@ -137,14 +137,19 @@ static json_t *object_schema(const struct api_field *fields)
 	return object;
 }
 
-static json_t *body_schema(const struct api_field *fields)
+static json_t *body_schema(const struct api_route *route)
 {
+	struct api_inputs inputs = api_route_inputs(route);
 	json_t *object = object_schema(NULL);
 	json_t *alternatives = json_array();
 
-	for (const struct api_field *at = fields; at->name; at++) {
-		json_t *schema = input_schema(at);
+	for (size_t i = 0; i < inputs.count; i++) {
+		const struct api_field *at = &inputs.at[i].field;
+		json_t *schema;
 
+		if (inputs.at[i].where != API_IN_BODY)
+			continue;
+		schema = input_schema(at);
 		if (at->flags & API_ARRAY) {
 			schema = array_of(schema);
 			json_object_set_new(schema, "minItems",
@@ -218,12 +223,14 @@ static json_t *link_to(const struct api_route *from, const struct api_route *to)
 
 	for (size_t i = 0;
 	     i < inputs.count && inputs.at[i].where == API_IN_PATH; i++) {
-		name = inputs.at[i].field->name;
+		name = inputs.at[i].field.name;
 		json_object_set_new(values, name,
 				    json_sprintf("$request.path.%s", name));
 	}
 	json_object_set_new(values, name,
-			    json_sprintf("$request.body#/%s", from->in->name));
+			    json_sprintf("$request.body#/%.*s",
+					 (int)strcspn(from->in, " "),
+					 from->in));
 	return json_pack("{s:s, s:o}", "operationId", to->id, "parameters",
 			 values);
 }
@@ -273,7 +280,7 @@ static json_t *parameters(const struct api_route *route)
 	json_t *all = json_array();
 
 	for (size_t i = 0; i < inputs.count; i++) {
-		const struct api_field *field = inputs.at[i].field;
+		const struct api_field *field = &inputs.at[i].field;
 		bool in_path = inputs.at[i].where == API_IN_PATH;
 
 		if (inputs.at[i].where == API_IN_BODY)
@@ -304,7 +311,7 @@ static json_t *operation(const struct api_route *route)
 
 	if (api_route_has_body(route))
 		body = json_pack("{s:b, s:o}", "required", 1, "content",
-				 content(body_schema(route->in)));
+				 content(body_schema(route)));
 	return json_pack(
 		"{s:s, s:[o], s:s, s:s*, s:s*, s:s*, s:o*, s:o, s:o*, s:o}",
 		"operationId", route->id, "tags",

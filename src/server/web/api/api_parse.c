@@ -31,14 +31,6 @@ static printf_like(3, 4) void refuse(struct parser *p, enum err err,
 	va_end(args);
 }
 
-static bool is_choice(const char *choices, struct slice text)
-{
-	for (struct slice rest = slice_str(choices); rest.len > 0;)
-		if (slice_eq(slice_cut(&rest, ' '), text))
-			return true;
-	return false;
-}
-
 /* ---- the three sources ---- */
 
 static json_t *unescape(struct parser *p, struct slice text)
@@ -77,7 +69,7 @@ static void read_path(struct parser *p, struct slice pattern, struct slice path)
 		struct slice segment = slice_cut(&path, '/');
 
 		if (slice_has_suffix(slice_cut(&pattern, '/'), SLICE_LIT("}")))
-			field_set(p->given[API_IN_PATH], (input++)->field->name,
+			field_set(p->given[API_IN_PATH], (input++)->field.name,
 				  unescape(p, segment));
 	}
 }
@@ -87,8 +79,8 @@ static const struct api_field *find_field(struct parser *p, unsigned where,
 {
 	for (size_t i = 0; i < p->inputs.count; i++)
 		if (p->inputs.at[i].where == where &&
-		    slice_eq(name, slice_str(p->inputs.at[i].field->name)))
-			return p->inputs.at[i].field;
+		    slice_eq(name, slice_str(p->inputs.at[i].field.name)))
+			return &p->inputs.at[i].field;
 	refuse(p, ERR_SYNTAX, "the %s \"%.*s\" is unknown",
 	       where == API_IN_BODY ? "field" : "parameter", SLICE_FMT(name));
 	return NULL;
@@ -113,7 +105,7 @@ static void read_query(struct parser *p, struct slice query)
 			 slice_to_u64(value, INT64_MAX, &number))
 			field_set(given, field->name, number);
 		else if (field->type == API_FLAG &&
-			 is_choice("true false", value))
+			 admin_is_choice("true false", value))
 			field_set(given, field->name,
 				  slice_eq(value, SLICE_LIT("true")));
 		else
@@ -154,7 +146,7 @@ static json_t *take_text(struct parser *p, const struct api_field *field,
 
 	if (!json_is_string(value))
 		refuse(p, ERR_SYNTAX, "\"%s\" must be a string", field->name);
-	else if (field->choices && !is_choice(field->choices, text))
+	else if (field->choices && !admin_is_choice(field->choices, text))
 		refuse(p, ERR_INVALID, "\"%s\" must be %sone of: %s",
 		       field->name,
 		       api_field_is_numeric(field) ? "an integer or " : "",
@@ -243,7 +235,7 @@ static json_t *take_bool(struct parser *p, const struct api_field *field,
 
 static void take(struct parser *p, const struct api_input *input, json_t *value)
 {
-	const struct api_field *field = input->field;
+	const struct api_field *field = &input->field;
 	const char *key = field->type == API_FLAG && json_is_false(value)
 				  ? field->opposite
 				  : api_field_key(field);
@@ -271,7 +263,7 @@ static void take_all(struct parser *p)
 
 	for (size_t i = 0; i < p->inputs.count && !p->err; i++) {
 		const struct api_input *input = &p->inputs.at[i];
-		const struct api_field *field = input->field;
+		const struct api_field *field = &input->field;
 		json_t *value =
 			json_object_get(p->given[input->where], field->name);
 

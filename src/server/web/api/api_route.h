@@ -1,14 +1,21 @@
 /*
- * The routes of the REST API. Each exposes one command of admin_commands.def,
- * and lists the arguments that a client may give and the keys of the result
- * that it gets. Nothing else passes. The checks of input, the limits of a
- * domain's token and openapi.json are all derived from these lists.
+ * The routes of the REST API, which are rows of admin_commands.def. Each offers
+ * one command, and lists the arguments that a client may give and the keys of
+ * the result that it gets. Nothing else passes. The checks of input, the limits
+ * of a domain's token and openapi.json are all derived from these lists.
+ *
+ * Released paths, ids and fields are stable. List no argument that names a file
+ * or a host. Give each name its type, as that keeps the token of a domain
+ * inside it. test/scenario/commands/api.py fails until it has a sample request
+ * for a new route, unless that needs a grant. api_admin.py tries every route
+ * with callers who may not use it.
  */
 #ifndef SERVER_API_ROUTE_H
 #define SERVER_API_ROUTE_H
 
 #include "base/buf.h"
 #include "cluster/access/permit.h"
+#include "server/admin/admin_arg.h"
 
 #define API_PREFIX "/api/v1"
 
@@ -18,47 +25,6 @@
 #define API_PAGE_DEFAULT 100 /* items of a list in one response */
 #define API_PAGE_MAX 1000
 #define API_NUMBER_MAX ((1ULL << 53) - 1) /* exact in every JSON library */
-
-enum api_type {
-	API_TEXT,
-	API_SCRIPT, /* text that the command has in base64 */
-
-	/* A domain's token can give and see only those of its domain. */
-	API_DOMAIN,
-	API_NAME,    /* of a user, an alias or a group */
-	API_ACCOUNT, /* of the user on whom the command acts */
-	API_MAILBOX, /* an internal name; only in results */
-
-	API_BOOL, /* the argument is "yes" or "no" */
-	API_FLAG, /* true gives the argument `key`, false `opposite` or none */
-	API_NUMBER,
-	API_QUOTA_BYTES, /* a number, or one of `choices` */
-	API_QUOTA_COUNT,
-	API_ANY, /* only in results */
-};
-
-enum api_field_flag {
-	API_REQUIRED = 1 << 0,
-	API_ONE_OF = 1 << 1,  /* exactly one field with this flag is required */
-	API_ARRAY = 1 << 2,   /* in a path: the argument is an array of one */
-	API_NULL = 1 << 3,    /* the result may have null */
-	API_CLUSTER = 1 << 4, /* not for the token of a domain */
-	API_EMPTY = 1 << 5,   /* it may be "" or 0 */
-	API_JOINED = 1 << 6,  /* the argument has an array with commas */
-	API_INTEGER = 1 << 7, /* the argument is a JSON number, not its text */
-};
-
-/* A list of fields ends with a zeroed one. */
-struct api_field {
-	const char *name;
-	enum api_type type;
-	unsigned flags; /* enum api_field_flag */
-	const char *help;
-	const char *key;      /* as the command has it; NULL: `name` */
-	const char *opposite; /* of an API_FLAG */
-	const char *choices;  /* the valid strings, separated by spaces */
-	uint64_t max;         /* bytes or value; 0: by its type */
-};
 
 enum api_route_flag {
 	API_CREATES = 1 << 0,   /* the status is 201 */
@@ -104,13 +70,15 @@ struct api_route {
 	enum action action;
 	unsigned flags; /* enum api_route_flag */
 	const char *summary;
-	const struct api_field *in;  /* the query of a GET, else the body */
+	/* The API's names of arguments: the query of a GET, else the body. */
+	const char *in;
 	const struct api_field *out; /* may be NULL, as may the others */
 	const char *list;            /* the key of the result's long array */
 	/* Its items. The first field is the cursor. */
 	const struct api_field *item;
 	const char *fixed; /* arguments that are always given: "a=yes b=no" */
-	enum api_login_action login; /* `command` then only names it */
+	enum api_login_action login;  /* `command` then only names it */
+	const struct admin_arg *args; /* in place of the command's, then */
 };
 
 /* The last row has no id. */
@@ -119,12 +87,9 @@ extern const struct api_route api_routes[];
 /* The result with the parameter "dry_run". */
 extern const struct api_field api_preview_fields[];
 
-/* The variables of all paths. */
-extern const struct api_field api_path_fields[];
-
 struct api_input {
-	const struct api_field *field;
-	enum {
+	struct api_field field;
+	enum api_place {
 		API_IN_PATH,
 		API_IN_QUERY,
 		API_IN_BODY

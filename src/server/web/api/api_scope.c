@@ -259,7 +259,7 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 		return false;
 	}
 	for (size_t i = 0; i < inputs.count; i++)
-		if (!allows_field(scope, inputs.at[i].field, args))
+		if (!allows_field(scope, &inputs.at[i].field, args))
 			return false;
 	return true;
 }

@@ -17,7 +17,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/api/api_result.h \
 	src/server/web/api/api_route.c \
 	src/server/web/api/api_route.h \
-	src/server/web/api/api_routes.c \
 	src/server/web/api/api_scope.c \
 	src/server/web/api/api_scope.h \
 	src/server/web/api/api_secret.c \
