@@ -21,6 +21,7 @@ static void expect(const char *line, const char *want)
 
 		argv[argc++] = arena_dup(&arena, word.data, word.len);
 	}
+	optind = 0; /* or getopt reads on in the freed words of the last line */
 	cr_assert_eq(ctl_mboxlist_words(argc, argv, &words), want != NULL, "%s",
 		     line);
 	rest = slice_str(want ? want : "");
@@ -53,8 +54,6 @@ Test(mboxlist, refuses_what_it_does_not_know)
 		"x -C",
 	};
 
-	for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
-		optind = 1;
+	for (size_t i = 0; i < ARRAY_LEN(lines); i++)
 		expect(lines[i], NULL);
-	}
 }
