@@ -341,6 +341,13 @@ These commands need no running daemon.
 	  named mailbox, the selected mailbox or several mailboxes. If this node has no
 	  such replica, it reads from another node over a channel.
 
+*job list*
+	List this node's background jobs, each with its last run, its next run and
+	the error of its last run. A job that is asleep has nothing to do. With
+	*--json*, each has _name_, _state_ (asleep, waiting or running), _runs_ and
+	_failures_ (in a row), and where they apply _last_run_ms_, _took_ms_,
+	_next_run_ms_ and _error_.
+
 *session list* [_user_]
 	List the logged-in connections of all nodes, or those of one user: node,
 	protocol, address, TLS, time connected, and the id that the log has as

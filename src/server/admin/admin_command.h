@@ -39,7 +39,7 @@ enum admin_flag {
 	ADMIN_DIRECTORY = 1 << 8,
 	/*
 	 * Also works while the node awaits an upgrade, as ADMIN_BEFORE_INIT
-	 * does. Its handler uses only the BASIC rows of services.c.
+	 * does. Its handler uses only the BASIC rows of services.def.
 	 */
 	ADMIN_BASIC = 1 << 9,
 };

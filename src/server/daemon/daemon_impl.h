@@ -21,7 +21,7 @@ struct daemon {
 	struct seeker *seeker;      /* of a node that started blank; or NULL */
 	uint64_t greeter_quiet_until_ms; /* no refusal is logged before */
 
-	/* Services that only events and the table in services.c reach */
+	/* Services that only events and the table in services.def reach */
 	struct object_reads *object_reads;
 	struct binder *binder; /* binds accounts to their users */
 	struct second_opinions *second_opinions;

@@ -419,7 +419,7 @@ static bool check_query(struct admin_call *call, enum lane_action action,
 	if (!valid)
 		admin_fail(call, ERR_SYNTAX,
 			   "invalid search at the end of `%.*s`: %s; see "
-			   "`murderctl help search`",
+			   "`murderctl help message search`",
 			   (int)(scan.pos - query.data),
 			   (const char *)query.data,
 			   scan.error ? scan.error : "Syntax error");

@@ -1,7 +1,8 @@
-# Admin commands that act on the running daemons: reload, sessions, kick.
+# Admin commands that act on the running daemons: reload, sessions, jobs.
 
 src_server_libserver_a_SOURCES += \
 	src/server/admin/runtime/admin_config.c \
+	src/server/admin/runtime/admin_jobs.c \
 	src/server/admin/runtime/admin_reload.c \
 	src/server/admin/runtime/admin_sessions.c \
 	src/server/admin/runtime/named_files.c \

@@ -142,8 +142,8 @@ static struct flow_next judge(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[LOAD] = { "read the file", load, THEN(PROBE) },
-	[PROBE] = { "reach a majority", probe, THEN(JUDGE), WAITS_LONG },
-	[JUDGE] = { "record the result", judge, THEN_END, TAKES_ERRORS },
+	[PROBE] = { "ask for a read index", probe, THEN(JUDGE), WAITS_LONG },
+	[JUDGE] = { "reach a majority", judge, THEN_END, TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("a probe for logins", steps);

@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""`murderctl job list`, and which jobs sleep on an idle node."""
+
+import cluster
+import murder
+from polling import until
+
+test = murder.Tests()
+
+# These have work only with a setting, a queue or a certificate.
+SLEEPERS = {"acme", "certificate", "secrets-key", "outgoing-mail", "events",
+            "invitations", "jmap-indexes", "session-groups", "strict-roles",
+            "session-accounts", "search-index", "reconcile", "last-logins"}
+
+
+def jobs_of(node):
+    jobs = node.ctl("job", "list")["jobs"]
+    by_name = {job["name"]: job for job in jobs}
+    assert len(by_name) == len(jobs), "two jobs have one name"
+    return by_name
+
+
+def asleep(node):
+    return {name for name, job in jobs_of(node).items()
+            if job["state"] == "asleep"}
+
+
+@test
+def idle_jobs_sleep_until_they_are_needed():
+    with murder.Node() as node:
+        node.user("jane")
+        until(lambda: asleep(node) >= SLEEPERS, "the idle jobs sleep")
+        before = jobs_of(node)
+        assert "next_run_ms" not in before["last-logins"]
+        assert "last_run_ms" not in before["acme"]
+        assert before["reference-index"]["next_run_ms"] > 0
+        node.imap("jane").logout()
+        until(lambda: jobs_of(node)["last-logins"]["runs"]
+              > before["last-logins"]["runs"], "the login is recorded")
+        assert jobs_of(node)["last-logins"]["last_run_ms"] > 0
+        head, *rows = node.ctl_text("job", "list").splitlines()
+        assert head.lower().split() == "job last run next run error".split()
+        assert ["acme", "-", "asleep", "-"] in [row.split() for row in rows]
+
+
+@test
+def a_failing_job_shows_its_error_until_it_succeeds():
+    with cluster.Cluster(3, 'login.stale_max = "1s";') as nodes:
+        first, *others = nodes.living()
+
+        def probe():
+            return jobs_of(first)["login-majority"]
+
+        for node in others:
+            node.stop()
+        until(lambda: probe()["failures"] > 0, "the probe fails")
+        assert probe()["error"].startswith("cannot "), probe()
+        for node in others:
+            node.start()
+        until(lambda: "error" not in probe(), "the probe succeeds")
+
+
+if __name__ == "__main__":
+    test.run()
