@@ -69,5 +69,6 @@ src_base_libbase_a_SOURCES = \
 	src/base/text/printable.c src/base/text/printable.h \
 	src/base/text/table.c src/base/text/table.h \
 	src/base/text/typed_text.c src/base/text/typed_text.h \
+	src/base/text/xml.c src/base/text/xml.h \
 	src/base/text/unicode.c src/base/text/unicode.h \
 	src/base/text/units.c src/base/text/units.h

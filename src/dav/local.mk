@@ -25,5 +25,5 @@ src_dav_libdav_a_SOURCES = \
 	src/dav/session.c src/dav/session.h \
 	src/dav/sharing.c src/dav/sharing.h \
 	src/dav/url.c src/dav/url.h \
-	src/dav/xml.c src/dav/xml.h \
+	src/dav/xml.h \
 	src/dav/xml_write.c src/dav/xml_write.h

@@ -65,7 +65,6 @@ src_io_libio_a_SOURCES = \
 	src/io/s3/s3.c src/io/s3/s3.h \
 	src/io/s3/s3_wait.c \
 	src/io/s3/signature.c src/io/s3/signature.h \
-	src/io/s3/xml.c src/io/s3/xml.h \
 	src/io/sandbox/failures.c src/io/sandbox/failures.h \
 	src/io/sandbox/jail.c src/io/sandbox/jail.h \
 	src/io/sandbox/sandbox.c src/io/sandbox/sandbox.h \

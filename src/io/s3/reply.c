@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "io/s3/xml.h"
+#include "base/text/xml.h"
 
 #define QUOTE_MAX 160 /* bytes of one text of the store */
 
@@ -63,20 +63,35 @@ static enum err garbled(struct buf *why, const char *what)
 	return ERR_IO;
 }
 
+/* The root of the body if it has this name, in any namespace; or NULL. */
+static const struct xml_node *root_of(const struct io_http_response *response,
+				      const char *name, struct arena *arena)
+{
+	const struct xml_node *root =
+		xml_parse(slice_trim(buf_slice(&response->body)), arena);
+
+	return xml_is(root, NULL, name) ? root : NULL;
+}
+
+/* Empty if `parent` is NULL, or has no such child with plain text. */
+static struct slice text_of(const struct xml_node *parent, const char *name)
+{
+	const struct xml_node *child = xml_child(parent, NULL, name);
+
+	return child && !child->children ? child->text : SLICE_NONE;
+}
+
 /* ---- errors ---- */
 
-static void quote(struct slice error, const char *name, const char *lead,
-		  struct buf *why)
+static void quote(const struct xml_node *error, const char *name,
+		  const char *lead, struct buf *why)
 {
-	struct buf text = { 0 };
+	struct slice shown = slice_first(text_of(error, name), QUOTE_MAX);
 
-	if (s3_xml_text(s3_xml_find(error, name), &text) && text.len > 0) {
-		struct slice shown = slice_first(buf_slice(&text), QUOTE_MAX);
-
-		(void)slice_cut_end(&shown, '.');
-		buf_printf(why, "%s%.*s", lead, SLICE_FMT(shown));
-	}
-	buf_fini(&text);
+	if (shown.len == 0)
+		return;
+	(void)slice_cut_end(&shown, '.');
+	buf_printf(why, "%s%.*s", lead, SLICE_FMT(shown));
 }
 
 static enum err err_of_status(unsigned status)
@@ -91,10 +106,10 @@ static enum err err_of_status(unsigned status)
 
 static enum err read_error(const struct s3_request *request,
 			   const struct io_http_response *response,
+			   const struct xml_node *error,
 			   struct s3_result *result, struct buf *why)
 {
-	struct slice error = s3_xml_find(buf_slice(&response->body), "Error");
-	struct slice code = s3_xml_find(error, "Code");
+	struct slice code = text_of(error, "Code");
 	bool is_absent = response->status == 404 &&
 			 slice_eq(code, SLICE_LIT("NoSuchKey"));
 
@@ -129,21 +144,21 @@ static enum err read_error(const struct s3_request *request,
 	return err_of_status(response->status);
 }
 
-enum s3_doubt s3_reply_doubt(const struct s3_request *request,
-			     const struct io_http_response *response,
-			     struct slice *region_r)
+static enum s3_doubt find_doubt(const struct s3_request *request,
+				unsigned status, const struct xml_node *error,
+				struct buf *region_out)
 {
-	struct slice error = s3_xml_find(buf_slice(&response->body), "Error");
-	struct slice code = s3_xml_find(error, "Code");
-	unsigned status = response->status;
+	struct slice code = text_of(error, "Code");
+	struct slice region = text_of(error, "Region");
 
-	*region_r = s3_xml_find(error, "Region");
 	/* MinIO names its region in every error. */
 	if ((slice_eq(code, SLICE_LIT("AuthorizationHeaderMalformed")) ||
 	     slice_eq(code, SLICE_LIT("InvalidRegion"))) &&
-	    region_r->len > 0 && region_r->len <= S3_REGION_MAX &&
-	    s3_is_plain(*region_r, "-._"))
+	    region.len > 0 && region.len <= S3_REGION_MAX &&
+	    s3_is_plain(region, "-._")) {
+		buf_add_slice(region_out, region);
 		return S3_DOUBT_REGION;
+	}
 	/* Backblaze sends 501. Hetzner does not say what it sends. */
 	if (request->method == S3_PUT && request->if_absent &&
 	    (status == 400 || status == 405 || status == 501))
@@ -153,6 +168,19 @@ enum s3_doubt s3_reply_doubt(const struct s3_request *request,
 	     slice_eq(code, SLICE_LIT("AccessDenied"))))
 		return S3_DOUBT_PATH;
 	return S3_DOUBT_NONE;
+}
+
+enum s3_doubt s3_reply_doubt(const struct s3_request *request,
+			     const struct io_http_response *response,
+			     struct buf *region_out)
+{
+	struct arena arena = { 0 };
+	enum s3_doubt doubt =
+		find_doubt(request, response->status,
+			   root_of(response, "Error", &arena), region_out);
+
+	arena_fini(&arena);
+	return doubt;
 }
 
 /* ---- objects ---- */
@@ -246,40 +274,38 @@ static void read_class(struct slice name, struct s3_entry *entry)
 }
 
 /* `wanted` is the prefix in the bucket, and ends with the request's key. */
-static bool add_entry(struct slice content, struct slice wanted,
+static bool add_entry(const struct xml_node *item, struct slice wanted,
 		      const struct s3_request *request,
 		      struct s3_result *result)
 {
-	size_t skip = wanted.len - strlen(request->key);
+	struct slice key = text_of(item, "Key");
 	struct s3_entry entry = { 0 };
-	struct buf key = { 0 };
-	bool good = result->count < S3_PAGE_MAX &&
-		    s3_xml_text(s3_xml_find(content, "Key"), &key) &&
-		    key.len > 0 && slice_has_prefix(buf_slice(&key), wanted) &&
-		    slice_to_u64(s3_xml_find(content, "Size"), INT64_MAX,
-				 &entry.size) &&
-		    read_time(s3_xml_find(content, "LastModified"),
-			      &entry.modified_s);
 
-	if (good && is_wanted(request, buf_cstr(&key) + skip, entry.size)) {
-		entry.key = mem_dup(key.data + skip, key.len - skip);
-		read_class(s3_xml_find(content, "StorageClass"), &entry);
+	if (result->count == S3_PAGE_MAX || key.len == 0 ||
+	    !slice_has_prefix(key, wanted) ||
+	    !slice_to_u64(text_of(item, "Size"), INT64_MAX, &entry.size) ||
+	    !read_time(text_of(item, "LastModified"), &entry.modified_s))
+		return false;
+	key = slice_from(key, wanted.len - strlen(request->key));
+	entry.key = mem_dup(key.data, key.len);
+	read_class(text_of(item, "StorageClass"), &entry);
+	if (is_wanted(request, entry.key, entry.size))
 		result->entries[result->count++] = entry;
-	}
-	buf_fini(&key);
-	return good;
+	else
+		mem_free(entry.key);
+	return true;
 }
 
 /* If the store gives no token, the last key serves instead. */
-static bool set_next(struct slice list, const struct s3_request *request,
-		     struct s3_result *result)
+static bool set_next(const struct xml_node *list,
+		     const struct s3_request *request, struct s3_result *result)
 {
 	struct buf next = { 0 };
 	bool good;
 
 	buf_add_octet(&next, S3_PAGE_TOKEN);
-	good = s3_xml_text(s3_xml_find(list, "NextContinuationToken"), &next) &&
-	       next.len > 1;
+	buf_add_slice(&next, text_of(list, "NextContinuationToken"));
+	good = next.len > 1;
 	if (result->count > 0 && !good) {
 		buf_clear(&next);
 		buf_printf(&next, "%c%s", S3_PAGE_AFTER,
@@ -293,27 +319,24 @@ static bool set_next(struct slice list, const struct s3_request *request,
 }
 
 static enum err read_list(const struct s3_address *address,
-			  const struct s3_request *request, struct slice list,
-			  struct s3_result *result, struct buf *why)
+			  const struct s3_request *request,
+			  const struct xml_node *list, struct s3_result *result,
+			  struct buf *why)
 {
-	struct slice rest = list, truncated = s3_xml_find(list, "IsTruncated");
-	struct s3_element element;
+	struct slice truncated = text_of(list, "IsTruncated");
 	struct buf wanted = { 0 };
-	bool good = true;
+	bool good = !xml_child(list, NULL, "Error");
 
 	s3_address_add_key(address, request->key, &wanted);
 	result->entries = mem_zalloc(S3_PAGE_MAX, sizeof(*result->entries));
-	while (good && s3_xml_next(&rest, &element))
-		if (slice_eq(element.name, SLICE_LIT("Error")))
-			good = false;
-		else if (slice_eq(element.name, SLICE_LIT("Contents")))
-			good = add_entry(element.content, buf_slice(&wanted),
-					 request, result);
+	XML_FOREACH (list, item)
+		if (good && xml_is(item, NULL, "Contents"))
+			good = add_entry(item, buf_slice(&wanted), request,
+					 result);
 	buf_fini(&wanted);
-	if (good && rest.len == 0 &&
-	    (slice_eq(truncated, SLICE_LIT("false")) ||
-	     (slice_eq(truncated, SLICE_LIT("true")) &&
-	      set_next(list, request, result))))
+	if (good && (slice_eq(truncated, SLICE_LIT("false")) ||
+		     (slice_eq(truncated, SLICE_LIT("true")) &&
+		      set_next(list, request, result))))
 		return ERR_NONE;
 	s3_result_fini(result);
 	return garbled(why, "is not a valid listing");
@@ -332,6 +355,26 @@ static enum err read_failure(const struct s3_request *request,
 	return response->err == ERR_CLOSED || response->err == ERR_INVALID
 		       ? response->err
 		       : ERR_IO;
+}
+
+/* A listing, or else an error. */
+static enum err read_xml(const struct s3_address *address,
+			 const struct s3_request *request,
+			 const struct io_http_response *response,
+			 struct s3_result *result, struct buf *why)
+{
+	struct arena arena = { 0 };
+	const struct xml_node *list =
+		request->method == S3_LIST && response->status == 200
+			? root_of(response, "ListBucketResult", &arena)
+			: NULL;
+	enum err err = list ? read_list(address, request, list, result, why)
+			    : read_error(request, response,
+					 root_of(response, "Error", &arena),
+					 result, why);
+
+	arena_fini(&arena);
+	return err;
 }
 
 enum err s3_reply_read(const struct s3_address *address,
@@ -355,16 +398,13 @@ enum err s3_reply_read(const struct s3_address *address,
 			return ERR_NONE;
 		break;
 	case S3_LIST:
-		body = s3_xml_find(body, "ListBucketResult");
-		if (status == 200 && body.len > 0)
-			return read_list(address, request, body, result, why);
 		break;
 	case S3_DELETE:
 		if (status == 204 || (status == 200 && body.len == 0))
 			return ERR_NONE;
 		break;
 	}
-	return read_error(request, response, result, why);
+	return read_xml(address, request, response, result, why);
 }
 
 bool s3_reply_forbids_deleting(const struct io_http_response *response)

@@ -1,5 +1,5 @@
 /*
- * What a store's reply means. Pure.
+ * What a store's reply means. Pure; it needs xml_init.
  */
 #ifndef IO_S3_REPLY_H
 #define IO_S3_REPLY_H
@@ -33,14 +33,14 @@ enum err s3_reply_read(const struct s3_address *address,
 enum s3_doubt {
 	S3_DOUBT_NONE,
 	S3_DOUBT_CONDITION, /* If-None-Match */
-	S3_DOUBT_REGION,    /* it names another, which is in *region_r */
+	S3_DOUBT_REGION,    /* it names another */
 	S3_DOUBT_PATH,      /* it took a listing's path for an object's key */
 };
 
-/* *region_r borrows from the response. */
+/* With S3_DOUBT_REGION, it appends that region. */
 enum s3_doubt s3_reply_doubt(const struct s3_request *request,
 			     const struct io_http_response *response,
-			     struct slice *region_r);
+			     struct buf *region_out);
 
 /*
  * Whether the response shows a versioned bucket of SeaweedFS before 4.39. There

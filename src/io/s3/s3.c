@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "base/text/xml.h"
 #include "base/threads/mutex.h"
 #include "io/loop.h"
 #include "io/s3/credentials.h"
@@ -77,6 +78,7 @@ struct job {
 	struct s3_address address;
 	bool is_conditional;
 	bool was_told_region;
+	struct buf region; /* that the last refusal names */
 	/* The refusal of a listing that is now sent to the hosted address. */
 	enum err path_err;
 	struct buf path_why;
@@ -128,6 +130,7 @@ static void report(struct job *job, enum err err)
 	task_post(job->home, &job->call->task, job->done);
 	s3_payload_fini(&job->payload);
 	buf_fini(&job->why);
+	buf_fini(&job->region);
 	buf_fini(&job->path_why);
 	free_text(job->request.key);
 	free_text(job->request.after);
@@ -205,11 +208,9 @@ static void send_try(struct job *job);
 /* After a refusal. True: the request has changed, and is worth another try. */
 static bool adapt(struct job *job, enum err err)
 {
-	struct slice region;
-	enum s3_doubt doubt =
-		s3_reply_doubt(&job->request, &job->http.response, &region);
-
-	switch (doubt) {
+	buf_clear(&job->region);
+	switch (s3_reply_doubt(&job->request, &job->http.response,
+			       &job->region)) {
 	case S3_DOUBT_NONE:
 		break;
 	case S3_DOUBT_CONDITION:
@@ -222,7 +223,7 @@ static bool adapt(struct job *job, enum err err)
 			break;
 		job->was_told_region = true;
 		buf_clear(&job->s3->named_region);
-		buf_add_slice(&job->s3->named_region, region);
+		buf_add_slice(&job->s3->named_region, buf_slice(&job->region));
 		return true;
 	case S3_DOUBT_PATH:
 		if (!job->address.may_be_hosted)
@@ -479,6 +480,7 @@ struct s3 *s3_open(const struct s3_config *config)
 {
 	struct s3 *s3 = mem_zalloc(1, sizeof(*s3));
 
+	xml_init();
 	s3->config = *config;
 	s3->config.url = copy_text(config->url);
 	s3->config.credentials_file = copy_text(config->credentials_file);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/panic.h"
+#include "base/text/xml.h"
 #include "io/s3/reply.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -20,11 +21,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct s3_address address;
 	struct buf why = { 0 };
 	uint64_t kind, status;
-	struct slice region;
+	struct buf region = { 0 };
 
 	if (!slice_to_u64(slice_cut(&head, ' '), 7, &kind) ||
 	    !slice_to_u64(slice_cut(&head, ' '), 999, &status))
 		return 0;
+	xml_init();
 	request.method = (enum s3_method)(kind % 4);
 	request.length = kind / 4 * 3;
 	response.status = (unsigned)status;
@@ -33,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	buf_add_slice(&response.body, body);
 	MUST(!s3_address_parse("https://host/bucket/p", &address));
 	if (s3_reply_doubt(&request, &response, &region) == S3_DOUBT_REGION)
-		MUST(s3_is_plain(region, "-._"));
+		MUST(s3_is_plain(buf_slice(&region), "-._"));
 	result.err =
 		s3_reply_read(&address, &request, &response, &result, &why);
 	if (result.err)
@@ -46,5 +48,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	s3_result_fini(&result);
 	buf_fini(&response.body);
 	buf_fini(&why);
+	buf_fini(&region);
 	return 0;
 }

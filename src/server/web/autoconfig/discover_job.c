@@ -10,13 +10,9 @@ static bool find_address(struct sandbox_job *job, struct buf *result)
 {
 	struct arena arena = { 0 };
 	const struct xml_node *root, *request, *address;
-	struct xml_parser *parser;
 
 	xml_init();
-	parser = xml_parser_new(&arena);
-	root = xml_parser_feed(parser, job->input) ? xml_parser_end(parser)
-						   : NULL;
-	xml_parser_free(&parser);
+	root = xml_parse(job->input, &arena);
 	request = root ? xml_child(root, NS_OUTLOOK_REQUEST, "Request") : NULL;
 	if (request) {
 		address =

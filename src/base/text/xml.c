@@ -4,7 +4,7 @@
  * The library's time for one tag is quadratic in its attributes. It therefore
  * gets small pieces, and must report something every XML_TAG_MAX bytes.
  */
-#include "dav/xml.h"
+#include "base/text/xml.h"
 
 #include <libxml/parser.h>
 
@@ -264,13 +264,21 @@ size_t xml_parser_pending(const struct xml_parser *parser)
 	return parser->text.cap;
 }
 
+const struct xml_node *xml_parse(struct slice text, struct arena *arena)
+{
+	struct xml_parser *parser = xml_parser_new(arena);
+	const struct xml_node *root =
+		xml_parser_feed(parser, text) ? xml_parser_end(parser) : NULL;
+
+	xml_parser_free(&parser);
+	return root;
+}
+
 bool xml_is_element(struct slice text)
 {
 	struct arena arena = { 0 };
-	struct xml_parser *parser = xml_parser_new(&arena);
-	bool valid = xml_parser_feed(parser, text) && xml_parser_end(parser);
+	bool valid = xml_parse(text, &arena) != NULL;
 
-	xml_parser_free(&parser);
 	arena_fini(&arena);
 	return valid;
 }
@@ -280,7 +288,7 @@ bool xml_is_element(struct slice text)
 bool xml_is(const struct xml_node *node, const char *ns, const char *name)
 {
 	return node && strcmp(node->name, name) == 0 &&
-	       strcmp(node->ns, ns) == 0;
+	       (!ns || strcmp(node->ns, ns) == 0);
 }
 
 const struct xml_node *xml_child(const struct xml_node *node, const char *ns,
