@@ -43,6 +43,12 @@ static uint64_t period_ms(const struct job_type *type)
 	return type->every_ms ? tuned_ms(type, type->every_ms) : 0;
 }
 
+static uint64_t own_period_ms(struct job *job)
+{
+	return job->type->period_ms ? job->type->period_ms(job)
+				    : period_ms(job->type);
+}
+
 static uint64_t gather_ms(const struct job_type *type)
 {
 	return type->every_ms ? type->gather_ms
@@ -67,10 +73,10 @@ static uint64_t rest_ms(const struct job *job)
 }
 
 /* From the end of a run to the next, if nothing asks for one. */
-static uint64_t delay_ms(const struct job *job)
+static uint64_t delay_ms(struct job *job)
 {
 	const struct job_type *type = job->type;
-	uint64_t every_ms = period_ms(type);
+	uint64_t every_ms = own_period_ms(job);
 	uint64_t ms = JOB_NEVER;
 
 	if (job->err && (type->retry_ms || !every_ms))
@@ -343,12 +349,13 @@ struct job *job_start(struct node *node, const struct job_type *type)
 	job->state = job;
 	job->asked_ms = JOB_NEVER;
 	flow_init(&job->flow, node, node->main, job);
-	job_run_within(job, type->first_ms ? type->first_ms : period_ms(type));
+	job_run_within(job,
+		       type->first_ms ? type->first_ms : own_period_ms(job));
 	if (type->init)
 		type->init(job);
 	*link_of(node, type) = job;
 	if (type->is_wanted || needs_lead(type))
-		events |= ROUSING;
+		events |= ROUSING | type->rouses;
 	for (enum node_event_kind kind = 0; kind < NODE_EVENT_KINDS; kind++)
 		if (events & 1U << kind)
 			node_subscribe(&node->events, kind, on_event, job);

@@ -62,10 +62,15 @@ struct job_type {
 	 * the settings change. So does one that needs a lead and has none.
 	 */
 	bool (*is_wanted)(struct job *job);
+	uint32_t rouses; /* further events that wake it only from that sleep */
 
 	uint64_t first_ms; /* from the start to the first run; 0: one period */
 	uint64_t every_ms; /* 0: only at the start, and when it is woken */
 	const char *knob;  /* in MURDER_TUNE: every_ms, or else gather_ms */
+
+	/* In place of every_ms. It is asked before `init`, and after each run.
+	 */
+	uint64_t (*period_ms)(struct job *job);
 
 	uint32_t wakes;     /* JOB_ON(LEADING) | ... */
 	uint64_t gather_ms; /* from a wake to its run; more wakes share that */
