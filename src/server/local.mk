@@ -46,6 +46,9 @@ include $(srcdir)/src/server/migration/migrate/compare/local.mk
 include $(srcdir)/src/server/certificate/local.mk
 include $(srcdir)/src/server/accounts/binding/local.mk
 include $(srcdir)/src/server/health/local.mk
+include $(srcdir)/src/server/copies/local.mk
+include $(srcdir)/src/server/mail/expiry/local.mk
+include $(srcdir)/src/server/sources/local.mk
 include $(srcdir)/src/server/objects/local.mk
 include $(srcdir)/src/server/offsite/local.mk
 include $(srcdir)/src/server/placement/local.mk

@@ -4,7 +4,7 @@
  *   check -> the file `detach` -> the file `node`
  *
  * The second write is the switch. murderd does the rest at its next start
- * (server/admin/copies/detacher.h).
+ * (server/copies/detacher.h).
  */
 #include <stdio.h>
 #include <string.h>

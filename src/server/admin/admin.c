@@ -22,6 +22,7 @@
 #include "server/admin/admin_row.h"
 #include "server/admin/admin_socket.h"
 #include "server/admin/mailboxes/admin_folder.h"
+#include "server/core/conn/own_command.h"
 #include "server/core/conn/server.h"
 
 struct admin {
@@ -452,6 +453,45 @@ void admin_outcome_unknown(struct admin_call *call)
 	call->unknown = true;
 }
 
+/* ---- for jobs (own_command.h) ---- */
+
+struct own_call {
+	struct admin_sink sink;
+	struct own_command command;
+	struct flow *flow;
+};
+
+static bool drop_items(struct admin_sink *sink unused_arg,
+		       const char *key unused_arg, json_t *items unused_arg)
+{
+	return true;
+}
+
+static void own_call_ended(struct admin_sink *sink, struct admin_reply *reply)
+{
+	struct own_call *own = container_of(sink, struct own_call, sink);
+	struct flow *flow = own->flow;
+
+	if (own->command.read)
+		own->command.read(flow, reply->err, reply->result, reply->text,
+				  reply->shortfall.count);
+	mem_free(own);
+	flow_resume(flow, reply->err);
+}
+
+static void run_own(struct flow *flow, const struct own_command *command)
+{
+	const struct admin_caller caller =
+		admin_operator(flow->node, command->by, NULL);
+	struct own_call *own = mem_alloc(sizeof(*own));
+
+	*own = (struct own_call){
+		{ .items = drop_items, .end = own_call_ended }, *command, flow
+	};
+	admin_run(&caller, command->name, command->args, &own->sink);
+	json_decref(command->args);
+}
+
 /* ---- life ---- */
 
 enum err admin_open(struct node *node, struct buf *why)
@@ -460,6 +500,7 @@ enum err admin_open(struct node *node, struct buf *why)
 	enum err err = admin_socket_open(node, why, &admin->socket);
 
 	list_init(&admin->calls);
+	node->server->own_command = run_own;
 	if (err)
 		mem_free(admin);
 	else

@@ -51,8 +51,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backends/admin_routes.c \
 	src/server/admin/backends/admin_way_back.c \
 	src/server/admin/backends/admin_way_back.h \
-	src/server/admin/copies/detacher.c src/server/admin/copies/detacher.h \
-	src/server/admin/copies/outbound.c src/server/admin/copies/outbound.h \
+	src/server/admin/copies/admin_outbound.c \
 	src/server/admin/dav/admin_dav.c src/server/admin/dav/admin_dav.h \
 	src/server/admin/dav/admin_dav_data.c \
 	src/server/admin/dav/admin_dav_deleted.c \

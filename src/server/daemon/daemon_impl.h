@@ -23,12 +23,9 @@ struct daemon {
 
 	/* Services that only events and the table in services.def reach */
 	struct object_reads *object_reads;
-	struct binder *binder; /* binds accounts to their users */
 	struct second_opinions *second_opinions;
-	struct expirer *expirer;   /* expunges old mail */
-	struct imports *imports;   /* catch-up of local replicas */
-	struct exports *exports;   /* catch-up of other nodes' replicas */
-	struct outbound *outbound; /* sets node->outbound_off */
+	struct imports *imports; /* catch-up of local replicas */
+	struct exports *exports; /* catch-up of other nodes' replicas */
 
 	struct cluster_clock *clock; /* node->clock, once it runs */
 };

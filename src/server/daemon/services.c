@@ -16,32 +16,17 @@
 #include "node/mesh/loopback.h"
 #include "node/objects/object_reads.h"
 #include "node/objects/objects.h"
-#include "server/admin/copies/detacher.h"
-#include "server/admin/copies/outbound.h"
-#include "server/health/late_watch.h"
-#include "server/health/outside.h"
-#include "server/health/stalls.h"
-#include "server/health/troubles.h"
-#include "server/admin/backup/changes.h"
-#include "server/offsite/offsite.h"
-#include "server/placement/balancer.h"
-#include "server/placement/placement.h"
 #include "server/accounts/binding/second_opinion.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/accounts/external/external.h"
 #include "server/accounts/foreign/gate.h"
-#include "server/admin/helpdesk/expirer.h"
 #include "server/protocols/imap/imap_service.h"
 #include "server/protocols/jmap/push/pusher.h"
 #include "server/accounts/sso/oauth.h"
 #include "server/accounts/login/client_login.h"
 #include "server/core/outbound/authzid_check.h"
-#include "server/objects/bucket_watch.h"
-#include "server/objects/mover.h"
 #include "server/admin/runtime/sessions.h"
 #include "server/mail/mailbox/mail_service.h"
-#include "server/admin/sources/follower.h"
-#include "server/accounts/binding/binder.h"
 
 static void no_stop(const void *service unused_arg)
 {
@@ -61,11 +46,6 @@ static struct cluster_clock *run_clock(struct node *node)
 {
 	cluster_clock_start(node->clock);
 	return node->clock;
-}
-
-static struct offsite *run_offsite(struct node *node)
-{
-	return offsite_new(node, changes_keep);
 }
 
 /* Tests lead channels and queries to this node itself. */

@@ -42,9 +42,7 @@ static void add_subject(const struct node *node,
 		buf_printf(out, "mailbox %" PRIu64, subject->mailbox);
 }
 
-void check_crashed(const struct node *node,
-		   const struct trouble_facts *facts unused_arg,
-		   struct buf *out)
+void check_crashed(const struct node *node, struct buf *out)
 {
 	const struct crash_record *last = crashes_last();
 	unsigned count = crashes_count_recent();
@@ -63,9 +61,7 @@ void check_crashed(const struct node *node,
 	buf_add_str(out, ")");
 }
 
-void check_set_aside(const struct node *node,
-		     const struct trouble_facts *facts unused_arg,
-		     struct buf *out)
+void check_set_aside(const struct node *node, struct buf *out)
 {
 	struct in_hand last;
 	unsigned count = crashes_count_set_aside(&last);
@@ -81,8 +77,7 @@ void check_set_aside(const struct node *node,
 	buf_add_str(out, ")");
 }
 
-void check_jobs(const struct node *node,
-		const struct trouble_facts *facts unused_arg, struct buf *out)
+void check_jobs(const struct node *node, struct buf *out)
 {
 	const struct job_failures failures = job_failures_get();
 
@@ -94,9 +89,7 @@ void check_jobs(const struct node *node,
 	buf_add_str(out, ")");
 }
 
-void check_sandbox(const struct node *node unused_arg,
-		   const struct trouble_facts *facts unused_arg,
-		   struct buf *out)
+void check_sandbox(const struct node *node unused_arg, struct buf *out)
 {
 	const struct job_failures failures = job_failures_get();
 

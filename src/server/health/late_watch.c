@@ -1,5 +1,5 @@
 /*
- * timer -> forget what was fetched -> search the next old copy -> timer
+ * Each run searches the next old copy, and a round is one run for each.
  *
  * The round stops at the first tree with late mail, and goes on from there when
  * its marks change, as `migrate late` has then run. Servers punish failed
@@ -10,22 +10,20 @@
 
 #include "base/digest.h"
 #include "base/fault.h"
-#include "base/mem.h"
 #include "base/slice_set.h"
 #include "base/text/printable.h"
 #include "node/core/node_read.h"
-#include "server/core/conn/server.h"
+#include "node/flow/job.h"
 #include "server/migration/migrate/late_mail.h"
 
-#define ROUND_MS TUNED(late_round_ms, 10 * 60 * 1000) /* between two rounds */
-#define STEP_MS 1000                                  /* between two trees */
+#define ROUND_MS 600000 /* between two rounds */
+#define STEP_MS 1000    /* between two trees */
 #define VISITS_MAX 1000 /* records that one step passes over */
 #define FAILURES_MAX 3  /* in a row: more than a disabled user or a restart */
 
 struct late_watch {
-	struct node *node;
-	struct timer timer;
-	bool stopped;
+	struct job job;
+	bool backs_off;           /* after this run */
 	struct slice_set refused; /* roots */
 	bool has_searched;        /* a tree, in this round */
 	unsigned failures;        /* in a row */
@@ -43,26 +41,14 @@ struct late_watch {
 	uint64_t found_ms; /* monotonic */
 };
 
-static uint64_t now_ms(const struct late_watch *watch)
+static uint64_t round_ms(void)
 {
-	return clock_mono_ms(io_loop_clock(watch->node->main));
+	return TUNED(late_round_ms, ROUND_MS);
 }
 
-static void rest(struct late_watch *watch, uint64_t ms)
+static bool may_search(const struct node *node)
 {
-	if (!watch->stopped)
-		timer_set(io_loop_timers(watch->node->main), &watch->timer, ms);
-}
-
-static bool is_wanted(struct node *node)
-{
-	struct replica *directory = node_replica(node, 0);
-	struct replica_status status;
-
-	if (!directory || node->outbound_off)
-		return false;
-	replica_get_status(directory, &status);
-	return status.leader;
+	return node_leads(node, 0) && !node->outbound_off;
 }
 
 static struct slice key_of(const uint64_t *root)
@@ -86,7 +72,7 @@ static void searched(void *owner, enum err err, const char *why)
 	watch->search = NULL;
 	watch->has_late_mail =
 		watch->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0;
-	watch->found_ms = now_ms(watch);
+	watch->found_ms = job_now_ms(&watch->job);
 	finding_set_fini(&watch->findings);
 	watch->has_searched |= !err;
 	watch->failures = err ? watch->failures + 1 : 0;
@@ -96,16 +82,16 @@ static void searched(void *owner, enum err err, const char *why)
 			      &watch->why);
 	if (watch->limits.was_refused)
 		(void)slice_set_add(&watch->refused, key_of(&watch->root));
-	rest(watch, (err || watch->limits.was_refused) && !watch->has_late_mail
-			    ? ROUND_MS
-			    : STEP_MS);
+	watch->backs_off =
+		(err || watch->limits.was_refused) && !watch->has_late_mail;
+	flow_resume(&watch->job.flow, err);
 }
 
 static void start_search(struct late_watch *watch, struct store_txn *txn,
 			 const struct old_copy *copy)
 {
 	const struct late_mail_request request = {
-		.node = watch->node,
+		.node = watch->job.node,
 		.copy = copy,
 		.findings = &watch->findings,
 		.limits_r = &watch->limits,
@@ -162,42 +148,39 @@ static void search_next(struct late_watch *watch, struct store_txn *txn)
 }
 
 /* The mail may also have been expunged there, so it is checked now and then. */
-static void step(struct late_watch *watch, struct store_txn *txn)
+static enum err choose(struct flow *flow, struct store_txn *txn)
 {
+	struct late_watch *watch = flow->owner;
 	struct old_copy copy;
 
 	if (!watch->has_late_mail || !old_copy_find(txn, watch->root, &copy)) {
 		watch->has_late_mail = false;
 		search_next(watch, txn);
 	} else if (hash_marks(txn, &copy) != watch->marks ||
-		   now_ms(watch) - watch->found_ms >= ROUND_MS) {
+		   job_now_ms(&watch->job) - watch->found_ms >= round_ms()) {
 		start_search(watch, txn, &copy);
 	}
+	return ERR_NONE;
 }
 
-static void timer_fired(struct timer *timer)
+static struct flow_next search(struct flow *flow)
 {
-	struct late_watch *watch =
-		container_of(timer, struct late_watch, timer);
-	struct store_txn *txn;
+	struct late_watch *watch = flow->owner;
+	enum err err = flow_read(flow, 0, choose);
 
-	if (is_wanted(watch->node) && node_read_begin(watch->node, 0, &txn)) {
-		step(watch, txn);
-		store_end(&txn);
-	} else {
-		watch->has_late_mail = false;
-		watch->failures = 0;
-		watch->root = 0;
-	}
-	if (!watch->search)
-		rest(watch, watch->root == 0 ? ROUND_MS : STEP_MS);
+	watch->backs_off = false;
+	return watch->search ? flow_wait(FLOW_DONE) : flow_end(flow, err);
 }
 
-void late_watch_check(const struct node *node,
-		      const struct trouble_facts *facts unused_arg,
-		      struct buf *out)
+static const struct flow_step steps[] = {
+	{ "search an old copy", search, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("late mail", steps);
+
+void late_watch_check(const struct node *node, struct buf *out)
 {
-	const struct late_watch *watch = node->server->late_watch;
+	const struct late_watch *watch = job_state(node, &late_watch_job);
 
 	if (watch && watch->has_late_mail)
 		buf_printf(out,
@@ -213,8 +196,8 @@ static bool is_blind(const struct late_watch *watch)
 	struct store_txn *txn;
 	bool is_watched;
 
-	if (watch->failures < FAILURES_MAX || !is_wanted(watch->node) ||
-	    !node_read_begin(watch->node, 0, &txn))
+	if (watch->failures < FAILURES_MAX || !may_search(watch->job.node) ||
+	    !node_read_begin(watch->job.node, 0, &txn))
 		return false;
 	is_watched = directory_backend_find(txn, buf_slice(&watch->backend),
 					    &backend) &&
@@ -223,11 +206,9 @@ static bool is_blind(const struct late_watch *watch)
 	return is_watched;
 }
 
-void late_watch_check_searches(const struct node *node,
-			       const struct trouble_facts *facts unused_arg,
-			       struct buf *out)
+void late_watch_check_searches(const struct node *node, struct buf *out)
 {
-	const struct late_watch *watch = node->server->late_watch;
+	const struct late_watch *watch = job_state(node, &late_watch_job);
 
 	if (watch && is_blind(watch))
 		buf_printf(out,
@@ -237,38 +218,59 @@ void late_watch_check_searches(const struct node *node,
 			   SLICE_FMT(buf_slice(&watch->why)));
 }
 
-struct late_watch *late_watch_new(struct node *node)
+static enum err find_backends(struct flow *flow unused_arg,
+			      struct store_txn *txn)
 {
-	struct late_watch *watch = mem_zalloc(1, sizeof(*watch));
-
-	watch->node = node;
-	timer_init(&watch->timer, timer_fired);
-	rest(watch, ROUND_MS);
-	return watch;
+	return directory_has_backends(txn) ? ERR_NONE : ERR_END;
 }
 
-void late_watch_stop(struct late_watch *watch)
+static bool is_wanted(struct job *job)
 {
-	watch->stopped = true;
-	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
+	struct late_watch *watch = job->state;
+
+	if (may_search(job->node) &&
+	    (watch->has_late_mail ||
+	     flow_read(&job->flow, 0, find_backends) != ERR_END))
+		return true;
+	watch->has_late_mail = false;
+	watch->failures = 0;
+	watch->root = 0;
+	return false;
+}
+
+static uint64_t pause_ms(struct job *job)
+{
+	const struct late_watch *watch = job->state;
+
+	return watch->backs_off || watch->root == 0 ? round_ms() : STEP_MS;
+}
+
+static void stop_search(struct job *job)
+{
+	const struct late_watch *watch = job->state;
+
 	late_mail_stop(watch->search);
 }
 
-bool late_watch_is_busy(const struct late_watch *watch)
+static void late_watch_fini(struct job *job)
 {
-	return watch->search != NULL;
-}
+	struct late_watch *watch = job->state;
 
-void late_watch_free(struct late_watch **watchp)
-{
-	struct late_watch *watch = *watchp;
-
-	*watchp = NULL;
-	if (!watch)
-		return;
 	slice_set_fini(&watch->refused);
 	buf_fini(&watch->name);
 	buf_fini(&watch->backend);
 	buf_fini(&watch->why);
-	mem_free(watch);
 }
+
+const struct job_type late_watch_job = {
+	.name = "late-mail",
+	JOB_STATE(struct late_watch),
+	.table = &table,
+	.is_wanted = is_wanted,
+	.rouses = JOB_ON(DIRECTORY_ADVANCED) | JOB_ON(OUTBOUND_CHANGED),
+	.period_ms = pause_ms,
+	.gather_ms = ROUND_MS,
+	.knob = "late_round_ms",
+	.stop = stop_search,
+	.fini = late_watch_fini,
+};

@@ -7,13 +7,7 @@
 
 #include "server/health/trouble_checks.h"
 
-struct late_watch;
-
-/* The service. It may be freed once it is stopped and no longer busy. */
-struct late_watch *late_watch_new(struct node *node);
-void late_watch_stop(struct late_watch *watch);
-bool late_watch_is_busy(const struct late_watch *watch);
-void late_watch_free(struct late_watch **watchp);
+extern const struct job_type late_watch_job;
 
 /* Names the tree in which the last search has found late mail. */
 trouble_check_fn late_watch_check;

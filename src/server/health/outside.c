@@ -5,11 +5,10 @@
 #include "server/health/outside.h"
 
 #include "base/fault.h"
-#include "base/mem.h"
+#include "base/panic.h"
 #include "base/timer_repeat.h"
-#include "node/core/node_read.h"
+#include "node/flow/job.h"
 #include "server/health/outside_probe.h"
-#include "server/core/conn/server.h"
 
 #define TICK_MS 500
 #define REFUSED_INTERVALS 4 /* until the next probe, after a refused login */
@@ -30,8 +29,7 @@ enum {
 };
 
 struct outside {
-	struct node *node;
-	struct timer timer;
+	struct job job;
 	struct outside_probe probes[SERVICE_COUNT];
 };
 
@@ -54,99 +52,134 @@ void outside_probe_note_smtp(struct outside_probe *probe, const char *text)
 	probe->login_refused |= strstr(text, ": 535") != NULL;
 }
 
-void outside_probe_end(struct outside_probe *probe)
+enum {
+	WORK,
+	CONNECT
+};
+
+static enum err work(struct flow *flow)
 {
-	buf_fini(&probe->failures);
-	probe->failures = probe->found;
-	probe->found = (struct buf){ 0 };
-	probe->state = NULL;
-	probe->step = PROBE_IDLE;
-	probe->ended_ms = clock_mono_ms(io_loop_clock(probe->node->main));
+	struct outside_probe *probe = flow->owner;
+
+	probe->service->work(probe);
+	return ERR_NONE;
+}
+
+static struct flow_next begin(struct flow *flow)
+{
+	struct outside_probe *probe = flow->owner;
+
+	probe->settings = probe->node->settings;
+	probe->is_due = false;
+	probe->login_refused = false;
+	if (probe->service->begin)
+		probe->service->begin(probe);
+	if (!probe->service->work)
+		return flow_go(flow, CONNECT);
+	if (!probe->thread)
+		probe->thread = io_pool_new("probe", 1);
+	return flow_on(flow, io_pool_executor(probe->thread), work, CONNECT);
 }
 
 static void cancel_if_stopped(struct outside_probe *probe)
 {
-	if (probe->stopped && probe->step == PROBE_CONNECTING)
+	if (probe->stopped && probe->connects && probe->service->cancel)
 		probe->service->cancel(probe);
 }
 
-static void worked(struct task *task)
+static struct flow_next connect_to(struct flow *flow)
 {
-	struct outside_probe *probe =
-		container_of(task, struct outside_probe, task);
+	struct outside_probe *probe = flow->owner;
 
-	probe->step = PROBE_CONNECTING;
-	if (probe->service->connect)
-		probe->service->connect(probe);
-	else
-		outside_probe_end(probe);
+	if (!probe->service->connect)
+		return flow_end(flow, ERR_NONE);
+	probe->connects = true;
+	probe->service->connect(probe);
 	cancel_if_stopped(probe);
+	return flow_wait(FLOW_DONE);
 }
 
-static void work(struct task *task)
+void outside_probe_end(struct outside_probe *probe)
 {
-	struct outside_probe *probe =
-		container_of(task, struct outside_probe, task);
-
-	probe->service->work(probe);
-	task_post(io_loop_executor(probe->node->main), task, worked);
+	MUST(probe->connects);
+	probe->connects = false;
+	flow_resume(&probe->flow, ERR_NONE);
 }
 
-static void start(struct outside_probe *probe)
+static const struct flow_step steps[] = {
+	[WORK] = { "prepare", begin, THEN(CONNECT), WAITS_LONG },
+	[CONNECT] = { "connect", connect_to, THEN_END, TAKES_ERRORS,
+		      WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("a probe", steps);
+
+static struct outside *outside_of(const struct node *node)
 {
-	probe->settings = probe->node->settings;
-	probe->is_due = false;
-	probe->login_refused = false;
-	probe->step = PROBE_WORKING;
-	if (probe->service->begin)
-		probe->service->begin(probe);
-	if (!probe->service->work) {
-		worked(&probe->task);
-		return;
-	}
-	if (!probe->thread)
-		probe->thread = io_pool_new("probe", 1);
-	task_post(io_pool_executor(probe->thread), &probe->task, work);
+	return job_state(node, &outside_job);
+}
+
+static void ended(struct flow *flow)
+{
+	struct outside_probe *probe = flow->owner;
+
+	buf_fini(&probe->failures);
+	probe->failures = probe->found;
+	probe->found = (struct buf){ 0 };
+	probe->state = NULL;
+	probe->ended_ms = job_now_ms(&outside_of(probe->node)->job);
 }
 
 /* ---- the schedule ---- */
 
-static void start_if_due(struct outside_probe *probe, struct store_txn *txn)
+static uint64_t interval_ms(const struct outside_probe *probe)
 {
-	const struct node *node = probe->node;
-	uint64_t wait_ms = TUNED(probe_ms, node->settings->probe_interval_ms);
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
+	uint64_t ms = TUNED(probe_ms, probe->node->settings->probe_interval_ms);
 
-	if (probe->step != PROBE_IDLE)
-		return;
 	if (probe->login_refused)
-		wait_ms *= REFUSED_INTERVALS;
-	else if (wait_ms > DOWN_MS &&
-		 (probe->is_down || (probe->service->seems_down &&
-				     probe->service->seems_down(node))))
-		wait_ms = DOWN_MS;
-	if (wait_ms == 0 ||
-	    (probe->service->is_outbound && node->outbound_off) ||
-	    !probe->service->is_wanted(node, txn)) {
-		buf_clear(&probe->failures);
-		probe->is_down = false;
-		probe->is_due = true;
-	} else if (probe->is_due || now_ms - probe->ended_ms >= wait_ms) {
-		start(probe);
-	}
+		return ms * REFUSED_INTERVALS;
+	if (ms > DOWN_MS &&
+	    (probe->is_down || outside_sources_seem_down(probe)))
+		return DOWN_MS;
+	return ms;
 }
 
-static void tick(struct timer *timer)
+/* ERR_END: no service is configured. */
+static enum err start_due(struct flow *flow, struct store_txn *txn)
 {
-	struct outside *outside = container_of(timer, struct outside, timer);
-	struct store_txn *txn;
+	struct outside *outside = flow->owner;
+	enum err err = ERR_END;
 
-	timer_repeat(io_loop_timers(outside->node->main), timer, TICK_MS);
-	if (!node_read_begin(outside->node, 0, &txn))
-		return;
-	for (size_t i = 0; i < SERVICE_COUNT; i++)
-		start_if_due(&outside->probes[i], txn);
-	store_end(&txn);
+	for (size_t i = 0; i < SERVICE_COUNT; i++) {
+		struct outside_probe *probe = &outside->probes[i];
+		const struct outside_service *service = probe->service;
+
+		if (flow_is_active(&probe->flow)) {
+			err = ERR_NONE;
+		} else if (interval_ms(probe) == 0 ||
+			   (service->is_outbound && flow->node->outbound_off) ||
+			   !service->is_wanted(probe, txn)) {
+			buf_clear(&probe->failures);
+			probe->is_down = false;
+			probe->is_due = true;
+		} else {
+			err = ERR_NONE;
+			if (probe->is_due ||
+			    outside->job.began_ms - probe->ended_ms >=
+				    interval_ms(probe))
+				flow_start(&probe->flow, &table, ended);
+		}
+	}
+	return err;
+}
+
+static enum err tick(struct job *job)
+{
+	enum err err = flow_read(&job->flow, 0, start_due);
+
+	if (err != ERR_END)
+		job_run_within(job, timer_repeat_ms(job->began_ms, TICK_MS));
+	return err;
 }
 
 static void on_reloaded(void *arg, const struct node_event *event unused_arg)
@@ -166,76 +199,88 @@ static void describe(const struct outside_probe *probe, struct buf *out)
 			   SLICE_FMT(buf_slice(&probe->failures)));
 }
 
-#define SERVICE_CHECK(name)                                                    \
-	void outside_check_##name(                                             \
-		const struct node *node,                                       \
-		const struct trouble_facts *facts unused_arg, struct buf *out) \
-	{                                                                      \
-		describe(&node->server->outside->probes[INDEX_##name], out);   \
+#define SERVICE_CHECK(name)                                                 \
+	void outside_check_##name(const struct node *node, struct buf *out) \
+	{                                                                   \
+		describe(&outside_of(node)->probes[INDEX_##name], out);     \
 	}
 
 OUTSIDE_SERVICES(SERVICE_CHECK)
 
 #define SERVICE_KIND(name) #name,
 
-const char *outside_next_down(const struct outside *outside, size_t *at)
+const char *outside_next_down(const struct node *node, size_t *at)
 {
 	static const char *const kinds[] = { OUTSIDE_SERVICES(SERVICE_KIND) };
 
 	for (; *at < SERVICE_COUNT; ++*at)
-		if (outside->probes[*at].is_down)
+		if (outside_of(node)->probes[*at].is_down)
 			return kinds[(*at)++];
 	return NULL;
 }
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-struct outside *outside_new(struct node *node)
+static void outside_init(struct job *job)
 {
 	static const struct outside_service *const services[] = {
 		OUTSIDE_SERVICES(SERVICE_ROW)
 	};
-	struct outside *outside = mem_zalloc(1, sizeof(*outside));
+	struct outside *outside = job->state;
+	struct node *node = job->node;
 
-	outside->node = node;
 	for (size_t i = 0; i < SERVICE_COUNT; i++) {
-		outside->probes[i].node = node;
-		outside->probes[i].service = services[i];
-		outside->probes[i].is_due = true;
+		struct outside_probe *probe = &outside->probes[i];
+
+		probe->node = node;
+		probe->service = services[i];
+		probe->is_due = true;
+		flow_init(&probe->flow, node, node->main, probe);
 	}
-	timer_init(&outside->timer, tick);
-	timer_set(io_loop_timers(node->main), &outside->timer, 0);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded,
 		       outside);
-	return outside;
 }
 
-void outside_stop(struct outside *outside)
+static void stop_probes(struct job *job)
 {
-	timer_stop(io_loop_timers(outside->node->main), &outside->timer);
+	struct outside *outside = job->state;
+
 	for (size_t i = 0; i < SERVICE_COUNT; i++) {
 		outside->probes[i].stopped = true;
 		cancel_if_stopped(&outside->probes[i]);
 	}
 }
 
-bool outside_is_busy(const struct outside *outside)
+static bool is_probing(struct job *job)
 {
+	const struct outside *outside = job->state;
+
 	for (size_t i = 0; i < SERVICE_COUNT; i++)
-		if (outside->probes[i].step != PROBE_IDLE)
+		if (flow_is_active(&outside->probes[i].flow))
 			return true;
 	return false;
 }
 
-void outside_free(struct outside **outsidep)
+static void outside_fini(struct job *job)
 {
-	struct outside *outside = *outsidep;
+	struct outside *outside = job->state;
 
-	*outsidep = NULL;
 	for (size_t i = 0; i < SERVICE_COUNT; i++) {
 		if (outside->probes[i].thread)
 			io_pool_free(&outside->probes[i].thread);
 		buf_fini(&outside->probes[i].failures);
 	}
-	mem_free(outside);
 }
+
+const struct job_type outside_job = {
+	.name = "outside-probes",
+	JOB_STATE(struct outside),
+	.run = tick,
+	.wakes = JOB_ON(RELOADED) | JOB_ON(SETTINGS_CHANGED) |
+		 JOB_ON(DIRECTORY_ADVANCED) | JOB_ON(OUTBOUND_CHANGED),
+	.gather_ms = TICK_MS,
+	.init = outside_init,
+	.stop = stop_probes,
+	.is_busy = is_probing,
+	.fini = outside_fini,
+};

@@ -8,18 +8,13 @@
 
 #include "server/health/trouble_checks.h"
 
-struct outside;
-
-struct outside *outside_new(struct node *node);
-void outside_stop(struct outside *outside);
-bool outside_is_busy(const struct outside *outside);
-void outside_free(struct outside **outsidep);
+extern const struct job_type outside_job;
 
 /*
  * The kind of trouble of the next account source that has no working server; or
  * NULL. `*at` is 0 at first.
  */
-const char *outside_next_down(const struct outside *outside, size_t *at);
+const char *outside_next_down(const struct node *node, size_t *at);
 
 /* What the last probe of each service has found. */
 trouble_check_fn outside_check_ldap;

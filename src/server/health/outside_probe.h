@@ -7,15 +7,18 @@
 #define SERVER_HEALTH_OUTSIDE_PROBE_H
 
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 
 struct outside_probe;
 
 struct outside_service {
 	const char *problem; /* the start of the trouble's text */
-	bool (*is_wanted)(const struct node *node, struct store_txn *directory);
+	bool (*is_wanted)(const struct outside_probe *probe,
+			  struct store_txn *directory);
 	bool is_outbound; /* not probed while outbound connections are off */
 	/* Each of these may be NULL. */
-	bool (*seems_down)(const struct node *node); /* to its users */
+	const struct source_driver *source;    /* of accounts */
+	const struct source_driver *passwords; /* a second one */
 	void (*begin)(struct outside_probe *probe);
 	void (*work)(struct outside_probe *probe);    /* may block */
 	void (*connect)(struct outside_probe *probe); /* leads to the end */
@@ -24,6 +27,7 @@ struct outside_service {
 
 struct outside_probe {
 	struct node *node;
+	const struct outside_service *service;
 	const struct settings *settings; /* at the start of this run */
 	void *state;                     /* the service's, during a run */
 	struct buf found;                /* failures of this run */
@@ -32,15 +36,10 @@ struct outside_probe {
 	atomic_bool stopped;
 
 	/* private */
-	const struct outside_service *service;
+	struct flow flow;
 	struct io_pool *thread; /* NULL until it is needed */
-	struct task task;
-	enum {
-		PROBE_IDLE,
-		PROBE_WORKING,
-		PROBE_CONNECTING
-	} step;
-	uint64_t ended_ms; /* monotonic */
+	bool connects;          /* from `connect` to outside_probe_end */
+	uint64_t ended_ms;      /* monotonic */
 	bool is_due;
 	struct buf failures; /* of the last run */
 };
@@ -51,6 +50,9 @@ void outside_probe_fail(struct outside_probe *probe, const char *fmt, ...)
 
 /* Sets login_refused if the text of an SMTP or LMTP failure shows that. */
 void outside_probe_note_smtp(struct outside_probe *probe, const char *text);
+
+/* Whether an account source of the service fails its users. */
+bool outside_sources_seem_down(const struct outside_probe *probe);
 
 /* After `connect`, or inside it. */
 void outside_probe_end(struct outside_probe *probe);

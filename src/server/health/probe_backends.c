@@ -41,10 +41,11 @@ struct attempts {
 };
 
 /* A witness cannot open the proxy passwords, even if it admits users. */
-static bool is_wanted(const struct node *node, struct store_txn *directory)
+static bool is_wanted(const struct outside_probe *probe,
+		      struct store_txn *directory)
 {
-	return directory_has_backends(directory) && !node->is_witness &&
-	       roles_admit_users(directory, node->identity.node);
+	return directory_has_backends(directory) && !probe->node->is_witness &&
+	       roles_admit_users(directory, probe->node->identity.node);
 }
 
 /* ---- the list; on the probe's thread ---- */

@@ -39,10 +39,17 @@ static struct source_state *state_of(const struct node *node,
 static bool seems_down(const struct node *node,
 		       const struct source_driver *source)
 {
-	const struct source_state *state = state_of(node, source);
+	const struct source_state *state =
+		source ? state_of(node, source) : NULL;
 
-	return source_servers_all_fail(&state->servers, 1) ||
-	       accepted_all_fail(&state->accepted);
+	return state && (source_servers_all_fail(&state->servers, 1) ||
+			 accepted_all_fail(&state->accepted));
+}
+
+bool outside_sources_seem_down(const struct outside_probe *probe)
+{
+	return seems_down(probe->node, probe->service->source) ||
+	       seems_down(probe->node, probe->service->passwords);
 }
 
 static void begin_visit(const struct node *node,
@@ -70,15 +77,14 @@ static void begin_visit(const struct node *node,
 	}
 }
 
-static void begin_visits(struct outside_probe *probe,
-			 const struct source_driver *users,
-			 const struct source_driver *passwords)
+static void begin_visits(struct outside_probe *probe)
 {
 	struct visits *visits = mem_zalloc(1, sizeof(*visits));
 
-	begin_visit(probe->node, users, &visits->users);
-	if (passwords)
-		begin_visit(probe->node, passwords, &visits->passwords);
+	begin_visit(probe->node, probe->service->source, &visits->users);
+	if (probe->service->passwords)
+		begin_visit(probe->node, probe->service->passwords,
+			    &visits->passwords);
 	probe->state = visits;
 }
 
@@ -153,11 +159,18 @@ static bool has_clients(const struct node *node, struct store_txn *directory)
 static bool wants(const struct source_driver *source, const struct node *node,
 		  struct store_txn *directory)
 {
-	if (source->plan(node->settings).count == 0)
+	if (!source || source->plan(node->settings).count == 0)
 		return false;
 	if (source->init)
 		source->init(node->settings);
 	return has_clients(node, directory);
+}
+
+static bool wants_sources(const struct outside_probe *probe,
+			  struct store_txn *directory)
+{
+	return wants(probe->service->source, probe->node, directory) ||
+	       wants(probe->service->passwords, probe->node, directory);
 }
 
 /* Over a new connection. */
@@ -227,96 +240,35 @@ static void probe_records(struct outside_probe *probe)
 			      &job);
 }
 
-static bool wants_sql(const struct node *node, struct store_txn *directory)
-{
-	return wants(&source_sql, node, directory);
-}
-
-static bool sql_seems_down(const struct node *node)
-{
-	return seems_down(node, &source_sql);
-}
-
-static void begin_sql(struct outside_probe *probe)
-{
-	begin_visits(probe, &source_sql, NULL);
-}
-
 const struct outside_service outside_sql = {
 	.problem = "an SQL database cannot be used",
-	.is_wanted = wants_sql,
-	.seems_down = sql_seems_down,
-	.begin = begin_sql,
+	.is_wanted = wants_sources,
+	.source = &source_sql,
+	.begin = begin_visits,
 	.work = probe_records,
 	.connect = end_visits,
 };
-
-static bool wants_file(const struct node *node, struct store_txn *directory)
-{
-	return wants(&source_passwd_file, node, directory);
-}
-
-static bool file_seems_down(const struct node *node)
-{
-	return seems_down(node, &source_passwd_file);
-}
-
-static void begin_file(struct outside_probe *probe)
-{
-	begin_visits(probe, &source_passwd_file, NULL);
-}
 
 const struct outside_service outside_passwd_file = {
 	.problem = "the passwd-file cannot be used",
-	.is_wanted = wants_file,
-	.seems_down = file_seems_down,
-	.begin = begin_file,
+	.is_wanted = wants_sources,
+	.source = &source_passwd_file,
+	.begin = begin_visits,
 	.work = probe_records,
 	.connect = end_visits,
 };
 
-static bool wants_http(const struct node *node, struct store_txn *directory)
-{
-	return wants(&source_http_user, node, directory) ||
-	       wants(&source_http_password, node, directory);
-}
-
-static bool http_seems_down(const struct node *node)
-{
-	return seems_down(node, &source_http_user) ||
-	       seems_down(node, &source_http_password);
-}
-
-static void begin_http(struct outside_probe *probe)
-{
-	begin_visits(probe, &source_http_user, &source_http_password);
-}
-
 const struct outside_service outside_http_lookup = {
 	.problem = "an HTTP server with accounts cannot be used",
-	.is_wanted = wants_http,
-	.seems_down = http_seems_down,
-	.begin = begin_http,
+	.is_wanted = wants_sources,
+	.source = &source_http_user,
+	.passwords = &source_http_password,
+	.begin = begin_visits,
 	.work = probe_records,
 	.connect = end_visits,
 };
 
 /* ---- LDAP ---- */
-
-static bool wants_ldap(const struct node *node, struct store_txn *directory)
-{
-	return wants(&source_ldap, node, directory);
-}
-
-static bool ldap_seems_down(const struct node *node)
-{
-	return seems_down(node, &source_ldap);
-}
-
-static void begin_ldap(struct outside_probe *probe)
-{
-	begin_visits(probe, &source_ldap, NULL);
-}
 
 static void probe_ldap(struct outside_probe *probe)
 {
@@ -334,28 +286,20 @@ static void probe_ldap(struct outside_probe *probe)
 
 const struct outside_service outside_ldap = {
 	.problem = "an LDAP server cannot be used",
-	.is_wanted = wants_ldap,
-	.seems_down = ldap_seems_down,
-	.begin = begin_ldap,
+	.is_wanted = wants_sources,
+	.source = &source_ldap,
+	.begin = begin_visits,
 	.work = probe_ldap,
 	.connect = end_visits,
 };
 
 /* ---- PAM ---- */
 
-static bool wants_pam(const struct node *node, struct store_txn *directory)
+static bool wants_pam(const struct outside_probe *probe,
+		      struct store_txn *directory)
 {
-	return node->settings->pam.service && has_clients(node, directory);
-}
-
-static bool pam_seems_down(const struct node *node)
-{
-	return seems_down(node, &source_pam);
-}
-
-static void begin_pam(struct outside_probe *probe)
-{
-	begin_visits(probe, &source_pam, NULL);
+	return probe->node->settings->pam.service &&
+	       has_clients(probe->node, directory);
 }
 
 static void probe_pam(struct outside_probe *probe)
@@ -384,8 +328,8 @@ static void add_last_login(struct outside_probe *probe)
 const struct outside_service outside_pam = {
 	.problem = "PAM cannot be used",
 	.is_wanted = wants_pam,
-	.seems_down = pam_seems_down,
-	.begin = begin_pam,
+	.source = &source_pam,
+	.begin = begin_visits,
 	.work = probe_pam,
 	.connect = add_last_login,
 };

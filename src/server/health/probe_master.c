@@ -17,13 +17,11 @@ struct master_probe {
 	bool logged_in;
 };
 
-static bool is_wanted(const struct node *node,
+static bool is_wanted(const struct outside_probe *probe,
 		      struct store_txn *directory unused_arg)
 {
-	struct replica_status status;
-
-	replica_get_status(node_directory(node), &status);
-	return node->settings->master_address && status.leader;
+	return probe->node->settings->master_address &&
+	       node_leads(probe->node, 0);
 }
 
 static void prepare(struct outside_probe *probe)

@@ -5,10 +5,11 @@
 #include "server/health/outside_probe.h"
 #include "server/mail/sieve/relay_send.h"
 
-static bool is_wanted(const struct node *node, struct store_txn *directory)
+static bool is_wanted(const struct outside_probe *probe,
+		      struct store_txn *directory)
 {
-	return node->settings->smtp.relay &&
-	       roles_store_mail(directory, node->identity.node);
+	return probe->node->settings->smtp.relay &&
+	       roles_store_mail(directory, probe->node->identity.node);
 }
 
 /* A 5xx to MAIL may concern only the probe's empty sender. */

@@ -9,10 +9,11 @@
 #include "server/accounts/sso/oauth_check.h"
 #include "server/core/conn/server.h"
 
-static bool wants_oauth(const struct node *node, struct store_txn *directory)
+static bool wants_oauth(const struct outside_probe *probe,
+			struct store_txn *directory)
 {
-	return sso_has_oauth(&node->settings->oauth) &&
-	       roles_admit_users(directory, node->identity.node);
+	return sso_has_oauth(&probe->node->settings->oauth) &&
+	       roles_admit_users(directory, probe->node->identity.node);
 }
 
 static void oauth_probed(void *probe, enum err err, const char *text)
@@ -32,22 +33,16 @@ static void probe_oauth(struct outside_probe *probe)
 	buf_fini(&header);
 }
 
-/* oauth_stop ends its requests. */
-static void cancel_oauth(struct outside_probe *probe unused_arg)
-{
-}
-
 const struct outside_service outside_oauth = {
 	.problem = "OAuth tokens cannot be checked",
 	.is_wanted = wants_oauth,
-	.connect = probe_oauth,
-	.cancel = cancel_oauth,
+	.connect = probe_oauth, /* oauth_stop ends its requests */
 };
 
-static bool wants_kerberos(const struct node *node,
+static bool wants_kerberos(const struct outside_probe *probe,
 			   struct store_txn *directory unused_arg)
 {
-	return node->settings->kerberos.keytab != NULL;
+	return probe->node->settings->kerberos.keytab != NULL;
 }
 
 static void probe_kerberos(struct outside_probe *probe)

@@ -1,5 +1,5 @@
 /*
- * timer -> read the tables (status thread) -> add the reports -> compare
+ * read the tables (status thread) -> add the reports -> compare
  *
  * Each round lists the unfinished changes with a mark of their progress
  * (progress_watch.h). The directory's leader watches those of the cluster, and
@@ -10,41 +10,39 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/plan/progress_watch.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
-#include "node/core/node.h"
+#include "node/flow/job.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/intents.h"
 #include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 
 #define STALL_MS TUNED(no_progress_ms, 60000)
-#define ROUND_MS (STALL_MS / PROGRESS_ROUNDS)
 
 /* The deletion after a user's move reports no progress. */
 #define MOVE_CLEANUP_ROUNDS (10 * PROGRESS_ROUNDS)
 
 struct stalls {
-	struct node *node;
-	struct timer timer;
-	struct task task;
-	bool busy;
-	bool stopped;
+	struct job job;
 	struct buf advancing; /* tokens of migrations, for the next round */
 	struct buf problems[PROGRESS_KINDS];
 
-	/* the thread's while busy */
+	/* the thread's during a run */
 	struct progress_watch watch;
 	struct arena arena;
 	struct plan_cluster cluster; /* empty unless this node leads */
 	uint64_t moves_after;
 	struct buf advanced; /* `advancing` when this round began */
 };
+
+static struct stalls *stalls_of(const struct node *node)
+{
+	return job_state(node, &stalls_job);
+}
 
 static bool has_token(const struct buf *tokens, uint64_t token)
 {
@@ -56,16 +54,16 @@ static bool has_token(const struct buf *tokens, uint64_t token)
 
 /* ---- the tables; on the status thread ---- */
 
-unsigned stalls_open_moves(struct stalls *stalls, struct store_txn *txn,
+unsigned stalls_open_moves(const struct node *node, struct store_txn *txn,
 			   struct directory_move *moves_r)
 {
-	return directory_moves(txn, &stalls->moves_after, moves_r);
+	return directory_moves(txn, &stalls_of(node)->moves_after, moves_r);
 }
 
 static void note_moves(struct stalls *stalls, struct store_txn *txn)
 {
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
-	unsigned count = stalls_open_moves(stalls, txn, moves);
+	unsigned count = stalls_open_moves(stalls->job.node, txn, moves);
 
 	for (unsigned i = 0; i < count; i++) {
 		const struct directory_move *move = &moves[i];
@@ -103,7 +101,7 @@ static void note_migrations(struct stalls *stalls, struct store_txn *txn)
 
 		if (has_token(&stalls->advanced, migration.token))
 			continue;
-		if (migration.node == stalls->node->identity.node ||
+		if (migration.node == stalls->job.node->identity.node ||
 		    (runner && runner->state == DIRECTORY_MEMBER_REMOVED))
 			progress_watch_note(
 				&stalls->watch, &change, "%s%.*s",
@@ -122,7 +120,7 @@ static void note_claims(struct stalls *stalls, uint32_t group,
 					  .group = group };
 	struct claims_count count = { 0 };
 
-	claims_count(txn, node_time_ms(stalls->node), &count);
+	claims_count(txn, node_time_ms(stalls->job.node), &count);
 	change.left = count.open_long;
 	if (change.left > 0)
 		progress_watch_note(&stalls->watch, &change,
@@ -150,23 +148,24 @@ static void read_replica(struct stalls *stalls, struct replica *replica)
 	store_end(&txn);
 }
 
-static void compare(struct task *task);
-
-static void read_tables(struct task *task)
+static enum err read_tables(struct flow *flow)
 {
-	struct stalls *stalls = container_of(task, struct stalls, task);
-	const struct node *node = stalls->node;
-
-	for (unsigned i = 0; i < node->group_count; i++)
-		read_replica(stalls, node_group(node, i)->replica);
-	task_post(io_loop_executor(node->main), task, compare);
+	for (unsigned i = 0; i < flow->node->group_count; i++)
+		read_replica(flow->owner, node_group(flow->node, i)->replica);
+	return ERR_NONE;
 }
 
 /* ---- rounds ---- */
 
+enum {
+	READ,
+	COMPARE
+};
+
 static void note_intents(struct stalls *stalls)
 {
-	const struct intents_failure failure = intents_failing(stalls->node);
+	const struct intents_failure failure =
+		intents_failing(stalls->job.node);
 	const struct progress_change change = {
 		.kind = PROGRESS_CLEANUP,
 		.id = failure.id,
@@ -180,18 +179,26 @@ static void note_intents(struct stalls *stalls)
 				    err_text(failure.err));
 }
 
-static void compare(struct task *task)
+static struct flow_next begin_round(struct flow *flow)
 {
-	struct stalls *stalls = container_of(task, struct stalls, task);
-	struct node *node = stalls->node;
+	struct stalls *stalls = flow->owner;
+
+	buf_fini(&stalls->advanced);
+	stalls->advanced = stalls->advancing;
+	stalls->advancing = (struct buf){ 0 };
+	return flow_on(flow, troubles_executor(flow->node->server->troubles),
+		       read_tables, COMPARE);
+}
+
+static struct flow_next compare(struct flow *flow)
+{
+	struct stalls *stalls = flow->owner;
+	struct node *node = flow->node;
 	struct plan plan;
 
-	stalls->busy = false;
-	if (stalls->stopped)
-		return;
 	if (stalls->cluster.group_count > 0) {
 		reports_fill(node->reports, &stalls->cluster,
-			     clock_mono_ms(io_loop_clock(node->main)) -
+			     job_now_ms(&stalls->job) -
 				     reports_listened_ms(node->reports),
 			     &stalls->arena);
 		plan_make(&stalls->cluster, &plan, &stalls->arena);
@@ -201,23 +208,20 @@ static void compare(struct task *task)
 	progress_watch_end_round(&stalls->watch, stalls->problems);
 	stalls->cluster = (struct plan_cluster){ 0 };
 	arena_clear(&stalls->arena);
-	timer_repeat(io_loop_timers(node->main), &stalls->timer, ROUND_MS);
+	return flow_end(flow, ERR_NONE);
 }
 
-static void begin_round(struct timer *timer)
-{
-	struct stalls *stalls = container_of(timer, struct stalls, timer);
+static const struct flow_step steps[] = {
+	[READ] = { "read the tables", begin_round, THEN(COMPARE), WAITS_LONG },
+	[COMPARE] = { "compare the progress", compare, THEN_END },
+};
 
-	stalls->busy = true;
-	buf_fini(&stalls->advanced);
-	stalls->advanced = stalls->advancing;
-	stalls->advancing = (struct buf){ 0 };
-	task_post(troubles_executor(stalls->node->server->troubles),
-		  &stalls->task, read_tables);
-}
+static const struct flow_table table = FLOW_TABLE("stalled changes", steps);
 
-void stalls_note_migrated(struct stalls *stalls, uint64_t token)
+void stalls_note_migrated(const struct node *node, uint64_t token)
 {
+	struct stalls *stalls = stalls_of(node);
+
 	if (!has_token(&stalls->advancing, token))
 		buf_add(&stalls->advancing, &token, sizeof(token));
 }
@@ -230,12 +234,10 @@ static void describe(const struct buf *list, const char *subject,
 			   SLICE_FMT(buf_slice(list)));
 }
 
-#define STALL_CHECK(name, kind, subject)                                       \
-	void stalls_check_##name(const struct node *node,                      \
-				 const struct trouble_facts *facts unused_arg, \
-				 struct buf *out)                              \
-	{                                                                      \
-		describe(&node->server->stalls->problems[kind], subject, out); \
+#define STALL_CHECK(name, kind, subject)                                   \
+	void stalls_check_##name(const struct node *node, struct buf *out) \
+	{                                                                  \
+		describe(&stalls_of(node)->problems[kind], subject, out);  \
 	}
 
 STALL_CHECK(membership, PROGRESS_MEMBERSHIP, "a change of members or replicas")
@@ -245,39 +247,29 @@ STALL_CHECK(migration, PROGRESS_MIGRATION, "a migration")
 STALL_CHECK(cleanup, PROGRESS_CLEANUP,
 	    "the work after a delete, undelete, rename or MOVE")
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-struct stalls *stalls_new(struct node *node)
+static uint64_t round_ms(struct job *job unused_arg)
 {
-	struct stalls *stalls = mem_zalloc(1, sizeof(*stalls));
-
-	stalls->node = node;
-	timer_init(&stalls->timer, begin_round);
-	timer_set(io_loop_timers(node->main), &stalls->timer, ROUND_MS);
-	return stalls;
+	return STALL_MS / PROGRESS_ROUNDS;
 }
 
-void stalls_stop(struct stalls *stalls)
+static void stalls_fini(struct job *job)
 {
-	stalls->stopped = true;
-	timer_stop(io_loop_timers(stalls->node->main), &stalls->timer);
-}
+	struct stalls *stalls = job->state;
 
-bool stalls_is_busy(const struct stalls *stalls)
-{
-	return stalls->busy;
-}
-
-void stalls_free(struct stalls **stallsp)
-{
-	struct stalls *stalls = *stallsp;
-
-	*stallsp = NULL;
 	for (size_t i = 0; i < PROGRESS_KINDS; i++)
 		buf_fini(&stalls->problems[i]);
 	buf_fini(&stalls->advancing);
 	buf_fini(&stalls->advanced);
 	progress_watch_fini(&stalls->watch);
 	arena_fini(&stalls->arena);
-	mem_free(stalls);
 }
+
+const struct job_type stalls_job = {
+	.name = "stalled-changes",
+	JOB_STATE(struct stalls),
+	.table = &table,
+	.period_ms = round_ms,
+	.fini = stalls_fini,
+};

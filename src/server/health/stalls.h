@@ -8,19 +8,15 @@
 #include "server/health/trouble_checks.h"
 
 struct directory_move;
-struct stalls;
 struct store_txn;
 
-struct stalls *stalls_new(struct node *node);
-void stalls_stop(struct stalls *stalls);
-bool stalls_is_busy(const struct stalls *stalls);
-void stalls_free(struct stalls **stallsp);
+extern const struct job_type stalls_job;
 
 /* The migration or import with this token has copied something. */
-void stalls_note_migrated(struct stalls *stalls, uint64_t token);
+void stalls_note_migrated(const struct node *node, uint64_t token);
 
 /* directory_moves without the intents seen before. On the status thread. */
-unsigned stalls_open_moves(struct stalls *stalls, struct store_txn *txn,
+unsigned stalls_open_moves(const struct node *node, struct store_txn *txn,
 			   struct directory_move *moves_r);
 
 trouble_check_fn stalls_check_membership;

@@ -106,13 +106,12 @@ bool trouble_disk_is_full(const struct node *node)
 	return stats.full || groups_where(node, lacks_disk).count > 0;
 }
 
-void check_disk_full(const struct node *node, const struct trouble_facts *facts,
-		     struct buf *out)
+void check_disk_full(const struct node *node, struct buf *out)
 {
 	bool of_bodies =
 		node->settings->bodies && body_store_is_full(node->bodies);
-	uint64_t bytes =
-		of_bodies ? facts->disk_free.bodies : facts->disk_free.data;
+	uint64_t bytes = of_bodies ? trouble_facts(node)->disk_free.bodies
+				   : trouble_facts(node)->disk_free.data;
 
 	if (!trouble_disk_is_full(node))
 		return;
@@ -133,9 +132,7 @@ void check_disk_full(const struct node *node, const struct trouble_facts *facts,
 	buf_add_str(out, ")");
 }
 
-void check_map_full(const struct node *node,
-		    const struct trouble_facts *facts unused_arg,
-		    struct buf *out)
+void check_map_full(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, map_is_full);
 
@@ -156,9 +153,7 @@ static bool map_is_filling(const struct node *node, struct replica *replica,
 	       !map_is_full(node, replica, status);
 }
 
-void check_map_filling(const struct node *node,
-		       const struct trouble_facts *facts unused_arg,
-		       struct buf *out)
+void check_map_filling(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, map_is_filling);
 
@@ -181,9 +176,7 @@ static bool stalls(const struct node *node unused_arg,
 	return status->stalls;
 }
 
-void check_disk_stalled(const struct node *node,
-			const struct trouble_facts *facts unused_arg,
-			struct buf *out)
+void check_disk_stalled(const struct node *node, struct buf *out)
 {
 	if (disk_health_is_stalled(node->disk_health))
 		buf_printf(out,
@@ -197,24 +190,18 @@ void check_disk_stalled(const struct node *node,
 			   node->settings->data, REPLICA_DISK_MS / 1000);
 }
 
-void check_disk_errors(const struct node *node,
-		       const struct trouble_facts *facts unused_arg,
-		       struct buf *out)
+void check_disk_errors(const struct node *node, struct buf *out)
 {
 	disk_health_describe_errors(node->disk_health, out);
 }
 
-void check_disk_slow(const struct node *node,
-		     const struct trouble_facts *facts unused_arg,
-		     struct buf *out)
+void check_disk_slow(const struct node *node, struct buf *out)
 {
 	if (!disk_health_is_stalled(node->disk_health))
 		disk_health_describe(node->disk_health, out);
 }
 
-void check_body_index(const struct node *node,
-		      const struct trouble_facts *facts unused_arg,
-		      struct buf *out)
+void check_body_index(const struct node *node, struct buf *out)
 {
 	struct body_stats stats;
 
@@ -227,8 +214,7 @@ void check_body_index(const struct node *node,
 			   index_rebuild_percent(node->bodies));
 }
 
-void check_bodies(const struct node *node,
-		  const struct trouble_facts *facts unused_arg, struct buf *out)
+void check_bodies(const struct node *node, struct buf *out)
 {
 	body_audit_describe(node->audit, out);
 }
@@ -240,9 +226,7 @@ static bool has_fatal_entry(const struct node *node unused_arg,
 	return replica_fatal_entry(replica) != NULL;
 }
 
-void check_fatal_entry(const struct node *node,
-		       const struct trouble_facts *facts unused_arg,
-		       struct buf *out)
+void check_fatal_entry(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, has_fatal_entry);
 
@@ -274,8 +258,7 @@ static bool is_parked(const struct node *node unused_arg,
 	       replica_divergence(replica) == DIVERGENCE_NONE;
 }
 
-void check_parked(const struct node *node,
-		  const struct trouble_facts *facts unused_arg, struct buf *out)
+void check_parked(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, is_parked);
 	struct replica_status first;
@@ -289,9 +272,10 @@ void check_parked(const struct node *node,
 	buf_printf(out, ": %s)", first.parked_why);
 }
 
-void check_measurement(const struct node *node,
-		       const struct trouble_facts *facts, struct buf *out)
+void check_measurement(const struct node *node, struct buf *out)
 {
+	const struct trouble_facts *facts = trouble_facts(node);
+
 	if (facts->overdue_ms == 0)
 		return;
 	buf_printf(out,
@@ -309,15 +293,12 @@ static bool is_damaged(const struct node *node, struct replica *replica,
 	       damage_watch_suspects(node_group_find(node, status->group));
 }
 
-void check_files(const struct node *node,
-		 const struct trouble_facts *facts unused_arg, struct buf *out)
+void check_files(const struct node *node, struct buf *out)
 {
 	buf_add_slice(out, file_watch_problem(node));
 }
 
-void check_state_damaged(const struct node *node,
-			 const struct trouble_facts *facts unused_arg,
-			 struct buf *out)
+void check_state_damaged(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, is_damaged);
 
@@ -335,9 +316,7 @@ static bool holds_writes(const struct node *node unused_arg,
 	return !status->parked && replica_holds_writes(replica);
 }
 
-void check_writes_held(const struct node *node,
-		       const struct trouble_facts *facts unused_arg,
-		       struct buf *out)
+void check_writes_held(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, holds_writes);
 
@@ -356,9 +335,7 @@ static bool is_stranded(const struct node *node, struct replica *replica,
 	       reports_leader(node->reports, status->group) == 0;
 }
 
-void check_stranded(const struct node *node,
-		    const struct trouble_facts *facts unused_arg,
-		    struct buf *out)
+void check_stranded(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, is_stranded);
 	struct survey *survey;
@@ -375,9 +352,7 @@ void check_stranded(const struct node *node,
 	mem_free(survey);
 }
 
-void check_diverged(const struct node *node,
-		    const struct trouble_facts *facts unused_arg,
-		    struct buf *out)
+void check_diverged(const struct node *node, struct buf *out)
 {
 	quarantine_describe(node->quarantine, out);
 }
@@ -396,9 +371,7 @@ bool trouble_some_abstain(const struct node *node)
 	return groups_where(node, abstains).count > 0;
 }
 
-void check_log_damaged(const struct node *node,
-		       const struct trouble_facts *facts unused_arg,
-		       struct buf *out)
+void check_log_damaged(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, abstains);
 
@@ -417,9 +390,7 @@ static bool is_reverted(const struct node *node, struct replica *replica,
 	return abstains(node, replica, status) && replica_was_reverted(replica);
 }
 
-void check_reverted(const struct node *node,
-		    const struct trouble_facts *facts unused_arg,
-		    struct buf *out)
+void check_reverted(const struct node *node, struct buf *out)
 {
 	if (groups_where(node, is_reverted).count > 0)
 		buf_printf(out,
@@ -435,9 +406,7 @@ static bool lost_alone(const struct node *node unused_arg,
 	return status->lost_alone;
 }
 
-void check_log_lost(const struct node *node,
-		    const struct trouble_facts *facts unused_arg,
-		    struct buf *out)
+void check_log_lost(const struct node *node, struct buf *out)
 {
 	struct group_list list = groups_where(node, lost_alone);
 
@@ -459,8 +428,7 @@ static void add_if_exhausted(struct group_list *list, struct proposer *proposer)
 		group_list_add(list, proposer->options.group);
 }
 
-void check_slots(const struct node *node,
-		 const struct trouble_facts *facts unused_arg, struct buf *out)
+void check_slots(const struct node *node, struct buf *out)
 {
 	struct group_list list = { 0 };
 	struct proposer *proposer;

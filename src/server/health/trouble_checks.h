@@ -21,20 +21,16 @@ struct trouble_facts {
 	uint64_t overdue_ms;     /* age of a measurement that hangs; 0: none */
 };
 
-/* Describes the problem in `out`, or leaves it empty. Uses no disk. */
-typedef void trouble_check_fn(const struct node *node,
-			      const struct trouble_facts *facts,
-			      struct buf *out);
+const struct trouble_facts *trouble_facts(const struct node *node);
 
-/* The same for a trouble that the directory records. */
-typedef void trouble_record_fn(const struct node *node, struct buf *out);
+/* Describes the problem in `out`, or leaves it empty. */
+typedef void trouble_check_fn(const struct node *node, struct buf *out);
 
 /* At most one function is set. */
 struct trouble_finder {
-	trouble_check_fn *of_node;
-	trouble_record_fn *of_cluster;
-	bool is_basic; /* `of_node` also runs while the node awaits an upgrade
-			*/
+	trouble_check_fn *of_node;    /* uses no disk */
+	trouble_check_fn *of_cluster; /* reads the directory */
+	bool is_basic; /* also while the node awaits an upgrade */
 };
 
 /* In the order of trouble_kinds. */

@@ -1,11 +1,9 @@
 /*
  * Finding this node's troubles, and keeping those of the others.
  *
- * timer -> the checks -> log, report
- *      '-> free disk space (worker) -> reclaim
- *
- * The checks never wait for the worker; a worker that hangs is a trouble. A
- * lost report comes again half a second later.
+ * One job runs the checks, logs and reports. Another measures the free disk
+ * space on a worker; the checks never wait for it, as one that hangs is a
+ * trouble. A lost report comes again half a second later.
  */
 #include "server/health/troubles.h"
 
@@ -15,14 +13,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/timer_repeat.h"
 #include "cluster/plan/needs.h"
 #include "io/confine/confine.h"
 #include "io/crash/oom.h"
 #include "io/sandbox/sandbox.h"
 #include "node/core/log_end.h"
-#include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/job.h"
+#include "server/core/conn/server.h"
 #include "server/health/storage_checks.h"
 #include "node/jobs/upkeep/upkeep.h"
 
@@ -48,27 +46,16 @@ struct found {
 };
 
 struct troubles {
-	struct node *node;
-	struct timer timer;
-	struct task task;
+	struct job job;
 	struct io_pool *thread;
-	bool busy;          /* `task` is with a worker */
-	uint64_t waited_ms; /* for it, in rounds: a pause does not count */
-	bool stopped;
-	struct volume_space measured; /* free bytes; the worker's while busy */
-	bool settles; /* the worker is to settle the end of the log */
-	bool settled;
+	uint64_t waited_ms; /* for disk_space_job, in rounds: a pause does not
+			       count */
 
 	struct trouble_facts facts;
 	struct found *found; /* in the order of trouble_kinds */
 
 	struct reported others[PEERS_MAX];
 };
-
-static uint64_t now_ms(const struct troubles *troubles)
-{
-	return clock_mono_ms(io_loop_clock(troubles->node->main));
-}
 
 /* ---- this node ---- */
 
@@ -104,16 +91,16 @@ static uint32_t own_notes(void)
 static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
 {
 	*list_r = (struct trouble_list){ .notes = own_notes() };
-	if (node_has(troubles->node, FEATURE_STOP_LEASES))
-		list_r->offers = offers_of(troubles->node->settings);
+	if (node_has(troubles->job.node, FEATURE_STOP_LEASES))
+		list_r->offers = offers_of(troubles->job.node->settings);
 	for (size_t i = 0; i < trouble_kind_count; i++) {
 		trouble_check_fn *check = trouble_finders[i].of_node;
 		struct buf *problem = &troubles->found[i].problem;
 
 		buf_clear(problem);
 		if (check && (trouble_finders[i].is_basic ||
-			      !troubles->node->awaits_upgrade))
-			check(troubles->node, &troubles->facts, problem);
+			      !troubles->job.node->awaits_upgrade))
+			check(troubles->job.node, problem);
 		if (problem->len == 0)
 			continue;
 		trouble_text_clean(problem);
@@ -149,63 +136,29 @@ static void report(struct troubles *troubles, const struct trouble_list *list)
 	struct buf out = { 0 };
 
 	MUST(trouble_list_encode(list, &out) == ERR_NONE);
-	node_peers_tell_later(troubles->node, 0, TOLD_TROUBLES,
+	node_peers_tell_later(troubles->job.node, 0, TOLD_TROUBLES,
 			      buf_slice(&out));
 	buf_fini(&out);
 }
 
-static void measured(struct task *task)
+static enum err check_node(struct job *job)
 {
-	struct troubles *troubles = container_of(task, struct troubles, task);
-	struct node *node = troubles->node;
-
-	troubles->busy = false;
-	troubles->facts.overdue_ms = 0;
-	if (troubles->stopped)
-		return;
-	troubles->facts.disk_free = troubles->measured;
-	if (trouble_disk_is_full(node))
-		upkeep_reclaim(node->upkeep);
-}
-
-static void measure(struct task *task)
-{
-	struct troubles *troubles = container_of(task, struct troubles, task);
-
-	if (troubles->settles)
-		log_end_settle(troubles->node->log_end);
-	sandbox_trim();
-	oom_renew_mark();
-	troubles->measured = volumes_measure(troubles->node);
-	task_post(io_loop_executor(troubles->node->main), task, measured);
-}
-
-static void start_measuring(struct troubles *troubles)
-{
-	troubles->waited_ms = 0;
-	troubles->settles =
-		!troubles->settled && !trouble_some_abstain(troubles->node);
-	troubles->settled |= troubles->settles;
-	troubles->busy = true;
-	task_post(io_pool_executor(troubles->node->pool), &troubles->task,
-		  measure);
-}
-
-static void fired(struct timer *timer)
-{
-	struct troubles *troubles = container_of(timer, struct troubles, timer);
+	struct troubles *troubles = job->state;
 	struct trouble_list list;
 
-	troubles->waited_ms += TROUBLES_MS;
-	if (!troubles->busy)
-		start_measuring(troubles);
-	else if (troubles->waited_ms >= TUNED(overdue_ms, TROUBLES_OVERDUE_MS))
+	if (job_find(job->node, &disk_space_job)->phase == JOB_RUNNING)
+		troubles->waited_ms += TROUBLES_MS;
+	if (troubles->waited_ms >= TUNED(overdue_ms, TROUBLES_OVERDUE_MS))
 		troubles->facts.overdue_ms = troubles->waited_ms;
 	run_checks(troubles, &list);
 	log_changes(troubles);
 	report(troubles, &list);
-	timer_repeat(io_loop_timers(troubles->node->main), timer,
-		     TUNED(troubles_ms, TROUBLES_MS));
+	return ERR_NONE;
+}
+
+const struct trouble_facts *trouble_facts(const struct node *node)
+{
+	return &node->server->troubles->facts;
 }
 
 void troubles_cannot_listen(struct troubles *troubles, const char *why)
@@ -252,7 +205,7 @@ void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
 		return;
 	}
 	entry->node = node;
-	entry->at_ms = now_ms(troubles);
+	entry->at_ms = job_now_ms(&troubles->job);
 	entry->offers = list.offers;
 	entry->first_sign_ms = entry->last_sign_ms = 0;
 	buf_set(&entry->list, in);
@@ -261,7 +214,7 @@ void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
 void troubles_note_running(struct troubles *troubles, uint32_t node)
 {
 	struct reported *entry = entry_for(troubles, node);
-	uint64_t now = now_ms(troubles);
+	uint64_t now = job_now_ms(&troubles->job);
 
 	if (entry->node != node) {
 		buf_fini(&entry->list);
@@ -286,19 +239,20 @@ bool troubles_are_known(struct troubles *troubles, uint32_t node)
 	const struct reported *entry = entry_for(troubles, node);
 
 	return entry->node == node && entry->list.len > 0 &&
-	       now_ms(troubles) - entry->at_ms <= TROUBLES_BELIEVED_MS;
+	       job_now_ms(&troubles->job) - entry->at_ms <=
+		       TROUBLES_BELIEVED_MS;
 }
 
 void troubles_get(struct troubles *troubles, uint32_t node,
 		  struct trouble_list *list_r)
 {
 	const struct reported *entry = entry_for(troubles, node);
-	uint64_t now = now_ms(troubles);
+	uint64_t now = job_now_ms(&troubles->job);
 
 	list_r->count = 0;
 	list_r->notes = 0;
 	list_r->offers = entry->node == node ? entry->offers : 0;
-	if (node == troubles->node->identity.node)
+	if (node == troubles->job.node->identity.node)
 		run_checks(troubles, list_r);
 	else if (entry->node != node)
 		return;
@@ -329,39 +283,23 @@ struct executor *troubles_executor(const struct troubles *troubles)
 	return io_pool_executor(troubles->thread);
 }
 
-/* ---- life ---- */
-
-struct troubles *troubles_new(struct node *node)
+static void troubles_init(struct job *job)
 {
-	struct troubles *troubles = mem_zalloc(1, sizeof(*troubles));
+	struct troubles *troubles = job->state;
 
 	troubles->found =
 		mem_zalloc(trouble_kind_count, sizeof(*troubles->found));
-	troubles->node = node;
 	troubles->thread = io_pool_new("status", 1);
 	troubles->facts.disk_free =
 		(struct volume_space){ UINT64_MAX, UINT64_MAX };
-	timer_init(&troubles->timer, fired);
-	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
-	return troubles;
+	job->node->server->troubles = troubles;
 }
 
-void troubles_stop(struct troubles *troubles)
+static void troubles_fini(struct job *job)
 {
-	troubles->stopped = true;
-	timer_stop(io_loop_timers(troubles->node->main), &troubles->timer);
-}
+	struct troubles *troubles = job->state;
 
-bool troubles_is_busy(const struct troubles *troubles)
-{
-	return troubles->busy;
-}
-
-void troubles_free(struct troubles **troublesp)
-{
-	struct troubles *troubles = *troublesp;
-
-	*troublesp = NULL;
+	job->node->server->troubles = NULL;
 	io_pool_free(&troubles->thread);
 	for (size_t i = 0; i < trouble_kind_count; i++)
 		buf_fini(&troubles->found[i].problem);
@@ -369,5 +307,85 @@ void troubles_free(struct troubles **troublesp)
 	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++)
 		buf_fini(&troubles->others[i].list);
 	buf_fini(&troubles->facts.listen_error);
-	mem_free(troubles);
 }
+
+const struct job_type troubles_job = {
+	.name = "health",
+	JOB_STATE(struct troubles),
+	.run = check_node,
+	.first_ms = 1,
+	.every_ms = TROUBLES_MS,
+	.knob = "troubles_ms",
+	.is_basic = true,
+	.init = troubles_init,
+	.fini = troubles_fini,
+};
+
+/* ---- free disk space ---- */
+
+struct disk_space {
+	struct job job;
+	struct volume_space free; /* bytes */
+	enum {
+		LOG_END_OPEN,
+		LOG_END_DUE,
+		LOG_END_SETTLED
+	} log_end;
+};
+
+enum {
+	MEASURE,
+	NOTE
+};
+
+static enum err measure_work(struct flow *flow)
+{
+	struct disk_space *space = flow->owner;
+
+	if (space->log_end == LOG_END_DUE) {
+		log_end_settle(flow->node->log_end);
+		space->log_end = LOG_END_SETTLED;
+	}
+	sandbox_trim();
+	oom_renew_mark();
+	space->free = volumes_measure(flow->node);
+	return ERR_NONE;
+}
+
+static struct flow_next measure(struct flow *flow)
+{
+	struct disk_space *space = flow->owner;
+
+	if (space->log_end == LOG_END_OPEN && !trouble_some_abstain(flow->node))
+		space->log_end = LOG_END_DUE;
+	return flow_on_pool(flow, measure_work, NOTE);
+}
+
+static struct flow_next note(struct flow *flow)
+{
+	const struct disk_space *space = flow->owner;
+	struct troubles *troubles = flow->node->server->troubles;
+
+	troubles->waited_ms = troubles->facts.overdue_ms = 0;
+	troubles->facts.disk_free = space->free;
+	if (trouble_disk_is_full(flow->node))
+		upkeep_reclaim(flow->node->upkeep);
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step steps[] = {
+	[MEASURE] = { "measure the disks", measure, THEN(NOTE), WAITS_LONG },
+	[NOTE] = { "note the result", note, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("free disk space", steps);
+
+const struct job_type disk_space_job = {
+	.name = "disk-space",
+	JOB_STATE(struct disk_space),
+	.table = &table,
+	.first_ms = 1,
+	.every_ms = TROUBLES_MS,
+	.knob = "troubles_ms",
+	.is_basic = true,
+};

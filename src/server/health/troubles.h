@@ -21,14 +21,8 @@ struct node;
 struct plan_cluster;
 struct troubles;
 
-struct troubles *troubles_new(struct node *node);
-
-/* Starts nothing new. The bodies stay open until it is no longer busy. */
-void troubles_stop(struct troubles *troubles);
-bool troubles_is_busy(const struct troubles *troubles);
-
-/* When no thread runs any more. */
-void troubles_free(struct troubles **troublesp);
+extern const struct job_type troubles_job; /* sets server->troubles */
+extern const struct job_type disk_space_job;
 
 /* The listeners could not be opened. `why` is copied. */
 void troubles_cannot_listen(struct troubles *troubles, const char *why);

@@ -11,8 +11,11 @@
 
 #include <inttypes.h>
 
+#include "base/fault.h"
 #include "base/log.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
+#include "server/objects/bucket_watch.h"
 #include "server/objects/mover.h"
 
 #define CONTENT SLICE_LIT("This bucket has old mail of a Murder cluster.\n")
@@ -265,4 +268,97 @@ void bucket_identity_fini(struct bucket_identity *identity)
 {
 	bucket_check_fini(&identity->check);
 	bucket_job_fini(&identity->job);
+}
+
+/* ---- the regular job ---- */
+
+struct identity_watch {
+	struct job job;
+	struct bucket_identity identity;
+	uint64_t tried_token; /* at the last attempt */
+	bool tried_collecting;
+	struct buf problem;
+};
+
+static struct flow_next identify(struct flow *flow)
+{
+	struct identity_watch *watch = flow->owner;
+
+	watch->tried_token = bucket_view(flow->node)->token;
+	watch->tried_collecting = bucket_view(flow->node)->collects;
+	return bucket_identity_run(flow, &watch->identity, FLOW_DONE);
+}
+
+static const struct flow_step watch_steps[] = {
+	{ "read the bucket's identity", identify, THEN_END, WAITS_LONG },
+};
+
+static const struct flow_table watch_table =
+	FLOW_TABLE("watching the bucket's identity", watch_steps);
+
+static bool is_wanted(struct job *job)
+{
+	return job->node->objects && bucket_view(job->node)->needs_bucket &&
+	       node_has(job->node, FEATURE_BUCKET_CHECKS);
+}
+
+static void note_problem(struct job *job)
+{
+	struct identity_watch *watch = job->state;
+	struct bucket_job *reading = &watch->identity.job;
+
+	buf_clear(&watch->problem);
+	/* Without a reason, the directory has failed and not the bucket. */
+	if (job->err && job->err != ERR_BUSY && reading->why.len > 0)
+		buf_printf(&watch->problem, "%s%s",
+			   job->err == ERR_NOTFOUND
+				   ? ""
+				   : "cannot check the bucket's identity: ",
+			   bucket_job_why(reading));
+}
+
+static uint64_t pause_ms(struct job *job)
+{
+	return job->err ? BUCKET_UNWELL_MS
+			: TUNED(objects_identity_ms, IDENTITY_PERIOD_MS);
+}
+
+static void watch_fini(struct job *job)
+{
+	struct identity_watch *watch = job->state;
+
+	bucket_identity_fini(&watch->identity);
+	buf_fini(&watch->problem);
+}
+
+const struct job_type bucket_identity_job = {
+	.name = "bucket-identity",
+	JOB_STATE(struct identity_watch),
+	.table = &watch_table,
+	.is_wanted = is_wanted,
+	.first_ms = JOB_NEVER,
+	.period_ms = pause_ms,
+	.end = note_problem,
+	.fini = watch_fini,
+};
+
+void bucket_identity_review(const struct node *node)
+{
+	struct identity_watch *watch = job_state(node, &bucket_identity_job);
+	const struct bucket_view *view = bucket_view(node);
+
+	if (!is_wanted(&watch->job))
+		buf_clear(&watch->problem);
+	else if (watch->job.phase == JOB_ASLEEP ||
+		 view->token != watch->tried_token ||
+		 (!view->token && view->collects != watch->tried_collecting))
+		job_run_within(&watch->job, 0);
+}
+
+struct slice bucket_identity_problem(const struct node *node)
+{
+	const struct identity_watch *watch =
+		job_state(node, &bucket_identity_job);
+
+	return buf_slice(&watch->problem);
 }

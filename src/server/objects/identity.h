@@ -42,6 +42,15 @@ must_use struct flow_next bucket_identity_run(struct flow *parent,
 /* Not while it runs. */
 void bucket_identity_fini(struct bucket_identity *identity);
 
+/* It does so regularly, on each node that needs the bucket. */
+extern const struct job_type bucket_identity_job;
+
+/* bucket_view is new: the job may have to run now. */
+void bucket_identity_review(const struct node *node);
+
+/* Why its last run has failed; or empty. */
+struct slice bucket_identity_problem(const struct node *node);
+
 /* The directory's token; 0: there is none. */
 uint64_t bucket_identity_token(struct store_txn *directory);
 

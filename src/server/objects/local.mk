@@ -4,6 +4,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/objects/beacon.c src/server/objects/beacon.h \
 	src/server/objects/body_recall.c src/server/objects/body_recall.h \
 	src/server/objects/bucket_check.c src/server/objects/bucket_check.h \
+	src/server/objects/bucket_probe.c \
 	src/server/objects/bucket_watch.c src/server/objects/bucket_watch.h \
 	src/server/objects/collector.c src/server/objects/collector.h \
 	src/server/objects/download.c src/server/objects/download.h \

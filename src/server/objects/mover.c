@@ -1,5 +1,5 @@
 /*
- * The service of mover.h. A regular round gives way to an order, and begins
+ * The job of mover.h. A regular round gives way to an order, and begins
  * again after it.
  */
 #include "server/objects/mover.h"
@@ -8,8 +8,8 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "node/core/node_peers.h"
+#include "base/panic.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "server/core/json/json_fields.h"
 #include "server/objects/collector.h"
@@ -17,7 +17,6 @@
 #include "server/objects/identity.h"
 #include "server/objects/object_query.h"
 #include "server/objects/round.h"
-#include "server/core/conn/server.h"
 
 #define SWEEP_AGAIN_MS 200
 
@@ -29,10 +28,8 @@ struct order {
 };
 
 struct mover {
-	struct flow flow;
-	struct timer timer;
-	bool is_stopped;
-	bool is_due; /* a regular round */
+	struct job job;
+	uint64_t round_at_ms; /* of the next regular one */
 	bool yields;
 	struct order orders[MOVER_ORDERS_MAX];
 	struct order *order; /* that is running; NULL in a regular round */
@@ -48,6 +45,11 @@ struct mover {
 	struct bucket_identity identity;
 	unsigned place; /* in node->groups */
 };
+
+static struct mover *mover_of(const struct node *node)
+{
+	return job_state(node, &mover_job);
+}
 
 uint32_t mover_collecting_node(const struct node *node,
 			       struct store_txn *directory)
@@ -120,16 +122,22 @@ static struct flow_next begin(struct flow *flow)
 	return flow_end(flow, ERR_NONE);
 }
 
+static void add_counts(struct bucket_report *sum,
+		       const struct bucket_report *report)
+{
+	sum->bodies += report->bodies;
+	sum->bytes += report->bytes;
+	sum->objects += report->objects;
+	sum->repacked += report->repacked;
+	sum->deleted += report->deleted;
+}
+
 /* Adds the report to the totals, and keeps its first problem. */
 static void take_report(struct mover *mover, struct buf *problem)
 {
 	const struct bucket_report *report = mover->report;
 
-	mover->totals.bodies += report->bodies;
-	mover->totals.bytes += report->bytes;
-	mover->totals.objects += report->objects;
-	mover->totals.repacked += report->repacked;
-	mover->totals.deleted += report->deleted;
+	add_counts(&mover->totals, report);
 	mover->totals.problem_count += report->problem_count;
 	if (report->objects > 0)
 		LOG_INFO("objects: moved %" PRIu64 " bodies and repacked "
@@ -284,7 +292,7 @@ static const struct flow_table table =
 
 static void await_round(struct mover *mover, bool soon)
 {
-	const struct node *node = mover->flow.node;
+	const struct node *node = mover->job.node;
 	uint64_t ms = node->settings->objects.after_ms / 4;
 
 	if (ms < MOVER_PERIOD_MIN_MS)
@@ -293,51 +301,42 @@ static void await_round(struct mover *mover, bool soon)
 		ms = MOVER_PERIOD_MAX_MS;
 	if (soon && ms > MOVER_RETRY_MS)
 		ms = MOVER_RETRY_MS;
-	if (node->objects && !mover->is_stopped)
-		timer_set(io_loop_timers(node->main), &mover->timer,
-			  TUNED(objects_ms, ms));
+	mover->round_at_ms = job_now_ms(&mover->job) + TUNED(objects_ms, ms);
 }
 
-static void run_next(struct mover *mover);
-
-static void ended(struct flow *flow)
+/* Also asks for the next regular round. */
+static bool choose_work(struct job *job)
 {
-	struct mover *mover = flow->owner;
+	struct mover *mover = job->state;
+	uint64_t now_ms = job_now_ms(job);
 
-	/* An order that a stop has cut short is repeated after the restart. */
-	if (mover->order)
-		mover->order->is_done = !flow->node->stopping;
-	else if (mover->yields)
-		mover->is_due = true;
-	if (mover_problem(mover).len > 0 || !mover->order)
-		await_round(mover, mover_problem(mover).len > 0);
-	mover->order = NULL;
-	run_next(mover);
-}
-
-static void run_next(struct mover *mover)
-{
-	if (flow_is_active(&mover->flow) || mover->flow.node->stopping)
-		return;
+	MUST(!mover->order);
 	for (unsigned i = 0; i < MOVER_ORDERS_MAX && !mover->order; i++)
 		if (mover->orders[i].request && !mover->orders[i].is_done)
 			mover->order = &mover->orders[i];
-	if (!mover->order && !mover->is_due)
-		return;
-	if (!mover->order)
-		mover->is_due = false;
 	mover->yields = false;
 	mover->report =
 		mover->order ? &mover->order->report : &mover->own_report;
-	flow_start(&mover->flow, &table, ended);
+	if (mover->order || !job->node->objects)
+		return mover->order != NULL;
+	if (now_ms < mover->round_at_ms)
+		job_run_within(job, mover->round_at_ms - now_ms);
+	return now_ms >= mover->round_at_ms;
 }
 
-static void fired(struct timer *timer)
+static void end_work(struct job *job)
 {
-	struct mover *mover = container_of(timer, struct mover, timer);
+	struct mover *mover = job->state;
+	const bool has_failed = mover_problem(job->node).len > 0;
 
-	mover->is_due = true;
-	run_next(mover);
+	/* An order that a stop has cut short is repeated after the restart. */
+	if (mover->order)
+		mover->order->is_done = !job->node->stopping;
+	if (mover->order ? has_failed && job_now_ms(job) < mover->round_at_ms
+			 : !mover->yields)
+		await_round(mover, has_failed);
+	mover->order = NULL;
+	job_run_within(job, 0);
 }
 
 /* ---- orders ---- */
@@ -372,21 +371,23 @@ static struct order *find_order(struct mover *mover, json_t *request)
 	return oldest;
 }
 
-void mover_take_order(struct mover *mover, struct slice payload,
+void mover_take_order(const struct node *node, struct slice payload,
 		      struct buf *out)
 {
+	struct mover *mover = mover_of(node);
 	json_t *request = field_parse(payload);
 	struct order *order;
 	json_t *answer;
 
-	if (!mover || mover->is_stopped || !request) {
+	if (!mover || mover->job.is_stopped || !request) {
 		json_decref(request);
 		return;
 	}
 	order = find_order(mover, request);
 	if (order)
-		order->asked_ms = bucket_job_now_ms(mover->flow.node);
-	run_next(mover);
+		order->asked_ms = job_now_ms(&mover->job);
+	if (order && !order->is_done)
+		job_run_within(&mover->job, 0);
 	answer = order ? bucket_report_json(&order->report) : json_object();
 	field_set(answer, "id", field_number(request, "id"));
 	field_mark(answer, "done", order && order->is_done);
@@ -395,62 +396,46 @@ void mover_take_order(struct mover *mover, struct slice payload,
 	json_decref(request);
 }
 
-struct list *mover_senders(struct mover *mover)
+struct list *mover_senders(const struct node *node)
 {
-	return &mover->senders;
+	struct mover *mover = mover_of(node);
+
+	return mover ? &mover->senders : NULL;
 }
 
 /* ---- life ---- */
 
-struct bucket_report mover_totals(const struct mover *mover)
+struct bucket_report mover_totals(const struct node *node)
 {
+	const struct mover *mover = mover_of(node);
 	struct bucket_report totals = mover->totals;
 
-	if (flow_is_active(&mover->flow)) {
-		totals.bodies += mover->report->bodies;
-		totals.bytes += mover->report->bytes;
-		totals.objects += mover->report->objects;
-		totals.repacked += mover->report->repacked;
-		totals.deleted += mover->report->deleted;
-	}
+	if (mover->job.phase == JOB_RUNNING)
+		add_counts(&totals, mover->report);
 	return totals;
 }
 
-struct slice mover_problem(const struct mover *mover)
+struct slice mover_problem(const struct node *node)
 {
+	const struct mover *mover = mover_of(node);
+
 	return buf_slice(mover->upload_problem.len > 0
 				 ? &mover->upload_problem
 				 : &mover->collect_problem);
 }
 
-struct mover *mover_new(struct node *node)
+static void mover_init(struct job *job)
 {
-	struct mover *mover = mem_zalloc(1, sizeof(*mover));
+	struct mover *mover = job->state;
 
-	flow_init(&mover->flow, node, node->main, mover);
-	timer_init(&mover->timer, fired);
 	list_init(&mover->senders);
 	await_round(mover, true);
-	return mover;
 }
 
-void mover_stop(struct mover *mover)
+static void mover_fini(struct job *job)
 {
-	mover->is_stopped = true;
-	timer_stop(io_loop_timers(mover->flow.loop), &mover->timer);
-}
+	struct mover *mover = job->state;
 
-bool mover_is_busy(const struct mover *mover)
-{
-	return flow_is_active(&mover->flow);
-}
-
-void mover_free(struct mover **moverp)
-{
-	struct mover *mover = *moverp;
-
-	*moverp = NULL;
-	mover_stop(mover);
 	for (unsigned i = 0; i < MOVER_ORDERS_MAX; i++)
 		order_fini(&mover->orders[i]);
 	bucket_report_fini(&mover->own_report);
@@ -459,5 +444,14 @@ void mover_free(struct mover **moverp)
 	round_free(&mover->round);
 	listing_check_fini(&mover->listing);
 	bucket_identity_fini(&mover->identity);
-	mem_free(mover);
 }
+
+const struct job_type mover_job = {
+	.name = "objects",
+	JOB_STATE(struct mover),
+	.table = &table,
+	.is_wanted = choose_work,
+	.init = mover_init,
+	.end = end_work,
+	.fini = mover_fini,
+};

@@ -1,6 +1,6 @@
 /*
  * Runs a node's jobs for objects, one at a time: regularly, and when an admin
- * command on any node orders one (orders.h). A service of the main loop.
+ * command on any node orders one (orders.h). On the main loop.
  */
 #ifndef SERVER_OBJECTS_MOVER_H
 #define SERVER_OBJECTS_MOVER_H
@@ -23,30 +23,25 @@ enum order_kind {
 	ORDER_COMPARE = 5,
 };
 
-struct mover;
-
 /* It runs on every node: one without the setting still has to sweep. */
-struct mover *mover_new(struct node *node);
-void mover_stop(struct mover *mover);
-bool mover_is_busy(const struct mover *mover);
-void mover_free(struct mover **moverp);
+extern const struct job_type mover_job;
 
 /*
  * TOLD_OBJECTS_ORDER: {"id", "kind", ...}. The first one with an id queues the
  * job. Appends the answer: its bucket_report_json, "id" and "done". There is
- * none if `mover` is NULL or stopped, or the order is malformed.
+ * none if the job is absent or stopped, or the order is malformed.
  */
-void mover_take_order(struct mover *mover, struct slice payload,
+void mover_take_order(const struct node *node, struct slice payload,
 		      struct buf *out);
 
-/* The admin calls of this node that wait for answers: for orders.c. */
-struct list *mover_senders(struct mover *mover);
+/* The admin calls of this node that wait for answers; NULL before the start. */
+struct list *mover_senders(const struct node *node);
 
 /* The counts of all jobs since the start. */
-struct bucket_report mover_totals(const struct mover *mover);
+struct bucket_report mover_totals(const struct node *node);
 
 /* The first problem of the last uploads, or of the last collection. */
-struct slice mover_problem(const struct mover *mover);
+struct slice mover_problem(const struct node *node);
 
 /* The node that runs the collector; 0: none can be reached. */
 uint32_t mover_collecting_node(const struct node *node,

@@ -1,13 +1,33 @@
 /*
- * The flow of patrol.h. STANDING_PATROL has the time of the next step, the
+ * The job of patrol.h. STANDING_PATROL has the time of the next step, the
  * group, and the id of the last object that was read.
  */
 #include "server/objects/patrol.h"
 
 #include "node/core/cluster_clock.h"
 #include "base/read_back_pace.h"
+#include "node/flow/job.h"
+#include "server/objects/bucket_watch.h"
+#include "server/objects/listing_check.h"
 
 #define PAGE_OBJECTS 64
+
+struct patrol {
+	struct job job;
+	bool was_wanted;          /* at the last review */
+	bool had_twin;            /* when the last run began */
+	struct bucket_job *cause; /* of this run's failure; or NULL */
+	struct buf problem;
+
+	struct listing_check listing;
+	struct group_numbers groups;
+	uint64_t due_ms;
+	uint64_t group; /* the position: the next group, or its last object */
+	struct object_id after;
+	uint64_t bytes; /* that this step has read */
+	struct object_query rows;
+	struct object_inspection inspection;
+};
 
 enum {
 	COMPARE,
@@ -23,10 +43,20 @@ static uint64_t budget_of(const struct patrol *patrol)
 	return read_back_budget(patrol->listing.result.live_bytes);
 }
 
+static struct flow_next fail(struct flow *flow, struct bucket_job *cause)
+{
+	struct patrol *patrol = flow->owner;
+
+	patrol->cause = cause;
+	return flow_end(flow, flow->err);
+}
+
 static struct flow_next compare(struct flow *flow)
 {
 	struct patrol *patrol = flow->owner;
 
+	patrol->had_twin =
+		standing_has_twin(&bucket_view(flow->node)->standing);
 	return listing_check_run(flow, &patrol->listing, LOAD);
 }
 
@@ -50,8 +80,7 @@ static struct flow_next load(struct flow *flow)
 	struct patrol *patrol = flow->owner;
 
 	if (flow->err && patrol->listing.job.why.len > 0)
-		return bucket_job_fail(&patrol->job, flow->err, "%s",
-				       bucket_job_why(&patrol->listing.job));
+		return fail(flow, &patrol->listing.job);
 	if (!node_has(flow->node, FEATURE_BUCKET_CHECKS) ||
 	    patrol->listing.result.live_bytes == 0)
 		return flow_end(flow, ERR_NONE);
@@ -115,8 +144,7 @@ static struct flow_next count(struct flow *flow)
 	struct patrol *patrol = flow->owner;
 
 	if (flow->err == ERR_IO || flow->err == ERR_CLOSED)
-		return bucket_job_fail(&patrol->job, flow->err, "%s",
-				       bucket_job_why(&patrol->inspection.job));
+		return fail(flow, &patrol->inspection.job);
 	patrol->after = patrol->inspection.object.id;
 	patrol->bytes += patrol->inspection.object.size;
 	return flow_go(flow, LIST);
@@ -149,17 +177,74 @@ static const struct flow_step steps[] = {
 static const struct flow_table table =
 	FLOW_TABLE("reading objects back", steps);
 
-struct flow_next patrol_run(struct flow *parent, struct patrol *patrol,
-			    unsigned next)
+static bool is_wanted(struct job *job)
 {
-	return bucket_job_run(parent, &patrol->job, patrol, &table, next);
+	const struct bucket_view *view = bucket_view(job->node);
+
+	return view->collects && !view->standing.is_muted &&
+	       !job->node->objects->is_other_bucket;
 }
 
-void patrol_fini(struct patrol *patrol)
+static void note_problem(struct job *job)
 {
+	struct patrol *patrol = job->state;
+
+	buf_clear(&patrol->problem);
+	if (patrol->cause && !job->is_stopped)
+		buf_printf(&patrol->problem,
+			   "cannot check the objects in the bucket (%s)",
+			   bucket_job_why(patrol->cause));
+	patrol->cause = NULL;
+}
+
+static uint64_t pause_ms(struct job *job)
+{
+	return job->err ? READ_BACK_FIRST_MS : READ_BACK_STEP_MS;
+}
+
+static void patrol_fini(struct job *job)
+{
+	struct patrol *patrol = job->state;
+
 	listing_check_fini(&patrol->listing);
 	group_numbers_fini(&patrol->groups);
 	object_query_fini(&patrol->rows);
 	object_inspection_fini(&patrol->inspection);
-	bucket_job_fini(&patrol->job);
+	buf_fini(&patrol->problem);
+}
+
+const struct job_type patrol_job = {
+	.name = "bucket-read-back",
+	JOB_STATE(struct patrol),
+	.table = &table,
+	.is_wanted = is_wanted,
+	.first_ms = JOB_NEVER,
+	.period_ms = pause_ms,
+	.end = note_problem,
+	.fini = patrol_fini,
+};
+
+/* A twin may have deleted objects while this cluster was off. */
+void patrol_review(const struct node *node)
+{
+	struct patrol *patrol = job_state(node, &patrol_job);
+	const bool wanted = is_wanted(&patrol->job);
+
+	if (!wanted) {
+		node->objects->archived = 0;
+		buf_clear(&patrol->problem);
+	} else if (standing_has_twin(&bucket_view(node)->standing) &&
+		   !patrol->had_twin) {
+		job_run_within(&patrol->job, 0);
+	} else if (!patrol->was_wanted || patrol->job.phase == JOB_ASLEEP) {
+		job_run_within(&patrol->job, READ_BACK_FIRST_MS);
+	}
+	patrol->was_wanted = wanted;
+}
+
+struct slice patrol_problem(const struct node *node)
+{
+	const struct patrol *patrol = job_state(node, &patrol_job);
+
+	return buf_slice(&patrol->problem);
 }

@@ -6,28 +6,17 @@
 #ifndef SERVER_OBJECTS_PATROL_H
 #define SERVER_OBJECTS_PATROL_H
 
-#include "server/objects/listing_check.h"
+#include "base/slice.h"
 
-/* Zeroed at first. */
-struct patrol {
-	struct bucket_job job;
-
-	/* private */
-	struct listing_check listing;
-	struct group_numbers groups;
-	uint64_t due_ms;
-	uint64_t group; /* the position: the next group, or its last object */
-	struct object_id after;
-	uint64_t bytes; /* that this step has read */
-	struct object_query rows;
-	struct object_inspection inspection;
-};
+struct node;
 
 /* What is lost goes to the node's list, and is no error. */
-must_use struct flow_next patrol_run(struct flow *parent, struct patrol *patrol,
-				     unsigned next);
+extern const struct job_type patrol_job;
 
-/* Not while it runs. */
-void patrol_fini(struct patrol *patrol);
+/* bucket_view is new: the job may have to run soon, or no longer. */
+void patrol_review(const struct node *node);
+
+/* Why its last run has failed; or empty. */
+struct slice patrol_problem(const struct node *node);
 
 #endif

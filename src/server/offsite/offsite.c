@@ -12,16 +12,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/time_units.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/copy_settings.h"
 #include "server/core/json/json_fields.h"
+#include "server/offsite/changes.h"
 #include "server/offsite/offsite_impl.h"
 
 /* "TIME HASH": when the last complete snapshot began, and of the address. */
@@ -72,7 +73,8 @@ static uint64_t address_hash(const struct offsite *offsite)
 static void read_last(const struct offsite *offsite, struct store_txn *txn,
 		      struct facts *facts)
 {
-	uint64_t latest_ms = node_time_ms(offsite->node) + TIME_TOLERANCE_MS;
+	uint64_t latest_ms =
+		node_time_ms(offsite->job.node) + TIME_TOLERANCE_MS;
 	struct slice value;
 	uint64_t last_ms;
 	uint64_t hash;
@@ -150,15 +152,15 @@ static void note_restorable(struct offsite *offsite, uint64_t began_ms)
 
 /* ---- pruning ---- */
 
-static void on_prune_result(struct offsite_job *job, const json_t *result)
+static void on_prune_result(struct offsite_child *child, const json_t *result)
 {
-	struct offsite *offsite = container_of(job, struct offsite, prune);
+	struct offsite *offsite = container_of(child, struct offsite, prune);
 
 	if (!field_flag(result, "denied"))
 		return;
 	offsite->own.pruning = OFFSITE_PRUNING_DENIED;
-	offsite->prune_due_ms = offsite_now_ms(offsite) + PRUNE_DENIED_MS;
-	offsite_job_kill(job);
+	offsite->prune_due_ms = job_now_ms(&offsite->job) + PRUNE_DENIED_MS;
+	offsite_child_kill(child);
 }
 
 /* Only after a complete snapshot, which proves that the bucket is its own. */
@@ -168,20 +170,20 @@ static void prune_if_due(struct offsite *offsite)
 	const char *const command[] = { "backup", "prune", "--thin",
 					keep,     "--yes", NULL };
 
-	if (offsite_job_is_active(&offsite->prune) ||
-	    offsite_now_ms(offsite) < offsite->prune_due_ms)
+	if (offsite_child_is_active(&offsite->prune) ||
+	    job_now_ms(&offsite->job) < offsite->prune_due_ms)
 		return;
 	(void)snprintf(keep, sizeof(keep), "%" PRIu64 "h",
-		       (offsite->node->settings->backup.keep_ms + HOUR_MS - 1) /
-			       HOUR_MS);
-	offsite->prune_began_ms = offsite_now_ms(offsite);
-	offsite_job_start(&offsite->prune, command);
+		       (offsite->job.node->settings->backup.keep_ms + HOUR_MS -
+			1) / HOUR_MS);
+	offsite->prune_began_ms = job_now_ms(&offsite->job);
+	offsite_child_start(&offsite->prune, command);
 }
 
 static void watch_prune(struct offsite *offsite)
 {
-	enum offsite_outcome outcome = offsite_job_poll(&offsite->prune);
-	uint64_t now_ms = offsite_now_ms(offsite);
+	enum offsite_outcome outcome = offsite_child_poll(&offsite->prune);
+	uint64_t now_ms = job_now_ms(&offsite->job);
 	uint64_t took_ms = now_ms - offsite->prune_began_ms;
 
 	if (outcome == OFFSITE_SUCCEEDED || outcome == OFFSITE_FAILED) {
@@ -192,19 +194,14 @@ static void watch_prune(struct offsite *offsite)
 			now_ms + (took_ms * PRUNE_REST > PRUNE_MS
 					  ? took_ms * PRUNE_REST
 					  : PRUNE_MS);
-	} else if (offsite_job_is_active(&offsite->prune) &&
+	} else if (offsite_child_is_active(&offsite->prune) &&
 		   took_ms > PRUNE_HANG_MS) {
 		offsite->own.pruning = OFFSITE_PRUNING_FAILS;
-		offsite_job_kill(&offsite->prune);
+		offsite_child_kill(&offsite->prune);
 	}
 }
 
 /* ---- probing ---- */
-
-static void on_probe_result(struct offsite_job *job unused_arg,
-			    const json_t *result unused_arg)
-{
-}
 
 /* While another node succeeds, the store works and the bucket is our own. */
 static bool may_probe(const struct offsite *offsite)
@@ -221,13 +218,13 @@ static bool may_probe(const struct offsite *offsite)
 static void end_probe(struct offsite *offsite, struct slice failure)
 {
 	buf_set(&offsite->unfit, failure);
-	offsite->probe_due_ms = offsite_now_ms(offsite) +
+	offsite->probe_due_ms = job_now_ms(&offsite->job) +
 				(failure.len > 0 ? BACKOFF_MAX_MS : PROBE_MS);
 }
 
 static void forget_probe(struct offsite *offsite)
 {
-	offsite_job_kill(&offsite->probe);
+	offsite_child_kill(&offsite->probe);
 	buf_clear(&offsite->unfit);
 	offsite->probe_due_ms = 0;
 }
@@ -235,9 +232,9 @@ static void forget_probe(struct offsite *offsite)
 static void watch_probe(struct offsite *offsite)
 {
 	static const char *const command[] = { "backup", "--probe", NULL };
-	struct offsite_job *probe = &offsite->probe;
-	enum offsite_outcome outcome = offsite_job_poll(probe);
-	uint64_t now_ms = offsite_now_ms(offsite);
+	struct offsite_child *probe = &offsite->probe;
+	enum offsite_outcome outcome = offsite_child_poll(probe);
+	uint64_t now_ms = job_now_ms(&offsite->job);
 
 	if (!may_probe(offsite)) {
 		forget_probe(offsite);
@@ -246,13 +243,13 @@ static void watch_probe(struct offsite *offsite)
 		end_probe(offsite, SLICE_LIT(""));
 	} else if (outcome == OFFSITE_FAILED) {
 		end_probe(offsite, buf_slice(&probe->errors));
-	} else if (!offsite_job_is_active(probe)) {
+	} else if (!offsite_child_is_active(probe)) {
 		offsite->probe_began_ms = now_ms;
 		if (now_ms >= offsite->probe_due_ms)
-			offsite_job_start(probe, command);
+			offsite_child_start(probe, command);
 	} else if (!probe->is_killed &&
 		   now_ms - offsite->probe_began_ms > HANG_MS) {
-		offsite_job_kill(probe);
+		offsite_child_kill(probe);
 		end_probe(offsite, SLICE_LIT("the store does not answer"));
 	}
 }
@@ -261,7 +258,7 @@ static void watch_probe(struct offsite *offsite)
 
 static bool has_child(const struct offsite *offsite)
 {
-	return offsite_job_is_active(&offsite->backup) &&
+	return offsite_child_is_active(&offsite->backup) &&
 	       !offsite->backup.is_killed;
 }
 
@@ -275,28 +272,22 @@ static void start_child(struct offsite *offsite)
 	if (offsite->own.failures == 0)
 		LOG_INFO("this node now takes the off-site backups");
 	offsite->has_reported = offsite->has_failed = false;
-	offsite->due_ms = offsite->started_ms = offsite_now_ms(offsite);
+	offsite->due_ms = offsite->started_ms = job_now_ms(&offsite->job);
 	offsite->claimed_ms = offsite->own.last_ms;
-	offsite_job_start(&offsite->backup, command);
+	offsite_child_start(&offsite->backup, command);
 }
 
 static void kill_children(struct offsite *offsite)
 {
-	offsite_job_kill(&offsite->backup);
-	offsite_job_kill(&offsite->prune);
+	offsite_child_kill(&offsite->backup);
+	offsite_child_kill(&offsite->prune);
 }
 
 static void back_off(struct offsite *offsite)
 {
-	uint64_t delay_ms = BACKOFF_MIN_MS;
-
-	for (uint32_t i = 0;
-	     i < offsite->own.failures && delay_ms < BACKOFF_MAX_MS; i++)
-		delay_ms *= 2;
-	offsite->own.failures++;
-	offsite->resume_ms =
-		offsite_now_ms(offsite) +
-		(delay_ms < BACKOFF_MAX_MS ? delay_ms : BACKOFF_MAX_MS);
+	offsite->resume_ms = job_now_ms(&offsite->job) +
+			     backoff_ms(++offsite->own.failures, BACKOFF_MIN_MS,
+					BACKOFF_MAX_MS);
 }
 
 static void note_complete(struct offsite *offsite, uint64_t began_ms)
@@ -308,12 +299,12 @@ static void note_complete(struct offsite *offsite, uint64_t began_ms)
 }
 
 /* An incomplete snapshot is no failure: another node's would be the same. */
-static void on_backup_result(struct offsite_job *job, const json_t *result)
+static void on_backup_result(struct offsite_child *child, const json_t *result)
 {
-	struct offsite *offsite = container_of(job, struct offsite, backup);
+	struct offsite *offsite = container_of(child, struct offsite, backup);
 	uint64_t began_ms = field_number(result, "began_ms");
 	uint64_t next_ms = began_ms + offsite->settings->every_ms;
-	uint64_t time_ms = node_time_ms(offsite->node);
+	uint64_t time_ms = node_time_ms(offsite->job.node);
 
 	if (json_object_get(result, "damage")) {
 		buf_clear(&offsite->damage);
@@ -327,11 +318,11 @@ static void on_backup_result(struct offsite_job *job, const json_t *result)
 	offsite->has_reported = true;
 	/* A child also reports progress while it waits for its next round. */
 	if (!json_object_get(result, "complete")) {
-		if (offsite->due_ms < offsite_now_ms(offsite))
-			offsite->due_ms = offsite_now_ms(offsite);
+		if (offsite->due_ms < job_now_ms(&offsite->job))
+			offsite->due_ms = job_now_ms(&offsite->job);
 		return;
 	}
-	offsite->due_ms = offsite_now_ms(offsite);
+	offsite->due_ms = job_now_ms(&offsite->job);
 	if (offsite->claimed_ms < offsite->own.last_ms)
 		offsite->claimed_ms = offsite->own.last_ms;
 	if (began_ms > time_ms)
@@ -345,23 +336,23 @@ static void on_backup_result(struct offsite_job *job, const json_t *result)
 		offsite->has_failed ? offsite->own.failures + 1 : 0;
 	if (field_flag(result, "complete"))
 		note_complete(offsite, began_ms);
-	else if (job->errors.len > 0)
-		set_problem(offsite, buf_slice(&job->errors));
+	else if (child->errors.len > 0)
+		set_problem(offsite, buf_slice(&child->errors));
 	else
 		set_problem(offsite, SLICE_LIT("the snapshot is incomplete"));
-	buf_clear(&job->errors);
+	buf_clear(&child->errors);
 }
 
 static uint64_t silence_ms(const struct offsite *offsite)
 {
-	uint64_t now_ms = offsite_now_ms(offsite);
+	uint64_t now_ms = job_now_ms(&offsite->job);
 
 	return now_ms > offsite->due_ms ? now_ms - offsite->due_ms : 0;
 }
 
 static void watch_child(struct offsite *offsite)
 {
-	enum offsite_outcome outcome = offsite_job_poll(&offsite->backup);
+	enum offsite_outcome outcome = offsite_child_poll(&offsite->backup);
 
 	if (outcome == OFFSITE_SUCCEEDED || outcome == OFFSITE_FAILED) {
 		/* A failed round has given the reason already. */
@@ -371,7 +362,7 @@ static void watch_child(struct offsite *offsite)
 		back_off(offsite);
 	} else if (has_child(offsite) && silence_ms(offsite) > HANG_MS) {
 		LOG_WARN("off-site backup: murderctl hangs, and is killed");
-		offsite_job_kill(&offsite->backup);
+		offsite_child_kill(&offsite->backup);
 		back_off(offsite);
 	}
 }
@@ -380,7 +371,7 @@ static void watch_child(struct offsite *offsite)
 
 static bool read_facts(const struct offsite *offsite, struct facts *facts_r)
 {
-	const struct node *node = offsite->node;
+	const struct node *node = offsite->job.node;
 	struct store_txn *txn;
 	struct slice value;
 
@@ -401,7 +392,7 @@ static bool has_proof(const struct offsite *offsite)
 {
 	return offsite->has_reported &&
 	       (offsite->own.failures == 0 ||
-		offsite_now_ms(offsite) - offsite->started_ms >= PROOF_MS);
+		job_now_ms(&offsite->job) - offsite->started_ms >= PROOF_MS);
 }
 
 static enum offsite_state find_state(struct offsite *offsite,
@@ -412,7 +403,7 @@ static enum offsite_state find_state(struct offsite *offsite,
 	offsite->is_elsewhere = false;
 	if (facts->is_copy)
 		return OFFSITE_COPY;
-	if (offsite->node->outbound_off) {
+	if (offsite->job.node->outbound_off) {
 		*problem_r = "outbound connections are off; see `murderctl "
 			     "outbound enable`";
 		return OFFSITE_BLOCKED;
@@ -429,8 +420,8 @@ static enum offsite_state find_state(struct offsite *offsite,
 		return OFFSITE_BLOCKED;
 	}
 	if (!has_child(offsite))
-		return offsite_job_is_active(&offsite->backup) ||
-				       offsite_now_ms(offsite) <
+		return offsite_child_is_active(&offsite->backup) ||
+				       job_now_ms(&offsite->job) <
 					       offsite->resume_ms
 			       ? OFFSITE_FAILING
 			       : OFFSITE_STANDBY;
@@ -450,17 +441,18 @@ static void update_report(struct offsite *offsite, const struct facts *facts)
 	const char *problem;
 
 	/* The clock was ahead then. */
-	if (offsite->taken_ms > node_time_ms(offsite->node) + TIME_TOLERANCE_MS)
+	if (offsite->taken_ms >
+	    node_time_ms(offsite->job.node) + TIME_TOLERANCE_MS)
 		offsite->taken_ms = offsite->claimed_ms = 0;
 	/* Another node has succeeded since. */
 	if (facts->last_ms > own->last_ms && !offsite->is_lowered)
 		buf_clear(&offsite->problem);
-	own->node = offsite->node->identity.node;
+	own->node = offsite->job.node->identity.node;
 	own->state = find_state(offsite, facts, &problem);
 	own->every_ms = offsite->settings->every_ms;
 	own->last_ms = find_last_ms(offsite, facts->last_ms);
 	(void)snprintf(own->name, sizeof(own->name), "%s",
-		       offsite->node->identity.name);
+		       offsite->job.node->identity.name);
 	(void)snprintf(own->problem, sizeof(own->problem), "%s",
 		       problem ? problem : buf_cstr(&offsite->problem));
 }
@@ -485,7 +477,7 @@ static void take_turn(struct offsite *offsite)
 		kill_children(offsite);
 		buf_clear(&offsite->damage); /* that node reports it now */
 	} else if (best == own && own->state == OFFSITE_STANDBY &&
-		   offsite_now_ms(offsite) - offsite->enabled_ms >=
+		   job_now_ms(&offsite->job) - offsite->enabled_ms >=
 			   OFFSITE_BELIEVED_MS / 2) {
 		start_child(offsite);
 		own->state = OFFSITE_STARTING;
@@ -495,7 +487,7 @@ static void take_turn(struct offsite *offsite)
 /* A child that takes over asks what has changed since the newest snapshot. */
 static void keep_journals(const struct offsite *offsite)
 {
-	const struct node *node = offsite->node;
+	const struct node *node = offsite->job.node;
 	struct store_txn *txn;
 
 	for (unsigned i = 0; i < node->group_count; i++) {
@@ -503,14 +495,14 @@ static void keep_journals(const struct offsite *offsite)
 
 		if (!node_read_begin(node, group, &txn))
 			continue;
-		offsite->keep_journal(txn, group, offsite->settings != NULL);
+		changes_keep(txn, group, offsite->settings != NULL);
 		store_end(&txn);
 	}
 }
 
-static void tick(struct timer *timer)
+static enum err tick(struct job *job)
 {
-	struct offsite *offsite = container_of(timer, struct offsite, timer);
+	struct offsite *offsite = job->state;
 	struct facts facts;
 
 	keep_journals(offsite);
@@ -526,11 +518,18 @@ static void tick(struct timer *timer)
 		kill_children(offsite);
 	}
 	watch_probe(offsite);
-	if (offsite->settings || offsite_job_is_active(&offsite->backup) ||
-	    offsite_job_is_active(&offsite->prune) ||
-	    offsite_job_is_active(&offsite->probe))
-		timer_repeat(io_loop_timers(offsite->node->main), timer,
-			     OFFSITE_TICK_MS);
+	return ERR_NONE;
+}
+
+static uint64_t tick_ms(struct job *job)
+{
+	const struct offsite *offsite = job->state;
+	bool is_on = offsite->settings ||
+		     offsite_child_is_active(&offsite->backup) ||
+		     offsite_child_is_active(&offsite->prune) ||
+		     offsite_child_is_active(&offsite->probe);
+
+	return is_on ? OFFSITE_TICK_MS : 0;
 }
 
 /* ---- life ---- */
@@ -553,12 +552,15 @@ static bool has_changed(const struct settings_backup *before,
 	       !is_same(a->ca_file, b->ca_file);
 }
 
-static void load_settings(struct offsite *offsite)
+/* `event` is NULL at the start. */
+static void load_settings(void *arg, const struct node_event *event unused_arg)
 {
+	struct offsite *offsite = arg;
 	const struct settings_backup *before = offsite->settings;
-	const struct settings_backup *now = &offsite->node->settings->backup;
+	const struct settings_backup *now =
+		&offsite->job.node->settings->backup;
 
-	if (offsite->node->stopping || (!before && !now->bucket.url))
+	if (offsite->job.node->stopping || (!before && !now->bucket.url))
 		return;
 	if (!before || has_changed(before, now) ||
 	    offsite->own.state == OFFSITE_FAILING)
@@ -571,66 +573,72 @@ static void load_settings(struct offsite *offsite)
 		offsite->taken_ms = offsite->claimed_ms = 0;
 		offsite->is_lowered = offsite->has_found = false;
 		buf_clear(&offsite->damage);
-		offsite->enabled_ms = offsite_now_ms(offsite);
+		offsite->enabled_ms = job_now_ms(&offsite->job);
 		offsite->prune_due_ms = offsite->enabled_ms + PRUNE_FIRST_MS;
 		buf_clear(&offsite->problem);
 	}
-	timer_set(io_loop_timers(offsite->node->main), &offsite->timer, 0);
+	job_run_within(&offsite->job, 0);
 }
 
-static void on_reload(void *arg, const struct node_event *event unused_arg)
+static void offsite_init(struct job *job)
 {
-	load_settings(arg);
-}
+	struct offsite *offsite = job->state;
+	struct node *node = job->node;
 
-struct offsite *offsite_new(struct node *node, offsite_keeper *keep_journal)
-{
-	struct offsite *offsite = mem_zalloc(1, sizeof(*offsite));
-
-	offsite->node = node;
-	offsite->keep_journal = keep_journal;
-	offsite->backup = (struct offsite_job){ .node = node,
-						.name = "off-site backup",
-						.on_result = on_backup_result };
-	offsite->prune = (struct offsite_job){ .node = node,
-					       .name = "off-site prune",
-					       .on_result = on_prune_result };
-	offsite->probe = (struct offsite_job){ .node = node,
-					       .name = "off-site probe",
-					       .on_result = on_probe_result };
+	offsite->backup =
+		(struct offsite_child){ .node = node,
+					.name = "off-site backup",
+					.on_result = on_backup_result };
+	offsite->prune = (struct offsite_child){ .node = node,
+						 .name = "off-site prune",
+						 .on_result = on_prune_result };
+	offsite->probe = (struct offsite_child){ .node = node,
+						 .name = "off-site probe" };
 	flow_init(&offsite->flow, node, node->main, offsite);
-	timer_init(&offsite->timer, tick);
-	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reload, offsite);
-	load_settings(offsite);
-	return offsite;
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, load_settings,
+		       offsite);
+	load_settings(offsite, NULL);
 }
 
-void offsite_stop(struct offsite *offsite)
+static void stop_children(struct job *job)
 {
-	timer_stop(io_loop_timers(offsite->node->main), &offsite->timer);
+	struct offsite *offsite = job->state;
+
 	kill_children(offsite);
 	forget_probe(offsite);
 }
 
-bool offsite_is_busy(const struct offsite *offsite)
+static bool offsite_is_busy(struct job *job)
 {
+	const struct offsite *offsite = job->state;
+
 	return flow_is_active(&offsite->flow) ||
-	       offsite_job_is_busy(&offsite->backup) ||
-	       offsite_job_is_busy(&offsite->prune) ||
-	       offsite_job_is_busy(&offsite->probe);
+	       offsite_child_is_busy(&offsite->backup) ||
+	       offsite_child_is_busy(&offsite->prune) ||
+	       offsite_child_is_busy(&offsite->probe);
 }
 
-void offsite_free(struct offsite **offsitep)
+static void offsite_fini(struct job *job)
 {
-	struct offsite *offsite = *offsitep;
+	struct offsite *offsite = job->state;
 
-	*offsitep = NULL;
-	offsite_job_fini(&offsite->backup);
-	offsite_job_fini(&offsite->prune);
-	offsite_job_fini(&offsite->probe);
+	offsite_child_fini(&offsite->backup);
+	offsite_child_fini(&offsite->prune);
+	offsite_child_fini(&offsite->probe);
 	buf_fini(&offsite->unfit);
 	buf_fini(&offsite->damage);
 	buf_fini(&offsite->problem);
 	mem_free(offsite->others);
-	mem_free(offsite);
 }
+
+const struct job_type offsite_job = {
+	.name = "offsite-backup",
+	JOB_STATE(struct offsite),
+	.run = tick,
+	.first_ms = JOB_NEVER,
+	.period_ms = tick_ms,
+	.init = offsite_init,
+	.stop = stop_children,
+	.is_busy = offsite_is_busy,
+	.fini = offsite_fini,
+};

@@ -10,31 +10,22 @@
 
 #include "node/core/node.h"
 
-struct offsite;
-
-/* Keeps the journal of changes of a replica, or no longer. */
-typedef void offsite_keeper(struct store_txn *txn, uint32_t group,
-			    bool is_kept);
-
-struct offsite *offsite_new(struct node *node, offsite_keeper *keep_journal);
-void offsite_stop(struct offsite *offsite);
-bool offsite_is_busy(const struct offsite *offsite);
-void offsite_free(struct offsite **offsitep);
+extern const struct job_type offsite_job;
 
 /* TOLD_OFFSITE */
 void offsite_take_report(struct node *node, uint32_t from,
 			 struct slice payload);
 
 /* Adds "offsite" if any backend has the setting; raises "last_backup_ms". */
-void offsite_add_status(const struct offsite *offsite, json_t *status);
+void offsite_add_status(const struct node *node, json_t *status);
 
 /* Appends a sentence if the backup is late, on one node of the cluster. */
-void offsite_describe_trouble(const struct offsite *offsite, struct buf *out);
+void offsite_describe_trouble(const struct node *node, struct buf *out);
 
 /* Appends a sentence if this node's child has found files lost or damaged. */
-void offsite_describe_damage(const struct offsite *offsite, struct buf *out);
+void offsite_describe_damage(const struct node *node, struct buf *out);
 
 /* Appends a sentence if another node runs it, and this one could not. */
-void offsite_describe_standby(const struct offsite *offsite, struct buf *out);
+void offsite_describe_standby(const struct node *node, struct buf *out);
 
 #endif

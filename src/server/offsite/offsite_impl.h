@@ -5,8 +5,8 @@
 #define SERVER_OFFSITE_OFFSITE_IMPL_H
 
 #include "cluster/directory/directory.h"
-#include "node/flow/flow.h"
-#include "server/offsite/job.h"
+#include "node/flow/job.h"
+#include "server/offsite/child.h"
 #include "server/offsite/offsite.h"
 
 #define OFFSITE_TICK_MS 500
@@ -45,16 +45,14 @@ struct offsite_report {
 
 /* Times are monotonic, except those of snapshots. */
 struct offsite {
-	struct node *node;
-	offsite_keeper *keep_journal;
-	struct timer timer;
+	struct job job;
 	struct offsite_report own;
 	struct offsite_report *others; /* PEERS_MAX; NULL before the first */
 
 	const struct settings_backup *settings; /* in force; NULL: off */
 	uint64_t enabled_ms;
 
-	struct offsite_job backup;
+	struct offsite_child backup;
 	uint64_t started_ms;
 	bool has_reported;  /* this child has */
 	bool has_failed;    /* its last round has */
@@ -63,11 +61,11 @@ struct offsite {
 	struct buf problem; /* why the last attempt gave no complete snapshot */
 	struct buf damage;  /* in the bucket, as its child has last reported */
 
-	struct offsite_job prune;
+	struct offsite_child prune;
 	uint64_t prune_began_ms;
 	uint64_t prune_due_ms;
 
-	struct offsite_job probe; /* of the bucket, by a standby node */
+	struct offsite_child probe; /* of the bucket, by a standby node */
 	uint64_t probe_began_ms;
 	uint64_t probe_due_ms;
 	struct buf unfit;  /* why the last probe has failed */
@@ -81,11 +79,6 @@ struct offsite {
 	uint64_t claimed_ms; /* what was known when the child's round began */
 	struct flow flow;    /* stores taken_ms */
 };
-
-static inline uint64_t offsite_now_ms(const struct offsite *offsite)
-{
-	return clock_mono_ms(io_loop_clock(offsite->node->main));
-}
 
 /* ---- reports.c ---- */
 

@@ -13,7 +13,6 @@
 #include "node/core/node_read.h"
 #include "server/core/json/json_fields.h"
 #include "server/offsite/offsite_impl.h"
-#include "server/core/conn/server.h"
 
 /* A snapshot is late after two periods, but not before this. */
 #define LATE_MIN_MS 15000
@@ -49,7 +48,8 @@ void offsite_send_report(const struct offsite *offsite)
 	struct buf out = { 0 };
 
 	offsite_report_encode(&offsite->own, &out);
-	node_peers_tell_later(offsite->node, 0, TOLD_OFFSITE, buf_slice(&out));
+	node_peers_tell_later(offsite->job.node, 0, TOLD_OFFSITE,
+			      buf_slice(&out));
 	buf_fini(&out);
 }
 
@@ -118,10 +118,10 @@ static bool may_report(const struct node *node, uint32_t from)
 
 void offsite_take_report(struct node *node, uint32_t from, struct slice payload)
 {
-	struct offsite *offsite = node->server->offsite;
+	struct offsite *offsite = job_state(node, &offsite_job);
 	struct offsite_report report = { .node = from };
 
-	report.received_ms = offsite_now_ms(offsite);
+	report.received_ms = job_now_ms(&offsite->job);
 	if (offsite_report_decode(payload, &report) && may_report(node, from))
 		*entry_for(offsite, from) = report;
 }
@@ -139,7 +139,7 @@ static const struct offsite_report *next_report(const struct offsite *offsite,
 			&offsite->others[(*at)++ - 1];
 
 		if (report->node &&
-		    offsite_now_ms(offsite) - report->received_ms <=
+		    job_now_ms(&offsite->job) - report->received_ms <=
 			    OFFSITE_BELIEVED_MS)
 			return report;
 	}
@@ -193,7 +193,7 @@ static bool judge(const struct offsite *offsite, struct verdict *verdict_r)
 {
 	struct verdict verdict = { .best = offsite_best(offsite),
 				   .lowest_node = UINT32_MAX };
-	uint64_t time_ms = node_time_ms(offsite->node);
+	uint64_t time_ms = node_time_ms(offsite->job.node);
 	const struct offsite_report *report;
 
 	if (!verdict.best)
@@ -239,8 +239,9 @@ static void add_reason(const struct verdict *verdict, struct buf *out)
 		buf_printf(out, "%s is about to start", best->name);
 }
 
-void offsite_describe_trouble(const struct offsite *offsite, struct buf *out)
+void offsite_describe_trouble(const struct node *node, struct buf *out)
 {
+	const struct offsite *offsite = job_state(node, &offsite_job);
 	struct verdict verdict;
 
 	if (!offsite->own.node || !judge(offsite, &verdict) ||
@@ -258,8 +259,10 @@ void offsite_describe_trouble(const struct offsite *offsite, struct buf *out)
 	buf_add_octet(out, ')');
 }
 
-void offsite_describe_damage(const struct offsite *offsite, struct buf *out)
+void offsite_describe_damage(const struct node *node, struct buf *out)
 {
+	const struct offsite *offsite = job_state(node, &offsite_job);
+
 	if (offsite->own.node && offsite->damage.len > 0)
 		buf_printf(out,
 			   "the off-site backup is damaged, so some snapshots "
@@ -267,8 +270,10 @@ void offsite_describe_damage(const struct offsite *offsite, struct buf *out)
 			   SLICE_FMT(buf_slice(&offsite->damage)));
 }
 
-void offsite_describe_standby(const struct offsite *offsite, struct buf *out)
+void offsite_describe_standby(const struct node *node, struct buf *out)
 {
+	const struct offsite *offsite = job_state(node, &offsite_job);
+
 	if (offsite->unfit.len > 0)
 		buf_printf(out,
 			   "this node could not take over the off-site backup "
@@ -296,8 +301,9 @@ static json_t *nodes_json(const struct offsite *offsite)
 	return nodes;
 }
 
-void offsite_add_status(const struct offsite *offsite, json_t *status)
+void offsite_add_status(const struct node *node, json_t *status)
 {
+	const struct offsite *offsite = job_state(node, &offsite_job);
 	struct buf reason = { 0 };
 	struct verdict verdict;
 	json_t *item;

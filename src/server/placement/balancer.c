@@ -1,20 +1,17 @@
 /*
- * The balancer's rounds (balancer.h). A round that fails is simply repeated,
- * and the planner checks each recorded move again before every step.
+ * A job of the directory's leader: records the moves of replicas that should
+ * begin, and deletes those that have ended (docs/design/placement.md). The
+ * planner carries them out, and checks each again before every step.
  */
-#include "server/placement/balancer.h"
-
 #include "base/fault.h"
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_move.h"
 #include "node/control/manager.h"
 #include "node/control/reports.h"
 #include "node/core/node_peers.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "server/placement/placement.h"
 
@@ -28,9 +25,7 @@
 #define REQUEST_MS (5 * PLACEMENT_REPORT_MS / 2)
 
 struct balancer {
-	struct flow flow;
-	struct timer timer;
-	bool stopped;
+	struct job job;
 	uint64_t term;         /* of the directory, when the round began */
 	uint64_t current_term; /* the last in which the tables were confirmed */
 
@@ -67,14 +62,9 @@ enum {
 	REPORT
 };
 
-static uint64_t now_ms(const struct balancer *b)
-{
-	return clock_mono_ms(io_loop_clock(b->flow.loop));
-}
-
 static uint64_t after_quiet_ms(const struct balancer *b)
 {
-	return now_ms(b) + TUNED(placement_quiet_ms, QUIET_MS);
+	return job_now_ms(&b->job) + TUNED(placement_quiet_ms, QUIET_MS);
 }
 
 static bool is_on(const struct balancer *b)
@@ -106,11 +96,6 @@ static enum err read_directory(struct flow *flow, struct store_txn *txn)
 	return plan_load(&b->cluster, txn, &b->arena);
 }
 
-static enum err load_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_directory);
-}
-
 static struct flow_next load(struct flow *flow)
 {
 	struct balancer *b = flow->owner;
@@ -119,7 +104,7 @@ static struct flow_next load(struct flow *flow)
 		b->request_ms = 0;
 	b->current_term = b->term;
 	arena_clear(&b->arena);
-	return flow_on_pool(flow, load_work, CHOOSE_VOTERS);
+	return flow_read_on_pool(flow, 0, read_directory, CHOOSE_VOTERS);
 }
 
 static struct flow_next choose_voters(struct flow *flow)
@@ -128,7 +113,7 @@ static struct flow_next choose_voters(struct flow *flow)
 	bool three = plan_wants_three_voters(&b->cluster,
 					     is_on(b) && !b->switches.paused);
 
-	if (three == b->cluster.three_voters || b->stopped)
+	if (three == b->cluster.three_voters)
 		return flow_go(flow, PLAN);
 	b->cluster.three_voters = three;
 	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT,
@@ -143,7 +128,7 @@ static struct flow_next choose_voters(struct flow *flow)
 /* While users move, sizes change, so only the urgent moves begin. */
 static void check_times(struct balancer *b)
 {
-	uint64_t now = now_ms(b);
+	uint64_t now = job_now_ms(&b->job);
 
 	for (unsigned i = 0; i < b->cluster.member_count; i++) {
 		if (b->cluster.members[i].epoch <= b->members_epoch)
@@ -210,7 +195,7 @@ static bool source_has_left(struct node *node, const struct plan_group *group)
 static bool move_ends(struct balancer *b, const struct plan_group *group)
 {
 	if (!plan_recorded_at(group, (uint32_t)(group->move_from >> 32)))
-		return source_has_left(b->flow.node, group);
+		return source_has_left(b->job.node, group);
 	if (!plan_move_source(&b->cluster, group) ||
 	    (!is_on(b) && !plan_move_is_decided(group)))
 		return true;
@@ -228,8 +213,6 @@ static struct flow_next record(struct flow *flow, uint32_t group, uint64_t from,
 {
 	struct balancer *b = flow->owner;
 
-	if (b->stopped)
-		return flow_end(flow, ERR_CANCELLED);
 	b->recorded++;
 	return flow_propose(
 		flow, 0, DIRECTORY_SETTING_PUT,
@@ -309,7 +292,7 @@ static enum placement_state state_of(const struct balancer *b)
 		return PLACEMENT_AT_REST;
 	if (!is_on(b) || b->switches.paused)
 		return PLACEMENT_HELD;
-	if (now_ms(b) < b->retry_ms)
+	if (job_now_ms(&b->job) < b->retry_ms)
 		return PLACEMENT_ABANDONED;
 	if (!b->may_begin || !b->is_settled || b->least != BALANCE_EVEN)
 		return PLACEMENT_SETTLING;
@@ -328,7 +311,7 @@ static struct flow_next report(struct flow *flow)
 
 	placement_set_progress(flow->node, progress);
 	if (progress.state != PLACEMENT_AT_REST || !b->switches.requested ||
-	    !b->may_begin || b->stopped)
+	    !b->may_begin)
 		return flow_end(flow, ERR_NONE);
 	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT,
 			    placement_setting_encode(PLACEMENT_REQUESTED, "",
@@ -351,54 +334,47 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("the balancer", steps);
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-static void schedule(struct flow *flow)
+/* Otherwise another node's balancer reports the progress. */
+static bool leads(struct job *job)
 {
-	struct balancer *b = flow->owner;
-	bool is_busy = !flow->err && (b->recorded > 0 || b->switches.requested);
+	if (node_leads(job->node, 0))
+		return true;
+	placement_set_progress(job->node, (struct placement_progress){ 0 });
+	return false;
+}
 
-	if (flow->err)
-		placement_set_progress(flow->node,
+static void end_round(struct job *job)
+{
+	if (job->err)
+		placement_set_progress(job->node,
 				       (struct placement_progress){ 0 });
-	if (!b->stopped)
-		timer_repeat(io_loop_timers(flow->loop), &b->timer,
-			     (is_busy ? BUSY_ROUND_MS : ROUND_MS) +
-				     b->cluster.group_count / BUSY_ROUND_MS *
-					     BUSY_ROUND_MS);
 }
 
-static void begin_round(struct timer *timer)
+static uint64_t round_ms(struct job *job)
 {
-	flow_start(&container_of(timer, struct balancer, timer)->flow, &table,
-		   schedule);
+	const struct balancer *b = job->state;
+	bool is_busy = !job->err && (b->recorded > 0 || b->switches.requested);
+
+	return (is_busy ? BUSY_ROUND_MS : ROUND_MS) +
+	       b->cluster.group_count / BUSY_ROUND_MS * BUSY_ROUND_MS;
 }
 
-struct balancer *balancer_new(struct node *node)
+static void balancer_fini(struct job *job)
 {
-	struct balancer *b = mem_zalloc(1, sizeof(*b));
+	struct balancer *b = job->state;
 
-	flow_init(&b->flow, node, node->main, b);
-	timer_init(&b->timer, begin_round);
-	schedule(&b->flow);
-	return b;
+	arena_fini(&b->arena);
 }
 
-void balancer_stop(struct balancer *balancer)
-{
-	balancer->stopped = true;
-	timer_stop(io_loop_timers(balancer->flow.loop), &balancer->timer);
-}
-
-bool balancer_is_busy(const struct balancer *balancer)
-{
-	return flow_is_active(&balancer->flow);
-}
-
-void balancer_free(struct balancer **balancerp)
-{
-	balancer_stop(*balancerp);
-	arena_fini(&(*balancerp)->arena);
-	mem_free(*balancerp);
-	*balancerp = NULL;
-}
+const struct job_type balancer_job = {
+	.name = "balancer",
+	JOB_STATE(struct balancer),
+	.table = &table,
+	.is_wanted = leads,
+	.period_ms = round_ms,
+	.gather_ms = ROUND_MS,
+	.end = end_round,
+	.fini = balancer_fini,
+};

@@ -1,5 +1,5 @@
 # Measures disks and groups, and balances replicas.
 
 src_server_libserver_a_SOURCES += \
-	src/server/placement/balancer.c src/server/placement/balancer.h \
+	src/server/placement/balancer.c \
 	src/server/placement/placement.c src/server/placement/placement.h

@@ -5,15 +5,13 @@
 #include "server/placement/placement.h"
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/timer_repeat.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 #include "cluster/plan/balance/balance.h"
 #include "cluster/plan/plan_rules.h"
 #include "node/control/reports.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 #include "upgrade/defaults/created.h"
@@ -32,9 +30,7 @@ struct known_disk {
 };
 
 struct placement {
-	struct flow flow;
-	struct timer timer;
-	bool stopped;
+	struct job job;
 
 	struct known_disk disks[DISKS_MAX];
 	uint64_t sizes[DIRECTORY_GROUPS_MAX + 1];
@@ -53,9 +49,9 @@ struct placement {
 	struct body_stats stats;
 };
 
-static uint64_t now_ms(const struct placement *placement)
+static struct placement *placement_of(const struct node *node)
 {
-	return clock_mono_ms(io_loop_clock(placement->flow.loop));
+	return job_state(node, &placement_job);
 }
 
 struct placement_switches placement_read_switches(struct store_txn *directory)
@@ -85,7 +81,7 @@ static void keep(struct placement *placement, uint32_t from,
 {
 	*disk_of(placement, from) = (struct known_disk){
 		.node = from,
-		.at_ms = now_ms(placement),
+		.at_ms = job_now_ms(&placement->job),
 		.used_bytes = report->used_bytes,
 		.free_bytes = report->free_bytes,
 	};
@@ -96,7 +92,7 @@ static void keep(struct placement *placement, uint32_t from,
 	}
 	if (report->progress.state != PLACEMENT_UNKNOWN) {
 		placement->heard = report->progress;
-		placement->heard_ms = now_ms(placement);
+		placement->heard_ms = job_now_ms(&placement->job);
 	}
 }
 
@@ -109,18 +105,19 @@ void placement_take_report(struct node *node, uint32_t from,
 	if (placement_report_decode(payload, &arena, &report))
 		LOG_WARN("cannot decode a placement report from node %u", from);
 	else
-		keep(node->server->placement, from, &report);
+		keep(placement_of(node), from, &report);
 	arena_fini(&arena);
 }
 
 bool placement_fill(const struct node *node, struct plan_cluster *cluster,
 		    struct arena *arena)
 {
-	struct placement *placement = node->server->placement;
+	struct placement *placement = placement_of(node);
 	bool is_known = true;
 
 	reports_fill(node->reports, cluster,
-		     now_ms(placement) - reports_listened_ms(node->reports),
+		     job_now_ms(&placement->job) -
+			     reports_listened_ms(node->reports),
 		     arena);
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		struct plan_member *member = &cluster->members[i];
@@ -148,10 +145,10 @@ bool placement_fill(const struct node *node, struct plan_cluster *cluster,
 
 struct placement_progress placement_progress(const struct node *node)
 {
-	const struct placement *placement = node->server->placement;
+	const struct placement *placement = placement_of(node);
 
 	if (placement->own.state != PLACEMENT_UNKNOWN ||
-	    now_ms(placement) - placement->heard_ms > BELIEVED_MS)
+	    job_now_ms(&placement->job) - placement->heard_ms > BELIEVED_MS)
 		return placement->own;
 	return placement->heard;
 }
@@ -159,7 +156,7 @@ struct placement_progress placement_progress(const struct node *node)
 void placement_set_progress(struct node *node,
 			    struct placement_progress progress)
 {
-	node->server->placement->own = progress;
+	placement_of(node)->own = progress;
 }
 
 /* ---- this node's report ---- */
@@ -215,7 +212,8 @@ static struct flow_next measure(struct flow *flow)
 	struct placement *placement = flow->owner;
 	const struct node *node = flow->node;
 
-	placement->measures = now_ms(placement) >= placement->measure_at_ms;
+	placement->measures =
+		job_now_ms(&placement->job) >= placement->measure_at_ms;
 	placement->led_count = 0;
 	for (unsigned i = 1; i < node->group_count; i++) {
 		struct replica_status status;
@@ -257,7 +255,7 @@ static struct flow_next send_report(struct flow *flow)
 
 	if (placement->measures)
 		placement->measure_at_ms =
-			now_ms(placement) +
+			job_now_ms(&placement->job) +
 			placement->rows / MEASURED_ROWS_PER_MS;
 	keep(placement, flow->node->identity.node, &report);
 	placement_report_encode(&report, &out);
@@ -273,47 +271,10 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("a placement report", steps);
 
-/* ---- the service ---- */
-
-static void schedule(struct flow *flow)
-{
-	struct placement *placement = flow->owner;
-
-	if (!placement->stopped)
-		timer_repeat(io_loop_timers(flow->loop), &placement->timer,
-			     PLACEMENT_REPORT_MS);
-}
-
-static void begin_round(struct timer *timer)
-{
-	flow_start(&container_of(timer, struct placement, timer)->flow, &table,
-		   schedule);
-}
-
-struct placement *placement_new(struct node *node)
-{
-	struct placement *placement = mem_zalloc(1, sizeof(*placement));
-
-	flow_init(&placement->flow, node, node->main, placement);
-	timer_init(&placement->timer, begin_round);
-	schedule(&placement->flow);
-	return placement;
-}
-
-void placement_stop(struct placement *placement)
-{
-	placement->stopped = true;
-	timer_stop(io_loop_timers(placement->flow.loop), &placement->timer);
-}
-
-bool placement_is_busy(const struct placement *placement)
-{
-	return flow_is_active(&placement->flow);
-}
-
-void placement_free(struct placement **placementp)
-{
-	placement_stop(*placementp);
-	mem_free(*placementp);
-	*placementp = NULL;
-}
+const struct job_type placement_job = {
+	.name = "placement-report",
+	JOB_STATE(struct placement),
+	.table = &table,
+	.every_ms = PLACEMENT_REPORT_MS,
+	.is_basic = true,
+};

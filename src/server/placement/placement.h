@@ -12,13 +12,8 @@
 #define PLACEMENT_REPORT_MS 1000
 
 struct node;
-struct placement;
 
-/* Its life cycle (services.c). */
-struct placement *placement_new(struct node *node);
-void placement_stop(struct placement *placement);
-bool placement_is_busy(const struct placement *placement);
-void placement_free(struct placement **placementp);
+extern const struct job_type placement_job;
 
 /* The handler of TOLD_PLACEMENT. */
 void placement_take_report(struct node *node, uint32_t from,

@@ -1,4 +1,8 @@
 /*
+ * Binds the accounts that nothing else has bound (login_bind.h): those of
+ * earlier releases and settings, and those whose source was down or did not
+ * have the user yet. It never looks at a bound account's source.
+ *
  * A round takes one account at a time: first the users who have changed, and
  * then, in a scan, all others. A scan follows the start and each reload, and is
  * repeated with a growing pause while an account is left unbound.
@@ -6,12 +10,12 @@
  * While this node's sources are new and others lack them, only new accounts are
  * taken: a node whose source shows no id refuses the logins of a bound account.
  */
-#include "server/accounts/binding/binder.h"
-
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_fsm.h"
 #include "cluster/directory/accounts/scripts.h"
 #include "cluster/directory/accounts/people.h"
+#include "node/flow/job.h"
 #include "node/settings/login_settings.h"
 #include "node/core/node_read.h"
 #include "server/accounts/login/login_bind.h"
@@ -29,13 +33,10 @@
 #define NO_IDS_MAX 100    /* in a row: the sources have no ids */
 
 struct binder {
-	struct node *node;
-	struct timer timer;
-	struct flow flow;
-	bool stopped;
+	struct job job;
 	struct buf changed;  /* a list of people.h, for the next round */
-	uint64_t scan_at_ms; /* UINT64_MAX: none is needed */
-	uint64_t retry_ms;
+	uint64_t scan_at_ms; /* JOB_NEVER: none is needed */
+	unsigned retries;    /* rounds in a row that left an account unbound */
 	unsigned no_ids;
 	uint64_t first_new_id; /* of accounts since the reload; or 0 */
 
@@ -65,11 +66,6 @@ struct changes {
 	bool is_incomplete;
 };
 
-static uint64_t now_ms(const struct binder *binder)
-{
-	return clock_mono_ms(io_loop_clock(binder->node->main));
-}
-
 /* ---- a round ---- */
 
 enum {
@@ -91,8 +87,8 @@ static bool take_if_unbound(struct binder *binder, struct store_txn *txn,
 	struct directory_history history;
 	struct script script;
 
-	if (!login_identity_is_missing(binder->node, txn, user->name) ||
-	    !login_is_judged_by_source(binder->node, txn, user))
+	if (!login_identity_is_missing(binder->job.node, txn, user->name) ||
+	    !login_is_judged_by_source(binder->job.node, txn, user))
 		return false;
 	if (binder->accord == IDENTITY_CHANGED_HERE && !is_new(binder, user)) {
 		binder->is_incomplete = true;
@@ -177,7 +173,7 @@ static struct flow_next next(struct flow *flow)
 	struct binder *binder = flow->owner;
 	enum err err;
 
-	if (binder->stopped || binder->no_ids >= NO_IDS_MAX ||
+	if (binder->job.is_stopped || binder->no_ids >= NO_IDS_MAX ||
 	    binder->failures >= FAILURES_MAX)
 		return flow_end(flow, ERR_NONE);
 	err = flow_read(flow, 0, find_unbound);
@@ -194,7 +190,7 @@ static struct flow_next bound(struct flow *flow)
 	bool is_absent = !flow->err && binder->binding == BINDING_ABSENT;
 
 	if (is_absent && may_reserve(binder) && !binder->has_data &&
-	    !binder->stopped)
+	    !binder->job.is_stopped)
 		return usage_sum_await(flow, &binder->usage, binder->group,
 				       &root, COUNTED);
 	binder->failures = flow->err ? binder->failures + 1 : 0;
@@ -233,43 +229,34 @@ static const struct flow_step steps[] = {
 
 static const struct flow_table table = FLOW_TABLE("binding accounts", steps);
 
-/* ---- the service ---- */
+/* ---- the job ---- */
 
-static void schedule(struct binder *binder)
-{
-	uint64_t now = now_ms(binder);
-	uint64_t at_ms = binder->scan_at_ms;
-
-	if (binder->changed.len > 0 && at_ms > now + CHANGED_MS)
-		at_ms = now + CHANGED_MS;
-	if (at_ms != UINT64_MAX && !binder->stopped &&
-	    !flow_is_active(&binder->flow))
-		timer_set(io_loop_timers(binder->node->main), &binder->timer,
-			  at_ms > now ? at_ms - now : 0);
-}
-
+/* With JOB_NEVER, it only asks again for the scan that is due. */
 static void scan_within(struct binder *binder, uint64_t ms)
 {
-	if (binder->scan_at_ms > now_ms(binder) + ms)
-		binder->scan_at_ms = now_ms(binder) + ms;
+	uint64_t now_ms = job_now_ms(&binder->job);
+
+	if (ms != JOB_NEVER && binder->scan_at_ms > now_ms + ms)
+		binder->scan_at_ms = now_ms + ms;
+	if (binder->scan_at_ms != JOB_NEVER)
+		job_run_within(&binder->job,
+			       binder->scan_at_ms > now_ms
+				       ? binder->scan_at_ms - now_ms
+				       : 0);
 }
 
-static void round_ended(struct flow *flow)
+static void end_round(struct job *job)
 {
-	struct binder *binder = flow->owner;
+	struct binder *binder = job->state;
+	uint64_t ms = job->err ? RETRY_MIN_MS : JOB_NEVER;
 
-	if (flow->err) {
-		scan_within(binder, RETRY_MIN_MS);
-	} else if (binder->is_incomplete && binder->no_ids < NO_IDS_MAX) {
-		if (binder->names.len > 0)
-			binder->retry_ms = RETRY_MIN_MS;
-		scan_within(binder, binder->retry_ms);
-		binder->retry_ms = binder->retry_ms < RETRY_MAX_MS / 2
-					   ? 2 * binder->retry_ms
-					   : RETRY_MAX_MS;
+	if (!job->err && binder->is_incomplete && binder->no_ids < NO_IDS_MAX) {
+		binder->retries =
+			binder->names.len > 0 ? 1 : binder->retries + 1;
+		ms = backoff_ms(binder->retries, RETRY_MIN_MS, RETRY_MAX_MS);
 	}
+	scan_within(binder, ms);
 	buf_fini(&binder->names);
-	schedule(binder);
 }
 
 static uint64_t next_account_id(const struct node *node)
@@ -283,47 +270,50 @@ static uint64_t next_account_id(const struct node *node)
 	return node_read_end(&txn) ? counters.next_id : 0;
 }
 
-static void begin_round(struct timer *timer)
+static bool is_ready(struct job *job)
 {
-	struct binder *binder = container_of(timer, struct binder, timer);
-	const struct node *node = binder->node;
-	bool is_ready = node->serving && node->identity.ready;
+	struct binder *binder = job->state;
+	const struct node *node = job->node;
+	bool serves = node->serving && node->identity.ready;
 
 	if (!login_settings_are_external(node->settings))
-		return;
-	if (is_ready && binder->first_new_id == 0)
+		return false;
+	if (serves && binder->first_new_id == 0)
 		binder->first_new_id = next_account_id(node);
-	if (!is_ready || binder->first_new_id == 0) {
-		timer_set(io_loop_timers(node->main), timer, START_MS);
-		return;
-	}
+	if (serves && binder->first_new_id != 0)
+		return true;
+	job_run_within(job, START_MS);
+	return false;
+}
+
+static void begin_round(struct job *job)
+{
+	struct binder *binder = job->state;
+
 	binder->names = binder->changed;
 	binder->changed = (struct buf){ 0 };
 	binder->rest = buf_slice(&binder->names);
-	binder->scans = binder->scan_at_ms <= now_ms(binder);
+	binder->scans = binder->scan_at_ms <= job_now_ms(job);
 	if (binder->scans)
-		binder->scan_at_ms = UINT64_MAX;
+		binder->scan_at_ms = JOB_NEVER;
 	binder->failures = 0;
 	/* A scan that was cut short goes on, and the next has its start. */
 	binder->is_incomplete = binder->after.len > 0;
-	flow_start(&binder->flow, &table, round_ended);
 }
 
 static void take_changes(struct task *task)
 {
 	struct changes *changes = container_of(task, struct changes, task);
 	struct binder *binder = changes->binder;
-	bool was_empty = binder->changed.len == 0;
 
-	if (login_settings_are_external(binder->node->settings)) {
+	if (login_settings_are_external(binder->job.node->settings)) {
 		if (changes->is_incomplete ||
 		    binder->changed.len >= CHANGED_MAX)
 			scan_within(binder, CHANGED_MS);
 		else
 			buf_add_slice(&binder->changed,
 				      buf_slice(&changes->names));
-		if (was_empty)
-			schedule(binder);
+		job_run_within(&binder->job, CHANGED_MS);
 	}
 	buf_fini(&changes->names);
 	mem_free(changes);
@@ -349,58 +339,47 @@ static void directory_applied(void *arg, const struct node_event *event)
 		return;
 	changes = mem_zalloc(1, sizeof(*changes));
 	*changes = found;
-	task_post(io_loop_executor(binder->node->main), &changes->task,
+	task_post(io_loop_executor(binder->job.node->main), &changes->task,
 		  take_changes);
 }
 
-/* `event` is NULL at the start. */
-static void configure(void *arg, const struct node_event *event unused_arg)
+static void reloaded(void *arg, const struct node_event *event unused_arg)
 {
 	struct binder *binder = arg;
 
 	binder->no_ids = 0;
 	binder->first_new_id = 0;
-	binder->retry_ms = RETRY_MIN_MS;
-	if (!login_settings_are_external(binder->node->settings))
-		return;
+	binder->retries = 0;
 	scan_within(binder, 0);
-	schedule(binder);
 }
 
-struct binder *binder_new(struct node *node)
+static void subscribe(struct job *job)
 {
-	struct binder *binder = mem_zalloc(1, sizeof(*binder));
+	struct node_events *events = &job->node->events;
 
-	binder->node = node;
-	binder->scan_at_ms = UINT64_MAX;
-	flow_init(&binder->flow, node, node->main, binder);
-	timer_init(&binder->timer, begin_round);
-	configure(binder, NULL);
-	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, binder);
-	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
-		       directory_applied, binder);
-	return binder;
+	node_subscribe(events, NODE_EVENT_RELOADED, reloaded, job->state);
+	node_subscribe(events, NODE_EVENT_DIRECTORY_APPLIED, directory_applied,
+		       job->state);
 }
 
-void binder_stop(struct binder *binder)
+static void binder_fini(struct job *job)
 {
-	binder->stopped = true;
-	timer_stop(io_loop_timers(binder->node->main), &binder->timer);
-}
+	struct binder *binder = job->state;
 
-bool binder_is_busy(const struct binder *binder)
-{
-	return flow_is_active(&binder->flow);
-}
-
-void binder_free(struct binder **binderp)
-{
-	struct binder *binder = *binderp;
-
-	*binderp = NULL;
 	buf_fini(&binder->changed);
 	buf_fini(&binder->after);
 	buf_fini(&binder->name);
 	usage_sum_fini(&binder->usage);
-	mem_free(binder);
 }
+
+const struct job_type binder_job = {
+	.name = "bind-accounts",
+	JOB_STATE(struct binder),
+	.table = &table,
+	.is_wanted = is_ready,
+	.retry_ms = RETRY_MIN_MS,
+	.init = subscribe,
+	.begin = begin_round,
+	.end = end_round,
+	.fini = binder_fini,
+};

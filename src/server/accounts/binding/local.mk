@@ -2,6 +2,5 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/accounts/binding/binder.c \
-	src/server/accounts/binding/binder.h \
 	src/server/accounts/binding/second_opinion.c \
 	src/server/accounts/binding/second_opinion.h

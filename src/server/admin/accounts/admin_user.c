@@ -20,7 +20,7 @@
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
-#include "server/admin/sources/standings.h"
+#include "server/sources/standings.h"
 #include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_request.h"
 

@@ -95,7 +95,7 @@ json_t *admin_user_moves_json(const struct node *node)
 	unsigned count = 0;
 
 	if (node_read_begin(node, 0, &txn)) {
-		count = stalls_open_moves(node->server->stalls, txn, moves);
+		count = stalls_open_moves(node, txn, moves);
 		store_end(&txn);
 	}
 	for (unsigned i = 0; i < count; i++)

@@ -11,7 +11,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/foreign/route.h"
-#include "server/admin/sources/source_listing.h"
+#include "server/sources/source_listing.h"
 
 static bool has_setting(struct store_txn *txn, const char *name)
 {

@@ -45,8 +45,7 @@ static void send_progress(void *owner, const struct migrator_progress *progress)
 	const struct admin_call *call = owner;
 
 	if (progress->advanced)
-		stalls_note_migrated(call->node->server->stalls,
-				     progress->token);
+		stalls_note_migrated(call->node, progress->token);
 	admin_progress(owner,
 		       json_pack("{s:i, s:b, s:I, s:I, s:I}", "pass",
 				 (int)progress->pass, "held", progress->held,

@@ -19,7 +19,7 @@
 #include "raft/apply/meta.h"
 #include "server/accounts/recipient/doubt.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/copies/detacher.h"
+#include "server/copies/detacher.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/admin/backup/mail_query.h"
 #include "server/admin/backup/records.h"

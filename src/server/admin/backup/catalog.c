@@ -13,7 +13,7 @@
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/backup/changes.h"
+#include "server/offsite/changes.h"
 #include "server/admin/backup/for_dovecot.h"
 #include "server/admin/backup/records.h"
 

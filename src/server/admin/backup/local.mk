@@ -3,8 +3,6 @@
 src_server_libserver_a_SOURCES += \
 	src/server/admin/backup/admin_backup.c \
 	src/server/admin/backup/catalog.c \
-	src/server/admin/backup/changes.c \
-	src/server/admin/backup/changes.h \
 	src/server/admin/backup/cut.c \
 	src/server/admin/backup/cut.h \
 	src/server/admin/backup/fields.c \

@@ -5,7 +5,7 @@
 #include "server/admin/backup/mail_query.h"
 
 #include "server/admin/backup/absent.h"
-#include "server/admin/backup/changes.h"
+#include "server/offsite/changes.h"
 #include "server/admin/backup/cut.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/mail_read.h"

@@ -24,9 +24,7 @@ json_t *admin_clock_json(const struct node *node)
 			 "jump_ms", (json_int_t)time.jump_ms);
 }
 
-void check_clock_skew(const struct node *node,
-		      const struct trouble_facts *facts unused_arg,
-		      struct buf *out)
+void check_clock_skew(const struct node *node, struct buf *out)
 {
 	struct cluster_time time;
 	int64_t skew_ms = cluster_clock_get(node->clock, &time);
@@ -39,9 +37,7 @@ void check_clock_skew(const struct node *node,
 		   skew_ms > 0 ? "ahead of" : "behind");
 }
 
-void check_clock_jump(const struct node *node,
-		      const struct trouble_facts *facts unused_arg,
-		      struct buf *out)
+void check_clock_jump(const struct node *node, struct buf *out)
 {
 	struct cluster_time time;
 

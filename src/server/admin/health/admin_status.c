@@ -14,7 +14,7 @@
 #include "node/jobs/witness.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/copies/detacher.h"
+#include "server/copies/detacher.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/offsite/offsite.h"
 #include "server/admin/services/admin_index.h"
@@ -26,7 +26,7 @@
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/admin/accounts/admin_user_move.h"
-#include "server/admin/sources/standings.h"
+#include "server/sources/standings.h"
 #include "server/health/troubles.h"
 #include "server/certificate/served.h"
 #include "server/core/conn/meters.h"
@@ -352,14 +352,14 @@ void admin_status(struct admin_call *call)
 	add_last_backup(result, node);
 	add_bootstrap_members(result, node);
 	field_set(result, "refused_copies", clones_json(node->clones));
-	detacher_add_status(node->server->detacher, result);
+	detacher_add_status(node, result);
 	field_set(result, "awaits_upgrade", node->awaits_upgrade);
 	call->state = result;
 	if (node->awaits_upgrade) {
 		add_cluster(call);
 		return;
 	}
-	offsite_add_status(node->server->offsite, result);
+	offsite_add_status(node, result);
 	field_set(result, "reconcile",
 		  reconciler_last(node->server->reconciler));
 	admin_on_status_thread(call, add_moves, add_cluster);

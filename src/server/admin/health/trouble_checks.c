@@ -25,8 +25,8 @@
 #include "server/admin/health/returned_nodes.h"
 #include "server/health/stalls.h"
 #include "server/health/storage_checks.h"
-#include "server/admin/sources/follower.h"
-#include "server/admin/sources/standings.h"
+#include "server/sources/follower.h"
+#include "server/sources/standings.h"
 #include "server/offsite/offsite.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/orderer.h"
@@ -44,9 +44,10 @@
 
 /* ---- clients ---- */
 
-static void check_listeners(const struct node *node,
-			    const struct trouble_facts *facts, struct buf *out)
+static void check_listeners(const struct node *node, struct buf *out)
 {
+	const struct trouble_facts *facts = trouble_facts(node);
+
 	if (facts->listen_error.len > 0)
 		buf_printf(out,
 			   "no listener is open, so no client can connect "
@@ -58,9 +59,7 @@ static void check_listeners(const struct node *node,
 				 "connect");
 }
 
-static void check_logins(const struct node *node,
-			 const struct trouble_facts *facts unused_arg,
-			 struct buf *out)
+static void check_logins(const struct node *node, struct buf *out)
 {
 	if (node->server->listener_count > 0 &&
 	    login_guard_lacks_majority(node->server->login_guard))
@@ -69,9 +68,7 @@ static void check_logins(const struct node *node,
 			    "login.stale_max, or since the machine started)");
 }
 
-static void check_descriptors(const struct node *node,
-			      const struct trouble_facts *facts unused_arg,
-			      struct buf *out)
+static void check_descriptors(const struct node *node, struct buf *out)
 {
 	unsigned limit;
 
@@ -91,9 +88,7 @@ static void check_descriptors(const struct node *node,
 			io_process_files(), limit);
 }
 
-static void check_connections(const struct node *node,
-			      const struct trouble_facts *facts unused_arg,
-			      struct buf *out)
+static void check_connections(const struct node *node, struct buf *out)
 {
 	unsigned limit;
 
@@ -106,39 +101,29 @@ static void check_connections(const struct node *node,
 			   limit);
 }
 
-static void check_channels(const struct node *node,
-			   const struct trouble_facts *facts unused_arg,
-			   struct buf *out)
+static void check_channels(const struct node *node, struct buf *out)
 {
 	pool_watch_describe_channels(&capacity_of(node)->pools, out);
 }
 
-static void check_pools(const struct node *node,
-			const struct trouble_facts *facts unused_arg,
-			struct buf *out)
+static void check_pools(const struct node *node, struct buf *out)
 {
 	pool_watch_describe_others(&capacity_of(node)->pools, out);
 }
 
 /* ---- other nodes ---- */
 
-static void check_links(const struct node *node,
-			const struct trouble_facts *facts unused_arg,
-			struct buf *out)
+static void check_links(const struct node *node, struct buf *out)
 {
 	topology_describe_missing(node->topology, out);
 }
 
-static void check_settings(const struct node *node,
-			   const struct trouble_facts *facts unused_arg,
-			   struct buf *out)
+static void check_settings(const struct node *node, struct buf *out)
 {
 	settings_watch_describe(node->server->settings_watch, out);
 }
 
-static void check_rivals(const struct node *node,
-			 const struct trouble_facts *facts unused_arg,
-			 struct buf *out)
+static void check_rivals(const struct node *node, struct buf *out)
 {
 	unsigned rivals = atomic_load(&node->server->rivals);
 
@@ -150,11 +135,10 @@ static void check_rivals(const struct node *node,
 				   .at[__builtin_ctz(rivals)]);
 }
 
-static void check_witness(const struct node *node,
-			  const struct trouble_facts *facts, struct buf *out)
+static void check_witness(const struct node *node, struct buf *out)
 {
-	struct witness_status status =
-		witness_get_status(node->witness, facts->disk_free.bodies);
+	struct witness_status status = witness_get_status(
+		node->witness, trouble_facts(node)->disk_free.bodies);
 
 	if (status.waiting_groups == 0 || status.stored_bytes == 0)
 		return;
@@ -171,109 +155,55 @@ static void check_witness(const struct node *node,
 
 /* ---- events ---- */
 
-static void check_events(const struct node *node,
-			 const struct trouble_facts *facts unused_arg,
-			 struct buf *out)
+static void check_events(const struct node *node, struct buf *out)
 {
 	event_sender_describe_trouble(node->server->event_sender, out);
 }
 
-static void check_scheduling(const struct node *node,
-			     const struct trouble_facts *facts unused_arg,
-			     struct buf *out)
+static void check_scheduling(const struct node *node, struct buf *out)
 {
 	scheduler_describe_trouble(node->server->scheduler, out);
 }
 
 /* ---- Sieve ---- */
 
-static void check_relay(const struct node *node,
-			const struct trouble_facts *facts, struct buf *out)
+static void check_relay(const struct node *node, struct buf *out)
 {
 	sender_describe_trouble(node->server->sender, out);
 	if (out->len == 0)
-		outside_check_relay(node, facts, out);
+		outside_check_relay(node, out);
 }
 
-static void check_deleted_mail(const struct node *node,
-			       const struct trouble_facts *facts unused_arg,
-			       struct buf *out)
-{
-	lmtp_service_describe_deferral(node, out);
-}
-
-static void check_lmtp_clients(const struct node *node,
-			       const struct trouble_facts *facts unused_arg,
-			       struct buf *out)
-{
-	lmtp_service_describe_strangers(node, out);
-}
-
-static void check_certificate(const struct node *node,
-			      const struct trouble_facts *facts unused_arg,
-			      struct buf *out)
+static void check_certificate(const struct node *node, struct buf *out)
 {
 	certificate_describe_lack(node->server->certificate, out);
 }
 
-static void
-check_certificate_refused(const struct node *node,
-			  const struct trouble_facts *facts unused_arg,
-			  struct buf *out)
+static void check_certificate_refused(const struct node *node, struct buf *out)
 {
 	certificate_describe_served(node, IO_TLS_REFUSED, out);
 }
 
-static void
-check_certificate_expiry(const struct node *node,
-			 const struct trouble_facts *facts unused_arg,
-			 struct buf *out)
+static void check_certificate_expiry(const struct node *node, struct buf *out)
 {
 	certificate_describe_served(node, IO_TLS_EXPIRING, out);
 }
 
-static void check_secrets_key(const struct node *node,
-			      const struct trouble_facts *facts unused_arg,
-			      struct buf *out)
+static void check_secrets_key(const struct node *node, struct buf *out)
 {
 	key_holder_describe_lack(node, out);
 	if (out->len == 0)
 		census_describe_clear(node, out);
 }
 
-static void check_secrets_lost(const struct node *node,
-			       const struct trouble_facts *facts unused_arg,
-			       struct buf *out)
+static void check_secrets_lost(const struct node *node, struct buf *out)
 {
 	census_describe_lost(node, out);
 }
 
-static void check_acme(const struct node *node,
-		       const struct trouble_facts *facts unused_arg,
-		       struct buf *out)
+static void check_acme(const struct node *node, struct buf *out)
 {
 	acme_describe_trouble(node, out);
-}
-
-static void check_offsite(const struct node *node,
-			  const struct trouble_facts *facts unused_arg,
-			  struct buf *out)
-{
-	offsite_describe_trouble(node->server->offsite, out);
-}
-
-static void check_offsite_damage(const struct node *node,
-				 const struct trouble_facts *facts unused_arg,
-				 struct buf *out)
-{
-	offsite_describe_damage(node->server->offsite, out);
-}
-
-static void check_standby(const struct node *node,
-			  const struct trouble_facts *facts unused_arg,
-			  struct buf *out)
-{
-	offsite_describe_standby(node->server->offsite, out);
 }
 
 /* ---- quotas ---- */

@@ -12,7 +12,7 @@
 #include "imap/search_program.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin_list.h"
-#include "server/admin/helpdesk/expire_rules.h"
+#include "server/mail/expiry/expire_rules.h"
 #include "server/admin/helpdesk/items.h"
 #include "server/admin/helpdesk/lane.h"
 #include "server/mail/mailbox/mail_access.h"

@@ -8,7 +8,7 @@
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "cluster/directory/xref.h"
 #include "server/admin/mailboxes/admin_folder.h"
-#include "server/admin/helpdesk/expire_rules.h"
+#include "server/mail/expiry/expire_rules.h"
 #include "server/admin/helpdesk/selection.h"
 #include "server/mail/mailbox/mail_find.h"
 

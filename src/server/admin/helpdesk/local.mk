@@ -3,10 +3,6 @@
 src_server_libserver_a_SOURCES += \
 	src/server/admin/helpdesk/admin_helpdesk.c \
 	src/server/admin/helpdesk/admin_unexpunge.c \
-	src/server/admin/helpdesk/expire_rules.c \
-	src/server/admin/helpdesk/expire_rules.h \
-	src/server/admin/helpdesk/expirer.c \
-	src/server/admin/helpdesk/expirer.h \
 	src/server/admin/helpdesk/items.c \
 	src/server/admin/helpdesk/items.h \
 	src/server/admin/helpdesk/kept_boxes.c \

@@ -12,7 +12,7 @@
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin.h"
-#include "server/admin/helpdesk/expire_rules.h"
+#include "server/mail/expiry/expire_rules.h"
 #include "server/mail/mailbox/mail_find.h"
 
 struct page {

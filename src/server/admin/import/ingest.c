@@ -404,8 +404,7 @@ static struct flow_next take_bytes(struct flow *flow)
 		bytes = buf_slice(&ingest->stripped);
 	}
 	if (ingest->writer) {
-		stalls_note_migrated(flow->node->server->stalls,
-				     ingest->place.target.token);
+		stalls_note_migrated(flow->node, ingest->place.target.token);
 		adopt_writer_add(ingest->writer, bytes);
 	} else {
 		ingest->batch_bytes += bytes.len;

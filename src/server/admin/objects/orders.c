@@ -7,7 +7,6 @@
 #include "base/text/units.h"
 #include "node/control/reports.h"
 #include "node/core/node_peers.h"
-#include "server/core/conn/server.h"
 
 #define POLL_FIRST_MS 10
 #define POLL_MAX_MS 500
@@ -78,7 +77,7 @@ void orders_on_order(struct node *node, uint32_t from, struct slice payload)
 {
 	struct buf answer = { 0 };
 
-	mover_take_order(node->server->mover, payload, &answer);
+	mover_take_order(node, payload, &answer);
 	if (answer.len > 0 && from == node->identity.node)
 		orders_on_answer(node, from, buf_slice(&answer));
 	else if (answer.len > 0)
@@ -162,7 +161,7 @@ struct flow_next orders_await(struct flow *flow, const char *step,
 	struct orders *orders = admin_state(flow);
 
 	orders->step = step;
-	list_append(mover_senders(flow->node->server->mover), &orders->link);
+	list_append(mover_senders(flow->node), &orders->link);
 	return flow_call(flow, &table, next);
 }
 
@@ -184,11 +183,11 @@ static void take_answer(const struct node *node, struct orders *orders,
 
 void orders_on_answer(struct node *node, uint32_t from, struct slice payload)
 {
-	json_t *answer = node->server->mover ? field_parse(payload) : NULL;
+	json_t *answer = mover_senders(node) ? field_parse(payload) : NULL;
 
 	if (!answer)
 		return;
-	LIST_FOREACH (mover_senders(node->server->mover), it)
+	LIST_FOREACH (mover_senders(node), it)
 		take_answer(node, LIST_ENTRY(it, struct orders, link), from,
 			    answer);
 	json_decref(answer);

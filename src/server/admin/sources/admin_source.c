@@ -4,9 +4,9 @@
 #include "cluster/directory/accounts/people.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/admin/admin_list.h"
-#include "server/admin/sources/follower.h"
-#include "server/admin/sources/source_pass.h"
-#include "server/admin/sources/standings.h"
+#include "server/sources/follower.h"
+#include "server/sources/source_pass.h"
+#include "server/sources/standings.h"
 #include "server/core/conn/server.h"
 
 /* ---- users ---- */
@@ -143,7 +143,7 @@ static void passed(struct source_pass *pass)
 {
 	struct admin_call *call = container_of(pass, struct run, pass)->call;
 
-	follower_note_pass(call->node->server->follower, pass);
+	follower_note_pass(call->node, pass);
 	if (pass->why.len > 0)
 		admin_fail(call, pass->is_suspect ? ERR_LIMIT : ERR_UNAVAILABLE,
 			   "the comparison is incomplete: %s",

@@ -12,7 +12,7 @@
 #include "server/admin/accounts/admin_profile.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/core/json/json_fields.h"
-#include "server/admin/sources/standings.h"
+#include "server/sources/standings.h"
 
 json_t *user_report_members(struct store_txn *txn, enum roster_kind kind,
 			    struct slice name)

@@ -17,6 +17,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/core/conn/password_cache.h \
 	src/server/core/conn/pool_watch.c src/server/core/conn/pool_watch.h \
 	src/server/core/conn/proxies.c src/server/core/conn/proxies.h \
+	src/server/core/conn/own_command.h \
 	src/server/core/conn/server.c src/server/core/conn/server.h \
 	src/server/core/conn/shared_reads.c \
 	src/server/core/conn/shared_reads.h \

@@ -16,7 +16,9 @@
 #define SERVER_SOFTWARE "Murder" /* in greetings */
 #define SERVER_LOOPS_MAX 256
 
+struct flow;
 struct node;
+struct own_command;
 
 struct server {
 	struct node *node;
@@ -58,25 +60,19 @@ struct server {
 	 */
 	struct arena configs;
 
+	void (*own_command)(struct flow *flow,
+			    const struct own_command *command);
+
 	/* Services; NULL until the groups are open */
 	struct login_guard *login_guard;
 	struct last_logins *last_logins;
-	struct external *external; /* the account sources */
-	struct follower *follower; /* keeps accounts in step with those */
-	struct follower_port *follower_port; /* the same, for lower folders */
+	struct external *external;           /* the account sources */
+	struct follower_port *follower_port; /* keeps accounts in step */
 	struct oauth *oauth;                 /* keys and introspection */
 	struct gate *gate;                   /* in front of foreign servers */
 	struct authzid_proofs *proofs;       /* of logins at foreign servers */
 	struct reconciler *reconciler;       /* with the master of a murder */
-	struct troubles *troubles;     /* why nodes refuse work, for status */
-	struct outside *outside;       /* probes LDAP, the relay and others */
-	struct late_watch *late_watch; /* looks for late mail */
-	struct stalls *stalls;         /* changes that make no progress */
-	struct mover *mover;           /* of old mail, to the bucket */
-	struct bucket_watch *bucket_watch;
-	struct placement *placement;
-	struct balancer *balancer;
-	struct detacher *detacher; /* finishes `copy detach` */
+	struct troubles *troubles; /* why nodes refuse work, for status */
 	struct readiness *readiness;
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */
@@ -85,7 +81,6 @@ struct server {
 	struct jmap_pusher *jmap_pusher; /* serves push subscriptions */
 	struct frontends *frontends;
 	struct certificate_holder *certificate; /* the cluster's */
-	struct offsite *offsite;                /* the continuous backup */
 	struct loopback *loopback; /* tests: channels lead to this node */
 
 	/* Work for which a stopping node waits */

@@ -505,12 +505,11 @@ static void add_objects(struct exposition *text, const struct node *node)
 	static const struct objects_counters none;
 	const struct objects_counters *reads =
 		node->objects ? &node->objects->counters : &none;
-	const struct bucket_report jobs = mover_totals(node->server->mover);
+	const struct bucket_report jobs = mover_totals(node);
 
 	exposition_family(text, "murder_objects_live_bytes", "gauge",
 			  "Mail of this node's groups that is in the bucket.");
-	exposition_number(text,
-			  bucket_watch_usage(node->server->bucket_watch).bytes);
+	exposition_number(text, bucket_view(node)->usage.bytes);
 	add_counter(text, "murder_objects_reads_total",
 		    "Requests to the bucket for old mail.", reads->requests);
 	add_counter(text, "murder_objects_read_failures_total",

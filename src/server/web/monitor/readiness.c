@@ -116,8 +116,7 @@ static bool lacks_accounts(const struct node *node, struct store_txn *txn,
 {
 	const char *kind;
 
-	for (size_t at = 0;
-	     (kind = outside_next_down(node->server->outside, &at));)
+	for (size_t at = 0; (kind = outside_next_down(node, &at));)
 		if (another_lacks(node, txn, roles, kind, TROUBLE_IMPAIRED))
 			return true;
 	return false;

@@ -6,7 +6,7 @@
 
 #include "cluster/directory/directory_command.h"
 #include "../master.h"
-#include "server/admin/backup/changes.h"
+#include "server/offsite/changes.h"
 
 static void add_foreign_mailbox(struct rig *rig)
 {

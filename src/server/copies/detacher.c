@@ -5,7 +5,7 @@
  *   find the other copies, or recover alone -> the settings -> wait for the new
  *   addresses -> remove the other members -> a new key -> the file `node`
  */
-#include "server/admin/copies/detacher.h"
+#include "server/copies/detacher.h"
 
 #include "base/fault.h"
 #include "base/log.h"
@@ -21,9 +21,9 @@
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
 #include "node/core/roster.h"
-#include "node/flow/flow.h"
+#include "node/flow/job.h"
 #include "raft/replica/replica_member.h"
-#include "server/admin/admin.h"
+#include "server/core/conn/own_command.h"
 #include "server/core/json/json_fields.h"
 
 #define ROUND_MS 250
@@ -33,19 +33,14 @@
 #define HINT_MS (PEERS_CONNECT_MS + 1000)
 
 struct detacher {
-	struct node *node;
+	struct job job;
 	struct detach_plan *plan; /* NULL: nothing is to be detached */
-	struct timer timer;
-	bool stopped;
-	struct buf waits; /* for what, in words */
+	struct buf waits;         /* for what, in words */
 
-	struct flow flow;
 	uint16_t kind;    /* of the command that the round has found */
 	enum err encoded; /* its encoder's result */
 	uint64_t hinted_ms;
 	struct recover_plan recovery;
-	struct admin_caller caller;
-	struct admin_sink sink;
 	struct keeper_write write;
 };
 
@@ -93,13 +88,13 @@ static bool put_setting(struct detacher *detacher, struct store_txn *txn,
 		return false;
 	detacher->kind = DIRECTORY_SETTING_PUT;
 	detacher->encoded = directory_setting_put_encode(
-		&put, flow_command(&detacher->flow));
+		&put, flow_command(&detacher->job.flow));
 	return true;
 }
 
 static bool change_era(struct detacher *detacher, struct store_txn *txn)
 {
-	uint64_t era = clones_era(detacher->node->clones);
+	uint64_t era = clones_era(detacher->job.node->clones);
 	struct buf text = { 0 };
 	bool changes;
 
@@ -113,7 +108,7 @@ static bool change_era(struct detacher *detacher, struct store_txn *txn)
 /* The last one keeps a late node from undoing `outbound enable`. */
 static bool change_settings(struct detacher *detacher, struct store_txn *txn)
 {
-	const struct identity_file *identity = &detacher->node->identity;
+	const struct identity_file *identity = &detacher->job.node->identity;
 
 	return !slice_eq(setting(txn, COPY_SETTING_DETACHED),
 			 slice_str(identity->cluster)) &&
@@ -139,13 +134,13 @@ static void put_member(struct detacher *detacher,
 {
 	detacher->kind = DIRECTORY_MEMBER_SET;
 	detacher->encoded = directory_member_set_encode(
-		command, flow_command(&detacher->flow));
+		command, flow_command(&detacher->job.flow));
 }
 
 /* Unlike own_row.c, this also clears it, and drops further addresses. */
 static bool change_own_address(struct detacher *detacher, struct store_txn *txn)
 {
-	const struct settings *settings = detacher->node->settings;
+	const struct settings *settings = detacher->job.node->settings;
 	struct slice address = slice_str(settings->cluster_address);
 	unsigned count = settings->cluster.count > 0;
 	struct directory_member_set command = {
@@ -153,7 +148,8 @@ static bool change_own_address(struct detacher *detacher, struct store_txn *txn)
 	};
 	struct directory_member *row = &command.member;
 
-	if (!directory_member_find(txn, detacher->node->identity.node, row) ||
+	if (!directory_member_find(txn, detacher->job.node->identity.node,
+				   row) ||
 	    (row->address_count == count &&
 	     (count == 0 || slice_eq(row->addresses[0], address))))
 		return false;
@@ -175,7 +171,7 @@ static bool remove_stranger(struct detacher *detacher, struct store_txn *txn)
 	directory_member_walk(&walk, txn);
 	while (!found && directory_member_next(&walk, row))
 		found = row->state != DIRECTORY_MEMBER_REMOVED &&
-			row->node != detacher->node->identity.node &&
+			row->node != detacher->job.node->identity.node &&
 			!detach_plan_find(detacher->plan, row->name);
 	if (found) {
 		row->state = DIRECTORY_MEMBER_REMOVED;
@@ -229,8 +225,8 @@ static enum err find_change(struct flow *flow, struct store_txn *txn)
  */
 static void give_hints(struct detacher *detacher)
 {
-	struct node *node = detacher->node;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
+	struct node *node = detacher->job.node;
+	uint64_t now_ms = job_now_ms(&detacher->job);
 	struct replica_conf *conf;
 
 	if (detacher->hinted_ms != 0 && now_ms - detacher->hinted_ms < HINT_MS)
@@ -293,7 +289,7 @@ static void recovered(void *arg, enum err err, const char *why)
 
 	if (err)
 		wait_for(detacher, "%s: %s", why, err_text(err));
-	flow_resume(&detacher->flow, err);
+	flow_resume(&detacher->job.flow, err);
 }
 
 /* Several copies could each find themselves the newest, so they leave it. */
@@ -326,8 +322,6 @@ static struct flow_next recover(struct flow *flow)
 
 static struct flow_next read_directory(struct flow *flow)
 {
-	if (flow->node->stopping)
-		return flow_end(flow, ERR_CLOSED);
 	return flow_read_directory(flow, find_change, CHANGE);
 }
 
@@ -351,24 +345,20 @@ static struct flow_next change(struct flow *flow)
 	return flow_on_pool(flow, check_roster, ROTATE);
 }
 
-static void rotated(struct admin_sink *sink, struct admin_reply *reply)
+static void rotated(struct flow *flow, enum err err,
+		    const json_t *result unused_arg, struct slice text,
+		    uint64_t shortfall unused_arg)
 {
-	struct detacher *detacher = container_of(sink, struct detacher, sink);
-
-	if (reply->err)
-		wait_for(detacher, "%.*s", SLICE_FMT(reply->text));
-	flow_resume(&detacher->flow, reply->err);
+	if (err)
+		wait_for(flow->owner, "%.*s", SLICE_FMT(text));
 }
 
 static struct flow_next rotate(struct flow *flow)
 {
-	struct detacher *detacher = flow->owner;
+	const struct own_command command = { "detach", "key.rotate", NULL,
+					     rotated };
 
-	if (flow->node->stopping)
-		return flow_end(flow, ERR_CLOSED);
-	detacher->sink = (struct admin_sink){ .end = rotated };
-	admin_run(&detacher->caller, "key.rotate", NULL, &detacher->sink);
-	return flow_wait(FINISH);
+	return own_command_await(flow, command, FINISH);
 }
 
 static void identity_written(struct keeper_write *write)
@@ -376,10 +366,13 @@ static void identity_written(struct keeper_write *write)
 	flow_resume(write->owner, write->err);
 }
 
+/* It also runs after a stop, or the next start would replace the key again. */
 static struct flow_next finish(struct flow *flow)
 {
 	struct detacher *detacher = flow->owner;
 
+	if (flow->err)
+		return flow_end(flow, flow->err);
 	CRASH_POINT("detach_rotated");
 	flow->node->identity.copy_of[0] = '\0';
 	detacher->write.owner = flow;
@@ -407,28 +400,12 @@ static const struct flow_step steps[] = {
 	[CHANGE] = { "change the directory", change, THEN(READ, ROTATE),
 		     TAKES_ERRORS },
 	[ROTATE] = { "replace the key", rotate, THEN(FINISH), WAITS_LONG },
-	[FINISH] = { "write the identity", finish, THEN(RESUME) },
+	[FINISH] = { "write the identity", finish, THEN(RESUME), TAKES_ERRORS },
 	[RESUME] = { "use the members' addresses", resume, THEN_END,
 		     TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("detach", steps);
-
-static void round_ended(struct flow *flow)
-{
-	struct detacher *detacher = flow->owner;
-
-	if (flow->err && !detacher->stopped)
-		timer_set(io_loop_timers(flow->node->main), &detacher->timer,
-			  detacher->plan ? ROUND_MS : ERA_ROUND_MS);
-}
-
-static void round_begin(struct timer *timer)
-{
-	struct detacher *detacher = container_of(timer, struct detacher, timer);
-
-	flow_start(&detacher->flow, &table, round_ended);
-}
 
 /* ---- for others ---- */
 
@@ -443,9 +420,9 @@ static void add_copy_of(const struct node *node, struct store_txn *txn,
 		field_set(result, "copy_of", original);
 }
 
-void detacher_add_status(const struct detacher *detacher, json_t *status)
+void detacher_add_status(const struct node *node, json_t *status)
 {
-	const struct node *node = detacher->node;
+	const struct detacher *detacher = job_state(node, &detacher_job);
 	struct store_txn *txn;
 
 	field_set(status, "outbound", json_boolean(!node->outbound_off));
@@ -467,46 +444,54 @@ void detacher_add_origin(const struct node *node, struct store_txn *txn,
 	add_copy_of(node, txn, info);
 }
 
-/* ---- life ---- */
+/* ---- the job ---- */
 
-struct detacher *detacher_new(struct node *node)
+/* It blocks, but only while the node starts. */
+static void read_plan(struct job *job)
 {
-	struct detacher *detacher = mem_zalloc(1, sizeof(*detacher));
+	struct detacher *detacher = job->state;
+	const char *data = job->node->settings->data;
 
-	detacher->node = node;
-	detacher->caller = admin_operator(node, "detach", NULL);
-	flow_init(&detacher->flow, node, node->main, detacher);
-	timer_init(&detacher->timer, round_begin);
-	if (node->identity.copy_of[0]) {
-		detacher->plan = mem_alloc(sizeof(*detacher->plan));
-		/* The search has just read it. */
-		if (detach_plan_read(node->settings->data, detacher->plan))
-			fail_stop("cannot read %s/detach",
-				  node->settings->data);
-		wait_for(detacher, "the node is starting");
-	}
-	if (detacher->plan || clones_era(node->clones) != 0)
-		timer_set(io_loop_timers(node->main), &detacher->timer, 0);
-	return detacher;
+	if (!job->node->identity.copy_of[0])
+		return;
+	detacher->plan = mem_alloc(sizeof(*detacher->plan));
+	/* The search has just read it. */
+	if (detach_plan_read(data, detacher->plan))
+		fail_stop("cannot read %s/detach", data);
+	wait_for(detacher, "the node is starting");
 }
 
-void detacher_stop(struct detacher *detacher)
+static bool has_work(struct job *job)
 {
-	detacher->stopped = true;
-	timer_stop(io_loop_timers(detacher->node->main), &detacher->timer);
+	const struct detacher *detacher = job->state;
+
+	return detacher->plan || clones_era(job->node->clones) != 0;
 }
 
-bool detacher_is_busy(const struct detacher *detacher)
+static uint64_t retry_ms(struct job *job)
 {
-	return flow_is_active(&detacher->flow);
+	const struct detacher *detacher = job->state;
+
+	if (!job->err)
+		return 0;
+	return detacher->plan ? ROUND_MS : ERA_ROUND_MS;
 }
 
-void detacher_free(struct detacher **detacherp)
+static void detacher_fini(struct job *job)
 {
-	struct detacher *detacher = *detacherp;
+	struct detacher *detacher = job->state;
 
-	*detacherp = NULL;
 	buf_fini(&detacher->waits);
 	mem_free(detacher->plan);
-	mem_free(detacher);
 }
+
+const struct job_type detacher_job = {
+	.name = "detach",
+	JOB_STATE(struct detacher),
+	.table = &table,
+	.is_wanted = has_work,
+	.period_ms = retry_ms,
+	.is_basic = true,
+	.init = read_plan,
+	.fini = detacher_fini,
+};

@@ -1,7 +1,7 @@
 /*
  * list the users -> search the listing on a worker -> wake those it served
  */
-#include "server/admin/sources/name_search.h"
+#include "server/sources/name_search.h"
 
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/user_lookup.h"

@@ -1,7 +1,7 @@
 /*
  * The age at which a mailbox's mail expires (expire_rules.h). 0 means never.
  */
-#include "server/admin/helpdesk/expire_rules.h"
+#include "server/mail/expiry/expire_rules.h"
 
 #include "base/fault.h"
 #include "base/text/unicode.h"

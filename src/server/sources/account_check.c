@@ -1,7 +1,7 @@
 /*
  * The flow of account_check.h.
  */
-#include "server/admin/sources/account_check.h"
+#include "server/sources/account_check.h"
 
 #include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"

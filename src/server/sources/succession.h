@@ -6,9 +6,9 @@
 #define SERVER_SOURCES_SUCCESSION_H
 
 #include "server/accounts/login/login_name.h"
-#include "server/admin/sources/account_edit.h"
-#include "server/admin/sources/census.h"
-#include "server/admin/sources/name_search.h"
+#include "server/sources/account_edit.h"
+#include "server/sources/census.h"
+#include "server/sources/name_search.h"
 
 /* Zeroed at first. It can be used again. */
 struct succession {

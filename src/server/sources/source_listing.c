@@ -1,7 +1,7 @@
 /*
  * Asks one source after another (source_listing.h).
  */
-#include "server/admin/sources/source_listing.h"
+#include "server/sources/source_listing.h"
 
 #include "node/core/node.h"
 

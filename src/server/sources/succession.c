@@ -4,7 +4,7 @@
  * alone. Any other id also needs the same password hash, a listing that has
  * shown that nobody else has the id, and a listing that lacks the former name.
  */
-#include "server/admin/sources/succession.h"
+#include "server/sources/succession.h"
 
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/people.h"
@@ -14,7 +14,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_request.h"
-#include "server/admin/sources/follower.h"
+#include "server/sources/follower.h"
 #include "server/core/conn/server.h"
 
 enum {
@@ -141,9 +141,8 @@ static struct flow_next search_names(struct succession *succession)
 	succession->search.names[FORMER_NAME].name =
 		buf_slice(&succession->holder.name);
 	succession->search.names[NEW_NAME].name = succession->found.user.name;
-	return name_search_await(
-		follower_searcher(flow->node->server->follower),
-		&succession->search, flow, LISTED);
+	return name_search_await(follower_searcher(flow->node),
+				 &succession->search, flow, LISTED);
 }
 
 /* Only a listing shows that the former name is inactive, and not gone. */

@@ -1,7 +1,7 @@
 /*
  * The commands of account_edit.h.
  */
-#include "server/admin/sources/account_edit.h"
+#include "server/sources/account_edit.h"
 
 #include "base/log_event.h"
 #include "cluster/access/actor.h"
@@ -12,6 +12,7 @@
 #include "node/settings/source_settings.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_owner.h"
+#include "server/core/conn/own_command.h"
 #include "server/core/json/json_fields.h"
 
 const char *standing_name(enum standing_state state)
@@ -124,25 +125,14 @@ struct flow_next account_edit_store(struct account_edit *edit,
 		next);
 }
 
-static void ran(struct admin_sink *sink, struct admin_reply *reply)
-{
-	flow_resume(container_of(sink, struct account_edit, sink)->flow,
-		    reply->err);
-}
-
 static struct flow_next run(struct account_edit *edit, struct flow *flow,
 			    const char *command, json_t *args, unsigned next)
 {
-	const struct admin_caller caller =
-		admin_operator(flow->node, "source", NULL);
-
 	field_set(args, "name", buf_slice(&edit->name));
 	field_set(args, "user_id", edit->id);
-	edit->flow = flow;
-	edit->sink = (struct admin_sink){ .end = ran };
-	admin_run(&caller, command, args, &edit->sink);
-	json_decref(args);
-	return flow_wait(next);
+	return own_command_await(
+		flow, (struct own_command){ "source", command, args, NULL },
+		next);
 }
 
 struct flow_next account_edit_rename(struct account_edit *edit,

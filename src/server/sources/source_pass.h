@@ -5,8 +5,8 @@
 #ifndef SERVER_SOURCES_SOURCE_PASS_H
 #define SERVER_SOURCES_SOURCE_PASS_H
 
-#include "server/admin/sources/account_check.h"
-#include "server/admin/sources/source_listing.h"
+#include "server/sources/account_check.h"
+#include "server/sources/source_listing.h"
 
 #define PASS_LANES 3 /* lookups at once; logins have the others */
 #define PASS_NAMES_PER_S 250

@@ -6,7 +6,7 @@
 #define SERVER_SOURCES_NAME_SEARCH_H
 
 #include "base/list.h"
-#include "server/admin/sources/source_listing.h"
+#include "server/sources/source_listing.h"
 
 #define NAME_SEARCH_NAMES 2
 

@@ -7,7 +7,6 @@
 
 #include "cluster/directory/accounts/standing.h"
 #include "node/flow/flow.h"
-#include "server/admin/admin.h"
 
 /* A copy of an account. Zeroed at first. */
 struct account_edit {
@@ -22,8 +21,6 @@ struct account_edit {
 
 	/* private */
 	struct buf successor;
-	struct admin_sink sink;
-	struct flow *flow;
 };
 
 void account_edit_load(struct account_edit *edit, const struct node *node,

@@ -3,23 +3,17 @@
  * directory the era of this node's home (docs/design/copies.md). On the main
  * loop.
  */
-#ifndef SERVER_ADMIN_COPIES_DETACHER_H
-#define SERVER_ADMIN_COPIES_DETACHER_H
+#ifndef SERVER_COPIES_DETACHER_H
+#define SERVER_COPIES_DETACHER_H
 
 #include <jansson.h>
 
 #include "node/core/node.h"
 
-struct detacher;
-
-/* It may read a file, and blocks for that. */
-struct detacher *detacher_new(struct node *node);
-void detacher_stop(struct detacher *detacher);
-bool detacher_is_busy(const struct detacher *detacher);
-void detacher_free(struct detacher **detacherp);
+extern const struct job_type detacher_job;
 
 /* Adds "outbound", and for a copy "copy_of" and perhaps "detaching". */
-void detacher_add_status(const struct detacher *detacher, json_t *status);
+void detacher_add_status(const struct node *node, json_t *status);
 
 /* Adds "era", and for a copy "copy_of", to the result of "backup.info". */
 void detacher_add_origin(const struct node *node, struct store_txn *txn,

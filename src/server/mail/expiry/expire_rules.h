@@ -3,8 +3,8 @@
  * annotation (docs/expiry.md). Mail expires only as far as the rules of a
  * majority of the backends reach. Any thread.
  */
-#ifndef SERVER_HELPDESK_EXPIRE_RULES_H
-#define SERVER_HELPDESK_EXPIRE_RULES_H
+#ifndef SERVER_MAIL_EXPIRY_EXPIRE_RULES_H
+#define SERVER_MAIL_EXPIRY_EXPIRE_RULES_H
 
 #include "base/arena.h"
 #include "cluster/directory/directory.h"

@@ -5,7 +5,7 @@
  * has one for each range that was read for it, and a written key has one for
  * each of its prefixes. So no code needs to know which rows make up a tree.
  */
-#include "server/admin/backup/changes.h"
+#include "server/offsite/changes.h"
 
 #include <stdlib.h>
 

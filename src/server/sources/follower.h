@@ -11,24 +11,19 @@
 #define FOLLOWER_PAUSE_MS 60000
 #define FOLLOWER_PAUSE_EACH_MS 30
 
-#define FOLLOWER_QUEUE_MAX 1024 /* accounts; the next pass finds the others */
-
-struct follower;
 struct node;
 struct source_pass;
 
-struct follower *follower_new(struct node *node);
-void follower_stop(struct follower *follower);
-bool follower_is_busy(const struct follower *follower);
-void follower_free(struct follower **followerp);
+extern const struct job_type follower_job;
+extern const struct job_type account_checks_job;
 
 /* Takes the result of a pass, also of one that an administrator has run. */
-void follower_note_pass(struct follower *follower,
+void follower_note_pass(const struct node *node,
 			const struct source_pass *pass);
 
 /* Why this node's last pass was incomplete. */
 trouble_check_fn follower_check_pass;
 
-struct name_searcher *follower_searcher(struct follower *follower);
+struct name_searcher *follower_searcher(const struct node *node);
 
 #endif

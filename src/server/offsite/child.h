@@ -2,8 +2,8 @@
  * A murderctl that the daemon runs on the bucket of the setting `backup`. Its
  * results are lines of JSON, and its errors go to the log. On the main loop.
  */
-#ifndef SERVER_OFFSITE_JOB_H
-#define SERVER_OFFSITE_JOB_H
+#ifndef SERVER_OFFSITE_CHILD_H
+#define SERVER_OFFSITE_CHILD_H
 
 #include <jansson.h>
 
@@ -15,17 +15,17 @@
 #define OFFSITE_LOG_LINES_MAX 16 /* different ones in an hour */
 
 /* Zeroed, with the first three members set: idle. */
-struct offsite_job {
+struct offsite_child {
 	struct node *node;
 	const char *name; /* for the log */
-	/* `errors` has what the child wrote before this result. */
-	void (*on_result)(struct offsite_job *job, const json_t *result);
+	/* `errors` has what the child wrote before this result. May be NULL. */
+	void (*on_result)(struct offsite_child *child, const json_t *result);
 
 	struct buf errors; /* on one line; the owner clears it */
 	bool is_killed;
 
 	/* private */
-	struct io_child *child;
+	struct io_child *process;
 	struct io_pool *thread; /* the child dies with it */
 	struct task task;
 	bool is_starting;
@@ -42,33 +42,34 @@ struct offsite_job {
 };
 
 /* `command` ends with NULL. The bucket's address and files are appended. */
-void offsite_job_start(struct offsite_job *job, const char *const *command);
+void offsite_child_start(struct offsite_child *child,
+			 const char *const *command);
 
-/* From offsite_job_start until offsite_job_poll has reported the end. */
-static inline bool offsite_job_is_active(const struct offsite_job *job)
+/* From offsite_child_start until offsite_child_poll has reported the end. */
+static inline bool offsite_child_is_active(const struct offsite_child *child)
 {
-	return job->is_active;
+	return child->is_active;
 }
 
 enum offsite_outcome {
 	OFFSITE_NO_END, /* it is idle, or still runs */
 	OFFSITE_SUCCEEDED,
 	OFFSITE_FAILED, /* `errors` has the reason */
-	OFFSITE_KILLED, /* by offsite_job_kill */
+	OFFSITE_KILLED, /* by offsite_child_kill */
 };
 
 /* Handles the new output. */
-enum offsite_outcome offsite_job_poll(struct offsite_job *job);
+enum offsite_outcome offsite_child_poll(struct offsite_child *child);
 
 /* Nothing happens if it is idle. Later results are dropped. */
-void offsite_job_kill(struct offsite_job *job);
+void offsite_child_kill(struct offsite_child *child);
 
 /* While this is true, it must not be freed. */
-static inline bool offsite_job_is_busy(const struct offsite_job *job)
+static inline bool offsite_child_is_busy(const struct offsite_child *child)
 {
-	return job->is_starting;
+	return child->is_starting;
 }
 
-void offsite_job_fini(struct offsite_job *job);
+void offsite_child_fini(struct offsite_child *child);
 
 #endif

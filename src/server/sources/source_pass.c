@@ -5,7 +5,7 @@
  *   ACCOUNTS   checks each account, but marks none as missing
  *   DEFERRED   checks again each account for which something is due
  */
-#include "server/admin/sources/source_pass.h"
+#include "server/sources/source_pass.h"
 
 #include <inttypes.h>
 

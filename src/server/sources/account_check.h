@@ -4,7 +4,7 @@
 #ifndef SERVER_SOURCES_ACCOUNT_CHECK_H
 #define SERVER_SOURCES_ACCOUNT_CHECK_H
 
-#include "server/admin/sources/succession.h"
+#include "server/sources/succession.h"
 
 /* What a check may do. Whatever else is due makes it `is_deferred`. */
 struct check_rules {

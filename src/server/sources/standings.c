@@ -1,12 +1,12 @@
 /*
  * The reports of standings.h.
  */
-#include "server/admin/sources/standings.h"
+#include "server/sources/standings.h"
 
 #include "node/core/node_read.h"
 #include "node/settings/login_settings.h"
 #include "server/core/json/json_fields.h"
-#include "server/admin/sources/account_edit.h"
+#include "server/sources/account_edit.h"
 
 #define LOOP_VISITS_MAX 32 /* rows of each state that a trouble check reads */
 
@@ -109,9 +109,7 @@ static unsigned find_held(struct store_txn *txn, enum standing_state state,
 	return count;
 }
 
-void standings_check_held(const struct node *node,
-			  const struct trouble_facts *facts unused_arg,
-			  struct buf *out)
+void standings_check_held(const struct node *node, struct buf *out)
 {
 	struct store_txn *txn;
 	unsigned count;

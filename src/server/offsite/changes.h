@@ -6,10 +6,10 @@
  * answer has "known" and the changes, unless they are unknown. Without a
  * "position", the request should be sent again in a moment.
  */
-#ifndef SERVER_BACKUP_CHANGES_H
-#define SERVER_BACKUP_CHANGES_H
+#ifndef SERVER_OFFSITE_CHANGES_H
+#define SERVER_OFFSITE_CHANGES_H
 
-#include "server/admin/backup/fields.h"
+#include "server/core/json/json_fields.h"
 #include "store/tables/journal.h"
 
 /*
