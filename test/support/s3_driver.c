@@ -75,13 +75,51 @@ static void print(struct s3_call *calls, size_t count)
 	if (first->body.len > 0)
 		MUST(fwrite(first->body.data, first->body.len, 1, stdout) == 1);
 	for (size_t i = 0; i < first->count; i++)
-		printf("%s\t%" PRIu64 "\t%" PRId64 "\t%s\t%d\n",
+		printf("%s\t%" PRIu64 "\t%" PRId64 "\t%d\n",
 		       first->entries[i].key, first->entries[i].size,
 		       first->entries[i].modified_s,
-		       first->entries[i].storage_class,
 		       first->entries[i].is_archived);
 	for (size_t i = 0; i < count; i++)
 		s3_result_fini(&calls[i].result);
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+	const struct s3_entry *left = a, *right = b;
+
+	return strcmp(left->key, right->key);
+}
+
+/* All pages in one result, which is empty after an error. */
+static enum err list_all(struct s3 *s3, const char *prefix, const char *after,
+			 struct s3_result *result_r)
+{
+	struct s3_request request = {
+		.method = S3_LIST,
+		.key = prefix,
+		.after = after,
+	};
+	struct s3_entry *entries = NULL;
+	char *page = NULL;
+	size_t count = 0;
+
+	do {
+		request.page = page;
+		(void)s3_wait(s3, &request, result_r);
+		mem_free(page);
+		page = result_r->next;
+		entries = mem_realloc(entries, (count + result_r->count + 1) *
+						       sizeof(*entries));
+		for (size_t i = 0; i < result_r->count; i++)
+			entries[count++] = result_r->entries[i];
+		mem_free(result_r->entries);
+	} while (page);
+	qsort(entries, count, sizeof(*entries), compare_keys);
+	result_r->entries = entries;
+	result_r->count = count;
+	if (result_r->err)
+		s3_result_fini(result_r);
+	return result_r->err;
 }
 
 int main(int argc, char **argv)
@@ -111,8 +149,7 @@ int main(int argc, char **argv)
 		s3_result_fini(&calls->result);
 	}
 	if (strcmp(argv[1], "ALL") == 0) {
-		(void)s3_list_all(s3, request.key, request.after,
-				  &calls->result);
+		(void)list_all(s3, request.key, request.after, &calls->result);
 	} else {
 		sys_waiter_init(&waiter);
 		for (size_t i = 0; i < copies; i++)

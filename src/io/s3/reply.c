@@ -261,16 +261,10 @@ static bool is_wanted(const struct s3_request *request, const char *key,
 	return !request->after || strcmp(key, request->after) > 0;
 }
 
-static void read_class(struct slice name, struct s3_entry *entry)
+static bool is_archive_class(struct slice name)
 {
-	name = slice_first(slice_trim(name), S3_CLASS_SIZE - 1);
-	for (size_t i = 0; i < name.len; i++)
-		entry->storage_class[i] =
-			s3_is_plain(slice_of(name.data + i, 1), "-._")
-				? (char)name.data[i]
-				: '?';
-	entry->is_archived = slice_eq(name, SLICE_LIT("GLACIER")) ||
-			     slice_eq(name, SLICE_LIT("DEEP_ARCHIVE"));
+	return slice_eq(name, SLICE_LIT("GLACIER")) ||
+	       slice_eq(name, SLICE_LIT("DEEP_ARCHIVE"));
 }
 
 /* `wanted` is the prefix in the bucket, and ends with the request's key. */
@@ -288,7 +282,8 @@ static bool add_entry(const struct xml_node *item, struct slice wanted,
 		return false;
 	key = slice_from(key, wanted.len - strlen(request->key));
 	entry.key = mem_dup(key.data, key.len);
-	read_class(text_of(item, "StorageClass"), &entry);
+	entry.is_archived =
+		is_archive_class(slice_trim(text_of(item, "StorageClass")));
 	if (is_wanted(request, entry.key, entry.size))
 		result->entries[result->count++] = entry;
 	else

@@ -25,7 +25,6 @@
 #define S3_TRIES 5                 /* the default of `tries` */
 #define S3_STALL_MS 30000          /* the default of `stall_ms` */
 #define S3_WHY_SIZE 512
-#define S3_CLASS_SIZE 32
 
 struct s3;
 
@@ -82,10 +81,8 @@ struct s3_entry {
 	char *key; /* below the address's prefix */
 	uint64_t size;
 	int64_t modified_s; /* Unix time, by the store's clock */
-	/* Such as "STANDARD"; printable. Empty: the store names none. */
-	char storage_class[S3_CLASS_SIZE];
 	/*
-	 * The class cannot be read until the store restores the object. Of the
+	 * Its class cannot be read until the store restores the object. Of the
 	 * archive tiers of INTELLIGENT_TIERING, only a GET tells.
 	 */
 	bool is_archived;
@@ -119,10 +116,7 @@ struct s3_result {
 	struct buf body;      /* GET */
 	uint64_t object_size; /* GET: of the whole object */
 
-	/*
-	 * LIST. A page may be short, even empty. The order is the store's;
-	 * s3_list_all sorts.
-	 */
+	/* LIST. A page may be short, even empty. The order is the store's. */
 	struct s3_entry *entries;
 	size_t count;
 	char *next; /* NULL: this was the last page */
@@ -166,14 +160,6 @@ void s3_result_fini(struct s3_result *result);
 /* Returns result_r->err. */
 enum err s3_wait(struct s3 *s3, const struct s3_request *request,
 		 struct s3_result *result_r);
-
-/* Several requests at once; `calls` has room for as many. */
-void s3_wait_all(struct s3 *s3, const struct s3_request *requests, size_t count,
-		 struct s3_call *calls);
-
-/* A LIST with all its pages in one result, which is empty after an error. */
-enum err s3_list_all(struct s3 *s3, const char *prefix, const char *after,
-		     struct s3_result *result_r);
 
 /* ---- checks of settings and arguments ---- */
 

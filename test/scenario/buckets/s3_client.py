@@ -211,7 +211,7 @@ def an_archived_object_is_listed_as_such_and_is_not_lost():
         for name in classes:
             client.bucket.put(name, b"text")
             client.bucket.set_class(name, name)
-        assert {entry[3]: entry[4]
+        assert {entry[0]: entry[3]
                 for entry in client("ALL", "").entries()} == classes
         refusal = client("GET", "GLACIER", "ARCHIVED")
         assert refusal.tries == 1 and "restore it" in refusal.why
