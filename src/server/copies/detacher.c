@@ -434,13 +434,18 @@ void detacher_add_status(const struct node *node, json_t *status)
 	}
 }
 
+uint64_t detacher_era(const struct node *node, struct store_txn *directory)
+{
+	uint64_t own = clones_era(node->clones);
+	uint64_t stored = stored_era(directory);
+
+	return own > stored ? own : stored;
+}
+
 void detacher_add_origin(const struct node *node, struct store_txn *txn,
 			 json_t *info)
 {
-	uint64_t own = clones_era(node->clones);
-	uint64_t stored = stored_era(txn);
-
-	field_set(info, "era", own > stored ? own : stored);
+	field_set(info, "era", detacher_era(node, txn));
 	add_copy_of(node, txn, info);
 }
 

@@ -77,6 +77,18 @@ static struct group_list groups_where(const struct node *node,
 	return list;
 }
 
+/* Appends `lead` and the groups that pass the test. False: none does. */
+static bool name_groups(const struct node *node, replica_test *test,
+			const char *lead, struct buf *out)
+{
+	struct group_list list = groups_where(node, test);
+
+	if (list.count > 0)
+		buf_add_str(out, lead);
+	group_list_print(&list, out);
+	return list.count > 0;
+}
+
 /* ---- storage ---- */
 
 static bool map_is_full(const struct node *node, struct replica *replica,
@@ -134,12 +146,8 @@ void check_disk_full(const struct node *node, struct buf *out)
 
 void check_map_full(const struct node *node, struct buf *out)
 {
-	struct group_list list = groups_where(node, map_is_full);
-
-	if (list.count == 0)
+	if (!name_groups(node, map_is_full, "the map of ", out))
 		return;
-	buf_add_str(out, "the map of ");
-	group_list_print(&list, out);
 	buf_printf(out, " is full, so additions are refused (above %u%% of ",
 		   node->settings->fill_limit);
 	units_format_size(node->settings->map_size, out);
@@ -155,12 +163,8 @@ static bool map_is_filling(const struct node *node, struct replica *replica,
 
 void check_map_filling(const struct node *node, struct buf *out)
 {
-	struct group_list list = groups_where(node, map_is_filling);
-
-	if (list.count == 0)
+	if (!name_groups(node, map_is_filling, "the map of ", out))
 		return;
-	buf_add_str(out, "the map of ");
-	group_list_print(&list, out);
 	buf_printf(out, " nears its size limit (above %u%% of ",
 		   FILL_CLOSE_PERCENT);
 	units_format_size(node->settings->map_size / 100 *
@@ -300,13 +304,9 @@ void check_files(const struct node *node, struct buf *out)
 
 void check_state_damaged(const struct node *node, struct buf *out)
 {
-	struct group_list list = groups_where(node, is_damaged);
-
-	if (list.count == 0)
-		return;
-	buf_add_str(out, "the database file of ");
-	group_list_print(&list, out);
-	buf_add_str(out, " is damaged, so some reads on this node fail");
+	if (name_groups(node, is_damaged, "the database file of ", out))
+		buf_add_str(out,
+			    " is damaged, so some reads on this node fail");
 }
 
 static bool holds_writes(const struct node *node unused_arg,
@@ -318,13 +318,8 @@ static bool holds_writes(const struct node *node unused_arg,
 
 void check_writes_held(const struct node *node, struct buf *out)
 {
-	struct group_list list = groups_where(node, holds_writes);
-
-	if (list.count == 0)
-		return;
-	buf_add_str(out, "writes to ");
-	group_list_print(&list, out);
-	buf_add_str(out, " wait until a damaged replica is rebuilt");
+	if (name_groups(node, holds_writes, "writes to ", out))
+		buf_add_str(out, " wait until a damaged replica is rebuilt");
 }
 
 static bool is_stranded(const struct node *node, struct replica *replica,

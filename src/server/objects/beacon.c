@@ -90,8 +90,6 @@ static struct flow_next begin(struct flow *flow)
 	beacons->refusals = 0;
 	beacons->foreign.count = 0;
 	beacons->is_alive = false;
-	mem_free(beacons->page);
-	beacons->page = NULL;
 	return flow_read_directory(flow, read_standing, LIST);
 }
 
@@ -161,11 +159,7 @@ static struct flow_next list(struct flow *flow)
 		return flow_read_directory(flow, judge, NOTE);
 	snprintf(folder.text, sizeof(folder.text), FOLDER,
 		 current_prefix(beacons));
-	return bucket_job_request(&beacons->job,
-				  &(struct s3_request){ .method = S3_LIST,
-							.key = folder.text,
-							.page = beacons->page },
-				  GATHER);
+	return bucket_job_list(&beacons->job, folder.text, GATHER);
 }
 
 static struct flow_next gather(struct flow *flow)
@@ -188,11 +182,7 @@ static struct flow_next gather(struct flow *flow)
 		beacons->count += parse_name(current_prefix(beacons),
 					     result->entries[i].key, beacon);
 	}
-	mem_free(beacons->page);
-	beacons->page = result->next
-				? mem_dup(result->next, strlen(result->next))
-				: NULL;
-	beacons->prefix_at += beacons->page == NULL;
+	beacons->prefix_at += !bucket_job_has_pages(&beacons->job);
 	return flow_go(flow, LIST);
 }
 
@@ -286,5 +276,4 @@ void beacons_fini(struct beacons *beacons)
 {
 	bucket_job_fini(&beacons->job);
 	mem_free(beacons->listed);
-	mem_free(beacons->page);
 }

@@ -44,8 +44,7 @@ struct beacons {
 	size_t prefix_at;
 	struct beacon *listed; /* after the judgement, those to delete */
 	size_t count;
-	unsigned refusals; /* of those deletions */
-	char *page;
+	unsigned refusals;        /* of those deletions */
 	struct standing_list own; /* this node's tokens, the newest first */
 };
 

@@ -13,6 +13,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/cluster_clock.h"
@@ -43,7 +44,6 @@ struct collector {
 	struct object_query query;
 
 	size_t prefix_at; /* in standing.prefixes */
-	char *page;       /* of the listing; NULL before and after it */
 	struct candidate *candidates;
 	size_t count;
 	struct object_id after; /* in the current group */
@@ -399,21 +399,13 @@ static struct flow_next list(struct flow *flow)
 {
 	struct collector *collector = flow->owner;
 	const struct standing_list *prefixes = &collector->standing.prefixes;
-	struct object_name folder;
 
 	if (collector->prefix_at == prefixes->count)
 		return flow_end(flow, ERR_NONE);
 	if (must_end(flow))
 		return flow_end(flow, ERR_CANCELLED);
-	folder = object_name_of(&(struct object_id){
-		.owner = prefixes->at[collector->prefix_at] });
-	folder.text[OBJECT_FOLDER_LEN] = '\0';
-	return bucket_job_request(
-		&collector->job,
-		&(struct s3_request){ .method = S3_LIST,
-				      .key = folder.text,
-				      .page = collector->page },
-		GATHER);
+	return bucket_job_list_objects(
+		&collector->job, prefixes->at[collector->prefix_at], GATHER);
 }
 
 static void add_candidates(struct collector *collector,
@@ -457,11 +449,8 @@ static struct flow_next gather(struct flow *flow)
 
 	add_candidates(collector, result,
 		       bucket_job_store_time_s(&collector->job));
-	mem_free(collector->page);
-	collector->page = result->next
-				  ? mem_dup(result->next, strlen(result->next))
-				  : NULL;
-	if (collector->page && collector->count < COLLECTOR_BATCH_MAX)
+	if (bucket_job_has_pages(&collector->job) &&
+	    collector->count < COLLECTOR_BATCH_MAX)
 		return flow_go(flow, LIST);
 	if (collector->count == 0)
 		return flow_go(flow, JUDGED);
@@ -474,7 +463,7 @@ static struct flow_next judged(struct flow *flow)
 	struct collector *collector = flow->owner;
 
 	collector->count = 0;
-	collector->prefix_at += collector->page == NULL;
+	collector->prefix_at += !bucket_job_has_pages(&collector->job);
 	return flow_go(flow, LIST);
 }
 
@@ -497,64 +486,38 @@ static const struct flow_step run_steps[] = {
 static const struct flow_table run_table =
 	FLOW_TABLE("collecting objects", run_steps);
 
-enum {
-	RUN,
-	REPORT
-};
-
-static struct flow_next run(struct flow *flow)
+struct flow_next collector_run(struct flow *parent,
+			       struct collector **collector_r,
+			       struct bucket_report *report, const bool *yields,
+			       unsigned next)
 {
-	return flow_call(flow, &run_table, REPORT);
+	struct collector *collector = mem_zalloc(1, sizeof(*collector));
+
+	collector->report = report;
+	collector->yields = yields;
+	*collector_r = collector;
+	return bucket_job_run(parent, &collector->job, collector, &run_table,
+			      next);
 }
 
-static struct flow_next report_failure(struct flow *flow)
+void collector_end(struct collector **collectorp)
 {
-	struct collector *collector = flow->owner;
+	struct collector *collector = *collectorp;
+	const struct flow *flow = &collector->job.flow;
 
+	MUST(!flow_is_active(flow));
+	*collectorp = NULL;
 	/* After ERR_STALE, the next run sees the groups as they are now. */
 	if (flow->err && flow->err != ERR_CANCELLED && flow->err != ERR_STALE &&
 	    !flow->node->stopping)
 		bucket_report_problem(collector->report,
 				      "cannot delete unused objects: %s",
 				      bucket_job_why(&collector->job));
-	return flow_end(flow, ERR_NONE);
-}
-
-static const struct flow_step steps[] = {
-	[RUN] = { "collect", run, THEN(REPORT) },
-	[REPORT] = { "report", report_failure, THEN_END, TAKES_ERRORS },
-};
-
-static const struct flow_table table = FLOW_TABLE("the collector", steps);
-
-struct flow_next collector_run(struct flow *parent, struct collector *collector,
-			       const bool *yields, unsigned next)
-{
-	collector->yields = yields;
-	return bucket_job_run(parent, &collector->job, collector, &table, next);
-}
-
-struct collector *collector_new(struct bucket_report *report)
-{
-	struct collector *collector = mem_zalloc(1, sizeof(*collector));
-
-	collector->report = report;
-	return collector;
-}
-
-void collector_free(struct collector **collectorp)
-{
-	struct collector *collector = *collectorp;
-
-	*collectorp = NULL;
-	if (!collector)
-		return;
 	bucket_job_fini(&collector->job);
 	beacons_fini(&collector->beacons);
 	group_numbers_fini(&collector->groups);
 	object_query_fini(&collector->query);
 	mem_free(collector->counters);
-	mem_free(collector->page);
 	mem_free(collector->candidates);
 	mem_free(collector);
 }

@@ -11,13 +11,13 @@
 
 struct collector;
 
-/* `report` is borrowed. Freeing takes NULL. */
-struct collector *collector_new(struct bucket_report *report);
-void collector_free(struct collector **collectorp);
-
-/* It runs once. Any doubt ends it. The report gets failures and a pause. */
+/* Any doubt ends it. `report` is borrowed, and gets failures and a pause. */
 must_use struct flow_next collector_run(struct flow *parent,
-					struct collector *collector,
+					struct collector **collector_r,
+					struct bucket_report *report,
 					const bool *yields, unsigned next);
+
+/* In step `next`, after any result. It completes the report, and frees. */
+void collector_end(struct collector **collectorp);
 
 #endif

@@ -44,24 +44,10 @@ void bucket_identity_doubters(const struct node *node,
 			      struct store_txn *directory, struct buf *out)
 {
 	const uint64_t token = bucket_identity_token(directory);
-	struct directory_member member;
-	struct standing_list report;
-	struct directory_walk walk;
-	const char *separator = "";
 
-	if (!node_has(node, FEATURE_BUCKET_CHECKS))
-		return;
-	directory_member_walk(&walk, directory);
-	while (directory_member_next(&walk, &member)) {
-		standing_report(directory, STANDING_REPORT_BUCKET, member.node,
-				&report);
-		if (!standing_needs_keys(&member) ||
-		    (token && report.count > 0 && report.at[0] == token))
-			continue;
-		buf_printf(out, "%s%.*s", separator, SLICE_FMT(member.name));
-		separator = ", ";
-	}
-	directory_walk_end(&walk);
+	if (node_has(node, FEATURE_BUCKET_CHECKS)) /* without one, all doubt */
+		(void)standing_check_reports(directory, STANDING_REPORT_BUCKET,
+					     token, token ? 1 : 0, out);
 }
 
 static uint64_t url_hash(const struct node *node)

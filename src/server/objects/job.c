@@ -4,6 +4,7 @@
 #include "server/objects/job.h"
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "node/core/cluster_clock.h"
 #include "server/core/json/json_fields.h"
 
@@ -76,6 +77,8 @@ static void ended(struct flow *flow)
 	struct bucket_job *job = container_of(flow, struct bucket_job, flow);
 
 	s3_result_fini(&job->call.result);
+	mem_free(job->page);
+	job->page = NULL;
 	flow_resume(job->parent, flow->err);
 }
 
@@ -94,13 +97,18 @@ static void answered(struct task *task)
 {
 	struct bucket_job *job =
 		container_of(task, struct bucket_job, call.task);
-	const struct s3_result *result = &job->call.result;
+	struct s3_result *result = &job->call.result;
 	const struct node *node = job->flow.node;
 	const uint64_t took_ms = bucket_job_now_ms(node) - job->sent_ms + 1;
 
 	if (job->method == S3_GET && !job->spares_health)
 		objects_note_read(node->objects, result,
 				  job->is_timed ? (uint32_t)took_ms : 0);
+	if (job->method == S3_LIST) {
+		mem_free(job->page);
+		job->page = result->next;
+		result->next = NULL;
+	}
 	if (result->err)
 		buf_add_str(&job->why, result->why);
 	flow_resume(&job->flow, result->err);
@@ -118,6 +126,26 @@ struct flow_next bucket_job_request(struct bucket_job *job,
 	s3_start(job->flow.node->objects->jobs, request, &job->call,
 		 job->flow.home, answered);
 	return flow_wait(next);
+}
+
+struct flow_next bucket_job_list(struct bucket_job *job, const char *folder,
+				 unsigned next)
+{
+	const struct s3_request request = { .method = S3_LIST,
+					    .key = folder,
+					    .page = job->page };
+
+	return bucket_job_request(job, &request, next);
+}
+
+struct flow_next bucket_job_list_objects(struct bucket_job *job,
+					 uint64_t prefix, unsigned next)
+{
+	struct object_name folder =
+		object_name_of(&(struct object_id){ .owner = prefix });
+
+	folder.text[OBJECT_FOLDER_LEN] = '\0';
+	return bucket_job_list(job, folder.text, next);
 }
 
 struct flow_next bucket_job_fail(struct bucket_job *job, enum err err,

@@ -50,6 +50,7 @@ struct bucket_job {
 			      */
 
 	/* private */
+	char *page; /* of a listing: the next; NULL before and after it */
 	enum s3_method method;
 	bool is_timed;
 	uint64_t sent_ms;
@@ -68,6 +69,22 @@ must_use struct flow_next bucket_job_run(struct flow *parent,
 must_use struct flow_next bucket_job_request(struct bucket_job *job,
 					     const struct s3_request *request,
 					     unsigned next);
+
+/*
+ * The same for the next page of a listing. Other requests may come between two
+ * pages. After the last, a listing begins again.
+ */
+must_use struct flow_next bucket_job_list(struct bucket_job *job,
+					  const char *folder, unsigned next);
+
+/* Of the folder with the objects of this prefix. */
+must_use struct flow_next
+bucket_job_list_objects(struct bucket_job *job, uint64_t prefix, unsigned next);
+
+static inline bool bucket_job_has_pages(const struct bucket_job *job)
+{
+	return job->page != NULL;
+}
 
 /* For a step of the job: ends it with this reason. */
 must_use struct flow_next bucket_job_fail(struct bucket_job *job, enum err err,

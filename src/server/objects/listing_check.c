@@ -58,8 +58,6 @@ static struct flow_next begin(struct flow *flow)
 	check->result = (struct listing_check_result){ 0 };
 	check->prefix_at = 0;
 	check->group_err = ERR_NONE;
-	mem_free(check->page);
-	check->page = NULL;
 	forget_batch(check);
 	return flow_read_directory(flow, read_directory, LIST);
 }
@@ -83,21 +81,14 @@ static struct flow_next list(struct flow *flow)
 {
 	struct listing_check *check = flow->owner;
 	const struct standing_list *prefixes = &check->standing.prefixes;
-	struct object_name folder;
 
 	if (check->prefix_at == prefixes->count)
 		return finish(flow);
-	if (!check->page)
+	if (!bucket_job_has_pages(&check->job))
 		check->low = (struct object_id){
 			.owner = prefixes->at[check->prefix_at]
 		};
-	folder = object_name_of(&check->low);
-	folder.text[OBJECT_FOLDER_LEN] = '\0';
-	return bucket_job_request(&check->job,
-				  &(struct s3_request){ .method = S3_LIST,
-							.key = folder.text,
-							.page = check->page },
-				  GATHER);
+	return bucket_job_list_objects(&check->job, check->low.owner, GATHER);
 }
 
 static void add_entries(struct listing_check *check)
@@ -130,18 +121,16 @@ static void add_entries(struct listing_check *check)
 static struct flow_next gather(struct flow *flow)
 {
 	struct listing_check *check = flow->owner;
-	const char *next = check->job.call.result.next;
+	const bool has_pages = bucket_job_has_pages(&check->job);
 
 	add_entries(check);
-	mem_free(check->page);
-	check->page = next ? mem_dup(next, strlen(next)) : NULL;
-	if (next &&
+	if (has_pages &&
 	    check->count < TUNED(objects_batch, LISTING_CHECK_BATCH_MAX))
 		return flow_go(flow, LIST);
 	qsort(check->batch, check->count, sizeof(*check->batch), compare_ids);
 	check->high = check->after = check->low;
 	memset(check->high.random, 0xff, OBJECT_RANDOM_SIZE);
-	if (next)
+	if (has_pages)
 		check->high = check->batch[check->count - 1].id;
 	check->group_at = 0;
 	return flow_go(flow, ASK);
@@ -245,7 +234,7 @@ static struct flow_next end_batch(struct flow *flow)
 		check->result.unknown += !check->batch[i].is_expected;
 	forget_batch(check);
 	check->low = check->high;
-	check->prefix_at += check->page == NULL;
+	check->prefix_at += !bucket_job_has_pages(&check->job);
 	return flow_go(flow, LIST);
 }
 
@@ -274,7 +263,6 @@ struct flow_next listing_check_run(struct flow *parent,
 void listing_check_fini(struct listing_check *check)
 {
 	forget_batch(check);
-	mem_free(check->page);
 	group_numbers_fini(&check->groups);
 	object_query_fini(&check->rows);
 	object_inspection_fini(&check->inspection);

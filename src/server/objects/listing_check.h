@@ -29,7 +29,6 @@ struct listing_check {
 	size_t prefix_at;
 	size_t group_at;
 	enum err group_err; /* of a group that was passed over */
-	char *page;
 	struct listed_object *batch;
 	size_t count;
 	struct object_id low;  /* the batch covers the ids above this one */

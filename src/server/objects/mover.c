@@ -174,8 +174,7 @@ static struct flow_next collect(struct flow *flow)
 {
 	struct mover *mover = flow->owner;
 
-	mover->collector = collector_new(mover->report);
-	return collector_run(flow, mover->collector,
+	return collector_run(flow, &mover->collector, mover->report,
 			     mover->order ? NULL : &mover->yields, COLLECTED);
 }
 
@@ -183,7 +182,7 @@ static struct flow_next collected(struct flow *flow)
 {
 	struct mover *mover = flow->owner;
 
-	collector_free(&mover->collector);
+	collector_end(&mover->collector);
 	take_report(mover, &mover->collect_problem);
 	return flow_end(flow, ERR_NONE);
 }

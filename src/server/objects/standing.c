@@ -11,9 +11,9 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/lost_nodes.h"
-#include "node/clones/clones.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "server/copies/detacher.h"
 #include "server/health/troubles.h"
 #include "server/objects/job.h"
 #include "server/core/conn/server.h"
@@ -120,18 +120,12 @@ void standing_report(struct store_txn *directory, const char *kind,
 			   list_r);
 }
 
-/* A node that has begun an era knows it before the directory does. */
 static uint64_t own_prefix(const struct node *node, struct store_txn *directory)
 {
-	uint64_t era = clones_era(node->clones);
-	uint64_t stored;
+	const uint64_t era = detacher_era(node, directory);
 	struct buf text = { 0 };
 	struct sha256 digest;
 
-	if (slice_to_u64(setting(directory, COPY_SETTING_ERA), INT64_MAX,
-			 &stored) &&
-	    stored > era)
-		era = stored;
 	buf_printf(&text, "%s %" PRIu64, node->identity.cluster, era);
 	sha256(buf_slice(&text), &digest);
 	buf_fini(&text);
@@ -309,12 +303,12 @@ bool standing_any_has_key(struct store_txn *directory, uint64_t key)
 	return has;
 }
 
-bool standing_check_key(struct store_txn *directory, uint64_t key,
-			struct buf *lacking)
+bool standing_check_reports(struct store_txn *directory, const char *kind,
+			    uint64_t value, size_t among, struct buf *lacking)
 {
 	struct directory_member member;
 	struct directory_walk walk;
-	struct standing_list keys;
+	struct standing_list report;
 	const char *separator = "";
 	bool is_first = true;
 
@@ -322,9 +316,11 @@ bool standing_check_key(struct store_txn *directory, uint64_t key,
 	while (directory_member_next(&walk, &member)) {
 		if (!standing_needs_keys(&member))
 			continue;
-		standing_keys(directory, member.node, &keys);
-		is_first &= keys.count > 0 && keys.at[0] == key;
-		if (standing_list_has(&keys, key))
+		standing_report(directory, kind, member.node, &report);
+		if (report.count > among)
+			report.count = among;
+		is_first &= report.count > 0 && report.at[0] == value;
+		if (standing_list_has(&report, value))
 			continue;
 		buf_printf(lacking, "%s%.*s", separator,
 			   SLICE_FMT(member.name));

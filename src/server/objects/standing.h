@@ -160,10 +160,18 @@ bool standing_needs_keys(const struct directory_member *member);
 bool standing_any_has_key(struct store_txn *directory, uint64_t key);
 
 /*
- * Appends the names of such members that lack `key`: "n2, n3". True: each of
- * them has it as its first key.
+ * Appends the names of such members whose last report of this kind lacks
+ * `value` `among` its first ones: "n2, n3". True: each has it as the very
+ * first.
  */
-bool standing_check_key(struct store_txn *directory, uint64_t key,
-			struct buf *lacking);
+bool standing_check_reports(struct store_txn *directory, const char *kind,
+			    uint64_t value, size_t among, struct buf *lacking);
+
+static inline bool standing_check_key(struct store_txn *directory, uint64_t key,
+				      struct buf *lacking)
+{
+	return standing_check_reports(directory, STANDING_REPORT_KEYS, key,
+				      STANDING_LIST_MAX, lacking);
+}
 
 #endif
