@@ -81,7 +81,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/verified.c src/server/admin/health/verified.h \
 	src/server/admin/health/returned_nodes.c \
 	src/server/admin/health/returned_nodes.h \
-	src/server/admin/health/trouble_checks.c \
 	src/server/admin/import/admin_import.c \
 	src/server/admin/import/import_target.c \
 	src/server/admin/import/import_target.h \

@@ -21,5 +21,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/daemon/node_stop.c \
 	src/server/daemon/node_tls.c \
 	src/server/daemon/queries.c \
+	src/server/daemon/trouble_finders.c \
 	src/server/daemon/upgrade_wait.c src/server/daemon/upgrade_wait.h \
 	src/server/daemon/services.c src/server/daemon/services.def
