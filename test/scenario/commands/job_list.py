@@ -10,7 +10,9 @@ test = murder.Tests()
 # These have work only with a setting, a queue or a certificate.
 SLEEPERS = {"acme", "certificate", "secrets-key", "outgoing-mail", "events",
             "invitations", "jmap-indexes", "session-groups", "strict-roles",
-            "session-accounts", "search-index", "reconcile", "last-logins"}
+            "session-accounts", "search-index", "reconcile", "last-logins",
+            "objects", "bucket-probe", "bucket-identity", "bucket-read-back",
+            "offsite-backup", "detach", "account-checks", "bind-accounts"}
 
 
 def jobs_of(node):
