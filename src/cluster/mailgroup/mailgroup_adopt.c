@@ -152,6 +152,22 @@ static enum err add_look_at(struct adopting *s,
 				      &one->message.keywords, keywords_r);
 }
 
+static void add_reader(struct adopting *s, uint32_t uid, uint64_t user)
+{
+	uint64_t reader = mailgroup_reader(&s->box.row, user);
+	struct mailgroup_bits seen;
+
+	if (reader == s->seen.of.user) {
+		(void)set_seen(s, uid, MAILGROUP_SEEN);
+		return;
+	}
+	mailgroup_bits_init(&seen, s->apply->txn,
+			    mailgroup_bits_seen(s->box.id, reader));
+	if (!mailgroup_bits_set(&seen, uid))
+		mailgroup_seen_add(s->apply, s->box.id, reader, 1);
+	mailgroup_bits_flush(&seen);
+}
+
 static void add_one(struct adopting *s, const struct mailgroup_adopted *one,
 		    const struct mailgroup_keyword_bits *keywords)
 {
@@ -175,6 +191,8 @@ static void add_one(struct adopting *s, const struct mailgroup_adopted *one,
 		box->row.adoption.index = s->apply->at->index;
 	mailgroup_box_add_at(box, one->uid, &state, &fixed);
 	(void)set_seen(s, one->uid, message->flags);
+	for (struct unpack in = unpack_of(one->readers); in.rest.len > 0;)
+		add_reader(s, one->uid, unpack_var(&in, UINT64_MAX));
 	note_partial(s);
 	s->result.changed++;
 }
@@ -215,6 +233,39 @@ static void print_adopt_add(struct codec *codec,
 	json_array_end(codec->json);
 }
 
+static enum err check_readers(struct slice readers)
+{
+	for (struct unpack in = unpack_of(readers); in.rest.len > 0;)
+		if (unpack_var(&in, UINT64_MAX) == 0)
+			return ERR_INVALID;
+	return ERR_NONE;
+}
+
+/* They follow the messages, unless none has any. `decoded` may be NULL. */
+static void readers_fields(struct codec *codec,
+			   const struct mailgroup_adopt_add *command,
+			   struct mailgroup_adopted *decoded)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; !codec->err && i < command->count; i++)
+		has_any |= command->messages[i].readers.len > 0;
+	if (!codec_has_more(codec, has_any))
+		return;
+	for (size_t i = 0; !codec->err && i < command->count; i++) {
+		struct slice readers = command->messages[i].readers;
+
+		codec_checked_bytes(codec, &readers,
+				    MAILGROUP_ADOPT_READERS_OCTETS,
+				    check_readers);
+		has_any |= readers.len > 0;
+		if (decoded)
+			decoded[i].readers = readers;
+	}
+	if (!has_any)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 void mailgroup_adopt_add_fields(struct codec *codec,
 				struct mailgroup_adopt_add *command)
 {
@@ -245,6 +296,7 @@ void mailgroup_adopt_add_fields(struct codec *codec,
 	}
 	if (codec_decodes(codec))
 		command->messages = messages;
+	readers_fields(codec, command, messages);
 	if (codec->json)
 		print_adopt_add(codec, command);
 }

@@ -31,10 +31,14 @@ struct mailgroup_adopt_target {
 
 /* ---- ADOPT_ADD ---- */
 
+#define MAILGROUP_ADOPT_READERS_OCTETS (COMMAND_MAX / 4) /* of one message */
+
 struct mailgroup_adopted {
 	uint32_t uid;
 	uint64_t modseq; /* 0: the mailbox's next; always so with token 0 */
 	struct mailgroup_message message;
+	/* Others who have seen it: pack_var of each id. FEATURE_ADD_READERS. */
+	struct slice readers;
 };
 
 /*

@@ -21,7 +21,8 @@
 #define ADOPT_BATCH_STRUCTURE_OCTETS (COMMAND_MAX / 4 * 3) /* and keywords */
 #define ADOPT_BATCH_OCTETS (4u * 1024 * 1024)
 #define ADOPT_BATCH_KEYWORD_OCTETS (COMMAND_MAX / 4)
-#define ADOPT_BATCHES_MAX 4 /* closed, and not yet committed */
+#define ADOPT_BATCH_READER_OCTETS 4096 /* each reader is a row to write */
+#define ADOPT_BATCHES_MAX 4            /* closed, and not yet committed */
 
 struct entry {
 	struct save_body *body;
@@ -46,6 +47,7 @@ struct batch {
 	uint64_t octets;
 	size_t keyword_octets; /* with the records of resources */
 	size_t structure_octets;
+	size_t reader_octets;
 };
 
 struct adopt_writer {
@@ -131,6 +133,7 @@ static struct mailgroup_adopted adopted_at(const struct batch *batch, size_t n)
 	return (struct mailgroup_adopted){
 		.uid = message->uid,
 		.modseq = message->modseq,
+		.readers = message->readers,
 		.message = { .hash = body.hash,
 			     .size = body.size,
 			     .date_s = message->date_s,
@@ -319,6 +322,8 @@ void adopt_writer_end(struct adopt_writer *writer,
 	entry->message.keywords.names = names;
 	entry->message.resource = arena_slice(&batch->arena, message->resource);
 	batch->keyword_octets += message->resource.len;
+	entry->message.readers = arena_slice(&batch->arena, message->readers);
+	batch->reader_octets += message->readers.len;
 	writer->current = NULL;
 	save_end(entry->body);
 	batch->structure_octets += save_structure_size(entry->body);
@@ -326,6 +331,7 @@ void adopt_writer_end(struct adopt_writer *writer,
 	    batch->structure_octets + batch->keyword_octets >=
 		    ADOPT_BATCH_STRUCTURE_OCTETS ||
 	    batch->octets >= ADOPT_BATCH_OCTETS ||
+	    batch->reader_octets >= ADOPT_BATCH_READER_OCTETS ||
 	    batch->keyword_octets >= ADOPT_BATCH_KEYWORD_OCTETS)
 		adopt_writer_flush(writer);
 }

@@ -35,6 +35,7 @@ struct adopt_message {
 	uint8_t flags;                          /* enum mailgroup_flag */
 	struct mailgroup_keyword_list keywords; /* copied */
 	struct slice resource; /* its record (resource.h), copied; or empty */
+	struct slice readers;  /* as in struct mailgroup_adopted, copied */
 };
 
 struct adopt_progress {

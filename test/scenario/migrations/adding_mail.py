@@ -13,6 +13,7 @@ import murder
 import odd_server
 from migrations import pulling
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -45,7 +46,7 @@ def in_any_order(messages):
     return sorted(messages, key=lambda one: one.text)
 
 
-def relay_until(listener, node, process, marker):
+def relay_until(listener, node, process, marker, stored):
     """Connects `process` with the admin socket, until it sends `marker`."""
     peers, sent = {}, b""
     with contextlib.ExitStack() as stack:
@@ -59,6 +60,8 @@ def relay_until(listener, node, process, marker):
                 elif not (piece := source.recv(1024)):
                     peers.pop(source).shutdown(socket.SHUT_WR)
                 elif marker in (sent := sent[-len(marker):] + piece):
+                    peers[source].sendall(piece.partition(marker)[0])
+                    until(lambda: len(mail(node)) >= stored, "a batch")
                     return process.kill()
                 else:
                     peers[source].sendall(piece)
@@ -77,7 +80,8 @@ class Command:
     def finish(self):
         self.node.ctl(*self.words)
 
-    def interrupt(self):
+    def interrupt(self, stored=0):
+        """Not before the mailbox has `stored` messages."""
         path = self.node.folder + "/relay"
         with socket.socket(socket.AF_UNIX) as listener:
             listener.bind(path)
@@ -86,7 +90,7 @@ class Command:
                                    "--socket", path, *self.words],
                                   stdout=subprocess.DEVNULL) as process:
                 relay_until(listener, self.node, process,
-                            b"Subject: message %d\r" % CUT_AT)
+                            b"Subject: message %d\r" % CUT_AT, stored)
 
 
 class LateCommand(Command):
@@ -191,6 +195,38 @@ def a_full_mailbox_with_one_of_two_copies_takes_all_the_rest():
         # Late mail is known by its UID on the old server, not by its text.
         extra = MAIL[:1] if source is late_mail else []
         assert in_any_order(mail(node)) == in_any_order(MAIL + extra)
+
+
+def unseen_by_bob(node, change=None):
+    with node.imap("bob") as imap:
+        ok(imap.select('"Other Users/jane"'))
+        if change:
+            ok(imap.store(*change, "(\\Seen)"))
+        return [int(one) for one in ok(imap.search(None, "UNSEEN"))[0].split()]
+
+
+@test
+def a_repeated_restore_keeps_what_other_readers_have_seen():
+    with node_with_jane() as node:
+        node.user("bob")
+        append(node, TEXTS)
+        with node.imap("jane") as imap:
+            ok(imap.setacl("INBOX", "bob", "lrs"))
+            assert unseen_by_bob(node, ("2:49,51:*", "+FLAGS")) == [1, 50]
+            node.ctl("backup", node.folder + "/backup")
+            ok(imap.select("INBOX"))
+            ok(imap.store("3:*", "+FLAGS.SILENT", "(\\Deleted)"))
+            ok(imap.expunge())
+        unseen_by_bob(node, ("1", "+FLAGS"))
+        assert unseen_by_bob(node, ("2", "-FLAGS")) == [2]
+        command = Command(node, "restore", node.folder + "/backup", "--user",
+                          "jane")
+        command.interrupt(stored=100)
+        unseen_by_bob(node, ("7", "-FLAGS"))
+        command.finish()
+        assert mail(node) == MAIL
+        assert unseen_by_bob(node) == [2, 7, 50], unseen_by_bob(node)
+        node.verify()
 
 
 test.run()

@@ -202,12 +202,29 @@ static void begin_page(struct transfer *job, const struct page *page)
 	}
 }
 
+static bool has_seen(const struct transfer *job, const struct page *page,
+		     size_t reader, uint32_t uid)
+{
+	return !json_is_null(json_array_get(job->readers, reader)) &&
+	       uidset_has(&page->readers[reader].uids, uid);
+}
+
+static void send_readers(struct transfer *job, const struct page *page,
+			 uint32_t uid)
+{
+	for (size_t i = 0; i < page->reader_count; i++)
+		if (has_seen(job, page, i, uid))
+			request_input_line(
+				&job->input,
+				json_pack("{s:O}", "reader",
+					  json_array_get(job->readers, i)));
+}
+
 static void note_seen(struct transfer *job, const struct page *page,
 		      uint32_t uid, uint32_t new_uid)
 {
 	for (size_t i = 0; i < page->reader_count; i++) {
-		if (json_is_null(json_array_get(job->readers, i)) ||
-		    !uidset_has(&page->readers[i].uids, uid))
+		if (!has_seen(job, page, i, uid))
 			continue;
 		uidset_add(&job->seen[i], new_uid, new_uid);
 		if (uidset_size(&job->seen[i]) == SEEN_LINE_MAX)
@@ -236,6 +253,8 @@ static bool send_message(struct transfer *job, const struct page *page,
 		field_set(line, "resource", field_of_hex(row->record));
 	if (row == &job->personal)
 		field_set_number(line, "sharee", backup_sharee_of(row->name));
+	if (job->merges)
+		send_readers(job, page, row->uid);
 	request_input_line(&job->input, line);
 	if (!restore_send_blob(blobs, &blob, &job->input))
 		return false;

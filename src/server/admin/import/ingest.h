@@ -47,6 +47,8 @@ struct ingest {
 	json_t *line;       /* the last one */
 	uint64_t stored;    /* messages */
 	const char *what;   /* the subject of an error of INGEST_APPEND */
+	struct arena
+		arena; /* for what a message points to, like its keywords */
 
 	/* private */
 	const struct ingest_source *source;
@@ -60,8 +62,7 @@ struct ingest {
 	} batch[INGEST_BATCH_MESSAGES];
 	size_t count; /* of complete entries; the next one is arriving */
 	uint64_t batch_bytes;
-	struct arena arena; /* their keywords */
-	uint64_t left;      /* bytes of the arriving message */
+	uint64_t left; /* bytes of the arriving message */
 	struct mail_strip strip;
 	struct buf stripped;
 };

@@ -9,21 +9,29 @@
  *     and with "resource", its record in hexadecimal, in a collection;
  *     a personal row also has "sharee", the id that its user has today
  *   {"seen":USER,"uids":"1:5"}, for readers other than the owner
+ *   {"reader":USER}, in a merge: one of them has seen the next message
  *   {"end":true}
  *
  * Clients see a replacement only after the switch; one that fails is aborted.
+ * A merge may end after any message, and the next one skips that message, so
+ * its readers are stored with it. Its "seen" lines add those that the command
+ * could not hold, which are all of them before FEATURE_ADD_READERS.
  */
 #include "base/mem.h"
+#include "base/pack.h"
 #include "base/text/base64.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/import/ingest.h"
 
+#define VAR_OCTETS_MAX 10 /* of pack_var */
+
 struct mail_restore {
 	struct ingest ingest; /* first */
 	const json_t *args;
 	struct buf resource; /* the current message's record, if it is one */
-	uint64_t reader;     /* of a "seen" line */
+	struct buf readers;  /* of the next message */
+	uint64_t reader;     /* of the current line */
 	struct uidset seen;
 };
 
@@ -103,15 +111,46 @@ static bool take_resource(struct mail_restore *r)
 	return valid;
 }
 
+static enum err find_reader(struct flow *flow, struct store_txn *txn)
+{
+	struct mail_restore *r = admin_state(flow);
+	const json_t *line = r->ingest.line;
+	const char *key = json_object_get(line, "seen") ? "seen" : "reader";
+	struct slice name = slice_str(field_string(line, key));
+	struct directory_user user;
+
+	r->reader = directory_user_find(txn, name, &user) ? user.id : 0;
+	return ERR_NONE;
+}
+
+static enum err take_reader(struct flow *flow)
+{
+	struct mail_restore *r = admin_state(flow);
+	enum err err = flow_read(flow, 0, find_reader);
+	bool fits = r->readers.len + VAR_OCTETS_MAX <=
+		    MAILGROUP_ADOPT_READERS_OCTETS;
+
+	if (err)
+		return err;
+	if (r->reader != 0 && fits && node_has(flow->node, FEATURE_ADD_READERS))
+		pack_var(&r->readers, r->reader);
+	return ERR_END;
+}
+
 /* It was stored once, so no limit or syntax of today keeps it out. */
-static enum err admit(struct flow *flow, uint64_t size unused_arg,
+static enum err admit(struct flow *flow, uint64_t size,
 		      struct adopt_message *message)
 {
 	struct mail_restore *r = admin_state(flow);
 
+	if (size == 0 && json_object_get(r->ingest.line, "reader"))
+		return take_reader(flow);
 	if (message->uid == 0 || !take_resource(r))
 		return ERR_SYNTAX;
 	message->resource = buf_slice(&r->resource);
+	message->readers =
+		arena_slice(&r->ingest.arena, buf_slice(&r->readers));
+	buf_clear(&r->readers);
 	if (message->keywords.count > MAILGROUP_KEYWORDS_MAX)
 		message->keywords.count = MAILGROUP_KEYWORDS_MAX;
 	return ERR_NONE;
@@ -140,16 +179,6 @@ static struct flow_next switch_mailbox(struct flow *flow)
 }
 
 /* ---- other readers' \Seen ---- */
-
-static enum err find_reader(struct flow *flow, struct store_txn *txn)
-{
-	struct mail_restore *r = admin_state(flow);
-	struct slice name = slice_str(field_string(r->ingest.line, "seen"));
-	struct directory_user user;
-
-	r->reader = directory_user_find(txn, name, &user) ? user.id : 0;
-	return ERR_NONE;
-}
 
 static void sync_seen(struct ingest *ingest, uint64_t user,
 		      const struct uidset *uids)
@@ -233,6 +262,7 @@ static void fini(struct admin_call *call)
 
 	ingest_fini(call);
 	buf_fini(&r->resource);
+	buf_fini(&r->readers);
 	uidset_fini(&r->seen);
 }
 

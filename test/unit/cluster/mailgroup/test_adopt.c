@@ -49,7 +49,7 @@ static enum err run(struct group *g, enum err err, uint16_t kind)
 static enum err add_body(struct group *g, uint64_t token, uint32_t uid,
 			 uint64_t modseq, struct mailgroup_message message)
 {
-	struct mailgroup_adopted one = { uid, modseq, message };
+	struct mailgroup_adopted one = { uid, modseq, message, SLICE_NONE };
 	struct mailgroup_adopt_add command = {
 		.target = target(token),
 		.user = USER,
@@ -218,6 +218,33 @@ Test(adopt, seen_of_another_user_changes_nothing_else)
 	cr_expect_eq(group_row(&g, BOX, 2, 2).flags, MAILGROUP_SEEN);
 	cr_expect_eq(group_row(&g, BOX, USER, 2).flags, 0);
 	cr_expect_eq(group_row(&g, BOX, USER, 2).modseq, 10);
+	close_group(&g);
+}
+
+Test(adopt, readers_come_only_with_a_new_message)
+{
+	struct mailgroup_adopted one = { .uid = 1,
+					 .message = { .size = 10 },
+					 .readers = SLICE_LIT("\1\2\2") };
+	const struct mailgroup_adopt_add command = {
+		.target = target(0), .user = USER, .messages = &one, .count = 1
+	};
+	struct group g;
+
+	open_group(&g);
+	for (unsigned round = 0; round < 2; round++) {
+		cr_assert_eq(
+			run(&g, mailgroup_adopt_add_encode(&command, &g.m.body),
+			    MAILGROUP_ADOPT_ADD),
+			ERR_NONE);
+		one.readers = SLICE_LIT("\3");
+	}
+	cr_expect_eq(group_row(&g, BOX, USER, 1).flags, MAILGROUP_SEEN);
+	cr_expect_eq(group_row(&g, BOX, 2, 1).flags, MAILGROUP_SEEN);
+	cr_expect_eq(group_row(&g, BOX, 3, 1).flags, 0);
+	one.readers = SLICE_LIT("\x80");
+	cr_expect_eq(mailgroup_adopt_add_encode(&command, &g.m.body),
+		     ERR_INVALID);
 	close_group(&g);
 }
 
