@@ -114,7 +114,7 @@ static bool put_backend(struct cutover *run)
 	return result && cutover_refresh(run);
 }
 
-/* The options that a backend lacks, for the protocols that this node serves. */
+/* The options that a backend lacks, for the protocols that any node serves. */
 static const char *missing_options(struct cutover *run, const json_t *backend)
 {
 	const json_t *settings = cutover_settings(run);
@@ -124,10 +124,11 @@ static const char *missing_options(struct cutover *run, const json_t *backend)
 	return arena_printf(
 		&run->arena, "%s%s%s%s",
 		*ctl_text(backend, "lmtp") ? "" : " --lmtp HOST:PORT",
-		*ctl_text(backend, "pop3") || !field_flag(settings, "pop3")
+		*ctl_text(backend, "pop3") || !field_flag(settings, "any_pop3")
 			? ""
 			: " --pop3 HOST:PORT",
-		*ctl_text(backend, "sieve") || !field_flag(settings, "sieve")
+		*ctl_text(backend, "sieve") ||
+				!field_flag(settings, "any_sieve")
 			? ""
 			: " --sieve HOST:PORT",
 		has_login ? "" : " --user NAME");

@@ -19,6 +19,7 @@
 #include "io/sandbox/sandbox.h"
 #include "node/core/log_end.h"
 #include "node/core/node_peers.h"
+#include "node/core/node_read.h"
 #include "node/flow/job.h"
 #include "server/core/conn/server.h"
 #include "server/health/storage_checks.h"
@@ -276,6 +277,31 @@ void troubles_fill(struct troubles *troubles, struct plan_cluster *cluster)
 		member->offers = (uint32_t)list.offers;
 		member->hindrance = need_hindrance_of(&list);
 	}
+}
+
+bool troubles_may_offer(struct troubles *troubles, enum need need)
+{
+	const struct node *node = troubles->job.node;
+	uint64_t offers = offers_of(node->settings);
+	struct directory_member member;
+	struct directory_walk walk;
+	struct store_txn *txn;
+
+	if (!node_read_begin(node, 0, &txn))
+		return true;
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &member)) {
+		const struct reported *entry = entry_for(troubles, member.node);
+		bool is_known =
+			entry->node == member.node && entry->offers != 0;
+
+		if (member.node != node->identity.node &&
+		    member.state != DIRECTORY_MEMBER_REMOVED &&
+		    !(member.roles & DIRECTORY_ROLE_WITNESS))
+			offers |= is_known ? entry->offers : UINT64_MAX;
+	}
+	directory_walk_end(&walk);
+	return !node_read_end(&txn) || (offers >> need & 1) != 0;
 }
 
 struct executor *troubles_executor(const struct troubles *troubles)

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "cluster/plan/needs.h"
 #include "cluster/plan/trouble.h"
 #include "node/core/body_volume.h"
 
@@ -51,5 +52,8 @@ void troubles_get(struct troubles *troubles, uint32_t node,
 
 /* Sets each member's `offers` and `hindrance`. */
 void troubles_fill(struct troubles *troubles, struct plan_cluster *cluster);
+
+/* Does any member listen for it? One that has not reported yet may. */
+bool troubles_may_offer(struct troubles *troubles, enum need need);
 
 #endif

@@ -6,11 +6,14 @@ import os
 import subprocess
 import tempfile
 import threading
+from pathlib import Path
 
 import account
 import murder
 import odd_server
+from cluster import Cluster
 from murder import message, ok
+from polling import until
 from terminal import confirm
 
 test = murder.Tests()
@@ -367,6 +370,41 @@ def a_user_can_go_back_and_migrate_again():
         assert found.uidvalidity != inbox.uidvalidity
         assert found.messages == expected(inbox).messages
         assert migrate(node, "--from", "old")["outcome"] == "local"
+
+
+@test
+def every_node_refuses_to_leave_scripts_and_uidls_behind():
+    both = "old --sieve HOST:4190 --pop3 HOST:110`"
+
+    def refusal(node):
+        done = node.run_ctl("migrate", "user", "jane", "--dry-run")
+        return done.stderr if done.returncode else ""
+
+    def restart(node, listeners=""):
+        node.stop()
+        path = Path(node.config)
+        path.write_text(path.read_text().replace("listen = {",
+                                                 "listen = {" + listeners))
+        node.start()
+
+    with odd_server.Server() as old, Cluster(3, "mail_groups = 1;") as nodes:
+        asked, _, other = nodes
+        old.register(asked)
+        asked.ctl("user", "set", "jane", "--backend", "old")
+        asked.ctl("user", "passwd", "jane", stdin=murder.PASSWORD % "jane")
+        until(lambda: not refusal(asked), "no node listens")
+        restart(other, 'sieve = [ "127.0.0.1:%d" ];' % murder.free_port())
+        for node in nodes:
+            until(lambda node=node: "old --sieve HOST:4190`" in refusal(node),
+                  "a refusal", 20)
+        other.stop()
+        restart(asked)  # which forgets what the other has reported
+        until(lambda: both in refusal(asked), "a refusal", 20)
+        assert both in asked.run_ctl("migrate", "user", "jane").stderr
+        asked.ctl("backend", "set", "old", "--sieve", "none", "--pop3", "none")
+        other.start()  # a switch needs every node
+        nodes.settle()
+        assert migrate(asked)["outcome"] == "switched"
 
 
 if __name__ == "__main__":

@@ -406,7 +406,8 @@ void rig_fill(struct rig *rig, const char *mailbox, unsigned count)
 	struct buf text = { 0 };
 
 	buf_printf(&text,
-		   "{\"v\":1,\"cmd\":\"import.folder\",\"args\":{\"name\":\"%s\"}}\n",
+		   "{\"v\":1,\"cmd\":\"import.folder\",\"args\":{\"name\":\"%"
+		   "s\"}}\n",
 		   mailbox);
 	talk_say(&talk, buf_cstr(&text));
 	buf_clear(&text);

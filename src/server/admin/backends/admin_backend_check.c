@@ -16,6 +16,7 @@
 #include "server/core/conn/server.h"
 #include "server/core/outbound/authzid_check.h"
 #include "server/core/outbound/lmtp_dial.h"
+#include "server/health/troubles.h"
 #include "server/migration/migrate/migration_dial.h"
 
 /* Whom the proxy user logs in for if the backend has no known user. */
@@ -345,13 +346,11 @@ static bool logs_in(const struct probe *probe)
 	return probe->is_named && probe->backend.user.len > 0;
 }
 
-static bool is_served_here(const struct greeting *greeting)
+static bool is_offered(const struct greeting *greeting)
 {
-	const struct settings *settings = greeting->probe->call->node->settings;
-
-	return greeting->protocol == BACKEND_POP3
-		       ? settings->pop3.count + settings->pop3s.count > 0
-		       : settings->managesieve.count > 0;
+	return troubles_may_offer(
+		greeting->probe->call->node->server->troubles,
+		greeting->protocol == BACKEND_POP3 ? NEED_POP3 : NEED_SIEVE);
 }
 
 /* A refused proxy user would fail the sessions of all users. */
@@ -363,7 +362,7 @@ static bool is_only_warning(const struct greeting *greeting,
 	return result->account ||
 	       slice_has_prefix(result->text, SLICE_LIT("[IN-USE]")) ||
 	       slice_has_prefix(result->text, SLICE_LIT("[LOGIN-DELAY]")) ||
-	       (imap_dial_was_refused(result) && !is_served_here(greeting));
+	       (imap_dial_was_refused(result) && !is_offered(greeting));
 }
 
 static void greeted(void *owner, const struct imap_dial_result *result)

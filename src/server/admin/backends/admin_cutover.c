@@ -11,6 +11,8 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/foreign/route.h"
+#include "server/core/conn/server.h"
+#include "server/health/troubles.h"
 #include "server/sources/source_listing.h"
 
 static bool has_setting(struct store_txn *txn, const char *name)
@@ -141,15 +143,21 @@ static json_t *settings_json(const struct settings *settings)
 void admin_cutover_state(struct admin_call *call)
 {
 	const struct node *node = call->node;
+	struct troubles *troubles = node->server->troubles;
 	struct store_txn *txn = call->txn;
+	json_t *settings = settings_json(node->settings);
 
+	field_mark(settings, "any_pop3",
+		   troubles_may_offer(troubles, NEED_POP3));
+	field_mark(settings, "any_sieve",
+		   troubles_may_offer(troubles, NEED_SIEVE));
 	admin_ok(call,
 		 FIELDS("old_server",
 			move_guard_kind_name(move_guard_kind(node, txn)),
 			"awaits_backend", move_guard_awaits_backend(node, txn),
 			"ended", has_setting(txn, MOVE_SETTING_ENDED), "notes",
 			notes_json(txn), "nodes", nodes_json(node, txn),
-			"settings", settings_json(node->settings)));
+			"settings", settings));
 }
 
 /* ---- cutover.note ---- */

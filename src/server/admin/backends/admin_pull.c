@@ -19,6 +19,7 @@
 #include "server/admin/admin_preview.h"
 #include "server/admin/backends/admin_cutover.h"
 #include "server/health/stalls.h"
+#include "server/health/troubles.h"
 #include "server/core/conn/server.h"
 #include "server/migration/migrate/compare/verifier.h"
 #include "server/migration/migrate/late_job.h"
@@ -159,6 +160,7 @@ static void stop_migrator(struct admin_call *call)
 
 void admin_migrate_tree(struct admin_call *call)
 {
+	struct troubles *troubles = call->node->server->troubles;
 	struct migrator_request request = {
 		.name = admin_name(call),
 		.shared = admin_is(call, "shared", "yes"),
@@ -174,6 +176,8 @@ void admin_migrate_tree(struct admin_call *call)
 		.shared_seen = admin_is(call, "shared-seen", "yes"),
 		.reuse_uidvalidity = admin_is(call, "reuse-uidvalidity", "yes"),
 		.no_password = admin_is(call, "no-password", "yes"),
+		.needs_sieve = troubles_may_offer(troubles, NEED_SIEVE),
+		.needs_pop3 = troubles_may_offer(troubles, NEED_POP3),
 	};
 
 	watch(call, migrator_start(call->node, &request, &events, call),

@@ -578,21 +578,6 @@ static void copy_inbox(struct extras *extras)
 	}
 }
 
-/* A backend that says "none" has nothing to copy. */
-const char *extras_missing_options(const struct node *node,
-				   const struct directory_backend *backend)
-{
-	const struct settings *settings = node->settings;
-	bool sieve = backend->sieve.len == 0 && settings->managesieve.count > 0;
-	bool pop3 = backend->pop3.len == 0 &&
-		    settings->pop3.count + settings->pop3s.count > 0;
-
-	if (sieve)
-		return pop3 ? "--sieve HOST:4190 --pop3 HOST:110"
-			    : "--sieve HOST:4190";
-	return pop3 ? "--pop3 HOST:110" : NULL;
-}
-
 struct flow_next extras_await(struct extras **extrasp, struct flow *caller,
 			      const struct extras_request *request,
 			      unsigned next)

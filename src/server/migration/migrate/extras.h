@@ -13,7 +13,6 @@
 
 struct download;
 struct extras;
-struct node;
 
 /* Its pointers and slices must stay valid until the wait ends. */
 struct extras_request {
@@ -26,13 +25,6 @@ struct extras_request {
 	const struct pull *pull; /* between passes; NULL after the switch */
 	bool dry_run;
 };
-
-/*
- * The options of `backend set` for the services that this node offers and of
- * which nothing is known at the backend, or NULL.
- */
-const char *extras_missing_options(const struct node *node,
-				   const struct directory_backend *backend);
 
 /* Replaces *extrasp, which has the results. The wait itself does not fail. */
 must_use struct flow_next extras_await(struct extras **extrasp,

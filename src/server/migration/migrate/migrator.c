@@ -159,6 +159,19 @@ static struct flow_next locate(struct flow *flow)
 	return migrator_go(migrator, LOG_IN);
 }
 
+/* Of `backend set`, or NULL. A backend that says "none" has nothing to copy. */
+static const char *missing_options(const struct migrator *migrator)
+{
+	const struct migrator_request *request = &migrator->request;
+	bool sieve = request->needs_sieve && migrator->backend.sieve.len == 0;
+	bool pop3 = request->needs_pop3 && migrator->backend.pop3.len == 0;
+
+	if (sieve)
+		return pop3 ? "--sieve HOST:4190 --pop3 HOST:110"
+			    : "--sieve HOST:4190";
+	return pop3 ? "--pop3 HOST:110" : NULL;
+}
+
 /*
  * The user's record is made only once the old server has accepted the name.
  * After the switch, it is too late to copy scripts and UIDLs.
@@ -166,8 +179,7 @@ static struct flow_next locate(struct flow *flow)
 static struct flow_next log_in(struct flow *flow)
 {
 	struct migrator *migrator = flow->owner;
-	const char *options =
-		extras_missing_options(migrator->node, &migrator->backend);
+	const char *options = missing_options(migrator);
 
 	if (migrator->request.assign_only)
 		return migrator_assign(migrator, TRY);

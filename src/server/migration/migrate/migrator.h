@@ -26,6 +26,8 @@ struct migrator_request {
 	bool shared_seen;      /* as in struct pull_config */
 	bool no_password; /* switch a user who could not log in afterwards */
 	bool reuse_uidvalidity; /* as `reuse` of struct directory_staged */
+	bool needs_sieve;       /* some node may offer ManageSieve */
+	bool needs_pop3;
 };
 
 enum migrator_outcome {
