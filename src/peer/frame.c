@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "base/attr.h"
+#include "base/codec/codec.h"
 #include "base/pack.h"
 #include "base/panic.h"
 
@@ -23,93 +24,105 @@
 /* Memory that a reader keeps between frames; a large one is given back. */
 #define READER_KEEP (64 * 1024) /* octets */
 
-/* ---- writing ---- */
+/* ---- bodies ---- */
 
-static void put_hello(const struct peer_hello *hello, struct buf *out)
+/* All bytes up to the end of the body. */
+static void rest_field(struct codec *codec, struct slice *rest)
 {
-	MUST(hello->cluster.len <= PEER_CLUSTER_MAX);
-	MUST(hello->software.len <= PEER_SOFTWARE_MAX);
-	pack_u16(out, hello->version_min);
-	pack_u16(out, hello->version_max);
-	pack_u8(out, (uint8_t)hello->kind);
-	pack_u32(out, hello->node);
-	pack_u32(out, hello->to);
-	pack_u32(out, hello->start);
-	pack_u32(out, hello->feature_level);
-	pack_bytes(out, hello->cluster);
-	pack_bytes(out, hello->software);
-	pack_u64(out, hello->where.location);
-	pack_u64(out, hello->where.home);
+	if (codec_decodes(codec))
+		*rest = unpack_raw(&codec->in, codec->in.rest.len);
+	else
+		buf_add_slice(codec->out, *rest);
 }
 
-static void put_group(const struct peer_frame *frame, struct buf *out)
+static void text_field(struct codec *codec, struct slice *text)
 {
-	pack_u32(out, frame->group.group);
-	pack_u64(out, frame->group.from);
-	pack_u64(out, frame->group.to);
-	buf_add_slice(out, frame->group.payload);
+	*text = slice_first(*text, PEER_TEXT_MAX);
+	rest_field(codec, text);
 }
 
-static void put_open(const struct peer_frame *frame, struct buf *out)
+static void hello_fields(struct codec *codec, struct peer_hello *hello)
 {
-	pack_u32(out, frame->open.stream);
-	pack_u8(out, frame->open.kind);
-	buf_add_slice(out, frame->open.head);
+	struct slice appended = SLICE_NONE; /* by a later release */
+
+	codec_u16(codec, &hello->version_min);
+	codec_u16(codec, &hello->version_max);
+	/* The link judges the kind. */
+	hello->kind = codec_enum(codec, hello->kind, 0, UINT8_MAX);
+	codec_u32(codec, &hello->node);
+	codec_u32(codec, &hello->to);
+	codec_u32(codec, &hello->start);
+	codec_u32(codec, &hello->feature_level);
+	codec_bytes(codec, &hello->cluster, PEER_CLUSTER_MAX);
+	codec_bytes(codec, &hello->software, PEER_SOFTWARE_MAX);
+	if (codec_has_more(codec,
+			   true)) { /* or its release is refused by name */
+		codec_u64(codec, &hello->where.location);
+		codec_u64(codec, &hello->where.home);
+	}
+	rest_field(codec, &appended);
+	if (codec_decodes(codec))
+		codec_want(codec,
+			   hello->version_min > 0 &&
+				   hello->version_min <= hello->version_max);
 }
 
-static void put_data(const struct peer_frame *frame, struct buf *out)
+static void close_fields(struct codec *codec, struct peer_frame *frame)
 {
-	MUST(frame->data.octets.len > 0);
-	pack_u32(out, frame->data.stream);
-	buf_add_slice(out, frame->data.octets);
+	uint16_t err = (uint16_t)frame->close.err;
+
+	codec_u32(codec, &frame->close.stream);
+	codec_u16(codec, &err);
+	frame->close.err = (enum err)err;
+	text_field(codec, &frame->close.text);
 }
 
-static void put_close(const struct peer_frame *frame, struct buf *out)
-{
-	pack_u32(out, frame->close.stream);
-	pack_u16(out, (uint16_t)frame->close.err);
-	buf_add_slice(out, slice_first(frame->close.text, PEER_TEXT_MAX));
-}
-
-static void put_body(const struct peer_frame *frame, struct buf *out)
+static void body_fields(struct codec *codec, struct peer_frame *frame)
 {
 	switch (frame->type) {
 	case PEER_HELLO:
-		put_hello(&frame->hello, out);
+		hello_fields(codec, &frame->hello);
 		return;
 	case PEER_REFUSE:
 	case PEER_REMOVED:
 	case PEER_STRANGER:
-		buf_add_slice(out, slice_first(frame->text, PEER_TEXT_MAX));
+		text_field(codec, &frame->text);
 		return;
 	case PEER_BEAT:
 	case PEER_PING:
 	case PEER_PONG:
 		return;
 	case PEER_COPY:
-		pack_u64(out, frame->home);
+		codec_u64(codec, &frame->home);
 		return;
 	case PEER_GROUP:
-		put_group(frame, out);
+		codec_u32(codec, &frame->group.group);
+		codec_u64(codec, &frame->group.from);
+		codec_u64(codec, &frame->group.to);
+		rest_field(codec, &frame->group.payload);
 		return;
 	case PEER_NODE:
 	case PEER_ASK:
 	case PEER_ANSWER:
-		buf_add_slice(out, frame->payload);
+		rest_field(codec, &frame->payload);
 		return;
 	case PEER_OPEN:
-		put_open(frame, out);
+		codec_u32(codec, &frame->open.stream);
+		codec_u8(codec, &frame->open.kind);
+		rest_field(codec, &frame->open.head);
 		return;
 	case PEER_DATA:
-		put_data(frame, out);
+		codec_u32(codec, &frame->data.stream);
+		rest_field(codec, &frame->data.octets);
+		codec_want(codec, frame->data.octets.len > 0);
 		return;
 	case PEER_CREDIT:
-		MUST(frame->credit.octets > 0);
-		pack_u32(out, frame->credit.stream);
-		pack_u32(out, frame->credit.octets);
+		codec_u32(codec, &frame->credit.stream);
+		codec_u32(codec, &frame->credit.octets);
+		codec_want(codec, frame->credit.octets > 0);
 		return;
 	case PEER_CLOSE:
-		put_close(frame, out);
+		close_fields(codec, frame);
 		return;
 	}
 	PANIC("frame type %d", (int)frame->type);
@@ -150,6 +163,8 @@ static size_t frame_max(enum peer_type type)
 	PANIC("frame type %d", (int)type);
 }
 
+/* ---- writing ---- */
+
 static void put_head(enum peer_type type, size_t length, struct buf *out)
 {
 	MUST(length <= frame_max(type));
@@ -162,15 +177,19 @@ static void put_head(enum peer_type type, size_t length, struct buf *out)
 
 void peer_frame_encode(const struct peer_frame *frame, struct buf *out)
 {
-	size_t at = out->len;
-	struct buf head = { 0 };
+	struct codec codec = codec_encoder(out, SIZE_MAX);
+	struct peer_frame fields = *frame;
+	size_t start = out->len;
+	size_t end;
 
 	(void)buf_reserve(out, PEER_HEAD_SIZE);
 	out->len += PEER_HEAD_SIZE;
-	put_body(frame, out);
-	put_head(frame->type, out->len - at - PEER_HEAD_SIZE, &head);
-	memcpy(out->data + at, head.data, PEER_HEAD_SIZE);
-	buf_fini(&head);
+	body_fields(&codec, &fields);
+	MUST(codec_end(&codec) == ERR_NONE);
+	end = out->len;
+	out->len = start; /* the head needs the body's length */
+	put_head(frame->type, end - start - PEER_HEAD_SIZE, out);
+	out->len = end;
 }
 
 void peer_frame_group_head(uint32_t group, uint64_t from, uint64_t to,
@@ -192,105 +211,6 @@ void peer_frame_pad(size_t len, struct buf *out)
 	(void)buf_reserve(out, len);
 	memset(out->data + out->len, 0, len);
 	out->len += len;
-}
-
-/* ---- decoding a body ---- */
-
-static bool get_hello(struct unpack in, struct peer_hello *hello)
-{
-	hello->version_min = unpack_u16(&in);
-	hello->version_max = unpack_u16(&in);
-	hello->kind = unpack_u8(&in); /* the link judges it */
-	hello->node = unpack_u32(&in);
-	hello->to = unpack_u32(&in);
-	hello->start = unpack_u32(&in);
-	hello->feature_level = unpack_u32(&in);
-	hello->cluster = unpack_bytes(&in, PEER_CLUSTER_MAX);
-	hello->software = unpack_bytes(&in, PEER_SOFTWARE_MAX);
-	if (in.rest.len > 0) { /* or its release is refused by name */
-		hello->where.location = unpack_u64(&in);
-		hello->where.home = unpack_u64(&in);
-	}
-	/* What a later release has appended is not looked at. */
-	return unpack_ok(&in) && hello->version_min > 0 &&
-	       hello->version_min <= hello->version_max;
-}
-
-static bool get_group(struct unpack in, struct peer_frame *frame)
-{
-	frame->group.group = unpack_u32(&in);
-	frame->group.from = unpack_u64(&in);
-	frame->group.to = unpack_u64(&in);
-	frame->group.payload = in.rest;
-	return unpack_ok(&in);
-}
-
-static bool get_open(struct unpack in, struct peer_frame *frame)
-{
-	frame->open.stream = unpack_u32(&in);
-	frame->open.kind = unpack_u8(&in);
-	frame->open.head = in.rest;
-	return unpack_ok(&in);
-}
-
-static bool get_data(struct unpack in, struct peer_frame *frame)
-{
-	frame->data.stream = unpack_u32(&in);
-	frame->data.octets = in.rest;
-	return unpack_ok(&in) && in.rest.len > 0;
-}
-
-static bool get_credit(struct unpack in, struct peer_frame *frame)
-{
-	frame->credit.stream = unpack_u32(&in);
-	frame->credit.octets = unpack_u32(&in);
-	return unpack_end(&in) && frame->credit.octets > 0;
-}
-
-static bool get_close(struct unpack in, struct peer_frame *frame)
-{
-	frame->close.stream = unpack_u32(&in);
-	frame->close.err = (enum err)unpack_u16(&in);
-	frame->close.text = in.rest;
-	return unpack_ok(&in);
-}
-
-static bool get_body(struct slice body, struct peer_frame *frame)
-{
-	struct unpack in = unpack_of(body);
-
-	switch (frame->type) {
-	case PEER_HELLO:
-		return get_hello(in, &frame->hello);
-	case PEER_REFUSE:
-	case PEER_REMOVED:
-	case PEER_STRANGER:
-		frame->text = body;
-		return true;
-	case PEER_BEAT:
-	case PEER_PING:
-	case PEER_PONG:
-		return true;
-	case PEER_COPY:
-		frame->home = unpack_u64(&in);
-		return unpack_end(&in);
-	case PEER_GROUP:
-		return get_group(in, frame);
-	case PEER_NODE:
-	case PEER_ASK:
-	case PEER_ANSWER:
-		frame->payload = body;
-		return true;
-	case PEER_OPEN:
-		return get_open(in, frame);
-	case PEER_DATA:
-		return get_data(in, frame);
-	case PEER_CREDIT:
-		return get_credit(in, frame);
-	case PEER_CLOSE:
-		return get_close(in, frame);
-	}
-	PANIC("frame type %d", (int)frame->type);
 }
 
 /* ---- reading ---- */
@@ -378,8 +298,11 @@ static enum peer_feed reader_frame(struct peer_reader *reader,
 				   struct slice body,
 				   struct peer_frame *frame_r)
 {
+	struct codec codec = codec_decoder(body, NULL);
+
 	*frame_r = (struct peer_frame){ .type = reader->type };
-	if (!get_body(body, frame_r))
+	body_fields(&codec, frame_r);
+	if (codec_end(&codec))
 		return reader_bad(reader, "malformed frame of type %u",
 				  (unsigned)reader->type);
 	reader->state = PEER_READER_HEAD;
