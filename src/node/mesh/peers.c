@@ -192,66 +192,61 @@ void peers_free(struct peers **peersp)
 
 /* ---- what comes from any thread ---- */
 
-/* News for one side. */
 struct side_news {
 	struct task task;
 	struct peers_side *side;
-	struct peers_self self;
-	unsigned count;
-	struct peers_member members[];
+	peers_side_take *take;
+	size_t size;
+	max_align_t copy[];
 };
 
-static void news_post(struct peers_side *side, struct side_news *news,
-		      task_run *run)
-{
-	news->side = side;
-	task_post(io_loop_executor(side->loop), &news->task, run);
-}
-
-static void take_self(struct task *task)
+static void take_news(struct task *task)
 {
 	struct side_news *news = container_of(task, struct side_news, task);
 
-	news->side->self = news->self;
+	news->take(news->side, news->copy, news->size);
 	mem_free(news);
 }
 
-static void side_set_self(struct peers_side *side, const char *cluster,
-			  uint32_t node, uint32_t start)
+void peers_post_to_sides(struct peers *peers, peers_side_take *take,
+			 const void *data, size_t size)
 {
-	struct side_news *news = mem_zalloc(1, sizeof(*news));
+	struct peers_side *sides[] = { &peers->log, &peers->bulk };
 
-	self_set(&news->self, cluster, node, start);
-	news_post(side, news, take_self);
+	for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
+		struct side_news *news = mem_zalloc(1, sizeof(*news) + size);
+
+		news->side = sides[i];
+		news->take = take;
+		news->size = size;
+		if (size > 0)
+			memcpy(news->copy, data, size);
+		task_post(io_loop_executor(sides[i]->loop), &news->task,
+			  take_news);
+	}
+}
+
+static void take_self(struct peers_side *side, const void *self,
+		      size_t size unused_arg)
+{
+	side->self = *(const struct peers_self *)self;
 }
 
 void peers_set_self(struct peers *peers, const char *cluster, uint32_t node,
 		    uint32_t start_count)
 {
+	struct peers_self self;
+
 	MUST(peers->started);
-	side_set_self(&peers->log, cluster, node, start_count);
-	side_set_self(&peers->bulk, cluster, node, start_count);
+	self_set(&self, cluster, node, start_count);
+	peers_post_to_sides(peers, take_self, &self, sizeof(self));
 }
 
-static void take_members(struct task *task)
+static void take_members(struct peers_side *side, const void *members,
+			 size_t size)
 {
-	struct side_news *news = container_of(task, struct side_news, task);
-
-	peers_side_set_members(news->side, news->members, news->count);
-	mem_free(news);
-}
-
-static void side_set_members(struct peers_side *side,
-			     const struct peers_member *members, unsigned count)
-{
-	struct side_news *news =
-		mem_zalloc(1, sizeof(*news) + (size_t)count * sizeof(*members));
-
-	news->count = count;
-	if (count > 0)
-		memcpy(news->members, members,
-		       (size_t)count * sizeof(*members));
-	news_post(side, news, take_members);
+	peers_side_set_members(side, members,
+			       (unsigned)(size / sizeof(struct peers_member)));
 }
 
 void peers_set_members(struct peers *peers, const struct peers_member *members,
@@ -262,42 +257,31 @@ void peers_set_members(struct peers *peers, const struct peers_member *members,
 		MUST(members[i].key_count > 0 &&
 		     members[i].key_count <= PEERS_KEYS_MAX &&
 		     members[i].address_count <= PEERS_ADDRESSES_MAX);
-	side_set_members(&peers->log, members, count);
-	side_set_members(&peers->bulk, members, count);
+	peers_post_to_sides(peers, take_members, members,
+			    count * sizeof(*members));
 }
 
-struct side_hint {
-	struct task task;
-	struct peers_side *side;
+struct address_hint {
 	uint32_t node;
 	char address[PEERS_ADDRESS_MAX + 1];
 };
 
-static void take_hint(struct task *task)
+static void take_hint(struct peers_side *side, const void *data,
+		      size_t size unused_arg)
 {
-	struct side_hint *hint = container_of(task, struct side_hint, task);
+	const struct address_hint *hint = data;
 
-	peers_side_try_address(hint->side, hint->node, hint->address);
-	mem_free(hint);
-}
-
-static void side_try_address(struct peers_side *side, uint32_t node,
-			     struct slice address)
-{
-	struct side_hint *hint = mem_zalloc(1, sizeof(*hint));
-
-	hint->side = side;
-	hint->node = node;
-	memcpy(hint->address, address.data, address.len);
-	task_post(io_loop_executor(side->loop), &hint->task, take_hint);
+	peers_side_try_address(side, hint->node, hint->address);
 }
 
 void peers_try_address(struct peers *peers, uint32_t node, struct slice address)
 {
+	struct address_hint hint = { .node = node };
+
 	MUST(peers->started);
 	MUST(address.len > 0 && address.len <= PEERS_ADDRESS_MAX);
-	side_try_address(&peers->log, node, address);
-	side_try_address(&peers->bulk, node, address);
+	memcpy(hint.address, address.data, address.len);
+	peers_post_to_sides(peers, take_hint, &hint, sizeof(hint));
 }
 
 /* ---- status ---- */

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "base/fault.h"
-#include "base/mem.h"
 #include "node/mesh/peers_internal.h"
 
 static struct peers_ruling ruling_for(const struct peers_side *side,
@@ -82,19 +81,10 @@ bool peers_claims_admit(struct peers_conn *conn, const struct peers_peer *peer)
 
 /* ---- new rulings ---- */
 
-struct new_rulings {
-	struct task task;
-	struct peers_side *side;
-	struct peers_rulings rulings;
-};
-
-static void take_rulings(struct task *task)
+static void take_rulings(struct peers_side *side, const void *rulings,
+			 size_t size unused_arg)
 {
-	struct new_rulings *news = container_of(task, struct new_rulings, task);
-	struct peers_side *side = news->side;
-
-	side->rulings = news->rulings;
-	mem_free(news);
+	side->rulings = *(const struct peers_rulings *)rulings;
 	for (unsigned i = 0; i < side->count; i++) {
 		struct peers_conn *conn = side->peer[i]->conn;
 
@@ -104,18 +94,7 @@ static void take_rulings(struct task *task)
 	}
 }
 
-static void post_rulings(struct peers_side *side,
-			 const struct peers_rulings *rulings)
-{
-	struct new_rulings *news = mem_zalloc(1, sizeof(*news));
-
-	news->side = side;
-	news->rulings = *rulings;
-	task_post(io_loop_executor(side->loop), &news->task, take_rulings);
-}
-
 void peers_set_rulings(struct peers *peers, const struct peers_rulings *rulings)
 {
-	post_rulings(&peers->log, rulings);
-	post_rulings(&peers->bulk, rulings);
+	peers_post_to_sides(peers, take_rulings, rulings, sizeof(*rulings));
 }

@@ -210,6 +210,13 @@ void peers_side_lost(struct peers_peer *peer, struct peers_conn *conn);
 /* Something has ended: is the side empty, and was it to be? (peers.c) */
 void peers_side_check(struct peers_side *side);
 
+typedef void peers_side_take(struct peers_side *side, const void *data,
+			     size_t size);
+
+/* From any thread: calls `take` on each side's loop, with a copy of `data`. */
+void peers_post_to_sides(struct peers *peers, peers_side_take *take,
+			 const void *data, size_t size);
+
 /* Has the row this key? */
 bool peers_row_has_key(const struct peers_member *row,
 		       const struct sha256 *key);

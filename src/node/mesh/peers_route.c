@@ -4,14 +4,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
 #include "node/mesh/peers_internal.h"
-
-struct new_routes {
-	struct task task;
-	struct peers_side *side;
-	struct peers_routes routes;
-};
 
 struct peers_route peers_route_to(const struct peers_side *side, uint32_t node)
 {
@@ -67,37 +60,24 @@ static void publish_forwarded(struct peers *peers)
 		atomic_store(&peers->forwarded[i], forwarded[i]);
 }
 
-static void take_routes(struct task *task)
+static void take_routes(struct peers_side *side, const void *routes,
+			size_t size unused_arg)
 {
-	struct new_routes *news = container_of(task, struct new_routes, task);
-	struct peers_side *side = news->side;
 	struct peers_route before[PEERS_MAX];
 	unsigned count = side->count;
 
 	for (unsigned i = 0; i < count; i++)
 		before[i] = peers_route_to(side, side->peer[i]->row.node);
-	side->routes = news->routes;
+	side->routes = *(const struct peers_routes *)routes;
 	side->has_routes = true;
 	side->has_detours = has_detours(&side->routes);
 	for (unsigned i = 0; i < count; i++)
 		peers_side_rerouted(side->peer[i], &before[i]);
 	if (side->kind == PEER_BULK)
 		publish_forwarded(side->peers);
-	mem_free(news);
-}
-
-static void post_routes(struct peers_side *side,
-			const struct peers_routes *routes)
-{
-	struct new_routes *news = mem_zalloc(1, sizeof(*news));
-
-	news->side = side;
-	news->routes = *routes;
-	task_post(io_loop_executor(side->loop), &news->task, take_routes);
 }
 
 void peers_set_routes(struct peers *peers, const struct peers_routes *routes)
 {
-	post_routes(&peers->log, routes);
-	post_routes(&peers->bulk, routes);
+	peers_post_to_sides(peers, take_routes, routes, sizeof(*routes));
 }
