@@ -83,17 +83,12 @@ enum placement courier_placement(struct courier *courier, uint32_t group,
 
 /* ---- bodies that came ---- */
 
-void courier_came(struct courier *courier, const struct sha256 *hash)
+void courier_tell_came(struct courier *courier, const struct sha256 *hash)
 {
 	const struct courier_config *config = &courier->config;
 
 	if (config->ops->came)
 		config->ops->came(config->arg, hash);
-}
-
-void courier_tell_came(struct courier *courier, const struct sha256 *hash)
-{
-	courier_came(courier, hash);
 }
 
 /* ---- the tick ---- */

@@ -147,7 +147,7 @@ void courier_free(struct courier **courierp);
 must_use enum err courier_find_targets(struct courier *courier, uint32_t group,
 				       struct courier_targets *targets_r);
 
-/* From any thread: a body of this node's own has become durable, late. */
+/* From any thread: a body has become durable on this node. */
 void courier_tell_came(struct courier *courier, const struct sha256 *hash);
 
 /* ---- fetch ---- */
@@ -244,6 +244,7 @@ struct courier_give {
 	uint32_t delay_ms;           /* before anything happens */
 	uint32_t deadline_ms;        /* from then on; 0 = COURIER_GIVE_MS */
 	uint32_t patience_ms; /* so long it waits for all, not for a majority */
+	bool skips_witness; /* the full replicas alone must form the majority */
 
 	/* valid in `done` */
 	enum err err;

@@ -217,7 +217,6 @@ struct have_stream {
 	struct peer_stream *stream; /* NULL: it is gone */
 	struct courier_have_head head;
 	struct buf hashes; /* as they came */
-	struct sha256 *list;
 	struct bring bring;
 	bool bringing;
 	bool over;
@@ -237,7 +236,6 @@ static void have_free_if_over(struct have_stream *have)
 	if (have->bringing)
 		bring_fini(&have->bring);
 	buf_fini(&have->hashes);
-	mem_free(have->list);
 	mem_free(have);
 	courier_end(courier);
 }
@@ -303,18 +301,13 @@ static void have_finished(struct peer_stream *stream)
 		have_refuse(have, ERR_SYNTAX);
 		return;
 	}
-	have->list = mem_zalloc(have->head.count, sizeof(*have->list));
-	for (uint32_t i = 0; i < have->head.count; i++)
-		memcpy(have->list[i].octets,
-		       have->hashes.data + (size_t)i * SHA256_SIZE,
-		       SHA256_SIZE);
 	have->bringing = true;
 	have->bring = (struct bring){
 		.owner = have,
 		.hold = have->head.hold,
 		.source = have->head.source,
 		.hint = peer_stream_node(stream),
-		.hashes = have->list,
+		.hashes = (const void *)have->hashes.data,
 		.count = have->head.count,
 		.may_wait = have_may_wait,
 	};

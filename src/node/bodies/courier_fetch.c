@@ -237,7 +237,7 @@ static void copied(struct cache_copy *copy)
 	struct fetch_run *run = container_of(copy, struct fetch_run, copy);
 
 	if (!copy->err && !run->quiet)
-		courier_came(run->courier, &run->hash);
+		courier_tell_came(run->courier, &run->hash);
 	run_end(run, copy->err);
 }
 
@@ -281,7 +281,7 @@ static void kept(struct body_write *write)
 
 	run->writing = false;
 	if (!write->err && !run->quiet)
-		courier_came(run->courier, &run->hash);
+		courier_tell_came(run->courier, &run->hash);
 	if (write->err != ERR_INVALID) {
 		run_end(run, write->err);
 		return;

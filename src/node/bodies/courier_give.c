@@ -37,8 +37,7 @@ struct give_run {
 	struct task task;
 	struct body_hold hold;
 	uint32_t source;
-	struct buf octets; /* all hashes */
-	struct sha256 *hashes;
+	struct buf hashes; /* struct sha256, as they are sent */
 	size_t count;
 	uint64_t deadline_at_ms;
 	enum err err; /* of TARGETS */
@@ -83,8 +82,7 @@ static void run_free(struct give_run *run)
 	timer_stop(courier->config.timers, &run->patience);
 	if (run->bringing)
 		bring_fini(&run->bring);
-	buf_fini(&run->octets);
-	mem_free(run->hashes);
+	buf_fini(&run->hashes);
 	mem_free(run);
 	courier_end(courier);
 }
@@ -150,12 +148,12 @@ static void lane_fail(struct give_lane *lane, enum err err)
 static void lane_say(struct give_lane *lane)
 {
 	struct slice rest =
-		slice_from(buf_slice(&lane->run->octets), lane->said);
+		slice_from(buf_slice(&lane->run->hashes), lane->said);
 
 	if (rest.len == 0)
 		return;
 	lane->said += peer_stream_write(lane->stream, rest);
-	if (lane->said == lane->run->octets.len)
+	if (lane->said == lane->run->hashes.len)
 		peer_stream_finish(lane->stream);
 }
 
@@ -254,7 +252,7 @@ static void bring_own(struct give_run *run)
 		.owner = run,
 		.hold = run->hold,
 		.source = run->source,
-		.hashes = run->hashes,
+		.hashes = (const void *)run->hashes.data,
 		.count = run->count,
 	};
 	bring_start(run->courier, &run->bring, brought);
@@ -341,8 +339,8 @@ static void begin_run(struct task *task)
 		task_post(courier->config.pool, &run->task, targets_run);
 }
 
-static void run_start(struct courier *courier, struct courier_give *give,
-		      bool skips_witness, courier_give_done *done)
+void courier_give(struct courier *courier, struct courier_give *give,
+		  courier_give_done *done)
 {
 	struct give_run *run = mem_zalloc(1, sizeof(*run));
 
@@ -351,32 +349,15 @@ static void run_start(struct courier *courier, struct courier_give *give,
 	give->done = done;
 	run->courier = courier;
 	run->give = give;
-	run->skips_witness = skips_witness;
+	run->skips_witness = give->skips_witness;
 	run->hold = give->hold;
 	run->source = give->source;
 	run->count = give->count;
-	run->hashes = mem_zalloc(give->count, sizeof(*give->hashes));
-	for (size_t i = 0; i < give->count; i++) {
-		run->hashes[i] = give->hashes[i];
-		buf_add(&run->octets, give->hashes[i].octets, SHA256_SIZE);
-	}
+	buf_add(&run->hashes, give->hashes, give->count * SHA256_SIZE);
 	list_init(&run->link);
 	timer_init(&run->delay, delayed);
 	timer_init(&run->patience, patience_ended);
 	task_post(courier->config.loop, &run->task, begin_run);
-}
-
-void courier_give(struct courier *courier, struct courier_give *give,
-		  courier_give_done *done)
-{
-	run_start(courier, give, false, done);
-}
-
-void courier_give_without_witness(struct courier *courier,
-				  struct courier_give *give,
-				  courier_give_done *done)
-{
-	run_start(courier, give, true, done);
 }
 
 /* Late: the answer is given, and who has not answered is left alone. */

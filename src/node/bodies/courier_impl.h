@@ -108,9 +108,6 @@ void courier_wake_tick(struct courier *courier);
 /* Who has no link may have one in a moment: the node has just started. */
 bool courier_awaits_links(struct courier *courier);
 
-/* On the loop: a body is durable here. */
-void courier_came(struct courier *courier, const struct sha256 *hash);
-
 /*
  * May the peer bring bodies for this replica of the group? Else the stream is
  * closed.
@@ -147,11 +144,6 @@ void courier_spread_tick(struct courier *courier, uint64_t now_ms);
 void courier_fetch_tick(struct courier *courier, uint64_t now_ms);
 void courier_batch_tick(struct courier *courier, uint64_t now_ms);
 void courier_give_tick(struct courier *courier, uint64_t now_ms);
-
-/* As courier_give, but the full replicas alone must form the majority. */
-void courier_give_without_witness(struct courier *courier,
-				  struct courier_give *give,
-				  courier_give_done *done);
 
 /* All of them end. On the loop. */
 void courier_fetch_stop(struct courier *courier);

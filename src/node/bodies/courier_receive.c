@@ -69,7 +69,7 @@ static void written(struct body_write *write)
 	if (write->err) {
 		refuse(receive, write->err);
 	} else {
-		courier_came(receive->courier, &write->hash);
+		courier_tell_came(receive->courier, &write->hash);
 		answer(receive);
 	}
 	free_if_over(receive);

@@ -6,28 +6,10 @@
 #include <string.h>
 
 #include "base/pack.h"
+#include "store/bodies/body_record.h"
 
 #define WIRE_VERSION 1
 #define WIRE_VERSION_COMPRESSED 2
-
-static void pack_hold(struct buf *out, const struct body_hold *hold)
-{
-	pack_u32(out, hold->group);
-	pack_u32(out, hold->slot);
-	pack_u64(out, hold->proposer);
-	pack_u64(out, hold->turn);
-}
-
-static struct body_hold unpack_hold(struct unpack *in)
-{
-	struct body_hold hold;
-
-	hold.group = unpack_u32(in);
-	hold.slot = unpack_u32(in);
-	hold.proposer = unpack_u64(in);
-	hold.turn = unpack_u64(in);
-	return hold;
-}
 
 static void unpack_hash(struct unpack *in, struct sha256 *hash_r)
 {
@@ -56,7 +38,7 @@ void courier_body_head_encode(const struct courier_body_head *head,
 	pack_u8(out,
 		head->is_compressed ? WIRE_VERSION_COMPRESSED : WIRE_VERSION);
 	pack_u64(out, head->to);
-	pack_hold(out, &head->hold);
+	body_hold_encode(&head->hold, out);
 }
 
 enum err courier_body_head_decode(struct slice in,
@@ -72,7 +54,7 @@ enum err courier_body_head_decode(struct slice in,
 	if (err && !head_r->is_compressed)
 		return err;
 	head_r->to = unpack_u64(&unpack);
-	head_r->hold = unpack_hold(&unpack);
+	body_hold_decode(&unpack, &head_r->hold);
 	/* Who asks without a hold could see the body swept at once. */
 	if (!unpack_end(&unpack) || head_r->hold.proposer == 0)
 		return ERR_SYNTAX;
@@ -106,7 +88,7 @@ void courier_have_head_encode(const struct courier_have_head *head,
 {
 	pack_u8(out, WIRE_VERSION);
 	pack_u64(out, head->to);
-	pack_hold(out, &head->hold);
+	body_hold_encode(&head->hold, out);
 	pack_u32(out, head->source);
 	pack_u32(out, head->count);
 }
@@ -121,7 +103,7 @@ enum err courier_have_head_decode(struct slice in,
 	if (err)
 		return err;
 	head_r->to = unpack_u64(&unpack);
-	head_r->hold = unpack_hold(&unpack);
+	body_hold_decode(&unpack, &head_r->hold);
 	head_r->source = unpack_u32(&unpack);
 	head_r->count = unpack_u32(&unpack);
 	if (!unpack_end(&unpack) || head_r->hold.proposer == 0 ||

@@ -86,15 +86,12 @@ static void give(struct offer *offer, uint32_t delay_ms, uint32_t patience_ms)
 		.count = offer->count,
 		.delay_ms = delay_ms,
 		.patience_ms = patience_ms,
+		.skips_witness = offer->skips_witness,
 		.deadline_ms = offer->until_ms > now_ms
 				       ? (uint32_t)(offer->until_ms - now_ms)
 				       : 1,
 	};
-	if (offer->skips_witness)
-		courier_give_without_witness(offer->courier, &offer->give,
-					     given);
-	else
-		courier_give(offer->courier, &offer->give, given);
+	courier_give(offer->courier, &offer->give, given);
 	mem_free(hashes);
 }
 
