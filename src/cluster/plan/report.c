@@ -23,17 +23,11 @@ static void server_codec(struct codec *codec, struct report_server *server)
 
 static void leader_codec(struct codec *codec, struct report_group *group)
 {
-	void *servers = group->servers;
-	size_t count;
-
 	codec_var64(codec, &group->config_index);
 	codec_var64(codec, &group->voters_index);
 	codec_var32(codec, &group->feature_level);
-	count = codec_array(codec, &group->server_count, REPORT_SERVERS_MAX,
-			    sizeof(*group->servers), &servers);
-	group->servers = servers;
-	for (size_t i = 0; i < count; i++)
-		server_codec(codec, &group->servers[i]);
+	CODEC_ARRAY(codec, struct report_server, group->servers,
+		    group->server_count, REPORT_SERVERS_MAX, server_codec);
 }
 
 static void group_codec(struct codec *codec, struct report_group *group)
@@ -59,17 +53,11 @@ static void group_codec(struct codec *codec, struct report_group *group)
 
 static void report_codec(struct codec *codec, struct report *report)
 {
-	void *groups = report->groups;
-	size_t count;
-
 	codec_version(codec, REPORT_VERSION);
 	codec_var32(codec, &report->node);
 	codec_var32(codec, &report->feature_level);
-	count = codec_array(codec, &report->group_count, REPORT_GROUPS_MAX,
-			    sizeof(*report->groups), &groups);
-	report->groups = groups;
-	for (size_t i = 0; i < count; i++)
-		group_codec(codec, &report->groups[i]);
+	CODEC_ARRAY(codec, struct report_group, report->groups,
+		    report->group_count, REPORT_GROUPS_MAX, group_codec);
 }
 
 /* How many groups from `first` on are sure to fit. */

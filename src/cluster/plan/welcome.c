@@ -175,20 +175,14 @@ static void member_codec(struct codec *codec, struct welcome_member *member)
 
 static void welcome_codec(struct codec *codec, struct welcome *welcome)
 {
-	void *members = welcome->members;
-	size_t count;
-
 	codec_version(codec, WELCOME_VERSION);
 	codec_bytes(codec, &welcome->cluster, CLUSTER_ID_SIZE);
 	if (welcome->cluster.len != CLUSTER_ID_SIZE)
 		codec_check(codec, ERR_INVALID);
 	codec_var32(codec, &welcome->node);
 	codec_var64(codec, &welcome->raft_id);
-	count = codec_array(codec, &welcome->member_count, WELCOME_MEMBERS_MAX,
-			    sizeof(*welcome->members), &members);
-	welcome->members = members;
-	for (size_t i = 0; i < count && !codec->err; i++)
-		member_codec(codec, &welcome->members[i]);
+	CODEC_ARRAY(codec, struct welcome_member, welcome->members,
+		    welcome->member_count, WELCOME_MEMBERS_MAX, member_codec);
 }
 
 enum err welcome_encode(const struct welcome *welcome, struct buf *out)

@@ -32,14 +32,10 @@ static void report_codec(struct codec *codec, struct link_report *report)
 	codec_var(codec, &report->count, WIRING_LINKS_MAX);
 	for (size_t i = 0; codec->err == ERR_NONE && i < report->count; i++) {
 		struct link_entry *link = &report->links[i];
-		uint8_t state = (uint8_t)link->state;
 
 		codec_var32(codec, &link->node);
-		codec_u8(codec, &state);
-		if (state > LINK_RECOVERING)
-			codec_fail(codec, ERR_INVALID);
-		else
-			link->state = (enum link_state)state;
+		link->state =
+			codec_enum(codec, link->state, 0, LINK_RECOVERING);
 	}
 }
 
