@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "io/net/network.h"
 #include "io/net/sockaddr.h"
 
 static void addr_format(const struct io_addr *addr, bool port,
@@ -73,18 +74,6 @@ bool io_addr_is_local(const struct io_addr *addr)
 
 /* ---- from the system ---- */
 
-static void addr_from_v6(const struct sockaddr_in6 *in6, struct io_addr *addr_r)
-{
-	addr_r->port = ntohs(in6->sin6_port);
-	if (IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr)) {
-		addr_r->kind = IO_ADDR_IPV4;
-		memcpy(addr_r->ip, &in6->sin6_addr.s6_addr[12], 4);
-		return;
-	}
-	addr_r->kind = IO_ADDR_IPV6;
-	memcpy(addr_r->ip, in6->sin6_addr.s6_addr, 16);
-}
-
 static void addr_from_unix(int fd, struct io_addr *addr_r)
 {
 	struct ucred cred;
@@ -106,11 +95,11 @@ void sockaddr_peer(int fd, struct io_addr *addr_r)
 	if (getpeername(fd, &any.sa, &len) < 0)
 		return;
 	if (any.sa.sa_family == AF_INET) {
-		addr_r->kind = IO_ADDR_IPV4;
+		*addr_r = io_addr_of_ip(slice_of(&any.in.sin_addr, 4));
 		addr_r->port = ntohs(any.in.sin_port);
-		memcpy(addr_r->ip, &any.in.sin_addr, 4);
 	} else if (any.sa.sa_family == AF_INET6) {
-		addr_from_v6(&any.in6, addr_r);
+		*addr_r = io_addr_of_ip(slice_of(&any.in6.sin6_addr, 16));
+		addr_r->port = ntohs(any.in6.sin6_port);
 	} else if (any.sa.sa_family == AF_UNIX) {
 		addr_from_unix(fd, addr_r);
 	}

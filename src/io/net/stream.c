@@ -134,7 +134,7 @@ static void stream_poll_closed(uv_handle_t *handle)
 	else if (stream->state == STREAM_MOVING)
 		stream_move_on(stream);
 	else
-		stream_connect_again(stream);
+		stream_connect_attempt(stream);
 }
 
 void stream_drop_poll(struct io_stream *stream)

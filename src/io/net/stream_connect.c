@@ -102,8 +102,7 @@ static void note_failure(struct io_stream *stream, int errnum)
 	stream->refused = errnum == ECONNREFUSED;
 }
 
-/* Tries addresses until one is under way. */
-static void connect_attempt(struct io_stream *stream)
+void stream_connect_attempt(struct io_stream *stream)
 {
 	union sockaddr_any addr;
 	socklen_t len;
@@ -124,16 +123,11 @@ static void connect_attempt(struct io_stream *stream)
 	stream_finish(stream, ERR_UNAVAILABLE, stream->why);
 }
 
-void stream_connect_again(struct io_stream *stream)
-{
-	connect_attempt(stream);
-}
-
 static void connect_failed(struct io_stream *stream, int errnum)
 {
 	note_failure(stream, errnum);
 	timer_stop(&stream->loop->timers, &stream->work_timer);
-	stream_drop_fd(stream); /* stream_connect_again follows */
+	stream_drop_fd(stream); /* stream_connect_attempt follows */
 }
 
 void stream_connect_timeout(struct io_stream *stream)
@@ -194,7 +188,7 @@ static void connect_resolved(struct task *task)
 	stream->unresolved = connect->lookup.why != NULL;
 	if (stream->unresolved)
 		stream->why = connect->lookup.why;
-	connect_attempt(stream);
+	stream_connect_attempt(stream);
 }
 
 struct io_stream *
@@ -223,7 +217,7 @@ io_stream_connect(struct io_loop *loop, const struct io_place *place,
 	}
 	connect->resolving = !place->local;
 	if (place->local)
-		connect_attempt(stream);
+		stream_connect_attempt(stream);
 	else
 		lookup_start(&connect->lookup, place, io_loop_executor(loop),
 			     connect_resolved);

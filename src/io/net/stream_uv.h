@@ -127,7 +127,7 @@ void stream_set_fd(struct io_stream *stream, int fd);
 /* Libuv lets go of the socket, which stays open. */
 void stream_drop_poll(struct io_stream *stream);
 
-/* Closes the socket again: stream_connect_again, or the end, follows. */
+/* Closes the socket again: stream_connect_attempt, or the end, follows. */
 void stream_drop_fd(struct io_stream *stream);
 
 /* Connected, or the handshake is done: calls `up` in the next turn. */
@@ -215,7 +215,7 @@ void stream_zip_fini(struct io_stream *stream);
 void stream_connect_event(struct io_stream *stream);
 
 /* The socket of the last attempt is gone: tries the next address. */
-void stream_connect_again(struct io_stream *stream);
+void stream_connect_attempt(struct io_stream *stream);
 
 /* Time is up for the present attempt. */
 void stream_connect_timeout(struct io_stream *stream);

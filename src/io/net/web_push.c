@@ -177,13 +177,6 @@ enum err web_push_encrypt(struct slice key, struct slice auth,
 
 /* ---- VAPID ---- */
 
-static void add_number(const BIGNUM *number, struct buf *out)
-{
-	MUST(BN_bn2binpad(number, buf_reserve(out, NUMBER_SIZE), NUMBER_SIZE) >
-	     0);
-	out->len += NUMBER_SIZE;
-}
-
 void web_push_make_identity(struct buf *out)
 {
 	struct web_push_sender made;
@@ -191,7 +184,7 @@ void web_push_make_identity(struct buf *out)
 	BIGNUM *number = NULL;
 
 	MUST(EVP_PKEY_get_bn_param(key, OSSL_PKEY_PARAM_PRIV_KEY, &number));
-	add_number(number, out);
+	tls_add_number(number, out);
 	buf_add(out, made.public_key, sizeof(made.public_key));
 	BN_clear_free(number);
 	EVP_PKEY_free(key);

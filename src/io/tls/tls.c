@@ -140,13 +140,6 @@ static bool tls_same_name(X509 *a, X509 *b)
 
 /* ---- a context ---- */
 
-/* Keys with a passphrase are refused: nobody is there to type it. */
-static int tls_no_passphrase(unused_arg char *out, unused_arg int size,
-			     unused_arg int writing, unused_arg void *arg)
-{
-	return -1;
-}
-
 static SSL_CTX *tls_ctx_new(const SSL_METHOD *method)
 {
 	SSL_CTX *ctx = SSL_CTX_new(method);
@@ -170,7 +163,7 @@ static SSL_CTX *tls_ctx_new(const SSL_METHOD *method)
 				      SSL_MODE_NO_AUTO_CHAIN);
 	SSL_CTX_set_read_ahead(ctx, 1);
 	SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-	SSL_CTX_set_default_passwd_cb(ctx, tls_no_passphrase);
+	SSL_CTX_set_default_passwd_cb(ctx, tls_refuse_passphrase);
 	return ctx;
 }
 

@@ -57,8 +57,8 @@ void tls_bio_take(BIO *bio, struct buf *out)
 	BIO_free(bio);
 }
 
-static int refuse_passphrase(unused_arg char *out, unused_arg int size,
-			     unused_arg int writing, unused_arg void *arg)
+int tls_refuse_passphrase(unused_arg char *out, unused_arg int size,
+			  unused_arg int writing, unused_arg void *arg)
 {
 	return -1;
 }
@@ -67,7 +67,7 @@ EVP_PKEY *tls_key_of(struct slice pem)
 {
 	BIO *bio = tls_bio_of(pem);
 	EVP_PKEY *key =
-		PEM_read_bio_PrivateKey(bio, NULL, refuse_passphrase, NULL);
+		PEM_read_bio_PrivateKey(bio, NULL, tls_refuse_passphrase, NULL);
 
 	BIO_free(bio);
 	ERR_clear_error();
@@ -128,7 +128,7 @@ static bool read_certificates(const struct io_tls_text *file, struct buf *why,
 	tidy(file->text, &text);
 	bio = tls_bio_of(buf_slice(&text));
 	ERR_clear_error();
-	while ((cert = PEM_read_bio_X509_AUX(bio, NULL, refuse_passphrase,
+	while ((cert = PEM_read_bio_X509_AUX(bio, NULL, tls_refuse_passphrase,
 					     NULL)))
 		MUST(sk_X509_push(all, cert) > 0);
 	is_whole = ERR_GET_LIB(ERR_peek_last_error()) == ERR_LIB_PEM &&

@@ -16,13 +16,11 @@
 static X509_STORE *store_of(struct slice pem)
 {
 	X509_STORE *store = X509_STORE_new();
+	BIO *bio = tls_bio_of(pem);
 	unsigned count = 0;
 	X509 *cert;
-	BIO *bio;
 
-	MUST(store && pem.len > 0 && pem.len <= INT_MAX);
-	bio = BIO_new_mem_buf(pem.data, (int)pem.len);
-	MUST(bio);
+	MUST(store);
 	ERR_clear_error();
 	while ((cert = PEM_read_bio_X509(bio, NULL, NULL, (char[]){ "" }))) {
 		count += X509_STORE_add_cert(store, cert) == 1;

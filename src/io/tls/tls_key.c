@@ -24,7 +24,7 @@ void io_tls_key_make(struct buf *out)
 	EVP_PKEY_free(key);
 }
 
-static void add_number(const BIGNUM *number, struct buf *out)
+void tls_add_number(const BIGNUM *number, struct buf *out)
 {
 	MUST(BN_bn2binpad(number, buf_reserve(out, IO_TLS_COORDINATE_SIZE),
 			  IO_TLS_COORDINATE_SIZE) > 0);
@@ -44,8 +44,8 @@ bool io_tls_key_point(struct slice key_pem, struct buf *out)
 		  tls_key_can_sign(key);
 
 	if (ok) {
-		add_number(x, out);
-		add_number(y, out);
+		tls_add_number(x, out);
+		tls_add_number(y, out);
 	}
 	BN_free(x);
 	BN_free(y);
@@ -68,8 +68,8 @@ void tls_sign_es256(EVP_PKEY *key, struct slice text, struct buf *out)
 	     EVP_DigestSign(context, der, &len, text.data, text.len) > 0);
 	signature = d2i_ECDSA_SIG(NULL, &at, (long)len);
 	MUST(signature);
-	add_number(ECDSA_SIG_get0_r(signature), out);
-	add_number(ECDSA_SIG_get0_s(signature), out);
+	tls_add_number(ECDSA_SIG_get0_r(signature), out);
+	tls_add_number(ECDSA_SIG_get0_s(signature), out);
 	ECDSA_SIG_free(signature);
 	EVP_MD_CTX_free(context);
 }

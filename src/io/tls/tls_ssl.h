@@ -68,13 +68,21 @@ BIO *tls_bio_of(struct slice text);
 /* Appends what was written to a BIO in memory, and frees that. */
 void tls_bio_take(BIO *bio, struct buf *out);
 
+/* A pem_password_cb. Nobody is there to type a passphrase. */
+int tls_refuse_passphrase(char *out, int size, int writing, void *arg);
+
 /* The first private key in the text, or NULL. */
 EVP_PKEY *tls_key_of(struct slice pem);
 
 /* A damaged key can still have the right public half. */
 bool tls_key_can_sign(EVP_PKEY *key);
 
-/* tls_key.c: io_tls_key_sign with a parsed key. */
+/* ---- keys (tls_key.c) ---- */
+
+/* Appends a number of P-256: IO_TLS_COORDINATE_SIZE bytes. */
+void tls_add_number(const BIGNUM *number, struct buf *out);
+
+/* io_tls_key_sign with a parsed key. */
 void tls_sign_es256(EVP_PKEY *key, struct slice text, struct buf *out);
 
 /* ---- tickets (tls_ticket.c) ---- */
