@@ -458,16 +458,13 @@ struct store_env *body_store_index(struct body_store *store);
 /* As store_checkpoint_due, of the index. Any thread. */
 bool body_store_checkpoint_due(struct body_store *store, uint64_t age_ms);
 
-/*
- * Each hold that stands, some perhaps twice: for FENCE proposals and people.
- * Blocking, and one long snapshot of the index.
- */
 typedef void body_hold_each(void *arg, const struct sha256 *hash,
 			    const struct body_hold *hold);
-must_use enum err body_store_holds(struct body_store *store,
-				   body_hold_each *each, void *arg);
 
-/* The same for one body, or for all if `hash` is NULL. */
+/*
+ * Each hold that stands on one body, or on any if `hash` is NULL; some perhaps
+ * twice. Blocking, and one long snapshot of the index.
+ */
 must_use enum err body_holds(struct body_store *store,
 			     const struct sha256 *hash, body_hold_each *each,
 			     void *arg);

@@ -230,9 +230,3 @@ enum err body_holds(struct body_store *store, const struct sha256 *hash,
 	body_index_body_key(&key, hash);
 	return holds_indexed(store, store_key_slice(&key), each, arg);
 }
-
-enum err body_store_holds(struct body_store *store, body_hold_each *each,
-			  void *arg)
-{
-	return body_holds(store, NULL, each, arg);
-}

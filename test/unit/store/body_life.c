@@ -369,7 +369,7 @@ static void judge(struct life *l)
 	struct needed *needed = mem_zalloc(1, sizeof(*needed));
 
 	needed->life = l;
-	if (body_store_holds(l->world.store, hold_seen, needed) != ERR_NONE)
+	if (body_holds(l->world.store, NULL, hold_seen, needed) != ERR_NONE)
 		l->wrong = "holds cannot be read";
 	judge_bodies(l, needed);
 	mem_free(needed);

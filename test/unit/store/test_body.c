@@ -73,7 +73,7 @@ static unsigned holds_of(struct body_world *w)
 {
 	unsigned count = 0;
 
-	cr_assert_eq(body_store_holds(w->store, holds_count, &count), ERR_NONE);
+	cr_assert_eq(body_holds(w->store, NULL, holds_count, &count), ERR_NONE);
 	return count;
 }
 

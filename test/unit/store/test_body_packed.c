@@ -83,7 +83,7 @@ static void samples_expect(void)
 		cr_assert_eq(body_check(world.store, &hash), ERR_NONE);
 		buf_fini(&body);
 	}
-	cr_assert_eq(body_store_holds(world.store, count_hold, &holds),
+	cr_assert_eq(body_holds(world.store, NULL, count_hold, &holds),
 		     ERR_NONE);
 	cr_assert_eq(holds, ((uint64_t)1 << SAMPLES) - 1);
 }

@@ -138,7 +138,7 @@ static unsigned holds_of(struct state *s)
 {
 	unsigned count = 0;
 
-	cr_assert_eq(body_store_holds(s->w.store, hold_count, &count),
+	cr_assert_eq(body_holds(s->w.store, NULL, hold_count, &count),
 		     ERR_NONE);
 	return count;
 }

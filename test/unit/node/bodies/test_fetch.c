@@ -661,8 +661,8 @@ static unsigned holds_of(struct town *town, unsigned node)
 	unsigned count = 0;
 
 	cr_assert_eq(body_world_checkpoint(&town->nodes[node].world), ERR_NONE);
-	cr_assert_eq(body_store_holds(town->nodes[node].world.store, count_hold,
-				      &count),
+	cr_assert_eq(body_holds(town->nodes[node].world.store, NULL, count_hold,
+				&count),
 		     ERR_NONE);
 	return count;
 }
