@@ -85,6 +85,21 @@ bool mime_part_is_global(const struct mime_part *part)
 	       slice_eq_nocase(part->subtype, SLICE_LIT("global"));
 }
 
+const struct mime_part *mime_part_after(const struct mime_part *part,
+					const struct mime_part *top)
+{
+	for (; part && part != top; part = part->parent)
+		if (part->next)
+			return part->next;
+	return NULL;
+}
+
+const struct mime_part *mime_part_next(const struct mime_part *part,
+				       const struct mime_part *top)
+{
+	return part->child ? part->child : mime_part_after(part, top);
+}
+
 /* ---- frames ---- */
 
 static struct mime_frame *mime_top(struct mime_parser *p)

@@ -107,6 +107,15 @@ static inline uint64_t mime_part_size(const struct mime_part *part)
 /* text/ whatever: BODYSTRUCTURE shows its lines. */
 bool mime_part_is_text(const struct mime_part *part);
 
+/*
+ * The next part in reading order, within `top` or, if that is NULL, anywhere.
+ * mime_part_after passes over the children of `part`. NULL: there is none.
+ */
+const struct mime_part *mime_part_next(const struct mime_part *part,
+				       const struct mime_part *top);
+const struct mime_part *mime_part_after(const struct mime_part *part,
+					const struct mime_part *top);
+
 /* message/global (RFC 6532) that has its child. */
 bool mime_part_is_global(const struct mime_part *part);
 

@@ -38,13 +38,8 @@ const struct mime_part *mail_preview_part(const struct mime_part *root)
 
 		if (shown && is_readable(part))
 			return part;
-		if (shown && part->child) {
-			part = part->child;
-			continue;
-		}
-		while (part && !part->next)
-			part = part->parent;
-		part = part ? part->next : NULL;
+		part = shown ? mime_part_next(part, NULL)
+			     : mime_part_after(part, NULL);
 	}
 	return NULL;
 }

@@ -685,10 +685,9 @@ enum err mail_structure_decode(struct slice octets, struct arena *arena,
 bool mail_structure_may_lack_parts(const struct mime_part *root)
 {
 	const uint8_t *text_of_table = structure_words[0].data;
-	uint64_t from;
 
 	for (const struct mime_part *part = root; part;
-	     part = encode_next(part, &from))
+	     part = mime_part_next(part, NULL))
 		if (part->type.data == text_of_table &&
 		    looks_like_default(part))
 			return true;

@@ -267,16 +267,6 @@ static bool text_finish(struct mail_text *text, struct mail_converter *conv)
 
 /* ---- messages ---- */
 
-/* The part behind this one in reading order. */
-static const struct mime_part *text_next(const struct mime_part *part)
-{
-	if (part->child)
-		return part->child;
-	while (part && !part->next)
-		part = part->parent;
-	return part ? part->next : NULL;
-}
-
 static bool text_is_embedded(const struct mime_part *part)
 {
 	return part->parent && part->parent->kind == MIME_MESSAGE;
@@ -305,7 +295,7 @@ static void text_step_part(struct mail_text *text)
 	const struct mime_part *part = text->at.part;
 
 	if (!text_is_searched(part)) {
-		text_enter(text, text_next(part));
+		text_enter(text, mime_part_next(part, NULL));
 		return;
 	}
 	text->at.converter =
@@ -330,7 +320,7 @@ static enum err text_step_body(struct mail_text *text, mail_text_read *read,
 	if (len == 0) {
 		*hit_r = text_finish(text, at->converter);
 		mail_charsets_put(&text->charsets, &at->converter);
-		text_enter(text, text_next(at->part));
+		text_enter(text, mime_part_next(at->part, NULL));
 		return ERR_NONE;
 	}
 	buf_clear(&text->read);

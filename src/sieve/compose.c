@@ -402,7 +402,7 @@ static void add_parts(struct slice entity, struct buf *out)
 
 	for (const struct mime_part *part =
 		     mime_split(entity, &arena, &deferred);
-	     part != NULL; part = sieve_part_next(part, NULL)) {
+	     part != NULL; part = mime_part_next(part, NULL)) {
 		struct slice body = slice_from(
 			slice_first(entity, part->body_end), part->body_begin);
 

@@ -48,7 +48,7 @@ bool sieve_scope_next(struct sieve_run *run, struct sieve_scope *scope,
 	if (done || scope->top == NULL || !sieve_running(run))
 		scope->part = NULL;
 	else
-		scope->part = sieve_part_next(scope->part, scope->top);
+		scope->part = mime_part_next(scope->part, scope->top);
 	select_header(run, scope->part);
 	return scope->part != NULL;
 }

@@ -36,7 +36,7 @@ static struct slice first_text(struct sieve_run *run, uint64_t characters)
 
 	while (part != NULL && sieve_spend(run, SIEVE_PART_WORK) &&
 	       !mime_part_is_text(part))
-		part = sieve_part_next(part, NULL);
+		part = mime_part_next(part, NULL);
 	if (characters == 0 || characters > SIEVE_NOTIFY_TEXT_MAX)
 		characters = SIEVE_NOTIFY_TEXT_MAX;
 	return part != NULL ? sieve_part_text(run, part, characters, false)

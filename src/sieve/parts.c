@@ -89,18 +89,6 @@ const struct mime_part *sieve_parts(struct sieve_run *run)
 	return run->root;
 }
 
-const struct mime_part *sieve_part_next(const struct mime_part *part,
-					const struct mime_part *top)
-{
-	if (part->child != NULL)
-		return part->child;
-	for (; part != NULL && part != top; part = part->parent) {
-		if (part->next != NULL)
-			return part->next;
-	}
-	return NULL;
-}
-
 bool sieve_part_has_type(const struct mime_part *part, struct slice wanted)
 {
 	bool full = slice_has(wanted, '/');

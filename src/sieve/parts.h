@@ -19,10 +19,6 @@ const struct mime_part *sieve_parts(struct sieve_run *run);
 struct mime_part *sieve_parse_range(struct sieve_run *run, struct slice header,
 				    uint64_t begin, uint64_t end);
 
-/* The next part, depth first, within `top`; or anywhere if that is NULL. */
-const struct mime_part *sieve_part_next(const struct mime_part *part,
-					const struct mime_part *top);
-
 /* `wanted` is "text/html", "text", or empty for any. */
 bool sieve_part_has_type(const struct mime_part *part, struct slice wanted);
 bool sieve_part_is_html(const struct mime_part *part);

@@ -175,7 +175,7 @@ static void run_loop(struct sieve_run *run, const struct sieve_node *node)
 	run->part = outer != NULL ? outer->child : sieve_salvage_parts(run);
 	while (run->part != NULL && sieve_spend(run, COMMAND_WORK)) {
 		run_block(run, node->block);
-		run->part = sieve_part_next(run->part, outer);
+		run->part = mime_part_next(run->part, outer);
 	}
 	run->part = outer;
 	if (run->state == SIEVE_BREAKING && --run->breaks == 0)

@@ -26,13 +26,7 @@ jmap_snippet_parts(const struct mime_part *root,
 			parts_r[count++] =
 				(struct jmap_snippet_part){ part,
 							    (size_t)size };
-		if (part->child) {
-			part = part->child;
-			continue;
-		}
-		while (part && !part->next)
-			part = part->parent;
-		part = part ? part->next : NULL;
+		part = mime_part_next(part, NULL);
 	}
 	return count;
 }

@@ -9,11 +9,8 @@
 static const struct mime_part *next_part(const struct mime_part *root,
 					 const struct mime_part *part)
 {
-	if (part->kind == MIME_MULTIPART)
-		return part->child;
-	while (part != root && !part->next)
-		part = part->parent;
-	return part == root ? NULL : part->next;
+	return part->kind == MIME_MULTIPART ? part->child
+					    : mime_part_after(part, root);
 }
 
 const struct mime_part *jmap_part_find(const struct mime_part *root,
