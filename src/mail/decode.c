@@ -221,23 +221,6 @@ static bool quoted_cr(struct mail_decoder *dec, uint8_t octet, struct buf *out)
 	return true;
 }
 
-static bool quoted_equals(struct mail_decoder *dec, uint8_t octet,
-			  struct buf *out)
-{
-	if (ascii_hex_value(octet) >= 0)
-		return quoted_wait(dec, octet, MAIL_QUOTED_HEX);
-	if (ascii_is_blank(octet))
-		return quoted_wait(dec, octet, MAIL_QUOTED_SOFT);
-	if (octet == '\r')
-		return quoted_wait(dec, octet, MAIL_QUOTED_SOFT_CR);
-	if (octet != '\n') {
-		quoted_flush(dec, out);
-		return false;
-	}
-	quoted_forget(dec);
-	return true;
-}
-
 static bool quoted_hex(struct mail_decoder *dec, uint8_t octet, struct buf *out)
 {
 	int high = ascii_hex_value(dec->wait.data[1]);
@@ -269,6 +252,14 @@ static bool quoted_soft(struct mail_decoder *dec, uint8_t octet,
 	}
 	quoted_flush(dec, out);
 	return false;
+}
+
+static bool quoted_equals(struct mail_decoder *dec, uint8_t octet,
+			  struct buf *out)
+{
+	if (ascii_hex_value(octet) >= 0)
+		return quoted_wait(dec, octet, MAIL_QUOTED_HEX);
+	return quoted_soft(dec, octet, out);
 }
 
 static bool quoted_soft_cr(struct mail_decoder *dec, uint8_t octet,
@@ -349,4 +340,13 @@ void mail_decoder_finish(struct mail_decoder *dec, struct buf *out)
 {
 	base64_flush(dec, out);
 	quoted_finish(dec, out);
+}
+
+void mail_decode(enum mail_encoding encoding, struct slice in, struct buf *out)
+{
+	struct mail_decoder dec = { .encoding = encoding };
+
+	mail_decoder_feed(&dec, in, out);
+	mail_decoder_finish(&dec, out);
+	mail_decoder_fini(&dec);
 }

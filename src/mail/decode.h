@@ -62,4 +62,7 @@ void mail_decoder_feed(struct mail_decoder *dec, struct slice in,
 /* End of the body: what waits is appended; then ready for another one. */
 void mail_decoder_finish(struct mail_decoder *dec, struct buf *out);
 
+/* The same for a whole body at once. */
+void mail_decode(enum mail_encoding encoding, struct slice in, struct buf *out);
+
 #endif

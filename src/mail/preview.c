@@ -199,16 +199,12 @@ static void add_html(struct line *line, struct slice text)
 static void decode(const struct mime_part *part, struct slice bytes,
 		   struct buf *text)
 {
-	struct mail_decoder decoder = { 0 };
 	struct mail_charsets charsets = { 0 };
 	struct mail_converter *conv =
 		mail_param_converter(&part->params, &charsets);
 	struct buf decoded = { 0 };
 
-	mail_decoder_init(&decoder, mail_encoding_of(part->encoding));
-	mail_decoder_feed(&decoder, bytes, &decoded);
-	mail_decoder_finish(&decoder, &decoded);
-	mail_decoder_fini(&decoder);
+	mail_decode(mail_encoding_of(part->encoding), bytes, &decoded);
 	if (conv) {
 		mail_converter_feed(conv, buf_slice(&decoded), text);
 		/* A character that the limit has cut is not damage. */

@@ -95,15 +95,6 @@ static void word_decode_q(struct slice text, struct buf *out)
 	}
 }
 
-static void word_decode_b(struct slice text, struct buf *out)
-{
-	struct mail_decoder dec = { .encoding = MAIL_ENCODING_BASE64 };
-
-	mail_decoder_feed(&dec, text, out);
-	mail_decoder_finish(&dec, out);
-	mail_decoder_fini(&dec);
-}
-
 /* ---- runs ---- */
 
 static void word_run_end(struct word_run *run, struct buf *out)
@@ -136,7 +127,7 @@ static void word_run_add(struct word_run *run, struct slice before,
 	if (word->encoding == 'Q')
 		word_decode_q(word->text, &run->octets);
 	else
-		word_decode_b(word->text, &run->octets);
+		mail_decode(MAIL_ENCODING_BASE64, word->text, &run->octets);
 }
 
 /* Where "=?" stands, or in.len. */

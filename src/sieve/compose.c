@@ -370,7 +370,6 @@ static void add_recoded(struct slice entity, const struct mime_part *part,
 {
 	struct slice rest = slice_from(slice_first(entity, part->body_end),
 				       part->header_begin);
-	struct mail_decoder decoder = { 0 };
 	struct mail_header_field field;
 	struct buf bytes = { 0 };
 
@@ -380,10 +379,7 @@ static void add_recoded(struct slice entity, const struct mime_part *part,
 			buf_add_slice(out, field.whole);
 	}
 	buf_add_str(out, "Content-Transfer-Encoding: base64\r\n");
-	mail_decoder_init(&decoder, mail_encoding_of(part->encoding));
-	mail_decoder_feed(&decoder, rest, &bytes);
-	mail_decoder_finish(&decoder, &bytes);
-	mail_decoder_fini(&decoder);
+	mail_decode(mail_encoding_of(part->encoding), rest, &bytes);
 	for (rest = buf_slice(&bytes); rest.len > 0;
 	     rest = slice_from(rest, BASE64_LINE_BYTES)) {
 		buf_add_str(out, "\r\n");

@@ -274,14 +274,11 @@ static struct slice decode(struct arena *arena, const struct mime_part *part,
 			   struct slice body)
 {
 	struct mail_charsets charsets = { 0 };
-	struct mail_decoder decoder = { 0 };
 	struct buf bytes = { 0 }, utf8 = { 0 };
 	const struct mail_param *charset =
 		mail_param_find(&part->params, SLICE_LIT("charset"));
 
-	mail_decoder_init(&decoder, mail_encoding_of(part->encoding));
-	mail_decoder_feed(&decoder, body, &bytes);
-	mail_decoder_finish(&decoder, &bytes);
+	mail_decode(mail_encoding_of(part->encoding), body, &bytes);
 	body = buf_slice(&bytes);
 	/* UTF-8 is the default, and may be folded inside a character. */
 	if (charset != NULL && !VNAME_IS(charset->value, "us-ascii") &&
@@ -289,7 +286,6 @@ static struct slice decode(struct arena *arena, const struct mime_part *part,
 	    !mail_charset_decode(&charsets, charset->value, body, &utf8))
 		body = buf_slice(&utf8);
 	body = arena_slice(arena, body);
-	mail_decoder_fini(&decoder);
 	mail_charsets_fini(&charsets);
 	buf_fini(&bytes);
 	buf_fini(&utf8);

@@ -335,7 +335,6 @@ static bool quote_tzid(struct vrepair *repair, const struct vprop *prop)
 static void rewrite(struct vrepair *repair, bool quoted, bool base64)
 {
 	struct slice raw = vreader_of(buf_slice(&repair->raw)).rest;
-	struct mail_decoder decoder = { 0 };
 	struct buf bytes = { 0 };
 	struct vprop prop;
 	bool is_text;
@@ -355,13 +354,10 @@ static void rewrite(struct vrepair *repair, bool quoted, bool base64)
 	is_text = base64 && repair->old_card && *new_escapes(prop.name) != '\0';
 	add_params(repair, &prop, base64, is_text);
 	buf_add_octet(&repair->line, ':');
-	if (quoted || is_text) {
-		mail_decoder_init(&decoder, quoted ? MAIL_ENCODING_QUOTED
-						   : MAIL_ENCODING_BASE64);
-		mail_decoder_feed(&decoder, prop.value, &bytes);
-		mail_decoder_finish(&decoder, &bytes);
-		mail_decoder_fini(&decoder);
-	}
+	if (quoted || is_text)
+		mail_decode(quoted ? MAIL_ENCODING_QUOTED
+				   : MAIL_ENCODING_BASE64,
+			    prop.value, &bytes);
 	add_decoded(repair, vprop_param(&prop, "CHARSET"),
 		    quoted || is_text ? buf_slice(&bytes) : prop.value,
 		    &repair->value);
