@@ -138,6 +138,14 @@ struct slice mail_header_text(struct slice value, struct arena *arena)
 	return text;
 }
 
+bool mail_lines_fit(struct slice text)
+{
+	while (text.len > 0)
+		if (slice_cut_line(&text).len > MAIL_LINE_MAX)
+			return false;
+	return true;
+}
+
 /* ---- the filter ---- */
 
 static int filter_order(const void *left, const void *right)

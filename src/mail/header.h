@@ -89,4 +89,9 @@ void mail_header_filter_feed(struct mail_header_filter *filter, struct slice in,
 void mail_header_filter_finish(struct mail_header_filter *filter,
 			       struct buf *out);
 
+#define MAIL_LINE_MAX 998 /* bytes; RFC 5322 section 2.1.1 */
+
+/* No line is longer than that. */
+bool mail_lines_fit(struct slice text);
+
 #endif

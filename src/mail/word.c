@@ -7,6 +7,7 @@
 
 #include "base/text/ascii.h"
 #include "base/text/base64.h"
+#include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/header.h"
 #include "mail/lex.h"
@@ -189,14 +190,11 @@ void mail_word_decode(struct slice value, struct mail_charsets *charsets,
 void mail_word_encode(struct slice text, struct buf *out)
 {
 	while (text.len > 0) {
-		size_t len = WORD_BYTES;
+		struct slice piece = utf8_first(text, WORD_BYTES);
 
-		while (len < text.len && len > WORD_BYTES - 3 &&
-		       (text.data[len] & 0xc0) == 0x80)
-			len--;
 		buf_add_str(out, "=?utf-8?B?");
-		base64_encode(slice_first(text, len), out);
-		text = slice_from(text, len);
+		base64_encode(piece, out);
+		text = slice_from(text, piece.len);
 		buf_add_str(out, text.len > 0 ? "?=\r\n " : "?=");
 	}
 }

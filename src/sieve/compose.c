@@ -7,7 +7,7 @@
  * boundary, which starts with "=_".
  */
 #include "base/text/ascii.h"
-#include "base/text/base64.h"
+#include "base/text/base64_lines.h"
 #include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/header.h"
@@ -19,15 +19,13 @@
 #include "sieve/text.h"
 
 #define LINE_WANTED 76
-#define LINE_BYTES_MAX 998 /* RFC 5322 section 2.1.1 */
-#define PHRASE_MAX 900     /* bytes of a subject */
+#define PHRASE_MAX 900 /* bytes of a subject */
 #define DISPLAY_NAME_MAX 200
 #define ID_MAX 250 /* bytes of a message id */
 #define REFERENCES_MAX 20
 #define RETURNED_HEADER_MAX 6144
 #define REPLY_TEXT_MAX 400
 #define REASON_MAX 4096
-#define BASE64_LINE_BYTES 57
 #define BOUNDARY "=_reject"
 
 /* Header fields */
@@ -67,17 +65,6 @@ static void add_folded(struct slice text, size_t column, struct buf *out)
 	}
 }
 
-static bool has_long_line(struct slice text)
-{
-	while (text.len > 0) {
-		struct slice line = slice_cut_line(&text);
-
-		if (line.len > LINE_BYTES_MAX)
-			return true;
-	}
-	return false;
-}
-
 void sieve_add_field(struct slice name, struct slice text, struct buf *out)
 {
 	struct buf clean = { 0 };
@@ -88,7 +75,7 @@ void sieve_add_field(struct slice name, struct slice text, struct buf *out)
 	buf_printf(out, "%.*s: ", SLICE_FMT(name));
 	add_folded(text, name.len + 1, out);
 	if (!ascii_only(text) ||
-	    has_long_line(slice_from(buf_slice(out), start))) {
+	    !mail_lines_fit(slice_from(buf_slice(out), start))) {
 		out->len = start + name.len + strlen(": ");
 		mail_word_encode(text, out);
 	}
@@ -99,28 +86,22 @@ void sieve_add_field(struct slice name, struct slice text, struct buf *out)
 static void add_unstructured(const char *name, struct slice text,
 			     struct buf *out)
 {
-	sieve_add_field(slice_str(name), sieve_cut(text, PHRASE_MAX), out);
+	sieve_add_field(slice_str(name), utf8_first(text, PHRASE_MAX), out);
 }
 
 /* `name` is printable. */
 static void add_display_name(struct slice name, struct buf *out)
 {
-	bool encoded = slice_has_prefix(name, SLICE_LIT("=?"));
-
 	if (!ascii_only(name)) {
 		mail_word_encode(name, out);
-		buf_add_str(out, "\r\n ");
-		return;
+		buf_add_str(out, "\r\n");
+	} else if (slice_has_prefix(name, SLICE_LIT("=?")) &&
+		   !ascii_has_any(name, "()<>[]:;@\\,\"")) {
+		buf_add_slice(out, name); /* it is encoded already */
+	} else {
+		ascii_add_quoted(name, out);
 	}
-	for (size_t i = 0; i < name.len; i++)
-		encoded &= !ascii_is_one_of(name.data[i], "()<>[]:;@\\,\"");
-	buf_add_str(out, encoded ? "" : "\"");
-	for (size_t i = 0; i < name.len; i++) {
-		if (ascii_is_one_of(name.data[i], "\"\\"))
-			buf_add_octet(out, '\\');
-		buf_add_octet(out, name.data[i]);
-	}
-	buf_add_str(out, encoded ? " " : "\" ");
+	buf_add_octet(out, ' ');
 }
 
 /* False, and nothing is appended: `text` is not a list of valid mailboxes. */
@@ -133,7 +114,7 @@ static bool add_mailboxes(const char *name, struct slice text, struct buf *out)
 		buf_printf(out, "%s: ", name);
 	for (const struct mail_address *a = list; a != NULL; a = a->next) {
 		if (a->name.len > 0)
-			add_display_name(sieve_cut(a->name, DISPLAY_NAME_MAX),
+			add_display_name(utf8_first(a->name, DISPLAY_NAME_MAX),
 					 out);
 		buf_add_octet(out, '<');
 		sieve_address_add(a, out);
@@ -255,7 +236,7 @@ void sieve_reply_subject(struct slice header, struct buf *out)
 
 	sieve_decode_value(slice_first(raw, (size_t)8 * PHRASE_MAX), &charsets,
 			   &subject);
-	buf_add_slice(out, sieve_cut(buf_slice(&subject), SIEVE_SUBJECT_MAX));
+	buf_add_slice(out, utf8_first(buf_slice(&subject), SIEVE_SUBJECT_MAX));
 	buf_fini(&subject);
 	mail_charsets_fini(&charsets);
 }
@@ -288,7 +269,7 @@ static bool is_plain(struct slice text)
 	while (text.len > 0) {
 		struct slice line = slice_cut_line(&text);
 
-		if (line.len > LINE_BYTES_MAX ||
+		if (line.len > MAIL_LINE_MAX ||
 		    slice_has_prefix(line, SLICE_LIT("--=_")))
 			return false;
 		for (size_t i = 0; i < line.len; i++) {
@@ -350,7 +331,7 @@ static void add_lines(struct slice text, struct buf *out)
 		struct slice line = slice_cut_line(&text);
 
 		do {
-			struct slice piece = sieve_cut(line, LINE_BYTES_MAX);
+			struct slice piece = utf8_first(line, MAIL_LINE_MAX);
 
 			for (size_t i = 0; i < piece.len; i++) {
 				uint8_t c = piece.data[i];
@@ -378,13 +359,10 @@ static void add_recoded(struct slice entity, const struct mime_part *part,
 				     SLICE_LIT("Content-Transfer-Encoding")))
 			buf_add_slice(out, field.whole);
 	}
-	buf_add_str(out, "Content-Transfer-Encoding: base64\r\n");
+	buf_add_str(out, "Content-Transfer-Encoding: base64\r\n\r\n");
 	mail_decode(mail_encoding_of(part->encoding), rest, &bytes);
-	for (rest = buf_slice(&bytes); rest.len > 0;
-	     rest = slice_from(rest, BASE64_LINE_BYTES)) {
-		buf_add_str(out, "\r\n");
-		base64_encode(slice_first(rest, BASE64_LINE_BYTES), out);
-	}
+	base64_lines_add(buf_slice(&bytes), out);
+	out->len -= strlen("\r\n");
 	buf_fini(&bytes);
 }
 
@@ -403,7 +381,7 @@ static void add_parts(struct slice entity, struct buf *out)
 			slice_first(entity, part->body_end), part->body_begin);
 
 		if (part->kind != MIME_LEAF ||
-		    (ascii_only(body) && !has_long_line(body)))
+		    (ascii_only(body) && mail_lines_fit(body)))
 			continue;
 		buf_add_slice(&text, slice_from(slice_first(entity,
 							    part->header_begin),
@@ -559,7 +537,7 @@ void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
 		sieve_add_field(mailto.fields[i].name, mailto.fields[i].value,
 				out);
 	add_text_part(mailto.body.data != NULL
-			      ? sieve_cut(mailto.body, SIEVE_NOTIFY_TEXT_MAX)
+			      ? utf8_first(mailto.body, SIEVE_NOTIFY_TEXT_MAX)
 			      : SLICE_LIT("A new message has arrived."),
 		      out);
 	arena_fini(&arena);
@@ -638,7 +616,7 @@ bool sieve_compose_reject(const struct sieve_reject *reject,
 	add_clean(message->recipient, &text);
 	buf_add_str(&text,
 		    "> was rejected by the recipient's mail filter:\r\n\r\n");
-	buf_add_slice(&text, sieve_cut(reject->reason, REASON_MAX));
+	buf_add_slice(&text, utf8_first(reject->reason, REASON_MAX));
 	add_text_part(buf_slice(&text), out);
 	buf_fini(&text);
 	buf_add_str(out, "\r\n--" BOUNDARY "\r\n");
@@ -704,11 +682,11 @@ void sieve_compose_bounce(struct slice member, struct slice reason,
 			  const struct sieve_message *message,
 			  const struct sieve_reply_env *env, struct buf *out)
 {
-	struct slice group = sieve_cut(message->recipient, SIEVE_ADDRESS_MAX);
+	struct slice group = utf8_first(message->recipient, SIEVE_ADDRESS_MAX);
 	struct buf text = { 0 };
 
-	member = sieve_cut(member, SIEVE_ADDRESS_MAX);
-	reason = sieve_cut(reason, REPLY_TEXT_MAX);
+	member = utf8_first(member, SIEVE_ADDRESS_MAX);
+	reason = utf8_first(reason, REPLY_TEXT_MAX);
 	add_postmaster(env, out);
 	add_derived_subject(env, "Undelivered: ", "Undelivered mail", out);
 	add_reply_fields(message->sender, message, env, out);

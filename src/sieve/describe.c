@@ -2,6 +2,7 @@
  * The result of a run in words.
  */
 #include "base/text/printable.h"
+#include "base/text/unicode.h"
 #include "sieve/sieve.h"
 #include "sieve/text.h"
 
@@ -11,7 +12,7 @@
 static void add_quoted(const char *before, struct slice text, struct buf *out)
 {
 	buf_printf(out, "%s\"", before);
-	printable_add(sieve_cut(text, SHOWN_MAX), out);
+	printable_add(utf8_first(text, SHOWN_MAX), out);
 	buf_add_str(out, text.len > SHOWN_MAX ? "...\"" : "\"");
 }
 

@@ -262,7 +262,7 @@ struct slice sieve_part_text(struct sieve_run *run,
 		sieve_first_characters(buf_slice(&bytes), characters);
 
 	/* RFC 5703 section 7: what is not valid text gives the empty string. */
-	if (!utf8_valid(sieve_cut(text, max)) ||
+	if (!utf8_valid(utf8_first(text, max)) ||
 	    (!mime_part_is_text(part) && slice_has(text, 0)))
 		text.len = 0;
 	if (text.len > SIEVE_VALUE_MAX)

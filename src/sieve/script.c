@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text/printable.h"
+#include "base/text/unicode.h"
 #include "sieve/text.h"
 
 struct sieve_script *sieve_script_ref(struct sieve_script *script)
@@ -69,7 +70,7 @@ void sieve_error_set(struct sieve_error *error, uint32_t line, const char *fmt,
 	buf_vprintf(&raw, fmt, args);
 	printable_add(buf_slice(&raw), &safe);
 
-	struct slice text = sieve_cut(buf_slice(&safe), SIEVE_ERROR_MAX - 1);
+	struct slice text = utf8_first(buf_slice(&safe), SIEVE_ERROR_MAX - 1);
 
 	*error = (struct sieve_error){ .line = line };
 	memcpy(error->text, text.data, text.len);

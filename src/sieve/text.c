@@ -19,17 +19,6 @@ size_t sieve_identifier_len(struct slice text)
 	return len;
 }
 
-struct slice sieve_cut(struct slice text, size_t max)
-{
-	size_t len = max;
-
-	if (text.len <= max)
-		return text;
-	while (len > 0 && max - len < 3 && (text.data[len] & 0xc0) == 0x80)
-		len--;
-	return slice_first(text, len);
-}
-
 struct slice sieve_address_split(struct slice address, struct slice *domain_r)
 {
 	for (size_t i = address.len; i > 0; i--) {

@@ -14,9 +14,6 @@
 /* The length of the identifier that `text` starts with; 0 if there is none. */
 size_t sieve_identifier_len(struct slice text);
 
-/* At most `max` bytes, without splitting a UTF-8 character. */
-struct slice sieve_cut(struct slice text, size_t max);
-
 /* Splits at the last @. Without one, the domain's data is NULL. */
 struct slice sieve_address_split(struct slice address, struct slice *domain_r);
 

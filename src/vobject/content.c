@@ -321,11 +321,8 @@ void vline_write(struct slice text, struct buf *out)
 	size_t width = FOLD_WIDTH;
 
 	while (text.len > width) {
-		size_t cut = width;
+		size_t cut = utf8_first(text, width).len;
 
-		/* Not inside a UTF-8 sequence. */
-		while (cut > width - 3 && (text.data[cut] & 0xc0) == 0x80)
-			cut--;
 		buf_add(out, text.data, cut);
 		buf_add_str(out, "\r\n ");
 		text = slice_from(text, cut);

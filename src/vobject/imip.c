@@ -5,6 +5,7 @@
 
 #include "base/text/base64.h"
 #include "base/digest.h"
+#include "base/text/base64_lines.h"
 #include "base/text/printable.h"
 #include "base/sandbox/planted.h"
 #include "base/text/unicode.h"
@@ -18,7 +19,6 @@
 
 #define ADDRESS_MAX 254 /* bytes, RFC 5321 4.5.3.1.3 */
 #define PHRASE_MAX 200  /* bytes of a name or a title in the header */
-#define BASE64_LINE_BYTES 57
 
 /* Both parts are in base64, so this cannot occur in them. */
 #define BOUNDARY "=_calendar"
@@ -182,10 +182,7 @@ static void add_part(const char *subtype, const char *method, struct slice text,
 		   "\r\nContent-Type: text/%s%s; charset=utf-8\r\n"
 		   "Content-Transfer-Encoding: base64\r\n\r\n",
 		   subtype, method);
-	for (; text.len > 0; text = slice_from(text, BASE64_LINE_BYTES)) {
-		base64_encode(slice_first(text, BASE64_LINE_BYTES), out);
-		buf_add_str(out, "\r\n");
-	}
+	base64_lines_add(text, out);
 }
 
 enum err imip_write(const struct itip_message *message, int64_t now_s,

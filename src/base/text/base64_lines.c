@@ -10,6 +10,7 @@
 #include <openssl/evp.h>
 
 #include "base/panic.h"
+#include "base/text/base64.h"
 
 /* Converts one line. An encoder may write one byte past it. */
 typedef void line_coder(const uint8_t *in, size_t width, uint8_t *out);
@@ -175,4 +176,22 @@ size_t base64_lines_decode(struct slice text, size_t width, uint8_t *bytes)
 			break;
 	}
 	return done;
+}
+
+void base64_lines_add(struct slice bytes, struct buf *out)
+{
+	const size_t width = 76;
+	size_t lines = bytes.len / base64_line_bytes(width);
+	size_t len = lines * (width + 2);
+
+	if (lines > 0) {
+		base64_lines_encode(bytes.data, width, lines,
+				    buf_reserve(out, len));
+		out->len += len;
+	}
+	bytes = slice_from(bytes, lines * base64_line_bytes(width));
+	if (bytes.len > 0) {
+		base64_encode(bytes, out);
+		buf_add_str(out, "\r\n");
+	}
 }

@@ -6,6 +6,7 @@
 #ifndef BASE_BASE64_LINES_H
 #define BASE_BASE64_LINES_H
 
+#include "base/buf.h"
 #include "base/slice.h"
 
 /* Characters in a line, without its end; a multiple of 4. */
@@ -34,5 +35,8 @@ void base64_lines_encode(const uint8_t *bytes, size_t width, size_t count,
  * room for text.len.
  */
 size_t base64_lines_decode(struct slice text, size_t width, uint8_t *bytes);
+
+/* Appends any number of bytes in lines of 76 (RFC 2045 section 6.8). */
+void base64_lines_add(struct slice bytes, struct buf *out);
 
 #endif

@@ -70,6 +70,17 @@ void utf8_add(uint32_t c, struct buf *out)
 	out->len += (size_t)len;
 }
 
+struct slice utf8_first(struct slice s, size_t max)
+{
+	size_t len = max;
+
+	if (s.len <= max)
+		return s;
+	while (len > 0 && max - len < 3 && (s.data[len] & 0xc0) == 0x80)
+		len--;
+	return slice_first(s, len);
+}
+
 size_t utf8_length(struct slice s)
 {
 	size_t count = 0;

@@ -31,6 +31,9 @@ void utf8_add(uint32_t c, struct buf *out);
 /* The text after a byte order mark, for what is stored as it came. */
 struct slice utf8_skip_bom(struct slice s);
 
+/* At most the first `max` bytes, without splitting a character. */
+struct slice utf8_first(struct slice s, size_t max);
+
 /* The number of characters, if `s` is well-formed. */
 size_t utf8_length(struct slice s);
 

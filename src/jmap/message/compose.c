@@ -26,17 +26,6 @@ bool jmap_is_token(struct slice text)
 	return ascii_is_word(text, "()<>@,;:\\\"/[]?=");
 }
 
-bool jmap_lines_fit(struct slice text)
-{
-	while (text.len > 0) {
-		struct slice line = slice_cut_line(&text);
-
-		if (line.len > JMAP_LINE_MAX)
-			return false;
-	}
-	return true;
-}
-
 /* ---- folding ---- */
 
 /* Whether `more` bytes would make the last line too wide. */
@@ -110,7 +99,7 @@ static void add_text(struct slice value, struct buf *out)
 	controls_to_spaces(value, true, &text);
 	add_folded(buf_slice(&text), out);
 	if (needs_encoding(buf_slice(&text)) ||
-	    !jmap_lines_fit(buf_slice(out))) {
+	    !mail_lines_fit(buf_slice(out))) {
 		out->len = start;
 		buf_clear(&text);
 		controls_to_spaces(value, false, &text);
@@ -334,7 +323,7 @@ static bool add_raw(struct slice name, struct slice value, struct buf *out)
 	if (value.len > 0 && !ascii_is_space(value.data[0]))
 		buf_add_octet(out, ' ');
 	buf_add_slice(out, value);
-	if (jmap_lines_fit(buf_slice(out)))
+	if (mail_lines_fit(buf_slice(out)))
 		return true;
 	out->len = start;
 	mail_header_unfold(value, &line);
@@ -376,7 +365,7 @@ bool jmap_compose_field(struct slice name, enum jmap_form form,
 	buf_add_slice(&field, name);
 	buf_add_octet(&field, ':');
 	valid = add_value(name, form, value, &field) &&
-		jmap_lines_fit(buf_slice(&field));
+		mail_lines_fit(buf_slice(&field));
 	if (valid && (!json_is_array(value) || field.len > name.len + 1)) {
 		buf_add_slice(out, buf_slice(&field));
 		buf_add_str(out, "\r\n");

@@ -6,9 +6,6 @@
 
 #include "jmap/message/forms.h"
 
-/* Bytes of a line without its CRLF (RFC 5322 section 2.1.1). */
-#define JMAP_LINE_MAX 998
-
 /*
  * Appends one field with its CRLF, or nothing for an empty list. False: the
  * value has the wrong type or cannot be written, and nothing was appended.
@@ -24,8 +21,5 @@ void jmap_compose_uri(struct slice uri, struct buf *out);
 
 /* A MIME token in ASCII. */
 bool jmap_is_token(struct slice text);
-
-/* No line is longer than JMAP_LINE_MAX. */
-bool jmap_lines_fit(struct slice text);
 
 #endif

@@ -12,6 +12,7 @@
 #include "jmap/message/compose.h"
 #include "jmap/message/draft_parts.h"
 #include "mail/content.h"
+#include "mail/header.h"
 
 /* Bytes of a media type and of a parameter's name (RFC 6838 section 4). */
 #define TYPE_MAX 255
@@ -337,7 +338,7 @@ static void parse_location(struct object *object)
 		return;
 	buf_add_str(out, "Content-Location: ");
 	jmap_compose_uri(location, out);
-	if (out->len - start > JMAP_LINE_MAX ||
+	if (out->len - start > MAIL_LINE_MAX ||
 	    !claim(object, SLICE_LIT("Content-Location")))
 		reject_key(object, "location");
 	buf_add_str(out, "\r\n");

@@ -9,7 +9,7 @@
 #include "mail/date.h"
 #include "mail/header.h"
 
-/* Characters in a line of base64 or quoted-printable (RFC 2045). */
+/* Characters in a line of quoted-printable (RFC 2045). */
 #define ENCODED_WIDTH 76
 
 /* Random bytes in a Message-ID and in a boundary. */
@@ -76,7 +76,7 @@ static bool is_lines(struct slice text)
 			 text.data[i] == '\n')
 			return false;
 	}
-	return jmap_lines_fit(text);
+	return mail_lines_fit(text);
 }
 
 static bool ends_line(struct slice text)
@@ -92,24 +92,6 @@ static bool is_mostly_ascii(struct slice text)
 	for (size_t i = 0; i < text.len; i++)
 		others += text.data[i] >= 0x80;
 	return others <= text.len / 6;
-}
-
-static void add_base64(struct slice bytes, struct buf *out)
-{
-	size_t step = base64_line_bytes(ENCODED_WIDTH);
-	size_t lines = bytes.len / step;
-	size_t len = lines * (ENCODED_WIDTH + 2);
-
-	if (lines > 0) {
-		base64_lines_encode(bytes.data, ENCODED_WIDTH, lines,
-				    buf_reserve(out, len));
-		out->len += len;
-	}
-	bytes = slice_from(bytes, lines * step);
-	if (bytes.len > 0) {
-		base64_encode(bytes, out);
-		buf_add_str(out, "\r\n");
-	}
 }
 
 /* An unfinished last line ends with a soft line break. */
@@ -222,7 +204,7 @@ static void write_leaf(struct writer *writer,
 			   ascii_only(content) ? "us-ascii" : "utf-8");
 	end_header(part, encoding, out);
 	if (encoding == AS_BASE64)
-		add_base64(content, out);
+		base64_lines_add(content, out);
 	else if (encoding == AS_QUOTED)
 		add_quoted_printable(content, out);
 	else

@@ -4,6 +4,7 @@
 #include "jmap/message/value.h"
 
 #include "base/text/ascii.h"
+#include "base/text/unicode.h"
 #include "mail/decode.h"
 #include "mail/html.h"
 
@@ -108,10 +109,9 @@ json_t *jmap_value_json(struct jmap_output *output,
 	size_t len;
 
 	crlf_to_lf(&text);
-	len = max > 0 && max < text.len ? (size_t)max : text.len;
+	len = max > 0 ? utf8_first(buf_slice(&text), (size_t)max).len
+		      : text.len;
 	is_truncated = len < text.len || bytes.len < mime_part_size(part);
-	while (len < text.len && (text.data[len] & 0xc0) == 0x80)
-		len--;
 	if (is_truncated && slice_eq_nocase(part->subtype, SLICE_LIT("html")))
 		len = cut_before_tag(buf_slice(&text), len);
 	jmap_output_set(output, json, "value",

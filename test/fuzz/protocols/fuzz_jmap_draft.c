@@ -7,12 +7,13 @@
 #include "base/text/unicode.h"
 #include "jmap/ids.h"
 #include "jmap/message/compose.h"
+#include "mail/header.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_lines(struct slice message)
 {
-	MUST(jmap_lines_fit(message));
+	MUST(mail_lines_fit(message));
 	MUST(slice_has_suffix(message, SLICE_LIT("\r\n")));
 	while (message.len > 0) {
 		struct slice line = slice_cut(&message, '\n');

@@ -4,6 +4,7 @@
 #include "base/text/unicode.h"
 #include "expect.h"
 #include "jmap/message/compose.h"
+#include "mail/header.h"
 
 #define VALUES "'bodyValues':{'t':{'value':'text'},'h':{'value':'<p>'}}"
 
@@ -15,7 +16,7 @@ static void write_draft(const char *text, struct buf *out)
 
 	expect_json(invalid, "[]");
 	cr_assert(written);
-	cr_assert(jmap_lines_fit(buf_slice(out)));
+	cr_assert(mail_lines_fit(buf_slice(out)));
 	cr_assert(slice_has_suffix(buf_slice(out), SLICE_LIT("\r\n")));
 	json_decref(create);
 }
