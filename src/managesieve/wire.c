@@ -21,53 +21,16 @@ struct slice managesieve_take_word(struct slice *text)
 	return word;
 }
 
-static bool take_quoted(struct slice *text, struct arena *arena,
-			struct slice *string_r)
-{
-	size_t end = 1;
-	size_t len = 0;
-	uint8_t *string;
-
-	while (end < text->len && text->data[end] != '"')
-		end += text->data[end] == '\\' ? 2 : 1;
-	if (end >= text->len)
-		return false;
-	string = arena_alloc(arena, end);
-	for (size_t i = 1; i < end; i++) {
-		if (text->data[i] == '\\')
-			i++;
-		if (text->data[i] == '\n' || text->data[i] == '\r' ||
-		    text->data[i] == '\0')
-			return false;
-		string[len++] = text->data[i];
-	}
-	*string_r = slice_of(string, len);
-	*text = slice_from(*text, end + 1);
-	return true;
-}
-
-static bool take_literal(struct slice *text, struct slice *string_r)
-{
-	struct slice marker = slice_cut(text, '\n');
-	struct literal literal;
-
-	if (!literal_cut(&marker, &literal) || marker.len > 0 ||
-	    literal.size > text->len)
-		return false;
-	*string_r = slice_first(*text, (size_t)literal.size);
-	*text = slice_from(*text, string_r->len);
-	return true;
-}
-
 bool managesieve_take_string(struct slice *text, struct arena *arena,
 			     struct slice *string_r)
 {
-	bool taken = text->len > 0 &&
-		     (text->data[0] == '"' ? take_quoted(text, arena, string_r)
-					   : take_literal(text, string_r));
+	bool is_quoted = slice_has_prefix(*text, SLICE_LIT("\""));
 
+	if (!literal_take_string(text, arena, string_r))
+		return false;
 	skip_spaces(text);
-	return taken;
+	return !is_quoted || !(ascii_has_any(*string_r, "\r\n") ||
+			       slice_has(*string_r, '\0'));
 }
 
 static bool can_quote(struct slice string)

@@ -22,67 +22,6 @@ static bool is_atom(struct slice word)
 	return word.len > 0 && ascii_all(word, is_atom_char);
 }
 
-/* Octets up to the quote that ends the string; text.len: there is none. */
-static size_t quoted_len(struct slice text, bool *escaped_r)
-{
-	*escaped_r = false;
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.data[i] == '"')
-			return i;
-		if (text.data[i] == '\n')
-			break;
-		if (text.data[i] == '\\') {
-			*escaped_r = true;
-			i++;
-		}
-	}
-	return text.len;
-}
-
-static struct slice unescape(struct slice text, struct arena *arena)
-{
-	uint8_t *string = arena_alloc(arena, text.len);
-	size_t len = 0;
-
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.data[i] == '\\')
-			i++;
-		string[len++] = text.data[i];
-	}
-	return slice_of(string, len);
-}
-
-/* Behind the first quote; `*text` moves behind the last one. */
-static bool read_quoted(struct slice *text, struct arena *arena,
-			struct slice *string_r)
-{
-	bool escaped;
-	size_t len = quoted_len(*text, &escaped);
-
-	if (len == text->len)
-		return false;
-	*string_r = slice_first(*text, len);
-	if (escaped)
-		*string_r = unescape(*string_r, arena);
-	*text = slice_from(*text, len + 1);
-	return true;
-}
-
-/* At the brace; the frame has seen to it that the octets are there. */
-static bool read_literal(struct slice *text, struct slice *string_r)
-{
-	size_t end = slice_find(*text, '\n');
-	struct slice line = slice_first(*text, end);
-	struct literal literal;
-
-	if (end == text->len || !literal_cut(&line, &literal) || line.len > 0)
-		return false;
-	*text = slice_from(*text, end + 1);
-	*string_r = slice_first(*text, (size_t)literal.size);
-	*text = slice_from(*text, (size_t)literal.size);
-	return true;
-}
-
 /*
  * What Cyrus's clients make of an empty initial response, which EXTERNAL has:
  * the "=" of IMAP and an empty literal behind it.
@@ -92,18 +31,10 @@ static bool read_literal(struct slice *text, struct slice *string_r)
 static bool read_string(struct slice *text, struct arena *arena,
 			struct slice *string_r)
 {
-	if (text->len == 0)
-		return false;
-	if (slice_has_prefix(*text, EMPTY_RESPONSE)) {
+	if (slice_has_prefix(*text, EMPTY_RESPONSE))
 		*text = slice_from(*text, 1);
-		return read_literal(text, string_r);
-	}
-	if (text->data[0] == '{')
-		return read_literal(text, string_r);
-	if (text->data[0] != '"')
-		return false;
-	*text = slice_from(*text, 1);
-	return read_quoted(text, arena, string_r);
+	return !slice_has_prefix(*text, SLICE_LIT("~")) && /* no literal8 */
+	       literal_take_string(text, arena, string_r);
 }
 
 /* " ATOM", as the standard wants the mechanism (section 5). */

@@ -106,3 +106,49 @@ enum literal_feed literal_frame_feed(struct literal_frame *frame,
 	}
 	return event;
 }
+
+/* After the first quote. */
+static bool take_quoted(struct slice *text, struct arena *arena,
+			struct slice *string_r)
+{
+	size_t end = 0;
+	size_t len = 0;
+	uint8_t *copy;
+
+	while (end < text->len && text->data[end] != '"' &&
+	       text->data[end] != '\n')
+		end += text->data[end] == '\\' ? 2 : 1;
+	if (end >= text->len || text->data[end] != '"')
+		return false;
+	*string_r = slice_first(*text, end);
+	*text = slice_from(*text, end + 1);
+	if (!slice_has(*string_r, '\\'))
+		return true;
+	copy = arena_alloc(arena, end);
+	for (size_t i = 0; i < end; i++) {
+		if (string_r->data[i] == '\\')
+			i++;
+		copy[len++] = string_r->data[i];
+	}
+	*string_r = slice_of(copy, len);
+	return true;
+}
+
+bool literal_take_string(struct slice *text, struct arena *arena,
+			 struct slice *string_r)
+{
+	struct literal literal;
+	struct slice marker;
+
+	if (slice_cut_start(text, '"'))
+		return take_quoted(text, arena, string_r);
+	if (!slice_has(*text, '\n'))
+		return false;
+	marker = slice_cut(text, '\n');
+	if (!literal_cut(&marker, &literal) || marker.len > 0 ||
+	    literal.size > text->len)
+		return false;
+	*string_r = slice_first(*text, (size_t)literal.size);
+	*text = slice_from(*text, string_r->len);
+	return true;
+}

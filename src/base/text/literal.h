@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/slice.h"
 
@@ -54,5 +55,12 @@ void literal_frame_fini(struct literal_frame *frame);
  */
 enum literal_feed literal_frame_feed(struct literal_frame *frame,
 				     struct slice *in, size_t max);
+
+/*
+ * Takes a quoted string or a literal from the front of such a text. The result
+ * borrows from the text or is in the arena. False: there is neither.
+ */
+bool literal_take_string(struct slice *text, struct arena *arena,
+			 struct slice *string_r);
 
 #endif
