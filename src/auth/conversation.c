@@ -17,8 +17,8 @@ static void set_transport(struct conversation *talk,
 	talk->transport = *transport;
 	talk->transport.exporter = SLICE_NONE;
 	talk->transport.unique = SLICE_NONE;
-	buf_add_slice(&talk->exporter, transport->exporter);
-	buf_add_slice(&talk->unique, transport->unique);
+	buf_add_slice(&talk->channel.exporter, transport->exporter);
+	buf_add_slice(&talk->channel.unique, transport->unique);
 }
 
 void conversation_init(struct conversation *talk,
@@ -50,8 +50,7 @@ void conversation_free(struct conversation **talkp)
 
 	*talkp = NULL;
 	forget_credentials(talk);
-	buf_fini(&talk->exporter);
-	buf_fini(&talk->unique);
+	auth_channel_fini(&talk->channel);
 	buf_fini(&talk->out);
 	talk->protocol->free(talk);
 }
@@ -293,14 +292,9 @@ void conversation_login(struct conversation *talk, struct slice user,
 
 static void go_on(struct conversation *talk, enum auth_next next)
 {
-	const struct auth_login *login = auth_exchange_login(talk->exchange);
-
 	switch (next) {
 	case AUTH_NEXT_LINE:
-		if (login->early)
-			check(talk, login);
-		else
-			challenge(talk);
+		challenge(talk);
 		break;
 	case AUTH_NEXT_KEYS:
 		talk->phase = CONVERSATION_WAIT;
@@ -308,8 +302,7 @@ static void go_on(struct conversation *talk, enum auth_next next)
 				      auth_exchange_user(talk->exchange));
 		break;
 	case AUTH_NEXT_LOGIN:
-	case AUTH_NEXT_REFUSE:
-		check(talk, login);
+		check(talk, auth_exchange_login(talk->exchange));
 		break;
 	case AUTH_NEXT_BAD:
 		talk->protocol->refuse(talk, ERR_SYNTAX,
@@ -339,7 +332,7 @@ static unsigned refused_mechanisms(const struct conversation *talk)
 		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
 	if (!talk->transport.offers_gssapi)
 		refused |= AUTH_GSSAPI;
-	if (talk->exporter.len == 0)
+	if (talk->channel.exporter.len == 0)
 		refused |= AUTH_SCRAM_SHA_256_PLUS;
 	return refused;
 }
@@ -378,9 +371,7 @@ void conversation_authenticate(struct conversation *talk,
 		talk->protocol->refuse(talk, ERR_LIMIT, "start TLS first");
 		return;
 	}
-	talk->exchange = auth_exchange_new(found, buf_slice(&talk->exporter),
-					   SLICE_NONE);
-	auth_exchange_set_tls_unique(talk->exchange, buf_slice(&talk->unique));
+	talk->exchange = auth_exchange_new(found, &talk->channel);
 	go_on(talk,
 	      auth_exchange_begin(talk->exchange,
 				  initial ? *initial : SLICE_NONE, initial));

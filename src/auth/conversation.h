@@ -117,8 +117,7 @@ struct conversation {
 	struct auth_exchange *exchange; /* not NULL: the next line is for it */
 
 	/* private */
-	struct buf exporter;
-	struct buf unique;
+	struct auth_channel channel;
 	struct buf user;
 	struct buf password;
 	struct auth_login login;

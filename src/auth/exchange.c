@@ -19,22 +19,26 @@ struct auth_exchange {
 	const char *error;
 };
 
-struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
-					struct slice exporter,
-					struct slice external)
+void auth_channel_fini(struct auth_channel *channel)
 {
-	struct auth_exchange *exchange = mem_zalloc(1, sizeof(*exchange));
-
-	exchange->login.mechanism = mechanism;
-	exchange->server = auth_server_new(mechanism, exporter,
-					   exporter.len > 0, external);
-	return exchange;
+	buf_fini(&channel->exporter);
+	buf_fini(&channel->unique);
+	buf_fini(&channel->external);
 }
 
-void auth_exchange_set_tls_unique(struct auth_exchange *exchange,
-				  struct slice unique)
+struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
+					const struct auth_channel *channel)
 {
-	auth_server_set_tls_unique(exchange->server, unique);
+	struct auth_exchange *exchange = mem_zalloc(1, sizeof(*exchange));
+	struct auth_channel tls =
+		channel ? *channel : (struct auth_channel){ 0 };
+
+	exchange->login.mechanism = mechanism;
+	exchange->server =
+		auth_server_new(mechanism, buf_slice(&tls.exporter),
+				tls.exporter.len > 0, buf_slice(&tls.external));
+	auth_server_set_tls_unique(exchange->server, buf_slice(&tls.unique));
+	return exchange;
 }
 
 void auth_exchange_free(struct auth_exchange **exchangep)
@@ -87,7 +91,7 @@ static enum auth_next refuse(struct auth_exchange *exchange)
 		.mechanism = exchange->login.mechanism,
 		.wrong = true,
 	};
-	return AUTH_NEXT_REFUSE;
+	return AUTH_NEXT_LOGIN;
 }
 
 static enum auth_next login(struct auth_exchange *exchange, bool proved)
@@ -118,13 +122,14 @@ static enum auth_next next(struct auth_exchange *exchange, enum auth_step step)
 	case AUTH_STEP_PASSWORD:
 		return login(exchange, false);
 	case AUTH_STEP_PROVED:
-		if (!auth_server_challenge(exchange->server).len)
-			return login(exchange, true);
-		if (login(exchange, true) == AUTH_NEXT_REFUSE)
-			return AUTH_NEXT_REFUSE;
-		exchange->proved = true;
-		exchange->login.early = true;
-		return challenge(exchange);
+		(void)login(exchange, true);
+		if (!exchange->login.wrong &&
+		    auth_server_challenge(exchange->server).len > 0) {
+			exchange->proved = true;
+			exchange->login.early = true;
+			(void)challenge(exchange);
+		}
+		return AUTH_NEXT_LOGIN;
 	case AUTH_STEP_FAIL:
 		return refuse(exchange);
 	case AUTH_STEP_BAD:
@@ -143,7 +148,7 @@ static enum auth_next pass_to_gssapi(struct auth_exchange *exchange,
 	buf_clear(&gssapi->challenge);
 	exchange->login.gssapi = gssapi;
 	exchange->login.early = !gssapi->is_last;
-	return gssapi->is_last ? AUTH_NEXT_LOGIN : AUTH_NEXT_LINE;
+	return AUTH_NEXT_LOGIN;
 }
 
 static enum auth_next feed(struct auth_exchange *exchange, struct slice base64,

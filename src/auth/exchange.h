@@ -15,11 +15,10 @@
 
 /* What the caller has to do next. */
 enum auth_next {
-	AUTH_NEXT_LINE,   /* send auth_exchange_line, feed the answer */
-	AUTH_NEXT_KEYS,   /* find the keys of auth_exchange_user, give them */
-	AUTH_NEXT_LOGIN,  /* decide on auth_exchange_login */
-	AUTH_NEXT_REFUSE, /* wrong credentials: see auth_exchange_login */
-	AUTH_NEXT_BAD,    /* no exchange any more: auth_exchange_error */
+	AUTH_NEXT_LINE,  /* send auth_exchange_line, feed the answer */
+	AUTH_NEXT_KEYS,  /* find the keys of auth_exchange_user, give them */
+	AUTH_NEXT_LOGIN, /* decide on auth_exchange_login */
+	AUTH_NEXT_BAD,   /* no exchange any more: auth_exchange_error */
 };
 
 /* Who somebody says he is. */
@@ -29,10 +28,10 @@ struct auth_login {
 	struct slice password; /* to be checked, unless `proved` */
 	enum auth_mechanism mechanism;
 	bool proved;
-	bool wrong; /* REFUSE: there is nothing left to check */
+	bool wrong; /* there is nothing left to check */
 	/*
-	 * LINE: this line shows the client that its proof was right. A throttle
-	 * must see the attempt before the line is sent; LOGIN follows later.
+	 * auth_exchange_line will show the client that its proof was right, so
+	 * a throttle must see the attempt first. Then send it; LOGIN follows.
 	 */
 	bool early;
 	struct auth_gssapi *gssapi; /* in place of the names; see gssapi.h */
@@ -40,14 +39,18 @@ struct auth_login {
 
 struct auth_exchange;
 
-/* As auth_server_new; an `exporter` means that -PLUS was offered. */
-struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
-					struct slice exporter,
-					struct slice external);
+/* What TLS knows about a connection. Each is empty if there is none. */
+struct auth_channel {
+	struct buf exporter; /* RFC 9266; it means that -PLUS was offered */
+	struct buf unique;   /* RFC 5929 */
+	struct buf external; /* who the peer's key is */
+};
 
-/* As auth_server_set_tls_unique. */
-void auth_exchange_set_tls_unique(struct auth_exchange *exchange,
-				  struct slice unique);
+void auth_channel_fini(struct auth_channel *channel);
+
+/* `channel` is copied, and may be NULL. */
+struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
+					const struct auth_channel *channel);
 
 /* Wipes secrets; *exchangep becomes NULL. */
 void auth_exchange_free(struct auth_exchange **exchangep);

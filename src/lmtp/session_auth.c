@@ -25,7 +25,6 @@ static void go_on(struct lmtp_session *session, enum auth_next next)
 		lmtp_reply(session, "");
 		return;
 	case AUTH_NEXT_LOGIN:
-	case AUTH_NEXT_REFUSE:
 		session->asking = true;
 		session->state = LMTP_STATE_ASKED;
 		session->port->login(session->port,
@@ -57,8 +56,7 @@ void lmtp_do_auth(struct lmtp_session *session,
 	} else if (mechanism != AUTH_PLAIN && mechanism != AUTH_LOGIN) {
 		lmtp_bad(session, "504 5.5.4 unknown mechanism");
 	} else {
-		session->auth =
-			auth_exchange_new(mechanism, SLICE_NONE, SLICE_NONE);
+		session->auth = auth_exchange_new(mechanism, NULL);
 		go_on(session, auth_exchange_begin(session->auth, initial,
 						   initial.len > 0));
 	}

@@ -92,21 +92,15 @@ static void ask_driver(struct dovecot_auth_session *session,
 
 static void advance(struct dovecot_auth_session *session, enum auth_next next)
 {
-	const struct auth_login *login = auth_exchange_login(session->exchange);
-
 	switch (next) {
 	case AUTH_NEXT_LINE:
-		if (login->early)
-			ask_driver(session, login);
-		else
-			reply_challenge(session);
+		reply_challenge(session);
 		break;
 	case AUTH_NEXT_KEYS:
 		ask_driver(session, NULL);
 		break;
 	case AUTH_NEXT_LOGIN:
-	case AUTH_NEXT_REFUSE:
-		ask_driver(session, login);
+		ask_driver(session, auth_exchange_login(session->exchange));
 		break;
 	case AUTH_NEXT_BAD:
 		reply_fail(session, auth_exchange_error(session->exchange));
@@ -195,8 +189,7 @@ static void run_auth(struct dovecot_auth_session *session, uint64_t id,
 		reply_fail(session, "unsupported mechanism");
 		return;
 	}
-	session->exchange =
-		auth_exchange_new(mechanism, SLICE_NONE, SLICE_NONE);
+	session->exchange = auth_exchange_new(mechanism, NULL);
 	/* Exim sends an empty resp= if there is no initial response. */
 	advance(session, auth_exchange_begin(session->exchange, initial,
 					     initial.len > 0));

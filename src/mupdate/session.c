@@ -241,9 +241,9 @@ static void set_transport(struct mupdate_session *session,
 	session->allows_plain = transport->allows_plain;
 	session->offers_gssapi = transport->offers_gssapi;
 	session->can_starttls = transport->can_starttls;
-	buf_set(&session->exporter, transport->tls_exporter);
-	buf_set(&session->tls_unique, transport->tls_unique);
-	buf_set(&session->external, transport->external);
+	buf_set(&session->channel.exporter, transport->tls_exporter);
+	buf_set(&session->channel.unique, transport->tls_unique);
+	buf_set(&session->channel.external, transport->external);
 }
 
 /* RFC 3656 section 3.8; COMPRESS and PARTIAL-UPDATE are Cyrus's. */
@@ -290,9 +290,7 @@ void mupdate_session_free(struct mupdate_session **sessionp)
 	command_free(session);
 	master_stream_fini(session);
 	literal_frame_fini(&session->frame);
-	buf_fini(&session->exporter);
-	buf_fini(&session->tls_unique);
-	buf_fini(&session->external);
+	auth_channel_fini(&session->channel);
 	buf_fini(&session->out);
 	mem_free(session);
 }

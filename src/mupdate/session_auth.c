@@ -26,9 +26,9 @@ static bool is_offered(const struct mupdate_session *session,
 {
 	switch (mechanism) {
 	case AUTH_EXTERNAL:
-		return session->external.len > 0;
+		return session->channel.external.len > 0;
 	case AUTH_SCRAM_SHA_256_PLUS:
-		return session->exporter.len > 0;
+		return session->channel.exporter.len > 0;
 	case AUTH_SCRAM_SHA_256:
 		return true;
 	case AUTH_PLAIN:
@@ -133,16 +133,12 @@ static void go_on(struct mupdate_session *session, enum auth_next next)
 {
 	switch (next) {
 	case AUTH_NEXT_LINE:
-		if (auth_exchange_login(session->auth)->early)
-			ask_login(session);
-		else
-			write_challenge(session);
+		write_challenge(session);
 		break;
 	case AUTH_NEXT_KEYS:
 		ask_keys(session);
 		break;
 	case AUTH_NEXT_LOGIN:
-	case AUTH_NEXT_REFUSE:
 		ask_login(session);
 		break;
 	case AUTH_NEXT_BAD:
@@ -170,10 +166,7 @@ void master_run_authenticate(struct mupdate_session *session)
 		master_end(session, "NO", "not a supported SASL mechanism");
 		return;
 	}
-	session->auth = auth_exchange_new(found, buf_slice(&session->exporter),
-					  buf_slice(&session->external));
-	auth_exchange_set_tls_unique(session->auth,
-				     buf_slice(&session->tls_unique));
+	session->auth = auth_exchange_new(found, &session->channel);
 	go_on(session, auth_exchange_begin(session->auth,
 					   has_initial ? command->strings[1]
 						       : SLICE_NONE,

@@ -44,9 +44,7 @@ struct mupdate_session {
 	bool allows_plain;
 	bool offers_gssapi;
 	bool can_starttls;
-	struct buf exporter;
-	struct buf tls_unique;
-	struct buf external;
+	struct auth_channel channel;
 
 	enum session_phase phase;
 	bool authenticated;

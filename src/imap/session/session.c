@@ -589,8 +589,8 @@ static void set_transport(struct imap_session *session,
 	session->offers_oauth = transport->offers_oauth;
 	session->offers_gssapi = transport->offers_gssapi;
 	session->disabled_mechanisms = transport->disabled_mechanisms;
-	buf_set(&session->tls_unique, transport->tls_unique);
-	buf_set(&session->exporter, transport->tls_exporter);
+	buf_set(&session->channel.unique, transport->tls_unique);
+	buf_set(&session->channel.exporter, transport->tls_exporter);
 	mem_free(session->peer);
 	session->peer = mem_dup(transport->peer, strlen(transport->peer));
 }
@@ -655,8 +655,7 @@ void imap_session_free(struct imap_session **sessionp)
 	*sessionp = NULL;
 	session_clear(session);
 	buf_fini(&session->out);
-	buf_fini(&session->exporter);
-	buf_fini(&session->tls_unique);
+	auth_channel_fini(&session->channel);
 	mem_free(session->peer);
 	mem_free(session);
 }
@@ -680,8 +679,7 @@ void session_reset(struct imap_session *session)
 		.offers_gssapi = old.offers_gssapi,
 		.disabled_mechanisms = old.disabled_mechanisms,
 		.peer = old.peer,
-		.exporter = old.exporter,
-		.tls_unique = old.tls_unique,
+		.channel = old.channel,
 		.state = IMAP_STATE_NONAUTH,
 		.parser = imap_parser_new(),
 		.out = old.out,

@@ -168,21 +168,15 @@ static void ask_keys(struct imap_session *session)
 
 static void go_on(struct imap_session *session, enum auth_next next)
 {
-	const struct auth_login *login = auth_exchange_login(session->auth);
-
 	switch (next) {
 	case AUTH_NEXT_LINE:
-		if (login->early)
-			ask_password(session, login);
-		else
-			write_challenge(session);
+		write_challenge(session);
 		break;
 	case AUTH_NEXT_KEYS:
 		ask_keys(session);
 		break;
 	case AUTH_NEXT_LOGIN:
-	case AUTH_NEXT_REFUSE:
-		ask_password(session, login);
+		ask_password(session, auth_exchange_login(session->auth));
 		break;
 	case AUTH_NEXT_BAD:
 		session_bad(session, auth_exchange_error(session->auth));
@@ -207,7 +201,7 @@ unsigned session_refused_mechanisms(const struct imap_session *session)
 		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
 	if (!session->offers_gssapi)
 		refused |= AUTH_GSSAPI;
-	if (!session->exporter.len)
+	if (!session->channel.exporter.len)
 		refused |= AUTH_SCRAM_SHA_256_PLUS;
 	return refused;
 }
@@ -226,10 +220,7 @@ void session_run_authenticate(struct imap_session *session)
 			   "use STARTTLS first");
 		return;
 	}
-	session->auth = auth_exchange_new(found, buf_slice(&session->exporter),
-					  SLICE_NONE);
-	auth_exchange_set_tls_unique(session->auth,
-				     buf_slice(&session->tls_unique));
+	session->auth = auth_exchange_new(found, &session->channel);
 	go_on(session, auth_exchange_begin(session->auth, args->initial,
 					   args->has_initial));
 }

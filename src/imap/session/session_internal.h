@@ -133,8 +133,7 @@ struct imap_session {
 	unsigned disabled_mechanisms;
 	bool relayed; /* imap_session_relayed_tag */
 	char *peer;
-	struct buf exporter;
-	struct buf tls_unique;
+	struct auth_channel channel;
 	char append_limit[40]; /* the capability with its number */
 
 	enum session_phase phase;

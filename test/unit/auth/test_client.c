@@ -20,12 +20,16 @@ struct login {
 static void login_init(struct login *login, enum auth_mechanism mechanism,
 		       const char *password)
 {
+	struct auth_channel channel = { 0 };
+
+	buf_add_slice(&channel.exporter, exporter);
 	*login = (struct login){
 		.client =
 			auth_client_new(mechanism, exporter, "jane", password),
-		.server = auth_exchange_new(mechanism, exporter, SLICE_NONE),
+		.server = auth_exchange_new(mechanism, &channel),
 		.keys = scram_keys_of("pencil"),
 	};
+	auth_channel_fini(&channel);
 	cr_assert_eq(
 		auth_client_answer(login->client, SLICE_NONE, &login->said),
 		ERR_NONE);
@@ -44,7 +48,9 @@ static enum auth_next talk(struct login *login)
 	enum auth_next next = auth_exchange_begin(
 		login->server, buf_slice(&login->said), true);
 
-	while (next == AUTH_NEXT_LINE || next == AUTH_NEXT_KEYS) {
+	while (next == AUTH_NEXT_LINE || next == AUTH_NEXT_KEYS ||
+	       (next == AUTH_NEXT_LOGIN &&
+		auth_exchange_login(login->server)->early)) {
 		if (next == AUTH_NEXT_KEYS) {
 			next = auth_exchange_keys(login->server, &login->keys);
 			continue;
@@ -69,6 +75,7 @@ Test(auth_client, scram_takes_a_password_with_an_emoji)
 	login_init(&login, AUTH_SCRAM_SHA_256_PLUS, password);
 	login.keys = scram_keys_of(password);
 	cr_assert_eq(talk(&login), AUTH_NEXT_LOGIN);
+	cr_assert_not(auth_exchange_login(login.server)->wrong);
 	cr_assert(auth_client_complete(login.client));
 	login_fini(&login);
 }
@@ -84,6 +91,7 @@ Test(auth_client, every_mechanism_logs_in)
 	for (size_t i = 0; i < ARRAY_LEN(all); i++) {
 		login_init(&login, all[i], "pencil");
 		cr_assert_eq(talk(&login), AUTH_NEXT_LOGIN);
+		cr_assert_not(auth_exchange_login(login.server)->wrong);
 		cr_assert(auth_client_complete(login.client));
 		cr_assert(slice_eq(auth_exchange_login(login.server)->authcid,
 				   SLICE_LIT("jane")));
@@ -96,7 +104,8 @@ Test(auth_client, a_wrong_password_is_refused)
 	struct login login;
 
 	login_init(&login, AUTH_SCRAM_SHA_256_PLUS, "pen");
-	cr_assert_eq(talk(&login), AUTH_NEXT_REFUSE);
+	cr_assert_eq(talk(&login), AUTH_NEXT_LOGIN);
+	cr_assert(auth_exchange_login(login.server)->wrong);
 	cr_assert_not(auth_client_complete(login.client));
 	login_fini(&login);
 }

@@ -11,7 +11,7 @@
 
 static struct auth_exchange *new_exchange(enum auth_mechanism mechanism)
 {
-	return auth_exchange_new(mechanism, SLICE_NONE, SLICE_NONE);
+	return auth_exchange_new(mechanism, NULL);
 }
 
 static void expect_text(struct slice got, const char *text)
@@ -45,6 +45,7 @@ static void expect_login(const struct auth_exchange *exchange,
 	expect_text(login->authzid, authzid);
 	expect_text(login->password, password ? password : "");
 	cr_expect_eq(login->proved, !password);
+	cr_expect(!login->wrong && !login->early);
 }
 
 /* ---- PLAIN and EXTERNAL ---- */
@@ -88,9 +89,12 @@ Test(auth_exchange, login_asks_for_name_and_password)
 /* RFC 4959 section 3: "=" is a response, and empty. */
 Test(auth_exchange, external_with_an_empty_initial_response)
 {
-	struct auth_exchange *exchange =
-		auth_exchange_new(AUTH_EXTERNAL, SLICE_NONE, SLICE_LIT("be1"));
+	struct auth_channel channel = { 0 };
+	struct auth_exchange *exchange;
 
+	buf_add_str(&channel.external, "be1");
+	exchange = auth_exchange_new(AUTH_EXTERNAL, &channel);
+	auth_channel_fini(&channel);
 	cr_expect_eq(begin(exchange, "="), AUTH_NEXT_LOGIN);
 	expect_login(exchange, "be1", "", NULL);
 	auth_exchange_free(&exchange);
@@ -100,7 +104,8 @@ Test(auth_exchange, external_of_nobody)
 {
 	struct auth_exchange *exchange = new_exchange(AUTH_EXTERNAL);
 
-	cr_expect_eq(begin(exchange, "="), AUTH_NEXT_REFUSE);
+	cr_expect_eq(begin(exchange, "="), AUTH_NEXT_LOGIN);
+	cr_expect(auth_exchange_login(exchange)->wrong);
 	auth_exchange_free(&exchange);
 }
 
@@ -117,7 +122,8 @@ Test(auth_exchange, names_are_prepared)
 	exchange = new_exchange(AUTH_PLAIN);
 	buf_clear(&line);
 	base64_encode(SLICE_LIT("\0jo\ahn\0secret"), &line);
-	cr_expect_eq(begin(exchange, buf_cstr(&line)), AUTH_NEXT_REFUSE);
+	cr_expect_eq(begin(exchange, buf_cstr(&line)), AUTH_NEXT_LOGIN);
+	cr_expect(auth_exchange_login(exchange)->wrong);
 	auth_exchange_free(&exchange);
 	buf_fini(&line);
 }
@@ -227,7 +233,8 @@ Test(auth_exchange, scram)
 	cr_assert_eq(say_first(&s), AUTH_NEXT_KEYS);
 	expect_text(auth_exchange_user(s.exchange), "user");
 	cr_assert_eq(auth_exchange_keys(s.exchange, &s.keys), AUTH_NEXT_LINE);
-	cr_assert_eq(say_final(&s), AUTH_NEXT_LINE);
+	cr_assert_eq(say_final(&s), AUTH_NEXT_LOGIN);
+	cr_assert(auth_exchange_login(s.exchange)->early);
 	cr_expect(scram_client_check(&s.client, heard(&s)));
 	cr_expect_eq(say(s.exchange, ""), AUTH_NEXT_LOGIN);
 	expect_login(s.exchange, "user", "", NULL);
@@ -241,7 +248,8 @@ Test(auth_exchange, scram_with_more_than_an_empty_line_at_the_end)
 	scram_init(&s, "user");
 	cr_assert_eq(say_first(&s), AUTH_NEXT_KEYS);
 	cr_assert_eq(auth_exchange_keys(s.exchange, &s.keys), AUTH_NEXT_LINE);
-	cr_assert_eq(say_final(&s), AUTH_NEXT_LINE);
+	cr_assert_eq(say_final(&s), AUTH_NEXT_LOGIN);
+	cr_assert(auth_exchange_login(s.exchange)->early);
 	cr_expect_eq(say(s.exchange, "AAAA"), AUTH_NEXT_BAD);
 	cr_expect_str_eq(auth_exchange_error(s.exchange),
 			 "an empty line was expected");
@@ -256,7 +264,8 @@ Test(auth_exchange, scram_with_a_wrong_password)
 	s.client.password = "pencils";
 	cr_assert_eq(say_first(&s), AUTH_NEXT_KEYS);
 	cr_assert_eq(auth_exchange_keys(s.exchange, &s.keys), AUTH_NEXT_LINE);
-	cr_expect_eq(say_final(&s), AUTH_NEXT_REFUSE);
+	cr_expect_eq(say_final(&s), AUTH_NEXT_LOGIN);
+	cr_expect(auth_exchange_login(s.exchange)->wrong);
 	scram_fini(&s);
 }
 
