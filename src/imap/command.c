@@ -3,6 +3,8 @@
  */
 #include "imap/command.h"
 
+#include <stdlib.h>
+
 #include "base/attr.h"
 #include "base/panic.h"
 #include "imap/scan.h"
@@ -76,21 +78,10 @@ bool imap_kind_may_be_abandoned(enum imap_kind kind)
 /* By bisection: the list is sorted, a test sees to it. */
 bool imap_kind_find(struct slice name, enum imap_kind *kind_r)
 {
-	size_t low = 0;
-	size_t high = ARRAY_LEN(kinds);
+	const struct kind_row *row = bsearch(&name, kinds, ARRAY_LEN(kinds),
+					     sizeof(*row), imap_word_order);
 
-	while (low < high) {
-		size_t middle = (low + high) / 2;
-		int order = imap_word_cmp(kinds[middle].name, name);
-
-		if (order == 0) {
-			*kind_r = (enum imap_kind)middle;
-			return true;
-		}
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return false;
+	if (row)
+		*kind_r = (enum imap_kind)(row - kinds);
+	return row != NULL;
 }

@@ -359,8 +359,7 @@ struct imap_enable {
 
 struct imap_id_pair {
 	struct slice field;
-	struct slice value;
-	bool nil; /* NIL was given as the value */
+	struct slice value; /* no data: NIL was given */
 };
 
 struct imap_id {

@@ -137,7 +137,6 @@ static bool id_pair(struct imap_scan *scan, struct imap_vec *pairs)
 	    (!imap_scan_try_word(scan, "NIL") &&
 	     !imap_scan_astring(scan, &pair.value)))
 		return false;
-	pair.nil = pair.value.data == NULL;
 	if (pairs->count == IMAP_ID_PAIRS_MAX ||
 	    pair.field.len > IMAP_ID_FIELD_MAX ||
 	    pair.value.len > IMAP_ID_VALUE_MAX)
@@ -152,7 +151,6 @@ static bool id_pair(struct imap_scan *scan, struct imap_vec *pairs)
 static bool args_id(struct imap_scan *scan, struct imap_command *command)
 {
 	struct imap_vec pairs = { 0 };
-	bool more;
 
 	if (!imap_scan_sp(scan))
 		return false;
@@ -160,14 +158,9 @@ static bool args_id(struct imap_scan *scan, struct imap_command *command)
 		return true;
 	if (!imap_scan_octet(scan, '(', "List or NIL expected"))
 		return false;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false)
+		if (!imap_scan_gap(scan, first) || !id_pair(scan, &pairs))
 			return false;
-		if (!more)
-			break;
-		if (!id_pair(scan, &pairs))
-			return false;
-	}
 	command->id.pairs = (const struct imap_id_pair *)pairs.items;
 	command->id.count = pairs.count;
 	return true;

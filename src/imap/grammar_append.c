@@ -136,7 +136,7 @@ static enum imap_append_piece read_more_parts(struct piece *piece)
 		if (outcome != IMAP_PIECE_DONE)
 			return outcome;
 	}
-	if (!imap_scan_octet(piece->scan, ')', "\")\" expected"))
+	if (!imap_scan_close(piece->scan))
 		return IMAP_PIECE_BAD;
 	(void)add_step(piece, IMAP_APPEND_STEP_END);
 	return IMAP_PIECE_DONE;
@@ -166,7 +166,7 @@ static enum imap_append_piece read_message(struct piece *piece)
 	item->catenates = imap_scan_try_word(scan, "CATENATE");
 	if (!item->catenates)
 		return read_literal(piece);
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return IMAP_PIECE_BAD;
 	outcome = read_part(piece);
 	return outcome == IMAP_PIECE_DONE ? read_more_parts(piece) : outcome;
@@ -212,8 +212,7 @@ static enum imap_append_piece read_rest(struct piece *piece)
 {
 	const struct imap_append_item *item = piece->append->last;
 
-	if (item->form == IMAP_APPEND_UTF8 &&
-	    !imap_scan_octet(piece->scan, ')', "\")\" expected"))
+	if (item->form == IMAP_APPEND_UTF8 && !imap_scan_close(piece->scan))
 		return IMAP_PIECE_BAD;
 	return item->catenates ? read_more_parts(piece) : IMAP_PIECE_DONE;
 }

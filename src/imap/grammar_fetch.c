@@ -39,7 +39,7 @@ static bool section_fields(struct imap_scan *scan, struct imap_section *section)
 {
 	struct imap_vec fields = { 0 };
 
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
 	do {
 		struct slice *field = (struct slice *)imap_scan_add(
@@ -50,7 +50,7 @@ static bool section_fields(struct imap_scan *scan, struct imap_section *section)
 	} while (imap_scan_try(scan, ' '));
 	section->fields = (const struct slice *)fields.items;
 	section->field_count = fields.count;
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 static const struct {
@@ -174,7 +174,7 @@ static bool preview_modifiers(struct imap_scan *scan,
 	while (imap_scan_try(scan, ' '))
 		if (!imap_scan_try_word(scan, "LAZY"))
 			return imap_scan_fail(scan, "Unknown PREVIEW modifier");
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 static bool item_rest(struct imap_scan *scan, enum item_form form,
@@ -264,7 +264,7 @@ static bool fetch_items(struct imap_scan *scan, struct imap_vec *items)
 			if (!fetch_item(scan, imap_scan_word(scan), items))
 				return false;
 		} while (imap_scan_try(scan, ' '));
-		return imap_scan_octet(scan, ')', "\")\" expected");
+		return imap_scan_close(scan);
 	}
 	name = imap_scan_word(scan);
 	size = macro_size(name);
@@ -308,7 +308,7 @@ static bool fetch_modifier(struct imap_scan *scan, struct imap_fetch *fetch,
 static bool fetch_modifiers(struct imap_scan *scan, struct imap_fetch *fetch,
 			    bool uid)
 {
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
 	do {
 		if (!fetch_modifier(scan, fetch, uid))
@@ -317,7 +317,7 @@ static bool fetch_modifiers(struct imap_scan *scan, struct imap_fetch *fetch,
 	/* RFC 7162 section 3.2.6 */
 	if (fetch->vanished && !fetch->has_changedsince)
 		return imap_scan_fail(scan, "VANISHED without CHANGEDSINCE");
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 bool imap_grammar_fetch(struct imap_scan *scan, struct imap_command *command)
@@ -351,8 +351,7 @@ static bool store_modifier(struct imap_scan *scan, struct imap_store *store)
 		store->has_unchangedsince = true;
 		store->unchangedsince = modseq;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected") &&
-	       imap_scan_sp(scan);
+	return imap_scan_close(scan) && imap_scan_sp(scan);
 }
 
 static bool store_op(struct imap_scan *scan, struct imap_store *store)

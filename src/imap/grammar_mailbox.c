@@ -13,8 +13,7 @@ static bool qresync_match(struct imap_scan *scan, struct imap_select *select)
 {
 	if (!imap_scan_octet(scan, '(', "List expected") ||
 	    !imap_scan_set(scan, &select->match_seqs) || !imap_scan_sp(scan) ||
-	    !imap_scan_set(scan, &select->match_uids) ||
-	    !imap_scan_octet(scan, ')', "\")\" expected"))
+	    !imap_scan_set(scan, &select->match_uids) || !imap_scan_close(scan))
 		return false;
 	select->has_match = true;
 	return true;
@@ -43,13 +42,11 @@ static bool select_qresync(struct imap_scan *scan, struct imap_select *select)
 
 	/* Of two such parameters the last counts. */
 	select->has_known_uids = false;
-	if (!imap_scan_sp(scan) ||
-	    !imap_scan_octet(scan, '(', "List expected") ||
+	if (!imap_scan_open(scan) ||
 	    !imap_scan_number(scan, 0, UINT32_MAX, &uidvalidity) ||
 	    !imap_scan_sp(scan) ||
 	    !imap_scan_number(scan, 0, INT64_MAX, &select->modseq) ||
-	    !qresync_optional(scan, select) ||
-	    !imap_scan_octet(scan, ')', "\")\" expected"))
+	    !qresync_optional(scan, select) || !imap_scan_close(scan))
 		return false;
 	select->qresync = true;
 	select->uidvalidity = (uint32_t)uidvalidity;
@@ -75,7 +72,7 @@ bool imap_grammar_select(struct imap_scan *scan, struct imap_command *command)
 		return false;
 	if (imap_scan_at_end(scan))
 		return true;
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
 	if (imap_scan_try(scan, ')'))
 		return true;
@@ -83,7 +80,7 @@ bool imap_grammar_select(struct imap_scan *scan, struct imap_command *command)
 		if (!select_param(scan, select))
 			return false;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 /* ---- CREATE (RFC 6154 section 3) ---- */
@@ -105,18 +102,12 @@ static bool create_use(struct imap_scan *scan, struct imap_create *create)
 
 static bool create_uses(struct imap_scan *scan, struct imap_create *create)
 {
-	bool more;
-
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false)
+		if (!imap_scan_gap(scan, first) || !create_use(scan, create))
 			return false;
-		if (!more)
-			return true;
-		if (!create_use(scan, create))
-			return false;
-	}
+	return true;
 }
 
 bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command)
@@ -127,7 +118,7 @@ bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command)
 		return false;
 	if (imap_scan_at_end(scan))
 		return true;
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
 	if (imap_scan_try(scan, ')'))
 		return true;
@@ -137,7 +128,7 @@ bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command)
 		if (!create_uses(scan, create))
 			return false;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 /* ---- STATUS ---- */
@@ -146,7 +137,7 @@ bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command)
 static bool status_items(struct imap_scan *scan, uint32_t *items_r)
 {
 	*items_r = 0;
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
 	do {
 		uint32_t item = imap_status_item_find(imap_scan_word(scan));
@@ -155,7 +146,7 @@ static bool status_items(struct imap_scan *scan, uint32_t *items_r)
 			return imap_scan_fail(scan, "Unknown status item");
 		*items_r |= item;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 bool imap_grammar_status(struct imap_scan *scan, struct imap_command *command)
@@ -192,7 +183,7 @@ bool imap_grammar_setquota(struct imap_scan *scan, struct imap_command *command)
 	struct imap_setquota *args = &command->setquota;
 
 	if (!imap_scan_sp(scan) || !imap_scan_mailbox(scan, &args->root) ||
-	    !imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	    !imap_scan_open(scan))
 		return false;
 	/* cyradm misplaces a space: "(STORAGE 100MESSAGE 5 )". */
 	while (!imap_scan_try(scan, ')')) {
@@ -245,15 +236,11 @@ static bool list_option(struct imap_scan *scan, const struct option *options,
 static bool list_select(struct imap_scan *scan, struct imap_list *list)
 {
 	uint32_t option = 0;
-	bool more;
 
 	list->extended = true;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
-			return false;
-		if (!more)
-			break;
-		if (!list_option(scan, select_options,
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false) {
+		if (!imap_scan_gap(scan, first) ||
+		    !list_option(scan, select_options,
 				 ARRAY_LEN(select_options), &option))
 			return false;
 		list->select |= option;
@@ -276,21 +263,17 @@ static bool metadata_names(struct imap_scan *scan, struct imap_metadata *args)
 static bool list_returns(struct imap_scan *scan, struct imap_list *list)
 {
 	uint32_t option = 0;
-	bool more;
 
 	list->extended = true;
 	if (!imap_scan_sp(scan))
 		return false;
 	if (!imap_scan_try_word(scan, "RETURN"))
 		return imap_scan_fail(scan, "RETURN expected");
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
-			return false;
-		if (!more)
-			return true;
-		if (!list_option(scan, return_options,
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false) {
+		if (!imap_scan_gap(scan, first) ||
+		    !list_option(scan, return_options,
 				 ARRAY_LEN(return_options), &option))
 			return false;
 		list->returns |= option;
@@ -301,6 +284,7 @@ static bool list_returns(struct imap_scan *scan, struct imap_list *list)
 		    !metadata_names(scan, &list->metadata))
 			return false;
 	}
+	return true;
 }
 
 static bool list_pattern(struct imap_scan *scan, struct imap_vec *patterns)
@@ -325,7 +309,7 @@ static bool list_patterns(struct imap_scan *scan, struct imap_list *list)
 			if (!list_pattern(scan, &patterns))
 				return false;
 		} while (imap_scan_try(scan, ' '));
-		if (!imap_scan_octet(scan, ')', "\")\" expected"))
+		if (!imap_scan_close(scan))
 			return false;
 	}
 	list->patterns = (const struct imap_mailbox *)patterns.items;

@@ -8,6 +8,8 @@
  */
 #include "imap/grammar.h"
 
+#include <stdlib.h>
+
 #include "base/attr.h"
 #include "base/panic.h"
 #include "base/text/unicode.h"
@@ -105,21 +107,8 @@ struct search_parse {
 
 static const struct key_rule *find_rule(struct slice name)
 {
-	size_t low = 0;
-	size_t high = ARRAY_LEN(key_rules);
-
-	while (low < high) {
-		size_t middle = (low + high) / 2;
-		int order = imap_word_cmp(key_rules[middle].name, name);
-
-		if (order == 0)
-			return &key_rules[middle];
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return NULL;
+	return bsearch(&name, key_rules, ARRAY_LEN(key_rules),
+		       sizeof(key_rules[0]), imap_word_order);
 }
 
 static struct search_node *new_node(struct search_parse *parse,
@@ -489,7 +478,7 @@ static struct search_node *parse_list(struct search_parse *parse)
 {
 	struct search_node *node = parse_and(parse);
 
-	if (!imap_scan_octet(parse->scan, ')', "\")\" expected"))
+	if (!imap_scan_close(parse->scan))
 		return NULL;
 	return node;
 }
@@ -643,21 +632,14 @@ static bool search_return(struct imap_scan *scan, struct imap_search_args *args)
 /* Without options it means ALL. */
 bool imap_grammar_returns(struct imap_scan *scan, struct imap_search_args *args)
 {
-	bool more;
-
 	args->has_return = imap_scan_try_word(scan, "RETURN");
 	if (!args->has_return)
 		return true;
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false)
+		if (!imap_scan_gap(scan, first) || !search_return(scan, args))
 			return false;
-		if (!more)
-			break;
-		if (!search_return(scan, args))
-			return false;
-	}
 	if ((args->returns & IMAP_SEARCH_ALL) &&
 	    (args->returns & IMAP_SEARCH_PARTIAL))
 		return imap_scan_fail(scan, "PARTIAL excludes ALL");

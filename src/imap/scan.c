@@ -8,6 +8,7 @@
 #include "imap/scan.h"
 
 #include "base/buf.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "imap/parser.h"
 #include "imap/utf7.h"
@@ -89,10 +90,20 @@ bool imap_scan_end(struct imap_scan *scan)
 	       imap_scan_fail(scan, "Unexpected text after the command");
 }
 
-bool imap_scan_list_next(struct imap_scan *scan, bool first, bool *more_r)
+bool imap_scan_open(struct imap_scan *scan)
 {
-	*more_r = !imap_scan_try(scan, ')');
-	return !*more_r || first || imap_scan_sp(scan);
+	return imap_scan_sp(scan) &&
+	       imap_scan_octet(scan, '(', "List expected");
+}
+
+bool imap_scan_close(struct imap_scan *scan)
+{
+	return imap_scan_octet(scan, ')', "\")\" expected");
+}
+
+bool imap_scan_gap(struct imap_scan *scan, bool first)
+{
+	return first || imap_scan_sp(scan);
 }
 
 bool imap_scan_run(struct imap_scan *scan, enum imap_octet octet_class,
@@ -115,11 +126,7 @@ bool imap_scan_atom(struct imap_scan *scan, struct slice *atom_r)
 
 static bool is_word_octet(uint8_t octet)
 {
-	uint8_t lower = octet | 0x20;
-
-	return (lower >= 'a' && lower <= 'z') ||
-	       imap_octet_is(octet, IMAP_OCTET_DIGIT) || octet == '.' ||
-	       octet == '-';
+	return ascii_is_alnum(octet) || octet == '.' || octet == '-';
 }
 
 struct slice imap_scan_word(struct imap_scan *scan)
@@ -131,19 +138,18 @@ struct slice imap_scan_word(struct imap_scan *scan)
 	return slice_of(begin, (size_t)(scan->pos - begin));
 }
 
-int imap_word_cmp(const char *name, struct slice word)
+int imap_word_order(const void *word, const void *row)
 {
-	for (size_t i = 0; i < word.len; i++) {
-		uint8_t octet = word.data[i];
+	const struct slice *text = word;
+	const char *name = *(const char *const *)row;
 
-		if (octet >= 'a' && octet <= 'z')
-			octet = (uint8_t)(octet - 'a' + 'A');
-		if (name[i] == '\0' || (uint8_t)name[i] < octet)
-			return -1;
-		if ((uint8_t)name[i] > octet)
+	for (size_t i = 0; i < text->len; i++) {
+		if (name[i] == '\0')
 			return 1;
+		if (ascii_upper(text->data[i]) != name[i])
+			return ascii_upper(text->data[i]) - name[i];
 	}
-	return name[word.len] == '\0' ? 0 : 1;
+	return -name[text->len];
 }
 
 bool imap_scan_try_word(struct imap_scan *scan, const char *word)
@@ -472,19 +478,14 @@ static bool scan_flag(struct imap_scan *scan, struct imap_flag_list *list,
 bool imap_scan_flag_list(struct imap_scan *scan, struct imap_flag_list *list_r)
 {
 	struct imap_vec keywords = { 0 };
-	bool more;
 
 	*list_r = (struct imap_flag_list){ 0 };
 	if (!imap_scan_octet(scan, '(', "List of flags expected"))
 		return false;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false)
+		if (!imap_scan_gap(scan, first) ||
+		    !scan_flag(scan, list_r, &keywords))
 			return false;
-		if (!more)
-			break;
-		if (!scan_flag(scan, list_r, &keywords))
-			return false;
-	}
 	list_r->keywords = (const struct slice *)keywords.items;
 	list_r->keyword_count = keywords.count;
 	return true;

@@ -77,11 +77,12 @@ bool imap_scan_octet(struct imap_scan *scan, char octet, const char *error);
 bool imap_scan_sp(struct imap_scan *scan);
 bool imap_scan_end(struct imap_scan *scan);
 
-/*
- * In a list behind its "(": consumes the ")" that ends it (*more_r false), or
- * the SP before all but the first item.
- */
-bool imap_scan_list_next(struct imap_scan *scan, bool first, bool *more_r);
+/* The SP and "(" that begin a list, and the ")" that ends it. */
+bool imap_scan_open(struct imap_scan *scan);
+bool imap_scan_close(struct imap_scan *scan);
+
+/* The SP before all but the first item of a list. */
+bool imap_scan_gap(struct imap_scan *scan, bool first);
 
 /* One or more octets of a class. */
 bool imap_scan_run(struct imap_scan *scan, enum imap_octet octet_class,
@@ -91,8 +92,8 @@ bool imap_scan_atom(struct imap_scan *scan, struct slice *atom_r);
 /* Letters, digits, '.' and '-': a name that we may know; may be empty. */
 struct slice imap_scan_word(struct imap_scan *scan);
 
-/* Order of an upper-case name and a word in any case: <0, 0, >0. */
-int imap_word_cmp(const char *name, struct slice word);
+/* For bsearch: a slice in any case, in rows that begin with a NAME. */
+int imap_word_order(const void *word, const void *row);
 
 /* Consumes the word if it is next, in any case; no error if not. */
 bool imap_scan_try_word(struct imap_scan *scan, const char *word);

@@ -19,9 +19,8 @@ static bool take_number(struct slice *text, uint32_t *number_r)
 	uint64_t number = 0;
 	size_t len = 0;
 
-	if (text->len > 0 && text->data[0] == '*') {
+	if (slice_cut_start(text, '*')) {
 		*number_r = IMAP_SEQ_STAR;
-		*text = slice_from(*text, 1);
 		return true;
 	}
 	while (len < text->len && number <= UINT32_MAX) {
@@ -44,10 +43,7 @@ static bool take_range(struct slice *text, struct imap_seq_range *range_r)
 	if (!take_number(text, &range_r->first))
 		return false;
 	range_r->last = range_r->first;
-	if (text->len == 0 || text->data[0] != ':')
-		return true;
-	*text = slice_from(*text, 1);
-	return take_number(text, &range_r->last);
+	return !slice_cut_start(text, ':') || take_number(text, &range_r->last);
 }
 
 /* One more than there are commas: exact for a set, a bound for other text. */
@@ -74,8 +70,7 @@ enum err imap_seqset_parse(struct slice *text, struct arena *arena,
 	size_t count;
 
 	*set_r = (struct imap_seqset){ NULL, 0, false };
-	if (text->len > 0 && text->data[0] == '$') {
-		*text = slice_from(*text, 1);
+	if (slice_cut_start(text, '$')) {
 		set_r->saved = true;
 		return ERR_NONE;
 	}
@@ -85,15 +80,13 @@ enum err imap_seqset_parse(struct slice *text, struct arena *arena,
 	ranges = (struct imap_seq_range *)arena_alloc(arena,
 						      count * sizeof(*ranges));
 	set_r->ranges = ranges;
-	for (;;) {
+	do {
 		MUST(set_r->count < count);
 		if (!take_range(text, &ranges[set_r->count]))
 			return ERR_SYNTAX;
 		set_r->count++;
-		if (text->len == 0 || text->data[0] != ',')
-			return ERR_NONE;
-		*text = slice_from(*text, 1);
-	}
+	} while (slice_cut_start(text, ','));
+	return ERR_NONE;
 }
 
 bool imap_seqset_is_plain(const struct imap_seqset *set)

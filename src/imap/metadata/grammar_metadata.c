@@ -81,7 +81,7 @@ bool imap_grammar_metadata_names(struct imap_scan *scan,
 	} while (imap_scan_try(scan, ' '));
 	args->entries = entries.items;
 	args->count = entries.count;
-	return !enclosed || imap_scan_octet(scan, ')', "\")\" expected");
+	return !enclosed || imap_scan_close(scan);
 }
 
 static bool get_option(struct imap_scan *scan, struct imap_metadata *args)
@@ -123,8 +123,7 @@ static bool get_options(struct imap_scan *scan, struct imap_metadata *args)
 		if (!get_option(scan, args))
 			return false;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected") &&
-	       imap_scan_sp(scan);
+	return imap_scan_close(scan) && imap_scan_sp(scan);
 }
 
 /* Dovecot and Cyrus take an empty list after the names. */
@@ -163,7 +162,7 @@ bool imap_grammar_setmetadata(struct imap_scan *scan,
 	struct imap_vec entries = { 0 };
 
 	if (!imap_scan_sp(scan) || !imap_scan_mailbox(scan, &args->mailbox) ||
-	    !imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	    !imap_scan_open(scan))
 		return false;
 	do {
 		struct imap_metadata_entry *entry =
@@ -175,5 +174,5 @@ bool imap_grammar_setmetadata(struct imap_scan *scan,
 	} while (imap_scan_try(scan, ' '));
 	args->entries = entries.items;
 	args->count = entries.count;
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }

@@ -61,7 +61,7 @@ static bool parse_events(struct parse *parse, struct notify_group *group)
 		if (!parse_event(parse, group))
 			return false;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected");
+	return imap_scan_close(scan);
 }
 
 /* RFC 5465 sections 5 and 6.1. An unsupported event gets a NO instead. */
@@ -100,8 +100,7 @@ static bool parse_group(struct parse *parse)
 
 	if (!imap_scan_octet(scan, '(', "Event group expected") ||
 	    !imap_scan_filter(scan, &group.filter) || !imap_scan_sp(scan) ||
-	    !parse_events(parse, &group) ||
-	    !imap_scan_octet(scan, ')', "\")\" expected") ||
+	    !parse_events(parse, &group) || !imap_scan_close(scan) ||
 	    !check_group(parse, &group))
 		return false;
 	if (is_selected(&group.filter)) {

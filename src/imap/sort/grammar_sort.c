@@ -46,7 +46,7 @@ bool imap_grammar_sort(struct imap_scan *scan, struct imap_command *command)
 		if (!scan_criterion(scan, &args->order))
 			return false;
 	} while (imap_scan_try(scan, ' '));
-	if (!imap_scan_octet(scan, ')', "\")\" expected"))
+	if (!imap_scan_close(scan))
 		return false;
 	if (args->order.count == 0)
 		sort_order_add(&args->order, SORT_ARRIVAL, true);
@@ -75,7 +75,7 @@ static bool scan_sources(struct imap_scan *scan, struct imap_search_args *args)
 	struct imap_vec sources = { 0 };
 	size_t names = 0;
 
-	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+	if (!imap_scan_open(scan))
 		return false;
 	do {
 		struct imap_filter *filter = imap_scan_add(
@@ -92,8 +92,7 @@ static bool scan_sources(struct imap_scan *scan, struct imap_search_args *args)
 	} while (imap_scan_try(scan, ' '));
 	args->sources = sources.items;
 	args->source_count = sources.count;
-	return imap_scan_octet(scan, ')', "\")\" expected") &&
-	       imap_scan_sp(scan);
+	return imap_scan_close(scan) && imap_scan_sp(scan);
 }
 
 bool imap_grammar_esearch(struct imap_scan *scan, struct imap_command *command)

@@ -49,7 +49,7 @@ static bool scan_names(struct imap_scan *scan, struct imap_filter *filter)
 	} while (is_list && imap_scan_try(scan, ' '));
 	filter->names = names.items;
 	filter->count = names.count;
-	return !is_list || imap_scan_octet(scan, ')', "\")\" expected");
+	return !is_list || imap_scan_close(scan);
 }
 
 bool imap_scan_filter(struct imap_scan *scan, struct imap_filter *filter_r)

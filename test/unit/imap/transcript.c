@@ -191,7 +191,7 @@ static void add_id(struct buf *out, const struct imap_id *id)
 {
 	for (size_t i = 0; i < id->count; i++) {
 		add_word(out, " ", id->pairs[i].field);
-		if (id->pairs[i].nil)
+		if (!id->pairs[i].value.data)
 			buf_add_str(out, "=NIL");
 		else
 			add_word(out, "=", id->pairs[i].value);

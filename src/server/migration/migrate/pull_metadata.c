@@ -144,18 +144,15 @@ static bool take_entries(struct pull *pull, struct imap_scan *scan)
 	struct imap_mailbox mailbox;
 	struct slice value;
 	struct slice name;
-	bool more;
 
 	if (!imap_scan_mailbox(scan, &mailbox) || !imap_scan_sp(scan))
 		return false;
 	/* Without a list it only announces a change. */
 	if (!is_about_folder(pull, mailbox.raw) || !imap_scan_try(scan, '('))
 		return true;
-	for (bool first = true; imap_scan_list_next(scan, first, &more);
-	     first = false) {
-		if (!more)
-			return true;
-		if (!imap_scan_astring(scan, &name) || !imap_scan_sp(scan))
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false) {
+		if (!imap_scan_gap(scan, first) ||
+		    !imap_scan_astring(scan, &name) || !imap_scan_sp(scan))
 			return false;
 		(void)imap_scan_try(scan, '~');
 		if (!imap_scan_nstring(scan, &value))
@@ -163,7 +160,7 @@ static bool take_entries(struct pull *pull, struct imap_scan *scan)
 		if (value.data)
 			add_entry(pull, name, value);
 	}
-	return false;
+	return true;
 }
 
 static void take_response(struct pull *pull,

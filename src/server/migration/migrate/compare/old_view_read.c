@@ -485,7 +485,6 @@ static bool scan_quota(struct imap_scan *scan, struct old_quota *quota)
 	struct slice resource;
 	struct slice limit;
 	struct slice used;
-	bool more;
 
 	if (!imap_scan_astring(scan, &quota->root))
 		return false;
@@ -493,11 +492,9 @@ static bool scan_quota(struct imap_scan *scan, struct old_quota *quota)
 		return true;
 	if (!imap_scan_sp(scan) || !imap_scan_try(scan, '('))
 		return false;
-	for (bool first = true; imap_scan_list_next(scan, first, &more);
-	     first = false) {
-		if (!more)
-			return true;
-		if (!imap_scan_atom(scan, &resource) || !imap_scan_sp(scan) ||
+	for (bool first = true; !imap_scan_try(scan, ')'); first = false) {
+		if (!imap_scan_gap(scan, first) ||
+		    !imap_scan_atom(scan, &resource) || !imap_scan_sp(scan) ||
 		    !imap_scan_atom(scan, &used) || !imap_scan_sp(scan) ||
 		    !imap_scan_atom(scan, &limit))
 			return false;
@@ -507,7 +504,7 @@ static bool scan_quota(struct imap_scan *scan, struct old_quota *quota)
 			quota->limits.messages = amount_of(limit, 1);
 		}
 	}
-	return false;
+	return true;
 }
 
 static void add_quota(struct pull *pull, struct old_quota quota)
