@@ -2,15 +2,13 @@
  * Modified UTF-7 (RFC 3501 section 5.1.3) to UTF-8 and back.
  *
  * Printable ASCII stands for itself, "&-" for "&", and everything else is
- * UTF-16 in base64 with "," for "/", between "&" and "-". Decoding collects the
- * 16 bit units of a run and joins surrogates; it refuses whatever encoding
- * would not produce, so that decoding and encoding again gives the same octets.
+ * UTF-16 in base64 with "," for "/", between "&" and "-". A name has only one
+ * valid form, so decoding checks its input by encoding the result again.
  */
 #include "imap/utf7.h"
 
 #include <stdbool.h>
 
-#include "base/panic.h"
 #include "base/text/unicode.h"
 
 static const char digits[] =
@@ -99,121 +97,55 @@ enum err imap_utf7_encode(struct slice utf8, struct buf *out)
 
 /* ---- decoding ---- */
 
-enum decode_state {
-	DECODE_TEXT,  /* expects printable ASCII or '&' */
-	DECODE_FIRST, /* saw '&': expects '-' or the first base64 digit */
-	DECODE_RUN,   /* in base64: expects a digit or '-' */
-	DECODE_AFTER, /* saw the '-' of a run: expects no other run */
-	DECODE_AMP,   /* saw '&' right after a run: expects '-' */
-};
-
-struct decoder {
-	struct buf *out;
-	enum decode_state state;
-	uint32_t bits;
-	unsigned count; /* bits that are no unit yet: 0..15 between digits */
-	uint32_t high;  /* first half of a surrogate pair, or 0 */
-};
-
-static bool decode_unit(struct decoder *dec, uint32_t unit)
+/* Makes some UTF-8 of any bytes. */
+static void decode_run(struct slice run, struct buf *out)
 {
-	bool is_low = unit >= 0xdc00 && unit <= 0xdfff;
+	uint32_t bits = 0;
+	unsigned count = 0; /* of the bits */
+	uint32_t high = 0;  /* from the first half of a surrogate pair */
 
-	if (is_direct(unit) || is_low != (dec->high != 0))
-		return false;
-	if (unit >= 0xd800 && unit <= 0xdbff) {
-		dec->high = unit;
-		return true;
+	for (size_t i = 0; i < run.len; i++) {
+		size_t digit = slice_find(slice_str(digits), run.data[i]);
+		uint32_t unit;
+
+		bits = bits << 6 | (uint32_t)(digit & 63);
+		count += 6;
+		if (count < 16)
+			continue;
+		count -= 16;
+		unit = bits >> count;
+		bits &= (1U << count) - 1;
+		if (unit >= 0xd800 && unit <= 0xdbff)
+			high = unit - 0xd800;
+		else if (unit >= 0xdc00 && unit <= 0xdfff)
+			utf8_add(0x10000 + (high << 10) + unit - 0xdc00, out);
+		else
+			utf8_add(unit, out);
 	}
-	if (is_low)
-		unit = 0x10000 + ((dec->high - 0xd800) << 10) + unit - 0xdc00;
-	dec->high = 0;
-	utf8_add(unit, dec->out);
-	return true;
-}
-
-static bool decode_digit(struct decoder *dec, uint8_t octet)
-{
-	const char *at = octet == '\0' ? NULL : strchr(digits, octet);
-
-	if (at == NULL)
-		return false;
-	dec->bits = dec->bits << 6 | (uint32_t)(at - digits);
-	dec->count += 6;
-	dec->state = DECODE_RUN;
-	if (dec->count < 16)
-		return true;
-	dec->count -= 16;
-	if (!decode_unit(dec, dec->bits >> dec->count & 0xffff))
-		return false;
-	dec->bits &= (1U << dec->count) - 1;
-	return true;
-}
-
-/* The padding is what base64 needs, and 0; no half of a pair is left. */
-static bool decode_run_end(struct decoder *dec)
-{
-	if (dec->count >= 6 || dec->bits != 0 || dec->high != 0)
-		return false;
-	dec->count = 0;
-	dec->state = DECODE_AFTER;
-	return true;
-}
-
-static bool decode_text(struct decoder *dec, uint8_t octet)
-{
-	if (!is_direct(octet))
-		return false;
-	if (octet == '&') {
-		dec->state =
-			dec->state == DECODE_AFTER ? DECODE_AMP : DECODE_FIRST;
-		return true;
-	}
-	dec->state = DECODE_TEXT;
-	buf_add_octet(dec->out, octet);
-	return true;
-}
-
-static bool decode_amp(struct decoder *dec)
-{
-	buf_add_octet(dec->out, '&');
-	dec->state = DECODE_TEXT;
-	return true;
-}
-
-static bool decode_octet(struct decoder *dec, uint8_t octet)
-{
-	switch (dec->state) {
-	case DECODE_TEXT:
-	case DECODE_AFTER:
-		return decode_text(dec, octet);
-	case DECODE_FIRST:
-		return octet == '-' ? decode_amp(dec)
-				    : decode_digit(dec, octet);
-	case DECODE_AMP:
-		return octet == '-' && decode_amp(dec);
-	case DECODE_RUN:
-		return octet == '-' ? decode_run_end(dec)
-				    : decode_digit(dec, octet);
-	}
-	PANIC("state %d of a decoder", (int)dec->state);
-}
-
-static bool decode_all(struct decoder *dec, struct slice utf7)
-{
-	for (size_t i = 0; i < utf7.len; i++)
-		if (!decode_octet(dec, utf7.data[i]))
-			return false;
-	return dec->state == DECODE_TEXT || dec->state == DECODE_AFTER;
 }
 
 enum err imap_utf7_decode(struct slice utf7, struct buf *out)
 {
-	struct decoder dec = { .out = out };
-	size_t before = out->len;
+	struct slice rest = utf7;
+	struct buf again = { 0 };
+	size_t start = out->len;
+	bool is_valid;
 
-	if (decode_all(&dec, utf7))
-		return ERR_NONE;
-	out->len = before;
-	return ERR_SYNTAX;
+	while (rest.len > 0) {
+		if (slice_cut_prefix(&rest, SLICE_LIT("&-"))) {
+			buf_add_octet(out, '&');
+		} else if (slice_cut_start(&rest, '&')) {
+			decode_run(slice_cut(&rest, '-'), out);
+		} else {
+			buf_add_octet(out, rest.data[0]);
+			rest = slice_from(rest, 1);
+		}
+	}
+	is_valid =
+		!imap_utf7_encode(slice_from(buf_slice(out), start), &again) &&
+		slice_eq(buf_slice(&again), utf7);
+	buf_fini(&again);
+	if (!is_valid)
+		out->len = start;
+	return is_valid ? ERR_NONE : ERR_SYNTAX;
 }
