@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/panic.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "imap/scan.h"
 #include "imap/utf7.h"
@@ -17,26 +18,21 @@
 
 /* ---- strings ---- */
 
-static void write_literal_head(struct buf *out, const char *open, uint64_t size)
-{
-	buf_add_str(out, open);
-	buf_add_u64(out, size);
-	buf_add_str(out, "}\r\n");
-}
-
 void imap_write_literal_head(struct buf *out, uint64_t size)
 {
-	write_literal_head(out, "{", size);
+	imap_write_labelled(out, "{", size);
+	buf_add_str(out, "}\r\n");
 }
 
 void imap_write_literal8_head(struct buf *out, uint64_t size)
 {
-	write_literal_head(out, "~{", size);
+	buf_add_octet(out, '~');
+	imap_write_literal_head(out, size);
 }
 
 /* What a string is made of decides its form. */
 struct census {
-	size_t nul;
+	bool nul;
 	bool line_end;
 	bool high;
 };
@@ -48,47 +44,33 @@ static struct census take_census(struct slice s)
 	for (size_t i = 0; i < s.len; i++) {
 		uint8_t octet = s.data[i];
 
-		census.nul += octet == '\0';
+		census.nul |= octet == '\0';
 		census.line_end |= octet == '\r' || octet == '\n';
 		census.high |= octet >= 0x80;
 	}
 	return census;
 }
 
-static void write_quoted(struct buf *out, struct slice s)
-{
-	buf_add_octet(out, '"');
-	for (size_t i = 0; i < s.len; i++) {
-		if (s.data[i] == '\0')
-			continue;
-		if (s.data[i] == '"' || s.data[i] == '\\')
-			buf_add_octet(out, '\\');
-		buf_add_octet(out, s.data[i]);
-	}
-	buf_add_octet(out, '"');
-}
-
-static void write_literal(struct buf *out, struct slice s, size_t nul)
-{
-	imap_write_literal_head(out, s.len - nul);
-	if (nul == 0) {
-		buf_add_slice(out, s);
-		return;
-	}
-	for (size_t i = 0; i < s.len; i++)
-		if (s.data[i] != '\0')
-			buf_add_octet(out, s.data[i]);
-}
-
 void imap_write_string(struct buf *out, bool utf8, struct slice s)
 {
 	struct census census = take_census(s);
+	bool is_literal = census.line_end || s.len > IMAP_QUOTED_MAX ||
+			  (census.high && !(utf8 && utf8_valid(s)));
+	struct buf without_nul = { 0 };
 
-	if (census.line_end || s.len > IMAP_QUOTED_MAX ||
-	    (census.high && !(utf8 && utf8_valid(s))))
-		write_literal(out, s, census.nul);
-	else
-		write_quoted(out, s);
+	if (census.nul) {
+		while (s.len > 0)
+			buf_add_slice(&without_nul, slice_cut(&s, '\0'));
+		s = buf_slice(&without_nul);
+	}
+	if (is_literal) {
+		imap_write_literal_head(out, s.len);
+		buf_add_slice(out, s);
+	} else {
+		ascii_add_quoted(s, out);
+	}
+	if (census.nul)
+		buf_fini(&without_nul);
 }
 
 void imap_write_nstring(struct buf *out, bool utf8, struct slice s)
@@ -134,17 +116,10 @@ void imap_write_mailbox(struct buf *out, bool utf8, struct slice name)
 
 /* ---- flags and dates ---- */
 
-static void begin_item(struct buf *out, bool *first)
-{
-	if (!*first)
-		buf_add_octet(out, ' ');
-	*first = false;
-}
-
-static void write_system_flags(struct buf *out, uint32_t flags, bool *first)
+static void write_system_flags(struct buf *out, uint32_t flags)
 {
 	for (; flags != 0; flags &= flags - 1) {
-		begin_item(out, first);
+		imap_begin_item(out);
 		buf_add_str(out,
 			    imap_flag_name((enum imap_flag)(flags & -flags)));
 	}
@@ -153,18 +128,16 @@ static void write_system_flags(struct buf *out, uint32_t flags, bool *first)
 static void write_flags(struct buf *out, uint32_t flags,
 			const struct slice *keywords, size_t count, bool star)
 {
-	bool first = true;
-
 	buf_add_octet(out, '(');
-	write_system_flags(out, flags, &first);
+	write_system_flags(out, flags);
 	for (size_t i = 0; i < count; i++) {
 		if (keywords[i].len == 0)
 			continue;
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_slice(out, keywords[i]);
 	}
 	if (star) {
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, "\\*");
 	}
 	buf_add_octet(out, ')');
@@ -180,22 +153,20 @@ void imap_write_row_flags(struct buf *out, const struct imap_row *row,
 			  bool is_recent, const struct slice *keywords,
 			  size_t count)
 {
-	bool first = true;
-
 	buf_add_octet(out, '(');
 	/*
 	 * A Cyrus frontend that copies to another server cuts \Recent out of
 	 * the list. At its end that leaves a space, which Cyrus then refuses.
 	 */
 	if (is_recent) {
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, "\\Recent");
 	}
-	write_system_flags(out, row->flags, &first);
+	write_system_flags(out, row->flags);
 	for (unsigned n = 0; imap_row_next_keyword(row, &n) && n < count; n++) {
 		if (keywords[n].len == 0)
 			continue;
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_slice(out, keywords[n]);
 	}
 	buf_add_octet(out, ')');

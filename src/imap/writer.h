@@ -106,6 +106,20 @@ void imap_end_text(struct buf *out, const char *text);
 /* CRLF. */
 void imap_end_data(struct buf *out);
 
+/* In a list that is open: the space before all but its first item. */
+static inline void imap_begin_item(struct buf *out)
+{
+	if (out->data[out->len - 1] != '(')
+		buf_add_octet(out, ' ');
+}
+
+static inline void imap_write_labelled(struct buf *out, const char *label,
+				       uint64_t number)
+{
+	buf_add_str(out, label);
+	buf_add_u64(out, number);
+}
+
 /* A whole line with a code (or IMAP_CODE_NONE) and text. */
 void imap_write_tagged(struct buf *out, struct slice tag,
 		       enum imap_status_word word, enum imap_code code,

@@ -35,14 +35,6 @@ void imap_write_flags_line(struct buf *out, uint32_t flags,
 
 /* ---- results of SEARCH ---- */
 
-static void write_modseq(struct buf *out, const char *open, uint64_t modseq,
-			 const char *close)
-{
-	buf_add_str(out, open);
-	buf_add_u64(out, modseq);
-	buf_add_str(out, close);
-}
-
 bool imap_write_search(struct buf *out, const struct uidset *numbers,
 		       uint64_t modseq, struct imap_results_cursor *cursor,
 		       size_t max)
@@ -62,16 +54,12 @@ bool imap_write_search(struct buf *out, const struct uidset *numbers,
 		cursor->range += number == range->last;
 	}
 	/* RFC 7162 section 7: only behind numbers */
-	if (modseq > 0 && numbers->count > 0)
-		write_modseq(out, " (MODSEQ ", modseq, ")");
+	if (modseq > 0 && numbers->count > 0) {
+		imap_write_labelled(out, " (MODSEQ ", modseq);
+		buf_add_octet(out, ')');
+	}
 	imap_end_data(out);
 	return true;
-}
-
-static void write_labelled(struct buf *out, const char *label, uint64_t number)
-{
-	buf_add_str(out, label);
-	buf_add_u64(out, number);
 }
 
 void imap_begin_esearch(struct buf *out, const struct imap_esearch *esearch)
@@ -82,7 +70,7 @@ void imap_begin_esearch(struct buf *out, const struct imap_esearch *esearch)
 	if (esearch->mailbox.len > 0) {
 		buf_add_str(out, " MAILBOX ");
 		imap_write_mailbox(out, esearch->utf8, esearch->mailbox);
-		write_labelled(out, " UIDVALIDITY ", esearch->uidvalidity);
+		imap_write_labelled(out, " UIDVALIDITY ", esearch->uidvalidity);
 	}
 	buf_add_octet(out, ')');
 	if (esearch->uid)
@@ -122,11 +110,11 @@ void imap_end_esearch(struct buf *out, const struct imap_esearch *esearch,
 	if ((esearch->returns & IMAP_SEARCH_PARTIAL) != 0)
 		buf_add_octet(out, ')');
 	if ((esearch->returns & IMAP_SEARCH_COUNT) != 0)
-		write_labelled(out, " COUNT ", count);
+		imap_write_labelled(out, " COUNT ", count);
 	if ((esearch->returns & IMAP_SEARCH_RELEVANCY) != 0)
 		write_relevancy(out, esearch, count);
 	if (esearch->modseq > 0 && count > 0)
-		write_labelled(out, " MODSEQ ", esearch->modseq);
+		imap_write_labelled(out, " MODSEQ ", esearch->modseq);
 	imap_end_data(out);
 }
 
@@ -139,9 +127,9 @@ static void write_ends(struct buf *out, const struct imap_esearch *esearch)
 	if (numbers->count == 0)
 		return;
 	if ((esearch->returns & IMAP_SEARCH_MIN) != 0)
-		write_labelled(out, " MIN ", numbers->ranges[0].first);
+		imap_write_labelled(out, " MIN ", numbers->ranges[0].first);
 	if ((esearch->returns & IMAP_SEARCH_MAX) != 0)
-		write_labelled(out, " MAX ", numbers->ranges[last].last);
+		imap_write_labelled(out, " MAX ", numbers->ranges[last].last);
 }
 
 bool imap_write_esearch(struct buf *out, const struct imap_esearch *esearch,
@@ -165,9 +153,10 @@ bool imap_write_esearch(struct buf *out, const struct imap_esearch *esearch,
 
 		if (out->len >= max)
 			return false;
-		write_labelled(out, cursor->range ? "," : "", range->first);
+		imap_write_labelled(out, cursor->range ? "," : "",
+				    range->first);
 		if (range->last > range->first)
-			write_labelled(out, ":", range->last);
+			imap_write_labelled(out, ":", range->last);
 	}
 	imap_end_esearch(out, esearch, uidset_size(esearch->numbers));
 	return true;
@@ -180,13 +169,6 @@ static const char *const list_attrs[] = {
 	"\\HasNoChildren", "\\Subscribed", "\\Remote",      "\\Marked",
 	"\\Unmarked",      "\\NoAccess",
 };
-
-static void begin_item(struct buf *out, bool *first)
-{
-	if (!*first)
-		buf_add_octet(out, ' ');
-	*first = false;
-}
 
 /* XLIST is older than RFC 6154, and has three names of its own. */
 static const char *use_name(uint32_t use, bool xlist)
@@ -203,21 +185,20 @@ static const char *use_name(uint32_t use, bool xlist)
 static void write_attrs(struct buf *out, const struct imap_list_line *line)
 {
 	uint32_t uses = line->special_use;
-	bool first = true;
 
 	MUST(line->attrs >> ARRAY_LEN(list_attrs) == 0);
 	for (size_t i = 0; i < ARRAY_LEN(list_attrs); i++) {
 		if ((line->attrs & (UINT32_C(1) << i)) == 0)
 			continue;
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, list_attrs[i]);
 	}
 	for (; uses != 0; uses &= uses - 1) {
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, use_name(uses & -uses, line->xlist));
 	}
 	if (line->xlist && slice_eq(line->name, SLICE_LIT("INBOX"))) {
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, "\\Inbox");
 	}
 }
@@ -236,18 +217,16 @@ static void write_separator(struct buf *out, char separator)
 static void write_extended(struct buf *out, bool utf8,
 			   const struct imap_list_line *line)
 {
-	bool first = true;
-
 	if (line->childinfo == 0 && line->oldname.len == 0)
 		return;
 	buf_add_str(out, " (");
 	if (line->childinfo != 0) {
 		MUST(line->childinfo == IMAP_LIST_SUBSCRIBED);
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, "\"CHILDINFO\" (\"SUBSCRIBED\")");
 	}
 	if (line->oldname.len > 0) {
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, "\"OLDNAME\" (");
 		imap_write_mailbox(out, utf8, line->oldname);
 		buf_add_octet(out, ')');
@@ -318,8 +297,6 @@ static void write_status_value(struct buf *out,
 void imap_write_status(struct buf *out, bool utf8,
 		       const struct imap_status_line *line)
 {
-	bool first = true;
-
 	imap_begin_data(out, "STATUS ");
 	imap_write_mailbox(out, utf8, line->name);
 	buf_add_str(out, " (");
@@ -327,7 +304,7 @@ void imap_write_status(struct buf *out, bool utf8,
 		enum imap_status_item item =
 			(enum imap_status_item)(items & -items);
 
-		begin_item(out, &first);
+		imap_begin_item(out);
 		buf_add_str(out, imap_status_item_name(item));
 		buf_add_octet(out, ' ');
 		write_status_value(out, line, item);

@@ -12,12 +12,6 @@ static uint32_t number_at(const struct imap_ordered *list, size_t at)
 	return list->view ? imap_view_seq(list->view, uid) : uid;
 }
 
-static void write_labelled(struct buf *out, const char *label, uint64_t number)
-{
-	buf_add_str(out, label);
-	buf_add_u64(out, number);
-}
-
 bool imap_write_sort(struct buf *out, const struct imap_ordered *list,
 		     uint64_t modseq, struct imap_results_cursor *cursor,
 		     size_t max)
@@ -32,7 +26,7 @@ bool imap_write_sort(struct buf *out, const struct imap_ordered *list,
 		buf_add_u64(out, number_at(list, cursor->range));
 	}
 	if (modseq > 0 && list->result.count > 0) {
-		write_labelled(out, " (MODSEQ ", modseq);
+		imap_write_labelled(out, " (MODSEQ ", modseq);
 		buf_add_octet(out, ')');
 	}
 	imap_end_data(out);
@@ -71,11 +65,11 @@ static size_t write_run(struct buf *out, const struct imap_ordered *list,
 	uint64_t first = number_at(list, at);
 	uint64_t last = first;
 
-	write_labelled(out, at > window.begin ? "," : "", first);
+	imap_write_labelled(out, at > window.begin ? "," : "", first);
 	while (++at < window.end && number_at(list, at) == last + 1)
 		last++;
 	if (last > first)
-		write_labelled(out, ":", last);
+		imap_write_labelled(out, ":", last);
 	return at;
 }
 
@@ -100,10 +94,10 @@ bool imap_write_esort(struct buf *out, const struct imap_esearch *esearch,
 	if (!cursor->begun) {
 		imap_begin_esearch(out, esearch);
 		if (count > 0 && (esearch->returns & IMAP_SEARCH_MIN))
-			write_labelled(out, " MIN ", number_at(list, 0));
+			imap_write_labelled(out, " MIN ", number_at(list, 0));
 		if (count > 0 && (esearch->returns & IMAP_SEARCH_MAX))
-			write_labelled(out, " MAX ",
-				       number_at(list, count - 1));
+			imap_write_labelled(out, " MAX ",
+					    number_at(list, count - 1));
 		imap_begin_esearch_set(out, esearch,
 				       window.begin == window.end);
 		cursor->begun = true;
