@@ -203,13 +203,13 @@ struct imap_parser_mode session_parser_mode(const struct imap_session *session)
 		.authenticated = session->state != IMAP_STATE_NONAUTH,
 		.utf8 = session_utf8(session),
 		.literal_plus = session->state != IMAP_STATE_NONAUTH,
-		.takes_tickets = session->offers_gssapi &&
+		.takes_tickets = session->transport.offers_gssapi &&
 				 session->state == IMAP_STATE_NONAUTH,
 	};
 }
 
 /* Ready for the next command; an idle session keeps no memory for it. */
-static void next_command(struct imap_session *session)
+void session_next_command(struct imap_session *session)
 {
 	struct imap_parser_mode mode = session_parser_mode(session);
 
@@ -224,11 +224,6 @@ static void next_command(struct imap_session *session)
 		session->state == IMAP_STATE_NONAUTH
 			? session->login_deadline_ms
 			: session->now_ms + session->config->idle_timeout_ms;
-}
-
-void session_next_command(struct imap_session *session)
-{
-	next_command(session);
 }
 
 static void count_bad(struct imap_session *session)
@@ -276,7 +271,7 @@ void session_finish(struct imap_session *session)
 			      session->mailbox.told_modseq);
 	buf_add_slice(&session->out, buf_slice(&session->end.line));
 	buf_fini(&session->end.line);
-	next_command(session);
+	session_next_command(session);
 	if (session->end.word != IMAP_BAD)
 		session->bad = 0;
 	else
@@ -340,7 +335,7 @@ static void take_bad(struct imap_session *session)
 	imap_write_tagged(&session->out,
 			  session->command ? session->command->tag : bad->tag,
 			  is_no ? IMAP_NO : IMAP_BAD, bad->code, bad->text);
-	next_command(session);
+	session_next_command(session);
 	if (!is_no)
 		count_bad(session);
 }
@@ -582,17 +577,11 @@ void imap_session_sent(struct imap_session *session, uint64_t now_ms)
 static void set_transport(struct imap_session *session,
 			  const struct imap_transport *transport)
 {
-	session->tls = transport->tls;
-	session->local = transport->local;
-	session->can_starttls = transport->can_starttls;
-	session->hides_scram = transport->hides_scram;
-	session->offers_oauth = transport->offers_oauth;
-	session->offers_gssapi = transport->offers_gssapi;
-	session->disabled_mechanisms = transport->disabled_mechanisms;
+	session->transport = *transport;
+	session->transport.tls_exporter = SLICE_NONE;
+	session->transport.tls_unique = SLICE_NONE;
 	buf_set(&session->channel.unique, transport->tls_unique);
 	buf_set(&session->channel.exporter, transport->tls_exporter);
-	mem_free(session->peer);
-	session->peer = mem_dup(transport->peer, strlen(transport->peer));
 }
 
 static void greet(struct imap_session *session)
@@ -629,7 +618,7 @@ struct imap_session *imap_session_new(const struct imap_config *config,
 		       (unsigned long long)config->append_limit);
 	set_transport(session, transport);
 	greet(session);
-	next_command(session);
+	session_next_command(session);
 	return session;
 }
 
@@ -656,7 +645,6 @@ void imap_session_free(struct imap_session **sessionp)
 	session_clear(session);
 	buf_fini(&session->out);
 	auth_channel_fini(&session->channel);
-	mem_free(session->peer);
 	mem_free(session);
 }
 
@@ -671,14 +659,7 @@ void session_reset(struct imap_session *session)
 		.config = old.config,
 		.port = old.port,
 		.random = old.random,
-		.tls = old.tls,
-		.local = old.local,
-		.can_starttls = old.can_starttls,
-		.hides_scram = old.hides_scram,
-		.offers_oauth = old.offers_oauth,
-		.offers_gssapi = old.offers_gssapi,
-		.disabled_mechanisms = old.disabled_mechanisms,
-		.peer = old.peer,
+		.transport = old.transport,
 		.channel = old.channel,
 		.state = IMAP_STATE_NONAUTH,
 		.parser = imap_parser_new(),
@@ -690,7 +671,7 @@ void session_reset(struct imap_session *session)
 	};
 	memcpy(session->append_limit, old.append_limit,
 	       sizeof(old.append_limit));
-	next_command(session);
+	session_next_command(session);
 }
 
 void imap_session_tls_up(struct imap_session *session, uint64_t now_ms,
@@ -701,7 +682,7 @@ void imap_session_tls_up(struct imap_session *session, uint64_t now_ms,
 	if (session->phase == PHASE_CLOSED)
 		return;
 	set_transport(session, transport);
-	next_command(session);
+	session_next_command(session);
 }
 
 /*

@@ -65,7 +65,6 @@ struct imap_transport {
 	bool offers_oauth;            /* OAUTHBEARER and XOAUTH2 */
 	bool offers_gssapi;           /* Kerberos */
 	unsigned disabled_mechanisms; /* enum auth_mechanism */
-	const char *peer;             /* for log lines */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */
 	struct slice tls_unique;   /* RFC 5929 channel binding; empty: none */
 };

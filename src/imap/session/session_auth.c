@@ -126,7 +126,7 @@ void session_run_login(struct imap_session *session)
 	struct auth_login login = { .password = args->password };
 	struct buf user = { 0 };
 
-	if (!auth_takes_passwords(session->disabled_mechanisms)) {
+	if (!auth_takes_passwords(session->transport.disabled_mechanisms)) {
 		session_no(session, IMAP_CODE_CANNOT,
 			   "LOGIN is disabled; use AUTHENTICATE");
 		return;
@@ -195,11 +195,12 @@ void session_auth_line(struct imap_session *session, struct slice line)
 
 unsigned session_refused_mechanisms(const struct imap_session *session)
 {
-	unsigned refused = session->disabled_mechanisms | AUTH_EXTERNAL;
+	unsigned refused =
+		session->transport.disabled_mechanisms | AUTH_EXTERNAL;
 
-	if (!session->offers_oauth)
+	if (!session->transport.offers_oauth)
 		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
-	if (!session->offers_gssapi)
+	if (!session->transport.offers_gssapi)
 		refused |= AUTH_GSSAPI;
 	if (!session->channel.exporter.len)
 		refused |= AUTH_SCRAM_SHA_256_PLUS;

@@ -66,7 +66,7 @@ static const char *const after_login[] = {
 
 bool session_is_private(const struct imap_session *session)
 {
-	return session->tls || session->local ||
+	return session->transport.tls || session->transport.local ||
 	       session->config->plain_without_tls;
 }
 
@@ -115,7 +115,7 @@ static size_t list_mechanisms(const struct imap_session *session,
 	unsigned hidden = session_refused_mechanisms(session);
 	size_t count = 0;
 
-	if (session->hides_scram)
+	if (session->transport.hides_scram)
 		hidden |= AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS;
 	for (size_t i = 0; i < ARRAY_LEN(order); i++)
 		if (!(order[i].mechanism & hidden))
@@ -134,10 +134,11 @@ size_t session_capabilities(const struct imap_session *session,
 			names[count++] = always[i];
 	if (session->state == IMAP_STATE_NONAUTH) {
 		names[2] = "LITERAL-";
-		if (session->can_starttls && !session->tls)
+		if (session->transport.can_starttls && !session->transport.tls)
 			names[count++] = "STARTTLS";
 		if (!session_is_private(session) ||
-		    !auth_takes_passwords(session->disabled_mechanisms))
+		    !auth_takes_passwords(
+			    session->transport.disabled_mechanisms))
 			names[count++] = "LOGINDISABLED";
 		if (session_is_private(session))
 			count += list_mechanisms(session, names + count);
@@ -285,9 +286,10 @@ static void run_logout(struct imap_session *session)
 
 static void run_starttls(struct imap_session *session)
 {
-	if (session->tls || !session->can_starttls) {
-		session_bad(session, session->tls ? "TLS is on already"
-						  : "TLS is not available");
+	if (session->transport.tls || !session->transport.can_starttls) {
+		session_bad(session, session->transport.tls
+					     ? "TLS is on already"
+					     : "TLS is not available");
 		return;
 	}
 	imap_write_tagged(&session->out, session->command->tag, IMAP_OK,

@@ -124,15 +124,8 @@ struct imap_session {
 	const struct imap_config *config;
 	struct imap_port *port;
 	struct random *random;
-	bool tls;
-	bool local;
-	bool can_starttls;
-	bool hides_scram;
-	bool offers_oauth;
-	bool offers_gssapi;
-	unsigned disabled_mechanisms;
-	bool relayed; /* imap_session_relayed_tag */
-	char *peer;
+	struct imap_transport transport; /* without its slices */
+	bool relayed;                    /* imap_session_relayed_tag */
 	struct auth_channel channel;
 	char append_limit[40]; /* the capability with its number */
 

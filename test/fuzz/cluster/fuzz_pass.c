@@ -287,7 +287,7 @@ static void play(struct fuzz *fuzz, uint8_t kind, struct slice text)
 static void begin(struct fuzz *fuzz, struct fake_store *store,
 		  struct random *random)
 {
-	static const struct imap_transport transport = { .peer = "fuzz" };
+	static const struct imap_transport transport = { 0 };
 	struct fake_user *john = fake_user_add(store, "john", "secret");
 	struct fake_mailbox *box =
 		fake_mailbox_add(store, john, SLICE_LIT("local"));

@@ -194,7 +194,6 @@ static void say(struct fuzz *fuzz, struct slice text)
 		if (fuzz->port.starttls) {
 			static const struct imap_transport tls = {
 				.tls = true,
-				.peer = "fuzz",
 			};
 
 			fuzz->port.starttls = false;
@@ -479,7 +478,6 @@ static void begin(struct fuzz *fuzz, const uint8_t *data, size_t size)
 {
 	static const struct imap_transport transport = {
 		.can_starttls = true,
-		.peer = "fuzz",
 		.tls_exporter = { (const uint8_t *)"exported", 8 },
 	};
 

@@ -21,12 +21,10 @@ const struct imap_config scene_config = {
 
 static const struct imap_transport transport_plain = {
 	.can_starttls = true,
-	.peer = "192.0.2.1:4711",
 };
 
 const struct imap_transport scene_transport_tls = {
 	.tls = true,
-	.peer = "192.0.2.1:4711",
 	.tls_exporter = { (const uint8_t *)"exported octets", 15 },
 };
 

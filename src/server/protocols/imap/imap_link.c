@@ -146,8 +146,7 @@ static struct imap_link *link_of_dialog(struct dialog *dialog)
 
 static void fill_transport(const struct imap_link *link,
 			   struct io_tls_info *info,
-			   struct imap_transport *transport_r,
-			   char peer[IO_ADDR_TEXT_MAX])
+			   struct imap_transport *transport_r)
 {
 	const struct settings *settings = link->loop->node->settings;
 	const struct io_stream *stream = link->dialog.head.stream;
@@ -156,7 +155,6 @@ static void fill_transport(const struct imap_link *link,
 	/* Channel binding needs the client's own TLS. */
 	bool tls = !offloaded && io_stream_tls(stream, info);
 
-	io_addr_text(addr, peer);
 	*transport_r = (struct imap_transport){
 		.tls = tls || offloaded,
 		.local = addr->kind == IO_ADDR_UNIX ||
@@ -169,7 +167,6 @@ static void fill_transport(const struct imap_link *link,
 			link->loop->node->settings->kerberos.keytab != NULL,
 		.disabled_mechanisms = settings_disabled_mechanisms(
 			settings, SETTINGS_SASL_IMAP),
-		.peer = peer,
 	};
 	if (tls)
 		transport_r->tls_unique =
@@ -184,9 +181,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	struct imap_link *link = link_of_dialog(dialog);
 	struct imap_transport transport;
 	struct io_tls_info info;
-	char peer[IO_ADDR_TEXT_MAX];
 
-	fill_transport(link, &info, &transport, peer);
+	fill_transport(link, &info, &transport);
 	if (dialog->session)
 		imap_session_tls_up(dialog->session, now_ms, &transport);
 	else
