@@ -75,9 +75,7 @@ struct imap_parser {
 	bool binary;       /* that argument is a literal8 */
 	struct imap_command *command; /* NULL: the head was not read yet */
 
-	/* SKIP_LINE: the end of the line so far */
-	uint8_t tail[LITERAL_MARKER_MAX];
-	size_t tail_len;
+	struct literal_tail tail; /* of the line in SKIP_LINE */
 
 	/* of the last event */
 	struct imap_literal literal;
@@ -168,13 +166,8 @@ static enum imap_feed end_bad(struct imap_parser *parser, enum imap_feed event,
 /* The line goes on behind what stands in `text`; a marker may straddle. */
 static void skip_line(struct imap_parser *parser, struct slice text)
 {
-	struct slice end = text;
-
-	if (end.len > LITERAL_MARKER_MAX)
-		end = slice_from(end, end.len - LITERAL_MARKER_MAX);
-	if (end.len > 0)
-		memcpy(parser->tail, end.data, end.len);
-	parser->tail_len = end.len;
+	parser->tail = (struct literal_tail){ 0 };
+	literal_tail_add(&parser->tail, text);
 	parser->state = PARSER_SKIP_LINE;
 }
 
@@ -541,22 +534,6 @@ static enum imap_feed step_skip_literal(struct imap_parser *parser,
 	return IMAP_FEED_MORE;
 }
 
-static void keep_tail(struct imap_parser *parser, struct slice piece)
-{
-	size_t old = parser->tail_len;
-
-	if (piece.len > LITERAL_MARKER_MAX)
-		piece = slice_from(piece, piece.len - LITERAL_MARKER_MAX);
-	if (old + piece.len > LITERAL_MARKER_MAX) {
-		size_t drop = old + piece.len - LITERAL_MARKER_MAX;
-
-		memmove(parser->tail, parser->tail + drop, old - drop);
-		old -= drop;
-	}
-	memcpy(parser->tail + old, piece.data, piece.len);
-	parser->tail_len = old + piece.len;
-}
-
 /*
  * At the end of the line the command is over, but for a literal that the
  * client has sent without waiting.
@@ -567,17 +544,13 @@ static enum imap_feed step_skip_line(struct imap_parser *parser,
 	size_t at = slice_find(*in, '\n');
 	bool whole = at < in->len;
 	struct literal marker;
-	struct slice line;
 
-	if (at > 0)
-		keep_tail(parser, slice_first(*in, at));
+	literal_tail_add(&parser->tail, slice_first(*in, at));
 	*in = slice_from(*in, whole ? at + 1 : at);
 	if (!whole)
 		return IMAP_FEED_MORE;
-	line = slice_of(parser->tail, parser->tail_len);
-	(void)slice_cut_end(&line, '\r');
 	parser->state = PARSER_LINE;
-	if (!literal_cut(&line, &marker) || marker.sync)
+	if (!literal_tail_end(&parser->tail, &marker) || marker.sync)
 		return IMAP_FEED_MORE;
 	if (!skip_literal(parser, marker.size))
 		return end_bad(parser, IMAP_FEED_FATAL, IMAP_CODE_TOOBIG,

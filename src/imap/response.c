@@ -94,9 +94,6 @@ struct slice imap_framer_head(const struct imap_framer *framer)
 /* Keeps the start of the response and the end of the line. */
 static void remember(struct imap_framer *framer, struct slice text)
 {
-	size_t room = sizeof(framer->tail);
-	size_t kept = 0;
-
 	if (!framer->continued) {
 		struct slice head = slice_first(text, sizeof(framer->head) -
 							      framer->head_len);
@@ -104,15 +101,7 @@ static void remember(struct imap_framer *framer, struct slice text)
 		memcpy(framer->head + framer->head_len, head.data, head.len);
 		framer->head_len += (uint8_t)head.len;
 	}
-	if (text.len >= room)
-		text = slice_from(text, text.len - room);
-	else if (framer->tail_len > room - text.len)
-		kept = room - text.len;
-	else
-		kept = framer->tail_len;
-	memmove(framer->tail, framer->tail + framer->tail_len - kept, kept);
-	memcpy(framer->tail + kept, text.data, text.len);
-	framer->tail_len = (uint8_t)(kept + text.len);
+	literal_tail_add(&framer->tail, text);
 }
 
 /* Servers repeat what clients sent in their texts, so "{5}" can end one. */
@@ -126,13 +115,10 @@ static bool may_have_literals(const struct imap_framer *framer)
 
 static enum imap_frame end_line(struct imap_framer *framer)
 {
-	struct slice tail = slice_of(framer->tail, framer->tail_len);
 	struct literal literal;
 
-	framer->tail_len = 0;
-	(void)slice_cut_end(&tail, '\r');
-	if (literal_cut(&tail, &literal) && literal.size != UINT64_MAX &&
-	    may_have_literals(framer)) {
+	if (literal_tail_end(&framer->tail, &literal) &&
+	    literal.size != UINT64_MAX && may_have_literals(framer)) {
 		framer->continued = true;
 		framer->literal_left = literal.size;
 		return IMAP_FRAME_ANNOUNCE;

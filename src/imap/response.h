@@ -79,9 +79,8 @@ struct imap_framer {
 	bool inside;           /* a response has begun and not ended */
 	bool continued;        /* its first line has ended */
 	uint8_t head_len;
-	uint8_t tail_len;
 	uint8_t head[IMAP_FRAMER_HEAD_MAX];
-	uint8_t tail[LITERAL_MARKER_MAX];
+	struct literal_tail tail;
 };
 
 /*

@@ -68,21 +68,16 @@ static void scan_byte(struct managesieve_scanner *scanner, uint8_t byte)
 {
 	if (scanner->column < sizeof(scanner->start))
 		scanner->start[scanner->column++] = byte;
-	if (scanner->tail_len == sizeof(scanner->tail))
-		memmove(scanner->tail, scanner->tail + 1, --scanner->tail_len);
-	scanner->tail[scanner->tail_len++] = byte;
+	literal_tail_add(&scanner->tail, slice_of(&byte, 1));
 }
 
 /* True: the reply has ended with this line. */
 static bool scan_line_end(struct managesieve_scanner *scanner)
 {
-	struct slice tail = slice_of(scanner->tail, scanner->tail_len);
 	struct slice start = slice_of(scanner->start, scanner->column);
 	struct literal literal;
 
-	scanner->tail_len = 0;
-	(void)slice_cut_end(&tail, '\r');
-	if (literal_cut(&tail, &literal)) {
+	if (literal_tail_end(&scanner->tail, &literal)) {
 		scanner->left = literal.size;
 		return false;
 	}

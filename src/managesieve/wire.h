@@ -32,8 +32,7 @@ struct managesieve_scanner {
 	uint64_t left; /* bytes of a literal */
 	uint8_t start[4];
 	size_t column;
-	uint8_t tail[LITERAL_MARKER_MAX];
-	size_t tail_len;
+	struct literal_tail tail;
 };
 
 /* Takes bytes off `*in` up to the end of the reply; true there. */

@@ -7,6 +7,8 @@
  */
 #include "base/text/literal.h"
 
+#include "base/compare.h"
+
 /* Cuts decimal digits off the end. */
 static bool cut_digits(struct slice *line, uint64_t *number_r)
 {
@@ -35,6 +37,27 @@ bool literal_cut(struct slice *line, struct literal *literal_r)
 	literal_r->literal8 = slice_cut_end(&rest, '~');
 	*line = rest;
 	return true;
+}
+
+void literal_tail_add(struct literal_tail *tail, struct slice piece)
+{
+	size_t added = min_size(piece.len, sizeof(tail->bytes));
+	size_t kept = min_size(tail->len, sizeof(tail->bytes) - added);
+
+	if (added == 0)
+		return;
+	memmove(tail->bytes, tail->bytes + tail->len - kept, kept);
+	memcpy(tail->bytes + kept, piece.data + piece.len - added, added);
+	tail->len = (uint8_t)(kept + added);
+}
+
+bool literal_tail_end(struct literal_tail *tail, struct literal *literal_r)
+{
+	struct slice line = slice_of(tail->bytes, tail->len);
+
+	tail->len = 0;
+	(void)slice_cut_end(&line, '\r');
+	return literal_cut(&line, literal_r);
 }
 
 /* ---- whole texts ---- */

@@ -29,6 +29,18 @@ struct literal {
  */
 bool literal_cut(struct slice *line, struct literal *literal_r);
 
+/* The end of a line that is passed on or skipped. Zeroed: at its start. */
+struct literal_tail {
+	uint8_t bytes[LITERAL_MARKER_MAX];
+	uint8_t len;
+};
+
+/* `piece` is more of the line, without its LF. */
+void literal_tail_add(struct literal_tail *tail, struct slice piece);
+
+/* The line has ended: does it announce a literal? Then the next one begins. */
+bool literal_tail_end(struct literal_tail *tail, struct literal *literal_r);
+
 /* ---- whole texts ---- */
 
 enum literal_feed {
