@@ -8,6 +8,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
+#include "base/text/ascii.h"
 #include "base/time/calendar.h"
 #include "mail/date.h"
 #include "mail/header.h"
@@ -33,16 +34,10 @@ static struct slice word(const struct words *words, int n)
 	return n >= 0 && n < words->count ? words->at[n] : SLICE_NONE;
 }
 
-/* Does the text begin like `shape`, in which '9' is any digit? */
+/* Does the text begin like `shape`, in which '0' is any digit? */
 static bool has_shape(struct slice text, const char *shape)
 {
-	size_t len = strlen(shape);
-
-	for (size_t i = 0; i < len && i < text.len; i++)
-		if (shape[i] == '9' ? text.data[i] < '0' || text.data[i] > '9'
-				    : text.data[i] != (uint8_t)shape[i])
-			return false;
-	return text.len >= len;
+	return ascii_has_form(slice_first(text, strlen(shape)), shape);
 }
 
 static bool is_number(struct slice text, size_t min, size_t max)
@@ -63,7 +58,7 @@ static void split(struct slice line, struct words *words_r)
 		uint8_t byte = i < line.len ? line.data[i] : ' ';
 
 		if (byte > ' ' && byte != ',' &&
-		    !(byte == 'T' && has_shape(text, "9999-99-99")))
+		    !(byte == 'T' && has_shape(text, "0000-00-00")))
 			continue;
 		if (text.len > 0)
 			words_r->at[words_r->count++] = text;
@@ -97,7 +92,7 @@ static bool add_zone(struct slice text, struct buf *out)
 	if (slice_has_prefix(text, SLICE_LIT("GMT")) ||
 	    slice_has_prefix(text, SLICE_LIT("UTC")))
 		text = slice_from(text, 3);
-	if (!has_shape(text, "+99") && !has_shape(text, "-99"))
+	if (!has_shape(text, "+00") && !has_shape(text, "-00"))
 		return false;
 	buf_add_slice(out, slice_first(text, 3));
 	text = slice_from(text, 3);
@@ -157,7 +152,7 @@ static bool try_date_first(const struct words *words, int at,
 
 	if (!parts.zone.len)
 		parts.zone = word(words, at + 1);
-	if (has_shape(last, "9999-99-99")) {
+	if (has_shape(last, "0000-00-00")) {
 		parts.year = slice_cut(&last, '-');
 		if (!slice_to_u64(slice_cut(&last, '-'), 12, &month) || !month)
 			return false;
@@ -180,18 +175,12 @@ static bool try_date_first(const struct words *words, int at,
 /* "12:00:00.5+01:00" is a time, a fraction and a zone. */
 static struct parts split_clock(struct slice text)
 {
-	struct parts parts = { 0 };
-	size_t len = 0;
+	struct slice clock =
+		slice_first(text, ascii_span_of(text, "0123456789:"));
 
-	while (has_shape(slice_from(text, len), "9") ||
-	       has_shape(slice_from(text, len), ":"))
-		len++;
-	parts.clock = slice_first(text, len);
-	while (has_shape(slice_from(text, len), "9") ||
-	       has_shape(slice_from(text, len), "."))
-		len++;
-	parts.zone = slice_from(text, len);
-	return parts;
+	text = slice_from(text, clock.len);
+	text = slice_from(text, ascii_span_of(text, "0123456789."));
+	return (struct parts){ .clock = clock, .zone = text };
 }
 
 bool mbox_date_parse(struct slice line, struct mbox_date *date_r)
@@ -202,7 +191,7 @@ bool mbox_date_parse(struct slice line, struct mbox_date *date_r)
 	for (int at = 0; at < words.count; at++) {
 		struct slice text = words.at[at];
 
-		if (!has_shape(text, "9:99") && !has_shape(text, "99:99"))
+		if (!has_shape(text, "0:00") && !has_shape(text, "00:00"))
 			continue;
 		if (try_ctime(&words, at, split_clock(text), date_r) ||
 		    try_date_first(&words, at, split_clock(text), date_r))

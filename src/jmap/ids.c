@@ -14,13 +14,6 @@
 
 static const char digits[] = "0123456789abcdef";
 
-static int digit_of(uint8_t c)
-{
-	const char *at = c ? strchr(digits, c) : NULL;
-
-	return at ? (int)(at - digits) : -1;
-}
-
 /* Without leading zeroes. */
 static bool hex_number(struct slice text, uint64_t *number_r)
 {
@@ -57,12 +50,11 @@ static bool bytes_of(struct slice text, uint8_t id_r[JMAP_EMAIL_ID_SIZE])
 	if (text.len != 2 * (size_t)JMAP_EMAIL_ID_SIZE)
 		return false;
 	for (size_t i = 0; i < JMAP_EMAIL_ID_SIZE; i++) {
-		int high = digit_of(text.data[2 * i]);
-		int low = digit_of(text.data[2 * i + 1]);
+		uint64_t byte;
 
-		if (high < 0 || low < 0)
+		if (!ascii_hex_number(slice_of(text.data + 2 * i, 2), &byte))
 			return false;
-		id_r[i] = (uint8_t)(high << 4 | low);
+		id_r[i] = (uint8_t)byte;
 	}
 	return true;
 }

@@ -3,11 +3,11 @@
  * `murderctl vacation` also set.
  */
 #include "jmap/message/dates.h"
-#include "jmap/message/snippet.h"
 #include "jmap/personal.h"
 #include "jmap/standard/changes.h"
 #include "jmap/standard/get.h"
 #include "jmap/standard/set.h"
+#include "mail/preview.h"
 
 #define ID "singleton"
 #define SETTABLE "isEnabled fromDate toDate subject textBody htmlBody"
@@ -101,7 +101,7 @@ static struct slice text_of_html(struct jmap_job *job, struct slice html)
 		&job->arena);
 	struct buf *text = jmap_buf(job);
 
-	jmap_snippet_text(part, html, text);
+	mail_preview_all(part, html, text);
 	return buf_slice(text);
 }
 

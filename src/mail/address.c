@@ -235,11 +235,6 @@ static void address_local(struct address_parser *p,
 	}
 }
 
-static bool address_is_domain(uint8_t octet)
-{
-	return mail_lex_is_atext(octet);
-}
-
 /* At '@': appends the domain, without blanks around its dots. */
 static void address_domain(struct address_parser *p)
 {
@@ -255,7 +250,7 @@ static void address_domain(struct address_parser *p)
 		dot = mail_lex_at(lex, '.');
 		if (dot)
 			mail_lex_octet(lex, &p->word);
-		else if (!mail_lex_run(lex, address_is_domain, &p->word))
+		else if (!mail_lex_run(lex, mail_lex_is_atext, &p->word))
 			return;
 		mail_lex_skip(lex);
 	}

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/sandbox/planted.h"
+#include "base/text/ascii.h"
 #include "base/text/unicode.h"
 #include "mail/charset_labels.h"
 #include "mail/jis.h"
@@ -53,38 +54,22 @@ static const struct charset_rule charset_plain = { .form = CHARSET_PLAIN };
 
 /* ---- opening ---- */
 
-static bool charset_is_name(uint8_t octet)
-{
-	return (octet >= 'A' && octet <= 'Z') ||
-	       (octet >= 'a' && octet <= 'z') ||
-	       (octet >= '0' && octet <= '9') ||
-	       (octet != 0 && strchr("-_.:()+", octet));
-}
-
 /* The name for iconv in capitals; false if it is none. */
 static bool charset_map(struct slice name, char *mapped,
 			const struct charset_rule **rule_r)
 {
 	const struct charset_rule *rule;
-	size_t n;
 
 	name = slice_trim(name);
 	rule = charset_rule_find(name);
 	*rule_r = rule ? rule : &charset_plain;
 	if (rule)
 		name = rule->iconv ? slice_str(rule->iconv) : SLICE_NONE;
-	if (name.len == 0 || name.len > MAIL_CHARSET_NAME_MAX)
+	if (name.len > MAIL_CHARSET_NAME_MAX || !ascii_is_name(name, "-_.:()+"))
 		return false;
-	for (n = 0; n < name.len; n++) {
-		uint8_t octet = name.data[n];
-
-		if (!charset_is_name(octet))
-			return false;
-		if (octet >= 'a' && octet <= 'z')
-			octet = (uint8_t)(octet - 'a' + 'A');
-		mapped[n] = (char)octet;
-	}
-	mapped[n] = 0;
+	for (size_t i = 0; i < name.len; i++)
+		mapped[i] = (char)ascii_upper(name.data[i]);
+	mapped[name.len] = 0;
 	return true;
 }
 

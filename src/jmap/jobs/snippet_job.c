@@ -6,6 +6,7 @@
 #include "base/text/unicode.h"
 #include "jmap/ids.h"
 #include "jmap/message/snippet.h"
+#include "mail/preview.h"
 #include "mail/word.h"
 
 #define PREVIEW_MAX 255 /* bytes */
@@ -94,8 +95,8 @@ static bool mark_one(void *arg, struct slice bytes, struct buf *result)
 	for (size_t i = 0; i < count && !found; i++) {
 		struct buf text = { 0 };
 
-		jmap_snippet_text(parts[i].mime, unpack_raw(&in, parts[i].len),
-				  &text);
+		mail_preview_all(parts[i].mime, unpack_raw(&in, parts[i].len),
+				 &text);
 		found = jmap_snippet_mark(buf_slice(&text), m->in_body.list,
 					  m->in_body.count, PREVIEW_MAX,
 					  result);

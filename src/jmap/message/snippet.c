@@ -8,19 +8,12 @@
 #include "jmap/message/output.h"
 #include "mail/fuzzy.h"
 #include "mail/match.h"
-#include "mail/preview.h"
 
 #define MARK_OPEN "<mark>"
 #define MARK_CLOSE "</mark>"
 
 /* The text before the first match takes at most 1/4 of a section. */
 #define LEAD_DIVISOR 4
-
-void jmap_snippet_text(const struct mime_part *part, struct slice bytes,
-		       struct buf *out)
-{
-	mail_preview_all(part, bytes, out);
-}
 
 /* Replaces the content of `out`. */
 static void prepare(struct slice text, bool one_line, struct buf *out)

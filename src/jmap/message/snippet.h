@@ -7,13 +7,6 @@
 #include "mail/mime.h"
 
 /*
- * Appends the text of a text part as one line of UTF-8, without tags. `bytes`
- * is the start of its body as stored.
- */
-void jmap_snippet_text(const struct mime_part *part, struct slice bytes,
-		       struct buf *out);
-
-/*
  * Appends `text` as HTML, with each term in <mark></mark>, in any case. With
  * max > 0, only a section around the first match, on one line and in at most
  * `max` bytes. False: no term occurs, and nothing was appended.

@@ -24,19 +24,13 @@ static bool is_comment_text(uint8_t byte)
 
 static bool pass(struct reader *r, uint8_t byte)
 {
-	if (!mail_lex_at(&r->lex, byte))
-		return false;
-	r->lex.rest = slice_from(r->lex.rest, 1);
-	return true;
+	return slice_cut_start(&r->lex.rest, byte);
 }
 
 /* True: there was one. */
 static bool pass_blanks(struct reader *r)
 {
-	size_t before = r->lex.rest.len;
-
-	(void)ascii_cut(&r->lex.rest, ascii_is_space);
-	return r->lex.rest.len < before;
+	return ascii_cut(&r->lex.rest, ascii_is_space).len > 0;
 }
 
 static bool add_word(struct reader *r)

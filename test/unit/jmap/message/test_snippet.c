@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "jmap/message/snippet.h"
+#include "mail/preview.h"
 
 static void expect(const char *text, const char *term, size_t max,
 		   const char *marked)
@@ -47,7 +48,7 @@ Test(jmap_snippet, the_text_of_html_has_no_tags)
 	const struct mime_part *part = mime_parse(message, &arena);
 	struct buf out = { 0 };
 
-	jmap_snippet_text(part, slice_from(message, part->body_begin), &out);
+	mail_preview_all(part, slice_from(message, part->body_begin), &out);
 	cr_assert_str_eq(buf_cstr(&out), "\xc3\xa9 & quoted");
 	buf_fini(&out);
 	arena_fini(&arena);
