@@ -31,7 +31,8 @@ struct auth_login {
 	bool wrong; /* there is nothing left to check */
 	/*
 	 * auth_exchange_line will show the client that its proof was right, so
-	 * a throttle must see the attempt first. Then send it; LOGIN follows.
+	 * a throttle must see the attempt first. If it passes, send the line
+	 * and feed the answer: another AUTH_NEXT_LOGIN follows.
 	 */
 	bool early;
 	struct auth_gssapi *gssapi; /* in place of the names; see gssapi.h */
