@@ -46,8 +46,9 @@ def in_any_order(messages):
     return sorted(messages, key=lambda one: one.text)
 
 
-def relay_until(listener, node, process, marker, stored):
-    """Connects `process` with the admin socket, until it sends `marker`."""
+def relay_until(listener, node, process, marker, stored, hidden=None):
+    """Connects `process` with the admin socket, until it sends `marker`, and
+    returns whether it has. The key `hidden` is renamed in answers."""
     peers, sent = {}, b""
     with contextlib.ExitStack() as stack:
         while process.poll() is None:
@@ -57,15 +58,18 @@ def relay_until(listener, node, process, marker, stored):
                     its = stack.enter_context(socket.socket(socket.AF_UNIX))
                     its.connect(os.path.join(node.data, "admin.sock"))
                     peers.update({ours: its, its: ours})
-                elif not (piece := source.recv(1024)):
+                elif not (piece := source.recv(65536 if hidden else 1024)):
                     peers.pop(source).shutdown(socket.SHUT_WR)
                 elif marker in (sent := sent[-len(marker):] + piece):
                     peers[source].sendall(piece.partition(marker)[0])
                     until(lambda: len(mail(node)) >= stored, "a batch")
-                    return process.kill()
+                    process.kill()
+                    return True
                 else:
-                    peers[source].sendall(piece)
-    raise AssertionError("it ended before it sent %r" % marker)
+                    peers[source].sendall(
+                        piece.replace(hidden, hidden.upper()) if hidden
+                        else piece)
+    return False
 
 
 class Command:
@@ -82,6 +86,9 @@ class Command:
 
     def interrupt(self, stored=0):
         """Not before the mailbox has `stored` messages."""
+        assert self.relay(b"Subject: message %d\r" % CUT_AT, stored)
+
+    def relay(self, marker, stored=0, hidden=None):
         path = self.node.folder + "/relay"
         with socket.socket(socket.AF_UNIX) as listener:
             listener.bind(path)
@@ -89,8 +96,8 @@ class Command:
             with subprocess.Popen([os.path.join(murder.BUILD, "murderctl"),
                                    "--socket", path, *self.words],
                                   stdout=subprocess.DEVNULL) as process:
-                relay_until(listener, self.node, process,
-                            b"Subject: message %d\r" % CUT_AT, stored)
+                return relay_until(listener, self.node, process, marker,
+                                   stored, hidden)
 
 
 class LateCommand(Command):
@@ -227,6 +234,25 @@ def a_repeated_restore_keeps_what_other_readers_have_seen():
         assert mail(node) == MAIL
         assert unseen_by_bob(node) == [2, 7, 50], unseen_by_bob(node)
         node.verify()
+
+
+@test
+def a_daemon_of_0_26_gets_the_readers_after_the_messages():
+    with node_with_jane() as node:
+        node.user("bob")
+        append(node, TEXTS[:3])
+        with node.imap("jane") as imap:
+            ok(imap.setacl("INBOX", "bob", "lrs"))
+            assert unseen_by_bob(node, ("2", "+FLAGS")) == [1, 3]
+            node.ctl("backup", node.folder + "/backup")
+            ok(imap.select("INBOX"))
+            ok(imap.store("2:*", "+FLAGS.SILENT", "(\\Deleted)"))
+            ok(imap.expunge())
+        command = Command(node, "restore", node.folder + "/backup", "--user",
+                          "jane")
+        assert not command.relay(b'{"reader":', hidden=b"takes_readers")
+        assert mail(node) == MAIL[:3]
+        assert unseen_by_bob(node) == [1, 3]
 
 
 test.run()

@@ -253,7 +253,8 @@ static bool send_message(struct transfer *job, const struct page *page,
 		field_set(line, "resource", field_of_hex(row->record));
 	if (row == &job->personal)
 		field_set_number(line, "sharee", backup_sharee_of(row->name));
-	if (job->merges)
+	/* A daemon of 0.26 refuses these lines, and knows only "seen". */
+	if (job->merges && field_flag(job->restore->info, "takes_readers"))
 		send_readers(job, page, row->uid);
 	request_input_line(&job->input, line);
 	if (!restore_send_blob(blobs, &blob, &job->input))

@@ -113,6 +113,8 @@ void admin_backup_info(struct admin_call *call)
 		  mail_groups(call->node, call->txn, false));
 	field_mark(result, "takes_findings",
 		   node_has(call->node, FEATURE_BUCKET_CHECKS));
+	field_mark(result, "takes_readers",
+		   node_has(call->node, FEATURE_ADD_READERS));
 	field_set(
 		result, "damaged",
 		verified_find(call->txn, field_string(call->args, "address")));
