@@ -3,37 +3,12 @@
  */
 #include "backup/tell.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <unistd.h>
 
-#include "cmd/ctl_printable.h"
 #include "io/clock.h"
 
 #define BEAT_MS 2000
 #define DRAW_MS 200
-
-bool tell(const char *fmt, ...)
-{
-	struct buf text = { 0 };
-	va_list args;
-
-	va_start(args, fmt);
-	buf_vprintf(&text, fmt, args);
-	va_end(args);
-	if (isatty(STDERR_FILENO))
-		fputs("\r\033[K", stderr);
-	fputs("murderctl: ", stderr);
-	ctl_printable_put(buf_slice(&text), stderr);
-	fputc('\n', stderr);
-	buf_fini(&text);
-	return false;
-}
-
-bool tell_errno(const char *verb, const char *path)
-{
-	return tell("cannot %s %s: %s", verb, path, strerror(errno));
-}
 
 /* tidy: allow globals: it belongs to standard output */
 static uint64_t next_beat_ms; /* 0: none are printed */
@@ -83,12 +58,4 @@ void progress_draw(const struct ctl *ctl, uint64_t done, uint64_t all,
 
 	(void)snprintf(text, sizeof(text), "%" PRIu64 " %s", count, what);
 	ctl_draw_progress(ctl, done, all, text);
-}
-
-void tell_counts(const json_t *counts)
-{
-	if (ctl_number(counts, "users") > 0)
-		ctl_show(counts, "{#users|user|users}, ");
-	ctl_show(counts, "{#mailboxes|mailbox|mailboxes}, "
-			 "{#messages|message|messages}");
 }

@@ -6,12 +6,6 @@
 
 #include "cmd/ctl.h"
 
-/* A line on standard error; control characters are escaped. Returns false. */
-bool tell(const char *fmt, ...) printf_like(1, 2);
-
-/* The same for a failed call: "cannot VERB PATH: " and the text of errno. */
-bool tell_errno(const char *verb, const char *path);
-
 /* From now on tell_beat prints. */
 void tell_start_beats(void);
 
@@ -38,7 +32,9 @@ void progress_add(struct progress *progress, uint64_t messages,
 void progress_draw(const struct ctl *ctl, uint64_t done, uint64_t all,
 		   uint64_t count, const char *what);
 
-/* Prints "2 users, 5 mailboxes, 9 messages" from the keys of these names. */
-void tell_counts(const json_t *counts);
+/* Part of a template: "2 users, 5 mailboxes, 9 messages". */
+#define TELL_COUNTS                            \
+	"{if users}{#users|user|users}, {end}" \
+	"{#mailboxes|mailbox|mailboxes}, {#messages|message|messages}"
 
 #endif

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "cmd/admin_client.h"
+#include "cmd/ctl_printable.h"
 #include "cmd/ctl_show.h"
 #include "io/text_file.h"
 
@@ -63,6 +64,9 @@ void ctl_print_json(const json_t *object);
 
 /* ctl_print_json, with the command's shortfall so far. */
 void ctl_print_marked(const struct ctl *ctl, const json_t *result);
+
+/* Tells what is wrong with the command line, and returns CTL_USAGE. */
+#define ctl_misuse(...) ((void)tell(__VA_ARGS__), CTL_USAGE)
 
 /* Prints the "warning" of a result, if it has one. */
 void ctl_print_warning(const json_t *result);
@@ -157,12 +161,6 @@ must_use bool ctl_add_ca(json_t *args, const char *path);
 
 /* ---- results as text ---- */
 
-/* "1 body", "2 bodies" */
-void ctl_print_count(uint64_t count, const char *one, const char *many);
-
-/* " (12.0 KiB)", with what stands before and after it. */
-void ctl_print_size(const char *before, uint64_t octets, const char *after);
-
 /* Prints the result of one command as text. */
 typedef void ctl_printer(const json_t *result);
 
@@ -182,7 +180,6 @@ ctl_printer ctl_print_deleted_entries;
 ctl_printer ctl_print_dns;
 ctl_printer ctl_print_explanation;
 ctl_printer ctl_print_loaded;
-ctl_printer ctl_print_nothing;
 ctl_printer ctl_print_reload;
 ctl_printer ctl_print_script;
 ctl_printer ctl_print_scripts;

@@ -31,9 +31,7 @@ uint64_t ctl_number(const json_t *object, const char *key)
 
 static void print_failure_text(const json_t *answer)
 {
-	fputs("murderctl: ", stderr);
-	ctl_printable_put(slice_str(ctl_text(answer, "text")), stderr);
-	fputc('\n', stderr);
+	(void)tell("%s", ctl_text(answer, "text"));
 }
 
 /* Standard output takes one JSON object: the result, or else this. */
@@ -96,17 +94,14 @@ void ctl_print_warning(const json_t *result)
 	const char *warning = ctl_text(result, "warning");
 
 	if (*warning)
-		fprintf(stderr, "murderctl: warning: %s\n", warning);
+		(void)tell("warning: %s", warning);
 }
 
 bool ctl_flush_output(void)
 {
-	if (fflush(stdout) == 0 && !ferror(stdout))
-		return true;
-	fputs("murderctl: cannot write to standard output, so the output is "
-	      "incomplete; check the disk or the pipe\n",
-	      stderr);
-	return false;
+	return (fflush(stdout) == 0 && !ferror(stdout)) ||
+	       tell("cannot write to standard output, so the output is "
+		    "incomplete; check the disk or the pipe");
 }
 
 /* ---- shortfalls ---- */
@@ -166,9 +161,7 @@ enum ctl_status ctl_conclude(struct ctl *ctl, enum ctl_status status)
 	if (ctl->shortfall == CTL_DONE)
 		return status;
 	(void)fflush(stdout);
-	fputs("murderctl: ", stderr);
-	ctl_printable_put(buf_slice(&ctl->shortfall_text), stderr);
-	fputc('\n', stderr);
+	(void)tell("%s", buf_cstr(&ctl->shortfall_text));
 	if (status == CTL_DONE || ctl->shortfall == CTL_UNKNOWN)
 		status = ctl->shortfall;
 	ctl_forget_shortfall(ctl);
@@ -361,8 +354,8 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 		err = read_answer(ctl, told, &answer);
 	ctl_end_progress(ctl);
 	if (err) {
-		fprintf(stderr, "murderctl: lost the connection to murderd; "
-				"the outcome of the command is unknown\n");
+		(void)tell("lost the connection to murderd; the outcome of the "
+			   "command is unknown");
 		json_decref(told);
 		return CTL_UNKNOWN;
 	}
@@ -408,9 +401,7 @@ enum ctl_status ctl_stream(struct ctl *ctl, const char *command, json_t *args,
 			return CTL_NOT_DONE;
 		err = admin_client_send(&ctl->client, SLICE_LIT("more\n"));
 	}
-	fprintf(stderr,
-		"murderctl: lost the connection to murderd; the %s is "
-		"incomplete\n",
-		what);
+	(void)tell("lost the connection to murderd; the %s is incomplete",
+		   what);
 	return CTL_UNKNOWN;
 }

@@ -180,9 +180,7 @@ enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 	else if (status == CTL_DONE)
 		finish_text(&printing, *result_r);
 	else if (printing.count > 0)
-		fputs("murderctl: the listing is incomplete; run the command "
-		      "again\n",
-		      stderr);
+		(void)tell("the listing is incomplete; run the command again");
 	json_split_fini(&printing.split);
 	buf_fini(&printing.tail);
 	buf_fini(&opener);

@@ -4,23 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/text/units.h"
 #include "cmd/ctl.h"
 #include "cmd/ctl_listing.h"
-
-void ctl_print_count(uint64_t count, const char *one, const char *many)
-{
-	printf("%" PRIu64 " %s", count, count == 1 ? one : many);
-}
-
-void ctl_print_size(const char *before, uint64_t octets, const char *after)
-{
-	struct buf size = { 0 };
-
-	units_format_size(octets, &size);
-	printf("%s%s%s", before, buf_cstr(&size), after);
-	buf_fini(&size);
-}
 
 /* ---- mailbox deleted ---- */
 

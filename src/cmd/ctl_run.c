@@ -37,9 +37,8 @@ static bool add_password(json_t *args, const struct ctl_invocation *line)
 		buf_add_str(line->password, password);
 	if (ok && is_new &&
 	    (password[0] == ' ' || password[strlen(password) - 1] == ' '))
-		fputs("murderctl: warning: the password begins or ends with a "
-		      "space, which is part of it\n",
-		      stderr);
+		(void)tell("warning: the password begins or ends with a space, "
+			   "which is part of it");
 	if (ok)
 		field_set(args, "password", json_string(password));
 	secret_wipe(password, sizeof(password));
@@ -66,7 +65,7 @@ static json_t *text_value(const char *text)
 	json_t *value = json_string(text);
 
 	if (!value)
-		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", text);
+		(void)tell("\"%s\" is not UTF-8", text);
 	return value;
 }
 
@@ -123,11 +122,8 @@ static bool add_option(json_t *args, const struct admin_arg *arg,
 		return true;
 	if (!(arg->flags & ARG_TIME))
 		return add_arg(args, option.key, text);
-	if (!ctl_time_parse(text, &ms)) {
-		fprintf(stderr, "murderctl: --%s takes " CTL_TIME_FORMS "\n",
-			option.name);
-		return false;
-	}
+	if (!ctl_time_parse(text, &ms))
+		return tell("--%s takes " CTL_TIME_FORMS, option.name);
 	field_set(args, option.key, ms);
 	return true;
 }
@@ -155,10 +151,8 @@ static enum ctl_status make_args(const struct ctl_invocation *line,
 	bool is_hash = has(line, OPT_HASH) || has(line, OPT_SCHEME);
 	enum ctl_status status = CTL_DONE;
 
-	if (is_hash && has(line, OPT_EXTERNAL)) {
-		fputs("murderctl: --external takes no hash\n", stderr);
-		return CTL_USAGE;
-	}
+	if (is_hash && has(line, OPT_EXTERNAL))
+		return ctl_misuse("--external takes no hash");
 	*args_r = json_object();
 	if (!add_args(*args_r, line))
 		status = CTL_USAGE;
@@ -179,10 +173,6 @@ json_t *ctl_request_args(const struct ctl_invocation *line)
 
 /* ---- one request, one result ---- */
 
-void ctl_print_nothing(const json_t *result unused_arg)
-{
-}
-
 static enum ctl_status call_and_print(struct ctl *ctl,
 				      const struct ctl_command *command,
 				      json_t *args, json_t **result_r)
@@ -200,8 +190,7 @@ static enum ctl_status call_and_print(struct ctl *ctl,
 		ctl_print_json(*result_r);
 	} else if (may_exist &&
 		   json_is_false(json_object_get(*result_r, "changed"))) {
-		fputs("murderctl: it exists already; nothing was changed\n",
-		      stderr);
+		(void)tell("it exists already; nothing was changed");
 	} else {
 		ctl_print_warning(*result_r);
 		if (command->print)
@@ -263,10 +252,8 @@ enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
 	json_t *args;
 
 	/* An unset variable in a script must not select all mailboxes. */
-	if (mailbox && !*mailbox) {
-		fputs("murderctl: --mailbox needs a name\n", stderr);
-		return CTL_USAGE;
-	}
+	if (mailbox && !*mailbox)
+		return ctl_misuse("--mailbox needs a name");
 	args = ctl_request_args(line);
 	if (!args)
 		return CTL_USAGE;

@@ -8,6 +8,7 @@
 
 #include "base/panic.h"
 #include "base/text/units.h"
+#include "cmd/ctl_printable.h"
 #include "cmd/ctl_time.h"
 
 #define IS(text, word) slice_eq(text, SLICE_LIT(word))
@@ -37,7 +38,7 @@ static void add_list(const json_t *list, struct slice separator,
 	FIELD_EACH (list, item) {
 		if (item_at > 0)
 			buf_add_slice(out, separator);
-		buf_add_slice(out, field_slice(item));
+		ctl_printable_add(SLICE_NONE, item, out);
 	}
 }
 
@@ -69,7 +70,7 @@ static bool add_value(const json_t *object, struct slice words, struct buf *out)
 		return true;
 	}
 	if (kind.len == 0)
-		buf_add_slice(out, field_slice(value));
+		ctl_printable_add(key, value, out);
 	else if (IS(kind, "#") && first.len == 0)
 		buf_add_u64(out, number);
 	else if (IS(kind, "#"))

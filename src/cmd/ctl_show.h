@@ -3,7 +3,7 @@
  *
  * A template is text in which these stand for the values of one JSON object:
  *
- *   {name}                  a string
+ *   {name}                  a string, made printable (ctl_printable.h)
  *   {#count}                a number, or the length of an array
  *   {#count|body|bodies}    "1 body", "2 bodies"
  *   {?enabled|on|off}       by a flag; the second word may be left out

@@ -19,9 +19,7 @@ void ctl_print_failed_folders(const json_t *result)
 		    "{each failures}murderctl: incomplete: " CTL_MAILBOX
 		    ": {error}\n{end}");
 	if (more > 0)
-		fprintf(stderr,
-			"murderctl: incomplete: %" PRIu64 " more folders\n",
-			more);
+		(void)tell("incomplete: %" PRIu64 " more folders", more);
 }
 
 static const struct ctl_column message_columns[] = {

@@ -38,8 +38,8 @@ static void ended(struct visit *visit, enum err err, const char *why)
 
 	if (err) {
 		visit_name(visit, &name);
-		fprintf(stderr, "murderctl: %s: ", buf_cstr(&name));
-		note(visit, slice_str(*why ? why : err_text(err)));
+		(void)tell("%s: %s", buf_cstr(&name),
+			   *why ? why : err_text(err));
 		buf_fini(&name);
 		guest->status = CTL_NOT_DONE;
 	}
@@ -72,22 +72,17 @@ static bool take_wish(struct visit *visit, int count, char *const *words)
 		visit->text = slice_str(count == 2 ? words[1] : "");
 		return true;
 	}
-	fprintf(stderr, "murderctl: expected a query for the master: find "
-			"NAME, list [PREFIX], or follow\n");
-	return false;
+	return tell("expected a query for the master: find NAME, list "
+		    "[PREFIX], or follow");
 }
 
 static bool take_words(struct visit *visit, const struct ctl_invocation *line)
 {
 	char *const *words = line->args;
 
-	if (visit_init(visit, words[0])) {
-		fprintf(stderr,
-			"murderctl: \"%s\" is not a valid MUPDATE master "
-			"address\n",
-			words[0]);
-		return false;
-	}
+	if (visit_init(visit, words[0]))
+		return tell("\"%s\" is not a valid MUPDATE master address",
+			    words[0]);
 	if (!visit_set_user(visit, line->options[OPT_USER])) {
 		fprintf(stderr, "murderctl: no login name; use --user NAME or "
 				"mupdate://NAME@HOST/\n"

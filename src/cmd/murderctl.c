@@ -97,9 +97,7 @@ static void note_repeated(struct ctl_invocation *line,
 			  const struct ctl_option *option)
 {
 	line->repeated = option->name;
-	fprintf(stderr,
-		"murderctl: warning: a second --%s replaces the first\n",
-		option->name);
+	(void)tell("warning: a second --%s replaces the first", option->name);
 }
 
 /* Exit status, or -1: go on. */
@@ -117,17 +115,12 @@ static int take_option(struct ctl_invocation *line, int id)
 		return CTL_DONE;
 	}
 	if (id == OPT_FORMAT && !ctl_format_parse(optarg, &format) &&
-	    !ctl_format_is_dav(optarg)) {
-		fprintf(stderr,
-			"murderctl: unknown format \"%s\"; use one of: %s\n",
-			optarg, option->choices);
-		return CTL_USAGE;
-	}
-	if (id == OPT_EXCLUDE && line->exclude_count == CTL_EXCLUDES_MAX) {
-		fprintf(stderr, "murderctl: give --exclude at most %d times\n",
-			CTL_EXCLUDES_MAX);
-		return CTL_USAGE;
-	}
+	    !ctl_format_is_dav(optarg))
+		return ctl_misuse("unknown format \"%s\"; use one of: %s",
+				  optarg, option->choices);
+	if (id == OPT_EXCLUDE && line->exclude_count == CTL_EXCLUDES_MAX)
+		return ctl_misuse("give --exclude at most %d times",
+				  CTL_EXCLUDES_MAX);
 	if (id == OPT_EXCLUDE)
 		line->excludes[line->exclude_count++] = optarg;
 	else if (option->value && !option->general && line->options[id] &&
@@ -178,11 +171,8 @@ static bool options_fit(const struct ctl_command *command,
 		if (!line->options[id] ||
 		    ctl_command_has_option(command, option))
 			continue;
-		fprintf(stderr,
-			"murderctl: this command has no option --%s; nothing "
-			"was done\n",
-			option->name);
-		return false;
+		return tell("this command has no option --%s; nothing was done",
+			    option->name);
 	}
 	return true;
 }
@@ -242,14 +232,13 @@ static enum ctl_status connect_and_run(struct ctl *ctl,
 	enum ctl_status status = CTL_NOT_DONE;
 
 	if (err == ERR_UNAVAILABLE)
-		fprintf(stderr,
-			"murderctl: cannot connect to %s: no murderd answers "
-			"there; start it, or name its configuration file with "
-			"--config\n",
+		(void)tell(
+			"cannot connect to %s: no murderd answers there; start "
+			"it, or name its configuration file with --config",
 			ctl->socket);
 	else if (err)
-		fprintf(stderr, "murderctl: cannot connect to %s: %s\n",
-			ctl->socket, err_text(err));
+		(void)tell("cannot connect to %s: %s", ctl->socket,
+			   err_text(err));
 	else
 		status = ctl_run_confirmed(ctl, line);
 	admin_client_close(&ctl->client);

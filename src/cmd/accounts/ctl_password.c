@@ -15,12 +15,6 @@
 #include "base/text/unicode.h"
 #include "cmd/ctl.h"
 
-static bool no_password(const char *why)
-{
-	fprintf(stderr, "murderctl: %s\n", why);
-	return false;
-}
-
 /* Never takes a part of the line: that would be another password. */
 static bool read_line(char *line)
 {
@@ -29,24 +23,22 @@ static bool read_line(char *line)
 
 	while ((c = getchar()) != EOF && c != '\n') {
 		if (len == CTL_PASSWORD_SIZE - 1)
-			return no_password(
-				"the password is too long: the limit "
-				"is 1024 bytes");
+			return tell("the password is too long: the limit "
+				    "is 1024 bytes");
 		line[len++] = (char)c;
 	}
 	if (c == EOF && len == 0)
-		return no_password("no password was given");
+		return tell("no password was given");
 	if (len > 0 && line[len - 1] == '\r')
 		len--;
 	line[len] = '\0';
 	if (strlen(line) < len)
-		return no_password("the password contains a NUL byte; if it is "
-				   "UTF-16, convert it to UTF-8");
+		return tell("the password contains a NUL byte; if it is "
+			    "UTF-16, convert it to UTF-8");
 	if (!utf8_valid(slice_of(line, len)))
-		return no_password(
-			"the password is not UTF-8; if it is Latin-1, "
-			"convert it with `iconv -f latin1 -t utf-8`");
-	return len > 0 || no_password("the password is empty");
+		return tell("the password is not UTF-8; if it is Latin-1, "
+			    "convert it with `iconv -f latin1 -t utf-8`");
+	return len > 0 || tell("the password is empty");
 }
 
 /* ---- the terminal ---- */
@@ -90,9 +82,8 @@ static bool ask(char *password, bool twice)
 	ok = read_line(password);
 	if (ok && twice) {
 		fprintf(stderr, "\nAgain: ");
-		ok = read_line(again) &&
-		     (strcmp(password, again) == 0 ||
-		      no_password("the passwords do not match"));
+		ok = read_line(again) && (strcmp(password, again) == 0 ||
+					  tell("the passwords do not match"));
 		secret_wipe(again, sizeof(again));
 	}
 	fprintf(stderr, "\n");

@@ -95,8 +95,8 @@ static void print_missing(const json_t *result, const char *consequence)
 
 	(void)fflush(stdout);
 	FIELD_EACH (json_object_get(result, "missing"), node)
-		fprintf(stderr, "murderctl: node %s does not answer: %s\n",
-			ctl_text(node, "node"), consequence);
+		(void)tell("node %s does not answer: %s",
+			   ctl_text(node, "node"), consequence);
 }
 
 static void print_sessions(const json_t *result, uint64_t count)

@@ -62,17 +62,10 @@ static void report(struct import *import, json_t *line)
 	if (import->ctl->json)
 		return;
 	ctl_end_progress(import->ctl);
-	fprintf(stderr, "%s:%" PRIu64 ": ", import->path,
-		ctl_number(line, "line"));
-	if (*ctl_text(line, "user")) {
-		ctl_printable_put(slice_str(ctl_text(line, "user")), stderr);
-		fputs(": ", stderr);
-	}
-	fputs(is_bad ? "" : "skipped: ", stderr);
-	ctl_printable_put(
-		slice_str(ctl_text(line, is_bad ? "error" : "skipped")),
-		stderr);
-	fputc('\n', stderr);
+	fprintf(stderr, "%s:", import->path);
+	ctl_show_on(stderr, line,
+		    "{#line}: {if user}{user}: {end}"
+		    "{if has:error}{error}{else}skipped: {skipped}{end}\n");
 }
 
 static void name_if_replaced(const struct import *import, const json_t *line,
@@ -82,9 +75,7 @@ static void name_if_replaced(const struct import *import, const json_t *line,
 	    !field_is(result, "done", "updated"))
 		return;
 	ctl_end_progress(import->ctl);
-	fputs("would update ", stdout);
-	ctl_printable_put(slice_str(ctl_text(line, "user")), stdout);
-	putchar('\n');
+	ctl_show(line, "would update {user}\n");
 }
 
 static void take_results(struct import *import, const json_t *results)
@@ -235,47 +226,24 @@ static enum ctl_status send_lines(struct import *import)
 
 /* ---- the command ---- */
 
-static void print_part(const json_t *result, const char *key, const char *one,
-		       const char *many)
-{
-	if (ctl_number(result, key) == 0)
-		return;
-	fputs(", ", stdout);
-	ctl_print_count(ctl_number(result, key), one, many);
-}
-
-static void print_remark(const json_t *result, const char *key,
-			 const char *text)
-{
-	if (ctl_number(result, key) == 0)
-		return;
-	ctl_print_count(ctl_number(result, key), "line has", "lines have");
-	printf(" %s.\n", text);
-}
+static const char counts[] =
+	"{#added|user|users} added"
+	"{if updated}, {#updated} updated{end}"
+	"{if existing}, {#existing|exists|exist} already{end}"
+	"{if skipped}, {#skipped|line|lines} skipped{end}"
+	"{if bad}, {#bad|bad line|bad lines}{end}.\n"
+	"{if without_password}{#without_password|line has|lines have} no "
+	"password: such users need LDAP, PAM or OAuth to log in.\n{end}"
+	"{if no_login}{#no_login|line has|lines have} a lock: such users get "
+	"mail, but cannot log in.\n{end}"
+	"{if disabled}{#disabled|line has|lines have} a disabled account: mail "
+	"for such users bounces.\n{end}";
 
 static void print_result(const struct import *import)
 {
-	const json_t *result = import->result;
-
-	if (import->ctl->json) {
-		ctl_print_result(import->ctl, result, ctl_print_nothing);
-		return;
-	}
-	if (import->line->options[OPT_DRY_RUN])
+	if (import->line->options[OPT_DRY_RUN] && !import->ctl->json)
 		fputs("Dry run, nothing was changed: ", stdout);
-	ctl_show(result, "{#added|user|users} added");
-	print_part(result, "updated", "updated", "updated");
-	print_part(result, "existing", "exists already", "exist already");
-	print_part(result, "skipped", "line skipped", "lines skipped");
-	print_part(result, "bad", "bad line", "bad lines");
-	fputs(".\n", stdout);
-	print_remark(
-		result, "without_password",
-		"no password: such users need LDAP, PAM or OAuth to log in");
-	print_remark(result, "no_login",
-		     "a lock: such users get mail, but cannot log in");
-	print_remark(result, "disabled",
-		     "a disabled account: mail for such users bounces");
+	ctl_show_result(import->ctl, import->result, counts);
 }
 
 const char *ctl_read_user_file(const char *path, struct buf *bytes,
@@ -301,9 +269,7 @@ static bool parse_format(const char *text, enum user_file_format *format_r)
 		if (slice_eq_nocase(slice_str(text), slice_str(names[i])))
 			*format_r = (enum user_file_format)i;
 	if (text && *format_r == USER_FILE_AUTO)
-		fputs("murderctl: --format needs passwd-file, shadow, csv or "
-		      "pipe\n",
-		      stderr);
+		(void)tell("--format needs passwd-file, shadow, csv or pipe");
 	return !text || *format_r != USER_FILE_AUTO;
 }
 
@@ -311,10 +277,10 @@ static void print_ignored(const struct import *import)
 {
 	if (import->file.ignored.len == 0)
 		return;
-	fprintf(stderr, "%s: ignoring the %s: ", import->path,
-		import->file.format == USER_FILE_CSV ? "columns" : "fields");
-	ctl_printable_put(buf_slice(&import->file.ignored), stderr);
-	fputc('\n', stderr);
+	ctl_put_line(stderr, "%s: ignoring the %s: %.*s", import->path,
+		     import->file.format == USER_FILE_CSV ? "columns"
+							  : "fields",
+		     SLICE_FMT(buf_slice(&import->file.ignored)));
 }
 
 static void print_guesses(const struct import *import)
@@ -395,7 +361,7 @@ enum ctl_status ctl_run_user_import(struct ctl *ctl,
 		why = user_file_open(&import.file, buf_slice(&bytes), &options);
 	secret_fini(&bytes);
 	if (why)
-		fprintf(stderr, "murderctl: %s: %s\n", import.path, why);
+		(void)tell("%s: %s", import.path, why);
 	else
 		status = run(&import);
 	user_file_close(&import.file);

@@ -353,11 +353,9 @@ bool export_sync(const char *top)
 
 static void print_report(const json_t *result)
 {
-	fputs("exported ", stdout);
-	tell_counts(result);
-	if (field_number(result, "scripts") > 0)
-		ctl_show(result, ", {#scripts|Sieve script|Sieve scripts}");
-	putchar('\n');
+	ctl_show(result,
+		 "exported " TELL_COUNTS
+		 "{if scripts}, {#scripts|Sieve script|Sieve scripts}{end}\n");
 	export_print_omissions(result);
 }
 

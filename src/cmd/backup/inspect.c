@@ -36,6 +36,14 @@ static json_t *describe(struct archive *archive, const char *name)
 	return item;
 }
 
+static const char contents[] =
+	"{if damaged}damaged{else}" TELL_COUNTS
+	"{if lost} (lacks {#lost|message|messages}){end}"
+	"{if unread} (incomplete: a group was down)"
+	"{elif deferred} (incomplete: the object store was down)"
+	"{elif !settled} (may be incomplete){end}"
+	"{?forked| (another history)}; wrote {size:written}{end}\n";
+
 static void print_item(const json_t *item)
 {
 	struct buf time = { 0 };
@@ -47,22 +55,7 @@ static void print_item(const json_t *item)
 	if (field_flag(item, "misdated"))
 		printf("(stored at %s) ", buf_cstr(&time));
 	buf_fini(&time);
-	if (field_flag(item, "damaged")) {
-		puts("damaged");
-		return;
-	}
-	tell_counts(item);
-	if (field_number(item, "lost") > 0)
-		ctl_show(item, " (lacks {#lost|message)|messages)}");
-	if (field_number(item, "unread") > 0)
-		fputs(" (incomplete: a group was down)", stdout);
-	else if (field_number(item, "deferred") > 0)
-		fputs(" (incomplete: the object store was down)", stdout);
-	else if (!field_flag(item, "settled"))
-		fputs(" (may be incomplete)", stdout);
-	if (field_flag(item, "forked"))
-		fputs(" (another history)", stdout);
-	ctl_print_size("; wrote ", field_number(item, "written"), "\n");
+	ctl_show(item, contents);
 }
 
 enum ctl_status ctl_run_backup_list(struct ctl *ctl,
@@ -201,31 +194,15 @@ static bool verify_snapshots(struct check *check, json_t *result)
 	return json_array_size(bad) == 0;
 }
 
-static void print_verdict(const json_t *result)
-{
-	const json_t *intact = json_object_get(result, "intact");
-	const json_t *damaged = json_object_get(result, "damaged");
-	const json_t *name;
-
-	FIELD_EACH (json_object_get(result, "incomplete"), name)
-		printf("%s  may lack messages: its backup ended with an "
-		       "error\n",
-		       json_string_value(name));
-	if (field_flag(result, "ok")) {
-		fputs("the backup is intact: ", stdout);
-		ctl_print_count(json_array_size(intact), "snapshot",
-				"snapshots");
-		ctl_print_size(", ", field_number(result, "bytes"), "\n");
-		return;
-	}
-	puts("the backup is damaged or incomplete");
-	FIELD_EACH (json_object_get(result, "missing"), name)
-		printf("%s  missing\n", json_string_value(name));
-	FIELD_EACH (damaged, name)
-		printf("%s  damaged\n", json_string_value(name));
-	FIELD_EACH (intact, name)
-		printf("%s  can be restored\n", json_string_value(name));
-}
+static const char verdict[] =
+	"{each incomplete}"
+	"{value}  may lack messages: its backup ended with an error\n{end}"
+	"{if ok}the backup is intact: {#intact|snapshot|snapshots}, "
+	"{size:bytes}\n"
+	"{else}the backup is damaged or incomplete\n"
+	"{each missing}{value}  missing\n{end}"
+	"{each damaged}{value}  damaged\n{end}"
+	"{each intact}{value}  can be restored\n{end}{end}";
 
 /* The files that no snapshot needs for a restore. */
 static bool verify_records(struct archive *archive, json_t *result)
@@ -291,7 +268,7 @@ static bool verify(const struct ctl *ctl, struct archive *archive)
 	else
 		spread_damage(ctl, archive, result, packs);
 	json_decref(packs);
-	ctl_print_result(ctl, result, print_verdict);
+	ctl_show_result(ctl, result, verdict);
 	json_decref(result);
 	return good;
 }

@@ -585,34 +585,28 @@ static bool prune_packs(struct prune *prune)
 
 /* ---- the command ---- */
 
+#define KEPT "{#kept|snapshot stays|snapshots stay}"
+
 static void report(const struct prune *prune)
 {
 	size_t count = json_array_size(prune->archive.snapshots);
 	json_t *dropped = json_array();
-	json_t *result = json_pack("{s:o, s:I, s:I}", "dropped", dropped,
-				   "kept", (json_int_t)(count - prune->dropped),
-				   "freed", (json_int_t)prune->freed);
+	json_t *result = FIELDS("dropped", dropped, "kept",
+				count - prune->dropped, "freed", prune->freed);
 
 	if (prune->put_off > 0)
 		field_set(result, "packs_left", json_integer(prune->put_off));
 	ctl_end_progress(prune->ctl);
-	for (size_t i = 0; i < prune->dropped; i++) {
-		const char *name = archive_name(&prune->archive, i);
-
-		json_array_append_new(dropped, json_string(name));
-		if (!prune->ctl->json)
-			printf("%s %s\n", prune->dry ? "would drop" : "dropped",
-			       name);
-	}
-	if (prune->ctl->json) {
+	for (size_t i = 0; i < prune->dropped; i++)
+		field_append(dropped, archive_name(&prune->archive, i));
+	if (prune->ctl->json)
 		ctl_print_json(result);
-	} else {
-		ctl_print_count(count - prune->dropped, "snapshot stays",
-				"snapshots stay");
-		ctl_print_size(prune->dry ? "; would free about "
-					  : "; freed about ",
-			       prune->freed, "\n");
-	}
+	else if (prune->dry)
+		ctl_show(result, "{each dropped}would drop {value}\n{end}" KEPT
+				 "; would free about {size:freed}\n");
+	else
+		ctl_show(result, "{each dropped}dropped {value}\n{end}" KEPT
+				 "; freed about {size:freed}\n");
 	json_decref(result);
 }
 

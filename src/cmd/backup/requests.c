@@ -261,9 +261,8 @@ enum err request_tree(struct ctl *ctl, const char *root, const char *user,
 static json_t *range_args(const char *what, uint64_t mailbox,
 			  struct uid_range range)
 {
-	return json_pack("{s:s, s:I, s:I, s:I}", "what", what, "mailbox",
-			 (json_int_t)mailbox, "first", (json_int_t)range.first,
-			 "last", (json_int_t)range.last);
+	return FIELDS("what", what, "mailbox", mailbox, "first", range.first,
+		      "last", range.last);
 }
 
 json_t *request_state_args(uint64_t mailbox, struct uid_range range,
@@ -360,8 +359,8 @@ json_t *request_piece(const struct row *row, uint64_t offset, uint64_t len)
 
 json_t *request_bodies_args(uint64_t mailbox, json_t *pieces, bool defers)
 {
-	json_t *args = json_pack("{s:s, s:I, s:o}", "what", "bodies", "mailbox",
-				 (json_int_t)mailbox, "pieces", pieces);
+	json_t *args =
+		FIELDS("what", "bodies", "mailbox", mailbox, "pieces", pieces);
 
 	field_mark(args, "defer", defers);
 	return args;

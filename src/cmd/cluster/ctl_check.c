@@ -80,28 +80,25 @@ static void judge_health(struct check *check, const json_t *health)
 /* The verdict has named it: this node's troubles come first. */
 static void judge_troubles(struct check *check, const json_t *status)
 {
-	const json_t *troubles = json_object_get(status, "troubles");
+	const json_t *trouble;
 
-	for (size_t i = 0; i < json_array_size(troubles); i++) {
-		const json_t *trouble = json_array_get(troubles, i);
-
+	FIELD_EACH (json_object_get(status, "troubles"), trouble)
 		if (ctl_number(trouble, "node") == ctl_number(status, "node") &&
 		    trouble_kind_of(slice_str(ctl_text(trouble, "kind")))
 			    ->is_critical)
 			check->level = LEVEL_CRITICAL;
-	}
 }
 
 static void judge_data(struct check *check, const json_t *status)
 {
-	const json_t *groups = json_object_get(status, "groups");
+	const json_t *group;
 	uint64_t damaged =
 		ctl_number(json_object_get(status, "bodies"), "damaged");
 	uint64_t stuck = 0;
 
-	for (size_t i = 0; i < json_array_size(groups); i++) {
-		damaged += ctl_number(json_array_get(groups, i), "damaged");
-		stuck += ctl_number(json_array_get(groups, i), "claims_long");
+	FIELD_EACH (json_object_get(status, "groups"), group) {
+		damaged += ctl_number(group, "damaged");
+		stuck += ctl_number(group, "claims_long");
 	}
 	if (damaged)
 		note(check, LEVEL_WARNING,

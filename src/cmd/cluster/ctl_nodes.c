@@ -29,9 +29,8 @@ enum ctl_status ctl_run_node_list(struct ctl *ctl,
 	if (status != CTL_DONE)
 		return status;
 	if (json_array_size(members) == 0) {
-		fputs("murderctl: this node knows of no members; see "
-		      "`murderctl status`\n",
-		      stderr);
+		(void)tell("this node knows of no members; see `murderctl "
+			   "status`");
 		status = CTL_NOT_DONE;
 	} else if (ctl->json) {
 		json_t *list = json_pack("{s:O}", "members", members);

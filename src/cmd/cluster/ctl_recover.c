@@ -23,17 +23,12 @@
 /* Has each node that counts as alive reported in the last `ms`? */
 static bool all_reported(const json_t *look, uint64_t ms)
 {
-	const json_t *groups = json_object_get(look, "groups");
+	const json_t *group, *replica;
 
-	for (size_t g = 0; g < json_array_size(groups); g++) {
-		const json_t *replicas =
-			json_object_get(json_array_get(groups, g), "replicas");
-
-		for (size_t r = 0; r < json_array_size(replicas); r++)
-			if (ctl_number(json_array_get(replicas, r),
-				       "silent_ms") > ms)
+	FIELD_EACH (json_object_get(look, "groups"), group)
+		FIELD_EACH (json_object_get(group, "replicas"), replica)
+			if (ctl_number(replica, "silent_ms") > ms)
 				return false;
-	}
 	return true;
 }
 
@@ -156,9 +151,8 @@ static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
 	enum ctl_status status = take_look(ctl, &look);
 
 	if (json_is_null(json_object_get(look, "remote"))) {
-		fprintf(stderr,
-			"murderctl: recover: the directory cannot be read, so "
-			"the groups of other nodes were not checked\n");
+		(void)tell("recover: the directory cannot be read, so the "
+			   "groups of other nodes were not checked");
 		status = CTL_NOT_DONE;
 	}
 	*all_r = status == CTL_DONE;
@@ -202,7 +196,7 @@ static enum ctl_status recover(struct ctl *ctl, const json_t *look)
 
 static enum ctl_status refuse(const char *why)
 {
-	fprintf(stderr, "murderctl: recover: %s\n", why);
+	(void)tell("recover: %s", why);
 	return CTL_NOT_DONE;
 }
 

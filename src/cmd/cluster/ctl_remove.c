@@ -52,15 +52,12 @@ static void print_loss(const json_t *look, const char *name, bool list)
 	}
 	if (list)
 		print_mailboxes(look);
-	if (ctl_number(look, "unasked"))
-		ctl_show(look,
-			 "{#unasked} more bodies could not be checked: the "
-			 "nodes that may store them are unreachable.\n");
-	FIELD_EACH (json_object_get(look, "elsewhere"), group)
-		ctl_show(group,
-			 "Messages in group {#group} may also lose their "
-			 "bodies: run `murderctl node remove --list` on "
-			 "{node} to check.\n");
+	ctl_show(look,
+		 "{if unasked}{#unasked} more bodies could not be checked: the "
+		 "nodes that may store them are unreachable.\n{end}"
+		 "{each elsewhere}Messages in group {#group} may also lose "
+		 "their bodies: run `murderctl node remove --list` on {node} "
+		 "to check.\n{end}");
 	FIELD_EACH (json_object_get(look, "dissolved"), group)
 		printf("Only %s has group %" JSON_INTEGER_FORMAT
 		       ", which has no mailboxes. Outgoing mail that its "
@@ -87,7 +84,7 @@ static bool is_meant(const char *name)
 static void print_refusal(const char *name, bool was_asked)
 {
 	if (was_asked)
-		fprintf(stderr, "murderctl: remove: nothing was done\n");
+		(void)tell("remove: nothing was done");
 	else
 		fprintf(stderr,
 			"murderctl: remove: nothing was done. Start %s again "
@@ -101,16 +98,14 @@ static void print_refusal(const char *name, bool was_asked)
 static enum ctl_status remove_node(struct ctl *ctl, const char *name,
 				   const json_t *look)
 {
-	const json_t *elsewhere = json_object_get(look, "elsewhere");
-	json_t *args =
-		json_pack("{s:s, s:{s:I, s:I, s:I}}", "name", name, "agreed",
-			  "messages", (json_int_t)ctl_number(look, "messages"),
-			  "unasked", (json_int_t)ctl_number(look, "unasked"),
-			  "elsewhere", (json_int_t)json_array_size(elsewhere));
+	json_t *agreed = FIELDS("messages", ctl_number(look, "messages"),
+				"unasked", ctl_number(look, "unasked"),
+				"elsewhere", field_length(look, "elsewhere"));
 	enum ctl_status status;
 	json_t *result;
 
-	status = ctl_call(ctl, "node.remove", args, &result);
+	status = ctl_call(ctl, "node.remove",
+			  FIELDS("name", name, "agreed", agreed), &result);
 	if (status != CTL_DONE)
 		return status;
 	if (ctl->json)
@@ -171,10 +166,8 @@ enum ctl_status ctl_run_remove(struct ctl *ctl,
 	enum ctl_status status;
 	json_t *look;
 
-	if (!args) {
-		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", name);
-		return CTL_USAGE;
-	}
+	if (!args)
+		return ctl_misuse("\"%s\" is not UTF-8", name);
 	status = ctl_call(ctl, "node.remove.look", args, &look);
 	if (status != CTL_DONE)
 		return status;

@@ -2,6 +2,7 @@
  * `murderctl status`: the page that the daemon writes of the whole cluster, and
  * below it what concerns the node that was asked.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
@@ -102,19 +103,16 @@ static void print_refused_copies(const json_t *copies)
 {
 	const json_t *copy;
 
-	for (size_t i = 0; (copy = json_array_get(copies, i)); i++) {
-		bool is_former = field_flag(copy, "former");
+	FIELD_EACH (copies, copy) {
+		uint64_t minutes = ctl_number(copy, "age_ms") / 60000;
 
-		printf("%s of %s was started at %s ",
-		       is_former ? "the former data directory" : "a copy",
-		       ctl_text(copy, "name"), ctl_text(copy, "host"));
-		ctl_print_count(ctl_number(copy, "age_ms") / 60000, "minute",
-				"minutes");
-		printf(" ago, and was refused\n");
-		if (is_former)
-			printf("  a moved or copied one has taken its place; "
-			       "if that is a test copy, stop it and start the "
-			       "former one again\n");
+		ctl_show(copy, "{?former|the former data directory|a copy} of "
+			       "{name} was started at {host} ");
+		printf("%" PRIu64 " minute%s ago, and was refused\n", minutes,
+		       minutes == 1 ? "" : "s");
+		ctl_show(copy, "{?former|  a moved or copied one has taken its "
+			       "place; if that is a test copy, stop it and "
+			       "start the former one again\n}");
 	}
 }
 

@@ -186,9 +186,7 @@ bool ctl_confirm(const struct ctl *ctl, const char *fmt, ...)
 	(void)fflush(stdout);
 	agreed = ctl_ask(ctl, buf_cstr(&question));
 	if (!agreed)
-		fputs("murderctl: nothing was changed; answer yes, or use "
-		      "--yes\n",
-		      stderr);
+		(void)tell("nothing was changed; answer yes, or use --yes");
 	buf_fini(&question);
 	return agreed;
 }
@@ -242,7 +240,7 @@ static enum ctl_status run_for_real(struct ctl *ctl,
 	/* The daemon closes the connection after a refusal. */
 	if (line->command->local || ctl_reconnect(ctl) == ERR_NONE)
 		return line->command->run(ctl, line);
-	fputs("murderctl: murderd has stopped; nothing was changed\n", stderr);
+	(void)tell("murderd has stopped; nothing was changed");
 	return CTL_NOT_DONE;
 }
 

@@ -38,10 +38,9 @@ static int copy_of(int from, const char *name)
 
 	if (error == 0)
 		return copy;
-	fprintf(stderr,
-		"murderctl: cannot keep %s for a second reading: %s; give a "
-		"file, or use --yes\n",
-		name, strerror(error));
+	(void)tell("cannot keep %s for a second reading: %s; give a file, or "
+		   "use --yes",
+		   name, strerror(error));
 	if (copy >= 0)
 		(void)close(copy);
 	return -1;

@@ -91,8 +91,7 @@ void cutover_progress(const struct cutover *run, const char *fmt, ...)
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
 	ctl_end_progress(run->ctl);
-	ctl_printable_put(buf_slice(&text), stderr);
-	(void)fputc('\n', stderr);
+	ctl_put_line(stderr, "%s", buf_cstr(&text));
 	buf_fini(&text);
 }
 
@@ -124,31 +123,10 @@ static void complete_next(struct cutover *run)
 	buf_fini(&next);
 }
 
-static void print_line(const char *indent, struct slice text)
-{
-	(void)fputs(indent, stdout);
-	ctl_printable_put(text, stdout);
-	(void)putchar('\n');
-}
-
-static void print_instructions(const struct cutover *run)
-{
-	const json_t *instruction;
-	const json_t *line;
-
-	FIELD_EACH (run->instructions, instruction) {
-		const json_t *lines = json_object_get(instruction, "lines");
-
-		print_line("\n", slice_str(ctl_text(instruction, "text")));
-		FIELD_EACH (lines, line)
-			print_line("    ", field_slice(line));
-	}
-}
-
 static void print_text(const struct cutover *run,
 		       const struct step_results *results, const json_t *kinds)
 {
-	const json_t *warning;
+	const json_t *warning, *instruction;
 
 	migrate_summary_print(kinds);
 	FIELD_EACH (run->warnings, warning)
@@ -159,13 +137,17 @@ static void print_text(const struct cutover *run,
 
 		printf("%2zu. %-15s %-*s", i + 1, steps[i].title, *text ? 9 : 0,
 		       states[results->states[i]].title);
-		print_line("", slice_str(text));
+		ctl_put_line(stdout, "%s", text);
 	}
-	print_instructions(run);
+	FIELD_EACH (run->instructions, instruction)
+		ctl_show(instruction,
+			 "\n{text}\n{each lines}    {value}\n{end}");
 	if (results->is_finished)
 		puts("\nThe move is finished. The cluster uses no old server.");
-	if (run->next)
-		print_line("\nThen run:\n    ", slice_str(run->next));
+	if (run->next) {
+		puts("\nThen run:");
+		ctl_put_line(stdout, "    %s", run->next);
+	}
 }
 
 static void print_json(struct cutover *run, const struct step_results *results,
@@ -189,18 +171,6 @@ static void print_json(struct cutover *run, const struct step_results *results,
 
 /* ---- the run ---- */
 
-/* It also deletes the notes that `backend remove` has left. */
-static bool end_without_backend(struct cutover *run)
-{
-	json_t *result;
-
-	if (cutover_is_dry(run))
-		return true;
-	result = cutover_request(run, "cutover.end", NULL);
-	json_decref(result);
-	return result != NULL;
-}
-
 static bool is_over(const struct cutover *run)
 {
 	return cutover_option(run, OPT_CUTOVER_NONE) ||
@@ -218,7 +188,9 @@ static bool run_steps(struct cutover *run, struct step_results *results)
 	if (!cutover_refresh(run))
 		return false;
 	is_ended = is_over(run);
-	if (is_ended && !end_without_backend(run))
+	/* That also deletes the notes that `backend remove` has left. */
+	if (is_ended && !cutover_is_dry(run) &&
+	    !cutover_do(run, "cutover.end", NULL))
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
 		enum cutover_state state = CUTOVER_LATER;
@@ -303,9 +275,7 @@ static bool options_agree(const struct ctl_invocation *line)
 	else if (users && strcmp(users, "-") == 0 && options[OPT_USER])
 		fault = "--user reads the password from standard input; give "
 			"--users a file, or give it in the next run";
-	if (fault)
-		(void)fprintf(stderr, "murderctl: %s\n", fault);
-	return !fault;
+	return !fault || tell("%s", fault);
 }
 
 enum ctl_status ctl_run_cutover(struct ctl *ctl,

@@ -101,6 +101,9 @@ void cutover_progress(const struct cutover *run, const char *fmt, ...)
 /* Takes over `args`. The caller frees the result. */
 json_t *cutover_request(struct cutover *run, const char *command, json_t *args);
 
+/* The same for a request whose result does not matter. */
+bool cutover_do(struct cutover *run, const char *command, json_t *args);
+
 /* Reads `state` and `backends` again. */
 must_use bool cutover_refresh(struct cutover *run);
 

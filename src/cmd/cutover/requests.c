@@ -59,6 +59,14 @@ json_t *cutover_request(struct cutover *run, const char *command, json_t *args)
 	return NULL;
 }
 
+bool cutover_do(struct cutover *run, const char *command, json_t *args)
+{
+	json_t *result = cutover_request(run, command, args);
+
+	json_decref(result);
+	return result != NULL;
+}
+
 bool cutover_refresh(struct cutover *run)
 {
 	json_t *state = cutover_request(run, "cutover.state", NULL);
@@ -84,17 +92,12 @@ const char *cutover_note(const struct cutover *run, const char *name)
 
 bool cutover_set_note(struct cutover *run, const char *name, const char *value)
 {
-	json_t *result;
-
 	if (strcmp(cutover_note(run, name), value) == 0)
 		return true;
-	if (!cutover_is_dry(run)) {
-		result = cutover_request(run, "cutover.note",
-					 FIELDS("name", name, "value", value));
-		if (!result)
-			return false;
-		json_decref(result);
-	}
+	if (!cutover_is_dry(run) &&
+	    !cutover_do(run, "cutover.note",
+			FIELDS("name", name, "value", value)))
+		return false;
 	field_set(json_object_get(run->state, "notes"), name, value);
 	return true;
 }

@@ -700,7 +700,6 @@ enum cutover_state cutover_remove_backends(struct cutover *run)
 {
 	enum cutover_state state = move_newest_users(run);
 	const json_t *backend;
-	json_t *result;
 
 	if (state != CUTOVER_DONE)
 		return cutover_say(run, state, "users: %s", run->text);
@@ -711,10 +710,8 @@ enum cutover_state cutover_remove_backends(struct cutover *run)
 	state = check_no_user_was_added(run);
 	if (state != CUTOVER_DONE)
 		return state;
-	result = cutover_request(run, "cutover.end", NULL);
-	if (!result)
+	if (!cutover_do(run, "cutover.end", NULL))
 		return cutover_fail(run);
-	json_decref(result);
 	run->next = NULL;
 	cutover_instruct(run, "Stop the old server. Keep its disks until the "
 			      "cluster has a backup.");

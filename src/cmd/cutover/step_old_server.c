@@ -91,7 +91,6 @@ static bool put_backend(struct cutover *run)
 	const json_t *backend = main_backend(run);
 	json_t *args = FIELDS("name", backend ? ctl_text(backend, "name")
 					      : BACKEND_NAME);
-	json_t *result;
 
 	for (size_t i = 0; i < ARRAY_LEN(backend_options); i++)
 		field_set(args, ctl_options[backend_options[i]].key,
@@ -108,10 +107,8 @@ static bool put_backend(struct cutover *run)
 		json_decref(args);
 		return false;
 	}
-	result = cutover_request(run, backend ? "backend.set" : "backend.add",
-				 args);
-	json_decref(result);
-	return result && cutover_refresh(run);
+	return cutover_do(run, backend ? "backend.set" : "backend.add", args) &&
+	       cutover_refresh(run);
 }
 
 /* The options that a backend lacks, for the protocols that any node serves. */

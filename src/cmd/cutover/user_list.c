@@ -63,7 +63,7 @@ bool cutover_read_users(struct cutover *run)
 	else if (!why && json_array_size(run->given) == 0)
 		why = "it lists no user; check the command that made it";
 	if (why)
-		(void)fprintf(stderr, "murderctl: --users %s: %s\n", path, why);
+		(void)tell("--users %s: %s", path, why);
 	buf_fini(&text);
 	return !why;
 }
@@ -248,11 +248,10 @@ void cutover_record_users(struct cutover *run)
 	FIELD_EACH_KEY (run->unrecorded, it) {
 		const char *name = json_object_iter_key(it);
 
-		json_decref(
-			cutover_request(run, "user.set",
-					FIELDS("name", name, "backend",
-					       ctl_text(run->unrecorded, name),
-					       "only-unknown", "yes")));
+		(void)cutover_do(run, "user.set",
+				 FIELDS("name", name, "backend",
+					ctl_text(run->unrecorded, name),
+					"only-unknown", "yes"));
 		if (++done % RECORDS_PER_PROGRESS == 0)
 			cutover_progress(run, "recorded %zu of %zu users", done,
 					 count);

@@ -30,11 +30,9 @@ struct dav_export {
 
 static void add_page(struct dav_export *e, const char *name, const json_t *page)
 {
-	const json_t *objects = json_object_get(page, "objects");
-	const json_t *unreadable = json_object_get(page, "unreadable");
+	const json_t *object;
 
-	for (size_t i = 0; i < json_array_size(objects); i++) {
-		const json_t *object = json_array_get(objects, i);
+	FIELD_EACH (json_object_get(page, "objects"), object) {
 		struct slice text =
 			slice_trim(utf8_skip_bom(field_slice(object)));
 
@@ -48,10 +46,9 @@ static void add_page(struct dav_export *e, const char *name, const json_t *page)
 		}
 		e->count++;
 	}
-	for (size_t i = 0; i < json_array_size(unreadable); i++)
-		e->incomplete =
-			!tell("%s: no node could read %s", name,
-			      json_string_value(json_array_get(unreadable, i)));
+	FIELD_EACH (json_object_get(page, "unreadable"), object)
+		e->incomplete = !tell("%s: no node could read %s", name,
+				      json_string_value(object));
 	progress_draw(e->ctl, 0, 0, e->objects + e->count, "objects");
 }
 
@@ -160,13 +157,8 @@ static bool write_kind(struct dav_export *e, enum dav_kind kind,
 
 static void print_report(const json_t *result)
 {
-	const json_t *row;
-
-	FIELD_EACH (json_object_get(result, "collections"), row) {
-		printf("%s ", ctl_text(row, "kind"));
-		ctl_printable_put(slice_str(ctl_text(row, "name")), stdout);
-		printf(": %" PRIu64 " exported\n", ctl_number(row, "objects"));
-	}
+	ctl_show(result,
+		 "{each collections}{kind} {name}: {#objects} exported\n{end}");
 	export_print_omissions(result);
 }
 
@@ -217,12 +209,10 @@ enum ctl_status ctl_run_export_any(struct ctl *ctl,
 	if (name == NULL &&
 	    (piped || ctl_dav_has_extension(slice_str(path), kind)))
 		name = "Default";
-	if (name != NULL && wanted[DAV_CALENDAR] && wanted[DAV_ADDRESSBOOK]) {
-		tell("a file holds either a calendar (.ics) or an address book "
-		     "(.vcf); for all of them use --format dav and a "
-		     "directory");
-		return CTL_USAGE;
-	}
+	if (name != NULL && wanted[DAV_CALENDAR] && wanted[DAV_ADDRESSBOOK])
+		return ctl_misuse("a file holds either a calendar (.ics) or an "
+				  "address book (.vcf); for all of them use "
+				  "--format dav and a directory");
 	e.rows = json_array();
 	good = name != NULL ? write_kind(&e, kind, name, path)
 			    : write_folder(&e, wanted, path);

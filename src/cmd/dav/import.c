@@ -225,31 +225,23 @@ static void walk(struct import *import, const struct source_file *file)
 
 static void print_report(const json_t *result)
 {
-	const json_t *rows = json_object_get(result, "collections");
-	bool dry_run = field_flag(result, "dry_run");
+	const json_t *row;
 
-	for (size_t i = 0; i < json_array_size(rows); i++) {
-		const json_t *row = json_array_get(rows, i);
-
-		printf("%s %s: %" PRIu64 " %s", ctl_text(row, "kind"),
-		       ctl_text(row, "name"), ctl_number(row, "imported"),
-		       dry_run ? "found" : "imported");
-		if (ctl_number(row, "updated") > 0)
-			ctl_show(row, ", {#updated} updated");
-		if (ctl_number(row, "present") > 0)
-			ctl_show(row, ", {#present} already there");
-		if (ctl_number(row, "different") > 0)
-			ctl_show(row, " ({#different} with other content)");
-		putchar('\n');
+	FIELD_EACH (json_object_get(result, "collections"), row) {
+		ctl_show(row, "{kind} {name}: {#imported} ");
+		ctl_show(result, "{?dry_run|found|imported}");
+		ctl_show(row, "{if updated}, {#updated} updated{end}"
+			      "{if present}, {#present} already there{end}"
+			      "{if different} ({#different} with other "
+			      "content){end}\n");
 	}
-	if (json_array_size(rows) == 0)
-		puts("no calendar objects or contacts were imported");
-	if (ctl_number(result, "ignored_files") > 0)
-		ctl_show(result,
-			 "{#ignored_files|other file was|other files were} "
-			 "ignored\n");
-	if (ctl_number(result, "skipped") > 0)
-		ctl_show(result, "{#skipped} skipped because of errors\n");
+	ctl_show(result,
+		 "{if !collections}"
+		 "no calendar objects or contacts were imported\n{end}"
+		 "{if ignored_files}"
+		 "{#ignored_files|other file was|other files were} "
+		 "ignored\n{end}"
+		 "{if skipped}{#skipped} skipped because of errors\n{end}");
 }
 
 static void report(const struct import *import)
@@ -265,9 +257,7 @@ static void report(const struct import *import)
 			   (json_int_t)import->ignored, "dry_run",
 			   import->line->options[OPT_DRY_RUN] != NULL);
 	ctl_end_progress(import->ctl);
-	if (!import->ctl->json)
-		print_report(result);
-	else if (import->status == CTL_DONE)
+	if (!import->ctl->json || import->status == CTL_DONE)
 		ctl_print_result(import->ctl, result, print_report);
 	json_decref(result);
 }

@@ -231,12 +231,10 @@ static void run(const struct migrate_collections *options, json_t *entry)
 	if (found)
 		dav_migrate_homes(&migration);
 	field_set(entry, "dav",
-		  json_pack("{s:s, s:I, s:I, s:I}", "outcome",
-			    outcome_of(&migration, found), "calendars",
-			    (json_int_t)migration.collections[DAV_CALENDAR],
-			    "addressbooks",
-			    (json_int_t)migration.collections[DAV_ADDRESSBOOK],
-			    "objects", (json_int_t)migration.objects));
+		  FIELDS("outcome", outcome_of(&migration, found), "calendars",
+			 migration.collections[DAV_CALENDAR], "addressbooks",
+			 migration.collections[DAV_ADDRESSBOOK], "objects",
+			 migration.objects));
 	disconnect(&migration);
 	io_http_free(&migration.remote.http);
 	arena_fini(&arena);
@@ -244,12 +242,9 @@ static void run(const struct migrate_collections *options, json_t *entry)
 
 static void print(const json_t *entry)
 {
-	const json_t *dav = json_object_get(entry, "dav");
-
-	ctl_printable_put(slice_str(ctl_text(entry, "name")), stdout);
-	ctl_show(dav, ": {#calendars|calendar|calendars} and "
-		      "{#addressbooks|address book|address books} with "
-		      "{#objects|entry|entries}: {outcome}\n");
+	ctl_show(entry, "{name}: {#dav.calendars|calendar|calendars} and "
+			"{#dav.addressbooks|address book|address books} with "
+			"{#dav.objects|entry|entries}: {dav.outcome}\n");
 }
 
 static const struct migrate_dav hooks = { prepare, run, print };

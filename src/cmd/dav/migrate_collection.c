@@ -102,8 +102,7 @@ static size_t count_extra(json_t *a, const json_t *b)
 {
 	size_t count = 0;
 
-	for (void *it = json_object_iter(a); it;
-	     it = json_object_iter_next(a, it))
+	FIELD_EACH_KEY (a, it)
 		count += json_object_get(b, json_object_iter_key(it)) == NULL;
 	return count;
 }

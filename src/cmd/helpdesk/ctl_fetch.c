@@ -34,7 +34,7 @@ static void end_message(struct output *output)
 			(void)unlink(buf_cstr(&output->path));
 	}
 	if (output->left > 0)
-		fputs("murderctl: that message was cut short\n", stderr);
+		(void)tell("that message was cut short");
 	output->failed |= !is_whole;
 }
 
@@ -60,25 +60,6 @@ static void begin_message(struct output *output, const json_t *item)
 	ctl_show_on(log, item, CTL_MAILBOX ", UID {#uid}\n");
 }
 
-/* A message must not drive the terminal. */
-static void show(struct slice text)
-{
-	size_t start = 0;
-
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t byte = text.data[i];
-
-		if (byte != '\r' && byte != '\n' && byte != '\t')
-			continue;
-		ctl_printable_put(slice_of(text.data + start, i - start),
-				  stdout);
-		if (byte != '\r')
-			putchar(byte);
-		start = i + 1;
-	}
-	ctl_printable_put(slice_from(text, start), stdout);
-}
-
 static void take_piece(void *state, const json_t *item)
 {
 	struct output *output = state;
@@ -92,7 +73,7 @@ static void take_piece(void *state, const json_t *item)
 	    bytes.len > 0) {
 		output->left -= bytes.len;
 		if (to == stdout && output->is_terminal)
-			show(buf_slice(&bytes));
+			ctl_put_text(buf_slice(&bytes), stdout);
 		else if (to)
 			(void)fwrite(bytes.data, 1, bytes.len, to);
 	}
@@ -102,7 +83,7 @@ static void take_piece(void *state, const json_t *item)
 static void report_none(const json_t *result unused_arg, uint64_t count)
 {
 	if (count == 0)
-		fputs("murderctl: no messages were found\n", stderr);
+		(void)tell("no messages were found");
 }
 
 enum ctl_status ctl_run_fetch(struct ctl *ctl,
@@ -116,11 +97,8 @@ enum ctl_status ctl_run_fetch(struct ctl *ctl,
 					     .end = report_none };
 	enum ctl_status status;
 
-	if (output.directory && ctl->json) {
-		fputs("murderctl: give either --output or --json, not both\n",
-		      stderr);
-		return CTL_USAGE;
-	}
+	if (output.directory && ctl->json)
+		return ctl_misuse("give either --output or --json, not both");
 	if (output.directory && !directory_make(output.directory))
 		return CTL_NOT_DONE;
 	status = ctl_helpdesk_read(ctl, line, &listing);

@@ -70,9 +70,8 @@ static json_t *args_of(const struct ctl_invocation *line)
 	json_t *args;
 
 	if (line->repeated) {
-		fprintf(stderr,
-			"murderctl: nothing was done; run the command once for "
-			"each --%s\n",
+		(void)tell(
+			"nothing was done; run the command once for each --%s",
 			line->repeated);
 		return NULL;
 	}
@@ -83,15 +82,14 @@ static json_t *args_of(const struct ctl_invocation *line)
 		    !(changes && line->count == 1 &&
 		      has_empty_string(line->args[i])))
 			continue;
-		fputs("murderctl: the search has an empty word, which would "
-		      "match every message\n",
-		      stderr);
+		(void)tell("the search has an empty word, which would match "
+			   "every message");
 		return NULL;
 	}
 	options.count = 0;
 	args = ctl_request_args(&options);
 	if (args && field_set(args, "query", query_of(line)) != 0) {
-		fputs("murderctl: the search is not UTF-8\n", stderr);
+		(void)tell("the search is not UTF-8");
 		json_decref(args);
 		return NULL;
 	}

@@ -63,10 +63,8 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 	uint64_t user_id;
 	struct plan plan;
 
-	if (mailbox && options->folder) {
-		(void)tell("--folder needs --user");
-		return CTL_USAGE;
-	}
+	if (mailbox && options->folder)
+		return ctl_misuse("--folder needs --user");
 	if (!is_text(mailbox) || !is_text(options->user) ||
 	    !is_text(options->folder) || !import_uidls_check(options))
 		return CTL_USAGE;

@@ -137,20 +137,17 @@ static void print_table(const json_t *result, bool dry_run)
 	ctl_show_table(result, "folders", columns);
 }
 
-static void print_total(const json_t *result, bool dry_run)
+static void print_total(const json_t *result)
 {
-	uint64_t empty = ctl_number(result, "empty");
-	uint64_t others = ctl_number(result, "skipped") - empty;
+	uint64_t others =
+		ctl_number(result, "skipped") - ctl_number(result, "empty");
 
-	ctl_print_count(ctl_number(result, "messages"), "message", "messages");
-	printf(dry_run ? " would be imported" : " imported");
-	if (ctl_number(result, "mailboxes") > 1)
-		ctl_show(result, " into {#mailboxes} mailboxes");
-	if (ctl_number(result, "present"))
-		ctl_show(result, ", {#present} already there");
-	if (empty)
-		printf(", %" PRIu64 " empty %s left out", empty,
-		       empty == 1 ? "one" : "ones");
+	ctl_show(result,
+		 "{#messages|message|messages} "
+		 "{?dry_run|would be }imported"
+		 "{if mailboxes>1} into {#mailboxes} mailboxes{end}"
+		 "{if present}, {#present} already there{end}"
+		 "{if empty}, {#empty|empty one|empty ones} left out{end}");
 	if (others)
 		printf(", %" PRIu64 " skipped", others);
 	printf("\n");
@@ -199,11 +196,11 @@ void import_report(const struct plan *plan)
 	json_t *result = result_json(plan);
 
 	if (plan->ctl->json) {
-		ctl_print_result(plan->ctl, result, ctl_print_nothing);
+		ctl_print_marked(plan->ctl, result);
 	} else {
 		print_warnings(result);
 		print_table(result, plan->options->dry_run);
-		print_total(result, plan->options->dry_run);
+		print_total(result);
 	}
 	json_decref(result);
 }

@@ -39,7 +39,8 @@ bool ctl_add_ca(json_t *args, const char *path)
 	if (value)
 		field_set(args, "ca", value);
 	else
-		fprintf(stderr, "murderctl: --ca %s: %s\n", path,
+		(void)tell(
+			"--ca %s: %s", path,
 			fault.errnum
 				? fault.why
 				: "the file has no certificate in PEM format");

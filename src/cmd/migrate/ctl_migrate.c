@@ -24,13 +24,22 @@
 #define JOBS_MAX 32 /* half of ADMIN_CONNECTIONS_MAX */
 #define NAME_LINE_MAX 1024
 
-struct job {
+struct tree_job {
 	struct admin_client client;
 	json_t *entry;    /* its part of the result; NULL: the job is free */
 	json_t *progress; /* the newest; may be NULL */
 };
 
+enum mode {
+	MODE_USERS,
+	MODE_SHARED,
+	MODE_ASSIGN,
+	MODE_VERIFY,
+	MODE_LATE /* fetches late mail */
+};
+
 struct run {
+	enum mode mode;
 	struct ctl *ctl;
 	const struct ctl_invocation *line;
 	json_t *users; /* names in the order given, each under a unique key */
@@ -40,16 +49,13 @@ struct run {
 	const struct migrate_dav *dav; /* NULL: the command has no --dav */
 	struct migrate_collections collections;
 	json_t *await_dav; /* entries whose mail is done */
-	struct job jobs[JOBS_MAX];
+	struct tree_job jobs[JOBS_MAX];
 	size_t job_count;
 	size_t running;
 	size_t finished;
 	size_t failed;
 	size_t unknown;
 	size_t absent; /* verify: users whom the old server lacks */
-	bool verifies;
-	bool assigns;
-	bool fetches; /* late mail */
 	size_t assigned;
 	uint64_t fetched; /* messages */
 	struct migrate_summary summary;
@@ -69,20 +75,13 @@ static size_t total_of(const struct run *run)
 
 /* ---- output ---- */
 
-static void put(const char *text, FILE *to)
-{
-	ctl_printable_put(slice_str(text), to);
-}
-
 static void warn_once(struct run *run, const char *subject, const char *text)
 {
 	struct buf line = { 0 };
 
 	buf_printf(&line, "%s: warning: %s", subject, text);
-	if (slice_set_add(&run->warnings, buf_slice(&line))) {
-		ctl_printable_put(buf_slice(&line), stderr);
-		(void)fputc('\n', stderr);
-	}
+	if (slice_set_add(&run->warnings, buf_slice(&line)))
+		ctl_put_line(stderr, "%s", buf_cstr(&line));
 	buf_fini(&line);
 }
 
@@ -94,55 +93,32 @@ static void print_findings(struct run *run, const json_t *entry, size_t first)
 		const json_t *finding = json_array_get(findings, i);
 		const char *folder = ctl_text(finding, "folder");
 
-		if (json_object_get(finding, "site_wide")) {
+		if (json_object_get(finding, "site_wide"))
 			warn_once(run, ctl_text(entry, "from"),
 				  ctl_text(finding, "text"));
-			continue;
-		}
-		put(*folder ? folder : ctl_text(entry, "name"), stderr);
-		(void)fputs(field_flag(finding, "loss") ? ": error: "
-							: ": warning: ",
-			    stderr);
-		put(ctl_text(finding, "text"), stderr);
-		(void)fputc('\n', stderr);
+		else
+			ctl_put_line(stderr, "%s: %s: %s",
+				     *folder ? folder : ctl_text(entry, "name"),
+				     field_flag(finding, "loss") ? "error"
+								 : "warning",
+				     ctl_text(finding, "text"));
 	}
 }
 
-static void print_success(const json_t *entry, const char *outcome)
-{
-	put(ctl_text(entry, "name"), stdout);
-	if (strcmp(outcome, "local") == 0) {
-		printf(": already in this cluster\n");
-		return;
-	}
-	if (strcmp(outcome, "assigned") == 0) {
-		printf(": served by %s\n", ctl_text(entry, "from"));
-		return;
-	}
-	printf(": %s ",
-	       strcmp(outcome, "switched") == 0 ? "migrated" : "would migrate");
-	ctl_show(entry, "{#messages|message|messages} ({size:bytes}) in "
-			"{#folders|folder|folders} from {from}");
-	if (strcmp(outcome, "switched") == 0)
-		ctl_show(entry, "; held for {#held_ms} ms");
-	printf("\n");
-}
+static const char migrated[] =
+	"{name}: "
+	"{if outcome=local}already in this cluster"
+	"{elif outcome=assigned}served by {from}"
+	"{else}{if outcome=switched}migrated{else}would migrate{end} "
+	"{#messages|message|messages} ({size:bytes}) in "
+	"{#folders|folder|folders} from {from}"
+	"{if outcome=switched}; held for {#held_ms} ms{end}{end}\n";
 
-static void print_verified(const json_t *entry, const char *outcome)
-{
-	put(ctl_text(entry, "name"), stdout);
-	if (strcmp(outcome, "absent") == 0) {
-		ctl_show(entry,
-			 ": not compared; {from} refuses the login or has no "
-			 "such user\n");
-		return;
-	}
-	printf(": %s %s (",
-	       strcmp(outcome, "same") == 0 ? "the same as on" : "differs from",
-	       ctl_text(entry, "from"));
-	ctl_show(entry, "{#messages|message|messages} in "
-			"{#folders|folder|folders})\n");
-}
+static const char verified[] =
+	"{name}: {if outcome=absent}"
+	"not compared; {from} refuses the login or has no such user"
+	"{else}{if outcome=same}the same as on{else}differs from{end} {from} "
+	"({#messages|message|messages} in {#folders|folder|folders}){end}\n";
 
 /* Of many trees, only those that had late mail are listed. */
 static void print_fetched(const struct run *run, const json_t *entry)
@@ -155,10 +131,27 @@ static void print_fetched(const struct run *run, const json_t *entry)
 		ctl_show(entry, "{name}: no late mail on {from}\n");
 }
 
+/* They follow the name. */
+static const char *failure_words(const struct run *run, const json_t *entry)
+{
+	bool is_unknown = field_is(entry, "outcome", "unknown");
+
+	if (run->mode == MODE_LATE)
+		return ": cannot fetch all late mail";
+	if (run->mode == MODE_ASSIGN)
+		return is_unknown ? " may or may not be assigned; run the "
+				    "command again"
+				  : " is not assigned";
+	if (is_unknown)
+		return " may or may not be migrated; run the command again";
+	if (run->mode == MODE_VERIFY)
+		return " is not verified";
+	return has(run, OPT_DRY_RUN) ? " would not be migrated"
+				     : " is not migrated";
+}
+
 static void print_entry(struct run *run, const json_t *entry)
 {
-	const char *outcome = ctl_text(entry, "outcome");
-
 	ctl_end_progress(run->ctl);
 	print_findings(run, entry, 0);
 	if (json_object_get(entry, "skips_scripts"))
@@ -172,34 +165,17 @@ static void print_entry(struct run *run, const json_t *entry)
 	if (json_object_get(entry, "may_hide_folders"))
 		warn_once(run, ctl_text(entry, "from"),
 			  FINDING_HIDDEN_TEXT ": " FINDING_HIDDEN_CURE);
-	if (run->fetches)
+	if (run->mode == MODE_LATE)
 		print_fetched(run, entry);
 	if (json_object_get(entry, "text") == NULL) {
-		if (run->verifies)
-			print_verified(entry, outcome);
-		else if (!run->fetches)
-			print_success(entry, outcome);
+		if (run->mode != MODE_LATE)
+			ctl_show(entry, run->mode == MODE_VERIFY ? verified
+								 : migrated);
 		(void)fflush(stdout);
 		return;
 	}
-	(void)fputs("murderctl: ", stderr);
-	put(ctl_text(entry, "name"), stderr);
-	if (run->fetches)
-		(void)fputs(": cannot fetch all late mail: ", stderr);
-	else if (strcmp(outcome, "unknown") == 0)
-		(void)fprintf(stderr,
-			      " may or may not be %s; run the command again: ",
-			      run->assigns ? "assigned" : "migrated");
-	else if (run->assigns)
-		(void)fputs(" is not assigned: ", stderr);
-	else if (run->verifies)
-		(void)fputs(" is not verified: ", stderr);
-	else if (has(run, OPT_DRY_RUN))
-		(void)fputs(" would not be migrated: ", stderr);
-	else
-		(void)fputs(" is not migrated: ", stderr);
-	put(ctl_text(entry, "text"), stderr);
-	(void)fputc('\n', stderr);
+	(void)tell("%s%s: %s", ctl_text(entry, "name"),
+		   failure_words(run, entry), ctl_text(entry, "text"));
 }
 
 /* Each tree has an equal share of the bar. */
@@ -207,11 +183,11 @@ static void draw(const struct run *run)
 {
 	const uint64_t share = 1000;
 	uint64_t done = run->finished * share;
-	const struct job *shown = NULL;
+	const struct tree_job *shown = NULL;
 	struct buf text = { 0 };
 
 	for (size_t i = 0; i < run->job_count; i++) {
-		const struct job *job = &run->jobs[i];
+		const struct tree_job *job = &run->jobs[i];
 		uint64_t listed = ctl_number(job->progress, "listed");
 		uint64_t checked = ctl_number(job->progress, "checked");
 
@@ -257,7 +233,7 @@ static void count_entry(struct run *run, json_t *entry)
 		json_array_append(run->entries, entry);
 }
 
-static void end_job(struct run *run, struct job *job)
+static void end_job(struct run *run, struct tree_job *job)
 {
 	run->finished++;
 	run->running--;
@@ -273,7 +249,7 @@ static void end_job(struct run *run, struct job *job)
 	json_decref(job->entry);
 	json_decref(job->progress);
 	admin_client_close(&job->client);
-	*job = (struct job){ 0 };
+	*job = (struct tree_job){ 0 };
 }
 
 /* After all mail, so that the users with whom they are shared exist here. */
@@ -294,7 +270,7 @@ static void run_collections(struct run *run)
 	}
 }
 
-static void lose_job(struct run *run, struct job *job, const char *outcome)
+static void lose_job(struct run *run, struct tree_job *job, const char *outcome)
 {
 	field_set(job->entry, "outcome", json_string(outcome));
 	field_set(job->entry, "text", "lost the connection to murderd");
@@ -334,9 +310,9 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 	}
 	if (shared)
 		field_set(args, "shared", "yes");
-	if ((shared || run->fetches) && options[OPT_USER])
+	if ((shared || run->mode == MODE_LATE) && options[OPT_USER])
 		field_set(args, "user", json_string(options[OPT_USER]));
-	if (run->fetches && options[OPT_USER] &&
+	if (run->mode == MODE_LATE && options[OPT_USER] &&
 	    !migrate_password_of(run->passwords, name))
 		shared = true; /* NAME may be either */
 	add_source_args(run, shared ? options[OPT_USER] : name, args);
@@ -345,16 +321,16 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 
 static const char *request_name(const struct run *run)
 {
-	if (run->fetches)
+	if (run->mode == MODE_LATE)
 		return "migrate.fetch";
-	if (run->assigns)
+	if (run->mode == MODE_ASSIGN)
 		return "migrate.claim";
-	return run->verifies ? "migrate.compare" : "migrate.tree";
+	return run->mode == MODE_VERIFY ? "migrate.compare" : "migrate.tree";
 }
 
 static void start_job(struct run *run, const char *name, bool shared)
 {
-	struct job *job = run->jobs;
+	struct tree_job *job = run->jobs;
 
 	while (job->entry)
 		job++;
@@ -367,7 +343,7 @@ static void start_job(struct run *run, const char *name, bool shared)
 		lose_job(run, job, "failed");
 }
 
-static void take_line(struct run *run, struct job *job, json_t *line)
+static void take_line(struct run *run, struct tree_job *job, json_t *line)
 {
 	json_t *progress = json_object_get(line, "progress");
 	json_t *finding = json_object_get(progress, "finding");
@@ -397,7 +373,7 @@ static void take_line(struct run *run, struct job *job, json_t *line)
 	}
 }
 
-static void read_job(struct run *run, struct job *job)
+static void read_job(struct run *run, struct tree_job *job)
 {
 	while (job->entry) {
 		json_t *line = NULL;
@@ -407,7 +383,8 @@ static void read_job(struct run *run, struct job *job)
 			return;
 		if (err)
 			lose_job(run, job,
-				 run->verifies || has(run, OPT_DRY_RUN)
+				 run->mode == MODE_VERIFY ||
+						 has(run, OPT_DRY_RUN)
 					 ? "failed"
 					 : "unknown");
 		else
@@ -439,8 +416,7 @@ static void await_jobs(struct run *run, size_t most)
 
 static void run_jobs(struct run *run, json_t *names, bool shared)
 {
-	for (void *it = json_object_iter(names); it;
-	     it = json_object_iter_next(names, it)) {
+	FIELD_EACH_KEY (names, it) {
 		await_jobs(run, run->job_count - 1);
 		if (!run->lost)
 			start_job(run,
@@ -458,12 +434,8 @@ static bool add_name(struct run *run, bool shared, const char *name)
 	json_t *value = json_string(name);
 	struct buf key = { 0 };
 
-	if (value == NULL) {
-		(void)fputs("murderctl: the name \"", stderr);
-		put(name, stderr);
-		(void)fputs("\" is not UTF-8\n", stderr);
-		return false;
-	}
+	if (value == NULL)
+		return tell("the name \"%s\" is not UTF-8", name);
 	if (shared)
 		buf_add_str(&key, name);
 	else
@@ -482,9 +454,7 @@ static bool read_names(struct run *run, bool shared)
 	bool good = !why;
 
 	if (why)
-		(void)fprintf(stderr,
-			      "murderctl: cannot read standard input: %s\n",
-			      why);
+		(void)tell("cannot read standard input: %s", why);
 	for (size_t number = 1; good && rest.len > 0; number++) {
 		struct slice line = slice_cut(&rest, '\n');
 
@@ -493,10 +463,8 @@ static bool read_names(struct run *run, bool shared)
 		good = line.len < NAME_LINE_MAX &&
 		       slice_find(line, 0) == line.len;
 		if (!good)
-			(void)fprintf(stderr,
-				      "murderctl: line %zu of standard input "
-				      "is not a name\n",
-				      number);
+			(void)tell("line %zu of standard input is not a name",
+				   number);
 		else if (name.len > 0)
 			good = add_name(run, shared, buf_cstr(&name));
 	}
@@ -508,22 +476,19 @@ static bool read_names(struct run *run, bool shared)
 static enum ctl_status find_all(struct run *run, bool only_shared)
 {
 	const char *from = run->line->options[OPT_FROM];
-	bool only_users = run->verifies || run->assigns;
-	const json_t *trees;
+	bool only_users = run->mode == MODE_VERIFY || run->mode == MODE_ASSIGN;
+	const json_t *tree;
 	json_t *result;
 	enum ctl_status status = ctl_call(
 		run->ctl, "migrate.candidates",
 		json_pack("{s:s*, s:s*, s:s*}", "from", from, "copies",
-			  run->fetches ? "yes" : NULL, "local",
+			  run->mode == MODE_LATE ? "yes" : NULL, "local",
 			  only_users || has(run, OPT_DAV) ? "yes" : NULL),
 		&result);
 
 	if (status != CTL_DONE)
 		return status;
-	trees = json_object_get(result, "trees");
-	for (size_t i = 0; i < json_array_size(trees); i++) {
-		const json_t *tree = json_array_get(trees, i);
-
+	FIELD_EACH (json_object_get(result, "trees"), tree) {
 		if (field_flag(tree, "shared"))
 			(void)add_name(run, true, ctl_text(tree, "name"));
 		else if (!only_shared)
@@ -533,12 +498,6 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 		json_object_clear(run->shared);
 	json_decref(result);
 	return CTL_DONE;
-}
-
-static enum ctl_status usage(const char *text)
-{
-	(void)fprintf(stderr, "murderctl: %s\n", text);
-	return CTL_USAGE;
 }
 
 /* With --all, the users of the file of passwords are meant too. */
@@ -551,16 +510,17 @@ static enum ctl_status read_source_options(struct run *run, bool shared)
 
 		if (!*pattern || strchr(pattern, '\n') ||
 		    !utf8_valid(slice_str(pattern)))
-			return usage("--exclude takes a folder name in UTF-8");
+			return ctl_misuse(
+				"--exclude takes a folder name in UTF-8");
 	}
 	if (!has(run, OPT_PASSWORDS))
 		return CTL_DONE;
 	run->passwords = migrate_passwords_read(line->options[OPT_PASSWORDS]);
-	for (void *it = json_object_iter(run->passwords);
-	     it && !shared && !run->fetches && has(run, OPT_ALL);
-	     it = json_object_iter_next(run->passwords, it))
-		(void)add_name(run, false,
-			       ctl_text(json_object_iter_value(it), "name"));
+	FIELD_EACH_KEY (run->passwords, it)
+		if (!shared && run->mode != MODE_LATE && has(run, OPT_ALL))
+			(void)add_name(
+				run, false,
+				ctl_text(json_object_iter_value(it), "name"));
 	return run->passwords ? CTL_DONE : CTL_USAGE;
 }
 
@@ -573,20 +533,20 @@ static enum ctl_status plan(struct run *run, bool shared)
 	if (options[OPT_JOBS] &&
 	    (!slice_to_u64(slice_str(options[OPT_JOBS]), JOBS_MAX, &jobs) ||
 	     jobs == 0))
-		return usage("--jobs takes a number from 1 to 32");
+		return ctl_misuse("--jobs takes a number from 1 to 32");
 	run->job_count = (size_t)jobs;
 	if ((options[OPT_FROM] && !utf8_valid(slice_str(options[OPT_FROM]))) ||
 	    (options[OPT_USER] && !utf8_valid(slice_str(options[OPT_USER]))))
-		return usage("the value of an option is not UTF-8");
+		return ctl_misuse("the value of an option is not UTF-8");
 	if (has(run, OPT_ALL) == (line->count > 0))
-		return usage("give either names or --all");
+		return ctl_misuse("give either names or --all");
 	if (read_source_options(run, shared) != CTL_DONE)
 		return CTL_USAGE;
 	run->collections = (struct migrate_collections){
 		.ctl = run->ctl,
 		.line = line,
 		.passwords = run->passwords,
-		.verifies = run->verifies,
+		.verifies = run->mode == MODE_VERIFY,
 	};
 	if (run->dav && !run->dav->prepare(&run->collections))
 		return CTL_USAGE;
@@ -605,16 +565,16 @@ static void print_total(const struct run *run)
 {
 	size_t total = total_of(run);
 
-	if (run->fetches && total != 1)
+	if (run->mode == MODE_LATE && total != 1)
 		printf("fetched %llu late message%s; %zu of %zu users and "
 		       "shared folders are complete\n",
 		       (unsigned long long)run->fetched,
 		       run->fetched == 1 ? "" : "s",
 		       run->finished - run->failed - run->unknown, total);
-	else if (run->verifies)
+	else if (run->mode == MODE_VERIFY)
 		printf("%zu of %zu are the same as on the old server\n",
 		       run->finished - run->failed - run->absent, total);
-	else if (run->assigns)
+	else if (run->mode == MODE_ASSIGN)
 		printf("%zu of %zu are served by a backend\n", run->assigned,
 		       total);
 	else if (total == 0)
@@ -632,7 +592,7 @@ static void print_total(const struct run *run)
 /* With --all, users who never lived on the old server are no failure. */
 static bool lacks_users(const struct run *run)
 {
-	return run->verifies &&
+	return run->mode == MODE_VERIFY &&
 	       (has(run, OPT_ALL) ? run->absent == total_of(run)
 				  : run->absent > 0);
 }
@@ -643,21 +603,13 @@ static void print_end(struct run *run)
 				   "kinds", migrate_summary_end(&run->summary));
 
 	if (run->ctl->json) {
-		ctl_print_result(run->ctl, result, ctl_print_nothing);
+		ctl_print_marked(run->ctl, result);
 	} else {
 		migrate_summary_print(json_object_get(result, "kinds"));
 		print_total(run);
 	}
 	json_decref(result);
 }
-
-enum mode {
-	MODE_USERS,
-	MODE_SHARED,
-	MODE_ASSIGN,
-	MODE_VERIFY,
-	MODE_LATE
-};
 
 static enum ctl_status migrate(struct ctl *ctl,
 			       const struct ctl_invocation *line,
@@ -666,9 +618,7 @@ static enum ctl_status migrate(struct ctl *ctl,
 	struct run run = {
 		.ctl = ctl,
 		.line = line,
-		.verifies = mode == MODE_VERIFY,
-		.assigns = mode == MODE_ASSIGN,
-		.fetches = mode == MODE_LATE,
+		.mode = mode,
 		.users = json_object(),
 		.shared = json_object(),
 		.entries = json_array(),
@@ -686,7 +636,8 @@ static enum ctl_status migrate(struct ctl *ctl,
 			status = CTL_UNKNOWN;
 		if (run.unknown > 0 || run.failed > 0 || lacks_users(&run))
 			ctl_shortfall(ctl, "not all of them are %s",
-				      run.verifies ? "the same" : "done");
+				      run.mode == MODE_VERIFY ? "the same"
+							      : "done");
 		print_end(&run);
 		ctl_would(ctl, "migrate, and replace for good the events, "
 			       "contacts and shares that have changed here");

@@ -74,36 +74,29 @@ static void send_file(struct sending *sending)
 }
 
 /* The daemon lists the first ones only. */
-static void print_lines(const char *what, uint64_t count, const json_t *lines)
+static void print_lines(const json_t *result, const char *count,
+			const char *lines, const char *form)
 {
-	const json_t *line;
-
-	if (!count)
+	if (ctl_number(result, count) == 0)
 		return;
-	fprintf(stderr, "%llu %s:\n", (unsigned long long)count, what);
-	FIELD_EACH (lines, line) {
-		fputs("  ", stderr);
-		ctl_printable_put(field_slice(line), stderr);
-		fputc('\n', stderr);
-	}
-	if (count > json_array_size(lines))
-		fprintf(stderr, "  ...\n");
+	ctl_show_on(stderr, result, form);
+	if (ctl_number(result, count) > field_length(result, lines))
+		fputs("  ...\n", stderr);
 }
 
 void ctl_print_loaded(const json_t *result)
 {
-	printf("%llu names, %llu %s\n",
-	       (unsigned long long)ctl_number(result, "names"),
-	       (unsigned long long)ctl_number(result, "changed"),
-	       json_object_get(result, "dry") ? "would change" : "changed");
-	print_lines("lines could not be read", ctl_number(result, "bad"),
-		    json_object_get(result, "bad_lines"));
-	print_lines("names were refused (owned by this cluster, not available, "
-		    "or the INBOX of one of its administrators)",
-		    ctl_number(result, "refused"),
-		    json_object_get(result, "refused_names"));
-	if (ctl_number(result, "others"))
-		ctl_show(result, "{#others} names exist on one side only\n");
+	ctl_show(result, "{#names} names, {#changed} "
+			 "{if has:dry}would change{else}changed{end}\n");
+	print_lines(result, "bad", "bad_lines",
+		    "{#bad} lines could not be read:\n"
+		    "{each bad_lines}  {value}\n{end}");
+	print_lines(result, "refused", "refused_names",
+		    "{#refused} names were refused (owned by this cluster, not "
+		    "available, or the INBOX of one of its administrators):\n"
+		    "{each refused_names}  {value}\n{end}");
+	ctl_show(result,
+		 "{if others}{#others} names exist on one side only\n{end}");
 }
 
 static enum ctl_status finish(const struct sending *sending)
@@ -111,9 +104,8 @@ static enum ctl_status finish(const struct sending *sending)
 	const json_t *result = json_object_get(sending->answer, "result");
 
 	if (!sending->answer) {
-		fprintf(stderr, "murderctl: lost the connection to murderd; an "
-				"unknown number of names were imported; run "
-				"the command again\n");
+		(void)tell("lost the connection to murderd; an unknown number "
+			   "of names were imported; run the command again");
 		return CTL_UNKNOWN;
 	}
 	if (!field_flag(sending->answer, "ok")) {
@@ -139,7 +131,7 @@ enum ctl_status ctl_run_mupdate_import(struct ctl *ctl,
 	struct stat file;
 
 	if (!sending.file) {
-		fprintf(stderr, "murderctl: %s: %s\n", path, strerror(errno));
+		(void)tell("%s: %s", path, strerror(errno));
 		return CTL_NOT_DONE;
 	}
 	if (fstat(fileno(sending.file), &file) == 0 && S_ISREG(file.st_mode))

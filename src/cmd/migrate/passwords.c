@@ -94,14 +94,13 @@ json_t *migrate_passwords_read(const char *path)
 		const char *fault = add_decoded(passwords, line);
 
 		if (fault)
-			(void)fprintf(stderr, "murderctl: %s:%u: %s\n", path,
-				      line.number, fault);
+			(void)tell("%s:%u: %s", path, line.number, fault);
 		good = good && !fault;
 	}
 	if (!why && good && json_object_size(passwords) == 0)
 		why = "it has no users";
 	if (why)
-		(void)fprintf(stderr, "murderctl: %s: %s\n", path, why);
+		(void)tell("%s: %s", path, why);
 	user_file_close(&file);
 	secret_fini(&bytes);
 	if (good && !why)

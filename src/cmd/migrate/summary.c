@@ -58,8 +58,7 @@ static json_t *take_keys(json_t *set)
 {
 	json_t *keys = json_array();
 
-	for (void *it = json_object_iter(set); it;
-	     it = json_object_iter_next(set, it))
+	FIELD_EACH_KEY (set, it)
 		field_append(keys, json_string(json_object_iter_key(it)));
 	json_decref(set);
 	return keys;
@@ -74,15 +73,14 @@ json_t *migrate_summary_end(struct migrate_summary *summary)
 
 		if (!kind->names)
 			continue;
-		field_append(kinds,
-			     json_pack("{s:s, s:s, s:I, s:I, s:o, s:o}", "kind",
-				       finding_kind_name((enum finding_kind)i),
-				       "title",
-				       finding_kind_title((enum finding_kind)i),
-				       "errors", (json_int_t)kind->errors,
-				       "warnings", (json_int_t)kind->warnings,
-				       "names", take_keys(kind->names), "cures",
-				       take_keys(kind->cures)));
+		field_append(
+			kinds,
+			FIELDS("kind", finding_kind_name((enum finding_kind)i),
+			       "title",
+			       finding_kind_title((enum finding_kind)i),
+			       "errors", kind->errors, "warnings",
+			       kind->warnings, "names", take_keys(kind->names),
+			       "cures", take_keys(kind->cures)));
 	}
 	*summary = (struct migrate_summary){ 0 };
 	return kinds;
@@ -96,13 +94,6 @@ static void print_item(const char *before, const json_t *array, size_t index)
 		stderr);
 }
 
-static void print_count(uint64_t count, const char *noun)
-{
-	if (count > 0)
-		(void)fprintf(stderr, "%llu %s%s, ", (unsigned long long)count,
-			      noun, count == 1 ? "" : "s");
-}
-
 void migrate_summary_print(const json_t *kinds)
 {
 	if (json_array_size(kinds) > 0)
@@ -113,9 +104,10 @@ void migrate_summary_print(const json_t *kinds)
 		const json_t *cures = json_object_get(kind, "cures");
 		size_t count = json_array_size(names);
 
-		(void)fprintf(stderr, "  %s: ", ctl_text(kind, "title"));
-		print_count(ctl_number(kind, "errors"), "error");
-		print_count(ctl_number(kind, "warnings"), "warning");
+		ctl_show_on(stderr, kind,
+			    "  {title}: "
+			    "{if errors}{#errors|error|errors}, {end}"
+			    "{if warnings}{#warnings|warning|warnings}, {end}");
 		for (size_t n = 0; n < count && n < SHOWN_NAMES_MAX; n++)
 			print_item(n == 0 ? "for " : ", ", names, n);
 		if (count > SHOWN_NAMES_MAX)

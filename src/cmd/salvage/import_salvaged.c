@@ -83,10 +83,8 @@ static bool load_hashes(const struct merge *merge, struct multiset *hashes)
 
 static void announce(const struct run *run, const char *name)
 {
-	if (run->ctl->json)
-		return;
-	ctl_printable_put(slice_str(name), stdout);
-	fputs(":\n", stdout);
+	if (!run->ctl->json)
+		ctl_put_line(stdout, "%s:", name);
 }
 
 static enum ctl_status import_dav(struct run *run)

@@ -415,10 +415,8 @@ enum ctl_status ctl_run_salvage(struct ctl *ctl,
 	bool good;
 	int lock;
 
-	if (user != NULL && names_check_user(slice_str(user)) != ERR_NONE) {
-		(void)tell("%s is not a valid user name", user);
-		return CTL_USAGE;
-	}
+	if (user != NULL && names_check_user(slice_str(user)) != ERR_NONE)
+		return ctl_misuse("%s is not a valid user name", user);
 	run.salvage.bucket = salvage_bucket_new(line->options[OPT_CONFIG]);
 	good = lock_data(&run, &lock) && find_replicas(&run) && write_all(&run);
 	if (lock >= 0)

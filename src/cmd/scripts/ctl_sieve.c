@@ -52,9 +52,7 @@ static bool read_message(const char *path, struct text *text)
 		(void)fclose(file);
 	buf_fini(&chunk);
 	buf_fini(&converted);
-	if (error)
-		fprintf(stderr, "murderctl: %s: %s\n", path, strerror(error));
-	return !error;
+	return !error || tell("%s: %s", path, strerror(error));
 }
 
 static void set_base64(json_t *args, const char *key, struct slice bytes)
@@ -73,10 +71,10 @@ static bool add_script(json_t *args, const char *path)
 		text_file_read_argument(path, SCRIPT_FILE_MAX, &text);
 
 	if (fault.errnum)
-		fprintf(stderr, "murderctl: %s: %s\n", path,
-			fault.errnum == EFBIG
-				? "a script may have at most 120 KiB"
-				: fault.why);
+		(void)tell("%s: %s", path,
+			   fault.errnum == EFBIG
+				   ? "a script may have at most 120 KiB"
+				   : fault.why);
 	else
 		set_base64(args, "text", buf_slice(&text));
 	buf_fini(&text);
@@ -86,10 +84,8 @@ static bool add_script(json_t *args, const char *path)
 /* `text` may be NULL. */
 static bool add_text(json_t *args, const char *key, const char *text)
 {
-	if (text && !utf8_valid(slice_str(text))) {
-		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", text);
-		return false;
-	}
+	if (text && !utf8_valid(slice_str(text)))
+		return tell("\"%s\" is not UTF-8", text);
 	if (text)
 		field_set(args, key, json_string(text));
 	return true;
@@ -101,9 +97,7 @@ bool ctl_sieve_read(const char *path, struct buf *out)
 
 	buf_clear(out);
 	fault = text_file_read_bytes(path, SIZE_MAX, out);
-	if (fault.errnum)
-		fprintf(stderr, "murderctl: %s: %s\n", path, fault.why);
-	return !fault.errnum;
+	return !fault.errnum || tell("%s: %s", path, fault.why);
 }
 
 /* ---- put ---- */
@@ -128,12 +122,8 @@ enum ctl_status ctl_sieve_put(struct ctl *ctl, const struct script_upload *put,
 			   slice_first(put->text, SCRIPT_FILE_MAX));
 	status = ctl_call(ctl, put->attached ? "sieve.attach" : "sieve.put",
 			  args, &result);
-	if (status == CTL_DONE && !ctl->json && *ctl_text(result, "warning")) {
-		fputs("murderctl: warning: ", stderr);
-		ctl_printable_put(slice_str(ctl_text(result, "warning")),
-				  stderr);
-		fputc('\n', stderr);
-	}
+	if (!ctl->json)
+		ctl_print_warning(result);
 	if (status == CTL_DONE)
 		field_append(stored,
 			     json_pack("{s:s, s:b, s:O*}", "name", put->script,
@@ -207,7 +197,6 @@ enum ctl_status ctl_run_sieve_test(struct ctl *ctl,
 	const char *script = line->options[OPT_SIEVE_SCRIPT];
 	json_t *args = json_object();
 	enum ctl_status status;
-	const json_t *lines;
 	json_t *result;
 
 	if (!add_text(args, "name", line->args[0]) ||
@@ -219,15 +208,8 @@ enum ctl_status ctl_run_sieve_test(struct ctl *ctl,
 		return CTL_NOT_DONE;
 	}
 	status = ctl_call(ctl, "sieve.test", args, &result);
-	lines = json_object_get(result, "lines");
-	if (status == CTL_DONE && ctl->json)
-		ctl_print_json(result);
-	for (size_t i = 0; !ctl->json && i < json_array_size(lines); i++) {
-		ctl_printable_put(
-			slice_str(json_string_value(json_array_get(lines, i))),
-			stdout);
-		putchar('\n');
-	}
+	if (status == CTL_DONE)
+		ctl_show_result(ctl, result, "{each lines}{value}\n{end}");
 	json_decref(result);
 	return status;
 }
@@ -241,21 +223,10 @@ void ctl_print_script(const json_t *result)
 
 	if (base64_decode(slice_str(ctl_text(result, "base64")), &text))
 		buf_clear(&text);
-	for (struct slice rest = buf_slice(&text); rest.len > 0;) {
-		size_t len = 0;
-
-		if (!isatty(STDOUT_FILENO)) {
-			(void)fwrite(rest.data, 1, rest.len, stdout);
-			break;
-		}
-		while (len < rest.len &&
-		       slice_find(SLICE_LIT("\t\r\n"), rest.data[len]) == 3)
-			len++;
-		ctl_printable_put(slice_first(rest, len), stdout);
-		if (len < rest.len && rest.data[len] != '\r')
-			putchar(rest.data[len]);
-		rest = slice_from(rest, len < rest.len ? len + 1 : len);
-	}
+	if (isatty(STDOUT_FILENO))
+		ctl_put_text(buf_slice(&text), stdout);
+	else if (text.len > 0)
+		(void)fwrite(text.data, 1, text.len, stdout);
 	buf_fini(&text);
 }
 

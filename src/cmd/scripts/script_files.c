@@ -30,16 +30,9 @@ struct search {
 
 typedef void entry_fn(struct search *search, const char *path);
 
-static void report(const char *level, const char *path, const char *why)
-{
-	fprintf(stderr, "murderctl: %s", level);
-	ctl_printable_put(slice_str(path), stderr);
-	fprintf(stderr, ": %s\n", why);
-}
-
 static void fail(struct search *search, const char *path, const char *why)
 {
-	report("", path, why);
+	(void)tell("%s: %s", path, why);
 	search->files->failed = true;
 }
 
@@ -311,9 +304,9 @@ static void find_directories(struct search *search, const char *path)
 static void warn_if_left(struct search *search, const char *path)
 {
 	if (is_script(path) && !find_text(search, path))
-		report("warning: ", path,
-		       "not imported, because it is neither active nor in the "
-		       "directory of scripts");
+		(void)tell("warning: %s: not imported, because it is neither "
+			   "active nor in the directory of scripts",
+			   path);
 }
 
 void script_files_find(const char *path, struct script_files *files_r)
@@ -349,7 +342,7 @@ void script_files_find(const char *path, struct script_files *files_r)
 	if (search.directory != path)
 		each_entry(&search, search.home, warn_if_left);
 	if (files_r->first && !files_r->active && !files_r->failed)
-		report("warning: ", path,
-		       "no script is marked as active; if one was, run "
-		       "`murderctl sieve activate`");
+		(void)tell("warning: %s: no script is marked as active; if one "
+			   "was, run `murderctl sieve activate`",
+			   path);
 }

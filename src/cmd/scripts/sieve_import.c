@@ -38,10 +38,9 @@ static void store(struct import *import, struct script_upload put,
 	put.force = "yes";
 	status = ctl_sieve_put(import->ctl, &put, import->stored);
 	if (status == CTL_DONE && !import->ctl->json &&
-	    !import->ctl->dry.sends_previews) {
-		ctl_printable_put(name, stdout);
-		puts(active ? " (active)" : "");
-	}
+	    !import->ctl->dry.sends_previews)
+		ctl_put_line(stdout, "%s%s", put.script,
+			     active ? " (active)" : "");
 	if (status != CTL_DONE)
 		import->status =
 			ctl_reconnect(import->ctl) ? CTL_UNKNOWN : status;
@@ -50,7 +49,7 @@ static void store(struct import *import, struct script_upload put,
 
 static void fail(struct import *import, const char *why)
 {
-	fprintf(stderr, "murderctl: %s: %s\n", import->directory, why);
+	(void)tell("%s: %s", import->directory, why);
 	import->status = CTL_NOT_DONE;
 }
 

@@ -40,8 +40,7 @@ static void print_acme(const json_t *acme)
 		puts("renewal  due now");
 	else
 		ctl_show(acme, "renewal  {time:next_order_ms}\n");
-	if (json_object_get(acme, "problem"))
-		ctl_show(acme, "failure  {problem}\n");
+	ctl_show(acme, "{if has:problem}failure  {problem}\n{end}");
 }
 
 void ctl_print_certificate(const json_t *result)
@@ -64,8 +63,7 @@ static bool add_file(json_t *args, const char *key, const char *path)
 	struct text_fault fault = text_file_read(path, PEM_FILE_MAX, &bytes);
 
 	if (fault.errnum) {
-		fprintf(stderr, "murderctl: cannot read %s: %s\n", path,
-			fault.why);
+		(void)tell("cannot read %s: %s", path, fault.why);
 	} else {
 		base64_encode(buf_slice(&bytes), &text);
 		field_set(args, key, buf_cstr(&text));

@@ -25,13 +25,12 @@ bool conversion_add_file(struct conversion *conversion, const char *path)
 	bool ok = !fault.errnum || fault.errnum == EFBIG; /* conf_parse tells */
 
 	if (!ok)
-		fprintf(stderr, "murderctl: cannot read %s: %s\n", path,
-			fault.why);
+		(void)tell("cannot read %s: %s", path, fault.why);
 	printable_add(slice_str(strcmp(path, "-") == 0 ? "stdin" : path),
 		      &name);
 	if (ok && conf_parse(&conversion->conf, buf_cstr(&name),
 			     buf_slice(&text), &why)) {
-		fprintf(stderr, "murderctl: %s\n", buf_cstr(&why));
+		(void)tell("%s", buf_cstr(&why));
 		ok = false;
 	}
 	buf_fini(&text);
@@ -159,10 +158,8 @@ static void on_skipped(void *arg, const struct conf_entry *entry,
 
 bool conversion_run(struct conversion *conversion)
 {
-	if (conversion->conf.server == CONF_NONE) {
-		fputs("murderctl: the input has no settings\n", stderr);
-		return false;
-	}
+	if (conversion->conf.server == CONF_NONE)
+		return tell("the input has no settings");
 	conversion->skipped = json_array();
 	conversion->refused = json_array();
 	convert(&conversion->conf, &conversion->draft, on_skipped,
@@ -190,17 +187,15 @@ void conversion_report(const struct conversion *conversion, json_t *result)
 static void print_skipped(const json_t *skipped, enum convert_effect effect)
 {
 	unsigned count = 0;
+	const json_t *one;
 
-	for (size_t i = 0; i < json_array_size(skipped); i++) {
-		const json_t *one = json_array_get(skipped, i);
-
-		if (strcmp(ctl_text(one, "effect"), effects[effect].name) != 0)
+	FIELD_EACH (skipped, one) {
+		if (!field_is(one, "effect", effects[effect].name))
 			continue;
 		if (count++ == 0)
 			fprintf(stderr, "\n%s:\n", effects[effect].title);
-		fprintf(stderr, "  %s:%u: %s: %s\n", ctl_text(one, "file"),
-			(unsigned)ctl_number(one, "line"),
-			ctl_text(one, "setting"), ctl_text(one, "reason"));
+		ctl_show_on(stderr, one,
+			    "  {file}:{#line}: {setting}: {reason}\n");
 	}
 }
 
@@ -260,7 +255,7 @@ enum ctl_status ctl_run_import_config(struct ctl *ctl,
 	}
 	conversion_fini(&conversion);
 	if (ok && (fflush(stdout) != 0 || ferror(stdout))) {
-		fputs("murderctl: cannot write to standard output\n", stderr);
+		(void)tell("cannot write to standard output");
 		ok = false;
 	}
 	return ok ? CTL_DONE : CTL_NOT_DONE;

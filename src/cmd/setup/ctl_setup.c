@@ -42,13 +42,13 @@ static void on_fault(void *arg, const char *key, const char *text)
 {
 	bool *ok = arg;
 
-	fprintf(stderr, "murderctl: %s: %s\n", key, text);
+	(void)tell("%s: %s", key, text);
 	*ok = false;
 }
 
 static void on_warning(void *arg unused_arg, const char *key, const char *text)
 {
-	fprintf(stderr, "murderctl: warning: %s: %s\n", key, text);
+	(void)tell("warning: %s: %s", key, text);
 }
 
 /* With `probes`, also against this machine's files and addresses. */
@@ -65,7 +65,7 @@ static bool is_valid(struct slice text, bool probes)
 		struct slice problem = slice_cut(&rest, '\n');
 
 		(void)slice_cut(&problem, ' '); /* the line of no file */
-		fprintf(stderr, "murderctl: %.*s\n", SLICE_FMT(problem));
+		(void)tell("%.*s", SLICE_FMT(problem));
 	}
 	if (ok && probes) {
 		/* The probe would become that user, who cannot write here. */
@@ -81,13 +81,6 @@ static bool is_valid(struct slice text, bool probes)
 
 /* ---- writing ---- */
 
-static bool failed(const char *action, const char *path)
-{
-	fprintf(stderr, "murderctl: cannot %s %s: %s\n", action, path,
-		strerror(errno));
-	return false;
-}
-
 /* It has no secrets, and murderd reads it again as its user. */
 static bool write_file(const char *path, struct slice text)
 {
@@ -97,13 +90,13 @@ static bool write_file(const char *path, struct slice text)
 	bool ok;
 
 	if (fd < 0)
-		return failed("write", path);
+		return tell_errno("write", path);
 	errno = ENOSPC; /* the cause of a short write */
 	ok = fchmod(fd, 0644) == 0 &&
 	     write(fd, text.data, text.len) == (ssize_t)text.len &&
 	     fsync(fd) == 0;
 	if (!ok)
-		(void)failed("write", path);
+		(void)tell_errno("write", path);
 	(void)close(fd);
 	return ok;
 }
@@ -117,7 +110,7 @@ static bool keep_old_file(struct setup *setup)
 		if (errno == ENOENT)
 			return true;
 		if (errno != EEXIST || i > OLD_FILES_MAX)
-			return failed("keep the old file as", name);
+			return tell_errno("keep the old file as", name);
 		name = arena_printf(&setup->arena, "%s.old.%u", setup->path, i);
 	}
 	setup->old_path = name;
@@ -138,7 +131,7 @@ static bool install(struct setup *setup)
 	ok = write_file(fresh, buf_slice(&setup->text)) &&
 	     keep_old_file(setup) &&
 	     (rename(fresh, setup->path) == 0 ||
-	      failed("replace", setup->path));
+	      tell_errno("replace", setup->path));
 	if (!ok)
 		(void)unlink(fresh);
 	return ok;
@@ -152,11 +145,8 @@ static bool may_replace(struct setup *setup)
 		return ctl_setup_confirm(arena_printf(
 			&setup->arena, "Replace %s, and keep a copy of it",
 			setup->path));
-	fprintf(stderr,
-		"murderctl: %s exists; --yes replaces it and keeps a "
-		"copy\n",
-		setup->path);
-	return false;
+	return tell("%s exists; --yes replaces it and keeps a copy",
+		    setup->path);
 }
 
 /* ---- what comes next ---- */
@@ -268,11 +258,9 @@ static bool merge_answers(struct setup *setup)
 		conversion_print(&setup->conversion);
 	if (!answers.ldap[0] || !filter || !filter->withdrawn)
 		return true;
-	fputs("murderctl: the old LDAP filter cannot be converted, and the "
-	      "default may admit more users; leave out --ldap and correct the "
-	      "result\n",
-	      stderr);
-	return false;
+	return tell(
+		"the old LDAP filter cannot be converted, and the default may "
+		"admit more users; leave out --ldap and correct the result");
 }
 
 static bool carry_out(struct setup *setup)
@@ -300,8 +288,7 @@ static bool carry_out(struct setup *setup)
 	if (ok && is_valid(buf_slice(&setup->text), !dry) &&
 	    (dry || (may_replace(setup) && install(setup))))
 		return true;
-	fputs("murderctl: nothing was changed\n", stderr);
-	return false;
+	return tell("nothing was changed");
 }
 
 enum ctl_status ctl_run_setup(struct ctl *ctl,

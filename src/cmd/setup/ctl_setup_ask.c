@@ -129,9 +129,8 @@ static const char *lacks(enum ctl_option_id id, const struct answers *answers)
 static enum ctl_status refuse(enum ctl_option_id id,
 			      const struct answers *answers)
 {
-	fprintf(stderr, "murderctl: --%s needs %s\n", ctl_options[id].name,
-		lacks(id, answers));
-	return CTL_USAGE;
+	return ctl_misuse("--%s needs %s", ctl_options[id].name,
+			  lacks(id, answers));
 }
 
 static const char *default_answer(enum ctl_option_id id,
@@ -222,9 +221,7 @@ static enum ctl_status answer(const struct question *question,
 		return CTL_NOT_DONE;
 	}
 	fault = fault_of(question, *to);
-	if (fault)
-		fprintf(stderr, "murderctl: --%s %s\n", option, fault);
-	return fault ? CTL_USAGE : CTL_DONE;
+	return fault ? ctl_misuse("--%s %s", option, fault) : CTL_DONE;
 }
 
 enum ctl_status ctl_setup_ask(const struct ctl_invocation *line, bool asks,

@@ -175,22 +175,12 @@ static bool switch_all(struct back *back)
 
 /* ---- the report ---- */
 
-static void print_text(const struct back *back, const json_t *result)
-{
-	const json_t *need;
-
-	FIELD_EACH (json_object_get(result, "set_up"), need) {
-		fputs("set up in Dovecot: ", stdout);
-		ctl_printable_put(field_slice(need), stdout);
-		putchar('\n');
-	}
-	ctl_show(result, "copied {#messages|message|messages}; "
-			 "{#here|user is|users are} here, {#away|is|are} on a "
-			 "backend\n");
-	if (back->switched > 0)
-		ctl_show(result, "switched {#switched|account|accounts} to "
-				 "{backend}\n");
-}
+static const char copied[] =
+	"{each set_up}set up in Dovecot: {value}\n{end}"
+	"copied {#messages|message|messages}; "
+	"{#here|user is|users are} here, {#away|is|are} on a backend\n"
+	"{if switched}switched {#switched|account|accounts} to "
+	"{backend}\n{end}";
 
 static void report(const struct back *back)
 {
@@ -214,10 +204,7 @@ static void report(const struct back *back)
 			back->line->options[OPT_SWITCH], "failed", failed,
 			"not_carried", losses, "set_up", set_up);
 	ctl_end_progress(back->ctl);
-	if (back->ctl->json)
-		ctl_print_marked(back->ctl, result);
-	else
-		print_text(back, result);
+	ctl_show_result(back->ctl, result, copied);
 	json_decref(result);
 	(void)fflush(stdout);
 }

@@ -27,8 +27,7 @@ void back_lose(struct back *back, const char *label, const char *fmt, ...)
 			       slice_from(buf_slice(&line), start)));
 		ctl_end_progress(back->ctl);
 		if (!back->ctl->json) {
-			ctl_printable_put(buf_slice(&line), stdout);
-			putchar('\n');
+			ctl_put_line(stdout, "%s", buf_cstr(&line));
 			(void)fflush(stdout);
 		}
 	}

@@ -100,20 +100,15 @@ void restore_note_loss(struct restore *restore, const char *fmt, ...)
 
 void restore_note_plan(struct restore *restore, json_t *item)
 {
-	json_t *shown = ctl_printable_copy(item);
-
 	ctl_end_progress(restore->ctl);
 	if (restore->ctl->json)
 		json_array_append(restore->plan, item);
-	else if (json_object_get(item, "user"))
-		ctl_show(shown, "would add the user {user}\n");
-	else if (field_flag(item, "exists"))
-		ctl_show(shown, "would add {#messages|message|messages} to "
-				"{mailbox}\n");
 	else
-		ctl_show(shown, "would create {mailbox} with "
-				"{#messages|message|messages}\n");
-	json_decref(shown);
+		ctl_show(item, "would {if has:user}add the user {user}"
+			       "{elif exists}add {#messages|message|messages} "
+			       "to {mailbox}"
+			       "{else}create {mailbox} with "
+			       "{#messages|message|messages}{end}\n");
 	json_decref(item);
 }
 
@@ -396,8 +391,19 @@ static uint64_t snapshot_ms(const struct restore *restore)
 	return time_ms;
 }
 
+static const char restored[] =
+	" from snapshot {snapshot}: " TELL_COUNTS
+	"{if new_uids} ({#new_uids} with new UIDs){end}"
+	"{if repaired}; repaired {#repaired|damaged message|damaged messages}"
+	"{end}\n";
+
+static const char unchanged[] = "nothing of snapshot {snapshot} is missing; "
+				"--at chooses an earlier one\n";
+
 static void report(const struct restore *restore)
 {
+	uint64_t changes = restore->users + restore->mailboxes +
+			   restore->repaired + restore->refused;
 	json_t *result = FIELDS(
 		"snapshot", restore->snapshot, "time",
 		snapshot_ms(restore) / 1000, "users", restore->users,
@@ -409,26 +415,10 @@ static void report(const struct restore *restore)
 	if (restore->dry)
 		json_object_set(result, "plan", restore->plan);
 	ctl_end_progress(restore->ctl);
-	if (restore->ctl->json) {
-		ctl_print_marked(restore->ctl, result);
-	} else if (restore->users + restore->mailboxes + restore->repaired +
-			   restore->refused ==
-		   0) {
-		printf("nothing of snapshot %s is missing; --at chooses an "
-		       "earlier one\n",
-		       restore->snapshot);
-	} else {
-		printf("%s from snapshot %s: ",
-		       restore->dry ? "would restore" : "restored",
-		       restore->snapshot);
-		tell_counts(result);
-		if (restore->renumbered > 0)
-			ctl_show(result, " ({#new_uids} with new UIDs)");
-		if (restore->repaired > 0)
-			ctl_show(result, "; repaired {#repaired|damaged "
-					 "message|damaged messages}");
-		putchar('\n');
-	}
+	if (!restore->ctl->json && changes > 0)
+		fputs(restore->dry ? "would restore" : "restored", stdout);
+	ctl_show_result(restore->ctl, result,
+			changes > 0 ? restored : unchanged);
 	json_decref(result);
 }
 

@@ -472,14 +472,11 @@ static void note_done(struct command *command)
 static void report(const struct command *command, const json_t *summary)
 {
 	ctl_end_progress(command->ctl);
-	if (command->json) {
+	if (command->json)
 		ctl_print_marked(command->ctl, summary);
-	} else if (json_object_get(summary, "snapshot")) {
-		printf("snapshot %s: ", field_string(summary, "snapshot"));
-		tell_counts(summary);
-		ctl_print_size("; wrote ", field_number(summary, "written"),
-			       "\n");
-	}
+	else if (json_object_get(summary, "snapshot"))
+		ctl_show(summary, "snapshot {snapshot}: " TELL_COUNTS
+				  "; wrote {size:written}\n");
 }
 
 /* True: it has added a complete snapshot. */
@@ -643,11 +640,10 @@ static enum ctl_status probe(struct ctl *ctl, const struct ctl_invocation *line)
 	bool good;
 
 	if (!s3_is_url(line->args[0]) || line->options[OPT_EVERY] ||
-	    line->options[OPT_TAKE_OVER]) {
-		(void)tell("--probe needs a bucket's address, and excludes "
-			   "--every and --take-over");
-		return CTL_USAGE;
-	}
+	    line->options[OPT_TAKE_OVER])
+		return ctl_misuse(
+			"--probe needs a bucket's address, and excludes "
+			"--every and --take-over");
 	good = archive_open(&archive, ctl, line->args[0], line, ARCHIVE_PROBE);
 	archive_close(&archive);
 	if (good)
