@@ -23,6 +23,7 @@
 #include "node/control/retire.h"
 #include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
+#include "node/flow/flow_directory.h"
 
 /* Free bytes without which no replica is added. */
 #define REPLICAS_ROOM_MIN ((uint64_t)1024 * 1024)
@@ -139,11 +140,6 @@ static enum err find_difference(struct flow *flow, struct store_txn *txn)
 }
 
 /* ---- the steps ---- */
-
-static struct flow_next catch_up(struct flow *flow)
-{
-	return flow_read_index(flow, 0, COMPARE);
-}
 
 static struct flow_next compare(struct flow *flow)
 {
@@ -270,7 +266,7 @@ static struct flow_next publish(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[CATCH_UP] = { "catch up", catch_up, THEN(COMPARE) },
+	[CATCH_UP] = { "catch up", flow_refresh, THEN(COMPARE) },
 	[COMPARE] = { "read the groups", compare, THEN(CHANGE) },
 	[CHANGE] = { "add or remove a replica", change,
 		     THEN(MADE, CATCH_UP, PREPARE), WAITS_LONG },

@@ -9,6 +9,7 @@
 #include "cluster/plan/welcome.h"
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
+#include "node/flow/flow_directory.h"
 
 struct roster_writer {
 	struct job job;
@@ -48,11 +49,6 @@ static enum err write_if_outdated(struct flow *flow)
 	return err;
 }
 
-static struct flow_next catch_up(struct flow *flow)
-{
-	return flow_read_index(flow, 0, WRITE);
-}
-
 static struct flow_next write_file(struct flow *flow)
 {
 	struct roster_writer *writer = flow->owner;
@@ -78,7 +74,7 @@ static struct flow_next written(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[CATCH_UP] = { "catch up", catch_up, THEN(WRITE) },
+	[CATCH_UP] = { "catch up", flow_refresh, THEN(WRITE) },
 	[WRITE] = { "write it", write_file, THEN(WRITTEN) },
 	[WRITTEN] = { "write " ROSTER_FILE, written, THEN_END, TAKES_ERRORS },
 };

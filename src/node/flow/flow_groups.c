@@ -7,6 +7,8 @@
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 #include "node/flow/flow_fault.h"
+#include "node/flow/flow_directory.h"
+#include "base/panic.h"
 
 _Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
 	       "flow_propose serves both");
@@ -35,6 +37,14 @@ struct flow_next flow_read_on_pool(struct flow *flow, uint32_t group,
 	flow->read_group = group;
 	flow->reader = reader;
 	return flow_on_pool(flow, read_group, next);
+}
+
+struct flow_next flow_read_on_worker(struct flow *flow, uint64_t user,
+				     flow_reader *reader, unsigned next)
+{
+	flow->read_group = 0;
+	flow->reader = reader;
+	return flow_on_worker(flow, user, read_group, next);
 }
 
 static void index_read(struct read_index *read)
@@ -80,6 +90,15 @@ struct flow_next flow_read_directory(struct flow *flow, flow_reader *reader,
 				     unsigned next)
 {
 	return read_index(flow, node_replica(flow->node, 0), reader, next);
+}
+
+struct flow_next flow_refresh(struct flow *flow)
+{
+	const struct flow_frame *frame = &flow->frames[flow->depth - 1];
+	uint32_t then = frame->table->steps[frame->step].then;
+
+	MUST(__builtin_popcount(then) == 1);
+	return flow_read_index(flow, 0, (unsigned)__builtin_ctz(then));
 }
 
 static struct flow_next probe(struct flow *flow)

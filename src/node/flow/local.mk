@@ -2,6 +2,7 @@
 
 src_node_libnode_a_SOURCES += \
 	src/node/flow/flow.c src/node/flow/flow.h \
+	src/node/flow/flow_directory.h \
 	src/node/flow/flow_fault.c src/node/flow/flow_fault.h \
 	src/node/flow/folder_move_wait.c \
 	src/node/flow/folder_move_wait.h \

@@ -38,16 +38,12 @@ static enum err read_status(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err read_group(struct flow *flow)
-{
-	return flow_read(flow, job_of(flow)->group->number, read_status);
-}
-
 static struct flow_next read_if_leader(struct flow *flow)
 {
 	if (!node_leads(flow->node, job_of(flow)->group->number))
 		return flow_end(flow, ERR_END);
-	return flow_on_pool(flow, read_group, PROPOSE);
+	return flow_read_on_pool(flow, job_of(flow)->group->number, read_status,
+				 PROPOSE);
 }
 
 static bool should_begin(const struct ref_indexer *indexer)

@@ -148,22 +148,6 @@ void admin_start(struct admin_call *call, const struct flow_step *steps,
 	flow_start(&call->flow, &call->table, table_ended);
 }
 
-static enum err read_for_step(struct flow *flow)
-{
-	const struct admin_call *call = flow->owner;
-
-	return flow_read(flow, 0, call->step_reader);
-}
-
-struct flow_next admin_await_read(struct flow *flow, flow_reader *reader,
-				  unsigned next)
-{
-	struct admin_call *call = flow->owner;
-
-	call->step_reader = reader;
-	return flow_on_pool(flow, read_for_step, next);
-}
-
 struct flow_next admin_refuse(struct flow *flow, enum err err, const char *fmt,
 			      ...)
 {

@@ -131,7 +131,6 @@ struct admin_call {
 	struct store_txn **txnp; /* where admin_read keeps `txn` */
 	admin_step *reading;
 	admin_reader *reader;
-	flow_reader *step_reader;
 	struct timer timer; /* of admin_after */
 	admin_step *tick;
 	struct admin_buf *bufs;
@@ -244,10 +243,6 @@ must_use struct flow_next admin_await_line(struct flow *flow, unsigned next);
 must_use struct flow_next admin_await_bytes(struct flow *flow, uint64_t max,
 					    unsigned next);
 must_use struct flow_next admin_await_event(struct flow *flow, unsigned next);
-
-/* flow_read of the directory, on a worker. */
-must_use struct flow_next admin_await_read(struct flow *flow,
-					   flow_reader *reader, unsigned next);
 
 /* An error also ends a wait for input. Other waits are not affected. */
 void admin_wake(struct admin_call *call, enum err err);

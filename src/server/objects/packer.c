@@ -101,13 +101,6 @@ static enum err scan_rows(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err scan(struct flow *flow)
-{
-	const struct packer *packer = flow->owner;
-
-	return flow_read(flow, packer->upload->group, scan_rows);
-}
-
 static void next_body(struct packer *packer)
 {
 	packer->at++;
@@ -219,7 +212,8 @@ static struct flow_next choose(struct flow *flow)
 	if (has_bodies)
 		return flow_on_pool(flow, fill, FILLED);
 	if (!is_last)
-		return flow_on_pool(flow, scan, NEXT);
+		return flow_read_on_pool(flow, packer->upload->group, scan_rows,
+					 NEXT);
 	/* After a failure the old marks stay, and lead to those bodies again.
 	 */
 	if (!packer->has_failed)

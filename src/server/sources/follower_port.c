@@ -10,6 +10,7 @@
 #include "server/core/conn/server.h"
 #include "server/sources/account_check.h"
 #include "server/sources/follower.h"
+#include "node/flow/flow_directory.h"
 
 #define QUEUE_MAX 1024 /* accounts; the next pass finds the others */
 
@@ -97,11 +98,6 @@ enum {
 	CHECK
 };
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, CHECK);
-}
-
 static struct flow_next compare(struct flow *flow)
 {
 	struct inquiry *inquiry = flow->owner;
@@ -112,7 +108,7 @@ static struct flow_next compare(struct flow *flow)
 }
 
 static const struct flow_step inquiry_steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(CHECK) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(CHECK) },
 	[CHECK] = { "check the account", compare, THEN_END, WAITS_LONG },
 };
 
@@ -183,7 +179,7 @@ static struct flow_next check_next(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(CHECK) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(CHECK) },
 	[CHECK] = { "check the next account", check_next, THEN(CHECK),
 		    TAKES_ERRORS, WAITS_LONG },
 };

@@ -17,11 +17,6 @@
 
 #define PROGRESS_NAMES 256 /* between two reports */
 
-static uint64_t now_ms(const struct source_pass *pass)
-{
-	return clock_mono_ms(io_loop_clock(pass->flow.loop));
-}
-
 static bool is_over(const struct source_pass *pass)
 {
 	return pass->is_stopped || pass->failures >= PASS_FAILURES_MAX;
@@ -42,7 +37,7 @@ static struct flow_next pace(struct flow *flow)
 		((struct pass_lane *)flow->owner)->pass;
 	uint64_t due_ms =
 		pass->began_ms + pass->taken * 1000 / PASS_NAMES_PER_S;
-	uint64_t now = now_ms(pass);
+	uint64_t now = flow_now_ms(&pass->flow);
 
 	return due_ms > now ? flow_delay(flow, due_ms - now, TAKE)
 			    : flow_yield(flow, TAKE);
@@ -195,7 +190,7 @@ static struct flow_next run_phase(struct source_pass *pass,
 	pass->phase = phase;
 	pass->rest = names;
 	buf_clear(&pass->after);
-	pass->began_ms = now_ms(pass);
+	pass->began_ms = flow_now_ms(&pass->flow);
 	pass->taken = 0;
 	pass->running = PASS_LANES;
 	pass->total = phase == PASS_ACCOUNTS ? pass->account_rows : 0;
@@ -266,11 +261,6 @@ static enum err sort_listed(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err sort_listed_work(struct flow *flow)
-{
-	return flow_read(flow, 0, sort_listed);
-}
-
 static struct flow_next listed(struct flow *flow)
 {
 	struct source_pass *pass = flow->owner;
@@ -281,7 +271,7 @@ static struct flow_next listed(struct flow *flow)
 		return flow_go(flow, ACCOUNTS);
 	}
 	pass->rules.census = &pass->census;
-	return flow_on_pool(flow, sort_listed_work, NEW_USERS);
+	return flow_read_on_pool(flow, 0, sort_listed, NEW_USERS);
 }
 
 /* A rename leaves the next user of the former name without an account. */

@@ -323,14 +323,9 @@ static struct flow_next refresh(struct flow *flow)
 	return flow_read_index(flow, 0, CHECK_USERS);
 }
 
-static enum err read_users(struct flow *flow)
-{
-	return flow_read(flow, 0, check_users);
-}
-
 static struct flow_next check_users_on_pool(struct flow *flow)
 {
-	return flow_on_pool(flow, read_users, PROPOSE);
+	return flow_read_on_pool(flow, 0, check_users, PROPOSE);
 }
 
 /*

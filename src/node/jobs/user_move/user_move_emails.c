@@ -119,13 +119,6 @@ static enum err read_next(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err next_work(struct flow *flow)
-{
-	const struct user_move_emails *emails = flow->owner;
-
-	return flow_read(flow, emails->move->source, read_next);
-}
-
 static enum err read_rows(struct flow *flow, struct store_txn *txn)
 {
 	struct user_move_emails *emails = flow->owner;
@@ -139,11 +132,12 @@ static enum err read_rows(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err rows_work(struct flow *flow)
+static struct flow_next read_source(struct flow *flow, flow_reader *reader,
+				    unsigned next)
 {
 	const struct user_move_emails *emails = flow->owner;
 
-	return flow_read(flow, emails->move->source, read_rows);
+	return flow_read_on_pool(flow, emails->move->source, reader, next);
 }
 
 /* ---- copying ---- */
@@ -165,7 +159,7 @@ static struct flow_next expect(struct flow *flow)
 
 static struct flow_next find(struct flow *flow)
 {
-	return flow_on_pool(flow, next_work, CLEAR);
+	return read_source(flow, read_next, CLEAR);
 }
 
 static struct flow_next clear(struct flow *flow)
@@ -210,7 +204,7 @@ static struct flow_next cleared(struct flow *flow)
 
 static struct flow_next read_batch(struct flow *flow)
 {
-	return flow_on_pool(flow, rows_work, SEND);
+	return read_source(flow, read_rows, SEND);
 }
 
 static struct flow_next send_batch(struct flow *flow)
@@ -246,7 +240,7 @@ static struct flow_next release(struct flow *flow)
 static struct flow_next find_old(struct flow *flow)
 {
 	CRASH_POINT("user_move_emails_copied");
-	return flow_on_pool(flow, next_work, DROP);
+	return read_source(flow, read_next, DROP);
 }
 
 static struct flow_next drop(struct flow *flow)

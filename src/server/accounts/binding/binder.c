@@ -22,6 +22,7 @@
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/mail/query/query_usage.h"
+#include "node/flow/flow_directory.h"
 
 #define START_MS 100    /* between looks whether the node serves */
 #define CHANGED_MS 1000 /* whatever has changed a user binds it first */
@@ -148,11 +149,6 @@ static enum err find_unbound(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, NEXT);
-}
-
 /* A user whom this node's source lacks may be in another node's. */
 static bool may_reserve(const struct binder *binder)
 {
@@ -218,7 +214,7 @@ static struct flow_next counted(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(NEXT) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(NEXT) },
 	[NEXT] = { "bind the next account", next, THEN(NEXT, BOUND),
 		   WAITS_LONG },
 	[BOUND] = { "note the result", bound, THEN(NEXT, COUNTED),

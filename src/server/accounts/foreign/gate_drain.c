@@ -18,6 +18,7 @@
 #include "node/core/node_peers.h"
 #include "server/core/conn/loop.h"
 #include "server/accounts/foreign/gate_impl.h"
+#include "node/flow/flow_directory.h"
 
 #define DRAIN_ASK_MS 25      /* between questions */
 #define DRAIN_USER_MAX 4096  /* bytes of a name in a question */
@@ -81,11 +82,6 @@ static struct flow_next fail(struct drain *drain, const char *why)
 {
 	buf_add_str(&drain->why, why);
 	return flow_end(&drain->flow, ERR_UNAVAILABLE);
-}
-
-static struct flow_next read_index(struct flow *flow)
-{
-	return flow_read_index(flow, 0, LIST);
 }
 
 static enum err read_members(struct flow *flow, struct store_txn *txn)
@@ -193,7 +189,7 @@ static struct flow_next ask(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[READ] = { "refresh the directory", read_index, THEN(LIST) },
+	[READ] = { "refresh the directory", flow_refresh, THEN(LIST) },
 	[LIST] = { "list the members", list_members, THEN(ASK), TAKES_ERRORS },
 	[ASK] = { "ask the members", ask, THEN(ASK) },
 };

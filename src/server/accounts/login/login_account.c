@@ -30,6 +30,7 @@
 #include "server/accounts/login/login_request.h"
 #include "server/accounts/recipient/recipient.h"
 #include "server/core/settings/majority.h"
+#include "node/flow/flow_directory.h"
 
 /* Enough to replace all groups, unless other logins undo it. */
 #define GROUP_COMMANDS_MAX 50
@@ -399,11 +400,6 @@ static enum err find_change(struct flow *flow, struct store_txn *txn)
 	return ERR_END;
 }
 
-static enum err find_change_work(struct flow *flow)
-{
-	return flow_read(flow, 0, find_change);
-}
-
 static struct flow_next plan(struct flow *flow)
 {
 	struct update *update = flow->owner;
@@ -424,8 +420,8 @@ static struct flow_next plan(struct flow *flow)
 		return login_follower_judge(
 			flow, &update->users[update->judged - 1], RELEASED);
 	update->is_on_worker = true;
-	return flow_on_worker(flow, update->users->identity, find_change_work,
-			      PROPOSE);
+	return flow_read_on_worker(flow, update->users->identity, find_change,
+				   PROPOSE);
 }
 
 static struct flow_next propose(struct flow *flow)

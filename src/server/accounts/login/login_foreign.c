@@ -9,6 +9,7 @@
 #include "server/core/conn/server.h"
 #include "server/accounts/login/check/login_check_impl.h"
 #include "server/core/outbound/imap_dial.h"
+#include "node/flow/flow_directory.h"
 
 /* How often a dial checks whether its client or the node is gone. */
 #define WATCH_MS 250
@@ -194,12 +195,6 @@ static struct login_foreign *foreign_of(const struct flow *flow)
 	return &((struct check *)flow->owner)->foreign;
 }
 
-/* Without a majority the proposal would keep the client waiting. */
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, DERIVE);
-}
-
 /* SASLprep refuses some passwords that a backend accepts. */
 static enum err make_keys(struct flow *flow)
 {
@@ -311,7 +306,8 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "reach a majority", refresh, THEN(DERIVE) },
+	/* Without a majority the proposal would keep the client waiting. */
+	[REFRESH] = { "reach a majority", flow_refresh, THEN(DERIVE) },
 	[DERIVE] = { "derive the keys", derive, THEN(PROPOSE, REPORT),
 		     TAKES_ERRORS },
 	[PROPOSE] = { "record the user", propose, THEN(REPORT) },

@@ -145,7 +145,7 @@ static enum err read_move(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next look(struct flow *flow)
 {
-	return admin_await_read(flow, read_move, DECIDE);
+	return flow_read_on_pool(flow, 0, read_move, DECIDE);
 }
 
 struct flow_next

@@ -76,7 +76,7 @@ static enum err read_choice(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next choose(struct flow *flow)
 {
-	return admin_await_read(flow, read_choice, CHECK);
+	return flow_read_on_pool(flow, 0, read_choice, CHECK);
 }
 
 /* In a URL, '~' marks another user's collection. */
@@ -397,7 +397,7 @@ static struct flow_next count(struct flow *flow)
 	struct job *job = admin_state(flow);
 
 	job->pending = 0;
-	return admin_await_read(flow, count_pending, AWAIT);
+	return flow_read_on_pool(flow, 0, count_pending, AWAIT);
 }
 
 static bool restores_calendar(const struct job *job)

@@ -12,6 +12,7 @@
 #include "server/admin/deleted/deleted_owner.h"
 #include "server/admin/group_probe.h"
 #include "server/admin/mailboxes/admin_folder.h"
+#include "node/flow/flow_directory.h"
 
 /* A page ends at either limit. It costs a request to each of its groups. */
 #define PAGE_INTENTS_MAX 2000
@@ -62,11 +63,6 @@ static struct part *part_at(const struct listing *listing, size_t n)
 }
 
 /* ---- the items ---- */
-
-static struct flow_next read_index(struct flow *flow)
-{
-	return flow_read_index(flow, 0, LIST);
-}
 
 static json_t *deleted_json(const struct directory_intent *intent)
 {
@@ -270,7 +266,7 @@ static struct flow_next send_page(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[INDEX] = { "get a read index", read_index, THEN(LIST) },
+	[INDEX] = { "get a read index", flow_refresh, THEN(LIST) },
 	[LIST] = { "list deleted mailboxes", list, THEN(PROBE) },
 	[PROBE] = { "probe their groups", probe, THEN(READ) },
 	[READ] = { "read their sizes", read_sizes, THEN(ADD, SEND) },

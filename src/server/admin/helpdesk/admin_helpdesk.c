@@ -16,6 +16,7 @@
 #include "server/admin/helpdesk/items.h"
 #include "server/admin/helpdesk/lane.h"
 #include "server/mail/mailbox/mail_access.h"
+#include "node/flow/flow_directory.h"
 
 #define LANES_MAX 16
 #define BACKGROUND_LANES 2
@@ -177,11 +178,6 @@ static enum err read_selection(struct flow *flow, struct store_txn *txn)
 	return selection_read(&job->selection, flow->node, txn, &job->waiting);
 }
 
-static enum err select_more(struct flow *flow)
-{
-	return flow_read(flow, 0, read_selection);
-}
-
 /* After an error the steps go on until all lanes have ended. */
 static struct flow_next deal(struct flow *flow)
 {
@@ -195,7 +191,7 @@ static struct flow_next deal(struct flow *flow)
 		atomic_store(&job->command.cancelled, true);
 	fill_lanes(job);
 	if (!job->err && list_empty(&job->waiting) && !job->selection.ended)
-		return flow_on_worker(flow, 0, select_more, DEAL);
+		return flow_read_on_worker(flow, 0, read_selection, DEAL);
 	if (job->ended == job->begun)
 		return flow_end(flow, job->err);
 	return flow_go(flow, COLLECT);

@@ -133,7 +133,7 @@ static struct flow_next find(struct flow *flow)
 							(long long)group)),
 			    json_string(LANE_UNAVAILABLE));
 	}
-	return admin_await_read(flow, read_boxes, CHECK);
+	return flow_read_on_pool(flow, 0, read_boxes, CHECK);
 }
 
 static struct flow_next check(struct flow *flow)

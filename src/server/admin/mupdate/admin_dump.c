@@ -267,7 +267,7 @@ enum {
 
 static struct flow_next read_piece(struct flow *flow)
 {
-	return admin_await_read(flow, write_mailboxes, SEND);
+	return flow_read_on_pool(flow, 0, write_mailboxes, SEND);
 }
 
 /* The peer answers each piece with the line "more". */

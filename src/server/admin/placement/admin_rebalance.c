@@ -27,7 +27,7 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next list(struct flow *flow)
 {
-	return admin_await_read(flow, read_users, LIST_SHARED);
+	return flow_read_on_pool(flow, 0, read_users, LIST_SHARED);
 }
 
 static enum err read_shared(struct flow *flow, struct store_txn *txn)
@@ -48,7 +48,7 @@ static struct flow_next list_shared(struct flow *flow)
 				    "placement resume` first");
 	return r->plan.is_listed
 		       ? flow_go(flow, MEASURE)
-		       : admin_await_read(flow, read_shared, LIST_SHARED);
+		       : flow_read_on_pool(flow, 0, read_shared, LIST_SHARED);
 }
 
 static void measured(struct usage_read *read)
@@ -128,7 +128,7 @@ static enum err read_result(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next load_result(struct flow *flow)
 {
-	return admin_await_read(flow, read_result, PROJECT);
+	return flow_read_on_pool(flow, 0, read_result, PROJECT);
 }
 
 static void set_size(struct plan_cluster *cluster, uint32_t number,

@@ -87,18 +87,13 @@ static enum err read_moves(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err look_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_moves);
-}
-
 static struct flow_next look_then(struct flow *flow, unsigned next)
 {
 	if (flow->node->stopping || admin_is_gone(flow->owner))
 		return admin_refuse(flow, ERR_UNAVAILABLE,
 				    "this node is shutting down; the moves "
 				    "that have begun go on");
-	return flow_on_pool(flow, look_work, next);
+	return flow_read_on_pool(flow, 0, read_moves, next);
 }
 
 static struct flow_next look(struct flow *flow)

@@ -13,6 +13,7 @@
 #include "server/certificate/holder.h"
 #include "server/certificate/schedule.h"
 #include "server/core/conn/server.h"
+#include "node/flow/flow_directory.h"
 
 #define POLL_MS 100
 #define BEGIN_MS 30000  /* for the leader to begin an order */
@@ -141,11 +142,6 @@ enum {
 	COLLECT
 };
 
-static struct flow_next catch_up(struct flow *flow)
-{
-	return flow_read_index(flow, 0, ASK);
-}
-
 /* Without a majority, this node's directory is the best there is. */
 static struct flow_next ask(struct flow *flow)
 {
@@ -177,7 +173,7 @@ static struct flow_next collect(struct flow *flow)
 }
 
 static const struct flow_step survey_steps[] = {
-	[CATCH_UP] = { "read the directory", catch_up, THEN(ASK) },
+	[CATCH_UP] = { "read the directory", flow_refresh, THEN(ASK) },
 	[ASK] = { "ask the nodes", ask, THEN(COLLECT), TAKES_ERRORS },
 	[COLLECT] = { "read their replies", collect, THEN(ASK) },
 };

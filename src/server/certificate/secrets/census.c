@@ -77,21 +77,11 @@ static enum err count_all(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err count_work(struct flow *flow)
-{
-	return flow_read(flow, 0, count_all);
-}
-
 static enum err plan_some(struct flow *flow, struct store_txn *txn)
 {
 	const struct census *census = flow->owner;
 
 	return upgrade_seal_clear(flow->node, txn, census->command);
-}
-
-static enum err plan_work(struct flow *flow)
-{
-	return flow_read(flow, 0, plan_some);
 }
 
 /* ---- a round ---- */
@@ -105,7 +95,7 @@ enum {
 
 static struct flow_next count(struct flow *flow)
 {
-	return flow_on_pool(flow, count_work, REPORT);
+	return flow_read_on_pool(flow, 0, count_all, REPORT);
 }
 
 static void describe(const struct census_losses *losses, const char *noun,
@@ -138,7 +128,7 @@ static struct flow_next plan(struct flow *flow)
 	struct census *census = flow->owner;
 
 	census->command = flow_command(flow);
-	return flow_on_pool(flow, plan_work, SEAL);
+	return flow_read_on_pool(flow, 0, plan_some, SEAL);
 }
 
 static struct flow_next seal(struct flow *flow)

@@ -11,6 +11,7 @@
 #include "io/loop.h"
 #include "io/pool.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 
 #define FOLDER_NOTES_MAX 900   /* of one command */
 #define POLL_LONG_FOLDERS 1000 /* then a poll gives up its worker's place */
@@ -25,11 +26,6 @@ enum {
 	POLL,
 	APPLIED
 };
-
-static uint64_t now_ms(const struct flow *flow)
-{
-	return clock_mono_ms(io_loop_clock(flow->loop));
-}
 
 static struct flow_next refresh(struct flow *flow)
 {
@@ -56,16 +52,12 @@ static enum err read_folders(struct flow *flow, struct store_txn *txn)
 				   &sync->folders);
 }
 
-static enum err list_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_folders);
-}
-
 static struct flow_next list(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
 
-	return flow_on_worker(flow, sync->reader.key.reader, list_work, PLAN);
+	return flow_read_on_worker(flow, sync->reader.key.reader, read_folders,
+				   PLAN);
 }
 
 static struct flow_next plan(struct flow *flow)
@@ -78,7 +70,7 @@ static struct flow_next plan(struct flow *flow)
 					       .first = sync->first };
 	struct codec codec;
 
-	if (sync->is_abandoned || now_ms(flow) >= sync->until_ms)
+	if (sync->is_abandoned || flow_now_ms(flow) >= sync->until_ms)
 		return flow_end(flow, ERR_BUSY);
 	if (sync->folders.count > 0) {
 		sync->group = sync->folders.group;
@@ -209,8 +201,8 @@ static struct flow_next list_again(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
 
-	return flow_on_worker(flow, sync->reader.key.reader, list_work,
-			      NOTE_FOLDERS);
+	return flow_read_on_worker(flow, sync->reader.key.reader, read_folders,
+				   NOTE_FOLDERS);
 }
 
 /* Both lists are sorted by id. */
@@ -296,16 +288,12 @@ static enum err count_votes(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err poll_work(struct flow *flow)
-{
-	return flow_read(flow, 0, count_votes);
-}
-
 static struct flow_next poll_readers(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
 
-	return flow_on_worker(flow, sync->reader.key.reader, poll_work, PLAN);
+	return flow_read_on_worker(flow, sync->reader.key.reader, count_votes,
+				   PLAN);
 }
 
 static struct flow_next applied(struct flow *flow)
@@ -361,7 +349,8 @@ struct flow_next emails_sync_await(struct flow *flow, struct emails_sync *sync,
 	sync->poll = (struct emails_poll){ .common = 0 };
 	sync->first = (struct emails_target){ .reader = 0 };
 	sync->has_dropped = sync->has_begun = false;
-	sync->until_ms = now_ms(flow) + TUNED(emails_sync_ms, EMAILS_SYNC_MS);
+	sync->until_ms =
+		flow_now_ms(flow) + TUNED(emails_sync_ms, EMAILS_SYNC_MS);
 	flow_init(&sync->flow, flow->node, flow->loop, sync);
 	flow_start(&sync->flow, &table, ended);
 	return flow_wait(next);

@@ -217,13 +217,6 @@ static enum err read_task(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err find_work(struct flow *flow)
-{
-	const struct emails_upkeep *upkeep = flow->owner;
-
-	return flow_read(flow, upkeep->group, read_task);
-}
-
 /* ---- doing it ---- */
 
 struct label {
@@ -272,7 +265,7 @@ static struct flow_next find(struct flow *flow)
 
 	if (upkeep->job.is_stopped || !node_leads(flow->node, upkeep->group))
 		return flow_end(flow, ERR_NONE);
-	return flow_on_pool(flow, find_work, BEGIN);
+	return flow_read_on_pool(flow, upkeep->group, read_task, BEGIN);
 }
 
 /* The runner of a move looks after the indexes of its root. */

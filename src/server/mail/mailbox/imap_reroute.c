@@ -11,6 +11,7 @@
 #include "node/core/node.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/query/channel_route.h"
+#include "node/flow/flow_directory.h"
 
 void mail_access_saw_mailbox(struct mail_access *access,
 			     const struct directory_mailbox *mailbox)
@@ -74,11 +75,6 @@ static struct flow_next await_move(struct flow *flow)
 	return flow_await_move(flow, REFRESH);
 }
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, FOLLOW);
-}
-
 static struct flow_next follow(struct flow *flow)
 {
 	struct imap_op *op = flow->owner;
@@ -115,7 +111,7 @@ static struct flow_next choose(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[WAIT] = { "wait for the move", await_move, THEN(REFRESH) },
-	[REFRESH] = { "refresh the directory", refresh, THEN(FOLLOW) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(FOLLOW) },
 	[FOLLOW] = { "refresh the new group", follow, THEN(CHOOSE),
 		     TAKES_ERRORS },
 	[CHOOSE] = { "choose a replica", choose, THEN_END, TAKES_ERRORS },

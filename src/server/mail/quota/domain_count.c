@@ -27,11 +27,6 @@ static enum err read_roots(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err collect_roots(struct flow *flow)
-{
-	return flow_read(flow, 0, read_roots);
-}
-
 struct keeper {
 	struct tree_node node;
 	struct domain_root root;
@@ -94,7 +89,7 @@ enum {
 
 static struct flow_next collect(struct flow *flow)
 {
-	return flow_on_pool(flow, collect_roots, ASK);
+	return flow_read_on_pool(flow, 0, read_roots, ASK);
 }
 
 static struct flow_next ask(struct flow *flow)

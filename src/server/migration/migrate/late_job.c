@@ -8,6 +8,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
 #include "server/migration/migrate/late_mail.h"
+#include "node/flow/flow_directory.h"
 
 struct late_job {
 	struct flow flow;
@@ -123,11 +124,6 @@ static enum err start_search(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static struct flow_next read_index(struct flow *flow)
-{
-	return flow_read_index(flow, 0, FETCH);
-}
-
 static struct flow_next fetch(struct flow *flow)
 {
 	struct late_job *job = flow->owner;
@@ -140,7 +136,7 @@ static struct flow_next fetch(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[READ_INDEX] = { "reach a majority", read_index, THEN(FETCH) },
+	[READ_INDEX] = { "reach a majority", flow_refresh, THEN(FETCH) },
 	[FETCH] = { "fetch late mail", fetch, THEN_END, WAITS_LONG },
 };
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "server/migration/migrate/migrator_impl.h"
+#include "node/flow/flow_directory.h"
 
 #define RESTARTS_MAX 5
 #define HOLDS_MAX 3
@@ -131,11 +132,6 @@ enum {
 	PAUSE,
 	RECOVER
 };
-
-static struct flow_next read_index(struct flow *flow)
-{
-	return flow_read_index(flow, 0, LOCATE);
-}
 
 static struct flow_next locate(struct flow *flow)
 {
@@ -264,7 +260,7 @@ static struct flow_next recover(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[READ_INDEX] = { "reach a majority", read_index, THEN(LOCATE) },
+	[READ_INDEX] = { "reach a majority", flow_refresh, THEN(LOCATE) },
 	[LOCATE] = { "find the tree", locate, THEN(LOG_IN), TAKES_ERRORS },
 	[LOG_IN] = { "log in, or assign the user", log_in, THEN(TRY) },
 	[TRY] = { "copy and switch", try, THEN(RELEASE) },

@@ -291,17 +291,12 @@ static enum err read_relayed(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err find_relayed(struct flow *flow)
-{
-	return flow_read(flow, 0, read_relayed);
-}
-
 struct flow_next migrator_find_relayed(struct migrator *migrator, unsigned next)
 {
 	if (!migrator->request.shared || migrator->request.accept_loss ||
 	    migrator->located)
 		return flow_go(&migrator->flow, next);
-	return flow_on_pool(&migrator->flow, find_relayed, next);
+	return flow_read_on_pool(&migrator->flow, 0, read_relayed, next);
 }
 
 /* Relayed users see only the old copy of a shared folder. */

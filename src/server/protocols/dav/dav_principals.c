@@ -14,6 +14,7 @@
 #include "server/protocols/dav/schedule/schedule.h"
 #include "server/protocols/dav/schedule_address.h"
 #include "server/accounts/login/ldap_addresses.h"
+#include "node/flow/flow_directory.h"
 
 #define STEP_ROWS 5000
 
@@ -289,17 +290,12 @@ static struct flow_next refresh(struct flow *flow)
 					    : flow_read_index(flow, 0, FIND);
 }
 
-static enum err find_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, find_some);
-}
-
 static struct flow_next find(struct flow *flow)
 {
 	const struct search *search = flow->owner;
 
-	return flow_on_worker(flow, search->caller->user_id, find_on_worker,
-			      FOUND);
+	return flow_read_on_worker(flow, search->caller->user_id, find_some,
+				   FOUND);
 }
 
 static struct flow_next found(struct flow *flow)
@@ -316,19 +312,14 @@ static struct flow_next found(struct flow *flow)
 				  LIST);
 }
 
-static enum err list_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, list_addresses);
-}
-
 static struct flow_next list(struct flow *flow)
 {
 	struct search *search = flow->owner;
 
 	if (flow->err)
 		return lack_addresses(search);
-	return flow_on_worker(flow, search->caller->user_id, list_on_worker,
-			      LISTED);
+	return flow_read_on_worker(flow, search->caller->user_id,
+				   list_addresses, LISTED);
 }
 
 static struct flow_next listed(struct flow *flow)

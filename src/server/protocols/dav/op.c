@@ -12,6 +12,7 @@
 #include "server/protocols/dav/sharing/users_book.h"
 #include "server/accounts/login/client_login.h"
 #include "server/core/conn/loop.h"
+#include "node/flow/flow_directory.h"
 
 static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_HOME] = &dav_op_home,
@@ -63,6 +64,12 @@ struct flow_next dav_op_on_worker(struct dav_op *op, flow_work *work,
 				  unsigned next)
 {
 	return flow_on_worker(&op->flow, worker_share(op), work, next);
+}
+
+struct flow_next dav_op_read_on_worker(struct dav_op *op, flow_reader *reader,
+				       unsigned next)
+{
+	return flow_read_on_worker(&op->flow, worker_share(op), reader, next);
 }
 
 struct flow_next dav_op_query(struct dav_op *op, uint32_t group,

@@ -96,6 +96,8 @@ enum err dav_op_explain_job(struct dav_op *op, enum err err);
 /* Waits of the op's flow, within its user's share of the workers. */
 must_use struct flow_next dav_op_on_worker(struct dav_op *op, flow_work *work,
 					   unsigned next);
+must_use struct flow_next
+dav_op_read_on_worker(struct dav_op *op, flow_reader *reader, unsigned next);
 
 /* `next` finds the answer in `op->query`. */
 must_use struct flow_next dav_op_query(struct dav_op *op, uint32_t group,

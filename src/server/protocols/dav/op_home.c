@@ -207,11 +207,6 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err read_users_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, read_users);
-}
-
 static struct flow_next tag_users_book(struct flow *flow)
 {
 	struct home_op *home = flow->owner;
@@ -223,7 +218,7 @@ static struct flow_next tag_users_book(struct flow *flow)
 	last->token = users_book_tag_get(&home->op, &home->users);
 	if (last->token.len > 0)
 		return flow_end(flow, ERR_NONE);
-	return dav_op_on_worker(&home->op, read_users_on_worker, USERS);
+	return dav_op_read_on_worker(&home->op, read_users, USERS);
 }
 
 static const struct flow_step token_steps[] = {
@@ -394,14 +389,9 @@ static enum err read_home(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err list_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, read_home);
-}
-
 static struct flow_next list(struct flow *flow)
 {
-	return dav_op_on_worker(flow->owner, list_on_worker, TOKENS);
+	return dav_op_read_on_worker(flow->owner, read_home, TOKENS);
 }
 
 static struct flow_next add_tokens(struct flow *flow)

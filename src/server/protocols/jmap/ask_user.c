@@ -15,6 +15,7 @@
 #include "server/mail/sieve/away.h"
 #include "cluster/directory/accounts/people.h"
 #include "server/accounts/login/login_recipient.h"
+#include "node/flow/flow_directory.h"
 
 static bool find_user(const struct jmap_request *request, struct store_txn *txn,
 		      struct directory_user *user_r)
@@ -161,17 +162,12 @@ static enum err read_addresses(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err addresses_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_addresses);
-}
-
 static struct flow_next list_addresses(struct flow *flow)
 {
 	struct jmap_request *request = flow->owner;
 
-	return flow_on_worker(flow, request->context.user_id, addresses_work,
-			      LISTED);
+	return flow_read_on_worker(flow, request->context.user_id,
+				   read_addresses, LISTED);
 }
 
 static struct flow_next listed(struct flow *flow)

@@ -17,6 +17,7 @@
 #include "server/protocols/lmtp/lmtp_service.h"
 #include "server/accounts/login/login_groups.h"
 #include "server/accounts/login/login_recipient.h"
+#include "node/flow/flow_directory.h"
 
 /* Copies, sends and records of one command; each writes a few rows. */
 #define BATCH_ACTIONS_MAX 200
@@ -401,12 +402,6 @@ static struct flow_next subscribe(struct flow *flow)
 		REFRESH);
 }
 
-/* A folder without a subscription still takes the message. */
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, CHOOSE);
-}
-
 /* ---- storing the outcomes ---- */
 
 static struct flow_next edit(struct flow *flow)
@@ -547,7 +542,8 @@ static const struct flow_step steps[] = {
 	[CREATE] = { "create a folder", create, THEN(SUBSCRIBE, CHOOSE) },
 	[SUBSCRIBE] = { "subscribe to it", subscribe, THEN(REFRESH, CHOOSE),
 			TAKES_ERRORS },
-	[REFRESH] = { "read the directory", refresh, THEN(CHOOSE),
+	/* A folder without a subscription still takes the message. */
+	[REFRESH] = { "read the directory", flow_refresh, THEN(CHOOSE),
 		      TAKES_ERRORS },
 	[EDIT] = { "store the edited message", edit, THEN(COMMIT) },
 	[COMMIT] = { "commit", commit, THEN(RESULT), TAKES_ERRORS },

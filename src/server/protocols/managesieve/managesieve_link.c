@@ -12,6 +12,7 @@
 #include "server/accounts/login/client_login.h"
 #include "server/protocols/managesieve/script_check.h"
 #include "sieve/sieve.h"
+#include "node/flow/flow_directory.h"
 
 struct link {
 	struct dialog dialog;
@@ -148,12 +149,6 @@ static struct flow_next check(struct flow *flow)
 	return flow_go(flow, REFRESH);
 }
 
-/* The read index also spares a writer the wait for a missing majority. */
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, EXECUTE);
-}
-
 static struct flow_next execute(struct flow *flow)
 {
 	struct link *link = flow->owner;
@@ -169,7 +164,9 @@ static struct flow_next execute(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[CHECK] = { "check the script", check, THEN(REFRESH) },
-	[REFRESH] = { "refresh the directory", refresh, THEN(EXECUTE) },
+	/* The read index also spares a writer the wait for a missing majority.
+	 */
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(EXECUTE) },
 	[EXECUTE] = { "read or change the scripts", execute, THEN_END },
 };
 

@@ -6,6 +6,7 @@
 #include "server/web/account/account_call.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/source_watch.h"
+#include "node/flow/flow_directory.h"
 
 static const struct client *client_of(const struct account_call *call)
 {
@@ -46,11 +47,6 @@ enum {
 	REPORT_STATE
 };
 
-static struct flow_next probe_majority(struct flow *flow)
-{
-	return flow_read_index(flow, 0, REPORT_STATE);
-}
-
 static struct flow_next report_state(struct flow *flow)
 {
 	struct account_call *call = flow->owner;
@@ -60,7 +56,7 @@ static struct flow_next report_state(struct flow *flow)
 }
 
 static const struct flow_step state_steps[] = {
-	[PROBE_MAJORITY] = { "reach a majority", probe_majority,
+	[PROBE_MAJORITY] = { "reach a majority", flow_refresh,
 			     THEN(REPORT_STATE) },
 	[REPORT_STATE] = { "report that", report_state, THEN_END,
 			   TAKES_ERRORS },
@@ -77,12 +73,6 @@ enum {
 	OPEN,
 	OPENED
 };
-
-/* Without a majority no session could be stored. */
-static struct flow_next reach(struct flow *flow)
-{
-	return flow_read_index(flow, 0, CHECK);
-}
 
 static struct flow_next check(struct flow *flow)
 {
@@ -151,7 +141,8 @@ static struct flow_next open_session(struct flow *flow)
 }
 
 static const struct flow_step sign_in_steps[] = {
-	[REACH] = { "reach a majority", reach, THEN(CHECK) },
+	/* Without a majority no session could be stored. */
+	[REACH] = { "reach a majority", flow_refresh, THEN(CHECK) },
 	[CHECK] = { "check the password", check, THEN(OPEN), WAITS_LONG,
 		    TAKES_ERRORS },
 	[OPEN] = { "open a session", open_session, THEN(OPENED), TAKES_ERRORS },

@@ -431,11 +431,6 @@ static enum err check_bounds(struct flow *flow, struct store_txn *txn)
 							      : ERR_DENIED;
 }
 
-static enum err bounds_work(struct flow *flow)
-{
-	return flow_read(flow, 0, check_bounds);
-}
-
 static enum err check_removal(struct flow *flow, struct store_txn *txn)
 {
 	struct api_call *call = flow->owner;
@@ -469,7 +464,7 @@ static struct flow_next bound(struct flow *flow)
 	if (call->domain.len > 0 &&
 	    (call->route->flags &
 	     (API_ADDS_USER | API_ADDS_MEMBERS | API_RENAMES_USER)))
-		return flow_on_pool(flow, bounds_work, RUN);
+		return flow_read_on_pool(flow, 0, check_bounds, RUN);
 	return flow_go(flow, RUN);
 }
 

@@ -13,6 +13,7 @@
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_log.h"
+#include "node/flow/flow_directory.h"
 
 struct acl_op {
 	struct imap_op op;
@@ -197,11 +198,6 @@ enum {
 	CHECK,
 };
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, PLAN);
-}
-
 static struct flow_next plan(struct flow *flow)
 {
 	return flow_check(flow, imap_op_read_names(flow, find_and_plan), BIND);
@@ -249,7 +245,7 @@ static struct flow_next check(struct flow *flow)
 }
 
 static const struct flow_step set_steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(PLAN) },
 	[PLAN] = { "plan the change", plan, THEN(BIND) },
 	[BIND] = { "bind the user who gets rights", bind_grantee, THEN(PROPOSE),
 		   WAITS_LONG },

@@ -16,6 +16,7 @@
 #include "node/bodies/inspection.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "server/mail/query/query_bodies.h"
+#include "node/flow/flow_directory.h"
 
 #define ANSWER_MAX 64
 
@@ -184,11 +185,6 @@ enum {
 	REPORT,
 };
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, FIND);
-}
-
 static struct flow_next find(struct flow *flow)
 {
 	struct locate_op *op = flow->owner;
@@ -226,7 +222,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step locate_steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(FIND) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(FIND) },
 	[FIND] = { "find the message", find, THEN(REPORT) },
 	[REPORT] = { "report its place", report, THEN_END },
 };

@@ -13,6 +13,7 @@
 #include "node/settings/special_use.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_op.h"
+#include "node/flow/flow_directory.h"
 
 _Static_assert(IMAP_METADATA_VALUE_MAX == ANNOTATION_VALUE_MAX &&
 		       IMAP_METADATA_ENTRIES_MAX <= ANNOTATION_CHANGES_MAX,
@@ -366,11 +367,6 @@ enum {
 	REPORT,
 };
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, PLAN);
-}
-
 /* With version 0, SHARE_SEEN changes nothing: it only probes the group. */
 static struct flow_next plan(struct flow *flow)
 {
@@ -428,7 +424,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step set_steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(PLAN) },
 	[PLAN] = { "check the change", plan, THEN(PROBED, ANNOTATE) },
 	[PROBED] = { "check the mail group", probed, THEN(PLAN), TAKES_ERRORS },
 	[ANNOTATE] = { "commit the entries", annotate, THEN(SHARE) },

@@ -52,11 +52,6 @@ struct move_across {
 	uint64_t called_ms;
 };
 
-static uint64_t now_ms(const struct flow *flow)
-{
-	return clock_mono_ms(io_loop_clock(flow->loop));
-}
-
 static void release_slot(struct flow *flow, struct move_across *move)
 {
 	if (move->kept)
@@ -126,7 +121,7 @@ static enum err find_result(struct flow *flow, struct store_env *env,
 static bool is_overdue(const struct flow *flow, const struct copy_op *op)
 {
 	return op->op.access->loop->stop ||
-	       now_ms(flow) >=
+	       flow_now_ms(flow) >=
 		       op->move->begun_ms + TUNED(move_wait_ms, MOVE_WAIT_MS);
 }
 
@@ -219,7 +214,7 @@ static struct flow_next claimed(struct flow *flow)
 	CRASH_POINT("move_claimed");
 	move->run.slot = result.slot;
 	move->run.turn = result.turn;
-	move->begun_ms = now_ms(flow);
+	move->begun_ms = flow_now_ms(flow);
 	return flow_go(flow, RUN);
 }
 
@@ -236,7 +231,7 @@ static struct flow_next run_claim(struct flow *flow)
 		.slot = move->run.slot,
 		.turn = move->run.turn,
 		.cancel =
-			now_ms(flow) >=
+			flow_now_ms(flow) >=
 			move->begun_ms + TUNED(move_append_ms, MOVE_APPEND_MS),
 	};
 
@@ -276,7 +271,7 @@ static struct flow_next call(struct flow *flow)
 	struct copy_op *op = flow->owner;
 	struct move_across *move = op->move;
 
-	move->called_ms = now_ms(flow);
+	move->called_ms = flow_now_ms(flow);
 	claims_call(flow->node);
 	return flow_delay(flow, MOVE_FIRST_MS, POLL);
 }
@@ -287,8 +282,8 @@ static struct flow_next poll_result(struct flow *flow)
 	struct copy_op *op = flow->owner;
 	struct move_across *move = op->move;
 
-	if (now_ms(flow) >= move->called_ms + MOVE_CALL_MS) {
-		move->called_ms = now_ms(flow);
+	if (flow_now_ms(flow) >= move->called_ms + MOVE_CALL_MS) {
+		move->called_ms = flow_now_ms(flow);
 		claims_call(flow->node);
 	}
 	proposer_ask_again(move->proposer, &flow->proposal, asked);

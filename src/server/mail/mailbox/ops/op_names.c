@@ -22,6 +22,7 @@
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_log.h"
 #include "server/mail/mailbox/ops/rename_trees.h"
+#include "node/flow/flow_directory.h"
 
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8
@@ -455,11 +456,6 @@ enum {
 	REPORT,
 };
 
-static struct flow_next refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, PLAN);
-}
-
 static struct flow_next plan(struct flow *flow)
 {
 	struct names_op *op = flow->owner;
@@ -631,7 +627,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the directory", refresh, THEN(PLAN) },
+	[REFRESH] = { "refresh the directory", flow_refresh, THEN(PLAN) },
 	[PLAN] = { "plan the change", plan, THEN(BOUND) },
 	[BOUND] = { "check the domain's bounds", bound, THEN(QUOTA, PROPOSE) },
 	[QUOTA] = { "check the quota", check_quota, THEN(PROPOSE),

@@ -7,6 +7,7 @@
 #include "node/core/node.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_copy.h"
+#include "node/flow/flow_directory.h"
 
 /* The quota root that a client's name belongs to. */
 struct root {
@@ -230,11 +231,6 @@ enum {
 	SET_PROPOSE,
 };
 
-static struct flow_next set_refresh(struct flow *flow)
-{
-	return flow_read_index(flow, 0, SET_PROPOSE);
-}
-
 static struct flow_next set_propose(struct flow *flow)
 {
 	const struct set_quota_op *op = flow->owner;
@@ -245,7 +241,7 @@ static struct flow_next set_propose(struct flow *flow)
 }
 
 static const struct flow_step set_steps[] = {
-	[SET_REFRESH] = { "refresh the directory", set_refresh,
+	[SET_REFRESH] = { "refresh the directory", flow_refresh,
 			  THEN(SET_PROPOSE) },
 	[SET_PROPOSE] = { "commit the limits", set_propose, THEN_END },
 };

@@ -13,6 +13,7 @@
 #include "server/protocols/dav/schedule/party_cache.h"
 #include "server/mail/mailbox/mail_save.h"
 #include "server/mail/mailbox/ops/op_read.h"
+#include "node/flow/flow_directory.h"
 
 #define CONFLICTS_MAX 8
 
@@ -271,11 +272,6 @@ static enum err plan_items(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err plan_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, plan_items);
-}
-
 static struct flow_next plan(struct flow *flow)
 {
 	struct edit *edit = flow->owner;
@@ -291,7 +287,7 @@ static struct flow_next plan(struct flow *flow)
 	edit->unplanned = buf_slice(&edit->query.answer);
 	edit->parties = party_cache_new(&edit->arena);
 	buf_clear(&edit->asked);
-	return flow_on_worker(flow, edit->share, plan_on_worker, PLAN_ON);
+	return flow_read_on_worker(flow, edit->share, plan_items, PLAN_ON);
 }
 
 /* Other users get their turn between two slices. */
@@ -301,7 +297,7 @@ static struct flow_next plan_on(struct flow *flow)
 
 	if (!edit->has_paused)
 		return flow_go(flow, BEGIN);
-	return flow_on_worker(flow, edit->share, plan_on_worker, PLAN_ON);
+	return flow_read_on_worker(flow, edit->share, plan_items, PLAN_ON);
 }
 
 /* ---- writing ---- */

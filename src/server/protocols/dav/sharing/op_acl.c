@@ -390,11 +390,6 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err plan_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, plan_edits);
-}
-
 static struct flow_next start(struct flow *flow)
 {
 	struct acl_op *change = flow->owner;
@@ -403,7 +398,7 @@ static struct flow_next start(struct flow *flow)
 						   .bounded = true };
 
 	if (DAV_ASK_OF(&change->op, set_acl)->edits)
-		return dav_op_on_worker(&change->op, plan_on_worker, PLANNED);
+		return dav_op_read_on_worker(&change->op, plan_edits, PLANNED);
 	return flow_propose(
 		flow, 0, DIRECTORY_ACL_PUT,
 		directory_acl_put_encode(&command, flow_command(flow)),

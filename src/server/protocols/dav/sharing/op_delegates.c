@@ -71,14 +71,9 @@ static enum err read_both(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err read_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, read_both);
-}
-
 static struct flow_next list(struct flow *flow)
 {
-	return dav_op_on_worker(flow->owner, read_on_worker, FLOW_DONE);
+	return dav_op_read_on_worker(flow->owner, read_both, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {

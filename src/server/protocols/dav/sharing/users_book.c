@@ -261,14 +261,9 @@ static enum err read_page(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err read_on_worker(struct flow *flow)
-{
-	return flow_read(flow, 0, read_page);
-}
-
 static struct flow_next make_cards(struct flow *flow)
 {
-	return dav_op_on_worker(flow->owner, read_on_worker, FLOW_DONE);
+	return dav_op_read_on_worker(flow->owner, read_page, FLOW_DONE);
 }
 
 static const struct flow_step steps[] = {

@@ -207,14 +207,9 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static enum err scan_work(struct flow *flow)
-{
-	return flow_read(flow, 0, read_users);
-}
-
 static struct flow_next scan_some(struct flow *flow)
 {
-	return flow_on_pool(flow, scan_work, TAKE);
+	return flow_read_on_pool(flow, 0, read_users, TAKE);
 }
 
 static struct flow_next take_found(struct flow *flow)
