@@ -5,8 +5,7 @@
 
 void admin_mail_fini(struct admin_mail *mail)
 {
-	buf_fini(&mail->query.answer);
-	buf_fini(&mail->request);
+	query_fini(&mail->query);
 	json_decref(mail->answer);
 }
 
@@ -33,16 +32,15 @@ static void answered(struct query *query)
 struct flow_next admin_mail_read(struct flow *flow, struct admin_mail *mail,
 				 uint32_t group, json_t *request, unsigned next)
 {
-	buf_clear(&mail->request);
+	buf_clear(&mail->query.request);
 	if (request)
-		admin_mail_encode(request, &mail->request);
+		admin_mail_encode(request, &mail->query.request);
 	if (flow->node->stopping || admin_is_gone(flow->owner))
 		return flow_check(flow, ERR_UNAVAILABLE, next);
 	mail->query.node = flow->node;
 	mail->query.home = flow->home;
 	mail->query.owner = flow;
 	mail->query.group = group;
-	mail->query.request = buf_slice(&mail->request);
 	query_start(&mail->query, answered);
 	return flow_wait(next);
 }

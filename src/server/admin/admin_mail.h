@@ -11,7 +11,6 @@
 /* A query whose request and answer are JSON. Zero it, and set the handler. */
 struct admin_mail {
 	struct query query;
-	struct buf request;
 	json_t *answer;
 };
 

@@ -21,7 +21,7 @@ static void answered(struct query *query)
 
 	if (query->err == ERR_UNAVAILABLE)
 		id_set_add(&probe->unavailable, query->group);
-	buf_fini(&query->answer);
+	query_fini(query);
 	mem_free(query);
 	if (--probe->pending == 0)
 		flow_resume(probe->flow, ERR_NONE);
@@ -43,7 +43,7 @@ void group_probe_ask(struct flow *flow, struct group_probe *probe,
 	query->owner = probe;
 	query->handler = &admin_query;
 	query->group = group;
-	query->request = SLICE_LIT("{\"sizes\":[]}");
+	buf_add_str(&query->request, "{\"sizes\":[]}");
 	query_start(query, answered);
 }
 

@@ -48,15 +48,13 @@ static void clear(struct object_query *page)
 	mem_free(page->objects);
 	mem_free(page->records);
 	json_decref(page->messages);
-	*page = (struct object_query){ .query = page->query,
-				       .request = page->request };
+	*page = (struct object_query){ .query = page->query };
 }
 
 void object_query_fini(struct object_query *query)
 {
 	clear(query);
-	buf_fini(&query->query.answer);
-	buf_fini(&query->request);
+	query_fini(&query->query);
 }
 
 /* ---- the answer ---- */
@@ -288,9 +286,9 @@ static void answered(struct query *asked)
 
 static struct buf *begin(struct object_query *query, enum what what)
 {
-	buf_clear(&query->request);
-	pack_u8(&query->request, (uint8_t)what);
-	return &query->request;
+	buf_clear(&query->query.request);
+	pack_u8(&query->query.request, (uint8_t)what);
+	return &query->query.request;
 }
 
 static struct flow_next ask(struct flow *flow, struct object_query *query,
@@ -303,7 +301,6 @@ static struct flow_next ask(struct flow *flow, struct object_query *query,
 	query->query.owner = flow;
 	query->query.handler = &objects_query;
 	query->query.group = group;
-	query->query.request = buf_slice(&query->request);
 	query_start(&query->query, answered);
 	return flow_wait(next);
 }

@@ -29,7 +29,6 @@ struct object_query {
 
 	/* private */
 	struct query query;
-	struct buf request;
 };
 
 /* Not during a request. */

@@ -151,9 +151,7 @@ void admin_backup_done(struct admin_call *call)
 
 static void read_fini(struct admin_call *call)
 {
-	struct query *query = call->state;
-
-	buf_fini(&query->answer);
+	query_fini(call->state);
 }
 
 static void read_answered(struct query *query)
@@ -171,14 +169,12 @@ static void read_answered(struct query *query)
 static void read_group(struct admin_call *call, uint32_t group)
 {
 	struct query *query = admin_new_state(call, sizeof(*query), read_fini);
-	struct buf *request = admin_buf(call);
 
-	field_dump(call->args, request);
+	field_dump(call->args, &query->request);
 	query->node = call->node;
 	query->home = io_loop_executor(call->node->main);
 	query->owner = call;
 	query->group = group;
-	query->request = buf_slice(request);
 	query->handler = &backup_query;
 	query_start(query, read_answered);
 }

@@ -32,7 +32,6 @@ struct search {
 	uint64_t mailbox;
 
 	struct query query;
-	struct buf request;
 	struct buf after;    /* the last name that is done */
 	struct slice copies; /* what is left of the answer */
 	struct copy copy;    /* the current one */
@@ -94,7 +93,6 @@ static struct flow_next run_query(struct search *s,
 		return flow_end(&s->flow, encoded);
 	s->query.handler = handler;
 	s->query.group = s->user.group;
-	s->query.request = buf_slice(&s->request);
 	return query_await(&s->flow, &s->query, next);
 }
 
@@ -107,9 +105,10 @@ static struct flow_next list(struct flow *flow)
 					       .scope.complete = true,
 					       .max = BATCH_MAX };
 
-	buf_clear(&s->request);
+	buf_clear(&s->query.request);
 	return run_query(s, &dav_store_query,
-			 store_request_encode(&request, &s->request), ASK);
+			 store_request_encode(&request, &s->query.request),
+			 ASK);
 }
 
 static void add_name(struct search *s, struct codec *out, struct slice name)
@@ -144,8 +143,8 @@ static struct flow_next ask(struct flow *flow)
 	enum err err = ERR_NONE;
 	struct codec out;
 
-	buf_clear(&s->request);
-	out = codec_encoder(&s->request, QUERY_REQUEST_MAX);
+	buf_clear(&s->query.request);
+	out = codec_encoder(&s->query.request, QUERY_REQUEST_MAX);
 	s->left = 0;
 	if (s->name.len == 0)
 		err = add_page(s, &out);
@@ -316,8 +315,7 @@ static void ended(struct flow *flow)
 	enum err err = flow->err;
 
 	arena_fini(&s->arena);
-	buf_fini(&s->query.answer);
-	buf_fini(&s->request);
+	query_fini(&s->query);
 	buf_fini(&s->after);
 	buf_fini(&s->last);
 	mem_free(s);

@@ -77,16 +77,15 @@ static struct flow_next plan(struct flow *flow)
 		request.anchor = sync->folders.listed[0].id;
 		request.folders = sync->folders.digest;
 	}
-	buf_clear(&sync->request);
+	buf_clear(&sync->query.request);
 	buf_clear(&sync->query.answer);
-	codec = codec_encoder(&sync->request, QUERY_REQUEST_MAX);
+	codec = codec_encoder(&sync->query.request, QUERY_REQUEST_MAX);
 	emails_plan_request_fields(&codec, &request);
 	if (codec_end(&codec))
 		return flow_end(flow, ERR_INVALID);
 	sync->query.handler = &emails_plan_query;
 	sync->query.group = sync->group;
 	sync->query.user = sync->reader.key.reader;
-	sync->query.request = buf_slice(&sync->request);
 	return query_await(flow, &sync->query, JUDGE);
 }
 
@@ -129,9 +128,9 @@ static struct flow_next join(struct flow *flow)
 
 	note.join.user = slice_first(sync->reader.user, EMAILS_USER_MAX);
 	note.join.epoch = random_u64(flow->node->random);
-	buf_clear(&sync->request);
-	emails_note_add(&note, &sync->request);
-	return propose(flow, sync->plan.anchor, buf_slice(&sync->request));
+	buf_clear(&sync->notes);
+	emails_note_add(&note, &sync->notes);
+	return propose(flow, sync->plan.anchor, buf_slice(&sync->notes));
 }
 
 /* The command that creates the next index deletes the rest of this one. */
@@ -242,12 +241,12 @@ static struct flow_next note_folders(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
 
-	buf_clear(&sync->request);
-	add_folder_notes(&sync->folders, sync->plan.bytes, &sync->request);
-	if (sync->request.len == 0 || sync->folders.group != sync->group)
+	buf_clear(&sync->notes);
+	add_folder_notes(&sync->folders, sync->plan.bytes, &sync->notes);
+	if (sync->notes.len == 0 || sync->folders.group != sync->group)
 		return flow_go(flow, PLAN);
 	return propose(flow, sync->folders.listed[0].id,
-		       buf_slice(&sync->request));
+		       buf_slice(&sync->notes));
 }
 
 /*
@@ -333,8 +332,8 @@ static void ended(struct flow *flow)
 {
 	struct emails_sync *sync = flow->owner;
 
-	buf_fini(&sync->request);
-	buf_fini(&sync->query.answer);
+	query_fini(&sync->query);
+	buf_fini(&sync->notes);
 	flow_resume(sync->waiter, err_outcome(flow->err) == OUTCOME_UNKNOWN
 					  ? ERR_UNAVAILABLE
 					  : flow->err);

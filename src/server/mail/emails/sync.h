@@ -37,7 +37,7 @@ struct emails_sync {
 	struct flow flow;
 	struct flow *waiter;
 	struct query query;
-	struct buf request;
+	struct buf notes;
 	struct emails_plan_answer plan;
 	struct emails_poll poll;
 	struct emails_target first;

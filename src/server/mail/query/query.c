@@ -168,7 +168,7 @@ static void remote_next(struct query *query)
 					   query->node_count, &query->tried));
 	if (!stream) {
 		nobody_answered(query);
-	} else if (peer_stream_write(stream, query->request) ==
+	} else if (peer_stream_write(stream, buf_slice(&query->request)) ==
 		   query->request.len) {
 		start_watch(query, stream);
 		peer_stream_finish(stream);
@@ -207,6 +207,12 @@ static void tried_here(struct query *query)
 		go_remote(query);
 	else
 		remote_end(query, ERR_UNAVAILABLE);
+}
+
+void query_fini(struct query *query)
+{
+	buf_fini(&query->request);
+	buf_fini(&query->answer);
 }
 
 void query_start(struct query *query, query_done *done)

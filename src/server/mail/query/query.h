@@ -104,15 +104,15 @@ struct query {
 	void *owner;
 	const struct query_handler *handler;
 	uint32_t group;
-	uint64_t user;        /* whose share of the workers it uses; 0: none */
-	struct slice request; /* borrowed until `done` */
+	uint64_t user;      /* whose share of the workers it uses; 0: none */
+	struct buf request; /* unchanged until `done` */
 
 	/*
 	 * The handler's error, or ERR_UNAVAILABLE: no replica could answer;
 	 * ERR_LIMIT: the request or the answer is too long.
 	 */
 	enum err err;
-	struct buf answer; /* the caller's to free, also after an error */
+	struct buf answer;
 
 	/* private */
 	query_done *done;
@@ -133,6 +133,9 @@ struct query {
 	struct timer watch; /* on the node that `stream` leads to */
 	struct timer again; /* until links are up */
 };
+
+/* Frees the request and the answer. The query may be used again. */
+void query_fini(struct query *query);
 
 /* On the thread of `query->home`. */
 void query_start(struct query *query, query_done *done);

@@ -156,8 +156,7 @@ static void batch_answered(struct query *query)
 		batch_start(read);
 		return;
 	}
-	buf_fini(&query->answer);
-	buf_fini(&read->request);
+	query_fini(query);
 	read->done(read);
 }
 
@@ -165,19 +164,18 @@ static void batch_start(struct bodies_read *read)
 {
 	size_t room = BATCH_BYTES_MAX;
 
-	buf_clear(&read->request);
+	buf_clear(&read->query.request);
 	for (size_t i = read->next;
 	     i < read->count && i - read->next < BATCH_PIECES_MAX && room > 0;
 	     i++) {
 		const struct body_piece *piece = &read->pieces[i];
 		size_t len = batch_share(piece, room);
 
-		buf_add_slice(&read->request, sha256_slice(&piece->hash));
-		pack_var(&read->request, piece->offset + piece->got);
-		pack_var(&read->request, len);
+		buf_add_slice(&read->query.request, sha256_slice(&piece->hash));
+		pack_var(&read->query.request, piece->offset + piece->got);
+		pack_var(&read->query.request, len);
 		room -= len;
 	}
-	read->query.request = buf_slice(&read->request);
 	query_start(&read->query, batch_answered);
 }
 

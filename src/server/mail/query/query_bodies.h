@@ -37,7 +37,6 @@ struct bodies_read {
 	/* private */
 	bodies_read_done *done;
 	struct query query;
-	struct buf request;
 	size_t next; /* the first piece that is not complete */
 };
 

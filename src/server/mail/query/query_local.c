@@ -127,7 +127,7 @@ static enum err run_handler(struct query *query)
 {
 	struct query_run run = { .node = query->node,
 				 .group = query->group,
-				 .request = query->request,
+				 .request = buf_slice(&query->request),
 				 .answer = &query->answer,
 				 .query = query };
 	enum err err;
@@ -189,7 +189,7 @@ void query_local_start(struct query *query, query_done *done)
 	    query->node->is_witness)
 		end(query, ERR_UNAVAILABLE);
 	else if ((handler->skips_index &&
-		  handler->skips_index(query->request)) ||
+		  handler->skips_index(buf_slice(&query->request))) ||
 		 (handler->kind == QUERY_DAV && MUTANT("dav_reads_stale")))
 		post_work(query);
 	else

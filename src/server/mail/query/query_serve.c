@@ -19,7 +19,6 @@ struct guest {
 	struct query query;
 	const struct query_service *service;
 	struct peer_stream *stream; /* NULL: closed */
-	struct buf text;
 	size_t sent;
 	enum {
 		GUEST_ASKS,
@@ -31,8 +30,7 @@ struct guest {
 
 static void guest_free(struct guest *guest)
 {
-	buf_fini(&guest->text);
-	buf_fini(&guest->query.answer);
+	query_fini(&guest->query);
 	mem_free(guest);
 }
 
@@ -75,10 +73,10 @@ static size_t guest_input(struct peer_stream *stream, struct slice in)
 {
 	struct guest *guest = peer_stream_owner(stream);
 
-	if (guest->text.len + in.len > QUERY_REQUEST_MAX)
+	if (guest->query.request.len + in.len > QUERY_REQUEST_MAX)
 		guest_refuse(guest, ERR_LIMIT);
 	else
-		buf_add_slice(&guest->text, in);
+		buf_add_slice(&guest->query.request, in);
 	return in.len;
 }
 
@@ -89,7 +87,6 @@ static void guest_finished(struct peer_stream *stream)
 	struct server *server = guest->query.node->server;
 
 	guest->state = GUEST_WAITS;
-	guest->query.request = buf_slice(&guest->text);
 	__atomic_add_fetch(&server->uploads, 1, __ATOMIC_SEQ_CST);
 	if (guest->service->is_closed(guest->query.node)) {
 		guest->query.err = ERR_UNAVAILABLE;

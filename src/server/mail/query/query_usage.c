@@ -117,8 +117,7 @@ const struct query_handler usage_query = {
 
 void usage_sum_fini(struct usage_sum *sum)
 {
-	buf_fini(&sum->request);
-	buf_fini(&sum->query.answer);
+	query_fini(&sum->query);
 }
 
 static struct flow_next ask(struct flow *flow, struct usage_sum *sum,
@@ -127,7 +126,6 @@ static struct flow_next ask(struct flow *flow, struct usage_sum *sum,
 	buf_clear(&sum->query.answer);
 	sum->query.handler = &usage_query;
 	sum->query.group = group;
-	sum->query.request = buf_slice(&sum->request);
 	return query_await(flow, &sum->query, next);
 }
 
@@ -138,12 +136,12 @@ struct flow_next usage_sum_await(struct flow *flow, struct usage_sum *sum,
 {
 	enum err err;
 
-	buf_clear(&sum->request);
+	buf_clear(&sum->query.request);
 	if (sum->of_extras)
-		buf_add_slice(&sum->request, EXTRAS_PREFIX);
+		buf_add_slice(&sum->query.request, EXTRAS_PREFIX);
 	else if (sum->of_mailboxes)
-		buf_add_slice(&sum->request, MAILBOXES_PREFIX);
-	err = mailgroup_read_usage_encode(roots, &sum->request);
+		buf_add_slice(&sum->query.request, MAILBOXES_PREFIX);
+	err = mailgroup_read_usage_encode(roots, &sum->query.request);
 	if (err)
 		return flow_check(flow, err, next);
 	return ask(flow, sum, group, next);
@@ -171,8 +169,8 @@ struct flow_next usage_sum_await_kept(struct flow *flow, struct usage_sum *sum,
 				      uint32_t group, uint64_t after,
 				      unsigned next)
 {
-	buf_set(&sum->request, KEPT_PREFIX);
-	pack_var(&sum->request, after);
+	buf_set(&sum->query.request, KEPT_PREFIX);
+	pack_var(&sum->query.request, after);
 	return ask(flow, sum, group, next);
 }
 

@@ -22,7 +22,6 @@ struct usage_extras {
 /* Zero it. It may be used several times. */
 struct usage_sum {
 	struct query query;
-	struct buf request;
 	bool of_extras;
 	bool of_mailboxes; /* in place of roots */
 };

@@ -52,7 +52,7 @@ static struct flow_next query(struct flow *flow)
 {
 	struct late_mail *search = flow->owner;
 	struct late_known *known = &search->known;
-	struct buf *request = &search->scratch;
+	struct buf *request = &known->query.request;
 	uint64_t id;
 
 	if (search->server.stopped)
@@ -64,16 +64,12 @@ static struct flow_next query(struct flow *flow)
 	}
 	memcpy(&id, known->mailboxes.data + known->mailboxes.len - sizeof(id),
 	       sizeof(id));
-	buf_clear(request);
+	known->query = (struct query){ .handler = &message_query,
+				       .group = search->target.group };
 	pack_u64(request, 0);
 	pack_u64(request, id);
 	pack_u64(request, search->began_ms);
 	pack_u32(request, known->next_uid);
-	known->query = (struct query){
-		.handler = &message_query,
-		.group = search->target.group,
-		.request = buf_slice(request),
-	};
 	return query_await(flow, &known->query, TAKE_ANSWER);
 }
 
@@ -92,7 +88,7 @@ static struct flow_next take_answer(struct flow *flow)
 	known->next_uid = unpack_u32(&in);
 	if (!err && !unpack_ok(&in))
 		err = ERR_SYNTAX;
-	buf_fini(&known->query.answer);
+	query_fini(&known->query);
 	if (known->next_uid == 0) {
 		known->mailboxes.len -= sizeof(uint64_t);
 		known->next_uid = 1;

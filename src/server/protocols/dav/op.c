@@ -79,12 +79,11 @@ struct flow_next dav_op_query(struct dav_op *op, uint32_t group,
 	enum err err;
 
 	op->query.group = group;
-	buf_clear(&op->request);
-	err = store_request_encode(request, &op->request);
+	buf_clear(&op->query.request);
+	err = store_request_encode(request, &op->query.request);
 	if (err)
 		return flow_check(&op->flow, err, next);
 	op->query.user = worker_share(op);
-	op->query.request = buf_slice(&op->request);
 	return query_await(&op->flow, &op->query, next);
 }
 
@@ -268,8 +267,7 @@ static void ended(struct flow *flow)
 	if (op->kind->fini)
 		op->kind->fini(op);
 	dav_shared_fini(op);
-	buf_fini(&op->query.answer);
-	buf_fini(&op->request);
+	query_fini(&op->query);
 	mem_free(op);
 	done(owner);
 }

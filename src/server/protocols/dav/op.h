@@ -70,7 +70,6 @@ struct dav_op {
 	/* private to op.c */
 	dav_op_done *done;
 	void *owner;
-	struct buf request;
 	struct slice missing; /* a default collection that is to be created */
 	unsigned defaults_tried;
 	unsigned looks; /* at the directory so far */

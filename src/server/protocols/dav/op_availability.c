@@ -36,7 +36,7 @@ struct lookup {
 	struct buf calendars; /* struct busy_request; the last one is next */
 	struct query query;
 	struct vobject_query *busy;
-	struct buf bytes; /* of the query, and at last of the reply */
+	struct buf reply;
 };
 
 struct availability_op {
@@ -201,13 +201,12 @@ static struct flow_next query(struct flow *flow)
 {
 	struct lookup *lookup = flow->owner;
 
-	buf_clear(&lookup->bytes);
+	buf_clear(&lookup->query.request);
 	if (lookup->calendars.len == 0)
 		return flow_go(flow, TAKE);
 	if (is_hopeless(lookup->parent, lookup->query.group) ||
-	    busy_request_encode(next_calendar(lookup), &lookup->bytes))
+	    busy_request_encode(next_calendar(lookup), &lookup->query.request))
 		return flow_end(flow, ERR_LIMIT);
-	lookup->query.request = buf_slice(&lookup->bytes);
 	return query_await(flow, &lookup->query, TAKE);
 }
 
@@ -228,11 +227,10 @@ static enum err take_page(struct flow *flow)
 			      ? vobject_freebusy_unpack(lookup->busy, in.rest)
 			      : ERR_SYNTAX;
 	}
-	buf_clear(&lookup->bytes);
 	if (lookup->calendars.len == 0)
 		availability_write(lookup->busy, &lookup->parent->request,
 				   lookup->attendee, lookup->parent->now_s,
-				   &lookup->bytes);
+				   &lookup->reply);
 	return err;
 }
 
@@ -285,7 +283,7 @@ static void lookup_ended(struct flow *flow)
 	answer->status = status_of(flow->err);
 	if (!flow->err)
 		answer->data =
-			arena_slice(op->arena, buf_slice(&lookup->bytes));
+			arena_slice(op->arena, buf_slice(&lookup->reply));
 	else if (lookup->query.err == ERR_UNAVAILABLE)
 		buf_add(&parent->failed_groups, &lookup->query.group,
 			sizeof(uint32_t));
@@ -295,8 +293,8 @@ static void lookup_ended(struct flow *flow)
 	ldap_addresses_fini(&lookup->claimed);
 	arena_fini(&lookup->arena);
 	buf_fini(&lookup->calendars);
-	buf_fini(&lookup->query.answer);
-	buf_fini(&lookup->bytes);
+	query_fini(&lookup->query);
+	buf_fini(&lookup->reply);
 	mem_free(lookup);
 	if (++parent->ended < parent->request.count)
 		start_lookups(parent);

@@ -200,7 +200,6 @@ struct thread_ids_op {
 	bool is_stale; /* the group has given no read index */
 	uint32_t from; /* the first UID of the next page */
 	struct query query;
-	struct buf request;
 	struct buf found; /* struct imap_thread_id */
 };
 
@@ -222,8 +221,7 @@ static void fini(struct imap_op *base)
 	struct thread_ids_op *op = (struct thread_ids_op *)base;
 
 	arena_fini(&op->folders);
-	buf_fini(&op->request);
-	buf_fini(&op->query.answer);
+	query_fini(&op->query);
 	buf_fini(&op->found);
 }
 
@@ -278,22 +276,21 @@ static struct flow_next read_index(struct flow *flow)
 	const struct uidset all = { .ranges = &every, .count = op->is_synced };
 	struct buf uids = { 0 };
 
-	buf_clear(&op->request);
+	buf_clear(&op->query.request);
 	buf_clear(&op->query.answer);
-	pack_u8(&op->request, op->is_stale);
-	pack_var(&op->request, op->sync.reader.key.root);
-	pack_var(&op->request, op->sync.reader.key.reader);
-	pack_var(&op->request, ask->mailbox_id);
-	pack_var(&op->request, op->from);
+	pack_u8(&op->query.request, op->is_stale);
+	pack_var(&op->query.request, op->sync.reader.key.root);
+	pack_var(&op->query.request, op->sync.reader.key.reader);
+	pack_var(&op->query.request, ask->mailbox_id);
+	pack_var(&op->query.request, op->from);
 	uidset_pack(ask->uids ? ask->uids : &all, &uids);
-	pack_bytes(&op->request, buf_slice(&uids));
+	pack_bytes(&op->query.request, buf_slice(&uids));
 	buf_fini(&uids);
-	pack_var(&op->request, ask->thread_count);
+	pack_var(&op->query.request, ask->thread_count);
 	for (size_t i = 0; i < ask->thread_count; i++)
-		pack_u64(&op->request, ask->threads[i]);
+		pack_u64(&op->query.request, ask->threads[i]);
 	op->query.handler = &thread_ids_query;
 	op->query.user = op->sync.reader.key.reader;
-	op->query.request = buf_slice(&op->request);
 	return query_await(flow, &op->query, TAKE);
 }
 

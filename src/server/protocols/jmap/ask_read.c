@@ -114,14 +114,13 @@ static struct flow_next measure(struct flow *flow)
 		if (folders->listed[i].traits & EMAILS_READ)
 			pack_u64(&ids, folders->listed[i].id);
 	asked.read.list = buf_slice(&ids);
-	buf_clear(&request->bytes);
+	buf_clear(&request->query.request);
 	buf_clear(&request->query.answer);
-	index_request_add(&asked, &request->bytes);
+	index_request_add(&asked, &request->query.request);
 	buf_fini(&ids);
 	request->query.handler = &jmap_index_query;
 	request->query.group = request->sync.group;
 	request->query.user = request->context.user_id;
-	request->query.request = buf_slice(&request->bytes);
 	return query_await(flow, &request->query, MEASURED);
 }
 
@@ -214,13 +213,12 @@ static struct flow_next query_index(struct flow *flow)
 		asked.epoch = opened_of(ask->open)->header.epoch;
 		asked.version = opened_of(ask->open)->header.version;
 	}
-	buf_clear(&request->bytes);
+	buf_clear(&request->query.request);
 	buf_clear(&request->query.answer);
-	index_request_add(&asked, &request->bytes);
+	index_request_add(&asked, &request->query.request);
 	request->query.handler = &jmap_index_query;
 	request->query.group = ask->open ? ask->open->group : ask->group;
 	request->query.user = request->context.user_id;
-	request->query.request = buf_slice(&request->bytes);
 	return query_await(flow, &request->query, CHECK);
 }
 

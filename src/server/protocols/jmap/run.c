@@ -199,7 +199,7 @@ static struct flow_next answer(struct flow *flow)
 
 	arena_clear(&request->scratch);
 	buf_fini(&request->bytes);
-	buf_fini(&request->query.answer);
+	query_fini(&request->query);
 	uidset_fini(&request->uids);
 	usage_sum_fini(&request->usage);
 	ldap_addresses_fini(&request->claimed);

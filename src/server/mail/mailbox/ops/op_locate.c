@@ -128,7 +128,6 @@ const struct query_handler locate_query = {
 struct locate_op {
 	struct imap_op op;
 	struct query query;
-	struct buf request;
 };
 
 static struct imap_ask_locate *locate_ask(const struct imap_op *op)
@@ -140,8 +139,7 @@ static void locate_fini(struct imap_op *base)
 {
 	struct locate_op *op = (struct locate_op *)base;
 
-	buf_fini(&op->request);
-	buf_fini(&op->query.answer);
+	query_fini(&op->query);
 }
 
 /* mail_rights.c has checked the permit for it. */
@@ -193,18 +191,15 @@ static struct flow_next find(struct flow *flow)
 
 	if (err)
 		return flow_end(flow, err);
-	pack_var(&op->request, op->op.mailbox);
-	pack_var(&op->request, ask->uid);
-	pack_var(&op->request, ask->section);
-	pack_var(&op->request, ask->depth);
+	pack_var(&op->query.request, op->op.mailbox);
+	pack_var(&op->query.request, ask->uid);
+	pack_var(&op->query.request, ask->section);
+	pack_var(&op->query.request, ask->depth);
 	for (size_t i = 0; i < ask->depth; i++)
-		pack_var(&op->request, ask->part[i]);
-	op->query = (struct query){
-		.handler = &locate_query,
-		.group = op->op.group,
-		.user = op->op.access->user.id,
-		.request = buf_slice(&op->request),
-	};
+		pack_var(&op->query.request, ask->part[i]);
+	op->query.handler = &locate_query;
+	op->query.group = op->op.group;
+	op->query.user = op->op.access->user.id;
 	return query_await(flow, &op->query, REPORT);
 }
 

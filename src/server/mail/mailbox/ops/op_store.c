@@ -42,7 +42,6 @@ struct store_op {
 
 	/* EXPUNGE */
 	struct query query;
-	struct buf request;
 	uint32_t from; /* of the query's next page */
 	struct uidset deleted;
 };
@@ -54,8 +53,7 @@ static void store_fini(struct imap_op *base)
 	uidset_fini(&op->rest);
 	uidset_fini(&op->chunk);
 	uidset_fini(&op->deleted);
-	buf_fini(&op->request);
-	buf_fini(&op->query.answer);
+	query_fini(&op->query);
 }
 
 /* ---- STORE ---- */
@@ -319,12 +317,11 @@ static struct flow_next find_deleted(struct flow *flow)
 {
 	struct store_op *op = flow->owner;
 
-	buf_clear(&op->request);
-	deleted_query_request(op->op.mailbox, op->from, &op->request);
+	buf_clear(&op->query.request);
+	deleted_query_request(op->op.mailbox, op->from, &op->query.request);
 	op->query.handler = &deleted_query;
 	op->query.group = op->op.group;
 	op->query.user = op->op.access->user.id;
-	op->query.request = buf_slice(&op->request);
 	return query_await(flow, &op->query, NARROW);
 }
 

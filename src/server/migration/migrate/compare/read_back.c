@@ -20,7 +20,6 @@ struct read_back {
 	const struct folder *batch[SEEN_QUERY_MAX];
 	size_t count;
 	struct query query;
-	struct buf request;
 };
 
 static void report(struct read_back *check, enum finding_kind kind,
@@ -97,8 +96,8 @@ static struct flow_next query_batch(struct flow *flow)
 	struct read_back *check = migrator->read_back;
 
 	check->count = 0;
-	buf_clear(&check->request);
-	pack_u64(&check->request, check->user.id);
+	buf_clear(&check->query.request);
+	pack_u64(&check->query.request, check->user.id);
 	while (check->next && check->count < SEEN_QUERY_MAX) {
 		const struct folder *folder = check->next;
 
@@ -107,7 +106,7 @@ static struct flow_next query_batch(struct flow *flow)
 			continue;
 		if (!check->is_reader || folder->reader_searched) {
 			check->batch[check->count++] = folder;
-			pack_u64(&check->request, folder->staged.id);
+			pack_u64(&check->query.request, folder->staged.id);
 		} else if (folder->reader_expected && !folder->shares_seen) {
 			report(check, FINDING_SEEN, folder,
 			       "the old server does not open the folder for "
@@ -116,7 +115,6 @@ static struct flow_next query_batch(struct flow *flow)
 	}
 	if (check->count == 0 || migrator->ending)
 		return flow_go(flow, CONCLUDE);
-	check->query.request = buf_slice(&check->request);
 	return query_await(flow, &check->query, COMPARE_BATCH);
 }
 
@@ -149,7 +147,7 @@ static struct flow_next conclude(struct flow *flow)
 			migrator, ERR_CANNOT,
 			"\\Seen flags or subscriptions would be lost; run "
 			"the command again, or use --accept-loss");
-	buf_fini(&check->request);
+	query_fini(&check->query);
 	mem_free(check);
 	migrator->read_back = NULL;
 	return migrator_go(migrator, FLOW_DONE);

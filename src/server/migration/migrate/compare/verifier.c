@@ -50,7 +50,6 @@ struct verifier {
 	struct slice rest; /* of its messages */
 	struct uidset matches[MATCH_KINDS];
 	struct query query;
-	struct buf request;
 };
 
 enum {
@@ -434,11 +433,10 @@ static struct flow_next query_messages(struct flow *flow)
 	struct verifier *verifier = flow->owner;
 
 	MUST(verifier->rest.len > 0);
-	buf_clear(&verifier->request);
-	pack_u64(&verifier->request, verifier->mailbox);
-	pack_u64(&verifier->request, verifier->user_id);
-	buf_add_slice(&verifier->request, next_batch(verifier));
-	verifier->query.request = buf_slice(&verifier->request);
+	buf_clear(&verifier->query.request);
+	pack_u64(&verifier->query.request, verifier->mailbox);
+	pack_u64(&verifier->query.request, verifier->user_id);
+	buf_add_slice(&verifier->query.request, next_batch(verifier));
 	return query_await(flow, &verifier->query, COMPARE_MESSAGES);
 }
 
@@ -633,7 +631,7 @@ static void finish(struct flow *flow)
 	extras_free(&verifier->extras);
 	view_reader_fini(&verifier->reader);
 	finding_set_fini(&verifier->findings);
-	buf_fini(&verifier->request);
+	query_fini(&verifier->query);
 	buf_fini(&verifier->marks);
 	arena_fini(&verifier->arena);
 	mem_free(verifier);

@@ -100,13 +100,12 @@ static struct flow_next read_duty(struct flow *flow)
 	edit_free(&run->edit);
 	arena_clear(&run->arena);
 	run->parcel = (struct parcel){ 0 };
-	buf_clear(&run->request);
-	codec = codec_encoder(&run->request, QUERY_REQUEST_MAX);
+	buf_clear(&run->query.request);
+	codec = codec_encoder(&run->query.request, QUERY_REQUEST_MAX);
 	duty_id_fields(&codec, &run->at);
 	run->query.handler = &duty_query;
 	run->query.group = run->group;
 	run->query.user = run->at.user;
-	run->query.request = buf_slice(&run->request);
 	return query_await(flow, &run->query, SEND);
 }
 
@@ -242,6 +241,5 @@ void duty_run_fini(struct duty_run *run)
 {
 	edit_free(&run->edit);
 	arena_fini(&run->arena);
-	buf_fini(&run->query.answer);
-	buf_fini(&run->request);
+	query_fini(&run->query);
 }

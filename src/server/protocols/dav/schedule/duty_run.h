@@ -35,7 +35,6 @@ struct duty_run {
 
 	struct flow flow;
 	struct query query;
-	struct buf request;
 
 	/* The present duty */
 	struct arena arena;

@@ -146,8 +146,8 @@ static struct flow_next read_copies(struct flow *flow)
 				    directory_collection_create_encode(
 					    &create, flow_command(flow)),
 				    CREATED);
-	buf_clear(&edit->request);
-	codec = codec_encoder(&edit->request, QUERY_REQUEST_MAX);
+	buf_clear(&edit->query.request);
+	codec = codec_encoder(&edit->query.request, QUERY_REQUEST_MAX);
 	for (struct edit_item *item = NULL;
 	     (item = next_item(edit, item, EDIT_OPEN));) {
 		struct copy_request request = item->request;
@@ -163,12 +163,11 @@ static struct flow_next read_copies(struct flow *flow)
 	}
 	if (codec_end(&codec))
 		return flow_end(flow, ERR_LIMIT);
-	if (edit->skips_copies || edit->request.len == 0)
+	if (edit->skips_copies || edit->query.request.len == 0)
 		return flow_go(flow, PLAN);
 	edit->query.handler = &copy_query;
 	edit->query.group = edit->group;
 	edit->query.user = edit->share;
-	edit->query.request = buf_slice(&edit->request);
 	return query_await(flow, &edit->query, PLAN);
 }
 
@@ -452,8 +451,7 @@ void edit_free(struct edit **editp)
 		return;
 	address_owners_fini(&edit->owners);
 	arena_fini(&edit->arena);
-	buf_fini(&edit->query.answer);
-	buf_fini(&edit->request);
+	query_fini(&edit->query);
 	buf_fini(&edit->bodies);
 	buf_fini(&edit->asked);
 	mem_free(edit);

@@ -89,7 +89,6 @@ struct edit {
 	struct buf asked;       /* of calendar_call */
 	struct party_cache *parties;
 	struct query query;
-	struct buf request;
 	struct buf bodies; /* struct slice */
 	size_t uploaded;
 	struct slice rest;

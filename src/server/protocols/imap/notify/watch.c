@@ -64,7 +64,7 @@ static void rights_changed(struct watcher *watcher unused_arg)
 static void take_counts(struct watch_group *group)
 {
 	struct notify_watch *watch = group->watch;
-	struct unpack ids = unpack_of(buf_slice(&group->request));
+	struct unpack ids = unpack_of(buf_slice(&group->query.request));
 	struct unpack answer = unpack_of(buf_slice(&group->query.answer));
 
 	for (unpack_u64(&ids); ids.rest.len > 0;) {
@@ -96,8 +96,7 @@ static void queried(struct query *query)
 	group->ended = group->began;
 	group->not_before_ms = now_ms(group->watch) + QUERY_GAP_MS;
 	take_counts(group);
-	buf_fini(&query->answer);
-	buf_fini(&group->request);
+	query_fini(query);
 	notify_watch_wake(group->watch);
 }
 
@@ -106,18 +105,6 @@ static void start_query(struct watch_group *group)
 	struct notify_watch *watch = group->watch;
 	struct server_loop *loop = watch->lister.loop;
 
-	pack_u64(&group->request, watch->lister.user.id);
-	for (size_t i = 0; i < watch->slot_count; i++) {
-		struct notify_mailbox *mailbox = watch->slots[i].mailbox;
-
-		if (watch->slots[i].group == group && mailbox->stale) {
-			pack_u64(&group->request, mailbox->listed.id);
-			mailbox->stale = false;
-		}
-	}
-	group->stale = false;
-	group->querying = true;
-	group->began = ++watch->clock;
 	group->query = (struct query){
 		.node = loop->node,
 		.home = loop->executor,
@@ -125,8 +112,19 @@ static void start_query(struct watch_group *group)
 		.handler = &notify_counts_query,
 		.group = group->number,
 		.user = watch->lister.user.id,
-		.request = buf_slice(&group->request),
 	};
+	pack_u64(&group->query.request, watch->lister.user.id);
+	for (size_t i = 0; i < watch->slot_count; i++) {
+		struct notify_mailbox *mailbox = watch->slots[i].mailbox;
+
+		if (watch->slots[i].group == group && mailbox->stale) {
+			pack_u64(&group->query.request, mailbox->listed.id);
+			mailbox->stale = false;
+		}
+	}
+	group->stale = false;
+	group->querying = true;
+	group->began = ++watch->clock;
 	query_start(&group->query, queried);
 }
 

@@ -20,7 +20,6 @@ struct watch_group {
 	uint64_t ended; /* `began` of the last one that has ended */
 	uint64_t not_before_ms;
 	struct query query;
-	struct buf request;
 };
 
 /* A watched mailbox of the current listing. */

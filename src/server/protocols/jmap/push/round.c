@@ -484,7 +484,7 @@ static void free_round(struct push_round *round)
 
 	jmap_job_free(&request->job);
 	buf_fini(&request->bytes);
-	buf_fini(&request->query.answer);
+	query_fini(&request->query);
 	usage_sum_fini(&request->usage);
 	ldap_addresses_fini(&request->claimed);
 	address_owners_fini(&request->owners);
