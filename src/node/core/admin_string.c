@@ -11,3 +11,13 @@ json_t *admin_string(struct slice text)
 
 	return string ? string : json_string("\xef\xbf\xbd");
 }
+
+json_t *admin_strings(struct slice text, uint8_t separator)
+{
+	json_t *array = json_array();
+
+	while (text.len > 0)
+		json_array_append_new(
+			array, admin_string(slice_cut(&text, separator)));
+	return array;
+}

@@ -12,4 +12,7 @@
 /* A new JSON string. Text that is not valid UTF-8 becomes one U+FFFD. */
 json_t *admin_string(struct slice text);
 
+/* A new array of such strings, one for each part of `text`. */
+json_t *admin_strings(struct slice text, uint8_t separator);
+
 #endif

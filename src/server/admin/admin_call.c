@@ -350,8 +350,7 @@ static struct flow_next keep_result(struct flow *flow)
 
 	if (user_removal_has_more(flow))
 		return user_removal_continue(flow, KEEP_RESULT);
-	buf_clear(&call->proposal.result);
-	buf_add_slice(&call->proposal.result, flow_result(flow));
+	buf_set(&call->proposal.result, flow_result(flow));
 	if (flow->err && call->proposal.must_succeed)
 		return admin_refuse_command(flow);
 	return flow_end(flow, flow->err);

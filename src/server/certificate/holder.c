@@ -265,8 +265,7 @@ static void keep_failure(struct certificate_holder *holder, enum err err)
 		LOG_WARN("the cluster's certificate: %s", buf_cstr(why));
 	if (err && why->len == 0)
 		buf_printf(why, "the directory: %s", err_text(err));
-	buf_clear(&holder->why);
-	buf_add_slice(&holder->why, buf_slice(why));
+	buf_set(&holder->why, buf_slice(why));
 }
 
 static void round_ended(struct job *job)

@@ -105,8 +105,7 @@ static void start_search(struct late_watch *watch, struct store_txn *txn,
 	printable_add(names_is_personal(copy->top) ? copy->login : copy->top,
 		      &watch->name);
 	buf_printf(&watch->name, " on %.*s", SLICE_FMT(copy->backend));
-	buf_clear(&watch->backend);
-	buf_add_slice(&watch->backend, copy->backend);
+	buf_set(&watch->backend, copy->backend);
 	watch->search = late_mail_start(txn, &request);
 }
 

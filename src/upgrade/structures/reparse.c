@@ -181,8 +181,7 @@ static void find(struct pass *pass, uint64_t end_ms)
 		 clock_mono_ms(io_clock()) < end_ms);
 	pass->may_fetch = pass->repair != REPAIR_NONE &&
 			  mailgroup_is_placed(txn, &pass->at.hash);
-	buf_clear(&pass->old);
-	buf_add_slice(&pass->old, pass->at.structure);
+	buf_set(&pass->old, pass->at.structure);
 	pass->at.structure = SLICE_NONE;
 	note_failure(pass, store_txn_error(txn));
 	store_end(&txn);

@@ -210,8 +210,7 @@ static void note_surveyed(struct gatherer *gatherer)
 	if (gatherer->scope == SCOPE_DAY)
 		return;
 	gatherer->days = 0;
-	buf_clear(&gatherer->week);
-	buf_add_slice(&gatherer->week, buf_slice(&gatherer->day));
+	buf_set(&gatherer->week, buf_slice(&gatherer->day));
 }
 
 static void survey_row(struct flow *flow, const struct walked_row *row)

@@ -292,8 +292,7 @@ void login_guard_keep_sample(struct login_guard *guard,
 	mutex_lock(&guard->lock);
 	sample->protocol = protocol;
 	sample->end_ms = end_ms;
-	buf_clear(&sample->text);
-	buf_add_slice(&sample->text, text);
+	buf_set(&sample->text, text);
 	mutex_unlock(&guard->lock);
 }
 

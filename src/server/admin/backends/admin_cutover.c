@@ -43,8 +43,7 @@ static json_t *notes_json(struct store_txn *txn)
 	while (directory_setting_next(&walk, &name, &value)) {
 		if (!slice_has_prefix(name, prefix))
 			continue;
-		buf_clear(&key);
-		buf_add_slice(&key, slice_from(name, prefix.len));
+		buf_set(&key, slice_from(name, prefix.len));
 		field_set(notes, buf_cstr(&key), value);
 	}
 	directory_walk_end(&walk);

@@ -249,8 +249,7 @@ static struct flow_next advance(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 
-	buf_clear(&job->cursor);
-	buf_add_slice(&job->cursor, job->list.cursor);
+	buf_set(&job->cursor, job->list.cursor);
 	return flow_go(flow, job->list.page.more ? READ : FLOW_DONE);
 }
 

@@ -481,8 +481,7 @@ static struct flow_next settle_meetings(struct flow *flow)
 		if (names_collection_of(calendar.mailbox) != NAMES_CALENDAR ||
 		    slice_has_suffix(calendar.mailbox, SLICE_LIT("/")))
 			continue;
-		buf_clear(&job->target);
-		buf_add_slice(&job->target, calendar.mailbox);
+		buf_set(&job->target, calendar.mailbox);
 		return twins_settle(flow, &calendar, TWINS_DONE);
 	}
 	return flow_go(flow, SWEEP);

@@ -80,24 +80,13 @@ static uint8_t *failures_of(struct job *job, const struct selected *selected)
 				    DIRECTORY_GROUPS_MAX];
 }
 
-static bool leads(const struct node *node, uint32_t group)
-{
-	struct replica *replica = node_replica(node, group);
-	struct replica_status status;
-
-	if (!replica)
-		return false;
-	replica_get_status(replica, &status);
-	return status.leader;
-}
-
 /* Reports why not, unless the mailbox is another node's work. */
 static bool may_begin(struct job *job, const struct selected *selected)
 {
 	const struct directory_mailbox *mailbox = &selected->mailbox;
 
-	if (job->err ||
-	    (job->is_background && !leads(job->call->node, mailbox->group)))
+	if (job->err || (job->is_background &&
+			 !node_leads(job->call->node, mailbox->group)))
 		return false;
 	if (mailbox->group == 0)
 		add_failure(job, selected, "it is on a foreign backend");

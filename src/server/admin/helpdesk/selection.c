@@ -219,8 +219,7 @@ static void walk_page(struct page *page)
 		if (selection->ended)
 			break;
 		consider(page, &mailbox);
-		buf_clear(&selection->after);
-		buf_add_slice(&selection->after, mailbox.name);
+		buf_set(&selection->after, mailbox.name);
 		if (skip_domain(selection, mailbox.name)) {
 			directory_walk_end(&walk);
 			directory_mailbox_walk(&walk, page->txn, SLICE_NONE,

@@ -104,7 +104,8 @@ static void answer(struct dump_import *import)
 	json_t *result = tally_json(&import->intake.tally, false);
 
 	field_set(result, "bad", import->bad);
-	field_set(result, "bad_lines", tally_lines(&import->told));
+	field_set(result, "bad_lines",
+		  admin_strings(buf_slice(&import->told), '\n'));
 	admin_shortfall(import->call, "refused",
 			import->intake.tally.refused + import->bad,
 			"not all lines were imported");

@@ -207,8 +207,7 @@ static struct put *say(struct handover *handover, enum mupdate_write write,
 	MUST(link); /* has_room */
 	put = LIST_ENTRY(link, struct put, call.link);
 	handover->busy++;
-	buf_clear(&put->name);
-	buf_add_slice(&put->name, record->name);
+	buf_set(&put->name, record->name);
 	mupdate_caller_write(handover->link.caller,
 			     admin_now_ms(handover->call), &put->call, write,
 			     record->name, record->location, record->acl);
@@ -262,8 +261,7 @@ static void walk(struct handover *handover, struct store_txn *txn)
 			say_mailbox(handover, &mailbox);
 	}
 	if (!handover->walked && looked > 0) {
-		buf_clear(&handover->after);
-		buf_add_slice(&handover->after, mailbox.name);
+		buf_set(&handover->after, mailbox.name);
 	}
 	directory_walk_end(&walk);
 }

@@ -87,7 +87,7 @@ static void answer(struct admin_call *call)
 			      created == UINT32_MAX ? json_null()
 						    : json_integer(created),
 			      "settings", items, "problems",
-			      reload_lines_json(&show->problems)));
+			      admin_strings(buf_slice(&show->problems), '\n')));
 }
 
 /* On a worker. */

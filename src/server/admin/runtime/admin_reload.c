@@ -19,17 +19,6 @@ struct reloading {
 	uint64_t unread_groups;
 };
 
-json_t *reload_lines_json(const struct buf *lines)
-{
-	struct slice rest = buf_slice(lines);
-	json_t *array = json_array();
-
-	while (rest.len > 0)
-		json_array_append_new(array,
-				      admin_string(slice_cut(&rest, '\n')));
-	return array;
-}
-
 /* ---- keys that objects.key_file no longer has ---- */
 
 static void count_lost_bodies(struct admin_call *call)
@@ -94,7 +83,7 @@ static void finish(struct admin_call *call)
 static void reloaded(void *owner, const struct reload_report *report)
 {
 	struct reloading *state = ((struct admin_call *)owner)->state;
-	json_t *problems = reload_lines_json(&report->problems);
+	json_t *problems = admin_strings(buf_slice(&report->problems), '\n');
 	json_int_t count = (json_int_t)json_array_size(problems);
 	const struct admin_call *call = owner;
 	struct buf findings = { 0 };
@@ -106,12 +95,12 @@ static void reloaded(void *owner, const struct reload_report *report)
 	admin_shortfall(owner, "problem_count", (uint64_t)count,
 			"the reload is incomplete");
 	state->result = admin_keep(
-		owner,
-		FIELDS("refused", report->refused, "applied",
-		       reload_lines_json(&report->applied), "needs_restart",
-		       reload_lines_json(&report->restart), "files",
-		       json_incref(report->files), "problems", problems,
-		       "problem_count", count));
+		owner, FIELDS("refused", report->refused, "applied",
+			      admin_strings(buf_slice(&report->applied), '\n'),
+			      "needs_restart",
+			      admin_strings(buf_slice(&report->restart), '\n'),
+			      "files", json_incref(report->files), "problems",
+			      problems, "problem_count", count));
 	if (note_dropped_keys(owner))
 		admin_on_pool(owner, count_lost_bodies, finish);
 	else

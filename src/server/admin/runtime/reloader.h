@@ -62,9 +62,6 @@ void reloader_set_source(struct reloader *reloader, reload_source *source,
 bool reloader_peek(const struct reloader *reloader, struct settings *settings,
 		   struct buf *problems);
 
-/* A new array of the lines in a buffer of a report. */
-json_t *reload_lines_json(const struct buf *lines);
-
 /* Logs the result. `done` runs later, and may be NULL. */
 void reloader_start(struct reloader *reloader, reload_done *done, void *owner);
 

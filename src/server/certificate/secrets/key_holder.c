@@ -371,8 +371,7 @@ void key_holder_take_offer(const struct node *node, struct slice sealed)
 {
 	struct key_holder *holder = job_state(node, &key_holder_job);
 
-	buf_clear(&holder->sealed);
-	buf_add_slice(&holder->sealed, sealed);
+	buf_set(&holder->sealed, sealed);
 	job_run_within(&holder->job, 0);
 }
 

@@ -56,8 +56,7 @@ static enum err read_own_row(struct flow *flow, struct store_txn *txn)
 		if (bootstrap_index(settings, own.addresses[i]) <
 		    settings->bootstrap.members.count)
 			watch->reminds = false;
-	buf_clear(&watch->name);
-	buf_add_slice(&watch->name, own.name);
+	buf_set(&watch->name, own.name);
 	return ERR_NONE;
 }
 

@@ -203,8 +203,7 @@ static void connect(struct proof *proof)
 		return;
 	}
 	memcpy(place.host, host.data, host.len);
-	buf_clear(&proof->server);
-	buf_add_slice(&proof->server, host);
+	buf_set(&proof->server, host);
 	proof->open = true;
 	proof->ready = false;
 	proof->link.port.ready = ready;

@@ -421,9 +421,7 @@ static void begin_names(struct reconciling *run)
 		MUST(link); /* not all are busy */
 		item = LIST_ENTRY(link, struct reconciling_item, link);
 		run->busy++;
-		buf_clear(&item->name);
-		buf_add_slice(&item->name,
-			      unpack_bytes(&names, MUPDATE_COMMAND_MAX));
+		buf_set(&item->name, unpack_bytes(&names, MUPDATE_COMMAND_MAX));
 		reconcile_begin(&item->way, &run->side);
 		go(item);
 	}

@@ -41,25 +41,14 @@ void tally_differ(const struct mupdate_record *is,
 			   SLICE_FMT(would_be->acl), SLICE_FMT(is->acl));
 }
 
-json_t *tally_lines(const struct buf *lines)
-{
-	struct slice rest = buf_slice(lines);
-	json_t *array = json_array();
-
-	while (rest.len > 0)
-		json_array_append_new(array,
-				      admin_string(slice_cut(&rest, '\n')));
-	return array;
-}
-
 json_t *tally_json(const struct tally *tally, bool dry)
 {
-	json_t *result = json_pack("{s:I, s:I, s:I, s:o, s:I}", "names",
-				   (json_int_t)tally->names, "changed",
-				   (json_int_t)tally->changed, "refused",
-				   (json_int_t)tally->refused, "refused_names",
-				   tally_lines(&tally->refused_names), "others",
-				   (json_int_t)tally->others);
+	json_t *result = json_pack(
+		"{s:I, s:I, s:I, s:o, s:I}", "names", (json_int_t)tally->names,
+		"changed", (json_int_t)tally->changed, "refused",
+		(json_int_t)tally->refused, "refused_names",
+		admin_strings(buf_slice(&tally->refused_names), '\n'), "others",
+		(json_int_t)tally->others);
 
 	if (dry)
 		json_object_set_new(result, "dry", json_true());

@@ -40,7 +40,4 @@ void tally_differ(const struct mupdate_record *is,
  */
 json_t *tally_json(const struct tally *tally, bool dry);
 
-/* ["..", ..] of lines. */
-json_t *tally_lines(const struct buf *lines);
-
 #endif

@@ -424,7 +424,7 @@ static enum err check_bounds(struct flow *flow, struct store_txn *txn)
 
 	if ((flags & API_RENAMES_USER) &&
 	    user_names_resolve(settings, txn,
-			       api_string(json_object_get(call->args, "name")),
+			       field_slice(json_object_get(call->args, "name")),
 			       &user))
 		request.renamed = user.name;
 	return domain_bounds_allow(txn, &request, &call->why) ? ERR_NONE

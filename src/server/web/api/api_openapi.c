@@ -66,12 +66,8 @@ static const char *type_name(const struct api_field *field)
 
 static json_t *choice_schema(const char *choices)
 {
-	json_t *words = json_array();
-
-	for (struct slice rest = slice_str(choices); rest.len > 0;)
-		json_array_append_new(words,
-				      admin_string(slice_cut(&rest, ' ')));
-	return json_pack("{s:s, s:o}", "type", "string", "enum", words);
+	return json_pack("{s:s, s:o}", "type", "string", "enum",
+			 admin_strings(slice_str(choices), ' '));
 }
 
 static json_t *input_schema(const struct api_field *field)

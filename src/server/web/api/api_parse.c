@@ -141,7 +141,7 @@ static void read_body(struct parser *p, struct slice body)
 static json_t *take_text(struct parser *p, const struct api_field *field,
 			 json_t *value)
 {
-	struct slice text = api_string(value);
+	struct slice text = field_slice(value);
 	struct buf encoded = { 0 };
 
 	if (!json_is_string(value))

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "http/request.h"
 #include "server/web/api/api_route.h"
+#include "server/core/json/json_fields.h"
 
 /*
  * Fills the object `args` with strings, arrays of strings and API_INTEGERs.
@@ -19,11 +20,5 @@
 must_use enum err api_parse(const struct api_route *route,
 			    const struct http_request *request,
 			    struct slice body, json_t *args, struct buf *why);
-
-/* Empty for any other value than a string. */
-static inline struct slice api_string(const json_t *value)
-{
-	return slice_of(json_string_value(value), json_string_length(value));
-}
 
 #endif

@@ -26,7 +26,7 @@ void api_result_init(struct api_result *result, const struct api_route *route,
 {
 	uint64_t limit;
 
-	if (!slice_to_u64(api_string(json_object_get(args, "limit")),
+	if (!slice_to_u64(field_slice(json_object_get(args, "limit")),
 			  API_PAGE_MAX, &limit))
 		limit = API_PAGE_DEFAULT;
 	*result = (struct api_result){
@@ -59,7 +59,7 @@ static json_t *script_text(const json_t *encoded)
 	struct buf text = { 0 };
 	json_t *value = NULL;
 
-	if (!base64_decode(api_string(encoded), &text))
+	if (!base64_decode(field_slice(encoded), &text))
 		value = json_stringn(buf_cstr(&text), text.len);
 	buf_fini(&text);
 	return value ? value : json_null();
@@ -78,13 +78,13 @@ static json_t *copy_value(struct slice domain, const struct api_field *field,
 	if (field->type == API_SCRIPT)
 		return script_text(value);
 	if (!(field->flags & API_ARRAY))
-		return api_scope_contains(domain, field, api_string(value))
+		return api_scope_contains(domain, field, field_slice(value))
 			       ? json_incref(value)
 			       : NULL;
 	visible = json_array();
 	for (size_t i = 0; i < json_array_size(value); i++)
 		if (api_scope_contains(domain, field,
-				       api_string(json_array_get(value, i))))
+				       field_slice(json_array_get(value, i))))
 			json_array_append(visible, json_array_get(value, i));
 	return visible;
 }
@@ -120,19 +120,19 @@ static json_t *cursor_of(const struct api_result *result, const json_t *item)
 /* Where an item of the command belongs; past the limit if not in this page. */
 static size_t position_of(const struct api_result *result, const json_t *item)
 {
-	struct slice key = api_string(cursor_of(result, item));
+	struct slice key = field_slice(cursor_of(result, item));
 	size_t high = json_array_size(result->items);
 	size_t low = 0;
 
 	if (!(result->route->flags & API_UNSORTED))
 		return high;
-	if (slice_cmp(key, api_string(result->after)) <= 0)
+	if (slice_cmp(key, field_slice(result->after)) <= 0)
 		return SIZE_MAX;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 		const json_t *other = json_array_get(result->items, middle);
 
-		if (slice_cmp(api_string(cursor_of(result, other)), key) < 0)
+		if (slice_cmp(field_slice(cursor_of(result, other)), key) < 0)
 			low = middle + 1;
 		else
 			high = middle;

@@ -237,10 +237,10 @@ static bool allows_field(const struct api_scope *scope,
 	if (!value || !api_field_has_domain(field))
 		return true;
 	if (!json_is_array(value))
-		return allows_name(scope, field, api_string(value));
+		return allows_name(scope, field, field_slice(value));
 	for (size_t i = 0; i < json_array_size(value); i++)
 		if (!allows_name(scope, field,
-				 api_string(json_array_get(value, i))))
+				 field_slice(json_array_get(value, i))))
 			return false;
 	return true;
 }
@@ -251,7 +251,7 @@ bool api_scope_allows_args(const struct api_scope *scope, const json_t *args)
 
 	if (scope->route->action == ACTION_UNDELETE_ANY &&
 	    !scope_allows(scope, ACTION_REVIVE) &&
-	    api_string(json_object_get(args, "with_credentials")).len > 0) {
+	    field_slice(json_object_get(args, "with_credentials")).len > 0) {
 		buf_add_str(scope->why,
 			    "an old password may be an administrator's: leave "
 			    "out \"with_credentials\", or use a token that was "

@@ -74,16 +74,6 @@ static enum err change_result(struct acl_op *change,
 
 /* ---- identifiers ---- */
 
-static bool is_listed(struct slice acl, struct slice identifier)
-{
-	struct acl_entry entry;
-
-	while (acl_next(&acl, &entry))
-		if (slice_eq(entry.identifier, identifier))
-			return true;
-	return false;
-}
-
 static enum err refuse_identifier(struct dav_op *op)
 {
 	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_PRINCIPAL,
@@ -100,13 +90,13 @@ static enum err resolve(struct dav_op *op, struct store_txn *txn,
 	struct directory_user user;
 
 	if (!op->node->settings->share_across_domains &&
-	    !is_listed(acl, name) &&
+	    !acl_has_identifier(acl, name) &&
 	    !permit_allows_grantee(txn, &op->actor, acl, *identifier))
 		return refuse_identifier(op);
 	*identifier = arena_slice(op->arena, name);
 	if (!acl_check_identifier(name) &&
-	    (slice_eq(name, SLICE_LIT("anyone")) || is_listed(acl, name) ||
-	     access_is_group(txn, name) ||
+	    (slice_eq(name, SLICE_LIT("anyone")) ||
+	     acl_has_identifier(acl, name) || access_is_group(txn, name) ||
 	     directory_user_find(txn, name, &user)))
 		return ERR_NONE;
 	return refuse_identifier(op);
@@ -131,9 +121,9 @@ static bool is_meant_as_name(const struct schedule_scope *scope,
 	if (slice_eq(identifier, user.name) ||
 	    !schedule_needs_source(scope, identifier))
 		return true;
-	return !grants && is_listed(acl, user.name) &&
+	return !grants && acl_has_identifier(acl, user.name) &&
 	       !(schedule_find_user(scope, identifier, &owner) &&
-		 is_listed(acl, owner.name));
+		 acl_has_identifier(acl, owner.name));
 }
 
 /* `resolve` for what a user has typed, who cannot see into separate domains. */
@@ -151,7 +141,7 @@ static enum err resolve_typed(struct acl_op *change, struct store_txn *txn,
 	if (acl_check_identifier(*identifier))
 		return refuse_identifier(op);
 	*identifier = access_qualify(&access, acl, *identifier, op->arena);
-	if (is_listed(acl, *identifier))
+	if (acl_has_identifier(acl, *identifier))
 		return resolve(op, txn, acl, identifier);
 	if (!is_meant_as_name(&scope, &access, acl, *identifier, grants)) {
 		bool found = schedule_find_user(&scope, *identifier, &user);

@@ -63,17 +63,12 @@ static enum err find_user(struct flow *flow, struct store_txn *txn,
 {
 	struct push_round *round = round_of(flow);
 	const struct jmap_context *context = &round->request.context;
-	struct replica_status status = { .leader = false };
-	struct replica *replica;
 
 	if (!directory_user_find(txn, context->user, user_r) ||
 	    user_r->id != context->user_id)
 		return ERR_GONE;
-	replica =
-		user_r->group ? node_replica(flow->node, user_r->group) : NULL;
-	if (replica)
-		replica_get_status(replica, &status);
-	round->is_idle = !status.leader;
+	round->is_idle =
+		user_r->group == 0 || !node_leads(flow->node, user_r->group);
 	return ERR_NONE;
 }
 
