@@ -19,6 +19,7 @@
 #include "cluster/directory/directory.h"
 #include "node/control/import_impl.h"
 #include "node/mesh/streams.h"
+#include "node/core/node_read.h"
 
 /* The replica has to work off what it was given. */
 #define IMPORT_BUSY_MS 10
@@ -282,12 +283,11 @@ static bool run_open(struct import_run *run, bool copies)
 static uint32_t other_node(const struct node *node, uint32_t group, unsigned n)
 {
 	struct directory_group *row = mem_zalloc(1, sizeof(*row));
-	struct store_env *env = replica_env(node_directory(node));
 	uint32_t found[DIRECTORY_REPLICAS_MAX];
 	struct store_txn *txn;
 	unsigned count = 0;
 
-	if (env && store_read_begin(env, &txn) == ERR_NONE) {
+	if (node_read_replica(node_directory(node), &txn)) {
 		if (directory_group_find(txn, group, row))
 			for (unsigned i = 0; i < row->replica_count; i++)
 				if (row->replicas[i].node !=

@@ -31,6 +31,7 @@
 #include "node/control/manager.h"
 #include "node/jobs/upkeep/body_audit.h"
 #include "node/control/topology.h"
+#include "node/core/node_read.h"
 
 /* A leader that said nothing for so long is not known to lead. */
 #define LEADER_BELIEVED_MS REPORTS_BELIEVED_MS
@@ -232,17 +233,15 @@ static void add_health(struct replica *replica, uint64_t raft_id,
 /* What stands in the group's state. */
 static void add_state(struct replica *replica, struct report_group *out)
 {
-	struct store_env *env = replica_env(replica);
 	struct store_txn *txn;
 	struct scrub scrub;
 	bool good;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return;
 	out->feature_level = slots_feature_level(txn);
 	scrub_get(txn, &scrub);
-	good = store_txn_error(txn) == ERR_NONE;
-	store_end(&txn);
+	good = node_read_end(&txn);
 	if (!good || scrub.last.index == 0)
 		return;
 	out->flags |= REPORT_SCRUBBED;

@@ -26,6 +26,7 @@
 #include "node/flow/job.h"
 #include "node/control/reports.h"
 #include "store/bodies/body.h"
+#include "node/core/node_read.h"
 
 #define LOOK_MS 5000
 #define PROGRESS_MS 60000
@@ -233,13 +234,12 @@ static bool wants(struct scrubber *scrubber, const struct node_group *group,
 		  struct scrub_command *command_r)
 {
 	struct replica *replica = atomic_load(&group->replica);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct replica_status status;
 	struct store_txn *txn;
 	struct scrub scrub;
 	bool good;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return false;
 	scrub_get(txn, &scrub);
 	good = store_txn_error(txn) == ERR_NONE;

@@ -279,16 +279,14 @@ static bool group_names(struct replica *replica, struct repair_place *place,
 {
 	struct mailgroup_body_position position = { place->mailbox,
 						    place->uid };
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct store_txn *txn;
 	bool more;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return false;
 	more = mailgroup_local_bodies(txn, &position, max - names->count,
 				      add_name, names);
-	more &= store_txn_error(txn) == ERR_NONE;
-	store_end(&txn);
+	more &= node_read_end(&txn);
 	place->mailbox = position.mailbox;
 	place->uid = position.uid;
 	return more;
@@ -298,18 +296,16 @@ static bool group_names(struct replica *replica, struct repair_place *place,
 static bool group_missing(struct replica *replica, struct repair_place *place,
 			  unsigned max, struct names *names)
 {
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct missing_body *list;
 	struct store_txn *txn;
 	unsigned count;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return false;
 	list = mem_zalloc(max, sizeof(*list));
 	count = missing_list(txn, &place->missing, list, max);
-	if (store_txn_error(txn))
+	if (!node_read_end(&txn))
 		count = 0;
-	store_end(&txn);
 	for (unsigned i = 0; i < count; i++)
 		add_name(names, &list[i].hash, 0, 0);
 	mem_free(list);

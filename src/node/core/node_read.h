@@ -7,15 +7,21 @@
 
 #include "node/core/node.h"
 
+/* Of this very replica, even if it is provisional. False also for NULL. */
+must_use static inline bool node_read_replica(struct replica *replica,
+					      struct store_txn **txn_r)
+{
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+
+	return env && store_read_begin(env, txn_r) == ERR_NONE;
+}
+
 /* Group 0 is the directory. False: the node has no readable replica of it. */
 must_use static inline bool node_read_begin(const struct node *node,
 					    uint32_t group,
 					    struct store_txn **txn_r)
 {
-	struct replica *replica = node_replica(node, group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
+	return node_read_replica(node_replica(node, group), txn_r);
 }
 
 /* False: storage has failed, so what was found or not found means nothing. */

@@ -20,6 +20,7 @@
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "node/mesh/peers.h"
+#include "node/core/node_read.h"
 
 _Static_assert(REMOTE_REPLICAS_MAX <= DIRECTORY_REPLICAS_MAX,
 	       "more than enough are known");
@@ -201,14 +202,12 @@ static void look_at_group(struct remotes *remotes,
 static void look(struct task *task)
 {
 	struct remotes *remotes = container_of(task, struct remotes, task);
-	struct replica *directory = node_replica(remotes->node, 0);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
 	struct directory_group *row;
 	struct directory_walk walk;
 	struct store_txn *txn;
 
 	atomic_store(&remotes->woken, false);
-	if (remotes->node->stopping || !env || store_read_begin(env, &txn))
+	if (remotes->node->stopping || !node_read_begin(remotes->node, 0, &txn))
 		return;
 	row = mem_zalloc(1, sizeof(*row));
 	directory_group_walk(&walk, txn);

@@ -20,6 +20,7 @@
 #include "node/jobs/intents.h"
 #include "server/health/troubles.h"
 #include "server/core/conn/server.h"
+#include "node/core/node_read.h"
 
 #define STALL_MS TUNED(no_progress_ms, 60000)
 
@@ -129,11 +130,10 @@ static void note_claims(struct stalls *stalls, uint32_t group,
 
 static void read_replica(struct stalls *stalls, struct replica *replica)
 {
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct replica_status status;
 	struct store_txn *txn;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return;
 	replica_get_status(replica, &status);
 	if (status.group == 0 && status.leader) {

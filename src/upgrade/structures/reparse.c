@@ -84,13 +84,6 @@ struct reparse {
 	struct pass *pass; /* the one that is at work */
 };
 
-static bool read_begin(struct replica *replica, struct store_txn **txn_r)
-{
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	return env && !store_read_begin(env, txn_r);
-}
-
 static bool is_whole(const struct node_group *group)
 {
 	return group->replica && replica_is_whole(group->replica) &&
@@ -167,7 +160,7 @@ static void find(struct pass *pass, uint64_t end_ms)
 {
 	struct store_txn *txn;
 
-	if (!read_begin(pass->group->replica, &txn)) {
+	if (!node_read_replica(pass->group->replica, &txn)) {
 		pass->ended = true;
 		note_failure(pass, ERR_UNAVAILABLE);
 		return;
@@ -437,7 +430,8 @@ static void begin_next_group(struct reparse *reparse)
 		enum mailgroup_structures_state state;
 		struct store_txn *txn;
 
-		if (!is_led_here(group) || !read_begin(group->replica, &txn))
+		if (!is_led_here(group) ||
+		    !node_read_replica(group->replica, &txn))
 			continue;
 		state = mailgroup_structures_state(txn);
 		store_end(&txn);
@@ -457,7 +451,7 @@ static struct node_group *group_of(struct node *node, uint64_t id)
 	struct node_group *group = NULL;
 	struct store_txn *txn;
 
-	if (!read_begin(node_directory(node), &txn))
+	if (!node_read_replica(node_directory(node), &txn))
 		return NULL;
 	if (directory_mailbox_find_id(txn, id, &mailbox))
 		group = node_group_find(node, mailbox.group);

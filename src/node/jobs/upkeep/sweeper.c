@@ -132,14 +132,13 @@ static bool is_resolved(void *arg, const struct body_hold *hold)
 {
 	struct sweeper *sweeper = arg;
 	struct replica *replica = node_replica(sweeper->node, hold->group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct op_id op = { hold->proposer, hold->slot, hold->turn };
 	struct store_txn *txn;
 	bool resolved;
 
 	if (!replica)
 		return is_over_elsewhere(sweeper->node, hold);
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return false;
 	resolved = replica_op_resolved(replica, txn, &op) &&
 		   store_txn_error(txn) == ERR_NONE;
@@ -155,11 +154,9 @@ static bool is_placed(const struct node *node, const struct sha256 *hash)
 	bool found = false;
 
 	for (unsigned i = 1; !found && i < node->group_count; i++) {
-		struct store_env *env =
-			replica_env(node_group(node, i)->replica);
 		struct store_txn *txn;
 
-		if (!env || store_read_begin(env, &txn))
+		if (!node_read_replica(node_group(node, i)->replica, &txn))
 			return true;
 		found = mailgroup_is_placed(txn, hash) || store_txn_error(txn);
 		store_end(&txn);

@@ -14,6 +14,7 @@
 #include "raft/apply/missing.h"
 #include "node/jobs/upkeep/marks.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 
 struct unnamed {
 	struct task task;
@@ -49,19 +50,17 @@ static unsigned list_missing(const struct node_group *group,
 			     struct missing_body *list, uint64_t *index_r)
 {
 	struct replica *replica = atomic_load(&group->replica);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct store_txn *txn;
 	struct meta meta;
 	unsigned count;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return 0;
 	meta_get(txn, &meta);
 	*index_r = meta.applied_index;
 	count = missing_list(txn, after, list, MISSING_LIST_MAX);
-	if (store_txn_error(txn))
+	if (!node_read_end(&txn))
 		count = 0;
-	store_end(&txn);
 	return count;
 }
 

@@ -19,6 +19,7 @@
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/jobs/save.h"
 #include "node/jobs/user_move/user_move_runner.h"
+#include "node/core/node_read.h"
 
 /*
  * Kept mailboxes move too, until the set has this size. Their ids take nine
@@ -66,16 +67,14 @@ static struct flow_next tell(struct flow *flow, uint32_t group,
 static enum err read_replica(struct flow *flow, struct replica *replica,
 			     flow_reader *reader)
 {
-	struct store_env *env = replica_env(replica);
 	struct store_txn *txn;
 	enum err err;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(replica, &txn))
 		return ERR_UNAVAILABLE;
 	err = reader(flow, txn);
-	if (store_txn_error(txn))
+	if (!node_read_end(&txn))
 		err = ERR_UNAVAILABLE;
-	store_end(&txn);
 	return err;
 }
 

@@ -8,6 +8,7 @@
 
 #include "cluster/directory/directory.h"
 #include "io/net/addr.h"
+#include "node/core/node_read.h"
 
 /* Read indexes to wait for; one fails after 0.3 s without a majority. */
 #define MAJORITY_TRIES 15
@@ -27,12 +28,11 @@ static bool is_address(struct slice address)
 /* 0: not in this replica, which may be far behind after a crash. */
 static uint32_t find_member(struct replica *directory, struct slice name)
 {
-	struct store_env *env = replica_env(directory);
 	struct directory_member member;
 	struct store_txn *txn;
 	uint32_t node = 0;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(directory, &txn))
 		return 0;
 	if (directory_member_find_name(txn, name, &member))
 		node = member.node;

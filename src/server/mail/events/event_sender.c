@@ -309,14 +309,6 @@ static void start_job(struct lane *lane, const struct event_receiver *receiver,
 
 /* ---- finding work ---- */
 
-/* Also of a provisional replica, which gets its queues first. */
-static bool begin_read(struct replica *replica, struct store_txn **txn_r)
-{
-	struct store_env *env = replica ? replica_env(replica) : NULL;
-
-	return env && !store_read_begin(env, txn_r);
-}
-
 static uint32_t types_of(uint32_t group)
 {
 	return group == 0 ? EVENTS_OF_DIRECTORY : EVENTS_OF_MAIL;
@@ -372,7 +364,7 @@ static bool scan_group(struct event_sender *sender, struct node_group *group)
 		return false;
 	replica_get_status(replica, &status);
 	if ((!status.leader && status.leader_id == 0) ||
-	    !begin_read(replica, &txn))
+	    !node_read_replica(replica, &txn))
 		return false;
 	table = event_table_of(group->number, txn);
 	for (size_t i = 0; i < sender->receiver_count; i++)
@@ -442,7 +434,7 @@ bool event_queues_are_missing(const struct node_group *group)
 
 	if (!sender || sender->receiver_count == 0)
 		return false;
-	if (!begin_read(group->replica, &txn))
+	if (!node_read_replica(group->replica, &txn))
 		return true;
 	table = event_table_of(group->number, txn);
 	for (size_t i = 0; !missing && i < sender->receiver_count; i++) {
@@ -464,7 +456,7 @@ static bool holds_new_group(const struct node_group *group)
 	bool is_new;
 
 	if (!event_queues_are_missing(group) ||
-	    !begin_read(node_directory(group->node), &txn))
+	    !node_read_replica(node_directory(group->node), &txn))
 		return false;
 	is_new = directory_group_find(txn, group->number, &row) &&
 		 !group_is_serving(&row);

@@ -11,6 +11,7 @@
 #include "server/mail/mailbox/imap_reroute.h"
 #include "server/mail/mailbox/ops/op_append.h"
 #include "server/mail/mailbox/ops/op_list.h"
+#include "node/core/node_read.h"
 
 /* ---- accesses ---- */
 
@@ -97,14 +98,13 @@ bool mail_handle_review(struct mail_handle *handle)
 {
 	struct replica *directory = node_directory(handle->access->loop->node);
 	uint64_t applied = replica_applied(directory);
-	struct store_env *env = replica_env(directory);
 	struct directory_mailbox mailbox;
 	struct permit permit = { 0 };
 	struct store_txn *txn;
 	bool found;
 	bool ok;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!node_read_replica(directory, &txn))
 		return false;
 	found = directory_mailbox_find_id(txn, handle->watcher.mailbox->id,
 					  &mailbox) &&
