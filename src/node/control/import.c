@@ -18,8 +18,8 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/control/import_impl.h"
-#include "node/mesh/streams.h"
 #include "node/core/node_read.h"
+#include "node/mesh/streams.h"
 
 /* The replica has to work off what it was given. */
 #define IMPORT_BUSY_MS 10

@@ -21,9 +21,9 @@
 #include "node/core/remotes.h"
 #include "node/control/reports.h"
 #include "node/control/retire.h"
+#include "node/flow/flow_directory.h"
 #include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
-#include "node/flow/flow_directory.h"
 
 /* Free bytes without which no replica is added. */
 #define REPLICAS_ROOM_MIN ((uint64_t)1024 * 1024)

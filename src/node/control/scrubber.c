@@ -25,8 +25,8 @@
 #include "node/core/node_groups.h"
 #include "node/flow/job.h"
 #include "node/control/reports.h"
-#include "store/bodies/body.h"
 #include "node/core/node_read.h"
+#include "store/bodies/body.h"
 
 #define LOOK_MS 5000
 #define PROGRESS_MS 60000

@@ -19,8 +19,8 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
-#include "node/mesh/peers.h"
 #include "node/core/node_read.h"
+#include "node/mesh/peers.h"
 
 _Static_assert(REMOTE_REPLICAS_MAX <= DIRECTORY_REPLICAS_MAX,
 	       "more than enough are known");

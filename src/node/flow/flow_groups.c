@@ -1,14 +1,14 @@
 /*
  * How a flow reads and writes Raft groups (flow.h).
  */
+#include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/node.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
-#include "node/flow/flow_fault.h"
 #include "node/flow/flow_directory.h"
-#include "base/panic.h"
+#include "node/flow/flow_fault.h"
 
 _Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
 	       "flow_propose serves both");

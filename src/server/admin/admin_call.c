@@ -109,7 +109,7 @@ static void read_indexed(struct admin_call *call)
 void admin_read_directory(struct admin_call *call, admin_step *step)
 {
 	call->reading = step;
-	admin_read_index(call, 0, read_indexed);
+	admin_read_index(call, read_indexed);
 }
 
 /* ---- tables ---- */
@@ -208,19 +208,19 @@ static void check_read_index(struct admin_call *call)
 {
 	if (!call->flow.err)
 		call->next(call);
-	else if (!node_replica(call->node, call->group))
+	else if (!node_replica(call->node, 0))
 		admin_fail(call, ERR_UNAVAILABLE,
-			   "this node has no replica of group %u", call->group);
+			   "this node has no replica of group 0");
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
 			   "the group is unavailable: it has no leader or no "
 			   "majority; see `murderctl status`");
 }
 
-void admin_read_index(struct admin_call *call, uint32_t group, admin_step *next)
+void admin_read_index(struct admin_call *call, admin_step *next)
 {
 	call->next = next;
-	admin_try_read_index(call, group, check_read_index);
+	admin_try_read_index(call, 0, check_read_index);
 }
 
 /* ---- a single piece of work ---- */
@@ -310,7 +310,7 @@ void admin_read_on_pool(struct admin_call *call, admin_reader *reader,
 {
 	call->reader = reader;
 	call->reading = next;
-	admin_read_index(call, 0, start_reader);
+	admin_read_index(call, start_reader);
 }
 
 /* ---- a single command ---- */

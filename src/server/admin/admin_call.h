@@ -249,9 +249,8 @@ void admin_wake(struct admin_call *call, enum err err);
 
 /* ---- single waits, outside a table ---- */
 
-/* Goes on at `next`, or fails the call. */
-void admin_read_index(struct admin_call *call, uint32_t group,
-		      admin_step *next);
+/* Goes on at `next` with a current directory, or fails the call. */
+void admin_read_index(struct admin_call *call, admin_step *next);
 void admin_on_pool(struct admin_call *call, admin_step *run, admin_step *next);
 
 /*

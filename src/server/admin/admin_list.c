@@ -206,5 +206,5 @@ void admin_list(struct admin_call *call, const char *key, admin_list_walk *walk)
 	listing->walk = walk;
 	listing->page.items = admin_keep(call, json_array());
 	listing->page.after = admin_list_after(call);
-	admin_read_index(call, 0, begin);
+	admin_read_index(call, begin);
 }

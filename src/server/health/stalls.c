@@ -15,12 +15,12 @@
 #include "cluster/plan/progress_watch.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
 #include "node/flow/job.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/intents.h"
 #include "server/health/troubles.h"
 #include "server/core/conn/server.h"
-#include "node/core/node_read.h"
 
 #define STALL_MS TUNED(no_progress_ms, 60000)
 

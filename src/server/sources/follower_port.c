@@ -5,12 +5,12 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/accounts/people.h"
+#include "node/flow/flow_directory.h"
 #include "node/flow/job.h"
 #include "server/accounts/login/login_follower.h"
 #include "server/core/conn/server.h"
 #include "server/sources/account_check.h"
 #include "server/sources/follower.h"
-#include "node/flow/flow_directory.h"
 
 #define QUEUE_MAX 1024 /* accounts; the next pass finds the others */
 

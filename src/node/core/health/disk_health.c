@@ -264,16 +264,14 @@ static void tell_replicas(struct task *task)
 	for (unsigned i = 0; i < health->node->group_count; i++) {
 		struct node_group *group = node_group(health->node, i);
 		struct replica *replica = atomic_load(&group->replica);
-		struct replica_status status;
 
 		if (!replica)
 			continue;
 		replica_set_sick(replica,
 				 health->replicas_sick &&
 					 !health->last_server[group->number]);
-		replica_get_status(replica, &status);
 		presence_divert(group, atomic_load(&group->bypassed) &&
-					       !status.leader);
+					       !replica_leads(replica));
 	}
 	atomic_store(&health->posted, false);
 }

@@ -17,9 +17,9 @@
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/objects/objects_command.h"
+#include "node/core/node_read.h"
 #include "node/jobs/save.h"
 #include "node/jobs/user_move/user_move_runner.h"
-#include "node/core/node_read.h"
 
 /*
  * Kept mailboxes move too, until the set has this size. Their ids take nine

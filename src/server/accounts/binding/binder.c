@@ -18,11 +18,11 @@
 #include "node/flow/job.h"
 #include "node/settings/login_settings.h"
 #include "node/core/node_read.h"
+#include "node/flow/flow_directory.h"
 #include "server/accounts/login/login_bind.h"
 #include "server/accounts/login/login_identity.h"
 #include "server/accounts/login/login_owner.h"
 #include "server/mail/query/query_usage.h"
-#include "node/flow/flow_directory.h"
 
 #define START_MS 100    /* between looks whether the node serves */
 #define CHANGED_MS 1000 /* whatever has changed a user binds it first */

@@ -16,9 +16,9 @@
 #include "cluster/directory/directory.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/flow_directory.h"
 #include "server/core/conn/loop.h"
 #include "server/accounts/foreign/gate_impl.h"
-#include "node/flow/flow_directory.h"
 
 #define DRAIN_ASK_MS 25      /* between questions */
 #define DRAIN_USER_MAX 4096  /* bytes of a name in a question */

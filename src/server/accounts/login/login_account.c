@@ -21,6 +21,7 @@
 #include "node/settings/new_folders.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/user_names.h"
 #include "server/core/conn/client.h"
 #include "server/accounts/foreign/route.h"
@@ -30,7 +31,6 @@
 #include "server/accounts/login/login_request.h"
 #include "server/accounts/recipient/recipient.h"
 #include "server/core/settings/majority.h"
-#include "node/flow/flow_directory.h"
 
 /* Enough to replace all groups, unless other logins undo it. */
 #define GROUP_COMMANDS_MAX 50

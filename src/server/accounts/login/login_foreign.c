@@ -6,10 +6,10 @@
 #include "base/fault.h"
 #include "cluster/directory/directory_command.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 #include "server/core/conn/server.h"
 #include "server/accounts/login/check/login_check_impl.h"
 #include "server/core/outbound/imap_dial.h"
-#include "node/flow/flow_directory.h"
 
 /* How often a dial checks whether its client or the node is gone. */
 #define WATCH_MS 250

@@ -198,7 +198,7 @@ static void default_put_messages(struct admin_call *call)
 	uint64_t messages = QUOTA_DEFAULT;
 
 	if (!admin_given(call, "quota-messages"))
-		admin_read_index(call, 0, default_show);
+		admin_read_index(call, default_show);
 	else if (admin_quota_options(call, &bytes, &messages))
 		default_put(call, QUOTA_SETTING_MESSAGES, messages,
 			    default_show);
@@ -531,5 +531,5 @@ void admin_quota_list(struct admin_call *call)
 	else if (admin_given(call, "name"))
 		admin_user_name_find(call, list_users);
 	else
-		admin_read_index(call, 0, list_users);
+		admin_read_index(call, list_users);
 }

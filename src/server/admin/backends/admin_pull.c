@@ -224,7 +224,7 @@ static void start_verifier(struct admin_call *call)
 
 void admin_migrate_compare(struct admin_call *call)
 {
-	admin_read_index(call, 0, start_verifier);
+	admin_read_index(call, start_verifier);
 }
 
 /* ---- migrate.fetch: one tree of `migrate late` ---- */

@@ -169,7 +169,7 @@ static void has_key(struct admin_call *call)
 			   "cannot restore second factors or backends' "
 			   "passwords: " SEALING_UNAVAILABLE);
 	else
-		admin_read_index(call, 0, advance);
+		admin_read_index(call, advance);
 }
 
 void admin_restore_records(struct admin_call *call)
@@ -180,5 +180,5 @@ void admin_restore_records(struct admin_call *call)
 		admin_start(call, sealing_wait.steps, sealing_wait.count,
 			    has_key);
 	else
-		admin_read_index(call, 0, advance);
+		admin_read_index(call, advance);
 }

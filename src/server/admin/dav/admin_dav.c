@@ -393,7 +393,7 @@ void admin_dav_prepare(struct admin_call *call)
 	if (admin_dav_begin(call, sizeof(struct admin_dav), "import into",
 			    true) == NULL)
 		return;
-	admin_read_index(call, 0, bind_owner);
+	admin_read_index(call, bind_owner);
 }
 
 static void describe_deletion(struct admin_call *call,

@@ -6,13 +6,13 @@
 
 #include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
+#include "node/flow/flow_directory.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/admin/deleted/deleted_owner.h"
 #include "server/admin/group_probe.h"
 #include "server/admin/mailboxes/admin_folder.h"
-#include "node/flow/flow_directory.h"
 
 /* A page ends at either limit. It costs a request to each of its groups. */
 #define PAGE_INTENTS_MAX 2000

@@ -11,12 +11,12 @@
 #include "imap/grammar.h"
 #include "imap/search_program.h"
 #include "node/core/cluster_clock.h"
+#include "node/flow/flow_directory.h"
 #include "server/admin/admin_list.h"
 #include "server/mail/expiry/expire_rules.h"
 #include "server/admin/helpdesk/items.h"
 #include "server/admin/helpdesk/lane.h"
 #include "server/mail/mailbox/mail_access.h"
-#include "node/flow/flow_directory.h"
 
 #define LANES_MAX 16
 #define BACKGROUND_LANES 2

@@ -397,7 +397,7 @@ static void judge(struct admin_call *call)
 	} else if (!state->has_read) {
 		state->has_read = true;
 		state->busy = true;
-		admin_read_index(call, 0, look);
+		admin_read_index(call, look);
 	} else if (verdict.hunts && !state->has_hunted) {
 		state->has_hunted = true;
 		state->busy = true;

@@ -216,5 +216,5 @@ void admin_upgrade_finish(struct admin_call *call)
 	struct finish *finish = admin_new_state(call, sizeof(*finish), NULL);
 
 	call->stop = finish_stop;
-	admin_read_index(call, 0, finish_look);
+	admin_read_index(call, finish_look);
 }

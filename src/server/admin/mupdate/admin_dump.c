@@ -199,7 +199,7 @@ static void begin(struct admin_call *call)
 
 void admin_mupdate_import(struct admin_call *call)
 {
-	admin_read_index(call, 0, begin);
+	admin_read_index(call, begin);
 }
 
 /* ---- export ---- */

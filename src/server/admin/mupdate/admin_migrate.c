@@ -424,5 +424,5 @@ static void begin(struct admin_call *call)
 
 void admin_migrate_from(struct admin_call *call)
 {
-	admin_read_index(call, 0, begin);
+	admin_read_index(call, begin);
 }

@@ -205,5 +205,5 @@ void admin_rebalance(struct admin_call *call)
 
 	r->is_dry = admin_filled(call, "dry");
 	call->what = "rebalance";
-	admin_read_index(call, 0, start);
+	admin_read_index(call, start);
 }

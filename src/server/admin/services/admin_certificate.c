@@ -8,12 +8,12 @@
 #include "base/text/units.h"
 #include "cluster/directory/directory.h"
 #include "node/core/cluster_clock.h"
+#include "node/flow/flow_directory.h"
 #include "server/admin/admin_preview.h"
 #include "server/health/troubles.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/schedule.h"
 #include "server/core/conn/server.h"
-#include "node/flow/flow_directory.h"
 
 #define POLL_MS 100
 #define BEGIN_MS 30000  /* for the leader to begin an order */

@@ -434,6 +434,7 @@ bool event_queues_are_missing(const struct node_group *group)
 
 	if (!sender || sender->receiver_count == 0)
 		return false;
+	/* Also a provisional replica, which gets its queues first. */
 	if (!node_read_replica(group->replica, &txn))
 		return true;
 	table = event_table_of(group->number, txn);

@@ -9,9 +9,9 @@
 #include "base/fault.h"
 #include "cluster/directory/migration/way_back.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/query/channel_route.h"
-#include "node/flow/flow_directory.h"
 
 void mail_access_saw_mailbox(struct mail_access *access,
 			     const struct directory_mailbox *mailbox)

@@ -5,13 +5,13 @@
 
 #include "base/panic.h"
 #include "node/core/node.h"
+#include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/mailbox/imap_reroute.h"
 #include "server/mail/mailbox/ops/op_append.h"
 #include "server/mail/mailbox/ops/op_list.h"
-#include "node/core/node_read.h"
 
 /* ---- accesses ---- */
 

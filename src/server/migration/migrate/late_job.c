@@ -5,10 +5,10 @@
 #include "server/migration/migrate/late_job.h"
 
 #include "base/mem.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/foreign/route.h"
 #include "server/migration/migrate/late_mail.h"
-#include "node/flow/flow_directory.h"
 
 struct late_job {
 	struct flow flow;

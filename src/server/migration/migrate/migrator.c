@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "server/migration/migrate/migrator_impl.h"
 #include "node/flow/flow_directory.h"
+#include "server/migration/migrate/migrator_impl.h"
 
 #define RESTARTS_MAX 5
 #define HOLDS_MAX 3

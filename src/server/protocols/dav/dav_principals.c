@@ -9,12 +9,12 @@
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/roster.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/user_names.h"
 #include "server/protocols/dav/address_owners.h"
 #include "server/protocols/dav/schedule/schedule.h"
 #include "server/protocols/dav/schedule_address.h"
 #include "server/accounts/login/ldap_addresses.h"
-#include "node/flow/flow_directory.h"
 
 #define STEP_ROWS 5000
 

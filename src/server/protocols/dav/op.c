@@ -6,13 +6,13 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/user_names.h"
 #include "server/protocols/dav/sharing/published.h"
 #include "server/protocols/dav/sharing/shares.h"
 #include "server/protocols/dav/sharing/users_book.h"
 #include "server/accounts/login/client_login.h"
 #include "server/core/conn/loop.h"
-#include "node/flow/flow_directory.h"
 
 static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_HOME] = &dav_op_home,

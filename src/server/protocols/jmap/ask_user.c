@@ -14,8 +14,8 @@
 #include "server/accounts/login/login_profile.h"
 #include "server/mail/sieve/away.h"
 #include "cluster/directory/accounts/people.h"
-#include "server/accounts/login/login_recipient.h"
 #include "node/flow/flow_directory.h"
+#include "server/accounts/login/login_recipient.h"
 
 static bool find_user(const struct jmap_request *request, struct store_txn *txn,
 		      struct directory_user *user_r)

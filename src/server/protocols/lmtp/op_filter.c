@@ -10,6 +10,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "node/flow/flow_directory.h"
 #include "server/protocols/lmtp/body_spool.h"
 #include "server/protocols/lmtp/deliver_imip.h"
 #include "server/protocols/lmtp/edited_body.h"
@@ -17,7 +18,6 @@
 #include "server/protocols/lmtp/lmtp_service.h"
 #include "server/accounts/login/login_groups.h"
 #include "server/accounts/login/login_recipient.h"
-#include "node/flow/flow_directory.h"
 
 /* Copies, sends and records of one command; each writes a few rows. */
 #define BATCH_ACTIONS_MAX 200

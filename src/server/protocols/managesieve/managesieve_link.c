@@ -8,11 +8,11 @@
 #include "managesieve/session.h"
 #include "node/core/node.h"
 #include "node/flow/flow.h"
+#include "node/flow/flow_directory.h"
 #include "server/protocols/conversation/driver.h"
 #include "server/accounts/login/client_login.h"
 #include "server/protocols/managesieve/script_check.h"
 #include "sieve/sieve.h"
-#include "node/flow/flow_directory.h"
 
 struct link {
 	struct dialog dialog;
@@ -164,8 +164,7 @@ static struct flow_next execute(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[CHECK] = { "check the script", check, THEN(REFRESH) },
-	/* The read index also spares a writer the wait for a missing majority.
-	 */
+	/* This also spares a writer the wait for a missing majority. */
 	[REFRESH] = { "refresh the directory", flow_refresh, THEN(EXECUTE) },
 	[EXECUTE] = { "read or change the scripts", execute, THEN_END },
 };

@@ -3,10 +3,10 @@
  * so it holds at every node. Both the password and the session's secret go
  * through the login service.
  */
+#include "node/flow/flow_directory.h"
 #include "server/web/account/account_call.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/source_watch.h"
-#include "node/flow/flow_directory.h"
 
 static const struct client *client_of(const struct account_call *call)
 {

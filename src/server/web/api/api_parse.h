@@ -9,8 +9,8 @@
 
 #include "base/err.h"
 #include "http/request.h"
-#include "server/web/api/api_route.h"
 #include "server/core/json/json_fields.h"
+#include "server/web/api/api_route.h"
 
 /*
  * Fills the object `args` with strings, arrays of strings and API_INTEGERs.

@@ -11,9 +11,9 @@
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_log.h"
-#include "node/flow/flow_directory.h"
 
 struct acl_op {
 	struct imap_op op;

@@ -14,9 +14,9 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "imap/append/url.h"
 #include "node/bodies/inspection.h"
+#include "node/flow/flow_directory.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "server/mail/query/query_bodies.h"
-#include "node/flow/flow_directory.h"
 
 #define ANSWER_MAX 64
 

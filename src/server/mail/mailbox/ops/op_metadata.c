@@ -10,10 +10,10 @@
 #include "node/settings/expire_settings.h"
 #include "node/core/node.h"
 #include "node/core/share_seen.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/special_use.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_op.h"
-#include "node/flow/flow_directory.h"
 
 _Static_assert(IMAP_METADATA_VALUE_MAX == ANNOTATION_VALUE_MAX &&
 		       IMAP_METADATA_ENTRIES_MAX <= ANNOTATION_CHANGES_MAX,

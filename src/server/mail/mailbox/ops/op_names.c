@@ -19,10 +19,10 @@
 #include "server/mail/mailbox/foreign_names.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_log.h"
 #include "server/mail/mailbox/ops/rename_trees.h"
-#include "node/flow/flow_directory.h"
 
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8

@@ -5,9 +5,9 @@
  */
 #include "cluster/directory/mailboxes/quota_roots.h"
 #include "node/core/node.h"
+#include "node/flow/flow_directory.h"
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/imap_copy.h"
-#include "node/flow/flow_directory.h"
 
 /* The quota root that a client's name belongs to. */
 struct root {

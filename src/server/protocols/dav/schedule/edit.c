@@ -10,10 +10,10 @@
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "io/clock.h"
 #include "node/core/cluster_clock.h"
+#include "node/flow/flow_directory.h"
 #include "server/protocols/dav/schedule/party_cache.h"
 #include "server/mail/mailbox/mail_save.h"
 #include "server/mail/mailbox/ops/op_read.h"
-#include "node/flow/flow_directory.h"
 
 #define CONFLICTS_MAX 8
 
