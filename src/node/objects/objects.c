@@ -211,7 +211,6 @@ void objects_note_read(struct objects *objects, const struct s3_result *result,
 	mutex_lock(&objects->lock);
 	was_failing = health->failing_since_ms != 0;
 	if (fails) {
-		health->failed_at_ms = now_ms;
 		memcpy(health->why, result->why, sizeof(health->why));
 	} else if (took_ms) {
 		health->latency_ms =

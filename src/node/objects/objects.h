@@ -20,8 +20,7 @@
 struct objects_health {
 	/* By clock_mono_ms: no read has succeeded since. 0: none has failed. */
 	uint64_t failing_since_ms;
-	uint64_t failed_at_ms; /* the last failure */
-	char why[S3_WHY_SIZE]; /* of that failure */
+	char why[S3_WHY_SIZE]; /* of the last failure */
 	uint32_t latency_ms;   /* of small reads: a moving average */
 	/* Why the key file could not be read the last time; or "". */
 	char keys_why[S3_WHY_SIZE];
