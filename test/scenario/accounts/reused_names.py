@@ -349,6 +349,8 @@ def an_undeleted_account_is_bound():
 def a_kept_address_yields_to_a_new_person():
     for has_ids in True, False:
         with site(has_ids) as (node, panel):
+            # A source that has lost all its known users counts as broken.
+            assert deliver(node, panel.add("stays")) == 250
             names = [panel.add("n0")]
             assert deliver(node, names[0]) == 250
             for local in "n1", "n2", "n3", "n4":

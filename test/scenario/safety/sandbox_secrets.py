@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A worker of the sandbox has nothing of its node but the mail in hand."""
 
+import errno
 import os
 import re
 import sys
@@ -91,7 +92,16 @@ def await_wipe(node):
     """A worker wipes after it has sent its result."""
     workers = planted.workers(node.process.pid)
     assert workers
-    until(lambda: not any(found_in(pid, TRACES) for pid in workers))
+
+    def is_wiped(pid):
+        try:
+            return not found_in(pid, TRACES)
+        except OSError as error:
+            if error.errno != errno.EIO:
+                raise
+            return False  # it has unmapped a part meanwhile
+
+    until(lambda: all(map(is_wiped, workers)))
 
 
 @test
