@@ -8,9 +8,13 @@
 #include <time.h>
 
 #include "base/mem.h"
+#include "base/text/ascii.h"
+#include "base/text/percent.h"
+#include "base/text/unicode.h"
 #include "base/text/xml.h"
 
 #define QUOTE_MAX 160 /* bytes of one text of the store */
+#define CODE_POINT_MAX 0x10ffff
 
 /* Codes whose status alone would mislead. */
 static const struct {
@@ -63,14 +67,88 @@ static enum err garbled(struct buf *why, const char *what)
 	return ERR_IO;
 }
 
+/* Cuts off "&#65;" or "&#x41;". 0: `*in` begins with neither. */
+static uint32_t cut_reference(struct slice *in)
+{
+	struct slice rest = *in;
+	uint32_t value = 0;
+	int base;
+
+	if (!slice_cut_prefix(&rest, SLICE_LIT("&#")))
+		return 0;
+	base = slice_cut_start(&rest, 'x') ? 16 : 10;
+	while (!slice_cut_start(&rest, ';')) {
+		int digit = rest.len > 0 ? ascii_hex_value(rest.data[0]) : -1;
+
+		if (digit < 0 || digit >= base)
+			return 0;
+		value = value * (uint32_t)base + (uint32_t)digit;
+		if (value > CODE_POINT_MAX)
+			return 0;
+		rest = slice_from(rest, 1);
+	}
+	if (value == 0 || (value >= 0xd800 && value <= 0xdfff))
+		return 0;
+	*in = rest;
+	return value;
+}
+
+/*
+ * A key may have characters that XML forbids, and stores send them anyway. So
+ * they pass the parser percent-encoded. That works with any store.
+ */
+static void encode_body(struct slice body, struct buf *out)
+{
+	struct buf character = { 0 };
+
+	while (body.len > 0) {
+		const struct slice first = slice_first(body, 1);
+		const uint32_t referenced = cut_reference(&body);
+
+		if (referenced) {
+			buf_clear(&character);
+			utf8_add(referenced, &character);
+			percent_encode(buf_slice(&character), "", out);
+			continue;
+		}
+		if (*first.data == 0 || ascii_is_one_of(*first.data, "\t\r\n"))
+			buf_add_slice(out, first);
+		else
+			percent_encode_some(first, "%", out);
+		body = slice_from(body, 1);
+	}
+	buf_fini(&character);
+}
+
+/* Of `node` and the elements after it. */
+static void decode_texts(struct xml_node *node, struct arena *arena)
+{
+	for (; node; node = node->next) {
+		struct buf text = { 0 };
+
+		(void)percent_decode(node->text, &text);
+		node->text = arena_slice(arena, buf_slice(&text));
+		buf_fini(&text);
+	}
+}
+
 /* The root of the body if it has this name, in any namespace; or NULL. */
 static const struct xml_node *root_of(const struct io_http_response *response,
 				      const char *name, struct arena *arena)
 {
-	const struct xml_node *root =
-		xml_parse(slice_trim(buf_slice(&response->body)), arena);
+	struct buf encoded = { 0 };
+	const struct xml_node *root;
 
-	return xml_is(root, NULL, name) ? root : NULL;
+	encode_body(slice_trim(buf_slice(&response->body)), &encoded);
+	root = xml_parse(buf_slice(&encoded), arena);
+	buf_fini(&encoded);
+	if (!xml_is(root, NULL, name))
+		return NULL;
+	/* No text that is read lies deeper. */
+	decode_texts(root->children, arena);
+	XML_FOREACH (root, child)
+		decode_texts(child->children, arena);
+	return root;
 }
 
 /* Empty if `parent` is NULL, or has no such child with plain text. */

@@ -312,6 +312,21 @@ Test(s3_reply, a_listing_is_whole_or_refused)
 		     ERR_IO);
 }
 
+Test(s3_reply, a_key_may_have_what_xml_forbids)
+{
+	const struct io_http_response ok = { .status = 200 };
+	const struct slice page = SLICE_LIT(
+		PAGE("true", ENTRY("p/&#x1;&#27;&#xFFFF;") ENTRY("p/\002\377")
+				     ENTRY("p/%41&#37;41&amp;#1; %")));
+	struct s3_result result = read_reply(&list, ok, page);
+
+	cr_assert_eq(result.count, 3);
+	cr_assert_str_eq(result.entries[0].key, "\001\033\357\277\277");
+	cr_assert_str_eq(result.entries[1].key, "\002\377");
+	cr_assert_str_eq(result.entries[2].key, "%41%41&#1; %");
+	s3_result_fini(&result);
+}
+
 Test(s3_reply, an_empty_page_continues_by_a_new_token)
 {
 	const char *page = PAGE(
