@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/timer_repeat.h"
+#include "node/core/node_read.h"
 #include "node/core/trust/trust.h"
 
 /* After these, a job that was not wanted may be. */
@@ -178,14 +179,29 @@ static bool find_next_group(struct job *job)
 	return false;
 }
 
-/* Is there more to do in this run? A witness's peers would refuse its work. */
+/* After `recover`, a witness may be the only master that is left. */
+static bool is_left_to_others(const struct job *job)
+{
+	struct store_txn *txn;
+	bool restricts;
+
+	if (!trust_only_votes(job->node))
+		return false;
+	if (job->type->scope != JOB_ON_DIRECTORY_LEADER ||
+	    !node_read_begin(job->node, 0, &txn))
+		return true;
+	restricts = trust_restricts_self(job->node, txn);
+	return !node_read_end(&txn) || restricts;
+}
+
+/* Is there more to do in this run? */
 static bool advance(struct job *job)
 {
 	if (job->is_stopped)
 		return false;
 	if (job->type->scope == JOB_ONCE)
 		return job->place++ == 0;
-	return !trust_only_votes(job->node) && find_next_group(job);
+	return !is_left_to_others(job) && find_next_group(job);
 }
 
 void job_fail(struct job *job, enum err err, const char *format, ...)

@@ -29,7 +29,8 @@ struct job;
 
 /*
  * For what a run does its work. After a failure it goes on with the next group.
- * A witness whose peers would refuse its work runs only JOB_ONCE.
+ * A witness whose peers would refuse its work runs only JOB_ONCE, and also
+ * JOB_ON_DIRECTORY_LEADER if no other master is left.
  */
 enum job_scope {
 	JOB_ONCE,
