@@ -69,7 +69,9 @@ struct job_type {
 	uint64_t every_ms; /* 0: only at the start, and when it is woken */
 	const char *knob;  /* in MURDER_TUNE: every_ms, or else gather_ms */
 
-	/* In place of every_ms. It is asked before `init`, and after each run.
+	/*
+	 * In place of every_ms. It is asked before `init`, and after each run.
+	 * To follow a setting at once, put JOB_ON(RELOADED) into `wakes`.
 	 */
 	uint64_t (*period_ms)(struct job *job);
 
