@@ -57,9 +57,9 @@ enum {
 #define OWN .own = true
 #define HAS(any_power) .powers = (any_power)
 #define PROXY .proxy = true
-#define CLUSTER REACH_CLUSTER
-#define DOMAIN REACH_DOMAIN
-#define DOMAIN_ANY REACH_PRIVILEGED
+#define CLUSTER .least = REACH_CLUSTER
+#define DOMAIN .least = REACH_DOMAIN
+#define DOMAIN_ANY .least = REACH_PRIVILEGED
 #define DOMAIN_OTHERS DOMAIN, .not_own = true
 #define DOMAIN_LOCAL DOMAIN, .overrides_sources = true
 #define READS(needed) .may = true, .grants = (needed)

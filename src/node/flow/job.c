@@ -36,7 +36,9 @@ uint64_t job_now_ms(const struct job *job)
 
 static uint64_t tuned_ms(const struct job_type *type, uint64_t ms)
 {
-	return type->knob ? TUNED_BY(type->knob, ms) : ms;
+	if (type->knob)
+		ms = TUNED_BY(type->knob, ms);
+	return ms;
 }
 
 static uint64_t period_ms(const struct job_type *type)

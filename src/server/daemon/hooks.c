@@ -100,14 +100,15 @@ static void on_ask(struct node *node, struct peers_asked *asked)
 }
 
 #define BASIC .is_basic = true
+#define FULL .is_basic = false
 
 static const struct node_message messages[] = {
-	[TOLD_TICKET_KEYS] = { ticket_keys_take },
-	[TOLD_CERTIFICATE] = { certificate_take_message },
-	[TOLD_FRONTEND] = { frontends_take },
-	[TOLD_OFFSITE] = { offsite_take_report },
-	[TOLD_LOGINS] = { login_guard_take_notes },
-	[TOLD_ACCOUNT_WANTED] = { on_account_wanted },
+	[TOLD_TICKET_KEYS] = { ticket_keys_take, FULL },
+	[TOLD_CERTIFICATE] = { certificate_take_message, FULL },
+	[TOLD_FRONTEND] = { frontends_take, FULL },
+	[TOLD_OFFSITE] = { offsite_take_report, FULL },
+	[TOLD_LOGINS] = { login_guard_take_notes, FULL },
+	[TOLD_ACCOUNT_WANTED] = { on_account_wanted, FULL },
 	[TOLD_DISK] = { disk_health_take, BASIC },
 	[TOLD_LAST_COPY_ASKED] = { last_copy_on_request, BASIC },
 	[TOLD_LAST_COPY_READ] = { on_bodies_read, BASIC },
@@ -117,21 +118,21 @@ static const struct node_message messages[] = {
 	[TOLD_VERSION] = { reports_take_version, BASIC },
 	[TOLD_PLACEMENT] = { placement_take_report, BASIC },
 	[TOLD_ORDER] = { on_order, BASIC },
-	[TOLD_CLAIM] = { on_claim },
+	[TOLD_CLAIM] = { on_claim, FULL },
 	[TOLD_KEY_ASKED] = { roster_key_asked, BASIC },
 	[TOLD_KEY_KNOWN] = { on_key_known, BASIC },
 	[TOLD_TROUBLES] = { on_troubles, BASIC },
 	[TOLD_SWEEP] = { on_sweep, BASIC },
-	[TOLD_SEND_NOW] = { on_send_now },
+	[TOLD_SEND_NOW] = { on_send_now, FULL },
 	[TOLD_LINKS] = { on_links, BASIC },
 	[TOLD_LINK_REPORT] = { topology_take_report, BASIC },
-	[TOLD_SESSIONS_ASKED] = { sessions_on_question },
-	[TOLD_SESSIONS_ANSWER] = { sessions_on_answer },
-	[TOLD_OBJECTS_ORDER] = { orders_on_order },
-	[TOLD_OBJECTS_ANSWER] = { orders_on_answer },
-	[TOLD_OBJECTS_REACH] = { bucket_probe_take },
-	[TOLD_GATE_ASKED] = { gate_on_question },
-	[TOLD_GATE_ANSWER] = { gate_on_answer },
+	[TOLD_SESSIONS_ASKED] = { sessions_on_question, FULL },
+	[TOLD_SESSIONS_ANSWER] = { sessions_on_answer, FULL },
+	[TOLD_OBJECTS_ORDER] = { orders_on_order, FULL },
+	[TOLD_OBJECTS_ANSWER] = { orders_on_answer, FULL },
+	[TOLD_OBJECTS_REACH] = { bucket_probe_take, FULL },
+	[TOLD_GATE_ASKED] = { gate_on_question, FULL },
+	[TOLD_GATE_ANSWER] = { gate_on_answer, FULL },
 	[TOLD_ROLL_CALL] = { clones_take_roll_call, BASIC },
 };
 
