@@ -160,7 +160,8 @@ def a_warning_is_stored_once_across_a_crash_and_above_the_limit():
             settings=f"""quota = {{ warn_at = 100; warning_file = "{text.name}";
             warning_from = "Help <help@example.org>"; }};""",
             env={"MURDER_CRASH_AT": "events_sent:1"}) as node:
-        text.write("\ufeffZu ${percent}% gefüllt\n\nGrüße an ${user}: ${limit}\n")
+        text.write("\ufeffZu ${percent}% gefüllt\n\n"
+                   "Grüße an ${user}: ${limit}\n")
         text.flush()
         await_queues(node, quota_warnings=4)
         node.user("jane")
