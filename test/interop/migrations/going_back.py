@@ -389,13 +389,17 @@ def mail_arrives_throughout():
             traffic.await_more()
             site.run(nodes[2], *old.back())
             traffic.await_more()
+            copied = sum(code == 250 for _, code in traffic.delivered)
             site.run(nodes[2], *old.back("--switch", "old"))
             traffic.await_more()
         final = account.folder(old.imap("jane"), "INBOX")
         assert {code for _, code in traffic.delivered} <= {250, 451}
-        assert [live_migration.number_of(one.text)
-                for one in final.messages.values()] == [
-            number for number, code in traffic.delivered if code == 250]
+        stored = [live_migration.number_of(one.text)
+                  for one in final.messages.values()]
+        accepted = [number for number, code in traffic.delivered if code == 250]
+        assert sorted(stored) == accepted, (stored, traffic.delivered)
+        # Dovecot may number its own deliveries of one second in any order.
+        assert stored[:copied] == accepted[:copied], stored
         for count, view in traffic.views:
             assert view.uidvalidity == final.uidvalidity
             assert len(view.messages) >= count
