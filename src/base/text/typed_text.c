@@ -58,7 +58,7 @@ unsigned typed_text_decode(struct slice *text, const char *unmarked,
 		(const char *)text->data,
 		(int32_t)slice_first(*text, MARK_MAX).len, &mark_len, &status);
 	iconv_t converter;
-	unsigned bad_line;
+	unsigned bad_line = 1;
 
 	MUST(store->len == 0);
 	if (!charset)
@@ -67,10 +67,10 @@ unsigned typed_text_decode(struct slice *text, const char *unmarked,
 	if (strcmp(charset, "UTF-8") == 0)
 		return 0;
 	converter = iconv_open("UTF-8", charset);
-	if (converter == (iconv_t)-1)
-		return 1;
-	bad_line = convert(converter, *text, store);
-	MUST(iconv_close(converter) == 0);
-	*text = buf_slice(store);
+	if (converter != (iconv_t)-1) {
+		bad_line = convert(converter, *text, store);
+		*text = buf_slice(store);
+	}
+	(void)iconv_close(converter); /* glibc takes -1 too */
 	return bad_line;
 }

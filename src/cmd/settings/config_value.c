@@ -288,11 +288,14 @@ static void read_texts(const struct config_reader *reader,
 		       const struct config_row *row, const config_setting_t *at,
 		       struct settings_texts *texts)
 {
+	const config_setting_t *one;
+
 	if (item(at, SETTINGS_TEXTS_MAX))
 		config_problem(reader, at, "%s has more than %d values",
 			       row->key, SETTINGS_TEXTS_MAX);
-	for (unsigned i = 0; item(at, i) && i < SETTINGS_TEXTS_MAX; i++) {
-		read_text(reader, row, item(at, i), &texts->at[texts->count]);
+	for (unsigned i = 0; (one = item(at, i)) && i < SETTINGS_TEXTS_MAX;
+	     i++) {
+		read_text(reader, row, one, &texts->at[texts->count]);
 		texts->count += texts->at[texts->count] != NULL;
 	}
 }
@@ -505,6 +508,7 @@ static void read_member(const struct config_reader *reader,
 			const struct config_row *row,
 			const config_setting_t *at)
 {
+	const config_setting_t *one;
 	void *to = (char *)reader->settings + row->offset;
 
 	switch (row->type) {
@@ -523,16 +527,16 @@ static void read_member(const struct config_reader *reader,
 		read_unit(reader, row, at, to);
 		break;
 	case CONFIG_LISTEN:
-		for (unsigned i = 0; item(at, i); i++)
-			read_address(reader, item(at, i), to);
+		for (unsigned i = 0; (one = item(at, i)); i++)
+			read_address(reader, one, to);
 		break;
 	case CONFIG_NETWORKS:
-		for (unsigned i = 0; item(at, i); i++)
-			read_network(reader, item(at, i), to);
+		for (unsigned i = 0; (one = item(at, i)); i++)
+			read_network(reader, one, to);
 		break;
 	case CONFIG_DOMAINS:
-		for (unsigned i = 0; item(at, i); i++)
-			read_domain(reader, row, item(at, i), to);
+		for (unsigned i = 0; (one = item(at, i)); i++)
+			read_domain(reader, row, one, to);
 		break;
 	case CONFIG_TEXTS:
 		read_texts(reader, row, at, to);

@@ -25,8 +25,8 @@ void s3_signature_date(int64_t time_s, char date_r[S3_DATE_SIZE])
 static void digest_request(const struct s3_signed *request, struct buf *names,
 			   struct sha256 *hash_r)
 {
-	struct slice query =
-		slice_str(strchr(strstr(request->url, "://") + 3, '/'));
+	struct slice rest = slice_str(strstr(request->url, "://") + 3);
+	struct slice query = slice_from(rest, slice_find(rest, '/'));
 	struct slice path = slice_cut(&query, '?');
 	struct buf text = { 0 };
 
