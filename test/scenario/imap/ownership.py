@@ -197,7 +197,7 @@ def folders_of_all_domains_are_not_the_default_domains() -> None:
         add_administrator(node, "boss", "a.test")
         node.ctl("mailbox", "create", "news")
         boss = Session(node, "boss")
-        boss.ok("CREATE user/jo")
+        boss.ok("CREATE user/jo@a.test")
         for command in ("CREATE all", "DELETE news", "SETACL news jo lrw"):
             boss.no(command)
 
