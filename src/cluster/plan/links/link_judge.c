@@ -74,7 +74,9 @@ void link_judge_update(struct link_judge *judge, const struct link_facts *facts,
 		*judge = (struct link_judge){ .start = facts->start,
 					      .mishaps = facts->mishaps };
 	note_change(judge, facts, now_ms);
+	/* A restarted peer misses the link until that has carried data. */
 	if (judge->has_failed && facts->peer_agrees &&
+	    facts->start <= judge->start &&
 	    now_ms - judge->changed_ms < LINK_AGREE_MS)
 		blame(judge, now_ms);
 	if (judge->blamed && facts->carries &&

@@ -141,6 +141,19 @@ Test(links, a_restart_of_the_peer_clears_the_link)
 	cr_assert_eq(pass(&watch, 0), LINK_WORKS);
 }
 
+Test(links, a_restarted_peer_that_still_misses_the_link_blames_nothing)
+{
+	struct watch watch = working();
+
+	lose(&watch, false);
+	cr_assert_eq(pass(&watch, LINK_REDIAL_MS), LINK_DOWN);
+	watch.facts.start++;
+	watch.facts.up = watch.facts.peer_agrees = true;
+	cr_assert_eq(pass(&watch, 0), LINK_DOWN);
+	redial(&watch);
+	cr_assert_eq(pass(&watch, 0), LINK_WORKS);
+}
+
 /* ---- what may fail ---- */
 
 #define NODES 5
