@@ -188,9 +188,10 @@ func (c *jmapClient) call(timeout time.Duration, r *jmapRegister, method string,
 	return result, err
 }
 
-// share gives all readers the mailbox at once, so that they keep their index.
+// share gives all readers the mailbox at once, so that they keep their index. LMTP delivers
+// into a shared folder only with the right p.
 func (c *jmapClient) share(mailbox string) error {
-	reply, err := c.mail.imap.Do(client.WriteTimeout, "SETACL "+mailbox+" anyone lrswite")
+	reply, err := c.mail.imap.Do(client.WriteTimeout, "SETACL "+mailbox+" anyone lrswipte")
 	if err == nil && !reply.OK() {
 		err = fmt.Errorf("SETACL: %s", reply.Text)
 	}
