@@ -45,7 +45,11 @@ def old_mail_is_converted_despite_power_cuts(old: Release) -> None:
     quick = {"MURDER_TUNE": "upkeep_ms=50"}
     node = murder.Node(shim=True)
     use(node, old.build)
+    # In a program built without it, ASan would hang in the shim's mkdir as it
+    # makes the folder of its log.
+    env, node.env = node.env, node.env | murder.asan_options("log_path=stderr")
     with node:
+        node.env = env
         compression.fill(node)
         run_new(node, "upkeep_ms=3600000")
         compression.expect_mail(node)
