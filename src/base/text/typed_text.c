@@ -59,6 +59,7 @@ unsigned typed_text_decode(struct slice *text, const char *unmarked,
 		(int32_t)slice_first(*text, MARK_MAX).len, &mark_len, &status);
 	iconv_t converter;
 	unsigned bad_line = 1;
+	bool is_open;
 
 	MUST(store->len == 0);
 	if (!charset)
@@ -67,10 +68,11 @@ unsigned typed_text_decode(struct slice *text, const char *unmarked,
 	if (strcmp(charset, "UTF-8") == 0)
 		return 0;
 	converter = iconv_open("UTF-8", charset);
-	if (converter != (iconv_t)-1) {
+	is_open = converter != (iconv_t)-1;
+	if (is_open) {
 		bad_line = convert(converter, *text, store);
 		*text = buf_slice(store);
 	}
-	(void)iconv_close(converter); /* glibc takes -1 too */
+	MUST((iconv_close(converter) == 0) == is_open); /* glibc refuses -1 */
 	return bad_line;
 }
