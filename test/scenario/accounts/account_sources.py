@@ -118,8 +118,13 @@ def a_recreated_name_waits_for_the_administrator():
     assert deliver(node, user) == 250
     for identity in ("NULL", "'second'"):
         db.set(user, "login = " + identity)
-        assert login(node, user) == HELD
         assert login(node, user + "*front", PASSWORD % "front") == HELD
+        assert login(node, user) == HELD
+    # The user's own login makes the account dormant, which bars proxies.
+    node.await_log("change=replaced user=" + user)
+    assert login(node, user + "*front", PASSWORD % "front") == (
+        "NO [AUTHORIZATIONFAILED]")
+    assert login(node, user) == HELD
     assert deliver(node, user) == 451
     assert session(node, user + "*root", PASSWORD % "root").count() == 1
     assert "--reset-identity" in node.run_ctl("user", "test", user).stdout

@@ -22,17 +22,20 @@ def jobs_of(node):
     return by_name
 
 
-def asleep(node):
-    return {name for name, job in jobs_of(node).items()
-            if job["state"] == "asleep"}
+def are_idle(jobs):
+    return all(jobs[name]["state"] == "asleep" for name in SLEEPERS)
+
+
+def table_of(node):
+    return [row.split() for row in node.ctl_text("job", "list").splitlines()]
 
 
 @test
 def idle_jobs_sleep_until_they_are_needed():
     with murder.Node() as node:
         node.user("jane")
-        until(lambda: asleep(node) >= SLEEPERS, "the idle jobs sleep")
-        before = jobs_of(node)
+        before = until(lambda: jobs_of(node), "the idle jobs sleep",
+                       accept=are_idle)
         assert "next_run_ms" not in before["last-logins"]
         assert "last_run_ms" not in before["acme"]
         assert before["reference-index"]["next_run_ms"] > 0
@@ -40,9 +43,11 @@ def idle_jobs_sleep_until_they_are_needed():
         until(lambda: jobs_of(node)["last-logins"]["runs"]
               > before["last-logins"]["runs"], "the login is recorded")
         assert jobs_of(node)["last-logins"]["last_run_ms"] > 0
-        head, *rows = node.ctl_text("job", "list").splitlines()
-        assert head.lower().split() == "job last run next run error".split()
-        assert ["acme", "-", "asleep", "-"] in [row.split() for row in rows]
+        # That changes the directory, after which some jobs look for work.
+        head, *_ = until(
+            lambda: table_of(node), "they sleep again",
+            accept=lambda rows: ["acme", "-", "asleep", "-"] in rows)
+        assert " ".join(head).lower() == "job last run next run error"
 
 
 @test
