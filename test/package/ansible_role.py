@@ -245,10 +245,11 @@ def creates_no_empty_cluster(site: Site) -> None:
 def adopts_a_node_and_makes_it_a_pair(site: Site) -> None:
     first = site.boot("h1")
     shutil.copy(site.folder / "murder.deb", first.path("/srv/"))
-    first.run("""apt-get install --yes /srv/murder.deb
+    first.run(f"""apt-get install --yes /srv/murder.deb
         install -d -o murder /srv/mail
         murderctl --data /srv/mail setup --yes --domain example.org
-        sed -i s/127.0.0.1:24/*:24/ /etc/murder/murderd.conf
+        sed -i s/127.0.0.1:24/*:24/ {lifecycle.CONFIG}
+        echo 'mta.trusted_networks = ["{signing.BRIDGE}"];' >>{lifecycle.CONFIG}
         systemctl enable --now murderd
         murderctl init old""")
     add_mail(first)
