@@ -45,6 +45,9 @@ def start() -> None:
     site.await_health(60)
     print(f"# three healthy nodes after {time.monotonic() - began:.0f} s")
     site.await_setup()
+    # With only a postmaster, the site defers mail for all other addresses.
+    execute("n1", "murderctl", "user", "add", "--if-missing", "kim@" + DOMAIN,
+            stdin="letmein\n")
 
 
 def test(function: Callable[[], None]) -> None:
