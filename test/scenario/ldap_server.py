@@ -5,9 +5,11 @@ ranges, refers to other servers, and refuses a bind with any result code.
 """
 
 import io
+import contextlib
 import json
 import socketserver
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -82,6 +84,7 @@ class Directory(socketserver.ThreadingTCPServer):
         self.url = "ldap://127.0.0.1:%d" % self.server_address[1]
         self.referrals: dict[str, str] = {}  # the URL of a subtree's server
         self.bind_code = self.search_code = 0
+        self.searches, self.search_s = 0, 0.0  # so far; what each takes
         threading.Thread(target=self.serve_forever, args=(0.02,),
                          daemon=True).start()
 
@@ -146,8 +149,9 @@ class Session(socketserver.StreamRequestHandler):
                           pack(ENUM, bytes([code])), pack(TEXT), pack(TEXT))
 
     def send(self, kind: int, *parts: bytes) -> None:
-        self.wfile.write(pack(SEQUENCE, pack(INTEGER, self.number),
-                              pack(kind, *parts)))
+        with contextlib.suppress(ConnectionError):  # the node has given up
+            self.wfile.write(pack(SEQUENCE, pack(INTEGER, self.number),
+                                  pack(kind, *parts)))
 
     def refer(self, fields: list[tuple[int, bytes]]) -> bool:
         """True if that is the whole answer."""
@@ -171,6 +175,8 @@ class Session(socketserver.StreamRequestHandler):
             0 if password == murder.PASSWORD % name else INVALID_CREDENTIALS)
 
     def search(self, fields: list[tuple[int, bytes]]) -> int:
+        self.server.searches += 1
+        time.sleep(self.server.search_s)
         entries = self.server.entries.copy()  # a test may remove one meanwhile
         base = fields[0][1].decode()
         is_subtree = any(fields[1][1])

@@ -290,4 +290,17 @@ def a_proxy_does_not_reach_the_namesake_of_an_address() -> None:
         assert replies("boss@example.org", "boss") == [LATER, "OK"]
 
 
+@test
+def a_node_stops_in_the_middle_of_a_large_group() -> None:
+    with Directory() as ldap, node_for(ldap) as node, node.lmtp() as lmtp:
+        ldap.group("staff", *(ldap.person(f"staff{n}") for n in range(500)),
+                   mail="staff@example.org")
+        ldap.search_s = 0.1
+        lmtp.expect(250, "MAIL FROM:<>")
+        lmtp.sock.sendall(b"RCPT TO:<staff@example.org>\r\n")
+        until(lambda: ldap.searches > 20, "the members are being read")
+        node.stop()
+        assert ldap.searches < 500
+
+
 test.run()
