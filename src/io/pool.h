@@ -66,6 +66,9 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
  */
 bool io_pool_step_aside(void);
 
+/* Steps aside if one pass over so many bytes makes the task a long one. */
+void io_pool_step_aside_for(size_t bytes);
+
 /* Has another task of the running task's user stepped aside? */
 bool io_pool_user_is_busy(void);
 

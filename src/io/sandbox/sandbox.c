@@ -312,6 +312,7 @@ enum err sandbox_run(const struct sandbox_call *call)
 
 	if (job_failures_forbid(&work))
 		return ERR_CANNOT;
+	io_pool_step_aside_for(call->input.len);
 	outer = in_hand_set(work);
 	ending = workers_exist() ? run_outside(&attempt) : run_here(&attempt);
 	(void)in_hand_set(outer);

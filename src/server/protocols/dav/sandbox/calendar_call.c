@@ -6,6 +6,7 @@
 
 #include "base/log_event.h"
 #include "base/panic.h"
+#include "io/pool.h"
 #include "io/sandbox/failures.h"
 #include "io/sandbox/sandbox.h"
 #include "server/protocols/dav/sandbox/calendar_fields.h"
@@ -155,6 +156,7 @@ static enum err run_batch(struct calendar_call *call,
 	size_t taken = 0;
 	enum err err;
 
+	io_pool_step_aside_for(items->text.len + items->other.len);
 	calendar_request_fields(&codec, &call->request);
 	add_setting(call, &codec);
 	for (; taken < *count; taken++) {

@@ -6,6 +6,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "io/pool.h"
 #include "node/core/node_read.h"
 #include "server/protocols/dav/schedule/edit.h"
 #include "server/protocols/dav/schedule/schedule.h"
@@ -146,7 +147,7 @@ static enum err mark_unsent(const struct request *r,
 	struct calendar_result result;
 
 	if ((plan->role != ITIP_NO_ROLE && r->change.before.len > 0) ||
-	    !itip_may_schedule(plan->text))
+	    !r->op->may_be_meeting)
 		return ERR_NONE;
 	result = edit_interpret(r->edit, &request, plan->text, SLICE_NONE);
 	plan->text = result.text;
@@ -279,6 +280,7 @@ static enum err plan_write(struct edit *edit, struct edit_item *item)
 	if (r->put &&
 	    !slice_eq(r->put->record.uid, item->copy.resource.record.uid))
 		r->change.before = SLICE_NONE;
+	io_pool_step_aside_for(r->change.before.len);
 	if (r->op->schedules && !is_duplicate(r, &item->copy) &&
 	    (r->op->may_be_meeting || itip_may_schedule(r->change.before)))
 		plan = edit_interpret(edit, &request, r->change.after,
