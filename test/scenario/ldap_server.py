@@ -9,8 +9,7 @@ import contextlib
 import json
 import socketserver
 import threading
-import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import murder
@@ -84,7 +83,7 @@ class Directory(socketserver.ThreadingTCPServer):
         self.url = "ldap://127.0.0.1:%d" % self.server_address[1]
         self.referrals: dict[str, str] = {}  # the URL of a subtree's server
         self.bind_code = self.search_code = 0
-        self.searches, self.search_s = 0, 0.0  # so far; what each takes
+        self.before_search: Callable[[], object] = lambda: None
         threading.Thread(target=self.serve_forever, args=(0.02,),
                          daemon=True).start()
 
@@ -175,8 +174,7 @@ class Session(socketserver.StreamRequestHandler):
             0 if password == murder.PASSWORD % name else INVALID_CREDENTIALS)
 
     def search(self, fields: list[tuple[int, bytes]]) -> int:
-        self.server.searches += 1
-        time.sleep(self.server.search_s)
+        self.server.before_search()
         entries = self.server.entries.copy()  # a test may remove one meanwhile
         base = fields[0][1].decode()
         is_subtree = any(fields[1][1])

@@ -295,12 +295,19 @@ def a_node_stops_in_the_middle_of_a_large_group() -> None:
     with Directory() as ldap, node_for(ldap) as node, node.lmtp() as lmtp:
         ldap.group("staff", *(ldap.person(f"staff{n}") for n in range(500)),
                    mail="staff@example.org")
-        ldap.search_s = 0.1
+        searches = []
+
+        def stall_until_the_node_gives_up() -> None:
+            searches.append(None)
+            if len(searches) == 20:
+                lmtp.sock.recv(1)
+
+        ldap.before_search = stall_until_the_node_gives_up
         lmtp.expect(250, "MAIL FROM:<>")
         lmtp.sock.sendall(b"RCPT TO:<staff@example.org>\r\n")
-        until(lambda: ldap.searches > 20, "the members are being read")
+        until(lambda: len(searches) >= 20, "the members are being read")
         node.stop()
-        assert ldap.searches < 500
+        assert len(searches) < 100
 
 
 test.run()
