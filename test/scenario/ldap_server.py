@@ -4,8 +4,8 @@ It has what the real servers of test/interop lack: it sends long attributes in
 ranges, refers to other servers, and refuses a bind with any result code.
 """
 
-import io
 import contextlib
+import io
 import json
 import socketserver
 import threading
