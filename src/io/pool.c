@@ -21,7 +21,6 @@
 #include "io/sys.h"
 
 #define POOL_NAME_MAX 32 /* octets; the kernel shows 15 */
-#define LONG_PASS_BYTES (1u << 20)
 
 struct io_pool {
 	struct executor executor;
@@ -251,12 +250,6 @@ bool io_pool_step_aside(void)
 		fixed_pool_refuse(POOL_SPARE_THREADS);
 	mutex_unlock(&pool->lock);
 	return may_stay;
-}
-
-void io_pool_step_aside_for(size_t bytes)
-{
-	if (bytes >= LONG_PASS_BYTES)
-		(void)io_pool_step_aside();
 }
 
 bool io_pool_user_is_busy(void)

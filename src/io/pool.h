@@ -26,6 +26,7 @@
  */
 #define IO_POOL_ASIDE_MAX 8
 #define IO_POOL_USER_ASIDE_MAX 2
+#define IO_POOL_LONG_PASS_BYTES (1u << 20)
 
 struct io_pool;
 
@@ -67,7 +68,11 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 bool io_pool_step_aside(void);
 
 /* Steps aside if one pass over so many bytes makes the task a long one. */
-void io_pool_step_aside_for(size_t bytes);
+static inline void io_pool_step_aside_for(size_t bytes)
+{
+	if (bytes >= IO_POOL_LONG_PASS_BYTES)
+		(void)io_pool_step_aside();
+}
 
 /* Has another task of the running task's user stepped aside? */
 bool io_pool_user_is_busy(void);
