@@ -55,7 +55,8 @@
 	X(CLIENTBUG, 36, "protocol violation by the client", NOT_DONE)    \
 	X(MISSING_BODY, 37, "body is not on this node", NOT_DONE)         \
 	X(STALE, 38, "based on an outdated configuration", NOT_DONE)      \
-	X(EXPIRED, 39, "expired", NOT_DONE)
+	X(EXPIRED, 39, "expired", NOT_DONE)                               \
+	X(HELD, 40, "the mail is on hold", NOT_DONE)
 
 enum err {
 #define X(name, number, text, outcome) ERR_##name = number,

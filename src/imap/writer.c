@@ -284,6 +284,7 @@ enum imap_code imap_code_of_err(enum err err)
 	case ERR_DENIED:
 		return IMAP_CODE_NOPERM;
 	case ERR_LIMIT:
+	case ERR_HELD:
 		return IMAP_CODE_LIMIT;
 	case ERR_TOO_BIG:
 		return IMAP_CODE_TOOBIG;
