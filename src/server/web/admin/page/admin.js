@@ -10,7 +10,7 @@ import { deletedMail, findMail } from "./modules/helpdesk.js";
 import { ownLogin } from "./modules/own_login.js";
 import { watchServer } from "./modules/server.js";
 import { withCode } from "./modules/two_factor.js";
-import { $, asOf, button, h, heading, notify, onSubmit, problem, select, views }
+import { $, asOf, button, forgetPlaces, h, heading, notify, onSubmit, problem, select, views }
   from "./modules/ui.js";
 import { quotas, sessions, users } from "./modules/users.js";
 import { sentence } from "./modules/words.js";
@@ -71,6 +71,7 @@ function domainChoice() {
     session.domains.map((name) => [name, name]), session.domain);
   choice.addEventListener("change", ({ target }) => {
     session.choose(target.value);
+    forgetPlaces();
     history.replaceState(null, "", location.hash.split("/", 2).join("/") || "#");
     showView();
   });
@@ -125,6 +126,7 @@ async function enter() {
 function leave(why = "") {
   turn++;
   session.forget();
+  forgetPlaces();
   for (const part of ["#view", "nav", "#who"]) $(part).replaceChildren();
   for (const dialog of document.querySelectorAll("dialog")) dialog.remove();
   notify("");
@@ -155,6 +157,11 @@ onSubmit($("#welcome form"), async (values, form) => {
 $("#menu").addEventListener("click", ({ target }) => {
   target.ariaExpanded = String(target.ariaExpanded !== "true");
 });
+// A link opens a view at its start. Back returns to where it was left.
+addEventListener("click", ({ target }) => {
+  const hash = target.closest("a")?.hash;
+  if (hash) forgetPlaces(hash);
+}, { capture: true });
 $("nav").addEventListener("click", ({ target }) => {
   if (target.hash === location.hash) showView();
 });

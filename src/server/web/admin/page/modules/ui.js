@@ -76,8 +76,9 @@ export function usage(used, limit, format = size, tone = null) {
   return [`${format(used)} of ${format(limit)}`, h("div", { className }, bar)];
 }
 
-// A column is [title, cell, class]. `cell` makes the content from an item.
-export function table(columns, items) {
+// A column is [title, cell, class]. `cell` makes the content from an item, and
+// `adorn` may change the heading of a title.
+export function table(columns, items, adorn = (element) => element) {
   const cell = (item) => ([title, make, className = ""], i) => {
     const content = h("div", {}, make(item));
     const element = h("td", { className }, content.hasChildNodes() && content);
@@ -86,7 +87,7 @@ export function table(columns, items) {
   };
   return h("table", {},
     h("thead", {}, h("tr", {}, columns.map(([title, , className = ""]) =>
-      h("th", { scope: "col", className }, title)))),
+      adorn(h("th", { scope: "col", className }, title), title)))),
     h("tbody", {}, items.map((item) => h("tr", {}, columns.map(cell(item))))));
 }
 
@@ -231,17 +232,50 @@ export async function askWithPreview({ title, verb, method = "DELETE", route, bo
 
 // ---- lists ----
 
+// Where each list was left, by the view's hash and the route: {values, order, cursors}.
+const places = new Map();
+
+// Without `hash`, in all views.
+export function forgetPlaces(hash) {
+  if (hash) places.delete(hash);
+  else places.clear();
+}
+
+function placeOf(route) {
+  if (!places.has(location.hash)) places.set(location.hash, new Map());
+  const ofView = places.get(location.hash);
+  if (!ofView.has(route)) ofView.set(route, { values: [], order: {}, cursors: [undefined] });
+  return ofView.get(route);
+}
+
+const stateKey = (input) => (input.type === "checkbox" ? "checked" : "value");
+
+// For `table`: the headings of `sorts` become buttons, which call `choose` with an order.
+const sortable = (sorts, order, choose) => (element, title) => {
+  const sort = sorts[title];
+  if (!sort) return element;
+  const isChosen = sort === order.sort;
+  if (isChosen) element.ariaSort = order.reverse ? "descending" : "ascending";
+  element.replaceChildren(button(title,
+    () => choose({ sort, reverse: (isChosen && !order.reverse) || undefined })));
+  return element;
+};
+
 // A card with a route's list, a page at a time. Its `load()` reads the page again,
 // and `shown()` returns that page with the parameters that it was read with.
 //   search   the label of the search field, if the route has one
 //   filters  further controls; `query()` turns them into parameters
+//   sorts    {"the title of a column": "its name in the parameter `sort`"}
+//   order    the parameters `sort` and `reverse` until a column is chosen
 //   remarks  makes elements from the answer, for above the table
 //   follows  reads the page again every few seconds
 //   isSlow   as in server.js
 export async function list({ route, columns, none, title, buttons, search, typed = "",
                              filters = [], query = () => ({}), remarks = () => null,
-                             follows = false, isSlow = false }) {
-  const cursors = [undefined];
+                             sorts = {}, order: firstOrder = {}, follows = false,
+                             isSlow = false }) {
+  const place = placeOf(route);
+  const cursors = [...place.cursors];
   const input = search &&
     h("input", { type: "search", placeholder: search, ariaLabel: search, value: typed });
   const content = h("div", { className: "stack" });
@@ -249,6 +283,9 @@ export async function list({ route, columns, none, title, buttons, search, typed
   const back = button("Previous", () => turnTo(cursors.slice(0, -1)));
   const forward = button("Next", () => turnTo([...cursors, next]));
   const pager = h("div", { className: "row end" }, position, back, forward);
+  const controls = (input || filters.length > 0) && row(input, filters);
+  const inputs = controls ? [...controls.querySelectorAll("input, select")] : [];
+  let order = place.order.sort ? place.order : firstOrder;
   let next = null;
   let shown = null;
   let turn = 0;
@@ -257,13 +294,20 @@ export async function list({ route, columns, none, title, buttons, search, typed
   async function load() {
     const mine = ++turn;
     const wanted = input?.value.trim();
-    const parameters = { limit: PAGE_SIZE, ...query(), search: wanted, after: cursors.at(-1) };
+    const values = inputs.map((one) => one[stateKey(one)]);
+    const parameters =
+      { limit: PAGE_SIZE, ...query(), ...order, search: wanted, after: cursors.at(-1) };
     const page = await get(route, parameters, isSlow);
     if (mine !== turn) return;
+    if (page.items.length === 0 && !page.next && !shortfallOf(page) && cursors.length > 1) {
+      cursors.pop();
+      return load();
+    }
+    Object.assign(place, { values, order, cursors: [...cursors] });
     shown = { ...parameters, ...page };
     next = page.next ?? null;
     const drawn = h("div", {}, shortfallNote(page), remarks(page),
-      page.items.length ? table(columns, page.items)
+      page.items.length ? table(columns, page.items, sortable(sorts, order, sortBy))
         : !shortfallOf(page) && empty(wanted ? "Nothing matches the search." : none),
       page.truncated && note(
         `only the first ${number(page.items.length)} are shown; narrow the search`),
@@ -284,8 +328,14 @@ export async function list({ route, columns, none, title, buttons, search, typed
     });
   }
 
+  async function sortBy(wanted) {
+    order = wanted;
+    await turnTo([undefined]);
+    content.querySelector("[aria-sort] button")?.focus();
+  }
+
   const reload = () => turnTo([...cursors]);
-  const controls = (input || filters.length > 0) && row(input, filters);
+  place.values.forEach((value, i) => { inputs[i][stateKey(inputs[i])] = value; });
   if (controls) controls.addEventListener("input", () => {
     clearTimeout(timer);
     timer = setTimeout(turnTo, TYPING_MS, [undefined]);
