@@ -5,13 +5,25 @@
 #include "cmd/ctl_listing.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
+#include "base/arena.h"
 #include "base/text/json_split.h"
 #include "base/text/printable.h"
+#include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "server/admin/admin_order.h"
 #include "server/admin/admin_socket.h"
 
 #define ITEM_DEPTH 3 /* the reply, its result, the array */
+
+/* An item that waits to be sorted. */
+struct kept {
+	const struct admin_order *order;
+	struct slice key;
+	struct slice text;
+};
 
 struct printing {
 	struct admin_filter filter;
@@ -23,6 +35,9 @@ struct printing {
 	uint64_t count;
 	size_t head_len; /* of the reply's line, before the first item */
 	struct buf tail; /* of the result, after the last item */
+	struct admin_order order;
+	struct buf kept; /* of struct kept */
+	struct arena texts;
 };
 
 static void put_json(struct slice text)
@@ -34,16 +49,14 @@ static void put_json(struct slice text)
 	buf_fini(&shown);
 }
 
-static void print_as_json(struct printing *printing)
+/* Prints what comes before the first item. */
+static void begin_json(struct printing *printing)
 {
 	struct slice head = buf_slice(&printing->split.line);
 
 	printing->head_len = head.len;
-	if (printing->count++ == 0)
+	if (printing->count == 0 && printing->kept.len == 0)
 		put_json(slice_from(head, printing->split.prefix.len));
-	else
-		putchar(',');
-	put_json(buf_slice(&printing->split.item));
 }
 
 static void print_as_text(struct printing *printing, const json_t *item)
@@ -64,6 +77,59 @@ static void print_as_text(struct printing *printing, const json_t *item)
 		ctl_show(item, listing->item);
 }
 
+/* `item` is needed only for text. */
+static void print_item(struct printing *printing, struct slice text,
+		       json_t *item)
+{
+	if (printing->ctl->json) {
+		if (printing->count++ > 0)
+			putchar(',');
+		put_json(text);
+	} else {
+		json_t *shown = ctl_printable_copy(item);
+
+		print_as_text(printing, shown);
+		json_decref(shown);
+	}
+}
+
+static void keep_item(struct printing *printing, struct slice text,
+		      const json_t *item)
+{
+	struct kept kept = { .order = &printing->order };
+	struct buf key = { 0 };
+
+	admin_order_key(kept.order, item, &key);
+	kept.key = arena_slice(&printing->texts, buf_slice(&key));
+	kept.text = arena_slice(&printing->texts, text);
+	buf_add(&printing->kept, &kept, sizeof(kept));
+	buf_fini(&key);
+}
+
+static int compare_kept(const void *a, const void *b)
+{
+	const struct kept *first = a;
+	const struct kept *second = b;
+
+	return admin_order_cmp(first->order, first->key, second->key);
+}
+
+static void print_kept(struct printing *printing)
+{
+	struct kept *kept = (struct kept *)(void *)printing->kept.data;
+	size_t count = printing->kept.len / sizeof(*kept);
+
+	if (count > 0)
+		qsort(kept, count, sizeof(*kept), compare_kept);
+	for (size_t i = 0; i < count; i++) {
+		json_t *item =
+			printing->ctl->json ? NULL : field_parse(kept[i].text);
+
+		print_item(printing, kept[i].text, item);
+		json_decref(item);
+	}
+}
+
 static enum err take_item(struct printing *printing)
 {
 	struct slice text = buf_slice(&printing->split.item);
@@ -75,14 +141,12 @@ static enum err take_item(struct printing *printing)
 	/* From here on, clearing the progress line would erase output. */
 	ctl_end_progress(printing->ctl);
 	printing->ctl->terminal = false;
-	if (printing->ctl->json) {
-		print_as_json(printing);
-	} else {
-		json_t *shown = ctl_printable_copy(item);
-
-		print_as_text(printing, shown);
-		json_decref(shown);
-	}
+	if (printing->ctl->json)
+		begin_json(printing);
+	if (printing->order.key.len > 0)
+		keep_item(printing, text, item);
+	else
+		print_item(printing, text, item);
 	json_decref(item);
 	return ERR_NONE;
 }
@@ -156,6 +220,25 @@ static void finish_json(const struct printing *printing, const json_t *result)
 	putchar('\n');
 }
 
+/* False: the command has no such column. */
+static bool find_order(struct printing *printing, const char *command,
+		       const json_t *args)
+{
+	const struct ctl_listing *listing = printing->listing;
+	const struct ctl_command *row = ctl_commands;
+	struct admin_order *order = &printing->order;
+
+	while (row->name && strcmp(row->name, command) != 0)
+		row++;
+	if (!admin_order_read(row->args, args, order))
+		return false;
+	if (listing->order && !json_object_get(args, "sort")) {
+		order->key = slice_str(listing->order);
+		order->tie = slice_str(listing->tie);
+	}
+	return true;
+}
+
 enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 			 const struct ctl_listing *listing, json_t **result_r)
 {
@@ -170,19 +253,29 @@ enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 	struct buf opener = { 0 };
 	enum ctl_status status;
 
+	if (!find_order(&printing, command, args)) {
+		json_decref(args);
+		*result_r = NULL;
+		return ctl_misuse("--sort takes one of the columns that "
+				  "--help lists");
+	}
 	buf_printf(&opener, "\"%s\":[", listing->key);
 	printing.split.opener = buf_slice(&opener);
 	ctl->client.filter = &printing.filter;
 	status = ctl_call(ctl, command, args, result_r);
 	ctl->client.filter = NULL;
+	if (status == CTL_DONE)
+		print_kept(&printing);
 	if (status == CTL_DONE && ctl->json)
 		finish_json(&printing, *result_r);
 	else if (status == CTL_DONE)
 		finish_text(&printing, *result_r);
-	else if (printing.count > 0)
+	else if (printing.count > 0 || printing.kept.len > 0)
 		(void)tell("the listing is incomplete; run the command again");
 	json_split_fini(&printing.split);
 	buf_fini(&printing.tail);
+	buf_fini(&printing.kept);
+	arena_fini(&printing.texts);
 	buf_fini(&opener);
 	return status;
 }

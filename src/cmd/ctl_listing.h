@@ -1,6 +1,6 @@
 /*
  * Commands whose result has one long array. murderctl prints each item as it
- * arrives, whichever release the daemon runs.
+ * arrives, whichever release the daemon runs, unless it has to sort them.
  */
 #ifndef CMD_LISTING_CTL_LISTING_H
 #define CMD_LISTING_CTL_LISTING_H
@@ -16,6 +16,9 @@ struct ctl_listing {
 	const char *item;     /* after its row, if there are columns */
 	const char *dry_item; /* in its place with --dry-run */
 	const char *after;    /* of the result, after the items */
+	/* The keys by which it is sorted without --sort (admin_order.h). */
+	const char *order;
+	const char *tie;
 	/* In place of `item`, for a printer with a state. */
 	void (*take)(void *state, const json_t *item);
 	void *state;

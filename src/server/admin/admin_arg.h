@@ -49,6 +49,7 @@ struct admin_arg {
 	unsigned flags;        /* enum admin_arg_flag */
 	const char *help;      /* of an option */
 	const char *choices;   /* words to complete, separated by spaces */
+	const char *sort_keys; /* of USE_SORT: the items' key for each choice */
 
 	/* The error if it is not one of `choices`, or else not in the range. */
 	const char *refusal;

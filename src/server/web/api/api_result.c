@@ -3,8 +3,10 @@
  */
 #include "server/web/api/api_result.h"
 
+#include "base/panic.h"
 #include "base/text/base64.h"
 #include "node/core/admin_string.h"
+#include "server/admin/admin_command.h"
 #include "server/web/api/api_parse.h"
 #include "server/web/api/api_scope.h"
 
@@ -19,6 +21,25 @@ static void add_fixed(const struct api_route *route, json_t *args)
 		json_object_setn_new(args, (const char *)key.data, key.len,
 				     admin_string(value));
 	}
+}
+
+/* For a list that is sorted here, the command must send all items. */
+static void take_order(struct api_result *result, json_t *args)
+{
+	const struct api_route *route = result->route;
+	struct admin_order *order = &result->order;
+
+	MUST(admin_order_read(admin_command_find(route->command)->args, args,
+			      order));
+	if (order->key.len == 0 && (route->flags & API_UNSORTED))
+		order->key = order->tie = slice_str(api_field_key(route->item));
+	if (order->key.len == 0) {
+		field_set(args, "limit", result->limit + 1);
+		return;
+	}
+	result->keys = json_array();
+	json_object_del(args, "after");
+	json_object_del(args, "limit");
 }
 
 void api_result_init(struct api_result *result, const struct api_route *route,
@@ -36,9 +57,8 @@ void api_result_init(struct api_result *result, const struct api_route *route,
 		.limit = (size_t)limit,
 		.items = json_array(),
 	};
-	if (api_route_is_list(route) && !(route->flags & API_UNSORTED))
-		json_object_set_new(args, "limit",
-				    json_integer((json_int_t)limit + 1));
+	if (api_route_is_list(route))
+		take_order(result, args);
 	if ((route->flags & API_BY_DOMAIN) && domain.len > 0)
 		json_object_set_new(args, "domain", admin_string(domain));
 	if (domain.len > 0)
@@ -50,6 +70,7 @@ void api_result_fini(struct api_result *result)
 {
 	json_decref(result->after);
 	json_decref(result->items);
+	json_decref(result->keys);
 }
 
 /* ---- objects ---- */
@@ -112,27 +133,31 @@ static json_t *copy_object(struct slice domain, const struct api_field *fields,
 
 /* ---- lists ---- */
 
-static json_t *cursor_of(const struct api_result *result, const json_t *item)
+static json_t *cursor_at(const struct api_result *result, size_t at)
 {
-	return json_object_get(item, result->route->item->name);
+	if (result->keys)
+		return json_array_get(result->keys, at);
+	return json_object_get(json_array_get(result->items, at),
+			       result->route->item->name);
 }
 
-/* Where an item of the command belongs; past the limit if not in this page. */
-static size_t position_of(const struct api_result *result, const json_t *item)
+/* Where the item with this key belongs; past the limit if not in this page. */
+static size_t position_of(const struct api_result *result, struct slice key)
 {
-	struct slice key = field_slice(cursor_of(result, item));
+	const struct admin_order *order = &result->order;
+	struct slice after = field_slice(result->after);
 	size_t high = json_array_size(result->items);
 	size_t low = 0;
 
-	if (!(result->route->flags & API_UNSORTED))
+	if (!result->keys)
 		return high;
-	if (slice_cmp(key, field_slice(result->after)) <= 0)
+	if (after.len > 0 && admin_order_cmp(order, key, after) <= 0)
 		return SIZE_MAX;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
-		const json_t *other = json_array_get(result->items, middle);
+		struct slice other = field_slice(cursor_at(result, middle));
 
-		if (slice_cmp(field_slice(cursor_of(result, other)), key) < 0)
+		if (admin_order_cmp(order, other, key) < 0)
 			low = middle + 1;
 		else
 			high = middle;
@@ -142,18 +167,31 @@ static size_t position_of(const struct api_result *result, const json_t *item)
 
 void api_result_add(struct api_result *result, const json_t *items)
 {
+	struct buf key = { 0 };
+
 	for (size_t i = 0; result->route->list && i < json_array_size(items);
 	     i++) {
 		json_t *item = json_array_get(items, i);
-		size_t at = position_of(result, item);
+		size_t at;
 
+		buf_clear(&key);
+		if (result->keys)
+			admin_order_key(&result->order, item, &key);
+		at = position_of(result, buf_slice(&key));
 		if (at > result->limit)
 			continue;
 		item = copy_object(result->domain, result->route->item, item);
-		if (item)
-			json_array_insert_new(result->items, at, item);
+		if (!item)
+			continue;
+		json_array_insert_new(result->items, at, item);
 		json_array_remove(result->items, result->limit + 1);
+		if (!result->keys)
+			continue;
+		json_array_insert_new(result->keys, at,
+				      json_stringn(buf_cstr(&key), key.len));
+		json_array_remove(result->keys, result->limit + 1);
 	}
+	buf_fini(&key);
 }
 
 json_t *api_result_finish(struct api_result *result, const json_t *from)
@@ -174,8 +212,7 @@ json_t *api_result_finish(struct api_result *result, const json_t *from)
 		return body;
 	has_more = json_array_remove(result->items, result->limit) == 0;
 	if (has_more)
-		next = cursor_of(result, json_array_get(result->items,
-							result->limit - 1));
+		next = cursor_at(result, result->limit - 1);
 	json_object_set(body, "items", result->items);
 	if (route->flags & API_CAPPED)
 		json_object_set(body, "truncated", json_boolean(has_more));

@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "server/admin/admin_order.h"
 #include "server/web/api/api_route.h"
 
 struct api_result {
@@ -15,6 +16,8 @@ struct api_result {
 	json_t *after;       /* the cursor, or NULL */
 	size_t limit;
 	json_t *items; /* one more than the limit, if another page follows */
+	struct admin_order order;
+	json_t *keys; /* of those items, if there is an order */
 };
 
 /*
