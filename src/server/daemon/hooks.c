@@ -34,6 +34,7 @@
 #include "server/accounts/foreign/gate.h"
 #include "server/admin/objects/orders.h"
 #include "server/admin/runtime/sessions.h"
+#include "server/admin/runtime/survey.h"
 
 static void on_report(struct node *node, uint32_t from, struct slice payload)
 {
@@ -127,7 +128,7 @@ static const struct node_message messages[] = {
 	[TOLD_LINKS] = { on_links, BASIC },
 	[TOLD_LINK_REPORT] = { topology_take_report, BASIC },
 	[TOLD_SESSIONS_ASKED] = { sessions_on_question, FULL },
-	[TOLD_SESSIONS_ANSWER] = { sessions_on_answer, FULL },
+	[TOLD_SESSIONS_ANSWER] = { admin_survey_on_answer, FULL },
 	[TOLD_OBJECTS_ORDER] = { orders_on_order, FULL },
 	[TOLD_OBJECTS_ANSWER] = { orders_on_answer, FULL },
 	[TOLD_OBJECTS_REACH] = { bucket_probe_take, FULL },

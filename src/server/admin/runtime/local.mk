@@ -5,8 +5,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/runtime/admin_jobs.c \
 	src/server/admin/runtime/admin_reload.c \
 	src/server/admin/runtime/admin_sessions.c \
+	src/server/admin/runtime/admin_sessions.h \
 	src/server/admin/runtime/named_files.c \
 	src/server/admin/runtime/named_files.h \
 	src/server/admin/runtime/reloader.c \
 	src/server/admin/runtime/reloader.h \
-	src/server/admin/runtime/sessions.c src/server/admin/runtime/sessions.h
+	src/server/admin/runtime/sessions.c src/server/admin/runtime/sessions.h \
+	src/server/admin/runtime/survey.c src/server/admin/runtime/survey.h

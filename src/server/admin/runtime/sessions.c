@@ -11,8 +11,8 @@
 #include "cluster/directory/accounts/profile.h"
 #include "node/core/admin_string.h"
 #include "node/core/node.h"
-#include "node/core/node_peers.h"
 #include "node/core/trust/trust.h"
+#include "server/admin/runtime/survey.h"
 #include "server/core/conn/dialog.h"
 #include "server/accounts/login/client_login.h"
 #include "server/accounts/login/login_route.h"
@@ -115,11 +115,7 @@ static void send_page(struct task *task)
 	pack_u64(&answer, page->after);
 	buf_printf(&answer, "[%s]", buf_cstr(&page->rows));
 	node->server->sessions->pages--;
-	if (page->from == node->identity.node)
-		sessions_on_answer(node, page->from, buf_slice(&answer));
-	else if (!node->stopping)
-		node_peers_tell(node, page->from, TOLD_SESSIONS_ANSWER,
-				buf_slice(&answer));
+	admin_survey_answer(node, page->from, buf_slice(&answer));
 	buf_fini(&answer);
 	buf_fini(&page->rows);
 	mem_free(page);

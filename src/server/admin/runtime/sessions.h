@@ -26,7 +26,7 @@
 struct node;
 
 struct sessions {
-	struct list surveys; /* of admin_sessions.c */
+	struct list surveys; /* of survey.c */
 	unsigned pages;      /* being filled */
 };
 
@@ -34,9 +34,8 @@ struct sessions *sessions_new(struct node *node);
 bool sessions_are_busy(const struct sessions *sessions);
 void sessions_free(struct sessions **sessionsp);
 
-/* TOLD_SESSIONS_ASKED and TOLD_SESSIONS_ANSWER; `from` may be this node. */
+/* TOLD_SESSIONS_ASKED; `from` may be this node. */
 void sessions_on_question(struct node *node, uint32_t from,
 			  struct slice payload);
-void sessions_on_answer(struct node *node, uint32_t from, struct slice payload);
 
 #endif
