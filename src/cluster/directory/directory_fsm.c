@@ -18,6 +18,7 @@
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/mailboxes/foreign_limits.h"
+#include "cluster/directory/members/wipe_setting.h"
 #include "cluster/directory/migration/migration_row.h"
 #include "cluster/directory/accounts/scripts.h"
 #include "cluster/directory/xref.h"
@@ -394,14 +395,18 @@ static bool revokes_rights(struct slice body)
 	       (command.change == ACL_REMOVE || command.entry.rights == 0);
 }
 
-/* A rule of expiry that is to free space needs a majority's reports. */
+/*
+ * A rule of expiry that is to free space needs a majority's reports. A purge
+ * requests a wipe.
+ */
 static bool puts_report(struct slice body)
 {
 	struct directory_setting_put command;
 
 	return directory_setting_put_decode(body, &command) == ERR_NONE &&
-	       slice_has_prefix(command.name,
-				SLICE_LIT(DIRECTORY_REPORT_PREFIX));
+	       (slice_has_prefix(command.name,
+				 SLICE_LIT(DIRECTORY_REPORT_PREFIX)) ||
+		slice_eq(command.name, SLICE_LIT(WIPE_SETTING)));
 }
 
 /*

@@ -33,6 +33,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/upkeep/sweeper.c src/node/jobs/upkeep/sweeper.h \
 	src/node/jobs/upkeep/unnamed.c src/node/jobs/upkeep/unnamed.h \
 	src/node/jobs/upkeep/upkeep.c src/node/jobs/upkeep/upkeep.h \
+	src/node/jobs/upkeep/wipe_state.c src/node/jobs/upkeep/wipe_state.h \
 	src/node/jobs/user_move/user_move_copy.c \
 	src/node/jobs/user_move/user_move_emails.c \
 	src/node/jobs/user_move/user_move_emails.h \

@@ -8,6 +8,7 @@
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/members/roles.h"
+#include "cluster/directory/members/wipe_setting.h"
 #include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/secrets/secrets.h"
 #include "cluster/directory/undo/lost_nodes.h"
@@ -93,6 +94,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CERTIFICATE_PREFIX)) &&
 		    !slice_eq(name, SLICE_LIT(SECRETS_KEY_SETTING)) &&
+		    !slice_eq(name, SLICE_LIT(WIPE_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(MOVE_SETTING_WORK)) &&
 		    !slice_has_prefix(name, SLICE_LIT(PLACEMENT_PREFIX)) &&
