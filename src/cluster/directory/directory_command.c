@@ -21,6 +21,7 @@
 #include "cluster/directory/accounts/uidls.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/receipt.h"
+#include "cluster/directory/undo/erasure.h"
 #include "cluster/directory/undo/undo.h"
 
 /* ---- fields that several have ---- */

@@ -119,7 +119,8 @@ enum directory_space {
 	X(PROFILE_EDIT, 125, 16, KEEPS, profile_edit)          \
 	X(EVENTS, 126, 16, FREES, events)                      \
 	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders)          \
-	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit)
+	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit)         \
+	X(USER_ERASE, 1025, 27, FREES, user_erase)
 /* clang-format on */
 
 enum directory_command_kind {

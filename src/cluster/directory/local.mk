@@ -133,6 +133,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/migration/old_copy.c \
 	src/cluster/directory/migration/old_copy.h \
 	src/cluster/directory/undo/accounts.c \
+	src/cluster/directory/undo/erasure.c \
+	src/cluster/directory/undo/erasure.h \
 	src/cluster/directory/undo/losses.c \
 	src/cluster/directory/undo/lost_nodes.c \
 	src/cluster/directory/undo/lost_nodes.h \

@@ -320,6 +320,9 @@ static enum err user_set_look(struct directory_apply *a,
 		return ERR_LIMIT;
 	if (!directory_take_user(a, command->name, user_r))
 		return ERR_NOTFOUND;
+	if ((command->fields & DIRECTORY_USER_ENABLED) != 0 &&
+	    command->enabled && erasure_find(a->txn, user_r->id, NULL))
+		return ERR_INUSE;
 	if (upgrades && (user_r->keys.hash.len == 0 ||
 			 user_r->keys.version != command->keys.version))
 		return ERR_STALE;

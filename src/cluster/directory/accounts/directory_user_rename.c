@@ -315,7 +315,8 @@ static enum err check_users(struct directory_apply *a, struct user_renaming *r)
 	     directory_user_has_twin(a->txn, to)) ||
 	    directory_tree_first(a->txn, r->new_inbox, &mailbox))
 		return ERR_EXISTS;
-	if (directory_user_is_migrating(a->txn, from))
+	if (directory_user_is_migrating(a->txn, from) ||
+	    erasure_find(a->txn, r->user.id, NULL))
 		return ERR_INUSE;
 	directory_account_get(a->txn, from, &account);
 	if (account.backend.len > 0)

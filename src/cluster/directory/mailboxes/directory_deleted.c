@@ -163,7 +163,8 @@ static enum err undelete_look(struct directory_apply *a, struct undeletion *u)
 		err = choose_own_name(a, u);
 	if (err != ERR_NONE)
 		return err;
-	if (!directory_intent_keeps(&u->intent, undelete_time_ms(a)))
+	if (!directory_intent_keeps(&u->intent, undelete_time_ms(a)) ||
+	    erasure_find(a->txn, u->intent.root, NULL))
 		return ERR_EXPIRED;
 	if (names_collection_of(u->intent.name) !=
 	    names_collection_of(u->command.name))

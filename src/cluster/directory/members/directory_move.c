@@ -13,6 +13,7 @@
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/members/folder_move.h"
 #include "cluster/directory/migration/migration.h"
+#include "cluster/directory/undo/erasure.h"
 #include "cluster/directory/xref.h"
 
 const char *directory_move_reason_text(enum directory_move_reason reason)
@@ -415,6 +416,8 @@ static enum err begin(struct directory_apply *a, struct slice name,
 	if (root == 0 || target == 0 ||
 	    !directory_group_find(a->txn, target, &group))
 		return ERR_NOTFOUND;
+	if (erasure_find(a->txn, root, NULL))
+		return ERR_INUSE;
 	/* A shared tree can be renamed while it moves. */
 	for (unsigned i = 0; i < count; i++)
 		if (others[i].kind == kind &&

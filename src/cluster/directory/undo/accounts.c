@@ -200,7 +200,8 @@ static enum err undelete_check(struct directory_apply *a, struct undeletion *u)
 	if (!directory_intent_find(a->txn, u->command.intent, &u->intent) ||
 	    u->intent.step == DIRECTORY_PURGE_BEGUN ||
 	    !find_account(a->txn, u->intent, &account) ||
-	    !undo_user_is_removed(a->txn, u->intent.root))
+	    !undo_user_is_removed(a->txn, u->intent.root) ||
+	    erasure_find(a->txn, u->intent.root, NULL))
 		return ERR_NOTFOUND;
 	u->name = arena_slice(a->arena, account.bytes);
 	if (directory_user_has_twin(a->txn, u->name) ||
@@ -411,6 +412,11 @@ enum err directory_apply_user_restore(struct directory_apply *a,
 	bool more = false;
 	enum err err = directory_user_add_decode(command->add, &add);
 
+	if (erasure_find(a->txn, command->id, NULL) ||
+	    erasure_has_identity(
+		    a->txn, (struct erasure_identity){ command->cluster,
+						       command->backup_id }))
+		return ERR_EXPIRED;
 	if (!err && command->id != 0)
 		err = add_again(a, command, &add, &more);
 	else if (!err && !command->exists)

@@ -144,8 +144,8 @@ struct directory_user_undelete {
 /*
  * Adds a user from a backup, and records who that is.
  *
- * STALE: `id` is no removed user; INUSE: the removal has not finished; and the
- * refusals of USER_ADD.
+ * STALE: `id` is no removed user; INUSE: the removal has not finished;
+ * EXPIRED: the user is erased; and the refusals of USER_ADD.
  */
 struct directory_user_restore {
 	struct slice cluster; /* of the backup */

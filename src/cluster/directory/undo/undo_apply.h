@@ -7,7 +7,7 @@
 
 #include "base/feature/feature.h"
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/undo/undo.h"
+#include "cluster/directory/undo/erasure.h"
 #include "raft/apply/findings.h"
 
 static inline bool undo_is_on(const struct directory_apply *a)
@@ -20,8 +20,10 @@ static inline bool undo_is_on(const struct directory_apply *a)
 /* The first byte of a key. After the arrow: the fields of struct undo_row. */
 enum undo_kind {
 	UNDO_ACCOUNT = 'A',    /* user id -> INBOX id, group, name */
+	UNDO_ERASED = 'E',     /* user id -> 0, 0, struct erasure */
 	UNDO_FORGETTING = 'F', /* local part, user id -> order, step, name */
 	UNDO_ROSTER = 'G',     /* kind, name -> log index, time */
+	UNDO_ERASED_AS = 'I',  /* cluster, user id there -> erasure's id */
 	UNDO_NAME = 'N',       /* user id -> 0, 0, name */
 	UNDO_ORIGIN = 'O',     /* cluster, user id there -> user id here */
 	UNDO_RIGHTS = 'P',     /* mailbox id, user id -> granted, denied */
@@ -29,7 +31,8 @@ enum undo_kind {
 	UNDO_REMOVED = 'R',        /* user id -> key version, 0, name */
 	UNDO_SAVED =
 		'S', /* user id, number -> table, key length, key and value */
-	UNDO_UIDLS = 'U', /* deleted INBOX -> UIDVALIDITY, owner */
+	UNDO_UIDLS = 'U',   /* deleted INBOX -> UIDVALIDITY, owner */
+	UNDO_ERASING = 'W', /* user id, until the erasure ends */
 };
 
 struct undo_row {
@@ -39,6 +42,7 @@ struct undo_row {
 };
 
 /* Keys. undo_text_key puts ASCII letters into lower case. */
+struct store_key undo_kind_key(enum undo_kind kind);
 struct store_key undo_key(enum undo_kind kind, uint64_t id);
 struct store_key undo_pair_key(enum undo_kind kind, uint64_t id,
 			       uint64_t other);

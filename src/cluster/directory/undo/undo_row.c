@@ -5,7 +5,7 @@
 
 #include "base/text/ascii.h"
 
-static struct store_key kind_key(enum undo_kind kind)
+struct store_key undo_kind_key(enum undo_kind kind)
 {
 	struct store_key key;
 
@@ -16,7 +16,7 @@ static struct store_key kind_key(enum undo_kind kind)
 
 struct store_key undo_key(enum undo_kind kind, uint64_t id)
 {
-	struct store_key key = kind_key(kind);
+	struct store_key key = undo_kind_key(kind);
 
 	store_key_u64(&key, id);
 	return key;
@@ -32,7 +32,7 @@ struct store_key undo_pair_key(enum undo_kind kind, uint64_t id, uint64_t other)
 
 struct store_key undo_text_key(enum undo_kind kind, struct slice text)
 {
-	struct store_key key = kind_key(kind);
+	struct store_key key = undo_kind_key(kind);
 
 	for (size_t i = 0; i < text.len && i <= NAMES_IDENTIFIER_MAX; i++)
 		store_key_u8(&key, ascii_lower(text.data[i]));

@@ -105,6 +105,26 @@ static const char *check_rights(const struct undo_check *c, uint64_t mailbox,
 	return NULL;
 }
 
+static const char *check_erasure(const struct undo_check *c, uint64_t user)
+{
+	struct erasure_identity identity;
+	struct erasure erasure;
+
+	if (!erasure_find(c->txn, user, &erasure))
+		return "an erasure is damaged";
+	if (has_row(c, undo_key(UNDO_ERASING, user)) ==
+	    (erasure.step == ERASURE_DONE))
+		return "an erasure is both finished and unfinished";
+	while (erasure_identity_next(&erasure.identities, &identity))
+		if (identity.id != 0 && !erasure_has_identity(c->txn, identity))
+			return "an erasure is not indexed by identity";
+	if (erasure.step >= ERASURE_WIPING && !erasure.is_recorded &&
+	    (!undo_user_is_removed(c->txn, user) ||
+	     has_row(c, undo_key(UNDO_ACCOUNT, user))))
+		return "an erased user has an account";
+	return NULL;
+}
+
 static const char *unless(bool good, const char *fault)
 {
 	return good ? NULL : fault;
@@ -120,6 +140,14 @@ static const char *check_row(struct undo_check *c, enum undo_kind kind,
 	switch (kind) {
 	case UNDO_ACCOUNT:
 		return check_account(c, id, row);
+	case UNDO_ERASED:
+		return check_erasure(c, id);
+	case UNDO_ERASED_AS:
+		return unless(erasure_find(c->txn, row->first, NULL),
+			      "an erased identity has no erasure");
+	case UNDO_ERASING:
+		return unless(erasure_find(c->txn, id, NULL),
+			      "an unfinished erasure has no record");
 	case UNDO_FORGETTING:
 		c->forgetting++;
 		return NULL;

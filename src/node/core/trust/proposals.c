@@ -13,6 +13,7 @@
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/roles.h"
 #include "cluster/directory/secrets/secrets.h"
+#include "cluster/directory/undo/erasure.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_command.h"
@@ -204,6 +205,15 @@ static bool may_remove_user(const struct proposed *p)
 	       !account_is_privileged(p->txn, command.name);
 }
 
+static bool may_erase_user(const struct proposed *p)
+{
+	struct directory_user_erase command;
+
+	return !directory_user_erase_decode(p->body, &command) &&
+	       (command.action != ERASURE_BEGIN ||
+		!account_is_privileged(p->txn, command.erasure.name));
+}
+
 static bool may_rename_user(const struct proposed *p)
 {
 	struct directory_user_rename command;
@@ -271,6 +281,7 @@ static rule *const rules[DIRECTORY_COMMAND_COUNT] = {
 	[DIRECTORY_ROW_USER_SET] = may_set_user,
 	[DIRECTORY_ROW_PROFILE_EDIT] = may_edit_profile,
 	[DIRECTORY_ROW_USER_REMOVE] = may_remove_user,
+	[DIRECTORY_ROW_USER_ERASE] = may_erase_user,
 	[DIRECTORY_ROW_USER_RENAME] = may_rename_user,
 	[DIRECTORY_ROW_USER_UNDELETE] = may_undelete_user,
 	[DIRECTORY_ROW_ROSTER_EDIT] = may_edit_roster,
