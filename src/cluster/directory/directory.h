@@ -405,6 +405,7 @@ enum directory_intent_kind {
 	DIRECTORY_INTENT_RESTORE =
 		6, /* ids: a deleted mailbox, its successor */
 	DIRECTORY_INTENT_SHARE_SEEN = 7, /* annotation/shared_seen.h */
+	DIRECTORY_INTENT_LEGAL_HOLD = 8, /* accounts/legal_hold.h */
 };
 
 /* Steps of a PURGE intent. */

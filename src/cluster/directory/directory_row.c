@@ -323,7 +323,7 @@ void directory_user_put(struct store_txn *txn, struct buf *scratch,
 static void intent_fields(struct codec *codec, struct directory_intent *intent)
 {
 	intent->kind = codec_enum(codec, intent->kind, DIRECTORY_INTENT_PURGE,
-				  DIRECTORY_INTENT_SHARE_SEEN);
+				  DIRECTORY_INTENT_LEGAL_HOLD);
 	codec_u8(codec, &intent->step);
 	codec_var32(codec, &intent->group);
 	codec_var64(codec, &intent->root);

@@ -3,9 +3,11 @@
  *
  * Failures are refusals, before anything is written.
  */
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref.h"
 
@@ -42,6 +44,9 @@ enum err directory_apply_setting_put(struct directory_apply *a,
 {
 	enum err err = api_token_check_put(a, command);
 
+	if (!err && command->value.len > 0 &&
+	    legal_hold_is_on(a->txn, way_back_setting_root(command->name)))
+		err = ERR_HELD;
 	if (!err)
 		directory_setting_write(a, command->name, command->value);
 	return err;
@@ -109,6 +114,9 @@ enum err directory_apply_intent_step(struct directory_apply *a,
 		return ERR_NOTFOUND;
 	if (intent.step != command->from)
 		return ERR_STALE;
+	if ((command->end || command->to == DIRECTORY_PURGE_BEGUN) &&
+	    legal_hold_keeper(a->txn, &intent) != 0)
+		return ERR_HELD;
 	if (command->end && trim_account(a, &intent))
 		intent_set_step(a, &intent, DIRECTORY_PURGE_BEGUN);
 	else if (command->end)

@@ -27,6 +27,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/accounts/directory_user_rename.c \
 	src/cluster/directory/accounts/guest.c \
 	src/cluster/directory/accounts/guest.h \
+	src/cluster/directory/accounts/legal_hold.c \
+	src/cluster/directory/accounts/legal_hold.h \
 	src/cluster/directory/accounts/owned_row.c \
 	src/cluster/directory/accounts/owned_row.h \
 	src/cluster/directory/accounts/password_index.c \

@@ -25,6 +25,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_filter.h \
 	src/cluster/mailgroup/mailgroup_fsm.c \
 	src/cluster/mailgroup/mailgroup_fsm.h \
+	src/cluster/mailgroup/mailgroup_hold.c \
+	src/cluster/mailgroup/mailgroup_hold.h \
 	src/cluster/mailgroup/mailgroup_kept.c \
 	src/cluster/mailgroup/mailgroup_kept.h \
 	src/cluster/mailgroup/keywords/keyword_set.c \

@@ -10,6 +10,7 @@
 
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_events.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_refs.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/keywords/mailgroup_recent.h"

@@ -15,12 +15,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/accounts/removal_progress.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/emails/emails_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "node/core/account_bounds.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/share_seen.h"
@@ -65,6 +67,7 @@ struct intents {
 	size_t next;            /* octet in `ids` */
 	struct mailgroup_share_seen share_seen;
 	struct mailgroup_seal seal;
+	struct mailgroup_legal_hold legal_hold;
 };
 
 /* The steps of one intent. */
@@ -399,6 +402,41 @@ static struct flow_next seen_shared(struct flow *flow)
 	return repeat_while_more(flow, SEEN_SHARED, FINISH);
 }
 
+/* ---- LEGAL_HOLD ---- */
+
+static void plan_legal_hold(struct intents *intents, struct store_txn *txn)
+{
+	struct mailgroup_legal_hold *command = &intents->legal_hold;
+	struct directory_mailbox inbox;
+	struct directory_user user;
+	struct legal_hold hold;
+	struct buf name = { 0 };
+
+	*command = (struct mailgroup_legal_hold){
+		.root = intents->intent.root,
+		.hold.version = intents->intent.id,
+	};
+	command->hold.on = legal_hold_find(txn, command->root, &hold);
+	command->hold.limit = hold.limit;
+	if (!undo_user_find(txn, command->root, &user))
+		return;
+	names_add_inbox(user.name, &name);
+	if (directory_mailbox_find(txn, buf_slice(&name), &inbox))
+		command->anchor = inbox.id;
+	buf_fini(&name);
+}
+
+static struct flow_next set_legal_hold(struct flow *flow)
+{
+	const struct intents *intents = flow->owner;
+
+	return propose_in_group(
+		flow, MAILGROUP_LEGAL_HOLD,
+		mailgroup_legal_hold_encode(&intents->legal_hold,
+					    flow_command(flow)),
+		FINISH);
+}
+
 /* ---- FORGET ---- */
 
 /* USER_FORGET leaves an identifier that is the exact name of another user. */
@@ -470,6 +508,8 @@ static struct flow_next begin(struct flow *flow)
 		return reroot(flow);
 	case DIRECTORY_INTENT_SHARE_SEEN:
 		return share_seen(flow);
+	case DIRECTORY_INTENT_LEGAL_HOLD:
+		return set_legal_hold(flow);
 	case DIRECTORY_INTENT_FORGET:
 		/* This round may have passed ids that the removal reserved. */
 		intents->refused = true;
@@ -518,7 +558,7 @@ static bool proposer_has_stalled(const struct node *node, uint64_t last_step_ms)
  * Only who has a replica of the group can do something there; others leave the
  * intent to those nodes. PURGE waits for its time; MOVE is user_moves.c's.
  */
-static bool is_due(const struct node *node,
+static bool is_due(const struct node *node, struct store_txn *txn,
 		   const struct directory_intent *intent, uint64_t now_ms)
 {
 	if (!node_replica(node, intent->group))
@@ -526,7 +566,8 @@ static bool is_due(const struct node *node,
 	switch (intent->kind) {
 	case DIRECTORY_INTENT_PURGE:
 		return intent->step != DIRECTORY_PURGE_WAIT ||
-		       now_ms >= intent->not_before_ms;
+		       (now_ms >= intent->not_before_ms &&
+			legal_hold_keeper(txn, intent) == 0);
 	case DIRECTORY_INTENT_FORGET:
 		return intent->step != UNDO_STEP_RETURNING ||
 		       proposer_has_stalled(node, intent->since_ms);
@@ -534,6 +575,7 @@ static bool is_due(const struct node *node,
 	case DIRECTORY_INTENT_FENCE:
 	case DIRECTORY_INTENT_RESTORE:
 	case DIRECTORY_INTENT_SHARE_SEEN:
+	case DIRECTORY_INTENT_LEGAL_HOLD:
 		return true;
 	case DIRECTORY_INTENT_MOVE:
 		break;
@@ -552,6 +594,8 @@ static void take_intent(struct intents *intents, struct store_txn *txn,
 	buf_clear(&intents->identifiers);
 	if (intent->kind == DIRECTORY_INTENT_PURGE)
 		plan_seal(intents, txn);
+	if (intent->kind == DIRECTORY_INTENT_LEGAL_HOLD)
+		plan_legal_hold(intents, txn);
 	if (intent->kind == DIRECTORY_INTENT_FORGET)
 		acl_add_forgotten(
 			txn, intent->name,
@@ -574,13 +618,13 @@ static void find_intent(struct intents *intents, struct store_txn *txn)
 		intents->after = intent.id;
 		if (intent.kind == DIRECTORY_INTENT_SHARE_SEEN)
 			share_seen_find(intents, txn, &intent);
-		if (is_due(node, &intent, now)) {
+		if (is_due(node, txn, &intent, now)) {
 			take_intent(intents, txn, &intent);
 			break;
 		}
 		/* Soon a proposer may stall, or the time be confirmed. */
 		intents->refused |= intent.kind == DIRECTORY_INTENT_FORGET ||
-				    is_due(node, &intent, unconfirmed);
+				    is_due(node, txn, &intent, unconfirmed);
 		if (++visits == INTENTS_VISITS_MAX)
 			intents->found = FOUND_NOTHING_YET;
 	}

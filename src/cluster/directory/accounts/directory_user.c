@@ -609,6 +609,8 @@ enum err directory_apply_user_remove(struct directory_apply *a,
 	if (r.command.id != 0 &&
 	    (r.command.id != r.user.id || r.progress.index == 0))
 		return ERR_NOTFOUND;
+	if (legal_hold_is_on(a->txn, r.user.id))
+		return ERR_HELD;
 	err = removal_collect(a, &r);
 	if (err)
 		return err;

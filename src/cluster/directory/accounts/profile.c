@@ -178,6 +178,7 @@ uint64_t profile_count(struct store_txn *txn, uint64_t user_id)
 	uint64_t count = profile_find(txn, user_id, &profile);
 
 	count += two_factor_find(txn, user_id, &factor);
+	count += legal_hold_is_on(txn, user_id);
 	credential_walk(&walk, txn, user_id);
 	while (credential_next(&walk, &row))
 		count += credential_find(txn, user_id, credential_id(&row.hash),
@@ -199,6 +200,7 @@ static const char *const action_names[] = {
 	[PROFILE_RESTORE_END] = "restore_end",
 	[PROFILE_BIND] = "bind",
 	[PROFILE_STANDING] = "standing",
+	[PROFILE_LEGAL_HOLD] = "legal_hold",
 	[PROFILE_FACTOR_ON] = "two_factor_on",
 	[PROFILE_FACTOR_RESET] = "two_factor_reset",
 	[PROFILE_FACTOR_LOGIN] = "two_factor_login",
@@ -212,7 +214,7 @@ void directory_profile_edit_fields(struct codec *codec,
 	owner_fields(codec, &command->owner);
 	codec_var64(codec, &command->session);
 	command->action = codec_enum(codec, command->action, PROFILE_SET,
-				     PROFILE_FACTOR_OFF);
+				     PROFILE_LEGAL_HOLD);
 	codec_show_word(codec, "action", action_names, command->action);
 	switch (command->action) {
 	case PROFILE_SET:
@@ -229,6 +231,9 @@ void directory_profile_edit_fields(struct codec *codec,
 	case PROFILE_STANDING:
 		codec_bool(codec, &command->sets_identity);
 		standing_fields(codec, &command->standing);
+		break;
+	case PROFILE_LEGAL_HOLD:
+		legal_hold_edit_fields(codec, &command->legal_hold);
 		break;
 	case PROFILE_ADD:
 		credential_fields(codec, &command->credential);
@@ -412,6 +417,8 @@ static enum err edit_profile(struct directory_apply *a,
 		return set_profile(a, edit);
 	case PROFILE_STANDING:
 		return set_standing(a, &user, edit);
+	case PROFILE_LEGAL_HOLD:
+		return legal_hold_apply(a, &user, &edit->legal_hold);
 	case PROFILE_ADD:
 		if (credential_is_session(&edit->credential) &&
 		    two_factor_is_on(a->txn, user.id))
@@ -459,6 +466,7 @@ enum err directory_apply_profile_edit(struct directory_apply *a,
 	if (err || command->action == PROFILE_NOTE_USE ||
 	    command->action == PROFILE_BIND ||
 	    command->action == PROFILE_STANDING ||
+	    command->action == PROFILE_LEGAL_HOLD ||
 	    command->action == PROFILE_RESTORE_BEGIN ||
 	    command->action == PROFILE_RESTORE_END ||
 	    profile_edit_counts_failure(command))

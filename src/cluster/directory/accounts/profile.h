@@ -6,6 +6,7 @@
 #ifndef CLUSTER_DIRECTORY_OWNED_PROFILE_H
 #define CLUSTER_DIRECTORY_OWNED_PROFILE_H
 
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/accounts/scripts.h"
 #include "cluster/directory/accounts/standing.h"
 #include "cluster/directory/accounts/two_factor.h"
@@ -110,6 +111,8 @@ enum profile_action {
 	PROFILE_FACTOR_LOGIN = 13, /* credential: a new session */
 	PROFILE_FACTOR_RENEW = 14, /* factor.recovery */
 	PROFILE_FACTOR_OFF = 15,
+
+	PROFILE_LEGAL_HOLD = 17, /* legal_hold */
 };
 
 /*
@@ -133,6 +136,7 @@ struct directory_profile_edit {
 	struct directory_keys keys;
 	bool revokes_all;
 	struct standing standing;
+	struct legal_hold_edit legal_hold;
 	struct two_factor factor;
 	struct two_factor_code code;
 };

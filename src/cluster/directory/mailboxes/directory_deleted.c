@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "base/feature/feature.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/directory_apply.h"
@@ -48,6 +49,8 @@ enum err directory_apply_purge(struct directory_apply *a,
 
 	if (err)
 		return err;
+	if (legal_hold_keeper(a->txn, &intent) != 0)
+		return ERR_HELD;
 	drop_intent(a, intent.id);
 	intent.not_before_ms = 0;
 	(void)directory_new_intent(a, &intent);
@@ -174,6 +177,8 @@ static enum err undelete_look(struct directory_apply *a, struct undeletion *u)
 		err = choose_place(a, u);
 	if (err != ERR_NONE)
 		return err;
+	if (legal_hold_binds(a->txn, &u->intent, u->place.root))
+		return ERR_HELD;
 	if (directory_is_being_restored(a, u->ids[0]))
 		return ERR_INUSE;
 	if (!directory_uidvalidity_left(a, u->count) ||

@@ -5,6 +5,7 @@
  * are refusals; damage sticks to the transaction.
  */
 #include "base/feature/feature.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
@@ -219,6 +220,9 @@ enum err directory_apply_delete(struct directory_apply *a,
 
 	if (err)
 		return err;
+	/* Without a period, its purge would not ask the directory again. */
+	if (command->keep_ms == 0 && legal_hold_is_on(a->txn, mailbox.root))
+		command->keep_ms = 1;
 	directory_mailbox_remove(a, &mailbox);
 	delete_from_tree(a, &mailbox);
 	annotations_protect_children(a, &mailbox);

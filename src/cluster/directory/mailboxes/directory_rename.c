@@ -11,6 +11,7 @@
  */
 #include "base/feature/feature.h"
 #include "base/log.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
@@ -265,6 +266,9 @@ static enum err tree_look(struct directory_apply *a, struct renaming *r)
 	if (directory_is_below(a->txn, r->command.to, r->command.from))
 		return ERR_CANNOT;
 	err = collect(a, r);
+	if (err == ERR_NONE && !same_root(r) &&
+	    legal_hold_is_on(a->txn, r->mailboxes[0].root))
+		err = ERR_HELD;
 	if (err == ERR_NONE && names_is_personal(r->command.to) &&
 	    names_is_root(r->command.to))
 		err = ERR_CANNOT; /* users are made by USER_ADD */

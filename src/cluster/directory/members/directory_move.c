@@ -356,7 +356,9 @@ static enum err find_belongings(struct store_txn *txn,
 		if (intent.group != move->source)
 			continue;
 		if (intent.kind == DIRECTORY_INTENT_REROOT ||
-		    intent.kind == DIRECTORY_INTENT_RESTORE)
+		    intent.kind == DIRECTORY_INTENT_RESTORE ||
+		    (intent.kind == DIRECTORY_INTENT_LEGAL_HOLD &&
+		     intent.root == move->user_id))
 			err = ERR_INUSE;
 		if (!is_kept(&intent, move))
 			continue;

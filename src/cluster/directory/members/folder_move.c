@@ -8,6 +8,7 @@
  */
 #include "cluster/directory/members/folder_move.h"
 
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/directory_apply.h"
@@ -238,7 +239,8 @@ enum err folder_move_switch(struct directory_apply *a,
 	if (move->kind == DIRECTORY_MOVE_OF_FOLDERS)
 		return directory_rename_across(a, &rename) ? ERR_NOTFOUND
 							   : ERR_NONE;
-	if (!directory_intent_find(a->txn, move->part.id, &intent))
+	if (!directory_intent_find(a->txn, move->part.id, &intent) ||
+	    legal_hold_binds(a->txn, &intent, place.root))
 		return ERR_NOTFOUND;
 	intent.group = move->target;
 	directory_intent_put(a->txn, a->scratch, &intent);
@@ -276,11 +278,16 @@ static enum err find_source(struct directory_apply *a,
 static enum err find_target(struct directory_apply *a, struct slice to,
 			    struct directory_move *move)
 {
+	struct directory_intent intent;
 	struct directory_place place;
 	enum err err = directory_place_find(a, to, &place);
 
 	if (err)
 		return err;
+	if (move->kind == DIRECTORY_MOVE_OF_DELETED &&
+	    directory_intent_find(a->txn, move->part.id, &intent) &&
+	    legal_hold_binds(a->txn, &intent, place.root))
+		return ERR_HELD;
 	if (place.fresh || place.group == move->source)
 		return ERR_STALE;
 	move->target = place.group;

@@ -3,6 +3,7 @@
  * writes anything.
  */
 #include "base/feature/feature.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/migration/backend_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/accounts/user_events.h"
@@ -195,6 +196,8 @@ static enum err change_account(struct directory_apply *a,
 	if (!slice_eq_nocase(before, account.backend) &&
 	    directory_user_is_migrating(a->txn, user->name))
 		return ERR_INUSE;
+	if (account.backend.len > 0 && legal_hold_is_on(a->txn, user->id))
+		return ERR_HELD;
 	if (!was_assigned && account.backend.len > 0 && user->mailboxes > 0 &&
 	    !has(command, DIRECTORY_ACCOUNT_HIDE))
 		return ERR_HASCHILDREN;

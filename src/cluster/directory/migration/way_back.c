@@ -18,6 +18,17 @@ struct way_back_setting way_back_setting_of(uint64_t root)
 	return setting;
 }
 
+uint64_t way_back_setting_root(struct slice name)
+{
+	const struct slice prefix = SLICE_LIT(WAY_BACK_SETTING_PREFIX);
+	uint64_t root;
+
+	if (!slice_has_prefix(name, prefix) ||
+	    !slice_to_u64(slice_from(name, prefix.len), UINT64_MAX, &root))
+		return 0;
+	return root;
+}
+
 const char *way_back_state_name(enum way_back_state state)
 {
 	if (state == WAY_BACK_NONE)

@@ -25,6 +25,9 @@ struct way_back_setting {
 
 struct way_back_setting way_back_setting_of(uint64_t root);
 
+/* The reverse. 0: it is the name of another setting. */
+uint64_t way_back_setting_root(struct slice name);
+
 /* The value of the setting: "", "away", or "closed" and the top mailbox. */
 const char *way_back_state_name(enum way_back_state state);
 
