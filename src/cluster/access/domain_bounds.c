@@ -31,7 +31,7 @@ static bool members_fit(struct store_txn *txn, struct slice domain,
 
 	if (count + store_count(txn, DIRECTORY_TABLE_ROSTER) <= most)
 		return true;
-	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_GROUP; kind++) {
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_KIND_LAST; kind++) {
 		roster_walk_domain(&walk, txn, (enum roster_kind)kind, domain);
 		while (count <= most && directory_walk_step(&walk))
 			count++;

@@ -3,8 +3,55 @@
  */
 #include "cluster/directory/accounts/alias_link.h"
 
+#include <inttypes.h>
+#include <string.h>
+
 #include "base/feature/feature.h"
 #include "cluster/directory/directory_row.h"
+
+static const char *const prefixes[] = {
+	[ALIAS_MEMBER_USER] = "",
+	[ALIAS_MEMBER_ALIAS] = "!",
+	[ALIAS_MEMBER_OUTSIDE] = "!>",
+	[ALIAS_MEMBER_GROUP] = "!" ROSTER_GROUP_PREFIX,
+	[ALIAS_MEMBER_FOLDER] = "!:",
+	[ALIAS_MEMBER_LIST] = ALIAS_LIST_MARK,
+};
+
+struct alias_member alias_member_parse(struct slice stored)
+{
+	struct alias_member member = { .kind = ALIAS_MEMBER_LIST };
+
+	while (!slice_has_prefix(stored, slice_str(prefixes[member.kind])))
+		member.kind--;
+	member.name = slice_from(stored, strlen(prefixes[member.kind]));
+	if (member.kind == ALIAS_MEMBER_FOLDER &&
+	    !slice_to_u64(member.name, UINT64_MAX, &member.id))
+		member.id = 0;
+	return member;
+}
+
+void alias_member_add(struct alias_member member, struct buf *out)
+{
+	buf_add_str(out, prefixes[member.kind]);
+	if (member.kind == ALIAS_MEMBER_FOLDER)
+		buf_printf(out, "%" PRIu64, member.id);
+	else
+		buf_add_slice(out, member.name);
+}
+
+struct slice alias_link_target(struct slice member)
+{
+	struct alias_member link = alias_member_parse(member);
+
+	return link.kind == ALIAS_MEMBER_ALIAS ? link.name : SLICE_NONE;
+}
+
+bool alias_is_list(struct store_txn *txn, struct slice name)
+{
+	return roster_sources(txn, ROSTER_ALIAS, name,
+			      SLICE_LIT(ALIAS_LIST_MARK)) != 0;
+}
 
 static bool is_domain(struct slice name)
 {
@@ -79,21 +126,45 @@ static bool may_be_alias_domain(struct store_txn *txn, struct slice name,
 	       alias_link_source(txn, name).len == 0;
 }
 
+static bool takes_link(enum roster_kind kind, enum alias_member_kind link,
+		       uint32_t level)
+{
+	if (kind == ROSTER_ALIAS)
+		return level_has(level, FEATURE_ALIAS_LINKS);
+	return (kind == ROSTER_POSTER && link == ALIAS_MEMBER_OUTSIDE) ||
+	       (kind >= ROSTER_POSTER && link == ALIAS_MEMBER_GROUP);
+}
+
+static bool has_parent(struct store_txn *txn, const struct roster_entry *entry,
+		       uint32_t level)
+{
+	struct directory_user user;
+
+	if (entry->kind < ROSTER_POSTER)
+		return true;
+	return level_has(level, FEATURE_LISTS) &&
+	       (entry->kind == ROSTER_POSTER
+			? alias_is_list(txn, entry->name)
+			: directory_user_find(txn, entry->name, &user));
+}
+
 enum err roster_member_check(struct store_txn *txn,
 			     const struct roster_entry *entry, bool is_alone)
 {
+	struct alias_member member = alias_member_parse(entry->user);
 	struct slice target = alias_link_target(entry->user);
 	struct directory_counters counters;
 	struct directory_user user;
-	bool may_link;
 
 	directory_counters_get(txn, &counters);
-	may_link = entry->kind == ROSTER_ALIAS &&
-		   level_has(counters.feature_level, FEATURE_ALIAS_LINKS);
-	if ((!may_link || target.len == 0) &&
+	if (!has_parent(txn, entry, counters.feature_level))
+		return ERR_NONEXISTENT_PARENT;
+	if ((member.kind == ALIAS_MEMBER_USER ||
+	     !takes_link(entry->kind, member.kind, counters.feature_level)) &&
 	    !directory_user_find(txn, entry->user, &user))
 		return ERR_NOTFOUND;
-	if (!may_link ||
+	if (entry->kind != ROSTER_ALIAS ||
+	    !level_has(counters.feature_level, FEATURE_ALIAS_LINKS) ||
 	    roster_sources(txn, entry->kind, entry->name, entry->user))
 		return ERR_NONE;
 	if (is_domain(target) ? !is_alone || !may_be_alias_domain(

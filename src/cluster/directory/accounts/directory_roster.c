@@ -26,17 +26,27 @@ static bool roster_has_room(struct store_txn *txn, enum roster_kind kind,
 {
 	struct directory_walk walk;
 
-	if (kind == ROSTER_GROUP)
+	if (kind == ROSTER_GROUP ||
+	    (kind == ROSTER_ALIAS && alias_is_list(txn, name)))
 		return true;
 	roster_walk_members(&walk, txn, kind, name);
 	return count_entries(&walk) + more <= ROSTER_MEMBERS_MAX;
 }
 
+static bool is_list_mark(struct slice member)
+{
+	return slice_eq(member, SLICE_LIT(ALIAS_LIST_MARK));
+}
+
+/* Links that all domains share are not counted: one could use up the room. */
 size_t rosters_of_user(struct store_txn *txn, enum roster_kind kind,
 		       struct slice user)
 {
 	struct directory_walk walk;
 
+	if (is_list_mark(user) ||
+	    alias_member_parse(user).kind == ALIAS_MEMBER_OUTSIDE)
+		return 0;
 	roster_walk_user(&walk, txn, kind, user);
 	return count_entries(&walk);
 }
@@ -56,7 +66,8 @@ bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry,
 		       size_t held)
 {
 	return held < rosters_of_user_max(txn, entry->kind) &&
-	       roster_has_room(txn, entry->kind, entry->name, 1);
+	       roster_has_room(txn, entry->kind, entry->name,
+			       !is_list_mark(entry->user));
 }
 
 /* As roster_next, with the slices in the arena, so that writing may begin. */
@@ -76,7 +87,7 @@ static void announce(struct directory_apply *a,
 {
 	struct directory_user user;
 
-	if (entry->kind == ROSTER_ALIAS ||
+	if (entry->kind == ROSTER_ALIAS || entry->kind >= ROSTER_POSTER ||
 	    !directory_user_find(a->txn, entry->user, &user))
 		return;
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, entry->user);
@@ -103,6 +114,7 @@ static void set_sources(struct directory_apply *a, struct roster_entry *entry,
 	existed = roster_exists(a->txn, entry->kind, entry->name);
 	entry->sources = (uint8_t)sources;
 	roster_row_put(a->txn, a->scratch, entry);
+	undo_grant_note(a, entry);
 	if (ends_with_members(a, entry->kind) &&
 	    existed != roster_exists(a->txn, entry->kind, entry->name))
 		undo_roster_replaced(a, entry->kind, entry->name);
@@ -117,25 +129,96 @@ static struct roster_entry entry_get(struct store_txn *txn,
 				      roster_sources(txn, kind, name, user) };
 }
 
+/* ---- renames and removals ---- */
+
+/* An empty name or user in `to` ends the entry. */
+static void move_entry(struct directory_apply *a, struct roster_entry entry,
+		       struct roster_entry to)
+{
+	entry.sources = 0;
+	roster_row_put(a->txn, a->scratch, &entry);
+	if (to.name.len > 0 && to.user.len > 0)
+		undo_membership_add(a, to);
+}
+
+static void move_members(struct directory_apply *a, enum roster_kind kind,
+			 struct slice from, struct slice to)
+{
+	struct roster_entry entry;
+	struct directory_walk walk;
+
+	roster_walk_members(&walk, a->txn, kind, from);
+	while (take_next(a, &walk, &entry))
+		move_entry(a, entry,
+			   (struct roster_entry){ kind, to, entry.user,
+						  entry.sources });
+	directory_walk_end(&walk);
+}
+
 void directory_rosters_follow(struct directory_apply *a, struct slice from,
 			      struct slice to)
 {
 	struct roster_entry entry;
 	struct directory_walk walk;
 
-	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_DOMAIN; kind++) {
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_KIND_LAST; kind++) {
 		roster_walk_user(&walk, a->txn, (enum roster_kind)kind, from);
-		while (take_next(a, &walk, &entry)) {
-			struct roster_entry moved = entry;
-
-			entry.sources = 0;
-			roster_row_put(a->txn, a->scratch, &entry);
-			moved.user = to;
-			if (to.len > 0)
-				roster_row_put(a->txn, a->scratch, &moved);
-		}
+		while (take_next(a, &walk, &entry))
+			move_entry(a, entry,
+				   (struct roster_entry){ entry.kind,
+							  entry.name, to,
+							  entry.sources });
 		directory_walk_end(&walk);
 	}
+	move_members(a, ROSTER_SEND_AS, from, to);
+}
+
+/* Nothing links to the other kinds. */
+static void add_link(enum roster_kind kind, struct slice name, struct buf *out)
+{
+	struct alias_member link = { .name = name };
+
+	link.kind =
+		kind == ROSTER_ALIAS ? ALIAS_MEMBER_ALIAS : ALIAS_MEMBER_GROUP;
+	if (kind <= ROSTER_GROUP)
+		alias_member_add(link, out);
+}
+
+bool directory_roster_can_move(struct store_txn *txn, enum roster_kind kind,
+			       struct slice from, struct slice to)
+{
+	struct buf link = { 0 };
+	size_t links = 0;
+	bool fits;
+
+	add_link(kind, to, &link);
+	fits = link.len <= ROSTER_NAME_MAX;
+	buf_clear(&link);
+	add_link(kind, from, &link);
+	for (unsigned k = ROSTER_ALIAS; !fits && k <= ROSTER_KIND_LAST; k++)
+		links += rosters_of_user(txn, (enum roster_kind)k,
+					 buf_slice(&link));
+	buf_fini(&link);
+	return roster_name_ok(to) && links == 0;
+}
+
+void directory_roster_move(struct directory_apply *a, enum roster_kind kind,
+			   struct slice from, struct slice to)
+{
+	struct buf old_link = { 0 };
+	struct buf new_link = { 0 };
+
+	move_members(a, kind, from, to);
+	if (kind == ROSTER_ALIAS)
+		move_members(a, ROSTER_POSTER, from, to);
+	add_link(kind, from, &old_link);
+	add_link(kind, to, &new_link);
+	if (old_link.len > 0)
+		directory_rosters_follow(a, buf_slice(&old_link),
+					 buf_slice(&new_link));
+	undo_roster_moved(a, kind, from, to);
+	buf_fini(&old_link);
+	buf_fini(&new_link);
 }
 
 /* ---- ROSTER_EDIT ---- */
@@ -167,11 +250,27 @@ static enum err add_check(struct store_txn *txn,
 		    rosters_of_user(txn, command->kind, name) >=
 			    rosters_of_user_max(txn, command->kind))
 			return ERR_LIMIT;
-		more++;
+		more += !is_list_mark(name);
 	}
 	return roster_has_room(txn, command->kind, command->name, more)
 		       ? ERR_NONE
 		       : ERR_LIMIT;
+}
+
+static bool ends_list(struct store_txn *txn,
+		      const struct directory_roster_edit *command)
+{
+	return command->kind == ROSTER_ALIAS && !command->add &&
+	       people_list_has(command->users, SLICE_LIT(ALIAS_LIST_MARK)) &&
+	       alias_is_list(txn, command->name);
+}
+
+static bool fits_alias(struct store_txn *txn, struct slice list)
+{
+	struct directory_walk walk;
+
+	roster_walk_members(&walk, txn, ROSTER_ALIAS, list);
+	return count_entries(&walk) - 1 <= ROSTER_MEMBERS_MAX;
 }
 
 enum err directory_apply_roster_edit(struct directory_apply *a,
@@ -182,6 +281,11 @@ enum err directory_apply_roster_edit(struct directory_apply *a,
 
 	if (err)
 		return err;
+	if (ends_list(a->txn, command)) {
+		if (!fits_alias(a->txn, command->name))
+			return ERR_LIMIT;
+		move_members(a, ROSTER_POSTER, command->name, SLICE_NONE);
+	}
 	while (people_list_next(&command->users, &user)) {
 		struct roster_entry entry =
 			entry_get(a->txn, command->kind, command->name, user);

@@ -44,6 +44,8 @@ static inline bool people_list_has(struct slice list, struct slice wanted)
  *
  * Refusals, for adding only: NOTFOUND: no such user; NONEXISTENT_PARENT: the
  * domain was not added; LIMIT: ROSTER_MEMBERS_MAX or ROSTERS_OF_USER_MAX.
+ *
+ * Removing ALIAS_LIST_MARK drops the posters. LIMIT: too large for an alias.
  */
 struct directory_roster_edit {
 	enum roster_kind kind;

@@ -36,8 +36,9 @@ static void list_field(struct codec *codec, const char *key, struct slice *list,
 
 static enum err check_alias_member(struct slice name)
 {
-	return alias_link_target(name).len > 0 ? check_roster_name(name)
-					       : names_check_user(name);
+	return name.len > 1 && name.data[0] == ALIAS_LINK_MARK
+		       ? check_roster_name(name)
+		       : names_check_user(name);
 }
 
 /* In a log dump, "group" is already the key of the Raft group. */
@@ -53,15 +54,17 @@ static void show_roster(struct codec *codec, enum roster_kind kind,
 void directory_roster_edit_fields(struct codec *codec,
 				  struct directory_roster_edit *command)
 {
-	command->kind =
-		codec_enum(codec, command->kind, ROSTER_ALIAS, ROSTER_DOMAIN);
+	command->kind = codec_enum(codec, command->kind, ROSTER_ALIAS,
+				   ROSTER_KIND_LAST);
 	codec_checked_bytes(codec, &command->name, NAMES_USER_MAX,
 			    check_roster_name);
 	show_roster(codec, command->kind, command->name);
 	codec_bool(codec, &command->add);
 	list_field(codec, command->add ? "add" : "remove", &command->users,
-		   command->kind == ROSTER_ALIAS ? check_alias_member
-						 : names_check_user);
+		   command->kind == ROSTER_GROUP ||
+				   command->kind == ROSTER_DOMAIN
+			   ? names_check_user
+			   : check_alias_member);
 }
 
 void directory_roster_sync_fields(struct codec *codec,

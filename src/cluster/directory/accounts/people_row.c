@@ -70,15 +70,19 @@ static struct store_key entry_key(unsigned table,
 
 const char *roster_kind_name(enum roster_kind kind)
 {
-	if (kind == ROSTER_ALIAS)
-		return "alias";
-	return kind == ROSTER_GROUP ? "group" : "domain";
+	static const char *const names[] = {
+		[ROSTER_ALIAS] = "alias",     [ROSTER_GROUP] = "group",
+		[ROSTER_DOMAIN] = "domain",   [ROSTER_POSTER] = "list",
+		[ROSTER_SEND_AS] = "account",
+	};
+
+	return names[kind];
 }
 
 void roster_entry_fields(struct codec *codec, struct roster_entry *entry)
 {
 	entry->kind =
-		codec_enum(codec, entry->kind, ROSTER_ALIAS, ROSTER_DOMAIN);
+		codec_enum(codec, entry->kind, ROSTER_ALIAS, ROSTER_KIND_LAST);
 	codec_bytes(codec, &entry->name, ROSTER_NAME_MAX);
 	codec_bytes(codec, &entry->user, NAMES_USER_MAX);
 	codec_bits(codec, &entry->sources, ROSTER_BY_HAND | ROSTER_BY_SYNC);
@@ -343,7 +347,7 @@ static void verify_rosters(struct store_txn *txn, struct findings *findings)
 	struct directory_walk walk;
 	uint64_t entries = 0;
 
-	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_DOMAIN; kind++) {
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_KIND_LAST; kind++) {
 		roster_walk(&walk, txn, (enum roster_kind)kind, NULL);
 		for (; roster_next(&walk, &entry); entries++)
 			verify_entry(txn, findings, &entry);

@@ -42,9 +42,23 @@ void directory_history_put(struct store_txn *txn, struct buf *scratch,
 			   uint64_t user_id,
 			   const struct directory_history *history);
 
-/* Gives the memberships of `from` to `to`; if that is empty, ends them. */
+/*
+ * Gives the memberships of `from`, a user or a link, to `to`; if that is empty,
+ * ends them. So too the grants to send as `from`. `to` must exist by now.
+ */
 void directory_rosters_follow(struct directory_apply *a, struct slice from,
 			      struct slice to);
+
+/* Would the links to this roster fit, if it were named `to`? */
+bool directory_roster_can_move(struct store_txn *txn, enum roster_kind kind,
+			       struct slice from, struct slice to);
+
+/*
+ * Renames a roster, with its posters and the links to it. Members that `to` has
+ * already stay. It raises no event. The names must differ.
+ */
+void directory_roster_move(struct directory_apply *a, enum roster_kind kind,
+			   struct slice from, struct slice to);
 
 /* Checks these tables, as a part of directory_verify. */
 void directory_verify_people(struct store_txn *txn, struct findings *findings);

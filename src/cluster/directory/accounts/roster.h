@@ -14,7 +14,7 @@
 #include "cluster/directory/directory.h"
 
 #define ROSTER_NAME_MAX 200     /* bytes */
-#define ROSTER_MEMBERS_MAX 100  /* of an alias or a domain; not of a group */
+#define ROSTER_MEMBERS_MAX 100  /* not of a group or a list */
 #define ROSTERS_OF_USER_MAX 500 /* of each kind */
 #define GROUPS_OF_USER_MAX 5000 /* instead, from feature level 12 */
 
@@ -22,10 +22,14 @@
 
 /* Stored in rows and logs. */
 enum roster_kind {
-	ROSTER_ALIAS = 1,  /* "info@example.org", "info" or "@example.org" */
-	ROSTER_GROUP = 2,  /* "staff", for the ACL identifier group:staff */
-	ROSTER_DOMAIN = 3, /* "example.org"; the members administer it */
+	ROSTER_ALIAS = 1,   /* "info@example.org", "info" or "@example.org" */
+	ROSTER_GROUP = 2,   /* "staff", for the ACL identifier group:staff */
+	ROSTER_DOMAIN = 3,  /* "example.org"; the members administer it */
+	ROSTER_POSTER = 4,  /* a list (alias_link.h); they may send to it */
+	ROSTER_SEND_AS = 5, /* a user, as stored; they may send as that user */
 };
+
+#define ROSTER_KIND_LAST ROSTER_SEND_AS
 
 /* Who made a user a member. The membership lasts while a bit is set. */
 enum roster_source {
@@ -40,7 +44,7 @@ struct roster_entry {
 	uint8_t sources; /* enum roster_source */
 };
 
-/* "alias", "group" or "domain". */
+/* "alias", "group", "domain", "list" or "account". */
 const char *roster_kind_name(enum roster_kind kind);
 
 /* The sources of the membership; 0: the user is no member. */

@@ -77,11 +77,13 @@ static void save_rows(struct directory_apply *a,
 				     store_key_slice(&key));
 		save_walk(a, &walk, user->id, &count);
 	}
-	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_DOMAIN; kind++) {
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_KIND_LAST; kind++) {
 		roster_walk_user(&walk, a->txn, (enum roster_kind)kind,
 				 user->name);
 		save_walk(a, &walk, user->id, &count);
 	}
+	roster_walk_members(&walk, a->txn, ROSTER_SEND_AS, user->name);
+	save_walk(a, &walk, user->id, &count);
 }
 
 bool undo_user_removed(struct directory_apply *a,
@@ -222,16 +224,19 @@ static void return_membership(struct directory_apply *a,
 	struct codec codec = codec_decoder(arena_slice(a->arena, value), NULL);
 	struct roster_entry entry = { .kind = ROSTER_ALIAS };
 	enum undo_loss loss;
+	bool is_own;
 
 	roster_entry_fields(&codec, &entry);
 	if (!row_end(a->txn, &codec) ||
 	    (entry.kind == ROSTER_DOMAIN && u->command.no_password))
 		return;
+	is_own = slice_eq(entry.user, u->name);
 	loss = undo_membership_check_counted(
 		a->txn, &entry,
 		(struct undo_since){ .index = u->intent.since_index },
-		held[entry.kind]);
-	if (!loss &&
+		is_own ? held[entry.kind]
+		       : rosters_of_user(a->txn, entry.kind, entry.user));
+	if (!loss && is_own &&
 	    !roster_sources(a->txn, entry.kind, entry.name, entry.user))
 		held[entry.kind]++;
 	if (loss)
@@ -244,9 +249,9 @@ static void return_rows(struct directory_apply *a, const struct undeletion *u)
 {
 	struct undo_row row;
 	uint64_t number = 0;
-	size_t held[ROSTER_DOMAIN + 1] = { 0 };
+	size_t held[ROSTER_KIND_LAST + 1] = { 0 };
 
-	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_DOMAIN; kind++)
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_KIND_LAST; kind++)
 		held[kind] = rosters_of_user(a->txn, (enum roster_kind)kind,
 					     u->name);
 	while (undo_row_next(a->txn, undo_key(UNDO_SAVED, u->intent.root),
@@ -257,7 +262,8 @@ static void return_rows(struct directory_apply *a, const struct undeletion *u)
 			a->arena, slice_first(row.bytes, row.second));
 		struct slice value = slice_from(row.bytes, row.second);
 
-		if (row.first == DIRECTORY_TABLE_BY_USER)
+		if (row.first == DIRECTORY_TABLE_BY_USER ||
+		    row.first == DIRECTORY_TABLE_ROSTER)
 			return_membership(a, u, value, held);
 		else if (row.first != DIRECTORY_TABLE_GRANT ||
 			 !u->command.no_password)

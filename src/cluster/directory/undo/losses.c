@@ -48,9 +48,12 @@ void undo_loss_describe(enum undo_loss loss, struct slice name, struct buf *out)
 					    "since" },
 		[UNDO_BACKEND_REMOVED] = { "the assignment to the backend ",
 					   ", which was removed since" },
+		[UNDO_GRANT_GONE] = { "a right to send as or to ",
+				      ", as a user or the list is gone or was "
+				      "replaced" },
 	};
 
-	if (loss == UNDO_NO_LOSS || loss >= ARRAY_LEN(texts))
+	if (loss == UNDO_NO_LOSS || loss >= ARRAY_LEN(texts) || !texts[loss][0])
 		buf_add_str(out, "possibly more than this list can hold");
 	else
 		buf_printf(out, "%s%.*s%s", texts[loss][0], SLICE_FMT(name),

@@ -4,6 +4,7 @@
  * not applied to a namesake. Also ROSTER_REJOIN.
  */
 #include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/directory_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -53,6 +54,27 @@ void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
 		undo_row_put(a, outline, now);
 }
 
+static void copy_row(struct directory_apply *a, struct store_key from,
+		     struct store_key to)
+{
+	struct undo_row row;
+
+	if (undo_row_find(a->txn, from, &row))
+		undo_row_put(
+			a, to,
+			(struct undo_row){ row.first, row.second, SLICE_NONE });
+}
+
+void undo_roster_moved(struct directory_apply *a, enum roster_kind kind,
+		       struct slice from, struct slice to)
+{
+	struct store_key outline;
+
+	copy_row(a, key_of(kind, from), key_of(kind, to));
+	if (kind == ROSTER_GROUP && outline_key(to, &outline))
+		copy_row(a, key_of(kind, from), outline);
+}
+
 static bool changed(struct store_txn *txn, struct store_key key,
 		    struct undo_since since)
 {
@@ -80,6 +102,61 @@ bool undo_group_was_replaced(struct store_txn *txn, struct slice identifier,
 		return changed(txn, outline, since);
 	return changed(txn, key_of(ROSTER_GROUP, name), since);
 }
+
+/* ---- rights to send as a user: the row of a name holds its user's id ---- */
+
+static void note_holder(struct directory_apply *a, struct slice name)
+{
+	struct undo_row now = { 0 };
+	struct directory_user user;
+	struct store_key id;
+	struct undo_row old;
+
+	if (!directory_user_find(a->txn, name, &user))
+		return;
+	id = directory_number_key(user.id);
+	if (undo_row_find(a->txn, key_of(ROSTER_SEND_AS, name), &old)) {
+		if (slice_eq(old.bytes, store_key_slice(&id)))
+			return;
+		now.first = a->at->index;
+		now.second = a->command->proposed_at_ms;
+	} else {
+		domain_remains_add_name(a, name);
+	}
+	now.bytes = store_key_slice(&id);
+	undo_row_put(a, key_of(ROSTER_SEND_AS, name), now);
+}
+
+void undo_grant_note(struct directory_apply *a,
+		     const struct roster_entry *entry)
+{
+	if (entry->kind != ROSTER_SEND_AS || entry->sources == 0)
+		return;
+	note_holder(a, entry->name);
+	note_holder(a, entry->user);
+}
+
+/* Does the name mean another user or group than at `since`? */
+static bool is_namesake(struct store_txn *txn, struct slice name,
+			struct undo_since since)
+{
+	struct alias_member member = alias_member_parse(name);
+	struct directory_user user;
+	struct store_key id;
+	struct undo_row row;
+
+	if (member.kind == ALIAS_MEMBER_GROUP)
+		return changed(txn, key_of(ROSTER_GROUP, member.name), since);
+	if ((since.index == 0 && since.time_ms == 0) ||
+	    !undo_row_find(txn, key_of(ROSTER_SEND_AS, name), &row) ||
+	    !directory_user_find(txn, name, &user))
+		return false;
+	id = directory_number_key(user.id);
+	return !slice_eq(row.bytes, store_key_slice(&id)) ||
+	       changed(txn, key_of(ROSTER_SEND_AS, name), since);
+}
+
+/* ---- memberships ---- */
 
 /* A new user gets the mail for the address, which the alias would take away. */
 static bool is_new_user(struct store_txn *txn, const struct roster_entry *alias,
@@ -132,6 +209,17 @@ enum undo_loss undo_membership_check_counted(struct store_txn *txn,
 		if (replaced || !directory_domain_is_added(txn, entry->name))
 			return UNDO_DOMAIN_REMOVED;
 		break;
+	case ROSTER_POSTER:
+		if (!alias_is_list(txn, entry->name) ||
+		    changed(txn, key_of(ROSTER_ALIAS, entry->name), since))
+			return UNDO_GRANT_GONE;
+		break;
+	case ROSTER_SEND_AS:
+		if (roster_member_check(txn, entry, true) ||
+		    is_namesake(txn, entry->name, since) ||
+		    is_namesake(txn, entry->user, since))
+			return UNDO_GRANT_GONE;
+		break;
 	}
 	return roster_entry_fits(txn, entry, held) ? UNDO_NO_LOSS
 						   : UNDO_ROSTER_FULL;
@@ -142,6 +230,7 @@ void undo_membership_add(struct directory_apply *a, struct roster_entry entry)
 	entry.sources |=
 		roster_sources(a->txn, entry.kind, entry.name, entry.user);
 	roster_row_put(a->txn, a->scratch, &entry);
+	undo_grant_note(a, &entry);
 }
 
 /* ---- ROSTER_REJOIN ---- */

@@ -93,6 +93,7 @@ enum undo_loss {
 	UNDO_BACKEND_REMOVED = 7,
 	UNDO_MAILBOX_REPLACED = 8,
 	UNDO_MORE_LOSSES = 9,
+	UNDO_GRANT_GONE = 10,
 };
 
 /* Why a membership that existed at `since` cannot return, if it cannot. */

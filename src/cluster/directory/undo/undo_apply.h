@@ -162,6 +162,14 @@ bool undo_name_is_reserved(struct store_txn *txn, struct slice name);
 void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
 			  struct slice name);
 
+/* A roster was renamed, and means what it meant. */
+void undo_roster_moved(struct directory_apply *a, enum roster_kind kind,
+		       struct slice from, struct slice to);
+
+/* Of a right to send as a user, notes which users its names mean. */
+void undo_grant_note(struct directory_apply *a,
+		     const struct roster_entry *entry);
+
 /* undo_membership_check for a user who is in `held` rosters of that kind. */
 enum undo_loss undo_membership_check_counted(struct store_txn *txn,
 					     const struct roster_entry *entry,
