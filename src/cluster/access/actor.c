@@ -71,7 +71,7 @@ static unsigned powers_of(struct store_txn *txn, struct slice user)
 	struct directory_user row;
 
 	if (marks && directory_user_find(txn, user, &row) &&
-	    account_is_dormant(txn, &row))
+	    (row.locked || account_is_dormant(txn, &row)))
 		return 0;
 	return marks;
 }
@@ -153,13 +153,15 @@ enum account_state {
 	DISABLED = 1 << 0,
 	NO_LOGIN = 1 << 1,
 	DORMANT = 1 << 2,
+	LOCKED = 1 << 3,
 };
 
 static const unsigned prevented_by[] = {
-	[ACCOUNT_LOGS_IN] = DISABLED | NO_LOGIN | DORMANT,
+	[ACCOUNT_LOGS_IN] = DISABLED | NO_LOGIN | DORMANT | LOCKED,
 	[ACCOUNT_IS_ENTERED] = DISABLED,
 	[ACCOUNT_RECEIVES] = DISABLED,
-	[ACCOUNT_SENDS] = DISABLED | DORMANT,
+	[ACCOUNT_QUEUES] = DISABLED | DORMANT,
+	[ACCOUNT_SENDS] = DISABLED | DORMANT | LOCKED,
 	[ACCOUNT_IS_SHOWN] = DISABLED,
 	[ACCOUNT_LAPSES] = NO_LOGIN,
 };
@@ -177,7 +179,8 @@ bool account_is_able(struct store_txn *txn, const struct directory_user *user,
 		     enum account_ability ability)
 {
 	unsigned states = (user->enabled ? 0u : DISABLED) |
-			  (user->no_login ? NO_LOGIN : 0u);
+			  (user->no_login ? NO_LOGIN : 0u) |
+			  (user->locked ? LOCKED : 0u);
 
 	if ((prevented_by[ability] & DORMANT) && account_is_dormant(txn, user))
 		states |= DORMANT;

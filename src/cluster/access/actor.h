@@ -103,7 +103,8 @@ enum account_ability {
 	ACCOUNT_LOGS_IN,
 	ACCOUNT_IS_ENTERED, /* an administrator may log in for it */
 	ACCOUNT_RECEIVES,   /* mail and invitations */
-	ACCOUNT_SENDS,      /* by its rules, queue and calendar links */
+	ACCOUNT_QUEUES,     /* outgoing mail, which waits unless it SENDS */
+	ACCOUNT_SENDS,      /* from its queue, and by calendar links */
 	ACCOUNT_IS_SHOWN,   /* to other users */
 	ACCOUNT_LAPSES,     /* when its account source no longer has it */
 };

@@ -332,7 +332,8 @@ struct permit permit_for_account(struct store_txn *txn,
 	permit.is_proxy = (permit.powers & POWER_PROXY) &&
 			  !account_is_administrator(txn, user) &&
 			  !(directory_user_find(txn, user, &row) &&
-			    (row.no_login || account_is_dormant(txn, &row)));
+			    (row.no_login || row.locked ||
+			     account_is_dormant(txn, &row)));
 	if (actor->domain.len > 0 && permit.reach == REACH_NONE)
 		permit.is_own = false;
 	return permit;

@@ -181,6 +181,7 @@ struct directory_user {
 	bool enabled;
 	bool no_login; /* gets mail, but cannot log in */
 	bool dormant;  /* since an undelete or a restore; see standing.h too */
+	bool locked;   /* as no_login, and its outgoing mail waits */
 	struct directory_keys keys;
 	uint64_t quota_octets;   /* 0: no limit */
 	uint64_t quota_messages; /* 0: no limit */

@@ -9,6 +9,7 @@
 #include "cluster/directory/directory_command.h"
 
 #include "cluster/directory/accounts/scripts.h"
+#include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/accounts/user_events.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/mailboxes/collection.h"

@@ -120,7 +120,8 @@ enum directory_space {
 	X(EVENTS, 126, 16, FREES, events)                      \
 	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders)          \
 	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit)         \
-	X(USER_ERASE, 1025, 27, FREES, user_erase)
+	X(USER_ERASE, 1025, 27, FREES, user_erase)             \
+	X(SENDING, 1026, 27, KEEPS, sending)
 /* clang-format on */
 
 enum directory_command_kind {
@@ -493,6 +494,7 @@ struct directory_user_add {
 	bool enabled;
 	bool no_login;         /* from FEATURE_NO_LOGIN */
 	bool dormant;          /* from FEATURE_DORMANT */
+	bool locked;           /* from FEATURE_LOCKS */
 	uint32_t group;        /* 0: the one with the least weight */
 	uint64_t quota_octets; /* quota.h */
 	uint64_t quota_messages;
@@ -520,6 +522,7 @@ enum directory_user_field {
 	DIRECTORY_USER_UPGRADE = 1 << 3,
 	DIRECTORY_USER_NO_LOGIN = 1 << 4,
 	DIRECTORY_USER_DORMANT = 1 << 5, /* from FEATURE_DORMANT */
+	DIRECTORY_USER_LOCKED = 1 << 6,  /* from FEATURE_LOCKS */
 };
 
 /* Changes the named fields. NOTFOUND. The key version grows by one. */
@@ -530,6 +533,7 @@ struct directory_user_set {
 	bool enabled;
 	bool no_login; /* from FEATURE_NO_LOGIN */
 	bool dormant;
+	bool locked;
 	uint64_t quota_octets;
 	uint64_t quota_messages;
 };

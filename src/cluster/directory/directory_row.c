@@ -234,21 +234,24 @@ void directory_keys_fields(struct codec *codec, struct directory_keys *keys)
 
 /* With only `enabled`, this is the boolean that older releases store. */
 void directory_user_state_field(struct codec *codec, bool *enabled,
-				bool *no_login, bool *dormant)
+				bool *no_login, bool *dormant, bool *locked)
 {
 	enum {
 		ENABLED = 1,
 		NO_LOGIN = 2,
-		DORMANT = 4
+		DORMANT = 4,
+		LOCKED = 8
 	};
-	uint8_t bits = (uint8_t)((*enabled ? ENABLED : 0) |
-				 (*no_login ? NO_LOGIN : 0) |
-				 (*dormant ? DORMANT : 0));
+	uint8_t bits =
+		(uint8_t)((*enabled ? ENABLED : 0) |
+			  (*no_login ? NO_LOGIN : 0) |
+			  (*dormant ? DORMANT : 0) | (*locked ? LOCKED : 0));
 
-	codec_bits(codec, &bits, ENABLED | NO_LOGIN | DORMANT);
+	codec_bits(codec, &bits, ENABLED | NO_LOGIN | DORMANT | LOCKED);
 	*enabled = (bits & ENABLED) != 0;
 	*no_login = (bits & NO_LOGIN) != 0;
 	*dormant = (bits & DORMANT) != 0;
+	*locked = (bits & LOCKED) != 0;
 }
 
 static void user_fields(struct codec *codec, struct directory_user *user)
@@ -256,7 +259,7 @@ static void user_fields(struct codec *codec, struct directory_user *user)
 	codec_var64(codec, &user->id);
 	codec_var32(codec, &user->group);
 	directory_user_state_field(codec, &user->enabled, &user->no_login,
-				   &user->dormant);
+				   &user->dormant, &user->locked);
 	directory_keys_fields(codec, &user->keys);
 	codec_var64(codec, &user->quota_octets);
 	codec_var64(codec, &user->quota_messages);

@@ -32,7 +32,7 @@ enum directory_table {
 	DIRECTORY_TABLE_ROSTER,       /* kind, domain, local part, user */
 	DIRECTORY_TABLE_BY_USER,      /* kind, user, roster */
 	DIRECTORY_TABLE_DOMAIN,       /* name */
-	DIRECTORY_TABLE_HISTORY,      /* user id */
+	DIRECTORY_TABLE_HISTORY,      /* user id; also sending.c */
 	DIRECTORY_TABLE_SCRIPT,       /* user id, kind, name */
 	DIRECTORY_TABLE_UIDLS,        /* user id, part number */
 	DIRECTORY_TABLE_ANNOTATION,   /* mailbox id, user id, name */
@@ -56,7 +56,7 @@ extern const char *const directory_table_names[DIRECTORY_TABLES];
 /* Layouts that rows and commands share. */
 void directory_keys_fields(struct codec *codec, struct directory_keys *keys);
 void directory_user_state_field(struct codec *codec, bool *enabled,
-				bool *no_login, bool *dormant);
+				bool *no_login, bool *dormant, bool *locked);
 void directory_member_fields(struct codec *codec,
 			     struct directory_member *member);
 void directory_group_fields(struct codec *codec, struct directory_group *group);

@@ -37,6 +37,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/accounts/people_command.c \
 	src/cluster/directory/accounts/people_row.c \
 	src/cluster/directory/accounts/people_row.h \
+	src/cluster/directory/accounts/sending.c \
+	src/cluster/directory/accounts/sending.h \
 	src/cluster/directory/accounts/standing.c \
 	src/cluster/directory/accounts/standing.h \
 	src/cluster/directory/accounts/profile.c \

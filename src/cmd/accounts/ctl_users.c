@@ -11,7 +11,7 @@ static const char identity[] =
 	"{if full_name}full name:   {full_name}\n{end}"
 	"{if former_name}formerly:    {former_name}\n{end}"
 	"state:       {?enabled|enabled|disabled: cannot log in or get mail}"
-	"{?dormant|, dormant}{?no_login|, logins are off}"
+	"{?locked|, locked}{?dormant|, dormant}{?no_login|, logins are off}"
 	"{?admin|, administrator}{?proxy|, proxy}{?migrating|, being "
 	"migrated}\n"
 	"{if disabled_protocols}turned off:  {list:disabled_protocols}\n{end}"

@@ -11,6 +11,7 @@
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/accounts/removal_progress.h"
+#include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/accounts/user_events.h"
@@ -162,6 +163,9 @@ static enum err user_add_look(struct directory_apply *a,
 	if (command->dormant &&
 	    !level_has(a->counters.feature_level, FEATURE_DORMANT))
 		return ERR_INVALID;
+	if (command->locked &&
+	    !level_has(a->counters.feature_level, FEATURE_LOCKS))
+		return ERR_INVALID;
 	if (command->keys.hash.len > 0 && !knows_hashes(a))
 		return ERR_LIMIT; /* as an older release reads it */
 	if (directory_user_find(a->txn, command->name, &user) ||
@@ -191,6 +195,7 @@ static void user_add_write(struct directory_apply *a,
 		.enabled = command->enabled,
 		.no_login = command->no_login,
 		.dormant = command->dormant,
+		.locked = command->locked,
 		.keys = command->keys,
 		.quota_octets = command->quota_octets,
 		.quota_messages = command->quota_messages,
@@ -271,7 +276,7 @@ void directory_user_add_fields(struct codec *codec,
 	user_name_field(shown_as(codec, "name"), &command->name);
 	directory_keys_fields(codec, &command->keys);
 	directory_user_state_field(codec, &command->enabled, &command->no_login,
-				   &command->dormant);
+				   &command->dormant, &command->locked);
 	codec_var32(codec, &command->group);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
@@ -316,6 +321,9 @@ static enum err user_set_look(struct directory_apply *a,
 	if ((command->fields & DIRECTORY_USER_DORMANT) != 0 &&
 	    !level_has(a->counters.feature_level, FEATURE_DORMANT))
 		return ERR_INVALID;
+	if ((command->fields & DIRECTORY_USER_LOCKED) != 0 &&
+	    !level_has(a->counters.feature_level, FEATURE_LOCKS))
+		return ERR_INVALID;
 	if (command->keys.hash.len > 0 && !knows_hashes(a))
 		return ERR_LIMIT;
 	if (!directory_take_user(a, command->name, user_r))
@@ -336,10 +344,11 @@ void directory_user_set_fields(struct codec *codec,
 	codec_bits(codec, &command->fields,
 		   DIRECTORY_USER_KEYS | DIRECTORY_USER_ENABLED |
 			   DIRECTORY_USER_QUOTA | DIRECTORY_USER_UPGRADE |
-			   DIRECTORY_USER_NO_LOGIN | DIRECTORY_USER_DORMANT);
+			   DIRECTORY_USER_NO_LOGIN | DIRECTORY_USER_DORMANT |
+			   DIRECTORY_USER_LOCKED);
 	directory_keys_fields(codec, &command->keys);
 	directory_user_state_field(codec, &command->enabled, &command->no_login,
-				   &command->dormant);
+				   &command->dormant, &command->locked);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
 }
@@ -358,6 +367,8 @@ enum err directory_apply_user_set(struct directory_apply *a,
 		user.keys = command->keys;
 		user.keys.version = version;
 		note_hash(a, &user.keys);
+		if ((command->fields & DIRECTORY_USER_UPGRADE) == 0)
+			sending_end_logins(a, user.id);
 	} else if ((command->fields & DIRECTORY_USER_UPGRADE) != 0) {
 		user.keys = command->keys;
 	}
@@ -367,6 +378,13 @@ enum err directory_apply_user_set(struct directory_apply *a,
 		user.no_login = command->no_login;
 	if ((command->fields & DIRECTORY_USER_DORMANT) != 0)
 		user.dormant = command->dormant;
+	if ((command->fields & DIRECTORY_USER_LOCKED) != 0 &&
+	    user.locked != command->locked) {
+		user.locked = command->locked;
+		/* Or a stolen session would work again after the unlock. */
+		sessions_drop(a->txn, user.id, 0);
+		sending_end_logins(a, user.id);
+	}
 	if ((command->fields & DIRECTORY_USER_QUOTA) != 0) {
 		user.quota_octets = command->quota_octets;
 		user.quota_messages = command->quota_messages;

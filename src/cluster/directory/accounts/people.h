@@ -115,6 +115,8 @@ struct directory_logins_note {
 struct directory_history {
 	uint64_t login_s;         /* the last recorded login; 0: none */
 	struct slice former_name; /* before the last rename; may be empty */
+	uint64_t ended_s; /* when the SMTP logins were last ended (sending.h) */
+	struct slice smtp_clients; /* that have logged in since, newest last */
 };
 
 /* All fields are empty for a user without a row. */

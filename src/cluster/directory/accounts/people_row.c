@@ -7,6 +7,7 @@
 #include "cluster/directory/accounts/people_row.h"
 
 #include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/directory_row.h"
 #include "raft/apply/row.h"
 
@@ -297,6 +298,11 @@ static void history_fields(struct codec *codec,
 {
 	codec_var64(codec, &history->login_s);
 	codec_bytes(codec, &history->former_name, NAMES_USER_MAX);
+	if (!codec_has_more(codec, history->ended_s != 0))
+		return;
+	codec_var64(codec, &history->ended_s);
+	codec_bytes(codec, &history->smtp_clients,
+		    SMTP_CLIENTS_MAX * sizeof(struct smtp_client));
 }
 
 void directory_history_get(struct store_txn *txn, uint64_t user_id,
@@ -378,12 +384,13 @@ static void verify_histories(struct store_txn *txn, struct findings *findings)
 	struct directory_history history;
 	struct directory_user user;
 	struct directory_walk walk;
-	uint64_t count = 0;
+	uint64_t count = sending_count_rows(txn);
 
 	directory_user_walk(&walk, txn, SLICE_NONE);
 	while (directory_user_next(&walk, &user)) {
 		directory_history_get(txn, user.id, &history);
-		if (history.login_s > 0 || history.former_name.len > 0)
+		if (history.login_s > 0 || history.former_name.len > 0 ||
+		    history.ended_s > 0)
 			count++;
 	}
 	directory_walk_end(&walk);

@@ -12,6 +12,7 @@
 #include "cluster/directory/accounts/owned_row.h"
 #include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/accounts/password_index.h"
+#include "cluster/directory/accounts/sending.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
 
@@ -49,6 +50,8 @@ static void profile_fields(struct codec *codec, struct profile *profile)
 	codec_var64(codec, &profile->restore_s);
 	codec_var64(codec, &profile->identity);
 	codec_bool(codec, &profile->is_set);
+	if (codec_has_more(codec, profile->send_limit != 0))
+		codec_var32(codec, &profile->send_limit);
 }
 
 bool profile_find(struct store_txn *txn, uint64_t user_id,
@@ -206,6 +209,7 @@ static const char *const action_names[] = {
 	[PROFILE_FACTOR_LOGIN] = "two_factor_login",
 	[PROFILE_FACTOR_RENEW] = "two_factor_renew",
 	[PROFILE_FACTOR_OFF] = "two_factor_off",
+	[PROFILE_SEND_LIMIT] = "send_limit",
 };
 
 void directory_profile_edit_fields(struct codec *codec,
@@ -256,6 +260,9 @@ void directory_profile_edit_fields(struct codec *codec,
 			codec_fail(codec, ERR_INVALID);
 		break;
 	case PROFILE_REVOKE_ALL:
+		break;
+	case PROFILE_SEND_LIMIT:
+		codec_var32(codec, &command->send_limit);
 		break;
 	case PROFILE_FACTOR_LOGIN:
 		credential_fields(codec, &command->credential);
@@ -318,6 +325,11 @@ static enum err set_profile(struct directory_apply *a,
 		if (profile.identity != 0)
 			return ERR_EXISTS;
 		profile.identity = edit->identity;
+	} else if (edit->action == PROFILE_SEND_LIMIT) {
+		if (!level_has(a->counters.feature_level,
+			       FEATURE_SENDING_LIMIT))
+			return ERR_INVALID;
+		profile.send_limit = edit->send_limit;
 	} else if (edit->action == PROFILE_RESTORE_BEGIN) {
 		if (restore_runs(&profile, edit->used_s))
 			return ERR_INUSE;
@@ -414,6 +426,7 @@ static enum err edit_profile(struct directory_apply *a,
 	case PROFILE_RESTORE_BEGIN:
 	case PROFILE_RESTORE_END:
 	case PROFILE_BIND:
+	case PROFILE_SEND_LIMIT:
 		return set_profile(a, edit);
 	case PROFILE_STANDING:
 		return set_standing(a, &user, edit);
@@ -433,6 +446,8 @@ static enum err edit_profile(struct directory_apply *a,
 	case PROFILE_REVOKE:
 		if (!credential_find(a->txn, user.id, edit->id, &row))
 			return ERR_NOTFOUND;
+		if (row.protocols & PROTOCOL_SMTP)
+			sending_end_logins(a, user.id);
 		credential_drop(a->txn, user.id, edit->id);
 		break;
 	case PROFILE_NOTE_USE:
@@ -446,11 +461,13 @@ static enum err edit_profile(struct directory_apply *a,
 		edit->keys.version = user.keys.version + 1;
 		user.keys = edit->keys;
 		directory_user_put(a->txn, a->scratch, &user);
+		sending_end_logins(a, user.id);
 		if (edit->revokes_all)
 			credentials_drop(a->txn, user.id);
 		break;
 	case PROFILE_REVOKE_ALL:
 		credentials_drop(a->txn, user.id);
+		sending_end_logins(a, user.id);
 		break;
 	}
 	return ERR_NONE;

@@ -44,6 +44,7 @@ struct profile {
 	uint64_t restore_s; /* when a restore on the page began; 0: none runs */
 	uint64_t identity;  /* of the owner in an account source; 0: unbound */
 	bool is_set;        /* by PROFILE_SET */
+	uint32_t send_limit; /* 0: the default; or SENDING_UNLIMITED */
 };
 
 /* False: it was never set, and reads as zeroes. */
@@ -112,6 +113,8 @@ enum profile_action {
 	PROFILE_FACTOR_RENEW = 14, /* factor.recovery */
 	PROFILE_FACTOR_OFF = 15,
 
+	PROFILE_SEND_LIMIT = 16, /* send_limit. From FEATURE_SENDING_LIMIT */
+
 	PROFILE_LEGAL_HOLD = 17, /* legal_hold */
 };
 
@@ -135,6 +138,7 @@ struct directory_profile_edit {
 	uint64_t used_s;
 	struct directory_keys keys;
 	bool revokes_all;
+	uint32_t send_limit;
 	struct standing standing;
 	struct legal_hold_edit legal_hold;
 	struct two_factor factor;

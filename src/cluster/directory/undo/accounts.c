@@ -5,6 +5,7 @@
  * long as the deleted INBOX. Annotations stay in place, since they must follow
  * their mailboxes.
  */
+#include "base/feature/feature.h"
 #include "base/mem.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/migration/backend_row.h"
@@ -89,12 +90,16 @@ static void save_rows(struct directory_apply *a,
 bool undo_user_removed(struct directory_apply *a,
 		       const struct directory_user *user, uint64_t inbox)
 {
+	bool is_stopped = level_has(a->counters.feature_level, FEATURE_LOCKS) &&
+			  (user->locked || user->dormant || !user->enabled);
+
 	if (!undo_is_on(a))
 		return false;
 	drop_saved(a, user->id);
 	undo_row_del(a, undo_key(UNDO_NAME, user->id));
 	undo_row_put(a, undo_key(UNDO_REMOVED, user->id),
-		     (struct undo_row){ user->keys.version, 0, user->name });
+		     (struct undo_row){ user->keys.version, is_stopped,
+					user->name });
 	domain_remains_add_name(a, user->name);
 	undo_forgetting_set(a, user->id, user->name, true);
 	if (inbox == 0)

@@ -31,6 +31,12 @@ bool undo_user_find(struct store_txn *txn, uint64_t id,
 /* Was the user removed at FEATURE_UNDO or later, and is still? */
 bool undo_user_is_removed(struct store_txn *txn, uint64_t id);
 
+/* The same, while locked, disabled or dormant; from FEATURE_LOCKS on. */
+bool undo_user_was_stopped(struct store_txn *txn, uint64_t id);
+
+/* Can the removed user still be undeleted? */
+bool undo_user_is_kept(struct store_txn *txn, uint64_t id);
+
 /* May ACLs still have the rights of a removed user whose name is alike? */
 bool undo_forgets_namesake(struct store_txn *txn, struct slice name,
 			   struct slice default_domain);

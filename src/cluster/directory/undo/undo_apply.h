@@ -28,7 +28,7 @@ enum undo_kind {
 	UNDO_ORIGIN = 'O',     /* cluster, user id there -> user id here */
 	UNDO_RIGHTS = 'P',     /* mailbox id, user id -> granted, denied */
 	UNDO_RIGHTS_BY_USER = 'Q', /* user id, mailbox id */
-	UNDO_REMOVED = 'R',        /* user id -> key version, 0, name */
+	UNDO_REMOVED = 'R',        /* user id -> key version, stopped, name */
 	UNDO_SAVED =
 		'S', /* user id, number -> table, key length, key and value */
 	UNDO_UIDLS = 'U',   /* deleted INBOX -> UIDVALIDITY, owner */

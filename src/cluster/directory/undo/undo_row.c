@@ -123,3 +123,18 @@ bool undo_user_is_removed(struct store_txn *txn, uint64_t id)
 
 	return undo_row_find(txn, undo_key(UNDO_REMOVED, id), &row);
 }
+
+bool undo_user_was_stopped(struct store_txn *txn, uint64_t id)
+{
+	struct undo_row row;
+
+	return undo_row_find(txn, undo_key(UNDO_REMOVED, id), &row) &&
+	       row.second != 0;
+}
+
+bool undo_user_is_kept(struct store_txn *txn, uint64_t id)
+{
+	struct undo_row row;
+
+	return undo_row_find(txn, undo_key(UNDO_ACCOUNT, id), &row);
+}

@@ -70,7 +70,8 @@ static void list_login(struct back *back, const char *user,
 	if (json_object_get(record, "hash") ||
 	    (keys && !field_flag(keys, "learned")))
 		back_lose(back, user, "the password that is stored here");
-	if (!field_flag(record, "enabled") || field_flag(record, "no_login"))
+	if (!field_flag(record, "enabled") || field_flag(record, "no_login") ||
+	    field_flag(record, "locked"))
 		back_need(back, "refuse logins of %s", user);
 	if (field_number(record, "quota_bytes") != 0 ||
 	    field_number(record, "quota_messages") != 0)

@@ -181,6 +181,7 @@ static bool changes_logins(const struct directory_profile_edit *edit)
 	if (edit->action == PROFILE_ADD)
 		return !credential_is_session(&edit->credential);
 	return edit->action == PROFILE_PASSWORD ||
+	       edit->action == PROFILE_SEND_LIMIT ||
 	       edit->action == PROFILE_FACTOR_ON ||
 	       edit->action == PROFILE_FACTOR_RESET ||
 	       edit->action == PROFILE_FACTOR_RENEW ||

@@ -158,7 +158,8 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 	if (client->is_local && is_assigned(txn, client))
 		return "the mailbox has moved, connect again";
 	if (!client->actor && !account_is_able(txn, &row, ACCOUNT_LOGS_IN))
-		return "logins to the account were turned off";
+		return row.locked ? "the account was locked"
+				  : "logins to the account were turned off";
 	if (row.keys.version != client->key_version && !client->by_backend)
 		return "the password was changed";
 	if (revoked)

@@ -42,6 +42,9 @@ static enum err check_account(struct login_explanation *e,
 	if (!user->enabled)
 		return note(e, ERR_DISABLED,
 			    "cluster: this account is disabled: ", user->name);
+	if (user->locked)
+		return note(e, ERR_DISABLED,
+			    "cluster: this account is locked: ", user->name);
 	if (user->no_login)
 		return note(
 			e, ERR_DISABLED,

@@ -383,6 +383,7 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 		field_set(item, "backend", account.backend);
 	field_mark(item, "proxy", account.proxy);
 	field_mark(item, "admin", account.admin);
+	field_mark(item, "locked", user->locked);
 	field_mark(item, "dormant", account_is_dormant(txn, user));
 	standings_add_user(item, txn, user->id);
 	return item;

@@ -46,6 +46,7 @@ struct record_step {
 	 */
 	bool only_data;
 	bool has_dormant; /* FEATURE_DORMANT */
+	bool has_locks;   /* FEATURE_LOCKS and FEATURE_SENDING_LIMIT */
 	struct slice default_domain;
 
 	/* The next command */

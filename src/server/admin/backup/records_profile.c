@@ -38,6 +38,7 @@ static void add_two_factor(struct store_txn *txn,
 		return;
 	record = record_add(records, "two_factor", user->name);
 	field_mark(record, "no_login", user->no_login);
+	field_mark(record, "locked", user->locked);
 	set_hex(record, "recovery", factor.recovery);
 }
 
@@ -58,6 +59,9 @@ void records_of_profile(struct store_txn *txn,
 		field_set_text(record, "full_name", profile.full_name);
 		field_set_number(record, "disabled", profile.disabled);
 		field_set_number(record, "identity", profile.identity);
+		if (profile.send_limit != 0)
+			field_set_number(record, "send_limit",
+					 profile.send_limit);
 		add_standing(record, &standing);
 	}
 	credential_walk(&walk, txn, user->id);
@@ -119,6 +123,8 @@ enum err record_plan_profile(struct record_step *step)
 		.full_name = record_text(step, "full_name"),
 		.disable = (uint8_t)field_number(step->record, "disabled"),
 		.identity = field_number(step->record, "identity"),
+		.send_limit =
+			(uint32_t)field_number(step->record, "send_limit"),
 	};
 	struct profile now;
 
@@ -126,6 +132,9 @@ enum err record_plan_profile(struct record_step *step)
 		return ERR_END;
 	if (profile_find(step->txn, edit.owner.id, &now) && now.is_set)
 		return plan_standing(step, edit.owner, now.identity);
+	if (edit.send_limit != 0 && now.send_limit == 0 && step->has_locks &&
+	    !step->only_data)
+		edit.action = PROFILE_SEND_LIMIT;
 	edit.sets_identity = edit.identity != 0;
 	return propose(step, &edit);
 }
@@ -162,6 +171,7 @@ static enum err plan_logins(struct record_step *step, struct slice name)
 	struct directory_user user;
 
 	if (!step->overwrite || field_flag(step->record, "no_login") ||
+	    (!step->has_locks && field_flag(step->record, "locked")) ||
 	    !directory_user_find(step->txn, name, &user) || !user.no_login)
 		return ERR_END;
 	return RECORD_PROPOSE(step, USER_SET, user_set, &set);

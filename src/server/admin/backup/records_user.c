@@ -50,6 +50,7 @@ static void add_account(struct store_txn *txn,
 	directory_account_get(txn, user->name, &account);
 	field_set(record, "enabled", user->enabled);
 	field_mark(record, "no_login", user->no_login);
+	field_mark(record, "locked", user->locked);
 	field_mark(record, "dormant", user->dormant);
 	field_mark(record, "two_factor", two_factor_is_on(txn, user->id));
 	field_set(record, "inbox", has_local_inbox(txn, user->name));
@@ -135,6 +136,10 @@ static enum err plan_user_add(struct record_step *step)
 			step->only_data || field_flag(step->record, "dormant");
 	else
 		add.no_login |= field_flag(step->record, "dormant");
+	if (step->has_locks)
+		add.locked = field_flag(step->record, "locked");
+	else
+		add.no_login |= field_flag(step->record, "locked");
 	if (!keys_were_learned(step) && !step->only_data)
 		add.keys = keys_of(step);
 	step->overwrite = true;

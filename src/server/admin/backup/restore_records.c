@@ -55,6 +55,7 @@ static void go_to(struct admin_call *call, size_t at)
 		.with_credentials = field_flag(call->args, "with_credentials"),
 		.only_data = field_flag(call->args, "only_data"),
 		.has_dormant = node_has(call->node, FEATURE_DORMANT),
+		.has_locks = node_has(call->node, FEATURE_LOCKS),
 	};
 }
 

@@ -144,6 +144,7 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 		rosters_of(txn, ROSTER_DOMAIN, user->name));
 	field_set(report, "password", password_kind(user, &account));
 	field_set(report, "no_login", user->no_login);
+	field_set(report, "locked", user->locked);
 	field_set(report, "dormant", account_is_dormant(txn, user));
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);

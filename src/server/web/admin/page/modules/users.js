@@ -22,9 +22,10 @@ const stateOf = (user) =>
   !user.enabled ? "disabled" : user.no_login ? "no_login" : "active";
 
 const badges = (user) => [
+  user.locked && badge("Locked", "bad"),
   user.dormant && badge("Dormant", "warning"),
-  { active: !user.dormant && badge("Active", "good"), no_login: badge("No login", "warning"),
-    disabled: badge("Disabled", "bad") }[stateOf(user)],
+  { active: !user.dormant && !user.locked && badge("Active", "good"),
+    no_login: badge("No login", "warning"), disabled: badge("Disabled", "bad") }[stateOf(user)],
   user.admin && badge("Administrator", "info"),
   user.proxy && badge("Proxy", "info"),
   user.backend && badge(`On ${user.backend}`),
