@@ -264,7 +264,8 @@ static bool check_sends(struct filtering *f)
 		more.octets += send->mail.text.len;
 		if (send->mail.kind == OUTBOX_REDIRECT)
 			more.octets += f->command->message.size;
-		if (!outbox_has_room(f->apply, outcome->owner.id, &more))
+		if (!outbox_has_room(f->apply, outcome->owner.id,
+				     send->mail.kind, &more))
 			return stop(f, MAILGROUP_OUTCOME_SEND_FAILED, ERR_LIMIT,
 				    i);
 	}

@@ -1,8 +1,10 @@
 /*
  * The outgoing queue (mailgroup_outbox.h). The rows of the table OUTBOX:
  *
+ *   'B', first id  the entries of a submission that are left
  *   'D', due, id   the order of sending
  *   'E', id        an entry
+ *   'F', user      as 'U', of the entries that are counted apart
  *   'N', 0         the last id, as a count of messages
  *   'Q', 'S'       see schedule/duty.c
  *   'T', 0         messages and bytes in all
@@ -12,11 +14,12 @@
 
 #include <inttypes.h>
 
+#include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "raft/apply/findings.h"
+#include "raft/apply/slots.h"
 
 #define OWNER_NAME_MAX 512
-#define FLUSH_MAX 200 /* entries of one FLUSH or STALL */
 
 const char *outbox_kind_name(enum outbox_kind kind)
 {
@@ -26,6 +29,12 @@ const char *outbox_kind_name(enum outbox_kind kind)
 	};
 
 	return names[kind];
+}
+
+bool outbox_is_automatic(enum outbox_kind kind)
+{
+	return kind == OUTBOX_REDIRECT || kind == OUTBOX_VACATION ||
+	       kind == OUTBOX_NOTICE || kind == OUTBOX_NOTIFY;
 }
 
 /* ---- layouts ---- */
@@ -77,6 +86,20 @@ static void entry_fields(struct codec *codec, struct outbox_entry *entry)
 	codec_var32(codec, &entry->version);
 	codec_bool(codec, &entry->taken);
 	codec_bytes(codec, &entry->error, OUTBOX_ERROR_MAX);
+	if (!codec_has_more(codec, entry->wait_end_ms || entry->first_id ||
+					   entry->returns ||
+					   entry->counted_apart))
+		return;
+	codec_var64(codec, &entry->wait_end_ms);
+	codec_var64(codec, &entry->first_id);
+	codec_bool(codec, &entry->returns);
+	codec_bool(codec, &entry->counted_apart);
+}
+
+static bool is_batch(enum outbox_action action)
+{
+	return action == OUTBOX_WAIT || action == OUTBOX_DROP ||
+	       action == OUTBOX_WAKE;
 }
 
 void mailgroup_outbox_fields(struct codec *codec,
@@ -86,11 +109,12 @@ void mailgroup_outbox_fields(struct codec *codec,
 		[OUTBOX_TAKE] = "take",     [OUTBOX_DEFER] = "defer",
 		[OUTBOX_REMOVE] = "remove", [OUTBOX_FLUSH] = "flush",
 		[OUTBOX_FAIL] = "fail",     [OUTBOX_CANCEL] = "cancel",
-		[OUTBOX_STALL] = "stall",
+		[OUTBOX_STALL] = "stall",   [OUTBOX_WAIT] = "wait",
+		[OUTBOX_DROP] = "drop",     [OUTBOX_WAKE] = "wake",
 	};
 
 	command->action =
-		codec_enum(codec, command->action, OUTBOX_TAKE, OUTBOX_STALL);
+		codec_enum(codec, command->action, OUTBOX_TAKE, OUTBOX_WAKE);
 	codec_show_word(codec, "action", actions, command->action);
 	codec_var64(shown_as(codec, "entry"), &command->id);
 	codec_var32(codec, &command->version);
@@ -98,6 +122,11 @@ void mailgroup_outbox_fields(struct codec *codec,
 	codec_bytes(codec, &command->error, OUTBOX_ERROR_MAX);
 	if (command->action == OUTBOX_FAIL)
 		codec_bytes(codec, &command->bounce, OUTBOX_TEXT_MAX);
+	if (!is_batch(command->action))
+		return;
+	codec_var64(codec, &command->last_id);
+	codec_var64(shown_as(codec, "user"), &command->user);
+	codec_bool(codec, &command->automatic);
 }
 
 struct store_key outbox_key(uint8_t letter, uint64_t number)
@@ -217,12 +246,23 @@ static uint64_t count_add(struct mailgroup_apply *a, uint8_t letter,
 	return count.messages;
 }
 
+static bool has_locks(const struct mailgroup_apply *a)
+{
+	return level_has(slots_feature_level(a->txn), FEATURE_LOCKS);
+}
+
+/* A submission's body counts once for its owner, while any entry is left. */
 static void count_entry(struct mailgroup_apply *a,
 			const struct outbox_entry *entry, int64_t sign)
 {
-	(void)count_add(a, 'T', 0, sign, sign * (int64_t)entry->size);
-	(void)count_add(a, 'U', entry->owner.id, sign,
-			sign * (int64_t)entry->size);
+	int64_t bytes = sign * (int64_t)entry->size;
+
+	(void)count_add(a, 'T', 0, sign, bytes);
+	if (entry->first_id != 0 &&
+	    count_add(a, 'B', entry->first_id, sign, 0) != (sign > 0 ? 1 : 0))
+		bytes = 0;
+	(void)count_add(a, entry->counted_apart ? 'F' : 'U', entry->owner.id,
+			sign, bytes);
 }
 
 /* The entry's slices may be borrowed from its row, so that is written first. */
@@ -241,9 +281,11 @@ static void entry_put(struct mailgroup_apply *a, struct outbox_entry *entry,
 }
 
 bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,
-		     const struct mailgroup_usage *more)
+		     enum outbox_kind kind, const struct mailgroup_usage *more)
 {
-	struct mailgroup_usage used = count_get(a->txn, 'U', user);
+	bool is_apart = has_locks(a) && outbox_is_automatic(kind);
+	struct mailgroup_usage used =
+		count_get(a->txn, is_apart ? 'F' : 'U', user);
 	struct mailgroup_box box;
 
 	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
@@ -297,8 +339,12 @@ uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 		.size = entry->mail.text.len,
 		.has_copy = entry->has_copy,
 		.queued_ms = a->command->proposed_at_ms,
+		.counted_apart =
+			has_locks(a) && outbox_is_automatic(entry->mail.kind),
 	};
 
+	if (has_locks(a) && added.mail.kind == OUTBOX_SUBMISSION)
+		added.first_id = entry->first_id ? entry->first_id : added.id;
 	if (added.mail.kind == OUTBOX_REDIRECT ||
 	    added.mail.kind == OUTBOX_INVITATION ||
 	    added.mail.kind == OUTBOX_SUBMISSION) {
@@ -350,7 +396,7 @@ static bool flush(struct mailgroup_apply *a)
 
 	store_cursor_init(&cursor, a->txn, MAILGROUP_TABLE_OUTBOX);
 	for (bool on = store_cursor_seek(&cursor, store_key_slice(&from));
-	     on && count < FLUSH_MAX && entry_at(&cursor, 'D', &entry);
+	     on && count < OUTBOX_BATCH_MAX && entry_at(&cursor, 'D', &entry);
 	     on = store_cursor_next(&cursor)) {
 		if (entry.taken)
 			continue;
@@ -358,22 +404,87 @@ static bool flush(struct mailgroup_apply *a)
 		count++;
 	}
 	store_cursor_fini(&cursor);
-	return count == FLUSH_MAX;
+	return count == OUTBOX_BATCH_MAX;
 }
 
 static void stall(struct mailgroup_apply *a, struct slice error)
 {
-	struct outbox_entry entry = { .id = 0 };
+	struct store_key from = outbox_key('D', 0);
+	uint64_t ids[OUTBOX_BATCH_MAX];
+	struct outbox_entry entry;
+	struct store_cursor cursor;
+	size_t count = 0;
 
-	for (unsigned i = 0;
-	     i < FLUSH_MAX && outbox_next(a->txn, entry.id, &entry); i++) {
-		if (entry.taken || entry.due_ms > a->command->proposed_at_ms)
+	store_cursor_init(&cursor, a->txn, MAILGROUP_TABLE_OUTBOX);
+	for (bool on = store_cursor_seek(&cursor, store_key_slice(&from));
+	     on && count < ARRAY_LEN(ids) && entry_at(&cursor, 'D', &entry) &&
+	     entry.due_ms <= a->command->proposed_at_ms;
+	     on = store_cursor_next(&cursor))
+		ids[count++] = entry.id;
+	store_cursor_fini(&cursor);
+	for (size_t i = 0; i < count; i++) {
+		if (!outbox_find(a->txn, ids[i], &entry) || entry.taken)
 			continue;
 		entry.version++;
 		entry.attempts++;
 		entry.error = error;
 		entry_put(a, &entry, entry.due_ms);
 	}
+}
+
+static bool is_in_batch(const struct mailgroup_outbox *command,
+			const struct outbox_entry *entry)
+{
+	if (command->user != 0 && entry->owner.id != command->user)
+		return false;
+	if (command->action == OUTBOX_WAIT)
+		return outbox_may_wait(entry) &&
+		       outbox_is_automatic(entry->mail.kind) ==
+			       command->automatic;
+	return command->action == OUTBOX_WAKE ||
+	       !(entry->mail.of_site || entry->returns);
+}
+
+static void change_in_batch(struct mailgroup_apply *a,
+			    const struct mailgroup_outbox *command,
+			    struct outbox_entry *entry)
+{
+	uint64_t due_ms = 0;
+
+	if (command->action == OUTBOX_WAIT) {
+		due_ms = a->command->proposed_at_ms + command->delay_ms;
+		entry->wait_end_ms = due_ms;
+		entry->error = command->error;
+	} else if (command->action == OUTBOX_DROP) {
+		if (!outbox_is_only_copy(entry)) {
+			remove_entry(a, entry);
+			return;
+		}
+		entry->version++; /* an attempt under way cannot take it */
+		entry->returns = true;
+	}
+	entry_put(a, entry, due_ms);
+}
+
+/* True: an entry stays as it is taken. */
+static bool change_batch(struct mailgroup_apply *a,
+			 const struct mailgroup_outbox *command)
+{
+	struct outbox_entry entry = { .id = command->id - 1 };
+	bool has_taken = false;
+
+	for (unsigned i = 0;
+	     i < OUTBOX_BATCH_MAX && outbox_next(a->txn, entry.id, &entry) &&
+	     entry.id <= command->last_id;
+	     i++) {
+		if (!is_in_batch(command, &entry))
+			continue;
+		if (entry.taken)
+			has_taken = true;
+		else
+			change_in_batch(a, command, &entry);
+	}
+	return has_taken;
 }
 
 static enum err change_entry(struct mailgroup_apply *a,
@@ -413,7 +524,11 @@ enum err mailgroup_apply_outbox(struct mailgroup_apply *a,
 	struct mailgroup_more_result result = { 0 };
 	enum err err = ERR_NONE;
 
-	if (command->action == OUTBOX_FLUSH)
+	if (is_batch(command->action) && !has_locks(a))
+		return ERR_INVALID;
+	if (is_batch(command->action))
+		result.more = change_batch(a, command);
+	else if (command->action == OUTBOX_FLUSH)
 		result.more = flush(a);
 	else if (command->action == OUTBOX_STALL)
 		stall(a, command->error);

@@ -24,7 +24,12 @@ struct mailgroup_apply;
 #define OUTBOX_ADDRESS_MAX 1024     /* bytes */
 #define OUTBOX_ERROR_MAX 400        /* bytes */
 
-/* What one user may have in the queue. A single message always fits. */
+#define OUTBOX_BATCH_MAX 200 /* entries that one command looks at */
+
+/*
+ * What one user may have in the queue, and from FEATURE_LOCKS on as much again
+ * of automatic mail. A single message always fits.
+ */
 #define OUTBOX_USER_MESSAGES_MAX 1000
 #define OUTBOX_USER_BYTES_MAX (1024ull * 1024 * 1024)
 
@@ -43,6 +48,9 @@ enum outbox_kind {
 
 /* Its name in logs and lists, such as "redirect". */
 const char *outbox_kind_name(enum outbox_kind kind);
+
+/* Incoming mail causes it, so strangers decide how much there is. */
+bool outbox_is_automatic(enum outbox_kind kind);
 
 /* Addresses have no <> and no control characters. */
 struct outbox_mail {
@@ -73,8 +81,27 @@ struct outbox_entry {
 	uint32_t attempts;  /* that have failed */
 	uint32_t version;   /* rises with each TAKE and attempt */
 	bool taken;         /* the relay may have it already */
-	struct slice error; /* of the last attempt */
+	struct slice error; /* of the last attempt, or why it waits */
+
+	/* From FEATURE_LOCKS on */
+	uint64_t wait_end_ms; /* of the last WAIT; 0: there was none */
+	uint64_t first_id;    /* of the entries of a submission; else 0 */
+	bool returns;         /* DROP has left it to be stored in INBOX */
+	bool counted_apart;   /* in its owner's share of automatic mail */
 };
+
+/* Do its owner's lock and sending limit apply to it? */
+static inline bool outbox_may_wait(const struct outbox_entry *entry)
+{
+	return entry->owner.id != 0 && !entry->mail.of_site &&
+	       entry->mail.kind != OUTBOX_BOUNCE && !entry->returns;
+}
+
+/* Is it a received message that is stored nowhere else? */
+static inline bool outbox_is_only_copy(const struct outbox_entry *entry)
+{
+	return entry->mail.kind == OUTBOX_REDIRECT && !entry->has_copy;
+}
 
 /* ---- reading; slices are borrowed from the transaction ---- */
 
@@ -115,6 +142,18 @@ enum outbox_action {
 	 * due, which stay so and keep their order.
 	 */
 	OUTBOX_STALL = 7,
+
+	/*
+	 * From FEATURE_LOCKS on. Each looks at OUTBOX_BATCH_MAX entries from
+	 * `id` to `last_id`, and changes those of `user`, or with 0 all. The
+	 * result's `more` says that one of them stays as it is taken.
+	 */
+	/* Postpones the automatic entries, or the others, if they may wait. */
+	OUTBOX_WAIT = 8,
+	/* Deletes them, but for the site's. Marks an only copy `returns`. */
+	OUTBOX_DROP = 9,
+	/* Makes them due. */
+	OUTBOX_WAKE = 10,
 };
 
 /*
@@ -125,9 +164,12 @@ struct mailgroup_outbox {
 	enum outbox_action action;
 	uint64_t id;
 	uint32_t version;
-	uint32_t delay_ms;   /* TAKE, DEFER: until it is due again */
-	struct slice error;  /* DEFER, STALL */
+	uint32_t delay_ms;   /* TAKE, DEFER, WAIT: until it is due again */
+	struct slice error;  /* DEFER, STALL, WAIT */
 	struct slice bounce; /* FAIL */
+	uint64_t last_id;    /* WAIT, DROP, WAKE */
+	uint64_t user;       /* likewise */
+	bool automatic;      /* WAIT */
 };
 
 /* ---- for the mail group's own files ---- */
@@ -143,11 +185,11 @@ uint32_t outbox_body_add(struct mailgroup_apply *a,
 			 const struct mailgroup_message *message);
 void outbox_body_remove(struct mailgroup_apply *a, uint32_t uid);
 
-/* Whether `user` may add this much. */
+/* Whether `user` may add this much of a kind. */
 bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,
-		     const struct mailgroup_usage *more);
+		     enum outbox_kind kind, const struct mailgroup_usage *more);
 
-/* Of `entry`, only mail, owner and has_copy are read. Returns the id. */
+/* Reads only mail, owner, has_copy and first_id. Returns the id. */
 uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 		    const struct mailgroup_message *message);
 

@@ -55,8 +55,12 @@ static void submit(struct emails_writer *w, struct mailgroup_submit *command)
 	struct store_key key;
 
 	for (size_t i = 0; i < command->count; i++) {
+		uint64_t id;
+
 		entry.mail.recipient = command->recipients[i];
-		(void)outbox_add(a, &entry, &message);
+		id = outbox_add(a, &entry, &message);
+		if (i == 0)
+			entry.first_id = id;
 	}
 	forget_oldest(w);
 	result.number = w->header.states[EMAILS_OF_SUBMISSION] + 1;
@@ -91,7 +95,7 @@ enum err mailgroup_apply_submit(struct mailgroup_apply *a,
 		return err;
 	/* The entries share one body, so it counts once here. */
 	if (!outbox_has_room(
-		    a, command->owner.id,
+		    a, command->owner.id, OUTBOX_SUBMISSION,
 		    &(struct mailgroup_usage){ command->size, command->count }))
 		return ERR_OVERQUOTA;
 	submit(&w, command);

@@ -141,7 +141,7 @@ static enum err check_progress(struct mailgroup_apply *a,
 		return ERR_INVALID;
 	*state_r = duty.states.data[progress->at];
 	if (*state_r == DUTY_PENDING &&
-	    !outbox_has_room(a, duty.id.user, &mail))
+	    !outbox_has_room(a, duty.id.user, OUTBOX_INVITATION, &mail))
 		return ERR_BUSY;
 	return ERR_NONE;
 }

@@ -8,4 +8,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/accounts/recipient/recipient.c \
 	src/server/accounts/recipient/recipient.h \
 	src/server/accounts/recipient/restore_guard.c \
-	src/server/accounts/recipient/restore_guard.h
+	src/server/accounts/recipient/restore_guard.h \
+	src/server/accounts/recipient/sending_limit.c \
+	src/server/accounts/recipient/sending_limit.h

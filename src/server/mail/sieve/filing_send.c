@@ -287,12 +287,21 @@ static bool is_of_site(const struct filing *filing, struct store_txn *txn,
 	       !script_find(txn, run->user_id, action->script, &namesake);
 }
 
-static bool may_send(const struct filing *filing, struct store_txn *txn)
+static bool is_able(const struct filing *filing, struct store_txn *txn,
+		    enum account_ability ability)
 {
 	struct directory_user user;
 
 	return !directory_user_find(txn, filing->run.user, &user) ||
-	       account_is_able(txn, &user, ACCOUNT_SENDS);
+	       account_is_able(txn, &user, ability);
+}
+
+static bool stores_message(const struct sieve_result *result)
+{
+	for (size_t i = 0; i < result->action_count; i++)
+		if (result->actions[i].kind == SIEVE_STORE)
+			return true;
+	return false;
 }
 
 static bool prepare(struct filing *filing, struct store_txn *txn, size_t action,
@@ -324,7 +333,7 @@ bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 		is_of_site(filing, txn, &filing->run.result.actions[action]);
 
 	*send_r = (struct mailgroup_send){ .seconds = 0 };
-	if (!of_site && !may_send(filing, txn)) {
+	if (!of_site && !is_able(filing, txn, ACCOUNT_QUEUES)) {
 		filing_fail(filing, action,
 			    "cannot send mail: " SENDER_NOT_ABLE);
 		return false;
@@ -332,5 +341,10 @@ bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 	if (!prepare(filing, txn, action, send_r))
 		return false;
 	send_r->mail.of_site = of_site;
+	/* The redirect will wait, and must not keep the message from INBOX. */
+	if (!of_site && send_r->mail.kind == OUTBOX_REDIRECT &&
+	    !stores_message(&filing->run.result) &&
+	    !is_able(filing, txn, ACCOUNT_SENDS))
+		filing->falls_back = true;
 	return true;
 }

@@ -5,7 +5,8 @@
  * again. A redirect may then be sent twice. A reply is not: see may_repeat.
  *
  * An attempt takes its entry before the message can go anywhere. That fails if
- * the entry was deleted, and a taken entry cannot be deleted.
+ * the entry was deleted, and a taken entry cannot be deleted. Just before, it
+ * judges the owner again and counts the recipient (docs/design/sending.md).
  */
 #include "server/mail/sieve/sender.h"
 
@@ -20,6 +21,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "node/flow/job.h"
+#include "server/accounts/recipient/sending_limit.h"
 #include "server/core/conn/server.h"
 #include "server/core/outbound/lmtp_dial.h"
 #include "server/core/settings/majority.h"
@@ -41,6 +43,17 @@
 #define ENTRY_FIRST_MS (60 * 1000) /* it has deferred one message */
 #define ENTRY_LAST_MS (60 * 60 * 1000)
 
+#define WAIT_MS (60 * 1000) /* until an owner who must wait is judged again */
+
+/* What the state of its owner means for an entry. */
+enum verdict {
+	MAY_GO,
+	MUST_WAIT,
+	IS_REFUSED,
+	IS_ORPHANED,     /* the user whose rule has made it is removed */
+	IS_MISADDRESSED, /* a bounce's address may be another person's by now */
+};
+
 struct attempt {
 	struct sender *sender; /* NULL: not in use */
 	struct node_group *group;
@@ -49,9 +62,12 @@ struct attempt {
 	struct sha256 body;
 	struct relay_send *send;
 	enum relay_result relayed; /* its last result */
-	bool ending;  /* TAKE or the final dot is under way, or past */
-	bool taking;  /* TAKE is under way */
-	bool outdone; /* the entry is not this attempt's to change */
+	bool ending;   /* TAKE or the final dot is under way, or past */
+	bool checking; /* RECHECK or COUNT is under way */
+	bool taking;   /* TAKE is under way */
+	bool outdone;  /* the entry is not this attempt's to change */
+	enum verdict verdict;
+	struct sending_count count;
 	enum sender_count result;
 	const char *reason;
 	bool has_room; /* refused mail may stay in the queue */
@@ -85,11 +101,18 @@ static bool may_give_up(const struct node *node)
 	return majority_agrees_now(node, node->settings, CONFIG_RELAYS);
 }
 
+/* The time for which it had to wait is no part of an entry's age. */
+static uint64_t age_begins_ms(const struct outbox_entry *entry)
+{
+	return entry->wait_end_ms > entry->queued_ms ? entry->wait_end_ms
+						     : entry->queued_ms;
+}
+
 static bool is_expired(const struct sender *sender,
 		       const struct outbox_entry *entry)
 {
 	return node_expiry_time_ms(sender->job.node) >=
-		       entry->queued_ms +
+		       age_begins_ms(entry) +
 			       sender->job.node->settings->smtp.lifetime_ms &&
 	       may_give_up(sender->job.node);
 }
@@ -109,7 +132,7 @@ static bool is_ready(const struct sender *sender,
 		     const struct outbox_entry *entry)
 {
 	return !sender->job.is_stopped && is_due(sender, entry) &&
-	       (entry->taken || is_expired(sender, entry) ||
+	       (entry->taken || entry->returns || is_expired(sender, entry) ||
 		job_now_ms(&sender->job) >= sender->relay_next_ms);
 }
 
@@ -131,7 +154,10 @@ static bool has_cancel(const struct node *node)
 
 enum {
 	REFRESH,
+	REFRESH_OWNERS,
 	SEND,
+	RECHECK,
+	COUNT,
 	TAKE,
 	FINAL_DOT,
 	JUDGE,
@@ -176,10 +202,14 @@ static struct flow_next propose(struct attempt *attempt,
 		.version = attempt->entry.version,
 		.delay_ms = (uint32_t)delay_ms,
 		.bounce = buf_slice(&attempt->bounce),
+		.last_id = UINT64_MAX,
+		.user = attempt->entry.owner.id,
+		.automatic = outbox_is_automatic(attempt->entry.mail.kind),
 	};
 	enum err err;
 
-	if (action == OUTBOX_DEFER || action == OUTBOX_STALL)
+	if (action == OUTBOX_DEFER || action == OUTBOX_STALL ||
+	    action == OUTBOX_WAIT)
 		command.error = slice_first(slice_str(attempt->reason),
 					    OUTBOX_ERROR_MAX);
 	err = mailgroup_outbox_encode(&command, flow_command(&attempt->flow));
@@ -237,7 +267,13 @@ static struct flow_next refresh(struct flow *flow)
 {
 	struct attempt *attempt = flow->owner;
 
-	return flow_read_index(flow, attempt->group->number, SEND);
+	return flow_read_index(flow, attempt->group->number, REFRESH_OWNERS);
+}
+
+/* Without a majority of the directory, the relay is not even called. */
+static struct flow_next refresh_owners(struct flow *flow)
+{
+	return flow_read_index(flow, 0, SEND);
 }
 
 static enum err read_entry(struct flow *flow, struct store_txn *txn)
@@ -311,31 +347,101 @@ static enum err check_relay(struct flow *flow, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-/*
- * ERR_STALE: the address of a user's bounce may be another person's by now.
- * ERR_DENIED: the account has stopped sending since the entry was queued.
- * ERR_DISABLED: the user whose rule has made the entry is removed.
- */
-static enum err check_owner(struct flow *flow, struct store_txn *txn)
+static enum verdict because(struct attempt *attempt, enum verdict verdict,
+			    const char *reason)
 {
-	const struct outbox_entry *entry =
-		&((struct attempt *)flow->owner)->entry;
+	attempt->reason = reason;
+	return verdict;
+}
+
+static enum verdict judge_count(struct attempt *attempt, struct store_txn *txn,
+				struct slice name)
+{
+	bool is_automatic = outbox_is_automatic(attempt->entry.mail.kind);
+
+	if (!outbox_may_wait(&attempt->entry) ||
+	    !sending_check(attempt->flow.node, txn,
+			   arena_slice(&attempt->arena, name),
+			   is_automatic ? SENDING_AUTOMATIC : SENDING_OWN,
+			   &attempt->count))
+		return MAY_GO;
+	return because(attempt, MUST_WAIT,
+		       arena_printf(&attempt->arena,
+				    "the user has reached the sending limit of "
+				    "%" PRIu32 " recipients an hour",
+				    attempt->count.limit));
+}
+
+/* A leaver's last mail goes out, but a removal releases nothing. */
+static enum verdict judge_removed(struct attempt *attempt,
+				  struct store_txn *txn)
+{
+	const struct outbox_entry *entry = &attempt->entry;
+	const char *reason = "its user was removed";
+
+	if (outbox_is_automatic(entry->mail.kind))
+		return because(attempt, IS_ORPHANED, reason);
+	if (entry->wait_end_ms == 0 &&
+	    !undo_user_was_stopped(txn, entry->owner.id))
+		return judge_count(attempt, txn, entry->owner.name);
+	return because(attempt,
+		       undo_user_is_kept(txn, entry->owner.id) ? MUST_WAIT
+							       : IS_REFUSED,
+		       reason);
+}
+
+static enum verdict judge_owner(struct attempt *attempt, struct store_txn *txn)
+{
+	const struct outbox_entry *entry = &attempt->entry;
 	struct directory_user user;
 	bool has_name = directory_user_find(txn, entry->owner.name, &user) &&
 			user.id == entry->owner.id;
 
 	if (entry->owner.id == 0 || entry->mail.of_site)
-		return ERR_NONE;
+		return MAY_GO;
 	if (entry->mail.kind == OUTBOX_BOUNCE)
-		return has_name ? ERR_NONE : ERR_STALE;
-	if (entry->mail.kind != OUTBOX_SUBMISSION &&
-	    entry->mail.kind != OUTBOX_INVITATION &&
-	    undo_user_is_removed(txn, entry->owner.id))
-		return ERR_DISABLED;
+		return has_name ? MAY_GO
+				: because(attempt, IS_MISADDRESSED,
+					  "its user was renamed or removed");
+	if (undo_user_is_removed(txn, entry->owner.id))
+		return judge_removed(attempt, txn);
+	if (entry->returns)
+		return because(
+			attempt, IS_REFUSED,
+			"an administrator has removed it from the queue");
 	if (!has_name && !undo_user_find(txn, entry->owner.id, &user))
-		return ERR_NONE;
-	return account_is_able(txn, &user, ACCOUNT_SENDS) ? ERR_NONE
-							  : ERR_DENIED;
+		return judge_count(attempt, txn, entry->owner.name);
+	if (!account_is_able(txn, &user, ACCOUNT_QUEUES))
+		return because(attempt, IS_REFUSED, SENDER_NOT_ABLE);
+	if (!account_is_able(txn, &user, ACCOUNT_SENDS))
+		return because(attempt, MUST_WAIT, "the user is locked");
+	return judge_count(attempt, txn, user.name);
+}
+
+static enum err check_owner(struct flow *flow, struct store_txn *txn)
+{
+	struct attempt *attempt = flow->owner;
+
+	attempt->verdict = judge_owner(attempt, txn);
+	return ERR_NONE;
+}
+
+/* The entry is not sent now. */
+static struct flow_next follow_verdict(struct attempt *attempt)
+{
+	MUST(attempt->verdict != MAY_GO);
+	if (attempt->verdict == MUST_WAIT)
+		return propose(attempt, OUTBOX_WAIT,
+			       TUNED(outgoing_wait_ms, WAIT_MS), CHANGED);
+	if (attempt->verdict == IS_MISADDRESSED) {
+		attempt->result = SENDER_REFUSED;
+		return take_entry(attempt, RETURN);
+	}
+	/* The only copy of a message waits for an undelete. */
+	if (attempt->verdict == IS_ORPHANED &&
+	    outbox_is_only_copy(&attempt->entry))
+		return flow_go(&attempt->flow, DEFER);
+	return settle_as(attempt, SENDER_REFUSED);
 }
 
 static struct flow_next send_entry(struct flow *flow)
@@ -351,29 +457,17 @@ static struct flow_next send_entry(struct flow *flow)
 			       ? propose(attempt, OUTBOX_DEFER, 0, CHANGED)
 			       : settle_as(attempt, SENDER_UNKNOWN);
 	}
-	if (is_expired(attempt->sender, &attempt->entry)) {
+	err = flow_read(flow, 0, check_owner);
+	if (err)
+		return flow_end(flow, err);
+	if (attempt->verdict != MUST_WAIT &&
+	    is_expired(attempt->sender, &attempt->entry)) {
 		attempt->reason = "it was not sent within smtp.queue_lifetime";
 		return settle_as(attempt, SENDER_EXPIRED);
 	}
-	err = flow_read(flow, 0, check_owner);
-	if (err == ERR_STALE) {
-		attempt->reason = "its user was renamed or removed";
-		attempt->result = SENDER_REFUSED;
-		return take_entry(attempt, RETURN);
-	}
-	if (err == ERR_DISABLED) {
-		attempt->reason = "its user was removed";
-		/* The only copy of a message waits for an undelete. */
-		return attempt->entry.uid != 0 && !attempt->entry.has_copy
-			       ? flow_go(flow, DEFER)
-			       : settle_as(attempt, SENDER_REFUSED);
-	}
-	if (err == ERR_DENIED) {
-		attempt->reason = SENDER_NOT_ABLE;
-		return settle_as(attempt, SENDER_REFUSED);
-	}
-	if (!err)
-		err = flow_read(flow, 0, check_relay);
+	if (attempt->verdict != MAY_GO)
+		return follow_verdict(attempt);
+	err = flow_read(flow, 0, check_relay);
 	if (err)
 		return flow_end(flow, err);
 	if (attempt->reason) {
@@ -383,15 +477,39 @@ static struct flow_next send_entry(struct flow *flow)
 	attempt->send = relay_send_start(&(struct relay_order){
 		flow->node, attempt->group->number, &attempt->entry,
 		attempt->body, on_relay, attempt, false });
-	return flow_wait(TAKE);
+	return flow_wait(RECHECK);
+}
+
+/* The dialogue with the relay may have taken minutes. */
+static struct flow_next recheck(struct flow *flow)
+{
+	struct attempt *attempt = flow->owner;
+
+	if (attempt->relayed != RELAY_ENDING)
+		return flow_go(flow, JUDGE);
+	attempt->checking = true;
+	return flow_read_directory(flow, check_owner, COUNT);
+}
+
+/* After a failure the message is not ended; the next attempt sees why. */
+static struct flow_next count_recipient(struct flow *flow)
+{
+	struct attempt *attempt = flow->owner;
+
+	if (flow->err || attempt->verdict != MAY_GO)
+		return flow_check(flow, flow->err ? flow->err : ERR_DENIED,
+				  TAKE);
+	return sending_count_await(flow, &attempt->count, TAKE);
 }
 
 static struct flow_next take(struct flow *flow)
 {
 	struct attempt *attempt = flow->owner;
 
-	if (attempt->relayed != RELAY_ENDING)
-		return flow_go(flow, JUDGE);
+	attempt->checking = false;
+	if (flow->err || attempt->sender->job.is_stopped)
+		return flow_check(flow, flow->err ? flow->err : ERR_UNAVAILABLE,
+				  FINAL_DOT);
 	CRASH_POINT("outgoing_before_dot");
 	attempt->ending = true;
 	flow->node->server->hiding++;
@@ -525,8 +643,8 @@ static struct flow_next defer(struct flow *flow)
 	uint64_t delay_ms = TUNED(outgoing_retry_ms, ENTRY_FIRST_MS);
 	uint64_t now_ms = node_time_ms(flow->node);
 
-	if (now_ms > attempt->entry.queued_ms + delay_ms)
-		delay_ms = now_ms - attempt->entry.queued_ms;
+	if (now_ms > age_begins_ms(&attempt->entry) + delay_ms)
+		delay_ms = now_ms - age_begins_ms(&attempt->entry);
 	attempt->result = SENDER_DEFERRED;
 	log_result(attempt, false);
 	return propose(attempt, OUTBOX_DEFER,
@@ -543,10 +661,15 @@ static struct flow_next changed(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[REFRESH] = { "refresh the queue", refresh, THEN(SEND) },
+	[REFRESH] = { "refresh the queue", refresh, THEN(REFRESH_OWNERS) },
+	[REFRESH_OWNERS] = { "refresh the directory", refresh_owners,
+			     THEN(SEND) },
 	[SEND] = { "send the message", send_entry,
-		   THEN(TAKE, SETTLE, RETURN, DEFER, CHANGED), WAITS_LONG },
-	[TAKE] = { "take the entry", take, THEN(FINAL_DOT, JUDGE) },
+		   THEN(RECHECK, SETTLE, RETURN, DEFER, CHANGED), WAITS_LONG },
+	[RECHECK] = { "judge the owner again", recheck, THEN(COUNT, JUDGE) },
+	[COUNT] = { "count the recipient", count_recipient, THEN(TAKE),
+		    TAKES_ERRORS },
+	[TAKE] = { "take the entry", take, THEN(FINAL_DOT), TAKES_ERRORS },
 	[FINAL_DOT] = { "end the message", final_dot, THEN(JUDGE), TAKES_ERRORS,
 			WAITS_LONG },
 	[JUDGE] = { "read the reply", judge, THEN(SETTLE, DEFER, CHANGED) },
@@ -645,7 +768,7 @@ static void cancel_attempts(struct sender *sender, bool all)
 	for (size_t i = 0; i < SENDER_ATTEMPTS_MAX; i++) {
 		struct attempt *attempt = &sender->attempts[i];
 
-		if (attempt->send && !attempt->taking &&
+		if (attempt->send && !attempt->checking && !attempt->taking &&
 		    (all || !attempt->ending))
 			relay_send_cancel(attempt->send,
 					  "the node is stopping");
