@@ -6,11 +6,27 @@
 #include "base/attr.h"
 #include "base/text/printable.h"
 
+enum text {
+	RECIPIENT,
+	SENDER,
+	LOGIN,
+	CLIENT,
+	CONTEXT,
+	STATE,
+	TEXTS
+};
+
+static const char *const text_names[TEXTS] = {
+	[RECIPIENT] = "recipient",    [SENDER] = "sender",
+	[LOGIN] = "sasl_username",    [CLIENT] = "client_address",
+	[CONTEXT] = "policy_context", [STATE] = "protocol_state",
+};
+
 struct policy_session {
 	struct mta_session head;
 	size_t request_len;
 	struct buf line; /* at most one byte more than POLICY_LINE_MAX */
-	struct buf recipient;
+	struct buf texts[TEXTS];
 	struct policy_request request;
 };
 
@@ -25,7 +41,8 @@ static void reply(struct policy_session *session, uint64_t now_ms)
 
 	buf_printf(&session->head.out, "action=%s\n\n",
 		   refusal ? refusal : "DUNNO");
-	buf_clear(&session->recipient);
+	for (size_t i = 0; i < TEXTS; i++)
+		buf_clear(&session->texts[i]);
 	session->request = (struct policy_request){ .size = 0 };
 	session->request_len = 0;
 	mta_session_touch(&session->head, now_ms);
@@ -34,25 +51,39 @@ static void reply(struct policy_session *session, uint64_t now_ms)
 /* After DATA, Postfix names the recipient only if there is just one. */
 static void run_request(struct policy_session *session, uint64_t now_ms)
 {
-	struct slice recipient = buf_slice(&session->recipient);
+	struct policy_request *request = &session->request;
+	const struct buf *texts = session->texts;
 
-	if (recipient.len == 0 || printable_span(recipient) < recipient.len) {
+	request->recipient = buf_slice(&texts[RECIPIENT]);
+	request->sender = buf_slice(&texts[SENDER]);
+	request->login = buf_slice(&texts[LOGIN]);
+	request->client = buf_slice(&texts[CLIENT]);
+	request->context = buf_slice(&texts[CONTEXT]);
+	request->is_rcpt =
+		slice_eq(buf_slice(&texts[STATE]), SLICE_LIT("RCPT"));
+	if (request->refusal ||
+	    (request->recipient.len == 0 && request->login.len == 0))
 		reply(session, now_ms);
-		return;
-	}
-	session->request.recipient = recipient;
-	mta_session_ask(&session->head, &session->request);
+	else
+		mta_session_ask(&session->head, request);
 }
 
 static void take_attribute(struct policy_session *session, struct slice value)
 {
 	struct slice name = slice_cut(&value, '=');
+	bool is_valid = session->line.len <= POLICY_LINE_MAX &&
+			printable_span(value) == value.len;
 
-	if (slice_eq(name, SLICE_LIT("recipient"))) {
-		buf_set(&session->recipient, value);
-	} else if (slice_eq(name, SLICE_LIT("size")) &&
-		   !slice_to_u64(value, INT64_MAX, &session->request.size)) {
+	if (slice_eq(name, SLICE_LIT("size")) &&
+	    !(is_valid &&
+	      slice_to_u64(value, INT64_MAX, &session->request.size)))
 		session->request.size = 0;
+	for (size_t i = 0; i < TEXTS; i++) {
+		if (!slice_eq(name, slice_str(text_names[i])))
+			continue;
+		buf_set(&session->texts[i], is_valid ? value : SLICE_NONE);
+		if (i == LOGIN && !is_valid)
+			session->request.refusal = POLICY_UNJUDGED;
 	}
 }
 
@@ -65,7 +96,7 @@ static void end_line(struct policy_session *session, uint64_t now_ms)
 		run_request(session, now_ms);
 	else if (!slice_has(line, '='))
 		mta_session_refuse(&session->head, "not the policy protocol");
-	else if (session->line.len <= POLICY_LINE_MAX)
+	else
 		take_attribute(session, line);
 	buf_clear(&session->line);
 }
@@ -92,7 +123,8 @@ static void fini(struct mta_session *head)
 {
 	struct policy_session *session = session_of(head);
 
-	buf_fini(&session->recipient);
+	for (size_t i = 0; i < TEXTS; i++)
+		buf_fini(&session->texts[i]);
 	buf_fini(&session->line);
 }
 

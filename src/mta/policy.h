@@ -15,10 +15,22 @@
 #define POLICY_LINE_MAX 1024      /* bytes; a longer attribute is ignored */
 #define POLICY_REQUEST_MAX 262144 /* bytes; then the connection is closed */
 
-/* What the session asks its driver. It stays valid until it is answered. */
+/* A login that cannot be judged must not pass for none. */
+#define POLICY_UNJUDGED "451 4.3.0 The login cannot be checked, try again later"
+
+/*
+ * What the session asks its driver. It stays valid until it is answered. It has
+ * a recipient or a login. A text that is too long or has a control character is
+ * left empty.
+ */
 struct policy_request {
-	struct slice recipient; /* not empty, and without control characters */
-	uint64_t size;          /* 0: unknown */
+	struct slice recipient;
+	struct slice sender;
+	struct slice login;   /* sasl_username */
+	struct slice client;  /* client_address */
+	struct slice context; /* policy_context */
+	bool is_rcpt;         /* protocol_state */
+	uint64_t size;        /* 0: unknown */
 
 	const char *refusal; /* the answer: one line, or NULL for DUNNO */
 };

@@ -13,7 +13,10 @@ static void ask(void *owner, void *arg)
 	struct policy_request *request = arg;
 	struct slice recipient = request->recipient;
 
-	MUST(recipient.len > 0 && recipient.len < POLICY_LINE_MAX);
+	MUST(recipient.len > 0 || request->login.len > 0);
+	MUST(recipient.len < POLICY_LINE_MAX);
+	MUST(request->login.len < POLICY_LINE_MAX);
+	MUST(slice_find(request->login, 0) == request->login.len);
 	MUST(slice_find(recipient, '\r') == recipient.len);
 	MUST(request->size <= INT64_MAX && !request->refusal);
 	if ((recipient.len + request->size) % 2 == 0)

@@ -3,12 +3,15 @@
  */
 #include <unistd.h>
 
+#include "cluster/directory/directory_command.h"
 #include "mta/dovecot_auth.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "server/core/conn/proxies.h"
 #include "server/accounts/login/login.h"
 #include "server/accounts/login/login_route.h"
 #include "server/protocols/mta/mta_service.h"
+#include "server/protocols/mta/smtp_login.h"
 
 struct auth_link {
 	struct mta_link mta;
@@ -19,6 +22,9 @@ struct auth_link {
 	struct server_link smtp;
 	struct login login;
 	struct dovecot_auth_request *request;
+	struct flow flow; /* admits the client of a valid login */
+	struct directory_sending admission;
+	struct buf user;
 };
 
 static void describe_client(struct auth_link *link,
@@ -43,14 +49,69 @@ static void keys_found(void *owner, enum err err, const struct auth_keys *keys)
 	dialog_answer(&link->mta.dialog, link->request);
 }
 
+/* ERR_END: the policy service accepts this client as it is. */
+static enum err read_fence(struct flow *flow, struct store_txn *txn)
+{
+	const struct auth_link *link = flow->owner;
+
+	return sending_is_fenced(txn, link->admission.id,
+				 link->admission.client,
+				 node_time_ms(flow->node) / 1000)
+		       ? ERR_NONE
+		       : ERR_END;
+}
+
+/* If this replica is behind, the client is only told to log in again. */
+static struct flow_next admit(struct flow *flow)
+{
+	const struct auth_link *link = flow->owner;
+	enum err err = flow_read(flow, 0, read_fence);
+
+	if (err)
+		return flow_end(flow, err == ERR_END ? ERR_NONE : err);
+	err = directory_sending_encode(&link->admission, flow_command(flow));
+	return flow_propose(flow, 0, DIRECTORY_SENDING, err, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	{ "admit the client", admit, THEN_END },
+};
+
+static const struct flow_table table = FLOW_TABLE("an SMTP login", steps);
+
+static void admitted(struct flow *flow)
+{
+	struct auth_link *link = flow->owner;
+	struct buf user = link->user; /* the answer may free the link */
+
+	link->user = (struct buf){ 0 };
+	link->request->err = flow->err ? ERR_UNAVAILABLE : ERR_NONE;
+	link->request->user = buf_slice(&user);
+	dialog_answer(&link->mta.dialog, link->request);
+	buf_fini(&user);
+}
+
 static void checked(void *owner, enum err err, const struct login_user *user)
 {
 	struct auth_link *link = owner;
 
-	link->request->err = err;
-	if (user)
-		link->request->user = user->name;
-	dialog_answer(&link->mta.dialog, link->request);
+	if (err || !user) {
+		link->request->err = err;
+		dialog_answer(&link->mta.dialog, link->request);
+		return;
+	}
+	buf_set(&link->user, user->name);
+	link->admission = (struct directory_sending){
+		.action = SENDING_LOGIN,
+		.name = buf_slice(&link->user),
+		.id = user->id,
+		.key_version = user->by_backend ? 0 : user->key_version,
+		.client = smtp_login_client(
+			slice_str(link->request->client.address)),
+	};
+	flow_init(&link->flow, link->smtp.loop->node, link->smtp.loop->io,
+		  link);
+	flow_start(&link->flow, &table, admitted);
 }
 
 static void ask(void *owner, void *arg)

@@ -8,4 +8,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/mta/mta_service.c \
 	src/server/protocols/mta/mta_service.h \
 	src/server/protocols/mta/policy_link.c \
+	src/server/protocols/mta/smtp_login.c \
+	src/server/protocols/mta/smtp_login.h \
 	src/server/protocols/mta/socketmap_link.c

@@ -1,8 +1,9 @@
 /*
  * listen.policy: answers the requests of mta/policy.h.
  *
- * A message is refused only if it is certain not to fit. After any failure the
- * answer is DUNNO: Postfix queues the message, and LMTP checks the quota.
+ * A login is judged first, and is refused if that fails. Beyond that, a message
+ * is refused only if it is certain not to fit. After any failure the answer is
+ * DUNNO: Postfix queues the message, and LMTP checks the quota.
  */
 #include "base/mem.h"
 #include "cluster/access/domains.h"
@@ -14,6 +15,7 @@
 #include "server/mail/mailbox/mail_find.h"
 #include "server/protocols/mta/maps.h"
 #include "server/protocols/mta/mta_service.h"
+#include "server/protocols/mta/smtp_login.h"
 #include "server/mail/query/query_usage.h"
 #include "server/accounts/recipient/recipient.h"
 #include "server/core/settings/majority.h"
@@ -29,6 +31,7 @@ struct check {
 	struct policy_request *request;
 	struct flow flow;
 	struct arena arena;
+	struct sending_count count;
 	bool is_hosted;     /* false: the domain has only guests (guest.h) */
 	struct slice users; /* borrowed during READ_USAGE */
 	struct mailgroup_target target;
@@ -38,11 +41,39 @@ struct check {
 };
 
 enum {
+	JUDGE_LOGIN,
+	COUNT,
 	CHECK_DOMAIN,
 	FIND_USERS,
 	READ_USAGE,
 	COMPARE
 };
+
+static enum err find_login(struct flow *flow, struct store_txn *txn)
+{
+	struct check *check = flow->owner;
+
+	return smtp_login_judge(flow->node, txn, check->request, &check->arena,
+				&check->count);
+}
+
+static struct flow_next judge_login(struct flow *flow)
+{
+	const struct check *check = flow->owner;
+
+	if (check->request->login.len == 0)
+		return flow_go(flow, CHECK_DOMAIN);
+	return flow_read_directory(flow, find_login, COUNT);
+}
+
+static struct flow_next count_recipient(struct flow *flow)
+{
+	struct check *check = flow->owner;
+
+	if (flow->err)
+		return flow_check(flow, flow->err, CHECK_DOMAIN);
+	return sending_count_await(flow, &check->count, CHECK_DOMAIN);
+}
 
 /* Postfix also asks about outgoing mail, where "jane" is another person. */
 static enum err find_domain(struct flow *flow, struct store_txn *txn)
@@ -61,6 +92,13 @@ static enum err find_domain(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next check_domain(struct flow *flow)
 {
+	struct check *check = flow->owner;
+
+	if (flow->err)
+		check->request->refusal = smtp_login_refusal(
+			flow->err, &check->count, &check->arena);
+	if (flow->err || check->request->recipient.len == 0)
+		return flow_end(flow, flow->err);
 	return flow_read_directory(flow, find_domain, FIND_USERS);
 }
 
@@ -186,7 +224,12 @@ static struct flow_next compare(struct flow *flow)
 }
 
 static const struct flow_step steps[] = {
-	[CHECK_DOMAIN] = { "check the domain", check_domain, THEN(FIND_USERS) },
+	[JUDGE_LOGIN] = { "judge the login", judge_login,
+			  THEN(COUNT, CHECK_DOMAIN) },
+	[COUNT] = { "count the recipient", count_recipient, THEN(CHECK_DOMAIN),
+		    TAKES_ERRORS },
+	[CHECK_DOMAIN] = { "check the domain", check_domain, THEN(FIND_USERS),
+			   TAKES_ERRORS },
 	[FIND_USERS] = { "find the users", find_users, THEN(READ_USAGE) },
 	[READ_USAGE] = { "read the usage", read_usage, THEN(COMPARE) },
 	[COMPARE] = { "compare it with the quota", compare, THEN_END },
@@ -213,6 +256,8 @@ static void log_answer(const struct check *check)
 	client_event(&check->dialog->head.client, "policy", &event);
 	log_event_str(&event, "result",
 		      check->request->refusal ? "refused" : "unchecked");
+	if (check->request->login.len > 0)
+		log_event_text(&event, "user", check->request->login);
 	log_event_text(&event, "to", check->request->recipient);
 	log_event_number(&event, "size", check->request->size);
 	log_event_str(&event, "reason", err_text(check->flow.err));
@@ -225,7 +270,8 @@ static void answer(struct flow *flow)
 
 	if (check->bounce && flow->err == ERR_OVERQUOTA)
 		check->request->refusal = refusal_of(flow->node);
-	if (flow->err && flow->err != ERR_NOTFOUND)
+	/* The sending limit is logged once, when it is reached. */
+	if (flow->err && flow->err != ERR_NOTFOUND && flow->err != ERR_LIMIT)
 		log_answer(check);
 	dialog_answer(check->dialog, check->request);
 	usage_sum_fini(&check->usage);
