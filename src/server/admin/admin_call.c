@@ -177,6 +177,8 @@ struct flow_next admin_refuse_command(struct flow *flow)
 		if (name.len > 0)
 			buf_printf(text, " \"%.*s\"", SLICE_FMT(name));
 	}
+	if (!reason && err == ERR_HELD)
+		reason = ADMIN_ON_HOLD;
 	buf_printf(text, ": %s", reason ? reason : err_text(err));
 	if (err_outcome(err) == OUTCOME_UNKNOWN)
 		buf_add_str(text, "; whether it was done is unknown");

@@ -28,6 +28,9 @@
 
 #define ADMIN_INPUT_LINE_MAX 65536 /* bytes, for admin_await_line */
 
+/* In place of the text of ERR_HELD, which must not tell a user of the hold. */
+#define ADMIN_ON_HOLD "the user is on hold; see `murderctl help user hold`"
+
 struct admin_call;
 struct admin_hunt;
 struct admin_preview;
