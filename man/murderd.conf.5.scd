@@ -105,7 +105,7 @@ These settings are local, and may differ between nodes:
 - *tls.certificate*, *tls.key*, *tls.certificates*, *tls.client_ca*,
   *tls.acme.agree_to_terms*, *tls.acme.email* and *tls.acme.ca*
 - *data*, *admin_socket*, *admin_page*, *user*, *confine*, *hostname*, *cluster_address*, *log_level*,
-  *log_mail_changes*, *local_settings*, *election_timeout*, *mail_groups*,
+  *log_mail_changes*, *log_history*, *local_settings*, *election_timeout*, *mail_groups*,
   *migrate.old_server*,
   *idle_timeout*, *idle_notify*, *jmap.url* and *autoconfig.servers*
 - *store.map_size*, *store.wal_segment*, *store.wal_keep*, *store.inline_max*,
@@ -223,6 +223,11 @@ and until a further restart.
 	Log each expunge and move of a client. Those of *murderctl* and of expiry are
 	always logged. If it is off, kept messages do not name the client that has
 	expunged them either. Default: true.
+
+*log_history*
+	How long this node keeps deliveries, logins and changes for *murderctl log
+	search*, whatever *log_level* is. "0s" keeps nothing, and deletes what was
+	kept. See HISTORY in *murderd*(8). Default: "30d".
 
 # LISTENERS
 

@@ -65,6 +65,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/text/json_split.c src/base/text/json_split.h \
 	src/base/text/letter_case.c src/base/text/letter_case.h \
 	src/base/text/literal.c src/base/text/literal.h \
+	src/base/text/log_fields.c src/base/text/log_fields.h \
 	src/base/text/percent.c src/base/text/percent.h \
 	src/base/text/printable.c src/base/text/printable.h \
 	src/base/text/table.c src/base/text/table.h \

@@ -9,9 +9,17 @@
 #include <unistr.h>
 
 #include "base/text/ascii.h"
+#include "base/threads/mutex.h"
 
 #define CUT_MARK "..."
 #define ESCAPE_LEN 4 /* "\xNN" */
+
+/* tidy: allow globals: the process has one log */
+static struct {
+	pthread_mutex_t lock;
+	log_event_taker *_Atomic take;
+	void *arg;
+} tap = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 static void add(struct log_event *event, struct slice text)
 {
@@ -116,5 +124,27 @@ void log_event_begin(struct log_event *event, const char *name)
 
 void log_event_write(const struct log_event *event, enum log_level level)
 {
+	log_event_tap(event);
 	log_write(level, "%s", event->text);
+}
+
+void log_event_tap(const struct log_event *event)
+{
+	mutex_lock(&tap.lock);
+	if (tap.take)
+		tap.take(tap.arg, slice_of(event->text, event->len));
+	mutex_unlock(&tap.lock);
+}
+
+void log_event_set_tap(log_event_taker *take, void *arg)
+{
+	mutex_lock(&tap.lock);
+	tap.take = take;
+	tap.arg = arg;
+	mutex_unlock(&tap.lock);
+}
+
+bool log_event_has_tap(void)
+{
+	return tap.take != NULL;
 }

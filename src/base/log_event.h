@@ -39,7 +39,18 @@ void log_event_text(struct log_event *event, const char *key,
 void log_event_str(struct log_event *event, const char *key, const char *value);
 void log_event_number(struct log_event *event, const char *key, uint64_t value);
 
-/* Writes the line to the log. */
+/* Gives the line to the tap, whatever its level, and writes it to the log. */
 void log_event_write(const struct log_event *event, enum log_level level);
+
+/* Only gives it to the tap. */
+void log_event_tap(const struct log_event *event);
+
+/*
+ * A tap is called from any thread, one at a time. It must not wait or log an
+ * event. NULL removes it, and then no call is under way any more.
+ */
+typedef void log_event_taker(void *arg, struct slice line);
+void log_event_set_tap(log_event_taker *take, void *arg);
+bool log_event_has_tap(void);
 
 #endif

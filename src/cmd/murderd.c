@@ -252,6 +252,7 @@ static int serve(const struct options *options, const struct settings *settings)
 			  why.len ? buf_cstr(&why) : err_text(err));
 	} else {
 		oom_mark(settings->data);
+		node_tap_events(node);
 		reloader_set_source(node->server->reloader, config_reload_read,
 				    config_reload_peek, &reload);
 		io_disk_wait_for_descriptors();
@@ -264,6 +265,7 @@ static int serve(const struct options *options, const struct settings *settings)
 		    node_feature_level(node) > own_feature_level())
 			err = ERR_VERSION;
 		displaced = node->displaced && !node->identity.removed;
+		node_tap_events(NULL);
 		node_fini(node);
 		oom_unmark(settings->data);
 	}

@@ -20,6 +20,7 @@ include $(srcdir)/src/server/core/json/local.mk
 include $(srcdir)/src/server/core/outbound/local.mk
 include $(srcdir)/src/server/core/conn/local.mk
 include $(srcdir)/src/server/core/settings/local.mk
+include $(srcdir)/src/server/logbook/local.mk
 include $(srcdir)/src/server/mail/query/local.mk
 include $(srcdir)/src/server/mail/quota/local.mk
 include $(srcdir)/src/server/accounts/recipient/local.mk

@@ -22,6 +22,12 @@ must_use enum err node_check_original(const struct settings *settings,
 must_use enum err node_start(struct node *node, const struct settings *settings,
 			     struct io_loop *main_loop, struct buf *why);
 
+/*
+ * Gives this node the events of the process's log, for its history and traces.
+ * Call it after node_start, and with NULL before node_fini.
+ */
+void node_tap_events(struct node *node);
+
 /* After the main loop has ended. */
 void node_fini(struct node *node);
 

@@ -9,6 +9,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/daemon/bootstrap/seeker.c \
 	src/server/daemon/daemon.h \
 	src/server/daemon/daemon_impl.h \
+	src/server/daemon/event_tap.c \
 	src/server/daemon/http_services.c \
 	src/server/daemon/http_services.h \
 	src/server/daemon/hooks.c \

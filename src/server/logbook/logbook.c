@@ -1,0 +1,412 @@
+/*
+ * Keeps lines of the log (logbook.h).
+ *
+ *   any thread: a buffer -> the history's thread: ids of accounts -> files
+ */
+#include "server/logbook/logbook_impl.h"
+
+#include "base/compare.h"
+#include "base/threads/mutex.h"
+#include "base/time_units.h"
+#include "cluster/access/kept_address.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node_read.h"
+#include "node/settings/user_names.h"
+
+#define GATHER_MS 250
+#define RETRY_MS 10000 /* after the disk has failed */
+
+static void note_loss(struct logbook_loss *loss, struct logbook_loss more)
+{
+	if (!more.reason)
+		return;
+	if (!loss->reason)
+		*loss = more;
+	loss->since_ms = min_u64(loss->since_ms, more.since_ms);
+	loss->until_ms = max_u64(loss->until_ms, more.until_ms);
+}
+
+/* ---- taking a line ---- */
+
+static enum logbook_verdict count_repeat(struct logbook *logbook,
+					 struct slice text, uint64_t now_ms)
+{
+	static const char *const keys[] = { "user", "recipient", "to" };
+	struct slice name = SLICE_NONE;
+	struct log_fields fields;
+
+	if (!log_fields_read(text, &fields))
+		return REPEAT_IS_DROPPED;
+	for (size_t i = 0; i < ARRAY_LEN(keys) && name.len == 0; i++)
+		name = log_fields_get(&fields, keys[i]);
+	return logbook_repeats_count(&logbook->repeats, &fields, name, now_ms);
+}
+
+static void buffer_line(struct logbook *logbook, struct slice text,
+			bool is_access, uint64_t now_ms)
+{
+	enum logbook_verdict verdict =
+		is_access ? count_repeat(logbook, text, now_ms)
+			  : REPEAT_IS_KEPT;
+
+	if (verdict == REPEAT_IS_DROPPED)
+		return;
+	if (logbook->waiting.len >= LOGBOOK_BUFFER_MAX ||
+	    (is_access && logbook->access_bytes >= LOGBOOK_BUFFER_MAX / 2)) {
+		note_loss(&logbook->overflow,
+			  (struct logbook_loss){ "overload", now_ms, now_ms });
+		return;
+	}
+	pack_u64(&logbook->waiting, now_ms);
+	pack_u8(&logbook->waiting, verdict == REPEAT_IS_LAST);
+	pack_bytes(&logbook->waiting, text);
+	logbook->access_bytes += is_access ? text.len : 0;
+}
+
+void logbook_take(struct node *node, struct slice line)
+{
+	struct slice rest = slice_from(line, strlen("event="));
+	enum logbook_class class = logbook_class_of(slice_cut(&rest, ' '));
+	struct logbook *logbook = class == LOGBOOK_NOT_KEPT
+					  ? NULL
+					  : job_state(node, &logbook_job);
+	uint64_t now_ms;
+
+	if (!logbook || node->settings->log_history_ms == 0)
+		return;
+	now_ms = node_time_ms(node);
+	mutex_lock(&logbook->lock);
+	buffer_line(logbook, line, class == LOGBOOK_ACCESS, now_ms);
+	mutex_unlock(&logbook->lock);
+	job_wake(&logbook->job);
+}
+
+/* ---- making records ---- */
+
+struct batch {
+	struct logbook *logbook;
+	const struct settings *settings;
+	struct store_txn *txn; /* NULL: the directory cannot be read */
+	struct logbook_line line;
+	struct log_event edited;
+	struct buf ids;
+	struct buf records;
+};
+
+/* The user may have been renamed since the line was written. */
+static uint64_t find_id(const struct batch *batch, struct slice name,
+			bool *is_privileged)
+{
+	struct directory_user user;
+	struct roster_entry kept;
+
+	if (!batch->txn || name.len > NAMES_USER_MAX)
+		return 0;
+	if (!user_names_resolve(batch->settings, batch->txn, name, &user) &&
+	    !(kept_address_find(batch->txn, name,
+				user_names_default_domain(batch->settings),
+				&kept) &&
+	      directory_user_find(batch->txn, kept.user, &user)))
+		return 0;
+	*is_privileged |= account_is_privileged(batch->txn, user.name);
+	return user.id;
+}
+
+static void find_accounts(struct batch *batch, struct logbook_record *record)
+{
+	const struct logbook_line *line = &batch->line;
+	bool subject_is_privileged = false;
+	bool actor_is_privileged = false;
+
+	if (line->subject == SUBJECT_ACCOUNT)
+		record->subject_id =
+			find_id(batch, line->name, &subject_is_privileged);
+	if (line->is_rename && record->subject_id == 0)
+		record->subject_id =
+			find_id(batch, log_fields_get(&line->fields, "to"),
+				&subject_is_privileged);
+	buf_clear(&batch->ids);
+	for (size_t i = 0; i < line->fields.count; i++) {
+		bool is_privileged = false;
+		uint64_t id = record->subject_id;
+		struct slice name;
+
+		if (line->roles[i] != FIELD_IS_ACCOUNT)
+			continue;
+		name = logbook_line_account(line, i);
+		if (line->subject != SUBJECT_ACCOUNT ||
+		    !slice_eq(name, line->name))
+			id = find_id(batch, name, &is_privileged);
+		pack_var(&batch->ids, id);
+		actor_is_privileged |=
+			is_privileged && logbook_line_is_actor(line, i);
+	}
+	record->ids = buf_slice(&batch->ids);
+	if (subject_is_privileged)
+		record->flags |= RECORD_SUBJECT_IS_PRIVILEGED;
+	if (actor_is_privileged)
+		record->flags |= RECORD_ACTOR_IS_PRIVILEGED;
+}
+
+/*
+ * No erasure could find what a search was for, and the line of an erasure is
+ * written after it.
+ */
+static void censor_command(struct batch *batch, struct slice *text)
+{
+	struct log_fields fields;
+	bool erases;
+
+	if (!log_fields_read(*text, &fields))
+		return;
+	erases = slice_eq(log_fields_get(&fields, "command"),
+			  SLICE_LIT("user.erase"));
+	for (size_t i = 0; i < fields.count; i++) {
+		struct log_field *field = &fields.at[i];
+
+		if (slice_has_word(SLICE_LIT("query message-id"), field->key))
+			field->key = SLICE_NONE;
+		else if (erases && slice_eq(field->key, SLICE_LIT("name")))
+			field->value = SLICE_LIT(LOGBOOK_ERASED);
+	}
+	log_fields_write(&fields, &batch->edited);
+	*text = slice_of(batch->edited.text, batch->edited.len);
+}
+
+/* Anyone can try any name, so those without an account count by address. */
+static enum logbook_verdict count_stranger(struct batch *batch,
+					   const struct logbook_record *record)
+{
+	const struct logbook_line *line = &batch->line;
+
+	if (line->class != LOGBOOK_ACCESS || record->subject_id != 0 ||
+	    line->subject != SUBJECT_ACCOUNT || !batch->txn ||
+	    line->roles[line->subject_field] != FIELD_IS_ACCOUNT ||
+	    slice_eq(line->event, SLICE_LIT("login")))
+		return REPEAT_IS_KEPT;
+	return logbook_repeats_count(&batch->logbook->strangers, &line->fields,
+				     SLICE_NONE, record->time_ms);
+}
+
+static void add_record(struct batch *batch, struct logbook_record record,
+		       bool is_last)
+{
+	uint8_t separator = (uint8_t)batch->settings->detail_separator;
+	struct log_event *edited = &batch->edited;
+	enum logbook_verdict verdict;
+
+	if (slice_has_prefix(record.text, SLICE_LIT("event=admin ")))
+		censor_command(batch, &record.text);
+	if (!logbook_line_read(&batch->line, record.text, separator))
+		return;
+	find_accounts(batch, &record);
+	verdict = count_stranger(batch, &record);
+	if (verdict == REPEAT_IS_DROPPED)
+		return;
+	if (is_last || verdict == REPEAT_IS_LAST) {
+		log_fields_write(&batch->line.fields, edited);
+		log_event_str(edited, "more", "yes");
+		record.text = slice_of(edited->text, edited->len);
+	}
+	logbook_record_add(&record, &batch->line, separator, &batch->records);
+}
+
+/* Returns their times, in case they cannot be written. */
+static struct logbook_loss add_records(struct batch *batch, struct slice lines)
+{
+	const struct node *node = batch->logbook->job.node;
+	struct unpack in = unpack_of(lines);
+	struct logbook_loss times = { 0 };
+
+	if (lines.len > 0 && !node_read_begin(node, 0, &batch->txn))
+		batch->txn = NULL;
+	while (in.rest.len > 0) {
+		struct logbook_record record = { .time_ms = unpack_u64(&in) };
+		bool is_last = unpack_u8(&in) != 0;
+
+		record.text = unpack_bytes(&in, LOG_EVENT_MAX);
+		MUST(unpack_ok(&in));
+		note_loss(&times, (struct logbook_loss){ "disk", record.time_ms,
+							 record.time_ms });
+		add_record(batch, record, is_last);
+	}
+	if (batch->txn)
+		store_end(&batch->txn);
+	return times;
+}
+
+/* ---- writing ---- */
+
+static uint64_t before_ms(uint64_t time_ms, uint64_t age_ms)
+{
+	return time_ms > age_ms ? time_ms - age_ms : 0;
+}
+
+/* Mail comes first: the history gives way before the disk counts as full. */
+static enum err write_records(struct batch *batch, struct slice *records)
+{
+	const struct node *node = batch->logbook->job.node;
+	const struct settings *settings = batch->settings;
+	struct logbook_files *files = batch->logbook->files;
+	const struct logbook_bounds bounds = {
+		.seal_before_ms =
+			before_ms(node_time_ms(node),
+				  min_u64(DAY_MS, settings->log_history_ms)),
+		.drop_before_ms = before_ms(node_expiry_time_ms(node),
+					    settings->log_history_ms),
+		.bytes_max = LOGBOOK_BYTES_MAX,
+		.free_min = 2 * settings->space_min,
+	};
+	uint64_t space;
+	enum err err = logbook_files_trim(files, &bounds, &space);
+
+	if (err || records->len == 0)
+		return err;
+	if (space < settings->space_min + settings->space_min / 2)
+		return ERR_FULL;
+	return logbook_files_append(files, records);
+}
+
+static enum err write_lines(struct batch *batch, struct slice lines)
+{
+	struct logbook *logbook = batch->logbook;
+	struct logbook_loss *loss = &logbook->loss;
+	struct logbook_loss times;
+	struct slice records;
+	enum err err = ERR_UNAVAILABLE;
+
+	if (loss->reason)
+		logbook_record_add_gap(loss->since_ms, loss->until_ms,
+				       loss->reason, &batch->records);
+	times = add_records(batch, lines);
+	records = buf_slice(&batch->records);
+	if (clock_mono_ms(io_clock()) >= logbook->retry_ms) {
+		err = write_records(batch, &records);
+		/* The directory may have been deleted. */
+		if (err == ERR_NOTFOUND)
+			err = write_records(batch, &records);
+		if (err == ERR_IO)
+			logbook->retry_ms =
+				clock_mono_ms(io_clock()) + RETRY_MS;
+	}
+	if (err)
+		note_loss(loss, times);
+	else
+		loss->reason = NULL;
+	return err;
+}
+
+enum err logbook_flush(struct logbook *logbook)
+{
+	struct batch batch = { .logbook = logbook,
+			       .settings = logbook->job.node->settings };
+	enum err err = ERR_NONE;
+	struct buf lines;
+
+	mutex_lock(&logbook->lock);
+	lines = logbook->waiting;
+	logbook->waiting = (struct buf){ 0 };
+	logbook->access_bytes = 0;
+	note_loss(&logbook->loss, logbook->overflow);
+	logbook->overflow.reason = NULL;
+	mutex_unlock(&logbook->lock);
+	if (batch.settings->log_history_ms > 0)
+		err = write_lines(&batch, buf_slice(&lines));
+	else if (!logbook->is_dropped)
+		err = logbook_files_drop(logbook->files);
+	logbook->is_dropped = !err && batch.settings->log_history_ms == 0;
+	logbook_line_fini(&batch.line);
+	buf_fini(&batch.ids);
+	buf_fini(&batch.records);
+	buf_fini(&lines);
+	return err;
+}
+
+/* ---- the job ---- */
+
+static enum err flush_work(struct flow *flow)
+{
+	return logbook_flush(flow->owner);
+}
+
+static struct flow_next flush(struct flow *flow)
+{
+	const struct logbook *logbook = flow->owner;
+
+	return flow_on(flow, io_pool_executor(logbook->thread), flush_work,
+		       FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	{ "write the history", flush, WAITS_LONG },
+};
+
+static const struct flow_table table = FLOW_TABLE("the history", steps);
+
+static uint64_t mono_ms(struct clock *clock unused_arg)
+{
+	return clock_mono_ms(io_clock());
+}
+
+static uint64_t wall_ms(struct clock *clock)
+{
+	return node_time_ms(
+		container_of(clock, struct logbook, clock)->job.node);
+}
+
+static void init(struct job *job)
+{
+	struct logbook *logbook = job->state;
+	struct buf path = { 0 };
+
+	/* tidy: allow mutex_init: any thread logs, and must not wait */
+	mutex_init(&logbook->lock);
+	logbook->clock = (struct clock){ mono_ms, wall_ms };
+	buf_printf(&path, "%s/history", job->node->settings->data);
+	logbook->files =
+		logbook_files_new(io_disk(), &logbook->clock, buf_cstr(&path));
+	logbook->thread = io_pool_new("history", 1);
+	buf_fini(&path);
+}
+
+/* The log is the process's, so nodes that share one have no history. */
+static bool is_wanted(struct job *job unused_arg)
+{
+	return log_event_has_tap();
+}
+
+static bool is_busy(struct job *job)
+{
+	return ((const struct logbook *)job->state)->users > 0;
+}
+
+static void fini(struct job *job)
+{
+	struct logbook *logbook = job->state;
+
+	io_pool_free(&logbook->thread);
+	if (logbook->waiting.len > 0 || logbook->loss.reason)
+		(void)logbook_flush(logbook);
+	if (logbook_files_sync(logbook->files))
+		LOG_WARN("the last lines of the history may be lost");
+	logbook_files_free(&logbook->files);
+	mutex_fini(&logbook->lock);
+}
+
+const struct job_type logbook_job = {
+	.name = "history",
+	JOB_STATE(struct logbook),
+	.table = &table,
+	.is_wanted = is_wanted,
+	.first_ms = 1,
+	.every_ms = HOUR_MS,
+	.wakes = JOB_ON(RELOADED),
+	.gather_ms = GATHER_MS,
+	.retry_ms = RETRY_MS,
+	.is_basic = true,
+	.init = init,
+	.is_busy = is_busy,
+	.fini = fini,
+};
