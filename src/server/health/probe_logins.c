@@ -93,6 +93,10 @@ static void note_verdict(const struct node *node, const struct visit *visit,
 {
 	struct source_state *state = state_of(node, visit->driver);
 
+	/* A lookup has found out more since the probe began. */
+	if (state->servers.at[server].is_empty && !verdict->was_empty &&
+	    verdict->result == SOURCE_ANSWERED)
+		return;
 	if (verdict->result == SOURCE_ANSWERED)
 		source_server_end_pause(&state->servers.at[server]);
 	source_state_note(state, node, server, verdict->result,

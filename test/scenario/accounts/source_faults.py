@@ -56,6 +56,8 @@ class Users(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         user = asked["username"]
+        if "probe" in user:
+            self.server.answers_probes.wait()
         right = asked["password"] == self.server.password % user
         if not right and user in self.server.users:
             self.server.wrong.append(user)
@@ -68,6 +70,8 @@ def web_service(*users):
         server.users, server.is_down = set(users), False
         server.has_moved, server.unknown = False, "Not Found"
         server.password, server.wrong = PASSWORD, []
+        server.answers_probes = threading.Event()
+        server.answers_probes.set()
         server.url = f"http://127.0.0.1:{server.server_port}/%u"
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
@@ -135,6 +139,7 @@ def the_only_known_user_can_be_deleted():
 @test
 def a_moved_password_url_is_no_wrong_password():
     with web_service(JANE, KIM) as server, source_site.new_node() as node:
+        server.answers_probes.clear()  # so that one is outdated when it ends
         configure(node, checking(server))
         assert deliver(node, JANE) == 451  # nobody has said that she is none
         assert login(node, JANE) == login(node, KIM) == "OK"
@@ -147,7 +152,9 @@ def a_moved_password_url_is_no_wrong_password():
         failed = len(events(node, event="login_failed"))
         server.has_moved = True
         assert login(node, JANE) == login(node, "new@example.org") == LATER
+        server.answers_probes.set()
         assert JANE in await_trouble(node, "http_lookup")["problem"]
+        assert login(node, "new@example.org") == LATER
         node.stop()
         node.start()
         assert login(node, JANE) == LATER
