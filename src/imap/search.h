@@ -144,6 +144,9 @@ size_t imap_search_run_size_max(const struct imap_search *search);
 void imap_search_run_keywords(struct imap_search_run *run,
 			      const struct slice *names, size_t count);
 
+/* The text of the next message's documents. It is borrowed. */
+void imap_search_run_documents(struct imap_search_run *run, struct slice text);
+
 /* False: that takes more than the row. It calls no reader. */
 bool imap_search_match_row(struct imap_search_run *run,
 			   const struct imap_row *row, bool *match_r);

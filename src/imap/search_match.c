@@ -129,6 +129,11 @@ static void find_bits(struct imap_search_run *run,
 		find_bits(run, node, names, count);
 }
 
+void imap_search_run_documents(struct imap_search_run *run, struct slice text)
+{
+	run->text.documents = text;
+}
+
 void imap_search_run_keywords(struct imap_search_run *run,
 			      const struct slice *names, size_t count)
 {

@@ -169,7 +169,10 @@ static bool decode(struct inspect_batch *batch)
 		batch->items[i].structure = unpack_bytes(&in, SIZE_MAX);
 		batch->items[i].detail = unpack_bytes(&in, SIZE_MAX);
 	}
-	return unpack_end(&in);
+	if (batch->count != 1)
+		return unpack_end(&in);
+	batch->items[0].documents = in.rest;
+	return unpack_ok(&in);
 }
 
 /* False: the job fails. Unless is_unread, batch->result has the result. */

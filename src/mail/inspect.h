@@ -3,7 +3,8 @@
  * host's side is node/bodies/inspection.h.
  *
  *	input     common bytes, read-ahead, and for each message its size,
- *	          structure and detail
+ *	          structure and detail; then the text of a single message's
+ *	          documents
  *	question  for each range: the message's index, an offset and a length
  *	answer    the bytes of each range; none if it cannot be read
  *	result    bytes for each message, up to the first that cannot be read
@@ -23,6 +24,7 @@ struct inspect_item {
 	uint64_t size;
 	struct slice structure; /* the cached one; may be empty */
 	struct slice detail;
+	struct slice documents; /* their text */
 
 	/* private */
 	struct inspect_batch *batch;

@@ -6,6 +6,8 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/address.c src/mail/address.h \
 	src/mail/addresses/job.c src/mail/addresses/job.h \
 	src/mail/addresses/plain.c src/mail/addresses/plain.h \
+	src/mail/documents/documents.c src/mail/documents/documents.h \
+	src/mail/documents/office.c \
 	src/mail/charset.c src/mail/charset.h \
 	src/mail/charset_labels.c src/mail/charset_labels.h \
 	src/mail/content.c src/mail/content.h \

@@ -277,7 +277,10 @@ static void text_enter(struct mail_text *text, const struct mime_part *part)
 {
 	text->at.part = part;
 	text->at.lists = 0;
-	if (!part)
+	if (!part && text->documents.len > 0 &&
+	    mail_needle_is_fuzzy(text->at.needle))
+		text->at.stage = MAIL_TEXT_DOCUMENTS;
+	else if (!part)
 		text->at.stage = MAIL_TEXT_END;
 	else if (mail_needle_is_fuzzy(text->at.needle))
 		text->at.stage =
@@ -408,6 +411,10 @@ static enum err text_step_stage(struct mail_text *text, mail_text_read *read,
 		break;
 	case MAIL_TEXT_BODY:
 		return text_step_body(text, read, arg, hit_r);
+	case MAIL_TEXT_DOCUMENTS:
+		text->at.stage = MAIL_TEXT_END;
+		text_set_value(text, text->documents);
+		break;
 	}
 	return ERR_NONE;
 }

@@ -7,8 +7,8 @@
  * is short whatever the message, so the caller can pause between any two.
  *
  * A fuzzy needle is looked for in what a reader sees of a message: the subject
- * and the addresses instead of a header, the names of parts, and their
- * visible text (visible.h).
+ * and the addresses instead of a header, the names of parts, their visible text
+ * (visible.h), and the text of attached documents.
  */
 #ifndef MAIL_TEXT_H
 #define MAIL_TEXT_H
@@ -37,6 +37,7 @@ enum mail_text_stage {
 	MAIL_TEXT_NAME,      /* decodes its name */
 	MAIL_TEXT_PART,      /* begins the body of `part` */
 	MAIL_TEXT_BODY,      /* reads and matches a piece of it */
+	MAIL_TEXT_DOCUMENTS, /* begins their text */
 };
 
 /* Where a search stands. */
@@ -59,6 +60,7 @@ struct mail_text_cursor {
 
 /* One search at a time; it keeps its memory for the next. Zeroed: empty. */
 struct mail_text {
+	struct slice documents; /* the caller's: the text of attached ones */
 	struct mail_text_cursor at;
 	struct mail_charsets charsets;
 	struct mail_matcher matcher;

@@ -330,6 +330,11 @@ test_fuzz_protocols_fuzz_seqset_SOURCES = test/fuzz/protocols/fuzz_seqset.c
 test_fuzz_protocols_fuzz_seqset_LDADD = $(IMAP_STACK)
 test_fuzz_protocols_fuzz_seqset_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/formats/fuzz_office
+test_fuzz_formats_fuzz_office_SOURCES = test/fuzz/formats/fuzz_office.c
+test_fuzz_formats_fuzz_office_LDADD = $(MAIL_STACK)
+test_fuzz_formats_fuzz_office_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/formats/fuzz_trigrams
 test_fuzz_formats_fuzz_trigrams_SOURCES = test/fuzz/formats/fuzz_trigrams.c
 test_fuzz_formats_fuzz_trigrams_LDADD = $(IMAP_STACK)

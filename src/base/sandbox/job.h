@@ -26,6 +26,12 @@ struct job_kind {
 
 	/* Appends the result. False: it has failed, as if by a crash. */
 	bool (*run)(struct sandbox_job *job, struct buf *result);
+
+	/*
+	 * Instead, the path and arguments of a filter, which reads all its
+	 * input before it writes. Its output is cut at the limit of a result.
+	 */
+	const char *const *program;
 };
 
 #endif

@@ -92,7 +92,8 @@ void trigrams_free(struct trigrams **trigramsp)
 	mem_free(trigrams);
 }
 
-void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root)
+void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root,
+		    struct slice documents)
 {
 	for (size_t i = 0; i < trigrams->count; i++)
 		trigrams->present[trigrams->list[i] / 8] = 0;
@@ -101,6 +102,7 @@ void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root)
 	trigrams->window = 0;
 	trigrams->is_ascii = true;
 	trigrams->root = root;
+	trigrams->text.documents = documents;
 	trigrams->source = SOURCE_TEXT;
 	trigrams->fields = SLICE_NONE;
 	mail_text_begin_all(&trigrams->text, root, trigrams->tap);
@@ -112,7 +114,8 @@ static bool is_plain(const struct trigrams *trigrams)
 	const struct mime_part *root = trigrams->root;
 	enum mail_visible_form form = mail_visible_form_of(root);
 
-	return trigrams->is_ascii && root->kind == MIME_LEAF &&
+	return trigrams->is_ascii && trigrams->text.documents.len == 0 &&
+	       root->kind == MIME_LEAF &&
 	       (form == MAIL_VISIBLE_AS_IS || form == MAIL_VISIBLE_FLOWED) &&
 	       root->disposition_params.count == 0 &&
 	       !mail_param_find(&root->params, SLICE_LIT("name")) &&

@@ -31,8 +31,9 @@ struct trigrams;
 struct trigrams *trigrams_new(void);
 void trigrams_free(struct trigrams **trigramsp);
 
-/* Abandons the previous message. `root` is borrowed until the last step. */
-void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root);
+/* Abandons the previous message. Both are borrowed until the last step. */
+void trigrams_begin(struct trigrams *trigrams, const struct mime_part *root,
+		    struct slice documents);
 
 /* One short step, as mail_text_step. Errors are those of `read`. */
 must_use enum err trigrams_step(struct trigrams *trigrams, mail_text_read *read,

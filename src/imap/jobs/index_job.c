@@ -14,7 +14,7 @@ static enum err index_one(void *arg, struct inspect_item *item,
 
 	if (err)
 		return err;
-	trigrams_begin(arg, root);
+	trigrams_begin(arg, root, item->documents);
 	for (bool done = false; !err && !done;)
 		err = trigrams_step(arg, inspect_read, item, &done);
 	list = trigrams_result(arg);
@@ -34,7 +34,7 @@ static bool index_all(struct sandbox_job *job, struct buf *result)
 	return succeeded;
 }
 
-const struct job_kind imap_index_job = { "indexing", index_all };
+const struct job_kind imap_index_job = { .name = "indexing", .run = index_all };
 
 bool index_job_decode(struct slice result, struct buf *memory,
 		      struct trigram_list *list_r)

@@ -85,6 +85,21 @@ bool search_job_reads_all(const struct imap_search *search)
 	return search->root->grade == SEARCH_GRADE_BODY;
 }
 
+static bool reads_documents(const struct search_node *node)
+{
+	if (node->key == SEARCH_BODY || node->key == SEARCH_TEXT)
+		return node->text.is_fuzzy;
+	for (node = node->child; node; node = node->next)
+		if (reads_documents(node))
+			return true;
+	return false;
+}
+
+bool search_job_reads_documents(const struct imap_search *search)
+{
+	return reads_documents(search->root);
+}
+
 static enum err read_body(struct imap_search_reader *reader,
 			  const struct imap_row *row unused_arg,
 			  uint64_t offset, size_t len, struct buf *out)
@@ -118,6 +133,7 @@ static enum err search_one(void *arg, struct inspect_item *item,
 	if (!take_detail(s, item, &row))
 		return ERR_SYNTAX;
 	s->item = item;
+	imap_search_run_documents(s->run, item->documents);
 	err = imap_search_match_some(s->run, &row, s->keys, &s->verdicts,
 				     &is_hit);
 	pack_u8(result, is_hit ? SEARCH_JOB_HIT : 0);

@@ -35,4 +35,7 @@ uint64_t search_job_work(const struct imap_search *search, uint64_t size,
 /* Whether more than headers is read. */
 bool search_job_reads_all(const struct imap_search *search);
 
+/* Whether a key is matched against the text of attached documents. */
+bool search_job_reads_documents(const struct imap_search *search);
+
 #endif

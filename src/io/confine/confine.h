@@ -32,6 +32,15 @@ void confine_paths_allow_linked(struct confine_paths *paths, const char *path);
 /* Ends `paths`. A failure is logged. */
 void confine_paths_enforce(struct confine_paths *paths);
 
+/* Whether the kernel can enforce paths. */
+bool confine_has_landlock(void);
+
+/*
+ * Leaves only reading and executing below `paths`, which ends with NULL.
+ * Returns 0 or an errno.
+ */
+int confine_reads(const char *const *paths);
+
 /* Refuses system calls that no mail server needs. A failure is logged. */
 void confine_system_calls(void);
 

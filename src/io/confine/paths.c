@@ -26,7 +26,10 @@
 #define ABI_SCOPES 6
 
 enum right {
+	EXECUTE = 1 << 0,
 	WRITE_FILE = 1 << 1,
+	READ_FILE = 1 << 2,
+	READ_DIR = 1 << 3,
 	REMOVE_DIR = 1 << 4,
 	REMOVE_FILE = 1 << 5,
 	MAKE_CHAR = 1 << 6,
@@ -41,6 +44,7 @@ enum right {
 	FOR_ONE_FILE = WRITE_FILE | TRUNCATE,
 	FOR_FILES = FOR_ONE_FILE | MAKE_REG | REMOVE_FILE,
 	FOR_ALL = FOR_FILES | MAKE_DIR | REMOVE_DIR | REFER,
+	FOR_READING = EXECUTE | READ_FILE | READ_DIR,
 	/* No links: the next start would allow their targets. */
 	HANDLED = FOR_ALL | MAKE_SYM | MAKE_CHAR | MAKE_BLOCK | MAKE_FIFO,
 };
@@ -62,25 +66,39 @@ static uint64_t supported(const struct confine_paths *paths, uint64_t rights)
 					 : rights;
 }
 
-void confine_paths_init(struct confine_paths *paths)
+static long query_abi(void)
+{
+	return syscall(SYS_landlock_create_ruleset, NULL, 0L, QUERY_ABI);
+}
+
+bool confine_has_landlock(void)
+{
+	return query_abi() >= ABI_REFER;
+}
+
+static void begin(struct confine_paths *paths, uint64_t handled)
 {
 	struct ruleset ruleset = { 0 };
 
 	*paths = (struct confine_paths){
 		.ruleset = -1,
-		.abi = syscall(SYS_landlock_create_ruleset, NULL, 0L,
-			       QUERY_ABI),
+		.abi = query_abi(),
 	};
 	if (paths->abi < ABI_REFER) {
 		paths->errnum = paths->abi < 0 ? errno : EOPNOTSUPP;
 		return;
 	}
-	ruleset.files = supported(paths, HANDLED);
+	ruleset.files = supported(paths, handled);
 	ruleset.scopes = paths->abi < ABI_SCOPES ? 0 : SCOPE_SIGNAL;
 	paths->ruleset = (int)syscall(SYS_landlock_create_ruleset, &ruleset,
 				      sizeof(ruleset), 0);
 	if (paths->ruleset < 0)
 		paths->errnum = errno;
+}
+
+void confine_paths_init(struct confine_paths *paths)
+{
+	begin(paths, HANDLED);
 }
 
 static void allow_at(struct confine_paths *paths, int directory,
@@ -95,7 +113,7 @@ static void allow_at(struct confine_paths *paths, int directory,
 	if (rule.fd < 0)
 		return;
 	if (fstat(rule.fd, &file) == 0 && !S_ISDIR(file.st_mode))
-		rule.rights &= FOR_ONE_FILE;
+		rule.rights &= FOR_ONE_FILE | EXECUTE | READ_FILE;
 	/* EBADFD: a pipe or socket, which Landlock does not restrict. */
 	if (rule.rights &&
 	    syscall(SYS_landlock_add_rule, paths->ruleset, RULE_PATH_BENEATH,
@@ -143,7 +161,7 @@ bool confine_limits_writes(void)
 	return is_enforced;
 }
 
-void confine_paths_enforce(struct confine_paths *paths)
+static void restrict_self(struct confine_paths *paths)
 {
 	if (!paths->errnum &&
 	    (prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) != 0 ||
@@ -152,6 +170,22 @@ void confine_paths_enforce(struct confine_paths *paths)
 	if (paths->ruleset >= 0)
 		(void)close(paths->ruleset);
 	paths->ruleset = -1;
+}
+
+int confine_reads(const char *const *paths)
+{
+	struct confine_paths rules;
+
+	begin(&rules, HANDLED | FOR_READING);
+	for (; *paths; paths++)
+		allow_at(&rules, AT_FDCWD, *paths, FOR_READING);
+	restrict_self(&rules);
+	return rules.errnum;
+}
+
+void confine_paths_enforce(struct confine_paths *paths)
+{
+	restrict_self(paths);
 	if (paths->errnum)
 		LOG_INFO("writes to files are not confined: Landlock of Linux "
 			 "5.19 or later is not available: %s",

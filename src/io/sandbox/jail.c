@@ -9,6 +9,7 @@
 #include <linux/futex.h>
 #include <seccomp.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -17,8 +18,11 @@
 
 #include "base/fault.h"
 #include "base/panic.h"
+#include "io/confine/confine.h"
 #include "io/sandbox/sandbox.h"
 #include "io/sys.h"
+
+#define PROGRAM_FILES_MAX 16
 
 static const int harmless[] = {
 	SCMP_SYS(alarm),         SCMP_SYS(brk),
@@ -31,8 +35,52 @@ static const int harmless[] = {
 	SCMP_SYS(sigaltstack),
 };
 
+/* What the dynamic loader needs. Landlock decides on the files. */
+static const int loading[] = {
+	SCMP_SYS(arch_prctl),
+	SCMP_SYS(close),
+	SCMP_SYS(execve),
+	SCMP_SYS(fstat),
+	SCMP_SYS(fstat64),
+	SCMP_SYS(getdents64),
+	SCMP_SYS(_llseek),
+	SCMP_SYS(lseek),
+	SCMP_SYS(mmap),
+	SCMP_SYS(mmap2),
+	SCMP_SYS(mprotect),
+	SCMP_SYS(newfstatat),
+	SCMP_SYS(pread64),
+	SCMP_SYS(read),
+	SCMP_SYS(set_thread_area),
+	SCMP_SYS(set_tid_address),
+	SCMP_SYS(set_tls),
+	SCMP_SYS(statx),
+};
+
+enum opening {
+	OPENING_FAILS,
+	OPENING_TRAPS,
+	OPENING_READS, /* for a program */
+};
+
+static int allow_loading(scmp_filter_ctx filter)
+{
+	int status = seccomp_rule_add(
+		filter, SCMP_ACT_ALLOW, SCMP_SYS(openat), 1,
+		SCMP_A2(SCMP_CMP_MASKED_EQ, O_ACCMODE | O_CREAT | O_TRUNC, 0));
+
+	if (status == 0)
+		status = seccomp_rule_add(filter, SCMP_ACT_ALLOW,
+					  SCMP_SYS(prlimit64), 1,
+					  SCMP_A0(SCMP_CMP_EQ, 0, 0));
+	for (size_t i = 0; status == 0 && i < ARRAY_LEN(loading); i++)
+		status =
+			seccomp_rule_add(filter, SCMP_ACT_ALLOW, loading[i], 0);
+	return status;
+}
+
 /* Returns 0 or a negative errno. */
-static int filter_calls(bool traps_open)
+static int filter_calls(enum opening opening)
 {
 	const struct scmp_arg_cmp no_code =
 		SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0);
@@ -61,7 +109,9 @@ static int filter_calls(bool traps_open)
 	for (size_t i = 0; status == 0 && i < ARRAY_LEN(limited); i++)
 		status = seccomp_rule_add(filter, SCMP_ACT_ALLOW,
 					  limited[i].call, 1, limited[i].test);
-	if (status == 0 && traps_open)
+	if (status == 0 && opening == OPENING_READS)
+		status = allow_loading(filter);
+	if (status == 0 && opening == OPENING_TRAPS)
 		status = seccomp_rule_add(filter, SCMP_ACT_TRAP,
 					  SCMP_SYS(openat), 0);
 	if (status == 0)
@@ -114,11 +164,55 @@ void jail_enter(bool traps_open, struct buf *warning)
 	lower_limit(RLIMIT_CORE, 0);
 	lower_limit(RLIMIT_NOFILE, 0);
 	MUST(prctl(PR_SET_DUMPABLE, 0) == 0);
-	status = TUNED(sandbox_no_seccomp, 0) ? -ENOSYS
-					      : filter_calls(traps_open);
+	status = TUNED(sandbox_no_seccomp, 0)
+			 ? -ENOSYS
+			 : filter_calls(traps_open ? OPENING_TRAPS
+						   : OPENING_FAILS);
 	if (status == 0)
 		return;
 	buf_clear(warning);
 	buf_printf(warning, "cannot load a seccomp filter: %s",
 		   sys_text(-status));
+}
+
+bool jail_holds_programs(void)
+{
+	return confine_has_landlock() && prctl(PR_GET_SECCOMP) >= 0 &&
+	       !TUNED(sandbox_no_seccomp, 0);
+}
+
+void jail_execute(const char *const *program)
+{
+	const char *const readable[] = {
+		program[0],
+		"/etc/ld.so.cache",
+		"/lib",
+		"/lib64",
+		"/usr/lib",
+		"/usr/lib64",
+		"/usr/share/poppler",
+		NULL,
+	};
+	union {
+		const char *const *constant;
+		char *const *list;
+	} arguments = { program };
+	char *const no_variables[] = { NULL };
+
+	go_before_the_node();
+	lower_limit(RLIMIT_CORE, 0);
+	/* The third copy keeps the socket open until the process ends. */
+	MUST(dup2(STDIN_FILENO, STDOUT_FILENO) >= 0 && dup(STDIN_FILENO) >= 0);
+	errno = confine_reads(readable);
+	if (errno == 0)
+		errno = -filter_calls(OPENING_READS);
+	if (errno == 0) {
+		lower_limit(RLIMIT_NOFILE, PROGRAM_FILES_MAX);
+		lower_limit(RLIMIT_AS, SANDBOX_MEMORY_MAX);
+		(void)execve(program[0], arguments.list, no_variables);
+	}
+	(void)dprintf(STDERR_FILENO, "cannot run %s: %s\n", program[0],
+		      sys_text(errno));
+	/* tidy: allow _exit: handlers at exit would meet the filter */
+	_exit(JAIL_EXIT_UNSTARTED);
 }

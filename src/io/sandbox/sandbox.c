@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "base/fault.h"
 #include "base/log_event.h"
@@ -16,6 +17,8 @@
 #include "io/clock.h"
 #include "io/pool.h"
 #include "io/sandbox/failures.h"
+#include "io/sandbox/jail.h"
+#include "io/sandbox/serve.h"
 #include "io/sandbox/wire.h"
 #include "io/sandbox/workers.h"
 #include "io/sys.h"
@@ -75,6 +78,7 @@ struct attempt {
 	uint64_t watched_ms;
 	uint64_t first_cpu_ns; /* at the first look; 0: none yet */
 	uint64_t last_cpu_ns;
+	uint64_t used_ms; /* of CPU time */
 	uint64_t stalled_ms;
 	bool is_last; /* of its worker, which a long job may leave large */
 };
@@ -145,7 +149,8 @@ static void judge_progress(struct attempt *a)
 		a->is_last = true;
 		worker_demote(a->worker);
 	}
-	if (used_ms * 100 / CPU_PERCENT > SANDBOX_CPU_MS + a->call->more_cpu_ms)
+	a->used_ms = used_ms * 100 / CPU_PERCENT;
+	if (a->used_ms > SANDBOX_CPU_MS + a->call->more_cpu_ms)
 		a->broken = ENDED_OVERRUN;
 	else if (a->stalled_ms > STALLED_MS)
 		a->broken = ENDED_STALLED;
@@ -192,8 +197,13 @@ static enum ending converse(struct attempt *a)
 	return a->wire.is_garbled ? ENDED_MALFORMED : a->broken;
 }
 
-/* Logs its last words. True: SIGKILL has ended it. */
-static bool bury(struct worker *worker)
+static bool is_killed(int status)
+{
+	return WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+}
+
+/* Logs its last words, and returns its wait status. */
+static int bury(struct worker *worker)
 {
 	struct buf words = { 0 };
 	int status = worker_end(worker, &words);
@@ -208,13 +218,11 @@ static bool bury(struct worker *worker)
 			log_event_write(&event, LOG_LEVEL_ERROR);
 	}
 	buf_fini(&words);
-	return WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+	return status;
 }
 
-static enum ending run_in(struct worker *worker, struct attempt *a)
+static void begin_in(struct worker *worker, struct attempt *a)
 {
-	enum ending ending;
-
 	*a = (struct attempt){
 		.call = a->call,
 		.worker = worker,
@@ -222,10 +230,17 @@ static enum ending run_in(struct worker *worker, struct attempt *a)
 		.broken = ENDED_CRASHED,
 		.watched_ms = clock_mono_ms(io_clock()),
 	};
+}
+
+static enum ending run_in(struct worker *worker, struct attempt *a)
+{
+	enum ending ending;
+
+	begin_in(worker, a);
 	ending = converse(a);
 	if (ending == ENDED_WELL && !a->is_last)
 		worker_put(worker);
-	else if (bury(worker) && ending == ENDED_CRASHED)
+	else if (is_killed(bury(worker)) && ending == ENDED_CRASHED)
 		ending = ENDED_KILLED;
 	return ending;
 }
@@ -241,7 +256,8 @@ static bool awaits_start(struct wire *wire)
 /* NULL: the fault has been reported. Else `heard` has its warning, if any. */
 static struct worker *start(bool is_lean, bool is_demoted)
 {
-	struct worker *worker = worker_start(is_lean);
+	struct worker *worker =
+		worker_start(is_lean ? SANDBOX_LEAN : NULL, "1");
 	struct attempt a = { .wire.goes_on = awaits_start };
 	char fault[JOB_FAULT_SIZE];
 	struct wire_head head;
@@ -302,6 +318,45 @@ static enum ending run_outside(struct attempt *a)
 	return worker ? run_in(worker, a) : ENDED_UNSTARTED;
 }
 
+/* ---- a program ---- */
+
+bool sandbox_can_run(const struct job_kind *kind)
+{
+	return workers_exist() && access(kind->program[0], X_OK) == 0 &&
+	       jail_holds_programs();
+}
+
+static enum ending judge_exit(int status)
+{
+	if (WIFSIGNALED(status))
+		return is_killed(status) ? ENDED_KILLED : ENDED_CRASHED;
+	if (WEXITSTATUS(status) == JAIL_EXIT_UNSTARTED)
+		return ENDED_UNSTARTED;
+	return WEXITSTATUS(status) == 0 ? ENDED_WELL : ENDED_REFUSED;
+}
+
+/* The socket closes only when the process ends, so its status is known then. */
+static enum ending run_program(struct attempt *a)
+{
+	const struct sandbox_call *call = a->call;
+	struct worker *worker = worker_start(SANDBOX_BECOME, call->kind->name);
+	struct buf output = { 0 };
+	enum ending ending;
+
+	if (!worker)
+		return ENDED_UNSTARTED;
+	(void)io_pool_step_aside();
+	begin_in(worker, a);
+	sandbox_filter(&a->wire, call->input, call->result_max, &output);
+	ending = judge_exit(bury(worker));
+	if (a->broken != ENDED_CRASHED)
+		ending = a->broken;
+	else if (ending == ENDED_WELL || output.len == call->result_max)
+		ending = take(a, true, buf_slice(&output));
+	buf_fini(&output);
+	return ending;
+}
+
 enum err sandbox_run(const struct sandbox_call *call)
 {
 	const struct in_hand work = { .task = call->kind->name,
@@ -314,11 +369,21 @@ enum err sandbox_run(const struct sandbox_call *call)
 		return ERR_CANNOT;
 	io_pool_step_aside_for(call->input.len);
 	outer = in_hand_set(work);
-	ending = workers_exist() ? run_outside(&attempt) : run_here(&attempt);
+	if (call->kind->program)
+		ending = run_program(&attempt);
+	else
+		ending = workers_exist() ? run_outside(&attempt)
+					 : run_here(&attempt);
 	(void)in_hand_set(outer);
 	if (ending == ENDED_CROWDED)
 		LOG_WARN("sandbox: too many long jobs; one for %s is refused",
 			 work.task);
+	if (call->outcome)
+		call->outcome->cpu_ms = attempt.used_ms;
+	if (call->outcome && endings[ending].err == ERR_CANNOT) {
+		call->outcome->reason = endings[ending].reason;
+		return ERR_CANNOT;
+	}
 	if (endings[ending].reason && call->is_trial)
 		return ERR_CANNOT;
 	if (endings[ending].reason)

@@ -14,6 +14,11 @@
 #define SANDBOX_MEMORY_MAX (512UL << 20) /* of a worker */
 #define SANDBOX_QUESTION_MAX ((size_t)1 << 20)
 
+struct sandbox_outcome {
+	const char *reason; /* of ERR_CANNOT; else NULL */
+	uint64_t cpu_ms;    /* about; 0 for a short job */
+};
+
 struct sandbox_call {
 	const struct job_kind *kind;
 	struct slice input;
@@ -27,6 +32,9 @@ struct sandbox_call {
 	struct work_subject subject;
 	bool is_trial; /* a failure is not reported: the caller splits the job
 			*/
+
+	/* If this is set, ERR_CANNOT is expected, and is not reported. */
+	struct sandbox_outcome *outcome;
 
 	/*
 	 * Appends the answer to a question, which is outside input, and may be
@@ -55,6 +63,9 @@ struct sandbox_call {
  *   ERR_CANCELLED    is_unwanted
  */
 must_use enum err sandbox_run(const struct sandbox_call *call);
+
+/* For a kind with a program: is it installed, and can it be confined? */
+bool sandbox_can_run(const struct job_kind *kind);
 
 /* Before any thread. The program must call sandbox_serve (serve.h). */
 void sandbox_start(void);

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/digest.h"
@@ -94,6 +95,9 @@ static bool begin(struct buf *warning)
 
 	(void)prctl(PR_SET_NAME, SANDBOX_PROGRAM);
 	sha256(SLICE_NONE, &digest); /* OpenSSL loads its provider */
+	/* libarchive calls mktime, which would look for the local zone. */
+	MUST(setenv("TZ", "UTC0", 1) == 0);
+	tzset();
 	crash_handler_install("");
 	(void)signal(SIGSYS, on_open);
 	jail_enter(is_lean(), warning);
@@ -101,6 +105,25 @@ static bool begin(struct buf *warning)
 		       slice_first(buf_slice(warning), JOB_FAULT_SIZE));
 	buf_fini(warning);
 	return is_ready;
+}
+
+static const struct job_kind *find_kind(const struct job_kind *const *kinds,
+					size_t count, const char *name)
+{
+	size_t i = 0;
+
+	while (i < count && strcmp(kinds[i]->name, name) != 0)
+		i++;
+	MUST(i < count);
+	return kinds[i];
+}
+
+void sandbox_become(const struct job_kind *const *kinds, size_t count)
+{
+	const char *name = secure_getenv(SANDBOX_BECOME);
+
+	if (name)
+		jail_execute(find_kind(kinds, count, name)->program);
 }
 
 /* False: the node has gone. Its frame is below that of the caller. */
@@ -114,12 +137,8 @@ serve_one(const struct job_kind *const *kinds, size_t count)
 
 	if (is_open) {
 		struct sandbox_job job = { buf_slice(&input), ask };
-		size_t i = 0;
 
-		while (i < count && strcmp(kinds[i]->name, head.kind) != 0)
-			i++;
-		MUST(i < count);
-		is_open = kinds[i]->run(&job, &result)
+		is_open = find_kind(kinds, count, head.kind)->run(&job, &result)
 				  ? say(WIRE_RESULT, buf_slice(&result))
 				  : say(WIRE_FAILED, SLICE_NONE);
 	}

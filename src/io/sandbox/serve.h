@@ -12,6 +12,12 @@
 /* In the environment of a worker that loads only the common charsets. */
 #define SANDBOX_LEAN "MURDER_LEAN"
 
+/* Names the kind whose program the worker is to become. */
+#define SANDBOX_BECOME "MURDER_BECOME"
+
+/* Call it first. It returns only in a worker that is to serve jobs. */
+void sandbox_become(const struct job_kind *const *kinds, size_t count);
+
 /*
  * Loads the C library's charset modules. A converter that needs one must
  * be open, as that shows where they are. `warning` names one that fails.

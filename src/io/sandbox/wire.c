@@ -4,6 +4,7 @@
 #include "io/sandbox/wire.h"
 
 #include <errno.h>
+#include <sys/socket.h>
 #include <sys/uio.h>
 
 #define FIRST_READ ((size_t)16 * 1024)
@@ -31,20 +32,40 @@ static bool transfer(struct wire *wire, vector_call *call,
 	return true;
 }
 
-bool sandbox_send(struct wire *wire, struct wire_head head, struct slice bytes)
+static bool send_after(struct wire *wire, struct iovec head, struct slice bytes)
 {
 	union {
 		const void *constant;
 		void *base;
 	} data = { bytes.data };
-	struct iovec parts[2] = { { &head, sizeof(head) },
-				  { data.base, bytes.len } };
+	struct iovec parts[2] = { head, { data.base, bytes.len } };
 
-	head.len = bytes.len;
 	while (parts[0].iov_len + parts[1].iov_len > 0)
 		if (!transfer(wire, writev, parts))
 			return false;
 	return true;
+}
+
+bool sandbox_send(struct wire *wire, struct wire_head head, struct slice bytes)
+{
+	head.len = bytes.len;
+	return send_after(wire, (struct iovec){ &head, sizeof(head) }, bytes);
+}
+
+void sandbox_filter(struct wire *wire, struct slice input, size_t max,
+		    struct buf *output)
+{
+	bool is_open = send_after(wire, (struct iovec){ 0 }, input) &&
+		       shutdown(wire->fd, SHUT_WR) == 0;
+
+	while (is_open && output->len < max) {
+		size_t len = max - output->len < FIRST_READ ? max - output->len
+							    : FIRST_READ;
+		struct iovec parts[2] = { { buf_reserve(output, len), len } };
+
+		is_open = transfer(wire, readv, parts);
+		output->len += len - parts[0].iov_len;
+	}
 }
 
 bool sandbox_receive(struct wire *wire, size_t max, struct wire_head *head_r,

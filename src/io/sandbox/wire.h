@@ -47,4 +47,11 @@ bool sandbox_send(struct wire *wire, struct wire_head head, struct slice bytes);
 bool sandbox_receive(struct wire *wire, size_t max, struct wire_head *head_r,
 		     struct buf *bytes);
 
+/*
+ * Without frames: sends `input` and its end, and then appends up to `max` bytes
+ * that come back. It ends early if the other side or goes_on does.
+ */
+void sandbox_filter(struct wire *wire, struct slice input, size_t max,
+		    struct buf *output);
+
 #endif

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdio.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -23,6 +24,7 @@
 
 #define SELF "/proc/self/exe"
 #define WORDS_MAX 8192
+#define VARIABLE_SIZE 64
 #define NICER_BY 10
 #define BUFFER_KEPT_MAX ((size_t)512 * 1024)
 
@@ -41,7 +43,7 @@ static const char *const inherited[] = { "LD_LIBRARY_PATH=", "MURDER_TUNE=",
 					 "MURDER_MUTANT=" };
 
 /* Returns 0 or an errno. */
-static int spawn(const posix_spawn_file_actions_t *files, bool is_lean,
+static int spawn(const posix_spawn_file_actions_t *files, char *variable,
 		 pid_t *pid_r)
 {
 	char name[] = SANDBOX_PROGRAM;
@@ -51,7 +53,6 @@ static int spawn(const posix_spawn_file_actions_t *files, bool is_lean,
 		      "glibc.malloc.perturb=255:glibc.malloc.tcache_count=0";
 	char asan[] = "ASAN_OPTIONS=symbolize=0:quarantine_size_mb=16:"
 		      "max_free_fill_size=1073741824";
-	char lean[] = SANDBOX_LEAN "=1";
 	char *variables[ARRAY_LEN(inherited) + 4] = { heap, asan };
 	char *arguments[] = { name, NULL };
 	posix_spawnattr_t attributes;
@@ -65,7 +66,7 @@ static int spawn(const posix_spawn_file_actions_t *files, bool is_lean,
 				variables[count] = *at;
 		count += variables[count] != NULL;
 	}
-	variables[count] = is_lean ? lean : NULL;
+	variables[count] = variable;
 	/* These reach the whole group, while the node still needs workers. */
 	MUST(!sigemptyset(&blocked) && !sigaddset(&blocked, SIGTERM) &&
 	     !sigaddset(&blocked, SIGINT) && !sigaddset(&blocked, SIGHUP));
@@ -81,7 +82,7 @@ static int spawn(const posix_spawn_file_actions_t *files, bool is_lean,
 	return status;
 }
 
-static int spawn_with(int socket, int errors, bool is_lean, pid_t *pid_r)
+static int spawn_with(int socket, int errors, char *variable, pid_t *pid_r)
 {
 	posix_spawn_file_actions_t files;
 	int status = 0;
@@ -94,7 +95,7 @@ static int spawn_with(int socket, int errors, bool is_lean, pid_t *pid_r)
 		status = posix_spawn_file_actions_addclosefrom_np(
 			&files, STDERR_FILENO + 1);
 	if (status == 0)
-		status = spawn(&files, is_lean, pid_r);
+		status = spawn(&files, variable, pid_r);
 	(void)posix_spawn_file_actions_destroy(&files);
 	return status;
 }
@@ -107,22 +108,27 @@ static void close_both(int one, int other)
 		(void)close(other);
 }
 
-struct worker *worker_start(bool is_lean)
+struct worker *worker_start(const char *name, const char *value)
 {
 	const struct timeval wait = { .tv_usec = WORKER_WATCH_MS * 1000L };
 	int pair[2] = { -1, -1 };
 	int errors[2] = { -1, -1 };
+	char variable[VARIABLE_SIZE] = "";
 	struct worker *worker;
 	pid_t pid = 0;
 	int status;
 
+	if (name)
+		(void)snprintf(variable, sizeof(variable), "%s=%s", name,
+			       value);
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) ||
 	    setsockopt(pair[0], SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) ||
 	    setsockopt(pair[0], SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) ||
 	    pipe2(errors, O_CLOEXEC | O_NONBLOCK))
 		status = errno;
 	else
-		status = spawn_with(pair[1], errors[1], is_lean, &pid);
+		status = spawn_with(pair[1], errors[1], name ? variable : NULL,
+				    &pid);
 	close_both(pair[1], errors[1]);
 	if (status != 0) {
 		close_both(pair[0], errors[0]);

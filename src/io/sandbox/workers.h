@@ -31,8 +31,12 @@ bool workers_exist(void);
 /* An idle one that was started with this thread's priority; or NULL. */
 struct worker *worker_take(bool is_demoted);
 
-/* A new process, which dies with this thread. NULL: see errno. */
-struct worker *worker_start(bool is_lean);
+/*
+ * A new process, which dies with this thread. Its environment has the variable
+ * `name` (serve.h), unless that is NULL. Returns NULL and sets errno on
+ * failure.
+ */
+struct worker *worker_start(const char *name, const char *value);
 
 /* It is idle again. */
 void worker_put(struct worker *worker);

@@ -24,7 +24,8 @@ static bool parse_fields(struct sandbox_job *job, struct buf *result)
 	return unpack_end(&in);
 }
 
-const struct job_kind mail_address_job = { "addressing", parse_fields };
+const struct job_kind mail_address_job = { .name = "addressing",
+					   .run = parse_fields };
 
 void mail_address_job_begin(const struct mail_deferred *deferred,
 			    struct buf *input)

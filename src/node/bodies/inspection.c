@@ -33,16 +33,16 @@ static struct in_hand work_on(const struct inspection *all, size_t index)
 	};
 }
 
-static enum err read_range(const struct inspection *all,
-			   const struct inspected *message, uint64_t offset,
-			   size_t len, struct buf *out)
+enum err inspection_read(const struct inspection *how,
+			 const struct inspected *message, uint64_t offset,
+			 size_t len, struct buf *out)
 {
 	size_t got = 0;
 	enum err err;
 
-	if (all->read)
-		return all->read(all->arg, message, offset, len, out);
-	err = body_read(all->bodies, &message->hash, offset,
+	if (how->read)
+		return how->read(how->arg, message, offset, len, out);
+	err = body_read(how->bodies, &message->hash, offset,
 			buf_reserve(out, len), len, &got);
 	out->len += got;
 	return !err && got != len ? ERR_CORRUPT : err;
@@ -79,7 +79,7 @@ static enum err answer(void *arg, struct slice question, struct buf *out)
 			return ERR_SYNTAX;
 		room -= len;
 		pack_var(out, len);
-		err = read_range(round->all, message, offset, len, out);
+		err = inspection_read(round->all, message, offset, len, out);
 		body_batch_note(&round->batch, index);
 		if (!err)
 			continue;
@@ -158,9 +158,13 @@ static enum err run_round(struct inspection *all, size_t count,
 		.is_unwanted = is_unwanted,
 		.arg = &round,
 	};
+	const struct inspected *first = &all->messages[all->done];
+	struct buf documents = { 0 };
 	struct buf input = { 0 };
-	uint64_t bytes = 0;
-	enum err err;
+	enum err err = first->has_documents && !structure
+			       ? all->documents(all, first, &documents)
+			       : ERR_NONE;
+	uint64_t bytes = documents.len;
 
 	pack_bytes(&input, all->common);
 	pack_var(&input, all->ahead);
@@ -171,17 +175,20 @@ static enum err run_round(struct inspection *all, size_t count,
 		pack_bytes(&input, all->messages[i].detail);
 		bytes += all->messages[i].size;
 	}
+	buf_add_slice(&input, buf_slice(&documents));
+	buf_fini(&documents);
 	call.input = buf_slice(&input);
 	if (count == 1) {
 		call.subject = work_on(all, all->done).subject;
 		call.more_cpu_ms = bytes / (NS_PER_MS / INSPECTION_NS_PER_BYTE);
 	}
-	err = sandbox_run(&call);
+	if (!err)
+		err = sandbox_run(&call);
 	buf_fini(&input);
 	return err ? err : round.read_err;
 }
 
-/* Up to the first message that must not be tried. */
+/* Up to the first message that must not be tried, or must be alone. */
 static size_t round_size(const struct inspection *all)
 {
 	size_t count = 0;
@@ -192,6 +199,8 @@ static size_t round_size(const struct inspection *all)
 
 		if (job_failures_forbid(&work))
 			break;
+		if (all->messages[all->done + count].has_documents)
+			return count > 0 ? count : 1;
 	}
 	return count;
 }

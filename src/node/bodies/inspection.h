@@ -18,6 +18,7 @@ struct inspected {
 	struct slice detail;    /* for the job */
 	uint64_t mailbox;       /* these name it after a failure; or 0 */
 	uint32_t uid;
+	bool has_documents; /* perhaps; it then gets a job of its own */
 };
 
 struct inspection {
@@ -36,6 +37,11 @@ struct inspection {
 	enum err (*read)(void *arg, const struct inspected *message,
 			 uint64_t offset, size_t len, struct buf *out);
 
+	/* Fills `text` for a message that has_documents. */
+	enum err (*documents)(const struct inspection *how,
+			      const struct inspected *message,
+			      struct buf *text);
+
 	/*
 	 * Takes the results in order. They are outside input. False: this one
 	 * is malformed, and nothing was changed.
@@ -52,6 +58,11 @@ struct inspection {
  * the body. To go on without that message, increment `done` and call again.
  */
 must_use enum err inspection_run(struct inspection *inspection);
+
+/* Appends bytes of a message, as `how` reads them. */
+must_use enum err inspection_read(const struct inspection *how,
+				  const struct inspected *message,
+				  uint64_t offset, size_t len, struct buf *out);
 
 /*
  * Appends the structure of one message, made from its body, and checked. Of

@@ -14,6 +14,7 @@
 #include "jmap/links.h"
 #include "mail/addresses/job.h"
 #include "mail/charset.h"
+#include "mail/documents/documents.h"
 #include "mail/inspect.h"
 #include "server/admin/deleted/envelopes.h"
 #include "server/protocols/dav/sandbox/calendar_job.h"
@@ -33,6 +34,8 @@ static const struct job_kind *const kinds[] = {
 	&jmap_snippet_job,
 	&jmap_sort_job,
 	&mail_address_job,
+	&mail_office_job,
+	&mail_pdf_job,
 	&mail_structure_job,
 	&sieve_job,
 	&sieve_subject_job,
@@ -45,6 +48,7 @@ int sandbox_jobs_serve(void)
 	struct mail_charsets charsets = { 0 };
 	struct buf warning = { 0 };
 
+	sandbox_become(kinds, ARRAY_LEN(kinds));
 	if (mail_charsets_known(&charsets, SLICE_LIT("windows-1252")))
 		sandbox_load_charsets(&warning);
 	else

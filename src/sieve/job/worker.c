@@ -218,7 +218,7 @@ static bool filter(struct sandbox_job *job, struct buf *out)
 	return succeeded;
 }
 
-const struct job_kind sieve_job = { "filtering", filter };
+const struct job_kind sieve_job = { .name = "filtering", .run = filter };
 
 static bool find_subject(struct sandbox_job *job, struct buf *out)
 {
@@ -226,4 +226,5 @@ static bool find_subject(struct sandbox_job *job, struct buf *out)
 	return true;
 }
 
-const struct job_kind sieve_subject_job = { "bouncing", find_subject };
+const struct job_kind sieve_subject_job = { .name = "bouncing",
+					    .run = find_subject };

@@ -88,7 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	message = slice_from(slice_of(data + 1, size - 1), data[0]);
 	root = mime_parse(message, &arena);
 	trigrams = trigrams_new();
-	trigrams_begin(trigrams, root);
+	trigrams_begin(trigrams, root, SLICE_NONE);
 	while (!done)
 		MUST(!trigrams_step(trigrams, read_memory, &message, &done));
 	check(mail_needle_new(key), root, message, trigrams_result(trigrams));

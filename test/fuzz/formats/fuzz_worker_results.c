@@ -113,7 +113,7 @@ static bool take(void *keys, size_t index, struct slice result)
 
 static void to_inspection(struct slice input)
 {
-	static const struct job_kind liar = { "lying", lie };
+	static const struct job_kind liar = { .name = "lying", .run = lie };
 	struct inspected messages[] = { { .size = strlen(MESSAGE), .uid = 1 },
 					{ .size = strlen(MESSAGE), .uid = 2 } };
 	struct sort_keys *keys = sort_keys_new(&(struct sort_secret){ 0 });

@@ -89,7 +89,7 @@ static struct trigram_list collect(struct trigrams *trigrams, struct slice text)
 	struct arena arena = { 0 };
 	bool done = false;
 
-	trigrams_begin(trigrams, mime_parse(text, &arena));
+	trigrams_begin(trigrams, mime_parse(text, &arena), SLICE_NONE);
 	while (!done)
 		cr_assert_eq(trigrams_step(trigrams, read_memory, &text, &done),
 			     ERR_NONE);

@@ -52,3 +52,31 @@ Test(jail, forbids_files_sockets_programs_and_other_processes)
 	cr_assert_eq(waitpid(child, &status, 0), child);
 	cr_assert_eq(status, 0, "call %d", WEXITSTATUS(status));
 }
+
+static int status_of(const char *const *program)
+{
+	pid_t child = fork();
+	int status = -1;
+
+	if (child == 0) {
+		(void)dup2(open("/dev/null", O_RDWR), STDIN_FILENO);
+		(void)dup2(STDIN_FILENO, STDERR_FILENO);
+		jail_execute(program);
+	}
+	cr_assert_eq(waitpid(child, &status, 0), child);
+	cr_assert(WIFEXITED(status));
+	return WEXITSTATUS(status);
+}
+
+#define STATUS_OF(...) status_of((const char *const[]){ __VA_ARGS__, NULL })
+
+Test(jail, lets_a_program_read_only_libraries)
+{
+	if (!jail_holds_programs())
+		cr_skip_test("the kernel lacks Landlock or seccomp");
+	cr_assert_eq(STATUS_OF("/usr/bin/head", "/etc/ld.so.cache"), 0);
+	cr_assert_eq(STATUS_OF("/usr/bin/head", "/etc/passwd"), 1);
+	cr_assert_eq(STATUS_OF("/usr/bin/tee", "/dev/null"), 1);
+	cr_assert_eq(STATUS_OF("/usr/bin/env", "/usr/bin/true"), 126);
+	cr_assert_eq(STATUS_OF("/no/such/program"), JAIL_EXIT_UNSTARTED);
+}

@@ -6,6 +6,7 @@
 
 #include "server/admin/admin_call.h"
 #include "server/mail/mailbox/mail_service.h"
+#include "server/mail/search/document_text.h"
 #include "server/mail/search/search_index.h"
 
 #define WATCH_MS 100
@@ -27,7 +28,9 @@ json_t *admin_index_json(const struct node *node)
 	result = FIELDS("state", states[status.state], "messages",
 			status.messages, "bytes", status.bytes, "files",
 			status.files, "searches", status.searches, "ruled_out",
-			status.ruled_out, "discarded", status.discarded);
+			status.ruled_out, "discarded", status.discarded,
+			"unread_documents", status.unread, "reads_pdf",
+			document_text_reads_pdf());
 	if (status.state == SEARCH_INDEX_UPDATING)
 		field_set(result, "progress",
 			  FIELDS("done", status.pass_done, "of",

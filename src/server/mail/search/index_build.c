@@ -11,7 +11,8 @@
 #include "imap/jobs/index_job.h"
 #include "io/clock.h"
 #include "io/sys.h"
-#include "node/bodies/inspection.h"
+#include "mail/documents/documents.h"
+#include "server/mail/search/document_text.h"
 #include "server/mail/search/index_impl.h"
 #include "server/mail/search/trigram_table.h"
 
@@ -87,6 +88,14 @@ static bool is_interrupted(void *arg)
 	return index_is_interrupted(((struct build *)arg)->index);
 }
 
+static enum err get_documents(const struct inspection *how,
+			      const struct inspected *message, struct buf *text)
+{
+	const struct build *build = how->arg;
+
+	return document_text_get(build->index, how, message, text);
+}
+
 static enum err add_batch(struct build *build)
 {
 	struct inspection batch = {
@@ -97,6 +106,7 @@ static enum err add_batch(struct build *build)
 		.result_max =
 			BATCH_BYTES * sizeof(uint32_t) + INDEX_JOB_RESULT_MAX,
 		.bodies = build->index->job.node->bodies,
+		.documents = get_documents,
 		.take = add_message,
 		.is_unwanted = is_interrupted,
 		.arg = build,
@@ -152,6 +162,8 @@ static enum err read_batch(struct build *build, uint32_t group,
 			.structure = row->structure,
 			.mailbox = mailbox,
 			.uid = row->uid,
+			.has_documents =
+				mail_may_have_documents(row->structure),
 		};
 		bytes += row->size;
 	}

@@ -62,6 +62,7 @@ struct search_index {
 	_Atomic uint64_t searches;
 	_Atomic uint64_t ruled_out;
 	_Atomic uint64_t discarded;
+	_Atomic uint64_t unread;
 
 	enum err trouble; /* of the latest jobs; the main loop's */
 };
@@ -73,6 +74,9 @@ void index_note_change(struct search_index *index, uint64_t mailbox);
 bool index_discard(struct search_index *index,
 		   const struct segment_folder *folder, struct uid_range range,
 		   enum err why);
+
+/* Any thread. ERR_FULL: mail has the first claim on the disk. */
+must_use enum err index_check_space(const struct search_index *index);
 
 /* A witness has no bodies to index. */
 static inline bool index_is_enabled(const struct search_index *index)
@@ -104,8 +108,13 @@ void index_run_job(struct search_index *index);
 must_use enum err index_visit(struct search_index *index, uint64_t mailbox,
 			      struct index_totals *found);
 
-/* Deletes all segments of a mailbox, and their folder. */
-void index_remove_mailbox(const struct search_index *index, uint64_t mailbox);
+/* Deletes the documents' text of all messages but `uids` (document_text.c). */
+must_use enum err index_prune_text(struct search_index *index, uint64_t mailbox,
+				   const struct uidset *uids,
+				   struct index_totals *found);
+
+/* Deletes all files of a mailbox, and their folder. */
+void index_remove_mailbox(struct search_index *index, uint64_t mailbox);
 
 /*
  * Builds a segment from the first messages of `uids`, and removes those from

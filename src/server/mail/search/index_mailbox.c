@@ -89,7 +89,7 @@ static void remove_folder_if_empty(const struct segment_folder *folder)
 	buf_fini(&path);
 }
 
-void index_remove_mailbox(const struct search_index *index, uint64_t mailbox)
+void index_remove_mailbox(struct search_index *index, uint64_t mailbox)
 {
 	struct segment_folder folder = { io_disk_nowait(), index->root,
 					 mailbox };
@@ -103,6 +103,7 @@ void index_remove_mailbox(const struct search_index *index, uint64_t mailbox)
 		(void)segment_remove(&folder, range);
 	}
 	buf_fini(&ranges);
+	(void)!index_prune_text(index, mailbox, &(struct uidset){ 0 }, NULL);
 	remove_folder_if_empty(&folder);
 }
 
@@ -382,11 +383,10 @@ static size_t merge(struct visit *visit, size_t next, uint64_t messages)
 	return first;
 }
 
-/* Mail has the first claim on the disk. */
-static enum err check_space(const struct visit *visit)
+enum err index_check_space(const struct search_index *index)
 {
-	const struct settings *settings = visit->index->job.node->settings;
-	struct disk *disk = visit->folder.disk;
+	const struct settings *settings = index->job.node->settings;
+	struct disk *disk = io_disk_nowait();
 	uint64_t free_bytes;
 	enum err err = disk->free_space(disk, settings->data, &free_bytes);
 
@@ -404,7 +404,7 @@ static enum err fill_gap(struct visit *visit, struct uidset *gap)
 		struct segment_info info = { .full = false };
 		struct kept summary;
 
-		err = check_space(visit);
+		err = index_check_space(visit->index);
 		if (!err)
 			err = index_build(visit->index, &visit->folder,
 					  visit->group, gap, &info);
@@ -434,7 +434,7 @@ static enum err fill(struct visit *visit)
 	if (all >= SEARCH_INDEX_MESSAGES_MIN)
 		visit->index->pass_done += all - missing;
 	if (missing > 0)
-		err = check_space(visit);
+		err = index_check_space(visit->index);
 	for (next = visit->kept_count + 1; missing > 0 && next > 0 && !err;) {
 		size_t first;
 
@@ -461,6 +461,8 @@ enum err index_visit(struct search_index *index, uint64_t mailbox,
 	};
 	enum err err = find(&visit);
 
+	if (!err)
+		err = index_prune_text(index, mailbox, &visit.uids, found);
 	if (!err)
 		err = prune(&visit);
 	if (!err && visit.kept_count == 0)

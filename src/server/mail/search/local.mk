@@ -1,6 +1,8 @@
 # The optional full-text index.
 
 src_server_libserver_a_SOURCES += \
+	src/server/mail/search/document_text.c \
+	src/server/mail/search/document_text.h \
 	src/server/mail/search/index_build.c \
 	src/server/mail/search/index_impl.h \
 	src/server/mail/search/index_job.c \

@@ -302,6 +302,7 @@ void search_index_get_status(const struct search_index *index,
 		.searches = index->searches,
 		.ruled_out = index->ruled_out,
 		.discarded = index->discarded,
+		.unread = index->unread,
 	};
 }
 

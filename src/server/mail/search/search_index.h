@@ -1,8 +1,9 @@
 /*
  * The optional full-text index of a node (docs/design/search.md).
  *
- * It only rules out messages that cannot match, so any part of it may be
- * missing at any time. A thread of low priority keeps it up to date.
+ * It only rules out messages that cannot match, and keeps text that can be
+ * extracted again. So any part of it may be missing at any time. A thread of
+ * low priority keeps it up to date.
  */
 #ifndef SERVER_SEARCH_INDEX_H
 #define SERVER_SEARCH_INDEX_H
@@ -37,6 +38,7 @@ struct search_index_status {
 	uint64_t searches;  /* that used the index */
 	uint64_t ruled_out; /* messages that they did not have to read */
 	uint64_t discarded; /* files that were damaged or stale */
+	uint64_t unread;    /* messages with a document that was not read */
 };
 
 void search_index_get_status(const struct search_index *index,

@@ -12,9 +12,10 @@
 #include "base/fault.h"
 #include "base/panic.h"
 #include "base/version.h"
+#include "server/mail/search/document_text.h"
 
 /* Raise it when the format changes, or the text that SEARCH matches. */
-#define SEGMENT_VERSION 6
+#define SEGMENT_VERSION 7
 
 #define BLOCKS_MAX 65536
 #define PACKED_UIDS_MAX (10 * SEGMENT_MESSAGES_MAX + 16)
@@ -35,9 +36,10 @@ struct header {
 };
 
 /* Charsets come from the C library, and case folding from libunistring. */
-static uint64_t origin(void)
+uint64_t segment_origin(void)
 {
-	const int numbers[] = { SEGMENT_VERSION, _libunistring_version };
+	const int numbers[] = { SEGMENT_VERSION, _libunistring_version,
+				document_text_reads_pdf() };
 	const struct slice pieces[] = { slice_of(numbers, sizeof(numbers)),
 					slice_str(VERSION_UNNUMBERED),
 					slice_str(gnu_get_libc_version()) };
@@ -118,7 +120,7 @@ static void list_name(void *arg, const char *name)
 
 	if (parse_name(slice_str(name), &range)) {
 		buf_add(listing->ranges, &range, sizeof(range));
-	} else if (listing->tidy) {
+	} else if (listing->tidy && strcmp(name, SEGMENT_TEXT_FOLDER) != 0) {
 		segment_folder_path(listing->folder, &path);
 		buf_printf(&path, "/%s", name);
 		(void)remove_path(listing->folder->disk, &path);
@@ -206,7 +208,7 @@ enum err segment_write(const struct segment_folder *folder,
 		       struct segment_info *info, struct slice fingerprints,
 		       struct slice image)
 {
-	struct header header = { .origin = origin(),
+	struct header header = { .origin = segment_origin(),
 				 .mailbox = folder->mailbox,
 				 .built_ms = info->built_ms,
 				 .range = info->range,
@@ -270,7 +272,7 @@ static enum err read_header(struct segment *segment, struct header *header)
 	tables->len = len;
 	if (header->checksum != header_checksum(header, tables))
 		return ERR_CORRUPT;
-	return header->origin == origin() ? ERR_NONE : ERR_VERSION;
+	return header->origin == segment_origin() ? ERR_NONE : ERR_VERSION;
 }
 
 enum err segment_open(struct segment *segment,

@@ -17,6 +17,7 @@
 
 #define SEGMENT_BLOCK 4096 /* the unit of checksums, and SQLite's page size */
 #define SEGMENT_MESSAGES_MAX 16384
+#define SEGMENT_TEXT_FOLDER "text" /* beside them: document_text.h */
 
 /* The folder of one mailbox's segments. */
 struct segment_folder {
@@ -54,6 +55,9 @@ void segment_path(const struct segment_folder *folder, struct uid_range range,
  */
 must_use enum err segment_list(const struct segment_folder *folder, bool tidy,
 			       struct buf *ranges);
+
+/* Stands for all that decides which text a search sees in a message. */
+uint64_t segment_origin(void);
 
 /* Identifies a message and the moment at which it was stored. */
 uint64_t segment_fingerprint(const struct mailgroup_row *row);

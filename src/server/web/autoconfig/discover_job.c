@@ -28,5 +28,5 @@ static bool find_address(struct sandbox_job *job, struct buf *result)
 	return true;
 }
 
-const struct job_kind autoconfig_discover_job = { "autodiscover",
-						  find_address };
+const struct job_kind autoconfig_discover_job = { .name = "autodiscover",
+						  .run = find_address };

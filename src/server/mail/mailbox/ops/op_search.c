@@ -19,7 +19,7 @@
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "imap/jobs/search_job.h"
 #include "io/clock.h"
-#include "node/bodies/inspection.h"
+#include "mail/documents/documents.h"
 #include "server/core/conn/capacity.h"
 #include "server/mail/mailbox/imap_copy.h"
 #include "server/mail/mailbox/mailbox_view.h"
@@ -27,6 +27,7 @@
 #include "server/mail/mailbox/ops/op_read.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/recent_marks.h"
+#include "server/mail/search/document_text.h"
 #include "server/mail/search/narrowing.h"
 #include "server/core/conn/memory_shares.h"
 #include "server/mail/mailbox/imap_lookup.h"
@@ -38,6 +39,9 @@
 #define BATCH_MEMORY ((size_t)128 * 1024)
 #define READ_AHEAD ((size_t)32 * 1024) /* all text of most messages */
 #define WATCH_MS 100
+
+/* The text of documents is not known yet when a batch is made. */
+#define DOCUMENTS_WORK (BATCH_WORK / 8)
 
 /* A seek costs about as much as reading so many rows in order. */
 #define ROWS_PER_SEEK 8
@@ -134,6 +138,15 @@ static bool is_unwanted(void *arg)
 	return atomic_load(&((struct search_op *)arg)->is_deserted);
 }
 
+static enum err get_documents(const struct inspection *how,
+			      const struct inspected *message, struct buf *text)
+{
+	const struct search_op *op = how->arg;
+
+	return document_text_get(search_index_of(op->op.access->loop->node),
+				 how, message, text);
+}
+
 static void clear_batch(struct search_op *op)
 {
 	op->batch.done = op->batch.count = 0;
@@ -193,10 +206,14 @@ static bool add_to_batch(struct search_op *op, const struct imap_row *row,
 		.structure = arena_slice(&op->arena, structure),
 		.mailbox = search_ask(&op->op)->view->mailbox_id,
 		.uid = row->uid,
+		.has_documents = op->batch.documents &&
+				 mail_may_have_documents(structure),
 	};
 	uint64_t work = search_job_work(search_ask(&op->op)->program, row->size,
 					structure);
 
+	if (message.has_documents)
+		work += DOCUMENTS_WORK;
 	mail_service_note_structure(op->op.access->loop->node, message.mailbox,
 				    structure);
 	buf_clear(&op->detail);
@@ -502,6 +519,9 @@ static struct flow_next prepare(struct flow *flow)
 		.is_unwanted = is_unwanted,
 		.arg = op,
 	};
+	if (document_text_is_searched(search_index_of(flow->node)) &&
+	    search_job_reads_documents(ask->program))
+		op->batch.documents = get_documents;
 	op->many_keys =
 		imap_search_run_size_max(ask->program) > MEMORY_ALLOWANCE;
 	return flow_go(flow, SLICE);
