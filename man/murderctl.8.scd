@@ -1345,9 +1345,9 @@ These commands concern the node that they run on. See *search.index* in
 *index status*
 	Show the state and size of the index, and the progress of an update. With
 	*--json*, the result has _state_ (off, updating, current, no_space or
-	failing), _messages_, _bytes_, _files_, the counters _searches_, _ruled_out_
-	and _discarded_, and during an update _progress_. *status --json* has the same
-	object as _search_index_.
+	failing), _messages_, _bytes_, _files_, _reads_pdf_, the counters _searches_,
+	_ruled_out_, _discarded_ and _unread_documents_, and during an update
+	_progress_. *status --json* has the same object as _search_index_.
 
 *index update* [*--no-wait*]
 	Index new mail and remove expunged mail from the index now, and wait until

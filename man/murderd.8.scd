@@ -329,6 +329,10 @@ limit they are dropped, and an error line later says how many.
 	A *task* has failed in the sandbox, for a *reason*. Fields: *mailbox_id*,
 	*uid*. Each *line* of the worker's backtrace comes before it.
 
+*event=document_unread*
+	Searches do not see all of a message's attached documents, for a *reason*.
+	Fields: *mailbox_id*, *uid*.
+
 *event=account*, *event=account_failed*
 	The node has changed the account of *user*, or could not, for a *reason*.
 	*change* is _created_, _identity_, _reserved_, _quota_, _groups_,

@@ -40,6 +40,8 @@ REASONS = {
         DUTY_USER_BYTES_MAX DUTY_USER_MAX""",
     "It bounds all users together; a quota stops one account before it.": """
         store.fill_limit store.map_size store.space_min""",
+    "It refuses no request; search_documents.py has documents above it.": """
+        DOCUMENTS_CPU_MS DOCUMENTS_MAX DOCUMENTS_TEXT_MAX DOCUMENT_BYTES_MAX""",
     "Only a bug reaches it; sandbox.py and fatal_entries.py plant some.": """
         CALENDAR_RESULT_MAX SANDBOX_CPU_MS SANDBOX_MEMORY_MAX SKIPS_MAX""",
     "It takes an outside account source, and bounds the questions to it.":

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """With the index on, fuzzy searches find words in PDF and office files."""
 
+import ctypes
 import glob
 import io
-import shutil
 import zipfile
 import zlib
 from email.message import EmailMessage
@@ -114,22 +114,16 @@ def texts(node):
     return sorted(map(Path, glob.glob(node.data + "/search/*/text/*")))
 
 
-def need_pdf(node):
-    if not node.ctl("index", "status")["reads_pdf"]:
-        assert shutil.which("pdftotext")
-        raise murder.Skip("the kernel lacks Landlock or seccomp")
-
-
 @test
 def words_in_documents_are_found():
-    with murder.Node(settings=site.ON, jmap=True) as node:
-        need_pdf(node)
+    with jmap_client.enable(murder.Node(settings=site.ON)) as node:
         node.user("john")
         client = site.login(node)
         load(client, MAIL)
         assert found(client, "see", b"BODY") and not texts(node)
         assert_all_is_found(client)
-        jmap = jmap_client.login(node, "john")
+        jmap = jmap_client.Client(node.jmap_port, "john",
+                                  murder.PASSWORD % "john")
         for words, count in (("budget", 1), ("rechnung march", 1), ("x1", 0)):
             assert len(jmap.call("Email/query", filter={"text": words})[
                 "ids"]) == count
@@ -157,14 +151,13 @@ def the_index_and_a_frontend_give_the_same_answers():
     if not murder.has_faults():
         return
     with cluster.Cluster(1, settings=site.ON, env=site.tuned()) as nodes:
-        need_pdf(nodes[0])
         nodes.user("john")
         client = site.login(nodes[0])
         load(client, MAIL)
         assert nodes[0].ctl("index", "update")["messages"] == len(MAIL)
         assert_all_is_found(client)
         assert site.ruled_out(nodes[0], client, b"FUZZY BODY roadmap") == 6
-        assert_all_is_found(site.login(nodes.add(role="frontend")))
+        assert_all_is_found(site.login(nodes.add_frontend()))
 
 
 @test
@@ -182,7 +175,6 @@ def a_document_that_cannot_be_read_hides_no_other():
     }
     tune = {"MURDER_TUNE": "sandbox_cpu_percent=5"}
     with murder.Node(settings=site.ON, env=tune) as node:
-        need_pdf(node)
         node.user("john")
         client = site.login(node)
         load(client, [mail(sound, file) for files in unread.values()
@@ -216,7 +208,6 @@ def without_confinement_no_pdf_is_read():
     if not murder.has_faults():
         return
     with murder.Node(settings=site.ON) as node:
-        need_pdf(node)
         node.user("john")
         load(site.login(node), MAIL[:2])
         for tune, pdfs in (("sandbox_no_seccomp=1", []), ("", [1])):
@@ -229,5 +220,12 @@ def without_confinement_no_pdf_is_read():
                 "index", "status")) == (not pdfs)
 
 
-if __name__ == "__main__":
-    test.main()
+def can_confine():
+    """Asks landlock_create_ruleset(2) for its version."""
+    return ctypes.CDLL(None).syscall(444, None, 0, 1) >= 2
+
+
+if can_confine():
+    test.run()
+else:
+    print("ok all # SKIP the kernel lacks Landlock")

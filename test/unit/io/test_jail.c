@@ -72,8 +72,10 @@ static int status_of(const char *const *program)
 
 Test(jail, lets_a_program_read_only_libraries)
 {
-	if (!jail_holds_programs())
-		cr_skip_test("the kernel lacks Landlock or seccomp");
+	if (!jail_holds_programs()) {
+		cr_assert_eq(STATUS_OF("/usr/bin/true"), JAIL_EXIT_UNSTARTED);
+		return;
+	}
 	cr_assert_eq(STATUS_OF("/usr/bin/head", "/etc/ld.so.cache"), 0);
 	cr_assert_eq(STATUS_OF("/usr/bin/head", "/etc/passwd"), 1);
 	cr_assert_eq(STATUS_OF("/usr/bin/tee", "/dev/null"), 1);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/log_event.h"
+#include "base/panic.h"
 #include "io/disk.h"
 #include "io/sandbox/sandbox.h"
 #include "mail/decode.h"
