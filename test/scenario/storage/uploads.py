@@ -25,11 +25,14 @@ def written_blocks(node):
     return sum(any(data[at:at + BLOCK]) for at in range(0, len(data), BLOCK))
 
 
-def bytes_read(node):
-    """From its open TCP connections."""
-    text = subprocess.check_output(["ss", "-tinpO"], text=True)
-    return sum(map(int, re.findall(
-        rf"pid={node.process.pid},.* bytes_received:(\d+)", text)))
+def bytes_read(node, nodes):
+    """From each of its links to the other nodes, by the link's addresses."""
+    ports = " or ".join(f"{end} = :{one.cluster_port}" for one in nodes
+                        for end in ("sport", "dport"))
+    text = subprocess.check_output(["ss", "-tinpO", ports], text=True)
+    return {(near, far): int(count) for near, far, count in re.findall(
+        rf"(\S+) +(\S+) +users:\S*pid={node.process.pid},.*? "
+        r"bytes_received:(\d+)", text)}
 
 
 def attachment(number, size):
@@ -113,17 +116,16 @@ def large_messages_travel_compressed():
         nodes.user("john")
         nodes[2].stop()  # so the upload waits for node 1
         imap = nodes[0].imap("john")
-        before = bytes_read(nodes[1])
         for text in texts:
             ok(imap.append("INBOX", None, None, text))
-        received = bytes_read(nodes[1]) - before
-        assert received < size * 0.7, (received, size)
+        received = bytes_read(nodes[1], nodes)
+        assert size * 0.4 < sum(received.values()) < size * 0.7, received
         nodes[2].start()
         for node in nodes:
             assert mail_of(node, "john") == texts
             node.verify()
-        fetched = bytes_read(nodes[2])
-        assert fetched < size * 0.7, (fetched, size)
+        fetched = bytes_read(nodes[2], nodes)
+        assert size * 0.4 < sum(fetched.values()) < size * 0.7, fetched
 
 
 def cpu_of(node, name):
