@@ -63,14 +63,22 @@ static bool is_full(const struct reading *r)
 	return r->text->len == DOCUMENTS_TEXT_MAX;
 }
 
-static void add_text(void *arg, const xmlChar *text, int len)
+static bool is_indentation(struct slice text)
 {
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] > ' ')
+			return false;
+	return slice_has(text, '\n');
+}
+
+static void add_text(void *arg, const xmlChar *bytes, int len)
+{
+	struct slice text = slice_of(bytes, (size_t)len);
 	struct reading *r = arg;
 
-	if (r->hidden_depth == 0)
-		buf_add_slice(r->text,
-			      slice_first(slice_of(text, (size_t)len),
-					  DOCUMENTS_TEXT_MAX - r->text->len));
+	if (r->hidden_depth == 0 && !is_indentation(text))
+		buf_add_slice(r->text, slice_first(text, DOCUMENTS_TEXT_MAX -
+								 r->text->len));
 }
 
 /* The value of such a cell is the number of a shared string. */

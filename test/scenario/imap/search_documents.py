@@ -24,7 +24,8 @@ def pdf(*lines, drawing=None):
     drawing = zlib.compress(drawing or b"BT /F 12 Tf 14 TL 50 700 Td %s ET" % (
         b" ".join(b"(%s) '" % line.encode("cp1252") for line in lines)))
     objects = [
-        b"<</Type/Catalog/Pages 2 0 R>>", b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
+        b"<</Type/Catalog/Pages 2 0 R>>",
+        b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
         b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R"
         b"/Resources<</Font<</F 5 0 R>>>>>>",
         b"<</Length %d/Filter/FlateDecode>>stream\n%s\nendstream" % (
@@ -72,8 +73,8 @@ def single_part(file):
 
 MAIL = [
     mail(pdf("Rechnung für Müller", "due in March"), kind="application/pdf"),
-    mail(docx("<w:p><w:t>con</w:t><w:t>tract</w:t></w:p><w:p><w:t>draft</w:t>"
-              "<w:delText>struck</w:delText></w:p>"), text="please sign"),
+    mail(docx("<w:p><w:t>con</w:t>\n <w:t>tract</w:t></w:p><w:p><w:t>draft"
+              "</w:t><w:delText>struck</w:delText></w:p>"), text="please sign"),
     mail(zipped({
         "xl/worksheets/sheet1.xml": '<s><c t="s"><v>90210</v></c>'
                                     "<c><f>SUMME</f><v>4711</v></c></s>",

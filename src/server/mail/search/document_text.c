@@ -243,13 +243,15 @@ static bool load(const char *path, const struct inspected *message,
 	return true;
 }
 
-static void remove_stored(struct search_index *index, const char *path)
+static enum err remove_stored(struct search_index *index, const char *path)
 {
 	struct disk *disk = io_disk_nowait();
 	uint64_t size = read_stored(path, NULL);
+	enum err err = disk->unlink(disk, path);
 
-	if (!disk->unlink(disk, path))
+	if (!err)
 		index->totals.bytes -= (int64_t)size;
+	return err == ERR_NOTFOUND ? ERR_NONE : err;
 }
 
 /* Makes the last `count` folders of the path. */
@@ -274,9 +276,8 @@ static void store(struct search_index *index, const char *path,
 	struct disk *disk = io_disk_nowait();
 	int fd;
 
-	if (index_check_space(index))
+	if (index_check_space(index) || remove_stored(index, path))
 		return;
-	remove_stored(index, path);
 	make_folders(disk, slice_str(path), 3);
 	if (disk->open(disk, path, DISK_NEW, &fd))
 		return;
@@ -286,7 +287,7 @@ static void store(struct search_index *index, const char *path,
 	/* The message or the whole index may have gone meanwhile. */
 	index_note_change(index, message->mailbox);
 	if (!index_is_enabled(index))
-		remove_stored(index, path);
+		(void)remove_stored(index, path);
 }
 
 enum err document_text_get(struct search_index *index,
@@ -316,20 +317,24 @@ struct pruning {
 	const struct uidset *uids;
 	struct index_totals *found;
 	const char *folder;
+	enum err err;
 };
 
 static void prune_one(void *arg, const char *name)
 {
-	const struct pruning *p = arg;
+	struct pruning *p = arg;
+	enum err err = ERR_NONE;
 	struct buf path = { 0 };
 	uint64_t uid;
 
 	buf_printf(&path, "%s/%s", p->folder, name);
 	if (!slice_to_u64(slice_str(name), UINT32_MAX, &uid) ||
 	    !uidset_has(p->uids, (uint32_t)uid))
-		remove_stored(p->index, buf_cstr(&path));
+		err = remove_stored(p->index, buf_cstr(&path));
 	else if (p->found)
 		p->found->bytes += (int64_t)read_stored(buf_cstr(&path), NULL);
+	if (err)
+		p->err = err;
 	buf_fini(&path);
 }
 
@@ -337,16 +342,19 @@ enum err index_prune_text(struct search_index *index, uint64_t mailbox,
 			  const struct uidset *uids, struct index_totals *found)
 {
 	struct disk *disk = io_disk_nowait();
-	struct pruning pruning = { index, uids, found, NULL };
+	struct pruning pruning = { .index = index,
+				   .uids = uids,
+				   .found = found };
 	struct buf folder = { 0 };
 	enum err err;
 
 	add_folder_path(index, mailbox, &folder);
 	pruning.folder = buf_cstr(&folder);
 	err = disk->list(disk, pruning.folder, prune_one, &pruning);
-	if (!err) /* tidy: allow rmdir: the table of files cannot remove folders
-		   */
+	if (!err) {
+		/* tidy: allow rmdir: the disk table cannot remove folders */
 		(void)rmdir(pruning.folder);
+	}
 	buf_fini(&folder);
-	return err == ERR_NOTFOUND ? ERR_NONE : err;
+	return err && err != ERR_NOTFOUND ? err : pruning.err;
 }
