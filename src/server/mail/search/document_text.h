@@ -8,10 +8,8 @@
 
 #include "node/bodies/inspection.h"
 
-#define DOCUMENT_BYTES_MAX                                \
-	((uint64_t)64 << 20) /* as encoded in the message \
-			      */
-#define DOCUMENTS_MAX 64     /* of one message */
+#define DOCUMENT_BYTES_MAX ((uint64_t)64 << 20) /* encoded */
+#define DOCUMENTS_MAX 64                        /* of one message */
 
 /* No further document of a message is begun after this much CPU time. */
 #define DOCUMENTS_CPU_MS 5000
