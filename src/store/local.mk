@@ -36,6 +36,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/bodies/body_upload.c \
 	src/store/bodies/body_verify.c \
 	src/store/bodies/body_watch.c src/store/bodies/body_watch.h \
+	src/store/bodies/body_wipe.c src/store/bodies/body_wipe.h \
 	src/store/bodies/body_writer.c \
 	src/store/bodies/cold/body_batch.c \
 	src/store/bodies/cold/body_batch.h \

@@ -13,6 +13,8 @@
  * Copies are compressed. The conversion of old data is the same work with other
  * sources: those that have uncompressed records.
  *
+ * A wipe takes every segment that has dead bytes, one round at a time.
+ *
  * A fed round has no sources: FEED ... takes the place of CHOOSE and COPY.
  *
  * When disk space is short, nearly every segment with dead bodies counts as
@@ -35,6 +37,7 @@
 #include "store/bodies/body_impl.h"
 #include "store/bodies/body_packed.h"
 #include "store/bodies/body_stream.h"
+#include "store/bodies/body_wipe.h"
 #include "store/reserve.h"
 
 #define MOVES_MAX 65536       /* bodies of one round: some MiB */
@@ -62,7 +65,9 @@ struct body_compact {
 	enum body_compact_goal goal;
 	struct body_compact_scope scope;
 	body_compact_rewrite *rewrite;
-	body_compact_feed *feed; /* NULL once it has ended */
+	body_compact_feed *feed;     /* NULL once it has ended */
+	struct body_wipe *wipe;      /* of BODY_COMPACT_WIPE */
+	struct body_compact *behind; /* waits for this one, which waits too */
 	body_compact_done *done;
 	void *arg;
 	uint64_t taken;  /* live bytes of all sources so far */
@@ -155,10 +160,12 @@ static void compact_end(struct body_compact *compact, enum err err)
 	store->convert_next =
 		compact->goal == BODY_COMPACT_OLD ? compact->next : 0;
 	mutex_unlock(&store->lock);
+	if (compact->wipe)
+		compact->wipe->next = compact->next;
 	round_clear(compact);
 	mem_free(compact);
 	store->compacting = false;
-	store->next_compact = NULL;
+	store->next_compact = next ? next->behind : NULL;
 	if (next)
 		compact_begin(next);
 	done(arg, err, octets);
@@ -188,6 +195,13 @@ static void compact_fail(struct body_compact *compact, enum err err)
 
 /* ---- which segment ---- */
 
+/* A segment keeps its dead bytes. */
+static void note_shortfall(struct body_compact *compact, enum err why)
+{
+	if (compact->wipe && !compact->wipe->shortfall)
+		compact->wipe->shortfall = why;
+}
+
 /* More than half of it is of no use to anybody; less if space is short. */
 static bool is_thin(const struct body_compact *compact,
 		    const struct body_segment_row *row)
@@ -206,6 +220,10 @@ static bool is_source(const struct body_compact *compact,
 	if (compact->goal == BODY_COMPACT_THIN)
 		return is_thin(compact, row) &&
 		       (!compact->only_dead || row->live == 0);
+	/* A target has one fence, and a stream nothing, besides its bodies. */
+	if (compact->goal == BODY_COMPACT_WIPE)
+		return row->closed && (row->live == 0 ||
+				       row->end > row->live + BODY_HEADER_SIZE);
 	return row->closed && row->live > row->packed;
 }
 
@@ -223,8 +241,8 @@ static void round_begin(struct body_compact *compact)
 		(compact->cramped || compact->room < RESERVE_FILE_SIZE);
 	if (compact->on_reserve) /* with slack for holds and padding */
 		compact->room = RESERVE_FILE_SIZE - RECORD_MAX;
-	/* The conversion can wait, and never takes the last space. */
-	if (compact->goal == BODY_COMPACT_OLD)
+	/* The conversion and a wipe can wait, and never take the last space. */
+	if (compact->goal != BODY_COMPACT_THIN)
 		compact->room = body_space_room(compact->store) / 2;
 }
 
@@ -246,6 +264,7 @@ static bool fits_alone(struct body_compact *compact,
 {
 	if (row->live <= compact->room)
 		return true;
+	note_shortfall(compact, ERR_FULL);
 	if (compact->goal != BODY_COMPACT_THIN)
 		return false;
 	compact->passed_over |= compact->room < TAIL_ROOM_MIN;
@@ -316,6 +335,9 @@ static enum err source_open(struct body_compact *compact, uint64_t segment,
 		body_files_put(&store->files, compact->file);
 		return err;
 	}
+	/* The file of a segment that was just closed may be getting shorter. */
+	if (compact->wipe && compact->walk.size > octets)
+		compact->walk.size = octets;
 	compact->sources.octets[compact->sources.count] = octets - cut;
 	compact->sources.segments[compact->sources.count++] = segment;
 	return ERR_NONE;
@@ -327,6 +349,7 @@ static void source_unreadable(struct body_compact *compact, uint64_t segment)
 	struct body_store *store = compact->store;
 
 	atomic_fetch_add(&store->io_errors, 1);
+	note_shortfall(compact, ERR_CORRUPT);
 	LOG_WARN("%s: cannot read segment %llu; it is not compacted",
 		 store->path, (unsigned long long)segment);
 }
@@ -556,6 +579,11 @@ static void source_truncate(struct body_compact *compact, uint64_t segment)
 		compact->next = segment;
 }
 
+static void wipe_round_end(struct task *task)
+{
+	compact_end(container_of(task, struct body_compact, task), ERR_NONE);
+}
+
 static void remove_run(struct task *task)
 {
 	struct body_compact *compact =
@@ -575,7 +603,7 @@ static void remove_run(struct task *task)
 	body_reserve_fill(compact->store);
 	compact->target = (struct body_current){ 0 };
 	round_clear(compact);
-	compact_serial(compact, choose_run);
+	compact_serial(compact, compact->wipe ? wipe_round_end : choose_run);
 }
 
 static void checkpointed(struct body_checkpoint *checkpoint)
@@ -625,6 +653,7 @@ static void sources_index(struct body_compact *compact,
 
 		if (body_index_live(write, segment) > 0) {
 			PROBE("compact: a source stays");
+			note_shortfall(compact, ERR_CORRUPT);
 			continue;
 		}
 		body_index_drop_segment(write, segment);
@@ -838,13 +867,17 @@ static void compact_begin(struct body_compact *compact)
 	store->compacting = true;
 	if (compact->goal == BODY_COMPACT_OLD)
 		compact->next = store->convert_next;
-	else
+	else if (!compact->wipe)
 		compact->only_dead = body_space_is_short(store);
 	/*
 	 * A new segment may be as thin as the old ones: one that has nothing
 	 * but holds is. Moving those again and again would never end.
 	 */
 	compact->end = atomic_load(&store->next_segment);
+	if (compact->wipe && compact->wipe->end == 0)
+		compact->wipe->end = compact->end;
+	else if (compact->wipe)
+		compact->end = compact->wipe->end;
 	compact->sources = store->unremoved;
 	store->unremoved.count = 0;
 	if (compact->sources.count > 0)
@@ -869,10 +902,12 @@ static struct body_compact *compact_new(struct body_store *store,
 static void compact_submit(struct body_compact *compact)
 {
 	struct body_store *store = compact->store;
+	struct body_compact **last = &store->next_compact;
 
-	MUST(!store->next_compact);
+	while (*last)
+		last = &(*last)->behind;
 	if (store->compacting)
-		store->next_compact = compact;
+		*last = compact;
 	else
 		compact_begin(compact);
 }
@@ -895,6 +930,17 @@ void body_compact_within(struct body_store *store,
 		compact_new(store, BODY_COMPACT_THIN, done, arg);
 
 	compact->scope = *scope;
+	compact_submit(compact);
+}
+
+void body_compact_wipe(struct body_store *store, struct body_wipe *wipe,
+		       body_compact_done *done)
+{
+	struct body_compact *compact =
+		compact_new(store, BODY_COMPACT_WIPE, done, wipe);
+
+	compact->wipe = wipe;
+	compact->next = wipe->next;
 	compact_submit(compact);
 }
 

@@ -15,6 +15,8 @@ struct body_fallback {
 		     size_t count);
 	bool (*length)(struct body_fallback *fallback,
 		       const struct sha256 *hash, uint64_t *length_r);
+	/* Drops all bodies, for a wipe. */
+	void (*clear)(struct body_fallback *fallback);
 };
 
 /* NULL: none. One that is replaced must outlive the reads that have begun. */

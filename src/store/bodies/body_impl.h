@@ -10,6 +10,7 @@
  *   cold/           read-ahead; putting a mailbox's bodies side by side
  *   body_indexer.c  what is pending goes to the index; checkpoints
  *   body_sweep.c    who is dead; body_compact.c: room back to the disk
+ *   body_wipe.c     compacting every segment that has dead bytes
  *   body_verify.c   reading everything
  *   body_damage.c   what cannot be read; body_survey.c: lost files
  *   segments/       subdirectories; sorting records for a new index
@@ -142,7 +143,7 @@ struct body_store {
 	struct store_env *old_indexes[BODY_REBUILDS_MAX];
 	unsigned old_index_count;
 	bool compacting;
-	struct body_compact *next_compact; /* waits for that one */
+	struct body_compact *next_compact; /* the first that waits for it */
 	struct body_sources unremoved; /* empty, but the checkpoint failed */
 
 	/* Any thread. */
@@ -161,6 +162,7 @@ struct body_store {
 	atomic_uint rebuilt_percent;
 	_Atomic uint64_t sealed_below; /* segments that a rebuild scans */
 	atomic_bool had_gaps;
+	atomic_bool has_strays; /* files that only a start adds to the index */
 	_Atomic uint64_t next_segment;
 	_Atomic uint64_t appended;
 	_Atomic uint64_t fsyncs;
@@ -440,6 +442,7 @@ enum body_compact_goal {
 	BODY_COMPACT_THIN, /* gives the room of thin segments back */
 	BODY_COMPACT_OLD,  /* one step of the conversion */
 	BODY_COMPACT_FED,  /* one round with the caller's bodies */
+	BODY_COMPACT_WIPE, /* one round with segments that have dead bytes */
 };
 
 /*
@@ -450,7 +453,7 @@ typedef enum err body_compact_rewrite(struct body_store *store,
 				      const struct body_record *old,
 				      struct body_place *place_r);
 
-/* On the serial executor, like `done`. Only one can wait for another. */
+/* On the serial executor, like `done`. Compactions run in turn. */
 void body_compact_old(struct body_store *store, body_compact_rewrite *rewrite,
 		      body_compact_done *done, void *arg);
 
@@ -465,6 +468,12 @@ struct body_compact_scope {
 void body_compact_within(struct body_store *store,
 			 const struct body_compact_scope *scope,
 			 body_compact_done *done, void *arg);
+
+struct body_wipe;
+
+/* Advances the wipe, which is the argument of `done`. */
+void body_compact_wipe(struct body_store *store, struct body_wipe *wipe,
+		       body_compact_done *done);
 
 /* On the pool: adds the next few bodies. */
 typedef enum err body_compact_feed(void *arg, struct body_compact *compact,

@@ -165,9 +165,11 @@ void body_segment_remove(struct body_store *store, uint64_t segment)
 	if (err == ERR_NOTFOUND)
 		err = disk->unlink(
 			disk, segment_leaf_path(store->path, segment, &path));
-	if (err != ERR_NONE && err != ERR_NOTFOUND)
+	if (err != ERR_NONE && err != ERR_NOTFOUND) {
 		LOG_WARN("%s: cannot remove: %s", (char *)path.data,
 			 err_text(err));
+		atomic_store(&store->has_strays, true);
+	}
 	buf_fini(&path);
 }
 

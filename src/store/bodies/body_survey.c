@@ -183,6 +183,8 @@ static void find_unknown(struct body_store *store,
 			measure(store, &file) > 0;
 	}
 	store_end(&txn);
+	if (found)
+		atomic_store(&store->has_strays, true);
 	if (!found ||
 	    flag_file_set(store->disk, store->path, FAN_OUT_RELIST_NAME))
 		return;

@@ -309,7 +309,11 @@ static enum err move_file(struct body_store *store, uint64_t segment,
 static enum err purge_file(struct body_store *store,
 			   uint64_t segment unused_arg, const char *path)
 {
-	return store->disk->unlink(store->disk, path);
+	enum err err = store->disk->unlink(store->disk, path);
+
+	if (err == ERR_IO)
+		atomic_store(&store->has_strays, true);
+	return err;
 }
 
 /*

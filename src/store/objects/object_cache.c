@@ -474,6 +474,11 @@ static bool find_length(struct body_fallback *fallback,
 	return body != NULL;
 }
 
+static void clear(struct body_fallback *fallback)
+{
+	shrink(container_of(fallback, struct object_cache, fallback), 0, 0);
+}
+
 bool object_cache_has(struct object_cache *cache, const struct sha256 *hash)
 {
 	uint64_t length;
@@ -498,7 +503,8 @@ object_cache_new(const struct object_cache_options *options)
 {
 	struct object_cache *cache = mem_zalloc(1, sizeof(*cache));
 
-	cache->fallback = (struct body_fallback){ read_pieces, find_length };
+	cache->fallback =
+		(struct body_fallback){ read_pieces, find_length, clear };
 	cache->options = *options;
 	buf_add_str(&cache->directory, options->directory);
 	cache->options.directory = buf_cstr(&cache->directory);

@@ -18,6 +18,7 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_body_sweep.c \
 	test/unit/store/test_body_threads.c \
 	test/unit/store/test_body_transit.c \
+	test/unit/store/test_body_wipe.c \
 	test/unit/store/test_buffer.c \
 	test/unit/store/test_checkpoint.c \
 	test/unit/store/test_compaction.c \
