@@ -20,6 +20,7 @@
 /* An old file that snapshots use for longer is closed by a later pass. */
 #define WAIT_STEP_MS 20
 #define WAIT_MAX_MS 5000
+#define WAIT_FORCED_MS 60000
 
 #define PROGRESS_MS 1000
 
@@ -43,6 +44,7 @@ struct compactor {
 
 	/* The pass. */
 	bool thorough; /* for the client */
+	bool forced;   /* likewise */
 	bool careful;
 	uint64_t next_file;
 	struct compactor_result result;
@@ -114,6 +116,7 @@ static void note_failure(struct compactor *compactor)
 	job_fail(&compactor->job, compactor->err, "cannot compact %s: %s", name,
 		 text);
 	compactor->result.failures++;
+	compactor->result.err = compactor->job.err;
 	compactor->result.failure = buf_cstr(&compactor->job.why);
 }
 
@@ -134,9 +137,10 @@ static struct flow_next report(struct flow *flow)
 		if (status->before > status->after)
 			compactor->result.bytes +=
 				status->before - status->after;
-	} else if (compactor->err != ERR_NONE) {
-		note_failure(compactor);
 	}
+	if (compactor->err != ERR_NONE &&
+	    (!status->swapped || compactor->forced))
+		note_failure(compactor);
 	return flow_go(flow, NEXT_FILE);
 }
 
@@ -163,8 +167,8 @@ static void report_progress(struct compactor *compactor)
 	const struct store_compaction_status *status = &compactor->status;
 	uint64_t now = job_now_ms(&compactor->job);
 
-	if (!compactor->client.done || !status->copied ||
-	    now < compactor->progress_at_ms)
+	if (!compactor->client.done || !compactor->client.progress ||
+	    !status->copied || now < compactor->progress_at_ms)
 		return;
 	compactor->progress_at_ms = now + PROGRESS_MS;
 	compactor->client.progress(
@@ -231,7 +235,8 @@ static struct flow_next stepped(struct flow *flow)
 		return flow_wait(STEP);
 	case COMPACTION_NEXT_WAIT:
 		compactor->waited_ms += WAIT_STEP_MS;
-		if (compactor->waited_ms <= WAIT_MAX_MS)
+		if (compactor->waited_ms <=
+		    (compactor->forced ? WAIT_FORCED_MS : WAIT_MAX_MS))
 			return flow_delay(flow, WAIT_STEP_MS, STEP);
 		return flow_check(
 			flow, compactor->thorough ? ERR_BUSY : ERR_NONE, FREE);
@@ -271,7 +276,7 @@ static bool choose(struct compactor *compactor, uint64_t file)
 		buf_add_str(&compactor->name, "the body index");
 		compactor->replica = NULL;
 		compactor->env = body_store_index(node->bodies);
-		return true;
+		return !compactor->forced; /* it has only hashes */
 	}
 	if (file == 0)
 		buf_add_str(&compactor->name, "the directory");
@@ -280,11 +285,17 @@ static bool choose(struct compactor *compactor, uint64_t file)
 	compactor->replica = node_replica(node, (uint32_t)file);
 	compactor->env =
 		compactor->replica ? replica_env(compactor->replica) : NULL;
+	if (!compactor->env && compactor->forced) {
+		compactor->err = ERR_UNAVAILABLE;
+		note_failure(compactor);
+	}
 	return compactor->env != NULL;
 }
 
 static enum store_compaction_kind kind_for(const struct compactor *compactor)
 {
+	if (compactor->forced)
+		return COMPACTION_FORCED;
 	if (compactor->thorough)
 		return COMPACTION_THOROUGH;
 	/* The keys of the index are random: full pages would split at once. */
@@ -354,6 +365,7 @@ static void begin(struct job *job)
 	struct compactor *compactor = job->state;
 
 	compactor->thorough = compactor->client.done != NULL;
+	compactor->forced = compactor->thorough && compactor->client.forces;
 	compactor->careful = job->began_ms >= compactor->read_at_ms;
 	if (compactor->careful)
 		compactor->read_at_ms = job->began_ms + COMPACTOR_READ_MS;
@@ -386,6 +398,7 @@ static void stop(struct job *job)
 	const struct compactor_result refused = {
 		.failures = 1,
 		.failure = "cannot compact the directory: the node is stopping",
+		.err = ERR_CANCELLED,
 	};
 
 	if (compactor->client.done && !compactor->thorough)

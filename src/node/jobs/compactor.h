@@ -6,6 +6,7 @@
 #ifndef NODE_JOBS_COMPACTOR_H
 #define NODE_JOBS_COMPACTOR_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -31,14 +32,17 @@ struct compactor_result {
 	uint64_t bytes;      /* given back to the disk */
 	unsigned failures;   /* files that should have been */
 	const char *failure; /* the first one's name and reason, or NULL */
+	enum err err;        /* the first one's */
 };
 
 struct compactor_client {
 	void *arg;
-	/* About once a second while `file` is copied. */
+	/* About once a second while `file` is copied. May be NULL. */
 	void (*progress)(void *arg, const char *file, uint64_t done,
 			 uint64_t total);
 	void (*done)(void *arg, const struct compactor_result *result);
+	/* Every replica's file is copied, and its old one closed. */
+	bool forces;
 };
 
 /*

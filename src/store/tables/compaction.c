@@ -1,7 +1,7 @@
 /*
  * The steps of a compaction (compaction.h):
  *
- *   NEW        a thorough one asks for a checkpoint, which flushes all rows
+ *   NEW        a thorough or forced one asks for a checkpoint: it flushes rows
  *   JUDGING    do the free pages, or scattered leaves, make it worthwhile?
  *   MEASURING  if not, the size of the copy is worked out, unless it is quick
  *   COPYING    slices of rows, and those that have changed since
@@ -154,7 +154,9 @@ static enum err begin_copying(struct store_compaction *compaction)
 
 static enum err step_new(struct store_compaction *compaction)
 {
-	if (compaction->options.kind == COMPACTION_THOROUGH &&
+	enum store_compaction_kind kind = compaction->options.kind;
+
+	if ((kind == COMPACTION_THOROUGH || kind == COMPACTION_FORCED) &&
 	    store_checkpoint_dirty(compaction->env) > 0)
 		compaction->status.next = COMPACTION_NEXT_CHECKPOINT;
 	compaction->state = COMPACTION_JUDGING;
@@ -177,7 +179,8 @@ static enum err step_judging(struct store_compaction *compaction)
 	MUST(mdb_env_info(env->mdb, &info) == 0);
 	compaction->file_size = (info.me_last_pgno + 1) * env->page_size;
 	compaction->status.total = atomic_load(&env->used) + own;
-	worthwhile = gains_enough(compaction, compaction->status.total) ||
+	worthwhile = compaction->options.kind == COMPACTION_FORCED ||
+		     gains_enough(compaction, compaction->status.total) ||
 		     TUNED(compaction_always, 0) || BUGGIFY(compaction_now);
 	if (!worthwhile && (compaction->options.kind == COMPACTION_QUICK ||
 			    !gains_enough(compaction, own))) {

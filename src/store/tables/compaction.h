@@ -55,6 +55,8 @@ enum store_compaction_kind {
 	 * earlier compactions have crashed the process.
 	 */
 	COMPACTION_THOROUGH,
+	/* For a wipe: always, after a checkpoint. */
+	COMPACTION_FORCED,
 };
 
 struct store_compaction_options {
