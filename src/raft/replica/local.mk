@@ -9,6 +9,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/replica.c src/raft/replica/replica.h \
 	src/raft/replica/replica_checkpoint.c \
 	src/raft/replica/replica_checkpoint.h \
+	src/raft/replica/replica_cut.c src/raft/replica/replica_cut.h \
 	src/raft/replica/replica_discard.c src/raft/replica/replica_discard.h \
 	src/raft/replica/replica_elect.c \
 	src/raft/replica/replica_export.c \

@@ -122,7 +122,8 @@ static void watch_log(struct replica *replica)
 	sizes_budget_count(replica->options.log_budget, &replica->log_counted,
 			   replica->io.sizes.total);
 	cut = replica->io.sizes.total > replica_log_limit(replica) ||
-	      replica_member_wants_cut(replica);
+	      replica_member_wants_cut(replica) ||
+	      replica_cut_is_wanted(replica);
 	if (cut == replica->cutting)
 		return;
 	if (cut)

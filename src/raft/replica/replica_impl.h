@@ -281,6 +281,7 @@ struct replica {
 	bool led;
 	uint64_t inline_index; /* the last entry it led with inline bodies */
 	uint64_t log_counted;  /* its part of options.log_budget */
+	uint64_t cut_through;  /* entries up to it are to go; 0: none */
 	bool cutting;          /* the snapshot threshold is 1 */
 	bool importing;       /* the state stands for a marker it has not got */
 	const char *park_why; /* to be parked when raft has returned */
@@ -440,6 +441,15 @@ void replica_member_barrier(struct replica *replica);
 
 /* Parked or stopping. */
 void replica_member_end(struct replica *replica);
+
+/* ---- replica_cut.c ---- */
+
+/* A cut was requested, and its marker is not written yet. */
+bool replica_cut_is_wanted(struct replica *replica);
+
+/* How many entries to keep before a marker at `index`: at most `usual`. */
+unsigned replica_cut_trailing(const struct replica *replica, uint64_t index,
+			      unsigned usual);
 
 /* ---- replica_loss.c ---- */
 

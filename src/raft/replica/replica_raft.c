@@ -99,8 +99,10 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[],
 	/* Not to be changed before the log is cut: read here and then. */
 	raft_set_snapshot_trailing(
 		&replica->raft,
-		replica_io_trailing(&replica->io, view.last_applied,
-				    replica_log_limit(replica)));
+		replica_cut_trailing(
+			replica, view.last_applied,
+			replica_io_trailing(&replica->io, view.last_applied,
+					    replica_log_limit(replica))));
 	replica_marker_encode(replica, &view, &marker);
 	*bufs = raft_malloc(sizeof(**bufs));
 	MUST(*bufs != NULL);

@@ -14,4 +14,5 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/wal/wal_segment.c src/raft/wal/wal_segment.h \
 	src/raft/wal/wal_space.c \
 	src/raft/wal/wal_walk.c src/raft/wal/wal_walk.h \
+	src/raft/wal/wal_wipe.c src/raft/wal/wal_wipe.h \
 	src/raft/wal/wal_write.c

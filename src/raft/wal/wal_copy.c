@@ -156,7 +156,8 @@ static uint64_t copy_cost(const struct wal *wal, uint64_t end)
 static bool copy_is_due(const struct wal *wal, const struct wal_segment *oldest)
 {
 	if (!wal->cramped)
-		return chain_length(wal) > WAL_CHAIN_MAX;
+		return chain_length(wal) > WAL_CHAIN_MAX ||
+		       wal_wipe_wants_copies(wal);
 	return oldest != wal->current && !wal->next_failed &&
 	       copy_cost(wal, oldest->head.start + oldest->head.size) <
 		       oldest->head.size / 2;
@@ -171,6 +172,8 @@ static uint64_t overdue_before(const struct wal *wal)
 	uint64_t now = wal->current->head.start;
 	uint64_t age = WAL_CHAIN_MAX * wal->segment_size;
 
+	if (wal_wipe_wants_copies(wal))
+		return wal->wipe_below;
 	if (wal->cramped || now <= age)
 		return 0;
 	age += 2 * copy_cost(wal, now - age);

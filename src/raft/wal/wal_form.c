@@ -344,7 +344,7 @@ static void form_batch(struct wal *wal, bool mark)
 	batch->jump_from = NULL;
 	form_begin(&form, wal, wal->current, wal->at);
 	if (wal->next != NULL && wal->at > wal_segment_first(wal->current) &&
-	    BUGGIFY(wal_next_file))
+	    (wal_wipe_wants_switch(wal) || BUGGIFY(wal_next_file)))
 		form.limit = 0;
 	fill(&form);
 	if (form.lsn == form.ops && list_empty(&wal->queue) && !mark) {
@@ -430,14 +430,17 @@ void wal_kick(struct wal *wal)
 	task_post(wal->loop, &wal->kick_task, kick_run);
 }
 
+void wal_form_mark(struct wal *wal)
+{
+	if (!wal->writing && list_empty(&wal->queue) && !wal->failed)
+		form_batch(wal, true);
+}
+
 /* Says on disk how far the log is durable: only that tells torn from damaged.
  */
 static void idle_fire(struct timer *timer)
 {
-	struct wal *wal = container_of(timer, struct wal, idle);
-
-	if (!wal->writing && list_empty(&wal->queue) && !wal->failed)
-		form_batch(wal, true);
+	wal_form_mark(container_of(timer, struct wal, idle));
 }
 
 void wal_form_init(struct wal *wal)

@@ -245,6 +245,7 @@ struct wal {
 	struct timer space;
 
 	struct wal_copy copy;
+	uint64_t wipe_below; /* files before it are to go; 0: no wipe */
 
 	bool failed;
 	bool stopping;
@@ -269,6 +270,9 @@ void wal_form_init(struct wal *wal);
 /* Something was queued, or a file became ready. */
 void wal_kick(struct wal *wal);
 
+/* Writes an empty batch, unless another one is out or about to be. */
+void wal_form_mark(struct wal *wal);
+
 /* ---- wal_space.c ---- */
 
 void wal_space_init(struct wal *wal);
@@ -287,5 +291,11 @@ uint64_t wal_needed(const struct wal *wal);
 
 /* The next file is needed and not ready. */
 void wal_space_missing(struct wal *wal);
+
+/* ---- wal_wipe.c: all are false without a wipe ---- */
+
+bool wal_wipe_wants_switch(const struct wal *wal);
+bool wal_wipe_wants_copies(const struct wal *wal);
+bool wal_wipe_wants_drop(const struct wal *wal); /* of the oldest kept file */
 
 #endif

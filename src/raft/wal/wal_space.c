@@ -134,6 +134,8 @@ static void limits_set(struct wal *wal, uint64_t free_space)
 
 	wal->cramped = free_space < wal->segment_size;
 	wal->is_short = lack > 0 && wal->kept_bytes <= least;
+	if (wal->is_short || wal->cramped)
+		wal->wipe_below = 0; /* the log must reuse its files */
 	wal->keep_limit = wal->keep_bytes;
 	if (lack == 0 && !wal->cramped)
 		return;
@@ -235,7 +237,8 @@ static bool wants_reuse(const struct wal *wal)
  */
 static void drop_kept(struct wal *wal)
 {
-	while (wal->kept_bytes > wal->keep_limit || wants_reuse(wal)) {
+	while (wal->kept_bytes > wal->keep_limit || wants_reuse(wal) ||
+	       wal_wipe_wants_drop(wal)) {
 		struct wal_segment *segment =
 			LIST_ENTRY(wal->kept.next, struct wal_segment, link);
 
@@ -251,7 +254,7 @@ static void drop_kept(struct wal *wal)
 		wal->kept_bytes -= segment->head.size;
 		list_append(&wal->drop, &segment->link);
 		if (wal->make.head.size == segment->head.size &&
-		    wal->make.recycle == 0)
+		    wal->make.recycle == 0 && wal->wipe_below == 0)
 			wal->make.recycle = segment->head.start;
 	}
 }

@@ -12,6 +12,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/node_bench.c test/unit/raft/node_bench.h \
 	test/unit/raft/replica/test_cluster.c \
 	test/unit/raft/replica/test_cluster_lives.c \
+	test/unit/raft/replica/test_cut.c \
 	test/unit/raft/replica/test_describe.c \
 	test/unit/raft/replica/test_elect.c \
 	test/unit/raft/replica/test_foreign.c \
@@ -52,6 +53,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/wal/test_wal.c \
 	test/unit/raft/wal/test_wal_read.c \
 	test/unit/raft/wal/test_wal_walk.c \
+	test/unit/raft/wal/test_wal_wipe.c \
 	test/unit/raft/wal_bench.c test/unit/raft/wal_bench.h \
 	test/unit/store/body_world.c test/unit/store/host_disk.c
 test_unit_raft_unit_raft_LDADD = \
