@@ -22,7 +22,13 @@ struct sort_cache {
 	struct tree slots;
 	struct list idle;
 	size_t bytes;
+	bool is_closed;
 };
+
+static bool is_imap(struct sort_cache_name name)
+{
+	return name.reader == 0;
+}
 
 static int compare_names(const void *left, const void *right)
 {
@@ -76,6 +82,11 @@ bool sort_cache_take(struct sort_cache *cache, struct sort_cache_name name,
 	struct slot *slot;
 
 	mutex_lock(&cache->lock);
+	if (cache->is_closed && is_imap(name)) {
+		mutex_unlock(&cache->lock);
+		*data_r = NULL;
+		return false;
+	}
 	node = tree_find(&cache->slots, &name);
 	if (node) {
 		slot = TREE_ENTRY(node, struct slot, node);
@@ -151,4 +162,31 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 		      &evicted);
 	mutex_unlock(&cache->lock);
 	free_slots(&evicted);
+}
+
+bool sort_cache_close(struct sort_cache *cache)
+{
+	struct list evicted = LIST_INIT(evicted);
+	bool is_empty = true;
+
+	mutex_lock(&cache->lock);
+	cache->is_closed = true;
+	LIST_FOREACH_SAFE (&cache->idle, it) {
+		struct slot *slot = LIST_ENTRY(it, struct slot, link);
+
+		if (is_imap(slot->name))
+			evict(cache, slot, &evicted);
+	}
+	TREE_FOREACH (&cache->slots, it)
+		is_empty &= !is_imap(TREE_ENTRY(it, struct slot, node)->name);
+	mutex_unlock(&cache->lock);
+	free_slots(&evicted);
+	return is_empty;
+}
+
+void sort_cache_open(struct sort_cache *cache)
+{
+	mutex_lock(&cache->lock);
+	cache->is_closed = false;
+	mutex_unlock(&cache->lock);
 }

@@ -55,4 +55,11 @@ must_use bool sort_cache_take(struct sort_cache *cache,
 void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 		    struct sort_cache_table table);
 
+/*
+ * Drops IMAP's tables, the only ones that are saved. Until sort_cache_open they
+ * count as taken by another command. False: a command still has one; repeat it.
+ */
+must_use bool sort_cache_close(struct sort_cache *cache);
+void sort_cache_open(struct sort_cache *cache);
+
 #endif

@@ -301,30 +301,56 @@ static bool is_useful(struct node *node, struct slice file_name)
 	return useful;
 }
 
+struct removal {
+	struct node *node;
+	bool takes_all;
+	enum err err;
+};
+
 static void sweep_file(void *arg, const char *name)
 {
-	struct node *node = arg;
+	struct removal *removal = arg;
 	struct disk *disk = io_disk();
 	struct buf path = { 0 };
+	enum err err;
 
-	if (is_useful(node, slice_str(name)))
+	if (!removal->takes_all && is_useful(removal->node, slice_str(name)))
 		return;
-	add_folder(node, &path);
+	add_folder(removal->node, &path);
 	buf_printf(&path, "/%s", name);
-	if (!disk->unlink(disk, buf_cstr(&path)))
+	err = disk->unlink(disk, buf_cstr(&path));
+	if (!err)
 		PROBE("sort: a file of keys was removed");
+	else if (err != ERR_NOTFOUND)
+		removal->err = err;
 	buf_fini(&path);
+}
+
+static enum err remove_files(struct node *node, bool takes_all)
+{
+	struct removal removal = { node, takes_all, ERR_NONE };
+	struct disk *disk = io_disk();
+	struct buf folder = { 0 };
+	enum err err;
+
+	add_folder(node, &folder);
+	err = disk->list(disk, buf_cstr(&folder), sweep_file, &removal);
+	if (err)
+		PROBE("sort: there are no files of keys");
+	else if (takes_all)
+		err = disk->sync_dir(disk, buf_cstr(&folder));
+	buf_fini(&folder);
+	return err && err != ERR_NOTFOUND ? err : removal.err;
+}
+
+enum err sort_file_remove_all(struct node *node)
+{
+	return remove_files(node, true);
 }
 
 static enum err sweep_folder(struct flow *flow)
 {
-	struct disk *disk = io_disk();
-	struct buf folder = { 0 };
-
-	add_folder(flow->node, &folder);
-	if (disk->list(disk, buf_cstr(&folder), sweep_file, flow->node))
-		PROBE("sort: there are no files of keys");
-	buf_fini(&folder);
+	(void)remove_files(flow->node, false); /* the next sweep tries again */
 	return ERR_NONE;
 }
 

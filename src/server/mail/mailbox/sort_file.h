@@ -27,6 +27,9 @@ struct sort_file *sort_file_save(const struct node *node,
 				 struct sort_cache_name name,
 				 struct sort_keys *keys);
 
+/* Deletes all files, durably. The cache must be closed. */
+must_use enum err sort_file_remove_all(struct node *node);
+
 /* Transfers at most a megabyte. True: it has ended, well or not. */
 bool sort_file_step(struct sort_file *file);
 

@@ -180,3 +180,32 @@ void index_run_job(struct search_index *index)
 	else
 		visit_changed(index);
 }
+
+enum err search_index_sync(const struct search_index *index)
+{
+	struct segment_folder folder = { io_disk(), index->root, 0 };
+	struct disk *disk = folder.disk;
+	struct buf path = { 0 };
+	struct buf ids = { 0 };
+	enum err err = disk->list(disk, index->root, add_folder_name, &ids);
+
+	if (!err && ids.len > 0 && !index_is_enabled(index))
+		err = ERR_IO;
+	for (size_t i = 0; !err && i < id_count(&ids); i++) {
+		folder.mailbox = id_at(&ids, i);
+		buf_clear(&path);
+		segment_folder_path(&folder, &path);
+		err = index->job.node->stopping
+			      ? ERR_CANCELLED
+			      : disk->sync_dir(disk, buf_cstr(&path));
+		if (err == ERR_NOTFOUND)
+			err = ERR_NONE;
+	}
+	if (!err)
+		err = disk->sync_dir(disk, index->root);
+	if (err == ERR_NOTFOUND)
+		err = disk->sync_dir(disk, index->job.node->settings->data);
+	buf_fini(&path);
+	buf_fini(&ids);
+	return err;
+}

@@ -315,6 +315,8 @@ static enum err prune_one(struct visit *visit, struct uid_range range)
 	} else if (err == ERR_GONE) {
 		if (segment_remove(&visit->folder, range))
 			add_to(&visit->index->totals, &summary, -1);
+		else
+			visit->index->work.skipped = true;
 		return ERR_NONE;
 	} else if (err == ERR_NOTFOUND ||
 		   index_discard(visit->index, &visit->folder, range, err)) {

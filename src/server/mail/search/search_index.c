@@ -321,3 +321,14 @@ bool search_index_has_served(const struct search_index *index, uint64_t ticket)
 {
 	return index->served >= ticket;
 }
+
+enum err search_index_outcome(const struct search_index *index, uint64_t ticket)
+{
+	if (index->served < ticket)
+		return ERR_BUSY;
+	if (!index_is_enabled(index))
+		return index->job.phase == JOB_RUNNING ? ERR_BUSY : ERR_NONE;
+	if (index->trouble == ERR_FULL)
+		return ERR_FULL;
+	return index->trouble || index->skipped ? ERR_IO : ERR_NONE;
+}

@@ -11,6 +11,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/attr.h"
+#include "base/err.h"
+
 struct node;
 struct search_index;
 
@@ -50,5 +53,18 @@ void search_index_get_status(const struct search_index *index,
  */
 uint64_t search_index_request(struct search_index *index, bool rebuild);
 bool search_index_has_served(const struct search_index *index, uint64_t ticket);
+
+/*
+ * ERR_NONE: the pass has dropped all expunged mail, or the index is off and
+ * deleted. ERR_BUSY: not yet. ERR_FULL, ERR_IO: it has fallen short.
+ */
+must_use enum err search_index_outcome(const struct search_index *index,
+				       uint64_t ticket);
+
+/*
+ * Makes all deletions of segments durable. ERR_IO also if an index that is off
+ * has files left. On a worker.
+ */
+must_use enum err search_index_sync(const struct search_index *index);
 
 #endif

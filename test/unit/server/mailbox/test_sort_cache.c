@@ -37,3 +37,23 @@ Test(sort_cache, a_reader_above_its_share_evicts_its_own_tables)
 	cr_assert(!others && !own[2]);
 	sort_cache_free(&cache);
 }
+
+Test(sort_cache, closing_waits_for_a_table_that_is_taken)
+{
+	struct sort_cache *cache = sort_cache_new();
+	struct sort_cache_name name = { .mailbox = 2 };
+	bool idle = false, taken = false, jmap = false;
+	void *data;
+
+	put(cache, 0, 1, 1000, &idle);
+	put(cache, 1, 1, 1000, &jmap);
+	cr_assert(sort_cache_take(cache, name, &data));
+	cr_assert(!sort_cache_close(cache) && idle);
+	sort_cache_put(cache, name,
+		       (struct sort_cache_table){ &taken, 1, note_eviction });
+	cr_assert(!sort_cache_take(cache, name, &data));
+	cr_assert(sort_cache_close(cache) && taken && !jmap);
+	sort_cache_open(cache);
+	put(cache, 0, 2, 1000, &taken);
+	sort_cache_free(&cache);
+}
