@@ -120,6 +120,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/members/roles.h \
 	src/cluster/directory/members/vacant_group.c \
 	src/cluster/directory/members/vacant_group.h \
+	src/cluster/directory/members/wipe_setting.c \
 	src/cluster/directory/members/wipe_setting.h \
 	src/cluster/directory/migration/backend_row.c \
 	src/cluster/directory/migration/backend_row.h \

@@ -8,6 +8,7 @@
 #include "base/fault.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/members/roles.h"
+#include "cluster/directory/members/wipe_setting.h"
 
 /* ---- looking ---- */
 
@@ -167,6 +168,8 @@ enum err directory_apply_group_put(struct directory_apply *a,
 		give_raft_id(a, &group->replicas[i]);
 		if (is_new)
 			result.raft_id = group->replicas[i].raft_id;
+		if (is_new && !command->add)
+			wipe_note_replica(a, group, &group->replicas[i]);
 	}
 	group->epoch = a->at->index;
 	directory_group_row_put(a->txn, a->scratch, group);

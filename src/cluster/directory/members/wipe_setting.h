@@ -1,10 +1,51 @@
 /*
- * The setting that asks all members for a wipe (docs/design/wipe.md). It may
- * be written when the disk is full, and is not backed up.
+ * What the directory records about wipes (docs/design/sweep.md). A wipe removes
+ * whatever no row refers to from all files of a node.
+ *
+ *   wipe.wanted          a token, which each request replaces
+ *   reported.wiped.NODE  TOKEN INDEX [REASON], of the node's last wipe
+ *
+ * Both may be written when the disk is full, and neither is backed up. Slices
+ * are borrowed from the transaction.
  */
 #ifndef CLUSTER_DIRECTORY_WIPE_SETTING_H
 #define CLUSTER_DIRECTORY_WIPE_SETTING_H
 
+#include "base/buf.h"
+
 #define WIPE_SETTING "wipe.wanted"
+
+struct directory_apply;
+struct directory_group;
+struct directory_replica;
+struct store_txn;
+
+struct wipe_report {
+	struct slice token;
+	uint64_t index;      /* of the directory, when the wipe began */
+	struct slice reason; /* empty: the wipe was complete */
+};
+
+/* Appends the name and the value of the node's setting. */
+void wipe_report_encode(uint32_t node, const struct wipe_report *report,
+			struct buf *name, struct buf *value);
+
+/* False: no wipe was ever requested. */
+bool wipe_wanted(struct store_txn *txn, struct slice *token_r);
+
+/* Has the node still to serve the last request? */
+bool wipe_is_due(struct store_txn *txn, uint32_t node);
+
+/*
+ * Has the node completed a wipe that began after the request with this index?
+ * If not, `reason_r` is why its last wipe fell short, or empty.
+ */
+bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,
+		     struct slice *reason_r);
+
+/* Apply is adding this replica to a group that exists. */
+void wipe_note_replica(struct directory_apply *a,
+		       const struct directory_group *group,
+		       const struct directory_replica *added);
 
 #endif

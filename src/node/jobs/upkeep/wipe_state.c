@@ -1,5 +1,5 @@
 /*
- * The request for a wipe and the nodes' reports, as settings (wipe_state.h).
+ * Writes the request for a wipe and this node's report (wipe_state.h).
  */
 #include "node/jobs/upkeep/wipe_state.h"
 
@@ -7,10 +7,7 @@
 
 #include "cluster/directory/directory.h"
 #include "cluster/directory/directory_command.h"
-#include "cluster/directory/members/wipe_setting.h"
 #include "node/core/node.h"
-
-#define REPORT_NAME DIRECTORY_REPORT_PREFIX "wiped.%" PRIu32
 
 static const struct {
 	const char *name;
@@ -25,16 +22,20 @@ static const struct {
 	[WIPE_GROUP] = { "group", "a replica is parked or its group has no "
 				  "majority; see `murderctl status`" },
 	[WIPE_QUARANTINE] = { "quarantine",
-			      "its folder quarantine/ has replicas; salvage "
-			      "what you need, and delete them" },
+			      "its folder quarantine/ has replicas; those that "
+			      "have moved away go after ten minutes; salvage "
+			      "what you need from others, and delete them" },
 	[WIPE_DAMAGE] = { "damage", "a file cannot be copied or deleted; see "
 				    "its log, and run `murderctl verify`" },
-	[WIPE_UPLOADS] = { "uploads", "an upload or a user move is under way; "
-				      "wait until it has ended" },
+	[WIPE_UPLOADS] = { "uploads",
+			   "an upload or a user move is unfinished; wait, and "
+			   "if it stays so, restart the nodes one by one" },
 	[WIPE_INDEX] = { "index", "its search index cannot be updated; see "
 				  "`murderctl status`" },
 	[WIPE_HISTORY] = { "history",
 			   "its history cannot be rewritten; see its log" },
+	[WIPE_LOG] = { "log", "old files in wal/ cannot be deleted; end any "
+			      "`murderctl log dump`, and see its log" },
 };
 
 const char *wipe_reason_name(enum wipe_reason reason)
@@ -73,11 +74,6 @@ struct flow_next wipe_request(struct flow *flow, unsigned next)
 	return put(flow, SLICE_LIT(WIPE_SETTING), &token, next);
 }
 
-bool wipe_wanted(struct store_txn *txn, struct slice *token_r)
-{
-	return directory_setting_find(txn, SLICE_LIT(WIPE_SETTING), token_r);
-}
-
 uint64_t wipe_token_time_ms(struct slice token)
 {
 	uint64_t ms;
@@ -92,50 +88,8 @@ struct flow_next wipe_report_put(struct flow *flow, struct wipe_report report,
 	struct buf value = { 0 };
 	struct flow_next result;
 
-	buf_printf(&name, REPORT_NAME, flow->node->identity.node);
-	buf_printf(&value, "%.*s %" PRIu64, SLICE_FMT(report.token),
-		   report.index);
-	if (report.reason.len > 0)
-		buf_printf(&value, " %.*s", SLICE_FMT(report.reason));
+	wipe_report_encode(flow->node->identity.node, &report, &name, &value);
 	result = put(flow, buf_slice(&name), &value, next);
 	buf_fini(&name);
 	return result;
-}
-
-/* Without a report, the token is empty and the index 0. */
-static struct wipe_report report_of(struct store_txn *txn, uint32_t node)
-{
-	struct wipe_report report = { 0 };
-	struct buf name = { 0 };
-	struct slice value;
-
-	buf_printf(&name, REPORT_NAME, node);
-	if (directory_setting_find(txn, buf_slice(&name), &value)) {
-		report.token = slice_cut(&value, ' ');
-		if (!slice_to_u64(slice_cut(&value, ' '), UINT64_MAX,
-				  &report.index))
-			report = (struct wipe_report){ 0 };
-		report.reason = value;
-	}
-	buf_fini(&name);
-	return report;
-}
-
-bool wipe_is_due(struct store_txn *txn, uint32_t node)
-{
-	struct wipe_report report = report_of(txn, node);
-	struct slice token;
-
-	return wipe_wanted(txn, &token) &&
-	       (!slice_eq(token, report.token) || report.reason.len > 0);
-}
-
-bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,
-		     struct slice *reason_r)
-{
-	struct wipe_report report = report_of(txn, node);
-
-	*reason_r = report.reason;
-	return report.token.len > 0 && report.index >= index &&
-	       report.reason.len == 0;
 }
