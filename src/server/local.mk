@@ -53,6 +53,7 @@ include $(srcdir)/src/server/sources/local.mk
 include $(srcdir)/src/server/objects/local.mk
 include $(srcdir)/src/server/offsite/local.mk
 include $(srcdir)/src/server/placement/local.mk
+include $(srcdir)/src/server/wipe/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/admin/backup/local.mk
 include $(srcdir)/src/server/admin/helpdesk/local.mk

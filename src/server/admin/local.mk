@@ -20,6 +20,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_mail.c src/server/admin/admin_mail.h \
 	src/server/admin/admin_order.c src/server/admin/admin_order.h \
 	src/server/admin/admin_preview.c src/server/admin/admin_preview.h \
+	src/server/admin/admin_wipe.c src/server/admin/admin_wipe.h \
 	src/server/admin/admin_row.h \
 	src/server/admin/admin_socket.c src/server/admin/admin_socket.h \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \

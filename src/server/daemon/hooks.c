@@ -21,6 +21,7 @@
 #include "server/offsite/offsite.h"
 #include "server/health/troubles.h"
 #include "server/placement/placement.h"
+#include "server/wipe/wipe.h"
 #include "server/accounts/binding/second_opinion.h"
 #include "server/objects/move_check.h"
 #include "server/certificate/holder.h"
@@ -64,9 +65,11 @@ static void on_troubles(struct node *node, uint32_t from, struct slice payload)
 }
 
 static void on_sweep(struct node *node, uint32_t from unused_arg,
-		     struct slice payload unused_arg)
+		     struct slice payload)
 {
 	upkeep_sweep_soon(node->upkeep);
+	if (!slice_eq(payload, UPKEEP_SWEEP_ONLY))
+		(void)wipe_soon(node);
 }
 
 static void on_send_now(struct node *node, uint32_t from unused_arg,

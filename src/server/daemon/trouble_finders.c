@@ -28,6 +28,7 @@
 #include "server/sources/follower.h"
 #include "server/sources/standings.h"
 #include "server/offsite/offsite.h"
+#include "server/wipe/wipe.h"
 #include "server/certificate/holder.h"
 #include "server/certificate/orderer.h"
 #include "server/certificate/served.h"

@@ -15,6 +15,9 @@
 
 #define UPKEEP_MS 5000 /* the period of the jobs on the body store */
 
+/* As the payload of TOLD_SWEEP: a node that is due need not wipe at once. */
+#define UPKEEP_SWEEP_ONLY SLICE_LIT("bodies")
+
 struct upkeep;
 
 struct upkeep_result {

@@ -25,6 +25,7 @@
 #include "node/settings/user_names.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/admin_wipe.h"
 #include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_job.h"
 #include "server/accounts/login/login_bind.h"
@@ -529,7 +530,7 @@ static struct flow_next sweep(struct flow *flow)
 			return flow_read_index(flow, group, SWEEP);
 	}
 	if (job->purges && !node->stopping) {
-		node_peers_tell(node, 0, TOLD_SWEEP, SLICE_NONE);
+		node_peers_tell(node, 0, TOLD_SWEEP, UPKEEP_SWEEP_ONLY);
 		if (upkeep_sweep(node->upkeep, swept, flow) == ERR_NONE)
 			return flow_wait(FLOW_DONE);
 		upkeep_sweep_soon(node->upkeep);
@@ -599,6 +600,8 @@ static json_t *result_of(struct admin_call *call)
 	if (!warning && losses > 0)
 		warning = "the mail is back, but what is listed as not "
 			  "restored must be set up again";
+	if (!warning && job->purges)
+		warning = admin_wipe_warning(call);
 	field_set(result, "warning", warning);
 	json_object_set(result, "octets", job->freed);
 	return result;
@@ -629,6 +632,16 @@ static void finish(struct admin_call *call)
 		end_preview(call);
 	else
 		admin_ok(call, result_of(call));
+}
+
+static void purged(struct admin_call *call)
+{
+	admin_wipe_after(call, finish);
+}
+
+static void purge(struct admin_call *call)
+{
+	admin_start(call, steps, ARRAY_LEN(steps), purged);
 }
 
 /* ---- arguments ---- */
@@ -667,6 +680,8 @@ static void begin(struct admin_call *call, bool purges)
 	fault = take_arguments(call, job);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
+	else if (purges && !admin_is_preview(call))
+		admin_wipe_before(call, purge);
 	else /* admin_folder_resolve has made the directory current */
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

@@ -13,6 +13,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/flow/flow_directory.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/admin_wipe.h"
 #include "server/mail/expiry/expire_rules.h"
 #include "server/admin/helpdesk/items.h"
 #include "server/admin/helpdesk/lane.h"
@@ -283,6 +284,9 @@ static void report(struct admin_call *call, const struct job *job)
 			   "%scopies that were expunged earlier may still be "
 			   "kept; see `murderctl message unexpunge --purge`",
 			   warning->len > 0 ? ", and " : "");
+	if (job->command.keeps_nothing && admin_wipe_warning(call))
+		buf_printf(warning, "%s%s", warning->len > 0 ? ", and " : "",
+			   admin_wipe_warning(call));
 	if (job->unknown > 0)
 		admin_outcome_unknown(call);
 	admin_shortfall(call, "incomplete", job->incomplete,
@@ -330,6 +334,16 @@ static void finish(struct admin_call *call)
 	else
 		admin_fail(call, ERR_NOTFOUND,
 			   "the user has no mailboxes in this cluster");
+}
+
+static void destroyed(struct admin_call *call)
+{
+	admin_wipe_after(call, finish);
+}
+
+static void destroy(struct admin_call *call)
+{
+	admin_start(call, steps, ARRAY_LEN(steps), destroyed);
 }
 
 /* ---- arguments ---- */
@@ -488,7 +502,11 @@ static void start(struct admin_call *call, enum lane_action action,
 	list_init(&job->waiting);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
-	else if (check_query(call, action, command->query))
+	else if (!check_query(call, action, command->query))
+		return;
+	else if (command->keeps_nothing && !command->only_counts)
+		admin_wipe_before(call, destroy);
+	else
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/admin_wipe.h"
 #include "server/admin/deleted/admin_query.h"
 #include "server/admin/helpdesk/kept_boxes.h"
 #include "server/admin/helpdesk/lane.h"
@@ -503,6 +504,8 @@ static void add_warnings(const struct admin_call *call, struct buf *out)
 			   settings->keep_removed_ms > 0
 				   ? "mail that clients expunge"
 				   : "expunged mail");
+	if (job->action == UNEXPUNGE_PURGE && admin_wipe_warning(call))
+		buf_printf(out, "; %s", admin_wipe_warning(call));
 	if (job->action != UNEXPUNGE_RESTORE)
 		return;
 	warn_of_expiry(job, out);
@@ -613,6 +616,16 @@ static void finish(struct admin_call *call)
 			   job->messages, why);
 }
 
+static void purged(struct admin_call *call)
+{
+	admin_wipe_after(call, finish);
+}
+
+static void purge(struct admin_call *call)
+{
+	admin_start(call, steps, ARRAY_LEN(steps), purged);
+}
+
 /* ---- arguments ---- */
 
 /* False: it is no time. An absent one leaves *ms_r as it is. */
@@ -716,6 +729,8 @@ void admin_unexpunge(struct admin_call *call)
 	job->failures = admin_keep(call, json_array());
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
+	else if (job->action == UNEXPUNGE_PURGE && !admin_is_preview(call))
+		admin_wipe_before(call, purge);
 	else
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
