@@ -16,19 +16,13 @@
 
 /* One row for each feature. The order does not affect their random streams. */
 static const struct sim_feature *const table[] = {
-	&feature_copy,
-	&feature_idle,
-	&feature_quota,
-	&feature_sieve,
-	&feature_upgrade,
-	&feature_dav,
-	&feature_invitations,
-	&feature_jmap,
-	&feature_mupdate,
-	&feature_objects,
-	&feature_stale,
-	&feature_served,
-	NULL,
+	&feature_copy,        &feature_idle,
+	&feature_quota,       &feature_sieve,
+	&feature_upgrade,     &feature_dav,
+	&feature_invitations, &feature_jmap,
+	&feature_mupdate,     &feature_objects,
+	&feature_stale,       &feature_served,
+	&feature_wipe,        NULL,
 };
 
 static struct row {

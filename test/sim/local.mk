@@ -64,6 +64,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/clients/feature_sieve.c \
 	test/sim/clients/feature_stale.c \
 	test/sim/clients/feature_upgrade.c \
+	test/sim/clients/feature_wipe.c \
 	test/sim/clients/listing.c test/sim/clients/listing.h \
 	test/sim/clients/mail_features.h \
 	test/sim/machine/disk.c test/sim/machine/disk.h \

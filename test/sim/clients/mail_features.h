@@ -13,5 +13,6 @@ extern const struct sim_feature feature_served;
 extern const struct sim_feature feature_sieve;
 extern const struct sim_feature feature_stale;
 extern const struct sim_feature feature_upgrade;
+extern const struct sim_feature feature_wipe;
 
 #endif
