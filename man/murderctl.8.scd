@@ -323,6 +323,15 @@ These commands need no running daemon.
 	bodies, and *compacted_bytes* that of the *compacted_files*. *holds* counts
 	the released protections of finished uploads.
 
+	After *mailbox purge*, *message unexpunge --purge*, *--no-keep* or an erasure,
+	each node is due for a wipe: it rewrites its files without the destroyed mail,
+	within a day or soon after its start. On such a node, the command runs the
+	wipe and waits for it. With *--json*, *wiped* then says whether it is complete,
+	and *not_wiped* names the other nodes that are due. The exit status is 1 if a
+	purge, upload or user move is unfinished, a group has no majority, the disk is
+	short of space, a file is damaged, or _quarantine/_ has a replica. The node
+	then tries again by itself.
+
 *scrub* [_group_]
 	Make the replicas of a group compare their state now. This also happens
 	automatically once a day. _group_ is *directory* or a number; the default is
@@ -1013,7 +1022,8 @@ shared mailbox of that name exists.
 
 *mailbox purge* _name_ | *--id* _n_ | *--all*
 	Destroy the mail of deleted mailboxes now and free its disk space. This cannot
-	be undone. The other nodes free their space within seconds. The exit status
+	be undone. The other nodes free their space within seconds, and all wipe the
+	text from their files later; see *sweep*. The exit status
 	is 1 if the command stopped waiting before all mail was destroyed.
 
 	_name_ selects all deleted mailboxes of that name; the INBOX of a removed user
@@ -1100,7 +1110,8 @@ _$_ and THREADID are refused. UNSEEN is that of the folder's owner.
 
 *message expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
 	Count the messages, ask, and remove them. Except with *--no-keep*, they are kept
-	for the longer of *store.keep_removed* and *store.keep_expunged*.
+	for the longer of *store.keep_removed* and *store.keep_expunged*. With it, the
+	nodes wipe them from their files; see *sweep*.
 	Like *message move*, it refuses a search with sequence numbers or "\*".
 
 *message expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*]
