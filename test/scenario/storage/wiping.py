@@ -436,9 +436,11 @@ def an_upload_without_an_outcome_is_reported():
 @test
 def a_purge_that_has_not_ended_is_reported():
     env = {"MURDER_TUNE": TUNE + ",wipe_purge_wait_ms=0"}
-    settings = SETTINGS + "mail_groups = 1; replicas = 1;"
-    with cluster.Cluster(2, settings, env=env) as nodes:
-        first, second = nodes.nodes
+    with cluster.Cluster(1, SETTINGS + "mail_groups = 1;", env=env) as nodes:
+        first, second = nodes[0], nodes.new_node()
+        first.ctl("group", "set", "all", "--replicas", "1")
+        nodes.join(second)
+        nodes.settle()
         assert first.user("john") == 1
         first.user("jane")
         fill(first, "Old")
