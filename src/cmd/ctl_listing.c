@@ -30,6 +30,7 @@ struct printing {
 	struct ctl *ctl;
 	const struct ctl_listing *listing;
 	struct json_split split;
+	const struct ctl_column *columns;
 	struct table table;
 	bool is_dry;
 	uint64_t count;
@@ -63,12 +64,19 @@ static void print_as_text(struct printing *printing, const json_t *item)
 {
 	const struct ctl_listing *listing = printing->listing;
 
-	if (printing->count++ == 0 && listing->columns)
-		ctl_table_begin(&printing->table, listing->columns);
-	if (listing->columns) {
-		ctl_table_add(&printing->table, listing->columns, item);
-		ctl_table_print(&printing->table);
+	if (printing->count++ == 0 && listing->columns) {
+		bool is_wide = listing->wide_key &&
+			       json_object_get(item, listing->wide_key);
+
+		printing->columns =
+			is_wide ? listing->wide_columns : listing->columns;
+		ctl_table_begin(&printing->table, printing->columns);
 	}
+	if (listing->columns)
+		ctl_table_add(&printing->table, printing->columns, item);
+	/* A sorted table is printed whole, so its columns can fit all rows. */
+	if (listing->columns && (printing->order.key.len == 0 || listing->item))
+		ctl_table_print(&printing->table);
 	if (listing->take)
 		listing->take(listing->state, item);
 	else if (printing->is_dry && listing->dry_item)
@@ -200,6 +208,8 @@ static void finish_text(struct printing *printing, const json_t *result)
 	/* A reply that is not compact JSON arrives whole. */
 	for (size_t i = 0; i < json_array_size(items); i++)
 		print_as_text(printing, json_array_get(items, i));
+	if (printing->columns)
+		ctl_table_print(&printing->table);
 	if (printing->count == 0 && listing->if_empty)
 		puts(listing->if_empty);
 	if (listing->after)

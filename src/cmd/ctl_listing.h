@@ -12,6 +12,9 @@ struct ctl_listing {
 	const char *key;                  /* of the array in the result */
 	const char *if_empty;             /* a line */
 	const struct ctl_column *columns; /* of a table with fixed widths */
+	/* In their place, if the first item has this key. */
+	const char *wide_key;
+	const struct ctl_column *wide_columns;
 	/* Templates (ctl_show.h). */
 	const char *item;     /* after its row, if there are columns */
 	const char *dry_item; /* in its place with --dry-run */

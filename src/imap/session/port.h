@@ -145,7 +145,7 @@ struct imap_port {
 	 */
 	void (*arrived)(struct imap_port *port);
 
-	/* An ID command before the login; borrowed. May be NULL. */
+	/* An ID command; borrowed. May be NULL. */
 	void (*id)(struct imap_port *port, const struct imap_id *id);
 };
 

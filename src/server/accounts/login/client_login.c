@@ -265,6 +265,12 @@ static void add_app_password(struct log_event *event,
 	store_end(&txn);
 }
 
+static void add_software(struct log_event *event, const struct client *client)
+{
+	if (client->software[0])
+		log_event_text(event, "client", slice_str(client->software));
+}
+
 void client_login_accepted(const struct server_link *link,
 			   const struct login_user *user,
 			   enum auth_mechanism mechanism)
@@ -274,6 +280,7 @@ void client_login_accepted(const struct server_link *link,
 	count_login(link, METERS_LOGIN_OK);
 	login_event(link, "login", NULL, user->name, mechanism, &event);
 	add_app_password(&event, link, user);
+	add_software(&event, &link->client);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 
@@ -453,6 +460,7 @@ enum err client_login_begin(const struct login *login,
 	if (login->backend)
 		log_event_text(&event, "backend",
 			       buf_slice(&login->backend->name));
+	add_software(&event, client);
 	log_event_write(&event, LOG_LEVEL_INFO);
 	return ERR_NONE;
 }
@@ -483,6 +491,7 @@ static void login_end(struct login *login, const char *why)
 	log_event_number(&event, "commands", client->commands);
 	log_event_number(&event, "bytes_in", client->bytes_in);
 	log_event_number(&event, "bytes_out", client->bytes_out);
+	add_software(&event, client);
 	/* Without a login it is mostly a health check or a port scan. */
 	log_event_write(&event,
 			client->user_id ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG);

@@ -5,6 +5,7 @@
 #include "server/admin/runtime/admin_sessions.h"
 
 #include "auth/keys.h"
+#include "base/text/letter_case.h"
 #include "cluster/directory/migration/backends.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_list.h"
@@ -43,9 +44,18 @@ static bool is_selected(const struct admin_call *call, const json_t *row)
 {
 	struct slice user = field_slice(json_object_get(row, "user"));
 	struct slice ip = field_slice(json_object_get(row, "ip"));
+	struct slice client = field_slice(json_object_get(row, "client"));
+	struct slice protocol = admin_text_or_none(call, "protocol");
 
 	return admin_list_selects(call, user) &&
-	       (admin_list_matches(call, user) || admin_list_matches(call, ip));
+	       (protocol.len == 0 ||
+		slice_eq_nocase(protocol, field_slice(json_object_get(
+						  row, "protocol")))) &&
+	       letter_case_contains(client,
+				    admin_text_or_none(call, "client")) &&
+	       (admin_list_matches(call, user) ||
+		admin_list_matches(call, ip) ||
+		admin_list_matches(call, client));
 }
 
 static void list_rows(struct session_query *query, json_t *node, json_t *rows)

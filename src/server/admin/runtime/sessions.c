@@ -88,6 +88,9 @@ static void add_row(struct page *page, const struct dialog *dialog)
 	if (client->login_protocol == PROTOCOL_ACCOUNT)
 		set_text(row, "protocol", SLICE_LIT("account"));
 	set_text(row, "user", buf_slice(&client->user));
+	set_text(row, "client", slice_str(client->software));
+	json_object_set_new(row, "since_ms",
+			    json_integer((json_int_t)client->since_wall_ms));
 	set_host(row, "ip", &client->addr);
 	set_host(row, "via", &client->proxied.via);
 	if (client_login_actor(client, &actor))

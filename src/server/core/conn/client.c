@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/text/printable.h"
+#include "base/text/unicode.h"
 #include "node/core/node.h"
 #include "server/core/conn/loop.h"
 
@@ -21,6 +23,7 @@ void client_init(struct client *client, struct server_loop *loop,
 		.protocol = protocol,
 		.addr = *addr,
 		.since_ms = clock_mono_ms(io_loop_clock(loop->io)),
+		.since_wall_ms = clock_wall_ms(io_loop_clock(loop->io)),
 	};
 	(void)snprintf(client->id, sizeof(client->id),
 		       "%" PRIu32 "-%" PRIu32 "-%08" PRIx64,
@@ -52,6 +55,23 @@ void client_set_bye(struct client *client, const char *why)
 {
 	if (!client->bye[0])
 		(void)snprintf(client->bye, sizeof(client->bye), "%s", why);
+}
+
+void client_set_software(struct client *client, struct slice name,
+			 struct slice version)
+{
+	struct buf text = { 0 };
+
+	if (name.len == 0)
+		return;
+	printable_add(utf8_first(name, CLIENT_SOFTWARE_MAX), &text);
+	if (version.len > 0)
+		buf_add_octet(&text, ' ');
+	printable_add(utf8_first(version, CLIENT_SOFTWARE_MAX), &text);
+	(void)snprintf(client->software, sizeof(client->software), "%.*s",
+		       SLICE_FMT(utf8_first(buf_slice(&text),
+					    CLIENT_SOFTWARE_MAX - 1)));
+	buf_fini(&text);
 }
 
 void client_log_refusal(struct server_loop *loop, struct log_event *event)

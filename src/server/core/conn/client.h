@@ -29,6 +29,7 @@ struct server_loop;
 #define CLIENT_ID_MAX sizeof("4294967295-4294967295-ffffffffffffffff")
 
 #define CLIENT_BYE_MAX 56
+#define CLIENT_SOFTWARE_MAX 64
 
 struct client {
 	char id[CLIENT_ID_MAX];
@@ -40,6 +41,10 @@ struct client {
 	uint64_t commands;
 	enum err closed;          /* why the stream closed */
 	char bye[CLIENT_BYE_MAX]; /* why the session ended; may be empty */
+
+	/* For `session list` */
+	uint64_t since_wall_ms;
+	char software[CLIENT_SOFTWARE_MAX]; /* printable; may be empty */
 
 	/* Behind a proxy `addr` is the client's, and these say the rest */
 	struct io_proxied proxied;
@@ -84,6 +89,10 @@ void client_event(const struct client *client, const char *name,
 
 /* Keeps the first reason for the end of the connection, for the log. */
 void client_set_bye(struct client *client, const char *why);
+
+/* The program, as the client has named it. An empty name changes nothing. */
+void client_set_software(struct client *client, struct slice name,
+			 struct slice version);
 
 /* A client can cause refusals at no cost, so they must not fill the disk. */
 #define CLIENT_REFUSALS_MAX 100 /* lines of one loop in a second */

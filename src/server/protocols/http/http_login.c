@@ -389,7 +389,11 @@ bool http_gate_check(struct http_gate *gate, struct http_login *request,
 		     uint8_t serves)
 {
 	struct server_loop *loop = gate->dialog->head.loop;
+	struct slice agent;
 
+	if (http_request_field(request->request, "User-Agent", &agent))
+		client_set_software(&gate->dialog->head.client, agent,
+				    SLICE_NONE);
 	gate->request = request;
 	gate->serves = serves;
 	request->offers_bearer = login_offers_oauth(node_of(gate));

@@ -61,6 +61,10 @@ void imap_id_received(struct imap_link *link, const struct imap_id *id)
 	const struct io_addr *sender = sender_of(client);
 	uint64_t port;
 
+	client_set_software(client, value_of(id, "name"),
+			    value_of(id, "version"));
+	if (client->user_id)
+		return;
 	take_ttl(client, id);
 	if (!named || !sender ||
 	    !io_networks_contain(proxies->at, proxies->count, sender))
