@@ -284,6 +284,7 @@ limit they are dropped, and an error line later says how many.
 	A successful login. Fields: *user*, *mech*, *tls*. After a login for another
 	user, *by* is the proxy or administrator, here and in *event=logout*. Behind
 	a load balancer or an IMAP proxy, *via* is its address.
+	*client* is the program, if it has named itself by then; *event=logout* has it too.
 	A relayed session has *backend*. SMTP AUTH at *listen.auth* has *proto=smtp*,
 	the SMTP client in *ip* and the MTA in *via*, and no *event=logout*.
 
@@ -700,7 +701,7 @@ SEARCH=FUZZY (6203), UNAUTHENTICATE (8437) and XLIST.
   \\Flagged.
 
 For sorting and searching: SORT, THREAD=ORDEREDSUBJECT and THREAD=REFERENCES
-(5256), SORT=DISPLAY (5957), ESORT, CONTEXT=SEARCH and CONTEXT=SORT (5267),
+(5256), THREAD=REFS (as in Dovecot), SORT=DISPLAY (5957), ESORT, CONTEXT=SEARCH and CONTEXT=SORT (5267),
 MULTISEARCH (7377), PARTIAL (9394), PREVIEW (8970).
 
 NOTIFY (5465) has all events except AnnotationChange, for mailboxes in any mail

@@ -56,6 +56,7 @@ static const char *const after_login[] = {
 	"STATUS=SIZE",
 	"THREAD=ORDEREDSUBJECT",
 	"THREAD=REFERENCES",
+	"THREAD=REFS",
 	"UIDPLUS",
 	"UNAUTHENTICATE",
 	"UNSELECT",
@@ -237,7 +238,7 @@ static void run_id(struct imap_session *session)
 	const char *pairs[] = { "name", session->config->software, "version",
 				session->config->version };
 
-	if (session->state == IMAP_STATE_NONAUTH && session->port->id)
+	if (session->port->id)
 		session->port->id(session->port, &session->command->id);
 	imap_write_id(&session->out, pairs, ARRAY_LEN(pairs));
 	if (!is_from_own_cluster(session)) {

@@ -380,6 +380,9 @@ bool session_search_check(struct imap_session *session)
 		why = session_why_withheld(session, "SAVEDATE");
 	if (!why && imap_search_has_fuzzy(args->program))
 		why = session_why_withheld(session, "SEARCH=FUZZY");
+	if (args->order.method == SORT_REFS &&
+	    session_why_withheld(session, "THREAD=REFS"))
+		why = "THREAD=REFS is not available until all servers have it";
 	if (why) {
 		refuse(session, IMAP_CODE_CANNOT, why);
 		return false;

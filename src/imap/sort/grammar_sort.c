@@ -62,6 +62,8 @@ bool imap_grammar_thread(struct imap_scan *scan, struct imap_command *command)
 		return false;
 	if (imap_scan_try_word(scan, "REFERENCES"))
 		args->order.method = SORT_REFERENCES;
+	else if (imap_scan_try_word(scan, "REFS"))
+		args->order.method = SORT_REFS;
 	else if (imap_scan_try_word(scan, "ORDEREDSUBJECT"))
 		args->order.method = SORT_ORDEREDSUBJECT;
 	else

@@ -348,7 +348,7 @@ struct sort_job *sort_job_new(struct sort_keys *keys,
 		sort_order_add(&job->order, SORT_DATE, false);
 		job->fields = 1u << SORT_SUBJECT;
 	}
-	if (order->method == SORT_REFERENCES)
+	if (order->method >= SORT_REFERENCES)
 		job->fields |= SORT_FIELD_REFERENCES;
 	for (unsigned i = 0; i < job->order.count; i++)
 		job->fields |= 1u << job->order.criteria[i].key;

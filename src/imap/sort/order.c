@@ -27,8 +27,8 @@ void sort_order_fields(struct codec *codec, struct sort_order *order)
 	struct sort_order read = { 0 };
 	size_t count;
 
-	read.method = codec_enum(codec, order->method, SORT_UNSORTED + 1,
-				 SORT_REFERENCES);
+	read.method =
+		codec_enum(codec, order->method, SORT_UNSORTED + 1, SORT_REFS);
 	count = codec_count(codec, order->count, SORT_KEYS);
 	for (size_t i = 0; i < count; i++) {
 		struct sort_criterion given = order->criteria[i];

@@ -32,6 +32,7 @@ enum sort_method {
 	SORT_BY_KEYS = 1,
 	SORT_ORDEREDSUBJECT = 2,
 	SORT_REFERENCES = 3,
+	SORT_REFS = 4, /* from FEATURE_THREAD_REFS */
 };
 
 struct sort_criterion {

@@ -36,6 +36,8 @@ struct member {
 	/* Copies, so that the later steps need not jump around in the table. */
 	uint32_t uid;
 	bool is_reply;
+
+	bool is_placed; /* REFS: its thread is a child of the root */
 };
 
 struct threads {
@@ -240,6 +242,33 @@ static void order_siblings(struct threads *t, uint32_t n)
 	t->writing = t->members[0].first;
 }
 
+/* REFS: step 6 without the children of the root. */
+static void order_replies(struct threads *t, uint32_t n)
+{
+	uint32_t message = nth_by_date(t, n);
+
+	if (t->members[message].parent)
+		append_child(t, t->members[message].parent, message);
+}
+
+/* REFS: a thread has the place of its latest message, which comes here first.
+ */
+static void order_threads(struct threads *t, uint32_t n)
+{
+	uint32_t at = nth_by_date(t, t->in.count - 1 - n);
+
+	for (; at && !t->members[at].is_placed; t->extra++) {
+		struct member *member = &t->members[at];
+
+		member->is_placed = true;
+		if (member->parent == 0) {
+			member->next = t->writing;
+			t->writing = at;
+		}
+		at = member->parent;
+	}
+}
+
 /* An only child continues the list of its parent. */
 static bool has_parentheses(const struct threads *t, uint32_t member)
 {
@@ -277,14 +306,23 @@ static phase_step *const references[] = {
 	merge_top, order_siblings,  write_message, NULL,
 };
 
+static phase_step *const refs[] = {
+	claim_id,      link_references, prune,         collect_top,
+	order_replies, order_threads,   write_message, NULL,
+};
+
 static phase_step *const ordered_subject[] = {
 	copy_keys, group_by_subject, order_siblings, write_message, NULL,
 };
 
 bool threads_run(struct threads *t, size_t budget)
 {
-	phase_step *const *phases =
-		t->in.method == SORT_REFERENCES ? references : ordered_subject;
+	static phase_step *const *const by_method[] = {
+		[SORT_ORDEREDSUBJECT] = ordered_subject,
+		[SORT_REFERENCES] = references,
+		[SORT_REFS] = refs,
+	};
+	phase_step *const *phases = by_method[t->in.method];
 
 	for (size_t spent = 0; phases[t->phase] && spent < budget; spent++) {
 		if (t->at == t->in.count) {
@@ -318,7 +356,7 @@ struct threads *threads_new(const struct threads_input *input,
 	t->by_subject = mem_large_zalloc(
 		(size_t)keys->texts[SORT_SUBJECT].numbers.count + 1,
 		sizeof(*t->by_subject));
-	if (input->method == SORT_REFERENCES) {
+	if (input->method >= SORT_REFERENCES) {
 		t->ids = mem_large_zalloc(ids, sizeof(*t->ids));
 		t->member_of = mem_large_zalloc(ids, sizeof(*t->member_of));
 		t->tops = mem_large_zalloc(count + 1, sizeof(*t->tops));

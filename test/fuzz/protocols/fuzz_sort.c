@@ -88,7 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_preview(messages[i], &arena);
 		uidset_add(&uids, i + 1, i + 1);
 	}
-	for (enum sort_method method = SORT_BY_KEYS; method <= SORT_REFERENCES;
+	for (enum sort_method method = SORT_BY_KEYS; method <= SORT_REFS;
 	     method++) {
 		struct sort_order order = { .method = method };
 

@@ -140,15 +140,23 @@ def merge_subjects(root):
             top.move_to(dummy)
 
 
-def threads(mails, first=1):
+def latest(node):
+    own = [(node.mail.day, node.number)] if node.mail else []
+    return max(own + [latest(child) for child in node.children])
+
+
+def threads(mails, first=1, refs=False):
     root = Node()
     for node in link_messages(list(enumerate(mails, 1))[first - 1:]):
         if not node.parent:
             node.move_to(root)
     root.prune(is_root=True)
     root.sort()
-    merge_subjects(root)
-    root.sort()
+    if refs:
+        root.children.sort(key=latest)
+    else:
+        merge_subjects(root)
+        root.sort()
     return str(root)
 
 
@@ -168,6 +176,20 @@ def threads_follow_the_rfc():
                 for first in (rng.randrange(1, len(mails)), 1):
                     assert client.result(THREAD + "%d:*" % first) == threads(
                         mails, first), (ids, first)
+                    assert client.result(
+                        "THREAD REFS UTF-8 %d:*" % first) == threads(
+                            mails, first, refs=True), (ids, first)
+
+
+@test
+def refs_waits_for_the_upgrade():
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=26"}) as node:
+        node.user("john")
+        client = login(node, "john", "INBOX")
+        assert "THREAD=REFS" not in client.text("CAPABILITY").split()
+        assert "until all servers" in client.command("THREAD REFS UTF-8 ALL")
 
 
 @test

@@ -176,7 +176,7 @@ Test(session_sort, refusals)
 	"S: d BAD Missing argument\n"
 	"C: e SORT (DATE) KOI7 ALL\n"
 	"S: e NO [BADCHARSET (UTF-8 US-ASCII)] unknown character set\n"
-	"C: f THREAD REFS UTF-8 ALL\n"
+	"C: f THREAD REFER UTF-8 ALL\n"
 	"S: f BAD Unknown threading algorithm\n"
 	"C: g SEARCH RETURN (ALL PARTIAL 1:2) ALL\n"
 	"S: g BAD PARTIAL excludes ALL\n"

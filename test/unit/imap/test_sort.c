@@ -185,14 +185,14 @@ static void write_chain(uint32_t uid, struct buf *out)
 			   CHAIN);
 }
 
-Test(sort, a_long_chain_needs_no_stack)
+static void thread_chain(enum sort_method method)
 {
 	struct sort_keys *keys = sort_keys_new(&(struct sort_secret){ 0 });
 	struct mail mail = { .write = write_chain };
 	struct arena arena = { 0 };
 	struct sort_result result =
-		run(keys, (struct sort_order){ .method = SORT_REFERENCES },
-		    2 * CHAIN, &mail, &arena);
+		run(keys, (struct sort_order){ .method = method }, 2 * CHAIN,
+		    &mail, &arena);
 
 	cr_assert_eq(result.count, 2 * CHAIN);
 	for (uint32_t i = 0; i < 2 * CHAIN; i++) {
@@ -202,6 +202,12 @@ Test(sort, a_long_chain_needs_no_stack)
 	cr_assert(result.nesting[2 * CHAIN - 1].closes == 2);
 	arena_fini(&arena);
 	sort_keys_free(&keys);
+}
+
+Test(sort, a_long_chain_needs_no_stack)
+{
+	thread_chain(SORT_REFERENCES);
+	thread_chain(SORT_REFS);
 }
 
 static void write_falling(uint32_t uid, struct buf *out)

@@ -378,6 +378,9 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 	struct store_txn *txn;
 	bool in_use;
 
+	if (strcmp(capability, "THREAD=REFS") == 0 &&
+	    !node_has(link->loop->node, FEATURE_THREAD_REFS))
+		return true;
 	if (!foreign_capabilities_lack(imap->foreign_capabilities, capability))
 		return false;
 	txn = read_directory(link);
