@@ -1440,8 +1440,9 @@ Set these alike on all nodes.
 
 *acl.inherit_from_inbox*
 	With _true_, a user's new top-level folder gets a copy of the ACL of INBOX, as
-	in Cyrus. With _false_ it is private, as in Dovecot, and the right _k_ on INBOX
-	does not let others create one. Subfolders get a copy of their parent's ACL
+	in Cyrus. With _false_ it is private, as in Dovecot. Another user with the right _k_ on INBOX
+	can still create one, which gets the ACL of INBOX, unless the name has subfolders or is one
+	for sent mail, drafts, trash, junk or an archive. Subfolders get a copy of their parent's ACL
 	in either case. A folder that is made as a side effect, such as a missing parent
 	or the target of a Sieve rule, is always private. Default: false.
 

@@ -27,4 +27,14 @@ uint8_t inheritance_privacy(const struct settings *settings, struct slice name,
 bool inheritance_reaches(const struct settings *settings, struct store_txn *txn,
 			 struct slice name, struct slice user);
 
+/*
+ * With the right k in INBOX, another user may still create a folder beside it,
+ * which gets the ACL of INBOX. These are the exceptions: the name is in a
+ * branch that has folders, or its top level is one that the owner's clients
+ * would fill with their mail. `why_r` is then static, or NULL.
+ */
+must_use bool inheritance_admits_deputy(const struct settings *settings,
+					struct store_txn *txn,
+					struct slice name, const char **why_r);
+
 #endif

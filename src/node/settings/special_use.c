@@ -63,6 +63,29 @@ static bool is_listed(const struct settings *settings, unsigned row,
 	return found;
 }
 
+bool special_use_names_branch(const struct settings *settings,
+			      struct slice name)
+{
+	struct buf internal = { 0 };
+	struct buf owner = { 0 };
+	bool is_personal = names_add_owner(name, &owner);
+	bool found = false;
+
+	for (unsigned row = 0; is_personal && row < SETTINGS_FOLDERS; row++) {
+		const struct settings_texts *folders =
+			&settings->special_use[row];
+
+		for (unsigned i = 0; !found && i < folders->count; i++)
+			found = to_internal(settings, buf_slice(&owner),
+					    folders->at[i], &internal) &&
+				(slice_eq(buf_slice(&internal), name) ||
+				 names_is_below(buf_slice(&internal), name));
+	}
+	buf_fini(&internal);
+	buf_fini(&owner);
+	return found;
+}
+
 static bool find_stored(struct store_txn *txn, struct slice user, uint8_t use,
 			struct directory_mailbox *mailbox_r)
 {

@@ -37,6 +37,10 @@ bool special_use_find(const struct settings *settings, struct store_txn *txn,
 		      struct slice user, uint8_t use,
 		      struct directory_mailbox *mailbox_r);
 
+/* Does the setting name this folder of a user, or one below it? */
+bool special_use_names_branch(const struct settings *settings,
+			      struct slice name);
+
 /* Reports names in the setting that no folder can have. */
 void special_use_check(const struct settings *settings, settings_fault *fault,
 		       void *arg);

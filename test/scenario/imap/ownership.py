@@ -84,6 +84,30 @@ def new_folders_are_private() -> None:
 
 
 @test
+def a_deputy_creates_folders_beside_inbox() -> None:
+    with sieve_site.new_node('special_use.junk = "Bulk/Spam";'
+                             'default_folders.archive = "Attic";') as node:
+        jane, bob = share_inbox(node)
+        for command in ("CREATE Pay/2026", "DELETE Pay", "DELETE Attic",
+                        "CREATE Mine", "CREATE INBOX/Open"):
+            jane.ok(command)
+        for name in ("Pay", "Pay/2027", "Mine", "Mine/x", "trash", "Drafts/x",
+                     "Sent Items", "Bulk", "Attic"):
+            bob.no(f'CREATE "{JANE}/{name}"')
+            bob.no(f'RENAME "{JANE}/INBOX/Open" "{JANE}/{name}"')
+        bob.no(f'RENAME "{JANE}/Pay" "{JANE}/Taken"')
+        for name in "New", "Trips/Oslo", "Trips/Rome":
+            bob.ok(f'CREATE "{JANE}/{name}"')
+        bob.ok(f'RENAME "{JANE}/INBOX/Open" "{JANE}/Open"')
+        made = ["New", "Open", "Trips", "Trips/Oslo", "Trips/Rome"]
+        assert shared(bob) == made and set(made) < set(jane.names())
+        assert bob.rights(JANE + "/New") == bob.rights(JANE)
+        jane.ok("SETACL INBOX bob lrsix")
+        bob.no(f'CREATE "{JANE}/More"')
+        node.verify()
+
+
+@test
 def side_effects_in_a_public_tree_grant_nothing() -> None:
     with murder.Node(settings="mail_groups = 1;") as node:
         jane, bob = share_inbox(node)

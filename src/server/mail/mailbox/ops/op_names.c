@@ -76,13 +76,47 @@ static void propose_by(struct names_op *op, struct permit permit,
 	op->action = action;
 }
 
+/* Is the user neither the owner of this name nor its administrator? */
+static bool is_guest(const struct mail_access *access, struct store_txn *txn,
+		     struct slice name)
+{
+	const struct permit permit =
+		permit_for_name(txn, &access->user.actor, name);
+
+	return !permit_allows(&permit, ACTION_ACT_AS_OWNER);
+}
+
+/* Would the user create this name beside the INBOX of another? */
+static bool is_deputy(const struct mail_access *access, struct store_txn *txn,
+		      struct slice name)
+{
+	return !inheritance_reaches(access->loop->node->settings, txn, name,
+				    access->user.actor.name) &&
+	       is_guest(access, txn, name);
+}
+
+/* A deputy's rights in INBOX count only for creating a folder. */
+static struct permit creation_permit(struct mail_access *access,
+				     struct store_txn *txn, struct slice name)
+{
+	struct directory_mailbox inbox;
+
+	if (is_deputy(access, txn, name) &&
+	    directory_mailbox_find(txn, names_root(name), &inbox))
+		return permit_for_mailbox(txn, &access->user.actor, &inbox);
+	return imap_parent_permit(access, txn, name);
+}
+
 /*
  * May a mailbox of this internal name be made? A name that the client may not
  * know of answers as if the right were missing above it.
  */
-static enum err may_create(struct mail_access *access, struct store_txn *txn,
+static enum err may_create(struct names_op *op, struct store_txn *txn,
 			   const struct imap_found *found, enum err err)
 {
+	struct mail_access *access = op->op.access;
+	struct permit permit;
+
 	if (err == ERR_INVALID || err == ERR_LIMIT)
 		return err;
 	if (found->exists && permit_allows(&found->permit, ACTION_LIST))
@@ -93,7 +127,12 @@ static enum err may_create(struct mail_access *access, struct store_txn *txn,
 	    names_is_inbox(found->name) &&
 	    !administration_manages(access, txn, found->name))
 		return ERR_DENIED;
-	if (!parent_allows(access, txn, found->name, ACTION_CREATE_BELOW))
+	permit = creation_permit(access, txn, found->name);
+	if (!permit_allows(&permit, ACTION_CREATE_BELOW))
+		return ERR_DENIED;
+	if (is_deputy(access, txn, found->name) &&
+	    !inheritance_admits_deputy(access->loop->node->settings, txn,
+				       found->name, &op->op.ask->why))
 		return ERR_DENIED;
 	return found->exists ? ERR_DENIED : ERR_NONE;
 }
@@ -110,7 +149,7 @@ static enum err find_new_name(struct names_op *op, struct store_txn *txn,
 	struct namespace_view view;
 
 	(void)administration_view(access, client, &view);
-	err = may_create(access, txn, found_r, err);
+	err = may_create(op, txn, found_r, err);
 	if (!err)
 		err = name_rules_mailbox(txn, found_r->name, &why);
 	else if (!user_names_folder(&view, txn, client, &name, &why))
@@ -123,19 +162,12 @@ static enum err find_new_name(struct names_op *op, struct store_txn *txn,
 	return err;
 }
 
-/* Is the user neither the owner of this name nor its administrator? */
-static bool is_guest(const struct mail_access *access, struct store_txn *txn,
-		     struct slice name)
-{
-	const struct permit permit =
-		permit_for_name(txn, &access->user.actor, name);
-
-	return !permit_allows(&permit, ACTION_ACT_AS_OWNER);
-}
-
 static uint8_t privacy_of(const struct mail_access *access,
 			  struct store_txn *txn, struct slice name)
 {
+	/* The whole branch is new, and all of it gets the ACL of INBOX. */
+	if (is_deputy(access, txn, name))
+		return DIRECTORY_BOUNDED;
 	return DIRECTORY_BOUNDED |
 	       inheritance_privacy(access->loop->node->settings, name,
 				   is_guest(access, txn, name)
@@ -208,7 +240,7 @@ static enum err plan_create(struct flow *flow, struct store_txn *txn)
 	command.privacy = privacy_of(op->op.access, txn, op->found.name);
 	command.parent = ask->parent;
 	op->kind = DIRECTORY_CREATE;
-	propose_by(op, imap_parent_permit(op->op.access, txn, command.name),
+	propose_by(op, creation_permit(op->op.access, txn, command.name),
 		   ACTION_CREATE_BELOW);
 	return directory_create_encode(&command, flow_command(flow));
 }
