@@ -105,3 +105,12 @@ bool domain_has_excess(const struct settings *settings, struct store_txn *txn,
 	buf_fini(&folded);
 	return marked;
 }
+
+bool domain_refuses_mail(const struct settings *settings, struct store_txn *txn,
+			 struct slice domain, enum domain_excess excess)
+{
+	if (domain.len == 0)
+		domain = user_names_default_domain(settings);
+	return domain_quota_refuses(txn, domain) ||
+	       domain_has_excess(settings, txn, domain, excess);
+}

@@ -29,6 +29,10 @@ struct quota_limits with_message_limit(struct quota_limits limits);
 bool domain_has_excess(const struct settings *settings, struct store_txn *txn,
 		       struct slice domain, enum domain_excess excess);
 
+/* Whether such a domain is full, or has this excess. */
+bool domain_refuses_mail(const struct settings *settings, struct store_txn *txn,
+			 struct slice domain, enum domain_excess excess);
+
 #define DOMAIN_DELETED_REFUSAL                                             \
 	"the domain's deleted folders and removed users hold more than 3 " \
 	"times its quota; wait, or ask an administrator to purge them"

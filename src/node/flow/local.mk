@@ -1,6 +1,7 @@
 # Requests and background jobs as tables of steps.
 
 src_node_libnode_a_SOURCES += \
+	src/node/flow/command_batch.c src/node/flow/command_batch.h \
 	src/node/flow/flow.c src/node/flow/flow.h \
 	src/node/flow/flow_directory.h \
 	src/node/flow/flow_fault.c src/node/flow/flow_fault.h \

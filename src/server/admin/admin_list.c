@@ -78,18 +78,6 @@ bool admin_list_matches(const struct admin_call *call, struct slice text)
 	return letter_case_contains(text, admin_text_or_none(call, "search"));
 }
 
-struct admin_filter admin_list_filter(const struct admin_call *call)
-{
-	return (struct admin_filter){ admin_text_or_none(call, "domain"),
-				      admin_text_or_none(call, "search") };
-}
-
-bool admin_filter_passes(const struct admin_filter *filter, struct slice name)
-{
-	return is_in_domain(name, filter->domain) &&
-	       letter_case_contains(name, filter->search);
-}
-
 struct slice admin_within(const struct admin_call *call)
 {
 	return call->caller.actor.domain;

@@ -45,15 +45,6 @@ bool admin_list_selects(const struct admin_call *call, struct slice name);
 /* Does the text contain the argument "search", if any, in any letter case? */
 bool admin_list_matches(const struct admin_call *call, struct slice text);
 
-/* Both tests, for a walk over all names. It borrows from the call. */
-struct admin_filter {
-	struct slice domain;
-	struct slice search;
-};
-
-struct admin_filter admin_list_filter(const struct admin_call *call);
-bool admin_filter_passes(const struct admin_filter *filter, struct slice name);
-
 /*
  * The only domain that the caller may see, or empty.
  * Commands that reach further than the names in their arguments obey it.

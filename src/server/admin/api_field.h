@@ -15,7 +15,7 @@ enum api_type {
 	API_DOMAIN,
 	API_NAME,    /* of a user, an alias or a group */
 	API_ACCOUNT, /* of the user on whom the command acts */
-	API_MAILBOX, /* an internal name; only in results */
+	API_MAILBOX, /* an internal name */
 
 	API_BOOL, /* the argument is "yes" or "no" */
 	API_FLAG, /* true gives the argument `key`, false `opposite` or none */

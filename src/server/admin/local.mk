@@ -13,6 +13,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/table/node.def src/server/admin/table/options.def \
 	src/server/admin/table/recovery.def src/server/admin/table/rosters.def \
 	src/server/admin/table/services.def src/server/admin/table/sieve.def \
+	src/server/admin/table/subscriptions.def \
 	src/server/admin/table/users.def \
 	src/server/admin/admin_existing.c src/server/admin/admin_existing.h \
 	src/server/admin/admin_input.c \
@@ -45,6 +46,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/accounts/admin_user_move.h \
 	src/server/admin/accounts/admin_user_name.c \
 	src/server/admin/accounts/admin_user_name.h \
+	src/server/admin/accounts/user_rows.c \
+	src/server/admin/accounts/user_rows.h \
 	src/server/admin/backends/admin_backend.c \
 	src/server/admin/backends/admin_backend_check.c \
 	src/server/admin/backends/admin_cutover.c \
@@ -96,6 +99,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/mailboxes/admin_mailbox.c \
 	src/server/admin/mailboxes/admin_metadata.c \
 	src/server/admin/mailboxes/admin_shared_seen.c \
+	src/server/admin/mailboxes/admin_subscribe.c \
 	src/server/admin/members/admin_address.c \
 	src/server/admin/members/admin_address.h \
 	src/server/admin/members/admin_group.c \

@@ -38,7 +38,8 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "domain": "a.test", "folder": "INBOX", "label": "phone", "node": "n2",
           "script": "main", "place": "before", "text": "keep;", "id": 1,
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
-          "roles": ["frontend"], "secret": "A", "code": "1", **SEARCH}
+          "roles": ["frontend"], "secret": "A", "code": "1",
+          "mailbox": "a.test!news", **SEARCH}
 
 
 def operations():

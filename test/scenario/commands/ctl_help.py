@@ -27,8 +27,8 @@ def read(path):
         return file.read()
 
 
-TABLE = "".join(map(read, glob.glob("src/server/admin/table/*.def",
-                                    root_dir=ROOT)))
+TABLE = "".join(map(read, glob.glob("src/server/admin/**/*.def",
+                                    root_dir=ROOT, recursive=True)))
 OPTIONS = re.findall(r'\b(?:OPTION\(\w+, |OPT\(|FLAG\()"([^"]+)"', TABLE)
 COMMANDS = sorted({name.replace(".", " ") for name in re.findall(
     r'^(?:COMMAND|COMMAND_BY|CLIENT)\("([^"]+)"', TABLE, re.M)})

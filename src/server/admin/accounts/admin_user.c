@@ -4,8 +4,10 @@
  * A password becomes SCRAM keys on a worker, then a command of the directory;
  * it is wiped with the request.
  */
+#include "base/text/units.h"
 #include "cluster/access/actor.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/quota.h"
 #include "cluster/directory/accounts/roster.h"
 #include "cluster/directory/mailboxes/rights.h"
@@ -18,7 +20,7 @@
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
-#include "server/admin/admin_list.h"
+#include "server/admin/accounts/user_rows.h"
 #include "server/admin/admin_preview.h"
 #include "server/sources/standings.h"
 #include "server/accounts/login/login_follower.h"
@@ -405,31 +407,78 @@ static bool has_wanted_state(const struct admin_call *call,
 				      : held && state != STANDING_PRESENT;
 }
 
-static void list(struct admin_call *call, struct store_txn *txn,
-		 struct admin_page *page)
+static uint64_t last_login_s(struct store_txn *txn, uint64_t user_id)
 {
-	struct admin_filter filter = admin_list_filter(call);
-	struct directory_walk walk;
-	struct directory_user user;
-	struct slice name;
+	struct directory_history history;
 
-	directory_user_walk(&walk, txn, page->after);
-	while (!page->is_full && directory_user_next_name(&walk, &name)) {
-		if (!admin_filter_passes(&filter, name)) {
-			admin_page_skip(page, name);
-			continue;
-		}
-		admin_page_visit(page, name, 0);
-		if (!directory_user_at(&walk, &user) ||
-		    !has_wanted_state(call, txn, user.id))
-			continue;
-		field_append(page->items,
-			     with_account(user_json(&user), txn, &user));
-	}
-	directory_walk_end(&walk);
+	directory_history_get(txn, user_id, &history);
+	return history.login_s;
+}
+
+static bool is_selected(const struct admin_call *call, struct store_txn *txn,
+			const struct directory_user *user)
+{
+	if (json_object_get(call->args, "unused_since_ms") &&
+	    last_login_s(txn, user->id) * 1000 >=
+		    field_number(call->args, "unused_since_ms"))
+		return false;
+	return has_wanted_state(call, txn, user->id);
+}
+
+static bool wants_sizes(const struct admin_call *call)
+{
+	return admin_given(call, "sizes") || admin_given(call, "larger") ||
+	       admin_is(call, "sort", "size");
+}
+
+/* The size of mail on a foreign backend is null. */
+static void add_size(json_t *item, struct store_txn *txn,
+		     const struct user_row *row)
+{
+	struct directory_backend backend;
+	bool is_known = row->usage &&
+			(row->user.mailboxes > 0 ||
+			 directory_user_home(txn, row->user.name, &backend) ==
+				 DIRECTORY_HOME_LOCAL);
+
+	field_set(item, "bytes",
+		  is_known ? field_of_number(row->usage->octets) : json_null());
+	field_set(item, "messages",
+		  is_known ? field_of_number(row->usage->messages)
+			   : json_null());
+}
+
+/* --larger keeps users whose usage is unknown. */
+static json_t *user_item(const struct admin_call *call, struct store_txn *txn,
+			 const struct user_row *row)
+{
+	uint64_t login_s = last_login_s(txn, row->user.id);
+	json_t *item;
+
+	if (row->usage && row->usage->octets < row->least)
+		return NULL;
+	item = with_account(user_json(&row->user), txn, &row->user);
+	field_set(item, "last_login",
+		  login_s > 0 ? field_of_number(login_s) : json_null());
+	if (wants_sizes(call))
+		add_size(item, txn, row);
+	return item;
 }
 
 void admin_user_list(struct admin_call *call)
 {
-	admin_list(call, "users", list);
+	struct slice larger = admin_text_or_none(call, "larger");
+	struct user_rows rows = {
+		.selects = is_selected,
+		.item = user_item,
+		.has_usage = wants_sizes(call),
+		.drops_items = larger.data != NULL,
+	};
+
+	if (larger.data &&
+	    (units_size(larger, &rows.least) || rows.least++ == UINT64_MAX))
+		admin_fail(call, ERR_INVALID,
+			   "--larger takes a size such as 500M or 5G");
+	else
+		user_rows_list(call, &rows);
 }

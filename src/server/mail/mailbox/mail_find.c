@@ -100,12 +100,9 @@ target_of(const struct settings *settings, struct store_txn *txn,
 	struct mailgroup_target target = { .mailbox = mailbox->id,
 					   .root = mailbox->root };
 	struct quota_limits limits = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
-	struct slice domain = names_domain(mailbox->name);
 
-	if (domain.len == 0)
-		domain = user_names_default_domain(settings);
-	if (domain_quota_refuses(txn, domain) ||
-	    domain_has_excess(settings, txn, domain, excess))
+	if (domain_refuses_mail(settings, txn, names_domain(mailbox->name),
+				excess))
 		limits.bytes = 0;
 	else
 		limits = account_limits(settings, txn, mailbox->name);

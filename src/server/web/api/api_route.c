@@ -4,6 +4,7 @@
 #include "server/web/api/api_route.h"
 
 #include "base/panic.h"
+#include "server/admin/admin_order.h"
 #include "server/admin/admin_row.h"
 
 /* clang-format off */
@@ -53,7 +54,7 @@ static const struct api_field after_field = {
 	"after",
 	API_TEXT,
 	API_EMPTY,
-	.max = SCRIPT_NAME_MAX,
+	.max = ADMIN_ORDER_TEXT_MAX + 1 + NAMES_MAILBOX_MAX,
 	.help = "The value of `next` in the previous page.",
 };
 

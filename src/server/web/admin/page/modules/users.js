@@ -3,9 +3,11 @@
 import { api, filled, get, path, session } from "./api.js";
 import { twoFactorFact } from "./own_login.js";
 import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, danger,
-  done, facts, field, h, heading, hint, link, list, note, primary, select, text, usage }
-  from "./ui.js";
+  done, evenInPart, facts, field, h, heading, hint, link, list, note, primary, select, text,
+  usage } from "./ui.js";
 import { count, duration, number, parseLimit, size, time } from "./words.js";
+
+const DAY_MS = 24 * 3600 * 1000;
 
 const PROTOCOLS = [
   ["imap", "IMAP and JMAP"], ["pop3", "POP3"], ["smtp", "Sending mail"],
@@ -30,6 +32,8 @@ const badges = (user) => [
   user.proxy && badge("Proxy", "info"),
   user.backend && badge(`On ${user.backend}`),
 ];
+
+const lastLogin = (user) => (user.last_login ? time(1000 * user.last_login) : "Never");
 
 const goTo = (hash) => () => { location.hash = hash; };
 
@@ -91,7 +95,7 @@ const askUserQuota = (user) =>
 
 export async function quotas() {
   const over = select("over", "", [["", "All users"], ["90", "90% full or more"],
-                                   ["100", "Full"]]);
+                                   ["full", "Full or almost"]]);
   over.firstChild.ariaLabel = "Usage";
   const standard = session.cluster && await get("/quotas/default");
   return [
@@ -102,9 +106,13 @@ export async function quotas() {
         askQuota("Default quota", "/quotas/default", standard))),
     await list({
       route: "/quotas", search: "Search users", none: "There are no such users.",
-      filters: [over], query: () => ({ over: over.firstChild.value }), isSlow: true,
+      filters: [over], isSlow: true,
+      query: () => (over.firstChild.value === "full"
+        ? { full: true } : { over: over.firstChild.value }),
+      sorts: { User: "name", Storage: "size", Messages: "messages" },
       columns: [
-        ["User", (user) => link("users", user.name)],
+        ["User", (user) => [link("users", user.name),
+                            user.full === "domain" && [" ", badge("Domain is full", "bad")]]],
         ["Storage", (user) => usage(user.bytes, user.limit_bytes)],
         ["Messages", (user) => usage(user.messages, user.limit_messages, number)],
         ["", (user) => button("Set quota", () => askUserQuota(user), { about: user.name }),
@@ -128,6 +136,7 @@ function askDisconnect(name) {
 
 const SESSION_COLUMNS = [
   ["Protocol", (one) => [one.protocol.toUpperCase(), " ", !one.tls && badge("No TLS", "warning")]],
+  ["Program", (one) => one.client && text(one.client)],
   ["From", (one) => [one.ip, one.by && h("small", {}, "by ", text(one.by))]],
   ["Open for", (one) => duration(1000 * one.seconds), "tight"],
 ];
@@ -136,7 +145,8 @@ export async function sessions() {
   return [
     heading("Sessions", "The connections that are logged in, on all nodes."),
     await list({
-      route: "/sessions", search: "Search users or addresses",
+      route: "/sessions", search: "Search users, addresses or programs",
+      sorts: { "User": "user", "Protocol": "protocol", "Program": "client", "Open for": "age" },
       none: "No user is connected.",
       columns: [
         ["User", (one) => link("users", one.user)], ...SESSION_COLUMNS,
@@ -238,6 +248,31 @@ function appPasswords({ name }) {
   });
 }
 
+function sharedFolders({ name }) {
+  const change = async (one, route, whom, words) => {
+    const body = { mailbox: one.mailbox, ...whom };
+    await done(words, await evenInPart(api("POST", route, { body, isSlow: true })));
+  };
+  const toggle = (one) => (one.subscribed
+    ? button("Unsubscribe", () => change(one, "/subscriptions/remove", { users: [name] },
+      "the folder is unsubscribed"), { about: one.folder })
+    : button("Subscribe", () => change(one, "/subscriptions", { users: [name] },
+      "the folder is subscribed"), { about: one.folder }));
+  const forAll = (one) => button("For everyone", () => ask(
+    { title: `Subscribe ${one.folder}?`, verb: "Subscribe",
+      work: () => change(one, "/subscriptions", { all: true }, "the folder is subscribed") },
+    h("p", {}, "It is subscribed for everyone with access. Each user can unsubscribe it.")),
+  { about: one.folder });
+  return list({
+    title: "Shared folders", route: path`/users/${name}/shared-folders`,
+    none: "No folder is shared with the user.",
+    columns: [
+      ["Folder", (one) => text(one.folder)],
+      ["", (one) => [toggle(one), forAll(one)], "actions"],
+    ],
+  }).catch((error) => (error.status === 403 ? [] : Promise.reject(error))); // an administrator
+}
+
 const links = (view, all) =>
   all.length ? all.map((name, i) => [i > 0 && ", ", link(view, name)]) : "None";
 
@@ -246,7 +281,7 @@ const accountCard = (user) => card("Account", button("Edit", () => askEdit(user)
   ["May use", user.protocols.length === PROTOCOLS.length ? "Everything"
     : PROTOCOLS.filter(([id]) => user.protocols.includes(id))
       .map(([, name]) => name).join(" · ") || "Nothing"],
-  ["Last login", user.last_login ? time(1000 * user.last_login) : "Never"],
+  ["Last login", lastLogin(user)],
   twoFactorFact(user),
   ["Aliases", links("aliases", user.aliases)],
   ["Groups", links("groups", user.acl_groups)],
@@ -271,6 +306,7 @@ async function oneUser(name) {
       none: "The user is not connected.", columns: SESSION_COLUMNS,
     }),
     appPasswords(user),
+    sharedFolders(user),
   ]);
   return [
     heading(user.name, user.full_name && text(user.full_name),
@@ -304,15 +340,22 @@ function askNewUser() {
 // "@example.org" lists the users of that domain.
 export async function users(name) {
   if (name && !name.startsWith("@")) return oneUser(name);
+  const unused = select("unused", "", [["", "All users"],
+    ...[30, 90, 365].map((days) => [days, `No login for ${days} days`])]);
+  unused.firstChild.ariaLabel = "Last login";
+  const since = (days) => days && Date.now() - days * DAY_MS;
   return [
     heading("Users", null, primary("Add user", askNewUser)),
     await list({
       route: "/users", search: "Search names or domains", typed: name,
-      none: "There are no users yet.",
+      none: "There are no such users.", filters: [unused],
+      query: () => ({ unused_since_ms: since(unused.firstChild.value) }),
+      sorts: { "Name": "name", "Last login": "last-login", "Folders": "mailboxes" },
       columns: [
         ["Name", (user) => link("users", user.name)],
         ["Full name", (user) => user.full_name && text(user.full_name)],
         ["State", badges],
+        ["Last login", lastLogin],
         ["Folders", (user) => number(user.mailboxes), "figure"],
       ],
     }),
