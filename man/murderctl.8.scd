@@ -81,6 +81,9 @@ unfinished.
 
 A command refuses an option that it does not have, and does nothing.
 
+A list that has *--sort* _column_ is sorted by that column, the least value first;
+*--reverse* turns the order round. An unknown value is less than any other.
+
 # CONFIRMATION
 
 A command that cannot be undone has two options:
@@ -110,7 +113,7 @@ Users' data
 Accounts and access
 	*user import* with *--update*, *user set* with *--reset-identity*,
 	*app-password remove*, *two-factor reset*, *api-token revoke*, *calendar publish*,
-	*calendar unpublish*, *domain remove*, and *alias remove* and *acl-group remove*
+	*calendar unpublish*, *domain remove*, *domain rename*, and *alias remove* and *acl-group remove*
 	without users.
 
 The cluster
@@ -357,10 +360,13 @@ These commands need no running daemon.
 	_failures_ (in a row), and where they apply _last_run_ms_, _took_ms_,
 	_next_run_ms_ and _error_.
 
-*session list* [_user_]
+*session list* [_user_] [*--client* _text_] [*--protocol* _name_] [*--sort* _column_] [*--reverse*]
 	List the logged-in connections of all nodes, or those of one user: node,
-	protocol, address, TLS, time connected, and the id that the log has as
-	*conn*. Sessions that are relayed to a foreign backend are included. *--json*
+	protocol, address, TLS, time connected, the id that the log has as *conn*, the
+	bytes sent, and the client. That is the name that the program has given in IMAP's
+	ID or HTTP's User-Agent; *--client* selects by a part of it. The columns to sort by
+	are _user_, which is the default, _id_, _client_, _protocol_, _age_ and _traffic_.
+	Sessions that are relayed to a foreign backend are included. *--json*
 	adds the numbers of commands and bytes. At most 50,000 are listed.
 
 *session kick* _user_
@@ -804,11 +810,23 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	backend, or is being moved, cannot be renamed. The command also succeeds if the
 	cluster has already followed this rename in an account source.
 
-*user list* [*--gone*] [*--held*]
-	List the users, sorted by name. *--gone* lists only the accounts whose user is
-	in no account source, and *--held* those that wait for your decision.
+*user list* [*--sizes*] [*--sort* _column_] [*--reverse*] [_filters_]
+	List the users with their last login, which is recorded at most once an hour.
+	The columns for *--sort* are _name_, which is the default, _last-login_, _size_ and
+	_mailboxes_. These options select users:
 
-	In JSON, as in *user show*, such an account has *source_state* (_gone_,
+	- *--domain* _domain_, and *--search* _text_ in the name or the full name
+	- *--unused-since* _time_: without a login since a date, or within an age such as
+	  180d. That includes users who have never logged in, who may be new.
+	- *--larger* _size_: with more mail than that
+	- *--gone*: whose user is in no account source
+	- *--held*: who wait for your decision
+
+	*--sizes* adds the size of each user's mail, as do *--larger* and *--sort size*. If a
+	mail group is then unavailable, its users are listed without a size, and the exit
+	status is 1. Mail on a foreign backend has no size.
+
+	In JSON, as in *user show*, a gone or held account has *source_state* (_gone_,
 	_replaced_ or _renamed_), *source_since*, *shares_hidden*, and for _renamed_
 	the possible new name in *source_name*.
 
@@ -877,10 +895,12 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *vacation off* _user_
 	Turn it off, and keep its text.
 
-*quota list* [_name_] [*--over* _percent_]
+*quota list* [_name_] [*--over* _percent_] [*--full*] [*--domain* _domain_] [*--search* _text_] [*--sort* _column_] [*--reverse*]
 	Show the usage and the limits of one user, or of all users with mailboxes in
 	this cluster. *--over* shows only those who have used at least _percent_ of a
-	limit. The exit status is 1 if a user's mail group is unavailable. In JSON,
+	limit, and *--full* those who have used 99 % or whose domain is full. *--domain* and
+	*--search* are as for *user list*. The columns for *--sort* are _name_, _size_,
+	_messages_ and _percent_. The exit status is 1 if a user's mail group is unavailable. In JSON,
 	null stands for no limit, or for an unknown usage.
 
 *quota default* [_size_] [*--messages* _n_]
@@ -941,6 +961,26 @@ group exists while it has users.
 *domain remove* _domain_
 	Undo *domain add* and *domain grant*. The domain's users and aliases stay.
 
+*domain rename* _domain_ _new-name_
+	Give a domain a new name, which need not be added. Its users, aliases, groups,
+	shared folders, rights, subscriptions, quota, administrators, API tokens, catch-all and
+	alias domains move. No mail is copied or refused. The users' connections are closed, and
+	until the end they may not see some shared folders. It needs a master.
+
+	The old name becomes an alias domain that also serves logins and the URLs of calendars.
+	*alias remove* @_domain_ ends that. An old name that was added stays added.
+
+	The command waits for the end. If it is interrupted, the cluster goes on; *status* shows
+	that, and the same command waits again. It lists what cannot be renamed yet, and the exit
+	status is then 1: a user whom an account source still has under the old name, a name that
+	is taken, or a user who is being moved. The *default_domain* waits until you have
+	changed that setting and restarted the nodes.
+
+	It refuses a new name that is in use, a domain with mail on a foreign backend, a cluster
+	with a default backend, and a second rename at the same time. If *lmtp.domains* lists
+	the old name, it must list the new one. A user who is undeleted or restored later
+	has the old name, until you run the command again.
+
 *domain grant* _domain_ _user_...
 	Make these users administrators of an added domain. They can manage its users
 	and mailboxes over IMAP, and log in for its ordinary users.
@@ -949,7 +989,7 @@ group exists while it has users.
 	Undo *domain grant*.
 
 *domain list*
-	List the added domains with their administrators.
+	List the added domains with their administrators, or with their new names.
 
 ## Mailboxes
 
@@ -1067,6 +1107,19 @@ shared mailbox of that name exists.
 	Show or set whether the users of a mailbox share one \\Seen flag, which starts
 	as the owner's. The default is *private*. The exit
 	status is 1 if the change must wait for the mail group.
+
+*mailbox subscribe* _name_ [_user_...] [*--group* _group_] [*--all*] [*--subfolders*]
+	Subscribe a folder for these users, for the members of an ACL group, or for all users.
+	Only those with the right _l_ get it. If a named user lacks that right, or a user's
+	subscriptions are full or on a foreign backend, the user is listed and the exit status
+	is 1. Users can unsubscribe, and those who get the right later need another run.
+
+*mailbox unsubscribe* _name_ [_user_...] [*--group* _group_] [*--all*] [*--subfolders*]
+	Undo that. The folder need not exist any more.
+
+*mailbox shares* _user_
+	List the shared folders and other users' folders that the user may list, and whether
+	each is subscribed.
 
 *mailbox quarantine* _name_
 	Hide a mailbox from clients, from delivery and from Cyrus servers, without

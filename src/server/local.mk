@@ -56,6 +56,7 @@ include $(srcdir)/src/server/placement/local.mk
 include $(srcdir)/src/server/wipe/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/admin/backup/local.mk
+include $(srcdir)/src/server/admin/domains/local.mk
 include $(srcdir)/src/server/admin/helpdesk/local.mk
 include $(srcdir)/src/server/admin/runtime/local.mk
 include $(srcdir)/src/server/admin/users/local.mk

@@ -8,6 +8,7 @@
 #include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/domain_form.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/directory_row.h"
@@ -78,6 +79,20 @@ static bool is_in_similar_group(const struct access *access, struct slice typed)
 	return member;
 }
 
+/* It also holds while a group and its entries get a domain's new name. */
+static bool is_in_renamed_group(const struct access *access, struct slice typed)
+{
+	struct slice other =
+		domain_other_name(access->txn, domain_of_user(typed));
+	struct arena arena = { 0 };
+	bool member = other.len > 0 &&
+		      is_in_similar_group(access,
+					  name_in_domain(typed, other, &arena));
+
+	arena_fini(&arena);
+	return member;
+}
+
 static bool is_member(const struct access *access,
 		      const struct acl_entry *entry)
 {
@@ -90,7 +105,8 @@ static bool is_member(const struct access *access,
 		 is_in_group(access, &name);
 	buf_fini(&name);
 	return member ||
-	       (entry->negative && is_in_similar_group(access, typed));
+	       (entry->negative && (is_in_similar_group(access, typed) ||
+				    is_in_renamed_group(access, typed)));
 }
 
 static bool are_apart(const struct access *access, struct slice ours,
@@ -323,4 +339,16 @@ bool access_crosses_border(const struct access *access, struct slice acl,
 	crosses = crosses_border(access, acl, buf_slice(&name), domain);
 	buf_fini(&name);
 	return crosses;
+}
+
+bool access_lets_others_create(const struct directory_mailbox *mailbox)
+{
+	struct acl_entry entry;
+
+	for (struct slice acl = mailbox->acl; acl_next(&acl, &entry);)
+		if (!entry.negative && (entry.rights & RIGHT_CREATE) &&
+		    !names_is_owner(mailbox->name, entry.identifier) &&
+		    !slice_eq(entry.identifier, SLICE_LIT("owner")))
+			return true;
+	return false;
 }

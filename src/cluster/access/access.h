@@ -81,4 +81,7 @@ bool access_crosses_border(const struct access *access, struct slice acl,
 /* Has the ACL an entry for a group? */
 bool access_names_groups(struct slice acl);
 
+/* Does the ACL of a user's mailbox give the right k to any but the owner? */
+bool access_lets_others_create(const struct directory_mailbox *mailbox);
+
 #endif

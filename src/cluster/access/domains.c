@@ -7,6 +7,8 @@
 #include "base/text/letter_case.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/guest.h"
 #include "cluster/directory/accounts/spelling.h"
 
@@ -87,6 +89,34 @@ bool domain_is_in_use(struct store_txn *txn, struct slice domain)
 bool domain_has_residents(struct store_txn *txn, struct slice domain)
 {
 	return is_in_use(txn, domain, false);
+}
+
+struct slice domain_successor(struct store_txn *txn, struct slice domain)
+{
+	struct slice target = SLICE_NONE;
+	struct buf name = { 0 };
+	struct idn_forms forms;
+
+	if (domain.len == 0 || !alias_domains_exist(txn))
+		return target;
+	idn_forms_init(&forms, domain);
+	for (size_t i = 0; target.len == 0 && i < forms.count; i++) {
+		buf_clear(&name);
+		letter_case_fold(forms.at[i], &name);
+		target = former_domain_target(txn, buf_slice(&name));
+	}
+	idn_forms_fini(&forms);
+	buf_fini(&name);
+	return target;
+}
+
+struct slice domain_other_name(struct store_txn *txn, struct slice domain)
+{
+	struct domain_rename rename;
+
+	if (domain_rename_get(txn, &rename) && idn_eq(domain, rename.to))
+		return rename.from;
+	return domain_successor(txn, domain);
 }
 
 bool domain_is_administered_by(struct store_txn *txn, struct slice domain,

@@ -17,6 +17,15 @@ bool domain_is_in_use(struct store_txn *txn, struct slice domain);
 /* The same, but the mailboxes of guests (guest.h) do not count. */
 bool domain_has_residents(struct store_txn *txn, struct slice domain);
 
+/* The present name of a former domain (former_domain.h); else empty. */
+struct slice domain_successor(struct store_txn *txn, struct slice domain);
+
+/*
+ * Where else a name of this domain may be: in its successor or, while a rename
+ * to it is under way, in the old domain. Else empty.
+ */
+struct slice domain_other_name(struct store_txn *txn, struct slice domain);
+
 /*
  * Does `user` administer the domain: as an administrator of the cluster, or of
  * this domain? An empty domain is the default domain.

@@ -8,6 +8,7 @@
  */
 #include "cluster/directory/directory_command.h"
 
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/scripts.h"
 #include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/accounts/user_events.h"

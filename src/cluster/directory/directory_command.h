@@ -121,7 +121,8 @@ enum directory_space {
 	X(MOVE_FOLDERS, 127, 23, KEEPS, move_folders)          \
 	X(SECRETS_EDIT, 1024, 27, KEEPS, secrets_edit)         \
 	X(USER_ERASE, 1025, 27, FREES, user_erase)             \
-	X(SENDING, 1026, 27, KEEPS, sending)
+	X(SENDING, 1026, 27, KEEPS, sending)                   \
+	X(DOMAIN_RENAME, 1027, 27, KEEPS, domain_rename)
 /* clang-format on */
 
 enum directory_command_kind {

@@ -25,6 +25,9 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/accounts/directory_roster.c \
 	src/cluster/directory/accounts/directory_user.c \
 	src/cluster/directory/accounts/directory_user_rename.c \
+	src/cluster/directory/accounts/directory_domain_rename.c \
+	src/cluster/directory/accounts/former_domain.c \
+	src/cluster/directory/accounts/former_domain.h \
 	src/cluster/directory/accounts/guest.c \
 	src/cluster/directory/accounts/guest.h \
 	src/cluster/directory/accounts/legal_hold.c \

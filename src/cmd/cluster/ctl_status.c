@@ -97,7 +97,10 @@ static const char accounts[] =
 	"`murderctl user list --gone`\n{end}"
 	"{if held}{#held|account is|accounts are} held: see `murderctl user "
 	"list --held`\n{end}"
-	"{end}";
+	"{end}"
+	"{with domain_rename}{from} is being renamed to {to}: `murderctl "
+	"domain "
+	"rename {from} {to}` shows what is left\n{end}";
 
 static void print_refused_copies(const json_t *copies)
 {

@@ -6,6 +6,8 @@
 
 #include "base/text/printable.h"
 #include "base/text/unicode.h"
+#include "cluster/access/domains.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/login_settings.h"
 
@@ -20,6 +22,40 @@ bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
 {
 	return directory_user_resolve(
 		txn, typed, user_names_default_domain(settings), user_r);
+}
+
+struct slice user_names_current(const struct settings *settings,
+				struct store_txn *txn, struct slice typed,
+				struct arena *arena)
+{
+	struct slice local, domain, other, name;
+	struct domain_rename rename;
+	struct directory_user user;
+
+	names_split_user(typed, &local, &domain);
+	if (domain.len == 0)
+		domain = user_names_default_domain(settings);
+	other = domain_other_name(txn, domain);
+	if (other.len == 0 || local.len == 0 || slice_has(typed, '\0') ||
+	    user_names_resolve(settings, txn, typed, &user))
+		return typed;
+	/* From an earlier name to the new one, and on to the old one. */
+	for (unsigned hops = 0; hops < 2 && other.len > 0; hops++) {
+		name = name_in_domain(typed, other, arena);
+		if (user_names_resolve(settings, txn, name, &user))
+			return name;
+		other = domain_other_name(txn, other);
+	}
+	/*
+	 * An unknown name changes too, or salts and the throttle would show who
+	 * exists. But an account source may not have the new names yet.
+	 */
+	other = domain_successor(txn, domain);
+	if (other.len == 0 || (domain_rename_get(txn, &rename) &&
+			       login_settings_are_external(settings)))
+		return typed;
+	name = name_in_domain(typed, other, arena);
+	return name.len <= NAMES_USER_MAX ? name : typed;
 }
 
 void user_names_add_key(const struct settings *settings, struct slice typed,

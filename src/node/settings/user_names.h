@@ -23,6 +23,15 @@ bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
 			struct slice typed, struct directory_user *user_r);
 
 /*
+ * What the name in a login or a URL means, once domains are renamed: the typed
+ * one if a user has it, else the one under the domain's other name, in `arena`.
+ * Delivery, admin commands and account sources must tell the two apart.
+ */
+struct slice user_names_current(const struct settings *settings,
+				struct store_txn *txn, struct slice typed,
+				struct arena *arena);
+
+/*
  * Appends a key that all spellings of a name share, whether or not the user
  * exists: for counting by user, and for what must not reveal who exists.
  */

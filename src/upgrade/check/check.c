@@ -7,6 +7,7 @@
  */
 #include "upgrade/check/check.h"
 
+#include "cluster/access/access.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/members/roles.h"
 #include "io/disk.h"
@@ -43,6 +44,41 @@ static void check_roles(const struct harm_check *check, uint32_t node)
 		check->warn(check->arg, "roles", loss);
 }
 
+/* The release of this level lets the right k count beside INBOX. */
+#define DEPUTIES_LEVEL 27
+
+static void check_deputies(const struct harm_check *check)
+{
+	struct directory_counters counters;
+	struct directory_mailbox inbox;
+	struct directory_walk walk;
+	struct directory_user user;
+	struct buf name = { 0 };
+	bool found = false;
+
+	directory_counters_get(check->directory, &counters);
+	if (counters.feature_level >= DEPUTIES_LEVEL ||
+	    check->settings->inherit_from_inbox)
+		return;
+	directory_user_walk(&walk, check->directory, SLICE_NONE);
+	while (!found && directory_user_next(&walk, &user)) {
+		buf_clear(&name);
+		names_add_inbox(user.name, &name);
+		found = directory_mailbox_find(check->directory,
+					       buf_slice(&name), &inbox) &&
+			access_lets_others_create(&inbox);
+	}
+	directory_walk_end(&walk);
+	if (found) {
+		buf_add_str(&name, " is the first INBOX in which other users "
+				   "have the right k; after the upgrade they "
+				   "can also create folders beside it");
+		check->warn(check->arg, "acl.inherit_from_inbox",
+			    buf_cstr(&name));
+	}
+	buf_fini(&name);
+}
+
 static void check_member(struct harm_check *check,
 			 const struct identity_file *identity)
 {
@@ -53,8 +89,10 @@ static void check_member(struct harm_check *check,
 	check->may_connect = !identity->outbound_off;
 	if (identity->served_level == 0)
 		changes_find(check, created);
-	if (check->directory)
-		check_roles(check, identity->node);
+	if (!check->directory)
+		return;
+	check_roles(check, identity->node);
+	check_deputies(check);
 }
 
 void upgrade_check_node(const struct settings *file, settings_fault *fault,

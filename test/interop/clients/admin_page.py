@@ -357,4 +357,75 @@ def an_administrator_needs_no_shell():
         administer_domain(page, node)
 
 
+def first_cells(page):
+    return [cell.split()[0] for cell in page.texts("tbody td:first-child")]
+
+
+def await_rows(page, *names):
+    page.wait_for(names, lambda: first_cells(page) == list(names))
+
+
+def pick(page, name, value):
+    page.run("const [name, value] = arguments;"
+             "const box = document.querySelector(`#view [name=${name}]`);"
+             "box.value = value;"
+             "box.dispatchEvent(new Event('input', { bubbles: true }))",
+             name, value)
+
+
+@test
+def lists_find_users_and_a_domain_is_renamed():
+    ada = "ada@example.org"
+    with with_api(murder.Node(settings="admin_page = true;")) as node, \
+            browser.Browser() as page:
+        url = add_root(node)
+        node.ctl("domain", "add", "example.org")
+        for user in ada, JANE:
+            node.user(user)
+        node.ctl("user", "set", JANE, "--full-name", "Jane Okafor")
+        node.ctl("mailbox", "create", "example.org!news")
+        node.ctl("mailbox", "acl", "example.org!news", "anyone", "lr")
+        with node.lmtp() as lmtp:
+            lmtp.deliver("a@example.net", [JANE], murder.message(1))
+        node.ctl("quota", "domain", "example.org", "--messages", "1")
+        until(lambda: node.ctl("quota", "list", "--full")["users"])
+        page.open(url)
+        log_in(page, "root")
+        go(page, "Quotas")
+        pick(page, "over", "full")
+        page.await_text("td", "Domain is full")
+        choose(page, "Storage", "#view")
+        page.find("[aria-sort=ascending]")
+        choose(page, "Storage", "#view")
+        await_rows(page, JANE, ada)
+        until(lambda: node.ctl("user", "show", "root")["last_login"])
+        go(page, "Users")
+        pick(page, "unused", "30")
+        await_rows(page, ada, JANE)
+        page.type("[type=search]", "okaf")
+        await_rows(page, JANE)
+
+        choose(page, JANE)
+        news = "Shared Folders/news"
+        choose(page, "Subscribe: " + news)
+        await_notice(page, "is subscribed")
+        choose(page, "Unsubscribe: " + news)
+        await_notice(page, "is unsubscribed")
+        confirm(page, "For everyone: " + news, "everyone with access",
+                "Subscribe", "is subscribed")
+        assert node.ctl("mailbox", "shares", ada)["mailboxes"][0]["subscribed"]
+        look(page, "shared-folders")
+
+        go(page, "Domains")
+        choose(page, "example.org", "#view")
+        choose(page, "Rename", "#view")
+        page.type("dialog [name=to]", "example.com" + ENTER)
+        page.await_text("dialog", "users: 2")
+        choose(page, "Rename domain", "dialog")
+        await_notice(page, "is now example.com")
+        page.await_text("td", "Renamed to example.com")
+        assert node.ctl("user", "show", "jane@example.com")["messages"] == 1
+        assert page.errors() == []
+
+
 test.run()

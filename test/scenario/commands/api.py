@@ -71,7 +71,11 @@ SAMPLES = [
     ("getGroup",),
     ("deleteGroupMember",),
     ("deleteGroup",),
+    ("subscribeFolder", {"mailbox": "a.test!user.kim", "users": [KIM]}),
+    ("listSharedFolders",),
+    ("unsubscribeFolder", {"mailbox": "a.test!user.kim", "users": [KIM]}),
     ("addDomain", {"name": "c.test"}),
+    ("renameDomain", {"to": "d.test"}, {"domain": "c.test"}),
     ("addDomainAdministrator",),
     ("listDomains",),
     ("deleteDomainAdministrator",),
@@ -81,10 +85,10 @@ SAMPLES = [
 CLUSTER_ONLY = {"getStatus", "updateDefaultQuota", "getDefaultQuota",
                 "updateDomainQuota", "updateSharedQuota", "getSharedQuota",
                 "addDomain", "deleteDomain", "addDomainAdministrator",
-                "deleteDomainAdministrator"}
+                "deleteDomainAdministrator", "renameDomain"}
 WITH_DRY_RUN = {"deleteUser", "deleteAppPassword", "setVacation", "putScript",
                 "deleteScript", "attachScript", "detachScript", "deleteAlias",
-                "deleteGroup", "deleteDomain"}
+                "deleteGroup", "deleteDomain", "renameDomain"}
 
 
 def requests():
@@ -139,6 +143,8 @@ def every_route_checks_its_token():
                 assert ROOT.send(method, path + "?dry_run=true",
                                  request[2])[0] == 400, name
             ROOT.ok(*request)
+    ROOT.ok("DELETE", "/domains/d.test")
+    ROOT.ok("DELETE", "/aliases/@c.test")
     await_event(NODE, r"event=admin .*proto=api ip=127\.0\.0\.1 .*"
                 "caller=api:root command=user.remove result=ok name=kim@a.test")
     await_event(NODE, "event=refused .*reason=api_denied caller=api:b ")

@@ -12,7 +12,8 @@ SLEEPERS = {"acme", "certificate", "secrets-key", "outgoing-mail", "events",
             "invitations", "jmap-indexes", "session-groups", "strict-roles",
             "session-accounts", "search-index", "reconcile", "last-logins",
             "objects", "bucket-probe", "bucket-identity", "bucket-read-back",
-            "offsite-backup", "detach", "account-checks", "bind-accounts"}
+            "offsite-backup", "detach", "account-checks", "bind-accounts",
+            "domain-rename"}
 
 
 def jobs_of(node):

@@ -28,7 +28,7 @@ OF_MASTERS = """token create n9; api-token create t; user set john --admin;
     app-password add root phone; user rename root toor; user remove root --yes;
     domain grant a.test john; domain remove a.test --yes; mupdate allow john;
     node set-roles {} master,backend; node set n1 --weight 7;
-    node enforce-roles off"""
+    domain rename a.test b.test; node enforce-roles off"""
 
 
 def prepare(master):

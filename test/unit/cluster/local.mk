@@ -18,6 +18,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_names.c \
 	test/unit/cluster/directory/test_namespace.c \
 	test/unit/cluster/directory/test_backends.c \
+	test/unit/cluster/directory/test_domain_rename.c \
 	test/unit/cluster/directory/test_people.c \
 	test/unit/cluster/directory/test_profile.c \
 	test/unit/cluster/directory/test_secrets.c \

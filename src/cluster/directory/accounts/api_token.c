@@ -217,3 +217,31 @@ void api_tokens_drop_domain(struct directory_apply *a, struct slice domain)
 	}
 	buf_fini(&settings);
 }
+
+void api_tokens_move_domain(struct directory_apply *a, struct slice from,
+			    struct slice to)
+{
+	struct directory_walk walk;
+	struct api_token token;
+
+	api_token_walk(&walk, a->txn);
+	while (api_token_next(&walk, &token)) {
+		struct buf value = { 0 };
+		struct buf name = { 0 };
+		struct codec codec;
+
+		if (!slice_eq(token.domain, from))
+			continue;
+		token.domain = to;
+		codec = codec_encoder(&value, DIRECTORY_SETTING_VALUE_MAX);
+		token_fields(&codec, &token);
+		(void)setting_name(token.name, &name);
+		if (row_want(a->txn, codec_end(&codec) == ERR_NONE))
+			directory_setting_write(
+				a, arena_slice(a->arena, buf_slice(&name)),
+				buf_slice(&value));
+		buf_fini(&value);
+		buf_fini(&name);
+	}
+	directory_walk_end(&walk);
+}

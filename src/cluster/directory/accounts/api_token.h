@@ -72,4 +72,8 @@ must_use enum err api_token_check_put(const struct directory_apply *a,
 /* Deletes the tokens of a domain, so that its next owner inherits none. */
 void api_tokens_drop_domain(struct directory_apply *a, struct slice domain);
 
+/* Gives the tokens of a domain to another. */
+void api_tokens_move_domain(struct directory_apply *a, struct slice from,
+			    struct slice to);
+
 #endif

@@ -5,6 +5,7 @@
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
@@ -281,6 +282,14 @@ enum err directory_apply_roster_edit(struct directory_apply *a,
 
 	if (err)
 		return err;
+	if (command->kind == ROSTER_ALIAS && !command->add &&
+	    command->name.data[0] == '@' &&
+	    domain_rename_runs(
+		    a->txn,
+		    (struct domain_rename){
+			    slice_from(command->name, 1),
+			    alias_domain_target(a->txn, command->name) }))
+		return ERR_INUSE;
 	if (ends_list(a->txn, command)) {
 		if (!fits_alias(a->txn, command->name))
 			return ERR_LIMIT;
@@ -401,6 +410,8 @@ enum err directory_apply_domain_set(struct directory_apply *a,
 
 	if (directory_domain_is_added(a->txn, command->name) == command->add)
 		return command->add ? ERR_EXISTS : ERR_NOTFOUND;
+	if (!command->add && domain_rename_has(a->txn, command->name))
+		return ERR_INUSE;
 	roster_walk_members(&walk, a->txn, ROSTER_DOMAIN, command->name);
 	while (take_next(a, &walk, &entry))
 		set_sources(a, &entry, 0);

@@ -79,3 +79,14 @@ void guest_note_new_user(struct directory_apply *a, struct slice user)
 			  store_key_slice(&key));
 	buf_fini(&name);
 }
+
+void guest_copy_mark(struct directory_apply *a, struct slice from,
+		     struct slice to)
+{
+	struct buf name = { 0 };
+
+	if (!guest_domain_is_marked(a->txn, from))
+		return;
+	add_mark_name(to, &name);
+	directory_setting_write(a, arena_take(a->arena, &name), to);
+}

@@ -21,4 +21,8 @@ bool guest_is_user(struct store_txn *txn, struct slice user);
 /* The command that is being applied has added this user. */
 void guest_note_new_user(struct directory_apply *a, struct slice user);
 
+/* If `from` is marked, `to` gets the mark too. */
+void guest_copy_mark(struct directory_apply *a, struct slice from,
+		     struct slice to);
+
 #endif

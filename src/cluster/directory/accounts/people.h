@@ -78,7 +78,7 @@ struct directory_groups_change {
 
 /*
  * Adds a domain, or drops it with its roster of administrators. Its users and
- * aliases stay. EXISTS; NOTFOUND.
+ * aliases stay. EXISTS; NOTFOUND; INUSE: it is being renamed.
  */
 struct directory_domain_set {
 	struct slice name;

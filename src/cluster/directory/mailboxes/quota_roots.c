@@ -12,7 +12,7 @@
 #include "base/text/letter_case.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
-#include "cluster/directory/directory_row.h"
+#include "cluster/directory/directory_apply.h"
 
 #define SHARED_ENTRY "quota"
 #define LIMITS_PREFIX "quota.domain."
@@ -215,4 +215,46 @@ enum err domain_excess_encode(const struct domain_quota *quota,
 			      struct buf *out)
 {
 	return encode_setting(excess_prefixes[excess], quota, on, out);
+}
+
+/* ---- for apply ---- */
+
+static void copy_setting(struct directory_apply *a, const char *prefix,
+			 struct slice from, struct slice to)
+{
+	struct slice old =
+		from.len > 0 ? get_setting(a->txn, prefix, from) : SLICE_NONE;
+	struct buf value = { 0 };
+	struct buf name = { 0 };
+
+	if (old.len > 0) {
+		format_limits(take_limits(&old), &value);
+		buf_add_slice(&value, to);
+	}
+	add_setting_name(prefix, to, &name);
+	directory_setting_write(a, arena_take(a->arena, &name),
+				buf_slice(&value));
+	buf_fini(&value);
+}
+
+/* An empty `from` has no settings. */
+static void copy_settings(struct directory_apply *a, struct slice from,
+			  struct slice to)
+{
+	copy_setting(a, LIMITS_PREFIX, from, to);
+	copy_setting(a, FULL_PREFIX, from, to);
+	for (size_t i = 0; i < DOMAIN_EXCESSES; i++)
+		copy_setting(a, excess_prefixes[i], from, to);
+}
+
+void domain_quota_copy(struct directory_apply *a, struct slice from,
+		       struct slice to)
+{
+	if (get_setting(a->txn, LIMITS_PREFIX, from).len > 0)
+		copy_settings(a, from, to);
+}
+
+void domain_quota_clear(struct directory_apply *a, struct slice domain)
+{
+	copy_settings(a, SLICE_NONE, domain);
 }

@@ -73,4 +73,15 @@ must_use enum err domain_excess_encode(const struct domain_quota *quota,
 				       enum domain_excess excess, bool on,
 				       struct buf *out);
 
+/* ---- for apply ---- */
+
+struct directory_apply;
+
+/* Gives `to` the limits of `from`, if that has any, with their marks. */
+void domain_quota_copy(struct directory_apply *a, struct slice from,
+		       struct slice to);
+
+/* Deletes the limits and the marks. */
+void domain_quota_clear(struct directory_apply *a, struct slice domain);
+
 #endif

@@ -235,6 +235,10 @@ static void return_membership(struct directory_apply *a,
 	if (!row_end(a->txn, &codec) ||
 	    (entry.kind == ROSTER_DOMAIN && u->command.no_password))
 		return;
+	undo_membership_follow(
+		a->txn, &entry,
+		(struct undo_since){ .index = u->intent.since_index },
+		a->arena);
 	is_own = slice_eq(entry.user, u->name);
 	loss = undo_membership_check_counted(
 		a->txn, &entry,

@@ -4,6 +4,7 @@
  * not applied to a namesake. Also ROSTER_REJOIN.
  */
 #include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/accounts/people_row.h"
@@ -85,6 +86,51 @@ static bool changed(struct store_txn *txn, struct store_key key,
 	if (since.index != 0)
 		return row.first > since.index;
 	return since.time_ms != 0 && row.second > since.time_ms;
+}
+
+/* A rename replaces the alias "@domain". */
+static struct slice renamed_since(struct store_txn *txn, struct slice domain,
+				  struct undo_since since, struct arena *arena)
+{
+	struct slice alias = name_in_domain(SLICE_LIT(""), domain, arena);
+
+	if (domain.len == 0 || !roster_name_ok(alias) ||
+	    !changed(txn, key_of(ROSTER_ALIAS, alias), since))
+		return SLICE_NONE;
+	return former_domain_target(txn, domain);
+}
+
+struct slice undo_follow_domain(struct store_txn *txn, struct slice name,
+				struct undo_since since, struct arena *arena)
+{
+	struct slice local, domain, moved;
+	struct directory_user user;
+
+	names_split_user(name, &local, &domain);
+	domain = renamed_since(txn, domain, since, arena);
+	if (domain.len == 0 || directory_user_find(txn, name, &user))
+		return name;
+	moved = name_in_domain(name, domain, arena);
+	return moved.len <= ROSTER_NAME_MAX ? moved : name;
+}
+
+void undo_membership_follow(struct store_txn *txn, struct roster_entry *entry,
+			    struct undo_since since, struct arena *arena)
+{
+	enum roster_kind owner =
+		entry->kind == ROSTER_POSTER ? ROSTER_ALIAS : entry->kind;
+	struct slice domain;
+
+	if (entry->kind == ROSTER_DOMAIN) {
+		domain = renamed_since(txn, entry->name, since, arena);
+		if (domain.len > 0)
+			entry->name = arena_slice(arena, domain);
+	} else if (slice_has_prefix(entry->name, SLICE_LIT("@")) ||
+		   !roster_exists(txn, owner, entry->name)) {
+		entry->name =
+			undo_follow_domain(txn, entry->name, since, arena);
+	}
+	entry->user = undo_follow_domain(txn, entry->user, since, arena);
 }
 
 bool undo_group_was_replaced(struct store_txn *txn, struct slice identifier,

@@ -107,6 +107,17 @@ enum undo_loss undo_membership_check(struct store_txn *txn,
 				     const struct roster_entry *entry,
 				     struct undo_since since);
 
+/*
+ * A name with an '@' as it is now, in `arena`, if its domain was renamed after
+ * `since`. Otherwise, and if a user still has it, `name` itself.
+ */
+struct slice undo_follow_domain(struct store_txn *txn, struct slice name,
+				struct undo_since since, struct arena *arena);
+
+/* The same for both names of a membership. */
+void undo_membership_follow(struct store_txn *txn, struct roster_entry *entry,
+			    struct undo_since since, struct arena *arena);
+
 /* Is the ACL identifier a group that was dissolved or founded since? */
 bool undo_group_was_replaced(struct store_txn *txn, struct slice identifier,
 			     struct undo_since since);

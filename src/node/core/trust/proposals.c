@@ -9,6 +9,7 @@
 #include "cluster/access/actor.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/members/closed_group.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/roles.h"
@@ -90,9 +91,11 @@ static bool may_report(const struct proposed *p, struct slice name)
 static bool may_put_setting(const struct proposed *p)
 {
 	static const char *const of_masters[] = {
-		API_TOKEN_SETTING,    ROLES_SETTING,       PLAN_SETTING_GROUPS,
-		PLAN_SETTING_WANTED,  PLAN_SETTING_ZONES,  PLAN_SETTING_WEIGHT,
-		UPGRADE_HOLD_SETTING, SECRETS_KEY_SETTING,
+		API_TOKEN_SETTING,     ROLES_SETTING,
+		PLAN_SETTING_GROUPS,   PLAN_SETTING_WANTED,
+		PLAN_SETTING_ZONES,    PLAN_SETTING_WEIGHT,
+		UPGRADE_HOLD_SETTING,  SECRETS_KEY_SETTING,
+		DOMAIN_RENAME_SETTING,
 	};
 	struct directory_setting_put put;
 
@@ -288,6 +291,7 @@ static rule *const rules[DIRECTORY_COMMAND_COUNT] = {
 	[DIRECTORY_ROW_ROSTER_EDIT] = may_edit_roster,
 	[DIRECTORY_ROW_ROSTER_REJOIN] = may_rejoin_roster,
 	[DIRECTORY_ROW_DOMAIN_SET] = may_set_domain,
+	[DIRECTORY_ROW_DOMAIN_RENAME] = never,
 };
 
 static enum err check_witness(uint32_t group, uint16_t kind)

@@ -10,7 +10,7 @@
 
 #define ACTOR_SEPARATOR '*' /* as in Dovecot's auth_master_user_separator */
 
-struct login_names login_names_split(const struct node *node,
+struct login_names login_names_split(struct login_request *request,
 				     struct store_txn *txn, struct slice typed)
 {
 	struct directory_user user;
@@ -19,11 +19,15 @@ struct login_names login_names_split(const struct node *node,
 	while (after > 0 && typed.data[after - 1] != ACTOR_SEPARATOR)
 		after--;
 	if (after <= 1 || after == typed.len ||
-	    login_find_user(node, txn, typed, &user))
-		return (struct login_names){ .actor = typed };
+	    login_find_user(request->flow.node, txn, typed, &user))
+		return (struct login_names){
+			.actor = login_current_name(request, txn, typed),
+		};
 	return (struct login_names){
-		.actor = slice_from(typed, after),
-		.target = slice_first(typed, after - 1),
+		.actor = login_current_name(request, txn,
+					    slice_from(typed, after)),
+		.target = login_current_name(request, txn,
+					     slice_first(typed, after - 1)),
 	};
 }
 

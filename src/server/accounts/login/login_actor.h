@@ -15,6 +15,7 @@
 #include "cluster/access/permit.h"
 #include "store/tables/env.h"
 
+struct login_request;
 struct node;
 
 struct login_names {
@@ -24,9 +25,10 @@ struct login_names {
 
 /*
  * Reads "target*actor". A name without '*', and the name of an existing user,
- * is an actor alone. The result borrows `typed`.
+ * is an actor alone. The result borrows from `typed` or the request, and has
+ * the present names of renamed domains.
  */
-struct login_names login_names_split(const struct node *node,
+struct login_names login_names_split(struct login_request *request,
 				     struct store_txn *txn, struct slice typed);
 
 /* The names below are in the stored spelling. */

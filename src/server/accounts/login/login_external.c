@@ -300,6 +300,9 @@ struct slice login_external_actor(struct login_external *external,
 	struct directory_user meant;
 	struct directory_user found;
 
+	if (!external->asked) /* it is a token's */
+		external->user = login_current_name(external->request, txn,
+						    external->user);
 	if (external->user.len > 0 &&
 	    login_find_user(node, txn, typed, &meant) &&
 	    (!login_find_user(node, txn, external->user, &found) ||
@@ -509,10 +512,11 @@ login_external_plan_resolve(struct login_external *actor,
 	if (!login_external_finds_users(node->settings) || credentials->wrong ||
 	    !begin_read(actor, &txn))
 		return NULL;
-	names = login_names_split(node, txn, credentials->authcid);
+	names = login_names_split(request, txn, credentials->authcid);
 	if (names.target.len == 0 &&
 	    !slice_eq(credentials->authzid, credentials->authcid))
-		names.target = credentials->authzid;
+		names.target =
+			login_current_name(request, txn, credentials->authzid);
 	external = names.target.len > 0 ? target : actor;
 	external->typed = external == target ? names.target : names.actor;
 	if (external == target)

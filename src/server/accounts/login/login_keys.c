@@ -29,7 +29,8 @@ static enum err find_keys(struct flow *flow, struct store_txn *txn)
 	struct directory_user user;
 	bool found;
 
-	lookup->actor = login_names_split(flow->node, txn, lookup->name).actor;
+	lookup->actor =
+		login_names_split(&lookup->request, txn, lookup->name).actor;
 	found = login_find_user(flow->node, txn, lookup->actor, &user) &&
 		login_has_password(flow->node, txn, &user) &&
 		login_copy_keys(&user, &lookup->keys);
@@ -72,6 +73,7 @@ static void finish(struct flow *flow)
 
 	lookup->done(lookup->owner, flow->err,
 		     flow->err ? NULL : &lookup->keys);
+	arena_fini(&lookup->request.names);
 	mem_free(lookup);
 }
 

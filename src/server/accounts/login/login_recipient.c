@@ -9,6 +9,7 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "cluster/access/domains.h"
 #include "cluster/access/actor.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
@@ -155,6 +156,16 @@ static bool needs_sources(const struct lookup *lookup, struct store_txn *txn,
 						  lookup->address, found);
 }
 
+/* Asking the sources for the other name would give its user a second account.
+ */
+static bool is_in_renamed_domain(struct store_txn *txn, struct slice address)
+{
+	struct slice local, domain;
+
+	names_split_user(address, &local, &domain);
+	return domain_other_name(txn, domain).len > 0;
+}
+
 /* If it leaves the address open, it has made the question for the sources. */
 static enum err find_here(struct flow *flow, struct store_txn *txn)
 {
@@ -166,9 +177,10 @@ static enum err find_here(struct flow *flow, struct store_txn *txn)
 						 &lookup->arena);
 	bool found = recipient_find(settings, txn, address, &recipient);
 
-	lookup->asks_literal = !lookup->asks_literal &&
-			       !slice_eq(address, lookup->address) &&
-			       login_settings_are_external(settings);
+	lookup->asks_literal =
+		!lookup->asks_literal && !slice_eq(address, lookup->address) &&
+		login_settings_are_external(settings) &&
+		!(found && is_in_renamed_domain(txn, lookup->address));
 	if (lookup->asks_literal) {
 		login_address_make_literal(settings, txn, lookup->address,
 					   &lookup->arena, &lookup->names);

@@ -32,6 +32,13 @@ bool login_find_user(const struct node *node, struct store_txn *txn,
 	       user_names_resolve(node->settings, txn, name, user_r);
 }
 
+struct slice login_current_name(struct login_request *request,
+				struct store_txn *txn, struct slice typed)
+{
+	return user_names_current(request->flow.node->settings, txn, typed,
+				  &request->names);
+}
+
 bool login_has_password(const struct node *node, struct store_txn *txn,
 			const struct directory_user *user)
 {

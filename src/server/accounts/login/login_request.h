@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 
+#include "base/arena.h"
 #include "base/attr.h"
 #include "cluster/directory/directory.h"
 #include "node/flow/flow.h"
@@ -20,6 +21,7 @@ struct login_request {
 	struct server_loop *loop;
 	uint64_t client; /* login_guard_client */
 	struct flow flow;
+	struct arena names; /* of login_current_name; its caller frees it */
 };
 
 void login_request_init(struct login_request *request, struct login *login,
@@ -28,6 +30,10 @@ void login_request_init(struct login_request *request, struct login *login,
 /* `name` is what the client has sent: any bytes. */
 must_use bool login_find_user(const struct node *node, struct store_txn *txn,
 			      struct slice name, struct directory_user *user_r);
+
+/* user_names_current, for a name that a client or its token gives. */
+struct slice login_current_name(struct login_request *request,
+				struct store_txn *txn, struct slice typed);
 
 /*
  * Does the account have a password of its own, as keys or as a hash? If not,

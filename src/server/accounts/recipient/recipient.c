@@ -10,6 +10,7 @@
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/domain_form.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
@@ -224,7 +225,23 @@ static bool is_located(const struct lookup *lookup, struct slice local,
 	       home == DIRECTORY_HOME_UNREACHABLE;
 }
 
-/* The same, unless the name exists in the alias domain itself. */
+/* The old name of `domain`, if that user or alias is not renamed yet. */
+static struct slice before_rename(const struct lookup *lookup,
+				  struct slice local, struct slice domain)
+{
+	struct domain_rename rename;
+
+	return domain_rename_get(lookup->txn, &rename) &&
+			       idn_eq(without_root(domain), rename.to) &&
+			       !find_longest(lookup, local, domain,
+					     find_with_domain) &&
+			       find_longest(lookup, local, rename.from,
+					    find_with_domain)
+		       ? rename.from
+		       : domain;
+}
+
+/* As follow_domain, unless the name exists in the alias domain itself. */
 static struct slice domain_for(const struct settings *settings,
 			       struct store_txn *txn, struct slice local,
 			       struct slice domain)
@@ -233,12 +250,12 @@ static struct slice domain_for(const struct settings *settings,
 	struct recipient found;
 	const struct lookup lookup = { settings, txn, true, &found };
 
-	if (slice_eq(target, domain) ||
-	    find_longest(&lookup, local, domain, find_with_domain) ||
-	    (directory_has_backends(txn) &&
-	     find_longest(&lookup, local, domain, is_located)))
+	if (!slice_eq(target, domain) &&
+	    (find_longest(&lookup, local, domain, find_with_domain) ||
+	     (directory_has_backends(txn) &&
+	      find_longest(&lookup, local, domain, is_located))))
 		return domain;
-	return target;
+	return before_rename(&lookup, local, target);
 }
 
 static bool find_address(const struct lookup *lookup, struct slice address)
@@ -366,13 +383,17 @@ bool recipient_find_shared(const struct settings *settings,
 {
 	struct slice folder;
 	struct slice domain;
+	struct slice other;
 
 	if (!slice_has_prefix(address, SLICE_LIT("+")))
 		return false;
 	names_split_user(slice_from(address, 1), &folder, &domain);
 	if (folder.len == 0 || slice_has(folder, '!'))
 		return false;
+	other = domain_other_name(txn, domain);
 	return find_shared_in(txn, folder, domain, arena, mailbox_r) ||
+	       (other.len > 0 &&
+		find_shared_in(txn, folder, other, arena, mailbox_r)) ||
 	       (recipient_accepts_domain(settings, txn, domain) &&
 		find_shared_in(txn, folder, SLICE_NONE, arena, mailbox_r));
 }

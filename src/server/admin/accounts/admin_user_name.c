@@ -7,6 +7,7 @@
 
 #include "auth/keys.h"
 #include "base/text/printable.h"
+#include "cluster/access/domains.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/domain_form.h"
 #include "cluster/directory/mailboxes/name_rules.h"
@@ -330,13 +331,19 @@ void admin_user_name_new(struct admin_call *call, admin_step *next)
 const char *admin_user_name_warning(const struct node *node, struct slice name)
 {
 	struct store_txn *txn;
-	bool hides;
+	struct slice local, domain;
+	bool hides, is_former;
 
 	if (!node_read_begin(node, 0, &txn))
 		return NULL;
 	hides = roster_name_hides_alias(
 		txn, name, user_names_default_domain(node->settings), name);
+	names_split_user(name, &local, &domain);
+	is_former = domain_successor(txn, domain).len > 0;
 	store_end(&txn);
+	if (is_former)
+		return "the user's domain was renamed; to move the user too, "
+		       "run `murderctl domain rename` again";
 	return hides ? "an alias has the same name; its mail now goes only to "
 		       "this user"
 		     : NULL;

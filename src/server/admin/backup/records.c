@@ -4,6 +4,7 @@
 #include "server/admin/backup/records.h"
 
 #include "base/mem.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/members/vacant_group.h"
@@ -132,7 +133,8 @@ static enum err plan_setting(struct record_step *step)
 
 	/* A merge leaves the cluster's defaults as they are. */
 	if (!step->overwrite &&
-	    slice_eq(put.name, SLICE_LIT(CREATED_LEVEL_SETTING)))
+	    (slice_eq(put.name, SLICE_LIT(CREATED_LEVEL_SETTING)) ||
+	     slice_eq(put.name, SLICE_LIT(DOMAIN_RENAME_SETTING))))
 		return ERR_END;
 	if ((directory_setting_find(step->txn, put.name, &now) &&
 	     !step->overwrite) ||

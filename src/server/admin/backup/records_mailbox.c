@@ -91,7 +91,10 @@ static struct slice wanted_acl(struct record_step *step)
 	struct buf kept = { 0 };
 	struct acl_entry entry;
 
-	while (acl_next(&acl, &entry))
+	while (acl_next(&acl, &entry)) {
+		entry.identifier =
+			undo_follow_domain(step->txn, entry.identifier,
+					   step->source.since, step->arena);
 		if (!entry.negative &&
 		    undo_group_was_replaced(step->txn, entry.identifier,
 					    step->source.since))
@@ -99,6 +102,7 @@ static struct slice wanted_acl(struct record_step *step)
 					 UNDO_ACL_ENTRY_GONE, entry.identifier);
 		else
 			acl_add_entry(&entry, &kept);
+	}
 	acl = arena_slice(step->arena, buf_slice(&kept));
 	buf_fini(&kept);
 	return acl;

@@ -57,9 +57,12 @@ void records_of_alias_links(struct store_txn *txn, json_t *records)
 	struct roster_entry entry;
 
 	alias_link_walk(&walk, txn);
-	while (roster_next(&walk, &entry))
-		field_set_text(record_add(records, "alias_link", entry.name),
-			       "to", alias_link_target(entry.user));
+	while (roster_next(&walk, &entry)) {
+		json_t *record = record_add(records, "alias_link", entry.name);
+
+		field_set_text(record, "to", alias_link_target(entry.user));
+		field_mark(record, "kept", entry.sources & ROSTER_BY_SYNC);
+	}
 	directory_walk_end(&walk);
 }
 
@@ -69,10 +72,11 @@ enum err record_plan_alias_link(struct record_step *step)
 	struct slice to = record_text(step, "to");
 	const char *member = arena_printf(step->arena, "%c%.*s",
 					  ALIAS_LINK_MARK, SLICE_FMT(to));
-	const struct roster_entry entry = { ROSTER_ALIAS,
-					    record_text(step, "name"),
-					    slice_str(member), ROSTER_BY_HAND };
+	struct roster_entry entry = { ROSTER_ALIAS, record_text(step, "name"),
+				      slice_str(member), ROSTER_BY_HAND };
 
+	if (field_flag(step->record, "kept"))
+		entry.sources |= ROSTER_BY_SYNC;
 	if ((step->source.is_own && !step->overwrite) ||
 	    roster_sources(step->txn, ROSTER_ALIAS, entry.name, entry.user))
 		return ERR_END;
@@ -139,6 +143,8 @@ static enum err plan_rejoin(struct record_step *step, const char *key,
 		enum err err;
 
 		entry.name = field_to_text(name, step->arena);
+		undo_membership_follow(step->txn, &entry, step->source.since,
+				       step->arena);
 		if (roster_sources(step->txn, entry.kind, entry.name,
 				   entry.user) &
 		    source)

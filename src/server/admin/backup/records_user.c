@@ -169,6 +169,17 @@ static enum err plan_waking(struct record_step *step,
 }
 
 /* A user's present password always stays. */
+static void note_former_domain(struct record_step *step, struct slice name)
+{
+	if (!slice_eq(undo_follow_domain(step->txn, name, step->source.since,
+					 step->arena),
+		      name))
+		record_report(step,
+			      "%.*s: the new name of the domain; run "
+			      "`murderctl domain rename` again",
+			      SLICE_FMT(name));
+}
+
 enum err record_plan_user(struct record_step *step)
 {
 	struct directory_account_set set = {
@@ -182,8 +193,10 @@ enum err record_plan_user(struct record_step *step)
 	struct directory_account now;
 	struct directory_user user;
 
-	if (!directory_user_find(step->txn, set.account.user, &user))
+	if (!directory_user_find(step->txn, set.account.user, &user)) {
+		note_former_domain(step, set.account.user);
 		return plan_user_add(step);
+	}
 	if (!step->overwrite && has_origin(step))
 		return plan_user_restore(
 			step, &(struct directory_user_add){ .name = user.name },

@@ -9,6 +9,7 @@
 #include "cluster/access/access.h"
 #include "cluster/access/actor.h"
 #include "cluster/directory/xref.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_call.h"
 
 #include <inttypes.h>
@@ -602,6 +603,9 @@ static json_t *result_of(struct admin_call *call)
 			  "restored must be set up again";
 	if (!warning && job->purges)
 		warning = admin_wipe_warning(call);
+	if (!warning && job->owner.len > 0)
+		warning = admin_user_name_warning(call->node,
+						  buf_slice(&job->owner));
 	field_set(result, "warning", warning);
 	json_object_set(result, "octets", job->freed);
 	return result;

@@ -4,6 +4,7 @@
 #include "base/text/base64.h"
 #include "base/log.h"
 #include "base/text/printable.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/mailgroup/mailgroup.h"
@@ -304,10 +305,26 @@ static void add_certificate(json_t *result, const struct node *node)
 	buf_fini(&doubt);
 }
 
+/* NULL: none is under way. */
+static json_t *domain_rename_json(const struct node *node)
+{
+	struct domain_rename rename;
+	struct store_txn *txn;
+	json_t *result = NULL;
+
+	if (!node_read_begin(node, 0, &txn))
+		return NULL;
+	if (domain_rename_get(txn, &rename))
+		result = FIELDS("from", rename.from, "to", rename.to);
+	store_end(&txn);
+	return result;
+}
+
 static void add_moves(struct admin_call *call)
 {
 	field_set(call->state, "migrations", migrations_json(call->node));
 	field_set(call->state, "user_moves", admin_user_moves_json(call->node));
+	field_set(call->state, "domain_rename", domain_rename_json(call->node));
 	field_set(call->state, "accounts", standings_json(call->node));
 }
 

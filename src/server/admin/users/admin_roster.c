@@ -10,7 +10,7 @@
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/api_token.h"
-#include "cluster/directory/accounts/people.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/core/node_read.h"
 #include "node/settings/user_names.h"
@@ -260,6 +260,8 @@ static enum err collect(struct admin_call *call, struct store_txn *txn)
 
 static const char *explain_refusal(enum err err)
 {
+	if (err == ERR_INUSE)
+		return "the domain is being renamed; wait for the end of that";
 	if (err == ERR_CANNOT)
 		return "an alias domain is one @DOMAIN that leads to one other "
 		       "@DOMAIN; it has no catch-all, and no other alias "
@@ -503,6 +505,7 @@ static void set_domain(struct admin_call *call)
 			   "and are no longer separate from other domains");
 	if (!err)
 		err = directory_domain_set_encode(&command, admin_body(call));
+	call->explain = explain_refusal;
 	admin_propose(call, 0, DIRECTORY_DOMAIN_SET, err, "domain", admin_done);
 }
 
@@ -655,7 +658,13 @@ static json_t *domain_json(const struct admin_call *call, struct store_txn *txn,
 {
 	json_t *users = user_report_members(txn, ROSTER_DOMAIN, name);
 	json_t *item = FIELDS("name", name, "administrators", users);
+	struct slice new_name = former_domain_target(txn, name);
 
+	if (new_name.len > 0)
+		field_set(item,
+			  domain_rename_has(txn, name) ? "renaming_to"
+						       : "renamed_to",
+			  new_name);
 	for (size_t i = json_array_size(users); i-- > 0;)
 		if (count_outsider(call, item,
 				   field_slice(json_array_get(users, i))))

@@ -136,7 +136,10 @@ static void find_exact(struct search *search)
 			add_related(search, ask->principals);
 	} else if (!ask->group &&
 		   user_names_resolve(caller->node->settings, search->txn,
-				      ask->text, &user) &&
+				      user_names_current(caller->node->settings,
+							 search->txn, ask->text,
+							 ask->ask.arena),
+				      &user) &&
 		   is_visible(search, user.name)) {
 		add_user(search, &user);
 		if (user.id == caller->user_id)

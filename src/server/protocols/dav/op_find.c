@@ -74,8 +74,9 @@ enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
 	const struct dav_caller *caller = op->caller;
 	struct directory_backend backend;
 	struct directory_user owner;
-	bool known = user_names_resolve(op->node->settings, txn, place->owner,
-					&owner);
+	struct slice name = user_names_current(op->node->settings, txn,
+					       place->owner, op->arena);
+	bool known = user_names_resolve(op->node->settings, txn, name, &owner);
 	struct permit permit =
 		known ? permit_for_account(txn, &op->actor, owner.name)
 		      : (struct permit){ 0 };

@@ -38,14 +38,20 @@ static bool is_valid(const struct node *node, struct store_txn *txn,
 }
 
 /* The cluster's own mail is counted for its owner, before the relay gets it. */
-static bool is_of_cluster(const struct settings *settings, struct slice key)
+static bool is_of_cluster(const struct settings *settings,
+			  struct store_txn *txn, struct slice key,
+			  struct arena *arena)
 {
 	struct buf own = { 0 };
 	bool is_same;
 
 	if (!settings->smtp.user)
 		return false;
-	user_names_add_key(settings, slice_str(settings->smtp.user), &own);
+	user_names_add_key(settings,
+			   user_names_current(settings, txn,
+					      slice_str(settings->smtp.user),
+					      arena),
+			   &own);
 	is_same = slice_eq(buf_slice(&own), key);
 	buf_fini(&own);
 	return is_same;
@@ -57,16 +63,18 @@ enum err smtp_login_judge(const struct node *node, struct store_txn *txn,
 			  struct arena *arena, struct sending_count *count_r)
 {
 	const struct settings *settings = node->settings;
+	struct slice login =
+		user_names_current(settings, txn, request->login, arena);
 	struct directory_user user;
-	bool has_account =
-		user_names_resolve(settings, txn, request->login, &user);
+	bool has_account = user_names_resolve(settings, txn, login, &user);
 	struct buf key = { 0 };
 	enum err err = ERR_NONE;
 
 	if (has_account && !is_valid(node, txn, &user, request->client))
 		return ERR_DENIED;
-	user_names_add_key(settings, request->login, &key);
-	if (request->is_rcpt && !is_of_cluster(settings, buf_slice(&key)))
+	user_names_add_key(settings, login, &key);
+	if (request->is_rcpt &&
+	    !is_of_cluster(settings, txn, buf_slice(&key), arena))
 		err = sending_check(
 			node, txn,
 			arena_slice(arena,

@@ -680,6 +680,7 @@ static void finish(struct flow *flow)
 	buf_fini(&check->password_user);
 	buf_fini(&check->name);
 	buf_fini(&check->target_name);
+	arena_fini(&check->request.names);
 	mem_free(check);
 }
 

@@ -108,6 +108,7 @@ static void load_rights(struct check *check, struct store_txn *txn,
 	buf_clear(&check->target_name);
 	if (slice_eq(authzid, credentials->authcid))
 		authzid = SLICE_NONE;
+	authzid = login_current_name(&check->request, txn, authzid);
 	if (target.len > 0 && authzid.len > 0 && !slice_eq(target, authzid))
 		forbid(check, ERR_DENIED, "authzid");
 	else if (target.len > 0 || authzid.len > 0)
@@ -142,9 +143,11 @@ static void load_route(struct check *check, struct store_txn *txn,
 	enum login_role role = check->request.login->role;
 	struct login_route *route = &check->foreign.route;
 	const struct node *node = node_of(check);
-	struct slice name = check->external.user.len > 0
-				    ? check->external.user
-				    : check->credentials.authcid;
+	struct slice name =
+		check->external.user.len > 0
+			? check->external.user
+			: login_current_name(&check->request, txn,
+					     check->credentials.authcid);
 
 	if (role == LOGIN_ROLE_SERVER || role == LOGIN_ROLE_DELIVERY)
 		return;
@@ -430,7 +433,7 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	bool has_credential;
 	bool found;
 
-	names = login_names_split(node, txn, credentials->authcid);
+	names = login_names_split(&check->request, txn, credentials->authcid);
 	names.actor = login_external_actor(&check->external, txn, names.actor);
 	found = login_find_user(node, txn, names.actor, &row);
 	buf_clear(&check->hash);

@@ -106,6 +106,8 @@ static bool widens_anyone(const struct settings *settings,
 			  struct store_txn *txn, struct slice from,
 			  struct slice to)
 {
+	struct slice successor =
+		domain_successor(txn, domain_of(settings, from));
 	bool was_open = is_open_to_domains(settings, txn, from);
 
 	if (slice_eq(names_root(from), names_root(to)))
@@ -117,7 +119,10 @@ static bool widens_anyone(const struct settings *settings,
 	if (!settings->shared_by_domain && !names_is_personal(from) &&
 	    names_domain(from).len > 0)
 		return true;
-	if (letter_case_eq(domain_of(settings, from), domain_of(settings, to)))
+	if (letter_case_eq(domain_of(settings, from),
+			   domain_of(settings, to)) ||
+	    (successor.len > 0 &&
+	     letter_case_eq(successor, domain_of(settings, to))))
 		return !was_open && is_open_to_domains(settings, txn, to);
 	return !was_open || domain_is_separate(txn, domain_of(settings, to));
 }

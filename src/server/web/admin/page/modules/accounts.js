@@ -1,8 +1,8 @@
 // Aliases, groups and domains: names that have a list of users.
 
 import { api, get, path, session } from "./api.js";
-import { ask, askWithPreview, badge, button, card, danger, done, empty, facts, field, h, heading,
-  hint, lines, link, list, note, primary, problem, text, usage } from "./ui.js";
+import { ask, askWithPreview, badge, button, card, danger, done, empty, evenInPart, facts, field,
+  h, heading, hint, lines, link, list, note, primary, problem, prose, text, usage } from "./ui.js";
 import { askQuota, example, qualified } from "./users.js";
 import { names, number, outside } from "./words.js";
 
@@ -156,6 +156,33 @@ const askRemoveDomain = (name) => askWithPreview({
   after: (answer) => done(`removed ${name}`, answer, goTo("domains")),
 });
 
+// After a part of the rename, the same request waits for the rest.
+const confirmRename = (name, to) => askWithPreview({
+  title: `Rename ${name} to ${to}?`, verb: "Rename domain", method: "POST",
+  route: path`/domains/${name}/rename`, body: { to }, isSlow: true,
+  after: (answer) => done(`the domain is now ${answer.name}`, answer, goTo("domains")),
+});
+
+function askRenameDomain(name) {
+  ask({ title: `Rename ${name}`, verb: "Continue",
+        work: ({ to }) => confirmRename(name, to.trim()) },
+    field("to", "New name", { required: true, placeholder: "example.org" }),
+    hint("Its users, aliases, groups, shared folders, quota and administrators move."));
+}
+
+async function finishRename({ name, renaming_to: to }) {
+  const answer = await evenInPart(
+    api("POST", path`/domains/${name}/rename`, { body: { to }, isSlow: true }));
+  if (answer.done) return done(`the domain is now ${to}`, answer, goTo("domains"));
+  ask({ title: `${name} is not renamed yet` },
+    lines(answer.waiting.map((one) => [text(one.name), hint(prose(one.reason))])));
+}
+
+const renameBadge = (domain) => [
+  domain.renaming_to && badge(`Being renamed to ${domain.renaming_to}`, "warning"),
+  domain.renamed_to && badge(`Renamed to ${domain.renamed_to}`),
+];
+
 // The sum reads every user's usage, so the view does not wait for it.
 function domainMailCard(name) {
   const title = "Mail of all its users";
@@ -178,7 +205,10 @@ async function oneDomain(typed) {
   const { name, administrators } = domain;
   const { cluster } = session;
   return [
-    heading(name, link("users", `@${name}`, "List its users"),
+    heading(name, [link("users", `@${name}`, "List its users"), " ", renameBadge(domain)],
+      cluster && !domain.renamed_to && (domain.renaming_to
+        ? button("Finish the rename", () => finishRename(domain))
+        : button("Rename", () => askRenameDomain(name))),
       cluster && danger("Remove domain", () => askRemoveDomain(name))),
     h("div", { className: "columns" },
       domainMailCard(name),
@@ -197,7 +227,7 @@ export async function domains(name) {
     await list({
       route: "/domains", search: "Search domains", none: "No domain has been added yet.",
       columns: [
-        ["Domain", (one) => link("domains", one.name)],
+        ["Domain", (one) => [link("domains", one.name), " ", renameBadge(one)]],
         ["Administrators", (one) =>
           one.administrators.map((user, i) => [i > 0 && ", ", link("users", user)])],
       ],
