@@ -23,7 +23,7 @@ test = murder.Tests()
 NODES = ("n1", "n2", "n3", "f1", "f2")
 OTHERS = {"replicated": 6, "discrete": 7, "pair": 3}  # and their nodes
 PORTS = ("IMAP", "IMAPS", "POP3", "POP3S", "SIEVE", "DAVS", "LMTP",
-         "MUPDATE", "CLUSTER", "MONITOR", "API")
+         "MUPDATE", "CLUSTER", "MONITOR", "API", "SMTP")
 SAMPLE = os.path.join(murder.ROOT, "share/sample/plain.eml")
 
 
