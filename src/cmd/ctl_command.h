@@ -56,7 +56,7 @@ struct ctl_undo_rule {
 		CTL_NEEDS_YES,
 		CTL_ASKS_ITSELF,
 	} kind;
-	enum ctl_option_id only_with[2]; /* one of these; none: always */
+	enum ctl_option_id only_with[3]; /* one of these; none: always */
 };
 
 struct ctl_command;

@@ -32,6 +32,17 @@ static const struct ctl_column message_columns[] = {
 	{ 0 },
 };
 
+static const struct ctl_column pull_columns[] = {
+	{ "pull", -16, .text = "{pull}" },
+	{ "expunged", -19, .text = "{time:expunged_ms}" },
+	{ "by", -16, .text = "{deleted_via}:{deleted_by}" },
+	{ "messages", 8, .text = "{#messages}" },
+	{ "folders", 7, .text = "{#folders}" },
+	{ "from", -28, .text = "{from}" },
+	{ "subject", .text = "{subject}" },
+	{ 0 },
+};
+
 /* A table for each mailbox. */
 static void print_list(const json_t *messages)
 {
@@ -54,6 +65,10 @@ static void print_list(const json_t *messages)
 void ctl_print_unexpunged(const json_t *result)
 {
 	ctl_print_failed_folders(result);
+	if (field_length(result, "pulls") > 0) {
+		ctl_show_table(result, "pulls", pull_columns);
+		return;
+	}
 	if (field_is(result, "action", "list"))
 		print_list(json_object_get(result, "messages"));
 	ctl_show(result,

@@ -420,6 +420,8 @@ enum directory_purge_step {
 /* Mailboxes of one intent. */
 #define DIRECTORY_INTENT_IDS_MAX 500
 
+#define DIRECTORY_DELETER_MAX 1024 /* bytes */
+
 struct directory_intent {
 	uint64_t id;
 	enum directory_intent_kind kind;
@@ -437,6 +439,7 @@ struct directory_intent {
 	bool has_record;
 	struct slice acl;
 	uint8_t special_use;
+	struct slice deleter; /* as in its DELETE */
 };
 
 /* Is it a deleted mailbox whose mail is still kept at `now_ms`? */

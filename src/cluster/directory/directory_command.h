@@ -242,6 +242,8 @@ struct directory_delete {
 	 * INUSE: mail is being restored into it.
 	 */
 	bool was_empty;
+	/* From FEATURE_FOLDER_DELETERS on: the text of mailgroup_kept.h. */
+	struct slice deleter;
 };
 
 struct directory_delete_result {

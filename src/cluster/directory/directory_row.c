@@ -323,6 +323,15 @@ void directory_user_put(struct store_txn *txn, struct buf *scratch,
 /* An id is up to ten octets of LEB128. */
 #define INTENT_IDS_OCTETS (DIRECTORY_INTENT_IDS_MAX * 10)
 
+void directory_deleter_field(struct codec *codec, struct slice *text)
+{
+	if (!codec_has_more(codec, text->len > 0))
+		return;
+	codec_bytes(codec, text, DIRECTORY_DELETER_MAX);
+	if (text->len == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 static void intent_fields(struct codec *codec, struct directory_intent *intent)
 {
 	intent->kind = codec_enum(codec, intent->kind, DIRECTORY_INTENT_PURGE,
@@ -342,6 +351,7 @@ static void intent_fields(struct codec *codec, struct directory_intent *intent)
 		return;
 	codec_bytes(codec, &intent->acl, ACL_MAX);
 	codec_u8(codec, &intent->special_use);
+	directory_deleter_field(codec, &intent->deleter);
 }
 
 static bool intent_read(struct store_txn *txn, const struct store_value *value,

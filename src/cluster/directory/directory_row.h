@@ -137,6 +137,9 @@ void directory_token_row_put(struct store_txn *txn, struct buf *scratch,
 			     const struct directory_token *token);
 void directory_grant_row_put(struct store_txn *txn, struct buf *scratch,
 			     const struct directory_grant *grant);
+/* The last field of a DELETE and of its intent. An empty one takes no bytes. */
+void directory_deleter_field(struct codec *codec, struct slice *text);
+
 void directory_intent_put(struct store_txn *txn, struct buf *scratch,
 			  const struct directory_intent *intent);
 void directory_counters_put(struct store_txn *txn, struct buf *scratch,

@@ -82,6 +82,7 @@ static void intent_set_step(struct directory_apply *a,
 	intent->name = arena_slice(a->arena, intent->name);
 	intent->ids = arena_slice(a->arena, intent->ids);
 	intent->acl = arena_slice(a->arena, intent->acl);
+	intent->deleter = arena_slice(a->arena, intent->deleter);
 	intent->step = step;
 	directory_intent_put(a->txn, a->scratch, intent);
 	directory_event(a, DIRECTORY_EVENT_INTENT, intent->id, SLICE_NONE);

@@ -31,9 +31,10 @@ const char *mailgroup_cause_name(enum mailgroup_cause cause)
 	return names[cause];
 }
 
-/* A part has room for the longest name of a user. */
-#define DELETER_PARTS 5
-#define DELETER_PART_MAX (MAILGROUP_DELETER_MAX / DELETER_PARTS - 1)
+/* A part has room for the longest name of a user. One is always empty. */
+#define DELETER_PARTS 6
+#define DELETER_PARTS_MIN 4
+#define DELETER_PART_MAX (MAILGROUP_DELETER_MAX / (DELETER_PARTS - 1) - 1)
 #define CUT_MARK "..."
 
 static void add_deleter_part(struct slice part, struct buf *out)
@@ -52,12 +53,15 @@ static void add_deleter_part(struct slice part, struct buf *out)
 void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
 			      struct buf *out)
 {
-	const struct slice parts[DELETER_PARTS] = { deleter->via, deleter->ip,
-						    deleter->name,
-						    deleter->actor,
-						    deleter->domain };
-	size_t count = DELETER_PARTS - (deleter->domain.len == 0);
+	const struct slice parts[DELETER_PARTS] = {
+		deleter->via,   deleter->ip,     deleter->name,
+		deleter->actor, deleter->domain, deleter->pull
+	};
+	size_t count = DELETER_PARTS;
 
+	MUST(deleter->ip.len == 0 || deleter->pull.len == 0);
+	while (count > DELETER_PARTS_MIN && parts[count - 1].len == 0)
+		count--;
 	for (size_t i = 0; i < count; i++) {
 		if (i > 0)
 			buf_add_octet(out, '\n');
@@ -74,6 +78,7 @@ struct mailgroup_deleter mailgroup_deleter_parse(struct slice text)
 	deleter.name = slice_cut(&text, '\n');
 	deleter.actor = slice_cut(&text, '\n');
 	deleter.domain = slice_cut(&text, '\n');
+	deleter.pull = slice_cut(&text, '\n');
 	return deleter;
 }
 

@@ -50,6 +50,8 @@ struct mailgroup_deleter {
 	struct slice name;
 	struct slice actor;  /* who had logged in for that user */
 	struct slice domain; /* to which an admin call was limited */
+	/* From FEATURE_PULLS: its run of `message expunge`, which has no ip. */
+	struct slice pull;
 };
 
 #define MAILGROUP_DELETER_MAX 1024 /* bytes of that text */

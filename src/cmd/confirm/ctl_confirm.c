@@ -197,7 +197,8 @@ static bool asks(const struct ctl_invocation *line)
 
 	if (line->options[OPT_YES] ||
 	    (undo->only_with[0] && !line->options[undo->only_with[0]] &&
-	     !line->options[undo->only_with[1]]))
+	     !line->options[undo->only_with[1]] &&
+	     !line->options[undo->only_with[2]]))
 		return false;
 	switch (undo->kind) {
 	case CTL_REVERSIBLE:

@@ -241,6 +241,10 @@ enum ctl_status ctl_run_mail_change(struct ctl *ctl,
 	} else if (result && !ctl->json) {
 		printf(is_dry ? "would %.*s " : "%.*sd ", SLICE_FMT(verb));
 		ctl_show(result, TOTAL);
+		if (json_object_get(result, "pull") && ctl_flush_output())
+			(void)tell("to undo this, run murderctl message "
+				   "unexpunge --pull %s",
+				   ctl_text(result, "pull"));
 	}
 	json_decref(result);
 	return status;

@@ -115,9 +115,10 @@ void admin_would_delete(struct admin_call *call, const char *fmt, ...)
 	va_end(args);
 	units_format_duration(keep_ms, &period);
 	if (keep_ms > 0)
-		admin_preview_note(
-			call, "`murderctl mailbox undelete` undoes this for %s",
-			buf_cstr(&period));
+		admin_preview_note(call,
+				   "this can be undone for %s; see `murderctl "
+				   "mailbox undelete`",
+				   buf_cstr(&period));
 	else
 		admin_preview_note(call, "store.keep_deleted is off");
 	buf_fini(&period);

@@ -91,7 +91,7 @@ def nodes_are_what_they_are_told_to_be():
               accept=lambda found: found == 1)
         nodes[1].ctl("node", "promote", "n1")
         for words, why in ((("--roles", "cook"), "roles must be"),
-                           (("--zone", "a b"), "--zone needs"),
+                           (("--zone", "a b"), "a zone is one word"),
                            (("--weight", "x"), "--weight needs"),
                            ((), "nothing to set")):
             status, answer = first.try_ctl("node", "set", "n2", *words)

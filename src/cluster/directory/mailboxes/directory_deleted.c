@@ -25,6 +25,7 @@ static enum err take_intent(struct directory_apply *a, uint64_t id,
 	intent_r->name = arena_slice(a->arena, intent_r->name);
 	intent_r->ids = arena_slice(a->arena, intent_r->ids);
 	intent_r->acl = arena_slice(a->arena, intent_r->acl);
+	intent_r->deleter = SLICE_NONE; /* it is listed no longer */
 	return ERR_NONE;
 }
 

@@ -202,10 +202,13 @@ void directory_delete_fields(struct codec *codec,
 	any_name_field(shown_as(codec, "name"), &command->name);
 	codec_var64(shown_as(codec, "mailbox"), &command->id);
 	codec_var64(codec, &command->keep_ms);
-	if (!codec_has_more(codec, command->was_empty))
+	if (!codec_has_more(codec,
+			    command->was_empty || command->deleter.len > 0))
 		return;
 	codec_bool(codec, &command->was_empty);
-	if (!command->was_empty || command->keep_ms == 0)
+	directory_deleter_field(codec, &command->deleter);
+	if (command->was_empty ? command->keep_ms == 0
+			       : command->deleter.len == 0)
 		codec_fail(codec, ERR_SYNTAX);
 }
 
@@ -238,6 +241,7 @@ enum err directory_apply_delete(struct directory_apply *a,
 			level_has(a->counters.feature_level, FEATURE_UNDELETE),
 		.acl = mailbox.acl,
 		.special_use = mailbox.special_use,
+		.deleter = command->deleter,
 	};
 	undo_mailbox_deleted(a, &mailbox, &intent);
 	result = (struct directory_delete_result){

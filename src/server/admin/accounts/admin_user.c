@@ -110,9 +110,11 @@ static bool take_added(struct admin_call *call)
 			  "any mail under this name on the default backend; to "
 			  "change that, use `user set --backend`";
 	if (is_guarded(call))
-		warning = "logins and mail are deferred until `murderctl "
-			  "cutover` has found the user on the old server; for "
-			  "a new user, run `murderctl user set USER --local`";
+		warning =
+			"logins and mail are deferred until the cutover has "
+			"found the user on the old server; see `murderctl "
+			"cutover`, or for a new user, run `murderctl user set "
+			"USER --local`";
 	if (acl_is_word(admin_name(call)))
 		warning = "mailboxes cannot be shared with this user: in an "
 			  "access list the name means the owner of the mailbox";
@@ -263,8 +265,8 @@ static void set_named(struct admin_call *call)
 	    login_settings_are_external(call->node->settings) &&
 	    !directory_has_own_password(call->txn, &call->user))
 		admin_warn(call, "account sources no longer control this user, "
-				 "whose application passwords are suspended "
-				 "until --external hands the account back");
+				 "whose application passwords are suspended; "
+				 "--external hands the account back");
 	admin_on_pool(call, make_keys, set);
 }
 

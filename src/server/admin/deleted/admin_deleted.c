@@ -29,6 +29,7 @@
 #include "server/admin/admin_wipe.h"
 #include "server/admin/dav/twins.h"
 #include "server/admin/deleted/deleted_job.h"
+#include "server/admin/mailboxes/admin_folder.h"
 #include "server/accounts/login/login_bind.h"
 
 #define WAIT_LOOK_MS 100
@@ -45,6 +46,7 @@ enum {
 	OWNER_BOUND,
 	PROPOSE,
 	NOTE,
+	SUBSCRIBED,
 	MOVE,
 	MOVED,
 	COUNT,
@@ -63,6 +65,8 @@ static void job_fini(struct admin_call *call)
 	buf_fini(&job->to);
 	buf_fini(&job->target);
 	buf_fini(&job->owner);
+	buf_fini(&job->removed);
+	buf_fini(&job->subscriber);
 	json_decref(job->account);
 	mem_free(job->chosen);
 	folder_move_wait_fini(&job->move);
@@ -105,6 +109,17 @@ static struct flow_next check(struct flow *flow)
 			"%" PRIu64 " belonged to another user of that name; "
 			"use a node with a replica of its group",
 			job->uncertain);
+	if (job->takes_address)
+		return admin_refuse(flow, ERR_INUSE,
+				    "the user's address now belongs to an "
+				    "alias or an administrator, whose mail the "
+				    "user would get; remove the alias first");
+	if (job->count == 0 && job->removed.len)
+		return admin_refuse(
+			flow, ERR_NOTFOUND,
+			"no removed user \"%s\" is kept; see `murderctl "
+			"mailbox deleted --removed-users`",
+			field_string(job->call->args, "removed_user"));
 	if (job->count == 0 && !job->namesake &&
 	    json_array_size(job->losses) > 0)
 		return flow_end(flow, ERR_NONE);
@@ -115,7 +130,7 @@ static struct flow_next check(struct flow *flow)
 			" belonged to an earlier user of that name; %s",
 			job->namesake,
 			job->purges ? "to purge it, leave out --user"
-				    : "rename the present user first, or leave "
+				    : "rename the present user first; or leave "
 				      "out --user and give a new name");
 	if (job->count == 0 && job->id)
 		return admin_refuse(
@@ -142,14 +157,23 @@ static struct flow_next check(struct flow *flow)
 
 /* ---- the commands ---- */
 
+/* The name of `target` in messages. It lasts as long as the call. */
+static const char *target_label(const struct job *job)
+{
+	struct buf *label = admin_buf(job->call);
+
+	admin_folder_add_label(job->call, buf_slice(&job->target), label);
+	return buf_cstr(label);
+}
+
 static struct flow_next refuse(struct flow *flow, enum err err)
 {
 	static const struct {
 		enum err err;
 		const char *text;
 	} reasons[] = {
-		{ ERR_EXISTS,
-		  "a mailbox of that name exists; give a new name" },
+		{ ERR_EXISTS, "a mailbox of that name exists; rename it, or "
+			      "give a new name" },
 		{ ERR_NONEXISTENT_PARENT,
 		  "its user does not exist; undelete the "
 		  "user's INBOX first, or give a new name" },
@@ -167,7 +191,7 @@ static struct flow_next refuse(struct flow *flow, enum err err)
 			text = reasons[i].text;
 	return admin_refuse(flow, err, "cannot %s \"%s\": %s (%zu of %zu done)",
 			    job->purges ? "purge" : "undelete",
-			    buf_cstr(&job->target), text, job->at, job->count);
+			    target_label(job), text, job->at, job->count);
 }
 
 static void note_losses(struct job *job, struct slice payload)
@@ -175,7 +199,8 @@ static void note_losses(struct job *job, struct slice payload)
 	struct buf text = { 0 };
 	size_t start;
 
-	buf_printf(&text, "%s: ", buf_cstr(&job->target));
+	admin_folder_add_label(job->call, buf_slice(&job->target), &text);
+	buf_add_str(&text, ": ");
 	for (start = text.len; undo_loss_next(&payload, &text);
 	     text.len = start)
 		field_append(job->losses, buf_slice(&text));
@@ -330,6 +355,44 @@ static struct flow_next propose(struct flow *flow)
 			    directory_undelete_encode(&undelete, out), NOTE);
 }
 
+static struct flow_next next_mailbox(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	return flow_go(flow, ++job->at < job->count ? PROPOSE : COUNT);
+}
+
+/* Clients unsubscribe what they delete. A returning user has the old list. */
+static struct flow_next subscribe(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+	struct directory_subscribe command = { .name = buf_slice(&job->target),
+					       .subscribed = true };
+
+	buf_clear(&job->subscriber);
+	if (job->purges || job->owner.len > 0 ||
+	    names_is_collection(command.name) ||
+	    !names_add_owner(command.name, &job->subscriber))
+		return next_mailbox(flow);
+	command.user = buf_slice(&job->subscriber);
+	return flow_propose(
+		flow, 0, DIRECTORY_SUBSCRIBE,
+		directory_subscribe_encode(&command, flow_command(flow)),
+		SUBSCRIBED);
+}
+
+static struct flow_next subscribed(struct flow *flow)
+{
+	struct job *job = admin_state(flow);
+
+	if (flow->err)
+		field_append(job->losses,
+			     json_sprintf("%s: its subscription (%s)",
+					  target_label(job),
+					  err_text(flow->err)));
+	return next_mailbox(flow);
+}
+
 static struct flow_next note(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
@@ -344,7 +407,7 @@ static struct flow_next note(struct flow *flow)
 	job->last_index = flow->proposal.index;
 	note_losses(job, flow_result(flow));
 	field_append(job->done, buf_slice(&job->target));
-	return flow_go(flow, ++job->at < job->count ? PROPOSE : COUNT);
+	return subscribe(flow);
 }
 
 /* UNDELETE works within one group, and the new name may be in another. */
@@ -459,7 +522,7 @@ static void note_meeting(struct flow *flow, struct slice name,
 	struct job *job = admin_state(flow);
 	struct buf text = { 0 };
 
-	buf_printf(&text, "%s: ", buf_cstr(&job->target));
+	buf_printf(&text, "%s: ", target_label(job));
 	printable_add(name, &text);
 	buf_add_str(&text, texts[finding]);
 	field_append(job->losses, buf_slice(&text));
@@ -555,8 +618,10 @@ static const struct flow_step steps[] = {
 	[OWNER_BOUND] = { "go on after the binding", owner_bound, THEN(PROPOSE),
 			  TAKES_ERRORS },
 	[PROPOSE] = { "undelete or purge a mailbox", propose, THEN(NOTE) },
-	[NOTE] = { "note the result", note, THEN(PROPOSE, MOVE, COUNT),
-		   TAKES_ERRORS },
+	[NOTE] = { "note the result", note,
+		   THEN(PROPOSE, SUBSCRIBED, MOVE, COUNT), TAKES_ERRORS },
+	[SUBSCRIBED] = { "check the subscription", subscribed,
+			 THEN(PROPOSE, COUNT), TAKES_ERRORS },
 	[MOVE] = { "move it to another group", move, THEN(MOVED),
 		   IF_MOVED(MOVE), WAITS_LONG },
 	[MOVED] = { "check the move", moved, THEN(PROPOSE), TAKES_ERRORS },
@@ -662,7 +727,11 @@ static const char *take_arguments(struct admin_call *call, struct job *job)
 	if (job->to.len && names_check(buf_slice(&job->to)))
 		return "the new name is not a valid mailbox name";
 	job->id = admin_number(call, "id", 0);
-	named = job->name.len || job->id;
+	if (!job->purges && admin_filled(call, "removed_user"))
+		user_names_add_key(call->node->settings,
+				   admin_text_or_none(call, "removed_user"),
+				   &job->removed);
+	named = job->name.len || job->id || job->removed.len;
 	if (all && (named || !job->purges))
 		return "--all is for `mailbox purge`, without a name or --id";
 	if (!named && !all)

@@ -7,11 +7,13 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "node/core/restart/shown.h"
 #include "server/core/json/json_fields.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/envelopes.h"
 
 #define ANSWER_MAX (16u << 20)  /* bytes */
 #define KEEPING_VISITS_MAX 2000 /* mailboxes of one request */
+#define KEEPING_ROWS_MAX 20000  /* after which it begins no mailbox */
 
 /* ---- kept messages ---- */
 
@@ -21,7 +23,7 @@ static void set_part(json_t *item, const char *key, struct slice text)
 		field_set(item, key, text);
 }
 
-static void add_deleter(json_t *item, struct slice text)
+void admin_query_add_deleter(json_t *item, struct slice text)
 {
 	struct mailgroup_deleter deleter = mailgroup_deleter_parse(text);
 
@@ -30,6 +32,43 @@ static void add_deleter(json_t *item, struct slice text)
 	set_part(item, "deleted_by", deleter.name);
 	set_part(item, "deleted_actor", deleter.actor);
 	set_part(item, "deleted_within", deleter.domain);
+	set_part(item, "pull", deleter.pull);
+}
+
+void admin_query_hide_outsiders(const struct admin_call *call, json_t *item)
+{
+	const json_t *actor = json_object_get(item, "deleted_actor");
+
+	if (admin_is_within(call,
+			    field_slice(json_object_get(item, "deleted_by"))) &&
+	    (!actor || admin_is_within(call, field_slice(actor))))
+		return;
+	json_object_del(item, "deleted_by");
+	json_object_del(item, "deleted_actor");
+	json_object_del(item, "deleted_from");
+}
+
+static bool is_of_pull(const struct mailgroup_row *row, const json_t *request)
+{
+	struct slice wanted = field_slice(json_object_get(request, "pull"));
+	struct slice pull;
+
+	if (wanted.len == 0)
+		return true;
+	pull = mailgroup_deleter_parse(row->removal.deleter).pull;
+	return field_is(request, "pull", ADMIN_QUERY_ANY_PULL)
+		       ? pull.len > 0
+		       : slice_eq(pull, wanted);
+}
+
+/* Is it the first of its pull, which stands for the others? */
+static bool begins_pull(const json_t *item, const json_t *before)
+{
+	return !json_equal(
+		json_object_get(item, "pull"),
+		json_object_get(
+			json_array_get(before, json_array_size(before) - 1),
+			"pull"));
 }
 
 /* Returns the UID up to which it has looked. */
@@ -37,6 +76,7 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 			     const json_t *request, json_t *messages)
 {
 	bool envelopes = field_flag(request, "envelopes");
+	bool samples = field_is(request, "pull", ADMIN_QUERY_ANY_PULL);
 	uint64_t mailbox = field_number(request, "kept");
 	uint64_t since_ms = field_number(request, "since_ms");
 	struct admin_envelopes subjects = { 0 };
@@ -47,7 +87,7 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 	     rows++) {
 		json_t *item;
 
-		if (row.saved_ms < since_ms)
+		if (row.saved_ms < since_ms || !is_of_pull(&row, request))
 			continue;
 		item = FIELDS("id", row.uid, "expunged_ms", row.saved_ms,
 			      "bytes", row.size);
@@ -57,8 +97,8 @@ static uint32_t add_messages(struct mailgroup_walk *walk, uint32_t last,
 			field_set(item, "kept_until_ms",
 				  (json_int_t)row.saved_ms +
 					  (json_int_t)row.removal.keep_ms);
-		add_deleter(item, row.removal.deleter);
-		if (envelopes)
+		admin_query_add_deleter(item, row.removal.deleter);
+		if (samples ? begins_pull(item, messages) : envelopes)
 			admin_envelopes_add(
 				&subjects,
 				(struct excerpt){ .bytes = row.structure,
@@ -101,12 +141,32 @@ static enum err read_kept(struct query_run *run, const json_t *request)
 	return ERR_NONE;
 }
 
-static enum err read_keeping(struct query_run *run, uint64_t after)
+static bool has_pull(struct store_txn *txn, uint64_t kept,
+		     const json_t *request, size_t *rows)
 {
+	struct mailgroup_row row = { 0 };
+	struct mailgroup_walk walk;
+	bool found = false;
+
+	if (!json_object_get(request, "pull"))
+		return true;
+	mailgroup_walk_begin(&walk, txn, kept, 0, 1, UINT32_MAX,
+			     MAILGROUP_FIXED);
+	for (; !found && mailgroup_walk_next(&walk, &row); ++*rows)
+		found = is_of_pull(&row, request);
+	mailgroup_walk_end(&walk);
+	return found;
+}
+
+static enum err read_keeping(struct query_run *run, const json_t *request)
+{
+	uint64_t after = field_number(request, "keeping_after");
+	size_t rows = 0;
 	uint64_t kept = mailgroup_kept_id(after);
 	json_t *ids = json_array();
 
-	for (unsigned i = 0; i < KEEPING_VISITS_MAX; i++) {
+	for (unsigned i = 0; i < KEEPING_VISITS_MAX && rows < KEEPING_ROWS_MAX;
+	     i++) {
 		struct mailgroup_status status;
 
 		kept = mailgroup_mailbox_next(run->txn, kept);
@@ -115,7 +175,8 @@ static enum err read_keeping(struct query_run *run, uint64_t after)
 		if (after == 0)
 			break;
 		mailgroup_status_get(run->txn, kept, 0, &status);
-		if (status.exists > 0)
+		if (status.exists > 0 &&
+		    has_pull(run->txn, kept, request, &rows))
 			field_append(ids, after);
 	}
 	admin_mail_encode(FIELDS("mailboxes", ids, "next", after), run->answer);
@@ -190,7 +251,7 @@ static enum err run_request(struct query_run *run)
 	if (ids)
 		err = read_sizes(run, ids, field_flag(request, "stale"));
 	else if (json_object_get(request, "keeping_after"))
-		err = read_keeping(run, field_number(request, "keeping_after"));
+		err = read_keeping(run, request);
 	else if (field_number(request, "kept") != 0)
 		err = read_kept(run, request);
 	json_decref(request);

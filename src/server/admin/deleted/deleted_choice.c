@@ -7,11 +7,31 @@
 
 #include "base/compare.h"
 #include "base/mem.h"
+#include "cluster/access/roster_name.h"
 #include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
+#include "node/settings/user_names.h"
+#include "server/accounts/recipient/recipient.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
+#include "server/admin/mailboxes/admin_folder.h"
 #include "server/admin/deleted/deleted_job.h"
 #include "server/admin/deleted/deleted_owner.h"
+
+static bool is_inbox_of_removed(const struct job *job, struct slice name)
+{
+	struct buf owner = { 0 };
+	struct buf key = { 0 };
+	bool is_same;
+
+	if (names_is_inbox(name) && names_add_owner(name, &owner))
+		user_names_add_key(job->call->node->settings, buf_slice(&owner),
+				   &key);
+	is_same = slice_eq(buf_slice(&key), buf_slice(&job->removed));
+	buf_fini(&owner);
+	buf_fini(&key);
+	return is_same;
+}
 
 static bool is_named(const struct job *job,
 		     const struct directory_intent *intent)
@@ -22,6 +42,8 @@ static bool is_named(const struct job *job,
 		return false;
 	if (job->last_shown && intent->since_index > job->last_shown)
 		return false;
+	if (job->removed.len)
+		return is_inbox_of_removed(job, intent->name);
 	if (job->name.len)
 		return slice_eq(intent->name, buf_slice(&job->name));
 	return !user.len || names_is_owner(intent->name, user);
@@ -94,6 +116,7 @@ static void choose_one(struct job *job, struct store_txn *txn,
 {
 	if (!follows(job, intent)) {
 		if (!is_named(job, intent) ||
+		    !deleted_is_for_caller(job->call, txn, intent) ||
 		    !has_right_owner(job, txn, intent))
 			return;
 		if (!job->purges) /* the latest deletion wins */
@@ -143,6 +166,18 @@ static bool is_among_named(const struct job *job, struct slice name)
 					 sizeof(*job->chosen), compare_name);
 }
 
+static void note_left(struct job *job, struct slice name, const char *why,
+		      uint64_t id, const char *advice)
+{
+	struct buf text = { 0 };
+
+	admin_folder_add_label(job->call, name, &text);
+	buf_printf(&text, ": %s; undelete --id %" PRIu64 " %s", why, id,
+		   advice);
+	field_append(job->losses, buf_slice(&text));
+	buf_fini(&text);
+}
+
 /* An earlier deletion of a name stays, and so does one whose name is in use. */
 static void sift_subfolders(struct job *job, struct store_txn *txn)
 {
@@ -163,11 +198,8 @@ static void sift_subfolders(struct job *job, struct store_txn *txn)
 			job->chosen[kept++] = one;
 			continue;
 		}
-		buf_printf(&job->target,
-			   ": the name is in use; undelete --id %" PRIu64
-			   " under a new one",
-			   one.intent);
-		field_append(job->losses, buf_slice(&job->target));
+		note_left(job, buf_slice(&job->target), "the name is in use",
+			  one.intent, "under a new one");
 	}
 	job->count = kept;
 	job->at = 0;
@@ -198,16 +230,6 @@ static bool has_tops_owner(struct job *job, struct store_txn *txn,
 	return (ownership < UNDO_PROBABLY_OWNED) == job->top_is_namesakes;
 }
 
-static void leave_out(struct job *job, const struct directory_intent *intent)
-{
-	field_append(job->losses,
-		     arena_printf(&job->call->arena,
-				  "%.*s: it may have belonged to another user "
-				  "of that name; undelete --id %" PRIu64
-				  " if it is wanted",
-				  SLICE_FMT(intent->name), intent->id));
-}
-
 static void sort(struct chosen *chosen, size_t count)
 {
 	if (count > 1)
@@ -218,7 +240,10 @@ static void sort(struct chosen *chosen, size_t count)
 static bool is_further_subfolder(const struct job *job,
 				 const struct directory_intent *intent)
 {
+	uint64_t last_id = field_number(job->call->args, "last_id");
+
 	return names_is_below(intent->name, job->top) &&
+	       (last_id == 0 || intent->id <= last_id) &&
 	       !names_is_collection(intent->name) &&
 	       (job->named == 0 ||
 		intent->since_index != job->chosen[0].since_index);
@@ -232,12 +257,16 @@ static void choose_subfolders(struct job *job, struct intent_search search,
 	job->named = job->count;
 	while (intent_search_next(&search, &intent)) {
 		if (!directory_intent_keeps(&intent, now_ms) ||
-		    !is_further_subfolder(job, &intent))
+		    !is_further_subfolder(job, &intent) ||
+		    !deleted_is_for_caller(job->call, search.txn, &intent))
 			continue;
 		if (has_tops_owner(job, search.txn, &intent))
 			add_chosen(job, search.txn, &intent);
 		else
-			leave_out(job, &intent);
+			note_left(job, intent.name,
+				  "it may have belonged to another user of "
+				  "that name",
+				  intent.id, "if it is wanted");
 	}
 	if (job->count == job->named)
 		return;
@@ -245,6 +274,27 @@ static void choose_subfolders(struct job *job, struct intent_search search,
 		sort(job->chosen + 1, job->named - 1);
 	sort(job->chosen + job->named, job->count - job->named);
 	sift_subfolders(job, search.txn);
+}
+
+/* A domain cannot give a new user such a name either. */
+static bool takes_address(const struct job *job, struct store_txn *txn)
+{
+	const struct admin_call *call = job->call;
+	const struct settings *settings = call->node->settings;
+	struct directory_user user;
+	struct buf owner = { 0 };
+	bool takes =
+		admin_within(call).len > 0 && job->count > 0 &&
+		names_is_inbox(job->top) && names_add_owner(job->top, &owner) &&
+		!directory_user_find(txn, buf_slice(&owner), &user) &&
+		(roster_name_hides_alias(txn, buf_slice(&owner),
+					 user_names_default_domain(settings),
+					 SLICE_NONE) ||
+		 recipient_is_reserved(settings, txn, &call->caller.actor,
+				       buf_slice(&owner), &user));
+
+	buf_fini(&owner);
+	return takes;
 }
 
 void deleted_choose(struct job *job, struct store_txn *directory)
@@ -264,6 +314,7 @@ void deleted_choose(struct job *job, struct store_txn *directory)
 		if (directory_intent_keeps(&intent, now_ms))
 			choose_one(job, directory, &intent);
 	job->top = job->count > 0 ? job->chosen[0].name : buf_slice(&job->name);
+	job->takes_address = takes_address(job, directory);
 	if (!job->purges && job->top.len > 0 &&
 	    admin_filled(job->call, "subfolders"))
 		choose_subfolders(job, search, now_ms);

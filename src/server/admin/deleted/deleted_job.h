@@ -22,6 +22,7 @@ struct job {
 	bool purges;
 	struct buf name; /* the arguments */
 	struct buf to;
+	struct buf removed; /* user_names_add_key of a removed user */
 	uint64_t id;
 	uint64_t last_shown; /* the log index of a deletion; 0: no limit */
 
@@ -31,17 +32,20 @@ struct job {
 	struct slice top; /* the name that `to` replaces */
 	bool top_is_namesakes;
 	bool leaves_collections;
+	bool takes_address; /* a returning user would, which the caller may not
+			     */
 	uint64_t namesake;  /* an intent that was left out as another user's */
 	uint64_t uncertain; /* one that may be another user's */
 	enum err err;       /* of reading the directory */
 
-	size_t at;            /* the next one to propose, or to read */
-	struct buf target;    /* undelete: its new name */
-	struct buf owner;     /* a user that had to be added again */
-	json_t *done;         /* names */
-	json_t *losses;       /* sentences */
-	json_t *account;      /* how the owner can log in again */
-	uint64_t first_index; /* log indexes of our commands */
+	size_t at;             /* the next one to propose, or to read */
+	struct buf target;     /* undelete: its new name */
+	struct buf owner;      /* a user that had to be added again */
+	struct buf subscriber; /* the owner of `target` */
+	json_t *done;          /* names */
+	json_t *losses;        /* sentences */
+	json_t *account;       /* how the owner can log in again */
+	uint64_t first_index;  /* log indexes of our commands */
 	uint64_t last_index;
 
 	struct folder_move_wait move;

@@ -64,11 +64,33 @@ static struct part *part_at(const struct listing *listing, size_t n)
 
 /* ---- the items ---- */
 
-static json_t *deleted_json(const struct directory_intent *intent)
+static json_t *deleted_json(const struct admin_call *call,
+			    const struct directory_intent *intent)
 {
-	return FIELDS("id", intent->id, "name", intent->name, "mailboxes",
-		      intent->id_count, "group", intent->group, "deleted_ms",
-		      intent->since_ms, "expires_ms", intent->not_before_ms);
+	json_t *item =
+		FIELDS("id", intent->id, "name", intent->name, "mailboxes",
+		       intent->id_count, "group", intent->group, "deleted_ms",
+		       intent->since_ms, "expires_ms", intent->not_before_ms);
+	struct buf owner = { 0 };
+
+	if (names_add_owner(intent->name, &owner))
+		field_set(item, "user", buf_slice(&owner));
+	buf_fini(&owner);
+	admin_folder_set_title(call->node->settings, intent->name, item);
+	admin_query_add_deleter(item, intent->deleter);
+	admin_query_hide_outsiders(call, item);
+	return item;
+}
+
+/* A removed user is listed by the INBOX. */
+static bool is_wanted_kind(const struct admin_call *call, struct store_txn *txn,
+			   const struct directory_intent *intent)
+{
+	if (admin_filled(call, "removed_users"))
+		return names_is_inbox(intent->name) &&
+		       deleted_owner_is_gone(call->node, txn, intent);
+	return !admin_filled(call, "present_users") ||
+	       !deleted_owner_is_gone(call->node, txn, intent);
 }
 
 /* False: --user means another person of that name. */
@@ -85,26 +107,29 @@ static bool is_searched_for(const struct admin_call *call, struct slice name,
 			    const json_t *item)
 {
 	const json_t *folder = json_object_get(item, "folder");
-	struct buf owner = { 0 };
-	bool matches;
 
 	if (folder)
 		return admin_list_matches(call, field_slice(folder));
-	matches = admin_list_matches(call, name) ||
-		  (names_add_owner(name, &owner) &&
-		   admin_list_matches(call, buf_slice(&owner)));
-	buf_fini(&owner);
-	return matches;
+	if (admin_list_matches(call,
+			       field_slice(json_object_get(item, "user"))))
+		return true;
+	return !admin_filled(call, "removed_users") &&
+	       (admin_list_matches(call, name) ||
+		admin_list_matches(
+			call, field_slice(json_object_get(item, "title"))));
 }
 
-static void add_item(struct listing *listing, struct directory_intent intent,
-		     json_t *item)
+static void add_item(const struct admin_call *call,
+		     struct directory_intent intent, json_t *item)
 {
 	struct part part = { .item = item, .group = intent.group };
+	struct listing *listing = call->state;
 
+	json_array_append(listing->items, item);
+	if (admin_filled(call, "removed_users"))
+		return;
 	field_set(item, "messages", json_integer(0));
 	field_set(item, "octets", json_integer(0));
-	json_array_append(listing->items, item);
 	while (directory_intent_next_id(&intent, &part.mailbox))
 		buf_add(&listing->parts, &part, sizeof(part));
 }
@@ -133,13 +158,15 @@ static enum err read_items(struct flow *flow, struct store_txn *txn)
 		    part_count(listing) >= PAGE_PARTS_MAX)
 			listing->last = intent.id;
 		if (!directory_intent_keeps(&intent, now_ms) ||
-		    !slice_has_prefix(intent.name, prefix))
+		    !slice_has_prefix(intent.name, prefix) ||
+		    !is_wanted_kind(call, txn, &intent) ||
+		    !deleted_is_for_caller(call, txn, &intent))
 			continue;
-		item = deleted_json(&intent);
+		item = deleted_json(call, &intent);
 		if (admin_folder_describe(call, intent.name, item) &&
 		    is_searched_for(call, intent.name, item) &&
 		    describe_owner(call, txn, &intent, item))
-			add_item(listing, intent, item);
+			add_item(call, intent, item);
 		json_decref(item);
 	}
 	return ERR_NONE;

@@ -267,6 +267,7 @@ static void report(struct admin_call *call, const struct job *job)
 		field_set(result, "bytes", job->bytes);
 	if (job->command.action == LANE_EXPUNGE)
 		field_set(result, "kept_ms", kept_ms(job));
+	json_object_set(result, "pull", json_object_get(call->args, "pull"));
 	if (admin_within(call).len > 0)
 		field_set(result, "excluded", selection->excluded);
 	/* The rules of expiry are only for this cluster's own mail. */
@@ -311,6 +312,9 @@ static void finish(struct admin_call *call)
 	const struct job *job = call->state;
 	const struct selection *selection = &job->selection;
 
+	/* As an argument, it is also in the audit log. */
+	if (job->command.pull.len > 0 && job->messages + job->unknown > 0)
+		field_set(call->args, "pull", job->command.pull);
 	if (job->unknown > 0)
 		admin_outcome_unknown(call);
 	if (job->err == ERR_GONE)
@@ -427,6 +431,23 @@ static bool check_query(struct admin_call *call, enum lane_action action,
 	return valid;
 }
 
+/* False: the call has failed. */
+static bool check_exceptions(struct admin_call *call, struct slice keys)
+{
+	bool valid = !has(call, "except") ||
+		     (keys.len > 0 && keys.len <= QUERY_BYTES_MAX);
+	uint64_t mailbox;
+	uint32_t uid;
+
+	while (valid && keys.len > 0)
+		valid = helpdesk_next_key(&keys, &mailbox, &uid);
+	return valid ||
+	       admin_fail(call, ERR_INVALID,
+			  "the exceptions must be keys from a search, such as "
+			  "12:7,31:4, of at most %d bytes",
+			  QUERY_BYTES_MAX);
+}
+
 /* Returns what is wrong, or NULL. An empty value never selects more. */
 static const char *take_selection(const struct admin_call *call,
 				  enum lane_action action,
@@ -471,6 +492,16 @@ static void job_fini(struct admin_call *call)
 	selection_fini(&job->selection);
 }
 
+/* A replica below FEATURE_PULLS would not find the messages by it. */
+static struct slice new_pull_id(const struct job *job)
+{
+	if (job->command.action != LANE_EXPUNGE || job->command.only_counts ||
+	    kept_ms(job) == 0 || !node_has(job->call->node, FEATURE_PULLS))
+		return SLICE_NONE;
+	return slice_str(arena_printf(&job->call->arena, "%016" PRIx64,
+				      random_u64(random_secure())));
+}
+
 /* admin_folder_resolve has made the directory current, and found the user. */
 static void start(struct admin_call *call, enum lane_action action,
 		  const char *key)
@@ -492,7 +523,9 @@ static void start(struct admin_call *call, enum lane_action action,
 	command->caller = call->caller.name;
 	command->caller_domain = admin_within(call);
 	command->page_ready = page_ready;
+	command->except = admin_text_or_none(call, "except");
 	job->call = call;
+	command->pull = new_pull_id(job);
 	job->began_ms = node_time_ms(call->node);
 	job->key = command->only_counts ? "mailboxes" : key;
 	job->is_background = has(call, "background");
@@ -502,7 +535,8 @@ static void start(struct admin_call *call, enum lane_action action,
 	list_init(&job->waiting);
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
-	else if (!check_query(call, action, command->query))
+	else if (!check_query(call, action, command->query) ||
+		 !check_exceptions(call, command->except))
 		return;
 	else if (command->keeps_nothing && !command->only_counts)
 		admin_wipe_before(call, destroy);

@@ -6,7 +6,9 @@
  * mailbox that fails is reported, and the others are still done.
  */
 #include <inttypes.h>
+#include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/text/units.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "server/admin/admin_list.h"
@@ -18,12 +20,19 @@
 
 #define UNEXPUNGE_RANGES_MAX 1000 /* of --id */
 #define FAILURES_LISTED_MAX 100
+#define PULL_ID_LEN 16
 #define ALL_CAUSES ((1u << MAILGROUP_CAUSES) - 1)
 
 enum unexpunge_action {
 	UNEXPUNGE_RESTORE,
 	UNEXPUNGE_LIST,
 	UNEXPUNGE_PURGE,
+	UNEXPUNGE_PULLS,
+};
+
+/* What the list of pulls shows of the first message of each. */
+static const char *const pull_keys[] = {
+	"pull", "expunged_ms", "deleted_via", "deleted_by", "subject", "from",
 };
 
 struct job {
@@ -49,6 +58,7 @@ struct job {
 	uint64_t by_cause[MAILGROUP_CAUSES]; /* chosen */
 	uint64_t newest_ms;                  /* of their expunges */
 	json_t *listed;
+	json_t *pulls; /* by id */
 	json_t *failures;
 	uint64_t incomplete;
 };
@@ -130,8 +140,11 @@ static struct flow_next find(struct flow *flow)
 			json_integer_value(json_array_get(groups, i));
 
 		add_failure(job,
-			    FIELDS("name", json_sprintf("group %lld",
-							(long long)group)),
+			    FIELDS("name",
+				   json_sprintf("group %lld", (long long)group),
+				   "title",
+				   json_sprintf("mail group %lld",
+						(long long)group)),
 			    json_string(LANE_UNAVAILABLE));
 	}
 	return flow_read_on_pool(flow, 0, read_boxes, CHECK);
@@ -205,7 +218,8 @@ static struct flow_next read_page(struct flow *flow)
 	return admin_mail_read(flow, &job->mail, box->group,
 			       FIELDS("kept", box->target.mailbox, "after",
 				      job->uid, "last", box->last, "since_ms",
-				      job->since_ms, "envelopes", envelopes),
+				      job->since_ms, "envelopes", envelopes,
+				      "pull", job->search.pull),
 			       CHOOSE);
 }
 
@@ -253,7 +267,9 @@ static bool is_for_caller(const struct admin_call *call, const json_t *message)
 {
 	struct slice domain = admin_within(call);
 
-	return domain.len == 0 || cause_of(message) != MAILGROUP_BY_ADMIN ||
+	return domain.len == 0 ||
+	       (cause_of(message) != MAILGROUP_BY_ADMIN &&
+		!json_object_get(message, "pull")) ||
 	       slice_eq(domain, field_slice(json_object_get(message,
 							    "deleted_within")));
 }
@@ -276,18 +292,25 @@ static void list_message(const struct admin_call *call, json_t *item)
 	json_array_remove(job->listed, limit);
 }
 
-/* A domain sees no other's users, nor where they or their helpers were. */
-static void hide_outsiders(const struct admin_call *call, json_t *item)
+/* A folder's messages come together, so each pull counts it once. */
+static void add_to_pull(const struct admin_call *call, const json_t *message)
 {
-	const json_t *actor = json_object_get(item, "deleted_actor");
+	const struct job *job = call->state;
+	const char *id = field_string(message, "pull");
+	json_t *pull = json_object_get(job->pulls, id);
 
-	if (admin_is_within(call,
-			    field_slice(json_object_get(item, "deleted_by"))) &&
-	    (!actor || admin_is_within(call, field_slice(actor))))
-		return;
-	json_object_del(item, "deleted_by");
-	json_object_del(item, "deleted_actor");
-	json_object_del(item, "deleted_from");
+	if (!pull) {
+		pull = json_object();
+		json_object_set_new(job->pulls, id, pull);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(pull_keys); i++)
+		if (!json_object_get(pull, pull_keys[i]))
+			json_object_set(pull, pull_keys[i],
+					json_object_get(message, pull_keys[i]));
+	field_set(pull, "messages", field_number(pull, "messages") + 1);
+	if (field_number(pull, "last_box") != job->at + 1)
+		field_set(pull, "folders", field_number(pull, "folders") + 1);
+	field_set(pull, "last_box", job->at + 1);
 }
 
 static void take_message(struct admin_call *call, json_t *message)
@@ -297,6 +320,10 @@ static void take_message(struct admin_call *call, json_t *message)
 	uint32_t uid = uid_in(message, "id");
 	json_t *item;
 
+	if (job->action == UNEXPUNGE_PULLS) {
+		add_to_pull(call, message);
+		return;
+	}
 	if (box->deleted && job->action != UNEXPUNGE_PURGE) {
 		job->stranded++;
 		return;
@@ -314,7 +341,7 @@ static void take_message(struct admin_call *call, json_t *message)
 		return;
 	item = kept_box_json(&job->boxes, box);
 	json_object_update(item, message);
-	hide_outsiders(call, item);
+	admin_query_hide_outsiders(call, item);
 	list_message(call, item);
 }
 
@@ -497,7 +524,7 @@ static void add_warnings(const struct admin_call *call, struct buf *out)
 		buf_add_str(out, "; not all messages are listed; choose fewer "
 				 "with --mailbox or --since");
 	if (job->messages == 0 && settings->keep_expunged_ms == 0 &&
-	    (job->causes & 1u << MAILGROUP_BY_CLIENT))
+	    !job->search.pull && (job->causes & 1u << MAILGROUP_BY_CLIENT))
 		buf_printf(out,
 			   "; this node does not keep %s; see "
 			   "store.keep_expunged in murderd.conf(5)",
@@ -509,7 +536,8 @@ static void add_warnings(const struct admin_call *call, struct buf *out)
 	if (job->action != UNEXPUNGE_RESTORE)
 		return;
 	warn_of_expiry(job, out);
-	if (pulled > 0 && job->causes == ALL_CAUSES && job->ids.count == 0)
+	if (pulled > 0 && job->causes == ALL_CAUSES && job->ids.count == 0 &&
+	    !job->search.pull)
 		buf_printf(out,
 			   "; an administrator had expunged %" PRIu64
 			   " of the messages, perhaps as dangerous; --cause "
@@ -517,9 +545,38 @@ static void add_warnings(const struct admin_call *call, struct buf *out)
 			   pulled);
 }
 
+static int compare_newest_first(const void *a, const void *b)
+{
+	uint64_t first_ms = field_number(*(json_t *const *)a, "expunged_ms");
+	uint64_t second_ms = field_number(*(json_t *const *)b, "expunged_ms");
+
+	return compare_u64(&second_ms, &first_ms);
+}
+
+static json_t *list_pulls(struct admin_call *call)
+{
+	const struct job *job = call->state;
+	json_t **all =
+		arena_zalloc(&call->arena, json_object_size(job->pulls) + 1,
+			     sizeof(json_t *));
+	json_t *items = json_array();
+	size_t count = 0;
+
+	FIELD_EACH_KEY (job->pulls, it)
+		all[count++] = json_object_iter_value(it);
+	qsort(all, count, sizeof(json_t *), compare_newest_first);
+	for (size_t i = 0; i < count; i++) {
+		json_object_del(all[i], "last_box");
+		admin_query_hide_outsiders(call, all[i]);
+		json_array_append(items, all[i]);
+	}
+	return items;
+}
+
 static void report(struct admin_call *call)
 {
-	static const char *const actions[] = { "restore", "list", "purge" };
+	static const char *const actions[] = { "restore", "list", "purge",
+					       "pulls" };
 	const struct job *job = call->state;
 	json_t *mailboxes = json_array();
 	struct buf *warnings = admin_buf(call);
@@ -537,11 +594,15 @@ static void report(struct admin_call *call)
 	add_warnings(call, warnings);
 	admin_shortfall(call, "incomplete", job->incomplete,
 			"not all folders are done");
+	if (job->action == UNEXPUNGE_RESTORE)
+		admin_shortfall(call, "incomplete", job->boxes.excluded,
+				"the folders of administrators are left out");
 	admin_ok(call,
 		 FIELDS("action", actions[job->action], "count", job->messages,
 			"mailboxes", mailboxes, "messages",
 			json_incref(job->listed), "incomplete", job->incomplete,
-			"failures", json_incref(job->failures), "warning",
+			"failures", json_incref(job->failures), "pulls",
+			job->pulls ? list_pulls(call) : NULL, "warning",
 			warnings->len > 0 ? buf_cstr(warnings) + 2 : NULL));
 }
 
@@ -550,29 +611,33 @@ static void add_preview_objects(struct admin_call *call)
 	const struct job *job = call->state;
 
 	for (size_t i = 0; i < json_array_size(job->failures); i++) {
-		const json_t *item = json_array_get(job->failures, i);
+		json_t *item = json_array_get(job->failures, i);
 
-		(void)admin_preview_object(
-			call,
-			slice_str(json_string_value(
-				json_object_get(item, "name"))),
-			json_string_value(json_object_get(item, "error")));
+		json_object_update_missing(
+			admin_preview_object(
+				call, slice_str(field_string(item, "name")),
+				field_string(item, "error")),
+			item);
 	}
 	for (size_t i = 0; i < box_count(job); i++) {
 		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
+		json_t *item;
 
-		if (box->messages > 0)
-			json_object_update_new(
-				admin_preview_object(call, box->name, NULL),
-				FIELDS("messages", box->messages, "bytes",
-				       box->bytes));
+		if (box->messages == 0)
+			continue;
+		item = kept_box_json(&job->boxes, box);
+		field_set(item, "messages", box->messages);
+		field_set(item, "bytes", box->bytes);
+		json_object_update_new(
+			admin_preview_object(call, box->name, NULL), item);
 	}
 }
 
 /* Nothing takes back a restore for all users either. */
 static void end_preview(struct admin_call *call)
 {
-	static const char *const verbs[] = { "bring back", "list", "destroy" };
+	static const char *const verbs[] = { "bring back", "list", "destroy",
+					     "list" };
 	const struct job *job = call->state;
 	bool is_final = job->action == UNEXPUNGE_PURGE ||
 			(job->action == UNEXPUNGE_RESTORE && is_for_all(job));
@@ -683,11 +748,34 @@ static const char *take_filters(const struct admin_call *call, struct job *job)
 	return NULL;
 }
 
-static const char *take_arguments(const struct admin_call *call,
-				  struct job *job)
+static const char *take_pull(struct admin_call *call, struct job *job)
+{
+	const char *id = field_string(call->args, "pull");
+
+	if (admin_given(call, "pull") &&
+	    (strlen(id) != PULL_ID_LEN ||
+	     strspn(id, "0123456789abcdef") != PULL_ID_LEN))
+		return "that is not the id of a pull; see `murderctl message "
+		       "unexpunge --pulls`";
+	if (admin_given(call, "pull"))
+		job->search.pull = id;
+	if (!admin_filled(call, "pulls"))
+		return NULL;
+	if (job->search.pull || job->action != UNEXPUNGE_RESTORE)
+		return "--pulls takes none of --pull, --list and --purge";
+	job->action = UNEXPUNGE_PULLS;
+	job->search.pull = ADMIN_QUERY_ANY_PULL;
+	job->pulls = admin_keep(call, json_object());
+	return NULL;
+}
+
+static const char *take_arguments(struct admin_call *call, struct job *job)
 {
 	bool is_named = admin_name(call).len > 0 || admin_filled(call, "user");
-	bool all = admin_filled(call, "all");
+	bool by_pull = admin_given(call, "pull") || admin_filled(call, "pulls");
+	bool all = admin_filled(call, "all") ||
+		   (by_pull && !admin_given(call, "user") &&
+		    !admin_given(call, "name"));
 	bool lists = admin_filled(call, "list");
 	bool purges = admin_filled(call, "purge");
 	const char *fault = take_filters(call, job);
@@ -704,10 +792,11 @@ static const char *take_arguments(const struct admin_call *call,
 		job->boxes.owner = admin_text_or_none(call, "user");
 		job->causes &= ~(1u << MAILGROUP_BY_ADMIN);
 	}
-	/* A domain gets only the user's own mail, and within its quotas. */
+	/* A domain gets only a user's own mail or its pulls, within its quotas.
+	 */
 	if (admin_within(call).len > 0) {
 		job->boxes.owner = admin_text_or_none(call, "user");
-		if (job->boxes.owner.len == 0)
+		if (job->boxes.owner.len == 0 && !(by_pull && all))
 			return "give the user whose mail it is";
 	}
 	job->boxes.found = all ? &job->search : NULL;
@@ -715,7 +804,7 @@ static const char *take_arguments(const struct admin_call *call,
 		      : purges ? UNEXPUNGE_PURGE
 			       : UNEXPUNGE_RESTORE;
 	job->listed = lists && !admin_is_preview(call) ? json_array() : NULL;
-	return fault;
+	return fault ? fault : take_pull(call, job);
 }
 
 /* admin_folder_resolve has made the directory current. */
@@ -729,6 +818,11 @@ void admin_unexpunge(struct admin_call *call)
 	job->failures = admin_keep(call, json_array());
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
+	else if (job->search.pull && !node_has(call->node, FEATURE_PULLS))
+		admin_fail(call, ERR_CANNOT,
+			   "pulls are recorded once the upgrade of all nodes "
+			   "is finished; select with --cause admin and --since "
+			   "instead");
 	else if (job->action == UNEXPUNGE_PURGE && !admin_is_preview(call))
 		admin_wipe_before(call, purge);
 	else

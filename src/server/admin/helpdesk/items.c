@@ -3,6 +3,8 @@
  */
 #include "server/admin/helpdesk/items.h"
 
+#include <inttypes.h>
+
 #include "base/text/base64.h"
 #include "node/core/admin_string.h"
 #include "server/core/json/json_fields.h"
@@ -13,6 +15,7 @@ json_t *helpdesk_mailbox_item(const struct selected *selected)
 	json_t *item = json_object();
 
 	field_set(item, "name", selected->mailbox.name);
+	field_set(item, "title", selected->title);
 	if (selected->user.len > 0) {
 		field_set(item, "user", selected->user);
 		field_set(item, "folder", selected->folder);
@@ -82,6 +85,9 @@ void helpdesk_add_messages(const struct selected *selected,
 		json_t *item = helpdesk_mailbox_item(selected);
 
 		field_set(item, "uid", row->uid);
+		field_set(item, "key",
+			  json_sprintf("%" PRIu64 ":%" PRIu32,
+				       selected->mailbox.id, row->uid));
 		field_set(item, "bytes", row->size);
 		field_set(item, "received_ms",
 			  (uint64_t)row->internal_date_s * 1000);
@@ -91,4 +97,16 @@ void helpdesk_add_messages(const struct selected *selected,
 		field_append(items, item);
 	}
 	admin_envelopes_finish(&subjects);
+}
+
+bool helpdesk_next_key(struct slice *keys, uint64_t *mailbox_r, uint32_t *uid_r)
+{
+	struct slice key = slice_cut(keys, ',');
+	uint64_t uid;
+
+	if (!slice_to_u64(slice_cut(&key, ':'), UINT64_MAX, mailbox_r) ||
+	    !slice_to_u64(key, UINT32_MAX, &uid) || uid == 0)
+		return false;
+	*uid_r = (uint32_t)uid;
+	return true;
 }

@@ -7,6 +7,7 @@
 
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "cluster/directory/xref.h"
+#include "server/admin/admin_list.h"
 #include "server/admin/mailboxes/admin_folder.h"
 #include "server/mail/expiry/expire_rules.h"
 #include "server/admin/helpdesk/selection.h"
@@ -62,12 +63,13 @@ static void add_box(struct reading *r, const struct directory_mailbox *mailbox,
 	if (mailbox->group == 0 ||
 	    (boxes->found && !name_for_all(r, mailbox, &box)))
 		return;
-	if (boxes->owner.len > 0) {
-		if (!names_is_owner(mailbox->name, boxes->owner) ||
-		    !directory_is_served(mailbox))
-			return;
+	if (boxes->owner.len > 0 &&
+	    (!names_is_owner(mailbox->name, boxes->owner) ||
+	     !directory_is_served(mailbox)))
+		return;
+	if (!deleted &&
+	    (boxes->owner.len > 0 || admin_within(boxes->call).len > 0))
 		box.target = mail_target(r->settings, r->txn, mailbox);
-	}
 	if (!deleted)
 		box.expires_in_ms = expires_in_ms(r, mailbox);
 	box.name = arena_slice(&boxes->arena, mailbox->name);
@@ -169,6 +171,7 @@ void kept_boxes_read(struct kept_boxes *boxes, struct store_txn *directory)
 		add_named(&r, name);
 	else
 		add_tree(&r, admin_text_or_none(call, "user"));
+	boxes->excluded = r.selection.excluded;
 	selection_fini(&r.selection);
 }
 
@@ -181,6 +184,7 @@ json_t *kept_box_json(const struct kept_boxes *boxes,
 		json_object_set_new(item, "user", admin_string(box->user));
 		json_object_set_new(item, "folder", admin_string(box->folder));
 	}
+	admin_folder_set_title(boxes->call->node->settings, box->name, item);
 	(void)admin_folder_describe(boxes->call, box->name, item);
 	return item;
 }

@@ -30,6 +30,8 @@ struct kept_boxes {
 	struct slice owner;
 	const struct kept_search *found; /* with "all"; else NULL */
 
+	uint64_t excluded; /* a result, as in selection.h */
+
 	/* private */
 	struct arena arena;
 	struct buf boxes;

@@ -50,8 +50,10 @@ static struct flow_next read_page(struct flow *flow)
 		return flow_end(flow, search->groups_err);
 	if (id_set_has(&search->probe.unavailable, group))
 		return flow_check(flow, ERR_UNAVAILABLE, NOTE);
-	return admin_mail_read(flow, &search->mail, group,
-			       FIELDS("keeping_after", search->after), NOTE);
+	return admin_mail_read(
+		flow, &search->mail, group,
+		FIELDS("keeping_after", search->after, "pull", search->pull),
+		NOTE);
 }
 
 static void note_unavailable(struct kept_search *search)

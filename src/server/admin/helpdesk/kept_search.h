@@ -10,6 +10,8 @@
 
 /* Zero it. */
 struct kept_search {
+	const char *pull; /* as in admin_query.h; NULL: any kept message */
+
 	/* The result: uint64_t, rising. Some mailboxes may no longer exist. */
 	struct buf ids;
 	json_t *unavailable; /* the numbers of groups that did not answer */

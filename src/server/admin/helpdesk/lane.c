@@ -207,7 +207,14 @@ static struct flow_next matched(struct flow *flow)
 	struct lane *lane = flow->owner;
 	const struct lane_command *command = lane->command;
 	struct lane_work *work = &lane->work;
+	struct slice except = command->except;
+	uint64_t mailbox;
+	uint32_t uid;
 
+	while (work->search.matches.count > 0 &&
+	       helpdesk_next_key(&except, &mailbox, &uid))
+		if (mailbox == work->selected->mailbox.id)
+			uidset_remove(&work->search.matches, uid, uid);
 	if (work->search.matches.count == 0)
 		return flow_end(flow, ERR_NONE);
 	work->rows.next = 1;
@@ -597,6 +604,7 @@ struct lane *lane_new(struct server_loop *loop, struct lane_command *command)
 	if (command->action == LANE_EXPUNGE)
 		lane->access.caller = command->caller;
 	lane->access.caller_domain = command->caller_domain;
+	lane->access.pull = command->pull;
 	mail_handle_init(&lane->handle, &lane->access);
 	flow_init(&lane->flow, loop->node, loop->io, lane);
 	task_post(loop->executor, &lane->enter, enter_loop);

@@ -31,6 +31,8 @@ struct lane_command {
 	bool only_counts; /* lists the UIDs, and does nothing with them */
 	bool keeps_nothing;
 	struct slice query;
+	struct slice except; /* keys of matches that are left alone (items.h) */
+	struct slice pull;   /* the id of an expunge; may be empty */
 	int64_t now_s;
 	int64_t confirmed_s; /* not 0: mail saved after this is left alone */
 	const char *caller;  /* for the log */

@@ -11,7 +11,7 @@
 #include "imap/list_match.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
-#include "server/admin/admin.h"
+#include "server/admin/mailboxes/admin_folder.h"
 #include "server/mail/expiry/expire_rules.h"
 #include "server/mail/mailbox/mail_find.h"
 
@@ -145,6 +145,10 @@ static void consider(struct page *page, const struct directory_mailbox *mailbox)
 	selected->mailbox.location = SLICE_NONE;
 	selected->user = arena_slice(&selected->arena, buf_slice(&page->user));
 	selected->folder =
+		arena_slice(&selected->arena, buf_slice(&page->folder));
+	buf_clear(&page->folder);
+	admin_folder_add_title(page->settings, mailbox->name, &page->folder);
+	selected->title =
 		arena_slice(&selected->arena, buf_slice(&page->folder));
 	selected->target = target;
 	selected->cutoff_s = cutoff_s;

@@ -22,6 +22,7 @@ struct selected {
 	struct directory_mailbox mailbox; /* without ACL and location */
 	struct slice user;   /* its owner; empty for a shared folder */
 	struct slice folder; /* as the owner's clients show it */
+	struct slice title;  /* admin_folder.h */
 	uint64_t target;     /* of a move; 0: there is none */
 	int64_t cutoff_s;    /* of expiry: mail saved before this is old */
 };

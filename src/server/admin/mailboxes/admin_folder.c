@@ -57,6 +57,14 @@ static enum err translate(struct admin_call *call, struct store_txn *txn,
 	return err == ERR_NOTFOUND ? ERR_INVALID : err;
 }
 
+static bool means_removed_user(const struct admin_call *call)
+{
+	return strcmp(call->what, "mailbox.undelete") == 0 &&
+	       admin_filled(call, "user") && !admin_given(call, "folder") &&
+	       !admin_given(call, "name") && !admin_given(call, "to") &&
+	       !admin_given(call, "id");
+}
+
 static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 			      struct buf *why)
 {
@@ -66,14 +74,17 @@ static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 
 	if (!name.len ||
 	    !user_names_resolve(call->node->settings, txn, name, &user)) {
+		if (means_removed_user(call)) {
+			field_set(call->args, "removed_user", name);
+			json_object_del(call->args, "user");
+			return ERR_NONE;
+		}
 		buf_printf(why, "no user \"%.*s\"", SLICE_FMT(name));
 		if (strcmp(call->what, "mailbox.deleted") == 0 ||
 		    strcmp(call->what, "mailbox.undelete") == 0 ||
 		    strcmp(call->what, "mailbox.purge") == 0)
-			buf_add_str(why,
-				    "; for a removed user, leave out --user "
-				    "and use the names that `murderctl "
-				    "mailbox deleted` shows");
+			buf_add_str(why, "; for a removed user, see `murderctl "
+					 "mailbox deleted --removed-users`");
 		return ERR_NOTFOUND;
 	}
 	if (!admin_may_reach(&call->caller, txn, user.name)) {
@@ -235,6 +246,63 @@ bool admin_folder_describe(const struct admin_call *call, struct slice name,
 		field_set(item, "folder", buf_slice(&folder));
 	buf_fini(&folder);
 	return wanted;
+}
+
+static void add_collection_title(struct slice name, struct buf *out)
+{
+	struct slice last = slice_from(name, slice_find(name, '/'));
+
+	buf_add_str(out, names_collection_of(name) == NAMES_CALENDAR
+				 ? "Calendar"
+				 : "Address book");
+	if (last.len > 1)
+		buf_printf(out, " %.*s", SLICE_FMT(slice_from(last, 1)));
+	else
+		buf_add_str(out, " settings");
+}
+
+void admin_folder_add_title(const struct settings *settings, struct slice name,
+			    struct buf *out)
+{
+	struct slice domain = names_domain(name);
+	struct buf viewer = { 0 };
+	bool is_shared = !names_add_owner(name, &viewer);
+	struct namespace_view view;
+
+	if (is_shared)
+		buf_printf(&viewer, "anyone%s%.*s", domain.len > 0 ? "@" : "",
+			   SLICE_FMT(domain));
+	user_names_view(settings, buf_slice(&viewer), &view);
+	view.shared_by_all = false;
+	if (names_is_collection(name))
+		add_collection_title(name, out);
+	else if (!namespace_to_client(&view, name, out))
+		buf_add_slice(out, names_local(name));
+	if (is_shared && domain.len > 0)
+		buf_printf(out, " (%.*s)", SLICE_FMT(domain));
+	buf_fini(&viewer);
+}
+
+void admin_folder_set_title(const struct settings *settings, struct slice name,
+			    json_t *item)
+{
+	struct buf title = { 0 };
+
+	admin_folder_add_title(settings, name, &title);
+	field_set(item, "title", buf_slice(&title));
+	buf_fini(&title);
+}
+
+void admin_folder_add_label(const struct admin_call *call, struct slice name,
+			    struct buf *out)
+{
+	if (call->caller.actor.kind == ACTOR_OPERATOR) {
+		buf_add_slice(out, name);
+		return;
+	}
+	if (names_add_owner(name, out))
+		buf_add_str(out, ": ");
+	admin_folder_add_title(call->node->settings, name, out);
 }
 
 /*

@@ -16,6 +16,8 @@
  * "folder" so that a daemon that ignores "user" cannot mistake it for an
  * internal name.
  *
+ * `mailbox undelete` with only an unknown "user" gets it as "removed_user".
+ *
  * Without "user" the names stay as they are. The call fails if one of them is a
  * user's name and no such shared mailbox is in use. call->what is the command.
  */
@@ -28,6 +30,21 @@ void admin_folder_resolve(struct admin_call *call, admin_step *next);
  */
 bool admin_folder_describe(const struct admin_call *call, struct slice name,
 			   json_t *item);
+
+/*
+ * Appends the mailbox's name for people: as its owner's clients show
+ * it, or those of its domain if it is shared. Any thread.
+ */
+void admin_folder_add_title(const struct settings *settings, struct slice name,
+			    struct buf *out);
+
+/* The same as the key "title". */
+void admin_folder_set_title(const struct settings *settings, struct slice name,
+			    json_t *item);
+
+/* For messages: the internal name for murderctl, else the owner and title. */
+void admin_folder_add_label(const struct admin_call *call, struct slice name,
+			    struct buf *out);
 
 /*
  * Appends the internal name of the folder `path` below the mailbox `top`.

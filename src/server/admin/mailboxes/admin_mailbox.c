@@ -18,6 +18,7 @@
 #include "node/settings/user_names.h"
 #include "server/admin/admin_preview.h"
 #include "server/accounts/login/login_bind.h"
+#include "server/mail/mailbox/mail_log.h"
 #include "server/mail/mailbox/ops/rename_trees.h"
 
 static void done(struct admin_call *call)
@@ -122,10 +123,15 @@ void admin_mailbox_delete(struct admin_call *call)
 	struct directory_delete command = {
 		.keep_ms = call->node->settings->keep_deleted_ms,
 	};
+	struct buf *deleter = admin_buf(call);
 	struct directory_mailbox mailbox;
 
 	if (!take_name(call, "name", false, &command.name))
 		return;
+	if (node_has(call->node, FEATURE_FOLDER_DELETERS))
+		mail_log_caller_deleter(call->caller.name, SLICE_NONE,
+					SLICE_NONE, deleter);
+	command.deleter = buf_slice(deleter);
 	if (!admin_is_preview(call)) {
 		ADMIN_PROPOSE(call, DELETE, delete, &command, "mailbox delete",
 			      done);

@@ -63,7 +63,7 @@ static bool take_zone(struct admin_call *call, struct slice otherwise,
 		return true;
 	return admin_fail(
 		call, ERR_INVALID,
-		"--zone needs one word without commas, of up to %d bytes",
+		"a zone is one word without commas, of up to %d bytes",
 		DIRECTORY_ZONE_MAX);
 }
 

@@ -21,6 +21,7 @@
 #include "server/admin/admin_preview.h"
 #include "server/accounts/login/login_name.h"
 #include "server/accounts/recipient/alias_expand.h"
+#include "server/accounts/recipient/recipient.h"
 #include "server/admin/users/user_report.h"
 
 struct edit {
@@ -361,8 +362,8 @@ static void sources_answered(void *owner, enum err err)
 		admin_fail(
 			call, err,
 			"cannot check whether \"%.*s\" is a user: an account "
-			"source gave no answer (see `murderctl user test`); "
-			"try again, or skip the check with --force",
+			"source gave no answer; try again; see `murderctl user "
+			"test`, or skip the check with --force",
 			SLICE_FMT(name));
 	else
 		admin_fail(call, ERR_EXISTS,
@@ -717,6 +718,13 @@ void admin_acl_group_list(struct admin_call *call)
 {
 	if (prepare_filter(call, ROSTER_GROUP) && admin_read_end(call))
 		admin_list(call, "groups", list_groups);
+}
+
+void admin_domain_exists(struct admin_call *call)
+{
+	admin_ok(call, FIELDS("exists", recipient_domain_exists(
+						call->node->settings, call->txn,
+						admin_name(call))));
 }
 
 void admin_domain_list(struct admin_call *call)

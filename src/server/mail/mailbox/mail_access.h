@@ -106,6 +106,7 @@ struct mail_access {
 	enum mailgroup_cause cause; /* of its expunges */
 	const char *caller; /* of the help desk's expunges: "unix:0"; or NULL */
 	struct slice caller_domain; /* to which that caller is limited */
+	struct slice pull;          /* the id of that caller's command */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
 	/* Found without a majority. The owner clears it after each command. */
 	struct {

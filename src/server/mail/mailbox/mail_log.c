@@ -131,28 +131,45 @@ void mail_log_expunge(struct mail_access *access, uint64_t mailbox,
 		write_lines(&event, uids, 0, err);
 }
 
-void mail_log_deleter(const struct mail_access *access, struct buf *out)
+_Static_assert(MAILGROUP_DELETER_MAX <= DIRECTORY_DELETER_MAX,
+	       "a folder's deleter has the same text");
+
+void mail_log_client_deleter(const struct node *node,
+			     const struct client *client, struct buf *out)
 {
-	const struct client *client = access->client;
-	const struct node *node = access->loop->node;
 	struct mailgroup_deleter deleter = { 0 };
 	char host[IO_ADDR_TEXT_MAX] = "";
 
-	if (access->caller) {
-		deleter.name = slice_str(access->caller);
-		deleter.via = slice_cut(&deleter.name, ':');
-		deleter.domain = access->caller_domain;
-	} else if (client && node->settings->log_mail_changes) {
-		if (client->addr.kind != IO_ADDR_NONE)
-			io_addr_host(&client->addr, host);
-		deleter.via = slice_str(client->protocol);
-		deleter.ip = slice_str(host);
-		deleter.name = buf_slice(&client->user);
-		(void)client_login_actor(client, &deleter.actor);
-	} else {
+	if (!client || !node->settings->log_mail_changes)
 		return;
-	}
+	if (client->addr.kind != IO_ADDR_NONE)
+		io_addr_host(&client->addr, host);
+	deleter.via = slice_str(client->protocol);
+	deleter.ip = slice_str(host);
+	deleter.name = buf_slice(&client->user);
+	(void)client_login_actor(client, &deleter.actor);
 	mailgroup_deleter_format(&deleter, out);
+}
+
+void mail_log_caller_deleter(const char *caller, struct slice domain,
+			     struct slice pull, struct buf *out)
+{
+	struct mailgroup_deleter deleter = { .name = slice_str(caller),
+					     .domain = domain,
+					     .pull = pull };
+
+	deleter.via = slice_cut(&deleter.name, ':');
+	mailgroup_deleter_format(&deleter, out);
+}
+
+void mail_log_deleter(const struct mail_access *access, struct buf *out)
+{
+	if (access->caller)
+		mail_log_caller_deleter(access->caller, access->caller_domain,
+					access->pull, out);
+	else
+		mail_log_client_deleter(access->loop->node, access->client,
+					out);
 }
 
 void mail_log_move(struct mail_access *access, uint64_t mailbox,

@@ -20,6 +20,12 @@ void mail_log_expunge(struct mail_access *access, uint64_t mailbox,
  */
 void mail_log_deleter(const struct mail_access *access, struct buf *out);
 
+/* The same for a client, which may be NULL, and for an admin caller. */
+void mail_log_client_deleter(const struct node *node,
+			     const struct client *client, struct buf *out);
+void mail_log_caller_deleter(const char *caller, struct slice domain,
+			     struct slice pull, struct buf *out);
+
 /* The messages got the UIDs from `first_uid` on; 0: that is not known. */
 void mail_log_move(struct mail_access *access, uint64_t mailbox,
 		   const struct uidset *uids, struct slice to,

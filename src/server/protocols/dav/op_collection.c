@@ -270,15 +270,21 @@ static enum err destroy_look(struct dav_op *op, struct store_txn *txn)
 		.id = op->found.target.mailbox,
 		.keep_ms = op->node->settings->keep_deleted_ms,
 	};
+	struct buf deleter = { 0 };
 
 	if (!err && domain_has_excess(op->node->settings, txn,
 				      names_domain(command.name),
 				      DOMAIN_EXCESS_DELETED))
 		return explain(op, ERR_LIMIT, DOMAIN_DELETED_REFUSAL);
 	op->schedules = dav_schedules(op, txn);
-	return err ? err
-		   : directory_delete_encode(&command,
-					     body_of(op, DIRECTORY_DELETE));
+	if (err)
+		return err;
+	if (node_has(op->node, FEATURE_FOLDER_DELETERS))
+		mail_log_client_deleter(op->node, dav_op_client(op), &deleter);
+	command.deleter = buf_slice(&deleter);
+	err = directory_delete_encode(&command, body_of(op, DIRECTORY_DELETE));
+	buf_fini(&deleter);
+	return err;
 }
 
 CHANGE_OP(destroy);

@@ -9,6 +9,7 @@
 #include "node/settings/user_names.h"
 #include "server/web/account/account_call.h"
 #include "server/admin/backup/fields.h"
+#include "server/admin/deleted/admin_query.h"
 
 #define LISTED_MAX 500           /* messages, and deleted folders */
 #define LISTED_IN_MAILBOX_MAX 50 /* the newest messages of one mailbox */
@@ -186,6 +187,35 @@ static struct flow_next find(struct flow *flow)
 			     READ_USAGE);
 }
 
+/* Notes the sizes of the folder's tree, with the last deletion of each name. */
+static void add_up_tree(json_t *top, const json_t *all)
+{
+	struct slice name = slice_str(field_string(top, "name"));
+	json_t *tree =
+		FIELDS("octets", json_integer(0), "messages", json_integer(0));
+	json_t *seen = json_object();
+
+	for (size_t n = json_array_size(all); n-- > 0;) {
+		const json_t *one = json_array_get(all, n);
+		const char *other = field_string(one, "name");
+
+		if (one != top && (!names_is_below(slice_str(other), name) ||
+				   json_object_get(seen, other)))
+			continue;
+		field_set(seen, other, json_true());
+		admin_query_add_size(tree, "octets",
+				     json_object_get(one, "octets"));
+		admin_query_add_size(tree, "messages",
+				     json_object_get(one, "messages"));
+	}
+	field_set(tree, "subfolders", json_object_size(seen) - 1);
+	field_set(tree, "last_id",
+		  field_number(json_array_get(all, json_array_size(all) - 1),
+			       "id"));
+	field_set(top, "tree", tree);
+	json_decref(seen);
+}
+
 static struct flow_next read_usage(struct flow *flow)
 {
 	struct account_call *call = flow->owner;
@@ -196,6 +226,7 @@ static struct flow_next read_usage(struct flow *flow)
 		    field_number(call->input, "id"))
 			continue;
 		call->chosen = json_incref(folder);
+		add_up_tree(folder, json_object_get(call->answer, "mailboxes"));
 		return account_admin(flow, "user.show", "name", json_object(),
 				     UNDELETE);
 	}
@@ -207,6 +238,14 @@ static bool fits(const json_t *user, const char *used, const char *limit,
 {
 	return json_is_null(json_object_get(user, limit)) ||
 	       field_number(user, used) + more <= field_number(user, limit);
+}
+
+static bool has_room(const json_t *user, const json_t *sizes)
+{
+	return fits(user, "bytes", "limit_bytes",
+		    field_number(sizes, "octets")) &&
+	       fits(user, "messages", "limit_messages",
+		    field_number(sizes, "messages"));
 }
 
 static enum err check_place(struct flow *flow, struct store_txn *txn)
@@ -229,18 +268,15 @@ static struct flow_next undelete(struct flow *flow)
 	struct account_call *call = flow->owner;
 	const json_t *folder = call->chosen;
 	const char *name = field_string(folder, "folder");
+	const json_t *tree = json_object_get(folder, "tree");
 	const json_t *user = call->answer;
 	enum err err = flow_read(flow, 0, check_place);
 	json_t *args;
 
-	if (err == ERR_UNAVAILABLE || !json_object_get(folder, "octets") ||
+	if (err == ERR_UNAVAILABLE || !json_object_get(tree, "octets") ||
 	    !json_is_integer(json_object_get(user, "bytes")))
 		return flow_end(flow, ERR_UNAVAILABLE);
-	if (err == ERR_OVERQUOTA ||
-	    !fits(user, "bytes", "limit_bytes",
-		  field_number(folder, "octets")) ||
-	    !fits(user, "messages", "limit_messages",
-		  field_number(folder, "messages")))
+	if (err == ERR_OVERQUOTA || !has_room(user, folder))
 		return account_refuse(flow, 507, NO_ROOM);
 	args = json_pack("{s:o}", "id", id_text(call));
 	if (err == ERR_EXISTS) {
@@ -251,6 +287,13 @@ static struct flow_next undelete(struct flow *flow)
 		name = field_string(args, "to");
 	}
 	call->result = json_pack("{s:s}", "folder", name);
+	if (field_number(tree, "subfolders") > 0 && has_room(user, tree))
+		json_object_update_new(args,
+				       FIELDS("subfolders", "yes", "last_id",
+					      field_number(tree, "last_id")));
+	else
+		field_mark(call->result, "subfolders_left",
+			   field_number(tree, "subfolders") > 0);
 	return account_admin(flow, "mailbox.undelete", "user", args,
 			     REPORT_FOLDER);
 }
@@ -261,6 +304,9 @@ static struct flow_next report_folder(struct flow *flow)
 
 	if (flow->err == ERR_NOTFOUND || flow->err == ERR_EXPIRED)
 		return account_refuse(flow, 404, GONE);
+	if (field_length(call->answer, "undeleted") > 1)
+		field_set(call->result, "subfolders",
+			  field_length(call->answer, "undeleted") - 1);
 	json_object_set_new(call->result, "incomplete",
 			    json_boolean(account_answer_is_partial(call)));
 	return flow_end(flow, flow->err);

@@ -182,6 +182,9 @@ static json_t *result_schema(const struct api_route *route)
 			     array_of(object_schema(route->item)));
 		add_property(object, end, output_schema(end));
 	}
+	if (end != &truncated_field && (route->flags & API_CAPPED))
+		add_property(object, &truncated_field,
+			     output_schema(&truncated_field));
 	for (size_t i = 0; i < ARRAY_LEN(shortfall_fields); i++)
 		add_property(object, &shortfall_fields[i],
 			     output_schema(&shortfall_fields[i]));

@@ -208,7 +208,7 @@ static json_t *take_array(struct parser *p, const struct api_field *field,
 	return items;
 }
 
-/* Takes `items` over. They are `choices`, so none has a comma. */
+/* Takes `items` over. A comma in one separates as well. */
 static json_t *join(json_t *items)
 {
 	struct buf text = { 0 };

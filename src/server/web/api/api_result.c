@@ -216,7 +216,7 @@ json_t *api_result_finish(struct api_result *result, const json_t *from)
 	json_object_set(body, "items", result->items);
 	if (route->flags & API_CAPPED)
 		json_object_set(body, "truncated", json_boolean(has_more));
-	else
+	if (api_route_is_paged(route))
 		json_object_set(body, "next", next);
 	return body;
 }

@@ -39,7 +39,10 @@ enum api_route_flag {
 	API_REMOVES_USER = 1 << 8,
 	API_RESTORES = 1 << 9, /* it is refused while the domain is full */
 	API_SEARCH = 1 << 10,  /* a list that takes the parameter "search" */
-	/* A list without pages: the first items, and whether there are more. */
+	/*
+	 * The first items, and whether there are more. It has pages only if it
+	 * is also API_UNSORTED.
+	 */
 	API_CAPPED = 1 << 11,
 	/* Its "dry_run" is the command's own, and has the usual result. */
 	API_OWN_DRY_RUN = 1 << 12,
@@ -146,7 +149,8 @@ static inline bool api_route_is_list(const struct api_route *route)
 
 static inline bool api_route_is_paged(const struct api_route *route)
 {
-	return api_route_is_list(route) && !(route->flags & API_CAPPED);
+	return api_route_is_list(route) &&
+	       (!(route->flags & API_CAPPED) || (route->flags & API_UNSORTED));
 }
 
 #endif

@@ -292,6 +292,7 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	struct directory_delete command = {
 		.keep_ms = flow->node->settings->keep_deleted_ms,
 	};
+	struct buf deleter = { 0 };
 	enum err err = imap_find(op->op.access, txn, ask->name, ACTION_KNOW,
 				 ask->ask.arena, &op->found);
 
@@ -317,7 +318,12 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 	command.was_empty = ask->was_empty;
 	op->kind = DIRECTORY_DELETE;
 	propose_by(op, op->found.permit, ACTION_DELETE);
-	return directory_delete_encode(&command, flow_command(flow));
+	if (node_has(flow->node, FEATURE_FOLDER_DELETERS))
+		mail_log_deleter(op->op.access, &deleter);
+	command.deleter = buf_slice(&deleter);
+	err = directory_delete_encode(&command, flow_command(flow));
+	buf_fini(&deleter);
+	return err;
 }
 
 /* ---- RENAME ---- */

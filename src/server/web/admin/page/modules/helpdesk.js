@@ -131,7 +131,7 @@ export function findMail(user) {
 
 // ---- deleted messages ----
 
-const HELP_DESK = { admin: "on this page", api: "with an API token", unix: "with murderctl" };
+const HELP_DESK = { admin: "on this page", api: "with an API token", unix: "in a shell" };
 
 function deleterOf(message) {
   const { cause, deleted_via: via, deleted_by: name, deleted_from: ip } = message;
