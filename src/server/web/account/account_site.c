@@ -30,6 +30,8 @@ static const struct {
 	  account_site_file_js },
 	{ "clicks.js", "text/javascript; charset=utf-8",
 	  page_files_file_clicks },
+	{ "ending.js", "text/javascript; charset=utf-8",
+	  page_files_file_ending },
 	{ "server.js", "text/javascript; charset=utf-8",
 	  page_files_file_server },
 	{ "two-factor.js", "text/javascript; charset=utf-8",

@@ -35,6 +35,7 @@ static const struct file {
 	{ ROOT "/modules/certificate.js", SCRIPT, admin_site_file_certificate },
 	{ ROOT "/modules/clicks.js", SCRIPT, page_files_file_clicks },
 	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
+	{ ROOT "/modules/ending.js", SCRIPT, page_files_file_ending },
 	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },
 	{ ROOT "/modules/own_login.js", SCRIPT, admin_site_file_own_login },
 	{ ROOT "/modules/server.js", SCRIPT, page_files_file_server },

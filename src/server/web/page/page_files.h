@@ -6,6 +6,7 @@
 #define SERVER_WEB_PAGE_FILES_H
 
 extern const unsigned char page_files_file_clicks[];
+extern const unsigned char page_files_file_ending[];
 extern const unsigned char page_files_file_server[];
 
 #endif

@@ -1,6 +1,7 @@
 // The account page. All data is inserted as text, never as markup.
 
-import { dropStrayClicks } from "/account/clicks.js";
+import { copyText, dropStrayClicks } from "/account/clicks.js";
+import { watchEnd } from "/account/ending.js";
 import { request, serverNow, watchServer } from "/account/server.js";
 import { isInUse, twoFactorSettings, withCode } from "/account/two-factor.js";
 
@@ -44,7 +45,6 @@ const POST = { method: "POST", headers: { "Content-Type": "application/json" } }
 const SLOW_ACTIONS = /deleted$|undelete$|^restore-/;
 
 let login = null; // {user, session, ends_ms}
-let loginTimer = 0;
 let account = null; // the first "overview" of the login
 let vacation = null; // {stored, values}: the reply, and what its form was given
 
@@ -366,7 +366,7 @@ function showAbilities(user) {
   for (const [value, text] of Object.entries(PERMISSIONS)) {
     if (!usable(user).includes(value)) continue;
     const box = make("input", { type: "checkbox", name: "protocols", value,
-      defaultChecked: value === "imap" || value === "smtp" });
+      defaultChecked: ["imap", "smtp", "dav"].includes(value) });
     $("#apps fieldset").append(make("label", { className: "choice" }, box, text));
   }
 }
@@ -495,10 +495,7 @@ async function addApp(form) {
 }
 
 async function copySecret(button, noun = "password") {
-  const code = button.previousElementSibling;
-  getSelection().selectAllChildren(code);
-  if (!navigator.clipboard) throw new Error("Copy the selected text.");
-  await navigator.clipboard.writeText(code.textContent);
+  if (!await copyText(button.previousElementSibling)) throw new Error("Copy the selected text.");
   return `The ${noun} was copied.`;
 }
 
@@ -522,9 +519,14 @@ async function restore(id, action, input) {
 }
 
 async function restoreFolder({ id }) {
-  const { folder, incomplete } = await restore("deleted", "restore-folder", { id });
-  return `The folder “${folder}” is back.` + (incomplete ?
-    " Its messages may still be arriving. Check who it is shared with." : "");
+  const { folder, subfolders, subfolders_left, incomplete } =
+    await restore("deleted", "restore-folder", { id });
+  return [
+    `The folder “${folder}” is back${subfolders ? `, with ${count(subfolders, "subfolder")}` : ""}.`,
+    subfolders_left && "There is not enough free storage for all its subfolders.",
+    incomplete && "Its messages may still be arriving. Check its subfolders, and who it is " +
+      "shared with.",
+  ].filter(Boolean).join(" ");
 }
 
 async function restoreMessages({ name, folder }, choice) {
@@ -780,7 +782,7 @@ function withStorage(use) {
 function enter(newLogin) {
   login = newLogin;
   withStorage((storage) => storage.setItem(STORAGE_KEY, JSON.stringify(login)));
-  loginTimer = setTimeout(() => leave(ENDED, true), login.ends_ms - Date.now());
+  watchEnd(login.ends_ms, () => leave(ENDED, true));
   $("#welcome").hidden = true;
   $("#account").hidden = false;
   $("#account").replaceChildren($("#account-template").content.cloneNode(true));
@@ -808,7 +810,7 @@ function enter(newLogin) {
 function leave(text, failed) {
   login = account = vacation = null;
   withStorage((storage) => storage.removeItem(STORAGE_KEY));
-  clearTimeout(loginTimer);
+  watchEnd();
   $("#account").replaceChildren();
   $("#account").hidden = true;
   document.title = "Mail account";

@@ -23,6 +23,13 @@ function judge(event) {
   unsettled = performance.now();
 }
 
+// For a click on "Copy". False: the browser has refused, and the text is only selected.
+export async function copyText(element) {
+  getSelection().selectAllChildren(element);
+  return await navigator.clipboard?.writeText(element.textContent)
+    .then(() => true, () => false) ?? false;
+}
+
 export function dropStrayClicks() {
   addEventListener("click", judge, { capture: true });
   addEventListener("pointermove", (event) => { if (!isAtAim(event)) aim = null; });

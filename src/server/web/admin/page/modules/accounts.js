@@ -1,8 +1,9 @@
 // Aliases, groups and domains: names that have a list of users.
 
 import { api, get, path, session } from "./api.js";
-import { ask, askWithPreview, badge, button, card, danger, done, empty, evenInPart, facts, field,
-  h, heading, hint, lines, link, list, note, primary, problem, prose, text, usage } from "./ui.js";
+import { ask, askWithPreview, badge, button, card, confirmDomain, confirmed, danger, done, empty,
+  evenInPart, facts, field, h, heading, hint, lines, link, list, note, primary, problem, prose,
+  text, usage } from "./ui.js";
 import { askQuota, example, qualified } from "./users.js";
 import { names, number, outside } from "./words.js";
 
@@ -36,12 +37,25 @@ const memberLink = ([view, name]) => (view ? link(view, name) : text(name));
 // A line for `lines`, if there are members that a domain's administrator may only count.
 const outsideLines = ({ outside_count: value }) => (value > 0 ? [outside(value)] : []);
 
+// The request for a new one would also add members to one that exists.
+async function confirmName(kind, name) {
+  const one = await get(path`/${kind.view}/${name}`)
+    .catch((error) => (error.status === 404 ? null : Promise.reject(error)));
+  if (!one) return confirmDomain(name);
+  const all = membersOf(one);
+  return confirmed(`The ${kind.noun} ${one.name} exists`, "Add to it",
+    h("p", {}, "It keeps its present members:"),
+    lines([...all.slice(0, MEMBERS_SHOWN).map(([, member]) => text(member)), ...outsideLines(one)]),
+    all.length > MEMBERS_SHOWN && hint(`And ${number(all.length - MEMBERS_SHOWN)} more.`));
+}
+
 function askMembers(kind, name) {
   ask({ title: name ? `Add to ${name}` : `Add ${kind === ALIASES ? "an" : "a"} ${kind.noun}`,
         verb: "Add",
         async work(values) {
           const body = { name: name ?? qualified(values.name),
                          users: names(values.users).map(qualified) };
+          if (!name && !await confirmName(kind, body.name)) return false;
           await done(`saved ${body.name}`, await api("POST", `/${kind.view}`, { body }));
         } },
     !name && field("name", "Name",

@@ -1,19 +1,22 @@
 // Requests to the REST API, and the login that they use. Its token is kept for
 // the tab, and is no cookie: another site cannot make the browser send it.
 
+import { watchEnd } from "./ending.js";
 import { request } from "./server.js";
+import { plain } from "./words.js";
 
 const STORAGE_KEY = "murder-admin";
+// Their remedies need a shell anyway.
+const CLUSTER_ROUTES =
+  /^\/(status|nodes|join-tokens|placement|rebalance|certificate|queue|backends|migrations)\b/;
 
 let login = null; // {token, ends_ms, domain}
-let timer = 0;
 
 function keep(value) {
   login = value;
-  clearTimeout(timer);
+  watchEnd(login?.ends_ms, () => session.onEnd());
   if (!login) return sessionStorage.removeItem(STORAGE_KEY);
   sessionStorage.setItem(STORAGE_KEY, JSON.stringify(login));
-  timer = setTimeout(() => session.onEnd(), login.ends_ms - Date.now());
 }
 
 export const session = {
@@ -59,13 +62,21 @@ export const session = {
 // path`/users/${name}` encodes the names. Browsers would resolve "." and "..".
 export function path(parts, ...names) {
   if (names.some((name) => name === "." || name === ".."))
-    throw new Error("a URL cannot hold this name; use `murderctl`");
+    throw new Error("a URL cannot hold this name; it needs a shell");
   return String.raw({ raw: parts }, ...names.map(encodeURIComponent));
 }
 
 // Leaves out the fields that are undefined or empty.
 export const filled = (fields) => Object.fromEntries(
   Object.entries(fields).filter(([, value]) => (value ?? "") !== ""));
+
+// Takes the advice for murderctl out of the texts of an answer.
+function reword(answer) {
+  for (const key of ["text", "warning", "shortfall", "note", "error"])
+    if (typeof answer[key] === "string") answer[key] = plain(answer[key]);
+  answer.not_restored &&= answer.not_restored.map(plain);
+  for (const part of [answer.result, answer.failures, answer.objects].flat()) if (part) reword(part);
+}
 
 // Throws an Error with the API's text, its `status`, and any partial `result`.
 // `isSlow` is as in server.js.
@@ -82,6 +93,7 @@ export async function api(method, route, { query = {}, body, isSlow } = {}) {
     }),
   }, isSlow);
   const answer = response?.json;
+  if (answer && !CLUSTER_ROUTES.test(route)) reword(answer);
   if (token && token === login?.token && response?.status === 401) session.onEnd();
   if (token !== login?.token)
     throw Object.assign(new Error("your login has ended; log in again"), { status: 401 });

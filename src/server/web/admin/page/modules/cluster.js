@@ -2,14 +2,15 @@
 
 import { api, get, path } from "./api.js";
 import { serverNow } from "./server.js";
-import { ask, askWithPreview, badge, button, card, checkboxes, checked, danger, done, empty,
-  evenInPart, field, h, heading, hint, lines, link, list, live, note, notify, primary, prose,
+import { ask, askWithPreview, badge, button, card, checkboxes, checked, copyable, danger, done,
+  empty, evenInPart, field, h, heading, hint, lines, link, list, live, note, notify, primary, prose,
   shortfallNote, table, text, twoLines, usage, views } from "./ui.js";
 import { DAY_MS, capital, count, duration, number, size, time } from "./words.js";
 
 const TONES = { well: "good", changing: "info", trouble: "warning", stopped: "bad" };
 const ROLES = ["master", "frontend", "backend", "witness"].map((one) => [one, capital(one)]);
 const BACKUP_AGE_MAX_MS = 2 * DAY_MS;
+const WEIGHT_MAX = 1000000;
 const MIGRATIONS_SHOWN = 200;
 
 const mailGroups = (status) => status.cluster_groups.filter(({ group }) => group > 0);
@@ -129,7 +130,8 @@ export async function health() {
 const nodeFields = ({ roles, zone, weight }) => [
   checkboxes("roles", "Roles", ROLES, roles),
   field("zone", "Zone", { value: zone, about: "Nodes that can fail together, such as a rack." }),
-  field("weight", "Weight", { type: "number", min: 0, value: weight, required: true,
+  field("weight", "Weight", { type: "number", min: 0, max: WEIGHT_MAX, value: weight,
+                              required: true,
                               about: "Its share of the mail, relative to the other nodes." }),
 ];
 
@@ -142,7 +144,7 @@ function nodeSettings(values, form) {
 function showJoinCommand(name, answer) {
   ask({ title: `Let ${name} join` },
     h("p", {}, "Install Murder on the new machine, start it, and run this there:"),
-    h("pre", { tabIndex: 0 }, `murderctl join ${answer.token}`),
+    copyable(`murderctl join ${answer.token}`),
     answer.name_taken && note("a member has this name already; remove that one first"),
     hint(`The command works once, until ${time(1000 * answer.expires)}. Keep it secret: ` +
       "a member can read all mail."));
@@ -165,8 +167,7 @@ async function askNewNode() {
   ask({ title: "Add a node", verb: "Use a join command instead", work: askJoinToken },
     h("p", {}, prose("give the new machine the secret file and the `bootstrap` section of " +
       "the other nodes, set its `cluster_address`, and start it. It joins by itself")),
-    h("pre", { tabIndex: 0 },
-      `bootstrap.members = [${members.map((one) => JSON.stringify(one)).join(", ")}];`),
+    copyable(`bootstrap.members = [${members.map((one) => JSON.stringify(one)).join(", ")}];`),
     hint(prose("`bootstrap.name`, `bootstrap.roles` and `bootstrap.zone` are optional")),
     members.length === 1 &&
       note("first add the new nodes to this list on the listed node too, and restart it"));

@@ -1,8 +1,9 @@
 // The elements that the views are made of. Data enters the document only as
 // text nodes and properties, never as markup.
 
-import { api, get } from "./api.js";
-import { capital, count, number, outside, sentence, size, time } from "./words.js";
+import { api, get, path, session } from "./api.js";
+import { copyText } from "./clicks.js";
+import { capital, count, folderName, number, outside, sentence, size, time } from "./words.js";
 
 const PAGE_SIZE = 50;
 const TYPING_MS = 250; // a pause in typing starts the search
@@ -93,12 +94,13 @@ export function table(columns, items, adorn = (element) => element) {
 
 // ---- actions ----
 
-// All but good news stays until the next action.
-export function notify(words, tone = "good") {
+// All but good news stays until the next action. So does a notice with an `offer`,
+// which is a button.
+export function notify(words, tone = "good", offer = null) {
   clearTimeout(noticeTimer);
   $("#notice").className = tone;
-  $("#notice").replaceChildren(...(words ? prose(words) : []));
-  if (words && tone === "good") noticeTimer = setTimeout(notify, NOTICE_MS, "");
+  $("#notice").replaceChildren(...(words ? prose(words) : []), ...(offer ? [offer] : []));
+  if (words && tone === "good" && !offer) noticeTimer = setTimeout(notify, NOTICE_MS, "");
 }
 
 // The server says whether an answer is complete. No view works that out.
@@ -111,9 +113,10 @@ export const evenInPart = (request) =>
   request.catch((error) => error.result ?? Promise.reject(error));
 
 // Reports a change with what its `answer` lacks or warns of, and shows its effect.
-export function done(words, answer, refresh = views.reload) {
+export function done(words, answer, refresh = views.reload, offer = null) {
   const remarks = [shortfallOf(answer), answer?.warning].filter(Boolean);
-  notify([words, ...remarks.map(capital)].join(". "), remarks.length ? "warning" : "good");
+  notify([words, ...remarks.map(capital)].join(". "), remarks.length ? "warning" : "good",
+    offer);
   return refresh();
 }
 
@@ -139,6 +142,15 @@ export const primary = (label, action) => button(label, action, { className: "pr
 export const danger = (label, action, about) =>
   button(label, action, { className: "danger", about });
 
+// A text for a shell or a file.
+export function copyable(words) {
+  const block = h("pre", { tabIndex: 0 }, words);
+  const outcome = h("span", { className: "hint", role: "status" });
+  return [block, row(button("Copy", async () => {
+    outcome.textContent = await copyText(block) ? "Copied." : "Copy the selected text.";
+  }), outcome)];
+}
+
 // ---- forms ----
 
 export const field = (name, label, { about, tag = "input", ...properties } = {}) =>
@@ -162,6 +174,12 @@ export const checkboxes = (name, label, options, chosen) =>
 
 export const checked = (form, name) => new FormData(form).getAll(name);
 
+// The API names a field as "full_name". The form knows its label.
+const withLabel = (form, words) => words.replace(/^"(\w+)"/, (quoted, name) => {
+  const label = form.elements[name]?.labels?.[0]?.firstChild.textContent;
+  return label ? `“${label.trim()}”` : quoted;
+});
+
 // The form's element with the role "alert" shows what `work` throws.
 export function onSubmit(form, work) {
   form.addEventListener("submit", async (event) => {
@@ -173,7 +191,7 @@ export function onSubmit(form, work) {
     try {
       await work(Object.fromEntries(new FormData(form)), form);
     } catch (error) {
-      if (form.isConnected) alert.replaceChildren(...prose(error.message));
+      if (form.isConnected) alert.replaceChildren(...prose(withLabel(form, error.message)));
       else if (error.status !== 401) notify(error.message, "bad");
     }
     form.ariaBusy = null;
@@ -181,9 +199,10 @@ export function onSubmit(form, work) {
   return form;
 }
 
-// A dialog that closes when `work` has succeeded. Without `verb` it only informs.
-// One that destroys starts on "Cancel", so that a second Enter does no harm.
-export function ask({ title, verb, destroys, work }, ...content) {
+// A dialog that closes when `work` has succeeded, unless that returns false. Without
+// `verb` it only informs. One that destroys starts on "Cancel", so that a second
+// Enter does no harm.
+export function ask({ title, verb, destroys, work, onClose }, ...content) {
   const cancel = h("button", { type: "button", autofocus: Boolean(destroys) },
     verb ? "Cancel" : "Close");
   const form = h("form", { method: "post" },
@@ -194,7 +213,7 @@ export function ask({ title, verb, destroys, work }, ...content) {
   onSubmit(form, async (values) => {
     cancel.disabled = true; // the request cannot be taken back
     try {
-      await work(values, form);
+      if (await work(values, form) === false) return;
     } finally {
       cancel.disabled = false;
     }
@@ -204,23 +223,41 @@ export function ask({ title, verb, destroys, work }, ...content) {
   cancel.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => {
     dialog.remove();
+    onClose?.();
     if (document.activeElement === document.body) $("#view h1")?.focus();
   });
   document.body.append(dialog);
   dialog.showModal();
 }
 
+// A question during the `work` of another dialog. Returns whether it got a yes.
+export const confirmed = (title, verb, ...content) => new Promise((resolve) => {
+  ask({ title, verb, destroys: true, work: () => resolve(true), onClose: () => resolve(false) },
+    content);
+});
+
+// A name in an unknown domain creates that domain, and is often a typing error.
+export async function confirmDomain(name) {
+  const [, domain] = name.match(/@([^@]+)$/) ?? [];
+  if (!session.cluster || !domain || (await get(path`/domains/${domain}/exists`)).exists)
+    return true;
+  return confirmed(`Is ${domain} spelled right?`, "Use this domain",
+    h("p", {}, text(`${domain} has no mailbox or alias here yet, and is not among the domains.`)));
+}
+
 // Shows `remarks` and the dry run of a request, and sends the real one after a yes.
+// With `takesPart`, `after` also gets the answer of a change that was made in part.
 export async function askWithPreview({ title, verb, method = "DELETE", route, body, after,
-                                       isSlow, remarks }) {
+                                       isSlow, remarks, takesPart }) {
   const preview = await api(method, route, { query: { dry_run: true }, body, isSlow });
   const objects = (preview.objects ?? []).map((one) => [
-    text(one.name),
+    text(one.title ? folderName(one) : one.name),
     h("span", { className: "hint" },
       one.messages === undefined ? one.text : count(one.messages, "message")),
   ]);
+  const send = () => api(method, route, { body, isSlow });
   ask({ title, verb, destroys: method === "DELETE",
-        work: async () => after(await api(method, route, { body, isSlow })) },
+        work: async () => after(await (takesPart ? evenInPart(send()) : send())) },
     remarks, shortfallNote(preview),
     preview.actions.map((action) => h("p", {}, text(`This will ${action}.`))),
     lines(objects),
@@ -309,7 +346,7 @@ export async function list({ route, columns, none, title, buttons, search, typed
     const drawn = h("div", {}, shortfallNote(page), remarks(page),
       page.items.length ? table(columns, page.items, sortable(sorts, order, sortBy))
         : !shortfallOf(page) && empty(wanted ? "Nothing matches the search." : none),
-      page.truncated && note(
+      page.truncated && !next && note(
         `only the first ${number(page.items.length)} are shown; narrow the search`),
     );
     if (follows) redraw(content, [...drawn.childNodes]);

@@ -2,8 +2,8 @@
 
 import { api, filled, get, path, session } from "./api.js";
 import { twoFactorFact } from "./own_login.js";
-import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, danger,
-  done, evenInPart, facts, field, h, heading, hint, link, list, note, primary, select, text,
+import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, confirmDomain,
+  danger, done, evenInPart, facts, field, h, heading, hint, link, list, note, primary, select, text,
   usage } from "./ui.js";
 import { count, duration, number, parseLimit, size, time } from "./words.js";
 
@@ -45,8 +45,9 @@ export const qualified = (typed) => {
 
 export const example = (local) => `${local}@${session.domain ?? "example.org"}`;
 
-// `send` gives a user a name. If an alias has it, this asks first.
+// `send` gives a user a name. If an alias has it, or its domain is new, this asks first.
 async function claimName(name, send) {
+  if (!await confirmDomain(name)) return false;
   try {
     await send({ hide_alias: false });
   } catch (error) {

@@ -11,11 +11,18 @@ export const count = (value, noun, plural = `${noun}s`) =>
 
 export const outside = (value) => `${number(value)} outside your domain`;
 
+export const folderName = ({ user, title }) => (user ? `${user}: ${title}` : title);
+
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 // A first word with other signs than letters is a name, and keeps its case.
 export const sentence = (text) => text.trim()
   .replace(/^[a-z]+[ :,]/, capital).replace(/[^.?]$/, "$&.");
+
+// The server writes "what has happened; what to do". This drops what needs a shell.
+export const plain = (text) => text.split("; ")
+  .filter((clause, i) => i === 0 || !/murderctl|murderd|(^|[ `])--[a-z]|`[a-z]+ [a-z]/.test(clause))
+  .join("; ");
 
 export function size(bytes) {
   const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), UNITS.length - 1);
@@ -34,15 +41,22 @@ export const time = (ms) =>
 // Names that were typed with commas, spaces or line breaks between them.
 export const names = (text) => text.split(/[\s,]+/).filter(Boolean);
 
+function checkLimit(value, typed) {
+  if (value < 1) throw new Error("a quota must be more than 0; for no limit, write “none”");
+  if (value > Number.MAX_SAFE_INTEGER)
+    throw new Error(`“${typed}” is too large; for no limit, write “none”`);
+  return value;
+}
+
 // "5 GB", "1.5G" or "none" as the API takes it; undefined for an empty text.
 export function parseLimit(typed, hasUnit) {
   const text = typed.trim().toLowerCase();
   if (!text) return undefined;
   if (text === "none" || text === "default") return text;
-  if (!hasUnit && /^\d+$/.test(text)) return Number(text);
+  if (!hasUnit && /^\d+$/.test(text)) return checkLimit(Number(text), typed);
   const [, amount, unit] = text.match(/^(\d+(?:\.\d+)?) *([kmgt])(?:i?b)?$/) ?? [];
   if (hasUnit && unit)
-    return Math.round(amount * 1024 ** ("kmgt".indexOf(unit) + 1));
+    return checkLimit(Math.round(amount * 1024 ** ("kmgt".indexOf(unit) + 1)), typed);
   throw new Error(hasUnit
     ? `“${typed}” is not a size with a unit, such as 5 GB`
     : `“${typed}” is not a number of messages`);
