@@ -101,7 +101,7 @@ It does not ask if nothing would be lost. Any answer but *y* or *yes* changes no
 gives the exit status 1. Without a terminal it runs at once, unless noted here.
 
 Mail
-	*mailbox purge*, *message unexpunge* with *--purge* or *--all*, *queue remove*,
+	*mailbox purge*, *message unexpunge* with *--purge*, *--all* or *--pull*, *queue remove*,
 	*migrate abort*, *clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
 	*addressbook delete* ask only if *store.keep_deleted* is off. *message move*, *message expunge*,
 	*message expire* and *log skip* also ask without a terminal.
@@ -1030,9 +1030,12 @@ shared mailbox of that name exists.
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for
 	*store.keep_deleted* (*murderd.conf*(5)), seven days by default.
 
-*mailbox deleted* [_prefix_]
+*mailbox deleted* [*--removed-users*] [*--sort* _column_] [*--reverse*] [_prefix_]
 	List the deleted mailboxes whose mail is still kept, each with its id, the
-	time of deletion, the time of expiry, the message count and the size.
+	time of deletion, the time of expiry, the message count and the size. The JSON
+	also has _deleted_by_, _deleted_via_ and _deleted_from_, if they were recorded.
+	*--removed-users* lists only the INBOX of each removed user, without sizes.
+	*--sort* takes *id* or *deleted*.
 
 *mailbox undelete* [*--id* _n_] [*--subfolders*] [*--with-credentials*|*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
@@ -1043,7 +1046,7 @@ shared mailbox of that name exists.
 	even if the mailbox itself was not deleted. It lists those that stay deleted:
 	their name is in use, or they may have belonged to another user of the same name.
 
-	Messages, flags and dates are restored. The
+	Messages, flags and dates are restored, and a user's folder is subscribed for its owner. The
 	UIDVALIDITY is new. If the mailbox returns to its original tree,
 	it also gets back its special use and its ACL, except the entries of users and
 	groups that have been removed since. In another shared tree its ACL is empty;
@@ -1051,7 +1054,8 @@ shared mailbox of that name exists.
 	user's calendars by now becomes a deleted entry, and is listed.
 
 	Undeleting the INBOX of a removed user, such as _user.jane_, also restores the
-	folders that were removed with it, and the account. That is dormant (see
+	folders that were removed with it, and the account. So does *--user* without a
+	_name_, for the user of that name who was removed last. The account is dormant (see
 	*user set --wake*), and lacks its passwords, administrator and proxy rights and
 	MUPDATE grant, unless *--with-credentials* is given. What cannot return is listed; in JSON, as
 	_not_restored_. A user whom an early release has removed may get only the
@@ -1070,11 +1074,11 @@ shared mailbox of that name exists.
 	includes its folders. *--id* selects one mailbox. *--all* selects all, or with
 	*--user* all of that user.
 
-	In these three commands, *--user* means the person who has the name now, and
+	Otherwise, in these three commands, *--user* means the person who has the name now, and
 	never selects the mailboxes of an earlier user of that name. To give those to
 	the present user, leave out *--user* and give a _new-name_.
 
-*message unexpunge* [*--user* _name_ | *--all*] [*--mailbox* _name_] [*--since* _time_] [*--until* _time_] [*--cause* _cause_,...] [*--id* _ids_] [*--list* | *--purge*]
+*message unexpunge* [*--user* _name_ | *--all*] [*--mailbox* _name_] [*--since* _time_] [*--until* _time_] [*--cause* _cause_,...] [*--id* _ids_] [*--pull* _id_] [*--list* | *--pulls* | *--purge*]
 	Bring back messages that are kept by *store.keep_removed* or *store.keep_expunged*. They
 	return to their mailboxes with their dates and flags, without \\Deleted, and
 	with new UIDs. The quota does not stop them. It is safe to repeat.
@@ -1091,6 +1095,10 @@ shared mailbox of that name exists.
 	*--all* selects all users and shared folders.
 	*--mailbox* is then as for *message search*. A folder or group that cannot be done is
 	named, the others are still done, and the exit status is 1.
+
+	*--pull* selects what one run of *message expunge* has removed, by default in all
+	folders. *--pulls* lists the runs whose messages are still kept, newest first.
+	Both need feature level 27, and know no run from before it.
 
 	*--list* describes up to 10,000 messages and changes nothing. *--purge*
 	destroys the messages instead.
@@ -1161,10 +1169,12 @@ _$_ and THREADID are refused. UNSEEN is that of the folder's owner.
 	given by name or special use. Without *--user* and *--all*, _folder_ is an
 	internal name.
 
-*message expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
+*message expunge* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--except* _key_,...] [*--no-keep*] [*--dry-run*] [*--yes*] _search_...
 	Count the messages, ask, and remove them. Except with *--no-keep*, they are kept
 	for the longer of *store.keep_removed* and *store.keep_expunged*. With it, the
 	nodes wipe them from their files; see *sweep*.
+	For kept messages, standard error gets the id for *message unexpunge --pull*; the JSON has it as _pull_.
+	*--except* leaves out matches, by the _key_ in the JSON of *message search*.
 	Like *message move*, it refuses a search with sequence numbers or "\*".
 
 *message expire* [*--user* _name_ | *--all*] [*--mailbox* _folder_] [*--no-keep*] [*--dry-run*] [*--yes*]

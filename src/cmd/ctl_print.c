@@ -15,6 +15,8 @@ static void add_deleted_name(const json_t *mailbox, struct buf *out)
 
 	(void)ctl_expand(mailbox, "{if has:folder}{folder}{else}{name}{end}",
 			 out);
+	if (field_flag(mailbox, "is_user"))
+		(void)ctl_expand(mailbox, " (the user {user})", out);
 	if (count > 1)
 		buf_printf(out, " and %" PRIu64 " more", count - 1);
 	if (json_object_get(mailbox, "former_user"))

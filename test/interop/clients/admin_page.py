@@ -115,6 +115,8 @@ def browse_accounts(page, node):
     fill(page, "Add alias", f"info@example.org{TAB}{JANE} ada@example.org"
          + 2 * TAB, "Saved info@example.org")
     page.await_text("td", "ada@example.org")
+    [lookup] = page.errors()  # the page has asked whether the alias exists
+    assert "/aliases/info" in lookup and "404" in lookup, lookup
     look(page, "aliases")
     node.ctl("acl-group", "add", "staff@example.org", JANE)
     go(page, "Groups")
@@ -163,7 +165,7 @@ def change_user(page, node):
     page.await_text("#view h1", name)
     confirm(page, "Remove", "remove user " + name, "Remove user", "Removed")
     go(page, "Deleted mail")
-    confirm(page, "Restore: example.org!user.benjamin", "removed user",
+    confirm(page, "Restore: " + name, "brings back the account",
             "Restore", "without a password")
 
 

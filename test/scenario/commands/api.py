@@ -78,6 +78,7 @@ SAMPLES = [
     ("renameDomain", {"to": "d.test"}, {"domain": "c.test"}),
     ("addDomainAdministrator",),
     ("listDomains",),
+    ("checkDomain",),
     ("deleteDomainAdministrator",),
     ("deleteDomain", None, {"domain": "c.test"}),
     ("deleteUser",),

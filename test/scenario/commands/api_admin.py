@@ -29,7 +29,9 @@ KIM, LEE, ANN = "kim@a.test", "lee@a.test", "ann@a.test"  # Ann administers
 BOB, BEA = "bob@b.test", "bea@b.test"  # and so does Bea
 # All that a domain may request without naming one of its own objects.
 OWN_PATHS = ("/login", "/users", "/sessions", "/quotas", "/aliases", "/groups",
-             "/domains", "/messages", "/messages/expunge")
+             "/domains", "/messages", "/messages/expunge", "/pulls",
+             "/pulls/0123456789abcdef/undo", "/removed-users",
+             "/deleted-folders")
 SEARCH = {"query": "SUBJECT private"}
 
 # For the variables of paths, and the fields that a route cannot do without.
@@ -39,7 +41,7 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "script": "main", "place": "before", "text": "keep;", "id": 1,
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
           "roles": ["frontend"], "secret": "A", "code": "1",
-          "mailbox": "a.test!news", **SEARCH}
+          "mailbox": "a.test!news", "pull": "0123456789abcdef", **SEARCH}
 
 
 def operations():
@@ -149,7 +151,9 @@ def no_route_shows_or_changes_another_domain():
             if name in ("logIn", "logOut"):
                 continue
             status, result = B.send(*request)
-            if ("a.test" in str(request)
+            if name == "restoreFolder":  # help_desk_undo.py has real ids
+                assert status == 404, result
+            elif ("a.test" in str(request)
                     or request[1].split("?")[0] not in OWN_PATHS):
                 assert status == 403, (name, result)
             else:
@@ -387,7 +391,7 @@ def a_message_is_found_pulled_and_brought_back():
          {"query": query, "confirmed_ms": preview["time_ms"]})
     assert [count(user) for user in (LEE, ANN, BOB)] == [1, 2, 2]
     await_event(NODE,
-                f"caller=admin:{ANN} command=message.expunge .*within=a.test\n")
+                f"admin:{ANN} command=message.expunge .*within=a.test pull=")
 
     path = f"/users/{LEE}/deleted-messages"
     assert A.ok("GET", path + "?search=nothing")["items"] == []

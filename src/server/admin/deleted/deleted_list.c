@@ -126,8 +126,10 @@ static void add_item(const struct admin_call *call,
 	struct listing *listing = call->state;
 
 	json_array_append(listing->items, item);
-	if (admin_filled(call, "removed_users"))
+	if (admin_filled(call, "removed_users")) {
+		field_set(item, "is_user", json_true());
 		return;
+	}
 	field_set(item, "messages", json_integer(0));
 	field_set(item, "octets", json_integer(0));
 	while (directory_intent_next_id(&intent, &part.mailbox))

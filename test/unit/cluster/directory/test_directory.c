@@ -317,6 +317,24 @@ Test(directory, delete_leaves_the_inferior_names_and_an_intent)
 	dir_close(&d);
 }
 
+Test(directory, a_deleter_only_extends_the_encoding_of_a_delete)
+{
+	struct directory_delete command = { .name = SLICE_LIT("news"),
+					    .keep_ms = 1000 };
+	struct buf old = { 0 };
+	struct dir d;
+
+	dir_open(&d);
+	cr_assert_eq(directory_delete_encode(&command, &old), ERR_NONE);
+	command.deleter = SLICE_LIT("imap");
+	cr_assert_eq(directory_delete_encode(&command, &d.m.body), ERR_NONE);
+	cr_assert(slice_has_prefix(buf_slice(&d.m.body), buf_slice(&old)));
+	cr_assert(slice_eq(slice_from(buf_slice(&d.m.body), old.len),
+			   SLICE_LIT("\0\4imap")));
+	buf_fini(&old);
+	dir_close(&d);
+}
+
 Test(directory, another_mailbox_under_the_name_is_told)
 {
 	struct dir d;

@@ -125,6 +125,23 @@ Test(kept, a_long_deleter_is_cut_and_not_dropped)
 	buf_fini(&text);
 }
 
+Test(kept, only_a_pull_lengthens_the_deleter)
+{
+	struct mailgroup_deleter deleter = { .via = SLICE_LIT("unix"),
+					     .name = SLICE_LIT("0") };
+	struct buf text = { 0 };
+
+	mailgroup_deleter_format(&deleter, &text);
+	cr_assert_str_eq(buf_cstr(&text), "unix\n\n0\n");
+	buf_clear(&text);
+	deleter.pull = SLICE_LIT("7f");
+	mailgroup_deleter_format(&deleter, &text);
+	deleter = mailgroup_deleter_parse(buf_slice(&text));
+	cr_assert(slice_eq(deleter.pull, SLICE_LIT("7f")));
+	cr_assert_eq(deleter.domain.len, 0);
+	buf_fini(&text);
+}
+
 Test(kept, the_deleter_stays_with_a_kept_message)
 {
 	struct mailgroup_expunge_keep command = {
