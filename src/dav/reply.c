@@ -311,7 +311,7 @@ static void refuse_error(struct dav_request *request)
 			       "D:resource-must-be-null", why);
 	else if (err == ERR_OVERQUOTA)
 		dav_refuse_for(request, 507, "D:quota-not-exceeded", why);
-	else if (err == ERR_FULL)
+	else if (err == ERR_FULL || err == ERR_HELD)
 		dav_refuse_for(request, 507, "D:sufficient-disk-space", why);
 	else if (err == ERR_TOO_BIG)
 		dav_refuse_for(request, 403,

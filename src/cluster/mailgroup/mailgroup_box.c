@@ -16,6 +16,7 @@
 #include "cluster/mailgroup/mailgroup_trash.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 #include "cluster/mailgroup/resource/resource_index.h"
+#include "cluster/mailgroup/resource/resource_kept.h"
 #include "raft/apply/meta.h"
 
 /* RFC 7162 section 7: 63 bit. */
@@ -59,6 +60,7 @@ enum err mailgroup_box_open(struct mailgroup_box *box,
 static void remove_displaced(struct mailgroup_box *box)
 {
 	(void)mailgroup_box_modseq(box);
+	resource_hold_displaced(box);
 	mailgroup_box_remove(box, &box->displaced);
 	mailgroup_box_forget_vanished(box);
 	uidset_fini(&box->displaced);

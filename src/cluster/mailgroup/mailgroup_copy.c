@@ -14,6 +14,7 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_events.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
@@ -289,7 +290,30 @@ static void copied_uids(const struct copying *c, struct uidset *uids_r)
 		uidset_add(uids_r, c->messages[i].uid, c->messages[i].uid);
 }
 
+static uint64_t weight_of(const struct copying *c)
+{
+	return mailgroup_hold_weight(c->octets, c->count);
+}
+
 /* ---- COPY and MOVE ---- */
+
+/* For its owner, a move to another root is a deletion. It may write. */
+static enum err move_held(struct mailgroup_apply *a, const struct copying *c)
+{
+	uint64_t root = mailgroup_held_root(a->txn, c->source.id);
+	struct uidset uids = { 0 };
+	enum err err = ERR_NONE;
+
+	if (root != 0 && root != c->target.row.root) {
+		copied_uids(c, &uids);
+		err = mailgroup_keep(a, c->source.id, &uids,
+				     (struct mailgroup_removal){ 0 });
+	} else if (mailgroup_is_kept_id(c->source.id)) {
+		mailgroup_hold_refund(a, root, weight_of(c));
+	}
+	uidset_fini(&uids);
+	return err;
+}
 
 static enum err copy_look(struct mailgroup_apply *a,
 			  const struct mailgroup_copy *command,
@@ -363,6 +387,8 @@ enum err mailgroup_apply_copy(struct mailgroup_apply *a,
 
 	if (err == ERR_OVERQUOTA && MUTANT("refused_is_stored"))
 		copy_write(a, command->move, c, &result);
+	if (!err && command->move)
+		err = move_held(a, c);
 	if (err)
 		return err;
 	if (c->count > 0)
@@ -389,9 +415,9 @@ static enum err keep_look(struct mailgroup_apply *a, struct copying *c)
 	return err;
 }
 
-enum err mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
-			       const struct uidset *uids,
-			       struct mailgroup_removal removal)
+static enum err keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
+			    const struct uidset *uids,
+			    struct mailgroup_removal removal)
 {
 	const struct mailgroup_target kept = {
 		.mailbox = mailgroup_kept_id(mailbox),
@@ -405,11 +431,38 @@ enum err mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
 		return err;
 	c->removal = removal;
 	choose(a, c, uids);
-	err = keep_look(a, c);
-	if (!err && c->count > 0)
+	err = mailgroup_hold_admit(a, c->source.row.root, weight_of(c));
+	if (!err)
+		err = keep_look(a, c);
+	if (!err && c->count > 0) {
 		copy_write(a, false, c, &result);
+		mailgroup_hold_charge(a, c->source.row.root, weight_of(c));
+	}
 	uidset_fini(&result.copied);
 	return err;
+}
+
+enum err mailgroup_keep(struct mailgroup_apply *a, uint64_t mailbox,
+			const struct uidset *uids,
+			struct mailgroup_removal removal)
+{
+	bool is_held = mailgroup_held_root(a->txn, mailbox) != 0;
+	enum err err;
+
+	if (uids->count == 0 || (removal.keep_ms == 0 && !is_held))
+		return ERR_NONE;
+	if (is_held && mailgroup_is_kept_id(mailbox))
+		return ERR_HELD;
+	if (removal.cause != MAILGROUP_BY_CLIENT)
+		return keep_copies(a, mailbox, uids, removal);
+	err = keep_copies(
+		a, mailbox, uids,
+		(struct mailgroup_removal){ .deleter = removal.deleter });
+	if (err && is_held)
+		return err;
+	if (removal.keep_ms > 0)
+		mailgroup_kept_period_put(a, removal.keep_ms);
+	return ERR_NONE;
 }
 
 /* ---- RESTORE ---- */
@@ -473,32 +526,39 @@ static enum err restore_look(struct mailgroup_apply *a,
 	return err == ERR_NONE ? map_keywords(a, c) : err;
 }
 
-/* After the messages, the kept ones follow. True: some are left. */
-static bool restore_kept(struct mailgroup_apply *a,
-			 const struct mailgroup_restore *command)
+/*
+ * After the messages, the kept ones follow. The source is purged next, so a
+ * failure is a refusal. Below the feature level they are left behind.
+ */
+static enum err restore_kept_look(struct mailgroup_apply *a,
+				  const struct mailgroup_restore *command,
+				  struct copying *c)
 {
 	const struct mailgroup_target kept = {
 		.mailbox = mailgroup_kept_id(command->target),
 		.root = MAILGROUP_KEPT_ROOT,
 	};
-	struct copying *c = ARENA_NEW(a->arena, struct copying);
-	struct mailgroup_copy_result moved = { 0 };
+	enum err err;
 
 	if (!mailgroup_kept_exists(a->txn, command->source) ||
 	    mailgroup_is_purging(a->txn, command->source) ||
 	    mailgroup_is_purging(a->txn, command->target) ||
-	    open_both(a, c, mailgroup_kept_id(command->source), &kept) ||
-	    c->source.id == c->target.id ||
-	    mailgroup_box_may_change(&c->source))
-		return false;
+	    mailgroup_kept_id(command->source) == kept.mailbox)
+		return ERR_NONE;
 	c->move = true;
 	c->same_time = true;
-	choose_first(a, c);
-	if (c->count == 0 || keep_look(a, c) != ERR_NONE)
-		return false;
-	copy_write(a, true, c, &moved);
-	uidset_fini(&moved.copied);
-	return c->source.row.exists > 0;
+	err = open_both(a, c, mailgroup_kept_id(command->source), &kept);
+	if (!err)
+		err = mailgroup_box_may_change(&c->source);
+	if (!err)
+		choose_first(a, c);
+	if (!err && c->count > 0)
+		err = keep_look(a, c);
+	if (err)
+		c->count = 0;
+	return level_has(meta_feature_level(a->txn), FEATURE_LEGAL_HOLD)
+		       ? err
+		       : ERR_NONE;
 }
 
 /* New mail must not get the UID of a message that was expunged, either. */
@@ -531,8 +591,11 @@ enum err mailgroup_apply_restore(struct mailgroup_apply *a,
 	struct mailgroup_copy_result moved = { 0 };
 	struct mailgroup_more_result result = { 0 };
 	struct copying *c = ARENA_NEW(a->arena, struct copying);
+	struct copying *kept = ARENA_NEW(a->arena, struct copying);
 	enum err err = restore_look(a, command, c);
 
+	if (!err && c->count == 0)
+		err = restore_kept_look(a, command, kept);
 	if (err)
 		return err;
 	if (c->move && a->command->kind == MAILGROUP_RESTORE_UIDS)
@@ -542,10 +605,12 @@ enum err mailgroup_apply_restore(struct mailgroup_apply *a,
 						      command->target);
 	if (c->count > 0) {
 		copy_write(a, true, c, &moved);
+		mailgroup_hold_refund(a, c->source.row.root, weight_of(c));
 		result.more |= c->source.row.exists > 0 ||
 			       mailgroup_kept_exists(a->txn, command->source);
-	} else {
-		result.more |= restore_kept(a, command);
+	} else if (kept->count > 0) {
+		copy_write(a, true, kept, &moved);
+		result.more |= kept->source.row.exists > 0;
 	}
 	mailgroup_more_result_encode(&result, &a->result->payload);
 	uidset_fini(&moved.copied);

@@ -5,6 +5,7 @@
 #include "cluster/mailgroup/mailgroup_deleted.h"
 
 #include "base/compare.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_trash.h"
 #include "raft/apply/row.h"
 
@@ -101,7 +102,7 @@ bool deleted_mail_add(struct mailgroup_apply *a,
 
 	if (mailgroup_sealed_get(a->txn, command->mailbox, &sealed) ||
 	    !mailgroup_mailbox_get(a->txn, command->mailbox, &box) ||
-	    box.root == 0)
+	    box.root == 0 || mailgroup_hold_get(a->txn, box.root).on)
 		return false;
 	mailgroup_usage_get(a->txn, box.root, &usage);
 	base = trash_base(a->txn, box.root, limits);
@@ -157,12 +158,15 @@ enum err deleted_mail_check(const struct mailgroup_apply *a, uint64_t root,
 
 	if (!exceeds(&total, limits,
 		     delivers ? DELETED_QUOTAS_DELIVERY_MAX
-			      : DELETED_QUOTAS_MAX))
+			      : DELETED_QUOTAS_MAX) ||
+	    mailgroup_hold_get(a->txn, root).on)
 		return ERR_NONE;
 	return delivers ? ERR_FULL : ERR_OVERQUOTA;
 }
 
 struct mailgroup_usage deleted_mail_stored(struct store_txn *txn, uint64_t root)
 {
+	if (mailgroup_hold_get(txn, root).on)
+		return (struct mailgroup_usage){ 0 };
 	return get(txn, key_of(ROW_ROOT, root)).stored;
 }

@@ -1,6 +1,7 @@
 /*
  * The mail of a root's deleted mailboxes, from SEAL to PURGE. Above a multiple
- * of the quota, new mail is refused. See docs/design/bounds.md.
+ * of the quota, new mail is refused. See docs/design/bounds.md. A root that is
+ * held counts as having none: it cannot be purged, and has its own bound.
  */
 #ifndef CLUSTER_MAILGROUP_DELETED_H
 #define CLUSTER_MAILGROUP_DELETED_H

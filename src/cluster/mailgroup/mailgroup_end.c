@@ -10,6 +10,7 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_deleted.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move_row.h"
 #include "cluster/mailgroup/move/mailgroup_way_back.h"
@@ -34,6 +35,8 @@ static void seal(struct mailgroup_apply *a, uint64_t mailbox)
 		lost.octets = row.size;
 		lost.messages = row.exists;
 		mailgroup_usage_add(a, row.root, &none, &lost);
+		mailgroup_hold_charge(
+			a, row.root, mailgroup_hold_weight(row.size, row.exists));
 	}
 	mailgroup_touched(a, mailbox);
 }

@@ -93,11 +93,13 @@ const char *mailgroup_cause_name(enum mailgroup_cause cause);
 void mailgroup_kept_period_put(struct mailgroup_apply *a, uint64_t keep_ms);
 
 /*
- * For apply, before they are expunged: copies messages (mailgroup_copy.c).
- * After an error nothing was written.
+ * For apply, before they are expunged: copies messages, if `removal` has a
+ * period or their root is held (mailgroup_copy.c). A client's messages go
+ * without a copy if there is no room, unless they are held. After an error
+ * nothing was written.
  */
-enum err mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
-			       const struct uidset *uids,
-			       struct mailgroup_removal removal);
+must_use enum err mailgroup_keep(struct mailgroup_apply *a, uint64_t mailbox,
+				 const struct uidset *uids,
+				 struct mailgroup_removal removal);
 
 #endif

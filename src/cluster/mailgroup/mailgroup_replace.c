@@ -97,22 +97,22 @@ static enum err replace_look(struct mailgroup_apply *a, struct replacing *r)
 	return err;
 }
 
-static void replace_write(struct mailgroup_apply *a, struct replacing *r)
+static enum err replace_write(struct mailgroup_apply *a, struct replacing *r)
 {
-	struct uidset uids = { 0 };
+	struct uid_range range = { r->command.uid, r->command.uid };
+	const struct uidset uids = { .ranges = &range, .count = 1 };
+	enum err err = mailgroup_keep(
+		a, r->source->id, &uids,
+		(struct mailgroup_removal){ .keep_ms = r->command.keep_ms });
 
-	uidset_add(&uids, r->command.uid, r->command.uid);
-	if (r->command.keep_ms > 0) {
-		(void)mailgroup_keep_copies(a, r->source->id, &uids,
-					    (struct mailgroup_removal){ 0 });
-		mailgroup_kept_period_put(a, r->command.keep_ms);
-	}
+	if (err)
+		return err;
 	mailgroup_box_expunge(r->source, &uids);
 	if (r->source != &r->target)
 		mailgroup_box_close(r->source);
 	mailgroup_append_write(a, &r->command.append, &r->target, &r->keywords);
 	mailgroup_event_expunged(r->source, &uids);
-	uidset_fini(&uids);
+	return ERR_NONE;
 }
 
 enum err mailgroup_apply_replace(struct mailgroup_apply *a,
@@ -121,7 +121,5 @@ enum err mailgroup_apply_replace(struct mailgroup_apply *a,
 	struct replacing r = { .command = *command };
 	enum err err = replace_look(a, &r);
 
-	if (!err)
-		replace_write(a, &r);
-	return err;
+	return err ? err : replace_write(a, &r);
 }

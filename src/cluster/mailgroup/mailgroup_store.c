@@ -291,22 +291,6 @@ static void expunge_choose(const struct mailgroup_box *box,
 					   (uint32_t)uid);
 }
 
-/* A client's expunge does not fail because its messages cannot be kept. */
-static enum err keep(struct mailgroup_apply *a, uint64_t mailbox,
-		     const struct uidset *uids,
-		     struct mailgroup_removal removal)
-{
-	if (uids->count == 0 || removal.keep_ms == 0)
-		return ERR_NONE;
-	if (removal.cause != MAILGROUP_BY_CLIENT)
-		return mailgroup_keep_copies(a, mailbox, uids, removal);
-	(void)mailgroup_keep_copies(
-		a, mailbox, uids,
-		(struct mailgroup_removal){ .deleter = removal.deleter });
-	mailgroup_kept_period_put(a, removal.keep_ms);
-	return ERR_NONE;
-}
-
 static enum err expunge(struct mailgroup_apply *a,
 			struct mailgroup_expunge command,
 			struct mailgroup_removal removal)
@@ -324,7 +308,7 @@ static enum err expunge(struct mailgroup_apply *a,
 		command.uids = fewer;
 	expunge_choose(&box, &command, &result.expunged);
 	uidset_fini(&fewer);
-	err = keep(a, box.id, &result.expunged, removal);
+	err = mailgroup_keep(a, box.id, &result.expunged, removal);
 	if (!err && result.expunged.count > 0) {
 		mailgroup_box_expunge(&box, &result.expunged);
 		mailgroup_box_close(&box);

@@ -388,6 +388,8 @@ static json_t *error_of(const struct jmap_edit *edit)
 	if (err == ERR_TOO_BIG)
 		return jmap_set_error("tooLarge",
 				      "the call changes too many copies");
+	if (err == ERR_HELD)
+		return jmap_set_error("forbidden", err_text(err));
 	if (err == ERR_NOTFOUND || err == ERR_DENIED || err == ERR_OVERQUOTA)
 		return jmap_set_error(err == ERR_NOTFOUND ? "notFound"
 				      : err == ERR_DENIED ? "forbidden"

@@ -126,7 +126,7 @@ static const char *type_of(enum err err)
 {
 	if (err == ERR_NOTFOUND || err == ERR_GONE)
 		return "notFound";
-	if (err == ERR_DENIED || err == ERR_CANNOT)
+	if (err == ERR_DENIED || err == ERR_CANNOT || err == ERR_HELD)
 		return "forbidden";
 	if (err == ERR_OVERQUOTA || err == ERR_LIMIT)
 		return "overQuota";

@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/timer_repeat.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
@@ -147,7 +148,8 @@ static void find_in_group(struct expiry *expiry, struct store_txn *txn)
 				expiry->paced_ms += EXPIRY_MAILBOX_MS;
 		}
 		expiry->ended = !mailgroup_is_kept_id(expiry->mailbox);
-		if (expiry->ended || mailgroup_is_blocked(txn, expiry->mailbox))
+		if (expiry->ended || mailgroup_is_blocked(txn, expiry->mailbox) ||
+		    mailgroup_held_root(txn, expiry->mailbox) != 0)
 			expiry->uid = 0;
 		else
 			i += find_in_mailbox(expiry, txn);

@@ -9,6 +9,7 @@
 #include "base/compare.h"
 #include "base/log.h"
 #include "cluster/directory/undo/undo.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "io/disk.h"
 #include "node/core/body_volume.h"
@@ -92,7 +93,8 @@ uint64_t kept_mail_list(struct store_txn *txn, uint64_t after, size_t most,
 		    mailgroup_is_purging(txn, id) ||
 		    !mailgroup_mailbox_get(txn, id, &kept) ||
 		    !mailgroup_mailbox_get(txn, id & ~MAILGROUP_KEPT_BIT,
-					   &origin))
+					   &origin) ||
+		    mailgroup_hold_get(txn, origin.root).on)
 			continue;
 		box.root = origin.root;
 		box.amount = (struct mailgroup_usage){ kept.size, kept.exists };

@@ -15,6 +15,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "raft/apply/slots.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 
@@ -196,6 +197,10 @@ enum err mailgroup_apply_claim(struct mailgroup_apply *a,
 
 	c->command = *command;
 	err = claim_look(a, c);
+	/* A hold takes its copy now, because the END cannot be refused. */
+	if (!err)
+		err = mailgroup_keep(a, c->box.id, &c->result.uids,
+				     (struct mailgroup_removal){ 0 });
 	if (!err && c->result.uids.count > 0)
 		claim_write(a, c);
 	if (!err)

@@ -4,6 +4,7 @@
  */
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
@@ -107,6 +108,16 @@ static enum err look_at_quota(struct writing *w,
 				   0);
 }
 
+/* The kept mailbox cannot take a message while it is open as the source. */
+static enum err look_at_replaced(struct writing *w)
+{
+	if (w->replaced != 0 &&
+	    w->source.id == mailgroup_kept_id(w->target.id) &&
+	    mailgroup_held_root(w->apply->txn, w->target.id) != 0)
+		return ERR_HELD;
+	return resource_hold_admit(w->apply, w->target.id, w->replaced);
+}
+
 static enum err look_at_target(struct writing *w,
 			       const struct resource_target *target)
 {
@@ -136,6 +147,8 @@ static enum err look_at_target(struct writing *w,
 	err = look_at_uid(w, exists ? &old : NULL);
 	if (!err)
 		err = mailgroup_box_has_room(&w->target, 1);
+	if (!err && !moves_within(w))
+		err = look_at_replaced(w);
 	return err ? err : look_at_quota(w, &target->mailbox);
 }
 
@@ -189,10 +202,12 @@ static void write_target(struct writing *w, uint64_t copied_from)
 		 !resource_record_encode(&w->resource.record, &record));
 	fixed.structure = buf_slice(&record);
 	/* The UID rule leaves no move within a collection that replaces. */
-	if (moves_within(w))
+	if (moves_within(w)) {
 		expunge(&w->target, w->resource.message, w->source_name);
-	else if (w->replaced != 0)
+	} else if (w->replaced != 0) {
+		resource_hold(w->apply, w->target.id, w->replaced);
 		expunge(&w->target, w->replaced, SLICE_NONE);
+	}
 	(void)mailgroup_box_add(&w->target, &(struct mailgroup_state){ 0 },
 				&fixed);
 	if (stays_with_owner(w))
@@ -236,9 +251,13 @@ mailgroup_apply_resource_delete(struct mailgroup_apply *a,
 	struct writing *w = writing_new(a);
 	enum err err = look_at_source(w, command);
 
+	if (!err)
+		err = resource_hold_admit(a, w->source.id, w->resource.message);
 	if (!err) {
 		if (command->keeps)
 			resource_keep(a, w->source.id, w->resource.message);
+		else
+			resource_hold(a, w->source.id, w->resource.message);
 		write_source(w);
 		w->result.outcome = RESOURCE_DELETED;
 	}
@@ -250,6 +269,7 @@ enum err mailgroup_apply_resource_copy(struct mailgroup_apply *a,
 				       struct mailgroup_resource_copy *command)
 {
 	struct writing *w = writing_new(a);
+	uint64_t held = mailgroup_held_root(a->txn, command->source.mailbox);
 	enum err err;
 
 	w->moves = command->move;
@@ -258,6 +278,11 @@ enum err mailgroup_apply_resource_copy(struct mailgroup_apply *a,
 	w->resource.modified_s = now_s(a);
 	if (!err)
 		err = look_at_target(w, &command->target);
+	if (!err && w->moves && held != w->target.row.root)
+		err = resource_hold_admit(a, w->source.id, w->resource.message);
+	if (!err && w->moves && mailgroup_is_kept_id(w->source.id))
+		mailgroup_hold_refund(
+			a, held, mailgroup_hold_weight(w->resource.size, 1));
 	if (!w->moves || w->source.row.root != w->target.row.root) {
 		w->resource.record.schedule_tag = 0;
 		w->resource.record.busy = 0;

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/members/closed_group.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/node_read.h"
@@ -51,6 +52,7 @@ enum {
 	END_PASS,
 	FREEZE,
 	FROZEN,
+	CARRY_HOLD,
 	SWITCH,
 	SWITCHED
 };
@@ -129,6 +131,11 @@ static enum err find_mailboxes(struct flow *flow, struct store_txn *txn)
 	return directory_move_set_find(txn, &run->move, &run->set);
 }
 
+static bool is_held(const struct user_move_run *run, struct store_txn *txn)
+{
+	return mailgroup_hold_get(txn, run->move.user_id).on;
+}
+
 /* Their ids are above all others, so the set stays in order. */
 static enum err add_kept(struct flow *flow, struct store_txn *txn)
 {
@@ -138,10 +145,13 @@ static enum err add_kept(struct flow *flow, struct store_txn *txn)
 	run->named = set->count;
 	set->ids =
 		mem_realloc(set->ids, (2 * set->count + 1) * sizeof(uint64_t));
-	for (size_t i = 0;
-	     i < run->named && set->count < USER_MOVE_WITH_KEPT_MAX; i++)
-		if (mailgroup_kept_exists(txn, set->ids[i]))
-			set->ids[set->count++] = mailgroup_kept_id(set->ids[i]);
+	for (size_t i = 0; i < run->named; i++) {
+		if (!mailgroup_kept_exists(txn, set->ids[i]))
+			continue;
+		if (set->count >= USER_MOVE_WITH_KEPT_MAX)
+			return is_held(run, txn) ? ERR_LIMIT : ERR_NONE;
+		set->ids[set->count++] = mailgroup_kept_id(set->ids[i]);
+	}
 	return ERR_NONE;
 }
 
@@ -237,7 +247,7 @@ static bool has_unlisted(const struct user_move_run *run, struct store_txn *txn)
 	for (size_t i = 0; i < run->named; i++)
 		kept += mailgroup_kept_exists(txn, run->set.ids[i]);
 	return run->named + kept > run->set.count &&
-	       run->set.count < USER_MOVE_WITH_KEPT_MAX;
+	       (run->set.count < USER_MOVE_WITH_KEPT_MAX || is_held(run, txn));
 }
 
 static enum err read_rows(struct flow *flow, struct store_txn *txn)
@@ -403,7 +413,7 @@ static struct flow_next end_pass(struct flow *flow)
 
 	run->again_at = CATCH_UP;
 	if (run->frozen && mailgroup_export_is_exact(run->export))
-		return flow_go(flow, SWITCH);
+		return flow_go(flow, CARRY_HOLD);
 	if (was_last)
 		run->cause = DIRECTORY_MOVE_TOO_SLOW;
 	if (was_last || mailgroup_export_has_skipped(run->export))
@@ -458,6 +468,34 @@ static struct flow_next frozen(struct flow *flow)
 	return flow_go(flow, MUTANT("M61") ? SWITCH : BEGIN_PASS);
 }
 
+/* ERR_END: the user was never held. A hold that has ended goes along too. */
+static enum err encode_hold(struct flow *flow, struct store_txn *txn)
+{
+	const struct user_move_run *run = flow->owner;
+	const struct mailgroup_legal_hold command = {
+		.root = run->move.user_id,
+		.move = run->move.id,
+		.attempt = run->move.attempt,
+		.hold = mailgroup_hold_get(txn, run->move.user_id),
+	};
+
+	if (command.hold.version == 0 || directory_move_is_partial(&run->move))
+		return ERR_END;
+	return mailgroup_legal_hold_encode(&command, flow_command(flow));
+}
+
+/* The frozen source refuses a change of the hold, and SWITCH awaits one. */
+static struct flow_next carry_hold(struct flow *flow)
+{
+	const struct user_move_run *run = flow->owner;
+	enum err err = read_replica(flow, run->source, encode_hold);
+
+	if (err == ERR_END)
+		return flow_go(flow, SWITCH);
+	return flow_propose(flow, run->move.target, MAILGROUP_LEGAL_HOLD, err,
+			    SWITCH);
+}
+
 static struct flow_next switch_user(struct flow *flow)
 {
 	struct user_move_run *run = flow->owner;
@@ -510,10 +548,11 @@ static const struct flow_step steps[] = {
 	[PREPARED] = { "read the result", prepared, THEN(PREPARE, READ) },
 	[END_BATCH] = { "count the rows", end_batch, THEN(READ, END_PASS) },
 	[END_PASS] = { "judge the pass", end_pass,
-		       THEN(CATCH_UP, FREEZE, SWITCH) },
+		       THEN(CATCH_UP, FREEZE, CARRY_HOLD) },
 	[FREEZE] = { "freeze the source", freeze, THEN(FROZEN) },
 	[FROZEN] = { "read the result", frozen,
 		     THEN(FREEZE, BEGIN_PASS, SWITCH) },
+	[CARRY_HOLD] = { "carry the hold", carry_hold, THEN(SWITCH) },
 	[SWITCH] = { "switch the user", switch_user, THEN(SWITCHED) },
 	[SWITCHED] = { "read the result", switched, THEN_END, TAKES_ERRORS },
 };

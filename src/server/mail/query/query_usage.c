@@ -17,6 +17,7 @@
 #define EXTRAS_PREFIX SLICE_LIT("\0\1")
 #define KEPT_PREFIX SLICE_LIT("\0\2")
 #define MAILBOXES_PREFIX SLICE_LIT("\0\3")
+#define HOLD_PREFIX SLICE_LIT("\0\10")
 
 static enum err list_kept(struct query_run *run)
 {
@@ -98,8 +99,29 @@ static enum err add_up(struct query_run *run, enum sum_of what,
 	return err;
 }
 
+static enum err read_hold(struct query_run *run)
+{
+	struct unpack in = unpack_of(slice_from(run->request, HOLD_PREFIX.len));
+	uint64_t root = unpack_var(&in, INT64_MAX);
+	uint64_t mailbox = unpack_var(&in, INT64_MAX);
+	struct mailgroup_hold hold = mailgroup_hold_get(run->txn, root);
+	struct mailgroup_usage size =
+		usage_of(run->txn, SUM_OF_MAILBOXES, mailbox);
+
+	if (!unpack_end(&in))
+		return ERR_SYNTAX;
+	pack_var(run->answer, hold.on);
+	pack_var(run->answer, hold.limit);
+	pack_var(run->answer, hold.used);
+	pack_var(run->answer,
+		 mailgroup_hold_weight(size.octets, size.messages));
+	return mailgroup_is_absent(run->txn, mailbox) ? ERR_MOVED : ERR_NONE;
+}
+
 static enum err run_query(struct query_run *run)
 {
+	if (slice_has_prefix(run->request, HOLD_PREFIX))
+		return read_hold(run);
 	if (slice_has_prefix(run->request, KEPT_PREFIX))
 		return list_kept(run);
 	if (slice_has_prefix(run->request, MAILBOXES_PREFIX))
@@ -191,4 +213,29 @@ enum err usage_sum_each_kept(const struct usage_sum *sum,
 			visit(arg, root, kept);
 	}
 	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}
+
+struct flow_next usage_sum_await_hold(struct flow *flow, struct usage_sum *sum,
+				      uint32_t group, uint64_t root,
+				      uint64_t mailbox, unsigned next)
+{
+	buf_set(&sum->query.request, HOLD_PREFIX);
+	pack_var(&sum->query.request, root);
+	pack_var(&sum->query.request, mailbox);
+	return ask(flow, sum, group, next);
+}
+
+enum err usage_sum_hold(const struct usage_sum *sum,
+			struct mailgroup_hold *hold_r)
+{
+	struct unpack in = unpack_of(buf_slice(&sum->query.answer));
+	uint64_t weight;
+
+	*hold_r = (struct mailgroup_hold){ .on = unpack_var(&in, 1) != 0 };
+	hold_r->limit = unpack_var(&in, UINT64_MAX);
+	hold_r->used = unpack_var(&in, UINT64_MAX);
+	weight = unpack_var(&in, UINT64_MAX);
+	if (!unpack_end(&in))
+		return ERR_SYNTAX;
+	return mailgroup_hold_has_room(hold_r, weight) ? ERR_NONE : ERR_HELD;
 }

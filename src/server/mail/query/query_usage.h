@@ -5,6 +5,7 @@
 #ifndef SERVER_QUERY_QUERY_USAGE_H
 #define SERVER_QUERY_QUERY_USAGE_H
 
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
 #include "server/mail/query/query.h"
 
@@ -56,5 +57,18 @@ typedef void usage_kept_visit(void *arg, uint64_t root,
 must_use enum err usage_sum_each_kept(const struct usage_sum *sum,
 				      usage_kept_visit *visit, void *arg,
 				      uint64_t *after_r);
+
+/*
+ * Reads the hold of a root, and the weight of one of its mailboxes, or of none
+ * if that is 0. From FEATURE_LEGAL_HOLD.
+ */
+must_use struct flow_next usage_sum_await_hold(struct flow *flow,
+					       struct usage_sum *sum,
+					       uint32_t group, uint64_t root,
+					       uint64_t mailbox, unsigned next);
+
+/* After that wait has succeeded. ERR_HELD: the mailbox would not fit. */
+must_use enum err usage_sum_hold(const struct usage_sum *sum,
+				 struct mailgroup_hold *hold_r);
 
 #endif

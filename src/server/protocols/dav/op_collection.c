@@ -3,9 +3,11 @@
  * directory, which its first step encodes.
  */
 #include "base/text/printable.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "node/core/account_bounds.h"
+#include "server/mail/query/query_usage.h"
 #include "server/protocols/dav/op.h"
 #include "server/protocols/dav/schedule/op_schedule.h"
 #include "server/mail/mailbox/mail_log.h"
@@ -14,6 +16,8 @@ struct change_op {
 	struct dav_op op;
 	uint16_t command;
 	struct slice timezone; /* to validate first */
+	bool is_held; /* DELETE: the hold must have room for the items */
+	struct usage_sum hold;
 };
 
 static enum err explain(struct dav_op *op, enum err err, const char *why)
@@ -37,6 +41,7 @@ enum err dav_check_timezone(struct dav_op *op, struct slice text)
 }
 
 enum {
+	WEIGH,
 	VALIDATE,
 	PROPOSE,
 	REPORT
@@ -49,10 +54,27 @@ static enum err check_timezone(struct flow *flow)
 	return dav_check_timezone(&change->op, change->timezone);
 }
 
+static struct flow_next weigh(struct flow *flow)
+{
+	struct change_op *change = flow->owner;
+	const struct dav_found *found = &change->op.found;
+
+	if (!change->is_held)
+		return flow_go(flow, VALIDATE);
+	return usage_sum_await_hold(flow, &change->hold, found->group,
+				    found->target.root, found->target.mailbox,
+				    VALIDATE);
+}
+
 static struct flow_next validate(struct flow *flow)
 {
 	struct change_op *change = flow->owner;
+	struct mailgroup_hold hold;
+	enum err err = change->is_held ? usage_sum_hold(&change->hold, &hold)
+				       : ERR_NONE;
 
+	if (err)
+		return flow_end(flow, err);
 	if (change->op.schedules)
 		return dav_schedule_destroy(&change->op, PROPOSE);
 	if (change->timezone.len == 0)
@@ -100,6 +122,7 @@ static struct flow_next report(struct flow *flow)
 }
 
 static const struct flow_step change_steps[] = {
+	[WEIGH] = { "read the hold", weigh, THEN(VALIDATE) },
 	[VALIDATE] = { "prepare", validate, THEN(PROPOSE) },
 	[PROPOSE] = { "commit", propose, THEN(REPORT) },
 	[REPORT] = { "read the result", report, THEN_END, TAKES_ERRORS },
@@ -107,6 +130,11 @@ static const struct flow_step change_steps[] = {
 
 static const struct flow_table change_table =
 	FLOW_TABLE("a change of a DAV collection", change_steps);
+
+static void change_fini(struct dav_op *op)
+{
+	usage_sum_fini(&((struct change_op *)op)->hold);
+}
 
 /* Returns the buffer for the command's body. */
 static struct buf *body_of(struct dav_op *op, uint16_t command)
@@ -120,6 +148,7 @@ static struct buf *body_of(struct dav_op *op, uint16_t command)
 		.size = sizeof(struct change_op),  \
 		.look = name##_look,               \
 		.table = &change_table,            \
+		.fini = change_fini,               \
 	}
 
 /* ---- properties ---- */
@@ -277,6 +306,8 @@ static enum err destroy_look(struct dav_op *op, struct store_txn *txn)
 				      DOMAIN_EXCESS_DELETED))
 		return explain(op, ERR_LIMIT, DOMAIN_DELETED_REFUSAL);
 	op->schedules = dav_schedules(op, txn);
+	((struct change_op *)op)->is_held =
+		legal_hold_is_on(txn, op->found.target.root);
 	if (err)
 		return err;
 	if (node_has(op->node, FEATURE_FOLDER_DELETERS))

@@ -214,7 +214,8 @@ static bool is_lasting(enum err err)
 	return err == ERR_DENIED || err == ERR_NOTFOUND ||
 	       err == ERR_OVERQUOTA || err == ERR_CORRUPT ||
 	       err == ERR_CANNOT || err == ERR_LIMIT || err == ERR_TOO_BIG ||
-	       err == ERR_INVALID || err == ERR_SYNTAX || err == ERR_DISABLED;
+	       err == ERR_INVALID || err == ERR_SYNTAX || err == ERR_DISABLED ||
+	       err == ERR_HELD;
 }
 
 /* Not `stored`, or a receipt would skip this member of an alias next time. */

@@ -7,6 +7,7 @@
  */
 #include "cluster/access/domain_bounds.h"
 #include "cluster/access/user_rename.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/mailboxes/name_rules.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
@@ -23,6 +24,7 @@
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/mail_log.h"
 #include "server/mail/mailbox/ops/rename_trees.h"
+#include "server/mail/query/query_usage.h"
 
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8
@@ -37,6 +39,8 @@ struct names_op {
 	struct directory_rename rename;
 	struct rename_trees trees;
 	struct folder_move_wait move;
+	bool is_held; /* DELETE: the hold must have room for the mail */
+	struct usage_sum hold;
 	unsigned tries;
 	uint16_t kind;
 };
@@ -317,6 +321,7 @@ static enum err plan_delete(struct flow *flow, struct store_txn *txn)
 		command.keep_ms = LATE_MAIL_KEEP_MS;
 	command.was_empty = ask->was_empty;
 	op->kind = DIRECTORY_DELETE;
+	op->is_held = legal_hold_is_on(txn, op->found.root);
 	propose_by(op, op->found.permit, ACTION_DELETE);
 	if (node_has(flow->node, FEATURE_FOLDER_DELETERS))
 		mail_log_deleter(op->op.access, &deleter);
@@ -489,6 +494,8 @@ enum {
 	PLAN,
 	BOUND,
 	QUOTA,
+	WEIGH,
+	WEIGHED,
 	PROPOSE,
 	CHECK,
 	REPORT,
@@ -568,7 +575,7 @@ static struct flow_next bound(struct flow *flow)
 
 	if (ask->kind == IMAP_ASK_DELETE)
 		return flow_check(flow, flow_read(flow, 0, check_deletion),
-				  PROPOSE);
+				  op->is_held ? WEIGH : PROPOSE);
 	if (actor_is_administrator(&op->op.access->user.actor) &&
 	    (ask->kind == IMAP_ASK_CREATE || ask->kind == IMAP_ASK_RENAME))
 		return imap_op_on_worker(flow, domain_work, QUOTA);
@@ -580,6 +587,22 @@ static struct flow_next check_quota(struct flow *flow)
 	struct names_op *op = flow->owner;
 
 	return rename_trees_await_quota(flow, &op->trees, PROPOSE);
+}
+
+static struct flow_next weigh(struct flow *flow)
+{
+	struct names_op *op = flow->owner;
+
+	return usage_sum_await_hold(flow, &op->hold, op->found.group,
+				    op->found.root, op->found.id, WEIGHED);
+}
+
+static struct flow_next weighed(struct flow *flow)
+{
+	const struct names_op *op = flow->owner;
+	struct mailgroup_hold hold;
+
+	return flow_check(flow, usage_sum_hold(&op->hold, &hold), PROPOSE);
 }
 
 static struct flow_next propose(struct flow *flow)
@@ -667,9 +690,11 @@ static struct flow_next report(struct flow *flow)
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", flow_refresh, THEN(PLAN) },
 	[PLAN] = { "plan the change", plan, THEN(BOUND) },
-	[BOUND] = { "check the domain's bounds", bound, THEN(QUOTA, PROPOSE) },
+	[BOUND] = { "check the domain's bounds", bound, THEN(QUOTA, WEIGH, PROPOSE) },
 	[QUOTA] = { "check the quota", check_quota, THEN(PROPOSE),
 		    IF_MOVED(REFRESH) },
+	[WEIGH] = { "read the hold", weigh, THEN(WEIGHED), IF_MOVED(REFRESH) },
+	[WEIGHED] = { "check its bound", weighed, THEN(PROPOSE) },
 	[PROPOSE] = { "commit it", propose, THEN(CHECK), WAITS_LONG },
 	[CHECK] = { "check the result", check, THEN(REFRESH, CHECK, REPORT),
 		    TAKES_ERRORS },
@@ -682,6 +707,7 @@ static void names_fini(struct imap_op *base)
 
 	rename_trees_fini(&op->trees);
 	folder_move_wait_fini(&op->move);
+	usage_sum_fini(&op->hold);
 }
 
 const struct imap_op_type op_names =
