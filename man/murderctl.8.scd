@@ -102,7 +102,7 @@ gives the exit status 1. Without a terminal it runs at once, unless noted here.
 
 Mail
 	*mailbox purge*, *message unexpunge* with *--purge*, *--all* or *--pull*, *queue remove*,
-	*migrate abort*, *clock accept* and *user remove*. *mailbox delete*, *calendar delete* and
+	*migrate abort*, *clock accept*, *user hold* with *--end*, and *user remove*. *mailbox delete*, *calendar delete* and
 	*addressbook delete* ask only if *store.keep_deleted* is off. *message move*, *message expunge*,
 	*message expire* and *log skip* also ask without a terminal.
 
@@ -255,7 +255,7 @@ These commands need no running daemon.
 	*--domain* limits the token to the names in a domain that was added, other
 	than the *default_domain*; *domain remove* deletes such a token.
 
-	*--allow helpdesk* also lets the token find, expunge and restore mail.
+	*--allow helpdesk* also lets the token find, expunge and restore mail, and place holds.
 	*--allow operations* lets it add, change and drain nodes, rebalance, and manage
 	the queue; it excludes *--domain*.
 
@@ -821,6 +821,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	- *--larger* _size_: with more mail than that
 	- *--gone*: whose user is in no account source
 	- *--held*: who wait for your decision
+	- *--on-hold*: whose mail *user hold* keeps
 
 	*--sizes* adds the size of each user's mail, as do *--larger* and *--sort size*. If a
 	mail group is then unavailable, its users are listed without a size, and the exit
@@ -858,6 +859,25 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Neither this command nor *rebalance* moves mail to a group that has fewer copies
 	than its present one, unless that group is set to one replica; *rebalance* only
 	if all are.
+
+*user hold* _name_ [*--reason* _text_] [*--limit* _size_] [*--end*]
+	Keep all of the user's mail, events and cards, also what is deleted or overwritten.
+	*message search*, *message fetch*, *export* and *backup* include it, marked as *held*:
+	_expunged_, or _deleted_ with its folder. Search and fetch leave out events and cards.
+	*mailbox purge*, *message unexpunge --purge* and *--no-keep* name what is on hold,
+	do the rest, and exit with 1. The user cannot be removed or put on a foreign backend.
+
+	Deletions are refused above _size_ of mail that was deleted during the hold. The
+	default is 8 times the quota, and at least 10G. Repeating the command changes only
+	what is given. *--end* ends the hold; the ordinary periods then apply from the time of
+	each deletion.
+
+	The exit status is 1 if the user's mail group has not confirmed the change within a
+	minute, or if the purge of a folder had already begun. JSON key, as in *user show*:
+	*hold*, with *since*, *by*, *reason*, *bytes* and *limit_bytes*.
+
+	A *restore* that adds the user restores the hold, and its mail as deleted folders whose
+	names begin with _Held-_. With both *--into* and *--to*, they become subfolders instead.
 
 *user remove* _name_ [*--yes*]
 	Remove a user with all mailboxes and close the user's connections. The mail
@@ -1661,7 +1681,13 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	Write the user's folders and Sieve scripts to _dir_, which must be new or empty.
 	Dovecot opens them with the same UIDs. The default format is _maildir_. What else
 	the account has is listed, with *--json* as _not_exported_. Folders are read one after
-	another, so export a user who is not moving mail.
+	another, so export a user who is not moving mail. The deleted mail of a user on hold
+	is below the folder _Held_.
+
+	_manifest.jsonl_, beside the scripts, has a line for each message: *folder*, *uid*, *date*,
+	*size*, *held* and the *sha256* of the stored message, which is that of its file in a
+	Maildir. The last line has *user*, *cluster*, *time*, *mailboxes*, *messages* and
+	*complete*. The command prints the SHA-256 of the manifest.
 
 	A Maildir has the layout Maildir++, keeps POP3 UIDLs, and has the scripts in _sieve/_.
 	A dot, a backslash and a leading tilde in folder names are escaped as by Dovecot's

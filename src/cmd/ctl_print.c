@@ -26,7 +26,8 @@ static void add_deleted_name(const json_t *mailbox, struct buf *out)
 static const struct ctl_column deleted_columns[] = {
 	{ "id", 6, .text = "{#id}" },
 	{ "deleted", -16, .text = "{minute:deleted_ms}" },
-	{ "kept until", -16, .text = "{minute:expires_ms}" },
+	{ "kept until", -16,
+	  .text = "{if on_hold}on hold{else}{minute:expires_ms}{end}" },
 	{ "messages", 8, .text = "{#messages}", .if_none = "-" },
 	{ "size", 11, .text = "{size:octets}", .if_none = "-" },
 	{ "mailbox", .format = add_deleted_name },

@@ -36,7 +36,8 @@ static void seal(struct mailgroup_apply *a, uint64_t mailbox)
 		lost.messages = row.exists;
 		mailgroup_usage_add(a, row.root, &none, &lost);
 		mailgroup_hold_charge(
-			a, row.root, mailgroup_hold_weight(row.size, row.exists));
+			a, row.root,
+			mailgroup_hold_weight(row.size, row.exists));
 	}
 	mailgroup_touched(a, mailbox);
 }

@@ -74,6 +74,12 @@ uint64_t mailgroup_held_root(struct store_txn *txn, uint64_t mailbox)
 	return mailgroup_hold_get(txn, row.root).on ? row.root : 0;
 }
 
+bool mailgroup_holds_sealed(struct store_txn *txn, uint64_t mailbox)
+{
+	return mailgroup_held_root(txn, mailbox) != 0 &&
+	       !mailgroup_is_purging(txn, mailbox);
+}
+
 /* ---- the bound ---- */
 
 enum err mailgroup_hold_admit(const struct mailgroup_apply *a, uint64_t root,

@@ -44,6 +44,9 @@ uint64_t mailgroup_hold_next(struct store_txn *txn, uint64_t after);
  */
 uint64_t mailgroup_held_root(struct store_txn *txn, uint64_t mailbox);
 
+/* Whether a sealed mailbox can still be read, because its root is held. */
+bool mailgroup_holds_sealed(struct store_txn *txn, uint64_t mailbox);
+
 /*
  * LEGAL_HOLD: sets a root's hold, unless the group has a later version. MOVED:
  * `anchor`, a mailbox of the root or 0, is frozen or lives elsewhere.

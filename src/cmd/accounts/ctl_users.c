@@ -14,6 +14,10 @@ static const char identity[] =
 	"{?locked|, locked}{?dormant|, dormant}{?no_login|, logins are off}"
 	"{?admin|, administrator}{?proxy|, proxy}{?migrating|, being "
 	"migrated}\n"
+	"{with hold}on hold:     since {date:since}, by {by}"
+	"{if reason}: {reason}{end}\n"
+	"held mail:   {if has:bytes}{size:bytes}{else}unknown{end} of "
+	"{size:limit_bytes}\n{end}"
 	"{if disabled_protocols}turned off:  {list:disabled_protocols}\n{end}"
 
 	"password:    "

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cmd/backup/export/held.h"
+#include "cmd/backup/export/manifest.h"
 #include "cmd/backup/export/omissions.h"
 #include "cmd/backup/export/scripts.h"
 #include "backup/files.h"
@@ -39,6 +41,8 @@ struct export
 	json_t *parents;    /* the folders with children, as keys */
 	json_t *subscribed; /* internal names, as keys */
 	struct buf subscriptions;
+	struct export_manifest manifest;
+	json_t *info; /* the answer to backup.info */
 	struct progress progress;
 	uint64_t mailboxes;
 	size_t scripts;
@@ -143,7 +147,11 @@ static bool body_end(struct body_sink *sink, const struct row *row,
 			      "%" PRIu32,
 			      folder->label, row->uid);
 	progress_add(reading->progress, how == BODY_READ, folder->label);
-	return reading->format->end(folder, row, how == BODY_READ);
+	if (!reading->format->end(folder, row, how == BODY_READ))
+		return false;
+	if (how == BODY_READ && folder->manifest)
+		export_manifest_add(folder->manifest, folder, row);
+	return true;
 }
 
 static enum err write_rows(void *arg, struct rows *rows)
@@ -281,6 +289,7 @@ static enum err export_mailbox(struct export *export, const json_t *record)
 		.record = record,
 		.name = name,
 		.label = name,
+		.manifest = &export->manifest,
 		.has_children = json_object_get(export->parents, name) != NULL,
 	};
 	enum err err;
@@ -292,7 +301,19 @@ static enum err export_mailbox(struct export *export, const json_t *record)
 			      : "clients have no name for it");
 		return ERR_NONE;
 	}
-	if (json_object_get(export->subscribed, field_string(record, "name"))) {
+	if (json_object_get(record, "held")) {
+		json_t *status = NULL;
+		bool is_empty =
+			!request_state(export->ctl, field_number(record, "id"),
+				       (struct uid_range){ 0, 0 }, 0,
+				       &status) &&
+			field_number(status, "messages") == 0;
+
+		json_decref(status);
+		if (is_empty)
+			return ERR_NONE;
+	} else if (json_object_get(export->subscribed,
+				   field_string(record, "name"))) {
 		export->format->add_name(&folder, &export->subscriptions);
 		buf_add_octet(&export->subscriptions, '\n');
 	}
@@ -353,9 +374,11 @@ bool export_sync(const char *top)
 
 static void print_report(const json_t *result)
 {
-	ctl_show(result,
-		 "exported " TELL_COUNTS
-		 "{if scripts}, {#scripts|Sieve script|Sieve scripts}{end}\n");
+	ctl_show(
+		result,
+		"exported " TELL_COUNTS
+		"{if scripts}, {#scripts|Sieve script|Sieve scripts}{end}\n"
+		"{if manifest}SHA-256 of {manifest}: {manifest_sha256}\n{end}");
 	export_print_omissions(result);
 }
 
@@ -403,7 +426,21 @@ static void check_backend(struct export *export)
 				      field_string(record, "backend"));
 }
 
-static bool finish(struct export *export)
+static bool end_manifest(struct export *export, json_t *result)
+{
+	json_t *summary = FIELDS(
+		"user", field_string(export->tree, "user"), "cluster",
+		field_string(export->info, "cluster"), "time",
+		field_number(export->info, "time_ms") / 1000, "mailboxes",
+		export->mailboxes, "messages", export->progress.done,
+		"complete", json_boolean(!export->incomplete));
+	bool good = export_manifest_close(&export->manifest, summary, result);
+
+	json_decref(summary);
+	return good;
+}
+
+static bool finish(struct export *export, json_t *result)
 {
 	const char *top = export->top;
 	struct buf path = { 0 };
@@ -412,7 +449,7 @@ static bool finish(struct export *export)
 	buf_printf(&path, "%s/%s", top, export->format->subscriptions);
 	good = file_replace(buf_cstr(&path),
 			    buf_slice(&export->subscriptions)) &&
-	       write_scripts(export);
+	       write_scripts(export) && end_manifest(export, result);
 	buf_fini(&path);
 	return export_sync(top) && good;
 }
@@ -423,28 +460,36 @@ static bool run(struct export *export)
 	const json_t *mailboxes = json_object_get(export->tree, "mailboxes");
 	const json_t *record;
 	enum err err = ERR_NONE;
+	json_t *result;
 
 	if (json_array_size(mailboxes) == 0)
 		return tell("%s has no mailboxes in this cluster",
 			    field_string(export->tree, "user"));
-	if (!export_make_top(top) ||
-	    !export_dir_open(top, EXPORT_OWNER_SELF, &export->root))
+	if (!request_info(export->ctl, json_object(), &export->info) ||
+	    !export_make_top(top) ||
+	    !export_dir_open(top, EXPORT_OWNER_SELF, &export->root) ||
+	    !export_manifest_open(&export->manifest, &export->root,
+				  export->format->scripts))
 		return false;
+	export_name_held(export->tree);
 	survey(export);
 	FIELD_EACH (mailboxes, record)
 		if (!err)
 			err = export_mailbox(export, record);
-	if (err || !finish(export))
+	check_backend(export);
+	result = FIELDS("mailboxes", export->mailboxes, "messages",
+			export->progress.done);
+	if (err || !finish(export, result)) {
+		json_decref(result);
 		return tell("the export is incomplete; delete %s and run it "
 			    "again",
 			    top);
-	check_backend(export);
+	}
 	if (export->incomplete)
 		ctl_shortfall(export->ctl, "the export is incomplete");
-	export_report(export->ctl,
-		      FIELDS("mailboxes", export->mailboxes, "messages",
-			     export->progress.done, "scripts", export->scripts,
-			     "not_exported", export_omissions(export->tree)));
+	field_set(result, "scripts", export->scripts);
+	field_set(result, "not_exported", export_omissions(export->tree));
+	export_report(export->ctl, result);
 	return true;
 }
 
@@ -460,8 +505,8 @@ enum ctl_status ctl_run_export(struct ctl *ctl,
 {
 	const struct export_format *format =
 		format_named(line->options[OPT_FORMAT]);
-	json_t *args = json_pack("{s:s, s:s}", "part", "user", "user",
-				 line->options[OPT_USER]);
+	json_t *args = json_pack("{s:s, s:b, s:s}", "part", "user", "with_held",
+				 true, "user", line->options[OPT_USER]);
 	struct export *export;
 	json_t *page;
 	bool good;
@@ -482,6 +527,8 @@ enum ctl_status ctl_run_export(struct ctl *ctl,
 	export->tree = json_array_get(json_object_get(page, "trees"), 0);
 	export->top = line->args[0];
 	good = run(export);
+	export_manifest_fini(&export->manifest);
+	json_decref(export->info);
 	export_dir_close(&export->root);
 	buf_fini(&export->subscriptions);
 	json_decref(export->parents);

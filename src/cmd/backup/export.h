@@ -13,6 +13,7 @@
 
 #define EXPORT_MAILDIR_KEYWORDS_MAX 26 /* the letters a to z */
 
+struct export_manifest;
 struct pop3_maildrop;
 
 struct export_folder {
@@ -24,6 +25,7 @@ struct export_folder {
 	bool has_children;
 	bool is_served_later;  /* Dovecot may open it between two exports */
 	uint32_t synced_below; /* files with lower UIDs need no check */
+	struct export_manifest *manifest; /* may be NULL */
 	json_t *readers; /* gets others' \Seen as id -> UIDs; may be NULL */
 
 	/* Set by export_mail. */

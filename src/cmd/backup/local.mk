@@ -2,6 +2,8 @@
 
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/export.c src/cmd/backup/export.h \
+	src/cmd/backup/export/held.c src/cmd/backup/export/held.h \
+	src/cmd/backup/export/manifest.c src/cmd/backup/export/manifest.h \
 	src/cmd/backup/export/omissions.c src/cmd/backup/export/omissions.h \
 	src/cmd/backup/export/scripts.c src/cmd/backup/export/scripts.h \
 	src/cmd/backup/export_dir.c src/cmd/backup/export_dir.h \
@@ -29,6 +31,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/restore_bodies.h \
 	src/cmd/backup/restore/restore_choice.c \
 	src/cmd/backup/restore/restore_choice.h \
+	src/cmd/backup/restore/restore_held.c \
 	src/cmd/backup/restore/restore_mailbox.c \
 	src/cmd/backup/restore/restore_people.c \
 	src/cmd/backup/restore/restore_renamed.c \

@@ -98,7 +98,7 @@ static json_t *args_of(const struct ctl_invocation *line)
 
 /* ---- the output ---- */
 
-#define FOLDER "{if has:user}{folder}{else}{name}{end}"
+#define FOLDER "{if has:user}{folder}{else}{name}{end}{if held} ({held}){end}"
 #define TOTAL                                                             \
 	"{#count|message|messages}{if has:bytes} ({size:bytes}){end} in " \
 	"{#folders|folder|folders}\n"

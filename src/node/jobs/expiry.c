@@ -148,7 +148,8 @@ static void find_in_group(struct expiry *expiry, struct store_txn *txn)
 				expiry->paced_ms += EXPIRY_MAILBOX_MS;
 		}
 		expiry->ended = !mailgroup_is_kept_id(expiry->mailbox);
-		if (expiry->ended || mailgroup_is_blocked(txn, expiry->mailbox) ||
+		if (expiry->ended ||
+		    mailgroup_is_blocked(txn, expiry->mailbox) ||
 		    mailgroup_held_root(txn, expiry->mailbox) != 0)
 			expiry->uid = 0;
 		else

@@ -408,9 +408,7 @@ static void plan_legal_hold(struct intents *intents, struct store_txn *txn)
 {
 	struct mailgroup_legal_hold *command = &intents->legal_hold;
 	struct directory_mailbox inbox;
-	struct directory_user user;
 	struct legal_hold hold;
-	struct buf name = { 0 };
 
 	*command = (struct mailgroup_legal_hold){
 		.root = intents->intent.root,
@@ -418,12 +416,8 @@ static void plan_legal_hold(struct intents *intents, struct store_txn *txn)
 	};
 	command->hold.on = legal_hold_find(txn, command->root, &hold);
 	command->hold.limit = hold.limit;
-	if (!undo_user_find(txn, command->root, &user))
-		return;
-	names_add_inbox(user.name, &name);
-	if (directory_mailbox_find(txn, buf_slice(&name), &inbox))
+	if (legal_hold_find_inbox(txn, command->root, &inbox))
 		command->anchor = inbox.id;
-	buf_fini(&name);
 }
 
 static struct flow_next set_legal_hold(struct flow *flow)

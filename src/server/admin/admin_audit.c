@@ -25,7 +25,7 @@ static const char *const public_args[] = {
 	"quota",     "quota-messages", "target",  "query",      "no-keep",
 	"index",     "force",          "purge",   "cause",      "since_ms",
 	"until_ms",  "list",           "within",  "allow",      "dry",
-	"pull",      "removed_user",
+	"pull",      "removed_user",   "end",     "limit",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

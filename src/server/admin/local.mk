@@ -30,6 +30,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/accounts/admin_app_password.c \
 	src/server/admin/accounts/admin_bind.c \
 	src/server/admin/accounts/admin_bind.h \
+	src/server/admin/accounts/admin_hold.c \
+	src/server/admin/accounts/admin_hold.h \
 	src/server/admin/accounts/admin_password.c \
 	src/server/admin/accounts/admin_password.h \
 	src/server/admin/accounts/admin_profile.c \

@@ -4,6 +4,7 @@
  */
 #include "server/certificate/secrets/census.h"
 #include "server/certificate/secrets/key_holder.h"
+#include "server/health/full_holds.h"
 #include "server/health/trouble_checks.h"
 
 #include <inttypes.h>

@@ -2,6 +2,7 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/health/crash_checks.c src/server/health/crash_checks.h \
+	src/server/health/full_holds.c src/server/health/full_holds.h \
 	src/server/health/late_watch.c src/server/health/late_watch.h \
 	src/server/health/outside.c src/server/health/outside.h \
 	src/server/health/outside_probe.h \

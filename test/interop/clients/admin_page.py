@@ -160,6 +160,10 @@ def change_user(page, node):
     user = node.ctl("user", "show", "ben@example.org")
     assert "imap" not in user["protocols"] and "pop3" in user["protocols"], user
     fill(page, "Set password", "a new one", "password is set")
+    fill(page, "Put on hold", MARKUP, "is on hold")
+    page.await_text("#view dd", MARKUP)
+    confirm(page, "End the hold", "cannot be undone", "End the hold",
+            "has ended")
     choose(page, "Rename")
     page.type("dialog [name=to]", name + ENTER)
     page.await_text("#view h1", name)

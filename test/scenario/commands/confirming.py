@@ -95,6 +95,7 @@ def each_final_command_shows_and_asks():
         for words in (
                 "domain add a.org", "api-token create panel",
                 "api-token create local --domain a.org",
+                "user hold john",
                 "app-password add john phone", "app-password add john tablet",
                 "alias add info john", "acl-group add staff john",
                 "calendar create john work", "addressbook create john friends",
@@ -110,6 +111,7 @@ def each_final_command_shows_and_asks():
                 ('token "panel"', "api-token revoke panel"),
                 ('"phone" of john', "app-password remove john phone"),
                 ("tablet", "app-password remove john --all"),
+                ("end the hold on john", "user hold john --end"),
                 ("john, a member", "alias remove info"),
                 ("john, a member", "acl-group remove staff"),
                 ("local, an API token", "domain remove a.org"),

@@ -42,6 +42,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/test_emails_model.c \
 	test/unit/cluster/mailgroup/test_emails_thin.c \
 	test/unit/cluster/mailgroup/test_filter.c \
+	test/unit/cluster/mailgroup/test_hold.c \
 	test/unit/cluster/mailgroup/test_kept.c \
 	test/unit/cluster/mailgroup/test_mailgroup.c \
 	test/unit/cluster/mailgroup/test_mailgroup_claim.c \

@@ -6,10 +6,13 @@
 
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/removal_progress.h"
+#include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/migration/way_back.h"
+#include "cluster/directory/undo/erasure.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/xref.h"
 
 #define TABLE DIRECTORY_TABLE_PROFILE
 
@@ -72,6 +75,59 @@ uint64_t legal_hold_keeper(struct store_txn *txn,
 	return legal_hold_is_on(txn, owner) ? owner : 0;
 }
 
+void legal_hold_each_deleted(struct store_txn *txn,
+			     const struct directory_user *user,
+			     legal_hold_visit *visit, void *arg)
+{
+	struct intent_search search = { .txn = txn, .owner = user->name };
+	struct directory_intent intent;
+
+	while (intent_search_next(&search, &intent)) {
+		struct directory_mailbox deleted = {
+			.name = intent.name,
+			.state = DIRECTORY_ACTIVE,
+			.group = intent.group,
+			.root = user->id,
+			.special_use = intent.special_use,
+			.is_collection = names_is_collection(intent.name),
+		};
+
+		if (legal_hold_keeper(txn, &intent) != user->id)
+			continue;
+		while (directory_intent_next_id(&intent, &deleted.id))
+			visit(arg, &deleted);
+	}
+}
+
+/* The second lookup lends a name that outlasts the buffer. */
+bool legal_hold_find_inbox(struct store_txn *txn, uint64_t user_id,
+			   struct directory_mailbox *inbox_r)
+{
+	struct directory_user user;
+	struct buf name = { 0 };
+	bool found;
+
+	if (!undo_user_find(txn, user_id, &user))
+		return false;
+	names_add_inbox(user.name, &name);
+	found = directory_mailbox_find(txn, buf_slice(&name), inbox_r) &&
+		directory_mailbox_find_id(txn, inbox_r->id, inbox_r);
+	buf_fini(&name);
+	return found;
+}
+
+bool legal_hold_find_deleted(struct store_txn *txn, uint64_t id,
+			     struct directory_mailbox *mailbox_r)
+{
+	uint64_t root = tree_bounds_deleted_root(txn, id);
+
+	if (!legal_hold_is_on(txn, root) ||
+	    !legal_hold_find_inbox(txn, root, mailbox_r))
+		return false;
+	mailbox_r->id = id;
+	return true;
+}
+
 /* ---- PROFILE_LEGAL_HOLD ---- */
 
 void legal_hold_edit_fields(struct codec *codec, struct legal_hold_edit *edit)
@@ -88,6 +144,8 @@ static enum err may_place(struct store_txn *txn,
 {
 	struct directory_backend backend;
 
+	if (erasure_find(txn, user->id, NULL))
+		return ERR_GONE;
 	if (directory_user_is_migrating(txn, user->name) ||
 	    removal_progress_get(txn, user->id).index != 0)
 		return ERR_INUSE;

@@ -44,6 +44,23 @@ static inline bool legal_hold_binds(struct store_txn *txn,
 	return keeper != 0 && keeper != root;
 }
 
+/* The record has an id, a group, a root, a name and a special use. */
+typedef void legal_hold_visit(void *arg,
+			      const struct directory_mailbox *deleted);
+
+/* Visits the deleted mailboxes that the user's hold keeps. */
+void legal_hold_each_deleted(struct store_txn *txn,
+			     const struct directory_user *user,
+			     legal_hold_visit *visit, void *arg);
+
+/* Finds one by its id. The rest of the record is that of its owner's INBOX. */
+bool legal_hold_find_deleted(struct store_txn *txn, uint64_t id,
+			     struct directory_mailbox *mailbox_r);
+
+/* The INBOX of a user who is or was on hold. */
+bool legal_hold_find_inbox(struct store_txn *txn, uint64_t user_id,
+			   struct directory_mailbox *inbox_r);
+
 /* Stored in logs. */
 enum legal_hold_change {
 	LEGAL_HOLD_PLACE = 1, /* an existing hold only takes a new reason */
@@ -53,7 +70,7 @@ enum legal_hold_change {
 
 /*
  * PROFILE_LEGAL_HOLD. CANNOT: a backend has the user. INUSE: the user is being
- * migrated or removed.
+ * migrated or removed. GONE: the user is being erased.
  */
 struct legal_hold_edit {
 	enum legal_hold_change change;

@@ -277,6 +277,15 @@ void tree_bounds_release(struct directory_apply *a, uint64_t mailbox)
 	store_del(a->txn, TABLE, store_key_slice(&key));
 }
 
+uint64_t tree_bounds_deleted_root(struct store_txn *txn, uint64_t mailbox)
+{
+	struct store_key key = id_key(ROW_KEPT, mailbox);
+	struct kept kept = { 0 };
+
+	(void)ROW_GET(txn, TABLE, store_key_slice(&key), kept_fields, &kept);
+	return kept.root;
+}
+
 void domain_remains_add_name(struct directory_apply *a, struct slice name)
 {
 	struct slice local;

@@ -44,6 +44,9 @@ typedef void domain_root_visit(void *arg, uint64_t root, uint32_t group);
 void domain_remains_each_root(struct store_txn *txn, struct slice domain,
 			      domain_root_visit *visit, void *arg);
 
+/* The root that a deleted mailbox had; 0: it is not known as one. */
+uint64_t tree_bounds_deleted_root(struct store_txn *txn, uint64_t mailbox);
+
 /* ---- for apply ---- */
 
 struct tree_growth {

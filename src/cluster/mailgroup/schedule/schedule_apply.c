@@ -222,7 +222,8 @@ static enum err apply_change(struct mailgroup_apply *a,
 	if (change->write.len > 0)
 		err = apply_within(a, change->write, change->deletes,
 				   &outcome->written);
-	if (change->receipt.inbox != 0 && (!err || err == ERR_OVERQUOTA || err == ERR_HELD)) {
+	if (change->receipt.inbox != 0 &&
+	    (!err || err == ERR_OVERQUOTA || err == ERR_HELD)) {
 		outcome->state = err ? DUTY_FAILED : change->receipt.state;
 		write_receipt(a, &change->receipt, outcome->state);
 	}

@@ -23,6 +23,7 @@ static const struct {
 	{ "user", "the password and the settings of the account", false },
 	{ "profile", "the password and the settings of the account", false },
 	{ "grant", "the password and the settings of the account", false },
+	{ "legal_hold", NULL, false },
 	{ "two_factor", "two-factor login", false },
 	{ "memberships", "aliases and memberships of groups", false },
 	{ "app_password", "the application password", true },

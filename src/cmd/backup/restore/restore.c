@@ -244,7 +244,9 @@ static enum err restore_tree(struct restore *restore,
 		if (!choice_includes(choice, record))
 			continue;
 		restore_fill_unread(restore, tree, record);
-		if (restore->to)
+		if (json_object_get(record, "held"))
+			err = restore_held(restore, tree, record);
+		else if (restore->to)
 			err = restore_to_target(restore, tree, record,
 						choice->mailbox);
 		else

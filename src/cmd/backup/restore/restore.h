@@ -140,6 +140,12 @@ must_use enum err restore_to_target(struct restore *restore, const json_t *tree,
 must_use enum err restore_create_target(struct restore *restore,
 					const json_t *tree, const char *name);
 
+/* ---- restore_held.c ---- */
+
+/* In place of restore_mailbox, for a record that has "held". */
+must_use enum err restore_held(struct restore *restore, const json_t *tree,
+			       const json_t *record);
+
 /* ---- restore_twins.c ---- */
 
 /*

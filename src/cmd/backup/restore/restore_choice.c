@@ -152,6 +152,7 @@ static bool choose_mailbox(struct restore *restore, struct choice *choice,
 	if (!err)
 		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
 			if (!choice->mailbox &&
+			    !json_object_get(record, "held") &&
 			    is_called(record, buf_slice(&name)))
 				choice->mailbox = json_incref(record);
 	if (!choice->mailbox && choice->subfolders)
@@ -174,6 +175,7 @@ bool choice_includes(const struct choice *choice, const json_t *record)
 	    field_number(record, "id") == field_number(choice->mailbox, "id"))
 		return true;
 	return choice->subfolders && !strchr(name, '/') &&
+	       !json_object_get(record, "held") &&
 	       restore_is_in_tree(slice_str(name), slice_str(top));
 }
 

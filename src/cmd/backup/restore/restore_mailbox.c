@@ -57,6 +57,7 @@ struct transfer {
 
 	struct row personal; /* the current row, if it has a sharee's alarms */
 	struct buf personal_record;
+	struct row plain; /* the current row of held mail (restore_held.c) */
 };
 
 /* ---- the alarms of sharees ---- */
@@ -84,11 +85,17 @@ static enum err find_sharees(struct transfer *job)
 static const struct row *next_wanted(struct transfer *job,
 				     struct stored *stored)
 {
+	bool is_held = field_flag(job->record, "held");
 	const struct row *row = stored_next(stored);
 
-	while (row && uidset_has(&job->skipped, row->uid))
+	while (row && (uidset_has(&job->skipped, row->uid) ||
+		       (is_held && backup_sharee_of(row->name))))
 		row = stored_next(stored);
-	return row;
+	if (!row || !is_held)
+		return row;
+	job->plain = *row;
+	job->plain.name = job->plain.record = SLICE_NONE;
+	return &job->plain;
 }
 
 /* next_wanted with today's user ids, and without the rows of removed users. */

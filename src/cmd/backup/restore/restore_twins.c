@@ -103,6 +103,7 @@ static enum err load(struct restore *restore, const json_t *tree)
 			err = add_collection(restore, record);
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
 		if (!err && json_object_size(restore->twins) > 0 &&
+		    !json_object_get(record, "held") &&
 		    backup_is_calendar(field_string(record, "name")))
 			mark_old(restore, record);
 	json_decref(now);

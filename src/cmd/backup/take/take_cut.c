@@ -55,9 +55,10 @@ static bool copy_mail(const json_t *old, const json_t *tree)
 static enum err cut_list(struct cut *cut, const struct taker *taker,
 			 const json_t *old)
 {
-	json_t *args = json_pack("{s:s, s:O, s:O*}", "part", "tree", "name",
-				 json_object_get(old, "name"), "user",
-				 json_object_get(old, "user"));
+	json_t *args =
+		json_pack("{s:s, s:b, s:O, s:O*}", "part", "tree", "with_held",
+			  true, "name", json_object_get(old, "name"), "user",
+			  json_object_get(old, "user"));
 	json_t *page;
 	enum err err =
 		request_document(taker->ctl, "backup.directory",

@@ -6,6 +6,7 @@
  */
 #include "base/text/units.h"
 #include "cluster/access/actor.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/quota.h"
@@ -346,6 +347,13 @@ static void remove_found(struct admin_call *call)
 		.in_steps = true,
 	};
 
+	if (legal_hold_is_on(call->txn, call->user.id)) {
+		admin_fail(call, ERR_HELD,
+			   "user %.*s is on hold, and cannot be removed; "
+			   "`murderctl user set --disable` closes the account",
+			   SLICE_FMT(call->user.name));
+		return;
+	}
 	if (admin_is_preview(call)) {
 		describe_removal(call);
 		admin_user_show(call);
@@ -385,6 +393,7 @@ static json_t *with_account(json_t *item, struct store_txn *txn,
 	directory_account_get(txn, user->name, &account);
 	if (account.backend.len > 0)
 		field_set(item, "backend", account.backend);
+	field_mark(item, "on_hold", legal_hold_is_on(txn, user->id));
 	field_mark(item, "proxy", account.proxy);
 	field_mark(item, "admin", account.admin);
 	field_mark(item, "locked", user->locked);
@@ -401,6 +410,8 @@ static bool has_wanted_state(const struct admin_call *call,
 	struct standing standing;
 	enum standing_state state;
 
+	if (admin_is(call, "on-hold", "yes") && !legal_hold_is_on(txn, user_id))
+		return false;
 	if (!gone && !held)
 		return true;
 	(void)standing_find(txn, user_id, &standing);

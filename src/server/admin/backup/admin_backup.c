@@ -4,6 +4,7 @@
  */
 #include "server/admin/backup/admin_backup.h"
 
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/migration/migration.h"
 #include "cluster/directory/mailboxes/name_rules.h"
@@ -198,8 +199,10 @@ bool admin_backup_group(struct admin_call *call, uint32_t *group_r)
 		return admin_fail(call, ERR_UNAVAILABLE,
 				  "cannot read group 0 on this node; see "
 				  "`murderctl status`");
-	err = directory_mailbox_find_id(txn, id, &mailbox) ? ERR_NONE
-							   : ERR_GONE;
+	err = directory_mailbox_find_id(txn, id, &mailbox) ||
+			      legal_hold_find_deleted(txn, id, &mailbox)
+		      ? ERR_NONE
+		      : ERR_GONE;
 	if (store_txn_error(txn))
 		err = store_txn_error(txn);
 	store_end(&txn);
@@ -257,6 +260,10 @@ static json_t *describe(struct store_txn *txn, const json_t *args)
 
 	if (directory_uidvalidity_was_used(txn, name, value, 0))
 		field_set(result, "value_used", json_true());
+	if (json_object_get(args, "held"))
+		field_set(result, "lacks_held",
+			  record_lacks_held(txn, name,
+					    json_object_get(args, "held")));
 	if (!directory_mailbox_find(txn, name, &mailbox))
 		return result;
 	field_set(result, "served", directory_is_live(&mailbox));

@@ -8,8 +8,10 @@
  *
  * With "trace", a page also has the tokens (changes.h) of each tree in "reads",
  * and those of its foreign mailboxes in "foreign_reads". Only with "secrets" do
- * records have theirs.
+ * records have theirs. The parts "tree" and "user" have a user's held mail only
+ * with "with_held".
  */
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
@@ -35,6 +37,7 @@ struct catalog {
 	struct buf tokens;
 	struct buf foreign_tokens;
 	bool lacks_key; /* for the secrets */
+	bool with_held;
 };
 
 static void set_next(struct catalog *catalog, const char *part,
@@ -101,6 +104,58 @@ static json_t *add_tree(struct catalog *catalog, struct slice root,
 	return tree;
 }
 
+struct holding {
+	const struct namespace_view *view;
+	json_t *mailboxes;
+};
+
+/* It is never served, so any UIDVALIDITY will do. */
+static void add_held(const struct holding *holding,
+		     const struct directory_mailbox *origin, bool is_kept)
+{
+	const struct directory_mailbox mailbox = {
+		.name = origin->name,
+		.id = origin->id | (is_kept ? BACKUP_KEPT_BIT : 0),
+		.state = DIRECTORY_ACTIVE,
+		.group = origin->group,
+		.uidvalidity = 1,
+	};
+	json_t *record = record_of_mailbox(&mailbox, holding->mailboxes);
+	struct buf folder = { 0 };
+
+	field_set(record, "held", is_kept ? "expunged" : "deleted");
+	if (namespace_to_client(holding->view, mailbox.name, &folder))
+		field_set_text(record, "folder", buf_slice(&folder));
+	buf_fini(&folder);
+}
+
+static void add_deleted(void *holding, const struct directory_mailbox *deleted)
+{
+	add_held(holding, deleted, false);
+	add_held(holding, deleted, true);
+}
+
+/* They come last, so a message that is expunged during a pass is still read. */
+static void add_all_held(struct catalog *catalog,
+			 const struct directory_user *user, struct slice inbox,
+			 struct holding holding)
+{
+	size_t before = json_array_size(holding.mailboxes);
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	if (directory_mailbox_find(catalog->txn, inbox, &mailbox) &&
+	    mailbox.group != 0)
+		add_held(&holding, &mailbox, true);
+	below_walk(&walk, catalog->txn, inbox);
+	while (directory_subtree_next(&walk, &mailbox))
+		if (mailbox.group != 0)
+			add_held(&holding, &mailbox, true);
+	directory_walk_end(&walk);
+	legal_hold_each_deleted(catalog->txn, user, add_deleted, &holding);
+	catalog->count += json_array_size(holding.mailboxes) - before;
+}
+
 static void add_user(struct catalog *catalog, const struct directory_user *user,
 		     const struct namespace_view *view)
 {
@@ -110,6 +165,11 @@ static void add_user(struct catalog *catalog, const struct directory_user *user,
 
 	names_add_inbox(user->name, &inbox);
 	tree = add_tree(catalog, buf_slice(&inbox), view);
+	if (catalog->with_held && legal_hold_is_on(catalog->txn, user->id))
+		add_all_held(
+			catalog, user, buf_slice(&inbox),
+			(struct holding){ view,
+					  json_object_get(tree, "mailboxes") });
 	buf_fini(&inbox);
 	field_set_text(tree, "user", user->name);
 	field_set_number(tree, "id", user->id);
@@ -276,6 +336,8 @@ static uint64_t common_root(struct store_txn *txn, const json_t *tree)
 	uint64_t root = 0;
 
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		if (json_object_get(record, "held"))
+			continue;
 		if (!directory_mailbox_find_id(txn, field_number(record, "id"),
 					       &mailbox) ||
 		    (record_at > 0 && mailbox.root != root))
@@ -315,6 +377,9 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 	struct slice after = field_text(args, "after", &catalog->arena);
 	const char *part = field_string(args, "part");
 
+	catalog->with_held =
+		field_flag(args, "with_held") ||
+		(strcmp(part, "tree") != 0 && strcmp(part, "user") != 0);
 	if (after.len > 0 && names_check_foreign(after))
 		return ERR_SYNTAX;
 	if (strcmp(part, "tree") == 0)

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "server/admin/backup/fields.h"
 #include "server/admin/backup/mail_read.h"
@@ -72,14 +73,18 @@ static const char *refusal(struct store_txn *txn, const json_t *request)
 		mailgroup_status_get(txn, mailbox, 0, &status);
 		if (mailgroup_is_absent(txn, mailbox))
 			return "changed";
-		if (status.sealed)
+		if (status.sealed && !mailgroup_holds_sealed(txn, mailbox))
 			continue;
-		if (first == 0 || first > status.uidnext ||
-		    ((status.exists > 0 || first < status.uidnext) &&
-		     mailgroup_counted_root(txn, mailbox) != root))
+		if (first == 0 || first > status.uidnext)
+			return "changed";
+		uids += status.uidnext - first;
+		/* Held mail is in no root's usage. */
+		if (status.sealed || mailgroup_is_kept_id(mailbox))
+			continue;
+		if ((status.exists > 0 || first < status.uidnext) &&
+		    mailgroup_counted_root(txn, mailbox) != root)
 			return "changed";
 		messages += status.exists;
-		uids += status.uidnext - first;
 	}
 	mailgroup_usage_get(txn, root, &usage);
 	if (uids > CUT_UIDS_MAX)
@@ -110,7 +115,7 @@ static enum err add_mailbox(struct store_txn *txn, uint64_t mailbox,
 	enum err err;
 
 	mailgroup_status_get(txn, mailbox, 0, &status);
-	if (status.sealed) {
+	if (status.sealed && !mailgroup_holds_sealed(txn, mailbox)) {
 		buf_add_str(out, "null");
 		return ERR_NONE;
 	}

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/keywords/more_keywords.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "cluster/mailgroup/move/mailgroup_way_back.h"
 #include "cluster/mailgroup/objects/mailgroup_objects.h"
 #include "cluster/mailgroup/resource/resource.h"
@@ -29,7 +30,9 @@ static enum err status_get(struct store_txn *txn, uint64_t mailbox,
 	mailgroup_status_get(txn, mailbox, 0, status_r);
 	if (mailgroup_is_absent(txn, mailbox))
 		return ERR_MOVED;
-	return status_r->sealed ? ERR_GONE : ERR_NONE;
+	return status_r->sealed && !mailgroup_holds_sealed(txn, mailbox)
+		       ? ERR_GONE
+		       : ERR_NONE;
 }
 
 /* ---- status ---- */

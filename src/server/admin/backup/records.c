@@ -249,6 +249,8 @@ static const struct {
 	{ "domain", record_plan_domain },
 	{ "api_token", record_plan_api_token },
 	{ "user", record_plan_user },
+	{ "legal_hold", record_plan_hold },
+	{ "held", record_plan_held },
 	{ "profile", record_plan_profile },
 	{ "app_password", record_plan_app_password },
 	{ "two_factor", record_plan_two_factor },

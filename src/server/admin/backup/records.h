@@ -145,6 +145,22 @@ record_plan record_plan_profile;
 record_plan record_plan_app_password;
 record_plan record_plan_two_factor;
 
+/* ---- records_hold.c ---- */
+
+void records_of_hold(struct store_txn *txn, const struct directory_user *user,
+		     json_t *records);
+
+record_plan record_plan_hold;
+record_plan record_plan_held; /* murderctl sends it after the folder's mail */
+
+/*
+ * Is a snapshot's held mailbox to be restored as `name`? Only if the user has
+ * that same hold, and has lost the mailbox. `held` has "user", "user_id", "id"
+ * and the hold's "since_ms".
+ */
+bool record_lacks_held(struct store_txn *txn, struct slice name,
+		       const json_t *held);
+
 /* ---- records_secrets.c ---- */
 
 /*

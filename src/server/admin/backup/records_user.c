@@ -295,6 +295,7 @@ void records_of_user(struct store_txn *txn, const struct directory_user *user,
 		     json_t *records)
 {
 	add_account(txn, user, records);
+	records_of_hold(txn, user, records);
 	records_of_profile(txn, user, records);
 	records_of_memberships(txn, user->name, records);
 	record_of_login(txn, user, records);

@@ -8,6 +8,8 @@
 
 #include "base/text/printable.h"
 #include "cluster/mailgroup/resource/resource_kept.h"
+#include "node/core/cluster_clock.h"
+#include "server/admin/accounts/admin_hold.h"
 #include "server/admin/dav/admin_dav.h"
 #include "server/admin/dav/twins.h"
 #include "server/protocols/dav/sandbox/calendar_call.h"
@@ -303,6 +305,9 @@ static void start(struct admin_call *call, bool restores)
 	struct slice entry = admin_text_or_none(call, "entry");
 	const json_t *since = json_object_get(call->args, "since_ms");
 	bool takes_many = since || admin_filled(call, "all");
+	int64_t oldest_s =
+		(int64_t)(node_time_ms(call->node) / 1000) -
+		(int64_t)(call->node->settings->keep_deleted_ms / 1000);
 	struct job *job;
 
 	if (restores && (entry.len > 0) == takes_many) {
@@ -321,6 +326,8 @@ static void start(struct admin_call *call, bool restores)
 	job->restores = restores;
 	job->entry = entry;
 	job->since_s = json_integer_value(since) / 1000;
+	if (admin_hides_holds(call) && job->since_s < oldest_s)
+		job->since_s = oldest_s;
 	job->entries = admin_keep(call, json_array());
 	admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

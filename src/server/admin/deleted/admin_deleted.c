@@ -182,6 +182,7 @@ static struct flow_next refuse(struct flow *flow, enum err err)
 		  "name, such as \"restored\"" },
 		{ ERR_NOTFOUND, "it has just been undeleted or purged" },
 		{ ERR_EXPIRED, "it is no longer kept" },
+		{ ERR_HELD, ADMIN_ON_HOLD },
 	};
 	struct job *job = admin_state(flow);
 	const char *text = err_text(err);
@@ -654,8 +655,12 @@ static json_t *result_of(struct admin_call *call)
 	if (job->owner.len)
 		field_set(result, "user_added", buf_slice(&job->owner));
 	json_object_set(result, "account", job->account);
-	if (!job->purges)
-		json_object_set(result, "not_restored", job->losses);
+	if (!job->purges || losses > 0)
+		json_object_set(result,
+				job->purges ? "on_hold" : "not_restored",
+				job->losses);
+	if (job->purges && losses > 0)
+		warning = "the mailboxes of users on hold are not purged";
 	if (!warning && job->leaves_collections)
 		warning = "calendars and address books cannot become mail "
 			  "folders and are still deleted; see `murderctl "

@@ -12,6 +12,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/recipient/recipient.h"
+#include "server/admin/accounts/admin_hold.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/mailboxes/admin_folder.h"
@@ -96,6 +97,12 @@ static void describe(const struct job *job, struct directory_intent intent)
 static void add_chosen(struct job *job, struct store_txn *txn,
 		       const struct directory_intent *intent)
 {
+	if (job->purges && legal_hold_keeper(txn, intent) != 0) {
+		field_append(job->losses, intent->name);
+		(void)admin_preview_object(job->call, intent->name,
+					   "stays: its user is on hold");
+		return;
+	}
 	if (admin_is_preview(job->call))
 		describe(job, *intent);
 	if (job->count % 256 == 0)
@@ -256,7 +263,8 @@ static void choose_subfolders(struct job *job, struct intent_search search,
 
 	job->named = job->count;
 	while (intent_search_next(&search, &intent)) {
-		if (!directory_intent_keeps(&intent, now_ms) ||
+		if (!admin_finds_deleted(job->call, search.txn, &intent,
+					 now_ms) ||
 		    !is_further_subfolder(job, &intent) ||
 		    !deleted_is_for_caller(job->call, search.txn, &intent))
 			continue;
@@ -311,7 +319,7 @@ void deleted_choose(struct job *job, struct store_txn *directory)
 	search.all = search.owner.len == 0 || job->name.len > 0 || job->purges;
 	for (struct intent_search first = search;
 	     intent_search_next(&first, &intent);)
-		if (directory_intent_keeps(&intent, now_ms))
+		if (admin_finds_deleted(job->call, directory, &intent, now_ms))
 			choose_one(job, directory, &intent);
 	job->top = job->count > 0 ? job->chosen[0].name : buf_slice(&job->name);
 	job->takes_address = takes_address(job, directory);

@@ -43,7 +43,7 @@ struct job {
 	struct buf owner;      /* a user that had to be added again */
 	struct buf subscriber; /* the owner of `target` */
 	json_t *done;          /* names */
-	json_t *losses;        /* sentences */
+	json_t *losses;        /* sentences; of a purge, the names on hold */
 	json_t *account;       /* how the owner can log in again */
 	uint64_t first_index;  /* log indexes of our commands */
 	uint64_t last_index;

@@ -7,6 +7,7 @@
 #include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
 #include "node/flow/flow_directory.h"
+#include "server/admin/accounts/admin_hold.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_mail.h"
 #include "server/admin/deleted/admin_query.h"
@@ -159,12 +160,14 @@ static enum err read_items(struct flow *flow, struct store_txn *txn)
 		if (++visited == PAGE_INTENTS_MAX ||
 		    part_count(listing) >= PAGE_PARTS_MAX)
 			listing->last = intent.id;
-		if (!directory_intent_keeps(&intent, now_ms) ||
+		if (!admin_finds_deleted(call, txn, &intent, now_ms) ||
 		    !slice_has_prefix(intent.name, prefix) ||
 		    !is_wanted_kind(call, txn, &intent) ||
 		    !deleted_is_for_caller(call, txn, &intent))
 			continue;
 		item = deleted_json(call, &intent);
+		field_mark(item, "on_hold",
+			   legal_hold_keeper(txn, &intent) != 0);
 		if (admin_folder_describe(call, intent.name, item) &&
 		    is_searched_for(call, intent.name, item) &&
 		    describe_owner(call, txn, &intent, item))

@@ -137,7 +137,8 @@ static void end_mailbox(struct job *job, struct slot *slot,
 	job->bytes += page->bytes;
 	job->folders += page->messages > 0 || job->command.action == LANE_SIZES;
 	job->unknown += page->is_unknown;
-	if (page->err)
+	/* `status` reports a full hold, so a pass of expiry need not. */
+	if (page->err && !(job->is_background && page->err == ERR_HELD))
 		add_failure(job, slot->selected, buf_cstr(&page->why));
 	if (page->err != ERR_UNAVAILABLE)
 		*failures = 0;
@@ -457,6 +458,7 @@ static const char *take_selection(const struct admin_call *call,
 	selection->mailbox = admin_text_or_none(call, "mailbox");
 	selection->all = admin_is(call, "all", "yes");
 	selection->caller = &call->caller;
+	selection->with_held = action == LANE_SEARCH || action == LANE_FETCH;
 	if (selection->all && selection->user.len > 0)
 		return "give either --user or --all, not both";
 	if (has(call, "mailbox") && selection->mailbox.len == 0)

@@ -11,6 +11,8 @@
 #include "base/compare.h"
 #include "base/text/units.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "node/core/cluster_clock.h"
+#include "server/admin/accounts/admin_hold.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/admin_wipe.h"
@@ -51,7 +53,7 @@ struct job {
 	size_t at;    /* the box in hand */
 	uint32_t uid; /* the last one seen there */
 	struct uidset batch;
-	uint64_t stranded;     /* its messages, if it is deleted */
+	uint64_t stranded;     /* its messages, if it is deleted or on hold */
 	bool without_keywords; /* the mailbox has no room for them */
 	bool lost_keywords;
 	uint64_t messages;                   /* done, in all boxes */
@@ -199,6 +201,8 @@ static struct flow_next give_up(struct flow *flow, enum err err)
 		why = LANE_UNAVAILABLE;
 	} else if (err == ERR_GONE) {
 		why = "it has just been deleted";
+	} else if (err == ERR_HELD) {
+		why = ADMIN_ON_HOLD;
 	}
 	add_failure(job, kept_box_json(&job->boxes, box), json_string(why));
 	return next_box(flow);
@@ -260,6 +264,19 @@ static bool is_searched_for(const struct admin_call *call,
 						message, "subject"))) ||
 	       admin_list_matches(
 		       call, field_slice(json_object_get(message, "from")));
+}
+
+/* Whether only a hold keeps it, and the caller must not learn that. */
+static bool is_hidden(const struct admin_call *call, const json_t *message)
+{
+	uint64_t until_ms = field_number(message, "kept_until_ms");
+
+	if (!admin_hides_holds(call) || !box_in_hand(call->state)->is_on_hold)
+		return false;
+	if (until_ms == 0)
+		until_ms = field_number(message, "expunged_ms") +
+			   call->node->settings->keep_expunged_ms;
+	return until_ms <= node_time_ms(call->node);
 }
 
 /* A domain cannot undo what the cluster's administrators have expunged. */
@@ -324,7 +341,8 @@ static void take_message(struct admin_call *call, json_t *message)
 		add_to_pull(call, message);
 		return;
 	}
-	if (box->deleted && job->action != UNEXPUNGE_PURGE) {
+	if (job->action == UNEXPUNGE_PURGE ? box->is_on_hold
+					   : box->deleted != 0) {
 		job->stranded++;
 		return;
 	}
@@ -361,6 +379,7 @@ static struct flow_next choose(struct flow *flow)
 		if (uid_in(message, "id") == 0)
 			return flow_end(flow, ERR_SYNTAX);
 		if (is_selected(job, message) &&
+		    !is_hidden(flow->owner, message) &&
 		    is_for_caller(flow->owner, message) &&
 		    is_searched_for(flow->owner, message))
 			take_message(flow->owner, message);
@@ -441,7 +460,10 @@ static struct flow_next advance(struct flow *flow)
 	job->uid = uid_in(job->mail.answer, "reached");
 	if (job->uid < box->last)
 		return flow_go(flow, READ);
-	if (job->stranded > 0)
+	if (job->stranded > 0 && job->action == UNEXPUNGE_PURGE)
+		add_failure(job, kept_box_json(&job->boxes, box),
+			    json_string(ADMIN_ON_HOLD));
+	else if (job->stranded > 0)
 		add_failure(job, kept_box_json(&job->boxes, box),
 			    json_sprintf("it is deleted, with %" PRIu64
 					 " of these messages; run `murderctl "
@@ -670,6 +692,8 @@ static void finish(struct admin_call *call)
 
 	if (err == ERR_GONE)
 		why = "the mailbox has just been deleted";
+	if (err == ERR_HELD)
+		why = ADMIN_ON_HOLD;
 	if (!err && admin_is_preview(call))
 		end_preview(call);
 	else if (!err)

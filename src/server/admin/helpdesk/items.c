@@ -20,6 +20,7 @@ json_t *helpdesk_mailbox_item(const struct selected *selected)
 		field_set(item, "user", selected->user);
 		field_set(item, "folder", selected->folder);
 	}
+	field_set(item, "held", selected->held);
 	return item;
 }
 

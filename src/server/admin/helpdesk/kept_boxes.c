@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
 #include "cluster/directory/xref.h"
 #include "server/admin/admin_list.h"
@@ -58,6 +59,7 @@ static void add_box(struct reading *r, const struct directory_mailbox *mailbox,
 		.group = mailbox->group,
 		.target = { .mailbox = mailbox->id, .root = mailbox->root },
 		.deleted = deleted,
+		.is_on_hold = legal_hold_is_on(r->txn, mailbox->root),
 	};
 
 	if (mailbox->group == 0 ||
@@ -110,6 +112,7 @@ static void add_deleted(struct reading *r)
 		struct directory_mailbox mailbox = {
 			.name = intent.name,
 			.group = intent.group,
+			.root = legal_hold_keeper(r->txn, &intent),
 			.special_use = intent.special_use,
 			.is_collection = names_is_collection(intent.name),
 		};

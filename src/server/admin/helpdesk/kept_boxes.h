@@ -16,6 +16,7 @@ struct kept_box {
 	struct mailgroup_target target;
 	uint64_t deleted;       /* its id in `mailbox deleted`; 0: it exists */
 	uint64_t expires_in_ms; /* a message that is added now; 0: never */
+	bool is_on_hold;        /* its owner is */
 
 	/* for the caller */
 	uint32_t last;     /* later expunges are left alone; 0: not yet known */

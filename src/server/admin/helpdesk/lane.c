@@ -420,6 +420,9 @@ static struct flow_next change(struct flow *flow)
 				    : "this shared folder has no such target; "
 				      "give internal names to --mailbox and "
 				      "--to, without --all");
+	if (lane->command->keeps_nothing && work->selected->is_on_hold)
+		return fail(lane, ERR_HELD,
+			    "the user is on hold; leave out --no-keep");
 	if (lane->command->only_counts) {
 		add_count(lane, uidset_size(&work->chosen), &work->chosen);
 		return flow_end(flow, ERR_NONE);
@@ -453,6 +456,10 @@ static struct flow_next changed(struct flow *flow)
 		return fail(lane, flow->err,
 			    "the outcome is unknown; search again to see what "
 			    "is left");
+	if (flow->err == ERR_HELD)
+		return fail(lane, flow->err,
+			    "the user's hold is full; raise it with `murderctl "
+			    "user hold --limit`");
 	if (flow->err)
 		return fail(lane, flow->err, err_text(flow->err));
 	if (count < uidset_size(&work->chosen) &&

@@ -6,8 +6,11 @@
 #include "base/mem.h"
 #include "base/text/letter_case.h"
 #include "base/text/unicode.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/mailboxes/domain_overlap.h"
+#include "cluster/directory/undo/undo.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "imap/list_match.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
@@ -24,6 +27,7 @@ struct page {
 	struct expire_rules rules;
 	struct buf user; /* of the current mailbox */
 	struct buf folder;
+	struct slice only_name; /* the one mailbox that is meant, if any */
 };
 
 /* Without a user, `name` is an internal name. */
@@ -110,7 +114,30 @@ static bool may_reach(const struct page *page, struct slice name)
 	return permit_allows(&permit, caller->action);
 }
 
-static void consider(struct page *page, const struct directory_mailbox *mailbox)
+static struct selected *add_selected(struct page *page,
+				     const struct directory_mailbox *mailbox)
+{
+	struct selected *selected = mem_zalloc(1, sizeof(*selected));
+	struct buf title = { 0 };
+
+	selected->mailbox = *mailbox;
+	selected->mailbox.name = arena_slice(&selected->arena, mailbox->name);
+	selected->mailbox.acl = SLICE_NONE;
+	selected->mailbox.location = SLICE_NONE;
+	selected->user = arena_slice(&selected->arena, buf_slice(&page->user));
+	selected->folder =
+		arena_slice(&selected->arena, buf_slice(&page->folder));
+	admin_folder_add_title(page->settings, mailbox->name, &title);
+	selected->title = arena_take(&selected->arena, &title);
+	selected->is_on_hold = legal_hold_is_on(page->txn, mailbox->root);
+	list_append(page->out, &selected->link);
+	return selected;
+}
+
+/* `held` is NULL, unless the mailbox is deleted. */
+static void consider_as(struct page *page,
+			const struct directory_mailbox *mailbox,
+			const char *held)
 {
 	struct selection *selection = page->selection;
 	struct selected *selected;
@@ -138,21 +165,38 @@ static void consider(struct page *page, const struct directory_mailbox *mailbox)
 	if (target != 0 && target == mailbox->id)
 		return;
 
-	selected = mem_zalloc(1, sizeof(*selected));
-	selected->mailbox = *mailbox;
-	selected->mailbox.name = arena_slice(&selected->arena, mailbox->name);
-	selected->mailbox.acl = SLICE_NONE;
-	selected->mailbox.location = SLICE_NONE;
-	selected->user = arena_slice(&selected->arena, buf_slice(&page->user));
-	selected->folder =
-		arena_slice(&selected->arena, buf_slice(&page->folder));
-	buf_clear(&page->folder);
-	admin_folder_add_title(page->settings, mailbox->name, &page->folder);
-	selected->title =
-		arena_slice(&selected->arena, buf_slice(&page->folder));
+	selected = add_selected(page, mailbox);
 	selected->target = target;
 	selected->cutoff_s = cutoff_s;
-	list_append(page->out, &selected->link);
+	selected->held = held;
+	if (!selection->with_held || !selected->is_on_hold)
+		return;
+	selected = add_selected(page, mailbox);
+	selected->mailbox.id = mailgroup_kept_id(mailbox->id);
+	selected->held = "expunged";
+}
+
+static void consider_deleted(void *arg, const struct directory_mailbox *deleted)
+{
+	struct page *page = arg;
+
+	if (page->only_name.len == 0 ||
+	    slice_eq(deleted->name, page->only_name))
+		consider_as(page, deleted, "deleted");
+}
+
+/* The deleted mailboxes of a user on hold follow the INBOX, or a namesake. */
+static void consider(struct page *page, const struct directory_mailbox *mailbox)
+{
+	struct directory_user owner;
+
+	consider_as(page, mailbox, NULL);
+	if (page->selection->with_held &&
+	    (page->only_name.len > 0 || names_is_root(mailbox->name)) &&
+	    legal_hold_is_on(page->txn, mailbox->root) &&
+	    undo_user_find(page->txn, mailbox->root, &owner))
+		legal_hold_each_deleted(page->txn, &owner, consider_deleted,
+					page);
 }
 
 /* A user's folder whose name has a wildcard stands only for itself. */
@@ -169,8 +213,10 @@ static void begin(struct page *page)
 		bool exists = find_folder(page, selection->user,
 					  selection->mailbox, &mailbox);
 
-		if (exists)
+		if (exists) {
+			page->only_name = mailbox.name;
 			consider(page, &mailbox);
+		}
 		selection->ended = exists || selection->user.len == 0;
 	}
 	if (unicode_nfc(selection->mailbox, &pattern))

@@ -25,6 +25,8 @@ struct selected {
 	struct slice title;  /* admin_folder.h */
 	uint64_t target;     /* of a move; 0: there is none */
 	int64_t cutoff_s;    /* of expiry: mail saved before this is old */
+	bool is_on_hold;     /* its owner is */
+	const char *held; /* NULL, "expunged" or "deleted": mail of that hold */
 };
 
 /* Zero it and set the first fields. The slices are borrowed, and may be empty.
@@ -34,6 +36,7 @@ struct selection {
 	const struct admin_caller *caller;
 	struct slice user; /* as stored */
 	bool all;
+	bool with_held; /* also the deleted mail of users on hold */
 	/* A folder, pattern or special use. Without those two, an internal
 	 * name. */
 	struct slice mailbox;

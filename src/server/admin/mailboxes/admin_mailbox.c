@@ -184,9 +184,10 @@ static struct flow_next folders_moved(struct flow *flow)
 				    "cannot rename the mailbox: it has changed "
 				    "meanwhile; try again");
 	if (flow->err && err_outcome(flow->err) != OUTCOME_UNKNOWN)
-		return admin_refuse(flow, flow->err,
-				    "cannot rename the mailbox: %s",
-				    err_text(flow->err));
+		return admin_refuse(
+			flow, flow->err, "cannot rename the mailbox: %s",
+			flow->err == ERR_HELD ? ADMIN_ON_HOLD
+					      : err_text(flow->err));
 	return flow_end(flow, flow->err);
 }
 

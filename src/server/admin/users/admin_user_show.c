@@ -4,6 +4,7 @@
  * `user set --reset-identity` show the same usage.
  */
 #include "node/core/usage_read.h"
+#include "server/admin/accounts/admin_hold.h"
 #include "server/admin/accounts/admin_quota.h"
 #include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_preview.h"
@@ -41,7 +42,7 @@ static void usage_known(struct usage_read *read)
 	admin_shortfall(
 		call, "incomplete", read->err != ERR_NONE,
 		"the usage is unknown, because the mail group is unavailable");
-	admin_ok(call, json_incref(show->report));
+	admin_hold_report(call, json_incref(show->report));
 }
 
 void admin_user_show(struct admin_call *call)
@@ -49,6 +50,11 @@ void admin_user_show(struct admin_call *call)
 	struct show *show = admin_new_state(call, sizeof(*show), NULL);
 
 	show->report = admin_keep(call, user_report(call->txn, &call->user));
+	if (!admin_hides_holds(call))
+		field_set(show->report, "hold",
+			  admin_hold_json(call->txn, call->user.id));
+	field_set(show->report, "on_hold",
+		  json_boolean(json_object_get(show->report, "hold")));
 	field_set(show->report, "has_account",
 		  json_boolean(call->user.id != ADMIN_NO_ACCOUNT));
 	if (call->user.id != ADMIN_NO_ACCOUNT) {

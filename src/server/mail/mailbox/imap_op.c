@@ -536,8 +536,8 @@ enum err imap_find_id(struct mail_access *access, struct store_txn *txn,
 	struct buf client = { 0 };
 
 	*found_r = (struct imap_found){ 0 };
-	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
-	    !directory_is_served(&mailbox))
+	if (!mail_find_id(txn, id, mail_user_is_operator(&access->user),
+			  &mailbox))
 		return ERR_NOTFOUND;
 	if (mail_user_is_operator(&access->user)) {
 		found_r->name = arena_slice(arena, mailbox.name);

@@ -11,6 +11,7 @@
 #include "node/core/node.h"
 #include "node/flow/flow_directory.h"
 #include "server/mail/mailbox/channel/channel_near.h"
+#include "server/mail/mailbox/mail_find.h"
 #include "server/mail/query/channel_route.h"
 
 void mail_access_saw_mailbox(struct mail_access *access,
@@ -33,7 +34,10 @@ static enum err find_group(struct flow *flow, struct store_txn *txn)
 	const struct watched_mailbox *open = op->handle->watcher.mailbox;
 	struct directory_mailbox mailbox;
 
-	if (!open || !directory_mailbox_find_id(txn, open->id, &mailbox))
+	if (!open ||
+	    (!directory_mailbox_find_id(txn, open->id, &mailbox) &&
+	     !mail_find_id(txn, open->id,
+			   mail_user_is_operator(&op->access->user), &mailbox)))
 		return ERR_NOTFOUND;
 	mail_access_saw_mailbox(op->access, &mailbox);
 	op->group = mailbox.group;

@@ -10,6 +10,7 @@
 #include "server/mail/mailbox/administration.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/mailbox/imap_reroute.h"
+#include "server/mail/mailbox/mail_find.h"
 #include "server/mail/mailbox/ops/op_append.h"
 #include "server/mail/mailbox/ops/op_list.h"
 
@@ -106,9 +107,9 @@ bool mail_handle_review(struct mail_handle *handle)
 
 	if (!node_read_replica(directory, &txn))
 		return false;
-	found = directory_mailbox_find_id(txn, handle->watcher.mailbox->id,
-					  &mailbox) &&
-		directory_is_served(&mailbox);
+	found = mail_find_id(txn, handle->watcher.mailbox->id,
+			     mail_user_is_operator(&handle->access->user),
+			     &mailbox);
 	if (found) {
 		permit = permit_for_mailbox(txn, &handle->access->user.actor,
 					    &mailbox);

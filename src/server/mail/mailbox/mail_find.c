@@ -3,8 +3,10 @@
  */
 #include "server/mail/mailbox/mail_find.h"
 
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/account_bounds.h"
 #include "node/settings/inheritance.h"
 #include "node/settings/user_names.h"
@@ -122,4 +124,21 @@ mail_delivery_target(const struct settings *settings, struct store_txn *txn,
 		     const struct directory_mailbox *mailbox)
 {
 	return target_of(settings, txn, mailbox, DOMAIN_EXCESS_KEPT_DELIVERY);
+}
+
+bool mail_find_id(struct store_txn *txn, uint64_t id, bool with_held,
+		  struct directory_mailbox *mailbox_r)
+{
+	uint64_t origin = with_held ? id & ~MAILGROUP_KEPT_BIT : id;
+	bool found;
+
+	if (directory_mailbox_find_id(txn, origin, mailbox_r))
+		found = directory_is_served(mailbox_r) &&
+			(origin == id ||
+			 legal_hold_is_on(txn, mailbox_r->root));
+	else
+		found = with_held &&
+			legal_hold_find_deleted(txn, origin, mailbox_r);
+	mailbox_r->id = id;
+	return found;
 }

@@ -64,4 +64,11 @@ struct mailgroup_target
 mail_delivery_target(const struct settings *settings, struct store_txn *txn,
 		     const struct directory_mailbox *mailbox);
 
+/*
+ * The mailbox with this id, if it is served. With `with_held`, also a deleted
+ * or a kept one of a user on hold; only the help desk may read those.
+ */
+bool mail_find_id(struct store_txn *txn, uint64_t id, bool with_held,
+		  struct directory_mailbox *mailbox_r);
+
 #endif

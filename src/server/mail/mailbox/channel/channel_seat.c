@@ -13,6 +13,7 @@
 #include "node/core/trust/trust.h"
 #include "proxy/channel_fields.h"
 #include "server/core/conn/capacity.h"
+#include "server/mail/mailbox/mail_find.h"
 #include "server/mail/mailbox/mail_service.h"
 #include "server/mail/mailbox/channel/channel_wire.h"
 #include "server/mail/mailbox/imap_op.h"
@@ -190,8 +191,8 @@ static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
 	struct directory_mailbox mailbox;
 	struct permit permit;
 
-	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
-	    !directory_is_served(&mailbox))
+	if (!mail_find_id(txn, id, mail_user_is_operator(&seat->access.user),
+			  &mailbox))
 		return imap_ask_subject(seat->asked.ask.head.kind) ==
 				       IMAP_SUBJECT_NAME
 			       ? ERR_NOTFOUND

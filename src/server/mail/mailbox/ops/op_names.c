@@ -690,7 +690,8 @@ static struct flow_next report(struct flow *flow)
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", flow_refresh, THEN(PLAN) },
 	[PLAN] = { "plan the change", plan, THEN(BOUND) },
-	[BOUND] = { "check the domain's bounds", bound, THEN(QUOTA, WEIGH, PROPOSE) },
+	[BOUND] = { "check the domain's bounds", bound,
+		    THEN(QUOTA, WEIGH, PROPOSE) },
 	[QUOTA] = { "check the quota", check_quota, THEN(PROPOSE),
 		    IF_MOVED(REFRESH) },
 	[WEIGH] = { "read the hold", weigh, THEN(WEIGHED), IF_MOVED(REFRESH) },

@@ -12,6 +12,7 @@
  * Without a majority an old copy is opened read-only (`degraded`): of the
  * directory, of the group, or of both.
  */
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "server/mail/mailbox/channel/channel_near.h"
 #include "server/mail/mailbox/imap_copy.h"
 #include "server/mail/mailbox/imap_lookup.h"
@@ -87,7 +88,9 @@ static enum err take_snapshot(struct flow *flow, struct store_txn *txn)
 	ask->recent = status.recent;
 	mailbox_keywords_copy(txn, op->mailbox, ask->ask.arena, &ask->keywords,
 			      &ask->keyword_count);
-	return status.sealed ? ERR_NOTFOUND : ERR_NONE;
+	return status.sealed && !mailgroup_holds_sealed(txn, op->mailbox)
+		       ? ERR_NOTFOUND
+		       : ERR_NONE;
 }
 
 enum {

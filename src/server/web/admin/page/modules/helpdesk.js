@@ -109,7 +109,9 @@ function foundCard(search, found, refresh, findCopies) {
       ["Message", envelope],
       ["Remove", (one) => choiceOf(search, one)],
       ["Where", (one) => (one.user
-        ? [link("users", one.user), h("small", {}, text(one.title))] : text(one.title))],
+        ? [link("users", one.user), h("small", {}, text(one.title),
+            one.held && " · deleted, on hold")]
+        : text(one.title))],
       ["Received", (one) => time(one.received_ms), "tight"],
       ["Read", (one) => (one.flags.includes("\\Seen") ? "Yes" : "No")],
       ["Size", (one) => size(one.bytes), "figure"],
@@ -274,7 +276,7 @@ function askRestoreUser({ id, user }) {
 
 const DELETION_COLUMNS = [
   ["Deleted", (one) => time(one.deleted_ms), "tight"],
-  ["Kept until", (one) => time(one.expires_ms), "tight"],
+  ["Kept until", (one) => (one.on_hold ? "The end of the hold" : time(one.expires_ms)), "tight"],
 ];
 
 const deletedFolders = (user) => list({

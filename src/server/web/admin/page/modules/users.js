@@ -28,6 +28,7 @@ const badges = (user) => [
   user.dormant && badge("Dormant", "warning"),
   { active: !user.dormant && !user.locked && badge("Active", "good"),
     no_login: badge("No login", "warning"), disabled: badge("Disabled", "bad") }[stateOf(user)],
+  user.on_hold && badge("On hold", "warning"),
   user.admin && badge("Administrator", "info"),
   user.proxy && badge("Proxy", "info"),
   user.backend && badge(`On ${user.backend}`),
@@ -297,6 +298,35 @@ const mailCard = (user) => card("Mail", button("Set quota", () => askUserQuota(u
                  link("deleted", user.name, "Deleted mail")]],
 ]));
 
+function askHold({ name, hold }) {
+  ask({ title: hold ? `Change the hold on ${name}` : `Put ${name} on hold?`,
+        verb: hold ? "Save" : "Put on hold",
+        async work({ reason, limit = "" }) {
+          const body = { reason, ...filled({ limit_bytes: parseLimit(limit, true) }) };
+          await done("the user is on hold",
+            await api("PUT", path`/users/${name}/hold`, { body, isSlow: true }));
+        } },
+    field("reason", "Reason", { value: hold?.reason ?? "" }),
+    session.cluster && field("limit", "Limit for deleted mail",
+      { placeholder: hold ? size(hold.limit_bytes) : "default", about: "Such as 50 GB." }),
+    hint("All mail is kept, also what the user deletes, and searches find it. The user is " +
+      "not told. Only an administrator of the cluster can end a hold."));
+}
+
+const askEndHold = ({ name }) => askWithPreview({
+  title: `End the hold on ${name}?`, verb: "End the hold", route: path`/users/${name}/hold`,
+  isSlow: true, after: (answer) => done("the hold has ended", answer),
+});
+
+const holdCard = (user) => card("Hold", [
+  button("Change the hold", () => askHold(user)),
+  session.cluster && danger("End the hold", () => askEndHold(user)),
+], facts([
+  ["Since", time(1000 * user.hold.since)],
+  user.hold.reason && ["Reason", text(user.hold.reason)],
+  ["Deleted mail", usage(user.hold.bytes, user.hold.limit_bytes)],
+]));
+
 async function oneUser(name) {
   const user = await get(path`/users/${name}`);
   // A user of an account source has neither before the first login.
@@ -314,8 +344,10 @@ async function oneUser(name) {
       user.dormant && button("Wake", () => askWake(user)),
       button("Set password", () => askPassword(user)),
       button("Rename", () => askRename(user)),
-      danger("Remove", () => askRemove(user))),
+      !user.hold && button("Put on hold", () => askHold(user)),
+      !user.hold && danger("Remove", () => askRemove(user))),
     h("div", { className: "columns" }, accountCard(user), mailCard(user),
+      user.hold && holdCard(user),
       lists.map((one) => one.value ?? card(null, null, note(one.reason.message)))),
   ];
 }
