@@ -20,9 +20,6 @@
 #include "server/admin/admin_preview.h"
 #include "server/mail/query/query_usage.h"
 
-/* The default limit is this, or KEPT_QUOTAS_MAX times the quota. */
-#define LEGAL_HOLD_BYTES_MIN (10ULL * 1024 * 1024 * 1024)
-
 #define WAIT_LOOK_MS 100
 #define WAIT_MAX_MS 60000 /* for the mail group */
 

@@ -7,6 +7,9 @@
 #include "cluster/directory/accounts/legal_hold.h"
 #include "server/admin/admin_call.h"
 
+/* The default limit is this, or KEPT_QUOTAS_MAX times the quota. */
+#define LEGAL_HOLD_BYTES_MIN (10ULL * 1024 * 1024 * 1024)
+
 /* NULL: the user is not on hold. */
 json_t *admin_hold_json(struct store_txn *txn, uint64_t user_id);
 
