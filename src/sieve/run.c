@@ -87,6 +87,16 @@ static void run_script(struct sieve_run *run, const struct sieve_script *script,
 		run->state = SIEVE_RUNNING;
 }
 
+static void run_discard(struct sieve_run *run)
+{
+	run->stage.keep_cancelled = true;
+	if (run->result->discard_line != 0)
+		return;
+	run->result->discard_script =
+		sieve_retain(run, run->frame->script->name);
+	run->result->discard_line = run->line;
+}
+
 /* Include */
 
 static bool was_included(const struct sieve_run *run, struct slice name,
@@ -215,7 +225,7 @@ static void run_command(struct sieve_run *run, const struct sieve_node *node)
 		run_include(run, node);
 		break;
 	case SIEVE_OP_DISCARD:
-		run->stage.keep_cancelled = true;
+		run_discard(run);
 		break;
 	case SIEVE_OP_KEEP:
 	case SIEVE_OP_FILEINTO:

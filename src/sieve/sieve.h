@@ -322,6 +322,10 @@ struct sieve_result {
 	/* Why "vacation" gave no action, in a few words; or NULL. */
 	const char *no_reply;
 
+	/* The first "discard" that was run; the line is 0 if none was. */
+	struct slice discard_script;
+	uint32_t discard_line;
+
 	/* A script failed: its actions are left out, and there is a keep. */
 	bool failed;
 	struct slice failed_script;

@@ -265,6 +265,8 @@ void sieve_code_result(struct sieve_coder *c, struct sieve_result *result)
 	r->no_reply = string(c, r->no_reply);
 	if (r->no_reply)
 		check_line(c, slice_str(r->no_reply));
+	r->discard_script = text(c, r->discard_script);
+	r->discard_line = small(c, r->discard_line);
 	r->failed = flag(c, r->failed);
 	r->failed_script = text(c, r->failed_script);
 	code_error(c, &r->error);

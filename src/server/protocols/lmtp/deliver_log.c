@@ -29,6 +29,15 @@ static void add_mailbox_name(const struct node *node,
 		buf_printf(out, "M%llx", (unsigned long long)id);
 }
 
+void deliver_log_rule(struct log_event *event, struct slice script,
+		      uint32_t line)
+{
+	if (script.len == 0)
+		return;
+	log_event_text(event, "script", script);
+	log_event_number(event, "line", line);
+}
+
 void deliver_log(const struct lmtp_link *link,
 		 const struct lmtp_ask_deliver *ask, size_t n,
 		 const struct deliver_copy *copy)
@@ -51,6 +60,7 @@ void deliver_log(const struct lmtp_link *link,
 	log_event_text(&event, "sender", ask->mail_from);
 	if (copy->action)
 		log_event_str(&event, "sieve", copy->action);
+	deliver_log_rule(&event, copy->script, copy->line);
 	log_event_write(&event, LOG_LEVEL_INFO);
 	buf_fini(&mailbox);
 }

@@ -13,7 +13,9 @@ struct deliver_copy {
 	uint32_t uid;
 	uint64_t size; /* bytes */
 	bool duplicate;
-	const char *action; /* of a Sieve script; or NULL */
+	const char *action;  /* of a Sieve script; or NULL */
+	struct slice script; /* with the rule; empty: none */
+	uint32_t line;
 };
 
 /*
@@ -23,6 +25,10 @@ struct deliver_copy {
 void deliver_log(const struct lmtp_link *link,
 		 const struct lmtp_ask_deliver *ask, size_t n,
 		 const struct deliver_copy *copy);
+
+/* Adds `script` and `line`, unless `script` is empty. */
+void deliver_log_rule(struct log_event *event, struct slice script,
+		      uint32_t line);
 
 /* `event=delivery_unknown`: the connection closes without a reply. */
 void deliver_log_unknown(const struct lmtp_link *link,

@@ -22,17 +22,21 @@ static void begin(const struct logging *l, const char *name,
 	log_event_text(event_r, "user", l->filing->run.user);
 }
 
+/* `rule` may be NULL. */
 static void end(const struct logging *l, struct log_event *event,
-		enum log_level level)
+		const struct sieve_action *rule, enum log_level level)
 {
 	log_event_text(event, "message_id", l->ask->message_id);
 	log_event_text(event, "sender", l->ask->mail_from);
+	if (rule)
+		deliver_log_rule(event, rule->script, rule->line);
 	log_event_write(event, level);
 }
 
 /* With `skipped`, the action has had no effect for that reason. */
 static void log_action(const struct logging *l, enum sieve_count action,
-		       struct slice to, const char *skipped)
+		       const struct sieve_action *rule, struct slice to,
+		       const char *skipped)
 {
 	struct log_event event;
 
@@ -44,7 +48,7 @@ static void log_action(const struct logging *l, enum sieve_count action,
 		log_event_str(&event, "skipped", skipped);
 	else
 		sieve_count(l->link->loop->node, action);
-	end(l, &event, LOG_LEVEL_INFO);
+	end(l, &event, rule, LOG_LEVEL_INFO);
 }
 
 static void log_forward(const struct logging *l)
@@ -53,7 +57,7 @@ static void log_forward(const struct logging *l)
 
 	begin(l, "forward_queued", &event);
 	log_event_text(&event, "to", l->filing->forward_to);
-	end(l, &event, LOG_LEVEL_INFO);
+	end(l, &event, NULL, LOG_LEVEL_INFO);
 }
 
 static void log_copy(const struct logging *l, size_t i)
@@ -78,6 +82,10 @@ static void log_copy(const struct logging *l, size_t i)
 		copy.action = sieve_count_name(kind);
 		sieve_count(l->link->loop->node, kind);
 	}
+	if (action != FILING_FALLBACK) {
+		copy.script = filing->run.result.actions[action].script;
+		copy.line = filing->run.result.actions[action].line;
+	}
 	deliver_log(l->link, l->ask, l->n, &copy);
 }
 
@@ -100,12 +108,14 @@ static void log_sends(const struct logging *l)
 
 	for (size_t i = 0; i < outcome->send_count; i++)
 		log_action(l, kinds[kind_of_send(l->filing, i)],
+			   &l->filing->run.result
+				    .actions[l->filing->send_actions[i]],
 			   outcome->sends[i].mail.recipient,
 			   l->result->queued >> i & 1
 				   ? NULL
 				   : "the sender has had a reply");
 	if (no_reply && l->filing->step != FILING_SHARED)
-		log_action(l, SIEVE_COUNT_VACATION, SLICE_NONE, no_reply);
+		log_action(l, SIEVE_COUNT_VACATION, NULL, SLICE_NONE, no_reply);
 }
 
 /* Double quotes would be escaped, which is hard to read. */
@@ -129,9 +139,19 @@ static void log_problems(const struct logging *l)
 		log_event_text(&event, "script", problem->script);
 		log_event_number(&event, "line", problem->line);
 		add_reason(&event, problem->reason);
-		end(l, &event, LOG_LEVEL_WARN);
+		end(l, &event, NULL, LOG_LEVEL_WARN);
 		sieve_count(l->link->loop->node, SIEVE_COUNT_ERROR);
 	}
+}
+
+static const struct sieve_action *find_reject(const struct filing *filing)
+{
+	const struct sieve_result *result = &filing->run.result;
+
+	for (size_t i = 0; i < result->action_count; i++)
+		if (result->actions[i].kind == SIEVE_REJECT)
+			return &result->actions[i];
+	return NULL;
 }
 
 static bool is_discarded(const struct filing *filing)
@@ -170,6 +190,10 @@ void filter_log(const struct lmtp_link *link,
 		.size = filing->run.message.size,
 		.duplicate = true,
 	};
+	const struct sieve_action discard = {
+		.script = filing->run.result.discard_script,
+		.line = filing->run.result.discard_line,
+	};
 
 	if (result->verdict == MAILGROUP_OUTCOME_RETRY)
 		deliver_log(link, ask, n, &first);
@@ -188,7 +212,8 @@ void filter_log(const struct lmtp_link *link,
 	log_problems(&l);
 	log_sends(&l);
 	if (filing->refusal)
-		log_action(&l, SIEVE_COUNT_REJECT, SLICE_NONE, NULL);
+		log_action(&l, SIEVE_COUNT_REJECT, find_reject(filing),
+			   SLICE_NONE, NULL);
 	else if (is_discarded(filing))
-		log_action(&l, SIEVE_COUNT_DISCARD, SLICE_NONE, NULL);
+		log_action(&l, SIEVE_COUNT_DISCARD, &discard, SLICE_NONE, NULL);
 }
