@@ -52,6 +52,7 @@ void conversation_free(struct conversation **talkp)
 	forget_credentials(talk);
 	auth_channel_fini(&talk->channel);
 	buf_fini(&talk->out);
+	buf_fini(&talk->object);
 	talk->protocol->free(talk);
 }
 
@@ -98,10 +99,19 @@ static void stay_alive(struct conversation *talk)
 
 void conversation_finish(struct conversation *talk, const char *refusal)
 {
+	const struct command_report report = {
+		.name = talk->command,
+		.refusal = refusal ? slice_str(refusal) : SLICE_NONE,
+		.is_malformed = talk->is_malformed,
+		.object = buf_slice(&talk->object),
+	};
+
 	forget_credentials(talk);
 	talk->phase = CONVERSATION_READ;
 	stay_alive(talk);
-	talk->port->finished(talk->port, talk->command, refusal);
+	talk->port->finished(talk->port, &report);
+	buf_fini(&talk->object);
+	talk->is_malformed = false;
 }
 
 bool conversation_wants_input(const struct conversation *talk)
@@ -187,7 +197,10 @@ void conversation_from_backend(struct conversation *talk, uint64_t now_ms,
 	if (talk->phase == CONVERSATION_RELAY && !talk->closing) {
 		talk->deadline_ms = now_ms + CONVERSATION_SILENCE_MS;
 		if (talk->protocol->scan_reply(talk, &rest))
-			conversation_finish(talk, NULL);
+			conversation_finish(talk,
+					    talk->protocol->was_refused(talk)
+						    ? "refused by the backend"
+						    : NULL);
 		buf_add_slice(&talk->out, slice_first(in, in.len - rest.len));
 	}
 	if (rest.len > 0)

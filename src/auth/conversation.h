@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "auth/exchange.h"
+#include "base/text/command_report.h"
 
 /* No further command is read while this much output waits. */
 #define CONVERSATION_OUTPUT_MAX (64 * 1024)
@@ -61,9 +62,9 @@ struct conversation_port {
 	void (*relay)(struct conversation_port *port, struct slice command,
 		      bool writes);
 	void (*starttls)(struct conversation_port *port);
-	/* For the log and metrics. `refusal` is NULL after success. */
-	void (*finished)(struct conversation_port *port, const char *command,
-			 const char *refusal);
+	/* For the log and metrics. */
+	void (*finished)(struct conversation_port *port,
+			 const struct command_report *report);
 	void (*bye)(struct conversation_port *port, const char *why);
 };
 
@@ -89,6 +90,8 @@ struct conversation_protocol {
 
 	/* Takes the backend's bytes up to the end of a reply; true there. */
 	bool (*scan_reply)(struct conversation *talk, struct slice *in);
+	bool (*was_refused)(
+		const struct conversation *talk); /* by that reply */
 
 	size_t (*memory)(const struct conversation *talk);
 	void (*free)(struct conversation *talk);
@@ -111,6 +114,8 @@ struct conversation {
 	struct buf out;
 	enum conversation_phase phase;
 	const char *command; /* the name of the current one; static */
+	struct buf object;   /* its message or script, for the log */
+	bool is_malformed;
 	bool logged_in;
 	bool relayed; /* a foreign backend serves the user */
 	bool closing;

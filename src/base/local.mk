@@ -60,6 +60,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/text/ascii.c src/base/text/ascii.h \
 	src/base/text/base64.c src/base/text/base64.h \
 	src/base/text/base64_lines.c src/base/text/base64_lines.h \
+	src/base/text/command_report.h \
 	src/base/text/idn.c src/base/text/idn.h \
 	src/base/text/json.c src/base/text/json.h \
 	src/base/text/json_split.c src/base/text/json_split.h \

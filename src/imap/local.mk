@@ -19,6 +19,8 @@ src_imap_libimap_a_SOURCES = \
 	src/imap/response.c src/imap/response.h \
 	src/imap/response_data.c \
 	src/imap/scan.c src/imap/scan.h \
+	src/imap/trace/reply_mask.c src/imap/trace/reply_mask.h \
+	src/imap/trace/shown.c src/imap/trace/shown.h \
 	src/imap/search.c src/imap/search.h \
 	src/imap/search_codec.c src/imap/search_codec.h \
 	src/imap/search_match.c \

@@ -74,6 +74,7 @@ struct imap_parser {
 	uint64_t left;     /* octets of a literal that are still to come */
 	bool binary;       /* that argument is a literal8 */
 	struct imap_command *command; /* NULL: the head was not read yet */
+	bool is_named;                /* its head has a command's name */
 
 	struct literal_tail tail; /* of the line in SKIP_LINE */
 
@@ -127,6 +128,8 @@ static void begin(struct imap_parser *parser)
 	parser->args_at = 0;
 	parser->literals = 0;
 	parser->command = NULL;
+	parser->is_named = false;
+	parser->bad.unknown = SLICE_NONE;
 	parser->out = SLICE_NONE;
 }
 
@@ -160,6 +163,7 @@ static enum imap_feed end_bad(struct imap_parser *parser, enum imap_feed event,
 	parser->bad.tag = imap_parser_tag(parser);
 	parser->bad.code = code;
 	parser->bad.text = text;
+	parser->bad.command = parser->is_named ? parser->command : NULL;
 	return event;
 }
 
@@ -232,6 +236,13 @@ static bool read_head(struct imap_parser *parser, struct slice *text,
 	command->tag = arena_slice(parser->arena, command->tag);
 	parser->command = command;
 	parser->args_at = (size_t)(scan.pos - text->data);
+	parser->is_named = ok;
+	if (!ok)
+		parser->bad.unknown =
+			arena_slice(parser->arena,
+				    slice_trim(slice_from(
+					    slice_first(*text, parser->args_at),
+					    command->tag.len)));
 	*text = slice_from(*text, parser->args_at);
 	*error_r = scan.error;
 	return ok;

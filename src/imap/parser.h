@@ -106,6 +106,9 @@ struct imap_bad {
 	struct slice tag;    /* empty: untagged BAD; lives in the arena */
 	enum imap_code code; /* NONE, TOOBIG, or METADATA_MAXSIZE for a NO */
 	const char *text;    /* static, for people */
+	/* NULL: it names none. Only its head and `text` are valid. */
+	const struct imap_command *command;
+	struct slice unknown; /* the word in place of a name; may be empty */
 };
 
 struct imap_parser_mode {

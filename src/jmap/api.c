@@ -176,11 +176,41 @@ bool jmap_spend(struct jmap_job *job, const json_t *value)
 
 static void next_call(struct jmap_job *job);
 
+static void copy_text(char *to, const char *text)
+{
+	(void)snprintf(to, JMAP_OUTCOME_TEXT_MAX, "%s", text ? text : "");
+}
+
+static struct jmap_outcome outcome_of(const struct jmap_job *job,
+				      const char *error, const json_t *result)
+{
+	static const char *const lists[] = { "notCreated", "notUpdated",
+					     "notDestroyed", "notCopied" };
+	struct jmap_outcome outcome = { .method = job->api->method,
+					.error = error };
+
+	if (error)
+		copy_text(outcome.object,
+			  json_string_value(jmap_arg(job, "accountId")));
+	for (size_t i = 0; i < ARRAY_LEN(lists) && !outcome.object[0]; i++) {
+		void *first =
+			json_object_iter(json_object_get(result, lists[i]));
+
+		if (!first)
+			continue;
+		copy_text(outcome.object, json_object_iter_key(first));
+		copy_text(outcome.object_error,
+			  json_string_value(json_object_get(
+				  json_object_iter_value(first), "type")));
+	}
+	return outcome;
+}
+
 /* The caller may still use the call's memory, so a later step frees it. */
 static void end_call(struct jmap_job *job, const char *error, json_t *result)
 {
 	struct jmap_api *api = job->api;
-	const struct jmap_outcome outcome = { api->method, error };
+	const struct jmap_outcome outcome = outcome_of(job, error, result);
 	json_t *response = json_pack(
 		"[sOO]", error ? "error" : jmap_method_name(api->method),
 		result, api->call_id);

@@ -52,10 +52,15 @@ static inline uint64_t jmap_upload_max(const struct jmap_context *context)
 		       : context->message_max;
 }
 
+#define JMAP_OUTCOME_TEXT_MAX 64 /* bytes with the 0; more is cut */
+
 /* A method call that has ended, for logs and metrics. */
 struct jmap_outcome {
 	enum jmap_method method;
 	const char *error; /* its static type; NULL: none */
+	/* The first id that a /set has refused, and why; or the account. */
+	char object[JMAP_OUTCOME_TEXT_MAX];
+	char object_error[JMAP_OUTCOME_TEXT_MAX];
 };
 
 struct jmap_job;

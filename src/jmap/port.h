@@ -333,7 +333,8 @@ struct jmap_ask_submit {
 	const struct slice *recipients;
 	size_t count;
 	struct slice record;
-	uint64_t number; /* answer */
+	struct slice message_id; /* for the log */
+	uint64_t number;         /* answer */
 };
 
 /* Deletes the record of a submission. ERR_NOTFOUND. */

@@ -11,6 +11,8 @@
 #include "jmap/submission.h"
 #include "mail/mime.h"
 
+#define LOGGED_ID_MAX 1024 /* bytes; the log cuts earlier */
+
 struct submitting {
 	json_t *submissions; /* by id, with those of this call */
 	json_t *emails;      /* from the id of an item that succeeded */
@@ -23,6 +25,7 @@ struct submitting {
 	const json_t *identity; /* NULL: the client has named none */
 	json_t *sender;
 	json_t *recipients;
+	struct slice message_id;
 };
 
 /* ---- the envelope ---- */
@@ -198,8 +201,20 @@ static void submit(struct jmap_job *job)
 					  .sender = jmap_slice(s->sender),
 					  .recipients = recipients,
 					  .count = count,
+					  .message_id = s->message_id,
 					  .record = buf_slice(s->text) };
 	jmap_try(job, JMAP_ASK_SUBMIT, submitted);
+}
+
+static struct slice find_message_id(struct slice message)
+{
+	struct mail_header_field field;
+
+	while (mail_header_next(&message, &field))
+		if (slice_eq_nocase(field.name, SLICE_LIT("Message-ID")))
+			return slice_first(slice_trim(field.value),
+					   LOGGED_ID_MAX);
+	return SLICE_NONE;
 }
 
 static void check_message(struct jmap_job *job)
@@ -221,6 +236,7 @@ static void check_message(struct jmap_job *job)
 		jmap_set_refuse(job, error);
 		return;
 	}
+	s->message_id = arena_slice(&job->arena, find_message_id(message));
 	buf_clear(s->text);
 	jmap_add_without_bcc(message, s->text);
 	buf_fini(&job->blob->bytes);

@@ -22,6 +22,8 @@ void lmtp_reply(struct lmtp_session *session, const char *text)
 void lmtp_bad(struct lmtp_session *session, const char *text)
 {
 	lmtp_reply(session, text);
+	if (session->port->malformed)
+		session->port->malformed(session->port, text);
 	if (++session->bad < LMTP_BAD_MAX)
 		return;
 	lmtp_reply(session, "421 4.7.0 too many bad commands");

@@ -154,6 +154,9 @@ struct lmtp_port {
 	void (*refused)(struct lmtp_port *port,
 			const struct lmtp_refusal *refusal);
 
+	/* Likewise for a command that is unknown, wrong or out of order. */
+	void (*malformed)(struct lmtp_port *port, const char *reply);
+
 	/* The transaction ends and its arena is cleared; may be NULL. */
 	void (*reset)(struct lmtp_port *port);
 

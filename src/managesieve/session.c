@@ -12,6 +12,7 @@
 #include "managesieve/wire.h"
 #include "sieve/sieve.h"
 
+#define LOGGED_NAME_MAX 1024 /* bytes; the log cuts earlier */
 #define STRINGS_MAX 2
 
 enum {
@@ -295,6 +296,14 @@ static bool scan_reply(struct conversation *talk, struct slice *in)
 	return managesieve_scan(&session_of(talk)->scanner, in);
 }
 
+static bool was_refused(const struct conversation *talk)
+{
+	const struct session *session = (const struct session *)talk;
+
+	return !slice_eq_nocase(slice_of(session->scanner.start, 2),
+				SLICE_LIT("OK"));
+}
+
 /* ---- input ---- */
 
 #define REQUEST(kind) run_request, MANAGESIEVE_##kind
@@ -337,7 +346,20 @@ static bool read_arguments(struct session *session, struct slice text)
 	    !slice_to_u64(managesieve_take_word(&text), UINT32_MAX,
 			  &session->number))
 		return false;
-	return text.len == 0 && session->count >= command->strings_min;
+	if (text.len > 0 || session->count < command->strings_min)
+		return false;
+	/* A first string that is no script is the name of one. */
+	if (!(command->flags & BEFORE) &&
+	    session->count > (command->flags & SCRIPT ? 1U : 0U))
+		buf_set(&session->talk.object,
+			slice_first(session->strings[0], LOGGED_NAME_MAX));
+	return true;
+}
+
+static void reject(struct session *session, const char *text)
+{
+	session->talk.is_malformed = true;
+	no(session, "NO", text);
 }
 
 static void take_command(struct session *session, struct slice text)
@@ -351,12 +373,12 @@ static void take_command(struct session *session, struct slice text)
 	session->count = 0;
 	memset(session->strings, 0, sizeof(session->strings));
 	if (!command)
-		no(session, "NO", "unknown command");
+		reject(session, "unknown command");
 	else if (!(command->flags & (talk->logged_in ? AFTER : BEFORE)))
 		no(session, "NO",
 		   talk->logged_in ? "logged in already" : "log in first");
 	else if (!read_arguments(session, text))
-		no(session, "NO", "invalid arguments");
+		reject(session, "invalid arguments");
 	else if (talk->relayed && !(command->flags & HERE))
 		relay(session);
 	else
@@ -444,6 +466,7 @@ static const struct conversation_protocol protocol = {
 	.refuse = refuse,
 	.bye = bye,
 	.scan_reply = scan_reply,
+	.was_refused = was_refused,
 	.memory = memory,
 	.free = session_free,
 };

@@ -490,6 +490,11 @@ static bool scan_reply(struct conversation *talk, struct slice *in)
 	return done;
 }
 
+static bool was_refused(const struct conversation *talk)
+{
+	return pop3_scanned_error(&((const struct session *)talk)->scanner);
+}
+
 /* ---- input ---- */
 
 static const struct command commands[] = {
@@ -527,6 +532,8 @@ static bool read_numbers(struct session *session)
 		    !slice_to_u64(slice_cut(&rest, ' '), UINT64_MAX,
 				  &session->numbers[session->number_count++]))
 			return false;
+	if (session->number_count > 0)
+		buf_add_u64(&session->talk.object, session->numbers[0]);
 	return session->number_count >= command->numbers_min;
 }
 
@@ -540,6 +547,12 @@ static bool find_message(struct session *session)
 	return !session->message->deleted;
 }
 
+static void reject(struct session *session, const char *text)
+{
+	session->talk.is_malformed = true;
+	fail(session, "", text);
+}
+
 static void take_command(struct session *session, struct slice line)
 {
 	struct conversation *talk = &session->talk;
@@ -551,12 +564,12 @@ static void take_command(struct session *session, struct slice line)
 	session->number_count = 0;
 	session->message = NULL;
 	if (!command)
-		fail(session, "", "unknown command");
+		reject(session, "unknown command");
 	else if (!(command->flags & (talk->logged_in ? AFTER : BEFORE)))
 		fail(session, "",
 		     talk->logged_in ? "logged in already" : "log in first");
 	else if (!(command->flags & TEXT) && !read_numbers(session))
-		fail(session, "", "invalid arguments");
+		reject(session, "invalid arguments");
 	else if (talk->relayed && !(command->flags & HERE))
 		relay(session);
 	else if (session->number_count > 0 && !find_message(session))
@@ -622,6 +635,7 @@ static const struct conversation_protocol protocol = {
 	.refuse = refuse,
 	.bye = bye,
 	.scan_reply = scan_reply,
+	.was_refused = was_refused,
 	.memory = memory,
 	.free = session_free,
 };

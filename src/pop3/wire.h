@@ -40,4 +40,10 @@ struct pop3_scanner {
 /* Takes bytes off `*in` up to the end of the reply; true there. */
 bool pop3_scan(struct pop3_scanner *scanner, struct slice *in);
 
+/* After that: was the reply no "+OK"? */
+static inline bool pop3_scanned_error(const struct pop3_scanner *scanner)
+{
+	return !scanner->in_data && scanner->start[0] != '+';
+}
+
 #endif

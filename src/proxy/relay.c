@@ -144,6 +144,11 @@ bool relay_is_blocked(const struct relay *relay)
 	return relay->blocked && relay->stage == RELAY_STAGE_OPEN;
 }
 
+bool relay_is_in_response(const struct relay *relay)
+{
+	return !imap_framer_at_boundary(&relay->framer);
+}
+
 bool relay_closing(const struct relay *relay)
 {
 	return relay->stage == RELAY_STAGE_CLOSED;

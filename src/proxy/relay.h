@@ -44,13 +44,17 @@ struct relay_port {
 	bool (*admit)(struct relay_port *port);
 
 	/* For the log, as in struct imap_port. */
-	void (*finished)(struct relay_port *port, const char *command,
-			 struct slice refusal);
+	void (*finished)(struct relay_port *port,
+			 const struct command_report *report);
 	void (*bye)(struct relay_port *port, const char *why);
 
 	/* As in struct imap_port: only the client's side is compressed. */
 	bool (*reserve_compression)(struct relay_port *port);
 	void (*compress)(struct relay_port *port);
+
+	/* As in struct imap_port. Both or neither may be NULL. */
+	bool (*is_traced)(struct relay_port *port);
+	void (*trace)(struct relay_port *port, struct slice line);
 };
 
 struct relay;
@@ -109,6 +113,9 @@ bool relay_is_working(const struct relay *relay);
 
 /* `admit` has returned false, and the command still waits. */
 bool relay_is_blocked(const struct relay *relay);
+
+/* May what it has for the client end within a response? */
+bool relay_is_in_response(const struct relay *relay);
 
 /* Send what is left for the client, then close both connections. */
 bool relay_closing(const struct relay *relay);

@@ -4,6 +4,7 @@
  * The first bytes of each response decide its fate. Most responses pass as they
  * come; the few that the relay changes or must read whole are collected.
  */
+#include "imap/trace/shown.h"
 #include "proxy/relay_impl.h"
 
 static bool has_capabilities(const struct imap_response *response)
@@ -91,6 +92,30 @@ static struct relay_command *find_command(struct relay *relay, struct slice tag)
 	return NULL;
 }
 
+/* A backend may repeat a line that names no command in its answer. */
+static void report(struct relay *relay, const struct relay_command *command,
+		   const struct imap_response *response)
+{
+	struct slice object = buf_slice(&command->mailbox);
+	struct command_report told = { .name = command->verb };
+	enum imap_kind kind;
+
+	if (!command->verb[0])
+		told.name = "unknown";
+	if (response->status != IMAP_OK) {
+		if (relay->mailbox.open &&
+		    imap_kind_find(slice_str(told.name), &kind) &&
+		    imap_kind_uses_selected(kind))
+			object = buf_slice(&relay->mailbox.name);
+		told.object = slice_cut_line(&object);
+		told.is_malformed = response->status == IMAP_BAD;
+		told.refusal = command->verb[0] && response->args.len > 0
+				       ? response->args
+				       : SLICE_LIT("refused by the backend");
+	}
+	relay->port->finished(relay->port, &told);
+}
+
 static void end_tagged(struct relay *relay,
 		       const struct imap_response *response)
 {
@@ -109,9 +134,7 @@ static void end_tagged(struct relay *relay,
 		relay_move_tagged(relay, effect, response->status);
 		return;
 	}
-	relay->port->finished(relay->port, command->verb,
-			      response->status == IMAP_NO ? response->args
-							  : SLICE_NONE);
+	report(relay, command, response);
 	relay_track_tagged(relay, command, response->status);
 	if (command == relay->current)
 		relay_client_answered(relay);

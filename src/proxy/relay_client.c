@@ -8,6 +8,7 @@
 #include "base/text/literal.h"
 #include "imap/parser.h"
 #include "imap/scan.h"
+#include "imap/trace/shown.h"
 #include "proxy/relay_impl.h"
 
 struct slice relay_line_tag(struct slice line)
@@ -49,6 +50,52 @@ static const char *why_bad(struct slice tag, struct slice verb)
 	return NULL;
 }
 
+/* Reads the head of the waiting line. False: it names no command. */
+static bool read_head(const struct relay *relay, struct imap_command *command_r)
+{
+	struct slice rest = slice_trim(buf_slice(&relay->line));
+	struct slice verb;
+
+	*command_r = (struct imap_command){ .tag = slice_cut(&rest, ' ') };
+	verb = slice_cut(&rest, ' ');
+	command_r->uid = is_word(verb, "UID");
+	if (command_r->uid)
+		verb = slice_cut(&rest, ' ');
+	command_r->text = rest;
+	return imap_kind_find(verb, &command_r->kind);
+}
+
+static void trace_command(struct relay *relay)
+{
+	struct relay_port *port = relay->port;
+	struct imap_command command;
+	struct buf line = { 0 };
+
+	if (!port->trace || !port->is_traced(port) ||
+	    !read_head(relay, &command))
+		return;
+	imap_show_command(&command, false, &line);
+	port->trace(port, buf_slice(&line));
+	buf_fini(&line);
+}
+
+/* The relay has answered the waiting line itself. */
+static void report(struct relay *relay, enum imap_status_word word,
+		   const char *why)
+{
+	struct imap_command command;
+	const struct command_report told = {
+		.name = read_head(relay, &command)
+				? imap_kind_name(command.kind)
+				: "unknown",
+		.refusal = slice_str(why),
+		.is_malformed = word == IMAP_BAD,
+	};
+
+	trace_command(relay);
+	relay->port->finished(relay->port, &told);
+}
+
 static void reject(struct relay *relay, struct slice tag,
 		   enum imap_status_word word, const char *why)
 {
@@ -56,8 +103,7 @@ static void reject(struct relay *relay, struct slice tag,
 		word == IMAP_NO ? IMAP_CODE_UNAVAILABLE : IMAP_CODE_NONE;
 
 	imap_write_tagged(&relay->own, tag, word, code, why);
-	relay->port->finished(relay->port, "",
-			      word == IMAP_NO ? slice_str(why) : SLICE_NONE);
+	report(relay, word, why);
 	relay->dropping = true;
 	if (word == IMAP_BAD && ++relay->bad >= IMAP_BAD_MAX)
 		relay_end(relay, "too many bad commands");
@@ -89,7 +135,7 @@ static void refuse_compress(struct relay *relay, struct slice tag,
 			    enum imap_code code, const char *why)
 {
 	imap_write_tagged(&relay->to_client, tag, IMAP_NO, code, why);
-	relay->port->finished(relay->port, "COMPRESS", slice_str(why));
+	report(relay, IMAP_NO, why);
 }
 
 /* The backend never hears of it. False: the command has to wait. */
@@ -112,7 +158,7 @@ static bool run_compress(struct relay *relay, struct slice tag,
 	} else {
 		imap_write_tagged(&relay->to_client, tag, IMAP_OK,
 				  IMAP_CODE_NONE, "DEFLATE active");
-		relay->port->finished(relay->port, "COMPRESS", SLICE_NONE);
+		report(relay, IMAP_OK, "");
 		relay->port->compress(relay->port);
 		relay->enabled.compressed = true;
 		relay->feed_ends = true;
@@ -147,6 +193,7 @@ static bool pass_fence(struct relay *relay, struct slice tag, struct slice verb,
 	if (verdict != RELAY_GO)
 		return verdict != RELAY_WAIT;
 	relay->bad = 0;
+	trace_command(relay);
 	relay->current = relay_command_add(relay, tag);
 	relay_track_command(relay, relay->current, verb, args);
 	relay->logging_out = relay->current->effect == RELAY_EFFECT_LOGOUT;

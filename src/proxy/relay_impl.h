@@ -35,7 +35,7 @@ struct relay_command {
 	bool reads;         /* it changes nothing */
 	bool condstore;     /* it enables CONDSTORE (RFC 7162 section 3.1) */
 	struct buf mailbox; /* SELECT and EXAMINE: the arguments as sent */
-	char verb[RELAY_VERB_MAX + 1];
+	char verb[RELAY_VERB_MAX + 1]; /* empty: it may be any text */
 	uint8_t tag_len;
 	uint8_t tag[RELAY_TAG_MAX];
 };

@@ -2,6 +2,7 @@
  * Follows the state of a relayed session: what is enabled, which mailbox is
  * selected, and how many messages the client knows of.
  */
+#include "imap/trace/shown.h"
 #include "proxy/relay_impl.h"
 
 /* Bytes kept of the arguments of SELECT: more than any mailbox name. */
@@ -95,11 +96,13 @@ void relay_track_command(struct relay *relay, struct relay_command *command,
 {
 	bool uid = slice_eq_nocase(verb, SLICE_LIT("UID"));
 	enum imap_kind kind;
+	bool is_known;
 
 	args = slice_trim(args);
 	if (uid)
 		verb = slice_cut(&args, ' ');
-	for (size_t i = 0; i < verb.len && i < RELAY_VERB_MAX; i++)
+	is_known = imap_kind_find(verb, &kind) || imap_is_extension_name(verb);
+	for (size_t i = 0; is_known && i < verb.len && i < RELAY_VERB_MAX; i++)
 		command->verb[i] = (char)verb.data[i];
 	command->reads = only_reads(verb);
 	if (!imap_kind_find(verb, &kind) || kind == IMAP_NOTIFY ||

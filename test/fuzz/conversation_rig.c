@@ -66,9 +66,9 @@ static void starttls(struct conversation_port *port)
 }
 
 static void finished(struct conversation_port *port unused_arg,
-		     const char *command, const char *refusal unused_arg)
+		     const struct command_report *report)
 {
-	MUST(command);
+	MUST(report->name);
 }
 
 static void bye(struct conversation_port *port unused_arg, const char *why)

@@ -9,6 +9,7 @@
 #ifndef IMAP_PORT_H
 #define IMAP_PORT_H
 
+#include "base/text/command_report.h"
 #include "imap/request/ask.h"
 #include "imap/writer.h"
 
@@ -123,12 +124,16 @@ struct imap_port {
 	void (*unauthenticate)(struct imap_port *port);
 
 	/*
-	 * For the log; both may be NULL. A command has ended: `refusal` is the
-	 * rest of its NO line, or empty. The session ends, and why.
+	 * For the log; both may be NULL. A command has ended: its refusal is
+	 * the rest of its NO or BAD line. The session ends, and why.
 	 */
-	void (*finished)(struct imap_port *port, const char *command,
-			 struct slice refusal);
+	void (*finished)(struct imap_port *port,
+			 const struct command_report *report);
 	void (*bye)(struct imap_port *port, const char *why);
+
+	/* Both or neither may be NULL. `line` shows a command as it begins. */
+	bool (*is_traced)(struct imap_port *port);
+	void (*trace)(struct imap_port *port, struct slice line);
 
 	/*
 	 * For metrics; both may be NULL. A whole command has been read. A

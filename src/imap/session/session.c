@@ -18,6 +18,7 @@
 #include "imap/batch/batch.h"
 #include "imap/list_match.h"
 #include "imap/session/session_internal.h"
+#include "imap/trace/shown.h"
 
 /* ---- asks ---- */
 
@@ -187,6 +188,7 @@ static void command_free(struct imap_session *session)
 	session->own = (struct session_own){ 0 };
 	session->promises = false;
 	session->looked = false;
+	session->has_begun = false;
 	session_fetch_free(session);
 	session_append_free(session);
 	session_select_free(session);
@@ -233,11 +235,55 @@ static void count_bad(struct imap_session *session)
 			    "too many bad commands");
 }
 
-void session_log_command(struct imap_session *session, const char *command,
-			 struct slice refusal)
+static void trace_command(struct imap_session *session,
+			  const struct imap_command *command, bool whole)
 {
+	struct imap_port *port = session->port;
+	struct buf line = { 0 };
+
+	if (!session->has_begun && port->trace && port->is_traced(port)) {
+		imap_show_command(command, whole, &line);
+		port->trace(port, buf_slice(&line));
+		buf_fini(&line);
+	}
+	session->has_begun = true;
+}
+
+/* Before a login, only the name is shown. `command` may be NULL. */
+static void report_command(struct imap_session *session,
+			   const struct imap_command *command, bool whole,
+			   struct command_report report)
+{
+	struct buf arguments = { 0 };
+
+	report.name = command ? imap_kind_name(command->kind) : "unknown";
+	if (command)
+		trace_command(session, command, whole);
+	if (command && report.refusal.len > 0 &&
+	    session->state != IMAP_STATE_NONAUTH) {
+		if (whole)
+			report.object = imap_command_mailbox(command);
+		if (report.object.len == 0 && session->mailbox.open &&
+		    imap_kind_uses_selected(command->kind))
+			report.object = buf_slice(&session->mailbox.name);
+		if (imap_kind_sight(command->kind) == IMAP_SHOWN_IN_LOG)
+			imap_show_arguments(command->text, &arguments);
+		report.arguments = buf_slice(&arguments);
+	}
 	if (session->port->finished)
-		session->port->finished(session->port, command, refusal);
+		session->port->finished(session->port, &report);
+	buf_fini(&arguments);
+}
+
+void session_log_command(struct imap_session *session, struct slice refusal)
+{
+	const struct command_report report = {
+		.refusal = refusal,
+		.is_malformed =
+			refusal.len > 0 && session->end.word == IMAP_BAD,
+	};
+
+	report_command(session, session->command, true, report);
 }
 
 void session_count_command(struct imap_session *session,
@@ -258,9 +304,9 @@ void session_finish(struct imap_session *session)
 {
 	/* The port has logged a failed login when it decided on it. */
 	bool refused =
-		session->end.word == IMAP_NO && session->phase != PHASE_DELAY;
+		session->end.word != IMAP_OK && session->phase != PHASE_DELAY;
 
-	session_log_command(session, imap_kind_name(session->command->kind),
+	session_log_command(session,
 			    refused ? slice_trim(buf_slice(&session->end.line))
 				    : SLICE_NONE);
 	session_count_command(session, session->end.word);
@@ -308,6 +354,7 @@ void session_begin_command(struct imap_session *session,
 	session->phase = PHASE_RUN;
 	if (session->port->began)
 		session->port->began(session->port);
+	trace_command(session, command, true);
 	session_run(session);
 }
 
@@ -329,8 +376,15 @@ static void take_bad(struct imap_session *session)
 {
 	const struct imap_bad *bad = imap_parser_bad(session->parser);
 	bool is_no = bad->code == IMAP_CODE_METADATA_MAXSIZE;
+	struct command_report report = { .refusal = slice_str(bad->text),
+					 .is_malformed = !is_no };
 
-	session_log_command(session, "", SLICE_NONE);
+	if (session->state != IMAP_STATE_NONAUTH &&
+	    imap_is_extension_name(bad->unknown))
+		report.arguments = bad->unknown;
+	report_command(session,
+		       session->command ? session->command : bad->command,
+		       false, report);
 	/* A bad line of an exchange ends the command that it belongs to. */
 	imap_write_tagged(&session->out,
 			  session->command ? session->command->tag : bad->tag,
@@ -734,6 +788,11 @@ uint64_t imap_session_tick(struct imap_session *session, uint64_t now_ms)
 struct buf *imap_session_output(struct imap_session *session)
 {
 	return &session->out;
+}
+
+bool imap_session_is_in_response(const struct imap_session *session)
+{
+	return is_in_line(session);
 }
 
 bool imap_session_closing(const struct imap_session *session)

@@ -116,6 +116,9 @@ uint64_t imap_session_tick(struct imap_session *session, uint64_t now_ms);
 /* Octets for the client; the driver sends and drops them. */
 struct buf *imap_session_output(struct imap_session *session);
 
+/* Does the output so far end within a response? */
+bool imap_session_is_in_response(const struct imap_session *session);
+
 /* Send what is left, then close. */
 bool imap_session_closing(const struct imap_session *session);
 

@@ -28,8 +28,7 @@ static void logged_in(struct imap_session *session, struct slice user)
 /* The session stays in this command, so it reads no more input. */
 static void leave_to_relay(struct imap_session *session)
 {
-	session_log_command(session, imap_kind_name(session->command->kind),
-			    SLICE_NONE);
+	session_log_command(session, SLICE_NONE);
 	session->relayed = true;
 }
 

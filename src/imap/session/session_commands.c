@@ -279,7 +279,7 @@ static void run_logout(struct imap_session *session)
 			    "logging out");
 	imap_write_tagged(&session->out, session->command->tag, IMAP_OK,
 			  IMAP_CODE_NONE, "LOGOUT completed");
-	session_log_command(session, "LOGOUT", SLICE_NONE);
+	session_log_command(session, SLICE_NONE);
 	session_count_command(session, IMAP_OK);
 	session_log_bye(session, "logout");
 	session_drop(session);

@@ -125,7 +125,8 @@ struct imap_session {
 	struct imap_port *port;
 	struct random *random;
 	struct imap_transport transport; /* without its slices */
-	bool relayed;                    /* imap_session_relayed_tag */
+	bool has_begun; /* a trace has had the chance to show the command */
+	bool relayed;   /* imap_session_relayed_tag */
 	struct auth_channel channel;
 	char append_limit[40]; /* the capability with its number */
 
@@ -337,8 +338,7 @@ void session_bye(struct imap_session *session, enum imap_code code,
 		 const char *text);
 
 /* Tell the port, for the log. */
-void session_log_command(struct imap_session *session, const char *command,
-			 struct slice refusal);
+void session_log_command(struct imap_session *session, struct slice refusal);
 void session_count_command(struct imap_session *session,
 			   enum imap_status_word word);
 void session_log_bye(struct imap_session *session, const char *why);

@@ -11,7 +11,7 @@ static void write_ok(struct imap_session *session, const char *text)
 {
 	const struct imap_command *command = session->command;
 
-	session_log_command(session, imap_kind_name(command->kind), SLICE_NONE);
+	session_log_command(session, SLICE_NONE);
 	session_count_command(session, IMAP_OK);
 	imap_write_tagged(&session->out, command->tag, IMAP_OK, IMAP_CODE_NONE,
 			  text);

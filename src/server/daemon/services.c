@@ -24,6 +24,7 @@
 #include "server/protocols/jmap/push/pusher.h"
 #include "server/accounts/sso/oauth.h"
 #include "server/accounts/login/client_login.h"
+#include "server/core/conn/trace.h"
 #include "server/core/outbound/authzid_check.h"
 #include "server/admin/runtime/sessions.h"
 #include "server/mail/mailbox/mail_service.h"

@@ -60,8 +60,7 @@ static enum relay_verdict fence(struct relay_port *port, struct slice mailbox,
 }
 
 static void finished(struct relay_port *port unused_arg,
-		     const char *command unused_arg,
-		     struct slice refusal unused_arg)
+		     const struct command_report *report unused_arg)
 {
 }
 
@@ -136,7 +135,8 @@ static void step(struct world *world, struct slice text)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct world world = { .port = { admit, finished, bye,
-					 reserve_compression, compress } };
+					 reserve_compression, compress, NULL,
+					 NULL } };
 	struct slice script = slice_of(data, size);
 
 	world.relay = relay_new(&config, &world.port, SLICE_LIT("l"),

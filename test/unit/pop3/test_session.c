@@ -7,6 +7,7 @@
 
 static struct conversation *talk;
 static struct pop3_request *request;
+static bool was_refused;
 
 static void check(struct conversation_port *port unused_arg,
 		  const struct auth_login *login unused_arg)
@@ -19,8 +20,13 @@ static void ask(struct conversation_port *port unused_arg, void *asked)
 }
 
 static void finished(struct conversation_port *port unused_arg,
-		     const char *command unused_arg,
-		     const char *refusal unused_arg)
+		     const struct command_report *report)
+{
+	was_refused = report->refusal.len > 0;
+}
+
+static void relay(struct conversation_port *port unused_arg,
+		  struct slice command unused_arg, bool writes unused_arg)
 {
 }
 
@@ -48,9 +54,11 @@ static const char *answer(enum err err)
 
 static void log_in(void)
 {
-	static struct conversation_port port = {
-		.check = check, .ask = ask, .finished = finished, .bye = bye
-	};
+	static struct conversation_port port = { .check = check,
+						 .ask = ask,
+						 .relay = relay,
+						 .finished = finished,
+						 .bye = bye };
 	const struct conversation_config config = { .software = "Murder" };
 	const struct conversation_transport transport = { .tls = true };
 	const struct pop3_message message = { .uid = 5,
@@ -77,6 +85,17 @@ Test(session, an_unknown_outcome_of_quit_gets_no_reply)
 	cr_assert(request->kind == POP3_DELETE && uidset_has(request->uids, 5));
 	cr_assert_str_eq(answer(ERR_TIMEOUT), "");
 	cr_assert(talk->closing);
+}
+
+Test(session, a_refusal_of_the_backend_is_reported)
+{
+	talk->relayed = true;
+	say("RETR 1\r\n");
+	conversation_from_backend(talk, 0, SLICE_LIT("-ERR gone\r\n"));
+	cr_expect(was_refused);
+	say("RETR 2\r\n");
+	conversation_from_backend(talk, 0, SLICE_LIT("+OK\r\n-x\r\n.\r\n"));
+	cr_expect(!was_refused);
 }
 
 Test(session, a_kick_during_quit_gets_no_reply)

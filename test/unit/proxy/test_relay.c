@@ -32,8 +32,7 @@ static bool admit(struct relay_port *port unused_arg)
 }
 
 static void finished(struct relay_port *port unused_arg,
-		     const char *command unused_arg,
-		     struct slice refusal unused_arg)
+		     const struct command_report *report unused_arg)
 {
 }
 
@@ -53,8 +52,8 @@ static void compress(struct relay_port *port unused_arg)
 	compressions++;
 }
 
-static struct relay_port port = { admit, finished, bye, reserve_compression,
-				  compress };
+static struct relay_port port = { admit,    finished, bye, reserve_compression,
+				  compress, NULL,     NULL };
 
 static void offer(void)
 {

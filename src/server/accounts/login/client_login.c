@@ -31,12 +31,6 @@
 
 #define WHY_STALE "no majority for too long"
 
-struct client_actor {
-	uint64_t id;
-	uint32_t key_version;
-	struct buf name;
-};
-
 /* ---- the directory ---- */
 
 bool login_user_owns_name(struct store_txn *txn, struct slice name,
@@ -348,7 +342,10 @@ void client_login_refused(const struct server_link *link, struct slice name,
 
 	count_login(link, METERS_LOGIN_REFUSED);
 	login_event(link, "refused", reason, name, mechanism, &event);
-	client_log_refusal(link->loop, &event);
+	client_refusals_log(
+		strcmp(reason, "throttled") == 0 ? &link->loop->throttles
+						 : &link->loop->refusals,
+		clock_mono_ms(io_loop_clock(link->loop->io)), &event);
 }
 
 static void add_actor(struct log_event *event, const struct client *client)

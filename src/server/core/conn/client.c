@@ -51,6 +51,14 @@ void client_event(const struct client *client, const char *name,
 	log_event_number(event_r, "port", client->addr.port);
 }
 
+void client_add_user(const struct client *client, struct log_event *event)
+{
+	if (client->user_id)
+		log_event_text(event, "user", buf_slice(&client->user));
+	if (client->actor)
+		log_event_text(event, "by", buf_slice(&client->actor->name));
+}
+
 void client_set_bye(struct client *client, const char *why)
 {
 	if (!client->bye[0])
@@ -80,15 +88,20 @@ void client_log_refusal(struct server_loop *loop, struct log_event *event)
 			    clock_mono_ms(io_loop_clock(loop->io)), event);
 }
 
-void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
-			 struct log_event *event)
+static void begin_period(struct client_refusals *refusals, uint64_t now_ms)
 {
 	if (now_ms - refusals->since_ms >= REFUSALS_PERIOD_MS) {
 		refusals->since_ms = now_ms;
 		refusals->logged = 0;
 	}
-	if (refusals->logged == CLIENT_REFUSALS_MAX) {
+}
+
+static void log_within(struct client_refusals *refusals, unsigned most,
+		       struct log_event *event)
+{
+	if (refusals->logged >= most) {
 		refusals->left_out++;
+		log_event_tap(event);
 		return;
 	}
 	refusals->logged++;
@@ -96,4 +109,48 @@ void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
 		log_event_number(event, "left_out", refusals->left_out);
 	refusals->left_out = 0;
 	log_event_write(event, LOG_LEVEL_INFO);
+}
+
+void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
+			 struct log_event *event)
+{
+	begin_period(refusals, now_ms);
+	log_within(refusals, CLIENT_REFUSALS_MAX, event);
+}
+
+void client_log_own_refusal(struct server_link *link, struct log_event *event)
+{
+	struct client_refusals *refusals = &link->loop->refusals;
+	struct client *client = &link->client;
+
+	begin_period(refusals, clock_mono_ms(io_loop_clock(link->loop->io)));
+	if (client->refusals_since_ms != refusals->since_ms)
+		client->refusals = 0;
+	client->refusals_since_ms = refusals->since_ms;
+	log_within(refusals,
+		   ++client->refusals <= CLIENT_OWN_REFUSALS_MAX
+			   ? CLIENT_REFUSALS_MAX
+			   : CLIENT_REFUSALS_MAX / 2,
+		   event);
+}
+
+void client_command_ended(struct server_link *link,
+			  const struct command_report *report)
+{
+	struct log_event event;
+
+	link->client.commands++;
+	if (report->refusal.len == 0)
+		return;
+	client_event(&link->client, "refused", &event);
+	log_event_str(&event, "command", report->name);
+	log_event_text(&event, "reason", report->refusal);
+	client_add_user(&link->client, &event);
+	if (report->is_malformed)
+		log_event_str(&event, "malformed", "yes");
+	if (report->object.len > 0)
+		log_event_text(&event, "object", report->object);
+	if (report->arguments.len > 0)
+		log_event_text(&event, "arguments", report->arguments);
+	client_log_own_refusal(link, &event);
 }

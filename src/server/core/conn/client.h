@@ -18,11 +18,12 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/log_event.h"
+#include "base/text/command_report.h"
 #include "io/net/addr.h"
 #include "io/net/listener.h"
 
-struct client_actor;
 struct node;
+struct server_link;
 struct server_loop;
 
 /* "NODE-START-SERIAL": unique in the cluster, also across restarts. */
@@ -30,6 +31,12 @@ struct server_loop;
 
 #define CLIENT_BYE_MAX 56
 #define CLIENT_SOFTWARE_MAX 64
+
+struct client_actor {
+	uint64_t id;
+	uint32_t key_version;
+	struct buf name;
+};
 
 struct client {
 	char id[CLIENT_ID_MAX];
@@ -70,6 +77,15 @@ struct client {
 	uint64_t groups_read_ms;  /* the last success */
 
 	struct source_ticket *tickets; /* source_watch.h; owned */
+
+	uint64_t refusals_since_ms; /* the period of its loop */
+	unsigned refusals;          /* in that period */
+
+	struct {
+		uint64_t user_id;
+		unsigned changes;
+		bool is_on;
+	} trace; /* the last answer of trace_is_on */
 };
 
 /* How many `refused` lines a loop has logged lately. */
@@ -87,6 +103,9 @@ void client_init(struct client *client, struct server_loop *loop,
 void client_event(const struct client *client, const char *name,
 		  struct log_event *event_r);
 
+/* Adds `user` after a login, and `by` if another has logged in for the user. */
+void client_add_user(const struct client *client, struct log_event *event);
+
 /* Keeps the first reason for the end of the connection, for the log. */
 void client_set_bye(struct client *client, const char *why);
 
@@ -97,14 +116,24 @@ void client_set_software(struct client *client, struct slice name,
 /* A client can cause refusals at no cost, so they must not fill the disk. */
 #define CLIENT_REFUSALS_MAX 100 /* lines of one loop in a second */
 
+/* Beyond these, a connection may only use the first half of those lines. */
+#define CLIENT_OWN_REFUSALS_MAX 10
+
 /*
  * Writes a line that was begun with client_event(client, "refused", ...) and
  * has a `reason` field. Lines above the limit are counted; the next line that
- * is written has their number as `left_out`.
+ * is written has their number as `left_out`. The history and traces get all.
  */
 void client_log_refusal(struct server_loop *loop, struct log_event *event);
 
-/* The same outside a session loop. */
+/* The same for a command, of which one connection can send any number. */
+void client_log_own_refusal(struct server_link *link, struct log_event *event);
+
+/* Counts a command, and logs it if it was refused. */
+void client_command_ended(struct server_link *link,
+			  const struct command_report *report);
+
+/* client_log_refusal outside a session loop. */
 void client_refusals_log(struct client_refusals *refusals, uint64_t now_ms,
 			 struct log_event *event);
 

@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/core/conn/meters.h"
+#include "server/core/conn/trace.h"
 #include "node/core/node.h"
 
 static struct timers *timers_of(const struct dialog *dialog)
@@ -33,6 +34,7 @@ static void dialog_free(struct dialog *dialog)
 	if (dialog->session)
 		dialog->core->free(dialog->session);
 	dialog->session = NULL;
+	trace_replies_free(&dialog->replies);
 	dialog_limits_freed(dialog);
 	dialog->core->ended(dialog);
 }
@@ -43,6 +45,18 @@ static void tell_sent(struct dialog *dialog)
 {
 	if (dialog->core->sent)
 		dialog->core->sent(dialog->session, dialog_now_ms(dialog));
+}
+
+/* All of the output is about to be queued. */
+static void note_output(struct dialog *dialog, const struct buf *out)
+{
+	dialog->head.client.bytes_out += out->len;
+	if (!dialog->core->is_in_response || out->len == 0)
+		return;
+	trace_replies(&dialog->replies, &dialog->head, !dialog->is_in_response,
+		      buf_slice(out));
+	dialog->is_in_response = out->data[out->len - 1] != '\n' ||
+				 dialog->core->is_in_response(dialog->session);
 }
 
 /*
@@ -80,7 +94,7 @@ static void send_output(struct dialog *dialog)
 	    dialog->core->gathers(dialog->session, dialog_now_ms(dialog)))
 		return;
 	while (out->len && !dialog->above && !dialog->full) {
-		dialog->head.client.bytes_out += out->len;
+		note_output(dialog, out);
 		written += out->len;
 		queue_output(dialog->head.stream, out);
 		if (written < IO_STREAM_HIGH &&
@@ -182,7 +196,7 @@ static void send_rest(struct dialog *dialog)
 {
 	struct buf *out = dialog->core->output(dialog->session);
 
-	dialog->head.client.bytes_out += out->len;
+	note_output(dialog, out);
 	io_stream_write_buf(dialog->head.stream, out);
 }
 

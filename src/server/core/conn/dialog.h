@@ -25,6 +25,7 @@
 
 struct dialog;
 struct dialog_limits;
+struct trace_replies;
 
 /* The functions of a session, as its header has them. */
 struct dialog_core {
@@ -45,6 +46,8 @@ struct dialog_core {
 	struct buf *(*output)(void *session);
 	/* True: the output waits for more. May be NULL. */
 	bool (*gathers)(const void *session, uint64_t now_ms);
+	/* Only IMAP, for a trace: does the output end within a response? */
+	bool (*is_in_response)(const void *session);
 	bool (*closing)(const void *session);
 	bool (*busy)(const void *session);
 	void (*shutdown)(void *session, uint64_t now_ms, const char *why);
@@ -116,11 +119,13 @@ struct dialog {
 	struct dialog_limits *limits; /* NULL: the stream has closed */
 	struct memory_ticket remains; /* what the session holds after that */
 	struct timer tick;
-	struct timer refill;    /* goes on in the next turn */
-	struct pacer_step more; /* lets the session make more output */
-	struct timer patience;  /* a write has no answer yet */
-	bool above;             /* the stream's queue is above its mark */
-	bool full;              /* enough was queued in this turn */
+	struct timer refill;           /* goes on in the next turn */
+	struct pacer_step more;        /* lets the session make more output */
+	struct timer patience;         /* a write has no answer yet */
+	struct trace_replies *replies; /* trace.h; may be NULL */
+	bool is_in_response;           /* at the end of what was queued */
+	bool above; /* the stream's queue is above its mark */
+	bool full;  /* enough was queued in this turn */
 	bool paused;
 	bool closing;
 };

@@ -22,5 +22,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/core/conn/shared_reads.c \
 	src/server/core/conn/shared_reads.h \
 	src/server/core/conn/ticket_keys.c src/server/core/conn/ticket_keys.h \
+	src/server/core/conn/trace.c src/server/core/conn/trace.h \
 	src/server/core/conn/upload_shares.c \
 	src/server/core/conn/upload_shares.h

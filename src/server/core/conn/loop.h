@@ -47,6 +47,7 @@ struct server_loop {
 	unsigned number;   /* among the loops of the node */
 	uint64_t accepted; /* connections so far, for their ids */
 	struct client_refusals refusals;
+	struct client_refusals throttles; /* apart, as fail2ban needs them */
 	struct list dials;    /* struct login_foreign: waiting for a backend */
 	struct list channels; /* struct channel_near, of all its sessions */
 	struct pacer pacer;

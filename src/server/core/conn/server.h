@@ -75,6 +75,7 @@ struct server {
 	struct troubles *troubles; /* why nodes refuse work, for status */
 	struct readiness *readiness;
 	struct sessions *sessions;
+	struct traces *_Atomic traces;
 	struct sender *sender; /* of the outgoing queues */
 	struct event_sender *event_sender;
 	struct scheduler *scheduler;     /* delivers invitations */

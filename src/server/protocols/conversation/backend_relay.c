@@ -213,7 +213,7 @@ static void log_failure(struct backend_relay *relay, const char *name,
 
 	client_event(&link->client, name, &event);
 	log_event_text(&event, "backend", buf_slice(&relay->backend->name));
-	log_event_text(&event, "user", buf_slice(&relay->user));
+	client_add_user(&link->client, &event);
 	log_event_text(&event, "reason", slice_str(failure_text(result)));
 	client_log_refusal(link->loop, &event);
 }

@@ -6,6 +6,7 @@
 #include "server/core/conn/dialog_limits.h"
 #include "node/core/node.h"
 #include "server/core/conn/meters.h"
+#include "server/core/conn/trace.h"
 #include "server/protocols/conversation/backend_relay.h"
 #include "server/accounts/login/login_route.h"
 
@@ -94,27 +95,36 @@ static void port_starttls(struct conversation_port *port)
 	dialog_starttls(dialog, dialog->head.loop->node->server->tls);
 }
 
-static void port_finished(struct conversation_port *port, const char *command,
-			  const char *refusal)
+/* A refusal follows as an event of its own. */
+static void trace_command(const struct server_link *link,
+			  const struct command_report *report)
+{
+	struct buf line = { 0 };
+
+	buf_printf(&line, "%s ", report->name);
+	buf_add_slice(&line, report->object);
+	trace_line(link, "command", slice_trim(buf_slice(&line)));
+	if (report->refusal.len == 0)
+		trace_line(link, "reply", SLICE_LIT("OK"));
+	buf_fini(&line);
+}
+
+static void port_finished(struct conversation_port *port,
+			  const struct command_report *report)
 {
 	struct driver *driver = driver_of_port(port);
 	struct server_link *link = &driver->dialog->head;
 	enum meters_protocol protocol =
 		meters_protocol_of(link->client.protocol);
-	struct log_event event;
 
-	link->client.commands++;
-	meter_add(&link->loop->meters->replies[protocol][refusal != NULL], 1);
+	meter_add(
+		&link->loop->meters->replies[protocol][report->refusal.len > 0],
+		1);
 	if (driver->relay)
 		backend_relay_finished(driver->relay);
-	if (!refusal)
-		return;
-	client_event(&link->client, "refused", &event);
-	log_event_str(&event, "command", command);
-	log_event_text(&event, "reason", slice_str(refusal));
-	if (link->client.user_id)
-		log_event_text(&event, "user", buf_slice(&link->client.user));
-	client_log_refusal(link->loop, &event);
+	if (trace_is_on(link))
+		trace_command(link, report);
+	client_command_ended(link, report);
 }
 
 static void port_bye(struct conversation_port *port, const char *why)

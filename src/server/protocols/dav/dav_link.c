@@ -170,7 +170,7 @@ static bool is_refusal(unsigned status)
 			       status != 404 && status != 405 && status != 412);
 }
 
-static void log_request(const struct server_link *head,
+static void log_request(struct server_link *head,
 			const struct dav_outcome *outcome)
 {
 	bool refused = is_refusal(outcome->status);
@@ -181,12 +181,11 @@ static void log_request(const struct server_link *head,
 	log_event_number(&event, "status", outcome->status);
 	if (outcome->why)
 		log_event_text(&event, "reason", slice_str(outcome->why));
-	if (head->client.user_id &&
-	    !slice_eq(outcome->path, SLICE_LIT(DAV_PUBLISHED)))
-		log_event_text(&event, "user", buf_slice(&head->client.user));
+	if (!slice_eq(outcome->path, SLICE_LIT(DAV_PUBLISHED)))
+		client_add_user(&head->client, &event);
 	log_event_text(&event, "path", outcome->path);
 	if (refused)
-		client_log_refusal(head->loop, &event);
+		client_log_own_refusal(head, &event);
 	else
 		log_event_write(&event, LOG_LEVEL_DEBUG);
 }

@@ -37,7 +37,7 @@ static void log_fault(const struct foreign_socket *socket, const char *why)
 
 	client_event(&conn->client, "backend_failed", &event);
 	log_event_text(&event, "backend", buf_slice(&socket->backend));
-	log_event_text(&event, "user", buf_slice(&conn->client.user));
+	client_add_user(&conn->client, &event);
 	log_event_text(&event, "reason", slice_str(why));
 	client_log_refusal(conn->loop, &event);
 }

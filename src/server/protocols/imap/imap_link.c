@@ -11,6 +11,7 @@
 #include "node/core/cluster_clock.h"
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/meters.h"
+#include "server/core/conn/trace.h"
 #include "server/protocols/imap/foreign_pass.h"
 #include "server/protocols/imap/imap_cancel.h"
 #include "server/core/conn/dialog_limits.h"
@@ -223,6 +224,11 @@ static void core_sent(void *session, uint64_t now_ms)
 	imap_session_sent(session, now_ms);
 }
 
+static bool core_is_in_response(const void *session)
+{
+	return imap_session_is_in_response(session);
+}
+
 static void core_shutdown(void *session, uint64_t now_ms, const char *why)
 {
 	imap_session_shutdown(session, now_ms, why);
@@ -262,6 +268,7 @@ static const struct dialog_core core = {
 	.sent = core_sent,
 	.tick = core_tick,
 	.output = core_output,
+	.is_in_response = core_is_in_response,
 	.closing = core_closing,
 	.busy = core_busy,
 	.shutdown = core_shutdown,
@@ -420,21 +427,20 @@ static int64_t port_now_s(struct imap_port *port)
 	return (int64_t)(node_time_ms(link->loop->node) / 1000);
 }
 
-static void port_finished(struct imap_port *port, const char *command,
-			  struct slice refusal)
+static void port_finished(struct imap_port *port,
+			  const struct command_report *report)
 {
-	struct server_link *conn = &link_of(port)->dialog.head;
-	struct log_event event;
+	client_command_ended(&link_of(port)->dialog.head, report);
+}
 
-	conn->client.commands++;
-	if (refusal.len == 0)
-		return;
-	client_event(&conn->client, "refused", &event);
-	log_event_str(&event, "command", command);
-	log_event_text(&event, "reason", refusal);
-	if (conn->client.user_id)
-		log_event_text(&event, "user", buf_slice(&conn->client.user));
-	client_log_refusal(conn->loop, &event);
+static bool port_is_traced(struct imap_port *port)
+{
+	return trace_is_on(&link_of(port)->dialog.head);
+}
+
+static void port_trace(struct imap_port *port, struct slice line)
+{
+	trace_line(&link_of(port)->dialog.head, "command", line);
 }
 
 static void port_began(struct imap_port *port)
@@ -508,6 +514,8 @@ static const struct imap_port port_table = {
 	.compress = port_compress,
 	.unauthenticate = port_unauthenticate,
 	.finished = port_finished,
+	.is_traced = port_is_traced,
+	.trace = port_trace,
 	.began = port_began,
 	.responded = port_responded,
 	.arrived = port_arrived,

@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "node/core/node_read.h"
 #include "server/core/conn/dialog_limits.h"
+#include "server/core/conn/trace.h"
 #include "server/accounts/foreign/fence.h"
 #include "server/accounts/foreign/gate.h"
 #include "server/accounts/foreign/route.h"
@@ -160,13 +161,26 @@ static void review(struct imap_relay *relay)
 
 /* ---- the log ---- */
 
-static void port_finished(struct relay_port *port, const char *command,
-			  struct slice refusal)
+static void port_finished(struct relay_port *port,
+			  const struct command_report *report)
 {
 	struct imap_link *link =
 		container_of(port, struct imap_relay, port)->link;
 
-	link->port.finished(&link->port, command, refusal);
+	link->port.finished(&link->port, report);
+}
+
+static bool port_is_traced(struct relay_port *port)
+{
+	return trace_is_on(&container_of(port, struct imap_relay, port)
+				    ->link->dialog.head);
+}
+
+static void port_trace(struct relay_port *port, struct slice line)
+{
+	trace_line(
+		&container_of(port, struct imap_relay, port)->link->dialog.head,
+		"command", line);
 }
 
 static void port_bye(struct relay_port *port, const char *why)
@@ -228,7 +242,7 @@ static void move_if_ready(struct imap_relay *relay)
 	}
 	client_event(client_of(relay), "session_moved", &event);
 	log_event_text(&event, "backend", buf_slice(&relay->backend->name));
-	log_event_text(&event, "user", user.name);
+	client_add_user(client_of(relay), &event);
 	log_event_write(&event, LOG_LEVEL_INFO);
 	dialog_flush(&link->dialog);
 	imap_link_resume(link, &user, &resume);
@@ -299,6 +313,11 @@ static struct buf *core_output(void *session)
 	return relay_to_client(((struct imap_relay *)session)->core);
 }
 
+static bool core_is_in_response(const void *session)
+{
+	return relay_is_in_response(((const struct imap_relay *)session)->core);
+}
+
 static bool core_closing(const void *session)
 {
 	return relay_closing(((const struct imap_relay *)session)->core);
@@ -347,6 +366,7 @@ static const struct dialog_core core = {
 	.sent = core_sent,
 	.tick = core_tick,
 	.output = core_output,
+	.is_in_response = core_is_in_response,
 	.closing = core_closing,
 	.busy = core_busy,
 	.shutdown = core_shutdown,
@@ -374,6 +394,8 @@ void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 		.bye = port_bye,
 		.reserve_compression = port_reserve_compression,
 		.compress = port_compress,
+		.is_traced = port_is_traced,
+		.trace = port_trace,
 	};
 	gate_pass_init(&relay->pass, link->loop, gate_woke);
 	relay->core =

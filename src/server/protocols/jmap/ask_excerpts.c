@@ -35,7 +35,7 @@ static void log_failure(const struct jmap_request *request,
 
 	client_event(client_of(request), "refused", &event);
 	log_event_str(&event, "reason", "job_failed");
-	log_event_text(&event, "user", request->context.user);
+	client_add_user(client_of(request), &event);
 	log_event_str(&event, "emailid",
 		      jmap_email_id(sha256_slice(&excerpt->hash)).text);
 	client_log_refusal(request->link->dialog->head.loop, &event);

@@ -380,10 +380,11 @@ static void log_submission(const struct jmap_request *request)
 	struct log_event event;
 
 	client_event(client_of(request), "submission", &event);
-	log_event_text(&event, "user", request->context.user);
+	client_add_user(client_of(request), &event);
 	log_event_text(&event, "from", ask->sender);
 	log_event_number(&event, "recipients", ask->count);
 	log_event_number(&event, "size", save_message(request->staged).size);
+	log_event_text(&event, "message_id", ask->message_id);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 

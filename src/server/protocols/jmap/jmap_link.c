@@ -18,6 +18,7 @@
 #include "server/core/conn/capacity.h"
 #include "server/core/conn/dialog_limits.h"
 #include "server/core/conn/meters.h"
+#include "server/core/conn/trace.h"
 #include "server/protocols/jmap/push/identity.h"
 #include "server/protocols/jmap/request.h"
 #include "server/accounts/login/client_login.h"
@@ -62,22 +63,28 @@ static void account_for(struct jmap_request *request, unsigned status,
 	struct client *client = client_of(request);
 	enum meters_dav result =
 		status < 500 ? METERS_DAV_REFUSED : METERS_DAV_FAILED;
+	struct server_link *head = &request->link->dialog->head;
 	struct log_event event;
+	bool is_refused;
 
 	if (status < 400)
 		result = status ? METERS_DAV_OK : METERS_DAV_UNKNOWN;
 	meter_add(&loop_of(request)->meters->jmap_requests[result], 1);
 	client->commands++;
-	if (result == METERS_DAV_OK || status == 401 || status == 404)
+	is_refused = result != METERS_DAV_OK && status != 401 && status != 404;
+	if (!is_refused && !trace_is_on(head))
 		return;
-	client_event(client, "refused", &event);
+	client_event(client, is_refused ? "refused" : "request", &event);
 	log_event_number(&event, "status", status);
-	log_event_text(&event, "reason",
-		       slice_str(why ? why : http_phrase(status)));
-	if (client->user_id)
-		log_event_text(&event, "user", buf_slice(&client->user));
+	if (is_refused)
+		log_event_str(&event, "reason",
+			      why ? why : http_phrase(status));
+	client_add_user(client, &event);
 	log_event_text(&event, "path", request->path);
-	client_log_refusal(loop_of(request), &event);
+	if (is_refused)
+		client_log_own_refusal(head, &event);
+	else
+		log_event_tap(&event);
 }
 
 void jmap_request_respond(struct jmap_request *request,

@@ -150,6 +150,7 @@ static void count_calls(struct jmap_request *request)
 
 	for (; request->counted < count; request->counted++) {
 		const struct jmap_outcome *o = &outcomes[request->counted];
+		const char *reason = o->error ? o->error : o->object_error;
 
 		meter_add(&head->loop->meters
 				   ->jmap_calls[o->method][o->error != NULL],
@@ -157,14 +158,16 @@ static void count_calls(struct jmap_request *request)
 		meter_time(&head->loop->meters->jmap_time[o->method],
 			   request->began_us);
 		request->began_us = io_clock_us();
-		client_event(&head->client, o->error ? "refused" : "request",
+		client_event(&head->client, reason[0] ? "refused" : "request",
 			     &event);
 		log_event_str(&event, "command", jmap_method_name(o->method));
-		if (o->error)
-			log_event_str(&event, "reason", o->error);
-		log_event_text(&event, "user", request->context.user);
-		if (o->error)
-			client_log_refusal(head->loop, &event);
+		if (reason[0])
+			log_event_str(&event, "reason", reason);
+		client_add_user(&head->client, &event);
+		if (reason[0] && o->object[0])
+			log_event_str(&event, "object", o->object);
+		if (reason[0])
+			client_log_own_refusal(head, &event);
 		else
 			log_event_write(&event, LOG_LEVEL_DEBUG);
 	}

@@ -219,6 +219,18 @@ static void port_refused(struct lmtp_port *port,
 	client_log_refusal(link->loop, &event);
 }
 
+static void port_malformed(struct lmtp_port *port, const char *reply)
+{
+	struct server_link *head =
+		&container_of(port, struct lmtp_link, port)->dialog.head;
+	struct log_event event;
+
+	client_event(&head->client, "refused", &event);
+	log_event_str(&event, "reason", reply);
+	log_event_str(&event, "malformed", "yes");
+	client_log_own_refusal(head, &event);
+}
+
 static void login_done(void *owner, enum err err,
 		       const struct login_user *user unused_arg)
 {
@@ -244,6 +256,7 @@ static const struct lmtp_port port_table = {
 	.date = deliver_date,
 	.admits = port_admits,
 	.refused = port_refused,
+	.malformed = port_malformed,
 	.login = port_login,
 	.reset = forward_reset,
 	.interrupt = forward_interrupt,
