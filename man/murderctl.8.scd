@@ -376,6 +376,33 @@ These commands need no running daemon.
 	Both commands work without a majority. They name each node that does not
 	answer, and the exit status is then 1.
 
+*session trace* _user_ [*--for* _time_]
+	Print the user's events on all nodes as they happen, for 10 minutes by default
+	and at most an hour: logins, deliveries, requests of DAV and JMAP, and the commands
+	(_C:_) and replies (_S:_) of IMAP, POP3 and ManageSieve. With *--json*, each line is
+	an object as in *log search*.
+
+	Passwords, literals, annotations and the strings of a FETCH response are left out,
+	and a line is cut at 512 bytes. Of one command, 20 untagged responses a second are
+	shown. A BAD appears as a _refused_ event. The exit status is 1 if a node was left
+	out at the end, or lines were dropped. A cluster runs 16 traces at a time, and a
+	domain 2. One ends 30 seconds after its reader has left.
+
+*log search* [*--user* _user_] [*--address* _address_] [*--message-id* _id_] [*--folder* _folder_ [*--uid* _n_]] [*--event* _event_,...] [*--since* _time_] [*--until* _time_] [*--limit* _n_]
+	Print the lines in the history of all nodes that meet all conditions, the newest
+	first; see HISTORY in *murderd*(8). It needs no majority, and is itself logged.
+
+	*--user* finds what the user has done and what was done to the user, also before a
+	rename or after a removal. *--address* is a sender or recipient; without a detail
+	it matches any. _folder_ is named as its owner sees it, and a shared one by its
+	internal name. A time is an age such as 2h, or as "2025-03-01 14:30". *--limit* is
+	1,000 by default, and at most 50,000.
+
+	With *--json*, each item of _events_ has _time_ms_, _node_, _event_, _user_ and
+	_fields_. _nodes_ has the _since_ms_ from which each node has lines. The exit status
+	is 1 if a node does not answer or has no history, if lines of the period are
+	missing, or if there are more than 1,000 without *--limit*.
+
 *reload*
 	Read this node's configuration file and certificates again, and name the
 	settings that were applied, those that need a restart, and the files of settings

@@ -40,6 +40,7 @@ enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 
 /* Those that need a function. The others stand in their command's row. */
 extern const struct ctl_listing ctl_listing_deleted;
+extern const struct ctl_listing ctl_listing_events;
 extern const struct ctl_listing ctl_listing_kicked;
 extern const struct ctl_listing ctl_listing_moves;
 extern const struct ctl_listing ctl_listing_sessions;

@@ -31,6 +31,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/accounts/ctl_user_move.c \
 	src/cmd/accounts/ctl_users.c \
 	src/cmd/cluster/ctl_check.c src/cmd/cluster/ctl_check.h \
+	src/cmd/cluster/ctl_events.c \
 	src/cmd/cluster/ctl_log.c \
 	src/cmd/cluster/ctl_nodes.c \
 	src/cmd/cluster/ctl_recover.c \

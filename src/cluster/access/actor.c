@@ -50,6 +50,11 @@ bool account_is_administrator(struct store_txn *txn, struct slice user)
 	return (account_marks(txn, user) & (POWER_CLUSTER | POWER_DOMAIN)) != 0;
 }
 
+bool account_administers_cluster(struct store_txn *txn, struct slice user)
+{
+	return (account_marks(txn, user) & POWER_CLUSTER) != 0;
+}
+
 bool account_acts_for_others(struct store_txn *txn, struct slice user)
 {
 	return (account_marks(txn, user) & ~(unsigned)POWER_MUPDATE) != 0;

@@ -91,7 +91,10 @@ bool account_is_privileged(struct store_txn *txn, struct slice user);
 /* Is it marked as an administrator, of the cluster or of a domain? */
 bool account_is_administrator(struct store_txn *txn, struct slice user);
 
-/* The same, or as a proxy? */
+/* Of the cluster? */
+bool account_administers_cluster(struct store_txn *txn, struct slice user);
+
+/* Is it marked as either, or as a proxy? */
 bool account_acts_for_others(struct store_txn *txn, struct slice user);
 
 /* Is this the internal name of a privileged INBOX? It need not exist. */

@@ -51,6 +51,8 @@ enum told_kind {
 	TOLD_GATE_ANSWER = 25,     /* likewise */
 	TOLD_SESSIONS_ASKED = 32,  /* sessions.h */
 	TOLD_SESSIONS_ANSWER = 33, /* likewise */
+	TOLD_TRACE_ASKED = 34,     /* admin_trace.c; answered as the above */
+	TOLD_LOGBOOK_ASKED = 35,   /* admin_log_search.c; likewise */
 	TOLD_TICKET_KEYS = 40,     /* ticket_keys.h */
 	TOLD_FRONTEND = 41,        /* frontends.h */
 	TOLD_VERSION = 42,         /* reports.h */

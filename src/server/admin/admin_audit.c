@@ -13,19 +13,20 @@
 
 /* The most telling ones first: a line has limited room. */
 static const char *const public_args[] = {
-	"name",      "user",           "to",      "identifier", "rights",
-	"by",        "mailbox",        "folder",  "id",         "group",
-	"roles",     "zone",           "zones",   "weight",     "life",
-	"replicas",  "mode",           "server",  "servers",    "follow",
-	"drop",      "authoritative",  "all",     "address",    "backend",
-	"local",     "proxy",          "admin",   "imap",       "lmtp",
-	"tls",       "default",        "disable", "enable",     "alias",
-	"users",     "pop3",           "sieve",   "script",     "label",
-	"protocols", "place",          "domain",  "read-only",  "login",
-	"quota",     "quota-messages", "target",  "query",      "no-keep",
-	"index",     "force",          "purge",   "cause",      "since_ms",
-	"until_ms",  "list",           "within",  "allow",      "dry",
-	"pull",      "removed_user",   "end",     "limit",
+	"name",         "user",           "to",      "identifier", "rights",
+	"by",           "mailbox",        "folder",  "id",         "group",
+	"roles",        "zone",           "zones",   "weight",     "life",
+	"replicas",     "mode",           "server",  "servers",    "follow",
+	"drop",         "authoritative",  "all",     "address",    "backend",
+	"local",        "proxy",          "admin",   "imap",       "lmtp",
+	"tls",          "default",        "disable", "enable",     "alias",
+	"users",        "pop3",           "sieve",   "script",     "label",
+	"protocols",    "place",          "domain",  "read-only",  "login",
+	"quota",        "quota-messages", "target",  "query",      "no-keep",
+	"index",        "force",          "purge",   "cause",      "since_ms",
+	"until_ms",     "list",           "within",  "allow",      "dry",
+	"pull",         "removed_user",   "end",     "limit",      "message-id",
+	"mail_address", "duration",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

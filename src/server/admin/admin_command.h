@@ -10,6 +10,8 @@ struct admin_call;
 /* In one request of `user import`: each takes one of 1024 proposal slots. */
 #define ADMIN_IMPORT_USERS_MAX 500
 
+#define ADMIN_LOG_ROWS_MAX 50000 /* of one `log search` */
+
 /* After the name of a request, it asks for a preview. So does "dry". */
 #define ADMIN_PREVIEW_SUFFIX ".preview"
 

@@ -98,7 +98,7 @@ static void ended(struct flow *flow)
 	struct flow *caller = erase->caller;
 	enum err err = flow->err;
 
-	erase->logbook->users--;
+	erase->logbook->erasures--;
 	logbook_eraser_free(&erase->eraser);
 	mem_free(erase);
 	flow_resume(caller, err);
@@ -121,7 +121,7 @@ struct flow_next logbook_erase_await(struct flow *flow,
 	erase->eraser = logbook_eraser_new(erasures, count,
 					   user_names_default_domain(settings),
 					   (uint8_t)settings->detail_separator);
-	erase->logbook->users++;
+	erase->logbook->erasures++;
 	flow_init(&erase->flow, node, node->main, erase);
 	flow_start(&erase->flow, &table, ended);
 	return flow_wait(next);

@@ -10,4 +10,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/logbook/logbook_impl.h \
 	src/server/logbook/record.c src/server/logbook/record.h \
 	src/server/logbook/repeats.c src/server/logbook/repeats.h \
+	src/server/logbook/search.c src/server/logbook/search.h \
 	src/server/logbook/segment.c src/server/logbook/segment.h

@@ -8,14 +8,15 @@
 #include "base/compare.h"
 #include "base/threads/mutex.h"
 #include "base/time_units.h"
-#include "cluster/access/kept_address.h"
+#include "cluster/access/actor.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
-#include "node/settings/user_names.h"
+#include "server/logbook/search.h"
 
 #define GATHER_MS 250
+#define CHANGED_BYTES_MAX 65536
 #define RETRY_MS 10000 /* after the disk has failed */
 
 static void note_loss(struct logbook_loss *loss, struct logbook_loss more)
@@ -83,33 +84,69 @@ void logbook_take(struct node *node, struct slice line)
 	job_wake(&logbook->job);
 }
 
+/* On the applier. A line that waits may have a name that is gone now. */
+static void note_changed_users(void *arg, const struct node_event *event)
+{
+	struct logbook *logbook = arg;
+
+	for (size_t i = 0; i < event->directory.count; i++) {
+		const struct directory_event *change =
+			&event->directory.events[i];
+
+		if (change->kind != DIRECTORY_EVENT_USER)
+			continue;
+		mutex_lock(&logbook->lock);
+		if (logbook->waiting.len > 0 &&
+		    logbook->changed.len < CHANGED_BYTES_MAX) {
+			pack_u64(&logbook->changed, change->id);
+			pack_bytes(&logbook->changed, change->name);
+		}
+		mutex_unlock(&logbook->lock);
+	}
+}
+
 /* ---- making records ---- */
 
 struct batch {
 	struct logbook *logbook;
 	const struct settings *settings;
 	struct store_txn *txn; /* NULL: the directory cannot be read */
+	struct buf changed;
 	struct logbook_line line;
 	struct log_event edited;
 	struct buf ids;
 	struct buf records;
 };
 
-/* The user may have been renamed since the line was written. */
+/* Of a user who was renamed or removed since the line was written. */
+static uint64_t find_former_id(const struct batch *batch, struct slice name,
+			       bool *is_privileged)
+{
+	struct unpack in = unpack_of(buf_slice(&batch->changed));
+	uint64_t found = 0;
+
+	while (in.rest.len > 0) {
+		uint64_t id = unpack_u64(&in);
+		struct slice changed = unpack_bytes(&in, SIZE_MAX);
+
+		if (found == 0 && slice_eq(changed, name))
+			found = id;
+		if (found == id)
+			*is_privileged |=
+				account_is_privileged(batch->txn, changed);
+	}
+	return found;
+}
+
 static uint64_t find_id(const struct batch *batch, struct slice name,
 			bool *is_privileged)
 {
 	struct directory_user user;
-	struct roster_entry kept;
 
-	if (!batch->txn || name.len > NAMES_USER_MAX)
+	if (!batch->txn)
 		return 0;
-	if (!user_names_resolve(batch->settings, batch->txn, name, &user) &&
-	    !(kept_address_find(batch->txn, name,
-				user_names_default_domain(batch->settings),
-				&kept) &&
-	      directory_user_find(batch->txn, kept.user, &user)))
-		return 0;
+	if (!logbook_find_account(batch->settings, batch->txn, name, &user))
+		return find_former_id(batch, name, is_privileged);
 	*is_privileged |= account_is_privileged(batch->txn, user.name);
 	return user.id;
 }
@@ -216,12 +253,9 @@ static void add_record(struct batch *batch, struct logbook_record record,
 /* Returns their times, in case they cannot be written. */
 static struct logbook_loss add_records(struct batch *batch, struct slice lines)
 {
-	const struct node *node = batch->logbook->job.node;
 	struct unpack in = unpack_of(lines);
 	struct logbook_loss times = { 0 };
 
-	if (lines.len > 0 && !node_read_begin(node, 0, &batch->txn))
-		batch->txn = NULL;
 	while (in.rest.len > 0) {
 		struct logbook_record record = { .time_ms = unpack_u64(&in) };
 		bool is_last = unpack_u8(&in) != 0;
@@ -305,9 +339,13 @@ enum err logbook_flush(struct logbook *logbook)
 	enum err err = ERR_NONE;
 	struct buf lines;
 
+	/* First, so that `changed` has the renames that it shows. */
+	if (!node_read_begin(logbook->job.node, 0, &batch.txn))
+		batch.txn = NULL;
 	mutex_lock(&logbook->lock);
 	lines = logbook->waiting;
-	logbook->waiting = (struct buf){ 0 };
+	batch.changed = logbook->changed;
+	logbook->waiting = logbook->changed = (struct buf){ 0 };
 	logbook->access_bytes = 0;
 	note_loss(&logbook->loss, logbook->overflow);
 	logbook->overflow.reason = NULL;
@@ -317,7 +355,10 @@ enum err logbook_flush(struct logbook *logbook)
 	else if (!logbook->is_dropped)
 		err = logbook_files_drop(logbook->files);
 	logbook->is_dropped = !err && batch.settings->log_history_ms == 0;
+	if (batch.txn)
+		store_end(&batch.txn);
 	logbook_line_fini(&batch.line);
+	buf_fini(&batch.changed);
 	buf_fini(&batch.ids);
 	buf_fini(&batch.records);
 	buf_fini(&lines);
@@ -368,6 +409,8 @@ static void init(struct job *job)
 	logbook->files =
 		logbook_files_new(io_disk(), &logbook->clock, buf_cstr(&path));
 	logbook->thread = io_pool_new("history", 1);
+	node_subscribe(&job->node->events, NODE_EVENT_DIRECTORY_APPLIED,
+		       note_changed_users, logbook);
 	buf_fini(&path);
 }
 
@@ -379,7 +422,9 @@ static bool is_wanted(struct job *job unused_arg)
 
 static bool is_busy(struct job *job)
 {
-	return ((const struct logbook *)job->state)->users > 0;
+	const struct logbook *logbook = job->state;
+
+	return logbook->erasures > 0 || logbook->pages > 0;
 }
 
 static void fini(struct job *job)

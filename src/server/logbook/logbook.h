@@ -1,7 +1,7 @@
 /*
  * The history that `murderctl log search` reads: the lines of this node's log
  * that events.def lists, in <data>/history. Nothing of it is replicated. See
- * docs/design/history/README.md.
+ * docs/design/mail/history.md.
  */
 #ifndef SERVER_LOGBOOK_LOGBOOK_H
 #define SERVER_LOGBOOK_LOGBOOK_H

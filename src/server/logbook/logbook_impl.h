@@ -21,12 +21,13 @@ struct logbook_loss {
 struct logbook {
 	struct job job;
 	struct io_pool *thread;
-	unsigned users; /* pages and erasures under way; the main loop's */
+	unsigned erasures; /* under way; the main loop's, as is the next */
 	unsigned pages;
 
 	pthread_mutex_t lock;
 	struct buf waiting; /* u64 time, u8 is the last repeat, bytes line */
 	size_t access_bytes;
+	struct buf changed; /* users, while lines wait: u64 id, bytes name */
 	struct logbook_loss overflow;
 	struct logbook_repeats repeats;
 

@@ -1,5 +1,5 @@
 /*
- * The two forms of a file of the history (docs/design/history/README.md). Pure.
+ * The two forms of a file of the history (docs/design/mail/history.md). Pure.
  *
  *   open    head, blocks
  *   sealed  head, the pages of the index, a zstd frame for each frame

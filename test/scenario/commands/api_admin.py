@@ -31,7 +31,7 @@ BOB, BEA = "bob@b.test", "bea@b.test"  # and so does Bea
 OWN_PATHS = ("/login", "/users", "/sessions", "/quotas", "/aliases", "/groups",
              "/domains", "/messages", "/messages/expunge", "/pulls",
              "/pulls/0123456789abcdef/undo", "/removed-users",
-             "/deleted-folders")
+             "/deleted-folders", "/log")
 SEARCH = {"query": "SUBJECT private"}
 
 # For the variables of paths, and the fields that a route cannot do without.
@@ -39,6 +39,7 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "name": "new@a.test", "alias": "info@a.test", "group": "all@a.test",
           "domain": "a.test", "folder": "INBOX", "label": "phone", "node": "n2",
           "script": "main", "place": "before", "text": "keep;", "id": 1,
+          "trace": "0" * 32, "duration": "1s",
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
           "roles": ["frontend"], "secret": "A", "code": "1",
           "mailbox": "a.test!news", "pull": "0123456789abcdef", **SEARCH}
@@ -274,7 +275,9 @@ def a_token_gets_new_powers_only_by_allow():
             refused = [plain, *(api for word, api in allowed.items()
                                 if word != needed)]
             assert {api.send(*request)[0] for api in refused} == {403}, name
-        if needed and request[0] == "GET":
+        if name == "readTrace":
+            assert reader.send(*request)[0] == 404
+        elif needed and request[0] == "GET":
             allowed[needed].ok(*request)
             reader.ok(*request)
         elif request[0] != "GET" and name != "logIn":

@@ -7,6 +7,7 @@
 #include "auth/keys.h"
 #include "base/text/letter_case.h"
 #include "cluster/directory/migration/backends.h"
+#include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/runtime/sessions.h"
@@ -31,13 +32,25 @@ static void ask_for_page(struct admin_survey *survey, struct surveyed *member,
 	pack_u64(question, place->after);
 }
 
-/* A domain does not see where a helper from outside it is. */
+/* A domain does not see where a helper from outside it is, or the cluster's
+ * own. */
 static void hide_outsider(const struct admin_call *call, json_t *row)
 {
-	const json_t *actor = json_object_get(row, "by");
+	struct slice actor = field_slice(json_object_get(row, "by"));
+	struct store_txn *txn;
+	bool is_inside = false;
 
-	if (actor && !admin_is_within(call, field_slice(actor)))
-		json_object_del(row, "ip");
+	if (actor.len == 0 || admin_within(call).len == 0)
+		return;
+	if (admin_is_within(call, actor) &&
+	    node_read_begin(call->node, 0, &txn)) {
+		is_inside = !account_administers_cluster(txn, actor);
+		is_inside &= node_read_end(&txn);
+	}
+	if (is_inside)
+		return;
+	json_object_del(row, "ip");
+	json_object_del(row, "by");
 }
 
 static bool is_selected(const struct admin_call *call, const json_t *row)

@@ -14,6 +14,9 @@
 
 #define SURVEY_SILENCE_MS 10000 /* for one page, while the link is up */
 
+/* Older members have no history and no traces. */
+#define SURVEY_EVENTS_LEVEL 27
+
 struct admin_survey;
 
 struct surveyed {
@@ -78,5 +81,9 @@ void admin_survey_answer(struct node *node, uint32_t to, struct slice answer);
 /* TOLD_SESSIONS_ANSWER, which carries the answers of every survey. */
 void admin_survey_on_answer(struct node *node, uint32_t from,
 			    struct slice answer);
+
+/* TOLD_LOGBOOK_ASKED and TOLD_TRACE_ASKED */
+node_message_handler admin_log_on_question;
+node_message_handler admin_trace_on_question;
 
 #endif

@@ -85,6 +85,8 @@ static const char *protected_part(enum action action)
 {
 	if (action == ACTION_SEARCH_MAIL || action == ACTION_CHANGE_MAIL)
 		return "its mail";
+	if (action == ACTION_TRACE_SESSIONS)
+		return "tracing it";
 	return action == ACTION_SHOW_SCRIPTS ? "reading its scripts"
 					     : "changing it";
 }

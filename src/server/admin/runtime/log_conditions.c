@@ -1,0 +1,302 @@
+/*
+ * The conditions of `murderctl log search` (log_conditions.h).
+ */
+#include "server/admin/runtime/log_conditions.h"
+
+#include "auth/keys.h"
+#include "base/panic.h"
+#include "cluster/directory/accounts/alias_link.h"
+#include "cluster/directory/accounts/former_domain.h"
+#include "cluster/directory/accounts/user_lookup.h"
+#include "node/settings/user_names.h"
+#include "server/admin/admin_list.h"
+#include "server/logbook/search.h"
+
+enum condition {
+	BY_USER = 1 << 0,
+	BY_ADDRESS = 1 << 1,
+	BY_MESSAGE_ID = 1 << 2,
+	BY_FOLDER = 1 << 3,
+	BY_EVENT = 1 << 4,
+	BY_DOMAIN = 1 << 5,
+};
+
+/* ---- reading them ---- */
+
+/* Only events can be so many, and each has its key once. */
+static void add_key(struct logbook_query *query, enum condition condition,
+		    uint32_t key)
+{
+	for (size_t i = 0; i < query->count; i++)
+		if (query->keys[i].key == key &&
+		    query->keys[i].condition == condition)
+			return;
+	MUST(query->count < LOGBOOK_QUERY_KEYS_MAX);
+	query->keys[query->count].key = key;
+	query->keys[query->count++].condition = (uint8_t)condition;
+}
+
+/* With and without the default domain. */
+static void add_name(struct admin_call *call, struct logbook_query *query,
+		     enum condition condition, struct slice name)
+{
+	struct user_name_forms forms = user_name_forms(
+		name, user_names_default_domain(call->node->settings),
+		admin_buf(call));
+
+	for (size_t i = 0; i < forms.count; i++)
+		add_key(query, condition,
+			logbook_key(KEY_OF_NAME, forms.at[i]));
+}
+
+/* The user need not exist any more. */
+static void read_user(struct admin_call *call,
+		      struct log_conditions *conditions)
+{
+	struct slice name = admin_text_or_none(call, "user");
+	struct buf *prepared = admin_buf(call);
+	struct directory_user user;
+
+	if (name.len == 0)
+		return;
+	if (!auth_user_prepare(name, prepared))
+		name = buf_slice(prepared);
+	conditions->user = name;
+	add_name(call, &conditions->query, BY_USER, name);
+	if (logbook_find_account(call->node->settings, call->txn, name,
+				 &user) &&
+	    admin_may_reach(&call->caller, call->txn, user.name)) {
+		conditions->user_id = user.id;
+		add_key(&conditions->query, BY_USER,
+			logbook_key_of_id(user.id));
+	}
+}
+
+/* Lines have a folder as its owner sees it, or by its internal name. */
+static void read_folder(struct admin_call *call,
+			struct log_conditions *conditions)
+{
+	struct slice folder = admin_text_or_none(call, "folder");
+	struct buf *other = admin_buf(call);
+	struct namespace_view view;
+	struct directory_user user = { .name = conditions->user };
+
+	if (folder.len == 0)
+		return;
+	if (conditions->user_id)
+		(void)logbook_find_account(call->node->settings, call->txn,
+					   conditions->user, &user);
+	user_names_view(call->node->settings, user.name, &view);
+	if (user.name.len > 0
+		    ? user_names_folder(&view, call->txn, folder, other,
+					admin_buf(call)) != ERR_NONE
+		    : names_check(folder) || names_is_personal(folder) ||
+			      !namespace_to_client(&view, folder, other))
+		buf_set(other, folder);
+	conditions->folders[0] = folder;
+	conditions->folders[1] = buf_slice(other);
+	for (size_t i = 0; i < ARRAY_LEN(conditions->folders); i++)
+		add_key(&conditions->query, BY_FOLDER,
+			logbook_key(KEY_OF_FOLDER, conditions->folders[i]));
+}
+
+static bool read_events(struct admin_call *call,
+			struct log_conditions *conditions)
+{
+	struct slice rest = admin_text_or_none(call, "event");
+
+	conditions->events = rest;
+	while (rest.len > 0) {
+		struct slice event = slice_cut(&rest, ',');
+
+		if (logbook_class_of(event) == LOGBOOK_NOT_KEPT)
+			return admin_fail(call, ERR_INVALID,
+					  "the history has no event \"%.*s\"; "
+					  "see HISTORY in murderd(8)",
+					  SLICE_FMT(event));
+		add_key(&conditions->query, BY_EVENT,
+			logbook_key(KEY_OF_EVENT, event));
+	}
+	return true;
+}
+
+/* With its former names. If they are too many, the members send all lines. */
+static void add_domain(struct admin_call *call, struct logbook_query *query)
+{
+	struct slice domain = admin_within(call);
+	struct buf *link = admin_buf(call);
+	size_t before = query->count;
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	add_key(query, BY_DOMAIN, logbook_key(KEY_OF_DOMAIN, domain));
+	buf_printf(link, "%c@%.*s", ALIAS_LINK_MARK, SLICE_FMT(domain));
+	roster_walk_user(&walk, call->txn, ROSTER_ALIAS, buf_slice(link));
+	while (query->count < LOGBOOK_QUERY_KEYS_MAX &&
+	       roster_next(&walk, &entry))
+		if (slice_cut_start(&entry.name, '@') &&
+		    former_domain_target(call->txn, entry.name).len > 0)
+			add_key(query, BY_DOMAIN,
+				logbook_key(KEY_OF_DOMAIN, entry.name));
+	directory_walk_end(&walk);
+	if (query->count == LOGBOOK_QUERY_KEYS_MAX)
+		query->count = before;
+}
+
+/* An empty one would match every line. */
+static bool check_texts(struct admin_call *call)
+{
+	static const char *const names[] = { "user", "mail_address",
+					     "message-id", "folder", "event" };
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		struct slice text = admin_text_or_none(call, names[i]);
+
+		if (text.data && (text.len == 0 || text.len > LOG_EVENT_MAX))
+			return admin_fail(call, ERR_INVALID,
+					  "a condition takes 1 to %d bytes",
+					  LOG_EVENT_MAX);
+	}
+	return !admin_given(call, "uid") || admin_given(call, "folder") ||
+	       admin_fail(call, ERR_INVALID, "a UID needs a folder");
+}
+
+bool log_conditions_read(struct admin_call *call,
+			 struct log_conditions *conditions)
+{
+	struct logbook_query *query = &conditions->query;
+	struct slice id = admin_text_or_none(call, "message-id");
+
+	if (!check_texts(call) || !read_events(call, conditions))
+		return false;
+	query->since_ms = field_number(call->args, "since_ms");
+	query->until_ms = json_object_get(call->args, "until_ms")
+				  ? field_number(call->args, "until_ms")
+				  : UINT64_MAX;
+	conditions->uid = admin_number(call, "uid", 0);
+	conditions->address = admin_text_or_none(call, "mail_address");
+	conditions->message_id = id;
+	read_user(call, conditions);
+	read_folder(call, conditions);
+	if (conditions->address.len > 0)
+		add_name(call, query, BY_ADDRESS, conditions->address);
+	if (id.len > 0)
+		add_key(query, BY_MESSAGE_ID,
+			logbook_key(KEY_OF_MESSAGE_ID, id));
+	/* A user's lines may have another domain, from before a rename. */
+	if (admin_within(call).len > 0 && conditions->user.len == 0)
+		add_domain(call, query);
+	return true;
+}
+
+/* ---- testing a line ---- */
+
+static bool is_alike(const struct settings *settings, struct slice a,
+		     struct slice b)
+{
+	return user_names_are_alike(a, b, user_names_default_domain(settings));
+}
+
+static bool is_address(const struct settings *settings, struct slice value,
+		       struct slice wanted)
+{
+	struct buf base = { 0 };
+	bool is_it;
+
+	logbook_add_base_address(value, (uint8_t)settings->detail_separator,
+				 &base);
+	is_it = is_alike(settings, value, wanted) ||
+		is_alike(settings, buf_slice(&base), wanted);
+	buf_fini(&base);
+	return is_it;
+}
+
+static uint64_t number_of(struct slice text)
+{
+	uint64_t number;
+
+	return slice_to_u64(text, UINT32_MAX, &number) ? number : 0;
+}
+
+/* Has the line this UID in the folder of field `i`? */
+static bool has_uid(const struct logbook_line *line, size_t i, uint64_t uid)
+{
+	const struct log_fields *fields = &line->fields;
+	struct slice rest = log_fields_get(fields, "uids");
+	uint64_t first = number_of(log_fields_get(fields, "to_uid"));
+
+	if (logbook_line_has(line, i, "to"))
+		return first > 0 && uid >= first &&
+		       uid - first < number_of(log_fields_get(fields, "count"));
+	if (rest.len == 0)
+		rest = log_fields_get(fields, "uid");
+	while (rest.len > 0) {
+		struct slice last = slice_cut(&rest, ',');
+
+		first = number_of(slice_cut(&last, ':'));
+		if (uid >= first && uid <= (last.len ? number_of(last) : first))
+			return true;
+	}
+	return false;
+}
+
+/* The conditions that field `i` meets. */
+static unsigned test_field(const struct log_conditions *wanted,
+			   const struct settings *settings,
+			   const struct logbook_line *line, size_t i,
+			   uint64_t id)
+{
+	struct slice value = line->fields.at[i].value;
+	enum logbook_role role = line->roles[i];
+
+	if (role == FIELD_IS_ACCOUNT && wanted->user.len > 0 &&
+	    ((id != 0 && id == wanted->user_id) ||
+	     is_alike(settings, logbook_line_account(line, i), wanted->user)))
+		return BY_USER;
+	if (role == FIELD_IS_ADDRESS && wanted->address.len > 0 &&
+	    is_address(settings, value, wanted->address))
+		return BY_ADDRESS;
+	if (role == FIELD_IS_MESSAGE_ID &&
+	    slice_eq(logbook_message_id(value),
+		     logbook_message_id(wanted->message_id)))
+		return BY_MESSAGE_ID;
+	if (role == FIELD_IS_FOLDER &&
+	    (slice_eq(value, wanted->folders[0]) ||
+	     slice_eq(value, wanted->folders[1])) &&
+	    (wanted->uid == 0 || has_uid(line, i, wanted->uid)))
+		return BY_FOLDER;
+	return 0;
+}
+
+bool log_conditions_hold(const struct log_conditions *conditions,
+			 const struct settings *settings,
+			 const struct logbook_record *record,
+			 const struct logbook_line *line)
+{
+	const struct logbook_query *query = &conditions->query;
+	struct slice events = conditions->events;
+	uint64_t ids[LOG_FIELDS_MAX];
+	unsigned met = BY_DOMAIN;
+
+	if (!logbook_query_matches(query, record))
+		return false;
+	if (record->flags & RECORD_IS_GAP)
+		return true;
+	while (events.len > 0)
+		if (slice_eq(slice_cut(&events, ','), line->event))
+			met |= BY_EVENT;
+	if (line->subject == SUBJECT_ACCOUNT &&
+	    ((record->subject_id &&
+	      record->subject_id == conditions->user_id) ||
+	     is_alike(settings, line->name, conditions->user)))
+		met |= BY_USER;
+	logbook_record_ids(record, line, ids);
+	for (size_t i = 0; i < line->fields.count; i++)
+		if (line->fields.at[i].key.len > 0)
+			met |= test_field(conditions, settings, line, i,
+					  ids[i]);
+	for (size_t i = 0; i < query->count; i++)
+		if (!(met & query->keys[i].condition))
+			return false;
+	return true;
+}
