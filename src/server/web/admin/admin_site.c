@@ -37,6 +37,7 @@ static const struct file {
 	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
 	{ ROOT "/modules/ending.js", SCRIPT, page_files_file_ending },
 	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },
+	{ ROOT "/modules/history.js", SCRIPT, admin_site_file_history },
 	{ ROOT "/modules/own_login.js", SCRIPT, admin_site_file_own_login },
 	{ ROOT "/modules/server.js", SCRIPT, page_files_file_server },
 	{ ROOT "/modules/two_factor.js", SCRIPT,

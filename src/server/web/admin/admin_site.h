@@ -20,6 +20,7 @@ extern const unsigned char admin_site_file_api[];
 extern const unsigned char admin_site_file_certificate[];
 extern const unsigned char admin_site_file_cluster[];
 extern const unsigned char admin_site_file_helpdesk[];
+extern const unsigned char admin_site_file_history[];
 extern const unsigned char admin_site_file_own_login[];
 extern const unsigned char admin_site_file_ui[];
 extern const unsigned char admin_site_file_users[];

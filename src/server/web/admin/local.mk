@@ -12,6 +12,7 @@ admin_site_files = src/server/web/admin/page/admin.html \
 	src/server/web/admin/page/modules/certificate.js \
 	src/server/web/admin/page/modules/cluster.js \
 	src/server/web/admin/page/modules/helpdesk.js \
+	src/server/web/admin/page/modules/history.js \
 	src/server/web/admin/page/modules/own_login.js \
 	src/server/web/admin/page/modules/ui.js \
 	src/server/web/admin/page/modules/users.js \

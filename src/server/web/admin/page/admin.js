@@ -7,6 +7,7 @@ import { certificate } from "./modules/certificate.js";
 import { dropStrayClicks } from "./modules/clicks.js";
 import { health, migration, nodes, queue } from "./modules/cluster.js";
 import { deletedMail, findMail } from "./modules/helpdesk.js";
+import { historyView, traceView } from "./modules/history.js";
 import { ownLogin } from "./modules/own_login.js";
 import { watchServer } from "./modules/server.js";
 import { withCode } from "./modules/two_factor.js";
@@ -28,7 +29,8 @@ const MENU = [
     ["groups", "Groups", dated(groups)], ["domains", "Domains", dated(domains)],
     ["quotas", "Quotas", dated(quotas)], ["sessions", "Sessions", dated(sessions)]] },
   { title: "Help desk", entries: [
-    ["find", "Find mail", findMail], ["deleted", "Deleted mail", dated(deletedMail)]] },
+    ["find", "Find mail", findMail], ["deleted", "Deleted mail", dated(deletedMail)],
+    ["history", "History", historyView], ["trace", "Trace", traceView]] },
   { title: "Your account", entries: [["two-factor", "Two-factor login", ownLogin]] },
 ];
 

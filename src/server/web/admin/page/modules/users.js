@@ -295,7 +295,8 @@ const mailCard = (user) => card("Mail", button("Set quota", () => askUserQuota(u
   ["Messages", usage(user.messages, user.limit_messages, number)],
   ["Folders", number(user.mailboxes)],
   ["Help desk", [link("find", user.name, "Find mail"), " · ",
-                 link("deleted", user.name, "Deleted mail")]],
+                 link("deleted", user.name, "Deleted mail"), " · ",
+                 link("history", user.name, "History"), " · ", link("trace", user.name, "Trace")]],
 ]));
 
 function askHold({ name, hold }) {
