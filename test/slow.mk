@@ -45,6 +45,11 @@ EXTRA_PROGRAMS += test/slow/log_node
 test_slow_log_node_SOURCES = test/slow/log_node.c
 test_slow_log_node_LDADD = $(SERVER_STACK)
 
+# bench/history runs it.
+EXTRA_PROGRAMS += test/slow/fill_history
+test_slow_fill_history_SOURCES = test/slow/fill_history.c
+test_slow_fill_history_LDADD = $(SERVER_STACK)
+
 ROUNDS = 20
 TRIPS = 1000
 SEEDS = 3000

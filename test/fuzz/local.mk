@@ -37,6 +37,11 @@ test_fuzz_formats_fuzz_account_record_SOURCES = test/fuzz/formats/fuzz_account_r
 test_fuzz_formats_fuzz_account_record_LDADD = $(SERVER_STACK)
 test_fuzz_formats_fuzz_account_record_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/formats/fuzz_logbook
+test_fuzz_formats_fuzz_logbook_SOURCES = test/fuzz/formats/fuzz_logbook.c
+test_fuzz_formats_fuzz_logbook_LDADD = $(SERVER_STACK)
+test_fuzz_formats_fuzz_logbook_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/cluster/fuzz_offsite_report
 test_fuzz_cluster_fuzz_offsite_report_SOURCES = test/fuzz/cluster/fuzz_offsite_report.c
 test_fuzz_cluster_fuzz_offsite_report_LDADD = $(SERVER_STACK)
@@ -313,6 +318,11 @@ test_fuzz_protocols_fuzz_sasl_LDADD = $(LIB_SUPPORT) $(AUTH_STACK)
 test_fuzz_protocols_fuzz_sasl_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # imap, lmtp and mupdate
+
+fuzz_programs += test/fuzz/protocols/fuzz_imap_trace
+test_fuzz_protocols_fuzz_imap_trace_SOURCES = test/fuzz/protocols/fuzz_imap_trace.c
+test_fuzz_protocols_fuzz_imap_trace_LDADD = $(IMAP_STACK)
+test_fuzz_protocols_fuzz_imap_trace_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/protocols/fuzz_imap_parser
 test_fuzz_protocols_fuzz_imap_parser_SOURCES = test/fuzz/protocols/fuzz_imap_parser.c \

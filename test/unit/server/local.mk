@@ -29,6 +29,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/imap/test_move.c \
 	test/unit/server/imap/test_open.c \
 	test/unit/server/imap/test_store.c \
+	test/unit/server/logbook/test_files.c \
 	test/unit/server/login/test_login.c \
 	test/unit/server/login/test_pam_child.c \
 	test/unit/server/login/test_sources.c \
