@@ -363,8 +363,13 @@ limit they are dropped, and an error line later says how many.
 	A command, login or connection was refused. The *reason* *throttled* means
 	too many failed logins, *repeated* the same for a repeat, *no_majority* that the node's
 	copy of the account may be out of date, and *overloaded* that too many tasks wait for a worker.
-	Each thread logs at most 100 such lines per second;
-	*left_out* counts the suppressed lines.
+	Each thread logs at most 100 such lines per second, and as many for *throttled*.
+	One connection gets at most half of them. *left_out* counts the suppressed lines.
+
+	For a *command* of a *user*, *object* is its mailbox, message, script or JMAP id.
+	*malformed=yes* marks a BAD of IMAP, and an unknown or wrong command of another
+	protocol. FETCH, STORE, STATUS, SELECT, EXAMINE and ENABLE have their *arguments*.
+	Of an unknown command only a name such as XAPPLEPUSHSERVICE is shown there.
 
 	The REST API logs *api_token* for a missing or wrong token, and *api_denied*
 	for a *command* that the *caller* may not run. *api_login* is the token of an
@@ -477,7 +482,7 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 *event=delivery*
 	The message was stored. Fields: *recipient*, *user*, *mailbox*, *uid*,
 	*size*, *message_id*, *sender*. After a script, *sieve* is _keep_ or
-	_fileinto_.
+	_fileinto_, and *script* and *line* name the rule.
 
 *event=duplicate*
 	The message was a retry and was not stored again. *uid* is the UID of the
@@ -485,7 +490,7 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 
 *event=sieve*
 	A script has taken the *action* _discard_, _redirect_, _vacation_, _notify_
-	or _reject_.
+	or _reject_, by the rule in *script* and *line*.
 	*to* is the recipient of the mail that was queued. *skipped* says why no
 	vacation reply is sent.
 
@@ -531,6 +536,9 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	Events will be sent later, or never. Fields: *receiver*, *group*, *count*,
 	*reason*.
 
+*event=submission*
+	A *user* has sent mail by JMAP. Fields: *from*, *recipients*, *size*, *message_id*.
+
 *event=outgoing*
 	An attempt to send a queued message, on the leader of its group. Fields: *id*,
 	*kind*, *user*, *to*, *reason*, and *result*: _sent_, _deferred_, _refused_,
@@ -573,6 +581,28 @@ enabled = true
 port = imap,imaps,pop3,pop3s,sieve,https,submission,3905
 logpath = /var/log/murderd.log
 ```
+
+# HISTORY
+
+For *murderctl log search*, each node keeps these events of its log for *log_history*,
+whatever *log_level* is:
+
+- *delivery*, *duplicate*, *delivery_unknown*, *sieve*, *sieve_error*, *forward*,
+  *forward_queued*, *forward_failed*, *outgoing*, *submission*, *sending_limit* and
+  *imip_not_applied*
+- *expunge*, *move*, *mailbox_delete*, *mailbox_rename* and *acl*
+- *admin*, *user_add*, *user_rename*, *user_remove*, *account*, *password_change*,
+  *two_factor* and *migrated*
+- *login*, *login_failed*, *refused* and *policy*. Of those with the same event, user
+  and address, 100 an hour are kept, and the last has *more=yes*.
+
+The user id of a Unix socket's peer is called *peer_uid* there, and *event=admin* lacks
+the words of searches. *event=history_gap* stands for lines that were lost in the
+*duration_ms* before it. Its *reason* is _overload_, _disk_ or _damage_. A crash loses
+the last lines without one.
+
+The files are deleted up to a day after their time. The oldest go earlier if they take
+over 4 GiB, or while less than twice *store.space_min* is free. They are not backed up.
 
 # SIGNALS
 
@@ -651,6 +681,7 @@ _/var/lib/murder_
 	- _bodies/_: message bodies, unless *store.bodies* is set
 	- _bodies.sole_: exists while no other node has the messages of some group
 	- _bodies.volume_: the path in that setting at the last start
+	- _history/_: the lines for *murderctl log search*; may be deleted
 	- _search/_: the search index, which may be deleted at any time
 	- _sort/_: a cache for SORT and THREAD, which may be deleted at any time
 	- _quarantine/_: the databases of discarded replicas
