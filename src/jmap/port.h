@@ -57,6 +57,7 @@ struct jmap_account {
 	struct slice internal; /* the port's name of the root */
 	bool is_own;
 	bool is_read_only;
+	bool may_create_top;
 };
 
 /* Those that the user can see, the user's own first. */

@@ -74,7 +74,7 @@ static json_t *account_capabilities(const struct jmap_job *job,
 		"maxSizeMailboxName", JMAP_MAILBOX_NAME_MAX,
 		"maxSizeAttachmentsPerEmail", (json_int_t)attachments,
 		"emailQuerySortOptions", jmap_email_sort_options(),
-		"mayCreateTopLevelMailbox", account->is_own);
+		"mayCreateTopLevelMailbox", account->may_create_top);
 
 	if (!account->is_own)
 		return all;

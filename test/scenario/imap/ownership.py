@@ -2,8 +2,11 @@
 """What sharing does not give away: special use, new folders, the server."""
 
 import re
+import subprocess
 from pathlib import Path
 
+import jmap_client
+import jmap_site
 import murder
 import sieve_site
 from users_site import Session, add_administrator, add_users, deliver
@@ -105,6 +108,39 @@ def a_deputy_creates_folders_beside_inbox() -> None:
         jane.ok("SETACL INBOX bob lrsix")
         bob.no(f'CREATE "{JANE}/More"')
         node.verify()
+
+
+@test
+def a_deputy_creates_one_by_jmap() -> None:
+    with jmap_client.enable(murder.Node()) as node:
+        jane, _ = share_inbox(node)
+        bob = jmap_site.User(node, "bob", is_new=False)
+        bob.at = bob.accounts()["jane"]
+        assert bob.session["accounts"][bob.at]["accountCapabilities"][
+            "urn:ietf:params:jmap:mail"]["mayCreateTopLevelMailbox"]
+        assert bob.create("Mailbox", name="Sent Items") == "forbidden"
+        made = bob.create("Mailbox", name="New")
+        assert bob.get("Mailbox", made)["parentId"] is None
+        assert "New" in jane.names()
+
+
+@test
+def the_upgrade_names_an_inbox_with_a_deputy() -> None:
+    def check() -> str:
+        node.stop()
+        done = subprocess.run(
+            [*node.program, "--config", node.config, "--check"],
+            capture_output=True, text=True, check=True)
+        node.start()
+        return done.stdout + done.stderr
+
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=26"}) as node:
+        node.user("kim")
+        assert "the right k" not in check()
+        share_inbox(node)
+        assert "user.jane is the first INBOX" in check()
 
 
 @test

@@ -147,6 +147,8 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 	if (names_is_inbox(entry.name)) {
 		shown->role = JMAP_ROLE_INBOX;
 		shown->is_subscribed |= key->root == key->reader;
+		if (shown->rights & JMAP_MAY_CREATE_CHILD)
+			l->folders->top = l->root_path;
 	}
 	entry.traits = traits_of(shown->rights, entry.name, entry.uses);
 	buf_add(&l->entries, &entry, sizeof(entry));
@@ -227,7 +229,8 @@ static void finish(struct lister *l, struct entry *entries, size_t count)
 		place(l, entries, count, &entries[i]);
 	qsort(entries, count, sizeof(*entries), compare_u64);
 	folders->count = count;
-	folders->top = is_own ? l->root_path : SLICE_NONE;
+	if (is_own)
+		folders->top = l->root_path;
 	folders->shown = arena_zalloc(l->arena, count, sizeof(*folders->shown));
 	folders->listed =
 		arena_zalloc(l->arena, count, sizeof(*folders->listed));

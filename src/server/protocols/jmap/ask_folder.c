@@ -44,6 +44,10 @@ static void add_account(struct jmap_link *link, struct store_txn *txn,
 		account.is_own = mailbox.root == link->access.user.id;
 		account.is_read_only =
 			!permit_allows(&permit, ACTION_CHANGE_ANYTHING);
+		account.may_create_top =
+			account.is_own ||
+			(names_is_inbox(name) &&
+			 permit_allows(&permit, ACTION_CREATE_BELOW));
 		buf_add(&link->accounts.list, &account, sizeof(account));
 	}
 	buf_fini(&text);
@@ -90,6 +94,7 @@ static void list_accounts(struct jmap_link *link, struct store_txn *txn)
 		if (kept == 0 || all[kept - 1].root != all[i].root)
 			all[kept++] = all[i];
 		all[kept - 1].is_read_only &= all[i].is_read_only;
+		all[kept - 1].may_create_top |= all[i].may_create_top;
 	}
 	list->len = kept * sizeof(*all);
 }
