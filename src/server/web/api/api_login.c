@@ -22,9 +22,11 @@
 #include "node/core/node.h"
 #include "node/settings/login_settings.h"
 #include "node/settings/user_names.h"
+#include "server/accounts/login/last_logins.h"
 #include "server/accounts/login/login_profile.h"
 #include "server/accounts/login/login_request.h"
 #include "server/admin/accounts/admin_profile.h"
+#include "server/core/conn/server.h"
 #include "server/core/json/json_fields.h"
 #include "server/web/api/api_call_impl.h"
 #include "server/web/api/api_secret.h"
@@ -411,6 +413,16 @@ static void log_login(const struct api_call *call)
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 
+static enum err note_login(struct flow *flow, struct store_txn *txn)
+{
+	const struct api_call *call = flow->owner;
+
+	last_logins_note(flow->node->server->last_logins, txn,
+			 buf_slice(&call->login.user),
+			 node_time_ms(flow->node));
+	return ERR_NONE;
+}
+
 /* A session that may have been stored is harmless: no client has its token. */
 static struct flow_next hand_out(struct flow *flow)
 {
@@ -421,6 +433,7 @@ static struct flow_next hand_out(struct flow *flow)
 	if (flow->err)
 		return fail_unchecked(call, ERR_UNAVAILABLE);
 	log_login(call);
+	(void)flow_read(flow, 0, note_login);
 	return api_call_succeed(
 		call,
 		FIELDS("token", buf_slice(&call->login.token), "lifetime_ms",
