@@ -336,4 +336,28 @@ def what_returns_later_is_moved_by_another_run():
         restored.verify()
 
 
+@test
+def a_backup_from_before_keeps_its_denials():
+    with new_node() as node:
+        fill(node)
+        backup = os.path.join(node.folder, "backup")
+        node.ctl("mailbox", "create", "--user", EVE, "Team")
+        for entry in ("group:staff@" + OLD, "-group:temps@" + OLD):
+            node.ctl("mailbox", "acl", "--user", EVE, "Team", "--", entry, "lr")
+        node.ctl("backup", backup)
+        node.ctl("domain", "rename", OLD, NEW)
+        node.ctl("mailbox", "delete", "--user", EVE, "Team")
+        node.ctl("user", "remove", "bob@" + NEW)
+        done = node.run_ctl("restore", backup, "--merge", "--with-credentials")
+        assert "domain rename" in done.stdout + done.stderr, done
+        node.ctl("mailbox", "delete", OLD + "!news")  # the backup's copy
+        assert node.ctl("domain", "rename", OLD, NEW)["done"]
+        assert {"group:staff@" + NEW, "-group:temps@" + NEW} < set(node.ctl(
+            "mailbox", "acl", "--user", EVE, "Team")["acl"])
+        assert session(node, "ann", NEW).count() == 1
+        assert node.ctl("user", "show", "bob@" + NEW)["acl_groups"] == [
+            "staff@" + NEW]
+        node.verify()
+
+
 test.run()

@@ -61,6 +61,18 @@ def it_is_off_by_default() -> None:
 
 
 @test
+def a_token_for_a_former_domain_gets_the_renamed_account() -> None:
+    renamed = "jane@example.com"
+    with site() as (provider, node):
+        assert login(node, provider.token(JANE)) == "OK"
+        node.ctl("domain", "rename", "example.org", "example.com")
+        for subject in JANE, renamed:
+            for user in JANE, renamed, "":
+                assert login(node, provider.token(subject), user) == "OK"
+        assert source_site.accounts(node) == {renamed}
+
+
+@test
 def a_token_logs_in_and_creates_the_account() -> None:
     with site() as (provider, node):
         assert {"AUTH=OAUTHBEARER", "AUTH=XOAUTH2", "AUTH=SCRAM-SHA-256"
