@@ -49,8 +49,8 @@ void account_edit_load(struct account_edit *edit, const struct node *node,
 	directory_history_get(txn, user->id, &history);
 	/* A principal of the map needs no user in a source. */
 	edit->was_used = !node->settings->kerberos.map_file &&
-			 (history.login_s != 0 || standing->stamp != 0 ||
-			  edit->bound != 0);
+			 ((history.login_s != 0 && user->mailboxes > 0) ||
+			  standing->stamp != 0 || edit->bound != 0);
 	if (edit->has_standing)
 		return;
 	(void)profile_find(txn, user->id, &profile);

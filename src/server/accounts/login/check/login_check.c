@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/pools/fixed_pool.h"
 #include "io/pool.h"
+#include "node/core/cluster_clock.h"
 #include "node/settings/source_settings.h"
 #include "node/settings/sso_settings.h"
 #include "node/settings/user_names.h"
@@ -524,6 +525,15 @@ static enum err find_grant(struct flow *flow, struct store_txn *txn)
 		       : ERR_DENIED;
 }
 
+static enum err note_smtp_login(struct flow *flow, struct store_txn *txn)
+{
+	const struct check *check = flow->owner;
+
+	last_logins_note(flow->node->server->last_logins, txn, check->user.name,
+			 node_time_ms(flow->node));
+	return ERR_NONE;
+}
+
 static struct flow_next admit(struct flow *flow)
 {
 	struct check *check = flow->owner;
@@ -534,6 +544,9 @@ static struct flow_next admit(struct flow *flow)
 	if (check->target.id != 0)
 		become_target(check);
 	if (role == LOGIN_ROLE_SUBMISSION) {
+		if (!check->request.login->serves &&
+		    flow_read(flow, 0, note_smtp_login))
+			return flow_end(flow, ERR_UNAVAILABLE);
 		client_login_accepted(link_of(check), &check->user,
 				      check->credentials.mechanism);
 		return flow_end(flow, ERR_NONE);
