@@ -3,6 +3,7 @@
  */
 #include "sieve/outline.h"
 
+#include "base/pack.h"
 #include "sieve/script.h"
 
 static void add_argument(const struct sieve_node *node, struct buf *out)
@@ -33,4 +34,18 @@ void sieve_outline(const struct sieve_script *script, struct buf *mailboxes,
 		   struct buf *includes)
 {
 	walk(script->commands, mailboxes, includes);
+}
+
+bool sieve_outline_recipients(const struct sieve_script *script,
+			      struct buf *out)
+{
+	struct unpack in = unpack_of(buf_slice(&script->recipients));
+
+	while (in.rest.len > 0) {
+		(void)unpack_u8(&in);
+		buf_add_slice(out, unpack_bytes(&in, SIZE_MAX));
+		buf_add_octet(out, 0);
+	}
+	return (script->powers &
+		(SIEVE_MAY_REDIRECT_ANYWHERE | SIEVE_MAY_NOTIFY_ANYWHERE)) != 0;
 }

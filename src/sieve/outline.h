@@ -13,4 +13,11 @@
 void sieve_outline(const struct sieve_script *script, struct buf *mailboxes,
 		   struct buf *includes);
 
+/*
+ * Appends the constant addresses of "redirect" and "notify", each ended by a 0
+ * byte. True: it also sends to an address that it computes.
+ */
+bool sieve_outline_recipients(const struct sieve_script *script,
+			      struct buf *out);
+
 #endif

@@ -48,6 +48,7 @@ static const char identity[] =
 	"{else}a server that is not in `murderctl backend list`{end}\n"
 	"{if aliases}aliases:     {list:aliases}\n{end}"
 	"{if acl_groups}ACL groups:  {list:acl_groups}\n{end}"
+	"{if forwards}forwards to: {list:forwards}\n{end}"
 	"{if admin_of}admin of:    {list:admin_of}\n{end}";
 
 static const char usage[] =
@@ -59,11 +60,19 @@ static const char usage[] =
 	"{if has:limit_bytes} of {size:limit_bytes}{end}\n"
 	"{else}messages:    unknown: the mail group does not answer\n{end}";
 
+static const char sending[] =
+	"{if has:sent_this_hour}sent:        to "
+	"{#sent_this_hour|recipient|recipients} this hour"
+	"{if forwarded_this_hour}, and {#forwarded_this_hour} by rules{end}"
+	"; {if has:send_limit}the limit is {#send_limit}{else}no "
+	"limit{end}\n{end}";
+
 void ctl_print_user(const json_t *result)
 {
 	ctl_show(result, identity);
 	if (field_flag(result, "local"))
 		ctl_show(result, usage);
+	ctl_show(result, sending);
 	ctl_show(result, "last login:  {if last_login}{date:last_login}"
 			 "{else}none recorded{end}\n");
 }

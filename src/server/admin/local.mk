@@ -12,6 +12,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/table/mail.def src/server/admin/table/migration.def \
 	src/server/admin/table/node.def src/server/admin/table/options.def \
 	src/server/admin/table/recovery.def src/server/admin/table/rosters.def \
+	src/server/admin/table/lock.def \
 	src/server/admin/table/services.def src/server/admin/table/sieve.def \
 	src/server/admin/table/subscriptions.def \
 	src/server/admin/table/users.def \

@@ -16,6 +16,7 @@
 #include "node/jobs/witness.h"
 #include "server/accounts/foreign/move_guard.h"
 #include "server/accounts/login/login_guard.h"
+#include "server/accounts/recipient/sending_limit.h"
 #include "server/admin/backends/admin_way_back.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/verified.h"
@@ -229,6 +230,16 @@ static void describe_marked(struct store_txn *txn, enum domain_excess excess,
 		buf_add_str(out, count > 1 ? ", and others)" : ")");
 	arena_fini(&arena);
 	buf_fini(&place);
+}
+
+static void describe_sending_limit(const struct node *node, struct buf *out)
+{
+	struct store_txn *txn;
+
+	if (!node_read_begin(node, 0, &txn))
+		return;
+	sending_describe(node, txn, out);
+	store_end(&txn);
 }
 
 static void describe_kept_mail(const struct node *node, struct buf *out)

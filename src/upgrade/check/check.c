@@ -89,6 +89,12 @@ static void check_member(struct harm_check *check,
 	check->may_connect = !identity->outbound_off;
 	if (identity->served_level == 0)
 		changes_find(check, created);
+	if (identity->served_level == 0 && check->settings->policy.count > 0)
+		check->warn(
+			check->arg, "listen.policy",
+			"the upgrade limits each user to 500 recipients an "
+			"hour; afterwards, raise that for bulk senders with "
+			"`murderctl user set --send-limit`");
 	if (!check->directory)
 		return;
 	check_roles(check, identity->node);

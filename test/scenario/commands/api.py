@@ -22,7 +22,8 @@ test = murder.Tests()
 KIM = "kim@a.test"
 LEE = "lee@a.test"
 BOB = "bob@b.test"
-VARIABLES = {"user": KIM, "member": KIM, "alias": "info@a.test",
+VARIABLES = {"user": KIM, "member": KIM, "owner": KIM,
+             "alias": "info@a.test",
              "group": "staff@a.test", "domain": "a.test", "label": "my phone",
              "script": "a/b é", "place": "before", "folder": "news"}
 
@@ -44,6 +45,9 @@ SAMPLES = [
     ("listSessions",),
     ("listUserSessions",),
     ("closeUserSessions",),
+    ("lockUser",),
+    ("unlockUser", {"revoke": ["shares"]}),
+    ("flushUserQueue",),
     ("putScript", {"text": "keep;"}),
     ("activateScript", {"name": VARIABLES["script"]}),
     ("listScripts",),
@@ -89,7 +93,7 @@ CLUSTER_ONLY = {"getStatus", "updateDefaultQuota", "getDefaultQuota",
                 "deleteDomainAdministrator", "renameDomain"}
 WITH_DRY_RUN = {"deleteUser", "deleteAppPassword", "setVacation", "putScript",
                 "deleteScript", "attachScript", "detachScript", "deleteAlias",
-                "deleteGroup", "deleteDomain", "renameDomain"}
+                "deleteGroup", "deleteDomain", "renameDomain", "unlockUser"}
 
 
 def requests():

@@ -31,7 +31,7 @@ BOB, BEA = "bob@b.test", "bea@b.test"  # and so does Bea
 OWN_PATHS = ("/login", "/users", "/sessions", "/quotas", "/aliases", "/groups",
              "/domains", "/messages", "/messages/expunge", "/pulls",
              "/pulls/0123456789abcdef/undo", "/removed-users",
-             "/deleted-folders", "/log")
+             "/deleted-folders", "/log", "/queue/subjects")
 SEARCH = {"query": "SUBJECT private"}
 
 # For the variables of paths, and the fields that a route cannot do without.
@@ -42,6 +42,7 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "trace": "0" * 32, "duration": "1s",
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
           "roles": ["frontend"], "secret": "A", "code": "1",
+          "revoke": ["none"],
           "mailbox": "a.test!news", "pull": "0123456789abcdef", **SEARCH}
 
 

@@ -8,6 +8,7 @@
  */
 #include "cluster/directory/accounts/sending.h"
 
+#include "base/fault.h"
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/directory_apply.h"
@@ -26,6 +27,11 @@ static void counts_fields(struct codec *codec, struct counts *counts)
 {
 	for (size_t i = 0; i < SENDING_CLASSES; i++)
 		codec_var32(codec, &counts->of[i]);
+}
+
+uint64_t sending_hour(uint64_t time_ms)
+{
+	return time_ms / TUNED(sending_hour_ms, SENDING_HOUR_MS);
 }
 
 static struct store_key hour_key(uint64_t kind, uint64_t hour)
@@ -234,7 +240,7 @@ static void expire(struct store_txn *txn, uint64_t kind, uint64_t now)
 static enum err count_recipient(struct directory_apply *a,
 				const struct directory_sending *command)
 {
-	uint64_t hour = a->command->proposed_at_ms / SENDING_HOUR_MS;
+	uint64_t hour = sending_hour(a->command->proposed_at_ms);
 	struct counts counts = counts_get(a->txn, command->name, hour);
 	struct store_key key = name_key(COUNTS, hour, command->name);
 

@@ -1,7 +1,7 @@
 /*
  * What users have sent in each clock hour, and which SMTP clients have logged
- * in since a user's logins were ended (docs/design/sending.md). All of it is
- * from FEATURE_SENDING_LIMIT on.
+ * in since a user's logins were ended (docs/design/mail/sending.md). All of it
+ * is from FEATURE_SENDING_LIMIT on.
  */
 #ifndef CLUSTER_DIRECTORY_SENDING_H
 #define CLUSTER_DIRECTORY_SENDING_H
@@ -29,6 +29,9 @@ enum sending_class {
 struct smtp_client {
 	uint8_t digest[8];
 };
+
+/* The number of the hour, since 1970. */
+uint64_t sending_hour(uint64_t time_ms);
 
 /* Counts are kept by name, as a user of a backend may have no record. */
 uint32_t sending_get(struct store_txn *txn, struct slice name, uint64_t hour,

@@ -17,7 +17,7 @@
 
 static uint64_t hour_now(const struct node *node)
 {
-	return node_time_ms(node) / SENDING_HOUR_MS;
+	return sending_hour(node_time_ms(node));
 }
 
 uint32_t sending_limit_meant(uint32_t stored)

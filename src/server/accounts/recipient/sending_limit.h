@@ -1,6 +1,6 @@
 /*
- * The limit on a user's recipients in each hour (docs/design/sending.md). `txn`
- * is a read transaction of the directory. Any thread.
+ * The limit on a user's recipients in each hour (docs/design/mail/sending.md).
+ * `txn` is a read transaction of the directory. Any thread.
  */
 #ifndef SERVER_RECIPIENT_SENDING_LIMIT_H
 #define SERVER_RECIPIENT_SENDING_LIMIT_H

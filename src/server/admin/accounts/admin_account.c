@@ -10,6 +10,7 @@
 #include "node/settings/source_settings.h"
 #include "node/settings/user_names.h"
 #include "server/accounts/login/login_follower.h"
+#include "server/accounts/recipient/sending_limit.h"
 #include "server/admin/accounts/admin_bind.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_profile.h"
@@ -279,6 +280,59 @@ static void set_all_but_quota(struct admin_call *call)
 		set_account(call);
 }
 
+static void set_all_but_send_limit(struct admin_call *call)
+{
+	if (admin_quota_is_given(call))
+		admin_quota_set(call, set_all_but_quota);
+	else
+		set_all_but_quota(call);
+}
+
+static bool read_send_limit(const struct admin_call *call, uint32_t *limit_r)
+{
+	uint64_t number = 0;
+
+	if (admin_is(call, "send_limit", "none"))
+		number = SENDING_UNLIMITED;
+	else if (!admin_is(call, "send_limit", "default") &&
+		 (!slice_to_u64(admin_text_or_none(call, "send_limit"),
+				SENDING_UNLIMITED - 1, &number) ||
+		  number == 0))
+		return false;
+	*limit_r = (uint32_t)number;
+	return true;
+}
+
+/* It is the first change, so that a refusal leaves nothing half done. */
+static void set_send_limit(struct admin_call *call)
+{
+	struct directory_profile_edit edit = {
+		.owner = { call->user.name, call->user.id },
+		.action = PROFILE_SEND_LIMIT,
+	};
+
+	if (!read_send_limit(call, &edit.send_limit))
+		admin_fail(
+			call, ERR_INVALID,
+			"the sending limit must be a number from 1, `none` or "
+			"`default`");
+	else if (!node_has(call->node, FEATURE_SENDING_LIMIT))
+		admin_fail(call, ERR_CANNOT,
+			   "the sending limit needs feature level %u; see "
+			   "`murderctl status`",
+			   feature_level(FEATURE_SENDING_LIMIT));
+	else if (sending_limit_meant(edit.send_limit) >
+			 sending_limit_of(call->txn, call->user.name) &&
+		 !permit_allows(&call->caller.permit, ACTION_RAISE_SEND_LIMIT))
+		admin_fail(
+			call, ERR_DENIED,
+			"raising the sending limit needs an administrator of "
+			"the whole cluster");
+	else
+		ADMIN_PROPOSE(call, PROFILE_EDIT, profile_edit, &edit,
+			      "user set", set_all_but_send_limit);
+}
+
 static void preview(struct admin_call *call)
 {
 	if (!admin_is(call, "reset_identity", "yes")) {
@@ -306,6 +360,8 @@ void admin_user_set(struct admin_call *call)
 	else if (admin_given(call, "disable") && admin_given(call, "enable"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --disable or --enable, not both");
+	else if (admin_given(call, "send_limit"))
+		admin_user_name_find(call, set_send_limit);
 	else if (admin_quota_is_given(call))
 		admin_quota_set(call, set_all_but_quota);
 	else if (changes_state(call) || changes_account(call) ||
@@ -315,7 +371,7 @@ void admin_user_set(struct admin_call *call)
 		admin_fail(call, ERR_INVALID,
 			   "nothing to change: give --disable, --enable, "
 			   "--login, --no-login, --full-name, --protocols, "
-			   "--reset-identity, --wake, "
+			   "--reset-identity, --wake, --send-limit, "
 			   "--quota, --quota-messages, --backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

@@ -41,7 +41,25 @@ static void set_text(json_t *item, const char *key, struct slice text)
 	buf_fini(&shown);
 }
 
-static void set_undecoded(json_t *item, const struct mail_envelope *envelope)
+void admin_envelopes_add_subject(struct admin_envelopes *all,
+				 struct excerpt subject, json_t *item)
+{
+	struct buf text = { 0 };
+
+	mail_header_unfold(subject.bytes, &text);
+	set_text(item, "subject", buf_slice(&text));
+	buf_fini(&text);
+	if (subject.bytes.len == 0 ||
+	    !memmem(subject.bytes.data, subject.bytes.len, "=?", 2))
+		return;
+	subject.bytes = arena_slice(&all->arena, subject.bytes);
+	buf_add(&all->excerpts, &subject, sizeof(subject));
+	if (!all->items)
+		all->items = json_array();
+	json_array_append(all->items, item);
+}
+
+static void set_from(json_t *item, const struct mail_envelope *envelope)
 {
 	struct buf text = { 0 };
 
@@ -51,31 +69,21 @@ static void set_undecoded(json_t *item, const struct mail_envelope *envelope)
 		buf_add_slice(&text, envelope->from->host);
 	}
 	set_text(item, "from", buf_slice(&text));
-	buf_clear(&text);
-	mail_header_unfold(envelope->subject, &text);
-	set_text(item, "subject", buf_slice(&text));
-	set_text(item, "message_id", envelope->message_id);
 	buf_fini(&text);
 }
 
 void admin_envelopes_add(struct admin_envelopes *all, struct excerpt message,
 			 json_t *item)
 {
-	struct slice subject = SLICE_NONE;
 	const struct mime_part *root;
 	struct arena arena = { 0 };
 
 	if (message.bytes.len > 0 &&
 	    !mail_structure_decode(message.bytes, &arena, &root)) {
-		set_undecoded(item, root->envelope);
-		subject = root->envelope->subject;
-	}
-	if (subject.len > 0 && memmem(subject.data, subject.len, "=?", 2)) {
-		message.bytes = arena_slice(&all->arena, subject);
-		buf_add(&all->excerpts, &message, sizeof(message));
-		if (!all->items)
-			all->items = json_array();
-		json_array_append(all->items, item);
+		set_from(item, root->envelope);
+		message.bytes = root->envelope->subject;
+		admin_envelopes_add_subject(all, message, item);
+		set_text(item, "message_id", root->envelope->message_id);
 	}
 	arena_fini(&arena);
 }

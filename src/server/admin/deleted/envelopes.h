@@ -24,6 +24,10 @@ struct admin_envelopes {
 void admin_envelopes_add(struct admin_envelopes *all, struct excerpt message,
 			 json_t *item);
 
+/* Sets only "subject", from the value of that field in `subject.bytes`. */
+void admin_envelopes_add_subject(struct admin_envelopes *all,
+				 struct excerpt subject, json_t *item);
+
 /*
  * Blocks while the sandbox decodes the subjects, and frees `all`. Where that
  * fails, the subject stays as it is in the message.

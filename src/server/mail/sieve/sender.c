@@ -6,7 +6,8 @@
  *
  * An attempt takes its entry before the message can go anywhere. That fails if
  * the entry was deleted, and a taken entry cannot be deleted. Just before, it
- * judges the owner again and counts the recipient (docs/design/sending.md).
+ * judges the owner again and counts the recipient
+ * (docs/design/mail/sending.md).
  */
 #include "server/mail/sieve/sender.h"
 

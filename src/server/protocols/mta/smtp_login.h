@@ -1,6 +1,6 @@
 /*
  * The logins of the MTA's sessions, which Postfix names only by their user and
- * address (docs/design/sending.md).
+ * address (docs/design/mail/sending.md).
  */
 #ifndef SERVER_MTA_SMTP_LOGIN_H
 #define SERVER_MTA_SMTP_LOGIN_H

@@ -13,7 +13,9 @@ admin_site_files = src/server/web/admin/page/admin.html \
 	src/server/web/admin/page/modules/cluster.js \
 	src/server/web/admin/page/modules/helpdesk.js \
 	src/server/web/admin/page/modules/history.js \
+	src/server/web/admin/page/modules/lock.js \
 	src/server/web/admin/page/modules/own_login.js \
+	src/server/web/admin/page/modules/queue.js \
 	src/server/web/admin/page/modules/ui.js \
 	src/server/web/admin/page/modules/users.js \
 	src/server/web/admin/page/modules/words.js

@@ -57,13 +57,13 @@ void api_result_init(struct api_result *result, const struct api_route *route,
 		.limit = (size_t)limit,
 		.items = json_array(),
 	};
+	add_fixed(route, args);
 	if (api_route_is_list(route))
 		take_order(result, args);
 	if ((route->flags & API_BY_DOMAIN) && domain.len > 0)
 		json_object_set_new(args, "domain", admin_string(domain));
 	if (domain.len > 0)
 		json_object_set_new(args, "within", admin_string(domain));
-	add_fixed(route, args);
 }
 
 void api_result_fini(struct api_result *result)

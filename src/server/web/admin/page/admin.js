@@ -5,10 +5,11 @@ import { aliases, domains, groups } from "./modules/accounts.js";
 import { api, session } from "./modules/api.js";
 import { certificate } from "./modules/certificate.js";
 import { dropStrayClicks } from "./modules/clicks.js";
-import { health, migration, nodes, queue } from "./modules/cluster.js";
+import { health, migration, nodes } from "./modules/cluster.js";
 import { deletedMail, findMail } from "./modules/helpdesk.js";
 import { historyView, traceView } from "./modules/history.js";
 import { ownLogin } from "./modules/own_login.js";
+import { queue } from "./modules/queue.js";
 import { watchServer } from "./modules/server.js";
 import { withCode } from "./modules/two_factor.js";
 import { $, asOf, button, forgetPlaces, h, heading, notify, onSubmit, problem, select, views }

@@ -1,10 +1,10 @@
-// The cluster: its health, nodes, outgoing queue and migrations.
+// The cluster: its health, nodes and migrations.
 
 import { api, get, path } from "./api.js";
 import { serverNow } from "./server.js";
-import { ask, askWithPreview, badge, button, card, checkboxes, checked, copyable, danger, done,
-  empty, evenInPart, field, h, heading, hint, lines, link, list, live, note, notify, primary, prose,
-  shortfallNote, table, text, twoLines, usage, views } from "./ui.js";
+import { ask, badge, button, card, checkboxes, checked, copyable, done, empty, field, h, heading,
+  hint, lines, live, note, notify, primary, prose, shortfallNote, table, text, twoLines, usage }
+  from "./ui.js";
 import { DAY_MS, capital, count, duration, number, size, time } from "./words.js";
 
 const TONES = { well: "good", changing: "info", trouble: "warning", stopped: "bad" };
@@ -283,38 +283,6 @@ export async function nodes() {
       workCard(status), zonesCard(status), placementCard(status),
     ];
   })];
-}
-
-// ---- the queue ----
-
-async function flushQueue() {
-  const answer = await evenInPart(api("POST", "/queue/flush"));
-  await done(`trying to send ${count(answer.total, "message")}`, answer);
-}
-
-const askDeleteQueued = ({ id }) => askWithPreview({
-  title: "Delete this unsent message?", verb: "Delete", route: path`/queue/messages/${id}`,
-  after: (answer) => done("the message is deleted", answer),
-});
-
-const QUEUE_COLUMNS = [
-  ["To", (one) => twoLines(one.to, one.kind)],
-  ["User", (one) => one.user && link("users", one.user)],
-  ["Queued", (one) => time(one.queued_ms), "tight"],
-  ["Attempts", (one) => (one.attempts > 0 ? twoLines(number(one.attempts), one.error) : "None yet")],
-  ["", (one) => (one.sending ? badge("Being sent", "info")
-    : danger("Delete", () => askDeleteQueued(one), one.to)), "actions"],
-];
-
-export async function queue() {
-  return [
-    heading("Queue", "Forwarded mail, vacation replies and other mail that waits for the relay.",
-      button("Refresh", views.reload), button("Send all now", flushQueue)),
-    await list({
-      route: "/queue", none: "The queue is empty.", columns: QUEUE_COLUMNS, follows: true,
-      remarks: ({ total }) => total > 0 && hint(`The queue has ${count(total, "message")}.`),
-    }),
-  ];
 }
 
 // ---- migration ----

@@ -1,7 +1,9 @@
 // Users, their quotas and their sessions.
 
 import { api, filled, get, path, session } from "./api.js";
+import { lockButton, sendingFacts } from "./lock.js";
 import { twoFactorFact } from "./own_login.js";
+import { userQueue } from "./queue.js";
 import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, confirmDomain,
   danger, done, evenInPart, facts, field, h, heading, hint, link, list, note, primary, select, text,
   usage } from "./ui.js";
@@ -294,6 +296,7 @@ const mailCard = (user) => card("Mail", button("Set quota", () => askUserQuota(u
   ["Storage", usage(user.bytes, user.limit_bytes)],
   ["Messages", usage(user.messages, user.limit_messages, number)],
   ["Folders", number(user.mailboxes)],
+  ...sendingFacts(user),
   ["Help desk", [link("find", user.name, "Find mail"), " · ",
                  link("deleted", user.name, "Deleted mail"), " · ",
                  link("history", user.name, "History"), " · ", link("trace", user.name, "Trace")]],
@@ -345,11 +348,13 @@ async function oneUser(name) {
       user.dormant && button("Wake", () => askWake(user)),
       button("Set password", () => askPassword(user)),
       button("Rename", () => askRename(user)),
+      user.name !== session.user && lockButton(user),
       !user.hold && button("Put on hold", () => askHold(user)),
       !user.hold && danger("Remove", () => askRemove(user))),
     h("div", { className: "columns" }, accountCard(user), mailCard(user),
       user.hold && holdCard(user),
       lists.map((one) => one.value ?? card(null, null, note(one.reason.message)))),
+    userQueue(user),
   ];
 }
 
