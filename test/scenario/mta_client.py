@@ -65,10 +65,12 @@ class Policy:
         self.sock = connect(where, source)
         self.file = self.sock.makefile("rb")
 
-    def ask(self, recipient: str, size: object = 0) -> str:
+    def ask(self, recipient: str, size: object = 0, **more: str) -> str:
         """The action; "" if the connection was closed."""
-        self.sock.sendall("request=smtpd_access_policy\nprotocol_state=RCPT\n"
-                          f"recipient={recipient}\nsize={size}\n\n".encode())
+        fields = {"request": "smtpd_access_policy", "protocol_state": "RCPT",
+                  "recipient": recipient, "size": size, **more}
+        self.sock.sendall("".join(f"{name}={value}\n" for name, value
+                                  in fields.items()).encode() + b"\n")
         action = self.file.readline().decode()
         assert self.file.readline() == (b"\n" if action else b"")
         return action.rstrip("\n").removeprefix("action=")

@@ -332,6 +332,51 @@ def every_section_opens():
 
 
 @test
+def a_stolen_account_is_locked_and_cleaned():
+    relay = sieve_site.Relay()
+    relay.replies = {("RCPT", "away@example.net"): "451 4.3.0 later"}
+    node = with_api(murder.Node(settings=SETTINGS + relay.setting))
+    with node, browser.Browser() as page:
+        node.user(JANE)
+        node.ctl("app-password", "add", JANE, MARKUP)
+        node.ctl("sieve", "put", JANE, "main", "-", "--activate",
+                 stdin='redirect "away@example.net";')
+        for subject in "=?utf-8?q?Gr=C3=BC=C3=9Fe?=", MARKUP, "Third":
+            sieve_site.send(node, f"Subject: {subject}\r\n\r\nHi\r\n".encode())
+        until(lambda: all(one["attempts"] for one in sieve_site.queue(node)))
+        page.open(add_root(node))
+        log_in(page, "root")
+        go(page, "Queue")
+        page.await_text("td", "Third")
+        for row, subject in zip(page.texts("tbody tr"),
+                                ("Grüße", MARKUP, "Third"), strict=True):
+            for words in subject, sieve_site.SENDER, "Only copy", "bytes":
+                assert words in row, (words, row)
+        look(page, "forwards")
+        relay.replies = {}
+        choose(page, "Send now: away@example.net")
+        page.wait_for("two rows", lambda: len(page.texts("tbody tr")) == 2)
+
+        choose(page, JANE)
+        page.await_text("dd", "away@example.net")
+        page.await_text("td", "Third")
+        fill(page, "Set limit", "50", "limit is set")
+        page.await_text("dd", "0 of 50")
+        choose(page, "Lock")
+        choose(page, "Lock", "dialog")
+        page.await_text("dialog", MARKUP)
+        look(page, "locked")
+        choose(page, "Close", "dialog")
+        page.await_text("dd", "Locked")
+        confirm(page, "Unlock", "2 messages", "Unlock", "is unlocked")
+        sieve_site.drain(node)
+        user = node.ctl("user", "show", JANE)
+        assert not user["locked"] and not user["app_passwords"], user
+        assert user["messages"] == 2 and len(relay.received) == 1
+        assert page.errors() == []
+
+
+@test
 def an_administrator_needs_no_shell():
     site = cluster.Cluster(3, SETTINGS + sieve_site.Relay(False).setting)
     node = with_api(site[0])

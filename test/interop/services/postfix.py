@@ -190,6 +190,59 @@ def mail_for_a_full_mailbox_is_refused_in_the_smtp_session() -> None:
         assert node.count("jane") == 1
 
 
+def next_recipient(client: smtplib.SMTP,
+                   sender: str = "jane@example.org") -> int:
+    client.rset()
+    client.mail(sender)
+    return client.rcpt("a@example.com")[0]
+
+
+@test
+def a_stolen_account_stops_sending_in_an_open_session() -> None:
+    with running_postfix() as postfix, Node("n1", "machine of Postfix") as node:
+        def change(*words: str) -> None:
+            node.ctl("user", words[0], "jane", *words[1:],
+                     stdin=murder.PASSWORD % "jane")
+
+        def thief() -> smtplib.SMTP:
+            client = postfix.submission("jane", source="127.0.0.77")
+            assert next_recipient(client) == 250
+            return client
+
+        node.user("jane")
+        client = thief()
+        change("set", "--no-login")
+        assert next_recipient(client, "") == 421
+        change("set", "--login")
+        for changes in ["passwd"], ["lock", "unlock"]:
+            client = thief()
+            for command in changes:
+                change(command)
+            send(postfix, "jane", "a@example.com")
+            assert next_recipient(client) == 421, changes
+
+        client = thief()
+        assert client.rcpt("b@example.com")[0] == 250
+        assert client.docmd("DATA")[0] == 354
+        client.send(murder.message(1))
+        change("lock")
+        assert client.docmd(".")[0] == 421
+        assert login_code(postfix, "jane") == 535
+        assert rcpt(postfix, "jane@example.org") == 250
+        change("unlock")
+        until(lambda: node.ctl("user", "show", "jane")["last_login"])
+
+        change("set", "--send-limit", "1")
+        with postfix.submission("jane") as client:
+            # The first may pass, if an hour has just begun.
+            assert 450 in [next_recipient(client) for _ in range(4)]
+            change("set", "--send-limit", "default")
+            assert next_recipient(client) == 250
+            node.stop()
+            assert next_recipient(client, "") == 451
+        assert postfix.log().count("to=<a@example.com>, relay=none") == 2
+
+
 @test
 def users_of_a_default_backend_send_and_receive() -> None:
     with running_postfix() as postfix, dovecot_server.Dovecot(

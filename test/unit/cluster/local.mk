@@ -21,6 +21,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_domain_rename.c \
 	test/unit/cluster/directory/test_people.c \
 	test/unit/cluster/directory/test_profile.c \
+	test/unit/cluster/directory/test_sending.c \
 	test/unit/cluster/directory/test_secrets.c \
 	test/unit/cluster/directory/test_two_factor.c \
 	test/unit/cluster/directory/test_scripts.c \

@@ -243,6 +243,67 @@ Test(filter, only_one_sender_takes_an_entry)
 	cr_assert_eq(queued(), 0);
 }
 
+static uint32_t level_27(void *arg unused_arg)
+{
+	return 27;
+}
+
+static enum err change_batch(enum outbox_action action, bool automatic)
+{
+	const struct mailgroup_outbox command = { .action = action,
+						  .id = 1,
+						  .last_id = UINT64_MAX,
+						  .user = USER,
+						  .automatic = automatic,
+						  .delay_ms = 500 };
+
+	return group_apply(&g, mailgroup_outbox_encode(&command, &g.m.body),
+			   MAILGROUP_OUTBOX);
+}
+
+static struct outbox_entry entry_of(uint64_t id)
+{
+	struct outbox_entry entry;
+
+	cr_assert(outbox_find(machine_ask(&g.m), id, &entry));
+	return entry;
+}
+
+Test(filter, a_batch_leaves_other_owners_and_taken_entries)
+{
+	const struct mailgroup_send redirect = { .seconds = 0 };
+	struct mailgroup_outcome outcome = outcome_of(3);
+	struct mailgroup_more_result result;
+
+	cr_assert(replies(1, 100));
+	cr_assert_eq(change_batch(OUTBOX_WAIT, true), ERR_INVALID);
+	g.fsm.cluster_level = level_27;
+	cr_assert(replies(2, 101));
+	outcome.sends = &redirect;
+	outcome.send_count = 1;
+	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
+	outcome.key = group_hash(4);
+	outcome.owner.id++;
+	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
+	/* Only the entry of the old level is in the user's own share. */
+	cr_assert_eq(outbox_usage(machine_ask(&g.m), USER).messages, 1);
+
+	cr_assert_eq(change(OUTBOX_TAKE, 0), ERR_NONE);
+	cr_assert_eq(change_batch(OUTBOX_WAIT, false), ERR_NONE);
+	cr_assert_eq(entry_of(2).due_ms, 0);
+	cr_assert_eq(change_batch(OUTBOX_WAIT, true), ERR_NONE);
+	cr_assert_eq(entry_of(2).wait_end_ms, g.m.now_ms + 500);
+	cr_assert(!entry_of(1).wait_end_ms && !entry_of(4).wait_end_ms);
+
+	cr_assert_eq(change_batch(OUTBOX_DROP, false), ERR_NONE);
+	cr_assert_eq(mailgroup_more_result(machine_payload(&g.m), &result),
+		     ERR_NONE);
+	cr_assert(result.more && queued() == 3);
+	cr_assert(entry_of(3).returns && !entry_of(4).returns);
+	cr_assert_eq(change(OUTBOX_REMOVE, 0), ERR_NONE);
+	cr_assert_eq(outbox_usage(machine_ask(&g.m), USER).messages, 0);
+}
+
 Test(filter, a_purge_deletes_the_records)
 {
 	const struct mailgroup_purge purge = { INBOX };
