@@ -764,7 +764,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	there is a default backend, adding users needs *--yes*, as they would no
 	longer see their mail there; *--update* alone skips them.
 
-*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--wake*] [*--reset-identity*] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
+*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--wake*] [*--reset-identity*] [*--send-limit* _n_] [*--full-name* _text_] [*--protocols* _list_] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
@@ -772,6 +772,11 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
 	log in for the user. *--login* undoes it.
+
+	*--send-limit* sets the most recipients in each clock hour: a number, _none_ or
+	_default_, which is 500. SMTP, JMAP and invitations share one count. Redirects,
+	replies and notifications share a second. Above the limit mail waits. Only an
+	administrator of the cluster may raise it.
 
 	*--wake* makes a dormant account active. An account is dormant after an undelete or a
 	restore, or when its user has left the account source. It then has no login and no
@@ -811,13 +816,40 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 	JSON keys: *name*, *full_name*, *protocols*, *disabled_protocols*, *app_passwords*,
 	*two_factor*, *recovery_codes* (the number of unused ones),
-	*former_name*, *enabled*, *no_login*, *dormant*, *proxy*, *admin*, *admin_of*,
+	*former_name*, *enabled*, *no_login*, *locked*, *dormant*, *proxy*, *admin*, *admin_of*,
+	*send_limit*, *sent_this_hour*, *forwarded_this_hour*, *forwards* (with an active script),
 	*password* (_keys_, _learned_, _hash_ or _none_),
 	*binding* to an id in an account source (_bound_, _reserved_ or _none_),
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
 	*last_login* (seconds since 1970). What is unknown or not set is null.
 	*has_account* is false for a user of a source who has no account yet.
+
+*user lock* _name_
+	Stop a stolen account. Its sessions end on all nodes and, through *listen.policy*,
+	at the MTA. Logins are refused, also by a proxy or an application password, and its
+	calendar links stop. Its outgoing mail waits, and does not expire. Mail still
+	arrives, even if a script only redirects it. An administrator can log in for the user.
+
+	It lists what a thief may have left, up to 200 items of each kind, and may be
+	repeated. The exit status is 1 if a node or a mail group does not answer, if a message
+	is being sent, or if the user's mail is on a foreign backend. The user is locked then too.
+
+	JSON keys: *script*, *forwards*, *vacation*, *shares*, *delegates*, *links*, *send_as*,
+	*app_passwords*, *unlisted*, *two_factor*, *queue* and *missing*.
+
+*user unlock* _name_ [*--revoke* _list_] [*--dry-run*] [*--yes*]
+	End a lock, and list what stays. Mail that has waited is sent. If something cannot
+	be revoked, the user stays locked. The _list_ is _all_, _none_, or some of these with commas:
+
+	- _forwards_: deactivates the active script if it redirects or notifies. It stays stored.
+	- _vacation_: as *vacation off*.
+	- _shares_: all rights of others in the user's folders, calendars and address books.
+	- _delegates_: the user's calendar delegates.
+	- _links_: the links of published calendars.
+	- _send-as_: the right of others to send as the user.
+	- _app-passwords_: all application passwords.
+	- _queue_: as *queue remove --user*.
 
 *user test* _name_
 	Look a name or an address up as a login and as a recipient, and show each step:
@@ -1542,19 +1574,27 @@ Mail from Sieve scripts, vacation replies, invitations, JMAP submissions and cop
 outside members of LDAP groups wait in a queue until *smtp.relay* takes them. These
 commands work on any node.
 
-*queue list*
+*queue list* [*--user* _name_] [*--sort* _column_] [*--reverse*]
 	List the messages of the whole cluster, with the attempts and
 	the last error of each. The exit status is 1 if a group is unavailable. With
 	*--json*, the result has _total_, _messages_ and _unavailable_groups_.
+	The columns of *--sort* are _queued_, _user_ and _size_. *--user* may name a removed user.
 
-*queue flush*
-	Try to send all messages now. Otherwise a relay that is down is tried at least
+*queue show* _id_
+	Show a message's sender, recipient and subject. Separate several ids by commas.
+
+*queue flush* [_id_ | *--user* _name_]
+	Try to send all messages now, or only these. They still wait for a lock or the
+	sending limit. Otherwise a relay that is down is tried at least
 	once a minute, and after *reload*.
 
-*queue remove* _id_
+*queue remove* _id_ | *--user* _name_
 	Delete a message without sending it. A redirected message is lost unless the
 	script has also kept a copy. This is refused while the relay has the whole
 	message and has not replied.
+
+	*--user* deletes all of a user's messages, except those of the site's scripts. A
+	redirected message without another copy is stored in the user's INBOX.
 
 ## Events
 

@@ -316,7 +316,8 @@ A service without an address is disabled. If none of *listen.imap*,
 	*aliases* and *domains*. Default: none.
 
 *listen.policy*
-	Postfix's policy protocol, which refuses mail for full mailboxes at RCPT.
+	Postfix's policy protocol, which refuses mail for full mailboxes at RCPT. It also
+	ends the SMTP sessions of locked users, and enforces the sending limit.
 	Default: none.
 
 *mta.trusted_networks*
