@@ -51,6 +51,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/libraft/message.c src/raft/replica/libraft/message.h \
 	src/raft/replica/libraft/rules.c src/raft/replica/libraft/rules.h \
 	src/raft/replica/libraft/sizes.c src/raft/replica/libraft/sizes.h \
+	src/raft/replica/requests/abandoned.h \
 	src/raft/replica/requests/foreign.c \
 	src/raft/replica/requests/foreign.h \
 	src/raft/replica/requests/forward.c \

@@ -5,4 +5,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/wipe/wipe_bodies.c \
 	src/server/wipe/wipe_files.c \
 	src/server/wipe/wipe_impl.h \
-	src/server/wipe/wipe_log.c
+	src/server/wipe/wipe_log.c \
+	src/server/wipe/wipe_uploads.c

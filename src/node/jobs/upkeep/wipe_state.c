@@ -29,7 +29,7 @@ static const struct {
 				    "its log, and run `murderctl verify`" },
 	[WIPE_UPLOADS] = { "uploads",
 			   "an upload or a user move is unfinished; wait, and "
-			   "if it stays so, restart the nodes one by one" },
+			   "start any node that is down" },
 	[WIPE_INDEX] = { "index", "its search index cannot be updated; see "
 				  "`murderctl status`" },
 	[WIPE_HISTORY] = { "history",

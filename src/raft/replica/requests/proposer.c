@@ -20,6 +20,7 @@
 #include "base/panic.h"
 #include "base/pools/fixed_pool.h"
 #include "raft/apply/entry.h"
+#include "raft/replica/requests/abandoned.h"
 
 uint64_t proposer_now(struct proposer *proposer)
 {
@@ -51,31 +52,37 @@ void proposer_slots_reset(struct proposer *proposer)
 	atomic_store(&proposer->slots_taken, 0);
 }
 
+static void slot_give(struct proposer *proposer, struct proposal *proposal,
+		      uint32_t slot)
+{
+	proposer->free_slots[slot / 64] &= ~(1ull << (slot % 64));
+	proposer->slots[slot].taken = true;
+	proposer->slots[slot].cancel = false;
+	atomic_fetch_add(&proposer->slots_taken, 1);
+	proposal->op = (struct op_id){
+		.proposer = proposer_of(proposer->options.node,
+					atomic_load(&proposer->incarnation)),
+		.slot = slot,
+		.turn = proposer->slots[slot].turn + 1,
+	};
+}
+
 /* Model step P5. False: all are taken. */
 static bool slot_take(struct proposer *proposer, struct proposal *proposal)
 {
 	for (unsigned i = 0; i < ARRAY_LEN(proposer->free_slots); i++) {
 		uint64_t bits = proposer->free_slots[i];
-		uint32_t slot;
 
 		if (bits == 0)
 			continue;
-		slot = i * 64 + (uint32_t)__builtin_ctzll(bits);
-		proposer->free_slots[i] = bits & (bits - 1);
-		proposer->slots[slot].taken = true;
-		atomic_fetch_add(&proposer->slots_taken, 1);
-		proposal->op = (struct op_id){
-			.proposer = proposer_of(
-				proposer->options.node,
-				atomic_load(&proposer->incarnation)),
-			.slot = slot,
-			.turn = proposer->slots[slot].turn + 1,
-		};
+		slot_give(proposer, proposal,
+			  i * 64 + (uint32_t)__builtin_ctzll(bits));
 		return true;
 	}
 	return false;
 }
 
+/* In a free slot, `cancel` marks an abandoned operation (abandoned.h). */
 void proposer_slot_free(struct proposer *proposer, uint32_t slot, bool resolved)
 {
 	struct proposer_slot *it = &proposer->slots[slot];
@@ -83,7 +90,8 @@ void proposer_slot_free(struct proposer *proposer, uint32_t slot, bool resolved)
 	MUST(it->taken);
 	if (!it->spent)
 		proposer->free_slots[slot / 64] |= 1ull << (slot % 64);
-	*it = (struct proposer_slot){ .turn = it->turn + resolved };
+	*it = (struct proposer_slot){ .turn = it->turn + resolved,
+				      .cancel = !resolved };
 	atomic_fetch_sub(&proposer->slots_taken, 1);
 }
 
@@ -199,8 +207,9 @@ static void reserve_run(struct task *task)
 	proposer_reserving_serve(proposer);
 }
 
-static void proposal_begin(struct proposer *proposer, struct proposal *proposal,
-			   proposal_done *done, enum proposal_state state)
+static void proposal_prepare(struct proposer *proposer,
+			     struct proposal *proposal, proposal_done *done,
+			     enum proposal_state state)
 {
 	MUST(proposal->state == PROPOSAL_IDLE);
 	proposal->proposer = proposer;
@@ -210,19 +219,20 @@ static void proposal_begin(struct proposer *proposer, struct proposal *proposal,
 	proposal->recorded = false;
 	list_init(&proposal->link);
 	buf_clear(&proposal->result);
-	task_post(proposer->options.loop, &proposal->task, reserve_run);
 }
 
 void proposer_reserve(struct proposer *proposer, struct proposal *proposal,
 		      proposal_done *done)
 {
-	proposal_begin(proposer, proposal, done, PROPOSAL_RESERVING);
+	proposal_prepare(proposer, proposal, done, PROPOSAL_RESERVING);
+	task_post(proposer->options.loop, &proposal->task, reserve_run);
 }
 
 void proposer_propose(struct proposer *proposer, struct proposal *proposal,
 		      proposal_done *done)
 {
-	proposal_begin(proposer, proposal, done, PROPOSAL_QUEUED);
+	proposal_prepare(proposer, proposal, done, PROPOSAL_QUEUED);
+	task_post(proposer->options.loop, &proposal->task, reserve_run);
 }
 
 void proposer_reserving_tick(struct proposer *proposer, uint64_t now)
@@ -414,6 +424,39 @@ void proposer_ask_again(struct proposer *proposer, struct proposal *proposal,
 	proposal->recorded = false;
 	buf_clear(&proposal->result);
 	task_post(proposer->options.loop, &proposal->task, ask_again_run);
+}
+
+/* False also for a spent slot, which is never free again. */
+static bool is_abandoned(const struct proposer *proposer, uint32_t slot)
+{
+	return proposer->slots[slot].cancel &&
+	       (proposer->free_slots[slot / 64] & 1ull << (slot % 64)) != 0;
+}
+
+static void cancel_abandoned_run(struct task *task)
+{
+	struct proposal *proposal = container_of(task, struct proposal, task);
+	struct proposer *proposer = proposal->proposer;
+	uint32_t slot = 0;
+
+	while (slot < COMMAND_SLOTS && !is_abandoned(proposer, slot))
+		slot++;
+	if (slot == COMMAND_SLOTS || proposer->registered != REGISTER_DONE) {
+		proposer_tell(proposal, ERR_END, PROPOSAL_IDLE);
+		return;
+	}
+	PROBE("propose: an abandoned operation is cancelled");
+	slot_give(proposer, proposal, slot);
+	submit(proposer, proposal);
+}
+
+void proposer_cancel_abandoned(struct proposer *proposer,
+			       struct proposal *proposal, proposal_done *done)
+{
+	proposal_prepare(proposer, proposal, done, PROPOSAL_QUEUED);
+	proposal->kind = COMMAND_CANCEL;
+	task_post(proposer->options.loop, &proposal->task,
+		  cancel_abandoned_run);
 }
 
 void proposer_note_shown(struct proposer *proposer, uint64_t index)

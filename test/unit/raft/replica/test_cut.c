@@ -1,11 +1,13 @@
 /*
  * A cut on request leaves no record with an earlier entry (replica_cut.c).
+ * A wipe also needs abandoned operations to be resolved (abandoned.h).
  */
 #include <criterion/criterion.h>
 
 #include "../replica_cluster.h"
 #include "raft/replica/replica_cut.h"
 #include "raft/replica/replica_impl.h"
+#include "raft/replica/requests/abandoned.h"
 #include "raft/wal/wal_group.h"
 
 #define NODES 3
@@ -116,5 +118,51 @@ Test(cut, a_leader_waits_for_a_follower_until_it_is_silent)
 	rc_run(rc, REPLICA_CUT_FOLLOWERS_MS / 2);
 	cr_assert_eq(replica_cut_step(replica, &cut), ERR_NONE);
 	cr_expect_eq(cut.state, REPLICA_CUT_NEEDS_ENTRY);
+	rc_free(rc);
+}
+
+static void ignore(struct proposal *proposal unused_arg)
+{
+}
+
+static bool is_resolved(struct replica *replica, const struct op_id *op)
+{
+	struct store_txn *txn;
+	bool resolved;
+
+	cr_assert_eq(store_read_begin(replica_env(replica), &txn), ERR_NONE);
+	resolved = replica_op_resolved(replica, txn, op);
+	store_end(&txn);
+	return resolved;
+}
+
+Test(cut, only_abandoned_operations_are_cancelled)
+{
+	unsigned leader;
+	struct rc *rc = cluster_of(4, &leader);
+	struct replica *replica = replica_at(rc, leader);
+	struct proposal uploads[3];
+	struct proposal cancel;
+
+	for (size_t i = 0; i < ARRAY_LEN(uploads); i++) {
+		proposal_init(&uploads[i], replica->options.log_loop, NULL);
+		proposer_reserve(replica->proposer, &uploads[i], ignore);
+	}
+	rc_run(rc, 100);
+	proposer_release(replica->proposer, &uploads[2]);
+	proposal_init(&cancel, replica->options.log_loop, NULL);
+	proposer_cancel_abandoned(replica->proposer, &cancel, ignore);
+	rc_run(rc, 1000);
+	cr_expect_eq(cancel.err, ERR_CANCELLED);
+	cr_expect(is_resolved(replica, &uploads[2].op));
+	proposer_cancel_abandoned(replica->proposer, &cancel, ignore);
+	rc_run(rc, 1000);
+	cr_expect_eq(cancel.err, ERR_END);
+	for (size_t i = 0; i < 2; i++) {
+		cr_expect(!is_resolved(replica, &uploads[i].op));
+		proposer_release(replica->proposer, &uploads[i]);
+	}
+	write_some(rc, leader, 1); /* in an abandoned slot */
+	proposal_fini(&cancel);
 	rc_free(rc);
 }
