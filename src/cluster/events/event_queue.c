@@ -309,6 +309,22 @@ void event_publish(const struct event_table *t, struct queued_event *event)
 			(void)event_add(t, &queues[i], event);
 }
 
+/* The caller writes `queue`. */
+static void remove_event(const struct event_table *t, struct event_queue *queue,
+			 const struct queued_event *event,
+			 struct uidset *released)
+{
+	const char *name = queue->wants.name;
+	struct store_key key = number_key('E', name, event->serial);
+
+	queue->load = load_with(queue->load, event, -1);
+	share_put(t, name, event->root,
+		  load_with(share_get(t, name, event->root), event, -1));
+	store_del(t->txn, t->table, store_key_slice(&key));
+	if (event->kept_uid != 0)
+		uidset_add(released, event->kept_uid, event->kept_uid);
+}
+
 /* Returns how many it has removed. The caller writes `queue`. */
 static uint64_t remove_events(const struct event_table *t,
 			      struct event_queue *queue, uint64_t last,
@@ -321,18 +337,35 @@ static uint64_t remove_events(const struct event_table *t,
 	while (count < EVENT_BATCH_MAX &&
 	       event_next(t, name, event.serial, &event) &&
 	       event.serial <= last) {
-		struct store_key key = number_key('E', name, event.serial);
-
-		queue->load = load_with(queue->load, &event, -1);
-		share_put(
-			t, name, event.root,
-			load_with(share_get(t, name, event.root), &event, -1));
-		store_del(t->txn, t->table, store_key_slice(&key));
-		if (event.kept_uid != 0)
-			uidset_add(released, event.kept_uid, event.kept_uid);
+		remove_event(t, queue, &event, released);
 		count++;
 	}
 	return count;
+}
+
+bool events_erase_root(const struct event_table *t, uint64_t root,
+		       struct uidset *released)
+{
+	struct event_queue queues[EVENT_QUEUES_MAX];
+	size_t queue_count = event_queues_get(t, queues);
+	unsigned count = 0;
+
+	for (size_t i = 0; i < queue_count && count == 0; i++) {
+		const char *name = queues[i].wants.name;
+		uint64_t left = share_get(t, name, root).events;
+		struct queued_event event = { .serial = 0 };
+
+		while (count < left && count < EVENT_BATCH_MAX &&
+		       event_next(t, name, event.serial, &event)) {
+			if (event.root != root)
+				continue;
+			remove_event(t, &queues[i], &event, released);
+			count++;
+		}
+		if (count > 0)
+			queue_put(t, &queues[i]);
+	}
+	return count > 0;
 }
 
 static enum err subscribe(const struct event_table *t,

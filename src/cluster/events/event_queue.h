@@ -129,6 +129,13 @@ void event_publish(const struct event_table *t, struct queued_event *event);
 void event_count_dropped(const struct event_table *t, struct event_queue *queue,
 			 uint64_t count);
 
+/*
+ * Removes a batch of the root's events, and adds their `kept_uid` to
+ * `released`. False: there was none.
+ */
+bool events_erase_root(const struct event_table *t, uint64_t root,
+		       struct uidset *released);
+
 /* ---- the command EVENTS ---- */
 
 /* Stored in logs. */

@@ -1,6 +1,8 @@
 # The state machine of a mail group.
 
 src_cluster_libcluster_a_SOURCES += \
+	src/cluster/mailgroup/erase/erase_root.c \
+	src/cluster/mailgroup/erase/erase_root.h \
 	src/cluster/mailgroup/mailgroup.h \
 	src/cluster/mailgroup/mailgroup_adopt.c \
 	src/cluster/mailgroup/mailgroup_adopt.h \

@@ -18,6 +18,7 @@
 #include "cluster/mailgroup/resource/resource.h"
 #include "cluster/mailgroup/schedule/schedule_command.h"
 #include "cluster/mailgroup/emails/emails_command.h"
+#include "cluster/mailgroup/erase/erase_root.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_filter.h"

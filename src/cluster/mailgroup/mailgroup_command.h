@@ -103,7 +103,8 @@ enum mailgroup_space {
 	X(OBJECT_PLACE, 179, 26, RESERVE, object_place, NO_BODIES)     \
 	X(OBJECT_FORGET, 180, 26, FREES, object_forget, NO_BODIES)     \
 	X(OBJECT_RECALL, 181, 26, KEEPS, object_recall, BODIES)        \
-	X(LEGAL_HOLD, 182, 27, FREES, legal_hold, NO_BODIES)
+	X(LEGAL_HOLD, 182, 27, FREES, legal_hold, NO_BODIES)           \
+	X(ERASE_ROOT, 183, 27, FREES, erase_root, NO_BODIES)
 /* clang-format on */
 
 enum mailgroup_command_kind {

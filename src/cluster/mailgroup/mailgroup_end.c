@@ -146,6 +146,14 @@ static bool has_claims(struct mailgroup_apply *a, uint64_t mailbox)
 	return mailgroup_mailbox_get(a->txn, mailbox, &row) && row.claimed > 0;
 }
 
+static bool kept_is_busy(struct mailgroup_apply *a, uint64_t mailbox)
+{
+	uint64_t kept = mailgroup_kept_id(mailbox);
+
+	return mailgroup_kept_exists(a->txn, mailbox) &&
+	       (mailgroup_is_blocked(a->txn, kept) || has_claims(a, kept));
+}
+
 /* Its kept messages go with a mailbox. True: none is left. */
 static bool purge_kept(struct mailgroup_apply *a, uint64_t mailbox,
 		       unsigned *rows)
@@ -153,8 +161,7 @@ static bool purge_kept(struct mailgroup_apply *a, uint64_t mailbox,
 	uint64_t kept = mailgroup_kept_id(mailbox);
 	struct mailgroup_sealed sealed;
 
-	if (!mailgroup_kept_exists(a->txn, mailbox) ||
-	    mailgroup_is_blocked(a->txn, kept) || has_claims(a, kept))
+	if (!mailgroup_kept_exists(a->txn, mailbox) || kept_is_busy(a, mailbox))
 		return true;
 	seal(a, kept);
 	(void)mailgroup_sealed_get(a->txn, kept, &sealed);
@@ -182,6 +189,9 @@ enum err mailgroup_apply_purge(struct mailgroup_apply *a,
 		return ERR_INVALID;
 	if (has_claims(a, command->mailbox) ||
 	    duty_holds_calendar(a->txn, command->mailbox))
+		return ERR_INUSE;
+	if (level_has(meta_feature_level(a->txn), FEATURE_ERASURE) &&
+	    kept_is_busy(a, command->mailbox))
 		return ERR_INUSE;
 	if (!sealed.purging) {
 		sealed.purging = true;

@@ -178,21 +178,38 @@ void mailgroup_events_fields(struct codec *codec,
 	events_command_fields(codec, &command->events);
 }
 
+/* Frees `released`. */
+static void release_bodies(struct mailgroup_apply *a, struct uidset *released)
+{
+	struct mailgroup_box outbox;
+
+	if (released->count > 0) {
+		mailgroup_box_open_sealed(&outbox, a, OUTBOX_MAILBOX,
+					  OUTBOX_MAILBOX);
+		mailgroup_box_remove(&outbox, released);
+		mailgroup_box_close(&outbox);
+	}
+	uidset_fini(released);
+}
+
 enum err mailgroup_apply_events(struct mailgroup_apply *a,
 				struct mailgroup_events *command)
 {
 	const struct event_table table = table_of(a);
 	struct uidset released = { 0 };
-	struct mailgroup_box outbox;
 	enum err err =
 		events_command_apply(&table, &command->events, &released);
 
-	if (released.count > 0) {
-		mailgroup_box_open_sealed(&outbox, a, OUTBOX_MAILBOX,
-					  OUTBOX_MAILBOX);
-		mailgroup_box_remove(&outbox, &released);
-		mailgroup_box_close(&outbox);
-	}
-	uidset_fini(&released);
+	release_bodies(a, &released);
 	return err;
+}
+
+bool mailgroup_events_erase(struct mailgroup_apply *a, uint64_t root)
+{
+	const struct event_table table = table_of(a);
+	struct uidset released = { 0 };
+	bool found = events_erase_root(&table, root, &released);
+
+	release_bodies(a, &released);
+	return found;
 }

@@ -21,6 +21,9 @@ void mailgroup_event_copied(const struct mailgroup_box *box,
 /* Reports the highest threshold of `box->limits` that the root has crossed. */
 void mailgroup_event_usage(const struct mailgroup_box *box);
 
+/* Deletes a batch of the root's events. False: there was none. */
+bool mailgroup_events_erase(struct mailgroup_apply *a, uint64_t root);
+
 /* The command EVENTS, which the directory has too. */
 struct mailgroup_events {
 	struct events_command events;

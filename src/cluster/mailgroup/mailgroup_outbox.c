@@ -368,6 +368,23 @@ static void remove_entry(struct mailgroup_apply *a,
 	outbox_body_remove(a, entry->uid);
 }
 
+bool outbox_erase(struct mailgroup_apply *a, uint64_t user)
+{
+	uint64_t left = count_get(a->txn, 'U', user).messages +
+			count_get(a->txn, 'F', user).messages;
+	struct outbox_entry entry = { .id = 0 };
+	unsigned count = 0;
+
+	while (count < left && count < MAILGROUP_ROWS_MAX &&
+	       outbox_next(a->txn, entry.id, &entry)) {
+		if (entry.owner.id != user)
+			continue;
+		remove_entry(a, &entry);
+		count++;
+	}
+	return count > 0;
+}
+
 static void replace_by_bounce(struct mailgroup_apply *a,
 			      const struct outbox_entry *entry,
 			      struct slice text)

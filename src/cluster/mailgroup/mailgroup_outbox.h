@@ -193,6 +193,9 @@ bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,
 uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 		    const struct mailgroup_message *message);
 
+/* Deletes a batch of the user's entries. False: there was none. */
+bool outbox_erase(struct mailgroup_apply *a, uint64_t user);
+
 void outbox_verify(struct findings *findings);
 
 #endif

@@ -10,6 +10,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_directory_model.c \
 	test/unit/cluster/directory/test_directory_rename.c \
 	test/unit/cluster/directory/test_directory_user.c \
+	test/unit/cluster/directory/test_erasure.c \
 	test/unit/cluster/directory/test_foreign.c \
 	test/unit/cluster/directory/test_join.c \
 	test/unit/cluster/directory/test_member.c \
@@ -42,6 +43,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/test_emails.c \
 	test/unit/cluster/mailgroup/test_emails_model.c \
 	test/unit/cluster/mailgroup/test_emails_thin.c \
+	test/unit/cluster/mailgroup/test_erase_root.c \
 	test/unit/cluster/mailgroup/test_filter.c \
 	test/unit/cluster/mailgroup/test_hold.c \
 	test/unit/cluster/mailgroup/test_kept.c \

@@ -625,7 +625,8 @@ enum err directory_apply_user_remove(struct directory_apply *a,
 	r.progress = removal_progress_get(a->txn, r.user.id);
 	/* A late step must not remove a user who was undeleted. */
 	if (r.command.id != 0 &&
-	    (r.command.id != r.user.id || r.progress.index == 0))
+	    (r.command.id != r.user.id ||
+	     (r.progress.index == 0 && !erasure_find(a->txn, r.user.id, NULL))))
 		return ERR_NOTFOUND;
 	if (legal_hold_is_on(a->txn, r.user.id))
 		return ERR_HELD;

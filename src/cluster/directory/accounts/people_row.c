@@ -293,8 +293,8 @@ bool directory_domain_next(struct directory_walk *walk, struct slice *name_r)
 
 /* ---- histories ---- */
 
-static void history_fields(struct codec *codec,
-			   struct directory_history *history)
+void directory_history_fields(struct codec *codec,
+			      struct directory_history *history)
 {
 	codec_var64(codec, &history->login_s);
 	codec_bytes(codec, &history->former_name, NAMES_USER_MAX);
@@ -313,7 +313,7 @@ void directory_history_get(struct store_txn *txn, uint64_t user_id,
 
 	*history_r = history;
 	if (ROW_GET(txn, DIRECTORY_TABLE_HISTORY, store_key_slice(&key),
-		    history_fields, &history))
+		    directory_history_fields, &history))
 		*history_r = history;
 }
 
@@ -324,7 +324,7 @@ void directory_history_put(struct store_txn *txn, struct buf *scratch,
 	struct store_key key = directory_number_key(user_id);
 
 	ROW_PUT(txn, scratch, DIRECTORY_TABLE_HISTORY, store_key_slice(&key),
-		history_fields, *history);
+		directory_history_fields, *history);
 }
 
 /* ---- verify ---- */

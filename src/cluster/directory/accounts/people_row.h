@@ -37,6 +37,9 @@ bool roster_row_is_indexed(struct store_txn *txn,
 void directory_domain_row_set(struct store_txn *txn, struct slice name,
 			      bool added);
 
+void directory_history_fields(struct codec *codec,
+			      struct directory_history *history);
+
 /* `scratch` is overwritten. */
 void directory_history_put(struct store_txn *txn, struct buf *scratch,
 			   uint64_t user_id,

@@ -154,6 +154,13 @@ bool old_copy_is_current(struct store_txn *txn, const struct old_copy *copy)
 		       DIRECTORY_HOME_LOCAL;
 }
 
+bool old_copy_was_switched(struct store_txn *txn, uint64_t root)
+{
+	struct old_copy copy;
+
+	return record_find(txn, root, &copy) && copy.switched != 0;
+}
+
 bool old_copy_find(struct store_txn *txn, uint64_t root,
 		   struct old_copy *copy_r)
 {

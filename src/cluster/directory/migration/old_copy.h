@@ -45,6 +45,9 @@ bool old_copy_find(struct store_txn *txn, uint64_t root,
 bool old_copy_find_top(struct store_txn *txn, struct slice backend,
 		       struct slice top, struct old_copy *copy_r);
 
+/* Was the tree migrated, even if its user or backend has gone since? */
+bool old_copy_was_switched(struct store_txn *txn, uint64_t root);
+
 /* Whether a record from a walk is current. */
 bool old_copy_is_current(struct store_txn *txn, const struct old_copy *copy);
 

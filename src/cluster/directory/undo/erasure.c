@@ -5,7 +5,9 @@
 #include "cluster/directory/undo/erasure.h"
 
 #include "base/mem.h"
+#include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/accounts/people_row.h"
+#include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -194,6 +196,8 @@ static enum err disable(struct directory_apply *a,
 	if (!directory_take_user(a, erasure->name, &user) ||
 	    user.id != erasure->id)
 		return ERR_NOTFOUND;
+	if (legal_hold_is_on(a->txn, user.id))
+		return ERR_HELD;
 	if (directory_user_is_migrating(a->txn, user.name))
 		return ERR_INUSE;
 	directory_account_get(a->txn, user.name, &account);
@@ -221,6 +225,21 @@ static enum err begin(struct directory_apply *a, struct erasure erasure)
 	return ERR_NONE;
 }
 
+/* An idle cluster expires no counts, and they have the name. */
+static void end_deletion(struct directory_apply *a, struct erasure *erasure)
+{
+	struct slice rest = arena_slice(a->arena, erasure->addresses);
+	struct slice name;
+
+	erasure->addresses = rest;
+	erasure->name = arena_slice(a->arena, erasure->name);
+	erasure->identities = arena_slice(a->arena, erasure->identities);
+	erasure->deleted_ms = a->command->proposed_at_ms;
+	while (people_list_next(&rest, &name))
+		if (name.len <= NAMES_USER_MAX)
+			sending_drop(a->txn, name);
+}
+
 static enum err advance(struct directory_apply *a,
 			const struct directory_user_erase *command)
 {
@@ -240,11 +259,12 @@ static enum err advance(struct directory_apply *a,
 	erasure.shared = command->erasure.shared;
 	erasure.wipe_index = command->erasure.wipe_index;
 	erasure.bucket_due_ms = command->erasure.bucket_due_ms;
-	if (erasure.step >= ERASURE_WIPING && erasure.deleted_ms == 0)
-		erasure.deleted_ms = a->command->proposed_at_ms;
+	if (erasure.step >= ERASURE_WIPING && command->from < ERASURE_WIPING)
+		end_deletion(a, &erasure);
 	if (erasure.step > ERASURE_WIPING)
 		erasure.addresses = SLICE_NONE;
 	put(a, erasure);
+	directory_event(a, DIRECTORY_EVENT_INTENT, 0, SLICE_NONE);
 	return ERR_NONE;
 }
 

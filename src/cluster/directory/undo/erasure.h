@@ -1,7 +1,7 @@
 /*
- * Erasures of users (docs/design/erasure.md). The row of an erasure says how
- * far it has come, and stays for ever, so that no restore brings the user back.
- * Conventions of the command are those of directory_command.h.
+ * Erasures of users (docs/design/buckets/erasure.md). The row of an erasure
+ * says how far it has come, and stays for ever, so that no restore brings the
+ * user back. Conventions of the command are those of directory_command.h.
  */
 #ifndef CLUSTER_DIRECTORY_UNDO_ERASURE_H
 #define CLUSTER_DIRECTORY_UNDO_ERASURE_H

@@ -111,6 +111,31 @@ bool emails_expire_uploads(struct mailgroup_apply *a, uint64_t now_ms)
 	return true;
 }
 
+static bool first_upload(struct store_txn *txn, uint64_t user,
+			 struct emails_upload *upload_r)
+{
+	struct emails_walk walk;
+	bool found;
+
+	emails_walk_begin(&walk, txn, upload_key(user, SLICE_NONE), SLICE_NONE);
+	found = emails_walk_next(&walk) &&
+		emails_upload_get(txn, user, walk.rest, upload_r);
+	emails_walk_end(&walk);
+	return found;
+}
+
+bool emails_erase_uploads(struct mailgroup_apply *a, uint64_t user)
+{
+	struct emails_upload upload;
+	unsigned count = 0;
+
+	while (count < EXPIRED_MAX && first_upload(a->txn, user, &upload)) {
+		remove_upload(a, user, &upload);
+		count++;
+	}
+	return count > 0;
+}
+
 static int by_age(const void *a, const void *b)
 {
 	const struct emails_upload *left = a, *right = b;

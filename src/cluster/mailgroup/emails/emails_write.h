@@ -91,4 +91,7 @@ bool emails_drop(struct mailgroup_apply *a, struct emails_key key);
 /* Deletes a batch of uploads that have expired. True: some are left. */
 bool emails_expire_uploads(struct mailgroup_apply *a, uint64_t now_ms);
 
+/* Deletes a batch of the user's uploads. False: there was none. */
+bool emails_erase_uploads(struct mailgroup_apply *a, uint64_t user);
+
 #endif
