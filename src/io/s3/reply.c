@@ -480,14 +480,20 @@ enum err s3_reply_read(const struct s3_address *address,
 	return read_xml(address, request, response, result, why);
 }
 
+bool s3_reply_is_versioned(const struct io_http_response *response)
+{
+	const char *version_id = response->headers[S3_VERSION_ID];
+
+	return *version_id && strcmp(version_id, "null") != 0;
+}
+
 bool s3_reply_forbids_deleting(const struct io_http_response *response)
 {
 	/* "SeaweedFS 30GB 4.18" */
 	struct slice server = slice_str(response->headers[S3_SERVER]);
-	const char *version_id = response->headers[S3_VERSION_ID];
 	uint64_t major, minor;
 
-	if (!*version_id || strcmp(version_id, "null") == 0 ||
+	if (!s3_reply_is_versioned(response) ||
 	    !slice_eq(slice_cut(&server, ' '), SLICE_LIT("SeaweedFS")))
 		return false;
 	(void)slice_cut(&server, ' ');

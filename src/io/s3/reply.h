@@ -42,6 +42,8 @@ enum s3_doubt s3_reply_doubt(const struct s3_request *request,
 			     const struct io_http_response *response,
 			     struct buf *region_out);
 
+bool s3_reply_is_versioned(const struct io_http_response *response);
+
 /*
  * Whether the response shows a versioned bucket of SeaweedFS before 4.39. There
  * each deleted object uses up a place in a listing, which then ends early and

@@ -54,6 +54,7 @@ struct s3 {
 	unsigned running_count;
 	uint64_t answers; /* results other than ERR_IO, so far */
 	bool must_not_delete;
+	bool is_versioned;
 	bool lacks_conditions;    /* it refuses If-None-Match */
 	struct s3_address listed; /* the reading of `address` for listings */
 	struct buf named_region;  /* by the store, in a refusal */
@@ -260,6 +261,8 @@ static void answered(struct task *task)
 			  job->s3->http && adapt(job, err);
 
 	job->s3->must_not_delete |= s3_reply_forbids_deleting(response);
+	job->s3->is_versioned |= s3_reply_is_versioned(response);
+	result->is_versioned = job->s3->is_versioned;
 	result->now_s = response->date_s;
 	buf_fini(&response->body);
 	if (is_adapted) {

@@ -110,6 +110,8 @@ struct s3_result {
 	char why[S3_WHY_SIZE];
 	/* With ERR_INVALID: the object exists, but in an archive class. */
 	bool is_archived;
+	/* This or an earlier reply had a version: DELETE only hides objects. */
+	bool is_versioned;
 	unsigned tries;
 	int64_t now_s; /* the store's clock, as Unix time; 0: unknown */
 

@@ -15,11 +15,13 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/members/directory_move.h"
+#include "cluster/directory/undo/erasure.h"
 #include "cluster/mailgroup/objects/objects_command.h"
 #include "node/core/cluster_clock.h"
 #include "server/objects/beacon.h"
 #include "server/objects/object_query.h"
 #include "server/objects/standing.h"
+#include "server/objects/wiped.h"
 
 /* Failed deletions in a row. Refusals end a batch, and others the run. */
 #define REFUSALS_IN_A_ROW 100
@@ -38,6 +40,8 @@ struct collector {
 	struct standing_losses losses;
 	struct beacons beacons;
 	uint64_t first_move;
+	struct wiped_collection run;
+	bool is_awaited; /* by an erasure, and nothing that is due has stayed */
 	struct group_numbers groups;
 	uint64_t *counters; /* one for each of them */
 	size_t group_at;
@@ -251,6 +255,8 @@ static struct flow_next deleted(struct flow *flow)
 	struct collector *collector = flow->owner;
 
 	if (!flow->err) {
+		collector->run.is_versioned |=
+			collector->job.call.result.is_versioned;
 		collector->report->deleted++;
 		collector->refusals = 0;
 		collector->failures = 0;
@@ -305,6 +311,7 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 {
 	struct collector *collector = flow->owner;
 	struct standing *standing = &collector->standing;
+	struct erasure erasure;
 
 	standing_read(flow->node, txn, standing);
 	if (standing_refusal(standing) || standing->prefixes.count == 0)
@@ -316,6 +323,9 @@ static enum err read_standing(struct flow *flow, struct store_txn *txn)
 		standing->prefixes.count = 1;
 	collector->losses = standing_losses(txn);
 	collector->first_move = directory_first_open_move(txn);
+	collector->is_awaited = erasure_next(txn, 0, true, &erasure);
+	collector->run = wiped_collection_get(txn);
+	collector->run.began_ms = node_time_ms(flow->node);
 	return read_groups(flow, txn);
 }
 
@@ -391,8 +401,18 @@ static struct flow_next forgotten(struct flow *flow)
 
 	if (!err && result.more)
 		return flow_go(flow, FORGET);
+	collector->is_awaited &= !err && !result.waits_for_move;
 	collector->group_at++;
 	return flow_check(flow, err, ASK_TOTALS);
+}
+
+static struct flow_next finish(struct flow *flow)
+{
+	const struct collector *collector = flow->owner;
+
+	if (!collector->is_awaited || collector->report->problem_count > 0)
+		return flow_end(flow, ERR_NONE);
+	return wiped_collection_put(flow, collector->run, FLOW_DONE);
 }
 
 static struct flow_next list(struct flow *flow)
@@ -401,7 +421,7 @@ static struct flow_next list(struct flow *flow)
 	const struct standing_list *prefixes = &collector->standing.prefixes;
 
 	if (collector->prefix_at == prefixes->count)
-		return flow_end(flow, ERR_NONE);
+		return finish(flow);
 	if (must_end(flow))
 		return flow_end(flow, ERR_CANCELLED);
 	return bucket_job_list_objects(
@@ -447,6 +467,7 @@ static struct flow_next gather(struct flow *flow)
 	struct collector *collector = flow->owner;
 	const struct s3_result *result = &collector->job.call.result;
 
+	collector->run.is_versioned |= result->is_versioned;
 	add_candidates(collector, result,
 		       bucket_job_store_time_s(&collector->job));
 	if (bucket_job_has_pages(&collector->job) &&

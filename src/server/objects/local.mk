@@ -23,4 +23,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/objects/repacker.c src/server/objects/repacker.h \
 	src/server/objects/round.c src/server/objects/round.h \
 	src/server/objects/standing.c src/server/objects/standing.h \
-	src/server/objects/upload.c src/server/objects/upload.h
+	src/server/objects/upload.c src/server/objects/upload.h \
+	src/server/objects/wiped.c \
+	src/server/objects/wiped.h

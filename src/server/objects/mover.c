@@ -9,6 +9,8 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "cluster/directory/undo/erasure.h"
+#include "node/core/node_read.h"
 #include "node/flow/job.h"
 #include "node/jobs/upkeep/upkeep.h"
 #include "server/core/json/json_fields.h"
@@ -19,6 +21,7 @@
 #include "server/objects/round.h"
 
 #define SWEEP_AGAIN_MS 200
+#define GATHER_MS 200
 
 struct order {
 	json_t *request; /* NULL: the slot is free */
@@ -30,6 +33,7 @@ struct order {
 struct mover {
 	struct job job;
 	uint64_t round_at_ms; /* of the next regular one */
+	uint64_t wipe_index;  /* of the last erasure that it has hurried for */
 	bool yields;
 	struct order orders[MOVER_ORDERS_MAX];
 	struct order *order; /* that is running; NULL in a regular round */
@@ -303,6 +307,24 @@ static void await_round(struct mover *mover, bool soon)
 	mover->round_at_ms = job_now_ms(&mover->job) + TUNED(objects_ms, ms);
 }
 
+/* The grace period of an erased user's objects begins with the next round. */
+static void hurry_for_erasures(struct mover *mover)
+{
+	struct erasure erasure = { .id = 0 };
+	struct store_txn *txn;
+
+	if (!node_read_begin(mover->job.node, 0, &txn))
+		return;
+	while (erasure_next(txn, erasure.id, true, &erasure)) {
+		if (erasure.bucket_due_ms != 0 ||
+		    erasure.wipe_index <= mover->wipe_index)
+			continue;
+		mover->wipe_index = erasure.wipe_index;
+		mover->round_at_ms = 0;
+	}
+	store_end(&txn);
+}
+
 /* Also asks for the next regular round. */
 static bool choose_work(struct job *job)
 {
@@ -318,6 +340,7 @@ static bool choose_work(struct job *job)
 		mover->order ? &mover->order->report : &mover->own_report;
 	if (mover->order || !job->node->objects)
 		return mover->order != NULL;
+	hurry_for_erasures(mover);
 	if (now_ms < mover->round_at_ms)
 		job_run_within(job, mover->round_at_ms - now_ms);
 	return now_ms >= mover->round_at_ms;
@@ -450,6 +473,8 @@ const struct job_type mover_job = {
 	JOB_STATE(struct mover),
 	.table = &table,
 	.is_wanted = choose_work,
+	.wakes = JOB_ON(INTENTS_CHANGED),
+	.gather_ms = GATHER_MS,
 	.init = mover_init,
 	.end = end_work,
 	.fini = mover_fini,

@@ -20,7 +20,7 @@ static bool is_wanted(const struct repacker *repacker,
 	const uint64_t key = cipher_key_id(repacker->upload->draft.cipher);
 
 	return object->live_bodies > 0 &&
-	       (object->live_bytes * 2 < object->size ||
+	       (object->live_bytes * (repacker->wipes ? 1 : 2) < object->size ||
 		(repacker->replaces_keys && object->key != key));
 }
 
@@ -62,7 +62,8 @@ static struct flow_next ask_other(struct flow *flow)
 	uint32_t group;
 
 	keep_wanted(repacker);
-	if (page->object_count == 0 ||
+	/* A body that is live in two groups would hide a dead record. */
+	if (page->object_count == 0 || repacker->wipes ||
 	    repacker->other == repacker->groups->count)
 		return flow_go(flow, NEXT);
 	group = repacker->groups->at[repacker->other++];

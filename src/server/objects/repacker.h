@@ -14,6 +14,7 @@ struct repacker {
 	const struct group_numbers *groups; /* all of the cluster */
 	const bool *yields;                 /* as in struct packer */
 	bool replaces_keys; /* every key but that of the draft is old */
+	bool wipes; /* it takes each object that has a dead record (wiped.h) */
 
 	struct bucket_job job;
 

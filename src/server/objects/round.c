@@ -10,6 +10,7 @@
 #include "server/objects/identity.h"
 #include "server/objects/packer.h"
 #include "server/objects/repacker.h"
+#include "server/objects/wiped.h"
 
 #define KEY_POLL_MS 100
 #define IDENTITY_POLL_MS 500
@@ -35,6 +36,8 @@ struct round {
 	struct object_upload upload;
 	struct packer packer;
 	struct repacker repacker;
+	struct wiped_pass pass;
+	uint64_t problems; /* of the report, when the repacker began */
 };
 
 static bool can_work(const struct node *node, struct store_txn *directory,
@@ -129,6 +132,7 @@ enum {
 	CHECKED,
 	PACK,
 	REPACK,
+	REPACKED,
 	END_GROUP
 };
 
@@ -259,13 +263,36 @@ static struct flow_next pack(struct flow *flow)
 	return packer_run(flow, &round->packer, REPACK);
 }
 
-static struct flow_next repack(struct flow *flow)
+static enum err read_wipe(struct flow *flow, struct store_txn *txn)
 {
 	struct round *round = flow->owner;
 
-	if (flow->err)
+	round->repacker.wipes =
+		wiped_pass_is_due(txn, round->upload.group, &round->pass);
+	return ERR_NONE;
+}
+
+static struct flow_next repack(struct flow *flow)
+{
+	struct round *round = flow->owner;
+	enum err err = flow->err ? flow->err : flow_read(flow, 0, read_wipe);
+
+	if (err)
+		return flow_check(flow, err, END_GROUP);
+	round->problems = round->options.report->problem_count;
+	return repacker_run(flow, &round->repacker, REPACKED);
+}
+
+static struct flow_next repacked(struct flow *flow)
+{
+	const struct round *round = flow->owner;
+
+	if (flow->err || !round->repacker.wipes || flow->node->stopping ||
+	    round->options.report->problem_count != round->problems)
 		return flow_check(flow, flow->err, END_GROUP);
-	return repacker_run(flow, &round->repacker, END_GROUP);
+	CRASH_POINT("objects_wiped");
+	return wiped_pass_put(flow, round->upload.group, round->pass,
+			      END_GROUP);
 }
 
 static struct flow_next end_group(struct flow *flow)
@@ -294,8 +321,10 @@ static const struct flow_step steps[] = {
 		    WAITS_LONG },
 	[CHECKED] = { "judge it", checked, THEN(PACK), TAKES_ERRORS },
 	[PACK] = { "move a group's mail", pack, THEN(REPACK), WAITS_LONG },
-	[REPACK] = { "repack its objects", repack, THEN(END_GROUP),
+	[REPACK] = { "repack its objects", repack, THEN(REPACKED, END_GROUP),
 		     TAKES_ERRORS, WAITS_LONG },
+	[REPACKED] = { "record a wipe", repacked, THEN(END_GROUP),
+		       TAKES_ERRORS },
 	[END_GROUP] = { "go on", end_group, THEN(PACK), TAKES_ERRORS },
 };
 

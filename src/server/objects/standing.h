@@ -21,6 +21,8 @@
 #define STANDING_TWIN COPY_SETTING_PREFIX "objects.twin"
 #define STANDING_DISMISSED COPY_SETTING_PREFIX "objects.dismissed"
 #define STANDING_IDENTITY COPY_SETTING_PREFIX "objects.identity"
+#define STANDING_WIPED COPY_SETTING_PREFIX "objects.wiped.%u" /* a group */
+#define STANDING_COLLECTED COPY_SETTING_PREFIX "objects.collected"
 #define STANDING_PATROL COPY_SETTING_PREFIX "objects.patrol"
 
 /* What each node reports: its keys, identity.h, and some lost objects. */
