@@ -944,6 +944,31 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	an INBOX in this cluster is not kept. The question names the aliases and ACL groups
 	that end with this member.
 
+*user erase* _name_ [*--id* _n_] [*--no-wait*] [*--dry-run*] [*--yes*]
+	Erase a present or removed user: the mail, calendars, queue and account leave
+	the files and the history of every node, and the bucket. Backups record the
+	erasure, and *restore* leaves the user out. It cannot be undone. A user who is
+	on hold, on a foreign backend or in a migration is refused. *--id* chooses
+	among several users who have had the name. A cluster records up to 100,000
+	erasures. Needs feature level 27.
+
+	The command waits while nodes work on it, for at most ten minutes a step, and
+	then reports. The cluster finishes by itself, and repeating the command only
+	reports. The exit status is 1 while *left* is not empty, except with
+	*--no-wait*.
+
+	JSON keys: *name*, *id*, *time_ms*, *left* and *outside*. Each item of the
+	last two has *kind* and *text*, and may have *node*, *until_ms* or *count*.
+	The cluster has still to remove what is *left*: _rows_, _node_, _bucket_, or
+	_backup_ if no snapshot has recorded the erasure. It cannot remove what is
+	*outside*: _shared_ (messages that others had too when the erasure began),
+	_snapshots_, _offsite_, _versions_, _former_bucket_, _former_prefixes_,
+	_old_server_, _removed_nodes_, _source_ and _system_.
+
+*user erasures*
+	List the erased users, unfinished ones first. JSON key: *erasures*, each as
+	above.
+
 *app-password add* _user_ _label_ [*--protocols* _list_] [*--if-missing*]
 	Create an application password and print it. It cannot be shown again. It works
 	with PLAIN and LOGIN for _imap_, _pop3_, _smtp_, _sieve_ and _dav_, or for those
@@ -1690,7 +1715,7 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	missing. *status* no longer reports them, backups can be taken again, and mail
 	for users who are not back is refused.
 
-*restore* [*--at* _time_] [*--merge*|*--drill*|*--take-over*] [*--with-credentials*] [*--skip-damaged*] [*--dry-run*] [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] _dir_
+*restore* [*--at* _time_] [*--merge*|*--drill*|*--take-over*] [*--with-credentials*] [*--skip-damaged*] [*--erasures-from* _snapshot_] [*--dry-run*] [*--key-file* _file_] [*--credentials* _file_] [*--ca-file* _file_] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
 	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
@@ -1716,6 +1741,10 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	the snapshot. They are left out, with exit status 1, unless *--with-credentials* is given.
 	So are shares and memberships, except in the restore of a whole site. A user whom another
 	restore adds without that option is dormant, and has no password and no administrator rights.
+
+	Erased users are left out, and cannot be chosen; see *user erase*. They are
+	known from the cluster, and from the newest snapshot of each site in _dir_. If
+	that is damaged or forged, *--erasures-from* names another one, in both forms.
 
 	In both forms, *--dry-run* lists the users and mail that would be added, and
 	changes nothing.

@@ -52,6 +52,7 @@ include $(srcdir)/src/server/mail/expiry/local.mk
 include $(srcdir)/src/server/sources/local.mk
 include $(srcdir)/src/server/objects/local.mk
 include $(srcdir)/src/server/offsite/local.mk
+include $(srcdir)/src/server/erasure/local.mk
 include $(srcdir)/src/server/placement/local.mk
 include $(srcdir)/src/server/wipe/local.mk
 include $(srcdir)/src/server/admin/local.mk

@@ -31,6 +31,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore/restore_bodies.h \
 	src/cmd/backup/restore/restore_choice.c \
 	src/cmd/backup/restore/restore_choice.h \
+	src/cmd/backup/restore/restore_erased.c \
 	src/cmd/backup/restore/restore_held.c \
 	src/cmd/backup/restore/restore_mailbox.c \
 	src/cmd/backup/restore/restore_people.c \

@@ -208,8 +208,10 @@ static void import_person(struct run *run, const json_t *person, char *path)
 
 	merge->user = field_string(person, "name");
 	merge->root = field_string(person, "inbox");
-	if (field_flag(person, "taken") ||
-	    (missing && field_flag(person, "removed"))) {
+	if (field_flag(person, "erased")) {
+		(void)tell("left out %s: the user was erased; delete it", path);
+	} else if (field_flag(person, "taken") ||
+		   (missing && field_flag(person, "removed"))) {
 		(void)tell("left out %s: %s; `murderctl import --user NAME` "
 			   "can add the mail to any account",
 			   path,

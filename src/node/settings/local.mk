@@ -4,6 +4,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/settings/acme_settings.c src/node/settings/acme_settings.h \
 	src/node/settings/autoconfig_settings.c \
 	src/node/settings/autoconfig_settings.h \
+	src/node/settings/backup_marks.h \
 	src/node/settings/backup_settings.c \
 	src/node/settings/backup_settings.h \
 	src/node/settings/bootstrap_settings.c \

@@ -5,6 +5,7 @@
 #include "server/admin/services/admin_events.h"
 #include "server/admin/services/admin_queue.h"
 #include "server/admin/backup/mail_query.h"
+#include "server/erasure/shared_bodies.h"
 #include "server/objects/object_query.h"
 #include "server/core/conn/server.h"
 #include "server/daemon/daemon_impl.h"
@@ -26,13 +27,13 @@
 #include "server/mail/query/query_usage.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query,        &bodies_query,     &queue_query,
-	&notify_counts_query, &locate_query,     &dav_store_query,
-	&dav_busy_query,      &message_query,    &seen_query,
-	&admin_query,         &deleted_query,    &usage_query,
-	&events_query,        &copy_query,       &duty_query,
-	&emails_plan_query,   &jmap_index_query, &thread_ids_query,
-	&objects_query,
+	&backup_query,        &bodies_query,        &queue_query,
+	&notify_counts_query, &locate_query,        &dav_store_query,
+	&dav_busy_query,      &message_query,       &seen_query,
+	&admin_query,         &deleted_query,       &usage_query,
+	&events_query,        &copy_query,          &duty_query,
+	&emails_plan_query,   &jmap_index_query,    &thread_ids_query,
+	&objects_query,       &shared_bodies_query,
 };
 
 static bool is_closed(const struct node *node)

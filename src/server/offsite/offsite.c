@@ -18,15 +18,14 @@
 #include "base/mem.h"
 #include "base/time_units.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/undo/erasure.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "node/core/trust/copy_settings.h"
+#include "node/settings/backup_marks.h"
 #include "server/core/json/json_fields.h"
 #include "server/offsite/changes.h"
 #include "server/offsite/offsite_impl.h"
-
-/* "TIME HASH": when the last complete snapshot began, and of the address. */
-#define SETTING_LAST "backup.offsite"
 
 /* A child that owes a line for so long is replaced by another node's. */
 #define STALL_MS TUNED(offsite_stall_ms, 20000)
@@ -43,6 +42,8 @@
 #define PRUNE_DENIED_MS TUNED(offsite_prune_ms, 24 * HOUR_MS)
 #define PRUNE_HANG_MS (48 * HOUR_MS)
 #define PRUNE_REST 10 /* times as long as the last prune took */
+
+#define ERASURES_PER_TICK 256
 
 #define PROBE_MS TUNED(offsite_probe_ms, HOUR_MS)
 
@@ -79,7 +80,8 @@ static void read_last(const struct offsite *offsite, struct store_txn *txn,
 	uint64_t last_ms;
 	uint64_t hash;
 
-	if (!directory_setting_find(txn, SLICE_LIT(SETTING_LAST), &value) ||
+	if (!directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_OFFSITE),
+				    &value) ||
 	    !slice_to_u64(slice_cut(&value, ' '), latest_ms, &last_ms) ||
 	    !slice_to_u64(value, UINT64_MAX, &hash))
 		return;
@@ -87,19 +89,26 @@ static void read_last(const struct offsite *offsite, struct store_txn *txn,
 	facts->last_ms = facts->has_other_address ? 0 : last_ms;
 }
 
+/* Frees `value`. */
+static struct flow_next store(struct flow *flow, const char *name,
+			      struct buf *value)
+{
+	struct directory_setting_put put = { slice_str(name),
+					     buf_slice(value) };
+	enum err err = directory_setting_put_encode(&put, flow_command(flow));
+
+	buf_fini(value);
+	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, FLOW_DONE);
+}
+
 static struct flow_next store_last(struct flow *flow)
 {
 	const struct offsite *offsite = flow->owner;
-	struct directory_setting_put put = { .name = SLICE_LIT(SETTING_LAST) };
 	struct buf value = { 0 };
-	enum err err;
 
 	buf_printf(&value, "%" PRIu64 " %" PRIu64, offsite->taken_ms,
 		   address_hash(offsite));
-	put.value = buf_slice(&value);
-	err = directory_setting_put_encode(&put, flow_command(flow));
-	buf_fini(&value);
-	return flow_propose(flow, 0, DIRECTORY_SETTING_PUT, err, FLOW_DONE);
+	return store(flow, BACKUP_SETTING_OFFSITE, &value);
 }
 
 static const struct flow_step store_steps[] = {
@@ -163,19 +172,72 @@ static void on_prune_result(struct offsite_child *child, const json_t *result)
 	offsite_child_kill(child);
 }
 
-/* Only after a complete snapshot, which proves that the bucket is its own. */
+static uint64_t keep_hours(const struct offsite *offsite)
+{
+	return (offsite->job.node->settings->backup.keep_ms + HOUR_MS - 1) /
+	       HOUR_MS;
+}
+
+/* Finds the last erasure whose user is in no snapshot that a prune keeps. */
+static void read_erasures(struct offsite *offsite, struct store_txn *txn)
+{
+	const uint64_t age_ms =
+		TUNED(offsite_erased_ms, (keep_hours(offsite) + 1) * HOUR_MS);
+	struct erasure erasure;
+	struct slice value;
+
+	if (!directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_COMPACTED),
+				    &value) ||
+	    !slice_to_u64(value, UINT64_MAX, &offsite->compacted_ms))
+		offsite->compacted_ms = 0;
+	for (unsigned i = 0; i < ERASURES_PER_TICK; i++) {
+		if (!erasure_next(txn, offsite->erasure_at, false, &erasure)) {
+			offsite->erasure_at = 0;
+			return;
+		}
+		offsite->erasure_at = erasure.id;
+		if (erasure.deleted_ms > offsite->erased_ms &&
+		    erasure.deleted_ms + age_ms <
+			    node_time_ms(offsite->job.node))
+			offsite->erased_ms = erasure.deleted_ms;
+	}
+}
+
+static struct flow_next store_compacted(struct flow *flow)
+{
+	const struct offsite *offsite = flow->owner;
+	struct buf value = { 0 };
+
+	buf_add_u64(&value, offsite->compacting_ms);
+	return store(flow, BACKUP_SETTING_COMPACTED, &value);
+}
+
+static const struct flow_step compacted_steps[] = {
+	{ "store the time", store_compacted, THEN_END },
+};
+
+static const struct flow_table compacted_table =
+	FLOW_TABLE("an off-site compaction", compacted_steps);
+
+/*
+ * Only after a complete snapshot, which proves that the bucket is its own.
+ * Without --compact, an erased user's mail could stay in packs for good.
+ */
 static void prune_if_due(struct offsite *offsite)
 {
+	const bool compacts = offsite->erased_ms > offsite->compacted_ms;
 	char keep[sizeof("18446744073709551615h")];
-	const char *const command[] = { "backup", "prune", "--thin",
-					keep,     "--yes", NULL };
+	const char *const command[] = { "backup", "prune",
+					"--thin", keep,
+					"--yes",  compacts ? "--compact" : NULL,
+					NULL };
 
 	if (offsite_child_is_active(&offsite->prune) ||
+	    flow_is_active(&offsite->compaction) ||
 	    job_now_ms(&offsite->job) < offsite->prune_due_ms)
 		return;
-	(void)snprintf(keep, sizeof(keep), "%" PRIu64 "h",
-		       (offsite->job.node->settings->backup.keep_ms + HOUR_MS -
-			1) / HOUR_MS);
+	(void)snprintf(keep, sizeof(keep), "%" PRIu64 "h", keep_hours(offsite));
+	offsite->compacting_ms = compacts ? offsite->erased_ms : 0;
 	offsite->prune_began_ms = job_now_ms(&offsite->job);
 	offsite_child_start(&offsite->prune, command);
 }
@@ -186,6 +248,8 @@ static void watch_prune(struct offsite *offsite)
 	uint64_t now_ms = job_now_ms(&offsite->job);
 	uint64_t took_ms = now_ms - offsite->prune_began_ms;
 
+	if (outcome == OFFSITE_SUCCEEDED && offsite->compacting_ms != 0)
+		flow_start(&offsite->compaction, &compacted_table, last_stored);
 	if (outcome == OFFSITE_SUCCEEDED || outcome == OFFSITE_FAILED) {
 		offsite->own.pruning = outcome == OFFSITE_SUCCEEDED
 					       ? OFFSITE_PRUNING_WORKS
@@ -369,7 +433,7 @@ static void watch_child(struct offsite *offsite)
 
 /* ---- the tick ---- */
 
-static bool read_facts(const struct offsite *offsite, struct facts *facts_r)
+static bool read_facts(struct offsite *offsite, struct facts *facts_r)
 {
 	const struct node *node = offsite->job.node;
 	struct store_txn *txn;
@@ -384,6 +448,7 @@ static bool read_facts(const struct offsite *offsite, struct facts *facts_r)
 				   txn, SLICE_LIT(COPY_SETTING_OF), &value),
 	};
 	read_last(offsite, txn, facts_r);
+	read_erasures(offsite, txn);
 	return node_read_end(&txn);
 }
 
@@ -595,6 +660,7 @@ static void offsite_init(struct job *job)
 	offsite->probe = (struct offsite_child){ .node = node,
 						 .name = "off-site probe" };
 	flow_init(&offsite->flow, node, node->main, offsite);
+	flow_init(&offsite->compaction, node, node->main, offsite);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, load_settings,
 		       offsite);
 	load_settings(offsite, NULL);
@@ -613,6 +679,7 @@ static bool offsite_is_busy(struct job *job)
 	const struct offsite *offsite = job->state;
 
 	return flow_is_active(&offsite->flow) ||
+	       flow_is_active(&offsite->compaction) ||
 	       offsite_child_is_busy(&offsite->backup) ||
 	       offsite_child_is_busy(&offsite->prune) ||
 	       offsite_child_is_busy(&offsite->probe);

@@ -65,6 +65,13 @@ struct offsite {
 	uint64_t prune_began_ms;
 	uint64_t prune_due_ms;
 
+	/* The `deleted_ms` of erasures, up to which */
+	uint64_t erased_ms;     /* a prune would drop all their snapshots */
+	uint64_t compacting_ms; /* the last prune compacts; 0: it does not */
+	uint64_t compacted_ms;  /* that is done */
+	uint64_t erasure_at;    /* the id of the last one that was read */
+	struct flow compaction; /* stores compacting_ms */
+
 	struct offsite_child probe; /* of the bucket, by a standby node */
 	uint64_t probe_began_ms;
 	uint64_t probe_due_ms;

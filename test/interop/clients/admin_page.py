@@ -301,6 +301,39 @@ def watch_migration(page, node):
 
 
 @test
+def a_present_and_a_removed_user_are_erased():
+    def confirm(name):
+        page.await_text("dialog", "cannot be undone")
+        page.type("dialog [name=again]", "x" + ENTER)
+        page.await_text("dialog [role=alert]", "does not match")
+        page.run("document.querySelector('dialog [name=again]').value = ''")
+        page.type("dialog [name=again]", name + ENTER)
+        await_notice(page, "has begun")
+        page.await_text("td", name)
+
+    with (with_api(murder.Node(settings=SETTINGS)) as node,
+          browser.Browser() as page):
+        for user in JANE, BOSS:
+            node.user(user)
+        node.ctl("user", "remove", BOSS)
+        page.open(add_root(node))
+        log_in(page, "root")
+        go(page, "Users")
+        choose(page, JANE, "#view")
+        choose(page, "Erase", "#view")
+        confirm(JANE)
+        choose(page, "Erase a user", "#view")
+        page.type("dialog [name=name]", BOSS + ENTER)
+        confirm(BOSS)
+        until(lambda: not any(
+            one["left"] for one in node.ctl("user", "erasures")["erasures"]))
+        choose(page, "Refresh")
+        page.wait_for("both", lambda: page.texts(".badge") == ["Nothing"] * 2)
+        look(page, "erasures")
+        assert not node.ctl("mailbox", "deleted")["mailboxes"]
+
+
+@test
 def every_section_opens():
     site = bootstrap_site.Site(1)
     node = with_api(site[0])

@@ -42,7 +42,7 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "trace": "0" * 32, "duration": "1s",
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
           "roles": ["frontend"], "secret": "A", "code": "1",
-          "revoke": ["none"],
+          "revoke": ["none"], "wait": False,
           "mailbox": "a.test!news", "pull": "0123456789abcdef", **SEARCH}
 
 
@@ -175,7 +175,7 @@ def harmless_requests(user):
     actions = dict(re.findall(r'^ROUTE\("(\w+)",(?:[^,]+,){3}\s+(\w+)', routes,
                               re.M))
     for name, _, (method, path, body) in every_request(user=user, owner=user):
-        if name in ("deleteUser", "deleteDomain"):
+        if name in ("deleteUser", "deleteDomain", "eraseUser"):
             path += "?dry_run=true"
         if name == "restoreFolder":
             body["no_password"] = True

@@ -261,11 +261,18 @@ static enum err restore_trees(struct restore *restore,
 			      const struct choice *choice, bool mail)
 {
 	for (size_t i = 0; i < choice->count; i++) {
-		json_t *tree =
-			archive_tree(&restore->archive, &choice->trees[i]);
-		enum err err = restore_follow_user(
-			restore, tree, !mail && !choice_is_partial(choice));
+		json_t *tree;
+		enum err err;
 
+		if (restore_is_erased(restore, choice->trees[i].id)) {
+			if (!mail)
+				restore_tell_erased(restore, &choice->trees[i],
+						    "left out");
+			continue;
+		}
+		tree = archive_tree(&restore->archive, &choice->trees[i]);
+		err = restore_follow_user(restore, tree,
+					  !mail && !choice_is_partial(choice));
 		restore->lacks_records |= !tree;
 		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
@@ -312,6 +319,9 @@ static enum err restore_chosen(struct restore *restore,
 
 	if (restore->drill)
 		err = begin_drill(restore);
+	if (!err)
+		err = restore_pass_refusal(restore,
+					   restore_send_erasures(restore));
 	if (!err)
 		err = restore_site_begin(restore);
 	if (!err && restore->whole)
@@ -556,8 +566,9 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 			    "changed. Use another copy, or an earlier snapshot "
 			    "(--at)");
 	tree_list_sort(&restore->trees);
+	restore_people_init(restore);
 	/* Reading the backup may take hours, so it looks again after that. */
-	if (!cluster_is_ready(restore) ||
+	if (!cluster_is_ready(restore) || !restore_find_erased(restore) ||
 	    !restore_old_site_is_silent(restore) ||
 	    !choice_make(restore, choice) ||
 	    !restore_old_site_is_silent(restore))
@@ -569,7 +580,6 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	if (restore->to && restore_why_no_target(choice->mailbox))
 		return tell("%s is %s; leave out --to", choice->folder,
 			    restore_why_no_target(choice->mailbox));
-	restore_people_init(restore);
 	if (choice_is_partial(choice) && !owner_is_ready(restore, choice))
 		return tell("nothing was changed");
 	choice->err = restore_marked(restore, choice);
@@ -623,6 +633,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 		.with_credentials = line->options[OPT_WITH_CREDENTIALS] != NULL,
 		.into = line->options[OPT_RESTORE_INTO],
 		.to = line->options[OPT_RESTORE_TO],
+		.erasures_from = line->options[OPT_ERASURES_FROM],
 		.dry = line->options[OPT_DRY_RUN] != NULL,
 		.drill = line->options[OPT_DRILL] != NULL,
 		.takes_over = line->options[OPT_RESTORE_TAKE_OVER] != NULL,

@@ -49,6 +49,11 @@ struct restore {
 	struct buf owner; /* of a chosen tree: the user's name today */
 	bool adds_owner;  /* who has no account */
 
+	/* restore_erased.c */
+	const char *erasures_from; /* the option, or NULL */
+	json_t *erasures;          /* the records of the backup */
+	bool has_erased;           /* a user of the snapshot is */
+
 	/* restore_unread.c */
 	bool has_sought_earlier;
 	const char *earlier; /* a snapshot, or NULL */
@@ -122,6 +127,24 @@ must_use enum err restore_await_after(struct restore *restore,
 
 /* From now on, only what the restore has left out is awaited. */
 must_use enum err restore_await_end(struct restore *restore);
+
+/* ---- restore_erased.c ---- */
+
+/*
+ * After restore_people_init. From then on, restore_person has those users as
+ * removed. False: the reason has been printed.
+ */
+must_use bool restore_find_erased(struct restore *restore);
+
+/* The cluster records them, and passes them on in its own backups. */
+must_use enum err restore_send_erasures(struct restore *restore);
+
+/* `id` is that of a user in the snapshot, or 0. */
+bool restore_is_erased(const struct restore *restore, uint64_t id);
+
+/* Prints the verdict, the name of such a user, and the date. */
+void restore_tell_erased(const struct restore *restore,
+			 const struct tree_entry *entry, const char *verdict);
 
 /* ---- restore_target.c; `alone`: one mailbox was chosen ---- */
 
@@ -199,6 +222,9 @@ must_use enum err restore_id_of(struct restore *restore, uint64_t id,
 
 /* From now on the tree's user is the account of --into. */
 must_use enum err restore_redirect(struct restore *restore, const json_t *tree);
+
+/* The id in the snapshot of the user with this name in any spelling, or 0. */
+uint64_t restore_id_of_name(struct restore *restore, struct slice name);
 
 /* The id in the snapshot of the user that an ACL identifier means, or 0. */
 uint64_t restore_identify(struct restore *restore, struct slice identifier);

@@ -92,7 +92,8 @@ static enum err restore_share(struct restore *restore, const json_t *user,
 	json_t *tree;
 	enum err err;
 
-	if (!entry || entry->id == field_number(user, "id"))
+	if (!entry || entry->id == field_number(user, "id") ||
+	    restore_is_erased(restore, entry->id))
 		return ERR_NONE;
 	tree = archive_tree(&restore->archive, entry);
 	if (!tree) {

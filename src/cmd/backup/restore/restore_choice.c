@@ -210,6 +210,10 @@ bool choice_make(struct restore *restore, struct choice *choice)
 		return false;
 	if (choice->folder && !choose_mailbox(restore, choice, &check))
 		return false;
+	if (choice->trees && restore_is_erased(restore, choice->trees->id)) {
+		restore_tell_erased(restore, choice->trees, "cannot restore");
+		return false;
+	}
 	if (!choice_is_partial(choice))
 		choice->trees = restore->trees.at;
 	choice->count = choice_is_partial(choice) ? 1 : restore->trees.count;

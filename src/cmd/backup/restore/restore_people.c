@@ -51,25 +51,36 @@ void restore_people_fini(struct restore *restore)
 	json_decref(restore->people);
 	json_decref(restore->rosters);
 	json_decref(restore->shares);
+	json_decref(restore->erasures);
 }
 
-uint64_t restore_identify(struct restore *restore, struct slice identifier)
+uint64_t restore_id_of_name(struct restore *restore, struct slice name)
 {
 	struct buf key = { 0 };
 	const struct tree_entry *entry;
 	uint64_t id;
 
-	if (restore->whole || slice_eq(identifier, SLICE_LIT("anyone")) ||
-	    slice_eq(identifier, SLICE_LIT("anonymous")) ||
-	    slice_eq(identifier, SLICE_LIT("owner")))
-		return 0;
-	buf_add_slice(&key, identifier);
+	buf_add_slice(&key, name);
 	entry = tree_list_find_user(&restore->trees, buf_cstr(&key));
 	id = entry ? entry->id
 		   : field_number(spellings_of(restore),
-				  spelling_key(restore, identifier, &key));
+				  spelling_key(restore, name, &key));
 	buf_fini(&key);
 	return id;
+}
+
+/* In a new cluster, names stay as they are, but for those of erased users. */
+uint64_t restore_identify(struct restore *restore, struct slice identifier)
+{
+	uint64_t id;
+
+	if ((restore->whole && !restore->has_erased) ||
+	    slice_eq(identifier, SLICE_LIT("anyone")) ||
+	    slice_eq(identifier, SLICE_LIT("anonymous")) ||
+	    slice_eq(identifier, SLICE_LIT("owner")))
+		return 0;
+	id = restore_id_of_name(restore, identifier);
+	return !restore->whole || restore_is_erased(restore, id) ? id : 0;
 }
 
 static void add_mark(const struct restore *restore, uint64_t user,

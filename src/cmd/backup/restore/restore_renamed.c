@@ -93,6 +93,8 @@ enum err restore_rename_acl(struct restore *restore, json_t *record)
 		bool replaced = false;
 		json_t *name;
 
+		if (restore_is_erased(restore, id))
+			continue;
 		err = restore_name_of(restore, id, &name);
 		if (!err &&
 		    slice_has_prefix_nocase(entry.identifier, GROUP_PREFIX))

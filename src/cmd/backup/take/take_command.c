@@ -264,6 +264,8 @@ static json_t *summary_of(struct command *command)
 	field_set_number(summary, "mailboxes", backup->mailboxes);
 	field_set_number(summary, "messages", backup->messages);
 	field_set_number(summary, "lost", backup->lost);
+	field_mark(summary, "has_erasures",
+		   json_object_get(backup->kinds, "erasure") != NULL);
 	field_set(summary, "settled",
 		  json_boolean(!backup->missed && backup->unread == 0 &&
 			       backup->deferred == 0));

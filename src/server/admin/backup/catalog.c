@@ -401,6 +401,8 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 	} else if (strcmp(part, "readers") == 0) {
 		for_dovecot_add_readers(catalog->settings, catalog->txn, args,
 					catalog->records);
+	} else if (strcmp(part, "erasures") == 0) {
+		records_of_erasures(catalog->txn, catalog->records);
 	} else if (strcmp(part, "cluster") == 0) {
 		records_of_cluster(catalog->txn, catalog->records);
 		set_next(catalog, "users", SLICE_NONE);

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/digest.h"
 #include "base/uidset.h"
+#include "node/settings/backup_marks.h"
 #include "server/core/json/json_fields.h"
 #include "upgrade/defaults/created.h"
 
@@ -26,9 +27,7 @@
 #define BACKUP_KEPT_BIT (1ull << 62)
 
 /* Cluster settings that backup and restore keep for themselves. */
-#define BACKUP_SETTING_LAST "backup.last" /* Unix seconds */
 #define BACKUP_SETTING_CREATED CREATED_LEVEL_SETTING
-#define BACKUP_SETTING_ORIGIN "backup.origin" /* the cluster restored from */
 #define BACKUP_SETTING_RESTORED "backup.restored"   /* when, in Unix ms */
 #define BACKUP_SETTING_RESTORING "backup.restoring" /* a snapshot's name */
 #define BACKUP_SETTING_SITE "backup.site"           /* see restore_site.c */

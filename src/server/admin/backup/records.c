@@ -235,6 +235,7 @@ void records_of_cluster(struct store_txn *txn, json_t *records)
 	records_of_domains(txn, records);
 	records_of_alias_links(txn, records);
 	records_of_api_tokens(txn, records);
+	records_of_erasures(txn, records);
 	records_of_server_annotations(txn, NULL, records);
 }
 
@@ -248,6 +249,7 @@ static const struct {
 	{ "backend", plan_backend },
 	{ "domain", record_plan_domain },
 	{ "api_token", record_plan_api_token },
+	{ "erasure", record_plan_erasure },
 	{ "user", record_plan_user },
 	{ "legal_hold", record_plan_hold },
 	{ "held", record_plan_held },

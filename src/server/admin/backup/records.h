@@ -196,6 +196,12 @@ void records_of_api_tokens(struct store_txn *txn, json_t *records);
 
 record_plan record_plan_api_token;
 
+/* ---- records_erasure.c ---- */
+
+void records_of_erasures(struct store_txn *txn, json_t *records);
+
+record_plan record_plan_erasure;
+
 /* ---- records_scripts.c ---- */
 
 /* The user's Sieve scripts and carried POP3 UIDLs. */

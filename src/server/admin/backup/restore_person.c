@@ -7,11 +7,12 @@
  * The answer has "name" and "inbox", and one of "exists", "taken" (by another
  * person) and "missing". With "into", it is about the user of that name.
  * A user who exists has a "user_id", and may be "dormant". One whom this
- * cluster has removed has "removed". "unfinished" says that the setting "mark"
- * names the user.
+ * cluster has removed has "removed", and perhaps "erased". "unfinished" says
+ * that the setting "mark" names the user.
  */
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/user_lookup.h"
+#include "cluster/directory/undo/erasure.h"
 #include "cluster/directory/undo/undo.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_call.h"
@@ -159,6 +160,15 @@ static const char *identify(struct lookup *lookup, struct slice *name)
 		       : "taken";
 }
 
+static bool is_erased(const struct lookup *lookup)
+{
+	const struct erasure_identity identity = {
+		lookup->source.cluster, field_number(lookup->args, "id")
+	};
+
+	return erasure_has_identity(lookup->txn, identity);
+}
+
 static enum err work(struct admin_call *call, struct store_txn *txn)
 {
 	struct slice name = slice_str(field_string(call->args, "user"));
@@ -177,6 +187,7 @@ static enum err work(struct admin_call *call, struct store_txn *txn)
 		    txn, record_source_user(&lookup->source, txn,
 					    field_number(call->args, "id"))))
 		field_set(lookup->result, "removed", json_true());
+	field_mark(lookup->result, "erased", is_erased(lookup));
 	if (field_flag(lookup->result, "exists") &&
 	    directory_user_find(txn, name, &user)) {
 		field_set_number(lookup->result, "user_id", user.id);

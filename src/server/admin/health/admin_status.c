@@ -13,6 +13,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
 #include "node/jobs/witness.h"
+#include "node/settings/backup_marks.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
 #include "server/copies/detacher.h"
@@ -255,7 +256,8 @@ static void add_last_backup(json_t *result, const struct node *node)
 
 	if (!node_read_begin(node, 0, &txn))
 		return;
-	if (directory_setting_find(txn, SLICE_LIT("backup.last"), &value) &&
+	if (directory_setting_find(txn, SLICE_LIT(BACKUP_SETTING_LAST),
+				   &value) &&
 	    slice_to_u64(value, INT64_MAX / 1000, &seconds) &&
 	    seconds * 1000 <= node_time_ms(node) + TIME_TOLERANCE_MS)
 		field_set(result, "last_backup_ms", (json_int_t)seconds * 1000);

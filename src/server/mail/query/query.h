@@ -42,6 +42,7 @@ enum query_kind {
 	QUERY_JMAP = 29,
 	QUERY_THREAD_IDS = 30,
 	QUERY_OBJECTS = 36,
+	QUERY_SHARED_BODIES = 44,
 };
 
 /* What a handler works with. */

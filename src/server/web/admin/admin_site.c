@@ -36,6 +36,7 @@ static const struct file {
 	{ ROOT "/modules/clicks.js", SCRIPT, page_files_file_clicks },
 	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
 	{ ROOT "/modules/ending.js", SCRIPT, page_files_file_ending },
+	{ ROOT "/modules/erasures.js", SCRIPT, admin_site_file_erasures },
 	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },
 	{ ROOT "/modules/history.js", SCRIPT, admin_site_file_history },
 	{ ROOT "/modules/lock.js", SCRIPT, admin_site_file_lock },

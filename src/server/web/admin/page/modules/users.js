@@ -1,6 +1,7 @@
 // Users, their quotas and their sessions.
 
 import { api, filled, get, path, session } from "./api.js";
+import { askErase, ERASED, erasures, showErasures } from "./erasures.js";
 import { lockButton, sendingFacts } from "./lock.js";
 import { twoFactorFact } from "./own_login.js";
 import { userQueue } from "./queue.js";
@@ -350,7 +351,8 @@ async function oneUser(name) {
       button("Rename", () => askRename(user)),
       user.name !== session.user && lockButton(user),
       !user.hold && button("Put on hold", () => askHold(user)),
-      !user.hold && danger("Remove", () => askRemove(user))),
+      !user.hold && danger("Remove", () => askRemove(user)),
+      !user.hold && session.cluster && danger("Erase", () => askErase(user.name))),
     h("div", { className: "columns" }, accountCard(user), mailCard(user),
       user.hold && holdCard(user),
       lists.map((one) => one.value ?? card(null, null, note(one.reason.message)))),
@@ -378,13 +380,15 @@ function askNewUser() {
 
 // "@example.org" lists the users of that domain.
 export async function users(name) {
+  if (name === ERASED) return erasures();
   if (name && !name.startsWith("@")) return oneUser(name);
   const unused = select("unused", "", [["", "All users"],
     ...[30, 90, 365].map((days) => [days, `No login for ${days} days`])]);
   unused.firstChild.ariaLabel = "Last login";
   const since = (days) => days && Date.now() - days * DAY_MS;
   return [
-    heading("Users", null, primary("Add user", askNewUser)),
+    heading("Users", null, session.cluster && button("Erasures", showErasures),
+      primary("Add user", askNewUser)),
     await list({
       route: "/users", search: "Search names or domains", typed: name,
       none: "There are no such users.", filters: [unused],
