@@ -820,7 +820,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*send_limit*, *sent_this_hour*, *forwarded_this_hour*, *forwards* (with an active script),
 	*password* (_keys_, _learned_, _hash_ or _none_),
 	*binding* to an id in an account source (_bound_, _reserved_ or _none_),
-	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
+	*aliases*, *acl_groups*, *senders*, *sends_as*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
 	*last_login* (seconds since 1970). What is unknown or not set is null.
 	*has_account* is false for a user of a source who has no account yet.
@@ -1027,10 +1027,10 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 ## Aliases, ACL groups and domains
 
 Names are stored in lower case. An alias or a
-group exists while it has users.
+group exists while it has members, and a list until it is removed.
 
-*alias add* [*--force*] _alias_ _user_...
-	Deliver the mail for _alias_ to these users, too. _alias_ is an address; a name
+*alias add* [*--folder* _folder_] [*--list*] [*--from* _who_] [*--force*] _alias_ [_member_...]
+	Deliver the mail for _alias_ to these members, too. _alias_ is an address; a name
 	without a domain, which is valid in all domains; or _@DOMAIN_, which gets the
 	domain's mail for unknown addresses.
 
@@ -1038,15 +1038,37 @@ group exists while it has users.
 	asked too, and the command fails while one is down. *--force* skips that: a user
 	of that name who has no account yet then loses the mail and cannot log in.
 
-	A _user_ may be another alias, and *alias add* _@OLD_
+	A _member_ is a user, another alias, _group:GROUP_, or an address in a domain
+	that is not this cluster's, which gives a warning. *--folder* adds a shared
+	folder, which needs no right in its ACL and may be renamed. *alias add* _@OLD_
 	_@NEW_ makes an alias domain: _NAME@OLD_ is delivered as _NAME@NEW_.
+	*--list* and *--from* are as for *alias set*.
 
-*alias remove* _alias_ [_user_...]
-	Remove these users from the alias, or all.
+*alias set* [*--list* | *--no-list*] [*--from* _who_] [*--not-from* _who_] _alias_
+	*--list* makes the alias a list. That has up to 50,000 members, who cannot send
+	as it, and takes mail only from its posters. Only a list can include a list.
+	*--no-list* opens one of at most 100 members to anyone, and forgets its posters.
+
+	*--from* adds a poster and *--not-from* removes one: a user, _group:GROUP_, an
+	address, _@DOMAIN_ or _anyone_. It is compared with the envelope's sender. A user
+	also counts with a detail, an alias domain, or an alias that has no other member.
+	Only _anyone_ includes the empty sender.
+
+*alias remove* [*--folder* _folder_] _alias_ [_member_...]
+	Remove these members from the alias, or else the whole alias.
 
 *alias list* [_alias_]
 	List the aliases with their members. In JSON, those that are not *users* are in
-	*aliases*, and *hidden_by* names a user who has the alias's name and takes its mail.
+	*aliases*, *groups*, *outside* and *folders*. A list has *list* and *posters*.
+	*hidden_by* names a user who has the alias's name and takes its mail.
+
+*send-as add* _user_ _sender_...
+	Let each _sender_, a user or _group:GROUP_, send from the name of _user_ and from
+	aliases that have no other member. The right is not passed on. It follows
+	renames, pauses while _user_ is disabled, and ends when either user is removed.
+
+*send-as remove* _user_ _sender_...
+	Undo *send-as add*.
 
 *acl-group add* _group_ _user_...
 	Give these users the rights that ACLs give to _group:GROUP_.

@@ -342,7 +342,7 @@ limit they are dropped, and an error line later says how many.
 	*domain=not_hosted* marks a new account in an outside domain.
 
 *event=forward_queued*, *event=forward_failed*
-	Mail to the LDAP group *recipient* was queued for its outside member *to*, or
+	Mail to the alias or LDAP group *recipient* was queued for its members *to*, or
 	was not, for a *reason* such as a mail loop.
 
 *event=members_left_out*
@@ -548,7 +548,8 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	*kind*, *user*, *to*, *reason*, and *result*: _sent_, _deferred_, _refused_,
 	_expired_, or _unknown_ for a reply that may not have been sent. With
 	*stored=INBOX*, a redirect has gone back to its user. The kind _bounce_ tells
-	a sender that an outside member of an LDAP group was not reached. The kind
+	a sender that a member of an alias or LDAP group was not reached. A _list_
+	is a copy for up to 500 members, of whom *to* names ten. The kind
 	_invitation_ is a calendar message for an outside address, and _submission_
 	is mail that a user has sent by JMAP.
 

@@ -1188,7 +1188,8 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 	A header field in which the MTA names the address that it has expanded, such
 	as "X-Original-To". The test *envelope "to"* then sees the field's first
 	address, if that has a domain. The MTA must add the field to every message, or
-	a sender can. Default: none.
+	a sender can. An address in the parameter ORCPT of RCPT comes before it.
+	Default: none.
 
 *sieve.restrict_from*
 	Scripts send mail only in their user's name. Another From of a reply or

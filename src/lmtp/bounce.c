@@ -12,6 +12,7 @@ static const char *const permanent[] = {
 		"550 5.5.3 the address has too many members",
 	[BOUNCE_TOO_BIG] = "552 5.3.4 message is too large",
 	[BOUNCE_OVER_QUOTA] = "552 5.2.2 mailbox is full",
+	[BOUNCE_NO_POSTER] = "550 5.7.1 you may not send to this list",
 	[BOUNCE_REJECTED] = "550 5.7.1 delivery not permitted",
 };
 

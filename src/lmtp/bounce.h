@@ -19,6 +19,7 @@ enum bounce {
 	BOUNCE_TOO_MANY_MEMBERS,
 	BOUNCE_TOO_BIG,
 	BOUNCE_OVER_QUOTA, /* only with lmtp_config.bounce_over_quota */
+	BOUNCE_NO_POSTER,  /* a list takes no mail from the sender */
 	BOUNCE_REJECTED,   /* by Sieve or by a foreign backend */
 };
 

@@ -12,6 +12,8 @@
 #include <stddef.h>
 
 #include "base/text/ascii.h"
+#include "base/text/base64.h"
+#include "base/text/printable.h"
 #include "base/text/unicode.h"
 
 #define LOCAL_MAX 256  /* octets; RFC 5321 wants 64, lists use more */
@@ -190,7 +192,66 @@ static bool is_dsn_parameter(enum lmtp_verb verb, struct slice name)
 	       slice_eq_nocase(name, SLICE_LIT("NOTIFY"));
 }
 
-static enum err read_parameter(struct slice parameter,
+/* RFC 3461 section 4: "+" and two hexadecimal digits. */
+static bool decode_xtext(struct slice text, struct buf *out)
+{
+	while (slice_has(text, '+')) {
+		buf_add_slice(out, slice_cut(&text, '+'));
+		if (text.len < 2 || hex_decode(slice_first(text, 2), out))
+			return false;
+		text = slice_from(text, 2);
+	}
+	buf_add_slice(out, text);
+	return true;
+}
+
+/* RFC 6533 section 3: "\x{" and a code point. */
+static bool decode_unitext(struct slice text, struct buf *out)
+{
+	while (slice_has(text, '\\')) {
+		struct slice digits;
+		uint32_t c = 0;
+
+		buf_add_slice(out, slice_cut(&text, '\\'));
+		if (!slice_has_prefix(text, SLICE_LIT("x{")) ||
+		    !slice_has(text, '}'))
+			return false;
+		digits = slice_from(slice_cut(&text, '}'), 2);
+		for (size_t i = 0; i < digits.len; i++) {
+			int digit = ascii_hex_value(digits.data[i]);
+
+			if (digit < 0 || c > 0x10fff)
+				return false;
+			c = c << 4 | (uint32_t)digit;
+		}
+		if (c >= 0xd800 && c <= 0xdfff)
+			return false;
+		utf8_add(c, out);
+	}
+	buf_add_slice(out, text);
+	return true;
+}
+
+/* A bad one is ignored: refusing it would bounce mail that the MTA accepted. */
+static struct slice read_original(struct slice value, struct arena *arena)
+{
+	struct slice type = slice_cut(&value, ';');
+	struct buf text = { 0 };
+	struct slice address;
+	bool is_decoded =
+		slice_eq_nocase(type, SLICE_LIT("utf-8"))
+			? decode_unitext(value, &text)
+			: slice_eq_nocase(type, SLICE_LIT("rfc822")) &&
+				  decode_xtext(value, &text);
+
+	address = arena_take(arena, &text);
+	return is_decoded && address.len <= LOCAL_MAX + 1 + DOMAIN_MAX &&
+			       printable_span(address) == address.len
+		       ? address
+		       : SLICE_NONE;
+}
+
+static enum err read_parameter(struct slice parameter, struct arena *arena,
 			       struct lmtp_command *command)
 {
 	struct slice value = parameter;
@@ -202,6 +263,8 @@ static enum err read_parameter(struct slice parameter,
 			       ? ERR_NONE
 			       : ERR_SYNTAX;
 	}
+	if (slice_eq_nocase(name, SLICE_LIT("ORCPT")))
+		command->original = read_original(value, arena);
 	if (value.len > 0 && is_dsn_parameter(command->verb, name))
 		return ERR_NONE;
 	/* RFC 4954 section 5: the submitter's identity may be ignored. */
@@ -236,7 +299,7 @@ static enum err read_envelope(struct slice rest, struct slice keyword,
 	if (!err && rest.len && rest.data[0] != ' ')
 		err = ERR_SYNTAX;
 	while (!err && (rest = slice_trim(rest)).len)
-		err = read_parameter(slice_cut(&rest, ' '), command);
+		err = read_parameter(slice_cut(&rest, ' '), arena, command);
 	return err;
 }
 

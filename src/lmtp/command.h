@@ -46,6 +46,8 @@ struct lmtp_command {
 	enum lmtp_verb verb;
 	struct slice argument; /* LHLO: the client's name; AUTH: the rest */
 	struct lmtp_path path; /* MAIL, RCPT */
+	struct slice
+		original; /* RCPT ORCPT=, decoded; empty if it is unusable */
 	bool has_size;
 	uint64_t size;  /* MAIL SIZE=, BDAT */
 	bool last;      /* BDAT LAST */

@@ -68,7 +68,7 @@ struct lmtp_ask_recipient {
 	struct slice alias; /* the address of the RCPT, if is_member */
 	/* answer */
 	const struct slice
-		*members; /* an alias has these instead of a target */
+		*members; /* an alias has these or contacts, and no target */
 	size_t member_count;
 	void **contacts; /* the targets of further members, who are no users */
 	size_t contact_count;
@@ -93,8 +93,10 @@ struct lmtp_ask_upload {
 struct lmtp_delivery {
 	void *target;
 	struct slice address;
-	bool skipped; /* the port's: an earlier attempt has delivered it */
-	bool stored;  /* the port's: done, even if `ask.err` is set */
+	struct slice
+		original; /* ORCPT, which any sender chooses; may be empty */
+	bool skipped;     /* the port's: an earlier attempt has delivered it */
+	bool stored;      /* the port's: done, even if `ask.err` is set */
 	enum err err;
 	enum bounce bounce;
 	const char *reply; /* for an error; NULL: the usual text */

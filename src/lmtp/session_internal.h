@@ -22,6 +22,7 @@ enum lmtp_state {
 
 struct lmtp_recipient {
 	struct slice address;
+	struct slice original;
 	void *target;
 	bool shares_reply;    /* with the one before: members of an alias */
 	const char *deferred; /* another member's 4xx; or NULL */
@@ -30,6 +31,7 @@ struct lmtp_recipient {
 /* The RCPT command that is being answered. */
 struct lmtp_rcpt {
 	struct slice address;
+	struct slice original;       /* ORCPT */
 	size_t first;                /* its first place in `recipients` */
 	const struct slice *members; /* NULL: it is no alias */
 	size_t left;                 /* members still to ask for */

@@ -156,6 +156,7 @@ static void deliver(struct lmtp_session *session)
 	for (size_t i = 0; i < mail->count; i++) {
 		deliver->deliveries[i].target = mail->recipients[i].target;
 		deliver->deliveries[i].address = mail->recipients[i].address;
+		deliver->deliveries[i].original = mail->recipients[i].original;
 	}
 	mail->upload = NULL; /* the ask ends it in any case */
 	lmtp_ask_port(session, LMTP_ASK_DELIVER);

@@ -63,6 +63,7 @@ void lmtp_do_rcpt(struct lmtp_session *session,
 		mail->delivered_to = written;
 	mail->rcpt = (struct lmtp_rcpt){
 		.address = arena_slice(&session->arena, command->path.address),
+		.original = arena_slice(&session->arena, command->original),
 		.first = mail->count,
 	};
 	ask_for(session, mail->rcpt.address, written);
@@ -90,6 +91,7 @@ static void add_recipient(struct lmtp_session *session, void *target)
 	make_room(session);
 	mail->recipients[mail->count] = (struct lmtp_recipient){
 		.address = mail->rcpt.address,
+		.original = mail->rcpt.original,
 		.target = target,
 		.shares_reply = mail->count > mail->rcpt.first,
 	};
@@ -109,7 +111,7 @@ static void take_answer(struct lmtp_session *session)
 		rcpt->refusal = lmtp_worse_refusal(
 			rcpt->refusal,
 			arena_printf(&session->arena, "%s", reply));
-	} else if (answer->member_count == 0) {
+	} else if (answer->member_count + answer->contact_count == 0) {
 		add_recipient(session, answer->target);
 	} else if (answer->member_count + answer->contact_count >
 		   LMTP_RECIPIENTS_MAX - mail->count) {

@@ -112,6 +112,8 @@ struct sieve_message {
 	struct slice recipient; /* RCPT TO without <>, with its +detail */
 	/* Names the address that the MTA has expanded. It may be empty. */
 	struct slice recipient_header;
+	struct slice
+		original; /* ORCPT, only for the test "envelope"; or empty */
 };
 
 /*

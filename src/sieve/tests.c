@@ -221,9 +221,13 @@ static const struct mail_address *original_recipient(struct sieve_run *run)
 
 static void feed_recipient(struct sieve_matcher *matcher)
 {
-	const struct mail_address *address = original_recipient(matcher->run);
+	struct slice original = matcher->run->message->original;
+	const struct mail_address *address =
+		original.len > 0 ? NULL : original_recipient(matcher->run);
 
-	if (address != NULL)
+	if (original.len > 0)
+		feed_path(matcher, original);
+	else if (address != NULL)
 		feed_address(matcher, address);
 	else
 		feed_path(matcher, matcher->run->message->recipient);

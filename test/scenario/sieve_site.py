@@ -68,7 +68,9 @@ class Session(socketserver.StreamRequestHandler):
                 recipients = []
             elif command == "RCPT":
                 recipient = re.findall("<(.*)>", line)[0]
-                recipients.append(recipient)
+                answer = self.server.replies.get((command, recipient), "250")
+                if answer and answer.startswith("2"):
+                    recipients.append(recipient)
             elif command == "DATA":
                 self.wfile.write(b"354 go on\r\n")
                 text = self.read_message()

@@ -4,6 +4,7 @@
 #include "cluster/access/kept_address.h"
 
 #include "base/text/letter_case.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/user_lookup.h"
 
@@ -13,7 +14,8 @@ static bool is_kept(struct store_txn *txn, const struct roster_entry *entry,
 	struct directory_history history;
 	struct directory_user user;
 
-	if (!directory_user_find(txn, entry->user, &user))
+	if (alias_is_list(txn, entry->name) ||
+	    !directory_user_find(txn, entry->user, &user))
 		return false;
 	if (entry->sources & ROSTER_BY_SYNC)
 		return true;
@@ -30,10 +32,12 @@ static bool find_keeper(struct store_txn *txn, struct slice name,
 	struct directory_walk walk;
 	struct buf alias = { 0 };
 	bool found = false;
+	bool is_list; /* too long to walk for each line of the log */
 
 	letter_case_fold(name, &alias);
+	is_list = alias_is_list(txn, buf_slice(&alias));
 	roster_walk_members(&walk, txn, ROSTER_ALIAS, buf_slice(&alias));
-	while (!found && roster_next(&walk, entry_r))
+	while (!is_list && !found && roster_next(&walk, entry_r))
 		found = is_kept(txn, entry_r, default_domain);
 	directory_walk_end(&walk);
 	buf_fini(&alias);

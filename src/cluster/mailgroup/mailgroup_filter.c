@@ -262,9 +262,11 @@ static bool check_sends(struct filtering *f)
 		f->due |= 1ull << i;
 		more.messages++;
 		more.octets += send->mail.text.len;
-		if (send->mail.kind == OUTBOX_REDIRECT)
+		if (send->mail.kind == OUTBOX_REDIRECT ||
+		    send->mail.kind == OUTBOX_LIST)
 			more.octets += f->command->message.size;
-		if (!outbox_has_room(f->apply, outcome->owner.id,
+		if (!outbox_has_room(f->apply,
+				     outbox_account_of(&outcome->owner),
 				     send->mail.kind, &more))
 			return stop(f, MAILGROUP_OUTCOME_SEND_FAILED, ERR_LIMIT,
 				    i);

@@ -20,12 +20,16 @@
 #include "raft/apply/slots.h"
 
 #define OWNER_NAME_MAX 512
+#define DESCRIBED_MAX 10 /* recipients */
+
+/* As good as due, but a long list does not hold up new mail, which has 0. */
+#define LIST_DUE_MS 1
 
 const char *outbox_kind_name(enum outbox_kind kind)
 {
 	static const char *const names[OUTBOX_KINDS] = {
-		"redirect", "vacation",   "reject",    "notify",
-		"bounce",   "invitation", "submission"
+		"redirect", "vacation",   "reject",     "notify",
+		"bounce",   "invitation", "submission", "list"
 	};
 
 	return names[kind];
@@ -37,7 +41,39 @@ bool outbox_is_automatic(enum outbox_kind kind)
 	       kind == OUTBOX_NOTICE || kind == OUTBOX_NOTIFY;
 }
 
+void outbox_describe_recipient(const struct outbox_mail *mail, struct buf *out)
+{
+	struct slice rest = mail->recipient;
+	size_t count = 0;
+
+	for (; rest.len > 0; count++) {
+		struct slice address = slice_cut(&rest, 0);
+
+		if (count < DESCRIBED_MAX)
+			buf_printf(out, "%s%.*s", count > 0 ? ", " : "",
+				   SLICE_FMT(address));
+	}
+	if (count > DESCRIBED_MAX)
+		buf_printf(out, " and %zu more", count - DESCRIBED_MAX);
+}
+
 /* ---- layouts ---- */
+
+static void list_field(struct codec *codec, struct slice *list)
+{
+	uint8_t before = 0;
+
+	codec_bytes(codec, list, OUTBOX_LIST_BYTES_MAX);
+	for (size_t i = 0; i < list->len && !codec->err; i++) {
+		uint8_t c = list->data[i];
+
+		if (c == 0 ? before == 0 : c < ' ' || c == 0x7f)
+			codec_fail(codec, ERR_INVALID);
+		before = c;
+	}
+	if (list->len == 0 || before != 0)
+		codec_fail(codec, ERR_INVALID);
+}
 
 void outbox_address_field(struct codec *codec, struct slice *address)
 {
@@ -62,7 +98,10 @@ void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail)
 	else
 		codec_fail(codec, ERR_INVALID);
 	outbox_address_field(codec, &mail->sender);
-	outbox_address_field(codec, &mail->recipient);
+	if (mail->kind == OUTBOX_LIST)
+		list_field(codec, &mail->recipient);
+	else
+		outbox_address_field(codec, &mail->recipient);
 	codec_bytes(codec, &mail->text, OUTBOX_TEXT_MAX);
 }
 
@@ -122,6 +161,11 @@ void mailgroup_outbox_fields(struct codec *codec,
 	codec_bytes(codec, &command->error, OUTBOX_ERROR_MAX);
 	if (command->action == OUTBOX_FAIL)
 		codec_bytes(codec, &command->bounce, OUTBOX_TEXT_MAX);
+	if (command->action == OUTBOX_DEFER &&
+	    codec_has_more(codec, command->refused.len > 0)) {
+		list_field(codec, &command->refused);
+		codec_var32(codec, &command->tried);
+	}
 	if (!is_batch(command->action))
 		return;
 	codec_var64(codec, &command->last_id);
@@ -251,6 +295,23 @@ static bool has_locks(const struct mailgroup_apply *a)
 	return level_has(slots_feature_level(a->txn), FEATURE_LOCKS);
 }
 
+static bool is_address(const struct outbox_owner *owner)
+{
+	return owner->id == 0 && owner->inbox == OUTBOX_MAILBOX;
+}
+
+/* A number that no user and no entry has. */
+static uint64_t number_of(const struct slice *texts, size_t count)
+{
+	return OUTBOX_MAILBOX | xxh3_pieces(texts, count) % OUTBOX_MAILBOX;
+}
+
+/* One alias must not use up the room of the others. */
+uint64_t outbox_account_of(const struct outbox_owner *owner)
+{
+	return is_address(owner) ? number_of(&owner->name, 1) : owner->id;
+}
+
 /* A submission's body counts once for its owner, while any entry is left. */
 static void count_entry(struct mailgroup_apply *a,
 			const struct outbox_entry *entry, int64_t sign)
@@ -261,8 +322,8 @@ static void count_entry(struct mailgroup_apply *a,
 	if (entry->first_id != 0 &&
 	    count_add(a, 'B', entry->first_id, sign, 0) != (sign > 0 ? 1 : 0))
 		bytes = 0;
-	(void)count_add(a, entry->counted_apart ? 'F' : 'U', entry->owner.id,
-			sign, bytes);
+	(void)count_add(a, entry->counted_apart ? 'F' : 'U',
+			outbox_account_of(&entry->owner), sign, bytes);
 }
 
 /* The entry's slices may be borrowed from its row, so that is written first. */
@@ -345,13 +406,21 @@ uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
 
 	if (has_locks(a) && added.mail.kind == OUTBOX_SUBMISSION)
 		added.first_id = entry->first_id ? entry->first_id : added.id;
+	if (is_address(&added.owner) && added.mail.kind != OUTBOX_BOUNCE) {
+		const struct slice same[] = { sha256_slice(&message->hash),
+					      added.owner.name,
+					      added.mail.text };
+
+		added.first_id = number_of(same, ARRAY_LEN(same));
+	}
 	if (added.mail.kind == OUTBOX_REDIRECT ||
+	    added.mail.kind == OUTBOX_LIST ||
 	    added.mail.kind == OUTBOX_INVITATION ||
 	    added.mail.kind == OUTBOX_SUBMISSION) {
 		added.uid = outbox_body_add(a, message);
 		added.size += message->size;
 	}
-	entry_put(a, &added, 0);
+	entry_put(a, &added, added.mail.kind == OUTBOX_LIST ? LIST_DUE_MS : 0);
 	count_entry(a, &added, 1);
 	return added.id;
 }
@@ -504,6 +573,36 @@ static bool change_batch(struct mailgroup_apply *a,
 	return has_taken;
 }
 
+/* Leaves `entry` with the refused addresses, and its slices in the arena. */
+static enum err split_list(struct mailgroup_apply *a,
+			   const struct mailgroup_outbox *command,
+			   struct outbox_entry *entry)
+{
+	struct outbox_mail *mail = &entry->mail;
+	struct mailgroup_fixed body;
+	struct outbox_entry rest;
+
+	if (mail->kind != OUTBOX_LIST || command->tried == 0 ||
+	    command->tried > mail->recipient.len ||
+	    mail->recipient.data[command->tried - 1] != 0 ||
+	    !mailgroup_fixed_get(a->txn, OUTBOX_MAILBOX, entry->uid, &body))
+		return ERR_INVALID;
+	mail->sender = arena_slice(a->arena, mail->sender);
+	mail->text = arena_slice(a->arena, mail->text);
+	mail->recipient = arena_slice(
+		a->arena, slice_from(mail->recipient, command->tried));
+	entry->owner.name = arena_slice(a->arena, entry->owner.name);
+	rest = *entry;
+	mail->recipient = command->refused;
+	if (rest.mail.recipient.len > 0)
+		(void)outbox_add(
+			a, &rest,
+			&(struct mailgroup_message){ .hash = body.hash,
+						     .size = body.size,
+						     .date_s = body.date_s });
+	return ERR_NONE;
+}
+
 static enum err change_entry(struct mailgroup_apply *a,
 			     const struct mailgroup_outbox *command)
 {
@@ -525,6 +624,8 @@ static enum err change_entry(struct mailgroup_apply *a,
 		replace_by_bounce(a, &entry, command->bounce);
 		return ERR_NONE;
 	}
+	if (command->refused.len > 0 && split_list(a, command, &entry))
+		return ERR_INVALID;
 	entry.version++;
 	entry.taken = take;
 	if (!take) {

@@ -24,6 +24,10 @@ struct mailgroup_apply;
 #define OUTBOX_ADDRESS_MAX 1024     /* bytes */
 #define OUTBOX_ERROR_MAX 400        /* bytes */
 
+/* The recipients of one OUTBOX_LIST. */
+#define OUTBOX_LIST_ADDRESSES_MAX 500
+#define OUTBOX_LIST_BYTES_MAX (32 * 1024)
+
 #define OUTBOX_BATCH_MAX 200 /* entries that one command looks at */
 
 /*
@@ -42,9 +46,10 @@ enum outbox_kind {
 	OUTBOX_BOUNCE = 4,     /* made by OUTBOX_FAIL */
 	OUTBOX_INVITATION = 5, /* made by SCHEDULE; it has a body */
 	OUTBOX_SUBMISSION = 6, /* made by SUBMIT; it has a body */
+	OUTBOX_LIST = 7,       /* a redirect to many; from FEATURE_LISTS on */
 };
 
-#define OUTBOX_KINDS 7
+#define OUTBOX_KINDS 8
 
 /* Its name in logs and lists, such as "redirect". */
 const char *outbox_kind_name(enum outbox_kind kind);
@@ -55,14 +60,20 @@ bool outbox_is_automatic(enum outbox_kind kind);
 /* Addresses have no <> and no control characters. */
 struct outbox_mail {
 	enum outbox_kind kind;
-	struct slice sender; /* empty: the null path */
-	struct slice recipient;
+	struct slice sender;    /* empty: the null path */
+	struct slice recipient; /* LIST: several, each ended by a 0 byte */
 	/* The whole reply or notice, or the fields that a redirect adds. */
 	struct slice text;
 	bool of_site; /* not by its owner's rules; from FEATURE_DORMANT on */
 };
 
-/* Whose script made an entry. The id 0 stands for an LDAP group. */
+/* Appends the recipient for people to read; of many, the first few. */
+void outbox_describe_recipient(const struct outbox_mail *mail, struct buf *out);
+
+/*
+ * Whose script made an entry. The id 0 stands for an alias or an LDAP group.
+ * From FEATURE_LISTS on, its `inbox` is OUTBOX_MAILBOX.
+ */
 struct outbox_owner {
 	uint64_t id;
 	uint64_t inbox;
@@ -170,6 +181,12 @@ struct mailgroup_outbox {
 	uint64_t last_id;    /* WAIT, DROP, WAKE */
 	uint64_t user;       /* likewise */
 	bool automatic;      /* WAIT */
+	/*
+	 * DEFER of a LIST, unless `refused` is empty: only those addresses stay
+	 * in the entry. The ones after `tried` bytes get an entry that is due.
+	 */
+	struct slice refused;
+	uint32_t tried;
 };
 
 /* ---- for the mail group's own files ---- */
@@ -184,6 +201,9 @@ struct store_key outbox_key(uint8_t letter, uint64_t number);
 uint32_t outbox_body_add(struct mailgroup_apply *a,
 			 const struct mailgroup_message *message);
 void outbox_body_remove(struct mailgroup_apply *a, uint32_t uid);
+
+/* The `user` under which an owner's entries are counted. */
+uint64_t outbox_account_of(const struct outbox_owner *owner);
 
 /* Whether `user` may add this much of a kind. */
 bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,

@@ -49,6 +49,8 @@ static const char identity[] =
 	"{if aliases}aliases:     {list:aliases}\n{end}"
 	"{if acl_groups}ACL groups:  {list:acl_groups}\n{end}"
 	"{if forwards}forwards to: {list:forwards}\n{end}"
+	"{if sends_as}sends as:    {list:sends_as}\n{end}"
+	"{if senders}senders:     {list:senders}\n{end}"
 	"{if admin_of}admin of:    {list:admin_of}\n{end}";
 
 static const char usage[] =
@@ -172,8 +174,13 @@ void ctl_print_explanation(const json_t *result)
 	const json_t *mailbox = json_object_get(result, "mailbox");
 
 	if (alias)
-		ctl_show(alias, "alias:       {name}\n"
-				"{if users}delivers to: {list:users}\n{end}");
+		ctl_show(alias,
+			 "alias:       {name}\n"
+			 "{if users}delivers to: {list:users}\n{end}"
+			 "{if outside}forwards to: {list:outside}\n{end}"
+			 "{if folders}folders:     {list:folders}\n{end}"
+			 "{if list}a list that takes mail from "
+			 "{if posters}{list:posters}{else}nobody{end}\n{end}");
 	else if (user)
 		ctl_show(user, identity);
 	else

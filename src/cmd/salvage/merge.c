@@ -341,6 +341,7 @@ static const struct {
 	{ "user", "the password, quota or state of the account", false },
 	{ "profile", "the full name or the protocols", false },
 	{ "memberships", "aliases, groups or administered domains", false },
+	{ "send_rights", "rights to send to lists or as a user", false },
 	{ "grant", "the MUPDATE grant", false },
 	{ "two_factor", "the recovery codes, or a change, of two-factor login",
 	  false },

@@ -112,6 +112,7 @@ void sieve_code_message(struct sieve_coder *c, struct sieve_message *message)
 	message->sender = text(c, message->sender);
 	message->recipient = text(c, message->recipient);
 	message->recipient_header = text(c, message->recipient_header);
+	message->original = text(c, message->original);
 }
 
 static void code_scanner(struct sieve_coder *c, struct sieve_scanner *scanner)

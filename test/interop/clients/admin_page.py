@@ -334,6 +334,38 @@ def a_present_and_a_removed_user_are_erased():
 
 
 @test
+def a_list_and_a_sender_are_managed():
+    with with_api(murder.Node()) as node, browser.Browser() as page:
+        for name in JANE, BOSS:
+            node.user(name)
+        node.ctl("mailbox", "create", "example.org!desk")
+        page.open(add_root(node))
+        log_in(page, "root")
+        go(page, "Aliases")
+        fill(page, "Add alias", TAB.join((
+            "all@example.org", JANE, "guest@example.net", "desk", BOSS)),
+            "smtp.relay")
+        choose(page, "all@example.org")
+        page.await_text("#view", "Takes mail from")
+        fill(page, "Add a sender", "anyone", "smtp.relay")
+        look(page, "list")
+        for member in "guest@example.net", "desk":
+            choose(page, "Remove: " + member)
+            choose(page, "Remove", "dialog")
+            page.wait_for(member + " to go", lambda gone=member: not (
+                page.texts("dialog") or gone in page.texts("#view")[0]))
+        assert node.ctl("alias", "list")["aliases"] == [{
+            "name": "all@example.org", "users": [JANE], "list": True,
+            "posters": ["anyone", BOSS]}]
+        choose(page, JANE)
+        fill(page, "Allow someone", BOSS, "Allowed " + BOSS)
+        assert node.ctl("user", "show", JANE)["senders"] == [BOSS]
+        choose(page, "Revoke: the sender " + BOSS)
+        await_notice(page, "Revoked " + BOSS)
+        assert node.ctl("user", "show", JANE)["senders"] == []
+
+
+@test
 def every_section_opens():
     site = bootstrap_site.Site(1)
     node = with_api(site[0])

@@ -71,8 +71,9 @@ class Cluster(cluster.Cluster):
 
 
 @contextlib.contextmanager
-def running_postfix() -> Iterator[postfix_server.Postfix]:
-    with postfix_server.Postfix(block("main.cf"), block("master.cf")) as server:
+def running_postfix(main: str = "") -> Iterator[postfix_server.Postfix]:
+    with postfix_server.Postfix(main or block("main.cf"),
+                                block("master.cf")) as server:
         interop.run("mount", "--bind", server.folder / "spool", "/var/spool")
         try:
             yield server
@@ -365,6 +366,47 @@ def exim_checks_passwords() -> None:
         node.ctl("backend", "add", "down", "--default", "--tls", "none",
                  "--imap", f"127.0.0.1:{murder.free_port()}")
         assert exim("AUTH PLAIN " + encode("\0john\0x")) == [435]
+
+
+@test
+def a_list_reaches_its_members_and_refuses_a_forged_poster() -> None:
+    main = block("main.cf") + "mynetworks = 127.0.0.1, 10.0.0.0/8\n"
+    with running_postfix(main) as postfix:
+        node = Node("n1", "machine of Postfix")
+        with open(node.config, "a") as config:
+            config.write(f'smtp.relay = "127.0.0.1:{postfix.smtp_port}";')
+        with node:
+            post_to_list(postfix, node)
+
+
+def post_to_list(postfix: postfix_server.Postfix, node: Node) -> None:
+    members = [f"u{number}" for number in range(101)]
+    for name in ("jane", "john", "full"):
+        node.user(name)
+    node.ctl("user", "import", "--format", "passwd-file", "-", stdin="".join(
+        f"{name}:{{PLAIN-MD5}}{'0' * 32}\n" for name in members))
+    node.ctl("user", "set", "full", "--quota", "1B")
+    node.ctl("alias", "add", "all", *members, "john", "full",
+             "guest@example.com", "--list", "--from", "jane")
+    node.ctl("send-as", "add", "jane", "john")
+    for sender in ("jane@example.org", "a@example.net"):
+        with postfix.smtp("127.0.0.77") as client:
+            client.mail(sender)
+            assert client.rcpt("all@example.org")[0] == 550, sender
+            assert client.rcpt("john@example.org")[0] == 250, sender
+    with postfix.submission("john", source="127.0.0.77") as client:
+        for sender, code in (("all@example.org", 553),
+                             ("john@example.org", 550)):
+            client.mail(sender)
+            assert client.rcpt("all@example.org")[0] == code, sender
+            client.rset()
+        client.sendmail("jane@example.org", "all@example.org",
+                        murder.message(1))
+    postfix.await_log("status=sent", len(members) + 3)
+    assert node.count("john") == 1
+    assert "to=<guest@example.com>" in postfix.log()
+    until(lambda: [one["to"] for one in node.ctl("queue", "list")["messages"]]
+          == ["full@example.org"], "only the full member to wait")
 
 
 def enter() -> None:

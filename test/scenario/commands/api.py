@@ -25,7 +25,8 @@ BOB = "bob@b.test"
 VARIABLES = {"user": KIM, "member": KIM, "owner": KIM,
              "alias": "info@a.test",
              "group": "staff@a.test", "domain": "a.test", "label": "my phone",
-             "script": "a/b é", "place": "before", "folder": "news"}
+             "script": "a/b é", "place": "before", "folder": "news",
+             "outside": "guest@example.net", "shared": "desk"}
 
 # Each operation, with its body and other variables. They succeed in this order.
 SAMPLES = [
@@ -65,7 +66,13 @@ SAMPLES = [
     ("getDomainQuota",),
     ("updateSharedQuota", {"limit_messages": 5}),
     ("getSharedQuota",),
-    ("addAlias", {"name": "info@a.test", "users": [KIM, LEE]}),
+    ("addAlias", {"name": "info@a.test", "users": [KIM, LEE],
+                  "outside": ["guest@example.net"], "folder": "desk"}),
+    ("updateAlias", {"list": True, "from": "anyone"}),
+    ("deleteAliasAddress",),
+    ("deleteAliasFolder",),
+    ("addSender", None, {"member": LEE}),
+    ("deleteSender", None, {"member": LEE}),
     ("listAliases",),
     ("getAlias",),
     ("deleteAliasMember",),
@@ -242,8 +249,10 @@ def a_domain_sees_nothing_outside():
         for after in ("", "a", "a@a.test", "a@z.test"):
             [item] = B.items(path, after=after)
             assert item == {"name": "both@b.test", "users": [BOB],
-                            "outside_count": 1} | (
-                                {"aliases": []} if path == "/aliases" else {})
+                            "outside_count": 1} | ({
+                                "aliases": [], "groups": [], "outside": [],
+                                "folders": [], "list": False, "posters": [],
+                            } if path == "/aliases" else {})
         preview = B.ok("DELETE", path + "/both@b.test?dry_run=true")
         assert [one["name"] for one in preview["objects"]] == [BOB]
         assert preview["outside_counts"] == {"a member": 1}
@@ -395,6 +404,7 @@ if __name__ == "__main__":
     with SITE:
         NODE = SITE[2]
         NODE.ctl("mailbox", "create", "news")
+        NODE.ctl("mailbox", "create", "desk")
         ROOT = Api(NODE, new_token(SITE[0], "root", "--allow", "operations"))
         for first_user in (LEE, BOB):
             ROOT.ok("POST", "/domains", {"name": first_user[4:]})

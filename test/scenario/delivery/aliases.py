@@ -36,8 +36,8 @@ def an_alias_delivers_once_to_each_of_its_users():
                 ] == ["postmaster", "info@example.org"]
 
         refused(node, "is a user", "alias", "add", "INFO", "jane")
-        refused(node, '"x@y.org" does not exist', "alias", "add", "a", "jane",
-                "x@y.org")
+        refused(node, '"x@example.org" does not exist', "alias", "add", "a",
+                "jane", "x@example.org")
         refused(node, "write @DOMAIN", "alias", "add", "*@example.org", "jane")
         refused(node, "is not in alias", "alias", "remove", "postmaster",
                 "info")

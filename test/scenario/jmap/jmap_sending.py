@@ -119,6 +119,21 @@ def members_send_as_their_team():
 
 
 @test
+def a_granted_user_sends_as_another_and_no_member_as_a_list():
+    pia, boss = User(NODE, "pia@example.org"), User(NODE, "chief@example.org")
+    header = "From: chief@example.org\nTo: granted@example.net\n"
+    NODE.ctl("alias", "add", "all@example.org", pia.name, "--list")
+    same(submit(pia, "From: all@example.org\nTo: a@example.net\n"),
+         "forbiddenFrom")
+    same(submit(pia, header + "A: 1\n"), "forbiddenFrom")
+    NODE.ctl("send-as", "add", boss.name, pia.name)
+    same(sorted(one["email"] for one in pia.call("Identity/get")["list"]),
+         [boss.name, pia.name])
+    same(submit(pia, header, boss.name, ["granted@example.net"]), "ok")
+    same(received("granted@example.net")["From"], boss.name)
+
+
+@test
 def mail_is_sent_as_twake_and_bulwark_send_it():
     tia = User(NODE, "tia@example.org")
     responses = tia.request([

@@ -141,6 +141,31 @@ Test(lmtp_command, unknown_parameters_are_told_apart)
 		     ERR_INVALID);
 }
 
+Test(lmtp_command, the_original_recipient_is_decoded_or_ignored)
+{
+	static const char *const cases[][2] = {
+		{ "RFC822;a+2Bb@c", "a+b@c" },
+		{ "utf-8;\\x{E4}+@c", "\xc3\xa4+@c" },
+		{ "rfc822;a+0D+0Ab@c", "" },
+		{ "rfc822;a+FF@c", "" },
+		{ "rfc822;a@c+4", "" },
+		{ "utf-8;\\x{110000}@c", "" },
+		{ "utf-8;\\x{D800}@c", "" },
+		{ "utf-8;\\x{}@c", "" },
+		{ "x400;a@c", "" },
+	};
+	struct lmtp_command command;
+	char line[64];
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		snprintf(line, sizeof(line), "RCPT TO:<a@b> ORCPT=%s",
+			 cases[i][0]);
+		cr_assert_eq(read_line(line, &command), ERR_NONE);
+		cr_expect(slice_eq(command.original, slice_str(cases[i][1])),
+			  "%s", line);
+	}
+}
+
 Test(lmtp_command, bdat_has_a_size_and_maybe_an_end)
 {
 	struct lmtp_command command;

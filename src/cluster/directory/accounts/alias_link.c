@@ -79,41 +79,50 @@ struct slice alias_domain_target(struct store_txn *txn, struct slice alias)
 	return is_domain(target) ? slice_from(target, 1) : SLICE_NONE;
 }
 
+void alias_link_walk_to(struct directory_walk *walk, struct store_txn *txn,
+			enum roster_kind kind, struct alias_member member)
+{
+	struct buf stored = { 0 };
+
+	alias_member_add(member, &stored);
+	roster_walk_user(walk, txn, kind, buf_slice(&stored));
+	buf_fini(&stored);
+}
+
 struct slice alias_link_source(struct store_txn *txn, struct slice name)
 {
 	struct directory_walk walk;
-	struct buf member = { 0 };
 
-	buf_add_octet(&member, ALIAS_LINK_MARK);
-	buf_add_slice(&member, name);
-	roster_walk_user(&walk, txn, ROSTER_ALIAS, buf_slice(&member));
-	buf_fini(&member);
+	alias_link_walk_to(
+		&walk, txn, ROSTER_ALIAS,
+		(struct alias_member){ ALIAS_MEMBER_ALIAS, name, 0 });
 	return first_of(&walk).name;
 }
 
 static void walk_links(struct directory_walk *walk, struct store_txn *txn,
-		       struct slice target_prefix)
+		       enum roster_kind kind, struct slice target_prefix)
 {
 	struct store_key key;
 
 	store_key_init(&key);
-	store_key_u8(&key, ROSTER_ALIAS);
+	store_key_u8(&key, (uint8_t)kind);
 	store_key_u8(&key, ALIAS_LINK_MARK);
 	store_key_raw(&key, target_prefix);
 	directory_walk_begin(walk, txn, DIRECTORY_TABLE_BY_USER,
 			     store_key_slice(&key), store_key_slice(&key));
 }
 
-void alias_link_walk(struct directory_walk *walk, struct store_txn *txn)
+void alias_link_walk(struct directory_walk *walk, struct store_txn *txn,
+		     enum roster_kind kind)
 {
-	walk_links(walk, txn, SLICE_LIT(""));
+	walk_links(walk, txn, kind, SLICE_LIT(""));
 }
 
 bool alias_domains_exist(struct store_txn *txn)
 {
 	struct directory_walk walk;
 
-	walk_links(&walk, txn, SLICE_LIT("@"));
+	walk_links(&walk, txn, ROSTER_ALIAS, SLICE_LIT("@"));
 	return first_of(&walk).name.len > 0;
 }
 

@@ -20,6 +20,9 @@
 #define ALIAS_LIST_MARK "!*"
 #define ALIAS_ANYONE "!>*"
 
+/* With its id in a backup: a folder that a restore has yet to bring back. */
+#define ALIAS_FOLDER_AWAITED (1ull << 62)
+
 enum alias_member_kind {
 	ALIAS_MEMBER_USER,
 	ALIAS_MEMBER_ALIAS,   /* !sales@example.org or !@example.org */
@@ -59,8 +62,12 @@ struct slice alias_domain_target(struct store_txn *txn, struct slice alias);
 /* The first alias that has a link to `name`; or empty. */
 struct slice alias_link_source(struct store_txn *txn, struct slice name);
 
-/* All links, for roster_next. */
-void alias_link_walk(struct directory_walk *walk, struct store_txn *txn);
+/* For roster_next: all links in rosters of a kind, and the links to one thing.
+ */
+void alias_link_walk(struct directory_walk *walk, struct store_txn *txn,
+		     enum roster_kind kind);
+void alias_link_walk_to(struct directory_walk *walk, struct store_txn *txn,
+			enum roster_kind kind, struct alias_member member);
 
 /*
  * May a roster get this member? `is_alone`: the command adds no other.

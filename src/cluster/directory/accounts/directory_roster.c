@@ -174,6 +174,25 @@ void directory_rosters_follow(struct directory_apply *a, struct slice from,
 	move_members(a, ROSTER_SEND_AS, from, to);
 }
 
+void directory_rosters_follow_folder(struct directory_apply *a, uint64_t from,
+				     uint64_t to)
+{
+	struct alias_member folder = { .kind = ALIAS_MEMBER_FOLDER,
+				       .id = from };
+	struct buf old_link = { 0 };
+	struct buf new_link = { 0 };
+
+	alias_member_add(folder, &old_link);
+	folder.id = to;
+	if (to != 0)
+		alias_member_add(folder, &new_link);
+	if (rosters_of_user(a->txn, ROSTER_ALIAS, buf_slice(&old_link)) > 0)
+		directory_rosters_follow(a, buf_slice(&old_link),
+					 buf_slice(&new_link));
+	buf_fini(&old_link);
+	buf_fini(&new_link);
+}
+
 /* Nothing links to the other kinds. */
 static void add_link(enum roster_kind kind, struct slice name, struct buf *out)
 {

@@ -52,6 +52,10 @@ void directory_history_put(struct store_txn *txn, struct buf *scratch,
 void directory_rosters_follow(struct directory_apply *a, struct slice from,
 			      struct slice to);
 
+/* The same for a shared folder that gets another id, or none with 0. */
+void directory_rosters_follow_folder(struct directory_apply *a, uint64_t from,
+				     uint64_t to);
+
 /* Would the links to this roster fit, if it were named `to`? */
 bool directory_roster_can_move(struct store_txn *txn, enum roster_kind kind,
 			       struct slice from, struct slice to);

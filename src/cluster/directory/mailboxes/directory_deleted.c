@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "base/feature/feature.h"
+#include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/members/vacant_group.h"
@@ -285,6 +286,8 @@ static void undelete_write(struct directory_apply *a, struct undeletion *u)
 			directory_mailbox_put(a->txn, a->scratch, &mailbox);
 		restore_use(a, u, &mailbox);
 		annotations_move(a, u->ids[i], mailbox.id);
+		directory_rosters_follow_folder(
+			a, u->ids[i], returns_to_its_tree(u) ? mailbox.id : 0);
 		buf_clear(&ids);
 		pack_var(&ids, u->ids[i]);
 		pack_var(&ids, mailbox.id);

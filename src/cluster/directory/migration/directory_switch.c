@@ -2,6 +2,7 @@
  * MIGRATION_SWITCH: staged mailboxes get their names, all in one entry.
  */
 #include "base/feature/feature.h"
+#include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/migration/backend_row.h"
@@ -164,6 +165,7 @@ static void replace_local(struct switching *s,
 	directory_mailbox_remove(s->apply, old);
 	directory_uses_clear(&s->place.user, old->id);
 	annotations_move(s->apply, old->id, mailbox->id);
+	directory_rosters_follow_folder(s->apply, old->id, mailbox->id);
 	if (is_folder(s))
 		undo_rights_copy(s->apply, old->id, mailbox->id);
 	undo_rights_drop(s->apply, old->id);

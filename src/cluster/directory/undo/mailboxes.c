@@ -3,6 +3,7 @@
  */
 #include "cluster/directory/mailboxes/tree_bounds.h"
 #include "cluster/directory/accounts/owned_row.h"
+#include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 /*
@@ -57,6 +58,10 @@ void undo_mailbox_deleted(struct directory_apply *a,
 
 static void drop_rows(struct directory_apply *a, uint64_t mailbox)
 {
+	struct slice name;
+
+	if (!directory_mailbox_name_of(a->txn, mailbox, &name))
+		directory_rosters_follow_folder(a, mailbox, 0);
 	tree_bounds_release(a, mailbox);
 	undo_rights_drop(a, mailbox);
 	undo_row_del(a, undo_key(UNDO_UIDLS, mailbox));

@@ -58,6 +58,11 @@ void back_list_cluster(struct back *back, const json_t *records)
 			back_lose(back, "server", "the alias %s for %s",
 				  field_string(record, "name"),
 				  field_string(record, "to"));
+		else if (field_is(record, "kind", "alias_members"))
+			back_lose(back, "server",
+				  "the list or alias %s, with its groups, "
+				  "folders and outside addresses",
+				  field_string(record, "name"));
 }
 
 /* ---- a user's records ---- */
@@ -107,6 +112,8 @@ static void list_record(struct back *back, const char *user,
 	else if (field_is(record, "kind", "memberships") &&
 		 field_is(record, "of", "alias"))
 		list_aliases(back, user, record);
+	else if (field_is(record, "kind", "send_rights"))
+		back_lose(back, user, "rights to send to lists or as a user");
 	else if (export_is_metadata(record))
 		back_lose(back, user, "the METADATA entry %s", name);
 	else if (field_is(record, "kind", "subscription") &&

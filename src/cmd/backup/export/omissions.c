@@ -26,6 +26,7 @@ static const struct {
 	{ "legal_hold", NULL, false },
 	{ "two_factor", "two-factor login", false },
 	{ "memberships", "aliases and memberships of groups", false },
+	{ "send_rights", "rights to send to lists or as a user", false },
 	{ "app_password", "the application password", true },
 	{ "attached_script", "the attached Sieve script", true },
 };

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/actor.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/people.h"
 #include "node/core/node.h"
 #include "server/core/conn/client.h"
@@ -23,6 +24,7 @@
 #include "server/accounts/login/login_request.h"
 #include "server/accounts/recipient/alias_expand.h"
 #include "server/accounts/recipient/recipient.h"
+#include "server/accounts/recipient/senders.h"
 #include "server/core/settings/majority.h"
 
 struct lookup {
@@ -48,6 +50,7 @@ struct lookup {
 	struct login_address names;
 	bool is_accounts; /* the address stays with names.account */
 	struct buf users;
+	bool has_others; /* it is a list, or has members who are no users */
 	struct external_ask ask;
 };
 
@@ -64,8 +67,9 @@ static enum err refuse(struct lookup *lookup, enum bounce bounce)
 
 static enum err refuse_if_empty(struct lookup *lookup)
 {
-	return refuse(lookup,
-		      lookup->users.len > 0 ? BOUNCE_NONE : BOUNCE_DISABLED);
+	return refuse(lookup, lookup->users.len > 0 || lookup->has_others
+				      ? BOUNCE_NONE
+				      : BOUNCE_DISABLED);
 }
 
 static enum err leave_open(struct lookup *lookup)
@@ -102,21 +106,36 @@ static void add_user(struct lookup *lookup, struct store_txn *txn,
 static enum err take_recipient(struct lookup *lookup, struct store_txn *txn,
 			       const struct recipient *recipient)
 {
-	struct buf members = { 0 };
+	const struct settings *settings = node_of(lookup)->settings;
+	bool is_list = alias_is_list(txn, recipient->alias);
+	struct alias_members members = { 0 };
 	enum err err = ERR_NONE;
 	struct slice user;
 
-	if (recipient->alias.len == 0)
+	if (lookup->question == RECIPIENT_SENDERS)
+		err = senders_of(settings, txn, recipient, &members.users);
+	else if (recipient->alias.len == 0)
 		add_user(lookup, txn, recipient->user.name);
-	else
-		err = alias_expand(node_of(lookup)->settings, txn,
-				   recipient->alias, &members);
-	for (struct slice rest = buf_slice(&members);
+	else if (!is_list)
+		err = alias_expand(settings, txn, recipient->alias, &members);
+	for (struct slice rest = buf_slice(&members.users);
 	     people_list_next(&rest, &user);)
 		add_user(lookup, txn, user);
-	buf_fini(&members);
+	lookup->has_others =
+		is_list || !alias_has_only_users(&members) ||
+		(lookup->question == RECIPIENT_SENDERS &&
+		 recipient->alias.len > 0 && members.users.len == 0);
+	if (lookup->has_others)
+		note(lookup,
+		     is_list ? "cluster: it is a list, for its posters only"
+			     : "cluster: it has outside members or folders",
+		     SLICE_NONE);
+	alias_members_fini(&members);
 	if (err) {
-		note(lookup, "cluster: too many users or aliases in ",
+		note(lookup,
+		     err == ERR_CANNOT
+			     ? "cluster: a list is included in "
+			     : "cluster: too many users or aliases in ",
 		     recipient->alias);
 		lookup->is_stuck = true;
 		return ERR_UNAVAILABLE;
@@ -301,6 +320,7 @@ static enum err take_answer(struct flow *flow, struct store_txn *txn)
 {
 	struct lookup *lookup = flow->owner;
 	const struct external_answer *answer = &lookup->ask.answer;
+	struct recipient owner = { .alias = SLICE_NONE };
 	struct directory_backend backend;
 	enum err err;
 
@@ -315,6 +335,11 @@ static enum err take_answer(struct flow *flow, struct store_txn *txn)
 					: take_recipient(lookup, txn, &own);
 	}
 	err = check_accounts(lookup, txn);
+	if (!err && lookup->question == RECIPIENT_SENDERS &&
+	    !answer->is_group && answer->count == 1 &&
+	    login_find_user(node_of(lookup), txn, answer->users->name,
+			    &owner.user))
+		return take_recipient(lookup, txn, &owner);
 	if (!err) {
 		for (size_t i = 0; i < answer->count; i++)
 			add_user(lookup, txn, answer->users[i].name);
@@ -532,13 +557,16 @@ static void finish(struct flow *flow)
 	bool has_users = !flow->err && (!bounce || lookup->provided);
 	struct slice users = has_users ? buf_slice(&lookup->users) : SLICE_NONE;
 
+	if (has_users && users.len == 0 && lookup->has_others && lookup->loop)
+		users = slice_of(RECIPIENT_NO_USER, sizeof(RECIPIENT_NO_USER));
 	if (lookup->provided)
 		lookup->provided(
 			lookup->owner, flow->err, bounce, users,
 			lookup->ask.answer.contacts,
 			lookup->names.details[lookup->ask.answer.name]);
 	else if (has_users && lookup->question == RECIPIENT_ALL &&
-		 !lookup->is_accounts && lookup->ask.answer.contacts.len > 0)
+		 (lookup->has_others || (!lookup->is_accounts &&
+					 lookup->ask.answer.contacts.len > 0)))
 		lookup->done(lookup->owner, ERR_NONE, BOUNCE_TOO_MANY_MEMBERS,
 			     SLICE_NONE);
 	else if (lookup->wants_owners && lookup->is_stuck)

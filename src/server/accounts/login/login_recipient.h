@@ -17,6 +17,9 @@ struct io_loop;
 struct node;
 struct server_loop;
 
+/* Stands in `users` for a list, or an alias without users. It is no name. */
+#define RECIPIENT_NO_USER "*"
+
 /*
  * Any error means that the answer is not known. Otherwise `bounce` is
  *
@@ -40,10 +43,10 @@ enum recipient_question {
 	 */
 	RECIPIENT_EXISTS,
 
-	/* As USERS, but a group with contacts has too many members. */
+	/* As USERS, but with any other member it has too many. */
 	RECIPIENT_ALL,
 
-	/* Who may send as it: its users, if the domain is this cluster's. */
+	/* Who may send as it (senders.h), if the domain is this cluster's. */
 	RECIPIENT_SENDERS,
 
 	/* The last step, for an address that the default backend lacks. */

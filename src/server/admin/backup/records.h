@@ -185,8 +185,17 @@ void records_of_memberships(struct store_txn *txn, struct slice user,
 void record_of_login(struct store_txn *txn, const struct directory_user *user,
 		     json_t *records);
 
+/* The aliases that lead to a shared folder, as a part of its record. */
+void record_add_aliases(struct store_txn *txn, uint64_t mailbox,
+			json_t *record);
+must_use enum err record_plan_aliases(struct record_step *step,
+				      uint64_t mailbox);
+
 record_plan record_plan_domain;
 record_plan record_plan_alias_link;
+record_plan record_plan_alias_members;
+record_plan record_plan_posters;
+record_plan record_plan_send_rights;
 record_plan record_plan_memberships;
 record_plan record_plan_login;
 

@@ -40,6 +40,8 @@ json_t *record_of_local_mailbox(struct store_txn *txn,
 	mailbox.acl = buf_slice(&acl);
 	record = record_of_mailbox(&mailbox, records);
 	buf_fini(&acl);
+	if (!names_is_personal(mailbox.name))
+		record_add_aliases(txn, mailbox.id, record);
 	return record;
 }
 
@@ -175,6 +177,7 @@ enum err record_plan_mailbox(struct record_step *step)
 	struct slice acl = wanted_acl(step);
 	struct directory_set_use use;
 	struct directory_mailbox now;
+	enum err err;
 
 	if (!directory_mailbox_find(step->txn, create.name, &now)) {
 		create.privacy = DIRECTORY_PRIVATE_ALL;
@@ -197,9 +200,12 @@ enum err record_plan_mailbox(struct record_step *step)
 		return RECORD_PROPOSE(step, SET_ACL, set_acl, &set);
 	use.id = now.id;
 	use.special_use = now.special_use | free_uses(step, &now);
-	if (use.special_use == now.special_use)
-		return plan_denials(step, now.id);
-	return RECORD_PROPOSE(step, SET_USE, set_use, &use);
+	if (use.special_use != now.special_use)
+		return RECORD_PROPOSE(step, SET_USE, set_use, &use);
+	err = plan_denials(step, now.id);
+	return err == ERR_END && !names_is_personal(now.name)
+		       ? record_plan_aliases(step, now.id)
+		       : err;
 }
 
 /* murderctl sends this after the mail of a "quarantined" mailbox. */

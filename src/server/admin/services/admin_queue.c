@@ -40,11 +40,15 @@ void admin_queue_add_status(json_t *replica, struct store_env *env)
 
 static json_t *entry_json(uint32_t group, const struct outbox_entry *entry)
 {
-	json_t *item = FIELDS(
+	struct buf to = { 0 };
+	json_t *item;
+
+	outbox_describe_recipient(&entry->mail, &to);
+	item = FIELDS(
 		"id", json_sprintf("%" PRIu32 "-%" PRIu64, group, entry->id),
 		"kind", outbox_kind_name(entry->mail.kind), "user",
 		entry->owner.name, "from", entry->mail.sender, "to",
-		entry->mail.recipient, "bytes", entry->size, "queued_ms",
+		buf_slice(&to), "bytes", entry->size, "queued_ms",
 		entry->queued_ms, "due_ms", entry->due_ms, "attempts",
 		entry->attempts, "sending", entry->taken, "error", entry->error,
 		"offered",
@@ -56,6 +60,7 @@ static json_t *entry_json(uint32_t group, const struct outbox_entry *entry)
 	field_mark(item, "returns", entry->returns);
 	field_mark(item, "waits",
 		   entry->due_ms != 0 && entry->due_ms == entry->wait_end_ms);
+	buf_fini(&to);
 	return item;
 }
 

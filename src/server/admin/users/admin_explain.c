@@ -2,6 +2,7 @@
  * explain: what a name means, where the user and a mailbox are, and which
  * entries of the mailbox's ACL give or deny the user's rights.
  */
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/access/access.h"
 #include "cluster/access/permit.h"
 #include "cluster/directory/migration/backends.h"
@@ -11,6 +12,7 @@
 #include "server/accounts/foreign/route.h"
 #include "server/accounts/recipient/alias_expand.h"
 #include "server/accounts/recipient/recipient.h"
+#include "server/admin/users/roster_member.h"
 #include "server/admin/users/user_report.h"
 
 struct question {
@@ -162,17 +164,54 @@ static enum err explain_mailbox(struct question *q,
 
 /* ---- the name ---- */
 
+static json_t *names_json(struct slice list)
+{
+	json_t *names = json_array();
+
+	while (list.len > 0)
+		field_append(names, slice_cut(&list, 0));
+	return names;
+}
+
+static json_t *folders_json(struct store_txn *txn, const struct buf *ids)
+{
+	json_t *names = json_array();
+	struct directory_mailbox folder;
+	uint64_t id;
+
+	for (size_t at = 0; at < ids->len; at += sizeof(id)) {
+		memcpy(&id, ids->data + at, sizeof(id));
+		if (directory_mailbox_find_id(txn, id, &folder) &&
+		    !names_is_personal(folder.name))
+			field_append(names, folder.name);
+	}
+	return names;
+}
+
+/* A list may be too long to expand on the loop, and to read. */
 static void explain_alias(struct question *q, struct slice alias)
 {
-	struct buf list = { 0 };
-	json_t *users = json_array();
+	struct store_txn *txn = q->access.txn;
+	struct alias_members members = { 0 };
+	enum err err;
 
-	if (alias_expand(q->settings, q->access.txn, alias, &list))
-		field_set(q->result, "warning", json_string(ALIAS_TOO_LARGE));
-	for (struct slice rest = buf_slice(&list); rest.len > 0;)
-		field_append(users, slice_cut(&rest, 0));
-	field_set(q->result, "alias", FIELDS("name", alias, "users", users));
-	buf_fini(&list);
+	if (alias_is_list(txn, alias)) {
+		field_set(q->result, "alias",
+			  FIELDS("name", alias, "list", json_true(), "posters",
+				 roster_members_json(NULL, txn, ROSTER_POSTER,
+						     alias)));
+		return;
+	}
+	err = alias_expand(q->settings, txn, alias, &members);
+	if (err)
+		field_set(q->result, "warning",
+			  alias_explain_error(err, false));
+	field_set(q->result, "alias",
+		  FIELDS("name", alias, "users",
+			 names_json(buf_slice(&members.users)), "outside",
+			 names_json(buf_slice(&members.outside)), "folders",
+			 folders_json(txn, &members.folders)));
+	alias_members_fini(&members);
 }
 
 /* For a name that is neither a user with a record nor an alias. */

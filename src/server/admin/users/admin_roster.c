@@ -1,10 +1,11 @@
 /*
- * alias, acl-group and domain: add, remove, list; domain grant and revoke.
+ * alias, acl-group, send-as and domain: add and remove; alias set; domain grant
+ * and revoke.
  *
  * All users of a request are looked up before anything is proposed. A long list
  * takes several commands; after a failure, repeating the request is safe.
  */
-#include "base/text/letter_case.h"
+#include "base/slice_set.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
@@ -12,7 +13,6 @@
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/user_lookup.h"
-#include "node/core/node_read.h"
 #include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_password.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -21,15 +21,27 @@
 #include "server/admin/admin_preview.h"
 #include "server/accounts/login/login_name.h"
 #include "server/accounts/recipient/alias_expand.h"
-#include "server/accounts/recipient/recipient.h"
-#include "server/admin/users/user_report.h"
+#include "server/admin/users/roster_member.h"
+
+/* The mark of a list, its new and former posters, its members, and the mark. */
+#define PARTS_MAX 5
+
+/* As a list of people.h. */
+#define LIST_MARK slice_of(ALIAS_LIST_MARK, sizeof(ALIAS_LIST_MARK))
 
 struct edit {
 	enum roster_kind kind;
 	bool add;
+	bool keeps_members; /* alias set */
 	struct buf *name;
 	struct buf *users; /* a list of people.h */
-	size_t proposed;   /* bytes of it */
+	struct directory_roster_edit
+		parts[PARTS_MAX]; /* what is left of each */
+	size_t part_count;
+	size_t proposed;        /* parts */
+	struct buf *posters[2]; /* those who leave, and those who join */
+	size_t guessed; /* members who were taken for outside addresses */
+	enum err err;   /* of the worker */
 	struct buf *why;
 	admin_step *next; /* once the name is known */
 };
@@ -43,25 +55,15 @@ static enum err resolve(const struct admin_call *call, struct store_txn *txn,
 		user_names_default_domain(call->node->settings), name, why);
 }
 
-/* False: the call has failed. */
-static bool prepare_name(struct admin_call *call, enum roster_kind kind,
-			 struct buf *name)
-{
-	struct buf *why = admin_buf(call);
-	struct slice typed = admin_name(call);
-	enum err err = resolve(call, call->txn, kind, typed, name, why);
-
-	return !err || admin_fail(call, err, "the %s name \"%.*s\" %s",
-				  roster_kind_name(kind), SLICE_FMT(typed),
-				  buf_cstr(why));
-}
-
 static void find_name(struct admin_call *call)
 {
 	struct edit *edit = call->state;
 
-	if (prepare_name(call, edit->kind, edit->name))
-		edit->next(call);
+	if (edit->kind == ROSTER_SEND_AS)
+		buf_add_slice(edit->name, admin_name(call));
+	else if (!roster_prepare_name(call, edit->kind, edit->name))
+		return;
+	edit->next(call);
 }
 
 static void begin(struct admin_call *call, enum roster_kind kind, bool add,
@@ -74,11 +76,27 @@ static void begin(struct admin_call *call, enum roster_kind kind, bool add,
 	edit->name = admin_buf(call);
 	edit->users = admin_buf(call);
 	edit->why = admin_buf(call);
+	edit->posters[false] = admin_buf(call);
+	edit->posters[true] = admin_buf(call);
 	edit->next = next;
-	admin_read_directory(call, find_name);
+	if (kind == ROSTER_SEND_AS)
+		admin_user_name_find(call, find_name);
+	else
+		admin_read_directory(call, find_name);
 }
 
 /* ---- members ---- */
+
+static struct member_search search_of(struct admin_call *call,
+				      struct store_txn *txn)
+{
+	struct edit *edit = call->state;
+
+	return (struct member_search){ call,       txn,
+				       edit->kind, buf_slice(edit->name),
+				       edit->add,  edit->users,
+				       edit->why };
+}
 
 static enum err check_member(struct edit *edit, struct store_txn *txn,
 			     struct slice user)
@@ -148,6 +166,33 @@ static struct slice keeper_of(const struct admin_call *call,
 		       : typed;
 }
 
+/* The API has a field of its own for outside addresses: a typo sends no mail.
+ */
+static bool may_be_other(const struct admin_call *call, struct store_txn *txn,
+			 struct slice typed)
+{
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(typed, &local, &domain);
+	return slice_has_prefix_nocase(typed, SLICE_LIT(ROSTER_GROUP_PREFIX)) ||
+	       (domain.len > 0 && !admin_filled(call, "exact") &&
+		!(((const struct edit *)call->state)->add &&
+		  recipient_domain_exists(call->node->settings, txn, domain)));
+}
+
+static enum err add_other(struct admin_call *call, struct store_txn *txn,
+			  struct slice typed)
+{
+	const struct member_search search = search_of(call, txn);
+	struct edit *edit = call->state;
+
+	edit->guessed +=
+		edit->add && edit->kind == ROSTER_ALIAS &&
+		!slice_has_prefix_nocase(typed, SLICE_LIT(ROSTER_GROUP_PREFIX));
+	return roster_member_find(&search, typed);
+}
+
 static enum err add_user(struct admin_call *call, struct store_txn *txn,
 			 struct slice typed)
 {
@@ -156,6 +201,8 @@ static enum err add_user(struct admin_call *call, struct store_txn *txn,
 	bool is_user =
 		user_names_resolve(call->node->settings, txn, typed, &user);
 
+	if (edit->kind == ROSTER_SEND_AS)
+		return add_other(call, txn, typed);
 	if ((!is_user || !edit->add) && add_link(call, txn, typed)) {
 		if (is_user) /* who may be a member too */
 			people_list_add(edit->users, user.name);
@@ -169,13 +216,14 @@ static enum err add_user(struct admin_call *call, struct store_txn *txn,
 			   SLICE_FMT(slice_from(typed, 1)));
 		return ERR_NOTFOUND;
 	}
+	if (edit->kind == ROSTER_ALIAS && may_be_other(call, txn, typed) &&
+	    (!is_user ||
+	     (!edit->add && !roster_sources(txn, ROSTER_ALIAS,
+					    buf_slice(edit->name), user.name))))
+		return add_other(call, txn, typed);
 	if (!is_user) {
-		buf_printf(edit->why, "user \"%.*s\" does not exist%s",
-			   SLICE_FMT(typed),
-			   edit->kind == ROSTER_ALIAS && edit->add
-				   ? "; an alias delivers only to users of "
-				     "this cluster and to other aliases"
-				   : "");
+		buf_printf(edit->why, "user \"%.*s\" does not exist",
+			   SLICE_FMT(typed));
 		return ERR_NOTFOUND;
 	}
 	if (edit->kind == ROSTER_DOMAIN && edit->add)
@@ -191,7 +239,8 @@ static void add_all_members(struct edit *edit, struct store_txn *txn)
 
 	roster_walk_members(&walk, txn, edit->kind, buf_slice(edit->name));
 	while (roster_next(&walk, &entry))
-		people_list_add(edit->users, entry.user);
+		if (!slice_eq(entry.user, SLICE_LIT(ALIAS_LIST_MARK)))
+			people_list_add(edit->users, entry.user);
 	directory_walk_end(&walk);
 }
 
@@ -220,6 +269,8 @@ static enum err check_roster(struct admin_call *call, struct store_txn *txn)
 	struct slice name = buf_slice(edit->name);
 	struct directory_user user;
 
+	if (edit->kind == ROSTER_SEND_AS)
+		return ERR_NONE;
 	if (edit->kind == ROSTER_DOMAIN
 		    ? !directory_domain_is_added(txn, name)
 		    : !edit->add && !roster_exists(txn, edit->kind, name)) {
@@ -241,21 +292,186 @@ static enum err check_roster(struct admin_call *call, struct store_txn *txn)
 	return ERR_NONE;
 }
 
+/* A removal that names no member. */
+static bool removes_all(const struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+
+	return !edit->add && !edit->keeps_members &&
+	       field_length(call->args, "users") == 0 &&
+	       field_length(call->args, "outside") == 0 &&
+	       !admin_given(call, "shared");
+}
+
+static enum err collect_members(struct admin_call *call, struct store_txn *txn)
+{
+	const struct member_search search = search_of(call, txn);
+	enum err err = ERR_NONE;
+	const json_t *typed;
+
+	FIELD_EACH (json_object_get(call->args, "users"), typed)
+		if (!err)
+			err = add_user(
+				call, txn,
+				keeper_of(call, txn, field_slice(typed)));
+	FIELD_EACH (json_object_get(call->args, "outside"), typed)
+		if (!err)
+			err = roster_member_find_outside(&search,
+							 field_slice(typed));
+	if (!err && admin_given(call, "shared"))
+		err = roster_member_find_folder(
+			&search, admin_text_or_none(call, "shared"));
+	if (!err && removes_all(call))
+		add_all_members(call->state, txn);
+	return err;
+}
+
+static void add_part(struct edit *edit, enum roster_kind kind, bool add,
+		     struct slice users)
+{
+	MUST(edit->part_count < PARTS_MAX);
+	if (users.len > 0)
+		edit->parts[edit->part_count++] =
+			(struct directory_roster_edit){ kind,
+							buf_slice(edit->name),
+							add, users };
+}
+
+/* ---- lists ---- */
+
+static enum err refuse(struct edit *edit, enum err err, const char *why)
+{
+	buf_add_str(edit->why, why);
+	return err;
+}
+
+static enum err check_new_list(struct admin_call *call, struct store_txn *txn)
+{
+	struct edit *edit = call->state;
+	const struct alias_member link = { ALIAS_MEMBER_ALIAS,
+					   buf_slice(edit->name), 0 };
+	struct directory_walk walk;
+	struct roster_entry entry;
+	bool is_included = false;
+
+	if (!node_has(call->node, FEATURE_LISTS))
+		return refuse(edit, ERR_VERSION, ROSTER_NEEDS_LISTS);
+	if (link.name.data[0] == '@')
+		return refuse(edit, ERR_CANNOT, "a @DOMAIN cannot be a list");
+	alias_link_walk_to(&walk, txn, ROSTER_ALIAS, link);
+	while (!is_included && roster_next(&walk, &entry))
+		is_included = !alias_is_list(txn, entry.name) &&
+			      !slice_eq(entry.name, link.name);
+	directory_walk_end(&walk);
+	if (!is_included)
+		return ERR_NONE;
+	buf_add_str(edit->why, "anyone could send to the list through an alias "
+			       "that includes it; make that a list first");
+	if (admin_is_within(call, entry.name))
+		buf_printf(edit->why, ": \"%.*s\"", SLICE_FMT(entry.name));
+	return ERR_CANNOT;
+}
+
+static enum err check_list_size(struct edit *edit, struct store_txn *txn)
+{
+	struct slice added = buf_slice(edit->users);
+	struct slice_set all = { 0 };
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct slice member;
+	size_t count;
+
+	roster_walk_members(&walk, txn, ROSTER_ALIAS, buf_slice(edit->name));
+	for (count = 0; roster_next(&walk, &entry);)
+		count += !slice_eq(entry.user, SLICE_LIT(ALIAS_LIST_MARK));
+	directory_walk_end(&walk);
+	while (people_list_next(&added, &member))
+		count += slice_set_add(&all, member) &&
+			 !roster_sources(txn, ROSTER_ALIAS,
+					 buf_slice(edit->name), member);
+	slice_set_fini(&all);
+	if (count <= LIST_MEMBERS_MAX)
+		return ERR_NONE;
+	buf_printf(edit->why, "a list has at most %d members",
+		   LIST_MEMBERS_MAX);
+	return ERR_LIMIT;
+}
+
+/* `members` is a list of people.h. */
+static enum err check_includes_no_list(struct edit *edit, struct store_txn *txn,
+				       struct slice members)
+{
+	struct slice member;
+
+	while (people_list_next(&members, &member)) {
+		if (!alias_is_list(txn, alias_link_target(member)))
+			continue;
+		buf_printf(edit->why,
+			   "\"%.*s\" is a list, so only a list can include it",
+			   SLICE_FMT(alias_link_target(member)));
+		return ERR_CANNOT;
+	}
+	return ERR_NONE;
+}
+
+static enum err collect_poster(struct admin_call *call, struct store_txn *txn,
+			       const char *key, bool add, bool is_list)
+{
+	struct member_search search = search_of(call, txn);
+	struct edit *edit = call->state;
+
+	if (!admin_given(call, key))
+		return ERR_NONE;
+	if (!is_list)
+		return refuse(edit, ERR_CANNOT,
+			      "only a list has posters; see --list");
+	search.kind = ROSTER_POSTER;
+	search.add = add;
+	search.found = edit->posters[add];
+	return roster_member_find(&search, admin_text_or_none(call, key));
+}
+
+/* The mark comes first and goes last, so a failure leaves no list open. */
+static enum err plan_alias(struct admin_call *call, struct store_txn *txn)
+{
+	struct edit *edit = call->state;
+	struct slice members = buf_slice(edit->users);
+	bool was_list = alias_is_list(txn, buf_slice(edit->name));
+	bool is_list = admin_is(call, "list", "yes") ||
+		       (was_list && !admin_is(call, "list", "no"));
+	enum err err = collect_poster(call, txn, "from", true, is_list);
+
+	if (!err)
+		err = collect_poster(call, txn, "not-from", false, is_list);
+	if (!err && is_list && !was_list)
+		err = check_new_list(call, txn);
+	if (!err && edit->add)
+		err = is_list ? check_list_size(edit, txn)
+			      : check_includes_no_list(edit, txn, members);
+	if (!err && edit->add && members.len == 0 && !is_list)
+		err = refuse(edit, ERR_INVALID, "an alias needs a member");
+	if (is_list && !was_list)
+		add_part(edit, ROSTER_ALIAS, true, LIST_MARK);
+	add_part(edit, ROSTER_POSTER, true, buf_slice(edit->posters[true]));
+	add_part(edit, ROSTER_POSTER, false, buf_slice(edit->posters[false]));
+	add_part(edit, ROSTER_ALIAS, edit->add, members);
+	if (was_list && (!is_list || removes_all(call)))
+		add_part(edit, ROSTER_ALIAS, false, LIST_MARK);
+	return err;
+}
+
+/* ---- the commands ---- */
+
 static enum err collect(struct admin_call *call, struct store_txn *txn)
 {
-	const json_t *users = json_object_get(call->args, "users");
 	struct edit *edit = call->state;
 	enum err err = check_roster(call, txn);
 
-	for (size_t i = 0; !err && i < json_array_size(users); i++) {
-		const char *typed = json_string_value(json_array_get(users, i));
-
-		err = add_user(
-			call, txn,
-			keeper_of(call, txn, slice_str(typed ? typed : "")));
-	}
-	if (!err && !edit->add && json_array_size(users) == 0)
-		add_all_members(edit, txn);
+	if (!err)
+		err = collect_members(call, txn);
+	if (!err && edit->kind == ROSTER_ALIAS)
+		return plan_alias(call, txn);
+	add_part(edit, edit->kind, edit->add, buf_slice(edit->users));
 	return err;
 }
 
@@ -267,70 +483,81 @@ static const char *explain_refusal(enum err err)
 		return "an alias domain is one @DOMAIN that leads to one other "
 		       "@DOMAIN; it has no catch-all, and no other alias "
 		       "domain leads to it";
-	return err == ERR_LIMIT
-		       ? "an alias has at most 100 users, a domain 100 "
-			 "administrators, and a user 500 aliases and "
-			 "5000 groups"
-		       : NULL;
+	return err == ERR_LIMIT ? "an alias has at most 100 users or other "
+				  "members unless it "
+				  "is a list, a list 100 posters, an account "
+				  "100 senders, "
+				  "a domain 100 administrators, and a user 500 "
+				  "aliases and "
+				  "5000 groups"
+				: NULL;
 }
 
 _Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500 &&
 		       GROUPS_OF_USER_MAX == 5000,
 	       "explain_refusal names the limits");
 
-/* A warning if the alias now fails, or leaves another with a dead link. */
-static json_t *check_alias(struct admin_call *call, struct store_txn *txn)
+/* The last warning that applies is the gravest, and replaces the others. */
+static enum err check_alias(struct admin_call *call, struct store_txn *txn)
 {
+	const struct settings *settings = call->node->settings;
 	const struct edit *edit = call->state;
 	struct slice name = buf_slice(edit->name);
 	struct slice outer = alias_link_source(txn, name);
-	struct buf users = { 0 };
-	enum err err = alias_expand(call->node->settings, txn, name, &users);
+	bool is_list = alias_is_list(txn, name);
+	struct alias_members members = { 0 };
+	enum err err =
+		is_list ? alias_expand_list(settings, txn, name, &members)
+			: alias_expand(settings, txn, name, &members);
 
-	buf_fini(&users);
+	if (is_list && !roster_exists(txn, ROSTER_POSTER, name))
+		admin_warn(call, "nobody may send to the list; name a poster "
+				 "with `murderctl alias set --from`");
+	if (edit->guessed > 0)
+		admin_warn(call,
+			   "mail leaves the cluster for %zu outside address%s",
+			   edit->guessed, edit->guessed > 1 ? "es" : "");
+	if (is_list && !settings->smtp.relay &&
+	    (members.outside.len > 0 || members.user_count > LIST_DIRECT_MAX))
+		admin_warn(call, "mail is deferred until smtp.relay is set");
 	if (err)
-		return json_string(ALIAS_TOO_LARGE);
-	if (outer.len == 0 || name.data[0] == '@' ||
-	    roster_exists(txn, ROSTER_ALIAS, name))
-		return NULL;
-	return json_sprintf("the alias \"%.*s\" still lists this name, and "
-			    "will deliver to a new alias or user that has it",
-			    SLICE_FMT(outer));
+		admin_warn(call, "%s", alias_explain_error(err, is_list));
+	if (outer.len > 0 && name.data[0] != '@' &&
+	    !roster_exists(txn, ROSTER_ALIAS, name))
+		admin_warn(call,
+			   "the alias \"%.*s\" still lists this name, and will "
+			   "deliver to a new alias or user that has it",
+			   SLICE_FMT(outer));
+	alias_members_fini(&members);
+	return ERR_NONE;
 }
 
-static void edited(struct admin_call *call)
+static void warn_on_worker(struct admin_call *call)
 {
-	const struct edit *edit = call->state;
-	json_t *warning = NULL;
-	struct store_txn *txn;
-
-	if (edit->kind == ROSTER_ALIAS &&
-	    node_read_begin(call->node, 0, &txn)) {
-		warning = check_alias(call, txn);
-		store_end(&txn);
-	}
-	admin_ok(call, FIELDS("warning", warning));
+	if (admin_run_reader(call, check_alias))
+		admin_warn(call,
+			   "the alias is saved, but cannot be checked now");
 }
 
 static void propose_next(struct admin_call *call)
 {
 	struct edit *edit = call->state;
-	struct slice rest = slice_from(buf_slice(edit->users), edit->proposed);
-	struct directory_roster_edit command = {
-		.kind = edit->kind,
-		.name = buf_slice(edit->name),
-		.add = edit->add,
-		.users = rest,
-	};
+	struct directory_roster_edit command;
+	struct slice *rest;
 
-	if (rest.len == 0) {
-		edited(call);
+	if (edit->proposed == edit->part_count) {
+		if (edit->kind == ROSTER_ALIAS)
+			admin_on_pool(call, warn_on_worker, admin_done);
+		else
+			admin_done(call);
 		return;
 	}
+	command = edit->parts[edit->proposed];
+	rest = &edit->parts[edit->proposed].users;
 	for (unsigned i = 0; i < PEOPLE_LIST_MAX; i++)
-		(void)slice_cut(&rest, 0);
-	command.users.len -= rest.len;
-	edit->proposed += command.users.len;
+		(void)slice_cut(rest, 0);
+	command.users.len -= rest->len;
+	edit->proposed += rest->len == 0;
 	call->explain = explain_refusal;
 	ADMIN_PROPOSE(call, ROSTER_EDIT, roster_edit, &command,
 		      roster_kind_name(edit->kind), propose_next);
@@ -377,7 +604,7 @@ static void sources_answered(void *owner, enum err err)
 static void describe_removal(struct admin_call *call)
 {
 	const struct edit *edit = call->state;
-	bool is_whole = field_length(call->args, "users") == 0;
+	bool is_whole = removes_all(call);
 	struct slice users = buf_slice(edit->users);
 	struct slice user;
 
@@ -386,21 +613,24 @@ static void describe_removal(struct admin_call *call)
 		    roster_kind_name(edit->kind),
 		    SLICE_FMT(buf_slice(edit->name)));
 	while (people_list_next(&users, &user))
-		admin_preview_name(call,
-				   alias_link_target(user).len > 0
-					   ? alias_link_target(user)
-					   : user,
+		admin_preview_name(call, roster_member_text(call->txn, user),
 				   "a member");
 	admin_preview_end(call);
 }
 
-static void edit_members(struct admin_call *call)
+static void collect_on_worker(struct admin_call *call)
+{
+	((struct edit *)call->state)->err = admin_run_reader(call, collect);
+}
+
+static void carry_out(struct admin_call *call)
 {
 	struct edit *edit = call->state;
-	enum err err = collect(call, call->txn);
 
-	if (err) {
-		admin_fail(call, err, "%s", buf_cstr(edit->why));
+	if (edit->err) {
+		admin_fail(call, edit->err, "%s",
+			   edit->why->len > 0 ? buf_cstr(edit->why)
+					      : err_text(edit->err));
 		return;
 	}
 	if (admin_is_preview(call))
@@ -412,20 +642,50 @@ static void edit_members(struct admin_call *call)
 				sources_answered, call);
 }
 
+static void collected(struct admin_call *call)
+{
+	admin_read(call, carry_out);
+}
+
+/* An alias may be a list, whose members are counted. */
+static void edit_members(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+
+	if (edit->kind == ROSTER_ALIAS) {
+		admin_on_pool(call, collect_on_worker, collected);
+		return;
+	}
+	edit->err = collect(call, call->txn);
+	carry_out(call);
+}
+
 /* A member may be a user of a source who has no account yet. */
+static void note_name(const struct admin_call *call, struct slice name,
+		      struct buf *names)
+{
+	if (login_settings_are_external(call->node->settings) && name.len > 0 &&
+	    name.data[0] != '@' && admin_is_within(call, name) &&
+	    !slice_has_prefix_nocase(name, SLICE_LIT(ROSTER_GROUP_PREFIX)) &&
+	    !roster_exists(call->txn, ROSTER_ALIAS, name))
+		people_list_add(names, name);
+}
+
 static void add_members(struct admin_call *call)
 {
 	struct buf *names = admin_buf(call);
 	const json_t *member;
 
-	FIELD_EACH (json_object_get(call->args, "users"), member) {
-		struct slice name = field_slice(member);
-
-		if (name.len > 0 && name.data[0] != '@' &&
-		    !roster_exists(call->txn, ROSTER_ALIAS, name))
-			people_list_add(names, name);
-	}
+	FIELD_EACH (json_object_get(call->args, "users"), member)
+		note_name(call, field_slice(member), names);
+	note_name(call, admin_text_or_none(call, "from"), names);
 	admin_user_name_provide(call, buf_slice(names), edit_members);
+}
+
+static void set_list(struct admin_call *call)
+{
+	((struct edit *)call->state)->keeps_members = true;
+	add_members(call);
 }
 
 void admin_alias_add(struct admin_call *call)
@@ -436,6 +696,21 @@ void admin_alias_add(struct admin_call *call)
 void admin_alias_remove(struct admin_call *call)
 {
 	begin(call, ROSTER_ALIAS, false, edit_members);
+}
+
+void admin_alias_set(struct admin_call *call)
+{
+	begin(call, ROSTER_ALIAS, false, set_list);
+}
+
+void admin_send_as_add(struct admin_call *call)
+{
+	begin(call, ROSTER_SEND_AS, true, add_members);
+}
+
+void admin_send_as_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_SEND_AS, false, edit_members);
 }
 
 void admin_acl_group_add(struct admin_call *call)
@@ -520,214 +795,9 @@ void admin_domain_remove(struct admin_call *call)
 	begin(call, ROSTER_DOMAIN, false, set_domain);
 }
 
-/* ---- lists ---- */
-
-static json_t *roster_json(const struct admin_call *call, struct store_txn *txn,
-			   const struct roster_entry *entry)
-{
-	const struct settings *settings = call->node->settings;
-	json_t *item = FIELDS("name", entry->name, "users", json_array());
-	struct directory_user user;
-
-	if (json_object_get(call->args, "members"))
-		field_set(item, "member_count", json_integer(0));
-	if (entry->kind == ROSTER_ALIAS &&
-	    user_names_resolve(settings, txn, entry->name, &user) &&
-	    roster_name_hides_alias(txn, entry->name,
-				    user_names_default_domain(settings),
-				    user.name))
-		field_set(item, "hidden_by", user.name);
-	return item;
-}
-
-/* True: the caller may only know that there is such a member. */
-static bool count_outsider(const struct admin_call *call, json_t *item,
-			   struct slice member)
-{
-	if (admin_is_within(call, member))
-		return false;
-	field_set(item, "outside_count",
-		  field_number(item, "outside_count") + 1);
-	return true;
-}
-
-static void list_link(json_t *item, struct slice target)
-{
-	if (!json_object_get(item, "aliases"))
-		field_set(item, "aliases", json_array());
-	field_append(json_object_get(item, "aliases"), target);
-}
-
-/*
- * Rosters are sorted by domain. The walk of one domain starts inside it,
- * whatever `after` is, so its result does not depend on other domains.
- */
-static void walk_rosters(const struct admin_call *call, struct store_txn *txn,
-			 enum roster_kind kind, struct slice after,
-			 struct directory_walk *walk)
-{
-	struct slice domain = admin_text_or_none(call, "domain");
-	struct roster_entry from = { .kind = kind, .name = after };
-	struct buf name = { 0 };
-	struct slice local;
-
-	if (domain.len > 0 && domain.len < ROSTER_NAME_MAX) {
-		names_split_user(after, &local, &after);
-		buf_add_slice(&name, slice_first(local, ROSTER_NAME_MAX - 1 -
-								domain.len));
-		buf_add_octet(&name, '@');
-		letter_case_fold(domain, &name);
-		from.name = buf_slice(&name);
-	}
-	roster_walk(walk, txn, kind, from.name.len > 0 ? &from : NULL);
-	buf_fini(&name);
-}
-
-/* With the argument "members", at most so many are listed, and all counted. */
-static void list_member(const struct admin_call *call, json_t *items,
-			struct slice member)
-{
-	json_t *item = json_array_get(items, json_array_size(items) - 1);
-	json_t *count = json_object_get(item, "member_count");
-	struct slice target = alias_link_target(member);
-
-	if (count_outsider(call, item, target.len > 0 ? target : member))
-		return;
-	if (count) {
-		json_integer_set(count, json_integer_value(count) + 1);
-		if ((uint64_t)json_integer_value(count) >
-		    field_number(call->args, "members"))
-			return;
-	}
-	if (target.len > 0)
-		list_link(item, target);
-	else
-		field_append(json_object_get(item, "users"), member);
-}
-
-/* A page ends between two rosters. */
-static void list_rosters(const struct admin_call *call, struct store_txn *txn,
-			 enum roster_kind kind, struct admin_page *page)
-{
-	struct slice only = admin_name(call);
-	struct slice name = SLICE_NONE;
-	struct directory_walk walk;
-	struct roster_entry entry;
-	bool matches = false;
-
-	if (only.len > 0)
-		roster_walk_members(&walk, txn, kind, only);
-	else
-		walk_rosters(call, txn, kind, page->after, &walk);
-	while (roster_next(&walk, &entry) &&
-	       admin_list_selects(call, entry.name)) {
-		if (slice_eq(entry.name, page->after))
-			continue;
-		if (!slice_eq(entry.name, name)) {
-			if (page->is_full)
-				break;
-			matches = admin_list_matches(call, entry.name);
-			if (matches)
-				field_append(page->items,
-					     roster_json(call, txn, &entry));
-		}
-		name = entry.name;
-		if (!matches) {
-			admin_page_skip(page, name);
-			continue;
-		}
-		admin_page_visit(page, name, 0);
-		list_member(call, page->items, entry.user);
-	}
-	directory_walk_end(&walk);
-}
-
-static void list_aliases(struct admin_call *call, struct store_txn *txn,
-			 struct admin_page *page)
-{
-	list_rosters(call, txn, ROSTER_ALIAS, page);
-}
-
-static void list_groups(struct admin_call *call, struct store_txn *txn,
-			struct admin_page *page)
-{
-	list_rosters(call, txn, ROSTER_GROUP, page);
-}
-
-static json_t *domain_json(const struct admin_call *call, struct store_txn *txn,
-			   struct slice name)
-{
-	json_t *users = user_report_members(txn, ROSTER_DOMAIN, name);
-	json_t *item = FIELDS("name", name, "administrators", users);
-	struct slice new_name = former_domain_target(txn, name);
-
-	if (new_name.len > 0)
-		field_set(item,
-			  domain_rename_has(txn, name) ? "renaming_to"
-						       : "renamed_to",
-			  new_name);
-	for (size_t i = json_array_size(users); i-- > 0;)
-		if (count_outsider(call, item,
-				   field_slice(json_array_get(users, i))))
-			json_array_remove(users, i);
-	return item;
-}
-
-static void list_domains(struct admin_call *call, struct store_txn *txn,
-			 struct admin_page *page)
-{
-	struct slice only = admin_text_or_none(call, "domain");
-	struct directory_walk domains;
-	struct slice name;
-
-	directory_domain_walk(&domains, txn, page->after);
-	while (!page->is_full && directory_domain_next(&domains, &name)) {
-		if ((only.len > 0 && !letter_case_eq(name, only)) ||
-		    !admin_list_matches(call, name)) {
-			admin_page_skip(page, name);
-			continue;
-		}
-		admin_page_visit(page, name, 0);
-		field_append(page->items, domain_json(call, txn, name));
-	}
-	directory_walk_end(&domains);
-}
-
-/* Gives the argument "name", if any, its stored form. */
-static bool prepare_filter(struct admin_call *call, enum roster_kind kind)
-{
-	struct buf *name = admin_buf(call);
-	struct slice typed;
-
-	if (!admin_given(call, "name"))
-		return true;
-	if (!admin_text(call, "name", &typed) ||
-	    !prepare_name(call, kind, name))
-		return false;
-	field_set(call->args, "name", buf_slice(name));
-	return true;
-}
-
-void admin_alias_list(struct admin_call *call)
-{
-	if (prepare_filter(call, ROSTER_ALIAS) && admin_read_end(call))
-		admin_list(call, "aliases", list_aliases);
-}
-
-void admin_acl_group_list(struct admin_call *call)
-{
-	if (prepare_filter(call, ROSTER_GROUP) && admin_read_end(call))
-		admin_list(call, "groups", list_groups);
-}
-
 void admin_domain_exists(struct admin_call *call)
 {
 	admin_ok(call, FIELDS("exists", recipient_domain_exists(
 						call->node->settings, call->txn,
 						admin_name(call))));
-}
-
-void admin_domain_list(struct admin_call *call)
-{
-	admin_list(call, "domains", list_domains);
 }

@@ -5,6 +5,9 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/users/admin_explain.c \
 	src/server/admin/users/admin_lock.c \
 	src/server/admin/users/admin_roster.c \
+	src/server/admin/users/admin_roster_list.c \
+	src/server/admin/users/roster_member.c \
+	src/server/admin/users/roster_member.h \
 	src/server/admin/users/admin_sieve.c \
 	src/server/admin/users/admin_uidls.c \
 	src/server/admin/users/admin_user_rename.c \

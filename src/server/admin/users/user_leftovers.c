@@ -14,6 +14,7 @@
 #include "cluster/directory/mailboxes/collection.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_list.h"
+#include "server/admin/users/roster_member.h"
 #include "server/mail/sieve/away.h"
 #include "server/mail/sieve/script_cache.h"
 #include "server/mail/sieve/sieve_service.h"
@@ -286,7 +287,7 @@ static void find_send_as(struct search *s)
 
 	roster_walk_members(&walk, s->txn, ROSTER_SEND_AS, s->owner.name);
 	while (roster_next(&walk, &entry)) {
-		add_grantee(s, entry.user);
+		add_grantee(s, roster_member_text(s->txn, entry.user));
 		note(s, LEFTOVER_SEND_AS);
 		buf_clear(&users);
 		people_list_add(&users, entry.user);

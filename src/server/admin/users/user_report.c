@@ -11,6 +11,8 @@
 #include "node/core/admin_string.h"
 #include "server/admin/accounts/admin_profile.h"
 #include "server/accounts/login/login_identity.h"
+#include "server/accounts/recipient/senders.h"
+#include "server/admin/users/roster_member.h"
 #include "server/core/json/json_fields.h"
 #include "server/sources/standings.h"
 
@@ -118,6 +120,21 @@ static void add_profile(json_t *report, struct store_txn *txn, uint64_t id)
 	admin_add_two_factor(report, txn, id);
 }
 
+static void add_senders(json_t *report, struct store_txn *txn,
+			struct slice user)
+{
+	json_t *accounts = json_array();
+	struct buf list = { 0 };
+
+	senders_accounts_of(txn, user, &list);
+	for (struct slice rest = buf_slice(&list); rest.len > 0;)
+		field_append(accounts, slice_cut(&rest, 0));
+	buf_fini(&list);
+	field_set(report, "sends_as", accounts);
+	field_set(report, "senders",
+		  roster_members_json(NULL, txn, ROSTER_SEND_AS, user));
+}
+
 static const char *password_kind(const struct directory_user *user,
 				 const struct directory_account *account)
 {
@@ -146,6 +163,7 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 	field_set(report, "no_login", user->no_login);
 	field_set(report, "locked", user->locked);
 	field_set(report, "dormant", account_is_dormant(txn, user));
+	add_senders(report, txn, user->name);
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
 	add_profile(report, txn, user->id);

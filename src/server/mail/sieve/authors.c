@@ -5,10 +5,11 @@
 
 #include "base/text/idn.h"
 #include "base/text/letter_case.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/people.h"
 #include "mail/addresses/plain.h"
 #include "mail/header.h"
-#include "server/accounts/recipient/alias_expand.h"
+#include "server/accounts/recipient/senders.h"
 #include "sieve/text.h"
 
 /* ---- account sources ---- */
@@ -36,18 +37,16 @@ void authors_verdicts_fini(struct authors_verdicts *verdicts)
 
 /* ---- the user's addresses ---- */
 
-static bool reaches_user(const struct authors *a, const struct recipient *found)
+static bool may_use(const struct authors *a, const struct recipient *found)
 {
 	struct buf users = { 0 };
-	bool reaches;
+	bool is_sender;
 
-	if (found->alias.len == 0)
-		return found->user.id == a->run->user_id;
-	reaches = !alias_expand(a->run->node->settings, a->txn, found->alias,
-				&users) &&
-		  people_list_has(buf_slice(&users), a->run->user);
+	is_sender =
+		!senders_of(a->run->node->settings, a->txn, found, &users) &&
+		people_list_has(buf_slice(&users), a->run->user);
 	buf_fini(&users);
-	return reaches;
+	return is_sender;
 }
 
 /*
@@ -65,8 +64,8 @@ static bool is_own_here(const struct authors *a, struct slice address,
 	if (!recipient_find(settings, a->txn, address, &found))
 		return !has_source &&
 		       recipient_find_catch_all(a->txn, address, &found) &&
-		       reaches_user(a, &found);
-	if (!reaches_user(a, &found))
+		       may_use(a, &found);
+	if (!may_use(a, &found))
 		return false;
 	name = found.alias.len > 0 ? found.alias : found.user.name;
 	if (slice_has(name, '@'))
@@ -80,13 +79,26 @@ static bool is_own_here(const struct authors *a, struct slice address,
 	       recipient_domain_exists(settings, a->txn, domain);
 }
 
+/* The address that the message came to, unless that is a list's. */
+static struct slice own_recipient(const struct authors *a)
+{
+	struct slice address = a->run->message.recipient;
+	struct recipient found;
+
+	return recipient_find(a->run->node->settings, a->txn, address,
+			      &found) &&
+			       alias_is_list(a->txn, found.alias)
+		       ? SLICE_NONE
+		       : address;
+}
+
 static bool is_own(const struct authors *a, struct slice address,
 		   struct slice domain)
 {
 	const struct settings *settings = a->run->node->settings;
 	struct authors_verdicts *verdicts = a->verdicts;
 
-	if (letter_case_eq(address, a->run->message.recipient) ||
+	if (letter_case_eq(address, own_recipient(a)) ||
 	    letter_case_eq(address, a->run->user) ||
 	    people_list_has(buf_slice(&verdicts->own), address))
 		return true;
@@ -135,7 +147,7 @@ struct slice authors_choose(const struct authors *authors, struct slice wanted)
 		return wanted;
 	own = user_run_address(run, authors->arena);
 	if (names_user(authors, own) ||
-	    !only_mailbox(authors, run->message.recipient))
+	    !only_mailbox(authors, own_recipient(authors)))
 		return own;
 	return run->message.recipient;
 }

@@ -46,6 +46,10 @@ void bounce_compose(const struct node *node, const struct outbox_entry *entry,
 		.now = user_run_now(node),
 		.host = slice_str(settings->hostname),
 	};
+	struct slice others = entry->mail.recipient;
+	struct slice member = slice_cut(&others, 0);
+	struct buf why = { 0 };
+	size_t count = 0;
 	struct buf header = { 0 };
 	struct buf subject = { 0 };
 	struct buf unique = { 0 };
@@ -64,8 +68,15 @@ void bounce_compose(const struct node *node, const struct outbox_entry *entry,
 	env.unique = buf_slice(&unique);
 	if (settings->sieve.postmaster)
 		env.postmaster = slice_str(settings->sieve.postmaster);
-	sieve_compose_bounce(entry->mail.recipient, slice_str(reason), &message,
-			     &env, out);
+	/* Whoever may post is not shown a list's members by the hundred. */
+	for (; others.len > 0; count++)
+		(void)slice_cut(&others, 0);
+	buf_add_str(&why, reason);
+	if (count > 0)
+		buf_printf(&why, " (%zu more of its members were not reached)",
+			   count);
+	sieve_compose_bounce(member, buf_slice(&why), &message, &env, out);
+	buf_fini(&why);
 	buf_fini(&subject);
 	buf_fini(&unique);
 	buf_fini(&header);

@@ -57,9 +57,11 @@ struct filing {
 
 	/*
 	 * Not empty: the message is only queued for this address, in the mail
-	 * group of `target`. run.user is then the address that forwards it.
+	 * group of `target`; in `group`, if that is OUTBOX_MAILBOX. run.user is
+	 * then the address that forwards it.
 	 */
 	struct slice forward_to;
+	bool is_for_list; /* it is the recipient of an OUTBOX_LIST */
 
 	/* the next step; valid until the next filing_plan */
 	enum filing_step step;

@@ -368,9 +368,13 @@ static bool begin_outcome(struct planning *p)
 	const struct user_run *run = &filing->run;
 	struct directory_mailbox inbox;
 
-	if (!directory_mailbox_find_id(p->folders.txn, filing->target.mailbox,
-				       &p->mailbox) ||
-	    p->mailbox.root != filing->target.root)
+	if (filing->target.mailbox == OUTBOX_MAILBOX)
+		p->mailbox =
+			(struct directory_mailbox){ .id = OUTBOX_MAILBOX,
+						    .group = filing->group };
+	else if (!directory_mailbox_find_id(
+			 p->folders.txn, filing->target.mailbox, &p->mailbox) ||
+		 p->mailbox.root != filing->target.root)
 		return false;
 	inbox = p->mailbox;
 	if (filing->has_scripts &&

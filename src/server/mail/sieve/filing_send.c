@@ -86,13 +86,13 @@ static const char *make_redirect(struct filing *filing, struct slice to,
 				  ? find_loop(filing->run.message.header, own)
 				  : NO_RELAY;
 
-	if (!why && (to.len > OUTBOX_ADDRESS_MAX ||
+	if (!why && ((to.len > OUTBOX_ADDRESS_MAX && !filing->is_for_list) ||
 		     filing->return_path.len > OUTBOX_ADDRESS_MAX))
 		why = "an address is too long";
 	if (why)
 		return why;
 	*mail_r = (struct outbox_mail){
-		.kind = OUTBOX_REDIRECT,
+		.kind = filing->is_for_list ? OUTBOX_LIST : OUTBOX_REDIRECT,
 		.sender = envelope_sender(
 			filing, settings_of(filing)->redirect_sender, "sender"),
 		.recipient = to,
@@ -132,7 +132,8 @@ void filing_prepare_forward(struct filing *filing, struct outbox_mail *mail_r)
 		return;
 	log_event_begin(&event, "forward_failed");
 	log_event_text(&event, "recipient", filing->run.user);
-	log_event_text(&event, "to", filing->forward_to);
+	sender_log_recipient(&event, &(struct outbox_mail){
+					     .recipient = filing->forward_to });
 	log_event_str(&event, "reason", why);
 	log_event_write(&event, LOG_LEVEL_WARN);
 	filing_end(filing, ERR_CANNOT);

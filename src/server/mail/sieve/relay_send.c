@@ -22,6 +22,13 @@
 #define PIECE_BYTES (64 * 1024)
 #define FILE_MAX (1024 * 1024) /* bytes of smtp.ca or smtp.password_file */
 
+/* Of recipients. From ten on Postfix slows down, and at twenty it hangs up. */
+#define REFUSALS_MAX 9
+
+#define NOT_ASCII                                                          \
+	"553 5.6.7 an address is not ASCII, and the relay does not offer " \
+	"SMTPUTF8"
+
 enum state {
 	STATE_FILES,
 	STATE_SETUP,
@@ -43,6 +50,13 @@ struct relay_send {
 	struct buf message; /* the entry's text, likewise */
 	struct task task;
 	bool away; /* a worker, a fetch or the owner has the next step */
+
+	struct slice address; /* of the last RCPT */
+	struct slice untried;
+	bool has_recipient;
+	struct buf refused; /* as in struct relay_split */
+	unsigned refusals;
+	struct buf refusal; /* a temporary one if there is any */
 
 	bool over;
 	enum relay_result result;
@@ -85,6 +99,8 @@ static void report(struct task *task)
 	secret_fini(&send->password);
 	buf_fini(&send->sender);
 	buf_fini(&send->recipient);
+	buf_fini(&send->refused);
+	buf_fini(&send->refusal);
 	buf_fini(&send->message);
 	buf_fini(&send->ca);
 	buf_fini(&send->piece);
@@ -264,18 +280,65 @@ static void send_mail(struct relay_send *send)
 	};
 
 	send->state = STATE_MAIL;
+	send->untried = entry->mail.recipient;
 	if (size_max > 0 && envelope.size > size_max) {
 		conclude(send, RELAY_REFUSED,
 			 "552 5.3.4 the message is larger than the relay's "
 			 "SIZE");
-	} else if (!has_sender ||
-		   !add_path(send, entry->mail.recipient, &send->recipient)) {
-		conclude(send, RELAY_REFUSED,
-			 "553 5.6.7 an address is not ASCII, and the relay "
-			 "does not offer SMTPUTF8");
+	} else if (!has_sender) {
+		conclude(send, RELAY_REFUSED, NOT_ASCII);
 	} else {
 		envelope.sender = buf_slice(&send->sender);
 		lmtp_dial_mail(send->dial, &envelope);
+	}
+}
+
+static void note_refusal(struct relay_send *send, const char *reply)
+{
+	buf_add_slice(&send->refused, send->address);
+	buf_add_octet(&send->refused, 0);
+	if (send->refusals++ == 0 || reply[0] == '4')
+		buf_set(&send->refusal, slice_str(reply));
+}
+
+static void conclude_by(struct relay_send *send, const char *refusal)
+{
+	conclude(send, refusal[0] == '5' ? RELAY_REFUSED : RELAY_DEFERRED,
+		 refusal);
+}
+
+/* Those who were refused wait apart, and bounce when all are refused again. */
+static void conclude_split(struct relay_send *send)
+{
+	struct relay_split *split = send->order.split;
+
+	buf_set(&split->refused, buf_slice(&send->refused));
+	split->tried = (uint32_t)(send->order.entry->mail.recipient.len -
+				  send->untried.len);
+	conclude(send, RELAY_DEFERRED, buf_cstr(&send->refusal));
+}
+
+static void next_recipient(struct relay_send *send)
+{
+	send->state = STATE_RCPT;
+	while (send->untried.len > 0 && send->refusals < REFUSALS_MAX) {
+		send->address = slice_cut(&send->untried, 0);
+		buf_clear(&send->recipient);
+		if (add_path(send, send->address, &send->recipient)) {
+			lmtp_dial_rcpt(send->dial, buf_slice(&send->recipient));
+			return;
+		}
+		note_refusal(send, NOT_ASCII);
+	}
+	if (send->has_recipient) {
+		send->state = STATE_DATA;
+		lmtp_dial_data(send->dial);
+	} else if (send->untried.len > 0) {
+		conclude_split(send);
+	} else {
+		conclude_by(send, send->refusals > 0
+					  ? buf_cstr(&send->refusal)
+					  : "553 5.1.3 no recipient");
 	}
 }
 
@@ -284,18 +347,21 @@ static void take_reply(struct relay_send *send, const char *reply)
 	/* "Authentication required" is about our settings, not the message. */
 	if (send->state <= STATE_DATA && strncmp(reply, "530", 3) == 0) {
 		conclude(send, RELAY_DOWN, reply);
-	} else if (reply[0] >= '4') {
-		conclude(send, reply[0] == '5' ? RELAY_REFUSED : RELAY_DEFERRED,
-			 reply);
-	} else if (send->state == STATE_MAIL && !send->order.is_probe) {
-		send->state = STATE_RCPT;
-		lmtp_dial_rcpt(send->dial, buf_slice(&send->recipient));
 	} else if (send->state == STATE_RCPT) {
-		send->state = STATE_DATA;
-		lmtp_dial_data(send->dial);
+		if (reply[0] >= '4')
+			note_refusal(send, reply);
+		else
+			send->has_recipient = true;
+		next_recipient(send);
+	} else if (reply[0] >= '4') {
+		conclude_by(send, reply);
+	} else if (send->state == STATE_MAIL && !send->order.is_probe) {
+		next_recipient(send);
 	} else if (send->state == STATE_DATA) {
 		send->state = STATE_BODY;
 		send_piece(send, buf_slice(&send->message));
+	} else if (send->refusals > 0) {
+		conclude_split(send);
 	} else {
 		conclude(send, RELAY_SENT, reply);
 	}

@@ -23,6 +23,15 @@ struct relay_send;
 typedef void relay_notify(void *owner, enum relay_result result,
 			  const char *text);
 
+/*
+ * With RELAY_DEFERRED, of an OUTBOX_LIST: the relay has the message for all
+ * other addresses in the first `tried` bytes. Empty: it has it for none.
+ */
+struct relay_split {
+	struct buf refused; /* each ended by a 0 byte */
+	uint32_t tried;
+};
+
 /* Borrowed until the last result. */
 struct relay_order {
 	struct node *node;
@@ -32,6 +41,7 @@ struct relay_order {
 	relay_notify *notify;
 	void *owner;
 	bool is_probe; /* ends with RELAY_SENT when MAIL is accepted */
+	struct relay_split *split; /* zeroed; only a LIST needs it */
 };
 
 /* `notify` is never called inside these functions. */

@@ -62,6 +62,7 @@ struct attempt {
 	struct outbox_entry entry;
 	struct sha256 body;
 	struct relay_send *send;
+	struct relay_split split;
 	enum relay_result relayed; /* its last result */
 	bool ending;   /* TAKE or the final dot is under way, or past */
 	bool checking; /* RECHECK or COUNT is under way */
@@ -141,6 +142,7 @@ static bool is_ready(const struct sender *sender,
 static bool may_repeat(const struct outbox_entry *entry)
 {
 	return entry->mail.kind == OUTBOX_REDIRECT ||
+	       entry->mail.kind == OUTBOX_LIST ||
 	       entry->mail.kind == OUTBOX_INVITATION ||
 	       entry->mail.kind == OUTBOX_SUBMISSION ||
 	       entry->mail.kind == OUTBOX_BOUNCE;
@@ -171,6 +173,16 @@ enum {
 	CHANGED
 };
 
+void sender_log_recipient(struct log_event *event,
+			  const struct outbox_mail *mail)
+{
+	struct buf to = { 0 };
+
+	outbox_describe_recipient(mail, &to);
+	log_event_text(event, "to", buf_slice(&to));
+	buf_fini(&to);
+}
+
 static void log_result(struct attempt *attempt, bool returned)
 {
 	const struct outbox_entry *entry = &attempt->entry;
@@ -183,7 +195,7 @@ static void log_result(struct attempt *attempt, bool returned)
 	log_event_str(&event, "kind", outbox_kind_name(entry->mail.kind));
 	log_event_str(&event, "result", sender_count_name(attempt->result));
 	log_event_text(&event, "user", entry->owner.name);
-	log_event_text(&event, "to", entry->mail.recipient);
+	sender_log_recipient(&event, &entry->mail);
 	if (returned)
 		log_event_str(&event, "stored", "INBOX");
 	log_event_str(&event, "reason", attempt->reason);
@@ -206,6 +218,8 @@ static struct flow_next propose(struct attempt *attempt,
 		.last_id = UINT64_MAX,
 		.user = attempt->entry.owner.id,
 		.automatic = outbox_is_automatic(attempt->entry.mail.kind),
+		.refused = buf_slice(&attempt->split.refused),
+		.tried = attempt->split.tried,
 	};
 	enum err err;
 
@@ -477,7 +491,7 @@ static struct flow_next send_entry(struct flow *flow)
 	}
 	attempt->send = relay_send_start(&(struct relay_order){
 		flow->node, attempt->group->number, &attempt->entry,
-		attempt->body, on_relay, attempt, false });
+		attempt->body, on_relay, attempt, false, &attempt->split });
 	return flow_wait(RECHECK);
 }
 
@@ -613,7 +627,7 @@ static enum err compose_bounce(struct flow *flow)
 }
 
 /*
- * An LDAP group has no INBOX, so the sender is told. Mail without a sender,
+ * An alias or group has no INBOX, so the sender is told. Mail without a sender,
  * such as that bounce, stays in the queue for the administrator to see.
  */
 static struct flow_next group_mail(struct flow *flow)
@@ -646,6 +660,9 @@ static struct flow_next defer(struct flow *flow)
 
 	if (now_ms > age_begins_ms(&attempt->entry) + delay_ms)
 		delay_ms = now_ms - age_begins_ms(&attempt->entry);
+	if (attempt->split.refused.len > 0)
+		attempt->entry.mail.recipient =
+			buf_slice(&attempt->split.refused);
 	attempt->result = SENDER_DEFERRED;
 	log_result(attempt, false);
 	return propose(attempt, OUTBOX_DEFER,
@@ -697,6 +714,7 @@ static void attempt_ended(struct flow *flow)
 
 	sender->job.node->server->hiding -= attempt->ending;
 	arena_fini(&attempt->arena);
+	buf_fini(&attempt->split.refused);
 	buf_fini(&attempt->bounce);
 	*attempt = (struct attempt){ .sender = NULL };
 	if (progress)
@@ -864,9 +882,11 @@ void sender_describe_trouble(const struct sender *sender, struct buf *out)
 	if (sender->waiting == 0 ||
 	    (has_relay && sender->relay_error.len == 0)) {
 		if (sender->held.is_queued)
-			buf_add_str(out, "the relay refuses mail of an LDAP "
-					 "group, and its sender cannot be "
-					 "told; see `murderctl queue list`");
+			buf_add_str(
+				out,
+				"the relay refuses mail of an alias or LDAP "
+				"group, and its sender cannot be "
+				"told; see `murderctl queue list`");
 		return;
 	}
 	buf_printf(out, "outgoing mail cannot be sent (%" PRIu64 " queued): ",

@@ -28,7 +28,13 @@ enum sender_count {
 	SENDER_COUNTS
 };
 
+struct log_event;
+struct outbox_mail;
 struct sender;
+
+/* Adds the field "to". Any thread. */
+void sender_log_recipient(struct log_event *event,
+			  const struct outbox_mail *mail);
 
 /* Ends the wait for a relay that was down. */
 void sender_try_now(struct sender *sender);

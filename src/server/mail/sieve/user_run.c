@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
@@ -233,7 +234,7 @@ struct slice user_run_address(const struct user_run *run, struct arena *arena)
 	return with_domain(run, run->user, arena);
 }
 
-/* The user's name and aliases. A catch-all is not an address. */
+/* The user's name and aliases. A catch-all or a list is not one. */
 static void add_addresses(struct user_run *run, struct sieve_env *env)
 {
 	struct slice address = user_run_address(run, &run->arena);
@@ -244,7 +245,8 @@ static void add_addresses(struct user_run *run, struct sieve_env *env)
 	buf_add(&all, &address, sizeof(address));
 	roster_walk_user(&walk, run->txn, ROSTER_ALIAS, run->user);
 	while (roster_next(&walk, &entry)) {
-		if (slice_has_prefix(entry.name, SLICE_LIT("@")))
+		if (slice_has_prefix(entry.name, SLICE_LIT("@")) ||
+		    alias_is_list(run->txn, entry.name))
 			continue;
 		address = with_domain(run, arena_slice(&run->arena, entry.name),
 				      &run->arena);

@@ -9,6 +9,7 @@
 #include "base/text/letter_case.h"
 #include "cluster/access/access.h"
 #include "cluster/directory/migration/backends.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "dav/url.h"
@@ -18,6 +19,7 @@
 #include "server/protocols/dav/schedule/schedule.h"
 #include "server/accounts/login/login_address.h"
 #include "server/accounts/recipient/alias_expand.h"
+#include "server/accounts/recipient/senders.h"
 #include "vobject/imip.h"
 
 static struct slice domain_of(struct slice name, struct slice otherwise)
@@ -61,13 +63,14 @@ bool schedule_sees(const struct schedule_scope *scope, struct slice name)
 static bool find_only_member(const struct schedule_scope *scope,
 			     struct slice alias, struct directory_user *user_r)
 {
-	struct buf users = { 0 };
-	bool found = !alias_expand(scope->settings, scope->txn, alias, &users);
-	struct slice rest = buf_slice(&users), name;
+	struct alias_members members = { 0 };
+	bool found =
+		!alias_expand(scope->settings, scope->txn, alias, &members) &&
+		alias_only_user(&members).len > 0 &&
+		user_names_resolve(scope->settings, scope->txn,
+				   alias_only_user(&members), user_r);
 
-	found = found && people_list_next(&rest, &name) && rest.len == 0 &&
-		user_names_resolve(scope->settings, scope->txn, name, user_r);
-	buf_fini(&users);
+	alias_members_fini(&members);
 	return found;
 }
 
@@ -190,21 +193,33 @@ struct itip_party schedule_look_up(void *arg, struct slice address)
 
 /* ---- teams ---- */
 
-/* Appends the users of an alias, or of a source's group (people.h). */
-static void list_team(const struct schedule_scope *scope, struct slice address,
+/*
+ * Appends the users of an alias, or of a source's group (people.h). False: it
+ * has further members, whom only mail reaches.
+ */
+static bool list_team(const struct schedule_scope *scope, struct slice address,
 		      struct buf *users)
 {
+	struct alias_members members = { 0 };
 	struct recipient found;
+	bool is_whole;
 
 	if (!imip_is_address(address) || !is_hosted(scope, address))
-		return;
-	if (schedule_needs_source(scope, address))
+		return true;
+	if (schedule_needs_source(scope, address)) {
 		buf_add_slice(users,
 			      address_owners_get(scope->owners, address).team);
-	else if (recipient_find(scope->settings, scope->txn, address, &found) &&
-		 found.alias.len > 0 &&
-		 alias_expand(scope->settings, scope->txn, found.alias, users))
-		buf_clear(users);
+		return true;
+	}
+	if (!recipient_find(scope->settings, scope->txn, address, &found) ||
+	    found.alias.len == 0)
+		return true;
+	if (!alias_expand(scope->settings, scope->txn, found.alias, &members))
+		buf_add_slice(users, buf_slice(&members.users));
+	is_whole = alias_has_only_users(&members) &&
+		   !alias_is_list(scope->txn, found.alias);
+	alias_members_fini(&members);
+	return is_whole;
 }
 
 /* False: only mail reaches the user. */
@@ -267,12 +282,11 @@ static struct itip_party look_up_team(struct schedule_scope *scope,
 	struct buf members = { 0 };
 	struct buf users = { 0 };
 	struct buf roll = { 0 };
-	bool needs_mail = false;
+	bool has_others = party.is_hosted && !list_team(scope, address, &users);
+	bool needs_mail = has_others;
 	struct slice name;
 	size_t count = 0;
 
-	if (party.is_hosted)
-		list_team(scope, address, &users);
 	for (struct slice rest = buf_slice(&users);
 	     people_list_next(&rest, &name);)
 		count++;
@@ -297,8 +311,9 @@ static struct itip_party look_up_team(struct schedule_scope *scope,
 	party.members = arena_slice(arena, buf_slice(&members));
 	party.roll = arena_take(arena, &roll);
 	/* A source also lists no user of a group that needs mail. */
-	if (count > ITIP_TEAM_MAX || (count == 0 && party.is_hosted &&
-				      schedule_needs_source(scope, address)))
+	if (count > ITIP_TEAM_MAX || has_others ||
+	    (count == 0 && party.is_hosted &&
+	     schedule_needs_source(scope, address)))
 		party.roll = ITIP_NO_ROLL;
 	buf_fini(&members);
 	buf_fini(&users);
@@ -341,7 +356,7 @@ static bool reaches_user(const struct listing *list, struct slice address)
 	if (schedule_find_user(list->scope, address, &reached))
 		return reached.id == list->user->id;
 	if (list->has_teams)
-		list_team(list->scope, address, &users);
+		(void)list_team(list->scope, address, &users);
 	reaches = people_list_has(buf_slice(&users), list->user->name);
 	buf_fini(&users);
 	return reaches;
@@ -404,6 +419,26 @@ size_t schedule_addresses(const struct schedule_scope *scope,
 	return take_addresses(&list, arena, addresses_r);
 }
 
+static void list_granted(struct listing *list, struct arena *arena)
+{
+	struct schedule_scope scope = *list->scope;
+	struct buf accounts = { 0 };
+	struct directory_user account;
+
+	senders_accounts_of(scope.txn, list->user->name, &accounts);
+	for (struct slice rest = buf_slice(&accounts);
+	     list->count < list->max && people_list_next(&rest, &scope.user) &&
+	     directory_user_find(scope.txn, scope.user, &account);) {
+		const struct slice *addresses;
+		size_t count = schedule_addresses(&scope, &account, SLICE_NONE,
+						  list->max, arena, &addresses);
+
+		for (size_t i = 0; i < count; i++)
+			add_address(list, addresses[i], true);
+	}
+	buf_fini(&accounts);
+}
+
 size_t schedule_senders(const struct schedule_scope *scope,
 			const struct directory_user *user, struct slice claimed,
 			struct arena *arena, const struct slice **addresses_r)
@@ -415,5 +450,6 @@ size_t schedule_senders(const struct schedule_scope *scope,
 	list_addresses(&list, claimed, arena);
 	list.has_teams = true;
 	list_addresses(&list, claimed, arena);
+	list_granted(&list, arena);
 	return take_addresses(&list, arena, addresses_r);
 }

@@ -59,7 +59,7 @@ size_t schedule_addresses(const struct schedule_scope *scope,
 			  struct slice claimed, size_t max, struct arena *arena,
 			  const struct slice **addresses_r);
 
-/* The same, followed by the user's team addresses. */
+/* The same, followed by team addresses and those the user may send as. */
 size_t schedule_senders(const struct schedule_scope *scope,
 			const struct directory_user *user, struct slice claimed,
 			struct arena *arena, const struct slice **addresses_r);

@@ -4,6 +4,7 @@
 #include "server/protocols/lmtp/filter_log.h"
 
 #include "server/protocols/lmtp/deliver_log.h"
+#include "server/mail/sieve/sender.h"
 #include "server/mail/sieve/sieve_service.h"
 
 struct logging {
@@ -56,7 +57,7 @@ static void log_forward(const struct logging *l)
 	struct log_event event;
 
 	begin(l, "forward_queued", &event);
-	log_event_text(&event, "to", l->filing->forward_to);
+	sender_log_recipient(&event, &l->filing->outcome.sends[0].mail);
 	end(l, &event, NULL, LOG_LEVEL_INFO);
 }
 

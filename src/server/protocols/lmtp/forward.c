@@ -379,8 +379,10 @@ static void answer_recipient(struct forward *forward)
 
 	if (!target->answered)
 		return;
-	if (target->is_unknown && target->catch_all_count > 0) {
+	if (target->is_unknown &&
+	    target->catch_all_count + target->catch_all_contacts > 0) {
 		ask->member_count = target->catch_all_count;
+		ask->contact_count = target->catch_all_contacts;
 	} else if (target->is_unknown && ask->deferral) {
 		ask->ask.err = ERR_UNAVAILABLE;
 		ask->reply = ask->deferral;
@@ -435,7 +437,8 @@ void forward_recipient(struct lmtp_link *link, struct lmtp_ask_recipient *ask,
 	target->address = ask->address;
 	target->path = ask->written;
 	target->catch_all_count = ask->member_count;
-	ask->member_count = 0;
+	target->catch_all_contacts = ask->contact_count;
+	ask->member_count = ask->contact_count = 0;
 	target->route = *route;
 	target->route.backend = (struct directory_backend){ 0 };
 	list_init(&target->link);

@@ -53,9 +53,10 @@ struct forward_target {
 	struct slice address;
 	struct forward_route route; /* without `backend` */
 	struct forward_pass passes[FORWARD_OWNERS_MAX];
-	struct slice path;      /* the last one sent with RCPT */
-	size_t catch_all_count; /* the request's members, held back */
-	bool is_unknown;        /* to the backend */
+	struct slice path;         /* the last one sent with RCPT */
+	size_t catch_all_count;    /* the request's members, held back */
+	size_t catch_all_contacts; /* likewise */
+	bool is_unknown;           /* to the backend */
 
 	bool answered;     /* to RCPT, and later to the message */
 	const char *reply; /* NULL: accepted; after the message: unknown */

@@ -221,7 +221,9 @@ void deliver_key(const struct deliver *deliver,
 
 	pack_u64(&text, target->to.mailbox);
 	pack_bytes(&text, target->user);
-	if (target->forward_to.len > 0)
+	if (target->bucket != 0) /* its members may change before a retry */
+		pack_u64(&text, target->bucket);
+	else if (target->forward_to.len > 0)
 		pack_bytes(&text, target->forward_to);
 	pack_bytes(&text, deliver->ask->mail_from);
 	buf_add(&text, deliver->received_hash.octets, SHA256_SIZE);

@@ -33,6 +33,7 @@ struct deliver_target {
 	uint64_t envelope; /* of struct receipt_key */
 	struct slice return_path; /* MAIL FROM as it was written */
 	struct slice forward_to;  /* as in struct filing; mostly empty */
+	uint32_t bucket; /* not 0: which part of a list `forward_to` is */
 };
 
 /* The ask RECIPIENT, on its own (op_recipient.c). */

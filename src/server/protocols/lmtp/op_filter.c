@@ -85,10 +85,13 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 		.message = { .header = buf_slice(&deliver->text),
 			     .size = deliver->body.size,
 			     .sender = deliver->ask->mail_from,
-			     .recipient = delivery->address },
+			     .recipient = delivery->address,
+			     .original = delivery->original },
 	};
 	filing->has_scripts = target->has_scripts;
 	filing->forward_to = target->forward_to;
+	filing->is_for_list = target->bucket != 0;
+	filing->group = target->group;
 	filing->is_member = target->is_member;
 	filing->return_path = target->return_path;
 	filing->target = target->to;

@@ -13,11 +13,12 @@
  * Every error defers the mail, as does an INBOX in quarantine.
  */
 #include "base/mem.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/people.h"
 #include "imap/utf7.h"
 #include "node/core/account_bounds.h"
 #include "node/core/node.h"
-#include "node/flow/flow.h"
+#include "node/flow/flow_directory.h"
 #include "server/protocols/lmtp/alias_retry.h"
 #include "server/protocols/lmtp/contacts.h"
 #include "server/protocols/lmtp/forward.h"
@@ -30,12 +31,16 @@
 #include "server/accounts/recipient/doubt.h"
 #include "server/accounts/recipient/recipient.h"
 #include "server/accounts/recipient/restore_guard.h"
+#include "server/accounts/recipient/senders.h"
 #include "server/core/settings/majority.h"
 #include "server/mail/sieve/sieve_service.h"
 #include "node/settings/special_use.h"
 #include "node/settings/user_names.h"
 
 #define TOO_MANY_MEMBERS "451 4.5.3 the alias has too many members"
+#define LIST_TOO_LARGE \
+	"451 4.5.3 the list has too many members (LIST_MEMBERS_MAX)"
+#define INCLUDES_LIST "451 4.3.5 the alias includes a list"
 #define TOO_MUCH_KEPT "452 4.3.1 the domain keeps too much expunged mail"
 #define GUARDED "451 4.3.2 " MOVE_GUARD_WHY
 #define OUTVOTED "451 4.3.5 " MAJORITY_DIFFERS
@@ -50,6 +55,7 @@ struct recipient_op {
 	bool asked_outside;      /* LDAP and PAM do not know the address */
 	bool asks_literal;       /* for the address in its alias domain */
 	struct slice unrecorded; /* their user, who is on the default backend */
+	struct recipient list; /* a worker must expand it, if `alias` is set */
 
 	/* their answer, borrowed during TAKE_OUTSIDE */
 	struct slice users;
@@ -164,29 +170,37 @@ static bool keeps_too_much(const struct recipient_op *op, struct store_txn *txn,
 
 /* ---- shared folders ---- */
 
+static enum err make_shared_target(const struct recipient_op *op,
+				   struct store_txn *txn,
+				   const struct directory_mailbox *mailbox,
+				   struct deliver_target *target_r)
+{
+	if (!directory_is_served(mailbox))
+		return ERR_UNAVAILABLE;
+	if (keeps_too_much(op, txn, mailbox))
+		return ERR_FULL;
+	*target_r = (struct deliver_target){
+		.to = mail_delivery_target(op->flow.node->settings, txn,
+					   mailbox),
+		.group = mailbox->group,
+	};
+	return ERR_NONE;
+}
+
 /* As in Cyrus, a folder takes mail if anyone has the right to post. */
 static enum err find_shared_target(struct recipient_op *op,
 				   struct store_txn *txn)
 {
 	struct lmtp_ask_recipient *ask = op->ask;
 	struct directory_mailbox mailbox;
-	struct deliver_target *target;
 
 	if (!recipient_find_shared(op->link->loop->node->settings, txn,
 				   ask->address, ask->ask.arena, &mailbox) ||
 	    mailbox.group == 0 ||
 	    !recipient_may_post(op->flow.node->settings, txn, &mailbox))
 		return ERR_NOTFOUND;
-	if (!directory_is_served(&mailbox))
-		return ERR_UNAVAILABLE;
-	if (keeps_too_much(op, txn, &mailbox))
-		return ERR_FULL;
-	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
-	target->to = mail_delivery_target(op->link->loop->node->settings, txn,
-					  &mailbox);
-	target->group = mailbox.group;
-	ask->target = target;
-	return ERR_NONE;
+	ask->target = ARENA_NEW(ask->ask.arena, struct deliver_target);
+	return make_shared_target(op, txn, &mailbox, ask->target);
 }
 
 /* ---- aliases ---- */
@@ -238,22 +252,99 @@ static void set_members(struct recipient_op *op, struct store_txn *txn,
 _Static_assert(ALIAS_USERS_MAX <= LMTP_RECIPIENTS_MAX,
 	       "one message can reach them all");
 
+static const char *deferral_of(enum err err)
+{
+	if (err == ERR_STALE)
+		return OUTVOTED;
+	if (err == ERR_LOCKED)
+		return GUARDED;
+	if (err == ERR_INUSE)
+		return "451 4.3.2 " RESTORE_GUARD_WHY;
+	if (err == ERR_FULL)
+		return TOO_MUCH_KEPT;
+	if (err == ERR_CANNOT)
+		return INCLUDES_LIST;
+	return err == ERR_LIMIT ? TOO_MANY_MEMBERS : NULL;
+}
+
+/* Being a member is the permission. One that cannot take mail now defers it. */
+static void add_folders(struct recipient_op *op, struct store_txn *txn,
+			const struct buf *ids)
+{
+	for (size_t at = 0; at < ids->len; at += sizeof(uint64_t)) {
+		struct directory_mailbox mailbox;
+		struct deliver_target target;
+		enum err err;
+		uint64_t id;
+
+		memcpy(&id, ids->data + at, sizeof(id));
+		if ((id & ALIAS_FOLDER_AWAITED) && restore_guard_is_on(txn))
+			err = ERR_INUSE;
+		else if (directory_mailbox_find_id(txn, id, &mailbox) &&
+			 !names_is_personal(mailbox.name))
+			err = make_shared_target(op, txn, &mailbox, &target);
+		else
+			continue;
+		if (err)
+			op->ask->deferral = lmtp_refusal_text(err, BOUNCE_NONE,
+							      deferral_of(err));
+		else
+			contacts_add_target(op->ask, &target);
+	}
+}
+
+static void take_alias(struct recipient_op *op, struct store_txn *txn,
+		       const struct recipient *alias,
+		       const struct alias_members *members)
+{
+	const struct contacts contacts = {
+		.name = alias->alias,
+		.addresses = buf_slice(&members->outside),
+		.is_list = op->list.alias.len > 0,
+	};
+
+	contacts_add(op->flow.node, txn, &contacts, op->ask);
+	add_folders(op, txn, &members->folders);
+	set_members(op, txn, buf_slice(&members->users), alias->detail);
+}
+
 /* ERR_STALE: see is_outvoted. ERR_INUSE: a restore may add members. */
 static enum err expand(struct recipient_op *op, struct store_txn *txn,
 		       const struct recipient *alias)
 {
-	struct buf users = { 0 };
+	const struct settings *settings = op->flow.node->settings;
+	struct alias_members members = { 0 };
+	struct arena *arena = op->ask->ask.arena;
 	enum err err;
 
 	if (restore_guard_awaits_members(txn))
 		return ERR_INUSE;
 	if (is_outvoted(op, txn, alias->alias))
 		return ERR_STALE;
-	err = alias_expand(op->flow.node->settings, txn, alias->alias, &users);
+	if (alias->alias.data[0] != '@' && alias_is_list(txn, alias->alias)) {
+		if (!list_takes_sender(settings, txn, alias->alias,
+				       op->ask->envelope->sender))
+			return refuse(op, BOUNCE_NO_POSTER);
+		op->list.alias = arena_slice(arena, alias->alias);
+		op->list.detail = alias->detail;
+		return ERR_NONE;
+	}
+	err = alias_expand(settings, txn, alias->alias, &members);
 	if (!err)
-		set_members(op, txn, buf_slice(&users), alias->detail);
-	buf_fini(&users);
+		take_alias(op, txn, alias, &members);
+	alias_members_fini(&members);
 	return err;
+}
+
+static enum err check_members(struct recipient_op *op)
+{
+	struct lmtp_ask_recipient *ask = op->ask;
+
+	if (ask->member_count + ask->contact_count > 0)
+		return ERR_NONE;
+	ask->reply = ask->deferral;
+	return ask->deferral ? ERR_UNAVAILABLE
+			     : refuse(op, BOUNCE_UNKNOWN_USER);
 }
 
 static enum err find_members(struct recipient_op *op, struct store_txn *txn,
@@ -261,9 +352,59 @@ static enum err find_members(struct recipient_op *op, struct store_txn *txn,
 {
 	enum err err = expand(op, txn, alias);
 
-	return err || op->ask->member_count > 0
-		       ? err
-		       : refuse(op, BOUNCE_UNKNOWN_USER);
+	return err || op->bounce || op->list.alias.len > 0 ? err
+							   : check_members(op);
+}
+
+/*
+ * The MTA retries for each member alone, so one full mailbox defers no other.
+ * Only those stay users whom no address reaches through it.
+ */
+static void turn_into_addresses(const struct recipient_op *op,
+				struct store_txn *txn,
+				struct alias_members *members)
+{
+	const struct settings *settings = op->flow.node->settings;
+	struct buf users = members->users;
+	struct buf address = { 0 };
+	struct recipient found;
+	struct slice domain;
+	struct slice user;
+
+	names_split_user(op->ask->address, &user, &domain);
+	members->users = (struct buf){ 0 };
+	for (struct slice rest = buf_slice(&users);
+	     people_list_next(&rest, &user);) {
+		if (!alias_member_address(settings, txn, user,
+					  user_names_default_domain(settings),
+					  &address, &found) &&
+		    !alias_member_address(settings, txn, user, domain, &address,
+					  &found))
+			people_list_add(&members->users, user);
+		else if (account_is_able(txn, &found.user, ACCOUNT_RECEIVES) &&
+			 alias_member_has_mailbox(txn, user))
+			people_list_add(&members->outside, buf_slice(&address));
+	}
+	buf_fini(&address);
+	buf_fini(&users);
+}
+
+/* On a worker. */
+static enum err expand_list(struct flow *flow, struct store_txn *txn)
+{
+	struct recipient_op *op = flow->owner;
+	struct alias_members members = { 0 };
+	enum err err = alias_expand_list(flow->node->settings, txn,
+					 op->list.alias, &members);
+
+	if (!err && members.user_count > LIST_DIRECT_MAX)
+		turn_into_addresses(op, txn, &members);
+	if (err)
+		op->ask->reply = LIST_TOO_LARGE;
+	else
+		take_alias(op, txn, &op->list, &members);
+	alias_members_fini(&members);
+	return err ? err : check_members(op);
 }
 
 /* For an address that is neither a user nor an alias. */
@@ -311,10 +452,12 @@ _Static_assert(EXTERNAL_USERS_MAX <= LMTP_RECIPIENTS_MAX,
 static enum err take_members(struct flow *flow, struct store_txn *txn)
 {
 	struct recipient_op *op = flow->owner;
+	const struct contacts contacts = { op->ask->address, op->contacts,
+					   op->users, false };
 
-	contacts_add(flow->node, txn, op->users, op->contacts, op->ask);
+	contacts_add(flow->node, txn, &contacts, op->ask);
 	set_members(op, txn, op->users, op->detail);
-	return ERR_NONE;
+	return check_members(op);
 }
 
 static void outside_answered(void *owner, enum err err, enum bounce bounce,
@@ -441,19 +584,6 @@ static struct flow_next begin(struct flow *flow)
 	return flow_read_index(flow, 0, LOOK_UP);
 }
 
-static const char *deferral_of(enum err err)
-{
-	if (err == ERR_STALE)
-		return OUTVOTED;
-	if (err == ERR_LOCKED)
-		return GUARDED;
-	if (err == ERR_INUSE)
-		return "451 4.3.2 " RESTORE_GUARD_WHY;
-	if (err == ERR_FULL)
-		return TOO_MUCH_KEPT;
-	return err == ERR_LIMIT ? TOO_MANY_MEMBERS : NULL;
-}
-
 static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;
@@ -480,8 +610,12 @@ static enum err find_recipient(struct flow *flow, struct store_txn *txn)
 	    slice_eq_nocase(op->unrecorded, route.owners[0]))
 		route.stored = route.bare;
 	if (route.home == DIRECTORY_HOME_DEFAULT && !ask->is_member &&
-	    recipient_find_catch_all(txn, ask->address, &found))
-		ask->deferral = deferral_of(expand(op, txn, &found));
+	    recipient_find_catch_all(txn, ask->address, &found)) {
+		enum err err = expand(op, txn, &found);
+
+		if (err)
+			ask->deferral = deferral_of(err);
+	}
 	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
 		op->forwarded = true;
 		forward_recipient(op->link, ask, txn, &route);
@@ -498,6 +632,9 @@ static struct flow_next look_up(struct flow *flow)
 
 	if (deferral_of(err))
 		op->ask->reply = deferral_of(err);
+	if (!err && op->list.alias.len > 0)
+		return flow_read_on_worker(flow, xxh3(op->list.alias),
+					   expand_list, FLOW_DONE);
 	if (err || !op->needs_outside)
 		return flow_end(flow, err);
 	login_recipient_provide(op->link->loop, op->ask->address,

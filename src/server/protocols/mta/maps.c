@@ -5,20 +5,9 @@
 
 #include "node/settings/user_names.h"
 #include "server/accounts/login/login_address.h"
+#include "server/accounts/login/login_recipient.h"
 #include "server/accounts/recipient/alias_expand.h"
 #include "server/accounts/recipient/recipient.h"
-
-#define NO_OWNER "*"
-
-/* Postfix takes it for one item of a list. */
-static bool is_plain(struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] <= ' ' ||
-		    strchr("<>\"\\,;()[]:{}", text.data[i]))
-			return false;
-	return text.len > 0;
-}
 
 static void add_item(struct slice item, struct buf *value)
 {
@@ -33,7 +22,8 @@ bool maps_is_address(struct slice key)
 	struct slice domain;
 
 	names_split_user(key, &local, &domain);
-	return local.len > 0 && local.data[0] != '"' && is_plain(domain);
+	return local.len > 0 && local.data[0] != '"' &&
+	       alias_text_is_plain(domain);
 }
 
 bool maps_is_own_address(const struct settings *settings, struct store_txn *txn,
@@ -47,20 +37,10 @@ bool maps_is_own_address(const struct settings *settings, struct store_txn *txn,
 	       recipient_domain_exists(settings, txn, domain);
 }
 
-/* False for an account that only logs in, such as an administrator's. */
-static bool takes_mail(struct store_txn *txn, struct slice name)
-{
-	struct directory_backend backend;
-	struct directory_user user;
-
-	return !directory_user_find(txn, name, &user) || user.mailboxes > 0 ||
-	       directory_user_home(txn, name, &backend) != DIRECTORY_HOME_LOCAL;
-}
-
 bool maps_any_takes_mail(struct store_txn *txn, struct slice users)
 {
 	while (users.len > 0)
-		if (takes_mail(txn, slice_cut(&users, 0)))
+		if (alias_member_has_mailbox(txn, slice_cut(&users, 0)))
 			return true;
 	return false;
 }
@@ -70,11 +50,11 @@ void maps_add_users(struct slice users, struct buf *value)
 	while (users.len > 0) {
 		struct slice name = slice_cut(&users, 0);
 
-		if (is_plain(name))
+		if (alias_text_is_plain(name))
 			add_item(name, value);
 	}
 	if (value->len == 0)
-		buf_add_str(value, NO_OWNER);
+		buf_add_str(value, RECIPIENT_NO_USER);
 }
 
 /* A backend's user may log in with the domain or without it. */
@@ -89,13 +69,13 @@ void maps_add_route(const struct settings *settings, struct store_txn *txn,
 	for (size_t i = 0; i < FORWARD_OWNERS_MAX && !route->shared; i++) {
 		struct slice name = route->owners[i];
 
-		if (is_plain(name) &&
+		if (alias_text_is_plain(name) &&
 		    (slice_find(name, '@') < name.len ||
 		     recipient_accepts_domain(settings, txn, domain)))
 			add_item(name, value);
 	}
 	if (value->len == 0)
-		buf_add_str(value, NO_OWNER);
+		buf_add_str(value, RECIPIENT_NO_USER);
 }
 
 /* Adds `name` or `name@domain`, if mail to that always reaches the user. */
@@ -107,17 +87,12 @@ static bool add_address(const struct settings *settings, struct store_txn *txn,
 	struct recipient found;
 	bool ok;
 
-	buf_add_slice(&address, name);
-	if (slice_find(name, '@') == name.len)
-		buf_printf(&address, "@%.*s", SLICE_FMT(domain));
-	ok = is_plain(buf_slice(&address)) &&
-	     maps_is_own_address(settings, txn, buf_slice(&address)) &&
-	     recipient_find(settings, txn, buf_slice(&address), &found) &&
-	     found.alias.len == 0 && slice_eq(found.user.name, name) &&
+	ok = alias_member_address(settings, txn, name, domain, &address,
+				  &found) &&
 	     !login_address_needs_records(settings, txn, buf_slice(&address),
 					  &found);
 	if (ok && account_is_able(txn, &found.user, ACCOUNT_RECEIVES) &&
-	    takes_mail(txn, name))
+	    alias_member_has_mailbox(txn, name))
 		add_item(buf_slice(&address), value);
 	buf_fini(&address);
 	return ok;
@@ -136,7 +111,7 @@ static bool may_be_user(const struct settings *settings, struct store_txn *txn,
 bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 		     struct slice address, struct buf *value)
 {
-	struct buf members = { 0 };
+	struct alias_members members = { 0 };
 	struct slice rest;
 	struct recipient alias;
 	struct slice local;
@@ -150,14 +125,21 @@ bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 	    may_be_user(settings, txn, address, &alias))
 		return false;
 	names_split_user(address, &local, &domain);
-	ok = !alias_expand(settings, txn, alias.alias, &members);
-	for (rest = buf_slice(&members); ok && rest.len > 0;) {
+	ok = !alias_expand(settings, txn, alias.alias, &members) &&
+	     members.folders.len == 0;
+	for (rest = buf_slice(&members.users); ok && rest.len > 0;) {
 		struct slice user = slice_cut(&rest, 0);
 
 		ok = add_address(settings, txn, user, domain, value) ||
 		     add_address(settings, txn, user,
 				 user_names_default_domain(settings), value);
 	}
-	buf_fini(&members);
+	for (rest = buf_slice(&members.outside); ok && rest.len > 0;) {
+		struct slice outside = slice_cut(&rest, 0);
+
+		ok = alias_text_is_plain(outside);
+		add_item(outside, value);
+	}
+	alias_members_fini(&members);
 	return ok && value->len > 0;
 }

@@ -2,11 +2,13 @@
  * listen.policy: answers the requests of mta/policy.h.
  *
  * A login is judged first, and is refused if that fails. Beyond that, a message
- * is refused only if it is certain not to fit. After any failure the answer is
- * DUNNO: Postfix queues the message, and LMTP checks the quota.
+ * is refused only if it is certain not to fit, or a list does not take it.
+ * After any failure the answer is DUNNO: Postfix queues the message, and LMTP
+ * checks.
  */
 #include "base/mem.h"
 #include "cluster/access/domains.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
 #include "mta/policy.h"
 #include "node/core/account_bounds.h"
@@ -18,6 +20,8 @@
 #include "server/protocols/mta/smtp_login.h"
 #include "server/mail/query/query_usage.h"
 #include "server/accounts/recipient/recipient.h"
+#include "server/accounts/recipient/restore_guard.h"
+#include "server/accounts/recipient/senders.h"
 #include "server/core/settings/majority.h"
 
 /* Bytes. The fields Return-Path and Received alone are longer. */
@@ -49,6 +53,12 @@ enum {
 	COMPARE
 };
 
+/* Postfix asks so about clients outside its own networks, for lists alone. */
+static bool is_outside(const struct policy_request *request)
+{
+	return slice_eq(request->context, SLICE_LIT("outside"));
+}
+
 static enum err find_login(struct flow *flow, struct store_txn *txn)
 {
 	struct check *check = flow->owner;
@@ -61,7 +71,7 @@ static struct flow_next judge_login(struct flow *flow)
 {
 	const struct check *check = flow->owner;
 
-	if (check->request->login.len == 0)
+	if (check->request->login.len == 0 || is_outside(check->request))
 		return flow_go(flow, CHECK_DOMAIN);
 	return flow_read_directory(flow, find_login, COUNT);
 }
@@ -75,6 +85,23 @@ static struct flow_next count_recipient(struct flow *flow)
 	return sending_count_await(flow, &check->count, CHECK_DOMAIN);
 }
 
+/* Any client can give a poster's address, so one of ours needs a login. */
+static bool list_refuses(const struct settings *settings, struct store_txn *txn,
+			 const struct policy_request *request)
+{
+	struct recipient found;
+	struct slice domain;
+	struct slice local;
+
+	if (!recipient_find(settings, txn, request->recipient, &found) ||
+	    !alias_is_list(txn, found.alias) || list_is_open(txn, found.alias))
+		return false;
+	names_split_user(request->sender, &local, &domain);
+	return (is_outside(request) && request->login.len == 0 &&
+		recipient_domain_exists(settings, txn, domain)) ||
+	       !list_takes_sender(settings, txn, found.alias, request->sender);
+}
+
 /* Postfix also asks about outgoing mail, where "jane" is another person. */
 static enum err find_domain(struct flow *flow, struct store_txn *txn)
 {
@@ -86,6 +113,19 @@ static enum err find_domain(struct flow *flow, struct store_txn *txn)
 	names_split_user(address, &local, &domain);
 	check->is_hosted =
 		maps_is_own_address(flow->node->settings, txn, address);
+	if (check->is_hosted &&
+	    list_refuses(flow->node->settings, txn, check->request)) {
+		bool is_sure = !restore_guard_is_on(txn) &&
+			       majority_agrees(flow->node, flow->node->settings,
+					       NULL, CONFIG_BOUNCES, txn);
+
+		check->request->refusal = lmtp_refusal_text(
+			ERR_DENIED, is_sure ? BOUNCE_NO_POSTER : BOUNCE_NONE,
+			NULL);
+		return ERR_DENIED;
+	}
+	if (is_outside(check->request))
+		return ERR_NOTFOUND;
 	return check->is_hosted || domain_is_in_use(txn, domain) ? ERR_NONE
 								 : ERR_NOTFOUND;
 }

@@ -124,7 +124,7 @@ static struct flow_next find_users(struct flow *flow)
 	login_recipient_ask(link->mta.dialog.head.loop,
 			    link->request->map == SOCKETMAP_RECIPIENTS
 				    ? RECIPIENT_EXISTS
-				    : RECIPIENT_USERS,
+				    : RECIPIENT_SENDERS,
 			    link->request->key, users_found, link);
 	return flow_wait(TAKE_USERS);
 }

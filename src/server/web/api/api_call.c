@@ -418,8 +418,11 @@ static enum err check_bounds(struct flow *flow, struct store_txn *txn)
 		.domain = buf_slice(&call->domain),
 		.users_max = settings->domain_users,
 		.adds_tree = (flags & API_ADDS_USER) != 0,
-		.members =
-			json_array_size(json_object_get(call->args, "users")),
+		.members = field_length(call->args, "users") +
+			   field_length(call->args, "outside") +
+			   (json_object_get(call->args, "shared") != NULL) +
+			   (json_object_get(call->args, "from") != NULL) +
+			   field_is(call->args, "list", "yes"),
 	};
 	struct directory_user user;
 

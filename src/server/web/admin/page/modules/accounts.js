@@ -14,7 +14,7 @@ const ALIASES = {
   view: "aliases", title: "Aliases", noun: "alias", sample: "info", members: "Delivers to",
   about: "Further addresses for one or more users.",
   nameHint: "@example.org gets all mail for the unknown addresses of that domain.",
-  memberHint: "Users or other aliases, one on each line.",
+  memberHint: "Users, other aliases or group:NAME, one on each line.",
 };
 
 const GROUPS = {
@@ -27,12 +27,57 @@ const goTo = (view) => () => { location.hash = `/${view}`; };
 
 // ---- aliases and groups ----
 
+// Each is the view that shows it, its name, and where it is removed.
 const membersOf = (one) => [
   ...one.users.map((name) => ["users", name]),
   ...(one.aliases ?? []).map((name) => [name.startsWith("@") ? null : "aliases", name]),
+  ...(one.groups ?? []).map((name) => [null, name]),
+  ...(one.outside ?? []).map((name) => [null, name, "outside"]),
+  ...(one.folders ?? []).map((name) => [null, name.replace(/^.*!/, ""), "folders", name]),
 ];
 
-const memberLink = ([view, name]) => (view ? link(view, name) : text(name));
+const PLACES = { outside: "Outside", folders: "Folder" };
+
+const memberLink = ([view, name, place]) =>
+  (view ? link(view, name) : [text(name), place && [" ", badge(PLACES[place])]]);
+
+const POSTER_HINT = "A user, group:NAME, an address, @example.org or “anyone”.";
+
+const poster = (typed) => (typed.trim() === "anyone" ? "anyone" : qualified(typed));
+
+const otherMemberFields = (isNew) => [
+  field("outside", "Outside addresses",
+    { tag: "textarea", rows: 2, about: "Their mail leaves this server." }),
+  field("folder", "Shared folder"),
+  isNew && field("from", "Only takes mail from",
+    { about: `This makes it a list, of up to 50,000 members. ${POSTER_HINT}` }),
+];
+
+const otherMembers = ({ outside: addresses = "", folder = "", from = "" }) => ({
+  ...(names(addresses).length > 0 && { outside: names(addresses) }),
+  ...(folder.trim() && { folder: folder.trim() }),
+  ...(from.trim() && { list: true, from: poster(from) }),
+});
+
+function postersCard({ name, list: isList, posters }) {
+  const title = "Takes mail from";
+  const change = async (body) =>
+    done(`saved ${name}`, await api("PATCH", path`/aliases/${name}`, { body }));
+  const askPoster = () => ask(
+    { title: `Who may send to ${name}?`, verb: "Add",
+      work: ({ from }) => change({ list: true, from: poster(from) }) },
+    field("from", "Sender", { required: true, about: POSTER_HINT }),
+    !isList && hint("Mail from others is then refused, and members can no longer send as it."));
+  const askOpen = () => ask(
+    { title: `Open ${name} to anyone?`, verb: "Open it", destroys: true,
+      work: () => change({ list: false }) },
+    h("p", {}, "It is then an ordinary alias, and its members can send as it."));
+  if (!isList) return card(title, button("Make it a list", askPoster), empty("Anyone."));
+  return card(title, [button("Add a sender", askPoster), danger("Make it an alias", askOpen)],
+    lines(posters.map((who) => [
+      text(who), danger("Remove", () => change({ not_from: who }), `the sender ${who}`),
+    ])) || empty(session.cluster ? "Nobody." : "Nobody in your domain."));
+}
 
 // A line for `lines`, if there are members that a domain's administrator may only count.
 const outsideLines = ({ outside_count: value }) => (value > 0 ? [outside(value)] : []);
@@ -53,15 +98,17 @@ function askMembers(kind, name) {
   ask({ title: name ? `Add to ${name}` : `Add ${kind === ALIASES ? "an" : "a"} ${kind.noun}`,
         verb: "Add",
         async work(values) {
+          const users = names(values.users).map(qualified);
           const body = { name: name ?? qualified(values.name),
-                         users: names(values.users).map(qualified) };
+                         ...(users.length > 0 && { users }), ...otherMembers(values) };
           if (!name && !await confirmName(kind, body.name)) return false;
           await done(`saved ${body.name}`, await api("POST", `/${kind.view}`, { body }));
         } },
     !name && field("name", "Name",
       { required: true, placeholder: example(kind.sample), about: kind.nameHint }),
     field("users", kind.members,
-      { tag: "textarea", rows: 4, required: true, about: kind.memberHint }));
+      { tag: "textarea", rows: 4, required: kind === GROUPS, about: kind.memberHint }),
+    kind === ALIASES && otherMemberFields(!name));
 }
 
 const askRemove = (kind, name) => askWithPreview({
@@ -69,12 +116,12 @@ const askRemove = (kind, name) => askWithPreview({
   after: (answer) => done(`removed ${name}`, answer, goTo(kind.view)),
 });
 
-function askRemoveMember(kind, one, member) {
+function askRemoveMember(kind, one, [, member, place = "users", stored = member]) {
   const { name, outside_count: others = 0 } = one;
-  const isLast = membersOf(one).length + others === 1;
+  const isLast = !one.list && membersOf(one).length + others === 1;
   ask({ title: `Remove ${member}?`, verb: "Remove", destroys: true,
         work: async () => done(`removed ${member}`,
-          await api("DELETE", path`/${kind.view}/${name}/users/${member}`),
+          await api("DELETE", path`/${kind.view}/${name}/${place}/${stored}`),
           isLast ? goTo(kind.view) : undefined) },
     h("p", {}, text(`This takes ${member} out of the ${kind.noun} ${name}.`)),
     isLast && hint(`The ${kind.noun} ends with its last member.`),
@@ -92,7 +139,7 @@ async function oneRoster(kind, name) {
     shown.replaceChildren(
       lines(found.slice(0, MEMBERS_SHOWN).map((member) => [
         memberLink(member),
-        danger("Remove", () => askRemoveMember(kind, one, member[1]), member[1]),
+        danger("Remove", () => askRemoveMember(kind, one, member), member[1]),
       ]).concat(outsideLines(one))) || empty("There are none."),
       found.length > MEMBERS_SHOWN
         ? hint(`And ${number(found.length - MEMBERS_SHOWN)} more; narrow the search.`) : "");
@@ -105,6 +152,7 @@ async function oneRoster(kind, name) {
       "members get it again when that user is renamed or removed"),
     card(kind.members, button("Add", () => askMembers(kind, one.name)),
       all.length > MEMBERS_SHOWN && input, shown),
+    kind === ALIASES && !one.name.startsWith("@") && postersCard(one),
   ];
 }
 
@@ -124,6 +172,7 @@ const rosters = (kind) => async (name) => (name ? oneRoster(kind, name) : [
     none: `There are no ${kind.view} yet.`, query: () => ({ members: MEMBERS_IN_A_ROW }),
     columns: [
       ["Name", (one) => [link(kind.view, one.name),
+                         one.list && [" ", badge("List", "info")],
                          one.hidden_by && [" ", badge("Hidden by a user", "warning")]]],
       [kind.members, someMembers],
     ],

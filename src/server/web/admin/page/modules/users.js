@@ -6,8 +6,8 @@ import { lockButton, sendingFacts } from "./lock.js";
 import { twoFactorFact } from "./own_login.js";
 import { userQueue } from "./queue.js";
 import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, confirmDomain,
-  danger, done, evenInPart, facts, field, h, heading, hint, link, list, note, primary, select, text,
-  usage } from "./ui.js";
+  danger, done, empty, evenInPart, facts, field, h, heading, hint, lines, link, list, note, primary,
+  select, text, usage } from "./ui.js";
 import { count, duration, number, parseLimit, size, time } from "./words.js";
 
 const DAY_MS = 24 * 3600 * 1000;
@@ -290,8 +290,22 @@ const accountCard = (user) => card("Account", button("Edit", () => askEdit(user)
   twoFactorFact(user),
   ["Aliases", links("aliases", user.aliases)],
   ["Groups", links("groups", user.acl_groups)],
+  user.sends_as.length > 0 && ["May send as", links("users", user.sends_as)],
   user.admin_of.length > 0 && ["Administers", links("domains", user.admin_of)],
 ]));
+
+function sendersCard({ name, senders }) {
+  const change = async (method, who, words) =>
+    done(`${words} ${who}`, await api(method, path`/users/${name}/senders/${who}`));
+  const askSender = () => ask(
+    { title: `Who may send as ${name}?`, verb: "Allow",
+      work: ({ who }) => change("PUT", qualified(who), "allowed") },
+    field("who", "User or group:NAME", { required: true }));
+  return card("Others who may send as this user", button("Allow someone", askSender),
+    lines(senders.map((who) => [
+      text(who), danger("Revoke", () => change("DELETE", who, "revoked"), `the sender ${who}`),
+    ])) || empty("There are none."));
+}
 
 const mailCard = (user) => card("Mail", button("Set quota", () => askUserQuota(user)), facts([
   ["Storage", usage(user.bytes, user.limit_bytes)],
@@ -354,7 +368,7 @@ async function oneUser(name) {
       !user.hold && danger("Remove", () => askRemove(user)),
       !user.hold && session.cluster && danger("Erase", () => askErase(user.name))),
     h("div", { className: "columns" }, accountCard(user), mailCard(user),
-      user.hold && holdCard(user),
+      user.hold && holdCard(user), sendersCard(user),
       lists.map((one) => one.value ?? card(null, null, note(one.reason.message)))),
     userQueue(user),
   ];
