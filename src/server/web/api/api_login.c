@@ -433,7 +433,7 @@ static struct flow_next hand_out(struct flow *flow)
 	if (flow->err)
 		return fail_unchecked(call, ERR_UNAVAILABLE);
 	log_login(call);
-	(void)flow_read(flow, 0, note_login);
+	(void)!flow_read(flow, 0, note_login);
 	return api_call_succeed(
 		call,
 		FIELDS("token", buf_slice(&call->login.token), "lifetime_ms",
