@@ -119,7 +119,7 @@ static void rename_user(const char *from, const char *to)
 static void delete_folder(void)
 {
 	OK(APPLY(DELETE, delete, slice_str(FOLDER), dir_id(&d, FOLDER), KEEP_MS,
-		 false));
+		 false, SLICE_NONE));
 }
 
 static void undelete(const char *name)
@@ -302,7 +302,7 @@ static uint64_t delete_as_empty(void)
 {
 	dir_raise_level(&d, feature_level(FEATURE_LATE_MAIL));
 	OK(APPLY(DELETE, delete, slice_str(FOLDER), dir_id(&d, FOLDER), KEEP_MS,
-		 true));
+		 true, SLICE_NONE));
 	return intent_of(FOLDER);
 }
 
@@ -321,10 +321,11 @@ Test(undo, a_mailbox_whose_mail_is_on_its_way_is_not_empty)
 	uint64_t intent = delete_as_empty();
 
 	OK(APPLY(UNDELETE, undelete, .intent = intent));
-	GIVES(ERR_INUSE,
-	      APPLY(DELETE, delete, slice_str(FOLDER), 0, KEEP_MS, true));
+	GIVES(ERR_INUSE, APPLY(DELETE, delete, slice_str(FOLDER), 0, KEEP_MS,
+			       true, SLICE_NONE));
 	end_intent(FOLDER);
-	OK(APPLY(DELETE, delete, slice_str(FOLDER), 0, KEEP_MS, true));
+	OK(APPLY(DELETE, delete, slice_str(FOLDER), 0, KEEP_MS, true,
+		 SLICE_NONE));
 }
 
 Test(undo, late_mail_returns_with_its_undeleted_owner)

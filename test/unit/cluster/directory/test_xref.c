@@ -23,8 +23,8 @@ static struct dir d;
 
 static void delete_folder(const char *name)
 {
-	APPLY(DELETE, delete, slice_str(name), dir_id(&d, name), KEEP_MS,
-	      false);
+	APPLY(DELETE, delete, slice_str(name), dir_id(&d, name), KEEP_MS, false,
+	      SLICE_NONE);
 }
 
 static void begin(void)
