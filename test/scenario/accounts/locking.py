@@ -41,6 +41,7 @@ def leave_everything(node: Any) -> None:
     put(node, JANE, 'include "inner"; if false { redirect "${1}"; }')
     node.ctl("vacation", "set", JANE, "Pay here.")
     node.ctl("app-password", "add", JANE, "stolen")
+    node.ctl("send-as", "add", JANE, JOHN)
     node.ctl("calendar", "create", JANE, "Work")
     node.ctl("calendar", "share", JANE, "Work", JOHN, "read")
     node.ctl("calendar", "publish", JANE, "Work")
@@ -80,7 +81,7 @@ def the_three_commands_end_a_theft() -> None:
         left = node.ctl("user", "unlock", JANE, "--revoke", "all")
         assert left["revoked"] == {
             "forwards": 2, "vacation": 1, "shares": 2, "delegates": 1,
-            "links": 1, "app-passwords": 1, "queue": 3}, left
+            "links": 1, "send-as": 1, "app-passwords": 1, "queue": 3}, left
         assert not any(left[kind] for kind in KINDS) and not queue(node)
         assert recipients(relay) == ["john0"]
         with node.imap(JANE) as imap:
@@ -96,7 +97,7 @@ def each_word_revokes_only_its_own() -> None:
         leave_everything(node)
         node.ctl("user", "set", JANE, "--no-login")
         stays = {kind for kind in KINDS if node.ctl("user", "lock", JANE)[kind]}
-        assert len(stays) >= len(KINDS) - 1
+        assert len(stays) == len(KINDS)
         for kind in KINDS:
             left = node.ctl("user", "unlock", JANE, "--revoke",
                             kind.replace("_", "-"))
