@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "cluster/mailgroup/move/mailgroup_export.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
+#include "raft/apply/meta.h"
 
 #define INBOX 1
 #define FOLDER 2
@@ -243,11 +244,6 @@ Test(filter, only_one_sender_takes_an_entry)
 	cr_assert_eq(queued(), 0);
 }
 
-static uint32_t level_27(void *arg unused_arg)
-{
-	return 27;
-}
-
 static enum err change_batch(enum outbox_action action, bool automatic)
 {
 	const struct mailgroup_outbox command = { .action = action,
@@ -277,7 +273,8 @@ Test(filter, a_batch_leaves_other_owners_and_taken_entries)
 
 	cr_assert(replies(1, 100));
 	cr_assert_eq(change_batch(OUTBOX_WAIT, true), ERR_INVALID);
-	g.fsm.cluster_level = level_27;
+	machine_begin(&g.m);
+	meta_set_feature_level(g.m.write, 27);
 	cr_assert(replies(2, 101));
 	outcome.sends = &redirect;
 	outcome.send_count = 1;
