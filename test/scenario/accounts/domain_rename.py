@@ -360,4 +360,19 @@ def a_backup_from_before_keeps_its_denials():
         node.verify()
 
 
+@test
+def a_list_for_a_domain_takes_senders_of_both_names():
+    with new_node() as node:
+        fill(node)
+        node.ctl("alias", "add", "board@" + OLD, "ann@" + OLD, "--list",
+                 "--from", "@" + OLD)
+        node.ctl("domain", "rename", OLD, NEW)
+        to = "board@" + NEW
+        for n, domain in enumerate((OLD, NEW, "stranger.test")):
+            with node.lmtp() as lmtp:
+                replies = lmtp.deliver("bob@" + domain, [to],
+                                       murder.message(n))
+            assert (replies[to][0] == 250) == (n < 2), (domain, replies)
+
+
 test.run()

@@ -7,6 +7,7 @@
 #include "base/text/idn.h"
 #include "base/text/letter_case.h"
 #include "cluster/access/actor.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/people.h"
 #include "server/accounts/recipient/alias_expand.h"
@@ -151,15 +152,20 @@ static void add_owner(const struct settings *settings, struct store_txn *txn,
 	alias_members_fini(&members);
 }
 
-/* `pattern` is an address, or @DOMAIN. */
-static bool matches(struct slice pattern, struct slice sender)
+/* `pattern` is an address, or @DOMAIN. A renamed domain has both names. */
+static bool matches(struct store_txn *txn, struct slice pattern,
+		    struct slice sender)
 {
 	struct slice wanted_local, wanted_domain;
-	struct slice local, domain;
+	struct slice local, domain, other;
 
 	names_split_user(pattern, &wanted_local, &wanted_domain);
 	names_split_user(sender, &local, &domain);
-	return domain.len > 0 && idn_eq(domain, wanted_domain) &&
+	if (domain.len == 0)
+		return false;
+	other = domain_other_name(txn, domain);
+	return (idn_eq(domain, wanted_domain) ||
+		(other.len > 0 && idn_eq(other, wanted_domain))) &&
 	       (wanted_local.len == 0 || letter_case_eq(local, wanted_local));
 }
 
@@ -177,7 +183,7 @@ bool list_takes_sender(const struct settings *settings, struct store_txn *txn,
 		struct alias_member poster = alias_member_parse(entry.user);
 
 		if (poster.kind == ALIAS_MEMBER_OUTSIDE)
-			takes = matches(poster.name, sender);
+			takes = matches(txn, poster.name, sender);
 		else if (poster.kind == ALIAS_MEMBER_GROUP)
 			takes = user.len > 0 &&
 				roster_sources(txn, ROSTER_GROUP, poster.name,
