@@ -82,6 +82,8 @@ Test(domain_rename, entries_and_subscriptions_merge_with_those_of_the_new_name)
 
 	given(&d);
 	cr_assert_eq(dir_create(&d, "news"), ERR_NONE);
+	cr_assert_eq(dir_set_acl(&d, "news", "anyone", "", ACL_REPLACE),
+		     ERR_NONE);
 	cr_assert_eq(dir_set_acl(&d, "news", "x@a.test", "lr", ACL_REPLACE),
 		     ERR_NONE);
 	cr_assert_eq(dir_set_acl(&d, "news", "x@b.test", "s", ACL_REPLACE),
