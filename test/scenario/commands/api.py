@@ -404,7 +404,7 @@ if __name__ == "__main__":
     with SITE:
         NODE = SITE[2]
         NODE.ctl("mailbox", "create", "news")
-        NODE.ctl("mailbox", "create", "desk")
+        NODE.ctl("mailbox", "create", "a.test!desk")
         ROOT = Api(NODE, new_token(SITE[0], "root", "--allow", "operations"))
         for first_user in (LEE, BOB):
             ROOT.ok("POST", "/domains", {"name": first_user[4:]})
