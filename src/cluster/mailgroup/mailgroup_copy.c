@@ -575,6 +575,16 @@ static void keep_uids(struct copying *c, struct mailgroup_more_result *result)
 	}
 }
 
+/* A hold finds the owner of kept messages by the row of their mailbox. */
+static void record_root(struct mailgroup_apply *a, struct mailgroup_box *box)
+{
+	struct mailgroup_mailbox row;
+
+	if (level_has(meta_feature_level(a->txn), FEATURE_LEGAL_HOLD) &&
+	    (!mailgroup_mailbox_get(a->txn, box->id, &row) || row.root == 0))
+		mailgroup_box_close(box);
+}
+
 void mailgroup_restore_fields(struct codec *codec,
 			      struct mailgroup_restore *command)
 {
@@ -609,6 +619,7 @@ enum err mailgroup_apply_restore(struct mailgroup_apply *a,
 		result.more |= c->source.row.exists > 0 ||
 			       mailgroup_kept_exists(a->txn, command->source);
 	} else if (kept->count > 0) {
+		record_root(a, &c->target);
 		copy_write(a, true, kept, &moved);
 		result.more |= kept->source.row.exists > 0;
 	}
