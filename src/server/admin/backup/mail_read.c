@@ -30,7 +30,10 @@ static enum err status_get(struct store_txn *txn, uint64_t mailbox,
 	mailgroup_status_get(txn, mailbox, 0, status_r);
 	if (mailgroup_is_absent(txn, mailbox))
 		return ERR_MOVED;
-	return status_r->sealed && !mailgroup_holds_sealed(txn, mailbox)
+	if (!status_r->sealed || mailgroup_holds_sealed(txn, mailbox))
+		return ERR_NONE;
+	/* One that never had mail may be held too: it has no root to tell. */
+	return status_r->uidnext > 1 || mailgroup_is_purging(txn, mailbox)
 		       ? ERR_GONE
 		       : ERR_NONE;
 }
