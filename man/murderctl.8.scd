@@ -936,7 +936,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*hold*, with *since*, *by*, *reason*, *bytes* and *limit_bytes*.
 
 	A *restore* that adds the user restores the hold, and its mail as deleted folders whose
-	names begin with _Held-_. With both *--into* and *--to*, they become subfolders instead.
+	names begin with _Held-_. A user who exists gets that mail only while on hold.
+	With both *--into* and *--to*, they become subfolders instead.
 
 *user remove* _name_ [*--yes*]
 	Remove a user with all mailboxes and close the user's connections. The mail

@@ -345,6 +345,78 @@ def a_backup_has_the_hold_and_its_mail():
 
 
 @test
+def an_undeleted_folder_without_messages_keeps_its_expunged_ones():
+    with murder.Node(settings=SETTINGS, env=TUNE) as node:
+        node.user(KIM)
+        node.ctl("user", "hold", KIM)
+        with Imap(node.imap_port, KIM) as imap:
+            imap.ok("CREATE Plans")
+            expunge(imap, 1, "Plans", "CLOSE")
+            imap.ok("DELETE Plans")
+        node.ctl("mailbox", "undelete", "--user", KIM, "Plans", "Back")
+
+        # Expiry walks the kept mailboxes in the order of their ids.
+        node.user(NEAR)
+        node.ctl("user", "move", NEAR,
+                 str(node.ctl("user", "show", KIM)["group"]))
+        node.ctl("user", "hold", NEAR)
+        with Imap(node.imap_port, NEAR) as imap:
+            expunge(imap, 2)
+        node.ctl("user", "hold", NEAR, "--end", "--yes")
+        until(lambda: "message 2" not in node.ctl_text(
+            "message", "unexpunge", "--user", NEAR, "--list"), "expiry")
+        assert search(node) == [(1, "expunged")]
+        node.verify()
+
+
+@test
+def an_empty_deleted_folder_leaves_all_readers_complete():
+    with backup_site.directory() as path, murder.Node() as node:
+        hold_some(node)
+        with Imap(node.imap_port, KIM) as imap:
+            imap.ok("CREATE Empty")
+            imap.ok("DELETE Empty")
+        node.ctl("user", "hold", KIM)  # its intent follows that of the seal
+        assert search(node) == SOME
+        node.ctl("backup", str(path))
+        assert len(exported(node)) == len(SOME)
+
+
+@test
+def a_user_who_exists_in_the_new_cluster_gets_the_held_mail():
+    with backup_site.directory() as path:
+        words = ("restore", "--user", KIM, str(path))
+        with murder.Node() as node:
+            hold_some(node)
+            node.ctl("backup", str(path))
+            node.ctl("user", "hold", KIM, "--end", "--yes")
+            assert node.ctl(*words)["messages"] == 0
+        with murder.Node() as node:
+            node.user(KIM)
+            refused(node, "murderctl user hold", *words)
+            node.ctl("user", "hold", KIM)
+            node.ctl(*words)
+            assert numbers(node) == [1, 2, 3, 4]
+            assert node.ctl(*words)["messages"] == 0
+
+
+@test
+def held_mail_follows_a_return_and_a_new_domain():
+    with murder.Node() as node:
+        node.ctl("domain", "add", "a.test")
+        node.user(KIM)
+        delete_some(node)
+        node.ctl("user", "remove", KIM, "--yes")
+        node.ctl("mailbox", "undelete", "--user", KIM)
+        node.ctl("user", "hold", KIM)
+        before = search(node)
+        assert (4, "deleted") in before, before
+        node.ctl("domain", "rename", "a.test", "b.test", "--yes")
+        assert search(node, "kim@b.test") == before
+        assert len(exported(node, "kim@b.test")) == len(before)
+
+
+@test
 def a_domain_places_holds_and_only_the_cluster_ends_them():
     with with_api(murder.Node(settings=SETTINGS)) as node:
         node.ctl("domain", "add", "a.test")

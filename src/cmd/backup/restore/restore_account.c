@@ -198,6 +198,7 @@ static enum err complete_account(struct restore *restore, const json_t *tree)
 		    (strcmp(kind, "app_password") == 0 &&
 		     restore->with_credentials && !restore->into) ||
 		    (strcmp(kind, "two_factor") == 0 && !restore->into) ||
+		    (strcmp(kind, "legal_hold") == 0 && !restore->into) ||
 		    (strcmp(kind, "user") == 0 && !restore->into))
 			json_array_append(records, record);
 	}

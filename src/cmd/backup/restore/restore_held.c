@@ -30,14 +30,9 @@ static enum err is_lacking(struct restore *restore, const json_t *tree,
 	json_t *held = FIELDS("user", field_string(tree, "user"), "user_id",
 			      field_number(tree, "id"), "id",
 			      field_number(record, "id"));
-	const json_t *one;
 	json_t *answer;
 	enum err err;
 
-	FIELD_EACH (json_object_get(tree, "records"), one)
-		if (field_is(one, "kind", "legal_hold"))
-			field_set(held, "since_ms",
-				  field_number(one, "since_ms"));
 	err = request(restore->ctl, "restore.look",
 		      FIELDS("name", name, "held", held), &answer);
 	*lacks_r = field_flag(answer, "lacks_held");

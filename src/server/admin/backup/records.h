@@ -154,9 +154,8 @@ record_plan record_plan_hold;
 record_plan record_plan_held; /* murderctl sends it after the folder's mail */
 
 /*
- * Is a snapshot's held mailbox to be restored as `name`? Only if the user has
- * that same hold, and has lost the mailbox. `held` has "user", "user_id", "id"
- * and the hold's "since_ms".
+ * Is a snapshot's held mailbox to be restored as `name`? Only if the user is
+ * on hold, and has lost the mailbox. `held` has "user", "user_id" and "id".
  */
 bool record_lacks_held(struct store_txn *txn, struct slice name,
 		       const json_t *held);

@@ -37,9 +37,18 @@ enum err record_plan_hold(struct record_step *step)
 
 	if (!record_find_owner(step, "name", &edit.owner))
 		return ERR_NONEXISTENT_PARENT;
-	if (!step->overwrite || legal_hold_is_on(step->txn, edit.owner.id))
+	if (legal_hold_is_on(step->txn, edit.owner.id))
 		return ERR_END;
-	return RECORD_PROPOSE(step, PROFILE_EDIT, profile_edit, &edit);
+	if (step->overwrite)
+		return RECORD_PROPOSE(step, PROFILE_EDIT, profile_edit, &edit);
+	/* In the snapshot's own cluster, somebody has ended it. */
+	if (!step->source.is_own)
+		record_report(step,
+			      "%.*s: the hold and its mail, as the user was "
+			      "here already; run `murderctl user hold`, and "
+			      "restore again",
+			      SLICE_FMT(edit.owner.name));
+	return ERR_END;
 }
 
 /* If the hold has been ended meanwhile, the folder stays. */
@@ -67,13 +76,11 @@ bool record_lacks_held(struct store_txn *txn, struct slice name,
 	struct directory_mailbox mailbox;
 	struct directory_intent intent;
 	struct directory_user user;
-	struct legal_hold hold;
 
 	/* A dry run has not added the user. */
 	if (!directory_user_find(txn, search.owner, &user))
 		return true;
-	if (!legal_hold_find(txn, user.id, &hold) ||
-	    hold.since_ms != field_number(held, "since_ms"))
+	if (!legal_hold_is_on(txn, user.id))
 		return false;
 	if (user.id == field_number(held, "user_id") &&
 	    (directory_mailbox_find_id(txn, id, &mailbox) ||
