@@ -135,6 +135,22 @@ def a_site_that_still_has_the_user_is_told() -> None:
 
 
 @test
+def a_strangers_erasure_spares_a_namesake_in_the_own_backup() -> None:
+    with (backed_up() as (node, path, _), murder.Node() as other,
+          murder.Node() as new, directory() as own):
+        other.user("jane")
+        with other.imap("jane") as imap:
+            append(imap, "INBOX", 7)
+        first = run(other, "backup", own)["snapshot"]
+        erase(node, path)
+        restore(other, path, "--user", "john")
+        restore(other, own, "--user", "jane")
+        run(other, "backup", own)
+        assert "left out" not in restore(new, own, "--at", first)
+        assert new.ctl("user", "show", "jane")["messages"] == 1
+
+
+@test
 def a_damaged_list_refuses_until_another_is_named() -> None:
     with backed_up() as (node, path, first), murder.Node() as new:
         second = erase(node, path)

@@ -3,6 +3,7 @@
  *
  *   {"kind":"erasure", "name", "time_ms", "identities":[{"cluster", "id"}]}
  */
+#include "cluster/directory/accounts/user_lookup.h"
 #include "cluster/directory/undo/erasure.h"
 #include "node/core/node.h"
 #include "server/admin/backup/records.h"
@@ -41,6 +42,20 @@ static bool has_account(struct record_step *step, struct slice name,
 	       (directory_user_find(step->txn, name, &user) && user.id == id);
 }
 
+/* Otherwise the name would decide for this cluster's earlier snapshots. */
+static void spare_namesake(struct record_step *step, struct slice name,
+			   struct buf *identities)
+{
+	const struct erasure_identity nobody = {
+		slice_str(step->node->identity.cluster), 0
+	};
+	struct directory_user user;
+
+	if (directory_user_resolve(step->txn, name, step->default_domain,
+				   &user))
+		erasure_identity_add(identities, nobody);
+}
+
 enum err record_plan_erasure(struct record_step *step)
 {
 	struct directory_user_erase command = {
@@ -71,6 +86,7 @@ enum err record_plan_erasure(struct record_step *step)
 			refusal = "the user has an account here; see "
 				  "`murderctl user erase`";
 	}
+	spare_namesake(step, command.erasure.name, &identities);
 	command.erasure.identities = buf_slice(&identities);
 	if (is_new && refusal)
 		record_report(step, "the erasure of %.*s, as %s",
