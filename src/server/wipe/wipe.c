@@ -235,6 +235,7 @@ static enum err read_request(struct flow *flow, struct store_txn *txn)
 	    wipe->group_changes != flow->node->group_changes)
 		wipe->stages_done = 0;
 	buf_set(&wipe->token, token);
+	buf_set(&wipe->owed, wipe_owed(txn, flow->node->identity.node));
 	wipe->group_changes = flow->node->group_changes;
 	meta_get(txn, &meta);
 	wipe->index = meta.applied_index;
@@ -314,6 +315,9 @@ static struct flow_next report(struct flow *flow)
 			return flow_go(flow, READ);
 		fall_short(wipe, WIPE_GROUP);
 	}
+	/* Later requests must not make an old failure look new. */
+	if (wipe->reason != WIPE_COMPLETE)
+		result.token = buf_slice(&wipe->owed);
 	result.reason = slice_str(wipe_reason_name(wipe->reason));
 	return wipe_report_put(flow, result, REPORTED);
 }
@@ -365,6 +369,7 @@ static void fini(struct job *job)
 	struct wipe *wipe = job->state;
 
 	buf_fini(&wipe->token);
+	buf_fini(&wipe->owed);
 }
 
 const struct job_type wipe_job = {
@@ -422,8 +427,9 @@ void wipe_set_forget(struct node *node, wipe_forget *hook)
 	wipe->forget = hook;
 }
 
-void wipe_list_due(struct store_txn *directory, uint32_t except,
-		   struct buf *out)
+/* The members that owe a request from `until_ms` or earlier. */
+static void list_owing(struct store_txn *directory, uint32_t except,
+		       uint64_t until_ms, struct buf *out)
 {
 	struct directory_member member;
 	struct directory_walk walk;
@@ -431,9 +437,11 @@ void wipe_list_due(struct store_txn *directory, uint32_t except,
 
 	directory_member_walk(&walk, directory);
 	while (directory_member_next(&walk, &member)) {
+		struct slice token = wipe_owed(directory, member.node);
+
 		if (member.node == except ||
 		    member.state == DIRECTORY_MEMBER_REMOVED ||
-		    !wipe_is_due(directory, member.node))
+		    token.len == 0 || wipe_token_time_ms(token) > until_ms)
 			continue;
 		buf_printf(out, "%s%.*s", separator, SLICE_FMT(member.name));
 		separator = ", ";
@@ -441,19 +449,22 @@ void wipe_list_due(struct store_txn *directory, uint32_t except,
 	directory_walk_end(&walk);
 }
 
+void wipe_list_due(struct store_txn *directory, uint32_t except,
+		   struct buf *out)
+{
+	list_owing(directory, except, UINT64_MAX, out);
+}
+
 void wipe_describe_overdue(const struct node *node, struct buf *out)
 {
+	const uint64_t age_ms = TUNED(wipe_overdue_ms, WIPE_OVERDUE_MS);
+	const uint64_t now_ms = node_time_ms(node);
 	struct buf names = { 0 };
 	struct store_txn *txn;
-	struct slice token;
 
-	if (!node_read_begin(node, 0, &txn))
+	if (now_ms < age_ms || !node_read_begin(node, 0, &txn))
 		return;
-	if (wipe_wanted(txn, &token) &&
-	    wipe_token_time_ms(token) +
-			    TUNED(wipe_overdue_ms, WIPE_OVERDUE_MS) <=
-		    node_time_ms(node))
-		wipe_list_due(txn, 0, &names);
+	list_owing(txn, 0, now_ms - age_ms, &names);
 	if (node_read_end(&txn) && names.len > 0)
 		buf_printf(out,
 			   "mail that was destroyed over two days ago may "

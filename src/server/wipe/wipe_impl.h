@@ -23,7 +23,8 @@ struct wipe {
 	bool had_quarantine;
 
 	/* This run */
-	uint64_t index; /* of the directory */
+	uint64_t index;  /* of the directory */
+	struct buf owed; /* see wipe_owed */
 	bool is_due;
 	unsigned attempts;
 	enum wipe_reason reason; /* the first one */

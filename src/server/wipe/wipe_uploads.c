@@ -61,13 +61,11 @@ static bool some_member_is_due(struct job *job)
 {
 	struct buf names = { 0 };
 	struct store_txn *txn;
-	struct slice token;
 	bool is_due;
 
 	if (!node_read_begin(job->node, 0, &txn))
 		return true;
-	if (wipe_wanted(txn, &token))
-		wipe_list_due(txn, 0, &names);
+	wipe_list_due(txn, 0, &names);
 	is_due = !node_read_end(&txn) || names.len > 0;
 	buf_fini(&names);
 	return is_due;

@@ -364,6 +364,25 @@ def a_replica_in_quarantine_stays_and_is_reported():
 
 
 @test
+def new_requests_do_not_hide_that_a_wipe_is_overdue():
+    def troubles_after_a_request():
+        node.ctl("message", "expunge", "--all", "--no-keep", "--yes", "SEEN")
+        assert_falls_short(node, "quarantine/")
+        return [one["kind"] for one in node.ctl("status")["troubles"]]
+
+    with filled_node(tune="wipe_overdue_ms=5000,") as (node, _):
+        replica = Path(node.data, "quarantine", "g9-100000009")
+        replica.mkdir(parents=True)
+        destroy(node)
+        assert_falls_short(node, "quarantine/")
+        await_trouble(node, "wipe_overdue")
+        assert "wipe_overdue" in troubles_after_a_request()
+        replica.rmdir()
+        wipe(node)
+        assert not node.ctl("status")["troubles"]
+
+
+@test
 def a_segment_with_a_damaged_message_stays_and_is_reported():
     with filled_node() as (node, others):
         node.stop()
@@ -431,6 +450,27 @@ def an_upload_without_an_outcome_is_reported():
         until(lambda: nodes[0].try_ctl("sweep")[0] == 0, nodes[0].diagnosis)
         assert_clean(nodes[0])
         assert_whole(nodes[0], others)
+
+
+@test
+def an_upload_that_a_quiet_frontend_has_abandoned_goes():
+    with cluster.Cluster(1, SETTINGS + "mail_groups = 1;", env=ENV) as nodes:
+        nodes.user("john")
+        nodes.user("jane")
+        others = fill(nodes[0])
+        frontend = nodes.add_frontend()
+        word = traces.needle("abandoned")
+        text = b"Subject: x\r\n\r\n" + word + murder.noise(1, 200000)
+        imap = frontend.imap("john")
+        imap.send(b"a APPEND INBOX {%d}\r\n" % len(text))
+        assert imap.readline().startswith(b"+")
+        imap.send(text + b" {9}\r\n")  # the second message never comes
+        until(lambda: traces.find(nodes[0], [word]), nodes[0].diagnosis)
+        imap.shutdown()
+        destroy(nodes[0])
+        wipe(nodes[0])
+        assert not traces.find(nodes[0], [word])
+        assert_whole(frontend, others)
 
 
 @test

@@ -43,13 +43,21 @@ bool wipe_wanted(struct store_txn *txn, struct slice *token_r)
 	return directory_setting_find(txn, SLICE_LIT(WIPE_SETTING), token_r);
 }
 
-bool wipe_is_due(struct store_txn *txn, uint32_t node)
+struct slice wipe_owed(struct store_txn *txn, uint32_t node)
 {
 	struct wipe_report report = report_of(txn, node);
 	struct slice token;
 
-	return wipe_wanted(txn, &token) &&
-	       (!slice_eq(token, report.token) || report.reason.len > 0);
+	if (!wipe_wanted(txn, &token))
+		return SLICE_NONE;
+	if (report.reason.len > 0)
+		return report.token;
+	return slice_eq(token, report.token) ? SLICE_NONE : token;
+}
+
+bool wipe_is_due(struct store_txn *txn, uint32_t node)
+{
+	return wipe_owed(txn, node).len > 0;
 }
 
 bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,

@@ -21,7 +21,7 @@ struct directory_replica;
 struct store_txn;
 
 struct wipe_report {
-	struct slice token;
+	struct slice token;  /* with a reason, that of wipe_owed */
 	uint64_t index;      /* of the directory, when the wipe began */
 	struct slice reason; /* empty: the wipe was complete */
 };
@@ -32,6 +32,9 @@ void wipe_report_encode(uint32_t node, const struct wipe_report *report,
 
 /* False: no wipe was ever requested. */
 bool wipe_wanted(struct store_txn *txn, struct slice *token_r);
+
+/* The token of the first request that the node is known to owe; or empty. */
+struct slice wipe_owed(struct store_txn *txn, uint32_t node);
 
 /* Has the node still to serve the last request? */
 bool wipe_is_due(struct store_txn *txn, uint32_t node);

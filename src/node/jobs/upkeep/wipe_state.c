@@ -25,8 +25,10 @@ static const struct {
 			      "its folder quarantine/ has replicas; those that "
 			      "have moved away go after ten minutes; salvage "
 			      "what you need from others, and delete them" },
-	[WIPE_DAMAGE] = { "damage", "a file cannot be copied or deleted; see "
-				    "its log, and run `murderctl verify`" },
+	[WIPE_DAMAGE] = { "damage",
+			  "a file cannot be copied or deleted; see "
+			  "its log, and run `murderctl verify`; if that "
+			  "finds nothing, restart the node" },
 	[WIPE_UPLOADS] = { "uploads",
 			   "an upload or a user move is unfinished; wait, and "
 			   "start any node that is down" },
