@@ -41,6 +41,7 @@ struct reading {
 	struct buf *text;
 	xmlParserCtxt *parser;
 	unsigned hidden_depth; /* 0: the text is shown */
+	bool is_in_text;       /* so a line break is no indentation */
 	bool has_doctype;
 };
 
@@ -76,7 +77,8 @@ static void add_text(void *arg, const xmlChar *bytes, int len)
 	struct slice text = slice_of(bytes, (size_t)len);
 	struct reading *r = arg;
 
-	if (r->hidden_depth == 0 && !is_indentation(text))
+	r->is_in_text |= !is_indentation(text);
+	if (r->hidden_depth == 0 && r->is_in_text)
 		buf_add_slice(r->text, slice_first(text, DOCUMENTS_TEXT_MAX -
 								 r->text->len));
 }
@@ -101,6 +103,7 @@ static void begin_element(void *arg, const xmlChar *name,
 {
 	struct reading *r = arg;
 
+	r->is_in_text = strcmp((const char *)name, "t") == 0;
 	if (r->hidden_depth > 0 || is_one_of(name, hidden) ||
 	    (strcmp((const char *)name, "c") == 0 &&
 	     refers_to_string(count, attributes)))
@@ -119,6 +122,7 @@ static void end_element(void *arg, const xmlChar *name,
 	else if (text->len > 0 && text->data[text->len - 1] != ' ' &&
 		 is_one_of(name, separating))
 		add_text(r, (const xmlChar *)" ", 1);
+	r->is_in_text = false;
 }
 
 static void refuse_doctype(void *arg, const xmlChar *name unused_arg,

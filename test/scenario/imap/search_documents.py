@@ -78,7 +78,9 @@ MAIL = [
     mail(zipped({
         "xl/worksheets/sheet1.xml": '<s><c t="s"><v>90210</v></c>'
                                     "<c><f>SUMME</f><v>4711</v></c></s>",
-        "xl/sharedStrings.xml": "<s><si><t>budget</t></si></s>"})),
+        "xl/sharedStrings.xml": "<s><si><t>budget&#10;plan</t></si><si><r>"
+                                "<t>gross</t></r><r><t>&#10;net</t></r></si>"
+                                "</s>"})),
     mail(zipped({"ppt/slides/slide1.xml": "<s><p><t>roadmap</t></p></s>"}),
          zipped({"content.xml": "<d><p>minutes<s/>of 会議</p></d>"})),
     mail(mail(pdf("forwarded invoice"))),
@@ -89,6 +91,7 @@ FOUND = {
     "muller": [1], '"Müller due"': [1], "contract": [2], "sign contract": [2],
     '"contract draft"': [2], "contractdraft": [], "struck": [],
     "budget 4711": [3], "90210": [], "summe": [], "roadmap 会議": [4],
+    '"budget plan"': [3], '"gross net"': [3], "budgetplan": [],
     '"roadmap minutes"': [], "invoice": [5], "naked": [6], "archived": [],
 }
 
