@@ -394,9 +394,13 @@ static enum err expand_list(struct flow *flow, struct store_txn *txn)
 {
 	struct recipient_op *op = flow->owner;
 	struct alias_members members = { 0 };
-	enum err err = alias_expand_list(flow->node->settings, txn,
-					 op->list.alias, &members);
+	enum err err;
 
+	/* Its domain may have been renamed since the lookup. */
+	if (!alias_is_list(txn, op->list.alias))
+		return ERR_UNAVAILABLE;
+	err = alias_expand_list(flow->node->settings, txn, op->list.alias,
+				&members);
 	if (!err && members.user_count > LIST_DIRECT_MAX)
 		turn_into_addresses(op, txn, &members);
 	if (err)
