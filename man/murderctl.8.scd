@@ -395,7 +395,7 @@ These commands need no running daemon.
 	*--user* finds what the user has done and what was done to the user, also before a
 	rename or after a removal. *--address* is a sender or recipient; without a detail
 	it matches any. _folder_ is named as its owner sees it, and a shared one by its
-	internal name. A time is an age such as 2h, or as "2025-03-01 14:30". *--limit* is
+	internal name. All names of a renamed domain match. A time is an age such as 2h, or as "2025-03-01 14:30". *--limit* is
 	1,000 by default, and at most 50,000.
 
 	With *--json*, each item of _events_ has _time_ms_, _node_, _event_, _user_ and

@@ -59,6 +59,13 @@ struct slice name_in_domain(struct slice name, struct slice domain,
 				      SLICE_FMT(domain)));
 }
 
+struct slice mailbox_in_domain(struct slice name, struct slice domain,
+			       struct arena *arena)
+{
+	return slice_str(arena_printf(arena, "%.*s!%.*s", SLICE_FMT(domain),
+				      SLICE_FMT(names_local(name))));
+}
+
 bool domain_rename_fits(struct store_txn *txn, enum roster_kind kind,
 			struct slice name, struct slice new_name)
 {

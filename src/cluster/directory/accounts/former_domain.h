@@ -37,6 +37,10 @@ struct slice former_domain_target(struct store_txn *txn, struct slice domain);
 struct slice name_in_domain(struct slice name, struct slice domain,
 			    struct arena *arena);
 
+/* The same for a mailbox's internal name. */
+struct slice mailbox_in_domain(struct slice name, struct slice domain,
+			       struct arena *arena);
+
 /* Can one command rename this alias or group? */
 bool domain_rename_fits(struct store_txn *txn, enum roster_kind kind,
 			struct slice name, struct slice new_name);

@@ -51,9 +51,7 @@ static struct slice renamed(struct search *s, struct slice name)
 
 static struct slice renamed_mailbox(struct search *s, struct slice name)
 {
-	return slice_str(arena_printf(&s->items->arena, "%.*s!%.*s",
-				      SLICE_FMT(s->rename.to),
-				      SLICE_FMT(names_local(name))));
+	return mailbox_in_domain(name, s->rename.to, &s->items->arena);
 }
 
 /* The item is valid until the next one is added. */

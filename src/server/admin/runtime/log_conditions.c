@@ -5,8 +5,11 @@
 
 #include "auth/keys.h"
 #include "base/panic.h"
+#include "cluster/access/domains.h"
+#include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/former_domain.h"
+#include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
 #include "server/admin/admin_list.h"
@@ -23,7 +26,7 @@ enum condition {
 
 /* ---- reading them ---- */
 
-/* Only events can be so many, and each has its key once. */
+/* The events, each once, and two keys for each name fit. */
 static void add_key(struct logbook_query *query, enum condition condition,
 		    uint32_t key)
 {
@@ -36,17 +39,90 @@ static void add_key(struct logbook_query *query, enum condition condition,
 	query->keys[query->count++].condition = (uint8_t)condition;
 }
 
-/* With and without the default domain. */
-static void add_name(struct admin_call *call, struct logbook_query *query,
+/* A list of people.h. */
+static struct slice former_domains(struct admin_call *call, struct slice domain)
+{
+	struct buf *link = admin_buf(call);
+	struct buf *list = admin_buf(call);
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	buf_printf(link, "%c@%.*s", ALIAS_LINK_MARK, SLICE_FMT(domain));
+	if (!roster_name_ok(buf_slice(link)))
+		return SLICE_NONE;
+	roster_walk_user(&walk, call->txn, ROSTER_ALIAS, buf_slice(link));
+	while (roster_next(&walk, &entry))
+		if (slice_cut_start(&entry.name, '@') &&
+		    former_domain_target(call->txn, entry.name).len > 0)
+			people_list_add(list, entry.name);
+	directory_walk_end(&walk);
+	return buf_slice(list);
+}
+
+/* The present and former names of a domain; empty if it was never renamed. */
+static struct slice names_of_domain(struct admin_call *call,
+				    struct slice domain)
+{
+	struct slice successor = domain_successor(call->txn, domain);
+	struct buf *list = admin_buf(call);
+	struct buf *stored = admin_buf(call);
+
+	if (roster_name_resolve(call->txn, ROSTER_DOMAIN,
+				successor.len > 0 ? successor : domain,
+				SLICE_NONE, stored, admin_buf(call)))
+		return SLICE_NONE;
+	buf_add_slice(list, former_domains(call, buf_slice(stored)));
+	if (list->len > 0)
+		people_list_add(list, buf_slice(stored));
+	return buf_slice(list);
+}
+
+/* Users and addresses count with and without the default domain. */
+static void add_name(struct admin_call *call, struct log_conditions *conditions,
 		     enum condition condition, struct slice name)
 {
-	struct user_name_forms forms = user_name_forms(
-		name, user_names_default_domain(call->node->settings),
-		admin_buf(call));
+	size_t n = conditions->name_count++;
+	struct user_name_forms forms;
 
+	if (n >= LOG_SEARCH_NAMES_MAX)
+		return;
+	conditions->names[n].condition = condition;
+	conditions->names[n].text = name;
+	if (condition == BY_FOLDER) {
+		add_key(&conditions->query, condition,
+			logbook_key(KEY_OF_FOLDER, name));
+		return;
+	}
+	forms = user_name_forms(name,
+				user_names_default_domain(call->node->settings),
+				admin_buf(call));
 	for (size_t i = 0; i < forms.count; i++)
-		add_key(query, condition,
+		add_key(&conditions->query, condition,
 			logbook_key(KEY_OF_NAME, forms.at[i]));
+}
+
+/* Lines keep the name that a domain had at their time. */
+static void add_names(struct admin_call *call,
+		      struct log_conditions *conditions,
+		      enum condition condition, struct slice name)
+{
+	struct slice domain, local, rest, other;
+
+	add_name(call, conditions, condition, name);
+	names_split_user(name, &local, &domain);
+	if (condition == BY_FOLDER)
+		domain = names_domain(name);
+	else if (domain.len == 0)
+		domain = user_names_default_domain(call->node->settings);
+	for (rest = names_of_domain(call, domain);
+	     people_list_next(&rest, &other);)
+		if (!slice_eq(other, domain))
+			add_name(call, conditions, condition,
+				 condition == BY_FOLDER
+					 ? mailbox_in_domain(name, other,
+							     &call->arena)
+					 : name_in_domain(name, other,
+							  &call->arena));
 }
 
 /* The user need not exist any more. */
@@ -62,13 +138,15 @@ static void read_user(struct admin_call *call,
 	if (!auth_user_prepare(name, prepared))
 		name = buf_slice(prepared);
 	conditions->user = name;
-	add_name(call, &conditions->query, BY_USER, name);
 	if (logbook_find_account(call->node->settings, call->txn, name,
 				 &user) &&
 	    admin_may_reach(&call->caller, call->txn, user.name)) {
 		conditions->user_id = user.id;
 		add_key(&conditions->query, BY_USER,
 			logbook_key_of_id(user.id));
+		add_name(call, conditions, BY_USER, name);
+	} else {
+		add_names(call, conditions, BY_USER, name);
 	}
 }
 
@@ -93,11 +171,8 @@ static void read_folder(struct admin_call *call,
 		    : names_check(folder) || names_is_personal(folder) ||
 			      !namespace_to_client(&view, folder, other))
 		buf_set(other, folder);
-	conditions->folders[0] = folder;
-	conditions->folders[1] = buf_slice(other);
-	for (size_t i = 0; i < ARRAY_LEN(conditions->folders); i++)
-		add_key(&conditions->query, BY_FOLDER,
-			logbook_key(KEY_OF_FOLDER, conditions->folders[i]));
+	add_names(call, conditions, BY_FOLDER, folder);
+	add_names(call, conditions, BY_FOLDER, buf_slice(other));
 }
 
 static bool read_events(struct admin_call *call,
@@ -124,21 +199,14 @@ static bool read_events(struct admin_call *call,
 static void add_domain(struct admin_call *call, struct logbook_query *query)
 {
 	struct slice domain = admin_within(call);
-	struct buf *link = admin_buf(call);
+	struct slice rest = former_domains(call, domain);
 	size_t before = query->count;
-	struct directory_walk walk;
-	struct roster_entry entry;
+	struct slice former;
 
 	add_key(query, BY_DOMAIN, logbook_key(KEY_OF_DOMAIN, domain));
-	buf_printf(link, "%c@%.*s", ALIAS_LINK_MARK, SLICE_FMT(domain));
-	roster_walk_user(&walk, call->txn, ROSTER_ALIAS, buf_slice(link));
 	while (query->count < LOGBOOK_QUERY_KEYS_MAX &&
-	       roster_next(&walk, &entry))
-		if (slice_cut_start(&entry.name, '@') &&
-		    former_domain_target(call->txn, entry.name).len > 0)
-			add_key(query, BY_DOMAIN,
-				logbook_key(KEY_OF_DOMAIN, entry.name));
-	directory_walk_end(&walk);
+	       people_list_next(&rest, &former))
+		add_key(query, BY_DOMAIN, logbook_key(KEY_OF_DOMAIN, former));
 	if (query->count == LOGBOOK_QUERY_KEYS_MAX)
 		query->count = before;
 }
@@ -165,6 +233,7 @@ bool log_conditions_read(struct admin_call *call,
 			 struct log_conditions *conditions)
 {
 	struct logbook_query *query = &conditions->query;
+	struct slice address = admin_text_or_none(call, "mail_address");
 	struct slice id = admin_text_or_none(call, "message-id");
 
 	if (!check_texts(call) || !read_events(call, conditions))
@@ -174,12 +243,16 @@ bool log_conditions_read(struct admin_call *call,
 				  ? field_number(call->args, "until_ms")
 				  : UINT64_MAX;
 	conditions->uid = admin_number(call, "uid", 0);
-	conditions->address = admin_text_or_none(call, "mail_address");
 	conditions->message_id = id;
 	read_user(call, conditions);
 	read_folder(call, conditions);
-	if (conditions->address.len > 0)
-		add_name(call, query, BY_ADDRESS, conditions->address);
+	if (address.len > 0)
+		add_names(call, conditions, BY_ADDRESS, address);
+	if (conditions->name_count > LOG_SEARCH_NAMES_MAX)
+		return admin_fail(call, ERR_LIMIT,
+				  "the domain has too many former names "
+				  "(LOG_SEARCH_NAMES_MAX); leave out a "
+				  "condition");
 	if (id.len > 0)
 		add_key(query, BY_MESSAGE_ID,
 			logbook_key(KEY_OF_MESSAGE_ID, id));
@@ -209,6 +282,23 @@ static bool is_address(const struct settings *settings, struct slice value,
 		is_alike(settings, buf_slice(&base), wanted);
 	buf_fini(&base);
 	return is_it;
+}
+
+static bool is_wanted(const struct log_conditions *wanted,
+		      const struct settings *settings, enum condition condition,
+		      struct slice value)
+{
+	for (size_t i = 0; i < wanted->name_count; i++) {
+		struct slice name = wanted->names[i].text;
+
+		if (wanted->names[i].condition == condition &&
+		    (condition == BY_FOLDER ? slice_eq(value, name)
+		     : condition == BY_USER
+			     ? is_alike(settings, value, name)
+			     : is_address(settings, value, name)))
+			return true;
+	}
+	return false;
 }
 
 static uint64_t number_of(struct slice text)
@@ -249,20 +339,20 @@ static unsigned test_field(const struct log_conditions *wanted,
 	struct slice value = line->fields.at[i].value;
 	enum logbook_role role = line->roles[i];
 
-	if (role == FIELD_IS_ACCOUNT && wanted->user.len > 0 &&
+	if (role == FIELD_IS_ACCOUNT &&
 	    ((id != 0 && id == wanted->user_id) ||
-	     is_alike(settings, logbook_line_account(line, i), wanted->user)))
+	     is_wanted(wanted, settings, BY_USER,
+		       logbook_line_account(line, i))))
 		return BY_USER;
-	if (role == FIELD_IS_ADDRESS && wanted->address.len > 0 &&
-	    is_address(settings, value, wanted->address))
+	if (role == FIELD_IS_ADDRESS &&
+	    is_wanted(wanted, settings, BY_ADDRESS, value))
 		return BY_ADDRESS;
 	if (role == FIELD_IS_MESSAGE_ID &&
 	    slice_eq(logbook_message_id(value),
 		     logbook_message_id(wanted->message_id)))
 		return BY_MESSAGE_ID;
 	if (role == FIELD_IS_FOLDER &&
-	    (slice_eq(value, wanted->folders[0]) ||
-	     slice_eq(value, wanted->folders[1])) &&
+	    is_wanted(wanted, settings, BY_FOLDER, value) &&
 	    (wanted->uid == 0 || has_uid(line, i, wanted->uid)))
 		return BY_FOLDER;
 	return 0;
@@ -288,7 +378,7 @@ bool log_conditions_hold(const struct log_conditions *conditions,
 	if (line->subject == SUBJECT_ACCOUNT &&
 	    ((record->subject_id &&
 	      record->subject_id == conditions->user_id) ||
-	     is_alike(settings, line->name, conditions->user)))
+	     is_wanted(conditions, settings, BY_USER, line->name)))
 		met |= BY_USER;
 	logbook_record_ids(record, line, ids);
 	for (size_t i = 0; i < line->fields.count; i++)

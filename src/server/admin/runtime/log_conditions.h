@@ -7,16 +7,24 @@
 
 #include "server/admin/runtime/event_rows.h"
 
+/* Of a user, an address and a folder together; see log_conditions.names. */
+#define LOG_SEARCH_NAMES_MAX 32
+
 /* Each is empty or 0 if it is not given. They borrow from the call. */
 struct log_conditions {
 	struct logbook_query query;
 	struct slice user;
 	uint64_t user_id; /* if the user has an account */
-	struct slice address;
 	struct slice message_id;
-	struct slice folders[2]; /* as given, and in the other form */
 	uint64_t uid;
 	struct slice events;
+
+	/* As given, in other forms, and under all names of a renamed domain */
+	struct {
+		unsigned condition;
+		struct slice text;
+	} names[LOG_SEARCH_NAMES_MAX];
+	size_t name_count; /* may be more, which is refused */
 };
 
 /* In a step of admin_read. False: the call has failed. */

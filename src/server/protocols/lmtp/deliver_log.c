@@ -1,6 +1,7 @@
 /*
- * Log lines of deliveries. A mailbox is named as its owner's clients see it;
- * if the directory cannot be read, or no longer has it, by its MAILBOXID.
+ * Log lines of deliveries. A mailbox is named as its owner's clients see it,
+ * and a domain's shared folder by its internal name. If the directory cannot be
+ * read, or no longer has it, it is named by its MAILBOXID.
  */
 #include "server/protocols/lmtp/deliver_log.h"
 
@@ -21,8 +22,9 @@ static void add_mailbox_name(const struct node *node,
 
 	user_names_view(node->settings, target->user, &view);
 	if (node_read_begin(node, 0, &txn)) {
-		named = directory_mailbox_find_id(txn, id, &mailbox) &&
-			namespace_to_client(&view, mailbox.name, out);
+		named = directory_mailbox_find_id(txn, id, &mailbox);
+		if (named && !namespace_to_client(&view, mailbox.name, out))
+			buf_set(out, mailbox.name);
 		store_end(&txn);
 	}
 	if (!named)
