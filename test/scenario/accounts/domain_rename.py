@@ -10,6 +10,7 @@ import murder
 import source_site
 from api_client import Api, log_in, new_token, with_api
 from crash_pair import CRASH_STATUS
+from imap_client import Imap
 from login_client import MECHANISMS, Client
 from mta_client import Auth
 from murder import PASSWORD
@@ -350,7 +351,6 @@ def a_backup_from_before_keeps_its_denials():
         node.ctl("user", "remove", "bob@" + NEW)
         done = node.run_ctl("restore", backup, "--merge", "--with-credentials")
         assert "domain rename" in done.stdout + done.stderr, done
-        node.ctl("mailbox", "delete", OLD + "!news")  # the backup's copy
         assert node.ctl("domain", "rename", OLD, NEW)["done"]
         assert {"group:staff@" + NEW, "-group:temps@" + NEW} < set(node.ctl(
             "mailbox", "acl", "--user", EVE, "Team")["acl"])
@@ -358,6 +358,70 @@ def a_backup_from_before_keeps_its_denials():
         assert node.ctl("user", "show", "bob@" + NEW)["acl_groups"] == [
             "staff@" + NEW]
         node.verify()
+
+
+@test
+def an_older_backup_restores_to_the_new_names():
+    def restore(*words):
+        return node.ctl("restore", backup, *words)["mailboxes"]
+
+    def folders(domain):
+        return node.ctl("mailbox", "list", domain + "!news")["mailboxes"]
+
+    with new_node() as node:
+        fill(node)
+        backup = os.path.join(node.folder, "backup")
+        node.ctl("mailbox", "create", OLD + "!news.sub")
+        node.ctl("alias", "add", "team@" + OLD, "bob@" + OLD, "--folder",
+                 OLD + "!news.sub")
+        node.ctl("mailbox", "create", "--user", "ann@" + OLD, "Work/Old")
+        assert deliver(node, "team@" + OLD) == 250
+        with Imap(node.imap_port, "ann@" + OLD) as imap:
+            imap.ok("SELECT INBOX")
+            imap.ok("COPY 1 Work/Old")
+        node.ctl("backup", backup)
+        new = "longer-" + NEW
+        node.ctl("domain", "rename", OLD, new)
+        assert restore("--merge") == 0 and not folders(OLD)
+
+        node.ctl("mailbox", "delete", new + "!news.sub")
+        assert restore("--mailbox", OLD + "!news", "--subfolders",
+                       "--with-credentials") == 1
+        assert not folders(OLD)
+        assert deliver(node, "team@" + OLD) == 250
+        bob = session(node, "bob", new)
+        assert (bob.count(), bob.count(NEWS + "/sub")) == (2, 2)
+
+        node.ctl("mailbox", "delete", "--user", "ann@" + new, "Work/Old")
+        work = "--user", "ann@" + OLD, "--mailbox", "Work", "--subfolders"
+        assert restore(*work) == restore(*work, "--to", "Back") == 1
+        ann = session(node, "ann", new)
+        assert ann.count("Work/Old") == ann.count("Back/Old") == 1
+        node.verify()
+
+
+@test
+def the_history_is_found_under_all_names_of_the_domain():
+    def deliveries(*words):
+        return len(node.ctl("log", "search", "--event", "delivery",
+                            *words)["events"])
+
+    with new_node() as node:
+        fill(node)
+        domains = OLD, "between.test", NEW
+        for old, new in zip(domains, domains[1:]):
+            node.ctl("domain", "rename", old, new)
+            for local in "ann", "+news":
+                assert deliver(node, f"{local}@{new}") == 250
+        assert deliver(node, EVE) == 250
+        for domain in domains:
+            assert deliveries("--user", "ann@" + domain) == 3, domain
+            assert deliveries("--address", "ann@" + domain) == 3, domain
+            assert deliveries("--folder", domain + "!news") == 3, domain
+        assert deliveries("--address", "ann@other.test") == 0
+        node.ctl("user", "remove", "ann@" + NEW)
+        for domain in domains:
+            assert deliveries("--user", "ann@" + domain) == 3, domain
 
 
 @test

@@ -438,9 +438,12 @@ static void report(const struct restore *restore)
 static bool owner_is_ready(struct restore *restore, const struct choice *choice)
 {
 	json_t *tree = archive_tree(&restore->archive, choice->trees);
-	enum err err = restore_follow_user(restore, tree, true);
 	json_t *person = NULL;
+	enum err err;
 
+	/* The chosen mailbox gets today's name with its tree. */
+	json_array_append(json_object_get(tree, "mailboxes"), choice->mailbox);
+	err = restore_follow_user(restore, tree, true);
 	if (!err && json_object_get(tree, "user"))
 		err = choice->mailbox || restore->to
 			      ? restore_account(restore, tree,

@@ -245,6 +245,10 @@ must_use enum err restore_check_memberships(struct restore *restore,
 /* Gives the tree the name of `person`. ACLs are left as they are. */
 void restore_rename_tree(json_t *tree, const json_t *person);
 
+/* Gives a shared tree the present name of its domain. `tells`: prints that. */
+must_use enum err restore_follow_shared(struct restore *restore, json_t *tree,
+					bool tells);
+
 struct restore_entry {
 	struct slice identifier;
 	struct slice rights;
@@ -261,7 +265,7 @@ must_use enum err restore_rename_acl(struct restore *restore, json_t *record);
 /* ---- restore_account.c ---- */
 
 /*
- * Renames a user's tree to today's name. ERR_EXISTS: another person has the
+ * Renames a tree to today's name. ERR_EXISTS: another person has the
  * name; that is printed the `first` time.
  */
 must_use enum err restore_follow_user(struct restore *restore, json_t *tree,

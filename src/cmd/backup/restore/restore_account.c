@@ -17,7 +17,7 @@ enum err restore_follow_user(struct restore *restore, json_t *tree, bool first)
 		err = restore_person(restore, field_number(tree, "id"),
 				     &person);
 	if (err || !person)
-		return err;
+		return err ? err : restore_follow_shared(restore, tree, first);
 	restore->was_removed = field_flag(person, "removed");
 	if (field_flag(person, "taken")) {
 		if (first)
@@ -115,6 +115,8 @@ static enum err restore_share(struct restore *restore, const json_t *user,
 		json_object_del(tree, "mailboxes");
 	} else if (owner) {
 		restore_rename_tree(tree, owner);
+	} else if (!err) {
+		err = restore_follow_shared(restore, tree, false);
 	}
 	records = json_array();
 	FIELD_EACH (json_object_get(tree, "mailboxes"), mailbox) {

@@ -55,6 +55,34 @@ void restore_rename_tree(json_t *tree, const json_t *person)
 	field_set_text(tree, "name", renaming.new_inbox); /* frees old_inbox */
 }
 
+/* If the snapshot has trees of both names, they are two and stay apart. */
+enum err restore_follow_shared(struct restore *restore, json_t *tree,
+			       bool tells)
+{
+	struct renaming renaming = { .old_inbox = slice_field(tree, "name") };
+	const char *name;
+	json_t *record;
+	json_t *now;
+	enum err err;
+
+	if (restore->whole || names_domain(renaming.old_inbox).len == 0)
+		return ERR_NONE;
+	err = request(restore->ctl, "restore.look",
+		      FIELDS("name", renaming.old_inbox, "shared", json_true()),
+		      &now);
+	name = field_string(now, "renamed");
+	if (*name && !tree_list_find(&restore->trees, name)) {
+		if (tells)
+			(void)tell("%s has been renamed; restoring to %s",
+				   field_string(tree, "name"), name);
+		renaming.new_inbox = slice_str(name);
+		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+			rename_mailbox(&renaming, record);
+	}
+	json_decref(now);
+	return err;
+}
+
 /* An ACL is a list of "identifier TAB rights TAB". */
 bool restore_acl_next(struct slice *acl, struct restore_entry *entry_r)
 {

@@ -4,6 +4,8 @@
  */
 #include "server/admin/backup/admin_backup.h"
 
+#include "cluster/access/domains.h"
+#include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/migration/migration.h"
@@ -294,6 +296,19 @@ static void add_members(json_t *result, struct store_txn *txn,
 	field_set(result, "members", members);
 }
 
+/* Where a shared tree is, if its domain was renamed and it has not stayed. */
+static void add_renamed(struct admin_call *call, json_t *result)
+{
+	struct slice root = slice_str(field_string(call->args, "name"));
+	struct slice domain = domain_successor(call->txn, names_domain(root));
+	struct directory_mailbox top;
+
+	if (domain.len > 0 && !directory_mailbox_find(call->txn, root, &top) &&
+	    !directory_has_children(call->txn, root))
+		field_set_text(result, "renamed",
+			       mailbox_in_domain(root, domain, &call->arena));
+}
+
 void admin_restore_look(struct admin_call *call)
 {
 	json_t *result;
@@ -301,5 +316,7 @@ void admin_restore_look(struct admin_call *call)
 	result = describe(call->txn, call->args);
 	if (json_object_get(call->args, "roster"))
 		add_members(result, call->txn, call->args);
+	if (field_flag(call->args, "shared"))
+		add_renamed(call, result);
 	admin_ok(call, result);
 }

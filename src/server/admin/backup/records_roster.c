@@ -256,7 +256,10 @@ enum err record_plan_aliases(struct record_step *step, uint64_t mailbox)
 	FIELD_EACH (json_object_get(step->record, "aliases"), alias) {
 		enum err err = ERR_END;
 
-		awaited.name = entry.name = field_to_text(alias, step->arena);
+		entry.name = field_to_text(alias, step->arena);
+		undo_membership_follow(step->txn, &entry, step->source.since,
+				       step->arena);
+		awaited.name = entry.name;
 		if (!roster_sources(step->txn, entry.kind, entry.name,
 				    entry.user) &&
 		    has_lists(step))
